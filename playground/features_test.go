@@ -17,7 +17,7 @@ var quickTests = map[string]string{
 	"Play's links":      "TestSharedLinkOpensTheSameRunAtTheSameMoment",
 	"rewinding Play":    "TestActionAfterRewindingForksTheRunAndTheBackButtonUndoesIt",
 
-	"lessons":         "TestEveryLessonPageWorksByClickingWhatItHighlights",
+	"lessons":         "TestEveryLessonCanBeCompletedByClickingHighlightedElements",
 	"ballot exercise": "TestBallotExerciseCountsAsPassedOnlyWithoutMistakes",
 	"lesson editor":   "TestTeacherWritesALessonAndSendsItAsALink",
 	"presenting":      "TestPresentationRemoteStepsForwardAndBackThroughALesson",
@@ -40,7 +40,7 @@ var quickTests = map[string]string{
 	"comparison":          "TestComparisonViewAppliesScenarioEditsToBothRuns",
 	"exhaustive search":   "TestModelCheckResultIsShownWithItsBounds",
 	"counterexamples":     "TestCounterexampleOpensForPlaybackAndTheBackButtonLeavesIt",
-	"Can this go wrong?":  "TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun",
+	"Can this go wrong?":  "TestViolationSearchButtonReportsAViolationInTheCurrentRun",
 	"Why?":                "TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum",
 
 	"browser history": "TestBackButtonReturnsToThePreviousRun",
@@ -55,7 +55,7 @@ var quickTests = map[string]string{
 	"keyboard":        "TestPlayScreenWorksByKeyboardAndWithReducedMotion",
 
 	"real cluster": "TestClickKillsTheLeaderProcessAndASecondClickRestartsIt",
-	"key form":     "TestPageReadsAndWritesKeysOfItsCluster",
+	"key form":     "TestKeyFormReadsAndWritesKeysOfARealCluster",
 }
 
 func TestEveryFeatureHasABrowserTestThatRunsByDefault(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"github.com/andybalholm/brotli"
 )
 
-// bodiesByEncoding holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
-type bodiesByEncoding map[string][]byte
+// fileContentsByEncoding holds a file's contents by encoding: "" for uncompressed, "br" or "gzip".
+type fileContentsByEncoding map[string][]byte
 
 // encodingByExt maps the extensions of compressed files to their content encodings.
 var encodingByExt = map[string]string{".br": "br", ".gz": "gzip"}
@@ -34,7 +34,7 @@ var contentTypes = map[string]string{
 // which browsers accept on loopback and over TLS. The other encodings are computed on first use.
 type staticFile struct {
 	contentType, etag string
-	storedEncodings   bodiesByEncoding
+	storedEncodings   fileContentsByEncoding
 	uncompressed      func() ([]byte, error)
 	gzipped           func() ([]byte, error)
 }
@@ -45,7 +45,7 @@ func readEncodedFiles(folder fs.FS) map[string]*staticFile {
 	if err != nil {
 		return nil // every request then gets 404 Not Found
 	}
-	found := map[string]bodiesByEncoding{}
+	found := map[string]fileContentsByEncoding{}
 	for _, e := range entries {
 		data, err := fs.ReadFile(folder, e.Name())
 		if err != nil || e.IsDir() {
@@ -57,7 +57,7 @@ func readEncodedFiles(folder fs.FS) map[string]*staticFile {
 			name = strings.TrimSuffix(name, path.Ext(name))
 		}
 		if found[name] == nil {
-			found[name] = bodiesByEncoding{}
+			found[name] = fileContentsByEncoding{}
 		}
 		found[name][encoding] = data
 	}
@@ -68,7 +68,7 @@ func readEncodedFiles(folder fs.FS) map[string]*staticFile {
 	return files
 }
 
-func newStaticFile(name string, found bodiesByEncoding) *staticFile {
+func newStaticFile(name string, found fileContentsByEncoding) *staticFile {
 	hash := sha256.New()
 	for _, encoding := range []string{"", "br", "gzip"} {
 		hash.Write(found[encoding])

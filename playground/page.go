@@ -72,7 +72,7 @@ func New(files fs.FS, o Options) http.Handler {
 	if index := p.files[indexFile]; index != nil {
 		if text, err := index.uncompressed(); err == nil {
 			p.files[indexFile] = newStaticFile(indexFile,
-				bodiesByEncoding{"": indexHTMLWithOptions(text, o)})
+				fileContentsByEncoding{"": indexHTMLWithOptions(text, o)})
 		}
 	}
 	return p

@@ -31,7 +31,7 @@ const minCoveragePercent = 97
 const coveredPackageDir = "core/paxos"
 
 //go:embed exempt.txt
-var exemptionRules string
+var coverageExemptionsText string
 
 func main() {
 	verbose := flag.Bool("v", false, "list the missed statements, and count each situation")
@@ -43,7 +43,7 @@ func main() {
 }
 
 func checkCoverage(verbose bool) error {
-	situations, err := parseRareStates(rareStateList)
+	situations, err := parseStateCoverageGoals(stateCoverageGoalsText)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func checkCoverage(verbose bool) error {
 		return err
 	}
 	return errors.Join(checkStatementCoverage(blocks, verbose),
-		checkRareStatesReached(situations, string(hits), verbose))
+		checkStateCoverageGoals(situations, string(hits), verbose))
 }
 
 func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
@@ -104,7 +104,7 @@ type coverageBlock struct {
 
 // isExempt reports whether a rule in exempt.txt matches the block.
 func (b *coverageBlock) isExempt() bool {
-	for line := range strings.Lines(exemptionRules) {
+	for line := range strings.Lines(coverageExemptionsText) {
 		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
 		case "file":
 			if b.file == name {
@@ -125,11 +125,12 @@ func (b *coverageBlock) isExempt() bool {
 }
 
 // simulateWithCoverage runs the simulators in dir, and returns the blocks of the measured package.
-func simulateWithCoverage(dir string, situations []rareReplicaState) ([]coverageBlock, error) {
+func simulateWithCoverage(dir string, situations []stateCoverageGoal) ([]coverageBlock, error) {
 	if err := mirrorRepository(dir); err != nil {
 		return nil, err
 	}
-	if err := addRareStateProbes(filepath.Join(dir, coveredPackageDir), situations); err != nil {
+	if err := addStateCoverageProbes(filepath.Join(dir, coveredPackageDir),
+		situations); err != nil {
 		return nil, err
 	}
 	profile := filepath.Join(dir, "profile")

@@ -17,7 +17,7 @@ const (
 	probeHitsFile   = "situations.log"
 )
 
-const probeSource = `package paxos
+const stateProbeGoCode = `package paxos
 
 import "os"
 
@@ -57,23 +57,23 @@ func mirrorRepository(dir string) error {
 	return nil
 }
 
-// addRareStateProbes adds a probe for each situation to the package in dir.
-func addRareStateProbes(dir string, all []rareReplicaState) error {
+// addStateCoverageProbes adds a probe for each situation to the package in dir.
+func addStateCoverageProbes(dir string, all []stateCoverageGoal) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
 	if err != nil {
 		return err
 	}
 	for _, s := range all {
-		if err := addRareStateProbe(files, s); err != nil {
+		if err := addStateCoverageProbe(files, s); err != nil {
 			return err
 		}
 	}
-	return os.WriteFile(filepath.Join(dir, probeFileName), []byte(probeSource), 0o600)
+	return os.WriteFile(filepath.Join(dir, probeFileName), []byte(stateProbeGoCode), 0o600)
 }
 
-// addRareStateProbe puts the probe on the line of the method's opening brace, to preserve line
+// addStateCoverageProbe puts the probe on the line of the method's opening brace, to preserve line
 // numbers.
-func addRareStateProbe(files []string, s rareReplicaState) error {
+func addStateCoverageProbe(files []string, s stateCoverageGoal) error {
 	receiver, method, _ := strings.Cut(s.probedMethod, ".")
 	header := regexp.MustCompile(`\nfunc \(\w+ \*?` + regexp.QuoteMeta(receiver+") "+method+"(") +
 		`[^{]*{`)

@@ -8,16 +8,16 @@ import (
 )
 
 //go:embed situations.txt
-var rareStateList string
+var stateCoverageGoalsText string
 
-// A rareReplicaState is a rare state of a replica that the simulators must reach.
-type rareReplicaState struct {
+// A stateCoverageGoal is a rare state of a replica that the simulators must reach.
+type stateCoverageGoal struct {
 	name         string
 	probedMethod string // such as Replica.onRead
 	condition    string // a Go expression, which is evaluated on entry to the method
 }
 
-func parseRareStates(text string) (all []rareReplicaState, err error) {
+func parseStateCoverageGoals(text string) (all []stateCoverageGoal, err error) {
 	for _, entry := range strings.Split(text, "\n== ")[1:] {
 		entry, _, _ = strings.Cut(entry, "\n\n")
 		name, rest, _ := strings.Cut(entry, "\n")
@@ -25,15 +25,15 @@ func parseRareStates(text string) (all []rareReplicaState, err error) {
 		if !ok {
 			return nil, fmt.Errorf("situations.txt: %q needs a line `Type.method: condition`", name)
 		}
-		all = append(all, rareReplicaState{name, method,
+		all = append(all, stateCoverageGoal{name, method,
 			strings.Join(strings.Fields(condition), " ")})
 	}
 	return all, nil
 }
 
-// checkRareStatesReached returns an error that names each situation that was not reached. hits has
+// checkStateCoverageGoals returns an error that names each situation that was not reached. hits has
 // a line with a situation's name for each time that it occurred.
-func checkRareStatesReached(all []rareReplicaState, hits string, verbose bool) error {
+func checkStateCoverageGoals(all []stateCoverageGoal, hits string, verbose bool) error {
 	counts := map[string]int{}
 	for name := range strings.SplitSeq(hits, "\n") {
 		counts[name]++

@@ -17,7 +17,7 @@ import (
 // calls the copy when the environment variable selectedMutantEnv holds the mutant's number.
 const selectedMutantEnv = "SYNOD_MUTANT"
 
-const mutantSelectorSource = `package %s
+const selectedMutantVarTemplate = `package %s
 
 import ("os"; "strconv")
 
@@ -31,7 +31,7 @@ func buildWithMutants(program string, mutants []mutant, of string, verb ...strin
 	files := map[string]string{}
 	for i, m := range mutants {
 		dir := filepath.Dir(m.file)
-		files[filepath.Join(dir, "mutant.go")] = fmt.Sprintf(mutantSelectorSource,
+		files[filepath.Join(dir, "mutant.go")] = fmt.Sprintf(selectedMutantVarTemplate,
 			filepath.Base(dir))
 		if files[m.file] == "" {
 			original, err := os.ReadFile(m.file)
@@ -86,15 +86,15 @@ func (m *mutant) mutatedFunction(suffix string) (header, call, broken string, er
 			!strings.HasSuffix(string(original), source(f.End(), file.FileEnd)) {
 			break // the copy would hold only a part of the mutation
 		}
-		return source(f.Pos(), f.Body.Lbrace+1), mutatedCopyCallSource(f, suffix),
+		return source(f.Pos(), f.Body.Lbrace+1), forwardingCallSource(f, suffix),
 			source(f.Pos(), f.Name.End()) + suffix + source(f.Name.End(), f.End()), nil
 	}
 	return "", "", "", fmt.Errorf("the mutant must change exactly one function body in %s", m.file)
 }
 
-// mutatedCopyCallSource returns statements that call the mutated copy of f with f's arguments, and
+// forwardingCallSource returns statements that call the mutated copy of f with f's arguments, and
 // then return.
-func mutatedCopyCallSource(f *ast.FuncDecl, suffix string) string {
+func forwardingCallSource(f *ast.FuncDecl, suffix string) string {
 	var args []string
 	for _, field := range f.Type.Params.List {
 		for _, name := range field.Names {

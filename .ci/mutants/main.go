@@ -34,7 +34,7 @@ import (
 )
 
 //go:embed table.txt
-var mutantTable string
+var mutantTableText string
 
 // mutant is one entry of the table.
 type mutant struct {
@@ -66,20 +66,20 @@ func runMutationTests(only string, check, simulators bool) error {
 	if err != nil {
 		return err
 	}
-	all, err := parseMutantTable("table.txt", mutantTable)
+	all, err := parseMutantTable("table.txt", mutantTableText)
 	if err != nil {
 		return err
 	}
-	ofNodes, err := parseMutantTable("nodes.txt", nodeMutantTable)
+	ofNodes, err := parseMutantTable("nodes.txt", nodeSimMutantTableText)
 	if err != nil {
 		return err
 	}
 	all = append(all, ofNodes...)
 	if simulators {
-		return errors.Join(simulateCoreMutants(all, wanted), simulateNodeMutants(all, wanted))
+		return errors.Join(simulateCoreMutants(all, wanted), fuzzMutantsInNodeSim(all, wanted))
 	}
 	if check {
-		faults := []error{checkPinnedSeeds(os.DirFS("."), all)}
+		faults := []error{checkFixedSeedsHaveMutants(os.DirFS("."), all)}
 		for _, m := range all {
 			_, err := m.mutatedSource()
 			faults = append(faults, err)

@@ -15,14 +15,14 @@ import (
 // This file runs the mutants that the whole-node simulation must kill.
 
 //go:embed nodes.txt
-var nodeMutantTable string
+var nodeSimMutantTableText string
 
 // nodeSimPackage is the package whose tests run the whole-node simulation.
 const nodeSimPackage = "native/internal/storesim"
 
-// minKillingSeeds is how many of the fixed seeds must find a mutant. One find may be luck, which
-// the next change to the node would take away.
-const minKillingSeeds = 3
+// minSeedsKillingMutant is how many of the fixed seeds must find a mutant. One find may be luck,
+// which the next change to the node would take away.
+const minSeedsKillingMutant = 3
 
 var (
 	passedScriptPattern = regexp.MustCompile(`--- PASS: (TestRegressionScriptsPass/\S+)`)
@@ -35,13 +35,13 @@ func runRegressionScripts(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return m.regressionScript == "" || !wanted.MatchString(m.name)
 	})
-	return killInNodeSimulation(all, checkKilledByScript, func(m mutant) []string {
+	return runMutantsInNodeSim(all, checkRegressionScriptFailed, func(m mutant) []string {
 		return []string{"-test.v",
 			"-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$"}
 	})
 }
 
-func checkKilledByScript(out string) (found string, err error) {
+func checkRegressionScriptFailed(out string) (found string, err error) {
 	check := failedCheckPattern.FindString(out)
 	if name := passedScriptPattern.FindStringSubmatch(out); name != nil {
 		return "", fmt.Errorf("%s passes", name[1])
@@ -52,29 +52,30 @@ func checkKilledByScript(out string) (found string, err error) {
 	return check, nil
 }
 
-// simulateNodeMutants requires the random runs to find the mutants that are marked as
+// fuzzMutantsInNodeSim requires the random runs to find the mutants that are marked as
 // simResultNodeSimKills.
-func simulateNodeMutants(all []mutant, wanted *regexp.Regexp) error {
+func fuzzMutantsInNodeSim(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return m.expectedSimResult != simResultNodeSimKills || !wanted.MatchString(m.name)
 	})
-	return killInNodeSimulation(all, checkKilledBySeeds, func(mutant) []string {
+	return runMutantsInNodeSim(all, checkEnoughSeedsKill, func(mutant) []string {
 		return []string{"-test.run=^TestSeedsWithMembershipChangesPass$"}
 	})
 }
 
-func checkKilledBySeeds(out string) (found string, err error) {
+func checkEnoughSeedsKill(out string) (found string, err error) {
 	finds := failedSeedPattern.FindAllString(out, -1)
-	if len(finds) < minKillingSeeds {
-		return "", fmt.Errorf("%d seeds find it, want at least %d", len(finds), minKillingSeeds)
+	if len(finds) < minSeedsKillingMutant {
+		return "", fmt.Errorf("%d seeds find it, want at least %d",
+			len(finds), minSeedsKillingMutant)
 	}
 	return fmt.Sprintf("%s, and %d more seeds", finds[0], len(finds)-1), nil
 }
 
-// killInNodeSimulation runs the tests of storesim with the flags of each mutant. They must pass
+// runMutantsInNodeSim runs the tests of storesim with the flags of each mutant. They must pass
 // without the mutant. Their output with the mutant goes to check, which returns an error if it has
 // survived.
-func killInNodeSimulation(all []mutant, check func(out string) (string, error),
+func runMutantsInNodeSim(all []mutant, check func(out string) (string, error),
 	flags func(mutant) []string) error {
 	if len(all) == 0 {
 		return nil

@@ -23,8 +23,9 @@ import (
 // timestampSeedPattern matches the seeds that `synod fuzz` derives from the time of day.
 var timestampSeedPattern = regexp.MustCompile(`(^"|^|seed[ =])(1[7-9]|2\d)\d{14}\b`)
 
-// checkPinnedSeeds returns an error for each pinned seed in the Go tests that has no mutant.
-func checkPinnedSeeds(root fs.FS, all []mutant) error {
+// checkFixedSeedsHaveMutants returns an error for each pinned seed in the Go tests that has no
+// mutant.
+func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 	var faults []error
 	err := fs.WalkDir(root, ".", func(name string, d fs.DirEntry, err error) error {
 		if err == nil && d.IsDir() && (d.Name() == "node_modules" || d.Name() == ".git") {
@@ -47,7 +48,7 @@ func checkPinnedSeeds(root fs.FS, all []mutant) error {
 				return m.killingPackage == path.Dir(name) && m.testPattern == f.Name.Name &&
 					m.whyEquivalent == ""
 			})
-			if seeds := pinnedSeeds(decl); len(seeds) > 1 || len(seeds) == 1 && !tied {
+			if seeds := findFixedSeedLiterals(decl); len(seeds) > 1 || len(seeds) == 1 && !tied {
 				faults = append(faults, fmt.Errorf("%s pins the seeds %v; store a scenario or a "+
 					"script instead, or give each seed a test that a mutant's `tests:` line names",
 					name, seeds))
@@ -58,10 +59,10 @@ func checkPinnedSeeds(root fs.FS, all []mutant) error {
 	return errors.Join(append(faults, err)...)
 }
 
-// pinnedSeeds returns the literals in a declaration that look like pinned seeds: those that match
-// timestampSeedPattern, and numbers above 1 that are passed to a simulator or listed in a loop over
-// seeds.
-func pinnedSeeds(decl ast.Decl) (seeds []string) {
+// findFixedSeedLiterals returns the literals in a declaration that look like pinned seeds: those
+// that match timestampSeedPattern, and numbers above 1 that are passed to a simulator or listed in
+// a loop over seeds.
+func findFixedSeedLiterals(decl ast.Decl) (seeds []string) {
 	addNumber := func(e ast.Expr) {
 		if pair, ok := e.(*ast.KeyValueExpr); ok {
 			e = pair.Value

@@ -20,7 +20,7 @@ func TestHardCodedSeedIsAllowedOnlyInATestThatMustKillAMutant(t *testing.T) {
 		`func TestFree() { for _, seed := range []int{149} {} }`:     false,
 		`var pins = map[string]uint64{"a bug": 1798293418000676}`:    false,
 	} {
-		err := checkPinnedSeeds(
+		err := checkFixedSeedsHaveMutants(
 			fstest.MapFS{"a/a_test.go": {Data: []byte("package a\n" + source)}}, all)
 		assert.Equal(t, allowed, err == nil, "%s: %v", source, err)
 	}

@@ -133,8 +133,8 @@ func (m *mutant) survivesTests(b *testBinaryBuilder, slowTests string) (lives bo
 	return by == "", nil
 }
 
-// failedDamageCasePattern matches the report of a damage case that has failed.
-var failedDamageCasePattern = regexp.MustCompile(`-case (\S+: [^:]+)`)
+// failedDiskDamageTestPattern matches the report of a damage case that has failed.
+var failedDiskDamageTestPattern = regexp.MustCompile(`-case (\S+: [^:]+)`)
 
 // firstFailingTest runs the tests, and returns the name of one that fails, or "" if all pass.
 func (m *mutant) firstFailingTest(tests testBinary, slowTests string) (string, error) {
@@ -152,7 +152,7 @@ func (m *mutant) firstFailingTest(tests testBinary, slowTests string) (string, e
 	cmd := tests.command("-test.run=TestAllDamage", "-cases", m.killingDamageCases)
 	cmd.Env = append(cmd.Env, "SYNOD_SOAK=1")
 	out, err := cmd.CombinedOutput()
-	if name := failedDamageCasePattern.FindSubmatch(out); name != nil {
+	if name := failedDiskDamageTestPattern.FindSubmatch(out); name != nil {
 		return string(name[1]), nil
 	}
 	// Any other failure, such as a pattern that matches no case, does not count as a kill.

@@ -22,14 +22,14 @@ func generateGo(m *model) ([]byte, error) {
 	g.printf("}\n\ntype state struct {")
 	for _, f := range m.symbols {
 		if f.kind == "state" {
-			g.printf("%s %s", f.name, goStateType(f))
+			g.printf("%s %s", f.name, goTypeOfStateVariable(f))
 		}
 	}
 	g.printf("}")
 	for _, f := range m.symbols {
 		if f.definition != nil {
-			g.printf("\nfunc (m *model) %s(%s) bool {\nreturn %s\n}", f.name, goParams(f.params),
-				goExpr(f.definition))
+			g.printf("\nfunc (m *model) %s(%s) bool {\nreturn %s\n}",
+				f.name, formatGoParams(f.params), formatGoExpr(f.definition))
 		}
 	}
 	for i, a := range m.actions {
@@ -41,28 +41,28 @@ func generateGo(m *model) ([]byte, error) {
 // writeActionMethod writes a method that performs a, or returns the first requirement that does not
 // hold.
 func (g *goGenerator) writeActionMethod(index int, a *modelAction) {
-	g.printf("\nfunc (m *model) %s(%s) error {", a.name, goParams(a.params))
+	g.printf("\nfunc (m *model) %s(%s) error {", a.name, formatGoParams(a.params))
 	args := mapSlice(a.params, func(v variable) string { return v.name })
 	for _, c := range a.requirements {
-		g.printf("if !%s {\nreturn &rejection{%q, %q,\n%q,\n[]any{%s}}\n}", goExpr(c.formula),
+		g.printf("if !%s {\nreturn &rejection{%q, %q,\n%q,\n[]any{%s}}\n}", formatGoExpr(c.formula),
 			a.name, strings.Join(args, " "), c.name, strings.Join(args, ", "))
 	}
 	for _, x := range a.assignments {
 		if x.target.symbol.kind == "state" {
-			g.printf("%s", goAssignment(x))
+			g.printf("%s", formatGoAssignment(x))
 		}
 	}
 	g.printf("m.steps[%d]++\nreturn nil\n}", index)
 }
 
-func goAssignment(a assignment) string {
-	name, value := a.target.symbol.name, goExpr(a.value)
+func formatGoAssignment(a assignment) string {
+	name, value := a.target.symbol.name, formatGoExpr(a.value)
 	text := fmt.Sprintf("m.%s = %s", name, value)
-	if args := mapSlice(a.target.args, goExpr); len(args) > 0 {
+	if args := mapSlice(a.target.args, formatGoExpr); len(args) > 0 {
 		text = fmt.Sprintf("m.%s.set(%s, %s)", name, strings.Join(args, ", "), value)
 	}
 	if a.condition != nil {
-		text = fmt.Sprintf("if %s {\n%s\n}", goExpr(a.condition), text)
+		text = fmt.Sprintf("if %s {\n%s\n}", formatGoExpr(a.condition), text)
 	}
 	for _, v := range a.boundVars {
 		text = fmt.Sprintf("for _, %s := range m.every%s {\n%s\n}", v.name, v.sort, text)
@@ -70,24 +70,25 @@ func goAssignment(a assignment) string {
 	return text
 }
 
-// goType returns the Go type of a sort. For example, Ballot becomes ballot.
-func goType(sort string) string { return strings.ToLower(sort) }
+// goTypeOfSort returns the Go type of a sort. For example, Ballot becomes ballot.
+func goTypeOfSort(sort string) string { return strings.ToLower(sort) }
 
-func goStateType(f *symbol) string {
+func goTypeOfStateVariable(f *symbol) string {
 	if len(f.params) == 0 {
-		return goType(f.resultSort)
+		return goTypeOfSort(f.resultSort)
 	}
-	keys := mapSlice(f.params, func(v variable) string { return goType(v.sort) })
-	return fmt.Sprintf("table%d[%s, %s]", len(keys), strings.Join(keys, ", "), goType(f.resultSort))
+	keys := mapSlice(f.params, func(v variable) string { return goTypeOfSort(v.sort) })
+	return fmt.Sprintf("table%d[%s, %s]",
+		len(keys), strings.Join(keys, ", "), goTypeOfSort(f.resultSort))
 }
 
-func goParams(all []variable) string {
-	params := mapSlice(all, func(v variable) string { return v.name + " " + goType(v.sort) })
+func formatGoParams(all []variable) string {
+	params := mapSlice(all, func(v variable) string { return v.name + " " + goTypeOfSort(v.sort) })
 	return strings.Join(params, ", ")
 }
 
-func goExpr(e *expr) string {
-	args := mapSlice(e.args, goExpr)
+func formatGoExpr(e *expr) string {
+	args := mapSlice(e.args, formatGoExpr)
 	switch e.op {
 	case "variable":
 		return e.varName
@@ -96,12 +97,12 @@ func goExpr(e *expr) string {
 	case "true", "false":
 		return e.op
 	case "call":
-		return goCall(e.symbol, args)
+		return formatGoCall(e.symbol, args)
 	case "forall", "exists":
 		text := args[0]
 		for _, v := range e.boundVars {
 			text = fmt.Sprintf("%s(m.every%s, func(%s %s) bool {\nreturn %s\n})", e.op, v.sort,
-				v.name, goType(v.sort), text)
+				v.name, goTypeOfSort(v.sort), text)
 		}
 		return text
 	case "not":
@@ -116,7 +117,7 @@ func goExpr(e *expr) string {
 	return "(" + args[0] + " " + e.op + " " + args[1] + ")"
 }
 
-func goCall(f *symbol, args []string) string {
+func formatGoCall(f *symbol, args []string) string {
 	switch {
 	case len(args) == 0 && f.definition == nil:
 		return "m." + f.name

@@ -37,13 +37,13 @@ var (
 
 func main() {
 	flag.Parse()
-	if err := proveOrGenerate(); err != nil {
+	if err := proveModelOrGenerateGo(); err != nil {
 		fmt.Fprintln(os.Stderr, "prove:", err)
 		os.Exit(1)
 	}
 }
 
-func proveOrGenerate() error {
+func proveModelOrGenerateGo() error {
 	text, err := os.ReadFile(modelFile)
 	if err != nil {
 		return err

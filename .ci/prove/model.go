@@ -4,7 +4,7 @@ import "slices"
 
 // A model is a parsed and type-checked model file.
 type model struct {
-	sorts       []modelSort
+	sorts       []smtSort
 	symbols     []*symbol // in the order of their declarations
 	assumptions []namedFormula
 	invariants  []namedFormula // including the theorems
@@ -18,7 +18,7 @@ const (
 	timeSort = "Time"
 )
 
-type modelSort struct {
+type smtSort struct {
 	name    string
 	ordered bool
 }

@@ -80,8 +80,8 @@ func (p *parser) expect(word string) {
 	}
 }
 
-// parseUnusedName reads a name that is not in use, so that no name can hide another.
-func (p *parser) parseUnusedName() string {
+// parseUndeclaredName reads a name that is not in use, so that no name can hide another.
+func (p *parser) parseUndeclaredName() string {
 	name := p.nextToken()
 	if !identifierPattern.MatchString(name) {
 		p.fail("expected a name, but found %q", name)
@@ -104,11 +104,11 @@ func (p *parser) findSymbol(name string) *symbol {
 }
 
 func (p *parser) isSort(name string) bool {
-	return p.isOrderedSort(name) || slices.Contains(p.sorts, modelSort{name, false})
+	return p.isOrderedSort(name) || slices.Contains(p.sorts, smtSort{name, false})
 }
 
 func (p *parser) isOrderedSort(name string) bool {
-	return name == timeSort || slices.Contains(p.sorts, modelSort{name, true})
+	return name == timeSort || slices.Contains(p.sorts, smtSort{name, true})
 }
 
 func (p *parser) parseDeclaration() {
@@ -116,11 +116,11 @@ func (p *parser) parseDeclaration() {
 	switch keyword := p.nextToken(); keyword {
 	case "ordered":
 		p.expect("sort")
-		p.sorts = append(p.sorts, modelSort{p.parseUnusedName(), true})
+		p.sorts = append(p.sorts, smtSort{p.parseUndeclaredName(), true})
 	case "sort":
-		p.sorts = append(p.sorts, modelSort{p.parseUnusedName(), false})
+		p.sorts = append(p.sorts, smtSort{p.parseUndeclaredName(), false})
 	case "given", "state", "ghost", "define":
-		s := &symbol{kind: keyword, name: p.parseUnusedName(), params: p.parseParameters(),
+		s := &symbol{kind: keyword, name: p.parseUndeclaredName(), params: p.parseParameters(),
 			resultSort: boolSort}
 		if keyword == "define" {
 			p.expect("=")
@@ -151,7 +151,7 @@ func (p *parser) parseDeclaration() {
 }
 
 func (p *parser) parseNamedFormula() namedFormula {
-	name := p.parseUnusedName()
+	name := p.parseUndeclaredName()
 	p.expect(":")
 	c := namedFormula{name: name, formula: p.parseExprOfSort(boolSort)}
 	for more := p.acceptToken("using"); more; more = p.acceptToken(",") {
@@ -181,7 +181,7 @@ func (p *parser) parseParameters() (all []variable) {
 func (p *parser) parseVariables(closing string) []variable {
 	first := len(p.scope)
 	for untyped := first; ; p.expect(",") {
-		p.scope = append(p.scope, variable{name: p.parseUnusedName()})
+		p.scope = append(p.scope, variable{name: p.parseUndeclaredName()})
 		if p.peek() == "," {
 			continue
 		}
@@ -200,7 +200,7 @@ func (p *parser) parseVariables(closing string) []variable {
 
 // parseActionHeader reads an action or a lemma up to the end of its requirements.
 func (p *parser) parseActionHeader() *modelAction {
-	a := &modelAction{name: p.parseUnusedName(), params: p.parseParameters()}
+	a := &modelAction{name: p.parseUndeclaredName(), params: p.parseParameters()}
 	p.expect("{")
 	for p.acceptToken("require") {
 		start := p.prevTokenEnd

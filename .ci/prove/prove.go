@@ -70,7 +70,7 @@ func (a *modelAction) assignsSymbol(f *symbol) bool {
 
 // inductionStepScript describes one step of an action from any state that satisfies the invariants.
 // A lemma gets only its own requirements.
-func inductionStepScript(m *model, a *modelAction, size sortCardinality) *smtScript {
+func inductionStepScript(m *model, a *modelAction, size smtDomainSize) *smtScript {
 	s := newSMTScript(m, size)
 	if a.lemmaConclusion == nil {
 		s.assume(m.assumptions)

@@ -49,7 +49,7 @@ invariant exclusive: forall a, b Node: holds(a) and holds(b) implies a == b
 action take(n Node) { require free holds(n) := true }
 `
 
-func TestProofFailsExactlyWhereTheModelIsWrong(t *testing.T) {
+func TestProverNamesTheObligationThatAFlawedModelFails(t *testing.T) {
 	if _, err := exec.LookPath("z3"); err != nil {
 		testenv.Missing(t, "z3 is not installed")
 	}

@@ -13,17 +13,17 @@ type smtScript struct {
 	symbolVersions map[*symbol]int
 }
 
-// A sortCardinality says how many elements each sort of the model has.
-type sortCardinality int
+// A smtDomainSize says how many elements each sort of the model has.
+type smtDomainSize int
 
 const (
-	unboundedSorts sortCardinality = iota
+	unboundedSorts smtDomainSize = iota
 	// fourElementSorts helps z3 to find an example, but would make a proof worthless.
 	fourElementSorts
 )
 
 // newSMTScript declares the sorts and symbols of a model.
-func newSMTScript(m *model, size sortCardinality) *smtScript {
+func newSMTScript(m *model, size smtDomainSize) *smtScript {
 	s := &smtScript{model: m, symbolVersions: map[*symbol]int{}}
 	s.printf("(define-sort Time () Real)")
 	for _, t := range m.sorts {
@@ -59,7 +59,7 @@ const (
 `
 )
 
-func (s *smtScript) declareSort(t modelSort, size sortCardinality) {
+func (s *smtScript) declareSort(t smtSort, size smtDomainSize) {
 	template := unorderedSortTemplate
 	if size == fourElementSorts {
 		template = finiteSortTemplate

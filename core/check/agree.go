@@ -7,7 +7,7 @@ import "github.com/synodlab/synod/core/trace"
 //
 // Each log slot is one instance, and a protocol without slots has only one. For a configuration,
 // the instance is its view number (K-14). A single node that learns two different values also
-// violates the property, because it acted on both (E-41). checkAgreementByPosition handles
+// violates the property, because it acted on both (E-41). checkSlotlessAgreement handles
 // executions without a slot.
 func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 	if !j.markApplicable(propAgreement) {
@@ -33,10 +33,10 @@ func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 		", ", r.Node, " has ", r.Value, formatLabeledNumber(word, number))
 }
 
-// checkAgreementByPosition checks "agree" for executions without slots: all servers execute the
+// checkSlotlessAgreement checks "agree" for executions without slots: all servers execute the
 // same k-th command. This includes protocols that execute only a single stored command (E-23,
 // E-25). The argument straight is true if state is consistent with all executions so far.
-func (j *Judge) checkAgreementByPosition(
+func (j *Judge) checkSlotlessAgreement(
 	i int, r *trace.Record, straight bool, state trace.History,
 ) {
 	if !j.markApplicable(propAgreement) || straight {

@@ -16,7 +16,7 @@ type txnOutcome struct {
 func (s *txnOutcomeTable) reset() { *s = txnOutcomeTable{byTxn: s.byTxn[:0]} }
 
 func (s *txnOutcomeTable) copyFrom(o *txnOutcomeTable) {
-	s.byTxn, s.nonEmpty = copyInto(s.byTxn, o.byTxn), o.nonEmpty
+	s.byTxn, s.nonEmpty = cloneSliceInto(s.byTxn, o.byTxn), o.nonEmpty
 }
 
 // checkAtomicCommit checks the property "atomic": no site commits a transaction that any site
@@ -29,7 +29,7 @@ func (j *Judge) checkAtomicCommit(i int, r *trace.Record, commit bool) {
 	if commit {
 		mine, theirs, did, does = 1, 0, " aborted ", " commits "
 	}
-	o := growToElement(&j.txnOutcomes.byTxn, int(r.Value))
+	o := growToIndex(&j.txnOutcomes.byTxn, int(r.Value))
 	if o.firstEvents[mine] == 0 {
 		o.firstEvents[mine], o.firstNodes[mine] = int32(i)+1, r.Node
 	}

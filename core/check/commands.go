@@ -32,9 +32,9 @@ func (s *commandTable) get(v trace.Value) *issuedCommand {
 	return &s.list[s.byValue[v]-1]
 }
 
-// issue records that node r.Node issues the command r.Value. floor is the length of the longest
-// sequence of executed commands that any reply has shown to a client so far.
-func (s *commandTable) issue(i int, r *trace.Record, floor int) {
+// recordIssued records that node r.Node issues the command r.Value. floor is the length of the
+// longest sequence of executed commands that any reply has shown to a client so far.
+func (s *commandTable) recordIssued(i int, r *trace.Record, floor int) {
 	if r.Value == 0 {
 		return
 	}
@@ -44,7 +44,7 @@ func (s *commandTable) issue(i int, r *trace.Record, floor int) {
 	}
 	s.list = append(s.list, issuedCommand{value: r.Value, issuers: SetOf(r.Node),
 		issueEvent: int32(i), issuedAt: r.At, minHistoryLen: int32(floor)})
-	*growToElement(&s.byValue, int(r.Value)) = int32(len(s.list))
+	*growToIndex(&s.byValue, int(r.Value)) = int32(len(s.list))
 }
 
 // noteChosen records the time at which v was first chosen or learned.
@@ -57,11 +57,11 @@ func (s *commandTable) noteChosen(v trace.Value, at int64) {
 func (s *commandTable) reset() { s.list, s.byValue = s.list[:0], s.byValue[:0] }
 
 func (s *commandTable) copyFrom(o *commandTable) {
-	s.list, s.byValue = copyInto(s.list, o.list), copyInto(s.byValue, o.byValue)
+	s.list, s.byValue = cloneSliceInto(s.list, o.list), cloneSliceInto(s.byValue, o.byValue)
 }
 
-// noteFirstReply records the time at which a client first receives a reply to c.
-func (j *Judge) noteFirstReply(i int, r *trace.Record, c *issuedCommand) {
+// recordFirstReplyToCommand records the time at which a client first receives a reply to c.
+func (j *Judge) recordFirstReplyToCommand(i int, r *trace.Record, c *issuedCommand) {
 	if c != nil && !c.answered {
 		c.answered, c.replyEvent, c.replyAt = true, int32(i), r.At
 	}

@@ -9,31 +9,31 @@ import "github.com/synodlab/synod/core/trace"
 // not checked. See scenarios M-20, M-34, M-44, M-51, K-05 and K-40.
 func (j *Judge) checkReplyDurable(i int, r *trace.Record, state trace.History) {
 	if j.repliedHistory.len() == 0 || !j.markApplicable(propReplyDurable) ||
-		j.eitherIsPrefix(j.repliedHistory.fullSequence(), state) {
+		j.arePrefixConsistent(j.repliedHistory.fullSequence(), state) {
 		return
 	}
-	j.reportLostReplyState(i, r.Node, state)
+	j.reportReplyNotDurable(i, r.Node, state)
 }
 
-// checkReplyDurableAtEnd checks "reply-durable" at the end of the run. It checks the state of every
-// server that is up, even one that has executed nothing since the client's reply. A server that is
-// down has an empty state.
-func (j *Judge) checkReplyDurableAtEnd() {
+// checkReplyDurableAtRunEnd checks "reply-durable" at the end of the run. It checks the state of
+// every server that is up, even one that has executed nothing since the client's reply. A server
+// that is down has an empty state.
+func (j *Judge) checkReplyDurableAtRunEnd() {
 	if j.repliedHistory.len() == 0 {
 		return
 	}
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
 		if j.markApplicable(propReplyDurable) &&
-			!j.eitherIsPrefix(j.repliedHistory.fullSequence(), s.history) {
-			j.reportLostReplyState(int(s.lastHistoryChangeEvent), n, s.history)
+			!j.arePrefixConsistent(j.repliedHistory.fullSequence(), s.history) {
+			j.reportReplyNotDurable(int(s.lastHistoryChangeEvent), n, s.history)
 		}
 	}
 }
 
-// reportLostReplyState reports that the state of node n contradicts a state that a client was
+// reportReplyNotDurable reports that the state of node n contradicts a state that a client was
 // shown.
-func (j *Judge) reportLostReplyState(event int, n trace.Node, state trace.History) {
+func (j *Judge) reportReplyNotDurable(event int, n trace.Node, state trace.History) {
 	answer, client := j.repliedHistory.findDivergence(&j.traceLog.Histories, state)
 	j.addViolation(propReplyDurable, event, answer, client, " was shown ",
 		j.repliedHistory.fullSequence(),

@@ -2,8 +2,8 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// executionTable keeps, for each command, the servers that ever executed it.
-type executionTable struct {
+// executedCommandTable keeps, for each command, the servers that ever executed it.
+type executedCommandTable struct {
 	byCommand []executedCommand // by command
 	nonEmpty  bool
 }
@@ -13,10 +13,10 @@ type executedCommand struct {
 	firstEvent int32 // the first execution
 }
 
-func (s *executionTable) reset() { *s = executionTable{byCommand: s.byCommand[:0]} }
+func (s *executedCommandTable) reset() { *s = executedCommandTable{byCommand: s.byCommand[:0]} }
 
-func (s *executionTable) copyFrom(o *executionTable) {
-	s.byCommand, s.nonEmpty = copyInto(s.byCommand, o.byCommand), o.nonEmpty
+func (s *executedCommandTable) copyFrom(o *executedCommandTable) {
+	s.byCommand, s.nonEmpty = cloneSliceInto(s.byCommand, o.byCommand), o.nonEmpty
 }
 
 // noteExecution records that node r.Node has executed the command r.Value.
@@ -25,17 +25,17 @@ func (j *Judge) noteExecution(i int, r *trace.Record) {
 		return
 	}
 	j.executions.nonEmpty = true
-	c := growToElement(&j.executions.byCommand, int(r.Value))
+	c := growToIndex(&j.executions.byCommand, int(r.Value))
 	if c.servers == 0 {
 		c.firstEvent = int32(i)
 	}
 	c.servers = c.servers.With(r.Node)
 }
 
-// checkAllExecute checks the property "all-execute": by now, every server that is up has executed
-// every command that any server has executed (scenarios E-34, M-08). An execution before a crash
-// counts, and so does a command in the state that a server started from.
-func (j *Judge) checkAllExecute() Result {
+// checkAllServersExecutedAll checks the property "all-execute": by now, every server that is up has
+// executed every command that any server has executed (scenarios E-34, M-08). An execution before a
+// crash counts, and so does a command in the state that a server started from.
+func (j *Judge) checkAllServersExecutedAll() Result {
 	r := Result{Name: propertyNames[propAllExecute], Event: -1, Other: -1}
 	if !j.executions.nonEmpty {
 		return r
@@ -53,8 +53,8 @@ func (j *Judge) checkAllExecute() Result {
 				continue
 			}
 			r.Status, r.Event = Breaks, int(c.firstEvent)
-			r.Detail = j.formatDetail(c.servers.lowestNode(), " executed ", trace.Value(v), ", ", n,
-				" did not")
+			r.Detail = j.formatResultDetail(c.servers.lowestNode(), " executed ", trace.Value(v),
+				", ", n, " did not")
 			return r
 		}
 	}

@@ -64,7 +64,7 @@ func (t *hashTable) reset() {
 }
 
 func (t *hashTable) copyFrom(o *hashTable) {
-	t.buckets, t.numUsed = copyInto(t.buckets, o.buckets), o.numUsed
+	t.buckets, t.numUsed = cloneSliceInto(t.buckets, o.buckets), o.numUsed
 }
 
 // hashPair hashes a pair of numbers with the finalizer of SplitMix64. Slots and ballots are
@@ -76,12 +76,12 @@ func hashPair(a, b int64) uint64 {
 	return h ^ h>>31
 }
 
-// copyInto returns a copy of src in the memory of dst.
-func copyInto[T any](dst, src []T) []T { return append(dst[:0], src...) }
+// cloneSliceInto returns a copy of src in the memory of dst.
+func cloneSliceInto[T any](dst, src []T) []T { return append(dst[:0], src...) }
 
-// growToElement returns a pointer to element i of *s, growing the slice if necessary. The pointer
+// growToIndex returns a pointer to element i of *s, growing the slice if necessary. The pointer
 // is valid until the slice grows again.
-func growToElement[T any](s *[]T, i int) *T {
+func growToIndex[T any](s *[]T, i int) *T {
 	for len(*s) <= i {
 		var zero T
 		*s = append(*s, zero)

@@ -42,9 +42,9 @@ func TestNodeSetAddsRemovesAndCountsNodes(t *testing.T) {
 	require.Equal(t, trace.NoNode, Set(0).lowestNode())
 }
 
-func TestLongestHistoryAcceptsExtensionsAndRefusesDivergence(t *testing.T) {
+func TestLongestExecutionHistoryCanGrowButNotDiverge(t *testing.T) {
 	var log trace.Histories
-	var s longestHistory
+	var s longestCommandSequence
 	a := log.Then(0, 1)
 	ab := log.Then(a, 2)
 	abc := log.Then(ab, 3)

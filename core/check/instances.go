@@ -45,7 +45,7 @@ func (s *instanceTable) reset() {
 }
 
 func (s *instanceTable) copyFrom(o *instanceTable) {
-	s.list = copyInto(s.list, o.list)
+	s.list = cloneSliceInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }
 
@@ -82,6 +82,6 @@ func (s *intPairMap) reset() {
 }
 
 func (s *intPairMap) copyFrom(o *intPairMap) {
-	s.list = copyInto(s.list, o.list)
+	s.list = cloneSliceInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }

@@ -43,27 +43,27 @@ type Judge struct {
 	violations            []Violation
 	numReportedViolations int // number of violations that Violations has returned
 
-	servers            [trace.MaxNodes]serverState
+	servers            [trace.MaxNodes]serverExecutionState
 	promisedBallots    [trace.MaxNodes]promisedBallot
 	commands           commandTable
 	instances          instanceTable
 	votes              voteTable
 	proposals          proposalTable
-	executedHistory    longestHistory // the longest sequence that the servers have executed
-	orderDiverged      bool           // executions diverged while "order" was being checked
-	executionsDiverged bool           // executions diverged at any time
-	repliedHistory     longestHistory // states that clients were shown
-	sawStaleRead       bool           // checkReadValue has found a violation
+	executedHistory    longestCommandSequence // the longest sequence that the servers have executed
+	orderDiverged      bool                   // executions diverged while "order" was being checked
+	executionsDiverged bool                   // executions diverged at any time
+	repliedHistory     longestCommandSequence // states that clients were shown
+	sawStaleRead       bool                   // checkReadValue has found a violation
 	replies            replyLog
 	learnedValues      intPairMap
 	slotPromises       intPairMap // per-slot promises, by slot and acceptor
 	lockHolders        lockHolders
 	leaders            leaderTracker
 	txnOutcomes        txnOutcomeTable
-	rounds             roundTracker
-	waitingNodes       waitTracker
-	executions         executionTable
-	progress           progressTracker
+	rounds             proposerRoundTracker
+	waitingNodes       blockedNodeTracker
+	executions         executedCommandTable
+	progress           livenessTracker
 }
 
 // propertyVerdict is the current result for one property.
@@ -104,10 +104,11 @@ func (j *Judge) Reset(c Config) {
 	}
 	j.now, j.lastEvent, j.clusterIdle = 0, -1, false
 	j.verdicts = [numProperties]propertyVerdict{}
-	j.servers, j.promisedBallots = [trace.MaxNodes]serverState{}, [trace.MaxNodes]promisedBallot{}
+	j.servers, j.promisedBallots = [trace.MaxNodes]serverExecutionState{},
+		[trace.MaxNodes]promisedBallot{}
 	j.violations, j.numReportedViolations = j.violations[:0], 0
 	j.orderDiverged, j.executionsDiverged = false, false
-	j.lockHolders, j.leaders.current, j.progress = lockHolders{}, 0, progressTracker{}
+	j.lockHolders, j.leaders.current, j.progress = lockHolders{}, 0, livenessTracker{}
 	j.sawStaleRead = false
 	j.resetTables()
 }
@@ -135,7 +136,7 @@ func (j *Judge) CopyFrom(o *Judge) {
 	j.cfg, j.traceLog, j.enabledProperties = o.cfg, o.traceLog, o.enabledProperties
 	j.now, j.lastEvent, j.clusterIdle = o.now, o.lastEvent, o.clusterIdle
 	j.verdicts, j.servers, j.promisedBallots = o.verdicts, o.servers, o.promisedBallots
-	j.violations = copyInto(j.violations, o.violations)
+	j.violations = cloneSliceInto(j.violations, o.violations)
 	j.numReportedViolations = o.numReportedViolations
 	j.orderDiverged, j.executionsDiverged = o.orderDiverged, o.executionsDiverged
 	j.sawStaleRead = o.sawStaleRead
@@ -192,7 +193,7 @@ func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
 	case trace.Configure:
 		j.onConfigure(i, r)
 	case trace.Note:
-		j.onNoteEvent(i, r)
+		j.onTraceAnnotation(i, r)
 	case trace.StepDown, trace.Crash, trace.Restart, trace.Lose:
 		j.onFaultOrStepDown(r)
 	}
@@ -223,8 +224,8 @@ func (j *Judge) onAccept(i int, r *trace.Record) (chosen bool) {
 	if vote == nil {
 		return false
 	}
-	j.checkChosenOnce(i, vote)
-	j.checkEarlierProposals(i, vote)
+	j.checkOneValueChosenPerSlot(i, vote)
+	j.checkProposalsOnChosen(i, vote)
 	if fresh {
 		j.noteProgress(i, r)
 		j.commands.noteChosen(r.Value, r.At)
@@ -237,7 +238,7 @@ func (j *Judge) onChosen(i int, r *trace.Record) {
 	j.checkValidity(i, r)
 	j.checkLearnedIsChosen(i, r)
 	j.checkAgreement(i, r, keyedBySlot)
-	j.checkStableValue(i, r)
+	j.checkLearnedValueUnchanged(i, r)
 	j.noteProgress(i, r)
 	j.commands.noteChosen(r.Value, r.At)
 }
@@ -259,14 +260,14 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 	if r.Slot != trace.NoNumber {
 		j.checkAgreement(i, r, keyedBySlot)
 	} else {
-		j.checkAgreementByPosition(i, r, straight, state)
+		j.checkSlotlessAgreement(i, r, straight, state)
 	}
 	j.checkExecutionOrder(i, r, straight, state)
-	j.checkStableHistory(i, r, s, state)
+	j.checkExecutionAppendOnly(i, r, s, state)
 	j.checkAtMostOnce(i, r, s, straight, state)
 	j.checkReplyDurable(i, r, state)
 	// Update the server last, because the checks compare state with its previous state.
-	s.setHistory(i, state)
+	s.setExecutedCommands(i, state)
 	j.noteExecution(i, r)
 	j.noteProgress(i, r)
 }
@@ -275,11 +276,11 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 func (j *Judge) onReply(i int, r *trace.Record) {
 	c := j.commands.get(r.Value)
 	j.checkMutualExclusion(i, r, c)
-	j.noteFirstReply(i, r, c)
+	j.recordFirstReplyToCommand(i, r, c)
 	// A reply that shows no state reveals nothing about the order of commands.
 	if r.State != 0 {
 		straight := j.repliedHistory.extend(&j.traceLog.Histories, r.State, i, r.Node)
-		j.checkReplyPrefixes(i, r, straight)
+		j.checkPrefixConsistency(i, r, straight)
 		j.checkLinearizable(i, r, straight, c)
 	} else {
 		j.checkReadValue(i, r, c)
@@ -293,7 +294,7 @@ func (j *Judge) onFaultOrStepDown(r *trace.Record) {
 	case trace.StepDown:
 		j.leaders.current = j.leaders.current.Without(r.Node)
 	case trace.Lose:
-		j.rounds.countFault()
+		j.rounds.countInterferingFault()
 	case trace.Crash:
 		j.onCrash(r.Node)
 	case trace.Restart:
@@ -306,7 +307,7 @@ func (j *Judge) onFaultOrStepDown(r *trace.Record) {
 // and End may be called again.
 func (j *Judge) End(now int64, quiet bool) {
 	j.now, j.clusterIdle = max(j.now, now), quiet
-	j.checkReplyDurableAtEnd()
+	j.checkReplyDurableAtRunEnd()
 }
 
 // Violations returns the violations found since the previous call, in order. Each property reports
@@ -324,7 +325,7 @@ func (j *Judge) Violations() []Violation {
 // such as a number of rounds, is evaluated with the parameter's smallest value.
 func (j *Judge) Result(name string) Result {
 	p := findProperty(name)
-	if p == numProperties || !j.isEnabled(p) {
+	if p == numProperties || !j.isPropertyEnabled(p) {
 		return Result{Name: name, Event: -1, Other: -1}
 	}
 	switch p {
@@ -337,7 +338,7 @@ func (j *Judge) Result(name string) Result {
 	case propBlocked:
 		return j.Blocked(1)
 	case propAllExecute:
-		return j.checkAllExecute()
+		return j.checkAllServersExecutedAll()
 	}
 	return j.verdicts[p].result(name)
 }
@@ -347,7 +348,7 @@ func (j *Judge) Result(name string) Result {
 // than the scenario.
 func (j *Judge) Results(dst []Result) []Result {
 	for p := range lastSafetyProperty + 1 {
-		if j.isEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
+		if j.isPropertyEnabled(p) && (p != propInvariants || j.verdicts[p].violations > 0) {
 			dst = append(dst, j.verdicts[p].result(propertyNames[p]))
 		}
 	}
@@ -366,13 +367,13 @@ func (v *propertyVerdict) result(name string) Result {
 	return r
 }
 
-// isEnabled reports whether p is checked in this run.
-func (j *Judge) isEnabled(p property) bool { return j.enabledProperties>>p&1 == 1 }
+// isPropertyEnabled reports whether p is checked in this run.
+func (j *Judge) isPropertyEnabled(p property) bool { return j.enabledProperties>>p&1 == 1 }
 
 // markApplicable marks p as applicable to this run, and reports whether p still needs checking.
 // Once a record has violated a property, later records are not checked against it.
 func (j *Judge) markApplicable(p property) bool {
-	if !j.isEnabled(p) {
+	if !j.isPropertyEnabled(p) {
 		return false
 	}
 	j.verdicts[p].applicable = true
@@ -384,7 +385,7 @@ func (j *Judge) markApplicable(p property) bool {
 // the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
 // the trace hash in shared links.
 func (j *Judge) addViolation(p property, event, other int, why ...any) {
-	v, detail := &j.verdicts[p], j.formatDetail(why...)
+	v, detail := &j.verdicts[p], j.formatResultDetail(why...)
 	if v.violations == 0 {
 		v.violatingEvent, v.conflictingEvent, v.detail = int32(event), int32(other), detail
 	}

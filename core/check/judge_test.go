@@ -213,7 +213,7 @@ func requireDeepCopy(t *testing.T, a, b reflect.Value, path string, slices *int)
 	}
 }
 
-func TestCheckerCountsTheFewestRepliesToUndoForConsistency(t *testing.T) {
+func TestRolledBackReplyCountMatchesBruteForce(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := newTrace(t)
 		var states []trace.History
@@ -284,7 +284,7 @@ func TestHistoryChecksAgreeWithBruteForceVersions(t *testing.T) {
 	})
 }
 
-func BenchmarkJudge(b *testing.B) {
+func BenchmarkCheckTrace(b *testing.B) {
 	r := newTrace(&testing.T{}).appendCommands(1000)
 	c := judgeConfig(&r.log)
 	b.ReportAllocs()

@@ -14,7 +14,7 @@ import "github.com/synodlab/synod/core/trace"
 // commands that clients had been shown before the read was issued. The states reveal the order, so
 // no search for a linearization is needed.
 func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issuedCommand) {
-	if !j.shouldCheckReplyHistories() {
+	if !j.needsLinearizabilityCheck() {
 		return
 	}
 	t := &j.traceLog.Histories
@@ -29,7 +29,7 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 		int(j.repliedHistory.addedByEvent[j.repliedHistory.len()-1]) == i {
 		j.checkNoDuplicateEffects(i)
 	}
-	if c == nil || !j.shouldCheckReplyHistories() {
+	if c == nil || !j.needsLinearizabilityCheck() {
 		return
 	}
 	n, place := int(t.Len(r.State)), j.repliedHistory.positionOf(r.Value)
@@ -49,17 +49,17 @@ func (j *Judge) checkNoDuplicateEffects(i int) {
 	for d := j.repliedHistory.len() - 1; d >= 0 && int(j.repliedHistory.addedByEvent[d]) == i; d-- {
 		v, _ := j.traceLog.Histories.Last(j.repliedHistory.prefixes[d])
 		place := j.repliedHistory.positionOf(v)
-		if place != d+1 && !j.isNoOp(v) && j.shouldCheckReplyHistories() {
+		if place != d+1 && !j.isNoOp(v) && j.needsLinearizabilityCheck() {
 			j.addViolation(propLinearizable, i, int(j.repliedHistory.addedByEvent[place-1]), v,
 				" takes effect twice")
 		}
 	}
 }
 
-// shouldCheckReplyHistories reports whether the states in replies still need checking. A violation
+// needsLinearizabilityCheck reports whether the states in replies still need checking. A violation
 // found by checkReadValue does not end that, because the first stale state is part of a link's
 // trace hash.
-func (j *Judge) shouldCheckReplyHistories() bool {
+func (j *Judge) needsLinearizabilityCheck() bool {
 	return j.markApplicable(propLinearizable) ||
 		j.sawStaleRead && j.verdicts[propLinearizable].violations == 1
 }

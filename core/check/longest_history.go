@@ -2,10 +2,10 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// longestHistory holds the longest of a set of sequences that are all prefixes of one another. As
-// long as all sequences of a run are prefixes of it, comparing two of them only takes a comparison
-// of their lengths.
-type longestHistory struct {
+// longestCommandSequence holds the longest of a set of sequences that are all prefixes of one
+// another. As long as all sequences of a run are prefixes of it, comparing two of them only takes a
+// comparison of their lengths.
+type longestCommandSequence struct {
 	prefixes         []trace.History // prefixes[d] is the first d+1 commands
 	addedByEvent     []int32         // the record that added each command
 	addedByNode      []trace.Node    // addedByNode[d] is the node of that record
@@ -13,10 +13,10 @@ type longestHistory struct {
 }
 
 // len returns the number of commands in the history.
-func (s *longestHistory) len() int { return len(s.prefixes) }
+func (s *longestCommandSequence) len() int { return len(s.prefixes) }
 
 // fullSequence returns the whole sequence.
-func (s *longestHistory) fullSequence() trace.History {
+func (s *longestCommandSequence) fullSequence() trace.History {
 	if len(s.prefixes) == 0 {
 		return 0
 	}
@@ -25,7 +25,7 @@ func (s *longestHistory) fullSequence() trace.History {
 
 // extend extends the stored sequence to h if h starts with it. It reports whether h is now a prefix
 // of the stored sequence, which is false only if the two conflict.
-func (s *longestHistory) extend(
+func (s *longestCommandSequence) extend(
 	t *trace.Histories, h trace.History, event int, by trace.Node,
 ) bool {
 	had, n := len(s.prefixes), int(t.Len(h))
@@ -49,7 +49,7 @@ func (s *longestHistory) extend(
 	}
 	for d := had; d < n; d++ {
 		v, _ := t.Last(s.prefixes[d])
-		if p := growToElement(&s.commandPositions, int(v)); *p == 0 {
+		if p := growToIndex(&s.commandPositions, int(v)); *p == 0 {
 			*p = int32(d + 1)
 		}
 	}
@@ -57,14 +57,14 @@ func (s *longestHistory) extend(
 }
 
 // hasPrefix reports whether h is a prefix of the history.
-func (s *longestHistory) hasPrefix(t *trace.Histories, h trace.History) bool {
+func (s *longestCommandSequence) hasPrefix(t *trace.Histories, h trace.History) bool {
 	n := int(t.Len(h))
 	return n == 0 || n <= len(s.prefixes) && s.prefixes[n-1] == h
 }
 
 // positionOf returns the first position of command v in the history, from 1, or 0 if v is not in
 // it.
-func (s *longestHistory) positionOf(v trace.Value) int {
+func (s *longestCommandSequence) positionOf(v trace.Value) int {
 	if int(v) >= len(s.commandPositions) {
 		return 0
 	}
@@ -74,7 +74,7 @@ func (s *longestHistory) positionOf(v trace.Value) int {
 // findDivergence finds the first position at which the stored sequence has a command that h does
 // not have there. It returns the index and the node of the record that added this command. If there
 // is no such position, the index is -1.
-func (s *longestHistory) findDivergence(
+func (s *longestCommandSequence) findDivergence(
 	t *trace.Histories, h trace.History,
 ) (event int, by trace.Node) {
 	for !s.hasPrefix(t, h) {
@@ -87,14 +87,14 @@ func (s *longestHistory) findDivergence(
 	return -1, trace.NoNode
 }
 
-func (s *longestHistory) reset() {
+func (s *longestCommandSequence) reset() {
 	s.prefixes, s.addedByEvent = s.prefixes[:0], s.addedByEvent[:0]
 	s.addedByNode, s.commandPositions = s.addedByNode[:0], s.commandPositions[:0]
 }
 
-func (s *longestHistory) copyFrom(o *longestHistory) {
-	s.prefixes = copyInto(s.prefixes, o.prefixes)
-	s.addedByEvent = copyInto(s.addedByEvent, o.addedByEvent)
-	s.addedByNode = copyInto(s.addedByNode, o.addedByNode)
-	s.commandPositions = copyInto(s.commandPositions, o.commandPositions)
+func (s *longestCommandSequence) copyFrom(o *longestCommandSequence) {
+	s.prefixes = cloneSliceInto(s.prefixes, o.prefixes)
+	s.addedByEvent = cloneSliceInto(s.addedByEvent, o.addedByEvent)
+	s.addedByNode = cloneSliceInto(s.addedByNode, o.addedByNode)
+	s.commandPositions = cloneSliceInto(s.commandPositions, o.commandPositions)
 }

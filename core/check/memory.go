@@ -30,7 +30,7 @@ func (j *Judge) AppendMemory(dst []byte) []byte {
 		dst = binary.AppendUvarint(dst, uint64(j.lockHolders.clients))
 	}
 	if j.propertyStillHolds(propLinearizable) {
-		dst = j.encodeMinHistoryLens(dst)
+		dst = j.encodeHistoryLengthsAtIssue(dst)
 	}
 	if j.propertyStillHolds(propStability) || j.propertyStillHolds(propExecutionOrder) ||
 		j.propertyStillHolds(propAtMostOnce) || j.propertyStillHolds(propReplyDurable) {
@@ -48,12 +48,12 @@ func (j *Judge) AppendMemory(dst []byte) []byte {
 
 // propertyStillHolds reports whether p is checked in this run and has not been violated.
 func (j *Judge) propertyStillHolds(p property) bool {
-	return j.isEnabled(p) && j.verdicts[p].violations == 0
+	return j.isPropertyEnabled(p) && j.verdicts[p].violations == 0
 }
 
-// encodeMinHistoryLens appends each command's minHistoryLen: the length of the longest sequence of
-// executed commands that any client had seen in a reply when the command was issued.
-func (j *Judge) encodeMinHistoryLens(dst []byte) []byte {
+// encodeHistoryLengthsAtIssue appends each command's minHistoryLen: the length of the longest
+// sequence of executed commands that any client had seen in a reply when the command was issued.
+func (j *Judge) encodeHistoryLengthsAtIssue(dst []byte) []byte {
 	for v := range j.commands.byValue {
 		if c := j.commands.get(trace.Value(v)); c != nil && c.minHistoryLen > 0 {
 			dst = binary.AppendUvarint(dst, uint64(v))

@@ -7,7 +7,7 @@ import "github.com/synodlab/synod/core/trace"
 // crash may execute its commands again from the start. However, a server must not execute a command
 // that is already part of the state that it started from. No-ops, and executions that leave the
 // sequence unchanged, do not count.
-func (j *Judge) checkAtMostOnce(i int, r *trace.Record, s *serverState, straight bool,
+func (j *Judge) checkAtMostOnce(i int, r *trace.Record, s *serverExecutionState, straight bool,
 	state trace.History) {
 	if !j.markApplicable(propAtMostOnce) || j.isNoOp(r.Value) || state == s.history {
 		return
@@ -28,5 +28,5 @@ func (j *Judge) checkAtMostOnce(i int, r *trace.Record, s *serverState, straight
 }
 
 func (j *Judge) describeReexecution(r *trace.Record, state trace.History) string {
-	return j.formatDetail(r.Node, " executes ", r.Value, " again: ", state)
+	return j.formatResultDetail(r.Node, " executes ", r.Value, " again: ", state)
 }

@@ -17,10 +17,10 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
 		theirs, since := s.longestHistory, int(s.longestHistoryEvent)
-		if j.eitherIsPrefix(theirs, state) {
+		if j.arePrefixConsistent(theirs, state) {
 			theirs, since = s.history, int(s.lastHistoryChangeEvent)
 		}
-		if n == r.Node || j.eitherIsPrefix(theirs, state) {
+		if n == r.Node || j.arePrefixConsistent(theirs, state) {
 			continue
 		}
 		// If this is the run's first divergence, j.executedHistory knows the conflicting record.

@@ -24,19 +24,19 @@ func (s *replyLog) reset() {
 }
 
 func (s *replyLog) copyFrom(o *replyLog) {
-	s.all = copyInto(s.all, o.all)
-	s.countByHistory = copyInto(s.countByHistory, o.countByHistory)
+	s.all = cloneSliceInto(s.all, o.all)
+	s.countByHistory = cloneSliceInto(s.countByHistory, o.countByHistory)
 	s.diverged = o.diverged
 }
 
-// checkReplyPrefixes checks the property "prefix". A reply may show a state, which is the sequence
-// of commands executed so far. Of any two such states, one must be a prefix of the other (scenarios
-// M-05, M-20, M-27). A conflict between them also violates "reply-durable". Replies without a state
-// are not checked.
-func (j *Judge) checkReplyPrefixes(i int, r *trace.Record, straight bool) {
+// checkPrefixConsistency checks the property "prefix". A reply may show a state, which is the
+// sequence of commands executed so far. Of any two such states, one must be a prefix of the other
+// (scenarios M-05, M-20, M-27). A conflict between them also violates "reply-durable". Replies
+// without a state are not checked.
+func (j *Judge) checkPrefixConsistency(i int, r *trace.Record, straight bool) {
 	a := clientReply{history: r.State, eventIndex: int32(i), client: r.Node}
 	j.replies.diverged = j.replies.diverged || !straight
-	judged := j.isEnabled(propPrefixConsistency)
+	judged := j.isPropertyEnabled(propPrefixConsistency)
 	if judged {
 		j.verdicts[propPrefixConsistency].applicable = true
 	}
@@ -46,7 +46,7 @@ func (j *Judge) checkReplyPrefixes(i int, r *trace.Record, straight bool) {
 		j.reportConflictingReplies(i, &a)
 	}
 	j.replies.all = append(j.replies.all, a)
-	*growToElement(&j.replies.countByHistory, int(r.State))++
+	*growToIndex(&j.replies.countByHistory, int(r.State))++
 }
 
 // reportConflictingReplies records a violation between reply a and an earlier reply that conflicts
@@ -57,7 +57,7 @@ func (j *Judge) reportConflictingReplies(i int, a *clientReply) {
 	if was == nil {
 		return
 	}
-	if j.isEnabled(propPrefixConsistency) &&
+	if j.isPropertyEnabled(propPrefixConsistency) &&
 		j.verdicts[propPrefixConsistency].violations < maxReportedConflicts {
 		j.addViolation(propPrefixConsistency, i, int(was.eventIndex),
 			was.client, " was shown ", was.history, ", ", a.client, " is shown ", a.history)

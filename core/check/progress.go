@@ -5,9 +5,9 @@ import "github.com/synodlab/synod/core/trace"
 // tickMicros is the unit of time in which [Judge.NoProgress] counts, in microseconds.
 const tickMicros = 10_000
 
-// progressTracker tracks when a value was last chosen or executed, a transaction was last decided,
+// livenessTracker tracks when a value was last chosen or executed, a transaction was last decided,
 // or a client last received a reply.
-type progressTracker struct {
+type livenessTracker struct {
 	lastProgressAt        int64
 	lastEvent             int32 // 1 + index of the latest such record; 0 if none
 	lastProgressAtByNode  [trace.MaxNodes]int64
@@ -53,12 +53,13 @@ func (j *Judge) Decides(n int) Result {
 	case j.progress.decisionCount == 0 && len(j.commands.list)+len(j.rounds.all) == 0:
 		r.Status = NotApplicable
 	case j.progress.decisionCount == 0:
-		r.Detail = j.formatDetail("nothing is chosen after ", int64(len(j.rounds.all)), " rounds")
+		r.Detail = j.formatResultDetail("nothing is chosen after ",
+			int64(len(j.rounds.all)), " rounds")
 	case n > 0 && rounds > int64(n):
-		r.Detail = j.formatDetail("something is chosen only in round ", rounds)
+		r.Detail = j.formatResultDetail("something is chosen only in round ", rounds)
 	default:
 		r.Status = Holds
-		r.Detail = j.formatDetail("something is chosen in round ", rounds)
+		r.Detail = j.formatResultDetail("something is chosen in round ", rounds)
 	}
 	return r
 }
@@ -91,9 +92,10 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 		r.Status, r.Detail = Holds, "a request is unanswered, and nothing more can happen"
 	case j.now-since >= int64(ticks)*tickMicros:
 		r.Status = Holds
-		r.Detail = j.formatDetail("no progress for ", (j.now-since)/tickMicros, " ticks")
+		r.Detail = j.formatResultDetail("no progress for ", (j.now-since)/tickMicros, " ticks")
 	default:
-		r.Detail = j.formatDetail("the last progress was ", (j.now-since)/tickMicros, " ticks ago")
+		r.Detail = j.formatResultDetail("the last progress was ",
+			(j.now-since)/tickMicros, " ticks ago")
 	}
 	return r
 }

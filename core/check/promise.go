@@ -34,7 +34,7 @@ func (j *Judge) checkPromise(i int, r *trace.Record) {
 	}
 	// Only in some protocols does accepting a number also promise it; see [Config].
 	if j.cfg.AcceptPromises {
-		j.notePromise(i, r, j.impliedPromiseSlot(r))
+		j.notePromise(i, r, j.slotPromisedByAccept(r))
 	}
 }
 
@@ -49,11 +49,11 @@ func (j *Judge) readmitWipedAcceptors(members Set) {
 	j.votes.wipedNodes &^= members
 }
 
-// impliedPromiseSlot returns the slot for which accept r also counts as a promise. If this run's
+// slotPromisedByAccept returns the slot for which accept r also counts as a promise. If this run's
 // acceptors promise slot by slot, that is r's own slot. Otherwise it is NoNumber, which means all
 // slots. A promise precedes every accept, so the promises seen so far show which of the two
 // applies.
-func (j *Judge) impliedPromiseSlot(r *trace.Record) int64 {
+func (j *Judge) slotPromisedByAccept(r *trace.Record) int64 {
 	if len(j.slotPromises.list) > 0 {
 		return r.Slot
 	}

@@ -33,7 +33,7 @@ func (s *proposalTable) reset() {
 }
 
 func (s *proposalTable) copyFrom(o *proposalTable) {
-	s.list = copyInto(s.list, o.list)
+	s.list = cloneSliceInto(s.list, o.list)
 	s.index.copyFrom(&o.index)
 }
 
@@ -75,9 +75,9 @@ func (j *Judge) checkSafeProposal(i int, r *trace.Record, in *consensusInstance)
 	}
 }
 
-// checkEarlierProposals checks the property "safe-proposal" when the value of v becomes chosen.
+// checkProposalsOnChosen checks the property "safe-proposal" when the value of v becomes chosen.
 // Every proposal with a higher number must have the same value, even one that was sent earlier.
-func (j *Judge) checkEarlierProposals(i int, v *voteTally) {
+func (j *Judge) checkProposalsOnChosen(i int, v *voteTally) {
 	in := j.instances.getOrCreate(v.slot, keyedBySlot)
 	if in.lowestChosenEvent == 0 || v.ballot < in.lowestChosenBallot {
 		in.lowestChosenBallot, in.lowestChosenValue = v.ballot, v.value
@@ -97,6 +97,6 @@ func (j *Judge) checkEarlierProposals(i int, v *voteTally) {
 func (j *Judge) describeUnsafeProposal(
 	chosen trace.Value, low int64, proposed trace.Value, high int64,
 ) string {
-	return j.formatDetail(chosen, " is chosen under number ", low, ", ", proposed,
+	return j.formatResultDetail(chosen, " is chosen under number ", low, ", ", proposed,
 		" is proposed under ", high)
 }

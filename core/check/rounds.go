@@ -2,8 +2,9 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// roundTracker tracks the rounds of proposers and leaders, in the order in which they began.
-type roundTracker struct {
+// proposerRoundTracker tracks the rounds of proposers and leaders, in the order in which they
+// began.
+type proposerRoundTracker struct {
 	all          []proposerRound
 	index        hashTable // by number and node: the last such round
 	numPreempted int
@@ -22,7 +23,7 @@ type proposerRound struct {
 }
 
 // begin records that node r.Node starts a round with proposal number r.Ballot.
-func (s *roundTracker) begin(i int, r *trace.Record, decisions int) {
+func (s *proposerRoundTracker) begin(i int, r *trace.Record, decisions int) {
 	s.index.set(r.Ballot, int64(r.Node), len(s.all))
 	s.all = append(s.all, proposerRound{startEvent: int32(i), faultsAtStart: s.numFaults,
 		decisionsAtStart:  decisions,
@@ -31,7 +32,7 @@ func (s *roundTracker) begin(i int, r *trace.Record, decisions int) {
 
 // markPreempted marks a round as preempted: acceptor r.Node has refused or ignored the number
 // r.Ballot of proposer r.To, because it has promised a higher number.
-func (s *roundTracker) markPreempted(r *trace.Record, decisions int) {
+func (s *proposerRoundTracker) markPreempted(r *trace.Record, decisions int) {
 	at := s.index.get(r.Ballot, int64(r.To))
 	if at < 0 || s.all[at].preempted {
 		return
@@ -43,12 +44,13 @@ func (s *roundTracker) markPreempted(r *trace.Record, decisions int) {
 	s.numPreempted++
 }
 
-// countFault counts a failure: a crash, a restart, a lost or damaged message, a cut link, a pause.
-func (s *roundTracker) countFault() { s.numFaults++ }
+// countInterferingFault counts a failure: a crash, a restart, a lost or damaged message, a cut
+// link, a pause.
+func (s *proposerRoundTracker) countInterferingFault() { s.numFaults++ }
 
 // setLinkCut records that the link r.From -> r.To is cut, or works again.
-func (s *roundTracker) setLinkCut(r *trace.Record, cut bool) {
-	s.countFault()
+func (s *proposerRoundTracker) setLinkCut(r *trace.Record, cut bool) {
+	s.countInterferingFault()
 	if r.From >= trace.MaxNodes {
 		return
 	}
@@ -62,15 +64,15 @@ func (s *roundTracker) setLinkCut(r *trace.Record, cut bool) {
 	s.numCutLinks += to.Len()
 }
 
-func (s *roundTracker) reset() {
+func (s *proposerRoundTracker) reset() {
 	list := s.all[:0]
 	index := s.index
 	index.reset()
-	*s = roundTracker{all: list, index: index}
+	*s = proposerRoundTracker{all: list, index: index}
 }
 
-func (s *roundTracker) copyFrom(o *roundTracker) {
-	list, index := copyInto(s.all, o.all), s.index
+func (s *proposerRoundTracker) copyFrom(o *proposerRoundTracker) {
+	list, index := cloneSliceInto(s.all, o.all), s.index
 	index.copyFrom(&o.index)
 	*s = *o
 	s.all, s.index = list, index
@@ -110,10 +112,11 @@ func (j *Judge) Livelock(n int) Result {
 		if length >= n {
 			r.Status = Holds
 			r.Event, r.Other = int(k.startEvent), int(j.rounds.all[first].startEvent)
-			r.Detail = j.formatDetail(int64(length), " consecutive rounds were preempted")
+			r.Detail = j.formatResultDetail(int64(length), " consecutive rounds were preempted")
 			return r
 		}
 	}
-	r.Detail = j.formatDetail("at most ", int64(longest), " consecutive rounds were preempted")
+	r.Detail = j.formatResultDetail("at most ", int64(longest),
+		" consecutive rounds were preempted")
 	return r
 }

@@ -2,8 +2,8 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// serverState is the state that a Judge tracks for one node.
-type serverState struct {
+// serverExecutionState is the state that a Judge tracks for one node.
+type serverExecutionState struct {
 	down                   bool
 	history                trace.History // commands executed, including those it booted with
 	lastHistoryChangeEvent int32         // index of the record that set history
@@ -11,23 +11,25 @@ type serverState struct {
 	longestHistoryEvent    int32
 }
 
-// setHistory records that, as of record i, the server has executed the sequence of commands in
-// state.
-func (s *serverState) setHistory(i int, state trace.History) {
+// setExecutedCommands records that, as of record i, the server has executed the sequence of
+// commands in state.
+func (s *serverExecutionState) setExecutedCommands(i int, state trace.History) {
 	s.history, s.lastHistoryChangeEvent = state, int32(i)
 }
 
-// updateLongestHistory updates s.longestHistory if state is the longest sequence that the server
-// has executed so far.
-func (s *serverState) updateLongestHistory(t *trace.Histories, i int, state trace.History) {
+// updateLongestExecuted updates s.longestHistory if state is the longest sequence that the
+// server has executed so far.
+func (s *serverExecutionState) updateLongestExecuted(
+	t *trace.Histories, i int, state trace.History,
+) {
 	if t.Len(state) > t.Len(s.longestHistory) {
 		s.longestHistory, s.longestHistoryEvent = state, int32(i)
 	}
 }
 
-// isPrefix reports whether a is a prefix of b. If both are prefixes of the longest executed
-// sequence, it only has to compare their lengths.
-func (j *Judge) isPrefix(a, b trace.History) bool {
+// isHistoryPrefixOf reports whether a is a prefix of b. If both are prefixes of the longest
+// executed sequence, it only has to compare their lengths.
+func (j *Judge) isHistoryPrefixOf(a, b trace.History) bool {
 	t := &j.traceLog.Histories
 	if j.executedHistory.hasPrefix(t, a) && j.executedHistory.hasPrefix(t, b) {
 		return t.Len(a) <= t.Len(b)
@@ -35,14 +37,14 @@ func (j *Judge) isPrefix(a, b trace.History) bool {
 	return t.Prefix(a, b)
 }
 
-// eitherIsPrefix reports whether one of a and b is a prefix of the other.
-func (j *Judge) eitherIsPrefix(a, b trace.History) bool {
-	return j.isPrefix(a, b) || j.isPrefix(b, a)
+// arePrefixConsistent reports whether one of a and b is a prefix of the other.
+func (j *Judge) arePrefixConsistent(a, b trace.History) bool {
+	return j.isHistoryPrefixOf(a, b) || j.isHistoryPrefixOf(b, a)
 }
 
 // onCrash records that node n has crashed and lost everything that is not on its disk.
 func (j *Judge) onCrash(n trace.Node) {
-	j.rounds.countFault()
+	j.rounds.countInterferingFault()
 	if n >= trace.MaxNodes {
 		return
 	}
@@ -55,7 +57,7 @@ func (j *Judge) onCrash(n trace.Node) {
 
 // onRestart records that node n starts from its disk. It need not have been down.
 func (j *Judge) onRestart(n trace.Node) {
-	j.rounds.countFault()
+	j.rounds.countInterferingFault()
 	if n >= trace.MaxNodes {
 		return
 	}

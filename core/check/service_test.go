@@ -135,7 +135,7 @@ func TestLockIsFreeOnceReleaseIsAcknowledged(t *testing.T) {
 	newTrace(t).getsResult(c1, "a", "busy").requireStatus(NotApplicable, "lock")
 }
 
-func TestReleaseCommandIsRecognizedByName(t *testing.T) {
+func TestLockCheckRecognizesReleaseCommands(t *testing.T) {
 	for _, text := range []string{"release", "release(C1)", "C1:release", "C1:release(x)"} {
 		require.True(t, isLockRelease([]byte(text)), text)
 	}
@@ -200,7 +200,7 @@ func TestDuplicateCommandViolatesLinearizability(t *testing.T) {
 		requireViolation("linearizable", 1, 1)
 }
 
-func TestConflictingReplyReportPrefersTwoRepliesToOneClient(t *testing.T) {
+func TestPrefixViolationPrefersCitingRepliesToTheSameClient(t *testing.T) {
 	r := newTrace(t).getsReply(c1, "a", "a").getsReply(c2, "a", "a").
 		getsReply(c1, "a", "a").getsReply(c2, "b", "b")
 	r.requireViolation("prefix", 3, 1)

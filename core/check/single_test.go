@@ -151,7 +151,7 @@ func TestPromiseCheckFailsOnAnAcceptBelowThePromise(t *testing.T) {
 		requireViolation("promise", 3, 1)
 }
 
-func TestAcceptImpliesAPromiseOnlyIfConfigured(t *testing.T) {
+func TestPromiseCheckCountsAnAcceptAsAPromiseOnlyIfConfigured(t *testing.T) {
 	newTrace(t).accepts(s3, 1, "v1").accepts(s3, 0, "v0").requireViolation("promise", 1, 0)
 	r := newTrace(t)
 	c := judgeConfig(&r.log)

@@ -2,9 +2,9 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// checkStableValue checks the property "stable" for learned values: the value that a node has
-// learned for a slot never changes, even across a restart (M-58, L-20).
-func (j *Judge) checkStableValue(i int, r *trace.Record) {
+// checkLearnedValueUnchanged checks the property "stable" for learned values: the value that a node
+// has learned for a slot never changes, even across a restart (M-58, L-20).
+func (j *Judge) checkLearnedValueUnchanged(i int, r *trace.Record) {
 	if !j.markApplicable(propStability) {
 		return
 	}
@@ -20,22 +20,25 @@ func (j *Judge) checkStableValue(i int, r *trace.Record) {
 	}
 }
 
-// checkStableHistory checks "stable" for executed sequences. While a server is up, its sequence
-// only grows. After a restart it may execute from the beginning again, but only the same commands
-// in the same order as before (E-11, M-58). Losing state in a crash is not in itself a violation.
-func (j *Judge) checkStableHistory(i int, r *trace.Record, s *serverState, state trace.History) {
+// checkExecutionAppendOnly checks "stable" for executed sequences. While a server is up, its
+// sequence only grows. After a restart it may execute from the beginning again, but only the same
+// commands in the same order as before (E-11, M-58). Losing state in a crash is not in itself a
+// violation.
+func (j *Judge) checkExecutionAppendOnly(
+	i int, r *trace.Record, s *serverExecutionState, state trace.History,
+) {
 	t := &j.traceLog.Histories
-	defer s.updateLongestHistory(t, i, state)
+	defer s.updateLongestExecuted(t, i, state)
 	if !j.markApplicable(propStability) {
 		return
 	}
-	if s.history != 0 && !j.isPrefix(s.history, state) {
+	if s.history != 0 && !j.isHistoryPrefixOf(s.history, state) {
 		j.addViolation(propStability, i, int(s.lastHistoryChangeEvent), r.Node,
 			" had executed ", s.history,
 			" and now ", state)
 		return
 	}
-	if !j.eitherIsPrefix(s.longestHistory, state) {
+	if !j.arePrefixConsistent(s.longestHistory, state) {
 		j.addViolation(propStability, i, int(s.longestHistoryEvent),
 			r.Node, " once had executed ", s.longestHistory, " and now ", state)
 	}

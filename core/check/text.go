@@ -15,19 +15,19 @@ func (j *Judge) isNoOp(v trace.Value) bool {
 	return v == 0 || string(j.traceLog.Names.Bytes(v)) == noOpCommand
 }
 
-// onNoteEvent handles the Note records that affect the checks.
-func (j *Judge) onNoteEvent(i int, r *trace.Record) {
+// onTraceAnnotation handles the Note records that affect the checks.
+func (j *Judge) onTraceAnnotation(i int, r *trace.Record) {
 	switch string(j.traceLog.Names.Bytes(r.Note)) {
 	case trace.Proposes:
-		j.commands.issue(i, r, j.repliedHistory.len())
+		j.commands.recordIssued(i, r, j.repliedHistory.len())
 	case trace.Round:
 		j.rounds.begin(i, r, j.decisionCount())
 	case trace.Refuses:
 		j.rounds.markPreempted(r, j.decisionCount())
 	case trace.Waits:
-		j.waitingNodes.begin(i, r)
+		j.waitingNodes.beginWait(i, r)
 	case trace.Settled:
-		j.waitingNodes.end(r)
+		j.waitingNodes.endWait(r)
 	case trace.Commits:
 		j.checkAtomicCommit(i, r, true)
 	case trace.Aborts:
@@ -43,14 +43,14 @@ func (j *Judge) onNoteEvent(i int, r *trace.Record) {
 		j.waitingNodes.blockedForever = false
 	case trace.Wiped:
 		j.votes.wipedNodes = j.votes.wipedNodes.With(r.Node)
-		j.rounds.countFault()
+		j.rounds.countInterferingFault()
 	case trace.Pauses, trace.Corrupts:
-		j.rounds.countFault()
+		j.rounds.countInterferingFault()
 	}
 }
 
-// formatDetail joins words, names of nodes, texts of values, numbers and states.
-func (j *Judge) formatDetail(parts ...any) string {
+// formatResultDetail joins words, names of nodes, texts of values, numbers and states.
+func (j *Judge) formatResultDetail(parts ...any) string {
 	var text []byte
 	for _, part := range parts {
 		switch p := part.(type) {

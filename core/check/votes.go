@@ -69,7 +69,7 @@ func (s *voteTable) add(
 	s.chosenIndex.set(r.Slot, int64(r.Value), len(s.chosenValues))
 	s.chosenValues = append(s.chosenValues,
 		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
-	if f := growToElement(&s.firstChosenByValue, int(r.Value)); *f == 0 {
+	if f := growToIndex(&s.firstChosenByValue, int(r.Value)); *f == 0 {
 		*f = int32(len(s.chosenValues))
 	}
 	return v, true
@@ -106,10 +106,10 @@ func (s *voteTable) reset() {
 }
 
 func (s *voteTable) copyFrom(o *voteTable) {
-	s.tallies = copyInto(s.tallies, o.tallies)
-	s.chosenValues = copyInto(s.chosenValues, o.chosenValues)
-	s.firstChosenByValue = copyInto(s.firstChosenByValue, o.firstChosenByValue)
-	s.configs, s.wipedNodes = copyInto(s.configs, o.configs), o.wipedNodes
+	s.tallies = cloneSliceInto(s.tallies, o.tallies)
+	s.chosenValues = cloneSliceInto(s.chosenValues, o.chosenValues)
+	s.firstChosenByValue = cloneSliceInto(s.firstChosenByValue, o.firstChosenByValue)
+	s.configs, s.wipedNodes = cloneSliceInto(s.configs, o.configs), o.wipedNodes
 	s.readmittedNodes, s.highestSlot = o.readmittedNodes, o.highestSlot
 	s.configArrivedLate = o.configArrivedLate
 	s.index.copyFrom(&o.index)
@@ -150,7 +150,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	}
 	e := memberConfig{firstSlot: r.Slot}
 	named := 0
-	e.members, named = j.parseMembers(j.traceLog.Names.Bytes(r.Value))
+	e.members, named = j.parseNodeNames(j.traceLog.Names.Bytes(r.Value))
 	e.quorum = named/2 + 1
 	if r.VBallot != trace.NoNumber {
 		e.quorum = int(r.VBallot)
@@ -169,8 +169,8 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	j.readmitWipedAcceptors(e.members)
 }
 
-// parseMembers returns the nodes that text names, and how many names it has.
-func (j *Judge) parseMembers(text []byte) (members Set, named int) {
+// parseNodeNames returns the nodes that text names, and how many names it has.
+func (j *Judge) parseNodeNames(text []byte) (members Set, named int) {
 	for start := 0; start < len(text); {
 		end := start
 		for end < len(text) && text[end] != ' ' && text[end] != ',' {

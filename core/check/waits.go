@@ -2,23 +2,23 @@ package check
 
 import "github.com/synodlab/synod/core/trace"
 
-// waitTracker tracks the nodes that are waiting for other nodes, either for a transaction's outcome
-// or while holding a lock.
-type waitTracker struct {
-	waiters        []waitingNode
+// blockedNodeTracker tracks the nodes that are waiting for other nodes, either for a transaction's
+// outcome or while holding a lock.
+type blockedNodeTracker struct {
+	waiters        []blockedNode
 	everWaited     bool // a node waited at some time
 	blockedForever bool // no future event can end a wait
 }
 
-type waitingNode struct {
+type blockedNode struct {
 	txnOrLock  trace.Value // transaction, lock, or 0
 	since      int64
 	startEvent int32
 	node       trace.Node
 }
 
-// begin records that r.Node starts waiting. r.Value is the transaction or lock concerned, or 0.
-func (s *waitTracker) begin(i int, r *trace.Record) {
+// beginWait records that r.Node starts waiting. r.Value is the transaction or lock concerned, or 0.
+func (s *blockedNodeTracker) beginWait(i int, r *trace.Record) {
 	s.everWaited = true
 	for k := range s.waiters {
 		if s.waiters[k].node == r.Node && s.waiters[k].txnOrLock == r.Value {
@@ -26,11 +26,11 @@ func (s *waitTracker) begin(i int, r *trace.Record) {
 		}
 	}
 	s.waiters = append(s.waiters,
-		waitingNode{txnOrLock: r.Value, since: r.At, startEvent: int32(i), node: r.Node})
+		blockedNode{txnOrLock: r.Value, since: r.At, startEvent: int32(i), node: r.Node})
 }
 
-// end records that r.Node has stopped waiting for r.Value, or for everything if r.Value is 0.
-func (s *waitTracker) end(r *trace.Record) {
+// endWait records that r.Node has stopped waiting for r.Value, or for everything if r.Value is 0.
+func (s *blockedNodeTracker) endWait(r *trace.Record) {
 	kept := s.waiters[:0]
 	for _, w := range s.waiters {
 		if w.node != r.Node || r.Value != 0 && w.txnOrLock != 0 && w.txnOrLock != r.Value {
@@ -42,15 +42,15 @@ func (s *waitTracker) end(r *trace.Record) {
 
 // dropNode removes the waits of node n, which crashed or restarted. A crashed node does not count
 // as blocked.
-func (s *waitTracker) dropNode(n trace.Node) {
+func (s *blockedNodeTracker) dropNode(n trace.Node) {
 	r := trace.New(trace.Note, n)
-	s.end(&r)
+	s.endWait(&r)
 }
 
-func (s *waitTracker) reset() { *s = waitTracker{waiters: s.waiters[:0]} }
+func (s *blockedNodeTracker) reset() { *s = blockedNodeTracker{waiters: s.waiters[:0]} }
 
-func (s *waitTracker) copyFrom(o *waitTracker) {
-	list := copyInto(s.waiters, o.waiters)
+func (s *blockedNodeTracker) copyFrom(o *blockedNodeTracker) {
+	list := cloneSliceInto(s.waiters, o.waiters)
 	*s = *o
 	s.waiters = list
 }
@@ -79,7 +79,7 @@ func (j *Judge) Blocked(timeouts int) Result {
 		}
 	}
 	r.Event = int(w.startEvent)
-	r.Detail = j.formatDetail(w.node, " has waited for ", j.now-w.since, " µs")
+	r.Detail = j.formatResultDetail(w.node, " has waited for ", j.now-w.since, " µs")
 	if j.clusterIdle || j.waitingNodes.blockedForever ||
 		j.now-w.since >= int64(timeouts)*j.cfg.TimeoutHi {
 		r.Status = Holds

@@ -87,7 +87,7 @@ func (d *Diagram) placeArrowStart(a *Arrow) {
 	}
 	a.X1 = d.earliestEventX(trace.Node(a.From), true)
 	d.labelArrow(a)
-	d.setLastEvent(trace.Node(a.From), a.X1)
+	d.setLastEventX(trace.Node(a.From), a.X1)
 	*f = broadcastArrows{canAddArrows: true, messageType: a.Type, label: trace.Value(a.Label),
 		startX: a.X1, firstSendRecord: a.Send}
 }
@@ -174,19 +174,19 @@ func (d *Diagram) endArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	if r.Kind == trace.Deliver {
 		a.Reach = arrowReachFull
 		a.X2 = max(d.earliestEventX(trace.Node(a.To), false), a.X1+minArrowLength(a.From, a.To))
-		d.setLastEvent(trace.Node(a.To), a.X2)
+		d.setLastEventX(trace.Node(a.To), a.X2)
 		return a.X2
 	}
 	a.Flags |= Lost
-	a.Reach = d.lostArrowReach(r)
+	a.Reach = d.lostArrowExtent(r)
 	a.X2 = max(d.timeColumn.startX, a.X1+minArrowLength(a.From, a.To)*int32(a.Reach)/arrowReachFull)
 	return a.X2
 }
 
-// lostArrowReach returns how far to draw the arrow of a lost message. It reaches the receiver if
+// lostArrowExtent returns how far to draw the arrow of a lost message. It reaches the receiver if
 // that node was down or the message was corrupt, stops just short if the link was cut on arrival,
 // and otherwise stops about halfway.
-func (d *Diagram) lostArrowReach(r *trace.Record) uint8 {
+func (d *Diagram) lostArrowExtent(r *trace.Record) uint8 {
 	switch {
 	case r.Node != r.To || r.From == r.To:
 		return arrowReachLost

@@ -164,7 +164,7 @@ func TestSafetyViolationSymbolGetsNoNodeColor(t *testing.T) {
 
 // Two proposers may pick the same ballot number (scenario E-30). A message with that number then
 // belongs to the proposer that sends or receives it.
-func TestArrowKeepsItsProposerWhenBallotNumbersCollide(t *testing.T) {
+func TestArrowOwnerIsCorrectWhenTwoProposersShareABallotNumber(t *testing.T) {
 	s := newTrace("u1", "u2", "s1")
 	s.note(trace.Round, 0, s.ballot(1))
 	s.note(trace.Round, 1, s.ballot(1))

@@ -24,7 +24,7 @@ type ballotNodePair struct {
 }
 
 // observeRecord records the owners of the ballot and the command of r, if they are new.
-func (o *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *annotationIDs) {
+func (o *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *noteIDsByKind) {
 	o.nodeCount = min(len(log.Nodes), trace.MaxNodes)
 	at := r.Node
 	// The ballot of an arriving or lost message came from its sender.

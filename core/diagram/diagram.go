@@ -88,7 +88,7 @@ type Diagram struct {
 	textEndX          int32                // where the last text ends
 	outageIndexByLink map[networkLink]int32
 	colorAssigner     colorAssigner
-	annotationIDs     annotationIDs
+	annotationIDs     noteIDsByKind
 	arrowByRecord     []int32 // by record: index of the arrow that begins there, plus 1
 	duplicateByRecord []int32 // by record: the Duplicate record that copied its message, plus 1
 	labelWidths       []int32 // by label
@@ -129,17 +129,18 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 	}
 	for i := len(d.X); i < len(log.Records); i++ {
 		if i < len(d.Left) && d.Left[i] {
-			d.placeOmittedRecord(log, i)
+			d.assignOmittedRecordPosition(log, i)
 		} else {
 			d.addRecord(log, i)
 		}
 	}
 	d.extendAxisToLastRecord(log)
-	d.Width = max(d.lastX()+endMargin, d.textEndX+labelGapPx)
+	d.Width = max(d.lastX()+marginAfterLastEvent, d.textEndX+labelGapPx)
 }
 
-// endMargin is the margin after the last event, for an arrowhead and the ends of the lifelines.
-const endMargin = 56
+// marginAfterLastEvent is the margin after the last event, for an arrowhead and the ends of the
+// lifelines.
+const marginAfterLastEvent = 56
 
 // EventAt returns the index of the last record that playback has reached when its cursor is at
 // position x on the time axis. It returns -1 if there is none.
@@ -188,7 +189,7 @@ func (d *Diagram) placeRecord(log *trace.Log, i int, r *trace.Record) int32 {
 	case trace.Deliver, trace.Lose:
 		return d.endArrow(log, i, r)
 	case trace.Note:
-		return d.addAnnotation(log, i, r)
+		return d.addTraceNote(log, i, r)
 	default:
 		return d.addEvent(log, i, r)
 	}

@@ -41,9 +41,9 @@ func (d *Diagram) markOmittedRecords(log *trace.Log) {
 		omittedByRecord: slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
 	clear(s.omittedByRecord)
 	d.Left = s.omittedByRecord
-	s.omitRoutineRecords(d.opt.Detail)
+	s.omitBackgroundRecords(d.opt.Detail)
 	if d.opt.Detail == Story {
-		s.revealMissedHeartbeats(&d.annotationIDs)
+		s.keepRelevantLostHeartbeats(&d.annotationIDs)
 	}
 }
 
@@ -51,10 +51,10 @@ func (s *recordFilter) isHeartbeat(r *trace.Record) bool {
 	return r.Type != 0 && r.Kind <= trace.Duplicate && s.heartbeatKinds>>(r.Type-1)&1 != 0
 }
 
-// omitRoutineRecords marks the unimportant records as omitted: disk syncs, writes that are not lost
-// in a crash, and timers and heartbeats that have no visible effect. A cause always precedes its
-// effects, so one backward pass is enough.
-func (s *recordFilter) omitRoutineRecords(detail Detail) {
+// omitBackgroundRecords marks the unimportant records as omitted: disk syncs, writes that are not
+// lost in a crash, and timers and heartbeats that have no visible effect. A cause always precedes
+// its effects, so one backward pass is enough.
+func (s *recordFilter) omitBackgroundRecords(detail Detail) {
 	records := s.log.Records
 	hasEffect := make([]bool, len(records))
 	late := slices.ContainsFunc(records, func(r trace.Record) bool { return r.Kind == trace.Sync })
@@ -83,10 +83,10 @@ func (s *recordFilter) omitRoutineRecords(detail Detail) {
 	}
 }
 
-// revealMissedHeartbeats reveals the lost heartbeats that explain an election or a suspicion. When
-// a node suspects a peer or acts on a timeout, the first heartbeat that failed to reach it is made
-// visible.
-func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
+// keepRelevantLostHeartbeats reveals the lost heartbeats that explain an election or a suspicion.
+// When a node suspects a peer or acts on a timeout, the first heartbeat that failed to reach it is
+// made visible.
+func (s *recordFilter) keepRelevantLostHeartbeats(words *noteIDsByKind) {
 	for i := range s.log.Records {
 		r := &s.log.Records[i]
 		way := networkLink{r.From, r.To}
@@ -101,10 +101,10 @@ func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 		case s.isHeartbeat(r) && r.Kind == trace.Deliver:
 			delete(s.missedByLink, way)
 		case r.Kind == trace.Note && words.kindOf(r.Note) == peerSuspectedNote:
-			s.revealFirstMissedHeartbeat(networkLink{r.To, r.Node})
+			s.keepFirstLostHeartbeat(networkLink{r.To, r.Node})
 		case r.Kind == trace.Timer && !s.omittedByRecord[i]:
 			for n := range s.log.Nodes {
-				s.revealFirstMissedHeartbeat(networkLink{trace.Node(n), r.Node})
+				s.keepFirstLostHeartbeat(networkLink{trace.Node(n), r.Node})
 			}
 		}
 	}
@@ -116,18 +116,18 @@ func (s *recordFilter) revealMissedHeartbeats(words *annotationIDs) {
 	}
 }
 
-// revealFirstMissedHeartbeat makes the first undelivered heartbeat on a link visible. It does so
+// keepFirstLostHeartbeat makes the first undelivered heartbeat on a link visible. It does so
 // only if at least two are undelivered, because a single one may still be in flight.
-func (s *recordFilter) revealFirstMissedHeartbeat(way networkLink) {
+func (s *recordFilter) keepFirstLostHeartbeat(way networkLink) {
 	if u := s.missedByLink[way]; u.count > 1 {
 		s.omittedByRecord[u.firstRecord] = false
 	}
 }
 
-// placeOmittedRecord gives omitted record i the position of the last visible record. The record
-// still takes part in assigning colors to nodes, so that they are the same at every level of
+// assignOmittedRecordPosition gives omitted record i the position of the last visible record. The
+// record still takes part in assigning colors to nodes, so that they are the same at every level of
 // detail.
-func (d *Diagram) placeOmittedRecord(log *trace.Log, i int) {
+func (d *Diagram) assignOmittedRecordPosition(log *trace.Log, i int) {
 	r := &log.Records[i]
 	if !d.timeAxisStarted {
 		d.moveToTime(r.At, i)

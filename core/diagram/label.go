@@ -64,7 +64,7 @@ func AppendLabel(dst []byte, log *trace.Log, w *Words, i int) []byte {
 	}
 	if w == nil || k >= len(w.Kinds) {
 		dst = append(dst, log.Kinds[k]...)
-		return appendPresentFields(dst, log, r)
+		return appendAllMessageFields(dst, log, r)
 	}
 	kind := &w.Kinds[k]
 	if kind.Word == "" {
@@ -117,8 +117,8 @@ func (w *Words) Absent(f Field) string {
 	return w.None
 }
 
-// appendPresentFields appends all fields that r has, in parentheses and in the standard order.
-func appendPresentFields(dst []byte, log *trace.Log, r *trace.Record) []byte {
+// appendAllMessageFields appends all fields that r has, in parentheses and in the standard order.
+func appendAllMessageFields(dst []byte, log *trace.Log, r *trace.Record) []byte {
 	n := 0
 	for _, f := range [...]Field{Number, Value, AcceptedNumber, AcceptedValue, Seq, State} {
 		start := len(dst)

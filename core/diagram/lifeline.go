@@ -46,8 +46,8 @@ func (d *Diagram) earliestEventX(n trace.Node, effect bool) int32 {
 // px.
 const bigGlyphPadding = 5
 
-// setLastEvent records x as the position of the last event of node n.
-func (d *Diagram) setLastEvent(n trace.Node, x int32) {
+// setLastEventX records x as the position of the last event of node n.
+func (d *Diagram) setLastEventX(n trace.Node, x int32) {
 	l := &d.lifelines[n]
 	if l.lastEventTime != d.timeColumn.timestamp {
 		l.lastLabel = 0

@@ -96,7 +96,7 @@ func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind Mark
 		d.placeMarkLabel(r, &m, label)
 	}
 	if m.Row != NoRow {
-		d.setLastEvent(r.Node, m.X)
+		d.setLastEventX(r.Node, m.X)
 		d.lifelines[r.Node].lastLabel = label
 		d.lifelines[r.Node].lastGlyphIsBig = hasBigGlyph(kind)
 	}

@@ -41,17 +41,17 @@ var textByNoteKind = [numNoteKinds]string{
 	trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends, trace.Holds,
 	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet}
 
-// annotationIDs maps each standard annotation, such as "suspects", to its ID in one trace.
+// noteIDsByKind maps each standard annotation, such as "suspects", to its ID in one trace.
 // Annotations can then be compared as integers instead of strings.
-type annotationIDs [numNoteKinds]trace.Value
+type noteIDsByKind [numNoteKinds]trace.Value
 
-func (w *annotationIDs) loadFromTrace(log *trace.Log) {
+func (w *noteIDsByKind) loadFromTrace(log *trace.Log) {
 	for k := valueProposedNote; k < numNoteKinds; k++ {
 		w[k], _ = log.Names.Find(textByNoteKind[k])
 	}
 }
 
-func (w *annotationIDs) kindOf(v trace.Value) traceNoteKind {
+func (w *noteIDsByKind) kindOf(v trace.Value) traceNoteKind {
 	if v == 0 {
 		return unrecognizedNote
 	}
@@ -63,9 +63,10 @@ func (w *annotationIDs) kindOf(v trace.Value) traceNoteKind {
 	return unrecognizedNote
 }
 
-// markByNoteKind gives the symbol to draw for each kind of annotation in a trace. Annotations that
-// are not listed are drawn as an outage, are drawn on a message's arrow, or are not drawn at all.
-var markByNoteKind = [numNoteKinds]MarkKind{
+// eventMarkKindByNoteKind gives the symbol to draw for each kind of annotation in a trace.
+// Annotations that are not listed are drawn as an outage, are drawn on a message's arrow, or are
+// not drawn at all.
+var eventMarkKindByNoteKind = [numNoteKinds]MarkKind{
 	unrecognizedNote:    Note,
 	valueProposedNote:   Proposes,
 	requestResentNote:   Proposes,
@@ -81,8 +82,8 @@ var markByNoteKind = [numNoteKinds]MarkKind{
 	runNotQuiescentNote: Note,
 }
 
-// addAnnotation lays out an annotation record, and returns its position on the time axis.
-func (d *Diagram) addAnnotation(log *trace.Log, i int, r *trace.Record) int32 {
+// addTraceNote lays out an annotation record, and returns its position on the time axis.
+func (d *Diagram) addTraceNote(log *trace.Log, i int, r *trace.Record) int32 {
 	if d.opt.Words != nil {
 		if _, withheld := slices.BinarySearch(d.opt.Words.Withheld, i); withheld {
 			return d.timeColumn.startX
@@ -97,9 +98,9 @@ func (d *Diagram) addAnnotation(log *trace.Log, i int, r *trace.Record) int32 {
 		d.addLinkCut(r, w, i)
 		return d.timeColumn.startX
 	case nodePausedNote, nodeResumedNote:
-		return d.addNodePause(r, w, i)
+		return d.addPauseOrResumeEvent(r, w, i)
 	}
-	kind := markByNoteKind[w]
+	kind := eventMarkKindByNoteKind[w]
 	if kind == NoMark || kind != Note && kind != Alarm && !d.hasLifeline(r.Node) {
 		return d.timeColumn.startX
 	}
@@ -130,7 +131,7 @@ func (d *Diagram) addLinkCut(r *trace.Record, w traceNoteKind, i int) {
 	}
 }
 
-func (d *Diagram) addNodePause(r *trace.Record, w traceNoteKind, i int) int32 {
+func (d *Diagram) addPauseOrResumeEvent(r *trace.Record, w traceNoteKind, i int) int32 {
 	if !d.hasLifeline(r.Node) {
 		return d.timeColumn.startX
 	}
@@ -140,6 +141,6 @@ func (d *Diagram) addNodePause(r *trace.Record, w traceNoteKind, i int) int32 {
 	} else {
 		d.endOutage(Paused, r.Node, 0, x)
 	}
-	d.setLastEvent(r.Node, x)
+	d.setLastEventX(r.Node, x)
 	return x
 }

@@ -63,7 +63,7 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 		p.drawLabels()
 	}
 	p.drawLossCrosses()
-	p.drawMarks()
+	p.drawEventMarks()
 	p.writeRaw("</g>\n")
 	p.drawLegend()
 	p.writeRaw("</svg>\n")
@@ -153,7 +153,7 @@ func (p *svgRenderer) writeAltText() {
 		}
 	}
 	p.printf("% messages, % of them lost.", sent, lost)
-	for k := range p.visibleMarks() {
+	for k := range p.visibleEventMarks() {
 		if m := &p.layout.Marks[k]; m.Kind == Violation {
 			p.printf(" Event % ", int32(m.Event))
 			p.writeEscaped(p.layout.Labels.Text(trace.Value(m.Label)))

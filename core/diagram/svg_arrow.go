@@ -34,7 +34,7 @@ func (p *svgRenderer) drawArrow(a *Arrow) {
 	p.printf(`M% %L% %"/>`, x1, y1, tx, ty)
 	p.drawArrowhead(a, x2, y2, c, s)
 	if a.Flags&(Held|Corrupt) != 0 {
-		p.drawHeldOrCorruptIcon(a, (x1+x2)/2, (y1+y2)/2)
+		p.drawMessageFaultIcon(a, (x1+x2)/2, (y1+y2)/2)
 	}
 	if a.Flags&Copy != 0 {
 		p.drawShape("copy", a.Hue, x1, y1)
@@ -88,7 +88,7 @@ func (p *svgRenderer) drawArrowhead(a *Arrow, x, y, c, s int32) {
 	}
 	p.printf(`<use href="#synod-h%" class="o%" transform="matrix(`, head, int32(a.Hue))
 	for _, n := range [...]int32{c, s, -s, c} {
-		p.writeThousandths(n)
+		p.writeFixedPointDecimal(n)
 		p.writeRaw(" ")
 	}
 	p.printf(`% %)"/>`, x, y)
@@ -107,7 +107,7 @@ func (p *svgRenderer) drawLossCrosses() {
 	}
 }
 
-func (p *svgRenderer) drawHeldOrCorruptIcon(a *Arrow, x, y int32) {
+func (p *svgRenderer) drawMessageFaultIcon(a *Arrow, x, y int32) {
 	if a.Flags&Corrupt != 0 {
 		p.drawShape("corrupt", a.Hue, x, y)
 		return
@@ -133,9 +133,9 @@ func (p *svgRenderer) drawLabels() {
 		}
 		p.drawLabel("t", a.Hue, trace.Value(a.Label), a.LabelX, a.From, lane)
 	}
-	for k := range p.visibleMarks() {
+	for k := range p.visibleEventMarks() {
 		if m := &p.layout.Marks[k]; m.LabelX != NoPlace {
-			p.drawLabel(markLabelCSSClass(m.Kind), m.Hue, trace.Value(m.Label), m.LabelX, m.Row,
+			p.drawLabel(eventLabelCSSClass(m.Kind), m.Hue, trace.Value(m.Label), m.LabelX, m.Row,
 				m.Lane)
 		}
 	}

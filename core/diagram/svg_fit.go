@@ -23,7 +23,7 @@ func (p *svgRenderer) growToFitText() {
 	for k := range p.visibleArrows() {
 		reach(p.layout.Arrows[k].LabelX, trace.Value(p.layout.Arrows[k].Label))
 	}
-	for k := range p.visibleMarks() {
+	for k := range p.visibleEventMarks() {
 		reach(p.layout.Marks[k].LabelX, trace.Value(p.layout.Marks[k].Label))
 	}
 	p.width = max(p.width,

@@ -21,7 +21,7 @@ func (p *svgRenderer) collectLegendContents() (u legendContents) {
 		u.hasInFlightMessage = u.hasInFlightMessage || a.End < 0
 		u.addNodeColor(p, a.Owner, a.Hue, int(a.Send))
 	}
-	for k := range p.visibleMarks() {
+	for k := range p.visibleEventMarks() {
 		m := &p.layout.Marks[k]
 		u.markKinds[m.Kind] = true
 		u.addNodeColor(p, m.Owner, m.Hue, int(m.Event))

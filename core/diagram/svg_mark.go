@@ -84,7 +84,7 @@ func (p *svgRenderer) defineShape(name, shape string) {
 // describes. For a violation, the line crosses all lifelines.
 func (p *svgRenderer) drawCalloutLines() {
 	last := p.rowOffset(uint8(max(p.layout.rowCount-1, 0)))
-	for k := range p.visibleMarks() {
+	for k := range p.visibleEventMarks() {
 		m := &p.layout.Marks[k]
 		if m.Lane < FirstHeader || m.Lane == NoLane {
 			continue
@@ -115,7 +115,7 @@ func calloutCSSClass(k MarkKind) string {
 	return "hair"
 }
 
-func markLabelCSSClass(k MarkKind) string {
+func eventLabelCSSClass(k MarkKind) string {
 	switch k {
 	case Violation, Alarm:
 		return "t bad"
@@ -127,9 +127,10 @@ func markLabelCSSClass(k MarkKind) string {
 	return "t"
 }
 
-// drawMarks draws the symbol of each event at a node. An event that has no node gets only a label.
-func (p *svgRenderer) drawMarks() {
-	for k := range p.visibleMarks() {
+// drawEventMarks draws the symbol of each event at a node. An event that has no node gets only a
+// label.
+func (p *svgRenderer) drawEventMarks() {
+	for k := range p.visibleEventMarks() {
 		m := &p.layout.Marks[k]
 		if m.Row == NoRow {
 			continue

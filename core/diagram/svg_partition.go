@@ -68,7 +68,7 @@ func (p *svgRenderer) drawPartitionBand(g *Gap, set *cutLinkSet, end int32) int3
 func (p *svgRenderer) partitionLabel(set *cutLinkSet) string {
 	group, n, whole := p.partitionGroups(set)
 	if !whole {
-		return p.cutLinksLabel(set)
+		return p.labelForCutLinks(set)
 	}
 	text := "partition"
 	for g := 1; g <= n; g++ {
@@ -116,7 +116,7 @@ func (p *svgRenderer) partitionGroups(
 	return group, len(firsts), true
 }
 
-func (p *svgRenderer) cutLinksLabel(set *cutLinkSet) string {
+func (p *svgRenderer) labelForCutLinks(set *cutLinkSet) string {
 	text := "cut"
 	for a := range p.layout.rowCount {
 		for b := range p.layout.rowCount {

@@ -94,9 +94,9 @@ func (p *svgRenderer) selectRecordRange() {
 		p.axisStart = max(0, p.layout.X[p.firstRecord]-2*minTimeStepPx)
 	}
 	if p.endRecord < n && p.endRecord > 0 {
-		p.axisEnd = p.layout.Head[p.endRecord-1] + endMargin/2
+		p.axisEnd = p.layout.Head[p.endRecord-1] + marginAfterLastEvent/2
 	}
-	p.axisEnd = max(p.axisEnd, p.axisStart+endMargin)
+	p.axisEnd = max(p.axisEnd, p.axisStart+marginAfterLastEvent)
 }
 
 func (p *svgRenderer) headingHeight() int32 {
@@ -147,8 +147,8 @@ func (p *svgRenderer) visibleArrows() iter.Seq[int] {
 	}
 }
 
-// visibleMarks yields the indexes of the event symbols whose records are in the drawn range.
-func (p *svgRenderer) visibleMarks() iter.Seq[int] {
+// visibleEventMarks yields the indexes of the event symbols whose records are in the drawn range.
+func (p *svgRenderer) visibleEventMarks() iter.Seq[int] {
 	return func(yield func(int) bool) {
 		for k := range p.layout.Marks {
 			e := int(p.layout.Marks[k].Event)

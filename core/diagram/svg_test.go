@@ -153,7 +153,7 @@ func TestTimesAreFormattedInReadableUnits(t *testing.T) {
 func TestThousandthsAreFormattedWithoutTrailingZeros(t *testing.T) {
 	for n, want := range map[int32]string{0: "0", 1000: "1", -500: "-0.5", 7: "0.007"} {
 		p := svgWriter{}
-		p.writeThousandths(n)
+		p.writeFixedPointDecimal(n)
 		require.Equal(t, want, string(p.out))
 	}
 }
@@ -203,9 +203,9 @@ func TestTextColoursMeetAAContrast(t *testing.T) {
 	}
 }
 
-// FuzzAnyLogIsDrawn draws traces built from arbitrary bytes, because a trace from another user may
-// contain anything.
-func FuzzAnyLogIsDrawn(f *testing.F) {
+// FuzzAnyTraceCanBeDrawn draws traces built from arbitrary bytes, because a trace from another user
+// may contain anything.
+func FuzzAnyTraceCanBeDrawn(f *testing.F) {
 	f.Add([]byte{1, 0, 1, 0, 2, 1, 0, 1, 1, 0}, true)
 	f.Add(bytes.Repeat([]byte{1, 0, 0, 1, 0, 4, 0, 0, 0, 9, 8, 1, 1, 2, 3}, 20), false)
 	f.Fuzz(func(t *testing.T, data []byte, vertical bool) {

@@ -23,8 +23,8 @@ func (p *svgWriter) printf(format string, n ...int32) {
 	}
 }
 
-// writeThousandths writes n thousandths as a decimal number.
-func (p *svgWriter) writeThousandths(n int32) {
+// writeFixedPointDecimal writes n thousandths as a decimal number.
+func (p *svgWriter) writeFixedPointDecimal(n int32) {
 	if n < 0 {
 		p.out = append(p.out, '-')
 		n = -n

@@ -24,32 +24,34 @@ func (a Action) unpack() (kind MoveKind, actor, what int) {
 		int(a & (actionActorMultiplier - 1))
 }
 
-// emitDeliveries emits the transitions that deliver a message to node i. In the [Soup] model, a
-// duplicate prepare that changes nothing is not a transition, because Lamport's specification
-// (Paxos.tla) has none for it.
-func (k *stateExpander) emitDeliveries(i int, state []uint64, emit func(Action, []uint64)) {
+// emitDeliveryTransitions emits the transitions that deliver a message to node i. In the [Soup]
+// model, a duplicate prepare that changes nothing is not a transition, because Lamport's
+// specification (Paxos.tla) has none for it.
+func (k *stateExpander) emitDeliveryTransitions(
+	i int, state []uint64, emit func(Action, []uint64),
+) {
 	a, l := k.actors[i], int32(k.localStates[i].get(state))
 	for w, word := range k.messageSet(state) {
 		if word &= a.inboundMessageMask[w]; word == 0 {
 			continue
 		}
-		r := a.cachedDeliveries(k, l, w, word)
+		r := a.messageDeliveryEffects(k, l, w, word)
 		live := word & r.hasEffectMask
 		if k.sleepSet != nil && live&k.sleepSet[w] != 0 {
-			live &^= k.skipSleepSet(a, w, live, r, state)
+			live &^= k.skipSleepingDeliveries(a, w, live, r, state)
 		}
 		for ; live != 0; live &= live - 1 {
 			m := w*64 + bits.TrailingZeros64(live)
-			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(live)]]
-			k.emitDelivery(i, m, e, l, state, emit)
+			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndexOfLowestBit(live)]]
+			k.emitDeliveryTransition(i, m, e, l, state, emit)
 		}
 	}
 }
 
-func (k *stateExpander) emitDelivery(
+func (k *stateExpander) emitDeliveryTransition(
 	i, m int, e *eventEffect, l int32, state []uint64, emit func(Action, []uint64),
 ) {
-	if k.changesNothing(i, e, l, state) {
+	if k.isNoOpEffect(i, e, l, state) {
 		switch {
 		case k.sleepSet != nil:
 			// The delivery will have no effect until its receiver's state changes, so add it to the
@@ -88,9 +90,11 @@ func equalWords(a, b []uint64) bool {
 	return true
 }
 
-// emitLocalSteps emits the transitions of actor i that involve no delivery: completed writes,
-// timers, suspicions, crashes and restarts.
-func (k *stateExpander) emitLocalSteps(i int, state []uint64, emit func(Action, []uint64)) {
+// emitNodeLocalTransitions emits the transitions of actor i that involve no delivery: completed
+// writes, timers, suspicions, crashes and restarts.
+func (k *stateExpander) emitNodeLocalTransitions(
+	i int, state []uint64, emit func(Action, []uint64),
+) {
 	// Fast path: most single-value searches have no faults and no pending writes.
 	if k.noFaults && !k.hasPendingWrites {
 		return
@@ -102,11 +106,11 @@ func (k *stateExpander) emitLocalSteps(i int, state []uint64, emit func(Action, 
 		return
 	}
 	try := func(kind MoveKind, c nodeEvent, what int, budgets ...int) {
-		if e := a.eventEffect(k, n, c|nodeEvent(what)); e != nil {
+		if e := a.lookUpOrComputeEffect(k, n, c|nodeEvent(what)); e != nil {
 			copyState(k.successor, state)
 			k.applyEffect(i, e)
 			if kind == MoveRestart {
-				k.forgetRoundsOnRestart(i, e.nextState)
+				k.releaseUnsavedBallots(i, e.nextState)
 			}
 			for _, b := range budgets {
 				k.spendFaultBudget(b)
@@ -148,8 +152,8 @@ func (k *stateExpander) emitLocalSteps(i int, state []uint64, emit func(Action, 
 	}
 }
 
-// describeMove describes an actor's action a, taken in the given state.
-func (s *modelBase) describeMove(a Action, state []uint64) Move {
+// describeAction describes an actor's action a, taken in the given state.
+func (s *modelBase) describeAction(a Action, state []uint64) Move {
 	kind, i, what := a.unpack()
 	m := Move{Kind: kind, Node: s.actors[i].node, N: sim.NoNumber}
 	switch kind {

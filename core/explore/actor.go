@@ -16,14 +16,14 @@ type nodeActor struct {
 	node                sim.Node
 	localStates         []localState
 	localStateIDs       map[string]int32
-	eventEffects        []eventEffect     // index 0 means that the event has no effect
-	effectIndex         pairMap           // maps (local state, event) to an index in eventEffects
-	inboundMessageMask  []uint64          // set of messages addressed to this node
-	deliveryCache       []deliveryEffects // by local state and by group of 64 messages
-	deliveryEffectIDs   []uint32          // indexes in eventEffects; one range per cache entry
-	sentMessageMasks    []uint64          // for each effect: the set of messages that it sends
-	commutingDeliveries []uint64          // for each effect: the deliveries that commute with it
-	deliveryGraph       []deliveryEdges   // by local state
+	eventEffects        []eventEffect             // index 0 means that the event has no effect
+	effectIndex         uint32PairMap             // (local state, event) to eventEffects index
+	inboundMessageMask  []uint64                  // set of messages addressed to this node
+	deliveryCache       []deliveryEffects         // by local state and by group of 64 messages
+	deliveryEffectIDs   []uint32                  // eventEffects indexes; a range per cache entry
+	sentMessageMasks    []uint64                  // by effect: the set of messages that it sends
+	commutingDeliveries []uint64                  // by effect: the deliveries that commute with it
+	deliveryGraph       []localStateDeliveryEdges // by local state
 
 	simulation       *sim.World
 	currentStateID   int32 // the local state that the simulation is in
@@ -33,7 +33,7 @@ type nodeActor struct {
 	injectedMessage  int
 	injectingMessage bool
 	logsEffects      bool // keep each new effect in effectLog, for the symmetry check
-	effectLog        []loggedEffect
+	effectLog        []effectForSymmetryCheck
 }
 
 // localState is a local state of an actor: the event that first led to it, and the timers and
@@ -81,7 +81,7 @@ const (
 const eventKindShift = 26
 
 func (c nodeEvent) kind() nodeEvent { return c >> eventKindShift << eventKindShift }
-func (c nodeEvent) arg() int        { return int(c & (1<<eventKindShift - 1)) }
+func (c nodeEvent) operand() int    { return int(c & (1<<eventKindShift - 1)) }
 
 func newNodeActor(st *modelBase, n sim.Node) *nodeActor {
 	a := &nodeActor{model: st, node: n, localStateIDs: map[string]int32{},
@@ -168,9 +168,9 @@ func (a *nodeActor) replayTo(l int32) {
 	}
 }
 
-// eventEffect returns the effect of event c in local state l, or nil if it has none. If the effect
-// is not cached and k is read-only, it sets k.cacheMiss and returns nil.
-func (a *nodeActor) eventEffect(k *stateExpander, l int32, c nodeEvent) *eventEffect {
+// lookUpOrComputeEffect returns the effect of event c in local state l, or nil if it has none. If
+// the effect is not cached and k is read-only, it sets k.cacheMiss and returns nil.
+func (a *nodeActor) lookUpOrComputeEffect(k *stateExpander, l int32, c nodeEvent) *eventEffect {
 	n, known := a.effectIndex.get(uint32(l), uint32(c))
 	if !known {
 		if !k.fillsCaches {
@@ -182,7 +182,7 @@ func (a *nodeActor) eventEffect(k *stateExpander, l int32, c nodeEvent) *eventEf
 		// This must follow put, because findCommutingDeliveries looks up the new effect.
 		a.findCommutingDeliveries(l, c)
 		if a.logsEffects {
-			a.effectLog = append(a.effectLog, loggedEffect{l, c, n})
+			a.effectLog = append(a.effectLog, effectForSymmetryCheck{l, c, n})
 		}
 	}
 	if n == 0 {
@@ -212,29 +212,29 @@ func (a *nodeActor) computeEffect(l int32, c nodeEvent) uint32 {
 	a.model.fillInboxes()
 	a.currentStateID = e.nextState
 	if e.nextState == l && len(e.sentMessages) == 0 &&
-		a.model.histories.canIgnoreRecords(e.traceRecords) {
+		a.model.histories.recordsIrrelevantToChecks(e.traceRecords) {
 		return 0
 	}
 	a.eventEffects = append(a.eventEffects, e)
-	a.buildEffectMasks(len(a.eventEffects) - 1)
+	a.initEffectMessageBitSets(len(a.eventEffects) - 1)
 	return uint32(len(a.eventEffects) - 1)
 }
 
 // runEvent runs event c in the node's simulation. If the event is not possible, it returns the
 // reason.
 func (a *nodeActor) runEvent(c nodeEvent) (refusal string) {
-	w, what := a.simulation, c.arg()
+	w, what := a.simulation, c.operand()
 	switch c.kind() {
 	case eventDeliver:
 		return a.deliver(&a.model.messageIDs.messages[what])
 	case eventStartRound:
-		return w.Do(a.node, a.model.roundStarts[what].proposeInput())
+		return w.Do(a.node, a.model.roundStarts[what].toSimInput())
 	case eventFireTimer:
 		return w.Fire(a.node, what)
 	case eventSyncDisk:
 		return w.Sync(a.node)
 	case eventSuspectPeer:
-		return w.Do(a.node, suspectPeerInput(sim.Node(what)))
+		return w.Do(a.node, newPeerSuspicionInput(sim.Node(what)))
 	case eventCrash:
 		return w.Take(sim.Choice{Kind: sim.ChooseCrash, Node: a.node, Keep: what})
 	}
@@ -244,7 +244,7 @@ func (a *nodeActor) runEvent(c nodeEvent) (refusal string) {
 	return w.Restart(a.node, a.model.scene.Losing)
 }
 
-func suspectPeerInput(peer sim.Node) sim.Input {
+func newPeerSuspicionInput(peer sim.Node) sim.Input {
 	return sim.Input{Kind: sim.Suspect, Peers: []sim.Node{peer}}
 }
 
@@ -259,30 +259,30 @@ func (a *nodeActor) deliver(m *sim.Message) (refusal string) {
 	return a.simulation.Deliver(a.injectedMessage)
 }
 
-// widenMessageSets resizes the actor's message sets to the given number of words.
-func (a *nodeActor) widenMessageSets(words int) {
+// growMessageBitSets resizes the actor's message sets to the given number of words.
+func (a *nodeActor) growMessageBitSets(words int) {
 	either, width := a.commutingDeliveries, len(a.inboundMessageMask)
 	a.inboundMessageMask, a.deliveryCache, a.deliveryEffectIDs = make([]uint64, words), nil, nil
 	a.sentMessageMasks, a.commutingDeliveries = nil, nil
 	for n := range a.eventEffects {
 		was := int(a.eventEffects[n].messageMaskOffset)
-		a.buildEffectMasks(n)
+		a.initEffectMessageBitSets(n)
 		// Keep the bits that record which deliveries commute. They cannot be rebuilt, because two
 		// deliveries are compared only once, when their effects first become known.
 		copy(a.commutingDeliveries[a.eventEffects[n].messageMaskOffset:], either[was:was+width])
 	}
 }
 
-// buildEffectMasks allocates the bit sets of effect n, and fills in the set of messages that it
-// sends.
-func (a *nodeActor) buildEffectMasks(n int) {
+// initEffectMessageBitSets allocates the bit sets of effect n, and fills in the set of messages
+// that it sends.
+func (a *nodeActor) initEffectMessageBitSets(n int) {
 	e := &a.eventEffects[n]
 	e.messageMaskOffset = uint32(len(a.sentMessageMasks))
 	a.sentMessageMasks = append(a.sentMessageMasks, make([]uint64, len(a.inboundMessageMask))...)
 	a.commutingDeliveries = append(a.commutingDeliveries,
 		make([]uint64, len(a.inboundMessageMask))...)
 	for _, m := range e.sentMessages {
-		// Skip m if it does not fit in the set yet. widenMessageSets rebuilds the sets when they
+		// Skip m if it does not fit in the set yet. growMessageBitSets rebuilds the sets when they
 		// grow.
 		if int(m)/64 < len(a.inboundMessageMask) {
 			a.sentMessageMasks[int(e.messageMaskOffset)+int(m)/64] |= 1 << (m % 64)
@@ -293,9 +293,9 @@ func (a *nodeActor) buildEffectMasks(n int) {
 // addToInbox records that message m is addressed to this node.
 func (a *nodeActor) addToInbox(m int) { a.inboundMessageMask[m/64] |= 1 << (m % 64) }
 
-// cachedDeliveries returns the effects of delivering each of up to 64 messages in local state l.
-// The argument word is a bit mask, in which bit i selects the message with ID 64*w+i.
-func (a *nodeActor) cachedDeliveries(k *stateExpander, l int32, w int,
+// messageDeliveryEffects returns the effects of delivering each of up to 64 messages in local state
+// l. The argument word is a bit mask, in which bit i selects the message with ID 64*w+i.
+func (a *nodeActor) messageDeliveryEffects(k *stateExpander, l int32, w int,
 	word uint64) *deliveryEffects {
 	at := int(l)*len(a.inboundMessageMask) + w
 	if at < len(a.deliveryCache) && word&^a.deliveryCache[at].computedMask == 0 {
@@ -305,11 +305,11 @@ func (a *nodeActor) cachedDeliveries(k *stateExpander, l int32, w int,
 		k.cacheMiss = true
 		return &deliveryEffects{}
 	}
-	return a.computeDeliveries(k, l, w, word)
+	return a.computeDeliveryEffects(k, l, w, word)
 }
 
-// computeDeliveries computes and caches the result of cachedDeliveries.
-func (a *nodeActor) computeDeliveries(k *stateExpander, l int32, w int,
+// computeDeliveryEffects computes and caches the result of messageDeliveryEffects.
+func (a *nodeActor) computeDeliveryEffects(k *stateExpander, l int32, w int,
 	word uint64) *deliveryEffects {
 	at := int(l)*len(a.inboundMessageMask) + w
 	for len(a.deliveryCache) <= at {
@@ -319,7 +319,8 @@ func (a *nodeActor) computeDeliveries(k *stateExpander, l int32, w int,
 	for unmet := word &^ r.computedMask; unmet != 0; unmet &= unmet - 1 {
 		bit := unmet & -unmet
 		r.computedMask |= bit
-		if a.eventEffect(k, l, eventDeliver|nodeEvent(w*64+bits.TrailingZeros64(bit))) != nil {
+		if a.lookUpOrComputeEffect(k, l,
+			eventDeliver|nodeEvent(w*64+bits.TrailingZeros64(bit))) != nil {
 			r.hasEffectMask |= bit
 		}
 	}

@@ -33,7 +33,7 @@ func NewActors(s *Scene) *Actors {
 		// states.
 		m.neverDeliveredKinds = 1<<s.Kinds.Accepted | 1<<s.Kinds.Chosen
 	}
-	m.addActors(all)
+	m.addNodeActors(all)
 	m.initLayout(m.assignBallotOwners())
 	if m.roundOwners = m.ballotOwners; s.Attempts > 0 {
 		m.roundOwners = m.proposers
@@ -49,7 +49,7 @@ func (m *Actors) assignBallotOwners() (begun []uint) {
 	s := m.scene
 	if s.Attempts > 0 {
 		for _, v := range s.Values {
-			m.roundStarts = append(m.roundStarts, roundStart{sim.NoNumber, v})
+			m.roundStarts = append(m.roundStarts, proposalParams{sim.NoNumber, v})
 		}
 		for range m.proposers {
 			begun = append(begun, uint(bits.Len(uint(s.Attempts))))
@@ -58,7 +58,7 @@ func (m *Actors) assignBallotOwners() (begun []uint) {
 	}
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
-			m.roundStarts = append(m.roundStarts, roundStart{n, v})
+			m.roundStarts = append(m.roundStarts, proposalParams{n, v})
 		}
 		owner := m.ballotOwner(i, m.proposers)
 		if owner < 0 {
@@ -77,7 +77,7 @@ func (k *stateExpander) ballotOwner(i int, seats []int) int {
 		seat := seats[(i+j)%len(seats)]
 		c := eventStartRound | nodeEvent(i*len(k.scene.Values))
 		// Try starting the round, because only the protocol knows which numbers a proposer may use.
-		if len(k.scene.Values) > 0 && k.actors[seat].eventEffect(k, 0, c) != nil {
+		if len(k.scene.Values) > 0 && k.actors[seat].lookUpOrComputeEffect(k, 0, c) != nil {
 			return seat
 		}
 	}
@@ -97,7 +97,7 @@ func (m *Actors) Grow() (move func(out, state []uint64)) {
 
 // Next implements Model.
 func (m *Actors) Next(state []uint64, emit func(Action, []uint64)) {
-	m.stateExpander.expandActorsState(m, state, emit)
+	m.stateExpander.expandActorModelState(m, state, emit)
 }
 
 // Fork implements Forker.
@@ -109,7 +109,7 @@ func (m *Actors) Fork() Reader {
 }
 
 // Move describes action a, taken in the given state.
-func (m *Actors) Move(a Action, state []uint64) Move { return m.describeMove(a, state) }
+func (m *Actors) Move(a Action, state []uint64) Move { return m.describeAction(a, state) }
 
 // Learnt returns nil, because in this model every event is an explicit transition.
 func (m *Actors) Learnt([]uint64) []Move { return nil }
@@ -117,7 +117,7 @@ func (m *Actors) Learnt([]uint64) []Move { return nil }
 // Peek implements Reader. On the model itself, as opposed to a fork, it always returns true.
 func (m *Actors) Peek(state []uint64, emit func(Action, []uint64)) bool {
 	m.cacheMiss = false
-	m.expandActorsState(m, state, emit)
+	m.expandActorModelState(m, state, emit)
 	return !m.cacheMiss
 }
 
@@ -128,45 +128,49 @@ func (m *Actors) PeekAwake(
 	m.sleepSet, m.sleepSetSkips = asleep, Passed{}
 	known = m.Peek(state, emit)
 	m.sleepSet = nil
-	m.detectSkippedChanges(state, asleep)
+	m.noteIfSkipsChangeState(state, asleep)
 	return m.sleepSetSkips, known
 }
 
-func (k *stateExpander) expandActorsState(m *Actors, state []uint64, emit func(Action, []uint64)) {
-	if k.mustStop() {
+func (k *stateExpander) expandActorModelState(
+	m *Actors, state []uint64, emit func(Action, []uint64),
+) {
+	if k.isSearchStopped() {
 		return
 	}
 	// The order of the transitions determines the state numbers, and thus which of several shortest
 	// paths is reported.
 	for i := range k.actors {
-		k.emitDeliveries(i, state, emit)
-		k.emitLocalSteps(i, state, emit)
+		k.emitDeliveryTransitions(i, state, emit)
+		k.emitNodeLocalTransitions(i, state, emit)
 	}
-	k.startUnusedBallots(m, state, emit)
-	k.startNextAttempts(m, state, emit)
+	k.emitUnusedBallotStarts(m, state, emit)
+	k.emitNextAttempts(m, state, emit)
 	if k.scene.Once {
 		k.emitMessageFaults(state, emit)
 	}
 }
 
-// startUnusedBallots emits the transitions that start a round with a proposal number that has not
-// been used yet.
-func (k *stateExpander) startUnusedBallots(m *Actors, state []uint64, emit func(Action, []uint64)) {
+// emitUnusedBallotStarts emits the transitions that start a round with a proposal number that has
+// not been used yet.
+func (k *stateExpander) emitUnusedBallotStarts(
+	m *Actors, state []uint64, emit func(Action, []uint64),
+) {
 	for i, seat := range m.ballotOwners {
 		begun := &k.startedRounds[i]
 		if seat < 0 || begun.get(state) != 0 {
 			continue
 		}
 		for v := range k.scene.Values {
-			k.emitProposerStart(seat, i*len(k.scene.Values)+v, state, func() {
+			k.emitProposeTransition(seat, i*len(k.scene.Values)+v, state, func() {
 				begun.put(k.successor, 1)
 			}, emit)
 		}
 	}
 }
 
-// startNextAttempts emits the transitions in which a proposer starts its next attempt.
-func (k *stateExpander) startNextAttempts(m *Actors, state []uint64, emit func(Action, []uint64)) {
+// emitNextAttempts emits the transitions in which a proposer starts its next attempt.
+func (k *stateExpander) emitNextAttempts(m *Actors, state []uint64, emit func(Action, []uint64)) {
 	if k.scene.Attempts == 0 {
 		return
 	}
@@ -176,17 +180,17 @@ func (k *stateExpander) startNextAttempts(m *Actors, state []uint64, emit func(A
 			continue
 		}
 		for v := range k.scene.Values {
-			k.emitProposerStart(seat, v, state, func() {
+			k.emitProposeTransition(seat, v, state, func() {
 				begun.put(k.successor, begun.get(k.successor)+1)
 			}, emit)
 		}
 	}
 }
 
-// forgetRoundsOnRestart runs after node i has restarted into local state l. It lets the node reuse
+// releaseUnsavedBallots runs after node i has restarted into local state l. It lets the node reuse
 // proposal numbers that it did not store on disk, and resets its attempt counter. The more abstract
 // model, [Soup], allows such reuse, and this model must find every violation that Soup finds.
-func (k *stateExpander) forgetRoundsOnRestart(i int, l int32) {
+func (k *stateExpander) releaseUnsavedBallots(i int, l int32) {
 	for j, owner := range k.roundOwners {
 		if owner != i || k.scene.Once || k.startedRounds[j].get(k.successor) == 0 {
 			continue
@@ -195,19 +199,19 @@ func (k *stateExpander) forgetRoundsOnRestart(i int, l int32) {
 		if k.scene.Attempts > 0 {
 			what = 0
 		}
-		if k.actors[i].eventEffect(k, l, eventStartRound|nodeEvent(what)) != nil {
+		if k.actors[i].lookUpOrComputeEffect(k, l, eventStartRound|nodeEvent(what)) != nil {
 			k.startedRounds[j].put(k.successor, 0)
 		}
 	}
 }
 
-// emitProposerStart emits the transition in which a proposer starts a round. seat is the proposer's
-// index in k.actors, and k.roundStarts[what] holds the proposal number and the value. The callback
-// named note must record the start in the next state.
-func (k *stateExpander) emitProposerStart(seat, what int, state []uint64, note func(),
+// emitProposeTransition emits the transition in which a proposer starts a round. seat is the
+// proposer's index in k.actors, and k.roundStarts[what] holds the proposal number and the value.
+// The callback named note must record the start in the next state.
+func (k *stateExpander) emitProposeTransition(seat, what int, state []uint64, note func(),
 	emit func(Action, []uint64)) {
 	l := int32(k.localStates[seat].get(state))
-	e := k.actors[seat].eventEffect(k, l, eventStartRound|nodeEvent(what))
+	e := k.actors[seat].lookUpOrComputeEffect(k, l, eventStartRound|nodeEvent(what))
 	if e != nil {
 		copyState(k.successor, state)
 		note()

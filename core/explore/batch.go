@@ -19,55 +19,57 @@ const (
 // With several workers, three batches are in flight, so that the sequential stages do not leave
 // workers idle. A single worker handles one batch at a time.
 type stateBatch struct {
-	blocks     []expansionBlock
+	blocks     []frontierBlock
 	usedBlocks int
 }
 
-// batchPipeline holds the three batches of states that are being processed. Each field is named
-// after the stage that its batch enters next. Any of the batches may be empty.
-type batchPipeline struct {
+// stateBatchPipeline holds the three batches of states that are being processed. Each field is
+// named after the stage that its batch enters next. Any of the batches may be empty.
+type stateBatchPipeline struct {
 	toExpand, toInsert, toMerge *stateBatch
 	needsWiderStates            bool // the states must be widened before the next batch
 }
 
-func newBatchPipeline(blocks int) batchPipeline {
-	of := func() *stateBatch { return &stateBatch{blocks: make([]expansionBlock, blocks)} }
-	return batchPipeline{toExpand: of(), toInsert: of(), toMerge: of()}
+func newStateBatchPipeline(blocks int) stateBatchPipeline {
+	of := func() *stateBatch { return &stateBatch{blocks: make([]frontierBlock, blocks)} }
+	return stateBatchPipeline{toExpand: of(), toInsert: of(), toMerge: of()}
 }
 
 // drained reports whether every expanded batch has been merged.
-func (b *batchPipeline) drained() bool { return b.toInsert.usedBlocks+b.toMerge.usedBlocks == 0 }
+func (b *stateBatchPipeline) drained() bool {
+	return b.toInsert.usedBlocks+b.toMerge.usedBlocks == 0
+}
 
 // Tasks starts the next phase of the search and returns the number of tasks in it, or 0 if the
 // search is finished. The caller must run each task exactly once with Do before it calls Tasks
 // again. Different workers may run tasks concurrently.
 func (s *Search) Tasks() (tasks int) {
 	for tasks == 0 && s.phase != phaseDone {
-		tasks = s.nextPhase()
+		tasks = s.advanceSearchPhase()
 	}
 	return tasks
 }
 
-// nextPhase ends the current phase and starts the next.
-func (s *Search) nextPhase() (tasks int) {
+// advanceSearchPhase ends the current phase and starts the next.
+func (s *Search) advanceSearchPhase() (tasks int) {
 	switch s.phase {
 	case phaseNotStarted:
 		// Even the initial states may need more bits than the state encoding has. If so, widen the
 		// encoding and generate them again.
-		for s.addInitialStates(); s.widenStatesIfNeeded(); {
+		for s.addInitialStates(); s.growStateEncodingIfNeeded(); {
 			s.addInitialStates()
 		}
-		return s.startInsertPhase()
+		return s.startStateInsertion()
 	case phaseExpandStates:
 		if s.shouldStop() {
 			return s.finishExploration()
 		}
-		return s.startInsertPhase()
+		return s.startStateInsertion()
 	case phaseInsertStates:
-		s.finishInsertPhase()
-		return s.startExpandPhase()
+		s.finishStateInsertion()
+		return s.startStateExpansion()
 	}
-	return s.nextStuckStatePass()
+	return s.scheduleStuckStateScan()
 }
 
 // Do runs one task of the current phase. The worker index must be less than the count that Share
@@ -75,19 +77,19 @@ func (s *Search) nextPhase() (tasks int) {
 func (s *Search) Do(worker, task int) {
 	switch s.phase {
 	case phaseExpandStates:
-		s.runExpandTask(&s.workers[worker], task)
+		s.runStateExpansionTask(&s.workers[worker], task)
 	case phaseInsertStates:
-		s.runInsertTask(task)
+		s.runStateInsertionTask(task)
 	case phaseFindStuckStates:
 		s.runStuckStateTask()
 	}
 }
 
-// runExpandTask runs one task of the phase that generates successors. The first task numbers the
-// new states of an earlier batch. The next tasks compute the sleep sets of those states, that is,
-// the steps that they can skip. Each remaining task generates the successors of one block of
-// states.
-func (s *Search) runExpandTask(w *searchWorker, task int) {
+// runStateExpansionTask runs one task of the phase that generates successors. The first task
+// numbers the new states of an earlier batch. The next tasks compute the sleep sets of those
+// states, that is, the steps that they can skip. Each remaining task generates the successors of
+// one block of states.
+func (s *Search) runStateExpansionTask(w *searchWorker, task int) {
 	handing := s.sleepSetTaskCount()
 	if s.toMerge.usedBlocks > 0 {
 		task--
@@ -102,10 +104,11 @@ func (s *Search) runExpandTask(w *searchWorker, task int) {
 	}
 }
 
-// runInsertTask runs one task of the phase that stores new states. The first task generates the
-// successors that the workers could not compute from cached data. The second stores the sleep sets
-// (the steps that each new state can skip). Each remaining task inserts successors into one shard.
-func (s *Search) runInsertTask(task int) {
+// runStateInsertionTask runs one task of the phase that stores new states. The first task generates
+// the successors that the workers could not compute from cached data. The second stores the sleep
+// sets (the steps that each new state can skip). Each remaining task inserts successors into one
+// shard.
+func (s *Search) runStateInsertionTask(task int) {
 	if s.toExpand.usedBlocks == 0 {
 		task++
 	}
@@ -137,15 +140,15 @@ func (s *Search) sleepSetTaskCount() int {
 func (s *Search) addInitialStates() {
 	s.toInsert.usedBlocks = 1
 	s.serialWorker.addInitialStates(s.model, &s.toInsert.blocks[0])
-	s.toInsert.blocks[0].groupByShard(len(s.shards))
+	s.toInsert.blocks[0].groupSuccessorsByShard(len(s.shards))
 }
 
-// startExpandPhase starts the phase that generates the successors of one batch of states and
+// startStateExpansion starts the phase that generates the successors of one batch of states and
 // numbers the new states of an earlier batch. It returns the number of tasks in the phase, and ends
 // the search if no states are left.
-func (s *Search) startExpandPhase() (tasks int) {
+func (s *Search) startStateExpansion() (tasks int) {
 	s.phase = phaseExpandStates
-	if s.planBatch(); s.toExpand.usedBlocks == 0 && s.drained() {
+	if s.selectNextStateBatch(); s.toExpand.usedBlocks == 0 && s.drained() {
 		return s.finishExploration()
 	}
 	if s.toMerge.usedBlocks == 0 {
@@ -157,13 +160,13 @@ func (s *Search) startExpandPhase() (tasks int) {
 	}
 	// Reserve space for all successors, although most are duplicates. s.stateLocations must not be
 	// reallocated while mergeBatch writes it and other workers read it.
-	s.reserveStateLocations(candidates)
+	s.growStateToShardIndex(candidates)
 	return 1 + s.sleepSetTaskCount() + s.toExpand.usedBlocks
 }
 
-// planBatch selects the states of the next batch, all from the current level of the breadth-first
-// search.
-func (s *Search) planBatch() {
+// selectNextStateBatch selects the states of the next batch, all from the current level of the
+// breadth-first search.
+func (s *Search) selectNextStateBatch() {
 	alone := s.drained()
 	// Wait for the unfinished batches in three cases:
 	//
@@ -175,18 +178,18 @@ func (s *Search) planBatch() {
 		return
 	}
 	if s.needsWiderStates {
-		s.needsWiderStates = !s.widenStatesIfNeeded()
+		s.needsWiderStates = !s.growStateEncodingIfNeeded()
 	}
 	if s.firstUnscheduledState == s.levelEnd && s.result.Distinct > s.levelEnd {
 		s.result.Depth++
 		s.levelStart, s.levelEnd = s.levelEnd, s.result.Distinct
-		s.sleepSets.advanceLevel()
+		s.sleepSets.advanceBFSLevel()
 	}
 	b := s.toExpand
 	for ; s.firstUnscheduledState < s.levelEnd && b.usedBlocks < len(b.blocks); b.usedBlocks++ {
 		from, to := s.firstUnscheduledState, min(s.firstUnscheduledState+statesPerBlock, s.levelEnd)
 		b.blocks[b.usedBlocks].reset(from, to,
-			s.sleepSets.forStates(from-s.levelStart, to-s.levelStart))
+			s.sleepSets.setsForStateRange(from-s.levelStart, to-s.levelStart))
 		s.firstUnscheduledState = to
 	}
 }
@@ -199,8 +202,8 @@ func (s *Search) shouldStop() bool {
 	return s.wantedViolations == 0 || s.result.Bounded != "" && s.result.Bounded != BoundedDepth
 }
 
-// startInsertPhase starts the phase that stores new states, and returns the number of its tasks.
-func (s *Search) startInsertPhase() (tasks int) {
+// startStateInsertion starts the phase that stores new states, and returns the number of its tasks.
+func (s *Search) startStateInsertion() (tasks int) {
 	s.phase = phaseInsertStates
 	if s.toInsert.usedBlocks > 0 {
 		tasks = len(s.shards)
@@ -221,15 +224,15 @@ func (s *Search) expandDeferredStates() {
 		b := &s.toExpand.blocks[i]
 		if b.hasDeferredStates {
 			s.serialWorker.expandDeferredStates(b)
-			b.groupByShard(len(s.shards))
+			b.groupSuccessorsByShard(len(s.shards))
 		}
 	}
 }
 
-// finishInsertPhase ends the phase that stores new states, and advances each batch to its next
+// finishStateInsertion ends the phase that stores new states, and advances each batch to its next
 // stage. If a successor did not fit in the state encoding, it discards its batch, which is
 // generated again after the encoding has been widened.
-func (s *Search) finishInsertPhase() {
+func (s *Search) finishStateInsertion() {
 	s.toMerge.usedBlocks = 0
 	s.toMerge, s.toInsert, s.toExpand = s.toInsert, s.toExpand, s.toMerge
 	grower, ok := s.model.(Grower)

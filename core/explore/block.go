@@ -7,9 +7,9 @@ import "slices"
 // workers.
 const statesPerBlock = 128
 
-// An expansionBlock holds a range of consecutively numbered states and their successors, which are
+// A frontierBlock holds a range of consecutively numbered states and their successors, which are
 // called candidates. A successor that equals its parent is counted but not stored.
-type expansionBlock struct {
+type frontierBlock struct {
 	firstState, endState int      // range of state numbers
 	parentStates         []uint64 // a copy of the states, which may be scattered over the shards
 	hasDeferredStates    bool     // a worker skipped some states; see expandDeferredStates
@@ -32,22 +32,22 @@ type violatingState struct {
 	violation      uint32
 }
 
-// violationsBefore returns how many successor states with an index below candidate violate a
+// countViolationsBefore returns how many successor states with an index below candidate violate a
 // property.
-func (b *expansionBlock) violationsBefore(candidate int) int {
+func (b *frontierBlock) countViolationsBefore(candidate int) int {
 	at, _ := slices.BinarySearchFunc(b.violations, candidate, func(f violatingState, c int) int {
 		return f.successorIndex - c
 	})
 	return at
 }
 
-// violationOf returns the violation code of the successor state with the given index, or 0 if it
-// has none.
-func (b *expansionBlock) violationOf(candidate int) uint32 {
+// successorViolationCode returns the violation code of the successor state with the given index, or
+// 0 if it has none.
+func (b *frontierBlock) successorViolationCode(candidate int) uint32 {
 	if len(b.violations) == 0 {
 		return 0
 	}
-	at := b.violationsBefore(candidate)
+	at := b.countViolationsBefore(candidate)
 	if at < len(b.violations) && b.violations[at].successorIndex == candidate {
 		return b.violations[at].violation
 	}
@@ -66,7 +66,7 @@ type stateExpansion struct {
 	deferredByCacheMiss bool // postponed because its transitions were not cached
 }
 
-func (b *expansionBlock) reset(from, to int, asleep []uint64) {
+func (b *frontierBlock) reset(from, to int, asleep []uint64) {
 	b.firstState, b.endState = from, to
 	b.expansions, b.successors = b.expansions[:0], b.successors[:0]
 	b.successorHashes = b.successorHashes[:0]
@@ -74,8 +74,8 @@ func (b *expansionBlock) reset(from, to int, asleep []uint64) {
 	b.sleepSets, b.actions, b.inheritedSleepSets = asleep, b.actions[:0], b.inheritedSleepSets[:0]
 }
 
-// groupByShard groups the block's successor states by the shard that will store them.
-func (b *expansionBlock) groupByShard(shards int) {
+// groupSuccessorsByShard groups the block's successor states by the shard that will store them.
+func (b *frontierBlock) groupSuccessorsByShard(shards int) {
 	mask := uint64(shards - 1)
 	b.successorEndByShard = slices.Grow(b.successorEndByShard[:0], shards)[:shards]
 	clear(b.successorEndByShard)
@@ -99,7 +99,7 @@ func (b *expansionBlock) groupByShard(shards int) {
 }
 
 // successorsInShard returns the indexes of the successor states that belong to a shard.
-func (b *expansionBlock) successorsInShard(shard int) []int32 {
+func (b *frontierBlock) successorsInShard(shard int) []int32 {
 	from := int32(0)
 	if shard > 0 {
 		from = b.successorEndByShard[shard-1]
@@ -108,23 +108,25 @@ func (b *expansionBlock) successorsInShard(shard int) []int32 {
 }
 
 // parentState returns the i-th state of the block.
-func (b *expansionBlock) parentState(i, words int) []uint64 {
+func (b *frontierBlock) parentState(i, words int) []uint64 {
 	return b.parentStates[i*words : (i+1)*words]
 }
 
 // truncate truncates the block's list of successor states to the length kept.
-func (b *expansionBlock) truncate(kept, words int) {
+func (b *frontierBlock) truncate(kept, words int) {
 	b.successorHashes, b.successors = b.successorHashes[:kept], b.successors[:kept*words]
 	b.successorDecided = b.successorDecided[:min(kept, len(b.successorDecided))]
-	b.violations = b.violations[:b.violationsBefore(kept)]
+	b.violations = b.violations[:b.countViolationsBefore(kept)]
 	b.actions = b.actions[:min(kept, len(b.actions))]
 }
 
-// appendFrom appends to b the successor states of block old that have indexes in [from, to).
-func (b *expansionBlock) appendFrom(old *expansionBlock, from, to, words int) {
+// appendSuccessorsFrom appends to b the successor states of block old that have indexes in [from,
+// to).
+func (b *frontierBlock) appendSuccessorsFrom(old *frontierBlock, from, to, words int) {
 	b.successors = append(b.successors, old.successors[from*words:to*words]...)
 	b.successorHashes = append(b.successorHashes, old.successorHashes[from:to]...)
-	for _, f := range old.violations[old.violationsBefore(from):old.violationsBefore(to)] {
+	first, end := old.countViolationsBefore(from), old.countViolationsBefore(to)
+	for _, f := range old.violations[first:end] {
 		b.violations = append(b.violations,
 			violatingState{f.successorIndex + len(b.successorHashes) - to, f.violation})
 	}
@@ -137,6 +139,6 @@ func (b *expansionBlock) appendFrom(old *expansionBlock, from, to, words int) {
 }
 
 // sleepSetOf returns the sleep set of the block's i-th state: the steps that it can skip.
-func (b *expansionBlock) sleepSetOf(i, steps int) []uint64 {
+func (b *frontierBlock) sleepSetOf(i, steps int) []uint64 {
 	return b.sleepSets[i*steps : (i+1)*steps]
 }

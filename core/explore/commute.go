@@ -1,13 +1,13 @@
 package explore
 
-// deliveryEdges holds the known deliveries that start or end in one local state.
-type deliveryEdges struct {
-	incoming []deliveryInState // deliveries that lead to this state
-	outgoing []nodeEvent       // deliveries that have an effect in this state
+// localStateDeliveryEdges holds the known deliveries that start or end in one local state.
+type localStateDeliveryEdges struct {
+	incoming []deliveryAtLocalState // deliveries that lead to this state
+	outgoing []nodeEvent            // deliveries that have an effect in this state
 }
 
-// deliveryInState is a message delivery in a given local state.
-type deliveryInState struct {
+// deliveryAtLocalState is a message delivery in a given local state.
+type deliveryAtLocalState struct {
 	localState int32
 	event      nodeEvent
 }
@@ -16,39 +16,39 @@ type deliveryInState struct {
 // order. It is called once the effect of delivery c in local state l has been computed, and
 // compares every pair for which both orders may now be known.
 func (a *nodeActor) findCommutingDeliveries(l int32, c nodeEvent) {
-	e := a.cachedEffect(l, c)
+	e := a.cachedDeliveryEffect(l, c)
 	if e == nil || a.model.scene.Once {
 		return
 	}
 	for len(a.deliveryGraph) < len(a.localStates) {
-		a.deliveryGraph = append(a.deliveryGraph, deliveryEdges{})
+		a.deliveryGraph = append(a.deliveryGraph, localStateDeliveryEdges{})
 	}
 	at := &a.deliveryGraph[l]
 	for _, x := range at.incoming {
-		a.checkCommute(x.localState, x.event, c)
+		a.markIfDeliveriesCommute(x.localState, x.event, c)
 	}
 	for _, d := range at.outgoing {
-		a.checkCommute(l, c, d)
+		a.markIfDeliveriesCommute(l, c, d)
 	}
 	at.outgoing = append(at.outgoing, c)
 	// A delivery that leaves the local state unchanged is already listed in at.outgoing.
 	if e.nextState != l {
 		next := &a.deliveryGraph[e.nextState]
-		next.incoming = append(next.incoming, deliveryInState{l, c})
+		next.incoming = append(next.incoming, deliveryAtLocalState{l, c})
 	}
 }
 
-// checkCommute records that deliveries c and d commute in local state l, if both orders are known
-// to give the same local state and the same messages. It ignores deliveries that produce trace
-// records for the checks. It does nothing while the node's bit sets are too small to hold all known
-// messages.
-func (a *nodeActor) checkCommute(l int32, c, d nodeEvent) {
-	e, f := a.cachedEffect(l, c), a.cachedEffect(l, d)
+// markIfDeliveriesCommute records that deliveries c and d commute in local state l, if both orders
+// are known to give the same local state and the same messages. It ignores deliveries that produce
+// trace records for the checks. It does nothing while the node's bit sets are too small to hold all
+// known messages.
+func (a *nodeActor) markIfDeliveriesCommute(l int32, c, d nodeEvent) {
+	e, f := a.cachedDeliveryEffect(l, c), a.cachedDeliveryEffect(l, d)
 	if c == d || e == nil || f == nil ||
 		len(a.model.messageIDs.messages) > 64*len(a.inboundMessageMask) {
 		return
 	}
-	then, instead := a.cachedEffect(e.nextState, d), a.cachedEffect(f.nextState, c)
+	then, instead := a.cachedDeliveryEffect(e.nextState, d), a.cachedDeliveryEffect(f.nextState, c)
 	// Deliveries that produce trace records never count as commuting, because the checker may
 	// depend on the order of the records.
 	if then == nil || instead == nil || then.nextState != instead.nextState ||
@@ -62,13 +62,13 @@ func (a *nodeActor) checkCommute(l int32, c, d nodeEvent) {
 			return
 		}
 	}
-	a.commutingDeliveries[int(e.messageMaskOffset)+d.arg()/64] |= 1 << (d.arg() % 64)
-	a.commutingDeliveries[int(f.messageMaskOffset)+c.arg()/64] |= 1 << (c.arg() % 64)
+	a.commutingDeliveries[int(e.messageMaskOffset)+d.operand()/64] |= 1 << (d.operand() % 64)
+	a.commutingDeliveries[int(f.messageMaskOffset)+c.operand()/64] |= 1 << (c.operand() % 64)
 }
 
-// cachedEffect returns the effect of delivery c in local state l, or nil if it has none or the
-// effect has not been computed.
-func (a *nodeActor) cachedEffect(l int32, c nodeEvent) *eventEffect {
+// cachedDeliveryEffect returns the effect of delivery c in local state l, or nil if it has none or
+// the effect has not been computed.
+func (a *nodeActor) cachedDeliveryEffect(l int32, c nodeEvent) *eventEffect {
 	if n, _ := a.effectIndex.get(uint32(l), uint32(c)); n != 0 && c.kind() == eventDeliver {
 		return &a.eventEffects[n]
 	}
@@ -79,5 +79,5 @@ func (a *nodeActor) cachedEffect(l int32, c nodeEvent) *eventEffect {
 // have an effect there.
 func (a *nodeActor) deliveryEffect(l int32, m int) *eventEffect {
 	r := &a.deliveryCache[int(l)*len(a.inboundMessageMask)+m/64]
-	return &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(1<<(m%64))]]
+	return &a.eventEffects[a.deliveryEffectIDs[r.effectIndexOfLowestBit(1<<(m%64))]]
 }

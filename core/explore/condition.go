@@ -80,10 +80,10 @@ func (c *goalConditions) evalOnRecord(r *trace.Record) (set uint64) {
 	return set
 }
 
-// evalOnChecker reevaluates the predicates on the checker's state, and updates their bits in the
-// bit set passed as the first argument. Unlike a predicate on a past event, such a predicate can
-// stop holding, for example when a leader steps down.
-func (c *goalConditions) evalOnChecker(so uint64, j *check.Judge) uint64 {
+// evalOnCheckerState reevaluates the predicates on the checker's state, and updates their bits in
+// the bit set passed as the first argument. Unlike a predicate on a past event, such a predicate
+// can stop holding, for example when a leader steps down.
+func (c *goalConditions) evalOnCheckerState(so uint64, j *check.Judge) uint64 {
 	so &^= c.checkerPredicates
 	for rest := c.checkerPredicates; rest != 0; rest &= rest - 1 {
 		if i := bits.TrailingZeros64(rest); c.predicates[i].Judged(j) {

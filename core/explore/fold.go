@@ -22,7 +22,7 @@ type Fold struct {
 	permutedAcceptors, permutedValues int
 
 	symmetries           []symmetryMap // all renamings except the identity
-	symmetryCheckedCount int           // countCachedResults when verifySymmetry last ran
+	symmetryCheckedCount int           // countSymmetryCheckInputs when verifySymmetry last ran
 	canonicalizer        canonicalizer
 }
 
@@ -73,17 +73,18 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 	for i, p := range permutations(f.permutedAcceptors) {
 		for j, q := range permutations(f.permutedValues) {
 			if i+j > 0 {
-				f.symmetries = append(f.symmetries, f.newSymmetry(p, q))
+				f.symmetries = append(f.symmetries, f.newSymmetryMap(p, q))
 			}
 		}
 	}
-	f.logForSymmetryCheck()
+	f.enableSymmetryCheckLog()
 	for i := range f.symmetries {
 		for j := range m.rounds {
 			r := &m.rounds[j]
-			f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i], r.prepares, r.prepares))
+			f.stopSearchUnlessSymmetric(
+				f.areMessagesSymmetric(&f.symmetries[i], r.prepares, r.prepares))
 			if r.attemptAfterRestart >= 0 {
-				f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i],
+				f.stopSearchUnlessSymmetric(f.areMessagesSymmetric(&f.symmetries[i],
 					[]int32{r.restartPseudoMessage},
 					[]int32{r.restartPseudoMessage}))
 			}
@@ -93,9 +94,9 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 	return f
 }
 
-// logForSymmetryCheck makes the model record each result that it computes, so that
+// enableSymmetryCheckLog makes the model record each result that it computes, so that
 // Fold.verifySymmetry can check that the result is symmetric.
-func (f *Fold) logForSymmetryCheck() {
+func (f *Fold) enableSymmetryCheckLog() {
 	f.logsQuorumQueries = true
 	for _, a := range f.actors {
 		a.logsEffects = true
@@ -117,9 +118,9 @@ func permutations(n int) [][]int {
 	return all
 }
 
-// stopUnlessSymmetric stops the search if ok is false, which means that a symmetry check has
+// stopSearchUnlessSymmetric stops the search if ok is false, which means that a symmetry check has
 // failed.
-func (f *Fold) stopUnlessSymmetric(ok bool) {
+func (f *Fold) stopSearchUnlessSymmetric(ok bool) {
 	if !ok && f.stopReason == "" {
 		f.stopReason = Uneven
 	}
@@ -143,12 +144,12 @@ func (f *Fold) Start(emit func([]uint64)) {
 	f.emitInitialState(func(state []uint64) {
 		there := f.Sent(make([]uint64, len(state)), state)
 		for i := range f.symmetries {
-			f.stopUnlessSymmetric(f.messagesSymmetric(&f.symmetries[i], there, there))
+			f.stopSearchUnlessSymmetric(f.areMessagesSymmetric(&f.symmetries[i], there, there))
 		}
 		f.verifySymmetry()
 		// A state that does not fit in the encoding is truncated and cannot be checked. Start is
 		// called again after Grow.
-		f.stopUnlessSymmetric(f.Narrow() || f.Orbit(state) == 1)
+		f.stopSearchUnlessSymmetric(f.Narrow() || f.Orbit(state) == 1)
 		emit(state)
 	})
 }
@@ -198,18 +199,18 @@ func (f *Fold) Orbit(state []uint64) int {
 // Fork implements Forker.
 func (f *Fold) Fork() Reader {
 	own := canonicalizer{makeCachePaddedWords(f.Words()), makeCachePaddedWords(f.Words())}
-	return &canonicalizingReader{soupReader: f.Soup.Fork().(*soupReader), model: f,
+	return &symmetryReducingModelReader{soupModelReader: f.Soup.Fork().(*soupModelReader), model: f,
 		canonicalizer: own}
 }
 
-type canonicalizingReader struct {
-	*soupReader
+type symmetryReducingModelReader struct {
+	*soupModelReader
 	model         *Fold
 	canonicalizer canonicalizer
 }
 
 // Canonical implements Symmetric.
-func (r *canonicalizingReader) Canonical(state []uint64) {
+func (r *symmetryReducingModelReader) Canonical(state []uint64) {
 	r.canonicalizer.canonicalize(r.model, state)
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// historyTable assigns an ID to each distinct history. A history is the part of the past that the
-// checks need. It has three parts:
+// traceHistoryTable assigns an ID to each distinct history. A history is the part of the past that
+// the checks need. It has three parts:
 //
 //   - a set of "facts", which are trace records without timestamps
 //   - the checks that have failed
@@ -22,18 +22,18 @@ import (
 // This is exact for every safety check, because all sequences of facts with the same history ID
 // give the same verdicts on any later events. End-of-run checks are evaluated in every state,
 // because a run could end there.
-type historyTable struct {
+type traceHistoryTable struct {
 	traceRecords       []trace.Record
 	recordIDs          map[trace.Record]uint32
-	recordLists        setInterner // the trace records of each event, in order
-	recordSets         setInterner
-	byID               []traceHistory
-	bySetAndCheckerKey pairMap           // maps (record set ID, result of checkerKey) to a history
-	firstByRecordSet   pairMap           // maps (record set ID, 0) to that set's first history
-	checkerKeys        pairMap           // maps (failed checks, checker state ID) to a unique key
+	recordLists        intSetInterner // the trace records of each event, in order
+	recordSets         intSetInterner
+	byID               []traceHistoryEntry
+	bySetAndCheckerKey uint32PairMap     // maps (record set ID, checkerStateID result) to a history
+	firstByRecordSet   uint32PairMap     // maps (record set ID, 0) to that set's first history
+	checkerKeys        uint32PairMap     // maps (failed checks, checker state ID) to a unique key
 	checkerStateIDs    map[string]uint32 // IDs of the results of Judge.AppendMemory
 	checkerStateBuf    []byte
-	nextHistoryCache   pairMap // maps (history, ID of a list of records) to the next history
+	nextHistoryCache   uint32PairMap // maps (history, ID of a list of records) to the next history
 
 	traceLog              *trace.Log
 	checkerConfig         *check.Config
@@ -50,10 +50,10 @@ type historyTable struct {
 	replayPath            []uint32
 }
 
-// traceHistory is the past of a state, as far as the checks need it. It is stored as a parent
+// traceHistoryEntry is the past of a state, as far as the checks need it. It is stored as a parent
 // history plus the trace records of one more event. The field addedRecordListID is the ID of that
 // list of records.
-type traceHistory struct {
+type traceHistoryEntry struct {
 	parent, addedRecordListID       uint32
 	traceRecordSetID                uint32
 	failedChecks, failedChecksAtEnd uint32 // bit sets, without and with the end-of-run checks
@@ -63,11 +63,11 @@ type traceHistory struct {
 	uniqueExtensionMask             uint64 // bit c: adding record list c gives an unshared history
 }
 
-// checkTraceFilter lists the trace records that one check must see. The field storedRecordKinds
+// requiredRecords lists the trace records that one check must see. The field storedRecordKinds
 // holds the record kinds that a history must store, and annotations holds the texts of the Note
 // records that it must store. The field observedRecordKinds holds the kinds that are passed to the
 // checker without being stored.
-type checkTraceFilter struct {
+type requiredRecords struct {
 	checkName                              string
 	storedRecordKinds, observedRecordKinds uint32
 	annotations                            []string
@@ -83,9 +83,9 @@ const (
 
 var proposalAnnotations = []string{trace.Proposes}
 
-// traceFiltersByCheck lists the trace records that each check must see. It omits Accept and
+// requiredRecordsByCheck lists the trace records that each check must see. It omits Accept and
 // Configure records, which are always tracked.
-var traceFiltersByCheck = [...]checkTraceFilter{
+var requiredRecordsByCheck = [...]requiredRecords{
 	{"agree", decisionRecordKinds, 0, nil},
 	{"chosen-once", 0, 0, nil},
 	{"valid", decisionRecordKinds, 0, proposalAnnotations},
@@ -105,10 +105,10 @@ var traceFiltersByCheck = [...]checkTraceFilter{
 	{"invariants", 0, 0, []string{trace.Violates}},
 }
 
-func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
-	g := &historyTable{traceLog: log, checkNames: check.Names(),
+func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
+	g := &traceHistoryTable{traceLog: log, checkNames: check.Names(),
 		recordIDs: map[trace.Record]uint32{},
-		byID:      make([]traceHistory, 1), checkerStateIDs: map[string]uint32{},
+		byID:      make([]traceHistoryEntry, 1), checkerStateIDs: map[string]uint32{},
 		checkerConfig: &s.Judge, goalConditions: newGoalConditions(s.Conditions),
 		storedRecordKinds:   1<<trace.Accept | 1<<trace.Configure,
 		orderSensitiveKinds: decisionRecordKinds,
@@ -116,9 +116,9 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 	if g.goalConditions.checkerPredicates != 0 {
 		g.orderSensitiveKinds |= leaderRecordKinds
 	}
-	for i := range traceFiltersByCheck {
-		if slices.Contains(s.Judge.Checks, traceFiltersByCheck[i].checkName) {
-			g.trackRecordsForCheck(&traceFiltersByCheck[i], s.Wide)
+	for i := range requiredRecordsByCheck {
+		if slices.Contains(s.Judge.Checks, requiredRecordsByCheck[i].checkName) {
+			g.addRequiredRecordKinds(&requiredRecordsByCheck[i], s.Wide)
 		}
 	}
 	for i, name := range g.checkNames {
@@ -129,7 +129,7 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 		}
 	}
 	n := 0
-	for _, facts := range [][]trace.Record{log.Records, s.proposalRecords(log)} {
+	for _, facts := range [][]trace.Record{log.Records, s.proposalTraceRecords(log)} {
 		for i := range facts {
 			g.initialChecker.Observe(n, &facts[i])
 			g.byID[0].truePredicates |= g.goalConditions.evalOnRecord(&facts[i])
@@ -146,10 +146,10 @@ func newHistoryTable(s *Scene, log *trace.Log) *historyTable {
 	return g
 }
 
-// trackRecordsForCheck makes g track the trace records that one check must see. For some checks of
-// a replicated service, listed below, setting wide makes g track every kind of record that a
+// addRequiredRecordKinds makes g track the trace records that one check must see. For some checks
+// of a replicated service, listed below, setting wide makes g track every kind of record that a
 // service produces.
-func (g *historyTable) trackRecordsForCheck(n *checkTraceFilter, wide bool) {
+func (g *traceHistoryTable) addRequiredRecordKinds(n *requiredRecords, wide bool) {
 	g.storedRecordKinds |= n.storedRecordKinds
 	g.orderSensitiveKinds |= n.observedRecordKinds
 	for _, note := range n.annotations {
@@ -167,21 +167,21 @@ func (g *historyTable) trackRecordsForCheck(n *checkTraceFilter, wide bool) {
 
 // storeVerdicts stores the checker's current verdicts in history x. It returns an ID that
 // distinguishes x from other histories with the same set of trace records.
-func (g *historyTable) storeVerdicts(x *traceHistory) (part uint32) {
+func (g *traceHistoryTable) storeVerdicts(x *traceHistoryEntry) (part uint32) {
 	x.failedChecks |= g.newlyFailedChecks()
 	x.valueDecided = x.valueDecided || len(g.checker.Chosen()) > 0
-	x.truePredicates = g.goalConditions.evalOnChecker(x.truePredicates, g.checker)
+	x.truePredicates = g.goalConditions.evalOnCheckerState(x.truePredicates, g.checker)
 	// Compute the ID before calling End, which evaluates the checks as if the run ended here. The
 	// search continues, so end-of-run failures must not distinguish two states.
-	part = g.checkerKey(x)
+	part = g.checkerStateID(x)
 	g.checker.End(0, false)
 	x.failedChecksAtEnd = x.failedChecks | g.newlyFailedChecks()
-	g.markExercisedChecks()
+	g.updateUnexercisedChecks()
 	return part
 }
 
 // newlyFailedChecks returns the set of checks that have failed since the previous call.
-func (g *historyTable) newlyFailedChecks() (set uint32) {
+func (g *traceHistoryTable) newlyFailedChecks() (set uint32) {
 	for _, v := range g.checker.Violations() {
 		for i, name := range g.checkNames {
 			if name == v.Name {
@@ -192,9 +192,9 @@ func (g *historyTable) newlyFailedChecks() (set uint32) {
 	return set
 }
 
-// markExercisedChecks updates g.unexercisedChecks, the set of requested checks that have had
+// updateUnexercisedChecks updates g.unexercisedChecks, the set of requested checks that have had
 // nothing to check so far. It removes those that have become applicable.
-func (g *historyTable) markExercisedChecks() {
+func (g *traceHistoryTable) updateUnexercisedChecks() {
 	for rest := g.unexercisedChecks; rest != 0; rest &= rest - 1 {
 		i := bits.TrailingZeros32(rest)
 		if g.checker.Result(g.checkNames[i]).Status != check.NotApplicable {
@@ -205,10 +205,10 @@ func (g *historyTable) markExercisedChecks() {
 
 // internRecords selects the trace records of the given node that the checks need, and returns an ID
 // for that list. All the records come from a single event.
-func (g *historyTable) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
+func (g *traceHistoryTable) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
 	for i := range records {
 		r := &records[i]
-		if r.Node != node || !g.checkerNeedsRecord(r) {
+		if r.Node != node || !g.propertyCheckerNeedsRecord(r) {
 			continue
 		}
 		f := *r
@@ -219,14 +219,14 @@ func (g *historyTable) internRecords(records []trace.Record, node trace.Node) (c
 			g.goalConditions.evalOnRecord(r) == 0 {
 			f.Node = trace.NoNode
 		}
-		chain = g.recordLists.cons(chain, g.internRecord(&f))
+		chain = g.recordLists.internCell(chain, g.internRecord(&f))
 	}
 	return chain
 }
 
 // internRecord returns the ID of trace record f, whose timestamp must have been cleared. It assigns
 // an ID if f is new.
-func (g *historyTable) internRecord(f *trace.Record) uint32 {
+func (g *traceHistoryTable) internRecord(f *trace.Record) uint32 {
 	n, ok := g.recordIDs[*f]
 	if !ok {
 		n = uint32(len(g.traceRecords))
@@ -236,15 +236,15 @@ func (g *historyTable) internRecord(f *trace.Record) uint32 {
 	return n
 }
 
-// checkerNeedsRecord reports whether the checker needs to observe r.
-func (g *historyTable) checkerNeedsRecord(r *trace.Record) bool {
+// propertyCheckerNeedsRecord reports whether the checker needs to observe r.
+func (g *traceHistoryTable) propertyCheckerNeedsRecord(r *trace.Record) bool {
 	// Of all Send records, only those from clients affect the checker's order-dependent state.
-	return g.storesRecord(r) || g.orderSensitiveKinds>>r.Kind&1 == 1 &&
+	return g.shouldStoreTraceRecord(r) || g.orderSensitiveKinds>>r.Kind&1 == 1 &&
 		(r.Kind != trace.Send || g.checkerConfig.Clients.Has(r.Node))
 }
 
-// storesRecord reports whether histories store trace record r in their sets of records.
-func (g *historyTable) storesRecord(r *trace.Record) bool {
+// shouldStoreTraceRecord reports whether histories store trace record r in their sets of records.
+func (g *traceHistoryTable) shouldStoreTraceRecord(r *trace.Record) bool {
 	if g.goalConditions.evalOnRecord(r) != 0 {
 		return true
 	}
@@ -259,32 +259,33 @@ func (g *historyTable) storesRecord(r *trace.Record) bool {
 	return g.storedRecordKinds>>r.Kind&1 == 1
 }
 
-// canIgnoreRecords reports whether the list of trace records with the given ID can be ignored. That
-// is the case if histories store none of the records, and none of them learns or executes a value.
-func (g *historyTable) canIgnoreRecords(chain uint32) bool {
+// recordsIrrelevantToChecks reports whether the list of trace records with the given ID can be
+// ignored. That is the case if histories store none of the records, and none of them learns or
+// executes a value.
+func (g *traceHistoryTable) recordsIrrelevantToChecks(chain uint32) bool {
 	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
 		f := &g.traceRecords[g.recordLists.cells[c-1].head]
-		if g.storesRecord(f) || decisionRecordKinds>>f.Kind&1 == 1 {
+		if g.shouldStoreTraceRecord(f) || decisionRecordKinds>>f.Kind&1 == 1 {
 			return false
 		}
 	}
 	return true
 }
 
-// extend appends a list of trace records to a history, and returns the ID of the resulting history.
-// at is the ID of the history, and chain is the ID of the list.
-func (g *historyTable) extend(at, chain uint32) uint32 {
+// extendWithRecords appends a list of trace records to a history, and returns the ID of the
+// resulting history. at is the ID of the history, and chain is the ID of the list.
+func (g *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 	if next, ok := g.nextHistoryCache.get(at, chain); ok {
 		return next
 	}
-	g.feedChecker(chain, g.replayIntoChecker(at))
-	x := traceHistory{parent: at, addedRecordListID: chain,
+	g.passRecordsToChecker(chain, g.replayIntoChecker(at))
+	x := traceHistoryEntry{parent: at, addedRecordListID: chain,
 		traceRecordSetID: g.byID[at].traceRecordSetID,
 		failedChecks:     g.byID[at].failedChecks,
 		truePredicates:   g.byID[at].truePredicates, valueDecided: g.byID[at].valueDecided}
 	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
 		top := g.recordLists.cells[c-1].head
-		if g.storesRecord(&g.traceRecords[top]) {
+		if g.shouldStoreTraceRecord(&g.traceRecords[top]) {
 			x.traceRecordSetID = g.recordSets.add(x.traceRecordSetID, top, false)
 			x.truePredicates |= g.goalConditions.evalOnRecord(&g.traceRecords[top])
 		}
@@ -297,7 +298,7 @@ func (g *historyTable) extend(at, chain uint32) uint32 {
 	if !ok {
 		next = uint32(len(g.byID))
 		g.bySetAndCheckerKey.put(x.traceRecordSetID, part, next)
-		x.sharesRecordSet = g.markSharedRecordSet(x.traceRecordSetID, next)
+		x.sharesRecordSet = g.markIfRecordSetShared(x.traceRecordSetID, next)
 		g.byID = append(g.byID, x)
 	}
 	// Cache the result even if the history already existed, so that the checker never runs twice
@@ -311,9 +312,9 @@ func (g *historyTable) extend(at, chain uint32) uint32 {
 	return next
 }
 
-// markSharedRecordSet reports whether an earlier history has the same set of trace records as the
+// markIfRecordSetShared reports whether an earlier history has the same set of trace records as the
 // new history n. If so, it sets the shared flag of that earlier history.
-func (g *historyTable) markSharedRecordSet(set, n uint32) bool {
+func (g *traceHistoryTable) markIfRecordSetShared(set, n uint32) bool {
 	first, ok := g.firstByRecordSet.get(set, 0)
 	if !ok {
 		g.firstByRecordSet.put(set, 0, n)
@@ -332,7 +333,7 @@ func (g *historyTable) markSharedRecordSet(set, n uint32) bool {
 
 // replayIntoChecker restores the checker to the state that it has after the given history, and
 // returns the index of the next record.
-func (g *historyTable) replayIntoChecker(at uint32) int {
+func (g *traceHistoryTable) replayIntoChecker(at uint32) int {
 	// Replay from the start, because storing a checker for each history would take far more memory.
 	g.checker.CopyFrom(g.initialChecker)
 	g.replayPath = g.replayPath[:0]
@@ -342,15 +343,15 @@ func (g *historyTable) replayIntoChecker(at uint32) int {
 	// Start above the index of any record that the checker observed before the search.
 	n := 1 << 20
 	for i := len(g.replayPath) - 1; i >= 0; i-- {
-		n = g.feedChecker(g.byID[g.replayPath[i]].addedRecordListID, n)
+		n = g.passRecordsToChecker(g.byID[g.replayPath[i]].addedRecordListID, n)
 	}
 	return n
 }
 
-// checkerKey returns an ID that distinguishes histories with the same set of trace records. The
+// checkerStateID returns an ID that distinguishes histories with the same set of trace records. The
 // ID covers the failed checks and the checker's order-dependent state. It also covers whether a
 // value has been decided, unless the stored records already show that.
-func (g *historyTable) checkerKey(x *traceHistory) uint32 {
+func (g *traceHistoryTable) checkerStateID(x *traceHistoryEntry) uint32 {
 	g.checkerStateBuf = g.checker.AppendMemory(g.checkerStateBuf[:0])
 	if x.valueDecided && g.storedRecordKinds&decisionRecordKinds != decisionRecordKinds {
 		g.checkerStateBuf = append(g.checkerStateBuf, 1)
@@ -368,19 +369,19 @@ func (g *historyTable) checkerKey(x *traceHistory) uint32 {
 	return part
 }
 
-// feedChecker passes the list of trace records with the given ID to the checker. It numbers the
-// records in order, starting at n, and returns the next number.
-func (g *historyTable) feedChecker(chain uint32, n int) int {
+// passRecordsToChecker passes the list of trace records with the given ID to the checker. It
+// numbers the records in order, starting at n, and returns the next number.
+func (g *traceHistoryTable) passRecordsToChecker(chain uint32, n int) int {
 	if chain == 0 {
 		return n
 	}
 	c := g.recordLists.cells[chain-1]
-	n = g.feedChecker(c.tail, n)
+	n = g.passRecordsToChecker(c.tail, n)
 	g.checker.Observe(n, &g.traceRecords[c.head])
 	return n + 1
 }
 
 // violatedChecks returns the bit set of the checks in Scene.Goals that fail in the given history.
-func (g *historyTable) violatedChecks(at uint32) uint32 {
+func (g *traceHistoryTable) violatedChecks(at uint32) uint32 {
 	return g.byID[at].failedChecksAtEnd & g.requestedChecks
 }

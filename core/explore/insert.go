@@ -38,8 +38,8 @@ func (s *Search) insertIntoShard(number int) {
 // prefetch prefetches the hash table slots and stored states that are needed to look up the given
 // successor states. It uses separate tight loops so that the processor can keep many loads in
 // flight.
-func (s *stateShard) prefetch(b *expansionBlock, some []int32) {
-	s.reserve(len(some))
+func (s *stateShard) prefetch(b *frontierBlock, some []int32) {
+	s.reserveCapacity(len(some))
 	near, sink := s.probeStartSlots[:len(some)], uint64(0)
 	for j, i := range some {
 		near[j] = s.homeSlot(b.successorHashes[i])
@@ -69,7 +69,7 @@ func (s *stateShard) prefetch(b *expansionBlock, some []int32) {
 // If the state is new, the result is its index in the shard plus one. The result is 0 if an earlier
 // successor of the same parent added the state, and stateAlreadyStored if the state is older.
 func (s *Search) insertSuccessor(
-	shard *stateShard, b *expansionBlock, i, slot, before int,
+	shard *stateShard, b *frontierBlock, i, slot, before int,
 ) (answer uint32) {
 	state := b.successors[i*shard.wordsPerState : (i+1)*shard.wordsPerState]
 	at, place := shard.find(b.successorHashes[i], state, slot)
@@ -84,7 +84,7 @@ func (s *Search) insertSuccessor(
 	}
 	place = shard.add(b.successorHashes[i], state, at)
 	if len(b.successorDecided) > 0 {
-		shard.setReachesDecision(place, b.successorDecided[i])
+		shard.recordWhetherDecided(place, b.successorDecided[i])
 	}
 	return uint32(place + 1)
 }

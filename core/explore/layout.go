@@ -70,11 +70,14 @@ func (l *stateLayout) init(s *Scene, actors int, begun []uint) {
 	l.packFields()
 }
 
-// tooNarrow reports whether the field is too narrow for the given number of distinct values.
-func (p *bitField) tooNarrow(numbers int) bool { return p.width != 0 && numbers > 1<<p.width }
+// isTooNarrowForValues reports whether the field is too narrow for the given number of distinct
+// values.
+func (p *bitField) isTooNarrowForValues(numbers int) bool {
+	return p.width != 0 && numbers > 1<<p.width
+}
 
-// widenFor makes the field wide enough for twice the given number of distinct values.
-func (p *bitField) widenFor(numbers int) {
+// widenToFitValues makes the field wide enough for twice the given number of distinct values.
+func (p *bitField) widenToFitValues(numbers int) {
 	if p.width != 0 {
 		p.width = uint(bits.Len(uint(numbers-1))) + 1
 	}
@@ -102,13 +105,13 @@ func (l *stateLayout) eachField(visit func(p *bitField)) {
 	}
 }
 
-// maxFieldBits is the maximum width of a field in bits, because IDs are uint32 values.
-const maxFieldBits = 32
+// maxStateFieldBits is the maximum width of a field in bits, because IDs are uint32 values.
+const maxStateFieldBits = 32
 
-// distributeSpareBits assigns positions to the fields. It distributes the unused bits among the
-// fields that can grow, in proportion to their widths, so that the states rarely need to be
+// spreadUnusedBitsOverFields assigns positions to the fields. It distributes the unused bits among
+// the fields that can grow, in proportion to their widths, so that the states rarely need to be
 // rewritten.
-func (l *stateLayout) distributeSpareBits() {
+func (l *stateLayout) spreadUnusedBitsOverFields() {
 	spare, all := -l.packFields(), uint(0)
 	grow := []*bitField{&l.historyID, &l.duplicateMessages}
 	for i := range l.localStates {
@@ -120,7 +123,7 @@ func (l *stateLayout) distributeSpareBits() {
 	head, narrow := l.headerWords, l.clone()
 	spare += 64 * uint(head)
 	for _, p := range grow {
-		p.width = min(p.width+p.width*spare/all, maxFieldBits)
+		p.width = min(p.width+p.width*spare/all, maxStateFieldBits)
 	}
 	// A field may not span two words, so the wider fields may need an extra word. In that case,
 	// keep the narrow layout.
@@ -146,8 +149,8 @@ func (l *stateLayout) packFields() (used uint) {
 	return used
 }
 
-// converterFrom returns a function that converts a state from layout old to layout l.
-func (l *stateLayout) converterFrom(old *stateLayout) func(out, state []uint64) {
+// stateConverterFrom returns a function that converts a state from layout old to layout l.
+func (l *stateLayout) stateConverterFrom(old *stateLayout) func(out, state []uint64) {
 	var from, to []bitField
 	old.eachField(func(p *bitField) { from = append(from, *p) })
 	l.eachField(func(p *bitField) { to = append(to, *p) })

@@ -18,8 +18,8 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 		var numbers []int
 		grow := func(p *bitField) {
 			p.width, numbers = 4, append(numbers, 1+rng.Intn(1<<rng.Intn(31)))
-			if n := numbers[len(numbers)-1]; p.tooNarrow(n) {
-				p.widenFor(n)
+			if n := numbers[len(numbers)-1]; p.isTooNarrowForValues(n) {
+				p.widenToFitValues(n)
 			}
 		}
 		for i := range l.localStates {
@@ -28,7 +28,7 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 		grow(&l.historyID)
 		l.packFields()
 		head := l.headerWords
-		l.distributeSpareBits()
+		l.spreadUnusedBitsOverFields()
 		require.Equal(t, head, l.headerWords)
 		used := make([]uint64, l.headerWords)
 		l.eachField(func(p *bitField) {
@@ -40,8 +40,8 @@ func TestStateBitFieldsAreWideEnoughAndDisjoint(t *testing.T) {
 			}
 		})
 		for i := range l.localStates {
-			require.False(t, l.localStates[i].tooNarrow(numbers[i]))
+			require.False(t, l.localStates[i].isTooNarrowForValues(numbers[i]))
 		}
-		require.False(t, l.historyID.tooNarrow(numbers[len(l.localStates)]))
+		require.False(t, l.historyID.isTooNarrowForValues(numbers[len(l.localStates)]))
 	}
 }

@@ -8,16 +8,16 @@ import "slices"
 // is assigned to one of them.
 type learner struct {
 	actor             *nodeActor
-	inbox             []int32        // the known messages addressed to it
-	learnedValueCache pairMap        // maps a subset of messages to the learned values' records
-	effectLog         []loggedEffect // the cache's entries, for the symmetry check
+	inbox             []int32                  // the known messages addressed to it
+	learnedValueCache uint32PairMap            // by message subset: the learned values' records
+	effectLog         []effectForSymmetryCheck // the cache's entries, for the symmetry check
 }
 
 // learnChosen adds to the next state's history a trace record for each value that a learner can
 // learn in that state.
 func (k *stateExpander) learnChosen() {
 	for i, h := range k.learners {
-		there := k.presentMessageMask(h.inbox, k.messageSet(k.successor))
+		there := k.maskOfMessagesInSet(h.inbox, k.messageSet(k.successor))
 		if there == 0 {
 			continue
 		}
@@ -27,53 +27,53 @@ func (k *stateExpander) learnChosen() {
 		}
 		// Record the value as learned right away. Messages are never removed, so it could also be
 		// learned in every later state.
-		k.extendHistory(k.cachedLearnedRecords(i, there))
+		k.extendSuccessorTraceHistory(k.cachedLearnerTraceRecords(i, there))
 	}
 }
 
-// cachedLearnedRecords is like computeLearnedRecords, but caches the result.
-func (k *stateExpander) cachedLearnedRecords(i int, there uint32) (chain uint32) {
+// cachedLearnerTraceRecords is like computeLearnerTraceRecords, but caches the result.
+func (k *stateExpander) cachedLearnerTraceRecords(i int, there uint32) (chain uint32) {
 	h := k.learners[i]
 	chain, known := h.learnedValueCache.get(there, 0)
 	if !known {
-		chain = k.computeLearnedRecords(i, there)
+		chain = k.computeLearnerTraceRecords(i, there)
 		h.learnedValueCache.put(there, 0, chain)
-		h.effectLog = append(h.effectLog, loggedEffect{0, nodeEvent(there), chain})
+		h.effectLog = append(h.effectLog, effectForSymmetryCheck{0, nodeEvent(there), chain})
 	}
 	return chain
 }
 
-// computeLearnedRecords returns the ID of a list of trace records, one for each value that the i-th
-// learner learns from a subset of its messages. The bit mask "there" selects that subset.
-func (k *stateExpander) computeLearnedRecords(i int, there uint32) (chain uint32) {
-	for _, l := range k.learnedValues(i, there) {
-		if k.isLearnerForValue(i, l) {
-			chain = k.histories.recordLists.cons(chain, l.traceRecordID)
+// computeLearnerTraceRecords returns the ID of a list of trace records, one for each value that the
+// i-th learner learns from a subset of its messages. The bit mask "there" selects that subset.
+func (k *stateExpander) computeLearnerTraceRecords(i int, there uint32) (chain uint32) {
+	for _, l := range k.learnerQuorums(i, there) {
+		if k.isValueAssignedToLearner(i, l) {
+			chain = k.histories.recordLists.internCell(chain, l.traceRecordID)
 		}
 	}
 	return chain
 }
 
-// isLearnerForValue reports whether the i-th learner is the one that learns the value of l. Values
-// are assigned to the learners round-robin.
-func (k *stateExpander) isLearnerForValue(i int, l learnedValue) bool {
+// isValueAssignedToLearner reports whether the i-th learner is the one that learns the value of l.
+// Values are assigned to the learners round-robin.
+func (k *stateExpander) isValueAssignedToLearner(i int, l learnerQuorum) bool {
 	// A value that is not in Scene.Values is assigned to the first learner.
 	v := max(slices.Index(k.scene.Values, k.histories.traceRecords[l.traceRecordID].Value), 0)
 	return v%len(k.learners) == i
 }
 
-// learnedValue describes how a learner learns one value: the ID of the trace record that reports
+// learnerQuorum describes how a learner learns one value: the ID of the trace record that reports
 // it, and the messages that the learner must receive.
-type learnedValue struct {
+type learnerQuorum struct {
 	traceRecordID    uint32
 	requiredMessages []int32
 }
 
-// learnedValues returns each value that the i-th learner can learn, with the messages from which it
-// learns it. The result is sorted by trace record ID. The bit mask "there" selects which of the
+// learnerQuorums returns each value that the i-th learner can learn, with the messages from which
+// it learns it. The result is sorted by trace record ID. The bit mask "there" selects which of the
 // learner's messages are available. It tries all delivery sequences that are no longer than a
 // quorum.
-func (k *stateExpander) learnedValues(i int, there uint32) (all []learnedValue) {
+func (k *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuorum) {
 	h, heard := k.learners[i], []int32(nil)
 	for j, m := range h.inbox {
 		if there>>j&1 == 1 {
@@ -84,14 +84,14 @@ func (k *stateExpander) learnedValues(i int, there uint32) (all []learnedValue) 
 	var study func(l int32)
 	study = func(l int32) {
 		for _, m := range heard {
-			e := h.actor.eventEffect(k, l, eventDeliver|nodeEvent(m))
+			e := h.actor.lookUpOrComputeEffect(k, l, eventDeliver|nodeEvent(m))
 			if e == nil || e.nextState == l {
 				continue
 			}
 			path = append(path, m)
 			if e.traceRecords != 0 {
 				record := k.histories.recordLists.cells[e.traceRecords-1].head
-				all = addLearnedValue(all, record, path)
+				all = addLearnerQuorum(all, record, path)
 			} else if len(path) < k.scene.Judge.Quorum {
 				study(e.nextState)
 			}
@@ -102,10 +102,10 @@ func (k *stateExpander) learnedValues(i int, there uint32) (all []learnedValue) 
 	return all
 }
 
-// addLearnedValue adds a learned value to the sorted list, unless it is already there. fact is the
+// addLearnerQuorum adds a learned value to the sorted list, unless it is already there. fact is the
 // ID of the trace record that reports the value, and path holds the messages from which it is
 // learned.
-func addLearnedValue(all []learnedValue, fact uint32, path []int32) []learnedValue {
+func addLearnerQuorum(all []learnerQuorum, fact uint32, path []int32) []learnerQuorum {
 	at := 0
 	for at < len(all) && all[at].traceRecordID < fact {
 		at++
@@ -113,8 +113,8 @@ func addLearnedValue(all []learnedValue, fact uint32, path []int32) []learnedVal
 	if at < len(all) && all[at].traceRecordID == fact {
 		return all
 	}
-	all = append(all, learnedValue{})
+	all = append(all, learnerQuorum{})
 	copy(all[at+1:], all[at:])
-	all[at] = learnedValue{fact, append([]int32(nil), path...)}
+	all[at] = learnerQuorum{fact, append([]int32(nil), path...)}
 	return all
 }

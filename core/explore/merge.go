@@ -4,9 +4,9 @@ package explore
 // found them.
 func (s *Search) mergeBatch(w *searchWorker) {
 	for n := range s.toMerge.usedBlocks {
-		b, answers, from := &s.toMerge.blocks[n], w.collectInsertResults(s, n), int32(0)
+		b, answers, from := &s.toMerge.blocks[n], w.gatherShardInsertResults(s, n), int32(0)
 		for _, p := range b.expansions {
-			going := s.numberNewStates(b, answers, int(from), int(p.successorsEnd))
+			going := s.assignNumbersToNewStates(b, answers, int(from), int(p.successorsEnd))
 			from = p.successorsEnd
 			s.result.Generated += int(p.transitionCount)
 			if b.firstState >= 0 {
@@ -15,24 +15,24 @@ func (s *Search) mergeBatch(w *searchWorker) {
 					s.result.Terminal++
 				}
 			}
-			// Call s.attachResultToFindings even if the search is about to stop, so that the last
+			// Call s.saveResultInNewFindings even if the search is about to stop, so that the last
 			// violation found also gets a snapshot of the Result.
-			s.attachResultToFindings()
+			s.saveResultInNewFindings()
 			if !going {
 				return
 			}
-			s.parentTree.endChildList()
+			s.parentTree.advanceToNextParent()
 		}
 	}
-	if s.limits.Bytes > 0 && s.Bytes()+s.modelBytes() > s.limits.Bytes {
+	if s.limits.Bytes > 0 && s.Bytes()+s.modelMemoryBytes() > s.limits.Bytes {
 		s.result.Bounded = BoundedMemory
 	}
 }
 
-// numberNewStates assigns state numbers to the new states among the block's successors with indexes
-// in [from, to). These are the successors of one state, or the initial states. It reports whether
-// the search should continue.
-func (s *Search) numberNewStates(b *expansionBlock, answers []uint32, from, to int) bool {
+// assignNumbersToNewStates assigns state numbers to the new states among the block's successors
+// with indexes in [from, to). These are the successors of one state, or the initial states. It
+// reports whether the search should continue.
+func (s *Search) assignNumbersToNewStates(b *frontierBlock, answers []uint32, from, to int) bool {
 	r := &s.result
 	for i := from; i < to; i++ {
 		if answers[i] == 0 || answers[i] == stateAlreadyStored {
@@ -52,7 +52,7 @@ func (s *Search) numberNewStates(b *expansionBlock, answers []uint32, from, to i
 		place := int(answers[i] - 1)
 		s.assignStateNumber(number, place)
 		s.parentTree.addChild()
-		if s.recordViolations(b.violationOf(i)); s.wantedViolations == 0 {
+		if s.recordViolations(b.successorViolationCode(i)); s.wantedViolations == 0 {
 			return false
 		}
 	}
@@ -76,9 +76,9 @@ func (s *Search) recordViolations(violation uint32) {
 	}
 }
 
-// attachResultToFindings stores a snapshot of the current Result in each Finding that was just
+// saveResultInNewFindings stores a snapshot of the current Result in each Finding that was just
 // added.
-func (s *Search) attachResultToFindings() {
+func (s *Search) saveResultInNewFindings() {
 	for i := len(s.findings) - 1; i >= 0 && s.findings[i].Then.Distinct == 0; i-- {
 		f := &s.findings[i]
 		f.Then = s.Result()

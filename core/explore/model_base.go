@@ -16,13 +16,13 @@ type modelBase struct {
 	scene                  *Scene
 	traceLog               *trace.Log
 	messageIDs             messageTable
-	histories              *historyTable
+	histories              *traceHistoryTable
 	actors                 []*nodeActor
-	roundStarts            []roundStart
+	roundStarts            []proposalParams
 	roundOwners            []int // by field of stateLayout.startedRounds: the owning actor
 	learners               []*learner
 	routedMessageCount     int // number of messages already added to their receivers' inboxes
-	duplicateMessageSets   setInterner
+	duplicateMessageSets   intSetInterner
 	skippedNoOpMessageKind uint8  // 1 + a message kind whose no-op deliveries are not transitions
 	neverDeliveredKinds    uint64 // set of message kinds that are never delivered
 	stopReason             string
@@ -31,15 +31,15 @@ type modelBase struct {
 	unownedBallots         []int64 // numbers that no proposer may start
 }
 
-// The sizes in bytes of the types traceHistory, pairMapCell and consCell.
+// The sizes in bytes of the types traceHistoryEntry, uint32PairMapCell and consCell.
 const historyEntryBytes, pairMapCellBytes, consCellBytes = 40, 16, 8
 
 // Kept implements Keeper. It counts mainly the tables of histories, which are by far the largest.
 func (s *modelBase) Kept() int {
 	g := s.histories
 	bytes := historyEntryBytes*cap(g.byID) + cap(g.checkerStateBuf)
-	for _, p := range [...]*pairMap{&g.bySetAndCheckerKey, &g.firstByRecordSet, &g.checkerKeys,
-		&g.nextHistoryCache, &g.recordLists.index, &g.recordSets.index,
+	for _, p := range [...]*uint32PairMap{&g.bySetAndCheckerKey, &g.firstByRecordSet,
+		&g.checkerKeys, &g.nextHistoryCache, &g.recordLists.index, &g.recordSets.index,
 		&s.duplicateMessageSets.index} {
 		bytes += pairMapCellBytes * cap(p.cells)
 	}
@@ -47,14 +47,14 @@ func (s *modelBase) Kept() int {
 	return bytes + consCellBytes*lists
 }
 
-// roundStart is a proposal number with which a proposer may start a round, and the value to
+// proposalParams is a proposal number with which a proposer may start a round, and the value to
 // propose.
-type roundStart struct {
+type proposalParams struct {
 	ballot int64 // sim.NoNumber means the proposer's own next number
 	value  sim.Value
 }
 
-func (s *roundStart) proposeInput() sim.Input {
+func (s *proposalParams) toSimInput() sim.Input {
 	return sim.Input{Kind: sim.Propose, N: s.ballot, Value: s.value}
 }
 
@@ -75,12 +75,12 @@ type stateExpander struct {
 func newModelBase(s *Scene) *modelBase {
 	w := s.Begin(nil)
 	st := &modelBase{scene: s, traceLog: w.Log}
-	st.histories = newHistoryTable(s, w.Log)
+	st.histories = newTraceHistoryTable(s, w.Log)
 	return st
 }
 
-// addActors creates an actor for each of the given nodes.
-func (s *modelBase) addActors(nodes []sim.Node) {
+// addNodeActors creates an actor for each of the given nodes.
+func (s *modelBase) addNodeActors(nodes []sim.Node) {
 	for _, n := range nodes {
 		s.actors = append(s.actors, newNodeActor(s, n))
 	}
@@ -90,21 +90,22 @@ func (s *modelBase) addActors(nodes []sim.Node) {
 // track started rounds.
 func (s *modelBase) initLayout(begun []uint) {
 	s.stateLayout.init(s.scene, len(s.actors), begun)
-	s.widenMessageSets()
+	s.growMessageBitSets()
 }
 
-// mustStop reports whether the search has to stop, in which case no more transitions are emitted.
-func (s *modelBase) mustStop() bool { return s.stopReason != "" }
+// isSearchStopped reports whether the search has to stop, in which case no more transitions are
+// emitted.
+func (s *modelBase) isSearchStopped() bool { return s.stopReason != "" }
 
 // Narrow implements Grower. It reports whether any ID no longer fits in its field of a state.
 func (s *modelBase) Narrow() bool {
 	for i, a := range s.actors {
-		if s.localStates[i].tooNarrow(len(a.localStates)) {
+		if s.localStates[i].isTooNarrowForValues(len(a.localStates)) {
 			return true
 		}
 	}
-	return s.historyID.tooNarrow(len(s.histories.byID)) ||
-		s.duplicateMessages.tooNarrow(len(s.duplicateMessageSets.cells)+1) ||
+	return s.historyID.isTooNarrowForValues(len(s.histories.byID)) ||
+		s.duplicateMessages.isTooNarrowForValues(len(s.duplicateMessageSets.cells)+1) ||
 		len(s.messageIDs.messages) > 64*s.messageWords
 }
 
@@ -114,22 +115,22 @@ func (s *modelBase) growStateLayout() (move func(out, state []uint64)) {
 		return nil
 	}
 	old := s.stateLayout.clone()
-	s.historyID.widenFor(len(s.histories.byID))
-	s.duplicateMessages.widenFor(len(s.duplicateMessageSets.cells) + 1)
+	s.historyID.widenToFitValues(len(s.histories.byID))
+	s.duplicateMessages.widenToFitValues(len(s.duplicateMessageSets.cells) + 1)
 	for i, a := range s.actors {
-		s.localStates[i].widenFor(len(a.localStates))
+		s.localStates[i].widenToFitValues(len(a.localStates))
 	}
 	s.messageWords = (len(s.messageIDs.messages) + 63) / 64
-	s.distributeSpareBits()
+	s.spreadUnusedBitsOverFields()
 	if s.messageWords != old.messageWords {
-		s.widenMessageSets()
+		s.growMessageBitSets()
 	}
-	return s.converterFrom(&old)
+	return s.stateConverterFrom(&old)
 }
 
-func (s *modelBase) widenMessageSets() {
+func (s *modelBase) growMessageBitSets() {
 	for _, a := range s.actors {
-		a.widenMessageSets(s.messageWords)
+		a.growMessageBitSets(s.messageWords)
 	}
 	s.routedMessageCount = 0
 	s.fillInboxes()
@@ -271,18 +272,18 @@ func (k *stateExpander) adjustMessageCopies(m uint32, by int) {
 	k.duplicateMessages.put(k.successor, set)
 }
 
-// extendHistory appends the list of trace records with the given ID to the history of the next
-// state.
-func (k *stateExpander) extendHistory(chain uint32) {
+// extendSuccessorTraceHistory appends the list of trace records with the given ID to the history of
+// the next state.
+func (k *stateExpander) extendSuccessorTraceHistory(chain uint32) {
 	if chain != 0 {
-		k.historyID.put(k.successor, k.historyAfter(k.historyID.get(k.successor), chain))
+		k.historyID.put(k.successor, k.historyIDAfterRecords(k.historyID.get(k.successor), chain))
 	}
 }
 
-// historyAfter appends a list of trace records to a history, and returns the ID of the resulting
-// history. at is the ID of the history, and chain is the ID of the list. If the result is not
-// cached and k is read-only, it sets k.cacheMiss instead.
-func (k *stateExpander) historyAfter(at, chain uint32) uint32 {
+// historyIDAfterRecords appends a list of trace records to a history, and returns the ID of the
+// resulting history. at is the ID of the history, and chain is the ID of the list. If the result is
+// not cached and k is read-only, it sets k.cacheMiss instead.
+func (k *stateExpander) historyIDAfterRecords(at, chain uint32) uint32 {
 	next, known := k.histories.nextHistoryCache.get(at, chain)
 	if known {
 		return next
@@ -291,7 +292,7 @@ func (k *stateExpander) historyAfter(at, chain uint32) uint32 {
 		k.cacheMiss = true
 		return at
 	}
-	return k.histories.extend(at, chain)
+	return k.histories.extendWithRecords(at, chain)
 }
 
 // applyEffect applies an effect of actor i to the next state.
@@ -306,14 +307,14 @@ func (k *stateExpander) applyEffect(i int, e *eventEffect) {
 			set[w] |= word
 		}
 	}
-	k.extendHistory(e.traceRecords)
+	k.extendSuccessorTraceHistory(e.traceRecords)
 	// This must come last, because learners may use the messages that were just added.
 	k.learnChosen()
 }
 
-// changesNothing reports whether effect e of actor i, in local state l, leaves the global state
+// isNoOpEffect reports whether effect e of actor i, in local state l, leaves the global state
 // unchanged.
-func (k *stateExpander) changesNothing(i int, e *eventEffect, l int32, state []uint64) bool {
+func (k *stateExpander) isNoOpEffect(i int, e *eventEffect, l int32, state []uint64) bool {
 	// With Bounds.Once, a delivery always changes the state, because it removes the message.
 	if e.nextState != l || k.scene.Once {
 		return false
@@ -328,7 +329,7 @@ func (k *stateExpander) changesNothing(i int, e *eventEffect, l int32, state []u
 		return true
 	}
 	at := k.historyID.get(state)
-	return k.historyAfter(at, e.traceRecords) == at
+	return k.historyIDAfterRecords(at, e.traceRecords) == at
 }
 
 // The indexes of the fault budgets in stateLayout.faultCounts.
@@ -375,10 +376,10 @@ func messageBit(set []uint64, m int32) uint64 {
 	return set[m/64] >> (m % 64) & 1
 }
 
-// presentMessageMask returns a bit mask in which bit j is set if messages[j] is in set.
-func (s *modelBase) presentMessageMask(messages []int32, set []uint64) (there uint32) {
+// maskOfMessagesInSet returns a bit mask in which bit j is set if messages[j] is in set.
+func (s *modelBase) maskOfMessagesInSet(messages []int32, set []uint64) (there uint32) {
 	for j, p := range messages {
-		if j == maxRepliesPerRound {
+		if j == maxRepliesPerPaxosRound {
 			s.stopReason = "different replies to one proposal number: more than 32"
 			break
 		}

@@ -21,13 +21,13 @@ type replyQuorum struct {
 	triggeredMessages []int32
 }
 
-// maxRepliesPerRound limits the number of distinct replies to one round, so that a set of them fits
-// in a uint32.
-const maxRepliesPerRound = 32
+// maxRepliesPerPaxosRound limits the number of distinct replies to one round, so that a set of them
+// fits in a uint32.
+const maxRepliesPerPaxosRound = 32
 
-// promiseQuorums returns the minimal sets of promises that let round i send its accepts. The bit
-// mask "there" selects which of the round's promises are available.
-func (m *Soup) promiseQuorums(i int, there uint32, restarted bool) []int32 {
+// findMinimalPhase1Quorums returns the minimal sets of promises that let round i send its accepts.
+// The bit mask "there" selects which of the round's promises are available.
+func (m *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []int32 {
 	r := &m.rounds[i]
 	t := quorumSearch{Soup: m, round: i, afterRestart: restarted,
 		wantedMessageKind: m.scene.Kinds.Accept}
@@ -38,35 +38,36 @@ func (m *Soup) promiseQuorums(i int, there uint32, restarted bool) []int32 {
 	}
 	from := r.statesAfterStart
 	if restarted {
-		from = m.proposerStatesAfterRestart(r)
+		from = m.proposerStatesOnBallotReuse(r)
 	}
 	for v, l := range from {
 		t.proposedValue = m.roundStarts[r.startIndexByValue[v]].value
 		t.tryDeliveryOrders(l)
 	}
-	return t.registerQuorums()
+	return t.storeMinimalQuorums()
 }
 
-// proposerStatesAfterRestart returns, for each value, the local state of the proposer after it has
+// proposerStatesOnBallotReuse returns, for each value, the local state of the proposer after it has
 // restarted and started round r again with the same number. It returns none if the proposer does
 // not reuse the number.
-func (m *Soup) proposerStatesAfterRestart(r *paxosRound) (again []int32) {
+func (m *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
 	if r.statesAfterRestart != nil {
 		return r.statesAfterRestart
 	}
 	// Store an empty slice, so that a negative result is cached too.
 	r.statesAfterRestart = []int32{}
-	e := r.proposer.eventEffect(m.stateExpander, r.statesAfterStart[0], eventRestart)
+	e := r.proposer.lookUpOrComputeEffect(m.stateExpander, r.statesAfterStart[0], eventRestart)
 	if e == nil {
 		return nil
 	}
 	restarted := e.nextState
 	for _, c := range r.startIndexByValue {
-		e := r.proposer.eventEffect(m.stateExpander, restarted, eventStartRound|nodeEvent(c))
+		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, restarted,
+			eventStartRound|nodeEvent(c))
 		if e == nil {
 			return nil
 		}
-		next, sends := m.syncPendingWrites(r.proposer, e)
+		next, sends := m.syncProposerWrites(r.proposer, e)
 		// A proposer that stored its number on disk picks a higher one, which is a different round.
 		if len(sends) == 0 || m.messageIDs.messages[sends[0]].N != r.ballot {
 			return nil
@@ -77,10 +78,10 @@ func (m *Soup) proposerStatesAfterRestart(r *paxosRound) (again []int32) {
 	return again
 }
 
-// acceptQuorums returns the minimal sets of votes that let round i announce a chosen value. The bit
-// mask "there" selects which of the round's votes are available, and ready is the proposer's local
-// state after it has sent its accepts.
-func (m *Soup) acceptQuorums(i int, there uint32, ready int32) []int32 {
+// findMinimalPhase2Quorums returns the minimal sets of votes that let round i announce a chosen
+// value. The bit mask "there" selects which of the round's votes are available, and ready is the
+// proposer's local state after it has sent its accepts.
+func (m *Soup) findMinimalPhase2Quorums(i int, there uint32, ready int32) []int32 {
 	t := quorumSearch{Soup: m, round: i, wantedMessageKind: m.scene.Kinds.Chosen}
 	for j, p := range m.rounds[i].votes {
 		if there>>j&1 == 1 {
@@ -88,12 +89,12 @@ func (m *Soup) acceptQuorums(i int, there uint32, ready int32) []int32 {
 		}
 	}
 	t.tryDeliveryOrders(ready)
-	return t.registerQuorums()
+	return t.storeMinimalQuorums()
 }
 
-// latePromises finds the promises that make round i send one more accept if they arrive after its
-// first accepts were sent.
-func (m *Soup) latePromises(i int, there uint32, ready int32) []int32 {
+// findPromisesAfterQuorum finds the promises that make round i send one more accept if they arrive
+// after its first accepts were sent.
+func (m *Soup) findPromisesAfterQuorum(i int, there uint32, ready int32) []int32 {
 	r := &m.rounds[i]
 	t := quorumSearch{Soup: m, round: i, acceptsAlreadySent: true,
 		wantedMessageKind: m.scene.Kinds.Accept}
@@ -103,13 +104,13 @@ func (m *Soup) latePromises(i int, there uint32, ready int32) []int32 {
 		}
 		// The accept for one late promise does not depend on other late promises, so try each
 		// alone.
-		e := r.proposer.eventEffect(m.stateExpander, ready, eventDeliver|nodeEvent(p))
-		if e != nil && t.sendsWantedMessage(e) {
+		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, ready, eventDeliver|nodeEvent(p))
+		if e != nil && t.effectSendsTargetKind(e) {
 			t.deliveredReplies = []int32{p}
 			t.addQuorum(e)
 		}
 	}
-	return t.registerQuorums()
+	return t.storeMinimalQuorums()
 }
 
 // quorumSearch delivers replies to a proposer in every order, until the proposer sends a message of
@@ -126,15 +127,15 @@ type quorumSearch struct {
 	foundQuorums       []replyQuorum
 }
 
-// registerQuorums adds the minimal quorums that were found to the Soup, and returns their IDs.
-func (t *quorumSearch) registerQuorums() (list []int32) {
-	t.keepMinimal()
+// storeMinimalQuorums adds the minimal quorums that were found to the Soup, and returns their IDs.
+func (t *quorumSearch) storeMinimalQuorums() (list []int32) {
+	t.keepMinimalQuorums()
 	for _, g := range t.foundQuorums {
 		list = append(list, int32(len(t.quorums)))
 		// The round's own list holds only the quorums of promises that make it send its first
 		// accepts, so skip votes and late promises.
 		r := &t.rounds[t.round]
-		if g.isAcceptPhase == 0 && !t.acceptsAlreadySent && !t.repeatsAccepts(&g) {
+		if g.isAcceptPhase == 0 && !t.acceptsAlreadySent && !t.isRedundantQuorum(&g) {
 			r.promiseQuorums = append(r.promiseQuorums, int32(len(t.quorums)))
 			r.skipsSomeAcceptors = r.skipsSomeAcceptors || len(g.triggeredMessages) < len(t.actors)
 		}
@@ -143,8 +144,8 @@ func (t *quorumSearch) registerQuorums() (list []int32) {
 	return list
 }
 
-// repeatsAccepts reports whether an earlier quorum of the round leads to the same accepts as g.
-func (t *quorumSearch) repeatsAccepts(g *replyQuorum) bool {
+// isRedundantQuorum reports whether an earlier quorum of the round leads to the same accepts as g.
+func (t *quorumSearch) isRedundantQuorum(g *replyQuorum) bool {
 	return slices.ContainsFunc(t.rounds[t.round].promiseQuorums, func(h int32) bool {
 		x := &t.quorums[h]
 		return x.afterRestart == g.afterRestart &&
@@ -155,7 +156,7 @@ func (t *quorumSearch) repeatsAccepts(g *replyQuorum) bool {
 func (t *quorumSearch) tryDeliveryOrders(l int32) {
 	a := t.rounds[t.round].proposer
 	for _, p := range t.availableReplies {
-		e := a.eventEffect(t.stateExpander, l, eventDeliver|nodeEvent(p))
+		e := a.lookUpOrComputeEffect(t.stateExpander, l, eventDeliver|nodeEvent(p))
 		// A reply that changes nothing cannot be part of a minimal set.
 		if e == nil || e.nextState == l {
 			continue
@@ -163,7 +164,7 @@ func (t *quorumSearch) tryDeliveryOrders(l int32) {
 		t.deliveredReplies = append(t.deliveredReplies, p)
 		// Limit the depth, or a proposer that never proceeds would be given all replies in every
 		// order. No quorum needs more than two replies from each acceptor.
-		if t.sendsWantedMessage(e) {
+		if t.effectSendsTargetKind(e) {
 			t.addQuorum(e)
 		} else if len(t.deliveredReplies) < 2*len(t.actors) {
 			t.tryDeliveryOrders(e.nextState)
@@ -172,8 +173,8 @@ func (t *quorumSearch) tryDeliveryOrders(l int32) {
 	}
 }
 
-// sendsWantedMessage reports whether effect e sends a message of the wanted kind.
-func (t *quorumSearch) sendsWantedMessage(e *eventEffect) bool {
+// effectSendsTargetKind reports whether effect e sends a message of the wanted kind.
+func (t *quorumSearch) effectSendsTargetKind(e *eventEffect) bool {
 	return slices.ContainsFunc(e.sentMessages, func(m int32) bool {
 		return t.messageIDs.messages[m].Kind == t.wantedMessageKind
 	})
@@ -218,8 +219,8 @@ func (t *quorumSearch) addQuorum(e *eventEffect) {
 	t.foundQuorums = append(t.foundQuorums, g)
 }
 
-// keepMinimal drops each quorum that has a proper subset that leads to the same messages.
-func (t *quorumSearch) keepMinimal() {
+// keepMinimalQuorums drops each quorum that has a proper subset that leads to the same messages.
+func (t *quorumSearch) keepMinimalQuorums() {
 	all := slices.Clone(t.foundQuorums)
 	t.foundQuorums = slices.DeleteFunc(t.foundQuorums, func(g replyQuorum) bool {
 		return slices.ContainsFunc(all, func(f replyQuorum) bool {

@@ -13,28 +13,28 @@ type paxosRound struct {
 	startIndexByValue    []int // the indexes in modelBase.roundStarts that start this round
 	prepares             []int32
 	ballot               int64
-	nextAttempt          int      // the same proposer's next attempt, or -1
-	previousAttempt      int      // its previous attempt, or -1
-	attemptAfterRestart  int      // its first attempt after a restart during this one, or -1
-	attemptBeforeRestart int      // the attempt whose restart leads to this one, or -1
-	restartPseudoMessage int32    // pseudo-message that records a restart during this attempt
-	statesAfterStart     []int32  // by value: the proposer's local state after the start
-	statesAfterRestart   []int32  // like statesAfterStart, after a restart that forgot the number
-	promises             []int32  // the known promises for this round
-	votes                []int32  // the known accepted messages for this round
-	accepts              []uint64 // set of its accept messages
-	quorumCache          pairMap  // maps findQuorums' arguments to an index in cachedQuorumLists
+	nextAttempt          int           // the same proposer's next attempt, or -1
+	previousAttempt      int           // its previous attempt, or -1
+	attemptAfterRestart  int           // its first attempt after a restart during this one, or -1
+	attemptBeforeRestart int           // the attempt whose restart leads to this one, or -1
+	restartPseudoMessage int32         // pseudo-message that records a restart during this attempt
+	statesAfterStart     []int32       // by value: the proposer's local state after the start
+	statesAfterRestart   []int32       // the same, after a restart that forgot the number
+	promises             []int32       // the known promises for this round
+	votes                []int32       // the known accepted messages for this round
+	accepts              []uint64      // set of its accept messages
+	quorumCache          uint32PairMap // findMinimalQuorums' arguments to cachedQuorumLists index
 	cachedQuorumLists    [][]int32
 	promiseQuorums       []int32 // one for each distinct set of accepts
 	skipsSomeAcceptors   bool    // it sends accepts to only some of the acceptors
 }
 
-// addRoundPerBallot creates one round for each proposal number in Scene.Numbers.
-func (m *Soup) addRoundPerBallot(proposers []sim.Node) {
+// addRoundsForFixedBallots creates one round for each proposal number in Scene.Numbers.
+func (m *Soup) addRoundsForFixedBallots(proposers []sim.Node) {
 	s := m.scene
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
-			m.roundStarts = append(m.roundStarts, roundStart{n, v})
+			m.roundStarts = append(m.roundStarts, proposalParams{n, v})
 		}
 		rounds := len(m.rounds)
 		// Assign the numbers round-robin. If one proposer owned them all, proposers would never
@@ -46,7 +46,7 @@ func (m *Soup) addRoundPerBallot(proposers []sim.Node) {
 			for v := range s.Values {
 				r.startIndexByValue = append(r.startIndexByValue, i*len(s.Values)+v)
 			}
-			if m.startRound(&r, make([]int32, len(s.Values))) {
+			if m.startPaxosRound(&r, make([]int32, len(s.Values))) {
 				m.rounds = append(m.rounds, r)
 				break
 			}
@@ -57,28 +57,29 @@ func (m *Soup) addRoundPerBallot(proposers []sim.Node) {
 	}
 }
 
-// addRoundPerAttempt creates one round for each attempt of each proposer, with the number that the
-// proposer picks if it has seen no other proposer's number. Values are assigned to the proposers
-// round-robin.
-func (m *Soup) addRoundPerAttempt(proposers []sim.Node) {
+// addRoundsForProposerAttempts creates one round for each attempt of each proposer, with the number
+// that the proposer picks if it has seen no other proposer's number. Values are assigned to the
+// proposers round-robin.
+func (m *Soup) addRoundsForProposerAttempts(proposers []sim.Node) {
 	for _, v := range m.scene.Values {
-		m.roundStarts = append(m.roundStarts, roundStart{sim.NoNumber, v})
+		m.roundStarts = append(m.roundStarts, proposalParams{sim.NoNumber, v})
 	}
 	for j, p := range proposers {
-		m.addIncarnationRounds(newNodeActor(m.modelBase, p), j, 0, 0)
+		m.addRoundsBetweenRestarts(newNodeActor(m.modelBase, p), j, 0, 0)
 	}
 }
 
-// addIncarnationRounds creates the rounds that a proposer can run between two restarts, beginning
-// in the local state from. It calls itself for each restart that the bounds allow, and life counts
-// the restarts so far. After a restart, a proposer remembers only its disk, and proposes the next
-// of Scene.Values. addIncarnationRounds returns the index of the first round that it created.
-func (m *Soup) addIncarnationRounds(a *nodeActor, value int, from int32, life int) (first int) {
+// addRoundsBetweenRestarts creates the rounds that a proposer can run between two restarts,
+// beginning in the local state from. It calls itself for each restart that the bounds allow, and
+// life counts the restarts so far. After a restart, a proposer remembers only its disk, and
+// proposes the next of Scene.Values. addRoundsBetweenRestarts returns the index of the first round
+// that it created.
+func (m *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32, life int) (first int) {
 	first = len(m.rounds)
 	for i := range m.scene.Attempts {
 		r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1, attemptAfterRestart: -1,
 			attemptBeforeRestart: -1, startIndexByValue: []int{value % len(m.scene.Values)}}
-		if !m.startRound(&r, []int32{from}) {
+		if !m.startPaxosRound(&r, []int32{from}) {
 			break
 		}
 		at := len(m.rounds)
@@ -86,7 +87,7 @@ func (m *Soup) addIncarnationRounds(a *nodeActor, value int, from int32, life in
 		// that distinguishes the two rounds.
 		if life > 0 {
 			r.prepares = append(slices.Clone(r.prepares),
-				m.restartPseudoMessage(m.scene.Kinds.Prepare, at))
+				m.restartMarkerMessage(m.scene.Kinds.Prepare, at))
 		}
 		if i > 0 {
 			m.rounds[at-1].nextAttempt, r.previousAttempt = at, at-1
@@ -98,36 +99,37 @@ func (m *Soup) addIncarnationRounds(a *nodeActor, value int, from int32, life in
 		return first
 	}
 	for i := first; i < first+m.scene.Attempts && i < len(m.rounds); i++ {
-		e := a.eventEffect(m.stateExpander, m.rounds[i].statesAfterStart[0], eventRestart)
+		e := a.lookUpOrComputeEffect(m.stateExpander, m.rounds[i].statesAfterStart[0], eventRestart)
 		if e == nil {
 			continue
 		}
-		child := m.addIncarnationRounds(a, value+1, e.nextState, life+1)
+		child := m.addRoundsBetweenRestarts(a, value+1, e.nextState, life+1)
 		if child < len(m.rounds) {
 			m.rounds[i].attemptAfterRestart, m.rounds[child].attemptBeforeRestart = child, i
-			m.rounds[i].restartPseudoMessage = m.restartPseudoMessage(m.scene.Kinds.Promise, i)
+			m.rounds[i].restartPseudoMessage = m.restartMarkerMessage(m.scene.Kinds.Promise, i)
 		}
 	}
 	return first
 }
 
-// restartPseudoMessage returns a pseudo-message without a recipient. Its presence in the message
+// restartMarkerMessage returns a pseudo-message without a recipient. Its presence in the message
 // set records that a round was started after a restart, or was ended by one.
-func (m *Soup) restartPseudoMessage(kind uint8, round int) int32 {
+func (m *Soup) restartMarkerMessage(kind uint8, round int) int32 {
 	x := sim.NewMessage(kind)
 	x.From, x.To, x.Seq = sim.NoNode, sim.NoNode, int64(round)
 	return m.messageIDs.intern(&x)
 }
 
-// startRound runs the start of round r for each value v, from the proposer's local state from[v].
-// It returns false if the proposer refuses to start.
-func (m *Soup) startRound(r *paxosRound, from []int32) bool {
+// startPaxosRound runs the start of round r for each value v, from the proposer's local state
+// from[v]. It returns false if the proposer refuses to start.
+func (m *Soup) startPaxosRound(r *paxosRound, from []int32) bool {
 	for v, c := range r.startIndexByValue {
-		e := r.proposer.eventEffect(m.stateExpander, from[v], eventStartRound|nodeEvent(c))
+		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, from[v],
+			eventStartRound|nodeEvent(c))
 		if e == nil {
 			return false
 		}
-		next, sends := m.syncPendingWrites(r.proposer, e)
+		next, sends := m.syncProposerWrites(r.proposer, e)
 		r.statesAfterStart = append(r.statesAfterStart, next)
 		if v == 0 {
 			r.prepares = sends
@@ -140,13 +142,13 @@ func (m *Soup) startRound(r *paxosRound, from []int32) bool {
 	return true
 }
 
-// syncPendingWrites completes the disk writes that effect e leaves pending, because this model
+// syncProposerWrites completes the disk writes that effect e leaves pending, because this model
 // treats a proposer's disk as instantaneous. It returns the resulting local state and all messages
 // sent.
-func (m *Soup) syncPendingWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
+func (m *Soup) syncProposerWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
 	next, sends = e.nextState, e.sentMessages
 	for a.localStates[next].pendingWrites > 0 {
-		synced := a.eventEffect(m.stateExpander, next, eventSyncDisk)
+		synced := a.lookUpOrComputeEffect(m.stateExpander, next, eventSyncDisk)
 		if synced == nil {
 			break
 		}
@@ -155,18 +157,18 @@ func (m *Soup) syncPendingWrites(a *nodeActor, e *eventEffect) (next int32, send
 	return next, sends
 }
 
-func (m *Soup) widenRoundMessageSets() {
+func (m *Soup) growRoundMessageBitSets() {
 	m.successor = make([]uint64, m.Words())
 	for i := range m.rounds {
 		r := &m.rounds[i]
 		r.accepts = make([]uint64, m.messageWords)
 	}
-	m.routeNewMessages(0)
+	m.indexNewMessages(0)
 }
 
-// routeNewMessages assigns each message whose ID is at least from to the rounds and learners that
+// indexNewMessages assigns each message whose ID is at least from to the rounds and learners that
 // it concerns.
-func (m *Soup) routeNewMessages(from int) {
+func (m *Soup) indexNewMessages(from int) {
 	for i := from; i < min(len(m.messageIDs.messages), 64*m.messageWords); i++ {
 		x := &m.messageIDs.messages[i]
 		for _, h := range m.learners {
@@ -176,13 +178,13 @@ func (m *Soup) routeNewMessages(from int) {
 		}
 		for j := range m.rounds {
 			if r := &m.rounds[j]; r.ballot == x.N {
-				r.trackMessage(m.scene.Kinds, x, i)
+				r.indexMessageByKind(m.scene.Kinds, x, i)
 			}
 		}
 	}
 }
 
-func (r *paxosRound) trackMessage(kinds *Kinds, x *sim.Message, i int) {
+func (r *paxosRound) indexMessageByKind(kinds *Kinds, x *sim.Message, i int) {
 	me := r.proposer.node
 	switch {
 	case x.Kind == kinds.Accept && x.From == me:
@@ -204,12 +206,12 @@ func (k *stateExpander) emitRoundStart(
 	m *Soup, i int, state []uint64, emit func(Action, []uint64),
 ) {
 	r, set := &m.rounds[i], k.messageSet(state)
-	if k.scene.Attempts == 0 || !m.roundStarted(i, set) &&
-		(r.previousAttempt < 0 || m.isCurrentAttempt(r.previousAttempt, set)) &&
-		(r.attemptBeforeRestart < 0 || m.proposerRestarted(r.attemptBeforeRestart, set)) {
+	if k.scene.Attempts == 0 || !m.hasRoundStarted(i, set) &&
+		(r.previousAttempt < 0 || m.isProposersCurrentAttempt(r.previousAttempt, set)) &&
+		(r.attemptBeforeRestart < 0 || m.hasProposerRestarted(r.attemptBeforeRestart, set)) {
 		k.emitPrepares(r, i, state, emit)
 	}
-	if r.attemptAfterRestart >= 0 && m.isCurrentAttempt(i, set) && k.mayRestart(state) {
+	if r.attemptAfterRestart >= 0 && m.isProposersCurrentAttempt(i, set) && k.mayRestart(state) {
 		copyState(k.successor, state)
 		k.addMessages([]int32{r.restartPseudoMessage})
 		k.spendFaultBudget(crashBudget)
@@ -245,21 +247,22 @@ func (k *stateExpander) mayRestart(state []uint64) bool {
 		(b.Restarts == 0 || k.hasFaultBudget(state, restartBudget))
 }
 
-// isCurrentAttempt reports whether attempt i is its proposer's current attempt.
-func (m *Soup) isCurrentAttempt(i int, set []uint64) bool {
+// isProposersCurrentAttempt reports whether attempt i is its proposer's current attempt.
+func (m *Soup) isProposersCurrentAttempt(i int, set []uint64) bool {
 	r := &m.rounds[i]
-	return m.roundStarted(i, set) && (r.nextAttempt < 0 || !m.roundStarted(r.nextAttempt, set)) &&
-		!m.proposerRestarted(i, set)
+	return m.hasRoundStarted(i, set) &&
+		(r.nextAttempt < 0 || !m.hasRoundStarted(r.nextAttempt, set)) &&
+		!m.hasProposerRestarted(i, set)
 }
 
-// proposerRestarted reports whether a proposer restarted during its attempt i.
-func (m *Soup) proposerRestarted(i int, set []uint64) bool {
+// hasProposerRestarted reports whether a proposer restarted during its attempt i.
+func (m *Soup) hasProposerRestarted(i int, set []uint64) bool {
 	r := &m.rounds[i]
 	return r.attemptAfterRestart >= 0 && messageBit(set, r.restartPseudoMessage) == 1
 }
 
-// sentAccepts reports whether round i has sent its accepts.
-func (m *Soup) sentAccepts(i int, set []uint64) bool {
+// hasRoundSentAccepts reports whether round i has sent its accepts.
+func (m *Soup) hasRoundSentAccepts(i int, set []uint64) bool {
 	if m.scene.Attempts == 0 {
 		return bitSetsIntersect(m.rounds[i].accepts, set)
 	}
@@ -271,8 +274,8 @@ func (m *Soup) sentAccepts(i int, set []uint64) bool {
 	return false
 }
 
-// roundStarted reports whether a round was started.
-func (m *Soup) roundStarted(i int, set []uint64) bool {
+// hasRoundStarted reports whether a round was started.
+func (m *Soup) hasRoundStarted(i int, set []uint64) bool {
 	return m.hasAllMessages(set, m.rounds[i].prepares)
 }
 

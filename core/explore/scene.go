@@ -112,9 +112,9 @@ type Move struct {
 	Round    int // index of the round, in the Soup model only; increases for each proposer
 }
 
-// proposalRecords returns one trace record for each of s.Values, stating that the value was
+// proposalTraceRecords returns one trace record for each of s.Values, stating that the value was
 // proposed. The checker sees these records before the search starts.
-func (s *Scene) proposalRecords(log *trace.Log) []trace.Record {
+func (s *Scene) proposalTraceRecords(log *trace.Log) []trace.Record {
 	var all []trace.Record
 	for _, v := range s.Values {
 		r := trace.New(trace.Note, s.Place.With(sim.Proposer)[0])

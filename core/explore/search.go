@@ -17,7 +17,7 @@ type Search struct {
 	workers      []searchWorker
 	serialWorker searchWorker // generates the successors that parallel workers cannot compute
 	shards       []stateShard
-	batchPipeline
+	stateBatchPipeline
 	stateLocations        [][]uint32 // with several shards: each state's shard and index in it
 	sleepSets             sleepSets
 	firstUnscheduledState int // states numbered below this have been scheduled for expansion
@@ -29,7 +29,7 @@ type Search struct {
 	result             Result
 	wantedViolations   uint32 // violations that have not been found yet
 	findings           []Finding
-	parentTree         parentTree
+	parentTree         stateParentTree
 	expandedStateCount int // number of states whose successors have been stored and numbered
 	_                  cacheLinePadding
 }
@@ -50,12 +50,12 @@ func (s *Search) Share(workers int) int {
 		workers = 1
 	}
 	s.workers = make([]searchWorker, workers)
-	s.shards, s.batchPipeline = make([]stateShard, 1), newBatchPipeline(1)
+	s.shards, s.stateBatchPipeline = make([]stateShard, 1), newStateBatchPipeline(1)
 	if workers > 1 {
 		// Use at least two shards per worker, so that a worker that finishes a small shard can take
 		// another instead of waiting.
 		s.shards = make([]stateShard, 2<<bits.Len(uint(workers-1)))
-		s.batchPipeline = newBatchPipeline(64 * workers)
+		s.stateBatchPipeline = newStateBatchPipeline(64 * workers)
 	}
 	s.initWorkers()
 	return workers
@@ -64,14 +64,14 @@ func (s *Search) Share(workers int) int {
 // initWorkers initializes the workers and the shards for the model's current state width.
 func (s *Search) initWorkers() {
 	words := s.model.Words()
-	s.serialWorker.init(words, Whole(s.model), s.decidedPredicate())
+	s.serialWorker.init(words, Whole(s.model), s.valueDecidedPredicate())
 	for i := range s.workers {
 		// A single worker can use the model directly, so it never has to skip a state whose
 		// transitions are not cached.
 		if len(s.workers) == 1 {
-			s.workers[i].init(words, Whole(s.model), s.decidedPredicate())
+			s.workers[i].init(words, Whole(s.model), s.valueDecidedPredicate())
 		} else {
-			s.workers[i].init(words, s.model.(Forker).Fork(), s.decidedPredicate())
+			s.workers[i].init(words, s.model.(Forker).Fork(), s.valueDecidedPredicate())
 		}
 	}
 	for i := range s.shards {
@@ -82,18 +82,18 @@ func (s *Search) initWorkers() {
 	s.sleepSets.resize(&s.serialWorker, s.levelEnd-s.levelStart, s.result.Distinct-s.levelEnd)
 }
 
-// decidedPredicate returns the model's Decided method, or nil if it has none.
-func (s *Search) decidedPredicate() func(state []uint64) bool {
+// valueDecidedPredicate returns the model's Decided method, or nil if it has none.
+func (s *Search) valueDecidedPredicate() func(state []uint64) bool {
 	if goal, ok := s.model.(Decided); ok {
 		return goal.Decided
 	}
 	return nil
 }
 
-// widenStatesIfNeeded widens the model's state encoding if it is too narrow, and converts all
+// growStateEncodingIfNeeded widens the model's state encoding if it is too narrow, and converts all
 // stored states. It reports whether it did so, in which case the successors of the last batch must
 // be generated again.
-func (s *Search) widenStatesIfNeeded() bool {
+func (s *Search) growStateEncodingIfNeeded() bool {
 	grower, ok := s.model.(Grower)
 	if !ok {
 		return false
@@ -120,19 +120,19 @@ func (s *Search) widenStatesIfNeeded() bool {
 	s.shards = make([]stateShard, len(old.shards))
 	s.initWorkers()
 	s.result.Distinct = 0
-	s.reserveStateLocations(old.result.Distinct)
-	decided := s.decidedPredicate()
+	s.growStateToShardIndex(old.result.Distinct)
+	decided := s.valueDecidedPredicate()
 	for i := range old.result.Distinct {
 		clear(state)
 		move(state, old.State(i))
 		h := hashState(state)
 		number := int(h & uint64(len(s.shards)-1))
 		shard := &s.shards[number]
-		shard.reserve(1)
+		shard.reserveCapacity(1)
 		at, _ := shard.find(h, state, shard.homeSlot(h))
 		place := shard.add(h, state, at)
 		if decided != nil {
-			shard.setReachesDecision(place, decided(state))
+			shard.recordWhetherDecided(place, decided(state))
 		}
 		s.assignStateNumber(number, place)
 	}
@@ -177,10 +177,10 @@ func (s *Search) Run(budget int) (done bool) {
 // includes the final phase, which finds the states that cannot reach a decision.
 func (s *Search) expansionCount() int { return s.expandedStateCount + s.stuckFinder.expansionCount }
 
-// reserveStateLocations grows s.stateLocations to hold the given number of additional states. A
+// growStateToShardIndex grows s.stateLocations to hold the given number of additional states. A
 // search with one shard does not need s.stateLocations, because that shard stores the states in
 // order.
-func (s *Search) reserveStateLocations(states int) {
+func (s *Search) growStateToShardIndex(states int) {
 	for len(s.shards) > 1 && len(s.stateLocations)<<statePageBits < s.result.Distinct+states {
 		s.stateLocations = append(s.stateLocations, make([]uint32, statesPerPage))
 	}
@@ -235,8 +235,8 @@ func (s *Search) Bytes() int {
 	return bytes
 }
 
-// modelBytes returns the memory that the model uses, or 0 if the model is not a Keeper.
-func (s *Search) modelBytes() int {
+// modelMemoryBytes returns the memory that the model uses, or 0 if the model is not a Keeper.
+func (s *Search) modelMemoryBytes() int {
 	if m, ok := s.model.(Keeper); ok {
 		return m.Kept()
 	}

@@ -122,9 +122,9 @@ func (s *stateShard) probe(hash uint64, slot int) (at, place int) {
 	}
 }
 
-// reserve grows the table to hold the given number of additional states. Call it before looking
-// them up, because growing moves the entries.
-func (s *stateShard) reserve(states int) {
+// reserveCapacity grows the table to hold the given number of additional states. Call it before
+// looking them up, because growing moves the entries.
+func (s *stateShard) reserveCapacity(states int) {
 	for s.freeCapacity < states {
 		s.resize(s.tableBits + 1)
 	}
@@ -135,7 +135,7 @@ func (s *stateShard) reserve(states int) {
 func (s *stateShard) add(hash uint64, state []uint64, at int) (place int) {
 	place = s.count
 	if place>>statePageBits == len(s.pages) {
-		s.addPages()
+		s.allocStatePages()
 	}
 	s.count++
 	s.freeCapacity--
@@ -144,9 +144,9 @@ func (s *stateShard) add(hash uint64, state []uint64, at int) (place int) {
 	return place
 }
 
-// setReachesDecision records whether a value is decided in the state that was just added. place is
-// that state's index in the shard.
-func (s *stateShard) setReachesDecision(place int, hopeful bool) {
+// recordWhetherDecided records whether a value is decided in the state that was just added. place
+// is that state's index in the shard.
+func (s *stateShard) recordWhetherDecided(place int, hopeful bool) {
 	if place>>6 == len(s.reachesDecision) {
 		s.reachesDecision = append(s.reachesDecision, 0)
 	}
@@ -155,8 +155,9 @@ func (s *stateShard) setReachesDecision(place int, hopeful bool) {
 	}
 }
 
-// addPages allocates more pages for states: a sixteenth of the current number, but at least one.
-func (s *stateShard) addPages() {
+// allocStatePages allocates more pages for states: a sixteenth of the current number, but at least
+// one.
+func (s *stateShard) allocStatePages() {
 	pages := max(1, len(s.pages)/16)
 	size := statesPerPage * s.wordsPerState
 	block := s.allocator.States(pages * size)

@@ -42,20 +42,20 @@ func (s *modelBase) Wake(a Action, state, asleep []uint64) {
 	}
 }
 
-// skipSleepSet returns the deliveries in the bit set live that node a can skip because they are
-// also in k.sleepSet. It counts them in k.sleepSetSkips.
+// skipSleepingDeliveries returns the deliveries in the bit set live that node a can skip because
+// they are also in k.sleepSet. It counts them in k.sleepSetSkips.
 //
 // A delivery that produces trace records needs care. Taking two steps in the other order is known
 // to give the same set of records, but may leave the checker in a different state. Such a delivery
 // is therefore skipped only if no other history has the resulting set of records.
-func (k *stateExpander) skipSleepSet(a *nodeActor, w int, live uint64, r *deliveryEffects,
+func (k *stateExpander) skipSleepingDeliveries(a *nodeActor, w int, live uint64, r *deliveryEffects,
 	state []uint64) (over uint64) {
 	over = live & k.sleepSet[w]
 	if over&r.emitsRecordsMask != 0 {
 		at := k.historyID.get(state)
 		for emitting := over & r.emitsRecordsMask; emitting != 0; emitting &= emitting - 1 {
-			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(emitting)]]
-			if !k.hasUniqueHistory(at, e.traceRecords) {
+			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndexOfLowestBit(emitting)]]
+			if !k.extendsToUniqueHistory(at, e.traceRecords) {
 				over &^= emitting & -emitting
 			}
 		}
@@ -65,24 +65,25 @@ func (k *stateExpander) skipSleepSet(a *nodeActor, w int, live uint64, r *delive
 	return over
 }
 
-// hasUniqueHistory appends a list of trace records to the given history, and reports whether the
-// result is the only history with its set of records.
-func (k *stateExpander) hasUniqueHistory(at, chain uint32) bool {
+// extendsToUniqueHistory appends a list of trace records to the given history, and reports whether
+// the result is the only history with its set of records.
+func (k *stateExpander) extendsToUniqueHistory(at, chain uint32) bool {
 	if chain < 64 && k.histories.byID[at].uniqueExtensionMask>>chain&1 == 1 {
 		return true
 	}
-	return !k.histories.byID[k.historyAfter(at, chain)].sharesRecordSet
+	return !k.histories.byID[k.historyIDAfterRecords(at, chain)].sharesRecordSet
 }
 
-// effectIndex returns the index in nodeActor.deliveryEffectIDs of the effect of one message: the
-// message whose bit is the lowest set bit of live.
-func (r *deliveryEffects) effectIndex(live uint64) int {
+// effectIndexOfLowestBit returns the index in nodeActor.deliveryEffectIDs of the effect of one
+// message: the message whose bit is the lowest set bit of live.
+func (r *deliveryEffects) effectIndexOfLowestBit(live uint64) int {
 	return int(r.firstEffectIndex) + bits.OnesCount64(r.hasEffectMask&(live&-live-1))
 }
 
-// detectSkippedChanges sets k.sleepSetSkips.Changes if any skipped delivery would change the state.
-// Even a delivery that leaves its receiver unchanged may send a message or add a trace record.
-func (k *stateExpander) detectSkippedChanges(state, asleep []uint64) {
+// noteIfSkipsChangeState sets k.sleepSetSkips.Changes if any skipped delivery would change the
+// state. Even a delivery that leaves its receiver unchanged may send a message or add a trace
+// record.
+func (k *stateExpander) noteIfSkipsChangeState(state, asleep []uint64) {
 	for i, a := range k.actors {
 		l := int32(k.localStates[i].get(state))
 		for w, word := range k.messageSet(state) {
@@ -94,10 +95,10 @@ func (k *stateExpander) detectSkippedChanges(state, asleep []uint64) {
 			if word &= a.inboundMessageMask[w] & asleep[w]; word == 0 {
 				continue
 			}
-			r := a.cachedDeliveries(k, l, w, word)
+			r := a.messageDeliveryEffects(k, l, w, word)
 			for live := word & r.hasEffectMask; live != 0; live &= live - 1 {
-				e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndex(live)]]
-				if !k.changesNothing(i, e, l, state) {
+				e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndexOfLowestBit(live)]]
+				if !k.isNoOpEffect(i, e, l, state) {
 					k.sleepSetSkips.Changes = true
 				}
 			}

@@ -27,21 +27,21 @@ func (z *sleepSets) resize(w *searchWorker, now, next int) {
 	z.wordsPerSet = w.sleepSetWords
 }
 
-// advanceLevel advances to the next level of the breadth-first search.
-func (z *sleepSets) advanceLevel() {
+// advanceBFSLevel advances to the next level of the breadth-first search.
+func (z *sleepSets) advanceBFSLevel() {
 	z.currentLevel, z.upcomingLevel = z.upcomingLevel, z.currentLevel[:0]
 }
 
-// forStates returns the sleep sets (the skippable steps) of the states with indexes in [from, to)
-// in the current level of the search.
-func (z *sleepSets) forStates(from, to int) []uint64 {
+// setsForStateRange returns the sleep sets (the skippable steps) of the states with indexes in
+// [from, to) in the current level of the search.
+func (z *sleepSets) setsForStateRange(from, to int) []uint64 {
 	return z.currentLevel[from*z.wordsPerSet : to*z.wordsPerSet]
 }
 
 func (z *sleepSets) memoryBytes() int { return 8 * (cap(z.currentLevel) + cap(z.upcomingLevel)) }
 
 // store stores the sleep sets (the skippable steps) of a block's new states.
-func (z *sleepSets) store(b *expansionBlock) {
+func (z *sleepSets) store(b *frontierBlock) {
 	if cap(z.upcomingLevel)-len(z.upcomingLevel) < len(b.inheritedSleepSets) {
 		z.upcomingLevel = slices.Grow(z.upcomingLevel,
 			max(len(z.upcomingLevel), len(b.inheritedSleepSets)))
@@ -58,7 +58,7 @@ func (w *searchWorker) inheritSleepSets(s *Search, n int) {
 			make([]uint64, w.sleepSetWords*len(b.successorHashes))...)
 		return
 	}
-	answers, from := w.collectInsertResults(s, n), 0
+	answers, from := w.gatherShardInsertResults(s, n), 0
 	for i := range b.expansions {
 		to := int(b.expansions[i].successorsEnd)
 		w.parentState = b.parentState(i, w.wordsPerState)
@@ -73,7 +73,7 @@ func (w *searchWorker) inheritSleepSets(s *Search, n int) {
 // If a step of the parent leads to a state that was already known, all the new states may skip that
 // step. If it leads to a new state, only the new states after that one may skip it.
 func (w *searchWorker) inheritParentSleepSet(
-	b *expansionBlock, answers []uint32, asleep []uint64, from, to int,
+	b *frontierBlock, answers []uint32, asleep []uint64, from, to int,
 ) {
 	for i := from; i < to; i++ {
 		if answers[i] == stateAlreadyStored {

@@ -11,7 +11,7 @@ type Soup struct {
 	*stateExpander
 	rounds               []paxosRound
 	quorums              []replyQuorum
-	logsQuorumQueries    bool // keep each new result of findQuorums, for the symmetry check
+	logsQuorumQueries    bool // keep each new result of findMinimalQuorums, for the symmetry check
 	quorumQueryLog       []quorumQuery
 	assignedMessageCount int  // number of messages already assigned to rounds and learners
 	announcesChosen      bool // announcing a chosen value is a transition too
@@ -48,19 +48,19 @@ func hasOneRolePerNode(s *Scene) bool {
 func NewSoup(s *Scene) *Soup {
 	m := &Soup{stateExpander: &stateExpander{modelBase: newModelBase(s), fillsCaches: true}}
 	m.skippedNoOpMessageKind = s.Kinds.Prepare + 1
-	m.addActors(s.Place.With(sim.Acceptor))
+	m.addNodeActors(s.Place.With(sim.Acceptor))
 	proposers := s.Place.With(sim.Proposer)
 	if s.Attempts > 0 {
-		m.addRoundPerAttempt(proposers)
+		m.addRoundsForProposerAttempts(proposers)
 	} else {
-		m.addRoundPerBallot(proposers)
+		m.addRoundsForFixedBallots(proposers)
 	}
 	for _, n := range s.Place.With(sim.Learner) {
 		m.learners = append(m.learners, &learner{actor: newNodeActor(m.modelBase, n)})
 	}
 	m.announcesChosen = s.Attempts > 0 || len(m.learners) > 0
 	m.initLayout(nil)
-	m.widenRoundMessageSets()
+	m.growRoundMessageBitSets()
 	return m
 }
 
@@ -72,7 +72,7 @@ func (m *Soup) Grow() (move func(out, state []uint64)) {
 	}
 	m.successor = make([]uint64, m.Words())
 	if m.messageWords != words {
-		m.widenRoundMessageSets()
+		m.growRoundMessageBitSets()
 	}
 	return move
 }
@@ -84,29 +84,29 @@ func (m *Soup) Start(emit func([]uint64)) { m.emitInitialState(emit) }
 func (m *Soup) Next(state []uint64, emit func(Action, []uint64)) {
 	known := len(m.messageIDs.messages)
 	m.stateExpander.expandSoupState(m, state, emit)
-	m.routeNewMessages(known)
+	m.indexNewMessages(known)
 }
 
 // Fork implements Forker.
 func (m *Soup) Fork() Reader {
 	expander := &stateExpander{modelBase: m.modelBase, successor: makeCachePaddedWords(m.Words())}
-	return &soupReader{m, expander}
+	return &soupModelReader{m, expander}
 }
 
-type soupReader struct {
+type soupModelReader struct {
 	*Soup
 	expander *stateExpander
 }
 
 // Peek implements Reader.
-func (r *soupReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
+func (r *soupModelReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
 	r.expander.cacheMiss = false
 	r.expander.expandSoupState(r.Soup, state, emit)
 	return !r.expander.cacheMiss
 }
 
 func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Action, []uint64)) {
-	if k.mustStop() {
+	if k.isSearchStopped() {
 		return
 	}
 	set := k.messageSet(state)
@@ -114,13 +114,13 @@ func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Actio
 		k.emitRoundStart(m, i, state, emit)
 	}
 	for i := range k.actors {
-		k.emitDeliveries(i, state, emit)
-		k.emitLocalSteps(i, state, emit)
+		k.emitDeliveryTransitions(i, state, emit)
+		k.emitNodeLocalTransitions(i, state, emit)
 	}
 	for i := range m.rounds {
 		k.emitAccepts(m, i, set, state, emit)
 		if m.announcesChosen {
-			k.emitChosenMessages(m, i, set, state, emit)
+			k.emitDecisions(m, i, set, state, emit)
 		}
 	}
 }
@@ -128,8 +128,8 @@ func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Actio
 // Learnt returns the deliveries through which the learners learn their values in the given state.
 func (m *Soup) Learnt(state []uint64) (all []Move) {
 	for i, h := range m.learners {
-		for _, l := range m.learnedValues(i, m.presentMessageMask(h.inbox, m.messageSet(state))) {
-			if !m.isLearnerForValue(i, l) {
+		for _, l := range m.learnerQuorums(i, m.maskOfMessagesInSet(h.inbox, m.messageSet(state))) {
+			if !m.isValueAssignedToLearner(i, l) {
 				continue
 			}
 			for _, x := range l.requiredMessages {
@@ -157,5 +157,5 @@ func (m *Soup) Move(a Action, state []uint64) Move {
 		return Move{Kind: kind, Node: m.rounds[g.round].proposer.node, N: m.rounds[g.round].ballot,
 			Value: g.proposedValue, Anew: g.afterRestart, Messages: g.replies, Round: g.round}
 	}
-	return m.describeMove(a, state)
+	return m.describeAction(a, state)
 }

@@ -10,19 +10,19 @@ package explore
 func (k *stateExpander) emitAccepts(
 	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
 ) {
-	restarted := m.sentAccepts(i, set)
+	restarted := m.hasRoundSentAccepts(i, set)
 	if restarted && m.rounds[i].skipsSomeAcceptors && k.scene.Attempts == 0 {
 		k.emitLateAccepts(m, i, set, state, emit)
 	}
 	if restarted && (k.scene.Attempts > 0 || !k.mayRestart(state)) ||
-		k.scene.Attempts > 0 && !m.isCurrentAttempt(i, set) {
+		k.scene.Attempts > 0 && !m.isProposersCurrentAttempt(i, set) {
 		return
 	}
-	for _, g := range m.promiseQuorumIDs(k, i, set, restarted) {
+	for _, g := range m.phase1QuorumIDs(k, i, set, restarted) {
 		x := &m.quorums[g]
 		copyState(k.successor, state)
 		k.addMessages(x.triggeredMessages)
-		k.extendHistory(x.traceRecords)
+		k.extendSuccessorTraceHistory(x.traceRecords)
 		// A proposer sends accepts again only after a restart, which is part of this transition.
 		if restarted {
 			k.spendFaultBudget(restartBudget)
@@ -41,12 +41,12 @@ func (k *stateExpander) emitLateAccepts(
 	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
 ) {
 	r := &m.rounds[i]
-	there := m.presentMessageMask(r.promises, set)
+	there := m.maskOfMessagesInSet(r.promises, set)
 	for _, g := range r.promiseQuorums {
 		if !m.hasAllMessages(set, m.quorums[g].triggeredMessages) {
 			continue
 		}
-		for _, late := range m.findQuorums(k, i, there, replyKindAfterAccepts+2*uint32(g)+1) {
+		for _, late := range m.findMinimalQuorums(k, i, there, phase2ReplyKindBase+2*uint32(g)+1) {
 			x := &m.quorums[late]
 			// Skip an accept that is already in the message set, because sending it changes
 			// nothing.
@@ -55,73 +55,73 @@ func (k *stateExpander) emitLateAccepts(
 			}
 			copyState(k.successor, state)
 			k.addMessages(x.triggeredMessages)
-			k.extendHistory(x.traceRecords)
+			k.extendSuccessorTraceHistory(x.traceRecords)
 			emit(packAction(MoveGather, 0, int(late)), k.successor)
 		}
 	}
 }
 
-// emitChosenMessages emits the transitions in which the proposer of round i announces or executes a
+// emitDecisions emits the transitions in which the proposer of round i announces or executes a
 // value that a quorum has accepted. This may happen at any time, and repeatedly. An executed value
 // is recorded in the state as a message without a recipient.
-func (k *stateExpander) emitChosenMessages(
+func (k *stateExpander) emitDecisions(
 	m *Soup, i int, set, state []uint64, emit func(Action, []uint64),
 ) {
 	// A proposer that has restarted ignores votes for its earlier attempts.
-	if m.scene.Attempts > 0 && m.proposerRestarted(i, set) {
+	if m.scene.Attempts > 0 && m.hasProposerRestarted(i, set) {
 		return
 	}
-	for _, g := range m.acceptQuorumIDs(k, i, set) {
+	for _, g := range m.phase2QuorumIDs(k, i, set) {
 		copyState(k.successor, state)
 		k.addMessages(m.quorums[g].triggeredMessages)
-		k.extendHistory(m.quorums[g].traceRecords)
+		k.extendSuccessorTraceHistory(m.quorums[g].traceRecords)
 		k.learnChosen()
 		emit(packAction(MoveGather, 0, int(g)), k.successor)
 	}
 }
 
-// promiseQuorumIDs returns the IDs of the minimal quorums that round i can form from the promises
+// phase1QuorumIDs returns the IDs of the minimal quorums that round i can form from the promises
 // in set. If restarted is true, the proposer reads the promises after a restart.
-func (m *Soup) promiseQuorumIDs(k *stateExpander, i int, set []uint64, restarted bool) []int32 {
+func (m *Soup) phase1QuorumIDs(k *stateExpander, i int, set []uint64, restarted bool) []int32 {
 	r := &m.rounds[i]
-	there, again := m.presentMessageMask(r.promises, set), uint32(0)
+	there, again := m.maskOfMessagesInSet(r.promises, set), uint32(0)
 	if there == 0 {
 		return nil
 	}
 	if restarted {
 		again = 1
 	}
-	return m.findQuorums(k, i, there, again)
+	return m.findMinimalQuorums(k, i, there, again)
 }
 
-// acceptQuorumIDs returns the IDs of the minimal quorums that round i can form from the accepted
+// phase2QuorumIDs returns the IDs of the minimal quorums that round i can form from the accepted
 // messages in set.
-func (m *Soup) acceptQuorumIDs(k *stateExpander, i int, set []uint64) []int32 {
+func (m *Soup) phase2QuorumIDs(k *stateExpander, i int, set []uint64) []int32 {
 	r := &m.rounds[i]
-	there := m.presentMessageMask(r.votes, set)
+	there := m.maskOfMessagesInSet(r.votes, set)
 	if there == 0 {
 		return nil
 	}
 	for _, g := range r.promiseQuorums {
 		x := &m.quorums[g]
 		if !x.afterRestart && m.hasAllMessages(set, x.triggeredMessages) {
-			return m.findQuorums(k, i, there, replyKindAfterAccepts+2*uint32(g))
+			return m.findMinimalQuorums(k, i, there, phase2ReplyKindBase+2*uint32(g))
 		}
 	}
 	return nil
 }
 
-// replyKindAfterAccepts is the base for two kinds of values of the "how" argument of findQuorums.
-// Both apply to a round that has already received quorum g of promises and sent its accepts. The
-// value replyKindAfterAccepts+2g asks for quorums of votes, and replyKindAfterAccepts+2g+1 asks for
-// promises that arrive late.
-const replyKindAfterAccepts = 2
+// phase2ReplyKindBase is the base for two kinds of values of the "how" argument of
+// findMinimalQuorums. Both apply to a round that has already received quorum g of promises and sent
+// its accepts. The value phase2ReplyKindBase+2g asks for quorums of votes, and
+// phase2ReplyKindBase+2g+1 asks for promises that arrive late.
+const phase2ReplyKindBase = 2
 
-// findQuorums returns the minimal quorums that round i can form from a subset of its replies, and
-// caches the result. The argument "there" is a bit mask that selects the replies. The argument
-// "how" says what they are: 0 means promises, and 1 means promises that the proposer reads after a
-// restart. See replyKindAfterAccepts for higher values.
-func (m *Soup) findQuorums(k *stateExpander, i int, there, how uint32) (list []int32) {
+// findMinimalQuorums returns the minimal quorums that round i can form from a subset of its
+// replies, and caches the result. The argument "there" is a bit mask that selects the replies. The
+// argument "how" says what they are: 0 means promises, and 1 means promises that the proposer reads
+// after a restart. See phase2ReplyKindBase for higher values.
+func (m *Soup) findMinimalQuorums(k *stateExpander, i int, there, how uint32) (list []int32) {
 	r := &m.rounds[i]
 	at, known := r.quorumCache.get(there, how)
 	if known {
@@ -132,12 +132,14 @@ func (m *Soup) findQuorums(k *stateExpander, i int, there, how uint32) (list []i
 		return nil
 	}
 	switch {
-	case how < replyKindAfterAccepts:
-		list = m.promiseQuorums(i, there, how == 1)
+	case how < phase2ReplyKindBase:
+		list = m.findMinimalPhase1Quorums(i, there, how == 1)
 	case how%2 == 0:
-		list = m.acceptQuorums(i, there, m.quorums[(how-replyKindAfterAccepts)/2].proposerState)
+		list = m.findMinimalPhase2Quorums(i, there,
+			m.quorums[(how-phase2ReplyKindBase)/2].proposerState)
 	default:
-		list = m.latePromises(i, there, m.quorums[(how-replyKindAfterAccepts)/2].proposerState)
+		list = m.findPromisesAfterQuorum(i, there,
+			m.quorums[(how-phase2ReplyKindBase)/2].proposerState)
 	}
 	r.quorumCache.put(there, how, uint32(len(r.cachedQuorumLists)))
 	r.cachedQuorumLists = append(r.cachedQuorumLists, list)

@@ -31,7 +31,7 @@ const stuckCheckBatchSize = 8 * statesPerBlock
 func (s *Search) finishExploration() int {
 	// In an incomplete search, states whose successors are unknown would wrongly count as unable to
 	// reach a decision.
-	if s.decidedPredicate() == nil || s.result.Bounded != "" || s.result.Violation != 0 {
+	if s.valueDecidedPredicate() == nil || s.result.Bounded != "" || s.result.Violation != 0 {
 		s.phase = phaseDone
 		return 0
 	}
@@ -40,10 +40,10 @@ func (s *Search) finishExploration() int {
 	t.search, t.stateBuf = s, make([]uint64, s.model.Words())
 	t.statesLeftInPass, t.firstPass = s.result.Distinct, true
 	t.parents = s.parentTree.iterator(s.result.Distinct)
-	return s.nextStuckStatePass()
+	return s.scheduleStuckStateScan()
 }
 
-func (s *Search) nextStuckStatePass() int {
+func (s *Search) scheduleStuckStateScan() int {
 	t := &s.stuckFinder
 	if t.statesLeftInPass > 0 {
 		return 1
@@ -90,7 +90,7 @@ func (s *Search) runStuckStateTask() {
 	t := &s.stuckFinder
 	t.expansionCount += stuckCheckBatchSize / statesPerBlock
 	if !t.firstPass {
-		s.scanShardForStuck()
+		s.scanShardForStuckStates()
 		return
 	}
 	for stop := max(0, t.statesLeftInPass-stuckCheckBatchSize); t.statesLeftInPass > stop; {
@@ -103,14 +103,14 @@ func (s *Search) runStuckStateTask() {
 			continue
 		}
 		if parent >= 0 {
-			s.markReachesDecision(s.locateState(parent))
+			s.markStateNotStuck(s.locateState(parent))
 		}
 	}
 }
 
-// scanShardForStuck examines the next group of states in one shard, skipping those that are already
-// known to reach a decision.
-func (s *Search) scanShardForStuck() {
+// scanShardForStuckStates examines the next group of states in one shard, skipping those that are
+// already known to reach a decision.
+func (s *Search) scanShardForStuckStates() {
 	t := &s.stuckFinder
 	for t.statesLeftInShard == 0 {
 		t.currentShard++
@@ -136,7 +136,7 @@ func (s *Search) successorReachesDecision(number, place int) bool {
 	t.expansionCount++
 	t.reachesDecision = false
 	if s.model.Next(s.shards[number].stateAt(place), t.visitSuccessor); t.reachesDecision {
-		s.markReachesDecision(number, place)
+		s.markStateNotStuck(number, place)
 	}
 	return t.reachesDecision
 }
@@ -145,8 +145,8 @@ func (s *Search) canReachDecision(number, place int) bool {
 	return s.shards[number].reachesDecision[place>>6]>>(place&63)&1 != 0
 }
 
-// markReachesDecision marks a state as able to reach a decided state.
-func (s *Search) markReachesDecision(number, place int) {
+// markStateNotStuck marks a state as able to reach a decided state.
+func (s *Search) markStateNotStuck(number, place int) {
 	word, bit := &s.shards[number].reachesDecision[place>>6], uint64(1)<<(place&63)
 	if *word&bit == 0 {
 		*word |= bit

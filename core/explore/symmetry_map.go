@@ -22,25 +22,26 @@ type symmetryMap struct {
 	checkedQuorumQueries  int
 }
 
-// loggedEffect records the effect of one event in one local state of a node. Symmetry reduction
-// uses it to check that renaming the acceptors and values in the event renames them in the effect
-// too.
-type loggedEffect struct {
+// effectForSymmetryCheck records the effect of one event in one local state of a node. Symmetry
+// reduction uses it to check that renaming the acceptors and values in the event renames them in
+// the effect too.
+type effectForSymmetryCheck struct {
 	localState int32
 	event      nodeEvent
 	effectID   uint32
 }
 
-// quorumQuery records the arguments and the result of one search for quorums (Soup.findQuorums).
-// Symmetry reduction uses it to check that renamed arguments give the renamed result.
+// quorumQuery records the arguments and the result of one search for quorums
+// (Soup.findMinimalQuorums). Symmetry reduction uses it to check that renamed arguments give the
+// renamed result.
 type quorumQuery struct {
 	round                       int
 	availableReplies, replyKind uint32
 	quorums                     []int32
 }
 
-// newSymmetry returns the renaming that permutes the actors by p and the values by q.
-func (f *Fold) newSymmetry(p, q []int) symmetryMap {
+// newSymmetryMap returns the renaming that permutes the actors by p and the values by q.
+func (f *Fold) newSymmetryMap(p, q []int) symmetryMap {
 	m := symmetryMap{histories: []uint32{0}, checkedActorEffects: make([]int, len(f.actors)),
 		checkedLearnerEffects: make([]int, len(f.learners))}
 	for n := range f.scene.Place.Nodes {
@@ -88,11 +89,11 @@ func (m *symmetryMap) mapMessage(n int32) int32 {
 	return m.messages[n]
 }
 
-// messagesSymmetric reports whether renaming the messages in a gives exactly the messages in b, in
-// any order. If the renamed form of a message is not known yet, it picks a message in b whose
+// areMessagesSymmetric reports whether renaming the messages in a gives exactly the messages in b,
+// in any order. If the renamed form of a message is not known yet, it picks a message in b whose
 // visible fields match, and remembers it. Bodies are opaque and are not compared; a difference
 // would show up in the receivers' behavior.
-func (f *Fold) messagesSymmetric(m *symmetryMap, a, b []int32) bool {
+func (f *Fold) areMessagesSymmetric(m *symmetryMap, a, b []int32) bool {
 	for _, n := range a {
 		if y := m.mapMessage(n); y >= 0 {
 			if !slices.Contains(b, y) {
@@ -103,9 +104,10 @@ func (f *Fold) messagesSymmetric(m *symmetryMap, a, b []int32) bool {
 		// Two messages must not be renamed to the same message, even if their visible fields are
 		// equal.
 		at := slices.IndexFunc(b, func(y int32) bool {
-			return f.messageFieldsSymmetric(m, n, y) && !slices.ContainsFunc(a, func(x int32) bool {
-				return m.mapMessage(x) == y
-			})
+			return f.areMessageFieldsSymmetric(m, n, y) &&
+				!slices.ContainsFunc(a, func(x int32) bool {
+					return m.mapMessage(x) == y
+				})
 		})
 		if at < 0 {
 			return false
@@ -118,9 +120,9 @@ func (f *Fold) messagesSymmetric(m *symmetryMap, a, b []int32) bool {
 	return len(a) == len(b)
 }
 
-// messageFieldsSymmetric reports whether the visible fields of message y equal those of message n
-// after renaming.
-func (f *Fold) messageFieldsSymmetric(m *symmetryMap, n, y int32) bool {
+// areMessageFieldsSymmetric reports whether the visible fields of message y equal those of message
+// n after renaming.
+func (f *Fold) areMessageFieldsSymmetric(m *symmetryMap, n, y int32) bool {
 	a, b := &f.messageIDs.messages[n], &f.messageIDs.messages[y]
 	// H is the ID of a list of values and is not renamed, so a message that has one can match only
 	// if m leaves the values unchanged.
@@ -130,18 +132,19 @@ func (f *Fold) messageFieldsSymmetric(m *symmetryMap, n, y int32) bool {
 		f.permuteValue(m, a.VA) == b.VA && a.H == b.H && (a.H == 0 || !f.permutesValues(m))
 }
 
-// permuteRecords applies renaming m to the list of trace records with the given ID, and returns the
-// ID of the resulting list.
-func (f *Fold) permuteRecords(m *symmetryMap, chain uint32) uint32 {
+// permuteTraceRecords applies renaming m to the list of trace records with the given ID, and
+// returns the ID of the resulting list.
+func (f *Fold) permuteTraceRecords(m *symmetryMap, chain uint32) uint32 {
 	if chain == 0 {
 		return 0
 	}
 	c := f.histories.recordLists.cells[chain-1]
 	x := f.histories.traceRecords[c.head]
-	f.stopUnlessSymmetric(x.State == 0 || !f.permutesValues(m))
+	f.stopSearchUnlessSymmetric(x.State == 0 || !f.permutesValues(m))
 	x.Node, x.From, x.To = m.mapNode(x.Node), m.mapNode(x.From), m.mapNode(x.To)
 	x.Value, x.VValue = f.permuteValue(m, x.Value), f.permuteValue(m, x.VValue)
-	return f.histories.recordLists.cons(f.permuteRecords(m, c.tail), f.histories.internRecord(&x))
+	return f.histories.recordLists.internCell(f.permuteTraceRecords(m, c.tail),
+		f.histories.internRecord(&x))
 }
 
 // permuteState applies renaming m to state and writes the result to out, which must start as a copy
@@ -167,24 +170,24 @@ func (f *Fold) permuteState(m *symmetryMap, out, state []uint64) {
 // may compute further results, so it repeats until there are no new ones.
 func (f *Fold) verifySymmetry() {
 	for f.stopReason == "" {
-		n := f.countCachedResults()
+		n := f.countSymmetryCheckInputs()
 		if n == f.symmetryCheckedCount {
 			return
 		}
 		known := len(f.messageIDs.messages)
 		for i := range f.symmetries {
-			f.extendSymmetryMap(&f.symmetries[i])
+			f.verifyAndExtendSymmetry(&f.symmetries[i])
 		}
 		f.fillInboxes()
-		f.routeNewMessages(min(known, f.assignedMessageCount))
+		f.indexNewMessages(min(known, f.assignedMessageCount))
 		f.assignedMessageCount = len(f.messageIDs.messages)
 		f.symmetryCheckedCount = n
 	}
 }
 
-// countCachedResults returns the total number of computed results, which verifySymmetry uses to
-// detect new ones.
-func (f *Fold) countCachedResults() int {
+// countSymmetryCheckInputs returns the total number of computed results, which verifySymmetry uses
+// to detect new ones.
+func (f *Fold) countSymmetryCheckInputs() int {
 	n := len(f.messageIDs.messages) + len(f.histories.byID) + len(f.quorumQueryLog)
 	for _, a := range f.actors {
 		n += len(a.effectLog)
@@ -195,11 +198,11 @@ func (f *Fold) countCachedResults() int {
 	return n
 }
 
-func (f *Fold) extendSymmetryMap(m *symmetryMap) {
+func (f *Fold) verifyAndExtendSymmetry(m *symmetryMap) {
 	for i, a := range f.actors {
-		// This is not a range loop, because effectSymmetric may append to a.effectLog.
+		// This is not a range loop, because isEventEffectSymmetric may append to a.effectLog.
 		for n := &m.checkedActorEffects[i]; *n < len(a.effectLog) && f.stopReason == ""; *n++ {
-			f.stopUnlessSymmetric(f.effectSymmetric(m, i, a.effectLog[*n]))
+			f.stopSearchUnlessSymmetric(f.isEventEffectSymmetric(m, i, a.effectLog[*n]))
 		}
 	}
 	for i, h := range f.learners {
@@ -214,28 +217,29 @@ func (f *Fold) extendSymmetryMap(m *symmetryMap) {
 	}
 	for g := len(m.histories); g < len(f.histories.byID); g++ {
 		x := f.histories.byID[g]
-		n := f.histories.extend(m.histories[x.parent], f.permuteRecords(m, x.addedRecordListID))
+		n := f.histories.extendWithRecords(m.histories[x.parent],
+			f.permuteTraceRecords(m, x.addedRecordListID))
 		y := &f.histories.byID[n]
-		f.stopUnlessSymmetric(x.failedChecksAtEnd == y.failedChecksAtEnd &&
+		f.stopSearchUnlessSymmetric(x.failedChecksAtEnd == y.failedChecksAtEnd &&
 			x.failedChecks == y.failedChecks && x.valueDecided == y.valueDecided)
 		m.histories = append(m.histories, n)
 	}
 }
 
-// effectSymmetric checks the symmetry of one recorded event d at node i. Under renaming m, the
-// corresponding node must react to the renamed event with the renamed effect. It reports whether
-// that is so, and records how m maps the resulting local state.
-func (f *Fold) effectSymmetric(m *symmetryMap, i int, d loggedEffect) bool {
+// isEventEffectSymmetric checks the symmetry of one recorded event d at node i. Under renaming m,
+// the corresponding node must react to the renamed event with the renamed effect. It reports
+// whether that is so, and records how m maps the resulting local state.
+func (f *Fold) isEventEffectSymmetric(m *symmetryMap, i int, d effectForSymmetryCheck) bool {
 	c := d.event
 	if c.kind() == eventDeliver {
-		n := m.mapMessage(int32(c.arg()))
+		n := m.mapMessage(int32(c.operand()))
 		if n < 0 {
 			return false
 		}
 		c = eventDeliver | nodeEvent(n)
 	}
 	target := f.actors[m.targetActor[i]]
-	there := target.eventEffect(f.stateExpander, m.localStates[i][d.localState], c)
+	there := target.lookUpOrComputeEffect(f.stateExpander, m.localStates[i][d.localState], c)
 	if d.effectID == 0 || there == nil {
 		return d.effectID == 0 && there == nil
 	}
@@ -245,8 +249,8 @@ func (f *Fold) effectSymmetric(m *symmetryMap, i int, d loggedEffect) bool {
 		m.localStates[i] = append(m.localStates[i], there.nextState)
 	}
 	return m.localStates[i][e.nextState] == there.nextState &&
-		f.recordsSymmetric(m, e.traceRecords, there.traceRecords) &&
-		f.messagesSymmetric(m, e.sentMessages, there.sentMessages)
+		f.areTraceRecordsSymmetric(m, e.traceRecords, there.traceRecords) &&
+		f.areMessagesSymmetric(m, e.sentMessages, there.sentMessages)
 }
 
 // permuteMessageMask applies renaming m to a subset of messages. Both the subset and the result are
@@ -266,23 +270,24 @@ func (f *Fold) permuteMessageMask(m *symmetryMap, messages []int32,
 // checkLearnerSymmetry checks the symmetry of one cached result d of the i-th learner: from the
 // messages renamed by m, it must learn the renamed values. It returns false if the check must wait
 // because the renamed form of a message is not known yet.
-func (f *Fold) checkLearnerSymmetry(m *symmetryMap, i int, d loggedEffect) (known bool) {
+func (f *Fold) checkLearnerSymmetry(m *symmetryMap, i int, d effectForSymmetryCheck) (known bool) {
 	there, known := f.permuteMessageMask(m, f.learners[i].inbox, uint32(d.event))
 	if known {
-		f.stopUnlessSymmetric(f.recordsSymmetric(m, d.effectID, f.cachedLearnedRecords(i, there)))
+		f.stopSearchUnlessSymmetric(
+			f.areTraceRecordsSymmetric(m, d.effectID, f.cachedLearnerTraceRecords(i, there)))
 	}
 	return known
 }
 
-// recordsSymmetric reports whether renaming the trace records in list a gives exactly the records
-// in list b, in any order.
-func (f *Fold) recordsSymmetric(m *symmetryMap, a, b uint32) bool {
-	return f.recordListToSet(f.permuteRecords(m, a)) == f.recordListToSet(b)
+// areTraceRecordsSymmetric reports whether renaming the trace records in list a gives exactly the
+// records in list b, in any order.
+func (f *Fold) areTraceRecordsSymmetric(m *symmetryMap, a, b uint32) bool {
+	return f.traceRecordListToSet(f.permuteTraceRecords(m, a)) == f.traceRecordListToSet(b)
 }
 
-// recordListToSet converts a list of trace records to an unordered set. Both are identified by
+// traceRecordListToSet converts a list of trace records to an unordered set. Both are identified by
 // their IDs.
-func (f *Fold) recordListToSet(chain uint32) (set uint32) {
+func (f *Fold) traceRecordListToSet(chain uint32) (set uint32) {
 	for c := chain; c != 0; c = f.histories.recordLists.cells[c-1].tail {
 		set = f.histories.recordSets.add(set, f.histories.recordLists.cells[c-1].head, false)
 	}
@@ -294,43 +299,43 @@ func (f *Fold) recordListToSet(chain uint32) (set uint32) {
 func (f *Fold) checkQuorumSymmetry(m *symmetryMap, x quorumQuery) (known bool) {
 	r := &f.rounds[x.round]
 	answers, how := r.promises, x.replyKind
-	if how >= replyKindAfterAccepts {
+	if how >= phase2ReplyKindBase {
 		if how%2 == 0 {
 			answers = r.votes
 		}
-		how = f.findSymmetricQuorum(m, r, (how-replyKindAfterAccepts)/2) + how%2
+		how = f.findSymmetricQuorum(m, r, (how-phase2ReplyKindBase)/2) + how%2
 	}
 	there, known := f.permuteMessageMask(m, answers, x.availableReplies)
 	if !known {
 		return false
 	}
-	list := f.findQuorums(f.stateExpander, x.round, there, how)
+	list := f.findMinimalQuorums(f.stateExpander, x.round, there, how)
 	sameCount := len(list) == len(x.quorums)
-	f.stopUnlessSymmetric(sameCount && !slices.ContainsFunc(x.quorums, func(g int32) bool {
+	f.stopSearchUnlessSymmetric(sameCount && !slices.ContainsFunc(x.quorums, func(g int32) bool {
 		return !slices.ContainsFunc(list, func(h int32) bool {
-			return f.quorumsSymmetric(m, f.quorums[g], f.quorums[h])
+			return f.areQuorumsSymmetric(m, f.quorums[g], f.quorums[h])
 		})
 	}))
 	return true
 }
 
 // findSymmetricQuorum finds the quorum of round r that corresponds to quorum g under renaming m. It
-// returns that quorum encoded as the "how" argument of findQuorums; see replyKindAfterAccepts.
+// returns that quorum encoded as the "how" argument of findMinimalQuorums; see phase2ReplyKindBase.
 func (f *Fold) findSymmetricQuorum(m *symmetryMap, r *paxosRound, g uint32) uint32 {
 	for _, h := range r.promiseQuorums {
 		x := &f.quorums[h]
 		if x.afterRestart == f.quorums[g].afterRestart &&
-			f.messagesSymmetric(m, f.quorums[g].triggeredMessages, x.triggeredMessages) {
-			return replyKindAfterAccepts + 2*uint32(h)
+			f.areMessagesSymmetric(m, f.quorums[g].triggeredMessages, x.triggeredMessages) {
+			return phase2ReplyKindBase + 2*uint32(h)
 		}
 	}
-	f.stopUnlessSymmetric(false)
-	return replyKindAfterAccepts + 2*g
+	f.stopSearchUnlessSymmetric(false)
+	return phase2ReplyKindBase + 2*g
 }
 
-func (f *Fold) quorumsSymmetric(m *symmetryMap, a, b replyQuorum) bool {
+func (f *Fold) areQuorumsSymmetric(m *symmetryMap, a, b replyQuorum) bool {
 	return a.transitionCount == b.transitionCount &&
-		f.messagesSymmetric(m, a.sortedReplies, b.sortedReplies) &&
-		f.messagesSymmetric(m, a.triggeredMessages, b.triggeredMessages) &&
-		f.recordsSymmetric(m, a.traceRecords, b.traceRecords)
+		f.areMessagesSymmetric(m, a.sortedReplies, b.sortedReplies) &&
+		f.areMessagesSymmetric(m, a.triggeredMessages, b.triggeredMessages) &&
+		f.areTraceRecordsSymmetric(m, a.traceRecords, b.traceRecords)
 }

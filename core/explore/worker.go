@@ -13,12 +13,12 @@ type searchWorker struct {
 	sleepSetModel   Sleeper // nil if sleep sets are disabled
 	sleepSetWords   int
 	onSuccessor     func(Action, []uint64) // the method value w.addSuccessor, allocated once
-	currentBlock    *expansionBlock
+	currentBlock    *frontierBlock
 	parentState     []uint64 // the state whose successors are being generated
 	expansion       stateExpansion
-	insertResultBuf []uint32       // for collectInsertResults: the results of one block
-	shardCursors    []int          // for collectInsertResults: position in each shard's results
-	scratchBlock    expansionBlock // for expandDeferredStates; its padding also separates workers
+	insertResultBuf []uint32      // for gatherShardInsertResults: the results of one block
+	shardCursors    []int         // for gatherShardInsertResults: position in each shard's results
+	scratchBlock    frontierBlock // for expandDeferredStates; its padding also separates workers
 }
 
 // init initializes a worker with its view of the model.
@@ -67,7 +67,7 @@ func (w *searchWorker) addSuccessor(a Action, next []uint64) {
 }
 
 // addInitialStates puts a model's initial states into a block, as the children of a virtual parent.
-func (w *searchWorker) addInitialStates(m Model, b *expansionBlock) {
+func (w *searchWorker) addInitialStates(m Model, b *frontierBlock) {
 	b.reset(-1, 0, nil)
 	w.currentBlock, w.parentState, w.expansion = b, nil, stateExpansion{}
 	m.Start(func(state []uint64) { w.addSuccessor(0, state) })
@@ -76,7 +76,7 @@ func (w *searchWorker) addInitialStates(m Model, b *expansionBlock) {
 
 // expandBlock generates the successors of a block's states. It skips any state whose transitions
 // the model has not cached yet; searchWorker.expandDeferredStates handles those later.
-func (w *searchWorker) expandBlock(s *Search, b *expansionBlock) {
+func (w *searchWorker) expandBlock(s *Search, b *frontierBlock) {
 	w.currentBlock = b
 	words := (b.endState - b.firstState) * w.wordsPerState
 	b.parentStates = slices.Grow(b.parentStates[:0], words)[:words]
@@ -95,13 +95,13 @@ func (w *searchWorker) expandBlock(s *Search, b *expansionBlock) {
 		}
 		w.finishExpansion()
 	}
-	b.groupByShard(len(s.shards))
+	b.groupSuccessorsByShard(len(s.shards))
 }
 
 // expandDeferredStates generates the successors of the states that searchWorker.expandBlock had to
 // skip, and inserts them into the block in the original order. The worker must use the model itself
 // rather than a read-only Reader.
-func (w *searchWorker) expandDeferredStates(b *expansionBlock) {
+func (w *searchWorker) expandDeferredStates(b *frontierBlock) {
 	old := &w.scratchBlock
 	*old, *b = *b, *old
 	// b keeps its own states. Only their successors are rebuilt.
@@ -114,7 +114,7 @@ func (w *searchWorker) expandDeferredStates(b *expansionBlock) {
 			w.parentState, w.expansion = b.parentState(i, w.wordsPerState), stateExpansion{}
 			w.expandState(i)
 		}
-		b.appendFrom(old, from, int(p.successorsEnd), w.wordsPerState)
+		b.appendSuccessorsFrom(old, from, int(p.successorsEnd), w.wordsPerState)
 		w.finishExpansion()
 		from = int(p.successorsEnd)
 	}
@@ -138,10 +138,10 @@ func (w *searchWorker) finishExpansion() {
 	w.currentBlock.expansions = append(w.currentBlock.expansions, w.expansion)
 }
 
-// collectInsertResults returns the result of insertSuccessor for each successor state of a block,
-// in order. It collects the results from the shards. n is the block's index in the batch being
-// merged.
-func (w *searchWorker) collectInsertResults(s *Search, n int) []uint32 {
+// gatherShardInsertResults returns the result of insertSuccessor for each successor state of a
+// block, in order. It collects the results from the shards. n is the block's index in the batch
+// being merged.
+func (w *searchWorker) gatherShardInsertResults(s *Search, n int) []uint32 {
 	b, mask := &s.toMerge.blocks[n], uint64(len(s.shards)-1)
 	if mask == 0 {
 		shard := &s.shards[0]
@@ -160,17 +160,17 @@ func (w *searchWorker) collectInsertResults(s *Search, n int) []uint32 {
 	return w.insertResultBuf
 }
 
-// modelReaderAdapter adapts a Model to Reader. Its Peek calls Next, and so always succeeds.
-type modelReaderAdapter struct{ Model }
+// defaultModelReader adapts a Model to Reader. Its Peek calls Next, and so always succeeds.
+type defaultModelReader struct{ Model }
 
-func (m modelReaderAdapter) Peek(state []uint64, emit func(Action, []uint64)) bool {
+func (m defaultModelReader) Peek(state []uint64, emit func(Action, []uint64)) bool {
 	m.Next(state, emit)
 	return true
 }
 
-// symmetricReaderAdapter is like modelReaderAdapter, for a Symmetric model.
-type symmetricReaderAdapter struct {
-	modelReaderAdapter
+// defaultSymmetricModelReader is like defaultModelReader, for a Symmetric model.
+type defaultSymmetricModelReader struct {
+	defaultModelReader
 	Symmetric
 }
 
@@ -178,10 +178,10 @@ type symmetricReaderAdapter struct {
 // Fork by calling Whole on a copy of itself that has its own scratch space.
 func Whole(m Model) Reader {
 	if symmetric, ok := m.(Symmetric); ok {
-		return symmetricReaderAdapter{modelReaderAdapter{m}, symmetric}
+		return defaultSymmetricModelReader{defaultModelReader{m}, symmetric}
 	}
 	if itself, ok := m.(Reader); ok {
 		return itself
 	}
-	return modelReaderAdapter{m}
+	return defaultModelReader{m}
 }

@@ -19,18 +19,18 @@ type voteHistory struct {
 	memberships           []membershipEpoch
 }
 
-// A diskSet has one bit for each disk.
-type diskSet uint64
+// A diskBitSet has one bit for each disk.
+type diskBitSet uint64
 
-// maxDisks is the number of disks that fit in a diskSet. A Checker stops checking if it sees more
-// disks than that.
+// maxDisks is the number of disks that fit in a diskBitSet. A Checker stops checking if it sees
+// more disks than that.
 const maxDisks = 64
 
-func countDisks(s diskSet) int { return bits.OnesCount64(uint64(s)) }
+func countDisksInSet(s diskBitSet) int { return bits.OnesCount64(uint64(s)) }
 
 type replicaState struct {
 	diskID          paxos.DiskID
-	diskSetBit      diskSet
+	diskSetBit      diskBitSet
 	promised        paxos.Ballot       // the highest ballot in a durable record
 	unsyncedRecords []pendingLogRecord // records that are not durable yet
 	pendingReads    []pendingRead      // reads that are not confirmed yet
@@ -57,19 +57,19 @@ type pendingRead struct {
 }
 
 type ballotState struct {
-	promisedBy          diskSet    // disks with a durable record at exactly this ballot
+	promisedBy          diskBitSet // disks with a durable record at exactly this ballot
 	nextCommitCheckSlot paxos.Slot // first proposed slot that checkCommitIndex has not seen, or 0
 
 	// The replies that have reached the ballot's owner.
 	promises        []receivedPromise
-	ackedReadRounds map[diskSet]uint64 // the highest read round that each disk has confirmed
+	ackedReadRounds map[diskBitSet]uint64 // the highest read round that each disk has confirmed
 }
 
 type proposal struct {
 	ballot paxos.Ballot
 	entry  paxos.Entry // Data is kept only for a configuration
 	digest uint64
-	voters diskSet // disks on which the vote is durable
+	voters diskBitSet // disks on which the vote is durable
 }
 
 // entryDigest returns a hash of the whole entry. Unlike Entry.Digest, it covers the payload.
@@ -98,7 +98,7 @@ func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
 type membershipEpoch struct {
 	firstSlot paxos.Slot
 	members   paxos.Members
-	voters    diskSet
+	voters    diskBitSet
 }
 
 func (h *voteHistory) init(g *paxos.Genesis) {
@@ -182,7 +182,7 @@ func (h *voteHistory) markChosen(p proposal) {
 
 func (h *voteHistory) hasQuorum(s paxos.Slot, p *proposal) bool {
 	e := h.membershipAt(s)
-	return countDisks(p.voters&e.voters) >= e.members.Accept()
+	return countDisksInSet(p.voters&e.voters) >= e.members.Accept()
 }
 
 // noteProposals records that ballot b proposed entries for the slots starting at first, and checks

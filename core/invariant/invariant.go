@@ -73,8 +73,8 @@ func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	c.enabled, c.violation = false, problem+` (invariant "`+name+`")`
 }
 
-// replicaIfEnabled returns the Checker's state for a disk, or nil if the Checker has stopped.
-func (c *Checker) replicaIfEnabled(id paxos.DiskID) *replicaState {
+// replicaUnlessStopped returns the Checker's state for a disk, or nil if the Checker has stopped.
+func (c *Checker) replicaUnlessStopped(id paxos.DiskID) *replicaState {
 	if !c.enabled {
 		return nil
 	}
@@ -86,7 +86,7 @@ func (c *Checker) replicaIfEnabled(id paxos.DiskID) *replicaState {
 // Replayed reports a record that a restarting replica found on its disk.
 func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 	c.enabled = c.enabled && !c.singleReplica
-	if d := c.replicaIfEnabled(id); d != nil {
+	if d := c.replicaUnlessStopped(id); d != nil {
 		// After a restart, a replica executes the chosen slots above its snapshot a second time,
 		// which is not a violation.
 		d.replaying = true
@@ -99,7 +99,7 @@ func (c *Checker) Replayed(id paxos.DiskID, rec *paxos.Record) {
 // Started reports that r has replayed its log and started.
 func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	c.enabled = c.enabled && !c.singleReplica
-	d := c.replicaIfEnabled(id)
+	d := c.replicaUnlessStopped(id)
 	if d == nil {
 		return
 	}
@@ -114,7 +114,7 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 
 // Persisted reports that the records up to lsn are durable.
 func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
-	d, n := c.replicaIfEnabled(id), 0
+	d, n := c.replicaUnlessStopped(id), 0
 	if d == nil {
 		return
 	}
@@ -130,7 +130,7 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 	// An Accepted reply without slots stands for no vote, and so for no promise either.
 	binds := m.Kind == paxos.Promise || m.Kind == paxos.Accepted && m.Span.Len() > 0
-	if d := c.replicaIfEnabled(id); d != nil && binds {
+	if d := c.replicaUnlessStopped(id); d != nil && binds {
 		c.noteRecordDurable(d, &pendingLogRecord{kind: m.Kind, ballot: m.Ballot, span: m.Span})
 	}
 }
@@ -146,7 +146,7 @@ func (c *Checker) Isolate() { c.singleReplica = true }
 // Read tells the Checker that r.Read has started a linearizable read. round is the number that
 // r.Read returned.
 func (c *Checker) Read(id paxos.DiskID, r *paxos.Replica, round uint64) {
-	if d := c.replicaIfEnabled(id); d != nil {
+	if d := c.replicaUnlessStopped(id); d != nil {
 		d.pendingReads = append(d.pendingReads, pendingRead{r.Ballot(), round, c.maxExecutedSlot})
 	}
 }
@@ -164,7 +164,7 @@ func (c *Checker) Proposed(r *paxos.Replica, refusal paxos.Refusal) {
 
 // Drained checks the output of r.Drain.
 func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
-	d := c.replicaIfEnabled(id)
+	d := c.replicaUnlessStopped(id)
 	if d == nil {
 		return
 	}
@@ -269,7 +269,7 @@ func (c *Checker) checkMayVote(d *replicaState, r *paxos.Replica, rec *paxos.Rec
 	for s := rec.Span.Lo; rec.Kind == paxos.Accepted && s < rec.Span.Hi; s++ {
 		// A leader records each proposal as its own vote, even in slots where it is not a voter.
 		if own {
-			c.checkObeysPhase1(d, s, c.findProposal(s, rec.Ballot))
+			c.checkSafeProposal(d, s, c.findProposal(s, rec.Ballot))
 		} else if c.membershipAt(s).voters&d.diskSetBit == 0 {
 			c.fail("members", s, "votes without being a member")
 		}

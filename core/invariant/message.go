@@ -5,7 +5,7 @@ import "github.com/synodlab/synod/core/paxos"
 // Sent checks an outgoing message, whether or not it will be delivered. Drained calls it for each
 // message in an output. You must call it yourself for the messages that Replica.Supplied builds.
 func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
-	d := c.replicaIfEnabled(id)
+	d := c.replicaUnlessStopped(id)
 	if d == nil {
 		return
 	}
@@ -18,7 +18,7 @@ func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
 		c.checkPromiseDurable(d, m)
 	case paxos.ReadOK:
 		c.checkPromiseDurable(d, m)
-		c.checkReadOK(m)
+		c.checkReadOKMessage(m)
 	case paxos.Promise:
 		c.checkPromiseDurable(d, m)
 		c.checkReportedVotes(d, m)
@@ -73,18 +73,18 @@ func (c *Checker) checkAccept(m *paxos.Message) {
 // SentByWitness checks a witness's reply against the promises and votes that the witness has sent
 // before.
 func (c *Checker) SentByWitness(id paxos.DiskID, m *paxos.Message) {
-	switch d := c.replicaIfEnabled(id); {
+	switch d := c.replicaUnlessStopped(id); {
 	case d == nil || c.singleReplica:
 	case m.Kind != paxos.Nack && m.Ballot != 0 && m.Ballot < d.promised:
 		c.fail("durable", 0, "goes back on a promise")
 	case m.Kind == paxos.Promise:
 		c.checkReportedVotes(d, m)
 	case m.Kind == paxos.ReadOK:
-		c.checkReadOK(m)
+		c.checkReadOKMessage(m)
 	}
 }
 
-func (c *Checker) checkReadOK(m *paxos.Message) {
+func (c *Checker) checkReadOKMessage(m *paxos.Message) {
 	if m.VBallot != m.Ballot {
 		c.fail("read", 0, "confirms a leader although it has promised a higher ballot")
 	}

@@ -11,7 +11,7 @@ import (
 
 // A receivedPromise records that a candidate has received one disk's promise for a range of slots.
 type receivedPromise struct {
-	from diskSet
+	from diskBitSet
 	span paxos.Span
 }
 
@@ -21,14 +21,14 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	if m.Kind != paxos.Promise && m.Kind != paxos.ReadOK {
 		return
 	}
-	switch d := c.replicaIfEnabled(from); {
+	switch d := c.replicaUnlessStopped(from); {
 	case d == nil:
 	case m.Kind == paxos.Promise:
 		c.stateOfBallot(m.Ballot).addPromise(d, m.Span)
 	default:
 		b := c.stateOfBallot(m.Ballot)
 		if b.ackedReadRounds == nil {
-			b.ackedReadRounds = map[diskSet]uint64{}
+			b.ackedReadRounds = map[diskBitSet]uint64{}
 		}
 		b.ackedReadRounds[d.diskSetBit] = max(b.ackedReadRounds[d.diskSetBit], m.Round)
 	}
@@ -42,7 +42,7 @@ func (b *ballotState) addPromise(d *replicaState, span paxos.Span) {
 
 // promisersOf returns the disks whose promises for slot s are durable and have reached the ballot's
 // owner.
-func (b *ballotState) promisersOf(s paxos.Slot) (from diskSet) {
+func (b *ballotState) promisersOf(s paxos.Slot) (from diskBitSet) {
 	for _, part := range b.promises {
 		if part.span.Has(s) {
 			from |= part.from
@@ -54,21 +54,22 @@ func (b *ballotState) promisersOf(s paxos.Slot) (from diskSet) {
 // prepareQuorumSize returns how many voters of e must have reported a slot to the leader on disk d.
 func (d *replicaState) prepareQuorumSize(e *membershipEpoch) int {
 	if d.hasLostVotes { // such a leader needs only enough of them to overlap every accept quorum
-		return countDisks(e.voters) - e.members.Accept() + 1
+		return countDisksInSet(e.voters) - e.members.Accept() + 1
 	}
 	return e.members.Prepare()
 }
 
-// checkObeysPhase1 checks that a leader's proposal p for slot s respects the result of Paxos phase
+// checkSafeProposal checks that a leader's proposal p for slot s respects the result of Paxos phase
 // 1. First, a prepare quorum must have promised p's ballot. Second, if a member of that quorum
 // voted for a different value in s at a lower ballot b, then p's value must have been proposed at a
 // ballot between b and p's own.
-func (c *Checker) checkObeysPhase1(d *replicaState, s paxos.Slot, p *proposal) {
+func (c *Checker) checkSafeProposal(d *replicaState, s paxos.Slot, p *proposal) {
 	e := c.membershipAt(s)
 	quorum := c.stateOfBallot(p.ballot).promisersOf(s) & e.voters
 	// A configuration takes effect c.configActivationDelay slots after the slot in which it is
 	// chosen. The voters of a slot further ahead than that cannot be known yet.
-	if s > c.chosenPrefix()+c.configActivationDelay || countDisks(quorum) < d.prepareQuorumSize(e) {
+	if s > c.chosenPrefix()+c.configActivationDelay ||
+		countDisksInSet(quorum) < d.prepareQuorumSize(e) {
 		c.fail("prepared", s, "proposes without the promises of a quorum")
 	}
 	if c.singleReplica {
@@ -85,7 +86,7 @@ func (c *Checker) checkObeysPhase1(d *replicaState, s paxos.Slot, p *proposal) {
 			quorum &^= q.voters
 		}
 	}
-	if countDisks(quorum) < d.prepareQuorumSize(e) {
+	if countDisksInSet(quorum) < d.prepareQuorumSize(e) {
 		c.fail("prepared", s, "ignores a vote that was reported")
 	}
 }
@@ -108,10 +109,11 @@ func (c *Checker) checkReadQuorums(d *replicaState, r *pendingRead, index paxos.
 			e.firstSlot <= index && e != c.membershipAt(index+1) {
 			continue
 		}
-		if countDisks(b.promisersOf(max(e.firstSlot, index+1))&e.voters) < d.prepareQuorumSize(e) {
+		if countDisksInSet(b.promisersOf(max(e.firstSlot, index+1))&e.voters) <
+			d.prepareQuorumSize(e) {
 			c.fail("read", 0, "confirms a read before phase 1 is complete")
 		}
-		if countDisks(answered&e.voters) < e.members.Accept() {
+		if countDisksInSet(answered&e.voters) < e.members.Accept() {
 			c.fail("read", 0, "confirms a read without the answers of a quorum")
 		}
 	}

@@ -44,7 +44,7 @@ func totalPutBytes(ops []Request) (sum int64) {
 	return sum
 }
 
-func (s *Store) runAlarm(r *Request, out *Response) {
+func (s *Store) runAlarmRequest(r *Request, out *Response) {
 	a := &s.alarms
 	out.Alarms = *a
 	a.NoSpace = a.NoSpace&^r.Clear.NoSpace | r.Raise.NoSpace

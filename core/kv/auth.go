@@ -89,10 +89,10 @@ func (a *Auth) Accounts() Accounts {
 }
 
 // User returns the user of that name, nil if there is none.
-func (a *Auth) User(name string) *User { return findByName(a.Accounts().Users, name) }
+func (a *Auth) User(name string) *User { return authEntryByName(a.Accounts().Users, name) }
 
 // Role returns the role of that name, nil if there is none.
-func (a *Auth) Role(name string) *Role { return findByName(a.Accounts().Roles, name) }
+func (a *Auth) Role(name string) *Role { return authEntryByName(a.Accounts().Roles, name) }
 
 // Token returns the token with the given id, or nil if there is none. The caller must check whether
 // the token has expired and whether its user's password has changed since.
@@ -100,7 +100,7 @@ func (a *Auth) Token(id string) *Token {
 	if a == nil {
 		return nil
 	}
-	return findByName(a.tokens, id)
+	return authEntryByName(a.tokens, id)
 }
 
 // Accounts copies users and roles into the store and raises the feature level as they require. Call
@@ -123,31 +123,31 @@ func (b *Builder) Accounts(all Accounts) Code {
 	return OK
 }
 
-// namedAuthEntry is an element of one of the sorted lists in an Auth. The lists are read by every
+// userRoleOrToken is an element of one of the sorted lists in an Auth. The lists are read by every
 // command but rarely change, so each change simply copies the list.
-type namedAuthEntry interface{ name() string }
+type userRoleOrToken interface{ name() string }
 
 func (u *User) name() string  { return u.Name }
 func (r *Role) name() string  { return r.Name }
 func (t *Token) name() string { return t.ID }
 
-func searchByName[T namedAuthEntry](list []T, name string) (int, bool) {
+func authEntryIndex[T userRoleOrToken](list []T, name string) (int, bool) {
 	return slices.BinarySearchFunc(list, name, func(e T, name string) int {
 		return strings.Compare(e.name(), name)
 	})
 }
 
-func findByName[T namedAuthEntry](list []T, name string) (found T) {
-	if i, ok := searchByName(list, name); ok {
+func authEntryByName[T userRoleOrToken](list []T, name string) (found T) {
+	if i, ok := authEntryIndex(list, name); ok {
 		return list[i]
 	}
 	return found
 }
 
-// replaceByName returns a copy of list in which the element called name is set to e, or removed if
-// e is omitted.
-func replaceByName[T namedAuthEntry](list []T, name string, e ...T) []T {
-	i, found := searchByName(list, name)
+// withAuthEntryReplaced returns a copy of list in which the element called name is set to e, or
+// removed if e is omitted.
+func withAuthEntryReplaced[T userRoleOrToken](list []T, name string, e ...T) []T {
+	i, found := authEntryIndex(list, name)
 	rest := list[i:]
 	if found {
 		rest = rest[1:]

@@ -117,7 +117,7 @@ func (a *Auth) addUser(c *AuthChange) Code {
 	}
 	u := &User{Name: c.User, NoPassword: c.NoPassword}
 	a.setPassword(u, c.Password)
-	a.accounts.Users = replaceByName(a.accounts.Users, u.Name, u)
+	a.accounts.Users = withAuthEntryReplaced(a.accounts.Users, u.Name, u)
 	return OK
 }
 
@@ -139,7 +139,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 	u := *old
 	switch c.Action {
 	case DeleteUser:
-		a.accounts.Users = replaceByName(a.accounts.Users, u.Name)
+		a.accounts.Users = withAuthEntryReplaced(a.accounts.Users, u.Name)
 		return OK
 	case ChangePassword:
 		a.setPassword(&u, c.Password)
@@ -155,7 +155,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 		}
 		u = *old.withoutRole(c.Role)
 	}
-	a.accounts.Users = replaceByName(a.accounts.Users, u.Name, &u)
+	a.accounts.Users = withAuthEntryReplaced(a.accounts.Users, u.Name, &u)
 	return OK
 }
 
@@ -177,14 +177,14 @@ func (a *Auth) changeRoles(c *AuthChange) Code {
 	case adds && exists:
 		return RoleExists
 	case adds:
-		all.Roles = replaceByName(all.Roles, c.Role, newRole(c.Role, nil))
+		all.Roles = withAuthEntryReplaced(all.Roles, c.Role, newRole(c.Role, nil))
 		return OK
 	case all.Enabled && c.Role == Root:
 		return InvalidAuthChange
 	case !exists:
 		return RoleNotFound
 	}
-	all.Roles, all.Users = replaceByName(all.Roles, c.Role), slices.Clone(all.Users)
+	all.Roles, all.Users = withAuthEntryReplaced(all.Roles, c.Role), slices.Clone(all.Users)
 	for i, u := range all.Users {
 		all.Users[i] = u.withoutRole(c.Role)
 	}
@@ -207,7 +207,7 @@ func (a *Auth) changePermissions(c *AuthChange) Code {
 	} else if len(kept) == len(role.Permissions) {
 		return PermissionNotGranted
 	}
-	a.accounts.Roles = replaceByName(a.accounts.Roles, c.Role, newRole(c.Role, kept))
+	a.accounts.Roles = withAuthEntryReplaced(a.accounts.Roles, c.Role, newRole(c.Role, kept))
 	return OK
 }
 
@@ -232,7 +232,7 @@ func (a *Auth) storeToken(c *AuthChange) Code {
 		})
 	}
 	a.tokensDigest += t.digest()
-	a.tokens = slices.DeleteFunc(replaceByName(a.tokens, t.ID, &t), func(t *Token) bool {
+	a.tokens = slices.DeleteFunc(withAuthEntryReplaced(a.tokens, t.ID, &t), func(t *Token) bool {
 		ends := t == evicted || t.Expires < c.Now
 		if ends {
 			a.tokensDigest -= t.digest()

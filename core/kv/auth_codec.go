@@ -16,9 +16,9 @@ import (
 //	permission  access(1)  key bytes  end bytes
 //	token       id bytes  user bytes  epoch  expires                   numbers
 
-// requestFormatWithCaller is the format version (the first byte) of an encoded request that
+// authRequestFormatVersion is the format version (the first byte) of an encoded request that
 // includes the identity of its caller. The identity comes last.
-const requestFormatWithCaller = 2
+const authRequestFormatVersion = 2
 
 func appendString(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
@@ -48,7 +48,7 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 	}
 	dst = appendString(appendString(append(dst, byte(c.Action)), c.User), c.Role)
 	dst = appendBool(appendBytes(dst, c.Password), c.NoPassword)
-	return appendInt64(appendToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
+	return appendInt64(appendAuthToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
 }
 
 func (c *decoder) authChange() *AuthChange {
@@ -56,7 +56,7 @@ func (c *decoder) authChange() *AuthChange {
 		Action: AuthAction(c.byte(byte(numAuthActions-1), "an action")),
 		User:   c.string("a user"), Role: c.string("a role"),
 		Password: c.bytes("a password"), NoPassword: c.bool("no password, 0 or 1"),
-		Permission: c.permission(), Token: c.token(), Now: c.int64("a time"),
+		Permission: c.permission(), Token: c.authToken(), Now: c.int64("a time"),
 	}
 }
 
@@ -69,12 +69,12 @@ func (c *decoder) permission() Permission {
 		Key: c.bytes("a key"), End: c.bytes("a range end")}
 }
 
-func appendToken(dst []byte, t *Token) []byte {
+func appendAuthToken(dst []byte, t *Token) []byte {
 	dst = appendString(appendString(dst, t.ID), t.User)
 	return appendInt64(binary.AppendUvarint(dst, t.Epoch), t.Expires)
 }
 
-func (c *decoder) token() Token {
+func (c *decoder) authToken() Token {
 	return Token{ID: c.string("a token"), User: c.string("a user"), Epoch: c.uvarint("an epoch"),
 		Expires: c.int64("a time")}
 }
@@ -106,7 +106,7 @@ func appendAuth(dst []byte, a *Auth) []byte {
 	}
 	dst = appendInt64(appendAccounts(dst, &a.accounts), int64(len(a.tokens)))
 	for _, t := range a.tokens {
-		dst = appendToken(dst, t)
+		dst = appendAuthToken(dst, t)
 	}
 	return dst
 }
@@ -131,7 +131,7 @@ func (c *decoder) auth() *Auth {
 		return name
 	})
 	c.sortedList(MaxTokens, func() string {
-		t := c.token()
+		t := c.authToken()
 		a.tokens, a.tokensDigest = append(a.tokens, &t), a.tokensDigest+t.digest()
 		return t.ID
 	})
@@ -187,4 +187,4 @@ func authDigest(encoded []byte) uint64 {
 	return mixHashBits(uint64(digest(chunkKindAuth).addBytes(encoded)))
 }
 
-func (t *Token) digest() uint64 { return authDigest(appendToken(nil, t)) }
+func (t *Token) digest() uint64 { return authDigest(appendAuthToken(nil, t)) }

@@ -75,7 +75,7 @@ func (s *Store) userMayExecute(u *User, r *Request) (all bool) {
 		// longer revoke the lease.
 		p := &r.Put
 		return a.permitsRange(u, MayWrite, p.Key, nil) &&
-			s.permitsLeasedKeys(u, MayWrite, p.Lease) &&
+			s.permitsAllKeysOfLease(u, MayWrite, p.Lease) &&
 			(!p.PrevKV || a.permitsRange(u, MayRead, p.Key, nil))
 	case OpDelete:
 		d := &r.Delete
@@ -86,18 +86,18 @@ func (s *Store) userMayExecute(u *User, r *Request) (all bool) {
 	case OpLeaseGrant:
 		return true
 	case OpLeaseRevoke:
-		return s.permitsLeasedKeys(u, MayWrite, r.Lease.ID)
+		return s.permitsAllKeysOfLease(u, MayWrite, r.Lease.ID)
 	case OpLeaseTimeToLive:
-		return !r.Keys || s.permitsLeasedKeys(u, MayRead, r.Lease.ID)
+		return !r.Keys || s.permitsAllKeysOfLease(u, MayRead, r.Lease.ID)
 	case OpLeaseKeepAlive:
 		all = true
 		for _, l := range r.Leases {
-			all = all && s.permitsLeasedKeys(u, MayWrite, l.ID)
+			all = all && s.permitsAllKeysOfLease(u, MayWrite, l.ID)
 		}
 	case OpLeases:
 		all = true
 		for l := range s.LeasesRenewedAfter(0) {
-			all = all && s.permitsLeasedKeys(u, MayRead, l.ID)
+			all = all && s.permitsAllKeysOfLease(u, MayRead, l.ID)
 		}
 	case OpAlarm:
 		return r.ReadOnly()
@@ -123,8 +123,8 @@ func (s *Store) userMayExecuteTxn(u *User, t *Txn) bool {
 	return true
 }
 
-// permitsLeasedKeys reports whether u has the given access to every key attached to a lease.
-func (s *Store) permitsLeasedKeys(u *User, access Access, id int64) bool {
+// permitsAllKeysOfLease reports whether u has the given access to every key attached to a lease.
+func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 	all := true
 	if id != 0 {
 		s.eachLeasedKey(id, func(v *keyVersion) {
@@ -160,7 +160,7 @@ func (s *Store) authorizeAndExecute(dst []byte) []byte {
 		return s.appendErrorResponse(dst, code)
 	}
 	if r.Op == OpMemo {
-		return s.swapClusterMetadata(r.Memo, dst)
+		return s.compareAndSwapMetadata(r.Memo, dst)
 	}
 	if r.Op == OpPart {
 		return s.executeCommandPart(r.Part, dst)

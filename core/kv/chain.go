@@ -4,7 +4,7 @@ package kv
 //
 // Clones of a store share the backing array of older, each with its own length. Elements are never
 // overwritten, and only the store that allocated the array appends to it; see
-// btreeNode.cloneForOwner.
+// btreeNode.cloneForWriting.
 type versionChain struct {
 	head  *keyVersion   // the newest
 	older []*keyVersion // the others, oldest first

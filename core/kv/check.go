@@ -17,14 +17,14 @@ func (r *Request) Check() Code {
 		}
 		return OK
 	case OpPart:
-		return r.Part.check()
+		return r.Part.validateArgs()
 	case OpAuth:
 		if r.Auth == nil || r.Auth.Action >= numAuthActions {
 			return Malformed
 		}
 		return OK
 	case OpLeaseGrant:
-		return r.Lease.check()
+		return r.Lease.validateArgs()
 	case OpLeaseKeepAlive, OpLeaseExpire:
 		if len(r.Leases) > MaxLeaseBatch {
 			return TooManyLeases
@@ -36,7 +36,7 @@ func (r *Request) Check() Code {
 		return code
 	}
 	if r.Op != OpTxn || r.ReadOnly() ||
-		hasDistinctPuts(r.Txn.Success) && hasDistinctPuts(r.Txn.Failure) {
+		isTriviallyOverlapFree(r.Txn.Success) && isTriviallyOverlapFree(r.Txn.Failure) {
 		return OK
 	}
 	if _, ok := r.Txn.appendWrites(nil); !ok {
@@ -69,24 +69,24 @@ func (r *Request) LongestKey() int {
 func (r *Request) checkOp(b *commandLimits, opsLeft, depth int, total *int) Code {
 	switch r.Op {
 	case OpRange:
-		return r.Range.check(b)
+		return r.Range.validateArgs(b)
 	case OpPut:
-		return r.Put.check(b)
+		return r.Put.validateArgs(b)
 	case OpDelete:
-		return b.checkKeys(r.Delete.Key, r.Delete.End)
+		return b.checkKeyRange(r.Delete.Key, r.Delete.End)
 	case OpTxn:
 		if r.Txn == nil {
 			return Malformed
 		}
-		return r.Txn.check(b, opsLeft, depth+1, total)
+		return r.Txn.validateArgs(b, opsLeft, depth+1, total)
 	case 0:
 		return KeyNotFound // etcd returns this error for an empty operation
 	}
 	return Malformed
 }
 
-// checkKeys validates a key and the end of its range.
-func (b *commandLimits) checkKeys(key, end []byte) Code {
+// checkKeyRange validates a key and the end of its range.
+func (b *commandLimits) checkKeyRange(key, end []byte) Code {
 	switch {
 	case len(key) == 0:
 		return EmptyKey
@@ -96,15 +96,15 @@ func (b *commandLimits) checkKeys(key, end []byte) Code {
 	return OK
 }
 
-func (q *Range) check(b *commandLimits) Code {
-	code := b.checkKeys(q.Key, q.End)
+func (q *Range) validateArgs(b *commandLimits) Code {
+	code := b.checkKeyRange(q.Key, q.End)
 	if code == OK && (q.Order > SortDescend || q.Target > SortByValue) {
 		return InvalidSort
 	}
 	return code
 }
 
-func (p *Put) check(b *commandLimits) Code {
+func (p *Put) validateArgs(b *commandLimits) Code {
 	switch {
 	case len(p.Key) == 0:
 		return EmptyKey
@@ -118,14 +118,14 @@ func (p *Put) check(b *commandLimits) Code {
 	return OK
 }
 
-func (t *Txn) check(b *commandLimits, opsLeft, depth int, total *int) Code {
+func (t *Txn) validateArgs(b *commandLimits, opsLeft, depth int, total *int) Code {
 	ops := max(len(t.Compare), len(t.Success), len(t.Failure))
 	*total += len(t.Compare) + len(t.Success) + len(t.Failure)
 	if ops > opsLeft || depth > b.txnDepth || *total > b.totalOps {
 		return TooManyOps
 	}
 	for i := range t.Compare {
-		if code := t.Compare[i].check(b); code != OK {
+		if code := t.Compare[i].validateArgs(b); code != OK {
 			return code
 		}
 	}
@@ -139,8 +139,8 @@ func (t *Txn) check(b *commandLimits, opsLeft, depth int, total *int) Code {
 	return OK
 }
 
-func (c *Compare) check(b *commandLimits) Code {
-	code := b.checkKeys(c.Key, c.End)
+func (c *Compare) validateArgs(b *commandLimits) Code {
+	code := b.checkKeyRange(c.Key, c.End)
 	switch {
 	case code != OK:
 		return code
@@ -152,9 +152,9 @@ func (c *Compare) check(b *commandLimits) Code {
 	return OK
 }
 
-// hasDistinctPuts reports whether branch is short, contains only reads and puts, and puts no key
-// twice. This is the common case, and it avoids sorting the writes to look for overlaps.
-func hasDistinctPuts(branch []Request) bool {
+// isTriviallyOverlapFree reports whether branch is short, contains only reads and puts, and puts no
+// key twice. This is the common case, and it avoids sorting the writes to look for overlaps.
+func isTriviallyOverlapFree(branch []Request) bool {
 	if len(branch) > MaxTxnOps {
 		return false
 	}

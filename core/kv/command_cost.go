@@ -22,11 +22,11 @@ func Quick(command []byte) bool {
 			return false
 		}
 	}
-	success := c.skipCheapTxnBranch()
-	return success && c.skipCheapTxnBranch()
+	success := c.skipSmallSingleKeyBranch()
+	return success && c.skipSmallSingleKeyBranch()
 }
 
-func (c *decoder) skipCheapTxnBranch() bool {
+func (c *decoder) skipSmallSingleKeyBranch() bool {
 	n := c.uvarint("")
 	for range min(n, maxCheapTxnOps) {
 		if !c.skipSingleKeyOp(Op(c.byte(byte(numOpKinds), ""))) {
@@ -40,15 +40,15 @@ func (c *decoder) skipCheapTxnBranch() bool {
 func (c *decoder) skipSingleKeyOp(op Op) bool {
 	switch op {
 	case OpPut:
-		c.putOp(new(Put))
+		c.decodePutOp(new(Put))
 		return true
 	case OpRange:
 		var q Range
-		c.rangeOp(&q)
+		c.decodeRangeOp(&q)
 		return len(q.End) == 0
 	case OpDelete:
 		var d Delete
-		c.deleteOp(&d)
+		c.decodeDeleteOp(&d)
 		return len(d.End) == 0
 	}
 	return false

@@ -18,38 +18,38 @@ func (s *Store) checkCompactRevision(rev int64) Code {
 // Sweeping reports whether a compaction has left old versions that are not freed yet. The store
 // frees some of them after each later command, even a refused one. The exceptions are commands that
 // cannot be decoded or that need a higher feature level.
-func (s *Store) Sweeping() bool { return s.nextCompactedChange() != nil }
+func (s *Store) Sweeping() bool { return s.nextVersionToSweep() != nil }
 
-// sweepCompacted frees some of the versions that compaction has made unreadable. It runs as part of
-// applying a command, so all replicas free the same versions at the same point and their states
-// stay equal.
+// sweepCompactedVersions frees some of the versions that compaction has made unreadable. It runs as
+// part of applying a command, so all replicas free the same versions at the same point and their
+// states stay equal.
 //
 // The changes made at the compacted revision itself are kept, including deletions, because a watch
 // may start at that revision.
-func (s *Store) sweepCompacted() {
+func (s *Store) sweepCompactedVersions() {
 	for range compactionBatchSize {
-		v := s.nextCompactedChange()
+		v := s.nextVersionToSweep()
 		switch {
 		case v == nil:
 			return
 		case v.modRevision < s.compactRevision:
 			s.changeLog.PopMin()
-			s.sweepCompactedChange(v)
+			s.freeVersionsObsoletedBy(v)
 		default:
 			s.compactionCursor = int64(v.subRevision) + 1
-			s.freePreviousVersion(v, s.keys.findMutable(s.cowOwner, v.key(), 0))
+			s.freePreviousVersion(v, s.keys.findChainCopyOnWrite(s.cowOwner, v.key(), 0))
 		}
 	}
 }
 
-// nextCompactedChange returns the next change that still needs cleaning up after a compaction, or
+// nextVersionToSweep returns the next change that still needs cleaning up after a compaction, or
 // nil if there is none.
 //
 // The changes made at the compacted revision itself come last. The cleanup keeps these changes, but
 // frees the versions that they replaced, so that deleting keys and then compacting at that revision
 // frees their space. At feature level 0, this step is skipped, and the replaced versions stay until
 // the next compaction.
-func (s *Store) nextCompactedChange() *keyVersion {
+func (s *Store) nextVersionToSweep() *keyVersion {
 	if s.compactRevision == noCompactRevision || s.compactRevision == s.lastSweptRevision {
 		return nil
 	}
@@ -77,11 +77,11 @@ func (s *Store) nextCompactedChange() *keyVersion {
 	return v
 }
 
-// sweepCompactedChange cleans up after v, a change made before the compacted revision. It frees the
-// version that v replaced, and also v itself if v is a deletion. Earlier calls have freed any older
-// versions.
-func (s *Store) sweepCompactedChange(v *keyVersion) {
-	c := s.keys.findMutable(s.cowOwner, v.key(), 0)
+// freeVersionsObsoletedBy cleans up after v, a change made before the compacted revision. It frees
+// the version that v replaced, and also v itself if v is a deletion. Earlier calls have freed any
+// older versions.
+func (s *Store) freeVersionsObsoletedBy(v *keyVersion) {
+	c := s.keys.findChainCopyOnWrite(s.cowOwner, v.key(), 0)
 	s.freePreviousVersion(v, c)
 	// If v holds a value, keep it, because reads at later revisions may still see it.
 	if !v.tombstone {

@@ -33,7 +33,7 @@ func LevelNeeded(command []byte) uint16 {
 	if isLargeCommand(command) || OpOf(command) == OpPart {
 		return LargeLevel
 	}
-	if len(command) > 0 && command[0] == requestFormatWithCaller {
+	if len(command) > 0 && command[0] == authRequestFormatVersion {
 		return authFeatureLevel
 	}
 	if len(command) > 1 && command[0] == formatVersion && command[1] < byte(numOpKinds) {

@@ -12,13 +12,13 @@ func (s *Store) History() func(yield func(at Position, e Event) bool) {
 	return func(yield func(Position, Event) bool) {
 		var pairs keyValueSlab
 		versions(func(v *keyVersion) bool {
-			return yield(v.historyPosition(), Event{Delete: v.tombstone, KV: pairs.alloc(v)})
+			return yield(v.changeLogPosition(), Event{Delete: v.tombstone, KV: pairs.alloc(v)})
 		})
 	}
 }
 
 func (s *Store) visibleVersions() func(yield func(*keyVersion) bool) {
-	old := s.compactionSurvivors()
+	old := s.versionsSurvivingCompaction()
 	return func(yield func(*keyVersion) bool) {
 		for _, v := range old {
 			if !yield(v) {
@@ -29,10 +29,10 @@ func (s *Store) visibleVersions() func(yield func(*keyVersion) bool) {
 	}
 }
 
-// compactionSurvivors returns the versions that were written before the compacted revision and are
-// still current at that revision, oldest first. It has to scan all keys, because compaction removes
-// these versions from s.changeLog.
-func (s *Store) compactionSurvivors() []*keyVersion {
+// versionsSurvivingCompaction returns the versions that were written before the compacted revision
+// and are still current at that revision, oldest first. It has to scan all keys, because compaction
+// removes these versions from s.changeLog.
+func (s *Store) versionsSurvivingCompaction() []*keyVersion {
 	var out []*keyVersion
 	s.keys.ascend(nil, func(c *versionChain) bool {
 		if v := c.atRevision(s.compactRevision); v != nil && v.modRevision < s.compactRevision {
@@ -62,8 +62,9 @@ func NewBuilder(limits Limits) *Builder { return &Builder{store: New(limits)} }
 // feature level 4.
 func (b *Builder) AllowLarge() { b.mayRaiseSizeLimits = true }
 
-// raiseSizeLimitsIf raises the store to LargeLevel if needed is true and AllowLarge was called.
-func (b *Builder) raiseSizeLimitsIf(needed bool) {
+// raiseSizeLimitsIfNeeded raises the store to LargeLevel if needed is true and AllowLarge was
+// called.
+func (b *Builder) raiseSizeLimitsIfNeeded(needed bool) {
 	if needed && b.mayRaiseSizeLimits {
 		b.store.raiseFeatureLevel(LargeLevel)
 	}
@@ -73,7 +74,7 @@ func (b *Builder) raiseSizeLimitsIf(needed bool) {
 // change. Call it before adding the changes, so that compacted versions are freed as they arrive.
 func (b *Builder) Compact(revision int64) {
 	b.store.compactRevision = max(b.store.compactRevision, revision)
-	b.sweepCompacted()
+	b.sweepCompactedVersions()
 }
 
 // Revision returns the latest revision of the history added so far.
@@ -101,12 +102,12 @@ func (b *Builder) Add(s *Store) (code Code) {
 
 // Lease grants a lease with the ID and the full TTL of l, as OpLeaseGrant does.
 func (b *Builder) Lease(l Lease) Code {
-	code := l.check()
+	code := l.validateArgs()
 	if code == OK && l.ID == 0 {
 		code = LeaseNotFound
 	}
 	if code == OK {
-		b.raiseSizeLimitsIf(b.store.leases.Len() >= b.store.limits.Leases)
+		b.raiseSizeLimitsIfNeeded(b.store.leases.Len() >= b.store.limits.Leases)
 		code = b.store.checkLeaseGrant(&l)
 	}
 	if code == OK {
@@ -141,9 +142,9 @@ func (b *Builder) Change(at Position, e Event) Code {
 
 // addKeyVersion adds a version, which may be shared with another store.
 func (b *Builder) addKeyVersion(v *keyVersion) Code {
-	s, at := b.store, v.historyPosition()
+	s, at := b.store, v.changeLogPosition()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
-	b.raiseSizeLimitsIf(large)
+	b.raiseSizeLimitsIfNeeded(large)
 	switch {
 	case large && !b.mayRaiseSizeLimits:
 		return TooLarge
@@ -154,20 +155,20 @@ func (b *Builder) addKeyVersion(v *keyVersion) Code {
 		v.putCount <= 0):
 		return Malformed
 	}
-	c := s.keys.findMutable(s.cowOwner, v.key(), v.modRevision)
+	c := s.keys.findChainCopyOnWrite(s.cowOwner, v.key(), v.modRevision)
 	if c != nil && c.head.modRevision == at.Revision {
 		return DuplicateKey
 	}
 	s.pushVersion(v, c)
 	s.revision = at.Revision
 	b.minNextHistoryPosition = Position{Revision: at.Revision, Sub: at.Sub + 1}
-	b.sweepCompacted()
+	b.sweepCompactedVersions()
 	return OK
 }
 
-// sweepCompacted frees every version that the compaction made invisible. It need not work
+// sweepCompactedVersions frees every version that the compaction made invisible. It need not work
 // incrementally, because no client is waiting.
-func (b *Builder) sweepCompacted() {
+func (b *Builder) sweepCompactedVersions() {
 	s := b.store
 	for {
 		v, ok := s.changeLog.Min()
@@ -175,7 +176,7 @@ func (b *Builder) sweepCompacted() {
 			return
 		}
 		s.changeLog.PopMin()
-		s.sweepCompactedChange(v)
+		s.freeVersionsObsoletedBy(v)
 	}
 }
 

@@ -29,9 +29,9 @@ type btreeNode struct {
 	versionChains   [btreeFanout]versionChain
 }
 
-// abbreviateKey returns the first eight bytes of b as a big-endian number, padded with zeros. If
-// two results differ, they compare in the same way as their byte strings.
-func abbreviateKey(b []byte) (h uint64) {
+// keyPrefixAsUint64 returns the first eight bytes of b as a big-endian number, padded with zeros.
+// If two results differ, they compare in the same way as their byte strings.
+func keyPrefixAsUint64(b []byte) (h uint64) {
 	if len(b) >= 8 {
 		return binary.BigEndian.Uint64(b)
 	}
@@ -53,10 +53,10 @@ func (x *keyIndex) find(key []byte) *versionChain {
 	return nil
 }
 
-// findMutable is like find, but copies shared nodes on the way so that o may modify the chain. rev
-// is the revision of the version that the caller is about to add, or 0 if it only removes old
-// versions.
-func (x *keyIndex) findMutable(o copyOnWriteOwner, key []byte, rev int64) *versionChain {
+// findChainCopyOnWrite is like find, but copies shared nodes on the way so that o may modify the
+// chain. rev is the revision of the version that the caller is about to add, or 0 if it only
+// removes old versions.
+func (x *keyIndex) findChainCopyOnWrite(o copyOnWriteOwner, key []byte, rev int64) *versionChain {
 	if x.root == nil {
 		return nil
 	}
@@ -129,13 +129,13 @@ func newSeparatorKey(key []byte) versionChain { return versionChain{head: newKey
 // with a clone, so mutableNode first replaces it with a copy.
 func mutableNode(o copyOnWriteOwner, place **btreeNode) *btreeNode {
 	if (*place).cowOwner != o {
-		*place = (*place).cloneForOwner(o)
+		*place = (*place).cloneForWriting(o)
 	}
 	return *place
 }
 
-// cloneForOwner returns a copy of n that belongs to o, and that o may therefore modify in place.
-func (n *btreeNode) cloneForOwner(o copyOnWriteOwner) *btreeNode {
+// cloneForWriting returns a copy of n that belongs to o, and that o may therefore modify in place.
+func (n *btreeNode) cloneForWriting(o copyOnWriteOwner) *btreeNode {
 	c := *n
 	c.cowOwner = o
 	if n.children != nil {
@@ -162,8 +162,8 @@ func (n *btreeNode) child(i int) *btreeNode {
 	return n.children[i]
 }
 
-// matchesPrefix reports whether key begins with the node's prefix.
-func (n *btreeNode) matchesPrefix(key []byte) bool {
+// sharesCommonPrefix reports whether key begins with the node's prefix.
+func (n *btreeNode) sharesCommonPrefix(key []byte) bool {
 	return n.commonPrefix == "" || len(key) >= len(n.commonPrefix) &&
 		string(key[:len(n.commonPrefix)]) == n.commonPrefix
 }
@@ -171,14 +171,14 @@ func (n *btreeNode) matchesPrefix(key []byte) bool {
 // search returns the index of the last entry whose key is <= key, or -1 if there is none, and
 // reports whether that entry's key equals key.
 func (n *btreeNode) search(key []byte) (i int, found bool) {
-	if !n.matchesPrefix(key) {
+	if !n.sharesCommonPrefix(key) {
 		if string(key) < n.commonPrefix {
 			return -1, false
 		}
 		return n.count - 1, false
 	}
 	// A linear scan beats binary search here, thanks to prefetching and branch prediction.
-	h, hints, lo := abbreviateKey(key[len(n.commonPrefix):]), n.abbreviatedKeys[:n.count], 0
+	h, hints, lo := keyPrefixAsUint64(key[len(n.commonPrefix):]), n.abbreviatedKeys[:n.count], 0
 	for lo+4 <= len(hints) && hints[lo+3] < h {
 		lo += 4
 	}
@@ -216,7 +216,7 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 	if n.children != nil {
 		if i < 0 {
 			i, n.versionChains[0] = 0, newSeparatorKey(key)
-			n.abbreviateKeyAt(0)
+			n.cacheComparisonKeyAt(0)
 		}
 		if child = mutableNode(n.cowOwner, &n.children[i]).insert(c); child == nil {
 			return nil
@@ -235,14 +235,14 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 		right.children = new([btreeFanout]*btreeNode)
 	}
 	right.moveEntriesFrom(n, keep)
-	n.abbreviateAllKeys()
+	n.cacheAllComparisonKeys()
 	if i <= keep {
 		n.insertAt(i, c, child)
 	} else {
 		right.insertAt(i-keep, c, child)
 	}
-	right.recomputeStats(n.lastKeyCountChange())
-	n.recomputeStats(n.lastKeyCountChange())
+	right.recomputeStats(n.keyCountStableSince())
+	n.recomputeStats(n.keyCountStableSince())
 	return right
 }
 
@@ -295,7 +295,7 @@ func (n *btreeNode) insertAt(i int, c versionChain, child *btreeNode) {
 	}
 	n.versionChains[i] = c
 	n.count++
-	n.abbreviateKeyAt(i)
+	n.cacheComparisonKeyAt(i)
 }
 
 // removeAt removes entry i.
@@ -319,22 +319,22 @@ func (n *btreeNode) moveEntriesFrom(other *btreeNode, i int) {
 	n.count += copy(n.versionChains[n.count:], other.versionChains[i:other.count])
 	clear(other.versionChains[i:])
 	other.count = i
-	n.abbreviateAllKeys()
+	n.cacheAllComparisonKeys()
 }
 
-// abbreviateKeyAt sets n.abbreviatedKeys[i], the number that speeds up comparisons with the key of
-// the new entry i. If necessary, it recomputes the common prefix of the node's keys.
-func (n *btreeNode) abbreviateKeyAt(i int) {
-	if key := n.key(i); n.count > 1 && n.matchesPrefix(key) {
-		n.abbreviatedKeys[i] = abbreviateKey(key[len(n.commonPrefix):])
+// cacheComparisonKeyAt sets n.abbreviatedKeys[i], the number that speeds up comparisons with the
+// key of the new entry i. If necessary, it recomputes the common prefix of the node's keys.
+func (n *btreeNode) cacheComparisonKeyAt(i int) {
+	if key := n.key(i); n.count > 1 && n.sharesCommonPrefix(key) {
+		n.abbreviatedKeys[i] = keyPrefixAsUint64(key[len(n.commonPrefix):])
 	} else {
-		n.abbreviateAllKeys()
+		n.cacheAllComparisonKeys()
 	}
 }
 
-// abbreviateAllKeys recomputes the common prefix of the node's keys, and stores the next eight
+// cacheAllComparisonKeys recomputes the common prefix of the node's keys, and stores the next eight
 // bytes of each key in n.abbreviatedKeys.
-func (n *btreeNode) abbreviateAllKeys() {
+func (n *btreeNode) cacheAllComparisonKeys() {
 	first, last, same := n.key(0), n.key(n.count-1), 0
 	for same < min(len(first), len(last)) && first[same] == last[same] {
 		same++
@@ -344,6 +344,6 @@ func (n *btreeNode) abbreviateAllKeys() {
 	}
 	n.commonPrefix = string(first[:same])
 	for i := range n.count {
-		n.abbreviatedKeys[i] = abbreviateKey(n.key(i)[same:])
+		n.abbreviatedKeys[i] = keyPrefixAsUint64(n.key(i)[same:])
 	}
 }

@@ -49,7 +49,7 @@ func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
 				x.insert(o, versionChain{head: v})
 				want[key] = v
 			case insert:
-				x.findMutable(o, toBytes(key), 0).head, want[key] = v, v
+				x.findChainCopyOnWrite(o, toBytes(key), 0).head, want[key] = v, v
 			case c != nil:
 				x.delete(o, toBytes(key))
 				delete(want, key)

@@ -22,15 +22,15 @@ type Lease struct {
 	Renewal uint64
 }
 
-func (l *Lease) check() Code {
+func (l *Lease) validateArgs() Code {
 	if l.TTL > MaxLeaseTTL {
 		return LeaseTTLTooLarge
 	}
 	return OK
 }
 
-func leaseLessByID(a, b *Lease) bool      { return a.ID < b.ID }
-func leaseLessByRenewal(a, b *Lease) bool { return a.Renewal < b.Renewal }
+func lessByLeaseID(a, b *Lease) bool           { return a.ID < b.ID }
+func lessByLeaseRenewalOrder(a, b *Lease) bool { return a.Renewal < b.Renewal }
 
 // lease returns the lease of that id, nil if there is none.
 func (s *Store) lease(id int64) *Lease {
@@ -72,9 +72,9 @@ func (s *Store) runLeaseOp(r *Request, out *Response) {
 	case OpLeaseKeepAlive:
 		s.runKeepAlive(r.Leases, out)
 	case OpLeaseExpire:
-		s.runLeaseExpire(r.Leases, out)
+		s.runLeaseExpireCommand(r.Leases, out)
 	case OpLeaseTimeToLive:
-		s.runTimeToLive(r.Lease.ID, r.Keys, out)
+		s.runLeaseTTLQuery(r.Lease.ID, r.Keys, out)
 	case OpLeases:
 		s.runLeaseList(out)
 	}
@@ -141,9 +141,9 @@ func (s *Store) runKeepAlive(asked []Lease, out *Response) {
 	}
 }
 
-// runLeaseExpire ends each lease in due that has not been renewed since the expiry was proposed. It
-// deletes the keys of all these leases in one revision.
-func (s *Store) runLeaseExpire(due []Lease, out *Response) {
+// runLeaseExpireCommand ends each lease in due that has not been renewed since the expiry was
+// proposed. It deletes the keys of all these leases in one revision.
+func (s *Store) runLeaseExpireCommand(due []Lease, out *Response) {
 	for i := range due {
 		// A lease survives if a renewal precedes this command in the log, even if the leader had
 		// not seen the renewal when it proposed the expiry (B-36).
@@ -177,7 +177,7 @@ func (s *Store) eachLeasedKey(id int64, visit func(*keyVersion)) {
 	})
 }
 
-func (s *Store) runTimeToLive(id int64, keys bool, out *Response) {
+func (s *Store) runLeaseTTLQuery(id int64, keys bool, out *Response) {
 	l := s.lease(id)
 	if l == nil {
 		out.Leases = []Lease{{ID: id, TTL: -1}}

@@ -25,7 +25,7 @@ func appendLeaseOp(dst []byte, r *Request) []byte {
 	return dst
 }
 
-func (c *decoder) leaseOp(r *Request) {
+func (c *decoder) decodeLeaseOp(r *Request) {
 	switch r.Op {
 	case OpLeaseGrant:
 		r.Lease.ID = c.int64("a lease")
@@ -95,8 +95,8 @@ func (c *decoder) leaseResult(r *Response) {
 	}
 }
 
-// minLeaseBytes is the minimum size of an encoded lease.
-const minLeaseBytes = 3
+// minEncodedLeaseBytes is the minimum size of an encoded lease.
+const minEncodedLeaseBytes = 3
 
 func appendLease(dst []byte, l *Lease) []byte {
 	dst = appendInt64(appendInt64(dst, l.ID), l.TTL)
@@ -118,7 +118,7 @@ func (c *decoder) lease() Lease {
 }
 
 func (c *decoder) leases() []Lease {
-	leases := c.allocLeases(len(c.data), minLeaseBytes, "a number of leases")
+	leases := c.allocLeases(len(c.data), minEncodedLeaseBytes, "a number of leases")
 	for i := range leases {
 		leases[i] = c.lease()
 	}

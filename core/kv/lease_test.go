@@ -180,7 +180,7 @@ func TestExpiryEndsUnrenewedLeasesInOneRevision(t *testing.T) { // B-36
 	require.Equal(t, renewed, do(t, s, expire(renewed...)).Leases)
 }
 
-func TestExpiryThatNamesALeaseTwiceEndsItOnce(t *testing.T) {
+func TestLeaseListedTwiceInAnExpiryCommandExpiresOnce(t *testing.T) {
 	s := New(Limits{})
 	l := do(t, s, grant(1, 60)).Leases[0]
 	do(t, s, withLease(1, put("a", "1")))

@@ -133,10 +133,10 @@ func (l *Loader) readChunkBody(data []byte, base int) {
 	case chunkKindAuth:
 		l.encodedAuth = append(l.encodedAuth, data...)
 	case chunkKindCommandPart:
-		l.readCommandPart(&c)
+		l.readLargeCommandPart(&c)
 	case chunkKindEnd:
 		l.readAuth(&c)
-		l.readEndChunk(&c)
+		l.readSnapshotTrailer(&c)
 	default:
 		l.readChunkElements(&c)
 	}
@@ -265,7 +265,7 @@ func (l *Loader) readCachedReply(c *decoder) {
 	case c.err != nil:
 		return
 	case known == nil || next.seq > known.highestSeq ||
-		next.seq <= l.store.lastExpiredSeq(known.highestSeq) ||
+		next.seq <= l.store.lastForgottenRequestSeq(known.highestSeq) ||
 		len(next.response) > l.store.limits.ReplyBytes || client < before.client ||
 		client == before.client && next.seq <= before.seq:
 		c.fail("replies in ascending order, each within the limits of a known session")
@@ -319,27 +319,27 @@ func (l *Loader) addKeyVersion(c *decoder, v *keyVersion, sameKey bool) {
 			l.currentKeyVersions = versionChain{head: v}
 		}
 	} else {
-		l.indexCurrentKey(c)
+		l.addLastReadKeyToIndex(c)
 		l.currentKeyVersions = versionChain{head: v}
 	}
-	swept := l.changeLogStart == Position{} || v.historyPosition().Before(l.changeLogStart)
+	swept := l.changeLogStart == Position{} || v.changeLogPosition().Before(l.changeLogStart)
 	switch {
 	case v.modRevision <= 0 || v.modRevision > l.store.revision || v.subRevision < 0:
 		c.fail("a revision from 1 to the store's revision")
 	case swept && v.modRevision >= l.store.compactRevision:
 		c.fail("a change that is compacted, or no earlier than the first unswept change")
-	case !swept && (!l.verifyOnly || v.historyPosition() == l.changeLogStart):
+	case !swept && (!l.verifyOnly || v.changeLogPosition() == l.changeLogStart):
 		if len(l.unsortedChanges) == cap(l.unsortedChanges) { // doubling leaves less garbage
 			l.unsortedChanges = append(make([]changeLogEntry, 0, 2*len(l.unsortedChanges)+8),
 				l.unsortedChanges...)
 		}
-		l.unsortedChanges = append(l.unsortedChanges, changeLogEntry{v.historyPosition(), v})
+		l.unsortedChanges = append(l.unsortedChanges, changeLogEntry{v.changeLogPosition(), v})
 	}
-	l.store.noteVersionAdded(v)
+	l.store.accountForNewVersion(v)
 }
 
-// indexCurrentKey adds the most recently read key, with all its versions, to the index.
-func (l *Loader) indexCurrentKey(c *decoder) {
+// addLastReadKeyToIndex adds the most recently read key, with all its versions, to the index.
+func (l *Loader) addLastReadKeyToIndex(c *decoder) {
 	v := l.currentKeyVersions.head
 	if v.keyBytes == 0 {
 		return
@@ -385,11 +385,12 @@ func (l *Loader) buildChangeLog(c *decoder) {
 	l.unsortedChanges = nil
 }
 
-// readEndChunk reads the last chunk, and compares the hash of the snapshot with that of the store.
-func (l *Loader) readEndChunk(c *decoder) {
-	l.indexCurrentKey(c)
+// readSnapshotTrailer reads the last chunk, and compares the hash of the snapshot with that of the
+// store.
+func (l *Loader) readSnapshotTrailer(c *decoder) {
+	l.addLastReadKeyToIndex(c)
 	l.buildChangeLog(c)
-	if v, _ := l.store.changeLog.Min(); v != nil && v.historyPosition() != l.changeLogStart ||
+	if v, _ := l.store.changeLog.Min(); v != nil && v.changeLogPosition() != l.changeLogStart ||
 		v == nil && l.changeLogStart != (Position{}) {
 		c.fail("a first unswept change that matches the header")
 	}

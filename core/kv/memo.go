@@ -16,10 +16,10 @@ type MemoChange struct{ Old, New []byte }
 // revision, and a Builder does not copy it.
 func (s *Store) Memo() string { return s.clusterMetadata }
 
-// swapClusterMetadata executes OpMemo, a compare-and-swap on the cluster's metadata string. It
+// compareAndSwapMetadata executes OpMemo, a compare-and-swap on the cluster's metadata string. It
 // ignores alarms, because resolving an alarm may require replacing a member, which updates that
 // metadata.
-func (s *Store) swapClusterMetadata(c *MemoChange, dst []byte) []byte {
+func (s *Store) compareAndSwapMetadata(c *MemoChange, dst []byte) []byte {
 	out := Response{Op: OpMemo, Revision: s.revision, Succeeded: s.clusterMetadata == string(c.Old)}
 	if out.Succeeded {
 		s.setClusterMetadata(c.New)

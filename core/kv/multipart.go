@@ -36,7 +36,7 @@ type bufferedCommandPart struct {
 	digest uint64
 }
 
-func (p *Part) check() Code {
+func (p *Part) validateArgs() Code {
 	if p == nil || p.Offset < 0 || len(p.Data) > MaxPartBytes ||
 		p.Offset > MaxLargeBytes-len(p.Data) {
 		return Malformed
@@ -60,7 +60,7 @@ func (s *Store) Unfinished() (commands map[uint64]int) {
 // or, if p is the last piece, executes the whole command.
 func (s *Store) executeCommandPart(p *Part, dst []byte) []byte {
 	switch {
-	case p.check() != OK:
+	case p.validateArgs() != OK:
 		return s.appendErrorResponse(dst, Malformed)
 	case p.Last:
 		return s.executeMultipart(p, dst)
@@ -152,11 +152,11 @@ func (c *decoder) commandPart() *Part {
 	return p
 }
 
-// readCommandPart reads a snapshot chunk that holds one buffered piece of an unfinished large
+// readLargeCommandPart reads a snapshot chunk that holds one buffered piece of an unfinished large
 // command.
-func (l *Loader) readCommandPart(c *decoder) {
+func (l *Loader) readLargeCommandPart(c *decoder) {
 	s, p := l.store, c.commandPart()
-	if c.finish() != nil || s.featureLevel < LargeLevel || p.check() != OK || p.Last ||
+	if c.finish() != nil || s.featureLevel < LargeLevel || p.validateArgs() != OK || p.Last ||
 		len(p.Data) == 0 ||
 		len(s.commandParts) == maxBufferedCommandParts ||
 		s.commandPartBytes+len(p.Data) > maxMultipartBufferBytes {

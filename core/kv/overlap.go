@@ -52,7 +52,8 @@ func (r *Request) appendWrites(ws []txnWrite) ([]txnWrite, bool) {
 // Deleting a key twice is harmless. It sorts ws.
 func writesOverlap(ws []txnWrite) bool {
 	slices.SortFunc(ws, func(a, b txnWrite) int {
-		return cmp.Or(bytes.Compare(a.key, b.key), int(flagIf(a.isPut, 1))-int(flagIf(b.isPut, 1)))
+		return cmp.Or(bytes.Compare(a.key, b.key),
+			int(bitOrZero(a.isPut, 1))-int(bitOrZero(b.isPut, 1)))
 	})
 	// Of the range deletions seen so far, first has the highest end, and second has the highest end
 	// among those from other operations. Two are needed because a deletion does not conflict with a
@@ -64,38 +65,38 @@ func writesOverlap(ws []txnWrite) bool {
 		case w.isPut:
 			if i > 0 && ws[i-1].isPut && ws[i-1].opIndex != w.opIndex &&
 				bytes.Equal(ws[i-1].key, w.key) ||
-				first.deletesKeyOf(w) || second.deletesKeyOf(w) {
+				first.conflictsWithPut(w) || second.conflictsWithPut(w) {
 				return true
 			}
-		case w.endsAfter(first):
+		case w.keyRangeEndsAfter(first):
 			if first != nil && first.opIndex != w.opIndex {
 				second = first
 			}
 			first = w
-		case w.opIndex != first.opIndex && w.endsAfter(second):
+		case w.opIndex != first.opIndex && w.keyRangeEndsAfter(second):
 			second = w
 		}
 	}
 	return false
 }
 
-// deletesKeyOf reports whether the deletion w covers the key of put and comes from a different
+// conflictsWithPut reports whether the deletion w covers the key of put and comes from a different
 // operation. It returns false if w is nil.
-func (w *txnWrite) deletesKeyOf(put *txnWrite) bool {
+func (w *txnWrite) conflictsWithPut(put *txnWrite) bool {
 	return w != nil && w.opIndex != put.opIndex && keyInRange(put.key, w.key, w.rangeEnd)
 }
 
-// endsAfter reports whether a deletion ends after another one, which may be nil.
-func (w *txnWrite) endsAfter(other *txnWrite) bool {
+// keyRangeEndsAfter reports whether a deletion ends after another one, which may be nil.
+func (w *txnWrite) keyRangeEndsAfter(other *txnWrite) bool {
 	if other == nil || isUnboundedRangeEnd(w.rangeEnd) || isUnboundedRangeEnd(other.rangeEnd) {
 		return other == nil || !isUnboundedRangeEnd(other.rangeEnd)
 	}
-	order := bytes.Compare(w.upperBound(), other.upperBound())
+	order := bytes.Compare(w.keyRangeUpperBound(), other.keyRangeUpperBound())
 	// a single key is inclusive, a range end is not
 	return order > 0 || order == 0 && len(w.rangeEnd) == 0
 }
 
-func (w *txnWrite) upperBound() []byte {
+func (w *txnWrite) keyRangeUpperBound() []byte {
 	if len(w.rangeEnd) == 0 {
 		return w.key
 	}

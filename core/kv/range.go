@@ -38,7 +38,7 @@ func (s *Store) scanRange(q *Range, rev int64, visit func(*keyVersion) bool) {
 		return
 	}
 	descending := q.Target == SortByKey && q.Order == SortDescend
-	s.keys.walk(q.Key, q.End, &rangeWalk{
+	s.keys.walk(q.Key, q.End, &keyRangeWalker{
 		descending: descending,
 		skipSubtree: func(t *subtreeStats, _ bool) bool {
 			live, known := t.liveKeysAt(rev)

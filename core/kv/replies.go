@@ -17,14 +17,14 @@ type replyCachePage struct {
 	replies  []cachedReply
 }
 
-func (p *replyCachePage) number() uint64 { return p.replies[0].seq / repliesPerPage }
+func (p *replyCachePage) pageNumber() uint64 { return p.replies[0].seq / repliesPerPage }
 
-// findReplyPage returns the index of the page for seq and whether that page exists. If it does not,
-// the index is the position at which it would be inserted.
-func (k *clientSession) findReplyPage(seq uint64) (i int, found bool) {
+// findReplyCachePage returns the index of the page for seq and whether that page exists. If it does
+// not, the index is the position at which it would be inserted.
+func (k *clientSession) findReplyCachePage(seq uint64) (i int, found bool) {
 	number, lo, hi := seq/repliesPerPage, 0, len(k.replyPages)
 	for mid := hi - 1; lo < hi; mid = (lo + hi) / 2 { // try the last page first
-		switch at := k.replyPages[mid].number(); {
+		switch at := k.replyPages[mid].pageNumber(); {
 		case at == number:
 			return mid, true
 		case at < number:
@@ -36,10 +36,10 @@ func (k *clientSession) findReplyPage(seq uint64) (i int, found bool) {
 	return lo, false
 }
 
-// replyAtOrAfter returns the first reply whose sequence number is seq or higher, nil if there is
+// firstReplyFromSeq returns the first reply whose sequence number is seq or higher, nil if there is
 // none.
-func (k *clientSession) replyAtOrAfter(seq uint64) *cachedReply {
-	i, _ := k.findReplyPage(seq)
+func (k *clientSession) firstReplyFromSeq(seq uint64) *cachedReply {
+	i, _ := k.findReplyCachePage(seq)
 	for _, p := range k.replyPages[i:] {
 		for j := range p.replies {
 			if p.replies[j].seq >= seq {
@@ -50,9 +50,9 @@ func (k *clientSession) replyAtOrAfter(seq uint64) *cachedReply {
 	return nil
 }
 
-// mutableReplyPage returns page i of the session's replies for writing. It first copies the page if
-// it may be shared with a clone of the store.
-func (k *clientSession) mutableReplyPage(i int) *replyCachePage {
+// mutableReplyCachePage returns page i of the session's replies for writing. It first copies the
+// page if it may be shared with a clone of the store.
+func (k *clientSession) mutableReplyCachePage(i int) *replyCachePage {
 	if p := k.replyPages[i]; p.cowOwner != k.cowOwner {
 		replies := append(make([]cachedReply, 0, len(p.replies)+1), p.replies...)
 		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner, replies: replies}
@@ -62,7 +62,7 @@ func (k *clientSession) mutableReplyPage(i int) *replyCachePage {
 
 // addReply stores r. The session must not already have a reply with its sequence number.
 func (k *clientSession) addReply(r cachedReply) {
-	i, found := k.findReplyPage(r.seq)
+	i, found := k.findReplyCachePage(r.seq)
 	if !found {
 		capacity := 1 // size the page like the previous one, since a client may skip numbers
 		if i > 0 {
@@ -73,7 +73,7 @@ func (k *clientSession) addReply(r cachedReply) {
 		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner,
 			replies: make([]cachedReply, 0, capacity)}
 	}
-	p := k.mutableReplyPage(i)
+	p := k.mutableReplyCachePage(i)
 	p.replies = append(p.replies, r)
 	for j := len(p.replies) - 1; j > 0 && p.replies[j-1].seq > r.seq; j-- {
 		p.replies[j-1], p.replies[j] = r, p.replies[j-1]
@@ -83,7 +83,7 @@ func (k *clientSession) addReply(r cachedReply) {
 // dropReplies drops the replies up to sequence number last, and returns the sum of their digests.
 func (k *clientSession) dropReplies(last uint64) (sum uint64) {
 	for len(k.replyPages) > 0 && k.replyPages[0].replies[0].seq <= last {
-		p := k.mutableReplyPage(0)
+		p := k.mutableReplyCachePage(0)
 		sum += p.replies[0].digestWithClient(k.client)
 		p.replies[0].response = nil
 		if p.replies = p.replies[1:]; len(p.replies) == 0 {
@@ -94,14 +94,14 @@ func (k *clientSession) dropReplies(last uint64) (sum uint64) {
 	return sum
 }
 
-// maxSlabReplyBytes is the size up to which replies share an allocation. It covers those of most
+// maxReplySizeForSlab is the size up to which replies share an allocation. It covers those of most
 // writes.
-const maxSlabReplyBytes = 32
+const maxReplySizeForSlab = 32
 
 // allocReply returns memory for a reply. Replies are forgotten in roughly the order of their
 // arrival, so those that share an allocation do not keep it alive for long.
 func (k *clientSession) allocReply(bytes int) []byte {
-	if bytes > maxSlabReplyBytes {
+	if bytes > maxReplySizeForSlab {
 		return make([]byte, bytes)
 	}
 	if bytes > len(k.replyBuffer) {

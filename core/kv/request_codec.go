@@ -34,21 +34,21 @@ import "encoding/binary"
 // passes Check decodes to an equal request, except that empty slices become nil. A request that
 // fails Check may not decode.
 func AppendRequest(dst []byte, r *Request) []byte {
-	large := flagIf(r.Large, largeCommandFormatOffset)
+	large := bitOrZero(r.Large, largeCommandFormatIncrement)
 	if r.Caller != (Caller{}) {
-		return appendCaller(appendOp(append(dst, requestFormatWithCaller+large), r), &r.Caller)
+		return appendCaller(appendOp(append(dst, authRequestFormatVersion+large), r), &r.Caller)
 	}
 	return appendOp(append(dst, formatVersion+large), r)
 }
 
-// largeCommandFormatOffset is added to the format version, the first encoded byte, if Request.Large
-// is set.
-const largeCommandFormatOffset = 2
+// largeCommandFormatIncrement is added to the format version, the first encoded byte, if
+// Request.Large is set.
+const largeCommandFormatIncrement = 2
 
 func isLargeCommand(command []byte) bool {
 	return len(command) > 0 &&
-		(command[0] == formatVersion+largeCommandFormatOffset ||
-			command[0] == requestFormatWithCaller+largeCommandFormatOffset)
+		(command[0] == formatVersion+largeCommandFormatIncrement ||
+			command[0] == authRequestFormatVersion+largeCommandFormatIncrement)
 }
 
 func appendOp(dst []byte, r *Request) []byte {
@@ -87,7 +87,8 @@ func appendOp(dst []byte, r *Request) []byte {
 }
 
 func appendRange(dst []byte, q *Range) []byte {
-	dst = append(dst, flagIf(q.KeysOnly, 1)|flagIf(q.CountOnly, 2), byte(q.Order), byte(q.Target))
+	dst = append(dst, bitOrZero(q.KeysOnly, 1)|bitOrZero(q.CountOnly, 2),
+		byte(q.Order), byte(q.Target))
 	dst = appendBytes(dst, q.Key)
 	dst = appendBytes(dst, q.End)
 	dst = appendInt64(dst, q.Limit)
@@ -99,7 +100,8 @@ func appendRange(dst []byte, q *Range) []byte {
 }
 
 func appendPut(dst []byte, p *Put) []byte {
-	dst = append(dst, flagIf(p.PrevKV, 1)|flagIf(p.IgnoreValue, 2)|flagIf(p.IgnoreLease, 4))
+	dst = append(dst,
+		bitOrZero(p.PrevKV, 1)|bitOrZero(p.IgnoreValue, 2)|bitOrZero(p.IgnoreLease, 4))
 	dst = appendInt64(dst, p.Lease)
 	dst = appendBytes(dst, p.Key)
 	return appendBytes(dst, p.Value)
@@ -129,7 +131,7 @@ func appendCompare(dst []byte, c *Compare) []byte {
 	return appendInt64(dst, c.Number)
 }
 
-func flagIf(on bool, bit byte) byte {
+func bitOrZero(on bool, bit byte) byte {
 	if on {
 		return bit
 	}
@@ -164,8 +166,8 @@ func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 		c.fail("at most 1572864 bytes, or 128 MiB of a large command")
 		return c.err
 	}
-	large := flagIf(r.Large, largeCommandFormatOffset)
-	hasCaller := len(command) > 0 && command[0] == requestFormatWithCaller+large
+	large := bitOrZero(r.Large, largeCommandFormatIncrement)
+	hasCaller := len(command) > 0 && command[0] == authRequestFormatVersion+large
 	if hasCaller {
 		c.offset++
 	} else {
@@ -183,11 +185,11 @@ func (c *decoder) operation(r *Request, depth int, total *int) {
 	r.Op = Op(c.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
-		c.rangeOp(&r.Range)
+		c.decodeRangeOp(&r.Range)
 	case OpPut:
-		c.putOp(&r.Put)
+		c.decodePutOp(&r.Put)
 	case OpDelete:
-		c.deleteOp(&r.Delete)
+		c.decodeDeleteOp(&r.Delete)
 	case OpTxn:
 		if depth == c.limits.txnDepth {
 			c.fail("fewer nested transactions")
@@ -221,11 +223,11 @@ func (c *decoder) operation(r *Request, depth int, total *int) {
 	case 0:
 		c.fail("an operation from 1 to 17")
 	default:
-		c.leaseOp(r)
+		c.decodeLeaseOp(r)
 	}
 }
 
-func (c *decoder) rangeOp(q *Range) {
+func (c *decoder) decodeRangeOp(q *Range) {
 	flags := c.byte(1|2, "range flags")
 	q.KeysOnly, q.CountOnly = flags&1 != 0, flags&2 != 0
 	q.Order = SortOrder(c.byte(byte(SortDescend), "a sort order"))
@@ -240,7 +242,7 @@ func (c *decoder) rangeOp(q *Range) {
 	q.MaxCreate = c.int64("a revision")
 }
 
-func (c *decoder) putOp(p *Put) {
+func (c *decoder) decodePutOp(p *Put) {
 	flags := c.byte(1|2|4, "put flags")
 	p.PrevKV, p.IgnoreValue, p.IgnoreLease = flags&1 != 0, flags&2 != 0, flags&4 != 0
 	p.Lease = c.int64("a lease")
@@ -248,7 +250,7 @@ func (c *decoder) putOp(p *Put) {
 	p.Value = c.bytes("a value")
 }
 
-func (c *decoder) deleteOp(d *Delete) {
+func (c *decoder) decodeDeleteOp(d *Delete) {
 	d.PrevKV = c.bool("delete flags")
 	d.Key = c.bytes("a key")
 	d.End = c.bytes("a range end")

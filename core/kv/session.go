@@ -10,7 +10,7 @@ type clientSession struct {
 	replyBuffer []byte            // memory for the next short replies, which only the owner may use
 }
 
-func sessionLessByClient(a, b *clientSession) bool { return a.client < b.client }
+func lessByClientID(a, b *clientSession) bool { return a.client < b.client }
 
 // ApplyOnce executes the command identified by (client, seq) like Apply. If the command was already
 // executed, it appends the original response instead (B-31). A client may have several commands in
@@ -48,7 +48,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	switch {
 	case client == 0 || seq == 0:
 		return s.appendErrorResponse(dst, Malformed)
-	case k == nil && client <= s.maxEvictedClient || seq <= s.lastExpiredSeq(high):
+	case k == nil && client <= s.maxEvictedClient || seq <= s.lastForgottenRequestSeq(high):
 		return s.appendErrorResponse(dst, SessionExpired)
 	case inOrder && seq-1 > high:
 		return s.appendErrorResponse(dst, OutOfOrder)
@@ -65,13 +65,13 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	k.highestSeq, k.lastUsed = max(high, seq), s.sessionLRUClock
 	s.contentDigest += k.digest()
 	if seq <= high {
-		if old := k.replyAtOrAfter(seq); old != nil && old.seq == seq {
-			return s.appendStoredReply(old, command, dst)
+		if old := k.firstReplyFromSeq(seq); old != nil && old.seq == seq {
+			return s.appendCachedReply(old, command, dst)
 		}
 	}
 	start := len(dst)
 	dst = s.Apply(command, dst)
-	s.storeReply(k, seq, dst[start:])
+	s.cacheReply(k, seq, dst[start:])
 	return dst
 }
 
@@ -95,17 +95,17 @@ func (s *Store) mutableSession(k *clientSession) *clientSession {
 	return &c
 }
 
-// lastExpiredSeq returns the highest sequence number that is too old to be remembered, given the
-// highest number that the session has executed. It returns 0 if no number is too old.
-func (s *Store) lastExpiredSeq(high uint64) uint64 {
+// lastForgottenRequestSeq returns the highest sequence number that is too old to be remembered,
+// given the highest number that the session has executed. It returns 0 if no number is too old.
+func (s *Store) lastForgottenRequestSeq(high uint64) uint64 {
 	if window := uint64(s.limits.Window); high > window {
 		return high - window
 	}
 	return 0
 }
 
-// appendStoredReply appends the response to a retry of a command that was already executed.
-func (s *Store) appendStoredReply(old *cachedReply, command, dst []byte) []byte {
+// appendCachedReply appends the response to a retry of a command that was already executed.
+func (s *Store) appendCachedReply(old *cachedReply, command, dst []byte) []byte {
 	if old.response != nil {
 		return append(dst, old.response...)
 	}
@@ -116,9 +116,9 @@ func (s *Store) appendStoredReply(old *cachedReply, command, dst []byte) []byte 
 	return s.appendErrorResponse(dst, ReplyGone)
 }
 
-// storeReply stores a copy of the response to command seq, for retries. It drops the stored
+// cacheReply stores a copy of the response to command seq, for retries. It drops the stored
 // responses that are no longer among the client's last Limits.Window sequence numbers.
-func (s *Store) storeReply(k *clientSession, seq uint64, response []byte) {
+func (s *Store) cacheReply(k *clientSession, seq uint64, response []byte) {
 	given := cachedReply{seq: seq, responseDigest: responseDigest(response)}
 	if len(response) <= s.limits.ReplyBytes {
 		given.response = k.allocReply(len(response))
@@ -126,7 +126,7 @@ func (s *Store) storeReply(k *clientSession, seq uint64, response []byte) {
 	}
 	k.addReply(given)
 	s.contentDigest += given.digestWithClient(k.client) -
-		k.dropReplies(s.lastExpiredSeq(k.highestSeq))
+		k.dropReplies(s.lastForgottenRequestSeq(k.highestSeq))
 }
 
 // evictSessionIfFull evicts the least recently used session if the table is full. It raises

@@ -211,7 +211,7 @@ func countReplies(s *Store) (n int) {
 	return n
 }
 
-func TestCloneDoesNotOverwriteStoredReplies(t *testing.T) {
+func TestWritesToACloneLeaveTheOriginalsCachedRepliesIntact(t *testing.T) {
 	s, write := New(Limits{}), conditionalUpdate()
 	for seq := uint64(1); seq < 2*repliesPerPage; seq++ {
 		clone := s.Clone()

@@ -169,7 +169,7 @@ func (p *Snapshot) chunkFull() bool { return len(p.chunkBody) >= snapshotChunkBy
 func (s *Store) snapshotHeader() [13]uint64 {
 	var first Position
 	if v, ok := s.changeLog.Min(); ok {
-		first = v.historyPosition()
+		first = v.changeLogPosition()
 	}
 	l := &s.limits
 	return [...]uint64{
@@ -251,7 +251,7 @@ func (p *Snapshot) readAhead() {
 
 func (p *Snapshot) appendVersion(v *keyVersion) {
 	same := len(p.chunkBody) > 0 && bytes.Equal(p.lastWrittenVersion.key(), v.key())
-	p.chunkBody = append(p.chunkBody, flagIf(same, 1)|flagIf(v.tombstone, 2))
+	p.chunkBody = append(p.chunkBody, bitOrZero(same, 1)|bitOrZero(v.tombstone, 2))
 	if !same {
 		p.chunkBody = appendBytes(p.chunkBody, v.key())
 	}
@@ -290,7 +290,7 @@ func (p *Snapshot) appendReplies() (last bool) {
 		if k.client != written.client {
 			written.seq = 0
 		}
-		first, _ := k.findReplyPage(written.seq)
+		first, _ := k.findReplyCachePage(written.seq)
 		for _, page := range k.replyPages[first:] {
 			for i := range page.replies {
 				if page.replies[i].seq <= written.seq {

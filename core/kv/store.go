@@ -71,13 +71,13 @@ type Store struct {
 	keyValueBytes int64                      // total size of the keys and values of all versions
 	liveKeys      int64                      // number of keys that currently have a value
 
-	leases              *btree.BTreeG[*Lease]      // ordered by leaseLessByID
-	leasesByRenewal     *btree.BTreeG[*Lease]      // the same leases, ordered by leaseLessByRenewal
-	leasedKeys          *btree.BTreeG[*keyVersion] // leased pairs, ordered by versionLessByLease
+	leases              *btree.BTreeG[*Lease]      // ordered by lessByLeaseID
+	leasesByRenewal     *btree.BTreeG[*Lease]      // the same, ordered by lessByLeaseRenewalOrder
+	leasedKeys          *btree.BTreeG[*keyVersion] // leased pairs, ordered by lessByLeaseThenKey
 	leaseRenewalCounter uint64                     // the number of the latest grant or renewal
 	leaseIDCounter      uint64                     // counts the generated lease ids
 
-	sessions         *btree.BTreeG[*clientSession] // ordered by sessionLessByClient
+	sessions         *btree.BTreeG[*clientSession] // ordered by lessByClientID
 	maxEvictedClient uint64                        // the highest client id that was ever evicted
 	sessionLRUClock  uint64                        // counts commands, for session eviction
 
@@ -111,11 +111,11 @@ func New(limits Limits) *Store {
 		revision:        firstRevision,
 		compactRevision: noCompactRevision,
 		cowOwner:        newCopyOnWriteOwner(),
-		changeLog:       newBTree(versionLessByRevision),
-		leases:          newBTree(leaseLessByID),
-		leasesByRenewal: newBTree(leaseLessByRenewal),
-		leasedKeys:      newBTree(versionLessByLease),
-		sessions:        newBTree(sessionLessByClient),
+		changeLog:       newBTree(lessByRevision),
+		leases:          newBTree(lessByLeaseID),
+		leasesByRenewal: newBTree(lessByLeaseRenewalOrder),
+		leasedKeys:      newBTree(lessByLeaseThenKey),
+		sessions:        newBTree(lessByClientID),
 	}
 }
 
@@ -171,7 +171,7 @@ func (s *Store) Stats() Stats {
 //
 // Unlike ApplyOnce and ApplyNext, Apply executes a repeated command again.
 func (s *Store) Apply(command, dst []byte) []byte {
-	return s.applyWithExecutor((*Store).authorizeAndExecute, command, dst)
+	return s.decodeAndExecute((*Store).authorizeAndExecute, command, dst)
 }
 
 // ApplyWithoutUsers is like Apply, for size-sensitive programs whose stores never have users. If a
@@ -181,10 +181,10 @@ func (s *Store) ApplyWithoutUsers(command, dst []byte) []byte {
 	if s.auth != nil || LevelNeeded(command) >= authFeatureLevel {
 		return s.appendErrorResponse(dst, Malformed)
 	}
-	return s.applyWithExecutor((*Store).execute, command, dst)
+	return s.decodeAndExecute((*Store).execute, command, dst)
 }
 
-func (s *Store) applyWithExecutor(execute func(*Store, []byte) []byte, command, dst []byte) []byte {
+func (s *Store) decodeAndExecute(execute func(*Store, []byte) []byte, command, dst []byte) []byte {
 	code := s.decodeCommand(command)
 	if code == OK && LevelNeeded(command) > s.featureLevel {
 		code = Malformed
@@ -196,7 +196,7 @@ func (s *Store) applyWithExecutor(execute func(*Store, []byte) []byte, command, 
 	if s.scratchRequest.Large { // release the large buffers instead of reusing them
 		s.scratchRequest, s.txnResponses, s.compareResults = Request{}, nil, nil
 	}
-	s.sweepCompacted()
+	s.sweepCompactedVersions()
 	return dst
 }
 
@@ -323,7 +323,7 @@ func (s *Store) checkPreconditions(r *Request) Code {
 	case OpPut:
 		return s.checkPutPreconditions(&r.Put)
 	case OpTxn:
-		ops := r.Txn.branch(s.nextCompareResult())
+		ops := r.Txn.branch(s.popPrecomputedCompare())
 		for i := range ops {
 			if code := s.checkPreconditions(&ops[i]); code != OK {
 				return code
@@ -362,7 +362,7 @@ func (s *Store) runOp(r *Request, out *Response) {
 	case OpLevel:
 		s.raiseFeatureLevel(r.Level)
 	case OpAlarm:
-		s.runAlarm(r, out)
+		s.runAlarmRequest(r, out)
 	default:
 		s.runLeaseOp(r, out)
 	}

@@ -25,7 +25,7 @@ func (v *keyVersion) asSubtreeStats() subtreeStats {
 func (t *subtreeStats) add(other subtreeStats) {
 	t.liveKeys += other.liveKeys
 	t.maxModRevision = max(t.maxModRevision, other.maxModRevision)
-	t.keyCountTrackedSince = max(t.keyCountTrackedSince, other.lastKeyCountChange())
+	t.keyCountTrackedSince = max(t.keyCountTrackedSince, other.keyCountStableSince())
 }
 
 // noteCreateOrDelete notes that v has created or deleted a key.
@@ -42,8 +42,8 @@ func (t *subtreeStats) noteCreateOrDelete(v *keyVersion) {
 		sign * v.modRevision}
 }
 
-// lastKeyCountChange returns a revision after which no key was created or deleted.
-func (t *subtreeStats) lastKeyCountChange() int64 {
+// keyCountStableSince returns a revision after which no key was created or deleted.
+func (t *subtreeStats) keyCountStableSince() int64 {
 	last := t.keyCountTrackedSince
 	for _, r := range t.keyCountChanges {
 		last = max(last, r, -r)
@@ -79,8 +79,8 @@ func (n *btreeNode) recomputeStats(settled int64) {
 	n.keyCountTrackedSince = min(n.keyCountTrackedSince, settled)
 }
 
-// pushVersion makes v the newest version in c, which must come from a call of findMutable with v's
-// revision.
+// pushVersion makes v the newest version in c, which must come from a call of findChainCopyOnWrite
+// with v's revision.
 func (x *keyIndex) pushVersion(c *versionChain, v *keyVersion) {
 	if c.head.tombstone != v.tombstone {
 		for n := x.root; n != nil; {
@@ -92,9 +92,9 @@ func (x *keyIndex) pushVersion(c *versionChain, v *keyVersion) {
 	c.push(v)
 }
 
-// A rangeWalk visits the chains of a key range, and leaves out the subtrees that their stats rule
-// out.
-type rangeWalk struct {
+// A keyRangeWalker visits the chains of a key range, and leaves out the subtrees that their stats
+// rule out.
+type keyRangeWalker struct {
 	// skipSubtree reports whether to leave out a subtree. If whole is true, all its keys are in the
 	// range.
 	skipSubtree func(t *subtreeStats, whole bool) bool
@@ -107,7 +107,7 @@ type rangeWalk struct {
 
 // walk runs w over the keys in [from, end), where end is not empty and is interpreted as in Range.
 // It reports whether the walk reached the end of the range.
-func (x *keyIndex) walk(from, end []byte, w *rangeWalk) bool {
+func (x *keyIndex) walk(from, end []byte, w *keyRangeWalker) bool {
 	if isUnboundedRangeEnd(end) {
 		end = nil
 	}
@@ -115,7 +115,7 @@ func (x *keyIndex) walk(from, end []byte, w *rangeWalk) bool {
 }
 
 // run walks the subtree at n. A nil bound is open.
-func (w *rangeWalk) run(n *btreeNode, from, end []byte) bool {
+func (w *keyRangeWalker) run(n *btreeNode, from, end []byte) bool {
 	if w.skipSubtree(&n.subtreeStats, from == nil && end == nil) {
 		return true
 	}
@@ -171,7 +171,7 @@ func (n *btreeNode) entryRange(from, end []byte) (first, last int) {
 // since rev. It subtracts the nodes and keys that it examines from budget, and gives up if the rest
 // is negative.
 func (x *keyIndex) countLiveKeys(from, end []byte, rev int64, budget int) (n int64, rest int) {
-	x.walk(from, end, &rangeWalk{
+	x.walk(from, end, &keyRangeWalker{
 		skipSubtree: func(t *subtreeStats, whole bool) bool {
 			live, known := t.liveKeysAt(rev)
 			if whole && known {

@@ -34,16 +34,16 @@ func (s *Store) evalCompares(r *Request, path []bool) []bool {
 	return path
 }
 
-// nextCompareResult reports whether the compares of the next transaction hold. The results were
+// popPrecomputedCompare reports whether the compares of the next transaction hold. The results were
 // computed in advance by Store.evalCompares, and each call consumes one.
-func (s *Store) nextCompareResult() bool {
+func (s *Store) popPrecomputedCompare() bool {
 	holds := s.compareResults[s.compareResultIndex]
 	s.compareResultIndex++
 	return holds
 }
 
 func (s *Store) runTxn(t *Txn, out *Response) {
-	out.Succeeded = s.nextCompareResult()
+	out.Succeeded = s.popPrecomputedCompare()
 	ops := t.branch(out.Succeeded)
 	if len(ops) == 0 {
 		return

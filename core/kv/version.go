@@ -61,8 +61,8 @@ func (v *keyVersion) keyValue() KeyValue {
 // size returns the combined size of the version's key and value.
 func (v *keyVersion) size() int64 { return int64(v.keyBytes) + int64(v.valueBytes) }
 
-// leased reports whether v is attached to a lease and is not a deletion marker.
-func (v *keyVersion) leased() bool { return !v.tombstone && v.lease != 0 }
+// hasLease reports whether v is attached to a lease and is not a deletion marker.
+func (v *keyVersion) hasLease() bool { return !v.tombstone && v.lease != 0 }
 
 // liveOrNil returns v, or nil if v is nil or a deletion marker.
 func (v *keyVersion) liveOrNil() *keyVersion {
@@ -72,18 +72,18 @@ func (v *keyVersion) liveOrNil() *keyVersion {
 	return v
 }
 
-func (v *keyVersion) historyPosition() Position {
+func (v *keyVersion) changeLogPosition() Position {
 	return Position{Revision: v.modRevision, Sub: int64(v.subRevision)}
 }
 
-// versionLessByRevision orders versions by the time they were written. It is the order of
+// lessByRevision orders versions by the time they were written. It is the order of
 // Store.changeLog.
-func versionLessByRevision(a, b *keyVersion) bool {
+func lessByRevision(a, b *keyVersion) bool {
 	return a.modRevision < b.modRevision ||
 		a.modRevision == b.modRevision && a.subRevision < b.subRevision
 }
 
-// compareByRevision is the same order as versionLessByRevision, for sorting.
+// compareByRevision is the same order as lessByRevision, for sorting.
 func compareByRevision(a, b *keyVersion) int {
 	if a.modRevision != b.modRevision {
 		return cmp.Compare(a.modRevision, b.modRevision)
@@ -91,8 +91,8 @@ func compareByRevision(a, b *keyVersion) int {
 	return cmp.Compare(a.subRevision, b.subRevision)
 }
 
-// versionLessByLease orders pairs by lease and then by key. It is the order of Store.leasedKeys.
-func versionLessByLease(a, b *keyVersion) bool {
+// lessByLeaseThenKey orders pairs by lease and then by key. It is the order of Store.leasedKeys.
+func lessByLeaseThenKey(a, b *keyVersion) bool {
 	if order := cmp.Compare(a.lease, b.lease); order != 0 {
 		return order < 0
 	}

@@ -20,7 +20,7 @@ type Watch struct {
 }
 
 // Check validates the key range of w. It returns OK, EmptyKey or TooLarge.
-func (w *Watch) Check() Code { return largeCommandLimits.checkKeys(w.Key, w.End) }
+func (w *Watch) Check() Code { return largeCommandLimits.checkKeyRange(w.Key, w.End) }
 
 // Event is one change of one key. Its pairs share immutable memory with the store: the caller may
 // keep them but must not modify them.
@@ -107,7 +107,7 @@ func (s *Store) eachKeyChange(key []byte, from Position, visit func(*keyVersion)
 		return
 	}
 	for i := c.countUpToRevision(from.Revision - 1); i < c.len(); i++ {
-		if v := c.version(i); !v.historyPosition().Before(from) && !visit(v) {
+		if v := c.version(i); !v.changeLogPosition().Before(from) && !visit(v) {
 			return
 		}
 	}
@@ -130,7 +130,7 @@ func (s *Store) eachRangeChange(w *Watch, from Position, visit func(*keyVersion)
 		}
 		if missed == tryAt {
 			tryAt *= growth
-			rest, found = s.findChangesViaKeyIndex(w, v.historyPosition(), budgetPerMiss*missed)
+			rest, found = s.findChangesViaKeyIndex(w, v.changeLogPosition(), budgetPerMiss*missed)
 		}
 		return !found && visit(v)
 	})
@@ -147,7 +147,7 @@ func (s *Store) findChangesViaKeyIndex(
 	w *Watch, from Position, budget int,
 ) (found []*keyVersion, ok bool) {
 	const stepsPerChange = 4 // a change must also be sorted
-	ok = s.keys.walk(w.Key, w.End, &rangeWalk{
+	ok = s.keys.walk(w.Key, w.End, &keyRangeWalker{
 		skipSubtree: func(t *subtreeStats, _ bool) bool {
 			budget--
 			return t.maxModRevision < from.Revision
@@ -160,7 +160,7 @@ func (s *Store) findChangesViaKeyIndex(
 					return false
 				}
 				for j := first; j < c.len(); j++ {
-					if v := c.version(j); !v.historyPosition().Before(from) {
+					if v := c.version(j); !v.changeLogPosition().Before(from) {
 						found = append(found, v)
 					}
 				}
@@ -219,7 +219,7 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
 		if b.numChangesScanned >= maxChangesPerWatchBatch {
-			b.resumePosition = v.historyPosition()
+			b.resumePosition = v.changeLogPosition()
 			return false
 		}
 	}
@@ -238,7 +238,7 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 	// The first event is taken whatever its size: otherwise the watch would never get past it.
 	case b.bytesLeft >= 0 || len(b.events) == b.firstNewEvent:
 	case w.Fragment:
-		b.resumePosition = v.historyPosition()
+		b.resumePosition = v.changeLogPosition()
 		return false
 	case b.revisionStartIndex > b.firstNewEvent:
 		b.events = b.events[:b.revisionStartIndex]

@@ -31,7 +31,7 @@ func (s *Store) checkPutPreconditions(p *Put) Code {
 
 // runPut executes a put. It copies the key and the value.
 func (s *Store) runPut(p *Put, out *Response) {
-	c := s.keys.findMutable(s.cowOwner, p.Key, s.revision+1)
+	c := s.keys.findChainCopyOnWrite(s.cowOwner, p.Key, s.revision+1)
 	old, value := c.atRevision(s.revision), p.Value
 	if p.PrevKV && old != nil {
 		out.KVs = append(out.KVs, old.keyValue())
@@ -73,7 +73,7 @@ func (s *Store) applyPendingDeletes() int64 {
 	for _, v := range s.pendingDeletes {
 		gone := newKeyVersion(v.key(), nil)
 		gone.tombstone = true
-		s.writeVersion(gone, s.keys.findMutable(s.cowOwner, v.key(), s.revision+1))
+		s.writeVersion(gone, s.keys.findChainCopyOnWrite(s.cowOwner, v.key(), s.revision+1))
 	}
 	clear(s.pendingDeletes)
 	s.pendingDeletes = s.pendingDeletes[:0]
@@ -89,7 +89,7 @@ func (s *Store) writeVersion(v *keyVersion, c *versionChain) {
 }
 
 // pushVersion makes v the newest version of its key. c holds the key's existing versions and must
-// come from keyIndex.findMutable. It is nil for a new key.
+// come from keyIndex.findChainCopyOnWrite. It is nil for a new key.
 func (s *Store) pushVersion(v *keyVersion, c *versionChain) {
 	if c == nil {
 		s.keys.insert(s.cowOwner, versionChain{head: v})
@@ -101,7 +101,7 @@ func (s *Store) pushVersion(v *keyVersion, c *versionChain) {
 		if !c.head.tombstone {
 			s.liveKeys--
 		}
-		if c.head.leased() {
+		if c.head.hasLease() {
 			s.leasedKeys.Delete(c.head)
 		}
 		s.keys.pushVersion(c, v)
@@ -110,14 +110,14 @@ func (s *Store) pushVersion(v *keyVersion, c *versionChain) {
 	if !v.tombstone {
 		s.liveKeys++
 	}
-	if v.leased() {
+	if v.hasLease() {
 		s.leasedKeys.Set(v)
 	}
-	s.noteVersionAdded(v)
+	s.accountForNewVersion(v)
 }
 
-// noteVersionAdded updates the counters and the hash for a version that was added to the index.
-func (s *Store) noteVersionAdded(v *keyVersion) {
+// accountForNewVersion updates the counters and the hash for a version that was added to the index.
+func (s *Store) accountForNewVersion(v *keyVersion) {
 	s.numVersions++
 	s.keyValueBytes += v.size()
 	s.contentDigest += v.digest()

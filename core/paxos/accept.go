@@ -25,7 +25,7 @@ func (a *Acceptor) checkAccept(m *Message) acceptorVerdict {
 	// lower ballot could get a value chosen that the new leader does not know about.
 	case m.Ballot < a.promised:
 		return verdictBelowPromise // B-14
-	case m.Kind != Accept || m.Ballot == 0 || !a.log.limits.validEntriesForSpan(m):
+	case m.Kind != Accept || m.Ballot == 0 || !a.log.limits.hasValidEntryPerSlot(m):
 		return verdictMalformed
 	}
 	return verdictOK
@@ -65,7 +65,7 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 	for i := 0; i < len(m.Entries); i++ {
 		s := m.Span.Lo + Slot(i)
-		if s <= a.log.highestSlot && a.skipIfAccepted(s, m.Ballot) {
+		if s <= a.log.highestSlot && a.skipSlotIfAccepted(s, m.Ballot) {
 			again = true
 			continue
 		}
@@ -73,28 +73,29 @@ func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 			return s, again
 		}
 		if i+1 < len(m.Entries) {
-			i += a.acceptRestOfBatch(m.Ballot, s+1, m.Entries[i+1:])
+			i += a.acceptMoreIntoLastRecord(m.Ballot, s+1, m.Entries[i+1:])
 		}
 	}
 	return m.Span.Hi, again
 }
 
-// skipIfAccepted reports whether slot s needs no new vote at ballot b, because the slot is known to
-// be chosen or was already accepted at b or higher. b must be at least the promised ballot.
+// skipSlotIfAccepted reports whether slot s needs no new vote at ballot b, because the slot is
+// known to be chosen or was already accepted at b or higher. b must be at least the promised
+// ballot.
 //
 // A leader repeats an Accept when it has missed the acknowledgment. The acceptor acknowledges only
 // one range of slots, a.votedSpan, and after a restart that range may start above s. In that case
-// skipIfAccepted extends the range down to s, or the leader would retransmit forever.
-func (a *Acceptor) skipIfAccepted(s Slot, b Ballot) bool {
+// skipSlotIfAccepted extends the range down to s, or the leader would retransmit forever.
+func (a *Acceptor) skipSlotIfAccepted(s Slot, b Ballot) bool {
 	if s <= a.log.chosenPrefix {
 		return true
 	}
-	c := a.log.header(s)
+	c := a.log.headerForSlot(s)
 	if c == nil || c.ballot < b {
 		return false
 	}
 	if c.ballot == b && s < a.votedSpan.Lo {
-		a.addToVotedSpan(b, s)
+		a.addSlotToVotedSpan(b, s)
 	}
 	return true
 }
@@ -103,7 +104,7 @@ func (a *Acceptor) skipIfAccepted(s Slot, b Ballot) bool {
 // longer change: those that are chosen, and those accepted at the same ballot.
 func (a *Acceptor) checkValueConflicts(m *Message) acceptorVerdict {
 	for s := m.Span.Lo; s < m.Span.Hi && s <= a.log.highestSlot; s++ {
-		c := a.log.header(s)
+		c := a.log.headerForSlot(s)
 		final := c != nil && (c.ballot == m.Ballot || c.ballot == Certain ||
 			s <= a.log.chosenPrefix)
 		switch {
@@ -138,21 +139,21 @@ func (a *Acceptor) storeVote(b Ballot, s Slot, e *Entry, lsn LSN) bool {
 	if s <= a.log.lastReleasedSlot || !a.log.put(s, b, lsn, e) {
 		return false
 	}
-	if a.continuesVotedSpan(b, s) {
+	if a.directlyFollowsVotedSlots(b, s) {
 		a.votedSpan.Hi++
 	} else {
 		// Accepting also raises the promise. Otherwise a delayed Accept at a lower ballot could
 		// overwrite this vote, which may be part of the quorum that chose the value (B-14).
 		a.promise(b, lsn)
-		a.addToVotedSpan(b, s)
+		a.addSlotToVotedSpan(b, s)
 	}
 	return true
 }
 
-// continuesVotedSpan reports whether slot s, just accepted at ballot b, is the highest slot in use
-// and directly follows a.votedSpan, the consecutive slots accepted at b. In this common case,
-// a.votedSpan simply grows by one.
-func (a *Acceptor) continuesVotedSpan(b Ballot, s Slot) bool {
+// directlyFollowsVotedSlots reports whether slot s, just accepted at ballot b, is the highest slot
+// in use and directly follows a.votedSpan, the consecutive slots accepted at b. In this common
+// case, a.votedSpan simply grows by one.
+func (a *Acceptor) directlyFollowsVotedSlots(b Ballot, s Slot) bool {
 	return b == a.votedBallot && s == a.votedSpan.Hi && s == a.log.highestSlot
 }
 
@@ -166,15 +167,15 @@ func (a *Acceptor) acceptAll(b Ballot, s Slot, entries []Entry) int {
 	case len(entries) == 1:
 		return 1
 	}
-	return 1 + a.acceptRestOfBatch(b, s+1, entries[1:])
+	return 1 + a.acceptMoreIntoLastRecord(b, s+1, entries[1:])
 }
 
-// acceptRestOfBatch accepts the entries that follow the one just accepted, and adds them to the
-// same log record. Like acceptAll, it returns how many it accepted.
-func (a *Acceptor) acceptRestOfBatch(b Ballot, s Slot, entries []Entry) int {
+// acceptMoreIntoLastRecord accepts the entries that follow the one just accepted, and adds them to
+// the same log record. Like acceptAll, it returns how many it accepted.
+func (a *Acceptor) acceptMoreIntoLastRecord(b Ballot, s Slot, entries []Entry) int {
 	more, bytes, lsn := entries, 0, LSN(0)
 	if a.journal != nil {
-		more, bytes = a.journal.entriesThatFit(s, entries)
+		more, bytes = a.journal.entriesFittingLastRecord(s, entries)
 		lsn = a.journal.lsn
 	} else {
 		bytes = totalPayloadBytes(entries)
@@ -182,7 +183,7 @@ func (a *Acceptor) acceptRestOfBatch(b Ballot, s Slot, entries []Entry) int {
 	n := a.log.putAll(s, b, lsn, more, bytes)
 	if a.votedSpan.Hi == s {
 		a.votedSpan.Hi += Slot(n)
-		a.growVotedSpan(b)
+		a.absorbOutOfOrderVotes(b)
 	}
 	if a.journal != nil {
 		a.journal.extendLastRecord(n, bytes-totalPayloadBytes(more[n:]))
@@ -211,7 +212,7 @@ func (r *Replica) onAccept(m *Message) {
 	}
 	// Follow the leader even if this node does not know the leader's configuration yet. An unknown
 	// configuration only means that this node is behind.
-	if r.elector.heardLeader(m.Ballot, r.now) {
+	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
 	if e := &r.memberships; (e.count > 1 || e.list[0].Era != m.Era) && !r.mayVoteOnAccept(m) {
@@ -220,7 +221,7 @@ func (r *Replica) onAccept(m *Message) {
 		r.learnChosenFromLeader(m)
 		return
 	}
-	if m.Span.Lo <= r.log.highestSlot && r.hasValueConflict(m) {
+	if m.Span.Lo <= r.log.highestSlot && r.conflictsWithStoredEntries(m) {
 		return
 	}
 	prev := r.acceptor.votedSpan.Hi
@@ -235,9 +236,9 @@ func (r *Replica) onAccept(m *Message) {
 	r.learnChosenFromLeader(m)
 }
 
-// hasValueConflict reports whether m conflicts with the stored entries, and if so counts the
-// reason.
-func (r *Replica) hasValueConflict(m *Message) bool {
+// conflictsWithStoredEntries reports whether m conflicts with the stored entries, and if so counts
+// the reason.
+func (r *Replica) conflictsWithStoredEntries(m *Message) bool {
 	switch r.acceptor.checkValueConflicts(m) {
 	case verdictConflictingVote:
 		// A ballot proposes only one value per slot, so some disk must have lost durable data. A
@@ -263,7 +264,7 @@ func (r *Replica) mayVoteOnAccept(m *Message) bool {
 	i := r.memberships.indexForSlot(open)
 	e := &r.memberships.list[i]
 	switch {
-	case e.Era != m.Era || m.Span.Hi > r.memberships.endSlot(i):
+	case e.Era != m.Era || m.Span.Hi > r.memberships.firstSlotAfterConfig(i):
 		// The sender and this node disagree about the voters of these slots, so the vote could be
 		// counted toward the wrong quorum (B-44).
 		r.counters[DropEra]++
@@ -280,7 +281,7 @@ func (r *Replica) mayVoteOnAccept(m *Message) bool {
 func (r *Replica) scheduleAck(m *Message) {
 	from := m.From % MaxNodes
 	if a := &r.sentAcks[from]; a.ballot != m.Ballot || a.peerIncarnation != m.Life {
-		*a = sentAck{ballot: m.Ballot, peerIncarnation: m.Life}
+		*a = ackProgress{ballot: m.Ballot, peerIncarnation: m.Life}
 		r.ackPending = true
 	}
 	r.peersToAck = r.peersToAck.With(from)

@@ -41,7 +41,7 @@ func NewAcceptor(node NodeID, life Life, limits Limits) (*Acceptor, error) {
 // Renew resets a to the state that NewAcceptor returns, reusing its memory. If Renew returns an
 // error, a is unchanged.
 func (a *Acceptor) Renew(node NodeID, life Life, limits Limits) error {
-	if err := limits.check(); err != nil {
+	if err := limits.validate(); err != nil {
 		return err
 	}
 	a.init(node, life, reuseLogRing(a.log, &limits))
@@ -67,7 +67,7 @@ func (a *Acceptor) Voted() Ballot { return a.votedBallot }
 // Accepted returns the ballot at which slot s was accepted, or 0 if the slot is empty. It stores
 // the entry in e, whose Data is valid until the next call on the acceptor.
 func (a *Acceptor) Accepted(s Slot, e *Entry) Ballot {
-	c := a.log.header(s)
+	c := a.log.headerForSlot(s)
 	if c == nil {
 		return 0
 	}
@@ -141,7 +141,7 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 	out.Entries, out.VBallot = a.entriesForPromise(from, m.Span.Hi)
 	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
-	for hi < end && a.log.header(hi) == nil && a.unreadableVoteBallot(hi) == 0 {
+	for hi < end && a.log.headerForSlot(hi) == nil && a.unreadableVoteBallot(hi) == 0 {
 		hi++
 	}
 	if hi >= end {
@@ -156,7 +156,7 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 	n, bytes := 0, 0
 	var b Ballot
 	for ; s < end && n < len(a.promiseEntries); s++ {
-		c := a.log.header(s)
+		c := a.log.headerForSlot(s)
 		if c == nil || n > 0 && c.ballot != b {
 			break
 		}
@@ -170,11 +170,11 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 	return a.promiseEntries[:n:n], b
 }
 
-// addToVotedSpan adds slot s, accepted at ballot b, to a.votedSpan, the range of consecutive slots
-// that the acceptor acknowledges to the leader. It starts a new range at s in three cases: b is a
-// new ballot, s is below the range, or the whole range is already chosen and s does not directly
-// follow it.
-func (a *Acceptor) addToVotedSpan(b Ballot, s Slot) {
+// addSlotToVotedSpan adds slot s, accepted at ballot b, to a.votedSpan, the range of consecutive
+// slots that the acceptor acknowledges to the leader. It starts a new range at s in three cases: b
+// is a new ballot, s is below the range, or the whole range is already chosen and s does not
+// directly follow it.
+func (a *Acceptor) addSlotToVotedSpan(b Ballot, s Slot) {
 	if b != a.votedBallot || s < a.votedSpan.Lo ||
 		a.votedSpan.Hi < s && a.votedSpan.Hi <= a.log.chosenPrefix {
 		a.votedBallot = b
@@ -184,13 +184,13 @@ func (a *Acceptor) addToVotedSpan(b Ballot, s Slot) {
 	if a.votedSpan.Hi == s {
 		a.votedSpan.Hi++
 	}
-	a.growVotedSpan(b)
+	a.absorbOutOfOrderVotes(b)
 }
 
-// growVotedSpan extends a.votedSpan, the range of slots to acknowledge, over the directly following
-// slots that are already accepted at ballot b. Such slots exist if Accept messages arrived out of
-// order.
-func (a *Acceptor) growVotedSpan(b Ballot) {
+// absorbOutOfOrderVotes extends a.votedSpan, the range of slots to acknowledge, over the directly
+// following slots that are already accepted at ballot b. Such slots exist if Accept messages
+// arrived out of order.
+func (a *Acceptor) absorbOutOfOrderVotes(b Ballot) {
 	for a.votedSpan.Hi <= a.log.highestSlot && a.acceptedAtBallot(a.votedSpan.Hi, b) {
 		a.votedSpan.Hi++
 	}
@@ -199,7 +199,7 @@ func (a *Acceptor) growVotedSpan(b Ballot) {
 // acceptedAtBallot reports whether slot s was accepted at exactly ballot b. An entry accepted at
 // another ballot may be a different value, so it must not count as a vote for b's proposal (B-19).
 func (a *Acceptor) acceptedAtBallot(s Slot, b Ballot) bool {
-	c := a.log.header(s)
+	c := a.log.headerForSlot(s)
 	return c != nil && c.ballot == b
 }
 
@@ -220,22 +220,22 @@ func (a *Acceptor) Nack(m, out *Message) {
 	out.VBallot, out.Chosen = a.promised, a.log.chosenPrefix
 }
 
-// durableVotedSpan returns the slots that the acceptor may acknowledge, given that its log is
+// durablyAcceptedSlots returns the slots that the acceptor may acknowledge, given that its log is
 // durable up to lsn. All of them were accepted at a.votedBallot, the highest ballot at which it has
 // voted.
-func (a *Acceptor) durableVotedSpan(lsn LSN) Span {
+func (a *Acceptor) durablyAcceptedSlots(lsn LSN) Span {
 	// Chosen slots need no more votes. If the whole range to acknowledge (a.votedSpan) is chosen,
 	// start a new range at the first undecided slot.
 	if a.votedSpan.Hi <= a.log.chosenPrefix {
 		a.votedSpan = Span{a.log.chosenPrefix + 1, a.log.chosenPrefix + 1}
 		a.durableVotesEnd = a.votedSpan.Lo
-		a.growVotedSpan(a.votedBallot)
+		a.absorbOutOfOrderVotes(a.votedBallot)
 	}
 	if lsn >= a.log.lastLSN {
 		a.durableVotesEnd = max(a.durableVotesEnd, a.votedSpan.Hi)
 	}
 	for a.durableVotesEnd < a.votedSpan.Hi {
-		c := a.log.header(a.durableVotesEnd)
+		c := a.log.headerForSlot(a.durableVotesEnd)
 		// Stop at the first vote that is not durable. If the leader counted it and this node then
 		// crashed, a chosen value could be lost (B-01).
 		if c != nil && c.lsn > lsn {

@@ -27,7 +27,7 @@ func (r *Replica) Campaign() Refusal {
 func (r *Replica) campaign() {
 	e := &r.elector
 	round := max(e.highestRound, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
-	round += r.ballotRoundsToSkip()
+	round += r.tieBreakRoundsForLostVotes()
 	b := NewBallot(round, r.incarnation, r.config.Node)
 	// A candidate counts its own promise, which a lease forbids like any other (B-43).
 	if r.leaseHeldByOther(b) {
@@ -84,7 +84,7 @@ func (r *Replica) onOwnPromise(b Ballot) {
 // hear the replies must stop sending them (B-52).
 func (r *Replica) repeatPrepare() {
 	e := &r.elector
-	if r.reachesQuorums() {
+	if r.canReachBothQuorums() {
 		e.quorumSeenAt = r.now
 	}
 	if r.now-e.quorumSeenAt > r.config.Election {
@@ -98,7 +98,7 @@ func (r *Replica) repeatPrepare() {
 		// A witness answers each Prepare with a batch, so its pauses double. Otherwise repeated
 		// replies could fill a slow link, and delay the votes that the new leader needs.
 		if r.witnessStandby.witnesses.Has(n) {
-			due = r.retryDue(&e.retryTimers[n], n, 2*r.config.Beat)
+			due = r.startResendIfDue(&e.retryTimers[n], n, 2*r.config.Beat)
 		}
 		if due {
 			e.prepareTargets = e.prepareTargets.With(n)
@@ -106,11 +106,11 @@ func (r *Replica) repeatPrepare() {
 	}
 }
 
-// campaignIsAdvancing reports whether this candidate has recently made progress in phase 1, in
+// madeRecentPhase1Progress reports whether this candidate has recently made progress in phase 1, in
 // which case other nodes postpone their elections. The slower the candidate's disk is, the longer
 // "recently" lasts. A candidate that must first fetch chosen entries does not count as making
 // progress.
-func (r *Replica) campaignIsAdvancing() bool {
+func (r *Replica) madeRecentPhase1Progress() bool {
 	e := &r.elector
 	return r.role == Candidate && r.proposer.peerChosenPrefix == 0 &&
 		r.now-e.lastProgressAt <= 2*r.config.Election+4*e.promiseWriteTime

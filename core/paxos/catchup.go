@@ -12,19 +12,20 @@ type catchupState struct {
 	snapshotSlot         Slot                   // slots up to here came from a snapshot
 	laggingNonVoters     NodeSet                // non-voters to be told that they are behind
 	nonVoterIncarnations [MaxNodes]Life         // the incarnation of each node in laggingNonVoters
-	source               fetchSource
+	source               catchupSourcePeer
 }
 
-// A fetchSource is the peer that is sending chosen entries to this node. A peer may stream many
-// batches in reply to one Fetch, so asking a second peer would transfer the same entries twice.
-type fetchSource struct {
+// A catchupSourcePeer is the peer that is sending chosen entries to this node. A peer may stream
+// many batches in reply to one Fetch, so asking a second peer would transfer the same entries
+// twice.
+type catchupSourcePeer struct {
 	node         NodeID
 	chosenPrefix Slot // its chosen prefix
 	heardAt      Time // when its last entries arrived
 }
 
-// preferredFetchSource returns the source while it responds and has more to send, and otherwise n.
-func (r *Replica) preferredFetchSource(n NodeID) NodeID {
+// preferredCatchupPeer returns the source while it responds and has more to send, and otherwise n.
+func (r *Replica) preferredCatchupPeer(n NodeID) NodeID {
 	s := &r.catchup.source
 	if s.chosenPrefix > r.log.chosenPrefix && r.now-s.heardAt < r.config.Election {
 		return s.node
@@ -83,8 +84,8 @@ func (r *Replica) sendCatchupHints() {
 		if r.links[n].queuedBytes > 0 {
 			continue // the link is busy, and heartbeats carry the same information
 		}
-		*r.out.nextMessage() = Message{Kind: Chosen, To: n, Echo: c.nonVoterIncarnations[n],
-			Chosen: r.log.chosenPrefix}
+		*r.out.bufferForNextMessage() = Message{Kind: Chosen, To: n,
+			Echo: c.nonVoterIncarnations[n], Chosen: r.log.chosenPrefix}
 		r.send()
 	}
 	c.laggingNonVoters = 0
@@ -128,8 +129,8 @@ func (r *Replica) sendFetch() {
 	c.nextFetchAt = r.now + r.config.Beat + link.transferTime(link.queuedBytes)
 	c.unansweredFetches++
 	r.counters[Fetches]++
-	source := r.preferredFetchSource(c.peerAhead)
-	*r.out.nextMessage() = r.FetchMessage(source, c.peerChosenPrefix+1, 0)
+	source := r.preferredCatchupPeer(c.peerAhead)
+	*r.out.bufferForNextMessage() = r.FetchMessage(source, c.peerChosenPrefix+1, 0)
 	r.queueMessage()
 }
 
@@ -177,11 +178,11 @@ func (r *Replica) onFetch(m *Message) {
 		return
 	}
 	if m.VBallot != 0 {
-		r.onLostEntriesFetch(m)
+		r.onFetchOfLostEntries(m)
 	}
 	w := &r.catchup.requests[m.From]
 	if w.incarnation == m.Life && r.links[m.From].queuedBytes > 0 && r.now < w.retry.notBefore &&
-		r.log.header(m.Span.Lo) != nil {
+		r.log.headerForSlot(m.Span.Lo) != nil {
 		// The previous reply may still be queued behind Accept messages. The peer asks for a later
 		// slot after each of those, and every answer would put the same entries on the slow link
 		// again. Entries that are not in memory are exempt, because the driver paces them itself.
@@ -192,7 +193,7 @@ func (r *Replica) onFetch(m *Message) {
 	}
 	w.span = m.Span
 	// Ignore a repeated request while the previous reply may still be in flight.
-	if r.retryDue(&w.retry, m.From, 0) {
+	if r.startResendIfDue(&w.retry, m.From, 0) {
 		r.catchup.requesters = r.catchup.requesters.With(m.From)
 	}
 }
@@ -221,7 +222,7 @@ func (r *Replica) answerFetches() {
 			continue
 		}
 		for range batchesPerFetch {
-			*r.out.nextMessage() = Message{
+			*r.out.bufferForNextMessage() = Message{
 				Kind: Chosen, To: n, Echo: c.requests[n].incarnation, Chosen: r.log.chosenPrefix,
 				Span: Span{span.Lo, span.Lo + Slot(len(entries))}, Entries: entries,
 			}
@@ -244,7 +245,7 @@ func (r *Replica) answerFetches() {
 func (r *Replica) cachedEntries(span Span) []Entry {
 	hi, bytes := span.Lo, 0
 	for hi < span.Hi && hi-span.Lo < Slot(r.log.limits.BatchEntries) {
-		if r.log.header(hi) == nil {
+		if r.log.headerForSlot(hi) == nil {
 			break
 		}
 		if bytes += r.log.payloadSize(hi); hi > span.Lo && bytes > r.log.limits.BatchBytes {
@@ -252,7 +253,7 @@ func (r *Replica) cachedEntries(span Span) []Entry {
 		}
 		hi++
 	}
-	return r.viewEntries(Span{span.Lo, hi})
+	return r.borrowEntries(Span{span.Lo, hi})
 }
 
 // Supplied builds a message for a peer that requested old entries, and stores it in out for the
@@ -279,7 +280,7 @@ func (r *Replica) onChosen(m *Message) {
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 		return
 	}
-	if m.Ballot >= r.acceptor.promised && r.elector.heardLeader(m.Ballot, r.now) {
+	if m.Ballot >= r.acceptor.promised && r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
 	r.learnChosenFromLeader(m)
@@ -291,14 +292,14 @@ func (r *Replica) onChosen(m *Message) {
 // instead.
 func (r *Replica) learnChosenFromLeader(m *Message) {
 	if m.Chosen > r.log.chosenPrefix {
-		r.learnAnnouncedPrefix(m)
+		r.learnLeadersChosenPrefix(m)
 	}
 }
 
-// learnAnnouncedPrefix does the work of learnChosenFromLeader when the leader has announced newly
-// chosen slots. It is a separate function so that learnChosenFromLeader, which runs for every
+// learnLeadersChosenPrefix does the work of learnChosenFromLeader when the leader has announced
+// newly chosen slots. It is a separate function so that learnChosenFromLeader, which runs for every
 // message from a leader, can be inlined.
-func (r *Replica) learnAnnouncedPrefix(m *Message) {
+func (r *Replica) learnLeadersChosenPrefix(m *Message) {
 	a, p := &r.acceptor, r.log.chosenPrefix
 	if m.Ballot == a.votedBallot && a.votedSpan.Has(p+1) {
 		p = min(m.Chosen, a.votedSpan.Hi-1)
@@ -331,7 +332,7 @@ func (r *Replica) onFetchedEntries(m *Message) {
 // any entries that this node accepted in those slots. The replacement survives a restart, because
 // its record comes later in the log (B-12).
 func (r *Replica) learnEntries(m *Message) {
-	if !r.log.limits.validEntriesForSpan(m) {
+	if !r.log.limits.hasValidEntryPerSlot(m) {
 		r.counters[DropMalformed]++
 		return
 	}
@@ -344,8 +345,8 @@ func (r *Replica) learnEntries(m *Message) {
 			break
 		}
 	}
-	if r.config.Rules > 0 && r.preferredFetchSource(m.From) == m.From {
-		r.catchup.source = fetchSource{m.From, m.Chosen, r.now}
+	if r.config.Rules > 0 && r.preferredCatchupPeer(m.From) == m.From {
+		r.catchup.source = catchupSourcePeer{m.From, m.Chosen, r.now}
 	}
 	r.continueCatchup(m, prev)
 }

@@ -98,7 +98,7 @@ func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 		Chosen: Slot(byteOrder.Uint64(b[33:])),
 	}
 	switch {
-	case !rec.Kind.isRecord():
+	case !rec.Kind.isWALRecord():
 		return 0, errUnexpectedKind
 	case rec.Span.Hi < rec.Span.Lo:
 		return 0, errReversedSpan

@@ -66,11 +66,11 @@ var (
 // Check returns the error that Open would return for c, without allocating a replica.
 func (c *Config) Check() error {
 	config := *c
-	return config.check()
+	return config.validate()
 }
 
-// check validates c and fills in the defaults.
-func (c *Config) check() error {
+// validate validates c and fills in the defaults.
+func (c *Config) validate() error {
 	if c.Election == 0 {
 		c.Election = defaultElectionTimeout
 	}
@@ -92,7 +92,7 @@ func (c *Config) check() error {
 		(c.Drift < 0 || c.Lease > oneHour || c.Lease <= 2*c.Beat+c.Drift):
 		return errInvalidLeaseDuration
 	}
-	if err := c.Genesis.check(); err != nil {
+	if err := c.Genesis.validate(); err != nil {
 		return err
 	}
 	founder := c.Genesis.Founders[c.Node]
@@ -112,8 +112,8 @@ func (c *Config) Bytes() int {
 	// output, and a pending command with its hash table entries and its outcome.
 	perSlot := 64 + 64 + 48*2 + 24 + 8 + 24
 	fixed := 64 << 10
-	return fixed + l.Window*perSlot + logRingBytes(l) + logRingBytes(adoptedEntryLimits(l)) +
-		maxPendingRecords(l)*(2*72+MaxNodes*88) + extraBatchesPerOutput*l.BatchEntries*48
+	return fixed + l.Window*perSlot + logRingBytes(l) + logRingBytes(phase1BufferLimits(l)) +
+		maxBufferedWALRecords(l)*(2*72+MaxNodes*88) + maxNonWALBatchesPerDrain*l.BatchEntries*48
 }
 
 // appendNodeIdentity appends the payload of a Format record, which identifies the owner of a log.

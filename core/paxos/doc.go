@@ -146,35 +146,35 @@
 //
 // # Where each rule is
 //
-//	check the recipient and the sender of a message       replica.go       step
-//	give or refuse a promise                              acceptor.go      checkPrepare
-//	postpone a promise                                    promise.go       onPrepare
-//	raise the promised ballot                             acceptor.go      promise
-//	accept or reject a proposal                           accept.go        onAccept
-//	collect the entries accepted at lower ballots         proposer.go      adoptReportedVotes
-//	handle reported entries that do not fit in memory     proposer.go      storeAdoptedEntry
-//	propose the reported entries again                    campaign.go      repropose
-//	admit or refuse a command                             proposal.go      checkCommand
-//	decide that a slot is chosen                          proposer.go      advanceChosen
-//	hold a reply until its record is durable              outbox.go        Hold
-//	confirm a read                                        read_index.go    confirmReads
-//	learn a slot from the leader's vote and one's own     shared_votes.go  learnFromLeaderVotes
-//	keep a lease that was granted                         lease.go         grantLease
-//	put a chosen configuration into effect                epochs.go        applyChange
-//	decide when a removed voter may be switched off       transition.go    advanceConfigTransition
-//	distinguish a replacement disk from the old one       epochs.go        validSuccessor
-//	start an election                                     elector.go       campaignIfDue
-//	step down for lack of a quorum or of progress         elector.go       checkLeadership
-//	step down after another leader's entry was chosen     replica.go       advanceChosenPrefix
-//	fetch missed entries from a peer                      catchup.go       scheduleFetch
-//	keep fetching from the same peer                      catchup.go       preferredFetchSource
-//	derive missed entries from the votes of a witness     catchup.go       onWitnessVotes
-//	decide when to contact a witness                      standby.go       needsWitnesses
-//	delete old votes from a witness                       witness.go       save
-//	leave a lost vote out of a promise                    acceptor.go      Report
-//	complete phase 1 despite lost votes                   lost_votes.go    countPromisesPerSlot
-//	replace slots with a snapshot                         snapshot.go      Installed
-//	record in the log that a snapshot was installed       prefix.go        logSnapshotInstall
+//	check the recipient and the sender of a message    replica.go       step
+//	give or refuse a promise                           acceptor.go      checkPrepare
+//	postpone a promise                                 promise.go       onPrepare
+//	raise the promised ballot                          acceptor.go      promise
+//	accept or reject a proposal                        accept.go        onAccept
+//	collect the entries accepted at lower ballots      proposer.go      adoptReportedVotes
+//	handle reported entries that do not fit in memory  proposer.go      storeAdoptedEntry
+//	propose the reported entries again                 campaign.go      repropose
+//	admit or refuse a command                          proposal.go      checkCommand
+//	decide that a slot is chosen                       proposer.go      advanceFirstUnchosen
+//	hold a reply until its record is durable           outbox.go        Hold
+//	confirm a read                                     read_index.go    confirmReads
+//	learn a slot from the leader's vote and one's own  shared_votes.go  learnFromLeaderAccepts
+//	keep a lease that was granted                      lease.go         grantLease
+//	put a chosen configuration into effect             epochs.go        applyChange
+//	decide when a removed voter may be switched off    transition.go    advanceConfigTransition
+//	distinguish a replacement disk from the old one    epochs.go        validSuccessor
+//	start an election                                  elector.go       campaignIfDue
+//	step down for lack of a quorum or of progress      elector.go       resignIfIsolatedOrStalled
+//	step down after another leader's entry was chosen  replica.go       advanceChosenPrefix
+//	fetch missed entries from a peer                   catchup.go       scheduleFetch
+//	keep fetching from the same peer                   catchup.go       preferredCatchupPeer
+//	derive missed entries from the votes of a witness  catchup.go       onWitnessVotes
+//	decide when to contact a witness                   standby.go       needsWitnesses
+//	delete old votes from a witness                    witness.go       save
+//	leave a lost vote out of a promise                 acceptor.go      Report
+//	complete phase 1 despite lost votes                lost_votes.go    countPromisesPerSlot
+//	replace slots with a snapshot                      snapshot.go      Installed
+//	record in the log that a snapshot was installed    prefix.go        writeSnapshotInstallRecord
 //
 // Message handlers make their checks in the same order. First they check that the sender may make
 // the request and that this node may answer it. Second they check that the ballot is not below the

@@ -50,9 +50,9 @@ func (r *Replica) resetElectionTimer() {
 	e.electionTimeout = r.config.Election/4 + Time(e.random.next()%jitter) + r.config.Delay
 }
 
-// heardLeader resets the election timer if b is the ballot of the current leader. It reports
+// noteLeaderContact resets the election timer if b is the ballot of the current leader. It reports
 // whether b is higher than that ballot, in which case the caller must follow the new leader.
-func (e *elector) heardLeader(b Ballot, now Time) (newer bool) {
+func (e *elector) noteLeaderContact(b Ballot, now Time) (newer bool) {
 	if b == e.leaderBallot {
 		e.leader, e.leaderHeardAt, e.timerResetAt = b.Node(), now, now
 	}
@@ -63,7 +63,7 @@ func (e *elector) heardLeader(b Ballot, now Time) (newer bool) {
 func (r *Replica) followBallot(b Ballot) {
 	r.stepDown()
 	r.elector.leaderBallot = b
-	r.elector.heardLeader(b, r.now)
+	r.elector.noteLeaderContact(b, r.now)
 }
 
 // stepDown makes this node a follower without a known leader. Commands in flight keep their slots,
@@ -121,9 +121,9 @@ func (r *Replica) tick() {
 	if r.now >= e.nextHeartbeatAt {
 		e.heartbeatPending = true
 		e.nextHeartbeatAt = r.now + r.config.Beat
-		r.logChosenPrefixIfIdle()
+		r.writeChosenPrefixIfIdle()
 		if r.role == Leader {
-			r.checkLeadership()
+			r.resignIfIsolatedOrStalled()
 		} else if r.config.Beat <= r.config.Election/8 {
 			// A follower sends heartbeats half as often as a leader. It also sends one as soon as
 			// its leader's last heartbeat expires, because its peers will not start an election
@@ -165,18 +165,18 @@ func (r *Replica) campaignIfDue() {
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
 	// election, and this node must reach the quorums that it needs to win.
 	if r.now-e.timerResetAt >= e.electionTimeout && !r.anyPeerHasStatus(statusLeaderExpected) &&
-		r.reachesQuorums() {
+		r.canReachBothQuorums() {
 		r.campaign()
 	}
 }
 
-// checkLeadership runs on the leader at every heartbeat. The leader steps down if it no longer
-// reaches its quorums, or if its proposals are not being chosen, for example because a disk is
-// stuck (B-51). It tolerates disks and links that are merely slow, because another leader would
+// resignIfIsolatedOrStalled runs on the leader at every heartbeat. The leader steps down if it no
+// longer reaches its quorums, or if its proposals are not being chosen, for example because a disk
+// is stuck (B-51). It tolerates disks and links that are merely slow, because another leader would
 // face the same delays.
-func (r *Replica) checkLeadership() {
+func (r *Replica) resignIfIsolatedOrStalled() {
 	e, p := &r.elector, &r.proposer
-	if r.reachesQuorums() {
+	if r.canReachBothQuorums() {
 		e.quorumSeenAt = r.now
 	}
 	if p.nextSlot <= r.log.chosenPrefix+1 {
@@ -188,7 +188,7 @@ func (r *Replica) checkLeadership() {
 	if r.journal.durableLSN < r.journal.submittedLSN || r.anyPeerHasStatus(statusDiskBusy) {
 		choiceTimeout = max(choiceTimeout, slowDiskTimeoutFactor*timeout)
 	}
-	r.findStalledPeers()
+	r.scheduleResendsIfStalled()
 	if r.now-e.quorumSeenAt > timeout {
 		r.resignLeadership(NoNode)
 		return
@@ -209,13 +209,13 @@ func (r *Replica) checkLeadership() {
 		return
 	}
 	r.renewLease()
-	r.prepareNextConfig()
+	r.advancePendingConfig()
 }
 
-// findStalledPeers schedules a retransmission to each peer that had unacknowledged slots at the
-// last heartbeat and has acknowledged nothing since. Either the Accept or the reply was probably
-// lost. Newer proposals are ignored, because they may still be in flight.
-func (r *Replica) findStalledPeers() {
+// scheduleResendsIfStalled schedules a retransmission to each peer that had unacknowledged slots at
+// the last heartbeat and has acknowledged nothing since. Either the Accept or the reply was
+// probably lost. Newer proposals are ignored, because they may still be in flight.
+func (r *Replica) scheduleResendsIfStalled() {
 	p, e := &r.proposer, &r.elector
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		switch {
@@ -230,7 +230,7 @@ func (r *Replica) findStalledPeers() {
 			// When a peer first stalls on a busy link, the original Accept may still be queued. In
 			// that case only start the retry timer, which allows for the queue.
 			queued := e.retryTimers[n].backoff == 0 && r.links[n].queuedBytes > 0
-			if r.retryDue(&e.retryTimers[n], n, 0) && !queued {
+			if r.startResendIfDue(&e.retryTimers[n], n, 0) && !queued {
 				e.resendTargets = e.resendTargets.With(n)
 			}
 		}
@@ -250,8 +250,9 @@ func (r *Replica) expectedCommitLatency() Time {
 	return t
 }
 
-// noteChosen records that a slot was chosen, and updates the estimate of how long that takes.
-func (e *elector) noteChosen(now Time) {
+// updateCommitLatency records that a slot was chosen, and updates the estimate of how long that
+// takes.
+func (e *elector) updateCommitLatency(now Time) {
 	e.commitLatency = max(e.commitLatency/4*3, now-e.lastChosenAt)
 	e.lastChosenAt = now
 }

@@ -80,16 +80,17 @@ func (e *membershipHistory) fromSlot(s Slot) []membershipEpoch {
 // newest returns the most recently chosen configuration, which may not be in effect yet.
 func (e *membershipHistory) newest() *membershipEpoch { return &e.list[e.count-1] }
 
-// endSlot returns the first slot after those that the configuration at position i governs.
-func (e *membershipHistory) endSlot(i int) Slot {
+// firstSlotAfterConfig returns the first slot after those that the configuration at position i
+// governs.
+func (e *membershipHistory) firstSlotAfterConfig(i int) Slot {
 	if i+1 < e.count {
 		return e.list[i+1].From
 	}
 	return Forever
 }
 
-// changesAtSlot reports whether a new configuration takes effect at slot s.
-func (e *membershipHistory) changesAtSlot(s Slot) bool {
+// configStartsAt reports whether a new configuration takes effect at slot s.
+func (e *membershipHistory) configStartsAt(s Slot) bool {
 	return e.count > 1 && e.forSlot(s).From == s
 }
 
@@ -154,8 +155,9 @@ func (e *membershipHistory) validSuccessor(m *Members) bool {
 	return true
 }
 
-// tooManyPending reports whether a configuration chosen in slot s would exceed maxPendingConfigs.
-func (e *membershipHistory) tooManyPending(s Slot) bool {
+// tooManyPendingConfigs reports whether a configuration chosen in slot s would exceed
+// maxPendingConfigs.
+func (e *membershipHistory) tooManyPendingConfigs(s Slot) bool {
 	pending := 0
 	for i := e.count - 1; i >= 0 && e.list[i].From > s; i-- {
 		pending++
@@ -174,7 +176,7 @@ func (e *membershipHistory) applyChange(s Slot, data []byte) bool {
 	m, err := DecodeMembers(data[4:])
 	// A change based on an outdated configuration would silently undo the change that came in
 	// between (B-44).
-	if err != nil || base != e.newest().Era || e.tooManyPending(s) || !e.validSuccessor(&m) {
+	if err != nil || base != e.newest().Era || e.tooManyPendingConfigs(s) || !e.validSuccessor(&m) {
 		return false
 	}
 	// The configuration takes effect only e.activationDelay slots later. A leader may already have

@@ -225,7 +225,7 @@ func TestEntryReportedByANewMemberIsProposedAgain(t *testing.T) {
 
 // The number of pending configurations is limited. A leader refuses to propose another one, and one
 // that is chosen anyway is a no-op on every node.
-func TestAtMostSixConfigurationsArePending(t *testing.T) {
+func TestPendingConfigurationsAreLimitedToSix(t *testing.T) {
 	s := newLargeSolo(t)
 	sets := []Members{majorityOf(t, 0, 1, 2), majorityOf(t, 0, 1, 2, 3)}
 	for i := range maxPendingConfigs {
@@ -324,7 +324,7 @@ func TestLeaderDoesNotResendAcceptsToAJoiningNodeShortOfMemory(t *testing.T) {
 	s.propose(8) // slots 2 to 9; the new configuration begins with 9
 	s.persist()
 	full := s.accepted(3, 0, 0)
-	full.Chosen, full.Round = s.r.Prefix(), ackWindowFull
+	full.Chosen, full.Round = s.r.Prefix(), ackStatusBufferFull
 	s.step(full)
 	s.drain()
 	require.Empty(t, s.sent(Accept, 3))

@@ -48,7 +48,7 @@ func (x *Excerpt) Resume(r *Replica, epoch int64) {
 	x.Transcript = appendUint64s(x.Transcript, 0, uint64(epoch))
 	x.Open(&r.config)
 	m := stateCodec{buf: x.Transcript}
-	m.codeReplica(r)
+	m.visitReplica(r)
 	x.Transcript = m.buf
 	byteOrder.PutUint64(m.buf[at:], digestBytes(m.buf[at+8:]))
 	x.endEvent(at)
@@ -59,7 +59,7 @@ func (x *Excerpt) Step(now Time, m *Message) {
 	at, head := x.beginEvent(eventStepNoPayload), *m
 	head.Entries = nil
 	b := AppendMessage(byteOrder.AppendUint64(x.Transcript, uint64(now)), &head)
-	x.Transcript = appendEntryHeaders(b, m.Entries)
+	x.Transcript = appendEncodedEntryHeaders(b, m.Entries)
 	x.endEvent(at)
 }
 
@@ -68,7 +68,7 @@ func (x *Excerpt) Propose(e *Entry) {
 	if x.proposeEventEnd == 0 || x.proposeEventEnd != len(x.Transcript) {
 		x.proposeEventStart, x.lastProposedEntry = x.beginEvent(eventProposeNoPayload), Entry{}
 	}
-	x.Transcript = appendEntryHeader(x.Transcript, e, &x.lastProposedEntry)
+	x.Transcript = appendEncodedEntryHeader(x.Transcript, e, &x.lastProposedEntry)
 	x.proposeEventEnd = len(x.Transcript)
 	x.endEvent(x.proposeEventStart)
 }
@@ -80,23 +80,23 @@ func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
 	if made != nil {
 		digest = made.digest(0)
 	}
-	x.Transcript = appendEntryHeaders(s.appendEncoded(byteOrder.AppendUint64(x.Transcript, digest)),
-		entries)
+	x.Transcript = appendEncodedEntryHeaders(
+		s.appendEncoded(byteOrder.AppendUint64(x.Transcript, digest)), entries)
 	x.endEvent(at)
 }
 
 // Drain records a digest of the output of a Drain.
-func (x *Excerpt) Drain(o *Output) { x.appendUint64Event(eventOutputDigest, o.digest()) }
+func (x *Excerpt) Drain(o *Output) { x.appendScalarEvent(eventOutputDigest, o.digest()) }
 
-func appendEntryHeaders(dst []byte, entries []Entry) []byte {
+func appendEncodedEntryHeaders(dst []byte, entries []Entry) []byte {
 	var last Entry
 	for i := range entries {
-		dst = appendEntryHeader(dst, &entries[i], &last)
+		dst = appendEncodedEntryHeader(dst, &entries[i], &last)
 	}
 	return dst
 }
 
-func appendEntryHeader(dst []byte, e, last *Entry) []byte {
+func appendEncodedEntryHeader(dst []byte, e, last *Entry) []byte {
 	size := uint64(len(e.Data)) << 1
 	if last.Seq++; e.Kind == Value && e.Client == last.Client && e.Seq == last.Seq {
 		return binary.AppendUvarint(dst, size)
@@ -111,14 +111,14 @@ func appendEntryHeader(dst []byte, e, last *Entry) []byte {
 	return dst
 }
 
-// decodeEntryHeader decodes an entry that appendEntryHeader encoded without its payload. It gives a
-// command a payload of the original length, filled with zeros.
+// decodeEntryHeader decodes an entry that appendEncodedEntryHeader encoded without its payload. It
+// gives a command a payload of the original length, filled with zeros.
 func (m *stateCodec) decodeEntryHeader(e *Entry) {
-	p, head := m.decodingPlayer, m.codeUvarint(0)
+	p, head := m.decodingPlayer, m.visitUvarint(0)
 	*e = Entry{Kind: Value, Client: m.lastEntry.Client, Seq: m.lastEntry.Seq + 1}
 	if head&1 != 0 {
-		codeVarints(m, &e.Kind)
-		codeVarints(m, &e.Client, &e.Seq)
+		visitVarints(m, &e.Kind)
+		visitVarints(m, &e.Client, &e.Seq)
 	}
 	m.lastEntry = *e
 	switch size := head >> 1; {
@@ -156,14 +156,14 @@ func (p *Player) resumeFromStateDump(b []byte) error {
 		return errCorruptStateDump
 	}
 	kind := b[fixed-eventHeaderBytes]
-	if err := p.playOpen(kind, b[fixed:end]); err != nil {
+	if err := p.playOpenReplicaEvent(kind, b[fixed:end]); err != nil {
 		return err
 	}
 	p.outputComparison.Images++
 	p.outputComparison.Epoch = int64(byteOrder.Uint64(b[8:]))
 	p.zeroPayload = reuseSlice(p.zeroPayload, p.replica.log.limits.maxPayload()+1)
 	m := stateCodec{buf: b[end:], decodingPlayer: p, beforeVersion6: kind != eventOpenV6}
-	if m.codeReplica(p.replica); m.invalid || len(m.buf) > 0 {
+	if m.visitReplica(p.replica); m.invalid || len(m.buf) > 0 {
 		return errCorruptStateDump
 	}
 	p.now = p.replica.now
@@ -183,7 +183,7 @@ func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
 	return p.entryBuffer[:n], nil
 }
 
-func (p *Player) playProposeNoPayload(b []byte) error {
+func (p *Player) playProposeFromHeaders(b []byte) error {
 	for m := (stateCodec{buf: b, decodingPlayer: p}); len(m.buf) > 0; {
 		if m.decodeEntryHeader(&p.entryBuffer[0]); m.invalid {
 			return errMalformedEvent
@@ -193,7 +193,7 @@ func (p *Player) playProposeNoPayload(b []byte) error {
 	return nil
 }
 
-func (p *Player) playCatchupNoPayload(b []byte) error {
+func (p *Player) playCatchupFromHeaders(b []byte) error {
 	if len(b) < 8+catchupRequestBytes {
 		return errMalformedEvent
 	}

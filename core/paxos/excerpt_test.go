@@ -11,7 +11,7 @@ import (
 
 func encodeReplica(r *Replica) []byte {
 	var m stateCodec
-	m.codeReplica(r)
+	m.visitReplica(r)
 	return m.buf
 }
 

@@ -69,11 +69,11 @@ func (g *Genesis) ID() ClusterID {
 	return ClusterID(fnv128(g.AppendTo(buf[:0])))
 }
 
-func (g *Genesis) check() error {
+func (g *Genesis) validate() error {
 	if len(g.Name) > maxClusterNameBytes {
 		return errClusterNameTooLong
 	}
-	if err := g.Limits.check(); err != nil {
+	if err := g.Limits.validate(); err != nil {
 		return err
 	}
 	m, err := g.Members()
@@ -128,7 +128,7 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 		limits[i] = int(v)
 	}
 	g.Limits = Limits{limits[0], limits[1], limits[2], limits[3], limits[4]}
-	return n, g.check()
+	return n, g.validate()
 }
 
 // fnv128 returns the 128-bit FNV-1a hash of b. The FNV prime is 2^88 + 0x13b.

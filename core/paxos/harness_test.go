@@ -207,7 +207,7 @@ func (w *network) replay(nd *simNode, rec *Record) {
 // drain calls Drain on a node and carries out the output, as a real server would.
 func (w *network) drain(nd *simNode) {
 	for {
-		w.must(nd.r.slowPathPending || !nd.r.hasSlowPathWork(),
+		w.must(nd.r.slowPathPending || !nd.r.hasWorkBesidesPhase2(),
 			"node %d has work, but slowPathPending is not set", nd.id)
 		w.reportLinks(nd)
 		nd.out = nd.r.Drain()

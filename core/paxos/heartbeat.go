@@ -23,9 +23,9 @@ const (
 	statusDiskBusy
 )
 
-const heardNodesBitOffset = 16
+const statusHeardNodesShift = 16
 
-func (p peerStatus) heardNodes() NodeSet { return NodeSet(p >> heardNodesBitOffset) }
+func (p peerStatus) nodesHeardBySender() NodeSet { return NodeSet(p >> statusHeardNodesShift) }
 
 // A peerState holds the information gathered from another node's messages.
 type peerState struct {
@@ -34,7 +34,7 @@ type peerState struct {
 	everHeard    bool       // it has been heard since Start
 	status       peerStatus // the status in its last heartbeat
 	chosenPrefix Slot       // the highest chosen prefix that it has sent
-	ballotJump   ballotJump
+	ballotJump   suspiciousRound
 
 	heartbeatChosenPrefix Slot // the highest chosen prefix in its heartbeats; see configTransition
 }
@@ -70,21 +70,21 @@ func (r *Replica) peersHeardWithin(within Time) (set NodeSet) {
 	return set
 }
 
-// reachesQuorums reports whether this node has two-way contact with both a prepare quorum and an
-// accept quorum, in the configuration of every undecided slot. With fewer peers, it might win an
+// canReachBothQuorums reports whether this node has two-way contact with both a prepare quorum and
+// an accept quorum, in the configuration of every undecided slot. With fewer peers, it might win an
 // election but be unable to get anything chosen.
 //
 // It must use the same time limit as anyPeerHasStatus. When a node is partitioned, its peers' last
 // heartbeats, which report a leader, expire after that time. If the peers counted as reachable for
 // any longer, the node could start a needless election in between (B-23).
-func (r *Replica) reachesQuorums() bool {
-	return r.formsQuorums(r.peersHeardWithin(r.heartbeatTTL()))
+func (r *Replica) canReachBothQuorums() bool {
+	return r.formsBothQuorumsWith(r.peersHeardWithin(r.heartbeatTTL()))
 }
 
-// formsQuorums reports whether this node and the nodes in hears form a prepare quorum and an accept
-// quorum in the configuration of every undecided slot. A peer counts only if it also hears this
-// node.
-func (r *Replica) formsQuorums(hears NodeSet) bool {
+// formsBothQuorumsWith reports whether this node and the nodes in hears form a prepare quorum and
+// an accept quorum in the configuration of every undecided slot. A peer counts only if it also
+// hears this node.
+func (r *Replica) formsBothQuorumsWith(hears NodeSet) bool {
 	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	for i := range list {
 		m := &list[i].Members
@@ -92,7 +92,7 @@ func (r *Replica) formsQuorums(hears NodeSet) bool {
 		for v := m.voters.Next(0); v != NoNode; v = m.voters.Next(v + 1) {
 			p := &r.elector.peers[v]
 			mutual := hears.Has(v) && m.Names(v, p.incarnation) &&
-				p.status.heardNodes().Has(r.config.Node)
+				p.status.nodesHeardBySender().Has(r.config.Node)
 			if mutual || v == r.config.Node && m.Names(v, r.incarnation) {
 				n++
 			}
@@ -107,14 +107,14 @@ func (r *Replica) formsQuorums(hears NodeSet) bool {
 // heartbeatStatus returns the status to send in this node's heartbeats.
 func (r *Replica) heartbeatStatus() peerStatus {
 	e := &r.elector
-	p := peerStatus(r.peersHeardWithin(r.config.Election)) << heardNodesBitOffset
+	p := peerStatus(r.peersHeardWithin(r.config.Election)) << statusHeardNodesShift
 	if r.journal.durableLSN < r.journal.submittedLSN {
 		p |= statusDiskBusy
 	}
 	if r.role == Leader || e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL() {
 		return p | statusHasLeader | statusLeaderExpected
 	}
-	if r.anyPeerHasStatus(statusHasLeader) || r.campaignIsAdvancing() || r.promiseInFlight() {
+	if r.anyPeerHasStatus(statusHasLeader) || r.madeRecentPhase1Progress() || r.promiseInFlight() {
 		p |= statusLeaderExpected
 	}
 	return p
@@ -168,7 +168,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		r.nack(m)
 		return
 	}
-	if r.elector.heardLeader(m.Ballot, r.now) {
+	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
 	if r.acceptor.votedBallot == m.Ballot && r.acceptor.votedSpan.Hi > m.Chosen+1 {
@@ -210,7 +210,7 @@ func (r *Replica) sendHeartbeats() {
 	all := (r.peers | r.config.Contacts | r.recentlyHeardNodes()).Without(r.config.Node)
 	for n := all.Next(0); n != NoNode; n = all.Next(n + 1) {
 		m.To = n
-		*r.out.nextMessage() = m
+		*r.out.bufferForNextMessage() = m
 		r.send()
 	}
 	if e.transferTo != NoNode {
@@ -220,7 +220,7 @@ func (r *Replica) sendHeartbeats() {
 		// ballot as chosen there (B-56).
 		m.Ballot, m.Chosen = r.proposer.ballot, min(m.Chosen, r.proposer.chosenPrefix)
 		m.To, m.Round = e.transferTo, m.Round|uint64(statusCampaignNow)
-		*r.out.nextMessage() = m
+		*r.out.bufferForNextMessage() = m
 		r.send()
 		e.transferTo = NoNode
 	}

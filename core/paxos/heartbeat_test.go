@@ -85,7 +85,7 @@ func (w *network) otherNodes(not ...*simNode) (ids []NodeID) {
 // B-51, quorum loss: all links are cut except those of one follower, the hub. The leader reaches
 // only the hub and cannot get anything chosen. The hub must take over, even though it still hears
 // the leader.
-func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
+func TestOnlyNodeConnectedToAQuorumBecomesLeader(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
 		old := w.awaitLeader()
@@ -101,7 +101,7 @@ func TestSoleNodeThatReachesAQuorumTakesOver(t *testing.T) {
 	}
 }
 
-func TestNodeReportsALeaderOnlyWhileItOrAPeerHearsOne(t *testing.T) {
+func TestNodeHasALeaderOnlyWhileItOrAPeerHearsFromOne(t *testing.T) {
 	w := newNetwork(t, 3, smallLimits(), 1)
 	lead := w.awaitLeader()
 	ends := w.otherNodes(lead)
@@ -120,7 +120,7 @@ func TestNodeReportsALeaderOnlyWhileItOrAPeerHearsOne(t *testing.T) {
 
 // B-51, constrained election: only one node is connected to a quorum, and its log is outdated. It
 // can still be elected, and catches up during phase 1.
-func TestSoleNodeThatReachesAQuorumWinsDespiteAnOldLog(t *testing.T) {
+func TestOnlyNodeConnectedToAQuorumIsElectedDespiteAStaleLog(t *testing.T) {
 	for seed := range int64(20) {
 		w := newNetwork(t, 5, smallLimits(), seed)
 		old := w.awaitLeader()

@@ -19,13 +19,13 @@ type walBuffer struct {
 	memberships           *membershipHistory
 }
 
-// maxPendingRecords returns the maximum number of records that can wait for a Drain.
-func maxPendingRecords(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 }
+// maxBufferedWALRecords returns the maximum number of records that can wait for a Drain.
+func maxBufferedWALRecords(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 }
 
 // init resets j to the journal of an empty log.
 func (j *walBuffer) init(c *Config, all *membershipHistory) {
 	*j = walBuffer{
-		pending:               reuseSlice(j.pending, maxPendingRecords(&c.Genesis.Limits))[:0],
+		pending:               reuseSlice(j.pending, maxBufferedWALRecords(&c.Genesis.Limits))[:0],
 		identityRecordBuffers: j.identityRecordBuffers,
 		limits:                c.Genesis.Limits,
 		memberships:           all,
@@ -44,15 +44,15 @@ func (j *walBuffer) init(c *Config, all *membershipHistory) {
 // node ID.
 const incarnationFieldOffset = 1
 
-// identityRecordEntries returns the single entry of a Format record, which holds this disk's
+// diskIdentityAsEntries returns the single entry of a Format record, which holds this disk's
 // identity.
-func (j *walBuffer) identityRecordEntries() []Entry {
+func (j *walBuffer) diskIdentityAsEntries() []Entry {
 	return j.identityRecordBuffers[j.activeIdentityBuffer]
 }
 
 // setIncarnation sets the incarnation that future Format records contain.
 func (j *walBuffer) setIncarnation(life Life) {
-	from := j.identityRecordEntries()[0].Data
+	from := j.diskIdentityAsEntries()[0].Data
 	to := j.identityRecordBuffers[1-j.activeIdentityBuffer][0].Data
 	copy(to, from)
 	byteOrder.PutUint16(to[incarnationFieldOffset:], uint16(life))
@@ -103,7 +103,7 @@ func (j *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
 		// Never extend a record that covers no slots. Such a record only states the chosen prefix
 		// or that a snapshot was installed (see Record.Mark), and adding entries would erase that
 		// meaning.
-		if p.Kind == k && (k == Chosen || !j.memberships.changesAtSlot(s)) && p.Ballot == b &&
+		if p.Kind == k && (k == Chosen || !j.memberships.configStartsAt(s)) && p.Ballot == b &&
 			p.Span.Hi == s && p.Span.Lo < s &&
 			p.Span.Len() < uint64(j.limits.BatchEntries) &&
 			j.lastRecordBytes+bytes <= j.limits.BatchBytes {
@@ -132,10 +132,10 @@ func (j *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN
 	p.Ballot, p.Span, j.lastRecordBytes = b, Span{s, s + 1}, bytes
 }
 
-// entriesThatFit returns the leading entries that still fit in the last waiting record, and their
-// total size. The entries are for the slots starting at s, which must directly follow that record
-// and belong to the same configuration.
-func (j *walBuffer) entriesThatFit(s Slot, entries []Entry) (taken []Entry, bytes int) {
+// entriesFittingLastRecord returns the leading entries that still fit in the last waiting record,
+// and their total size. The entries are for the slots starting at s, which must directly follow
+// that record and belong to the same configuration.
+func (j *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []Entry, bytes int) {
 	p := &j.pending[len(j.pending)-1]
 	slotsLeft := min(j.limits.BatchEntries-int(p.Span.Len()),
 		int(j.loggedChosenPrefix+Slot(j.limits.Window)+1-s))
@@ -211,7 +211,7 @@ func (r *Replica) Replay(rec *Record) error {
 func (r *Replica) replayRecord(rec *Record) error {
 	switch rec.Kind {
 	case Format:
-		return r.replayIdentity(rec)
+		return r.replayDiskIdentityRecord(rec)
 	case Promised:
 		return r.acceptor.Restore(rec)
 	case Chosen:
@@ -228,20 +228,20 @@ func (r *Replica) replayRecord(rec *Record) error {
 	case Accepted:
 		return r.replayEntries(rec)
 	case Unreadable:
-		return r.replayUnreadableVotes(rec)
+		return r.replayLostVotesRecord(rec)
 	}
 	return errWrongRecordKind
 }
 
-// replayIdentity checks that the log belongs to this replica. It restores the disk's incarnation
-// and, if the record is a segment header, the promise.
-func (r *Replica) replayIdentity(rec *Record) error {
+// replayDiskIdentityRecord checks that the log belongs to this replica. It restores the disk's
+// incarnation and, if the record is a segment header, the promise.
+func (r *Replica) replayDiskIdentityRecord(rec *Record) error {
 	j := &r.journal
 	if len(rec.Entries) != 1 {
 		return errLogIdentityMismatch
 	}
 	const after = incarnationFieldOffset + 2
-	own, data := j.identityRecordEntries()[0].Data, rec.Entries[0].Data
+	own, data := j.diskIdentityAsEntries()[0].Data, rec.Entries[0].Data
 	if len(data) != len(own) ||
 		string(data[:incarnationFieldOffset]) != string(own[:incarnationFieldOffset]) ||
 		string(data[after:]) != string(own[after:]) {
@@ -262,7 +262,7 @@ func (r *Replica) replayIdentity(rec *Record) error {
 // has already executed, but still restores the promise that their votes imply.
 func (r *Replica) replayEntries(rec *Record) error {
 	m := Message{Span: rec.Span, Entries: rec.Entries}
-	if !r.log.limits.validEntriesForSpan(&m) {
+	if !r.log.limits.hasValidEntryPerSlot(&m) {
 		return errRecordSpanMismatch
 	}
 	if rec.Kind == Accepted {
@@ -291,7 +291,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 // lacks any entry up to that slot.
 func (r *Replica) replayChosenPrefix(to Slot) error {
 	for s := r.log.chosenPrefix + 1; s <= to; s++ {
-		if r.log.header(s) == nil {
+		if r.log.headerForSlot(s) == nil {
 			return ErrSnapshotNeeded
 		}
 	}

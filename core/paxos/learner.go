@@ -36,7 +36,7 @@ func NewLearner(members Members, limits Limits) (*Learner, error) {
 // Renew resets l to the state that NewLearner returns, reusing its memory. If Renew returns an
 // error, l is unchanged.
 func (l *Learner) Renew(members Members, limits Limits) error {
-	if err := limits.check(); err != nil {
+	if err := limits.validate(); err != nil {
 		return err
 	}
 	if members.voters == 0 {
@@ -60,7 +60,7 @@ func (l *Learner) Prefix() Slot { return l.log.chosenPrefix }
 // The entry's Data is valid until the next call to Learn. The learner forgets slots that are far
 // below the prefix.
 func (l *Learner) Chosen(s Slot, e *Entry) bool {
-	c := l.log.header(s)
+	c := l.log.headerForSlot(s)
 	if c == nil || s > l.log.chosenPrefix && l.chosenSlots[s&l.log.slotMask] != s {
 		return false
 	}
@@ -74,7 +74,7 @@ func (l *Learner) Chosen(s Slot, e *Entry) bool {
 func (l *Learner) Learn(m *Message) (prefix Slot) {
 	carries := len(m.Entries) > 0
 	switch {
-	case carries && !l.log.limits.validEntriesForSpan(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
+	case carries && !l.log.limits.hasValidEntryPerSlot(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
 		return l.log.chosenPrefix
 	case m.Kind == Accepted && m.Ballot != 0 && l.members.Names(m.From, m.Life):
 		l.onAccepted(m, carries)
@@ -101,7 +101,7 @@ func (l *Learner) onAccepted(m *Message, carries bool) {
 		}
 		// A quorum has voted at this ballot. Any entry accepted at this ballot or a higher one is
 		// the chosen value, but an entry from a lower ballot may not be.
-		if c := l.log.header(s); c != nil && c.ballot >= m.Ballot {
+		if c := l.log.headerForSlot(s); c != nil && c.ballot >= m.Ballot {
 			l.chosenSlots[s&l.log.slotMask] = s
 		}
 	}
@@ -113,7 +113,7 @@ func (l *Learner) storeEntry(s Slot, b Ballot, e *Entry) {
 	if !l.log.inWindow(s) {
 		return
 	}
-	if c := l.log.header(s); c == nil || c.ballot < b {
+	if c := l.log.headerForSlot(s); c == nil || c.ballot < b {
 		if !l.log.put(s, b, 0, e) {
 			return
 		}
@@ -155,7 +155,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 func (l *Learner) markChosen(m *Message) {
 	end := min(m.Span.Hi, l.log.windowEnd())
 	for s := max(m.Span.Lo, l.log.lastReleasedSlot+1); s < end; s++ {
-		if c := l.log.header(s); c != nil && c.ballot == m.Ballot {
+		if c := l.log.headerForSlot(s); c != nil && c.ballot == m.Ballot {
 			l.chosenSlots[s&l.log.slotMask] = s
 		}
 	}

@@ -53,7 +53,7 @@ func (l *Limits) RecordBytes() int {
 	return RecordHeaderBytes + max(n, EntryHeaderBytes+metadata)
 }
 
-func (l *Limits) check() error {
+func (l *Limits) validate() error {
 	switch {
 	case l.Window < 1 || l.Window > maxWindowSlots || l.Window&(l.Window-1) != 0:
 		return errInvalidWindowSize
@@ -86,9 +86,9 @@ func (l *Limits) validEntry(e *Entry) bool {
 	return e.Kind.isEntry() && len(e.Data) <= l.EntryBytes
 }
 
-// validEntriesForSpan reports whether m has exactly one entry for each slot in m.Span, and the
+// hasValidEntryPerSlot reports whether m has exactly one entry for each slot in m.Span, and the
 // entries are within the limits.
-func (l *Limits) validEntriesForSpan(m *Message) bool {
+func (l *Limits) hasValidEntryPerSlot(m *Message) bool {
 	return m.Span.Lo != 0 && m.Span.Hi >= m.Span.Lo && m.Span.Len() == uint64(len(m.Entries)) &&
 		l.validBatch(m.Entries)
 }

@@ -58,11 +58,11 @@ func (l *peerLink) transferTime(bytes int) Time {
 	return Time(uint64(bytes) * 1000 / l.bytesPerSecond * 1_000_000)
 }
 
-// mayStillBeQueued reports whether a message may still be in the link's send queue. bytes is the
+// messageMayBeQueued reports whether a message may still be in the link's send queue. bytes is the
 // queue length just after the message was added, and ago is the time since then. A non-empty queue
 // alone proves nothing, because forwarded commands can keep it busy indefinitely. The estimate
 // assumes that heartbeats may use up to half of the bandwidth.
-func (l *peerLink) mayStillBeQueued(bytes int, ago Time) bool {
+func (l *peerLink) messageMayBeQueued(bytes int, ago Time) bool {
 	return bytes > 0 && l.queuedBytes > 0 &&
 		(l.bytesPerSecond == 0 || ago < 2*l.transferTime(bytes))
 }
@@ -112,9 +112,9 @@ func (r *Replica) exceedsInflightLimit(bytes int) bool {
 // The pause is capped at one election timeout, so that a real loss is repaired promptly.
 type retryTimer struct{ notBefore, backoff Time }
 
-// retryDue reports whether it is time to retransmit to node n. If so, it also schedules the next
-// attempt.
-func (r *Replica) retryDue(t *retryTimer, n NodeID, minPause Time) bool {
+// startResendIfDue reports whether it is time to retransmit to node n. If so, it also schedules the
+// next attempt.
+func (r *Replica) startResendIfDue(t *retryTimer, n NodeID, minPause Time) bool {
 	if r.now < t.notBefore {
 		return false
 	}

@@ -201,7 +201,7 @@ func TestLeaderLimitsProposalsToLinkBandwidth(t *testing.T) {
 
 // A promise that arrives after phase 1 is complete may report a different entry. The leader must
 // still send the entry that it has already proposed.
-func TestLeaderStillSendsItsProposalAfterALatePromise(t *testing.T) {
+func TestLatePromiseDoesNotChangeTheLeadersProposal(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.campaign()
 	s.promise(1, Message{Span: Span{1, Forever}, VBallot: NewBallot(0, 1, 1),
@@ -430,7 +430,7 @@ func TestAcceptThatIsStillQueuedIsNotRetransmitted(t *testing.T) {
 
 // A leader's timeouts grow with the time that its last slots took. That time must not include the
 // node's whole life as a follower, just because it fetched an entry during its election.
-func TestStalledLeaderStepsDownAfterCatchingUpAsCandidate(t *testing.T) {
+func TestCatchingUpAsCandidateDoesNotInflateTheLeadersStallTimeout(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.now = 3_600_000 * millisecond
 	s.campaign()

@@ -8,7 +8,8 @@ package paxos
 // The arena has two halves. Payloads are appended to the active half. When that is full, the ring
 // flips: it copies the payloads that are still needed to the other half, which becomes active.
 // Slices that point into the old half stay intact until the next swap. A locked ring swaps at most
-// once between two calls to unlockPayloads, so all entries that it returns in between stay valid.
+// once between two calls to allowPayloadReuse, so all entries that it returns in between stay
+// valid.
 //
 // Each half consists of chunks. The first chunk is allocated up front, and the others on demand.
 type logRing struct {
@@ -31,7 +32,7 @@ type logRing struct {
 
 	limits         Limits
 	replaying      bool // before Start; relaxes the size limit so that logged entries always fit
-	payloadsLocked bool // returned entries must stay intact until unlockPayloads
+	payloadsLocked bool // returned entries must stay intact until allowPayloadReuse
 	buffersSwapped bool // the payload buffers have been swapped since the last unlock
 }
 
@@ -79,8 +80,8 @@ func payloadBufferBytes(l *Limits) int { return 2*(l.WindowBytes-l.EntryBytes) +
 
 func logRingBytes(l *Limits) int { return l.Window*(24+48) + 2*payloadBufferBytes(l) }
 
-// header returns the metadata of slot s, or nil if the ring buffer does not hold that slot.
-func (g *logRing) header(s Slot) *slotHeader {
+// headerForSlot returns the metadata of slot s, or nil if the ring buffer does not hold that slot.
+func (g *logRing) headerForSlot(s Slot) *slotHeader {
 	if c := &g.headers[s&g.slotMask]; c.slot == s && s != 0 {
 		return c
 	}
@@ -103,23 +104,23 @@ func (g *logRing) inWindow(s Slot) bool {
 // windowEnd returns the first slot that is too far ahead for the ring buffer to store.
 func (g *logRing) windowEnd() Slot { return g.lastReleasedSlot + g.slotMask + 2 }
 
-// payloadLimit returns the maximum total payload size of the slots above g.lastReleasedSlot. It
-// excludes the extra space that is reserved for the first of those slots.
-func (g *logRing) payloadLimit() int { return g.limits.WindowBytes - g.limits.EntryBytes }
+// maxTotalPayloadBytes returns the maximum total payload size of the slots above
+// g.lastReleasedSlot. It excludes the extra space that is reserved for the first of those slots.
+func (g *logRing) maxTotalPayloadBytes() int { return g.limits.WindowBytes - g.limits.EntryBytes }
 
 // nearlyFull reports whether the memory for payloads is so full that a maximum-size entry would fit
 // only in slot g.lastReleasedSlot+1, which has reserved space.
 func (g *logRing) nearlyFull() bool {
-	return g.unreleasedBytes+g.limits.maxPayload() > g.payloadLimit()
+	return g.unreleasedBytes+g.limits.maxPayload() > g.maxTotalPayloadBytes()
 }
 
-// fits reports whether an entry of the given size may be stored in slot s, whose header is c. Space
-// for one maximum-size entry is reserved for slot g.lastReleasedSlot+1, the oldest that must be
-// kept. All progress depends on that slot, so it must fit even if later slots arrived first and
-// used up the memory.
-func (g *logRing) fits(c *slotHeader, s Slot, size int) bool {
+// fitsInWindow reports whether an entry of the given size may be stored in slot s, whose header is
+// c. Space for one maximum-size entry is reserved for slot g.lastReleasedSlot+1, the oldest that
+// must be kept. All progress depends on that slot, so it must fit even if later slots arrived first
+// and used up the memory.
+func (g *logRing) fitsInWindow(c *slotHeader, s Slot, size int) bool {
 	live := g.unreleasedBytes + size
-	if live <= g.payloadLimit() {
+	if live <= g.maxTotalPayloadBytes() {
 		return true // the entry fits without using the reserved space
 	}
 	if c.slot == s && s > g.lastReleasedSlot {
@@ -129,15 +130,15 @@ func (g *logRing) fits(c *slotHeader, s Slot, size int) bool {
 		return live+g.limits.maxPayload() <= g.bufferCapacity
 	}
 	if s <= g.lastReleasedSlot+1 {
-		return live <= g.payloadLimit()+g.limits.maxPayload()
+		return live <= g.maxTotalPayloadBytes()+g.limits.maxPayload()
 	}
-	return live <= g.payloadLimit()
+	return live <= g.maxTotalPayloadBytes()
 }
 
 // makeSpace reports whether an entry of the given size fits in slot s, whose header is c. If
 // necessary, it frees space by moving the live payloads to the ring's other buffer.
 func (g *logRing) makeSpace(c *slotHeader, s Slot, size int) bool {
-	return g.fits(c, s, size) && (g.hasSpace(size) || g.swapBuffers())
+	return g.fitsInWindow(c, s, size) && (g.activeBufferHasSpace(size) || g.swapBuffers())
 }
 
 // put copies e into slot s. It returns false and changes nothing if the slot is too far ahead,
@@ -151,7 +152,7 @@ func (g *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 	if c.lsn > g.submittedLSN || c.slot > s || s >= g.windowEnd() {
 		return false
 	}
-	if (g.unreleasedBytes+size > g.payloadLimit() || !g.hasSpace(size)) &&
+	if (g.unreleasedBytes+size > g.maxTotalPayloadBytes() || !g.activeBufferHasSpace(size)) &&
 		!g.makeSpace(c, s, size) {
 		return false
 	}
@@ -175,13 +176,14 @@ func (g *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 // slots must be above lastReleasedSlot. It stops at a slot that already has an entry with ballot b
 // or higher, or where put fails, and returns how many entries it stored.
 func (g *logRing) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int) (n int) {
-	if s+Slot(len(entries)) <= g.windowEnd() && g.unreleasedBytes+bytes <= g.payloadLimit() &&
-		g.hasSpace(bytes) {
+	if s+Slot(len(entries)) <= g.windowEnd() &&
+		g.unreleasedBytes+bytes <= g.maxTotalPayloadBytes() &&
+		g.activeBufferHasSpace(bytes) {
 		n = g.putAllFast(s, b, lsn, entries)
 	}
 	for ; n < len(entries); n++ {
 		at := s + Slot(n)
-		if c := g.header(at); c != nil && c.ballot >= b || !g.put(at, b, lsn, &entries[n]) {
+		if c := g.headerForSlot(at); c != nil && c.ballot >= b || !g.put(at, b, lsn, &entries[n]) {
 			break
 		}
 	}
@@ -223,8 +225,11 @@ func (g *logRing) putAllFast(s Slot, b Ballot, lsn LSN, entries []Entry) (n int)
 	return n
 }
 
-// hasSpace reports whether the given number of bytes can be appended to the active payload buffer.
-func (g *logRing) hasSpace(bytes int) bool { return g.usedBytes+bytes <= g.bufferCapacity }
+// activeBufferHasSpace reports whether the given number of bytes can be appended to the active
+// payload buffer.
+func (g *logRing) activeBufferHasSpace(bytes int) bool {
+	return g.usedBytes+bytes <= g.bufferCapacity
+}
 
 // copyPayload copies data into the active payload buffer and points e.Data at the copy. The caller
 // has checked that there is space.
@@ -239,9 +244,9 @@ func (g *logRing) copyPayload(e *Entry, data []byte) {
 	copy(e.Data, data)
 }
 
-// viewEntries fills entries from the slots starting at lo, which must be present. The payloads are
-// not copied, and point into the ring buffer's own memory.
-func (g *logRing) viewEntries(lo Slot, entries []Entry) {
+// borrowEntries fills entries from the slots starting at lo, which must be present. The payloads
+// are not copied, and point into the ring buffer's own memory.
+func (g *logRing) borrowEntries(lo Slot, entries []Entry) {
 	if at := lo & g.slotMask; len(entries) == 1 {
 		entries[0] = g.entries[at]
 	} else {
@@ -277,16 +282,16 @@ func (g *logRing) releaseEntries(s Slot, entries []Entry) {
 
 // remove deletes slot s if it is present. s must not have been released (s > g.lastReleasedSlot).
 func (g *logRing) remove(s Slot) {
-	if c := g.header(s); c != nil {
+	if c := g.headerForSlot(s); c != nil {
 		g.unreleasedBytes -= g.payloadSize(s)
 		*c = slotHeader{}
 	}
 }
 
-// forgetUpTo deletes all slots up to s and marks them as chosen. The deleted votes may differ from
-// the chosen entries, so they must not stay cached. Votes above s are kept, because they may have
-// been acknowledged and counted toward a quorum (B-34).
-func (g *logRing) forgetUpTo(s Slot) {
+// discardAsChosenThrough deletes all slots up to s and marks them as chosen. The deleted votes may
+// differ from the chosen entries, so they must not stay cached. Votes above s are kept, because
+// they may have been acknowledged and counted toward a quorum (B-34).
+func (g *logRing) discardAsChosenThrough(s Slot) {
 	for i := range g.headers {
 		c := &g.headers[i]
 		if c.slot == 0 || c.slot > s {
@@ -302,9 +307,9 @@ func (g *logRing) forgetUpTo(s Slot) {
 	g.highestSlot = max(g.highestSlot, s)
 }
 
-// unlockPayloads allows the ring to overwrite the payloads of the entries that it has returned so
-// far.
-func (g *logRing) unlockPayloads() { g.buffersSwapped = false }
+// allowPayloadReuse allows the ring to overwrite the payloads of the entries that it has returned
+// so far.
+func (g *logRing) allowPayloadReuse() { g.buffersSwapped = false }
 
 // reset empties the ring buffer, so that it holds the slots after s from now on.
 func (g *logRing) reset(s Slot) {
@@ -324,17 +329,17 @@ func (g *logRing) swapBuffers() bool {
 	g.activeBuffer, g.spareBuffer = g.spareBuffer, g.activeBuffer
 	g.resetActiveBuffer()
 	for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
-		if c := g.header(s); c != nil {
+		if c := g.headerForSlot(s); c != nil {
 			g.movePayload(s)
 		}
 	}
-	g.moveCachedPayloads()
+	g.copyCacheToActiveBuffer()
 	return true
 }
 
-// moveCachedPayloads copies the payloads of the newest cached slots to the active payload buffer,
-// up to a quarter of WindowBytes. It deletes the older cached slots.
-func (g *logRing) moveCachedPayloads() {
+// copyCacheToActiveBuffer copies the payloads of the newest cached slots to the active payload
+// buffer, up to a quarter of WindowBytes. It deletes the older cached slots.
+func (g *logRing) copyCacheToActiveBuffer() {
 	limit := g.usedBytes + g.limits.WindowBytes/4
 	full := false
 	for i, s := Slot(0), g.lastReleasedSlot; i <= g.slotMask && s > 0; i, s = i+1, s-1 {

@@ -42,7 +42,7 @@ func TestLogRingBufferKeepsEveryUnreleasedSlot(t *testing.T) {
 			live := 0
 			for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
 				want, have := model[s]
-				c := g.header(s)
+				c := g.headerForSlot(s)
 				if have != (c != nil) {
 					t.Fatalf("seed %d: slot %d is there: %v", seed, s, c != nil)
 				}
@@ -88,7 +88,8 @@ func TestLogBatchInsertEqualsInsertingOneByOne(t *testing.T) {
 		n := 0
 		for n < len(run) {
 			at := s + Slot(n)
-			if c := apart.header(at); c != nil && c.ballot >= b || !apart.put(at, b, 7, &run[n]) {
+			if c := apart.headerForSlot(at); c != nil && c.ballot >= b ||
+				!apart.put(at, b, 7, &run[n]) {
 				break
 			}
 			n++
@@ -134,10 +135,10 @@ func TestChunkedPayloadBufferBehavesLikeAContiguousOne(t *testing.T) {
 				chunks.shrinkBuffers()
 				require.Len(t, chunks.activeBuffer.chunks, 1)
 			case 1:
-				whole.unlockPayloads()
-				chunks.unlockPayloads()
+				whole.allowPayloadReuse()
+				chunks.allowPayloadReuse()
 			case 2, 3, 4:
-				if whole.header(whole.lastReleasedSlot+1) != nil {
+				if whole.headerForSlot(whole.lastReleasedSlot+1) != nil {
 					whole.releaseThrough(whole.lastReleasedSlot + 1)
 					chunks.releaseThrough(chunks.lastReleasedSlot + 1)
 				}
@@ -171,7 +172,7 @@ func TestLogEntriesStayValidWhileTheirPayloadsAreLocked(t *testing.T) {
 		require.Less(t, int(b), g.bufferCapacity, "the ring never refuses an entry")
 	}
 	require.Greater(t, int(b)*10, g.bufferCapacity, "the ring has not used its second half")
-	g.unlockPayloads()
+	g.allowPayloadReuse()
 	require.True(t, fill(b))
 }
 
@@ -200,5 +201,5 @@ func TestLogRingBufferNeverEvictsASlotForAnOlderOne(t *testing.T) {
 	g.releaseThrough(1)
 	require.True(t, g.put(5, 1, 0, &Entry{Kind: Noop}))
 	require.False(t, g.put(1, 2, 0, &Entry{Kind: Noop}))
-	require.NotNil(t, g.header(5))
+	require.NotNil(t, g.headerForSlot(5))
 }

@@ -32,9 +32,9 @@ func (l *unreadableVotes) forSlot(s Slot) *unreadableVote {
 	return c
 }
 
-// replayUnreadableVotes notes the lost votes that rec describes. It allocates memory, which a
+// replayLostVotesRecord notes the lost votes that rec describes. It allocates memory, which a
 // replica with an intact disk never needs.
-func (r *Replica) replayUnreadableVotes(rec *Record) error {
+func (r *Replica) replayLostVotesRecord(rec *Record) error {
 	a, window := &r.acceptor, r.log.limits.Window
 	if rec.Ballot == 0 || rec.Ballot == Certain {
 		return errRecordBallotOrder
@@ -58,7 +58,7 @@ func (r *Replica) replayUnreadableVotes(rec *Record) error {
 // unreadableVoteBallot returns the highest ballot that the lost vote in slot s may have had, or 0
 // if no vote is lost there.
 func (a *Acceptor) unreadableVoteBallot(s Slot) Ballot {
-	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.header(s) != nil {
+	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.headerForSlot(s) != nil {
 		return 0
 	}
 	if c := &a.unreadableVotes.slots[s%Slot(len(a.unreadableVotes.slots))]; c.slot == s {
@@ -79,11 +79,11 @@ func (a *Acceptor) clearPerSlotPromises() {
 	}
 }
 
-// ballotRoundsToSkip returns how many rounds this node skips when it campaigns. A node with lost
-// votes may be the only one that can win, because its promise counts for no intact candidate. After
-// a failed election, several nodes campaign at once, and the lowest ID would lose every time. The
-// number is random, so that it also breaks ties between damaged nodes.
-func (r *Replica) ballotRoundsToSkip() uint64 {
+// tieBreakRoundsForLostVotes returns how many rounds this node skips when it campaigns. A node with
+// lost votes may be the only one that can win, because its promise counts for no intact candidate.
+// After a failed election, several nodes campaign at once, and the lowest ID would lose every time.
+// The number is random, so that it also breaks ties between damaged nodes.
+func (r *Replica) tieBreakRoundsForLostVotes() uint64 {
 	if l := r.acceptor.unreadableVotes; l == nil || l.highestSlot <= r.log.chosenPrefix {
 		return 0
 	}
@@ -126,10 +126,10 @@ func (r *Replica) ownPromiseCoversSlot(s Slot) bool {
 	return r.proposer.Adopted(s, &e) >= r.acceptor.unreadableVoteBallot(s)
 }
 
-// onLostEntriesFetch handles a Fetch from a node that has lost the entries of chosen slots, but
+// onFetchOfLostEntries handles a Fetch from a node that has lost the entries of chosen slots, but
 // still knows the ballot at which it accepted them. This node may hold the only other copies, and
 // it cannot learn from a leader that they are chosen while an election needs the sender's vote.
-func (r *Replica) onLostEntriesFetch(m *Message) {
+func (r *Replica) onFetchOfLostEntries(m *Message) {
 	if !m.Span.Has(r.log.chosenPrefix + 1) {
 		r.scheduleFetch(m.From, m.Span.Lo-1, 0)
 		return

@@ -53,7 +53,7 @@ func TestPromiseOmitsASlotWhoseVoteWasLostToDiskDamage(t *testing.T) {
 	require.Equal(t, []Span{{1, 2}, {3, Forever}}, s.promisedSpans(NewBallot(3, 1, 1)))
 }
 
-func TestPromiseOmitsNoSlotOnceAnUnreadableVoteIsReplaced(t *testing.T) {
+func TestPromiseCoversEverySlotOnceAnUnreadableVoteIsReplaced(t *testing.T) {
 	voted := damagedSolo(t, 3)
 	voted.step(voted.accept(1, lostBallot, 2, 0, "b"))
 	require.Len(t, voted.persist().Send, 1, "the replica still accepts entries")
@@ -150,7 +150,7 @@ func TestWitnessVoteDoesNotReplaceAHigherUnreadableVote(t *testing.T) {
 	}
 }
 
-func TestFetchOfLostEntriesProvesOnlyVotesAtItsBallotChosen(t *testing.T) {
+func TestFetchOfLostEntriesMarksOnlyVotesOfItsBallotAsChosen(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.step(s.accept(2, lowBallot, 3, 0, "outdated"))
 	s.persist()

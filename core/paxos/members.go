@@ -121,22 +121,24 @@ func (m *Members) Accept() int { return int(m.acceptQuorum) }
 func (m *Members) quorumMatchIndex(values *[MaxNodes]Slot, lives *[MaxNodes]Life,
 	floor, top Slot) Slot {
 	switch {
-	case m.quorumReachesSlot(values, lives, top):
+	case m.quorumMatchIndexAtLeast(values, lives, top):
 		return top
-	case top <= floor+1 || !m.quorumReachesSlot(values, lives, floor+1):
+	case top <= floor+1 || !m.quorumMatchIndexAtLeast(values, lives, floor+1):
 		return floor
 	}
 	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()
-		if at := values[v]; at > floor && at < top && m.quorumReachesSlot(values, lives, at) {
+		if at := values[v]; at > floor && at < top && m.quorumMatchIndexAtLeast(values, lives, at) {
 			floor = at
 		}
 	}
 	return floor
 }
 
-// quorumReachesSlot reports whether the voters v with values[v] >= to form an accept quorum.
-func (m *Members) quorumReachesSlot(values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot) bool {
+// quorumMatchIndexAtLeast reports whether the voters v with values[v] >= to form an accept quorum.
+func (m *Members) quorumMatchIndexAtLeast(
+	values *[MaxNodes]Slot, lives *[MaxNodes]Life, to Slot,
+) bool {
 	n := 0
 	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()

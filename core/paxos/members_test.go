@@ -206,7 +206,7 @@ func TestRemovedNodeLearnsOfItsRemovalWithoutDisruption(t *testing.T) {
 
 // A replica ignores the requests of a non-member. It only replies with its chosen prefix, once per
 // Drain, so that the sender can catch up.
-func TestNonMemberGetsOnlyTheChosenPrefix(t *testing.T) {
+func TestReplicaTellsANonMemberOnlyHowFarTheLogIsChosen(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.stepChosen(1, value(9, 1, "a"))
 	s.persist()

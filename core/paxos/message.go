@@ -58,7 +58,7 @@ func (k Kind) isReply() bool {
 
 func (k Kind) isMessage() bool { return k >= Beat && k <= Voted }
 func (k Kind) isEntry() bool   { return k >= Noop && k <= Configure }
-func (k Kind) isRecord() bool {
+func (k Kind) isWALRecord() bool {
 	return k == Accepted || k == Chosen || (k >= Format && k <= Unreadable)
 }
 

@@ -51,7 +51,7 @@ func TestReplicaAndModelCheckerShareAcceptorRules(t *testing.T) {
 	for callee, by := range map[string][]string{
 		"checkPrepare":        {"Prepare", "onPrepare"},
 		"checkAccept":         {"Accept", "onAccept"},
-		"checkValueConflicts": {"Accept", "hasValueConflict"},
+		"checkValueConflicts": {"Accept", "conflictsWithStoredEntries"},
 		"accept":              {"Accept", "onAccept"},
 	} {
 		for _, caller := range by {

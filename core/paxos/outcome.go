@@ -99,8 +99,8 @@ func (f *pendingCommands) has(e *Entry) bool {
 	return false
 }
 
-// slotIsFree reports whether there is space to track a command in slot s.
-func (f *pendingCommands) slotIsFree(s Slot) bool { return f.bySlot[s&f.slotMask].slot == 0 }
+// canTrackSlot reports whether there is space to track a command in slot s.
+func (f *pendingCommands) canTrackSlot(s Slot) bool { return f.bySlot[s&f.slotMask].slot == 0 }
 
 // track starts tracking e, which was assigned the free slot s.
 func (f *pendingCommands) track(s Slot, e *Entry) {
@@ -114,10 +114,10 @@ func (f *pendingCommands) track(s Slot, e *Entry) {
 	f.count++
 }
 
-// resolve records the outcome of this node's command in slot s, if there is one, now that entry e
-// is chosen there. If e is a membership change, took says whether it was valid and will take
-// effect.
-func (f *pendingCommands) resolve(s Slot, e *Entry, took bool) {
+// finishChosenSlot records the outcome of this node's command in slot s, if there is one, now that
+// entry e is chosen there. If e is a membership change, took says whether it was valid and will
+// take effect.
+func (f *pendingCommands) finishChosenSlot(s Slot, e *Entry, took bool) {
 	m := &f.bySlot[s&f.slotMask]
 	if m.slot != s {
 		return
@@ -134,9 +134,9 @@ func (f *pendingCommands) resolve(s Slot, e *Entry, took bool) {
 	}
 }
 
-// finishAsUnknown gives the outcome Unknown to the commands in slots up to s, because a snapshot
-// has replaced those slots.
-func (f *pendingCommands) finishAsUnknown(s Slot) {
+// markOutcomesUnknownThrough gives the outcome Unknown to the commands in slots up to s, because a
+// snapshot has replaced those slots.
+func (f *pendingCommands) markOutcomesUnknownThrough(s Slot) {
 	for i := range f.bySlot {
 		if m := &f.bySlot[i]; m.slot != 0 && m.slot <= s {
 			f.finish(m, Unknown)

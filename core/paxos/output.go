@@ -22,13 +22,13 @@ type Output struct {
 	Settled Era
 }
 
-// extraBatchesPerOutput is the number of extra batches of entries that one Output can hold, in
+// maxNonWALBatchesPerDrain is the number of extra batches of entries that one Output can hold, in
 // addition to the entries of its log records.
-const extraBatchesPerOutput = 8
+const maxNonWALBatchesPerDrain = 8
 
-// promiseMessagesPerOutput is the maximum number of messages that one Drain sends for a promise
+// maxPromisePartsPerDrain is the maximum number of messages that one Drain sends for a promise
 // that is too large for a single message.
-const promiseMessagesPerOutput = 2
+const maxPromisePartsPerDrain = 2
 
 // outputBuffers holds the Output and its buffers. Messages and records are built directly in these
 // buffers, because copying them would cost as much as all the rest of their processing.
@@ -41,12 +41,13 @@ type outputBuffers struct {
 func (o *outputBuffers) init(l *Limits) {
 	*o = outputBuffers{
 		Output: Output{
-			Send:   reuseSlice(o.Send, MaxNodes*(maxPendingRecords(l)+8)+1)[:0],
-			Write:  reuseSlice(o.Write, maxPendingRecords(l))[:0],
+			Send:   reuseSlice(o.Send, MaxNodes*(maxBufferedWALRecords(l)+8)+1)[:0],
+			Write:  reuseSlice(o.Write, maxBufferedWALRecords(l))[:0],
 			Chosen: reuseSlice(o.Chosen, l.Window)[:0],
 			Supply: reuseSlice(o.Supply, MaxNodes)[:0],
 		},
-		entryBuffer: reuseSlice(o.entryBuffer, l.Window+extraBatchesPerOutput*l.BatchEntries)[:0],
+		entryBuffer: reuseSlice(o.entryBuffer,
+			l.Window+maxNonWALBatchesPerDrain*l.BatchEntries)[:0],
 	}
 }
 
@@ -58,25 +59,27 @@ func (o *outputBuffers) reset() {
 	o.More = false
 }
 
-// nextMessage returns the buffer in which to build the next message before calling send. The buffer
-// exists even if Send is full.
-func (o *outputBuffers) nextMessage() *Message { return &o.Send[:len(o.Send)+1][len(o.Send)] }
+// bufferForNextMessage returns the buffer in which to build the next message before calling send.
+// The buffer exists even if Send is full.
+func (o *outputBuffers) bufferForNextMessage() *Message {
+	return &o.Send[:len(o.Send)+1][len(o.Send)]
+}
 
 // Drain returns the work that has accumulated since the previous call, and invalidates the previous
 // Output. A leader sends a separate Chosen message only if it has no proposals in flight. Otherwise
 // the next Accept or heartbeat carries the chosen prefix.
 func (r *Replica) Drain() *Output {
 	o := &r.out
-	r.log.unlockPayloads()
+	r.log.allowPayloadReuse()
 	o.reset()
 	if r.slowPathPending {
 		r.resumeBlockedWork()
 	}
 	if len(r.journal.pending) > 0 && r.started {
-		r.writeRecords()
+		r.emitWALRecordsAndAccepts()
 	}
 	if r.slowPathPending {
-		r.sendSlowPathMessages()
+		r.sendControlAndRetryMessages()
 	}
 	if r.role == Leader && r.sentChosenPrefix < r.log.chosenPrefix &&
 		r.log.chosenPrefix+1 == r.proposer.nextSlot {
@@ -86,10 +89,10 @@ func (r *Replica) Drain() *Output {
 		r.sendAccepted()
 	}
 	if r.leaderVotes.peers != 0 && r.role == Leader {
-		r.sendLeaderVotes()
+		r.announceLeaderAccepts()
 	}
 	if r.leaderVotes.votedSpan.Hi > r.log.chosenPrefix+1 {
-		r.learnFromLeaderVotes()
+		r.learnFromLeaderAccepts()
 	}
 	if r.deliveredSlot < r.log.chosenPrefix {
 		r.deliverChosen()
@@ -105,7 +108,7 @@ func (r *Replica) Drain() *Output {
 		r.answerFetches()
 		o.Reads = r.readRounds.takeFinished()
 		o.WakeAt = r.nextRetryAt(o.WakeAt)
-		r.slowPathPending = r.hasSlowPathWork()
+		r.slowPathPending = r.hasWorkBesidesPhase2()
 	}
 	if r.witnessStandby.witnesses != 0 && r.now >= r.witnessStandby.activeUntil {
 		r.dropWitnessMessages()
@@ -129,12 +132,13 @@ func (r *Replica) resumeBlockedWork() {
 	}
 }
 
-// hasSlowPathWork reports whether the next Drain must do anything besides phase 2. If not, Drain
-// takes its fast path. Every event that can create such work sets slowPathPending.
-func (r *Replica) hasSlowPathWork() bool {
+// hasWorkBesidesPhase2 reports whether the next Drain must do anything besides phase 2. If not,
+// Drain takes its fast path. Every event that can create such work sets slowPathPending.
+func (r *Replica) hasWorkBesidesPhase2() bool {
 	e, c, d := &r.elector, &r.catchup, &r.readRounds
 	switch {
-	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0, !r.configEndIsDurable():
+	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0,
+		!r.finishedConfigsAreDurable():
 	case r.role == Leader && r.reproposing():
 	case r.peersAwaitingPromise|e.prepareTargets|e.resendTargets != 0,
 		c.laggingNonVoters|c.requesters != 0, c.peerAhead != NoNode:
@@ -145,9 +149,9 @@ func (r *Replica) hasSlowPathWork() bool {
 	return true
 }
 
-// writeRecords moves the waiting records to the output. For a leader's own proposals it also sends
-// the Accept messages, so that the entries go to the disk and to the peers in parallel.
-func (r *Replica) writeRecords() {
+// emitWALRecordsAndAccepts moves the waiting records to the output. For a leader's own proposals it
+// also sends the Accept messages, so that the entries go to the disk and to the peers in parallel.
+func (r *Replica) emitWALRecordsAndAccepts() {
 	j := &r.journal
 	r.out.Write, j.pending = j.pending, r.out.Write
 	write := r.out.Write
@@ -155,9 +159,9 @@ func (r *Replica) writeRecords() {
 		rec := &write[i]
 		rec.Chosen = r.deliveredSlot
 		if rec.Kind == Format {
-			rec.Entries = j.identityRecordEntries()
+			rec.Entries = j.diskIdentityAsEntries()
 		} else {
-			rec.Entries = r.viewEntries(rec.Span)
+			rec.Entries = r.borrowEntries(rec.Span)
 		}
 		if rec.Kind == Accepted && r.role == Leader && rec.Ballot == r.proposer.ballot {
 			e := r.memberships.forSlot(rec.Span.Lo)
@@ -175,15 +179,15 @@ func (r *Replica) writeRecords() {
 // sendAcceptsTo sends each of the nodes an Accept message for the slots starting at lo. era is the
 // number of the cluster configuration that governs those slots.
 func (r *Replica) sendAcceptsTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
-	if m := r.out.nextMessage(); r.proposer.Accept(NoNode, lo, entries, m) {
+	if m := r.out.bufferForNextMessage(); r.proposer.Accept(NoNode, lo, entries, m) {
 		m.Era = era
 		r.broadcast(nodes, m)
 	}
 }
 
-// sendSlowPathMessages adds the remaining messages to the output: phase 1, retransmissions, reads
-// and heartbeats.
-func (r *Replica) sendSlowPathMessages() {
+// sendControlAndRetryMessages adds the remaining messages to the output: phase 1, retransmissions,
+// reads and heartbeats.
+func (r *Replica) sendControlAndRetryMessages() {
 	r.sendPromises()
 	e, d := &r.elector, &r.readRounds
 	if e.prepareTargets != 0 {
@@ -221,7 +225,7 @@ func (r *Replica) sendPromises() {
 			Span: Span{p.nextSlot, Forever},
 		}
 		bytes := 0
-		for range promiseMessagesPerOutput {
+		for range maxPromisePartsPerDrain {
 			if r.links[n].queuedBytes > r.log.limits.BatchBytes {
 				// Send the rest later, because the link drops messages when its queue is full.
 				waits = waits.With(n)
@@ -231,9 +235,9 @@ func (r *Replica) sendPromises() {
 				r.peersAwaitingPromise = r.peersAwaitingPromise.Without(n)
 				break
 			}
-			part := r.out.nextMessage()
+			part := r.out.bufferForNextMessage()
 			r.acceptor.Report(&ask, p.nextSlot, part)
-			if !r.copyEntriesToOutput(part) {
+			if !r.copyMessageEntriesToOutput(part) {
 				break
 			}
 			r.send()
@@ -247,9 +251,9 @@ func (r *Replica) sendPromises() {
 	r.out.More = r.out.More || r.peersAwaitingPromise&^waits != 0
 }
 
-// copyEntriesToOutput copies m's entries into the output buffer, where they stay valid until the
-// next Drain. It returns false if they do not fit.
-func (r *Replica) copyEntriesToOutput(m *Message) bool {
+// copyMessageEntriesToOutput copies m's entries into the output buffer, where they stay valid until
+// the next Drain. It returns false if they do not fit.
+func (r *Replica) copyMessageEntriesToOutput(m *Message) bool {
 	at := len(r.out.entryBuffer)
 	if at+len(m.Entries) > cap(r.out.entryBuffer) {
 		return false
@@ -270,10 +274,10 @@ func (r *Replica) sendPrepare() {
 			r.proposer.incarnations[n] == r.memberships.incarnationOf(n) {
 			continue
 		}
-		m := r.out.nextMessage()
+		m := r.out.bufferForNextMessage()
 		r.proposer.Prepare(n, m)
 		if r.elector.peersMissingPromiseParts.Has(n) {
-			m.Round = lostPromisePartFlag
+			m.Round = flagPromiseIncomplete
 		}
 		r.send()
 		if r.links[n].queuedBytes > 0 {
@@ -286,7 +290,7 @@ func (r *Replica) sendPrepare() {
 // sendChosen announces the chosen prefix to the peers.
 func (r *Replica) sendChosen() {
 	r.sentChosenPrefix = r.log.chosenPrefix
-	m := r.out.nextMessage()
+	m := r.out.bufferForNextMessage()
 	*m = Message{}
 	m.Kind, m.Era = Chosen, r.memberships.newest().Era
 	m.Ballot, m.Chosen = r.proposer.ballot, r.log.chosenPrefix
@@ -304,7 +308,7 @@ func (r *Replica) resendAccepts() {
 			continue
 		}
 		i := r.memberships.indexForSlot(lo)
-		end := min(r.proposer.nextSlot, r.memberships.endSlot(i))
+		end := min(r.proposer.nextSlot, r.memberships.firstSlotAfterConfig(i))
 		if e.windowFullPeers.Has(n) {
 			end = lo + 1
 		}
@@ -331,7 +335,7 @@ func (r *Replica) sendAccepted() {
 		if ack.ballot == a.votedBallot {
 			// Acknowledge only durable votes. A vote that a crash can erase must not count toward a
 			// quorum (B-01).
-			held = a.durableVotedSpan(r.journal.durableLSN)
+			held = a.durablyAcceptedSlots(r.journal.durableLSN)
 			waits = held.Hi < a.votedSpan.Hi
 		}
 		if held.Lo == held.Hi {
@@ -344,35 +348,35 @@ func (r *Replica) sendAccepted() {
 		}
 		ack.firstUnacked = held.Hi
 		if ack.ballot >= a.promised {
-			m := r.out.nextMessage()
+			m := r.out.bufferForNextMessage()
 			*m = Message{}
 			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.peerIncarnation, ack.ballot
 			m.Era, m.Span, m.Chosen = r.memberships.newest().Era, held, r.log.chosenPrefix
 			if !waits && max(held.Hi, r.log.chosenPrefix+1) <= r.log.highestSlot &&
 				r.log.nearlyFull() {
-				m.Round = ackWindowFull
+				m.Round = ackStatusBufferFull
 			}
-			r.setSender(m)
+			r.setMessageSender(m)
 			r.queueMessage()
 		}
 	}
 }
 
 // send fills in the sender and the newest configuration number in the message built in
-// out.nextMessage(), and queues it. If the output is full, the message is dropped as if the network
-// had lost it.
+// out.bufferForNextMessage(), and queues it. If the output is full, the message is dropped as if
+// the network had lost it.
 func (r *Replica) send() {
-	m := r.out.nextMessage()
+	m := r.out.bufferForNextMessage()
 	m.Era = r.memberships.newest().Era
-	r.setSender(m)
+	r.setMessageSender(m)
 	r.queueMessage()
 }
 
-// setSender fills in the sender of m.
-func (r *Replica) setSender(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
+// setMessageSender fills in the sender of m.
+func (r *Replica) setMessageSender(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
 
-// queueMessage appends the message built in out.nextMessage() to the output. It drops the message
-// if that would leave no spare element for building the next one.
+// queueMessage appends the message built in out.bufferForNextMessage() to the output. It drops the
+// message if that would leave no spare element for building the next one.
 func (r *Replica) queueMessage() {
 	o := &r.out
 	if n := len(o.Send) + 1; n < cap(o.Send) {
@@ -382,25 +386,26 @@ func (r *Replica) queueMessage() {
 	}
 }
 
-// broadcast sends m, which must have been built in out.nextMessage(), to each of the nodes.
+// broadcast sends m, which must have been built in out.bufferForNextMessage(), to each of the
+// nodes.
 func (r *Replica) broadcast(nodes NodeSet, m *Message) {
-	r.setSender(m)
+	r.setMessageSender(m)
 	for nodes != 0 {
 		m.To = nodes.first()
 		r.queueMessage()
 		if nodes = nodes.withoutFirst(); nodes == 0 {
 			return
 		}
-		if next := r.out.nextMessage(); next != m { // next == m if the output is full
+		if next := r.out.bufferForNextMessage(); next != m { // next == m if the output is full
 			*next = *m
 			m = next
 		}
 	}
 }
 
-// viewEntries returns the entries of a range of slots, which must be in memory. They are valid
+// borrowEntries returns the entries of a range of slots, which must be in memory. They are valid
 // until the next Drain. It returns nil if they do not fit in the output buffer.
-func (r *Replica) viewEntries(span Span) []Entry {
+func (r *Replica) borrowEntries(span Span) []Entry {
 	o, n := &r.out, uint(span.Len())
 	at := uint(len(o.entryBuffer))
 	if n == 0 || n > uint(cap(o.entryBuffer))-at {
@@ -408,7 +413,7 @@ func (r *Replica) viewEntries(span Span) []Entry {
 	}
 	v := o.entryBuffer[at : at+n : at+n]
 	o.entryBuffer = o.entryBuffer[:at+n]
-	r.log.viewEntries(span.Lo, v)
+	r.log.borrowEntries(span.Lo, v)
 	return v
 }
 
@@ -417,7 +422,7 @@ func (r *Replica) viewEntries(span Span) []Entry {
 func (r *Replica) deliverChosen() {
 	o, to := &r.out, r.log.chosenPrefix
 	o.Chosen = o.Chosen[:to-r.deliveredSlot]
-	r.log.viewEntries(r.deliveredSlot+1, o.Chosen)
+	r.log.borrowEntries(r.deliveredSlot+1, o.Chosen)
 	r.log.releaseEntries(to, o.Chosen)
 	r.deliveredSlot, r.journal.deliveredSlot = to, to
 	if r.memberships.count > 1 {

@@ -21,24 +21,25 @@ func (r *Replica) WritePrefix() LSN {
 	return j.lsn
 }
 
-// logChosenPrefixIfIdle runs at each heartbeat, and logs the chosen prefix if no record was written
-// since the previous heartbeat. Under load it does nothing, because the next record carries the
-// prefix without an extra sync.
-func (r *Replica) logChosenPrefixIfIdle() {
+// writeChosenPrefixIfIdle runs at each heartbeat, and logs the chosen prefix if no record was
+// written since the previous heartbeat. Under load it does nothing, because the next record carries
+// the prefix without an extra sync.
+func (r *Replica) writeChosenPrefixIfIdle() {
 	if r.journal.idleSinceHeartbeat {
 		r.WritePrefix()
 	}
 	r.journal.idleSinceHeartbeat = true
 }
 
-// logSnapshotInstall logs that a snapshot was installed, so that the log cannot be replayed without
-// that snapshot. Below the snapshot, the log may hold votes for values that were never chosen.
-// Later records declare those slots chosen, so a replay without the snapshot would execute the
-// wrong values. No record is needed if the logged prefix has already reached the snapshot's slot.
+// writeSnapshotInstallRecord logs that a snapshot was installed, so that the log cannot be replayed
+// without that snapshot. Below the snapshot, the log may hold votes for values that were never
+// chosen. Later records declare those slots chosen, so a replay without the snapshot would execute
+// the wrong values. No record is needed if the logged prefix has already reached the snapshot's
+// slot.
 //
-// Start also calls logSnapshotInstall, because a node can crash after it has stored a snapshot but
-// before this record is durable.
-func (r *Replica) logSnapshotInstall() {
+// Start also calls writeSnapshotInstallRecord, because a node can crash after it has stored a
+// snapshot but before this record is durable.
+func (r *Replica) writeSnapshotInstallRecord() {
 	if j, at := &r.journal, r.catchup.snapshotSlot; r.started && j.loggedChosenPrefix < at {
 		j.writeChosenPrefix(at)
 		j.loggedChosenPrefix = at

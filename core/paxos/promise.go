@@ -29,7 +29,7 @@ func (r *Replica) onPrepare(m *Message) {
 	// The Paxos rules allow this promise, but one of the temporary conditions below may delay it.
 	// In that case the message is dropped, and the candidate retries.
 	switch {
-	case !r.sentPromises[m.From].needsReply(r, m):
+	case !r.sentPromises[m.From].shouldAnswerPrepare(r, m):
 		// The promise is already in flight. A second copy would only slow down the first one on the
 		// same link.
 		r.counters[DropRepeated]++
@@ -59,7 +59,7 @@ func (r *Replica) onPrepare(m *Message) {
 	m.initReply(Promise, r.incarnation, &answer)
 	answer.Span = m.Span
 	if r.replyWhenDurable(&answer) {
-		r.sentPromises[m.From].notePrepare(r.now, m)
+		r.sentPromises[m.From].schedulePrepareReply(r.now, m)
 	}
 }
 
@@ -94,7 +94,7 @@ func (r *Replica) replyWhenDurable(m *Message) bool {
 // several messages, so it is only scheduled here, and sendPromises sends it.
 func (r *Replica) sendDurableReplies() {
 	for {
-		m := r.out.nextMessage()
+		m := r.out.bufferForNextMessage()
 		if !r.outbox.Next(m) {
 			return
 		}
@@ -114,11 +114,11 @@ func (r *Replica) sendDurableReplies() {
 	}
 }
 
-// A sentPromise tracks how much of the latest promise has been sent to one candidate. A large
-// promise is split into several messages, called parts, and the candidate repeats its Prepare until
-// it has them all. Parts that are still in flight are not sent again, or the duplicates could fill
-// a slow link and keep the election from ever finishing.
-type sentPromise struct {
+// A promiseSendProgress tracks how much of the latest promise has been sent to one candidate. A
+// large promise is split into several messages, called parts, and the candidate repeats its Prepare
+// until it has them all. Parts that are still in flight are not sent again, or the duplicates could
+// fill a slow link and keep the election from ever finishing.
+type promiseSendProgress struct {
 	ballot          Ballot
 	peerIncarnation Life
 	nextSlot        Slot // first slot that has not been sent yet
@@ -128,31 +128,31 @@ type sentPromise struct {
 	retry           retryTimer
 }
 
-// lostPromisePartFlag is a flag in the Round field of a Prepare. It says that the candidate has
+// flagPromiseIncomplete is a flag in the Round field of a Prepare. It says that the candidate has
 // received the last message of a promise that was split into several, but not an earlier one.
-const lostPromisePartFlag = 1
+const flagPromiseIncomplete = 1
 
-// needsReply reports whether the valid Prepare m should get a reply. It should if it is a new
-// request, if it asks about slots that have not been reported yet, or if the earlier replies appear
-// to be lost.
-func (g *sentPromise) needsReply(r *Replica, m *Message) bool {
+// shouldAnswerPrepare reports whether the valid Prepare m should get a reply. It should if it is a
+// new request, if it asks about slots that have not been reported yet, or if the earlier replies
+// appear to be lost.
+func (g *promiseSendProgress) shouldAnswerPrepare(r *Replica, m *Message) bool {
 	switch {
 	case g.ballot != m.Ballot || g.peerIncarnation != m.Life:
 		return true
 	case g.waitsForDisk:
 		return false
-	case m.Round == lostPromisePartFlag:
+	case m.Round == flagPromiseIncomplete:
 		return true
 	case r.peersAwaitingPromise.Has(m.From):
 		return false
 	}
-	return m.Span.Lo > g.nextSlot || r.retryDue(&g.retry, m.From, 0)
+	return m.Span.Lo > g.nextSlot || r.startResendIfDue(&g.retry, m.From, 0)
 }
 
-// notePrepare records that m will get a reply as soon as the promise is durable.
-func (g *sentPromise) notePrepare(now Time, m *Message) {
+// schedulePrepareReply records that m will get a reply as soon as the promise is durable.
+func (g *promiseSendProgress) schedulePrepareReply(now Time, m *Message) {
 	if g.ballot != m.Ballot || g.peerIncarnation != m.Life {
-		*g = sentPromise{ballot: m.Ballot, peerIncarnation: m.Life, updatedAt: now}
+		*g = promiseSendProgress{ballot: m.Ballot, peerIncarnation: m.Life, updatedAt: now}
 	}
 	g.waitsForDisk = true
 }
@@ -160,7 +160,7 @@ func (g *sentPromise) notePrepare(now Time, m *Message) {
 // noteSent records that the promise has been sent for the slots below to. bytes is the size of the
 // messages just sent. It returns true if there is nothing more to send, either because the promise
 // is complete or because the candidate must first fetch chosen entries.
-func (g *sentPromise) noteSent(r *Replica, to Slot, bytes int) bool {
+func (g *promiseSendProgress) noteSent(r *Replica, to Slot, bytes int) bool {
 	all := to == Forever || to == g.nextSlot
 	if to != g.nextSlot {
 		g.nextSlot, g.updatedAt = to, r.now
@@ -184,7 +184,7 @@ func (r *Replica) promiseInFlight() bool {
 		return false
 	}
 	return g.waitsForDisk || r.peersAwaitingPromise.Has(n) ||
-		r.links[n].mayStillBeQueued(g.sendQueueBytes, r.now-g.updatedAt)
+		r.links[n].messageMayBeQueued(g.sendQueueBytes, r.now-g.updatedAt)
 }
 
 // slowDiskTimeoutFactor is the number of election timeouts for which nodes wait for a slow disk

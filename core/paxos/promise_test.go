@@ -160,7 +160,7 @@ func TestRepeatedPrepareNeverGetsADifferentPromise(t *testing.T) {
 	s.step(ask)
 	require.Empty(t, promised(), "the first reply may be in flight")
 	lost := ask
-	lost.Round = lostPromisePartFlag
+	lost.Round = flagPromiseIncomplete
 	s.step(lost)
 	require.Equal(t, first, promised())
 	s.now += s.r.config.Election
@@ -182,7 +182,7 @@ func TestRestartedLeaderDoesNotResumeItsBallot(t *testing.T) {
 	c := configOf(3, 0, smallLimits(), 2)
 	r, err := Open(&c)
 	require.NoError(t, err)
-	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.identityRecordEntries()}
+	format := Record{Kind: Format, LSN: 1, Entries: s.r.journal.diskIdentityAsEntries()}
 	require.NoError(t, r.Replay(&format))
 	require.NoError(t, r.Replay(&Record{Kind: Promised, LSN: 2, Ballot: old}))
 	r.Start(0)
@@ -255,7 +255,7 @@ func TestCommitIndexConfirmsOnlyEntriesOfTheLeadersBallot(t *testing.T) {
 }
 
 // A candidate that must catch up first asks about the same slots until it has done so.
-func TestLaggingCandidateGetsNoReplyToAnImmediateRetry(t *testing.T) {
+func TestAcceptorIgnoresALaggingCandidatesImmediatePrepareRetry(t *testing.T) {
 	s := newSolo(t, 3, 0)
 	s.stepChosen(1, value(1, 1, "a"))
 	s.persist()

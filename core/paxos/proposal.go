@@ -61,7 +61,8 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 	// its voters known. An Accept message names one configuration, so a batch also ends where the
 	// next configuration begins.
 	top := r.appliedSlot + r.log.slotMask + 2
-	end := min(top, r.memberships.endSlot(r.memberships.indexForSlot(r.proposer.nextSlot)))
+	end := min(top,
+		r.memberships.firstSlotAfterConfig(r.memberships.indexForSlot(r.proposer.nextSlot)))
 	bytes := 0
 	for n < len(entries) {
 		e := &entries[n]
@@ -71,7 +72,7 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 		bytes += len(e.Data)
 		// The entries reserved in this loop are not stored yet, so pass their total size to
 		// exceedsInflightLimit.
-		if r.proposer.nextSlot >= end || !r.proposals.slotIsFree(r.proposer.nextSlot) ||
+		if r.proposer.nextSlot >= end || !r.proposals.canTrackSlot(r.proposer.nextSlot) ||
 			r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes ||
 			r.exceedsInflightLimit(bytes) {
 			return n, Full, RefusedFull
@@ -88,7 +89,7 @@ func (r *Replica) assignSlot(e *Entry) (Slot, Refusal) {
 	s := r.proposer.nextSlot
 	// The voters of slot s are known only once slot s - Limits.Window has been applied (B-44).
 	if s > r.appliedSlot+r.log.slotMask+1 || r.exceedsInflightLimit(len(e.Data)) ||
-		!r.proposals.slotIsFree(s) || !r.acceptor.vote(r.proposer.ballot, s, e) {
+		!r.proposals.canTrackSlot(s) || !r.acceptor.vote(r.proposer.ballot, s, e) {
 		r.counters[RefusedFull]++
 		return 0, Full
 	}
@@ -138,11 +139,11 @@ func (r *Replica) onAccepted(m *Message) {
 		r.counters[DropMalformed]++
 		return
 	}
-	if m.Round == ackWindowFull {
+	if m.Round == ackStatusBufferFull {
 		// Record that the peer is short of memory before counting its votes. If the votes get a
 		// slot chosen, advanceChosenPrefix then sends the peer the next slot.
 		r.onPeerWindowFull(m, m.Chosen)
-	} else if m.Round == ackWitnessWindowFull && r.config.Rules > 0 {
+	} else if m.Round == ackStatusWitnessBufferFull && r.config.Rules > 0 {
 		r.onPeerWindowFull(m, m.Span.Lo-1)
 	}
 	if chosen := r.proposer.countVotes(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
@@ -153,14 +154,14 @@ func (r *Replica) onAccepted(m *Message) {
 	}
 }
 
-// ackWindowFull is the value of Message.Round in an Accepted reply from a peer whose memory for
-// undecided entries is nearly used up by later slots. Such a peer is guaranteed to have space only
-// for the first undecided slot.
-const ackWindowFull = 1
+// ackStatusBufferFull is the value of Message.Round in an Accepted reply from a peer whose memory
+// for undecided entries is nearly used up by later slots. Such a peer is guaranteed to have space
+// only for the first undecided slot.
+const ackStatusBufferFull = 1
 
-// ackWitnessWindowFull is like ackWindowFull, but comes from a witness, whose Accepted replies give
-// its chosen prefix only as the start of their span. Releases up to 0.3 ignore it.
-const ackWitnessWindowFull = 2
+// ackStatusWitnessBufferFull is like ackStatusBufferFull, but comes from a witness, whose Accepted
+// replies give its chosen prefix only as the start of their span. Releases up to 0.3 ignore it.
+const ackStatusWitnessBufferFull = 2
 
 // onPeerWindowFull handles a reply from a peer that has space only for the first undecided slot.
 // The leader sends such a peer one slot at a time, each in response to the previous reply.
@@ -195,7 +196,7 @@ func (r *Replica) Persisted(to LSN) {
 	r.journal.durableLSN, r.ackPending = to, r.peersToAck != 0
 	r.outbox.Persisted(to)
 	if r.role == Leader && r.acceptor.votedBallot == r.proposer.ballot {
-		run := r.acceptor.durableVotedSpan(to)
+		run := r.acceptor.durablyAcceptedSlots(to)
 		chosen := r.proposer.countVotes(r.config.Node, r.incarnation, run)
 		if chosen.Hi > chosen.Lo {
 			r.advanceChosenPrefix(chosen.Hi - 1)

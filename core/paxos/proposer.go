@@ -53,7 +53,7 @@ func NewProposer(node NodeID, life Life, members Members, limits Limits) (*Propo
 // Renew resets p to the state that NewProposer returns, reusing its memory. If Renew returns an
 // error, p is unchanged.
 func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits) error {
-	if err := limits.check(); err != nil {
+	if err := limits.validate(); err != nil {
 		return err
 	}
 	if members.voters == 0 {
@@ -71,13 +71,13 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 // init resets the proposer to have no ballot.
 func (p *Proposer) init(node NodeID, life Life, all *membershipHistory, limits *Limits) {
 	*p = Proposer{node: node, incarnation: life, memberships: all, firstDroppedVoteSlot: Forever,
-		adoptedEntries: reuseLogRing(p.adoptedEntries, adoptedEntryLimits(limits))}
+		adoptedEntries: reuseLogRing(p.adoptedEntries, phase1BufferLimits(limits))}
 }
 
-// adoptedEntryLimits returns the limits of the buffer that holds the entries reported in phase 1.
+// phase1BufferLimits returns the limits of the buffer that holds the entries reported in phase 1.
 // That buffer is larger than an acceptor's, so that the reports of several acceptors almost always
 // fit.
-func adoptedEntryLimits(l *Limits) *Limits {
+func phase1BufferLimits(l *Limits) *Limits {
 	wide := *l
 	wide.WindowBytes += max(wide.WindowBytes/2, wide.maxPayload())
 	return &wide
@@ -151,7 +151,7 @@ func (p *Proposer) Learned(prefix Slot) {
 		p.peerChosenPrefix = 0
 	}
 	if p.phase1EndSlot != Forever || p.memberships.count > 1 {
-		p.updatePhase1End()
+		p.updatePhase1EndSlot()
 	}
 }
 
@@ -163,7 +163,7 @@ func (p *Proposer) Learned(prefix Slot) {
 // A complete promise counts in every configuration that lists the sender's incarnation, including
 // configurations that become known later.
 func (p *Proposer) Promise(m *Message) (ready bool) {
-	if m.Kind != Promise || !p.isCurrentReply(m) || !p.checkIncarnation(m.From, m.Life) ||
+	if m.Kind != Promise || !p.isReplyToCurrentBallot(m) || !p.checkIncarnation(m.From, m.Life) ||
 		p.promisedBy.Has(m.From) {
 		return false
 	}
@@ -194,12 +194,12 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 // has completed phase 1.
 func (p *Proposer) markPromisesComplete(nodes NodeSet) bool {
 	p.promisedBy |= nodes
-	return p.updatePhase1End()
+	return p.updatePhase1EndSlot()
 }
 
-// updatePhase1End recomputes phase1EndSlot, the first slot whose configuration still lacks a
+// updatePhase1EndSlot recomputes phase1EndSlot, the first slot whose configuration still lacks a
 // prepare quorum. It returns true if this call completed phase 1 for all slots.
-func (p *Proposer) updatePhase1End() bool {
+func (p *Proposer) updatePhase1EndSlot() bool {
 	prev := p.phase1EndSlot
 	p.phase1EndSlot = Forever
 	// Each configuration of an undecided slot needs its own prepare quorum. A quorum of one
@@ -234,9 +234,9 @@ func (p *Proposer) promisersAmong(m *Members) (set NodeSet) {
 	return set
 }
 
-// isCurrentReply reports whether m is a voter's reply to the current ballot and to this
+// isReplyToCurrentBallot reports whether m is a voter's reply to the current ballot and to this
 // incarnation. A reply to an older ballot promises nothing about the current one (B-16).
-func (p *Proposer) isCurrentReply(m *Message) bool {
+func (p *Proposer) isReplyToCurrentBallot(m *Message) bool {
 	return m.Ballot == p.ballot && p.ballot != 0 && m.To == p.node && m.Echo == p.incarnation &&
 		m.From < MaxNodes && p.memberships.hasVoter(m.From, m.Life, p.chosenPrefix+1)
 }
@@ -283,7 +283,7 @@ func (p *Proposer) adoptReportedVotes(m *Message) {
 		p.lastReportedSlot = max(p.lastReportedSlot, s)
 		// If a value was chosen in this slot, it is the one reported with the highest ballot.
 		// Keeping any other could replace the chosen value (B-25).
-		if c := p.adoptedEntries.header(s); c == nil || c.ballot < m.VBallot {
+		if c := p.adoptedEntries.headerForSlot(s); c == nil || c.ballot < m.VBallot {
 			p.storeAdoptedEntry(s, m.VBallot, &m.Entries[i])
 		}
 	}
@@ -305,7 +305,7 @@ func (p *Proposer) storeAdoptedEntry(s Slot, b Ballot, e *Entry) {
 // was reported, Adopted returns 0 and sets e to a Noop. The proposer may then propose any value in
 // s, provided that s is below the [Proposer.Horizon].
 func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
-	c := p.adoptedEntries.header(s)
+	c := p.adoptedEntries.headerForSlot(s)
 	if c == nil || s <= p.chosenPrefix {
 		*e = Entry{Kind: Noop}
 		return 0
@@ -330,7 +330,7 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 			break
 		}
 		// The adopted entry may already be chosen, so no other entry may be proposed here.
-		c := p.adoptedEntries.header(s)
+		c := p.adoptedEntries.headerForSlot(s)
 		if c != nil && s > p.chosenPrefix && !p.adoptedEntries.entryEquals(s, &entries[i]) {
 			return false
 		}
@@ -348,7 +348,8 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 // accepted it and all earlier slots are chosen. Votes that follow a gap, or that cover slots which
 // were never proposed, are ignored. Accepted does not retain m.
 func (p *Proposer) Accepted(m *Message) (chosen Span) {
-	if m.Kind != Accepted || !p.isCurrentReply(m) || !p.phase1Done || m.Span.Hi > p.nextSlot {
+	if m.Kind != Accepted || !p.isReplyToCurrentBallot(m) || !p.phase1Done ||
+		m.Span.Hi > p.nextSlot {
 		return Span{p.firstUnchosen, p.firstUnchosen}
 	}
 	return p.countVotes(m.From, m.Life, m.Span)
@@ -374,17 +375,17 @@ func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 	p.ackedSlotsEnd[n] = run.Hi
 	if run.Hi > prev {
 		p.nodesAckedPastChosen = p.nodesAckedPastChosen.With(n)
-		p.advanceChosen()
+		p.advanceFirstUnchosen()
 	}
 	return Span{prev, p.firstUnchosen}
 }
 
-// advanceChosen advances p.firstUnchosen over the slots that an accept quorum has accepted. Each
-// slot needs a quorum of its own configuration, because only that quorum is sure to overlap the
-// prepare quorum of a later leader (B-44).
-func (p *Proposer) advanceChosen() {
+// advanceFirstUnchosen advances p.firstUnchosen over the slots that an accept quorum has accepted.
+// Each slot needs a quorum of its own configuration, because only that quorum is sure to overlap
+// the prepare quorum of a later leader (B-44).
+func (p *Proposer) advanceFirstUnchosen() {
 	for i := p.memberships.indexForSlot(p.firstUnchosen); i < p.memberships.count; i++ {
-		end := p.memberships.endSlot(i)
+		end := p.memberships.firstSlotAfterConfig(i)
 		m := &p.memberships.list[i].Members
 		if p.nodesAckedPastChosen.Len() < m.Accept() {
 			return

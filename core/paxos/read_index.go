@@ -106,7 +106,7 @@ func (r *Replica) sendReadRound() {
 		Round: r.readRounds.lastRound}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		m.To = n
-		*r.out.nextMessage() = m
+		*r.out.bufferForNextMessage() = m
 		r.send()
 	}
 }
@@ -130,7 +130,7 @@ func (r *Replica) onRead(m *Message) {
 	case m.Ballot > r.acceptor.promised:
 		r.promise(m.Ballot)
 	}
-	if r.elector.heardLeader(m.Ballot, r.now) {
+	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
 	r.grantLease(m.Ballot)
@@ -182,13 +182,13 @@ func (r *Replica) confirmReads() {
 	// (B-58). The first kind belongs to a configuration that ended while the reads were waiting.
 	// The second kind was reported by a promise that arrived after the round began. Another leader
 	// may have chosen entries in either.
-	r.endReadRounds(to, max(list[0].From-1, r.proposer.lastReportedSlot))
+	r.confirmRoundsThrough(to, max(list[0].From-1, r.proposer.lastReportedSlot))
 }
 
-// endReadRounds confirms the rounds up to and including to, with a read index of at least floor. It
-// reports only the last of these rounds, whose index is also valid for the earlier ones. Rounds
-// that were already confirmed under the lease only extend the lease.
-func (r *Replica) endReadRounds(to, floor Slot) {
+// confirmRoundsThrough confirms the rounds up to and including to, with a read index of at least
+// floor. It reports only the last of these rounds, whose index is also valid for the earlier ones.
+// Rounds that were already confirmed under the lease only extend the lease.
+func (r *Replica) confirmRoundsThrough(to, floor Slot) {
 	d := &r.readRounds
 	var last Confirmed
 	for d.numPending > 0 && Slot(d.pending[d.pendingHead].Round) <= to &&

@@ -25,7 +25,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		ref, counter = Malformed, RefusedMalformed
 	case !m.validWitnesses():
 		ref, counter = Malformed, RefusedMalformed
-	case r.memberships.tooManyPending(r.proposer.nextSlot):
+	case r.memberships.tooManyPendingConfigs(r.proposer.nextSlot):
 		// Too many configurations are pending, so this one would be a no-op if it were chosen.
 		ref, counter = Full, RefusedFull
 	}
@@ -91,7 +91,7 @@ func (r *Replica) updateVoters() {
 			m.Disk(r.config.Node) == r.config.Disk
 	}
 	if r.witnessStandby.witnesses == 0 {
-		r.witnessStandby = witnessStandby{}
+		r.witnessStandby = witnessActivationState{}
 	}
 }
 
@@ -126,10 +126,10 @@ func (r *Replica) bestNextLeader() NodeID {
 	return best
 }
 
-// prepareNextConfig runs on the leader at every heartbeat. If a configuration is chosen but not yet
-// in effect, it requests promises from the new members. It also fills the slots before that
+// advancePendingConfig runs on the leader at every heartbeat. If a configuration is chosen but not
+// yet in effect, it requests promises from the new members. It also fills the slots before that
 // configuration with no-ops, so that the change takes effect even in an idle cluster (B-44).
-func (r *Replica) prepareNextConfig() {
+func (r *Replica) advancePendingConfig() {
 	e, p := &r.elector, &r.proposer
 	if p.phase1EndSlot != Forever {
 		if r.now-e.newConfigPrepareAt > r.config.Election/2+r.expectedCommitLatency() {

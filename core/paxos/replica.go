@@ -64,7 +64,7 @@ type Replica struct {
 	sentChosenPrefix    Slot    // the chosen prefix that the leader last sent to its peers
 	deliveredSlot       Slot    // the last slot returned in Output.Chosen
 	appliedSlot         Slot
-	leaderVotes         sharedLeaderVotes
+	leaderVotes         announcedLeaderAccepts
 	replicaBuffers
 
 	config       Config
@@ -75,9 +75,9 @@ type Replica struct {
 	readRounds   readIndexRounds
 	lease        leaderLease
 
-	sentAcks              [MaxNodes]sentAck     // the last acknowledgment to each node
-	sentPromises          [MaxNodes]sentPromise // the last promise to each candidate
-	peersAwaitingPromise  NodeSet               // candidates being sent a durable promise
+	sentAcks              [MaxNodes]ackProgress         // the last acknowledgment to each node
+	sentPromises          [MaxNodes]promiseSendProgress // the last promise to each candidate
+	peersAwaitingPromise  NodeSet                       // candidates being sent a durable promise
 	links                 [MaxNodes]peerLink
 	congestedPeers        NodeSet // peers that get no Accepts until their send queue shrinks
 	bottleneckPeer        NodeID  // peer whose link limits the commit rate; NoNode if unknown
@@ -85,13 +85,13 @@ type Replica struct {
 	catchup               catchupState
 	identityRecordPending bool // a Format record with a new incarnation awaits the next Drain
 	counters              [numCounters]uint64
-	witnessStandby        witnessStandby
+	witnessStandby        witnessActivationState
 	configTransition      configTransition
 }
 
-// A sentAck identifies the leader that an Accepted reply is for, and records how many slots have
-// been acknowledged to it.
-type sentAck struct {
+// An ackProgress identifies the leader that an Accepted reply is for, and records how many slots
+// have been acknowledged to it.
+type ackProgress struct {
 	ballot          Ballot
 	peerIncarnation Life
 	firstUnacked    Slot // the slots below this one have been acknowledged
@@ -125,7 +125,7 @@ func Open(c *Config) (*Replica, error) {
 // c is invalid, r is unchanged.
 func (r *Replica) Reopen(c *Config) error {
 	config := *c
-	if err := config.check(); err != nil {
+	if err := config.validate(); err != nil {
 		return err
 	}
 	g := &config.Genesis
@@ -161,7 +161,7 @@ func (r *Replica) Start(now Time) {
 	if !r.journal.hasIdentityRecord {
 		r.journal.writeIdentityRecord()
 	}
-	r.logSnapshotInstall()
+	r.writeSnapshotInstallRecord()
 	// This node may have granted a lease just before it restarted. To honor that lease, it promises
 	// nothing for one full lease period (B-43).
 	r.lease.grantedUntil = now + r.config.Lease
@@ -242,7 +242,7 @@ func (r *Replica) step(m *Message) {
 		case m.Kind == Chosen:
 			r.onChosen(m)
 		case m.Kind == Voted:
-			r.onLeaderVotes(m)
+			r.onLeaderAcceptsAnnounced(m)
 		default:
 			r.stepSlowPath(m)
 		}
@@ -310,7 +310,7 @@ func (r *Replica) advanceChosenPrefix(p Slot) {
 	switch r.role {
 	case Leader:
 		r.proposer.Learned(p)
-		r.elector.noteChosen(r.now)
+		r.elector.updateCommitLatency(r.now)
 	case Candidate:
 		// A candidate has fetched these slots, which says nothing about how long a choice takes.
 		r.proposer.Learned(p)
@@ -344,7 +344,7 @@ func (r *Replica) processChosenSlots(p Slot) (configured bool) {
 		took := e.Kind == Configure && r.applyConfiguration(s, e)
 		configured = configured || took
 		if r.proposals.count > 0 {
-			r.proposals.resolve(s, e, took)
+			r.proposals.finishChosenSlot(s, e, took)
 		}
 	}
 	return configured

@@ -59,7 +59,7 @@ func (b *Outbox) AppendState(dst []byte) []byte {
 func (g *logRing) appendEncodedState(dst []byte) []byte {
 	dst = appendUint64s(dst, uint64(g.lastReleasedSlot), uint64(g.chosenPrefix))
 	for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
-		c := g.header(s)
+		c := g.headerForSlot(s)
 		if c == nil {
 			continue
 		}

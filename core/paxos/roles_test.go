@@ -395,7 +395,7 @@ func TestSplitPromiseCountsOnceAllSlotsAreCovered(t *testing.T) {
 }
 
 // B-33: an acceptor never reports chosen slots as empty, even if it has discarded their entries.
-func TestCandidateThatIsBehindGetsOnlyTheChosenPrefix(t *testing.T) {
+func TestAcceptorTellsALaggingCandidateOnlyHowFarTheLogIsChosen(t *testing.T) {
 	limits := Limits{Window: 4, EntryBytes: 8, WindowBytes: 64, BatchEntries: 4, BatchBytes: 32}
 	members, err := Founders(1)
 	require.NoError(t, err)

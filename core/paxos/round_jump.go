@@ -4,9 +4,9 @@ package paxos
 // peer. Without a limit, one damaged or malicious message could use up all rounds (B-23).
 const maxBallotRoundJump = 1 << 20
 
-// A ballotJump records that a peer has sent a round more than maxBallotRoundJump above all rounds
-// seen so far.
-type ballotJump struct {
+// A suspiciousRound records that a peer has sent a round more than maxBallotRoundJump above all
+// rounds seen so far.
+type suspiciousRound struct {
 	round                   uint64
 	firstSeenAt, lastSeenAt Time // first and last time in the current series of such messages
 }
@@ -15,7 +15,7 @@ type ballotJump struct {
 // implausibly high. If it is not, it becomes the highest round seen.
 func (r *Replica) ballotJumpsTooFar(from NodeID, b Ballot) bool {
 	e, round := &r.elector, b.Round()
-	if round > e.highestRound+maxBallotRoundJump && !r.trustsBallotJump(from, round) {
+	if round > e.highestRound+maxBallotRoundJump && !r.shouldTrustSuspiciousRound(from, round) {
 		r.counters[DropJump]++
 		return true
 	}
@@ -23,12 +23,12 @@ func (r *Replica) ballotJumpsTooFar(from NodeID, b Ballot) bool {
 	return false
 }
 
-// trustsBallotJump reports whether to trust a very high ballot round that a peer has sent. The
-// round is trusted if a prepare quorum of other nodes has sent similar rounds, as happens when this
-// node was away for a long time or has a new disk. While there is no leader, it is also enough that
-// one peer keeps sending such rounds for an election timeout. Without that exception, the last two
-// nodes of a cluster might never elect a leader.
-func (r *Replica) trustsBallotJump(from NodeID, round uint64) bool {
+// shouldTrustSuspiciousRound reports whether to trust a very high ballot round that a peer has
+// sent. The round is trusted if a prepare quorum of other nodes has sent similar rounds, as happens
+// when this node was away for a long time or has a new disk. While there is no leader, it is also
+// enough that one peer keeps sending such rounds for an election timeout. Without that exception,
+// the last two nodes of a cluster might never elect a leader.
+func (r *Replica) shouldTrustSuspiciousRound(from NodeID, round uint64) bool {
 	c := &r.elector.peers[from].ballotJump
 	if r.now-c.lastSeenAt > r.config.Election {
 		c.firstSeenAt = r.now

@@ -563,5 +563,5 @@ func TestClusterIDIsTheHashOfTheInitialConfiguration(t *testing.T) {
 	require.Equal(t, g, again)
 	require.Len(t, g.AppendTo(nil), n)
 	again.Founders[1] = again.Founders[0]
-	require.ErrorIs(t, again.check(), errDuplicateDiskID)
+	require.ErrorIs(t, again.validate(), errDuplicateDiskID)
 }

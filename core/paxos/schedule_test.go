@@ -8,7 +8,7 @@ import (
 
 // Each of these tests needs one rare order of events among several real replicas.
 
-func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
+func TestLeadershipTransferDoesNotViolateAnEarlierLeadersLease(t *testing.T) {
 	const A, B, C, X = 0, 1, 2, 3
 	l := smallLimits()
 	l.Window, l.BatchEntries = 1, 1
@@ -55,7 +55,7 @@ func TestLeadershipTransferWaitsForAThirdNodesLease(t *testing.T) {
 	require.GreaterOrEqual(t, a.reads[0].Index, executed)
 }
 
-func TestFetchedEntriesCommitAfterACrashLosesTheLastRecord(t *testing.T) {
+func TestClusterProgressesAfterACrashWhileLoggingFetchedEntries(t *testing.T) {
 	const A, B, C = 0, 1, 2
 	w := newScriptedCluster(t, 3, 3, smallLimits(), func(c *Config) {
 		if c.Node == B {
@@ -154,7 +154,7 @@ func campaignWithFullOutbox(t *testing.T, reads int) {
 	require.Equal(t, Leader, b.r.Role())
 }
 
-func TestNodeWithAFullOutboxLeadsOnceItsDiskRecovers(t *testing.T) {
+func TestFollowerIsElectedAfterADiskStallBacksUpItsReplies(t *testing.T) {
 	campaignWithFullOutbox(t, 5)
 	campaignWithFullOutbox(t, 100)
 }

@@ -13,9 +13,9 @@ package paxos
 // of that leader covers the votes that it has shared. Later leaders need not know of these rules,
 // because an ordinary quorum has voted in such a slot, and phase 1 finds its entry.
 
-// sharedLeaderVotes holds the votes that this node has shared as a leader, or received as a
+// announcedLeaderAccepts holds the votes that this node has shared as a leader, or received as a
 // follower.
-type sharedLeaderVotes struct {
+type announcedLeaderAccepts struct {
 	peers        NodeSet // see ShareVotes
 	sentTo       NodeSet // the peers that were sent the votes up to lastSentSlot
 	lastSentSlot Slot    // the last slot whose vote this leader has shared at its current ballot
@@ -32,8 +32,9 @@ type sharedLeaderVotes struct {
 // a lease. Nothing is shared during a membership change, or while this node has lost votes.
 func (r *Replica) ShareVotes(peers NodeSet) { r.leaderVotes.peers = peers }
 
-// formsQuorumWith reports whether this node and the given incarnation of node n may act as a pair.
-func (r *Replica) formsQuorumWith(n NodeID, life Life) bool {
+// formsTwoNodeQuorumWith reports whether this node and the given incarnation of node n may act as a
+// pair.
+func (r *Replica) formsTwoNodeQuorumWith(n NodeID, life Life) bool {
 	// Two nodes that are a quorum now need not be one in the next configuration.
 	changing := r.memberships.count > 1 || r.log.lastConfigSlot > r.log.chosenPrefix
 	repairing := r.acceptor.unreadableVotes != nil &&
@@ -43,9 +44,9 @@ func (r *Replica) formsQuorumWith(n NodeID, life Life) bool {
 		r.isVoter && n != r.config.Node && m.Names(n, life)
 }
 
-// sendLeaderVotes tells the peers in ShareVotes about this leader's durable votes in undecided
-// slots.
-func (r *Replica) sendLeaderVotes() {
+// announceLeaderAccepts tells the peers in ShareVotes about this leader's durable votes in
+// undecided slots.
+func (r *Replica) announceLeaderAccepts() {
 	p := &r.leaderVotes
 	// Leave out the last slot of the window. A read needs a quorum for the slot after its index,
 	// and the voters of that slot would not be known yet.
@@ -59,18 +60,19 @@ func (r *Replica) sendLeaderVotes() {
 	}
 	recipients := p.peers & r.peers &^ (p.sentTo | r.witnessStandby.witnesses)
 	for set := recipients; set != 0; set = set.withoutFirst() {
-		if n := set.first(); r.formsQuorumWith(n, r.incarnations[n]) {
+		if n := set.first(); r.formsTwoNodeQuorumWith(n, r.incarnations[n]) {
 			p.lastSentSlot, p.sentTo = end-1, p.sentTo.With(n)
-			*r.out.nextMessage() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
+			*r.out.bufferForNextMessage() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
 				Span: Span{r.log.chosenPrefix + 1, end}, Chosen: r.log.chosenPrefix}
 			r.send()
 		}
 	}
 }
 
-// onLeaderVotes notes a leader's durable votes. They may arrive before this node's own votes are
-// durable. A lost message is not repeated, because the leader still announces every chosen slot.
-func (r *Replica) onLeaderVotes(m *Message) {
+// onLeaderAcceptsAnnounced notes a leader's durable votes. They may arrive before this node's own
+// votes are durable. A lost message is not repeated, because the leader still announces every
+// chosen slot.
+func (r *Replica) onLeaderAcceptsAnnounced(m *Message) {
 	r.onChosen(m)
 	p := &r.leaderVotes
 	if m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votedSpan.Hi {
@@ -78,20 +80,21 @@ func (r *Replica) onLeaderVotes(m *Message) {
 	}
 }
 
-// learnFromLeaderVotes advances the chosen prefix over the slots in which both this follower and
+// learnFromLeaderAccepts advances the chosen prefix over the slots in which both this follower and
 // the leader have a durable vote. It must run after those votes have been acknowledged, because an
 // acceptor does not acknowledge chosen slots, and the leader would have to fetch them.
-func (r *Replica) learnFromLeaderVotes() {
+func (r *Replica) learnFromLeaderAccepts() {
 	p, s := &r.leaderVotes, r.log.chosenPrefix+1
 	// Counting would still be safe after a higher promise. But a candidate cannot use the promise
 	// of a node that is ahead of it, so it would delay the election.
-	if p.ballot != r.acceptor.promised || !r.formsQuorumWith(p.ballot.Node(), p.ballot.Life()) {
+	if p.ballot != r.acceptor.promised ||
+		!r.formsTwoNodeQuorumWith(p.ballot.Node(), p.ballot.Life()) {
 		return
 	}
 	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
 	// not count yet (B-01).
 	for p.votedSpan.Has(s) && r.acceptor.acceptedAtBallot(s, p.ballot) &&
-		r.log.header(s).lsn <= r.journal.durableLSN {
+		r.log.headerForSlot(s).lsn <= r.journal.durableLSN {
 		s++
 	}
 	if s-1 > r.log.chosenPrefix {
@@ -107,7 +110,7 @@ func (r *Replica) readIndex() Slot { return max(r.log.chosenPrefix, r.leaderVote
 // request for a read index, for use in [Replica.ReadFor]. It is valid only for the reads that
 // arrived before the call. Vouch does not change the replica.
 func (r *Replica) Vouch() Ballot {
-	if b := r.acceptor.promised; r.started && r.formsQuorumWith(b.Node(), b.Life()) {
+	if b := r.acceptor.promised; r.started && r.formsTwoNodeQuorumWith(b.Node(), b.Life()) {
 		return b
 	}
 	return 0
@@ -123,7 +126,7 @@ func (r *Replica) Vouch() Ballot {
 func (r *Replica) ReadFor(n NodeID, life Life, vouched Ballot) (index Slot, ok bool) {
 	// A leader steps down when it promises a higher ballot, so its role vouches for its promise.
 	if r.role != Leader || vouched != r.proposer.ballot || !r.knowsAllChosenEntries() ||
-		!r.formsQuorumWith(n, life) {
+		!r.formsTwoNodeQuorumWith(n, life) {
 		return 0, false
 	}
 	return r.readIndex(), true

@@ -104,7 +104,7 @@ func TestFollowerIgnoresLeaderVotesAfterAHigherPromise(t *testing.T) {
 	require.Empty(t, s.drain().Chosen)
 }
 
-func TestFollowerInfersCommitsOnlyWithAStableQuorumSizeOfTwo(t *testing.T) {
+func TestFollowerInfersCommitsOnlyIfTheAcceptQuorumStaysAtTwo(t *testing.T) {
 	newLarge := func() *soloReplica { return soloOf(t, 3, configOf(3, 0, largeLimits(), 1)) }
 	change := configEntry(1, majorityOf(t, 0, 1, 2, 3, 4))
 	pending, proposed := newLarge(), newLarge()
@@ -175,7 +175,7 @@ func TestFollowerReportsItsPromisedBallotToConfirmARead(t *testing.T) {
 	require.Equal(t, NewBallot(6, 1, 2), s.r.Vouch())
 }
 
-func TestRemovedOrUnstartedNodeReportsNoBallotToConfirmARead(t *testing.T) {
+func TestRemovedOrUnstartedNodeCannotConfirmARead(t *testing.T) {
 	s := soloOf(t, 3, configOf(3, 0, largeLimits(), 1))
 	require.True(t, s.tryPrepare(6))
 	s.r.started = false
@@ -213,7 +213,7 @@ func TestLeaderGivesAReadIndexOnlyToAnotherVoterAtItsBallot(t *testing.T) {
 	refuses(2, 1, s.r.Ballot(), "slot 1 may have been chosen at the earlier ballot")
 }
 
-func TestVoteSharingAllocatesNothing(t *testing.T) {
+func TestAnnouncingLeaderVotesToFollowersAllocatesNothing(t *testing.T) {
 	leader, follower := newSolo(t, 3, 0), newSolo(t, 3, 1)
 	leader.r.ShareVotes(allNodes)
 	leader.elect(1)

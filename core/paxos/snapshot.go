@@ -14,7 +14,7 @@ import "errors"
 // deleted, pass this record to Replay first. rec.Entries is valid until the next call.
 func (r *Replica) Header(rec *Record) {
 	*rec = Record{Kind: Format, LSN: r.journal.submittedLSN, Ballot: r.acceptor.promised,
-		Entries: r.journal.identityRecordEntries()}
+		Entries: r.journal.diskIdentityAsEntries()}
 }
 
 // Checkpoint stores in rec the metadata for a snapshot of the state machine's current state. The
@@ -70,14 +70,14 @@ func (r *Replica) Installed(rec *Record) error {
 	if len(r.journal.pending) > 0 {
 		return errOutputNotDrained
 	}
-	r.proposals.finishAsUnknown(at)
+	r.proposals.markOutcomesUnknownThrough(at)
 	r.memberships = next
-	r.log.forgetUpTo(at)
+	r.log.discardAsChosenThrough(at)
 	r.deliveredSlot, r.appliedSlot = at, at
 	r.journal.deliveredSlot = at
 	r.acceptor.firstRetainedSlot = max(r.acceptor.firstRetainedSlot, at+1)
 	r.catchup.snapshotSlot = at
-	r.logSnapshotInstall()
+	r.writeSnapshotInstallRecord()
 	r.updateMembership()
 	r.advanceChosenPrefix(at)
 	return nil

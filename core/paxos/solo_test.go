@@ -100,7 +100,7 @@ func (s *soloReplica) heartbeats(flags peerStatus) {
 // heartbeat returns a heartbeat with the given flags from a node that hears all other nodes.
 func (s *soloReplica) heartbeat(from NodeID, flags peerStatus) Message {
 	return Message{Kind: Beat, From: from, To: s.r.Node(), Life: 1, Era: 1,
-		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<heardNodesBitOffset)}
+		Round: uint64(flags | peerStatus(1<<MaxNodes-1)<<statusHeardNodesShift)}
 }
 
 func (s *soloReplica) accept(from NodeID, b Ballot, lo Slot, chosen Slot, vs ...string) Message {

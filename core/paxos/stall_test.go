@@ -30,7 +30,7 @@ func (p *heartbeatPeers) heartbeat() {
 	p.clock += p.config.Beat
 	for n := NodeID(1); n <= 2; n++ {
 		p.Step(p.clock, &Message{Kind: Beat, From: n, Life: 1, Chosen: p.prefix,
-			Round: 1 << heardNodesBitOffset})
+			Round: 1 << statusHeardNodesShift})
 	}
 	p.Tick(p.clock)
 	for _, m := range p.Drain().Send {

@@ -1,9 +1,9 @@
 package paxos
 
-// witnessStandby decides when a replica contacts its witnesses, the acceptor-only nodes that vote
-// only while another replica does not respond. This affects only liveness, because a withheld
-// message is the same as one that the network lost.
-type witnessStandby struct {
+// witnessActivationState decides when a replica contacts its witnesses, the acceptor-only nodes
+// that vote only while another replica does not respond. This affects only liveness, because a
+// withheld message is the same as one that the network lost.
+type witnessActivationState struct {
 	witnesses              NodeSet // the witnesses among the voters of the undecided slots
 	activeUntil            Time    // witnesses receive messages until this time
 	replicationTarget      Slot    // all replicas are expected to store the slots below this one
@@ -15,7 +15,7 @@ type witnessStandby struct {
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
 	s, e := &r.witnessStandby, &r.elector
-	if r.role != Leader || r.replicasHaveSlotsBelow(s.replicationTarget) {
+	if r.role != Leader || r.allReplicasStoredBelow(s.replicationTarget) {
 		s.replicationTarget, s.replicationTargetSetAt = r.proposer.nextSlot, r.now
 	}
 	asleep := r.now >= s.activeUntil
@@ -34,8 +34,8 @@ func (r *Replica) wakeWitnesses() {
 	}
 }
 
-// replicasHaveSlotsBelow reports whether every other replica has durably stored the slots below s.
-func (r *Replica) replicasHaveSlotsBelow(s Slot) bool {
+// allReplicasStoredBelow reports whether every other replica has durably stored the slots below s.
+func (r *Replica) allReplicasStoredBelow(s Slot) bool {
 	for set := r.peers &^ r.witnessStandby.witnesses; set != 0; set = set.withoutFirst() {
 		n := set.first()
 		p := &r.elector.peers[n]
@@ -55,7 +55,7 @@ func (r *Replica) needsWitnesses() bool {
 	return r.witnessStandby.replicationTargetSetAt < late ||
 		d.numPending > 0 && d.startedAt[d.pendingHead] < late ||
 		r.role == Candidate && r.elector.campaignStart < late ||
-		!r.formsQuorums(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses)
+		!r.formsBothQuorumsWith(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses)
 }
 
 // dropWitnessMessages removes the messages addressed to witnesses from the output.

@@ -104,11 +104,11 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	}
 	dst = r.outbox.AppendState(dst)
 	for s := r.log.lastReleasedSlot + 1; s < r.log.windowEnd(); s++ {
-		if c := r.log.header(s); c != nil && c.lsn > j.durableLSN {
+		if c := r.log.headerForSlot(s); c != nil && c.lsn > j.durableLSN {
 			dst = appendUint64s(dst, uint64(s), uint64(c.lsn))
 		}
 	}
-	dst = appendAcks(dst, r.peersToAck, &r.sentAcks)
+	dst = appendEncodedAcks(dst, r.peersToAck, &r.sentAcks)
 	dst = byteOrder.AppendUint16(dst, uint16(r.peersAwaitingPromise))
 	for i := range r.sentPromises {
 		if g := &r.sentPromises[i]; g.ballot != 0 && g.ballot == r.acceptor.promised {
@@ -149,7 +149,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			}
 		}
 	}
-	if p := &r.leaderVotes; *p != (sharedLeaderVotes{}) {
+	if p := &r.leaderVotes; *p != (announcedLeaderAccepts{}) {
 		dst = appendUint64s(dst, uint64(p.peers), uint64(p.sentTo), uint64(p.lastSentSlot),
 			uint64(p.ballot), uint64(p.votedSpan.Lo), uint64(p.votedSpan.Hi))
 	}
@@ -162,12 +162,12 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	return r.proposals.appendEncodedState(dst)
 }
 
-// appendAcks appends set and the last acknowledgment sent to each node. An acknowledgment affects
-// later replies, so it is included even if no reply to that node is pending.
-func appendAcks(dst []byte, set NodeSet, acks *[MaxNodes]sentAck) []byte {
+// appendEncodedAcks appends set and the last acknowledgment sent to each node. An acknowledgment
+// affects later replies, so it is included even if no reply to that node is pending.
+func appendEncodedAcks(dst []byte, set NodeSet, acks *[MaxNodes]ackProgress) []byte {
 	dst = byteOrder.AppendUint16(dst, uint16(set))
 	for i := range acks {
-		if p := &acks[i]; *p != (sentAck{}) {
+		if p := &acks[i]; *p != (ackProgress{}) {
 			dst = append(dst, byte(i))
 			dst = appendUint64s(dst, uint64(p.ballot), uint64(p.peerIncarnation),
 				uint64(p.firstUnacked))

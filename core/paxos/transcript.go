@@ -70,11 +70,11 @@ const (
 	eventShareVotes
 )
 
-// behaviorFingerprint is a fingerprint of how this version of the replica responds to its inputs,
-// and each recording stores it. A program that does not know its own version, such as the browser
-// build, uses it to recognize a recording made by another version. It must equal the hash in
-// TestReplicaOutputHashIsPlatformIndependent.
-const behaviorFingerprint uint64 = 0x7f655022ad1dc0a2
+// replayCompatibilityHash is a fingerprint of how this version of the replica responds to its
+// inputs, and each recording stores it. A program that does not know its own version, such as the
+// browser build, uses it to recognize a recording made by another version. It must equal the hash
+// in TestReplicaOutputHashIsPlatformIndependent.
+const replayCompatibilityHash uint64 = 0x7f655022ad1dc0a2
 
 const eventHeaderBytes = 5
 
@@ -87,7 +87,7 @@ func (t *Transcript) beginEvent(kind byte) int {
 // endEvent fills in the length of the event whose body starts at the given offset.
 func (t *Transcript) endEvent(at int) { byteOrder.PutUint32((*t)[at-4:], uint32(len(*t)-at)) }
 
-func (t *Transcript) appendUint64Event(kind byte, n uint64) {
+func (t *Transcript) appendScalarEvent(kind byte, n uint64) {
 	at := t.beginEvent(kind)
 	*t = byteOrder.AppendUint64(*t, n)
 	t.endEvent(at)
@@ -97,7 +97,7 @@ func (t *Transcript) appendUint64Event(kind byte, n uint64) {
 // and before each [Excerpt.Resume].
 func (t *Transcript) Origin(program string) {
 	at := t.beginEvent(eventProgramVersion)
-	*t = append(byteOrder.AppendUint64(*t, behaviorFingerprint), program...)
+	*t = append(byteOrder.AppendUint64(*t, replayCompatibilityHash), program...)
 	t.endEvent(at)
 }
 
@@ -122,10 +122,10 @@ func (t *Transcript) Replay(rec *Record) {
 }
 
 // Start records a call to [Replica.Start].
-func (t *Transcript) Start(now Time) { t.appendUint64Event(eventStart, uint64(now)) }
+func (t *Transcript) Start(now Time) { t.appendScalarEvent(eventStart, uint64(now)) }
 
 // Tick records a call to [Replica.Tick].
-func (t *Transcript) Tick(now Time) { t.appendUint64Event(eventTick, uint64(now)) }
+func (t *Transcript) Tick(now Time) { t.appendScalarEvent(eventTick, uint64(now)) }
 
 // Step records a call to [Replica.Step] or [Replica.Receive].
 func (t *Transcript) Step(now Time, m *Message) {
@@ -135,7 +135,7 @@ func (t *Transcript) Step(now Time, m *Message) {
 }
 
 // Persisted records a call to [Replica.Persisted].
-func (t *Transcript) Persisted(to LSN) { t.appendUint64Event(eventPersisted, uint64(to)) }
+func (t *Transcript) Persisted(to LSN) { t.appendScalarEvent(eventPersisted, uint64(to)) }
 
 // Propose records a call to [Replica.Propose], whether or not the command is taken.
 func (t *Transcript) Propose(e *Entry) {
@@ -145,7 +145,7 @@ func (t *Transcript) Propose(e *Entry) {
 }
 
 // Applied records a call to [Replica.Applied].
-func (t *Transcript) Applied(to Slot) { t.appendUint64Event(eventApplied, uint64(to)) }
+func (t *Transcript) Applied(to Slot) { t.appendScalarEvent(eventApplied, uint64(to)) }
 
 // Supplied records a call to [Replica.Supplied].
 func (t *Transcript) Supplied(s *Supply, entries []Entry) {
@@ -164,15 +164,15 @@ func (t *Transcript) Campaign() { t.endEvent(t.beginEvent(eventCampaign)) }
 func (t *Transcript) WritePrefix() { t.endEvent(t.beginEvent(eventWriteChosenPrefix)) }
 
 // Read records a call to [Replica.Read].
-func (t *Transcript) Read(now Time) { t.appendUint64Event(eventRead, uint64(now)) }
+func (t *Transcript) Read(now Time) { t.appendScalarEvent(eventRead, uint64(now)) }
 
 // ShareVotes records a call to [Replica.ShareVotes].
 func (t *Transcript) ShareVotes(peers NodeSet) {
-	t.appendUint64Event(eventShareVotes, uint64(peers))
+	t.appendScalarEvent(eventShareVotes, uint64(peers))
 }
 
 // Snapshotted records a call to [Replica.Snapshotted].
-func (t *Transcript) Snapshotted(to Slot) { t.appendUint64Event(eventSnapshotted, uint64(to)) }
+func (t *Transcript) Snapshotted(to Slot) { t.appendScalarEvent(eventSnapshotted, uint64(to)) }
 
 // Transfer records a call to [Replica.Transfer].
 func (t *Transcript) Transfer(to NodeID) {
@@ -305,12 +305,13 @@ func (p *Player) Play(b []byte) (n int, err error) {
 func (p *Player) playEvent(kind byte, b []byte) (err error) {
 	switch kind {
 	case eventProgramVersion:
-		if len(b) < 8 || len(b) > maxVersionEventBytes {
+		if len(b) < 8 || len(b) > programVersionEventMaxBytes {
 			return errMalformedEvent
 		}
 		program := string(b[8:])
 		p.noteRecorderVersion(program,
-			byteOrder.Uint64(b) != behaviorFingerprint || p.Program != "" && p.Program != program)
+			byteOrder.Uint64(b) != replayCompatibilityHash ||
+				p.Program != "" && p.Program != program)
 		p.sawVersionEvent = true
 		return nil
 	case eventOpenV1, eventOpenV2, eventOpenV6, eventStateDump:
@@ -328,14 +329,14 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 	defer func() {
 		if p.outputComparison.Images > 0 && recover() != nil {
 			if err = errCorruptStateDump; kind != eventStateDump {
-				err = p.tolerateIfOtherVersion(err)
+				err = p.ignoreCrossVersionError(err)
 			}
 		}
 	}()
 	return p.dispatchEvent(kind, b)
 }
 
-const maxVersionEventBytes = 8 + 255
+const programVersionEventMaxBytes = 8 + 255
 
 // noteRecorderVersion notes which version recorded the replica run that starts here.
 func (p *Player) noteRecorderVersion(program string, isForeign bool) {
@@ -346,10 +347,10 @@ func (p *Player) noteRecorderVersion(program string, isForeign bool) {
 	}
 }
 
-// tolerateIfOtherVersion handles the error err from replaying an event. If this version made the
+// ignoreCrossVersionError handles the error err from replaying an event. If this version made the
 // recording, it returns err. If another version did, the error only means that the replay has
 // diverged, so it returns nil and the player skips to the next open or resume event.
-func (p *Player) tolerateIfOtherVersion(err error) error {
+func (p *Player) ignoreCrossVersionError(err error) error {
 	if err == nil || !p.fromOtherVersion {
 		return err
 	}
@@ -368,7 +369,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	}
 	switch kind {
 	case eventOpenV1, eventOpenV2, eventOpenV6:
-		return p.playOpen(kind, b)
+		return p.playOpenReplicaEvent(kind, b)
 	case eventLinkSpeed:
 		if len(b) != 17 {
 			return errMalformedEvent
@@ -377,11 +378,11 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	case eventReplayRecord, eventSnapshotInstalled:
 		return p.playLogRecord(kind, b)
 	case eventStep, eventStepNoPayload:
-		return p.playStep(kind, b)
+		return p.playMessageEvent(kind, b)
 	case eventProposeNoPayload:
-		return p.playProposeNoPayload(b)
+		return p.playProposeFromHeaders(b)
 	case eventCatchupNoPayload:
-		return p.playCatchupNoPayload(b)
+		return p.playCatchupFromHeaders(b)
 	case eventPropose:
 		entries, n, err := decodeEntries(b, p.entryBuffer[:1])
 		if err = checkNoTrailingBytes(n, b, err); err != nil || len(entries) != 1 {
@@ -396,7 +397,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 		}
 		p.replica.Transfer(NodeID(b[0]))
 	case eventReconfigure:
-		return p.playReconfigure(b)
+		return p.playReconfigureEvent(b)
 	case eventWriteChosenPrefix:
 		if len(b) != 0 {
 			return errMalformedEvent
@@ -413,7 +414,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 		p.buf = p.drainReplicaOutput().AppendTo(p.buf[:0])
 		p.updateOutputHash()
 	default:
-		return p.playUint64Event(kind, b)
+		return p.playScalarEvent(kind, b)
 	}
 	return nil
 }
@@ -435,12 +436,12 @@ func (p *Player) playLogRecord(kind byte, b []byte) error {
 		return err
 	}
 	if kind == eventReplayRecord {
-		return p.tolerateIfOtherVersion(p.replica.Replay(&rec))
+		return p.ignoreCrossVersionError(p.replica.Replay(&rec))
 	}
-	return p.tolerateIfOtherVersion(p.replica.Installed(&rec))
+	return p.ignoreCrossVersionError(p.replica.Installed(&rec))
 }
 
-func (p *Player) playReconfigure(b []byte) error {
+func (p *Player) playReconfigureEvent(b []byte) error {
 	if len(b) < 4 {
 		return errMalformedEvent
 	}
@@ -452,8 +453,8 @@ func (p *Player) playReconfigure(b []byte) error {
 	return nil
 }
 
-// playUint64Event replays an event whose body is a single 64-bit number.
-func (p *Player) playUint64Event(kind byte, b []byte) error {
+// playScalarEvent replays an event whose body is a single 64-bit number.
+func (p *Player) playScalarEvent(kind byte, b []byte) error {
 	if len(b) != 8 {
 		if kind > eventShareVotes {
 			return errUnknownEventKind
@@ -486,7 +487,7 @@ func (p *Player) playUint64Event(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) playOpen(kind byte, b []byte) error {
+func (p *Player) playOpenReplicaEvent(kind byte, b []byte) error {
 	const fixed = 1 + 2 + 16 + 6*8 + 2
 	if len(b) <= fixed {
 		return errMalformedEvent
@@ -515,7 +516,7 @@ func (p *Player) playOpen(kind byte, b []byte) error {
 	return nil
 }
 
-func (p *Player) playStep(kind byte, b []byte) error {
+func (p *Player) playMessageEvent(kind byte, b []byte) error {
 	if len(b) < 8 {
 		return errMalformedEvent
 	}

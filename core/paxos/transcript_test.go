@@ -9,7 +9,7 @@ import (
 // Replaying the transcript of a run with faults produces the same outputs, whether it is fed to the
 // Player at once or in pieces. The recorded replica ran in reused memory, and the replayed one runs
 // in fresh memory.
-func TestTranscriptReplayProducesIdenticalOutput(t *testing.T) {
+func TestReplicaRecordingReplaysWithIdenticalOutput(t *testing.T) {
 	for seed := int64(0); seed < 24; seed++ {
 		w := newNetwork(t, 3, largeLimits(), seed)
 		w.recording = true
@@ -66,7 +66,7 @@ func TestMalformedReplicaRecordingIsRefused(t *testing.T) {
 	require.ErrorIs(t, err, errReplayMemoryLimit)
 }
 
-func FuzzPlay(f *testing.F) {
+func FuzzReplayRecording(f *testing.F) {
 	c := configOf(1, 0, smallLimits(), 1)
 	var t Transcript
 	t.Open(&c)
@@ -97,7 +97,7 @@ func TestReplicaOutputHashIsPlatformIndependent(t *testing.T) {
 		"with rules 0 and no leases, the replica must behave as in release 0.3")
 	w := newNetwork(t, 3, smallLimits(), 7) // all nodes have rules 1
 	w.lease = 150 * millisecond
-	require.Equal(t, behaviorFingerprint, hashOfRun(w),
+	require.Equal(t, replayCompatibilityHash, hashOfRun(w),
 		"the replica's behavior changed: update the constant")
 }
 

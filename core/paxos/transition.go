@@ -13,9 +13,9 @@ type configTransition struct {
 	lastDurableConfig    Era  // see Output.Settled
 }
 
-// configEndIsDurable reports whether a restart would recover the end of every finished
+// finishedConfigsAreDurable reports whether a restart would recover the end of every finished
 // configuration.
-func (r *Replica) configEndIsDurable() bool {
+func (r *Replica) finishedConfigsAreDurable() bool {
 	return r.journal.durableLSN >= r.configTransition.configEndLSN
 }
 
@@ -24,21 +24,21 @@ func (r *Replica) configEndIsDurable() bool {
 func (r *Replica) advanceConfigTransition() {
 	t, g := &r.configTransition, &r.memberships.forSlot(r.log.chosenPrefix+1).Governed
 	if g.From-1 > r.deliveredSlot {
-		if r.configEndIsDurable() {
+		if r.finishedConfigsAreDurable() {
 			t.previousChosenPrefix = r.deliveredSlot
 		}
 		t.configEndLSN = r.WritePrefix()
 	}
-	if t.lastDurableConfig < g.Era && r.configEndIsDurable() &&
-		(g.Era == 1 || r.quorumReachedConfig(g)) {
+	if t.lastDurableConfig < g.Era && r.finishedConfigsAreDurable() &&
+		(g.Era == 1 || r.quorumCaughtUpToConfig(g)) {
 		t.lastDurableConfig = g.Era
 	}
 }
 
-// quorumReachedConfig reports whether an accept quorum of g knows all slots before g to be chosen,
-// so that every prepare quorum includes such a voter. A witness stores no log, so it neither counts
-// nor is waited for.
-func (r *Replica) quorumReachedConfig(g *Governed) bool {
+// quorumCaughtUpToConfig reports whether an accept quorum of g knows all slots before g to be
+// chosen, so that every prepare quorum includes such a voter. A witness stores no log, so it
+// neither counts nor is waited for.
+func (r *Replica) quorumCaughtUpToConfig(g *Governed) bool {
 	replicas, reached := g.Members.voters&^g.Members.Witnesses(), 0
 	for set := replicas; set != 0; set = set.withoutFirst() {
 		n := set.first()
@@ -57,7 +57,7 @@ func (r *Replica) quorumReachedConfig(g *Governed) bool {
 // node reports all of it. Its report is not counted, and if it was the leader, its successor must
 // learn of every slot that it knows to be chosen.
 func (r *Replica) chosenPrefixToReport() Slot {
-	if r.isVoter && !r.configEndIsDurable() {
+	if r.isVoter && !r.finishedConfigsAreDurable() {
 		return r.configTransition.previousChosenPrefix
 	}
 	return r.log.chosenPrefix

@@ -97,7 +97,7 @@ func TestWitnessDoesNotCountTowardCompletingAReconfiguration(t *testing.T) {
 	}
 }
 
-func TestOldProtocolReportsAReconfigurationWithoutADiskSync(t *testing.T) {
+func TestProtocolVersion0AnnouncesAReconfigurationWithoutADiskSync(t *testing.T) {
 	s := soloWithRules(t, 0)
 	last := s.endConfiguration(majorityOf(t, 0, 1))
 	require.Empty(t, s.drain().Write)

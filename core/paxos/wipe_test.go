@@ -100,7 +100,7 @@ func TestWipedInitialMemberNeverVotesAfterRestart(t *testing.T) {
 	require.ErrorIs(t, err, errNotOriginalDisk)
 
 	log := &soloOf(t, 3, whole).r.journal // the new disk also rejects a copy of the old log
-	rec := Record{Kind: Format, LSN: 1, Entries: cloneEntries(log.identityRecordEntries())}
+	rec := Record{Kind: Format, LSN: 1, Entries: cloneEntries(log.diskIdentityAsEntries())}
 	for life := Life(0); life < 3; life += 2 {
 		wiped.Life = life
 		r, err = Open(&wiped)

@@ -130,7 +130,7 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	}
 	a.promise(Ballot(byteOrder.Uint64(head)), 0)
 	a.votedBallot = Ballot(byteOrder.Uint64(head[8:]))
-	a.log.forgetUpTo(Slot(byteOrder.Uint64(head[16:])))
+	a.log.discardAsChosenThrough(Slot(byteOrder.Uint64(head[16:])))
 	a.firstRetainedSlot = Slot(byteOrder.Uint64(head[24:]))
 	w.storedBytes = int(byteOrder.Uint64(head[32:]))
 	a.log.replaying = true
@@ -214,7 +214,7 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 // memory. prefix may be any distance ahead.
 func (w *Witness) advanceChosenPrefix(prefix Slot) {
 	g := w.acceptor.log
-	g.forgetUpTo(prefix)
+	g.discardAsChosenThrough(prefix)
 	// Release the memory of the deleted slots. Both payload buffers would otherwise grow to their
 	// full size, and a witness has little memory.
 	for i := range g.headers {
@@ -223,15 +223,15 @@ func (w *Witness) advanceChosenPrefix(prefix Slot) {
 		}
 	}
 	g.shrinkBuffers()
-	w.save()
+	w.trimAndPersist()
 }
 
-// save deletes the oldest votes if they exceed the size limit, and writes row 0.
+// trimAndPersist deletes the oldest votes if they exceed the size limit, and writes row 0.
 //
 // It is called before every reply that counts toward a quorum, even if nothing has changed. The
 // write stops an outdated instance from replying: a Cloudflare Durable Object finds out that a
 // newer instance has replaced it only when it uses its storage.
-func (w *Witness) save() {
+func (w *Witness) trimAndPersist() {
 	a := &w.acceptor
 	for w.storedBytes > w.maxStoredBytes {
 		s, row := w.storage.Next(a.firstRetainedSlot)
@@ -256,7 +256,7 @@ func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message
 		Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstRetainedSlot, a.firstRetainedSlot},
 	}
 	if m.Chosen+1 >= a.firstRetainedSlot {
-		out.Chosen, out.Round = a.log.chosenPrefix, 1<<(heardNodesBitOffset+m.From)
+		out.Chosen, out.Round = a.log.chosenPrefix, 1<<(statusHeardNodesShift+m.From)
 	}
 	if ago := now - w.leaderHeardAt; m.From != w.lastLeader && ago >= 0 && ago < election/4*3 {
 		out.Round |= uint64(w.leaderStatus)
@@ -277,7 +277,7 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 	if m.Chosen == a.log.chosenPrefix {
 		w.lastLeader, w.leaderStatus, w.leaderHeardAt = m.From, statusLeaderExpected, now
 	}
-	w.save()
+	w.trimAndPersist()
 	if out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo &&
 		!w.replyThrottles[m.From].allow(now, election, m) {
 		return
@@ -312,12 +312,12 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 			return
 		}
 		if out.Span.Hi <= a.log.highestSlot && a.log.nearlyFull() {
-			out.Round = ackWitnessWindowFull
+			out.Round = ackStatusWitnessBufferFull
 		}
 	default:
 		return
 	}
-	w.save()
+	w.trimAndPersist()
 	send(&out)
 }
 

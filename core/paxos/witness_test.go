@@ -84,7 +84,7 @@ func TestWitnessLimitsItsStorageAndNeverReportsDeletedVotes(t *testing.T) {
 	require.ErrorIs(t, err, errCorruptWitnessStorage)
 }
 
-func TestHigherOfReplicaAndWitnessVotesIsChosen(t *testing.T) {
+func TestReplicaLearnsTheHigherBallotOfItsOwnAndTheWitnessVote(t *testing.T) {
 	for round, want := range map[uint64]string{1: "own", 3: "its"} {
 		s := soloWithWitness(t, 0)
 		s.step(s.accept(1, NewBallot(2, 1, 1), 1, 0, "own", "gap"))

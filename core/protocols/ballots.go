@@ -26,9 +26,9 @@ type ballotNumbering struct {
 	firstPerIncarnationRound int64
 }
 
-// maxNumberedIncarnations is how many incarnations of a node get their own proposal numbers in each
+// maxIncarnationsPerRound is how many incarnations of a node get their own proposal numbers in each
 // round from ballotNumbering.firstPerIncarnationRound on.
-const maxNumberedIncarnations = 16
+const maxIncarnationsPerRound = 16
 
 const firstIncarnation paxos.Life = 1
 
@@ -69,7 +69,7 @@ func (s *ballotNumbering) toNumber(b paxos.Ballot) int64 {
 	case "karp":
 		return round*10 + int64(b.Node())
 	case "modular":
-		incarnation := int64(min(b.Life(), maxNumberedIncarnations)) - 1
+		incarnation := int64(min(b.Life(), maxIncarnationsPerRound)) - 1
 		return s.roundRobinNumber(round, incarnation, int64(s.proposerIndex(sim.Node(b.Node()))))
 	}
 	return round
@@ -91,21 +91,21 @@ func (s *ballotNumbering) roundRobinNumber(round, incarnation, index int64) int6
 		return round*n + index + 1
 	}
 	return s.firstPerIncarnationRound*n +
-		(round-s.firstPerIncarnationRound)*maxNumberedIncarnations*n + incarnation*n + index + 1
+		(round-s.firstPerIncarnationRound)*maxIncarnationsPerRound*n + incarnation*n + index + 1
 }
 
 func (s *ballotNumbering) proposerIndex(node sim.Node) int {
 	return slices.Index(s.proposers, node)
 }
 
-// nextUnclaimedNumber returns node's lowest number that is higher than ballot b and that no other
-// node has claimed.
-func (s *ballotNumbering) nextUnclaimedNumber(b paxos.Ballot, node sim.Node) int64 {
-	n := s.lowestNumberAboveBallot(b, node)
+// nextFreeProposalNumber returns node's lowest number that is higher than ballot b and that no
+// other node has claimed.
+func (s *ballotNumbering) nextFreeProposalNumber(b paxos.Ballot, node sim.Node) int64 {
+	n := s.lowestProposalNumberAbove(b, node)
 	// A scenario may have assigned the number to another node. If two proposers shared a number,
 	// two values could be chosen under it (B-18).
 	if s.scheme == "plain" {
-		for s.claimNumber(n, node) != "" {
+		for s.reserveProposalNumber(n, node) != "" {
 			n += int64(len(s.proposers))
 		}
 	}
@@ -128,8 +128,8 @@ func (s *ballotNumbering) owner(n int64, node sim.Node) sim.Node {
 	return node
 }
 
-// lowestNumberAboveBallot returns node's lowest number that is higher than ballot b.
-func (s *ballotNumbering) lowestNumberAboveBallot(b paxos.Ballot, node sim.Node) int64 {
+// lowestProposalNumberAbove returns node's lowest number that is higher than ballot b.
+func (s *ballotNumbering) lowestProposalNumberAbove(b paxos.Ballot, node sim.Node) int64 {
 	seen := s.toNumber(b)
 	switch s.scheme {
 	case "karp":
@@ -144,8 +144,8 @@ func (s *ballotNumbering) lowestNumberAboveBallot(b paxos.Ballot, node sim.Node)
 	}
 }
 
-// checkNodeMayUse returns the reason why node may not use number n, or "" if it may.
-func (s *ballotNumbering) checkNodeMayUse(n int64, node sim.Node) string {
+// checkNumberUsable returns the reason why node may not use number n, or "" if it may.
+func (s *ballotNumbering) checkNumberUsable(n int64, node sim.Node) string {
 	text := strconv.FormatInt(n, 10)
 	switch {
 	case n < 0 || n > maxBallotNumber:
@@ -160,15 +160,15 @@ func (s *ballotNumbering) checkNodeMayUse(n int64, node sim.Node) string {
 			strconv.FormatInt(int64(s.proposerIndex(node))+1, 10) + " plus any multiple of " +
 			strconv.Itoa(len(s.proposers))
 	case s.scheme == "plain":
-		return s.claimNumber(n, node)
+		return s.reserveProposalNumber(n, node)
 	}
 	return ""
 }
 
-// claimNumber assigns a number of the plain scheme to the first node that uses it. For any other
-// node it returns an error message, because two proposers with the same number could have two
-// values chosen (B-18).
-func (s *ballotNumbering) claimNumber(n int64, node sim.Node) string {
+// reserveProposalNumber assigns a number of the plain scheme to the first node that uses it. For
+// any other node it returns an error message, because two proposers with the same number could have
+// two values chosen (B-18).
+func (s *ballotNumbering) reserveProposalNumber(n int64, node sim.Node) string {
 	first, ok := s.ownerByNumber[n]
 	if !ok {
 		s.ownerByNumber[n] = node

@@ -22,31 +22,31 @@ func newNumbering(t require.TestingT, name string, nodes int) *ballotNumbering {
 
 func TestBallotNumberingMatchesPublishedPaxosExamples(t *testing.T) {
 	karp := newNumbering(t, "karp", 5)
-	require.Equal(t, int64(11), karp.lowestNumberAboveBallot(0, 1), "K-15: node 1 begins with 11")
-	require.Equal(t, int64(23), karp.lowestNumberAboveBallot(karp.toBallot(14, 4), 3), "K-33")
-	require.Contains(t, karp.checkNodeMayUse(12, 1), "does not end in the digit")
+	require.Equal(t, int64(11), karp.lowestProposalNumberAbove(0, 1), "K-15: node 1 begins with 11")
+	require.Equal(t, int64(23), karp.lowestProposalNumberAbove(karp.toBallot(14, 4), 3), "K-33")
+	require.Contains(t, karp.checkNumberUsable(12, 1), "does not end in the digit")
 	modular := newNumbering(t, "modular", 3)
 	var mine []int64
 	b := modular.toBallot(1, 0)
 	for range 3 {
-		n := modular.nextUnclaimedNumber(b, 1)
+		n := modular.nextFreeProposalNumber(b, 1)
 		mine = append(mine, n)
 		b = modular.toBallot(n, 1)
 	}
 	require.Equal(t, []int64{2, 5, 8}, mine, "M-40")
-	require.Contains(t, modular.checkNodeMayUse(4, 1), "not one of the numbers of B")
-	require.Empty(t, modular.checkNodeMayUse(4, 0))
+	require.Contains(t, modular.checkNumberUsable(4, 1), "not one of the numbers of B")
+	require.Empty(t, modular.checkNumberUsable(4, 0))
 	plain := newNumbering(t, "plain", 2)
-	require.Empty(t, plain.checkNodeMayUse(10, 0))
-	require.Empty(t, plain.checkNodeMayUse(10, 0))
-	require.Contains(t, plain.checkNodeMayUse(10, 1), "numbers must be unique")
+	require.Empty(t, plain.checkNumberUsable(10, 0))
+	require.Empty(t, plain.checkNumberUsable(10, 0))
+	require.Contains(t, plain.checkNumberUsable(10, 1), "numbers must be unique")
 }
 
 func TestBallotNumberUsedByAnotherProposerIsSkipped(t *testing.T) {
 	s := newNumbering(t, "plain", 2)
-	require.Empty(t, s.checkNodeMayUse(2, 0), "A is told to use 2, which would be B's first")
-	require.Equal(t, int64(4), s.nextUnclaimedNumber(0, 1))
-	require.Contains(t, s.checkNodeMayUse(4, 0), "already used by B",
+	require.Empty(t, s.checkNumberUsable(2, 0), "A is told to use 2, which would be B's first")
+	require.Equal(t, int64(4), s.nextFreeProposalNumber(0, 1))
+	require.Contains(t, s.checkNumberUsable(4, 0), "already used by B",
 		"what it took by itself is taken too")
 	require.Equal(t, sim.Node(0), s.owner(2, 1))
 }
@@ -57,16 +57,16 @@ func TestProposalNumbersPreserveBallotOrder(t *testing.T) {
 			s := newNumbering(t, name, rapid.IntRange(1, 10).Draw(t, "nodes"))
 			node := sim.Node(rapid.IntRange(0, len(s.proposers)-1).Draw(t, "node"))
 			other := sim.Node(rapid.IntRange(0, len(s.proposers)-1).Draw(t, "other"))
-			n := s.nextUnclaimedNumber(0, other)
+			n := s.nextFreeProposalNumber(0, other)
 			for range rapid.IntRange(0, 20).Draw(t, "rounds") {
-				n = s.nextUnclaimedNumber(s.toBallot(n, other), other)
+				n = s.nextFreeProposalNumber(s.toBallot(n, other), other)
 			}
 			seen := s.toBallot(n, other)
 			require.Equal(t, n, s.toNumber(seen), "a number is printed as it was given")
-			next := s.nextUnclaimedNumber(seen, node)
+			next := s.nextFreeProposalNumber(seen, node)
 			require.Greater(t, s.toBallot(next, node), seen)
 			require.Greater(t, next, n)
-			require.Empty(t, s.checkNodeMayUse(next, node),
+			require.Empty(t, s.checkNumberUsable(next, node),
 				"what it takes by itself it may be told to take")
 		})
 	}
@@ -75,8 +75,8 @@ func TestProposalNumbersPreserveBallotOrder(t *testing.T) {
 func TestBallotNumbersOutOfBoundsAreRefused(t *testing.T) {
 	for _, name := range []string{"plain", "karp", "modular"} {
 		s := newNumbering(t, name, 3)
-		require.NotEmpty(t, s.checkNodeMayUse(-1, 0), name)
-		require.NotEmpty(t, s.checkNodeMayUse(1<<60, 0), name)
+		require.NotEmpty(t, s.checkNumberUsable(-1, 0), name)
+		require.NotEmpty(t, s.checkNumberUsable(1<<60, 0), name)
 	}
 	_, err := newBallotNumbering(&sim.Place{Nodes: make([]string, 11), Roles: make([]sim.Role, 11)},
 		"karp")

@@ -55,7 +55,7 @@ func (c *client) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Request:
 		c.onRequest(in, out)
 	case sim.Resend:
-		return c.onResend(in, out)
+		return c.resendOnDemand(in, out)
 	case sim.Fired:
 		c.retry(out)
 	case sim.Deliver:
@@ -69,7 +69,7 @@ func (c *client) Step(in *sim.Input, out *sim.Out) string {
 }
 
 func (c *client) onRequest(in *sim.Input, out *sim.Out) {
-	to := c.defaultTargets()
+	to := c.defaultTargetServers()
 	if len(in.Peers) > 0 {
 		to = slices.Clone(in.Peers)
 	}
@@ -82,8 +82,8 @@ func (c *client) onRequest(in *sim.Input, out *sim.Out) {
 	}
 }
 
-// defaultTargets returns the servers to which a command goes if the scenario names none.
-func (c *client) defaultTargets() []sim.Node {
+// defaultTargetServers returns the servers to which a command goes if the scenario names none.
+func (c *client) defaultTargetServers() []sim.Node {
 	if !c.sendsToOneServer {
 		return c.initialTargets
 	}
@@ -119,9 +119,9 @@ func (c *client) send(out *sim.Out, x *clientCommand) {
 	}
 }
 
-// onResend resends a command at the scenario's request. If the scenario names a command, it is
-// resent even if it was answered. Otherwise the oldest unanswered command is resent.
-func (c *client) onResend(in *sim.Input, out *sim.Out) string {
+// resendOnDemand resends a command at the scenario's request. If the scenario names a command, it
+// is resent even if it was answered. Otherwise the oldest unanswered command is resent.
+func (c *client) resendOnDemand(in *sim.Input, out *sim.Out) string {
 	x := c.findCommand(in.Value)
 	if x == nil {
 		return "the client has no such unanswered command"
@@ -223,7 +223,7 @@ func (c *client) AppendState(dst []byte) []byte {
 		dst = appendUint64(append(dst, '!'), c.suspectedNodes)
 	}
 	var seen map[sim.History]int
-	if len(c.replies) > maxFullyEncodedReplies {
+	if len(c.replies) > replyDeltaEncodingThreshold {
 		seen = map[sim.History]int{0: 0}
 	}
 	for _, h := range c.replies {
@@ -243,10 +243,10 @@ func (h receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int
 	return encodeCommandHistoryDelta(dst, log, h.executedHistory, seen)
 }
 
-// maxFullyEncodedReplies is the largest number of answers for which AppendState encodes each
+// replyDeltaEncodingThreshold is the largest number of answers for which AppendState encodes each
 // answer's list of executed commands in full. With more answers, it is shorter to encode only the
 // differences.
-const maxFullyEncodedReplies = 8
+const replyDeltaEncodingThreshold = 8
 
 // encodeCommandHistoryDelta encodes h, a list of executed commands, as an extension of a list in
 // seen. It appends the additional commands, last to first, and then the ID of the list that they

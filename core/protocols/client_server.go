@@ -11,7 +11,7 @@ import "github.com/synodlab/synod/core/sim"
 //
 // The protocol comes from Wattenhofer's lecture notes (E-02 to E-11), where the default variant is
 // Algorithm 1.5 and ack=no is Algorithm 1.3. client.onRequest and client.markAnswered send one
-// command at a time, ackingServer.deliver acknowledges it, and client.retry resends it.
+// command at a time, commandAckingServer.deliver acknowledges it, and client.retry resends it.
 var clientServerProtocol = Protocol{
 	Name:  "client-server",
 	Title: "Clients and servers, with acknowledgments",
@@ -27,7 +27,7 @@ var clientServerProtocol = Protocol{
 		{Name: "reply", Words: Words{4: "ack", 0: "reply"}, Fields: []string{"state"}}},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: append(commandOrderChecks, "valid", "blocked"),
+	Checks: append(commandExecutionCheckNames, "valid", "blocked"),
 	Acts:   Executes,
 	To:     "all servers",
 	Client: true,
@@ -47,34 +47,34 @@ func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			s := &ackingServer{commandExecutor: newCommandExecutor(p, n), sendsAcks: acks}
+			s := &commandAckingServer{commandExecutor: newCommandExecutor(p, n), sendsAcks: acks}
 			s.executesDuplicates = !numbered
 			return s
 		}
 		c := newClient(p, servers)
 		c.sendsSequentially, c.sendsSequenceNumbers = acks, numbered
 		if !acks {
-			return &replyDisplayingClient{c, clientDisplayRowReply}
+			return &clientWithLastReplyRow{c, clientDisplayRowReply}
 		}
-		base := replyDisplayingClient{c, clientDisplayRowReply}
-		return &ackAwaitingClient{replyDisplayingClient: base}
+		base := clientWithLastReplyRow{c, clientDisplayRowReply}
+		return &waitForAllAcksClient{clientWithLastReplyRow: base}
 	}, nil
 }
 
-// ackingServer executes each command on arrival and acknowledges it. It does not execute a
+// commandAckingServer executes each command on arrival and acknowledges it. It does not execute a
 // duplicate, but acknowledges it again because the first acknowledgment may have been lost (E-07).
-type ackingServer struct {
+type commandAckingServer struct {
 	*commandExecutor
 	sendsAcks bool
 }
 
 // Step implements sim.Process.
-func (s *ackingServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepMessageDrivenServer(in, out, s.deliver,
+func (s *commandAckingServer) Step(in *sim.Input, out *sim.Out) string {
+	return stepReactiveServer(in, out, s.deliver,
 		"servers in this protocol only execute commands")
 }
 
-func (s *ackingServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *commandAckingServer) deliver(m *sim.Message, out *sim.Out) {
 	if m.Kind != msgRequest || m.V == 0 {
 		return
 	}
@@ -85,23 +85,23 @@ func (s *ackingServer) deliver(m *sim.Message, out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (s *ackingServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
+func (s *commandAckingServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
 
 // Rows implements sim.Process.
-func (s *ackingServer) Rows(cells []sim.Cell) {
+func (s *commandAckingServer) Rows(cells []sim.Cell) {
 	cells[serverDisplayRowHistory] = sim.HistoryCell(s.history)
 	s.machine.fillDisplayRows(cells[serverDisplayRowMachine:])
 }
 
-// ackAwaitingClient is a client that considers a command complete once all of its target servers
+// waitForAllAcksClient is a client that considers a command complete once all of its target servers
 // have acknowledged it (E-08). It resends the command only to servers that have not yet done so.
-type ackAwaitingClient struct {
-	replyDisplayingClient
+type waitForAllAcksClient struct {
+	clientWithLastReplyRow
 	bufferedReplies []receivedReply // answers held until the last server acknowledges the command
 }
 
 // Step implements sim.Process.
-func (c *ackAwaitingClient) Step(in *sim.Input, out *sim.Out) string {
+func (c *waitForAllAcksClient) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Deliver:
 		if in.Message.Kind != msgReply || !c.onAck(in.Message, out) {
@@ -117,7 +117,7 @@ func (c *ackAwaitingClient) Step(in *sim.Input, out *sim.Out) string {
 
 // resendCommand resends a command at the scenario's request, possibly to only some of the servers.
 // The client still waits for acknowledgments from the other servers.
-func (c *ackAwaitingClient) resendCommand(in *sim.Input, out *sim.Out) string {
+func (c *waitForAllAcksClient) resendCommand(in *sim.Input, out *sim.Out) string {
 	x := c.findCommand(in.Value)
 	if x == nil {
 		return c.client.Step(in, out)
@@ -132,7 +132,7 @@ func (c *ackAwaitingClient) resendCommand(in *sim.Input, out *sim.Out) string {
 
 // onAck handles an acknowledgment. It reports whether the command is complete, which is true for
 // the last outstanding acknowledgment and for any duplicate after that.
-func (c *ackAwaitingClient) onAck(m *sim.Message, out *sim.Out) bool {
+func (c *waitForAllAcksClient) onAck(m *sim.Message, out *sim.Out) bool {
 	x := c.findCommand(m.V)
 	if m.V == 0 || x == nil {
 		return false
@@ -173,7 +173,7 @@ func withoutNode(nodes []sim.Node, one sim.Node) []sim.Node {
 }
 
 // AppendState implements sim.Process.
-func (c *ackAwaitingClient) AppendState(dst []byte) []byte {
+func (c *waitForAllAcksClient) AppendState(dst []byte) []byte {
 	dst = c.client.AppendState(dst)
 	for _, h := range c.bufferedReplies {
 		dst = append(h.encode(append(dst, '&'), c.runConfig.Log, nil), ';')

@@ -23,7 +23,7 @@ func clientWorld(oneByOne bool, p *sim.Place) (*sim.World, *client) {
 		Rows: []string{"answer"}}
 	w := sim.New(p, schema, sim.Settings{ByHand: true}, func(n sim.Node) sim.Process {
 		if p.Roles[n] == sim.Client {
-			return &replyDisplayingClient{c, 0}
+			return &clientWithLastReplyRow{c, 0}
 		}
 		return silentProcess{}
 	})

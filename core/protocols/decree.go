@@ -55,16 +55,16 @@ func (d *singleDecreeSettings) nodeConstructor(
 		if d.runConfig.Roles[n]&(sim.Proposer|sim.Acceptor|sim.Learner) == 0 {
 			c := newClient(d.runConfig, d.proposers)
 			c.sendsToOneServer = true
-			return &replyDisplayingClient{c, paxosDisplayRowReply}
+			return &clientWithLastReplyRow{c, paxosDisplayRowReply}
 		}
 		return part(n)
 	}
 }
 
-// senderAllowed reports whether the sender of m is allowed to send this kind of message. Only
+// senderRoleAllows reports whether the sender of m is allowed to send this kind of message. Only
 // proposers may send prepares and accepts, because a proposal number is unique only if no node but
 // its owner uses it (E-38).
-func (d *singleDecreeSettings) senderAllowed(m *sim.Message) bool {
+func (d *singleDecreeSettings) senderRoleAllows(m *sim.Message) bool {
 	return m.Kind != msgPrepare && m.Kind != msgAccept ||
 		d.runConfig.Roles[m.From]&sim.Proposer != 0
 }

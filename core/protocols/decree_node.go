@@ -6,9 +6,9 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// singleDecreeNode is the part that paxosNode and textbookNode share. It handles clients, timers
-// and suspicion, and so decides when a round starts. It is safe to start a round at any time, as
-// long as each number belongs to one node and is used only once (B-15).
+// singleDecreeNode is the part that paxosNode and textbookPaxosNode share. It handles clients,
+// timers and suspicion, and so decides when a round starts. It is safe to start a round at any
+// time, as long as each number belongs to one node and is used only once (B-15).
 type singleDecreeNode struct {
 	*singleDecreeSettings
 	self            sim.Node
@@ -30,19 +30,19 @@ type paxosRoundRunner interface {
 	roundInProgress() bool
 	// hasProposedOrVoted reports whether the node remembers starting a round or accepting a value.
 	hasProposedOrVoted() bool
-	// usedBallotAtLeast reports whether the node remembers using number n or a higher one.
-	usedBallotAtLeast(n int64) bool
+	// hasUsedBallotAtLeast reports whether the node remembers using number n or a higher one.
+	hasUsedBallotAtLeast(n int64) bool
 	// checkBallot returns the reason why the node may not use number n, or "" if it may.
 	checkBallot(n int64) string
 }
 
-// onRequestToLead starts a round at the scenario's request.
-func (d *singleDecreeNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
+// tryToLeadOnDemand starts a round at the scenario's request.
+func (d *singleDecreeNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
 	if !d.roundRunner.canPropose() {
 		return "the node is not a proposer"
 	}
 	if in.N != sim.NoNumber {
-		if in.N >= 0 && in.N <= maxBallotNumber && d.roundRunner.usedBallotAtLeast(in.N) {
+		if in.N >= 0 && in.N <= maxBallotNumber && d.roundRunner.hasUsedBallotAtLeast(in.N) {
 			return "the node has already used a number at least this high; every attempt needs a " +
 				"higher one"
 		}
@@ -156,9 +156,9 @@ func (d *singleDecreeNode) onRequest(v sim.Value, out *sim.Out) {
 	}
 }
 
-// onForward handles a value that another node forwarded. The value is never forwarded again,
+// onForwardedValue handles a value that another node forwarded. The value is never forwarded again,
 // because two nodes that each consider the other the leader would pass it back and forth forever.
-func (d *singleDecreeNode) onForward(v sim.Value, out *sim.Out) {
+func (d *singleDecreeNode) onForwardedValue(v sim.Value, out *sim.Out) {
 	if d.chosenValue != 0 {
 		d.replyChosen(v, out)
 	} else if d.roundRunner.canPropose() {

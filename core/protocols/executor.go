@@ -25,10 +25,10 @@ func newCommandExecutor(p *sim.Place, self sim.Node) *commandExecutor {
 		resultByCommand: map[sim.Value]commandResult{}}
 }
 
-// stepMessageDrivenServer implements Step for a server that only reacts to messages. If a scenario
+// stepReactiveServer implements Step for a server that only reacts to messages. If a scenario
 // requests any other action, it returns theyDo as the error message, which should explain what such
 // servers can do.
-func stepMessageDrivenServer(
+func stepReactiveServer(
 	in *sim.Input, out *sim.Out, deliver func(*sim.Message, *sim.Out), theyDo string,
 ) string {
 	switch in.Kind {
@@ -95,8 +95,8 @@ func (s *commandExecutor) reply(out *sim.Out, v sim.Value) {
 	out.Send(client, m)
 }
 
-// replyRead answers a read from the state of this server. The reply reveals the state shown.
-func (s *commandExecutor) replyRead(v sim.Value, shown sim.History, out *sim.Out) {
+// replyToRead answers a read from the state of this server. The reply reveals the state shown.
+func (s *commandExecutor) replyToRead(v sim.Value, shown sim.History, out *sim.Out) {
 	client, _ := s.runConfig.Command(v)
 	if client == sim.NoNode {
 		return // the read came from a forged message

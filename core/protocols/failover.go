@@ -41,7 +41,7 @@ func failoverNodeConstructor(rules *failoverSettings, p *sim.Place) func(sim.Nod
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, rules.servers)
 			c.sendsToOneServer = true
-			return &replyDisplayingClient{c, leaderDisplayRowReply}
+			return &clientWithLastReplyRow{c, leaderDisplayRowReply}
 		}
 		s := &failoverServer{commandExecutor: newCommandExecutor(p, n), failoverSettings: rules,
 			self: n, leader: rules.servers[0], pastLeaders: 1 << rules.servers[0],
@@ -69,7 +69,7 @@ func (s *failoverServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Lead:
-		return s.onRequestToLead(in, out)
+		return s.tryToLeadOnDemand(in, out)
 	case sim.Deliver:
 		s.deliver(in.Message, out)
 	case sim.Fired:
@@ -146,18 +146,18 @@ func (s *failoverServer) proposeNext(out *sim.Out) {
 
 func (s *failoverServer) awaitsFollowerAck() bool {
 	return s.executedCount < len(s.log) ||
-		s.executesBeforeAck && slices.ContainsFunc(s.servers, s.followerLags)
+		s.executesBeforeAck && slices.ContainsFunc(s.servers, s.isFollowerBehind)
 }
 
-// followerLags reports whether server n has not yet acknowledged the whole log.
-func (s *failoverServer) followerLags(n sim.Node) bool {
+// isFollowerBehind reports whether server n has not yet acknowledged the whole log.
+func (s *failoverServer) isFollowerBehind(n sim.Node) bool {
 	return n != s.self && !s.runsWithoutPeer && s.followerNextSeq[n] <= int64(len(s.log))
 }
 
 // sendAccept sends a follower the first command that it has not acknowledged, and starts the
 // retransmission timer.
 func (s *failoverServer) sendAccept(to sim.Node, out *sim.Out) {
-	if !s.followerLags(to) {
+	if !s.isFollowerBehind(to) {
 		return
 	}
 	m := sim.NewMessage(msgLeaderAccept)
@@ -236,7 +236,7 @@ func (s *failoverServer) onFollowerAck(m *sim.Message, out *sim.Out) {
 	s.executeLogUpTo(int(m.Seq), out)
 	s.sendAccept(m.From, out)
 	s.proposeNext(out)
-	if !slices.ContainsFunc(s.servers, s.followerLags) {
+	if !slices.ContainsFunc(s.servers, s.isFollowerBehind) {
 		out.Stop(timerRetransmit)
 	}
 }

@@ -17,12 +17,12 @@ type replicaDisplayState struct {
 	leaseGrantedUntil      paxos.Time
 	leaseGrantedTo         sim.Node
 	acceptedMemberChanges  []acceptedMemberChange
-	displayedMemberChanges []displayedMemberChange
+	displayedMemberChanges []memberChangeInStateTable
 }
 
-// displayedMemberChange is a change of members that the state table shows as the nth no-op in a
+// memberChangeInStateTable is a change of members that the state table shows as the nth no-op in a
 // text.
-type displayedMemberChange struct {
+type memberChangeInStateTable struct {
 	logText           sim.Value
 	logTextMatchIndex int
 	slot              paxos.Slot
@@ -52,8 +52,8 @@ func (o *replicaDisplayState) noteMemberChangeVote(
 	}
 }
 
-// observeLeases notes the leases that the replica's current output grants or relies on.
-func (m *replicaServer) observeLeases(now paxos.Time) {
+// noteLeasesForDisplay notes the leases that the replica's current output grants or relies on.
+func (m *multiPaxosServer) noteLeasesForDisplay(now paxos.Time) {
 	if m.leaseDuration == 0 {
 		return
 	}
@@ -74,11 +74,11 @@ func (m *replicaServer) observeLeases(now paxos.Time) {
 	}
 }
 
-func (m *replicaServer) Election() (promised int64, campaigning bool) {
+func (m *multiPaxosServer) Election() (promised int64, campaigning bool) {
 	return m.ballotNumbering.toNumber(m.replica.Promised()), m.replica.Role() == paxos.Candidate
 }
 
-func (m *replicaServer) Lease() (holder sim.Node, until, length sim.Micros) {
+func (m *multiPaxosServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	holder, end := m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil
 	if m.displayState.leaseUntil != 0 {
 		holder, end = m.self, m.displayState.leaseUntil
@@ -86,7 +86,7 @@ func (m *replicaServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	return holder, sim.Micros(end / 1000), sim.Micros(m.leaseDuration / 1000)
 }
 
-func (m *replicaServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
+func (m *multiPaxosServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
 	prefix := m.replica.Prefix()
 	end := prefix
 	for _, r := range m.walRecords {
@@ -103,14 +103,16 @@ func (m *replicaServer) Entries(yield func(slot, ballot int64, v sim.Value, chos
 	return int64(prefix)
 }
 
-func (m *replicaServer) RequestedMembers() uint64 {
+func (m *multiPaxosServer) RequestedMembers() uint64 {
 	if m.pendingMemberChange.kind == 0 {
 		return 0
 	}
 	return uint64(m.wantedMembers())
 }
 
-func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, members uint64)) {
+func (m *multiPaxosServer) TakeConfigurations(
+	yield func(slot, ballot, base int64, members uint64),
+) {
 	for _, c := range m.displayState.acceptedMemberChanges {
 		yield(int64(c.slot), m.ballotNumbering.toNumber(c.ballot), int64(c.previousConfigID),
 			uint64(c.voters))
@@ -118,7 +120,7 @@ func (m *replicaServer) TakeConfigurations(yield func(slot, ballot, base int64, 
 	m.displayState.acceptedMemberChanges = nil
 }
 
-func (m *replicaServer) TakeMentions(
+func (m *multiPaxosServer) TakeMentions(
 	yield func(text sim.Value, nth int, slot, ballot int64, chosen bool),
 ) {
 	for _, x := range m.displayState.displayedMemberChanges {
@@ -128,12 +130,12 @@ func (m *replicaServer) TakeMentions(
 	m.displayState.displayedMemberChanges = nil
 }
 
-func (s *logServer) Election() (promised int64, campaigning bool) {
+func (s *textbookLogServer) Election() (promised int64, campaigning bool) {
 	return s.promisedBallot,
 		s.ballot != sim.NoNumber && s.ballot == s.highestSeenBallot && !s.phase1Done
 }
 
-func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
+func (s *textbookLogServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	switch {
 	case !s.usesLeases():
 		return sim.NoNode, 0, 0
@@ -145,7 +147,9 @@ func (s *logServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	return s.leaseGrantedTo, s.leaseGrantedUntil, leaseDuration
 }
 
-func (s *logServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen bool)) int64 {
+func (s *textbookLogServer) Entries(
+	yield func(slot, ballot int64, v sim.Value, chosen bool),
+) int64 {
 	for i, l := range s.log {
 		if l.value != 0 {
 			yield(int64(i+1), l.ballot, l.value, l.chosen)
@@ -154,9 +158,9 @@ func (s *logServer) Entries(yield func(slot, ballot int64, v sim.Value, chosen b
 	return 0
 }
 
-func (t *textbookNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
+func (t *textbookPaxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
 	base := singleDecreeNode{singleDecreeSettings: t.singleDecreeSettings}
-	restarted := textbookNode{singleDecreeNode: base, paxosRules: t.paxosRules}
+	restarted := textbookPaxosNode{singleDecreeNode: base, paxosRules: t.paxosRules}
 	restarted.restoreAcceptor(d)
 	used = sim.NoNumber
 	if b := d.Field(diskFieldUsedBallot); b != nil {

@@ -48,10 +48,10 @@ var paxosPerCommandProtocol = Protocol{
 		}
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server != 0 {
-				return &instanceAcceptor{commandExecutor: newCommandExecutor(p, n),
+				return &perCommandAcceptor{commandExecutor: newCommandExecutor(p, n),
 					peers: withoutNode(servers, n)}
 			}
-			return &instanceProposer{runConfig: p, servers: servers, currentInstance: 1,
+			return &perCommandProposer{runConfig: p, servers: servers, currentInstance: 1,
 				seenReplies: map[receivedReply]bool{}}
 		}, nil
 	},

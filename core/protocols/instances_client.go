@@ -2,11 +2,11 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// instanceProposer is a client that acts as a Paxos proposer. It competes for one instance after
+// perCommandProposer is a client that acts as a Paxos proposer. It competes for one instance after
 // another until its own command is decided. It stores its latest instance and ticket (proposal
 // number) on disk, because it would otherwise count answers to earlier attempts after a restart
 // (E-41). It follows Algorithm 1.13 in Wattenhofer's lecture notes.
-type instanceProposer struct {
+type perCommandProposer struct {
 	runConfig    *sim.Place
 	servers      []sim.Node
 	commandQueue []sim.Value // the first command is in progress
@@ -28,7 +28,7 @@ type instanceProposer struct {
 }
 
 // Step implements sim.Process.
-func (c *instanceProposer) Step(in *sim.Input, out *sim.Out) string {
+func (c *perCommandProposer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		c.diskLost = in.Disk.Wipes() > 0
@@ -55,7 +55,7 @@ func (c *instanceProposer) Step(in *sim.Input, out *sim.Out) string {
 
 // onPropose queues a command. If the input has no command, it starts a new attempt for the current
 // one, which is safe at any time (E-29).
-func (c *instanceProposer) onPropose(in *sim.Input, out *sim.Out) string {
+func (c *perCommandProposer) onPropose(in *sim.Input, out *sim.Out) string {
 	switch {
 	case c.diskLost:
 		return "the client lost its disk, so it does not know which tickets it has used (E-41)"
@@ -79,7 +79,7 @@ func (c *instanceProposer) onPropose(in *sim.Input, out *sim.Out) string {
 
 // beginPhase1 starts phase 1 of the current instance by asking all servers to grant a new ticket
 // (proposal number). These are lines 1 and 2 of Wattenhofer's pseudocode for Paxos.
-func (c *instanceProposer) beginPhase1(out *sim.Out) {
+func (c *perCommandProposer) beginPhase1(out *sim.Out) {
 	if len(c.commandQueue) == 0 || c.ballot >= maxBallotNumber {
 		return
 	}
@@ -97,13 +97,13 @@ func (c *instanceProposer) beginPhase1(out *sim.Out) {
 
 // broadcastChosen asks all servers to execute the decided command v. These are lines 20 and 21 of
 // Wattenhofer's pseudocode for Paxos.
-func (c *instanceProposer) broadcastChosen(v sim.Value, out *sim.Out) {
+func (c *perCommandProposer) broadcastChosen(v sim.Value, out *sim.Out) {
 	m := sim.NewMessage(msgInstanceChosen)
 	m.V, m.Seq = v, c.currentInstance
 	out.Broadcast(c.servers, m)
 }
 
-func (c *instanceProposer) deliver(m *sim.Message, out *sim.Out) {
+func (c *perCommandProposer) deliver(m *sim.Message, out *sim.Out) {
 	if c.runConfig.Roles[m.From]&sim.Server == 0 {
 		return
 	}
@@ -125,7 +125,7 @@ func (c *instanceProposer) deliver(m *sim.Message, out *sim.Out) {
 // onPromise counts a server's promise, and proposes a command once a majority has promised. A
 // server that answers later is sent the proposal when its answer arrives. These are lines 7 to 13
 // of Wattenhofer's pseudocode for Paxos.
-func (c *instanceProposer) onPromise(m *sim.Message, out *sim.Out) {
+func (c *perCommandProposer) onPromise(m *sim.Message, out *sim.Out) {
 	c.promisedBy.add(m.From)
 	if c.proposedCommand == 0 {
 		if m.VA != 0 && m.NA > c.adoptedBallot {
@@ -150,7 +150,7 @@ func (c *instanceProposer) onPromise(m *sim.Message, out *sim.Out) {
 
 // onAccepted counts a server that has stored the command. The command is decided once a majority
 // has stored it. This is line 19 of Wattenhofer's pseudocode for Paxos.
-func (c *instanceProposer) onAccepted(m *sim.Message, out *sim.Out) {
+func (c *perCommandProposer) onAccepted(m *sim.Message, out *sim.Out) {
 	c.acceptedBy.add(m.From)
 	if !c.acceptedBy.hasAtLeast(len(c.servers)/2 + 1) {
 		return
@@ -160,7 +160,7 @@ func (c *instanceProposer) onAccepted(m *sim.Message, out *sim.Out) {
 }
 
 // onDecided handles the decision of the current instance.
-func (c *instanceProposer) onDecided(v sim.Value, out *sim.Out) {
+func (c *perCommandProposer) onDecided(v sim.Value, out *sim.Out) {
 	if len(c.commandQueue) > 0 && c.commandQueue[0] == v {
 		if client, _ := c.runConfig.Command(v); client != sim.NoNode {
 			// The decision may not have reached any server yet, so the client resends it until a
@@ -179,7 +179,7 @@ func (c *instanceProposer) onDecided(v sim.Value, out *sim.Out) {
 
 // nextInstance moves on to the next instance. If another client's command was decided, the client
 // retries its own.
-func (c *instanceProposer) nextInstance(out *sim.Out) {
+func (c *perCommandProposer) nextInstance(out *sim.Out) {
 	c.currentInstance, c.ballot, c.proposedCommand, c.awaitsReply = c.currentInstance+1, 0, 0, false
 	out.Stop(timerInstanceRetry)
 	c.beginPhase1(out)
@@ -187,7 +187,7 @@ func (c *instanceProposer) nextInstance(out *sim.Out) {
 
 // onReply records a server's answer unless it is a duplicate, and moves on if it answers the
 // current command.
-func (c *instanceProposer) onReply(m *sim.Message, out *sim.Out) {
+func (c *perCommandProposer) onReply(m *sim.Message, out *sim.Out) {
 	if h := (receivedReply{m.V, m.H, m.VA}); !c.seenReplies[h] {
 		c.seenReplies[h] = true
 		c.replies = append(c.replies, h)
@@ -201,7 +201,7 @@ func (c *instanceProposer) onReply(m *sim.Message, out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (c *instanceProposer) AppendState(dst []byte) []byte {
+func (c *perCommandProposer) AppendState(dst []byte) []byte {
 	for _, x := range [...]uint64{uint64(c.currentInstance), uint64(c.ballot), c.promisedBy.nodes,
 		uint64(c.adoptedBallot), c.proposedTo, c.acceptedBy.nodes} {
 		dst = appendUint64(dst, x)
@@ -213,7 +213,7 @@ func (c *instanceProposer) AppendState(dst []byte) []byte {
 		dst = append(append(dst, c.runConfig.Log.Names.Bytes(v)...), 0)
 	}
 	var seen map[sim.History]int
-	if len(c.replies) > maxFullyEncodedReplies {
+	if len(c.replies) > replyDeltaEncodingThreshold {
 		seen = map[sim.History]int{0: 0}
 	}
 	for _, h := range c.replies {
@@ -223,7 +223,7 @@ func (c *instanceProposer) AppendState(dst []byte) []byte {
 }
 
 // Rows implements sim.Process.
-func (c *instanceProposer) Rows(cells []sim.Cell) {
+func (c *perCommandProposer) Rows(cells []sim.Cell) {
 	own := c.proposedCommand
 	if own == 0 && len(c.commandQueue) > 0 {
 		own = c.commandQueue[0]

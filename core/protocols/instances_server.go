@@ -2,9 +2,9 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// instanceAcceptor is a server that acts as the Paxos acceptor for all instances. It writes a disk
-// record for each promise, each stored command and each decision.
-type instanceAcceptor struct {
+// perCommandAcceptor is a server that acts as the Paxos acceptor for all instances. It writes a
+// disk record for each promise, each stored command and each decision.
+type perCommandAcceptor struct {
 	*commandExecutor
 	peers                    []sim.Node
 	instances                []acceptorInstanceState // by number, from 1
@@ -24,7 +24,7 @@ type acceptorInstanceState struct {
 }
 
 // Step implements sim.Process.
-func (s *instanceAcceptor) Step(in *sim.Input, out *sim.Out) string {
+func (s *perCommandAcceptor) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		s.boot(in.Disk, out)
@@ -44,7 +44,7 @@ func (s *instanceAcceptor) Step(in *sim.Input, out *sim.Out) string {
 }
 
 // boot restores the instances from disk and executes the decided commands again.
-func (s *instanceAcceptor) boot(d *sim.Disk, out *sim.Out) {
+func (s *perCommandAcceptor) boot(d *sim.Disk, out *sim.Out) {
 	s.diskLost = d.Wipes() > 0
 	d.Records(func(_ sim.LSN, b []byte) bool {
 		s.restoreInstance(b)
@@ -53,7 +53,7 @@ func (s *instanceAcceptor) boot(d *sim.Disk, out *sim.Out) {
 	s.executeDecided(out, false)
 }
 
-func (s *instanceAcceptor) deliver(m *sim.Message, out *sim.Out) {
+func (s *perCommandAcceptor) deliver(m *sim.Message, out *sim.Out) {
 	d := s.instanceState(m.Seq)
 	switch m.Kind {
 	case msgInstancePrepare, msgInstanceAccept:
@@ -82,7 +82,7 @@ func (s *instanceAcceptor) deliver(m *sim.Message, out *sim.Out) {
 }
 
 // instanceState returns the state of instance i.
-func (s *instanceAcceptor) instanceState(i int64) *acceptorInstanceState {
+func (s *perCommandAcceptor) instanceState(i int64) *acceptorInstanceState {
 	for int64(len(s.instances)) < i {
 		s.instances = append(s.instances, acceptorInstanceState{})
 	}
@@ -91,7 +91,7 @@ func (s *instanceAcceptor) instanceState(i int64) *acceptorInstanceState {
 
 // onPrepare promises a ticket (proposal number) if it is higher than all earlier ones. These are
 // lines 3 to 6 of Wattenhofer's pseudocode for Paxos.
-func (s *instanceAcceptor) onPrepare(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
+func (s *perCommandAcceptor) onPrepare(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
 	if m.N <= d.promisedBallot || m.N > maxBallotNumber {
 		out.Refuse(m.From, m.N, d.promisedBallot)
 		return
@@ -109,7 +109,7 @@ func (s *instanceAcceptor) onPrepare(d *acceptorInstanceState, m *sim.Message, o
 
 // onAccept stores a command if it carries the ticket (proposal number) that this server promised
 // last. These are lines 14 to 18 of Wattenhofer's pseudocode for Paxos.
-func (s *instanceAcceptor) onAccept(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
+func (s *perCommandAcceptor) onAccept(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
 	if m.N != d.promisedBallot || m.N < 1 || m.V == 0 {
 		out.Refuse(m.From, m.N, d.promisedBallot)
 		return
@@ -123,7 +123,7 @@ func (s *instanceAcceptor) onAccept(d *acceptorInstanceState, m *sim.Message, ou
 }
 
 // onChosen records the decision of an instance, and executes all commands that this unblocks.
-func (s *instanceAcceptor) onChosen(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
+func (s *perCommandAcceptor) onChosen(d *acceptorInstanceState, m *sim.Message, out *sim.Out) {
 	if d.decidedValue != 0 {
 		// The command's client resends the decision until it gets a reply.
 		client, _ := s.runConfig.Command(d.decidedValue)
@@ -143,7 +143,7 @@ func (s *instanceAcceptor) onChosen(d *acceptorInstanceState, m *sim.Message, ou
 
 // executeDecided executes the decided commands in instance order, up to the first gap. It replies
 // to their clients only if answers is true. A restarting server passes false.
-func (s *instanceAcceptor) executeDecided(out *sim.Out, answers bool) {
+func (s *perCommandAcceptor) executeDecided(out *sim.Out, answers bool) {
 	for s.executedCount < int64(len(s.instances)) &&
 		s.instances[s.executedCount].decidedValue != 0 {
 		v := s.instances[s.executedCount].decidedValue
@@ -156,7 +156,7 @@ func (s *instanceAcceptor) executeDecided(out *sim.Out, answers bool) {
 }
 
 // sendDecision sends the decision of instance i to a node (E-35).
-func (s *instanceAcceptor) sendDecision(to sim.Node, i int64, out *sim.Out) {
+func (s *perCommandAcceptor) sendDecision(to sim.Node, i int64, out *sim.Out) {
 	m := sim.NewMessage(msgInstanceChosen)
 	m.V, m.Seq = s.instances[i-1].decidedValue, i
 	out.Send(to, m)
@@ -165,7 +165,7 @@ func (s *instanceAcceptor) sendDecision(to sim.Node, i int64, out *sim.Out) {
 // fetchMissingDecisions asks the other servers for the decisions that this server has missed. No
 // client starts an instance before the previous one is decided. So if this server has heard of an
 // instance, all earlier ones must be decided (E-40).
-func (s *instanceAcceptor) fetchMissingDecisions(out *sim.Out) {
+func (s *perCommandAcceptor) fetchMissingDecisions(out *sim.Out) {
 	missing := s.executedCount + 1
 	if missing >= int64(len(s.instances)) {
 		s.firstUnrequestedInstance = 0
@@ -183,7 +183,7 @@ func (s *instanceAcceptor) fetchMissingDecisions(out *sim.Out) {
 }
 
 // persistInstance writes the complete state of instance i to disk.
-func (s *instanceAcceptor) persistInstance(i int64, d *acceptorInstanceState, out *sim.Out) {
+func (s *perCommandAcceptor) persistInstance(i int64, d *acceptorInstanceState, out *sim.Out) {
 	names := &s.runConfig.Log.Names
 	s.encodeBuf = s.encodeBuf[:0]
 	for _, x := range [...]int64{i, d.promisedBallot, d.acceptedBallot} {
@@ -195,7 +195,7 @@ func (s *instanceAcceptor) persistInstance(i int64, d *acceptorInstanceState, ou
 }
 
 // restoreInstance restores the state of an instance from a disk record.
-func (s *instanceAcceptor) restoreInstance(b []byte) {
+func (s *perCommandAcceptor) restoreInstance(b []byte) {
 	names := &s.runConfig.Log.Names
 	d := s.instanceState(int64(getUint64(b)))
 	d.promisedBallot, d.acceptedBallot = int64(getUint64(b[8:])), int64(getUint64(b[16:]))
@@ -205,7 +205,7 @@ func (s *instanceAcceptor) restoreInstance(b []byte) {
 }
 
 // AppendState implements sim.Process.
-func (s *instanceAcceptor) AppendState(dst []byte) []byte {
+func (s *perCommandAcceptor) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
 	dst = appendUint64(append(s.encodeState(dst), '|'), uint64(s.firstUnrequestedInstance))
 	if s.diskLost {
@@ -222,7 +222,7 @@ func (s *instanceAcceptor) AppendState(dst []byte) []byte {
 
 // Rows implements sim.Process. It shows the variables of the first instance that has not been
 // executed.
-func (s *instanceAcceptor) Rows(cells []sim.Cell) {
+func (s *perCommandAcceptor) Rows(cells []sim.Cell) {
 	var d acceptorInstanceState
 	if s.executedCount < int64(len(s.instances)) {
 		d = s.instances[s.executedCount]

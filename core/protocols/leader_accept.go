@@ -24,7 +24,7 @@ var leaderAcceptProtocol = Protocol{
 	Kinds:  []Kind{requestMsgKind, replyMsgKind, ballotlessAcceptMsgKind},
 	Rows:   []Row{leaderDisplayRow, logDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry", "retransmit"},
-	Checks: commandOrderChecks,
+	Checks: commandExecutionCheckNames,
 	Acts:   Executes | Leads,
 	To:     "the first server",
 	Client: true,
@@ -36,7 +36,7 @@ var leaderAcceptProtocol = Protocol{
 		again := parseDelay(o.Word("retransmit"))
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server == 0 {
-				return &replyDisplayingClient{newClient(p, servers[:1]), leaderDisplayRowReply}
+				return &clientWithLastReplyRow{newClient(p, servers[:1]), leaderDisplayRowReply}
 			}
 			return &fixedLeaderServer{commandExecutor: newCommandExecutor(p, n), self: n,
 				servers: servers, outOfOrderPolicy: o.Word("order"), retransmitAfter: again}

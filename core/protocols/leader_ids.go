@@ -23,7 +23,7 @@ var leaderIDsProtocol = Protocol{
 		{Name: "claim", Words: Words{"claim"}, Fields: []string{"n"}}},
 	Rows:   leaderAcceptProtocol.Rows,
 	Timers: leaderAcceptProtocol.Timers,
-	Checks: commandOrderChecks,
+	Checks: commandExecutionCheckNames,
 	To:     retransmitAcceptProtocol.To,
 	Acts:   Executes | Leads,
 	Client: true,
@@ -40,8 +40,8 @@ var leaderIDsProtocol = Protocol{
 // serverID returns the leader ID of server n: 1 for S1, 2 for S2, and so on.
 func (s *failoverServer) serverID(n sim.Node) int64 { return int64(slices.Index(s.servers, n)) + 1 }
 
-// onRequestToLead makes this server the leader at the scenario's request.
-func (s *failoverServer) onRequestToLead(in *sim.Input, out *sim.Out) string {
+// tryToLeadOnDemand makes this server the leader at the scenario's request.
+func (s *failoverServer) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
 	switch {
 	case len(s.servers) == 2:
 		return "a server in this protocol takes over when it suspects the leader: S2 suspects S1"

@@ -33,7 +33,7 @@ var locksProtocol = Protocol{
 	Rows: []Row{commandHistoryDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
 		newDisplayRow("locks"), replyDisplayRow},
 	Timers: []string{"retry", "phase", "wait"},
-	Checks: append(commandOrderChecks, "valid", "one-primary", "livelock", "blocked"),
+	Checks: append(commandExecutionCheckNames, "valid", "one-primary", "livelock", "blocked"),
 	Acts:   Executes | Leads | Rounds,
 	To:     "all servers",
 	Client: true,
@@ -47,7 +47,7 @@ const (
 	msgUnlock
 )
 
-const timerLockBackoff = timerPhaseTimeout + 1
+const timerRetryLocking = timerPhaseTimeout + 1
 
 const (
 	lockDisplayRowHistory = iota
@@ -86,7 +86,7 @@ type lockServer struct {
 
 // Step implements sim.Process.
 func (s *lockServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepMessageDrivenServer(in, out, s.deliver,
+	return stepReactiveServer(in, out, s.deliver,
 		"servers in this protocol only grant locks and execute commands")
 }
 

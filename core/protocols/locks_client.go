@@ -13,7 +13,7 @@ type lockClient struct {
 	retryDelay          delayOption
 
 	commandQueue   []sim.Value // the first command is in progress
-	phase          lockPhase
+	phase          lockClientPhase
 	attemptNumber  int64        // number of this attempt at phase 1
 	heldLocks      responderSet // the servers whose locks it holds
 	refusedBy      responderSet // the servers that refused in this attempt
@@ -23,13 +23,13 @@ type lockClient struct {
 	lastReply      sim.Value
 }
 
-type lockPhase uint8
+type lockClientPhase uint8
 
 const (
-	lockPhaseIdle        lockPhase = iota
-	lockPhaseAcquiring             // phase 1
-	lockPhaseBackoff               // between an attempt that failed and the next
-	lockPhaseSendCommand           // phase 2
+	lockPhaseIdle        lockClientPhase = iota
+	lockPhaseAcquiring                   // phase 1
+	lockPhaseBackoff                     // between an attempt that failed and the next
+	lockPhaseSendCommand                 // phase 2
 )
 
 // Step implements sim.Process.
@@ -193,7 +193,7 @@ func (c *lockClient) abandonAttempt(out *sim.Out) {
 		c.releaseLocks(out)
 	}
 	c.stopRetryTimerIfIdle(out)
-	out.Set(timerLockBackoff, c.retryDelay.timeRange)
+	out.Set(timerRetryLocking, c.retryDelay.timeRange)
 }
 
 // releaseLocks releases all locks that the client holds.
@@ -215,7 +215,7 @@ func (c *lockClient) onTimer(timer uint8, out *sim.Out) {
 		c.resendUnanswered(out)
 	case timer == timerPhaseTimeout && c.phase == lockPhaseAcquiring:
 		c.abandonAttempt(out)
-	case timer == timerLockBackoff && c.phase == lockPhaseBackoff:
+	case timer == timerRetryLocking && c.phase == lockPhaseBackoff:
 		c.requestLocks(out)
 	}
 }

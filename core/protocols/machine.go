@@ -66,7 +66,7 @@ func newStateMachine(p *sim.Place, self sim.Node) stateMachine {
 		}
 		return b
 	case "dice":
-		return &randomStateMachine{runConfig: p, self: self}
+		return &nondeterministicMachine{runConfig: p, self: self}
 	case "kv":
 		return newKVMachine(p)
 	}
@@ -294,25 +294,25 @@ func (b *bankMachine) fillDisplayRows(cells []sim.Cell) {
 	}
 }
 
-// randomStateMachine is a deliberately nondeterministic machine: servers that execute the same log
-// reach different states (M-04, B-32).
-type randomStateMachine struct {
+// nondeterministicMachine is a deliberately nondeterministic machine: servers that execute the same
+// log reach different states (M-04, B-32).
+type nondeterministicMachine struct {
 	runConfig       *sim.Place
 	self            sim.Node
 	diceRollCount   uint64
 	packedDiceRolls int64 // base-6 number whose digits are the rolls so far
 }
 
-func (d *randomStateMachine) execute(string, string) string {
+func (d *nondeterministicMachine) execute(string, string) string {
 	d.diceRollCount++
 	d.packedDiceRolls = d.packedDiceRolls*6 +
 		int64(sim.Own(d.runConfig.Seed, d.self, 0, d.diceRollCount)%6)
 	return strconv.FormatInt(d.packedDiceRolls, 10)
 }
 
-func (d *randomStateMachine) encodeState(dst []byte) []byte {
+func (d *nondeterministicMachine) encodeState(dst []byte) []byte {
 	return strconv.AppendInt(dst, d.packedDiceRolls, 10)
 }
-func (d *randomStateMachine) fillDisplayRows(cells []sim.Cell) {
+func (d *nondeterministicMachine) fillDisplayRows(cells []sim.Cell) {
 	cells[0] = sim.NumberCell(d.packedDiceRolls)
 }

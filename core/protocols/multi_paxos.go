@@ -114,7 +114,7 @@ type multiPaxosCluster struct {
 	paddedPayloadByCommand map[sim.Value][]byte
 
 	observer               replicaObserver // nil outside the fuzzer
-	unreportedWitnessSteps witnessStepQueue
+	unreportedWitnessSteps unsyncedWitnessOutputs
 }
 
 func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
@@ -139,7 +139,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseSlowServerOptions(p, o); err != nil {
 		return nil, err
 	}
-	if err := e.parseVoteSharingOption(p, o); err != nil {
+	if err := e.parseQuorumPairsOption(p, o); err != nil {
 		return nil, err
 	}
 	if text := o.Word("batch"); text != "at-once" {
@@ -162,7 +162,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	}
 	e.genesisConfig = paxos.Genesis{Name: "scenario", Limits: limits}
 	for _, n := range e.servers {
-		e.genesisConfig.Founders[n] = diskIDAfterWipes(n, 0)
+		e.genesisConfig.Founders[n] = diskIDForWipeCount(n, 0)
 	}
 	if err := e.parseWitnessOptions(p, o); err != nil {
 		return nil, err
@@ -180,25 +180,25 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	}
 	return func(n sim.Node) sim.Process {
 		if e.witnesses.Has(paxos.NodeID(n)) {
-			return &witnessServer{messageSender: replicaServer{multiPaxosCluster: e, self: n,
+			return &witnessServer{messageSender: multiPaxosServer{multiPaxosCluster: e, self: n,
 				commandExecutor: newCommandExecutor(p, n)}}
 		}
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return &replyDisplayingClient{newClient(p, e.servers[:1]), replicaDisplayRowReply}
+			return &clientWithLastReplyRow{newClient(p, e.servers[:1]), replicaDisplayRowReply}
 		}
-		return &replicaServer{multiPaxosCluster: e, self: n,
+		return &multiPaxosServer{multiPaxosCluster: e, self: n,
 			commandExecutor: newCommandExecutor(p, n)}
 	}, nil
 }
 
-// diskIDAfterWipes returns the ID of a node's disk after the given number of wipes. A wiped disk
+// diskIDForWipeCount returns the ID of a node's disk after the given number of wipes. A wiped disk
 // gets a new ID, because no node may rely on the promises that the old disk held (B-11).
-func diskIDAfterWipes(n sim.Node, wiped int) paxos.DiskID {
+func diskIDForWipeCount(n sim.Node, wiped int) paxos.DiskID {
 	return paxos.DiskID{0: byte(n) + 1, 8: byte(wiped), 9: byte(wiped >> 8), 10: byte(wiped >> 16)}
 }
 
-// replicaServer is one server: a paxos.Replica, the code that drives it, and the state machine.
-type replicaServer struct {
+// multiPaxosServer is one server: a paxos.Replica, the code that drives it, and the state machine.
+type multiPaxosServer struct {
 	*multiPaxosCluster
 	*commandExecutor
 	self    sim.Node
@@ -225,9 +225,9 @@ type replicaServer struct {
 	decodedEntries     [maxBatchEntries]paxos.Entry
 	proposalBuf        [maxBatchEntries]paxos.Entry
 	encodeBuf          []byte
-	logDisplayCache    logDisplayCache
+	logDisplayCache    renderedPaxosLogCache
 	displayState       replicaDisplayState
-	linkLoads          [paxos.MaxNodes]linkLoad // by peer; only for links with limited bandwidth
+	linkLoads          [paxos.MaxNodes]linkQueueUsage // by peer; only for bandwidth-limited links
 	// the replica has input whose output is not processed yet
 	outputDrainScheduled bool
 	hasNonKeepaliveInput bool // some of that input is more than idle traffic
@@ -235,7 +235,7 @@ type replicaServer struct {
 
 // Step implements sim.Process. It passes the event to the replica, and then processes the replica's
 // output until there is none left.
-func (m *replicaServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
+func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	out.Free()
 	now := paxos.Time(in.Now) * 1000
 	switch in.Kind {
@@ -303,7 +303,7 @@ func isKeepaliveMessage(kind uint8) bool {
 // scheduleOutputDrain sets a timer for processing the replica's output later, so that messages that
 // arrive close together form one batch. A real node likewise handles all queued messages before it
 // processes the output.
-func (m *replicaServer) scheduleOutputDrain(in *sim.Input, out *sim.Out) {
+func (m *multiPaxosServer) scheduleOutputDrain(in *sim.Input, out *sim.Out) {
 	// Heartbeats and their timers never stop. If the batch holds nothing else, use an idle timer,
 	// which does not keep the run from counting as finished (see World.Quiet).
 	idle := in.Kind == sim.Deliver && isKeepaliveMessage(in.Message.Kind) ||

@@ -21,7 +21,7 @@ type unsyncedVote struct {
 }
 
 // writeRecord writes a record to disk, and remembers its promise or votes until it is durable.
-func (m *replicaServer) writeRecord(out *sim.Out, rec *paxos.Record) {
+func (m *multiPaxosServer) writeRecord(out *sim.Out, rec *paxos.Record) {
 	m.encodeBuf = paxos.AppendRecord(m.encodeBuf[:0], rec)
 	at := out.Write(sim.Stream, m.encodeBuf)
 	m.walRecords = append(m.walRecords, walRecordLocation{at, rec.LSN, rec.Span.Hi})
@@ -42,7 +42,7 @@ func (m *replicaServer) writeRecord(out *sim.Out, rec *paxos.Record) {
 }
 
 // onDurable notifies the replica and the trace that all records up to disk position to are durable.
-func (m *replicaServer) onDurable(to sim.LSN, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) onDurable(to sim.LSN, now paxos.Time, out *sim.Out) {
 	n := 0
 	for n < len(m.unsyncedRecords) && m.unsyncedRecords[n].diskPosition <= to {
 		n++
@@ -61,7 +61,7 @@ func (m *replicaServer) onDurable(to sim.LSN, now paxos.Time, out *sim.Out) {
 
 // traceDurableVotes adds to the trace the promises and votes that have become durable. They are not
 // traced earlier because a crash could still undo them (B-01).
-func (m *replicaServer) traceDurableVotes(to paxos.LSN, out *sim.Out) {
+func (m *multiPaxosServer) traceDurableVotes(to paxos.LSN, out *sim.Out) {
 	n := 0
 	for n < len(m.unsyncedVotes) && m.unsyncedVotes[n].lsn <= to {
 		v := &m.unsyncedVotes[n]

@@ -9,9 +9,9 @@ import (
 )
 
 // boot opens the replica and restores its state from disk.
-func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	config := paxos.Config{Genesis: m.genesisConfig, Node: paxos.NodeID(m.self),
-		Disk: diskIDAfterWipes(m.self, d.Wipes()),
+		Disk: diskIDForWipeCount(m.self, d.Wipes()),
 		Seed: sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())), Election: m.electionTimeout,
 		Beat: m.heartbeatInterval, Lease: m.leaseDuration, Drift: m.maxClockDrift(),
 		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.livenessRulesVersion}
@@ -34,7 +34,7 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 			panic("protocols: cannot replay a record that the replica wrote: " + err.Error())
 		}
 		m.invariantChecker.Replayed(config.Disk, rec)
-		m.takeReplicaOutput()
+		m.fetchAndCheckReplicaOutput()
 		m.executeChosen(out)
 	}
 	from := m.loadSnapshot(d.Field(diskFieldSnapshot), replay, out)
@@ -63,8 +63,8 @@ func (m *replicaServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 }
 
 // Inherit implements sim.Heir. It reuses the buffers of a server from an earlier run.
-func (m *replicaServer) Inherit(old sim.Process) {
-	o, ok := old.(*replicaServer)
+func (m *multiPaxosServer) Inherit(old sim.Process) {
+	o, ok := old.(*multiPaxosServer)
 	if !ok {
 		return
 	}
@@ -78,7 +78,7 @@ func (m *replicaServer) Inherit(old sim.Process) {
 }
 
 // deliver handles one message.
-func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 	if in.Conveyed {
 		m.invariantChecker.Isolate()
 	}
@@ -91,7 +91,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 		}
 	case msgReplicaForward:
 		if !m.isRead(s.V) {
-			m.onForward(s.V)
+			m.onForwardedCommand(s.V)
 		} else if !m.trySendReadIndex(s, out) {
 			m.beginRead(s.V, s.From, now, out)
 		}
@@ -109,7 +109,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 			// each member's current disk.
 			m.diskIDs[msg.From] = paxos.DiskID(s.Body[n:])
 			if m.witnesses.Has(msg.From) {
-				if msg.Life = m.witnessIncarnation(msg.From); msg.Life == 0 {
+				if msg.Life = m.incarnationOfWitness(msg.From); msg.Life == 0 {
 					return
 				}
 			}
@@ -124,7 +124,7 @@ func (m *replicaServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) {
 
 // stepReplicaWithRetry passes a message to the replica, and once more after a drain if the replica
 // asks for that. With rules=0, only a server that batches its messages does so.
-func (m *replicaServer) stepReplicaWithRetry(now paxos.Time, msg *paxos.Message, out *sim.Out) {
+func (m *multiPaxosServer) stepReplicaWithRetry(now paxos.Time, msg *paxos.Message, out *sim.Out) {
 	if m.stepReplica(now, msg) && (m.livenessRulesVersion > 0 || m.maxBatchDelay > 0) {
 		m.drainOutput(now, out)
 		m.stepReplica(now, msg)
@@ -132,7 +132,7 @@ func (m *replicaServer) stepReplicaWithRetry(now paxos.Time, msg *paxos.Message,
 }
 
 // onRequest handles a client's command.
-func (m *replicaServer) onRequest(v sim.Value, out *sim.Out) {
+func (m *multiPaxosServer) onRequest(v sim.Value, out *sim.Out) {
 	switch {
 	case m.hasExecuted(v):
 		m.reply(out, v)
@@ -145,8 +145,8 @@ func (m *replicaServer) onRequest(v sim.Value, out *sim.Out) {
 	}
 }
 
-// onForward handles a command that another server forwarded.
-func (m *replicaServer) onForward(v sim.Value) {
+// onForwardedCommand handles a command that another server forwarded.
+func (m *multiPaxosServer) onForwardedCommand(v sim.Value) {
 	// If the leader cannot take the command now, it queues it. Having it forwarded again would only
 	// congest the link.
 	if !m.propose(v) && m.replica.Role() == paxos.Leader &&
@@ -157,7 +157,7 @@ func (m *replicaServer) onForward(v sim.Value) {
 
 // propose passes a command to the replica. It reports whether the command is now in flight or has
 // already been executed.
-func (m *replicaServer) propose(v sim.Value) bool {
+func (m *multiPaxosServer) propose(v sim.Value) bool {
 	if m.hasExecuted(v) {
 		return true
 	}
@@ -169,7 +169,7 @@ func (m *replicaServer) propose(v sim.Value) bool {
 
 // proposeBatch passes the first waiting commands to the replica in one call, as a real node
 // does. It returns how many of them are now proposed or already executed.
-func (m *replicaServer) proposeBatch() int {
+func (m *multiPaxosServer) proposeBatch() int {
 	entries := m.proposalBuf[:0]
 	for _, v := range m.unproposedCommands {
 		if len(entries) == m.genesisConfig.Limits.BatchEntries || m.hasExecuted(v) {
@@ -188,7 +188,7 @@ func (m *replicaServer) proposeBatch() int {
 	return taken
 }
 
-func (m *replicaServer) entryForCommand(v sim.Value) paxos.Entry {
+func (m *multiPaxosServer) entryForCommand(v sim.Value) paxos.Entry {
 	client, seq := m.runConfig.Command(v)
 	return paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1, Seq: uint64(seq),
 		Data: m.entryData(v)}
@@ -197,7 +197,7 @@ func (m *replicaServer) entryForCommand(v sim.Value) paxos.Entry {
 // proposeQueuedCommands proposes the waiting commands in order, or forwards each of them once to
 // the leader. A command is sent to a new leader only if the client resends it, because the old
 // leader may already have had it chosen.
-func (m *replicaServer) proposeQueuedCommands(out *sim.Out) {
+func (m *multiPaxosServer) proposeQueuedCommands(out *sim.Out) {
 	for len(m.unproposedCommands) > 0 {
 		v, leader, done := m.unproposedCommands[0], m.replica.Leader(), 1
 		switch {
@@ -217,15 +217,15 @@ func (m *replicaServer) proposeQueuedCommands(out *sim.Out) {
 }
 
 // drainOutput processes the replica's output until there is none left.
-func (m *replicaServer) drainOutput(now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 	for {
 		m.proposeQueuedCommands(out)
 		m.retryMemberChange(now, out)
-		m.takeReplicaOutput()
+		m.fetchAndCheckReplicaOutput()
 		if m.observer != nil {
 			m.observer.Drained(m.diskIDs[m.self], now, m.output)
 		}
-		m.observeLeases(now)
+		m.noteLeasesForDisplay(now)
 		m.traceRoleChange(out)
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])
@@ -255,23 +255,23 @@ func (m *replicaServer) drainOutput(now paxos.Time, out *sim.Out) {
 }
 
 // reportViolation adds a note to the trace if this server has just violated an invariant.
-func (m *replicaServer) reportViolation(out *sim.Out) {
+func (m *multiPaxosServer) reportViolation(out *sim.Out) {
 	if text := m.invariantChecker.Violation(); text != "" {
 		out.Note(sim.Violates, m.runConfig.Log.Names.Of(text))
 	}
 }
 
-// takeReplicaOutput fetches the replica's output, and checks the invariants on it before it is
-// used.
-func (m *replicaServer) takeReplicaOutput() {
+// fetchAndCheckReplicaOutput fetches the replica's output, and checks the invariants on it before
+// it is used.
+func (m *multiPaxosServer) fetchAndCheckReplicaOutput() {
 	m.output = m.replica.Drain()
 	m.invariantChecker.Drained(m.diskIDs[m.self], m.replica, m.output)
 }
 
 // executeChosen executes the chosen slots in the replica's output. A slow server adds them to its
 // backlog instead.
-func (m *replicaServer) executeChosen(out *sim.Out) {
-	late := m.appliesSlowly()
+func (m *multiPaxosServer) executeChosen(out *sim.Out) {
+	late := m.hasApplyDelay()
 	for i := range m.output.Chosen {
 		slot := m.output.First + paxos.Slot(i)
 		e := &m.output.Chosen[i]
@@ -296,7 +296,7 @@ func (m *replicaServer) executeChosen(out *sim.Out) {
 }
 
 // replyIfClientWaits answers the client of an executed command, if it asked this server.
-func (m *replicaServer) replyIfClientWaits(v sim.Value, out *sim.Out) {
+func (m *multiPaxosServer) replyIfClientWaits(v sim.Value, out *sim.Out) {
 	if at := slices.Index(m.unansweredCommands, v); at >= 0 {
 		m.unansweredCommands = slices.Delete(m.unansweredCommands, at, at+1)
 		m.reply(out, v)
@@ -305,7 +305,7 @@ func (m *replicaServer) replyIfClientWaits(v sim.Value, out *sim.Out) {
 
 // onProposalOutcome handles the outcome of a command that this server proposed. If the proposal was
 // lost, the command is proposed again.
-func (m *replicaServer) onProposalOutcome(f *paxos.Fate) {
+func (m *multiPaxosServer) onProposalOutcome(f *paxos.Fate) {
 	if f.Outcome != paxos.Lost {
 		return
 	}
@@ -318,7 +318,7 @@ func (m *replicaServer) onProposalOutcome(f *paxos.Fate) {
 }
 
 // serveFetches answers peers that need entries that are no longer in the replica's memory.
-func (m *replicaServer) serveFetches(out *sim.Out) {
+func (m *multiPaxosServer) serveFetches(out *sim.Out) {
 	for i := range m.output.Supply {
 		s := m.output.Supply[i]
 		var answer paxos.Message
@@ -335,7 +335,7 @@ func (m *replicaServer) serveFetches(out *sim.Out) {
 }
 
 // chosenEntriesIn returns the executed entries from slot span.Lo on, as many as fit in one message.
-func (m *replicaServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
+func (m *multiPaxosServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 	l := &m.genesisConfig.Limits
 	all := m.chosenEntries[span.Lo-m.snapshotSlot-1:]
 	all = all[:min(span.Len(), uint64(l.BatchEntries), uint64(len(all)))]
@@ -350,7 +350,7 @@ func (m *replicaServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 
 // traceRoleChange records in the trace when this server starts a round, becomes the leader, steps
 // down, or learns of a new configuration.
-func (m *replicaServer) traceRoleChange(out *sim.Out) {
+func (m *multiPaxosServer) traceRoleChange(out *sim.Out) {
 	role, ballot := m.replica.Role(), m.replica.Ballot()
 	if role == paxos.Candidate && ballot != m.ballot {
 		out.Round(m.ballotNumbering.toNumber(ballot))
@@ -375,7 +375,7 @@ func (m *replicaServer) traceRoleChange(out *sim.Out) {
 
 // setTimers sets the timer for the replica's next Tick. The timer keeps the run from counting as
 // finished only while this server has a pending command or membership change, or knows no leader.
-func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) setTimers(now paxos.Time, out *sim.Out) {
 	// The trace names the timer after its purpose: heartbeats on a leader, and the election timeout
 	// on any other server.
 	timer, other := uint8(timerElection), uint8(timerHeartbeat)
@@ -399,7 +399,7 @@ func (m *replicaServer) setTimers(now paxos.Time, out *sim.Out) {
 
 // send sends msg as a simulator message. The body holds the encoded msg, and the other fields
 // repeat parts of it for diagrams and for scenarios that select messages.
-func (m *replicaServer) send(out *sim.Out, msg *paxos.Message) {
+func (m *multiPaxosServer) send(out *sim.Out, msg *paxos.Message) {
 	s := sim.NewMessage(simKindByPaxosKind[msg.Kind])
 	s.N = m.ballotNumbering.toNumber(msg.Ballot)
 	if msg.Span.Lo > 0 && msg.Kind != paxos.Prepare {
@@ -440,7 +440,7 @@ var simKindByPaxosKind = [...]uint8{
 }
 
 // entryValue returns the value of an entry: a command, or the no-op that fills a gap (B-26).
-func (m *replicaServer) entryValue(e *paxos.Entry) sim.Value {
+func (m *multiPaxosServer) entryValue(e *paxos.Entry) sim.Value {
 	if e.Kind != paxos.Value {
 		return m.runConfig.Log.Names.Of("no-op")
 	}
@@ -448,13 +448,13 @@ func (m *replicaServer) entryValue(e *paxos.Entry) sim.Value {
 }
 
 // AppendState implements sim.Process.
-func (m *replicaServer) AppendState(dst []byte) []byte {
+func (m *multiPaxosServer) AppendState(dst []byte) []byte {
 	dst = m.pendingMemberChange.encodeState(m.replica.AppendState(dst))
 	dst = append(dst, m.snapshot.bytes...)
 	if m.outputDrainScheduled {
 		dst = append(dst, '+')
 	}
-	dst = m.encodeReadState(m.commandExecutor.encodeState(dst))
+	dst = m.encodePendingReads(m.commandExecutor.encodeState(dst))
 	for _, v := range m.unansweredCommands {
 		dst = append(append(dst, m.runConfig.Log.Names.Bytes(v)...), '?')
 	}

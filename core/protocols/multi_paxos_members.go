@@ -22,7 +22,7 @@ func (w *memberChange) encodeState(dst []byte) []byte {
 }
 
 // onMemberChange handles the scenario's request to change the membership.
-func (m *replicaServer) onMemberChange(in *sim.Input) (refusal string) {
+func (m *multiPaxosServer) onMemberChange(in *sim.Input) (refusal string) {
 	w := memberChange{kind: in.Kind, baseConfigNumber: m.replica.Era().Era}
 	now := m.replica.Era().Members
 	self := paxos.NodeID(m.self)
@@ -50,7 +50,7 @@ func (m *replicaServer) onMemberChange(in *sim.Input) (refusal string) {
 }
 
 // retryMemberChange keeps asking the leader for the pending membership change until it is complete.
-func (m *replicaServer) retryMemberChange(now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) retryMemberChange(now paxos.Time, out *sim.Out) {
 	w := &m.pendingMemberChange
 	if w.kind == 0 {
 		return
@@ -75,7 +75,7 @@ func (m *replicaServer) retryMemberChange(now paxos.Time, out *sim.Out) {
 
 // wantedMembers returns the members that result from applying the pending change to the current
 // configuration.
-func (m *replicaServer) wantedMembers() paxos.NodeSet {
+func (m *multiPaxosServer) wantedMembers() paxos.NodeSet {
 	era := m.replica.Era()
 	switch m.pendingMemberChange.kind {
 	case sim.Join:
@@ -87,7 +87,7 @@ func (m *replicaServer) wantedMembers() paxos.NodeSet {
 }
 
 // memberChangeDone reports whether the newest configuration reflects the pending change.
-func (m *replicaServer) memberChangeDone() bool {
+func (m *multiPaxosServer) memberChangeDone() bool {
 	now, self := m.replica.Era().Members, paxos.NodeID(m.self)
 	switch m.pendingMemberChange.kind {
 	case sim.Join:
@@ -102,7 +102,7 @@ func (m *replicaServer) memberChangeDone() bool {
 
 // membershipEquals reports whether the newest configuration consists of exactly these nodes, with
 // their current disks.
-func (m *replicaServer) membershipEquals(set paxos.NodeSet) bool {
+func (m *multiPaxosServer) membershipEquals(set paxos.NodeSet) bool {
 	now := m.replica.Era().Members
 	if now.Voters() != set {
 		return false
@@ -119,7 +119,7 @@ func (m *replicaServer) membershipEquals(set paxos.NodeSet) bool {
 // returns the node's latest disk only if the node has nearly caught up, because the cluster would
 // otherwise have to wait for its votes (B-44, B-47). Until then it returns the disk in the current
 // configuration, or zero if n is not a member.
-func (m *replicaServer) diskIDForNewConfig(n paxos.NodeID) paxos.DiskID {
+func (m *multiPaxosServer) diskIDForNewConfig(n paxos.NodeID) paxos.DiskID {
 	if d := m.diskIDs[n]; d != (paxos.DiskID{}) && (m.isCaughtUp(n) || n == paxos.NodeID(m.self)) {
 		return d
 	}
@@ -129,7 +129,7 @@ func (m *replicaServer) diskIDForNewConfig(n paxos.NodeID) paxos.DiskID {
 
 // reconfigure proposes a configuration with the given members, provided that this server is the
 // leader and knows a disk ID for each of them.
-func (m *replicaServer) reconfigure(set paxos.NodeSet) {
+func (m *multiPaxosServer) reconfigure(set paxos.NodeSet) {
 	if m.replica.Role() != paxos.Leader || m.membershipEquals(set) {
 		return
 	}
@@ -149,7 +149,7 @@ func (m *replicaServer) reconfigure(set paxos.NodeSet) {
 
 // isCaughtUp reports whether node n has been heard from recently, and lags by no more slots than
 // may be in flight at once (Limits.Window).
-func (m *replicaServer) isCaughtUp(n paxos.NodeID) bool {
+func (m *multiPaxosServer) isCaughtUp(n paxos.NodeID) bool {
 	if m.witnesses.Has(n) {
 		return true // a witness keeps no log, so it cannot lag
 	}
@@ -158,7 +158,7 @@ func (m *replicaServer) isCaughtUp(n paxos.NodeID) bool {
 }
 
 // nodeNames returns the names of the nodes in set, separated by spaces.
-func (m *replicaServer) nodeNames(set paxos.NodeSet) string {
+func (m *multiPaxosServer) nodeNames(set paxos.NodeSet) string {
 	var names []string
 	for n := set.Next(0); n != paxos.NoNode; n = set.Next(n + 1) {
 		names = append(names, m.runConfig.Nodes[n])
@@ -167,7 +167,7 @@ func (m *replicaServer) nodeNames(set paxos.NodeSet) string {
 }
 
 // parseNodes returns the servers and spares whose names appear in text.
-func (m *replicaServer) parseNodes(text string) (set paxos.NodeSet) {
+func (m *multiPaxosServer) parseNodes(text string) (set paxos.NodeSet) {
 	for _, name := range strings.Fields(text) {
 		for n := m.possibleMembers.Next(0); n != paxos.NoNode; n = m.possibleMembers.Next(n + 1) {
 			if m.runConfig.Nodes[n] == name {

@@ -21,16 +21,16 @@ type replicaObserver interface {
 	Witnessed(id paxos.DiskID, votes [][]byte, promised paxos.Ballot, replies []byte)
 }
 
-// witnessStepQueue holds the steps of the witness back from the observer until they are durable. It
-// looks at the disk itself, because a witness can crash between sending a reply and hearing of the
-// sync that released it.
-type witnessStepQueue struct {
+// unsyncedWitnessOutputs holds the steps of the witness back from the observer until they are
+// durable. It looks at the disk itself, because a witness can crash between sending a reply and
+// hearing of the sync that released it.
+type unsyncedWitnessOutputs struct {
 	disk          *sim.Disk
 	diskWipeCount int
-	pending       []witnessStepResult
+	pending       []witnessOutput
 }
 
-type witnessStepResult struct {
+type witnessOutput struct {
 	storageContents []byte  // the witness's whole storage after the step
 	lsn             sim.LSN // the write that stores those rows
 	votes           [][]byte
@@ -38,7 +38,7 @@ type witnessStepResult struct {
 	replies         []byte
 }
 
-func (w *witnessStepQueue) isDurable(s *witnessStepResult) bool {
+func (w *unsyncedWitnessOutputs) isDurable(s *witnessOutput) bool {
 	switch {
 	case w.disk.Wipes() != w.diskWipeCount:
 		return true // the old disk takes no further steps, so counting too many does no harm
@@ -49,8 +49,8 @@ func (w *witnessStepQueue) isDurable(s *witnessStepResult) bool {
 	return bytes.Equal(s.storageContents, w.disk.Field(diskFieldSnapshot))
 }
 
-// reportDurableSteps passes the steps that have become durable to o.
-func (w *witnessStepQueue) reportDurableSteps(o replicaObserver) {
+// reportDurableToObserver passes the steps that have become durable to o.
+func (w *unsyncedWitnessOutputs) reportDurableToObserver(o replicaObserver) {
 	n := len(w.pending)
 	for n > 0 && !w.isDurable(&w.pending[n-1]) {
 		n--
@@ -63,10 +63,10 @@ func (w *witnessStepQueue) reportDurableSteps(o replicaObserver) {
 }
 
 // stepReplica passes one message to the replica.
-func (m *replicaServer) stepReplica(now paxos.Time, msg *paxos.Message) (again bool) {
+func (m *multiPaxosServer) stepReplica(now paxos.Time, msg *paxos.Message) (again bool) {
 	again = m.replica.Receive(now, msg)
 	if m.observer != nil {
-		m.unreportedWitnessSteps.reportDurableSteps(m.observer)
+		m.unreportedWitnessSteps.reportDurableToObserver(m.observer)
 		observed := *msg // without this copy, every message would escape to the heap
 		m.observer.Stepped(m.diskIDs[m.self], m.diskIDs[msg.From], now, &observed)
 	}

@@ -25,12 +25,12 @@ type pendingRead struct {
 }
 
 // isRead reports whether command v is answered without a slot.
-func (m *replicaServer) isRead(v sim.Value) bool {
+func (m *multiPaxosServer) isRead(v sim.Value) bool {
 	return m.readsSkipLog && strings.HasPrefix(m.runConfig.Word(v), "get(")
 }
 
 // beginRead asks the leader to confirm read v on behalf of server asker.
-func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, out *sim.Out) {
 	// Deliberately wrong: this server may have missed writes, and does not ask (B-38).
 	if m.readsLocally {
 		m.answerRead(v, out)
@@ -59,7 +59,7 @@ func (m *replicaServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time, o
 
 // onLeadershipConfirmed handles the result of a confirmation round, which applies to the reads of
 // that round and of all earlier rounds.
-func (m *replicaServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.Time, out *sim.Out) {
 	kept := m.pendingReads[:0]
 	for _, r := range m.pendingReads {
 		switch {
@@ -79,16 +79,16 @@ func (m *replicaServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.Time
 }
 
 // onReadIndex handles the leader's read index for a read that this server forwarded.
-func (m *replicaServer) onReadIndex(s *sim.Message) {
+func (m *multiPaxosServer) onReadIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
 		m.pendingReads = append(m.pendingReads,
 			pendingRead{command: s.V, originServer: m.self, readIndex: paxos.Slot(s.Seq),
-				followerConfirmedBallot: leaderConfirmationBallot(s)})
+				followerConfirmedBallot: leaderAttestationBallot(s)})
 	}
 }
 
 // answerReads answers the reads whose read index this server has executed.
-func (m *replicaServer) answerReads(out *sim.Out) {
+func (m *multiPaxosServer) answerReads(out *sim.Out) {
 	m.pendingReads = slices.DeleteFunc(m.pendingReads, func(r pendingRead) bool {
 		ready := r.confirmationRound == 0 && r.readIndex <= m.replica.AppliedTo()
 		if ready {
@@ -102,15 +102,15 @@ func (m *replicaServer) answerReads(out *sim.Out) {
 }
 
 // answerRead answers read v from the state of this server.
-func (m *replicaServer) answerRead(v sim.Value, out *sim.Out) {
+func (m *multiPaxosServer) answerRead(v sim.Value, out *sim.Out) {
 	shown := m.history
 	if m.readsReturnOnlyValue {
 		shown = 0
 	}
-	m.replyRead(v, shown, out)
+	m.replyToRead(v, shown, out)
 }
 
-func (m *replicaServer) encodeReadState(dst []byte) []byte {
+func (m *multiPaxosServer) encodePendingReads(dst []byte) []byte {
 	for _, r := range m.pendingReads {
 		dst = append(dst, '<', byte(r.originServer))
 		dst = appendUint64(appendUint64(dst, r.confirmationRound), uint64(r.readIndex))

@@ -4,7 +4,7 @@ import "testing"
 
 // A node that restarts with a wiped disk may campaign while the cluster is still in its first
 // round. The displayed proposal numbers must still be in the same order as the ballots.
-func TestDisplayedBallotsStayOrderedAfterADiskWipeInRound1(t *testing.T) {
+func TestProposalNumbersKeepBallotOrderAfterAFirstRoundDiskWipe(t *testing.T) {
 	requireMet(t, `protocol multi-paxos
 servers S1..S3
 clients C1
@@ -73,7 +73,7 @@ expect S2 has executed put(k2,v10)
 
 // A node that restarts with a wiped disk may campaign in a lower round than those already
 // displayed. The displayed proposal numbers must still be in the same order as the ballots.
-func TestDisplayedBallotsStayOrderedAfterADiskWipeInALaterRound(t *testing.T) {
+func TestProposalNumbersKeepBallotOrderAfterALaterRoundDiskWipe(t *testing.T) {
 	requireMet(t, `protocol multi-paxos window=4 snapshot=5
 servers S1..S5
 clients C1

@@ -12,7 +12,7 @@ import (
 
 // entryData returns the entry data for command v, including any padding. The caller must not modify
 // it.
-func (m *replicaServer) entryData(v sim.Value) []byte {
+func (m *multiPaxosServer) entryData(v sim.Value) []byte {
 	text, size := m.runConfig.Log.Names.Bytes(v), m.runConfig.Size(v)
 	if size == len(text) {
 		return text
@@ -30,7 +30,7 @@ func (m *replicaServer) entryData(v sim.Value) []byte {
 }
 
 // entryText returns the text of the command in an entry.
-func (m *replicaServer) entryText(e *paxos.Entry) []byte {
+func (m *multiPaxosServer) entryText(e *paxos.Entry) []byte {
 	if m.runConfig.Largest > 0 {
 		if end := bytes.IndexByte(e.Data, 0); end >= 0 {
 			return e.Data[:end]
@@ -39,13 +39,14 @@ func (m *replicaServer) entryText(e *paxos.Entry) []byte {
 	return e.Data
 }
 
-// linkLoad holds how many bytes may be queued on a link and how many are queued now.
-type linkLoad struct{ capacityBytes, queuedBytes int }
+// linkQueueUsage holds how many bytes may be queued on a link and how many are queued now.
+type linkQueueUsage struct{ capacityBytes, queuedBytes int }
 
 // Carries implements sim.Sender. It records the bandwidth of the link to a peer, in bytes per
 // second, and the number of bytes queued on it.
-func (m *replicaServer) Carries(to sim.Node, rate uint64, queued int) {
-	m.linkLoads[to] = linkLoad{max(1, int(rate*uint64(m.runConfig.Timeout.Lo)/2_000_000)), queued}
+func (m *multiPaxosServer) Carries(to sim.Node, rate uint64, queued int) {
+	m.linkLoads[to] = linkQueueUsage{
+		max(1, int(rate*uint64(m.runConfig.Timeout.Lo)/2_000_000)), queued}
 	if m.started && m.possibleMembers.Has(paxos.NodeID(to)) {
 		m.replica.Carries(paxos.NodeID(to), rate, queued)
 	}
@@ -54,7 +55,7 @@ func (m *replicaServer) Carries(to sim.Node, rate uint64, queued int) {
 // forwardToLeader sends a command to the leader. It returns false without sending if the bytes
 // already queued on the link take half an election timeout to transmit. Clients resend their
 // requests, and forwarding all of them would leave no bandwidth for the Paxos messages.
-func (m *replicaServer) forwardToLeader(v sim.Value, leader sim.Node, out *sim.Out) bool {
+func (m *multiPaxosServer) forwardToLeader(v sim.Value, leader sim.Node, out *sim.Out) bool {
 	w := &m.linkLoads[leader]
 	if w.capacityBytes > 0 && w.queuedBytes >= w.capacityBytes {
 		return false
@@ -62,7 +63,7 @@ func (m *replicaServer) forwardToLeader(v sim.Value, leader sim.Node, out *sim.O
 	f := sim.NewMessage(msgReplicaForward)
 	f.V = v
 	if m.isRead(v) {
-		f.Body = m.encodeLeaderConfirmation()
+		f.Body = m.encodeLeaderAttestation()
 	}
 	out.Send(leader, f)
 	w.queuedBytes += m.runConfig.Size(v)

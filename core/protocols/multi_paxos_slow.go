@@ -29,14 +29,14 @@ func (e *multiPaxosCluster) parseSlowServerOptions(p *sim.Place, o Options) erro
 	return nil
 }
 
-// appliesSlowly reports whether this server executes chosen slots with a delay. Slots that are
+// hasApplyDelay reports whether this server executes chosen slots with a delay. Slots that are
 // replayed from disk during a restart are never delayed.
-func (m *replicaServer) appliesSlowly() bool {
+func (m *multiPaxosServer) hasApplyDelay() bool {
 	return m.slowApplyDelay > 0 && m.started && m.slowServers.Has(paxos.NodeID(m.self))
 }
 
 // addToApplyBacklog puts a slot at the end of the backlog.
-func (m *replicaServer) addToApplyBacklog(x unappliedSlot, out *sim.Out) {
+func (m *multiPaxosServer) addToApplyBacklog(x unappliedSlot, out *sim.Out) {
 	if len(m.applyBacklog) == 0 {
 		out.Set(timerSlowApply, sim.Range{Lo: m.slowApplyDelay, Hi: m.slowApplyDelay})
 	}
@@ -44,7 +44,7 @@ func (m *replicaServer) addToApplyBacklog(x unappliedSlot, out *sim.Out) {
 }
 
 // applyNextFromBacklog executes the first slot of the backlog.
-func (m *replicaServer) applyNextFromBacklog(out *sim.Out) {
+func (m *multiPaxosServer) applyNextFromBacklog(out *sim.Out) {
 	if len(m.applyBacklog) == 0 {
 		return
 	}

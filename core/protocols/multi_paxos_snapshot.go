@@ -23,7 +23,7 @@ type storedSnapshot struct {
 
 // snapshotIfDue writes a snapshot if it is time for one, and drops the part of the log that it
 // covers.
-func (m *replicaServer) snapshotIfDue(out *sim.Out) {
+func (m *multiPaxosServer) snapshotIfDue(out *sim.Out) {
 	at := m.replica.AppliedTo()
 	var rec paxos.Record
 	if m.slotsPerSnapshot == 0 || at < m.snapshot.lastSlot+m.slotsPerSnapshot ||
@@ -48,7 +48,7 @@ func (m *replicaServer) snapshotIfDue(out *sim.Out) {
 // storeSnapshot writes a snapshot, and drops the first keep log records once it is durable. Those
 // records may hold state that belongs to no slot, in particular the promised ballot. A header in
 // front of the snapshot preserves that state (B-05).
-func (m *replicaServer) storeSnapshot(out *sim.Out, snapshot []byte, keep int) sim.LSN {
+func (m *multiPaxosServer) storeSnapshot(out *sim.Out, snapshot []byte, keep int) sim.LSN {
 	var header paxos.Record
 	m.replica.Header(&header)
 	header.LSN = m.walRecords[keep].lsn - 1
@@ -60,7 +60,7 @@ func (m *replicaServer) storeSnapshot(out *sim.Out, snapshot []byte, keep int) s
 }
 
 // encodeExecutedCommands appends the executed commands in order: slot, length, text.
-func (m *replicaServer) encodeExecutedCommands(dst []byte) []byte {
+func (m *multiPaxosServer) encodeExecutedCommands(dst []byte) []byte {
 	for _, v := range m.runConfig.Log.Histories.Append(nil, m.history) {
 		text := m.runConfig.Log.Names.Bytes(v)
 		dst = binary.LittleEndian.AppendUint64(dst, uint64(m.resultByCommand[v].slot))
@@ -71,7 +71,7 @@ func (m *replicaServer) encodeExecutedCommands(dst []byte) []byte {
 }
 
 // replaySnapshotCommands executes the commands of a snapshot that this server has not executed.
-func (m *replicaServer) replaySnapshotCommands(b []byte, out *sim.Out) {
+func (m *multiPaxosServer) replaySnapshotCommands(b []byte, out *sim.Out) {
 	for len(b) > 12 {
 		slot, size := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:])
 		v := m.runConfig.Log.Names.OfBytes(b[12 : 12+size])
@@ -87,7 +87,8 @@ func (m *replicaServer) replaySnapshotCommands(b []byte, out *sim.Out) {
 
 // loadSnapshot restores the snapshot b from disk, if there is one. It returns the LSN of the last
 // log record that the snapshot covers.
-func (m *replicaServer) loadSnapshot(b []byte, replay func(*paxos.Record), out *sim.Out) paxos.LSN {
+func (m *multiPaxosServer) loadSnapshot(b []byte, replay func(*paxos.Record),
+	out *sim.Out) paxos.LSN {
 	if b == nil {
 		return 0
 	}
@@ -103,14 +104,14 @@ func (m *replicaServer) loadSnapshot(b []byte, replay func(*paxos.Record), out *
 }
 
 // sendSnapshot sends the newest snapshot.
-func (m *replicaServer) sendSnapshot(to sim.Node, out *sim.Out) {
+func (m *multiPaxosServer) sendSnapshot(to sim.Node, out *sim.Out) {
 	s := sim.NewMessage(msgReplicaSnapshot)
 	s.Seq, s.Body = int64(m.snapshot.lastSlot), m.snapshot.bytes
 	out.Send(to, s)
 }
 
 // onSnapshot writes the snapshot of a peer to the disk. It is installed when it is durable.
-func (m *replicaServer) onSnapshot(b []byte, out *sim.Out) {
+func (m *multiPaxosServer) onSnapshot(b []byte, out *sim.Out) {
 	var rec paxos.Record
 	if _, err := paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]); err != nil ||
 		rec.Kind != paxos.Snapshot || rec.Chosen <= m.replica.Prefix() ||
@@ -122,7 +123,7 @@ func (m *replicaServer) onSnapshot(b []byte, out *sim.Out) {
 }
 
 // installReceivedSnapshot installs a peer's snapshot that has become durable.
-func (m *replicaServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, out *sim.Out) {
+func (m *multiPaxosServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, out *sim.Out) {
 	b := m.snapshot.receivedBytes
 	if b == nil || to < m.snapshot.receivedBytesLSN {
 		return

@@ -8,7 +8,7 @@ import (
 )
 
 // Rows implements sim.Process.
-func (m *replicaServer) Rows(cells []sim.Cell) {
+func (m *multiPaxosServer) Rows(cells []sim.Cell) {
 	names := &m.runConfig.Log.Names
 	promised := m.ballotNumbering.toNumber(m.replica.Promised())
 	cells[replicaDisplayRowPromised] = sim.NumberCell(promised)
@@ -26,9 +26,9 @@ func (m *replicaServer) Rows(cells []sim.Cell) {
 // maxDisplayedSlots is the number of chosen slots that the state table shows.
 const maxDisplayedSlots = 8
 
-// logDisplayCache holds the log as displayed in the state table, and the log positions for which
-// that text is valid.
-type logDisplayCache struct {
+// renderedPaxosLogCache holds the log as displayed in the state table, and the log positions for
+// which that text is valid.
+type renderedPaxosLogCache struct {
 	chosenPrefix, snapshotSlot paxos.Slot
 	writtenLSN                 paxos.LSN
 	text                       sim.Value
@@ -37,8 +37,8 @@ type logDisplayCache struct {
 // logDisplayText returns the newest slots of the log as text. It is called after every event, so it
 // rebuilds the text only when the log has changed. Every new vote writes a record, so a change in
 // Replica.Written reveals new votes.
-func (m *replicaServer) logDisplayText() sim.Value {
-	now := logDisplayCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(),
+func (m *multiPaxosServer) logDisplayText() sim.Value {
+	now := renderedPaxosLogCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(),
 		m.logDisplayCache.text}
 	if now != m.logDisplayCache {
 		known := len(m.displayState.displayedMemberChanges)
@@ -55,7 +55,7 @@ func (m *replicaServer) logDisplayText() sim.Value {
 // appendLogText appends a text that shows the slots around prefix, the slot up to which the whole
 // log is chosen. Chosen values appear as they are, values that are only accepted in brackets, and
 // gaps as dots.
-func (m *replicaServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
+func (m *multiPaxosServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 	first := max(prefix, maxDisplayedSlots) - maxDisplayedSlots + 1
 	if first > 1 {
 		dst = append(dst, "… "...)
@@ -69,7 +69,7 @@ func (m *replicaServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 			if e.Kind == paxos.Configure {
 				m.displayState.displayedMemberChanges = append(
 					m.displayState.displayedMemberChanges,
-					displayedMemberChange{slot: s, ballot: b,
+					memberChangeInStateTable{slot: s, ballot: b,
 						logTextMatchIndex: bytes.Count(dst, []byte(text)),
 						chosen:            s <= prefix || b == paxos.Certain})
 			}

@@ -11,8 +11,8 @@ import (
 // With the option pairs, a follower that forms an accept quorum with its leader answers in one
 // round trip. The servers that the option leaves out behave like nodes of an earlier release.
 
-// parseVoteSharingOption reads which servers act as pairs.
-func (e *multiPaxosCluster) parseVoteSharingOption(p *sim.Place, o Options) error {
+// parseQuorumPairsOption reads which servers act as pairs.
+func (e *multiPaxosCluster) parseQuorumPairsOption(p *sim.Place, o Options) error {
 	if o.Word("pairs") == "none" {
 		return nil
 	}
@@ -34,10 +34,10 @@ func serversListedInOption(p *sim.Place, o Options, option string) (set paxos.No
 
 // A leader confirmation is the body of a forwarded read, and of the reply to it. It holds the
 // result of Replica.Vouch, and the follower's incarnation and disk.
-const leaderConfirmationBytes = 8 + 2 + len(paxos.DiskID{})
+const leaderAttestationBytes = 8 + 2 + len(paxos.DiskID{})
 
-// encodeLeaderConfirmation returns the body for a read that this server forwards now, or nil.
-func (m *replicaServer) encodeLeaderConfirmation() []byte {
+// encodeLeaderAttestation returns the body for a read that this server forwards now, or nil.
+func (m *multiPaxosServer) encodeLeaderAttestation() []byte {
 	b := m.replica.Vouch()
 	if b == 0 || !m.voteSharingServers.Has(paxos.NodeID(m.self)) ||
 		!m.voteSharingServers.Has(b.Node()) {
@@ -52,9 +52,9 @@ func (m *replicaServer) encodeLeaderConfirmation() []byte {
 	return m.encodeBuf
 }
 
-// leaderConfirmationBallot returns the ballot of the confirmation in s, or 0 if s has none.
-func leaderConfirmationBallot(s *sim.Message) paxos.Ballot {
-	if len(s.Body) != leaderConfirmationBytes {
+// leaderAttestationBallot returns the ballot of the confirmation in s, or 0 if s has none.
+func leaderAttestationBallot(s *sim.Message) paxos.Ballot {
+	if len(s.Body) != leaderAttestationBytes {
 		return 0
 	}
 	return paxos.Ballot(binary.LittleEndian.Uint64(s.Body))
@@ -62,8 +62,8 @@ func leaderConfirmationBallot(s *sim.Message) paxos.Ballot {
 
 // trySendReadIndex sends the index for a forwarded read at once, and reports whether it
 // could.
-func (m *replicaServer) trySendReadIndex(s *sim.Message, out *sim.Out) bool {
-	b := leaderConfirmationBallot(s)
+func (m *multiPaxosServer) trySendReadIndex(s *sim.Message, out *sim.Out) bool {
+	b := leaderAttestationBallot(s)
 	if b == 0 {
 		return false
 	}

@@ -27,10 +27,10 @@ func (e *multiPaxosCluster) parseWitnessOptions(p *sim.Place, o Options) error {
 	return nil
 }
 
-// witnessIncarnation returns the incarnation number that an active configuration assigns to witness
-// n, a member that votes but executes nothing. It returns 0 if no active configuration lists the
-// witness's current disk.
-func (m *replicaServer) witnessIncarnation(n paxos.NodeID) paxos.Life {
+// incarnationOfWitness returns the incarnation number that an active configuration assigns to
+// witness n, a member that votes but executes nothing. It returns 0 if no active configuration
+// lists the witness's current disk.
+func (m *multiPaxosServer) incarnationOfWitness(n paxos.NodeID) paxos.Life {
 	for _, g := range m.replica.Governing(nil) {
 		if g.Members.Disk(n) == m.diskIDs[n] {
 			return g.Members.Life(n)
@@ -43,7 +43,7 @@ func (m *replicaServer) witnessIncarnation(n paxos.NodeID) paxos.Life {
 // record. The simulator holds the witness's replies until that record is durable, as the runtime of
 // a Cloudflare Durable Object does.
 type witnessServer struct {
-	messageSender replicaServer // has no replica; used only to look up values and send messages
+	messageSender multiPaxosServer // has no replica; used only to look up values and send messages
 	witness       *paxos.Witness
 	storedRecords []byte // sorted by slot; each row follows its slot and length, 4 bytes each
 	storageDirty  bool
@@ -98,8 +98,9 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	m := &w.messageSender
 	switch in.Kind {
 	case sim.Boot:
-		m.unreportedWitnessSteps.reportDurableSteps(m.observer)
-		m.unreportedWitnessSteps = witnessStepQueue{disk: in.Disk, diskWipeCount: in.Disk.Wipes()}
+		m.unreportedWitnessSteps.reportDurableToObserver(m.observer)
+		m.unreportedWitnessSteps = unsyncedWitnessOutputs{disk: in.Disk,
+			diskWipeCount: in.Disk.Wipes()}
 		m.diskIDs[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
 		w.storedRecords = append([]byte(nil), in.Disk.Field(diskFieldSnapshot)...)
 		var err error
@@ -142,7 +143,7 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	}
 	if m.observer != nil {
 		m.unreportedWitnessSteps.pending = append(m.unreportedWitnessSteps.pending,
-			witnessStepResult{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
+			witnessOutput{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
 				answers})
 	}
 	w.storageDirty, w.untracedVotes, w.voteRecords = false, w.untracedVotes[:0], nil

@@ -25,8 +25,8 @@ func (o Options) AsSpecified() bool {
 	return true
 }
 
-// safeOptionValues lists the non-default option values that are as safe as the default.
-var safeOptionValues = []string{"equal", "above", "once"}
+// safePaxosRuleVariants lists the non-default option values that are as safe as the default.
+var safePaxosRuleVariants = []string{"equal", "above", "once"}
 
 // Sound reports whether the options select only correct rules of Paxos, so that no order of events
 // can violate a safety property.
@@ -34,7 +34,7 @@ func (o Options) Sound() bool {
 	for _, x := range paxosRuleOptions {
 		word := x.Values[0]
 		given, ok := o[x.Name]
-		if ok && given[0] != word && !slices.Contains(safeOptionValues, given[0]) {
+		if ok && given[0] != word && !slices.Contains(safePaxosRuleVariants, given[0]) {
 			return false
 		}
 	}

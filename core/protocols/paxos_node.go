@@ -109,13 +109,13 @@ func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		a.outbox.Persisted(paxos.LSN(in.LSN))
 	case sim.Propose, sim.Lead:
-		refusal = a.onRequestToLead(in, out)
+		refusal = a.tryToLeadOnDemand(in, out)
 	case sim.Suspect, sim.Trust:
 		a.onFailureDetector(in, out)
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
-	a.sendDurableMessages(out)
+	a.sendMessagesOnceDurable(out)
 	return refusal
 }
 
@@ -175,14 +175,14 @@ func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 		a.onRequest(m.V, out)
 		return
 	case msgForward:
-		a.onForward(m.V, out)
+		a.onForwardedValue(m.V, out)
 		return
 	}
 	var msg paxos.Message
-	if !a.senderAllowed(m) || !a.decodeMessage(m, &msg) {
+	if !a.senderRoleAllows(m) || !a.decodeMessage(m, &msg) {
 		return
 	}
-	a.noteBallot(&msg, out)
+	a.updateHighestSeenBallot(&msg, out)
 	switch msg.Kind {
 	case paxos.Prepare:
 		a.onPrepare(&msg, out)
@@ -199,8 +199,9 @@ func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// noteBallot remembers the highest ballot. A leader that sees a higher one than its own steps down.
-func (a *paxosNode) noteBallot(m *paxos.Message, out *sim.Out) {
+// updateHighestSeenBallot remembers the highest ballot. A leader that sees a higher one than its
+// own steps down.
+func (a *paxosNode) updateHighestSeenBallot(m *paxos.Message, out *sim.Out) {
 	a.highestSeenBallot = max(a.highestSeenBallot, m.Ballot)
 	if m.VBallot != paxos.Certain {
 		a.highestSeenBallot = max(a.highestSeenBallot, m.VBallot)
@@ -289,9 +290,9 @@ func (a *paxosNode) writeRecord(out *sim.Out, field uint8, rec *paxos.Record) {
 	a.acceptorStateLSN = out.Write(field, a.encodeBuf)
 }
 
-// sendDurableMessages sends the queued messages whose records are durable. Promises and accepts are
-// added to the trace only now, because until now a crash could have undone them.
-func (a *paxosNode) sendDurableMessages(out *sim.Out) {
+// sendMessagesOnceDurable sends the queued messages whose records are durable. Promises and accepts
+// are added to the trace only now, because until now a crash could have undone them.
+func (a *paxosNode) sendMessagesOnceDurable(out *sim.Out) {
 	var m paxos.Message
 	for a.outbox.Next(&m) {
 		n := a.ballotNumbering.toNumber(m.Ballot)

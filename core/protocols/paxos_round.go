@@ -22,19 +22,19 @@ func (a *paxosNode) hasProposedOrVoted() bool {
 	return a.highestUsedBallot != 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
 }
 
-func (a *paxosNode) usedBallotAtLeast(n int64) bool {
+func (a *paxosNode) hasUsedBallotAtLeast(n int64) bool {
 	return a.ballotNumbering.toBallot(n, a.self) <= a.highestUsedBallot
 }
 
 func (a *paxosNode) checkBallot(n int64) string {
-	return a.ballotNumbering.checkNodeMayUse(n, a.self)
+	return a.ballotNumbering.checkNumberUsable(n, a.self)
 }
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
 func (a *paxosNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
-		n = a.ballotNumbering.nextUnclaimedNumber(
+		n = a.ballotNumbering.nextFreeProposalNumber(
 			max(a.highestSeenBallot, a.highestUsedBallot), a.self)
 	}
 	if a.leading {

@@ -27,7 +27,7 @@ var primaryBackupProtocol = Protocol{
 		replyDisplayRow},
 	Timers: []string{"retry", "wait"},
 	Fields: []string{"started"},
-	Checks: append([]string{"one-primary"}, commandOrderChecks...),
+	Checks: append([]string{"one-primary"}, commandExecutionCheckNames...),
 	Acts:   Executes | Leads,
 	To:     "the first server that is not suspected",
 	Client: true,
@@ -41,10 +41,12 @@ var primaryBackupProtocol = Protocol{
 			if p.Roles[n]&sim.Server == 0 {
 				c := newClient(p, servers)
 				c.sendsToOneServer = true
-				return &replyDisplayingClient{c, backupDisplayRowReply}
+				return &clientWithLastReplyRow{c, backupDisplayRowReply}
 			}
-			return &primaryBackupServer{sequencer: newSequencer(p, n, servers),
-				needsMajority: majority}
+			return &primaryBackupServer{
+				primaryBackupReplicator: newPrimaryBackupReplicator(p, n, servers),
+				needsMajority:           majority,
+			}
 		}, nil
 	},
 }
@@ -72,7 +74,7 @@ const (
 
 // primaryBackupServer is one server: the primary or a backup.
 type primaryBackupServer struct {
-	sequencer
+	primaryBackupReplicator
 	needsMajority   bool // a primary needs the consent of a majority
 	suspectedNodes  uint64
 	awaitsPongs     bool   // it waits for pongs
@@ -216,7 +218,7 @@ func (b *primaryBackupServer) deliver(m *sim.Message, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (b *primaryBackupServer) AppendState(dst []byte) []byte {
-	dst = b.sequencer.encodeState(dst)
+	dst = b.primaryBackupReplicator.encodeState(dst)
 	for _, set := range [...]uint64{b.suspectedNodes, b.liveNodes, b.claimSupporters} {
 		dst = appendUint64(dst, set)
 	}

@@ -25,7 +25,7 @@ var retransmitAcceptProtocol = Protocol{
 		ballotlessAcceptMsgKind, ballotlessAcceptedMsgKind},
 	Rows:   leaderAcceptProtocol.Rows,
 	Timers: leaderAcceptProtocol.Timers,
-	Checks: commandOrderChecks,
+	Checks: commandExecutionCheckNames,
 	Acts:   Executes | Leads,
 	To:     "the first server that the client does not suspect",
 	Client: true,

@@ -39,7 +39,7 @@ var numberedRoundsProtocol = Protocol{
 	Tables: [6][]string{5: {"promised", "accepted", "accepted_value", "log", "state", "answer"}},
 	Timers: leaderAcceptProtocol.Timers,
 	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
-		"decides", "livelock"}, commandOrderChecks...),
+		"decides", "livelock"}, commandExecutionCheckNames...),
 	Acts:   Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:     "the first server that the client does not suspect",
 	Client: true,
@@ -48,7 +48,7 @@ var numberedRoundsProtocol = Protocol{
 		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
 			Accept: msgRoundAccept + 1, AcceptPromises: true}
 	},
-	Open: openRoundsProtocol,
+	Open: openNumberedRoundsProtocol,
 }
 
 // The message kinds of rounds.
@@ -72,8 +72,8 @@ const (
 	roundDisplayRowMachine
 )
 
-// roundsProtocolSettings holds the state that all servers of one run share.
-type roundsProtocolSettings struct {
+// numberedRoundsSettings holds the state that all servers of one run share.
+type numberedRoundsSettings struct {
 	servers            []sim.Node
 	ballotNumbering    *ballotNumbering
 	votesInPromiseRule string
@@ -81,8 +81,8 @@ type roundsProtocolSettings struct {
 	retransmitAfter    sim.Range
 }
 
-func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	r := &roundsProtocolSettings{servers: p.With(sim.Server), votesInPromiseRule: o.Word("promise"),
+func openNumberedRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+	r := &numberedRoundsSettings{servers: p.With(sim.Server), votesInPromiseRule: o.Word("promise"),
 		learnRule:       o.Word("learn"),
 		retransmitAfter: parseDelay(retransmitAcceptProtocol.Options[0].Values[0]).timeRange}
 	if len(r.servers) < 2 || len(p.With(sim.Proposer)) != len(r.servers) {
@@ -96,21 +96,21 @@ func openRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, er
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, r.servers)
 			c.sendsToOneServer = true
-			return &replyDisplayingClient{c, roundDisplayRowReply}
+			return &clientWithLastReplyRow{c, roundDisplayRowReply}
 		}
-		return &roundsServer{commandExecutor: newCommandExecutor(p, n),
-			roundsProtocolSettings: r, self: n,
+		return &numberedRoundsServer{commandExecutor: newCommandExecutor(p, n),
+			numberedRoundsSettings: r, self: n,
 			promisedRound:    1,
 			roundLeaderState: roundLeaderState{followerNextSeq: make([]int64, len(p.Nodes))}}
 	}, nil
 }
 
-// roundsServer is a server of the rounds protocol. It is an acceptor and a learner for every
-// sequence number and, while it leads, the proposer of one round. Nothing is stored on disk, so a
-// crashed server must stay down.
-type roundsServer struct {
+// numberedRoundsServer is a server of the rounds protocol. It is an acceptor and a learner for
+// every sequence number and, while it leads, the proposer of one round. Nothing is stored on disk,
+// so a crashed server must stay down.
+type numberedRoundsServer struct {
 	*commandExecutor
-	*roundsProtocolSettings
+	*numberedRoundsSettings
 	self           sim.Node
 	promisedRound  int64       // highest round promised
 	log            []slotVotes // by sequence number, from 1, without a gap
@@ -132,17 +132,17 @@ type slotVotes struct {
 }
 
 // roundOwner returns the server that may lead round n.
-func (r *roundsProtocolSettings) roundOwner(n int64) sim.Node {
+func (r *numberedRoundsSettings) roundOwner(n int64) sim.Node {
 	return r.ballotNumbering.owner(n, r.servers[0])
 }
 
 // isMajority reports whether more than half of the servers are in q.
-func (r *roundsProtocolSettings) isMajority(q *responderSet) bool {
+func (r *numberedRoundsSettings) isMajority(q *responderSet) bool {
 	return bits.OnesCount64(q.nodes)*2 > len(r.servers)
 }
 
 // Step implements sim.Process.
-func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
+func (s *numberedRoundsServer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		if s.self == s.servers[0] {
@@ -154,7 +154,7 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Lead:
-		return s.onRequestToLead(in.N, out)
+		return s.tryToLeadOnDemand(in.N, out)
 	case sim.Propose:
 		return s.onPropose(in, out)
 	case sim.Deliver:
@@ -167,7 +167,7 @@ func (s *roundsServer) Step(in *sim.Input, out *sim.Out) string {
 	return ""
 }
 
-func (s *roundsServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) deliver(m *sim.Message, out *sim.Out) {
 	if m.Kind == msgRequest {
 		s.onRequest(m.V, out)
 	}
@@ -201,7 +201,7 @@ func (s *roundsServer) deliver(m *sim.Message, out *sim.Out) {
 
 // slotState returns the state of sequence number seq, which may be at most one past the end of the
 // log.
-func (s *roundsServer) slotState(seq int64) *slotVotes {
+func (s *numberedRoundsServer) slotState(seq int64) *slotVotes {
 	if seq > int64(len(s.log)) {
 		s.log = append(s.log, slotVotes{})
 	}
@@ -210,7 +210,7 @@ func (s *roundsServer) slotState(seq int64) *slotVotes {
 
 // onRequest handles a client's command. A follower queues the command, because it may become the
 // leader later.
-func (s *roundsServer) onRequest(v sim.Value, out *sim.Out) {
+func (s *numberedRoundsServer) onRequest(v sim.Value, out *sim.Out) {
 	switch {
 	case s.hasExecuted(v):
 		// The answer was lost, and the client asks again.
@@ -222,7 +222,7 @@ func (s *roundsServer) onRequest(v sim.Value, out *sim.Out) {
 }
 
 // onPrepare promises not to accept commands from lower rounds, and reports the accepted values.
-func (s *roundsServer) onPrepare(m *sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) onPrepare(m *sim.Message, out *sim.Out) {
 	if m.N == sim.NoNumber || m.N < s.promisedRound || s.roundOwner(m.N) != m.From {
 		out.Refuse(m.From, m.N, s.promisedRound)
 		return
@@ -249,7 +249,7 @@ func (s *roundsServer) onPrepare(m *sim.Message, out *sim.Out) {
 
 // onAccept accepts a command, and acknowledges it with a learn message. The message goes to the
 // leader or, with learn=all-to-all, to all servers.
-func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	// Without this check, an old leader could get a command accepted that the new leader does not
 	// know about (M-42).
 	if m.N == sim.NoNumber || m.N < s.promisedRound || s.roundOwner(m.N) != m.From {
@@ -262,7 +262,7 @@ func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	}
 	s.accept(m.N, m.Seq, m.V, out)
 	// Count the leader too, because it accepts its own proposal before it sends it.
-	s.countAccept(m.Seq, m.N, m.V, m.From)
+	s.countAcceptorVote(m.Seq, m.N, m.V, m.From)
 	learn := sim.NewMessage(msgRoundLearn)
 	learn.N, learn.V, learn.Seq = m.N, m.V, m.Seq
 	if s.learnRule != "all-to-all" {
@@ -277,18 +277,18 @@ func (s *roundsServer) onAccept(m *sim.Message, out *sim.Out) {
 }
 
 // accept records that this server has accepted v for sequence number seq in round n.
-func (s *roundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
+func (s *numberedRoundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 	l := s.slotState(seq)
 	again := l.acceptedRound == n && l.acceptedValue == v
 	if l.acceptedRound, l.acceptedValue = n, v; !again {
 		out.Accept(n, seq, v)
 	}
-	s.countAccept(seq, n, v, s.self)
+	s.countAcceptorVote(seq, n, v, s.self)
 }
 
-// countAccept records that server from has accepted v in round n. Only the highest round is
+// countAcceptorVote records that server from has accepted v in round n. Only the highest round is
 // counted, because accepts from different rounds must not be added up (B-20).
-func (s *roundsServer) countAccept(seq, n int64, v sim.Value, from sim.Node) {
+func (s *numberedRoundsServer) countAcceptorVote(seq, n int64, v sim.Value, from sim.Node) {
 	l := s.slotState(seq)
 	if n > l.talliedRound {
 		l.talliedRound, l.talliedValue, l.acceptedBy = n, v, responderSet{}
@@ -299,11 +299,11 @@ func (s *roundsServer) countAccept(seq, n int64, v sim.Value, from sim.Node) {
 }
 
 // onLearn handles a learn, which reports that its sender has accepted a value.
-func (s *roundsServer) onLearn(m *sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) onLearn(m *sim.Message, out *sim.Out) {
 	if m.N == sim.NoNumber {
 		return
 	}
-	s.countAccept(m.Seq, m.N, m.V, m.From)
+	s.countAcceptorVote(m.Seq, m.N, m.V, m.From)
 	s.learnIfChosen(m.Seq, out)
 	s.onFollowerAck(m, out)
 }
@@ -311,7 +311,7 @@ func (s *roundsServer) onLearn(m *sim.Message, out *sim.Out) {
 // learnIfChosen marks a value as chosen if a majority has accepted it in one round. Only the leader
 // does this, unless learn=all-to-all is set (M-51). A server that has accepted nothing for seq
 // first waits for the accept.
-func (s *roundsServer) learnIfChosen(seq int64, out *sim.Out) {
+func (s *numberedRoundsServer) learnIfChosen(seq int64, out *sim.Out) {
 	l := s.slotState(seq)
 	if s.isMajority(&l.acceptedBy) && l.acceptedRound != 0 &&
 		(s.isLeader() || s.learnRule == "all-to-all") {
@@ -321,7 +321,7 @@ func (s *roundsServer) learnIfChosen(seq int64, out *sim.Out) {
 
 // learn treats v as chosen for seq, then executes and answers all chosen commands up to the first
 // gap.
-func (s *roundsServer) learn(seq int64, v sim.Value, out *sim.Out) {
+func (s *numberedRoundsServer) learn(seq int64, v sim.Value, out *sim.Out) {
 	l := s.slotState(seq)
 	if l.chosenValue != 0 {
 		return
@@ -344,7 +344,7 @@ func (s *roundsServer) learn(seq int64, v sim.Value, out *sim.Out) {
 }
 
 // sendToOthers sends m to every other server.
-func (s *roundsServer) sendToOthers(m sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) sendToOthers(m sim.Message, out *sim.Out) {
 	for _, to := range s.servers {
 		if to != s.self {
 			out.Send(to, m)
@@ -353,7 +353,7 @@ func (s *roundsServer) sendToOthers(m sim.Message, out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (s *roundsServer) AppendState(dst []byte) []byte {
+func (s *numberedRoundsServer) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
 	dst = appendUint64(s.encodeState(dst), uint64(s.promisedRound))
 	dst = appendUint64(appendUint64(dst, uint64(s.executedCount)), s.suspectedNodes)
@@ -370,7 +370,7 @@ func (s *roundsServer) AppendState(dst []byte) []byte {
 }
 
 // Rows implements sim.Process.
-func (s *roundsServer) Rows(cells []sim.Cell) {
+func (s *numberedRoundsServer) Rows(cells []sim.Cell) {
 	log := make([]sim.Value, len(s.log))
 	cells[roundDisplayRowAccepted], cells[roundDisplayRowAcceptedValue] = sim.Empty, sim.Empty
 	for i := range s.log {

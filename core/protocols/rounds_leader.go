@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// roundLeaderState is the state of a roundsServer that is leading a round or collecting promises
-// for it.
+// roundLeaderState is the state of a numberedRoundsServer that is leading a round or collecting
+// promises for it.
 type roundLeaderState struct {
 	round           int64 // the round; 0 if the server has never started one
 	phase1Done      bool  // a majority has promised
@@ -26,15 +26,15 @@ type reportedVote struct {
 	value sim.Value
 }
 
-func (s *roundsServer) isLeader() bool { return s.phase1Done && s.round == s.promisedRound }
+func (s *numberedRoundsServer) isLeader() bool { return s.phase1Done && s.round == s.promisedRound }
 
-// onRequestToLead starts round n at the scenario's request, or this server's next round if n is
+// tryToLeadOnDemand starts round n at the scenario's request, or this server's next round if n is
 // sim.NoNumber. A leader may restart its current round as long as it has not proposed anything in
 // it.
-func (s *roundsServer) onRequestToLead(n int64, out *sim.Out) string {
+func (s *numberedRoundsServer) tryToLeadOnDemand(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
 		n = s.ballotNumbering.nextNumberAbove(max(s.promisedRound, s.round), s.self)
-	} else if why := s.ballotNumbering.checkNodeMayUse(n, s.self); why != "" {
+	} else if why := s.ballotNumbering.checkNumberUsable(n, s.self); why != "" {
 		return why
 	} else if again := n == s.round && s.isLeader() && len(s.proposals) == 0; !again &&
 		n <= max(s.promisedRound, s.round) {
@@ -48,9 +48,9 @@ func (s *roundsServer) onRequestToLead(n int64, out *sim.Out) string {
 
 // onPropose handles a value that the scenario proposes directly, without a client. The server
 // starts a round for it if necessary.
-func (s *roundsServer) onPropose(in *sim.Input, out *sim.Out) string {
+func (s *numberedRoundsServer) onPropose(in *sim.Input, out *sim.Out) string {
 	if !s.isLeader() || in.N != sim.NoNumber || in.Value == 0 {
-		if why := s.onRequestToLead(in.N, out); why != "" {
+		if why := s.tryToLeadOnDemand(in.N, out); why != "" {
 			return why
 		}
 	}
@@ -63,7 +63,7 @@ func (s *roundsServer) onPropose(in *sim.Input, out *sim.Out) string {
 
 // onFailureDetector handles a report from the failure detector. If the leader is suspected, the
 // first unsuspected server in the server list starts a new round.
-func (s *roundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
+func (s *numberedRoundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 	for _, n := range in.Peers {
 		if in.Kind == sim.Suspect {
 			s.suspectedNodes |= 1 << n
@@ -76,7 +76,7 @@ func (s *roundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 	}
 	for _, n := range s.servers {
 		if n == s.self {
-			s.onRequestToLead(sim.NoNumber, out)
+			s.tryToLeadOnDemand(sim.NoNumber, out)
 		}
 		if s.suspectedNodes>>n&1 == 0 {
 			return
@@ -86,7 +86,7 @@ func (s *roundsServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 
 // beginRound asks all servers to promise round n, and to report the values that they have accepted
 // beyond this server's executed commands.
-func (s *roundsServer) beginRound(n int64, out *sim.Out) {
+func (s *numberedRoundsServer) beginRound(n int64, out *sim.Out) {
 	s.stepDown(out)
 	s.roundLeaderState = roundLeaderState{round: n, followerNextSeq: s.followerNextSeq}
 	s.promisedRound = n
@@ -97,14 +97,14 @@ func (s *roundsServer) beginRound(n int64, out *sim.Out) {
 	s.promises.add(s.self)
 	if s.votesInPromiseRule != "bare" {
 		for i := s.executedCount; i < len(s.log); i++ {
-			s.noteReportedVote(int64(i+1), s.log[i].acceptedRound, s.log[i].acceptedValue)
+			s.keepHighestVote(int64(i+1), s.log[i].acceptedRound, s.log[i].acceptedValue)
 		}
 	}
 	s.retransmit(out)
 }
 
 // resetFollowerProgress makes the leader resend its log to every follower from the beginning.
-func (s *roundsServer) resetFollowerProgress() {
+func (s *numberedRoundsServer) resetFollowerProgress() {
 	s.commitSentUpTo = make([]int64, len(s.followerNextSeq))
 	for i := range s.followerNextSeq {
 		s.followerNextSeq[i] = 1
@@ -112,7 +112,7 @@ func (s *roundsServer) resetFollowerProgress() {
 }
 
 // stepDown ends this server's leadership, or its attempt to lead, when a higher round starts.
-func (s *roundsServer) stepDown(out *sim.Out) {
+func (s *numberedRoundsServer) stepDown(out *sim.Out) {
 	if s.phase1Done {
 		out.StepDown(s.round)
 	}
@@ -125,7 +125,7 @@ func (s *roundsServer) stepDown(out *sim.Out) {
 // has already executed the first `above` commands, so those are omitted. m.Body holds the complete
 // report. The other fields are only for display. They show a single accepted value with its round,
 // or a set of (sequence number, round, value) triples (M-45, M-49).
-func (s *roundsServer) addVotesToPromise(above int64, m *sim.Message) {
+func (s *numberedRoundsServer) addVotesToPromise(above int64, m *sim.Message) {
 	names := &s.runConfig.Log.Names
 	m.Body = appendUint64(nil, uint64(s.executedCount))
 	text := "{"
@@ -150,7 +150,7 @@ func (s *roundsServer) addVotesToPromise(above int64, m *sim.Message) {
 }
 
 // onPromise counts a promise of this server's round, and leads when a majority has promised.
-func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
+func (s *numberedRoundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	// Ignore a promise for an earlier round, because its sender may have accepted other values
 	// since (B-16).
 	if m.N == sim.NoNumber || m.N != s.round || m.N != s.promisedRound ||
@@ -159,7 +159,7 @@ func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 	s.promises.add(m.From)
 	// Do not send accepts for commands that the sender has already executed.
-	executed := s.readPromisedVotes(m)
+	executed := s.collectVotesFromPromise(m)
 	s.followerNextSeq[m.From] = max(s.followerNextSeq[m.From],
 		min(executed, int64(s.executedCount))+1)
 	if s.phase1Done {
@@ -169,26 +169,26 @@ func (s *roundsServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// readPromisedVotes records the accepted values in a promise, and returns how many commands its
-// sender has executed.
-func (s *roundsServer) readPromisedVotes(m *sim.Message) (executed int64) {
+// collectVotesFromPromise records the accepted values in a promise, and returns how many commands
+// its sender has executed.
+func (s *numberedRoundsServer) collectVotesFromPromise(m *sim.Message) (executed int64) {
 	if len(m.Body) < 8 {
 		// A promise that a scenario forged has no body, so use its visible fields.
-		s.noteReportedVote(max(m.Seq, 1), m.NA, m.VA)
+		s.keepHighestVote(max(m.Seq, 1), m.NA, m.VA)
 		return 0
 	}
 	executed = int64(getUint64(m.Body))
 	for b := m.Body[8:]; len(b) >= 24; {
 		seq, rnd, size := int64(getUint64(b)), int64(getUint64(b[8:])), getUint64(b[16:])
-		s.noteReportedVote(seq, rnd, s.runConfig.Log.Names.OfBytes(b[24:24+size]))
+		s.keepHighestVote(seq, rnd, s.runConfig.Log.Names.OfBytes(b[24:24+size]))
 		b = b[24+size:]
 	}
 	return executed
 }
 
-// noteReportedVote keeps, for each sequence number, the value that was accepted in the highest
+// keepHighestVote keeps, for each sequence number, the value that was accepted in the highest
 // round. It is the only value that may already be chosen (M-45).
-func (s *roundsServer) noteReportedVote(seq, rnd int64, v sim.Value) {
+func (s *numberedRoundsServer) keepHighestVote(seq, rnd int64, v sim.Value) {
 	if rnd < 1 || v == 0 || seq > maxLogSlots {
 		return
 	}
@@ -202,7 +202,7 @@ func (s *roundsServer) noteReportedVote(seq, rnd int64, v sim.Value) {
 
 // becomeLeader starts phase 2. It first proposes the values that the promises reported, with their
 // old sequence numbers but in the new round, because any of them may already be chosen (M-45).
-func (s *roundsServer) becomeLeader(out *sim.Out) {
+func (s *numberedRoundsServer) becomeLeader(out *sim.Out) {
 	s.phase1Done = true
 	out.Lead(s.round)
 	// Propose the executed commands again too, because the other servers may lack them.
@@ -217,14 +217,14 @@ func (s *roundsServer) becomeLeader(out *sim.Out) {
 		s.sendAccept(to, out)
 	}
 	for i := s.executedCount; i < len(s.proposals); i++ {
-		s.announceAccept(int64(i+1), out)
+		s.broadcastOwnVote(int64(i+1), out)
 	}
 	s.proposeNext(out)
 }
 
-// announceAccept notifies all servers that the leader has accepted its own proposal. This is needed
-// only with learn=all-to-all, where each server counts the accepts itself.
-func (s *roundsServer) announceAccept(seq int64, out *sim.Out) {
+// broadcastOwnVote notifies all servers that the leader has accepted its own proposal. This is
+// needed only with learn=all-to-all, where each server counts the accepts itself.
+func (s *numberedRoundsServer) broadcastOwnVote(seq int64, out *sim.Out) {
 	if s.learnRule == "all-to-all" {
 		m := sim.NewMessage(msgRoundLearn)
 		m.N, m.V, m.Seq = s.round, s.proposals[seq-1], seq
@@ -233,7 +233,7 @@ func (s *roundsServer) announceAccept(seq int64, out *sim.Out) {
 }
 
 // proposeNext proposes the next queued command once all earlier ones have been executed (M-46).
-func (s *roundsServer) proposeNext(out *sim.Out) {
+func (s *numberedRoundsServer) proposeNext(out *sim.Out) {
 	if !s.isLeader() || s.executedCount < len(s.proposals) || len(s.commandQueue) == 0 {
 		return
 	}
@@ -245,14 +245,14 @@ func (s *roundsServer) proposeNext(out *sim.Out) {
 			s.sendAccept(to, out)
 		}
 	}
-	s.announceAccept(seq, out)
+	s.broadcastOwnVote(seq, out)
 }
 
 // sendAccept sends a follower the first proposal that it has not acknowledged in this round, and
 // starts the retransmission timer. A follower that was cut off thus receives every command that it
 // missed (M-47).
-func (s *roundsServer) sendAccept(to sim.Node, out *sim.Out) {
-	if !s.followerLags(to) {
+func (s *numberedRoundsServer) sendAccept(to sim.Node, out *sim.Out) {
+	if !s.isFollowerBehind(to) {
 		return
 	}
 	m := sim.NewMessage(msgRoundAccept)
@@ -262,13 +262,13 @@ func (s *roundsServer) sendAccept(to sim.Node, out *sim.Out) {
 	out.Set(timerRetransmit, s.retransmitAfter)
 }
 
-func (s *roundsServer) followerLags(n sim.Node) bool {
+func (s *numberedRoundsServer) isFollowerBehind(n sim.Node) bool {
 	return n != s.self && s.isLeader() && s.followerNextSeq[n] <= int64(len(s.proposals))
 }
 
 // retransmit resends the prepare to servers that have not promised, and the pending accept to
 // servers that have not acknowledged it.
-func (s *roundsServer) retransmit(out *sim.Out) {
+func (s *numberedRoundsServer) retransmit(out *sim.Out) {
 	for _, to := range s.servers {
 		if s.phase1Done || s.round != s.promisedRound || s.promises.nodes>>to&1 == 1 {
 			s.sendAccept(to, out)
@@ -282,21 +282,21 @@ func (s *roundsServer) retransmit(out *sim.Out) {
 }
 
 // onFollowerAck sends the next accept to a follower that has acknowledged the previous one.
-func (s *roundsServer) onFollowerAck(m *sim.Message, out *sim.Out) {
-	if !s.followerLags(m.From) || m.N != s.round || m.Seq != s.followerNextSeq[m.From] ||
+func (s *numberedRoundsServer) onFollowerAck(m *sim.Message, out *sim.Out) {
+	if !s.isFollowerBehind(m.From) || m.N != s.round || m.Seq != s.followerNextSeq[m.From] ||
 		m.V != s.proposals[m.Seq-1] {
 		return
 	}
 	s.followerNextSeq[m.From]++
 	s.sendCommit(m.From, m.Seq, out)
 	s.sendAccept(m.From, out)
-	if !slices.ContainsFunc(s.servers, s.followerLags) {
+	if !slices.ContainsFunc(s.servers, s.isFollowerBehind) {
 		out.Stop(timerRetransmit)
 	}
 }
 
 // sendCommits notifies the followers that they may execute the command at seq (M-53).
-func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
+func (s *numberedRoundsServer) sendCommits(seq int64, out *sim.Out) {
 	if !s.isLeader() {
 		return
 	}
@@ -308,7 +308,7 @@ func (s *roundsServer) sendCommits(seq int64, out *sim.Out) {
 }
 
 // sendCommit sends a follower the commit for seq, at most once.
-func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
+func (s *numberedRoundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
 	v := s.slotState(seq).chosenValue
 	if s.learnRule != "commit" || to == s.self || v == 0 || s.commitSentUpTo[to] >= seq {
 		return
@@ -320,7 +320,7 @@ func (s *roundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) {
 }
 
 // encodeLeaderState appends the encoding of the server's state as a leader.
-func (s *roundsServer) encodeLeaderState(dst []byte) []byte {
+func (s *numberedRoundsServer) encodeLeaderState(dst []byte) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(s.round)), s.promises.nodes)
 	for _, r := range s.reportedVotes {
 		dst = append(appendUint64(dst, uint64(r.round)), s.runConfig.Log.Names.Bytes(r.value)...)

@@ -8,11 +8,12 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// sequencer is the replication code that the servers of primary-backup and view-change share. The
-// primary numbers each operation, executes it, forwards it to the backups and answers the client.
-// Backups execute operations in sequence order. The primary neither waits for the backups nor
-// retransmits, so an answered operation may be lost if the primary crashes (K-05, K-40).
-type sequencer struct {
+// primaryBackupReplicator is the replication code that the servers of primary-backup and
+// view-change share. The primary numbers each operation, executes it, forwards it to the backups
+// and answers the client. Backups execute operations in sequence order. The primary neither waits
+// for the backups nor retransmits, so an answered operation may be lost if the primary crashes
+// (K-05, K-40).
+type primaryBackupReplicator struct {
 	*commandExecutor
 	self          sim.Node
 	servers       []sim.Node
@@ -28,14 +29,15 @@ type sequencedCommand struct {
 	value sim.Value
 }
 
-func newSequencer(p *sim.Place, self sim.Node, servers []sim.Node) sequencer {
-	return sequencer{commandExecutor: newCommandExecutor(p, self), self: self, servers: servers,
-		primary: servers[0]}
+func newPrimaryBackupReplicator(p *sim.Place, self sim.Node,
+	servers []sim.Node) primaryBackupReplicator {
+	return primaryBackupReplicator{commandExecutor: newCommandExecutor(p, self), self: self,
+		servers: servers, primary: servers[0]}
 }
 
 // setPrimary makes n, which may be this server, the primary of the given view. The view is
 // sim.NoNumber in a protocol without views.
-func (s *sequencer) setPrimary(n sim.Node, view int64, out *sim.Out) {
+func (s *primaryBackupReplicator) setPrimary(n sim.Node, view int64, out *sim.Out) {
 	if n == s.primary && s.isPrimary == (n == s.self) && view == sim.NoNumber {
 		return
 	}
@@ -47,7 +49,7 @@ func (s *sequencer) setPrimary(n sim.Node, view int64, out *sim.Out) {
 }
 
 // resign makes this server stop being the primary.
-func (s *sequencer) resign(out *sim.Out) {
+func (s *primaryBackupReplicator) resign(out *sim.Out) {
 	if s.isPrimary {
 		s.isPrimary, s.primary = false, sim.NoNode
 		out.StepDown(sim.NoNumber)
@@ -56,7 +58,8 @@ func (s *sequencer) resign(out *sim.Out) {
 
 // onRequest handles a client's request. The primary executes it and sends it to the backups. A
 // backup forwards it to the primary.
-func (s *sequencer) onRequest(m *sim.Message, forward sim.Message, to []sim.Node, out *sim.Out) {
+func (s *primaryBackupReplicator) onRequest(m *sim.Message, forward sim.Message,
+	to []sim.Node, out *sim.Out) {
 	fromClient := s.runConfig.Roles[m.From]&sim.Client != 0
 	switch {
 	case m.V == 0:
@@ -81,7 +84,7 @@ func (s *sequencer) onRequest(m *sim.Message, forward sim.Message, to []sim.Node
 
 // onOperation executes an operation from the primary, and any buffered operations that follow it.
 // An operation that arrives early is buffered to preserve the order (K-04).
-func (s *sequencer) onOperation(m *sim.Message, out *sim.Out) {
+func (s *primaryBackupReplicator) onOperation(m *sim.Message, out *sim.Out) {
 	bySeq := func(o sequencedCommand, seq int64) int { return cmp.Compare(o.seq, seq) }
 	at, known := slices.BinarySearchFunc(s.outOfOrderOps, m.Seq, bySeq)
 	// Ignore duplicates, and operations that were sent before this server became the primary.
@@ -97,12 +100,12 @@ func (s *sequencer) onOperation(m *sim.Message, out *sim.Out) {
 }
 
 // isMajority reports whether a set holds more than half of the servers.
-func (s *sequencer) isMajority(set uint64) bool {
+func (s *primaryBackupReplicator) isMajority(set uint64) bool {
 	return 2*bits.OnesCount64(set) > len(s.servers)
 }
 
 // sendToOthers sends m to each of nodes except this server.
-func (s *sequencer) sendToOthers(nodes []sim.Node, m sim.Message, out *sim.Out) {
+func (s *primaryBackupReplicator) sendToOthers(nodes []sim.Node, m sim.Message, out *sim.Out) {
 	for _, n := range nodes {
 		if n != s.self {
 			out.Send(n, m)
@@ -110,7 +113,7 @@ func (s *sequencer) sendToOthers(nodes []sim.Node, m sim.Message, out *sim.Out) 
 	}
 }
 
-func (s *sequencer) encodeState(dst []byte) []byte {
+func (s *primaryBackupReplicator) encodeState(dst []byte) []byte {
 	dst = s.commandExecutor.encodeState(dst)
 	dst = appendUint64(append(dst, '|', byte(s.primary)), uint64(s.lastSeq))
 	for _, o := range s.outOfOrderOps {
@@ -121,7 +124,7 @@ func (s *sequencer) encodeState(dst []byte) []byte {
 }
 
 // primaryDisplayCell returns the table cell that shows the current primary.
-func (s *sequencer) primaryDisplayCell() sim.Cell {
+func (s *primaryBackupReplicator) primaryDisplayCell() sim.Cell {
 	if s.primary == sim.NoNode {
 		return sim.Empty
 	}

@@ -20,7 +20,7 @@ var serializerProtocol = Protocol{
 		{Name: "ack", Words: Words{"ack"}, Fields: []string{"seq"}}},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: append(commandOrderChecks, "valid", "blocked"),
+	Checks: append(commandExecutionCheckNames, "valid", "blocked"),
 	Acts:   Executes,
 	To:     "the first server, which is the serializer",
 	Client: true,
@@ -34,7 +34,7 @@ var serializerProtocol = Protocol{
 			if p.Roles[n]&sim.Server == 0 {
 				c := newClient(p, servers[:1])
 				c.sendsSequentially = true
-				return &replyDisplayingClient{c, clientDisplayRowReply}
+				return &clientWithLastReplyRow{c, clientDisplayRowReply}
 			}
 			return &serializerServer{commandExecutor: newCommandExecutor(p, n), self: n,
 				servers: servers}
@@ -60,7 +60,7 @@ type serializerServer struct {
 
 // Step implements sim.Process.
 func (s *serializerServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepMessageDrivenServer(in, out, s.deliver,
+	return stepReactiveServer(in, out, s.deliver,
 		"in this protocol the serializer only forwards commands, and the other servers execute "+
 			"them")
 }
@@ -103,13 +103,13 @@ func (s *serializerServer) onRequest(v sim.Value, out *sim.Out) {
 	}
 	s.commandQueue = append(s.commandQueue, v)
 	if len(s.commandQueue) == 1 {
-		s.forwardNext(out)
+		s.executeAndForwardNextCommand(out)
 	}
 }
 
-// forwardNext executes the first command in the queue and forwards it to the other servers (line 2
-// of the pseudocode).
-func (s *serializerServer) forwardNext(out *sim.Out) {
+// executeAndForwardNextCommand executes the first command in the queue and forwards it to the other
+// servers (line 2 of the pseudocode).
+func (s *serializerServer) executeAndForwardNextCommand(out *sim.Out) {
 	s.inFlightCommandSeq++
 	s.serversYetToAck = withoutNode(s.servers, s.self)
 	s.execute(out, s.commandQueue[0], sim.NoNumber)
@@ -134,7 +134,7 @@ func (s *serializerServer) completeCommand(out *sim.Out) {
 	s.reply(out, s.commandQueue[0])
 	s.commandQueue = s.commandQueue[1:]
 	if len(s.commandQueue) > 0 {
-		s.forwardNext(out)
+		s.executeAndForwardNextCommand(out)
 	}
 }
 

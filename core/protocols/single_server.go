@@ -14,7 +14,7 @@ var singleServerProtocol = Protocol{
 	Kinds:  []Kind{requestMsgKind, replyMsgKind},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: commandOrderChecks,
+	Checks: commandExecutionCheckNames,
 	Acts:   Executes,
 	To:     "the server",
 	Client: true,
@@ -23,14 +23,14 @@ var singleServerProtocol = Protocol{
 		if len(servers) != 1 {
 			return nil, Error("single-server needs exactly one server: servers S1")
 		}
-		return uncoordinatedNodeConstructor(p, servers), nil
+		return standaloneNodeConstructor(p, servers), nil
 	},
 }
 
-// commandOrderChecks are the checks that apply to every protocol whose servers execute client
-// commands.
-var commandOrderChecks = []string{"order", "prefix", "once", "reply-durable", "linearizable",
-	"lock", "agree", "stable", "all-execute", "no-progress"}
+// commandExecutionCheckNames are the checks that apply to every protocol whose servers execute
+// client commands.
+var commandExecutionCheckNames = []string{"order", "prefix", "once", "reply-durable",
+	"linearizable", "lock", "agree", "stable", "all-execute", "no-progress"}
 
 const (
 	serverDisplayRowHistory = iota
@@ -38,27 +38,27 @@ const (
 	serverDisplayRowMachine // the machine's own rows follow
 )
 
-// uncoordinatedNodeConstructor returns the constructor of servers that execute each request on
+// standaloneNodeConstructor returns the constructor of servers that execute each request on
 // arrival, and of their clients.
-func uncoordinatedNodeConstructor(p *sim.Place, servers []sim.Node) func(sim.Node) sim.Process {
+func standaloneNodeConstructor(p *sim.Place, servers []sim.Node) func(sim.Node) sim.Process {
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			return &uncoordinatedServer{commandExecutor: newCommandExecutor(p, n)}
+			return &standaloneServer{commandExecutor: newCommandExecutor(p, n)}
 		}
-		return &replyDisplayingClient{newClient(p, servers), clientDisplayRowReply}
+		return &clientWithLastReplyRow{newClient(p, servers), clientDisplayRowReply}
 	}
 }
 
-// uncoordinatedServer executes each request on arrival. It keeps nothing on disk.
-type uncoordinatedServer struct{ *commandExecutor }
+// standaloneServer executes each request on arrival. It keeps nothing on disk.
+type standaloneServer struct{ *commandExecutor }
 
 // Step implements sim.Process.
-func (s *uncoordinatedServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepMessageDrivenServer(in, out, s.deliver,
+func (s *standaloneServer) Step(in *sim.Input, out *sim.Out) string {
+	return stepReactiveServer(in, out, s.deliver,
 		"the server in this protocol only executes requests")
 }
 
-func (s *uncoordinatedServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *standaloneServer) deliver(m *sim.Message, out *sim.Out) {
 	if m.Kind == msgRequest {
 		s.execute(out, m.V, sim.NoNumber)
 		s.reply(out, m.V)
@@ -66,22 +66,23 @@ func (s *uncoordinatedServer) deliver(m *sim.Message, out *sim.Out) {
 }
 
 // AppendState implements sim.Process.
-func (s *uncoordinatedServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
+func (s *standaloneServer) AppendState(dst []byte) []byte { return s.encodeState(dst) }
 
 // Rows implements sim.Process.
-func (s *uncoordinatedServer) Rows(cells []sim.Cell) {
+func (s *standaloneServer) Rows(cells []sim.Cell) {
 	cells[serverDisplayRowHistory] = sim.HistoryCell(s.history)
 	s.machine.fillDisplayRows(cells[serverDisplayRowMachine:])
 }
 
-// replyDisplayingClient is a client that shows its last answer in the given row of the state table.
-type replyDisplayingClient struct {
+// clientWithLastReplyRow is a client that shows its last answer in the given row of the state
+// table.
+type clientWithLastReplyRow struct {
 	*client
 	displayRow int
 }
 
 // Rows implements sim.Process.
-func (c *replyDisplayingClient) Rows(cells []sim.Cell) {
+func (c *clientWithLastReplyRow) Rows(cells []sim.Cell) {
 	cells[c.displayRow] = sim.ValueCell(c.lastReply.result)
 	// If the state machine returned no answer, show the executed commands instead.
 	if c.lastReply.result == 0 {

@@ -19,7 +19,7 @@ var textbookProtocol = Protocol{
 	Name:     "textbook",
 	Title:    "Textbook Paxos, with options that break its rules",
 	Seeds:    []string{"A-T1"},
-	Options:  slices.Concat(textbookBaseOptions(), paxosRuleOptions),
+	Options:  slices.Concat(paxosOptionsWithNaiveCounter(), paxosRuleOptions),
 	Kinds:    paxosProtocol.Kinds,
 	Rows:     paxosProtocol.Rows,
 	Tables:   displayedVariablesByNotation,
@@ -40,10 +40,10 @@ var textbookProtocol = Protocol{
 	Open: openTextbookProtocol,
 }
 
-// textbookBaseOptions returns the options of the paxos protocol, and adds the value
+// paxosOptionsWithNaiveCounter returns the options of the paxos protocol, and adds the value
 // numbers=counter. With that value, every proposer counts 1, 2, 3, so proposal numbers are not
 // unique.
-func textbookBaseOptions() []Option {
+func paxosOptionsWithNaiveCounter() []Option {
 	options := slices.Clone(paxosProtocol.Options)
 	for i := range options {
 		if options[i].Name == "numbers" {
@@ -64,7 +64,7 @@ func openTextbookProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, 
 		return nil, Error("a quorum must be between 1 and the " + strconv.Itoa(n) + " acceptors")
 	}
 	return d.nodeConstructor(func(n sim.Node) sim.Process {
-		t := &textbookNode{paxosRules: &r}
+		t := &textbookPaxosNode{paxosRules: &r}
 		t.singleDecreeNode = singleDecreeNode{singleDecreeSettings: &d, self: n, roundRunner: t}
 		return t
 	}), nil
@@ -74,9 +74,9 @@ func openTextbookProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, 
 // number if seen is sim.NoNumber.
 func (s *ballotNumbering) nextNumberAbove(seen int64, self sim.Node) int64 {
 	if seen == sim.NoNumber {
-		return s.nextUnclaimedNumber(0, self)
+		return s.nextFreeProposalNumber(0, self)
 	}
-	return s.nextUnclaimedNumber(s.toBallot(seen, s.owner(seen, self)), self)
+	return s.nextFreeProposalNumber(s.toBallot(seen, s.owner(seen, self)), self)
 }
 
 // validBallotOrNone returns n if it is a possible proposal number, and sim.NoNumber otherwise.

@@ -60,7 +60,7 @@ func (a *acceptor) mayAccept(r *paxosRules, n int64) bool {
 }
 
 // onPrepare promises a number and reports the accepted value (phase 1b).
-func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) onPrepare(m *sim.Message, out *sim.Out) {
 	a, from := &t.acceptor, proposerIncarnation{m.From, messageIncarnation(m)}
 	if !t.isAcceptor {
 		return
@@ -79,13 +79,13 @@ func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
 	silent := m.N < a.promisedBallot
 	if m.N > a.promisedBallot {
 		a.promisedBallot, a.promisedTo = m.N, from
-		t.writePromised(out)
+		t.persistPromise(out)
 	}
 	// Deliberately wrong: with a single variable for both numbers, the accepted value now looks
 	// newer than it is (B-19).
 	if t.promiseRaisesAcceptedBallot && a.acceptedValue != 0 && m.N > a.acceptedBallot {
 		a.acceptedBallot = m.N
-		t.writeAccepted(out)
+		t.persistAccepted(out)
 	}
 	t.replyWhenDurable(out, m.From, answer, from.incarnation, silent)
 	t.startRoundTimer(out)
@@ -93,7 +93,7 @@ func (t *textbookNode) onPrepare(m *sim.Message, out *sim.Out) {
 
 // onAccept accepts or rejects a proposal (phase 2b). The reply includes the value, so that learners
 // can count the vote too.
-func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) onAccept(m *sim.Message, out *sim.Out) {
 	a := &t.acceptor
 	if !t.isAcceptor || m.V == 0 {
 		return
@@ -110,7 +110,7 @@ func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
 		if t.acceptRaisesPromise && m.N > a.promisedBallot {
 			a.promisedBallot, a.promisedTo = m.N, proposerIncarnation{m.From, messageIncarnation(m)}
 		}
-		t.writeAccepted(out)
+		t.persistAccepted(out)
 	}
 	answer := sim.NewMessage(msgAccepted)
 	answer.N, answer.V = m.N, m.V
@@ -119,7 +119,7 @@ func (t *textbookNode) onAccept(m *sim.Message, out *sim.Out) {
 }
 
 // rejectBallot rejects m because its number is too low. With refuse=nack, it notifies the sender.
-func (t *textbookNode) rejectBallot(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) rejectBallot(m *sim.Message, out *sim.Out) {
 	out.Refuse(m.From, m.N, t.promisedBallot)
 	if t.sendsNacks {
 		answer := sim.NewMessage(msgNack)
@@ -129,7 +129,7 @@ func (t *textbookNode) rejectBallot(m *sim.Message, out *sim.Out) {
 }
 
 // replyWhenDurable queues a reply until the records that it depends on are durable (B-01).
-func (t *textbookNode) replyWhenDurable(
+func (t *textbookPaxosNode) replyWhenDurable(
 	out *sim.Out, to sim.Node, m sim.Message, incarnation uint64, noNewPromise bool,
 ) {
 	lsn := t.acceptorStateLSN
@@ -144,7 +144,7 @@ func (t *textbookNode) replyWhenDurable(
 }
 
 // isInOutbox reports whether an equal answer waits in the outbox.
-func (t *textbookNode) isInOutbox(h *outboxMessage) bool {
+func (t *textbookPaxosNode) isInOutbox(h *outboxMessage) bool {
 	for i := range t.outbox {
 		o := &t.outbox[i]
 		a, b := &o.message, &h.message
@@ -158,9 +158,9 @@ func (t *textbookNode) isInOutbox(h *outboxMessage) bool {
 	return false
 }
 
-// writePromised writes the promised number and its proposer to disk. Without this record, a
+// persistPromise writes the promised number and its proposer to disk. Without this record, a
 // restarted acceptor would accept lower numbers again (B-02).
-func (t *textbookNode) writePromised(out *sim.Out) {
+func (t *textbookPaxosNode) persistPromise(out *sim.Out) {
 	if t.durableFields[durableFieldPromised] {
 		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.promisedBallot))
 		t.encodeBuf = append(appendUint64(t.encodeBuf, t.promisedTo.incarnation),
@@ -169,10 +169,10 @@ func (t *textbookNode) writePromised(out *sim.Out) {
 	}
 }
 
-// writeAccepted writes the accepted number and value as one record, which also implies the promise.
-// If the promise needed a second record, a crash between the two could keep the vote and lose the
-// promise (B-06).
-func (t *textbookNode) writeAccepted(out *sim.Out) {
+// persistAccepted writes the accepted number and value as one record, which also implies the
+// promise. If the promise needed a second record, a crash between the two could keep the vote and
+// lose the promise (B-06).
+func (t *textbookPaxosNode) persistAccepted(out *sim.Out) {
 	if t.durableFields[durableFieldAccepted] || t.durableFields[durableFieldAcceptedValue] {
 		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.acceptedBallot))
 		t.encodeBuf = append(t.encodeBuf, t.runConfig.Log.Names.Bytes(t.acceptedValue)...)
@@ -181,7 +181,7 @@ func (t *textbookNode) writeAccepted(out *sim.Out) {
 }
 
 // restoreAcceptor restores the acceptor's state from disk.
-func (t *textbookNode) restoreAcceptor(d *sim.Disk) {
+func (t *textbookPaxosNode) restoreAcceptor(d *sim.Disk) {
 	a := &t.acceptor
 	*a = acceptor{promisedBallot: sim.NoNumber, acceptedBallot: sim.NoNumber}
 	if b := d.Field(diskFieldPromised); b != nil {

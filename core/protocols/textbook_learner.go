@@ -8,7 +8,7 @@ const maxLearnerTallies = 4
 
 // countVote counts a vote if this node is a learner, and learns the value once a quorum has voted
 // for it.
-func (t *textbookNode) countVote(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) countVote(m *sim.Message, out *sim.Out) {
 	isLearner := t.runConfig.Roles[t.self]&sim.Learner != 0 || t.learnRule == "all"
 	if !isLearner || m.N == sim.NoNumber || m.V == 0 ||
 		t.runConfig.Roles[m.From]&sim.Acceptor == 0 {
@@ -21,7 +21,7 @@ func (t *textbookNode) countVote(m *sim.Message, out *sim.Out) {
 
 // addVote adds m to the tally for its value and number, and returns that tally. It returns nil if
 // the number is too low to be remembered.
-func (t *textbookNode) addVote(m *sim.Message) *voteTally {
+func (t *textbookPaxosNode) addVote(m *sim.Message) *voteTally {
 	for i := range t.voteTallies {
 		x := &t.voteTallies[i]
 		// Votes for the same value under different numbers must not be added up (B-20).
@@ -49,7 +49,7 @@ func (t *textbookNode) addVote(m *sim.Message) *voteTally {
 }
 
 // learn records the chosen value in memory and on disk (L-20), and answers the waiting clients.
-func (t *textbookNode) learn(v sim.Value, out *sim.Out) {
+func (t *textbookPaxosNode) learn(v sim.Value, out *sim.Out) {
 	if t.chosenValue != 0 || v == 0 {
 		return
 	}
@@ -59,9 +59,9 @@ func (t *textbookNode) learn(v sim.Value, out *sim.Out) {
 	t.setChosen(v, out)
 }
 
-// replyFailed reports to the waiting clients that their commands failed. This is deliberately
-// wrong, because the commands may still be chosen (B-22).
-func (t *textbookNode) replyFailed(out *sim.Out) {
+// failWaitingCommands reports to the waiting clients that their commands failed. This is
+// deliberately wrong, because the commands may still be chosen (B-22).
+func (t *textbookPaxosNode) failWaitingCommands(out *sim.Out) {
 	for _, w := range t.waitingCommands {
 		if client, _ := t.runConfig.Command(w); client != sim.NoNode {
 			m := sim.NewMessage(msgReply)

@@ -157,15 +157,15 @@ func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proces
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return &replyDisplayingClient{newClient(p, p.With(sim.Server)[:1]),
+			return &clientWithLastReplyRow{newClient(p, p.With(sim.Server)[:1]),
 				replicaDisplayRowReply}
 		}
-		return newLogServer(p, b, n)
+		return newTextbookLogServer(p, b, n)
 	}, nil
 }
 
-func newLogServer(p *sim.Place, b *textbookLogSettings, self sim.Node) *logServer {
-	s := &logServer{textbookLogSettings: b, commandExecutor: newCommandExecutor(p, self),
+func newTextbookLogServer(p *sim.Place, b *textbookLogSettings, self sim.Node) *textbookLogServer {
+	s := &textbookLogServer{textbookLogSettings: b, commandExecutor: newCommandExecutor(p, self),
 		self: self, promisedBallot: sim.NoNumber, highestSeenBallot: sim.NoNumber}
 	s.executesDuplicates = b.dedupRule == "no"
 	s.ballot = sim.NoNumber

@@ -10,14 +10,14 @@ const heartbeatsPerTimeout = 4
 // deliberately too simple. A leader's heartbeats suppress elections even if the leader cannot
 // receive messages, and a server that receives no heartbeats starts an election even if it cannot
 // reach anyone (B-52, B-54).
-func (s *logServer) resetElectionTimer(out *sim.Out) {
+func (s *textbookLogServer) resetElectionTimer(out *sim.Out) {
 	if s.campaignsOnTimeout {
 		out.SetIdle(timerElection, s.runConfig.Timeout)
 	}
 }
 
 // onTimer sends a heartbeat or starts an election, depending on which timer fired.
-func (s *logServer) onTimer(timer uint8, out *sim.Out) {
+func (s *textbookLogServer) onTimer(timer uint8, out *sim.Out) {
 	if timer == timerHeartbeat {
 		s.sendHeartbeat(out)
 		return
@@ -29,7 +29,7 @@ func (s *logServer) onTimer(timer uint8, out *sim.Out) {
 }
 
 // sendHeartbeat sends a heartbeat to the other servers if this server is the leader.
-func (s *logServer) sendHeartbeat(out *sim.Out) {
+func (s *textbookLogServer) sendHeartbeat(out *sim.Out) {
 	if !s.campaignsOnTimeout || !s.leading {
 		return
 	}

@@ -7,8 +7,9 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// logLeaderState is the state of a logServer that is leading or collecting promises.
-type logLeaderState struct {
+// textbookLogLeaderState is the state of a textbookLogServer that is leading or collecting
+// promises.
+type textbookLogLeaderState struct {
 	ballot     int64 // ballot of its last round; sim.NoNumber if it has never started one
 	phase1Done bool  // phase 1 is complete
 	leading    bool
@@ -31,16 +32,16 @@ type proposal struct {
 // campaign starts phase 1, at the scenario's request or after an election timeout. The server's own
 // promise is durable before the prepares are sent, so no later incarnation reuses the number
 // (B-15).
-func (s *logServer) campaign(n int64, out *sim.Out) string {
+func (s *textbookLogServer) campaign(n int64, out *sim.Out) string {
 	if n == sim.NoNumber {
 		n = s.ballotNumbering.nextNumberAbove(s.highestSeenBallot, s.self)
-	} else if why := s.ballotNumbering.checkNodeMayUse(n, s.self); why != "" {
+	} else if why := s.ballotNumbering.checkNumberUsable(n, s.self); why != "" {
 		return why
 	} else if n <= s.highestSeenBallot {
 		return "the node has already seen a number at least this high"
 	}
 	s.stepDown(out)
-	s.logLeaderState = logLeaderState{ballot: n,
+	s.textbookLogLeaderState = textbookLogLeaderState{ballot: n,
 		promisePartsReceived: make([][]int64, len(s.runConfig.Nodes))}
 	s.highestSeenBallot, s.promisedBallot = n, n
 	s.writeRecord(out, recordKindPromise, n, 0, 0)
@@ -51,23 +52,24 @@ func (s *logServer) campaign(n int64, out *sim.Out) string {
 	return ""
 }
 
-// noteBallot remembers the highest number. A leader that sees a higher one than its own steps down.
-func (s *logServer) noteBallot(n int64, out *sim.Out) {
+// updateHighestSeenBallot remembers the highest number. A leader that sees a higher one than its
+// own steps down.
+func (s *textbookLogServer) updateHighestSeenBallot(n int64, out *sim.Out) {
 	if s.highestSeenBallot = max(s.highestSeenBallot, n); s.highestSeenBallot > s.ballot {
 		s.stepDown(out)
 	}
 }
 
-func (s *logServer) stepDown(out *sim.Out) {
+func (s *textbookLogServer) stepDown(out *sim.Out) {
 	if s.leading {
 		s.leading = false
-		s.leaderReads = leaderReads{}
+		s.leaderReadState = leaderReadState{}
 		out.StepDown(s.ballot)
 	}
 }
 
 // onPromise handles one part of a promise. A promise has one part for each accepted slot.
-func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onPromise(m *sim.Message, out *sim.Out) {
 	// Ignore a promise for an earlier round, because its sender may have accepted other values
 	// since (B-16).
 	if m.N == sim.NoNumber || m.N != s.ballot || m.Seq > maxLogSlots {
@@ -75,7 +77,7 @@ func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 	slot := max(m.Seq, 0)
 	if slot > 0 && m.NA != sim.NoNumber {
-		s.noteReportedVote(slot, m)
+		s.keepHighestVote(slot, m)
 	}
 	got := &s.promisePartsReceived[m.From]
 	if !slices.Contains(*got, slot) {
@@ -99,15 +101,15 @@ func (s *logServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// noteReportedVote keeps, for each slot, the reported value with the highest number. It is the only
+// keepHighestVote keeps, for each slot, the reported value with the highest number. It is the only
 // value that may already be chosen.
-func (s *logServer) noteReportedVote(slot int64, m *sim.Message) {
+func (s *textbookLogServer) keepHighestVote(slot int64, m *sim.Message) {
 	if l := s.reportedVoteAt(slot); m.NA > l.ballot {
 		l.ballot, l.value = m.NA, m.VA
 	}
 }
 
-func (s *logServer) reportedVoteAt(slot int64) *logSlot {
+func (s *textbookLogServer) reportedVoteAt(slot int64) *logSlot {
 	for int64(len(s.reportedVotes)) < slot {
 		s.reportedVotes = append(s.reportedVotes, logSlot{ballot: sim.NoNumber})
 	}
@@ -117,7 +119,7 @@ func (s *logServer) reportedVoteAt(slot int64) *logSlot {
 // becomeLeader starts phase 2. It proposes each reported value again, in its old slot but under the
 // new number, because the value may have only a single vote (B-25). It fills the gaps with no-ops,
 // because no slot after a gap can be executed (B-26). It then proposes the waiting commands.
-func (s *logServer) becomeLeader(out *sim.Out) {
+func (s *textbookLogServer) becomeLeader(out *sim.Out) {
 	s.leading = s.highestSeenBallot == s.ballot
 	if s.leading {
 		out.Lead(s.ballot)
@@ -142,7 +144,7 @@ func (s *logServer) becomeLeader(out *sim.Out) {
 
 // nextProposal returns the value to propose in slot, which is the first slot without a proposal,
 // and whether there is anything to propose. The value is 0 if the slot is left empty.
-func (s *logServer) nextProposal(slot int64) (sim.Value, bool) {
+func (s *textbookLogServer) nextProposal(slot int64) (sim.Value, bool) {
 	switch {
 	case slot > int64(len(s.reportedVotes)) && len(s.waitingProposals) > 0:
 		return s.waitingProposals[0], true
@@ -157,7 +159,7 @@ func (s *logServer) nextProposal(slot int64) (sim.Value, bool) {
 }
 
 // proposeNext proposes values until none are left or the next slot is blocked.
-func (s *logServer) proposeNext(out *sim.Out) {
+func (s *textbookLogServer) proposeNext(out *sim.Out) {
 	for s.phase1Done {
 		slot := int64(len(s.proposals) + 1)
 		may := s.mayPropose(slot)
@@ -176,7 +178,7 @@ func (s *logServer) proposeNext(out *sim.Out) {
 			m := sim.NewMessage(msgTextbookAccept)
 			m.N, m.V, m.Seq = s.ballot, v, slot
 			to := s.membersAtSlot(slot)
-			if named, ok := s.parseMemberConfig(v); ok && s.membershipRule == "appended" {
+			if named, ok := s.parseMembership(v); ok && s.membershipRule == "appended" {
 				to = named
 			}
 			out.Broadcast(nodesInBitset(to), m)
@@ -185,7 +187,7 @@ func (s *logServer) proposeNext(out *sim.Out) {
 }
 
 // onAccepted counts a vote for one slot (phase 2b), and announces the slot once it is chosen.
-func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onAccepted(m *sim.Message, out *sim.Out) {
 	if !s.phase1Done || m.N != s.ballot || m.Seq > int64(len(s.proposals)) {
 		return
 	}
@@ -208,7 +210,7 @@ func (s *logServer) onAccepted(m *sim.Message, out *sim.Out) {
 
 // onRequest handles a client's command. The server answers it, proposes it, or queues it until it
 // becomes the leader.
-func (s *logServer) onRequest(v sim.Value, out *sim.Out) {
+func (s *textbookLogServer) onRequest(v sim.Value, out *sim.Out) {
 	switch {
 	case s.hasExecuted(v) && !s.executesDuplicates:
 		// The answer was lost, and the client asks again (B-31).
@@ -228,7 +230,7 @@ func (s *logServer) onRequest(v sim.Value, out *sim.Out) {
 }
 
 // encodeState appends the encoding of every field that can affect a later step.
-func (l *logLeaderState) encodeState(dst []byte, names *trace.Names) []byte {
+func (l *textbookLogLeaderState) encodeState(dst []byte, names *trace.Names) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(l.ballot)), l.promises.nodes)
 	if l.phase1Done {
 		dst = append(dst, 'r')

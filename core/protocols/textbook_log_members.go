@@ -15,7 +15,7 @@ import (
 const memberConfigPrefix = "members "
 
 // onMemberChange proposes a configuration with the given nodes as its members.
-func (s *logServer) onMemberChange(nodes []sim.Node, out *sim.Out) string {
+func (s *textbookLogServer) onMemberChange(nodes []sim.Node, out *sim.Out) string {
 	if !s.leading {
 		return "the node is not the leader"
 	}
@@ -36,8 +36,8 @@ func (s *logServer) onMemberChange(nodes []sim.Node, out *sim.Out) string {
 	return ""
 }
 
-// parseMemberConfig returns the members listed in v, and whether v is a configuration.
-func (s *logServer) parseMemberConfig(v sim.Value) (members uint64, ok bool) {
+// parseMembership returns the members listed in v, and whether v is a configuration.
+func (s *textbookLogServer) parseMembership(v sim.Value) (members uint64, ok bool) {
 	text, ok := strings.CutPrefix(s.runConfig.Log.Names.Text(v), memberConfigPrefix)
 	if !ok {
 		return 0, false
@@ -50,9 +50,9 @@ func (s *logServer) parseMemberConfig(v sim.Value) (members uint64, ok bool) {
 	return members, members != 0
 }
 
-// noteMemberConfig remembers that a slot holds a configuration.
-func (s *logServer) noteMemberConfig(slot int64, v sim.Value) {
-	if _, ok := s.parseMemberConfig(v); !ok {
+// recordMembershipSlot remembers that a slot holds a configuration.
+func (s *textbookLogServer) recordMembershipSlot(slot int64, v sim.Value) {
+	if _, ok := s.parseMembership(v); !ok {
 		return
 	}
 	if at, found := slices.BinarySearch(s.memberConfigSlots, slot); !found {
@@ -63,11 +63,11 @@ func (s *logServer) noteMemberConfig(slot int64, v sim.Value) {
 // membersAtSlot returns the members whose votes count in a slot: those of the last configuration
 // that this server knows to be chosen in an earlier slot. The deliberately wrong variants use the
 // newest configuration regardless of its slot (B-47), or even one that is only accepted (B-45).
-func (s *logServer) membersAtSlot(slot int64) uint64 {
+func (s *textbookLogServer) membersAtSlot(slot int64) uint64 {
 	members := s.initialMembers
 	for _, at := range s.memberConfigSlots {
 		l := s.slotState(at)
-		named, ok := s.parseMemberConfig(l.value)
+		named, ok := s.parseMembership(l.value)
 		counts := l.chosen
 		switch s.membershipRule {
 		case "slot":
@@ -82,8 +82,8 @@ func (s *logServer) membersAtSlot(slot int64) uint64 {
 	return members
 }
 
-// traceMemberConfig records v in the trace if it is a configuration.
-func (s *logServer) traceMemberConfig(slot int64, v sim.Value, out *sim.Out) {
+// traceMembership records v in the trace if it is a configuration.
+func (s *textbookLogServer) traceMembership(slot int64, v sim.Value, out *sim.Out) {
 	if text, ok := strings.CutPrefix(s.runConfig.Log.Names.Text(v), memberConfigPrefix); ok {
 		out.Configure(slot+1, sim.NoNumber, s.runConfig.Log.Names.Of(text))
 	}
@@ -92,12 +92,12 @@ func (s *logServer) traceMemberConfig(slot int64, v sim.Value, out *sim.Out) {
 // mayVote reports whether this server may promise and accept. With joiner=learns, a new member must
 // first have executed the configuration that adds it, because until then it may not know the slots
 // that were chosen without it (B-47).
-func (s *logServer) mayVote() bool {
+func (s *textbookLogServer) mayVote() bool {
 	if !s.joinersCatchUpFirst || s.initialMembers>>s.self&1 == 1 {
 		return true
 	}
 	for _, at := range s.memberConfigSlots {
-		named, _ := s.parseMemberConfig(s.slotState(at).value)
+		named, _ := s.parseMembership(s.slotState(at).value)
 		if at <= int64(s.executedCount) && named>>s.self&1 == 1 {
 			return true
 		}
@@ -106,11 +106,11 @@ func (s *logServer) mayVote() bool {
 }
 
 // mayPropose reports whether the leader may propose in a slot.
-func (s *logServer) mayPropose(slot int64) bool {
+func (s *textbookLogServer) mayPropose(slot int64) bool {
 	if s.membershipRule != "appended" {
 		for i := range s.proposals {
 			// An earlier configuration is not chosen yet, so the slot's members are unknown (B-44).
-			if _, ok := s.parseMemberConfig(s.proposals[i].value); ok && !s.proposals[i].chosen {
+			if _, ok := s.parseMembership(s.proposals[i].value); ok && !s.proposals[i].chosen {
 				return false
 			}
 		}

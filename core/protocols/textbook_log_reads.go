@@ -10,8 +10,8 @@ import (
 // command.
 const leaseDuration = sim.Micros(100_000)
 
-// leaderReads is a server's state for reads that bypass the log.
-type leaderReads struct {
+// leaderReadState is a server's state for reads that bypass the log.
+type leaderReadState struct {
 	waitingReads         []waitingRead
 	confirmationRound    int64      // the last confirmation round that it started
 	leaseUntil           sim.Micros // until this time it may answer reads without confirmation
@@ -35,30 +35,30 @@ const unknownReadIndex = maxLogSlots + 1
 
 // usesLeases reports whether the read rule gives the leader a lease, during which it answers reads
 // without confirmation.
-func (s *logServer) usesLeases() bool { return strings.HasSuffix(s.readRule, "lease") }
+func (s *textbookLogServer) usesLeases() bool { return strings.HasSuffix(s.readRule, "lease") }
 
 // holdsLease reports whether reads=checked-lease is set and this server holds a lease now. That
 // option is deliberately wrong: the server relies on this result during its next event, by which
 // time the lease may have expired (B-43).
-func (s *logServer) holdsLease() bool {
+func (s *textbookLogServer) holdsLease() bool {
 	return s.readRule == "checked-lease" && s.now < s.leaseUntil
 }
 
 // followersServeReads reports whether every server answers reads.
-func (s *logServer) followersServeReads() bool {
+func (s *textbookLogServer) followersServeReads() bool {
 	return s.readRule == "anywhere" || s.readRule == "together"
 }
 
 // isRead reports whether v is a read that takes no slot.
-func (s *logServer) isRead(v sim.Value) bool {
+func (s *textbookLogServer) isRead(v sim.Value) bool {
 	return s.readRule != "log" && strings.HasPrefix(s.runConfig.Word(v), "get(")
 }
 
 // onRead answers a read at once if the read rule allows it, and otherwise starts a confirmation
 // round.
-func (s *logServer) onRead(v sim.Value, out *sim.Out) {
+func (s *textbookLogServer) onRead(v sim.Value, out *sim.Out) {
 	if s.readRule == "local" || s.now < s.leaseUntil || s.heldLeaseAtLastEvent {
-		s.replyRead(v, s.history, out)
+		s.replyToRead(v, s.history, out)
 		return
 	}
 	// Deliberately wrong: this read shares the read index of an earlier one, although the leader
@@ -82,12 +82,12 @@ func (s *logServer) onRead(v sim.Value, out *sim.Out) {
 }
 
 // lastAssignedSlot returns the last slot for which this leader has a value.
-func (s *logServer) lastAssignedSlot() int64 {
+func (s *textbookLogServer) lastAssignedSlot() int64 {
 	return int64(max(len(s.proposals), len(s.reportedVotes)) + len(s.waitingProposals))
 }
 
-// onConfirmLeader confirms that this server has promised nothing above the leader's number.
-func (s *logServer) onConfirmLeader(m *sim.Message, out *sim.Out) {
+// onLeadershipCheck confirms that this server has promised nothing above the leader's number.
+func (s *textbookLogServer) onLeadershipCheck(m *sim.Message, out *sim.Out) {
 	if m.N == sim.NoNumber || m.N < s.promisedBallot {
 		return
 	}
@@ -104,9 +104,9 @@ func (s *logServer) onConfirmLeader(m *sim.Message, out *sim.Out) {
 	out.Send(m.From, answer)
 }
 
-// onLeaderConfirmed handles a server's confirmation of the leadership. It counts toward every
+// onLeadershipCheckAck handles a server's confirmation of the leadership. It counts toward every
 // waiting read that arrived before its confirmation round started.
-func (s *logServer) onLeaderConfirmed(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onLeadershipCheckAck(m *sim.Message, out *sim.Out) {
 	if m.N == sim.NoNumber || m.N != s.highestSeenBallot || !s.leading && !s.followersServeReads() {
 		return
 	}
@@ -134,16 +134,16 @@ func (s *logServer) onLeaderConfirmed(m *sim.Message, out *sim.Out) {
 }
 
 // isReadConfirmed reports whether a majority has confirmed the read.
-func (s *logServer) isReadConfirmed(r *waitingRead) bool {
+func (s *textbookLogServer) isReadConfirmed(r *waitingRead) bool {
 	return r.confirmations.hasMajorityOf(s.membersAtSlot(int64(s.executedCount) + 1))
 }
 
 // answerReads answers the reads that need not wait any longer.
-func (s *logServer) answerReads(out *sim.Out) {
+func (s *textbookLogServer) answerReads(out *sim.Out) {
 	kept := s.waitingReads[:0]
 	for _, r := range s.waitingReads {
 		if s.isReadConfirmed(&r) && int64(s.executedCount) >= r.readIndex {
-			s.replyRead(r.command, s.history, out)
+			s.replyToRead(r.command, s.history, out)
 		} else {
 			kept = append(kept, r)
 		}
@@ -158,7 +158,7 @@ type executedCommand struct {
 }
 
 // recordExecutionTime records when v was executed, if once=clock is set.
-func (s *logServer) recordExecutionTime(v sim.Value) {
+func (s *textbookLogServer) recordExecutionTime(v sim.Value) {
 	if s.dedupRule == "clock" {
 		s.recentCommands = append(s.recentCommands, executedCommand{v, s.now})
 	}
@@ -167,16 +167,16 @@ func (s *logServer) recordExecutionTime(v sim.Value) {
 // expireDedupEntries removes old commands from the duplicate filter, using this server's own clock.
 // Because clocks differ, servers then disagree about whether a resent command is a duplicate
 // (B-36).
-func (s *logServer) expireDedupEntries() {
+func (s *textbookLogServer) expireDedupEntries() {
 	for len(s.recentCommands) > 0 && s.now-s.recentCommands[0].executedAt >= leaseDuration {
 		delete(s.resultByCommand, s.recentCommands[0].value)
 		s.recentCommands = s.recentCommands[1:]
 	}
 }
 
-// encodeReadState appends the encoding of the leases, the waiting reads and the execution times of
-// remembered commands.
-func (s *logServer) encodeReadState(dst []byte) []byte {
+// encodeLeasesAndPendingReads appends the encoding of the leases, the waiting reads and the
+// execution times of remembered commands.
+func (s *textbookLogServer) encodeLeasesAndPendingReads(dst []byte) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(s.leaseGrantedUntil)), uint64(s.leaseUntil))
 	if s.holdsLease() {
 		dst = append(dst, 'c')

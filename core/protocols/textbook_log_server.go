@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// logServer is a server of textbook-log. It is an acceptor and a learner for all slots and, while
-// it leads, the proposer of one round.
-type logServer struct {
+// textbookLogServer is a server of textbook-log. It is an acceptor and a learner for all slots and,
+// while it leads, the proposer of one round.
+type textbookLogServer struct {
 	*textbookLogSettings
 	*commandExecutor
 	self              sim.Node
@@ -19,8 +19,8 @@ type logServer struct {
 	log               []logSlot // by slot, from 1
 	memberConfigSlots []int64   // slots that hold configurations, in order
 	executedCount     int       // number of executed slots, without a gap
-	logLeaderState
-	leaderReads
+	textbookLogLeaderState
+	leaderReadState
 	now                sim.Micros        // current time on this server's clock
 	leaseGrantedUntil  sim.Micros        // end of the lease it granted; no new promises until then
 	leaseGrantedTo     sim.Node          // holder of that lease, if known; used only for inspection
@@ -48,14 +48,14 @@ const (
 
 // Salvages implements sim.Salvager. It reports whether the server starts even if its log is
 // damaged.
-func (s *logServer) Salvages() bool { return s.bootsWithDamagedLog }
+func (s *textbookLogServer) Salvages() bool { return s.bootsWithDamagedLog }
 
 // Believes implements sim.Believer. It reports whether the server processes corrupted messages
 // instead of dropping them.
-func (s *logServer) Believes() bool { return s.ignoresChecksum }
+func (s *textbookLogServer) Believes() bool { return s.ignoresChecksum }
 
 // Step implements sim.Process.
-func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
+func (s *textbookLogServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	s.heldLeaseAtLastEvent, s.now = s.holdsLease(), in.Now
 	s.expireDedupEntries()
 	switch in.Kind {
@@ -79,9 +79,9 @@ func (s *logServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	return ""
 }
 
-func (s *logServer) deliver(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) deliver(m *sim.Message, out *sim.Out) {
 	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
-	s.noteBallot(m.N, out)
+	s.updateHighestSeenBallot(m.N, out)
 	switch m.Kind {
 	case msgRequest:
 		s.onRequest(m.V, out)
@@ -107,16 +107,16 @@ func (s *logServer) deliver(m *sim.Message, out *sim.Out) {
 	case msgTextbookFetch:
 		s.onFetch(m, out)
 	case msgTextbookConfirmLeader:
-		s.onConfirmLeader(m, out)
+		s.onLeadershipCheck(m, out)
 	case msgTextbookLeaderConfirmed:
-		s.onLeaderConfirmed(m, out)
+		s.onLeadershipCheckAck(m, out)
 	case msgTextbookSnapshot:
 		s.onSnapshot(m, out)
 	}
 }
 
 // slotState returns the state of a slot.
-func (s *logServer) slotState(slot int64) *logSlot {
+func (s *textbookLogServer) slotState(slot int64) *logSlot {
 	for int64(len(s.log)) < slot {
 		s.log = append(s.log, logSlot{ballot: sim.NoNumber})
 	}
@@ -124,7 +124,7 @@ func (s *logServer) slotState(slot int64) *logSlot {
 }
 
 // onPrepare promises a number for all slots, and reports the accepted values (phase 1b).
-func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onPrepare(m *sim.Message, out *sim.Out) {
 	if !s.mayVote() {
 		return
 	}
@@ -153,7 +153,7 @@ func (s *logServer) onPrepare(m *sim.Message, out *sim.Out) {
 
 // sendPromise sends a promise in parts: one message for each slot in which a value was accepted, or
 // a single one that reports nothing. Each says how many parts there are (B-24).
-func (s *logServer) sendPromise(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) sendPromise(m *sim.Message, out *sim.Out) {
 	var parts []sim.Message
 	for i := range s.log {
 		if s.log[i].ballot == sim.NoNumber {
@@ -175,7 +175,7 @@ func (s *logServer) sendPromise(m *sim.Message, out *sim.Out) {
 }
 
 // onAccept accepts or rejects a proposal for one slot (phase 2b).
-func (s *logServer) onAccept(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onAccept(m *sim.Message, out *sim.Out) {
 	if !s.mayVote() {
 		return
 	}
@@ -188,7 +188,7 @@ func (s *logServer) onAccept(m *sim.Message, out *sim.Out) {
 	s.promisedBallot = m.N
 	l := s.slotState(m.Seq)
 	l.ballot, l.value = m.N, m.V
-	s.noteMemberConfig(m.Seq, m.V)
+	s.recordMembershipSlot(m.Seq, m.V)
 	s.writeRecord(out, recordKindVote, m.N, m.Seq, m.V)
 	out.Accept(m.N, m.Seq, m.V)
 	answer := sim.NewMessage(msgTextbookAccepted)
@@ -197,7 +197,7 @@ func (s *logServer) onAccept(m *sim.Message, out *sim.Out) {
 }
 
 // onChosen handles the announcement that a slot is chosen.
-func (s *logServer) onChosen(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onChosen(m *sim.Message, out *sim.Out) {
 	l := s.slotState(m.Seq)
 	switch {
 	case l.chosen:
@@ -221,14 +221,14 @@ func (s *logServer) onChosen(m *sim.Message, out *sim.Out) {
 }
 
 // sendFetch asks the sender of the chosen message m for the value of m's slot.
-func (s *logServer) sendFetch(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) sendFetch(m *sim.Message, out *sim.Out) {
 	f := sim.NewMessage(msgTextbookFetch)
 	f.Seq = m.Seq
 	out.Send(m.From, f)
 }
 
 // onFetch sends the value of a slot, or a snapshot, to a server that lacks it.
-func (s *logServer) onFetch(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onFetch(m *sim.Message, out *sim.Out) {
 	if s.sendsSnapshots() {
 		out.Send(m.From, s.snapshotMessage())
 		return
@@ -242,15 +242,15 @@ func (s *logServer) onFetch(m *sim.Message, out *sim.Out) {
 
 // learn records that v is chosen in slot, and executes all chosen slots up to the first gap. Slots
 // after a gap must wait, so that commands are executed in order (B-29).
-func (s *logServer) learn(slot int64, v sim.Value, out *sim.Out) {
+func (s *textbookLogServer) learn(slot int64, v sim.Value, out *sim.Out) {
 	l := s.slotState(slot)
 	if l.chosen {
 		return
 	}
 	l.value, l.chosen = v, true
-	s.noteMemberConfig(slot, v)
+	s.recordMembershipSlot(slot, v)
 	s.writeRecord(out, recordKindChosen, l.ballot, slot, v)
-	s.traceMemberConfig(slot, v, out)
+	s.traceMembership(slot, v, out)
 	out.Chosen(slot, v)
 	if s.executesOutOfOrder {
 		s.executeSlot(slot, out)
@@ -263,14 +263,14 @@ func (s *logServer) learn(slot int64, v sim.Value, out *sim.Out) {
 }
 
 // executeSlot executes one slot, and answers the client if it sent its request to this server.
-func (s *logServer) executeSlot(slot int64, out *sim.Out) {
+func (s *textbookLogServer) executeSlot(slot int64, out *sim.Out) {
 	l := s.slotState(slot)
 	if l.executed {
 		return
 	}
 	l.executed = true
 	v := l.value
-	if s.isCommand(v) {
+	if s.isStateMachineCommand(v) {
 		s.execute(out, v, slot)
 		s.recordExecutionTime(v)
 		if at := slices.Index(s.unansweredCommands, v); at >= 0 {
@@ -288,16 +288,17 @@ func (s *logServer) executeSlot(slot int64, out *sim.Out) {
 }
 
 // noOp returns the value that fills a slot which has no command (B-26).
-func (s *logServer) noOp() sim.Value { return s.runConfig.Log.Names.Of("no-op") }
+func (s *textbookLogServer) noOp() sim.Value { return s.runConfig.Log.Names.Of("no-op") }
 
-// isCommand reports whether v is a state machine command, rather than a no-op or a configuration.
-func (s *logServer) isCommand(v sim.Value) bool {
-	_, isConfig := s.parseMemberConfig(v)
+// isStateMachineCommand reports whether v is a state machine command, rather than a no-op or a
+// configuration.
+func (s *textbookLogServer) isStateMachineCommand(v sim.Value) bool {
+	_, isConfig := s.parseMembership(v)
 	return v != s.noOp() && !isConfig
 }
 
 // writeRecord writes one record. Messages that are sent after it wait until it is durable (B-01).
-func (s *logServer) writeRecord(out *sim.Out, kind byte, n, slot int64, v sim.Value) {
+func (s *textbookLogServer) writeRecord(out *sim.Out, kind byte, n, slot int64, v sim.Value) {
 	b := appendUint64(append(s.encodeBuf[:0], kind), uint64(n))
 	b = append(appendUint64(b, uint64(slot)), s.runConfig.Log.Names.Bytes(v)...)
 	out.Write(sim.Stream, b)
@@ -305,7 +306,7 @@ func (s *logServer) writeRecord(out *sim.Out, kind byte, n, slot int64, v sim.Va
 }
 
 // boot restores the server's state by replaying all disk records.
-func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
+func (s *textbookLogServer) boot(d *sim.Disk, out *sim.Out) {
 	for _, b := range d.Records {
 		if b == nil {
 			// With damage=cut, all records after a corrupt one are dropped, although some of them
@@ -328,7 +329,7 @@ func (s *logServer) boot(d *sim.Disk, out *sim.Out) {
 
 // replayRecord applies one disk record. Commands are executed and traced again, which the checks
 // allow after a restart.
-func (s *logServer) replayRecord(kind byte, n, slot int64, v sim.Value, out *sim.Out) {
+func (s *textbookLogServer) replayRecord(kind byte, n, slot int64, v sim.Value, out *sim.Out) {
 	switch kind {
 	case recordKindPromise:
 		s.promisedBallot = n
@@ -337,14 +338,14 @@ func (s *logServer) replayRecord(kind byte, n, slot int64, v sim.Value, out *sim
 		s.promisedBallot = max(s.promisedBallot, n)
 		l := s.slotState(slot)
 		l.ballot, l.value = n, v
-		s.noteMemberConfig(slot, v)
+		s.recordMembershipSlot(slot, v)
 	case recordKindChosen:
 		l := s.slotState(slot)
 		l.value, l.chosen = v, true
-		s.noteMemberConfig(slot, v)
+		s.recordMembershipSlot(slot, v)
 		for s.executedCount < len(s.log) && s.log[s.executedCount].chosen {
 			s.executedCount++
-			if v := s.log[s.executedCount-1].value; s.isCommand(v) {
+			if v := s.log[s.executedCount-1].value; s.isStateMachineCommand(v) {
 				s.execute(out, v, int64(s.executedCount))
 			}
 			s.log[s.executedCount-1].executed = true
@@ -358,7 +359,7 @@ func (s *logServer) replayRecord(kind byte, n, slot int64, v sim.Value, out *sim
 }
 
 // Rows implements sim.Process. The rows are the same as in multi-paxos.
-func (s *logServer) Rows(cells []sim.Cell) {
+func (s *textbookLogServer) Rows(cells []sim.Cell) {
 	names := &s.runConfig.Log.Names
 	cells[replicaDisplayRowPromised] = sim.NumberCell(s.promisedBallot)
 	cells[replicaDisplayRowBallot] = sim.NumberCell(s.ballot)
@@ -374,7 +375,7 @@ func (s *logServer) Rows(cells []sim.Cell) {
 
 // logDisplayText returns the newest slots as a text: chosen values, accepted ones in brackets, and
 // a dot for each gap.
-func (s *logServer) logDisplayText() string {
+func (s *textbookLogServer) logDisplayText() string {
 	var words []string
 	for i := max(len(s.log)-2*maxDisplayedSlots, 0); i < len(s.log); i++ {
 		text := s.runConfig.Log.Names.Text(s.log[i].value)
@@ -390,7 +391,7 @@ func (s *logServer) logDisplayText() string {
 }
 
 // AppendState implements sim.Process.
-func (s *logServer) AppendState(dst []byte) []byte {
+func (s *textbookLogServer) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
 	dst = s.commandExecutor.encodeState(dst)
 	dst = appendUint64(appendUint64(dst, uint64(s.promisedBallot)), uint64(s.highestSeenBallot))
@@ -406,5 +407,5 @@ func (s *logServer) AppendState(dst []byte) []byte {
 	for _, v := range s.unproposedCommands {
 		dst = append(append(dst, names.Bytes(v)...), '!')
 	}
-	return s.logLeaderState.encodeState(s.encodeReadState(dst), names)
+	return s.textbookLogLeaderState.encodeState(s.encodeLeasesAndPendingReads(dst), names)
 }

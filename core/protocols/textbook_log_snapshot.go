@@ -9,10 +9,12 @@ import (
 
 // sendsSnapshots reports whether a lagging server catches up from a snapshot rather than one slot
 // at a time.
-func (s *logServer) sendsSnapshots() bool { return strings.HasSuffix(s.catchUpRule, "snapshot") }
+func (s *textbookLogServer) sendsSnapshots() bool {
+	return strings.HasSuffix(s.catchUpRule, "snapshot")
+}
 
 // snapshotMessage returns a message with the executed values, slot by slot.
-func (s *logServer) snapshotMessage() sim.Message {
+func (s *textbookLogServer) snapshotMessage() sim.Message {
 	m := sim.NewMessage(msgTextbookSnapshot)
 	m.Seq = int64(s.executedCount)
 	s.encodeBuf = s.encodeBuf[:0]
@@ -24,7 +26,7 @@ func (s *logServer) snapshotMessage() sim.Message {
 }
 
 // onSnapshot applies a snapshot from another server.
-func (s *logServer) onSnapshot(m *sim.Message, out *sim.Out) {
+func (s *textbookLogServer) onSnapshot(m *sim.Message, out *sim.Out) {
 	ahead := m.Seq > int64(s.executedCount)
 	// taken=any-snapshot is deliberately wrong: an older state replaces the newer one, but the
 	// server continues from its current slot, so the commands in between are lost (B-37).
@@ -39,7 +41,7 @@ func (s *logServer) onSnapshot(m *sim.Message, out *sim.Out) {
 		switch b = rest; {
 		case ahead:
 			s.learn(slot, v, out)
-		case s.catchUpRule == "any-snapshot" && s.isCommand(v):
+		case s.catchUpRule == "any-snapshot" && s.isStateMachineCommand(v):
 			s.executeUntraced(v, slot)
 		}
 	}

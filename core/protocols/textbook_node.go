@@ -5,10 +5,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// textbookNode is one node of the textbook protocol. Depending on its roles it is an acceptor, a
-// proposer and a learner. Its methods have the same names as those of paxosNode, so that the two
+// textbookPaxosNode is one node of the textbook protocol. Depending on its roles it is an acceptor,
+// a proposer and a learner. Its methods have the same names as those of paxosNode, so that the two
 // can be read side by side.
-type textbookNode struct {
+type textbookPaxosNode struct {
 	singleDecreeNode
 	*paxosRules
 	isAcceptor bool // its role and its disk allow it to promise and accept
@@ -43,7 +43,7 @@ type outboxMessage struct {
 const maxOutboxMessages = 4 * paxos.MaxNodes
 
 // Step implements sim.Process.
-func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
+func (t *textbookPaxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	out.Free()
 	switch in.Kind {
 	case sim.Boot:
@@ -55,19 +55,19 @@ func (t *textbookNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	case sim.Durable:
 		t.durableLSN = max(t.durableLSN, in.LSN)
 	case sim.Propose, sim.Lead:
-		refusal = t.onRequestToLead(in, out)
+		refusal = t.tryToLeadOnDemand(in, out)
 	case sim.Suspect, sim.Trust:
 		t.onFailureDetector(in, out)
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
-	t.sendDurableMessages(out)
+	t.sendMessagesOnceDurable(out)
 	return refusal
 }
 
 // boot restores the node's state from disk. A node whose disk was wiped has lost its promises, so
 // it may still learn but must never vote or lead again (B-11).
-func (t *textbookNode) boot(d *sim.Disk) {
+func (t *textbookPaxosNode) boot(d *sim.Disk) {
 	role := t.runConfig.Roles[t.self]
 	whole := d.Wipes() == 0 || t.votesAfterWipe
 	t.isAcceptor, t.isProposer = whole && role&sim.Acceptor != 0, whole && role&sim.Proposer != 0
@@ -87,20 +87,20 @@ func (t *textbookNode) boot(d *sim.Disk) {
 }
 
 // deliver handles one message.
-func (t *textbookNode) deliver(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
 	case msgRequest:
 		t.onRequest(m.V, out)
 		return
 	case msgForward:
-		t.onForward(m.V, out)
+		t.onForwardedValue(m.V, out)
 		return
 	}
-	if !t.senderAllowed(m) {
+	if !t.senderRoleAllows(m) {
 		return
 	}
 	m.N, m.NA, m.Max = validBallotOrNone(m.N), validBallotOrNone(m.NA), validBallotOrNone(m.Max)
-	t.noteBallot(m, out)
+	t.updateHighestSeenBallot(m, out)
 	switch m.Kind {
 	case msgPrepare:
 		t.onPrepare(m, out)
@@ -117,8 +117,9 @@ func (t *textbookNode) deliver(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// noteBallot remembers the highest number. A leader that sees a higher one than its own steps down.
-func (t *textbookNode) noteBallot(m *sim.Message, out *sim.Out) {
+// updateHighestSeenBallot remembers the highest number. A leader that sees a higher one than its
+// own steps down.
+func (t *textbookPaxosNode) updateHighestSeenBallot(m *sim.Message, out *sim.Out) {
 	t.highestSeenBallot = max(t.highestSeenBallot, m.N, m.NA, m.Max)
 	if t.leading && t.highestSeenBallot > t.ballot {
 		t.leading = false
@@ -127,15 +128,16 @@ func (t *textbookNode) noteBallot(m *sim.Message, out *sim.Out) {
 }
 
 // sendWhenDurable queues a message until the record that it depends on is durable.
-func (t *textbookNode) sendWhenDurable(h outboxMessage) {
+func (t *textbookPaxosNode) sendWhenDurable(h outboxMessage) {
 	if len(t.outbox) < maxOutboxMessages {
 		t.outbox = append(t.outbox, h)
 	}
 }
 
-// sendDurableMessages sends the queued messages whose records are durable, oldest first. Promises
-// and accepts are added to the trace only now, because until now a crash could have undone them.
-func (t *textbookNode) sendDurableMessages(out *sim.Out) {
+// sendMessagesOnceDurable sends the queued messages whose records are durable, oldest first.
+// Promises and accepts are added to the trace only now, because until now a crash could have undone
+// them.
+func (t *textbookPaxosNode) sendMessagesOnceDurable(out *sim.Out) {
 	n := 0
 	for n < len(t.outbox) && t.outbox[n].lsn <= t.durableLSN {
 		h := &t.outbox[n]
@@ -158,7 +160,7 @@ func (t *textbookNode) sendDurableMessages(out *sim.Out) {
 
 // sendAccepted sends an accepted message to its proposer and, depending on the learn option, to the
 // learners or to every node.
-func (t *textbookNode) sendAccepted(out *sim.Out, h *outboxMessage) {
+func (t *textbookPaxosNode) sendAccepted(out *sim.Out, h *outboxMessage) {
 	for i, role := range t.runConfig.Roles {
 		n := sim.Node(i)
 		hears := n == h.to || t.learnRule == "acceptors" && role&sim.Learner != 0 ||
@@ -171,7 +173,7 @@ func (t *textbookNode) sendAccepted(out *sim.Out, h *outboxMessage) {
 
 // send sends m, tagged with the proposer's incarnation number. A reply carries the same tag
 // as its request, so that a restarted proposer can ignore replies to its earlier requests (B-21).
-func (t *textbookNode) send(out *sim.Out, to sim.Node, m sim.Message, incarnation uint64) {
+func (t *textbookPaxosNode) send(out *sim.Out, to sim.Node, m sim.Message, incarnation uint64) {
 	t.encodeBuf = appendUint64(t.encodeBuf[:0], incarnation)
 	m.Body = t.encodeBuf
 	out.Send(to, m)

@@ -15,27 +15,27 @@ type proposer struct {
 	proposedValue sim.Value
 }
 
-func (t *textbookNode) canPropose() bool { return t.isProposer }
+func (t *textbookPaxosNode) canPropose() bool { return t.isProposer }
 
-func (t *textbookNode) roundInProgress() bool {
+func (t *textbookPaxosNode) roundInProgress() bool {
 	return t.ballot != sim.NoNumber && t.ballot >= t.highestSeenBallot
 }
 
-func (t *textbookNode) hasProposedOrVoted() bool {
+func (t *textbookPaxosNode) hasProposedOrVoted() bool {
 	return t.highestUsedBallot != sim.NoNumber || t.isAcceptor && t.acceptedBallot != sim.NoNumber
 }
 
-func (t *textbookNode) usedBallotAtLeast(n int64) bool { return n <= t.highestUsedBallot }
+func (t *textbookPaxosNode) hasUsedBallotAtLeast(n int64) bool { return n <= t.highestUsedBallot }
 
-func (t *textbookNode) checkBallot(n int64) string {
+func (t *textbookPaxosNode) checkBallot(n int64) string {
 	if t.nonUniqueBallots && n == 0 {
 		return "ticket numbers start at 1"
 	}
-	return t.ballotNumbering.checkNodeMayUse(n, t.self)
+	return t.ballotNumbering.checkNumberUsable(n, t.self)
 }
 
 // nextBallot returns the number for a new round: the node's lowest number that is higher than seen.
-func (t *textbookNode) nextBallot(seen int64) int64 {
+func (t *textbookPaxosNode) nextBallot(seen int64) int64 {
 	// With numbers=counter, every proposer counts 1, 2, 3, so two of them may use the same number.
 	// That is safe only because an acceptor promises each number to a single proposer (E-30).
 	// Scenario B-18 shows what happens otherwise.
@@ -47,7 +47,7 @@ func (t *textbookNode) nextBallot(seen int64) int64 {
 
 // beginRound starts phase 1 with proposal number n. If n is sim.NoNumber, it uses this node's next
 // number above all that it has seen.
-func (t *textbookNode) beginRound(n int64, out *sim.Out) {
+func (t *textbookPaxosNode) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
 		n = t.nextBallot(max(t.highestSeenBallot, t.highestUsedBallot))
 	}
@@ -72,7 +72,7 @@ func (t *textbookNode) beginRound(n int64, out *sim.Out) {
 // round (B-15). It normally writes the proposal number to disk. If the disk option excludes the
 // number, it records the node's incarnation instead. That works because every reply is tagged with
 // the incarnation that sent the request.
-func (t *textbookNode) persistUsedBallot(out *sim.Out) sim.LSN {
+func (t *textbookPaxosNode) persistUsedBallot(out *sim.Out) sim.LSN {
 	switch {
 	case t.durableFields[durableFieldUsedBallot]:
 		t.encodeBuf = appendUint64(t.encodeBuf[:0], uint64(t.highestUsedBallot))
@@ -86,14 +86,14 @@ func (t *textbookNode) persistUsedBallot(out *sim.Out) sim.LSN {
 
 // isReplyToCurrentRound reports whether m is a reply to the current round: it must come from an
 // acceptor, and match both the number (B-16) and the incarnation (B-21).
-func (t *textbookNode) isReplyToCurrentRound(m *sim.Message, anyNumber bool) bool {
+func (t *textbookPaxosNode) isReplyToCurrentRound(m *sim.Message, anyNumber bool) bool {
 	return t.isProposer && t.ballot != sim.NoNumber && (m.N == t.ballot || anyNumber) &&
 		(!t.checksIncarnation || len(m.Body) == 0 || messageIncarnation(m) == t.incarnation) &&
 		t.runConfig.Roles[m.From]&sim.Acceptor != 0
 }
 
 // onPromise counts a promise, and sends the accepts once a quorum has promised (phase 2a).
-func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) onPromise(m *sim.Message, out *sim.Out) {
 	if !t.isReplyToCurrentRound(m, t.countsStalePromises) ||
 		t.ignoresLatePromises && m.NA >= t.ballot {
 		return
@@ -114,7 +114,7 @@ func (t *textbookNode) onPromise(m *sim.Message, out *sim.Out) {
 }
 
 // countPromise counts a promise, and starts phase 2 once a quorum has promised.
-func (t *textbookNode) countPromise(from sim.Node, out *sim.Out) {
+func (t *textbookPaxosNode) countPromise(from sim.Node, out *sim.Out) {
 	t.promises.add(from)
 	if t.promises.hasQuorum(t.prepareQuorum, t.countsDuplicateReplies) {
 		t.phase1Done = true
@@ -125,7 +125,7 @@ func (t *textbookNode) countPromise(from sim.Node, out *sim.Out) {
 // adoptReportedVote keeps the value that was reported with the highest number, because it is the
 // only value that may already be chosen. The other settings of the adopt option are deliberately
 // wrong (E-25).
-func (t *textbookNode) adoptReportedVote(m *sim.Message) {
+func (t *textbookPaxosNode) adoptReportedVote(m *sim.Message) {
 	first := t.adoptedBallot == sim.NoNumber
 	better := m.NA > t.adoptedBallot
 	switch t.valueAdoptionRule {
@@ -142,7 +142,7 @@ func (t *textbookNode) adoptReportedVote(m *sim.Message) {
 }
 
 // propose sends accepts for the adopted value or, if there is none, for the proposer's own value.
-func (t *textbookNode) propose(out *sim.Out) {
+func (t *textbookPaxosNode) propose(out *sim.Out) {
 	v := t.adoptedValue
 	if v == 0 {
 		v = t.defaultProposalValue(out)
@@ -162,7 +162,7 @@ func (t *textbookNode) propose(out *sim.Out) {
 }
 
 // sendAccept sends an accept to an acceptor, at most once per round.
-func (t *textbookNode) sendAccept(to sim.Node, out *sim.Out) {
+func (t *textbookPaxosNode) sendAccept(to sim.Node, out *sim.Out) {
 	if t.acceptSentTo>>to&1 == 1 {
 		return
 	}
@@ -174,10 +174,10 @@ func (t *textbookNode) sendAccept(to sim.Node, out *sim.Out) {
 
 // onAccepted counts an acceptor's vote (phase 2b), both as the proposer of that round and as a
 // learner.
-func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) onAccepted(m *sim.Message, out *sim.Out) {
 	mine := t.isProposer && t.ballot != sim.NoNumber && m.N == t.ballot
 	if mine && t.isReplyToCurrentRound(m, false) && t.phase1Done {
-		t.countAccept(m.From, out)
+		t.countAcceptorVote(m.From, out)
 	}
 	// With learn=leader the proposer has counted the vote above, and announces the choice.
 	if !mine || t.learnRule != "leader" {
@@ -185,8 +185,9 @@ func (t *textbookNode) onAccepted(m *sim.Message, out *sim.Out) {
 	}
 }
 
-// countAccept counts an acceptor's vote, and announces the value once a quorum has accepted it.
-func (t *textbookNode) countAccept(from sim.Node, out *sim.Out) {
+// countAcceptorVote counts an acceptor's vote, and announces the value once a quorum has accepted
+// it.
+func (t *textbookPaxosNode) countAcceptorVote(from sim.Node, out *sim.Out) {
 	t.accepts.add(from)
 	if !t.chosen && t.accepts.hasQuorum(t.acceptQuorum, t.countsDuplicateReplies) {
 		t.chosen = true
@@ -196,7 +197,7 @@ func (t *textbookNode) countAccept(from sim.Node, out *sim.Out) {
 
 // announceChosen runs when the proposer knows that its value is chosen (phase 3). With
 // learn=leader, it notifies the learners.
-func (t *textbookNode) announceChosen(out *sim.Out) {
+func (t *textbookPaxosNode) announceChosen(out *sim.Out) {
 	sentToSelf := false
 	for _, to := range t.learners {
 		if t.learnRule == "leader" {
@@ -212,7 +213,7 @@ func (t *textbookNode) announceChosen(out *sim.Out) {
 }
 
 // onNack handles a rejection. The node may retry later with a higher number (L-18).
-func (t *textbookNode) onNack(m *sim.Message, out *sim.Out) {
+func (t *textbookPaxosNode) onNack(m *sim.Message, out *sim.Out) {
 	if !t.isProposer || m.N != t.ballot || t.chosenValue != 0 {
 		return
 	}
@@ -222,11 +223,11 @@ func (t *textbookNode) onNack(m *sim.Message, out *sim.Out) {
 		// reports no accepted value (E-31).
 		t.countPromise(m.From, out)
 	case t.countsNacksAsAcks:
-		t.countAccept(m.From, out)
+		t.countAcceptorVote(m.From, out)
 	}
 	if t.failsCommandOnNack {
 		// Deliberately wrong: the rejected value may still be chosen (B-22).
-		t.replyFailed(out)
+		t.failWaitingCommands(out)
 	}
 	if t.backoff.enabled {
 		out.Set(timerBackoff, t.backoff.forNode(t.self))

@@ -3,7 +3,7 @@ package protocols
 import "github.com/synodlab/synod/core/sim"
 
 // Rows implements sim.Process. The rows are the same as in paxos.
-func (t *textbookNode) Rows(cells []sim.Cell) {
+func (t *textbookPaxosNode) Rows(cells []sim.Cell) {
 	if t.isAcceptor {
 		cells[paxosDisplayRowPromised] = sim.NumberCell(t.promisedBallot)
 		cells[paxosDisplayRowAccepted] = sim.NumberCell(t.acceptor.acceptedBallot)
@@ -17,7 +17,7 @@ func (t *textbookNode) Rows(cells []sim.Cell) {
 }
 
 // AppendState implements sim.Process.
-func (t *textbookNode) AppendState(dst []byte) []byte {
+func (t *textbookPaxosNode) AppendState(dst []byte) []byte {
 	seen := t.highestSeenBallot
 	if !t.isProposer {
 		// Only proposers use highestSeenBallot. Leave it out for other nodes, so that a search
@@ -65,10 +65,10 @@ func (t *textbookNode) AppendState(dst []byte) []byte {
 
 // unsyncedWritesUpTo returns the number of writes up to lsn that are not durable yet. AppendState
 // encodes this count, because the absolute disk position would make equivalent states differ.
-func (t *textbookNode) unsyncedWritesUpTo(lsn sim.LSN) uint64 {
+func (t *textbookPaxosNode) unsyncedWritesUpTo(lsn sim.LSN) uint64 {
 	return uint64(max(lsn, t.durableLSN) - t.durableLSN)
 }
 
-func (t *textbookNode) encodeValue(dst []byte, v sim.Value) []byte {
+func (t *textbookPaxosNode) encodeValue(dst []byte, v sim.Value) []byte {
 	return append(append(dst, t.runConfig.Log.Names.Bytes(v)...), 0)
 }

@@ -17,12 +17,12 @@ var threePhaseCommitProtocol = Protocol{
 	Seeds:   []string{"A-3PC"},
 	Options: atomicCommitOptions,
 	Kinds:   commitMessageKinds,
-	Rows:    commitDisplayRows,
+	Rows:    atomicCommitDisplayRows,
 	Timers:  []string{"retransmit", "wait"},
 	Checks:  atomicCommitChecks,
 	To:      "the coordinator: TC proposes t1",
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-		return openCommitProtocol(p, o, true)
+		return openAtomicCommitProtocol(p, o, true)
 	},
 }
 

@@ -64,7 +64,7 @@ const (
 	ticketDisplayRowMachine
 )
 
-const timerTicketRetry = 0
+const timerRetryTicketRequest = 0
 
 // ticketSafetyCheckConfig implements Protocol.Judged. A command counts as chosen when a majority
 // stores it under the same ticket number. With support=own, each client overwrites the stored
@@ -110,7 +110,7 @@ type ticketServer struct {
 
 // Step implements sim.Process.
 func (s *ticketServer) Step(in *sim.Input, out *sim.Out) string {
-	return stepMessageDrivenServer(in, out, s.deliver,
+	return stepReactiveServer(in, out, s.deliver,
 		"servers in this protocol only issue tickets and store commands")
 }
 

@@ -67,7 +67,7 @@ func (c *ticketClient) beginAttempt(out *sim.Out) {
 	ask := sim.NewMessage(msgTicketRequest)
 	ask.Body = appendUint64(nil, uint64(c.attemptNumber))
 	out.Broadcast(c.servers, ask)
-	out.Set(timerTicketRetry, c.runConfig.Timeout)
+	out.Set(timerRetryTicketRequest, c.runConfig.Timeout)
 }
 
 func (c *ticketClient) deliver(m *sim.Message, out *sim.Out) {
@@ -132,15 +132,15 @@ func (c *ticketClient) onCommandStored(m *sim.Message, out *sim.Out) {
 		return
 	}
 	c.requestedExecution = true
-	out.Stop(timerTicketRetry)
+	out.Stop(timerRetryTicketRequest)
 	out.Broadcast(c.servers, sim.NewMessage(msgExecuteCommand))
-	c.traceOutcome(out)
+	c.traceCommandSuccess(out)
 }
 
-// traceOutcome records in the trace that the client's attempt has succeeded. If clients adopt
-// commands that servers have already stored, the record also names the command that the client
-// believes to be chosen, so that the checks can verify it.
-func (c *ticketClient) traceOutcome(out *sim.Out) {
+// traceCommandSuccess records in the trace that the client's attempt has succeeded. If clients
+// adopt commands that servers have already stored, the record also names the command that the
+// client believes to be chosen, so that the checks can verify it.
+func (c *ticketClient) traceCommandSuccess(out *sim.Out) {
 	if c.lastReply == c.proposedCommand {
 		return
 	}

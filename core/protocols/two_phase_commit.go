@@ -14,12 +14,12 @@ var twoPhaseCommitProtocol = Protocol{
 	Seeds:   []string{"A-2PC"},
 	Options: atomicCommitOptions,
 	Kinds:   commitMessageKinds[:msgPreCommit],
-	Rows:    commitDisplayRows,
+	Rows:    atomicCommitDisplayRows,
 	Timers:  []string{"retransmit"},
 	Checks:  atomicCommitChecks,
 	To:      "the coordinator: TC proposes t1",
 	Open: func(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-		return openCommitProtocol(p, o, false)
+		return openAtomicCommitProtocol(p, o, false)
 	},
 }
 
@@ -53,7 +53,7 @@ const (
 	timerCommitPhaseTimeout
 )
 
-var commitDisplayRows = []Row{commandHistoryDisplayRow, newDisplayRow("locks")}
+var atomicCommitDisplayRows = []Row{commandHistoryDisplayRow, newDisplayRow("locks")}
 
 const (
 	commitDisplayRowPhase = iota
@@ -72,7 +72,8 @@ type atomicCommitSettings struct {
 	retransmitAfter delayOption
 }
 
-func openCommitProtocol(p *sim.Place, o Options, three bool) (func(sim.Node) sim.Process, error) {
+func openAtomicCommitProtocol(p *sim.Place, o Options,
+	three bool) (func(sim.Node) sim.Process, error) {
 	c := &atomicCommitSettings{runConfig: p, threePhase: three,
 		retransmitAfter: parseDelay(o.Word("retransmit")),
 		sites:           p.With(sim.Coordinator | sim.Participant)}

@@ -15,7 +15,7 @@ var twoServersProtocol = Protocol{
 	Kinds:  []Kind{requestMsgKind, replyMsgKind},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
-	Checks: commandOrderChecks,
+	Checks: commandExecutionCheckNames,
 	Acts:   Executes,
 	To:     "all servers",
 	Client: true,
@@ -24,6 +24,6 @@ var twoServersProtocol = Protocol{
 		if len(servers) != 2 {
 			return nil, Error("two-servers needs exactly two servers: servers S1 S2")
 		}
-		return uncoordinatedNodeConstructor(p, servers), nil
+		return standaloneNodeConstructor(p, servers), nil
 	},
 }

@@ -13,8 +13,8 @@ import (
 // names. Q1 is prepare, R1 promise, Q2 accept, R2 accepted and Q3 chosen. n_h is the highest
 // promised number, and n_a and v_a are the accepted number and value.
 
-// viewAcceptor is a server's acceptor state while the next view is being decided.
-type viewAcceptor struct {
+// viewChangeAcceptor is a server's acceptor state while the next view is being decided.
+type viewChangeAcceptor struct {
 	nextView       int64     // number of that view
 	promisedBallot int64     // highest number promised (n_h)
 	acceptedBallot int64     // highest number accepted (n_a)
@@ -22,8 +22,8 @@ type viewAcceptor struct {
 	viewDecided    bool      // the view is decided and in use
 }
 
-// viewProposer is a server's proposer state while the next view is being decided.
-type viewProposer struct {
+// viewChangeProposer is a server's proposer state while the next view is being decided.
+type viewChangeProposer struct {
 	ballot            int64  // its proposal number
 	highestUsedBallot int64  // highest number it has used for this view, even before a restart
 	voters            uint64 // set of nodes of which a majority must agree
@@ -35,12 +35,13 @@ type viewProposer struct {
 	announcedChosen   bool
 }
 
-func newViewAcceptor(view int64) viewAcceptor {
-	return viewAcceptor{nextView: view, promisedBallot: sim.NoNumber, acceptedBallot: sim.NoNumber}
+func newViewChangeAcceptor(view int64) viewChangeAcceptor {
+	return viewChangeAcceptor{nextView: view, promisedBallot: sim.NoNumber,
+		acceptedBallot: sim.NoNumber}
 }
 
-func newViewProposer() viewProposer {
-	return viewProposer{ballot: sim.NoNumber, highestUsedBallot: sim.NoNumber,
+func newViewChangeProposer() viewChangeProposer {
+	return viewChangeProposer{ballot: sim.NoNumber, highestUsedBallot: sim.NoNumber,
 		adoptedBallot: sim.NoNumber}
 }
 
@@ -48,14 +49,16 @@ func newViewProposer() viewProposer {
 // already started.
 func (s *viewChangeServer) resetPaxosForNextView() {
 	if s.nextView <= s.view {
-		s.viewAcceptor, s.viewProposer = newViewAcceptor(s.view+1), newViewProposer()
+		s.viewChangeAcceptor, s.viewChangeProposer = newViewChangeAcceptor(s.view+1),
+			newViewChangeProposer()
 	}
 }
 
 // restorePaxosState restores the Paxos state for the next view from disk. It ignores records of
 // earlier views.
 func (s *viewChangeServer) restorePaxosState(d *sim.Disk) {
-	s.viewAcceptor, s.viewProposer = newViewAcceptor(s.view+1), newViewProposer()
+	s.viewChangeAcceptor, s.viewChangeProposer = newViewChangeAcceptor(s.view+1),
+		newViewChangeProposer()
 	about := func(field uint8) (n int64, text []byte, ok bool) {
 		b := d.Field(field)
 		if len(b) < 16 || int64(getUint64(b)) != s.nextView {
@@ -82,14 +85,14 @@ func (s *viewChangeServer) writeDiskField(field uint8, n int64, v sim.Value, out
 	out.Write(field, append(record, s.runConfig.Log.Names.Bytes(v)...))
 }
 
-// onRequestToLead starts a round at the scenario's request.
-func (s *viewChangeServer) onRequestToLead(in *sim.Input, out *sim.Out) string {
+// tryToLeadOnDemand starts a round at the scenario's request.
+func (s *viewChangeServer) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
 	if in.Value != 0 {
 		return "the proposed value is always the next view: `0 leads`"
 	}
 	s.resetPaxosForNextView()
 	if in.N != sim.NoNumber {
-		if why := s.ballotNumbering.checkNodeMayUse(in.N, s.self); why != "" {
+		if why := s.ballotNumbering.checkNumberUsable(in.N, s.self); why != "" {
 			return why
 		}
 		if in.N <= s.highestUsedBallot {
@@ -112,7 +115,7 @@ func (s *viewChangeServer) beginRound(n int64, out *sim.Out) {
 	if n == sim.NoNumber {
 		n = s.ballotNumbering.nextNumberAbove(max(s.highestUsedBallot, s.promisedBallot), s.self)
 	}
-	s.viewProposer = newViewProposer()
+	s.viewChangeProposer = newViewChangeProposer()
 	s.ballot, s.highestUsedBallot, s.voters = n, n, s.eligibleVoters()
 	out.Stop(timerStartViewChange)
 	s.writeDiskField(diskFieldViewBallot, n, 0, out)
@@ -142,8 +145,8 @@ func (s *viewChangeServer) eligibleVoters() uint64 {
 	return nodeBitset(s.servers)
 }
 
-// isVotersMajority reports whether a set holds more than half of the voters.
-func (s *viewChangeServer) isVotersMajority(set uint64) bool {
+// isMajorityOfVoters reports whether a set holds more than half of the voters.
+func (s *viewChangeServer) isMajorityOfVoters(set uint64) bool {
 	return 2*bits.OnesCount64(set) > bits.OnesCount64(s.voters)
 }
 
@@ -260,7 +263,7 @@ func (s *viewChangeServer) onPromise(m *sim.Message, out *sim.Out) {
 	if m.VA != 0 && m.NA > s.adoptedBallot {
 		s.adoptedBallot, s.adoptedValue = m.NA, m.VA
 	}
-	if !s.isVotersMajority(s.promises) {
+	if !s.isMajorityOfVoters(s.promises) {
 		return
 	}
 	if s.proposedView = s.adoptedValue; s.proposedView == 0 {
@@ -294,7 +297,7 @@ func (s *viewChangeServer) onAccepted(m *sim.Message, out *sim.Out) {
 		return
 	}
 	s.accepts |= 1 << m.From & s.voters
-	if s.isVotersMajority(s.accepts) {
+	if s.isMajorityOfVoters(s.accepts) {
 		s.announcedChosen = true
 		all := ^uint64(0)
 		s.send(msgChosen, all, out)

@@ -43,7 +43,7 @@ var viewChangeProtocol = Protocol{
 	Timers: []string{"retry", "phase", "start"},
 	Fields: []string{"promised", "accepted", "n", "view"},
 	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
-		"one-primary", "decides", "livelock"}, commandOrderChecks...),
+		"one-primary", "decides", "livelock"}, commandExecutionCheckNames...),
 	Acts:     Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first server that is not suspected",
 	MaxNodes: 10, // the last digit of a proposal number identifies the node
@@ -119,9 +119,10 @@ func openViewChangeProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, servers)
 			c.sendsToOneServer = true
-			return &replyDisplayingClient{c, viewDisplayRowReply}
+			return &clientWithLastReplyRow{c, viewDisplayRowReply}
 		}
-		return &viewChangeServer{viewChangeSettings: s, sequencer: newSequencer(p, n, servers)}
+		return &viewChangeServer{viewChangeSettings: s,
+			primaryBackupReplicator: newPrimaryBackupReplicator(p, n, servers)}
 	}, nil
 }
 
@@ -129,13 +130,13 @@ func openViewChangeProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 // the next one.
 type viewChangeServer struct {
 	*viewChangeSettings
-	sequencer
+	primaryBackupReplicator
 	view                int64
 	members             []sim.Node // participants of the current view
 	suspectedNodes      uint64
 	reachableNonMembers uint64 // set of nodes that are reachable again but are not in the view
-	viewAcceptor
-	viewProposer
+	viewChangeAcceptor
+	viewChangeProposer
 }
 
 // Step implements sim.Process.
@@ -144,7 +145,7 @@ func (s *viewChangeServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Boot:
 		s.boot(in.Disk, out)
 	case sim.Lead, sim.Propose:
-		return s.onRequestToLead(in, out)
+		return s.tryToLeadOnDemand(in, out)
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Fired:
@@ -232,7 +233,7 @@ func (s *viewChangeServer) installView(text sim.Value, out *sim.Out) {
 		return
 	}
 	if s.nextView != view {
-		s.viewAcceptor = newViewAcceptor(view)
+		s.viewChangeAcceptor = newViewChangeAcceptor(view)
 	}
 	s.view, s.members, s.viewDecided = view, members, true
 	s.reachableNonMembers &^= nodeBitset(members)
@@ -311,7 +312,7 @@ func (s *viewChangeServer) Rows(cells []sim.Cell) {
 // AppendState implements sim.Process.
 func (s *viewChangeServer) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
-	dst = s.sequencer.encodeState(dst)
+	dst = s.primaryBackupReplicator.encodeState(dst)
 	for _, x := range [...]int64{s.view, s.nextView, s.promisedBallot, s.acceptedBallot, s.ballot,
 		s.highestUsedBallot, s.adoptedBallot, int64(s.suspectedNodes), int64(s.reachableNonMembers),
 		int64(s.voters), int64(s.promises), int64(s.accepts)} {

@@ -123,7 +123,7 @@ expect leader %s
 expect %s.primary = %[4]s
 `
 
-func TestMajorityFormsTheNextViewEvenIfSomeMissedTheLast(t *testing.T) { // K-37
+func TestViewChangeSucceedsEvenIfSomeServersMissedThePreviousView(t *testing.T) { // K-37
 	for _, missed := range []string{"1", "4", "2 3", "3 4"} {
 		for down, next := range map[string][2]string{"1": {"0", "4"}, "0": {"1", "4"},
 			"0 1": {"2", "4"}, "2 4": {"0", "3"}, "3 4": {"0", "2"}} {

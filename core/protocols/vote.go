@@ -38,7 +38,7 @@ var majorityVoteProtocol = Protocol{
 		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: msgVoteAccept + 1}
 	},
 	Acts: Learns | Accepts | Rounds,
-	Open: openVoteProtocol,
+	Open: openMajorityVoteProtocol,
 }
 
 const (
@@ -63,7 +63,7 @@ type majorityVoteSettings struct {
 	voteRecipients  []sim.Node // nodes that receive every vote
 }
 
-func openVoteProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
+func openMajorityVoteProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
 	s := &majorityVoteSettings{runConfig: p, votingRule: o.Word("mode"),
 		acceptors: p.With(sim.Acceptor), voteRecipients: p.With(sim.Learner | sim.Proposer)}
 	if len(s.acceptors) == 0 || len(p.With(sim.Proposer)) == 0 {

@@ -2,26 +2,26 @@ package protocols
 
 import "github.com/synodlab/synod/core/sim"
 
-// ballot is a value with its number.
-type ballot struct {
+// numberedValue is a value with its number.
+type numberedValue struct {
 	number int64
 	value  sim.Value
 }
 
-var noBallot = ballot{number: sim.NoNumber}
+var noNumberedValue = numberedValue{number: sim.NoNumber}
 
 // majorityVoteNode is one node. Its roles decide whether it proposes, votes and counts votes.
 type majorityVoteNode struct {
 	*majorityVoteSettings
 	self           sim.Node
 	isAcceptor     bool
-	acceptedBallot ballot // its last vote
+	acceptedBallot numberedValue // its last vote
 
-	ownBallot         ballot       // its own value, with the number of its last attempt
-	prepareResponders responderSet // the acceptors that answered that attempt
-	adoptedBallot     ballot       // the highest-numbered vote that they reported
-	proposedBallot    ballot       // the ballot sent in its accept messages
-	highestSeenBallot int64        // largest number that it has seen
+	ownBallot         numberedValue // its own value, with the number of its last attempt
+	prepareResponders responderSet  // the acceptors that answered that attempt
+	adoptedBallot     numberedValue // the highest-numbered vote that they reported
+	proposedBallot    numberedValue // the ballot sent in its accept messages
+	highestSeenBallot int64         // largest number that it has seen
 
 	voteTallies []voteTally // by number and value
 	chosenValue sim.Value
@@ -35,7 +35,7 @@ func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Deliver:
 		t.deliver(in.Message, out)
 	case sim.Propose, sim.Lead:
-		return t.onRequestToLead(in, out)
+		return t.tryToLeadOnDemand(in, out)
 	case sim.Durable, sim.Suspect, sim.Trust:
 	default:
 		return "nodes in this protocol can only propose and vote"
@@ -47,10 +47,10 @@ func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 // may have voted already (B-11).
 func (t *majorityVoteNode) boot(d *sim.Disk) {
 	t.isAcceptor = t.runConfig.Roles[t.self]&sim.Acceptor != 0 && d.Wipes() == 0
-	t.acceptedBallot, t.ownBallot = noBallot, noBallot
-	t.adoptedBallot, t.proposedBallot = noBallot, noBallot
+	t.acceptedBallot, t.ownBallot = noNumberedValue, noNumberedValue
+	t.adoptedBallot, t.proposedBallot = noNumberedValue, noNumberedValue
 	if b := d.Field(voterDiskFieldAccepted); b != nil {
-		t.acceptedBallot = ballot{int64(getUint64(b)), t.runConfig.Log.Names.OfBytes(b[8:])}
+		t.acceptedBallot = numberedValue{int64(getUint64(b)), t.runConfig.Log.Names.OfBytes(b[8:])}
 	}
 	t.highestSeenBallot = t.acceptedBallot.number
 	if b := d.Field(voterDiskFieldBallot); b != nil {
@@ -60,8 +60,8 @@ func (t *majorityVoteNode) boot(d *sim.Disk) {
 	t.chosenValue = t.runConfig.Log.Names.OfBytes(d.Field(voterDiskFieldChosen))
 }
 
-// onRequestToLead starts an attempt at the scenario's request.
-func (t *majorityVoteNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
+// tryToLeadOnDemand starts an attempt at the scenario's request.
+func (t *majorityVoteNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
 	if t.runConfig.Roles[t.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
 	}
@@ -74,7 +74,7 @@ func (t *majorityVoteNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
 	} else if n <= t.ownBallot.number {
 		return "the node has already used a number at least this high; every attempt needs a " +
 			"higher one"
-	} else if why := t.ballotNumbering.checkNodeMayUse(n, t.self); why != "" {
+	} else if why := t.ballotNumbering.checkNumberUsable(n, t.self); why != "" {
 		return why
 	}
 	if in.Value != 0 {
@@ -89,7 +89,8 @@ func (t *majorityVoteNode) onRequestToLead(in *sim.Input, out *sim.Out) string {
 // voted.
 func (t *majorityVoteNode) beginAttempt(n int64, out *sim.Out) {
 	t.ownBallot.number, t.highestSeenBallot = n, max(t.highestSeenBallot, n)
-	t.prepareResponders, t.adoptedBallot, t.proposedBallot = responderSet{}, noBallot, noBallot
+	t.prepareResponders, t.adoptedBallot, t.proposedBallot =
+		responderSet{}, noNumberedValue, noNumberedValue
 	out.Write(voterDiskFieldBallot, appendUint64(nil, uint64(n)))
 	out.Round(n)
 	if t.votingRule != "adopt" {
@@ -149,7 +150,7 @@ func (t *majorityVoteNode) onPromise(m *sim.Message, out *sim.Out) {
 	// If proposers adopted an arbitrary vote instead of the highest-numbered one, they would rarely
 	// converge on the same value (L-06).
 	if m.NA > t.adoptedBallot.number && m.VA != 0 {
-		t.adoptedBallot = ballot{m.NA, m.VA}
+		t.adoptedBallot = numberedValue{m.NA, m.VA}
 	}
 	t.prepareResponders.add(m.From)
 	if t.prepareResponders.hasAtLeast(len(t.acceptors)/2 + 1) {
@@ -160,7 +161,7 @@ func (t *majorityVoteNode) onPromise(m *sim.Message, out *sim.Out) {
 // onAccept votes for a proposal. Unless mode=many is set, an acceptor that has already voted
 // ignores any different proposal.
 func (t *majorityVoteNode) onAccept(m *sim.Message, out *sim.Out) {
-	asked := ballot{m.N, m.V}
+	asked := numberedValue{m.N, m.V}
 	if t.votingRule != "many" && t.acceptedBallot.value != 0 && t.acceptedBallot != asked {
 		out.Note("sticks to", t.acceptedBallot.value)
 		return
@@ -223,8 +224,8 @@ func (t *majorityVoteNode) valueText(v sim.Value) string { return t.runConfig.Lo
 
 // AppendState implements sim.Process.
 func (t *majorityVoteNode) AppendState(dst []byte) []byte {
-	for _, b := range [...]ballot{t.acceptedBallot, t.ownBallot, t.adoptedBallot, t.proposedBallot,
-		{t.highestSeenBallot, t.chosenValue}} {
+	for _, b := range [...]numberedValue{t.acceptedBallot, t.ownBallot,
+		t.adoptedBallot, t.proposedBallot, {t.highestSeenBallot, t.chosenValue}} {
 		dst = append(append(appendUint64(dst, uint64(b.number)), t.valueText(b.value)...), 0)
 	}
 	dst = appendUint64(dst, t.prepareResponders.nodes)

@@ -20,7 +20,7 @@ var waitForLearnProtocol = Protocol{
 	Kinds:   retransmitAcceptProtocol.Kinds,
 	Rows:    leaderAcceptProtocol.Rows,
 	Timers:  leaderAcceptProtocol.Timers,
-	Checks:  commandOrderChecks,
+	Checks:  commandExecutionCheckNames,
 	To:      retransmitAcceptProtocol.To,
 	Acts:    Executes | Leads,
 	Client:  true,

@@ -54,7 +54,7 @@ func (r *Run) performAction(s *Step) {
 			return r.deliverInputToNode(n, sim.Input{Kind: kind, Peers: r.nodesByName(a.Others)})
 		})
 	case *Vote:
-		r.setCommitVote(s, a)
+		r.setAtomicCommitVote(s, a)
 	case *Move:
 		r.performMessageAction(s, a)
 	case *Forge:
@@ -213,7 +213,7 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 		for i := range a.Commands {
 			// Check the event limit here, because one line can issue ten thousand commands before
 			// Advance checks it again.
-			if r.overEventLimit() {
+			if r.exceedsEventLimit() {
 				return
 			}
 			text := a.Commands[i].Text
@@ -247,7 +247,7 @@ func (r *Run) resendCommands(s *Step, a *Resend) {
 				r.deliverInputToNode(c, sim.Input{Kind: sim.Resend, Peers: r.nodesByName(a.To)}))
 		}
 		for i := range a.Commands {
-			if r.overEventLimit() {
+			if r.exceedsEventLimit() {
 				return
 			}
 			v := r.findClientCommand(c, a.Commands[i].Text)
@@ -271,7 +271,7 @@ func (r *Run) propose(s *Step, a *Propose) {
 	})
 }
 
-func (r *Run) setCommitVote(s *Step, a *Vote) {
+func (r *Run) setAtomicCommitVote(s *Step, a *Vote) {
 	kind := sim.Refuse
 	if a.Yes {
 		kind = sim.Agree
@@ -355,7 +355,7 @@ func (r *Run) forgeMessages(s *Step, a *Forge) {
 		for _, to := range r.nodesByName(a.Message.To) {
 			msg := sim.NewMessage(uint8(kind))
 			msg.From, msg.To = from, to
-			if r.overEventLimit() {
+			if r.exceedsEventLimit() {
 				return
 			}
 			if reason := r.fillForgedFields(&msg, a.Message.Fields); reason != "" {

@@ -14,15 +14,15 @@ import (
 // (explore.NewActors) holds the full state of every node. This file selects the actor graph
 // whenever the message graph could give an answer that is wrong for the running protocol.
 
-// newSearchesForExplore returns the exhaustive searches for the `explore` line x, which is
+// newExhaustiveSearches returns the exhaustive searches for the `explore` line x, which is
 // r.statements[at]. There is usually one. If only some of the line's expectations need the full
 // state of every node, they get a second search, so that the others can use a smaller model.
-func (r *Run) newSearchesForExplore(x *Explore, at int) (all []*Search, err error) {
+func (r *Run) newExhaustiveSearches(x *Explore, at int) (all []*Search, err error) {
 	s, err := r.newSearch(x, at, false)
 	if err != nil {
 		return nil, err
 	}
-	claims, further := r.searchExpectations(at), 0
+	claims, further := r.expectationsOfSearch(at), 0
 	for _, c := range claims {
 		if !s.handlesClaim(c.Claim) {
 			further++
@@ -51,23 +51,23 @@ func (s *Search) handlesClaim(c Claim) bool {
 	// only by their messages records neither.
 	ends, ok := c.(*Ends)
 	b := &s.modelConfig.Bounds
-	further := ok && s.canAbstractProposers() &&
-		(!s.decidableFromVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
+	further := ok && s.canModelProposersByMessages() &&
+		(!s.canEvalFromAcceptorVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
 	return further == s.needsFullState
 }
 
-// canAbstractProposers reports whether this search may model each proposer by the messages that it
-// has sent, instead of by its full state.
-func (s *Search) canAbstractProposers() bool {
+// canModelProposersByMessages reports whether this search may model each proposer by the messages
+// that it has sent, instead of by its full state.
+func (s *Search) canModelProposersByMessages() bool {
 	bare := *s.modelConfig
 	bare.Whole = false
-	return explore.Pure(&bare) && !s.hasHiddenProposerState()
+	return explore.Pure(&bare) && !s.proposerStateNotInMessages()
 }
 
-// hasHiddenProposerState reports whether a proposer has state that cannot be derived from the
+// proposerStateNotInMessages reports whether a proposer has state that cannot be derived from the
 // messages that it sends. That can be due to the protocol's options, or to messages that it
 // exchanged before the search began.
-func (s *Search) hasHiddenProposerState() bool {
+func (s *Search) proposerStateNotInMessages() bool {
 	if s.modelConfig.Kinds == nil || !s.run.protocolOptions.AsSpecified() ||
 		len(s.precedingSteps()) == 0 {
 		return s.modelConfig.Kinds != nil && !s.run.protocolOptions.AsSpecified()
@@ -102,8 +102,8 @@ func (r *Run) violatesCheck(name string) bool {
 	return r.Judge.Result(name).Status == check.Breaks
 }
 
-// retryWithFullState restarts the search, this time tracking the full state of every node.
-func (s *Search) retryWithFullState() {
+// retryWithFullNodeState restarts the search, this time tracking the full state of every node.
+func (s *Search) retryWithFullNodeState() {
 	s.retriedWithFullState, s.hasSpuriousViolation = true, false
 	s.model, s.stateGraph, s.Breaks, s.numHandledFindings = nil, nil, nil, 0
 	s.Result = explore.Result{}

@@ -37,9 +37,9 @@ func cpuSeconds(b *testing.B) float64 {
 	return float64(u.Utime.Nano()+u.Stime.Nano()) / 1e9
 }
 
-// BenchmarkTheWorldAtWork runs storm, and reports the trace records and the simulator events per
-// CPU second, including the time for the checks.
-func BenchmarkTheWorldAtWork(b *testing.B) {
+// BenchmarkSimulatorThroughput runs storm, and reports the trace records and the simulator events
+// per CPU second, including the time for the checks.
+func BenchmarkSimulatorThroughput(b *testing.B) {
 	f, err := Parse("", faultyLoadScenario(), Known())
 	require.NoError(b, err)
 	s, err := f.Expand(0, 0)

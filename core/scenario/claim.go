@@ -39,7 +39,7 @@ func (r *Run) explainUnmetCondition(w *conditionTracker) string {
 		return text
 	case c.Kind == Chosen && w.firstTrueAt < 0, c.Kind == NothingChosen:
 		return r.describeChosenValues()
-	case isStateCondition(c):
+	case canBecomeFalseAgain(c):
 		return "the condition is false"
 	case w.firstTrueAt >= 0:
 		return "it happened at event " + strconv.Itoa(w.firstTrueAt)
@@ -101,7 +101,7 @@ func (r *Run) historyMatchesCommands(h sim.History, commands []string) bool {
 	// A history is a linked list that starts at its last command.
 	for i := len(commands) - 1; i >= 0; i-- {
 		var v sim.Value
-		if v, h = r.Log.Histories.Last(h); !r.textRefersToValue(commands[i], v) {
+		if v, h = r.Log.Histories.Last(h); !r.isNameOfValue(commands[i], v) {
 			return false
 		}
 	}
@@ -116,18 +116,18 @@ func (r *Run) historyText(h sim.History) string {
 }
 
 // replyTracker tracks how far a client's replies have been compared with the expected ones, so that
-// evalRepliesClaim examines each reply only once.
+// evalClientRepliesClaim examines each reply only once.
 type replyTracker struct {
 	traceCursor        int
 	count              int  // the number of replies so far
 	sawUnexpectedReply bool // whether any reply differed from the expectation
 }
 
-// evalRepliesClaim evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the client
-// lists the commands executed so far, and these lists must match the expected ones. A reply without
-// such a list counts as a list of the one command that it answers. In the example, the comma
-// separates two replies.
-func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string) {
+// evalClientRepliesClaim evaluates an expectation such as `C2 heard m2, m1 m2`. Each reply to the
+// client lists the commands executed so far, and these lists must match the expected ones. A reply
+// without such a list counts as a list of the one command that it answers. In the example, the
+// comma separates two replies.
+func (r *Run) evalClientRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string) {
 	n, x := r.nodeByName(c.Node), &o.replyTracker
 	for ; x.traceCursor < len(r.Log.Records); x.traceCursor++ {
 		rec := &r.Log.Records[x.traceCursor]
@@ -135,7 +135,7 @@ func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string)
 			continue
 		}
 		x.sawUnexpectedReply = x.sawUnexpectedReply || x.count >= len(c.States) ||
-			!r.replyHasHistory(rec, c.States[x.count])
+			!r.replyMatchesCommands(rec, c.States[x.count])
 		x.count++
 	}
 	if met = !x.sawUnexpectedReply && x.count == len(c.States); r.evaluatingClaimEarly {
@@ -144,9 +144,9 @@ func (r *Run) evalRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string)
 	return met, r.repliesText(n)
 }
 
-func (r *Run) replyHasHistory(rec *trace.Record, commands []string) bool {
+func (r *Run) replyMatchesCommands(rec *trace.Record, commands []string) bool {
 	if rec.State == 0 {
-		return len(commands) == 1 && r.textRefersToValue(commands[0], rec.Value)
+		return len(commands) == 1 && r.isNameOfValue(commands[0], rec.Value)
 	}
 	return r.historyMatchesCommands(rec.State, commands)
 }

@@ -10,9 +10,9 @@ import (
 // maxTotalCommandBytes limits the total declared size of the commands in a run.
 const maxTotalCommandBytes = 64 << 20
 
-// maxCommandsPerLinkQueue is the capacity of the send queue of a slow link, as a multiple of the
-// largest command size. As in a real node, messages that do not fit in the queue are lost.
-const maxCommandsPerLinkQueue = 16
+// linkQueueCapacityInCommands is the capacity of the send queue of a slow link, as a multiple of
+// the largest command size. As in a real node, messages that do not fit in the queue are lost.
+const linkQueueCapacityInCommands = 16
 
 // issuedCommand is a command that a client issued.
 type issuedCommand struct {
@@ -79,7 +79,7 @@ func (r *Run) resolveValue(text string) sim.Value {
 	// `C1:acquire` picks one of several clients that sent `acquire`
 	if strings.Contains(text, ":") {
 		for i := range r.issuedCommands {
-			if r.textRefersToValue(text, r.issuedCommands[i].value) {
+			if r.isNameOfValue(text, r.issuedCommands[i].value) {
 				r.commandByText[text] = r.issuedCommands[i].value
 				break
 			}
@@ -115,9 +115,9 @@ func (r *Run) commandText(v sim.Value) string {
 	return r.Log.Names.Text(v)
 }
 
-// textRefersToValue reports whether text refers to the value v. It may be the value's name
+// isNameOfValue reports whether text refers to the value v. It may be the value's name
 // (ignoring spaces), the text of the command, or `CLIENT:COMMAND`.
-func (r *Run) textRefersToValue(text string, v sim.Value) bool {
+func (r *Run) isNameOfValue(text string, v sim.Value) bool {
 	if v == 0 {
 		return false
 	}

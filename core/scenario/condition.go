@@ -56,9 +56,9 @@ func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
 	return w, nil
 }
 
-// isStateCondition reports whether a condition describes the current state, and can therefore
+// canBecomeFalseAgain reports whether a condition describes the current state, and can therefore
 // become false again.
-func isStateCondition(c *Condition) bool {
+func canBecomeFalseAgain(c *Condition) bool {
 	switch c.Kind {
 	case Leads, Suspects, RowIs, Quiet, Is:
 		return true
@@ -81,7 +81,7 @@ func (r *Run) conditionHolds(w *conditionTracker) bool {
 	case Quiet:
 		return r.World.Quiet()
 	case Is:
-		return r.nodeInState(w.node, c.State)
+		return r.nodeHasStatus(w.node, c.State)
 	}
 	r.updateConditionTracker(w)
 	if c.Kind == NothingChosen {
@@ -94,7 +94,7 @@ func (r *Run) conditionHolds(w *conditionTracker) bool {
 // every occurrence of an action separately, even if two happen in one event.
 func (r *Run) conditionBecameTrue(w *conditionTracker) bool {
 	now := r.conditionHolds(w)
-	if isStateCondition(w.cond) {
+	if canBecomeFalseAgain(w.cond) {
 		rose := now && !w.wasTrue
 		w.wasTrue = now
 		return rose
@@ -128,10 +128,10 @@ func (r *Run) eventMeetsCondition(w *conditionTracker, rec *trace.Record) bool {
 		return r.eventChoosesValue(c, rec)
 	case Executed:
 		return rec.Node == w.node && r.Protocol.Acts.Executed(rec) &&
-			r.textRefersToValue(c.Value, rec.Value)
+			r.isNameOfValue(c.Value, rec.Value)
 	case Accepted:
 		return rec.Kind == trace.Accept && rec.Node == w.node &&
-			r.textRefersToValue(c.Value, rec.Value)
+			r.isNameOfValue(c.Value, rec.Value)
 	case Promised:
 		return rec.Kind == trace.Promise && rec.Node == w.node &&
 			numberMatchesText(rec.Ballot, c.Value)
@@ -163,14 +163,14 @@ func (r *Run) eventChoosesValue(c *Condition, rec *trace.Record) bool {
 	if c.Kind == NothingChosen {
 		return true
 	}
-	return r.textRefersToValue(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
+	return r.isNameOfValue(c.Value, rec.Value) && (!c.HasSlot || rec.Slot == int64(c.Slot))
 }
 
 // replyIncludesCommand reports whether the reply rec reveals the condition's command to the client.
 // It does if it answers that command, or lists it among the commands executed so far.
 func (r *Run) replyIncludesCommand(w *conditionTracker, rec *trace.Record) bool {
 	text := w.cond.Value
-	has := r.textRefersToValue(text, rec.Value)
+	has := r.isNameOfValue(text, rec.Value)
 	for h := rec.State; h != 0 && h != w.lastUnmatchedHistory && !has; {
 		if h == w.lastMatchingHistory {
 			has = true
@@ -178,7 +178,7 @@ func (r *Run) replyIncludesCommand(w *conditionTracker, rec *trace.Record) bool 
 		}
 		var v sim.Value
 		v, h = r.Log.Histories.Last(h)
-		has = r.textRefersToValue(text, v)
+		has = r.isNameOfValue(text, v)
 		r.evalCost += costPerConditionEval
 	}
 	if has {

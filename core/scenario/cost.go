@@ -25,9 +25,9 @@ func (r *Run) overCostLimit() bool {
 	return r.evalCost > maxRunEvalCost
 }
 
-// chargePollingCost adds to r.evalCost the cost of one pass over everything that is rechecked after
+// chargeForRechecks adds to r.evalCost the cost of one pass over everything that is rechecked after
 // each event: waiting statements, message rules, deadlines and conditions.
-func (r *Run) chargePollingCost() {
+func (r *Run) chargeForRechecks() {
 	waiting := len(r.scheduler.sequences) + len(r.messageRules) + len(r.deadlineClaims) +
 		len(r.polledConditions)
 	r.evalCost += costPerPolledStatement * waiting

@@ -15,7 +15,7 @@ import (
 // ensures that it is possible. In the search a delivered message stays in the network, so a message
 // that the path needs twice is duplicated first.
 func (s *Search) pathAsScenarioLines(state int) ([]string, *Run) {
-	path, last := s.transitionsTo(state)
+	path, last := s.pathToState(state)
 	t := counterexampleWriter{search: s, steps: path}
 	t.reorderTransitions()
 	for _, m := range s.model.Learnt(last) {
@@ -44,9 +44,9 @@ type searchTransition struct {
 	placedInOutput      bool
 }
 
-// transitionsTo returns the transitions that lead to a state, and the state in which they end. With
+// pathToState returns the transitions that lead to a state, and the state in which they end. With
 // symmetry reduction, that state may be a renaming of the requested one.
-func (s *Search) transitionsTo(state int) (path []searchTransition, before []uint64) {
+func (s *Search) pathToState(state int) (path []searchTransition, before []uint64) {
 	s.stateGraph.Walk(state, func(a explore.Action, state []uint64) {
 		if before != nil {
 			p := searchTransition{Move: s.model.Move(a, before)}
@@ -77,7 +77,7 @@ func (t *counterexampleWriter) reorderTransitions() {
 	for i := range t.steps {
 		p := &t.steps[i]
 		for j := range t.steps {
-			if j != i && t.mustFollow(i, j) {
+			if j != i && t.transitionDependsOn(i, j) {
 				p.dependencies = append(p.dependencies, j)
 			}
 		}
@@ -85,7 +85,7 @@ func (t *counterexampleWriter) reorderTransitions() {
 	var sorted []searchTransition
 	for len(sorted) < len(t.steps) {
 		i := slices.IndexFunc(t.steps, func(p searchTransition) bool {
-			return !p.placedInOutput && t.dependenciesDone(&p)
+			return !p.placedInOutput && t.allPredecessorsPlaced(&p)
 		})
 		if i < 0 {
 			// The remaining transitions depend on each other in a cycle. Take the first one anyway.
@@ -105,15 +105,15 @@ func (t *counterexampleWriter) reorderTransitions() {
 	t.steps = sorted
 }
 
-// dependenciesDone reports whether all transitions that must precede p have been placed.
-func (t *counterexampleWriter) dependenciesDone(p *searchTransition) bool {
+// allPredecessorsPlaced reports whether all transitions that must precede p have been placed.
+func (t *counterexampleWriter) allPredecessorsPlaced(p *searchTransition) bool {
 	return !slices.ContainsFunc(p.dependencies, func(j int) bool {
 		return !t.steps[j].placedInOutput
 	})
 }
 
-// mustFollow reports whether transition i must come after transition j.
-func (t *counterexampleWriter) mustFollow(i, j int) bool {
+// transitionDependsOn reports whether transition i must come after transition j.
+func (t *counterexampleWriter) transitionDependsOn(i, j int) bool {
 	p, q := &t.steps[i], &t.steps[j]
 	sentByQ := func(m int32) bool { return slices.Contains(q.sentMessages, m) }
 	if slices.ContainsFunc(p.Messages, sentByQ) {
@@ -149,7 +149,7 @@ func (t *counterexampleWriter) writeTransition(p *searchTransition) {
 	case explore.MoveDeliver:
 		t.deliver(p.Messages[0])
 	case explore.MoveGather:
-		t.deliverQuorum(p)
+		t.deliverQuorumOfReplies(p)
 	case explore.MoveLose, explore.MoveCopy:
 		kind := sim.ChooseLose
 		if p.Kind == explore.MoveCopy {
@@ -225,8 +225,9 @@ func (t *counterexampleWriter) startBallot(p *searchTransition, v sim.Value) {
 	}
 }
 
-// deliverQuorum delivers the quorum of replies that a proposer needs to send its next message.
-func (t *counterexampleWriter) deliverQuorum(p *searchTransition) {
+// deliverQuorumOfReplies delivers the quorum of replies that a proposer needs to send its next
+// message.
+func (t *counterexampleWriter) deliverQuorumOfReplies(p *searchTransition) {
 	if p.needsForgedMessages {
 		for _, m := range p.sentMessages {
 			t.forgeMessage(m)
@@ -243,7 +244,7 @@ func (t *counterexampleWriter) deliverQuorum(p *searchTransition) {
 	}
 	for _, m := range p.sentMessages {
 		if x := t.search.model.Message(m); x.To == sim.NoNode && !t.anyNodeLearnt(x.V) {
-			t.deliverChosen(x)
+			t.deliverChosenAnnouncements(x)
 		}
 	}
 }
@@ -255,9 +256,9 @@ func (t *counterexampleWriter) anyNodeLearnt(v sim.Value) bool {
 	})
 }
 
-// deliverChosen delivers the messages in flight that announce the chosen value. This is needed if
-// the proposer has already learned another value, because a node learns only one.
-func (t *counterexampleWriter) deliverChosen(executed *sim.Message) {
+// deliverChosenAnnouncements delivers the messages in flight that announce the chosen value. This
+// is needed if the proposer has already learned another value, because a node learns only one.
+func (t *counterexampleWriter) deliverChosenAnnouncements(executed *sim.Message) {
 	var announcements []sim.Choice
 	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
 		if m := t.simulation.Message(i); m.Kind == executed.Kind && m.V == executed.V {
@@ -280,7 +281,7 @@ func (t *counterexampleWriter) deliver(m int32) {
 		}
 	}
 	c := sim.Choice{Node: t.simulation.Message(f).To, Flight: f, ID: t.simulation.Message(f).ID}
-	if !t.search.modelConfig.Once && t.isDeliveredAgain(m) && t.countInFlight(m) < 2 {
+	if !t.search.modelConfig.Once && t.isDeliveredMoreThanOnce(m) && t.countInFlight(m) < 2 {
 		c.Kind = sim.ChooseCopy
 		t.performSimAction(c)
 		c.Kind = sim.ChooseDeliver
@@ -288,8 +289,8 @@ func (t *counterexampleWriter) deliver(m int32) {
 	t.performSimAction(c)
 }
 
-// isDeliveredAgain reports whether a message arrives more than once on the path.
-func (t *counterexampleWriter) isDeliveredAgain(m int32) bool {
+// isDeliveredMoreThanOnce reports whether a message arrives more than once on the path.
+func (t *counterexampleWriter) isDeliveredMoreThanOnce(m int32) bool {
 	n := 0
 	for i := range t.steps {
 		for _, x := range t.steps[i].Messages {

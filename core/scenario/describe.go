@@ -24,7 +24,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("words", h.Words)
 	w.Int("openAt", int64(r.firstDisplayedEvent()))
 	w.Open("withheld", '[')
-	for _, event := range r.staleCaptionEvents() {
+	for _, event := range r.staleNoteEvents() {
 		w.Int("", int64(event))
 	}
 	w.Close(']')
@@ -44,7 +44,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	}
 	w.Close(']')
 	w.Strings("vocabularies", protocols.Vocabularies)
-	r.writeNilSymbolsJSON(w)
+	r.writeNoVoteSymbolsJSON(w)
 	r.writeMessageKindsJSON(w)
 	r.writeStateVarsJSON(w)
 	w.Open("tables", '{')
@@ -105,9 +105,9 @@ func (r *Run) firstDisplayedEvent() int {
 	return r.OpenAt
 }
 
-// writeNilSymbolsJSON writes, for each notation, the two symbols with which a promise says that
+// writeNoVoteSymbolsJSON writes, for each notation, the two symbols with which a promise says that
 // nothing was accepted: one for the ballot and one for the value.
-func (r *Run) writeNilSymbolsJSON(w *trace.JSONWriter) {
+func (r *Run) writeNoVoteSymbolsJSON(w *trace.JSONWriter) {
 	w.Open("absent", '{')
 	for _, name := range protocols.Vocabularies {
 		words := WordsOf(r.Protocol, name, nil)
@@ -124,7 +124,7 @@ func (r *Run) writeMessageKindsJSON(w *trace.JSONWriter) {
 	for _, k := range r.Protocol.Kinds {
 		w.Open("", '{')
 		w.String("name", k.Name)
-		writeNamePerNotationJSON(w, "words", k.Words)
+		writeTermPerVocabularyJSON(w, "words", k.Words)
 		w.Strings("fields", k.Fields)
 		w.Open("shown", '{')
 		for v, name := range protocols.Vocabularies {
@@ -147,8 +147,8 @@ func (r *Run) writeStateVarsJSON(w *trace.JSONWriter) {
 	for i, row := range r.stateVars {
 		w.Open("", '{')
 		w.String("name", row.Name)
-		writeNamePerNotationJSON(w, "words", row.Words)
-		writeNamePerNotationJSON(w, "none", row.None)
+		writeTermPerVocabularyJSON(w, "words", row.Words)
+		writeTermPerVocabularyJSON(w, "none", row.None)
 		w.Open("nodes", '[')
 		for n := range r.cluster.Nodes {
 			if r.readStateVar(sim.Node(n), i) != trace.Absent {
@@ -161,7 +161,7 @@ func (r *Run) writeStateVarsJSON(w *trace.JSONWriter) {
 	w.Close(']')
 }
 
-func writeNamePerNotationJSON(w *trace.JSONWriter, name string, words protocols.Words) {
+func writeTermPerVocabularyJSON(w *trace.JSONWriter, name string, words protocols.Words) {
 	w.Open(name, '{')
 	for i, vocabulary := range protocols.Vocabularies {
 		w.String(vocabulary, words.In(i))
@@ -176,7 +176,7 @@ func (r *Run) Words(vocabulary string) *diagram.Words {
 		vocabulary = r.Scenario.Header.Words
 	}
 	w := WordsOf(r.Protocol, vocabulary, r.Log.Kinds[:len(r.Protocol.Kinds)])
-	w.Withheld = r.staleCaptionEvents()
+	w.Withheld = r.staleNoteEvents()
 	return w
 }
 

@@ -27,9 +27,9 @@ type endStateClaim struct {
 	errorText           string // why it cannot be evaluated, or ""
 }
 
-// decidableFromVotes reports whether a condition can be evaluated from the acceptors' votes in a
-// state alone.
-func (s *Search) decidableFromVotes(c *Condition) bool {
+// canEvalFromAcceptorVotes reports whether a condition can be evaluated from the acceptors' votes
+// in a state alone.
+func (s *Search) canEvalFromAcceptorVotes(c *Condition) bool {
 	return (c.Kind == Chosen || c.Kind == NothingChosen) && s.run.Protocol.Judged != nil &&
 		len(s.run.issuedCommands) == 0
 }
@@ -38,9 +38,9 @@ func (s *Search) decidableFromVotes(c *Condition) bool {
 // run to each of them.
 const maxEndStates = 5_000
 
-// endStateReplayCost is the cost of replaying a run to one end state. It is expressed as the number
-// of states that a search could visit in the same time.
-const endStateReplayCost = 512
+// replayCostInSearchStates is the cost of replaying a run to one end state. It is expressed as the
+// number of states that a search could visit in the same time.
+const replayCostInSearchStates = 512
 
 // prepareEndStateClaims prepares to evaluate the claims about end states.
 func (s *Search) prepareEndStateClaims() {
@@ -48,10 +48,11 @@ func (s *Search) prepareEndStateClaims() {
 	if s.endStates.done = !s.exploredAll() || s.Result.Bounded != ""; s.endStates.done {
 		return
 	}
-	for _, o := range s.claimOutcomes() {
+	for _, o := range s.expectationOutcomes() {
 		if c, ok := o.Expect.Claim.(*Ends); ok {
 			s.endStates.claims = append(s.endStates.claims,
-				endStateClaim{Ends: c, decidableFromVotes: s.decidableFromVotes(&c.Condition)})
+				endStateClaim{Ends: c,
+					decidableFromVotes: s.canEvalFromAcceptorVotes(&c.Condition)})
 		}
 	}
 	s.endStates.done = len(s.endStates.claims) == 0
@@ -87,7 +88,7 @@ func (s *Search) checkEndState(state int) (states int) {
 		switch {
 		case c.errorText != "":
 		case c.decidableFromVotes:
-			holds = s.chosenInState(state, &c.Condition) != c.Not
+			holds = s.evalChosenCondition(state, &c.Condition) != c.Not
 		case len(s.endStates.states) > maxEndStates:
 			// Each end state would need a replay of its own, which takes too long.
 			c.errorText = "there are more than " + formatThousands(maxEndStates) + " end states"
@@ -96,7 +97,7 @@ func (s *Search) checkEndState(state int) (states int) {
 			if holds, err = s.holdsInEndState(state, c.Ends); err != nil {
 				c.errorText = err.Error()
 			}
-			cost = endStateReplayCost
+			cost = replayCostInSearchStates
 		}
 		if holds {
 			c.numSatisfyingStates++
@@ -128,8 +129,8 @@ func (s *Search) evalEndStateClaim(claim *Ends) (met bool, detail string) {
 	return c.numSatisfyingStates > 0, detail
 }
 
-// chosenInState evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
-func (s *Search) chosenInState(state int, c *Condition) bool {
+// evalChosenCondition evaluates a `chosen` or `nothing chosen` condition from the votes in a state.
+func (s *Search) evalChosenCondition(state int, c *Condition) bool {
 	chosen := s.model.Chosen(s.stateGraph.State(state))
 	if c.Kind == NothingChosen {
 		return len(chosen) == 0

@@ -79,7 +79,9 @@ func (r *Run) applyTopology(a *Topology) {
 func (r *Run) crashNodes(s *Step, a *Crash) {
 	switch {
 	case a.Keep != KeepingNone:
-		r.forEachNode(s, a.Nodes, func(n sim.Node) string { return r.crashKeepingUnsynced(n, a) })
+		r.forEachNode(s, a.Nodes, func(n sim.Node) string {
+			return r.crashNodeWithPartialDiskLoss(n, a)
+		})
 	case a.Writing != NotWriting:
 		r.armCrashOnWrite(s, a)
 	case a.Sending != NotSending:
@@ -104,9 +106,9 @@ func (r *Run) armCrashOnSend(s *Step, a *Crash) {
 	}
 }
 
-// crashKeepingUnsynced crashes n so that some of its unsynced records survive, as the step
+// crashNodeWithPartialDiskLoss crashes n so that some of its unsynced records survive, as the step
 // specifies.
-func (r *Run) crashKeepingUnsynced(n sim.Node, a *Crash) (refusal string) {
+func (r *Run) crashNodeWithPartialDiskLoss(n sim.Node, a *Crash) (refusal string) {
 	kinds := r.World.Unsynced(nil, n)
 	which, refusal := r.selectDiskRecords(&a.Records, kinds, a.Keep == Keeping)
 	if refusal != "" {
@@ -140,15 +142,15 @@ func (r *Run) selectDiskRecords(
 		}
 	}
 	for i := range x.Picks {
-		if !r.markMatchingRecords(which, kinds, &x.Picks[i]) {
+		if !r.selectRecordsByKind(which, kinds, &x.Picks[i]) {
 			return nil, "its disk has no such record"
 		}
 	}
 	return which, ""
 }
 
-// markMatchingRecords marks the records that k selects, and reports whether there are any.
-func (r *Run) markMatchingRecords(which []bool, kinds []string, k *Pick) bool {
+// selectRecordsByKind marks the records that k selects, and reports whether there are any.
+func (r *Run) selectRecordsByKind(which []bool, kinds []string, k *Pick) bool {
 	found, nth := false, 0
 	for i, kind := range kinds {
 		if !r.matchesRecordKind(k.Kind, kind) {
@@ -213,13 +215,13 @@ func (r *Run) armCrashOnWrite(s *Step, a *Crash) {
 	}
 	// The hook is called for every record written, so install it only when a step needs it.
 	if len(r.crashesOnWrite) > 0 {
-		r.World.Hooks.Writes = r.crashModeForWrite
+		r.World.Hooks.Writes = r.crashOutcomeForDiskWrite
 	}
 }
 
-// crashModeForWrite implements sim.Hooks.Writes. It decides whether node n crashes at this record,
-// and how much of the record reaches the disk.
-func (r *Run) crashModeForWrite(n sim.Node, field uint8, record []byte) sim.Tear {
+// crashOutcomeForDiskWrite implements sim.Hooks.Writes. It decides whether node n crashes at this
+// record, and how much of the record reaches the disk.
+func (r *Run) crashOutcomeForDiskWrite(n sim.Node, field uint8, record []byte) sim.Tear {
 	r.evalCost += costPerConditionEval * len(r.crashesOnWrite)
 	for _, x := range r.crashesOnWrite {
 		if x.fired || x.node != n ||
@@ -236,9 +238,9 @@ func (r *Run) crashModeForWrite(n sim.Node, field uint8, record []byte) sim.Tear
 	return sim.NoTear
 }
 
-// nodeInState reports whether node n is in the given state: up, down or paused. A paused node is
+// nodeHasStatus reports whether node n is in the given state: up, down or paused. A paused node is
 // also up.
-func (r *Run) nodeInState(n sim.Node, state string) bool {
+func (r *Run) nodeHasStatus(n sim.Node, state string) bool {
 	switch state {
 	case "up":
 		return r.World.Up(n)

@@ -9,13 +9,13 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// maxHintMessages is the maximum number of messages that a hint lists.
-const maxHintMessages = 5
+// maxMessagesPerHint is the maximum number of messages that a hint lists.
+const maxMessagesPerHint = 5
 
-// describeInFlight returns a hint for a step whose matcher m matched no message. It lists the
+// noMatchingMessageHint returns a hint for a step whose matcher m matched no message. It lists the
 // messages in flight between the same nodes or, failing that, those to the same receiver, or else
 // any messages.
-func (r *Run) describeInFlight(m *messageMatcher, v Verb) string {
+func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
 	between, near := *m, *m
 	any := messageMatcher{kinds: allMessageKindsMask, from: allNodesMask, to: allNodesMask}
 	between.kinds, between.fields, between.ordinal = allMessageKindsMask, nil, 0
@@ -44,7 +44,7 @@ func (r *Run) listMessagesInFlight(m *messageMatcher, want func(*sim.Flight) boo
 		x := fieldsOfMessage(&f.Message)
 		switch {
 		case !want(f) || !r.matchesMessage(m, &x):
-		case len(texts) == maxHintMessages:
+		case len(texts) == maxMessagesPerHint:
 			more++
 		default:
 			texts = append(texts, r.messageText(&x))
@@ -63,9 +63,9 @@ func (r *Run) messageText(m *messageFields) string {
 	return kind + " " + r.cluster.Nodes[m.from] + " -> " + r.cluster.Nodes[m.to]
 }
 
-// warnOfWildcard warns if a step with `*` affects only one of several matching messages, because
-// users often expect `*` to mean every node.
-func (r *Run) warnOfWildcard(s *Step, a *Move, m *messageMatcher) {
+// warnIfWildcardAmbiguous warns if a step with `*` affects only one of several matching messages,
+// because users often expect `*` to mean every node.
+func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
 	sel := &a.Message
 	if !sel.Ends || !sel.AnyFrom && !sel.AnyTo || m.ordinal > 0 ||
 		len(r.warnings) == syntax.MaxErrors {
@@ -76,7 +76,7 @@ func (r *Run) warnOfWildcard(s *Step, a *Move, m *messageMatcher) {
 			return
 		}
 	}
-	want, fit := inFlightFilterFor(a.Verb), 0
+	want, fit := messageFilterForVerb(a.Verb), 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
 		r.evalCost += costPerPolledStatement
 		if x := fieldsOfMessage(&f.Message); want(f) && r.matchesMessage(m, &x) {

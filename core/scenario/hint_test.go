@@ -20,7 +20,7 @@ func warnings(t *testing.T, text string) []string {
 	return texts
 }
 
-func TestWildcardWarnsIfItAffectsOnlyOneOfSeveralMessages(t *testing.T) {
+func TestWildcardStepWarnsIfItAffectsOnlyOneOfSeveralMessages(t *testing.T) {
 	const script = "protocol paxos\nproposers P1\nacceptors A1..A3\nschedule by-hand\n" +
 		"P1 proposes red with 1\n"
 	require.Equal(t, []string{"6:1: `*` matches any one node, not every node: this step affects " +

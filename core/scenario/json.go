@@ -137,7 +137,7 @@ func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 	}
 	w.Close(']')
 	w.Open("claims", '[')
-	for _, o := range s.claimOutcomes() {
+	for _, o := range s.expectationOutcomes() {
 		w.Open("", '{')
 		w.Int("line", int64(o.Expect.Pos.Line))
 		w.String("text", o.Expect.Text)

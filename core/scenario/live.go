@@ -10,14 +10,14 @@ import "github.com/synodlab/synod/core/sim"
 // the run is over. As with Advance, the way the run is split into calls does not affect its result.
 func (r *Run) AdvanceTo(at Micros) (over bool) {
 	r.advancedToTime = max(r.advancedToTime, at)
-	for !r.Ended() && !r.scriptDone && r.hasWorkDueBefore(sim.Micros(at)) {
+	for !r.Ended() && !r.scriptDone && r.hasEventOrStepDueBefore(sim.Micros(at)) {
 		r.Advance(1)
 	}
 	return r.Ended() || r.scriptDone
 }
 
-// hasWorkDueBefore reports whether an event or a step is due before a time.
-func (r *Run) hasWorkDueBefore(at sim.Micros) bool {
+// hasEventOrStepDueBefore reports whether an event or a step is due before a time.
+func (r *Run) hasEventOrStepDueBefore(at sim.Micros) bool {
 	if next, any := r.World.Due(); any && next < at {
 		return true
 	}
@@ -42,7 +42,7 @@ func (r *Run) Append(s *Step) error {
 		}
 	}
 	r.scheduler.sequences, r.scheduler.idleUntil = append(r.scheduler.sequences, c), 0
-	r.startReadySequences()
+	r.startReadyStepSequences()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to
 	// replay.

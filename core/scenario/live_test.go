@@ -16,7 +16,7 @@ until 5s
 C1 sends put(x,1) put(y,2) to leader every 100ms
 `
 
-func TestRepeatingSendCyclesCommandsOnceALeaderExists(t *testing.T) {
+func TestPeriodicSendCyclesThroughItsCommands(t *testing.T) {
 	r := runToEnd(t, busyScenario)
 	require.True(t, r.Verdict().Passed)
 	require.Greater(t, len(r.issuedCommands), 20)
@@ -25,13 +25,13 @@ func TestRepeatingSendCyclesCommandsOnceALeaderExists(t *testing.T) {
 	}
 }
 
-func TestRepeatingSendWaitsForEachReply(t *testing.T) {
+func TestPeriodicSendWaitsForEachReply(t *testing.T) {
 	text := strings.Replace(busyScenario, "leader", "S1", 1) + "crash S2 S3\n"
 	require.Len(t, runToEnd(t, text).issuedCommands, 1)
 	require.Greater(t, len(runToEnd(t, text+"at 3s restart S2\n").issuedCommands), 3)
 }
 
-func TestRepeatingSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
+func TestPeriodicSendNeedsATimedScheduleAndAnInterval(t *testing.T) {
 	byHand := "protocol multi-paxos\nservers S1\nclients C1\nschedule by-hand\n"
 	require.Contains(t, runError(t, byHand+"C1 sends m1 to S1 every 1s\n"),
 		"needs a timed schedule")

@@ -9,21 +9,23 @@ import "github.com/synodlab/synod/core/scenario/internal/syntax"
 // a step says so.
 func (r *Run) isManuallyScheduled() bool { return r.Scenario.Header.ByHand || r.switchedToManual }
 
-// isPendingManualSwitch reports whether c is a `rest` step (a switch to manual scheduling) that is
-// waiting for the steps above it to finish.
-func (c *stepSequence) isPendingManualSwitch() bool {
+// isPendingManualScheduling reports whether c is a `rest` step (a switch to manual scheduling) that
+// is waiting for the steps above it to finish.
+func (c *stepSequence) isPendingManualScheduling() bool {
 	return syntax.IsRest(c.statements[0]) && c.awaitsTrigger &&
-		!isManualSwitchAtEvent(c.statements[0])
+		!startsManualSchedulingAtEvent(c.statements[0])
 }
 
-// isManualSwitchAtEvent reports whether s switches to manual scheduling after a given event, as in
-// `at event 57 rest`.
-func isManualSwitchAtEvent(s Statement) bool { return syntax.IsRest(s) && hasOwnTrigger(s) }
+// startsManualSchedulingAtEvent reports whether s switches to manual scheduling after a given
+// event, as in `at event 57 rest`.
+func startsManualSchedulingAtEvent(s Statement) bool {
+	return syntax.IsRest(s) && isTimedIndependently(s)
+}
 
-// switchToManualIfDue executes a pending `at event N rest`, which switches to manual scheduling, if
-// event N has happened. It reports whether it did. This takes priority over steps that are due, and
-// over other steps that wait for the same event.
-func (r *Run) switchToManualIfDue() bool {
+// startManualSchedulingIfDue executes a pending `at event N rest`, which switches to manual
+// scheduling, if event N has happened. It reports whether it did. This takes priority over steps
+// that are due, and over other steps that wait for the same event.
+func (r *Run) startManualSchedulingIfDue() bool {
 	c := r.scheduler.pendingManualSwitch
 	if c == nil || uint64(len(r.Log.Records)) <= c.statements[0].(*Step).When.Event {
 		return false
@@ -35,9 +37,9 @@ func (r *Run) switchToManualIfDue() bool {
 	return true
 }
 
-// hasPendingSequence reports whether any sequence of statements that precedes c is unfinished. If c
-// is nil, it considers all of them.
-func (r *Run) hasPendingSequence(c *stepSequence) bool {
+// hasUnfinishedStepsBefore reports whether any sequence of statements that precedes c is
+// unfinished. If c is nil, it considers all of them.
+func (r *Run) hasUnfinishedStepsBefore(c *stepSequence) bool {
 	for _, x := range r.scheduler.sequences {
 		if x == c {
 			break
@@ -49,11 +51,12 @@ func (r *Run) hasPendingSequence(c *stepSequence) bool {
 	return false
 }
 
-// scheduleSwitchToManual is called when a timed run is about to end. If a `rest` step is waiting to
-// switch the run to manual scheduling, scheduleSwitchToManual lets it run and returns true.
-func (r *Run) scheduleSwitchToManual() bool {
+// triggerPendingManualScheduling is called when a timed run is about to end. If a `rest` step is
+// waiting to switch the run to manual scheduling, triggerPendingManualScheduling lets it run and
+// returns true.
+func (r *Run) triggerPendingManualScheduling() bool {
 	for _, c := range r.scheduler.sequences {
-		if c.isPendingManualSwitch() {
+		if c.isPendingManualScheduling() {
 			r.advanceClockToEnd()
 			c.awaitsTrigger, c.dueAt = false, r.World.Now
 			return true
@@ -62,12 +65,12 @@ func (r *Run) scheduleSwitchToManual() bool {
 	return false
 }
 
-// switchToManual executes c, a `rest` step. It switches the run to manual scheduling, and cancels
-// all pending steps above it. A canceled step that never ran fails the run. The exception is a
-// `whenever` step, which need not ever trigger.
-func (r *Run) switchToManual(c *stepSequence) {
+// startManualScheduling executes c, a `rest` step. It switches the run to manual scheduling, and
+// cancels all pending steps above it. A canceled step that never ran fails the run. The exception
+// is a `whenever` step, which need not ever trigger.
+func (r *Run) startManualScheduling(c *stepSequence) {
 	if g := r.scheduler.activeWait; g != nil && g.endCondition != nil {
-		r.recordNeverRunStep(g.step, "its condition never became true")
+		r.recordUnexecutedStep(g.step, "its condition never became true")
 	}
 	r.scheduler.activeWait = nil
 	for _, x := range r.scheduler.sequences {
@@ -75,36 +78,36 @@ func (r *Run) switchToManual(c *stepSequence) {
 			break
 		}
 		if !x.finished() && !x.repeats && !r.isManuallyScheduled() {
-			r.scheduler.reportNextStepNeverRun(r, x)
+			r.scheduler.reportNextStepAsUnexecuted(r, x)
 		}
 		x.nextIndex, x.awaitsTrigger, x.repeats = len(x.statements), false, false
 	}
-	r.scheduler.cancelRules(r)
+	r.scheduler.cancelMessageAndDiskRules(r)
 	r.switchedToManual = true
 	r.World.Rest()
 	// Later statements wait until the `run`, `step` and `rest` steps above them have finished.
 	// Release them all by setting the count of finished steps to its highest possible value.
 	r.scheduler.numFinishedWaitSteps = len(r.statements)
-	r.startReadySequences()
+	r.startReadyStepSequences()
 }
 
-// cancelRules cancels all steps that apply to future messages or disk writes. A step that was still
-// waiting for its message or write is reported as missed.
-func (s *stepScheduler) cancelRules(r *Run) {
+// cancelMessageAndDiskRules cancels all steps that apply to future messages or disk writes. A step
+// that was still waiting for its message or write is reported as missed.
+func (s *stepScheduler) cancelMessageAndDiskRules(r *Run) {
 	for _, x := range r.messageRules {
 		if x.oneShot {
-			r.recordNeverRunStep(x.step,
-				r.linkErrorPrefix(x.step, &x.matcher)+r.explainUnmatchedRule(x))
+			r.recordUnexecutedStep(x.step,
+				r.endpointsErrorPrefix(x.step, &x.matcher)+r.explainUnmatchedRule(x))
 		}
 	}
 	for _, x := range r.crashesOnSend {
 		if !x.expired {
-			r.recordNeverRunStep(x.step, r.explainUnmatchedRule(x))
+			r.recordUnexecutedStep(x.step, r.explainUnmatchedRule(x))
 		}
 	}
 	for _, x := range r.crashesOnWrite {
 		if !x.fired {
-			r.recordNeverRunStep(x.step, "no such record was written")
+			r.recordUnexecutedStep(x.step, "no such record was written")
 		}
 	}
 	r.messageRules, r.crashesOnSend, r.crashesOnWrite = nil, nil, nil

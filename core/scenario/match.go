@@ -155,20 +155,20 @@ func (r *Run) messageFieldEquals(name string, m *messageFields, text string) boo
 	case "max":
 		return numberMatchesText(m.maxBallot, text)
 	case "v":
-		return m.value == 0 && isNilLiteral(text) || r.textRefersToValue(text, m.value)
+		return m.value == 0 && isNilLiteral(text) || r.isNameOfValue(text, m.value)
 	case "v_a":
 		return m.acceptedValue == 0 && isNilLiteral(text) ||
-			r.textRefersToValue(text, m.acceptedValue)
+			r.isNameOfValue(text, m.acceptedValue)
 	case "state": // matches the state in a reply, or the command that it answers
-		return m.history == 0 && isNilLiteral(text) || r.textRefersToValue(text, m.value) ||
-			r.textMatchesHistory(text, m.history)
+		return m.history == 0 && isNilLiteral(text) || r.isNameOfValue(text, m.value) ||
+			r.historyMatchesText(text, m.history)
 	}
 	return false
 }
 
-// textMatchesHistory reports whether text lists exactly the executed commands in h, ignoring
+// historyMatchesText reports whether text lists exactly the executed commands in h, ignoring
 // spaces.
-func (r *Run) textMatchesHistory(text string, h sim.History) bool {
+func (r *Run) historyMatchesText(text string, h sim.History) bool {
 	// A history with more commands than the text has bytes cannot match. This test avoids
 	// formatting a long history on every call.
 	if h == 0 || int(r.Log.Histories.Len(h)) > len(text) {
@@ -197,7 +197,7 @@ func isNilLiteral(text string) bool { return text == "nil" || text == "⊥" || t
 // node's messages to itself count only if the selector asks for exactly those, because a claim such
 // as `sent accept = 2` is normally about network traffic.
 func (r *Run) isMatchingEvent(s *messageMatcher, kind trace.Kind, rec *trace.Record) bool {
-	if rec.Kind != kind || rec.From == rec.To && !s.matchesOnlySelfSends() {
+	if rec.Kind != kind || rec.From == rec.To && !s.matchesOnlyLoopbackMessages() {
 		return false
 	}
 	m := fieldsOfTraceRecord(rec)
@@ -208,8 +208,9 @@ func (r *Run) isMatchingEvent(s *messageMatcher, kind trace.Kind, rec *trace.Rec
 // inlined, so scans of the whole trace call it before the more expensive Run.isMatchingEvent.
 func (s *messageMatcher) hasKind(rec *trace.Record) bool { return s.kinds>>(rec.Type-1)&1 == 1 }
 
-// matchesOnlySelfSends reports whether s selects the messages of one node to itself, and no others.
-func (s *messageMatcher) matchesOnlySelfSends() bool {
+// matchesOnlyLoopbackMessages reports whether s selects the messages of one node to itself, and no
+// others.
+func (s *messageMatcher) matchesOnlyLoopbackMessages() bool {
 	return s.from == s.to && bits.OnesCount64(s.from) == 1
 }
 

@@ -47,18 +47,18 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 	}
 	switch a.Reach {
 	case All:
-		r.actOnAllMessages(s, a, &m)
+		r.applyVerbToAllMessages(s, a, &m)
 	case Every:
 		x := &messageRule{step: s, matcher: m, action: a.Verb, delay: sim.Micros(a.By),
 			expiryKind: a.Until, expiresAt: sim.Micros(a.UntilTime)}
-		if moved := r.actOnAllMessages(s, a, &m); a.Verb == Hold {
+		if moved := r.applyVerbToAllMessages(s, a, &m); a.Verb == Hold {
 			x.heldMessages = moved
 		}
 		r.addMessageRule(a, x)
 	default:
 		for _, pair := range r.matchersPerLink(a, m) {
-			r.warnOfWildcard(s, a, &pair)
-			r.actOnOldestMessage(s, a, pair)
+			r.warnIfWildcardAmbiguous(s, a, &pair)
+			r.applyVerbToOldestMessage(s, a, pair)
 		}
 	}
 }
@@ -73,10 +73,10 @@ func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
 	}
 	froms, tos := []uint64{allNodesMask}, []uint64{allNodesMask}
 	if !sel.AnyFrom {
-		froms = r.singleNodeSets(sel.From)
+		froms = r.bitMaskPerNode(sel.From)
 	}
 	if !sel.AnyTo {
-		tos = r.singleNodeSets(sel.To)
+		tos = r.bitMaskPerNode(sel.To)
 	}
 	var all []messageMatcher
 	for _, from := range froms {
@@ -89,8 +89,8 @@ func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
 	return all
 }
 
-// singleNodeSets returns a one-element bit set for each named node.
-func (r *Run) singleNodeSets(names []string) []uint64 {
+// bitMaskPerNode returns a one-element bit set for each named node.
+func (r *Run) bitMaskPerNode(names []string) []uint64 {
 	sets := make([]uint64, len(names))
 	for i, n := range r.nodesByName(names) {
 		sets[i] = 1 << n
@@ -98,10 +98,10 @@ func (r *Run) singleNodeSets(names []string) []uint64 {
 	return sets
 }
 
-// actOnOldestMessage applies a step's verb to the oldest matching message in flight. If there is
-// none, it adds a rule for the next matching message that is sent.
-func (r *Run) actOnOldestMessage(s *Step, a *Move, m messageMatcher) {
-	i := r.oldestInFlight(&m, inFlightFilterFor(a.Verb))
+// applyVerbToOldestMessage applies a step's verb to the oldest matching message in flight. If there
+// is none, it adds a rule for the next matching message that is sent.
+func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
+	i := r.oldestInFlight(&m, messageFilterForVerb(a.Verb))
 	// `deliver` takes a held message only if no other message matches.
 	if i < 0 && a.Verb == Deliver {
 		i = r.oldestInFlight(&m, (*sim.Flight).Held)
@@ -109,7 +109,7 @@ func (r *Run) actOnOldestMessage(s *Step, a *Move, m messageMatcher) {
 	if i >= 0 {
 		refusal := r.actOnMessage(i, a.Verb, sim.Micros(a.By))
 		if refusal != "" {
-			refusal = r.linkErrorPrefix(s, &m) + refusal
+			refusal = r.endpointsErrorPrefix(s, &m) + refusal
 		}
 		r.recordStepResult(s, refusal)
 		return
@@ -118,9 +118,9 @@ func (r *Run) actOnOldestMessage(s *Step, a *Move, m messageMatcher) {
 	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
 	// the message selected by #n has already been sent.
 	if r.isManuallyScheduled() || a.Verb == Release || m.ordinal > 0 && r.nthMessageID(&m) != 0 {
-		reason := r.linkErrorPrefix(s, &m) + "no such message is in flight"
+		reason := r.endpointsErrorPrefix(s, &m) + "no such message is in flight"
 		if !s.Try && !r.maySkipStep(s) {
-			reason += "; " + r.describeInFlight(&m, a.Verb)
+			reason += "; " + r.noMatchingMessageHint(&m, a.Verb)
 		}
 		r.recordStepResult(s, reason)
 		return
@@ -129,8 +129,8 @@ func (r *Run) actOnOldestMessage(s *Step, a *Move, m messageMatcher) {
 		delay: sim.Micros(a.By), oneShot: true})
 }
 
-// inFlightFilterFor returns a filter for the messages in flight that the verb can apply to.
-func inFlightFilterFor(v Verb) func(*sim.Flight) bool {
+// messageFilterForVerb returns a filter for the messages in flight that the verb can apply to.
+func messageFilterForVerb(v Verb) func(*sim.Flight) bool {
 	switch v {
 	case Release:
 		return (*sim.Flight).Held
@@ -140,10 +140,11 @@ func inFlightFilterFor(v Verb) func(*sim.Flight) bool {
 	return func(*sim.Flight) bool { return true }
 }
 
-// actOnAllMessages applies a step's verb to every matching message in flight, oldest first, and
-// returns the affected messages.
-func (r *Run) actOnAllMessages(s *Step, a *Move, m *messageMatcher) (moved []inFlightMessageID) {
-	want := inFlightFilterFor(a.Verb)
+// applyVerbToAllMessages applies a step's verb to every matching message in flight, oldest first,
+// and returns the affected messages.
+func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
+	m *messageMatcher) (moved []inFlightMessageID) {
+	want := messageFilterForVerb(a.Verb)
 	if a.Verb == Deliver { // `deliver all` includes held messages
 		want = func(*sim.Flight) bool { return true }
 	}
@@ -165,7 +166,7 @@ func (r *Run) actOnAllMessages(s *Step, a *Move, m *messageMatcher) (moved []inF
 	})
 	for _, f := range all {
 		// A delivery makes its receiver act, so a listed message may no longer be in flight.
-		if !r.World.InFlight(f.index, f.id) || r.overEventLimit() {
+		if !r.World.InFlight(f.index, f.id) || r.exceedsEventLimit() {
 			continue
 		}
 		refusal := r.actOnMessage(f.index, a.Verb, sim.Micros(a.By))
@@ -218,7 +219,7 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 		excepts := false
 		for _, old := range r.messageRules {
 			if old.action == Hold && !old.oneShot && !old.expired {
-				old.expired = x.matcher.covers(&old.matcher)
+				old.expired = x.matcher.isSupersetOf(&old.matcher)
 				excepts = excepts || !old.expired
 			}
 		}
@@ -229,8 +230,8 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 	r.messageRules = append(r.messageRules, x)
 }
 
-// covers reports whether every message that matches m certainly matches s too.
-func (s *messageMatcher) covers(m *messageMatcher) bool {
+// isSupersetOf reports whether every message that matches m certainly matches s too.
+func (s *messageMatcher) isSupersetOf(m *messageMatcher) bool {
 	return m.kinds&^s.kinds == 0 && m.from&^s.from == 0 && m.to&^s.to == 0 && s.ordinal == 0 &&
 		len(s.fields) == 0
 }
@@ -263,15 +264,15 @@ func (r *Run) ruleApplies(x *messageRule, m *sim.Message) bool {
 	return x.sendCounter.nthMessageID == m.ID
 }
 
-// applyRulesOnSend applies the active rules to a message that was just sent. It first applies all
-// rules such as `hold every accept`, and then the oldest rule that waits for a single matching
-// message. Each message satisfies at most one such waiting rule.
-func (r *Run) applyRulesOnSend(flight int) {
+// applyMessageRulesOnSend applies the active rules to a message that was just sent. It first
+// applies all rules such as `hold every accept`, and then the oldest rule that waits for a single
+// matching message. Each message satisfies at most one such waiting rule.
+func (r *Run) applyMessageRulesOnSend(flight int) {
 	if len(r.messageRules) == 0 {
 		return
 	}
 	id := r.World.Message(flight).ID
-	r.applyStandingRules(flight, id, false)
+	r.applyRecurringMessageRules(flight, id, false)
 	for _, x := range r.messageRules {
 		if x.oneShot && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
 			x.expired = true
@@ -288,13 +289,13 @@ func (r *Run) applyRulesOnSend(flight int) {
 // created at random. Rules that wait for a single message ignore duplicates.
 func (r *Run) applyRulesToDuplicate(flight int) {
 	if len(r.messageRules) > 0 {
-		r.applyStandingRules(flight, r.World.Message(flight).ID, true)
+		r.applyRecurringMessageRules(flight, r.World.Message(flight).ID, true)
 	}
 }
 
-// applyStandingRules applies the rules that cover all matching messages, such as `hold every
-// accept`, in the order of their lines.
-func (r *Run) applyStandingRules(flight int, id uint32, copied bool) {
+// applyRecurringMessageRules applies the rules that cover all matching messages, such as `hold
+// every accept`, in the order of their lines.
+func (r *Run) applyRecurringMessageRules(flight int, id uint32, copied bool) {
 	released := -1 // the last matching `release` rule, which overrides earlier `hold` rules
 	for i, x := range r.messageRules {
 		if x.action == Release && r.ruleApplies(x, r.World.Message(flight)) {
@@ -325,7 +326,7 @@ func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
 	r.World.Line = line
 	switch {
 	case x.oneShot && refusal != "":
-		r.recordStepResult(x.step, r.linkErrorPrefix(x.step, &x.matcher)+refusal)
+		r.recordStepResult(x.step, r.endpointsErrorPrefix(x.step, &x.matcher)+refusal)
 	case x.oneShot:
 		r.markStepPartlyDone(x.step)
 	case x.action == Hold && refusal == "":
@@ -336,7 +337,7 @@ func (r *Run) applyMessageRule(x *messageRule, flight int, id uint32) {
 // deliverDeferredMessages performs the deliveries that were deferred until the end of an event,
 // including any that they cause in turn.
 func (r *Run) deliverDeferredMessages() {
-	for next := 0; next < len(r.scheduler.deferredDeliveries) && !r.overEventLimit(); next++ {
+	for next := 0; next < len(r.scheduler.deferredDeliveries) && !r.exceedsEventLimit(); next++ {
 		d := r.scheduler.deferredDeliveries[next]
 		if !r.World.InFlight(d.index, d.id) {
 			continue
@@ -360,7 +361,7 @@ func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
 		// A proposer that is an acceptor too also sends to itself. `crash P1 after sending accept`
 		// means a message to another node.
 		if x.expired || x.crashAfterSend != sent ||
-			m.From == m.To && !x.matcher.matchesOnlySelfSends() {
+			m.From == m.To && !x.matcher.matchesOnlyLoopbackMessages() {
 			continue
 		}
 		if msg := fieldsOfMessage(m); !r.matchesMessage(&x.matcher, &msg) {
@@ -401,7 +402,7 @@ func (r *Run) expireMessageRules() {
 		for _, f := range x.heldMessages {
 			// If two rules hold the same message, only the first one records it in heldMessages.
 			// Hand the message to the other rule instead of releasing it.
-			if r.World.InFlight(f.index, f.id) && !r.passToOtherHoldRule(f) {
+			if r.World.InFlight(f.index, f.id) && !r.handOverHeldMessage(f) {
 				r.World.Release(f.index)
 			}
 		}
@@ -413,9 +414,9 @@ func (r *Run) expireMessageRules() {
 	}
 }
 
-// passToOtherHoldRule passes a held message to another matching `hold` rule, and reports whether
+// handOverHeldMessage passes a held message to another matching `hold` rule, and reports whether
 // there is one.
-func (r *Run) passToOtherHoldRule(f inFlightMessageID) bool {
+func (r *Run) handOverHeldMessage(f inFlightMessageID) bool {
 	for _, x := range r.messageRules {
 		if x.action == Hold && !x.oneShot && r.ruleApplies(x, r.World.Message(f.index)) {
 			x.heldMessages = append(x.heldMessages, f)

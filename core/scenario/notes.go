@@ -14,9 +14,9 @@ import (
 // maxBaselineRunSteps limits the second run that failsWithoutUserActions makes.
 const maxBaselineRunSteps = 20_000
 
-// staleCaptionEvents returns, in order, the events of the notes that were written for a
+// staleNoteEvents returns, in order, the events of the notes that were written for a
 // different run. It returns nil until all steps have run.
-func (r *Run) staleCaptionEvents() (events []int) {
+func (r *Run) staleNoteEvents() (events []int) {
 	if !r.scriptDone && !r.Ended() {
 		return nil
 	}
@@ -32,7 +32,7 @@ func (r *Run) staleCaptionEvents() (events []int) {
 	if len(notes) == 0 {
 		return nil
 	}
-	trusted := r.lastEventAsAuthored(lastNote)
+	trusted := r.lastEventMatchingNotes(lastNote)
 	// Both a `control` block and Setup.Protocol run the steps under another protocol.
 	replaced := r.protocolOverridden || r.isControlExperiment
 	for i := range r.Log.Records {
@@ -48,9 +48,9 @@ func (r *Run) staleCaptionEvents() (events []int) {
 	return events
 }
 
-// lastEventAsAuthored returns the event up to which the run is the one that its notes describe.
+// lastEventMatchingNotes returns the event up to which the run is the one that its notes describe.
 // lastNote is the index of the last note in the body.
-func (r *Run) lastEventAsAuthored(lastNote int) int {
+func (r *Run) lastEventMatchingNotes(lastNote int) int {
 	// The playground appends a user's actions below all other steps. An action above a note was
 	// known to the author of that note.
 	const never = math.MaxInt32
@@ -62,10 +62,10 @@ func (r *Run) lastEventAsAuthored(lastNote int) int {
 	}
 	opening := r.firstDisplayedEvent()
 	switch {
-	case r.missesExpectation() && (opening >= 0 || acted == never):
+	case r.hasUnmetExpectation() && (opening >= 0 || acted == never):
 		// The notes up to `open here` set the scene, which is true however the run ends.
 		return min(acted, opening)
-	case r.missesExpectation() || acted == never || acted < opening:
+	case r.hasUnmetExpectation() || acted == never || acted < opening:
 		return acted
 	case r.failsWithoutUserActions(lastNote):
 		// The scenario is an exercise, and the actions have solved it.
@@ -80,8 +80,8 @@ func isUserAction(s Statement) bool {
 	return ok && step.When.Kind == AtEvent
 }
 
-// missesExpectation reports whether an expectation about this one run is known to be unmet.
-func (r *Run) missesExpectation() bool {
+// hasUnmetExpectation reports whether an expectation about this one run is known to be unmet.
+func (r *Run) hasUnmetExpectation() bool {
 	return r.ended && slices.ContainsFunc(r.claimOutcomes, func(o *Outcome) bool {
 		return !o.Met && o.Expect.Runs.Kind == AllRuns && !Searches(o.Expect.Claim)
 	})
@@ -97,5 +97,5 @@ func (r *Run) failsWithoutUserActions(lastNote int) bool {
 	tail := slices.DeleteFunc(slices.Clone(r.statements[lastNote+1:]), isUserAction)
 	s.Body = slices.Concat(r.statements[:lastNote+1], tail)
 	plain, err := Begin(&s, Setup{Finals: r.earlierCaseFinalStates})
-	return err == nil && plain.Advance(maxBaselineRunSteps) && plain.missesExpectation()
+	return err == nil && plain.Advance(maxBaselineRunSteps) && plain.hasUnmetExpectation()
 }

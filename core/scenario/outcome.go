@@ -56,9 +56,9 @@ func (r *Run) evalFinalExpectations() {
 	}
 }
 
-// pollDeadlineClaims evaluates the pending `expect by TIME` lines. An expectation that is already
-// met passes now, without waiting for its deadline.
-func (r *Run) pollDeadlineClaims() {
+// pollExpectationsWithDeadline evaluates the pending `expect by TIME` lines. An expectation that is
+// already met passes now, without waiting for its deadline.
+func (r *Run) pollExpectationsWithDeadline() {
 	for _, o := range r.deadlineClaims {
 		if o.Judged {
 			continue
@@ -74,9 +74,9 @@ func (r *Run) pollDeadlineClaims() {
 	}
 }
 
-// evalExpiredDeadlines evaluates the expectations whose deadline is earlier than next, the time to
+// evalOverdueClaims evaluates the expectations whose deadline is earlier than next, the time to
 // which the clock is about to advance.
-func (r *Run) evalExpiredDeadlines(next sim.Micros) {
+func (r *Run) evalOverdueClaims(next sim.Micros) {
 	for _, o := range r.deadlineClaims {
 		if o.Judged || sim.Micros(o.Expect.By) >= next {
 			continue
@@ -96,7 +96,7 @@ func (r *Run) evalExpectation(o *Outcome) {
 	o.Judged = true
 	r.evalCost += costPerClaimEval + len(o.Expect.Text)
 	if Searches(o.Expect.Claim) {
-		o.Met, o.Detail = r.evalSearchClaim(o.Expect)
+		o.Met, o.Detail = r.evalClaimAboutSearch(o.Expect)
 		return
 	}
 	var err *Error
@@ -128,7 +128,7 @@ func (r *Run) evalClaim(o *Outcome) (met, vacuous bool, detail string, err *Erro
 	case *ExecutedIs:
 		met, detail = r.evalExecutedClaim(c)
 	case *HeardIs:
-		met, detail = r.evalRepliesClaim(o, c)
+		met, detail = r.evalClientRepliesClaim(o, c)
 	case *RowsAre:
 		met, detail, err = r.evalStateVarClaim(c)
 	case *LeadersAre:
@@ -136,9 +136,9 @@ func (r *Run) evalClaim(o *Outcome) (met, vacuous bool, detail string, err *Erro
 	case *FigureIs:
 		met, detail, err = r.evalMetric(o, c)
 	case *SameState:
-		met, detail, err = r.evalSameStateClaim(c)
+		met, detail, err = r.evalSameNodeStateClaim(c)
 	case *SameChosen:
-		met, detail, err = r.evalSameChosenClaim(c)
+		met, detail, err = r.evalSameChosenValuesClaim(c)
 	}
 	return met, vacuous, detail, err
 }

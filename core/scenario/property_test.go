@@ -110,7 +110,7 @@ func TestCompletionMatchesWhatTheParserAccepts(t *testing.T) {
 	require.Greater(t, closed, 30)
 }
 
-func TestCompletionOffersAPossiblyEmptyVariableOnlyInNodeLists(t *testing.T) {
+func TestCompletionOffersNodeSetVariablesOnlyWhereAListIsAllowed(t *testing.T) {
 	const above = "protocol paxos\nservers A B\neach down in sets of 0..1 from A B\n"
 	require.Contains(t, scenario.Complete(above+"crash ", "\n", scenario.Known()), "$down")
 	require.NotContains(t, scenario.Complete(above+"open ", "\n", scenario.Known()), "$down")

@@ -82,7 +82,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || r.textRefersToValue(c.Value, x.Value) &&
+				return c.Kind == NothingChosen || r.isNameOfValue(c.Value, x.Value) &&
 					(!c.HasSlot || x.Slot == int64(c.Slot))
 			})
 		}
@@ -146,7 +146,7 @@ func (s *Search) evalReachable(c *Reachable) (met bool, detail string) {
 	if !s.Complete() {
 		return false, "unknown: " + s.summaryText() + "; " + s.stateCountText(&s.Result) + " so far"
 	}
-	return c.Not, "no, within " + s.Bounds() + s.skippedAnalysisText() + ": " +
+	return c.Not, "no, within " + s.Bounds() + s.stoppedBeforeCheckingText() + ": " +
 		s.stateCountText(&s.Result) + ", complete"
 }
 
@@ -178,7 +178,7 @@ func (x *Reached) Text() string {
 
 // Way returns the text of a manually scheduled scenario that ends in the state.
 func (x *Reached) Way() string {
-	text := x.parentSearch.scenarioToState(x.Claim.Text(), x.Shortest, x.Path)
+	text := x.parentSearch.scenarioReachingState(x.Claim.Text(), x.Shortest, x.Path)
 	for i := range x.Claim.Parts {
 		text += "expect " + x.Claim.Parts[i].Text + "\n"
 	}

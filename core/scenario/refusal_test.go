@@ -105,7 +105,7 @@ func TestUnexpectedViolationFailsTheRun(t *testing.T) {
 	requirePassed(t, race+"expect breaks order\n")
 }
 
-func TestExpectationOnAnInapplicableCheckFails(t *testing.T) {
+func TestExpectationFailsIfTheRunNeverExercisesItsProperty(t *testing.T) {
 	v := verdictOf(t, oneServer+"expect order")
 	require.False(t, v.Passed)
 	require.Contains(t, v.Cases[0].Expectations[0].Detail, "not-applicable")

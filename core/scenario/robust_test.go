@@ -90,7 +90,7 @@ func FuzzAnyTextIsRunOrRefused(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) { tryToRun(text) })
 }
 
-func TestRunIsIndependentOfAdvanceStepSize(t *testing.T) {
+func TestRunIsTheSameHoweverManyEventsEachAdvanceCallProcesses(t *testing.T) {
 	compared := 0
 	var spare *Run
 	for _, text := range allScenarioTexts(t) {
@@ -178,7 +178,7 @@ func TestForgedUnknownCommandChangesNoState(t *testing.T) {
 	}
 }
 
-func BenchmarkALongRun(b *testing.B) {
+func BenchmarkLongRun(b *testing.B) {
 	f, err := Parse("", "protocol paxos numbers=modular restart=timeout accept-to=all\n"+
 		"proposers P1 P2\n"+
 		"acceptors A1 A2 A3\ntimeout 30ms\nP1 proposes red\nafter 15ms P2 proposes blue\n"+

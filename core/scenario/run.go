@@ -60,7 +60,7 @@ type Run struct {
 	searchBounds           Bounds // the limits for each search
 	evalCost               int    // the work done between events; see cost.go
 	totalCommandBytes      int    // the total declared size of the commands
-	pollCount              int    // the number of calls to chargePollingCost
+	pollCount              int    // the number of calls to chargeForRechecks
 	advancedToTime         Micros // the latest time given to AdvanceTo
 
 	// Never iterate over the maps below: their random order would make runs nondeterministic.
@@ -121,8 +121,8 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 		use, r.skipImpossibleSteps, r.isControlExperiment = c.Protocol, true, true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
-		shared := filterStepsAndSearches(s.Body)
-		common, own = len(filterStepsAndSearches(s.Body[:s.Common])), len(shared)
+		shared := onlyStepsAndSearches(s.Body)
+		common, own = len(onlyStepsAndSearches(s.Body[:s.Common])), len(shared)
 		r.statements = slices.Concat(shared, c.Body)
 		for _, x := range c.Body {
 			if step, ok := x.(*Step); ok {
@@ -168,8 +168,8 @@ func (r *Run) reset(s *Scenario, setup *Setup) {
 	clear(r.commandByText)
 }
 
-// filterStepsAndSearches returns the steps and the searches of a body.
-func filterStepsAndSearches(body []Statement) []Statement {
+// onlyStepsAndSearches returns the steps and the searches of a body.
+func onlyStepsAndSearches(body []Statement) []Statement {
 	var steps []Statement
 	for _, s := range body {
 		switch s.(type) {
@@ -209,7 +209,7 @@ func (r *Run) Advance(n int) (over bool) {
 			// this one does not take twice as long.
 			return i == 0 && r.advanceSearches(n)
 		}
-		if r.overEventLimit() {
+		if r.exceedsEventLimit() {
 			r.err = r.errorAt(Pos{Line: 1, Col: 1}, "the run has more than 1,000,000 events",
 				"an earlier `until`, or fewer messages")
 			return true
@@ -217,22 +217,22 @@ func (r *Run) Advance(n int) (over bool) {
 		if r.overCostLimit() {
 			return true
 		}
-		r.chargePollingCost()
-		if r.switchToManualIfDue() {
+		r.chargeForRechecks()
+		if r.startManualSchedulingIfDue() {
 			continue
 		}
 		if r.isManuallyScheduled() {
-			r.stepManualRun()
+			r.advanceManualSchedule()
 		} else {
-			r.stepTimedRun()
+			r.advanceTimedSchedule()
 		}
 	}
 	return r.Ended()
 }
 
-// overEventLimit reports whether the run has exceeded its event limit. It counts simulator events
-// as well as trace records, because some events leave no record.
-func (r *Run) overEventLimit() bool {
+// exceedsEventLimit reports whether the run has exceeded its event limit. It counts simulator
+// events as well as trace records, because some events leave no record.
+func (r *Run) exceedsEventLimit() bool {
 	return len(r.Log.Records) > r.eventLimit || r.World.Events > r.eventLimit
 }
 
@@ -248,7 +248,7 @@ func (r *Run) Finish() error {
 func (r *Run) runChecks() {
 	for ; r.numCheckedEvents < len(r.Log.Records); r.numCheckedEvents++ {
 		if rec := &r.Log.Records[r.numCheckedEvents]; r.Protocol.Acts.Executed(rec) {
-			r.recordExecution(rec)
+			r.recordExecutedCommand(rec)
 		} else if rec.Kind == trace.Reply {
 			r.continueRepeatingSend(rec.Value)
 		}
@@ -262,8 +262,8 @@ func (r *Run) runChecks() {
 	}
 }
 
-// recordExecution updates the list of commands that rec's node has executed.
-func (r *Run) recordExecution(rec *trace.Record) {
+// recordExecutedCommand updates the list of commands that rec's node has executed.
+func (r *Run) recordExecutedCommand(rec *trace.Record) {
 	state := &r.executedByNode[rec.Node]
 	// For a node without a state machine, learning a value counts as executing it. An immediate
 	// repetition is ignored, because the node may learn the same value again after a restart.
@@ -303,7 +303,7 @@ func (r *Run) endScript() {
 	}
 	r.Judge.End(int64(r.World.Now), r.endedIdle)
 	r.runChecks()
-	r.scheduler.reportNeverRunSteps(r)
+	r.scheduler.reportUnexecutedSteps(r)
 	r.scriptDone = true
 	if len(r.searches) == 0 || r.err != nil {
 		r.endAndEvaluate()

@@ -37,7 +37,7 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 	}
 	all := &fileRunner{file: f, options: c, verdict: v}
 	if only >= 0 && f.Compares(only) {
-		if err := all.runEarlierCases(only); err != nil {
+		if err := all.runCaseBlocksBefore(only); err != nil {
 			return nil, err
 		}
 	}
@@ -52,9 +52,9 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 	return v, nil
 }
 
-// runEarlierCases executes the first run of each `case` block before the one with index c. The
+// runCaseBlocksBefore executes the first run of each `case` block before the one with index c. The
 // expectations in block c may refer to the final states of those runs.
-func (a *fileRunner) runEarlierCases(c int) error {
+func (a *fileRunner) runCaseBlocksBefore(c int) error {
 	for i := range c {
 		s, err := a.file.Expand(i, 0)
 		if err != nil {
@@ -91,9 +91,9 @@ type fileRunner struct {
 	firstRunDone      bool  // the first run of the file is over
 }
 
-// caseResults accumulates the results of all runs of one `case` block, such as its runs with
+// caseBlockResults accumulates the results of all runs of one `case` block, such as its runs with
 // different seeds.
-type caseResults struct {
+type caseBlockResults struct {
 	verdict            *CaseVerdict
 	passingRunsByClaim []int // for each expectation, the number of runs that met it
 	vacuousRunsByClaim []int // for each expectation, the number of runs with nothing to check
@@ -103,7 +103,7 @@ type caseResults struct {
 }
 
 func (a *fileRunner) runCase(c int) error {
-	fam := &caseResults{verdict: &CaseVerdict{Name: a.file.CaseName(c), Runs: a.file.RunsOf(c),
+	fam := &caseBlockResults{verdict: &CaseVerdict{Name: a.file.CaseName(c), Runs: a.file.RunsOf(c),
 		Passed: true}}
 	for run := range fam.verdict.Runs {
 		s, err := a.file.Expand(c, run)
@@ -122,7 +122,7 @@ func (a *fileRunner) runCase(c int) error {
 }
 
 // runScenario executes one run, and repeats it with the protocol of each `control` block.
-func (a *fileRunner) runScenario(fam *caseResults, s *Scenario) error {
+func (a *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
 	r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.options.Protocol,
 		Finals: &a.finalStates, Search: a.options.Search})
 	if err != nil {
@@ -155,12 +155,12 @@ func (a *fileRunner) runScenario(fam *caseResults, s *Scenario) error {
 		}
 		return nil
 	}
-	return a.runControlExperiments(fam, s, first)
+	return a.runControlBlocks(fam, s, first)
 }
 
-func (a *fileRunner) runControlExperiments(fam *caseResults, s *Scenario, first bool) error {
+func (a *fileRunner) runControlBlocks(fam *caseBlockResults, s *Scenario, first bool) error {
 	for i := range s.Controls {
-		v, err := a.runControlExperiment(s, i)
+		v, err := a.runControlBlock(s, i)
 		if err != nil {
 			return err
 		}
@@ -177,8 +177,8 @@ func (a *fileRunner) runControlExperiments(fam *caseResults, s *Scenario, first 
 	return nil
 }
 
-// runControlExperiment runs the steps of s with the protocol of its i-th `control` block.
-func (a *fileRunner) runControlExperiment(s *Scenario, i int) (RunVerdict, error) {
+// runControlBlock runs the steps of s with the protocol of its i-th `control` block.
+func (a *fileRunner) runControlBlock(s *Scenario, i int) (RunVerdict, error) {
 	r, err := a.runToEnd(s, Setup{File: a.file.Name, Control: i + 1, Finals: &a.finalStates,
 		Search: a.options.Search})
 	if err != nil {
@@ -235,7 +235,7 @@ func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 }
 
 // addRun adds the results of one run.
-func (fam *caseResults) addRun(r *Run, v *RunVerdict) {
+func (fam *caseBlockResults) addRun(r *Run, v *RunVerdict) {
 	if fam.verdict.Searches == nil {
 		fam.verdict.Searches = v.Searches
 	}
@@ -264,20 +264,20 @@ func (fam *caseResults) addRun(r *Run, v *RunVerdict) {
 		}
 	}
 	for _, s := range r.searches {
-		if len(s.Breaks) > 0 && len(s.claimOutcomes()) == 0 {
+		if len(s.Breaks) > 0 && len(s.expectationOutcomes()) == 0 {
 			found := check.Result{Name: s.Breaks[0].Check, Status: check.Breaks, Detail: s.Text()}
 			fam.addViolation(found, v.Seed)
 		}
 	}
 	for _, o := range r.neverRunSteps {
-		fam.addNeverRunStep(o, v.Seed)
+		fam.addUnexecutedStep(o, v.Seed)
 	}
 	fam.sampleMetrics(r)
 }
 
-// addNeverRunStep records a step that never ran, unless an earlier run already missed the same
+// addUnexecutedStep records a step that never ran, unless an earlier run already missed the same
 // step.
-func (fam *caseResults) addNeverRunStep(o Outcome, seed uint64) {
+func (fam *caseBlockResults) addUnexecutedStep(o Outcome, seed uint64) {
 	for i := range fam.neverRunSteps {
 		if fam.neverRunSteps[i].Expect.Pos == o.Expect.Pos {
 			return
@@ -290,7 +290,7 @@ func (fam *caseResults) addNeverRunStep(o Outcome, seed uint64) {
 }
 
 // addViolation records a violated check, unless an earlier run already violated it.
-func (fam *caseResults) addViolation(c check.Result, seed uint64) {
+func (fam *caseBlockResults) addViolation(c check.Result, seed uint64) {
 	for _, old := range fam.verdict.Checks {
 		if old.Name == c.Name {
 			return
@@ -302,7 +302,7 @@ func (fam *caseResults) addViolation(c check.Result, seed uint64) {
 	fam.verdict.Checks = append(fam.verdict.Checks, c)
 }
 
-func (fam *caseResults) sampleMetrics(r *Run) {
+func (fam *caseBlockResults) sampleMetrics(r *Run) {
 	i := 0
 	for _, s := range r.Scenario.Body {
 		m, ok := s.(*Measure)
@@ -321,14 +321,14 @@ func (fam *caseResults) sampleMetrics(r *Run) {
 }
 
 // finishVerdict computes the combined verdict after the last run has been added.
-func (fam *caseResults) finishVerdict() {
+func (fam *caseBlockResults) finishVerdict() {
 	v := fam.verdict
 	for i := range v.Expectations {
 		o := &v.Expectations[i]
 		o.Met = holdsInEnoughRuns(&o.Expect.Runs, fam.passingRunsByClaim[i],
 			fam.vacuousRunsByClaim[i], v.Runs)
 		if v.Runs > 1 {
-			o.Detail = fam.summarizeClaim(i, o)
+			o.Detail = fam.summarizeExpectation(i, o)
 		}
 		v.Passed = v.Passed && o.Met
 	}
@@ -345,9 +345,9 @@ func (fam *caseResults) finishVerdict() {
 	}
 }
 
-// summarizeClaim says how many runs met expectation i. If the expectation fails, it adds the detail
-// from one run.
-func (fam *caseResults) summarizeClaim(i int, o *Outcome) string {
+// summarizeExpectation says how many runs met expectation i. If the expectation fails, it adds the
+// detail from one run.
+func (fam *caseBlockResults) summarizeExpectation(i int, o *Outcome) string {
 	text := "met in " + strconv.Itoa(fam.passingRunsByClaim[i]) + " of " +
 		strconv.Itoa(fam.verdict.Runs) + " runs"
 	if !o.Met && o.Detail != "" {

@@ -21,9 +21,9 @@ func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
 			var err *Error
 			if g.endCondition, err = r.trackCondition(&a.Condition); err != nil {
 				r.reportUnknownName(s, err)
-				r.markWaitFinished(c)
+				r.countFinishedWaitStep(c)
 				r.scheduleNextStatement(c)
-				r.startReadySequences()
+				r.startReadyStepSequences()
 				return
 			}
 		}
@@ -60,38 +60,38 @@ func (r *Run) endWaitStep(g *activeWaitStep) {
 	if r.isManuallyScheduled() {
 		r.World.Rest()
 	}
-	r.markWaitFinished(g.sequence)
+	r.countFinishedWaitStep(g.sequence)
 	r.scheduleNextStatement(g.sequence)
-	r.startReadySequences()
+	r.startReadyStepSequences()
 	r.afterEvent()
 }
 
 // advanceTo advances the clock to at. It first evaluates the expectations whose deadline is earlier
 // than that, before the state can change.
 func (r *Run) advanceTo(at sim.Micros) {
-	r.evalExpiredDeadlines(at)
+	r.evalOverdueClaims(at)
 	r.World.Now = max(r.World.Now, at)
 }
 
-// stepManualRun executes the next statement or event of a manually scheduled run. Statements run in
-// text order, and each step advances the clock by one millisecond.
-func (r *Run) stepManualRun() {
-	r.wakeWaitingSequences()
+// advanceManualSchedule executes the next statement or event of a manually scheduled run.
+// Statements run in text order, and each step advances the clock by one millisecond.
+func (r *Run) advanceManualSchedule() {
+	r.wakeWaitingStepSequences()
 	// Triggered `at event` and `whenever` lines take priority over the next line of the text,
 	// because they react to the event that just happened.
 	for _, c := range r.scheduler.sequences {
-		if hasOwnTrigger(c.statements[0]) && c.started && !c.awaitsTrigger && !c.finished() &&
-			!r.sequenceBlockedByWait(c) {
+		if isTimedIndependently(c.statements[0]) && c.started &&
+			!c.awaitsTrigger && !c.finished() && !r.isBlockedByActiveWaitStep(c) {
 			r.executeNextStatement(c)
 			return
 		}
 	}
 	if g := r.scheduler.activeWait; g != nil {
-		r.continueManualWait(g)
+		r.advanceWaitStepInManualMode(g)
 		return
 	}
 	for _, c := range r.scheduler.sequences {
-		if !hasOwnTrigger(c.statements[0]) && c.started && !c.finished() {
+		if !isTimedIndependently(c.statements[0]) && c.started && !c.finished() {
 			_, isStep := c.statements[c.nextIndex].(*Step)
 			r.executeNextStatement(c)
 			if isStep && r.scheduler.activeWait == nil {
@@ -127,7 +127,7 @@ func (r *Run) runFor(length sim.Micros) {
 	end := r.World.Now + length
 	r.World.Arm()
 	next, any := r.World.Due()
-	for ; any && next <= end && !r.overEventLimit(); next, any = r.World.Due() {
+	for ; any && next <= end && !r.exceedsEventLimit(); next, any = r.World.Due() {
 		r.runNextEvent(next)
 	}
 	r.advanceTo(end)
@@ -135,9 +135,9 @@ func (r *Run) runFor(length sim.Micros) {
 	r.afterEvent()
 }
 
-// continueManualWait executes the next event of g, a statement such as `run 100ms` or `step 3` in a
-// manually scheduled run. If g is complete, it ends g instead.
-func (r *Run) continueManualWait(g *activeWaitStep) {
+// advanceWaitStepInManualMode executes the next event of g, a statement such as `run 100ms` or
+// `step 3` in a manually scheduled run. If g is complete, it ends g instead.
+func (r *Run) advanceWaitStepInManualMode(g *activeWaitStep) {
 	next, any := r.World.Due()
 	switch {
 	case r.isWaitStepDone(g, next, any):
@@ -145,7 +145,7 @@ func (r *Run) continueManualWait(g *activeWaitStep) {
 	case g.endCondition != nil && (!any || next > g.timeLimit || r.World.Quiet()):
 		// Nothing is left that could make the condition true.
 		if g.step.Try || r.maySkipStep(g.step) {
-			r.recordNeverRunStep(g.step, "its condition never became true")
+			r.recordUnexecutedStep(g.step, "its condition never became true")
 			r.endWaitStep(g)
 			return
 		}
@@ -158,15 +158,15 @@ func (r *Run) continueManualWait(g *activeWaitStep) {
 
 // runNextEvent executes the simulator's next event, which is due at the given time.
 func (r *Run) runNextEvent(due sim.Micros) {
-	r.evalExpiredDeadlines(due)
+	r.evalOverdueClaims(due)
 	r.World.Next()
 	r.afterEvent()
 }
 
-// stepTimedRun advances a timed run by one step or event. In order of priority, it executes a
-// statement that is due, resumes the statements whose condition has become true, or executes the
+// advanceTimedSchedule advances a timed run by one step or event. In order of priority, it executes
+// a statement that is due, resumes the statements whose condition has become true, or executes the
 // simulator's next event.
-func (r *Run) stepTimedRun() {
+func (r *Run) advanceTimedSchedule() {
 	// A long run has thousands of events between two steps, and need not look at every statement
 	// for each of them.
 	if next, any := r.World.Due(); any && next < r.scheduler.idleUntil {
@@ -178,7 +178,7 @@ func (r *Run) stepTimedRun() {
 		r.executeNextStatement(c)
 		return
 	}
-	if r.wakeWaitingSequences() {
+	if r.wakeWaitingStepSequences() {
 		return
 	}
 	step, steps := r.nextDueTime()
@@ -195,7 +195,7 @@ func (r *Run) stepTimedRun() {
 	case g != nil && r.isWaitStepDone(g, first, any):
 		r.endWaitStep(g)
 	case r.isTimedRunOver(first, any, steps):
-		if !r.scheduleSwitchToManual() && !r.skipBlockingStep() {
+		if !r.triggerPendingManualScheduling() && !r.skipStuckOptionalStep() {
 			r.endTimedRun()
 		}
 	case stepsFirst:
@@ -205,14 +205,14 @@ func (r *Run) stepTimedRun() {
 		if g != nil && g.eventsLeft > 0 {
 			g.eventsLeft--
 		}
-		r.updateScriptIdleTime(step, steps)
+		r.updateScriptIdleUntil(step, steps)
 		r.runNextEvent(next)
 	}
 }
 
-// updateScriptIdleTime records how long only the simulator has work to do. steps says whether a
+// updateScriptIdleUntil records how long only the simulator has work to do. steps says whether a
 // step is scheduled, and step is its time.
-func (r *Run) updateScriptIdleTime(step sim.Micros, steps bool) {
+func (r *Run) updateScriptIdleUntil(step sim.Micros, steps bool) {
 	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
 	s, until := &r.scheduler, sim.Micros(r.Scenario.Header.Until)
 	if until == 0 || s.activeWait != nil {
@@ -239,38 +239,38 @@ func (r *Run) isTimedRunOver(first sim.Micros, any, steps bool) bool {
 	if !any || first > sim.Micros(maxVirtualTime) {
 		return true
 	}
-	return !steps && r.scheduler.activeWait == nil && !r.requiredStepWaiting() && r.World.Quiet()
+	return !steps && r.scheduler.activeWait == nil && !r.hasWaitingRequiredStep() && r.World.Quiet()
 }
 
-// requiredStepWaiting reports whether a step that must run is still waiting. In that case the run
-// continues even if the cluster is idle, because a timer may still trigger the step.
-func (r *Run) requiredStepWaiting() bool {
+// hasWaitingRequiredStep reports whether a step that must run is still waiting. In that case the
+// run continues even if the cluster is idle, because a timer may still trigger the step.
+func (r *Run) hasWaitingRequiredStep() bool {
 	for _, c := range r.scheduler.sequences {
 		if c.started && c.awaitsTrigger && !c.finished() && !c.repeats &&
-			!c.isPendingManualSwitch() && r.isRequiredStep(c.statements[c.nextIndex]) {
+			!c.isPendingManualScheduling() && r.mustExecuteToPass(c.statements[c.nextIndex]) {
 			return true
 		}
 	}
 	for _, x := range r.messageRules {
-		if x.oneShot && r.isRequiredStep(x.step) {
+		if x.oneShot && r.mustExecuteToPass(x.step) {
 			return true
 		}
 	}
 	for _, x := range r.crashesOnSend {
-		if !x.expired && r.isRequiredStep(x.step) {
+		if !x.expired && r.mustExecuteToPass(x.step) {
 			return true
 		}
 	}
 	for _, x := range r.crashesOnWrite {
-		if !x.fired && r.isRequiredStep(x.step) {
+		if !x.fired && r.mustExecuteToPass(x.step) {
 			return true
 		}
 	}
 	return false
 }
 
-// isRequiredStep reports whether the run fails if s is never executed.
-func (r *Run) isRequiredStep(s Statement) bool {
+// mustExecuteToPass reports whether the run fails if s is never executed.
+func (r *Run) mustExecuteToPass(s Statement) bool {
 	x, ok := s.(*Step)
 	return ok && !x.Try && !r.maySkipStep(x)
 }

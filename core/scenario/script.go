@@ -55,7 +55,7 @@ type activeWaitStep struct {
 // sequence.
 func (r *Run) buildStepSequences(common, own int) {
 	r.World.Hooks = sim.Hooks{Cut: r.shouldCrashOnSend, Loses: r.shouldDropMessage,
-		Sent: r.applyRulesOnSend, Copied: r.applyRulesToDuplicate}
+		Sent: r.applyMessageRulesOnSend, Copied: r.applyRulesToDuplicate}
 	byHand := r.Scenario.Header.ByHand
 	var main *stepSequence
 	barriers, part := 0, 0
@@ -71,10 +71,10 @@ func (r *Run) buildStepSequences(common, own int) {
 		}
 		// `rest` switches to manual scheduling. It is scheduled separately from the lines above it,
 		// and the lines below it wait for it.
-		if syntax.IsRest(s) && (!byHand || isManualSwitchAtEvent(s)) {
+		if syntax.IsRest(s) && (!byHand || startsManualSchedulingAtEvent(s)) {
 			c := &stepSequence{statements: r.statements[i : i+1]}
 			r.scheduler.sequences = append(r.scheduler.sequences, c)
-			if isManualSwitchAtEvent(s) && r.scheduler.pendingManualSwitch == nil {
+			if startsManualSchedulingAtEvent(s) && r.scheduler.pendingManualSwitch == nil {
 				r.scheduler.pendingManualSwitch = c
 			}
 			main, byHand = nil, true
@@ -84,7 +84,7 @@ func (r *Run) buildStepSequences(common, own int) {
 		c := main
 		// In a manually scheduled run, a line with a prefix such as `whenever` is scheduled
 		// separately. The lines after it continue the main sequence of statements.
-		if hasOwnTrigger(s) || main == nil {
+		if isTimedIndependently(s) || main == nil {
 			c = &stepSequence{numPrecedingWaitSteps: barriers}
 			if x, ok := s.(*Step); ok && x.When.Kind == AtEvent && !byHand {
 				// `at event N` does not wait for an earlier `run` or `step`
@@ -92,7 +92,7 @@ func (r *Run) buildStepSequences(common, own int) {
 			}
 			r.scheduler.sequences = append(r.scheduler.sequences, c)
 		}
-		if !hasOwnTrigger(s) || !byHand {
+		if !isTimedIndependently(s) || !byHand {
 			main = c
 		}
 		c.statements = append(c.statements, s)
@@ -100,7 +100,7 @@ func (r *Run) buildStepSequences(common, own int) {
 			barriers++
 		}
 	}
-	r.startReadySequences()
+	r.startReadyStepSequences()
 }
 
 // registerStatement reports whether statement s must be scheduled at a particular point of the run.
@@ -121,9 +121,9 @@ func (r *Run) registerStatement(s Statement) bool {
 	return false
 }
 
-// hasOwnTrigger reports whether s has a prefix, such as `at` or `when`, that makes its timing
-// independent of the previous statement.
-func hasOwnTrigger(s Statement) bool {
+// isTimedIndependently reports whether s has a prefix, such as `at` or `when`, that makes its
+// timing independent of the previous statement.
+func isTimedIndependently(s Statement) bool {
 	switch x := s.(type) {
 	case *Step:
 		return x.When.Kind != Next && x.When.Kind != After
@@ -147,9 +147,9 @@ func isWaitStep(s Statement) bool {
 	return false
 }
 
-// startReadySequences starts each sequence of statements that is no longer waiting for an
+// startReadyStepSequences starts each sequence of statements that is no longer waiting for an
 // earlier `run` or `step` statement to finish.
-func (r *Run) startReadySequences() {
+func (r *Run) startReadyStepSequences() {
 	for _, c := range r.scheduler.sequences {
 		if !c.started && c.numPrecedingWaitSteps <= r.scheduler.numFinishedWaitSteps {
 			c.started = true
@@ -196,24 +196,24 @@ func (c *stepSequence) finished() bool { return c.nextIndex >= len(c.statements)
 func (r *Run) dueStepSequence() *stepSequence {
 	for _, c := range r.scheduler.sequences {
 		if c.started && !c.awaitsTrigger && !c.finished() && c.dueAt <= r.World.Now &&
-			!r.sequenceBlockedByWait(c) {
+			!r.isBlockedByActiveWaitStep(c) {
 			return c
 		}
 	}
 	return nil
 }
 
-// sequenceBlockedByWait reports whether the statements in c must wait because a `run` or `step`
+// isBlockedByActiveWaitStep reports whether the statements in c must wait because a `run` or `step`
 // statement is in progress. They must if that statement belongs to c, or if the next statement of c
 // is another `run` or `step`.
-func (r *Run) sequenceBlockedByWait(c *stepSequence) bool {
+func (r *Run) isBlockedByActiveWaitStep(c *stepSequence) bool {
 	g := r.scheduler.activeWait
 	return g != nil && (g.sequence == c || !c.finished() && isWaitStep(c.statements[c.nextIndex]))
 }
 
-// markWaitFinished records that c has finished a `run` or `step`, for which later statements may be
-// waiting. If c repeats because of `whenever`, only the first pass counts.
-func (r *Run) markWaitFinished(c *stepSequence) {
+// countFinishedWaitStep records that c has finished a `run` or `step`, for which later statements
+// may be waiting. If c repeats because of `whenever`, only the first pass counts.
+func (r *Run) countFinishedWaitStep(c *stepSequence) {
 	if c.nextIndex > c.waitsCountedUpTo {
 		c.waitsCountedUpTo = c.nextIndex
 		r.scheduler.numFinishedWaitSteps++
@@ -224,7 +224,7 @@ func (r *Run) markWaitFinished(c *stepSequence) {
 func (r *Run) nextDueTime() (at sim.Micros, found bool) {
 	at, found = r.nextRuleExpiry()
 	for _, c := range r.scheduler.sequences {
-		if c.started && !c.awaitsTrigger && !c.finished() && !r.sequenceBlockedByWait(c) &&
+		if c.started && !c.awaitsTrigger && !c.finished() && !r.isBlockedByActiveWaitStep(c) &&
 			(!found || c.dueAt < at) {
 			at, found = c.dueAt, true
 		}
@@ -249,7 +249,7 @@ func (r *Run) executeNextStatement(c *stepSequence) {
 			return
 		}
 		if syntax.IsRest(x) {
-			r.switchToManual(c)
+			r.startManualScheduling(c)
 		} else {
 			r.performAction(x)
 		}
@@ -267,7 +267,7 @@ func (r *Run) scheduleNextStatement(c *stepSequence) {
 			// c begins with `whenever`, so it now waits for its condition again. Evaluate the
 			// condition at once, because another step that is due could change it before the next
 			// regular evaluation.
-			r.wakeWaitingSequences()
+			r.wakeWaitingStepSequences()
 		}
 		return
 	}
@@ -285,7 +285,7 @@ func (r *Run) afterEvent() {
 	r.deliverDeferredMessages()
 	r.World.Line = 0
 	r.expireMessageRules()
-	r.pollDeadlineClaims()
+	r.pollExpectationsWithDeadline()
 	// The trace records do not include state variables, so a condition on one must be sampled after
 	// every event to find when it first became true.
 	for _, w := range r.polledConditions {
@@ -295,9 +295,9 @@ func (r *Run) afterEvent() {
 	}
 }
 
-// wakeWaitingSequences resumes the sequences of statements whose awaited condition has become true,
-// and reports whether there were any.
-func (r *Run) wakeWaitingSequences() bool {
+// wakeWaitingStepSequences resumes the sequences of statements whose awaited condition has become
+// true, and reports whether there were any.
+func (r *Run) wakeWaitingStepSequences() bool {
 	any := false
 	for _, c := range r.scheduler.sequences {
 		if c.started && c.awaitsTrigger && !c.finished() && r.triggerOccurred(c) {
@@ -322,8 +322,8 @@ func (r *Run) abandonStepSequence(c *stepSequence) {
 // triggerOccurred reports whether the condition or event that c waits for has occurred.
 func (r *Run) triggerOccurred(c *stepSequence) bool {
 	x := c.statements[0].(*Step)
-	if c.isPendingManualSwitch() {
-		return r.scheduler.activeWait == nil && !r.hasPendingSequence(c)
+	if c.isPendingManualScheduling() {
+		return r.scheduler.activeWait == nil && !r.hasUnfinishedStepsBefore(c)
 	}
 	if x.When.Kind == AtEvent {
 		if uint64(len(r.Log.Records)) <= x.When.Event {

@@ -81,10 +81,10 @@ type Search struct {
 func (r *Run) prepareSearches() error {
 	for i, s := range r.statements {
 		x, ok := s.(*Explore)
-		if !ok || !r.shouldSearch(i) {
+		if !ok || !r.shouldRunExploreStatement(i) {
 			continue
 		}
-		searches, err := r.newSearchesForExplore(x, i)
+		searches, err := r.newExhaustiveSearches(x, i)
 		// Skip a search that is invalid because it was written for a protocol with other fields or
 		// roles.
 		if why, ok := err.(*Error); ok && r.protocolOverridden {
@@ -126,9 +126,9 @@ func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 	if err := s.applyBounds(log); err != nil {
 		return nil, err
 	}
-	s.modelConfig.Whole = whole || s.hasHiddenProposerState()
+	s.modelConfig.Whole = whole || s.proposerStateNotInMessages()
 	if whole {
-		return s, s.setReachabilityGoals(r.searchExpectations(at))
+		return s, s.setReachabilityGoals(r.expectationsOfSearch(at))
 	}
 	return s, nil
 }
@@ -312,16 +312,16 @@ func (r *Run) allStepsDone() bool {
 		})
 }
 
-// eventCostInSearchStates is the cost of simulating one event. It is expressed as the number of
+// searchStatesPerEvent is the cost of simulating one event. It is expressed as the number of
 // states that a search could visit in the same time.
-const eventCostInSearchStates = 32
+const searchStatesPerEvent = 32
 
 // advanceSearches advances the first unfinished search by about as much work as the given number of
 // events. It reports whether the run is over.
 func (r *Run) advanceSearches(events int) (over bool) {
 	for _, s := range r.searches {
 		if !s.Over {
-			s.advance(events * eventCostInSearchStates)
+			s.advance(events * searchStatesPerEvent)
 			return false
 		}
 	}
@@ -385,7 +385,7 @@ func (s *Search) advance(states int) {
 	case s.Over:
 	// Start over if the result may be an artifact of modeling proposers only by their messages.
 	case done && s.inconclusive():
-		s.retryWithFullState()
+		s.retryWithFullNodeState()
 	case s.model.Full() != "":
 		s.Full, s.Over = s.model.Full(), true
 	case done:
@@ -491,13 +491,13 @@ func (s *Search) Complete() bool { return s.Over && s.exploredAll() }
 // exploredAll is like Complete, but does not require the analysis of the end states to have
 // finished.
 func (s *Search) exploredAll() bool {
-	return s.Full == "" && !s.foundAllTargets() &&
+	return s.Full == "" && !s.reachedAllGoals() &&
 		(s.Result.Bounded == "" || s.Result.Bounded == explore.BoundedDepth)
 }
 
-// foundAllTargets reports whether the search ended early because it had found everything that it
+// reachedAllGoals reports whether the search ended early because it had found everything that it
 // was looking for.
-func (s *Search) foundAllTargets() bool {
+func (s *Search) reachedAllGoals() bool {
 	if len(s.reachabilityClaims) > 0 {
 		return len(s.Reached) == len(s.reachabilityClaims) && !s.hasEndStateClaims()
 	}

@@ -6,18 +6,19 @@ import (
 	"github.com/synodlab/synod/core/check"
 )
 
-// shouldSearch reports whether the search at r.statements[i] should run. If the scenario is run
-// with another protocol than its own, a search runs only if an expectation refers to it.
-func (r *Run) shouldSearch(i int) bool {
+// shouldRunExploreStatement reports whether the search at r.statements[i] should run. If the
+// scenario is run with another protocol than its own, a search runs only if an expectation refers
+// to it.
+func (r *Run) shouldRunExploreStatement(i int) bool {
 	if len(r.controlBlockSteps) == 0 && !r.skipImpossibleSteps {
 		return true
 	}
-	return len(r.searchExpectations(i)) > 0
+	return len(r.expectationsOfSearch(i)) > 0
 }
 
-// searchExpectations returns the expectations about the search at r.statements[at]. They are found
-// between that `explore` line and the next one.
-func (r *Run) searchExpectations(at int) (claims []*Expect) {
+// expectationsOfSearch returns the expectations about the search at r.statements[at]. They are
+// found between that `explore` line and the next one.
+func (r *Run) expectationsOfSearch(at int) (claims []*Expect) {
 	for _, s := range r.statements[at+1:] {
 		switch x := s.(type) {
 		case *Explore:
@@ -43,7 +44,7 @@ type searchProperties struct {
 // protocol. If the expectations concern only the number or contents of states, there are none. The
 // search is then smaller, because its states need no bookkeeping for the checks.
 func (r *Run) propertiesToSearch(at int) (g searchProperties, err *Error) {
-	claims, all := r.searchExpectations(at), false
+	claims, all := r.expectationsOfSearch(at), false
 	for _, x := range claims {
 		switch c := x.Claim.(type) {
 		case *Violation:

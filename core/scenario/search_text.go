@@ -10,9 +10,9 @@ import (
 
 // This file evaluates claims about searches, and describes the results of a search in English.
 
-// evalSearchClaim evaluates an expectation against the result of the preceding `explore` line.
-func (r *Run) evalSearchClaim(x *Expect) (met bool, detail string) {
-	s := r.precedingSearch(x)
+// evalClaimAboutSearch evaluates an expectation against the result of the preceding `explore` line.
+func (r *Run) evalClaimAboutSearch(x *Expect) (met bool, detail string) {
+	s := r.searchForExpectation(x)
 	if s == nil {
 		return false, "the search above it did not run"
 	}
@@ -61,16 +61,16 @@ func (r *Run) expectedViolationName(s *Search, x *Expect) (check string) {
 			break
 		}
 		c, ok := o.Expect.Claim.(*Violation)
-		if ok && o.Expect.Runs.Kind != NoRun && r.precedingSearch(o.Expect) == s {
+		if ok && o.Expect.Runs.Kind != NoRun && r.searchForExpectation(o.Expect) == s {
 			check = c.Check
 		}
 	}
 	return check
 }
 
-// precedingSearch returns the search that expectation x refers to, which belongs to the last
+// searchForExpectation returns the search that expectation x refers to, which belongs to the last
 // `explore` line before x.
-func (r *Run) precedingSearch(x *Expect) (last *Search) {
+func (r *Run) searchForExpectation(x *Expect) (last *Search) {
 	for _, s := range r.statements {
 		switch s := s.(type) {
 		case *Explore:
@@ -89,10 +89,10 @@ func (r *Run) precedingSearch(x *Expect) (last *Search) {
 	return nil
 }
 
-// claimOutcomes returns the outcomes of the expectations about s.
-func (s *Search) claimOutcomes() (claims []*Outcome) {
+// expectationOutcomes returns the outcomes of the expectations about s.
+func (s *Search) expectationOutcomes() (claims []*Outcome) {
 	for _, o := range s.run.claimOutcomes {
-		if Searches(o.Expect.Claim) && s.run.precedingSearch(o.Expect) == s {
+		if Searches(o.Expect.Claim) && s.run.searchForExpectation(o.Expect) == s {
 			claims = append(claims, o)
 		}
 	}
@@ -101,7 +101,7 @@ func (s *Search) claimOutcomes() (claims []*Outcome) {
 
 // hasEndStateClaims reports whether any expectation concerns the end states of the search.
 func (s *Search) hasEndStateClaims() bool {
-	return slices.ContainsFunc(s.claimOutcomes(), func(o *Outcome) bool {
+	return slices.ContainsFunc(s.expectationOutcomes(), func(o *Outcome) bool {
 		_, ends := o.Expect.Claim.(*Ends)
 		return ends
 	})
@@ -143,7 +143,7 @@ func (s *Search) Said() (parts []string) {
 		parts = append(parts, s.Reached[i].Text())
 	}
 	switch {
-	case s.foundAllTargets():
+	case s.reachedAllGoals():
 	case s.Complete():
 		parts = append(parts, s.summaryText()+": "+s.stateCountText(&s.Result)+", complete")
 		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachabilityClaims) == 0 {
@@ -184,7 +184,7 @@ func (s *Search) Outcome() string {
 	for i := range s.Reached {
 		parts = append(parts, s.Reached[i].Outcome())
 	}
-	if !s.foundAllTargets() {
+	if !s.reachedAllGoals() {
 		parts = append(parts, s.summaryText())
 	}
 	return strings.Join(parts, "; ")
@@ -201,14 +201,14 @@ func (s *Search) summaryText() string {
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
 	case s.Complete() && len(s.reachabilityClaims) > 0:
-		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.skippedAnalysisText()
+		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:
 		return "all states visited, no property checked, within " + s.Bounds() +
-			s.skippedAnalysisText()
+			s.stoppedBeforeCheckingText()
 	case s.Complete() && s.Named:
-		return s.satisfiedPropertiesText() + " within " + s.Bounds() + s.skippedAnalysisText()
+		return s.satisfiedPropertiesText() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete():
-		return "safe within " + s.Bounds() + s.skippedAnalysisText()
+		return "safe within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Over:
 		return "not complete: reached its limit of " + s.Result.Bounded
 	}
@@ -261,16 +261,17 @@ func (s *Search) Judged() string {
 	return text
 }
 
-// skippedAnalysisText describes the analysis that was skipped because the user stopped the search.
-func (s *Search) skippedAnalysisText() string {
+// stoppedBeforeCheckingText describes the analysis that was skipped because the user stopped the
+// search.
+func (s *Search) stoppedBeforeCheckingText() string {
 	if s.skippedAnalysis == "" {
 		return ""
 	}
 	return "; stopped before checking " + s.skippedAnalysis
 }
 
-// unownedBallots lists the ballots in the search's range that no proposer may use.
-func (s *Search) unownedBallots() (text string) {
+// unownedBallotsText lists the ballots in the search's range that no proposer may use.
+func (s *Search) unownedBallotsText() (text string) {
 	if s.model == nil {
 		return ""
 	}
@@ -297,7 +298,7 @@ func (s *Search) Bounds() string {
 	if !s.Actors && x.Attempts > 0 {
 		text += "; each proposer has one value, and ignores late promises"
 	}
-	text += s.unownedBallots()
+	text += s.unownedBallotsText()
 	if s.Result.Bounded == explore.BoundedDepth {
 		text += "; deeper states are not covered"
 	}

@@ -83,7 +83,7 @@ func languageRules(t testing.TB) (claims, texts []string) {
 	return claims, texts
 }
 
-func TestEverySemanticsExamplePasses(t *testing.T) {
+func TestEveryExampleOfAScenarioLanguageRulePasses(t *testing.T) {
 	claims, texts := languageRules(t)
 	require.Greater(t, len(claims), 110)
 	for i, claim := range claims {

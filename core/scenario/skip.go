@@ -5,26 +5,27 @@ import "math/bits"
 // This file handles steps that are impossible or that never run. Depending on the step, that is an
 // error, fails the run, or only skips the step.
 
-// skipBlockingStep skips an optional step that is still waiting and keeps later statements from
-// starting. It reports whether there was one. Such a step may wait forever if the scenario runs
-// with a protocol that it was not written for.
-func (r *Run) skipBlockingStep() bool {
-	if g := r.scheduler.activeWait; g != nil && !r.isRequiredStep(g.step) &&
-		r.hasUnstartedSequence() {
-		r.recordNeverRunStep(g.step, "its condition never became true")
+// skipStuckOptionalStep skips an optional step that is still waiting and keeps later statements
+// from starting. It reports whether there was one. Such a step may wait forever if the scenario
+// runs with a protocol that it was not written for.
+func (r *Run) skipStuckOptionalStep() bool {
+	if g := r.scheduler.activeWait; g != nil && !r.mustExecuteToPass(g.step) &&
+		r.hasUnstartedStepSequence() {
+		r.recordUnexecutedStep(g.step, "its condition never became true")
 		r.endWaitStep(g)
 		return true
 	}
 	for _, c := range r.scheduler.sequences {
-		if c.finished() || !c.started || r.sequenceBlockedByWait(c) || !r.hasUnstartedSequence() {
+		if c.finished() || !c.started || r.isBlockedByActiveWaitStep(c) ||
+			!r.hasUnstartedStepSequence() {
 			continue
 		}
-		if x, ok := c.statements[c.nextIndex].(*Step); ok && !r.isRequiredStep(x) {
+		if x, ok := c.statements[c.nextIndex].(*Step); ok && !r.mustExecuteToPass(x) {
 			before := r.scheduler.numFinishedWaitSteps
-			r.recordNeverRunStep(x, "it was never reached")
+			r.recordUnexecutedStep(x, "it was never reached")
 			r.abandonStepSequence(c)
 			if r.scheduler.numFinishedWaitSteps > before {
-				r.startReadySequences()
+				r.startReadyStepSequences()
 				return true
 			}
 		}
@@ -32,8 +33,8 @@ func (r *Run) skipBlockingStep() bool {
 	return false
 }
 
-// hasUnstartedSequence reports whether any sequence of statements has yet to start.
-func (r *Run) hasUnstartedSequence() bool {
+// hasUnstartedStepSequence reports whether any sequence of statements has yet to start.
+func (r *Run) hasUnstartedStepSequence() bool {
 	for _, c := range r.scheduler.sequences {
 		if !c.started {
 			return true
@@ -72,9 +73,9 @@ func (r *Run) reportSkippedSteps() []Skip {
 	return r.skippedSteps
 }
 
-// linkErrorPrefix returns a prefix such as "S1 -> S2: " that identifies the message of m in an
+// endpointsErrorPrefix returns a prefix such as "S1 -> S2: " that identifies the message of m in an
 // error. It returns "" if the step concerns only one message.
-func (r *Run) linkErrorPrefix(s *Step, m *messageMatcher) string {
+func (r *Run) endpointsErrorPrefix(s *Step, m *messageMatcher) string {
 	a, ok := s.Action.(*Move)
 	if !ok || max(len(a.Message.From), 1)*max(len(a.Message.To), 1) == 1 {
 		return ""
@@ -99,11 +100,11 @@ func (r *Run) reportUnknownName(s *Step, err *Error) {
 	}
 }
 
-// recordNeverRunStep records that step s never ran, which fails the run unless the step is
+// recordUnexecutedStep records that step s never ran, which fails the run unless the step is
 // optional. It is not inlined, to keep the WebAssembly download small.
 //
 //go:noinline
-func (r *Run) recordNeverRunStep(s *Step, why string) {
+func (r *Run) recordUnexecutedStep(s *Step, why string) {
 	switch {
 	case s.Try || r.err != nil:
 	case r.maySkipStep(s):
@@ -126,11 +127,11 @@ func (c *stepSequence) reportUntriggeredSteps(r *Run) {
 	}
 }
 
-// reportNeverRunSteps is called at the end of the run. For each unfinished sequence of statements,
-// it reports that the next step never ran.
-func (s *stepScheduler) reportNeverRunSteps(r *Run) {
+// reportUnexecutedSteps is called at the end of the run. For each unfinished sequence of
+// statements, it reports that the next step never ran.
+func (s *stepScheduler) reportUnexecutedSteps(r *Run) {
 	if g := s.activeWait; g != nil && g.endCondition != nil {
-		r.recordNeverRunStep(g.step, "its condition never became true")
+		r.recordUnexecutedStep(g.step, "its condition never became true")
 	}
 	for _, c := range s.sequences {
 		c.reportUntriggeredSteps(r)
@@ -140,19 +141,19 @@ func (s *stepScheduler) reportNeverRunSteps(r *Run) {
 		if c.finished() || c.repeats || reported {
 			continue
 		}
-		s.reportNextStepNeverRun(r, c)
+		s.reportNextStepAsUnexecuted(r, c)
 	}
-	s.cancelRules(r)
+	s.cancelMessageAndDiskRules(r)
 }
 
-// reportNextStepNeverRun reports the next statement of c as missed, if it is a step.
-func (s *stepScheduler) reportNextStepNeverRun(r *Run, c *stepSequence) {
+// reportNextStepAsUnexecuted reports the next statement of c as missed, if it is a step.
+func (s *stepScheduler) reportNextStepAsUnexecuted(r *Run, c *stepSequence) {
 	// A repeating send (`every 5s`) never finishes, so it does not count as missed.
 	if x, ok := c.statements[c.nextIndex].(*Step); ok && c.repeatingSend == nil {
 		why := "the run ended first"
 		if c.awaitsTrigger {
 			why = "the event that it waits for did not happen"
 		}
-		r.recordNeverRunStep(x, why)
+		r.recordUnexecutedStep(x, why)
 	}
 }

@@ -86,27 +86,28 @@ func evalComparison(x int64, op Op, y int64) bool {
 // stateValueEquals reports whether the value c equals text. A text of several words may be enclosed
 // in quotes or braces.
 func (r *Run) stateValueEquals(c sim.Cell, row int, name, text string) bool {
-	if r.equalsUnquotedValue(c, row, name, text) {
+	if r.stateValueEqualsUnquoted(c, row, name, text) {
 		return true
 	}
 	last := len(text) - 1
 	return last > 1 && (text[0] == '"' && text[last] == '"' ||
-		text[0] == '{' && text[last] == '}') && r.equalsUnquotedValue(c, row, name, text[1:last])
+		text[0] == '{' && text[last] == '}') &&
+		r.stateValueEqualsUnquoted(c, row, name, text[1:last])
 }
 
-func (r *Run) equalsUnquotedValue(c sim.Cell, row int, name, text string) bool {
+func (r *Run) stateValueEqualsUnquoted(c sim.Cell, row int, name, text string) bool {
 	if text == "_" {
 		return true
 	}
 	if c == trace.Empty {
-		return text == r.nilValueSymbol(row, name) || isNilLiteral(text) || text == "nothing"
+		return text == r.emptyStateVarSymbol(row, name) || isNilLiteral(text) || text == "nothing"
 	}
 	if v, ok := c.Value(); ok {
-		return r.textRefersToValue(text, v) ||
+		return r.isNameOfValue(text, v) ||
 			canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v)
 	}
 	if h, ok := c.History(); ok {
-		return r.textMatchesHistory(text, h)
+		return r.historyMatchesText(text, h)
 	}
 	x, _ := c.Number()
 	return strconv.FormatInt(x, 10) == text
@@ -123,9 +124,9 @@ func canonicalBool(text string) string {
 	return ""
 }
 
-// nilValueSymbol returns the symbol for an empty value of a state variable. The symbol depends on
-// the notation, which is inferred from the name that the scenario uses for the variable.
-func (r *Run) nilValueSymbol(row int, name string) string {
+// emptyStateVarSymbol returns the symbol for an empty value of a state variable. The symbol depends
+// on the notation, which is inferred from the name that the scenario uses for the variable.
+func (r *Run) emptyStateVarSymbol(row int, name string) string {
 	w := r.stateVars[row]
 	for i, word := range w.Words {
 		if word == name {
@@ -139,7 +140,7 @@ func (r *Run) stateValueAsInt(c sim.Cell, row int, name string) (int64, bool) {
 	if x, ok := c.Number(); ok {
 		return x, true
 	}
-	x, err := strconv.ParseInt(r.nilValueSymbol(row, name), 10, 64)
+	x, err := strconv.ParseInt(r.emptyStateVarSymbol(row, name), 10, 64)
 	return x, c == trace.Empty && err == nil
 }
 
@@ -154,7 +155,7 @@ func (r *Run) describeStateVar(n sim.Node, row int, name string) string {
 func (r *Run) formatStateValue(c sim.Cell, row int, name string) string {
 	switch c {
 	case trace.Empty:
-		return r.nilValueSymbol(row, name)
+		return r.emptyStateVarSymbol(row, name)
 	case trace.Absent:
 		return "undefined"
 	}

@@ -23,15 +23,16 @@ func (r *Run) rejectVacuousClaim(c Claim) *Error {
 	case *HeardIs:
 		return r.rejectVacuousCondition(&Condition{Kind: Heard, Node: c.Node})
 	case *LeadersAre:
-		return r.requireProtocolAction(Pos{}, protocols.Leads, "no node ever leads")
+		return r.checkProtocolPerforms(Pos{}, protocols.Leads, "no node ever leads")
 	case *FigureIs:
 		if c.Figure.Name == "rounds" || c.Figure.Name == "preempted" {
-			return r.requireProtocolAction(Pos{}, protocols.Rounds, "there are no rounds")
+			return r.checkProtocolPerforms(Pos{}, protocols.Rounds, "there are no rounds")
 		}
 	case *SameState:
 		for _, n := range r.nodesByName(c.Nodes) {
 			if _, has := r.World.AppendMachine(nil, n); !has && c.Case == "" {
-				return r.vacuousClaimError(Pos{}, r.cluster.Nodes[n]+" has no state machine")
+				return r.neverHappensInProtocolError(Pos{},
+					r.cluster.Nodes[n]+" has no state machine")
 			}
 		}
 	}
@@ -44,14 +45,14 @@ func (r *Run) rejectVacuousCondition(c *Condition) *Error {
 	switch c.Kind {
 	case Chosen, NothingChosen:
 		if r.Protocol.Judged == nil {
-			return r.requireProtocolAction(c.Pos, protocols.Executes, "nothing is chosen")
+			return r.checkProtocolPerforms(c.Pos, protocols.Executes, "nothing is chosen")
 		}
 		if r.Protocol.Judged(&r.cluster, r.protocolOptions).Quorum == 0 {
-			return r.vacuousClaimError(c.Pos, "nothing is chosen with these options")
+			return r.neverHappensInProtocolError(c.Pos, "nothing is chosen with these options")
 		}
 	case Executed:
 		if !acts.Has(protocols.Executes) && !acts.Has(protocols.Learns) {
-			return r.vacuousClaimError(c.Pos, "no node executes anything")
+			return r.neverHappensInProtocolError(c.Pos, "no node executes anything")
 		}
 		if r.cluster.Roles[r.nodeByName(c.Node)] == sim.Client {
 			return r.errorAt(c.Pos, "`"+c.Node+"` is a client, which executes nothing",
@@ -59,34 +60,34 @@ func (r *Run) rejectVacuousCondition(c *Condition) *Error {
 		}
 	case Heard:
 		if !r.Protocol.Client {
-			return r.vacuousClaimError(c.Pos, "no client gets a reply")
+			return r.neverHappensInProtocolError(c.Pos, "no client gets a reply")
 		}
 		if r.cluster.Roles[r.nodeByName(c.Node)]&sim.Client == 0 {
 			return r.errorAt(c.Pos, "`"+c.Node+"` is not a client, so it gets no replies",
 				"a client, or `"+c.Node+" executed …`")
 		}
 	case Accepted:
-		return r.requireProtocolAction(c.Pos, protocols.Accepts,
+		return r.checkProtocolPerforms(c.Pos, protocols.Accepts,
 			"no node accepts numbered proposals")
 	case Promised:
-		return r.requireProtocolAction(c.Pos, protocols.Promises, "no node makes promises")
+		return r.checkProtocolPerforms(c.Pos, protocols.Promises, "no node makes promises")
 	case Leads:
-		return r.requireProtocolAction(c.Pos, protocols.Leads, "no node ever leads")
+		return r.checkProtocolPerforms(c.Pos, protocols.Leads, "no node ever leads")
 	}
 	return nil
 }
 
-// requireProtocolAction returns an error if the protocol's nodes never perform act.
-func (r *Run) requireProtocolAction(at Pos, act protocols.Acts, why string) *Error {
+// checkProtocolPerforms returns an error if the protocol's nodes never perform act.
+func (r *Run) checkProtocolPerforms(at Pos, act protocols.Acts, why string) *Error {
 	if r.Protocol.Acts.Has(act) {
 		return nil
 	}
-	return r.vacuousClaimError(at, why)
+	return r.neverHappensInProtocolError(at, why)
 }
 
-// vacuousClaimError returns the error for an expectation about something that never happens in the
-// protocol. The error suggests the protocol's state variables instead.
-func (r *Run) vacuousClaimError(at Pos, why string) *Error {
+// neverHappensInProtocolError returns the error for an expectation about something that never
+// happens in the protocol. The error suggests the protocol's state variables instead.
+func (r *Run) neverHappensInProtocolError(at Pos, why string) *Error {
 	names := make([]string, len(r.stateVars))
 	for i := range names {
 		names[i] = r.stateVars[i].Name

@@ -104,7 +104,7 @@ func (v *RunVerdict) decidePassed(r *Run) {
 	v.Expectations = append(v.Expectations, r.neverRunSteps...)
 	v.Passed = v.Passed && len(r.neverRunSteps) == 0
 	for _, s := range r.searches {
-		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.claimOutcomes()) > 0)
+		v.Passed = v.Passed && (len(s.Breaks) == 0 || len(s.expectationOutcomes()) > 0)
 	}
 	// A violation fails the run unless the scenario expects a violation.
 	broken := slices.ContainsFunc(v.Checks,

@@ -67,13 +67,13 @@ func (b *Break) Text() string {
 
 // Counterexample returns the text of a manually scheduled scenario that reproduces the violation.
 func (b *Break) Counterexample() string {
-	return b.parentSearch.scenarioToState("break "+b.Check, b.Shortest, b.Path) +
+	return b.parentSearch.scenarioReachingState("break "+b.Check, b.Shortest, b.Path) +
 		"expect breaks " + b.Check + "\n"
 }
 
-// scenarioToState returns the text of a manually scheduled scenario that follows path to a state
-// that the search found. The caller appends the expectations.
-func (s *Search) scenarioToState(what string, shortest int, path []string) string {
+// scenarioReachingState returns the text of a manually scheduled scenario that follows path to a
+// state that the search found. The caller appends the expectations.
+func (s *Search) scenarioReachingState(what string, shortest int, path []string) string {
 	found := "Found by the search: " + s.Explore.Text
 	if title := s.run.Scenario.Header.Title; title != "" {
 		found += ", in: " + title
@@ -93,7 +93,7 @@ func (s *Search) scenarioFromPath(way []string) string {
 	if s.hasRandomFaults() {
 		lines = append(lines, "calm")
 	}
-	if len(steps) > 0 && s.hasPendingWorkAtStart() {
+	if len(steps) > 0 && s.startsWithRunInProgress() {
 		lines = append(lines, "rest")
 	}
 	return strings.Join(append(lines, way...), "\n") + "\n"
@@ -135,7 +135,7 @@ func (s *Search) precedingSteps() (steps []string) {
 		if x == s.Explore {
 			break
 		}
-		if step := statementAsReplayStep(x); step != nil && !targetsNoNodes(step.Action) {
+		if step := statementAsReplayStep(x); step != nil && !actionHasEmptyNodeList(step.Action) {
 			steps = append(steps, step.Text)
 		}
 	}
@@ -150,11 +150,11 @@ func (s *Search) hasRandomFaults() bool {
 		slices.ContainsFunc(h.Links, func(l Link) bool { return l.Loss > 0 || l.Duplicate > 0 })
 }
 
-// hasPendingWorkAtStart reports whether the run would continue on its own from the point where the
-// search begins. It would if the clock drives it, or if a step is still waiting for a condition, a
-// message or a disk write.
-func (s *Search) hasPendingWorkAtStart() bool {
+// startsWithRunInProgress reports whether the run would continue on its own from the point where
+// the search begins. It would if the clock drives it, or if a step is still waiting for a
+// condition, a message or a disk write.
+func (s *Search) startsWithRunInProgress() bool {
 	sub, err := s.replaySetupSteps(nil)
-	return err == nil && (!sub.isManuallyScheduled() || sub.hasPendingSequence(nil) ||
+	return err == nil && (!sub.isManuallyScheduled() || sub.hasUnfinishedStepsBefore(nil) ||
 		len(sub.messageRules)+len(sub.crashesOnSend)+len(sub.crashesOnWrite) > 0)
 }

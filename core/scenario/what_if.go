@@ -59,7 +59,7 @@ var singleDecreePresets = [Efforts]searchPreset{
 		omittedFaultsText: "more crashes, timeouts", extraProposals: 1},
 }
 
-var extraProposalsText = [...]string{"", "; one more proposal may be made",
+var proposalAllowanceTexts = [...]string{"", "; one more proposal may be made",
 	"; two proposals may be made", "; three proposals may be made"}
 
 // Question returns the text of a scenario that searches for a safety violation after the given
@@ -111,7 +111,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 		}
 	}
 	text += strings.TrimSpace("explore "+strings.TrimSpace(x.bounds)) + "\n"
-	words = x.allowedFaultsText + extraProposalsText[x.extraProposals]
+	words = x.allowedFaultsText + proposalAllowanceTexts[x.extraProposals]
 	if last := strings.LastIndex(words, ";"); last >= 0 {
 		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
 	}
@@ -204,7 +204,7 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 		x := s.(*Step)
 		_, opens := x.Action.(*Open)
 		switch {
-		case opens && x.When.Kind == Next, targetsNoNodes(x.Action):
+		case opens && x.When.Kind == Next, actionHasEmptyNodeList(x.Action):
 		case !executed[s]:
 			if text := stepTextWithoutTiming(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
@@ -222,9 +222,9 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 	return done, later
 }
 
-// targetsNoNodes reports whether a step applies to an empty list of nodes. Such a step does
+// actionHasEmptyNodeList reports whether a step applies to an empty list of nodes. Such a step does
 // nothing, and its text is not a valid line.
-func targetsNoNodes(a Action) bool {
+func actionHasEmptyNodeList(a Action) bool {
 	switch a := a.(type) {
 	case *Crash:
 		return len(a.Nodes) == 0

@@ -61,7 +61,7 @@ func (r *Run) initSimulator(rows bool) error {
 	schema := r.Protocol.Schema(&r.cluster.Machine)
 	schema.Record = logRecordKind
 	world := simSettings(h, rows)
-	world.Queue = maxCommandsPerLinkQueue * max(r.cluster.Largest, 1<<10)
+	world.Queue = linkQueueCapacityInCommands * max(r.cluster.Largest, 1<<10)
 	r.World.Renew(&r.cluster, schema, world, boot)
 	r.applyLinkSettings(h)
 	if h.Network.Topology != "" {
@@ -82,26 +82,26 @@ func Known() *Vocabulary {
 // addProtocolVocabulary adds the names that protocol p defines to v.
 func addProtocolVocabulary(v *Vocabulary, p *protocols.Protocol) {
 	w := ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
-	w.Disk = appendMissing(w.Disk, p.Fields...)
+	w.Disk = appendIfAbsent(w.Disk, p.Fields...)
 	for _, o := range p.Options {
 		w.Options = append(w.Options, OptionWords{Name: o.Name, Values: o.Values, List: o.List,
 			Doc: o.Doc})
 	}
 	for _, k := range p.Kinds {
-		w.Kinds = appendMissing(appendMissing(w.Kinds, k.Name), k.Words.All()...)
-		w.Fields = appendMissing(w.Fields, k.Fields...)
+		w.Kinds = appendIfAbsent(appendIfAbsent(w.Kinds, k.Name), k.Words.All()...)
+		w.Fields = appendIfAbsent(w.Fields, k.Fields...)
 	}
 	for _, r := range p.AllRows(&sim.Machine{}) {
-		w.Rows = appendMissing(appendMissing(w.Rows, r.Name), r.Words.All()...)
+		w.Rows = appendIfAbsent(appendIfAbsent(w.Rows, r.Name), r.Words.All()...)
 		if slices.Contains(p.Fields, r.Name) {
-			w.Disk = appendMissing(w.Disk, r.Words.All()...)
+			w.Disk = appendIfAbsent(w.Disk, r.Words.All()...)
 		}
 	}
 	v.Protocols = append(v.Protocols, w)
 }
 
-// appendMissing appends the words that list does not already contain.
-func appendMissing(list []string, words ...string) []string {
+// appendIfAbsent appends the words that list does not already contain.
+func appendIfAbsent(list []string, words ...string) []string {
 	for _, w := range words {
 		if !slices.Contains(list, w) {
 			list = append(list, w)
@@ -137,7 +137,7 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 		r.cluster.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
 		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
 	}
-	r.cluster.Reborn = r.mayRejoinWiped()
+	r.cluster.Reborn = r.wipedNodeMayRejoin()
 	if r.cluster.Largest = r.maxCommandSize(); r.cluster.Largest > 0 {
 		r.cluster.Bytes = r.commandSize
 	}
@@ -145,9 +145,9 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 	return nil
 }
 
-// mayRejoinWiped reports whether a node may rejoin as a new member with an empty disk. That
+// wipedNodeMayRejoin reports whether a node may rejoin as a new member with an empty disk. That
 // requires a step that wipes a disk and a step that adds members.
-func (r *Run) mayRejoinWiped() bool {
+func (r *Run) wipedNodeMayRejoin() bool {
 	wiped, taken := false, false
 	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {

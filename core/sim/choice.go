@@ -42,15 +42,15 @@ type Choice struct {
 // Held messages, and the deliveries and timers of a paused node, are not listed.
 func (w *World) Choices(dst []Choice) []Choice {
 	for i := w.oldestInFlight; i >= 0; i = w.inFlight[i].nextInFlight {
-		dst = w.appendMessageEventChoices(dst, int(i))
+		dst = w.appendChoicesForMessage(dst, int(i))
 	}
 	for i := range w.nodes {
-		dst = w.appendNodeEventChoices(dst, Node(i))
+		dst = w.appendChoicesForNode(dst, Node(i))
 	}
 	return dst
 }
 
-func (w *World) appendMessageEventChoices(dst []Choice, i int) []Choice {
+func (w *World) appendChoicesForMessage(dst []Choice, i int) []Choice {
 	f := &w.inFlight[i]
 	m := &f.Message
 	// List only the oldest copy of a message. The others would lead to the same next state.
@@ -70,7 +70,7 @@ func (w *World) appendMessageEventChoices(dst []Choice, i int) []Choice {
 	return dst
 }
 
-func (w *World) appendNodeEventChoices(dst []Choice, n Node) []Choice {
+func (w *World) appendChoicesForNode(dst []Choice, n Node) []Choice {
 	nd := &w.nodes[n]
 	if !nd.up {
 		dst = append(dst, Choice{Kind: ChooseRestart, Node: n})
@@ -126,7 +126,7 @@ func (w *World) Take(c Choice) (refusal string) {
 	case ChooseSync:
 		return w.Sync(c.Node)
 	case ChooseCrash:
-		return w.crashKeepingFirstWrites(c.Node, c.Keep)
+		return w.crashAfterPartialSync(c.Node, c.Keep)
 	case ChooseRestart:
 		return w.Restart(c.Node, nil)
 	case ChooseWipe:
@@ -135,8 +135,8 @@ func (w *World) Take(c Choice) (refusal string) {
 	return ""
 }
 
-// crashKeepingFirstWrites crashes n after making the first keep of its pending writes durable.
-func (w *World) crashKeepingFirstWrites(n Node, keep int) (refusal string) {
+// crashAfterPartialSync crashes n after making the first keep of its pending writes durable.
+func (w *World) crashAfterPartialSync(n Node, keep int) (refusal string) {
 	if keep == 0 {
 		return w.Crash(n)
 	}

@@ -46,7 +46,7 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 	// Rebase the clock at the current time. Applying the new rate to the past would make it jump.
 	*c = clock{localBaseTime: c.localTime(w.Now), globalBaseTime: w.Now,
 		ratePercent: int32(percent), skewed: true}
-	w.traceTextNote("clock runs at "+strconv.Itoa(percent)+"%", n)
+	w.annotateTraceWithText("clock runs at "+strconv.Itoa(percent)+"%", n)
 	w.rescheduleTimers(n)
 	return ""
 }
@@ -59,7 +59,7 @@ func (w *World) Jump(n Node, by Micros) (refusal string) {
 	if by < 0 {
 		word, by = "clock jumps back ", -by
 	}
-	w.traceTextNote(word+strconv.Itoa(int(by))+"us", n)
+	w.annotateTraceWithText(word+strconv.Itoa(int(by))+"us", n)
 	w.rescheduleTimers(n)
 	return ""
 }

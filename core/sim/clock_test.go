@@ -56,7 +56,7 @@ func TestRepeatedlyResetTimerFiresOnce(t *testing.T) {
 				w.nodes[0].timers[0].stop()
 				due = -1
 			case 1, 2:
-				w.setTimer(0, &processEffect{timerDuration: Range{Lo: wait, Hi: wait}})
+				w.setTimer(0, &requestedEffect{timerDuration: Range{Lo: wait, Hi: wait}})
 				due = w.Now + wait
 			default:
 				at, any := w.Due()

@@ -7,9 +7,9 @@ import "github.com/synodlab/synod/core/trace"
 // name.
 const Ping = "ping"
 
-// runSuspicionEvent passes a Suspect or Trust input to n and, unless n refuses it, updates the set
-// of peers that n suspects.
-func (w *World) runSuspicionEvent(n Node, in *Input) (refusal string) {
+// applySuspicionInput passes a Suspect or Trust input to n and, unless n refuses it, updates the
+// set of peers that n suspects.
+func (w *World) applySuspicionInput(n Node, in *Input) (refusal string) {
 	if refusal = w.runEvent(n, *in, w.causingEvent); refusal == "" {
 		w.updateSuspects(n, in)
 	}
@@ -27,26 +27,26 @@ func (w *World) updateSuspects(n Node, in *Input) {
 	}
 }
 
-// notifySuspicions notifies node n that it should suspect or trust the peers in in.Peers. Unless n
-// refuses the input, it updates the node's set of suspected peers and adds a trace record for
+// suspectOrTrustPeers notifies node n that it should suspect or trust the peers in in.Peers. Unless
+// n refuses the input, it updates the node's set of suspected peers and adds a trace record for
 // each peer.
-func (w *World) notifySuspicions(n Node, in *Input) (refusal string) {
+func (w *World) suspectOrTrustPeers(n Node, in *Input) (refusal string) {
 	// The trace must show a suspicion before the node's reaction to it, so add the records first
 	// and remove them if the node refuses.
 	before := len(w.Log.Records)
 	for _, p := range in.Peers {
 		w.traceSuspicion(n, in.Kind, p)
 	}
-	if refusal = w.runSuspicionEvent(n, in); refusal != "" {
+	if refusal = w.applySuspicionInput(n, in); refusal != "" {
 		w.Log.Records = w.Log.Records[:before]
 	}
 	return refusal
 }
 
-// notifySuspicion notifies n that its failure detector suspects or trusts a peer, and records that
-// in the trace. The node's set of suspected peers is updated even if the process refuses the input,
-// which protocols without a failure detector do.
-func (w *World) notifySuspicion(n Node, kind InputKind, peer Node) {
+// suspectOrTrustPeer notifies n that its failure detector suspects or trusts a peer, and records
+// that in the trace. The node's set of suspected peers is updated even if the process refuses the
+// input, which protocols without a failure detector do.
+func (w *World) suspectOrTrustPeer(n Node, kind InputKind, peer Node) {
 	nd := &w.nodes[n]
 	switch {
 	case !nd.up || nd.suspectedPeers>>peer&1 == 1 == (kind == Suspect):
@@ -66,9 +66,9 @@ func (w *World) notifySuspicion(n Node, kind InputKind, peer Node) {
 
 func (w *World) traceSuspicion(n Node, kind InputKind, peer Node) int {
 	r := trace.New(trace.Note, n)
-	r.To, r.Note = peer, w.internTraceNote(traceNotePeerSuspected)
+	r.To, r.Note = peer, w.internAnnotation(traceNotePeerSuspected)
 	if kind == Trust {
-		r.Note = w.internTraceNote(traceNotePeerTrusted)
+		r.Note = w.internAnnotation(traceNotePeerTrusted)
 	}
 	return w.addTraceRecord(r)
 }
@@ -85,7 +85,7 @@ func (w *World) startFailureDetector(n Node) {
 		return
 	}
 	w.nodes[n].detectorEventGeneration[n]++ // cancel the pings of the previous incarnation
-	w.scheduleDetectorEvent(eventSendPings, n, n, 0)
+	w.scheduleFailureDetectorEvent(eventSendPings, n, n, 0)
 	for p := range w.nodes {
 		if Node(p) != n && w.hasFailureDetector(Node(p)) {
 			w.resetSuspectTimer(n, Node(p))
@@ -107,7 +107,7 @@ func (w *World) announceRestart(n Node) {
 	for p := range w.nodes {
 		if !w.nodes[p].up && w.hasFailureDetector(Node(p)) {
 			w.nodes[n].detectorEventGeneration[p]++
-			w.scheduleDetectorEvent(eventSuspectPeer, n, Node(p), w.settings.Every)
+			w.scheduleFailureDetectorEvent(eventSuspectPeer, n, Node(p), w.settings.Every)
 		}
 	}
 }
@@ -119,7 +119,7 @@ func (w *World) notifyFailureDetectors(n Node, kind eventKind) {
 	for p := range w.nodes {
 		if Node(p) != n && w.hasFailureDetector(Node(p)) {
 			w.nodes[p].detectorEventGeneration[n]++
-			w.scheduleDetectorEvent(kind, Node(p), n, w.settings.Every)
+			w.scheduleFailureDetectorEvent(kind, Node(p), n, w.settings.Every)
 		}
 	}
 }
@@ -131,15 +131,15 @@ func (w *World) resetSuspectTimer(n, peer Node) {
 	// Offset the key by 128, so that the draws differ from those of the protocol's own timers.
 	h := keyedRandom(w.runConfig.Seed, randomKeyTimerDuration, uint64(n), uint64(128+uint64(peer)),
 		nd.detectorEventGeneration[peer])
-	w.scheduleDetectorEvent(eventSuspectPeer, n, peer, w.runConfig.Timeout.In(h))
+	w.scheduleFailureDetectorEvent(eventSuspectPeer, n, peer, w.runConfig.Timeout.In(h))
 }
 
-func (w *World) scheduleDetectorEvent(kind eventKind, n, peer Node, after Micros) {
+func (w *World) scheduleFailureDetectorEvent(kind eventKind, n, peer Node, after Micros) {
 	w.eventQueue.push(scheduledEvent{kind: kind, dueTime: w.Now + after, node: n,
 		targetIndex: uint32(peer), generation: w.nodes[n].detectorEventGeneration[peer]})
 }
 
-func (w *World) isStaleDetectorEvent(it *scheduledEvent) bool {
+func (w *World) isStaleFailureDetectorEvent(it *scheduledEvent) bool {
 	nd := &w.nodes[it.node]
 	if it.kind == eventSendPings {
 		return !nd.up || nd.detectorEventGeneration[it.node] != it.generation
@@ -147,16 +147,16 @@ func (w *World) isStaleDetectorEvent(it *scheduledEvent) bool {
 	return nd.detectorEventGeneration[it.targetIndex] != it.generation
 }
 
-func (w *World) runDetectorEvent(it *scheduledEvent) {
+func (w *World) runFailureDetectorEvent(it *scheduledEvent) {
 	peer := Node(it.targetIndex)
 	switch it.kind {
 	case eventSendPings:
 		w.sendPings(it.node)
 	case eventSuspectPeer:
-		w.notifySuspicion(it.node, Suspect, peer)
+		w.suspectOrTrustPeer(it.node, Suspect, peer)
 	default:
 		if w.nodes[peer].up {
-			w.notifySuspicion(it.node, Trust, peer)
+			w.suspectOrTrustPeer(it.node, Trust, peer)
 		}
 	}
 }
@@ -174,12 +174,12 @@ func (w *World) sendPings(n Node) {
 		}
 	}
 	w.nodes[n].detectorEventGeneration[n]++
-	w.scheduleDetectorEvent(eventSendPings, n, n, w.settings.Every)
+	w.scheduleFailureDetectorEvent(eventSendPings, n, n, w.settings.Every)
 	w.countEvent()
 }
 
 // onPing handles the arrival of a ping at n.
 func (w *World) onPing(n, from Node) {
-	w.notifySuspicion(n, Trust, from)
+	w.suspectOrTrustPeer(n, Trust, from)
 	w.resetSuspectTimer(n, from)
 }

@@ -21,8 +21,8 @@ type pendingWrite struct {
 	size          int
 }
 
-// newReusingBuffers returns an empty disk that reuses the memory of d.
-func (d *Disk) newReusingBuffers() Disk {
+// recycled returns an empty disk that reuses the memory of d.
+func (d *Disk) recycled() Disk {
 	return Disk{diskImage: diskImage{recordByField: d.recordByField[:0], logBytes: d.logBytes[:0]},
 		pendingWrites: d.pendingWrites[:0], pendingData: d.pendingData[:0]}
 }
@@ -30,7 +30,7 @@ func (d *Disk) newReusingBuffers() Disk {
 // Field returns the durable record of a field, or nil if there is none or it is damaged. The slice
 // refers to the disk's own memory, so the caller must not modify or retain it.
 func (d *Disk) Field(field uint8) []byte {
-	if int(field) >= len(d.recordByField) || d.isFieldDamaged(field) {
+	if int(field) >= len(d.recordByField) || d.isDurableFieldDamaged(field) {
 		return nil
 	}
 	return d.recordByField[field]
@@ -193,9 +193,9 @@ func (d *Disk) persistSelectedWrites(kept []bool) {
 	}
 }
 
-// damageField damages a stored field. If the disk only pretends to store writes (see World.Lie), it
-// also damages the field in the true contents, which a crash restores.
-func (d *Disk) damageField(field uint8) {
+// damageDurableField damages a stored field. If the disk only pretends to store writes (see
+// World.Lie), it also damages the field in the true contents, which a crash restores.
+func (d *Disk) damageDurableField(field uint8) {
 	d.damagedFields |= 1 << field
 	if d.imageAfterCrash != nil && d.imageAfterCrash.recordByField[field] != nil {
 		d.imageAfterCrash.damagedFields |= 1 << field
@@ -216,8 +216,8 @@ func (d *Disk) damageRecord(lsn LSN) {
 	})
 }
 
-// loseField erases a durable field, to simulate a disk that lied about a write.
-func (d *Disk) loseField(field uint8) {
+// eraseDurableField erases a durable field, to simulate a disk that lied about a write.
+func (d *Disk) eraseDurableField(field uint8) {
 	if int(field) < len(d.recordByField) {
 		d.recordByField[field] = nil
 		d.damagedFields &^= 1 << field

@@ -63,7 +63,7 @@ func (w *World) crashAtWrite(n Node, tear Tear, i int) {
 	// waiting for the disk.
 	w.traceDurableVotes(n, d.durableLSN)
 	if tear == TearWithin {
-		w.traceTextNote("torn record", n)
+		w.annotateTraceWithText("torn record", n)
 	}
 	w.crashNode(n)
 }
@@ -167,7 +167,8 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 	if nd.disk.persistSelectedWrites(kept); nd.disk.durableLSN > before {
 		w.traceDurableVotes(n, nd.disk.durableLSN)
 	}
-	w.traceTextNote("disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
+	w.annotateTraceWithText(
+		"disk keeps "+strconv.Itoa(count)+" of "+strconv.Itoa(len(kept))+" records", n)
 	w.crashNode(n)
 	w.countEvent()
 	return ""
@@ -183,7 +184,7 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 			continue
 		}
 		if i < len(which) && which[i] {
-			d.damageField(uint8(f))
+			d.damageDurableField(uint8(f))
 			count++
 		}
 		i++
@@ -199,7 +200,8 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 	if count == 0 {
 		return "the disk has no such record"
 	}
-	w.traceTextNote("disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
+	w.annotateTraceWithText(
+		"disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
 	w.countEvent()
 	return ""
 }
@@ -230,7 +232,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 		return "the disk holds no record stream"
 	}
 	nd.disk.truncate(count)
-	w.traceTextNote("disk forgets "+strconv.Itoa(count)+" records", n)
+	w.annotateTraceWithText("disk forgets "+strconv.Itoa(count)+" records", n)
 	return ""
 }
 
@@ -238,7 +240,7 @@ func (w *World) Truncate(n Node, count int) (refusal string) {
 // from now. If sync is 0, writes complete immediately. Otherwise they complete on their own only
 // while automatic delivery is turned on (see Arm and Rest).
 func (w *World) SetSync(n Node, sync Micros) (refusal string) {
-	w.traceTextNote("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
+	w.annotateTraceWithText("disk sync "+strconv.FormatInt(int64(sync), 10)+"us", n)
 	w.setSyncDelay(n, sync, false)
 	return ""
 }
@@ -249,7 +251,7 @@ func (w *World) Stall(n Node) (refusal string) {
 	if w.nodes[n].diskStalled {
 		return "the disk is already stalled"
 	}
-	w.traceTextNote("disk stalls", n)
+	w.annotateTraceWithText("disk stalls", n)
 	w.setSyncDelay(n, w.nodes[n].syncDelay, true)
 	return ""
 }
@@ -278,7 +280,7 @@ func (w *World) Lie(n Node) (refusal string) {
 	}
 	truth := d.diskImage.clone()
 	d.imageAfterCrash = &truth
-	w.traceTextNote("disk lies", n)
+	w.annotateTraceWithText("disk lies", n)
 	w.countEvent()
 	return ""
 }
@@ -287,7 +289,7 @@ func (w *World) Lie(n Node) (refusal string) {
 // durable, and its speed returns to Settings.Sync.
 func (w *World) Behave(n Node) (refusal string) {
 	w.nodes[n].disk.imageAfterCrash = nil
-	w.traceTextNote("disk behaves", n)
+	w.annotateTraceWithText("disk behaves", n)
 	w.setSyncDelay(n, w.settings.Sync, false)
 	return ""
 }
@@ -302,7 +304,7 @@ func (w *World) Backup(n Node) (refusal string) {
 	}
 	copied := from.clone()
 	d.backup = &copied
-	w.traceTextNote(Copied, n)
+	w.annotateTraceWithText(Copied, n)
 	w.countEvent()
 	return ""
 }
@@ -325,6 +327,6 @@ func (w *World) Restore(n Node) (refusal string) {
 		truth := nd.disk.backup.clone()
 		nd.disk.imageAfterCrash = &truth
 	}
-	w.traceTextNote("disk is the backup", n)
+	w.annotateTraceWithText("disk is the backup", n)
 	return ""
 }

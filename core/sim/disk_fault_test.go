@@ -183,7 +183,7 @@ type inheritingProcess struct {
 
 func (h *inheritingProcess) Inherit(old Process) { h.previous = old }
 
-func TestRestartedProcessIsHandedThePreviousProcessObject(t *testing.T) {
+func TestRestartedProcessReceivesItsPredecessorForReuse(t *testing.T) {
 	w := twoNodeWorld(Settings{})
 	proposeAtA(w)
 	first := w.nodes[0].process

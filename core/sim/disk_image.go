@@ -77,7 +77,7 @@ func (m *diskImage) damageLogRecord(lsn LSN) {
 	}
 }
 
-func (m *diskImage) isFieldDamaged(field uint8) bool {
+func (m *diskImage) isDurableFieldDamaged(field uint8) bool {
 	return field < 64 && m.damagedFields>>field&1 == 1
 }
 

@@ -19,10 +19,10 @@ const (
 
 func (o *Out) emitTraceRecord(r Record) {
 	if o.displayTracker != nil {
-		o.displayTracker.sampleBeforeTraceRecord(len(o.traceRecords))
+		o.displayTracker.captureBeforeTraceRecord(len(o.traceRecords))
 	}
 	o.effects = append(o.effects,
-		processEffect{kind: effectEmitTrace, messageOrRecordIndex: len(o.traceRecords),
+		requestedEffect{kind: effectEmitTrace, messageOrRecordIndex: len(o.traceRecords),
 			immediate: o.sendsBeforeDiskSync})
 	o.traceRecords = append(o.traceRecords, r)
 }

@@ -78,7 +78,7 @@ func (w *World) Restart(n Node, lost []uint8) (refusal string) {
 		w.crashNode(n)
 	}
 	for _, f := range lost {
-		w.nodes[n].disk.loseField(f)
+		w.nodes[n].disk.eraseDurableField(f)
 	}
 	p := w.newProcess(n)
 	if w.nodes[n].disk.Damaged() && !bootsFromDamagedDisk(p) {
@@ -105,7 +105,7 @@ func (w *World) Wipe(n Node) (refusal string) {
 	}
 	w.nodes[n].disk.wipe()
 	r := trace.New(trace.Note, n)
-	r.Note = w.internTraceNote(traceNoteDiskWiped)
+	r.Note = w.internAnnotation(traceNoteDiskWiped)
 	w.addTraceRecord(r)
 	w.countEvent()
 	return ""
@@ -121,7 +121,7 @@ func (w *World) Pause(n Node) (refusal string) {
 		return "the node is already paused"
 	}
 	nd.paused = true
-	w.traceNodeNote(traceNoteNodePaused, n)
+	w.annotateNodeInTrace(traceNoteNodePaused, n)
 	w.countEvent()
 	return ""
 }
@@ -133,7 +133,7 @@ func (w *World) Resume(n Node) (refusal string) {
 		return "the node is not paused"
 	}
 	nd.paused = false
-	w.traceNodeNote(traceNoteNodeResumed, n)
+	w.annotateNodeInTrace(traceNoteNodeResumed, n)
 	w.countEvent()
 	// Do not use range here: a crash during one of these events empties the inbox and must end the
 	// loop.
@@ -158,7 +158,7 @@ func (w *World) deliverQueuedInput(n Node, x *queuedInput) {
 	case Durable:
 		w.runDiskSyncedEvent(n, x.durableLSN, x.causingEvent)
 	default:
-		w.notifySuspicion(n, x.kind, x.peer)
+		w.suspectOrTrustPeer(n, x.kind, x.peer)
 	}
 }
 
@@ -189,7 +189,7 @@ func (w *World) Do(n Node, in Input) (refusal string) {
 	}
 	in.Now = w.Now
 	if in.Kind == Suspect || in.Kind == Trust {
-		return w.notifySuspicions(n, &in)
+		return w.suspectOrTrustPeers(n, &in)
 	}
 	return w.runEvent(n, in, 0)
 }
@@ -237,7 +237,7 @@ func (w *World) Lose(flight int) (refusal string) {
 	}
 	w.cancelArrival(flight)
 	w.removeInFlightMessage(flight)
-	w.traceMessage(trace.Lose, f.Message.From, &f.Message, f.Sent+1)
+	w.addMessageTraceRecord(trace.Lose, f.Message.From, &f.Message, f.Sent+1)
 	w.freeMessageIndex(flight)
 	w.countEvent()
 	return ""
@@ -261,7 +261,7 @@ func (w *World) Hold(flight int) (refusal string) {
 	// ignores held messages. Release uses the opposite order.
 	w.adjustInFlightCount(f, -1)
 	f.deliveryHeld = true
-	w.traceMessageNote(traceNoteMessageHeld, f)
+	w.annotateMessageInTrace(traceNoteMessageHeld, f)
 	return ""
 }
 
@@ -273,7 +273,7 @@ func (w *World) Release(flight int) (refusal string) {
 	}
 	f.deliveryHeld = false
 	w.adjustInFlightCount(f, 1)
-	w.traceMessageNote(traceNoteMessageReleased, f)
+	w.annotateMessageInTrace(traceNoteMessageReleased, f)
 	w.scheduleArrival(flight)
 	return ""
 }
@@ -282,7 +282,7 @@ func (w *World) Release(flight int) (refusal string) {
 func (w *World) Corrupt(flight int) {
 	f := &w.inFlight[flight]
 	f.corrupt = true
-	w.traceMessageNote(traceNoteMessageCorrupted, f)
+	w.annotateMessageInTrace(traceNoteMessageCorrupted, f)
 }
 
 // Delay postpones the arrival of a message in flight by the given time.

@@ -65,15 +65,15 @@ func (w *World) transmit(m *Message, body []byte) {
 	// message must not change the delays of all later ones.
 	nth := l.sentCount
 	l.sentCount++
-	sent := w.traceMessage(trace.Send, m.From, m, w.causingEvent)
+	sent := w.addMessageTraceRecord(trace.Send, m.From, m, w.causingEvent)
 	if w.isLostOnSend(l, m, nth) {
-		w.traceMessage(trace.Lose, m.From, m, uint32(sent+1))
+		w.addMessageTraceRecord(trace.Lose, m.From, m, uint32(sent+1))
 		return
 	}
 	i, c := w.addInFlightMessage(*m, uint32(sent), nth), -1
 	w.scheduleArrival(i)
 	if m.From != m.To && l.duplicationRate > 0 &&
-		l.duplicationRate.randomEventOccurs(w.randomForMessage(randomKeyDuplication, m, nth)) {
+		l.duplicationRate.bernoulliTrial(w.randomForMessage(randomKeyDuplication, m, nth)) {
 		c = w.duplicateMessage(i)
 	}
 	// Call the hook after making the copy, because it may lose the message and free its index.
@@ -91,7 +91,7 @@ func (w *World) isLostOnSend(l *networkLink, m *Message, nth uint64) bool {
 	}
 	return l.isDown() || w.Hooks.Loses != nil && w.Hooks.Loses(m) ||
 		l.lossRate > 0 &&
-			l.lossRate.randomEventOccurs(w.randomForMessage(randomKeyMessageLoss, m, nth)) ||
+			l.lossRate.bernoulliTrial(w.randomForMessage(randomKeyMessageLoss, m, nth)) ||
 		w.sendQueueFull(l, m)
 }
 
@@ -227,7 +227,7 @@ func (w *World) cancelArrival(i int) {
 func (w *World) duplicateMessage(i int) int {
 	f := &w.inFlight[i]
 	m, corrupt := f.Message, f.corrupt
-	at := w.traceMessage(trace.Duplicate, m.From, &m, f.Sent+1)
+	at := w.addMessageTraceRecord(trace.Duplicate, m.From, &m, f.Sent+1)
 	c := w.addInFlightMessage(m, uint32(at), f.sequenceOnLink)
 	w.inFlight[c].corrupt, w.inFlight[c].isDuplicate = corrupt, true
 	w.scheduleArrival(c)
@@ -271,12 +271,12 @@ func (w *World) onMessageArrival(i int) {
 	to := &w.nodes[m.To]
 	switch {
 	case !to.up || !w.Linked(m.From, m.To):
-		w.traceMessage(trace.Lose, m.To, m, f.Sent+1)
+		w.addMessageTraceRecord(trace.Lose, m.To, m, f.Sent+1)
 		w.freeMessageIndex(i)
 		w.countEvent()
-	case f.corrupt && !skipsChecksums(to.process):
-		at := w.traceMessage(trace.Lose, m.To, m, f.Sent+1)
-		w.Log.Records[at].Note = w.internTraceNote(traceNoteMessageCorrupted)
+	case f.corrupt && !acceptsCorruptMessages(to.process):
+		at := w.addMessageTraceRecord(trace.Lose, m.To, m, f.Sent+1)
+		w.Log.Records[at].Note = w.internAnnotation(traceNoteMessageCorrupted)
 		w.freeMessageIndex(i)
 		w.countEvent()
 	case to.paused:
@@ -294,7 +294,7 @@ func (w *World) deliver(i int) {
 	if f.corrupt {
 		flipMessageBit(&m)
 	}
-	at := w.traceMessage(trace.Deliver, m.To, &m, f.Sent+1)
+	at := w.addMessageTraceRecord(trace.Deliver, m.To, &m, f.Sent+1)
 	if m.Kind == w.pingMessageKind {
 		w.onPing(m.To, m.From)
 		w.freeMessageIndex(i)
@@ -307,7 +307,7 @@ func (w *World) deliver(i int) {
 	w.runEvent(m.To, Input{Kind: Deliver, Now: w.Now, Message: got}, uint32(at+1))
 }
 
-func skipsChecksums(p Process) bool {
+func acceptsCorruptMessages(p Process) bool {
 	b, ok := p.(Believer)
 	return ok && b.Believes()
 }
@@ -325,7 +325,7 @@ func flipMessageBit(m *Message) {
 // dropQueuedMessage loses a message that was queued at a paused node when that node crashed.
 func (w *World) dropQueuedMessage(i int) {
 	f := &w.inFlight[i]
-	w.traceMessage(trace.Lose, f.Message.To, &f.Message, f.Sent+1)
+	w.addMessageTraceRecord(trace.Lose, f.Message.To, &f.Message, f.Sent+1)
 	w.freeMessageIndex(i)
 }
 

@@ -39,7 +39,7 @@ func (w *World) Calm() {
 	for i := range w.links {
 		w.links[i].lossRate, w.links[i].duplicationRate = 0, 0
 	}
-	w.traceTextNote("calm", trace.NoNode)
+	w.annotateTraceWithText("calm", trace.NoNode)
 }
 
 // SetReorder lets messages overtake each other from -> to.
@@ -58,7 +58,7 @@ func (w *World) Cut(from, to Node) (refusal string) {
 		return "the link is already cut"
 	}
 	w.link(from, to).isCut = true
-	w.traceLinkNote(traceNoteLinkCut, from, to)
+	w.annotateLinkInTrace(traceNoteLinkCut, from, to)
 	return ""
 }
 
@@ -68,7 +68,7 @@ func (w *World) Mend(from, to Node) (refusal string) {
 		return "the link is not cut"
 	}
 	w.link(from, to).isCut = false
-	w.traceLinkNote(traceNoteLinkHealed, from, to)
+	w.annotateLinkInTrace(traceNoteLinkHealed, from, to)
 	return ""
 }
 
@@ -94,9 +94,9 @@ func (w *World) setPartitioned(a, b Node, wall bool) {
 	case was == l.isDown():
 		// The link was also cut by Cut, so its state does not change and nothing is recorded.
 	case wall:
-		w.traceLinkNote(traceNoteLinkCut, a, b)
+		w.annotateLinkInTrace(traceNoteLinkCut, a, b)
 	default:
-		w.traceLinkNote(traceNoteLinkHealed, a, b)
+		w.annotateLinkInTrace(traceNoteLinkHealed, a, b)
 	}
 }
 
@@ -109,7 +109,7 @@ func (w *World) Heal() {
 				// Clear both flags together, so that a link that is both cut and partitioned gets
 				// only one trace record.
 				l.isCut, l.partitioned = false, false
-				w.traceLinkNote(traceNoteLinkHealed, Node(a), Node(b))
+				w.annotateLinkInTrace(traceNoteLinkHealed, Node(a), Node(b))
 			}
 		}
 	}

@@ -68,7 +68,7 @@ type queuedInput struct {
 
 // reset resets n to a node that has not started, reusing its memory.
 func (n *node) reset(w *World) {
-	*n = node{process: n.process, disk: n.disk.newReusingBuffers(),
+	*n = node{process: n.process, disk: n.disk.recycled(),
 		outputsAwaitingSync:  n.outputsAwaitingSync[:0],
 		payloadsAwaitingSync: n.payloadsAwaitingSync[:0],
 		inbox:                n.inbox[:0], receivedBody: n.receivedBody, syncDelay: w.settings.Sync,
@@ -120,7 +120,7 @@ func (w *World) runEvent(n Node, in Input, cause uint32) (refusal string) {
 	was := w.causingEvent
 	w.causingEvent = cause
 	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
-	w.trackDisplayChanges(n, in.Kind == Boot)
+	w.trackStateTableChanges(n, in.Kind == Boot)
 	if refusal = w.stepProcess(n, in); refusal == "" {
 		w.finishEvent(n)
 	}
@@ -147,7 +147,7 @@ func (w *World) finishEvent(n Node) {
 			break
 		}
 	}
-	w.flushDisplayChanges(n)
+	w.flushStateTableChanges(n)
 	if w.Hooks.Handled != nil {
 		w.Hooks.Handled(n, nd.process, &nd.disk)
 	}
@@ -170,7 +170,8 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 		return refusal
 	}
 	if in.Kind == Boot { // show the state loaded from disk before any record the node emits
-		w.traceDisplayChanges(n, w.displayTracker.emittedTraceRecordCount, w.lastEventTraceIndex())
+		w.addStateTableChangesToTrace(n, w.displayTracker.emittedTraceRecordCount,
+			w.finalChangesTraceIndex())
 	}
 	for i := range w.stepOutput.effects {
 		if !nd.up {
@@ -182,7 +183,7 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	return ""
 }
 
-func (w *World) applyEffect(n Node, e *processEffect) {
+func (w *World) applyEffect(n Node, e *requestedEffect) {
 	nd := &w.nodes[n]
 	switch e.kind {
 	case effectSetTimer:
@@ -200,7 +201,7 @@ func (w *World) applyEffect(n Node, e *processEffect) {
 
 // sendOrAwaitSync sends a message or emits a trace record, either now or once all earlier writes
 // are durable (B-01).
-func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
+func (w *World) sendOrAwaitSync(n Node, e *requestedEffect, body []byte) {
 	nd := &w.nodes[n]
 	isRecord := e.kind == effectEmitTrace
 	seq := w.displayTracker.emittedTraceRecordCount + e.messageOrRecordIndex + 1
@@ -220,7 +221,7 @@ func (w *World) sendOrAwaitSync(n Node, e *processEffect, body []byte) {
 		nd.outputsAwaitingSync = append(nd.outputsAwaitingSync, h)
 		nd.payloadsAwaitingSync = append(nd.payloadsAwaitingSync, body...)
 	case isRecord:
-		w.traceProcessRecord(n, &w.stepOutput.traceRecords[e.messageOrRecordIndex], seq)
+		w.traceEmittedRecord(n, &w.stepOutput.traceRecords[e.messageOrRecordIndex], seq)
 	default:
 		w.send(n, &w.stepOutput.sentMessages[e.messageOrRecordIndex], body)
 	}
@@ -247,12 +248,12 @@ func equalMessageFields(a, b *Message) bool {
 		a.Seq == b.Seq && a.Max == b.Max && a.V == b.V && a.VA == b.VA && a.H == b.H
 }
 
-// traceProcessRecord appends r, a record that the process at node n emitted, to the trace. seq is
-// its sequence number among all emitted records. traceProcessRecord also records the changes that
+// traceEmittedRecord appends r, a record that the process at node n emitted, to the trace. seq is
+// its sequence number among all emitted records. traceEmittedRecord also records the changes that
 // the node made to its displayed state before emitting r.
-func (w *World) traceProcessRecord(n Node, r *Record, seq int) {
+func (w *World) traceEmittedRecord(n Node, r *Record, seq int) {
 	r.Node = n
-	w.traceDisplayChanges(n, seq, w.addTraceRecord(*r))
+	w.addStateTableChangesToTrace(n, seq, w.addTraceRecord(*r))
 }
 
 // send sends m from n. If m goes over the network, Hooks.Cut may crash n just before or after.
@@ -278,7 +279,7 @@ func (w *World) sendToSelf(m *Message) {
 	w.loopbackMessages[len(w.loopbackMessages)-1].Body = w.loopbackBodies[from:to:to]
 }
 
-func (w *World) setTimer(n Node, e *processEffect) {
+func (w *World) setTimer(n Node, e *requestedEffect) {
 	t := &w.nodes[n].timers[e.timerID]
 	wait := e.timerDuration.In(keyedRandom(w.runConfig.Seed, randomKeyTimerDuration, uint64(n),
 		uint64(e.timerID), t.startCount))
@@ -311,7 +312,7 @@ func (t *timer) expiryEvent(n Node, i uint8) scheduledEvent {
 	}
 }
 
-func (w *World) startDiskWrite(n Node, e *processEffect) {
+func (w *World) startDiskWrite(n Node, e *requestedEffect) {
 	nd := &w.nodes[n]
 	nd.disk.write(e.lsn, e.diskField, w.stepOutput.payloadBuf[e.payloadStart:e.payloadEnd])
 	r := trace.New(trace.Write, n)
@@ -357,7 +358,7 @@ func (w *World) runDiskSyncedEvent(n Node, to LSN, cause uint32) {
 	was := w.causingEvent
 	w.causingEvent = cause
 	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
-	w.trackDisplayChanges(n, false)
+	w.trackStateTableChanges(n, false)
 	w.notifyPersisted(n, to)
 	w.finishEvent(n)
 	w.causingEvent = was
@@ -366,15 +367,15 @@ func (w *World) runDiskSyncedEvent(n Node, to LSN, cause uint32) {
 // notifyPersisted releases the messages and records that waited for the disk of n, and then passes
 // the process a Durable input.
 func (w *World) notifyPersisted(n Node, to LSN) {
-	w.releaseSyncedOutput(n)
+	w.releaseOutputAfterSync(n)
 	if w.nodes[n].up {
 		w.stepProcess(n, Input{Kind: Durable, Now: w.Now, LSN: to})
 	}
 }
 
-// releaseSyncedOutput sends the withheld messages, and emits the withheld records, whose writes are
-// now durable.
-func (w *World) releaseSyncedOutput(n Node) {
+// releaseOutputAfterSync sends the withheld messages, and emits the withheld records, whose writes
+// are now durable.
+func (w *World) releaseOutputAfterSync(n Node) {
 	nd := &w.nodes[n]
 	done, size := 0, 0
 	for done < len(nd.outputsAwaitingSync) && nd.up &&
@@ -382,7 +383,7 @@ func (w *World) releaseSyncedOutput(n Node) {
 		h := &nd.outputsAwaitingSync[done]
 		if h.isTraceRecord {
 			h.traced = true
-			w.traceProcessRecord(n, &h.traceRecord, h.traceRecordSeq)
+			w.traceEmittedRecord(n, &h.traceRecord, h.traceRecordSeq)
 		} else {
 			w.send(n, &h.message, nd.payloadsAwaitingSync[size:size+h.bodySize])
 		}

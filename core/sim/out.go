@@ -7,13 +7,13 @@ import "github.com/synodlab/synod/core/trace"
 // node's earlier writes are durable, so that a node never reveals state that it could still lose
 // (scenario B-01).
 type Out struct {
-	effects             []processEffect
+	effects             []requestedEffect
 	sentMessages        []Message // messages of the send effects
 	traceRecords        []Record  // records of the emit effects
 	payloadBuf          []byte
 	lastLSN             LSN // sequence number of the last write
 	internedNames       *trace.Names
-	displayTracker      *displayStateTracker // nil if changes are not recorded
+	displayTracker      *stateTableTracker // nil if changes are not recorded
 	sendsBeforeDiskSync bool
 	dropsDuplicates     bool
 }
@@ -29,7 +29,7 @@ const (
 	effectEmitTrace
 )
 
-type processEffect struct {
+type requestedEffect struct {
 	kind                 effectKind
 	immediate            bool // skip the wait for pending writes; for a timer, it means SetIdle
 	timerID              uint8
@@ -54,9 +54,9 @@ func (o *Out) Send(to Node, m Message) {
 	from := len(o.payloadBuf)
 	o.payloadBuf = append(o.payloadBuf, m.Body...)
 	m.To, m.Body = to, nil
-	o.effects = append(o.effects, processEffect{kind: effectSend, immediate: o.sendsBeforeDiskSync,
-		messageOrRecordIndex: len(o.sentMessages), payloadStart: from,
-		payloadEnd: len(o.payloadBuf)})
+	o.effects = append(o.effects, requestedEffect{kind: effectSend,
+		immediate: o.sendsBeforeDiskSync, messageOrRecordIndex: len(o.sentMessages),
+		payloadStart: from, payloadEnd: len(o.payloadBuf)})
 	o.sentMessages = append(o.sentMessages, m)
 }
 
@@ -79,19 +79,19 @@ func (o *Out) Broadcast(nodes []Node, m Message) {
 // Set starts timer with a duration drawn from r. If the timer is already running, it is restarted.
 func (o *Out) Set(timer uint8, r Range) {
 	o.effects = append(o.effects,
-		processEffect{kind: effectSetTimer, timerID: timer, timerDuration: r})
+		requestedEffect{kind: effectSetTimer, timerID: timer, timerDuration: r})
 }
 
 // SetIdle is like Set, but for a timer that runs even in an idle system, such as one that
 // heartbeats keep resetting. [World.Quiet] ignores such a timer.
 func (o *Out) SetIdle(timer uint8, r Range) {
 	o.effects = append(o.effects,
-		processEffect{kind: effectSetTimer, timerID: timer, timerDuration: r, immediate: true})
+		requestedEffect{kind: effectSetTimer, timerID: timer, timerDuration: r, immediate: true})
 }
 
 // Stop stops timer, if it runs.
 func (o *Out) Stop(timer uint8) {
-	o.effects = append(o.effects, processEffect{kind: effectStopTimer, timerID: timer})
+	o.effects = append(o.effects, requestedEffect{kind: effectStopTimer, timerID: timer})
 }
 
 // Write starts writing record to a durable field and returns the write's sequence number. A field
@@ -100,7 +100,7 @@ func (o *Out) Stop(timer uint8) {
 // event if the disk has no delay.
 func (o *Out) Write(field uint8, record []byte) LSN {
 	o.lastLSN++
-	e := processEffect{kind: effectDiskWrite, diskField: field, lsn: o.lastLSN,
+	e := requestedEffect{kind: effectDiskWrite, diskField: field, lsn: o.lastLSN,
 		payloadStart: len(o.payloadBuf)}
 	o.payloadBuf = append(o.payloadBuf, record...)
 	e.payloadEnd = len(o.payloadBuf)
@@ -115,5 +115,5 @@ const Stream = 255
 // Trim discards the records of the append-only log whose sequence numbers are less than below. It
 // takes effect once all earlier writes are durable.
 func (o *Out) Trim(below LSN) {
-	o.effects = append(o.effects, processEffect{kind: effectTrimLog, lsn: below})
+	o.effects = append(o.effects, requestedEffect{kind: effectTrimLog, lsn: below})
 }

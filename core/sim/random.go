@@ -54,5 +54,5 @@ func (r Range) In(h uint64) Micros {
 // Share is a probability in millionths.
 type Share uint32
 
-// randomEventOccurs reports whether an event of probability s occurs, given the random number h.
-func (s Share) randomEventOccurs(h uint64) bool { return h%1_000_000 < uint64(s) }
+// bernoulliTrial reports whether an event of probability s occurs, given the random number h.
+func (s Share) bernoulliTrial(h uint64) bool { return h%1_000_000 < uint64(s) }

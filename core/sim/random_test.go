@@ -29,13 +29,13 @@ func TestRandomTimeCoversItsWholeRange(t *testing.T) {
 func TestRandomEventsOccurAtTheConfiguredRate(t *testing.T) {
 	hits := 0
 	for k := range uint64(10_000) {
-		if Share(20_000).randomEventOccurs(keyedRandom(1, randomKeyMessageLoss, 0, 1, k)) {
+		if Share(20_000).bernoulliTrial(keyedRandom(1, randomKeyMessageLoss, 0, 1, k)) {
 			hits++
 		}
 	}
 	require.InDelta(t, 200, hits, 50)
-	require.False(t, Share(0).randomEventOccurs(0))
-	require.True(t, Share(1_000_000).randomEventOccurs(999_999))
-	require.True(t, Share(20_000).randomEventOccurs(1_019_999))
-	require.False(t, Share(20_000).randomEventOccurs(1_020_000))
+	require.False(t, Share(0).bernoulliTrial(0))
+	require.True(t, Share(1_000_000).bernoulliTrial(999_999))
+	require.True(t, Share(20_000).bernoulliTrial(1_019_999))
+	require.False(t, Share(20_000).bernoulliTrial(1_020_000))
 }

@@ -6,13 +6,13 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// traceNoteKind identifies a kind of event that the simulator itself adds to the trace as a
+// annotationKind identifies a kind of event that the simulator itself adds to the trace as a
 // trace.Note record, such as a cut link or a paused node. Its text is added to the log's table of
 // texts on first use.
-type traceNoteKind uint8
+type annotationKind uint8
 
 const (
-	traceNoteLinkCut traceNoteKind = iota
+	traceNoteLinkCut annotationKind = iota
 	traceNoteLinkHealed
 	traceNoteMessageHeld
 	traceNoteMessageReleased
@@ -25,12 +25,13 @@ const (
 	numTraceNoteKinds
 )
 
-var traceNoteTexts = [numTraceNoteKinds]string{trace.Cuts, trace.Mends, trace.Holds, trace.Releases,
-	trace.Corrupts, trace.Pauses, trace.Resumes, trace.Wiped, trace.Suspects, trace.Trusts}
+var annotationTexts = [numTraceNoteKinds]string{trace.Cuts, trace.Mends, trace.Holds,
+	trace.Releases, trace.Corrupts, trace.Pauses, trace.Resumes, trace.Wiped,
+	trace.Suspects, trace.Trusts}
 
-func (w *World) internTraceNote(n traceNoteKind) trace.Value {
+func (w *World) internAnnotation(n annotationKind) trace.Value {
 	if w.internedTraceNotes[n] == 0 {
-		w.internedTraceNotes[n] = w.Log.Names.Of(traceNoteTexts[n])
+		w.internedTraceNotes[n] = w.Log.Names.Of(annotationTexts[n])
 	}
 	return w.internedTraceNotes[n]
 }
@@ -55,7 +56,7 @@ func (w *World) growTraceLog() {
 	}
 }
 
-func (w *World) traceMessage(kind trace.Kind, at Node, m *Message, cause uint32) int {
+func (w *World) addMessageTraceRecord(kind trace.Kind, at Node, m *Message, cause uint32) int {
 	w.growTraceLog()
 	n := len(w.Log.Records)
 	w.Log.Records = w.Log.Records[:n+1]
@@ -74,28 +75,29 @@ func (w *World) traceMessage(kind trace.Kind, at Node, m *Message, cause uint32)
 	return n
 }
 
-func (w *World) traceNodeNote(n traceNoteKind, at Node) int {
+func (w *World) annotateNodeInTrace(n annotationKind, at Node) int {
 	r := trace.New(trace.Note, at)
-	r.Note = w.internTraceNote(n)
+	r.Note = w.internAnnotation(n)
 	return w.addTraceRecord(r)
 }
 
-// traceTextNote adds a trace record that describes an event at node n with an arbitrary text.
-func (w *World) traceTextNote(text string, n Node) int {
+// annotateTraceWithText adds a trace record that describes an event at node n with an arbitrary
+// text.
+func (w *World) annotateTraceWithText(text string, n Node) int {
 	r := trace.New(trace.Note, n)
 	r.Note = w.Log.Names.Of(text)
 	return w.addTraceRecord(r)
 }
 
-func (w *World) traceLinkNote(n traceNoteKind, from, to Node) {
+func (w *World) annotateLinkInTrace(n annotationKind, from, to Node) {
 	r := trace.New(trace.Note, from)
-	r.From, r.To, r.Note = from, to, w.internTraceNote(n)
+	r.From, r.To, r.Note = from, to, w.internAnnotation(n)
 	w.addTraceRecord(r)
 }
 
-func (w *World) traceMessageNote(n traceNoteKind, f *Flight) {
-	w.Log.Records[w.traceMessage(trace.Note, f.Message.From, &f.Message,
-		f.Sent+1)].Note = w.internTraceNote(n)
+func (w *World) annotateMessageInTrace(n annotationKind, f *Flight) {
+	w.Log.Records[w.addMessageTraceRecord(trace.Note, f.Message.From, &f.Message,
+		f.Sent+1)].Note = w.internAnnotation(n)
 }
 
 // Rows fills cells with the table that shows the state of node n to users. If n is down, the table

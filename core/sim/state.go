@@ -190,7 +190,7 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 		x.writeInt(int64(max(it.dueTime-w.Now, 0)))
 		switch it.kind {
 		case eventMessageArrival:
-			x.writeInt(int64(w.countOlderInFlight(int32(it.targetIndex))))
+			x.writeInt(int64(w.countInFlightSentBefore(int32(it.targetIndex))))
 		case eventDiskSync:
 			x.writeInt(w.nodes[it.node].disk.pendingWritesUpTo(it.syncLSN))
 		default:
@@ -199,8 +199,9 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 	}
 }
 
-// countOlderInFlight returns the number of messages in flight that are older than the given one.
-func (w *World) countOlderInFlight(flight int32) int {
+// countInFlightSentBefore returns the number of messages in flight that are older than the given
+// one.
+func (w *World) countInFlightSentBefore(flight int32) int {
 	n := 0
 	for i := w.oldestInFlight; i >= 0 && i != flight; i = w.inFlight[i].nextInFlight {
 		n++

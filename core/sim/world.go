@@ -102,7 +102,7 @@ type World struct {
 	limitsBandwidth      bool   // some link has limited bandwidth
 	pingMessageKind      uint8  // kind of the detector's pings
 	pingMessage          Message
-	displayTracker       displayStateTracker
+	displayTracker       stateTableTracker
 	internedTraceNotes   [numTraceNoteKinds]trace.Value
 	encodedMessageRanges []byteRange // scratch space for AppendState
 	messageSortBuf       []byte
@@ -126,7 +126,7 @@ func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Pr
 		loopbackMessages: w.loopbackMessages[:0], loopbackBodies: w.loopbackBodies[:0],
 		encodedMessageRanges: w.encodedMessageRanges, messageSortBuf: w.messageSortBuf,
 		links: w.links,
-		displayTracker: displayStateTracker{currentCells: w.displayTracker.currentCells,
+		displayTracker: stateTableTracker{currentCells: w.displayTracker.currentCells,
 			pendingChanges: w.displayTracker.pendingChanges[:0]}}
 	w.manualDelivery = settings.ByHand
 	w.stepOutput.internedNames, w.stepOutput.displayTracker = &p.Log.Names, nil
@@ -250,7 +250,7 @@ func (w *World) isEventCanceled(it *scheduledEvent) bool {
 		// A manual sync of a later write also completes the earlier writes.
 		return n.diskSyncEventGeneration != it.generation || n.disk.durableLSN >= it.syncLSN
 	default:
-		return w.isStaleDetectorEvent(it)
+		return w.isStaleFailureDetectorEvent(it)
 	}
 }
 
@@ -264,7 +264,7 @@ func (w *World) dispatchEvent(it *scheduledEvent) {
 	case eventDiskSync:
 		w.completeDiskSync(it.node, it.syncLSN)
 	default:
-		w.runDetectorEvent(it)
+		w.runFailureDetectorEvent(it)
 	}
 }
 

@@ -8,11 +8,11 @@ type History uint32
 // server that has executed a million commands is therefore one integer, and a prefix test is a walk
 // up the tree. The zero value is ready to use.
 type Histories struct {
-	trieNodes  []historyNode
+	trieNodes  []historyTrieNode
 	childIndex map[uint64]History
 }
 
-type historyNode struct {
+type historyTrieNode struct {
 	parent      History
 	lastCommand Value
 	depth       uint32
@@ -27,7 +27,8 @@ func (t *Histories) Then(h History, v Value) History {
 	if t.childIndex == nil {
 		t.childIndex = make(map[uint64]History)
 	}
-	t.trieNodes = append(t.trieNodes, historyNode{parent: h, lastCommand: v, depth: t.Len(h) + 1})
+	t.trieNodes = append(t.trieNodes,
+		historyTrieNode{parent: h, lastCommand: v, depth: t.Len(h) + 1})
 	next := History(len(t.trieNodes))
 	t.childIndex[key] = next
 	return next

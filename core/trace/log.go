@@ -51,22 +51,22 @@ func ValueCell(v Value) Cell {
 	return Cell(int64(v)<<1 | 1)
 }
 
-// historyCellFlag marks a cell that holds a History. Its text is built only on demand, because
+// cellHoldsHistoryBit marks a cell that holds a History. Its text is built only on demand, because
 // storing it for every event of a long run would exhaust memory.
-const historyCellFlag = 1 << 32
+const cellHoldsHistoryBit = 1 << 32
 
 // HistoryCell returns a cell that holds a sequence of commands. The empty sequence gives Empty.
 func HistoryCell(h History) Cell {
 	if h == 0 {
 		return Empty
 	}
-	return Cell((int64(h)|historyCellFlag)<<1 | 1)
+	return Cell((int64(h)|cellHoldsHistoryBit)<<1 | 1)
 }
 
 // History returns the sequence of commands in c and whether c holds one.
 func (c Cell) History() (History, bool) {
 	x := int64(c) >> 1
-	return History(uint32(x)), c > 0 && c&1 == 1 && x&historyCellFlag != 0
+	return History(uint32(x)), c > 0 && c&1 == 1 && x&cellHoldsHistoryBit != 0
 }
 
 // Number returns the number in c and whether c holds one.
@@ -74,7 +74,7 @@ func (c Cell) Number() (int64, bool) { return int64(c) >> 1, c != Empty && c&1 =
 
 // Value returns the text in c and whether c holds one.
 func (c Cell) Value() (Value, bool) {
-	return Value(int64(c) >> 1), c > 0 && c&1 == 1 && int64(c)>>1 < historyCellFlag
+	return Value(int64(c) >> 1), c > 0 && c&1 == 1 && int64(c)>>1 < cellHoldsHistoryBit
 }
 
 // CellText formats the content of c: a decimal number, a text, or a sequence of commands. It

@@ -72,15 +72,15 @@ func (r *Reader) Tell(x Record, node, from, to, message, value string) {
 	if n == NoNode {
 		return
 	}
-	r.queueLiveEvent(&jsonEvent{seq: r.queues[n].lastSeq + 1, timeMicros: x.At, kind: x.Kind,
+	r.queueReportedEvent(&jsonEvent{seq: r.queues[n].lastSeq + 1, timeMicros: x.At, kind: x.Kind,
 		node: []byte(node), from: []byte(from), to: []byte(to), messageKind: []byte(message),
 		value: []byte(value), messageID: int64(x.Message), ballot: x.Ballot,
 		acceptedBallot: x.VBallot, slot: x.Slot, note: r.Log.Names.Bytes(x.Note), round: NoNumber,
 		slotCount: 1})
 }
 
-// queueLiveEvent queues an event that a live node reported.
-func (r *Reader) queueLiveEvent(l *jsonEvent) {
+// queueReportedEvent queues an event that a live node reported.
+func (r *Reader) queueReportedEvent(l *jsonEvent) {
 	n := r.internNode(l.node)
 	if n == NoNode {
 		r.Skipped++
@@ -96,13 +96,13 @@ func (r *Reader) queueLiveEvent(l *jsonEvent) {
 	q.hasReported, q.lastSeq, q.lastEventTime = true, l.seq, l.timeMicros
 	if q.unresponsive {
 		q.unresponsive = false
-		r.queueSyntheticEvent(n, Restart, Returns, l.timeMicros)
+		r.queueInferredCrashOrRestart(n, Restart, Returns, l.timeMicros)
 	}
 	if l.messageID != 0 && (l.kind == Send || l.kind == Deliver) {
 		if !r.matchSendAndDelivery(l, n) {
 			return
 		}
-	} else if !r.sampleEvent(l, n) {
+	} else if !r.shouldKeepEvent(l, n) {
 		return
 	}
 	l.value, l.acceptedValue = shortDigest(l.value), shortDigest(l.acceptedValue)
@@ -115,11 +115,11 @@ func (r *Reader) Lose(name string) {
 	n := r.internNode([]byte(name))
 	if now := r.newestTime(); n != NoNode && !r.queues[n].unresponsive && now > 0 {
 		r.queues[n].unresponsive = true
-		r.queueSyntheticEvent(n, Crash, Vanishes, now-r.queues[n].clockOffset)
+		r.queueInferredCrashOrRestart(n, Crash, Vanishes, now-r.queues[n].clockOffset)
 	}
 }
 
-func (r *Reader) queueSyntheticEvent(n Node, kind Kind, note string, at int64) {
+func (r *Reader) queueInferredCrashOrRestart(n Node, kind Kind, note string, at int64) {
 	x := New(kind, n)
 	x.At, x.Note = at, r.Log.Names.Of(note)
 	r.queues[n].pending = append(r.queues[n].pending, x)
@@ -150,7 +150,7 @@ func (r *Reader) matchSendAndDelivery(l *jsonEvent, n Node) (keep bool) {
 	id := uint32(l.messageID)
 	other, seen := r.seenMessages[id]
 	if !seen || other.eventKind == l.kind {
-		keep = (string(l.messageKind) != "beat" || r.Beats) && r.sampleEvent(l, n)
+		keep = (string(l.messageKind) != "beat" || r.Beats) && r.shouldKeepEvent(l, n)
 		r.seenMessages[id] = seenMessage{timestamp: l.timeMicros, node: n, eventKind: l.kind,
 			keptInLog: keep}
 		return keep
@@ -221,8 +221,8 @@ func (r *Reader) Began() int64 { return r.baseTime }
 // Behind returns the offset, in microseconds, that Merge adds to the clock of node n.
 func (r *Reader) Behind(n Node) int64 { return r.queues[n].clockOffset }
 
-// mergeWatermark returns the time up to which every responding node has reported its events.
-func (r *Reader) mergeWatermark() int64 {
+// reportedTimeWatermark returns the time up to which every responding node has reported its events.
+func (r *Reader) reportedTimeWatermark() int64 {
 	at := r.newestTime()
 	for n := range r.Log.Nodes {
 		if q := &r.queues[n]; !q.unresponsive {
@@ -241,7 +241,7 @@ func (r *Reader) Merge(lag int64) {
 	}
 	r.estimateClockOffsets()
 	r.pruneSeenMessages()
-	until := max(r.mergeWatermark(), r.newestTime()-lag)
+	until := max(r.reportedTimeWatermark(), r.newestTime()-lag)
 	for {
 		n := r.nextNodeToMerge()
 		if n < 0 {
@@ -256,7 +256,7 @@ func (r *Reader) Merge(lag int64) {
 		if q.nextIndex++; q.nextIndex == len(q.pending) {
 			q.pending, q.nextIndex = q.pending[:0], 0
 		}
-		r.appendMerged(x)
+		r.appendMergedRecord(x)
 	}
 }
 
@@ -305,8 +305,8 @@ func (r *Reader) nextNodeToMerge() int {
 	return best
 }
 
-// appendMerged appends x to the log, with its time made relative to the first record.
-func (r *Reader) appendMerged(x Record) {
+// appendMergedRecord appends x to the log, with its time made relative to the first record.
+func (r *Reader) appendMergedRecord(x Record) {
 	if last := len(r.Log.Records); last == maxRecords {
 		r.Skipped++
 		return
@@ -329,7 +329,7 @@ func (r *Reader) appendMerged(x Record) {
 			x.At = last.At
 		}
 	}
-	r.announceSampling(x.At)
+	r.recordSamplingIntervalChange(x.At)
 	switch x.Kind {
 	case Send:
 		if s, ok := r.seenMessages[x.Message]; ok {
@@ -384,7 +384,7 @@ func (r *Reader) Forget(span int64) int {
 		return 0
 	}
 	r.Log, r.historyByText = &Log{Nodes: old.Nodes, Kinds: old.Kinds}, nil
-	r.nodeStates.copyToNewLog(old, r.Log, first)
+	r.nodeStates.carryOverToTruncatedLog(old, r.Log, first)
 	r.Initial = len(r.Log.Changes)
 	for _, x := range old.Records[first:] {
 		r.reinternRecord(old, &x)
@@ -404,7 +404,7 @@ func (r *Reader) reinternRecord(old *Log, x *Record) {
 	for _, v := range [...]*Value{&x.Value, &x.VValue, &x.Note} {
 		*v = r.Log.Names.OfBytes(old.Names.Bytes(*v))
 	}
-	x.State = r.internHistory([]byte(old.StateText(x.State)))
+	x.State = r.internCommandHistory([]byte(old.StateText(x.State)))
 }
 
 // shortDigest abbreviates a command that a node reported as a digest and a length, such as
@@ -440,8 +440,8 @@ type eventRate struct {
 
 const microsPerSecond = 1_000_000
 
-// sampleEvent reports whether an event is kept.
-func (r *Reader) sampleEvent(l *jsonEvent, n Node) bool {
+// shouldKeepEvent reports whether an event is kept.
+func (r *Reader) shouldKeepEvent(l *jsonEvent, n Node) bool {
 	if r.Whole {
 		return true
 	}
@@ -463,7 +463,7 @@ func (r *Reader) sampleEvent(l *jsonEvent, n Node) bool {
 		}
 	}
 	if r.Most > 0 {
-		t.updateRateAndInterval(l.timeMicros/microsPerSecond, n, r.Most)
+		t.countEventAndAdaptInterval(l.timeMicros/microsPerSecond, n, r.Most)
 	}
 	return true
 }
@@ -481,7 +481,7 @@ func isCommandEvent(l *jsonEvent) bool {
 	return false
 }
 
-func (t *eventSampler) updateRateAndInterval(now int64, n Node, most int) {
+func (t *eventSampler) countEventAndAdaptInterval(now int64, n Node, most int) {
 	c := &t.rates[n]
 	if now != c.currentSecond {
 		c.currentSecond, c.previousCount, c.currentCount = now, c.currentCount, 0
@@ -505,9 +505,9 @@ func (t *eventSampler) updateRateAndInterval(now int64, n Node, most int) {
 	}
 }
 
-// announceSampling appends a record that announces the new sampling interval, if the interval has
-// changed.
-func (r *Reader) announceSampling(at int64) {
+// recordSamplingIntervalChange appends a record that announces the new sampling interval, if the
+// interval has changed.
+func (r *Reader) recordSamplingIntervalChange(at int64) {
 	part := max(r.interval, r.maxNodeInterval, 1)
 	if part == max(r.announcedInterval, 1) {
 		return

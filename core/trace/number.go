@@ -1,9 +1,9 @@
 package trace
 
-// floatTextToIntegerText rewrites a number such as 10.0 or 1e3, as spreadsheet and data tools write
+// toPlainInteger rewrites a number such as 10.0 or 1e3, as spreadsheet and data tools write
 // it, in plain digits. whole is false if a fraction was dropped. If the number is too large, it
 // returns nil and false. Any other text is returned unchanged.
-func floatTextToIntegerText(text []byte) (plain []byte, whole bool) {
+func toPlainInteger(text []byte) (plain []byte, whole bool) {
 	point, end := -1, 0
 	for ; end < len(text); end++ {
 		if c := text[end]; c == '.' && point < 0 && end > 0 {

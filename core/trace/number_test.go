@@ -31,7 +31,7 @@ func FuzzPlainNumber(f *testing.F) {
 	f.Add("-1.50e1")
 	number := regexp.MustCompile(`^-?\d{1,9}(\.\d{1,9})?([eE][+-]?\d)?$`)
 	f.Fuzz(func(t *testing.T, text string) {
-		plain, whole := floatTextToIntegerText([]byte(text))
+		plain, whole := toPlainInteger([]byte(text))
 		if number.MatchString(text) {
 			want, _ := new(big.Rat).SetString(text)
 			require.Equal(t, want.IsInt(), whole)

@@ -53,7 +53,7 @@ func (l *jsonEvent) setField(key string, value []byte) bool {
 		"every":
 		var whole bool
 		// A fraction of a microsecond in "at" is dropped, because it would not change the diagram.
-		if value, whole = floatTextToIntegerText(value); value == nil && !whole ||
+		if value, whole = toPlainInteger(value); value == nil && !whole ||
 			!whole && key != "at" {
 			return false
 		}

@@ -122,7 +122,7 @@ func (r *Reader) readLine(text []byte) {
 		r.sawFirstEvent, r.usesWallClock = true, l.timeMicros >= minWallClockMicros
 	}
 	if r.usesWallClock {
-		r.queueLiveEvent(&l)
+		r.queueReportedEvent(&l)
 	} else if len(r.Log.Records) < maxRecords {
 		record := r.recordFromJSON(&l)
 		record.Cause = r.findCausingEvent(l.causeSeq)
@@ -143,7 +143,7 @@ func (r *Reader) recordFromJSON(l *jsonEvent) Record {
 	}
 	x.Message, x.Line = uint32(l.messageID), uint32(l.sourceLine)
 	x.Value, x.VValue = names.OfBytes(l.value), names.OfBytes(l.acceptedValue)
-	x.Note, x.State = names.OfBytes(l.note), r.internHistory(l.history)
+	x.Note, x.State = names.OfBytes(l.note), r.internCommandHistory(l.history)
 	x.From, x.To = r.internNode(l.from), r.internNode(l.to)
 	x.Type = r.internMessageKind(l.messageKind)
 	return x
@@ -184,11 +184,11 @@ func (r *Reader) internMessageKind(name []byte) uint8 {
 	return uint8(len(r.Log.Kinds))
 }
 
-// internHistory converts a state, given as a space-separated list of executed commands, to a
+// internCommandHistory converts a state, given as a space-separated list of executed commands, to a
 // History. If the text extends a state that was seen before, the rest of the text counts as one
 // more command. That lets a diagram identify the client that issued the command. Otherwise the
 // whole text is treated as a single command.
-func (r *Reader) internHistory(text []byte) History {
+func (r *Reader) internCommandHistory(text []byte) History {
 	if len(text) == 0 {
 		return 0
 	}

@@ -74,10 +74,10 @@ func slotTableCell(r *Record) Cell {
 	return ValueCell(r.Value)
 }
 
-// copyToNewLog carries the nodes' state tables over from an old log to a new log l, which begins at
-// the old record with index first. It resets the tables to their contents just before that record,
-// and writes those contents to l as its initial changes.
-func (c *nodeStateTables) copyToNewLog(old, l *Log, first int) {
+// carryOverToTruncatedLog carries the nodes' state tables over from an old log to a new log l,
+// which begins at the old record with index first. It resets the tables to their contents just
+// before that record, and writes those contents to l as its initial changes.
+func (c *nodeStateTables) carryOverToTruncatedLog(old, l *Log, first int) {
 	c.reset()
 	for _, x := range old.Changes {
 		if int(x.Event) < first {

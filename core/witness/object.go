@@ -121,20 +121,20 @@ func (o *Object) openWitness(g *paxos.Genesis) (err error) {
 	}
 	if o.witness == nil {
 		o.entryBuffer = make([]paxos.Entry, l.BatchEntries)
-		o.witness, err = paxos.OpenWitness(l, maxStoredVoteBytes, voteStorage{o.storage})
+		o.witness, err = paxos.OpenWitness(l, maxStoredVoteBytes, offsetKeyStorage{o.storage})
 	}
 	return err
 }
 
-// voteStorage is the storage that the paxos.Witness sees. It shifts every key by one, because row 0
-// of the underlying table holds the Object's identity.
-type voteStorage struct{ underlying paxos.WitnessStorage }
+// offsetKeyStorage is the storage that the paxos.Witness sees. It shifts every key by one, because
+// row 0 of the underlying table holds the Object's identity.
+type offsetKeyStorage struct{ underlying paxos.WitnessStorage }
 
 // Next implements paxos.WitnessStorage.
-func (o voteStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
+func (o offsetKeyStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
 	at, row := o.underlying.Next(s + 1)
 	return at - 1, row
 }
 
 // Put implements paxos.WitnessStorage.
-func (o voteStorage) Put(s paxos.Slot, row []byte) { o.underlying.Put(s+1, row) }
+func (o offsetKeyStorage) Put(s paxos.Slot, row []byte) { o.underlying.Put(s+1, row) }

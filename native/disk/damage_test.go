@@ -170,7 +170,7 @@ func TestAnyChangedByteIsDetectedOrHarmless(t *testing.T) {
 	}
 }
 
-func FuzzADamagedDirectoryIsReadOrRefused(f *testing.F) {
+func FuzzDamagedDirectoryIsReadOrRefused(f *testing.F) {
 	f.Add(uint8(0), uint32(5000), []byte{1})
 	f.Add(uint8(1), uint32(24), []byte{9, 0, 0, 0})
 	f.Add(uint8(2), uint32(blockBytes+4), []byte{0xff, 0xff, 0xff, 0xff})
@@ -197,7 +197,7 @@ func FuzzADamagedDirectoryIsReadOrRefused(f *testing.F) {
 	})
 }
 
-func FuzzADescriptionIsExactOrRefused(f *testing.F) {
+func FuzzManifestIsRefusedOrRoundTrips(f *testing.F) {
 	f.Add(manifest{id: ID{1}, oldestSegment: 1, newestSegment: 2}.encode())
 	f.Add([]byte("synod disk 1\nid 00\noldest 1\nnewest 1\ncrc 0\n"))
 	f.Add([]byte{})

@@ -9,16 +9,18 @@ import (
 // This file reads files as a restart would: by name, and from the device instead of the page cache.
 // An open descriptor or a cached page can hold data that the directory has lost.
 
-// isMediumError reports whether err means that the device cannot read a block. Other errors, such
-// as a lack of file descriptors, say nothing about the file.
-func isMediumError(err error) bool {
-	return slices.ContainsFunc(mediumErrors, func(e error) bool { return errors.Is(err, e) })
+// isUnreadableBlockError reports whether err means that the device cannot read a block. Other
+// errors, such as a lack of file descriptors, say nothing about the file.
+func isUnreadableBlockError(err error) bool {
+	return slices.ContainsFunc(unreadableBlockErrors, func(e error) bool {
+		return errors.Is(err, e)
+	})
 }
 
-// wrapMediumError turns an error for an unreadable block into a *CorruptError, and returns any
-// other error unchanged.
-func wrapMediumError(name string, offset int64, err error) error {
-	if isMediumError(err) {
+// wrapUnreadableBlockError turns an error for an unreadable block into a *CorruptError, and returns
+// any other error unchanged.
+func wrapUnreadableBlockError(name string, offset int64, err error) error {
+	if isUnreadableBlockError(err) {
 		return newCorruptError(name, offset, "the device cannot read it: %v", err)
 	}
 	return err
@@ -38,7 +40,7 @@ func readSmallFile(dir FS, name string) ([]byte, error) {
 		f.Close()
 	}
 	b, err := dir.ReadFile(name)
-	return b, wrapMediumError(name, 0, err)
+	return b, wrapUnreadableBlockError(name, 0, err)
 }
 
 // reopeningReader reads a segment from the device, and opens its file anew for each read. A missing
@@ -62,7 +64,7 @@ func (n reopeningReader) ReadAt(b []byte, at int64) (int, error) {
 }
 
 // missingSegmentFile stands in for the file of a segment that cannot be opened.
-type missingSegmentFile struct{ noopWriteFile }
+type missingSegmentFile struct{ writeDiscardingFile }
 
 func (missingSegmentFile) ReadAt([]byte, int64) (int, error) { return 0, io.EOF }
 

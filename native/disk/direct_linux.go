@@ -8,10 +8,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// mediumErrors are the errors for a block that cannot be read. A direct read reports a bad sector
-// as ENODATA and a failed integrity check as EILSEQ, and file systems report bad checksums as
-// EBADMSG.
-var mediumErrors = []error{syscall.EIO, syscall.ENODATA, syscall.EILSEQ, syscall.EBADMSG}
+// unreadableBlockErrors are the errors for a block that cannot be read. A direct read reports a bad
+// sector as ENODATA and a failed integrity check as EILSEQ, and file systems report bad checksums
+// as EBADMSG.
+var unreadableBlockErrors = []error{syscall.EIO, syscall.ENODATA, syscall.EILSEQ, syscall.EBADMSG}
 
 // dropCache removes a file's clean pages from the page cache.
 func dropCache(f *os.File) {

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// mediumErrors are the errors for a block that cannot be read.
-var mediumErrors = []error{syscall.EIO}
+// unreadableBlockErrors are the errors for a block that cannot be read.
+var unreadableBlockErrors = []error{syscall.EIO}
 
 // dropCache does nothing outside Linux, so checks may read the page cache.
 func dropCache(*os.File) {}

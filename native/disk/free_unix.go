@@ -16,14 +16,15 @@ func (f *osFS) Free() (int64, error) {
 	if err := syscall.Statfs(f.dir, &s); err != nil {
 		return 0, err
 	}
-	return blocksToFreeBytes(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail), int64(s.Bsize),
-		os.Geteuid() == 0)
+	return freeBytesFromBlockCounts(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail),
+		int64(s.Bsize), os.Geteuid() == 0)
 }
 
-// blocksToFreeBytes converts a file system's block counts to free bytes, and rejects implausible
-// counts. An unlimited tmpfs and some virtual file systems report no blocks at all, and others
-// report more free blocks than total blocks.
-func blocksToFreeBytes(all, free, available uint64, blockSize int64, root bool) (int64, error) {
+// freeBytesFromBlockCounts converts a file system's block counts to free bytes, and rejects
+// implausible counts. An unlimited tmpfs and some virtual file systems report no blocks at all, and
+// others report more free blocks than total blocks.
+func freeBytesFromBlockCounts(all, free, available uint64,
+	blockSize int64, root bool) (int64, error) {
 	if all == 0 || free > all || blockSize <= 0 {
 		return 0, errors.ErrUnsupported
 	}

@@ -73,7 +73,7 @@ type Log struct {
 	emptySegmentErr       error // the damage in a newest segment that Open took to be empty
 	id                    ID
 
-	summaryFiles         summaryFilePair
+	summaryFiles         logSummaryCopies
 	replayedBatchTrailer Summary       // the newest trailer that the last replay found
 	damagedFiles         *damagedFiles // nil unless Options.KeepSummary is set
 
@@ -212,8 +212,8 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 	}
 	need := frameHeaderBytes + len(record)
 	if !l.recordFits(need) {
-		l.mu.Unlock() // flushAndRoll locks ioMu, which must be taken before mu
-		err := l.flushAndRoll(need)
+		l.mu.Unlock() // flushAndRollIfFull locks ioMu, which must be taken before mu
+		err := l.flushAndRollIfFull(need)
 		l.mu.Lock()
 		if err != nil {
 			return 0, err
@@ -236,9 +236,9 @@ func (l *Log) recordFits(need int) bool {
 		b.endOffset()+int64(need)+l.trailerBytes() <= seg.size
 }
 
-// flushAndRoll writes the current batch. It then starts a new segment if the current one has fewer
-// than need bytes left.
-func (l *Log) flushAndRoll(need int) error {
+// flushAndRollIfFull writes the current batch. It then starts a new segment if the current one has
+// fewer than need bytes left.
+func (l *Log) flushAndRollIfFull(need int) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if err := l.flush(); err != nil {
@@ -292,7 +292,7 @@ func (l *Log) flush() error {
 // preallocated file, in which case the next flush writes the batch again.
 func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	trailer := int(l.trailerBytes())
-	blocks := b.paddedBlocks(trailer + seg.zeroFillBytes(b, trailer))
+	blocks := b.paddedBlocks(trailer + seg.zeroFillLength(b, trailer))
 	if trailer > 0 && l.batchTrailer.Data != nil {
 		encodeBatchTrailer(blocks[roundUpToBlock(b.usedBytes):], seg.crcSalt, l.batchTrailer)
 	}

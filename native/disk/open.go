@@ -38,7 +38,7 @@ func (l *Log) openFiles() error {
 	if err := l.removeObsoleteSegments(present); err != nil {
 		return err
 	}
-	l.scanAuxiliaryFiles()
+	l.findSpareAndBallast()
 	if l.manifestStale && l.damageSkippedByOpen == nil {
 		if err := l.writeManifest(l.manifest); err != nil && !errors.Is(err, ErrNoRoom) {
 			return err
@@ -169,7 +169,7 @@ func (l *Log) openSegment(seq uint64) (*segment, error) {
 			l.manifest.oldestSegment, l.manifest.newestSegment)
 	}
 	if err != nil {
-		return s, wrapMediumError(s.name, 0, err)
+		return s, wrapUnreadableBlockError(s.name, 0, err)
 	}
 	evictPages(file)
 	s.file = file
@@ -181,10 +181,10 @@ func (l *Log) openSegment(seq uint64) (*segment, error) {
 	return s, err
 }
 
-// scanAuxiliaryFiles looks for two files that let the log continue on a full disk: the spare, a
+// findSpareAndBallast looks for two files that let the log continue on a full disk: the spare, a
 // discarded segment that can be reused, and the ballast, which reserves a few blocks. It also
 // removes unfinished files left by the previous process, which only waste space.
-func (l *Log) scanAuxiliaryFiles() {
+func (l *Log) findSpareAndBallast() {
 	names, _ := l.fs.List()
 	for _, name := range names {
 		switch name {
@@ -266,7 +266,7 @@ func (l *Log) isUninitialized(present []uint64) (bool, error) {
 	}
 	defer s.file.Close()
 	// The file was created with zeros, so any other byte belongs to a record.
-	w := readWindow{file: s.file, fileSize: s.size}
+	w := bufferedBlockReader{file: s.file, fileSize: s.size}
 	for at := s.dataOffset; at < s.size; at += blockBytes {
 		b, err := w.bytesAt(at, blockBytes)
 		if err != nil || len(w.unreadableRanges) > 0 || slices.Max(b) != 0 {

@@ -107,7 +107,7 @@ func (f *osFS) probeDirectRead() error {
 	return err
 }
 
-func (f *osFS) writesDirectly() bool { return f.directIO }
+func (f *osFS) usesDirectIO() bool { return f.directIO }
 
 func (f *osFS) List() ([]string, error) {
 	entries, err := os.ReadDir(f.dir)

@@ -39,7 +39,7 @@ func (d *damagedFiles) hasAny() bool {
 	return len(d.names) > 0
 }
 
-func (d *damagedFiles) reset() {
+func (d *damagedFiles) forgetAll() {
 	if d != nil {
 		d.mu.Lock()
 		defer d.mu.Unlock()

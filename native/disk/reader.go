@@ -13,7 +13,7 @@ import (
 // A Reader opens the files by name and bypasses the page cache, so it reads what a restart would.
 type Reader struct {
 	log        *Log
-	readWindow readWindow
+	readWindow bufferedBlockReader
 	segment    *segment   // the segment that w reads from
 	nextRecord indexEntry // position of the record after the one that was read last
 }

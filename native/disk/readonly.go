@@ -24,7 +24,7 @@ func ReadOnly(dir string) (FS, error) {
 	// A log can be opened without its manifest, if a segment or a summary is left.
 	names, _ := files.List() // the error is as good as that of Stat
 	if err != nil && !slices.ContainsFunc(names, func(name string) bool {
-		return strings.HasPrefix(name, "log-") || slices.Contains(summaryFileNames[:], name)
+		return strings.HasPrefix(name, "log-") || slices.Contains(logSummaryFileNames[:], name)
 	}) {
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
@@ -62,10 +62,10 @@ func (f *readOnlyFS) Open(name string) (File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return noopWriteFile{file}, nil
+	return writeDiscardingFile{file}, nil
 }
 
-func (f *readOnlyFS) Create(string, int64) (File, error) { return noopWriteFile{}, nil }
+func (f *readOnlyFS) Create(string, int64) (File, error) { return writeDiscardingFile{}, nil }
 
 func (f *readOnlyFS) Rename(_, _ string) error { return nil }
 
@@ -93,19 +93,19 @@ func (f *readOnlyFS) Lock() (io.Closer, error) {
 	return file, nil
 }
 
-// noopWriteFile is a file that discards all writes. Its File is nil when it comes from
+// writeDiscardingFile is a file that discards all writes. Its File is nil when it comes from
 // Create.
-type noopWriteFile struct{ File }
+type writeDiscardingFile struct{ File }
 
-func (u noopWriteFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (u writeDiscardingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (u noopWriteFile) Sync() error { return nil }
+func (u writeDiscardingFile) Sync() error { return nil }
 
-func (u noopWriteFile) Durable() bool { return true }
+func (u writeDiscardingFile) Durable() bool { return true }
 
-func (u noopWriteFile) Evict() { evictPages(u.File) }
+func (u writeDiscardingFile) Evict() { evictPages(u.File) }
 
-func (u noopWriteFile) Close() error {
+func (u writeDiscardingFile) Close() error {
 	if u.File == nil {
 		return nil
 	}

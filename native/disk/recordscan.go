@@ -8,9 +8,9 @@ import (
 	"slices"
 )
 
-// A recordCandidate is a record, or a byte sequence that looks like one, that lies after the point
+// A possibleRecord is a record, or a byte sequence that looks like one, that lies after the point
 // where replay could not read the next record of a segment. That point is called the break.
-type recordCandidate struct {
+type possibleRecord struct {
 	frameHeader
 	offset int64
 	// If this record is intact, this is the CRC of all bytes from the first unreadable record to
@@ -18,7 +18,7 @@ type recordCandidate struct {
 	expectedCRC uint32
 }
 
-func (l recordCandidate) endOffset() int64 { return l.offset + frameHeaderBytes + int64(l.length) }
+func (l possibleRecord) endOffset() int64 { return l.offset + frameHeaderBytes + int64(l.length) }
 
 // intactRecordsPastDamage returns the intact records of s that come after the first unreadable
 // record, in file order.
@@ -27,12 +27,12 @@ func (l recordCandidate) endOffset() int64 { return l.offset + frameHeaderBytes 
 // megabytes long, and reading each candidate would take minutes. However, the CRC of a byte range
 // can be derived from the running CRCs at its start and at its end, so two passes check all
 // candidates.
-func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]recordCandidate, error) {
-	found, err := r.scanRecordCandidates(s)
+func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]possibleRecord, error) {
+	found, err := r.scanForPossibleRecords(s)
 	if err != nil {
 		return nil, err
 	}
-	slices.SortFunc(found, func(a, b recordCandidate) int {
+	slices.SortFunc(found, func(a, b possibleRecord) int {
 		return cmp.Compare(a.endOffset(), b.endOffset())
 	})
 	whole, sum, off := found[:0], uint32(0), r.offset
@@ -49,19 +49,19 @@ func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]recordCandidate, er
 			whole = append(whole, l)
 		}
 	}
-	slices.SortFunc(whole, func(a, b recordCandidate) int {
+	slices.SortFunc(whole, func(a, b possibleRecord) int {
 		return cmp.Compare(a.offset, b.offset)
 	})
 	return whole, nil
 }
 
-// scanRecordCandidates returns everything that looks like a record header from r.offset on, where
+// scanForPossibleRecords returns everything that looks like a record header from r.offset on, where
 // replay could not read the next record. It also notes the newest trailer that it passes.
-func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate, err error) {
+func (r *logReplayer) scanForPossibleRecords(s *segment) (found []possibleRecord, err error) {
 	const crcBytes = 4 // size of a frame's CRC field, which the CRC does not cover
 	sum := uint32(0)   // running CRC of the bytes from r.offset up to off
 	for off := r.offset; off+frameHeaderBytes < s.size; {
-		toBlockEnd := int(roundDownToBlock(off) + readWindowBytes - off)
+		toBlockEnd := int(roundDownToBlock(off) + blockReaderBufferBytes - off)
 		b, err := r.readWindow.bytesAt(off, toBlockEnd)
 		if err != nil || len(b) < frameHeaderBytes {
 			return found, err
@@ -78,7 +78,7 @@ func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate,
 			} else if f := decodeFrameHeader(b[at:]); f.isPlausible(s, off+int64(at)) {
 				before := crc32.Update(sum, crc32cTable, b[:at+crcBytes])
 				own := binary.LittleEndian.Uint32(b[at:])
-				found = append(found, recordCandidate{frameHeader: f, offset: off + int64(at),
+				found = append(found, possibleRecord{frameHeader: f, offset: off + int64(at),
 					expectedCRC: own ^ shiftCRC(before^s.crcSalt,
 						frameHeaderBytes-crcBytes+f.length)})
 			}
@@ -89,8 +89,8 @@ func (r *logReplayer) scanRecordCandidates(s *segment) (found []recordCandidate,
 	return found, nil
 }
 
-// zeroRun is the shortest run of zeros that findFrameOffset skips.
-var zeroRun [256]byte
+// minSkippedZeroRun is the shortest run of zeros that findFrameOffset skips.
+var minSkippedZeroRun [256]byte
 
 // findFrameOffset returns the first offset in b that could hold a frame with an LSN in [from,
 // from+n). from must not be 0.
@@ -102,8 +102,8 @@ func findFrameOffset(b []byte, from, n uint64) (at int, found bool) {
 		}
 		// Zeros fill the unused part of a file, which every start scans. Skip all offsets whose LSN
 		// field lies inside a run of them.
-		if lsn == 0 && bytes.HasPrefix(b[i+8:], zeroRun[:]) {
-			i += len(zeroRun) - 8
+		if lsn == 0 && bytes.HasPrefix(b[i+8:], minSkippedZeroRun[:]) {
+			i += len(minSkippedZeroRun) - 8
 		}
 	}
 	return 0, false

@@ -21,10 +21,11 @@ func (f *readCountingFile) ReadAt(b []byte, at int64) (int, error) {
 }
 
 func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
-	const size, tail = 8 * readWindowBytes, 100
+	const size, tail = 8 * blockReaderBufferBytes, 100
 	le := binary.LittleEndian
 	// Place the intact record before, across and after the end of the first read.
-	for at := tail + readWindowBytes - frameHeaderBytes - 2; at < tail+readWindowBytes+2; at++ {
+	for at := tail + blockReaderBufferBytes - frameHeaderBytes - 2; at < tail+
+		blockReaderBufferBytes+2; at++ {
 		file := &readCountingFile{data: make([]byte, size)}
 		s := &segment{firstLSN: 1, size: size, crcSalt: 7}
 		frame := func(off, length int) []byte {
@@ -40,7 +41,7 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 		require.True(t, frameCRCValid(b, s.crcSalt))
 
 		r := logReplayer{nextLSN: 999, offset: tail,
-			readWindow: readWindow{file: file, fileSize: size}}
+			readWindow: bufferedBlockReader{file: file, fileSize: size}}
 		found, err := r.intactRecordsPastDamage(s)
 		require.NoError(t, err)
 		require.Len(t, found, 1)
@@ -49,11 +50,11 @@ func TestScanFindsAnIntactRecordAmongFalseFramesInLinearTime(t *testing.T) {
 	}
 }
 
-func TestFrameIsFoundAfterAnyNumberOfZeros(t *testing.T) {
+func TestRecordScanFindsAFrameAfterAnyNumberOfZeros(t *testing.T) {
 	// An LSN can itself begin with up to seven zero bytes.
 	for shift := 0; shift < 64; shift += 8 {
 		lsn := uint64(1) << shift
-		for offset := range 3 * len(zeroRun) {
+		for offset := range 3 * len(minSkippedZeroRun) {
 			b := make([]byte, offset+frameHeaderBytes)
 			binary.LittleEndian.PutUint64(b[offset+8:], lsn)
 			at, found := findFrameOffset(b, lsn, 1)

@@ -44,7 +44,7 @@ func (l *Log) MarkDamaged(damaged bool) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if !damaged {
-		l.damagedFiles.reset()
+		l.damagedFiles.forgetAll()
 	}
 	m := l.manifest
 	if m.logDamaged == damaged {

@@ -57,7 +57,7 @@ func (l *Log) replay(r logReplayer) error {
 			return err
 		}
 	}
-	if err := l.markFailed(r.syncLastBatch()); err != nil {
+	if err := l.markFailed(r.ensureLogTailDurable()); err != nil {
 		return err
 	}
 	l.mu.Lock()
@@ -74,14 +74,14 @@ type logReplayer struct {
 	onHeader             func(Segment) error
 	onRecord             func(uint64, []byte) error
 	onLostRecords        func(Gap) error // nil if no gap is tolerated
-	readWindow           readWindow
-	nextLSN              uint64            // LSN of the next record
-	offset               int64             // segment offset of the next record
-	batchOffset          int64             // segment offset of the previous record's batch
-	recordsPastDamage    []recordCandidate // intact records after the first bad one, by LSN
-	hasScannedPastDamage bool              // recordsPastDamage has been computed for this segment
-	newestTrailer        Summary           // the newest trailer found so far
-	lostTailErr          error             // unreadable bytes may hide records after the last one
+	readWindow           bufferedBlockReader
+	nextLSN              uint64           // LSN of the next record
+	offset               int64            // segment offset of the next record
+	batchOffset          int64            // segment offset of the previous record's batch
+	recordsPastDamage    []possibleRecord // intact records after the first bad one, by LSN
+	hasScannedPastDamage bool             // recordsPastDamage has been computed for this segment
+	newestTrailer        Summary          // the newest trailer found so far
+	lostTailErr          error            // unreadable bytes may hide records after the last one
 }
 
 // readSegment reads the records of the i-th segment.
@@ -108,7 +108,7 @@ func (r *logReplayer) readSegment(i int) error {
 			return fmt.Errorf("disk: reading %s at %d: %w", s.name, r.offset, err)
 		}
 		if !ok {
-			resumed, err := r.handleUnreadable(i)
+			resumed, err := r.handleUnreadableRecord(i)
 			if err != nil {
 				return err
 			}
@@ -141,10 +141,10 @@ func (r *logReplayer) tolerateDamage(s *segment, damage error) error {
 	return nil
 }
 
-// handleUnreadable handles the point in the i-th segment where the next record cannot be read. It
-// decides whether the segment is complete, torn or damaged, and reports whether reading resumes
-// after a gap.
-func (r *logReplayer) handleUnreadable(i int) (resumed bool, err error) {
+// handleUnreadableRecord handles the point in the i-th segment where the next record cannot be
+// read. It decides whether the segment is complete, torn or damaged, and reports whether reading
+// resumes after a gap.
+func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	s := r.log.segments[i]
 	if err := r.findRecordsPastDamage(s); err != nil {
 		return false, err
@@ -255,7 +255,7 @@ func (r *logReplayer) findRecordsPastDamage(s *segment) (err error) {
 			return fmt.Errorf("disk: reading %s after offset %d: %w", s.name, r.offset, err)
 		}
 		// A misdirected write can put later records before earlier ones.
-		slices.SortStableFunc(r.recordsPastDamage, func(a, b recordCandidate) int {
+		slices.SortStableFunc(r.recordsPastDamage, func(a, b possibleRecord) int {
 			return cmp.Compare(a.lsn, b.lsn)
 		})
 		r.hasScannedPastDamage = true
@@ -271,7 +271,7 @@ func (r *logReplayer) findRecordsPastDamage(s *segment) (err error) {
 func (r *logReplayer) eraseTornBatch(s *segment, end int64) error {
 	start := roundDownToBlock(r.offset)
 	for start < end {
-		n := min(roundUpToBlock(end)-start, readWindowBytes)
+		n := min(roundUpToBlock(end)-start, blockReaderBufferBytes)
 		b, err := r.readWindow.bytesAt(start, int(n))
 		if err != nil {
 			return err
@@ -285,16 +285,16 @@ func (r *logReplayer) eraseTornBatch(s *segment, end int64) error {
 	return nil
 }
 
-// syncLastBatch rewrites the last batch, and positions the batch buffer at the end of the log. The
-// process that wrote the batch may have died before syncing it, in which case replay read it from
-// the page cache and it is not durable yet.
-func (r *logReplayer) syncLastBatch() error {
+// ensureLogTailDurable rewrites the last batch, and positions the batch buffer at the end of the
+// log. The process that wrote the batch may have died before syncing it, in which case replay read
+// it from the page cache and it is not durable yet.
+func (r *logReplayer) ensureLogTailDurable() error {
 	s := r.log.segments[len(r.log.segments)-1]
 	if s.damaged {
 		return s.file.Sync()
 	}
 	for start := roundDownToBlock(r.batchOffset); start < r.offset; {
-		n := min(roundUpToBlock(r.offset)-start, readWindowBytes)
+		n := min(roundUpToBlock(r.offset)-start, blockReaderBufferBytes)
 		b, err := r.readWindow.bytesAt(start, int(n))
 		if err != nil {
 			return err

@@ -38,11 +38,11 @@ type segment struct {
 	lastLargeBatchEnd  int64 // offset at which the last large batch ended; guarded by Log.ioMu
 }
 
-// zeroFillBytes returns how many zero bytes to write after a batch. The first write to a
+// zeroFillLength returns how many zero bytes to write after a batch. The first write to a
 // preallocated block takes about 50% longer, because the file system must also update its metadata.
 // A small batch that pays this cost therefore also initializes the blocks for the batches that
 // follow. trailer is the size of the trailer, which precedes the zeros.
-func (s *segment) zeroFillBytes(b *recordBatch, trailer int) int {
+func (s *segment) zeroFillLength(b *recordBatch, trailer int) int {
 	const small, ahead = 32 << 10, 256 << 10
 	end := b.fileOffset + int64(roundUpToBlock(b.usedBytes)+trailer)
 	if b.usedBytes > small {
@@ -122,9 +122,10 @@ func (s *segment) encodeHeader(id ID) []byte {
 func (s *segment) readHeader() (ID, error) {
 	size, err := s.file.Size()
 	if err != nil {
-		return ID{}, wrapMediumError(s.name, 0, err)
+		return ID{}, wrapUnreadableBlockError(s.name, 0, err)
 	}
-	w := readWindow{file: s.file, fileSize: roundUpToBlock(size), buf: alignedBuffer(blockBytes)}
+	w := bufferedBlockReader{file: s.file, fileSize: roundUpToBlock(size),
+		buf: alignedBuffer(blockBytes)}
 	b, err := w.bytesAt(0, segmentHeaderFixedBytes)
 	if err != nil {
 		return ID{}, err

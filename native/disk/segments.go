@@ -47,7 +47,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		return nil, fmt.Errorf("disk: generating a salt: %w", err)
 	}
 	s.crcSalt = binary.LittleEndian.Uint32(salt[:])
-	name, err := l.openBlankSegment(s)
+	name, err := l.openBlankSegmentFile(s)
 	if err != nil {
 		return nil, err
 	}
@@ -80,9 +80,9 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	return s, nil
 }
 
-// openBlankSegment opens a file for a new segment, and returns its name. It reuses the file of a
-// discarded segment if there is one.
-func (l *Log) openBlankSegment(s *segment) (name string, err error) {
+// openBlankSegmentFile opens a file for a new segment, and returns its name. It reuses the file of
+// a discarded segment if there is one.
+func (l *Log) openBlankSegmentFile(s *segment) (name string, err error) {
 	if s.file, err = l.fs.Open(spareSegmentName); err == nil {
 		if size, err := s.file.Size(); err == nil && size == s.size && s.eraseStaleHeader() == nil {
 			s.writeHighWaterMark = size
@@ -90,7 +90,7 @@ func (l *Log) openBlankSegment(s *segment) (name string, err error) {
 		}
 		s.file.Close()
 	}
-	s.file, err = l.createSegment()
+	s.file, err = l.createSegmentFile()
 	return nextSegmentName, err
 }
 

@@ -30,7 +30,7 @@ func (s *Snapshots) Open(number uint64) (*SnapshotReader, error) {
 func (s *Snapshots) open(name string, number uint64) (*SnapshotReader, error) {
 	file, err := s.fs.OpenBuffered(name)
 	if err != nil {
-		return nil, s.damagedFiles.addFromError(wrapMediumError(name, 0, err))
+		return nil, s.damagedFiles.addFromError(wrapUnreadableBlockError(name, 0, err))
 	}
 	evictPages(file)
 	r := &SnapshotReader{file: file, name: name, damagedFiles: s.damagedFiles}
@@ -79,7 +79,7 @@ func (r *SnapshotReader) readBytesAt(at int64, n int) ([]byte, error) {
 		err = newCorruptError(r.name, at+int64(got), "the file ends at least %d bytes too early",
 			n-got)
 	}
-	return nil, wrapMediumError(r.name, at, err)
+	return nil, wrapUnreadableBlockError(r.name, at, err)
 }
 
 // Read implements io.Reader. It returns io.EOF only after the whole snapshot has passed its checks.
@@ -140,7 +140,7 @@ func (r *SnapshotReader) Close() error { return r.file.Close() }
 // exist, and is a *CorruptError if a chunk that overlaps the piece is damaged.
 func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64, err error) {
 	r := SnapshotReader{name: SnapshotName(number)}
-	defer func() { err = s.damagedFiles.addFromError(wrapMediumError(r.name, at, err)) }()
+	defer func() { err = s.damagedFiles.addFromError(wrapUnreadableBlockError(r.name, at, err)) }()
 	if r.file, err = s.fs.OpenBuffered(r.name); err != nil {
 		return 0, 0, err
 	}

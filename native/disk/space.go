@@ -87,8 +87,8 @@ func segmentBytesForDiskSize(all int64) int64 {
 	return min(max(all/32>>20<<20, 8<<20), DefaultSegmentBytes)
 }
 
-// createSegment creates and preallocates the file for a new segment.
-func (l *Log) createSegment() (File, error) {
+// createSegmentFile creates and preallocates the file for a new segment.
+func (l *Log) createSegmentFile() (File, error) {
 	floor := max(l.minFreeBytes.Load()-l.snapshotBytesWritten.Load(), 0)
 	need := l.opt.SegmentBytes + floor
 	free, known := l.Free()

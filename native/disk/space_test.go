@@ -113,7 +113,7 @@ func TestFreeSpaceIsUnknownIfStatfsIsImplausible(t *testing.T) {
 		{math.MaxUint64, math.MaxUint64, 1, 4096, true, -1},
 		{100, 50, math.MaxUint64, 4096, false, 50 * 4096}, // available is negative, as on FreeBSD
 	} {
-		got, err := blocksToFreeBytes(c.all, c.free, c.available, c.size, c.root)
+		got, err := freeBytesFromBlockCounts(c.all, c.free, c.available, c.size, c.root)
 		if c.want < 0 {
 			require.Error(t, err, "%+v", c)
 			continue

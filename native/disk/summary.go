@@ -24,7 +24,7 @@ const (
 	trailerHeaderBytes = 24 // bytes before a trailer's data
 )
 
-var summaryFileNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
+var logSummaryFileNames = [2]string{"SUMMARY-1", "SUMMARY-2"}
 
 // logSummaryFile is the content of one copy of the summary.
 type logSummaryFile struct {
@@ -50,8 +50,8 @@ type summaryFileHeader struct {
 	Places, DataBytes   uint32
 }
 
-// summaryFilePair is the state of a log's summary files.
-type summaryFilePair struct {
+// logSummaryCopies is the state of a log's summary files.
+type logSummaryCopies struct {
 	mu               sync.Mutex // held during their I/O; taken after Log.ioMu, before Log.mu
 	latest           logSummaryFile
 	copyToWriteFirst int  // the copy to write first, because the other is known to be intact
@@ -110,7 +110,7 @@ func parseSummaryFile(b []byte) *logSummaryFile {
 // is zero, it ignores the summaries of other disks.
 func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 	var unreadable []error
-	for i, name := range summaryFileNames {
+	for i, name := range logSummaryFileNames {
 		b, err := readSmallFile(l.fs, name)
 		if Missing(err) {
 			continue
@@ -153,7 +153,7 @@ func (l *Log) WriteSummary(s Summary) error {
 }
 
 // writeSummaryFiles writes both copies of the latest summary, together with the current list of
-// segments. The caller holds summaryFilePair.mu.
+// segments. The caller holds logSummaryCopies.mu.
 func (l *Log) writeSummaryFiles() error {
 	k := &l.summaryFiles
 	f := &k.latest
@@ -169,10 +169,10 @@ func (l *Log) writeSummaryFiles() error {
 	for _, i := range [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst} {
 		// Overwriting needs no free space and changes no metadata. It fails if the file is missing
 		// or lies on bad blocks, and a new file solves both problems.
-		if overwriteFile(l.fs, summaryFileNames[i], b) == nil {
+		if overwriteFile(l.fs, logSummaryFileNames[i], b) == nil {
 			continue
 		}
-		if err := replaceFile(l.fs, summaryFileNames[i], b); err != nil {
+		if err := replaceFile(l.fs, logSummaryFileNames[i], b); err != nil {
 			k.copyToWriteFirst = i
 			return wrapDiskFull(err)
 		}
@@ -207,7 +207,7 @@ func (l *Log) checkSummaryFiles() error {
 	if !k.bothWritten {
 		return nil
 	}
-	for _, name := range summaryFileNames {
+	for _, name := range logSummaryFileNames {
 		b, err := readSmallFile(l.fs, name)
 		if err != nil && !Missing(err) {
 			return err

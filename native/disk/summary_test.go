@@ -105,7 +105,7 @@ func TestMisdirectedWriteOfTheLastBlockDoesNotShortenTheLog(t *testing.T) {
 }
 
 func TestLogUsesTheNewestIntactCopyOfItsSummaryFile(t *testing.T) {
-	for _, name := range summaryFileNames {
+	for _, name := range logSummaryFileNames {
 		fs := partlySummarizedLog(t, 1, 2)
 		outdated := slices.Clone(fs.names[name].visible)
 		l, _, _ := surveyDamage(t, fs)
@@ -151,7 +151,7 @@ func TestNewSegmentWithALostHeaderIsReadUsingTheLogSummaryFile(t *testing.T) {
 
 func TestOpenFailsIfTheNewestSegmentAndLogSummaryFilesAreMissing(t *testing.T) {
 	fs := partlySummarizedLog(t, 65, 65)
-	for _, name := range []string{segmentName(2), summaryFileNames[0], summaryFileNames[1]} {
+	for _, name := range []string{segmentName(2), logSummaryFileNames[0], logSummaryFileNames[1]} {
 		delete(fs.names, name)
 	}
 	_, err := Open("mem", summaryOptions(fs))
@@ -270,7 +270,7 @@ func TestLogMarkedAsDamagedOpensOnlyWithSummaryFilesEnabled(t *testing.T) {
 
 func TestHeaderCheckDetectsFilesDeletedWhileTheLogIsOpen(t *testing.T) {
 	for _, name := range []string{segmentName(1), manifestName,
-		summaryFileNames[0], summaryFileNames[1]} {
+		logSummaryFileNames[0], logSummaryFileNames[1]} {
 		fs := partlySummarizedLog(t, 1, 1)
 		l, _, _ := surveyDamage(t, fs)
 		require.NoError(t, l.WriteSummary(Summary{1, []byte("summary")}))
@@ -358,9 +358,9 @@ func TestReadingADamagedPartOfASnapshotFails(t *testing.T) {
 	}
 }
 
-func FuzzSummaryAndTrailerAreExactOrRefused(f *testing.F) {
+func FuzzSummaryAndTrailerAreRefusedOrRoundTrip(f *testing.F) {
 	fs := partlySummarizedLog(f, 1, 2)
-	f.Add(fs.names[summaryFileNames[0]].visible)
+	f.Add(fs.names[logSummaryFileNames[0]].visible)
 	trailer := make([]byte, blockBytes)
 	encodeBatchTrailer(trailer, 1, Summary{2, []byte("data")})
 	f.Add(trailer)
@@ -407,7 +407,7 @@ func TestSpareSegmentLosesItsStaleHeaderBeforeReuse(t *testing.T) {
 
 	l, _, _ = surveyDamage(t, fs.kill())
 	s := &segment{seq: 2, size: abandoned.size}
-	name, err := l.openBlankSegment(s)
+	name, err := l.openBlankSegmentFile(s)
 	require.NoError(t, err)
 	require.Equal(t, spareSegmentName, name)
 	_, err = s.readHeader()

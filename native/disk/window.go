@@ -5,36 +5,36 @@ import (
 	"io"
 )
 
-// readWindowBytes is the minimum number of bytes that one read of a segment fetches.
-const readWindowBytes = 256 << 10
+// blockReaderBufferBytes is the minimum number of bytes that one read of a segment fetches.
+const blockReaderBufferBytes = 256 << 10
 
-// readWindow reads a file through one reused buffer, in whole blocks. A block that the device
-// cannot read, or that a truncated file lacks, reads as zeros. The outcome therefore depends only
-// on which bytes are lost, and not on how they were lost.
-type readWindow struct {
+// bufferedBlockReader reads a file through one reused buffer, in whole blocks. A block that the
+// device cannot read, or that a truncated file lacks, reads as zeros. The outcome therefore depends
+// only on which bytes are lost, and not on how they were lost.
+type bufferedBlockReader struct {
 	file       io.ReaderAt
 	fileSize   int64
 	buf        []byte // aligned buffer
 	bufOffset  int64  // file offset of buf[0]
 	validBytes int    // number of valid bytes in buf
 
-	unreadableRanges []unreadableRange // the parts of the file that were replaced with zeros
+	unreadableRanges []unreadableByteRange // the parts of the file that were replaced with zeros
 }
 
-// unreadableRange is a range of a file that cannot be read.
-type unreadableRange struct {
+// unreadableByteRange is a range of a file that cannot be read.
+type unreadableByteRange struct {
 	from, to int64
 	err      error
 }
 
 // reset makes w read from another file, and discards the buffered data.
-func (w *readWindow) reset(f io.ReaderAt, size int64) {
-	*w = readWindow{file: f, fileSize: size, buf: w.buf}
+func (w *bufferedBlockReader) reset(f io.ReaderAt, size int64) {
+	*w = bufferedBlockReader{file: f, fileSize: size, buf: w.buf}
 }
 
 // checkReadable returns a *CorruptError if any byte of the named file between the offsets from and
 // to could not be read.
-func (w *readWindow) checkReadable(name string, from, to int64) error {
+func (w *bufferedBlockReader) checkReadable(name string, from, to int64) error {
 	for _, l := range w.unreadableRanges {
 		if l.from < to && from < l.to {
 			return newCorruptError(name, l.from, "it cannot be read: %v", l.err)
@@ -45,7 +45,7 @@ func (w *readWindow) checkReadable(name string, from, to int64) error {
 
 // bytesAt returns n bytes of the file starting at off, or fewer at the end of the file. The result
 // is valid only until the next call.
-func (w *readWindow) bytesAt(off int64, n int) ([]byte, error) {
+func (w *bufferedBlockReader) bytesAt(off int64, n int) ([]byte, error) {
 	if off >= w.fileSize {
 		return nil, nil
 	}
@@ -60,11 +60,12 @@ func (w *readWindow) bytesAt(off int64, n int) ([]byte, error) {
 
 // loadRange reads the blocks that cover [off, end), and as many following blocks as fit in the
 // buffer.
-func (w *readWindow) loadRange(off, end int64) error {
+func (w *bufferedBlockReader) loadRange(off, end int64) error {
 	start := roundDownToBlock(off)
 	need := int(roundUpToBlock(end) - start)
 	if need > len(w.buf) {
-		w.buf = alignedBuffer(max(need, int(min(readWindowBytes, roundUpToBlock(w.fileSize)))))
+		w.buf = alignedBuffer(max(need,
+			int(min(blockReaderBufferBytes, roundUpToBlock(w.fileSize)))))
 	}
 	w.bufOffset, w.validBytes = start, 0
 	b := w.buf[:min(int64(len(w.buf)), roundUpToBlock(w.fileSize)-start)]
@@ -76,23 +77,24 @@ func (w *readWindow) loadRange(off, end int64) error {
 }
 
 // readBlocks reads whole blocks into b, and zeroes those that are lost.
-func (w *readWindow) readBlocks(b []byte, off int64) error {
+func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 	n, err := w.file.ReadAt(b, off)
 	switch {
 	case n == len(b):
 		return nil
 	// A direct read that continues at the unaligned end of a file may fail instead of reporting
 	// that end.
-	case errors.Is(err, io.EOF) || n%blockBytes != 0 && !isMediumError(err):
+	case errors.Is(err, io.EOF) || n%blockBytes != 0 && !isUnreadableBlockError(err):
 		clear(b[n:])
 		w.unreadableRanges = append(w.unreadableRanges,
-			unreadableRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})
+			unreadableByteRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})
 		return nil
-	case !isMediumError(err):
+	case !isUnreadableBlockError(err):
 		return err
 	case len(b) == blockBytes:
 		clear(b)
-		w.unreadableRanges = append(w.unreadableRanges, unreadableRange{off, off + blockBytes, err})
+		w.unreadableRanges = append(w.unreadableRanges,
+			unreadableByteRange{off, off + blockBytes, err})
 		return nil
 	}
 	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad
@@ -105,7 +107,7 @@ func (w *readWindow) readBlocks(b []byte, off int64) error {
 
 // readRecord reads the record at offset off of a segment, and reports whether it is intact and has
 // the given LSN. The returned bytes include the frame, and are valid only until the next call.
-func (w *readWindow) readRecord(s *segment, off int64, lsn uint64) (
+func (w *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
 	frameHeader, []byte, bool, error) {
 	b, err := w.bytesAt(off, frameHeaderBytes)
 	if err != nil || len(b) < frameHeaderBytes {

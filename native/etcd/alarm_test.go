@@ -17,7 +17,7 @@ import (
 func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
-	server := &maintenanceServer{serviceBase{node: newBackend(node)}}
+	server := &maintenanceServer{serviceBase{node: newNodeWithCapabilities(node)}}
 	ask := func(action pb.AlarmRequest_AlarmAction, member uint64, alarm pb.AlarmType) (
 		[]*pb.AlarmMember, error) {
 		out, err := server.Alarm(t.Context(), &pb.AlarmRequest{
@@ -84,7 +84,7 @@ func TestStatusReportsAlarmsAsEtcdDoes(t *testing.T) {
 	require.Positive(t, out.DbSize, "etcdctl divides by it")
 }
 
-func TestCorruptMemberIsListedWhileTheOthersKeepServing(t *testing.T) {
+func TestCorruptMemberIsListedInAlarmsWhileOthersKeepServing(t *testing.T) {
 	node := newMemoryNode()
 	client := serve(t, node)
 	node.mu.Lock()

@@ -24,7 +24,7 @@ func (s *authServer) readAccounts(ctx context.Context, own func(*kv.User) bool) 
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	a := s.authState()
+	a := s.usersAndRoles()
 	_, err := s.authorize(ctx, func(a *kv.Auth, c kv.Caller) kv.Code {
 		if u := a.User(c.User); own != nil && u != nil && own(u) {
 			return kv.OK
@@ -63,7 +63,7 @@ func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	all := s.authState().Accounts()
+	all := s.usersAndRoles().Accounts()
 	return &pb.AuthStatusResponse{Header: s.currentHeader(), Enabled: all.Enabled,
 		AuthRevision: all.Revision}, nil
 }

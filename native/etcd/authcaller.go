@@ -30,8 +30,8 @@ var (
 	trustedCaller   = kv.Caller{Trusted: true}
 )
 
-// authState returns this node's users and roles, or nil if the node does not support them.
-func (e serviceBase) authState() *kv.Auth {
+// usersAndRoles returns this node's users and roles, or nil if the node does not support them.
+func (e serviceBase) usersAndRoles() *kv.Auth {
 	if e.logins == nil {
 		return nil
 	}
@@ -101,15 +101,15 @@ func (e serviceBase) authorize(ctx context.Context, rule func(*kv.Auth, kv.Calle
 	return e.authorizeCall(ctx, metadataLookupFunc(ctx), rule, serviceBase.readBarrier)
 }
 
-// A catchUpFunc brings the node up to date with its cluster, or returns an error if it cannot.
-type catchUpFunc func(serviceBase, context.Context) error
+// A readBarrierFunc brings the node up to date with its cluster, or returns an error if it cannot.
+type readBarrierFunc func(serviceBase, context.Context) error
 
 // authorizeCall is like authorize, but takes the call's headers and the catch-up function as
 // arguments.
 func (e serviceBase) authorizeCall(ctx context.Context, header func(string) string,
-	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp catchUpFunc) (kv.Caller, error) {
+	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp readBarrierFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
-		a := e.authState()
+		a := e.usersAndRoles()
 		c, code := e.identifyCaller(ctx, a, header)
 		if code == kv.OK && rule != nil && a.Enabled() {
 			code = rule(a, c)
@@ -139,14 +139,14 @@ func (e serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
 	return err
 }
 
-// readRequestForWatch returns the read request that a caller must be allowed to make in order to
+// watchAsReadRequest returns the read request that a caller must be allowed to make in order to
 // watch a range.
-func readRequestForWatch(key, end []byte) *kv.Request {
+func watchAsReadRequest(key, end []byte) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}}
 }
 
 func (e serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
-	if !e.authState().Enabled() {
+	if !e.usersAndRoles().Enabled() {
 		return nil
 	}
 	return e.checkPermission(ctx,
@@ -157,10 +157,10 @@ func (e serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
 // passes through authenticate, including those on the fast path. local means that the client
 // accepts a stale result.
 func (e serviceBase) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
-	local bool, catchUp catchUpFunc) (err error) {
+	local bool, catchUp readBarrierFunc) (err error) {
 	// The store checks the user of a command, but not the token. The token may have been revoked
 	// while this node was down, so catch up before checking it here.
-	if !local && e.authState().Enabled() && !e.hasCaughtUpOnce() {
+	if !local && e.usersAndRoles().Enabled() && !e.hasCaughtUpOnce() {
 		if err := catchUp(e, ctx); err != nil {
 			return err
 		}
@@ -189,11 +189,11 @@ func (e serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 // that authentication is enabled. Such a command names no caller, and should be retried. named says
 // whether the command named one.
 func (e serviceBase) authJustEnabled(named bool, err error) bool {
-	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.authState().Enabled()
+	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.usersAndRoles().Enabled()
 }
 
-// retryOnSlowPath retries a fast-path call through the regular, blocking path.
-func (w *fastPathCall) retryOnSlowPath() {
+// retryInBlockingHandler retries a fast-path call through the regular, blocking path.
+func (w *kvFastPathCall) retryInBlockingHandler() {
 	md := metadata.MD{}
 	for _, name := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
 		md.Set(name, w.call.Header(name))

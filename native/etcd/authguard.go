@@ -128,12 +128,12 @@ func (e serviceBase) checkAccess(ctx context.Context, method string,
 		// These calls are long-lived, and keep the caller's identity from this check until they
 		// end. A node that has just started may have loaded outdated users and tokens from its
 		// disk, so catch up first.
-		if err := e.initialReadBarrier(ctx); err != nil {
-			return ctx, retryableCatchUpError(err)
+		if err := e.awaitStartupCatchUp(ctx); err != nil {
+			return ctx, makeCatchUpErrorRetryable(err)
 		}
 		needs = nil
 	case rule == allowRootAfterCatchUp:
-		if err := e.readBarrierWithin(ctx, wait); err != nil {
+		if err := e.readBarrierWithRetry(ctx, wait); err != nil {
 			return ctx, err
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
@@ -141,8 +141,8 @@ func (e serviceBase) checkAccess(ctx context.Context, method string,
 	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.hasDiverged():
 		return ctx, nodeErrorToGRPC(ErrNotReady)
 	// Users may have been added while the node was down.
-	case e.authState() != nil || !e.hasCaughtUpOnce():
-		e.tryCatchUp(ctx)
+	case e.usersAndRoles() != nil || !e.hasCaughtUpOnce():
+		e.bestEffortReadBarrier(ctx)
 	}
 	c, err := e.authorize(ctx, needs)
 	if rule == authorizePerMessage {
@@ -151,10 +151,10 @@ func (e serviceBase) checkAccess(ctx context.Context, method string,
 	return withCaller(ctx, c), err
 }
 
-// retryableCatchUpError converts the error of a failed attempt to catch up with the leader into one
-// that makes clients retry at any member. ErrGRPCNoLeader would make etcd's client abandon its
+// makeCatchUpErrorRetryable converts the error of a failed attempt to catch up with the leader into
+// one that makes clients retry at any member. ErrGRPCNoLeader would make etcd's client abandon its
 // watches permanently.
-func retryableCatchUpError(err error) error {
+func makeCatchUpErrorRetryable(err error) error {
 	if errors.Is(err, rpctypes.ErrGRPCNoLeader) ||
 		errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests) {
 		return nodeErrorToGRPC(ErrNotReady)
@@ -182,13 +182,13 @@ func (e serviceBase) hasDiverged() bool {
 	return s.Astray>>s.MemberID&1 != 0
 }
 
-// readBarrierWithin waits until the node has applied all acknowledged writes, like readBarrier. If
-// wait is not 0, it keeps retrying for that long while no leader is available.
-func (e serviceBase) readBarrierWithin(ctx context.Context, wait time.Duration) error {
+// readBarrierWithRetry waits until the node has applied all acknowledged writes, like readBarrier.
+// If wait is not 0, it keeps retrying for that long while no leader is available.
+func (e serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
-	limit := max(cmp.Or(wait, e.node.scaleTimeout(requestTimeout)),
-		e.node.scaleTimeout(time.Second))
+	limit := max(cmp.Or(wait, e.node.scaleByElectionTimeout(requestTimeout)),
+		e.node.scaleByElectionTimeout(time.Second))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
@@ -206,11 +206,11 @@ func (e serviceBase) readBarrierWithin(ctx context.Context, wait time.Duration) 
 	return nil
 }
 
-// tryCatchUp tries to apply all acknowledged writes, and ignores failure. It is for calls that must
-// also work without a leader.
-func (e serviceBase) tryCatchUp(ctx context.Context) {
+// bestEffortReadBarrier tries to apply all acknowledged writes, and ignores failure. It is for
+// calls that must also work without a leader.
+func (e serviceBase) bestEffortReadBarrier(ctx context.Context) {
 	if e.node.briefStatus().LeaderID != 0 {
-		ctx, cancel := context.WithTimeout(ctx, e.node.scaleTimeout(time.Second))
+		ctx, cancel := context.WithTimeout(ctx, e.node.scaleByElectionTimeout(time.Second))
 		defer cancel()
 		_ = e.readBarrier(ctx) // on failure, use the state that this node has
 	}
@@ -234,15 +234,15 @@ func (e serviceBase) checkStreamAccess(server any, s grpc.ServerStream, info *gr
 	return next(server, streamWithContext{s, ctx})
 }
 
-// accessCheckRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It is
-// for servers whose interceptors this package does not control.
-type accessCheckRegistrar struct {
+// accessCheckingRegistrar is a grpc.ServiceRegistrar that adds the access check to each method. It
+// is for servers whose interceptors this package does not control.
+type accessCheckingRegistrar struct {
 	serviceBase
 	server grpc.ServiceRegistrar
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (g accessCheckRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+func (g accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	d := *desc
 	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 	for i, m := range d.Methods {
@@ -252,7 +252,7 @@ func (g accessCheckRegistrar) RegisterService(desc *grpc.ServiceDesc, service an
 			if theirs == nil {
 				all = all[1:]
 			}
-			return m.Handler(service, ctx, decode, chainUnary(all))
+			return m.Handler(service, ctx, decode, chainUnaryInterceptors(all))
 		}
 	}
 	for i, m := range d.Streams {

@@ -248,10 +248,10 @@ func TestTokenStaysValidWhileItIsUsed(t *testing.T) {
 	}
 	stream, err := e.checkAccess(idle, "/etcdserverpb.Watch/Watch", nil)
 	require.NoError(t, err)
-	before := e.authState()
+	before := e.usersAndRoles()
 	minutes.Store(4)
 	u.ok(e.authorize(used, nil))
-	require.Eventually(t, func() bool { return e.authState() != before },
+	require.Eventually(t, func() bool { return e.usersAndRoles() != before },
 		time.Minute, time.Millisecond)
 	minutes.Store(8)
 	u.ok(e.authorize(used, nil))

@@ -64,7 +64,7 @@ type loginManager struct {
 }
 
 func newServiceBase(node Node, o Logins) serviceBase {
-	e := serviceBase{node: newBackend(node)}
+	e := serviceBase{node: newNodeWithCapabilities(node)}
 	if a := e.node.authProvider; a != nil {
 		// Anyone may attempt to log in, so hashing may use only half of the processors.
 		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
@@ -135,11 +135,11 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	*pb.AuthenticateResponse, error) {
 	local := metadataLookupFunc(ctx)(LocalLogin) != ""
 	if local {
-		s.tryCatchUp(ctx)
+		s.bestEffortReadBarrier(ctx)
 	} else if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
-	a := s.authState()
+	a := s.usersAndRoles()
 	u := a.User(r.Name)
 	switch {
 	case !a.Enabled():

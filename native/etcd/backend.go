@@ -5,20 +5,20 @@ import (
 	"time"
 )
 
-// backend is a Node together with its optional interfaces. A field is nil if the Node does not
-// implement that interface.
-type backend struct {
+// nodeWithCapabilities is a Node together with its optional interfaces. A field is nil if the Node
+// does not implement that interface.
+type nodeWithCapabilities struct {
 	Node
 	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
 	authProvider    Authority
 	watchSource     Follower
 	lessor          Lessor
-	memberAnnouncer memberAnnouncer
+	memberAnnouncer pendingMemberAnnouncer
 	storeCopier     storeCopier
 	compactor       compactor
 	defragmenter    defragmenter
-	catchUpReporter catchUpReporter
+	catchUpReporter startupCatchUpReporter
 }
 
 // compactor is a Node that frees compacted history in the background.
@@ -31,42 +31,42 @@ type defragmenter interface {
 	Defragment(context.Context) error
 }
 
-// catchUpReporter is a Node that knows whether it has caught up since it started.
-type catchUpReporter interface {
+// startupCatchUpReporter is a Node that knows whether it has caught up since it started.
+type startupCatchUpReporter interface {
 	CaughtUp() bool
 }
 
-func newBackend(n Node) *backend {
-	b := &backend{Node: n}
+func newNodeWithCapabilities(n Node) *nodeWithCapabilities {
+	b := &nodeWithCapabilities{Node: n}
 	if r, ok := n.(nodeAdapter); ok {
 		b.synodNode = &r
 	}
 	b.authProvider, _ = n.(Authority)
 	b.watchSource, _ = n.(Follower)
 	b.lessor, _ = n.(Lessor)
-	b.memberAnnouncer, _ = n.(memberAnnouncer)
+	b.memberAnnouncer, _ = n.(pendingMemberAnnouncer)
 	b.storeCopier, _ = n.(storeCopier)
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
-	b.catchUpReporter, _ = n.(catchUpReporter)
+	b.catchUpReporter, _ = n.(startupCatchUpReporter)
 	return b
 }
 
 // briefStatus returns the node's status, but may omit Members. It is cheap enough to call for the
 // header of every response.
-func (b *backend) briefStatus() Status {
+func (b *nodeWithCapabilities) briefStatus() Status {
 	if b.synodNode == nil {
 		return b.Status()
 	}
 	s := b.synodNode.Node.Status()
-	return statusWithoutMembers(&s)
+	return briefStatusFromNode(&s)
 }
 
-// scaleTimeout adapts a wait for other members to the node's election timeout; see
+// scaleByElectionTimeout adapts a wait for other members to the node's election timeout; see
 // base.ScaleTimeout.
-func (b *backend) scaleTimeout(wait time.Duration) time.Duration {
+func (b *nodeWithCapabilities) scaleByElectionTimeout(wait time.Duration) time.Duration {
 	if b.synodNode == nil {
 		return wait
 	}
-	return b.synodNode.scaleTimeout(wait)
+	return b.synodNode.scaleByElectionTimeout(wait)
 }

@@ -90,10 +90,10 @@ func detachMemoryReservation[Answer any](
 	return made.(func()), true
 }
 
-// bufferWithRelease wraps b in a buffer that calls release once it has been sent or discarded. If
-// that takes too long (see maxMemoryReservationTime), release is called anyway. The pieces that
-// precede b in the response are reused, but never before it has been sent or discarded.
-func bufferWithRelease(b *[]byte, release func(), pieces ...*encodeBuffer) mem.Buffer {
+// newBufferWithReleaseHook wraps b in a buffer that calls release once it has been sent or
+// discarded. If that takes too long (see maxMemoryReservationTime), release is called anyway. The
+// pieces that precede b in the response are reused, but never before it has been sent or discarded.
+func newBufferWithReleaseHook(b *[]byte, release func(), pieces ...*encodeBuffer) mem.Buffer {
 	late := time.AfterFunc(maxMemoryReservationTime, release)
 	return mem.NewBuffer(b, bufferReleaseFunc(func() {
 		late.Stop()

@@ -52,7 +52,8 @@ func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequ
 	if err := s.node.Remove(ctx, r.ID); err != nil {
 		return nil, nodeErrorToGRPC(err)
 	}
-	s.tryCatchUp(ctx) // the leader's response may arrive before this node has applied the change
+	// The leader's response may arrive before this node has applied the change.
+	s.bestEffortReadBarrier(ctx)
 	return &pb.MemberRemoveResponse{Header: s.responseHeader(0), Members: s.members()}, nil
 }
 
@@ -88,7 +89,7 @@ func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRe
 	if err != nil {
 		return nil, nodeErrorToGRPC(err)
 	}
-	s.tryCatchUp(ctx)
+	s.bestEffortReadBarrier(ctx)
 	return &pb.MemberPromoteResponse{Header: s.responseHeader(0), Members: s.members()}, nil
 }
 

@@ -64,7 +64,7 @@ func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
 			// needed again.
 			b := make([]byte, size)
 			_, err := m.MarshalToSizedBuffer(b)
-			return mem.BufferSlice{bufferWithRelease(&b, release)}, err
+			return mem.BufferSlice{newBufferWithReleaseHook(&b, release)}, err
 		}
 	}
 	if mem.IsBelowBufferPoolingThreshold(size) {

@@ -95,19 +95,19 @@ func compareFromProto(c *pb.Compare) kv.Compare {
 }
 
 func toRangeResponse(r *kv.Response) *pb.RangeResponse {
-	return &pb.RangeResponse{Kvs: pairsToProto(r.KVs), More: r.More, Count: r.Count}
+	return &pb.RangeResponse{Kvs: keyValuesToProto(r.KVs), More: r.More, Count: r.Count}
 }
 
 func toPutResponse(r *kv.Response) *pb.PutResponse {
 	answer := new(pb.PutResponse)
 	if len(r.KVs) > 0 {
-		answer.PrevKv = pairsToProto(r.KVs)[0]
+		answer.PrevKv = keyValuesToProto(r.KVs)[0]
 	}
 	return answer
 }
 
 func toDeleteResponse(r *kv.Response) *pb.DeleteRangeResponse {
-	return &pb.DeleteRangeResponse{Deleted: r.Count, PrevKvs: pairsToProto(r.KVs)}
+	return &pb.DeleteRangeResponse{Deleted: r.Count, PrevKvs: keyValuesToProto(r.KVs)}
 }
 
 func toTxnResponse(r *kv.Response) *pb.TxnResponse {
@@ -143,20 +143,20 @@ func toResponseOp(r *kv.Response) *pb.ResponseOp {
 	return &pb.ResponseOp{Response: &pb.ResponseOp_ResponseTxn{ResponseTxn: a}}
 }
 
-func pairsToProto(kvs []kv.KeyValue) []*mvccpb.KeyValue {
+func keyValuesToProto(kvs []kv.KeyValue) []*mvccpb.KeyValue {
 	if len(kvs) == 0 {
 		return nil
 	}
 	block := make([]mvccpb.KeyValue, len(kvs))
 	out := make([]*mvccpb.KeyValue, len(kvs))
 	for i := range kvs {
-		block[i] = pairToProto(&kvs[i])
+		block[i] = keyValueToProto(&kvs[i])
 		out[i] = &block[i]
 	}
 	return out
 }
 
-func pairToProto(p *kv.KeyValue) mvccpb.KeyValue {
+func keyValueToProto(p *kv.KeyValue) mvccpb.KeyValue {
 	return mvccpb.KeyValue{
 		Key: p.Key, Value: p.Value, Lease: p.Lease,
 		CreateRevision: p.Create, ModRevision: p.Mod, Version: p.Version,

@@ -23,41 +23,42 @@ type unaryCall interface {
 	Flush()
 }
 
-// fastPath is the fast path, which serves writes and single-key reads without a goroutine per call.
-// It takes a call only if the call can be submitted immediately, and leaves all other calls,
+// kvFastPath is the fast path, which serves writes and single-key reads without a goroutine per
+// call. It takes a call only if the call can be submitted immediately, and leaves all other calls,
 // including those to be refused, to the method's regular handler.
-type fastPath struct {
+type kvFastPath struct {
 	flushStartedCalls func() // must be called after a batch of calls has been started
 
-	methods map[string]*fastPathMethod // by method path; empty unless the Node comes from FromNode
+	// methods is keyed by method path. It is empty unless the Node comes from FromNode.
+	methods map[string]*kvFastPathHandler
 }
 
-// fastPathMethod submits the calls of one gRPC method on the fast path, without a goroutine per
+// kvFastPathHandler submits the calls of one gRPC method on the fast path, without a goroutine per
 // call.
-type fastPathMethod struct {
+type kvFastPathHandler struct {
 	serviceBase
 	synodNode nodeAdapter
 	op        kv.Op
 	metrics   *methodMetrics
 }
 
-func newFastPath(e serviceBase, counts *callMetrics) fastPath {
+func newKVFastPath(e serviceBase, counts *callMetrics) kvFastPath {
 	r := e.node.synodNode
 	if r == nil {
-		return fastPath{flushStartedCalls: func() {}}
+		return kvFastPath{flushStartedCalls: func() {}}
 	}
-	s := fastPath{flushStartedCalls: r.Work, methods: map[string]*fastPathMethod{}}
+	s := kvFastPath{flushStartedCalls: r.Work, methods: map[string]*kvFastPathHandler{}}
 	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
 		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
 		path := "/etcdserverpb.KV/" + name
-		s.methods[path] = &fastPathMethod{e, *r, op, counts.forMethod("unary", path)}
+		s.methods[path] = &kvFastPathHandler{e, *r, op, counts.forMethod("unary", path)}
 	}
 	return s
 }
 
 // decode decodes a request, and reports whether it qualifies for the fast path. Range reads and
 // read-only transactions do not, because they may take long or have to wait for memory.
-func (w *fastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
+func (w *kvFastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
 	if local, ok = w.decoder.decode(w.op, message, r); !ok {
 		local, ok = unmarshalRequest(w.op, message, &w.limits, r)
 	} else if t := r.Txn; t != nil {
@@ -66,19 +67,19 @@ func (w *fastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
 	return local, ok && len(r.Range.End) == 0 && (w.op != kv.OpTxn || !r.ReadOnly())
 }
 
-// refuseCatchUp replaces the function that catches up with the leader, for the fast path, which
-// must not block. It always fails, which leaves the call to the method's regular handler.
-func refuseCatchUp(serviceBase, context.Context) error { return ErrBehind }
+// alwaysFailReadBarrier replaces the function that catches up with the leader, for the fast path,
+// which must not block. It always fails, which leaves the call to the method's regular handler.
+func alwaysFailReadBarrier(serviceBase, context.Context) error { return ErrBehind }
 
 // tryStartCall tries to serve a call on the fast path, and reports whether it took the call. See
 // rpc.Starter.
-func (s *fastPathMethod) tryStartCall(c unaryCall, message []byte) bool {
+func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	var r kv.Request
-	w := fastPathCallPool.Get().(*fastPathCall)
-	w.fastPathMethod, w.call, w.startedAt = s, c, time.Now()
+	w := kvFastPathCallPool.Get().(*kvFastPathCall)
+	w.kvFastPathHandler, w.call, w.startedAt = s, c, time.Now()
 	local, ok := w.decode(message, &r)
 	if !ok || lacksRequiredLeader(s.node, c.Header) ||
-		s.authenticate(c.Connection(), c.Header, &r, local, refuseCatchUp) != nil {
+		s.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}
 	command, err := s.encodeCommand(w.command[:0], &r)
@@ -101,9 +102,9 @@ func (s *fastPathMethod) tryStartCall(c unaryCall, message []byte) bool {
 	return ok
 }
 
-// fastPathCall is a fast-path call that is waiting for the node.
-type fastPathCall struct {
-	*fastPathMethod
+// kvFastPathCall is a fast-path call that is waiting for the node.
+type kvFastPathCall struct {
+	*kvFastPathHandler
 	call               unaryCall
 	command            []byte
 	startedAt          time.Time
@@ -115,24 +116,25 @@ type fastPathCall struct {
 	responses reusableResponses
 }
 
-// fastPathCallPool pools finished *fastPathCall values, which would otherwise make up most of a
+// kvFastPathCallPool pools finished *kvFastPathCall values, which would otherwise make up most of a
 // busy node's garbage.
-var fastPathCallPool = sync.Pool{New: func() any { return new(fastPathCall) }}
+var kvFastPathCallPool = sync.Pool{New: func() any { return new(kvFastPathCall) }}
 
 // maxPooledCommandBytes is the size of the largest command buffer that is returned to the pool.
 const maxPooledCommandBytes = 16 << 10
 
-var _ node.Waiter = (*fastPathCall)(nil)
+var _ node.Waiter = (*kvFastPathCall)(nil)
 
 // Gone implements node.Waiter.
-func (w *fastPathCall) Gone() bool {
-	return w.call.Err() != nil || time.Since(w.startedAt) > w.node.scaleTimeout(requestTimeout)
+func (w *kvFastPathCall) Gone() bool {
+	return w.call.Err() != nil ||
+		time.Since(w.startedAt) > w.node.scaleByElectionTimeout(requestTimeout)
 }
 
 // Deadline returns the time after which the node may drop the command from whichever queue it is
 // in.
-func (w *fastPathCall) Deadline() (time.Time, bool) {
-	latest := w.startedAt.Add(w.node.scaleTimeout(requestTimeout))
+func (w *kvFastPathCall) Deadline() (time.Time, bool) {
+	latest := w.startedAt.Add(w.node.scaleByElectionTimeout(requestTimeout))
 	if call, ok := w.call.(*rpc.Call); ok {
 		if at, known := call.Deadline(); known && at.Before(latest) {
 			return at, true
@@ -142,17 +144,17 @@ func (w *fastPathCall) Deadline() (time.Time, bool) {
 }
 
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
-func (w *fastPathCall) Flush() {
+func (w *kvFastPathCall) Flush() {
 	w.call.Flush()
 	if !w.hasOwnGoroutine && cap(w.command) <= maxPooledCommandBytes {
-		w.fastPathMethod, w.call = nil, nil
+		w.kvFastPathHandler, w.call = nil, nil
 		w.responses.release()
-		fastPathCallPool.Put(w)
+		kvFastPathCallPool.Put(w)
 	}
 }
 
 // Answer implements node.Waiter.
-func (w *fastPathCall) Answer(answer []byte, err error) {
+func (w *kvFastPathCall) Answer(answer []byte, err error) {
 	if err == nil && w.op == kv.OpRange {
 		w.serveRead()
 		return
@@ -164,7 +166,7 @@ func (w *fastPathCall) Answer(answer []byte, err error) {
 	w.finishLargeWrite(answer)
 }
 
-func (w *fastPathCall) finish(answer []byte, err error) {
+func (w *kvFastPathCall) finish(answer []byte, err error) {
 	var message any
 	var response kv.Response
 	if err != nil {
@@ -176,7 +178,7 @@ func (w *fastPathCall) finish(answer []byte, err error) {
 }
 
 // serveRead answers a single-key read from the store's current state.
-func (w *fastPathCall) serveRead() {
+func (w *kvFastPathCall) serveRead() {
 	if response, ok := w.synodNode.TryQuery(w.command); ok {
 		w.replyToRead(response)
 		return
@@ -195,7 +197,7 @@ func (w *fastPathCall) serveRead() {
 	}()
 }
 
-func (w *fastPathCall) replyToRead(r kv.Response) {
+func (w *kvFastPathCall) replyToRead(r kv.Response) {
 	if r.Code != kv.OK {
 		w.reply(nil, storeCodeToGRPC(r.Code))
 		return
@@ -208,10 +210,10 @@ func (w *fastPathCall) replyToRead(r kv.Response) {
 	}
 }
 
-func (w *fastPathCall) reply(message any, err error) {
+func (w *kvFastPathCall) reply(message any, err error) {
 	if err != nil && w.authJustEnabled(w.commandNamesCaller, err) {
 		w.hasOwnGoroutine = true
-		go w.retryOnSlowPath()
+		go w.retryInBlockingHandler()
 		return
 	}
 	w.metrics.endUnary(w.startedAt, err)
@@ -221,7 +223,7 @@ func (w *fastPathCall) reply(message any, err error) {
 }
 
 // toProto converts a response to etcd's message, which is valid until Flush.
-func (w *fastPathCall) toProto(r *kv.Response) any {
+func (w *kvFastPathCall) toProto(r *kv.Response) any {
 	status := w.node.briefStatus()
 	return w.responses.toProto(r, headerFromStatus(&status, r.Revision))
 }

@@ -20,7 +20,7 @@ type Frontend struct {
 	rpcServer         *rpc.Server
 	codec             protoCodec
 	limits            Limits
-	fastPath          fastPath
+	fastPath          kvFastPath
 	methods           map[string]registeredMethod // by path: /etcdserverpb.KV/Put
 	unaryInterceptor  grpc.UnaryServerInterceptor
 	streamInterceptor grpc.StreamServerInterceptor
@@ -40,9 +40,9 @@ type registeredMethod struct {
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	set, answers := parseServerOptions(node, opts), newResponseMemoryBudget()
 	f := &Frontend{methods: map[string]registeredMethod{},
-		fastPath:          newFastPath(set.serviceBase, set.metrics.calls),
-		unaryInterceptor:  chainUnary(set.unaryInterceptors),
-		streamInterceptor: chainStream(set.streamInterceptors),
+		fastPath:          newKVFastPath(set.serviceBase, set.metrics.calls),
+		unaryInterceptor:  chainUnaryInterceptors(set.unaryInterceptors),
+		streamInterceptor: chainStreamInterceptors(set.streamInterceptors),
 		codec:             newProtoCodec(answers),
 		limits:            set.serviceBase.limits}
 	f.stopped, f.stop = context.WithCancel(context.Background())
@@ -121,11 +121,11 @@ func (f *Frontend) Stop() {
 	f.rpcServer.Stop()
 }
 
-func chainUnary(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+func chainUnaryInterceptors(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	if len(all) == 1 {
 		return all[0]
 	}
-	rest := chainUnary(all[1:])
+	rest := chainUnaryInterceptors(all[1:])
 	return func(ctx context.Context, r any, info *grpc.UnaryServerInfo, last grpc.UnaryHandler) (
 		any, error) {
 		return all[0](ctx, r, info, func(ctx context.Context, r any) (any, error) {
@@ -134,11 +134,11 @@ func chainUnary(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	}
 }
 
-func chainStream(all []grpc.StreamServerInterceptor) grpc.StreamServerInterceptor {
+func chainStreamInterceptors(all []grpc.StreamServerInterceptor) grpc.StreamServerInterceptor {
 	if len(all) == 1 {
 		return all[0]
 	}
-	rest := chainStream(all[1:])
+	rest := chainStreamInterceptors(all[1:])
 	return func(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 		last grpc.StreamHandler) error {
 		return all[0](server, s, info, func(server any, s grpc.ServerStream) error {

@@ -55,7 +55,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	if c.ctx, err = gateway.AnnotateIncomingContext(ctx, mux, r, method); err != nil {
 		return err
 	}
-	if err := c.prepareBody(r, m.streamDesc); err != nil {
+	if err := c.prepareRequestBody(r, m.streamDesc); err != nil {
 		return err
 	}
 	if m.streamDesc == nil {

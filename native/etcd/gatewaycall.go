@@ -68,8 +68,9 @@ type gatewayCall struct {
 	bodyDecoder *json.Decoder // decodes body; nil once the call has finished
 }
 
-// prepareBody prepares to read requests from the body of r. stream is nil for a unary method.
-func (c *gatewayCall) prepareBody(r *http.Request, stream *grpc.StreamDesc) error {
+// prepareRequestBody prepares to read requests from the body of r. stream is nil for a unary
+// method.
+func (c *gatewayCall) prepareRequestBody(r *http.Request, stream *grpc.StreamDesc) error {
 	c.clientStreams = stream != nil && stream.ClientStreams
 	c.fullDuplex = c.clientStreams && (r.ContentLength < 0 || r.ContentLength > c.maxRequestBytes)
 	if c.fullDuplex {
@@ -106,7 +107,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	err := c.bodyDecoder.Decode(&text)
 	switch {
 	case err == nil:
-		err = gatewayMarshaler.UnmarshalOptions.Unmarshal(text, toProtoV2(v))
+		err = gatewayMarshaler.UnmarshalOptions.Unmarshal(text, toProtobufAPIV2(v))
 	case c.body.N == 0:
 		return c.tooLargeError()
 	case err == io.EOF && c.clientStreams:
@@ -120,8 +121,8 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	return nil
 }
 
-// toProtoV2 adapts one of etcd's messages, which use the older protobuf API, for protojson.
-func toProtoV2(v any) protoadapt.MessageV2 {
+// toProtobufAPIV2 adapts one of etcd's messages, which use the older protobuf API, for protojson.
+func toProtobufAPIV2(v any) protoadapt.MessageV2 {
 	return protoadapt.MessageV2Of(v.(protoadapt.MessageV1))
 }
 
@@ -138,7 +139,7 @@ func (c *gatewayCall) SendMsg(v any) error {
 		defer release()
 		defer time.AfterFunc(maxMemoryReservationTime, release).Stop()
 	}
-	return c.write(http.StatusOK, "result", toProtoV2(v))
+	return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 }
 
 // releaseReservedMemory releases a large response's memory reservation and returns the response's

@@ -45,7 +45,7 @@ func TestIdleWatchesAndShortReadsDoNotMakePutsCopyTheStore(t *testing.T) {
 	watched := bytesPerPut(t, n, func() {})
 
 	read := bytesPerPut(t, n, func() {
-		_, err := newBackend(n).query(readRequestForWatch([]byte("a"), []byte("z")))
+		_, err := newNodeWithCapabilities(n).query(watchAsReadRequest([]byte("a"), []byte("z")))
 		require.NoError(t, err)
 	})
 	t.Logf("%d bytes alone, %d with idle watches, %d with a read", alone, watched, read)
@@ -107,7 +107,7 @@ func benchmarkWatchers(b *testing.B, kind string, n int) {
 	for b.Loop() {
 		s.createWatch(r, h.dispatchedRev)
 		events[0].KV.Mod = h.dispatchedRev + 1
-		h.advanceWithEvents(events)
+		h.dispatchNextRevisions(events)
 		s.cancelWatch(r.WatchId, "", h.dispatchedRev)
 		messages, _ := s.takeQueued()
 		require.Len(b, messages, 3)

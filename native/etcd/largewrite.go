@@ -15,7 +15,7 @@ import (
 
 // finishLargeWrite answers a write whose encoded response is large. The response counts toward the
 // connection's limit at once, but is converted on a new goroutine, so as not to block the node.
-func (w *fastPathCall) finishLargeWrite(answer []byte) {
+func (w *kvFastPathCall) finishLargeWrite(answer []byte) {
 	if err := w.call.Reserve(len(answer)); err != nil {
 		w.reply(nil, err)
 		return
@@ -27,13 +27,13 @@ func (w *fastPathCall) finishLargeWrite(answer []byte) {
 	}()
 }
 
-func (w *fastPathCall) buildLargeResponse(answer []byte) (any, error) {
+func (w *kvFastPathCall) buildLargeResponse(answer []byte) (any, error) {
 	var response kv.Response
 	if err := decodeResponse(answer, w.op, &response); err != nil {
 		return nil, err
 	}
 	store, _, err := w.synodNode.State()
-	shares := err == nil && shareValuesWithStore(store, &response)
+	shares := err == nil && borrowValuesFromStore(store, &response)
 	message := responseToProto(&response, w.responseHeader(response.Revision))
 	if shares {
 		return zeroCopyWriteResponse{message.(pipeline.Message)}, nil
@@ -41,10 +41,10 @@ func (w *fastPathCall) buildLargeResponse(answer []byte) (any, error) {
 	return message, nil
 }
 
-// shareValuesWithStore replaces the large values in r with the store's own, so that r needs no
+// borrowValuesFromStore replaces the large values in r with the store's own, so that r needs no
 // memory for them while it waits for the client. It reports false if a compaction has discarded one
 // of them.
-func shareValuesWithStore(store *kv.Store, r *kv.Response) bool {
+func borrowValuesFromStore(store *kv.Store, r *kv.Response) bool {
 	for i := range r.KVs {
 		p := &r.KVs[i]
 		if len(p.Value) < minZeroCopyValueBytes {
@@ -61,7 +61,7 @@ func shareValuesWithStore(store *kv.Store, r *kv.Response) bool {
 		}
 	}
 	for i := range r.Responses {
-		if !shareValuesWithStore(store, &r.Responses[i]) {
+		if !borrowValuesFromStore(store, &r.Responses[i]) {
 			return false
 		}
 	}
@@ -96,16 +96,17 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 	switch r := m.(type) {
 	case *pb.RangeResponse:
 		rest := &pb.RangeResponse{Header: r.Header, More: r.More, Count: r.Count}
-		return e.encodeWithPairs(rest, rangeKvsField, r.Kvs...)
+		return e.encodeWithKeyValues(rest, rangeKvsField, r.Kvs...)
 	case *pb.DeleteRangeResponse:
 		rest := &pb.DeleteRangeResponse{Header: r.Header, Deleted: r.Deleted}
-		return e.encodeWithPairs(rest, deletePrevKvsField, r.PrevKvs...)
+		return e.encodeWithKeyValues(rest, deletePrevKvsField, r.PrevKvs...)
 	case *pb.PutResponse:
 		if r.PrevKv != nil {
-			return e.encodeWithPairs(&pb.PutResponse{Header: r.Header}, putPrevKvField, r.PrevKv)
+			return e.encodeWithKeyValues(&pb.PutResponse{Header: r.Header},
+				putPrevKvField, r.PrevKv)
 		}
 	case *pb.TxnResponse:
-		err := e.encodeByCopying(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
+		err := e.encodeIntoOwnBuffer(&pb.TxnResponse{Header: r.Header, Succeeded: r.Succeeded})
 		for i := 0; i < len(r.Responses) && err == nil; i++ {
 			field, inner := unwrapResponseOp(r.Responses[i])
 			e.beginField(txnResponsesField, r.Responses[i].Size())
@@ -114,7 +115,7 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 		}
 		return err
 	}
-	return e.encodeByCopying(m)
+	return e.encodeIntoOwnBuffer(m)
 }
 
 func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
@@ -129,17 +130,17 @@ func unwrapResponseOp(op *pb.ResponseOp) (protowire.Number, pipeline.Message) {
 	return responseOpTxnField, op.GetResponseTxn()
 }
 
-func (e *responseEncoder) encodeWithPairs(rest pipeline.Message, field protowire.Number,
+func (e *responseEncoder) encodeWithKeyValues(rest pipeline.Message, field protowire.Number,
 	pairs ...*mvccpb.KeyValue) error {
-	err := e.encodeByCopying(rest)
+	err := e.encodeIntoOwnBuffer(rest)
 	for _, p := range pairs {
-		e.encodePair(field, p)
+		e.encodeKeyValue(field, p)
 	}
 	return err
 }
 
-// encodeByCopying encodes m without sharing any of its memory.
-func (e *responseEncoder) encodeByCopying(m pipeline.Message) error {
+// encodeIntoOwnBuffer encodes m without sharing any of its memory.
+func (e *responseEncoder) encodeIntoOwnBuffer(m pipeline.Message) error {
 	size := m.Size()
 	b := e.grow(size)
 	e.buf = b[:len(b)+size]

@@ -36,7 +36,7 @@ func TestFastPathDoesNotChangeLargeTxnResponses(t *testing.T) {
 	}
 }
 
-func TestWriteResponseAvoidsCopyingValuesUnlessTheyWereCompacted(t *testing.T) {
+func TestWriteResponseSharesValuesWithTheStoreUnlessCompacted(t *testing.T) {
 	t.Parallel()
 	store := kv.New(kv.Limits{})
 	do := func(r kv.Request) (out kv.Response) {
@@ -46,22 +46,22 @@ func TestWriteResponseAvoidsCopyingValuesUnlessTheyWereCompacted(t *testing.T) {
 	put := kv.Request{Op: kv.OpPut,
 		Put: kv.Put{Key: []byte("k"), Value: make([]byte, largeResponseBytes), PrevKV: true}}
 	do(put)
-	own := store.Query(readRequestForWatch(put.Put.Key, nil)).KVs[0].Value
+	own := store.Query(watchAsReadRequest(put.Put.Key, nil)).KVs[0].Value
 	replaced := do(put)
-	require.True(t, shareValuesWithStore(store, &replaced))
+	require.True(t, borrowValuesFromStore(store, &replaced))
 	require.Same(t, &own[0], &replaced.KVs[0].Value[0])
 	parts, err := zeroCopyWriteResponse{toPutResponse(&replaced)}.encode()
 	require.NoError(t, err)
 	require.Less(t, rpc.OwnBytes(parts), 100)
 
 	do(kv.Request{Op: kv.OpCompact, Revision: replaced.Revision})
-	require.False(t, shareValuesWithStore(store, &replaced))
+	require.False(t, borrowValuesFromStore(store, &replaced))
 }
 
 func TestWebSocketAPIDropsResponsesBeyondItsMemoryLimit(t *testing.T) {
 	t.Parallel()
-	p := new(pipelineConn)
-	first, second := &pipelineCall{pipelineConn: p}, &pipelineCall{pipelineConn: p}
+	p := new(webSocketConn)
+	first, second := &webSocketCall{webSocketConn: p}, &webSocketCall{webSocketConn: p}
 	require.NoError(t, first.Reserve(1<<30), "a single response may have any size")
 	require.Equal(t, codes.ResourceExhausted, status.Code(second.Reserve(largeResponseBytes)))
 	second.Answer(&pb.AuthenticateResponse{Token: strings.Repeat("t", 1<<16)}, nil)

@@ -25,7 +25,7 @@ func requiresLeader(header func(string) string) bool {
 }
 
 // lacksRequiredLeader reports whether a call requires a leader, and none is known or expected soon.
-func lacksRequiredLeader(node *backend, header func(string) string) bool {
+func lacksRequiredLeader(node *nodeWithCapabilities, header func(string) string) bool {
 	if !requiresLeader(header) {
 		return false
 	}
@@ -37,8 +37,8 @@ func lacksRequiredLeader(node *backend, header func(string) string) bool {
 	return node.Status().LeaderID == 0
 }
 
-// requireLeaderUnary refuses requests that require a leader while none is known.
-func requireLeaderUnary(node *backend) grpc.UnaryServerInterceptor {
+// leaderUnaryInterceptor refuses requests that require a leader while none is known.
+func leaderUnaryInterceptor(node *nodeWithCapabilities) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, r any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any,
 		error) {
 		if lacksRequiredLeader(node, metadataLookupFunc(ctx)) {
@@ -48,12 +48,13 @@ func requireLeaderUnary(node *backend) grpc.UnaryServerInterceptor {
 	}
 }
 
-// requireLeaderStream ends streams that require a leader when none is known. Unlike
-// requireLeaderUnary, it allows time for an election, even before the stream starts. This matters
-// because ErrGRPCNoLeader ends a client's watch permanently, and clients reconnect immediately to a
-// member that has just started. If there is still no leader after that time, the handler's context
-// is canceled, and the client receives the error regardless of the handler's result.
-func requireLeaderStream(node *backend) grpc.StreamServerInterceptor {
+// leaderStreamInterceptor ends streams that require a leader when none is known. Unlike
+// leaderUnaryInterceptor, it allows time for an election, even before the stream starts. This
+// matters because ErrGRPCNoLeader ends a client's watch permanently, and clients reconnect
+// immediately to a member that has just started. If there is still no leader after that time, the
+// handler's context is canceled, and the client receives the error regardless of the handler's
+// result.
+func leaderStreamInterceptor(node *nodeWithCapabilities) grpc.StreamServerInterceptor {
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
 		if !requiresLeader(metadataLookupFunc(s.Context())) {
@@ -84,9 +85,9 @@ func (s streamWithContext) Context() context.Context { return s.ctx }
 
 // awaitLeader waits until a leader is known. It returns ErrGRPCNoLeader if that takes more than a
 // few seconds (see maxLeaderlessTime).
-func awaitLeader(ctx context.Context, node *backend) error {
+func awaitLeader(ctx context.Context, node *nodeWithCapabilities) error {
 	for began := time.Now(); node.Status().LeaderID == 0; {
-		if time.Since(began) > node.scaleTimeout(maxLeaderlessTime) {
+		if time.Since(began) > node.scaleByElectionTimeout(maxLeaderlessTime) {
 			return rpctypes.ErrGRPCNoLeader
 		}
 		select {
@@ -98,7 +99,8 @@ func awaitLeader(ctx context.Context, node *backend) error {
 	return nil
 }
 
-func cancelOnLeaderLoss(ctx context.Context, node *backend, end context.CancelCauseFunc) {
+func cancelOnLeaderLoss(ctx context.Context, node *nodeWithCapabilities,
+	end context.CancelCauseFunc) {
 	tick := time.NewTicker(leaderCheckInterval)
 	defer tick.Stop()
 	seen := time.Now()
@@ -109,7 +111,7 @@ func cancelOnLeaderLoss(ctx context.Context, node *backend, end context.CancelCa
 		case now := <-tick.C:
 			if node.Status().LeaderID != 0 {
 				seen = now
-			} else if now.Sub(seen) > node.scaleTimeout(maxLeaderlessTime) {
+			} else if now.Sub(seen) > node.scaleByElectionTimeout(maxLeaderlessTime) {
 				end(rpctypes.ErrGRPCNoLeader)
 				return
 			}

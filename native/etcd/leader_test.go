@@ -60,11 +60,13 @@ func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) 
 			return s.Context().Err()
 		}
 		node.setLeader(0)
-		err := requireLeaderStream(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
+		err := leaderStreamInterceptor(newNodeWithCapabilities(node))(
+			nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err)
 		require.False(t, began)
 		time.AfterFunc(time.Second, func() { node.setLeader(1) })
-		err = requireLeaderStream(newBackend(node))(nil, quietStream{ctx: ctx}, nil, serve)
+		err = leaderStreamInterceptor(newNodeWithCapabilities(node))(
+			nil, quietStream{ctx: ctx}, nil, serve)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader, err, "the leader was lost later")
 		require.True(t, began, "a leader was elected in time")
 	})

@@ -71,7 +71,7 @@ func txnFitsOpLimit(r *pb.TxnRequest, remaining int, total *int) bool {
 // and checks it again.
 func (e serviceBase) validateRequest(r *kv.Request) error {
 	code := r.Check()
-	if (code == kv.TooLarge || code == kv.TooManyOps) && e.tryMarkRequestLarge(r) {
+	if (code == kv.TooLarge || code == kv.TooManyOps) && e.tryRaiseRequestSizeLimits(r) {
 		code = r.Check()
 	}
 	// etcd does not limit key sizes, so it has no error for this case.
@@ -84,10 +84,10 @@ func (e serviceBase) validateRequest(r *kv.Request) error {
 	return nil
 }
 
-// tryMarkRequestLarge sets r.Large, which makes the store apply higher size limits to r. It reports
-// false if the flag is already set, or if the node or the operation does not support large
+// tryRaiseRequestSizeLimits sets r.Large, which makes the store apply higher size limits to r. It
+// reports false if the flag is already set, or if the node or the operation does not support large
 // requests.
-func (e serviceBase) tryMarkRequestLarge(r *kv.Request) bool {
+func (e serviceBase) tryRaiseRequestSizeLimits(r *kv.Request) bool {
 	if e.node.synodNode == nil || r.Large || r.Op > kv.OpTxn {
 		return false
 	}
@@ -110,7 +110,7 @@ func (e serviceBase) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
 	case len(command) > e.limits.maxRequestBytes():
 	case len(command) <= kv.MaxCommandBytes || r.Large:
 		return command, nil
-	case e.tryMarkRequestLarge(r):
+	case e.tryRaiseRequestSizeLimits(r):
 		return kv.AppendRequest(command[:0], r), nil
 	}
 	return nil, nodeErrorToGRPC(ErrTooLarge)

@@ -28,7 +28,7 @@ func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *le
 	own := withCaller(context.Background(), trustedCaller)
 	c := clientv3.NewCtxClient(own, clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
-	c.Lease = noKeepAliveLease{clientv3.NewLeaseFromLeaseClient(
+	c.Lease = noKeepAliveLeaseClient{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = authBypassWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
@@ -114,7 +114,7 @@ func (s electionServer) Observe(r *v3electionpb.LeaderRequest,
 	end := clientv3.GetPrefixRangeEnd(prefix)
 	return runUntilNodeStops(stream.Context(), s.lessor, func(ctx context.Context) error {
 		permit := func() error {
-			return s.checkPermission(ctx, readRequestForWatch([]byte(prefix), []byte(end)))
+			return s.checkPermission(ctx, watchAsReadRequest([]byte(prefix), []byte(end)))
 		}
 		err := s.ElectionServer.Observe(r, electionObserveStream{stream, ctx, permit})
 		if err != nil {
@@ -176,13 +176,13 @@ func (w authBypassWatcher) Watch(ctx context.Context, key string,
 	return w.Watcher.Watch(ctx, key, opts...)
 }
 
-// noKeepAliveLease is a clientv3.Lease whose KeepAlive does nothing. The Lock and Election services
-// start a keep-alive and cancel it immediately, because their callers renew the leases themselves.
-// The real client would leave its keep-alive goroutines running forever.
-type noKeepAliveLease struct{ clientv3.Lease }
+// noKeepAliveLeaseClient is a clientv3.Lease whose KeepAlive does nothing. The Lock and Election
+// services start a keep-alive and cancel it immediately, because their callers renew the leases
+// themselves. The real client would leave its keep-alive goroutines running forever.
+type noKeepAliveLeaseClient struct{ clientv3.Lease }
 
 // KeepAlive implements clientv3.Lease.
-func (noKeepAliveLease) KeepAlive(ctx context.Context, _ clientv3.LeaseID) (
+func (noKeepAliveLeaseClient) KeepAlive(ctx context.Context, _ clientv3.LeaseID) (
 	<-chan *clientv3.LeaseKeepAliveResponse, error) {
 	ended := make(chan *clientv3.LeaseKeepAliveResponse)
 	context.AfterFunc(ctx, func() { close(ended) })

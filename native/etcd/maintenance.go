@@ -76,7 +76,7 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 	*pb.DefragmentResponse, error) {
 	var err error
 	if node := s.node.defragmenter; node != nil {
-		s.tryCatchUp(ctx) // a compaction may just have been requested at another member
+		s.bestEffortReadBarrier(ctx) // a compaction may just have been requested at another member
 		err = node.Defragment(ctx)
 	}
 	switch {

@@ -52,11 +52,11 @@ func (r nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) e
 	return err
 }
 
-func (r nodeAdapter) scaleTimeout(wait time.Duration) time.Duration {
+func (r nodeAdapter) scaleByElectionTimeout(wait time.Duration) time.Duration {
 	return base.ScaleTimeout(wait, r.ElectionTimeout())
 }
 
-func statusWithoutMembers(s *node.Status) Status {
+func briefStatusFromNode(s *node.Status) Status {
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
 		MemberID:  uint64(s.Node), Ballot: s.Term,
@@ -74,7 +74,7 @@ func statusWithoutMembers(s *node.Status) Status {
 // Status implements Node.
 func (r nodeAdapter) Status() Status {
 	s := r.Node.Status()
-	out := statusWithoutMembers(&s)
+	out := briefStatusFromNode(&s)
 	for _, m := range s.Members {
 		if m.Witness || m.Node == s.Node && s.Removed {
 			continue // tools expect every listed member to serve a store

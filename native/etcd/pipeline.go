@@ -21,8 +21,8 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// pipelineMethodPaths maps the method numbers of /kv to gRPC method paths.
-var pipelineMethodPaths = [256]string{
+// grpcPathsByWebSocketMethod maps the method numbers of /kv to gRPC method paths.
+var grpcPathsByWebSocketMethod = [256]string{
 	pipeline.Range:        "/etcdserverpb.KV/Range",
 	pipeline.Put:          "/etcdserverpb.KV/Put",
 	pipeline.DeleteRange:  "/etcdserverpb.KV/DeleteRange",
@@ -31,8 +31,8 @@ var pipelineMethodPaths = [256]string{
 	pipeline.Authenticate: "/etcdserverpb.Auth/Authenticate",
 }
 
-// pipelineWriteTimeout is how long a client may take to read one message.
-const pipelineWriteTimeout = time.Minute
+// webSocketWriteTimeout is how long a client may take to read one message.
+const webSocketWriteTimeout = time.Minute
 
 // Pipeline returns the handler for /kv, whose protocol package pipeline describes. It refuses web
 // pages from other origins. When the frontend stops, each connection closes as soon as its requests
@@ -47,7 +47,7 @@ func (f *Frontend) Pipeline() http.Handler {
 		}
 		ctx := peer.NewContext(context.Background(), grpcPeerFromHTTP(r))
 		ctx, cancel := context.WithCancel(ctx)
-		p := &pipelineConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
+		p := &webSocketConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
 			inFlight: make(chan struct{}, pipeline.MaxOutstanding)}
 		p.latestAuthToken.Store(new(string))
 		go func() {
@@ -60,8 +60,8 @@ func (f *Frontend) Pipeline() http.Handler {
 	})
 }
 
-// pipelineConn is one connection to /kv. One goroutine reads from it, and another writes.
-type pipelineConn struct {
+// webSocketConn is one connection to /kv. One goroutine reads from it, and another writes.
+type webSocketConn struct {
 	frontend        *Frontend
 	conn            *wire.Conn
 	ctx             context.Context // carries the peer, and is canceled when the connection ends
@@ -70,19 +70,19 @@ type pipelineConn struct {
 	wakeWriter      chan struct{} // signaled when responses are waiting
 
 	mu              sync.Mutex
-	unsentResponses pipelineResponses
+	unsentResponses webSocketResponseQueue
 	responseMemory  rpc.Unsent // of the responses that are being prepared, waiting or being sent
 }
 
-// pipelineResponses holds the responses that are waiting for the writing goroutine.
-type pipelineResponses struct {
+// webSocketResponseQueue holds the responses that are waiting for the writing goroutine.
+type webSocketResponseQueue struct {
 	count        int
-	bytes        int               // their share of pipelineConn.responseMemory
+	bytes        int               // their share of webSocketConn.responseMemory
 	smallRecords []byte            // encoded records, concatenated
 	largeRecords []mem.BufferSlice // one record each; these may share memory with the store
 }
 
-func (p *pipelineConn) readLoop() {
+func (p *webSocketConn) readLoop() {
 	var message []byte
 	for {
 		var text bool
@@ -90,15 +90,15 @@ func (p *pipelineConn) readLoop() {
 		if message, text, err = p.conn.Read(message); err != nil {
 			return
 		}
-		if text || p.startRequests(message) != nil {
+		if text || p.dispatchRequests(message) != nil {
 			p.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
 			return
 		}
 	}
 }
 
-// startRequests starts all requests in a WebSocket message.
-func (p *pipelineConn) startRequests(message []byte) (err error) {
+// dispatchRequests starts all requests in a WebSocket message.
+func (p *webSocketConn) dispatchRequests(message []byte) (err error) {
 	work := p.frontend.fastPath.flushStartedCalls
 	defer p.Flush()
 	defer work()
@@ -118,14 +118,14 @@ func (p *pipelineConn) startRequests(message []byte) (err error) {
 				return nil
 			}
 		}
-		p.startRequest(&r)
+		p.dispatchRequest(&r)
 	}
 	return nil
 }
 
-func (p *pipelineConn) startRequest(r *pipeline.Record) {
-	call := &pipelineCall{pipelineConn: p, id: r.ID, authToken: p.latestAuthToken.Load()}
-	path := pipelineMethodPaths[r.Kind]
+func (p *webSocketConn) dispatchRequest(r *pipeline.Record) {
+	call := &webSocketCall{webSocketConn: p, id: r.ID, authToken: p.latestAuthToken.Load()}
+	path := grpcPathsByWebSocketMethod[r.Kind]
 	switch s := p.frontend.fastPath.methods[path]; {
 	case path == "":
 		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
@@ -136,8 +136,8 @@ func (p *pipelineConn) startRequest(r *pipeline.Record) {
 	}
 }
 
-func (p *pipelineConn) writeLoop() {
-	var a pipelineResponses
+func (p *webSocketConn) writeLoop() {
+	var a webSocketResponseQueue
 	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.inFlight) > 0; {
 		select {
 		case <-p.ctx.Done():
@@ -150,7 +150,7 @@ func (p *pipelineConn) writeLoop() {
 			a.smallRecords = nil
 		}
 		p.mu.Lock()
-		emptied := pipelineResponses{smallRecords: a.smallRecords[:0]}
+		emptied := webSocketResponseQueue{smallRecords: a.smallRecords[:0]}
 		a, p.unsentResponses = p.unsentResponses, emptied
 		p.mu.Unlock()
 		sent := len(a.smallRecords) == 0 || p.send(a.smallRecords)
@@ -171,35 +171,35 @@ func (p *pipelineConn) writeLoop() {
 	p.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
-func (p *pipelineConn) send(message []byte) bool {
-	defer time.AfterFunc(pipelineWriteTimeout, p.conn.Cut).Stop()
+func (p *webSocketConn) send(message []byte) bool {
+	defer time.AfterFunc(webSocketWriteTimeout, p.conn.Cut).Stop()
 	return p.conn.Write(message, false) == nil
 }
 
 // Connection implements unaryCall.
-func (p *pipelineConn) Connection() context.Context { return p.ctx }
+func (p *webSocketConn) Connection() context.Context { return p.ctx }
 
 // Err implements unaryCall.
-func (p *pipelineConn) Err() error { return p.ctx.Err() }
+func (p *webSocketConn) Err() error { return p.ctx.Err() }
 
 // Flush implements unaryCall.
-func (p *pipelineConn) Flush() {
+func (p *webSocketConn) Flush() {
 	select {
 	case p.wakeWriter <- struct{}{}:
 	default:
 	}
 }
 
-// pipelineCall is one request on a pipelineConn.
-type pipelineCall struct {
-	*pipelineConn
+// webSocketCall is one request on a webSocketConn.
+type webSocketCall struct {
+	*webSocketConn
 	id            uint32
 	authToken     *string // the connection's token at the time that the request arrived
 	reservedBytes int     // see Reserve
 }
 
 // Reserve implements unaryCall.
-func (c *pipelineCall) Reserve(bytes int) error {
+func (c *webSocketCall) Reserve(bytes int) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	err := c.responseMemory.Hold(bytes)
@@ -210,7 +210,7 @@ func (c *pipelineCall) Reserve(bytes int) error {
 }
 
 // Header implements unaryCall.
-func (c *pipelineCall) Header(name string) string {
+func (c *webSocketCall) Header(name string) string {
 	if name == rpctypes.TokenFieldNameGRPC {
 		return *c.authToken
 	}
@@ -218,7 +218,7 @@ func (c *pipelineCall) Header(name string) string {
 }
 
 // serve runs the method's regular handler and sends its response.
-func (c *pipelineCall) serve(m registeredMethod, request []byte) {
+func (c *webSocketCall) serve(m registeredMethod, request []byte) {
 	md := metadata.MD{}
 	if *c.authToken != "" {
 		md.Set(rpctypes.TokenFieldNameGRPC, *c.authToken)
@@ -240,7 +240,7 @@ func (c *pipelineCall) serve(m registeredMethod, request []byte) {
 }
 
 // Answer implements unaryCall.
-func (c *pipelineCall) Answer(message any, err error) {
+func (c *webSocketCall) Answer(message any, err error) {
 	var large mem.BufferSlice
 	size := 0
 	if err == nil {

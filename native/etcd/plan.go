@@ -15,9 +15,9 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-// memberAnnouncer is a Node that can record plans. A plan announces a new member, or a member's new
-// address, before the node is started there. The methods return gRPC errors.
-type memberAnnouncer interface {
+// pendingMemberAnnouncer is a Node that can record plans. A plan announces a new member, or a
+// member's new address, before the node is started there. The methods return gRPC errors.
+type pendingMemberAnnouncer interface {
 	announceMember(ctx context.Context, urls []string, learner bool) (Member, error)
 	announcePeerURLs(ctx context.Context, id uint64, urls []string) error
 	// members returns the members from Status, updated with the new members and addresses that have
@@ -27,26 +27,26 @@ type memberAnnouncer interface {
 
 func (r nodeAdapter) announceMember(ctx context.Context, urls []string, learner bool) (
 	Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.scaleByElectionTimeout(requestTimeout))
 	defer cancel()
 	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
-	return r.memberFromPlan(&p), memberChangeError(err)
+	return r.announcedMember(&p), memberChangeErrorToGRPC(err)
 }
 
 func (r nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []string) error {
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.scaleTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, r.scaleByElectionTimeout(requestTimeout))
 	defer cancel()
-	return memberChangeError(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
+	return memberChangeErrorToGRPC(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }
 
 func (r nodeAdapter) members() []Member {
 	plans := r.Plans() // read before Status, so that a member that starts meanwhile is not missed
 	all := r.Status().Members
 	for _, p := range plans {
-		m := r.memberFromPlan(&p)
+		m := r.announcedMember(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
 		case p.Kind == node.Witness:
 		case i < 0 && p.Kind == node.NewAddress: // the member has been removed
@@ -64,9 +64,9 @@ func (r nodeAdapter) members() []Member {
 	return all
 }
 
-// memberFromPlan returns the member that an announcement describes. Until the node has started, the
-// member has no name, which makes etcd's tools show it as unstarted.
-func (r nodeAdapter) memberFromPlan(p *node.Plan) Member {
+// announcedMember returns the member that an announcement describes. Until the node has started,
+// the member has no name, which makes etcd's tools show it as unstarted.
+func (r nodeAdapter) announcedMember(p *node.Plan) Member {
 	s := r.Node.Status()
 	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
 	if p.Started {
@@ -93,7 +93,7 @@ func peerAddresses(urls []string) (addresses []string) {
 	return addresses
 }
 
-func memberChangeError(err error) error {
+func memberChangeErrorToGRPC(err error) error {
 	var refused *node.ChangeError
 	switch {
 	case err == nil:

@@ -74,7 +74,7 @@ func (s *kvServer) query(ctx context.Context, request *kv.Request, local bool) (
 	return response, err
 }
 
-func (b *backend) query(request *kv.Request) (kv.Response, error) {
+func (b *nodeWithCapabilities) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
 	if b.synodNode != nil && !request.Large {
 		return b.synodNode.Query(kv.AppendRequest(nil, request))
@@ -120,7 +120,7 @@ func (s *kvServer) serveRange(ctx context.Context, request *kv.Request, local bo
 		block := make([]mvccpb.KeyValue, len(found))
 		answer.Kvs = make([]*mvccpb.KeyValue, len(found))
 		for i := range found {
-			block[i] = pairToProto(&found[i])
+			block[i] = keyValueToProto(&found[i])
 			answer.Kvs[i] = &block[i]
 		}
 	}
@@ -163,7 +163,7 @@ func encodeRangeResponse(r *pb.RangeResponse, release func()) (mem.BufferSlice, 
 	}
 	e.buf = append(e.grow(len(head)), head...)
 	for _, p := range r.Kvs {
-		e.encodePair(rangeKvsField, p)
+		e.encodeKeyValue(rangeKvsField, p)
 	}
 	e.flush()
 	rest = pb.RangeResponse{More: r.More, Count: r.Count}
@@ -174,7 +174,7 @@ func encodeRangeResponse(r *pb.RangeResponse, release func()) (mem.BufferSlice, 
 		return nil, err
 	}
 	last = append(last[:0], last[len(last)-n:]...)
-	return append(e.out, bufferWithRelease(&last, release, e.pooledBuffers...)), nil
+	return append(e.out, newBufferWithReleaseHook(&last, release, e.pooledBuffers...)), nil
 }
 
 // responseEncoder builds a response as a list of buffers, in which encoded pieces alternate with
@@ -230,7 +230,7 @@ const (
 	kvLeaseField          = 6
 )
 
-func (e *responseEncoder) encodePair(field protowire.Number, p *mvccpb.KeyValue) {
+func (e *responseEncoder) encodeKeyValue(field protowire.Number, p *mvccpb.KeyValue) {
 	const numbers = 100 // upper bound on the encoded size of everything but key and value
 	copied := p.Value
 	if len(copied) >= minZeroCopyValueBytes {

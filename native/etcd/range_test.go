@@ -80,7 +80,7 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 		maxRatio     float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
 		a := newResponseMemoryBudget()
-		node := newBackend(filledNode(c.pairs, c.bytes))
+		node := newNodeWithCapabilities(filledNode(c.pairs, c.bytes))
 		server, codec := &kvServer{serviceBase{node: node}, a}, newProtoCodec(a)
 		var before, after runtime.MemStats
 		runtime.ReadMemStats(&before)
@@ -104,7 +104,8 @@ func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filledNode(1000, 8000)
 	a := newResponseMemoryBudget()
-	server, codec := &kvServer{serviceBase{node: newBackend(node)}, a}, newProtoCodec(a)
+	server, codec := &kvServer{serviceBase{node: newNodeWithCapabilities(node)}, a},
+		newProtoCodec(a)
 	read := func() *pb.RequestOp {
 		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
 			Key: []byte("f/"), RangeEnd: []byte("f0")}}}

@@ -35,7 +35,7 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	if err := s.validateRequest(&request); err != nil {
 		return err
 	}
-	store, err := s.copyStoreForStream(stream.Context(), &request, r.Serializable)
+	store, err := s.copyStoreForRangeStream(stream.Context(), &request, r.Serializable)
 	if err != nil {
 		return err
 	}
@@ -53,10 +53,10 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	return w.err
 }
 
-// copyStoreForStream is like copyStoreForRead, but first refuses requests that cannot be answered
-// in chunks.
-func (s *kvServer) copyStoreForStream(ctx context.Context, r *kv.Request, local bool) (*kv.Store,
-	error) {
+// copyStoreForRangeStream is like copyStoreForRead, but first refuses requests that cannot be
+// answered in chunks.
+func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
+	local bool) (*kv.Store, error) {
 	switch q := &r.Range; {
 	case s.node.storeCopier == nil:
 		return nil, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
@@ -90,7 +90,7 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 	if len(w.chunk.Kvs) == w.maxPairs || w.chunkBytes >= rangeChunkBytes {
 		w.flush()
 	}
-	out := pairToProto(p)
+	out := keyValueToProto(p)
 	if w.keysOnly {
 		out.Value = nil
 	}

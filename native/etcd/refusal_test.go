@@ -73,7 +73,8 @@ func TestCallerTimeoutIsReportedAsDeadlineExceeded(t *testing.T) {
 func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	node := newMemoryNode()
 	node.failWith(func(context.Context, []byte) error { return context.DeadlineExceeded })
-	_, err := serviceBase{node: newBackend(node)}.submitCommand(t.Context(), nil, false, false)
+	_, err := serviceBase{node: newNodeWithCapabilities(node)}.submitCommand(
+		t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
 }
 
@@ -83,11 +84,11 @@ func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	read := kv.Request{Op: kv.OpRange, Range: kv.Range{Key: []byte("a")}}
-	_, err := serviceBase{node: newBackend(node)}.executeAsCaller(ctx, &read, false)
+	_, err := serviceBase{node: newNodeWithCapabilities(node)}.executeAsCaller(ctx, &read, false)
 	require.Equal(t, codes.Canceled, status.Code(err))
 	require.NotContains(t, err.Error(), "unknown outcome")
 	write := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}}
-	_, err = serviceBase{node: newBackend(node)}.executeAsCaller(ctx, &write, false)
+	_, err = serviceBase{node: newNodeWithCapabilities(node)}.executeAsCaller(ctx, &write, false)
 	require.ErrorContains(t, err, "unknown outcome")
 }
 

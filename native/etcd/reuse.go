@@ -39,7 +39,7 @@ func (u *reusableResponses) toProto(r *kv.Response, header *pb.ResponseHeader) a
 		u.txn = pb.TxnResponse{Header: &u.header, Succeeded: r.Succeeded, Responses: u.txnOps[:]}
 		return &u.txn
 	case r.Op == kv.OpRange && len(r.KVs) == 1:
-		u.rangePair, u.rangePairs[0] = pairToProto(&r.KVs[0]), &u.rangePair
+		u.rangePair, u.rangePairs[0] = keyValueToProto(&r.KVs[0]), &u.rangePair
 		u.rangeResponse = pb.RangeResponse{Header: &u.header, Kvs: u.rangePairs[:],
 			More: r.More, Count: r.Count}
 		return &u.rangeResponse

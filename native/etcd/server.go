@@ -87,9 +87,9 @@ func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
 	set.serviceBase = e
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
-		requireLeaderUnary(e.node), e.checkUnaryAccess)
+		leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream,
-		requireLeaderStream(e.node), e.checkStreamAccess)
+		leaderStreamInterceptor(e.node), e.checkStreamAccess)
 	return set
 }
 
@@ -99,7 +99,7 @@ func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
 // clientv3.WithRequireLeader.
 func Register(s *grpc.Server, node Node) {
 	e := newServiceBase(node, Logins{})
-	registerServices(accessCheckRegistrar{e, s}, e, defaultWatchProgressInterval, nil)
+	registerServices(accessCheckingRegistrar{e, s}, e, defaultWatchProgressInterval, nil)
 }
 
 // registerServices registers all services with s, and returns the watch server for use in metrics.
@@ -129,7 +129,7 @@ func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Dura
 
 // serviceBase holds the state that all services share: the node, the limits and the logins.
 type serviceBase struct {
-	node   *backend
+	node   *nodeWithCapabilities
 	limits Limits
 	logins *loginManager // nil if the node does not support users
 }
@@ -202,7 +202,7 @@ func (e serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 	if len(command) > kv.MaxCommandBytes {
 		limit += time.Duration(len(command)>>20) * time.Second
 	}
-	limit = e.node.scaleTimeout(limit)
+	limit = e.node.scaleByElectionTimeout(limit)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome

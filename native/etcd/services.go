@@ -13,98 +13,99 @@ import (
 
 func (s *kvServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.KV", s,
-		unaryMethod("Range", s.Range),
-		unaryMethod("Put", s.Put),
-		unaryMethod("DeleteRange", s.DeleteRange),
-		unaryMethod("Txn", s.Txn),
-		unaryMethod("Compact", s.Compact),
-		serverStreamMethod[rangeStreamChunk]("RangeStream", s.RangeStream),
+		withUnaryMethod("Range", s.Range),
+		withUnaryMethod("Put", s.Put),
+		withUnaryMethod("DeleteRange", s.DeleteRange),
+		withUnaryMethod("Txn", s.Txn),
+		withUnaryMethod("Compact", s.Compact),
+		withServerStreamMethod[rangeStreamChunk]("RangeStream", s.RangeStream),
 	)
 }
 
 func (s *watchServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.Watch", s,
-		bidiStreamMethod[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
+		withBidiStreamMethod[pb.WatchRequest, pb.WatchResponse]("Watch", s.Watch),
 	)
 }
 
 func (s *leaseServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.Lease", s,
-		unaryMethod("LeaseGrant", s.LeaseGrant),
-		unaryMethod("LeaseRevoke", s.LeaseRevoke),
-		unaryMethod("LeaseTimeToLive", s.LeaseTimeToLive),
-		unaryMethod("LeaseLeases", s.LeaseLeases),
-		bidiStreamMethod[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
+		withUnaryMethod("LeaseGrant", s.LeaseGrant),
+		withUnaryMethod("LeaseRevoke", s.LeaseRevoke),
+		withUnaryMethod("LeaseTimeToLive", s.LeaseTimeToLive),
+		withUnaryMethod("LeaseLeases", s.LeaseLeases),
+		withBidiStreamMethod[pb.LeaseKeepAliveRequest, pb.LeaseKeepAliveResponse]("LeaseKeepAlive",
 			s.LeaseKeepAlive),
 	)
 }
 
 func (s *clusterServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.Cluster", s,
-		unaryMethod("MemberAdd", s.MemberAdd),
-		unaryMethod("MemberRemove", s.MemberRemove),
-		unaryMethod("MemberUpdate", s.MemberUpdate),
-		unaryMethod("MemberList", s.MemberList),
-		unaryMethod("MemberPromote", s.MemberPromote),
+		withUnaryMethod("MemberAdd", s.MemberAdd),
+		withUnaryMethod("MemberRemove", s.MemberRemove),
+		withUnaryMethod("MemberUpdate", s.MemberUpdate),
+		withUnaryMethod("MemberList", s.MemberList),
+		withUnaryMethod("MemberPromote", s.MemberPromote),
 	)
 }
 
 func (s *maintenanceServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.Maintenance", s,
-		unaryMethod("Alarm", s.Alarm),
-		unaryMethod("Status", s.Status),
-		unaryMethod("Defragment", s.Defragment),
-		unaryMethod("Hash", s.Hash),
-		unaryMethod("HashKV", s.HashKV),
-		unaryMethod("MoveLeader", s.MoveLeader),
-		unaryMethod("Downgrade", s.Downgrade),
-		serverStreamMethod[pb.SnapshotResponse]("Snapshot", s.Snapshot),
+		withUnaryMethod("Alarm", s.Alarm),
+		withUnaryMethod("Status", s.Status),
+		withUnaryMethod("Defragment", s.Defragment),
+		withUnaryMethod("Hash", s.Hash),
+		withUnaryMethod("HashKV", s.HashKV),
+		withUnaryMethod("MoveLeader", s.MoveLeader),
+		withUnaryMethod("Downgrade", s.Downgrade),
+		withServerStreamMethod[pb.SnapshotResponse]("Snapshot", s.Snapshot),
 	)
 }
 
 func (s *authServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.Auth", s,
-		unaryMethod("AuthEnable", s.AuthEnable),
-		unaryMethod("AuthDisable", s.AuthDisable),
-		unaryMethod("AuthStatus", s.AuthStatus),
-		unaryMethod("Authenticate", s.Authenticate),
-		unaryMethod("UserAdd", s.UserAdd),
-		unaryMethod("UserGet", s.UserGet),
-		unaryMethod("UserList", s.UserList),
-		unaryMethod("UserDelete", s.UserDelete),
-		unaryMethod("UserChangePassword", s.UserChangePassword),
-		unaryMethod("UserGrantRole", s.UserGrantRole),
-		unaryMethod("UserRevokeRole", s.UserRevokeRole),
-		unaryMethod("RoleAdd", s.RoleAdd),
-		unaryMethod("RoleGet", s.RoleGet),
-		unaryMethod("RoleList", s.RoleList),
-		unaryMethod("RoleDelete", s.RoleDelete),
-		unaryMethod("RoleGrantPermission", s.RoleGrantPermission),
-		unaryMethod("RoleRevokePermission", s.RoleRevokePermission),
+		withUnaryMethod("AuthEnable", s.AuthEnable),
+		withUnaryMethod("AuthDisable", s.AuthDisable),
+		withUnaryMethod("AuthStatus", s.AuthStatus),
+		withUnaryMethod("Authenticate", s.Authenticate),
+		withUnaryMethod("UserAdd", s.UserAdd),
+		withUnaryMethod("UserGet", s.UserGet),
+		withUnaryMethod("UserList", s.UserList),
+		withUnaryMethod("UserDelete", s.UserDelete),
+		withUnaryMethod("UserChangePassword", s.UserChangePassword),
+		withUnaryMethod("UserGrantRole", s.UserGrantRole),
+		withUnaryMethod("UserRevokeRole", s.UserRevokeRole),
+		withUnaryMethod("RoleAdd", s.RoleAdd),
+		withUnaryMethod("RoleGet", s.RoleGet),
+		withUnaryMethod("RoleList", s.RoleList),
+		withUnaryMethod("RoleDelete", s.RoleDelete),
+		withUnaryMethod("RoleGrantPermission", s.RoleGrantPermission),
+		withUnaryMethod("RoleRevokePermission", s.RoleRevokePermission),
 	)
 }
 
 func (s lockServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "v3lockpb.Lock", s,
-		unaryMethod("Lock", s.Lock),
-		unaryMethod("Unlock", s.Unlock),
+		withUnaryMethod("Lock", s.Lock),
+		withUnaryMethod("Unlock", s.Unlock),
 	)
 }
 
 func (s electionServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "v3electionpb.Election", s,
-		unaryMethod("Campaign", s.Campaign),
-		unaryMethod("Proclaim", s.Proclaim),
-		unaryMethod("Leader", s.Leader),
-		unaryMethod("Resign", s.Resign),
-		serverStreamMethod[v3electionpb.LeaderResponse]("Observe", s.Observe),
+		withUnaryMethod("Campaign", s.Campaign),
+		withUnaryMethod("Proclaim", s.Proclaim),
+		withUnaryMethod("Leader", s.Leader),
+		withUnaryMethod("Resign", s.Resign),
+		withServerStreamMethod[v3electionpb.LeaderResponse]("Observe", s.Observe),
 	)
 }
 
-// addMethodFunc is a function that adds one method to a service description.
-type addMethodFunc func(*grpc.ServiceDesc)
+// serviceDescOption is a function that adds one method to a service description.
+type serviceDescOption func(*grpc.ServiceDesc)
 
-func registerService(r grpc.ServiceRegistrar, name string, server any, methods ...addMethodFunc) {
+func registerService(r grpc.ServiceRegistrar, name string, server any,
+	methods ...serviceDescOption) {
 	desc := &grpc.ServiceDesc{ServiceName: name, HandlerType: (*any)(nil)}
 	for _, add := range methods {
 		add(desc)
@@ -112,9 +113,9 @@ func registerService(r grpc.ServiceRegistrar, name string, server any, methods .
 	r.RegisterService(desc, server)
 }
 
-// unaryMethod describes a method with one request and one response.
-func unaryMethod[In, Out any](name string,
-	serve func(context.Context, *In) (*Out, error)) addMethodFunc {
+// withUnaryMethod describes a method with one request and one response.
+func withUnaryMethod[In, Out any](name string,
+	serve func(context.Context, *In) (*Out, error)) serviceDescOption {
 	next := func(ctx context.Context, in any) (any, error) { return serve(ctx, in.(*In)) }
 	return func(d *grpc.ServiceDesc) {
 		path := "/" + d.ServiceName + "/" + name
@@ -133,10 +134,10 @@ func unaryMethod[In, Out any](name string,
 	}
 }
 
-// serverStreamMethod describes a server-streaming method.
-func serverStreamMethod[Out, In, Stream any](name string,
-	serve func(*In, Stream) error) addMethodFunc {
-	return streamMethod(name, false, func(_ any, s grpc.ServerStream) error {
+// withServerStreamMethod describes a server-streaming method.
+func withServerStreamMethod[Out, In, Stream any](name string,
+	serve func(*In, Stream) error) serviceDescOption {
+	return withStreamMethod(name, false, func(_ any, s grpc.ServerStream) error {
 		in := new(In)
 		if err := s.RecvMsg(in); err != nil {
 			return err
@@ -145,14 +146,15 @@ func serverStreamMethod[Out, In, Stream any](name string,
 	})
 }
 
-// bidiStreamMethod describes a bidirectional streaming method.
-func bidiStreamMethod[In, Out, Stream any](name string, serve func(Stream) error) addMethodFunc {
-	return streamMethod(name, true, func(_ any, s grpc.ServerStream) error {
+// withBidiStreamMethod describes a bidirectional streaming method.
+func withBidiStreamMethod[In, Out, Stream any](name string,
+	serve func(Stream) error) serviceDescOption {
+	return withStreamMethod(name, true, func(_ any, s grpc.ServerStream) error {
 		return serve(any(&grpc.GenericServerStream[In, Out]{ServerStream: s}).(Stream))
 	})
 }
 
-func streamMethod(name string, requests bool, handle grpc.StreamHandler) addMethodFunc {
+func withStreamMethod(name string, requests bool, handle grpc.StreamHandler) serviceDescOption {
 	return func(d *grpc.ServiceDesc) {
 		d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: name, Handler: handle,
 			ServerStreams: true, ClientStreams: requests})

@@ -33,9 +33,9 @@ func (e serviceBase) hasCaughtUpOnce() bool {
 	return e.node.catchUpReporter == nil || e.node.catchUpReporter.CaughtUp()
 }
 
-// initialReadBarrier calls readBarrier if the node has not caught up since it started, and
+// awaitStartupCatchUp calls readBarrier if the node has not caught up since it started, and
 // otherwise returns at once.
-func (e serviceBase) initialReadBarrier(ctx context.Context) error {
+func (e serviceBase) awaitStartupCatchUp(ctx context.Context) error {
 	if e.hasCaughtUpOnce() {
 		return nil
 	}

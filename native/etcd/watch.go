@@ -115,7 +115,7 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 		case err := <-failed:
 			return err
 		case <-w.callerRevoked:
-			return errCallerRevoked
+			return errCallerNoLongerValid
 		case <-w.hub.done:
 			return nodeErrorToGRPC(w.hub.err)
 		case <-due:

@@ -20,22 +20,23 @@ import (
 // one.
 const readBarrierReuseTime = 500 * time.Millisecond
 
-// errCallerRevoked ends a stream whose caller is no longer a valid user. Its status code makes
-// etcd's client log in again and resume its watches where they stopped.
-var errCallerRevoked = status.Error(codes.Unavailable, "synod: authentication was enabled or the "+
-	"user's credentials changed: log in and watch again")
+// errCallerNoLongerValid ends a stream whose caller is no longer a valid user. Its status code
+// makes etcd's client log in again and resume its watches where they stopped.
+var errCallerNoLongerValid = status.Error(codes.Unavailable,
+	"synod: authentication was enabled or the "+
+		"user's credentials changed: log in and watch again")
 
 // authorizeWatch returns nil if the watch r may start. It checks that the caller may read the keys
 // and, for a watch that starts at the current revision, first brings the node up to date.
 func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 	r *pb.WatchCreateRequest) error {
 	if r.StartRevision == 0 {
-		if err := s.catchUpNode(ctx, e); err != nil {
+		if err := s.readBarrierBeforeWatch(ctx, e); err != nil {
 			return err
 		}
 	}
 	w := watchFromProto(r)
-	read := readRequestForWatch(w.Key, w.End)
+	read := watchAsReadRequest(w.Key, w.End)
 	if err := e.checkPermission(ctx, read); err != nil {
 		return err
 	}
@@ -54,9 +55,9 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 	return nil
 }
 
-// catchUpNode brings the node up to date before a watch begins at its current revision. A node that
-// returns from a pause or a partition would otherwise report old writes as new.
-func (s *watchStream) catchUpNode(ctx context.Context, e serviceBase) error {
+// readBarrierBeforeWatch brings the node up to date before a watch begins at its current revision.
+// A node that returns from a pause or a partition would otherwise report old writes as new.
+func (s *watchStream) readBarrierBeforeWatch(ctx context.Context, e serviceBase) error {
 	// A stream waits for an election once, not once for each of its watches.
 	if time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
 		s.noLeader && e.node.briefStatus().LeaderID == 0 {
@@ -70,7 +71,7 @@ func (s *watchStream) catchUpNode(ctx context.Context, e serviceBase) error {
 		return nil
 	}
 	if err != nil {
-		return retryableCatchUpError(err)
+		return makeCatchUpErrorRetryable(err)
 	}
 	s.lastReadBarrierAt = time.Now()
 	return nil
@@ -92,7 +93,7 @@ func (s *watchStream) recheckAccess(w *watcher, now int64) {
 	if a == nil || !a.Auth().Enabled() {
 		return
 	}
-	read := readRequestForWatch(w.Key, w.End)
+	read := watchAsReadRequest(w.Key, w.End)
 	read.Caller = s.caller
 	switch code := a.Permits(read); code {
 	case kv.OK:

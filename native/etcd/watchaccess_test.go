@@ -103,7 +103,7 @@ func (n pausedNode) Read(ctx context.Context, command []byte) ([]byte, error) {
 	return n.memoryNode.Read(ctx, command)
 }
 
-func TestOnlyAStreamsFirstWatchWaitsForAMissingLeader(t *testing.T) {
+func TestWatchStreamWaitsForALeaderOnlyOnItsFirstWatch(t *testing.T) {
 	t.Parallel()
 	node := newMemoryNode()
 	node.setLeader(0)
@@ -136,12 +136,14 @@ func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
 			return nil
 		})
 		for range 30 {
-			require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
+			require.NoError(t, stream.readBarrierBeforeWatch(t.Context(),
+				serviceBase{node: newNodeWithCapabilities(node)}))
 			time.Sleep(time.Millisecond)
 		}
 		require.Equal(t, 1, node.linearizableReadCount())
 		time.Sleep(readBarrierReuseTime)
-		require.NoError(t, stream.catchUpNode(t.Context(), serviceBase{node: newBackend(node)}))
+		require.NoError(t, stream.readBarrierBeforeWatch(t.Context(),
+			serviceBase{node: newNodeWithCapabilities(node)}))
 		require.Equal(t, 2, node.linearizableReadCount())
 	})
 }

@@ -90,11 +90,11 @@ func (h *watchHub) isStopped() bool {
 }
 
 // run subscribes to the node's store, and distributes its events until ctx is done.
-func (h *watchHub) run(ctx context.Context, node *backend) {
+func (h *watchHub) run(ctx context.Context, node *nodeWithCapabilities) {
 	defer close(h.done)
 	if r := node.synodNode; r != nil {
 		h.storeCopier = r // no watcher reads this before the first call of dispatchFromStore
-		h.err = r.FollowEvents(ctx, h.dispatchFromStore, h.advanceWithEvents)
+		h.err = r.FollowEvents(ctx, h.dispatchFromStore, h.dispatchNextRevisions)
 	} else {
 		h.err = node.watchSource.Follow(ctx, h.dispatchFromStore)
 	}
@@ -103,20 +103,21 @@ func (h *watchHub) run(ctx context.Context, node *backend) {
 // knowsStoreRevision reports whether the hub has learned the state of the store.
 func (h *watchHub) knowsStoreRevision() bool { return h.storeStats.Revision > 0 }
 
-// advanceWithEvents distributes the events of the revisions that directly follow h.dispatchedRev.
-func (h *watchHub) advanceWithEvents(events []kv.Event) {
+// dispatchNextRevisions distributes the events of the revisions that directly follow
+// h.dispatchedRev.
+func (h *watchHub) dispatchNextRevisions(events []kv.Event) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.dispatch(events)
 	h.dispatchedRev = events[len(events)-1].KV.Mod
 	h.storeStats.Revision = h.dispatchedRev
-	h.wakeStreamsAhead()
+	h.wakeStreamsAheadOfHub()
 	for s := range h.awaitingProgress {
-		s.answerProgress()
+		s.answerProgressRequest()
 	}
 }
 
-func (h *watchHub) wakeStreamsAhead() {
+func (h *watchHub) wakeStreamsAheadOfHub() {
 	for s := range h.streamsAheadOfHub {
 		s.wakeUp()
 	}
@@ -144,7 +145,7 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	if h.storeCopier == nil {
 		h.store = store
 	}
-	h.wakeStreamsAhead()
+	h.wakeStreamsAheadOfHub()
 	h.mu.Unlock()
 	if first {
 		return
@@ -156,23 +157,23 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 		events, next, code = store.Watch(&all, next, watchDispatchBatchBytes, events[:0])
 		h.mu.Lock()
 		if code != kv.OK {
-			h.skipHistoryGap(newest)
+			h.skipCompactedRevisions(newest)
 			next.Revision = newest + 1
 		} else {
 			h.dispatch(events)
 			h.dispatchedRev = next.Revision - 1
 		}
 		for s := range h.awaitingProgress {
-			s.answerProgress()
+			s.answerProgressRequest()
 		}
 		h.mu.Unlock()
 	}
 }
 
-// skipHistoryGap moves the hub past a gap in the history. A gap occurs when this node installs
-// another node's snapshot in which some events are already compacted. Every watcher then has to
-// read the history itself, and so finds out whether it missed any events.
-func (h *watchHub) skipHistoryGap(newest int64) {
+// skipCompactedRevisions moves the hub past a gap in the history. A gap occurs when this node
+// installs another node's snapshot in which some events are already compacted. Every watcher then
+// has to read the history itself, and so finds out whether it missed any events.
+func (h *watchHub) skipCompactedRevisions(newest int64) {
 	for s := range h.streams {
 		for _, w := range s.watchers {
 			if w.group != nil {
@@ -278,7 +279,7 @@ func eventToProto(e *kv.Event, withPrev bool) *mvccpb.Event {
 		full := &struct {
 			plain
 			prev mvccpb.KeyValue
-		}{prev: pairToProto(e.Prev)}
+		}{prev: keyValueToProto(e.Prev)}
 		made, full.event.PrevKv = &full.plain, &full.prev
 	} else {
 		made = new(plain)
@@ -288,7 +289,7 @@ func eventToProto(e *kv.Event, withPrev bool) *mvccpb.Event {
 		made.event.Type = mvccpb.DELETE
 		made.kv = mvccpb.KeyValue{Key: e.KV.Key, ModRevision: e.KV.Mod}
 	} else {
-		made.kv = pairToProto(e.KV)
+		made.kv = keyValueToProto(e.KV)
 	}
 	return &made.event
 }

@@ -84,8 +84,9 @@ func watchKeyInterval(w *kv.Watch) adt.Interval {
 	return adt.Interval{Begin: rangeBound(w.Key), End: rangeBound(w.End)}
 }
 
-// groupsFor returns the groups that watch the same key or range as w, regardless of their filters.
-func (x *watchIndex) groupsFor(w *kv.Watch) []*watchGroup {
+// watchGroupsForRange returns the groups that watch the same key or range as w, regardless of their
+// filters.
+func (x *watchIndex) watchGroupsForRange(w *kv.Watch) []*watchGroup {
 	if len(w.End) == 0 {
 		return x.groupsByKey[string(w.Key)]
 	}
@@ -95,8 +96,8 @@ func (x *watchIndex) groupsFor(w *kv.Watch) []*watchGroup {
 	return nil
 }
 
-// setGroups sets the list of groups that watch the same key or range as w.
-func (x *watchIndex) setGroups(w *kv.Watch, groups []*watchGroup) {
+// setWatchGroupsForRange sets the list of groups that watch the same key or range as w.
+func (x *watchIndex) setWatchGroupsForRange(w *kv.Watch, groups []*watchGroup) {
 	switch {
 	case len(w.End) > 0:
 		x.setRangeGroups(watchKeyInterval(w), groups)
@@ -141,7 +142,7 @@ func (x *watchIndex) dropUnusedRanges() {
 }
 
 func (x *watchIndex) add(w *watcher) {
-	groups := x.groupsFor(&w.Watch)
+	groups := x.watchGroupsForRange(&w.Watch)
 	for _, g := range groups {
 		if g.NoPut == w.NoPut && g.NoDelete == w.NoDelete && g.PrevKV == w.PrevKV {
 			w.joinGroup(g)
@@ -150,7 +151,7 @@ func (x *watchIndex) add(w *watcher) {
 	}
 	g := &watchGroup{Watch: w.Watch}
 	w.joinGroup(g)
-	x.setGroups(&w.Watch, append(groups, g))
+	x.setWatchGroupsForRange(&w.Watch, append(groups, g))
 }
 
 func (x *watchIndex) remove(w *watcher) {
@@ -164,12 +165,12 @@ func (x *watchIndex) remove(w *watcher) {
 		return
 	}
 	var rest []*watchGroup
-	for _, other := range x.groupsFor(&w.Watch) {
+	for _, other := range x.watchGroupsForRange(&w.Watch) {
 		if other != g {
 			rest = append(rest, other)
 		}
 	}
-	x.setGroups(&w.Watch, rest)
+	x.setWatchGroupsForRange(&w.Watch, rest)
 }
 
 // visitGroupsForKey calls f with each group that watches a key.

@@ -95,7 +95,7 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 		// Stop handling requests from a client that does not read its responses. Queued events
 		// alone never reach this limit. The margin is needed because a client may send many
 		// requests before it resumes reading.
-		for s.hasQueuedBytes(2 * maxStreamQueueBytes) {
+		for s.hasQueuedAtLeast(2 * maxStreamQueueBytes) {
 			select {
 			case <-s.queueSpaceFreed:
 			case <-done:
@@ -111,7 +111,7 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 			s.handleRequest(r, now)
 		// End the stream, so that the client tries another member.
 		case status.Code(err) == codes.Unavailable:
-			return retryableCatchUpError(err)
+			return makeCatchUpErrorRetryable(err)
 		default:
 			s.refuseWatch(err, now.Revision)
 		}
@@ -132,9 +132,9 @@ func (s *watchStream) refuseWatchLocked(why string, now int64) {
 		CancelReason: why}, now, 0)
 }
 
-// hasQueuedBytes reports whether at least the given number of bytes are waiting to be sent to the
+// hasQueuedAtLeast reports whether at least the given number of bytes are waiting to be sent to the
 // client.
-func (s *watchStream) hasQueuedBytes(bytes int) bool {
+func (s *watchStream) hasQueuedAtLeast(bytes int) bool {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	return s.queuedBytes >= bytes
@@ -157,7 +157,7 @@ func (s *watchStream) handleRequest(r *pb.WatchRequest, now kv.Stats) {
 	case r.GetProgressRequest() != nil:
 		s.progressRev = now.Revision
 		s.hub.awaitingProgress[s] = struct{}{}
-		s.answerProgress()
+		s.answerProgressRequest()
 	}
 }
 
@@ -226,7 +226,7 @@ func (s *watchStream) cancelWatch(id int64, why string, now int64) {
 	}
 	s.removeWatch(w)
 	s.queueResponse(&pb.WatchResponse{WatchId: id, Canceled: true, CancelReason: why}, now, 0)
-	s.answerProgress()
+	s.answerProgressRequest()
 }
 
 // removeWatch removes a watch without notifying the client.
@@ -289,11 +289,11 @@ func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
 	return messages, s.wantsProgress
 }
 
-// answerProgress answers a pending progress request with the latest revision that the hub has
-// distributed. It first waits until every watch of the stream has received all events up to that
-// revision. The revision must be at least the store's revision at the time of the request. No watch
-// may be ahead of it either, which happens if the client resumed from a more up-to-date node.
-func (s *watchStream) answerProgress() {
+// answerProgressRequest answers a pending progress request with the latest revision that the hub
+// has distributed. It first waits until every watch of the stream has received all events up to
+// that revision. The revision must be at least the store's revision at the time of the request. No
+// watch may be ahead of it either, which happens if the client resumed from a more up-to-date node.
+func (s *watchStream) answerProgressRequest() {
 	if s.progressRev == 0 || len(s.laggingWatchers) > 0 || !s.hub.knowsStoreRevision() ||
 		s.hub.dispatchedRev < s.progressRev {
 		return
@@ -343,14 +343,14 @@ func (s *watchStream) catchUpWatchers() error {
 			}
 		}
 		// Remove w from the list only after the read. The read releases the lock, and an empty list
-		// would let answerProgress report that all watches are up to date.
+		// would let answerProgressRequest report that all watches are up to date.
 		s.laggingWatchers[0] = nil
 		s.laggingWatchers = s.laggingWatchers[1:]
 	}
 	if len(s.laggingWatchers) > 0 {
 		s.wakeUp()
 	}
-	s.answerProgress()
+	s.answerProgressRequest()
 	return nil
 }
 

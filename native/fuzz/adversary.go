@@ -64,7 +64,7 @@ func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) 
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
-	r.checker.begin(run, p, r.Matrix)
+	r.checker.resetForRun(run, p, r.Matrix)
 	a := &adversary{runner: r, plan: p, simulation: run}
 	defer func() {
 		o.Failure = a.failure
@@ -94,7 +94,7 @@ func traceHash(p *Plan) uint64 {
 // replayPlan executes the steps that the adversary recorded in the plan.
 func (a *adversary) replayPlan() {
 	for _, s := range a.plan.Steps {
-		a.executeLine(s.Text)
+		a.executeScenarioLine(s.Text)
 	}
 }
 
@@ -104,13 +104,13 @@ func (a *adversary) takeStep(words ...string) {
 		line := strings.Join(words, " ")
 		a.plan.Steps = append(a.plan.Steps, Step{Text: line, Try: true})
 		a.scenarioTextBytes += len("try \n") + len(line)
-		a.executeLine(line)
+		a.executeScenarioLine(line)
 	}
 }
 
-// executeLine runs a scenario line, or skips it if it is impossible, and checks the new events for
-// failures.
-func (a *adversary) executeLine(line string) {
+// executeScenarioLine runs a scenario line, or skips it if it is impossible, and checks the new
+// events for failures.
+func (a *adversary) executeScenarioLine(line string) {
 	if a.failure != nil {
 		return
 	}
@@ -152,14 +152,14 @@ const (
 // cluster to answer a command. It depends only on the plan, so it also works for a shrunk plan.
 func (a *adversary) recoverCluster() {
 	p := a.plan
-	down, possible := p.permanentlyDown()
+	down, possible := p.serversDownInRecovery()
 	if !possible {
 		return
 	}
 	end := func(line string) {
 		if a.failure == nil {
 			p.recoveryScenarioLines = append(p.recoveryScenarioLines, "try "+line)
-			a.executeLine(line)
+			a.executeScenarioLine(line)
 		}
 	}
 	// In half of the runs, drop the messages in flight. They could repair the damage that the
@@ -203,9 +203,9 @@ func (a *adversary) recoverCluster() {
 	}
 }
 
-// permanentlyDown returns the servers that stay down during the recovery. It reports false if the
-// cluster cannot be expected to recover.
-func (p *Plan) permanentlyDown() (down nodeSet, possible bool) {
+// serversDownInRecovery returns the servers that stay down during the recovery. It reports false if
+// the cluster cannot be expected to recover.
+func (p *Plan) serversDownInRecovery() (down nodeSet, possible bool) {
 	changes := false
 	for _, s := range p.Steps {
 		switch verb, name, _ := strings.Cut(s.Text, " "); verb {
@@ -267,26 +267,26 @@ func (s *shrinker) shrinkAdversaryPlan() *Shrunk {
 		s.shrinkNodeLists()
 	}) {
 	}
-	s.smallestPlan.makeRunnableStepsRequired()
+	s.smallestPlan.dropUnneededTryPrefixes()
 	return s.result()
 }
 
 // shrinkNodeLists tries to remove individual nodes from the node lists in steps.
 func (s *shrinker) shrinkNodeLists() {
 	for i := range s.smallestPlan.Steps {
-		for _, name := range nodeNamePattern.FindAllString(s.smallestPlan.Steps[i].Text, -1) {
+		for _, name := range nodeNameRegexp.FindAllString(s.smallestPlan.Steps[i].Text, -1) {
 			// Leave clock jumps alone, because leases are safe only if all clocks jump together.
-			if x := s.smallestPlan.Steps[i]; x.isValidWithoutNode(name) &&
+			if x := s.smallestPlan.Steps[i]; x.survivesNodeRemoval(name) &&
 				x.kind() != "clock jumps" {
-				s.tryChange(func(p *Plan) { p.Steps[i].Text = lineWithoutNode(x.Text, name) })
+				s.tryChange(func(p *Plan) { p.Steps[i].Text = removeNodeFromLine(x.Text, name) })
 			}
 		}
 	}
 }
 
-// makeRunnableStepsRequired removes the prefix `try`, which skips an impossible step, from each
+// dropUnneededTryPrefixes removes the prefix `try`, which skips an impossible step, from each
 // step. It keeps the prefix where the scenario would otherwise fail to run.
-func (p *Plan) makeRunnableStepsRequired() {
+func (p *Plan) dropUnneededTryPrefixes() {
 	runs := func() bool {
 		file, err := scenario.Parse("plan", p.Text(), scenario.Known())
 		if err == nil {

@@ -10,26 +10,28 @@ func (a *adversary) churnLeaders() {
 		n := a.pickCandidate()
 		a.hidesNewBallots = a.oneIn(2)
 		a.runElection(n, a.pickQuorum(n, preparePhase, 0), 2)
-		a.propose(n, a.pickRecipients(n), min(a.slotWindow(), 8))
+		a.propose(n, a.pickRecipients(n), min(a.maxSlotsInFlight(), 8))
 		if a.oneIn(3) {
-			a.exchangeWith(n, a.pickRecipients(n), a.between(1, 3), a.pickMessageKindsToHold()...)
+			a.exchangeMessagesWith(n, a.pickRecipients(n), a.between(1, 3),
+				a.pickMessageKindsToHold()...)
 		}
 	}
 	a.runRivalLeaders()
 }
 
-// reproposeFullWindow lets leader after leader propose the same full window. One acceptor replaces
-// all its votes except one, whose payload must survive while both payload buffers are reused.
-func (a *adversary) reproposeFullWindow() {
+// reproposeFullSlotWindow lets leader after leader propose the same full window. One acceptor
+// replaces all its votes except one, whose payload must survive while both payload buffers are
+// reused.
+func (a *adversary) reproposeFullSlotWindow() {
 	a.reconnectAll()
-	n, slots := a.pickLeader(), min(a.slotWindow(), 8)
-	x := a.pickPreferredServer(a.voters(n) &^ (1 << n))
+	n, slots := a.pickLeader(), min(a.maxSlotsInFlight(), 8)
+	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
 	size := min(a.maxCommandBytes, a.maxCommandBytes*(a.plan.numericOption("capacity")-1)/slots)
 	a.sendPuts(n, slots, commandSizeClause(size))
 	a.deliverRequests(n, a.allServers(), "accept")
-	kept := pick(&a.random, 0, slots-1, a.intN(slots))
+	kept := pick(&a.prng, 0, slots-1, a.intN(slots))
 	for range a.between(4, 10) {
-		a.takeStep("restart", serverNameAt(n))
+		a.takeStep("restart", serverNameByIndex(n))
 		a.takeStep("lose all accept")
 		a.takeStep("lose all accepted")
 		a.runElection(n, a.pickQuorum(n, preparePhase, 1<<x), 1)
@@ -38,32 +40,32 @@ func (a *adversary) reproposeFullWindow() {
 			if slot == kept {
 				verb = "lose accept"
 			}
-			a.takeStep(verb, serverNameAt(n), "->", serverNameAt(x))
+			a.takeStep(verb, serverNameByIndex(n), "->", serverNameByIndex(x))
 		}
-		a.finishLocalWork(x)
+		a.runServerUntilIdle(x)
 	}
 	a.runElection(x, a.pickQuorum(x, preparePhase, 1<<n), 1)
 	a.runRivalLeaders()
 }
 
-// interruptLongPromises makes the acceptors send long promises, and disturbs them before they have
-// finished.
-func (a *adversary) interruptLongPromises() {
+// disruptMultipartPromises makes the acceptors send long promises, and disturbs them before they
+// have finished.
+func (a *adversary) disruptMultipartPromises() {
 	old := a.pickLeader()
 	a.commitCommand(old, a.allServers())
-	a.sendPuts(old, min(a.slotWindow(), 8), commandSizeClause(a.maxCommandBytes))
+	a.sendPuts(old, min(a.maxSlotsInFlight(), 8), commandSizeClause(a.maxCommandBytes))
 	a.deliverRequests(old, a.allServers(), "accept")
 	n := a.pickCandidate()
 	a.awaitLeaseExpiry(n)
 	a.takeStep("lose all accepted")
 	for range a.between(2, 3) {
 		a.deliverRequests(n, a.allServers(), "prepare")
-		a.takeStep(serverNameAt(n), "leads")
-		a.finishLocalWork(n)
+		a.takeStep(serverNameByIndex(n), "leads")
+		a.runServerUntilIdle(n)
 	}
 	// Links have queues only while the clock runs. It stops when the last promise is still waiting
 	// for the first one to leave the link.
-	a.takeStep("run", pick[Millis](&a.random, 20, 30, 60).String())
+	a.takeStep("run", pick[Millis](&a.prng, 20, 30, 60).String())
 	for range a.between(3, 8) {
 		set := a.pickRecipients(n)
 		if a.oneIn(3) {
@@ -71,22 +73,22 @@ func (a *adversary) interruptLongPromises() {
 		}
 		switch a.intN(6) {
 		case 0, 1:
-			a.takeStep(serverNameAt(n), "leads")
+			a.takeStep(serverNameByIndex(n), "leads")
 		case 2: // the candidate asks again for the part that it has missed
-			a.takeStep("lose promise", set.String(), "->", serverNameAt(n))
-			a.takeStep("deliver all promise", set.String(), "->", serverNameAt(n))
+			a.takeStep("lose promise", set.String(), "->", serverNameByIndex(n))
+			a.takeStep("deliver all promise", set.String(), "->", serverNameByIndex(n))
 		case 3:
-			a.takeStep("deliver promise", set.String(), "->", serverNameAt(n))
+			a.takeStep("deliver promise", set.String(), "->", serverNameByIndex(n))
 			a.advanceClocks(set, adversaryElectionTimeout/2)
 			a.tick(n)
 		case 4:
 			a.commitCommand(n, set, a.pickMessageKindsToHold()...)
 		default:
-			a.rivalTactics.pick(&a.random)(a)
+			a.rivalTactics.pick(&a.prng)(a)
 		}
 		a.deliverRequests(n, set, "prepare")
 	}
-	a.exchangeWith(n, a.allServers(), 4)
+	a.exchangeMessagesWith(n, a.allServers(), 4)
 	a.runRivalLeaders()
 }
 
@@ -95,12 +97,12 @@ func (a *adversary) interruptLongPromises() {
 // that lost.
 func (a *adversary) dropCatchUpRequests() {
 	old := a.pickLeader()
-	x := a.pickPreferredServer(a.allServers() &^ a.witnesses() &^ (1 << old))
+	x := a.pickFromFirstNonEmpty(a.allServers() &^ a.witnesses() &^ (1 << old))
 	others := a.allServers() &^ (1 << x)
 	a.commitCommand(old, others)
-	a.sendPuts(old, a.between(1, 2), a.randomSizeClause())
-	a.finishLocalWork(old)
-	n := a.pickPreferredServer(a.candidates() & others &^ (1 << old))
+	a.sendPuts(old, a.between(1, 2), a.randomCommandSizeClause())
+	a.runServerUntilIdle(old)
+	n := a.pickFromFirstNonEmpty(a.candidates() & others &^ (1 << old))
 	a.runElection(n, a.pickQuorum(n, preparePhase, 1<<old), 2)
 	a.commitCommand(n, a.pickQuorum(n, acceptPhase, 1<<old), "fetch")
 
@@ -111,50 +113,50 @@ func (a *adversary) dropCatchUpRequests() {
 		for _, peer := range peers {
 			a.tick(peer)
 			a.fireTimer(peer, "batch")
-			a.takeStep("deliver all beat", serverNameAt(peer), "->", serverNameAt(x))
+			a.takeStep("deliver all beat", serverNameByIndex(peer), "->", serverNameByIndex(x))
 		}
 		a.takeStep("lose all beat")
 		a.tick(x)
-		a.finishLocalWork(x)
+		a.runServerUntilIdle(x)
 		if round < 4 {
-			a.takeStep("lose all fetch", serverNameAt(x), "->", "*")
+			a.takeStep("lose all fetch", serverNameByIndex(x), "->", "*")
 		} else {
 			a.deliverRequests(x, others, "fetch")
 		}
 	}
-	a.exchangeWith(x, a.randomSubset(others), 4)
+	a.exchangeMessagesWith(x, a.randomSubset(others), 4)
 	a.runRivalLeaders()
 }
 
-// overloadQueues fills a server's queue of records or of replies. The requests of a leader with a
-// higher ballot then arrive before the server can empty the queue.
-func (a *adversary) overloadQueues() {
+// overloadQueuesThenElect fills a server's queue of records or of replies. The requests of a leader
+// with a higher ballot then arrive before the server can empty the queue.
+func (a *adversary) overloadQueuesThenElect() {
 	n := a.pickCandidate()
-	x := a.pickPreferredServer(a.candidates() &^ (1 << n))
+	x := a.pickFromFirstNonEmpty(a.candidates() &^ (1 << n))
 	set := a.pickQuorum(n, preparePhase, 1<<x)
 	const ballots = 44 // more than the journal has records, unless batches are tiny
 	a.awaitLeaseExpiry(n)
 	for range ballots {
-		a.takeStep(serverNameAt(n), "leads")
-		a.finishLocalWork(n)
+		a.takeStep(serverNameByIndex(n), "leads")
+		a.runServerUntilIdle(n)
 	}
-	a.takeStep("lose all prepare", serverNameAt(n), "->", "*")
+	a.takeStep("lose all prepare", serverNameByIndex(n), "->", "*")
 	a.runElection(n, set, 2)
 	a.commitCommand(n, a.allServers()&^(1<<x))
 	a.sendGet(n)
-	a.finishLocalWork(n)
+	a.runServerUntilIdle(n)
 	if a.oneIn(2) {
-		a.takeStep("restart", serverNameAt(x)) // a leader would start no ballot
+		a.takeStep("restart", serverNameByIndex(x)) // a leader would start no ballot
 		a.awaitLeaseExpiry(x)
 		for range ballots {
-			a.takeStep(serverNameAt(x), "leads")
+			a.takeStep(serverNameByIndex(x), "leads")
 		}
 	} else {
 		for range 64 {
-			a.takeStep("duplicate read", serverNameAt(n), "->", serverNameAt(x))
+			a.takeStep("duplicate read", serverNameByIndex(n), "->", serverNameByIndex(x))
 		}
-		a.takeStep("deliver all read", serverNameAt(n), "->", serverNameAt(x))
+		a.takeStep("deliver all read", serverNameByIndex(n), "->", serverNameByIndex(x))
 	}
-	a.deliverAllTo(x)
+	a.deliverBatchTo(x)
 	a.runRivalLeaders()
 }

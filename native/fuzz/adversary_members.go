@@ -22,19 +22,19 @@ func (a *adversary) commitReconfig(n int, set, members nodeSet) {
 		a.sendHeartbeatsTo(n, added)
 	}
 	a.requestReconfig(n, members)
-	a.exchangeWith(n, set, 2, "prepare", "read")
+	a.exchangeMessagesWith(n, set, 2, "prepare", "read")
 }
 
 // completeReconfig fills the slots that remain before the newest configuration takes effect.
 func (a *adversary) completeReconfig(n int, set nodeSet) {
-	a.exchangeWith(n, set, 4, "prepare", "read")
+	a.exchangeMessagesWith(n, set, 4, "prepare", "read")
 	if all := a.activeConfigs(n); len(all) > 1 {
 		a.sendPuts(n, int(all[len(all)-1].firstSlot-a.observedNodeState(n).chosenPrefix-1), "")
-		a.exchangeWith(n, set, 6, "prepare", "read")
+		a.exchangeMessagesWith(n, set, 6, "prepare", "read")
 	}
 }
 
-func (a *adversary) reconfigureAtAnyLeader() {
+func (a *adversary) reconfigureAtRandomLeader() {
 	if a.hasTrait(traitReconfig) {
 		n := a.pickLeader()
 		a.commitReconfig(n, a.pickRecipients(n), a.randomMembers(1<<n))
@@ -48,7 +48,7 @@ func (a *adversary) wipeAndRejoin() {
 		return
 	}
 	n := a.pickLeader()
-	x := a.pickPreferredServer(a.voters(n) &^ (1 << n))
+	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
 	a.wipeDisk(x)
 	a.catchUpFrom(n, 1<<x, 2)
 	a.advanceClocks(1<<x, adversaryElectionTimeout/4)
@@ -59,18 +59,18 @@ func (a *adversary) wipeAndRejoin() {
 	}
 	a.completeReconfig(n, a.allServers())
 	a.catchUpFrom(n, 1<<x, 2)
-	a.exchangeWith(n, a.allServers()&^(1<<x), 2)
+	a.exchangeMessagesWith(n, a.allServers()&^(1<<x), 2)
 	a.commitCommand(n, a.allServers(), "prepare")
 	a.commitReconfig(n, a.allServers(), nodeSet(0).with(n).with(x))
 	a.completeReconfig(n, a.allServers())
 }
 
-// replaceVoterDisk replaces the disk of a voter that has promised and confirmed a read.
-func (a *adversary) replaceVoterDisk() {
+// replaceDiskAfterRead replaces the disk of a voter that has promised and confirmed a read.
+func (a *adversary) replaceDiskAfterRead() {
 	n := a.pickCandidate()
 	a.runElection(n, a.allServers(), 2)
 	a.sendGet(n)
-	a.exchangeWith(n, a.allServers(), 4)
+	a.exchangeMessagesWith(n, a.allServers(), 4)
 	a.wipeAndRejoin()
 	a.runRivalLeaders()
 }
@@ -82,7 +82,7 @@ func (a *adversary) reconfigureWithoutOldLeader() {
 	old := a.pickLeader()
 	a.commitCommand(old, a.allServers())
 	if a.oneIn(3) {
-		a.rivalTactics.pick(&a.random)(a)
+		a.rivalTactics.pick(&a.prng)(a)
 	}
 	n, others := a.pickCandidate(), a.allServers()&^(1<<old)
 	a.runElection(n, others, 2)
@@ -91,14 +91,14 @@ func (a *adversary) reconfigureWithoutOldLeader() {
 		a.completeReconfig(n, others)
 	}
 	a.commitCommand(n, others)
-	source := a.pickPreferredServer(others & a.voters(old))
-	a.takeStep("restart", serverNameAt(source))
-	a.takeStep("lose all beat", serverNameAt(source), "->", serverNameAt(old))
-	a.takeStep("lose all chosen", serverNameAt(source), "->", serverNameAt(old))
+	source := a.pickFromFirstNonEmpty(others & a.voters(old))
+	a.takeStep("restart", serverNameByIndex(source))
+	a.takeStep("lose all beat", serverNameByIndex(source), "->", serverNameByIndex(old))
+	a.takeStep("lose all chosen", serverNameByIndex(source), "->", serverNameByIndex(old))
 	a.sendHeartbeatsTo(old, 1<<source)
 	a.advanceClocks(1<<old, adversaryElectionTimeout/4)
 	a.tick(old)
-	a.exchangeWith(old, 1<<source, 8, "nack", "accept", "prepare", "read")
+	a.exchangeMessagesWith(old, 1<<source, 8, "nack", "accept", "prepare", "read")
 	a.sendGet(old)
 	a.commitCommand(old, a.pickRecipients(old), "nack")
 	a.runRivalLeaders()
@@ -110,16 +110,16 @@ func (a *adversary) proposeAcrossConfigs() {
 	n := a.pickLeader()
 	a.commitCommand(n, a.allServers())
 	if a.oneIn(2) {
-		a.runPartialReadRound()
+		a.startReadAndMaybeFinish()
 	}
 	a.commitReconfig(n, a.pickQuorum(n, acceptPhase, 0), a.randomMembers(1<<n))
 	if !a.oneIn(4) {
 		a.catchUpFrom(n, a.voters(n), 2)
 		a.tick(n)
-		a.roundTrip(n, a.pickRecipients(n), "prepare", "promise")
+		a.deliverRequestsAndReplies(n, a.pickRecipients(n), "prepare", "promise")
 	}
-	a.readAtLeaders()
-	a.sendPuts(n, min(a.slotWindow(), 8), "")
+	a.sendGetToEveryLeader()
+	a.sendPuts(n, min(a.maxSlotsInFlight(), 8), "")
 	a.runRivalLeaders()
 }
 
@@ -140,28 +140,28 @@ func (a *adversary) electLeadersInTwoConfigs() {
 	a.hidesNewBallots = false
 	a.runElection(old, insiders, a.between(3, 6))
 	a.ballotHiddenFrom, a.hiddenBallot = outsiders, a.observedNodeState(old).ballot
-	a.exchangeWith(old, insiders, 4)
+	a.exchangeMessagesWith(old, insiders, 4)
 	a.hidesNewBallots = true
 	a.sendGet(old)
-	a.exchangeWith(old, insiders, pick(&a.random, 0, 0, 0, 2))
-	members := a.membersWithMajorityFrom(outsiders, old)
+	a.exchangeMessagesWith(old, insiders, pick(&a.prng, 0, 0, 0, 2))
+	members := a.randomMembersDominatedBy(outsiders, old)
 	a.commitReconfig(old, insiders, members)
 	a.completeReconfig(old, insiders)
 	if !a.oneIn(4) {
 		a.tick(old) // it repeats an unanswered read round, now also to the new members
-		a.finishLocalWork(old)
+		a.runServerUntilIdle(old)
 	}
-	a.catchUpHidingBallot(old, insiders)
+	a.catchUpWithoutNewBallot(old, insiders)
 
-	n := a.pickPreferredServer(members&outsiders&a.candidates(), outsiders)
+	n := a.pickFromFirstNonEmpty(members&outsiders&a.candidates(), outsiders)
 	a.runElection(n, a.pickQuorum(n, preparePhase, insiders), 1)
 	if a.usesLeases || a.oneIn(2) {
 		a.sendGet(n)
-		a.exchangeWith(n, a.pickQuorum(n, acceptPhase, insiders), 2)
+		a.exchangeMessagesWith(n, a.pickQuorum(n, acceptPhase, insiders), 2)
 	}
 	if a.oneIn(3) || !a.usesLeases && a.oneIn(2) {
-		a.sendPuts(n, a.between(1, 3), a.randomSizeClause())
-		a.exchangeWith(n, a.pickQuorum(n, acceptPhase, insiders), a.between(1, 2))
+		a.sendPuts(n, a.between(1, 3), a.randomCommandSizeClause())
+		a.exchangeMessagesWith(n, a.pickQuorum(n, acceptPhase, insiders), a.between(1, 2))
 	}
 	a.ballotHiddenFrom = 0
 	if !a.oneIn(4) {
@@ -180,47 +180,47 @@ func (a *adversary) reconnectLeader(n int, set nodeSet) {
 		a.takeStep("restart", set.String())
 	}
 	for range a.intN(5) {
-		kind := pick(&a.random, "read", "read", "read", "prepare", "accept")
+		kind := pick(&a.prng, "read", "read", "read", "prepare", "accept")
 		if a.oneIn(3) {
-			a.takeStep("duplicate", kind, serverNameAt(n), "->", set.String())
+			a.takeStep("duplicate", kind, serverNameByIndex(n), "->", set.String())
 		}
 		a.deliverRequests(n, set, kind)
 	}
 	if a.oneIn(3) {
 		to := a.pickServer(set)
 		a.startLeaderTransfer(n, to)
-		a.exchangeWith(n, 1<<to, 1, a.pickMessageKindsToHold()...)
+		a.exchangeMessagesWith(n, 1<<to, 1, a.pickMessageKindsToHold()...)
 		n, set = to, set.with(n)
 	}
 	a.commitCommand(n, set, a.pickMessageKindsToHold()...)
-	a.readAtLeaders()
+	a.sendGetToEveryLeader()
 }
 
-// membersWithMajorityFrom returns a membership in which servers from set have a majority. It
+// randomMembersDominatedBy returns a membership in which servers from set have a majority. It
 // usually includes server n.
-func (a *adversary) membersWithMajorityFrom(set nodeSet, n int) nodeSet {
+func (a *adversary) randomMembersDominatedBy(set nodeSet, n int) nodeSet {
 	members := a.randomSubset(set)
 	for members.len() < min(2, set.len()) {
 		members = members.with(a.pickServer(set))
 	}
 	for range members.len() - 1 {
-		members = members.with(pick(&a.random, n, n, n, a.randomServer()))
+		members = members.with(pick(&a.prng, n, n, n, a.randomServer()))
 	}
 	return members
 }
 
-// catchUpHidingBallot lets the servers that must not see the ballot of leader n learn its chosen
-// entries.
-func (a *adversary) catchUpHidingBallot(n int, insiders nodeSet) {
+// catchUpWithoutNewBallot lets the servers that must not see the ballot of leader n learn its
+// chosen entries.
+func (a *adversary) catchUpWithoutNewBallot(n int, insiders nodeSet) {
 	set := a.ballotHiddenFrom
 	if followers := insiders &^ (1 << n); followers != 0 && a.oneIn(2) {
 		// The heartbeats of a follower that has just restarted name no leader.
 		x := a.pickServer(followers)
-		a.takeStep("restart", serverNameAt(x))
-		a.takeStep("lose all beat", serverNameAt(x), "->", "*")
+		a.takeStep("restart", serverNameByIndex(x))
+		a.takeStep("lose all beat", serverNameByIndex(x), "->", "*")
 		set = set.with(x)
 	}
-	a.takeStep("lose all chosen", serverNameAt(n), "->", "*")
+	a.takeStep("lose all chosen", serverNameByIndex(n), "->", "*")
 	if leaders, _ := a.leaders(); leaders&a.ballotHiddenFrom != 0 {
 		a.takeStep("restart", (leaders & a.ballotHiddenFrom).String())
 	}
@@ -236,11 +236,11 @@ func (a *adversary) commitManyReconfigs() {
 		// A server repeats a pending change whenever it acts, so the leader acts only once.
 		a.requestReconfig(n, a.randomSubset(a.allServers()).with(n))
 		a.fireTimer(n, "batch")
-		a.takeStep("deliver all accept", serverNameAt(n), "->", "*")
-		a.deliverAmong(a.allServers()&^(1<<n), 0)
-		a.takeStep("sync", serverNameAt(n))
-		a.takeStep("deliver all accepted", "*", "->", serverNameAt(n))
-		a.finishLocalWork(n)
+		a.takeStep("deliver all accept", serverNameByIndex(n), "->", "*")
+		a.exchangeMessagesAmong(a.allServers()&^(1<<n), 0)
+		a.takeStep("sync", serverNameByIndex(n))
+		a.takeStep("deliver all accepted", "*", "->", serverNameByIndex(n))
+		a.runServerUntilIdle(n)
 	}
 	a.runRivalLeaders()
 }

@@ -17,9 +17,9 @@ type inFlightMessageGroup struct {
 	count        int
 }
 
-// inFlightGroups returns the messages in flight between servers, grouped by kind and sender. The
-// group with the oldest message comes first.
-func (a *adversary) inFlightGroups() []inFlightMessageGroup {
+// inFlightByKindAndSender returns the messages in flight between servers, grouped by kind and
+// sender. The group with the oldest message comes first.
+func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 	all := a.inFlightBuf[:0]
 	var index [32][MaxAdversaryNodes]uint8 // by kind and sender: the position in all, plus 1
 	a.simulation.World.Flights(func(_ int, f *sim.Flight) bool {
@@ -35,7 +35,7 @@ func (a *adversary) inFlightGroups() []inFlightMessageGroup {
 		}
 		x := &all[*at-1]
 		x.receivers, x.count = x.receivers.with(int(m.To)), x.count+1
-		if a.hidesNewBallots && a.deposesLeader(x.kind, m) ||
+		if a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m) ||
 			a.ballotHiddenFrom.has(int(m.To)) && m.N >= a.hiddenBallot ||
 			slices.Contains(a.heldMessageKinds, x.kind) {
 			x.withheldFrom = x.withheldFrom.with(int(m.To))
@@ -46,10 +46,10 @@ func (a *adversary) inFlightGroups() []inFlightMessageGroup {
 	return all
 }
 
-// deposesLeader reports whether m would make a leader aware of a higher ballot. A follower's
-// heartbeat does not count, because the leader learns from it only that there are chosen slots to
-// fetch.
-func (a *adversary) deposesLeader(kind string, m *sim.Message) bool {
+// messageWouldDeposeLeader reports whether m would make a leader aware of a higher ballot. A
+// follower's heartbeat does not count, because the leader learns from it only that there are chosen
+// slots to fetch.
+func (a *adversary) messageWouldDeposeLeader(kind string, m *sim.Message) bool {
 	to := a.observedNodeState(int(m.To))
 	return to.role == Leader && (kind == "nack" ||
 		m.N > to.ballot && (kind != "beat" || m.N <= a.observedNodeState(int(m.From)).ballot))
@@ -78,10 +78,10 @@ func (a *adversary) pickServer(set nodeSet) int {
 	}
 }
 
-// deliverOnRandomLink picks a link and a message kind, and delivers the oldest such message or all
-// of them.
-func (a *adversary) deliverOnRandomLink() {
-	all := slices.DeleteFunc(a.inFlightGroups(), func(f inFlightMessageGroup) bool {
+// deliverMessagesOnRandomLink picks a link and a message kind, and delivers the oldest such message
+// or all of them.
+func (a *adversary) deliverMessagesOnRandomLink() {
+	all := slices.DeleteFunc(a.inFlightByKindAndSender(), func(f inFlightMessageGroup) bool {
 		return a.reachableReceivers(&f) == 0
 	})
 	if len(all) == 0 {
@@ -92,50 +92,51 @@ func (a *adversary) deliverOnRandomLink() {
 	to := a.pickServer(a.reachableReceivers(&f))
 	if a.oneIn(12) {
 		// The duplicate is queued after newer messages, so it also reorders them.
-		a.takeStep("duplicate", f.kind, serverNameAt(f.sender), "->", serverNameAt(to))
+		a.takeStep("duplicate", f.kind, serverNameByIndex(f.sender), "->", serverNameByIndex(to))
 	}
-	a.takeStep(pick(&a.random, "deliver", "deliver all"), f.kind, serverNameAt(f.sender), "->",
-		serverNameAt(to))
+	a.takeStep(pick(&a.prng, "deliver", "deliver all"), f.kind, serverNameByIndex(f.sender), "->",
+		serverNameByIndex(to))
 	a.maybeFlushBatch(to)
 }
 
-// loseOnRandomLink picks a link and a message kind, and drops the oldest such message or all of
-// them.
-func (a *adversary) loseOnRandomLink() {
-	if all := a.inFlightGroups(); len(all) > 0 {
-		f := pick(&a.random, all...)
-		verb := pick(&a.random, "lose", "lose all")
-		a.takeStep(verb, f.kind, serverNameAt(f.sender), "->",
-			serverNameAt(a.pickServer(f.receivers)))
+// loseMessagesOnRandomLink picks a link and a message kind, and drops the oldest such message or
+// all of them.
+func (a *adversary) loseMessagesOnRandomLink() {
+	if all := a.inFlightByKindAndSender(); len(all) > 0 {
+		f := pick(&a.prng, all...)
+		verb := pick(&a.prng, "lose", "lose all")
+		a.takeStep(verb, f.kind, serverNameByIndex(f.sender), "->",
+			serverNameByIndex(a.pickServer(f.receivers)))
 	}
 }
 
 // dropMessageBacklog drops the messages of one kind from one server if too many are in flight, so
 // that they do not pile up.
 func (a *adversary) dropMessageBacklog() {
-	for _, f := range a.inFlightGroups() {
+	for _, f := range a.inFlightByKindAndSender() {
 		if f.count > 4*f.receivers.len() {
-			a.takeStep("lose all", f.kind, serverNameAt(f.sender), "->", "*")
+			a.takeStep("lose all", f.kind, serverNameByIndex(f.sender), "->", "*")
 		}
 	}
 }
 
-// deliverAmong lets the servers in set exchange messages for up to hops rounds of delivery.
-func (a *adversary) deliverAmong(set nodeSet, hops int) {
+// exchangeMessagesAmong lets the servers in set exchange messages for up to hops rounds of
+// delivery.
+func (a *adversary) exchangeMessagesAmong(set nodeSet, hops int) {
 	for moved := true; moved && hops >= 0; hops-- {
 		for n := range a.plan.serverCount() {
 			if set.has(n) {
-				a.finishLocalWork(n)
+				a.runServerUntilIdle(n)
 			}
 		}
 		moved = false
-		flows := a.inFlightGroups()
+		flows := a.inFlightByKindAndSender()
 		if a.reordersMessages {
-			shuffle(&a.random, flows)
+			shuffle(&a.prng, flows)
 		}
 		for _, f := range flows {
 			if to := a.reachableReceivers(&f) & set; to != 0 && set.has(f.sender) && hops > 0 {
-				a.takeStep("deliver all", f.kind, serverNameAt(f.sender), "->", to.String())
+				a.takeStep("deliver all", f.kind, serverNameByIndex(f.sender), "->", to.String())
 				moved = true
 			}
 		}
@@ -150,13 +151,13 @@ func (a *adversary) maybeFlushBatch(n int) {
 	}
 }
 
-// finishLocalWork lets server n do all work that needs no further message: it processes its pending
-// input, syncs its disk and applies chosen commands.
-func (a *adversary) finishLocalWork(n int) {
+// runServerUntilIdle lets server n do all work that needs no further message: it processes its
+// pending input, syncs its disk and applies chosen commands.
+func (a *adversary) runServerUntilIdle(n int) {
 	for range 4 {
 		a.fireTimer(n, "batch")
 		if a.simulation.World.Writing(sim.Node(n)) && !a.stalledDisks.has(n) {
-			a.takeStep("sync", serverNameAt(n))
+			a.takeStep("sync", serverNameByIndex(n))
 		} else if !a.fireTimer(n, "apply") {
 			return
 		}
@@ -168,14 +169,14 @@ func (a *adversary) fireTimer(n int, timer string) bool {
 	t := slices.Index(a.simulation.Protocol.Timers, timer)
 	set := t >= 0 && a.simulation.World.Running(sim.Node(n), t)
 	if set {
-		a.takeStep("timeout", serverNameAt(n), timer)
+		a.takeStep("timeout", serverNameByIndex(n), timer)
 	}
 	return set
 }
 
-// holdRandomLinks randomly chooses which links hold back their messages. Held messages are not
-// lost, and may arrive later.
-func (a *adversary) holdRandomLinks() {
+// delayMessagesOnRandomLinks randomly chooses which links hold back their messages. Held messages
+// are not lost, and may arrive later.
+func (a *adversary) delayMessagesOnRandomLinks() {
 	shape := a.intN(4)
 	a.partition(nodeSet(a.next()))
 	a.hidesNewBallots = !a.oneIn(8)

@@ -29,55 +29,56 @@ const (
 // networkTactics act on single messages, links and partitions, or set a trap.
 var networkTactics = []adversaryTactic{
 	{(*adversary).reconfigure, []int{0, 0, 3, 8}, traitReconfig},
-	{(*adversary).proposeToSplitFollowers, []int{0, 0, 0, 0, 6}, traitLowByteLimit},
+	{(*adversary).proposeToFollowerSubsets, []int{0, 0, 0, 0, 6}, traitLowByteLimit},
 	{(*adversary).electDuringLease, []int{0, 0, 0, 0, 0, 0, 30}, traitLeases},
-	{(*adversary).raceLogPastSnapshot, []int{0, 0, 0, 0, 0, 0, 0, 20}, traitSnapshots},
+	{(*adversary).advanceLogDuringSnapshot, []int{0, 0, 0, 0, 0, 0, 0, 20}, traitSnapshots},
 	{(*adversary).wipeRandomDisk, []int{0, 0, 0, 1}, 0},
-	{(*adversary).replaceDisk, []int{0, 0, 0, 0, 0, 0, 0, 20}, 0},
+	{(*adversary).replaceDiskAfterPromise, []int{0, 0, 0, 0, 0, 0, 0, 20}, 0},
 	{(*adversary).readAtRecoveringLeader, []int{0, 0, 0, 2, 20}, 0},
 	{(*adversary).deliverStaleReadAcks, []int{0, 0, 0, 6}, traitAnyProtocol},
 	{(*adversary).leaveUnchosenVotes, []int{0, 0, 0, 0, 0, 20}, 0},
-	{(*adversary).deliverOnRandomLink, []int{5, 10, 40}, traitAnyProtocol},
-	{(*adversary).loseOnRandomLink, []int{0, 2, 5}, traitAnyProtocol},
+	{(*adversary).deliverMessagesOnRandomLink, []int{5, 10, 40}, traitAnyProtocol},
+	{(*adversary).loseMessagesOnRandomLink, []int{0, 2, 5}, traitAnyProtocol},
 	{(*adversary).exchangeMessages, []int{5, 15}, traitAnyProtocol},
-	{(*adversary).holdRandomLinks, []int{2, 5}, traitAnyProtocol},
+	{(*adversary).delayMessagesOnRandomLinks, []int{2, 5}, traitAnyProtocol},
 	{(*adversary).syncRandomDisk, []int{2, 8}, traitAnyProtocol},
 	{(*adversary).campaign, []int{1, 4}, traitAnyProtocol},
 	{(*adversary).crashRandomServer, []int{0, 0, 1, 4}, traitAnyProtocol},
 	{(*adversary).tickRandomServer, []int{2, 10}, 0},
-	{(*adversary).gossipAcrossPartition, []int{3, 10}, 0},
-	{(*adversary).electUnseenByLeader, []int{1, 4}, 0},
-	{(*adversary).serveFromDeposedLeader, []int{0, 2, 8, 100}, 0},
+	{(*adversary).catchUpAcrossPartition, []int{3, 10}, 0},
+	{(*adversary).deposeLeaderSilently, []int{1, 4}, 0},
+	{(*adversary).sendRequestsToDeposedLeader, []int{0, 2, 8, 100}, 0},
 	{(*adversary).sendRandomWrites, []int{5, 15}, 0},
 	{(*adversary).sendRandomReads, []int{0, 4, 10}, 0},
 	{(*adversary).raceLeaderTransfer, []int{0, 1, 3}, 0},
 	{(*adversary).floodQueues, []int{0, 0, 0, 0, 1}, 0},
 }
 
-// quorumTactics lead the cluster into a rare state, and continue from there with
+// rareStateTactics lead the cluster into a rare state, and continue from there with
 // rivalLeaderTactics.
-var quorumTactics = []adversaryTactic{
+var rareStateTactics = []adversaryTactic{
 	{(*adversary).runRivalLeaders, []int{2, 10}, 0},
 	{(*adversary).reconnectAll, []int{1, 3}, 0},
 	{(*adversary).electLeadersInTwoConfigs, []int{0, 0, 3, 30}, traitReconfig},
 	{(*adversary).electLeadersInTwoConfigs, []int{0, 0, 0, 0, 0, 100}, traitReconfig | traitLeases},
 	{(*adversary).proposeAcrossConfigs, []int{0, 0, 0, 15}, traitReconfig},
 	{(*adversary).reconfigureWithoutOldLeader, []int{0, 0, 0, 0, 30}, traitReconfig},
-	{(*adversary).replaceVoterDisk, []int{0, 0, 0, 0, 0, 0, 0, 30}, 0},
-	{(*adversary).probeLeaseExpiry, []int{0, 0, 0, 0, 0, 20}, traitLeases},
+	{(*adversary).replaceDiskAfterRead, []int{0, 0, 0, 0, 0, 0, 0, 30}, 0},
+	{(*adversary).stressLeaseDuration, []int{0, 0, 0, 0, 0, 20}, traitLeases},
 	{(*adversary).churnLeaders, []int{0, 0, 2, 20}, 0},
-	{(*adversary).reproposeFullWindow, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20},
+	{(*adversary).reproposeFullSlotWindow, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20},
 		traitOneEntryPerMessage},
-	{(*adversary).interruptLongPromises, []int{0, 0, 0, 0, 0, 0, 40}, traitSlowLinks},
+	{(*adversary).disruptMultipartPromises, []int{0, 0, 0, 0, 0, 0, 40}, traitSlowLinks},
 	{(*adversary).dropCatchUpRequests, []int{0, 0, 0, 0, 15}, 0},
 	{(*adversary).commitManyReconfigs, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
 		traitReconfig | traitWideSlotWindow | traitBatchedInputs},
-	{(*adversary).proposeToSplitFollowers, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 10}, traitLowByteLimit},
-	{(*adversary).overloadQueues, []int{0, 0, 0, 0, 0, 0, 0, 10}, traitBatchedInputs},
-	{(*adversary).learnBeforeLeader, []int{0, 0, 0, 0, 0, 20}, traitVoteSharing},
+	{(*adversary).proposeToFollowerSubsets, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 10},
+		traitLowByteLimit},
+	{(*adversary).overloadQueuesThenElect, []int{0, 0, 0, 0, 0, 0, 0, 10}, traitBatchedInputs},
+	{(*adversary).letFollowerLearnFirst, []int{0, 0, 0, 0, 0, 20}, traitVoteSharing},
 }
 
-// witnessTactics are added to quorumTactics in a cluster that has a witness.
+// witnessTactics are added to rareStateTactics in a cluster that has a witness.
 var witnessTactics = []adversaryTactic{
 	{(*adversary).alternateLeaders, []int{5, 100}, traitSlowDisks},
 	{(*adversary).leaveUnchosenVotes, []int{0, 30}, traitSlowDisks},
@@ -85,28 +86,28 @@ var witnessTactics = []adversaryTactic{
 
 // rivalLeaderTactics mostly let one leader take one step of the protocol with a few servers.
 var rivalLeaderTactics = []adversaryTactic{
-	{(*adversary).commitAtAnyLeader, []int{5, 15}, 0},
-	{(*adversary).proposeAtAnyLeader, []int{1, 6}, 0},
-	{(*adversary).runPartialReadRound, []int{2, 10}, 0},
+	{(*adversary).commitAtRandomLeader, []int{5, 15}, 0},
+	{(*adversary).proposeAtRandomLeader, []int{1, 6}, 0},
+	{(*adversary).startReadAndMaybeFinish, []int{2, 10}, 0},
 	{(*adversary).overlapReadRounds, []int{0, 1, 4}, 0},
 	{(*adversary).readAtFollower, []int{0, 1, 4}, 0},
 	{(*adversary).deliverHeldMessages, []int{4, 12}, 0},
-	{(*adversary).tickAnyLeader, []int{0, 3}, 0},
-	{(*adversary).electRival, []int{1, 4}, 0},
-	{(*adversary).reconfigureAtAnyLeader, []int{0, 1, 4}, 0},
+	{(*adversary).heartbeatFromRandomLeader, []int{0, 3}, 0},
+	{(*adversary).electAnotherLeader, []int{1, 4}, 0},
+	{(*adversary).reconfigureAtRandomLeader, []int{0, 1, 4}, 0},
 	{(*adversary).catchUpFromAny, []int{0, 3}, 0},
-	{(*adversary).transferFromAnyLeader, []int{0, 1, 5}, 0},
+	{(*adversary).transferFromRandomLeader, []int{0, 1, 5}, 0},
 	{(*adversary).restartRandomServer, []int{0, 1, 5}, 0},
 	{(*adversary).stallDisk, []int{0, 0, 2}, 0},
 	{(*adversary).wipeAndRejoin, []int{0, 0, 0, 2}, 0},
-	{(*adversary).deliverOnRandomLink, []int{0, 5}, 0},
-	{(*adversary).loseOnRandomLink, []int{0, 2}, 0},
+	{(*adversary).deliverMessagesOnRandomLink, []int{0, 5}, 0},
+	{(*adversary).loseMessagesOnRandomLink, []int{0, 2}, 0},
 }
 
 // A tacticPool holds the tactics of one seed. Each occurs as many times as its weight says.
 type tacticPool []func(*adversary)
 
-func (r tacticPool) pick(c *random) func(*adversary) { return pick(c, r...) }
+func (r tacticPool) pick(c *prng) func(*adversary) { return pick(c, r...) }
 
 // pickTactics picks a weight for each tactic, and records the traits of those that are in use.
 func (s *adversaryStrategy) pickTactics(tactics []adversaryTactic) (r tacticPool) {
@@ -114,7 +115,7 @@ func (s *adversaryStrategy) pickTactics(tactics []adversaryTactic) (r tacticPool
 		if s.singleDecree && t.clusterTraits&traitAnyProtocol == 0 {
 			continue
 		}
-		for range pick(&s.random, t.weightChoices...) {
+		for range pick(&s.prng, t.weightChoices...) {
 			r, s.clusterTraits = append(r, t.apply), s.clusterTraits|t.clusterTraits
 		}
 	}

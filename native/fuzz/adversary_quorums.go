@@ -31,7 +31,7 @@ func (c *traceObserver) onConfigure(r *trace.Record) {
 	c.chosenConfigs = append(c.chosenConfigs, next)
 }
 
-func (a *adversary) slotWindow() int { return a.plan.numericOption("window") }
+func (a *adversary) maxSlotsInFlight() int { return a.plan.numericOption("window") }
 
 // activeConfigs returns the configurations of the slots that server n considers undecided.
 func (a *adversary) activeConfigs(n int) []voterConfig {
@@ -39,7 +39,7 @@ func (a *adversary) activeConfigs(n int) []voterConfig {
 	for _, c := range a.runner.checker.chosenConfigs {
 		if c.firstSlot <= prefix+1 {
 			all[0] = c
-		} else if c.firstSlot <= prefix+int64(a.slotWindow()) {
+		} else if c.firstSlot <= prefix+int64(a.maxSlotsInFlight()) {
 			all = append(all, c)
 		}
 	}
@@ -70,9 +70,9 @@ func (a *adversary) sortByChosenPrefix(set nodeSet) []int {
 	})
 }
 
-// pickPreferredServer returns a random server from the first set that is not empty, or else any
+// pickFromFirstNonEmpty returns a random server from the first set that is not empty, or else any
 // server.
-func (a *adversary) pickPreferredServer(sets ...nodeSet) int {
+func (a *adversary) pickFromFirstNonEmpty(sets ...nodeSet) int {
 	return a.pickServer(cmp.Or(cmp.Or(sets...), a.allServers()))
 }
 
@@ -106,7 +106,7 @@ func (a *adversary) pickQuorum(n int, p paxosPhase, avoid nodeSet) nodeSet {
 	for _, c := range a.activeConfigs(n) {
 		for (set & c.voters).len() < a.quorumSize(c.voters, p) {
 			rest := c.voters &^ set
-			set = set.with(a.pickPreferredServer(rest&^avoid&^leaders, rest&^avoid, rest&^leaders,
+			set = set.with(a.pickFromFirstNonEmpty(rest&^avoid&^leaders, rest&^avoid, rest&^leaders,
 				rest))
 		}
 	}
@@ -120,9 +120,9 @@ func (a *adversary) pickRecipients(n int) nodeSet {
 	case 0:
 		return a.randomSubset(a.allServers()).with(n)
 	case 1:
-		return pick(&a.random, a.activeConfigs(n)...).voters.with(n)
+		return pick(&a.prng, a.activeConfigs(n)...).voters.with(n)
 	case 2:
-		return (a.allServers() &^ pick(&a.random, a.activeConfigs(n)...).voters).with(n)
+		return (a.allServers() &^ pick(&a.prng, a.activeConfigs(n)...).voters).with(n)
 	case 3:
 		return a.allServers()
 	}

@@ -6,51 +6,51 @@ package fuzz
 // followers, and their replies arrive after the last round has begun.
 func (a *adversary) overlapReadRounds() {
 	n := a.pickLeader()
-	set, rounds := a.pickRecipients(n), pick(&a.random, 2, 2, 2, 3, 5, 18)
+	set, rounds := a.pickRecipients(n), pick(&a.prng, 2, 2, 2, 3, 5, 18)
 	answered := a.between(1, rounds)
 	for round := range rounds {
 		a.sendGet(n)
-		a.finishLocalWork(n)
+		a.runServerUntilIdle(n)
 		if round < answered {
 			a.deliverRequests(n, set, "read")
 		}
 		if a.usesLeases && (round == answered-1 || a.oneIn(rounds)) {
-			a.advanceClocks(set, adversaryLease/pick[Millis](&a.random, 2, 4))
+			a.advanceClocks(set, adversaryLease/pick[Millis](&a.prng, 2, 4))
 		}
 	}
 	if !a.oneIn(4) {
-		a.takeStep(pick(&a.random, "deliver", "deliver all"), "readok", set.String(), "->",
-			serverNameAt(n))
+		a.takeStep(pick(&a.prng, "deliver", "deliver all"), "readok", set.String(), "->",
+			serverNameByIndex(n))
 		a.maybeFlushBatch(n)
 	}
 }
 
-// electAfterLease elects another leader as soon as the leases allow it, and gets a command chosen.
-// No earlier leader may answer a read from its lease afterwards.
-func (a *adversary) electAfterLease() {
+// electAfterLeaseExpiry elects another leader as soon as the leases allow it, and gets a command
+// chosen. No earlier leader may answer a read from its lease afterwards.
+func (a *adversary) electAfterLeaseExpiry() {
 	n := a.pickCandidate()
-	set, step := a.pickQuorum(n, preparePhase, 0), adversaryLease/pick[Millis](&a.random, 4, 8, 16)
+	set, step := a.pickQuorum(n, preparePhase, 0), adversaryLease/pick[Millis](&a.prng, 4, 8, 16)
 	a.driftClocks(set)
 	for waited := Millis(0); waited <= adversaryLease; waited += step {
 		a.tick(n)
-		a.takeStep(serverNameAt(n), "leads")
-		if a.exchangeWith(n, set, 4, "beat"); a.observedNodeState(n).role == Leader {
+		a.takeStep(serverNameByIndex(n), "leads")
+		if a.exchangeMessagesWith(n, set, 4, "beat"); a.observedNodeState(n).role == Leader {
 			break
 		}
 		a.advanceClocks(set, step)
 	}
 	a.commitCommand(n, set|a.pickQuorum(n, acceptPhase, ^set))
-	a.readAtLeaders()
+	a.sendGetToEveryLeader()
 }
 
-// probeLeaseExpiry lets a leader obtain a lease in an irregular way, and then tests how long it
+// stressLeaseDuration lets a leader obtain a lease in an irregular way, and then tests how long it
 // lasts.
-func (a *adversary) probeLeaseExpiry() {
+func (a *adversary) stressLeaseDuration() {
 	a.commitCommand(a.pickLeader(), a.allServers())
-	a.advanceClocks(a.allServers(), adversaryLease/pick[Millis](&a.random, 1, 1, 2))
+	a.advanceClocks(a.allServers(), adversaryLease/pick[Millis](&a.prng, 1, 1, 2))
 	a.overlapReadRounds()
 	for range a.intN(3) {
-		a.rivalTactics.pick(&a.random)(a)
+		a.rivalTactics.pick(&a.prng)(a)
 	}
-	a.electAfterLease()
+	a.electAfterLeaseExpiry()
 }

@@ -9,16 +9,16 @@ package fuzz
 func (a *adversary) runRivalLeaders() {
 	for range a.between(3, 12) {
 		a.hidesNewBallots = !a.oneIn(12)
-		a.rivalTactics.pick(&a.random)(a)
+		a.rivalTactics.pick(&a.prng)(a)
 		if all, _ := a.leaders(); all.len() > 1 && (a.usesLeases || a.oneIn(4)) {
-			a.readAtLeaders()
+			a.sendGetToEveryLeader()
 		}
 	}
 	a.stalledDisks = 0
 	a.dropMessageBacklog()
 }
 
-func (a *adversary) readAtLeaders() {
+func (a *adversary) sendGetToEveryLeader() {
 	all, _ := a.leaders()
 	for n := range all.all {
 		a.sendGet(n)
@@ -29,8 +29,8 @@ func (a *adversary) readAtLeaders() {
 // reconnectAll lets all servers hear each other.
 func (a *adversary) reconnectAll() {
 	a.hidesNewBallots = false
-	a.stabilize()
-	a.stabilize()
+	a.healLinksAndCatchUp()
+	a.healLinksAndCatchUp()
 	a.hidesNewBallots = true
 }
 
@@ -38,20 +38,20 @@ func (a *adversary) reconnectAll() {
 func (a *adversary) pickLeader() int {
 	all, _ := a.leaders()
 	if all == 0 {
-		a.electRival()
+		a.electAnotherLeader()
 		all, _ = a.leaders()
 	}
-	return a.pickPreferredServer(all)
+	return a.pickFromFirstNonEmpty(all)
 }
 
-// exchangeWith lets server n exchange messages with the servers in set, except for the muted kinds.
-// Those servers do not hear each other.
-func (a *adversary) exchangeWith(n int, set nodeSet, hops int, muted ...string) {
+// exchangeMessagesWith lets server n exchange messages with the servers in set, except for the
+// muted kinds. Those servers do not hear each other.
+func (a *adversary) exchangeMessagesWith(n int, set nodeSet, hops int, muted ...string) {
 	for i := range a.heldLinks {
 		a.heldLinks[i] = ^nodeSet(1 << n)
 	}
 	a.heldLinks[n], a.heldMessageKinds = 0, muted
-	a.deliverAmong(set.with(n), hops)
+	a.exchangeMessagesAmong(set.with(n), hops)
 	clear(a.heldLinks[:])
 	a.heldMessageKinds = nil
 }
@@ -64,7 +64,7 @@ func (a *adversary) pickMessageKindsToHold() (kinds []string) {
 		kinds = append(kinds, "chosen", "beat", "voted")
 	}
 	if a.oneIn(3) {
-		kinds = append(kinds, pick(&a.random, "prepare", "promise", "accept", "accepted", "read",
+		kinds = append(kinds, pick(&a.prng, "prepare", "promise", "accept", "accepted", "read",
 			"readok", "fetch", "snapshot"))
 	}
 	return kinds
@@ -77,8 +77,8 @@ func (a *adversary) activateWitness(n int, set nodeSet) {
 		a.advanceClocks(set, adversaryElectionTimeout/4)
 		a.tick(n)
 		a.deliverRequests(n, a.witnesses(), "beat")
-		a.takeStep("deliver all beat", a.witnesses().String(), "->", serverNameAt(n))
-		a.finishLocalWork(n)
+		a.takeStep("deliver all beat", a.witnesses().String(), "->", serverNameByIndex(n))
+		a.runServerUntilIdle(n)
 	}
 }
 
@@ -90,23 +90,23 @@ func (a *adversary) runElection(n int, set nodeSet, ballots int) {
 	a.awaitLeaseExpiry(n)
 	a.activateWitness(n, set)
 	for range ballots {
-		a.takeStep(serverNameAt(n), "leads")
+		a.takeStep(serverNameByIndex(n), "leads")
 	}
 	for i := 0; i < 4 && (i == 0 || a.observedNodeState(n).role == Candidate); i++ {
-		a.exchangeWith(n, set, 2, "accept", "read", "beat")
+		a.exchangeMessagesWith(n, set, 2, "accept", "read", "beat")
 	}
 }
 
 // pickCandidate returns a server that could become an additional leader.
 func (a *adversary) pickCandidate() int {
 	leaders, _ := a.leaders()
-	return a.pickPreferredServer(a.candidates()&^leaders, a.candidates())
+	return a.pickFromFirstNonEmpty(a.candidates()&^leaders, a.candidates())
 }
 
-// electRival elects another leader with a bare quorum.
-func (a *adversary) electRival() {
+// electAnotherLeader elects another leader with a bare quorum.
+func (a *adversary) electAnotherLeader() {
 	if a.usesLeases && a.oneIn(2) {
-		a.electAfterLease()
+		a.electAfterLeaseExpiry()
 		return
 	}
 	n := a.pickCandidate()
@@ -115,11 +115,11 @@ func (a *adversary) electRival() {
 
 // commitCommand lets leader n try to get a command chosen by the servers in set.
 func (a *adversary) commitCommand(n int, set nodeSet, muted ...string) {
-	a.sendPuts(n, 1, a.randomSizeClause())
-	a.exchangeWith(n, set, 6, muted...)
+	a.sendPuts(n, 1, a.randomCommandSizeClause())
+	a.exchangeMessagesWith(n, set, 6, muted...)
 }
 
-func (a *adversary) commitAtAnyLeader() {
+func (a *adversary) commitAtRandomLeader() {
 	n := a.pickLeader()
 	a.commitCommand(n, a.pickRecipients(n), a.pickMessageKindsToHold()...)
 }
@@ -129,32 +129,32 @@ func (a *adversary) commitAtAnyLeader() {
 func (a *adversary) propose(n int, set nodeSet, commands int) {
 	set &^= 1 << n
 	for range commands {
-		a.sendPuts(n, 1, a.randomSizeClause())
+		a.sendPuts(n, 1, a.randomCommandSizeClause())
 		a.fireTimer(n, "batch")
 		some := a.randomSubset(set)
 		if some != 0 {
-			a.takeStep("deliver accept", serverNameAt(n), "->", some.String())
+			a.takeStep("deliver accept", serverNameByIndex(n), "->", some.String())
 		}
 		if rest := set &^ some; rest != 0 {
 			if a.oneIn(2) { // the copy arrives after later proposals
-				a.takeStep("duplicate accept", serverNameAt(n), "->", rest.String())
+				a.takeStep("duplicate accept", serverNameByIndex(n), "->", rest.String())
 			}
-			a.takeStep("lose accept", serverNameAt(n), "->", rest.String())
+			a.takeStep("lose accept", serverNameByIndex(n), "->", rest.String())
 		}
 	}
-	a.deliverAmong(set, 0)
+	a.exchangeMessagesAmong(set, 0)
 }
 
-func (a *adversary) proposeAtAnyLeader() {
+func (a *adversary) proposeAtRandomLeader() {
 	n := a.pickLeader()
-	a.propose(n, a.pickRecipients(n), a.between(1, min(a.slotWindow(), 8)))
+	a.propose(n, a.pickRecipients(n), a.between(1, min(a.maxSlotsInFlight(), 8)))
 }
 
-// runPartialReadRound starts a read, and runs none, half or all of its round.
-func (a *adversary) runPartialReadRound() {
+// startReadAndMaybeFinish starts a read, and runs none, half or all of its round.
+func (a *adversary) startReadAndMaybeFinish() {
 	n := a.pickLeader()
 	a.sendGet(n)
-	a.exchangeWith(n, a.pickRecipients(n), pick(&a.random, 0, 1, 2, 2), "accept", "prepare",
+	a.exchangeMessagesWith(n, a.pickRecipients(n), pick(&a.prng, 0, 1, 2, 2), "accept", "prepare",
 		"chosen", "beat")
 }
 
@@ -162,18 +162,18 @@ func (a *adversary) runPartialReadRound() {
 // servers.
 func (a *adversary) deliverHeldMessages() {
 	n := a.pickRequestTarget()
-	a.exchangeWith(n, a.pickRecipients(n), a.between(1, 4), a.pickMessageKindsToHold()...)
+	a.exchangeMessagesWith(n, a.pickRecipients(n), a.between(1, 4), a.pickMessageKindsToHold()...)
 }
 
-// tickAnyLeader lets a leader send heartbeats and repeat its requests.
-func (a *adversary) tickAnyLeader() {
+// heartbeatFromRandomLeader lets a leader send heartbeats and repeat its requests.
+func (a *adversary) heartbeatFromRandomLeader() {
 	n := a.pickLeader()
 	set := a.pickRecipients(n)
 	a.advanceClocks(set, adversaryElectionTimeout/4)
 	a.sendHeartbeatsTo(n, set)
 	a.tick(n)
 	a.activateWitness(n, set)
-	a.exchangeWith(n, set, a.intN(4), a.pickMessageKindsToHold()...)
+	a.exchangeMessagesWith(n, set, a.intN(4), a.pickMessageKindsToHold()...)
 }
 
 // sendHeartbeatsTo sends server n a heartbeat from each follower in set, so that n considers it
@@ -187,7 +187,7 @@ func (a *adversary) sendHeartbeatsTo(n int, set nodeSet) {
 		a.tick(x)
 		a.fireTimer(x, "batch")
 	}
-	a.takeStep("deliver all beat", set.String(), "->", serverNameAt(n))
+	a.takeStep("deliver all beat", set.String(), "->", serverNameByIndex(n))
 }
 
 // catchUpFrom lets the servers in set fetch chosen entries from server n and from each other.
@@ -197,7 +197,7 @@ func (a *adversary) catchUpFrom(n int, set nodeSet, rounds int) {
 	for ; rounds > 0 && a.anyReplicaBehind(set, n); rounds-- {
 		a.advanceClocks(set.with(n), adversaryElectionTimeout/4)
 		a.sendHeartbeatsTo(n, set)
-		a.deliverAmong(set.with(n), 12)
+		a.exchangeMessagesAmong(set.with(n), 12)
 	}
 	a.heldMessageKinds = nil
 }
@@ -219,17 +219,17 @@ func (a *adversary) catchUpFromAny() {
 // startLeaderTransfer makes leader n hand over, and leaves the message to its successor in flight.
 func (a *adversary) startLeaderTransfer(n, to int) {
 	a.sendHeartbeatsTo(n, 1<<to)
-	a.takeStep("transfer", serverNameAt(n), "to", serverNameAt(to))
+	a.takeStep("transfer", serverNameByIndex(n), "to", serverNameByIndex(to))
 }
 
-// transferFromAnyLeader makes a leader hand over, and usually lets its successor get a command
+// transferFromRandomLeader makes a leader hand over, and usually lets its successor get a command
 // chosen.
-func (a *adversary) transferFromAnyLeader() {
+func (a *adversary) transferFromRandomLeader() {
 	n := a.pickLeader()
-	to := a.pickPreferredServer(a.voters(n) &^ (1 << n))
+	to := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
 	a.startLeaderTransfer(n, to)
 	if !a.oneIn(4) {
-		a.exchangeWith(n, 1<<to, 1)
+		a.exchangeMessagesWith(n, 1<<to, 1)
 		a.commitCommand(to, a.pickRecipients(to), a.pickMessageKindsToHold()...)
 	}
 }
@@ -237,10 +237,10 @@ func (a *adversary) transferFromAnyLeader() {
 // restartRandomServer restarts a server, which is usually a follower.
 func (a *adversary) restartRandomServer() {
 	leaders, _ := a.leaders()
-	n := pick(&a.random, a.randomServer(), a.pickPreferredServer(a.allServers()&^leaders))
+	n := pick(&a.prng, a.randomServer(), a.pickFromFirstNonEmpty(a.allServers()&^leaders))
 	a.takeStep("crash",
-		serverNameAt(n)+pick(&a.random, "", "", " keeping 1 record", " keeping all"))
-	a.takeStep("restart", serverNameAt(n))
+		serverNameByIndex(n)+pick(&a.prng, "", "", " keeping 1 record", " keeping all"))
+	a.takeStep("restart", serverNameByIndex(n))
 }
 
 // stallDisk makes one disk complete no writes for the next few moves.

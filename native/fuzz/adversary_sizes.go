@@ -12,13 +12,13 @@ const defaultMaxCommandBytes = 1024
 // commandSizeClause returns the words that give the commands of a step their size.
 func commandSizeClause(bytes int) string { return " of " + strconv.Itoa(bytes) + "B" }
 
-// randomSizeClause returns the words for a random size. The payload of a command starts with its
-// name in the trace, so payloads differ even if their sizes are equal.
-func (a *adversary) randomSizeClause() string {
+// randomCommandSizeClause returns the words for a random size. The payload of a command starts with
+// its name in the trace, so payloads differ even if their sizes are equal.
+func (a *adversary) randomCommandSizeClause() string {
 	if a.oneIn(3) {
 		return ""
 	}
-	return commandSizeClause(a.maxCommandBytes / pick(&a.random, 1, 1, 1, 2, 3, 5, 11))
+	return commandSizeClause(a.maxCommandBytes / pick(&a.prng, 1, 1, 1, 2, 3, 5, 11))
 }
 
 // maxCommandBytes returns the limit on the size of a command in one of the adversary's plans.

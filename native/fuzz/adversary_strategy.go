@@ -8,7 +8,7 @@ import (
 // An adversaryStrategy holds the adversary's parameters for one seed, and the faults that it
 // currently applies.
 type adversaryStrategy struct {
-	random
+	prng
 	tactics          tacticPool
 	rivalTactics     tacticPool // from rivalLeaderTactics; nil if the seed uses networkTactics
 	clusterTraits    clusterTrait
@@ -26,7 +26,7 @@ type adversaryStrategy struct {
 	driftedClocks    nodeSet // servers whose clock may drift no further
 	stalledDisks     nodeSet // disks that currently complete no writes
 	hasWipedDisk     bool
-	inFlightBuf      []inFlightMessageGroup // reusable buffer for the result of inFlightGroups
+	inFlightBuf      []inFlightMessageGroup // reused for the result of inFlightByKindAndSender
 	singleDecree     bool                   // the nodes run single-decree Paxos, not the replica
 }
 
@@ -34,8 +34,8 @@ type adversaryStrategy struct {
 // keeps the window (the limit on slots in flight) small, so that a few steps are enough to fill it
 // or to make a membership change take effect.
 func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrategy) {
-	s := adversaryStrategy{random: random{state: splitMix64(seed)}}
-	r := &s.random
+	s := adversaryStrategy{prng: prng{state: splitMix64(seed)}}
+	r := &s.prng
 	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
@@ -50,7 +50,7 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 	if s.maxCommandBytes = defaultMaxCommandBytes; s.singleDecree || r.oneIn(2) {
 		s.tactics = s.pickTactics(networkTactics)
 	} else {
-		s.pickQuorumTactics(p, witness)
+		s.pickRareStateTactics(p, witness)
 	}
 	if r.oneIn(2) || s.hasTrait(traitSnapshots|traitSlowDisks) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
@@ -67,10 +67,10 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 	return p, s
 }
 
-// pickQuorumTactics draws the parameters of a seed that uses quorumTactics.
-func (s *adversaryStrategy) pickQuorumTactics(p *Plan, witness bool) {
-	r := &s.random
-	s.tactics, s.rivalTactics = s.pickTactics(quorumTactics), s.pickTactics(rivalLeaderTactics)
+// pickRareStateTactics draws the parameters of a seed that uses rareStateTactics.
+func (s *adversaryStrategy) pickRareStateTactics(p *Plan, witness bool) {
+	r := &s.prng
+	s.tactics, s.rivalTactics = s.pickTactics(rareStateTactics), s.pickTactics(rivalLeaderTactics)
 	if witness {
 		s.tactics = append(s.tactics, s.pickTactics(witnessTactics)...)
 	}
@@ -95,7 +95,7 @@ func (s *adversaryStrategy) pickQuorumTactics(p *Plan, witness bool) {
 const unlimitedWitnessBytes = "1000000000"
 
 func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
-	r := &s.random
+	r := &s.prng
 	option := func(name string, value int) { p.Protocol += " " + name + "=" + strconv.Itoa(value) }
 	switch {
 	case s.hasTrait(traitLowByteLimit):
@@ -146,7 +146,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 		option("rules", 1)
 	}
 	if r.oneIn(3) || s.hasTrait(traitVoteSharing) {
-		p.Protocol += voteSharingOption(r, p.Servers)
+		p.Protocol += randomQuorumPairsOption(r, p.Servers)
 	}
 }
 
@@ -179,5 +179,5 @@ var nodeSetNames = func() (all [1 << MaxAdversaryNodes]string) {
 	return all
 }()
 
-// serverNameAt returns the name of server n, counted from 0.
-func serverNameAt(n int) string { return nodeSetNames[1<<n] }
+// serverNameByIndex returns the name of server n, counted from 0.
+func serverNameByIndex(n int) string { return nodeSetNames[1<<n] }

@@ -19,16 +19,16 @@ func (a *adversary) runTactics() {
 		// After starting, a node waits until any earlier lease has expired.
 		a.advanceClocks(a.allServers(), adversaryElectionTimeout)
 		a.exchangeHeartbeats(a.allServers(), 1)
-		a.electUnseenByLeader()
+		a.deposeLeaderSilently()
 	}
 	for turn := 0; turn < a.numTacticsToRun && a.scenarioTextBytes < maxPlanBytes &&
 		a.failure == nil; turn++ {
-		a.tactics.pick(&a.random)(a)
+		a.tactics.pick(&a.prng)(a)
 		if turn%8 == 0 {
 			a.dropMessageBacklog()
 		}
 		if down := a.allServers() &^ a.upServers(); down != 0 && a.oneIn(6) {
-			a.takeStep("restart", serverNameAt(a.pickServer(down)))
+			a.takeStep("restart", serverNameByIndex(a.pickServer(down)))
 		}
 	}
 }
@@ -59,11 +59,11 @@ func (a *adversary) pickRequestTarget() int {
 	return a.randomServer()
 }
 
-func (a *adversary) exchangeMessages() { a.deliverAmong(a.allServers(), a.between(1, 4)) }
+func (a *adversary) exchangeMessages() { a.exchangeMessagesAmong(a.allServers(), a.between(1, 4)) }
 
 func (a *adversary) syncRandomDisk() {
 	if n := a.randomServer(); a.simulation.World.Writing(sim.Node(n)) {
-		a.takeStep("sync", serverNameAt(n))
+		a.takeStep("sync", serverNameByIndex(n))
 		a.maybeFlushBatch(n)
 	}
 }
@@ -71,28 +71,28 @@ func (a *adversary) syncRandomDisk() {
 func (a *adversary) campaign() {
 	n := a.randomServer()
 	if a.singleDecree {
-		a.takeStep(serverNameAt(n), "proposes", pick(&a.random, "red", "green", "blue"))
+		a.takeStep(serverNameByIndex(n), "proposes", pick(&a.prng, "red", "green", "blue"))
 		return
 	}
-	a.takeStep(serverNameAt(n), "leads")
+	a.takeStep(serverNameByIndex(n), "leads")
 	a.maybeFlushBatch(n)
 }
 
-// electUnseenByLeader elects a new leader without the current leader noticing.
-func (a *adversary) electUnseenByLeader() { a.electInPartition(pick(&a.random, 2, 2, 3, 4, 6)) }
+// deposeLeaderSilently elects a new leader without the current leader noticing.
+func (a *adversary) deposeLeaderSilently() { a.electInPartition(pick(&a.prng, 2, 2, 3, 4, 6)) }
 
 // electInPartition partitions the leader off with a minority, and lets the other servers run an
 // election for up to hops rounds of delivery. It returns those other servers.
 func (a *adversary) electInPartition(hops int) nodeSet {
 	side, n := a.isolateLeader()
 	a.awaitLeaseExpiry(n)
-	a.takeStep(serverNameAt(n), "leads")
-	a.deliverAmong(side, 1)
+	a.takeStep(serverNameByIndex(n), "leads")
+	a.exchangeMessagesAmong(side, 1)
 	if a.oneIn(8) {
 		// A promise may be split into several messages, so this may lose only its first part.
-		a.takeStep("lose promise", "*", "->", serverNameAt(n))
+		a.takeStep("lose promise", "*", "->", serverNameByIndex(n))
 	}
-	a.deliverAmong(side, hops-1)
+	a.exchangeMessagesAmong(side, hops-1)
 	return side
 }
 
@@ -125,9 +125,9 @@ func (a *adversary) awaitLeaseExpiry(n int) {
 	}
 }
 
-// serveFromDeposedLeader elects a new leader without the old one noticing. The old leader then
+// sendRequestsToDeposedLeader elects a new leader without the old one noticing. The old leader then
 // catches up through its peers and receives client requests, still unaware that it was deposed.
-func (a *adversary) serveFromDeposedLeader() {
+func (a *adversary) sendRequestsToDeposedLeader() {
 	_, old := a.leaders()
 	changes := a.hasTrait(traitReconfig)
 	if a.oneIn(2) { // make the old leader propose commands that are not chosen yet
@@ -135,9 +135,9 @@ func (a *adversary) serveFromDeposedLeader() {
 			a.takeStep("members", a.randomMembers(1<<old).String())
 		}
 		a.sendPuts(old, a.between(1, 3), "")
-		a.finishLocalWork(old)
-		a.takeStep("deliver all accept", serverNameAt(old), "->",
-			pick(&a.random, "*", "*", serverNameAt(a.randomServer())))
+		a.runServerUntilIdle(old)
+		a.takeStep("deliver all accept", serverNameByIndex(old), "->",
+			pick(&a.prng, "*", "*", serverNameByIndex(a.randomServer())))
 	}
 	side := a.electInPartition(6)
 	for range a.intN(3) {
@@ -145,10 +145,10 @@ func (a *adversary) serveFromDeposedLeader() {
 		a.sendPuts(successor, a.between(1, 3), "")
 		a.exchangeHeartbeats(side, 6)
 		if changes && !a.oneIn(4) {
-			a.takeStep("pause", serverNameAt(old)) // so that the change goes to the new leader
+			a.takeStep("pause", serverNameByIndex(old)) // so that the change goes to the new leader
 			a.takeStep("members", a.randomMembers(1<<old).String())
-			a.takeStep("resume", serverNameAt(old))
-			a.deliverAmong(side, 4)
+			a.takeStep("resume", serverNameByIndex(old))
+			a.exchangeMessagesAmong(side, 4)
 			a.exchangeHeartbeats(side, 4)
 		}
 	}
@@ -156,7 +156,7 @@ func (a *adversary) serveFromDeposedLeader() {
 		a.sendGet(old)
 	}
 	clear(a.heldLinks[:])
-	serve := pick(&a.random, a.sendGet, func(n int) { a.sendPuts(n, 1, "") })
+	serve := pick(&a.prng, a.sendGet, func(n int) { a.sendPuts(n, 1, "") })
 	from := a.intN(4) // the first round in which clients send requests to the old leader
 	for round := range 4 {
 		if round >= from {
@@ -195,18 +195,18 @@ func (a *adversary) tick(n int) {
 func (a *adversary) tickRandomServer() {
 	n := a.randomServer()
 	a.advanceClocks(1<<n,
-		pick(&a.random, adversaryElectionTimeout/10, adversaryElectionTimeout/4,
+		pick(&a.prng, adversaryElectionTimeout/10, adversaryElectionTimeout/4,
 			adversaryElectionTimeout))
 	a.tick(n)
 }
 
-// gossipAcrossPartition lets a few servers exchange heartbeats and catch up with each other,
+// catchUpAcrossPartition lets a few servers exchange heartbeats and catch up with each other,
 // ignoring any partition. An old leader can thus learn what its successor chose without hearing
 // from the successor directly.
-func (a *adversary) gossipAcrossPartition() {
+func (a *adversary) catchUpAcrossPartition() {
 	_, newest := a.leaders()
 	set := nodeSet(0).with(a.randomServer()).with(a.randomServer()).
-		with(pick(&a.random, newest, a.pickRequestTarget()))
+		with(pick(&a.prng, newest, a.pickRequestTarget()))
 	if a.oneIn(4) {
 		set = a.allServers()
 	} else {
@@ -227,7 +227,7 @@ func (a *adversary) exchangeHeartbeats(set nodeSet, hops int) {
 			a.tick(n)
 		}
 	}
-	a.deliverAmong(set, hops)
+	a.exchangeMessagesAmong(set, hops)
 }
 
 // sendPuts makes the client send count puts of the given size to server n.
@@ -237,27 +237,27 @@ func (a *adversary) sendPuts(n, count int, size string) {
 		a.commandsSent++
 		text += " put(k,v" + strconv.Itoa(a.commandsSent%10) + ")"
 	}
-	a.takeStep(text+size, "to", serverNameAt(n))
+	a.takeStep(text+size, "to", serverNameByIndex(n))
 	a.maybeFlushBatch(n)
 }
 
 func (a *adversary) sendRandomWrites() {
 	n := a.pickRequestTarget()
 	if a.oneIn(16) {
-		a.takeStep("C1 resends to", serverNameAt(n))
+		a.takeStep("C1 resends to", serverNameByIndex(n))
 		a.maybeFlushBatch(n)
 		return
 	}
-	a.sendPuts(n, pick(&a.random, 1, 1, 1, 2, 3, 6), a.randomSizeClause())
+	a.sendPuts(n, pick(&a.prng, 1, 1, 1, 2, 3, 6), a.randomCommandSizeClause())
 	if a.oneIn(2) {
 		a.exchangeMessages()
 	}
 }
 
-// proposeToSplitFollowers makes the leader propose large commands up to its limit on bytes in
+// proposeToFollowerSubsets makes the leader propose large commands up to its limit on bytes in
 // flight. Each command reaches only some of the followers, and they never learn that it was chosen.
 // Each follower thus reaches the same limit with its own votes, but in different slots.
-func (a *adversary) proposeToSplitFollowers() {
+func (a *adversary) proposeToFollowerSubsets() {
 	_, n := a.leaders()
 	capacity := a.plan.numericOption("capacity")
 	clear(a.heldLinks[:])
@@ -268,30 +268,30 @@ func (a *adversary) proposeToSplitFollowers() {
 			continue
 		}
 		a.sendPuts(n, min(capacity, 6), commandSizeClause(a.maxCommandBytes))
-		a.finishLocalWork(n)
-		a.takeStep("deliver all accept", serverNameAt(n), "->", some.String())
-		a.takeStep("lose all accept", serverNameAt(n), "->", "*")
-		a.deliverAmong(some, 0)
-		a.takeStep("deliver all accepted", "*", "->", serverNameAt(n))
-		a.finishLocalWork(n)
-		a.takeStep("lose all chosen", serverNameAt(n), "->", "*")
+		a.runServerUntilIdle(n)
+		a.takeStep("deliver all accept", serverNameByIndex(n), "->", some.String())
+		a.takeStep("lose all accept", serverNameByIndex(n), "->", "*")
+		a.exchangeMessagesAmong(some, 0)
+		a.takeStep("deliver all accepted", "*", "->", serverNameByIndex(n))
+		a.runServerUntilIdle(n)
+		a.takeStep("lose all chosen", serverNameByIndex(n), "->", "*")
 	}
 	if a.oneIn(2) {
 		a.numTacticsToRun = 0 // stop here, so that recovery starts from exactly this state
 	} else {
-		a.electUnseenByLeader()
+		a.deposeLeaderSilently()
 	}
 }
 
 func (a *adversary) sendRandomReads() {
 	n := a.pickRequestTarget()
-	for range pick(&a.random, 1, 1, 1, 1, 1, 1, 1, 2, 2, 20) {
+	for range pick(&a.prng, 1, 1, 1, 1, 1, 1, 1, 2, 2, 20) {
 		a.sendGet(n)
 	}
 }
 
 func (a *adversary) sendGet(n int) {
-	a.takeStep("C1 sends get(k) to", serverNameAt(n))
+	a.takeStep("C1 sends get(k) to", serverNameByIndex(n))
 	a.maybeFlushBatch(n)
 }
 
@@ -299,16 +299,17 @@ func (a *adversary) sendGet(n int) {
 // leader before the leader can notify its successor.
 func (a *adversary) raceLeaderTransfer() {
 	n := a.pickRequestTarget()
-	a.takeStep("transfer", serverNameAt(n), "to", serverNameAt(a.randomServer()))
-	a.deliverAllTo(n)
+	a.takeStep("transfer", serverNameByIndex(n), "to", serverNameByIndex(a.randomServer()))
+	a.deliverBatchTo(n)
 }
 
-// deliverAllTo delivers most of the messages in flight to server n, all in one batch. It delivers
+// deliverBatchTo delivers most of the messages in flight to server n, all in one batch. It delivers
 // nothing if the servers of this run do not batch their inputs.
-func (a *adversary) deliverAllTo(n int) {
-	for _, f := range a.inFlightGroups() {
+func (a *adversary) deliverBatchTo(n int) {
+	for _, f := range a.inFlightByKindAndSender() {
 		if a.batchPercent > 0 && f.receivers.has(n) && !a.oneIn(4) {
-			a.takeStep("deliver all", f.kind, serverNameAt(f.sender), "->", serverNameAt(n))
+			a.takeStep("deliver all", f.kind,
+				serverNameByIndex(f.sender), "->", serverNameByIndex(n))
 		}
 	}
 	a.maybeFlushBatch(n)
@@ -345,26 +346,27 @@ func (a *adversary) floodQueues() {
 	n := a.randomServer()
 	if a.oneIn(2) {
 		for range 40 {
-			a.takeStep(serverNameAt(n), "leads")
+			a.takeStep(serverNameByIndex(n), "leads")
 		}
-		a.electUnseenByLeader()
-	} else if all := a.inFlightGroups(); len(all) > 0 {
-		f := pick(&a.random, all...)
+		a.deposeLeaderSilently()
+	} else if all := a.inFlightByKindAndSender(); len(all) > 0 {
+		f := pick(&a.prng, all...)
 		n = a.pickServer(f.receivers)
 		for range 7 {
-			a.takeStep("duplicate all", f.kind, serverNameAt(f.sender), "->", serverNameAt(n))
+			a.takeStep("duplicate all", f.kind,
+				serverNameByIndex(f.sender), "->", serverNameByIndex(n))
 		}
 	}
-	a.deliverAllTo(n)
+	a.deliverBatchTo(n)
 }
 
 // crashRandomServer stops a server. Any number of its unfinished writes may reach the disk.
 func (a *adversary) crashRandomServer() {
-	n := pick(&a.random, a.randomServer(), a.pickRequestTarget())
+	n := pick(&a.prng, a.randomServer(), a.pickRequestTarget())
 	a.takeStep("crash",
-		serverNameAt(n)+pick(&a.random, "", "", " keeping 1 record", " keeping all"))
+		serverNameByIndex(n)+pick(&a.prng, "", "", " keeping 1 record", " keeping all"))
 	if a.oneIn(2) {
-		a.takeStep("restart", serverNameAt(n))
+		a.takeStep("restart", serverNameByIndex(n))
 	}
 }
 
@@ -374,7 +376,7 @@ func (a *adversary) wipeRandomDisk() { a.wipeDisk(a.randomServer()) }
 func (a *adversary) wipeDisk(n int) {
 	if !a.hasWipedDisk {
 		a.hasWipedDisk = true
-		a.takeStep("wipe", serverNameAt(n))
-		a.takeStep("restart", serverNameAt(n))
+		a.takeStep("wipe", serverNameByIndex(n))
+		a.takeStep("restart", serverNameByIndex(n))
 	}
 }

@@ -3,24 +3,24 @@ package fuzz
 // This file contains traps. A trap is a long tactic that sets up a situation which single random
 // moves would almost never reach, and in which safety depends on one rule of the protocol.
 
-// roundTrip delivers server n's requests of one kind to the servers in set, and delivers their
-// responses back. All other messages stay in flight.
-func (a *adversary) roundTrip(n int, set nodeSet, question, answer string) {
+// deliverRequestsAndReplies delivers server n's requests of one kind to the servers in set, and
+// delivers their responses back. All other messages stay in flight.
+func (a *adversary) deliverRequestsAndReplies(n int, set nodeSet, question, answer string) {
 	a.deliverRequests(n, set, question)
-	a.takeStep("deliver all", answer, "*", "->", serverNameAt(n))
-	a.finishLocalWork(n)
+	a.takeStep("deliver all", answer, "*", "->", serverNameByIndex(n))
+	a.runServerUntilIdle(n)
 }
 
-// deliverRequests delivers server n's requests of one kind to the servers in set. Unlike roundTrip,
-// it leaves the responses in flight.
+// deliverRequests delivers server n's requests of one kind to the servers in set. Unlike
+// deliverRequestsAndReplies, it leaves the responses in flight.
 func (a *adversary) deliverRequests(n int, set nodeSet, question string) {
-	a.finishLocalWork(n)
-	a.takeStep("deliver all", question, serverNameAt(n), "->", set.String())
-	a.deliverAmong(set, 0)
+	a.runServerUntilIdle(n)
+	a.takeStep("deliver all", question, serverNameByIndex(n), "->", set.String())
+	a.exchangeMessagesAmong(set, 0)
 }
 
-// stabilize opens all links, lets the servers catch up, and returns the leader.
-func (a *adversary) stabilize() int {
+// healLinksAndCatchUp opens all links, lets the servers catch up, and returns the leader.
+func (a *adversary) healLinksAndCatchUp() int {
 	clear(a.heldLinks[:])
 	a.exchangeHeartbeats(a.allServers(), 4)
 	_, n := a.leaders()
@@ -30,21 +30,21 @@ func (a *adversary) stabilize() int {
 // readAtRecoveringLeader sends reads to a new leader before it has recovered the slots that its
 // predecessor executed.
 func (a *adversary) readAtRecoveringLeader() {
-	old := a.stabilize()
+	old := a.healLinksAndCatchUp()
 	if a.hasTrait(traitReconfig) && a.oneIn(2) {
 		a.takeStep("members", a.randomMembers(1<<old).String())
 	}
 	a.sendPuts(old, a.between(1, 4), "")
-	a.roundTrip(old, a.allServers(), "accept", "accepted")
-	a.takeStep("lose all chosen", serverNameAt(old), "->", "*")
+	a.deliverRequestsAndReplies(old, a.allServers(), "accept", "accepted")
+	a.takeStep("lose all chosen", serverNameByIndex(old), "->", "*")
 	side := a.electInPartition(2)
 	_, n := a.leaders()
 	for range 3 {
 		a.sendGet(n)
 		if a.oneIn(3) {
-			a.roundTrip(n, side, "accept", "accepted")
+			a.deliverRequestsAndReplies(n, side, "accept", "accepted")
 		}
-		a.roundTrip(n, side, "read", "readok")
+		a.deliverRequestsAndReplies(n, side, "read", "readok")
 	}
 }
 
@@ -52,44 +52,44 @@ func (a *adversary) readAtRecoveringLeader() {
 // read from its old ballot.
 func (a *adversary) deliverStaleReadAcks() {
 	if a.singleDecree {
-		a.retryWithStaleReplies()
+		a.reproposeWithStalePromises()
 		return
 	}
-	n := a.stabilize()
+	n := a.healLinksAndCatchUp()
 	a.sendGet(n)
 	a.deliverRequests(n, a.allServers(), "read")
 	// Restart the leader, so that its new read requests reuse the numbers of its old ones.
-	a.takeStep("crash", serverNameAt(n))
-	a.takeStep("restart", serverNameAt(n))
+	a.takeStep("crash", serverNameByIndex(n))
+	a.takeStep("restart", serverNameByIndex(n))
 	a.awaitLeaseExpiry(n)
-	a.takeStep(serverNameAt(n), "leads")
-	a.roundTrip(n, a.allServers(), "prepare", "promise")
-	a.roundTrip(n, a.allServers(), "accept", "accepted")
+	a.takeStep(serverNameByIndex(n), "leads")
+	a.deliverRequestsAndReplies(n, a.allServers(), "prepare", "promise")
+	a.deliverRequestsAndReplies(n, a.allServers(), "accept", "accepted")
 	a.sendGet(n)
-	a.finishLocalWork(n)
-	a.takeStep("deliver all readok", "*", "->", serverNameAt(n))
-	a.finishLocalWork(n)
+	a.runServerUntilIdle(n)
+	a.takeStep("deliver all readok", "*", "->", serverNameByIndex(n))
+	a.runServerUntilIdle(n)
 }
 
-// retryWithStaleReplies makes a single-decree proposer start a second attempt, and then delivers
-// the stale promises from its first attempt.
-func (a *adversary) retryWithStaleReplies() {
+// reproposeWithStalePromises makes a single-decree proposer start a second attempt, and then
+// delivers the stale promises from its first attempt.
+func (a *adversary) reproposeWithStalePromises() {
 	n, rival := a.randomServer(), a.randomServer()
-	a.takeStep(serverNameAt(n), "proposes red")
+	a.takeStep(serverNameByIndex(n), "proposes red")
 	a.deliverRequests(n, a.allServers(), "prepare")
-	a.takeStep(serverNameAt(rival), "proposes blue")
-	a.roundTrip(rival, a.allServers(), "prepare", "promise")
+	a.takeStep(serverNameByIndex(rival), "proposes blue")
+	a.deliverRequestsAndReplies(rival, a.allServers(), "prepare", "promise")
 	a.deliverRequests(rival, a.allServers()&^(1<<n), "accept")
-	a.takeStep(serverNameAt(n), "proposes red")
-	a.finishLocalWork(n)
-	a.takeStep("deliver all promise", "*", "->", serverNameAt(n))
+	a.takeStep(serverNameByIndex(n), "proposes red")
+	a.runServerUntilIdle(n)
+	a.takeStep("deliver all promise", "*", "->", serverNameByIndex(n))
 	a.exchangeMessages()
 }
 
 // electDuringLease tries to elect a new leader and commit a write through it, while the old leader
 // still serves reads under its lease.
 func (a *adversary) electDuringLease() {
-	old := a.stabilize()
+	old := a.healLinksAndCatchUp()
 	granters := a.allServers()
 	if a.oneIn(2) {
 		granters = granters&nodeSet(a.next()) | 1<<old
@@ -100,12 +100,12 @@ func (a *adversary) electDuringLease() {
 	a.advanceClocks(granters, adversaryElectionTimeout/4)
 	a.tick(old)
 	a.deliverRequests(old, granters, "read")
-	a.advanceClocks(granters, pick[Millis](&a.random, 1, 1, 1, adversaryLease/2))
-	a.deliverAmong(granters, 2)
+	a.advanceClocks(granters, pick[Millis](&a.prng, 1, 1, 1, adversaryLease/2))
+	a.exchangeMessagesAmong(granters, 2)
 	if a.hasTrait(traitReconfig) && a.oneIn(2) {
 		a.takeStep("members", a.randomMembers(1<<old).String())
 		a.sendPuts(old, 3, "")
-		a.deliverAmong(a.allServers(), 10)
+		a.exchangeMessagesAmong(a.allServers(), 10)
 	}
 	side, n := a.isolateLeader()
 	if a.oneIn(4) {
@@ -115,21 +115,21 @@ func (a *adversary) electDuringLease() {
 	// Advance the clocks by less than the whole lease, because each step of the election also takes
 	// a millisecond.
 	a.advanceClocks(side,
-		pick[Millis](&a.random, 1, adversaryLease/2, adversaryLease-adversaryClockDrift))
+		pick[Millis](&a.prng, 1, adversaryLease/2, adversaryLease-adversaryClockDrift))
 	a.driftClocks(side)
 	a.tick(n)
-	a.takeStep(serverNameAt(n), "leads")
-	a.deliverAmong(side, 2)
+	a.takeStep(serverNameByIndex(n), "leads")
+	a.exchangeMessagesAmong(side, 2)
 	a.sendPuts(n, 1, "")
-	a.deliverAmong(side, 2)
+	a.exchangeMessagesAmong(side, 2)
 	a.sendGet(old)
-	a.finishLocalWork(old)
+	a.runServerUntilIdle(old)
 }
 
-// replaceDisk wipes a server whose promise the leader relies on, and makes it a member again with
-// its new disk. The leader then hears from that server and from few others, and must not count the
-// old disk's promise for the new disk.
-func (a *adversary) replaceDisk() {
+// replaceDiskAfterPromise wipes a server whose promise the leader relies on, and makes it a member
+// again with its new disk. The leader then hears from that server and from few others, and must not
+// count the old disk's promise for the new disk.
+func (a *adversary) replaceDiskAfterPromise() {
 	side := a.electInPartition(4)
 	_, n := a.leaders()
 	if side &^= 1 << n; side == 0 || a.hasWipedDisk {
@@ -138,10 +138,10 @@ func (a *adversary) replaceDisk() {
 	x := a.pickServer(side)
 	a.wipeDisk(x)
 	for range 3 {
-		a.stabilize()
+		a.healLinksAndCatchUp()
 	}
 	a.takeStep("members", a.initialMembers().String())
-	a.roundTrip(n, a.allServers(), "accept", "accepted")
+	a.deliverRequestsAndReplies(n, a.allServers(), "accept", "accepted")
 	half := a.next()
 	few := nodeSet(half&a.next())&a.allServers() | 1<<n | 1<<x
 	for range 3 {
@@ -150,23 +150,23 @@ func (a *adversary) replaceDisk() {
 	}
 }
 
-// raceLogPastSnapshot stalls a server's disk while it writes a snapshot from a peer, and lets its
-// log advance past that snapshot in the meantime.
-func (a *adversary) raceLogPastSnapshot() {
-	n := a.stabilize()
+// advanceLogDuringSnapshot stalls a server's disk while it writes a snapshot from a peer, and lets
+// its log advance past that snapshot in the meantime.
+func (a *adversary) advanceLogDuringSnapshot() {
+	n := a.healLinksAndCatchUp()
 	x := a.randomServer()
 	others := a.allServers() &^ (1 << x)
 	a.sendPuts(n, a.between(1, 3), "")
-	a.roundTrip(n, a.allServers(), "accept", "accepted")
-	a.deliverAmong(others, 2)
+	a.deliverRequestsAndReplies(n, a.allServers(), "accept", "accepted")
+	a.exchangeMessagesAmong(others, 2)
 	a.stalledDisks = 1 << x
 	for range 3 {
 		a.exchangeHeartbeats(a.allServers()&^(1<<n), 3)
 	}
 	a.sendPuts(n, 1, "")
-	a.deliverAmong(a.allServers(), 4)
+	a.exchangeMessagesAmong(a.allServers(), 4)
 	a.stalledDisks = 0
-	a.finishLocalWork(x)
+	a.runServerUntilIdle(x)
 }
 
 // leaveUnchosenVotes makes half of the followers accept a value that is not chosen, and the other
@@ -175,7 +175,7 @@ func (a *adversary) raceLogPastSnapshot() {
 // accepts the value that is not chosen. The other follower then has only the witness's votes to
 // catch up from.
 func (a *adversary) leaveUnchosenVotes() {
-	n := a.stabilize()
+	n := a.healLinksAndCatchUp()
 	losers := a.witnesses()
 	for losers.len() < a.plan.Servers/2 {
 		losers = losers.with(a.intN(a.plan.Servers)) &^ (1 << n)
@@ -189,18 +189,18 @@ func (a *adversary) leaveUnchosenVotes() {
 	}
 	propose := func(side nodeSet) {
 		work(side)
-		a.takeStep(serverNameAt(n), "leads")
-		a.deliverAmong(side, 4)
+		a.takeStep(serverNameByIndex(n), "leads")
+		a.exchangeMessagesAmong(side, 4)
 		a.sendPuts(n, 1, "")
 		a.fireTimer(n, "batch")
-		a.takeStep("deliver all accept", serverNameAt(n), "->", side.String())
+		a.takeStep("deliver all accept", serverNameByIndex(n), "->", side.String())
 	}
 	propose(losers.with(n))
-	a.takeStep("crash", serverNameAt(n)) // before its own vote is durable
-	a.takeStep("restart", serverNameAt(n))
-	a.deliverAmong(losers, 0)
+	a.takeStep("crash", serverNameByIndex(n)) // before its own vote is durable
+	a.takeStep("restart", serverNameByIndex(n))
+	a.exchangeMessagesAmong(losers, 0)
 	propose(winners.with(n))
-	a.deliverAmong(winners.with(n), 1)
+	a.exchangeMessagesAmong(winners.with(n), 1)
 	a.takeStep("lose all chosen")
 	a.takeStep("lose all accept")
 	work(losers.with(n))

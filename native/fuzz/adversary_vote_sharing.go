@@ -2,9 +2,9 @@ package fuzz
 
 // This file contains the tactics against followers that form a quorum with their leader.
 
-// voteSharingOption returns the option that lets all servers act as pairs, or all but one of the
-// founders, as during an upgrade.
-func voteSharingOption(r *random, servers int) string {
+// randomQuorumPairsOption returns the option that lets all servers act as pairs, or all but one of
+// the founders, as during an upgrade.
+func randomQuorumPairsOption(r *prng, servers int) string {
 	if servers < 3 || !r.oneIn(3) {
 		return " pairs=every-server"
 	}
@@ -17,31 +17,31 @@ func voteSharingOption(r *random, servers int) string {
 	return option[:len(option)-1]
 }
 
-// learnBeforeLeader lets a follower learn of chosen slots before its leader does, and then uses
+// letFollowerLearnFirst lets a follower learn of chosen slots before its leader does, and then uses
 // that lead.
-func (a *adversary) learnBeforeLeader() {
+func (a *adversary) letFollowerLearnFirst() {
 	n := a.pickLeader()
-	ahead := a.pickPreferredServer(a.allServers() &^ (1 << n))
+	ahead := a.pickFromFirstNonEmpty(a.allServers() &^ (1 << n))
 	for range a.between(1, 3) {
 		// Without the Accept, the follower may hold an older vote when it hears of the leader's.
 		a.commitCommand(n, 1<<ahead, "accepted", "beat",
-			pick(&a.random, "fetch", "fetch", "accept"))
+			pick(&a.prng, "fetch", "fetch", "accept"))
 	}
 	if a.oneIn(2) {
-		a.takeStep("lose all accepted", serverNameAt(ahead), "->", serverNameAt(n))
+		a.takeStep("lose all accepted", serverNameByIndex(ahead), "->", serverNameByIndex(n))
 	}
 	switch a.intN(5) {
 	case 0:
-		a.takeStep("transfer", serverNameAt(n), "to", serverNameAt(a.randomServer()))
+		a.takeStep("transfer", serverNameByIndex(n), "to", serverNameByIndex(a.randomServer()))
 		a.maybeFlushBatch(n)
 	case 1:
-		a.electRival()
+		a.electAnotherLeader()
 	case 2:
 		a.tick(ahead) // its heartbeat makes the others fetch from it
-		a.exchangeWith(ahead, a.allServers(), 4, "accepted")
+		a.exchangeMessagesWith(ahead, a.allServers(), 4, "accepted")
 	case 3:
 		a.sendGet(n)
-		a.exchangeWith(n, a.allServers(), 2, "accept", "accepted")
+		a.exchangeMessagesWith(n, a.allServers(), 2, "accept", "accepted")
 	}
 	a.readAtFollower()
 }
@@ -52,9 +52,9 @@ func (a *adversary) readAtFollower() {
 	n := a.randomServer()
 	a.sendGet(n)
 	if a.oneIn(3) {
-		a.rivalTactics.pick(&a.random)(a)
+		a.rivalTactics.pick(&a.prng)(a)
 	}
-	a.takeStep("deliver all forward", serverNameAt(n), "-> *")
-	a.takeStep("deliver all index * ->", serverNameAt(n))
+	a.takeStep("deliver all forward", serverNameByIndex(n), "-> *")
+	a.takeStep("deliver all index * ->", serverNameByIndex(n))
 	a.maybeFlushBatch(n)
 }

@@ -8,31 +8,31 @@ import "slices"
 func (a *adversary) alternateLeaders() {
 	witness := a.witnesses()
 	for range a.between(3, 7) {
-		n := a.pickPreferredServer(a.candidates())
-		set := a.pickQuorum(n, preparePhase, pick(&a.random, witness, ^witness, ^witness))
+		n := a.pickFromFirstNonEmpty(a.candidates())
+		set := a.pickQuorum(n, preparePhase, pick(&a.prng, witness, ^witness, ^witness))
 		a.hidesNewBallots = false
 		a.runElection(n, set, 3)
-		a.sendPuts(n, a.between(1, 3), a.randomSizeClause())
+		a.sendPuts(n, a.between(1, 3), a.randomCommandSizeClause())
 		switch a.intN(4) {
 		case 0: // only the leader votes
-			a.finishLocalWork(n)
+			a.runServerUntilIdle(n)
 		case 1: // only its partner votes
 			a.fireTimer(n, "batch")
-			a.takeStep("deliver all accept", serverNameAt(n), "->", set.String())
-			a.takeStep("restart", serverNameAt(n))
-			a.deliverAmong(set, 0)
+			a.takeStep("deliver all accept", serverNameByIndex(n), "->", set.String())
+			a.takeStep("restart", serverNameByIndex(n))
+			a.exchangeMessagesAmong(set, 0)
 		default:
-			a.exchangeWith(n, set, 4, a.pickMessageKindsToHold()...)
+			a.exchangeMessagesWith(n, set, 4, a.pickMessageKindsToHold()...)
 		}
 		if !a.oneIn(4) {
 			a.takeStep("lose all accept")
 			a.takeStep("lose all chosen")
 		}
 		if a.oneIn(2) {
-			a.takeStep("restart", serverNameAt(pick(&a.random, n, a.pickServer(witness))))
+			a.takeStep("restart", serverNameByIndex(pick(&a.prng, n, a.pickServer(witness))))
 		}
 		if a.oneIn(3) {
-			a.rivalTactics.pick(&a.random)(a)
+			a.rivalTactics.pick(&a.prng)(a)
 		}
 		if a.oneIn(2) {
 			a.catchUpFromWitness()
@@ -49,6 +49,6 @@ func (a *adversary) catchUpFromWitness() {
 		a.activateWitness(n, witness.with(n))
 		a.advanceClocks(1<<n, adversaryElectionTimeout/4)
 		a.tick(n)
-		a.exchangeWith(n, witness, 4, "accept", "prepare")
+		a.exchangeMessagesWith(n, witness, 4, "accept", "prepare")
 	}
 }

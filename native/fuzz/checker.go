@@ -13,28 +13,28 @@ import (
 	"github.com/synodlab/synod/native/internal/conform"
 )
 
-// runChecker checks one run while it executes, in addition to the checks that are part of every
-// scenario.
-type runChecker struct {
+// simulationChecker checks one run while it executes, in addition to the checks that are part of
+// every scenario.
+type simulationChecker struct {
 	run                *scenario.Run
 	plan               *Plan
 	checkedRecordCount int // number of trace records checked so far
 	modelMonitor       *conform.Monitor
 	responseChecker    responseChecker
-	recoveryTimer      recoveryTimer
+	recoveryTimer      faultRecoveryMonitor
 	traceObserver
 }
 
-func (w *runChecker) begin(run *scenario.Run, p *Plan, m *Matrix) {
+func (w *simulationChecker) resetForRun(run *scenario.Run, p *Plan, m *Matrix) {
 	w.run, w.plan, w.checkedRecordCount = run, p, 0
-	w.responseChecker.begin()
-	w.traceObserver.begin(run.Log, m)
-	w.recoveryTimer.begin(run, p)
+	w.responseChecker.resetForRun()
+	w.traceObserver.resetForRun(run.Log, m)
+	w.recoveryTimer.resetForRun(run, p)
 }
 
 // checkNewRecords checks the trace records added since the last call, and returns the first
 // failure.
-func (w *runChecker) checkNewRecords() *Failure {
+func (w *simulationChecker) checkNewRecords() *Failure {
 	log := w.run.Log
 	for ; w.checkedRecordCount < len(log.Records); w.checkedRecordCount++ {
 		r := &log.Records[w.checkedRecordCount]
@@ -59,17 +59,17 @@ func (w *runChecker) checkNewRecords() *Failure {
 	}
 	if w.recoveryTimer.missedDeadline(w.hasWaitingClient()) {
 		f := w.newFailure(Unanswered, w.recoveryTimer.describeMissedDeadline())
-		f.Claim = w.noProgressExpectation()
+		f.Claim = w.stallAssertionText()
 		return f
 	}
 	return nil
 }
 
-// noProgressExpectation returns a scenario expectation "no-progress N" that holds for this run, or
+// stallAssertionText returns a scenario expectation "no-progress N" that holds for this run, or
 // "". It first tries the missed deadline as the duration, and halves it until the expectation
 // holds. A shorter duration may be needed because the scenario language also counts it as progress
 // when a server learns an earlier decision.
-func (w *runChecker) noProgressExpectation() string {
+func (w *simulationChecker) stallAssertionText() string {
 	limit := w.recoveryTimer.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor)
 	for ticks := int(limit / 10_000); ticks > 0; ticks /= 2 {
 		if w.run.Judge.NoProgress(ticks, 0).Status == check.Holds {
@@ -81,19 +81,19 @@ func (w *runChecker) noProgressExpectation() string {
 
 // hasWaitingClient reports whether a client is waiting for an answer. Only then is a decision
 // required.
-func (w *runChecker) hasWaitingClient() bool {
+func (w *simulationChecker) hasWaitingClient() bool {
 	return slices.ContainsFunc(w.commands,
 		func(c commandState) bool { return c.issued && !c.answered })
 }
 
 // newFailure returns a Failure at the current event and time.
-func (w *runChecker) newFailure(name, detail string) *Failure {
+func (w *simulationChecker) newFailure(name, detail string) *Failure {
 	now := Millis((w.run.World.Now + 999) / 1000)
 	return &Failure{Name: name, Detail: detail, Event: w.checkedRecordCount, At: now}
 }
 
 // checkFinished checks a finished run. err is the error that stopped the run, if any.
-func (w *runChecker) checkFinished(err error) *Failure {
+func (w *simulationChecker) checkFinished(err error) *Failure {
 	switch {
 	case err != nil && len(w.run.Log.Records) > scenario.MaxEvents:
 		return w.newFailure(Runaway, err.Error())
@@ -107,11 +107,13 @@ func (w *runChecker) checkFinished(err error) *Failure {
 
 // isQuiescent reports whether the recovery deadline has passed and the cluster is quiet, so that
 // the rest of the run would only let time pass.
-func (w *runChecker) isQuiescent() bool { return w.pastRecoveryDeadline && w.run.World.Quiet() }
+func (w *simulationChecker) isQuiescent() bool {
+	return w.pastRecoveryDeadline && w.run.World.Quiet()
+}
 
 // checkRecovery checks a cluster after its faults have ended. Every command must be answered, and
 // all running servers must have executed the same commands and have the same state.
-func (w *runChecker) checkRecovery() *Failure {
+func (w *simulationChecker) checkRecovery() *Failure {
 	if f, busy := w.checkStarvation(); f != nil || busy {
 		return f
 	}
@@ -134,7 +136,7 @@ func (w *runChecker) checkRecovery() *Failure {
 // checkStarvation returns a failure if a client has an unanswered command and has received no
 // answer at all for longer than the plan's Patience. A client that is still getting answers slowly
 // is not a failure. In that case busy is true, and the cluster's final state cannot be checked.
-func (w *runChecker) checkStarvation() (f *Failure, busy bool) {
+func (w *simulationChecker) checkStarvation() (f *Failure, busy bool) {
 	for v := range w.commands {
 		x := &w.commands[v]
 		if !x.issued || x.answered {
@@ -156,7 +158,7 @@ func (w *runChecker) checkStarvation() (f *Failure, busy bool) {
 }
 
 // checkDivergence compares the state machines of the servers that are up.
-func (w *runChecker) checkDivergence() *Failure {
+func (w *simulationChecker) checkDivergence() *Failure {
 	var first, other []byte
 	var has bool
 	who := trace.NoNode

@@ -6,7 +6,7 @@ import "strconv"
 // that exceed the leader's limit on slots in flight.
 func (w *planGenerator) addCommands() {
 	keys := w.between(1, 6)
-	gap := max(1, int(w.electionTimeout)/pick(&w.random, 1, 4, 16))
+	gap := max(1, int(w.electionTimeout)/pick(&w.prng, 1, 4, 16))
 	for at := Millis(0); at < w.faultsEnd; at += Millis(w.between(1, 2*gap)) {
 		n := 1
 		if w.oneIn(16) {

@@ -14,7 +14,7 @@ type faultGenerator func(w *planGenerator, at Millis)
 var faultGenerators = []faultGenerator{
 	(*planGenerator).addCrash,
 	(*planGenerator).addPowerCut,
-	(*planGenerator).crashAtMessage,
+	(*planGenerator).addCrashAroundSend,
 	(*planGenerator).addPause,
 	(*planGenerator).addPartition,
 	(*planGenerator).addIsolation,
@@ -24,8 +24,8 @@ var faultGenerators = []faultGenerator{
 	(*planGenerator).addMessageHold,
 	(*planGenerator).addMessageDelay,
 	(*planGenerator).addMessageCorruption,
-	(*planGenerator).crashKeepingWrites,
-	(*planGenerator).crashAtDiskWrite,
+	(*planGenerator).crashKeepingUnsyncedWrites,
+	(*planGenerator).addCrashAtDiskWrite,
 	(*planGenerator).addSlowDisk,
 	(*planGenerator).addDiskDamage,
 	(*planGenerator).addClockFault,
@@ -36,12 +36,12 @@ var faultGenerators = []faultGenerator{
 // addFaults picks the kinds of faults for this seed, and schedules them at random intervals.
 func (w *planGenerator) addFaults() {
 	mine := slices.Clone(faultGenerators)
-	shuffle(&w.random, mine)
+	shuffle(&w.prng, mine)
 	mine = mine[:w.between(1, 6)]
 	if w.changesMembers {
 		mine = append(mine, (*planGenerator).addMemberChange, (*planGenerator).addMemberChange)
 	}
-	gap := int(w.electionTimeout) * pick(&w.random, 1, 2, 4) / 2
+	gap := int(w.electionTimeout) * pick(&w.prng, 1, 2, 4) / 2
 	for at := Millis(w.intN(2 * gap)); at < w.faultsEnd; at += Millis(w.between(1, 2*gap)) {
 		mine[w.intN(len(mine))](w, at)
 	}
@@ -117,9 +117,9 @@ func (w *planGenerator) addTriggeredCrash(at Millis, moment string) {
 	w.addStep(at+w.faultDuration(), "restart "+serverName(n))
 }
 
-// crashAtMessage crashes a server just before or after it sends a message of some kind.
-func (w *planGenerator) crashAtMessage(at Millis) {
-	moment := pick(&w.random, " before", " after") + " sending "
+// addCrashAroundSend crashes a server just before or after it sends a message of some kind.
+func (w *planGenerator) addCrashAroundSend(at Millis) {
+	moment := pick(&w.prng, " before", " after") + " sending "
 	w.addTriggeredCrash(at, moment+messageKinds[w.intN(len(messageKinds))])
 }
 
@@ -131,7 +131,7 @@ func (w *planGenerator) addPause(at Millis) {
 
 // addPartition partitions the servers, and sometimes the clients, into two or three groups.
 func (w *planGenerator) addPartition(at Millis) {
-	groups := make([][]string, pick(&w.random, 2, 2, 2, 3))
+	groups := make([][]string, pick(&w.prng, 2, 2, 2, 3))
 	for n := 1; n <= w.plan.serverCount(); n++ {
 		g := w.intN(len(groups))
 		groups[g] = append(groups[g], serverName(n))
@@ -207,9 +207,9 @@ func (w *planGenerator) addPartialConnectivity(at Millis) {
 	for i := range order {
 		order[i] = serverName(i + 1)
 	}
-	shuffle(&w.random, order)
+	shuffle(&w.prng, order)
 	w.addStep(at,
-		"topology "+pick(&w.random, "chained", "hub", "constrained", "ring", "deaf", "mute")+
+		"topology "+pick(&w.prng, "chained", "hub", "constrained", "ring", "deaf", "mute")+
 			" "+strings.Join(order, " "))
 	w.addStep(at+w.faultDuration(), "heal")
 }
@@ -222,7 +222,7 @@ func (w *planGenerator) addElection(at Millis) {
 // messageSelector generates a message selector: a kind, a sender and a receiver.
 func (w *planGenerator) messageSelector() string {
 	return messageKinds[w.intN(len(messageKinds))] + " " + serverName(w.pickFaultTarget()) +
-		" -> " + pick(&w.random, "*", serverName(w.randomServer()))
+		" -> " + pick(&w.prng, "*", serverName(w.randomServer()))
 }
 
 func (w *planGenerator) addMessageLoss(at Millis) {

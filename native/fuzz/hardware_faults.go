@@ -4,20 +4,21 @@ import "strconv"
 
 // This file contains the disk and clock faults.
 
-// crashKeepingWrites crashes a server so that some of its unsynced writes survive on the disk.
-func (w *planGenerator) crashKeepingWrites(at Millis) {
+// crashKeepingUnsyncedWrites crashes a server so that some of its unsynced writes survive on the
+// disk.
+func (w *planGenerator) crashKeepingUnsyncedWrites(at Millis) {
 	n := w.pickFaultTarget()
 	w.addOptionalStep(at,
-		"crash "+serverName(n)+pick(&w.random, " keeping all", " keeping 1 record",
+		"crash "+serverName(n)+pick(&w.prng, " keeping all", " keeping 1 record",
 			" keeping 2 records", " losing 1 record"))
 	w.addStep(at+w.faultDuration(), "restart "+serverName(n))
 }
 
-// crashAtDiskWrite crashes a server before it writes a record, during the write, or after the
+// addCrashAtDiskWrite crashes a server before it writes a record, during the write, or after the
 // record is durable but before any message acknowledges it.
-func (w *planGenerator) crashAtDiskWrite(at Millis) {
-	record := pick(&w.random, "promised", "accepted", "chosen")
-	w.addTriggeredCrash(at, pick(&w.random, " before writing "+record, " while writing "+record,
+func (w *planGenerator) addCrashAtDiskWrite(at Millis) {
+	record := pick(&w.prng, "promised", "accepted", "chosen")
+	w.addTriggeredCrash(at, pick(&w.prng, " before writing "+record, " while writing "+record,
 		" after writing 1 record", " after writing "+strconv.Itoa(w.between(2, 9))+" records"))
 }
 
@@ -59,7 +60,7 @@ func (w *planGenerator) addDiskDamage(at Millis) {
 	}
 	w.serverMayStayDown[n] = true
 	w.addOptionalStep(at,
-		"disk "+serverName(n)+" corrupts "+pick(&w.random, "accepted", "promised", "#1", "#3",
+		"disk "+serverName(n)+" corrupts "+pick(&w.prng, "accepted", "promised", "#1", "#3",
 			"1 record"))
 	w.crashServer(at, n)
 }
@@ -69,18 +70,18 @@ func (w *planGenerator) addClockFault(at Millis) {
 	n := w.pickFaultTarget()
 	if w.hasLease { // leases are safe only if clocks drift little, so change the rate only slightly
 		w.hasDiskOrClockFault[n] = true
-		w.addOptionalStep(at, "clock "+serverName(n)+" rate "+pick(&w.random, "95%", "105%"))
+		w.addOptionalStep(at, "clock "+serverName(n)+" rate "+pick(&w.prng, "95%", "105%"))
 		return
 	}
 	if w.oneIn(3) {
-		back := pick(&w.random, "", "back ")
+		back := pick(&w.prng, "", "back ")
 		w.addOptionalStep(at, "clock "+serverName(n)+" jumps "+back+
 			Millis(w.between(1, 3*int(w.electionTimeout))).String())
 		return
 	}
 	w.hasDiskOrClockFault[n] = true
 	w.addOptionalStep(at,
-		"clock "+serverName(n)+" rate "+pick(&w.random, "10%", "50%", "90%", "110%", "200%",
+		"clock "+serverName(n)+" rate "+pick(&w.prng, "10%", "50%", "90%", "110%", "200%",
 			"500%"))
 	w.addOptionalStep(at+w.faultDuration(), "clock "+serverName(n)+" rate 100%")
 }

@@ -6,8 +6,8 @@ import "strings"
 // most one server per run is asked to leave, because the last member cannot leave.
 func (w *planGenerator) addMemberChange(at Millis) {
 	if w.hasWitness { // add or remove the witness, or replace a node with a spare
-		other := pick(&w.random, "S2", "S4")
-		w.addOptionalStep(at, "members S1 "+other+pick(&w.random, " S3", " S3", ""))
+		other := pick(&w.prng, "S2", "S4")
+		w.addOptionalStep(at, "members S1 "+other+pick(&w.prng, " S3", " S3", ""))
 		return
 	}
 	switch n := serverName(w.randomServer()); w.intN(4) {
@@ -28,7 +28,7 @@ func (w *planGenerator) addWitness() {
 	w.hasWitness = true
 	w.plan.Protocol += " witness=S3"
 	if w.witnessDropsVotes = w.oneIn(2); w.witnessDropsVotes {
-		w.plan.Protocol += " keep=" + pick(&w.random, "1", "300", "2000")
+		w.plan.Protocol += " keep=" + pick(&w.prng, "1", "300", "2000")
 	} else {
 		w.plan.Protocol += " keep=" + unlimitedWitnessBytes
 	}

@@ -61,7 +61,7 @@ at 42ms C2 sends get(k2)
 at 49ms disk S3 corrupts #1
 until 53ms`)
 	require.NoError(t, err)
-	for !run.Advance(stepsPerCheck) {
+	for !run.Advance(simStepsPerTraceCheck) {
 	}
 	require.NoError(t, r.checker.modelMonitor.Err())
 	require.Positive(t, r.checker.modelMonitor.Steps()["count"])

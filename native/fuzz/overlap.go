@@ -7,13 +7,13 @@ import "strings"
 // does not depend on it.
 
 func (w *planGenerator) addOverlappingFaults() {
-	defer func(shared random) { w.random = shared }(w.random)
-	w.random = random{state: splitMix64(w.plan.Seed + 1<<62)}
+	defer func(shared prng) { w.prng = shared }(w.prng)
+	w.prng = prng{state: splitMix64(w.plan.Seed + 1<<62)}
 	if !strings.HasPrefix(w.plan.Protocol, Shipping) || w.oneIn(2) {
 		return
 	}
 	for range w.between(1, 4) {
-		add := pick(&w.random, w.overlapReads, w.delayPromises, w.loseCatchUpRequests)
+		add := pick(&w.prng, w.overlapReads, w.delayPromises, w.loseCatchUpRequests)
 		at := Millis(w.intN(int(w.faultsEnd)))
 		add(at, min(at+w.faultDuration(), w.faultsEnd))
 	}
@@ -24,8 +24,8 @@ func (w *planGenerator) overlapReads(from, to Millis) {
 	if !w.usesReadIndex {
 		return
 	}
-	w.addOptionalStep(from, "hold every "+pick(&w.random, "read", "readok")+" until "+to.String())
-	for range pick(&w.random, 3, 3, 20) {
+	w.addOptionalStep(from, "hold every "+pick(&w.prng, "read", "readok")+" until "+to.String())
+	for range pick(&w.prng, 3, 3, 20) {
 		w.addOptionalStep(Millis(w.between(int(from), int(to))), "C1 sends get(k1) to leader")
 	}
 }
@@ -36,7 +36,7 @@ func (w *planGenerator) delayPromises(from, to Millis) {
 	if !w.changesMembers {
 		return
 	}
-	held := pick(&w.random, "prepare", "promise * -> leader")
+	held := pick(&w.prng, "prepare", "promise * -> leader")
 	w.addOptionalStep(from, "hold every "+held+" until "+to.String())
 	w.addMemberChange(from)
 	w.addElection((from + to) / 2)
@@ -56,7 +56,7 @@ func (w *planGenerator) varyCommandSizes() {
 	if w.largeCommandSendTime > 0 || !strings.HasPrefix(w.plan.Protocol, Shipping) {
 		return
 	}
-	own := &random{state: splitMix64(w.plan.Seed + 1<<61)}
+	own := &prng{state: splitMix64(w.plan.Seed + 1<<61)}
 	for i := range w.plan.Steps {
 		x := &w.plan.Steps[i]
 		unsized := strings.Contains(x.Text, " sends ") && !strings.Contains(x.Text, " of ")

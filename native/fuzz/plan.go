@@ -64,7 +64,7 @@ func (p *Plan) scenarioText(shown bool) string {
 	for i := range p.Steps {
 		w.writeStep(&p.Steps[i])
 	}
-	w.writeEnding(p)
+	w.writeEndOfRunLines(p)
 	for _, claim := range p.Claims {
 		w.writeLine("expect ", claim)
 	}
@@ -135,9 +135,9 @@ func (w *planWriter) writeStep(s *Step) {
 	w.writeLine(s.Text)
 }
 
-// writeEnding writes the lines that end the run. It ends either at a fixed time, or some time after
-// the cluster has gone quiet, so that followers can learn about the last command.
-func (w *planWriter) writeEnding(p *Plan) {
+// writeEndOfRunLines writes the lines that end the run. It ends either at a fixed time, or some
+// time after the cluster has gone quiet, so that followers can learn about the last command.
+func (w *planWriter) writeEndOfRunLines(p *Plan) {
 	if p.ByHand {
 		for _, line := range p.recoveryScenarioLines {
 			w.writeLine(line)

@@ -21,7 +21,7 @@ const Shipping = "multi-paxos"
 // or from a separate generator. Otherwise the plan of every seed changes, and known seeds no longer
 // reproduce their failures.
 type planGenerator struct {
-	random
+	prng
 	plan                 *Plan
 	faultsEnd            Millis // when the faults end
 	electionTimeout      Millis // the minimum election timeout
@@ -52,14 +52,14 @@ func Draw(seed uint64, shape Shape) *Plan {
 		p, _ := NewRunner().runAdversary(seed, shape, false)
 		return p
 	}
-	w := &planGenerator{random: random{state: seed},
+	w := &planGenerator{prng: prng{state: seed},
 		plan: &Plan{Seed: seed, Protocol: shape.Protocol}}
 	p := w.plan
 	if p.Protocol == "" {
 		p.Protocol = Shipping
 	}
 	if p.Servers = shape.Servers; p.Servers == 0 {
-		p.Servers = pick(&w.random, 3, 3, 3, 4, 5, 5, 5, 6, 7)
+		p.Servers = pick(&w.prng, 3, 3, 3, 4, 5, 5, 5, 6, 7)
 	}
 	if shape.Witness {
 		p.Servers = 3
@@ -76,16 +76,16 @@ func Draw(seed uint64, shape Shape) *Plan {
 	w.serverMayStayDown = make([]bool, p.serverCount()+1)
 	w.hasDiskOrClockFault = make([]bool, p.serverCount()+1)
 	w.lastFaultTarget = w.randomServer()
-	w.pickEnvironment()
+	w.pickTimingNetworkAndDisks()
 	w.addCommands()
 	w.addFaults()
 	w.addOverlappingFaults()
-	w.exerciseProductionFeatures()
+	w.addProductionOptionsAndSteps()
 	w.healAllFaults()
-	w.maybeSlowHardware()
+	w.maybeUseSlowHardware()
 	w.varyCommandSizes()
-	w.broadcastCommand(p.healedAt())
-	w.setAnswerDeadline()
+	w.broadcastCommand(p.lastFaultEndTime())
+	w.setClientResponseDeadline()
 	p.sortStepsByTime()
 	return p
 }
@@ -99,18 +99,18 @@ func (w *planGenerator) pickProtocolLimits() {
 		return
 	}
 	if w.oneIn(2) {
-		window := pick(&w.random, 1, 2, 4, 8, 16)
+		window := pick(&w.prng, 1, 2, 4, 8, 16)
 		p.Protocol += " window=" + strconv.Itoa(window)
 		w.maxCommandBurst, w.maxCommands = 2*window+2, min(300, 20*window)
 	}
 	if w.oneIn(2) {
-		p.Protocol += " snapshot=" + strconv.Itoa(pick(&w.random, 1, 5, 20, 50))
+		p.Protocol += " snapshot=" + strconv.Itoa(pick(&w.prng, 1, 5, 20, 50))
 	}
 	if w.changesMembers = w.oneIn(3); w.changesMembers {
 		p.Spares = w.intN(3)
 	}
 	// Use a separate generator, so that the rest of the plan does not depend on this choice.
-	if own := (&random{state: ^p.Seed}); own.oneIn(6) {
+	if own := (&prng{state: ^p.Seed}); own.oneIn(6) {
 		p.Protocol += " apply=" + Millis(own.between(1, 3)).String() + " slow=" +
 			serverName(own.between(1, p.Servers))
 	}
@@ -127,10 +127,10 @@ func (w *planGenerator) addOptionalStep(at Millis, text string) {
 	w.plan.Steps = append(w.plan.Steps, Step{At: at, Text: text, Try: true})
 }
 
-// pickEnvironment picks the timeouts and the behavior of the network and the disks. Delays stay
-// well below the election timeout, because otherwise no leader could last.
-func (w *planGenerator) pickEnvironment() {
-	w.electionTimeout = pick[Millis](&w.random, 20, 50, 100, 100, 200)
+// pickTimingNetworkAndDisks picks the timeouts and the behavior of the network and the disks.
+// Delays stay well below the election timeout, because otherwise no leader could last.
+func (w *planGenerator) pickTimingNetworkAndDisks() {
+	w.electionTimeout = pick[Millis](&w.prng, 20, 50, 100, 100, 200)
 	w.addHeaderLine("timeout "+w.electionTimeout.String()+".."+(2*w.electionTimeout).String(),
 		"timeout 100ms..200ms")
 	w.faultsEnd = w.electionTimeout * Millis(w.between(8, 40))
@@ -143,7 +143,7 @@ func (w *planGenerator) pickEnvironment() {
 		w.addHeaderLine("disk sync " + w.diskSyncTime.String())
 	}
 	w.retryTimeout, w.maxNetworkDelay = w.electionTimeout*Millis(w.between(2, 6)), Millis(2*most)
-	whom := pick(&w.random, "next", "next", "all", "same")
+	whom := pick(&w.prng, "next", "next", "all", "same")
 	if w.hasWitness && whom == "same" {
 		whom = "next" // a witness never answers clients
 	}
@@ -189,8 +189,8 @@ func (w *planGenerator) addSlowLinks(most int) {
 	}
 }
 
-// reliableNetworkStep is the step that ends random loss, duplication and reordering.
-const reliableNetworkStep = "calm"
+// stopNetworkFaultsDirective is the step that ends random loss, duplication and reordering.
+const stopNetworkFaultsDirective = "calm"
 
 // healAllFaults ends all faults, and makes each client send a new command.
 func (w *planGenerator) healAllFaults() {
@@ -198,7 +198,7 @@ func (w *planGenerator) healAllFaults() {
 	p.Recovers, p.Rest = true, 20*w.electionTimeout
 	w.addStep(w.faultsEnd, "heal")
 	if p.hasRandomFaults() {
-		w.addStep(w.faultsEnd, reliableNetworkStep)
+		w.addStep(w.faultsEnd, stopNetworkFaultsDirective)
 	}
 	for n := 1; n <= p.serverCount(); n++ {
 		w.addOptionalStep(w.faultsEnd, "resume "+serverName(n))
@@ -231,16 +231,17 @@ func (w *planGenerator) broadcastCommand(at Millis) {
 	w.plan.Measured = true
 }
 
-// setAnswerDeadline sets how long a client may wait for an answer after all faults have ended. It
-// starts from the recovery deadline (see recoveryTimer) under the worst possible disk and network
-// delays. It then adds one retry timeout for each server, because the client may try them all
-// before it finds one that can answer.
-func (w *planGenerator) setAnswerDeadline() {
+// setClientResponseDeadline sets how long a client may wait for an answer after all faults have
+// ended. It starts from the recovery deadline (see faultRecoveryMonitor) under the worst possible
+// disk and network delays. It then adds one retry timeout for each server, because the client may
+// try them all before it finds one that can answer.
+func (w *planGenerator) setClientResponseDeadline() {
 	p := w.plan
 	r := 4*w.diskSyncTime + 4*w.maxNetworkDelay + maxLargeCommands*w.largeCommandSendTime
 	p.Patience = maxRecoveryTimeouts*w.electionTimeout + maxHardwareDelayFactor*r +
 		Millis(p.serverCount()+1)*w.retryTimeout
-	p.Until = p.healedAt() + 10*p.Patience // generous for slow links; a quiet run ends earlier
+	// Generous for slow links; a quiet run ends earlier.
+	p.Until = p.lastFaultEndTime() + 10*p.Patience
 }
 
 // repairDisksAndClocks ends all disk and clock faults.

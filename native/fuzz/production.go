@@ -11,7 +11,7 @@ import (
 
 // pickProductionOptions picks the protocol options for reads, quorum sizes and the set of rules.
 func (w *planGenerator) pickProductionOptions() {
-	p, own := w.plan, &random{state: splitMix64(^w.plan.Seed)}
+	p, own := w.plan, &prng{state: splitMix64(^w.plan.Seed)}
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
@@ -26,19 +26,19 @@ func (w *planGenerator) pickProductionOptions() {
 		p.Protocol += " rules=1"
 	}
 	if own.oneIn(2) && p.protocolOption("pairs") == "" {
-		p.Protocol += voteSharingOption(own, p.Servers)
+		p.Protocol += randomQuorumPairsOption(own, p.Servers)
 	}
 }
 
-// exerciseProductionFeatures picks the options that depend on the election timeout, and adds steps
-// that exercise them.
-func (w *planGenerator) exerciseProductionFeatures() {
+// addProductionOptionsAndSteps picks the options that depend on the election timeout, and adds
+// steps that exercise them.
+func (w *planGenerator) addProductionOptionsAndSteps() {
 	p := w.plan
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
-	defer func(shared random) { w.random = shared }(w.random)
-	w.random = random{state: splitMix64(p.Seed + 1<<63)}
+	defer func(shared prng) { w.prng = shared }(w.prng)
+	w.prng = prng{state: splitMix64(p.Seed + 1<<63)}
 	if w.hasLease {
 		p.Protocol += " lease=" + (w.electionTimeout * 3 / 4).String()
 	}
@@ -47,7 +47,7 @@ func (w *planGenerator) exerciseProductionFeatures() {
 		w.needsFastLinks = true
 	}
 	if w.oneIn(4) {
-		w.fillInFlightByteLimit()
+		w.saturateInFlightBytes()
 	}
 	if w.oneIn(2) {
 		for range w.between(1, 6) {
@@ -55,14 +55,14 @@ func (w *planGenerator) exerciseProductionFeatures() {
 		}
 	}
 	if w.oneIn(4) {
-		w.restartWhenIdle()
+		w.restartServersWhenIdle()
 	}
 }
 
-// fillInFlightByteLimit limits the bytes in flight to the size of a few commands, and sends bursts
+// saturateInFlightBytes limits the bytes in flight to the size of a few commands, and sends bursts
 // that reach the limit.
-func (w *planGenerator) fillInFlightByteLimit() {
-	capacity := pick(&w.random, 2, 4, 8)
+func (w *planGenerator) saturateInFlightBytes() {
+	capacity := pick(&w.prng, 2, 4, 8)
 	w.plan.Protocol += " capacity=" + strconv.Itoa(capacity)
 	w.needsFastLinks = true
 	size := "1KiB"
@@ -94,7 +94,7 @@ func (w *planGenerator) addLeaderFault(at Millis) {
 		w.addOptionalStep(at, "pause leader")
 		w.addOptionalStep(back, "resume "+all)
 	case 4:
-		w.addOptionalStep(at, "cut leader "+pick(&w.random, "->", "<->")+" "+all)
+		w.addOptionalStep(at, "cut leader "+pick(&w.prng, "->", "<->")+" "+all)
 		w.addStep(back, "heal")
 	default:
 		// Keep the leader unaware of the election, while it learns from its peers what its
@@ -105,9 +105,9 @@ func (w *planGenerator) addLeaderFault(at Millis) {
 	}
 }
 
-// restartWhenIdle adds a last operation, lets the cluster go idle, and restarts some servers, which
-// then lose any state that they had only in memory.
-func (w *planGenerator) restartWhenIdle() {
+// restartServersWhenIdle adds a last operation, lets the cluster go idle, and restarts some
+// servers, which then lose any state that they had only in memory.
+func (w *planGenerator) restartServersWhenIdle() {
 	last := w.faultsEnd + w.electionTimeout
 	w.addStep(w.faultsEnd, "heal")
 	if w.changesMembers && w.oneIn(2) {

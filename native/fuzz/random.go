@@ -1,10 +1,10 @@
 package fuzz
 
-// random is a SplitMix64 pseudo-random number generator. The fuzzer has its own generator, because
+// prng is a SplitMix64 pseudo-random number generator. The fuzzer has its own generator, because
 // a change to Go's would change the plan of every seed.
-type random struct{ state uint64 }
+type prng struct{ state uint64 }
 
-func (c *random) next() uint64 {
+func (c *prng) next() uint64 {
 	c.state += 0x9e3779b97f4a7c15
 	return splitMix64(c.state)
 }
@@ -17,19 +17,19 @@ func splitMix64(z uint64) uint64 {
 }
 
 // intN returns a number in [0, n). n must be positive.
-func (c *random) intN(n int) int { return int(c.next() % uint64(n)) }
+func (c *prng) intN(n int) int { return int(c.next() % uint64(n)) }
 
 // between returns a number in [lo, hi].
-func (c *random) between(lo, hi int) int { return lo + c.intN(hi-lo+1) }
+func (c *prng) between(lo, hi int) int { return lo + c.intN(hi-lo+1) }
 
 // oneIn returns true with probability 1/n.
-func (c *random) oneIn(n int) bool { return c.intN(n) == 0 }
+func (c *prng) oneIn(n int) bool { return c.intN(n) == 0 }
 
 // pick returns one of the choices.
-func pick[T any](c *random, choices ...T) T { return choices[c.intN(len(choices))] }
+func pick[T any](c *prng, choices ...T) T { return choices[c.intN(len(choices))] }
 
 // shuffle puts s in a random order.
-func shuffle[T any](c *random, s []T) {
+func shuffle[T any](c *prng, s []T) {
 	for i := len(s) - 1; i > 0; i-- {
 		j := c.intN(i + 1)
 		s[i], s[j] = s[j], s[i]

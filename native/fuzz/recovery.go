@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/core/trace"
 )
 
-// recoveryTimer measures how long a cluster takes to decide a command after its last fault has
-// ended.
+// faultRecoveryMonitor measures how long a cluster takes to decide a command after its last fault
+// has ended.
 //
 // The allowed time depends on R, the delay that the simulated hardware causes. R includes 4 disk
 // writes and 4 network delays. It also includes the time for the slowest link to carry its queue
@@ -20,7 +20,7 @@ import (
 // receive those commands in promises and resend them in accepts. Finally, R includes the backlog of
 // a slow state machine, because a leader may propose only a limited number of slots beyond the last
 // one that it has executed.
-type recoveryTimer struct {
+type faultRecoveryMonitor struct {
 	simulation        *scenario.Run
 	phase             recoveryPhase
 	startedAt         scenario.Micros // when recovery began; see requestNeedsConsensus
@@ -75,8 +75,8 @@ type undecidedVote struct {
 }
 
 // These are the deadlines for a decision after the last fault, as multiples of the election timeout
-// and of the hardware delay R (see recoveryTimer). Nine out of ten runs must meet the typical
-// deadline, and every run must meet the maximum deadline.
+// and of the hardware delay R (see faultRecoveryMonitor). Nine out of ten runs must meet the
+// typical deadline, and every run must meet the maximum deadline.
 const (
 	typicalRecoveryTimeouts, typicalHardwareDelayFactor = 3, 1
 	maxRecoveryTimeouts, maxHardwareDelayFactor         = 10, 3
@@ -85,11 +85,11 @@ const (
 // These are the trace's message types for client requests, and for those that a server forwards.
 const clientRequestKind, forwardedRequestKind = 1, 11
 
-func (m *recoveryTimer) begin(run *scenario.Run, p *Plan) {
-	*m = recoveryTimer{simulation: run}
+func (m *faultRecoveryMonitor) resetForRun(run *scenario.Run, p *Plan) {
+	*m = faultRecoveryMonitor{simulation: run}
 	if p.Recovers && p.Measured {
 		m.phase = recoveryNotStarted
-		m.startedAt = scenario.Micros(p.healedAt()) * scenario.Millisecond
+		m.startedAt = scenario.Micros(p.lastFaultEndTime()) * scenario.Millisecond
 		m.timing, m.chosenValues = timingFromHeader(&run.Scenario.Header), map[trace.Value]bool{}
 		m.witnessName = p.protocolOption("witness")
 		m.usesReadIndex = p.protocolOption("reads") == "index"
@@ -114,18 +114,18 @@ func timingFromHeader(h *scenario.Header) timingParams {
 		bitsPerSecond: bits}
 }
 
-// stepsUntilCheck returns how many steps to simulate before the next check. With limited bandwidth
-// it returns fewer while faults are happening. The recovery deadline depends on the link queues at
-// the moment when recovery begins, and those change quickly.
-func (m *recoveryTimer) stepsUntilCheck() int {
+// simStepsUntilTraceCheck returns how many steps to simulate before the next check. With limited
+// bandwidth it returns fewer while faults are happening. The recovery deadline depends on the link
+// queues at the moment when recovery begins, and those change quickly.
+func (m *faultRecoveryMonitor) simStepsUntilTraceCheck() int {
 	if m.phase == recoveryNotStarted && m.timing.bitsPerSecond > 0 {
-		return stepsPerCheck / 64
+		return simStepsPerTraceCheck / 64
 	}
-	return stepsPerCheck
+	return simStepsPerTraceCheck
 }
 
 // observe processes one trace record.
-func (m *recoveryTimer) observe(r *trace.Record) {
+func (m *faultRecoveryMonitor) observe(r *trace.Record) {
 	if m.phase == recoveryNotMeasured || m.phase == recoveryComplete {
 		return
 	}
@@ -158,7 +158,8 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 	case trace.Deliver:
 		if m.phase == recoveryNotStarted && at >= m.startedAt && r.Type == clientRequestKind &&
 			m.requestNeedsConsensus(r) {
-			m.phase, m.startedAt, m.hardwareDelay = recoveryInProgress, at, m.currentHardwareDelay()
+			m.phase, m.startedAt, m.hardwareDelay =
+				recoveryInProgress, at, m.currentDiskAndNetworkDelay()
 			m.firstRequest = r.Value
 			m.hardwareDelay += m.slowApplier.backlog(at, m.highestChosenSlot)
 		}
@@ -168,14 +169,14 @@ func (m *recoveryTimer) observe(r *trace.Record) {
 // requestNeedsConsensus reports whether a delivered request gives the cluster something to decide.
 // The deadline must not start with any other request, because a client may take several election
 // timeouts to send the next one.
-func (m *recoveryTimer) requestNeedsConsensus(r *trace.Record) bool {
+func (m *faultRecoveryMonitor) requestNeedsConsensus(r *trace.Record) bool {
 	log := m.simulation.Log
 	isRead := m.usesReadIndex && strings.Contains(log.Names.Text(r.Value), "get(")
 	return !isRead && !m.chosenValues[r.Value] && log.Nodes[r.Node] != m.witnessName
 }
 
 // onAccept records a server's vote, replacing its earlier vote in the same slot.
-func (m *recoveryTimer) onAccept(r *trace.Record) {
+func (m *faultRecoveryMonitor) onAccept(r *trace.Record) {
 	if m.timing.bitsPerSecond == 0 {
 		return
 	}
@@ -187,9 +188,9 @@ func (m *recoveryTimer) onAccept(r *trace.Record) {
 	}
 }
 
-// currentHardwareDelay returns the delay that the disks and the network currently add to a
+// currentDiskAndNetworkDelay returns the delay that the disks and the network currently add to a
 // recovery.
-func (m *recoveryTimer) currentHardwareDelay() scenario.Micros {
+func (m *faultRecoveryMonitor) currentDiskAndNetworkDelay() scenario.Micros {
 	if m.timing.bitsPerSecond == 0 {
 		return m.timing.diskAndNetworkDelay
 	}
@@ -210,21 +211,21 @@ func (m *recoveryTimer) currentHardwareDelay() scenario.Micros {
 
 // timeLimit returns a time limit: the given number of election timeouts, plus the simulated
 // hardware's delay multiplied by paces.
-func (m *recoveryTimer) timeLimit(timeouts, paces int) scenario.Micros {
+func (m *faultRecoveryMonitor) timeLimit(timeouts, paces int) scenario.Micros {
 	return scenario.Micros(timeouts)*m.timing.electionTimeout +
 		scenario.Micros(paces)*m.hardwareDelay
 }
 
-// metTypicalDeadline reports whether the decision met the deadline that applies to nine out of ten
+// metP90Deadline reports whether the decision met the deadline that applies to nine out of ten
 // runs.
-func (m *recoveryTimer) metTypicalDeadline() bool {
+func (m *faultRecoveryMonitor) metP90Deadline() bool {
 	return m.phase == recoveryComplete &&
 		m.elapsed <= m.timeLimit(typicalRecoveryTimeouts, typicalHardwareDelayFactor)
 }
 
 // missedDeadline reports whether the cluster has missed the deadline that applies to every run.
 // waits says whether a client is waiting for an answer; if none is, no decision is required.
-func (m *recoveryTimer) missedDeadline(waits bool) bool {
+func (m *faultRecoveryMonitor) missedDeadline(waits bool) bool {
 	switch most := m.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor); m.phase {
 	case recoveryInProgress:
 		return waits && scenario.Micros(m.simulation.World.Now)-m.startedAt > most
@@ -235,7 +236,7 @@ func (m *recoveryTimer) missedDeadline(waits bool) bool {
 }
 
 // describeMissedDeadline describes a missed deadline.
-func (m *recoveryTimer) describeMissedDeadline() string {
+func (m *faultRecoveryMonitor) describeMissedDeadline() string {
 	return fmt.Sprintf("nothing was decided for %d ms after the last fault ended at %d ms; "+
 		"expected a decision within %d election timeouts + %d R, where R is %d ms",
 		m.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor)/scenario.Millisecond,

@@ -65,7 +65,7 @@ func TestQueuedTrafficExtendsTheRecoveryDeadline(t *testing.T) {
 	require.InDelta(t, 48+100+88, int(r.checker.recoveryTimer.hardwareDelay/1000), 20)
 }
 
-func TestLeadersApplyBacklogExtendsTheRecoveryDeadline(t *testing.T) {
+func TestApplyBacklogOnTheLeaderExtendsTheRecoveryDeadline(t *testing.T) {
 	p := manualPlan(Step{At: 0, Text: "S1 leads"},
 		Step{At: 100, Text: "C1 sends" + strings.Repeat(" put(a,1)", 30)},
 		Step{At: 300, Text: "S2 leads"}, Step{At: 400, Text: "C1 sends put(a,2) to S2"})

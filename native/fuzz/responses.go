@@ -24,7 +24,7 @@ type keyVersion struct {
 	value        string
 }
 
-func (a *responseChecker) begin() {
+func (a *responseChecker) resetForRun() {
 	a.versionsByKey, a.expected = map[string][]keyVersion{}, map[trace.History]string{}
 	a.executedCommands = 0
 }

@@ -15,7 +15,7 @@ type Runner struct {
 	Matrix             *Matrix // collects message outcomes; may be nil
 	scenarioVocabulary *scenario.Vocabulary
 	previousRun        *scenario.Run // the previous run, whose memory the next run reuses
-	checker            runChecker
+	checker            simulationChecker
 	parsedStepCache    map[string]*scenario.Step // the adversary's moves, by their text
 }
 
@@ -38,8 +38,8 @@ func NewRunner() *Runner {
 		parsedStepCache: map[string]*scenario.Step{}}
 }
 
-// stepsPerCheck is how many steps are simulated between two checks of the trace.
-const stepsPerCheck = 1 << 10
+// simStepsPerTraceCheck is how many steps are simulated between two checks of the trace.
+const simStepsPerTraceCheck = 1 << 10
 
 // Run runs a plan until it fails or nothing is left to check, which may be before the plan's end.
 // If whole is set, Run always continues to the end and computes the trace hash, as `synod run`
@@ -54,7 +54,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
-	r.checker.begin(run, p, r.Matrix)
+	r.checker.resetForRun(run, p, r.Matrix)
 	defer func() {
 		if p := recover(); p != nil {
 			o.Failure = r.checker.newFailure(Panic, fmt.Sprintf("%v\n%s", p, debug.Stack()))
@@ -62,7 +62,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		r.finishRun(run, o, whole)
 	}()
 	for over := false; !over; {
-		over = run.Advance(r.checker.recoveryTimer.stepsUntilCheck())
+		over = run.Advance(r.checker.recoveryTimer.simStepsUntilTraceCheck())
 		if f := r.checker.checkNewRecords(); o.Failure == nil {
 			o.Failure = f
 		}
@@ -108,7 +108,7 @@ func (r *Runner) finishRun(run *scenario.Run, o *Outcome, hash bool) {
 	o.Fingerprint = traceFingerprint(run.Log)
 	o.Measured = r.checker.recoveryTimer.phase == recoveryComplete ||
 		r.checker.recoveryTimer.missedDeadline(r.checker.hasWaitingClient())
-	o.Soon = r.checker.recoveryTimer.metTypicalDeadline()
+	o.Soon = r.checker.recoveryTimer.metP90Deadline()
 	o.Faults, o.randomFaults = r.checker.faultCounts, slices.Clone(r.checker.randomFaults)
 	if hash {
 		o.TraceHash = run.Hash()

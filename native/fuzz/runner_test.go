@@ -100,7 +100,7 @@ func TestImpossiblePlanStepFailsTheRun(t *testing.T) {
 func TestWrongResponseToAClientFailsTheRun(t *testing.T) {
 	log := &trace.Log{}
 	var a responseChecker
-	a.begin()
+	a.resetForRun()
 	state := trace.History(0)
 	record := func(command, answer string) *trace.Record {
 		v := log.Names.Of(command)

@@ -38,10 +38,10 @@ func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
 	if p.ByHand {
 		return s.shrinkAdversaryPlan()
 	}
-	s.endAtFailure()
+	s.endRunAtFailure()
 	for s.shrinkOnce(s.runAllPasses) {
 	}
-	if s.makeFaultsExplicit() {
+	if s.scriptRandomMessageFaults() {
 		for s.shrinkOnce(s.runAllPasses) {
 		}
 	}
@@ -62,7 +62,7 @@ type shrinker struct {
 
 // tryPlan runs a plan and keeps it if it fails in the same way.
 func (s *shrinker) tryPlan(p *Plan) bool {
-	if s.budgetSpent() || !p.mayRecover() {
+	if s.budgetSpent() || !p.isRecoveryPossible() {
 		return false
 	}
 	s.tries++
@@ -74,17 +74,17 @@ func (s *shrinker) tryPlan(p *Plan) bool {
 	return true
 }
 
-// permanentFaultPattern matches the steps that may leave a server permanently down or without its
+// permanentFaultRegexp matches the steps that may leave a server permanently down or without its
 // vote.
-var permanentFaultPattern = regexp.MustCompile(
+var permanentFaultRegexp = regexp.MustCompile(
 	`^(wipe|crash|disk) (S[0-9]+)($| before| after| while| corrupts)`)
 
-// mayRecover reports whether it is fair to expect recovery from p, which requires that permanent
-// faults affect only a minority. It also returns true if p does not have to recover.
-func (p *Plan) mayRecover() bool {
+// isRecoveryPossible reports whether it is fair to expect recovery from p, which requires that
+// permanent faults affect only a minority. It also returns true if p does not have to recover.
+func (p *Plan) isRecoveryPossible() bool {
 	var hit []string
 	for i := range p.Steps {
-		m := permanentFaultPattern.FindStringSubmatch(p.Steps[i].Text)
+		m := permanentFaultRegexp.FindStringSubmatch(p.Steps[i].Text)
 		if m != nil && (m[1] == "wipe") == (m[3] == "") && !slices.Contains(hit, m[2]) {
 			hit = append(hit, m[2])
 		}
@@ -100,11 +100,11 @@ func (s *shrinker) budgetSpent() bool {
 
 // tryChange applies change to a copy of the best plan, and keeps the copy if it fails in the same
 // way.
-func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryWithSeeds(0, change) }
+func (s *shrinker) tryChange(change func(p *Plan)) bool { return s.tryChangeWithSeeds(0, change) }
 
-// tryWithSeeds is like tryChange, but if the changed plan does not fail in the same way, it
+// tryChangeWithSeeds is like tryChange, but if the changed plan does not fail in the same way, it
 // retries the plan with other simulator seeds. seeds is how many to try.
-func (s *shrinker) tryWithSeeds(seeds int, change func(p *Plan)) bool {
+func (s *shrinker) tryChangeWithSeeds(seeds int, change func(p *Plan)) bool {
 	p := s.smallestPlan.clone()
 	change(p)
 	if s.tryPlan(p) {
@@ -151,10 +151,10 @@ func (s *shrinker) runAllPasses() {
 	s.shortenTimes()
 }
 
-// endAtFailure tries to end the run right after the failure. If the failure is that the cluster
+// endRunAtFailure tries to end the run right after the failure. If the failure is that the cluster
 // does not recover, the run gets a fixed end time instead, because its messages may never stop.
-func (s *shrinker) endAtFailure() {
-	if !s.isRecoveryFailure() {
+func (s *shrinker) endRunAtFailure() {
+	if !s.isEndOfRunCheckFailure() {
 		at := s.failure.At + 1
 		s.tryChange(func(p *Plan) {
 			p.Recovers, p.Until = false, at
@@ -165,9 +165,9 @@ func (s *shrinker) endAtFailure() {
 	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.earliestEndTime() })
 }
 
-// isRecoveryFailure reports whether the failure shows only at the end of a run, after the cluster
-// should have recovered.
-func (s *shrinker) isRecoveryFailure() bool {
+// isEndOfRunCheckFailure reports whether the failure shows only at the end of a run, after the
+// cluster should have recovered.
+func (s *shrinker) isEndOfRunCheckFailure() bool {
 	switch s.originalFailure.Name {
 	case Unanswered, Diverged, Restless, "all-execute":
 		return true
@@ -184,7 +184,7 @@ func (s *shrinker) dropStepKinds() {
 		}
 	}
 	for _, kind := range kinds {
-		s.tryWithSeeds(3, func(p *Plan) {
+		s.tryChangeWithSeeds(3, func(p *Plan) {
 			p.dropSteps(func(i int) bool { return p.Steps[i].kind() == kind })
 		})
 	}
@@ -195,7 +195,7 @@ func (s *shrinker) dropStepKinds() {
 func (x *Step) kind() string {
 	var words []string
 	for _, word := range strings.Fields(x.Text) {
-		if !nodeNamePattern.MatchString(word) {
+		if !nodeNameRegexp.MatchString(word) {
 			words = append(words, word)
 		}
 	}
@@ -215,7 +215,7 @@ func (s *shrinker) dropSteps() {
 		for from := 0; from < len(s.smallestPlan.Steps); {
 			to := min(from+part, len(s.smallestPlan.Steps))
 			before := len(s.smallestPlan.Steps)
-			ok := s.tryWithSeeds(4, func(p *Plan) {
+			ok := s.tryChangeWithSeeds(4, func(p *Plan) {
 				p.dropSteps(func(i int) bool { return i >= from && i < to })
 			})
 			if !ok || len(s.smallestPlan.Steps) == before {
@@ -235,14 +235,14 @@ func (p *Plan) dropSteps(dropped func(i int) bool) {
 	for i, x := range p.Steps {
 		if !dropped(i) {
 			kept = append(kept, x)
-		} else if p.Recovers && x.Text == reliableNetworkStep && p.hasRandomFaults() {
+		} else if p.Recovers && x.Text == stopNetworkFaultsDirective && p.hasRandomFaults() {
 			kept = append(kept, x)
 		} else if p.Recovers && x.endsFault() {
 			ends = append(ends, x)
 		}
 	}
 	for _, x := range slices.Backward(ends) {
-		if x.neededToEndFault(kept) {
+		if x.isNeededToEndFaultIn(kept) {
 			kept = append(kept, x)
 		}
 	}
@@ -257,19 +257,20 @@ func (p *Plan) hasRandomFaults() bool {
 	})
 }
 
-// faultsEndedByStep maps each kind of step that ends faults to the kinds of faults that it ends.
-var faultsEndedByStep = map[string][]string{
+// faultKindsEndedByStepKind maps each kind of step that ends faults to the kinds of faults that it
+// ends.
+var faultKindsEndedByStepKind = map[string][]string{
 	"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
 	"resume": {"pause"}, "restart": {"crash", "wipe"}, "disk behaves": {"disk sync"},
 	"clock steady": {"clock rate"}}
 
 // endsFault reports whether a step ends faults.
-func (x *Step) endsFault() bool { return faultsEndedByStep[x.kind()] != nil }
+func (x *Step) endsFault() bool { return faultKindsEndedByStepKind[x.kind()] != nil }
 
-// neededToEndFault reports whether x must stay in the plan, because it ends a fault that one of
+// isNeededToEndFaultIn reports whether x must stay in the plan, because it ends a fault that one of
 // the given steps causes. A step that restores links is not needed if a later `heal` restores them
 // anyway.
-func (x *Step) neededToEndFault(steps []Step) bool {
+func (x *Step) isNeededToEndFaultIn(steps []Step) bool {
 	link := x.kind() == "heal" || x.kind() == "mend"
 	if link && slices.ContainsFunc(steps, func(y Step) bool {
 		return y.kind() == "heal" && y.At >= x.At
@@ -277,11 +278,11 @@ func (x *Step) neededToEndFault(steps []Step) bool {
 		return false
 	}
 	for i := range steps {
-		if !slices.Contains(faultsEndedByStep[x.kind()], steps[i].kind()) {
+		if !slices.Contains(faultKindsEndedByStepKind[x.kind()], steps[i].kind()) {
 			continue
 		}
 		if link || mentionsNode(steps[i].Text, "leader") ||
-			mentionsNode(steps[i].Text, nodeNamePattern.FindString(x.Text)) {
+			mentionsNode(steps[i].Text, nodeNameRegexp.FindString(x.Text)) {
 			return true
 		}
 	}
@@ -291,7 +292,7 @@ func (x *Step) neededToEndFault(steps []Step) bool {
 // dropNodes leaves out clients and servers, with every step that names them.
 func (s *shrinker) dropNodes() {
 	for i := len(s.smallestPlan.Clients) - 1; i >= 0 && len(s.smallestPlan.Clients) > 1; i-- {
-		s.tryWithSeeds(2, func(p *Plan) {
+		s.tryChangeWithSeeds(2, func(p *Plan) {
 			p.dropNode(clientName(p.Clients[i]))
 			p.Clients = slices.Delete(p.Clients, i, i+1)
 		})
@@ -300,12 +301,12 @@ func (s *shrinker) dropNodes() {
 		if n <= s.smallestPlan.Servers && s.smallestPlan.Servers == 1 {
 			break
 		}
-		s.tryWithSeeds(3, func(p *Plan) { p.dropServer(n) })
+		s.tryChangeWithSeeds(3, func(p *Plan) { p.dropServer(n) })
 	}
 }
 
-// nodeNamePattern matches the name of a server or client.
-var nodeNamePattern = regexp.MustCompile(`\b[SC][0-9]+\b`)
+// nodeNameRegexp matches the name of a server or client.
+var nodeNameRegexp = regexp.MustCompile(`\b[SC][0-9]+\b`)
 
 // dropServer removes server n, and renumbers the servers after it.
 func (p *Plan) dropServer(n int) {
@@ -316,7 +317,7 @@ func (p *Plan) dropServer(n int) {
 		p.Spares--
 	}
 	rename := func(line string) string {
-		return nodeNamePattern.ReplaceAllStringFunc(line, func(name string) string {
+		return nodeNameRegexp.ReplaceAllStringFunc(line, func(name string) string {
 			if i, _ := strconv.Atoi(name[1:]); name[0] == 'S' && i > n {
 				return serverName(i - 1)
 			}
@@ -333,22 +334,22 @@ func (p *Plan) dropServer(n int) {
 
 // dropNode removes a node from every list, and removes the steps and header lines that need it.
 func (p *Plan) dropNode(name string) {
-	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.isValidWithoutNode(name) })
+	p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return !x.survivesNodeRemoval(name) })
 	for i := range p.Steps {
-		p.Steps[i].Text = lineWithoutNode(p.Steps[i].Text, name)
+		p.Steps[i].Text = removeNodeFromLine(p.Steps[i].Text, name)
 	}
 	p.World = slices.DeleteFunc(p.World, func(o Option) bool { return mentionsNode(o.Line, name) })
 }
 
 func mentionsNode(line, name string) bool { return slices.Contains(strings.Fields(line), name) }
 
-// isValidWithoutNode reports whether the step still makes sense after the named node is removed
+// survivesNodeRemoval reports whether the step still makes sense after the named node is removed
 // from it.
-func (x *Step) isValidWithoutNode(name string) bool {
+func (x *Step) survivesNodeRemoval(name string) bool {
 	if !mentionsNode(x.Text, name) {
 		return true
 	}
-	rest := lineWithoutNode(x.Text, name)
+	rest := removeNodeFromLine(x.Text, name)
 	switch verb, _, _ := strings.Cut(x.Text, " "); verb {
 	case "partition":
 		return strings.Contains(rest, "|")
@@ -357,17 +358,17 @@ func (x *Step) isValidWithoutNode(name string) bool {
 	case "topology":
 		return len(strings.Fields(rest)) > 3
 	case "clock":
-		return nodeNamePattern.MatchString(rest)
+		return nodeNameRegexp.MatchString(rest)
 	case "cut", "mend", "deliver":
 		from, to, _ := strings.Cut(rest, "->")
-		return nodeNamePattern.MatchString(from) && nodeNamePattern.MatchString(to)
+		return nodeNameRegexp.MatchString(from) && nodeNameRegexp.MatchString(to)
 	}
 	return false
 }
 
-// lineWithoutNode removes a node's name from a line, along with any side of a partition that
+// removeNodeFromLine removes a node's name from a line, along with any side of a partition that
 // becomes empty.
-func lineWithoutNode(line, name string) string {
+func removeNodeFromLine(line, name string) string {
 	words := slices.DeleteFunc(strings.Fields(line), func(w string) bool { return w == name })
 	line = strings.Join(words, " ")
 	if verb, rest, _ := strings.Cut(line, " "); verb == "partition" {
@@ -385,26 +386,27 @@ func lineWithoutNode(line, name string) string {
 // to remove each kind of random network fault.
 func (s *shrinker) simplifyHeader() {
 	for _, option := range strings.Fields(s.smallestPlan.Protocol)[1:] {
-		s.tryWithSeeds(1, func(p *Plan) {
+		s.tryChangeWithSeeds(1, func(p *Plan) {
 			p.Protocol = strings.Replace(p.Protocol, " "+option, "", 1)
 		})
 	}
 	for i := range s.smallestPlan.World {
 		for _, simpler := range s.smallestPlan.World[i].Simpler {
 			if s.smallestPlan.World[i].Line == simpler ||
-				s.tryWithSeeds(1, func(p *Plan) { p.World[i].Line = simpler }) {
+				s.tryChangeWithSeeds(1, func(p *Plan) { p.World[i].Line = simpler }) {
 				break
 			}
 		}
-		for _, share := range randomFaultPattern.FindAllString(s.smallestPlan.World[i].Line, -1) {
-			s.tryWithSeeds(2, func(p *Plan) {
+		for _, share := range randomFaultClauseRegexp.FindAllString(
+			s.smallestPlan.World[i].Line, -1) {
+			s.tryChangeWithSeeds(2, func(p *Plan) {
 				p.World[i].Line = strings.Replace(p.World[i].Line, share, "", 1)
 			})
 		}
 	}
 }
 
-var randomFaultPattern = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`)
+var randomFaultClauseRegexp = regexp.MustCompile(` (loss|duplicate) [0-9]+%| reorder`)
 
 // dropCommands tries to remove commands from the steps that send several.
 func (s *shrinker) dropCommands() {

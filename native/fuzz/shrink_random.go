@@ -7,39 +7,40 @@ import (
 	"github.com/synodlab/synod/core/protocols"
 )
 
-// maxExplicitFaults limits how many explicit steps may replace the random loss and duplication of
-// messages. A longer list would be harder to understand than a loss rate.
-const maxExplicitFaults = 200
+// maxScriptedMessageFaults limits how many explicit steps may replace the random loss and
+// duplication of messages. A longer list would be harder to understand than a loss rate.
+const maxScriptedMessageFaults = 200
 
-// makeFaultsExplicit replaces random message loss and duplication with one explicit step per
+// scriptRandomMessageFaults replaces random message loss and duplication with one explicit step per
 // affected message, and reports whether the plan still fails in the same way.
-func (s *shrinker) makeFaultsExplicit() bool {
-	words := randomFaultPattern.FindAllString(
-		strings.Join(s.smallestPlan.environmentLines(), "\n"), -1)
+func (s *shrinker) scriptRandomMessageFaults() bool {
+	words := randomFaultClauseRegexp.FindAllString(
+		strings.Join(s.smallestPlan.worldHeaderLines(), "\n"), -1)
 	if len(words) == 0 || len(words) == 1 && words[0] == " reorder" {
 		return false
 	}
 	o := s.runner.Run(s.smallestPlan, false)
-	if len(o.randomFaults) > maxExplicitFaults {
+	if len(o.randomFaults) > maxScriptedMessageFaults {
 		return false
 	}
 	return s.tryChange(func(p *Plan) {
 		for i := range p.World {
 			reorder := strings.Contains(p.World[i].Line, " reorder")
-			p.World[i].Line = randomFaultPattern.ReplaceAllString(p.World[i].Line, "")
+			p.World[i].Line = randomFaultClauseRegexp.ReplaceAllString(p.World[i].Line, "")
 			if reorder {
 				p.World[i].Line += " reorder"
 			}
 		}
 		var steps []Step
 		for i := range o.randomFaults {
-			steps = append(steps, Step{Text: p.explicitFaultStep(&o.randomFaults[i]), Try: true})
+			steps = append(steps,
+				Step{Text: p.scriptedMessageFaultStep(&o.randomFaults[i]), Try: true})
 		}
 		p.Steps = append(steps, p.Steps...)
 	})
 }
 
-func (p *Plan) environmentLines() []string {
+func (p *Plan) worldHeaderLines() []string {
 	var lines []string
 	for _, o := range p.World {
 		lines = append(lines, o.Line)
@@ -47,8 +48,8 @@ func (p *Plan) environmentLines() []string {
 	return lines
 }
 
-// explicitFaultStep returns the step that explicitly loses or duplicates the message in x.
-func (p *Plan) explicitFaultStep(x *randomMessageFault) string {
+// scriptedMessageFaultStep returns the step that explicitly loses or duplicates the message in x.
+func (p *Plan) scriptedMessageFaultStep(x *randomMessageFault) string {
 	verb := "lose "
 	if x.duplicated {
 		verb = "duplicate "

@@ -16,9 +16,9 @@ type traceObserver struct {
 	pastRecoveryDeadline bool
 	noteKindCache        map[trace.Value]traceNoteKind // cache of classifyTraceNote; never iterated
 	nodes                [trace.MaxNodes]nodeState
-	links                []linkState    // by sender and receiver
-	messages             []messageState // by message ID
-	commands             []commandState // by value
+	links                []linkState            // by sender and receiver
+	messages             []inFlightMessageState // by message ID
+	commands             []commandState         // by value
 	lastReplyTime        [trace.MaxNodes]int64
 	lastSend             trace.Record // the most recent Send record
 	randomFaults         []randomMessageFault
@@ -43,8 +43,8 @@ type linkState struct {
 	sentCountByKind [32]uint32
 }
 
-// messageState is the observed state of a message in flight.
-type messageState struct {
+// inFlightMessageState is the observed state of a message in flight.
+type inFlightMessageState struct {
 	senderCrashes, receiverCrashes uint8 // the counts when it was sent
 	duplicated                     bool
 	held                           bool
@@ -90,7 +90,7 @@ const (
 	diskAlarmNote
 )
 
-var noteKindsByText = map[string]traceNoteKind{
+var traceNoteKindsByText = map[string]traceNoteKind{
 	trace.Cuts:           linkCutNote,
 	trace.Mends:          linkRestoredNote,
 	trace.Holds:          messageHeldNote,
@@ -106,9 +106,9 @@ var noteKindsByText = map[string]traceNoteKind{
 	trace.Alarm:          diskAlarmNote,
 }
 
-// noteKindsByPrefix classifies the trace annotations that end in a number, by the text before the
-// number.
-var noteKindsByPrefix = map[string]traceNoteKind{
+// traceNoteKindsByTextPrefix classifies the trace annotations that end in a number, by the text
+// before the number.
+var traceNoteKindsByTextPrefix = map[string]traceNoteKind{
 	"disk sync ":  diskSlowedNote,
 	"disk keeps ": unsyncedWritesKeptNote,
 	"clock ":      clockChangedNote,
@@ -116,21 +116,21 @@ var noteKindsByPrefix = map[string]traceNoteKind{
 
 // classifyTraceNote classifies the text of a trace annotation.
 func classifyTraceNote(text string) traceNoteKind {
-	for before, n := range noteKindsByPrefix {
+	for before, n := range traceNoteKindsByTextPrefix {
 		if strings.HasPrefix(text, before) {
 			return n
 		}
 	}
-	return noteKindsByText[text]
+	return traceNoteKindsByText[text]
 }
 
-func (c *traceObserver) begin(log *trace.Log, m *Matrix) {
+func (c *traceObserver) resetForRun(log *trace.Log, m *Matrix) {
 	links := slices.Grow(c.links[:0], len(log.Nodes)*len(log.Nodes))
 	links = links[:len(log.Nodes)*len(log.Nodes)]
 	clear(links)
 	*c = traceObserver{log: log, messageCoverage: m, noteKindCache: map[trace.Value]traceNoteKind{},
-		links: links, messages: append(c.messages[:0], messageState{}), commands: c.commands[:0],
-		randomFaults: c.randomFaults[:0]}
+		links: links, messages: append(c.messages[:0], inFlightMessageState{}),
+		commands: c.commands[:0], randomFaults: c.randomFaults[:0]}
 	if m != nil {
 		m.Kinds = log.Kinds[:len(log.Kinds)-1] // omit the last kind, the failure detector's ping
 	}
@@ -144,7 +144,7 @@ func (c *traceObserver) observe(r *trace.Record) {
 	case trace.Deliver:
 		c.onDeliver(r)
 	case trace.Lose:
-		c.onLose(r)
+		c.onMessageLost(r)
 	case trace.Duplicate:
 		c.onDuplicate(r)
 	case trace.Write:
@@ -185,7 +185,7 @@ func (c *traceObserver) onSend(r *trace.Record) {
 	c.lastSend = *r
 	l := c.linkState(r.From, r.To)
 	l.sentCountByKind[r.Type&31]++
-	c.messages = append(c.messages, messageState{senderCrashes: c.nodes[r.From].crashCount,
+	c.messages = append(c.messages, inFlightMessageState{senderCrashes: c.nodes[r.From].crashCount,
 		receiverCrashes: c.nodes[r.To].crashCount, ordinalOnLink: l.sentCountByKind[r.Type&31]})
 }
 
@@ -213,16 +213,16 @@ func (c *traceObserver) onDeliver(r *trace.Record) {
 	c.countMessageOutcome(r, met)
 }
 
-// messageState returns the state of a message, or a placeholder if the message was sent before the
-// trace began.
-func (c *traceObserver) messageState(id uint32) *messageState {
+// inFlightMessageState returns the state of a message, or a placeholder if the message was sent
+// before the trace began.
+func (c *traceObserver) messageState(id uint32) *inFlightMessageState {
 	if int(id) >= len(c.messages) {
 		return &c.messages[0]
 	}
 	return &c.messages[id]
 }
 
-func (c *traceObserver) onLose(r *trace.Record) {
+func (c *traceObserver) onMessageLost(r *trace.Record) {
 	switch n := &c.nodes[r.To]; {
 	case c.linkState(r.From, r.To).cut:
 		c.faultCounts[Severed]++

@@ -26,7 +26,7 @@ const (
 // storeCodec implements base.Codec for the store's commands and files.
 type storeCodec struct{}
 
-var storeFormat = base.Format{
+var storeFormatDescriptor = base.Format{
 	Magic: "synodnd2",
 	// Releases 0.1 and 0.2 hash exactly this text for their handshakes, so it must not change.
 	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
@@ -40,7 +40,7 @@ var noopCommand = kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 	Range: kv.Range{Key: []byte{0}, CountOnly: true}})
 
 // Format implements base.Codec.
-func (storeCodec) Format() base.Format { return storeFormat }
+func (storeCodec) Format() base.Format { return storeFormatDescriptor }
 
 // Load implements base.Codec.
 func (storeCodec) Load(r io.Reader) (base.Image, error) { return loadStore(r) }

@@ -120,12 +120,12 @@ type Config struct {
 	// read each time the witness is dialed.
 	WitnessSecretFile string
 
-	largeStoreThreshold int64  // replaces largeStoreThresholdBytes in tests
-	maxFeatureLevel     uint16 // replaces kv.Level in tests
-	engineOverride             // changes the engine's settings in tests and in the simulator
+	largeStoreThreshold  int64  // replaces largeStoreThresholdBytes in tests
+	maxFeatureLevel      uint16 // replaces kv.Level in tests
+	engineConfigOverride        // changes the engine's settings in tests and in the simulator
 }
 
-type engineOverride = base.Override
+type engineConfigOverride = base.Override
 
 const (
 	// DefaultSnapshotBytes is the default for Config.SnapshotBytes.
@@ -174,6 +174,6 @@ func (c *Config) engineConfig() base.Config {
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: storeCodec{},
 		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority, OlderVoters: true,
 	}
-	cfg.Apply(c.engineOverride)
+	cfg.Apply(c.engineConfigOverride)
 	return cfg
 }

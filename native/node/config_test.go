@@ -21,7 +21,8 @@ func TestHashOfConfiguredLimitsIsStableAcrossReleases(t *testing.T) {
 func TestEngineAndStoreAgreeOnLimitsAndFeatureLevels(t *testing.T) {
 	require.Equal(t, kv.MaxCommandBytes, DefaultLimits().EntryBytes)
 	require.Equal(t, kv.MaxMemoBytes, base.MaxMemoBytes)
-	require.Equal(t, storeFormat.PlanLevel, kv.LevelNeeded(storeCodec{}.MemoCommand(nil, nil)))
+	require.Equal(t, storeFormatDescriptor.PlanLevel,
+		kv.LevelNeeded(storeCodec{}.MemoCommand(nil, nil)))
 	require.EqualValues(t, alarmFeatureLevel, kv.LevelNeeded(encode(kv.Request{Op: kv.OpAlarm,
 		Raise: kv.Alarms{NoSpace: 1}})))
 }

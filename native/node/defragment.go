@@ -36,7 +36,7 @@ func (n *Node) Defragment(ctx context.Context) error {
 func (n *Node) AwaitCompaction(ctx context.Context) error {
 	for m := n.machine; ; {
 		m.mu.Lock()
-		sweeping, changed := m.store.Sweeping() || m.storeDropped, m.changeSignal()
+		sweeping, changed := m.store.Sweeping() || m.storeDropped, m.storeChangedChan()
 		m.mu.Unlock()
 		if !sweeping {
 			return nil

@@ -25,7 +25,7 @@
 //	compacting history and freeing its memory         compaction.go  tick
 //	sending a large command in parts                  parts.go       proposeInParts
 //	choosing the ID of a new lease                    grant.go       grantWithRandomID
-//	batching lease renewals                           keepalive.go   runRenewalBatch
+//	batching lease renewals                           keepalive.go   runLeaseRenewalBatch
 //	expiring leases                                   lease.go       tick
 //	preserving events for watches across compactions  follow.go      copyStoreForSubscribers
 //	creating a cluster with an initial state          restore.go     Restore

@@ -22,11 +22,11 @@ type leaseExpiryGroup struct {
 // only when it is asked, so it costs followers nothing. The zero value is ready to use, and must be
 // restored whenever an expiry time may have become earlier.
 type leaseExpiryQueue struct {
-	groups               *btree.BTreeG[leaseExpiryGroup] // ordered by groupExpiresBefore
+	groups               *btree.BTreeG[leaseExpiryGroup] // ordered by leaseGroupExpiresBefore
 	lastQueuedRenewalSeq uint64                          // the highest renewal number in any group
 }
 
-func groupExpiresBefore(a, b leaseExpiryGroup) bool {
+func leaseGroupExpiresBefore(a, b leaseExpiryGroup) bool {
 	return a.earliestExpiry < b.earliestExpiry ||
 		a.earliestExpiry == b.earliestExpiry && a.lastRenewalSeq < b.lastRenewalSeq
 }
@@ -36,7 +36,7 @@ func groupExpiresBefore(a, b leaseExpiryGroup) bool {
 // may be refused.
 func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most int,
 	end func(kv.Lease) paxos.Time) (due []kv.Lease, next paxos.Time) {
-	x.addRenewals(store, end)
+	x.enqueueRenewedLeases(store, end)
 	var examined []leaseExpiryGroup
 	for len(due) < most && x.earliestExpiry() <= now {
 		g, _ := x.groups.PopMin()
@@ -67,12 +67,13 @@ func (x *leaseExpiryQueue) earliestExpiry() paxos.Time {
 	return paxos.Never
 }
 
-// addRenewals puts the leases that were granted or renewed since the last call into groups.
-func (x *leaseExpiryQueue) addRenewals(store *kv.Store, end func(kv.Lease) paxos.Time) {
+// enqueueRenewedLeases puts the leases that were granted or renewed since the last call into
+// groups.
+func (x *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lease) paxos.Time) {
 	// Long leases that are renewed often leave empty groups behind. Start again when there are more
 	// groups than leases, which costs less than it did to create those groups.
 	if x.groups == nil || x.groups.Len() > store.Stats().Leases {
-		groups := btree.NewBTreeGOptions(groupExpiresBefore, btree.Options{NoLocks: true})
+		groups := btree.NewBTreeGOptions(leaseGroupExpiresBefore, btree.Options{NoLocks: true})
 		*x = leaseExpiryQueue{groups: groups}
 	}
 	var g leaseExpiryGroup

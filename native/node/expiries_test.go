@@ -32,8 +32,9 @@ func TestExpiryQueueFindsTheSameExpiredLeasesAsAFullScan(t *testing.T) {
 		case 0:
 			all.extendForOutage(now, second)
 		case 1: // a peer reports that the renewals happened earlier
-			all.renewalTimesFromPeer.Store(&[]renewalTime{{all.lastRenewalSeq, now - 5*second}})
-			all.expiriesMovedEarlier()
+			all.renewalTimesFromPeer.Store(
+				&[]leaseRenewalTimestamp{{all.lastRenewalSeq, now - 5*second}})
+			all.takeEarlierExpiryFlag()
 		}
 		due, next := all.expiredLeases(now, store, 1000)
 		for l := range store.LeasesRenewedAfter(0) {

@@ -97,7 +97,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 			return err
 		}
 		stores, now := f.pendingStoreCopies, m.latestSummary.Load()
-		if onEvents == nil || len(stores) > 0 || !now.differsOnlyByEvents(delivered) ||
+		if onEvents == nil || len(stores) > 0 || !now.reachableByEventsFrom(delivered) ||
 			!buffer.fillFromStore(m.store, f.revision) {
 			buffer.reset()
 			stores = append(stores, m.store.Clone())
@@ -120,9 +120,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	}
 }
 
-// differsOnlyByEvents reports whether events alone bring a subscriber from an earlier state,
+// reachableByEventsFrom reports whether events alone bring a subscriber from an earlier state,
 // which may be nil, to p.
-func (p *storeSummary) differsOnlyByEvents(earlier *storeSummary) bool {
+func (p *storeSummary) reachableByEventsFrom(earlier *storeSummary) bool {
 	return earlier != nil && p.auth == earlier.auth &&
 		p.stats.CompactRevision == earlier.stats.CompactRevision &&
 		p.stats.Revision >= earlier.stats.Revision

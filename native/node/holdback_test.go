@@ -52,7 +52,7 @@ func (c *powerCutCluster) cutPower() {
 
 func authChange(c kv.AuthChange) []byte { return encode(kv.Request{Op: kv.OpAuth, Auth: &c}) }
 
-func TestAccessRulesAreEnforcedOnlyOnceDurable(t *testing.T) {
+func TestAuthChangesTakeEffectOnlyOnceDurable(t *testing.T) {
 	t.Parallel()
 	for name, learner := range map[string]bool{"follower": false, "learner": true} {
 		t.Run(name, func(t *testing.T) {

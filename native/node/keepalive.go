@@ -19,14 +19,14 @@ const (
 	leaseIDBytes = 10
 )
 
-// leaseRenewalBatcher batches the concurrent lease renewals of this node's clients.
-type leaseRenewalBatcher struct {
+// clientLeaseRenewalBatcher batches the concurrent lease renewals of this node's clients.
+type clientLeaseRenewalBatcher struct {
 	mu        sync.Mutex
-	openBatch *leaseRenewalBatch // the batch that is still open, or nil
+	openBatch *clientLeaseRenewalBatch // the batch that is still open, or nil
 }
 
-// leaseRenewalBatch is a batch of leases that are renewed together.
-type leaseRenewalBatch struct {
+// clientLeaseRenewalBatch is a batch of leases that are renewed together.
+type clientLeaseRenewalBatch struct {
 	done   chan struct{} // closed when leases and err are final
 	leases []kv.Lease    // initially only the IDs, then the renewed leases
 	err    error
@@ -37,7 +37,7 @@ type leaseRenewalBatch struct {
 // one command, so renewing many leases is cheap. The errors are those of Do, except that KeepAlive
 // retries after ErrUnknownOutcome and ErrBusy, because renewing twice is harmless.
 func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
-	r, first := n.joinRenewalBatch(ids)
+	r, first := n.addToLeaseRenewalBatch(ids)
 	if err := n.cfg.Env.Wait(ctx, r.done, nil, 0); err != nil {
 		return nil, err
 	}
@@ -47,15 +47,16 @@ func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 	return slices.Clone(r.leases[first : first+len(ids)]), nil
 }
 
-// joinRenewalBatch adds ids to the open batch, and returns the batch and the index of ids[0] in it.
-func (n *Node) joinRenewalBatch(ids []int64) (r *leaseRenewalBatch, first int) {
+// addToLeaseRenewalBatch adds ids to the open batch, and returns the batch and the index of ids[0]
+// in it.
+func (n *Node) addToLeaseRenewalBatch(ids []int64) (r *clientLeaseRenewalBatch, first int) {
 	g := &n.renewalBatcher
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if r = g.openBatch; r == nil {
-		r = &leaseRenewalBatch{done: make(chan struct{})}
+		r = &clientLeaseRenewalBatch{done: make(chan struct{})}
 		g.openBatch = r
-		n.cfg.Env.Go(func() { n.runRenewalBatch(r) })
+		n.cfg.Env.Go(func() { n.runLeaseRenewalBatch(r) })
 	}
 	first = len(r.leases)
 	for _, id := range ids {
@@ -64,10 +65,10 @@ func (n *Node) joinRenewalBatch(ids []int64) (r *leaseRenewalBatch, first int) {
 	return r, first
 }
 
-// runRenewalBatch waits briefly for more leases to join the batch, and then renews them all.
-func (n *Node) runRenewalBatch(r *leaseRenewalBatch) {
+// runLeaseRenewalBatch waits briefly for more leases to join the batch, and then renews them all.
+func (n *Node) runLeaseRenewalBatch(r *clientLeaseRenewalBatch) {
 	defer close(r.done)
-	n.sleepRenewalDelay()
+	n.waitRenewalBatchDelay()
 	n.renewalBatcher.mu.Lock()
 	n.renewalBatcher.openBatch = nil
 	n.renewalBatcher.mu.Unlock()
@@ -79,14 +80,14 @@ func (n *Node) runRenewalBatch(r *leaseRenewalBatch) {
 	}
 }
 
-func (n *Node) sleepRenewalDelay() {
+func (n *Node) waitRenewalBatchDelay() {
 	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalBatchDelay) // it always times out
 }
 
-// resendRenewalLoop resends a renewal periodically until ctx is done. A node that is behind learns
-// late that its renewal was executed, and the client sends no new renewal while it waits, so the
-// lease could otherwise expire.
-func (n *Node) resendRenewalLoop(ctx context.Context, command []byte) {
+// keepResendingLeaseRenewal resends a renewal periodically until ctx is done. A node that is behind
+// learns late that its renewal was executed, and the client sends no new renewal while it waits, so
+// the lease could otherwise expire.
+func (n *Node) keepResendingLeaseRenewal(ctx context.Context, command []byte) {
 	for n.cfg.Env.Wait(ctx, nil, nil, base.ResendAfter) == base.ErrTimeout {
 		// The result is ignored. The client gets the answer to the original command.
 		n.cfg.Env.Go(func() { _, _ = n.engine.Do(ctx, command) })
@@ -100,7 +101,7 @@ func (n *Node) renewLeases(leases []kv.Lease) error {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 	defer cancel()
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
-	n.cfg.Env.Go(func() { n.resendRenewalLoop(ctx, command) })
+	n.cfg.Env.Go(func() { n.keepResendingLeaseRenewal(ctx, command) })
 	for {
 		answer, err := n.engine.Do(ctx, command)
 		switch {
@@ -113,7 +114,7 @@ func (n *Node) renewLeases(leases []kv.Lease) error {
 		case errors.Is(err, ErrUnknownOutcome):
 			continue
 		case errors.Is(err, ErrBusy):
-			n.sleepRenewalDelay()
+			n.waitRenewalBatchDelay()
 			continue
 		default:
 			return err

@@ -71,13 +71,13 @@ type leaseExpirer struct {
 func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
 	now, stats := clock(), store.Stats()
-	if outage := k.outageSinceLastTick(v); outage > 0 {
+	if outage := k.clientDowntimeSinceLastTick(v); outage > 0 {
 		k.clock.extendForOutage(now, outage)
 	}
 	if stats.Leases > 0 {
 		k.nextCheckAt = min(k.nextCheckAt, k.clock.recordRenewals(now, store))
 	}
-	if k.clock.expiriesMovedEarlier() {
+	if k.clock.takeEarlierExpiryFlag() {
 		k.nextCheckAt = 0
 	}
 	if k.clock.publishRenewalTimes(now, v.Downtime); stats.Leases == 0 {
@@ -95,10 +95,10 @@ func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	return commands, k.nextCheckAt
 }
 
-// outageSinceLastTick returns how long clients may have been unable to renew since the last call. A
-// frozen process shows up both in v.Downtime and in the gap between calls, so it takes the
+// clientDowntimeSinceLastTick returns how long clients may have been unable to renew since the last
+// call. A frozen process shows up both in v.Downtime and in the gap between calls, so it takes the
 // larger of the two and not their sum.
-func (k *leaseExpirer) outageSinceLastTick(v *base.View) paxos.Time {
+func (k *leaseExpirer) clientDowntimeSinceLastTick(v *base.View) paxos.Time {
 	outage := v.Downtime - k.downtimeAtLastTick
 	if pause := v.Now - k.lastTickAt; pause >= minOutageDuration {
 		outage = max(outage, pause)

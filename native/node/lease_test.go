@@ -104,13 +104,13 @@ func TestOutageExtendsLeasesAndLeavesAGracePeriod(t *testing.T) {
 
 func TestProcessPauseExtendsLeasesOnlyOnce(t *testing.T) {
 	k := &leaseExpirer{}
-	require.Zero(t, k.outageSinceLastTick(&base.View{Now: second / 2}))
+	require.Zero(t, k.clientDowntimeSinceLastTick(&base.View{Now: second / 2}))
 	require.Equal(t, 5*second,
-		k.outageSinceLastTick(&base.View{Now: 5*second + second/2, Downtime: 5 * second}))
+		k.clientDowntimeSinceLastTick(&base.View{Now: 5*second + second/2, Downtime: 5 * second}))
 	require.Equal(t, 2*second,
-		k.outageSinceLastTick(&base.View{Now: 6 * second, Downtime: 7 * second}))
+		k.clientDowntimeSinceLastTick(&base.View{Now: 6 * second, Downtime: 7 * second}))
 	require.Equal(t, 3*second,
-		k.outageSinceLastTick(&base.View{Now: 9 * second, Downtime: 7 * second}))
+		k.clientDowntimeSinceLastTick(&base.View{Now: 9 * second, Downtime: 7 * second}))
 }
 
 func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
@@ -124,19 +124,19 @@ func TestRestartedNodeLearnsFromAPeerWhenLeasesWereRenewed(t *testing.T) {
 
 	store.Apply(grant(3, 300), nil) // the peer has not seen this lease yet
 	restarted.recordRenewals(5*second, store)
-	restarted.receiveRenewalAges(6*second, peer.encodeRenewalAges(1200*second, 0))
+	restarted.receivePeerRenewalAges(6*second, peer.encodeRenewalAges(1200*second, 0))
 	require.EqualValues(t, 106, expirySeconds(restarted, store, 1))
 	require.EqualValues(t, 206, expirySeconds(restarted, store, 2))
 	require.EqualValues(t, 305, expirySeconds(restarted, store, 3))
 }
 
-func FuzzANoteLeavesTheMarksInOrder(f *testing.F) {
+func FuzzReceivedRenewalAgesKeepRenewalsInOrder(f *testing.F) {
 	f.Add([]byte{1, 200, 1, 1, 5})
 	f.Fuzz(func(t *testing.T, note []byte) {
 		store, all := storeWithLeases(10, 10, 10), new(leaseClock)
 		all.recordRenewals(second, store)
-		all.receiveRenewalAges(second, note)
-		all.expiriesMovedEarlier()
+		all.receivePeerRenewalAges(second, note)
+		all.takeEarlierExpiryFlag()
 		require.Equal(t, all.lastRenewalSeq, all.renewalTimes[len(all.renewalTimes)-1].sequence)
 		for i, m := range all.renewalTimes[1:] {
 			require.Greater(t, m.sequence, all.renewalTimes[i].sequence)

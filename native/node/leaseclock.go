@@ -19,9 +19,9 @@ import (
 type leaseClock struct {
 	electionTimeout time.Duration // the node's election timeout
 
-	mu             sync.Mutex    // clients read while commands are being applied
-	renewalTimes   []renewalTime // sorted by renewal number, and therefore by time
-	lastRenewalSeq uint64        // the highest renewal number seen
+	mu             sync.Mutex              // clients read while commands are being applied
+	renewalTimes   []leaseRenewalTimestamp // sorted by renewal number, and therefore by time
+	lastRenewalSeq uint64                  // the highest renewal number seen
 	// outageEndedAt is when the last outage ended. No lease expires during the grace period that
 	// follows.
 	outageEndedAt paxos.Time
@@ -29,15 +29,15 @@ type leaseClock struct {
 
 	// The event loop uses these fields to exchange renewal times with peers, because it must not
 	// block on mu.
-	renewalTimesForPeers  atomic.Pointer[leaseRenewalSnapshot]
+	renewalTimesForPeers  atomic.Pointer[publishedRenewalTimes]
 	publishRenewalsAt     paxos.Time // when the copy is refreshed next
-	renewalTimesFromPeer  atomic.Pointer[[]renewalTime]
+	renewalTimesFromPeer  atomic.Pointer[[]leaseRenewalTimestamp]
 	hasMergedPeerRenewals bool // a peer's renewal times were merged in, so leases may expire sooner
 }
 
-// A renewalTime records that all lease renewals up to a given renewal number were executed no later
-// than a given time.
-type renewalTime struct {
+// A leaseRenewalTimestamp records that all lease renewals up to a given renewal number were
+// executed no later than a given time.
+type leaseRenewalTimestamp struct {
 	sequence  uint64
 	appliedAt paxos.Time
 }
@@ -62,12 +62,12 @@ func (t *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxo
 		first, t.lastRenewalSeq = min(first, now+leaseDuration(&l)), l.Renewal
 	}
 	if t.lastRenewalSeq != before {
-		t.addRenewalTime(renewalTime{t.lastRenewalSeq, roundUpRenewalTime(now)})
+		t.addRenewalTime(leaseRenewalTimestamp{t.lastRenewalSeq, roundUpToLeaseResolution(now)})
 	}
 	return first
 }
 
-func (t *leaseClock) addRenewalTime(m renewalTime) {
+func (t *leaseClock) addRenewalTime(m leaseRenewalTimestamp) {
 	n := len(t.renewalTimes)
 	if n > 0 && t.renewalTimes[n-1].appliedAt == m.appliedAt {
 		t.renewalTimes[n-1].sequence = m.sequence
@@ -96,16 +96,17 @@ func (t *leaseClock) extendForOutage(now, outage paxos.Time) {
 	t.outageEndedAt, t.publishRenewalsAt, t.expiries = now, 0, leaseExpiryQueue{}
 	for i := range t.renewalTimes {
 		r := &t.renewalTimes[i]
-		r.appliedAt = min(r.appliedAt+outage, roundUpRenewalTime(now))
+		r.appliedAt = min(r.appliedAt+outage, roundUpToLeaseResolution(now))
 	}
 }
 
-// scaleTimeout lengthens a wait for clients if the election timeout indicates a slow network.
-func (t *leaseClock) scaleTimeout(wait paxos.Time) paxos.Time {
+// scaleWaitForSlowNetwork lengthens a wait for clients if the election timeout indicates a slow
+// network.
+func (t *leaseClock) scaleWaitForSlowNetwork(wait paxos.Time) paxos.Time {
 	return paxos.Time(base.ScaleTimeout(time.Duration(wait), t.electionTimeout))
 }
 
-func roundUpRenewalTime(at paxos.Time) paxos.Time {
+func roundUpToLeaseResolution(at paxos.Time) paxos.Time {
 	return at - at%renewalTimeResolution + renewalTimeResolution
 }
 
@@ -126,7 +127,7 @@ func (t *leaseClock) expiryLocked(now paxos.Time, l *kv.Lease) paxos.Time {
 		renewed = t.renewalTimes[i].appliedAt
 	}
 	return max(renewed+leaseDuration(l),
-		t.outageEndedAt+min(leaseDuration(l), t.scaleTimeout(leaseGraceAfterOutage)))
+		t.outageEndedAt+min(leaseDuration(l), t.scaleWaitForSlowNetwork(leaseGraceAfterOutage)))
 }
 
 // expiredLeases returns the leases that have expired, and the time at which to check again. The
@@ -137,7 +138,7 @@ func (t *leaseClock) expiredLeases(
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	due, next = t.expiries.expiredLeases(now, store, most, func(l kv.Lease) paxos.Time {
-		return t.expiryLocked(now, &l) + t.scaleTimeout(leaseTTLMargin)
+		return t.expiryLocked(now, &l) + t.scaleWaitForSlowNetwork(leaseTTLMargin)
 	})
 	if len(due) == most {
 		return due, now

@@ -16,18 +16,18 @@ import (
 //
 // The reply, called a note, is a list of renewal numbers and their ages, oldest first. Each element
 // is two uvarints: the difference from the previous renewal number, and the age in milliseconds
-// plus renewalAgeWireBias.
+// plus encodedRenewalAgeOffset.
 
-// renewalAgeWireBias is added to each age that is sent to a peer. Renewal times are rounded up, so
-// an age could otherwise be negative.
-const renewalAgeWireBias = renewalTimeResolution
+// encodedRenewalAgeOffset is added to each age that is sent to a peer. Renewal times are rounded
+// up, so an age could otherwise be negative.
+const encodedRenewalAgeOffset = renewalTimeResolution
 
 const millisecond = paxos.Time(time.Millisecond)
 
-// leaseRenewalSnapshot is an immutable copy of the recorded lease renewal times, for sending to
+// publishedRenewalTimes is an immutable copy of the recorded lease renewal times, for sending to
 // peers.
-type leaseRenewalSnapshot struct {
-	times          []renewalTime
+type publishedRenewalTimes struct {
+	times          []leaseRenewalTimestamp
 	leaderlessTime paxos.Time
 }
 
@@ -38,7 +38,7 @@ func (t *leaseClock) publishRenewalTimes(now, downtime paxos.Time) {
 	defer t.mu.Unlock()
 	if now >= t.publishRenewalsAt {
 		t.publishRenewalsAt = now + base.StatusPeriod
-		t.renewalTimesForPeers.Store(&leaseRenewalSnapshot{slices.Clone(t.renewalTimes), downtime})
+		t.renewalTimesForPeers.Store(&publishedRenewalTimes{slices.Clone(t.renewalTimes), downtime})
 	}
 }
 
@@ -50,18 +50,18 @@ func (t *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
 	}
 	b, last := []byte{}, uint64(0)
 	for _, m := range s.times {
-		age := max(now+renewalAgeWireBias-m.appliedAt, 0) / millisecond
+		age := max(now+encodedRenewalAgeOffset-m.appliedAt, 0) / millisecond
 		b, last = binary.AppendUvarint(binary.AppendUvarint(b, m.sequence-last), uint64(age)),
 			m.sequence
 	}
 	return b
 }
 
-// receiveRenewalAges decodes the ages of lease renewals that a peer has sent, and ignores malformed
-// data.
-func (t *leaseClock) receiveRenewalAges(now paxos.Time, note []byte) {
+// receivePeerRenewalAges decodes the ages of lease renewals that a peer has sent, and ignores
+// malformed data.
+func (t *leaseClock) receivePeerRenewalAges(now paxos.Time, note []byte) {
 	const maxAge = 1 << 42 // milliseconds, which is over a century and fits a Time
-	var marks []renewalTime
+	var marks []leaseRenewalTimestamp
 	for last := uint64(0); len(note) > 0; {
 		step, n := binary.Uvarint(note)
 		age, m := binary.Uvarint(note[max(n, 0):])
@@ -69,8 +69,8 @@ func (t *leaseClock) receiveRenewalAges(now paxos.Time, note []byte) {
 			return
 		}
 		last, note = last+step, note[n+m:]
-		marks = append(marks,
-			renewalTime{last, now + renewalAgeWireBias - paxos.Time(age)*millisecond})
+		marks = append(marks, leaseRenewalTimestamp{last,
+			now + encodedRenewalAgeOffset - paxos.Time(age)*millisecond})
 	}
 	t.renewalTimesFromPeer.Store(&marks)
 }
@@ -85,11 +85,11 @@ func (t *leaseClock) mergePeerRenewalTimes() {
 	}
 	all := t.renewalTimes
 	for _, m := range *heard {
-		all = append(all, renewalTime{min(m.sequence, t.lastRenewalSeq), m.appliedAt})
+		all = append(all, leaseRenewalTimestamp{min(m.sequence, t.lastRenewalSeq), m.appliedAt})
 	}
 	// Going from the highest renewal number down, keep an element only if its time is earlier than
 	// that of all elements kept so far.
-	slices.SortFunc(all, func(a, b renewalTime) int {
+	slices.SortFunc(all, func(a, b leaseRenewalTimestamp) int {
 		return cmp.Or(cmp.Compare(b.sequence, a.sequence), cmp.Compare(a.appliedAt, b.appliedAt))
 	})
 	kept := all[:0]
@@ -103,8 +103,8 @@ func (t *leaseClock) mergePeerRenewalTimes() {
 	t.publishRenewalsAt, t.expiries = 0, leaseExpiryQueue{}
 }
 
-// expiriesMovedEarlier reports whether any lease may end sooner than at the last call.
-func (t *leaseClock) expiriesMovedEarlier() (moved bool) {
+// takeEarlierExpiryFlag reports whether any lease may end sooner than at the last call.
+func (t *leaseClock) takeEarlierExpiryFlag() (moved bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.mergePeerRenewalTimes()

@@ -46,7 +46,7 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	out.Gauge(storeKeysMetric, float64(s.Store.Keys))
 	out.Gauge(storeBytesMetric, float64(s.Store.Bytes))
 	out.Gauge(quotaUsedMetric, float64(quotaUsedBytes(&s.Store)))
-	out.Flag(oldQuotaAccountingMetric, n.quota.usesOldAccounting(&s.Store))
+	out.Flag(oldQuotaAccountingMetric, n.quota.usesLegacyAccounting(&s.Store))
 	out.Gauge(storeVersionsMetric, float64(s.Store.Versions))
 	out.Gauge(storeLeasesMetric, float64(s.Store.Leases))
 	out.Gauge(alarmsMetric, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")

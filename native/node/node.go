@@ -16,15 +16,15 @@ type Node struct {
 	engineHandle // gives the simulator access to the engine
 
 	cfg     *base.Config
-	quota   storeQuota
+	quota   storeSizeQuota
 	engine  *engine.Node
 	machine *stateMachine
 	metrics etcdMetrics
 
-	renewalBatcher       leaseRenewalBatcher // batches lease renewals
-	raisingAlarm         atomic.Bool         // onStoresDiverged is raising the alarm
-	noSpaceLogLimiter    warningLimiter      // for the warning that the NOSPACE alarm failed
-	corruptionLogLimiter warningLimiter      // for the warning that the CORRUPT alarm failed
+	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
+	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
+	noSpaceLogLimiter    warningLimiter            // for the warning that the NOSPACE alarm failed
+	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
 
 type engineHandle = engine.Handle
@@ -44,7 +44,7 @@ func Open(c Config) (*Node, error) {
 	n.machine.onBatchApplied = n.metrics.observeApply
 	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
 	m := &runningStateMachine{stateMachine: n.machine, node: n,
-		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormat.Level)}
+		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level)}
 	if n.engine, err = engine.Open(cfg, m); err != nil {
 		return nil, err
 	}

@@ -22,9 +22,9 @@ const (
 		"The quota of this directory counts the overhead of each version.\n"
 )
 
-// storeQuota decides whether this node's store has space for a command. It is checked only before a
-// command is proposed, never when one is applied, so nodes may have different quotas.
-type storeQuota struct {
+// storeSizeQuota decides whether this node's store has space for a command. It is checked only
+// before a command is proposed, never when one is applied, so nodes may have different quotas.
+type storeSizeQuota struct {
 	configuredBytes int64 // negative for no bound
 	effectiveBytes  int64 // the effective quota, which a memory limit may lower
 	// countsOverhead is false while the old accounting is in use, which compares only the size of
@@ -36,7 +36,7 @@ type storeQuota struct {
 // baselineMemoryBytes is the memory that a node needs regardless of the size of its store.
 const baselineMemoryBytes = 128 << 20
 
-func (q *storeQuota) setLimits(configured, memory int64) {
+func (q *storeSizeQuota) setLimits(configured, memory int64) {
 	q.configuredBytes, q.effectiveBytes = configured, configured
 	// A node may hold two stores while it installs a snapshot, and the garbage collector needs
 	// headroom too.
@@ -55,9 +55,9 @@ func quotaUsedBytes(s *kv.Stats) int64 {
 // QuotaNeeded returns the smallest Config.QuotaBytes that fits a store with these statistics.
 func QuotaNeeded(s kv.Stats) int64 { return quotaUsedBytes(&s) }
 
-// fits reports whether the store, including overhead, stays within the quota if it grows by added
-// bytes.
-func (q *storeQuota) fits(s *kv.Stats, added int64) bool {
+// hasRoomFor reports whether the store, including overhead, stays within the quota if it grows by
+// added bytes.
+func (q *storeSizeQuota) hasRoomFor(s *kv.Stats, added int64) bool {
 	return q.effectiveBytes < 0 || quotaUsedBytes(s)+added < q.effectiveBytes
 }
 
@@ -65,15 +65,15 @@ func (q *storeQuota) fits(s *kv.Stats, added int64) bool {
 func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 	q := &n.quota
 	if q.countsOverhead.Load() {
-		return q.fits(s, added)
+		return q.hasRoomFor(s, added)
 	}
-	if q.fits(s, 0) {
+	if q.hasRoomFor(s, 0) {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
 			n.engine.SaveSideFile(quotaAccountingFileName, []byte(quotaAccountingFileText))
 		}
-		return q.fits(s, added)
+		return q.hasRoomFor(s, added)
 	}
 	if q.warningLimiter.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the store takes more memory than its quota allows; until it fits, only "+
@@ -83,9 +83,9 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 	return q.configuredBytes < 0 || s.Bytes+added < q.configuredBytes
 }
 
-// usesOldAccounting reports whether the quota still counts only keys and values, as earlier
+// usesLegacyAccounting reports whether the quota still counts only keys and values, as earlier
 // releases did. That is the case if such a release filled the store, and the store would exceed the
 // quota with overhead included.
-func (q *storeQuota) usesOldAccounting(s *kv.Stats) bool {
-	return !q.countsOverhead.Load() && !q.fits(s, 0)
+func (q *storeSizeQuota) usesLegacyAccounting(s *kv.Stats) bool {
+	return !q.countsOverhead.Load() && !q.hasRoomFor(s, 0)
 }

@@ -18,7 +18,7 @@ func TestMemoryLimitLowersTheQuota(t *testing.T) {
 		{2 << 30, 1408 << 20, 512 << 20}, {-1, 1408 << 20, 512 << 20}, {2 << 30, 100 << 20,
 			10 << 20},
 	} {
-		var q storeQuota
+		var q storeSizeQuota
 		q.setLimits(c.configured, c.memory)
 		require.Equal(t, c.want, q.effectiveBytes, c)
 	}
@@ -55,7 +55,7 @@ func TestQuotaCountsOverheadExceptForDataOfOlderReleases(t *testing.T) {
 	n := restart(quota / 2)
 	require.Equal(t, 1000, fill())
 	stats := n.Stats()
-	require.True(t, n.quota.usesOldAccounting(&stats))
+	require.True(t, n.quota.usesLegacyAccounting(&stats))
 	c.awaitLog(1, "only keys and values are counted")
 
 	c.execute(1, compactCommand(stats.Revision))

@@ -36,13 +36,13 @@ func (r *pendingRead) encodedResponse(command []byte) []byte {
 // store.
 func (r *pendingRead) decodedResponse(command []byte) kv.Response {
 	if r.storeCopy != nil {
-		return queryStore(r.storeCopy, command, new(kv.Request))
+		return executeReadOnlyCommand(r.storeCopy, command, new(kv.Request))
 	}
 	return r.response
 }
 
-// queryStore decodes a read-only command into r, and executes it.
-func queryStore(store *kv.Store, command []byte, r *kv.Request) kv.Response {
+// executeReadOnlyCommand decodes a read-only command into r, and executes it.
+func executeReadOnlyCommand(store *kv.Store, command []byte, r *kv.Request) kv.Response {
 	if kv.DecodeRequest(command, r) != nil {
 		return kv.Response{Code: kv.Malformed, Revision: store.Stats().Revision}
 	}

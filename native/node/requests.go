@@ -21,7 +21,7 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 			n.engine.Counters().Failed.Add(1)
 		}
 	}()
-	if n.canProposeDirectly(command) {
+	if n.canProposeOnFastPath(command) {
 		return n.engine.Do(ctx, bytes.Clone(command))
 	}
 	if isInternalCommand(command) {
@@ -43,9 +43,9 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	return n.engine.Do(ctx, bytes.Clone(command))
 }
 
-// canProposeDirectly reports whether a command can be proposed without special handling, as nearly
-// all commands can.
-func (n *Node) canProposeDirectly(command []byte) bool {
+// canProposeOnFastPath reports whether a command can be proposed without special handling, as
+// nearly all commands can.
+func (n *Node) canProposeOnFastPath(command []byte) bool {
 	state := n.machine.latestSummary.Load()
 	return !isInternalCommand(command) && kv.LevelNeeded(command) <= state.featureLevel &&
 		n.hasSpace(&state.stats, len(command)) && kv.OpOf(command) != kv.OpLeaseGrant &&
@@ -120,7 +120,7 @@ func (n *Node) State() (store *kv.Store, changed <-chan struct{}, err error) {
 	}
 	m := n.machine
 	defer m.mu.Unlock()
-	return m.store.Clone(), m.changeSignal(), nil
+	return m.store.Clone(), m.storeChangedChan(), nil
 }
 
 // Stats returns the statistics of this node's store. It never blocks, and reflects every command

@@ -73,7 +73,7 @@ func TestOpenFailsIfTheRestoredSnapshotIsMissing(t *testing.T) {
 	require.ErrorContains(t, err, filepath.Base(files[0]))
 }
 
-func TestRestoredDirectoryIsNeverTakenForANewOne(t *testing.T) {
+func TestRestoredDirectoryWithADamagedLogIsNotMistakenForANewOne(t *testing.T) {
 	t.Parallel()
 	for _, withSummary := range []bool{true, false} {
 		c := newCluster(t, 1, nil)

@@ -22,7 +22,7 @@ var _ interface {
 
 // Format implements base.Codec.
 func (m *runningStateMachine) Format() base.Format {
-	f := storeFormat
+	f := storeFormatDescriptor
 	f.Level = m.maxFeatureLevel
 	return f
 }
@@ -34,12 +34,12 @@ func (m *runningStateMachine) Note(downtime paxos.Time) []byte {
 
 // OnNote implements base.NoteSharer.
 func (m *runningStateMachine) OnNote(note []byte) {
-	m.leaseClock.receiveRenewalAges(m.cfg.Now(), note)
+	m.leaseClock.receivePeerRenewalAges(m.cfg.Now(), note)
 }
 
 // RefuseForSpace implements base.SpaceLimiter.
 func (m *runningStateMachine) RefuseForSpace(command []byte) []byte {
-	return m.node.refuseIfAddsData(command)
+	return m.node.refuseCommandIfItAddsData(command)
 }
 
 // OnDiverged implements base.DivergenceHandler.

@@ -96,7 +96,7 @@ func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {
 	}
 }
 
-func TestSlotsWhoseVotesMayBeLostToLogDamageGetChosen(t *testing.T) {
+func TestClusterDecidesSlotsWhoseVotesWereInDamagedLogRecords(t *testing.T) {
 	t.Parallel()
 	c := stoppedWithVotes(t)
 	var prefix paxos.Slot
@@ -155,7 +155,7 @@ func TestDamagedSegmentListIsRewrittenAtStartup(t *testing.T) {
 	c.requireRepaired(1)
 }
 
-func TestLargeStoreIsDroppedBeforeASnapshotIsLoaded(t *testing.T) {
+func TestLargeStoreIsFreedFromMemoryBeforeASnapshotIsLoaded(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3, func(c *Config) { frequentSnapshots(c); c.largeStoreThreshold = 1 })
 	c.startAll()

@@ -47,7 +47,7 @@ func TestSnapshotIsReadBackAsItWasWritten(t *testing.T) {
 	require.EqualValues(t, 1, s.Image.State.(*loadedStore).store.Stats().Keys)
 }
 
-func FuzzASnapshotIsJudgedAndNeverPanics(f *testing.F) {
+func FuzzSnapshotLoadingNeverPanics(f *testing.F) {
 	whole := sampleSnapshot(f)
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])

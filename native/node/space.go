@@ -73,7 +73,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, err
 		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
-	if s.Bytes+added > n.storeSizeNeedingUpgrade() {
+	if s.Bytes+added > n.sizeLimitUpgradeThreshold() {
 		// Lift the store's built-in size limit by raising the feature level. If an older node
 		// prevents that, the limit stays in force.
 		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
@@ -81,8 +81,9 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, err
 	return nil, nil
 }
 
-// refuseIfAddsData returns a NoSpace response if the command may add data, and nil otherwise.
-func (n *Node) refuseIfAddsData(command []byte) []byte {
+// refuseCommandIfItAddsData returns a NoSpace response if the command may add data, and nil
+// otherwise.
+func (n *Node) refuseCommandIfItAddsData(command []byte) []byte {
 	if !commandAddsData(command) {
 		return nil
 	}
@@ -103,13 +104,13 @@ func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
 	// A command cannot add more data than its own length.
 	most := int64(commandBytes) + quotaBytesPerLease
 	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) &&
-		s.Bytes+most <= n.storeSizeNeedingUpgrade() && !n.engine.Space().AnyVoterLow()
+		s.Bytes+most <= n.sizeLimitUpgradeThreshold() && !n.engine.Space().AnyVoterLow()
 }
 
-// storeSizeNeedingUpgrade returns the store size at which the node must raise the feature level to
-// remove the store's built-in size limit. If the quota exceeds that limit, the result leaves a
+// sizeLimitUpgradeThreshold returns the store size at which the node must raise the feature level
+// to remove the store's built-in size limit. If the quota exceeds that limit, the result leaves a
 // margin for the commands in flight.
-func (n *Node) storeSizeNeedingUpgrade() int64 {
+func (n *Node) sizeLimitUpgradeThreshold() int64 {
 	limit := n.machine.builtinSizeLimit
 	switch q := n.quota.configuredBytes; {
 	case n.machine.latestSummary.Load().featureLevel >= alarmFeatureLevel:

@@ -12,7 +12,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-func TestStateReturnsAStoreCopyAndSignalsLaterWrites(t *testing.T) {
+func TestNodeStateReturnsAStoreCopyAndAChangeChannel(t *testing.T) {
 	c := newCluster(t, 1, nil)
 	c.startAll()
 	n := c.nodes[1]

@@ -200,8 +200,8 @@ func (m *stateMachine) cloneStore() *kv.Store {
 	return m.store.Clone()
 }
 
-// changeSignal returns a channel that is closed by the next change. The caller holds mu.
-func (m *stateMachine) changeSignal() <-chan struct{} {
+// storeChangedChan returns a channel that is closed by the next change. The caller holds mu.
+func (m *stateMachine) storeChangedChan() <-chan struct{} {
 	if m.storeChanged == nil {
 		m.storeChanged = make(chan struct{})
 	}

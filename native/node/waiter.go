@@ -22,7 +22,7 @@ type Waiter interface {
 // which waits or returns the reason. Start also reports false for a lease grant, which may take
 // more than one command.
 func (n *Node) Start(command []byte, w Waiter) bool {
-	return n.canProposeDirectly(command) && n.engine.Start(command, w)
+	return n.canProposeOnFastPath(command) && n.engine.Start(command, w)
 }
 
 // Confirm is the asynchronous form of the wait in Read, and works like Start. It answers w with a
@@ -66,5 +66,5 @@ func (n *Node) TryQuery(command []byte) (response kv.Response, ok bool) {
 	if m.storeDropped {
 		return response, false
 	}
-	return queryStore(m.store, command, &m.scratchRequest), true
+	return executeReadOnlyCommand(m.store, command, &m.scratchRequest), true
 }

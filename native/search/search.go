@@ -73,13 +73,13 @@ func (p *workerPool) runPhase(tasks int) {
 	}
 	p.runRemainingTasks(0)
 	for range others {
-		p.awaitSignal(p.phaseDone)
+		p.spinThenReceive(p.phaseDone)
 	}
 }
 
 // runWorker is the main loop of every worker except worker 0.
 func (p *workerPool) runWorker(worker int) {
-	for p.awaitSignal(p.phaseStart) {
+	for p.spinThenReceive(p.phaseStart) {
 		p.runRemainingTasks(worker)
 		p.phaseDone <- struct{}{}
 	}
@@ -90,8 +90,8 @@ func (p *workerPool) runWorker(worker int) {
 // starts before the polling ends.
 const maxSpinsBeforeBlocking = 50_000
 
-// awaitSignal waits for a token, and reports false if the channel is closed.
-func (p *workerPool) awaitSignal(tokens chan struct{}) (ok bool) {
+// spinThenReceive waits for a token, and reports false if the channel is closed.
+func (p *workerPool) spinThenReceive(tokens chan struct{}) (ok bool) {
 	for range p.spinLimit {
 		select {
 		case _, ok = <-tokens:

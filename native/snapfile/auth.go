@@ -68,7 +68,7 @@ func (a *authBuckets) putRoles(put func(key, value []byte) error) error {
 	return nil
 }
 
-func (a *authBuckets) readSetting(key, value []byte) error {
+func (a *authBuckets) readEnabledOrRevision(key, value []byte) error {
 	switch string(key) {
 	case authEnabledKey:
 		a.Enabled = bytes.Equal(value, []byte{1})
@@ -114,7 +114,7 @@ func (a *authBuckets) readRole(name, value []byte) error {
 // loadAccounts loads the users and roles into the store.
 func (l *storeLoader) loadAccounts() error {
 	a := authBuckets{Revision: 1}
-	if err := errors.Join(l.db.Pairs(authBucket, a.readSetting),
+	if err := errors.Join(l.db.Pairs(authBucket, a.readEnabledOrRevision),
 		l.db.Pairs(usersBucket, a.readUser), l.db.Pairs(rolesBucket, a.readRole)); err != nil {
 		return fmt.Errorf("users and roles: %w", err)
 	}

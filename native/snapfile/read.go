@@ -142,13 +142,13 @@ func (l *storeLoader) load(o *Options) (*kv.Store, error) {
 	s, unleased := l.builder.Store(revision)
 	l.summary.Store = s.Stats()
 	if unleased > 0 {
-		l.noteOmittedData("%d pairs referred to an expired lease, and are kept without a lease",
-			unleased)
+		l.reportDataNotImported(
+			"%d pairs referred to an expired lease, and are kept without a lease", unleased)
 	}
 	return s, nil
 }
 
-func (l *storeLoader) noteOmittedData(format string, args ...any) {
+func (l *storeLoader) reportDataNotImported(format string, args ...any) {
 	l.summary.LeftOut = append(l.summary.LeftOut, fmt.Sprintf(format, args...))
 }
 

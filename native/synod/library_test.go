@@ -50,7 +50,7 @@ func TestEveryScenarioIsListedUnderItsTopic(t *testing.T) {
 	require.Len(t, library.All(), rank)
 }
 
-func TestLibraryCommandRejectsAnUnknownDocumentAndListsValidOnes(t *testing.T) {
+func TestLibraryCommandRejectsAnUnknownSourceDocumentAndListsValidOnes(t *testing.T) {
 	output, err := synod(t.Context(), "library", "--document", "raft").CombinedOutput()
 	require.Error(t, err)
 	for _, name := range []string{"raft", "meling", "pitfalls"} {

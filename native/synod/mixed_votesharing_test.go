@@ -25,7 +25,7 @@ func (c *processCluster) distantPeers(from int, muted *atomic.Int32) string {
 	return "--peers=" + strings.Join(peers, ",")
 }
 
-func TestOlderReleaseLeaderKeepsAWriteCommittedByAFollower(t *testing.T) {
+func TestLeaderOnAnOlderReleaseKeepsAWriteCommittedByAFollower(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it builds another program")
 	}

@@ -140,8 +140,8 @@ var routePattern = regexp.MustCompile(
 	`(?m)^func (?:\(.*?\) )?(\w+)|((?:^\t+// .*\n)*)\t+mux\.Handle(?:Func)?\("(?:GET )?([^"]+)"`)
 
 func TestReferenceListsEveryEndpoint(t *testing.T) {
-	portsOf := map[string]string{"registerProbes": "HTTP, client, metrics", "Handler": "HTTP",
-		"ProbeServer": "client", "registerKVWebSocket": "HTTP, client"}
+	portsOf := map[string]string{"registerMonitoringRoutes": "HTTP, client, metrics",
+		"Handler": "HTTP", "ProbeServer": "client", "registerKVWebSocket": "HTTP, client"}
 	rows := []string{tableRow("`"+wire.PeerPath+"`", "peer",
 		"Carries the traffic between nodes over WebSockets.")}
 	source := readDocument(t, "../web/probes.go") + readDocument(t, "../web/web.go") +

@@ -300,7 +300,7 @@ func (c nativeWitnessCluster) awaitMetric(metric string) {
 	c.eventually(metric, func() bool { return strings.Contains(c.httpGet(1, "/metrics"), metric) })
 }
 
-func TestWitnessCommandServesTLSAndItsAbsenceIsReported(t *testing.T) {
+func TestWitnessProcessServesOverTLSAndItsOutageIsReported(t *testing.T) {
 	t.Parallel()
 	c := newNativeWitnessCluster(t)
 	put(t, c.client(2), "k", "known to both")

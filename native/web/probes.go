@@ -30,7 +30,7 @@ const healthProbeTimeout = 7 * time.Second
 // etcd has on that port, the JSON gateway and /kv, but not the page.
 func ProbeServer(o Options) *http.Server {
 	mux := http.NewServeMux()
-	o.registerProbes(mux)
+	o.registerMonitoringRoutes(mux)
 	if o.Gateway != nil {
 		// Serves the etcd API as JSON over HTTP.
 		mux.Handle("/v3/", o.Gateway)
@@ -41,9 +41,10 @@ func ProbeServer(o Options) *http.Server {
 	return newServer(mux)
 }
 
-// registerProbes registers the monitoring endpoints: those that etcd has, and /healthz. In this
-// package, the comment above each route is its description in the manual; see `make reference`.
-func (o *Options) registerProbes(mux *http.ServeMux) {
+// registerMonitoringRoutes registers the monitoring endpoints: those that etcd has, and /healthz.
+// In this package, the comment above each route is its description in the manual; see `make
+// reference`.
+func (o *Options) registerMonitoringRoutes(mux *http.ServeMux) {
 	// Returns 200 and the leader's number if this node can serve clients. Returns 503 and the
 	// reasons if it knows no leader, is catching up, has a stalled or full disk, has a store that
 	// differs from the others, was removed, or has no free client connections.
@@ -70,13 +71,13 @@ func (o *Options) registerProbes(mux *http.ServeMux) {
 // serveHealthz reports whether this node can serve clients.
 func (o *Options) serveHealthz(w http.ResponseWriter, r *http.Request) {
 	s := o.healthStatus()
-	if err := o.checkFreeConnections(r.Context()); err != nil {
+	if err := o.checkConnectionLimit(r.Context()); err != nil {
 		s.Crowded, s.Troubles = true, append(slices.Clip(s.Troubles), err.Error())
 	}
 	s.WriteHealth(w, time.Now())
 }
 
-func (o *Options) checkFreeConnections(context.Context) error {
+func (o *Options) checkConnectionLimit(context.Context) error {
 	if o.Crowded == nil {
 		return nil
 	}
@@ -105,9 +106,9 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 		answer.Health, answer.Reason = "false", "ALARM "+alarm
 	} else if !local && s.Leader == paxos.NoNode {
 		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
-	} else if err := o.checkFreeConnections(r.Context()); err != nil && !local {
+	} else if err := o.checkConnectionLimit(r.Context()); err != nil && !local {
 		answer.Health, answer.Reason = "false", err.Error()
-	} else if err := o.probeRead(r.Context(), local); err != nil {
+	} else if err := o.checkReadSucceeds(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
 	}
 	code := http.StatusOK
@@ -135,10 +136,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone
 }
 
-// probeRead performs a test read, whose result is ignored. It fails immediately if the node's
-// status shows that the read cannot succeed, because a health check that times out gives its caller
-// no reason.
-func (o *Options) probeRead(ctx context.Context, local bool) error {
+// checkReadSucceeds performs a test read, whose result is ignored. It fails immediately if the
+// node's status shows that the read cannot succeed, because a health check that times out gives its
+// caller no reason.
+func (o *Options) checkReadSucceeds(ctx context.Context, local bool) error {
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
 		Range: kv.Range{Key: []byte("health"), Limit: 1, CountOnly: true}})
 	if local {
@@ -172,7 +173,7 @@ type healthCheck struct {
 // would only make it start over.
 func (o *Options) livenessChecks() []healthCheck {
 	return []healthCheck{{"serializable_read", func(ctx context.Context) error {
-		err := o.probeRead(ctx, true)
+		err := o.checkReadSucceeds(ctx, true)
 		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) ||
 			errors.Is(err, node.ErrRemoved) {
 			return nil
@@ -203,8 +204,12 @@ func (o *Options) readinessChecks() []healthCheck {
 			}
 			return nil
 		}},
-		{"serializable_read", func(ctx context.Context) error { return o.probeRead(ctx, true) }},
-		{"linearizable_read", func(ctx context.Context) error { return o.probeRead(ctx, false) }},
+		{"serializable_read", func(ctx context.Context) error {
+			return o.checkReadSucceeds(ctx, true)
+		}},
+		{"linearizable_read", func(ctx context.Context) error {
+			return o.checkReadSucceeds(ctx, false)
+		}},
 		{"non_learner", func(context.Context) error {
 			if s := o.Node.Status(); !s.Votes {
 				return errors.New("this node does not vote")
@@ -212,7 +217,7 @@ func (o *Options) readinessChecks() []healthCheck {
 			return nil
 		}},
 		{"not_stalled", o.checkNotStalled},
-		{"connections", o.checkFreeConnections},
+		{"connections", o.checkConnectionLimit},
 		{"caught_up", func(context.Context) error {
 			switch s := o.healthStatus(); {
 			case s.Full:

@@ -101,7 +101,7 @@ func Handler(o Options) http.Handler {
 		PublicURL: o.PublicURL}))
 	// Returns the list of nodes, and the status and build of this node, as JSON.
 	mux.HandleFunc("GET /cluster.json", o.serveClusterJSON)
-	o.registerProbes(mux)
+	o.registerMonitoringRoutes(mux)
 	o.registerKVWebSocket(mux)
 	if o.Trace != nil {
 		// Streams this node's protocol events over a WebSocket, as one JSON object per line.
@@ -180,10 +180,10 @@ func (o *Options) webSocketOrigin(address string) string {
 
 // clusterResponse is the content of /cluster.json.
 type clusterResponse struct {
-	Nodes []clusterResponseNode `json:"nodes"`
+	Nodes []clusterNodeJSON `json:"nodes"`
 }
 
-type clusterResponseNode struct {
+type clusterNodeJSON struct {
 	Name   string          `json:"name"`
 	Trace  string          `json:"trace"`        // relative to the page, or a WebSocket's URL
 	KV     string          `json:"kv,omitempty"` // relative to the page, if keys are served there
@@ -196,7 +196,7 @@ type clusterResponseNode struct {
 // allows no others.
 func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	s, build := o.Node.Status(), version.Get()
-	v := clusterResponse{Nodes: []clusterResponseNode{{
+	v := clusterResponse{Nodes: []clusterNodeJSON{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
 	}}}
 	if o.Pipeline != nil {
@@ -204,12 +204,12 @@ func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	}
 	for id, address := range o.Peers {
 		if id != s.Node {
-			v.Nodes = append(v.Nodes, clusterResponseNode{
+			v.Nodes = append(v.Nodes, clusterNodeJSON{
 				Name: strconv.Itoa(int(id)), Trace: o.webSocketOrigin(address) + "/trace",
 			})
 		}
 	}
-	slices.SortFunc(v.Nodes, func(a, b clusterResponseNode) int {
+	slices.SortFunc(v.Nodes, func(a, b clusterNodeJSON) int {
 		return strings.Compare(a.Name, b.Name)
 	})
 	w.Header().Set("Content-Type", "application/json")

@@ -31,7 +31,7 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	for i := range t.byNodeID {
 		p := t.byNodeID[i].Load()
 		if p != nil && subprotocolVersion(c.subprotocol()) > minHelloVersion {
-			p.dialSpeculatively()
+			p.dialInCasePeerIsBack()
 		}
 	}
 	hello, ok := t.acceptHandshake(c, r.RemoteAddr)
@@ -197,7 +197,7 @@ func (t *Peers) readLoop(c *Conn, hello Hello) error {
 		var err error
 		if buf, text, err = c.Read(buf); err != nil {
 			if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) {
-				t.withdrawIfDuplicateNode(closeErr)
+				t.withdrawIfReportedDuplicate(closeErr)
 			}
 			return err
 		}

@@ -36,7 +36,7 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 	require.LessOrEqual(t, len(h.AppendTo(nil)), maxHelloBytes)
 }
 
-func FuzzAHelloIsExactOrRefused(f *testing.F) {
+func FuzzHelloIsRefusedOrRoundTrips(f *testing.F) {
 	h := helloOf(3)
 	f.Add(h.AppendTo(nil))
 	h.Version = Version
@@ -59,10 +59,10 @@ func FuzzAHelloIsExactOrRefused(f *testing.F) {
 	})
 }
 
-func FuzzAFrameIsExactOrRefused(f *testing.F) {
+func FuzzFrameIsRefusedOrRoundTrips(f *testing.F) {
 	q := newSendQueue(100, 1000, &PeerStats{})
-	q.openLane(Urgent)
-	q.openLane(Bulk)
+	q.startAcceptingMessages(Urgent)
+	q.startAcceptingMessages(Bulk)
 	q.add(Bulk, []byte("one"))
 	q.add(Urgent, []byte("two"))
 	frame, _ := q.takeFrame(nil, 1000, ForAll)
@@ -74,7 +74,7 @@ func FuzzAFrameIsExactOrRefused(f *testing.F) {
 		for _, frame := range [][]byte{b, append(beginFrame(nil), b...)} {
 			for announced := range 4 {
 				if announced > 0 && len(frame) >= frameHeaderBytes {
-					sealFrame(frame, announced)
+					finishFrame(frame, announced)
 				}
 				count, err := checkFrame(frame)
 				if err != nil {
@@ -100,12 +100,12 @@ func TestRingBufferDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
 	var kept []string
 	for i := range 1000 {
 		msg := strings.Repeat(string(rune('a'+i%26)), 1+i*7%40)
-		gone := r.put([]byte(msg))
+		gone := r.pushEvictingOldest([]byte(msg))
 		kept = append(kept[gone:], msg)
 		if i%5 == 0 {
 			frame, count := r.drainIntoFrame(beginFrame(nil), 30)
 			require.Positive(t, count)
-			sealFrame(frame, count)
+			finishFrame(frame, count)
 			n, err := checkFrame(frame)
 			require.NoError(t, err)
 			require.Equal(t, count, n)
@@ -119,8 +119,8 @@ func TestRingBufferDropsTheOldestMessagesAndKeepsTheRestIntact(t *testing.T) {
 
 func TestQueueingAndFramingAllocateNothing(t *testing.T) {
 	q := newSendQueue(1000, 100000, &PeerStats{})
-	q.openLane(Urgent)
-	q.openLane(Bulk)
+	q.startAcceptingMessages(Urgent)
+	q.startAcceptingMessages(Bulk)
 	msg := make([]byte, 100)
 	var frame []byte
 	round := func() {

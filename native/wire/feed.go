@@ -128,7 +128,7 @@ func (f *Feed) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer f.unsubscribe(s)
-	go s.awaitDisconnect()
+	go s.waitForClientDisconnect()
 	go s.pingLoop()
 	if err := f.serveSubscriber(s); err != nil {
 		f.opt.Logger.Info("subscriber disconnected", "remote", r.RemoteAddr, "why", err)
@@ -215,9 +215,9 @@ func (f *Feed) nextMessage(s *subscriber, buf []byte) (_ []byte, missed uint64) 
 	return buf, 0
 }
 
-// awaitDisconnect waits for the subscriber to disconnect. Subscribers must not send anything, so an
-// incoming message also ends the connection.
-func (s *subscriber) awaitDisconnect() {
+// waitForClientDisconnect waits for the subscriber to disconnect. Subscribers must not send
+// anything, so an incoming message also ends the connection.
+func (s *subscriber) waitForClientDisconnect() {
 	if _, _, err := s.conn.Read(nil); err == nil {
 		s.conn.Close(CodeRefused, "this feed does not accept messages")
 	}

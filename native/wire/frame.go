@@ -23,8 +23,8 @@ func beginFrame(b []byte) []byte {
 	return append(b[:0], "SYN1\x00\x00\x00\x00\x00\x00\x00\x00"...)
 }
 
-// sealFrame fills in the message count and the CRC in the header of the frame b.
-func sealFrame(b []byte, count int) {
+// finishFrame fills in the message count and the CRC in the header of the frame b.
+func finishFrame(b []byte, count int) {
 	binary.LittleEndian.PutUint32(b[8:], uint32(count))
 	binary.LittleEndian.PutUint32(b[4:], crc32.Checksum(b[8:], crc32cTable))
 }

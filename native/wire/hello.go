@@ -45,9 +45,9 @@ const (
 	ForBulk                  // all other messages
 )
 
-// servesSendLane reports whether the messages in the send queue l go over a connection of this
+// carriesLane reports whether the messages in the send queue l go over a connection of this
 // purpose.
-func (p Purpose) servesSendLane(l Lane) bool {
+func (p Purpose) carriesLane(l Lane) bool {
 	return p == ForAll || p == ForUrgent && l == Urgent || p == ForBulk && l == Bulk
 }
 

@@ -162,7 +162,7 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 	if errors.As(err, &closeErr) &&
 		(closeErr.Code == CodeRefused || closeErr.Code == CodeDuplicate) {
 		t.counters.refusedByPeer.Add(1)
-		t.withdrawIfDuplicateNode(closeErr)
+		t.withdrawIfReportedDuplicate(closeErr)
 		return Hello{},
 			&refusedError{refusedBy: fmt.Sprintf("node %d", p.node), reason: closeErr.Reason}
 	}

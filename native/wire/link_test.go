@@ -37,7 +37,7 @@ func TestUrgentMessagesUseASeparateConnection(t *testing.T) {
 	require.Zero(t, a.Backlog(7))
 }
 
-func TestOnlyTheBrokenOneOfAPeersConnectionsIsRedialed(t *testing.T) {
+func TestDialerRedialsOnlyTheBrokenConnectionToAPeer(t *testing.T) {
 	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
 	connect(t, a, 1, b)
 	// The accepting node counts a connection only after it has replied, so the dialer may see the

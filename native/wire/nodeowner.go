@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// duplicateCheckTimeout is how long a connected process has to answer a ping when another process
-// claims the same node number. It is also the longest delay for a node that reconnects after being
-// killed. Two round trips are added, or a copy could displace a process that is merely far away.
-const duplicateCheckTimeout = time.Second
+// duplicateNodePingTimeout is how long a connected process has to answer a ping when another
+// process claims the same node number. It is also the longest delay for a node that reconnects
+// after being killed. Two round trips are added, or a copy could displace a process that is merely
+// far away.
+const duplicateNodePingTimeout = time.Second
 
-// nodeIDOwner records which disk and process currently use a node number, together with their
-// connections in both directions.
-type nodeIDOwner struct {
+// processUsingNodeID records which disk and process currently use a node number, together with
+// their connections in both directions.
+type processUsingNodeID struct {
 	diskID      [16]byte
 	incarnation uint64
 	address     string // the address that the process advertises
@@ -50,7 +51,7 @@ func (t *Peers) claimNodeID(c *Conn, h *Hello, dialed bool) error {
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answersPing(duplicateCheckTimeout + 2*t.roundTripTime(h.Node)) {
+		if older.answersPing(duplicateNodePingTimeout + 2*t.roundTripTime(h.Node)) {
 			return &duplicateNodeError{h.Node, older.address}
 		}
 		t.dropConns(h.Node, older.conns)
@@ -71,7 +72,8 @@ func (t *Peers) roundTripTime(node uint8) time.Duration {
 // tryBindNodeID adds c to the connections of the process that uses h's node number. If another
 // process already uses that number, tryBindNodeID instead returns that process's connections,
 // which must be closed first.
-func (t *Peers) tryBindNodeID(c *Conn, h *Hello, dialed bool) (older nodeIDOwner, err error) {
+func (t *Peers) tryBindNodeID(c *Conn, h *Hello,
+	dialed bool) (older processUsingNodeID, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	has := t.nodeIDOwners[h.Node]
@@ -85,22 +87,23 @@ func (t *Peers) tryBindNodeID(c *Conn, h *Hello, dialed bool) (older nodeIDOwner
 		}
 		has.conns = nil
 	}
-	if others := t.connsOfOtherProcess(has, h, dialed); len(others) > 0 {
+	if others := t.connsOfConflictingProcess(has, h, dialed); len(others) > 0 {
 		has.conns = others
 		return has, nil
 	}
 	if len(has.conns) == 0 {
-		has = nodeIDOwner{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
+		has = processUsingNodeID{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
 	}
 	has.conns[c] = h.Purpose
 	t.nodeIDOwners[h.Node] = has
 	return older, nil
 }
 
-// connsOfOtherProcess returns the connections in has that belong to a process other than the sender
-// of h. Peers with handshake version 2 do not identify their process. However, each of them dials
-// only one connection, so an existing inbound connection is treated as another process's.
-func (t *Peers) connsOfOtherProcess(has nodeIDOwner, h *Hello, dialed bool) map[*Conn]Purpose {
+// connsOfConflictingProcess returns the connections in has that belong to a process other than the
+// sender of h. Peers with handshake version 2 do not identify their process. However, each of them
+// dials only one connection, so an existing inbound connection is treated as another process's.
+func (t *Peers) connsOfConflictingProcess(has processUsingNodeID, h *Hello,
+	dialed bool) map[*Conn]Purpose {
 	out := map[*Conn]Purpose{}
 	if has.incarnation != h.Incarnation {
 		for c, purpose := range has.conns {
@@ -115,7 +118,7 @@ func (t *Peers) connsOfOtherProcess(has nodeIDOwner, h *Hello, dialed bool) map[
 
 // answersPing reports whether the process that uses the node number answers a ping on any of its
 // connections.
-func (a *nodeIDOwner) answersPing(wait time.Duration) bool {
+func (a *processUsingNodeID) answersPing(wait time.Duration) bool {
 	answers := make(chan bool, len(a.conns))
 	for c := range a.conns {
 		go func() { answers <- c.pingAndWait(wait) == nil }()
@@ -147,11 +150,11 @@ func (t *Peers) releaseNodeID(node uint8, c *Conn) {
 	delete(t.nodeIDOwners[node].conns, c)
 }
 
-// withdrawIfDuplicateNode withdraws this process from the cluster if a peer reports that another
-// process uses the same disk. Two such processes would promise and accept as one acceptor, and
-// could undo acknowledged writes. The withdrawal is permanent, because the other process may have
-// made promises that exist only on its own copy of the disk.
-func (t *Peers) withdrawIfDuplicateNode(closeErr *ClosedError) {
+// withdrawIfReportedDuplicate withdraws this process from the cluster if a peer reports that
+// another process uses the same disk. Two such processes would promise and accept as one acceptor,
+// and could undo acknowledged writes. The withdrawal is permanent, because the other process may
+// have made promises that exist only on its own copy of the disk.
+func (t *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
 	if closeErr.Code != CodeDuplicate {
 		return
 	}

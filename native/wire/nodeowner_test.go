@@ -19,7 +19,7 @@ func startIncarnation(t *testing.T, incarnation uint64) (*node, chan string) {
 	}), out
 }
 
-func TestCloneOfAConnectedNodeIsRefusedAndWithdraws(t *testing.T) {
+func TestCloneOfAConnectedNodeIsRefusedAndStopsNetworking(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, out := startIncarnation(t, 1)
 	connect(t, first, 1, b)
@@ -39,7 +39,7 @@ func TestCloneOfAConnectedNodeIsRefusedAndWithdraws(t *testing.T) {
 	require.Empty(t, out)
 }
 
-func TestCloneOfAConnectedNodeWithdrawsWhenAPeerDialsIt(t *testing.T) {
+func TestCloneOfAConnectedNodeStopsNetworkingWhenAPeerDialsIt(t *testing.T) {
 	b := newNode(t, 1, nil)
 	first, _ := startIncarnation(t, 1)
 	connect(t, first, 1, b)
@@ -51,7 +51,7 @@ func TestCloneOfAConnectedNodeWithdrawsWhenAPeerDialsIt(t *testing.T) {
 
 // When a machine dies, the connections of its process still look alive to the other end.
 func TestRestartedPeerIsNotMistakenForADuplicateProcess(t *testing.T) {
-	requireFasterThan(t, 2*duplicateCheckTimeout, func() time.Duration {
+	requireFasterThan(t, 2*duplicateNodePingTimeout, func() time.Duration {
 		b := newNode(t, 1, nil)
 		h := helloOf(0)
 		h.Version, h.Incarnation = Version, 1
@@ -88,7 +88,7 @@ func TestDuplicateProcessOnProtocol2IsRefusedWhileTheFirstIsConnected(t *testing
 	waitUntil(t, "admission", func() bool { return second.isUp(1) })
 }
 
-func TestPreferredPeerWinsANodeIDConflict(t *testing.T) {
+func TestPeerWithThePreferredDiskWinsANodeIDConflict(t *testing.T) {
 	b := newNode(t, 1, func(_ *Hello, c *Config) {
 		c.Prefers = func(h Hello) bool { return h.Disk == [16]byte{0} }
 	})

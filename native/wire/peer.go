@@ -34,7 +34,7 @@ type peer struct {
 	rtt                   time.Duration
 	downReason            string
 	dataConnDownReason    string
-	lastSpeculativeDialAt time.Time // when dialSpeculatively last triggered a dial
+	lastSpeculativeDialAt time.Time // when dialInCasePeerIsBack last triggered a dial
 	mayDialDataConnFirst  bool      // it need not wait for the heartbeat connection
 	lastDialRefused       bool      // the last failure, in downReason, was a refusal
 	stats                 PeerStats // guarded by sendQueue.mu
@@ -58,11 +58,11 @@ func (p *peer) skipDialBackoff() {
 	}
 }
 
-// dialSpeculatively dials both connections to the peer immediately. It is called when an
+// dialInCasePeerIsBack dials both connections to the peer immediately. It is called when an
 // unidentified node connects, because that node may be this peer coming back. Dialing before its
 // handshake then saves three round trips. It acts at most once per maxDialBackoff, since two nodes
 // that refuse each other would otherwise trigger each other's dials forever.
-func (p *peer) dialSpeculatively() {
+func (p *peer) dialInCasePeerIsBack() {
 	p.mu.Lock()
 	due := !p.connected && !p.lastDialRefused &&
 		time.Since(p.lastSpeculativeDialAt) > maxDialBackoff
@@ -153,7 +153,7 @@ func (p *peer) runDataLink() {
 
 // shouldDialDataConn reports whether to dial the separate data connection. It does so if the peer
 // is up and supports such a connection, or if the peer seems to be reconnecting (see
-// dialSpeculatively).
+// dialInCasePeerIsBack).
 func (p *peer) shouldDialDataConn() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -173,11 +173,11 @@ func (p *peer) onConnected(hello Hello) {
 		p.connected, p.hello = true, hello
 	}
 	p.mu.Unlock()
-	p.queue.openLane(Bulk)
+	p.queue.startAcceptingMessages(Bulk)
 	if hello.Purpose == ForBulk {
 		return
 	}
-	p.queue.openLane(Urgent)
+	p.queue.startAcceptingMessages(Urgent)
 	p.queue.mu.Lock()
 	p.stats.Connects++
 	p.queue.mu.Unlock()
@@ -206,10 +206,10 @@ func (p *peer) onDisconnected(data bool, why error) (known bool) {
 	closeBulk := !p.dataConnected && !(p.connected && p.hello.Purpose == ForAll)
 	p.mu.Unlock()
 	if !data {
-		p.queue.closeLane(Urgent)
+		p.queue.stopAcceptingAndDiscard(Urgent)
 	}
 	if closeBulk {
-		p.queue.closeLane(Bulk)
+		p.queue.stopAcceptingAndDiscard(Bulk)
 	}
 	return known
 }

@@ -114,7 +114,7 @@ type Peers struct {
 	closing      bool
 	conns        map[*Conn]struct{}
 	inboundConns map[inboundConnKey]*Conn
-	nodeIDOwners map[uint8]nodeIDOwner
+	nodeIDOwners map[uint8]processUsingNodeID
 	inboundCount int // inbound connections, including those still in the handshake
 
 	refusalReasons map[uint8]string // each node's latest refusal reason, until it is admitted
@@ -138,7 +138,7 @@ func NewPeers(cfg Config) (*Peers, error) {
 			cfg.BulkBytes, cfg.MaxMessageBytes)
 	}
 	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inboundConns: map[inboundConnKey]*Conn{},
-		nodeIDOwners: map[uint8]nodeIDOwner{}, refusalReasons: map[uint8]string{},
+		nodeIDOwners: map[uint8]processUsingNodeID{}, refusalReasons: map[uint8]string{},
 		subprotocols: subprotocols}
 	t.maxFrameBytes = max(cfg.FrameBytes, frameHeaderBytes+lengthPrefixBytes+cfg.MaxMessageBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())

@@ -229,10 +229,10 @@ func TestSingleConnectionBatchesMessagesUrgentFirst(t *testing.T) {
 	q.mu.Lock() // block the sender while the messages are queued
 	var want []string
 	for i := range 100 {
-		q.lanes[Bulk].put(fmt.Appendf(nil, "bulk %d", i))
+		q.lanes[Bulk].pushEvictingOldest(fmt.Appendf(nil, "bulk %d", i))
 		want = append(want, fmt.Sprintf("0/1 bulk %d", i))
 	}
-	q.lanes[Urgent].put([]byte("beat"))
+	q.lanes[Urgent].pushEvictingOldest([]byte("beat"))
 	want = append([]string{"0/1 beat"}, want...)
 	q.mu.Unlock()
 	require.NoError(t, a.Send(1, Bulk, []byte("bulk 100")))
@@ -421,9 +421,9 @@ func TestInvalidFrameClosesTheConnectionWithAReason(t *testing.T) {
 	h := helloOf(0)
 	good := beginFrame(nil)
 	good = append(good, 2, 0, 0, 0, 'h', 'i')
-	sealFrame(good, 1)
+	finishFrame(good, 1)
 	miscounted := bytes.Clone(good)
-	sealFrame(miscounted, 2)
+	finishFrame(miscounted, 2)
 	for want, frame := range map[string][]byte{
 		"3 bytes that begin with": []byte("abc"),
 		"CRC-32C":                 append(bytes.Clone(good), 'x'),
@@ -525,10 +525,10 @@ func TestSlowPeerQueueIsBoundedAndDropsTheOldest(t *testing.T) {
 	q := a.byNodeID[1].Load().queue
 	q.mu.Lock() // block the sender, so that the heartbeat is added when the data queue is full
 	for range 100 {
-		q.stats.LostFull += uint64(q.lanes[Bulk].put(msg(sent)))
+		q.stats.LostFull += uint64(q.lanes[Bulk].pushEvictingOldest(msg(sent)))
 		sent++
 	}
-	q.lanes[Urgent].put([]byte("beat"))
+	q.lanes[Urgent].pushEvictingOldest([]byte("beat"))
 	q.mu.Unlock()
 	require.NoError(t, a.Send(1, Bulk, msg(sent)))
 	sent++

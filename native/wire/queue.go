@@ -24,16 +24,16 @@ type messageRing struct {
 func (r *messageRing) freeBytes() int { return len(r.buf) - int(r.tail-r.head) }
 func (r *messageRing) empty() bool    { return r.head == r.tail }
 
-// write appends b to the ring buffer. The caller must have made enough space.
-func (r *messageRing) write(b []byte) {
+// writeBytes appends b to the ring buffer. The caller must have made enough space.
+func (r *messageRing) writeBytes(b []byte) {
 	at := int(r.tail % uint64(len(r.buf)))
 	n := copy(r.buf[at:], b)
 	copy(r.buf, b[n:])
 	r.tail += uint64(len(b))
 }
 
-// appendTo appends the n oldest bytes to dst.
-func (r *messageRing) appendTo(dst []byte, n int) []byte {
+// appendOldestBytesTo appends the n oldest bytes to dst.
+func (r *messageRing) appendOldestBytesTo(dst []byte, n int) []byte {
 	at := int(r.head % uint64(len(r.buf)))
 	first := min(n, len(r.buf)-at)
 	dst = append(dst, r.buf[at:at+first]...)
@@ -43,19 +43,21 @@ func (r *messageRing) appendTo(dst []byte, n int) []byte {
 // oldestMessageBytes returns the size of the oldest message, including its length prefix.
 func (r *messageRing) oldestMessageBytes() int {
 	var b [lengthPrefixBytes]byte
-	return lengthPrefixBytes + int(binary.LittleEndian.Uint32(r.appendTo(b[:0], lengthPrefixBytes)))
+	return lengthPrefixBytes +
+		int(binary.LittleEndian.Uint32(r.appendOldestBytesTo(b[:0], lengthPrefixBytes)))
 }
 
-// put adds a message, dropping the oldest messages if necessary, and returns how many it dropped.
-func (r *messageRing) put(msg []byte) (forgotten int) {
+// pushEvictingOldest adds a message, dropping the oldest messages if necessary, and returns how
+// many it dropped.
+func (r *messageRing) pushEvictingOldest(msg []byte) (forgotten int) {
 	for r.freeBytes() < lengthPrefixBytes+len(msg) {
 		r.head += uint64(r.oldestMessageBytes())
 		forgotten++
 	}
 	var b [lengthPrefixBytes]byte
 	binary.LittleEndian.PutUint32(b[:], uint32(len(msg)))
-	r.write(b[:])
-	r.write(msg)
+	r.writeBytes(b[:])
+	r.writeBytes(msg)
 	return forgotten
 }
 
@@ -67,7 +69,7 @@ func (r *messageRing) drainIntoFrame(dst []byte, limit int) (_ []byte, count int
 		if len(dst) > frameHeaderBytes && len(dst)+n > limit {
 			break
 		}
-		dst = r.appendTo(dst, n)
+		dst = r.appendOldestBytesTo(dst, n)
 		r.head += uint64(n)
 		count++
 	}
@@ -114,7 +116,7 @@ func (q *sendQueue) add(to Lane, msg []byte) {
 		q.stats.LostDown++
 		return
 	}
-	q.stats.LostFull += uint64(lane.put(msg))
+	q.stats.LostFull += uint64(lane.pushEvictingOldest(msg))
 }
 
 // wakeWriter wakes the goroutine that sends the messages in queue l.
@@ -125,9 +127,9 @@ func (q *sendQueue) wakeWriter(l Lane) {
 	}
 }
 
-// takeFrameWithinLimit moves all queued data messages into one frame. It returns nil if there are
+// takeBulkFrameIfFits moves all queued data messages into one frame. It returns nil if there are
 // none or the frame would exceed limit.
-func (q *sendQueue) takeFrameWithinLimit(b []byte, limit int) []byte {
+func (q *sendQueue) takeBulkFrameIfFits(b []byte, limit int) []byte {
 	q.mu.Lock()
 	lane := &q.lanes[Bulk]
 	if lane.empty() || frameHeaderBytes+len(lane.buf)-lane.freeBytes() > limit {
@@ -135,14 +137,15 @@ func (q *sendQueue) takeFrameWithinLimit(b []byte, limit int) []byte {
 		return nil
 	}
 	b, count := lane.drainIntoFrame(beginFrame(b), limit)
-	q.countFrame(b, count)
+	q.recordFrameStats(b, count)
 	q.mu.Unlock()
-	sealFrame(b, count)
+	finishFrame(b, count)
 	return b
 }
 
-// countFrame adds a frame with the given number of messages to the statistics. The caller holds mu.
-func (q *sendQueue) countFrame(frame []byte, messages int) {
+// recordFrameStats adds a frame with the given number of messages to the statistics. The caller
+// holds mu.
+func (q *sendQueue) recordFrameStats(frame []byte, messages int) {
 	q.stats.Frames++
 	q.stats.Messages += uint64(messages)
 	q.stats.Bytes += uint64(len(frame))
@@ -154,42 +157,43 @@ func (q *sendQueue) takeFrame(b []byte, limit int, of Purpose) (frame []byte, co
 	b = beginFrame(b)
 	q.mu.Lock()
 	for i := range q.lanes {
-		if of.servesSendLane(Lane(i)) {
+		if of.carriesLane(Lane(i)) {
 			var n int
 			b, n = q.lanes[i].drainIntoFrame(b, limit)
 			count += n
 		}
 	}
 	if count > 0 {
-		q.countFrame(b, count)
+		q.recordFrameStats(b, count)
 	}
 	q.mu.Unlock()
 	if count > 0 {
-		sealFrame(b, count)
+		finishFrame(b, count)
 	}
 	return b, count
 }
 
-// wakeChannels returns one channel for each send queue, which signals that messages are waiting.
-// The channel is nil if a connection of the given purpose does not serve that queue.
-func (q *sendQueue) wakeChannels(of Purpose) (wakes [sendLaneCount]chan struct{}) {
+// writerWakeupChannels returns one channel for each send queue, which signals that messages are
+// waiting. The channel is nil if a connection of the given purpose does not serve that queue.
+func (q *sendQueue) writerWakeupChannels(of Purpose) (wakes [sendLaneCount]chan struct{}) {
 	for i := range q.lanes {
-		if of.servesSendLane(Lane(i)) {
+		if of.carriesLane(Lane(i)) {
 			wakes[i] = q.lanes[i].wake
 		}
 	}
 	return wakes
 }
 
-// openLane makes the send queue l accept messages. Messages that are already queued are kept.
-func (q *sendQueue) openLane(l Lane) {
+// startAcceptingMessages makes the send queue l accept messages. Messages that are already queued
+// are kept.
+func (q *sendQueue) startAcceptingMessages(l Lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.lanes[l].acceptsMessages = true
 }
 
-// closeLane makes the send queue l reject new messages, and drops the queued ones.
-func (q *sendQueue) closeLane(l Lane) {
+// stopAcceptingAndDiscard makes the send queue l reject new messages, and drops the queued ones.
+func (q *sendQueue) stopAcceptingAndDiscard(l Lane) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	lane := &q.lanes[l]

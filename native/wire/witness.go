@@ -54,10 +54,10 @@ type Witness struct {
 	receiveMu  sync.Mutex
 
 	mu        sync.Mutex // guards both queues and their state
-	sendLanes [2]witnessSendLane
+	sendLanes [2]witnessRequestQueue
 }
 
-type witnessSendLane struct {
+type witnessRequestQueue struct {
 	wake        chan struct{}
 	requests    [][]byte
 	queuedBytes int      // size of the queued requests and of the one being written

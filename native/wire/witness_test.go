@@ -33,7 +33,7 @@ func fakeWitness(t *testing.T, serve func(*Conn)) *Witness {
 	return w
 }
 
-func TestHeartbeatToAWitnessOvertakesDataThatIsStuck(t *testing.T) {
+func TestHeartbeatReachesAWitnessWhileTheDataConnectionIsBlocked(t *testing.T) {
 	var received atomic.Bool
 	w := fakeWitness(t, func(c *Conn) {
 		// Read only the first message of each connection, and then stop reading.

@@ -18,14 +18,14 @@ type frameWriter struct {
 // run sends messages whenever some are queued, until the connection ends.
 func (w *frameWriter) run() error {
 	p := w.peer
-	if w.connPurpose.servesSendLane(Bulk) {
+	if w.connPurpose.carriesLane(Bulk) {
 		w.conn.coalescer.setThroughputMeter(&p.throughput)
 	}
 	if w.connPurpose == ForBulk {
 		p.dataWriter.Store(w)
 		defer p.dataWriter.Store(nil)
 	}
-	wakes := p.queue.wakeChannels(w.connPurpose)
+	wakes := p.queue.writerWakeupChannels(w.connPurpose)
 	for {
 		select {
 		case <-w.conn.ctx.Done():
@@ -57,7 +57,7 @@ func (w *frameWriter) sendAll() error {
 // send writes the frame. Until the write returns, the frame's bytes count toward the peer's
 // backlog.
 func (w *frameWriter) send() error {
-	if w.connPurpose.servesSendLane(Bulk) {
+	if w.connPurpose.carriesLane(Bulk) {
 		w.peer.sendingBytes.Store(int64(len(w.frame)))
 		defer w.peer.sendingBytes.Store(0)
 	}
@@ -73,7 +73,7 @@ func (w *frameWriter) trySend() bool {
 	defer w.mu.Unlock()
 	return w.conn.coalescer.tryWriteRawFrame(func() []byte {
 		limit := min(w.conn.coalescer.maxUnfragmentedBytes(), w.peer.manager.cfg.FrameBytes)
-		frame := w.peer.queue.takeFrameWithinLimit(w.frame, limit)
+		frame := w.peer.queue.takeBulkFrameIfFits(w.frame, limit)
 		if frame != nil {
 			w.frame = frame
 			w.conn.ioProgressCount.Add(1)

@@ -87,7 +87,7 @@ func (l *packageLoader) visitASTNode(n ast.Node) bool {
 		for _, name := range n.Names {
 			l.recordDoc(name, n.Doc, n.Comment)
 		}
-		l.recordStringList(n)
+		l.collectStringSliceVar(n)
 	case *ast.Field:
 		for _, name := range n.Names {
 			l.recordDoc(name, n.Doc, n.Comment)
@@ -106,8 +106,8 @@ func (l *packageLoader) recordDoc(name *ast.Ident, comments ...*ast.CommentGroup
 	}
 }
 
-// recordStringList records a variable if it is declared as a list of string literals.
-func (l *packageLoader) recordStringList(n *ast.ValueSpec) {
+// collectStringSliceVar records a variable if it is declared as a list of string literals.
+func (l *packageLoader) collectStringSliceVar(n *ast.ValueSpec) {
 	if len(n.Names) != 1 || len(n.Values) != 1 {
 		return
 	}

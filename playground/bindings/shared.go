@@ -42,7 +42,7 @@ var enumBindings = []enumBinding{
 	{name: "LayoutFlag", doc: "The options of `layout`.", goPackage: wasmPackage,
 		goType: "layoutFlags", trimPrefix: "layout"},
 	{name: "LayoutArray", doc: "The arrays of a layout.", goPackage: wasmPackage,
-		goType: "layoutArray", trimPrefix: "layoutArray"},
+		goType: "diagramArrayID", trimPrefix: "layoutArray"},
 	{name: "LayoutFigure", doc: "The sizes of a layout.", goPackage: wasmPackage,
 		goType: "layoutDimension", trimPrefix: "diagram"},
 }
@@ -57,11 +57,11 @@ var constantBindings = []constantBinding{
 	{"PARTS_FROM", tracePackage, "PartsFrom"},
 	{"EMPTY", tracePackage, "Empty"},
 	{"ABSENT", tracePackage, "Absent"},
-	{"HISTORY_BIT", tracePackage, "historyCellFlag"},
+	{"HISTORY_BIT", tracePackage, "cellHoldsHistoryBit"},
 	{"NO_ROW", diagramPackage, "NoRow"},
 	{"WHOLE", diagramPackage, "arrowReachFull"},
 	{"LOOP_DEPTH", diagramPackage, "selfArrowDepthPx"},
-	{"WORDS_SHIFT", wasmPackage, "notationFlagShift"},
+	{"WORDS_SHIFT", wasmPackage, "layoutFlagsNotationShift"},
 	{"MAX_INPUT", wasmPackage, "maxInputBytes"},
 }
 

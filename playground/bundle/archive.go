@@ -36,7 +36,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 		}
 		if len(data) >= minCompressBytes {
 			name += ".br"
-			if packed := reuseCompressedFile(earlier, name, data); packed != nil {
+			if packed := findReusableCompressedCopy(earlier, name, data); packed != nil {
 				data = packed
 			} else if data, err = compressBrotli(data); err != nil {
 				return err
@@ -56,9 +56,9 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 	return os.WriteFile(to, all.Bytes(), 0o644)
 }
 
-// reuseCompressedFile returns the compressed copy of the named file from an earlier archive. It
-// returns nil unless that copy decompresses to data.
-func reuseCompressedFile(archive fs.FS, name string, data []byte) []byte {
+// findReusableCompressedCopy returns the compressed copy of the named file from an earlier archive.
+// It returns nil unless that copy decompresses to data.
+func findReusableCompressedCopy(archive fs.FS, name string, data []byte) []byte {
 	packed, err := fs.ReadFile(archive, name)
 	if err != nil {
 		return nil

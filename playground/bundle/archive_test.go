@@ -49,7 +49,7 @@ func TestSourceHashChangesOnlyWhenAPlaygroundSourceChanges(t *testing.T) {
 	}
 }
 
-func TestArchiveReusesOnlyUnchangedFiles(t *testing.T) {
+func TestArchiveReusesCompressedDataOnlyForUnchangedFiles(t *testing.T) {
 	text := []byte(strings.Repeat("a long text, ", 1000))
 	var loose bytes.Buffer // compressed differently than writeArchive would do it
 	w := brotli.NewWriterLevel(&loose, brotli.BestSpeed)

@@ -98,9 +98,11 @@ func compressCached(data []byte, ending string, pack func([]byte) ([]byte, error
 
 // compressBrotli compresses data at the highest quality. Its 16 MiB window, the largest that
 // browsers accept, covers the whole core.
-func compressBrotli(data []byte) ([]byte, error) { return compressCached(data, ".br", brotliBest) }
+func compressBrotli(data []byte) ([]byte, error) {
+	return compressCached(data, ".br", compressBrotliUncached)
+}
 
-func brotliBest(data []byte) ([]byte, error) {
+func compressBrotliUncached(data []byte) ([]byte, error) {
 	var packed bytes.Buffer
 	w := brotli.NewWriterOptions(&packed, brotli.WriterOptions{
 		Quality: brotli.BestCompression, LGWin: 24})
@@ -115,9 +117,11 @@ func decompressBrotli(packed []byte) ([]byte, error) {
 	return io.ReadAll(brotli.NewReader(bytes.NewReader(packed)))
 }
 
-func compressGzip(data []byte) ([]byte, error) { return compressCached(data, ".gz", gzipBest) }
+func compressGzip(data []byte) ([]byte, error) {
+	return compressCached(data, ".gz", compressGzipUncached)
+}
 
-func gzipBest(data []byte) ([]byte, error) {
+func compressGzipUncached(data []byte) ([]byte, error) {
 	var packed bytes.Buffer
 	w, err := gzip.NewWriterLevel(&packed, gzip.BestCompression)
 	if err != nil {

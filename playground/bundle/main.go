@@ -182,7 +182,7 @@ func bundleScripts(source, out string) ([]string, error) {
 	page := esbuildOptions(source, out, "main.ts")
 	page.Format, page.Splitting = api.FormatESModule, true
 	page.ChunkNames = "chunk-[name]-[hash]"
-	page.Plugins = []api.Plugin{{Name: "unindent", Setup: unindentPlugin}}
+	page.Plugins = []api.Plugin{{Name: "unindent", Setup: setUpEsbuildUnindent}}
 	workers := esbuildOptions(source, out, "engine/worker.ts", "offline.ts")
 	workers.Format = api.FormatIIFE
 	metafiles, err := runEsbuild(page, workers)
@@ -198,9 +198,9 @@ var esbuildTextLoaders = map[string]api.Loader{".synod": api.LoaderText, ".css":
 
 var indentPattern = regexp.MustCompile(`\n[ \t]+`)
 
-// unindentPlugin is an esbuild plugin that strips the indentation from the page's sources. This
-// shrinks the HTML templates, in which leading white space is never significant.
-func unindentPlugin(b api.PluginBuild) {
+// setUpEsbuildUnindent is an esbuild plugin that strips the indentation from the page's sources.
+// This shrinks the HTML templates, in which leading white space is never significant.
+func setUpEsbuildUnindent(b api.PluginBuild) {
 	ours := api.OnLoadOptions{Filter: `[/\\]src[/\\]([\w-]+[/\\])?[\w.-]+\.ts$`}
 	b.OnLoad(ours, func(file api.OnLoadArgs) (api.OnLoadResult, error) {
 		text, err := os.ReadFile(file.Path)

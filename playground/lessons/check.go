@@ -21,7 +21,7 @@ var (
 		"the lesson takes too long to check; split it, or shorten its runs")
 )
 
-const noPlaybackStartMessage = "the run must reach an `open here` line, where the learner joins it"
+const missingOpenHereMessage = "the run must reach an `open here` line, where the learner joins it"
 
 // A finishedRun is the finished run of a script.
 type finishedRun struct {
@@ -43,7 +43,7 @@ func (d *parsedLesson) checkPages() {
 }
 
 func (d *parsedLesson) checkPage(p *pageSource) {
-	plain := d.simulateOrReport(p.mainScript)
+	plain := d.simulateOrReportError(p.mainScript)
 	if plain == nil {
 		return
 	}
@@ -55,7 +55,7 @@ func (d *parsedLesson) checkPage(p *pageSource) {
 		d.addError(p.headingLine, "the page needs a `Goal:` that says what has happened")
 	}
 	if plain.firstShownEvent < 0 {
-		d.addError(p.lineByField["run"], noPlaybackStartMessage+", after at least one event")
+		d.addError(p.lineByField["run"], missingOpenHereMessage+", after at least one event")
 		return
 	}
 	if p.Deed == "" {
@@ -67,7 +67,7 @@ func (d *parsedLesson) checkPage(p *pageSource) {
 		if len(watch) == 0 {
 			continue
 		}
-		if watched := d.simulateOrReport(watch); watched != nil {
+		if watched := d.simulateOrReportError(watch); watched != nil {
 			d.checkRunOutcome(watched, watch[len(watch)-1].number, "this does not hold")
 		}
 	}
@@ -80,12 +80,12 @@ func (d *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun) 
 			"the goal is met without this move; add an `expect` line that needs it")
 		return
 	}
-	s, err := p.mainScript.withLearnerMove(move, plain.firstShownEvent)
+	s, err := p.mainScript.withStudentAction(move, plain.firstShownEvent)
 	if err != nil {
 		d.reportScriptErrors(scenarioScript{move}, err)
 		return
 	}
-	moved := d.simulateOrReport(s)
+	moved := d.simulateOrReportError(s)
 	if moved == nil {
 		return
 	}
@@ -97,7 +97,7 @@ func (d *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun) 
 	}
 	d.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
 	if len(moved.unmetExpectations()) == 0 {
-		d.checkUnintendedMoves(p, plain, moved)
+		d.checkAlternativeSolutions(p, plain, moved)
 	}
 }
 
@@ -108,7 +108,7 @@ func (d *parsedLesson) checkRunOutcome(r *finishedRun, block int, failure string
 		d.addError(r.script.lessonLineOf(o.Expect.Pos),
 			strings.TrimSuffix(failure+": "+o.Detail, ": "))
 	}
-	if len(r.expectations()) == 0 {
+	if len(r.expectationOutcomes()) == 0 {
 		d.addError(block, "this block needs an `expect` line that confirms its conclusion")
 	}
 	if len(unmet) == 0 && !slices.ContainsFunc(r.Log.Records[r.firstShownEvent+1:], isAuthorNote) {
@@ -145,8 +145,8 @@ func (p Page) shownVariables() (names []string) {
 	return names
 }
 
-// simulateOrReport is like simulate, but reports the error and returns nil.
-func (d *parsedLesson) simulateOrReport(s scenarioScript) *finishedRun {
+// simulateOrReportError is like simulate, but reports the error and returns nil.
+func (d *parsedLesson) simulateOrReportError(s scenarioScript) *finishedRun {
 	r, err := d.simulate(s)
 	if err != nil {
 		d.reportScriptErrors(s, err)
@@ -192,14 +192,16 @@ func isAuthorNote(e trace.Record) bool {
 	return e.Kind == trace.Note && e.Node == trace.NoNode && e.Line > 0
 }
 
-// expectations returns the outcomes of the `expect` lines. A verdict also lists the steps that
-// never ran, but those may be waiting for a move.
-func (r *finishedRun) expectations() []scenario.Outcome {
+// expectationOutcomes returns the outcomes of the `expect` lines. A verdict also lists the steps
+// that never ran, but those may be waiting for a move.
+func (r *finishedRun) expectationOutcomes() []scenario.Outcome {
 	return slices.DeleteFunc(r.Verdict().Expectations, func(o scenario.Outcome) bool {
 		return o.Expect.Claim == nil
 	})
 }
 
 func (r *finishedRun) unmetExpectations() []scenario.Outcome {
-	return slices.DeleteFunc(r.expectations(), func(o scenario.Outcome) bool { return o.Met })
+	return slices.DeleteFunc(r.expectationOutcomes(), func(o scenario.Outcome) bool {
+		return o.Met
+	})
 }

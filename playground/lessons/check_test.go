@@ -72,13 +72,13 @@ func TestLessonShowsItsConclusionOnlyWhenItsExpectationsHold(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, p.Deed == "", drawsConclusion(plain), "%s without a move", p.Name)
 			if p.Deed != "" {
-				moved, err := d.simulateMove(plain, p.Deed)
+				moved, err := d.simulateStudentAction(plain, p.Deed)
 				require.NoError(t, err)
 				require.True(t, drawsConclusion(moved), "%s with its move", p.Name)
 			}
 			misses := 0
-			for _, move := range plain.possibleLearnerMoves() {
-				other, err := d.simulateMove(plain, move)
+			for _, move := range plain.possibleStudentActions() {
+				other, err := d.simulateStudentAction(plain, move)
 				if err == nil && (len(other.unmetExpectations()) > 0 || p.Deed == "") {
 					misses++
 					require.False(t, drawsConclusion(other), "%s after `%s`", p.Name, move)

@@ -15,18 +15,18 @@ var (
 		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead}
 )
 
-// checkUnintendedMoves tries every move that a learner can make in place of the page's own. Any
-// move that meets the expectations shows the conclusion, so it should end in the same picture.
-func (d *parsedLesson) checkUnintendedMoves(p *pageSource, plain, intended *finishedRun) {
+// checkAlternativeSolutions tries every move that a learner can make in place of the page's own.
+// Any move that meets the expectations shows the conclusion, so it should end in the same picture.
+func (d *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended *finishedRun) {
 	wanted := intended.finalState(p.Page)
-	for _, move := range plain.possibleLearnerMoves() {
+	for _, move := range plain.possibleStudentActions() {
 		// Leave enough steps for the checks that every page has to pass.
 		if d.simStepsUsed > maxSimStepsPerLesson/2 {
 			d.addWarning(p.lineByField["move"],
 				"the lesson is too long to try every other move on this page")
 			return
 		}
-		other, err := d.simulateMove(plain, move)
+		other, err := d.simulateStudentAction(plain, move)
 		if err != nil || len(other.unmetExpectations()) > 0 {
 			continue
 		}
@@ -42,16 +42,18 @@ func (d *parsedLesson) checkUnintendedMoves(p *pageSource, plain, intended *fini
 	}
 }
 
-func (d *parsedLesson) simulateMove(plain *finishedRun, move string) (*finishedRun, error) {
-	s, err := plain.script.withLearnerMove(sourceLine{text: move}, plain.firstShownEvent)
+func (d *parsedLesson) simulateStudentAction(plain *finishedRun,
+	move string) (*finishedRun, error) {
+	s, err := plain.script.withStudentAction(sourceLine{text: move}, plain.firstShownEvent)
 	if err != nil {
 		return nil, err
 	}
 	return d.simulate(s)
 }
 
-// possibleLearnerMoves returns the statement for each action that is possible when the page opens.
-func (r *finishedRun) possibleLearnerMoves() (all []string) {
+// possibleStudentActions returns the statement for each action that is possible when the page
+// opens.
+func (r *finishedRun) possibleStudentActions() (all []string) {
 	add := func(actions []scenario.Deed, subject uint32) {
 		for _, action := range actions {
 			if move := r.Statement(action, r.firstShownEvent, subject); move != "" {

@@ -117,7 +117,7 @@ func (d *parsedLesson) parsePage(lines []sourceLine) {
 		case rest[0].text == "":
 			rest = rest[1:]
 		case isCodeFence(rest[0]):
-			end := 1 + findLineOrEnd(rest[1:], isCodeFence)
+			end := 1 + lineIndexOrLen(rest[1:], isCodeFence)
 			if end == len(rest) || strings.TrimSpace(rest[end].text) != codeFence {
 				d.addError(rest[0].number, "this block must end with a line of three backticks")
 				return
@@ -140,7 +140,7 @@ func (d *parsedLesson) parsePage(lines []sourceLine) {
 	d.pages = append(d.pages, p)
 }
 
-func findLineOrEnd(lines []sourceLine, is func(sourceLine) bool) int {
+func lineIndexOrLen(lines []sourceLine, is func(sourceLine) bool) int {
 	if i := slices.IndexFunc(lines, is); i >= 0 {
 		return i
 	}
@@ -156,7 +156,7 @@ func paragraphLength(lines []sourceLine) int {
 	first := lines[0]
 	// Only the introduction and the conclusion can have several paragraphs.
 	isProse := !endsParagraph(first) || strings.HasPrefix(first.text, "So:")
-	return 1 + findLineOrEnd(lines[1:], func(l sourceLine) bool {
+	return 1 + lineIndexOrLen(lines[1:], func(l sourceLine) bool {
 		marker := listMarker(l)
 		// A wrapped sentence can end with a number, so only the number 1 begins a list.
 		isItem := marker == "-" || marker == "1." || marker != "" && listMarker(first) != ""
@@ -179,7 +179,7 @@ func listMarker(l sourceLine) string {
 
 func endsParagraph(l sourceLine) bool {
 	label, _, found := strings.Cut(l.text, ":")
-	return l.text == "" || isCodeFence(l) || found && slices.Contains(paragraphKeywords, label)
+	return l.text == "" || isCodeFence(l) || found && slices.Contains(paragraphLabels, label)
 }
 
 // validatePage reports the parts that a page lacks.

@@ -6,12 +6,12 @@ import (
 	"strings"
 )
 
-// paragraphKeywords are the words that give a paragraph its meaning, when a colon follows them.
-var paragraphKeywords = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
+// paragraphLabels are the words that give a paragraph its meaning, when a colon follows them.
+var paragraphLabels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
 	"Goal", "So", "Rows", "Show", "Hidden"}
 
-// recordFieldLineOnce records the line of a part that a page can have only once.
-func (d *parsedLesson) recordFieldLineOnce(p *pageSource, part string, number int) {
+// recordUniqueFieldLine records the line of a part that a page can have only once.
+func (d *parsedLesson) recordUniqueFieldLine(p *pageSource, part string, number int) {
 	if first, taken := p.lineByField[part]; taken {
 		d.addError(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
 	}
@@ -21,10 +21,10 @@ func (d *parsedLesson) recordFieldLineOnce(p *pageSource, part string, number in
 func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
 	switch kind := strings.Trim(opening.text, "` \t"); kind {
 	case "run":
-		d.recordFieldLineOnce(p, "run", opening.number)
+		d.recordUniqueFieldLine(p, "run", opening.number)
 		p.mainScript = body
 	case "move", "deed":
-		d.recordFieldLineOnce(p, "move", opening.number+1)
+		d.recordUniqueFieldLine(p, "move", opening.number+1)
 		p.Deed = strings.TrimSpace(body.text())
 		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
 			d.addError(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
@@ -41,7 +41,7 @@ func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body s
 		*watch = body
 	case "algorithm":
 		for _, l := range body {
-			d.readAlgorithmRule(p, l)
+			d.readNumberedPaxosRule(p, l)
 		}
 	case "":
 		d.addError(opening.number, "write run, move, watch or algorithm after the three backticks")
@@ -50,7 +50,7 @@ func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body s
 	}
 }
 
-func (d *parsedLesson) readAlgorithmRule(p *pageSource, l sourceLine) {
+func (d *parsedLesson) readNumberedPaxosRule(p *pageSource, l sourceLine) {
 	digits, rest, _ := strings.Cut(strings.TrimSpace(l.text), ". ")
 	number, err := strconv.ParseUint(digits, 10, 16)
 	rest, closed := strings.CutSuffix(rest, "]")
@@ -66,17 +66,17 @@ func (d *parsedLesson) readParagraph(p *pageSource, number int, paragraph string
 	label, text, found := strings.Cut(paragraph, ":")
 	text = strings.TrimSpace(text)
 	switch {
-	case !found || !slices.Contains(paragraphKeywords, label):
+	case !found || !slices.Contains(paragraphLabels, label):
 		d.readProse(p, number, paragraph)
 	case text == "":
 		d.addError(number, "`"+label+":` must be followed by text")
 	case label == "Right" || label == "Wrong":
 		d.readQuizAnswer(p, number, text, label == "Right")
 	case label == "Predict" || label == "Choose":
-		d.recordFieldLineOnce(p, "question", number)
+		d.recordUniqueFieldLine(p, "question", number)
 		p.Question = &Question{Text: text, Prediction: label == "Predict"}
 	default:
-		d.recordFieldLineOnce(p, label, number)
+		d.recordUniqueFieldLine(p, label, number)
 		d.readPageField(p, label, text)
 	}
 }
@@ -133,13 +133,13 @@ func (d *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, ri
 // the introduction.
 func (d *parsedLesson) readProse(p *pageSource, number int, paragraph string) {
 	word, _, found := strings.Cut(paragraph, ":")
-	meant := slices.IndexFunc(paragraphKeywords, func(label string) bool {
+	meant := slices.IndexFunc(paragraphLabels, func(label string) bool {
 		return isMisspelling(strings.Trim(word, "* "), label)
 	})
 	switch {
 	case found && meant >= 0:
 		d.addWarning(number,
-			"this is shown as plain text; did you mean `"+paragraphKeywords[meant]+":`?")
+			"this is shown as plain text; did you mean `"+paragraphLabels[meant]+":`?")
 	case p.Question != nil && p.So == "":
 		// The second paragraph of an explanation would give the answer away.
 		d.addWarning(number, "this paragraph has no label, so it is shown above the question")

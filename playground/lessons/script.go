@@ -28,8 +28,9 @@ func (s scenarioScript) lessonLineOf(at scenario.Pos) int {
 	return s[min(max(at.Line, 1), len(s))-1].number
 }
 
-// withLearnerMove returns the script as it is after the learner has made a move at the given event.
-func (s scenarioScript) withLearnerMove(move sourceLine, event int) (scenarioScript, error) {
+// withStudentAction returns the script as it is after the learner has made a move at the given
+// event.
+func (s scenarioScript) withStudentAction(move sourceLine, event int) (scenarioScript, error) {
 	text, err := scenario.Record(s.text(), 0, move.text, event)
 	if err != nil {
 		return nil, err
@@ -53,7 +54,7 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 	title := strings.ReplaceAll(p.Title, "#", "♯")
 	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
-	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, marksPlaybackStart)]
+	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, isOpenHereLine)]
 	if p.mainScript, p.Run = d.assembleScenario(head, p.mainScript); p.Run == "" {
 		return
 	}
@@ -62,18 +63,18 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 			continue
 		}
 		if len(past) == 0 {
-			d.addError(p.lineByField["run"], noPlaybackStartMessage)
+			d.addError(p.lineByField["run"], missingOpenHereMessage)
 			return
 		}
 		start := slices.Concat(head, past)
-		if slices.ContainsFunc(watch, marksPlaybackStart) { // the answer needs a different past
+		if slices.ContainsFunc(watch, isOpenHereLine) { // the answer needs a different past
 			start = head
 		}
 		p.answerScripts[i], p.Question.Answers[i].Run = d.assembleScenario(start, watch)
 	}
 }
 
-func marksPlaybackStart(l sourceLine) bool {
+func isOpenHereLine(l sourceLine) bool {
 	statement, _, _ := strings.Cut(l.text, "# ")
 	return strings.HasSuffix(joinLines(statement), "open here")
 }

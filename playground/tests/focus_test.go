@@ -72,7 +72,7 @@ func TestSkipToContentLinkKeepsTheCurrentRunOpen(t *testing.T) {
 	require.Equal(t, link, eval[string](p, `location.hash`))
 }
 
-func TestShowScenarioButtonOfAnErrorMovesFocusToTheScenarioTab(t *testing.T) {
+func TestButtonInAnErrorMessageMovesFocusToTheScenarioTab(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := navigate(t, desktop, address, linkOf(t, []byte(invalidScenario)))

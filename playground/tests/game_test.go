@@ -27,7 +27,7 @@ const flawedScenario = "title Literal\nprotocol textbook accept=literal\npropose
 const safeScenario = "title Sound\nprotocol paxos\nproposers P1 P2\nacceptors A1\n" +
 	"schedule by-hand\nP1 proposes red\ndeliver prepare P1 -> A1\nopen here\nrun\n"
 
-func TestCanThisGoWrongButtonSearchesForViolations(t *testing.T) {
+func TestViolationSearchButtonFindsAndPlaysACounterexample(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, linkOf(t, []byte(flawedScenario)))

@@ -11,7 +11,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-func TestPageReadsAndWritesKeysOfItsCluster(t *testing.T) {
+func TestKeyFormReadsAndWritesKeysOfARealCluster(t *testing.T) {
 	t.Parallel()
 	nodes, origin := startRealNodes(t, 1)
 	long := "<b>grün</b>" + strings.Repeat("x", 200)

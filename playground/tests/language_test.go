@@ -64,7 +64,7 @@ func (p *tab) newScenario(name string) {
 	p.wait(editorJS)
 }
 
-func TestScenarioCanBeWrittenWithCompletionAlone(t *testing.T) {
+func TestScenarioCanBeWrittenWithAutocompleteAlone(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, "")

@@ -215,7 +215,7 @@ func followLessonPath(t *testing.T, v viewport, path lessons.Path) *tab {
 	return p
 }
 
-func TestEveryLessonPageWorksByClickingWhatItHighlights(t *testing.T) {
+func TestEveryLessonCanBeCompletedByClickingHighlightedElements(t *testing.T) {
 	t.Parallel()
 	paths, err := lessons.All()
 	require.NoError(t, err)

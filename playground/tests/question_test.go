@@ -10,7 +10,7 @@ import (
 
 const answerLine = ".doubt"
 
-func TestCanThisGoWrongButtonReportsAViolationOfTheCurrentRun(t *testing.T) {
+func TestViolationSearchButtonReportsAViolationInTheCurrentRun(t *testing.T) {
 	t.Parallel()
 	// The violation needs a crash, which the first searches omit.
 	p := open(t, desktop, "#B-02&at=0")
@@ -46,7 +46,7 @@ func TestOnlyAFinishedModelCheckIsShownAsPassed(t *testing.T) {
 	p.awaitText(answerLine+" .idle", "Unknown: you stopped the search")
 }
 
-func TestCanThisGoWrongButtonReportsAModelCheckViolation(t *testing.T) {
+func TestViolationSearchButtonReportsTheScenariosModelCheckResult(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, linkOf(t, []byte("protocol paxos\nproposers P1\nacceptors A1\n"+

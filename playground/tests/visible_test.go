@@ -49,7 +49,7 @@ const hoverMissesJS = `(() => {
 	return [tried, silent];
 })()`
 
-func TestEveryArrowRespondsToThePointerWhereItIsDrawn(t *testing.T) {
+func TestEveryMessageArrowRespondsToHoverWhereItIsDrawn(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	// The scenario has messages that stay in flight, are lost, or are sent by a node to itself.

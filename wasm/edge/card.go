@@ -25,9 +25,9 @@ const (
 	maxArrowOverhangPx = 150
 )
 
-// previewSVG returns the SVG from which the Worker renders a PNG preview. It shows the events just
-// before the position that the link selects.
-func (p *traceDiagram) previewSVG() ([]byte, error) {
+// renderLinkPreviewSVG returns the SVG from which the Worker renders a PNG preview. It shows the
+// events just before the position that the link selects.
+func (p *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 	var d diagram.Diagram
 	d.Layout(p.events, &p.layoutOptions)
 	sheet := p.svgOptions

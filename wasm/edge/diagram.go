@@ -30,9 +30,9 @@ type traceDiagram struct {
 	firstShownEvent int         // the index of the event at the scenario's `open here` line, or -1
 }
 
-// diagramFromFragment returns the picture for a link's fragment. The picture's title links to
+// diagramFromURLFragment returns the picture for a link's fragment. The picture's title links to
 // target.
-func diagramFromFragment(fragment, target string) (*traceDiagram, error) {
+func diagramFromURLFragment(fragment, target string) (*traceDiagram, error) {
 	l, err := links.Read(fragment)
 	if err != nil {
 		return nil, err

@@ -18,11 +18,11 @@ const maxBodyBytes = 64 << 10
 
 const jsonContentType = "application/json"
 
-// welcomeResponse is the response to GET /. It is kept in a file because src/front.ts serves it
+// rootPageText is the response to GET /. It is kept in a file because src/front.ts serves it
 // too.
 //
 //go:embed welcome.txt
-var welcomeResponse string
+var rootPageText string
 
 // A requestError describes an error in a request, in the same JSON format as an error in a
 // scenario. Line and Col are 0, because the error has no position in a scenario's text.
@@ -38,7 +38,7 @@ type requestError struct {
 func newHTTPHandler(run func(text string) (out []byte, ran bool), playground string) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, _ *http.Request) {
-		writeResponse(w, http.StatusOK, "text/plain; charset=utf-8", []byte(welcomeResponse))
+		writeResponse(w, http.StatusOK, "text/plain; charset=utf-8", []byte(rootPageText))
 	})
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeResponse(w, http.StatusOK, jsonContentType, []byte("{\"ok\":true}\n"))
@@ -56,10 +56,10 @@ func newHTTPHandler(run func(text string) (out []byte, ran bool), playground str
 		}
 		writeResponse(w, http.StatusOK, jsonContentType, out)
 	})
-	mux.HandleFunc("POST /draw", serveDiagramOfUpload)
+	mux.HandleFunc("POST /draw", serveDiagramFromBody)
 	v := previewServer{playground}
-	mux.HandleFunc("GET /d/{link...}", v.withLinkFromPath(v.serveDiagram))
-	mux.HandleFunc("GET /r/{link...}", v.withLinkFromPath(v.servePage))
+	mux.HandleFunc("GET /d/{link...}", v.playgroundLinkHandler(v.serveDiagram))
+	mux.HandleFunc("GET /r/{link...}", v.playgroundLinkHandler(v.servePage))
 	return withPanicRecovery(mux)
 }
 

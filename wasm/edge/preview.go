@@ -24,9 +24,9 @@ type previewServer struct {
 	playgroundBase string // the playground's URL, or "" if none is configured
 }
 
-// withLinkFromPath returns a handler that calls serve with the link in the request's path. If the
-// configured playground URL is invalid, the handler responds with status 500 instead.
-func (v previewServer) withLinkFromPath(
+// playgroundLinkHandler returns a handler that calls serve with the link in the request's path. If
+// the configured playground URL is invalid, the handler responds with status 500 instead.
+func (v previewServer) playgroundLinkHandler(
 	serve func(http.ResponseWriter, *http.Request, string),
 ) http.HandlerFunc {
 	u, err := url.Parse(v.playgroundBase)
@@ -61,11 +61,11 @@ func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name
 		return
 	}
 	var svg []byte
-	p, err := diagramFromFragment(fragment, v.playgroundURL(fragment))
+	p, err := diagramFromURLFragment(fragment, v.playgroundURL(fragment))
 	switch {
 	case err != nil:
 	case r.URL.RawQuery == "card": // sent only by src/front.ts, which drops the client's query
-		svg, err = p.previewSVG()
+		svg, err = p.renderLinkPreviewSVG()
 	default:
 		svg = p.renderSVG()
 	}
@@ -76,9 +76,9 @@ func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name
 	writeResponse(w, http.StatusOK, "image/svg+xml", svg)
 }
 
-// serveDiagramOfUpload draws the request body, which may be a trace file, a scenario, or a link
+// serveDiagramFromBody draws the request body, which may be a trace file, a scenario, or a link
 // that is too long for a URL.
-func serveDiagramOfUpload(w http.ResponseWriter, r *http.Request) {
+func serveDiagramFromBody(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(io.LimitReader(r.Body, 2*maxBodyBytes+1))
 	text := decodeBody(body)
 	l := links.Target{Link: link.Link{Text: text}, Events: links.IsTrace(text)}
@@ -104,7 +104,7 @@ func (v previewServer) servePage(w http.ResponseWriter, r *http.Request, fragmen
 	// Drop trailing punctuation, which chat apps often mistake for part of the link.
 	fragment = strings.TrimRight(fragment, ".,;:!)>]")
 	target, path := v.playgroundURL(fragment), url.PathEscape(fragment)
-	p, err := diagramFromFragment(fragment, target)
+	p, err := diagramFromURLFragment(fragment, target)
 	if err != nil {
 		writeResponse(w, httpStatusOf(err), htmlType, []byte(errorPage(err, target, path)))
 		return

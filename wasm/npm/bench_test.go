@@ -162,8 +162,9 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 	}
 }
 
-// BenchmarkSlowdown compares the CPU time of core/paxos in WebAssembly and in native code.
-func BenchmarkSlowdown(b *testing.B) {
+// BenchmarkWebAssemblySlowdown compares the CPU time of core/paxos in WebAssembly and in native
+// code.
+func BenchmarkWebAssemblySlowdown(b *testing.B) {
 	released, err := releasedSource()
 	require.NoError(b, err)
 	dir := newProject(b)

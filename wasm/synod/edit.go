@@ -78,9 +78,9 @@ func scenarioLanguageReference() uint32 {
 	return resultSize()
 }
 
-// layoutFlags control the layout of the diagram. The bits from notationFlagShift upward select the
-// vocabulary, which is one author's names for messages. They hold its index plus 1, or 0 for the
-// scenario's default.
+// layoutFlags control the layout of the diagram. The bits from layoutFlagsNotationShift upward
+// select the vocabulary, which is one author's names for messages. They hold its index plus 1, or 0
+// for the scenario's default.
 type layoutFlags uint32
 
 const (
@@ -90,9 +90,9 @@ const (
 	layoutStory                            // omit timers, disk writes and heartbeats
 )
 
-// notationFlagShift is the bit position, within the layout flags, of the number that selects which
-// author's names the labels use.
-const notationFlagShift = 8
+// layoutFlagsNotationShift is the bit position, within the layout flags, of the number that selects
+// which author's names the labels use.
+const layoutFlagsNotationShift = 8
 
 // updateDiagramLayout adds the records that are new since the last call to the diagram. If the
 // vocabulary has changed, it lays out the whole diagram again, because the widths of the labels
@@ -104,7 +104,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 		(session.externalTrace == nil || len(session.externalTrace.Log.Records) == 0) {
 		return // an external trace's labels depend on its source, which its first event reveals
 	}
-	words := flags >> notationFlagShift & 255
+	words := flags >> layoutFlagsNotationShift & 255
 	if words != session.notationIndex || session.diagramOptions.Words == nil {
 		session.notationIndex = words
 		vocabulary := ""
@@ -127,11 +127,11 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 	session.diagram.Layout(displayedTrace(), &session.diagramOptions)
 }
 
-// layoutArray identifies one of the diagram's arrays in calls from the page.
-type layoutArray uint32
+// diagramArrayID identifies one of the diagram's arrays in calls from the page.
+type diagramArrayID uint32
 
 const (
-	layoutArrayX layoutArray = iota
+	layoutArrayX diagramArrayID = iota
 	layoutArrayHead
 	layoutArrayArrows
 	layoutArrayMarks
@@ -144,8 +144,9 @@ const (
 	layoutArrayFoldHeartbeats // the number of heartbeats in each idle period that is skipped
 )
 
-// layoutArrayMemory returns the address and the size in bytes of one of the diagram's arrays.
-func layoutArrayMemory(i layoutArray) (unsafe.Pointer, int) {
+// diagramArrayAddressAndSize returns the address and the size in bytes of one of the diagram's
+// arrays.
+func diagramArrayAddressAndSize(i diagramArrayID) (unsafe.Pointer, int) {
 	d := &session.diagram
 	switch i {
 	case layoutArrayX:
@@ -185,13 +186,13 @@ func sliceAddressAndSize[T any](items []T) (unsafe.Pointer, int) {
 
 //go:wasmexport layoutarray
 func layoutArrayAddress(i uint32) unsafe.Pointer {
-	p, _ := layoutArrayMemory(layoutArray(i))
+	p, _ := diagramArrayAddressAndSize(diagramArrayID(i))
 	return p
 }
 
 //go:wasmexport layoutbytes
 func layoutArrayBytes(i uint32) uint32 {
-	_, n := layoutArrayMemory(layoutArray(i))
+	_, n := diagramArrayAddressAndSize(diagramArrayID(i))
 	return uint32(n)
 }
 

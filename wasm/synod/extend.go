@@ -9,10 +9,10 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// failoversPerRunExtension is how long an extended run continues after the user's action, in
+// runExtensionInFailovers is how long an extended run continues after the user's action, in
 // multiples of estimateFailoverTime. The nodes need that time once to notice a leader's crash, and
 // again if two elections collide.
-const failoversPerRunExtension = 3
+const runExtensionInFailovers = 3
 
 // postponeScenarioEnd postpones the end of a scenario, so that the user can see the consequences of
 // an action. The action happens after the given event of the open run. If the nodes already have
@@ -38,7 +38,7 @@ func postponeScenarioEnd(text string, c, event int) (string, error) {
 	if end-now >= reaction {
 		return text, nil
 	}
-	return setScenarioEndTime(text, c, formatRoundedTime(now+failoversPerRunExtension*reaction))
+	return setScenarioEndTime(text, c, formatRoundedTime(now+runExtensionInFailovers*reaction))
 }
 
 // estimateFailoverTime estimates how long the nodes take to react to a fault: their timers expire,

@@ -22,7 +22,7 @@ import (
 //go:wasmexport openfeed
 func openExternalTrace(n, limit uint32) {
 	session.diagram.Reset()
-	session.viewState = viewState{diagram: session.diagram}
+	session.displayedRunState = displayedRunState{diagram: session.diagram}
 	session.externalTrace = trace.NewReader(strings.Fields(inputText(n))...)
 	session.externalTrace.Most = int(limit)
 }

@@ -33,12 +33,12 @@ func main() {}
 var session struct {
 	in  []byte
 	out []byte
-	viewState
+	displayedRunState
 }
 
-// viewState holds the open run and its diagram. In place of a run it may hold a feed, which is a
-// trace from a file or a real cluster. It is reset whenever another run or feed is opened.
-type viewState struct {
+// displayedRunState holds the open run and its diagram. In place of a run it may hold a feed, which
+// is a trace from a file or a real cluster. It is reset whenever another run or feed is opened.
+type displayedRunState struct {
 	simulation         *scenario.Run
 	externalTrace      *trace.Reader
 	recordingConverter recordingConverter
@@ -123,7 +123,7 @@ func openComparisonRun(n uint32, c, run, control int32) uint32 {
 func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	spare := session.simulation // the new run and diagram reuse the memory of the old ones
 	session.diagram.Reset()
-	session.viewState = viewState{diagram: session.diagram}
+	session.displayedRunState = displayedRunState{diagram: session.diagram}
 	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
 		return setErrorResult(err)
@@ -138,7 +138,7 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	if control < 0 || int(control) > len(s.Controls) {
 		return setErrorResult(notFoundError("the scenario has no such control"))
 	}
-	finals, err := finalStatesOfEarlierCases(f, int(c))
+	finals, err := finalStatesToCompareWith(f, int(c))
 	if err != nil {
 		return setErrorResult(err)
 	}
@@ -151,10 +151,10 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	return 1
 }
 
-// finalStatesOfEarlierCases returns the final states of the `case` sections before section c, if
+// finalStatesToCompareWith returns the final states of the `case` sections before section c, if
 // section c compares its own final state with any of them. It computes them by executing the first
 // run of each section.
-func finalStatesOfEarlierCases(f *scenario.File, c int) (*scenario.Finals, error) {
+func finalStatesToCompareWith(f *scenario.File, c int) (*scenario.Finals, error) {
 	finals := &scenario.Finals{}
 	if !f.Compares(c) {
 		return finals, nil

@@ -27,7 +27,7 @@ var framesDrawn int
 //go:wasmexport openlive
 func openLiveSimulation(n uint32) uint32 {
 	spare := session.simulation
-	session.viewState = viewState{}
+	session.displayedRunState = displayedRunState{}
 	s, err := parseFirstScenario(n)
 	if err != nil {
 		return setErrorResult(err)

@@ -19,7 +19,7 @@ type recordingConverter struct {
 	nodeName           string
 	lastMessageID      uint32
 	isLeader           bool
-	eventsAwaitingSync []unsyncedEvent
+	eventsAwaitingSync []eventAwaitingSync
 
 	// The remaining fields apply only to excerpts from `synod trace`, which may span millions of
 	// commands and several restarts of the node.
@@ -33,8 +33,8 @@ type recordingConverter struct {
 	replayDiverged   bool  // whether a replayed output has differed from the recorded one
 }
 
-// unsyncedEvent is a promise or accept event that is held back until its log record is durable.
-type unsyncedEvent struct {
+// eventAwaitingSync is a promise or accept event that is held back until its log record is durable.
+type eventAwaitingSync struct {
 	lsn        paxos.LSN
 	event      trace.Record
 	entryLabel string
@@ -97,7 +97,7 @@ func (r *recordingConverter) addTraceEvents(at paxos.Time, in *paxos.Message, ou
 		r.addMessageEvents(&out.Send[i], now, now+messageDelayMicros)
 	}
 	for i := range out.Write {
-		r.queueUntilDurable(&out.Write[i])
+		r.holdEventsUntilDurable(&out.Write[i])
 	}
 	for i := range out.Chosen {
 		if !r.shouldDrawCommand(i) {
@@ -216,11 +216,11 @@ func (r *recordingConverter) addMessageEvents(m *paxos.Message, sent, arrived in
 	session.externalTrace.Tell(x, to, from, to, m.Kind.String(), value)
 }
 
-func (r *recordingConverter) queueUntilDurable(rec *paxos.Record) {
+func (r *recordingConverter) holdEventsUntilDurable(rec *paxos.Record) {
 	switch rec.Kind {
 	case paxos.Promised:
 		x := newTraceEvent(trace.Promise, 0, rec.Ballot, 0)
-		r.eventsAwaitingSync = append(r.eventsAwaitingSync, unsyncedEvent{rec.LSN, x, ""})
+		r.eventsAwaitingSync = append(r.eventsAwaitingSync, eventAwaitingSync{rec.LSN, x, ""})
 	case paxos.Accepted:
 		for i := range rec.Entries {
 			if !r.shouldDrawCommand(i) {
@@ -228,7 +228,7 @@ func (r *recordingConverter) queueUntilDurable(rec *paxos.Record) {
 			}
 			x := newTraceEvent(trace.Accept, 0, rec.Ballot, rec.Span.Lo+paxos.Slot(i))
 			r.eventsAwaitingSync = append(r.eventsAwaitingSync,
-				unsyncedEvent{rec.LSN, x, r.entryLabel(&rec.Entries[i])})
+				eventAwaitingSync{rec.LSN, x, r.entryLabel(&rec.Entries[i])})
 		}
 	}
 }

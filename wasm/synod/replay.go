@@ -12,9 +12,9 @@ import (
 // browser.
 const maxReplayMemoryBytes = 256 << 20
 
-// recordingReplayState is the state of the replay export. The field rest holds the start of an
+// replayInProgress is the state of the replay export. The field rest holds the start of an
 // event whose remaining bytes have not arrived yet.
-var recordingReplayState struct {
+var replayInProgress struct {
 	player *paxos.Player
 	rest   []byte
 }
@@ -26,7 +26,7 @@ var recordingReplayState struct {
 //
 //go:wasmexport replay
 func replayRecordingChunk(n uint32) uint32 {
-	r := &recordingReplayState
+	r := &replayInProgress
 	if n == 0 || r.player == nil {
 		r.player, r.rest = paxos.NewPlayer(maxReplayMemoryBytes), nil
 	}

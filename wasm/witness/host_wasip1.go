@@ -47,10 +47,10 @@ func (t *hostStorage) Put(s paxos.Slot, row []byte) {
 	hostPutStorageRow(float64(s), unsafe.SliceData(row), int32(len(row)))
 }
 
-// bytesPerGC is the number of request bytes after which garbage is collected explicitly. No Go
-// code runs between calls, so the background collector would fall behind, and an isolate has only
-// 128 MB.
-const bytesPerGC = 8 << 20
+// requestBytesPerGC is the number of request bytes after which garbage is collected explicitly. No
+// Go code runs between calls, so the background collector would fall behind, and an isolate has
+// only 128 MB.
+const requestBytesPerGC = 8 << 20
 
 var (
 	currentRequest []byte
@@ -64,7 +64,7 @@ var (
 //
 //go:wasmexport reserve
 func allocRequestBuffer(size int32) *byte {
-	if bytesSinceGC += int(size); bytesSinceGC > bytesPerGC {
+	if bytesSinceGC += int(size); bytesSinceGC > requestBytesPerGC {
 		bytesSinceGC = 0
 		runtime.GC()
 	}

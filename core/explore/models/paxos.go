@@ -83,15 +83,15 @@ func (p *Paxos) Fork() explore.Reader {
 	return explore.Whole(&copied)
 }
 
-// prepareBit and acceptBit return the position of the bit in state[0] that represents a prepare
-// (1a) or an accept (2a) message.
-func (p *Paxos) prepareBit(b int) int   { return b - 1 }
-func (p *Paxos) acceptBit(b, v int) int { return p.Ballots + (b-1)*p.Values + v - 1 }
+// bitForPrepareMessage and bitForAcceptMessage return the position of the bit in state[0] that
+// represents a prepare (1a) or an accept (2a) message.
+func (p *Paxos) bitForPrepareMessage(b int) int   { return b - 1 }
+func (p *Paxos) bitForAcceptMessage(b, v int) int { return p.Ballots + (b-1)*p.Values + v - 1 }
 
-// voteBit and promiseBit return the position of the bit in an acceptor's encoded state that
-// represents a vote (2b) or a promise (1b) message.
-func (p *Paxos) voteBit(b, v int) int { return 12 + (b-1)*p.Values + v - 1 }
-func (p *Paxos) promiseBit(b, report int) int {
+// bitForVoteMessage and bitForPromiseMessage return the position of the bit in an acceptor's
+// encoded state that represents a vote (2b) or a promise (1b) message.
+func (p *Paxos) bitForVoteMessage(b, v int) int { return 12 + (b-1)*p.Values + v - 1 }
+func (p *Paxos) bitForPromiseMessage(b, report int) int {
 	return 12 + p.Ballots*p.Values + (b-1)*(1+p.Ballots*p.Values) + report
 }
 
@@ -116,18 +116,18 @@ func decodeAcceptorState(word uint64) (promise, ballot, value int) {
 func (p *Paxos) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	p.emitSuccessor = emit
 	for b := 1; b <= p.Ballots; b++ {
-		p.proposerSend(state, p.prepareBit(b))
+		p.emitProposerSend(state, p.bitForPrepareMessage(b))
 		for v := 1; v <= p.Values; v++ {
 			p.propose(state, b, v)
 		}
 	}
 	for a := range p.Acceptors {
 		for b := 1; b <= p.Ballots; b++ {
-			if hasBit(state[0], p.prepareBit(b)) {
+			if hasBit(state[0], p.bitForPrepareMessage(b)) {
 				p.promise(state, a, b)
 			}
 			for v := 1; v <= p.Values; v++ {
-				if hasBit(state[0], p.acceptBit(b, v)) {
+				if hasBit(state[0], p.bitForAcceptMessage(b, v)) {
 					p.vote(state, a, b, v)
 				}
 			}
@@ -139,9 +139,9 @@ func (p *Paxos) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	}
 }
 
-// proposerSend emits the transition that sends a prepare or an accept message, by setting the given
-// bit in state[0].
-func (p *Paxos) proposerSend(state []uint64, bit int) {
+// emitProposerSend emits the transition that sends a prepare or an accept message, by setting the
+// given bit in state[0].
+func (p *Paxos) emitProposerSend(state []uint64, bit int) {
 	copy(p.nextStateBuf, state)
 	p.nextStateBuf[0] |= 1 << bit
 	p.emitSuccessor(explore.Action(bit), p.nextStateBuf)
@@ -173,7 +173,7 @@ func (p *Paxos) promise(state []uint64, a, b int) {
 	if p.Defect != PrepareForgets {
 		promise = b
 	}
-	p.acceptorSend(state, a, promise, ballot, value, p.promiseBit(b, report))
+	p.acceptorSend(state, a, promise, ballot, value, p.bitForPromiseMessage(b, report))
 }
 
 // mayVote reports whether an acceptor with the given promise accepts a proposal in ballot b.
@@ -202,7 +202,7 @@ func (p *Paxos) vote(state []uint64, a, b, v int) {
 	if p.Defect != AcceptHighest || b >= ballot {
 		ballot, value = b, v
 	}
-	p.acceptorSend(state, a, promise, ballot, value, p.voteBit(b, v))
+	p.acceptorSend(state, a, promise, ballot, value, p.bitForVoteMessage(b, v))
 }
 
 func (p *Paxos) restartAcceptor(state []uint64, a int) {
@@ -241,7 +241,7 @@ func quorumSize(size, members int) int {
 // it once for each quorum of promises and each promise in it that justifies v.
 func (p *Paxos) propose(state []uint64, b, v int) {
 	for w := 1; w <= p.Values; w++ {
-		if hasBit(state[0], p.acceptBit(b, w)) && (p.Defect != TwoValues || w == v) {
+		if hasBit(state[0], p.bitForAcceptMessage(b, w)) && (p.Defect != TwoValues || w == v) {
 			return
 		}
 	}
@@ -254,7 +254,7 @@ func (p *Paxos) propose(state []uint64, b, v int) {
 			witnesses = min(witnesses, 1)
 		}
 		for range witnesses {
-			p.proposerSend(state, p.acceptBit(b, v))
+			p.emitProposerSend(state, p.bitForAcceptMessage(b, v))
 		}
 	}
 }
@@ -284,10 +284,10 @@ func (p *Paxos) collectPromises(state []uint64, q, b int) (r reportedVotes) {
 // any.
 func (p *Paxos) addPromises(word uint64, from, b int, r *reportedVotes) (promised bool) {
 	for ; from <= b; from++ {
-		promised = promised || hasBit(word, p.promiseBit(from, 0))
+		promised = promised || hasBit(word, p.bitForPromiseMessage(from, 0))
 		for ballot := 1; ballot <= p.Ballots; ballot++ {
 			for value := 1; value <= p.Values; value++ {
-				if !hasBit(word, p.promiseBit(from, p.encodeVote(ballot, value))) {
+				if !hasBit(word, p.bitForPromiseMessage(from, p.encodeVote(ballot, value))) {
 					continue
 				}
 				promised = true
@@ -341,7 +341,7 @@ func (p *Paxos) chosenValues(state []uint64) (values int) {
 
 func (p *Paxos) voters(state []uint64, b, v int) (set int) {
 	for a := range p.Acceptors {
-		if hasBit(state[1+a], p.voteBit(b, v)) {
+		if hasBit(state[1+a], p.bitForVoteMessage(b, v)) {
 			set |= 1 << a
 		}
 	}
@@ -401,21 +401,24 @@ func (p *Paxos) permuteValues(out, state []uint64, order []int) {
 		out[1+i] = uint64(promise | ballot<<4 | order[value]<<8)
 	}
 	for b := 1; b <= p.Ballots; b++ {
-		p.copyAcceptorBit(out, state, p.promiseBit(b, 0), p.promiseBit(b, 0))
+		p.copyBitForEachAcceptor(out, state,
+			p.bitForPromiseMessage(b, 0), p.bitForPromiseMessage(b, 0))
 		for v, w := range order[1:] {
-			out[0] |= state[0] >> p.acceptBit(b, v+1) & 1 << p.acceptBit(b, w)
-			p.copyAcceptorBit(out, state, p.voteBit(b, v+1), p.voteBit(b, w))
+			out[0] |= state[0] >> p.bitForAcceptMessage(b, v+1) & 1 << p.bitForAcceptMessage(b, w)
+			p.copyBitForEachAcceptor(out, state,
+				p.bitForVoteMessage(b, v+1), p.bitForVoteMessage(b, w))
 			for c := 1; c <= p.Ballots; c++ {
-				p.copyAcceptorBit(out, state, p.promiseBit(b, p.encodeVote(c, v+1)),
-					p.promiseBit(b, p.encodeVote(c, w)))
+				p.copyBitForEachAcceptor(out, state,
+					p.bitForPromiseMessage(b, p.encodeVote(c, v+1)),
+					p.bitForPromiseMessage(b, p.encodeVote(c, w)))
 			}
 		}
 	}
 }
 
-// copyAcceptorBit copies one bit of each acceptor's encoded state from state to out. from and to
-// are the bit's positions in state and in out.
-func (p *Paxos) copyAcceptorBit(out, state []uint64, from, to int) {
+// copyBitForEachAcceptor copies one bit of each acceptor's encoded state from state to out. from
+// and to are the bit's positions in state and in out.
+func (p *Paxos) copyBitForEachAcceptor(out, state []uint64, from, to int) {
 	for i := 1; i <= p.Acceptors; i++ {
 		out[i] |= state[i] >> from & 1 << to
 	}

@@ -103,7 +103,8 @@ func (r *Register) Start(emit func([]uint64)) {
 	}
 	for c := range r.Clients {
 		id := uint8(numRegisterServers + c)
-		r.addInFlight(r.internMessage(message{kind: msgPut, from: id, to: id % numRegisterServers,
+		r.adjustInFlightCopies(r.internMessage(message{kind: msgPut,
+			from: id, to: id % numRegisterServers,
 			request: clientRequest{id: id, client: id, value: 'A' + uint8(c)}}), 1)
 		r.internMessage(newGetRequest(id))
 	}
@@ -112,27 +113,27 @@ func (r *Register) Start(emit func([]uint64)) {
 
 // Next emits one transition for each message that can be delivered.
 func (r *Register) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	r.emitDeliveries(state, emit, r.cachedDeliveryEffect)
+	r.emitDeliveryTransitions(state, emit, r.cachedServerTransition)
 }
 
 // Fork returns a Reader for a parallel worker. It uses the message effects that the model has
 // cached so far.
 func (r *Register) Fork() explore.Reader {
-	return &registerReader{sharedModel: r, localCopy: Register{Clients: r.Clients,
+	return &registerModelReader{sharedModel: r, localCopy: Register{Clients: r.Clients,
 		nextStateBuf: make([]uint64, r.Words())}}
 }
 
-type registerReader struct {
+type registerModelReader struct {
 	sharedModel *Register
 	localCopy   Register // shares the original model's tables, but has its own scratch space
 }
 
 // Peek implements explore.Reader. It returns false if an effect has not been computed yet.
-func (r *registerReader) Peek(state []uint64, emit func(explore.Action, []uint64)) bool {
+func (r *registerModelReader) Peek(state []uint64, emit func(explore.Action, []uint64)) bool {
 	known, next := true, r.localCopy.nextStateBuf
 	r.localCopy = *r.sharedModel
 	r.localCopy.nextStateBuf = next
-	r.localCopy.emitDeliveries(state, emit, func(in delivery) deliveryEffect {
+	r.localCopy.emitDeliveryTransitions(state, emit, func(in delivery) deliveryEffect {
 		done, ok := r.localCopy.deliveryCache[in]
 		known = known && ok
 		return done
@@ -141,9 +142,9 @@ func (r *registerReader) Peek(state []uint64, emit func(explore.Action, []uint64
 }
 
 // Judge implements explore.Reader.
-func (r *registerReader) Judge(state []uint64) uint32 { return r.sharedModel.Judge(state) }
+func (r *registerModelReader) Judge(state []uint64) uint32 { return r.sharedModel.Judge(state) }
 
-func (r *Register) emitDeliveries(
+func (r *Register) emitDeliveryTransitions(
 	state []uint64, emit func(explore.Action, []uint64), work func(delivery) deliveryEffect,
 ) {
 	for i := range len(r.messages) {
@@ -152,7 +153,7 @@ func (r *Register) emitDeliveries(
 		}
 		m := &r.messages[i]
 		copy(r.nextStateBuf, state)
-		r.addInFlight(i, -1)
+		r.adjustInFlightCopies(i, -1)
 		if m.to >= numRegisterServers {
 			if !r.deliverReply(state, m) {
 				continue
@@ -166,15 +167,15 @@ func (r *Register) emitDeliveries(
 			}
 			r.nextStateBuf[0] = r.nextStateBuf[0]&^(0xFFFF<<at) | done.nextStateID<<at
 			for _, sent := range done.sentMessages {
-				r.addInFlight(sent, 1)
+				r.adjustInFlightCopies(sent, 1)
 			}
 		}
 		emit(explore.Action(i), r.nextStateBuf)
 	}
 }
 
-// addInFlight changes the number of in-flight copies of a message by the given amount.
-func (r *Register) addInFlight(message, by int) {
+// adjustInFlightCopies changes the number of in-flight copies of a message by the given amount.
+func (r *Register) adjustInFlightCopies(message, by int) {
 	word, at := 1+message/32, message%32*2
 	r.nextStateBuf[word] = r.nextStateBuf[word]&^(3<<at) |
 		(r.nextStateBuf[word]>>at+uint64(by))&3<<at
@@ -213,7 +214,7 @@ func (r *Register) deliverReply(state []uint64, m *message) bool {
 	}
 	r.nextStateBuf[0] += 1 << at
 	if m.kind == msgPutOk {
-		r.addInFlight(r.messageIDs[newGetRequest(m.to)], 1)
+		r.adjustInFlightCopies(r.messageIDs[newGetRequest(m.to)], 1)
 	}
 	return true
 }
@@ -224,14 +225,14 @@ func newGetRequest(client uint8) message {
 		request: clientRequest{id: 2 * client, client: client}}
 }
 
-// cachedDeliveryEffect returns the effect of a message on a server, and caches it.
-func (r *Register) cachedDeliveryEffect(in delivery) deliveryEffect {
+// cachedServerTransition returns the effect of a message on a server, and caches it.
+func (r *Register) cachedServerTransition(in delivery) deliveryEffect {
 	if done, ok := r.deliveryCache[in]; ok {
 		return done
 	}
 	s, m := r.serverStates[in.serverStateID], r.messages[in.messageID]
 	r.outbox = r.outbox[:0]
-	r.receive(&s, &m)
+	r.handleServerMessage(&s, &m)
 	done := deliveryEffect{nextStateID: r.internServerState(s)}
 	for _, sent := range r.outbox {
 		done.sentMessages = append(done.sentMessages, r.internMessage(sent))
@@ -240,7 +241,7 @@ func (r *Register) cachedDeliveryEffect(in delivery) deliveryEffect {
 	return done
 }
 
-func (r *Register) receive(s *serverState, m *message) {
+func (r *Register) handleServerMessage(s *serverState, m *message) {
 	if s.decided {
 		if m.kind == msgGet {
 			got := m.request

@@ -52,12 +52,12 @@ type canonicalizer struct {
 func (o *canonicalizer) canonicalize(state []uint64, from int,
 	rename func(out, state []uint64, order []int)) {
 	o.smallestState = append(o.smallestState[:0], state...)
-	o.sortNodes(o.smallestState[from:])
+	o.sortNodeStatesIfEnabled(o.smallestState[from:])
 	if len(o.permutations) > 1 {
 		o.candidateState = append(o.candidateState[:0], state...)
 		for _, order := range o.permutations[1:] {
 			rename(o.candidateState, state, order)
-			o.sortNodes(o.candidateState[from:])
+			o.sortNodeStatesIfEnabled(o.candidateState[from:])
 			if slices.Compare(o.candidateState, o.smallestState) < 0 {
 				o.candidateState, o.smallestState = o.smallestState, o.candidateState
 			}
@@ -66,7 +66,7 @@ func (o *canonicalizer) canonicalize(state []uint64, from int,
 	copy(state, o.smallestState)
 }
 
-func (o *canonicalizer) sortNodes(members []uint64) {
+func (o *canonicalizer) sortNodeStatesIfEnabled(members []uint64) {
 	if o.sortsNodes {
 		slices.Sort(members)
 	}

@@ -89,15 +89,15 @@ func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
 		for t := 1; t <= p.Attempts; t++ {
 			p.executeCommand(state, u, t)
 			for s := range numTicketServers {
-				p.grantTicket(state, u, t, s)
+				p.emitPromise(state, u, t, s)
 				p.acceptProposal(state, u, t, s)
 			}
 		}
 	}
 }
 
-// initNextState initializes the next state as a copy of state.
-func (p *Tickets) initNextState(state []uint64) { copy(p.nextStateBuf, state) }
+// copyToNextState initializes the next state as a copy of state.
+func (p *Tickets) copyToNextState(state []uint64) { copy(p.nextStateBuf, state) }
 
 func (p *Tickets) emitStep(kind, u, t, more int) {
 	p.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), p.nextStateBuf)
@@ -115,12 +115,12 @@ func (p *Tickets) setClientState(u, t, c, proposed int) {
 func (p *Tickets) requestTicket(state []uint64, u int) {
 	t, c, _ := p.decodeClientState(state, u)
 	if t < p.Attempts {
-		p.initNextState(state)
+		p.copyToNextState(state)
 		p.setClientState(u, t+1, c, 0)
 		p.emitStep(1, u, t+1, 0)
 	}
 	if state[0]>>60 != 0 && t > 0 {
-		p.initNextState(state)
+		p.copyToNextState(state)
 		p.nextStateBuf[0] -= 1 << 60
 		p.setClientState(u, 0, 2-u, 0)
 		p.emitStep(2, u, 0, 0)
@@ -138,15 +138,15 @@ func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
 	return state[1]>>promiseBitOffset(u, t, 0)&0o777 != 0
 }
 
-// grantTicket emits the transition in which server s promises proposal number (ticket) t to client
+// emitPromise emits the transition in which server s promises proposal number (ticket) t to client
 // u.
-func (p *Tickets) grantTicket(state []uint64, u, t, s int) {
+func (p *Tickets) emitPromise(state []uint64, u, t, s int) {
 	highest, stored, command := decodeServerState(state, s)
 	fits := t > highest || t == highest && p.Defect == EqualIsGranted
 	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseBitOffset(u, t, s)&7 != 0 {
 		return
 	}
-	p.initNextState(state)
+	p.copyToNextState(state)
 	p.nextStateBuf[0] = p.nextStateBuf[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
 	says := 1
 	if stored != 0 {
@@ -175,7 +175,7 @@ func (p *Tickets) propose(state []uint64, u int) {
 				forced = (of[1]|of[2]|of[3])>>c&1 != 0
 			}
 			if free || forced {
-				p.initNextState(state)
+				p.copyToNextState(state)
 				p.setClientState(u, t, c, 1)
 				p.nextStateBuf[2] |= 1 << phase2MessageBit(u, t, c, n)
 				p.emitStep(4, u, t, n<<2|c)
@@ -222,7 +222,7 @@ func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
 		if !reached || hasBit(state[3], phase2MessageBit(u, t, c, s)) {
 			continue
 		}
-		p.initNextState(state)
+		p.copyToNextState(state)
 		p.nextStateBuf[0] = p.nextStateBuf[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
 		p.nextStateBuf[3] |= 1 << phase2MessageBit(u, t, c, s)
 		p.emitStep(5, u, t, s<<2|c)
@@ -239,7 +239,7 @@ func (p *Tickets) executeCommand(state []uint64, u, t int) {
 	}
 	for c := 1; c <= 2; c++ {
 		if state[2]>>phase2MessageBit(u, t, c, 0)&7 != 0 {
-			p.initNextState(state)
+			p.copyToNextState(state)
 			p.nextStateBuf[0] |= 1 << (executedFlagsOffset + c)
 			p.emitStep(6, u, t, c)
 		}

@@ -84,7 +84,7 @@ func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
 	for q := range 1 << p.Acceptors {
 		size := bits.OnesCount(uint(q))
 		if size == p.Acceptors/2+1 || p.Recursive && size > p.Acceptors/2 {
-			if p.showsSafeAt(state, q, b, v) {
+			if p.quorumShowsSafeAt(state, q, b, v) {
 				return true
 			}
 		}
@@ -92,9 +92,9 @@ func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
 	return false
 }
 
-// showsSafeAt reports whether quorum q proves that value v is safe to vote for in ballot b. All
-// members of q must have reached b, and their latest vote below b, if any, must be for v.
-func (p *Voting) showsSafeAt(state []uint64, q, b, v int) bool {
+// quorumShowsSafeAt reports whether quorum q proves that value v is safe to vote for in ballot b.
+// All members of q must have reached b, and their latest vote below b, if any, must be for v.
+func (p *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 	for a := range p.Acceptors {
 		if q>>a&1 != 0 && int(state[a]&15) < b {
 			return false

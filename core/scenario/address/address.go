@@ -77,7 +77,7 @@ func Read(text string) (Address, error) {
 	}
 	var a Address
 	var err error
-	if a.Packed, rest, err = splitWrappedPayload(rest); err != nil {
+	if a.Packed, rest, err = splitPayloadAtLineWraps(rest); err != nil {
 		return Address{}, err
 	}
 	fields := fieldsBeforePayload(text[:begin])
@@ -189,14 +189,14 @@ const (
 	trailingPunctuation = ".,;:!?)]}>\"'*|<(["
 )
 
-// splitWrappedPayload splits the encoded text at the start of text into its wrapped pieces, and
+// splitPayloadAtLineWraps splits the encoded text at the start of text into its wrapped pieces, and
 // also returns the input that follows them.
-func splitWrappedPayload(text string) (pieces []string, rest string, err error) {
+func splitPayloadAtLineWraps(text string) (pieces []string, rest string, err error) {
 	for {
 		rest = strings.TrimLeft(text, letters+digits+"-_")
 		pieces = append(pieces, text[:len(text)-len(rest)])
 		next, wrapped := skipLineWrap(rest)
-		if !wrapped || next == "" || !consistsOf(next[:1], letters+digits+"-_") {
+		if !wrapped || next == "" || !containsOnlyChars(next[:1], letters+digits+"-_") {
 			break
 		}
 		text = next
@@ -206,7 +206,7 @@ func splitWrappedPayload(text string) (pieces []string, rest string, err error) 
 		return pieces, next, nil
 	}
 	if next == rest && rest != "" && rest[0] < utf8.RuneSelf &&
-		!consistsOf(rest[:1], trailingPunctuation) {
+		!containsOnlyChars(rest[:1], trailingPunctuation) {
 		return nil, "", ErrBase64
 	}
 	return pieces, next, nil
@@ -259,7 +259,7 @@ func fieldsAfterPayload(text string) (fields, rest string, clear bool) {
 		rest = text[end:]
 		next, _ := skipLineWrap(rest)
 		newLine := strings.Contains(rest[:len(rest)-len(next)], "\n")
-		more, sure := continuesWrappedFields(fields, next, newLine)
+		more, sure := isFieldContinuation(fields, next, newLine)
 		if more && (len(next) == len(rest) || len(fields) > maxFieldBytes) {
 			return fields, rest, false // a bracket interrupts the fields, or they are too long
 		}
@@ -272,11 +272,11 @@ func fieldsAfterPayload(text string) (fields, rest string, clear bool) {
 	return strings.TrimRight(fields, ".,;:!?'*|"), rest, clear
 }
 
-// continuesWrappedFields reports whether text is a continuation of a wrapped link's fields. It may
+// isFieldContinuation reports whether text is a continuation of a wrapped link's fields. It may
 // hold another field or, after a newline, the rest of the last value. clear is false if the answer
 // is uncertain. That is the case if a space splits the fields, which suggests a lost character. It
 // is also the case if text starts with digits, which could begin the next sentence.
-func continuesWrappedFields(fields, text string, newLine bool) (more, clear bool) {
+func isFieldContinuation(fields, text string, newLine bool) (more, clear bool) {
 	word := text
 	if end := strings.IndexFunc(text, isSpaceOrInvisible); end >= 0 {
 		word = text[:end]
@@ -290,13 +290,13 @@ func continuesWrappedFields(fields, text string, newLine bool) (more, clear bool
 	}
 	word = strings.TrimRight(word, ".,;:!?)>")
 	if key == "h" || key == "c" {
-		return (newLine || key == "c") && consistsOf(word, digits+"abcdef") &&
+		return (newLine || key == "c") && containsOnlyChars(word, digits+"abcdef") &&
 			len(value)+len(word) <= traceHashDigits, true
 	}
-	return newLine && consistsOf(word, digits) && consistsOf(value, digits), false
+	return newLine && containsOnlyChars(word, digits) && containsOnlyChars(value, digits), false
 }
 
-// consistsOf reports whether text is not empty and consists only of the given characters.
-func consistsOf(text, characters string) bool {
+// containsOnlyChars reports whether text is not empty and consists only of the given characters.
+func containsOnlyChars(text, characters string) bool {
 	return text != "" && strings.Trim(text, characters) == ""
 }

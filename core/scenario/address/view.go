@@ -42,7 +42,7 @@ func (v *View) setField(key, value string) bool {
 	case "at":
 		n, err := strconv.ParseInt(value, 10, 64)
 		v.HasAt, v.At = true, n
-		return err == nil && (consistsOf(value, digits) || value == "-1")
+		return err == nil && (containsOnlyChars(value, digits) || value == "-1")
 	case "run":
 		return parseCount(value, &v.Run) && v.Run > 0
 	case "case":
@@ -52,12 +52,12 @@ func (v *View) setField(key, value string) bool {
 		return parseCount(value, &v.Control)
 	case "view":
 		v.Name = value
-		return len(value) <= 64 && consistsOf(value, letters+digits+"-_")
+		return len(value) <= 64 && containsOnlyChars(value, letters+digits+"-_")
 	case "h":
 		v.Hash = value
-		return len(value) == traceHashDigits && consistsOf(value, digits+"abcdef")
+		return len(value) == traceHashDigits && containsOnlyChars(value, digits+"abcdef")
 	}
-	return consistsOf(key, letters) && !strings.Contains(value, "=") && !isMistypedKey(key)
+	return containsOnlyChars(key, letters) && !strings.Contains(value, "=") && !isMistypedKey(key)
 }
 
 // isMistypedKey reports whether an unknown key is one edit away from a key that selects the run.
@@ -82,7 +82,7 @@ func isMistypedKey(key string) bool {
 func parseCount(value string, n *int) bool {
 	x, err := strconv.ParseUint(value, 10, 31)
 	*n = int(x)
-	return err == nil && consistsOf(value, digits)
+	return err == nil && containsOnlyChars(value, digits)
 }
 
 // String returns the fields that are set, in the form `&at=…&run=…&case=…&control=…&view=…&h=…`.

@@ -9,7 +9,7 @@ import (
 	"github.com/synodlab/synod/core/scenario/library"
 )
 
-func TestEveryCatalogedIDHasAScenario(t *testing.T) {
+func TestEveryLibraryIDHasAScenarioOrAGoTest(t *testing.T) {
 	ids := library.IDs()
 	require.Len(t, ids, 59+40+24+12+42+21+60)
 	for _, id := range ids {

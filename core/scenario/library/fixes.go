@@ -1,12 +1,12 @@
 package library
 
-// A failureAndFix pairs a scenario that shows a failure with the scenario that fixes it by a
-// minimal change. Introductions to Paxos commonly derive the algorithm through a series of such
+// A failureFixScenarioPair pairs a scenario that shows a failure with the scenario that fixes it by
+// a minimal change. Introductions to Paxos commonly derive the algorithm through a series of such
 // steps.
-type failureAndFix struct{ failureID, fixID string }
+type failureFixScenarioPair struct{ failureID, fixID string }
 
-// failuresAndFixes lists all pairs of a failure and its fix, in teaching order.
-var failuresAndFixes = []failureAndFix{
+// failureFixScenarioPairs lists all pairs of a failure and its fix, in teaching order.
+var failureFixScenarioPairs = []failureFixScenarioPair{
 	{"M-02", "M-03"}, {"M-05", "M-06"}, {"M-07", "M-08"}, {"M-08", "M-09"}, {"M-08", "M-10"},
 	{"M-11", "M-12"}, {"M-20", "M-22"}, {"M-21", "M-22"}, {"M-26", "M-42"}, {"M-27", "M-29"},
 	{"M-28", "M-29"},
@@ -27,7 +27,7 @@ var failuresAndFixes = []failureAndFix{
 // Repairs returns the ids of the scenarios that fix the failure shown in id, and the ids of the
 // failures that id fixes.
 func Repairs(id string) (next, previous []string) {
-	for _, r := range failuresAndFixes {
+	for _, r := range failureFixScenarioPairs {
 		switch id {
 		case r.failureID:
 			next = append(next, r.fixID)

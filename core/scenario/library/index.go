@@ -40,8 +40,8 @@ const (
 	Holds  Outcome = "holds"
 )
 
-// stallCheckNames lists the checks that hold when a run makes no progress.
-var stallCheckNames = []string{"no-progress", "livelock", "blocked"}
+// noProgressCheckNames lists the checks that hold when a run makes no progress.
+var noProgressCheckNames = []string{"no-progress", "livelock", "blocked"}
 
 // Index returns the card of every scenario, in the order of All. It fails if a text is invalid.
 func Index() ([]Card, error) {
@@ -52,14 +52,14 @@ func Index() ([]Card, error) {
 		if err != nil {
 			return nil, err
 		}
-		if cards[i], err = newIndexCard(e, f); err != nil {
+		if cards[i], err = summarizeScenario(e, f); err != nil {
 			return nil, err
 		}
 	}
 	return cards, nil
 }
 
-func newIndexCard(e Entry, f *scenario.File) (Card, error) {
+func summarizeScenario(e Entry, f *scenario.File) (Card, error) {
 	c := Card{Entry: e, Canonical: scenario.Format(f), Outcome: Holds}
 	c.Topic, c.Rank = topicOfScenario(e.ID)
 	c.Source, c.Place = sectionOfScenario(e.ID)
@@ -104,7 +104,7 @@ func (c *Card) addExpectedProperty(name string, breaks bool) {
 		if !slices.Contains(c.Breaks, name) {
 			c.Breaks = append(c.Breaks, name)
 		}
-	case c.Outcome == Holds && slices.Contains(stallCheckNames, name):
+	case c.Outcome == Holds && slices.Contains(noProgressCheckNames, name):
 		c.Outcome = Stops
 	}
 }

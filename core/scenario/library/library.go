@@ -24,7 +24,7 @@ type Entry struct {
 // All returns every scenario, ordered by document and then by id.
 func All() []Entry {
 	var entries []Entry
-	for _, d := range sourceDocuments {
+	for _, d := range scenarioCollections {
 		entries = append(entries, scenariosInFolder(d.name)...)
 	}
 	return entries

@@ -131,7 +131,7 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 	})
 }
 
-func TestEveryScenariosInitialViewIsMidRunAndShowsACaption(t *testing.T) {
+func TestEveryScenarioOpensAtACaptionInTheMiddleOfItsRun(t *testing.T) {
 	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
 		require.Positive(t, r.OpenAt)

@@ -9,18 +9,18 @@ type documentSection struct {
 	heading                     string
 }
 
-// A sourceDocument is one folder of the scenario library, which usually follows one lecture or
+// A scenarioCollection is one folder of the scenario library, which usually follows one lecture or
 // article. Its scenarios are numbered in the order in which that source presents them.
-type sourceDocument struct {
+type scenarioCollection struct {
 	name        string
 	idPrefix    byte   // the first letter of its ids
 	description string // describes the document to someone who has not read it
 	sections    []documentSection
 }
 
-// sourceDocuments lists the five introductions to Paxos that the library follows, and two
+// scenarioCollections lists the five introductions to Paxos that the library follows, and two
 // collections: the ideas that they share, and the mistakes of implementers.
-var sourceDocuments = []sourceDocument{
+var scenarioCollections = []scenarioCollection{
 	{"meling", 'M', "Meling's slides: from one server to Multi-Paxos", []documentSection{
 		{1, 2, "One server"},
 		{3, 4, "Two servers"},
@@ -128,7 +128,7 @@ var sourceDocuments = []sourceDocument{
 // of its section there.
 func sectionOfScenario(id string) (source, heading string) {
 	number, _ := strconv.Atoi(id[2:])
-	for _, d := range sourceDocuments {
+	for _, d := range scenarioCollections {
 		for _, p := range d.sections {
 			if d.idPrefix == id[0] && p.firstScenario <= number && number <= p.lastScenario {
 				return d.description, p.heading
@@ -141,7 +141,7 @@ func sectionOfScenario(id string) (source, heading string) {
 // IDs returns the ids of all documents, in order. Each id except B-09 has a scenario.
 func IDs() []string {
 	var ids []string
-	for _, d := range sourceDocuments {
+	for _, d := range scenarioCollections {
 		for n := 1; n <= d.sections[len(d.sections)-1].lastScenario; n++ {
 			id := string(d.idPrefix) + "-"
 			if n < 10 {

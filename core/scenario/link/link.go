@@ -41,8 +41,8 @@ var (
 	ErrDamaged    = address.ErrDamaged
 )
 
-// checksumMarkerBytes holds the raw bytes that address.Announced encodes.
-const checksumMarkerBytes = "\x02\x08\x20\x80\x00"
+// checksumRequiredPrefix holds the raw bytes that address.Announced encodes.
+const checksumRequiredPrefix = "\x02\x08\x20\x80\x00"
 
 // Encode returns the fragment `#s=1.…` for a text, at the best compression and without a checksum.
 func Encode(text string) string { return encodeWithDeflatePadding("", text) }

@@ -128,7 +128,7 @@ func TestIncompressibleTextFitsInALink(t *testing.T) {
 	require.Equal(t, string(text), back)
 }
 
-func FuzzDecodeIsTotalAndInvertible(f *testing.F) {
+func FuzzLinkIsRefusedOrRoundTrips(f *testing.F) {
 	f.Add("#s=1.AwA", "heal\n")
 	f.Add(Encode("crash S1\n")+"&at=5&h=0123abcd", "")
 	f.Add("https://x/#s=1.%41", "\x00")

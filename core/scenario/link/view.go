@@ -28,5 +28,5 @@ func Parse(link string) (Link, error) {
 
 // String returns the whole fragment: `#s=1.…`, the view, and the checksum.
 func (l Link) String() string {
-	return address.Seal(encodeWithDeflatePadding(checksumMarkerBytes, l.Text) + l.View.String())
+	return address.Seal(encodeWithDeflatePadding(checksumRequiredPrefix, l.Text) + l.View.String())
 }

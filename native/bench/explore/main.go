@@ -29,26 +29,26 @@ func main() {
 	if *file != "" {
 		defer profile.Into(*file)()
 		for range *rounds {
-			searchInProcess(*numbers, 1)
-			searchInProcess(*numbers, 2)
+			runSynodSearch(*numbers, 1)
+			runSynodSearch(*numbers, 2)
 		}
 		return
 	}
 	if *workers > 0 {
-		searchInProcess(*numbers, *workers)
+		runSynodSearch(*numbers, *workers)
 		return
 	}
 	dir, err := os.MkdirTemp("", "bench-explore")
 	must(err)
 	defer os.RemoveAll(dir)
-	compareWithSpin(buildSpinVerifier(dir, *numbers), *numbers, *rounds)
+	benchmarkAgainstSpinChecker(buildSpinVerifier(dir, *numbers), *numbers, *rounds)
 }
 
 // spinHashSizeFlags maps the count of proposal numbers to the flag that sizes Spin's hash table.
 // The flag -wN gives 2^N slots, the smallest power of two above the number of states.
 var spinHashSizeFlags = map[int]string{2: "-w17", 3: "-w23"}
 
-func compareWithSpin(pan string, numbers, rounds int) {
+func benchmarkAgainstSpinChecker(pan string, numbers, rounds int) {
 	self, err := os.Executable()
 	must(err)
 	n := "-numbers=" + strconv.Itoa(numbers)

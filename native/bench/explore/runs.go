@@ -35,9 +35,9 @@ func (r searchStats) statesPerCPUSecond() float64 {
 
 func (r searchStats) bytesPerState() float64 { return float64(r.peakRSS) / float64(r.stateCount) }
 
-// searchInProcess runs Synod's search in this process. It prints the state count in Spin's format,
+// runSynodSearch runs Synod's search in this process. It prints the state count in Spin's format,
 // so that measureSearch can parse the output of both programs.
-func searchInProcess(numbers, workers int) {
+func runSynodSearch(numbers, workers int) {
 	model := singleDecreeModel(numbers)
 	s := explore.New(model, explore.Limits{})
 	must(search.Run(context.Background(), s, workers, nil))

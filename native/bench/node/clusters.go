@@ -23,8 +23,8 @@ const contenderSynod, contenderEtcd, contenderBaseline = 0, 1, 2
 var contenderNames = [...]string{contenderSynod: "Synod", contenderEtcd: "etcd",
 	contenderBaseline: "the baseline"}
 
-// contenders returns the programs to measure.
-func (b *bench) contenders() []servers.Contender {
+// programsToCompare returns the programs to measure.
+func (b *bench) programsToCompare() []servers.Contender {
 	all := []servers.Contender{
 		contenderSynod:    {Name: "synod", Program: b.synodBinary},
 		contenderEtcd:     {Name: "etcd", Program: filepath.Join(b.etcdBinDir, "server")},
@@ -47,7 +47,7 @@ type networkConfig struct {
 
 // newCluster returns a cluster of one contender, which has not been started yet.
 func (b *bench) newCluster(which int) *servers.Cluster {
-	x := &servers.Cluster{Contender: b.contenders()[which],
+	x := &servers.Cluster{Contender: b.programsToCompare()[which],
 		Dir:  filepath.Join(b.dataDir, strconv.Itoa(which)),
 		Port: b.basePort + 4*servers.Nodes*which}
 	if b.profiler.enabled() {

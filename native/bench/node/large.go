@@ -29,11 +29,11 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		{"The same, ten seconds later"},
 		{"Time from a restart after SIGKILL to the first read"},
 		{"Slowest put while snapshots are being written"}}
-	all := make([]largeStoreResult, len(b.contenders()))
+	all := make([]largeStoreResult, len(b.programsToCompare()))
 	for which := range all {
 		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.largeStoreKeys, contenderNames[which])
 		x, l := b.newCluster(which), &all[which]
-		measure := func() error { return l.measure(ctx, x, b.largeStoreKeys) }
+		measure := func() error { return l.measureCluster(ctx, x, b.largeStoreKeys) }
 		if err := b.withClusters(ctx, networkConfig{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
@@ -47,16 +47,16 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 	}
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
 	ours, theirs := &all[contenderSynod], &all[contenderEtcd]
-	less := metricTarget{max: 1}
+	less := metricGoal{max: 1}
 	less.reportIfMissed("relative memory after filling",
 		float64(ours.rssAfterFill)/float64(theirs.rssAfterFill))
 	less.reportIfMissed("relative memory at rest", float64(ours.idleRSS)/float64(theirs.idleRSS))
-	metricTarget{max: 3}.reportIfMissed("restart (s)", ours.restartTime.Seconds())
-	metricTarget{max: 50}.reportIfMissed("slowest put (ms)", 1000*ours.slowestPut.Seconds())
+	metricGoal{max: 3}.reportIfMissed("restart (s)", ours.restartTime.Seconds())
+	metricGoal{max: 50}.reportIfMissed("slowest put (ms)", 1000*ours.slowestPut.Seconds())
 	return nil
 }
 
-func (l *largeStoreResult) measure(ctx context.Context, x *servers.Cluster, keys int) error {
+func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluster, keys int) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
 	leader, err := x.Leader(ctx)
@@ -73,7 +73,7 @@ func (l *largeStoreResult) measure(ctx context.Context, x *servers.Cluster, keys
 	if _, l.idleRSS, err = x.Usage(); err != nil {
 		return err
 	}
-	l.restartTime, err = measureRestart(ctx, x, (leader+1)%servers.Nodes, numberedKey(keys-1))
+	l.restartTime, err = measureRestartTime(ctx, x, (leader+1)%servers.Nodes, numberedKey(keys-1))
 	if err != nil {
 		return err
 	}
@@ -103,9 +103,9 @@ func fillStore(ctx context.Context, c *clientv3.Client, keys int) error {
 	return errors.Join(errs[:]...)
 }
 
-// measureRestart kills and restarts node i, and returns the time until it answers a linearizable
-// read.
-func measureRestart(
+// measureRestartTime kills and restarts node i, and returns the time until it answers a
+// linearizable read.
+func measureRestartTime(
 	ctx context.Context, x *servers.Cluster, i int, key string,
 ) (time.Duration, error) {
 	x.Kill(i)

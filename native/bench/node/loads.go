@@ -14,13 +14,13 @@ import (
 type workload struct {
 	kind              string
 	clients, requests int
-	targets           etcdRatioTargets
+	targets           synodToEtcdRatioGoals
 }
 
 func (l workload) String() string { return fmt.Sprintf("%s/%d", l.kind, l.clients) }
 
-// etcdRatioTargets are bounds on Synod's figures divided by etcd's.
-type etcdRatioTargets [numMetrics]metricTarget
+// synodToEtcdRatioGoals are bounds on Synod's figures divided by etcd's.
+type synodToEtcdRatioGoals [numMetrics]metricGoal
 
 // The kinds of load.
 const (
@@ -53,34 +53,37 @@ type loadSender func(context.Context) (metricSample, error)
 var (
 	defaultMetrics = []metricIndex{metricThroughput, metricP99, metricCPU, metricAllocs}
 	workloadGroups = []workloadGroup{
-		{"plain", networkConfig{}, leaderLoads, defaultMetrics, (*bench).prepareLeaderLoad},
-		{"tls", networkConfig{tls: true}, leaderLoads, defaultMetrics, (*bench).prepareLeaderLoad},
+		{"plain", networkConfig{}, leaderLoads, defaultMetrics, (*bench).prepareLoadOnLeader},
+		{"tls", networkConfig{tls: true}, leaderLoads, defaultMetrics,
+			(*bench).prepareLoadOnLeader},
 		{"kubernetes", networkConfig{}, kubernetesLoads, defaultMetrics,
 			(*bench).prepareKubernetesLoad},
 		{"regions", networkConfig{roundTrip: 80 * time.Millisecond}, followerLoads,
-			[]metricIndex{metricP50, metricP99}, (*bench).prepareFollowerLoad},
+			[]metricIndex{metricP50, metricP99}, (*bench).prepareLoadNearFollower},
 	}
 
 	leaderLoads = []workload{
-		{putLoad, 1, 2000, etcdRatioTargets{metricThroughput: {min: 1.5}, metricCPU: {max: 0.35}}},
-		{putLoad, 10, 8000, etcdRatioTargets{{min: 1.8}, {max: 0.5}, {max: 0.35}}},
-		{putLoad, 100, 20_000, etcdRatioTargets{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
-		{putLoad, 1000, 40_000, etcdRatioTargets{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
-		{readLoad, 1, 4000, etcdRatioTargets{metricThroughput: {min: 1.5}, metricCPU: {max: 0.5}}},
-		{readLoad, 100, 25_000, etcdRatioTargets{{min: 1.8}, {max: 0.5}, {max: 0.5}}},
-		{readLoad, 1000, 50_000, etcdRatioTargets{{min: 1.8}, {max: 0.4}, {max: 0.5}}},
-		{pipelinedPutLoad, 1000, 40_000, etcdRatioTargets{{min: 10}, {max: 0.1}, {max: 0.1}}},
+		{putLoad, 1, 2000,
+			synodToEtcdRatioGoals{metricThroughput: {min: 1.5}, metricCPU: {max: 0.35}}},
+		{putLoad, 10, 8000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.35}}},
+		{putLoad, 100, 20_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
+		{putLoad, 1000, 40_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
+		{readLoad, 1, 4000,
+			synodToEtcdRatioGoals{metricThroughput: {min: 1.5}, metricCPU: {max: 0.5}}},
+		{readLoad, 100, 25_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.5}}},
+		{readLoad, 1000, 50_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.4}, {max: 0.5}}},
+		{pipelinedPutLoad, 1000, 40_000, synodToEtcdRatioGoals{{min: 10}, {max: 0.1}, {max: 0.1}}},
 	}
-	kubernetesTargets = etcdRatioTargets{metricThroughput: {min: 4}, metricCPU: {max: 0.15}}
+	kubernetesTargets = synodToEtcdRatioGoals{metricThroughput: {min: 4}, metricCPU: {max: 0.15}}
 	kubernetesLoads   = []workload{
 		{updateLoad, 100, 15_000, kubernetesTargets},
 		{updateWatchLoad, 100, 15_000, kubernetesTargets},
 		{updateWatchListLoad, 100, 15_000, kubernetesTargets},
 	}
 	followerLoads = []workload{
-		{putLoad, 1, 20, etcdRatioTargets{metricP50: {max: 0.65}}},
-		{putLoad, 10, 200, etcdRatioTargets{metricP50: {max: 0.65}}},
-		{readLoad, 1, 20, etcdRatioTargets{metricP50: {max: 0.55}}},
-		{readLoad, 10, 200, etcdRatioTargets{metricP50: {max: 0.55}}},
+		{putLoad, 1, 20, synodToEtcdRatioGoals{metricP50: {max: 0.65}}},
+		{putLoad, 10, 200, synodToEtcdRatioGoals{metricP50: {max: 0.65}}},
+		{readLoad, 1, 20, synodToEtcdRatioGoals{metricP50: {max: 0.55}}},
+		{readLoad, 10, 200, synodToEtcdRatioGoals{metricP50: {max: 0.55}}},
 	}
 )

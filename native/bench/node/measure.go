@@ -48,7 +48,7 @@ func (b *bench) runWorkloadGroup(ctx context.Context, g workloadGroup) error {
 	for round := range b.rounds {
 		fmt.Fprintf(os.Stderr, "%s: round %d of %d\n", g.name, round+1, b.rounds)
 		var clusters []*servers.Cluster
-		for which := range b.contenders() {
+		for which := range b.programsToCompare() {
 			clusters = append(clusters, b.newCluster(which))
 		}
 		err := b.withClusters(ctx, g.networkConfig, clusters, func() (err error) {

@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// prepareFollowerLoad prepares a load whose clients are all in the region of one follower.
-func (*bench) prepareFollowerLoad(
+// prepareLoadNearFollower prepares a load whose clients are all in the region of one follower.
+func (*bench) prepareLoadNearFollower(
 	ctx context.Context, x *servers.Cluster, l *workload,
 ) (loadSender, error) {
 	leader, err := x.Leader(ctx)

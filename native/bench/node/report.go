@@ -25,7 +25,7 @@ func printGroupResults(g workloadGroup, rows []*workloadResult) {
 	for _, r := range rows {
 		for _, f := range g.metrics {
 			name := fmt.Sprintf("%v, %s, relative to etcd", r.workload, metricHeadings[f])
-			r.targets[f].reportIfMissed(name, r.synodRatioTo(f, contenderEtcd))
+			r.targets[f].reportIfMissed(name, r.medianSynodMetricRatio(f, contenderEtcd))
 		}
 	}
 }
@@ -52,13 +52,13 @@ func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]str
 		})
 		if other != contenderSynod {
 			column("Relative to "+contenderNames[other],
-				func(r *workloadResult) float64 { return r.synodRatioTo(f, other) })
+				func(r *workloadResult) float64 { return r.medianSynodMetricRatio(f, other) })
 		}
 	}
 	return cells
 }
 
-func (r *workloadResult) synodRatioTo(f metricIndex, other int) float64 {
+func (r *workloadResult) medianSynodMetricRatio(f metricIndex, other int) float64 {
 	return r.median(func(s []metricSample) float64 { return s[contenderSynod][f] / s[other][f] })
 }
 
@@ -96,11 +96,11 @@ func printTable(title string, rows [][]string) {
 	fmt.Println()
 }
 
-// metricTarget is a lower or upper bound for a figure. The zero value sets no bound.
-type metricTarget struct{ min, max float64 }
+// metricGoal is a lower or upper bound for a figure. The zero value sets no bound.
+type metricGoal struct{ min, max float64 }
 
 // reportIfMissed prints a line if a value misses the goal.
-func (g metricTarget) reportIfMissed(name string, value float64) {
+func (g metricGoal) reportIfMissed(name string, value float64) {
 	switch {
 	case g.min > 0 && value < g.min:
 		fmt.Printf("MISSED: %s is %.3g, and the goal is at least %g\n", name, value, g.min)

@@ -13,18 +13,18 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
-// pipelinedRequestFactor multiplies the number of requests sent through /kv, so that the faster
+// pipelinedRequestCountScale multiplies the number of requests sent through /kv, so that the faster
 // load runs about as long as the others.
-const pipelinedRequestFactor = 10
+const pipelinedRequestCountScale = 10
 
-// prepareLeaderLoad prepares a load that a command-line tool sends to the leader.
-func (b *bench) prepareLeaderLoad(
+// prepareLoadOnLeader prepares a load that a command-line tool sends to the leader.
+func (b *bench) prepareLoadOnLeader(
 	ctx context.Context, x *servers.Cluster, l *workload,
 ) (loadSender, error) {
 	leader, err := x.Leader(ctx)
 	send := b.runEtcdBenchmark
 	if l.kind == pipelinedPutLoad && x.Name == "synod" {
-		send, l.requests = b.runSynodBench, l.requests*pipelinedRequestFactor
+		send, l.requests = b.runSynodBench, l.requests*pipelinedRequestCountScale
 	}
 	return func(ctx context.Context) (metricSample, error) { return send(ctx, x, leader, *l) }, err
 }

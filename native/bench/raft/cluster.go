@@ -32,12 +32,12 @@ type workload struct {
 }
 
 var workloads = []workload{
-	{"one at a time", commitSerially, 15, 3.5},
-	{"64 outstanding", commitPipelined, 30, 2},
-	{"batches of 64", commitInBatches, 8, 2},
+	{"one at a time", runSerialWorkload, 15, 3.5},
+	{"64 outstanding", runPipelinedWorkload, 30, 2},
+	{"batches of 64", runBatchedWorkload, 8, 2},
 }
 
-func commitSerially(c cluster, commands int) {
+func runSerialWorkload(c cluster, commands int) {
 	for range commands {
 		before := c.appliedByAll()
 		c.propose(1)
@@ -45,7 +45,7 @@ func commitSerially(c cluster, commands int) {
 	}
 }
 
-func commitInBatches(c cluster, commands int) {
+func runBatchedWorkload(c cluster, commands int) {
 	for commands > 0 {
 		n := min(commands, commandsInFlight)
 		before := c.appliedByAll()
@@ -55,7 +55,7 @@ func commitInBatches(c cluster, commands int) {
 	}
 }
 
-func commitPipelined(c cluster, commands int) {
+func runPipelinedWorkload(c cluster, commands int) {
 	start := c.appliedByAll()
 	end := start + uint64(commands)
 	proposed := start

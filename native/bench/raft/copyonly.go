@@ -99,7 +99,7 @@ func (c *copyOnlyCluster) stepLeader() {
 		m := &leader.inbox[leader.inboxHead%copyOnlyInboxSize]
 		c.firstUnackedSlot[m.from] = m.endSlot
 	}
-	for leader.appliedCommands < leader.logEnd && c.majorityStored(leader.appliedCommands) {
+	for leader.appliedCommands < leader.logEnd && c.isStoredByMajority(leader.appliedCommands) {
 		leader.apply()
 	}
 	if leader.appliedCommands == leader.logEnd && c.sentCommitIndex < leader.appliedCommands {
@@ -107,8 +107,8 @@ func (c *copyOnlyCluster) stepLeader() {
 	}
 }
 
-// majorityStored reports whether a majority, including the leader, has stored the slot.
-func (c *copyOnlyCluster) majorityStored(slot uint64) bool {
+// isStoredByMajority reports whether a majority, including the leader, has stored the slot.
+func (c *copyOnlyCluster) isStoredByMajority(slot uint64) bool {
 	copies := 1
 	for i := 1; i < len(c.nodes); i++ {
 		if c.firstUnackedSlot[i] > slot {

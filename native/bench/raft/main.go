@@ -60,15 +60,15 @@ func measureAndReport(w io.Writer, rounds int, atLeast time.Duration) {
 	for _, size := range []int{3, 5} {
 		all := newClusters(size)
 		for _, s := range workloads {
-			costs := measureInterleaved(all, s, rounds, atLeast)
+			costs := measureClustersInTurn(all, s, rounds, atLeast)
 			fmt.Fprintf(w, "%-5d %-15s %s\n", size, s.name, formatResultRow(costs, s))
 		}
 	}
 }
 
-// measureInterleaved measures the clusters in turn, starting with a different one in each round.
-func measureInterleaved(all [numContenders]cluster, s workload, rounds int, atLeast time.Duration,
-) (costs [numContenders][]commandCost) {
+// measureClustersInTurn measures the clusters in turn, starting with a different one in each round.
+func measureClustersInTurn(all [numContenders]cluster, s workload,
+	rounds int, atLeast time.Duration) (costs [numContenders][]commandCost) {
 	for round := range rounds {
 		for k := range all {
 			which := (k + round) % numContenders

@@ -28,13 +28,13 @@ type catchUpScenario struct {
 	expectsSnapshot bool // whether the follower is expected to receive a snapshot
 }
 
-func logCatchUpBenchmark(roundTrip time.Duration) benchmark {
+func catchUpFromLogBenchmark(roundTrip time.Duration) benchmark {
 	// By default, etcd would discard some of these 12,288 entries and send a snapshot.
 	return catchUpScenario{48, roundTrip, false}.asBenchmark("log", map[string][]string{
 		"etcd": {"--snapshot-count", "100000", "--snapshot-catchup-entries", "100000"}})
 }
 
-func snapshotCatchUpBenchmark(roundTrip time.Duration) benchmark {
+func catchUpFromSnapshotBenchmark(roundTrip time.Duration) benchmark {
 	return catchUpScenario{96, roundTrip, true}.asBenchmark("snapshot", map[string][]string{
 		"etcd":  {"--snapshot-count", "2000", "--snapshot-catchup-entries", "2000"},
 		"synod": {"--snapshot-mib", "8", "--segment-mib", "8"}})

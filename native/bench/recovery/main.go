@@ -65,8 +65,8 @@ func main() {
 // selectBenchmarks returns the measurements that are named in a comma-separated list.
 func selectBenchmarks(names string) ([]benchmark, error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
-	all := []benchmark{logCatchUpBenchmark(near), logCatchUpBenchmark(far),
-		snapshotCatchUpBenchmark(near), snapshotCatchUpBenchmark(far),
+	all := []benchmark{catchUpFromLogBenchmark(near), catchUpFromLogBenchmark(far),
+		catchUpFromSnapshotBenchmark(near), catchUpFromSnapshotBenchmark(far),
 		rollingRestartBenchmark(), overloadBenchmark(), sustainedOverloadBenchmark(1.3),
 		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), peakMemoryBenchmark()}
 	var chosen []benchmark

@@ -11,21 +11,21 @@ type metric struct {
 	name      string
 	value     float64
 	decimals  int // after the decimal point
-	exactness metricExactness
+	exactness metricBoundKind
 }
 
-// A metricExactness says whether a metric is exact, or whether the true value is below or above it.
+// A metricBoundKind says whether a metric is exact, or whether the true value is below or above it.
 // A figure is inexact if its measurement timed out.
-type metricExactness int
+type metricBoundKind int
 
 const (
-	upperBoundOnly metricExactness = iota - 1
+	upperBoundOnly metricBoundKind = iota - 1
 	exactValue
 	lowerBoundOnly
 )
 
-func (b metricExactness) String() string {
-	return map[metricExactness]string{upperBoundOnly: "< ", lowerBoundOnly: "> "}[b]
+func (b metricBoundKind) String() string {
+	return map[metricBoundKind]string{upperBoundOnly: "< ", lowerBoundOnly: "> "}[b]
 }
 
 func (f metric) String() string {

@@ -18,13 +18,13 @@ const (
 )
 
 func rollingRestartBenchmark() benchmark {
-	return benchmark{name: "restart", measure: measureRestart,
+	return benchmark{name: "restart", measure: measureRollingRestart,
 		title: fmt.Sprintf("Rolling restart, round trip %v", restartRoundTrip)}
 }
 
-// measureRestart restarts each node while small writes go to all three nodes in turn. A pause is
-// the time between two consecutive acknowledgements, from any nodes.
-func measureRestart(ctx context.Context, x *cluster) ([]metric, error) {
+// measureRollingRestart restarts each node while small writes go to all three nodes in turn. A
+// pause is the time between two consecutive acknowledgements, from any nodes.
+func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
@@ -41,7 +41,7 @@ func measureRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	})
 	time.Sleep(loadTimeAroundRestarts)
 	begin := time.Now()
-	err = restartAll(ctx, x, leader)
+	err = restartNodesInTurn(ctx, x, leader)
 	took := time.Since(begin)
 	time.Sleep(loadTimeAroundRestarts)
 	end := time.Now()
@@ -68,9 +68,9 @@ func measureRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	}, nil
 }
 
-// restartAll restarts the followers and then the leader, so that both programs have to change
-// their leader once.
-func restartAll(ctx context.Context, x *cluster, leader int) error {
+// restartNodesInTurn restarts the followers and then the leader, so that both programs have to
+// change their leader once.
+func restartNodesInTurn(ctx context.Context, x *cluster, leader int) error {
 	others := followers(leader)
 	for _, i := range []int{others[0], others[1], leader} {
 		if err := x.terminateNode(i); err != nil {

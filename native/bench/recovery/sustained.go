@@ -56,7 +56,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 	})
 	requests.Wait()
 	x.throttleLinks(0, 0) // so that the remaining writes finish soon
-	stored, err := storedKeys(ctx, x, leader)
+	stored, err := fetchStoredKeys(ctx, x, leader)
 	if err != nil {
 		return nil, err
 	}
@@ -87,8 +87,8 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 	}, nil
 }
 
-// storedKeys waits until a node answers a linearizable read, and returns the keys of the load.
-func storedKeys(ctx context.Context, x *cluster, node int) (map[string]bool, error) {
+// fetchStoredKeys waits until a node answers a linearizable read, and returns the keys of the load.
+func fetchStoredKeys(ctx context.Context, x *cluster, node int) (map[string]bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
 	stored := make(map[string]bool)

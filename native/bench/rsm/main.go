@@ -171,7 +171,7 @@ func runLoads(ctx context.Context, l consensusLibrary, processes int, o *options
 		if err != nil {
 			return fmt.Errorf("%d outstanding: %w", setup.outstanding, err)
 		}
-		r := resultKey{l.name, setup}
+		r := libraryAndLoad{l.name, setup}
 		all[r] = append(all[r], s)
 	}
 	return nil

@@ -11,14 +11,14 @@ import (
 // A loadConfig is a load, and the number of processes in which the nodes run.
 type loadConfig struct{ processes, outstanding int }
 
-// A resultKey identifies one line of a table.
-type resultKey struct {
+// A libraryAndLoad identifies one line of a table.
+type libraryAndLoad struct {
 	library string
 	loadConfig
 }
 
 // sampleTable holds the samples of each row, in the order of the rounds.
-type sampleTable map[resultKey][]Sample
+type sampleTable map[libraryAndLoad][]Sample
 
 func kiloCommandsPerSecond(s Sample) float64 { return s.Rate / 1000 }
 func p50Millis(s Sample) float64             { return s.P50.Seconds() * 1000 }
@@ -28,10 +28,10 @@ func cpuMicrosPerCommand(s Sample) float64   { return s.CPU.Seconds() * 1e6 / fl
 // printResults prints two tables in Markdown: the figures of each library, and Synod's figures
 // divided by those of each other library.
 func printResults(w io.Writer, o *options, all sampleTable) {
-	var rows []resultKey
+	var rows []libraryAndLoad
 	for _, s := range o.loadConfigs {
 		for _, l := range o.libraries {
-			rows = append(rows, resultKey{l.name, s})
+			rows = append(rows, libraryAndLoad{l.name, s})
 		}
 	}
 	printTableHeader(w, "Library", "1,000 commands per second", "Median latency (ms)", "p99 (ms)",
@@ -39,12 +39,12 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 	for _, r := range rows {
 		printRow(w, r, all[r], nil)
 	}
-	if len(o.libraries) > 1 && all[resultKey{synodLibraryName, o.loadConfigs[0]}] != nil {
+	if len(o.libraries) > 1 && all[libraryAndLoad{synodLibraryName, o.loadConfigs[0]}] != nil {
 		printTableHeader(w, "Synod relative to", "Commands per second", "Median latency", "p99",
 			"CPU per command")
 	}
 	for _, r := range rows {
-		ours := all[resultKey{synodLibraryName, r.loadConfig}]
+		ours := all[libraryAndLoad{synodLibraryName, r.loadConfig}]
 		if ours != nil && r.library != synodLibraryName {
 			printRow(w, r, ours, all[r])
 		}
@@ -70,7 +70,7 @@ func printTableHeader(w io.Writer, columns ...string) {
 
 // printRow prints the figures of samples. Unless divisors is nil, it first divides each figure by
 // that of the same round in divisors.
-func printRow(w io.Writer, r resultKey, samples, divisors []Sample) {
+func printRow(w io.Writer, r libraryAndLoad, samples, divisors []Sample) {
 	fmt.Fprintf(w, "| %d | %d | %s |", r.processes, r.outstanding, r.library)
 	figures := []func(Sample) float64{
 		kiloCommandsPerSecond, p50Millis, p99Millis, cpuMicrosPerCommand,

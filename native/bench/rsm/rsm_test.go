@@ -38,7 +38,7 @@ func TestEveryLibraryCommitsCommandsOnAllThreeNodes(t *testing.T) {
 
 func TestThroughputRatiosCompareSamplesFromTheSameRound(t *testing.T) {
 	var b strings.Builder
-	printRow(&b, resultKey{"peer", loadConfig{3, 64}}, []Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}},
-		[]Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})
+	printRow(&b, libraryAndLoad{"peer", loadConfig{3, 64}},
+		[]Sample{{Rate: 10}, {Rate: 40}, {Rate: 90}}, []Sample{{Rate: 10}, {Rate: 5}, {Rate: 30}})
 	require.Contains(t, b.String(), "| 3 | 64 | peer | 3.0 (1.0–8.0) |")
 }

@@ -48,19 +48,19 @@ var largeStoreQueries = []struct {
 	}},
 }
 
-// A queryCost holds the server's CPU time for one job, and the time that the client waited.
-type queryCost struct{ cpu, elapsed time.Duration }
+// A queryTimes holds the server's CPU time for one job, and the time that the client waited.
+type queryTimes struct{ cpu, elapsed time.Duration }
 
 // compareLargeStores runs largeStoreQueries on both servers, and prints a table of the medians.
 func (b *bench) compareLargeStores(ctx context.Context) error {
-	costs := map[[2]string][]queryCost{}
+	costs := map[[2]string][]queryTimes{}
 	err := b.forEachRound(ctx, func(name string, server serverProcess) error {
 		s := &largeStore{serverProcess: server}
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
 		for _, job := range largeStoreQueries {
-			c, err := s.meanQueryCost(func() error { return job.run(ctx, s) })
+			c, err := s.measureMeanQueryTimes(func() error { return job.run(ctx, s) })
 			if err != nil {
 				return fmt.Errorf("%s: %w", job.name, err)
 			}
@@ -76,9 +76,9 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 	fmt.Println("|---|---|---|---|---|")
 	for _, job := range largeStoreQueries {
 		fmt.Printf("| %s |", job.name)
-		for _, of := range []func(*queryCost) time.Duration{
-			func(c *queryCost) time.Duration { return c.cpu },
-			func(c *queryCost) time.Duration { return c.elapsed },
+		for _, of := range []func(*queryTimes) time.Duration{
+			func(c *queryTimes) time.Duration { return c.cpu },
+			func(c *queryTimes) time.Duration { return c.elapsed },
 		} {
 			for _, name := range []string{"etcd", "synod"} {
 				fmt.Printf(" %.2f ms |", 1e3*median(costs[[2]string{job.name, name}], of).Seconds())
@@ -89,18 +89,18 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 	return nil
 }
 
-// meanQueryCost runs a job for queryBenchDuration, and returns its mean cost.
-func (s *largeStore) meanQueryCost(job func() error) (queryCost, error) {
+// measureMeanQueryTimes runs a job for queryBenchDuration, and returns its mean cost.
+func (s *largeStore) measureMeanQueryTimes(job func() error) (queryTimes, error) {
 	before, _, err := servers.Usage(s.pid)
 	began, runs := time.Now(), time.Duration(0)
 	for ; err == nil && time.Since(began) < queryBenchDuration; runs++ {
 		err = job()
 	}
 	if err != nil {
-		return queryCost{}, err
+		return queryTimes{}, err
 	}
 	after, _, err := servers.Usage(s.pid)
-	return queryCost{(after - before) / runs, time.Since(began) / runs}, err
+	return queryTimes{(after - before) / runs, time.Since(began) / runs}, err
 }
 
 func podKey(i int) string {

@@ -16,7 +16,7 @@ import (
 
 func init() {
 	http.HandleFunc("POST /append/{client}/{seq}", serveAppend)
-	http.HandleFunc("GET /first/{count}", serveListPrefix)
+	http.HandleFunc("GET /first/{count}", serveFirstLines)
 }
 
 // serveAppend proposes the request body as a new line, and waits for the outcome.
@@ -64,10 +64,10 @@ func replyProposalRefused(w http.ResponseWriter, r *http.Request, why paxos.Refu
 	}
 }
 
-// serveListPrefix returns the first count lines of the list. Those lines never change, so any node
+// serveFirstLines returns the first count lines of the list. Those lines never change, so any node
 // that has them can answer from its own state. Reading the whole list linearizably would require
 // replica.Read.
-func serveListPrefix(w http.ResponseWriter, r *http.Request) {
+func serveFirstLines(w http.ResponseWriter, r *http.Request) {
 	mu.Lock()
 	lines := replicatedList.Lines
 	mu.Unlock()

@@ -199,7 +199,7 @@ func (d *DB) firstBucketRoot(t *testing.T) uint64 {
 	return littleEndian.Uint64(value)
 }
 
-func TestKeysMustAscend(t *testing.T) {
+func TestUnsortedKeysAndDataChangedAfterLayoutAreRefused(t *testing.T) {
 	for _, pairs := range [][]pair{{{}}, {{key: []byte("b")}, {key: []byte("a")}}} {
 		_, err := NewFile([]Bucket{bucketOf("a", pairs)})
 		require.ErrorIs(t, err, errKeyOrder)
@@ -211,7 +211,7 @@ func TestKeysMustAscend(t *testing.T) {
 	}}})
 	require.NoError(t, err)
 	_, err = f.WriteTo(&bytes.Buffer{})
-	require.ErrorIs(t, err, errChangedSinceLayout)
+	require.ErrorIs(t, err, errBucketsChangedAfterNewFile)
 }
 
 // FuzzOpen reads arbitrary files. It repairs the meta pages first, because nearly every mutation

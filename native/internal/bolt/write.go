@@ -34,14 +34,15 @@ func NewFile(buckets []Bucket) (*File, error) {
 // Bytes returns the size of the file.
 func (f *File) Bytes() int64 { return int64(f.meta.pageCount) * pageBytes }
 
-var errChangedSinceLayout = errors.New("bolt: the buckets have changed since the file was laid out")
+var errBucketsChangedAfterNewFile = errors.New(
+	"bolt: the buckets have changed since the file was laid out")
 
 // WriteTo writes the whole file. It holds one page of each level of a tree in memory.
 func (f *File) WriteTo(to io.Writer) (int64, error) {
 	w := pageWriter{out: to, meta: f.meta}
 	err := w.writeFile(f)
 	if err == nil && (w.rootPage != f.meta.rootPage || w.nextPage != f.meta.pageCount) {
-		err = errChangedSinceLayout
+		err = errBucketsChangedAfterNewFile
 	}
 	return int64(w.nextPage) * pageBytes, err
 }

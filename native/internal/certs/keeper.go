@@ -202,13 +202,13 @@ func (k *Keeper) reload() *credentials {
 	}
 	k.fileContents, k.expiryWarnedAt = read, time.Time{}
 	k.log.Info("certificates were replaced", "file", k.filePaths.Cert)
-	k.logLoadErrorResolved("the new certificates are in use")
+	k.logRecoveryFromLoadError("the new certificates are in use")
 	return k.credentials
 }
 
-// logLoadErrorResolved logs that an earlier problem with the files is resolved. It uses level warn,
-// so that every log that shows the problem also shows its resolution.
-func (k *Keeper) logLoadErrorResolved(text string) {
+// logRecoveryFromLoadError logs that an earlier problem with the files is resolved. It uses level
+// warn, so that every log that shows the problem also shows its resolution.
+func (k *Keeper) logRecoveryFromLoadError(text string) {
 	if k.loadError != "" {
 		k.log.Warn(text, "file", k.filePaths.Cert)
 		k.loadError = ""

@@ -43,15 +43,15 @@ func (m *Monitor) onWriteDurable(d *nodeTracker, w pendingWrite) {
 	switch {
 	case w.slot != 0:
 		m.raiseHighestSlot(d, w.slot)
-		m.requireModelAllows(m.accept(d.modelNode, w.ballot, w.slot, w.value))
+		m.checkModelStep(m.accept(d.modelNode, w.ballot, w.slot, w.value))
 		if w.ballot == m.leading.get(d.modelNode) {
-			m.requireModelAllows(m.acknowledge(d.modelNode, w.ballot, w.slot))
-			m.repliesByBallot.get(w.ballot).votersBySlot[w.slot] |= d.modelNode.singleton()
+			m.checkModelStep(m.acknowledge(d.modelNode, w.ballot, w.slot))
+			m.repliesByBallot.get(w.ballot).votersBySlot[w.slot] |= d.modelNode.asSet()
 		}
 	case d.leadsOrCampaignsAt(w.ballot):
 		m.onCampaign(d, w.ballot)
 	default:
-		m.requireModelAllows(m.promise(d.modelNode, w.ballot))
+		m.checkModelStep(m.promise(d.modelNode, w.ballot))
 	}
 }
 
@@ -79,20 +79,21 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 		}
 	}
 	d.pendingWrites = nil
-	m.requireModelAllows(m.restart(d.modelNode, r.Promised()))
+	m.checkModelStep(m.restart(d.modelNode, r.Promised()))
 	for s := d.chosenPrefix + 1; s <= r.Prefix(); s++ {
-		if !m.requireModelAllows(m.discard(d.modelNode, s)) {
+		if !m.checkModelStep(m.discard(d.modelNode, s)) {
 			break
 		}
 		m.raiseHighestSlot(d, s)
 	}
 	d.chosenPrefix = r.Prefix()
-	m.replayVotes(d)
+	m.checkVotesAfterRestart(d)
 	m.checkLoadedConfigs(d)
 }
 
-// replayVotes compares the undecided slots of a restarted replica with the votes that it has cast.
-func (m *Monitor) replayVotes(d *nodeTracker) {
+// checkVotesAfterRestart compares the undecided slots of a restarted replica with the votes that it
+// has cast.
+func (m *Monitor) checkVotesAfterRestart(d *nodeTracker) {
 	lost := map[slot]ballot{}
 	for _, rec := range d.unreadableVotes {
 		for s := rec.Span.Lo; s < rec.Span.Hi; s++ {
@@ -103,9 +104,9 @@ func (m *Monitor) replayVotes(d *nodeTracker) {
 	d.unreadableVotes, d.hasLostVotes = nil, len(lost) > 0
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if b, v := d.acceptedEntryInMemory(s); b == 0 && lost[s] != 0 {
-			m.requireModelAllows(m.loseVote(d.modelNode, s, lost[s]))
+			m.checkModelStep(m.loseVote(d.modelNode, s, lost[s]))
 		} else {
-			m.requireModelAllows(m.replay(d.modelNode, s, b, v))
+			m.checkModelStep(m.replay(d.modelNode, s, b, v))
 		}
 	}
 }

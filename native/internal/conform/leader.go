@@ -10,20 +10,21 @@ import (
 
 // A ballotReplies holds the replies that have reached the owner of one ballot.
 type ballotReplies struct {
-	promiseParts    []promisePart
+	promiseParts    []promisedSlotRange
 	votersBySlot    map[slot]nodes
 	ackedReadRounds map[node]round
 	readRoundSentAt map[round]time // when the owner first sent each round
 }
 
-// A promisePart is a range of slots that one node's promise covers.
-type promisePart struct {
+// A promisedSlotRange is a range of slots that one node's promise covers.
+type promisedSlotRange struct {
 	acceptor node
 	slots    paxos.Span
 }
 
-func (in *ballotReplies) addPromisePart(from node, lo, hi slot) {
-	if p := (promisePart{from, paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.promiseParts, p) {
+func (in *ballotReplies) addPromisedSlotRange(from node, lo, hi slot) {
+	if p := (promisedSlotRange{from,
+		paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.promiseParts, p) {
 		in.promiseParts = append(in.promiseParts, p)
 	}
 }
@@ -32,7 +33,7 @@ func (in *ballotReplies) addPromisePart(from node, lo, hi slot) {
 func (in *ballotReplies) promisersFor(s slot) (q nodes) {
 	for _, p := range in.promiseParts {
 		if p.slots.Has(s) {
-			q |= p.acceptor.singleton()
+			q |= p.acceptor.asSet()
 		}
 	}
 	return q
@@ -48,30 +49,30 @@ func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
 		readRoundSentAt: map[round]time{}}
 	m.repliesByBallot.set(b, in)
 	m.everyBallot, d.nextProposalSlot = append(m.everyBallot, b), 0
-	m.requireModelAllows(m.campaign(d.modelNode, b, d.chosenPrefix))
-	m.joinBallot(d, b)
+	m.checkModelStep(m.campaign(d.modelNode, b, d.chosenPrefix))
+	m.expireLeasesAndJoinBallot(d, b)
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if a := m.vote.get(d.modelNode, s); m.lost.get(d.modelNode, s) == 0 {
-			m.requireModelAllows(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
+			m.checkModelStep(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
 		} else {
-			m.requireModelAllows(m.reportLost(d.modelNode, b, s))
+			m.checkModelStep(m.reportLost(d.modelNode, b, s))
 		}
 	}
-	m.reportNoVotesFrom(d, b, d.highestSlot+1)
-	in.addPromisePart(d.modelNode, d.chosenPrefix+1, paxos.Forever)
+	m.reportNoVotesFromSlot(d, b, d.highestSlot+1)
+	in.addPromisedSlotRange(d.modelNode, d.chosenPrefix+1, paxos.Forever)
 }
 
 // onReplyToLeader records a message at the ballot of its recipient, d.
 func (m *Monitor) onReplyToLeader(d *nodeTracker, from node, msg *paxos.Message) {
 	switch in := m.repliesByBallot.get(msg.Ballot); msg.Kind {
 	case paxos.Promise:
-		in.addPromisePart(from, msg.Span.Lo, msg.Span.Hi)
+		in.addPromisedSlotRange(from, msg.Span.Lo, msg.Span.Hi)
 		if d.hasLostVotes {
-			in.addPromisePart(from, m.firstSlotBeyondWindow(msg), paxos.Forever)
+			in.addPromisedSlotRange(from, m.firstSlotBeyondVoteWindow(msg), paxos.Forever)
 		}
 	case paxos.Accepted:
 		for s := max(msg.Span.Lo, d.chosenPrefix+1); s < msg.Span.Hi; s++ {
-			in.votersBySlot[s] |= from.singleton()
+			in.votersBySlot[s] |= from.asSet()
 		}
 	case paxos.ReadOK:
 		in.ackedReadRounds[from] = max(in.ackedReadRounds[from], round(msg.Round))
@@ -99,7 +100,7 @@ func (m *Monitor) trackLeaderProgress(d *nodeTracker, b ballot) {
 	if !d.leadsOrCampaignsAt(b) {
 		err = m.stepDown(d.modelNode)
 	}
-	m.requireModelAllows(err)
+	m.checkModelStep(err)
 }
 
 func (m *Monitor) onProposal(b ballot, s slot, v value) {
@@ -112,7 +113,7 @@ func (m *Monitor) onProposal(b ballot, s slot, v value) {
 		}
 	}
 	quorum := m.nodesWithNoVoteAbove(b, s, adopted)
-	m.requireModelAllows(m.propose(b, s, v, m.configAt(s), quorum, adopted))
+	m.checkModelStep(m.propose(b, s, v, m.configAt(s), quorum, adopted))
 }
 
 // nodesWithNoVoteAbove returns the nodes that have told b's owner of no vote above ballot a in slot

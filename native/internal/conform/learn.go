@@ -10,11 +10,11 @@ func (m *Monitor) trackReplicaProgress(d *nodeTracker, sender node, cause *paxos
 		d.chosenPrefix++
 		if a, v := d.acceptedEntryInMemory(d.chosenPrefix); a == 0 {
 			installed = true // only a snapshot advances the prefix without the entry
-		} else if m.requireModelAllows(m.learnChosenValue(d, a, v, sender, cause)) {
+		} else if m.checkModelStep(m.learnChosenValue(d, a, v, sender, cause)) {
 			m.applyEntry(d, d.chosenPrefix, v)
 		}
 		m.raiseHighestSlot(d, d.chosenPrefix)
-		m.requireModelAllows(m.discard(d.modelNode, d.chosenPrefix))
+		m.checkModelStep(m.discard(d.modelNode, d.chosenPrefix))
 	}
 	if installed {
 		m.checkLoadedConfigs(d)
@@ -33,7 +33,7 @@ func (m *Monitor) learnChosenValue(
 	s, b := d.chosenPrefix, m.leading.get(d.modelNode)
 	switch {
 	case cause.Kind == 0 && a != paxos.Certain:
-		return m.learnFromLeaderVote(d, a, v)
+		return m.learnChosenFromSharedVote(d, a, v)
 	case cause.Kind == paxos.Accepted:
 		var voters nodes
 		if b != 0 {
@@ -51,7 +51,7 @@ func (m *Monitor) learnChosenValue(
 			}
 		}
 		return m.derive(d.modelNode, sender, s, testimony, best, v, m.configAt(s),
-			d.modelNode.singleton()|sender.singleton())
+			d.modelNode.asSet()|sender.asSet())
 	case cause.Kind == paxos.Fetch:
 		return m.recognize(cause.VBallot, s, a, v)
 	case cause.Ballot != 0:

@@ -7,12 +7,12 @@ import "github.com/synodlab/synod/core/paxos"
 // initCluster sets up the model for a new cluster.
 func (m *Monitor) initCluster(c *paxos.Config) {
 	founders, err := c.Genesis.Members()
-	m.requireModelAllows(err)
+	m.checkModelStep(err)
 	m.window, m.lease, m.drift = slot(c.Genesis.Limits.Window), c.Lease, c.Drift
 	m.genesis = m.internConfig(&paxos.Governed{From: 1, Era: 1, Members: founders})
 	for s := range m.window + 1 {
 		m.configBySlot = append(m.configBySlot, m.genesis)
-		m.requireModelAllows(m.bootstrap(s))
+		m.checkModelStep(m.bootstrap(s))
 	}
 }
 
@@ -25,9 +25,9 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 	}
 	added, all := membership{Governed: *g}, g.Members.Voters()
 	for n := all.Next(0); n != paxos.NoNode; n = all.Next(n + 1) {
-		d := m.trackerFor(g.Members.Disk(n))
+		d := m.nodeTrackerForDisk(g.Members.Disk(n))
 		d.nodeID = n
-		added.voters |= d.modelNode.singleton()
+		added.voters |= d.modelNode.asSet()
 		// A ballot keeps its first owner, so the model rejects a second disk that uses it.
 		if life := g.Members.Life(n); m.ballotOwners.get(n, life) == nil {
 			m.ballotOwners.set(n, life, d)
@@ -60,7 +60,7 @@ func (m *Monitor) applyEntry(d *nodeTracker, s slot, v value) {
 	if t == slot(len(m.configBySlot)) {
 		m.configBySlot = append(m.configBySlot, c)
 	}
-	m.requireModelAllows(m.configure(s, v, t-1, t, m.configAt(t-1), c))
+	m.checkModelStep(m.configure(s, v, t-1, t, m.configAt(t-1), c))
 }
 
 // checkLoadedConfigs checks the configurations that d has from a snapshot or a replay. A
@@ -70,7 +70,7 @@ func (m *Monitor) checkLoadedConfigs(d *nodeTracker) {
 	first, last := d.chosenPrefix+1, d.chosenPrefix+m.window
 	for _, g := range d.replica.Governing(nil) {
 		for _, s := range [...]slot{max(g.From-1, first), max(g.From, first), last} {
-			m.requireModelAllows(m.loadConfig(m.replicaConfig(d, s), s))
+			m.checkModelStep(m.loadConfig(m.replicaConfig(d, s), s))
 		}
 	}
 }

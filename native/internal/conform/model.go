@@ -26,7 +26,7 @@ type (
 
 const maxNodes = 64
 
-func (n node) singleton() nodes { return 1 << n }
+func (n node) asSet() nodes { return 1 << n }
 
 func (q nodes) String() string { return fmt.Sprintf("%#b", uint64(q)) }
 func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
@@ -35,7 +35,7 @@ func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
 func (q nodes) filter(test func(node) bool) (subset nodes) {
 	for ; q != 0; q &= q - 1 {
 		if n := node(bits.TrailingZeros64(uint64(q))); test(n) {
-			subset |= n.singleton()
+			subset |= n.asSet()
 		}
 	}
 	return subset
@@ -75,7 +75,7 @@ func (m *model) owner(b ballot) node {
 	return maxNodes // no configuration lists the ballot's incarnation
 }
 
-func (m *model) member(n node, q nodes) bool  { return q&n.singleton() != 0 }
+func (m *model) member(n node, q nodes) bool  { return q&n.asSet() != 0 }
 func (m *model) grantAge(_ read, n node) time { return m.leaseGrantAges[n] }
 func (m *model) next(s, t slot) bool          { return t == s+1 }
 func (m *model) inFirstWindow(s slot) bool    { return s <= m.window }

@@ -78,9 +78,9 @@ func (m *Monitor) Steps() Steps {
 	return counts
 }
 
-// requireModelAllows records the result of an action that the run has taken, and reports whether it
+// checkModelStep records the result of an action that the run has taken, and reports whether it
 // was allowed.
-func (m *Monitor) requireModelAllows(err error) bool {
+func (m *Monitor) checkModelStep(err error) bool {
 	if err != nil && !m.stopped {
 		m.err = fmt.Errorf("the model rejects a step of node ID %d: %w", m.currentNode.nodeID, err)
 		m.stopped = true
@@ -88,7 +88,7 @@ func (m *Monitor) requireModelAllows(err error) bool {
 	return !m.stopped
 }
 
-func (m *Monitor) trackerFor(id paxos.DiskID) *nodeTracker {
+func (m *Monitor) nodeTrackerForDisk(id paxos.DiskID) *nodeTracker {
 	for _, d := range m.trackers {
 		if d.diskID == id {
 			return d
@@ -107,7 +107,7 @@ func (m *Monitor) beginEvent(id paxos.DiskID, now time) *nodeTracker {
 	if m.stopped {
 		return nil
 	}
-	m.currentNode = m.trackerFor(id)
+	m.currentNode = m.nodeTrackerForDisk(id)
 	m.currentNode.now = max(m.currentNode.now, now)
 	return m.currentNode
 }
@@ -126,7 +126,7 @@ func (m *Monitor) Stepped(id, from paxos.DiskID, now paxos.Time, msg *paxos.Mess
 	if d == nil {
 		return
 	}
-	sender := m.trackerFor(from).modelNode
+	sender := m.nodeTrackerForDisk(from).modelNode
 	switch {
 	case msg.Kind == paxos.Read:
 		m.onReadReceived(d, msg)
@@ -155,7 +155,7 @@ func (m *Monitor) Drained(id paxos.DiskID, now paxos.Time, o *paxos.Output) {
 	}
 	for i := range o.Chosen {
 		if s := o.First + slot(i); !m.learned.get(s, hashEntry(&o.Chosen[i])) {
-			m.requireModelAllows(
+			m.checkModelStep(
 				fmt.Errorf("it executes a value in slot %d that no node has learned", s))
 		}
 	}
@@ -174,16 +174,16 @@ func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, re
 	entries := make([]paxos.Entry, 1+len(replies)/paxos.EntryHeaderBytes)
 	for _, row := range votes {
 		var rec paxos.Record
-		if _, err := paxos.DecodeRecord(row, &rec, entries); m.requireModelAllows(err) {
+		if _, err := paxos.DecodeRecord(row, &rec, entries); m.checkModelStep(err) {
 			m.onWriteDurable(d,
 				pendingWrite{0, rec.Ballot, rec.Span.Lo, hashEntry(&rec.Entries[0])})
 		}
 	}
-	m.requireModelAllows(m.promise(d.modelNode, promised))
+	m.checkModelStep(m.promise(d.modelNode, promised))
 	for len(replies) > 0 {
 		var msg paxos.Message
 		n, err := paxos.DecodeMessage(replies, &msg, entries)
-		if !m.requireModelAllows(err) {
+		if !m.checkModelStep(err) {
 			return
 		}
 		m.onSend(d, &msg)

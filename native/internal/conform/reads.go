@@ -12,14 +12,14 @@ func (m *Monitor) Read(id paxos.DiskID, k uint64) {
 	}
 	m.lastReadID++
 	d.pendingReads = append(d.pendingReads, m.lastReadID)
-	m.requireModelAllows(m.beginRead(m.lastReadID, d.replica.Ballot(), round(k)))
+	m.checkModelStep(m.beginRead(m.lastReadID, d.replica.Ballot(), round(k)))
 }
 
 func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 	if in := m.repliesByBallot.get(b); in != nil && k > m.asked.get(b) {
 		in.readRoundSentAt[k] = d.now
 	}
-	m.requireModelAllows(m.ask(b, k))
+	m.checkModelStep(m.ask(b, k))
 }
 
 // onReadReceived translates the arrival of a Read message. The acceptor decides now, although its
@@ -27,11 +27,11 @@ func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 // steps are harmless: no leader hears of them, and the grant counts as expired.
 func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 	b, k := msg.Ballot, round(msg.Round)
-	if d.replica.Promised() > b || !m.requireModelAllows(m.answer(d.modelNode, b, k)) ||
+	if d.replica.Promised() > b || !m.checkModelStep(m.answer(d.modelNode, b, k)) ||
 		m.lease == 0 {
 		return
 	}
-	m.requireModelAllows(m.grantLease(d.modelNode, b))
+	m.checkModelStep(m.grantLease(d.modelNode, b))
 	if _, granted := d.leaseGrantedAt[b]; !granted {
 		d.leaseGrantedAt[b] = d.now - m.lease
 	}
@@ -44,22 +44,22 @@ func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 func (m *Monitor) onReadOK(d *nodeTracker, b ballot, k round) {
 	if m.answered.get(d.modelNode, b) < k {
 		// A witness decides and replies in one step.
-		m.requireModelAllows(m.answer(d.modelNode, b, k))
+		m.checkModelStep(m.answer(d.modelNode, b, k))
 	}
 	if began, granted := d.leaseGrantedAt[b]; granted {
 		d.leaseGrantedAt[b] = max(began, d.readArrivalTimes.get(b, k))
 	}
 }
 
-// joinBallot takes the action join. A run does not show when a grant expires, so the grants in the
-// way expire only now, if the acceptor's clock allows it.
-func (m *Monitor) joinBallot(d *nodeTracker, b ballot) bool {
+// expireLeasesAndJoinBallot takes the action join. A run does not show when a grant expires, so the
+// grants in the way expire only now, if the acceptor's clock allows it.
+func (m *Monitor) expireLeasesAndJoinBallot(d *nodeTracker, b ballot) bool {
 	for g, began := range d.leaseGrantedAt {
 		if g < b && m.owner(g) != m.owner(b) && m.expire(d.modelNode, g, d.now-began) == nil {
 			delete(d.leaseGrantedAt, g)
 		}
 	}
-	return m.requireModelAllows(m.join(d.modelNode, b))
+	return m.checkModelStep(m.join(d.modelNode, b))
 }
 
 // onLeaderTransfer releases every grant that the model allows d to release.
@@ -77,7 +77,7 @@ func (m *Monitor) onReadConfirmed(d *nodeTracker, result paxos.Confirmed) {
 		!m.stopped {
 		// The driver must drop a read whose lease has run out.
 		if result.Refusal == paxos.Taken && d.now < result.Until {
-			m.requireModelAllows(m.serveRead(d, d.pendingReads[0], result))
+			m.checkModelStep(m.serveRead(d, d.pendingReads[0], result))
 		}
 		d.pendingReads = d.pendingReads[1:]
 	}
@@ -86,15 +86,15 @@ func (m *Monitor) onReadConfirmed(d *nodeTracker, result paxos.Confirmed) {
 func (m *Monitor) serveRead(d *nodeTracker, r read, result paxos.Confirmed) error {
 	b, s := m.readBallot.get(r), result.Index+1
 	in := m.repliesByBallot.get(b)
-	answered, leased := d.modelNode.singleton(), d.modelNode.singleton()
+	answered, leased := d.modelNode.asSet(), d.modelNode.asSet()
 	for n, k := range in.ackedReadRounds {
 		if k >= m.readRound.get(r) {
-			answered |= n.singleton()
+			answered |= n.asSet()
 		}
 		// The driver may answer the read at any time before result.Until.
 		m.leaseGrantAges[n] = result.Until - 1 - in.readRoundSentAt[k]
 		if m.leased.get(n, b) && m.leaseIsRunning(m.leaseGrantAges[n]) {
-			leased |= n.singleton()
+			leased |= n.asSet()
 		}
 	}
 	if result.Until == paxos.Never {

@@ -14,14 +14,14 @@ func (m *Monitor) onSend(d *nodeTracker, msg *paxos.Message) {
 	case paxos.Accepted:
 		// The leader never counts a slot in its prefix again, so those need no step.
 		for s := max(msg.Span.Lo, m.prefix.get(b)+1); s < msg.Span.Hi && !m.stopped; s++ {
-			m.requireModelAllows(m.acknowledge(d.modelNode, b, s))
+			m.checkModelStep(m.acknowledge(d.modelNode, b, s))
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Beat:
 		if senderOwnsBallot(msg) {
-			m.requireModelAllows(m.announce(b, msg.Chosen))
+			m.checkModelStep(m.announce(b, msg.Chosen))
 		}
 		if isLeaderTransfer(msg) {
-			m.requireModelAllows(m.handOver(b))
+			m.checkModelStep(m.handOver(b))
 		}
 	case paxos.Voted:
 		m.onLeaderVotesSent(msg)
@@ -55,37 +55,38 @@ func reportedVote(msg *paxos.Message, s slot) (ballot, value) {
 func (m *Monitor) onVoteReport(d *nodeTracker, msg *paxos.Message) {
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.requireModelAllows(m.testify(d.modelNode, s, a, v))
+		m.checkModelStep(m.testify(d.modelNode, s, a, v))
 	}
 }
 
 func (m *Monitor) onPromise(d *nodeTracker, msg *paxos.Message) {
 	b, end := msg.Ballot, msg.Span.Hi
-	if !m.joinBallot(d, b) {
+	if !m.expireLeasesAndJoinBallot(d, b) {
 		return
 	}
 	if end == paxos.Forever {
 		end = msg.Span.Lo + slot(len(msg.Entries))
-		m.reportNoVotesFrom(d, b, end)
+		m.reportNoVotesFromSlot(d, b, end)
 	} else if m.trackers[m.owner(b)].hasLostVotes {
-		m.reportNoVotesFrom(d, b, m.firstSlotBeyondWindow(msg))
+		m.reportNoVotesFromSlot(d, b, m.firstSlotBeyondVoteWindow(msg))
 	}
 	for s := msg.Span.Lo; s < end && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.requireModelAllows(m.report(d.modelNode, b, s, a, v))
+		m.checkModelStep(m.report(d.modelNode, b, s, a, v))
 	}
 }
 
-// firstSlotBeyondWindow returns the first slot in which the sender of a Promise cannot have voted.
-// A candidate with lost votes treats the slots from there on as reported (see
+// firstSlotBeyondVoteWindow returns the first slot in which the sender of a Promise cannot have
+// voted. A candidate with lost votes treats the slots from there on as reported (see
 // countPromisesPerSlot in core/paxos).
-func (m *Monitor) firstSlotBeyondWindow(msg *paxos.Message) slot {
+func (m *Monitor) firstSlotBeyondVoteWindow(msg *paxos.Message) slot {
 	return msg.Chosen + m.window + 1
 }
 
-// reportNoVotesFrom takes the action reportRest, unless an earlier part has already said as much.
-func (m *Monitor) reportNoVotesFrom(d *nodeTracker, b ballot, s slot) {
+// reportNoVotesFromSlot takes the action reportRest, unless an earlier part has already said as
+// much.
+func (m *Monitor) reportNoVotesFromSlot(d *nodeTracker, b ballot, s slot) {
 	if !m.reportedEmpty(d.modelNode, b, s) {
-		m.requireModelAllows(m.reportRest(d.modelNode, b, s))
+		m.checkModelStep(m.reportRest(d.modelNode, b, s))
 	}
 }

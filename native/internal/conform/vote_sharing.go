@@ -5,18 +5,18 @@ import "github.com/synodlab/synod/core/paxos"
 // This file translates the decisions that a leader and one follower make without a third node.
 
 func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
-	m.requireModelAllows(m.announce(msg.Ballot, msg.Chosen))
+	m.checkModelStep(m.announce(msg.Ballot, msg.Chosen))
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
-		m.requireModelAllows(m.share(msg.Ballot, s))
+		m.checkModelStep(m.share(msg.Ballot, s))
 	}
 }
 
-// learnFromLeaderVote takes the action by which d has learned v, its vote at ballot b, during a
-// Drain.
-func (m *Monitor) learnFromLeaderVote(d *nodeTracker, b ballot, v value) error {
-	s, voters := d.chosenPrefix, d.modelNode.singleton()
+// learnChosenFromSharedVote takes the action by which d has learned v, its vote at ballot b, during
+// a Drain.
+func (m *Monitor) learnChosenFromSharedVote(d *nodeTracker, b ballot, v value) error {
+	s, voters := d.chosenPrefix, d.modelNode.asSet()
 	if s < d.leaderVotesEndSlot.get(b) {
-		voters |= m.owner(b).singleton()
+		voters |= m.owner(b).asSet()
 	}
 	return m.countPair(d.modelNode, b, s-1, s, v, m.configAt(s), voters)
 }
@@ -29,8 +29,8 @@ func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
 	}
 	m.lastReadID++
 	d.lastFollowerRead.set(b, m.lastReadID)
-	m.requireModelAllows(m.beginFollowerRead(m.lastReadID, b))
-	m.requireModelAllows(m.vouch(m.lastReadID, d.modelNode))
+	m.checkModelStep(m.beginFollowerRead(m.lastReadID, b))
+	m.checkModelStep(m.vouch(m.lastReadID, d.modelNode))
 }
 
 // ReadFor reports that Replica.ReadFor has just returned an index for the disk asker. The index is
@@ -40,11 +40,11 @@ func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index pa
 	if d == nil {
 		return
 	}
-	follower, b, s := m.trackerFor(asker), d.replica.Ballot(), index+1
+	follower, b, s := m.nodeTrackerForDisk(asker), d.replica.Ballot(), index+1
 	var prepared nodes
 	if m.repliesByBallot.get(b) != nil {
 		prepared = m.nodesWithNoVoteAbove(b, s, 0)
 	}
-	m.requireModelAllows(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
-		m.configAt(s), prepared, d.modelNode.singleton()|follower.modelNode.singleton()))
+	m.checkModelStep(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
+		m.configAt(s), prepared, d.modelNode.asSet()|follower.modelNode.asSet()))
 }

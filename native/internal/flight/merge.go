@@ -86,11 +86,11 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	if span > 0 {
 		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
 	}
-	t.pruneOldAndUnpaired(since)
+	t.pruneOldAndUnpairedRecords(since)
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
 		for _, name := range t.Log.Nodes[len(t.Nodes):] {
-			t.Log.Append(t.newNoteRecord(t.Log.Records[n-1].At,
+			t.Log.Append(t.newRemarkRecord(t.Log.Records[n-1].At,
 				"the events of node "+name+" are missing"))
 		}
 	}
@@ -161,19 +161,19 @@ func (t *Trace) samplingInterval(at int64, down map[trace.Node]bool) int64 {
 	return int64(every)
 }
 
-// newNoteRecord returns a trace record that holds a remark for the reader, such as that events are
-// missing.
-func (t *Trace) newNoteRecord(at int64, text string) trace.Record {
+// newRemarkRecord returns a trace record that holds a remark for the reader, such as that events
+// are missing.
+func (t *Trace) newRemarkRecord(at int64, text string) trace.Record {
 	x := trace.New(trace.Note, trace.NoNode)
 	x.At, x.Note = at, t.Log.Names.Of(text)
 	return x
 }
 
-// pruneOldAndUnpaired drops the records that are older than since. It also handles messages for
-// which only the send or only the delivery was recorded. An undelivered message is shown as lost if
-// it belongs to an election, or if its receiver was down or suspected that the sender was down.
-// Other such messages are dropped, because a busy node may simply not have recorded them.
-func (t *Trace) pruneOldAndUnpaired(since int64) {
+// pruneOldAndUnpairedRecords drops the records that are older than since. It also handles messages
+// for which only the send or only the delivery was recorded. An undelivered message is shown as
+// lost if it belongs to an election, or if its receiver was down or suspected that the sender was
+// down. Other such messages are dropped, because a busy node may simply not have recorded them.
+func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 	l := t.Log
 	arrived := make([]bool, len(l.Records)+1) // indexed by the Cause value that refers to the send
 	for _, x := range l.Records {
@@ -204,7 +204,7 @@ func (t *Trace) pruneOldAndUnpaired(since int64) {
 			// be chosen without a quorum.
 			every := t.samplingInterval(x.At, down)
 			if leftOut = x.Slot%every != 0; !leftOut && every != reported && x.At >= since {
-				reported, kept = every, append(kept, t.newNoteRecord(x.At, trace.PartText(every)))
+				reported, kept = every, append(kept, t.newRemarkRecord(x.At, trace.PartText(every)))
 			}
 		case x.Kind == trace.Deliver && x.Cause == 0:
 			leftOut = t.nodeWasRecordingAt(x.From, x.At) && !t.isElectionOrFault(&x)

@@ -155,7 +155,7 @@ func (s *Store) Write(parts ...Part) {
 			}
 		}
 		last.evictLast = last.evictLast || p.Notable
-		s.appendToFile(last, p.Bytes)
+		s.appendToRecordingFile(last, p.Bytes)
 	}
 }
 
@@ -185,7 +185,7 @@ func (s *Store) evictOldFiles(files []*recordingFile, more int) []*recordingFile
 	return files
 }
 
-func (s *Store) appendToFile(f *recordingFile, b []byte) {
+func (s *Store) appendToRecordingFile(f *recordingFile, b []byte) {
 	if !f.inMemory {
 		if _, err := f.handle.Write(b); err != nil {
 			s.logWriteErrorOnce(err)

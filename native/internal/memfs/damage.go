@@ -12,8 +12,8 @@ import (
 // BlockBytes is the size of a block of the device, and of a page of the cache.
 const BlockBytes = 4096
 
-// A blockState holds the state of one block of a file. Writing to the block resets it.
-type blockState struct {
+// A fileBlockState holds the state of one block of a file. Writing to the block resets it.
+type fileBlockState struct {
 	lastWrite     *undoRecord // the last write to the block
 	corruptedData []byte      // the damaged contents on the device, until the page is evicted
 	unreadable    bool        // reads fail once corruptedData is nil
@@ -73,7 +73,7 @@ func (f *inode) corrupt(at int64, with []byte, unreadable bool) {
 			return slices.Contains(slices.Collect(blocksInRange(w.offset, len(w.oldData))), i)
 		})
 		if b := f.blocks[i]; !dirty {
-			f.blocks[i] = blockState{b.lastWrite, blockContents(data, i),
+			f.blocks[i] = fileBlockState{b.lastWrite, blockContents(data, i),
 				b.unreadable || unreadable}
 		}
 	}

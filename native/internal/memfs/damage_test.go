@@ -65,7 +65,7 @@ func TestReadErrorLastsUntilTheBlockIsWritten(t *testing.T) {
 	require.Equal(t, "b", byteAt(t, f, BlockBytes))
 }
 
-func TestRemovedFileStaysOpen(t *testing.T) {
+func TestRemovedFileStaysUsableThroughAnOpenHandle(t *testing.T) {
 	d, f := diskWithTwoBlocks(t)
 	d.Replace("log", nil)
 	write(t, f, 0, []byte("b"))

@@ -37,10 +37,10 @@ type inode struct {
 	// unsyncedWrites holds the bytes that each write since the last sync replaced, oldest first.
 	unsyncedWrites []undoRecord
 	// By number; has an entry for each block that was written or damaged.
-	blocks map[int64]blockState
+	blocks map[int64]fileBlockState
 }
 
-func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]blockState{}} }
+func newInode(data []byte) *inode { return &inode{data: data, blocks: map[int64]fileBlockState{}} }
 
 type undoRecord struct {
 	offset  int64
@@ -346,7 +346,7 @@ func (f fileHandle) WriteAt(b []byte, at int64) (n int, err error) {
 		w := undoRecord{at, slices.Clone(f.data[at:end]), size}
 		f.unsyncedWrites = append(f.unsyncedWrites, w)
 		for i := range blocksInRange(at, len(b)) {
-			f.blocks[i] = blockState{lastWrite: &w}
+			f.blocks[i] = fileBlockState{lastWrite: &w}
 		}
 		n = copy(f.data[at:], b)
 		return nil

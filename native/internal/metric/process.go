@@ -10,9 +10,9 @@ import (
 	"github.com/prometheus/procfs"
 )
 
-// reportUnlabeled reports a metric without labels. By convention, the name of a counter ends in
+// emitUnlabeledMetric reports a metric without labels. By convention, the name of a counter ends in
 // "_total".
-func (s Sink) reportUnlabeled(name, help string, v float64) {
+func (s Sink) emitUnlabeledMetric(name, help string, v float64) {
 	kind := KindGauge
 	if strings.HasSuffix(name, "_total") {
 		kind = KindCounter
@@ -36,9 +36,9 @@ func Runtime(out Sink) {
 		"buck_hash_sys_bytes": m.BuckHashSys, "gc_sys_bytes": m.GCSys,
 		"other_sys_bytes": m.OtherSys,
 	} {
-		out.reportUnlabeled("go_memstats_"+name, "See runtime.MemStats.", float64(v))
+		out.emitUnlabeledMetric("go_memstats_"+name, "See runtime.MemStats.", float64(v))
 	}
-	out.reportUnlabeled("go_memstats_last_gc_time_seconds", "See runtime.MemStats.",
+	out.emitUnlabeledMetric("go_memstats_last_gc_time_seconds", "See runtime.MemStats.",
 		float64(m.LastGC)/1e9)
 	for name, source := range map[string]string{
 		"go_gc_gogc_percent":          "/gc/gogc:percent",
@@ -48,11 +48,11 @@ func Runtime(out Sink) {
 	} {
 		s := []metrics.Sample{{Name: source}}
 		if metrics.Read(s); s[0].Value.Kind() == metrics.KindUint64 {
-			out.reportUnlabeled(name, "See "+source+" in runtime/metrics.",
+			out.emitUnlabeledMetric(name, "See "+source+" in runtime/metrics.",
 				float64(s[0].Value.Uint64()))
 		}
 	}
-	out.reportUnlabeled("go_goroutines", "The number of goroutines.",
+	out.emitUnlabeledMetric("go_goroutines", "The number of goroutines.",
 		float64(runtime.NumGoroutine()))
 	out.Gauge(&Desc{"go_info", "The version of Go.", []string{"version"}}, 1, runtime.Version())
 
@@ -75,9 +75,9 @@ func Process(out Sink) {
 		return
 	}
 	if s, err := p.Stat(); err == nil {
-		out.reportUnlabeled("process_virtual_memory_bytes", "Virtual memory.",
+		out.emitUnlabeledMetric("process_virtual_memory_bytes", "Virtual memory.",
 			float64(s.VirtualMemory()))
-		out.reportUnlabeled("process_resident_memory_bytes", "Resident memory.",
+		out.emitUnlabeledMetric("process_resident_memory_bytes", "Resident memory.",
 			float64(s.ResidentMemory()))
 	}
 	if n, err := p.Netstat(); err == nil {
@@ -85,8 +85,8 @@ func Process(out Sink) {
 			if v == nil {
 				v = new(float64)
 			}
-			out.reportUnlabeled("process_network_"+way+"_bytes_total", "Traffic of the namespace.",
-				*v)
+			out.emitUnlabeledMetric("process_network_"+way+"_bytes_total",
+				"Traffic of the namespace.", *v)
 		}
 	}
 }

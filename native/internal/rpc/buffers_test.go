@@ -40,7 +40,7 @@ func TestResponsesAreSentWithoutAllocating(t *testing.T) {
 	require.Zero(t, testing.AllocsPerRun(200, func() {
 		c.sendWindow = initialWindow
 		*call = Call{conn: c, streamID: 1, sendWindow: initialWindow, requestDone: true}
-		call.outgoingMessage.setParts(long)
+		call.outgoingMessage.setGRPCPayload(long)
 		c.sendMessage(call)
 		require.True(t, call.TryAnswer(&short))
 		call.Flush()

@@ -122,7 +122,7 @@ func (call *Call) Answer(message any, err error) {
 		err = errResponseMemoryLimit
 	}
 	if err == nil {
-		call.outgoingMessage.setParts(parts)
+		call.outgoingMessage.setGRPCPayload(parts)
 		c.sendMessage(call)
 	}
 	c.finishCall(call, err)

@@ -53,7 +53,7 @@ type conn struct {
 	state                 connState
 	frameWriter
 	bdpPing delayedBDPPing
-	connResources
+	connMemoryAndDeadlines
 }
 
 type connState uint8

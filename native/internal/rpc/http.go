@@ -138,7 +138,7 @@ func (w *httpResponseWriter) FlushError() error {
 	call, c := w.call, w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; w.ctx.Err() == nil; w.awaitSignal(w.writable) {
+	for ; w.ctx.Err() == nil; w.waitUnlocked(w.writable) {
 		if call.outgoingMessage.unsentBytes > 0 {
 			continue
 		}
@@ -205,7 +205,7 @@ func (b httpRequestBody) Read(p []byte) (int, error) {
 	call, c := w.call, w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; w.ctx.Err() == nil; w.awaitSignal(w.readable) {
+	for ; w.ctx.Err() == nil; w.waitUnlocked(w.readable) {
 		switch {
 		case w.bodyReadStopped:
 			return 0, os.ErrDeadlineExceeded

@@ -228,7 +228,7 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 		if call.sendWindow += int64(f.Increment); call.sendWindow > math.MaxInt32 {
 			return http2.StreamError{StreamID: call.streamID, Code: http2.ErrCodeFlowControl}
 		}
-		c.scheduleCall(call)
+		c.markCallReadyToSend(call)
 	}
 	c.fillWriteBuffer()
 	return nil
@@ -257,7 +257,7 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 			if call.sendWindow += c.initialStreamWindow - was; call.sendWindow > math.MaxInt32 {
 				return errFlowControl
 			}
-			c.scheduleCall(call)
+			c.markCallReadyToSend(call)
 		}
 		c.fillWriteBuffer()
 	}

@@ -82,14 +82,14 @@ type outgoingMessage struct {
 	unsentBytes int // total number of unsent bytes
 }
 
-func (m *outgoingMessage) setParts(parts mem.BufferSlice) {
+func (m *outgoingMessage) setGRPCPayload(parts mem.BufferSlice) {
 	n := parts.Len()
 	*m = outgoingMessage{parts: parts, unsentBytes: messagePrefixBytes + n}
 	binary.BigEndian.PutUint32(m.prefix[1:], uint32(n))
 	m.currentPart = m.prefix[:]
 }
 
-// setHTTPBody is like setParts, for raw HTTP body bytes that have no gRPC prefix.
+// setHTTPBody is like setGRPCPayload, for raw HTTP body bytes that have no gRPC prefix.
 func (m *outgoingMessage) setHTTPBody(b []byte) {
 	*m = outgoingMessage{currentPart: b, unsentBytes: len(b)}
 }

@@ -90,15 +90,15 @@ func (c *conn) sendMessage(call *Call) {
 	if len(c.readyCalls) == 0 && c.hasSpace() {
 		c.queueDataFrame(call)
 	}
-	c.scheduleCall(call)
+	c.markCallReadyToSend(call)
 	c.fillWriteBuffer()
 }
 
 func (o *frameWriter) hasSpace() bool { return o.sendWindow > 0 && len(o.buf) < writeBufferBytes }
 
-// scheduleCall adds a call to the ready list if it has data to send and flow control allows
+// markCallReadyToSend adds a call to the ready list if it has data to send and flow control allows
 // sending.
-func (o *frameWriter) scheduleCall(call *Call) {
+func (o *frameWriter) markCallReadyToSend(call *Call) {
 	if call.outgoingMessage.unsentBytes > 0 && call.sendWindow > 0 && !call.inSendQueue {
 		call.inSendQueue = true
 		o.readyCalls = append(o.readyCalls, call)
@@ -124,7 +124,7 @@ func (c *conn) fillWriteBuffer() {
 		}
 		call.inSendQueue = false
 		c.queueDataFrame(call)
-		c.scheduleCall(call)
+		c.markCallReadyToSend(call)
 	}
 }
 

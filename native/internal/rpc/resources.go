@@ -34,8 +34,8 @@ var (
 // store. It does not count toward the connection's memory limit.
 type Shared struct{ mem.SliceBuffer }
 
-// connResources tracks the memory and the deadlines of a connection's calls.
-type connResources struct {
+// connMemoryAndDeadlines tracks the memory and the deadlines of a connection's calls.
+type connMemoryAndDeadlines struct {
 	requestBytes    int
 	unsentResponses Unsent
 
@@ -45,7 +45,7 @@ type connResources struct {
 
 // chargeRequestBytes adds bytes, which may be negative, to the memory of a call's request. It
 // reports whether the connection is still within its limit.
-func (u *connResources) chargeRequestBytes(call *Call, bytes int) bool {
+func (u *connMemoryAndDeadlines) chargeRequestBytes(call *Call, bytes int) bool {
 	call.requestBytes += bytes
 	u.requestBytes += bytes
 	return u.requestBytes <= maxConnMemory || u.requestBytes == call.requestBytes
@@ -94,7 +94,7 @@ func (call *Call) Reserve(bytes int) error {
 
 // chargeResponseBytes accounts for the message that a call is about to send. It reports false, and
 // counts nothing, if the message would exceed the connection's limit.
-func (u *connResources) chargeResponseBytes(call *Call, parts mem.BufferSlice) bool {
+func (u *connMemoryAndDeadlines) chargeResponseBytes(call *Call, parts mem.BufferSlice) bool {
 	bytes := OwnBytes(parts)
 	if u.unsentResponses.Hold(bytes) != nil {
 		return false
@@ -103,7 +103,7 @@ func (u *connResources) chargeResponseBytes(call *Call, parts mem.BufferSlice) b
 	return true
 }
 
-func (u *connResources) releaseResponseBytes(call *Call) {
+func (u *connMemoryAndDeadlines) releaseResponseBytes(call *Call) {
 	u.unsentResponses.Release(call.responseBytes)
 	call.responseBytes = 0
 }

@@ -68,9 +68,9 @@ func (s *serverStream) serveStream() {
 // Context implements grpc.ServerStream.
 func (s *serverStream) Context() context.Context { return s.ctx }
 
-// awaitSignal releases the connection's mu, waits for a signal on token or for the call to end, and
-// locks mu again.
-func (s *serverStream) awaitSignal(token chan struct{}) {
+// waitUnlocked releases the connection's mu, waits for a signal on token or for the call to end,
+// and locks mu again.
+func (s *serverStream) waitUnlocked(token chan struct{}) {
 	s.call.conn.mu.Unlock()
 	defer s.call.conn.mu.Lock()
 	select {
@@ -88,13 +88,13 @@ func (s *serverStream) SendMsg(v any) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; s.ctx.Err() == nil; s.awaitSignal(s.writable) {
+	for ; s.ctx.Err() == nil; s.waitUnlocked(s.writable) {
 		if call.outgoingMessage.unsentBytes == 0 {
 			if !c.chargeResponseBytes(call, parts) {
 				parts.Free()
 				return errResponseMemoryLimit
 			}
-			call.outgoingMessage.setParts(parts)
+			call.outgoingMessage.setGRPCPayload(parts)
 			c.sendMessage(call)
 			// Waiting for more messages pays only while the write would be short.
 			if len(c.buf) >= maxFrameBytes {
@@ -126,7 +126,7 @@ func (s *serverStream) receive() (grpcMessage, error) {
 	call, c := s.call, s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for ; s.ctx.Err() == nil; s.awaitSignal(s.readable) {
+	for ; s.ctx.Err() == nil; s.waitUnlocked(s.readable) {
 		m, rest, err := splitFirstMessage(call.unreadBody, c.server.opt.MaxMessageBytes)
 		switch {
 		case err != nil:

@@ -56,7 +56,7 @@ func (r *Range) Run(ctx context.Context, newWorker func() func(seed uint64) Outc
 				if !ok {
 					return
 				}
-				r.addOutcome(run(seed))
+				r.addRunToTotals(run(seed))
 			}
 		})
 	}
@@ -82,7 +82,7 @@ func (r *Range) nextSeed() (seed uint64, ok bool) {
 	return r.First + r.startedRuns - 1, true
 }
 
-func (r *Range) addOutcome(o Outcome) {
+func (r *Range) addRunToTotals(o Outcome) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.runTotals.Runs++

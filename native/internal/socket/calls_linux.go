@@ -13,12 +13,12 @@ import (
 type rawIO struct {
 	rawConn               syscall.RawConn // nil if the connection is not TCP
 	readMu                sync.Mutex
-	readState, writeState syscallState
+	readState, writeState syscallArgsAndResults
 }
 
-// syscallState holds the arguments and results of a system call, so that each call does not have to
-// allocate a closure.
-type syscallState struct {
+// syscallArgsAndResults holds the arguments and results of a system call, so that each call does
+// not have to allocate a closure.
+type syscallArgsAndResults struct {
 	rawConnCallback  func(fd uintptr) (done bool)
 	buf              []byte
 	bytesTransferred int
@@ -42,7 +42,7 @@ func (c *rawIO) init(raw syscall.RawConn) {
 }
 
 // Read implements net.Conn.
-func (c *tryWriteConn) Read(b []byte) (int, error) {
+func (c *rawIOConn) Read(b []byte) (int, error) {
 	if c.rawConn == nil || len(b) == 0 {
 		return c.Conn.Read(b)
 	}
@@ -67,7 +67,7 @@ func (c *tryWriteConn) Read(b []byte) (int, error) {
 }
 
 // TryWrite implements TryWriter.
-func (c *tryWriteConn) TryWrite(b []byte) int {
+func (c *rawIOConn) TryWrite(b []byte) int {
 	if c.rawConn == nil || len(b) == 0 {
 		return 0
 	}

@@ -17,9 +17,9 @@ type TryWriter interface {
 	TryWrite(b []byte) int
 }
 
-// tryWriteConn wraps a TCP connection. It implements TryWriter on operating systems that support
+// rawIOConn wraps a TCP connection. It implements TryWriter on operating systems that support
 // it.
-type tryWriteConn struct {
+type rawIOConn struct {
 	net.Conn
 	rawIO
 	onClose func() // may be called several times
@@ -39,13 +39,13 @@ func wrapConn(c net.Conn, closed func()) net.Conn {
 	if tcp, ok := c.(*net.TCPConn); ok {
 		raw, _ = tcp.SyscallConn() // on failure, fall back to the connection's own methods
 	}
-	wrapped := &tryWriteConn{Conn: c, onClose: closed}
+	wrapped := &rawIOConn{Conn: c, onClose: closed}
 	wrapped.init(raw)
 	return wrapped
 }
 
 // Close implements net.Conn.
-func (c *tryWriteConn) Close() error {
+func (c *rawIOConn) Close() error {
 	defer c.onClose()
 	return c.Conn.Close()
 }

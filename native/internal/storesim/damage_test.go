@@ -27,7 +27,7 @@ var (
 
 // The sample has each kind of damage in each scenario, each scenario in each directory, each file
 // of each directory, each kind of damage to each file, and one interruption of each repair.
-func TestDiskDamageSampleIsHandledSafely(t *testing.T) {
+func TestSampledDiskDamageCasesAreHandledSafely(t *testing.T) {
 	all, toInterrupt, err := sim.Cases(newKVWorkload)
 	require.NoError(t, err)
 	cases := sampleCases(all,

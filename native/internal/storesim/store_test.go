@@ -84,9 +84,9 @@ func TestSimulationTraceRecordsFaultsAndMessages(t *testing.T) {
 	assert.Contains(t, strings.Join(r.Log, "\n"), "node 2: ")
 }
 
-// BenchmarkCalmCluster reports how fast three lightly loaded nodes run. Use -cpu 1, so that the
-// garbage collector's time counts too.
-func BenchmarkCalmCluster(b *testing.B) {
+// BenchmarkLightlyLoadedCluster reports how fast three lightly loaded nodes run. Use -cpu 1, so
+// that the garbage collector's time counts too.
+func BenchmarkLightlyLoadedCluster(b *testing.B) {
 	var virtual time.Duration
 	for seed := uint64(1); b.Loop(); seed++ {
 		virtual += Run(seed, sim.Options{Calm: true}).Virtual

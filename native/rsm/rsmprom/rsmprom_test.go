@@ -54,7 +54,7 @@ func ExampleRegister() {
 	// Output: [jobs] <nil>
 }
 
-func TestGroupsShareARegistryAcrossRestarts(t *testing.T) {
+func TestGroupsShareAPrometheusRegistryAcrossRestarts(t *testing.T) {
 	registry, dir := prometheus.NewPedanticRegistry(), t.TempDir()
 	wrapped := prometheus.WrapRegistererWith(prometheus.Labels{"zone": "z"}, registry)
 	open := func(name string) *rsm.Group {

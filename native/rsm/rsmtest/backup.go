@@ -64,7 +64,7 @@ func (s *simulation) checkBackup() (err error) {
 			return err
 		}
 	}
-	return plain.Read(ctx, n.engine, n.checkState)
+	return plain.Read(ctx, n.engine, n.checkAgainstReference)
 }
 
 // rewindToBackup discards the part of the history that the backup does not include.

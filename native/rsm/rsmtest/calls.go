@@ -26,11 +26,11 @@ func (s *simulation) failed() bool { return s.failure.Load() != nil }
 // failure. After a failure it does nothing, because the machine may be broken or missing.
 func (s *simulation) callUserCode(name string, f func() error) {
 	if !s.failed() {
-		s.forceCallUserCode(name, f)
+		s.callUserCodeEvenIfFailed(name, f)
 	}
 }
 
-func (s *simulation) forceCallUserCode(name string, f func() error) {
+func (s *simulation) callUserCodeEvenIfFailed(name string, f func() error) {
 	defer s.runningUserFunc.Store(s.runningUserFunc.Swap(&name))
 	defer func() {
 		if p := recover(); p != nil {
@@ -76,7 +76,7 @@ func (s *simulation) runWithWatchdog(f func()) {
 func userCodeStacks() (text string) {
 	all := make([]byte, 8<<20)
 	for stack := range strings.SplitSeq(string(all[:runtime.Stack(all, true)]), "\n\n") {
-		top, _, found := strings.Cut(stack, "rsmtest.(*simulation).forceCallUserCode")
+		top, _, found := strings.Cut(stack, "rsmtest.(*simulation).callUserCodeEvenIfFailed")
 		if found {
 			text += top[:strings.LastIndex(top, "\n")+1]
 		}

@@ -51,7 +51,7 @@ func (s *simulation) openCheckedMachine(old bool, image crashImage) *checkedMach
 // asRSMMachine returns m as a machine of the same kind as the user's.
 func (m *checkedMachine) asRSMMachine() rsm.Machine {
 	if m.storesStateOnDisk {
-		return checkedDiskMachine{m}
+		return checkedOnDiskMachine{m}
 	}
 	return m
 }
@@ -59,7 +59,7 @@ func (m *checkedMachine) asRSMMachine() rsm.Machine {
 func commandIDOfEntry(entry []byte) int { return int(binary.LittleEndian.Uint64(entry)) }
 
 func (m *checkedMachine) VersionOf(entry []byte) (version int, known bool) {
-	return m.requiredVersion(m.sim.commandsByID[commandIDOfEntry(entry)])
+	return m.versionRequiredByCommand(m.sim.commandsByID[commandIDOfEntry(entry)])
 }
 
 func (m *checkedMachine) Apply(slot uint64, entry []byte) []byte {
@@ -94,9 +94,12 @@ func (m *checkedMachine) Restore(r io.Reader) (err error) {
 	}
 	m.restoredFromSnapshot, m.hasUnsyncedRestore, m.committedSinceRestore = true, true, false
 	source := &snapshotReader{Reader: r}
-	m.callUserMethod("Restore", func() error { err = m.userMachine.Restore(source); return nil })
+	m.callMethodUnderTest("Restore", func() error {
+		err = m.userMachine.Restore(source)
+		return nil
+	})
 	if err == nil {
-		m.checkState()
+		m.checkAgainstReference()
 	} else if !source.failed { // a simulated fault is not the machine's failure
 		m.sim.fail(failureBadSnapshot, "Restore fails on the snapshot after %d commands: %v%s",
 			m.appliedCount, err, m.sim.upgradeHint())
@@ -116,7 +119,7 @@ func (r *snapshotReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-func (m *checkedMachine) checkState() {
+func (m *checkedMachine) checkAgainstReference() {
 	if diff := m.diffFromReference(); diff != "" {
 		m.reportDivergence(diff)
 	}
@@ -143,11 +146,11 @@ func (m *checkedMachine) diffFromReference() string {
 func (m *checkedMachine) reportDivergence(difference string) {
 	switch {
 	case m.runsOldCode:
-		m.reportDivergenceAs(failureVersionsDisagree, difference,
+		m.reportNamedDivergence(failureVersionsDisagree, difference,
 			fmt.Sprintf("The first runs the new code, and the "+
 				"second the old code. The version in effect is %d.", m.version))
 	case m.restoredFromSnapshot:
-		m.reportDivergenceAs(failureBadSnapshot, difference,
+		m.reportNamedDivergence(failureBadSnapshot, difference,
 			"The first has applied every command, and the second was restored. "+
 				"Snapshot must write the whole state, later commands must not change the "+
 				"view that it returns, and Restore must discard the old state.")
@@ -156,8 +159,8 @@ func (m *checkedMachine) reportDivergence(difference string) {
 	}
 }
 
-// reportDivergenceAs reports the named failure, unless nondeterminism explains the difference.
-func (m *checkedMachine) reportDivergenceAs(name, difference, advice string) {
+// reportNamedDivergence reports the named failure, unless nondeterminism explains the difference.
+func (m *checkedMachine) reportNamedDivergence(name, difference, advice string) {
 	switch s := m.sim; {
 	case s.failed():
 	case !s.replayIsDeterministic() || s.findClockDependence() != "":

@@ -22,7 +22,7 @@ func (s *simulation) findClockDependence() (difference string) {
 	_, closes := s.referenceMachine.userMachine.(io.Closer)
 	concurrent := s.machineStartsGoroutines()
 	if concurrent && !closes || os.Getenv("RSMTEST_CLOCK") == "real" {
-		return s.replayAtLaterWallTime(want)
+		return s.diffReplayAfterRealDelay(want)
 	}
 	for _, year := range [...]int{2000, 2200} {
 		var m *machineInstance
@@ -34,7 +34,7 @@ func (s *simulation) findClockDependence() (difference string) {
 				m = s.openMachine(s.openNewVersion, nil)
 			}
 			defer m.close()
-			difference = s.replayAndCompare(m, want)
+			difference = s.diffReplayFromReference(m, want)
 		})
 		if difference != "" {
 			return fmt.Sprintf("with the clock in the year %d, %s", year, difference)
@@ -71,13 +71,13 @@ func (s *simulation) machineStartsGoroutines() bool {
 	return strings.Contains(profile.String(), label)
 }
 
-// replayAtLaterWallTime is the weaker check on the real clock. It waits for a second, but only once
-// per test.
-func (s *simulation) replayAtLaterWallTime(want any) (difference string) {
+// diffReplayAfterRealDelay is the weaker check on the real clock. It waits for a second, but only
+// once per test.
+func (s *simulation) diffReplayAfterRealDelay(want any) (difference string) {
 	s.replayDelayOnce.Do(func() { time.Sleep(time.Until(s.lastAppliedAt.Add(time.Second))) })
 	m := s.openMachine(s.openNewVersion, nil)
 	defer m.close()
-	if difference = s.replayAndCompare(m, want); difference != "" {
+	if difference = s.diffReplayFromReference(m, want); difference != "" {
 		return "a moment later, " + difference
 	}
 	return ""

@@ -84,7 +84,7 @@ func (m *checkedMachine) checkStateAfterCrash() {
 				"command %d", m.appliedCount, m.crashImage.syncedCommands)
 	default:
 		if diff := m.diffFromReference(); diff != "" {
-			m.reportDivergenceAs(failureLostCommit, diff,
+			m.reportNamedDivergence(failureLostCommit, diff,
 				"The second was opened from its files. Commit must store "+
 					"the whole batch and the bookmark atomically, and Apply must store nothing.")
 		}
@@ -98,17 +98,17 @@ type appliedPosition struct {
 	version      int
 }
 
-// checkedDiskMachine adds the methods of rsm.DiskMachine to checkedMachine.
-type checkedDiskMachine struct{ *checkedMachine }
+// checkedOnDiskMachine adds the methods of rsm.DiskMachine to checkedMachine.
+type checkedOnDiskMachine struct{ *checkedMachine }
 
-func (m checkedDiskMachine) Commit(bookmark []byte) error {
+func (m checkedOnDiskMachine) Commit(bookmark []byte) error {
 	m.sim.positionsByBookmark[string(bookmark)] = appliedPosition{m.appliedCount, m.version}
 	m.commit(bookmark)
 	m.committedSinceRestore = true
 	return nil
 }
 
-func (m checkedDiskMachine) Sync() ([]byte, error) {
+func (m checkedOnDiskMachine) Sync() ([]byte, error) {
 	bookmark := m.sync()
 	if m.committedSinceRestore {
 		m.hasUnsyncedRestore, m.crashImage.syncedCommands = false, m.appliedCount

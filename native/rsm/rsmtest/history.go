@@ -50,9 +50,9 @@ func (s *simulation) replayAppliedCommands(m *machineInstance, n uint64) (differ
 	return difference
 }
 
-// replayAndCompare applies the whole history to a new machine. It describes any difference from the
-// reference machine, whose state is want, or returns "".
-func (s *simulation) replayAndCompare(m *machineInstance, want any) (difference string) {
+// diffReplayFromReference applies the whole history to a new machine. It describes any difference
+// from the reference machine, whose state is want, or returns "".
+func (s *simulation) diffReplayFromReference(m *machineInstance, want any) (difference string) {
 	if difference := s.replayAppliedCommands(m, uint64(len(s.appliedCommands))); difference != "" {
 		return difference
 	}
@@ -67,7 +67,7 @@ func (s *simulation) replayAndCompare(m *machineInstance, want any) (difference 
 func (s *simulation) replayIsDeterministic() bool {
 	for range 30 {
 		m := s.openMachine(s.openNewVersion, nil)
-		difference := s.replayAndCompare(m, s.referenceMachine.comparableState())
+		difference := s.diffReplayFromReference(m, s.referenceMachine.comparableState())
 		if m.close(); difference != "" {
 			return false
 		}
@@ -77,7 +77,7 @@ func (s *simulation) replayIsDeterministic() bool {
 
 // comparableState returns the parts of the machine that must be equal on all nodes.
 func (m *machineInstance) comparableState() (state any) {
-	m.callUserMethod("a view function", func() error {
+	m.callMethodUnderTest("a view function", func() error {
 		state = m.sim.extractState(m.userMachine)
 		return nil
 	})

@@ -55,20 +55,20 @@ const (
 	maxSnapshotTimeouts = 5
 )
 
-// callUserMethod calls a method of the machine. The method may wait until a view is written, as
-// bbolt does when its file grows. The simulation has only one thread, so another goroutine has to
-// do that.
-func (m *machineInstance) callUserMethod(name string, f func() error) {
+// callMethodUnderTest calls a method of the machine. The method may wait until a view is written,
+// as bbolt does when its file grows. The simulation has only one thread, so another goroutine has
+// to do that.
+func (m *machineInstance) callMethodUnderTest(name string, f func() error) {
 	m.sim.callUserCode(name, func() error {
 		m.pendingSnapshots = slices.DeleteFunc(m.pendingSnapshots, func(v *snapshotView) bool {
 			return v.written.Load()
 		})
 		if m.sim.snapshotTimeouts.Load() >= maxSnapshotTimeouts {
-			writeSnapshots(m.pendingSnapshots)
+			writeSnapshotsToBuffers(m.pendingSnapshots)
 		} else if views := slices.Clone(m.pendingSnapshots); len(views) > 0 {
 			defer time.AfterFunc(blockedBySnapshotTimeout, func() {
 				m.sim.snapshotTimeouts.Add(1)
-				writeSnapshots(views)
+				writeSnapshotsToBuffers(views)
 			}).Stop()
 		}
 		return f()
@@ -76,7 +76,7 @@ func (m *machineInstance) callUserMethod(name string, f func() error) {
 }
 
 func (m *machineInstance) apply(slot uint64, command []byte) (result string) {
-	m.callUserMethod("Apply", func() error {
+	m.callMethodUnderTest("Apply", func() error {
 		result = string(m.userMachine.Apply(slot, bytes.Clone(command)))
 		return nil
 	})
@@ -85,13 +85,13 @@ func (m *machineInstance) apply(slot uint64, command []byte) (result string) {
 
 func (m *machineInstance) commit(bookmark []byte) {
 	if user, ok := m.userMachine.(rsm.DiskMachine); ok {
-		m.callUserMethod("Commit", func() error { return user.Commit(bytes.Clone(bookmark)) })
+		m.callMethodUnderTest("Commit", func() error { return user.Commit(bytes.Clone(bookmark)) })
 	}
 }
 
 func (m *machineInstance) sync() (bookmark []byte) {
 	if user, ok := m.userMachine.(rsm.DiskMachine); ok {
-		m.callUserMethod("Sync", func() (err error) {
+		m.callMethodUnderTest("Sync", func() (err error) {
 			bookmark, err = user.Sync()
 			return err
 		})
@@ -103,7 +103,7 @@ func (m *machineInstance) sync() (bookmark []byte) {
 func (m *machineInstance) UseVersion(version int) {
 	m.version = version
 	if user, ok := m.userMachine.(rsm.VersionedMachine); ok {
-		m.callUserMethod("UseVersion", func() error { user.UseVersion(version); return nil })
+		m.callMethodUnderTest("UseVersion", func() error { user.UseVersion(version); return nil })
 	}
 }
 
@@ -115,7 +115,7 @@ func (m *machineInstance) Version() (version int) {
 	return version
 }
 
-func (m *machineInstance) requiredVersion(command []byte) (version int, known bool) {
+func (m *machineInstance) versionRequiredByCommand(command []byte) (version int, known bool) {
 	user, ok := m.userMachine.(rsm.VersionedMachine)
 	if !ok {
 		return 0, true
@@ -130,7 +130,7 @@ func (m *machineInstance) requiredVersion(command []byte) (version int, known bo
 // snapshot returns a view that writes the prefix and then the machine's state.
 func (m *machineInstance) snapshot(prefix []byte) *snapshotView {
 	v := &snapshotView{sim: m.sim, data: bytes.NewBuffer(prefix)}
-	m.callUserMethod("Snapshot", func() error {
+	m.callMethodUnderTest("Snapshot", func() error {
 		if v.userSnapshot = m.userMachine.Snapshot(); v.userSnapshot == nil {
 			return errors.New("it returned nil")
 		}
@@ -142,8 +142,8 @@ func (m *machineInstance) snapshot(prefix []byte) *snapshotView {
 
 // close releases the views, closes the machine if it is an io.Closer, and deletes its directory.
 func (m *machineInstance) close() {
-	m.sim.forceCallUserCode("Close", func() (err error) {
-		writeSnapshots(m.pendingSnapshots)
+	m.sim.callUserCodeEvenIfFailed("Close", func() (err error) {
+		writeSnapshotsToBuffers(m.pendingSnapshots)
 		if user, ok := m.userMachine.(io.Closer); ok {
 			err = user.Close()
 		}
@@ -174,7 +174,7 @@ func (v *snapshotView) writeToBuffer() error {
 	return v.err
 }
 
-func writeSnapshots(views []*snapshotView) {
+func writeSnapshotsToBuffers(views []*snapshotView) {
 	for _, v := range views {
 		_ = v.writeToBuffer() // WriteTo reports the error
 	}

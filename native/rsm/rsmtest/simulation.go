@@ -27,8 +27,8 @@ type stateMachineTest struct {
 	extractState                   func(rsm.Machine) any
 	hasStateExtractors             bool
 
-	snapshotTimeouts atomic.Int32 // see machineInstance.callUserMethod
-	replayDelayOnce  sync.Once    // see replayAtLaterWallTime
+	snapshotTimeouts atomic.Int32 // see machineInstance.callMethodUnderTest
+	replayDelayOnce  sync.Once    // see diffReplayAfterRealDelay
 }
 
 // simulation runs one seed, and implements sim.Service. The log holds only a number (tag) that
@@ -40,7 +40,7 @@ type simulation struct {
 	linearizabilityChecker *sim.Ledger
 	commandsByID           [][]byte
 	nodes                  [paxos.MaxNodes]*simulatedNode // the latest process of each node
-	preUpgradeMachine      preUpgradeMachine
+	preUpgradeMachine      oldMachineInfo
 
 	referenceMachine    *machineInstance // it applies each command once, and never takes a snapshot
 	appliedCommands     []appliedCommand
@@ -86,7 +86,7 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 func (s *simulation) setUp(w *sim.World) sim.Service {
 	s.world, s.linearizabilityChecker = w, sim.NewLedger(w)
 	s.referenceMachine = s.openMachine(s.openNewVersion, nil)
-	s.preUpgradeMachine = s.inspectPreUpgradeMachine()
+	s.preUpgradeMachine = s.inspectOldMachine()
 	_, onDisk := s.referenceMachine.userMachine.(rsm.DiskMachine)
 	if onDisk && !(s.needsDirectory && s.hasStateExtractors) {
 		s.fail("the machine is a DiskMachine", "use RunOnDisk, or RunUpgrade with a view")
@@ -118,8 +118,10 @@ func (s *simulation) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Co
 			last, image = n.checkedMachine, n.crashImage
 		}
 	}
-	n := &simulatedNode{checkedMachine: s.openCheckedMachine(s.chooseOldOrNewCode(p, last), image),
-		disk: p.Disk()}
+	n := &simulatedNode{
+		checkedMachine: s.openCheckedMachine(s.chooseWhetherToRunOldCode(p, last), image),
+		disk:           p.Disk(),
+	}
 	s.nodes[p.ID()] = n
 	err := n.start(cfg, adjust)
 	p.Node, p.Engine = n, n.engine
@@ -211,4 +213,4 @@ func (s *simulation) Probe(ctx context.Context, p *sim.Process) error {
 	return s.linearizableRead(ctx, n)
 }
 
-func (s *simulation) Finish(p *sim.Process) { p.Node.(*simulatedNode).checkState() }
+func (s *simulation) Finish(p *sim.Process) { p.Node.(*simulatedNode).checkAgainstReference() }

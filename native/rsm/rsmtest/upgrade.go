@@ -9,13 +9,13 @@ import (
 // old and the new code, and clients avoid the commands that would prevent that. In the second half,
 // all nodes move to the new code, and clients send every command.
 
-// preUpgradeMachine describes the machine from before an upgrade.
-type preUpgradeMachine struct {
+// oldMachineInfo describes the machine from before an upgrade.
+type oldMachineInfo struct {
 	version           int
 	storesStateOnDisk bool
 }
 
-func (s *simulation) inspectPreUpgradeMachine() (c preUpgradeMachine) {
+func (s *simulation) inspectOldMachine() (c oldMachineInfo) {
 	if s.openOldVersion == nil {
 		return c
 	}
@@ -30,9 +30,9 @@ func (s *simulation) mayDowngrade() bool {
 	return s.openOldVersion != nil && s.world.Now() < s.world.Plan.Duration/2
 }
 
-// chooseOldOrNewCode reports whether a new process runs the old code, and schedules the node's next
-// deploy. last is the machine of the node's previous process, or nil.
-func (s *simulation) chooseOldOrNewCode(p *sim.Process, last *checkedMachine) (old bool) {
+// chooseWhetherToRunOldCode reports whether a new process runs the old code, and schedules the
+// node's next deploy. last is the machine of the node's previous process, or nil.
+func (s *simulation) chooseWhetherToRunOldCode(p *sim.Process, last *checkedMachine) (old bool) {
 	if !s.mayDowngrade() {
 		return false
 	}
@@ -44,7 +44,7 @@ func (s *simulation) chooseOldOrNewCode(p *sim.Process, last *checkedMachine) (o
 
 // commandPreventsDowngrade reports whether a command has to wait for the second phase.
 func (s *simulation) commandPreventsDowngrade(m *checkedMachine, command []byte) bool {
-	version, known := m.requiredVersion(command)
+	version, known := m.versionRequiredByCommand(command)
 	return s.mayDowngrade() && known && version > s.preUpgradeMachine.version
 }
 

@@ -50,7 +50,7 @@ func randomUpgradedCommand(r *rand.Rand) []byte {
 	return randomCommand(r)
 }
 
-func TestRunUpgradePassesCorrectCodeAndDiagnosesEachBug(t *testing.T) {
+func TestUpgradeSimulationAcceptsCorrectCodeAndDiagnosesEachBug(t *testing.T) {
 	t.Parallel()
 	for bug, want := range map[string]string{
 		"":                   `^$`,

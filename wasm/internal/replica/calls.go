@@ -73,7 +73,7 @@ func replicaReplay(id, n uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		addReturnValue(nil, lastSlotInRecord(&rec))
+		addReturnValueToCallResult(nil, lastSlotInRecord(&rec))
 		return nil
 	})
 }
@@ -116,7 +116,7 @@ func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 			return errors.New("the message is for another node")
 		}
 		if r.Receive(millisToNanos(now), &m) {
-			addReturnValue(nil)
+			addReturnValueToCallResult(nil)
 		}
 		return nil
 	})
@@ -130,20 +130,20 @@ func replicaMarkDurable(id uint32, lsn float64) unsafe.Pointer {
 	})
 }
 
-// returnNumberOrRefusal sets the result to number, which is a slot or a read round, if the
+// addRequestOutcome sets the result to number, which is a slot or a read round, if the
 // replica accepted the request. Otherwise the result is the reason for the refusal, as text.
-func returnNumberOrRefusal[N ~uint64](number N, refusal paxos.Refusal) {
+func addRequestOutcome[N ~uint64](number N, refusal paxos.Refusal) {
 	if refusal == paxos.Taken {
-		addReturnValue(nil, uint64(number))
+		addReturnValueToCallResult(nil, uint64(number))
 	} else {
-		addReturnValue([]byte(refusal.String()))
+		addReturnValueToCallResult([]byte(refusal.String()))
 	}
 }
 
 //go:wasmexport replicaPropose
 func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		returnNumberOrRefusal(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
+		addRequestOutcome(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
 			Seq: uint64(seq), Data: inputBuffer[:n]}))
 		return nil
 	})
@@ -152,7 +152,7 @@ func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 //go:wasmexport replicaRead
 func replicaRead(id uint32, now float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		returnNumberOrRefusal(r.Read(millisToNanos(now)))
+		addRequestOutcome(r.Read(millisToNanos(now)))
 		return nil
 	})
 }
@@ -173,7 +173,7 @@ func replicaReconfigure(id, n, era uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		returnNumberOrRefusal(r.Reconfigure(paxos.Era(era), &members))
+		addRequestOutcome(r.Reconfigure(paxos.Era(era), &members))
 		return nil
 	})
 }
@@ -191,7 +191,7 @@ func replicaStatus(id uint32) unsafe.Pointer {
 			disk := newest.Members.Disk(node)
 			scratchBuffer = append(scratchBuffer, disk[:]...)
 		}
-		addReturnValue(scratchBuffer, uint64(r.Role()), uint64(r.Leader()),
+		addReturnValueToCallResult(scratchBuffer, uint64(r.Role()), uint64(r.Leader()),
 			uint64(r.Prefix()), uint64(newest.Era), boolToNumber(r.Votes()))
 		return nil
 	})
@@ -223,7 +223,7 @@ func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Po
 			}
 		}
 		if len(m.Entries) > 0 {
-			r.addMessageToResult(&m)
+			r.addMessageToCallResult(&m)
 		}
 		return nil
 	})
@@ -238,7 +238,7 @@ func replicaCheckpoint(id uint32) unsafe.Pointer {
 		if !r.Checkpoint(&rec) {
 			return errors.New("nothing is chosen yet")
 		}
-		addReturnValue(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
+		addReturnValueToCallResult(paxos.AppendRecord(nil, &rec), uint64(rec.Chosen))
 		return nil
 	})
 }
@@ -251,7 +251,7 @@ func replicaLogHeader(id uint32) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
 		var rec paxos.Record
 		r.Header(&rec)
-		addRecordToResult(&rec)
+		addRecordToCallResult(&rec)
 		return nil
 	})
 }
@@ -277,7 +277,7 @@ func replicaSnapshotInstalled(id, n uint32) unsafe.Pointer {
 		if err != nil {
 			return err
 		}
-		addReturnValue(nil, uint64(rec.Chosen))
+		addReturnValueToCallResult(nil, uint64(rec.Chosen))
 		return nil
 	})
 }

@@ -2,7 +2,7 @@ import { type Config, type LogRecord, type Output, Replica } from "@synodlab/syn
 import { equal, fails, holds } from "./claim.js";
 import { Cluster, diskId, FOUNDERS } from "./cluster.js";
 
-export async function aLogOutlivesCrashesSnapshotsAndItsDisks(seed: number): Promise<void> {
+export async function logSurvivesCrashesSnapshotsAndDiskLoss(seed: number): Promise<void> {
   const c = new Cluster(seed);
   for (const node of [0, 1, 2]) await c.start(node);
   c.propose(20);
@@ -52,7 +52,7 @@ export async function aLogOutlivesCrashesSnapshotsAndItsDisks(seed: number): Pro
   }
 }
 
-export async function aReplicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
+export async function replicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
   const config = { node: 0, disk: diskId(0), founders: [diskId(0)], records: [], now: 5 };
   const open = (other: Partial<Config>) => Replica.open({ ...config, ...other });
   const r = await open({});
@@ -119,7 +119,7 @@ export async function aReplicaWaitsForItsDiskAndRefusesMisuse(): Promise<void> {
  * A leader with a full window proposes a new slot whenever an old one is chosen, before its
  * followers know that. Time stands still here, so no retransmission can make up for a dropped slot.
  */
-export async function aFullWindowNeedsNoRetransmissions(): Promise<void> {
+export async function fullWindowNeedsNoRetransmissions(): Promise<void> {
   const [window, commands] = [4, 40];
   const config = { founders: FOUNDERS, records: [], window, now: 0 };
   const replicas = await Promise.all(

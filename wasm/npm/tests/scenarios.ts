@@ -19,7 +19,7 @@ const unlinked = (picture: string) => picture.replace(/#s=1\.[^"<]+/g, "LINK");
  * Compares the package's results with the command's. Returns the link made in this runtime, so that
  * the Go test can decode it.
  */
-export async function resultsAreThoseOfTheCommand(printed: Printed): Promise<string> {
+export async function resultsMatchTheCommand(printed: Printed): Promise<string> {
   const { id, text, verdict, explored } = printed;
   const ours = await run(text);
   equal({ ...ours, link: verdict.link }, verdict, `verdict of ${id}`);
@@ -30,7 +30,7 @@ export async function resultsAreThoseOfTheCommand(printed: Printed): Promise<str
   return ours.link;
 }
 
-export async function linksAndOptionsSelectWhatIsDrawn(): Promise<void> {
+export async function linksAndOptionsSelectTheDiagram(): Promise<void> {
   const selection = { case: "beyond", run: 3, publicUrl: "https://example.org/" };
   const made = await link("M-50", { ...selection, at: 5 });
   const { text, ...view } = await open(made);
@@ -68,14 +68,14 @@ export async function everyKindOfLinkOpens(): Promise<void> {
   await fails(() => run(made), /^SynodError: a trace cannot be run/);
 }
 
-export async function aRunStaysWithinItsMemory(): Promise<void> {
+export async function runStaysWithinItsMemoryLimit(): Promise<void> {
   const text = "protocol multi-paxos\nservers S1..S5\nclients C1\nC1 sends m1..m5000\nuntil 300s";
   const bytes = 16 << 20;
   await fails(() => run(text, { bytes }), /^SynodError: this needs more than 92 MiB/);
   holds((await run("K-15", { bytes })).passed, "the next run");
 }
 
-export async function aSearchReportsAndCanBeEnded(): Promise<void> {
+export async function searchReportsProgressAndCanBeAborted(): Promise<void> {
   const stop = new AbortController();
   const states: number[] = [];
   const search = explore(VAST, {
@@ -95,7 +95,7 @@ export async function aSearchReportsAndCanBeEnded(): Promise<void> {
   holds((await svg(VAST)).startsWith("<svg"), "a picture waits for no search");
 }
 
-export async function badInputIsRefusedAndHarmsNothing(): Promise<void> {
+export async function badInputIsRefusedWithoutSideEffects(): Promise<void> {
   const before = await run("K-15");
   for (const call of [run, explore, svg, link]) {
     await fails(() => call(`${HEAD}P1 propses red`), /^SynodError: 4:4: .*proposes/);

@@ -12,15 +12,15 @@ export interface Task {
 /** Runs all tests, and returns the links of the scenarios, one per line. */
 export async function suite({ printed, seeds }: Task): Promise<string> {
   const links = [];
-  for (const p of printed) links.push(await scenarios.resultsAreThoseOfTheCommand(p));
-  await scenarios.linksAndOptionsSelectWhatIsDrawn();
+  for (const p of printed) links.push(await scenarios.resultsMatchTheCommand(p));
+  await scenarios.linksAndOptionsSelectTheDiagram();
   await scenarios.everyKindOfLinkOpens();
-  await scenarios.aRunStaysWithinItsMemory();
-  await scenarios.aSearchReportsAndCanBeEnded();
-  await scenarios.badInputIsRefusedAndHarmsNothing();
-  await replicas.aReplicaWaitsForItsDiskAndRefusesMisuse();
-  await replicas.aFullWindowNeedsNoRetransmissions();
+  await scenarios.runStaysWithinItsMemoryLimit();
+  await scenarios.searchReportsProgressAndCanBeAborted();
+  await scenarios.badInputIsRefusedWithoutSideEffects();
+  await replicas.replicaWaitsForItsDiskAndRefusesMisuse();
+  await replicas.fullWindowNeedsNoRetransmissions();
   for (let seed = 0; seed < seeds; seed++)
-    await replicas.aLogOutlivesCrashesSnapshotsAndItsDisks(seed);
+    await replicas.logSurvivesCrashesSnapshotsAndDiskLoss(seed);
   return links.join("\n");
 }

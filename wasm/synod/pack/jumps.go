@@ -19,7 +19,7 @@ func rewriteJumps(m *wasmModule) error {
 		if !ok {
 			continue
 		}
-		if code = withDirectBranches(code); code != nil {
+		if code = bypassDispatchTable(code); code != nil {
 			m.funcBodies[i] = bytes.Clone(variables)
 			for _, in := range code {
 				m.funcBodies[i] = append(m.funcBodies[i], in.encoded...)
@@ -29,10 +29,10 @@ func rewriteJumps(m *wasmModule) error {
 	return nil
 }
 
-// withDirectBranches returns a function's code with its forward jumps replaced by direct branches.
+// bypassDispatchTable returns a function's code with its forward jumps replaced by direct branches.
 // It returns nil if the function has no dispatch table, or reads local variable 0 for any other
 // purpose.
-func withDirectBranches(code []instruction) []instruction {
+func bypassDispatchTable(code []instruction) []instruction {
 	var d dispatchTable
 	var open []int // the start indexes of the blocks that enclose the current instruction
 	out := make([]instruction, 0, len(code))
@@ -47,7 +47,7 @@ func withDirectBranches(code []instruction) []instruction {
 			}
 			out = foldConditionalBranch(out)
 		case opLocalGet:
-			if in.operand == 0 && !isIgnorablePCRead(code, i) {
+			if in.operand == 0 && !isDispatchOrScratchPCRead(code, i) {
 				return nil
 			}
 		case opBranchTable:
@@ -55,7 +55,7 @@ func withDirectBranches(code []instruction) []instruction {
 				return nil
 			}
 		case opBranch:
-			out = d.replaceJump(out, open)
+			out = d.makeForwardJumpDirect(out, open)
 		}
 	}
 	if d.blockStarts == nil {
@@ -64,10 +64,11 @@ func withDirectBranches(code []instruction) []instruction {
 	return out
 }
 
-// isIgnorablePCRead reports whether this pass can ignore code[i], which reads local variable 0. It
-// can ignore the read that supplies the index for the dispatch table. It can also ignore a read of
-// the variable as a temporary, in the sequence local.set 0, i32.const, local.get 0.
-func isIgnorablePCRead(code []instruction, i int) bool {
+// isDispatchOrScratchPCRead reports whether this pass can ignore code[i], which reads local
+// variable 0. It can ignore the read that supplies the index for the dispatch table. It can also
+// ignore a read of the variable as a temporary, in the sequence local.set 0, i32.const, local.get
+// 0.
+func isDispatchOrScratchPCRead(code []instruction, i int) bool {
 	return i+1 < len(code) && code[i+1].op == opBranchTable ||
 		i > 1 && code[i-2].hasOpAndOperand(opLocalSet, 0) && code[i-1].op == opI32Const
 }
@@ -98,9 +99,9 @@ func (d *dispatchTable) decodeBranchTable(code []instruction, at int, open []int
 		code[at-1].hasOpAndOperand(opLocalGet, 0)
 }
 
-// replaceJump replaces the jump at the end of out with a direct branch, if the target's block is
-// still open. That is the case for a forward jump.
-func (d *dispatchTable) replaceJump(out []instruction, open []int) []instruction {
+// makeForwardJumpDirect replaces the jump at the end of out with a direct branch, if the target's
+// block is still open. That is the case for a forward jump.
+func (d *dispatchTable) makeForwardJumpDirect(out []instruction, open []int) []instruction {
 	n := len(out)
 	if d.blockStarts == nil || n < 3 || out[n-1].operand >= len(open) ||
 		open[len(open)-1-out[n-1].operand] != d.loopStart ||

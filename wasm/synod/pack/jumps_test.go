@@ -187,11 +187,11 @@ func TestJumpRewritingSkipsFunctionsThatReadTheProgramCounter(t *testing.T) {
 		require.True(t, ok)
 		return code
 	}
-	require.Len(t, withDirectBranches(frame()), len(frame())-2)
-	require.Nil(t, withDirectBranches(frame(opLocalGet, 0)))
+	require.Len(t, bypassDispatchTable(frame()), len(frame())-2)
+	require.Nil(t, bypassDispatchTable(frame(opLocalGet, 0)))
 }
 
-func FuzzNoCodeBreaksPack(f *testing.F) {
+func FuzzPackingNeverPanics(f *testing.F) {
 	f.Add([]byte{0, opEnd})
 	f.Add([]byte{1, 1, 0x7f, opLoop, 0x40, opBlock, 0x40, opBlock, 0x40, opLocalGet, 0,
 		opBranchTable, 1, 0, 1, opEnd, opI32Const, 1, opLocalSet, 0, opBranch, 1, opEnd, opEnd,

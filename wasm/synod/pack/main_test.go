@@ -142,8 +142,8 @@ func TestInvalidWasmModuleIsRefused(t *testing.T) {
 }
 
 func TestSparseMemoryIsEncodedWithinTheWasmDataSegmentLimit(t *testing.T) {
-	const stride = 2 * linkerSegmentSplitZeros
-	m := &wasmModule{zerosToSplitSegment: linkerSegmentSplitZeros,
+	const stride = 2 * linkerZerosToSplitSegment
+	m := &wasmModule{zerosToSplitSegment: linkerZerosToSplitSegment,
 		initialMemory: make([]byte, stride*(maxDataSegments+10))}
 	for at := 0; at < len(m.initialMemory); at += stride {
 		m.initialMemory[at] = 1

@@ -12,9 +12,9 @@ const (
 	dataSectionID = 11
 )
 
-// linkerSegmentSplitZeros is the number of consecutive zero bytes at which the Go linker starts a
+// linkerZerosToSplitSegment is the number of consecutive zero bytes at which the Go linker starts a
 // new data segment.
-const linkerSegmentSplitZeros = 10
+const linkerZerosToSplitSegment = 10
 
 // maxInitialMemoryBytes is the maximum size, in bytes, of a module's initial memory contents.
 const maxInitialMemoryBytes = 64 << 20
@@ -36,7 +36,7 @@ func decodeModule(b []byte) (*wasmModule, error) {
 	if len(b) < 8 || string(b[:4]) != "\x00asm" {
 		return nil, errBadModule
 	}
-	m := &wasmModule{zerosToSplitSegment: linkerSegmentSplitZeros}
+	m := &wasmModule{zerosToSplitSegment: linkerZerosToSplitSegment}
 	r := wasmReader{unread: b[8:]}
 	for len(r.unread) > 0 {
 		id, content := int(r.readBytes(1)[0]), r.readBytes(r.readLEB128())

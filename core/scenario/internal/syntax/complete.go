@@ -51,7 +51,7 @@ func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool
 	if prose || len(begun)+len(rest) > MaxTextBytes {
 		return nil, true
 	}
-	c.readContext(above, rest, v)
+	c.parseSurroundingText(above, rest, v)
 	c.unknownWordClass = c.classifyWord(dummyCompletionWord)
 	c.suggestNodes()
 	c.suggestDefinedNames()
@@ -97,8 +97,9 @@ type rankedSuggestion struct {
 	rank int
 }
 
-// readContext parses the surrounding text to collect the names that the current line can refer to.
-func (c *completer) readContext(above, rest string, v *Vocabulary) {
+// parseSurroundingText parses the surrounding text to collect the names that the current line can
+// refer to.
+func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 	r := &c.contextParser
 	r.file = &File{}
 	for line := range strings.Lines(above) {
@@ -139,22 +140,22 @@ func (c *completer) readContext(above, rest string, v *Vocabulary) {
 		len(r.file.runBindingsByCase[c.builder.caseIndex]) > 0 {
 		c.builder.substituter.bindings = r.file.runBindingsByCase[c.builder.caseIndex][0]
 	}
-	parts := r.file.blocksForCase(c.builder.caseIndex)
+	parts := r.file.sharedAndCaseBlocks(c.builder.caseIndex)
 	c.builder.buildHeader(parts)
 	c.builder.manuallyScheduled, c.builder.headerInvalid = c.builder.header.ByHand, false
 	c.protocolVocabulary = v.findProtocol(c.builder.header.Protocol.Name)
 	if len(parts) > 1 {
-		c.collectValues(parts[0].Body)
+		c.collectMentionedValues(parts[0].Body)
 	}
-	c.collectValues(part.Body[:body])
+	c.collectMentionedValues(part.Body[:body])
 	if len(control.Line.Words) > 1 {
 		c.protocolVocabulary = v.findProtocol(control.Line.Words[1].Text)
-		c.collectValues(control.Body)
+		c.collectMentionedValues(control.Body)
 	}
 }
 
-// collectValues parses lines and remembers the commands and values that they mention.
-func (c *completer) collectValues(lines []Line) {
+// collectMentionedValues parses lines and remembers the commands and values that they mention.
+func (c *completer) collectMentionedValues(lines []Line) {
 	for _, s := range c.builder.parseBody(lines, c.protocolVocabulary, &c.afterExploreLine) {
 		switch s := s.(type) {
 		case *Explore:
@@ -216,11 +217,11 @@ func (c *completer) classifyWord(word string) wordClass {
 		}
 		h := defaultHeader()
 		p.parseHeaderLine(&h)
-		run.validateNamedProtocol(&h.Protocol)
+		run.validateProtocolIfNamed(&h.Protocol)
 	case lineKindControl:
-		p.require("control")
+		p.requireKeyword("control")
 		protocol := p.parseProtocol()
-		run.validateNamedProtocol(&protocol)
+		run.validateProtocolIfNamed(&protocol)
 	case lineKindLoop:
 		p.parseLoop(run.substituter.bindings, maxLoopValueWords)
 	default:
@@ -256,10 +257,10 @@ func (c *completer) classifyWord(word string) wordClass {
 	return wordClassFreeText
 }
 
-// validateNamedProtocol validates the protocol of a line, unless its name is still missing.
-func (e *scenarioBuilder) validateNamedProtocol(p *Protocol) {
+// validateProtocolIfNamed validates the protocol of a line, unless its name is still missing.
+func (e *scenarioBuilder) validateProtocolIfNamed(p *Protocol) {
 	if p.Name != "" {
-		e.addIfError(ValidateProtocol(e.vocabulary, p))
+		e.addErrorIfAny(ValidateProtocol(e.vocabulary, p))
 	}
 }
 
@@ -417,10 +418,10 @@ func (c *completer) suggestKeywords() {
 		case ready == header:
 			rank = 6
 		}
-		if len(c.precedingWords) > 0 && c.isUnlikelyVerbForNode(c.previousWord(), w) {
+		if len(c.precedingWords) > 0 && c.verbMismatchesNodeRole(c.previousWord(), w) {
 			rank = 6
 		}
-		x, n := bestReferenceExample(c.precedingWords, w)
+		x, n := bestExampleForWord(c.precedingWords, w)
 		if i := slices.Index(commonKeywords, w); i >= 0 {
 			n = i
 		}
@@ -428,9 +429,9 @@ func (c *completer) suggestKeywords() {
 	}
 }
 
-// isUnlikelyVerbForNode reports whether verb is an unlikely action for node. Clients only send and
+// verbMismatchesNodeRole reports whether verb is an unlikely action for node. Clients only send and
 // resend, and other nodes do neither.
-func (c *completer) isUnlikelyVerbForNode(node, verb string) bool {
+func (c *completer) verbMismatchesNodeRole(node, verb string) bool {
 	client := false
 	for _, r := range c.builder.header.Roles {
 		client = client || r.Name == "clients" && slices.Contains(r.Nodes, node)
@@ -459,7 +460,7 @@ func (c *completer) suggestExamples() {
 			examples = append(samples, c.mentionedValues...)
 		}
 	}
-	x, _ := bestReferenceExample(c.precedingWords, "")
+	x, _ := bestExampleForWord(c.precedingWords, "")
 	if c.unknownWordClass == wordClassValue {
 		x.explanation = ""
 	}

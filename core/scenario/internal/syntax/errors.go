@@ -32,10 +32,10 @@ func (e *Error) Error() string {
 	b.WriteByte(':')
 	b.WriteString(strconv.Itoa(e.Pos.Col))
 	b.WriteString(": ")
-	writeAbbreviatedMessage(&b, e.Problem)
+	writeAbbreviatedError(&b, e.Problem)
 	if e.Wanted != "" {
 		b.WriteString("; expected ")
-		writeAbbreviatedMessage(&b, e.Wanted)
+		writeAbbreviatedError(&b, e.Wanted)
 	}
 	if e.Suggest != "" {
 		b.WriteString("; did you mean `")
@@ -49,9 +49,9 @@ func (e *Error) Error() string {
 // repeats.
 const maxQuotedInputBytes = 80
 
-// writeAbbreviatedMessage writes a message to b. A backquoted word can be as long as the whole
+// writeAbbreviatedError writes a message to b. A backquoted word can be as long as the whole
 // input, so a long one is shortened to its beginning and its end.
-func writeAbbreviatedMessage(b *strings.Builder, says string) {
+func writeAbbreviatedError(b *strings.Builder, says string) {
 	for i, part := range strings.Split(says, "`") {
 		if i > 0 {
 			b.WriteByte('`')

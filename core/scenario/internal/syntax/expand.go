@@ -46,7 +46,7 @@ func (e *scenarioBuilder) build(c, run int) *Scenario {
 		s.Case = e.file.Cases[c].Name
 		s.CaseTitle = e.expandCaseTitle(&e.file.Cases[c])
 	}
-	parts := e.file.blocksForCase(c)
+	parts := e.file.sharedAndCaseBlocks(c)
 	e.buildHeader(parts)
 	s.headerLines, e.manuallyScheduled = e.headerLines, e.header.ByHand
 	own := e.vocabulary.findProtocol(e.header.Protocol.Name)
@@ -99,7 +99,7 @@ func (e *scenarioBuilder) buildHeader(parts []*Part) {
 			e.header.About = before
 		}
 	}
-	e.applySeedVariable()
+	e.setSeedFromLoopVariable()
 	for _, role := range e.header.Roles {
 		for _, n := range role.Nodes {
 			if !e.header.Has(n) {
@@ -131,8 +131,8 @@ func (e *scenarioBuilder) parseHeaderLine(l *Line) {
 	}
 }
 
-// applySeedVariable sets the seed to the value of an `each seed` line.
-func (e *scenarioBuilder) applySeedVariable() {
+// setSeedFromLoopVariable sets the seed to the value of an `each seed` line.
+func (e *scenarioBuilder) setSeedFromLoopVariable() {
 	for _, v := range e.substituter.bindings {
 		if v.Name != "seed" {
 			continue
@@ -150,7 +150,7 @@ func (e *scenarioBuilder) applySeedVariable() {
 
 // seedPos returns the position of the `each seed` line.
 func (e *scenarioBuilder) seedPos() Pos {
-	for _, part := range e.file.blocksForCase(e.caseIndex) {
+	for _, part := range e.file.sharedAndCaseBlocks(e.caseIndex) {
 		for _, l := range part.Each {
 			if slices.ContainsFunc(l.Words, func(w Word) bool { return w.Text == "seed" }) {
 				return l.Pos
@@ -178,13 +178,13 @@ func (e *scenarioBuilder) newLineParser(l *Line) *lineParser {
 func (e *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
 	v := Variant{Origin: Origin{Pos: c.Line.Pos}}
 	if p := e.newLineParser(&c.Line); p != nil {
-		p.require("control")
+		p.requireKeyword("control")
 		v.Protocol = p.parseProtocol()
 		v.Origin = p.sourceLocation()
 		if p.err != nil {
 			e.addError(p.err)
 		} else {
-			e.addIfError(ValidateProtocol(e.vocabulary, &v.Protocol))
+			e.addErrorIfAny(ValidateProtocol(e.vocabulary, &v.Protocol))
 			e.validateNodeCount(&v.Protocol)
 		}
 	}
@@ -194,8 +194,8 @@ func (e *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
 	return v
 }
 
-// addIfError adds an error, unless it is nil.
-func (e *scenarioBuilder) addIfError(err *Error) {
+// addErrorIfAny adds an error, unless it is nil.
+func (e *scenarioBuilder) addErrorIfAny(err *Error) {
 	if err != nil {
 		e.addError(err)
 	}
@@ -267,7 +267,7 @@ func (p *lineParser) parseStatement(l *Line) Statement {
 		x.Here, x.Origin = l.hasLaterStep, p.sourceLocation()
 		return x
 	case lineKindMeasure:
-		m := p.parseMeasure()
+		m := p.parseMeasureStatement()
 		m.Origin = p.sourceLocation()
 		return m
 	case lineKindExplore:
@@ -286,7 +286,7 @@ func (p *lineParser) sourceLocation() Origin {
 }
 
 // joinWords joins words with spaces.
-func joinWords(words []expandedWord) string {
+func joinWords(words []substitutedWord) string {
 	var b strings.Builder
 	for i, w := range words {
 		if i > 0 {

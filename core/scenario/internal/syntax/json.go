@@ -93,7 +93,7 @@ func WriteErrors(w *trace.JSONWriter, name string, list Errors) {
 func AppendOffers(dst []byte, begun, rest string, v *Vocabulary) []byte {
 	_, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	_, at := bestReferenceExample(strings.Fields(before), typed)
+	_, at := bestExampleForWord(strings.Fields(before), typed)
 	offers, ends := completionsAt(begun, rest, v)
 	w := &trace.JSONWriter{Buf: dst}
 	w.Open("", '{')
@@ -130,7 +130,7 @@ func AppendReference(dst []byte) []byte {
 		}
 		w.Close(']')
 		w.Open("lists", '[')
-		for _, l := range keywordLists(i) {
+		for _, l := range keywordListsForSection(i) {
 			w.Strings("", append([]string{l.label}, l.words...))
 		}
 		w.Close(']')

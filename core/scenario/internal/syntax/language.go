@@ -117,9 +117,9 @@ var reservedKeywords = reservedKeywordSet(headerKeywords, actionKeywords, nodeAc
 	stepPrefixKeywords, directiveKeywords, propertyNames, metricNames, searchStatisticNames,
 	claimKeywords, nodeClaimVerbs, connectiveKeywords, networkKeywords)
 
-// unreservedPropertyName is the only property name that is not a reserved word, because older
+// propertyAllowedAsNodeName is the only property name that is not a reserved word, because older
 // scenarios may use it as a node name.
-const unreservedPropertyName = "invariants"
+const propertyAllowedAsNodeName = "invariants"
 
 // Leader is the word by which a step refers to whichever node leads when the step runs.
 const Leader = "leader"
@@ -127,7 +127,7 @@ const Leader = "leader"
 func reservedKeywordSet(lists ...[]string) map[string]bool {
 	set := map[string]bool{}
 	for _, w := range slices.Concat(lists...) {
-		set[w] = w != unreservedPropertyName
+		set[w] = w != propertyAllowedAsNodeName
 	}
 	return set
 }

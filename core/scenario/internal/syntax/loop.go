@@ -120,7 +120,7 @@ func (m *loopExpander) parseLoopValues(l *Line, bound []Binding) [][]Binding {
 
 // parseLoop parses an `each` line. Its values may have at most budget words in total.
 func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
-	p.require("each")
+	p.requireKeyword("each")
 	names := p.parseLoopVariables(bound)
 	l := &combinationGenerator{wordBudget: budget}
 	if p.err != nil {
@@ -137,19 +137,19 @@ func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
 	}
 	switch p.requireOneOf([]string{"sets", "splits", "orders"}) {
 	case "sets":
-		p.require("of")
+		p.requireKeyword("of")
 		lo, hi := p.parseSizeRange()
-		p.require("from")
+		p.requireKeyword("from")
 		l.items = p.parseDistinctValues()
 		l.subsets(lo, hi)
 	case "splits":
-		p.require("of")
+		p.requireKeyword("of")
 		l.items = p.parseDistinctValues("into")
-		p.require("into")
+		p.requireKeyword("into")
 		lo, hi := p.parseSizeRange()
 		l.partitions(lo, hi)
 	case "orders":
-		p.require("of")
+		p.requireKeyword("of")
 		l.items = p.parseDistinctValues()
 		l.permutations()
 	}
@@ -243,7 +243,7 @@ func (p *lineParser) parseSizeRange() (lo, hi int) {
 func (p *lineParser) parseDistinctValues(until ...string) []string {
 	pos := p.pos()
 	words := p.parseValues(until...)
-	if len(words) == 0 && !p.hasEmptyVariable() {
+	if len(words) == 0 && !p.hasEmptyExpansion() {
 		p.failUnexpected("words, or a range like `S1..S5`", nil)
 	}
 	if len(words) > MaxNodes {
@@ -267,8 +267,8 @@ type combinationGenerator struct {
 	wordBudget int
 }
 
-// addResult appends a value if the budget allows it, and reports whether it did.
-func (l *combinationGenerator) addResult(words []string) bool {
+// addCombination appends a value if the budget allows it, and reports whether it did.
+func (l *combinationGenerator) addCombination(words []string) bool {
 	l.wordBudget -= len(words) + 1
 	if l.wordBudget >= 0 && len(l.results) < MaxRuns {
 		l.results = append(l.results, words)
@@ -291,7 +291,7 @@ func (l *combinationGenerator) subsets(lo, hi int) {
 // l.items[from:].
 func (l *combinationGenerator) extendSubset(chosen []string, from, size int) bool {
 	if size == 0 {
-		return l.addResult(slices.Clone(chosen))
+		return l.addCombination(slices.Clone(chosen))
 	}
 	for i := from; i+size <= len(l.items); i++ {
 		if !l.extendSubset(append(slices.Clip(chosen), l.items[i]), i+1, size-1) {
@@ -315,7 +315,7 @@ func (l *combinationGenerator) partitions(lo, hi int) {
 func (l *combinationGenerator) extendPartition(group []int, used, groups int) bool {
 	left := len(l.items) - len(group)
 	if left == 0 {
-		return l.addResult(l.formatPartition(group, groups))
+		return l.addCombination(l.formatPartition(group, groups))
 	}
 	for g := 0; g <= min(used, groups-1); g++ {
 		now := max(used, g+1)
@@ -355,7 +355,7 @@ func (l *combinationGenerator) permutations() {
 // permute generates every permutation of the list that starts with the given prefix.
 func (l *combinationGenerator) permute(order []string) bool {
 	if len(order) == len(l.items) {
-		return l.addResult(slices.Clone(order))
+		return l.addCombination(slices.Clone(order))
 	}
 	for _, w := range l.items {
 		if !slices.Contains(order, w) && !l.permute(append(slices.Clip(order), w)) {

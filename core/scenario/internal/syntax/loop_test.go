@@ -79,7 +79,7 @@ func TestLoopVariableNamedSeedSetsTheSeed(t *testing.T) {
 		"4:1: `x` is not a valid seed")
 }
 
-func TestCaseRunsEveryCombinationOfItsOwnAndTheSharedLoops(t *testing.T) {
+func TestCaseRunsEveryCombinationOfLocalAndSharedLoopValues(t *testing.T) {
 	text := testHeader + "each a in 1 2\ncase x\neach b in 3 4\nnote \"$a$b\"\ncase y\n"
 	f, err := Parse("", text, nil)
 	require.NoError(t, err)

@@ -72,9 +72,9 @@ func (m *typographyNormalizer) skip(n int) {
 	m.offset += n
 }
 
-// copyFreeText copies the next n bytes, which are free text. It only replaces no-break spaces and
+// copyProse copies the next n bytes, which are free text. It only replaces no-break spaces and
 // removes zero-width characters, because those were inserted by a program and not by the author.
-func (m *typographyNormalizer) copyFreeText(n int) {
+func (m *typographyNormalizer) copyProse(n int) {
 	for end := m.offset + n; m.offset < end; {
 		r, size := utf8.DecodeRuneInString(m.input[m.offset:])
 		switch {
@@ -104,22 +104,22 @@ func (m *typographyNormalizer) normalizeNext() {
 		m.consumeQuoted(r, size)
 	case r == '#' && m.openBrackets == 0 && (m.atFirstWord() || !startsWithDigit(rest[size:])):
 		m.replace("#", size)
-		m.copyFreeText(len(m.input) - m.offset)
+		m.copyProse(len(m.input) - m.offset)
 	case isDash(r):
 		m.consumeDashes()
 	case r == '.' || r == '…':
 		m.consumeDots()
-	case r == '=' && strings.HasPrefix(rest, "==") && m.allowsComparison():
+	case r == '=' && strings.HasPrefix(rest, "==") && m.comparisonMayFollow():
 		m.replace("=", 2)
 	case r < utf8.RuneSelf:
-		m.countBrackets(r)
+		m.trackBracketDepth(r)
 		m.replace(string(r), size)
 	default:
 		sign := asciiFor(r)
 		if sign == "" {
 			sign = rest[:size]
 		} else {
-			m.countBrackets(rune(sign[0]))
+			m.trackBracketDepth(rune(sign[0]))
 		}
 		m.replace(sign, size)
 	}
@@ -128,7 +128,7 @@ func (m *typographyNormalizer) normalizeNext() {
 // atFirstWord reports whether the normalizer is at the start of the line's first word.
 func (m *typographyNormalizer) atFirstWord() bool { return m.wordCount == 0 && m.lastWord() == "" }
 
-func (m *typographyNormalizer) countBrackets(r rune) {
+func (m *typographyNormalizer) trackBracketDepth(r rune) {
 	switch r {
 	case '(', '{':
 		m.openBrackets++
@@ -150,7 +150,7 @@ func (m *typographyNormalizer) consumeSpace(size int) {
 	if first != "title" && first != "about" && (first != "case" || strings.Trim(more, " ") == "") {
 		return
 	}
-	m.copyFreeText(len(m.input) - m.offset)
+	m.copyProse(len(m.input) - m.offset)
 }
 
 // consumeQuoted consumes a quoted text, and replaces its quotation marks by straight ones.
@@ -169,10 +169,10 @@ func (m *typographyNormalizer) consumeQuoted(open rune, size int) {
 	}
 	m.replace(`"`, size)
 	if end < 0 {
-		m.copyFreeText(len(m.input) - m.offset)
+		m.copyProse(len(m.input) - m.offset)
 		return
 	}
-	m.copyFreeText(end)
+	m.copyProse(end)
 	if m.input[m.offset] != '&' {
 		_, size = utf8.DecodeRuneInString(m.input[m.offset:])
 	}
@@ -210,7 +210,7 @@ func (m *typographyNormalizer) consumeDashes() {
 		return
 	}
 	if n != first || first == 1 { // several dashes, or an ASCII hyphen
-		m.copyFreeText(n)
+		m.copyProse(n)
 		return
 	}
 	r, _ := utf8.DecodeRuneInString(rest)
@@ -223,7 +223,7 @@ func (m *typographyNormalizer) consumeDashes() {
 	case right != "" && (indexOfNumber(left) < 0 || indexOfNumber(right) < 0):
 		m.replace("-", n)
 	default: // the meaning is ambiguous
-		m.copyFreeText(n)
+		m.copyProse(n)
 	}
 }
 
@@ -239,7 +239,7 @@ func (m *typographyNormalizer) consumeDots() {
 		}
 	}
 	_, size := utf8.DecodeRuneInString(rest)
-	m.copyFreeText(size)
+	m.copyProse(size)
 }
 
 // maxRangeWordBytes limits how many bytes of a word are examined to decide whether it starts or
@@ -262,9 +262,9 @@ func leadingWord(text string) string {
 
 func isWordDelimiter(r rune) bool { return isBlankRune(r) || strings.ContainsRune("()|,#<>=", r) }
 
-// allowsComparison reports whether a comparison operator may appear at this position. If so, the
+// comparisonMayFollow reports whether a comparison operator may appear at this position. If so, the
 // caller accepts `==` as another spelling of `=`.
-func (m *typographyNormalizer) allowsComparison() bool {
+func (m *typographyNormalizer) comparisonMayFollow() bool {
 	w := m.lastWord()
 	return w == "" || isStateVarRef(w)
 }

@@ -346,7 +346,7 @@ func (r *fileParser) expandLoops() {
 	m := &loopExpander{canonicalizeKeywords: true}
 	for c := range r.file.CaseCount() {
 		var lines []*Line
-		for _, part := range r.file.blocksForCase(c) {
+		for _, part := range r.file.sharedAndCaseBlocks(c) {
 			for i := range part.Each {
 				lines = append(lines, &part.Each[i])
 			}

@@ -12,10 +12,10 @@ func (p *lineParser) parseExpect() *Expect {
 	if p.consume("at") {
 		x.HasAt, x.At = true, p.parseTime()
 	}
-	p.require("expect")
+	p.requireKeyword("expect")
 	for p.err == nil {
 		if p.consume("in") {
-			x.Runs = p.parseRunQuantifier()
+			x.Runs = p.parseHowManyRuns()
 		} else if p.consume("by") {
 			x.HasBy, x.By = true, p.parseTime()
 		} else {
@@ -29,8 +29,8 @@ func (p *lineParser) parseExpect() *Expect {
 	return x
 }
 
-// parseRunQuantifier parses `2 runs`, `at least 990 runs`, `some run` or `no run`.
-func (p *lineParser) parseRunQuantifier() Runs {
+// parseHowManyRuns parses `2 runs`, `at least 990 runs`, `some run` or `no run`.
+func (p *lineParser) parseHowManyRuns() Runs {
 	var r Runs
 	switch {
 	case p.consume("some"):
@@ -38,7 +38,7 @@ func (p *lineParser) parseRunQuantifier() Runs {
 	case p.consume("no"):
 		r.Kind = NoRun
 	case p.consume("at"):
-		p.require("least")
+		p.requireKeyword("least")
 		r = Runs{AtLeastRuns, p.parseSmallInt("a number of runs")}
 	default:
 		r = Runs{ExactRuns,
@@ -54,7 +54,7 @@ func (p *lineParser) parseRunQuantifier() Runs {
 func (p *lineParser) parseClaim() Claim {
 	not := p.consume("not")
 	switch {
-	case p.atReachableKeyword():
+	case p.atReachabilityKeyword():
 		return p.parseReachable(not)
 	// This case must precede the next one, which would parse `S1.n = 1 before quiet` as a
 	// comparison with three values.
@@ -68,10 +68,10 @@ func (p *lineParser) parseClaim() Claim {
 		return p.parseConditionClaim(true)
 	case p.consume("breaks"):
 		return p.parsePropertyClaim(true)
-	case findIgnoringCase(propertyNames, p.peekWord()) != "" && !p.isNode(p.peekWord()):
+	case findIgnoringCase(propertyNames, p.peekWord()) != "" && !p.isDeclaredNodeName(p.peekWord()):
 		return p.parsePropertyClaim(false)
 	case p.consume("nothing"):
-		p.require("chosen")
+		p.requireKeyword("chosen")
 		return &Holds{Condition: Condition{Pos: p.lastPos(), Kind: NothingChosen}}
 	case p.consume("leader"):
 		if p.consume("nobody") {
@@ -83,12 +83,12 @@ func (p *lineParser) parseClaim() Claim {
 	case p.nextIs("chosen") || p.nextIs("quiet"):
 		return &Holds{Condition: p.parseCondition()}
 	}
-	return p.parseStateOrSearchClaim()
+	return p.parseRemainingClaimKinds()
 }
 
-// parseStateOrSearchClaim parses the remaining kinds of claims: comparisons of final states,
+// parseRemainingClaimKinds parses the remaining kinds of claims: comparisons of final states,
 // results of a search, and claims about one node.
-func (p *lineParser) parseStateOrSearchClaim() Claim {
+func (p *lineParser) parseRemainingClaimKinds() Claim {
 	switch p.consumeOneOf([]string{"same-state", "different-state", "same-chosen",
 		"safe", "violation"}) {
 	case "same-state":
@@ -96,7 +96,7 @@ func (p *lineParser) parseStateOrSearchClaim() Claim {
 	case "different-state":
 		return p.parseSameStateClaim(true)
 	case "same-chosen":
-		p.require("with")
+		p.requireKeyword("with")
 		return &SameChosen{Case: p.parseCaseName()}
 	case "safe":
 		safe := &Safe{}
@@ -114,7 +114,7 @@ func (p *lineParser) parseStateOrSearchClaim() Claim {
 		return p.parseEndStateClaim(which == "every")
 	}
 	if isValidName(p.peekWord()) && !isReserved(p.peekWord()) && p.peekAhead(1) != "" {
-		return p.parseNodeClaim()
+		return p.parseClaimAboutNode()
 	}
 	p.failUnexpected("a property, a condition, a state variable, a metric or another expectation",
 		slices.Concat(propertyNames, claimKeywords, metricNames, searchStatisticNames,
@@ -140,32 +140,32 @@ func (p *lineParser) parseConditionClaim(not bool) Claim {
 			"`breaks PROPERTY`, or `in no run …`")
 		return nil
 	}
-	first := p.parseExpectedCondition()
+	first := p.parseClaimCondition()
 	if !p.consume("before") {
 		return &Holds{Not: not, Condition: first}
 	}
-	return &Before{Not: not, First: first, Second: p.parseExpectedCondition()}
+	return &Before{Not: not, First: first, Second: p.parseClaimCondition()}
 }
 
-// parseExpectedCondition parses the condition of an `expect` line. Unlike other conditions, it may
+// parseClaimCondition parses the condition of an `expect` line. Unlike other conditions, it may
 // be `nothing chosen` or contain `has`, as in `S1 has executed m1`.
-func (p *lineParser) parseExpectedCondition() Condition {
+func (p *lineParser) parseClaimCondition() Condition {
 	if p.nextIs("nothing") {
 		p.consume("nothing")
-		p.require("chosen")
+		p.requireKeyword("chosen")
 		return Condition{Pos: p.lastPos(), Kind: NothingChosen}
 	}
 	if !strings.EqualFold(p.peekAhead(1), "has") {
 		return p.parseCondition()
 	}
 	c := Condition{Pos: p.pos(), Node: p.parseNode()}
-	p.parseHasExecutedOrHeard(&c)
+	p.parseHasCondition(&c)
 	return c
 }
 
-// parseHasExecutedOrHeard parses `has executed m1` or `has heard m1`.
-func (p *lineParser) parseHasExecutedOrHeard(c *Condition) {
-	p.require("has")
+// parseHasCondition parses `has executed m1` or `has heard m1`.
+func (p *lineParser) parseHasCondition(c *Condition) {
+	p.requireKeyword("has")
 	if !p.nextIs("executed") && !p.nextIs("heard") {
 		p.failUnexpected("`executed` or `heard`", []string{"executed", "heard"})
 		return
@@ -173,8 +173,8 @@ func (p *lineParser) parseHasExecutedOrHeard(c *Condition) {
 	p.parseNodeCondition(c)
 }
 
-// parseNodeClaim parses a claim about one node.
-func (p *lineParser) parseNodeClaim() Claim {
+// parseClaimAboutNode parses a claim about one node.
+func (p *lineParser) parseClaimAboutNode() Claim {
 	claims := slices.Concat(nodeClaimVerbs, nodeStateKeywords)
 	switch verb := findIgnoringCase(claims, p.peekAhead(1)); verb {
 	case "executed":
@@ -187,7 +187,7 @@ func (p *lineParser) parseNodeClaim() Claim {
 	case "":
 		begins := slices.Concat(propertyNames, claimKeywords, metricNames, searchStatisticNames,
 			reachabilityKeywords)
-		known := p.isNode(p.peekWord()) || Nearest(p.peekAhead(1), claims) != ""
+		known := p.isDeclaredNodeName(p.peekWord()) || Nearest(p.peekAhead(1), claims) != ""
 		if !known && Nearest(p.peekWord(), begins) != "" {
 			p.failUnexpected("an expectation", begins)
 			return nil
@@ -196,7 +196,7 @@ func (p *lineParser) parseNodeClaim() Claim {
 		p.failUnexpected("what the node did: "+QuoteAll(claims), claims)
 		return nil
 	}
-	return &Holds{Condition: p.parseExpectedCondition()}
+	return &Holds{Condition: p.parseClaimCondition()}
 }
 
 // parseCommandHistory parses `nothing`, or a list of at least one command.
@@ -204,7 +204,7 @@ func (p *lineParser) parseCommandHistory() []string {
 	if p.consume("nothing") {
 		return nil
 	}
-	if p.atEnd() && !p.hasEmptyVariable() {
+	if p.atEnd() && !p.hasEmptyExpansion() {
 		p.failUnexpected("commands in order, or `nothing`", nil)
 	}
 	return p.parseValues()
@@ -220,7 +220,7 @@ func (p *lineParser) parseRepliesClaim() Claim {
 	}
 	var state []string
 	for p.err == nil {
-		word, ends := p.parseReplyCommand()
+		word, ends := p.parseCommandListedInReply()
 		words, ok := expandRange(word)
 		p.listItemCount += len(words)
 		if !ok || word == "" || p.listItemCount > maxListItems {
@@ -240,9 +240,9 @@ func (p *lineParser) parseRepliesClaim() Claim {
 	return c
 }
 
-// parseReplyCommand parses one command in a `heard` claim. ends reports whether a comma follows it,
-// which ends the list of commands for one reply.
-func (p *lineParser) parseReplyCommand() (word string, ends bool) {
+// parseCommandListedInReply parses one command in a `heard` claim. ends reports whether a comma
+// follows it, which ends the list of commands for one reply.
+func (p *lineParser) parseCommandListedInReply() (word string, ends bool) {
 	const wanted = "the commands of a state, or `nothing`"
 	if word, ends = strings.CutSuffix(p.peekWord(), ","); ends {
 		p.cursor++
@@ -280,7 +280,7 @@ func (p *lineParser) parseSameStateClaim(different bool) Claim {
 	c := &SameState{Different: different, Nodes: p.requireNodes()}
 	if p.consume("with") {
 		c.Case = p.parseCaseName()
-	} else if p.err == nil && len(c.Nodes) < 2 && !p.hasEmptyVariable() {
+	} else if p.err == nil && len(c.Nodes) < 2 && !p.hasEmptyExpansion() {
 		p.failUnexpected("another node, or `with case NAME`", []string{"with"})
 	}
 	return c
@@ -288,7 +288,7 @@ func (p *lineParser) parseSameStateClaim(different bool) Claim {
 
 // parseCaseName parses `case NAME`.
 func (p *lineParser) parseCaseName() string {
-	p.require("case")
+	p.requireKeyword("case")
 	w := p.next("the name of a case")
 	if p.err == nil {
 		p.addNameRef(refToCase, w)
@@ -297,9 +297,9 @@ func (p *lineParser) parseCaseName() string {
 }
 
 func (p *lineParser) parseEndStateClaim(every bool) Claim {
-	p.require("end")
+	p.requireKeyword("end")
 	c := &Ends{Every: every, Not: p.consume("not")}
-	c.Condition = p.parseExpectedCondition()
+	c.Condition = p.parseClaimCondition()
 	return c
 }
 
@@ -326,9 +326,9 @@ func (p *lineParser) parseMetric() Figure {
 	return f
 }
 
-// parseMeasure parses a `measure` line.
-func (p *lineParser) parseMeasure() *Measure {
-	p.require("measure")
+// parseMeasureStatement parses a `measure` line.
+func (p *lineParser) parseMeasureStatement() *Measure {
+	p.requireKeyword("measure")
 	m := &Measure{Figure: p.parseMetric()}
 	p.requireEnd("the end of the line")
 	return m

@@ -7,10 +7,10 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// atUnreservedKeyword reports whether the next word is the given unreserved keyword, and not the
+// atContextualKeyword reports whether the next word is the given unreserved keyword, and not the
 // name of a node.
-func (p *lineParser) atUnreservedKeyword(word string) bool {
-	return p.nextIs(word) && !p.isNode(p.peekWord())
+func (p *lineParser) atContextualKeyword(word string) bool {
+	return p.nextIs(word) && !p.isDeclaredNodeName(p.peekWord())
 }
 
 // parseFaultAction parses a step that begins with one of faultKeywords. It returns nil if the next
@@ -20,22 +20,22 @@ func (p *lineParser) parseFaultAction() Action {
 	case p.nextIs("disk"):
 		p.consume("disk")
 		return p.parseDiskFault()
-	case p.atUnreservedKeyword("clock"):
+	case p.atContextualKeyword("clock"):
 		p.consume("clock")
 		return p.parseClockFault()
-	case p.atUnreservedKeyword("topology"):
+	case p.atContextualKeyword("topology"):
 		p.consume("topology")
 		return p.parseTopology()
-	case p.atUnreservedKeyword("calm"):
+	case p.atContextualKeyword("calm"):
 		p.consume("calm")
 		return &Calm{}
-	case p.atUnreservedKeyword("rest"):
+	case p.atContextualKeyword("rest"):
 		p.consume("rest")
 		return &Rest{}
-	case p.atUnreservedKeyword("transfer"):
+	case p.atContextualKeyword("transfer"):
 		p.consume("transfer")
 		a := &Transfer{Nodes: p.requireNodes()}
-		p.require("to")
+		p.requireKeyword("to")
 		a.To = p.parseNode()
 		return a
 	}
@@ -56,7 +56,7 @@ func (p *lineParser) parseNodesUntil(words []string) []string {
 // error.
 func (p *lineParser) atNodeListEnd() bool {
 	w := p.peekWord()
-	if len(p.listTerminators) == 0 || p.isNode(w) {
+	if len(p.listTerminators) == 0 || p.isDeclaredNodeName(w) {
 		return false
 	}
 	if findIgnoringCase(p.listTerminators, w) != "" {
@@ -131,7 +131,7 @@ func (p *lineParser) parseTopology() Action {
 	a := &Topology{Shape: p.requireOneOf(Shapes)}
 	start := p.cursor
 	a.Nodes = p.parseNodes()
-	a.HasNodes = p.cursor > start || p.hasEmptyVariable()
+	a.HasNodes = p.cursor > start || p.hasEmptyExpansion()
 	for i, n := range a.Nodes {
 		if slices.Contains(a.Nodes[:i], n) {
 			p.failAt(p.lastPos(), "`"+n+"` is named twice", "each node once")
@@ -153,7 +153,7 @@ func (p *lineParser) parseDiskRecords() Records {
 		for p.err == nil && !p.atEnd() {
 			r.Picks = append(r.Picks, p.parseRecordSelector())
 		}
-		if len(r.Picks) == 0 && !p.hasEmptyVariable() {
+		if len(r.Picks) == 0 && !p.hasEmptyExpansion() {
 			p.failUnexpected("records: `all`, `2 records`, a durable field or `#1`", nil)
 		}
 	}

@@ -49,7 +49,7 @@ func (p *lineParser) parseClusterSetting(h *Header, word string) {
 	case "link":
 		h.Links = append(h.Links, p.parseLink())
 	case "disk":
-		p.require("sync")
+		p.requireKeyword("sync")
 		h.DiskSync = p.parseTime()
 	case "detector":
 		h.Detector = p.parseFailureDetector()
@@ -163,7 +163,7 @@ func (p *lineParser) parseRole(h *Header, name string) {
 		}
 		p.cursor++
 	}
-	if len(r.Nodes) == 0 && len(p.words) < 2 && !p.hasEmptyVariable() {
+	if len(r.Nodes) == 0 && len(p.words) < 2 && !p.hasEmptyExpansion() {
 		p.failUnexpected("the names of nodes", nil)
 	}
 	for i := range h.Roles {

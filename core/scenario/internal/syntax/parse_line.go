@@ -32,7 +32,7 @@ const (
 type lineParser struct {
 	line                 *Line // the line as written
 	canonicalizeKeywords bool  // whether to rewrite the keywords of line in canonical case
-	words                []expandedWord
+	words                []substitutedWord
 	cursor               int
 	header               *Header // identifies the node names; may be nil
 	nameRefs             []nameRef
@@ -47,9 +47,9 @@ type lineParser struct {
 	lastKeywordEnd, lastValueEnd int
 }
 
-// expandedWord is a word after variable substitution. sourceIndex is the index of the original word
-// in the line.
-type expandedWord struct {
+// substitutedWord is a word after variable substitution. sourceIndex is the index of the original
+// word in the line.
+type substitutedWord struct {
 	text        string
 	col         int
 	sourceIndex int
@@ -119,8 +119,8 @@ func (p *lineParser) consumeOneOf(list []string) string {
 	return word
 }
 
-// require consumes the given keyword, and fails if the next word is anything else.
-func (p *lineParser) require(word string) {
+// requireKeyword consumes the given keyword, and fails if the next word is anything else.
+func (p *lineParser) requireKeyword(word string) {
 	if !p.consume(word) {
 		p.failUnexpected("`"+word+"`", []string{word})
 	}
@@ -158,7 +158,7 @@ func (p *lineParser) failUnexpected(wanted string, list []string) {
 			near = suggestedRange(p.peekWord())
 		}
 		node := strings.TrimRight(p.peekWord(), ".,;:") // trailing punctuation, as in `crash S1.`
-		if near == "" && node != p.peekWord() && p.isNode(node) {
+		if near == "" && node != p.peekWord() && p.isDeclaredNodeName(node) {
 			near = node
 		}
 		p.fail("`"+p.peekWord()+"` is not valid here", wanted)
@@ -264,7 +264,7 @@ func (p *lineParser) parseNodes() []string {
 		return []string{Leader}
 	}
 	for p.err == nil && isNameOrRange(p.peekWord()) && !isReserved(p.peekWord()) &&
-		!p.bandwidthAhead() && !p.atNodeListEnd() {
+		!p.atBandwidthSetting() && !p.atNodeListEnd() {
 		pos := p.pos()
 		words, ok := expandRange(p.peekWord())
 		p.cursor++
@@ -286,15 +286,15 @@ func (p *lineParser) parseNodes() []string {
 func (p *lineParser) requireNodes() []string {
 	start := p.cursor
 	nodes := p.parseNodes()
-	if p.cursor == start && !p.hasEmptyVariable() {
+	if p.cursor == start && !p.hasEmptyExpansion() {
 		p.failUnexpected("the name of a node", nil)
 	}
 	return nodes
 }
 
-// hasEmptyVariable reports whether a variable in the line expanded to no words in this run, as
+// hasEmptyExpansion reports whether a variable in the line expanded to no words in this run, as
 // `$down` does for the empty set.
-func (p *lineParser) hasEmptyVariable() bool {
+func (p *lineParser) hasEmptyExpansion() bool {
 	seen := 0
 	for i, w := range p.words {
 		if i == 0 || w.sourceIndex != p.words[i-1].sourceIndex {

@@ -8,12 +8,12 @@ func (p *lineParser) parseMessageSelector() Selector {
 	if p.err != nil || p.atEnd() {
 		return m
 	}
-	if !p.arrowAhead() {
+	if !p.hasArrowAhead() {
 		return m
 	}
 	m.Ends = true
 	m.From, m.AnyFrom = p.parseNodesOrWildcard()
-	p.require("->")
+	p.requireKeyword("->")
 	m.To, m.AnyTo = p.parseNodesOrWildcard()
 	return m
 }
@@ -101,9 +101,9 @@ func splitArgs(s string) []string {
 	return append(parts, s[start:])
 }
 
-// arrowAhead reports whether the next words have the form `FROM -> TO`. Either side may be empty in
-// this run.
-func (p *lineParser) arrowAhead() bool {
+// hasArrowAhead reports whether the next words have the form `FROM -> TO`. Either side may be empty
+// in this run.
+func (p *lineParser) hasArrowAhead() bool {
 	for n := 0; ; n++ {
 		w := p.peekAhead(n)
 		switch {

@@ -2,10 +2,11 @@ package syntax
 
 import "strings"
 
-// atReachableKeyword reports whether the next word is the keyword `reachable` or `unreachable`, and
-// not a node with that name.
-func (p *lineParser) atReachableKeyword() bool {
-	return findIgnoringCase(reachabilityKeywords, p.peekWord()) != "" && !p.isNode(p.peekWord())
+// atReachabilityKeyword reports whether the next word is the keyword `reachable` or `unreachable`,
+// and not a node with that name.
+func (p *lineParser) atReachabilityKeyword() bool {
+	return findIgnoringCase(reachabilityKeywords, p.peekWord()) != "" &&
+		!p.isDeclaredNodeName(p.peekWord())
 }
 
 // parseReachable parses `reachable CONDITION and CONDITION…` or its negation, `unreachable …`.
@@ -27,7 +28,7 @@ func (p *lineParser) parseReachable(not bool) Claim {
 func (p *lineParser) parseReachableCondition() Asked {
 	from := p.cursor
 	x := Asked{Not: p.consume("not")}
-	x.Condition = p.parseExpectedCondition()
+	x.Condition = p.parseClaimCondition()
 	if p.err != nil {
 		return x
 	}

@@ -2,7 +2,7 @@ package syntax
 
 // parseExplore parses an `explore` line.
 func (p *lineParser) parseExplore() *Explore {
-	p.require("explore")
+	p.requireKeyword("explore")
 	x := &Explore{
 		Attempts: Unbounded, Crashes: Unbounded, Restarts: Unbounded, Losses: Unbounded,
 		Duplicates: Unbounded, Timeouts: Unbounded, Suspicions: Unbounded,
@@ -33,9 +33,9 @@ func (p *lineParser) parseSearchBound(x *Explore, name string) {
 		if len(x.Values) == 0 {
 			p.failUnexpected("values", nil)
 		}
-		p.rejectMistypedBound(from + 1)
+		p.rejectMisspelledSearchBound(from + 1)
 	case "losing":
-		x.Losing = p.parseLostFields(searchBoundKeywords...)
+		x.Losing = p.parseDurableFieldNames(searchBoundKeywords...)
 	case "attempts":
 		x.Attempts = p.parseSmallInt(number)
 	case "crashes":
@@ -57,10 +57,10 @@ func (p *lineParser) parseSearchBound(x *Explore, name string) {
 	}
 }
 
-// rejectMistypedBound fails if a value from index i on looks like a misspelled bound followed by a
-// number. Without this check, `values red crash 1` would propose "crash" and "1", and the search
-// would include no crashes.
-func (p *lineParser) rejectMistypedBound(i int) {
+// rejectMisspelledSearchBound fails if a value from index i on looks like a misspelled bound
+// followed by a number. Without this check, `values red crash 1` would propose "crash" and "1", and
+// the search would include no crashes.
+func (p *lineParser) rejectMisspelledSearchBound(i int) {
 	for ; p.err == nil && i < p.cursor-1; i++ {
 		_, number := parseCount(p.words[i+1].text)
 		if number && Nearest(p.words[i].text, searchBoundKeywords) != "" {

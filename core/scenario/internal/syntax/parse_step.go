@@ -10,7 +10,7 @@ func (p *lineParser) parseStep() *Step {
 		p.fail("an expectation cannot have this prefix", "`at TIME expect …`, or `expect` alone")
 	}
 	if p.cursor > 0 {
-		p.rejectTriggerOnNonStep()
+		p.requireStepAfterTrigger()
 	}
 	if p.err == nil {
 		p.currentStep = s
@@ -21,9 +21,9 @@ func (p *lineParser) parseStep() *Step {
 	return s
 }
 
-// rejectTriggerOnNonStep fails if a prefix such as `at 5ms` is followed by a keyword that does not
+// requireStepAfterTrigger fails if a prefix such as `at 5ms` is followed by a keyword that does not
 // start a step, such as `case`.
-func (p *lineParser) rejectTriggerOnNonStep() {
+func (p *lineParser) requireStepAfterTrigger() {
 	steps := slices.Concat(actionKeywords, faultKeywords)
 	w := findIgnoringCase(slices.Concat(directiveKeywords, headerKeywords), p.peekWord())
 	if w != "" && findIgnoringCase(steps, w) == "" {
@@ -66,7 +66,7 @@ func (p *lineParser) parseAction() Action {
 	// If `$down` is empty, `$down leads` has no node before the verb. The step is valid and does
 	// nothing.
 	verb := p.consumeOneOf(nodeActionVerbs)
-	if verb != "" && (p.cursor > start+1 || p.hasEmptyVariable()) {
+	if verb != "" && (p.cursor > start+1 || p.hasEmptyExpansion()) {
 		return p.parseNodeAction(nodes, verb)
 	}
 	p.failUnknownStatement(start)
@@ -86,7 +86,7 @@ func (p *lineParser) failUnknownStatement(start int) {
 		p.fail("the line is incomplete", "a step")
 	case isReserved(first) && findIgnoringCase(nodeActionVerbs, second) != "":
 		p.fail("`"+first+"` is a reserved word", "the name of a node")
-	case p.isNode(first): // test this first, because a node name may resemble a keyword
+	case p.isDeclaredNodeName(first): // test this first, because a node name may resemble a keyword
 		p.cursor = start + 1
 		p.failUnexpected("an action of `"+first+"`: "+QuoteAll(nodeActionVerbs), nodeActionVerbs)
 		if verb := Nearest(second, actionKeywords); p.err.Suggest == "" && verb != "" {
@@ -100,8 +100,8 @@ func (p *lineParser) failUnknownStatement(start int) {
 	}
 }
 
-// isNode reports whether w is a node of the header, or a range that begins with one.
-func (p *lineParser) isNode(w string) bool {
+// isDeclaredNodeName reports whether w is a node of the header, or a range that begins with one.
+func (p *lineParser) isDeclaredNodeName(w string) bool {
 	words, _ := expandRange(w)
 	return p.header != nil && len(words) > 0 && p.header.Has(words[0])
 }
@@ -112,10 +112,10 @@ func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 	case "sends":
 		start := p.cursor
 		a := &Send{Clients: nodes, Commands: p.parseCommands("to")}
-		if p.cursor == start && !p.hasEmptyVariable() {
+		if p.cursor == start && !p.hasEmptyExpansion() {
 			p.failUnexpected("a command, like `m1` or `add(1)`", nil)
 		}
-		a.Commands, a.Bytes = p.cutCommandSize(a.Commands)
+		a.Commands, a.Bytes = p.cutTrailingSizeClause(a.Commands)
 		a.To, a.HasTo = p.parseRecipients()
 		// `every` is a keyword only after the `to` clause. Before that, it is an ordinary command
 		// name.
@@ -180,7 +180,7 @@ func (p *lineParser) parseVerbArguments(verb string) Action {
 	case "resume":
 		return &Resume{Nodes: p.requireNodes()}
 	case "sync":
-		all := p.atEnd() && !p.hasEmptyVariable()
+		all := p.atEnd() && !p.hasEmptyExpansion()
 		return &Sync{All: all, Nodes: p.parseNodes()}
 	case "join":
 		return &Join{Nodes: p.requireNodes()}
@@ -214,7 +214,7 @@ func (p *lineParser) parseSimulatorAction(verb string) Action {
 	case "note":
 		return p.parseNote()
 	case "open":
-		p.require("here")
+		p.requireKeyword("here")
 		return &Open{}
 	}
 	return p.parseMessageAction(verb)
@@ -228,7 +228,7 @@ func (p *lineParser) parseCrash() Action {
 	case p.consume("after"):
 		p.parseCrashTrigger(a, AfterSending, AfterWriting)
 	case p.consume("while"):
-		p.require("writing")
+		p.requireKeyword("writing")
 		a.Writing, a.Record = WhileWriting, p.parseCrashOnWriteTrigger()
 	case p.consume("keeping"):
 		a.Keep, a.Records = Keeping, p.parseDiskRecords()
@@ -258,20 +258,21 @@ func (p *lineParser) parseRestart() Action {
 	a := &Restart{Nodes: p.requireNodes()}
 	switch {
 	case p.consume("from"):
-		p.require("backup")
+		p.requireKeyword("backup")
 		a.Backup = true
 	case p.consume("losing"):
 		if isDigits(p.peekWord()) {
 			a.Last = p.parseRecordCount()
 		} else {
-			a.Losing = p.parseLostFields()
+			a.Losing = p.parseDurableFieldNames()
 		}
 	}
 	return a
 }
 
-// parseLostFields parses durable fields up to the end of the line or the first keyword in until.
-func (p *lineParser) parseLostFields(until ...string) []string {
+// parseDurableFieldNames parses durable fields up to the end of the line or the first keyword in
+// until.
+func (p *lineParser) parseDurableFieldNames(until ...string) []string {
 	var fields []string
 	for p.err == nil && isValidName(p.peekWord()) && findIgnoringCase(until, p.peekWord()) == "" {
 		fields = append(fields, p.next(""))
@@ -376,7 +377,7 @@ func (p *lineParser) parseMessageAction(verb string) Action {
 	}
 	a.Message = p.parseMessageSelector()
 	if a.Verb == DelayBy {
-		p.require("by")
+		p.requireKeyword("by")
 		a.By = p.parseTime()
 	}
 	if a.Reach != Every || !p.consume("until") {

@@ -65,18 +65,18 @@ func (p *Part) canonicalize() {
 		return a.headerSortKey() - b.headerSortKey()
 	})
 	if len(p.Each) > 0 {
-		p.deferHeadersWithVariables()
+		p.moveHeadersAfterTheirLoops()
 	}
-	markLinesBeforeSteps(p.Body)
+	setHasLaterStepFlags(p.Body)
 	for i := range p.Controls {
-		markLinesBeforeSteps(p.Controls[i].Body)
+		setHasLaterStepFlags(p.Controls[i].Body)
 	}
 }
 
-// deferHeadersWithVariables moves the setup lines that use variables to p.Late, so that they are
+// moveHeadersAfterTheirLoops moves the setup lines that use variables to p.Late, so that they are
 // printed after the `each` lines that define those variables. Lines such as `servers` and `clients`
 // determine the node order, so once one of them has moved, all later ones move too.
-func (p *Part) deferHeadersWithVariables() {
+func (p *Part) moveHeadersAfterTheirLoops() {
 	var early []Line
 	lateRoles := false
 	for _, l := range p.Settings {
@@ -92,8 +92,8 @@ func (p *Part) deferHeadersWithVariables() {
 	p.Settings = early
 }
 
-// markLinesBeforeSteps sets Line.hasLaterStep on each line that has a step somewhere after it.
-func markLinesBeforeSteps(body []Line) {
+// setHasLaterStepFlags sets Line.hasLaterStep on each line that has a step somewhere after it.
+func setHasLaterStepFlags(body []Line) {
 	below := false
 	for i := len(body) - 1; i >= 0; i-- {
 		body[i].hasLaterStep = below
@@ -125,9 +125,9 @@ func (p *Part) eachHeaderLine(f func(*Line)) {
 	}
 }
 
-// blocksForCase returns the lines that apply to the `case` block with index c: the shared lines,
-// followed by the block itself if the file has any.
-func (f *File) blocksForCase(c int) []*Part {
+// sharedAndCaseBlocks returns the lines that apply to the `case` block with index c: the shared
+// lines, followed by the block itself if the file has any.
+func (f *File) sharedAndCaseBlocks(c int) []*Part {
 	if len(f.Cases) == 0 {
 		return []*Part{&f.Common}
 	}

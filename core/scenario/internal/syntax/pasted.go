@@ -18,7 +18,7 @@ type pastedScenario struct {
 // statement begins with `>` or with a code fence.
 func findPastedScenario(lines []string) *pastedScenario {
 	e := &pastedScenario{lines: lines, endLine: len(lines), secondCodeBlockLine: -1}
-	if slices.ContainsFunc(lines, func(l string) bool { return quotePrefixLen(l) > 0 }) {
+	if slices.ContainsFunc(lines, func(l string) bool { return blockquoteMarkerLen(l) > 0 }) {
 		e.stripEmailQuoting()
 	}
 	e.stripCodeFences()
@@ -33,7 +33,7 @@ func (e *pastedScenario) stripEmailQuoting() {
 	e.lines, e.quotePrefixWidths = slices.Clone(written), make([]int, len(written))
 	e.startLine, e.endLine = -1, 0
 	for i, line := range written {
-		n := quotePrefixLen(line)
+		n := blockquoteMarkerLen(line)
 		e.lines[i], e.quotePrefixWidths[i] = line[n:], runeLen(line[:n])
 		if n > 0 {
 			e.endLine = i + 1
@@ -80,8 +80,8 @@ func (e *pastedScenario) firstProseLine() int {
 	return -1
 }
 
-// quotePrefixLen returns the length in bytes of the line's `>` quoting prefix.
-func quotePrefixLen(line string) int {
+// blockquoteMarkerLen returns the length in bytes of the line's `>` quoting prefix.
+func blockquoteMarkerLen(line string) int {
 	rest := line
 	for {
 		behind, found := strings.CutPrefix(strings.TrimLeftFunc(rest, isSpaceOrInvisible), ">")

@@ -22,9 +22,9 @@ type keywordList struct {
 	words []string
 }
 
-// keywordLists returns the keyword lists to print at the end of section i. They come from the
-// parser's own tables.
-func keywordLists(i int) []keywordList {
+// keywordListsForSection returns the keyword lists to print at the end of section i. They come from
+// the parser's own tables.
+func keywordListsForSection(i int) []keywordList {
 	switch referenceSections[i].title {
 	case headerSectionTitle:
 		return []keywordList{{"roles", roleKeywords}, {"machines", stateMachineNames},
@@ -284,13 +284,13 @@ func Reference() string {
 		"`#` starts a comment.\nTimes are whole numbers of us, ms or s, and `S1..S3` is a list. " +
 		"A setup line may appear anywhere,\nand overrides an earlier one of the same kind. " +
 		"Keywords cannot be node names, except for these:\n")
-	writeWrapped(&b, "    ", unreservedKeywords())
+	writeWrapped(&b, "    ", contextualKeywords())
 	for i, c := range referenceSections {
 		b.WriteString("\n" + c.title + "\n")
 		for _, s := range c.examples {
 			s.write(&b)
 		}
-		for _, l := range keywordLists(i) {
+		for _, l := range keywordListsForSection(i) {
 			writeWrapped(&b, "    "+l.label+": ", l.words)
 		}
 	}
@@ -312,17 +312,18 @@ func allKeywords() []string {
 	for i, c := range referenceSections {
 		for _, x := range c.examples {
 			add(strings.Fields(x.line))
-			add(x.quotedKeywords())
+			add(x.keywordsInExplanation())
 		}
-		for _, l := range keywordLists(i) {
+		for _, l := range keywordListsForSection(i) {
 			add(l.words)
 		}
 	}
 	return append(all, "sets of", "splits of", "orders of", "<->", "kept")
 }
 
-// quotedKeywords returns the keywords that appear in backquotes in the example's explanation.
-func (x *referenceExample) quotedKeywords() []string {
+// keywordsInExplanation returns the keywords that appear in backquotes in the example's
+// explanation.
+func (x *referenceExample) keywordsInExplanation() []string {
 	var words []string
 	for i, said := range strings.Split(x.explanation, "`") {
 		if i%2 == 1 {
@@ -346,9 +347,9 @@ func nextWordsInExamples(word string) []string {
 	return found
 }
 
-// bestReferenceExample returns the example that best explains word when it follows the words in
+// bestExampleForWord returns the example that best explains word when it follows the words in
 // line, and the index of that example. The index is -1 if no example is relevant.
-func bestReferenceExample(line []string, word string) (best referenceExample, number int) {
+func bestExampleForWord(line []string, word string) (best referenceExample, number int) {
 	most, n := 1, -1
 	number = -1
 	// Ignore a time prefix.
@@ -374,7 +375,7 @@ func bestReferenceExample(line []string, word string) (best referenceExample, nu
 			switch {
 			case at >= 0:
 				score += 3
-			case slices.Contains(x.quotedKeywords(), word):
+			case slices.Contains(x.keywordsInExplanation(), word):
 				score += 2
 			}
 			if at == 0 && len(line) == 0 {
@@ -416,9 +417,9 @@ func writeWrapped(b *strings.Builder, head string, words []string) {
 	b.WriteString(strings.TrimRight(line, " ") + "\n")
 }
 
-// unreservedKeywords returns the keywords that may also be used as node names.
-func unreservedKeywords() []string {
+// contextualKeywords returns the keywords that may also be used as node names.
+func contextualKeywords() []string {
 	all := slices.Concat(faultKeywords, crashKeywords, diskFaultKeywords, clockFaultKeywords,
-		[]string{unreservedPropertyName})
+		[]string{propertyAllowedAsNodeName})
 	return slices.DeleteFunc(all, isReserved)
 }

@@ -103,7 +103,7 @@ func (w *wrappedLineJoiner) join(first, last int) *wrappedLineJoiner {
 // unquotedLine returns the line with index i, counted from 0, without its `>` quoting and
 // surrounding spaces.
 func (w *wrappedLineJoiner) unquotedLine(i int) string {
-	return strings.TrimSpace(w.lines[i][quotePrefixLen(w.lines[i]):])
+	return strings.TrimSpace(w.lines[i][blockquoteMarkerLen(w.lines[i]):])
 }
 
 // addErrorHints adds a hint to each remaining error that a wrapped line could have caused.

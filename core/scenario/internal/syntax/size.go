@@ -45,17 +45,17 @@ func (p *lineParser) parseBandwidth() Bits {
 	return b
 }
 
-// bandwidthAhead reports whether a setting such as `bandwidth 40mbit` comes next. If no amount
+// atBandwidthSetting reports whether a setting such as `bandwidth 40mbit` comes next. If no amount
 // follows, the word `bandwidth` is a node name.
-func (p *lineParser) bandwidthAhead() bool {
+func (p *lineParser) atBandwidthSetting() bool {
 	w := p.peekAhead(1)
 	return p.nextIs("bandwidth") && w != "" && '0' <= w[0] && w[0] <= '9' && !isDigits(w)
 }
 
-// cutCommandSize removes a trailing size such as `of 4KiB` from commands, and returns the remaining
-// commands and the size in bytes, or 0. Since `of` is also a valid command, it is a keyword only if
-// a size follows.
-func (p *lineParser) cutCommandSize(commands []Command) ([]Command, int) {
+// cutTrailingSizeClause removes a trailing size such as `of 4KiB` from commands, and returns the
+// remaining commands and the size in bytes, or 0. Since `of` is also a valid command, it is a
+// keyword only if a size follows.
+func (p *lineParser) cutTrailingSizeClause(commands []Command) ([]Command, int) {
 	n := len(commands) - 2
 	if n < 1 || commands[n].Text != "of" {
 		return commands, 0

@@ -30,7 +30,7 @@ func scanLine(l normalizedLine) (words []Word, comment string, commented bool, e
 		if text[s.offset] == '#' && (len(words) == 0 || !s.digitAt(s.offset+1)) {
 			return words, strings.TrimSpace(text[s.offset+1:]), true, nil
 		}
-		if text[s.offset] == ',' && canAppendComma(words) { // `m2 , m1` is `m2, m1`
+		if text[s.offset] == ',' && canAttachCommaToLastWord(words) { // `m2 , m1` is `m2, m1`
 			words[len(words)-1].Text += ","
 			s.offset++
 			continue
@@ -42,8 +42,9 @@ func scanLine(l normalizedLine) (words []Word, comment string, commented bool, e
 	}
 }
 
-// canAppendComma reports whether a comma that follows a space can be attached to the previous word.
-func canAppendComma(words []Word) bool {
+// canAttachCommaToLastWord reports whether a comma that follows a space can be attached to the
+// previous word.
+func canAttachCommaToLastWord(words []Word) bool {
 	return len(words) > 0 && !strings.HasSuffix(words[len(words)-1].Text, ",")
 }
 

@@ -15,7 +15,7 @@ func (e *scenarioBuilder) validateHeader() {
 		return
 	}
 	if h.Protocol.Name != "" {
-		e.addIfError(ValidateProtocol(e.vocabulary, &h.Protocol))
+		e.addErrorIfAny(ValidateProtocol(e.vocabulary, &h.Protocol))
 	}
 	e.validateNodeCount(&h.Protocol)
 }
@@ -49,7 +49,7 @@ func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 		e.validateNode(u)
 		return
 	case refToCase:
-		e.validateCaseRef(u)
+		e.validateCaseBlockRef(u)
 		return
 	}
 	if words == nil {
@@ -59,7 +59,7 @@ func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	case refToMessageKind:
 		// Handle `ping` first, because the failure detector can send it in any protocol.
 		if strings.EqualFold(u.text, sim.Ping) && !slices.Contains(words.Kinds, sim.Ping) {
-			e.validatePingRef(u, words)
+			e.requirePingDetector(u, words)
 			return
 		}
 		same := func(k string) bool { return SameKind(k, u.text) }
@@ -81,9 +81,9 @@ func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	}
 }
 
-// validatePingRef checks a use of `ping` in a protocol that has no such message. It is valid only
-// if the failure detector sends pings.
-func (e *scenarioBuilder) validatePingRef(u nameRef, words *ProtocolWords) {
+// requirePingDetector checks a use of `ping` in a protocol that has no such message. It is valid
+// only if the failure detector sends pings.
+func (e *scenarioBuilder) requirePingDetector(u nameRef, words *ProtocolWords) {
 	if e.header.Detector.Kind != DetectorPings {
 		e.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
 			Wanted: "a detector that sends pings: `detector pings 10ms`"})
@@ -143,9 +143,9 @@ func (e *scenarioBuilder) validateNode(u nameRef) {
 		Suggest: Nearest(u.text, e.header.Nodes)})
 }
 
-// validateCaseRef checks the name in an expectation such as `same-chosen with case a`. It must name
-// an earlier `case` block, because later blocks have not run yet.
-func (e *scenarioBuilder) validateCaseRef(u nameRef) {
+// validateCaseBlockRef checks the name in an expectation such as `same-chosen with case a`. It must
+// name an earlier `case` block, because later blocks have not run yet.
+func (e *scenarioBuilder) validateCaseBlockRef(u nameRef) {
 	if i := e.file.CaseIndex(u.text); i >= 0 && i < e.caseIndex {
 		return
 	}
@@ -172,11 +172,11 @@ func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
 				Problem: "this expectation needs a search above it"})
 		}
 		if s.HasAt && e.manuallyScheduled {
-			e.rejectTimedPrefix(s.Pos, "at")
+			e.rejectTimedTrigger(s.Pos, "at")
 		}
 	case *Step:
 		if name, timed := timedTriggerKeywords[s.When.Kind]; timed && e.manuallyScheduled {
-			e.rejectTimedPrefix(s.Pos, name)
+			e.rejectTimedTrigger(s.Pos, name)
 		}
 		if IsRest(s) {
 			e.manuallyScheduled = true
@@ -191,8 +191,8 @@ func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
 // timedTriggerKeywords maps the prefixes that need a timed schedule to their keywords.
 var timedTriggerKeywords = map[WhenKind]string{At: "at", After: "after", Once: "when"}
 
-// rejectTimedPrefix reports the error for a timed prefix in a run that is scheduled by hand.
-func (e *scenarioBuilder) rejectTimedPrefix(pos Pos, word string) {
+// rejectTimedTrigger reports the error for a timed prefix in a run that is scheduled by hand.
+func (e *scenarioBuilder) rejectTimedTrigger(pos Pos, word string) {
 	if !e.headerInvalid {
 		e.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
 			Wanted: "no prefix under `schedule by-hand`, or `schedule timed`"})

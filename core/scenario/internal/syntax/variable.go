@@ -60,18 +60,18 @@ type variableSubstituter struct {
 
 // expandLine returns the words of l with their variables substituted. In free text, a `$` that does
 // not start a defined variable is kept literally.
-func (r *variableSubstituter) expandLine(l *Line) ([]expandedWord, *Error) {
-	words := make([]expandedWord, 0, len(l.Words))
+func (r *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
+	words := make([]substitutedWord, 0, len(l.Words))
 	bytes := 0
 	for i, w := range l.Words {
 		var made []string
 		var err *Error
 		if strings.IndexByte(w.Text, '$') < 0 {
-			words = append(words, expandedWord{w.Text, w.Col, i})
+			words = append(words, substitutedWord{w.Text, w.Col, i})
 			bytes += len(w.Text) + 1
 		} else if made, err = r.expandWord(w.Text, l.isFreeText(i)); err == nil {
 			for _, text := range made {
-				words = append(words, expandedWord{text, w.Col, i})
+				words = append(words, substitutedWord{text, w.Col, i})
 				bytes += len(text) + 1
 			}
 		}

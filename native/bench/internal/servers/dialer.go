@@ -11,7 +11,7 @@ import (
 // Dialer returns the index of the node that opened an accepted loopback connection. It reports
 // false if no running node has the other end. It needs Linux.
 func (x *Cluster) Dialer(c net.Conn) (int, bool) {
-	socket := remoteSocketName(c)
+	socket := peerSocketProcName(c)
 	if socket == "" {
 		return 0, false
 	}
@@ -32,9 +32,9 @@ func (x *Cluster) Dialer(c net.Conn) (int, bool) {
 	return 0, false
 }
 
-// remoteSocketName returns the name that the other end of c has in /proc/PID/fd, or "" if it is
+// peerSocketProcName returns the name that the other end of c has in /proc/PID/fd, or "" if it is
 // gone.
-func remoteSocketName(c net.Conn) string {
+func peerSocketProcName(c net.Conn) string {
 	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
 	from, to := port(c.RemoteAddr()), port(c.LocalAddr())
 	// A read of the kernel's socket table can miss a line while other sockets are opened or closed,

@@ -24,7 +24,7 @@ const (
 )
 
 func serveFlightRecording(_ context.Context, n Backend, name []byte) ([]byte, error) {
-	b, err := readOrListRecordings(n, string(name))
+	b, err := readOrListFlightFiles(n, string(name))
 	switch {
 	case errors.Is(err, engine.ErrNoFlight):
 		return nil, &Error{FailedPrecondition, "its flight recorder is off"}
@@ -34,7 +34,7 @@ func serveFlightRecording(_ context.Context, n Backend, name []byte) ([]byte, er
 	return b, err
 }
 
-func readOrListRecordings(n Backend, name string) ([]byte, error) {
+func readOrListFlightFiles(n Backend, name string) ([]byte, error) {
 	if name != "" {
 		return n.ReadFlightFile(name)
 	}

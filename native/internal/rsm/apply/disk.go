@@ -22,9 +22,9 @@ func (q *Queue) Commit() error {
 	return q.Disk.Commit()
 }
 
-// commitTasks commits the entries of the given tasks of the running job. If that fails, it
-// withdraws their results, so that no client is answered.
-func (q *Queue) commitTasks(tasks []*machineTask) error {
+// commitStateMachineWrites commits the entries of the given tasks of the running job. If that
+// fails, it withdraws their results, so that no client is answered.
+func (q *Queue) commitStateMachineWrites(tasks []*applyTask) error {
 	err := q.Commit()
 	for i := len(tasks) - 1; err != nil && i >= 0 && tasks[i].run == nil; i-- {
 		tasks[i].results = tasks[i].results[:0]

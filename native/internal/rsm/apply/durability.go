@@ -7,26 +7,27 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-// durabilityGate delays the execution of certain chosen entries until the local log durably records
-// that they are chosen, so that a restart cannot undo them. Most entries are executed at once, and
-// after a restart a node may have to learn from its peers again that they were chosen. That is not
-// acceptable for a command for which Codec.MustHold is true, such as a change of the access rules,
-// because a restarted node serves local reads from its own state even if no peer is up.
+// logSyncWaitQueue delays the execution of certain chosen entries until the local log durably
+// records that they are chosen, so that a restart cannot undo them. Most entries are executed at
+// once, and after a restart a node may have to learn from its peers again that they were chosen.
+// That is not acceptable for a command for which Codec.MustHold is true, such as a change of the
+// access rules, because a restarted node serves local reads from its own state even if no peer is
+// up.
 //
 // Entries that follow a delayed entry are delayed too. The event loop keeps voting and sending
 // heartbeats in the meantime.
-type durabilityGate struct {
+type logSyncWaitQueue struct {
 	replica           *recording.Replica
 	commandNeedsSync  func(command []byte) bool
-	heldTasks         []*machineTask // oldest first
-	heldCommandSlots  []paxos.Slot   // the slot of the first held command in each unexecuted batch
-	savedSnapshotMeta paxos.Record   // the snapshot metadata from before the delayed entries
+	heldTasks         []*applyTask // oldest first
+	heldCommandSlots  []paxos.Slot // the slot of the first held command in each unexecuted batch
+	savedSnapshotMeta paxos.Record // the snapshot metadata from before the delayed entries
 }
 
 // saveSnapshotMeta saves the replica's snapshot metadata (its checkpoint) before the replica
 // outputs more chosen entries. If their execution is delayed, a snapshot of the earlier state can
 // still be taken.
-func (h *durabilityGate) saveSnapshotMeta() {
+func (h *logSyncWaitQueue) saveSnapshotMeta() {
 	if len(h.heldTasks) == 0 && h.replica.Prefix() > h.replica.AppliedTo() {
 		h.replica.Checkpoint(&h.savedSnapshotMeta)
 	}
@@ -36,7 +37,7 @@ func (h *durabilityGate) saveSnapshotMeta() {
 // snapshot ends just before the first entry whose execution is delayed. Such entries must not
 // prevent snapshots: they wait for a log write, and on a full disk only a snapshot can free the
 // space for that write.
-func (h *durabilityGate) fillSnapshotMeta(rec *paxos.Record) bool {
+func (h *logSyncWaitQueue) fillSnapshotMeta(rec *paxos.Record) bool {
 	if len(h.heldTasks) == 0 {
 		return h.replica.Checkpoint(rec)
 	}
@@ -44,9 +45,9 @@ func (h *durabilityGate) fillSnapshotMeta(rec *paxos.Record) bool {
 	return rec.Chosen != 0 && rec.Chosen == h.heldTasks[0].firstSlot-1
 }
 
-// holdIfNeeded holds back a batch of chosen entries if it has to wait for a log write, and reports
-// whether it did.
-func (h *durabilityGate) holdIfNeeded(s *machineTask) bool {
+// holdUntilDurable holds back a batch of chosen entries if it has to wait for a log write, and
+// reports whether it did.
+func (h *logSyncWaitQueue) holdUntilDurable(s *applyTask) bool {
 	if i := slices.IndexFunc(s.entries, h.entryNeedsSync); i >= 0 {
 		h.heldCommandSlots = append(h.heldCommandSlots, s.firstSlot+paxos.Slot(i))
 		s.requiredLSN = h.replica.WritePrefix()
@@ -58,13 +59,13 @@ func (h *durabilityGate) holdIfNeeded(s *machineTask) bool {
 	return true
 }
 
-func (h *durabilityGate) entryNeedsSync(e paxos.Entry) bool {
+func (h *logSyncWaitQueue) entryNeedsSync(e paxos.Entry) bool {
 	return e.Kind == paxos.Value && h.commandNeedsSync(e.Data)
 }
 
-// releaseUpTo appends to ready the delayed batches that need the log to be durable only up to lsn,
-// and stops delaying them.
-func (h *durabilityGate) releaseUpTo(ready []*machineTask, lsn paxos.LSN) []*machineTask {
+// releaseTasksUpToLSN appends to ready the delayed batches that need the log to be durable only up
+// to lsn, and stops delaying them.
+func (h *logSyncWaitQueue) releaseTasksUpToLSN(ready []*applyTask, lsn paxos.LSN) []*applyTask {
 	n := 0
 	for n < len(h.heldTasks) && h.heldTasks[n].requiredLSN <= lsn {
 		n++

@@ -18,7 +18,7 @@ func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	require.NoError(t, r.Open(&paxos.Config{Genesis: g, Node: 1, Disk: g.Founders[1], Life: 1,
 		Election: 1000, Beat: 100}))
 	r.Start(0)
-	q := &Queue{cfg: new(base.Config), replica: r, durabilityGate: durabilityGate{replica: r}}
+	q := &Queue{cfg: new(base.Config), replica: r, durabilityGate: logSyncWaitQueue{replica: r}}
 	h := &q.durabilityGate
 	h.commandNeedsSync = func([]byte) bool { return true }
 	learn := func(e paxos.Entry) (held bool) {
@@ -37,6 +37,6 @@ func TestCommandThatRequiresDurabilityIsExecutedOnlyAfterTheSync(t *testing.T) {
 	require.True(t, h.fillSnapshotMeta(&rec), "a full disk needs a snapshot to get on")
 	require.Equal(t, paxos.Slot(1), rec.Chosen)
 
-	require.Empty(t, h.releaseUpTo(nil, lsn-1))
-	require.Len(t, h.releaseUpTo(nil, lsn), 2)
+	require.Empty(t, h.releaseTasksUpToLSN(nil, lsn-1))
+	require.Len(t, h.releaseTasksUpToLSN(nil, lsn), 2)
 }

@@ -10,13 +10,13 @@ import (
 // can have huge responses, and none of them is handed over or dropped before its job has ended.
 const maxResponseBytesPerJob = 4 << 20
 
-// postponeTasksAfter takes the unexecuted entries of s, and all later tasks, out of the running
+// postponeRemainingTasks takes the unexecuted entries of s, and all later tasks, out of the running
 // job.
-func (q *Queue) postponeTasksAfter(s *machineTask) {
+func (q *Queue) postponeRemainingTasks(s *applyTask) {
 	if n := len(s.results); n < len(s.entries) {
 		// The remaining entries keep the memory of the commands, so that it is not reused yet.
 		q.postponedTasks = append(q.postponedTasks,
-			&machineTask{firstSlot: s.firstSlot + paxos.Slot(n),
+			&applyTask{firstSlot: s.firstSlot + paxos.Slot(n),
 				entries: slices.Clone(s.entries[n:]), commandBuf: s.commandBuf})
 		s.entries, s.commandBuf = s.entries[:n], nil
 	}
@@ -25,8 +25,8 @@ func (q *Queue) postponeTasksAfter(s *machineTask) {
 	q.runningTasks = slices.Delete(q.runningTasks, next, len(q.runningTasks))
 }
 
-// requeuePostponed puts the tasks that the finished job left out before all other work.
-func (q *Queue) requeuePostponed() {
+// requeuePostponedTasks puts the tasks that the finished job left out before all other work.
+func (q *Queue) requeuePostponedTasks() {
 	q.readyTasks = slices.Insert(q.readyTasks, 0, q.postponedTasks...)
 	q.postponedTasks, q.responseBytes = nil, 0
 }

@@ -57,9 +57,9 @@ type Queue struct {
 	quickMachine    base.QuickMachine // nil if any call of the machine may be slow
 	maxFeatureLevel uint16            // the highest feature level that the machine supports
 
-	durabilityGate  durabilityGate
-	readyTasks      []*machineTask // tasks that the next job will run
-	taskPool        []*machineTask
+	durabilityGate  logSyncWaitQueue
+	readyTasks      []*applyTask // tasks that the next job will run
+	taskPool        []*applyTask
 	pendingEntries  int // number of entries in all unfinished tasks
 	pendingBytes    int
 	pendingRestores int
@@ -70,7 +70,7 @@ type Queue struct {
 	applyJob base.Job
 	stopped  atomic.Bool
 	// The remaining fields belong to the background job while it runs.
-	runningTasks      []*machineTask
+	runningTasks      []*applyTask
 	shouldTickMachine bool
 	replaying         bool // the job was started by Flush
 	commandsToPropose [][]byte
@@ -78,13 +78,13 @@ type Queue struct {
 	machineSummary    base.Summary
 	err               error
 
-	responseBytes  int            // the size of the responses so far
-	postponedTasks []*machineTask // tasks that were left out because of maxResponseBytesPerJob
+	responseBytes  int          // the size of the responses so far
+	postponedTasks []*applyTask // tasks that were left out because of maxResponseBytesPerJob
 }
 
-// A machineTask is one unit of the queue's work: either a batch of chosen entries or a function to
+// An applyTask is one unit of the queue's work: either a batch of chosen entries or a function to
 // call.
-type machineTask struct {
+type applyTask struct {
 	firstSlot   paxos.Slot
 	entries     []paxos.Entry
 	commandBuf  []byte // backing memory for the entries' commands
@@ -102,7 +102,7 @@ type machineTask struct {
 func NewQueue(c base.Context, m base.Machine) *Queue {
 	q := &Queue{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, machine: m,
 		Summary: m.Summary(), maxFeatureLevel: m.Format().Level,
-		durabilityGate: durabilityGate{replica: c.Replica, commandNeedsSync: m.MustHold}}
+		durabilityGate: logSyncWaitQueue{replica: c.Replica, commandNeedsSync: m.MustHold}}
 	q.quickMachine, _ = m.(base.QuickMachine)
 	q.machineSummary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
@@ -122,28 +122,28 @@ func (q *Queue) Drain() (o *paxos.Output, more bool) {
 		s := q.copyEntries(o.First, o.Chosen)
 		// If the entries must wait for a log record, the replica emits that record in its next
 		// output, so ask the caller to drain again.
-		if held = q.durabilityGate.holdIfNeeded(s); !held {
+		if held = q.durabilityGate.holdUntilDurable(s); !held {
 			q.readyTasks = append(q.readyTasks, s)
 		}
 		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
 	}
-	q.readyTasks = q.durabilityGate.releaseUpTo(q.readyTasks, q.replica.Durable())
+	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.replica.Durable())
 	return o, o.More || held
 }
 
 // copyEntries copies entries from the replica's buffers into a new task.
-func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *machineTask {
-	var s *machineTask
+func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask {
+	var s *applyTask
 	if n := len(q.taskPool); n > 0 {
 		s, q.taskPool = q.taskPool[n-1], q.taskPool[:n-1]
 	} else {
-		s = new(machineTask)
+		s = new(applyTask)
 	}
 	size := 0
 	for i := range entries {
 		size += len(entries[i].Data)
 	}
-	*s = machineTask{firstSlot: first, entries: append(s.entries[:0], entries...),
+	*s = applyTask{firstSlot: first, entries: append(s.entries[:0], entries...),
 		commandBuf: slices.Grow(s.commandBuf[:0], size), results: s.results[:0],
 		mayRunInline: q.Quick()}
 	for i := range s.entries {
@@ -187,7 +187,7 @@ func (q *Queue) Quick() bool { return q.quickMachine != nil }
 // Call queues work, a function that uses the state machine. After work has run, the event loop
 // calls done. Neither is called if the node stops first. Set quick if work takes only microseconds.
 func (q *Queue) Call(work func(), quick bool, done func()) {
-	q.readyTasks = append(q.readyTasks, &machineTask{mayRunInline: quick, onDone: done,
+	q.readyTasks = append(q.readyTasks, &applyTask{mayRunInline: quick, onDone: done,
 		run: func() error { work(); return nil }})
 }
 
@@ -212,7 +212,7 @@ func (q *Queue) queueSnapshot(view func(paxos.Slot) io.WriterTo, after paxos.Slo
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
 	q.readyTasks = append(q.readyTasks,
-		&machineTask{takesSnapshot: true, onDone: func() { frozen(s) },
+		&applyTask{takesSnapshot: true, onDone: func() { frozen(s) },
 			run: func() error { s.Frozen = view(s.Slot()); return nil }})
 	return true
 }
@@ -222,11 +222,11 @@ func (q *Queue) queueSnapshot(view func(paxos.Slot) io.WriterTo, after paxos.Slo
 func (q *Queue) Adopt(s *snapshot.State) {
 	// The snapshot covers all entries that were waiting for a log write, so they need not wait any
 	// longer. Execute them first, because their clients are still waiting for answers.
-	q.readyTasks = q.durabilityGate.releaseUpTo(q.readyTasks, q.replica.Written())
+	q.readyTasks = q.durabilityGate.releaseTasksUpToLSN(q.readyTasks, q.replica.Written())
 	q.MaxClientID = max(q.MaxClientID, s.MaxClientID)
 	q.pendingRestores++
 	var summary base.Summary
-	q.readyTasks = append(q.readyTasks, &machineTask{
+	q.readyTasks = append(q.readyTasks, &applyTask{
 		run: func() error {
 			err := q.machine.Adopt(s.Slot(), &s.Image)
 			summary = q.machine.Summary()
@@ -301,7 +301,7 @@ func (q *Queue) startJob(tick bool) {
 	q.replaying = !tick
 	// Any later call of the machine may wait until a view has been written, which begins only when
 	// the job has ended. A freeze therefore runs alone, and Machine.Tick follows in a later job.
-	i := slices.IndexFunc(q.runningTasks, func(s *machineTask) bool { return s.takesSnapshot })
+	i := slices.IndexFunc(q.runningTasks, func(s *applyTask) bool { return s.takesSnapshot })
 	if i >= 0 {
 		n := max(i, 1)
 		q.readyTasks = append(q.readyTasks, q.runningTasks[n:]...)
@@ -310,8 +310,8 @@ func (q *Queue) startJob(tick bool) {
 		q.machineTickAt = 0
 	}
 	q.applyJob.Quick = q.Quick() &&
-		!slices.ContainsFunc(q.runningTasks, func(s *machineTask) bool { return !s.mayRunInline })
-	q.Speed.beginJob(q.loopTurn.Now, countCommands(q.runningTasks))
+		!slices.ContainsFunc(q.runningTasks, func(s *applyTask) bool { return !s.mayRunInline })
+	q.Speed.beginApplyJob(q.loopTurn.Now, countCommands(q.runningTasks))
 	q.loopTurn.Start(&q.applyJob)
 }
 
@@ -319,15 +319,15 @@ func (q *Queue) startJob(tick bool) {
 func (q *Queue) runTasks() {
 	for i, s := range q.runningTasks {
 		if q.stopped.Load() {
-			q.err = q.commitTasks(q.runningTasks[:i])
+			q.err = q.commitStateMachineWrites(q.runningTasks[:i])
 			return
 		}
 		// Consecutive tasks with entries form one batch, which ends before any other work.
 		if s.run == nil {
 			if q.err = q.applyEntries(s); q.err != nil {
-				q.err = cmp.Or(q.commitTasks(q.runningTasks[:i+1]), q.err)
+				q.err = cmp.Or(q.commitStateMachineWrites(q.runningTasks[:i+1]), q.err)
 			}
-		} else if q.err = q.commitTasks(q.runningTasks[:i]); q.err == nil {
+		} else if q.err = q.commitStateMachineWrites(q.runningTasks[:i]); q.err == nil {
 			q.err = s.run()
 		}
 		if q.err != nil {
@@ -337,12 +337,12 @@ func (q *Queue) runTasks() {
 			return
 		}
 		if q.responseBytes >= maxResponseBytesPerJob {
-			q.postponeTasksAfter(s)
+			q.postponeRemainingTasks(s)
 			break
 		}
 	}
 	if !q.replaying {
-		q.err = q.commitTasks(q.runningTasks)
+		q.err = q.commitStateMachineWrites(q.runningTasks)
 	}
 	if q.shouldTickMachine {
 		q.commandsToPropose, q.requestedTickAt = q.machine.Tick(q.clusterView)
@@ -352,7 +352,7 @@ func (q *Queue) runTasks() {
 
 // applyEntries applies the entries of a task. It stops with an error at an entry that raises the
 // feature level beyond what this program supports.
-func (q *Queue) applyEntries(s *machineTask) error {
+func (q *Queue) applyEntries(s *applyTask) error {
 	q.machine.BeginBatch()
 	defer q.machine.EndBatch()
 	for i := 0; i < len(s.entries) && !q.stopped.Load(); i++ {
@@ -372,7 +372,7 @@ func (q *Queue) applyEntries(s *machineTask) error {
 
 // onTasksDone runs in the event loop after runTasks has returned, and handles its results.
 func (q *Queue) onTasksDone() error {
-	q.Speed.endJob(q.loopTurn.Now, countCommands(q.runningTasks))
+	q.Speed.endApplyJob(q.loopTurn.Now, countCommands(q.runningTasks))
 	for _, s := range q.runningTasks {
 		if s.run == nil {
 			q.onEntriesApplied(s)
@@ -380,7 +380,7 @@ func (q *Queue) onTasksDone() error {
 			s.onDone()
 		}
 	}
-	q.requeuePostponed()
+	q.requeuePostponedTasks()
 	clear(q.runningTasks)
 	if q.stopped.Load() && errors.Is(q.err, base.ErrStopped) {
 		return nil // the shutdown has interrupted the reading of a snapshot
@@ -399,7 +399,7 @@ func (q *Queue) onTasksDone() error {
 	return nil
 }
 
-func (q *Queue) onEntriesApplied(s *machineTask) {
+func (q *Queue) onEntriesApplied(s *applyTask) {
 	if n := len(s.results); n > 0 {
 		q.Applied = s.firstSlot + paxos.Slot(n) - 1
 		q.OnExecuted(s.firstSlot, s.entries[:n], s.results)

@@ -26,7 +26,7 @@ type Speed struct {
 	timeOverheadPerJob       paxos.Time // the duration of the smallest jobs
 }
 
-func countCommands(tasks []*machineTask) (count int) {
+func countCommands(tasks []*applyTask) (count int) {
 	for _, s := range tasks {
 		for i := range s.entries {
 			if s.entries[i].Kind == paxos.Value {
@@ -37,13 +37,13 @@ func countCommands(tasks []*machineTask) (count int) {
 	return count
 }
 
-// beginJob records the start of a job.
-func (s *Speed) beginJob(now paxos.Time, commands int) {
+// beginApplyJob records the start of a job.
+func (s *Speed) beginApplyJob(now paxos.Time, commands int) {
 	s.jobStartedAt, s.runningCommands = now, commands
 }
 
-// endJob records that the job has finished. It may have left some commands for the next job.
-func (s *Speed) endJob(now paxos.Time, commands int) {
+// endApplyJob records that the job has finished. It may have left some commands for the next job.
+func (s *Speed) endApplyJob(now paxos.Time, commands int) {
 	took, count := now-s.jobStartedAt, float64(commands)
 	if s.runningCommands = 0; count == 0 || took == 0 { // the clock stands still during a replay
 		return

@@ -72,11 +72,11 @@ func readSkippingBadBlocks(in io.ReaderAt, b []byte, at int64) {
 	}
 }
 
-// survivorCopyFS presents the files that begin with survivorFilePrefix as a data directory of their
-// own.
-type survivorCopyFS struct{ disk.FS }
+// copiedSurvivorFS presents the files that begin with survivorFilePrefix as a data directory of
+// their own.
+type copiedSurvivorFS struct{ disk.FS }
 
-func (c survivorCopyFS) List() (own []string, err error) {
+func (c copiedSurvivorFS) List() (own []string, err error) {
 	all, err := c.FS.List()
 	for _, name := range all {
 		if name, found := strings.CutPrefix(name, survivorFilePrefix); found {
@@ -86,24 +86,26 @@ func (c survivorCopyFS) List() (own []string, err error) {
 	return own, err
 }
 
-func (c survivorCopyFS) ReadFile(name string) ([]byte, error) {
+func (c copiedSurvivorFS) ReadFile(name string) ([]byte, error) {
 	return c.FS.ReadFile(survivorFilePrefix + name)
 }
 
-func (c survivorCopyFS) Open(name string) (disk.File, error) {
+func (c copiedSurvivorFS) Open(name string) (disk.File, error) {
 	return c.FS.Open(survivorFilePrefix + name)
 }
 
-func (c survivorCopyFS) OpenBuffered(name string) (disk.File, error) {
+func (c copiedSurvivorFS) OpenBuffered(name string) (disk.File, error) {
 	return c.FS.OpenBuffered(survivorFilePrefix + name)
 }
 
-func (c survivorCopyFS) Create(name string, bytes int64) (disk.File, error) {
+func (c copiedSurvivorFS) Create(name string, bytes int64) (disk.File, error) {
 	return c.FS.Create(survivorFilePrefix+name, bytes)
 }
 
-func (c survivorCopyFS) Rename(old, new string) error {
+func (c copiedSurvivorFS) Rename(old, new string) error {
 	return c.FS.Rename(survivorFilePrefix+old, survivorFilePrefix+new)
 }
 
-func (c survivorCopyFS) Remove(name string) error { return c.FS.Remove(survivorFilePrefix + name) }
+func (c copiedSurvivorFS) Remove(name string) error {
+	return c.FS.Remove(survivorFilePrefix + name)
+}

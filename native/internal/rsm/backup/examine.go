@@ -34,13 +34,13 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 // Its files would otherwise look damaged.
 func CheckFinished(dir string) error {
 	if _, err := os.Stat(dir); err != nil {
-		return nil // the caller reports that, and openRestoreDir must not create the directory
+		return nil // the caller reports that, and openRestoreTarget must not create the directory
 	}
-	t, err := openRestoreDir(&base.Config{Dir: dir})
+	t, err := openRestoreTarget(&base.Config{Dir: dir})
 	if err != nil {
 		return err
 	}
-	switch s, err := t.detectStage(); s {
+	switch s, err := t.detectRestoreStage(); s {
 	case stageRestoreInterrupted:
 		return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
 	case stageSurvivorCopied:

@@ -25,7 +25,7 @@ func Restore(ctx context.Context, c base.Config, r *Reader) error {
 	if err != nil {
 		return err
 	}
-	return populateRestoreDir(&c, func(t restoreDir) error {
+	return populateRestoreTarget(&c, func(t restoreTarget) error {
 		return t.bootstrap(ctx, c, last, bufio.NewReader(state))
 	})
 }
@@ -61,37 +61,37 @@ type recoveryPlan struct {
 	Chosen  paxos.Slot   `json:"chosen"` // the later slots hold only votes
 }
 
-// checkSlotReached returns an error unless the copy has yielded as much as the survivor itself.
-func (p *recoveryPlan) checkSlotReached(s *storage.Survivor) error {
+// checkCopyComplete returns an error unless the copy has yielded as much as the survivor itself.
+func (p *recoveryPlan) checkCopyComplete(s *storage.Survivor) error {
 	if s.Slot() < p.Slot {
 		return fmt.Errorf("only slot %d of %d was reached: %s", s.Slot(), p.Slot, s.Damage)
 	}
 	return nil
 }
 
-// survivorCopyConfig returns the configuration for reading the copy of a survivor in the directory
-// of c.
-func (t restoreDir) survivorCopyConfig(c *base.Config) base.Config {
-	return base.Config{Dir: c.Dir, Files: survivorCopyFS{t}, Env: c.Env, Logger: c.Logger}
+// configForCopiedSurvivor returns the configuration for reading the copy of a survivor in the
+// directory of c.
+func (t restoreTarget) configForCopiedSurvivor(c *base.Config) base.Config {
+	return base.Config{Dir: c.Dir, Files: copiedSurvivorFS{t}, Env: c.Env, Logger: c.Logger}
 }
 
 // Recover creates a data directory in which Finish founds a new group with the state of s. The node
 // that c describes is the only voter.
 func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	p := recoveryPlan{Node: c.Node, Cluster: c.Cluster, Slot: s.Slot(), Chosen: s.Chosen}
-	return populateRestoreDir(&c, func(t restoreDir) error {
+	return populateRestoreTarget(&c, func(t restoreTarget) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
 		if err := t.writeFile("DISK", []byte("see "+restoreMarkerFile+"\n")); err != nil {
 			return err
 		}
-		if err := copyDirectory(ctx, s.files, survivorCopyFS{t}); err != nil {
+		if err := copyDirectory(ctx, s.files, copiedSurvivorFS{t}); err != nil {
 			return err
 		}
 		// Read the copy back, because the operator may delete the survivor next.
-		again, err := ReadSurvivor(t.survivorCopyConfig(&c))
+		again, err := ReadSurvivor(t.configForCopiedSurvivor(&c))
 		if err == nil {
-			err = p.checkSlotReached(again.Survivor)
+			err = p.checkCopyComplete(again.Survivor)
 		}
 		if err != nil {
 			return fmt.Errorf("reading the copy of the survivor: %w", err)
@@ -112,11 +112,11 @@ var ErrInterrupted = errors.New("a restore into it was interrupted: repeat the r
 // Finish replays the survivor into the user's machine and founds the group. The node then restores
 // that machine from the group's first snapshot. After a crash or an error, call Finish again.
 func Finish(c base.Config, user plain.UserMachine) error {
-	t, err := openRestoreDir(&c)
+	t, err := openRestoreTarget(&c)
 	if err != nil {
 		return err
 	}
-	if s, err := t.detectStage(); err != nil || s == stageEmptyDir || s == stageOccupiedDir {
+	if s, err := t.detectRestoreStage(); err != nil || s == stageEmptyDir || s == stageOccupiedDir {
 		return err
 	}
 	lock, err := t.FS.Lock()
@@ -124,15 +124,15 @@ func Finish(c base.Config, user plain.UserMachine) error {
 		return err
 	}
 	defer lock.Close()
-	switch s, failure := t.detectStage(); {
+	switch s, failure := t.detectRestoreStage(); {
 	case failure != nil:
 		return failure
 	case s == stageRestoreInterrupted:
 		err = ErrInterrupted
 	case s == stageSurvivorCopied:
-		err = t.bootstrapFromCopy(c, plain.New(user))
+		err = t.bootstrapFromSurvivor(c, plain.New(user))
 	case s == stageBootstrapped:
-		err = t.checkMachineReplaceable(plain.New(user))
+		err = t.checkStateSafeToOverwrite(plain.New(user))
 	}
 	if errors.As(err, new(*base.MismatchError)) {
 		return err // it names the directory
@@ -147,9 +147,9 @@ func Finish(c base.Config, user plain.UserMachine) error {
 var ErrMachineNotEmpty = errors.New("it was restored from a backup, which would overwrite the " +
 	"data that the machine already holds: move the machine's files away")
 
-// checkMachineReplaceable returns an error if the group's first snapshot must not replace the state
-// of m, which may be the only copy of the commands since the backup.
-func (t restoreDir) checkMachineReplaceable(m *plain.Machine) error {
+// checkStateSafeToOverwrite returns an error if the group's first snapshot must not replace the
+// state of m, which may be the only copy of the commands since the backup.
+func (t restoreTarget) checkStateSafeToOverwrite(m *plain.Machine) error {
 	// After a recovery, the snapshot was taken from this very machine.
 	if plan, err := t.ReadFile(restoreMarkerFile); err != nil || len(plan) > 0 || !m.OnDisk() {
 		return err
@@ -161,7 +161,7 @@ func (t restoreDir) checkMachineReplaceable(m *plain.Machine) error {
 	return err
 }
 
-func (t restoreDir) bootstrapFromCopy(c base.Config, m *plain.Machine) error {
+func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) error {
 	var p recoveryPlan
 	text, err := t.ReadFile(restoreMarkerFile)
 	if err = errors.Join(err, json.Unmarshal(text, &p)); err != nil {
@@ -171,17 +171,17 @@ func (t restoreDir) bootstrapFromCopy(c base.Config, m *plain.Machine) error {
 		return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf("it belongs to node %d of "+
 			"cluster %q, expected node %d of cluster %q", p.Node, p.Cluster, c.Node, c.Cluster)}
 	}
-	old := t.survivorCopyConfig(&c)
+	old := t.configForCopiedSurvivor(&c)
 	m.ExpectVotesAfter(p.Chosen)
 	s, err := storage.ReadSurvivor(old, m)
 	if err == nil {
-		err = p.checkSlotReached(s)
+		err = p.checkCopyComplete(s)
 	}
 	if err != nil {
 		return fmt.Errorf("replaying the survivor (a machine on disk needs the survivor's "+
 			"files): %w", err)
 	}
-	if err := t.removeMatching(logFilePattern); err != nil {
+	if err := t.removeMatchingFiles(logFilePattern); err != nil {
 		return err
 	}
 	last, state := m.Detached()

@@ -141,7 +141,7 @@ func crashAtEachStep(t *testing.T, from *memfs.Disk, work func(disk.FS) error,
 		if step%2 == 1 {
 			d.CutPower(rand.New(rand.NewPCG(uint64(step), 0)))
 		}
-		if s, _ := (restoreDir{d.Mount()}).detectStage(); err == nil {
+		if s, _ := (restoreTarget{d.Mount()}).detectRestoreStage(); err == nil {
 			require.Greater(t, s, stageRestoreInterrupted, "success was reported too early")
 		}
 		check(d)

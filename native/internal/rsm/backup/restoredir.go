@@ -35,10 +35,10 @@ var (
 	survivorFilePattern = regexp.MustCompile(`^` + survivorFilePrefix)
 )
 
-// A restoreDir is the data directory of a new group.
-type restoreDir struct{ disk.FS }
+// A restoreTarget is the data directory of a new group.
+type restoreTarget struct{ disk.FS }
 
-func openRestoreDir(c *base.Config) (t restoreDir, err error) {
+func openRestoreTarget(c *base.Config) (t restoreTarget, err error) {
 	if t.FS = c.Files; t.FS == nil {
 		t.FS, err = disk.ReadWrite(c.Dir)
 	}
@@ -46,7 +46,7 @@ func openRestoreDir(c *base.Config) (t restoreDir, err error) {
 }
 
 // Lock does nothing, because this package holds the lock of t.FS for longer than the log is open.
-func (t restoreDir) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+func (t restoreTarget) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
 // A restoreStage says how far the bootstrap of a group has come in a directory.
 type restoreStage int
@@ -59,7 +59,7 @@ const (
 	stageOccupiedDir                            // it has files, but no marker
 )
 
-func (t restoreDir) detectStage() (restoreStage, error) {
+func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	names, err := t.List()
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return name == "LOCK" || name == "lost+found"
@@ -80,18 +80,18 @@ func (t restoreDir) detectStage() (restoreStage, error) {
 }
 
 // checkSafeToOverwrite returns an error if starting over in the directory could destroy data.
-func (t restoreDir) checkSafeToOverwrite(dir string) error {
-	s, err := t.detectStage()
+func (t restoreTarget) checkSafeToOverwrite(dir string) error {
+	s, err := t.detectRestoreStage()
 	if err == nil && s > stageRestoreInterrupted {
 		return fmt.Errorf("data directory %s: %w", dir, ErrNotEmpty)
 	}
 	return err
 }
 
-// populateRestoreDir locks and marks the directory of c, and calls write. If that fails, it empties
-// the directory again.
-func populateRestoreDir(c *base.Config, write func(restoreDir) error) error {
-	t, err := openRestoreDir(c)
+// populateRestoreTarget locks and marks the directory of c, and calls write. If that fails, it
+// empties the directory again.
+func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) error {
+	t, err := openRestoreTarget(c)
 	if err != nil {
 		return err
 	}
@@ -107,21 +107,21 @@ func populateRestoreDir(c *base.Config, write func(restoreDir) error) error {
 	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
 		return err
 	}
-	if err = t.removeMatching(logFilePattern, survivorFilePattern); err == nil {
+	if err = t.removeMatchingFiles(logFilePattern, survivorFilePattern); err == nil {
 		err = t.writeFile(restoreMarkerFile, nil)
 	}
 	if err == nil {
 		err = write(t)
 	}
 	if err != nil {
-		return errors.Join(err, t.removeMatching(snapshotFilePattern, logFilePattern,
-			survivorFilePattern, exactNamePattern(restoreMarkerFile), exactNamePattern("LOCK")))
+		return errors.Join(err, t.removeMatchingFiles(snapshotFilePattern, logFilePattern,
+			survivorFilePattern, regexpForFileName(restoreMarkerFile), regexpForFileName("LOCK")))
 	}
 	return nil
 }
 
 // bootstrap creates the new group from a state that includes the slots up to last.
-func (t restoreDir) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
+func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
 	c.Files, c.Join = t, false
 	if err := storage.Create(ctx, c, last+SlotGap, state, nil); err != nil {
@@ -131,19 +131,19 @@ func (t restoreDir) bootstrap(ctx context.Context, c base.Config, last paxos.Slo
 }
 
 // removeTemporaryFiles removes everything that a founded group does not need.
-func (t restoreDir) removeTemporaryFiles() error {
+func (t restoreTarget) removeTemporaryFiles() error {
 	// A killed process may have left a snapshot that is visible but not durable yet.
 	if err := t.SyncDir(); err != nil {
 		return err
 	}
-	return t.removeMatching(survivorFilePattern, exactNamePattern(restoreMarkerFile))
+	return t.removeMatchingFiles(survivorFilePattern, regexpForFileName(restoreMarkerFile))
 }
 
-func exactNamePattern(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }
+func regexpForFileName(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }
 
-// removeMatching removes sets of files. The removal of each set is durable before the next one
+// removeMatchingFiles removes sets of files. The removal of each set is durable before the next one
 // begins.
-func (t restoreDir) removeMatching(sets ...*regexp.Regexp) error {
+func (t restoreTarget) removeMatchingFiles(sets ...*regexp.Regexp) error {
 	names, err := t.List()
 	for _, set := range sets {
 		for _, name := range names {
@@ -159,7 +159,7 @@ func (t restoreDir) removeMatching(sets ...*regexp.Regexp) error {
 }
 
 // writeFile writes a small file durably, but not atomically.
-func (t restoreDir) writeFile(name string, b []byte) error {
+func (t restoreTarget) writeFile(name string, b []byte) error {
 	f, err := t.Create(name, 0)
 	if err != nil {
 		return err

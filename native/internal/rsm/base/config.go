@@ -149,7 +149,7 @@ func (c *Config) Fill() error {
 		c.Beat = c.Election / 10
 	}
 	if c.Env == nil {
-		c.Env = newSystemEnv()
+		c.Env = newOSBackedEnv()
 	}
 	c.Epoch = c.Env.Now()
 	return c.validate()

@@ -6,11 +6,11 @@ package base
 // API. The zero value changes nothing.
 type Override struct{ adjustConfig func(*Config) }
 
-func (o *Override) setAdjustFunc(adjust func(*Config)) { o.adjustConfig = adjust }
+func (o *Override) setConfigAdjuster(adjust func(*Config)) { o.adjustConfig = adjust }
 
 // SetOverride stores adjust in a configuration that embeds an Override.
-func SetOverride(config interface{ setAdjustFunc(func(*Config)) }, adjust func(*Config)) {
-	config.setAdjustFunc(adjust)
+func SetOverride(config interface{ setConfigAdjuster(func(*Config)) }, adjust func(*Config)) {
+	config.setConfigAdjuster(adjust)
 }
 
 // Apply changes c with the function that o holds, if there is one.

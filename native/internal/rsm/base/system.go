@@ -14,8 +14,8 @@ import (
 // maxIdleWorkers is how many idle goroutines a node keeps for running background work.
 const maxIdleWorkers = 4
 
-// systemEnv is the Env of the operating system.
-type systemEnv struct {
+// osBackedEnv is the Env of the operating system.
+type osBackedEnv struct {
 	// Idle workers receive functions from tasks. Reusing a worker avoids growing a new stack each
 	// time.
 	tasks       chan func()
@@ -24,19 +24,19 @@ type systemEnv struct {
 	closeOnce   sync.Once
 }
 
-func newSystemEnv() *systemEnv {
-	return &systemEnv{tasks: make(chan func()), closed: make(chan struct{})}
+func newOSBackedEnv() *osBackedEnv {
+	return &osBackedEnv{tasks: make(chan func()), closed: make(chan struct{})}
 }
 
-func (*systemEnv) Now() time.Time { return time.Now() }
+func (*osBackedEnv) Now() time.Time { return time.Now() }
 
-func (*systemEnv) Random() uint64 {
+func (*osBackedEnv) Random() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // it never fails
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-func (s *systemEnv) Run(_ JobKind, f func()) {
+func (s *osBackedEnv) Run(_ JobKind, f func()) {
 	select {
 	case s.tasks <- f:
 	default:
@@ -44,7 +44,7 @@ func (s *systemEnv) Run(_ JobKind, f func()) {
 	}
 }
 
-func (s *systemEnv) runWorker(f func()) {
+func (s *osBackedEnv) runWorker(f func()) {
 	for f != nil {
 		f()
 		f = nil
@@ -58,13 +58,13 @@ func (s *systemEnv) runWorker(f func()) {
 	}
 }
 
-func (*systemEnv) Inline() bool { return true }
+func (*osBackedEnv) Inline() bool { return true }
 
-func (*systemEnv) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
+func (*osBackedEnv) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }
 
-func (*systemEnv) Go(task func()) { go task() }
+func (*osBackedEnv) Go(task func()) { go task() }
 
-func (*systemEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
+func (*osBackedEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	limit time.Duration) (err error) {
 	// Every command takes this path, and a plain receive is much cheaper than a select.
 	if ctx.Done() == nil && stopped == nil && limit == 0 {
@@ -94,22 +94,22 @@ func (*systemEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	return err
 }
 
-func (*systemEnv) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
+func (*osBackedEnv) WithTimeout(ctx context.Context, d time.Duration) (context.Context,
 	context.CancelFunc) {
 	return context.WithTimeout(ctx, d)
 }
 
-func (*systemEnv) NewNetwork(c wire.Config) (Network, error) { return wire.NewPeers(c) }
+func (*osBackedEnv) NewNetwork(c wire.Config) (Network, error) { return wire.NewPeers(c) }
 
-func (*systemEnv) NewWitness(c wire.WitnessConfig) WitnessLink {
-	return networkWitnessLink{wire.NewWitness(c)}
+func (*osBackedEnv) NewWitness(c wire.WitnessConfig) WitnessLink {
+	return remoteWitnessLink{wire.NewWitness(c)}
 }
 
-func (s *systemEnv) Close() { s.closeOnce.Do(func() { close(s.closed) }) }
+func (s *osBackedEnv) Close() { s.closeOnce.Do(func() { close(s.closed) }) }
 
-type networkWitnessLink struct{ *wire.Witness }
+type remoteWitnessLink struct{ *wire.Witness }
 
-func (w networkWitnessLink) Connect() (stop func()) {
+func (w remoteWitnessLink) Connect() (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go w.Run(ctx)
 	return cancel

@@ -24,7 +24,7 @@ type catchUpBuffer struct {
 	messages          []catchUpMessage // in the order of their slots, without a gap
 	bytes             int
 	progressAtLastTry replicaProgress // the progress when the replica was last offered messages[0]
-	fetchSent         bool            // firstFetchRequest has returned a request
+	fetchSent         bool            // makeStartupFetchRequest has returned a request
 }
 
 type catchUpMessage struct {
@@ -39,7 +39,7 @@ type replicaProgress struct {
 	deliveredSlot, appliedSlot paxos.Slot
 }
 
-var unknownProgress = replicaProgress{appliedSlot: paxos.Forever}
+var unknownReplicaProgress = replicaProgress{appliedSlot: paxos.Forever}
 
 func (b *catchUpBuffer) currentProgress() replicaProgress {
 	return replicaProgress{b.replica.Durable(), b.replica.AppliedTo(), b.applyQueue.Applied}
@@ -57,7 +57,7 @@ func (b *catchUpBuffer) add(m *paxos.Message, encoded []byte) {
 	// A peer sends duplicates when it sees no progress. In that case, try again to pass the
 	// buffered entries to the replica.
 	if len(b.messages) == 0 || !follows {
-		b.progressAtLastTry = unknownProgress
+		b.progressAtLastTry = unknownReplicaProgress
 	}
 	if !follows {
 		return
@@ -77,15 +77,15 @@ func (b *catchUpBuffer) deliverToReplica(now paxos.Time) {
 		b.drainReplica()
 		if !again {
 			b.messages[0], b.messages = catchUpMessage{}, b.messages[1:]
-			b.bytes, b.progressAtLastTry = b.bytes-len(first.encoded), unknownProgress
+			b.bytes, b.progressAtLastTry = b.bytes-len(first.encoded), unknownReplicaProgress
 		}
 	}
 }
 
-// firstFetchRequest returns a request for the entries that this node has missed, if from is the
-// first peer to connect after a restart. Otherwise the replica would wait for a heartbeat, which
-// costs two more round trips.
-func (b *catchUpBuffer) firstFetchRequest(from paxos.NodeID) (m paxos.Message, ok bool) {
+// makeStartupFetchRequest returns a request for the entries that this node has missed, if from is
+// the first peer to connect after a restart. Otherwise the replica would wait for a heartbeat,
+// which costs two more round trips.
+func (b *catchUpBuffer) makeStartupFetchRequest(from paxos.NodeID) (m paxos.Message, ok bool) {
 	if b.fetchSent || !(b.peers.Connected() & b.peers.Current()).Has(from) {
 		return m, false
 	}

@@ -52,7 +52,7 @@ func TestCatchUpBufferDeliversNothingWhileTheNodeIsTooBusy(t *testing.T) {
 	require.EqualValues(t, 3, f.Replica.Prefix())
 }
 
-func TestCatchUpBufferRetriesOnlyAfterProgressOrADuplicateMessage(t *testing.T) {
+func TestCatchUpBufferRetriesDeliveryOnlyAfterProgressOrADuplicate(t *testing.T) {
 	f := newFixture(t)
 	b, offers := f.newCatchUpBuffer(), 0
 	b.drainReplica = func() { offers++ } // the replica's window fills up
@@ -80,10 +80,10 @@ func TestCatchUpFetchesOnlyFromTheFirstPeerThatSupportsStreaming(t *testing.T) {
 	f := newFixture(t)
 	b := f.newCatchUpBuffer()
 	f.connect(2, diskOf(2), 0)
-	_, ok := b.firstFetchRequest(2)
+	_, ok := b.makeStartupFetchRequest(2)
 	require.False(t, ok)
-	m, ok := b.firstFetchRequest(3)
+	m, ok := b.makeStartupFetchRequest(3)
 	require.True(t, ok && m.Kind == paxos.Fetch && m.To == 3)
-	_, ok = b.firstFetchRequest(4)
+	_, ok = b.makeStartupFetchRequest(4)
 	require.False(t, ok)
 }

@@ -18,7 +18,7 @@ import (
 func (n *Node) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
 	if !c.Valid() {
-		return paxos.Governed{}, changeRefusedError("invalid change: %v of node %d", c.Op, c.Node)
+		return paxos.Governed{}, newMemberChangeError("invalid change: %v of node %d", c.Op, c.Node)
 	}
 	var err error
 	switch {
@@ -53,15 +53,15 @@ func (n *Node) changeConfiguration(ctx context.Context, c member.Change) (paxos.
 		return paxos.Governed{}, err
 	}
 	if c.Op != member.Lead && n.cfg.OlderVoters {
-		n.persistChangeOnLegacyVoters(ctx)
+		n.commitNoopForLegacyVoters(ctx)
 	}
 	return change.Governed(), nil
 }
 
-// persistChangeOnLegacyVoters commits a no-op command to make a membership change durable on voters
+// commitNoopForLegacyVoters commits a no-op command to make a membership change durable on voters
 // that run release 0.1 or 0.2. Those releases record on disk which slots are chosen only when they
 // write their next vote.
-func (n *Node) persistChangeOnLegacyVoters(ctx context.Context) {
+func (n *Node) commitNoopForLegacyVoters(ctx context.Context) {
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
 	_, _ = n.Do(ctx, n.cfg.Codec.NoopCommand()) // the change is made whether this succeeds or not
@@ -71,14 +71,14 @@ func (n *Node) persistChangeOnLegacyVoters(ctx context.Context) {
 // witness, and the leader can make it a voter like any other connected disk.
 func (n *Node) announceWitness(ctx context.Context, c *member.Change, url string) error {
 	if err := member.CheckWitnessURL(url); err != nil {
-		return changeRefusedError("%s", err.Error())
+		return newMemberChangeError("%s", err.Error())
 	}
 	if err := n.Read(ctx, nil); err != nil {
 		return err
 	}
 	choose := func(all *member.Plans, s *status.Status) (member.Plan, error) {
 		if why := witnessRefusalReason(c, all, s); why != "" {
-			return member.Plan{}, changeRefusedError("%s", why)
+			return member.Plan{}, newMemberChangeError("%s", why)
 		}
 		if old, _ := all.Witness(); old != 0 {
 			all[old] = member.Plan{} // the old witness is no longer a voter
@@ -98,7 +98,7 @@ func (n *Node) announceWitness(ctx context.Context, c *member.Change, url string
 	}
 	link := n.cfg.Env.NewWitness(peer.WitnessConfig(n.cfg, url, genesis))
 	if _, err := link.Probe(ctx); err != nil {
-		return changeRefusedError("the witness is unreachable: %v", err)
+		return newMemberChangeError("the witness is unreachable: %v", err)
 	}
 	if err := n.UseLevel(ctx, n.cfg.Codec.Format().WitnessLevel); err != nil {
 		return err
@@ -133,7 +133,7 @@ func witnessRefusalReason(c *member.Change, all *member.Plans, s *status.Status)
 	return ""
 }
 
-// changeRefusedError returns the error for a membership change that was refused.
-func changeRefusedError(format string, args ...any) error {
+// newMemberChangeError returns the error for a membership change that was refused.
+func newMemberChangeError(format string, args ...any) error {
 	return &request.ChangeError{Why: fmt.Sprintf(format, args...)}
 }

@@ -81,42 +81,42 @@
 //
 // # Where to look
 //
-//	choosing the goroutine that runs a turn            inbox.go                  runLoopInline
-//	taking the inputs and draining the replica         loop.go                   runTurn
-//	routing a peer's frame to its component            receive.go                dispatchFrame
-//	batching requests                                  ../request/batcher.go     shouldWait
-//	proposing a command, or forwarding it              ../request/proposal.go    dispatchOne
-//	retrying a command after a leader change           ../request/retry.go       retryAfterBarrier
-//	refusing commands under overload                   ../request/shed.go        admit
-//	confirming a linearizable read                     ../request/read.go        Dispatch
-//	handing over to a better leader                    handover.go               considerHandover
-//	making a membership change                         ../request/change.go      Work
-//	deciding when a new disk may serve reads           ../request/readiness.go   Check
-//	delaying messages to followers outside the quorum  ../peer/coalesce.go       Delays
-//	sharing the leader's votes with distant followers  ../peer/pairs.go          Share
-//	writing and syncing log records                    ../storage/journal.go     writeAndSync
-//	executing chosen commands                          ../apply/queue.go         applyEntries
-//	delaying commands that a restart must not undo     ../apply/durability.go    holdIfNeeded
-//	writing snapshots and truncating the log           ../storage/snapshots.go   startIfDue
-//	reserving space for the next snapshot              ../storage/space.go       onMeasured
-//	refusing writes when too few voters have space     lowspace.go               checkQuorumSpace
-//	measuring the time without a leader                outages.go                noteLeader
-//	reading old entries from the log for a peer        ../storage/supply.go      readRequestedData
-//	flow control for those entries                     ../storage/stream.go      onFetch
-//	buffering those entries at the receiver            catchup.go                deliverToReplica
-//	scanning files for damage                          ../storage/scrub.go       verifyNextChunk
-//	rewriting damaged files from memory                ../storage/repair.go      advance
-//	recovering lost data from peers at startup         salvage.go                beginSalvage
-//	installing a peer's snapshot                       loop.go                   installSnapshot
-//	deciding which records of a log count              ../storage/survey.go      surveyLog
-//	recording how far the log is durable               ../storage/summarizer.go  startIfDue
-//	admitting or refusing a connection                 ../peer/roster.go         CheckPeer
-//	refusing a disk that has lost records              ../peer/logends.go        Admit
-//	comparing the states of two nodes                  ../peer/hashcheck.go      compareWithPeer
-//	bootstrapping a cluster                            ../peer/bootstrap.go      createGenesis
-//	withholding data from a removed disk               exclusion.go              entriesVisibleTo
-//	announcing a witness                               change.go                 announceWitness
-//	receiving a witness's votes                        ../peer/witness.go        dialWitness
+//	choosing the goroutine that runs a turn   inbox.go                  runEventLoopOnCaller
+//	taking inputs and draining the replica    loop.go                   runTurn
+//	routing a peer's frame to its component   receive.go                dispatchFrame
+//	batching requests                         ../request/batcher.go     shouldWait
+//	proposing a command, or forwarding it     ../request/proposal.go    dispatchOne
+//	retrying a command after a leader change  ../request/retry.go       retryAfterLeaderChange
+//	refusing commands under overload          ../request/shed.go        admit
+//	confirming a linearizable read            ../request/read.go        Dispatch
+//	handing over to a better leader           handover.go               considerHandover
+//	making a membership change                ../request/change.go      Work
+//	deciding when a new disk may serve reads  ../request/readiness.go   Check
+//	delaying messages outside the quorum      ../peer/coalesce.go       Delays
+//	sharing votes with distant followers      ../peer/pairs.go          Share
+//	writing and syncing log records           ../storage/journal.go     writeAndSync
+//	executing chosen commands                 ../apply/queue.go         applyEntries
+//	holding commands until they are durable   ../apply/durability.go    holdUntilDurable
+//	writing snapshots and truncating the log  ../storage/snapshots.go   startIfDue
+//	reserving space for the next snapshot     ../storage/space.go       onFreeDiskSpaceMeasured
+//	refusing writes when voters lack space    lowspace.go               updateWriteRefusal
+//	measuring the time without a leader       outages.go                updateLeaderlessTime
+//	reading old log entries for a peer        ../storage/supply.go      readCatchUpData
+//	flow control for those entries            ../storage/stream.go      onFetch
+//	buffering those entries at the receiver   catchup.go                deliverToReplica
+//	scanning files for damage                 ../storage/scrub.go       verifyNextChunk
+//	rewriting damaged files from memory       ../storage/repair.go      advanceFileReplacement
+//	fetching lost data from peers at startup  salvage.go                beginLogSalvage
+//	installing a peer's snapshot              loop.go                   installSnapshot
+//	deciding which records of a log count     ../storage/survey.go      surveyLogForDamage
+//	recording how far the log is durable      ../storage/summarizer.go  startSummaryWriteIfDue
+//	admitting or refusing a connection        ../peer/roster.go         CheckPeer
+//	refusing a disk that has lost records     ../peer/logends.go        Admit
+//	comparing the states of two nodes         ../peer/hashcheck.go      compareWithPeer
+//	bootstrapping a cluster                   ../peer/bootstrap.go      createInitialClusterConfig
+//	withholding data from a removed disk      exclusion.go              chosenEntriesAllowedFor
+//	announcing a witness                      change.go                 announceWitness
+//	receiving a witness's votes               ../peer/witness.go        dialWitness
 //
 // # Commands
 //

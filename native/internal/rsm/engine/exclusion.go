@@ -27,16 +27,16 @@ import (
 // up.
 
 // pendingRemovalsFile holds the removals that are not in the replicated state yet, as a
-// savedRemovals in JSON.
+// removalsFileContent in JSON.
 const pendingRemovalsFile = "REMOVALS"
 
 // followerRemovalDelay is how long a follower waits for the leader to record a removal before it
 // tries to record the removal itself.
 const followerRemovalDelay = 4 * base.StatusPeriod
 
-// memberRemovals tracks the removed disks, gets their removals recorded, and withholds data from
-// them.
-type memberRemovals struct {
+// memberRemovalTracker tracks the removed disks, gets their removals recorded, and withholds data
+// from them.
+type memberRemovalTracker struct {
 	cfg          *base.Config
 	loopTurn     *base.Turn
 	replica      *recording.Replica
@@ -50,7 +50,7 @@ type memberRemovals struct {
 	propose  func(member.Removal)
 	onChange func() // is called when the set of excluded disks has changed
 
-	savedRemovals
+	removalsFileContent
 	encodedPlans   string // the source of committed and plannedChanges
 	committed      []member.Removal
 	plannedChanges member.Plans
@@ -63,7 +63,7 @@ type memberRemovals struct {
 	selfExcluded atomic.Bool // this node has been removed; safe for any goroutine
 }
 
-type savedRemovals struct {
+type removalsFileContent struct {
 	Version int              `json:"version"`
 	Pending []member.Removal `json:"pending,omitempty"` // not in the log yet
 	// OutAt is the slot after which this disk is excluded from the cluster, according to a peer, or
@@ -73,29 +73,29 @@ type savedRemovals struct {
 }
 
 // selfRemoved reports whether this node has been removed. Any goroutine may call it.
-func (k *memberRemovals) selfRemoved() bool { return k.selfExcluded.Load() }
+func (k *memberRemovalTracker) selfRemoved() bool { return k.selfExcluded.Load() }
 
 // onProposalDone notes that an attempt to record a removal has ended, whether or not it succeeded.
-func (k *memberRemovals) onProposalDone() { k.proposing = false }
+func (k *memberRemovalTracker) onProposalDone() { k.proposing = false }
 
 // load reads pendingRemovalsFile at startup. It ignores a damaged file.
-func (k *memberRemovals) load() {
+func (k *memberRemovalTracker) load() {
 	b, err := k.storage.Log.ReadFile(pendingRemovalsFile)
 	if err != nil {
 		return
 	}
 	k.storage.SideFiles.SetInitial(pendingRemovalsFile, b)
-	var kept savedRemovals
+	var kept removalsFileContent
 	err = json.Unmarshal(b, &kept)
 	sum := kept.Sum
 	if kept.Sum = 0; err == nil && kept.Version == 1 && sum == storage.Checksum(kept) {
-		k.savedRemovals = kept
+		k.removalsFileContent = kept
 	}
 }
 
-func (k *memberRemovals) save() {
+func (k *memberRemovalTracker) save() {
 	var b []byte
-	if kept := k.savedRemovals; len(kept.Pending) > 0 || kept.OutAt != 0 {
+	if kept := k.removalsFileContent; len(kept.Pending) > 0 || kept.OutAt != 0 {
 		kept.Version = 1
 		kept.Sum = storage.Checksum(kept)
 		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
@@ -104,7 +104,7 @@ func (k *memberRemovals) save() {
 }
 
 // onNewConfiguration handles a new configuration, and remembers the voters that it removed.
-func (k *memberRemovals) onNewConfiguration(next paxos.Members, caughtUp bool) {
+func (k *memberRemovalTracker) onNewConfiguration(next paxos.Members, caughtUp bool) {
 	gone := k.members.Voters() &^ k.members.Witnesses() &^ next.Voters()
 	// Ignore removals seen during catch-up. They are old, and may have been made by an earlier
 	// version that did not exclude disks.
@@ -113,10 +113,10 @@ func (k *memberRemovals) onNewConfiguration(next paxos.Members, caughtUp bool) {
 		k.addPending(member.NewRemoval(id, k.members.Disk(id), address), followerRemovalDelay)
 	}
 	k.members = next
-	k.updateExcludedNodes()
+	k.updateClusterExclusions()
 }
 
-func (k *memberRemovals) addPending(r member.Removal, delay paxos.Time) {
+func (k *memberRemovalTracker) addPending(r member.Removal, delay paxos.Time) {
 	if !r.In(k.Pending) && !r.In(k.committed) {
 		k.Pending, k.proposeAt = append(k.Pending, r), k.loopTurn.Now+delay
 		if k.replica.Role() == paxos.Leader {
@@ -126,21 +126,21 @@ func (k *memberRemovals) addPending(r member.Removal, delay paxos.Time) {
 	}
 }
 
-// decodePlans parses the pending membership changes and the removed disks from the
+// refreshMemberPlans parses the pending membership changes and the removed disks from the
 // replicated state (Summary.Memo), if that has changed.
-func (k *memberRemovals) decodePlans() {
+func (k *memberRemovalTracker) refreshMemberPlans() {
 	if memo := k.applyQueue.Summary.Memo; memo != k.encodedPlans {
 		k.encodedPlans = memo
 		k.committed = member.ParseRemovals(memo)
 		k.plannedChanges = member.ParsePlans(memo)
 		k.roster.NotePlans(&k.plannedChanges)
-		k.updateExcludedNodes()
+		k.updateClusterExclusions()
 	}
 }
 
-// updateExcludedNodes works out which peers have been removed from the cluster and must get no more
-// data. It also checks whether this node has been removed.
-func (k *memberRemovals) updateExcludedNodes() {
+// updateClusterExclusions works out which peers have been removed from the cluster and must get no
+// more data. It also checks whether this node has been removed.
+func (k *memberRemovalTracker) updateClusterExclusions() {
 	excluded := func(id paxos.NodeID, disk paxos.DiskID) bool {
 		return k.members.Disk(id) != disk &&
 			slices.ContainsFunc(k.committed, func(r member.Removal) bool { return r.Is(id, disk) })
@@ -161,14 +161,14 @@ func (k *memberRemovals) updateExcludedNodes() {
 	}
 }
 
-// proposePending drops the pending removals that have been recorded or are obsolete, and starts
+// proposeNextRemoval drops the pending removals that have been recorded or are obsolete, and starts
 // recording the next one in the log.
-func (k *memberRemovals) proposePending() {
-	k.decodePlans()
+func (k *memberRemovalTracker) proposeNextRemoval() {
+	k.refreshMemberPlans()
 	if k.OutAt != 0 && k.applyQueue.Applied >= k.OutAt {
 		k.OutAt = 0
 		k.save()
-		k.updateExcludedNodes()
+		k.updateClusterExclusions()
 	}
 	if len(k.Pending) == 0 {
 		return
@@ -187,22 +187,22 @@ func (k *memberRemovals) proposePending() {
 		k.applyQueue.Applied+1 < k.replica.Era().From {
 		return
 	}
-	if k.retryAt = k.loopTurn.Now + base.StatusPeriod/2; k.mayExclude(k.Pending[0].Node) {
+	if k.retryAt = k.loopTurn.Now + base.StatusPeriod/2; k.canCommitRemoval(k.Pending[0].Node) {
 		k.proposing = true
 		k.propose(k.Pending[0])
 	}
 }
 
-// mayExclude reports whether a node's removal is still waiting to be recorded in the replicated
-// state, and nothing prevents recording it now.
-func (k *memberRemovals) mayExclude(id paxos.NodeID) bool {
+// canCommitRemoval reports whether a node's removal is still waiting to be recorded in the
+// replicated state, and nothing prevents recording it now.
+func (k *memberRemovalTracker) canCommitRemoval(id paxos.NodeID) bool {
 	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
 		!k.selfExcluded.Load() &&
 		k.featureLevel.CheckUsable(k.cfg.Codec.Format().RemovalLevel) == nil
 }
 
-// notifyExcluded notifies the excluded nodes that they have been removed.
-func (k *memberRemovals) notifyExcluded() {
+// sendRemovalNotices notifies the excluded nodes that they have been removed.
+func (k *memberRemovalTracker) sendRemovalNotices() {
 	all := k.peers.Excluded() & k.peers.Current()
 	for id := all.Next(0); id != paxos.NoNode; id = all.Next(id + 1) {
 		k.peers.Send(id, wire.Urgent, frame.AppendRemoved(k.peers.Buffer(), k.peers.Tag(),
@@ -211,20 +211,20 @@ func (k *memberRemovals) notifyExcluded() {
 }
 
 // onRemovalNotice handles a peer's report that a disk is excluded after the given slot.
-func (k *memberRemovals) onRemovalNotice(slot paxos.Slot, disk paxos.DiskID) {
+func (k *memberRemovalTracker) onRemovalNotice(slot paxos.Slot, disk paxos.DiskID) {
 	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.applyQueue.Applied && !k.selfExcluded.Load() {
 		k.OutAt = slot
 		k.save()
-		k.updateExcludedNodes()
+		k.updateClusterExclusions()
 	}
 }
 
-// entriesVisibleTo returns the leading entries that a peer may see, of the chosen entries from slot
-// first on. It withholds entries from a peer that has been or may have been removed from the
-// cluster.
-func (k *memberRemovals) entriesVisibleTo(to paxos.NodeID, first paxos.Slot,
+// chosenEntriesAllowedFor returns the leading entries that a peer may see, of the chosen entries
+// from slot first on. It withholds entries from a peer that has been or may have been removed from
+// the cluster.
+func (k *memberRemovalTracker) chosenEntriesAllowedFor(to paxos.NodeID, first paxos.Slot,
 	entries []paxos.Entry) []paxos.Entry {
-	if k.decodePlans(); k.peers.Excluded().Has(to) {
+	if k.refreshMemberPlans(); k.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a

@@ -14,11 +14,12 @@ import (
 
 // newMemberRemovals returns the component as it is after a start, and the removals that it has
 // proposed.
-func (f *fixture) newMemberRemovals() (*memberRemovals, *[]member.Removal) {
+func (f *fixture) newMemberRemovals() (*memberRemovalTracker, *[]member.Removal) {
 	roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
 	var proposed []member.Removal
-	k := &memberRemovals{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica, applyQueue: f.queue,
-		storage: f.storage, peers: f.peers, roster: roster, onChange: func() {},
+	k := &memberRemovalTracker{cfg: f.Config, loopTurn: f.Turn, replica: f.Replica,
+		applyQueue: f.queue, storage: f.storage, peers: f.peers, roster: roster,
+		onChange:     func() {},
 		featureLevel: peer.NewFeatureLevel(f.Context, f.peers, roster),
 		propose:      func(r member.Removal) { proposed = append(proposed, r) }}
 	k.load()
@@ -43,18 +44,18 @@ func TestFollowerProposesAMemberRemovalUntilItIsRecorded(t *testing.T) {
 	k, proposed := f.newMemberRemovals()
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
 	k.onNewConfiguration(f.members(t, 1, 2), true)
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.Empty(t, *proposed, "the leader goes first")
 	for range 2 {
 		f.Turn.Now += followerRemovalDelay
-		k.proposePending()
+		k.proposeNextRemoval()
 		require.Equal(t, []member.Removal{removalOf(3)}, *proposed, "one attempt at a time")
 	}
 	k.onProposalDone()
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.Len(t, *proposed, 2)
 	f.recordRemoval(3)
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.Empty(t, k.Pending)
 }
 
@@ -65,7 +66,7 @@ func TestMemberRemovalIsRecordedOnlyOnceThePeersSupportIt(t *testing.T) {
 	for level := range 2 {
 		f.network.peers[2].Hello.Level = uint16(level)
 		f.Turn.Now += second
-		k.proposePending()
+		k.proposeNextRemoval()
 		require.Len(t, *proposed, level)
 	}
 }
@@ -83,7 +84,7 @@ func TestPendingMemberRemovalIsDroppedIfTheNodeIsAVoterAgain(t *testing.T) {
 	k, proposed := f.newMemberRemovals()
 	k.addPending(removalOf(3), 0)
 	k.onNewConfiguration(f.members(t, 1, 2, 3), true)
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.Empty(t, k.Pending)
 	require.Empty(t, *proposed)
 }
@@ -110,14 +111,15 @@ func TestRemovedMemberIsNotifiedAndGetsNoEntriesUntilItHasANewDisk(t *testing.T)
 	k, _ := f.newMemberRemovals()
 	entries := chosenMessage(1, 4).Entries
 	f.recordRemoval(4)
-	require.Empty(t, k.entriesVisibleTo(4, 1, entries))
-	k.notifyExcluded()
+	require.Empty(t, k.chosenEntriesAllowedFor(4, 1, entries))
+	k.sendRemovalNotices()
 	require.Equal(t, frame.Removed, f.network.sent[4][0].Kind)
 	require.Empty(t, f.network.sent[3])
 
 	f.connect(4, paxos.DiskID{44}, frame.Revision)
-	k.updateExcludedNodes()
-	require.Equal(t, entries, k.entriesVisibleTo(4, 1, entries), "a new disk is not excluded")
+	k.updateClusterExclusions()
+	require.Equal(t, entries, k.chosenEntriesAllowedFor(4, 1, entries),
+		"a new disk is not excluded")
 }
 
 func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
@@ -128,20 +130,20 @@ func TestLearnerGetsNoEntriesBeyondACommandThatAwaitsDurability(t *testing.T) {
 	m.Entries[1] = paxos.Entry{Kind: paxos.Value, Client: 1}
 	f.Replica.Receive(f.Turn.Now, m)
 	f.drain()
-	require.Len(t, k.entriesVisibleTo(4, 1, m.Entries), 2)
-	require.Empty(t, k.entriesVisibleTo(4, 4, m.Entries[3:]))
-	require.Len(t, k.entriesVisibleTo(3, 1, m.Entries), 4, "a voter gets everything")
+	require.Len(t, k.chosenEntriesAllowedFor(4, 1, m.Entries), 2)
+	require.Empty(t, k.chosenEntriesAllowedFor(4, 4, m.Entries[3:]))
+	require.Len(t, k.chosenEntriesAllowedFor(3, 1, m.Entries), 4, "a voter gets everything")
 }
 
-func TestNodeBelievesAPeersReportOfItsRemovalUntilItCatchesUp(t *testing.T) {
+func TestNodeTrustsARemovalNoticeOnlyUntilItCatchesUp(t *testing.T) {
 	f := newFixture(t)
 	k, _ := f.newMemberRemovals()
 	k.onRemovalNotice(7, diskOf(2))
 	require.False(t, k.selfRemoved())
 	k.onRemovalNotice(7, diskOf(1))
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.True(t, k.selfRemoved() && f.peers.Removed())
 	f.queue.Applied = 7
-	k.proposePending()
+	k.proposeNextRemoval()
 	require.False(t, k.selfRemoved() || f.peers.Removed())
 }

@@ -17,7 +17,7 @@ func (n *Node) ElectionTimeout() time.Duration { return n.cfg.Election }
 // considerHandover tells the peers how suitable this node is as the leader, and hands over
 // if package placement decides so.
 func (l *eventLoop) considerHandover(all []wire.PeerStatus) {
-	v := l.leaderPlacementView(all)
+	v := l.leaderPlacementInputs(all)
 	fitness := l.leaderPolicy.Fitness(&v)
 	for i := range all {
 		if p := &all[i]; p.Up && l.peers.Latest().Has(paxos.NodeID(p.Node)) {
@@ -41,7 +41,7 @@ func (l *eventLoop) considerHandover(all []wire.PeerStatus) {
 
 // pickNextLeader returns the node that should lead after this one has stopped, or paxos.NoNode.
 func (l *eventLoop) pickNextLeader() paxos.NodeID {
-	v := l.leaderPlacementView(l.network.Status())
+	v := l.leaderPlacementInputs(l.network.Status())
 	return l.leaderPolicy.Successor(&v)
 }
 
@@ -51,7 +51,7 @@ func (l *eventLoop) onManualTransfer(id paxos.NodeID) {
 	l.reportStatusAt = 0 // tell the node at once, because the operator may stop this one next
 }
 
-func (l *eventLoop) leaderPlacementView(all []wire.PeerStatus) placement.View {
+func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View {
 	r, space, s := l.replica, l.storage.Space, l.statusReporter.Status()
 	v := placement.View{Now: l.currentTurn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
 		Applied: l.applyQueue.Applied, LowDisk: l.lowSpace.lowPeers, Stuck: s.Stuck,

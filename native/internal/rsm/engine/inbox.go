@@ -31,10 +31,10 @@ type inbox struct {
 	pending             *inputBatch // collects inputs until the loop takes it
 	closed              bool        // only the results of background jobs are still admitted
 	runLoopOnce         func() loopTurnResult
-	loopRunning         bool                // a goroutine is running the event loop
-	inputPending        bool                // an input is waiting for the event loop to run
-	wakeScheduled       bool                // a goroutine has been started to run the event loop
-	delayedRequestKinds delayedRequestKinds // the kinds of requests that are delayed for batching
+	loopRunning         bool               // a goroutine is running the event loop
+	inputPending        bool               // an input is waiting for the event loop to run
+	wakeScheduled       bool               // a goroutine has been started to run the event loop
+	delayedRequestKinds batchingDelayFlags // the kinds of requests that are delayed for batching
 
 	onWake func()
 }
@@ -57,16 +57,16 @@ type receivedFrame struct {
 	dataStart, dataEnd int
 }
 
-// delayedRequestKinds says which kinds of requests are being delayed to form a batch. Another
+// batchingDelayFlags says which kinds of requests are being delayed to form a batch. Another
 // request of such a kind does not wake the event loop, unless it fills the batch.
-type delayedRequestKinds struct{ commands, reads bool }
+type batchingDelayFlags struct{ commands, reads bool }
 
 // loopTurnResult is the work left over from one iteration of the event loop: background jobs to
 // start, and answers to deliver. The goroutine that ran the iteration does that work.
 type loopTurnResult struct {
 	jobsToStart         *base.Job
 	clientAnswers       *request.Answers
-	delayedRequestKinds delayedRequestKinds
+	delayedRequestKinds batchingDelayFlags
 }
 
 func newInbox(env base.Env) *inbox {
@@ -76,14 +76,14 @@ func newInbox(env base.Env) *inbox {
 		in.mu.Lock()
 		in.wakeScheduled = false
 		in.mu.Unlock()
-		in.runLoopInline(true)
+		in.runEventLoopOnCaller(true)
 	}
 	return in
 }
 
-// open sets the function that runs one iteration of the event loop, and triggers the first
-// iteration.
-func (in *inbox) open(turn func() loopTurnResult) {
+// startEventLoop sets the function that runs one iteration of the event loop, and triggers the
+// first iteration.
+func (in *inbox) startEventLoop(turn func() loopTurnResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	in.runLoopOnce, in.inputPending = turn, true
@@ -117,7 +117,8 @@ func (b *inputBatch) reset() {
 }
 
 // add calls change on the current batch under the lock. It reports false if the node is stopping.
-// The caller must then call runLoopInline or wakeLoop, so that the event loop processes the input.
+// The caller must then call runEventLoopOnCaller or wakeLoop, so that the event loop processes the
+// input.
 func (in *inbox) add(change func(*inputBatch) (due bool)) bool {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -152,10 +153,10 @@ func (in *inbox) onHello(h wire.Hello) {
 	in.wakeLoop()
 }
 
-// onCallersResumed wakes the event loop to send the next batch of commands. It is called when all
-// clients that were blocked on the previous batch have resumed. The next batch waits for those
-// clients, because they usually send another command at once.
-func (in *inbox) onCallersResumed() {
+// onBatchClientsUnblocked wakes the event loop to send the next batch of commands. It is called
+// when all clients that were blocked on the previous batch have resumed. The next batch waits for
+// those clients, because they usually send another command at once.
+func (in *inbox) onBatchClientsUnblocked() {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	// A running event loop may yet delay commands.
@@ -167,7 +168,7 @@ func (in *inbox) onCallersResumed() {
 
 func (in *inbox) onTimer() {
 	in.add(func(*inputBatch) bool { return true })
-	in.runLoopInline(true)
+	in.runEventLoopOnCaller(true)
 }
 
 // addFrame copies a peer's frame into the batch, and first waits for space there.
@@ -198,7 +199,7 @@ func (b *inputBatch) full() bool {
 // heartbeat connection never runs the loop itself, because it must always be able to answer pings.
 func (in *inbox) onFrame(connection wire.Purpose) {
 	if connection == wire.ForBulk {
-		in.runLoopInline(false)
+		in.runEventLoopOnCaller(false)
 	} else {
 		in.wakeLoop()
 	}
@@ -212,7 +213,7 @@ func (in *inbox) wakeLoop() {
 }
 
 // wakeLoopLocked is like wakeLoop, but the caller must hold mu. It does nothing while the event
-// loop is running, because tryRunLoop calls it again afterwards.
+// loop is running, because tryRunEventLoopOnce calls it again afterwards.
 func (in *inbox) wakeLoopLocked() {
 	if in.inputPending && !in.loopRunning && !in.wakeScheduled && in.runLoopOnce != nil {
 		in.wakeScheduled = true
@@ -220,9 +221,9 @@ func (in *inbox) wakeLoopLocked() {
 	}
 }
 
-// runLoopInline runs one iteration of the event loop on the caller's goroutine, if input is waiting
-// and no other goroutine is running the loop. Waking another goroutine would cost more than most
-// iterations do.
+// runEventLoopOnCaller runs one iteration of the event loop on the caller's goroutine, if input is
+// waiting and no other goroutine is running the loop. Waking another goroutine would cost more than
+// most iterations do.
 //
 // For the same reason, the caller then runs one of the background jobs that the iteration started,
 // followed by the next iteration. Other goroutines can run the loop while the caller is busy with
@@ -230,12 +231,12 @@ func (in *inbox) wakeLoopLocked() {
 //
 // Pass true for free if the calling goroutine has nothing else to do. The goroutines of clients and
 // connections pass false, and then run at most one job, and only if it is quick.
-func (in *inbox) runLoopInline(free bool) {
+func (in *inbox) runEventLoopOnCaller(free bool) {
 	for first := true; ; first = false {
-		result := in.tryRunLoop()
+		result := in.tryRunEventLoopOnce()
 		var own *base.Job
 		if in.env.Inline() && (free || first) {
-			own = chooseInlineJob(result.jobsToStart, free)
+			own = pickJobToRunInline(result.jobsToStart, free)
 		}
 		for j := result.jobsToStart; j != nil; {
 			next := j.Next // the job may be started again as soon as it has run
@@ -252,13 +253,13 @@ func (in *inbox) runLoopInline(free bool) {
 		if own == nil {
 			return
 		}
-		in.runJob(own)
+		in.runJobAndQueueCompletion(own)
 	}
 }
 
-// chooseInlineJob returns the background job that the current goroutine should run itself, or nil.
-// It prefers a quick job, and picks a slow one only if the goroutine is free of other work.
-func chooseInlineJob(jobs *base.Job, free bool) *base.Job {
+// pickJobToRunInline returns the background job that the current goroutine should run itself, or
+// nil. It prefers a quick job, and picks a slow one only if the goroutine is free of other work.
+func pickJobToRunInline(jobs *base.Job, free bool) *base.Job {
 	for j := jobs; j != nil; j = j.Next {
 		if j.Quick {
 			return j
@@ -270,16 +271,16 @@ func chooseInlineJob(jobs *base.Job, free bool) *base.Job {
 	return nil
 }
 
-// tryRunLoop runs one iteration of the event loop. It returns an empty result instead if none is
-// due, or if another goroutine is already running one.
-func (in *inbox) tryRunLoop() loopTurnResult {
+// tryRunEventLoopOnce runs one iteration of the event loop. It returns an empty result instead if
+// none is due, or if another goroutine is already running one.
+func (in *inbox) tryRunEventLoopOnce() loopTurnResult {
 	in.mu.Lock()
 	turn := in.runLoopOnce
 	if turn == nil || in.loopRunning || !in.inputPending {
 		in.mu.Unlock()
 		return loopTurnResult{}
 	}
-	in.loopRunning, in.delayedRequestKinds = true, delayedRequestKinds{}
+	in.loopRunning, in.delayedRequestKinds = true, batchingDelayFlags{}
 	in.mu.Unlock()
 
 	result := turn()
@@ -294,8 +295,8 @@ func (in *inbox) tryRunLoop() loopTurnResult {
 func (in *inbox) runJobAsync(j *base.Job) {
 	if j.Run == nil {
 		j.Run = func() {
-			if in.runJob(j); in.env.Inline() {
-				in.runLoopInline(true)
+			if in.runJobAndQueueCompletion(j); in.env.Inline() {
+				in.runEventLoopOnCaller(true)
 			} else {
 				in.wakeLoop()
 			}
@@ -304,8 +305,8 @@ func (in *inbox) runJobAsync(j *base.Job) {
 	in.env.Run(j.Kind, j.Run)
 }
 
-// runJob runs a job, and queues its completion as an input of the loop.
-func (in *inbox) runJob(j *base.Job) {
+// runJobAndQueueCompletion runs a job, and queues its completion as an input of the loop.
+func (in *inbox) runJobAndQueueCompletion(j *base.Job) {
 	j.Work()
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -42,13 +42,13 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	}
 	cfg.Codec = m
 	n := &Node{cfg: cfg, inbox: newInbox(cfg.Env), done: make(chan struct{})}
-	n.loggerQueue = installLoggerQueue(cfg)
+	n.loggerQueue = wrapLoggerWithQueue(cfg)
 	n.stopped, n.stop = context.WithCancel(context.Background())
 	l, err := newEventLoop(n, m)
 	if err != nil {
 		return nil, err
 	}
-	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onCallersResumed, cfg.MemoryBytes
+	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onBatchClientsUnblocked, cfg.MemoryBytes
 	n.loop = l
 	l.memberRemovals.load()
 	if err = l.replayLog(); err == nil {
@@ -80,7 +80,7 @@ func (n *Node) Run() {
 	l.timer = n.cfg.Env.AfterFunc(0, n.inbox.onTimer)
 	n.loggerQueue.setAsync(true)
 	l.peers.Connect()
-	n.inbox.open(l.runTurn)
+	n.inbox.startEventLoop(l.runTurn)
 }
 
 // newEventLoop opens the data directory and creates the components of the event loop.
@@ -107,19 +107,19 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.hashChecker = peer.NewHashChecker(c, l.peers, incarnation)
 	l.addressBook = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
 
-	l.catchUpSupplier = l.storage.NewSupplier(l.sendBulk, l.sendCatchUpEntries)
-	l.snapshotFetcher = snapshot.NewFetcher(l.storage.Files, l.currentTurn, l.sendBulk,
+	l.catchUpSupplier = l.storage.NewSupplier(l.sendOnBulkLane, l.sendCatchUpEntries)
+	l.snapshotFetcher = snapshot.NewFetcher(l.storage.Files, l.currentTurn, l.sendOnBulkLane,
 		l.installSnapshot)
 
 	l.catchUp = &catchUpBuffer{replica: c.Replica, applyQueue: l.applyQueue, peers: l.peers,
-		entryBuf: l.entryBuf, drainReplica: l.drainReplica, nodeOverloaded: l.overloaded}
-	l.memberRemovals = &memberRemovals{cfg: cfg, loopTurn: c.Turn, replica: c.Replica,
+		entryBuf: l.entryBuf, drainReplica: l.drainReplicaOutput, nodeOverloaded: l.overloaded}
+	l.memberRemovals = &memberRemovalTracker{cfg: cfg, loopTurn: c.Turn, replica: c.Replica,
 		applyQueue: l.applyQueue, storage: l.storage, peers: l.peers, roster: l.roster,
 		featureLevel: l.featureLevel,
 		propose:      func(r member.Removal) { cfg.Env.Go(func() { n.proposeRemoval(r) }) },
 		onChange:     func() { l.reportStatusAt = 0 }}
 	l.lowSpace = newLowSpaceTracker(c, l.peers, l.storage.Space)
-	l.leaderOutages = newLeaderOutages(c, l.peers)
+	l.leaderOutages = newLeaderOutageTracker(c, l.peers)
 
 	l.quorumPairs = peer.NewPairs(c, l.peers, l.storage.Repair.Active.Load)
 	l.reads = request.NewReads(c, l.peers, l.quorumPairs, &l.clients, l.applyQueue)
@@ -172,7 +172,7 @@ func (l *eventLoop) replayLog() error {
 		return errors.Join(failure, err)
 	}
 	if failure != nil {
-		return l.cfg.WithDir(l.beginSalvage(failure))
+		return l.cfg.WithDir(l.beginLogSalvage(failure))
 	}
 	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.hasNoPeers()); err != nil {
 		return err

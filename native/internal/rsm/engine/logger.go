@@ -30,8 +30,8 @@ type queuedLogLine struct {
 	record  slog.Record
 }
 
-// installLoggerQueue replaces the logger of a configuration by one that uses a queue.
-func installLoggerQueue(cfg *base.Config) *loggerQueue {
+// wrapLoggerWithQueue replaces the logger of a configuration by one that uses a queue.
+func wrapLoggerWithQueue(cfg *base.Config) *loggerQueue {
 	q := &loggerQueue{env: cfg.Env}
 	cfg.Logger = slog.New(queueingLogHandler{cfg.Logger.Handler(), q})
 	return q

@@ -51,9 +51,9 @@ type eventLoop struct {
 	leaderPolicy *placement.Policy
 
 	catchUp        *catchUpBuffer
-	memberRemovals *memberRemovals
+	memberRemovals *memberRemovalTracker
 	lowSpace       *lowSpaceTracker
-	leaderOutages  *leaderOutages
+	leaderOutages  *leaderOutageTracker
 
 	clients         request.Clients
 	proposals       *request.Proposals
@@ -82,7 +82,7 @@ type eventLoop struct {
 	shutdownState
 }
 
-func (l *eventLoop) componentContext() base.Context {
+func (l *eventLoop) sharedDependencies() base.Context {
 	return base.Context{Config: l.cfg, Turn: l.currentTurn, Replica: l.replica,
 		Counters: l.counters}
 }
@@ -134,7 +134,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
 			b.handshakes[i].Incarnation)
 		l.leaderPolicy.OnHello(now, paxos.NodeID(b.handshakes[i].Node), b.handshakes[i].Incarnation)
-		l.memberRemovals.updateExcludedNodes()
+		l.memberRemovals.updateClusterExclusions()
 		l.reportStatusAt = now // share the node's address with the other peers at once
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped
@@ -143,16 +143,16 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 			return err
 		}
 		if l.bootstrap.Announced() {
-			if m, ok := l.catchUp.firstFetchRequest(paxos.NodeID(b.handshakes[i].Node)); ok {
+			if m, ok := l.catchUp.makeStartupFetchRequest(paxos.NodeID(b.handshakes[i].Node)); ok {
 				l.send(&m)
 			}
 		}
 	}
 	if l.replica.IsOpen() {
-		l.memberRemovals.proposePending()
+		l.memberRemovals.proposeNextRemoval()
 	}
 	if l.salvage != nil {
-		l.advanceSalvage(b)
+		l.advanceLogSalvage(b)
 	} else if err := l.receiveFrames(now, b); err != nil {
 		return err
 	}
@@ -168,7 +168,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	} else {
 		l.proposals.Dispatch(now) // lets commands time out while there is no cluster yet
 	}
-	l.startJobs()
+	l.startBackgroundJobs()
 	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()),
 		l.readiness.CaughtUp())
 	if now >= l.reportStatusAt {
@@ -204,7 +204,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		l.proposals.Dispatch(now)
 		l.reads.Dispatch(now)
 		delivered := l.replica.AppliedTo()
-		l.drainReplica()
+		l.drainReplicaOutput()
 		queued, _, _ := l.proposals.Counts()
 		again = l.replica.AppliedTo() != delivered && queued > 0 || l.reads.Released()
 	}
@@ -216,12 +216,12 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	}
 }
 
-// startJobs lets each component start its background job.
-func (l *eventLoop) startJobs() {
+// startBackgroundJobs lets each component start its background job.
+func (l *eventLoop) startBackgroundJobs() {
 	r := l.replica
 	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong()
 	l.catchUpSupplier.Work(l.peers.Connected)
-	l.writeRecording()
+	l.startFlightRecorderWrite()
 	if l.storage.Work(); l.storage.Space.Changed() {
 		l.reportStatusAt = 0
 	}
@@ -232,7 +232,7 @@ func (l *eventLoop) startJobs() {
 			l.snapshotFetcher.Work(r.Prefix())
 		}
 		leader := r.LiveLeader()
-		if l.leaderOutages.noteLeader(leader) {
+		if l.leaderOutages.updateLeaderlessTime(leader) {
 			l.reportStatusAt = 0
 		}
 		l.applyQueue.Work(base.View{Now: l.currentTurn.Now, Leader: leader, Ballot: r.Ballot(),
@@ -241,7 +241,7 @@ func (l *eventLoop) startJobs() {
 	}
 }
 
-func (l *eventLoop) writeRecording() {
+func (l *eventLoop) startFlightRecorderWrite() {
 	write := l.replica.NextWrite(l.currentTurn.Now, l.writeRecordingJob.Running())
 	if write == nil {
 		return
@@ -253,7 +253,7 @@ func (l *eventLoop) writeRecording() {
 }
 
 // setTimer sets the timer for the next time that the event loop must run even without input.
-func (l *eventLoop) setTimer(g *delayedRequestKinds) {
+func (l *eventLoop) setTimer(g *batchingDelayFlags) {
 	var commandsAt, readsAt paxos.Time
 	g.commands, commandsAt = l.proposals.Batching()
 	g.reads, readsAt = l.reads.Batching()
@@ -271,8 +271,8 @@ func (l *eventLoop) setTimer(g *delayedRequestKinds) {
 	}
 }
 
-// drainReplica processes the replica's output until there is none left.
-func (l *eventLoop) drainReplica() {
+// drainReplicaOutput processes the replica's output until there is none left.
+func (l *eventLoop) drainReplicaOutput() {
 	for more := true; more; {
 		var o *paxos.Output
 		o, more = l.applyQueue.Drain()
@@ -285,7 +285,7 @@ func (l *eventLoop) drainReplica() {
 			if m := &o.Send[i]; m.Kind != paxos.Chosen || len(m.Entries) == 0 {
 				l.send(m)
 			} else if !l.catchUpSupplier.Streams(m.To) {
-				l.sendChosen(m)
+				l.sendChosenEntries(m)
 			}
 		}
 		l.peers.Flush(0)
@@ -330,19 +330,19 @@ func (l *eventLoop) send(m *paxos.Message) {
 	}
 }
 
-// sendChosen sends a message with chosen entries. If the recipient may not see all of them, the
-// replica builds a shorter message.
-func (l *eventLoop) sendChosen(m *paxos.Message) {
-	if len(l.memberRemovals.entriesVisibleTo(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
+// sendChosenEntries sends a message with chosen entries. If the recipient may not see all of them,
+// the replica builds a shorter message.
+func (l *eventLoop) sendChosenEntries(m *paxos.Message) {
+	if len(l.memberRemovals.chosenEntriesAllowedFor(m.To, m.Span.Lo, m.Entries)) == len(m.Entries) {
 		l.send(m)
 	} else {
 		l.sendCatchUpEntries(&paxos.Supply{To: m.To, Life: m.Echo, Span: m.Span}, m.Entries)
 	}
 }
 
-// sendBulk sends a frame, and may be called from any goroutine. Errors are ignored, because a peer
-// that misses the frame asks again.
-func (l *eventLoop) sendBulk(to paxos.NodeID, f []byte) {
+// sendOnBulkLane sends a frame, and may be called from any goroutine. Errors are ignored, because a
+// peer that misses the frame asks again.
+func (l *eventLoop) sendOnBulkLane(to paxos.NodeID, f []byte) {
 	_ = l.network.Send(uint8(to), wire.Bulk, f)
 }
 
@@ -382,8 +382,8 @@ func (l *eventLoop) onSnapshotRestored(slot paxos.Slot, state *base.Summary) {
 // see them.
 func (l *eventLoop) sendCatchUpEntries(s *paxos.Supply, entries []paxos.Entry) {
 	var m paxos.Message
-	if !l.stopping &&
-		l.replica.Supplied(s, l.memberRemovals.entriesVisibleTo(s.To, s.Span.Lo, entries), &m) {
+	if !l.stopping && l.replica.Supplied(s,
+		l.memberRemovals.chosenEntriesAllowedFor(s.To, s.Span.Lo, entries), &m) {
 		l.send(&m)
 	}
 }
@@ -396,7 +396,7 @@ func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 	}
 	// The replica accepts a snapshot only right after its output has been processed. That output
 	// may include more chosen slots, so compare the slots afterwards.
-	if l.drainReplica(); s.Slot() <= l.replica.Prefix() {
+	if l.drainReplicaOutput(); s.Slot() <= l.replica.Prefix() {
 		return nil
 	}
 	if err := l.replica.Installed(&s.Record); err != nil {
@@ -404,10 +404,10 @@ func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 		return nil
 	}
 	l.applyQueue.Adopt(s)
-	l.leaderOutages.expireSoftState()
+	l.leaderOutages.invalidateSoftState()
 	l.cfg.Logger.Info("a snapshot was installed", "slot", s.Slot())
 	l.traceEvents.Note("installs a snapshot")
-	l.drainReplica()
+	l.drainReplicaOutput()
 	return nil
 }
 
@@ -434,7 +434,7 @@ func (l *eventLoop) startReplica() {
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()
 	l.applyNewConfiguration()
-	l.memberRemovals.decodePlans()
+	l.memberRemovals.refreshMemberPlans()
 }
 
 // applyNewConfiguration passes a new configuration to the components, and logs any change in
@@ -475,10 +475,10 @@ func (l *eventLoop) reportStatus() {
 	l.addressBook.UpdateRoster()
 	l.hashChecker.SendHash(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
-		l.lowSpace.broadcast(all, l.leaderOutages.softStateRequestFlag())
+		l.lowSpace.broadcastSpaceStatus(all, l.leaderOutages.softStateRequestFlag())
 		l.considerHandover(all)
-		l.memberRemovals.notifyExcluded()
-		l.requestNoopsForRepair()
+		l.memberRemovals.sendRemovalNotices()
+		l.requestNoopsToUnblockRepair()
 		l.peers.UpdateWitness(l.applyQueue.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
 	s := l.statusReporter.Report(all)

@@ -34,9 +34,10 @@ func newLowSpaceTracker(c base.Context, p *peer.Peers, space spaceMonitor) *lowS
 		localSpace: space}
 }
 
-// broadcast tells the peers whether this node lacks disk space, in a frame that also carries the
-// given flags. It then decides, from the reports of all nodes, whether to refuse writes.
-func (d *lowSpaceTracker) broadcast(all []wire.PeerStatus, flags frame.Flags) {
+// broadcastSpaceStatus tells the peers whether this node lacks disk space, in a frame that also
+// carries the given flags. It then decides, from the reports of all nodes, whether to refuse
+// writes.
+func (d *lowSpaceTracker) broadcastSpaceStatus(all []wire.PeerStatus, flags frame.Flags) {
 	if d.localSpace.Low() {
 		flags |= frame.LacksSpace
 	}
@@ -45,7 +46,7 @@ func (d *lowSpaceTracker) broadcast(all []wire.PeerStatus, flags frame.Flags) {
 		d.peers.Send(id, wire.Urgent, frame.AppendCondition(d.peers.Buffer(), d.peers.Tag(), flags))
 	}
 	d.lowPeers &= d.peers.Current()
-	d.checkQuorumSpace(all)
+	d.updateWriteRefusal(all)
 }
 
 // onPeerReport records a peer's condition, and reports whether it has changed.
@@ -57,10 +58,10 @@ func (d *lowSpaceTracker) onPeerReport(from paxos.NodeID, flags frame.Flags) (ch
 	return true
 }
 
-// checkQuorumSpace makes this node refuse writes if no quorum can be formed without a voter that
+// updateWriteRefusal makes this node refuse writes if no quorum can be formed without a voter that
 // lacks disk space. Voters that are down do not count toward that quorum; otherwise writes would
 // use up the reserved space of the remaining voters.
-func (d *lowSpaceTracker) checkQuorumSpace(all []wire.PeerStatus) {
+func (d *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
 	able, reconnect := 0, paxos.Time(d.cfg.ScaleTimeout(2*time.Second))
 	for _, m := range d.peers.Members(all) {

@@ -37,7 +37,7 @@ func TestWritesAreRefusedWhenNoQuorumHasSpace(t *testing.T) {
 			}
 		}
 		f.Turn.Now += c.after
-		d.broadcast(f.network.Status(), 0)
+		d.broadcastSpaceStatus(f.network.Status(), 0)
 		require.Equal(t, c.refuses, space.refusing, name)
 	}
 }
@@ -55,7 +55,7 @@ func TestLowDiskSpaceReportIsForgottenWhenThePeerIsDowngraded(t *testing.T) {
 	d := newLowSpaceTracker(f.Context, f.peers, &fakeSpace{low: true})
 	d.onPeerReport(2, frame.LacksSpace)
 	f.connect(2, diskOf(2), 0)
-	d.broadcast(f.network.Status(), frame.WantsNote)
+	d.broadcastSpaceStatus(f.network.Status(), frame.WantsNote)
 	require.Zero(t, d.lowPeers, "an older release would never withdraw the report")
 	require.Empty(t, f.network.sent[2])
 	require.Equal(t, frame.LacksSpace|frame.WantsNote, f.network.sent[3][0].Flags)

@@ -9,43 +9,43 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-func TestLeaderOutageLastsFromTheLastHeartbeatToTheNewLeadersFirst(t *testing.T) {
+func TestLeaderOutageIsMeasuredBetweenOldAndNewLeaderHeartbeats(t *testing.T) {
 	f := newFixture(t)
-	o := newLeaderOutages(f.Context, f.peers)
+	o := newLeaderOutageTracker(f.Context, f.peers)
 	o.startMeasuring()
-	f.Turn.Now += o.minDuration()
+	f.Turn.Now += o.outageThreshold()
 	f.peers.NoteHeartbeat(2, 0)
-	require.False(t, o.noteLeader(2), "a short silence is not an outage")
+	require.False(t, o.updateLeaderlessTime(2), "a short silence is not an outage")
 	f.Turn.Now += second
-	require.False(t, o.noteLeader(2), "the leader's failure has not been detected yet")
+	require.False(t, o.updateLeaderlessTime(2), "the leader's failure has not been detected yet")
 	f.Turn.Now += second
-	require.False(t, o.noteLeader(paxos.NoNode))
+	require.False(t, o.updateLeaderlessTime(paxos.NoNode))
 	require.Zero(t, o.downtime)
 	f.peers.NoteHeartbeat(3, 0)
-	require.True(t, o.noteLeader(3))
+	require.True(t, o.updateLeaderlessTime(3))
 	require.Equal(t, 2*second, o.downtime)
 }
 
 func TestNodeAsksPeersForLeaseAgesWhileLaggingOrAfterLeaderLoss(t *testing.T) {
 	f := newFixture(t)
-	o := newLeaderOutages(f.Context, f.peers)
-	o.onSoftState([]byte("ages"), true)
+	o := newLeaderOutageTracker(f.Context, f.peers)
+	o.onSoftStateFromPeer([]byte("ages"), true)
 	require.Equal(t, frame.WantsNote, o.softStateRequestFlag())
-	o.onSoftState([]byte("ages"), false)
+	o.onSoftStateFromPeer([]byte("ages"), false)
 	require.Zero(t, o.softStateRequestFlag())
 	f.Turn.Now += 2 * second
-	o.noteLeader(1)
+	o.updateLeaderlessTime(1)
 	require.Equal(t, frame.WantsNote, o.softStateRequestFlag())
 }
 
 func TestLeaseAgesAreNotSentToPeersWhileThereIsNoLeader(t *testing.T) {
 	f := newFixture(t)
-	o := newLeaderOutages(f.Context, f.peers)
+	o := newLeaderOutageTracker(f.Context, f.peers)
 	f.machine.note = []byte("ages")
 	f.Turn.Now += 2 * second
 	o.sendSoftStateIfAsked(2, frame.WantsNote)
 	require.Empty(t, f.network.sent[2])
-	o.noteLeader(1)
+	o.updateLeaderlessTime(1)
 	o.sendSoftStateIfAsked(2, frame.WantsNote)
 	require.Equal(t, f.machine.note, f.network.sent[2][0].Body)
 }

@@ -43,11 +43,11 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 		if !learner {
 			p.Kind = member.NewVoter
 			if id, _ := all.Witness(); voters.Has(id) && voters.Len() > 2 {
-				return p, changeRefusedError(
+				return p, newMemberChangeError(
 					"a witness requires exactly two other voters: remove it first")
 			}
 			if most := voters.Len()/2 + 1; s.Prepare != most || s.Accept != most {
-				return p, changeRefusedError("the quorums are not majorities: add a learner, " +
+				return p, newMemberChangeError("the quorums are not majorities: add a learner, " +
 					"then pass the new quorum sizes to `synod member add`")
 			}
 		}
@@ -71,7 +71,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 				return p, nil
 			}
 		}
-		return p, changeRefusedError("a cluster can have %d nodes at most", paxos.MaxNodes-1)
+		return p, newMemberChangeError("a cluster can have %d nodes at most", paxos.MaxNodes-1)
 	}
 	return n.announceMember(ctx, addresses, choose)
 }
@@ -81,12 +81,12 @@ func (n *Node) announceLearner(ctx context.Context, id paxos.NodeID, address str
 	_, err := n.announceMember(ctx, []string{address}, func(all *member.Plans,
 		s *status.Status) (member.Plan, error) {
 		if voters, _ := votersAndMembers(s); voters.Has(id) || all[id].Kind == member.Witness {
-			return member.Plan{}, changeRefusedError("node %d is already a voter", id)
+			return member.Plan{}, newMemberChangeError("node %d is already a voter", id)
 		}
 		return member.Plan{Node: id, Kind: member.NewLearner}, nil
 	})
 	if errors.Is(err, ErrBadAddress) || errors.Is(err, ErrAddressInUse) {
-		return changeRefusedError("%s: %v", address, err)
+		return newMemberChangeError("%s: %v", address, err)
 	}
 	return err
 }
@@ -100,7 +100,7 @@ func (n *Node) PlanAddress(ctx context.Context, id paxos.NodeID, addresses []str
 		case id >= paxos.MaxNodes:
 		case all[id].Kind == member.Witness:
 			return member.Plan{},
-				changeRefusedError("a witness cannot move: remove it and add it again")
+				newMemberChangeError("a witness cannot move: remove it and add it again")
 		case voters.Has(id):
 			return member.Plan{Node: id, Kind: member.NewAddress}, nil
 		case all[id].Node != 0:
@@ -147,7 +147,7 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 		}
 		p.Addresses = addresses
 		all[p.Node] = p
-		set, err := n.swapMembershipMemo(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo)))
+		set, err := n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo)))
 		if err != nil {
 			return member.Plan{}, err
 		} else if set {
@@ -156,10 +156,11 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 	}
 }
 
-// swapMembershipMemo does a compare-and-swap on the memo, the replicated string that lists pending
-// membership changes and removed disks. It reports whether the memo still equaled old and was
-// replaced.
-func (n *Node) swapMembershipMemo(ctx context.Context, old string, memo []byte) (bool, error) {
+// compareAndSwapMemberPlans does a compare-and-swap on the memo, the replicated string that lists
+// pending membership changes and removed disks. It reports whether the memo still equaled old and
+// was replaced.
+func (n *Node) compareAndSwapMemberPlans(ctx context.Context, old string,
+	memo []byte) (bool, error) {
 	if err := n.UseLevel(ctx, n.cfg.Codec.Format().PlanLevel); err != nil {
 		return false, err
 	}

@@ -91,8 +91,8 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		l.leaderPolicy.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:
 		// A machine without notes of its own uses this frame to compare the results of commands.
-		if l.leaderOutages.sharesSoftState() {
-			l.leaderOutages.onSoftState(f.Body, l.statusReporter.Status().Behind)
+		if l.leaderOutages.machineSharesSoftState() {
+			l.leaderOutages.onSoftStateFromPeer(f.Body, l.statusReporter.Status().Behind)
 		} else {
 			l.hashChecker.Results.OnNote(p.from, f.Body)
 		}
@@ -144,7 +144,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	}
 	l.traceEvents.Message(trace.Deliver, f.Number, &m)
 	if l.replica.Receive(now, &m) {
-		l.drainReplica()
+		l.drainReplicaOutput()
 		l.replica.Receive(now, &m)
 	}
 }

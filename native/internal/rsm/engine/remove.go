@@ -79,7 +79,7 @@ func (n *Node) awaitMemberExcluded(ctx context.Context, id paxos.NodeID, era pax
 	check := func(c *request.Call) {
 		// If this node is excluded itself, it will never learn more.
 		l := n.loop
-		if !l.peers.Removed() && (l.configNumber < era || l.memberRemovals.mayExclude(id)) {
+		if !l.peers.Removed() && (l.configNumber < era || l.memberRemovals.canCommitRemoval(id)) {
 			c.Answer(nil, errPending)
 			return
 		}
@@ -103,7 +103,7 @@ func (n *Node) proposeRemoval(r member.Removal) {
 	s := n.Status()
 	all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
 	if voters, _ := votersAndMembers(&s); !voters.Has(r.Node) && !r.In(removals) {
-		_, _ = n.swapMembershipMemo(ctx, s.Memo, all.Memo(append(removals, r)))
+		_, _ = n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(append(removals, r)))
 	}
 }
 
@@ -119,7 +119,7 @@ func (n *Node) addVoter(ctx context.Context, c member.Change) (paxos.Governed, e
 	if ok && !refused.Lags() && len(lifted) > 0 {
 		n.inbox.queueCall(func() {
 			// A removal that still seems to be listed would be dropped.
-			n.loop.memberRemovals.decodePlans()
+			n.loop.memberRemovals.refreshMemberPlans()
 			for _, r := range lifted {
 				n.loop.memberRemovals.addPending(r, 0)
 			}
@@ -148,7 +148,8 @@ func (n *Node) revokeRemoval(ctx context.Context, id paxos.NodeID) ([]member.Rem
 		}
 		if read {
 			all := member.ParsePlans(s.Memo)
-			if set, err := n.swapMembershipMemo(ctx, s.Memo, all.Memo(kept)); set || err != nil {
+			if set, err := n.compareAndSwapMemberPlans(ctx, s.Memo,
+				all.Memo(kept)); set || err != nil {
 				return lifted, err
 			}
 		}

@@ -123,7 +123,7 @@ func (n *Node) Confirm(w request.Waiter) bool {
 
 // Work begins processing the requests passed to Start and Confirm. If the node is idle, the work
 // happens on the caller's goroutine, and any Waiter may be called before Work returns.
-func (n *Node) Work() { n.inbox.runLoopInline(false) }
+func (n *Node) Work() { n.inbox.runEventLoopOnCaller(false) }
 
 // CheckServing returns the reason why this node must not serve clients, or nil if it may.
 func (n *Node) CheckServing() error {

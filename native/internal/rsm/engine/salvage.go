@@ -19,19 +19,19 @@ import (
 // peer with a damaged log asks it to fill slots.
 const maxNoopsPerBatch = 1024
 
-// beginSalvage starts fetching lost log data from peers, after the log replay has failed with the
-// error failure. It returns that error if peers cannot help. It leaves the replica open, because
-// the caller needs it to look up the peers before calling Storage.ResetReplay.
-func (l *eventLoop) beginSalvage(failure error) (err error) {
+// beginLogSalvage starts fetching lost log data from peers, after the log replay has failed with
+// the error failure. It returns that error if peers cannot help. It leaves the replica open,
+// because the caller needs it to look up the peers before calling Storage.ResetReplay.
+func (l *eventLoop) beginLogSalvage(failure error) (err error) {
 	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
 	// give up if the same error recurs after data was fetched, because retrying would loop forever.
 	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.hasNoPeers() ||
 		l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
 		return failure
 	}
-	l.salvage, err = salvage.New(salvage.Node{Context: l.componentContext(), Storage: l.storage,
-		Queue: l.applyQueue, Machine: l.stateMachine, Send: l.sendBulk,
-		Stopped: l.stopped, Done: l.endSalvage})
+	l.salvage, err = salvage.New(salvage.Node{Context: l.sharedDependencies(), Storage: l.storage,
+		Queue: l.applyQueue, Machine: l.stateMachine, Send: l.sendOnBulkLane,
+		Stopped: l.stopped, Done: l.endLogSalvage})
 	if err != nil {
 		return errors.Join(failure, err)
 	}
@@ -57,9 +57,9 @@ func (l *eventLoop) isOnlyVoter() bool {
 	})
 }
 
-// endSalvage is called when the lost data has been fetched from peers. It replays the log again and
-// starts the node. The replay blocks the event loop, which has nothing else to do yet.
-func (l *eventLoop) endSalvage() error {
+// endLogSalvage is called when the lost data has been fetched from peers. It replays the log again
+// and starts the node. The replay blocks the event loop, which has nothing else to do yet.
+func (l *eventLoop) endLogSalvage() error {
 	l.salvage = nil
 	if err := l.replayLog(); err != nil {
 		return err
@@ -72,9 +72,9 @@ func (l *eventLoop) endSalvage() error {
 	return nil
 }
 
-// advanceSalvage runs one iteration of the event loop for a node that is fetching lost log data
+// advanceLogSalvage runs one iteration of the event loop for a node that is fetching lost log data
 // from its peers.
-func (l *eventLoop) advanceSalvage(b *inputBatch) {
+func (l *eventLoop) advanceLogSalvage(b *inputBatch) {
 	now := l.currentTurn.Now
 	for i := range b.frames {
 		p := &b.frames[i]
@@ -87,9 +87,9 @@ func (l *eventLoop) advanceSalvage(b *inputBatch) {
 	l.nextTickAt = now + salvage.Period
 }
 
-// requestNoopsForRepair asks the leader to propose no-ops in the slots that hold up a repair. This
-// node can remove its damaged log files only after all slots in them are chosen.
-func (l *eventLoop) requestNoopsForRepair() {
+// requestNoopsToUnblockRepair asks the leader to propose no-ops in the slots that hold up a repair.
+// This node can remove its damaged log files only after all slots in them are chosen.
+func (l *eventLoop) requestNoopsToUnblockRepair() {
 	switch to, leader := l.storage.Repair.AwaitedSlot(), l.replica.LiveLeader(); {
 	case to == 0 || leader == paxos.NoNode:
 	case leader != l.cfg.Node && l.peers.Current().Has(leader):

@@ -48,7 +48,7 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 		return nil, err
 	}
 	x := &dataDirCheck{Directory: d, machineKind: k,
-		files:          &progressFS{FS: files, onProgress: progress},
+		files:          &readProgressFS{FS: files, onProgress: progress},
 		snapshotHashes: map[paxos.Slot]uint64{}}
 	lock, err := files.Lock()
 	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
@@ -73,7 +73,7 @@ func isLogOrSnapshot(f File) bool { return strings.HasPrefix(f.Name, "log-") || 
 type dataDirCheck struct {
 	*Directory
 	machineKind      Kind
-	files            *progressFS
+	files            *readProgressFS
 	logOpened        bool                  // the log could be opened
 	logTruncatedUpTo paxos.Slot            // the log may lack slots up to here
 	snapshotHashes   map[paxos.Slot]uint64 // the state's hash in each intact snapshot
@@ -96,7 +96,7 @@ func (x *dataDirCheck) run(verify bool) error {
 	if err := x.loadSnapshots(); err != nil {
 		return err
 	}
-	x.checkSideFiles()
+	x.checkOptionalMetadataFiles()
 	if !x.logOpened {
 		return nil
 	}
@@ -104,7 +104,7 @@ func (x *dataDirCheck) run(verify bool) error {
 	for slot := range x.snapshotHashes {
 		newest = max(newest, slot)
 	}
-	for _, from := range x.replayStartSlots(verify, newest) {
+	for _, from := range x.replayStartingPoints(verify, newest) {
 		err := x.replayLog(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
 			_ = x.noteDamage(err) // report the damage, even if a node could start without the file
@@ -118,9 +118,10 @@ func (x *dataDirCheck) run(verify bool) error {
 	return x.noteDamage(x.replayLog(paxos.Forever))
 }
 
-// replayStartSlots returns the slots from which a verification may start to replay the log, oldest
-// first. They are the slots of snapshots older than the newest one, and 0 for the initial state.
-func (x *dataDirCheck) replayStartSlots(verify bool, newest paxos.Slot) (all []paxos.Slot) {
+// replayStartingPoints returns the slots from which a verification may start to replay the log,
+// oldest first. They are the slots of snapshots older than the newest one, and 0 for the initial
+// state.
+func (x *dataDirCheck) replayStartingPoints(verify bool, newest paxos.Slot) (all []paxos.Slot) {
 	if !verify || newest == 0 {
 		return nil
 	}
@@ -173,7 +174,7 @@ func (x *dataDirCheck) identifyNodeAndFiles() error {
 	for _, s := range log.Segments() {
 		// The replay reports a bad header.
 		h, _ := storage.ParseHeader(s.Head, x.machineKind.Codec.Format().Magic)
-		last.setLastRecordAndSlot(s.First-1, h.Top)
+		last.setLogEnd(s.First-1, h.Top)
 		if last = x.fileNamed(s.Name); last != nil {
 			last.Holds = "the log"
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
@@ -183,8 +184,8 @@ func (x *dataDirCheck) identifyNodeAndFiles() error {
 	return nil
 }
 
-// setLastRecordAndSlot sets the last record and the highest slot of a log file.
-func (f *File) setLastRecordAndSlot(record uint64, slot paxos.Slot) {
+// setLogEnd sets the last record and the highest slot of a log file.
+func (f *File) setLogEnd(record uint64, slot paxos.Slot) {
 	if f == nil {
 		return
 	}
@@ -220,8 +221,8 @@ func (x *dataDirCheck) loadSnapshots() error {
 	return nil
 }
 
-// checkSideFiles validates the optional metadata files.
-func (x *dataDirCheck) checkSideFiles() {
+// checkOptionalMetadataFiles validates the optional metadata files.
+func (x *dataDirCheck) checkOptionalMetadataFiles() {
 	for name, parse := range map[string]func([]byte) error{
 		peer.AddressesFile:  peer.CheckAddresses,
 		storage.WritersFile: storage.CheckWriters,
@@ -263,7 +264,7 @@ func (x *dataDirCheck) replayLog(most paxos.Slot) error {
 		x.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
 	if x.Starts = err == nil; x.Starts {
-		x.fileNamed(d.Log.Segments()[log.Files-1].Name).setLastRecordAndSlot(log.Durable,
+		x.fileNamed(d.Log.Segments()[log.Files-1].Name).setLogEnd(log.Durable,
 			d.Journal.MaxSlot())
 	}
 	if d.Replica.IsOpen() {
@@ -339,28 +340,28 @@ func collectCorruptErrors(err error) (all []*disk.CorruptError) {
 	return all
 }
 
-// progressFS wraps the file system for an examination. It counts the bytes that are read, for
+// readProgressFS wraps the file system for an examination. It counts the bytes that are read, for
 // progress reports. Its Lock does nothing, because Examine already holds the lock.
-type progressFS struct {
+type readProgressFS struct {
 	disk.FS
 	bytesRead, totalBytes int64
 	percent               int64
 	onProgress            func(float64)
 }
 
-func (f *progressFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+func (f *readProgressFS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
 
-func (f *progressFS) Open(name string) (disk.File, error) {
+func (f *readProgressFS) Open(name string) (disk.File, error) {
 	file, err := f.FS.Open(name)
-	return progressFile{file, f}, err
+	return readProgressFile{file, f}, err
 }
 
-func (f *progressFS) OpenBuffered(name string) (disk.File, error) {
+func (f *readProgressFS) OpenBuffered(name string) (disk.File, error) {
 	file, err := f.FS.OpenBuffered(name)
-	return progressFile{file, f}, err
+	return readProgressFile{file, f}, err
 }
 
-func (f *progressFS) addBytesRead(n int) {
+func (f *readProgressFS) addBytesRead(n int) {
 	if f.bytesRead += int64(n); f.onProgress == nil || f.totalBytes == 0 {
 		return
 	}
@@ -370,19 +371,19 @@ func (f *progressFS) addBytesRead(n int) {
 	}
 }
 
-type progressFile struct {
+type readProgressFile struct {
 	disk.File
-	fs *progressFS
+	fs *readProgressFS
 }
 
 // Evict passes on the request to bypass the page cache.
-func (f progressFile) Evict() {
+func (f readProgressFile) Evict() {
 	if cached, ok := f.File.(interface{ Evict() }); ok {
 		cached.Evict()
 	}
 }
 
-func (f progressFile) ReadAt(b []byte, at int64) (int, error) {
+func (f readProgressFile) ReadAt(b []byte, at int64) (int, error) {
 	n, err := f.File.ReadAt(b, at)
 	f.fs.addBytesRead(n)
 	return n, err

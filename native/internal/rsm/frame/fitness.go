@@ -2,7 +2,7 @@ package frame
 
 import "github.com/synodlab/synod/core/paxos"
 
-const candidacyFrameSize = headerSize + 5
+const leaderFitnessFrameSize = headerSize + 5
 
 // Fitness is a node's report on how suitable it is as the leader.
 type Fitness struct {

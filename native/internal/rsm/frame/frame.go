@@ -325,19 +325,19 @@ func Decode(b []byte) (f Frame, err error) {
 		f.ID = decodeRequestID(b[headerSize:])
 		f.Index, f.Confirmed = paxos.Slot(le.Uint64(b[headerSize+16:])), b[len(b)-1] == 1
 	case f.Kind == AskGenesis && len(b) == headerSize:
-	case f.Kind == State && len(b) == stateReportSize:
+	case f.Kind == State && len(b) == stateReportFrameSize:
 		f.State = decodeStateReport(b[headerSize:])
 	case f.Kind == Genesis || f.Kind == Addresses || f.Kind == Note:
 		f.Body = b[headerSize:]
 	case f.Kind == FetchSnapshot && len(b) == fetchSnapshotSize,
 		f.Kind == SnapshotPiece && len(b) >= snapshotPieceHeaderSize:
 		return f, f.decodeSnapshot(b[headerSize:])
-	case f.Kind == Candidacy && len(b) == candidacyFrameSize:
+	case f.Kind == Candidacy && len(b) == leaderFitnessFrameSize:
 		return f, f.decodeLeaderFitness(b[headerSize:])
 	case f.Kind == Change:
 		return f, f.decodeMemberChange(b)
 	case f.Kind == ChangeResult:
-		return f, f.decodeChangeResult(b)
+		return f, f.decodeMemberChangeResult(b)
 	case f.Kind == About:
 		return f, f.decodeEndpoints(b[headerSize:])
 	case f.Kind == AboutAbsent && len(b) > headerSize:

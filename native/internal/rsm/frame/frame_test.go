@@ -128,7 +128,7 @@ func TestTruncatedFrameIsRefused(t *testing.T) {
 	}
 }
 
-func FuzzFramesAreJudgedAndNeverPanic(f *testing.F) {
+func FuzzFrameDecodingNeverPanics(f *testing.F) {
 	for _, b := range sampleFrames() {
 		f.Add(b)
 	}

@@ -106,7 +106,7 @@ func AppendChangeResult(dst []byte, t Tag, id ID, r *Result) []byte {
 	return r.Governed.Members.AppendTo(dst)
 }
 
-func (f *Frame) decodeChangeResult(b []byte) (err error) {
+func (f *Frame) decodeMemberChangeResult(b []byte) (err error) {
 	const governedHead = 8 + 4
 	if len(b) < changeResultHeaderSize {
 		return errWrongLength

@@ -2,7 +2,7 @@ package frame
 
 import "github.com/synodlab/synod/core/paxos"
 
-const stateReportSize = headerSize + 8 + 8 + 8 + 8 + 2 + 2
+const stateReportFrameSize = headerSize + 8 + 8 + 8 + 8 + 2 + 2
 
 // StateReport is a node's report on its durable log and on its state machine.
 type StateReport struct {

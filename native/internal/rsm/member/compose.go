@@ -48,7 +48,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 				c.Replica.Node()), nil
 		}
 		if !disk.IsWitness() { // a witness has no log to catch up on
-			waits = c.lagReason(now, change.Node)
+			waits = c.whyNotCaughtUp(now, change.Node)
 		}
 		voters = append(voters, c.Replica.Voter(change.Node, disk))
 	}
@@ -58,7 +58,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			"remove it first")
 	}
 	if err == nil && waits == "" {
-		waits = c.unreachableReason(&m, change)
+		waits = c.whyQuorumUnreachable(&m, change)
 	}
 	return m, waits, err
 }
@@ -91,13 +91,13 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 	return disk, err
 }
 
-// lagReason returns the reason why a connected node must not vote yet, or "" if it has caught up. A
-// voter that lacks much of the log would stall the cluster.
+// whyNotCaughtUp returns the reason why a connected node must not vote yet, or "" if it has caught
+// up. A voter that lacks much of the log would stall the cluster.
 //
 // A node has caught up if it lacks at most c.Window chosen slots, or if it has everything that was
 // chosen a few seconds ago. The second rule is needed because the log may grow by more than
 // c.Window slots between two heartbeats.
-func (c *Cluster) lagReason(now paxos.Time, id paxos.NodeID) string {
+func (c *Cluster) whyNotCaughtUp(now paxos.Time, id paxos.NodeID) string {
 	peer, prefix := &c.Peers.Nodes[id], c.Replica.Prefix()
 	then := c.Peers.recentChosenPrefixes[len(c.Peers.recentChosenPrefixes)-1]
 	switch {
@@ -134,9 +134,9 @@ func buildMembers(
 	return paxos.Majority(voters...)
 }
 
-// unreachableReason returns a reason to wait if too few voters of the new configuration are
+// whyQuorumUnreachable returns a reason to wait if too few voters of the new configuration are
 // reachable to form its quorums, which would stall the cluster at once. Otherwise it returns "".
-func (c *Cluster) unreachableReason(m *paxos.Members, change *Change) string {
+func (c *Cluster) whyQuorumUnreachable(m *paxos.Members, change *Change) string {
 	here := 0
 	for v := m.Voters().Next(0); v != paxos.NoNode; v = m.Voters().Next(v + 1) {
 		_, heard := c.Replica.Heard(v)

@@ -46,7 +46,7 @@ func ParsePlans(memo string) (all Plans) {
 		return all
 	}
 	for _, p := range list {
-		if p.Node != 0 && p.Node < paxos.MaxNodes && p.Kind != removalPlanKind {
+		if p.Node != 0 && p.Node < paxos.MaxNodes && p.Kind != planKindMemberRemoval {
 			all[p.Node] = p
 		}
 	}

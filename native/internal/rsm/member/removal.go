@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// removalPlanKind is the value of the kind field that identifies a Removal. Removals are stored in
-// the same JSON list as announced membership changes (plans).
-const removalPlanKind PlanKind = "removed"
+// planKindMemberRemoval is the value of the kind field that identifies a Removal. Removals are
+// stored in the same JSON list as announced membership changes (plans).
+const planKindMemberRemoval PlanKind = "removed"
 
 // maxStoredRemovals is how many removals the replicated state holds. Beyond that, the oldest are
 // dropped.
@@ -28,7 +28,7 @@ type Removal struct {
 
 // NewRemoval returns the removal of a disk.
 func NewRemoval(id paxos.NodeID, disk paxos.DiskID, address string) Removal {
-	return Removal{id, removalPlanKind, hex.EncodeToString(disk[:]), address}
+	return Removal{id, planKindMemberRemoval, hex.EncodeToString(disk[:]), address}
 }
 
 // Is reports whether r is the removal of this disk.
@@ -50,6 +50,6 @@ func ParseRemovals(memo string) (all []Removal) {
 		return nil
 	}
 	return slices.DeleteFunc(all, func(r Removal) bool {
-		return r.Kind != removalPlanKind || r.Node == 0 || r.Node >= paxos.MaxNodes
+		return r.Kind != planKindMemberRemoval || r.Node == 0 || r.Node >= paxos.MaxNodes
 	})
 }

@@ -171,9 +171,9 @@ func KnowsOthers(c *base.Config, log *disk.Log) bool {
 	return slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node != c.Node })
 }
 
-// logEndsSaveInterval is how often a node saves the last durable log record that each peer has
+// peerLogEndSaveInterval is how often a node saves the last durable log record that each peer has
 // reported. These numbers change constantly, and every write of the file costs a sync.
-const logEndsSaveInterval = 10 * paxos.Time(time.Second)
+const peerLogEndSaveInterval = 10 * paxos.Time(time.Second)
 
 // AddressBook loads and updates AddressesFile.
 type AddressBook struct {
@@ -197,7 +197,7 @@ func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Ad
 }
 
 // UpdateRoster passes the addresses that the peers have announced to the roster.
-func (k *AddressBook) UpdateRoster() { k.roster.noteAddresses(k.peers.peerInfo) }
+func (k *AddressBook) UpdateRoster() { k.roster.recordAnnouncedAddresses(k.peers.peerInfo) }
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
 func (k *AddressBook) Load() {
@@ -223,7 +223,7 @@ func (k *AddressBook) Load() {
 		k.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
 		k.peers.nodeNames[n.Node] = n.Name
 		if n.Log != nil {
-			k.roster.restoreLogEnd(n.Node, n.Log.parse())
+			k.roster.restorePeerLogEnd(n.Node, n.Log.parse())
 		}
 		k.restoreAddress(n)
 	}
@@ -261,7 +261,7 @@ func (k *AddressBook) Save(members []Member) {
 	k.savedMembers = members
 	founded := k.replica.IsOpen()
 	if now := k.loopTurn.Now; now >= k.refreshLogEndsAt {
-		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEnds(), now+logEndsSaveInterval
+		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
 	a := addressFileContent{Version: addressFileVersion, Join: !founded && k.cfg.Join}
 	for i := range members {

@@ -31,7 +31,7 @@ func TestDamagedLogPositionInThePeerAddressFileIsIgnored(t *testing.T) {
 	}
 }
 
-func FuzzAddressesThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
+func FuzzAddressesAreRefusedOrRoundTrip(f *testing.F) {
 	f.Add(savedAddresses())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		a, err := parseAddressFile(b)

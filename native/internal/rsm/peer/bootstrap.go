@@ -60,17 +60,17 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 	}
 	f.initialMemberHellos[h.Node] = *h
 	f.initialMembersSeen = f.initialMembersSeen.With(paxos.NodeID(h.Node))
-	g := f.createGenesis()
+	g := f.createInitialClusterConfig()
 	if g == nil {
 		f.AskGenesis()
 	}
 	return g
 }
 
-// createGenesis returns the cluster's initial configuration, once this node knows the disk IDs of
-// all initial members. It returns nil if one of them already belongs to a cluster that was
-// bootstrapped with other disks. This node can then join that cluster as a learner.
-func (f *Bootstrap) createGenesis() *paxos.Genesis {
+// createInitialClusterConfig returns the cluster's initial configuration, once this node knows the
+// disk IDs of all initial members. It returns nil if one of them already belongs to a cluster that
+// was bootstrapped with other disks. This node can then join that cluster as a learner.
+func (f *Bootstrap) createInitialClusterConfig() *paxos.Genesis {
 	g := f.cfg.Genesis()
 	for id := range f.cfg.Peers {
 		if !f.initialMembersSeen.Has(id) {

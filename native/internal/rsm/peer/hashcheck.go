@@ -11,14 +11,14 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// hashHistorySlots is the number of recent slots for which a node remembers its state hash. It must
-// cover the slots that can be executed while a peer's hash is in transit.
-const hashHistorySlots = 1 << 14
+// stateHashHistoryLen is the number of recent slots for which a node remembers its state hash. It
+// must cover the slots that can be executed while a peer's hash is in transit.
+const stateHashHistoryLen = 1 << 14
 
-// maxChecksWithoutMajority is how many consecutive checks may find that no majority of the voters
-// has the same state. After that, the states count as diverged. The delay gives all nodes time to
-// receive each other's comparisons.
-const maxChecksWithoutMajority = 10
+// maxHashChecksWithoutMajority is how many consecutive checks may find that no majority of the
+// voters has the same state. After that, the states count as diverged. The delay gives all nodes
+// time to receive each other's comparisons.
+const maxHashChecksWithoutMajority = 10
 
 // minStateReportVersion is the first handshake version whose nodes understand frame.State.
 const minStateReportVersion = 3
@@ -37,9 +37,9 @@ type HashChecker struct {
 	processID uint64 // the random number that identifies this process
 	diverged  atomic.Bool
 
-	hashes    [hashHistorySlots]uint64 // the state hash after each slot, as a ring buffer
-	firstSlot paxos.Slot               // the first slot from which hashes has no gap
-	lastSlot  paxos.Slot               // the last executed slot, or 0
+	hashes    [stateHashHistoryLen]uint64 // the state hash after each slot, as a ring buffer
+	firstSlot paxos.Slot                  // the first slot from which hashes has no gap
+	lastSlot  paxos.Slot                  // the last executed slot, or 0
 	// peerReports holds the latest state hash that each peer has reported. pendingReports holds
 	// each peer's oldest report that is still waiting to be compared, because this node has not
 	// executed its slot yet.
@@ -69,7 +69,7 @@ func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
 		k.firstSlot = s // a snapshot skipped the slots in between
 	}
 	k.lastSlot = s
-	k.hashes[s%hashHistorySlots] = hash
+	k.hashes[s%stateHashHistoryLen] = hash
 }
 
 // SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for
@@ -82,7 +82,8 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 		return
 	}
 	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
-		Hash: k.hashes[k.lastSlot%hashHistorySlots], Same: k.matchingPeers, Other: k.differingPeers}
+		Hash: k.hashes[k.lastSlot%stateHashHistoryLen],
+		Same: k.matchingPeers, Other: k.differingPeers}
 	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
@@ -138,10 +139,10 @@ func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
 	}
 	slot, hash := h.Slot, h.Hash
 	h.Slot = 0
-	if slot < k.firstSlot || k.lastSlot-slot >= hashHistorySlots {
+	if slot < k.firstSlot || k.lastSlot-slot >= stateHashHistoryLen {
 		return
 	}
-	if k.hashes[slot%hashHistorySlots] == hash {
+	if k.hashes[slot%stateHashHistoryLen] == hash {
 		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
 		return
 	}
@@ -162,7 +163,7 @@ func (k *HashChecker) agreeingMajority() paxos.NodeSet {
 	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
 		// Peer id's report of the nodes that match it may be out of date. Count such a node only if
 		// it is also known to differ from this node, as the peer does.
-		same, _ := k.matchesAndMismatchesOf(id)
+		same, _ := k.partitionByAgreementWith(id)
 		if group := same & k.differingPeers; k.isMajority(group) {
 			return group
 		}
@@ -170,11 +171,11 @@ func (k *HashChecker) agreeingMajority() paxos.NodeSet {
 	return 0
 }
 
-// matchesAndMismatchesOf returns the nodes whose state matches that of peer id, including id
+// partitionByAgreementWith returns the nodes whose state matches that of peer id, including id
 // itself, and the nodes whose state differs. It combines the peers' own reports with a direct
 // comparison of hashes that they sent for the same slot, because the peers may be unable to reach
 // each other.
-func (k *HashChecker) matchesAndMismatchesOf(id paxos.NodeID) (same, other paxos.NodeSet) {
+func (k *HashChecker) partitionByAgreementWith(id paxos.NodeID) (same, other paxos.NodeSet) {
 	h := &k.peerReports[id]
 	same, other = h.Same.With(id), h.Other
 	for n := range k.peerReports {
@@ -193,12 +194,12 @@ func (k *HashChecker) matchesAndMismatchesOf(id paxos.NodeID) (same, other paxos
 	return same, other
 }
 
-// majorityMayAgree reports whether a majority of voters might still turn out to have the same
-// state. That is possible while some of the peers that differ from this node have not been compared
-// with each other.
-func (k *HashChecker) majorityMayAgree() bool {
+// majorityMayHaveSameState reports whether a majority of voters might still turn out to have the
+// same state. That is possible while some of the peers that differ from this node have not been
+// compared with each other.
+func (k *HashChecker) majorityMayHaveSameState() bool {
 	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
-		if _, other := k.matchesAndMismatchesOf(id); k.isMajority(k.differingPeers &^ other) {
+		if _, other := k.partitionByAgreementWith(id); k.isMajority(k.differingPeers &^ other) {
 			return true
 		}
 	}
@@ -241,13 +242,13 @@ func (k *HashChecker) checkDivergence() {
 			}
 		}
 	}
-	if k.differingPeers == 0 || wrong != 0 || k.voters&^all != 0 || k.majorityMayAgree() {
+	if k.differingPeers == 0 || wrong != 0 || k.voters&^all != 0 || k.majorityMayHaveSameState() {
 		k.checksWithoutMajority = 0
 		return
 	}
 	k.checksWithoutMajority++
 	m, ok := k.cfg.Codec.(base.DivergenceHandler)
-	if ok && k.checksWithoutMajority > maxChecksWithoutMajority {
+	if ok && k.checksWithoutMajority > maxHashChecksWithoutMajority {
 		m.OnDiverged(k.differingPeers.With(k.cfg.Node))
 	}
 }

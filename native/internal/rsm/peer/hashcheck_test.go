@@ -41,7 +41,7 @@ func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 	k.Executed(1000, 1) // skips slots, as installing a snapshot does
 	report(2, 119, 5)
 	require.Zero(t, k.differingPeers)
-	for s := paxos.Slot(1001); s < 1001+hashHistorySlots; s++ {
+	for s := paxos.Slot(1001); s < 1001+stateHashHistoryLen; s++ {
 		k.Executed(s, 1)
 	}
 	report(2, 1000, 5)
@@ -68,7 +68,7 @@ func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
 	p.cfg.Codec = machine
 	check := func() {
-		for range 2 * maxChecksWithoutMajority {
+		for range 2 * maxHashChecksWithoutMajority {
 			k.checkDivergence()
 		}
 	}

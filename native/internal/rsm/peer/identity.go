@@ -39,8 +39,8 @@ func (r *Roster) NotePlans(all *member.Plans) {
 	}
 }
 
-// noteAddresses records the addresses that peers have announced for themselves.
-func (r *Roster) noteAddresses(known *member.Peers) {
+// recordAnnouncedAddresses records the addresses that peers have announced for themselves.
+func (r *Roster) recordAnnouncedAddresses(known *member.Peers) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for id := range known.Nodes {

@@ -18,7 +18,7 @@ type inFlightProposals struct {
 
 // isDuplicate reports whether m only repeats proposals that may not have arrived yet. Otherwise it
 // assumes that m is sent.
-func (t *inFlightProposals) isDuplicate(now paxos.Time, l *linkLoad, m *paxos.Message) bool {
+func (t *inFlightProposals) isDuplicate(now paxos.Time, l *linkTraffic, m *paxos.Message) bool {
 	if l.queuedBytes > 0 {
 		t.linkBusyAt = now
 	}

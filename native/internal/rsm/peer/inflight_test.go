@@ -31,7 +31,7 @@ func TestProposalIsNotResentWhileItCrossesASlowLink(t *testing.T) {
 		m := paxos.Message{Kind: paxos.Accept, Ballot: step.ballot,
 			Span: paxos.Span{Lo: step.lo, Hi: step.hi}}
 		now := paxos.Time(step.ms) * paxos.Time(time.Millisecond)
-		link := linkLoad{bytesPerSecond: 250_000, queuedBytes: step.queued}
+		link := linkTraffic{bytesPerSecond: 250_000, queuedBytes: step.queued}
 		require.Equal(t, step.dropped, sent.isDuplicate(now, &link, &m), step.why)
 	}
 }

@@ -17,11 +17,11 @@ const (
 	SmallFrame = 512
 )
 
-// linkLoads holds the throughput and backlog of the link to each peer, as last reported to the
-// replica.
-type linkLoads [paxos.MaxNodes]linkLoad
+// linkTrafficByPeer holds the throughput and backlog of the link to each peer, as last reported to
+// the replica.
+type linkTrafficByPeer [paxos.MaxNodes]linkTraffic
 
-type linkLoad struct {
+type linkTraffic struct {
 	bytesPerSecond uint64 // bytes per second, to three significant bits; 0 if unknown or unlimited
 	queuedBytes    int    // bytes, rounded down to a multiple of sendQueueRoundingBytes
 	forwardedBytes int    // bytes of commands forwarded to this peer since the last measurement
@@ -35,7 +35,7 @@ func (p *Peers) MeasureLinks() {
 		if w := p.witness; w.link != nil && int(w.node) == i {
 			b = w.link.Backlog()
 		}
-		now := linkLoad{bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
+		now := linkTraffic{bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
 			queuedBytes: b.Bytes / sendQueueRoundingBytes * sendQueueRoundingBytes}
 		known := &p.linkLoads[i]
 		known.forwardedBytes = 0 // the measured backlog includes the forwarded bytes
@@ -56,7 +56,7 @@ func quantizeLinkRate(n uint64) uint64 {
 }
 
 // sendTime returns how long the link needs to send the given number of bytes.
-func (l *linkLoad) sendTime(bytes int) time.Duration {
+func (l *linkTraffic) sendTime(bytes int) time.Duration {
 	if l.bytesPerSecond == 0 {
 		return 0
 	}

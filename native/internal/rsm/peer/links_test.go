@@ -13,7 +13,7 @@ import (
 func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T) {
 	p := newTestPeers()
 	l := &p.linkLoads[2]
-	*l = linkLoad{bytesPerSecond: 5 << 20, queuedBytes: 2 << 20}
+	*l = linkTraffic{bytesPerSecond: 5 << 20, queuedBytes: 2 << 20}
 	require.False(t, p.Congested(2))
 	l.forwardedBytes = 1 << 20 // forwarded since the link was last measured
 	require.True(t, p.Congested(2))
@@ -24,7 +24,7 @@ func TestLinkIsCongestedIfItsQueueTakesHalfAnElectionTimeoutToSend(t *testing.T)
 func TestLargeMessageOnASlowLinkIsNotResentEarly(t *testing.T) {
 	p := newTestPeers()
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 1<<20), "no limit is known")
-	p.linkLoads[2] = linkLoad{bytesPerSecond: 1 << 20}
+	p.linkLoads[2] = linkTraffic{bytesPerSecond: 1 << 20}
 	require.Equal(t, paxos.Time(base.ResendAfter), p.ResendTimeout(2, 0))
 	require.Greater(t, p.ResendTimeout(2, 1<<20), 2*paxos.Time(base.LeaderWait),
 		"its command is answered by then")

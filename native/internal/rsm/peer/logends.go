@@ -93,17 +93,17 @@ func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) {
 }
 
 // LastRecord returns the last record that a node's disk is known to have had.
-func (r *Roster) LastRecord(id paxos.NodeID) uint64 { return r.logEnds()[id].lsn }
+func (r *Roster) LastRecord(id paxos.NodeID) uint64 { return r.logEndsByPeer()[id].lsn }
 
-// logEnds returns the last record that each peer has reported as durable.
-func (r *Roster) logEnds() [paxos.MaxNodes]durableLogEnd {
+// logEndsByPeer returns the last record that each peer has reported as durable.
+func (r *Roster) logEndsByPeer() [paxos.MaxNodes]durableLogEnd {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.peerLogEnds
 }
 
-// restoreLogEnd restores the end of a peer's log that was saved before this node restarted.
-func (r *Roster) restoreLogEnd(id paxos.NodeID, end durableLogEnd) {
+// restorePeerLogEnd restores the end of a peer's log that was saved before this node restarted.
+func (r *Roster) restorePeerLogEnd(id paxos.NodeID, end durableLogEnd) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.peerLogEnds[id] = end

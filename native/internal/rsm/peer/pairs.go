@@ -61,13 +61,13 @@ func (k *Pairs) NotePings(all []wire.PeerStatus) {
 
 // Share tells the replica with which followers to share its votes, if they have changed.
 func (k *Pairs) Share() {
-	if set := k.pickVoteRecipients(); set != k.sharingVotesWith {
+	if set := k.followersToShareVotesWith(); set != k.sharingVotesWith {
 		k.sharingVotesWith = set
 		k.replica.ShareVotes(set)
 	}
 }
 
-func (k *Pairs) pickVoteRecipients() (set paxos.NodeSet) {
+func (k *Pairs) followersToShareVotesWith() (set paxos.NodeSet) {
 	now := k.loopTurn.Now
 	for n := range paxos.NodeID(paxos.MaxNodes) {
 		if now < k.peerHasClientsUntil[n] && now >= k.peerIsNearbyUntil[n] && k.Allows(n) {

@@ -21,14 +21,14 @@ func TestLeaderSendsItsVotesOnlyToDistantFollowersWithClients(t *testing.T) {
 	for _, n := range []paxos.NodeID{distant, near, older} {
 		k.NoteRequest(n)
 	}
-	require.EqualValues(t, 1<<distant, k.pickVoteRecipients())
+	require.EqualValues(t, 1<<distant, k.followersToShareVotesWith())
 
 	repairing = true
-	require.Zero(t, k.pickVoteRecipients())
+	require.Zero(t, k.followersToShareVotesWith())
 
 	repairing = false
 	k.loopTurn.Now += peerObservationTTL
 	k.NoteRequest(near)
-	require.EqualValues(t, 1<<near, k.pickVoteRecipients(),
+	require.EqualValues(t, 1<<near, k.followersToShareVotesWith(),
 		"one has lost its clients, and one has moved")
 }

@@ -43,7 +43,7 @@ type Peers struct {
 	dialed    paxos.NodeSet // the nodes whose addresses are known
 	endpoints [paxos.MaxNodes]clientEndpoints
 	nodeNames [paxos.MaxNodes]string
-	linkLoads linkLoads
+	linkLoads linkTrafficByPeer
 	witness   *witnessConn
 
 	hasQueuedFrames  paxos.NodeSet // the nodes with frames to send at the next Flush

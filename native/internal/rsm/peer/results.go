@@ -121,7 +121,7 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 		}
 	}
 	if c.firstMismatchSlot() != known && c.firstMismatchSlot() != 0 {
-		k.logger.Warn(k.mismatchWarning(from))
+		k.logger.Warn(k.resultMismatchWarning(from))
 	}
 }
 
@@ -129,13 +129,13 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 func (k *Results) Troubles() (out []string) {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if k.peerComparisons[id].firstMismatchSlot() != 0 {
-			out = append(out, k.mismatchWarning(id))
+			out = append(out, k.resultMismatchWarning(id))
 		}
 	}
 	return out
 }
 
-func (k *Results) mismatchWarning(id paxos.NodeID) string {
+func (k *Results) resultMismatchWarning(id paxos.NodeID) string {
 	return fmt.Sprintf("the results of nodes %d and %d differ in slot %d: Apply is not "+
 		"deterministic, or it was changed without a new version",
 		min(id, k.selfID), max(id, k.selfID), k.peerComparisons[id].firstMismatchSlot())

@@ -14,8 +14,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 )
 
-// maxProbationDoublings limits how often the probation of an unstable node doubles.
-const maxProbationDoublings = 6
+// maxReadinessWaitDoublings limits how often the probation of an unstable node doubles.
+const maxReadinessWaitDoublings = 6
 
 // A Reason says why a leader hands over. It is meant for the log.
 type Reason string
@@ -76,22 +76,22 @@ type leaderCandidate struct {
 	processID   uint64
 	appliedSlot paxos.Slot
 
-	lagBehindUs lagTimer // its state machine follows this node's log
-	leadOverUs  lagTimer // this node's state machine follows its state machine
+	lagBehindUs slotLagTimer // its state machine follows this node's log
+	leadOverUs  slotLagTimer // this node's state machine follows its state machine
 
 	lastUnreadyAt paxos.Time // when it was last unable to take over from this node
 	numShortTerms int        // how often it has got the leadership since it last kept it for long
 }
 
-// A lagTimer measures in time how far one growing slot number trails another.
-type lagTimer struct {
+// A slotLagTimer measures in time how far one growing slot number trails another.
+type slotLagTimer struct {
 	targetSlot  paxos.Slot
 	targetSetAt paxos.Time // when front reached targetSlot, which back has yet to reach
 }
 
-func (c *lagTimer) update(now paxos.Time, back, front paxos.Slot) {
+func (c *slotLagTimer) update(now paxos.Time, back, front paxos.Slot) {
 	if back >= c.targetSlot {
-		*c = lagTimer{front, now}
+		*c = slotLagTimer{front, now}
 	}
 }
 
@@ -157,7 +157,7 @@ func (p *Policy) Leave(now paxos.Time) {
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
 // call it at least once per base.StatusPeriod.
 func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
-	if p.updateFromView(v); v.Leader != p.node {
+	if p.observeClusterState(v); v.Leader != p.node {
 		return paxos.NoNode, ""
 	}
 	var among paxos.NodeSet
@@ -171,17 +171,17 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 		// A slow command delays every machine alike. Handing over helps only if another machine has
 		// been ahead for some time.
 		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
-			return p.willingToLead(v, id) &&
+			return p.isPeerWillingToLead(v, id) &&
 				v.Now-p.peers[id].leadOverUs.targetSetAt >= 2*base.StatusPeriod
 		}), StuckMachine
 	case !p.leadsByManualChoice && !v.Changing:
 		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
-			return p.Priority(id) > p.priority && p.passedProbation(v, id)
+			return p.Priority(id) > p.priority && p.hasBeenReadyLongEnough(v, id)
 		}), Outranked
 	}
 	next := p.bestCandidate(v, among)
 	if next != paxos.NoNode {
-		p.noteLeader(v.Now, next) // the attempt counts even if the node fails to take over
+		p.trackLeaderTenure(v.Now, next) // the attempt counts even if the node fails to take over
 		p.peers[next].lastUnreadyAt = v.Now
 	}
 	return next, why
@@ -190,9 +190,9 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 // Successor returns the best node to lead after this one has stopped, or paxos.NoNode.
 func (p *Policy) Successor(v *View) paxos.NodeID { return p.bestCandidate(v, v.Candidates) }
 
-func (p *Policy) updateFromView(v *View) {
+func (p *Policy) observeClusterState(v *View) {
 	if v.Leader != paxos.NoNode {
-		p.noteLeader(v.Now, v.Leader)
+		p.trackLeaderTenure(v.Now, v.Leader)
 		p.leadsByManualChoice = v.Leader == p.node &&
 			(p.leadsByManualChoice || v.Now < p.manualChoiceExpiresAt)
 	}
@@ -200,13 +200,13 @@ func (p *Policy) updateFromView(v *View) {
 		n := &p.peers[id]
 		n.lagBehindUs.update(v.Now, n.appliedSlot, v.Chosen)
 		n.leadOverUs.update(v.Now, v.Applied, n.appliedSlot)
-		if v.Leader != p.node || !p.readyToLead(v, id) {
+		if v.Leader != p.node || !p.isPeerReadyToLead(v, id) {
 			n.lastUnreadyAt = v.Now
 		}
 	}
 }
 
-func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
+func (p *Policy) trackLeaderTenure(now paxos.Time, id paxos.NodeID) {
 	switch n := &p.peers[id]; {
 	case id != p.leader:
 		// An appointment is for one term, even if the same node is soon elected again.
@@ -218,23 +218,23 @@ func (p *Policy) noteLeader(now paxos.Time, id paxos.NodeID) {
 		}
 		p.leader = id
 		p.leaderSince = now
-		n.numShortTerms = min(n.numShortTerms+1, maxProbationDoublings)
-	case now-p.leaderSince >= p.probationPeriod<<maxProbationDoublings:
+		n.numShortTerms = min(n.numShortTerms+1, maxReadinessWaitDoublings)
+	case now-p.leaderSince >= p.probationPeriod<<maxReadinessWaitDoublings:
 		n.numShortTerms = 0
 	}
 }
 
-// willingToLead reports whether a peer has said nothing against becoming the leader.
-func (p *Policy) willingToLead(v *View, id paxos.NodeID) bool {
+// isPeerWillingToLead reports whether a peer has said nothing against becoming the leader.
+func (p *Policy) isPeerWillingToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
 	return !v.LowDisk.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
 }
 
-// readyToLead reports whether a peer is healthy, keeps up, and is connected as well as this node
-// is.
-func (p *Policy) readyToLead(v *View, id paxos.NodeID) bool {
+// isPeerReadyToLead reports whether a peer is healthy, keeps up, and is connected as well as this
+// node is.
+func (p *Policy) isPeerReadyToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	if !(v.Candidates & v.Reaches).Has(id) || !p.willingToLead(v, id) ||
+	if !(v.Candidates & v.Reaches).Has(id) || !p.isPeerWillingToLead(v, id) ||
 		v.Now-n.reportedAt > p.maxReportDelay ||
 		v.Now-n.lagBehindUs.targetSetAt > p.maxReportDelay {
 		return false
@@ -246,10 +246,10 @@ func (p *Policy) readyToLead(v *View, id paxos.NodeID) bool {
 	}) == 0
 }
 
-// passedProbation reports whether a peer has been ready throughout its probation. Each short term
-// as the leader doubles the probation, so a node that keeps failing soon stops getting the
+// hasBeenReadyLongEnough reports whether a peer has been ready throughout its probation. Each short
+// term as the leader doubles the probation, so a node that keeps failing soon stops getting the
 // leadership.
-func (p *Policy) passedProbation(v *View, id paxos.NodeID) bool {
+func (p *Policy) hasBeenReadyLongEnough(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
 	return v.Now-n.lastUnreadyAt >= p.probationPeriod<<n.numShortTerms
 }
@@ -269,9 +269,10 @@ func (p *Policy) bestCandidate(v *View, among paxos.NodeSet) paxos.NodeID {
 // candidateRank returns a peer's priority as far as the peer can be trusted with the leadership.
 func (p *Policy) candidateRank(v *View, id paxos.NodeID) int {
 	switch {
-	case !p.willingToLead(v, id):
+	case !p.isPeerWillingToLead(v, id):
 		return -1
-	case p.readyToLead(v, id) && (p.peers[id].numShortTerms <= 1 || p.passedProbation(v, id)):
+	case p.isPeerReadyToLead(v, id) &&
+		(p.peers[id].numShortTerms <= 1 || p.hasBeenReadyLongEnough(v, id)):
 		return int(p.Priority(id))
 	}
 	return 0

@@ -11,34 +11,34 @@ import (
 // Detach converts the machine's part of the snapshot of a slot into the initial state of a new
 // group. It also returns the last slot that the user's data includes, which may be a later one.
 func Detach(slot paxos.Slot, r io.Reader) (last paxos.Slot, initial io.Reader, err error) {
-	s, err := readMachineMetadata(r)
+	s, err := readReplicatedMetadata(r)
 	if err != nil {
 		return 0, nil, err
 	}
 	if s.omitsUserData {
 		return 0, nil, errors.New("it is a checkpoint without the machine's data")
 	}
-	return max(slot, s.applied.slot), io.MultiReader(bytes.NewReader(s.encodeForNewGroup()), r), nil
+	return max(slot, s.applied.slot), io.MultiReader(bytes.NewReader(s.encodeVersionOnly()), r), nil
 }
 
 // Detached is like Detach for the current state, which must not change until it has been written.
 func (m *Machine) Detached() (last paxos.Slot, initial io.WriterTo) {
-	return max(m.appliedSlot, m.metadata.applied.slot), newGroupSnapshot{m}
+	return max(m.appliedSlot, m.metadata.applied.slot), snapshotForNewGroup{m}
 }
 
-// encodeForNewGroup keeps only the version. The sessions and the plans for members name processes
+// encodeVersionOnly keeps only the version. The sessions and the plans for members name processes
 // and disks of the old group.
-func (s *machineMetadata) encodeForNewGroup() []byte {
-	return (&machineMetadata{featureLevel: s.dataVersion()}).appendTo(nil)
+func (s *replicatedMetadata) encodeVersionOnly() []byte {
+	return (&replicatedMetadata{featureLevel: s.effectiveMachineVersion()}).appendTo(nil)
 }
 
-// newGroupSnapshot takes its view only when it is written, so that no view is left unreleased.
-type newGroupSnapshot struct{ machine *Machine }
+// snapshotForNewGroup takes its view only when it is written, so that no view is left unreleased.
+type snapshotForNewGroup struct{ machine *Machine }
 
-func (d newGroupSnapshot) WriteTo(w io.Writer) (int64, error) {
+func (d snapshotForNewGroup) WriteTo(w io.Writer) (int64, error) {
 	if err := d.machine.Commit(); err != nil {
 		return 0, err
 	}
-	return frozenSnapshot{d.machine.metadata.encodeForNewGroup(), d.machine.userMachine.Snapshot(),
-		func(int64) {}}.WriteTo(w)
+	return sizeReportingSnapshot{d.machine.metadata.encodeVersionOnly(),
+		d.machine.userMachine.Snapshot(), func(int64) {}}.WriteTo(w)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// diskMachine has the methods that rsm.DiskMachine adds to a machine.
-type diskMachine interface {
+// onDiskStateMachine has the methods that rsm.DiskMachine adds to a machine.
+type onDiskStateMachine interface {
 	Commit(bookmark []byte) error
 	Sync() (bookmark []byte, err error)
 }
@@ -25,7 +25,7 @@ type uncommittedBatch struct{ commands, bytes int }
 // other entries cause no writes to a machine on disk.
 type appliedPosition struct {
 	slot           paxos.Slot
-	commandHash    uint64 // machineMetadata.commandHash after that slot
+	commandHash    uint64 // replicatedMetadata.commandHash after that slot
 	resultDigest   uint64 // covers the results of all commands since the version left 0
 	machineVersion uint16 // in effect in that slot
 }
@@ -42,9 +42,9 @@ func decodeAppliedPosition(b []byte) appliedPosition {
 		le.Uint16(b[24:])}
 }
 
-// A commitBookmark is stored with the data of a machine on disk. It names the data directory and
+// An appliedBookmark is stored with the data of a machine on disk. It names the data directory and
 // not the group, so a peer's bookmark in a half-restored snapshot is never taken for this node's.
-type commitBookmark struct {
+type appliedBookmark struct {
 	ownerDiskID paxos.DiskID
 	applied     appliedPosition
 }
@@ -58,19 +58,19 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (k commitBookmark) encode() []byte {
+func (k appliedBookmark) encode() []byte {
 	b := append(make([]byte, 0, encodedBookmarkBytes), bookmarkFormatVersion)
 	b = k.applied.appendTo(append(b, k.ownerDiskID[:]...))
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-func parseBookmark(b []byte) (k commitBookmark, valid bool) {
+func parseAppliedBookmark(b []byte) (k appliedBookmark, valid bool) {
 	const end = encodedBookmarkBytes - 4
 	if len(b) != encodedBookmarkBytes || b[0] != bookmarkFormatVersion ||
 		le.Uint32(b[end:]) != crc32.Checksum(b[:end], castagnoli) {
 		return k, false
 	}
-	return commitBookmark{paxos.DiskID(b[1:]), decodeAppliedPosition(b[17:])}, true
+	return appliedBookmark{paxos.DiskID(b[1:]), decodeAppliedPosition(b[17:])}, true
 }
 
 // OnDisk implements base.DiskMachine.
@@ -82,8 +82,8 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	if err != nil {
 		return h, fmt.Errorf("rsm: reading the machine's bookmark: %w", err)
 	}
-	m.ownerDiskID, m.metadata, m.storedBookmark = owner, machineMetadata{}, nil
-	switch k, valid := parseBookmark(b); {
+	m.ownerDiskID, m.metadata, m.storedBookmark = owner, replicatedMetadata{}, nil
+	switch k, valid := parseAppliedBookmark(b); {
 	case len(b) == 0:
 		h.Empty = true
 	case !valid:
@@ -98,7 +98,7 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	default:
 		m.metadata.applied, m.storedBookmark, h.Slot = k.applied, k.encode(), k.applied.slot
 	}
-	m.activateVersion()
+	m.activateMachineVersion()
 	return h, nil
 }
 
@@ -125,7 +125,8 @@ func (m *Machine) commitBatch(at appliedPosition) {
 	if m.fatalErr != nil {
 		return
 	}
-	m.uncommitted, m.storedBookmark = uncommittedBatch{}, commitBookmark{m.ownerDiskID, at}.encode()
+	m.uncommitted, m.storedBookmark =
+		uncommittedBatch{}, appliedBookmark{m.ownerDiskID, at}.encode()
 	if err := m.diskMachine.Commit(m.storedBookmark); err != nil {
 		m.fatalErr = fmt.Errorf("rsm: the machine could not commit the commands up to slot %d: %w",
 			m.metadata.applied.slot, err)

@@ -93,7 +93,7 @@ func TestStateMachineFailsIfItsDataContradictsTheLog(t *testing.T) {
 	require.ErrorContains(t, m.Commit(), "other commands up to slot 1")
 }
 
-func TestRecoveryPrefersAppliedDataToConflictingUnchosenEntries(t *testing.T) {
+func TestRecoveryPrefersAppliedDataOverConflictingUnchosenEntries(t *testing.T) {
 	m := attach(t, diskTextMachine{})
 	apply(m, 7, 1, []byte("\x00a"))
 	require.NoError(t, m.Commit())
@@ -125,9 +125,9 @@ func TestPanicInApplyNamesItsSlot(t *testing.T) {
 }
 
 func FuzzBookmarkIsRefusedOrWrittenBackUnchanged(f *testing.F) {
-	f.Add(commitBookmark{paxos.DiskID{1}, appliedPosition{2, 3, 4, 5}}.encode())
+	f.Add(appliedBookmark{paxos.DiskID{1}, appliedPosition{2, 3, 4, 5}}.encode())
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if k, valid := parseBookmark(b); valid {
+		if k, valid := parseAppliedBookmark(b); valid {
 			require.Equal(t, b, k.encode())
 		}
 	})

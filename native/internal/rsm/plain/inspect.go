@@ -25,7 +25,9 @@ type Facts struct {
 func NewInspector() *Inspector { return &Inspector{Machine: New(nil)} }
 
 // Facts returns what the replay has shown so far.
-func (x *Inspector) Facts() Facts { return Facts{x.metadata.dataVersion(), x.snapshotLacksData} }
+func (x *Inspector) Facts() Facts {
+	return Facts{x.metadata.effectiveMachineVersion(), x.snapshotLacksData}
+}
 
 // Apply implements base.Machine.
 func (x *Inspector) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) base.Result {
@@ -50,6 +52,6 @@ func InspectedHash(image *base.Image) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	s, err := readMachineMetadata(r)
+	s, err := readReplicatedMetadata(r)
 	return s.commandHash, errors.Join(err, r.Close())
 }

@@ -73,14 +73,14 @@ type Machine struct {
 	Codec
 
 	userMachine UserMachine
-	metadata    machineMetadata
+	metadata    replicatedMetadata
 	appliedSlot paxos.Slot // the last slot that metadata covers
 
-	versionedMachine versionedMachine // nil if the user's machine has no versions
+	versionedMachine versionedStateMachine // nil if the user's machine has no versions
 	maxVersion       uint16
-	activeVersion    atomic.Int32 // machineMetadata.featureLevel, for other goroutines
+	activeVersion    atomic.Int32 // replicatedMetadata.featureLevel, for other goroutines
 
-	diskMachine    diskMachine // nil if the user's machine is in memory
+	diskMachine    onDiskStateMachine // nil if the user's machine is in memory
 	ownerDiskID    paxos.DiskID
 	storedBookmark []byte // the machine's bookmark; nil if it has no usable one
 	uncommitted    uncommittedBatch
@@ -96,9 +96,9 @@ type Machine struct {
 	lastSnapshotSize    atomic.Pointer[snapshotSizeSample]
 }
 
-// machineMetadata is the replicated state that this package keeps in addition to the user's
+// replicatedMetadata is the replicated state that this package keeps in addition to the user's
 // machine.
-type machineMetadata struct {
+type replicatedMetadata struct {
 	featureLevel   uint16
 	commandHash    uint64
 	membershipMemo string
@@ -118,13 +118,13 @@ type snapshotSizeSample struct{ size, commandBytes int64 }
 func New(user UserMachine) *Machine {
 	m := &Machine{userMachine: user, knownChosenUpTo: paxos.Forever}
 	m.lastSnapshotSize.Store(new(snapshotSizeSample))
-	m.diskMachine, _ = user.(diskMachine)
-	if m.versionedMachine, _ = user.(versionedMachine); m.versionedMachine != nil {
+	m.diskMachine, _ = user.(onDiskStateMachine)
+	if m.versionedMachine, _ = user.(versionedStateMachine); m.versionedMachine != nil {
 		m.maxVersion = uint16(m.versionedMachine.Version())
 	} else if user == nil {
 		m.maxVersion = math.MaxUint16
 	}
-	m.activateVersion()
+	m.activateMachineVersion()
 	return m
 }
 
@@ -154,7 +154,7 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 			if len(e.Data) > 0 && e.Data[0] == entryUserCommand {
 				r = m.applyCommand(slot, e.Data[1:], wanted)
 			} else {
-				r.Response = m.applyInternal(e.Data)
+				r.Response = m.applyInternalEntry(e.Data)
 			}
 		}
 	}
@@ -216,16 +216,16 @@ func (m *Machine) callApply(slot paxos.Slot, command []byte) []byte {
 	return response
 }
 
-// applyInternal executes one of this package's own entries. An entry that cannot be decoded has no
-// effect on any node.
-func (m *Machine) applyInternal(entry []byte) (response []byte) {
+// applyInternalEntry executes one of this package's own entries. An entry that cannot be decoded
+// has no effect on any node.
+func (m *Machine) applyInternalEntry(entry []byte) (response []byte) {
 	if len(entry) == 0 {
 		return nil
 	}
 	switch s, kind, body := &m.metadata, entry[0], entry[1:]; {
 	case kind == entryRaiseVersion && len(body) == 2 && le.Uint16(body) > s.featureLevel:
 		s.featureLevel = le.Uint16(body)
-		m.activateVersion()
+		m.activateMachineVersion()
 	case kind == entrySetMembershipMemo && len(body) >= 4 &&
 		int64(le.Uint32(body)) == int64(len(s.membershipMemo)):
 		if memo, unchanged := bytes.CutPrefix(body[4:], []byte(s.membershipMemo)); unchanged &&

@@ -101,7 +101,7 @@ func TestGoldenFileOfSnapshotFormat1IsRestoredCompletely(t *testing.T) {
 	require.Equal(t, "plans", restored.Summary().Memo)
 }
 
-func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
+func FuzzStateAfterAnyEntrySurvivesASnapshot(f *testing.F) {
 	f.Add([]byte("\x00hello"))
 	f.Add(Codec{}.MemoCommand(nil, []byte("plans")))
 	f.Add(Codec{}.LevelCommand(1))
@@ -116,16 +116,16 @@ func FuzzAnyEntryLeavesAStateThatASnapshotRestores(f *testing.F) {
 	})
 }
 
-func FuzzASnapshotIsRefusedOrWrittenBackUnchanged(f *testing.F) {
+func FuzzSnapshotIsRefusedOrRoundTrips(f *testing.F) {
 	stored, err := os.ReadFile("testdata/snapshot-1")
 	require.NoError(f, err)
 	f.Add(stored)
-	f.Add((&machineMetadata{omitsUserData: true,
+	f.Add((&replicatedMetadata{omitsUserData: true,
 		applied: appliedPosition{1, 2, 3, 4}}).appendTo(nil))
 	f.Add(stored[:snapshotHeaderBytes+2])
 	f.Fuzz(func(t *testing.T, snapshot []byte) {
 		r := bytes.NewBuffer(snapshot)
-		if s, err := readMachineMetadata(r); err == nil {
+		if s, err := readReplicatedMetadata(r); err == nil {
 			require.Equal(t, snapshot, append(s.appendTo(nil), r.Bytes()...))
 		}
 		if m, err := restore(snapshot); err == nil && snapshot[0] == snapshotFormatV1 {

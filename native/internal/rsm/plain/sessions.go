@@ -31,17 +31,17 @@ type session struct {
 	executedBitmap [sessionSeqWindow / 8]byte // bit seq % window is set if command seq was executed
 }
 
-// A seqStatus says whether a command may be executed.
-type seqStatus int
+// A commandDedupStatus says whether a command may be executed.
+type commandDedupStatus int
 
 const (
-	seqNew       seqStatus = iota // it was never executed, and is now marked as executed
-	seqDuplicate                  // it was executed before
-	seqEvicted                    // it may have been executed, so it never will be
+	seqNew       commandDedupStatus = iota // it was never executed, and is now marked as executed
+	seqDuplicate                           // it was executed before
+	seqEvicted                             // it may have been executed, so it never will be
 )
 
 // markExecuted looks up a command, and marks it as executed.
-func (t *sessionTable) markExecuted(client, seq uint64) seqStatus {
+func (t *sessionTable) markExecuted(client, seq uint64) commandDedupStatus {
 	var s *session
 	if i := slices.IndexFunc(t.list, func(s *session) bool { return s.client == client }); i >= 0 {
 		s = t.list[i]

@@ -44,7 +44,7 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
 		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
 	}
-	return frozenSnapshot{head.appendTo(nil), m.userMachine.Snapshot(), func(size int64) {
+	return sizeReportingSnapshot{head.appendTo(nil), m.userMachine.Snapshot(), func(size int64) {
 		m.lastSnapshotSize.Store(&snapshotSizeSample{size, commandBytes})
 	}}
 }
@@ -63,7 +63,7 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 }
 
 func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
-	s, err := readMachineMetadata(r)
+	s, err := readReplicatedMetadata(r)
 	if err = cmp.Or(err, m.Commit()); err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 	}
 	s.omitsUserData = false
 	m.metadata, m.appliedSlot = s, slot
-	if m.activateVersion(); holds || m.userMachine == nil {
+	if m.activateMachineVersion(); holds || m.userMachine == nil {
 		return m.fatalErr
 	}
 	// The old bookmark must not outlive the data that it describes.
@@ -115,7 +115,7 @@ func (r *errorTrackingReader) Read(b []byte) (int, error) {
 }
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
-func (s *machineMetadata) appendTo(b []byte) []byte {
+func (s *replicatedMetadata) appendTo(b []byte) []byte {
 	t, format := &s.sessions, byte(snapshotFormatV1)
 	if s.omitsUserData || s.applied != (appliedPosition{}) {
 		format = snapshotFormatV2
@@ -137,9 +137,9 @@ func (s *machineMetadata) appendTo(b []byte) []byte {
 	return s.applied.appendTo(append(b, 1))
 }
 
-// readMachineMetadata decodes the output of appendTo. If it fails after reading the feature level,
-// it still returns that level.
-func readMachineMetadata(r io.Reader) (s machineMetadata, err error) {
+// readReplicatedMetadata decodes the output of appendTo. If it fails after reading the feature
+// level, it still returns that level.
+func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 	b := make([]byte, snapshotHeaderBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
@@ -184,12 +184,12 @@ func readMachineMetadata(r io.Reader) (s machineMetadata, err error) {
 // Load checks a snapshot by reading it to its end. The result holds only the size of the user's
 // data, not the data itself, because a user's machine can be restored only in place.
 func (Codec) Load(r io.Reader) (base.Image, error) {
-	s, err := readMachineMetadata(r)
+	s, err := readReplicatedMetadata(r)
 	if err != nil {
 		return base.Image{Level: s.featureLevel}, err
 	}
 	size, err := io.Copy(io.Discard, r)
-	return base.Image{Level: s.dataVersion(), State: size, Checkpoint: s.omitsUserData,
+	return base.Image{Level: s.effectiveMachineVersion(), State: size, Checkpoint: s.omitsUserData,
 		DataSlot: s.applied.slot}, err
 }
 
@@ -198,15 +198,16 @@ type failedSnapshot struct{ err error }
 
 func (v failedSnapshot) WriteTo(io.Writer) (int64, error) { return 0, v.err }
 
-// frozenSnapshot writes a snapshot, and then calls onWritten with the size of the user's part.
-type frozenSnapshot struct {
+// sizeReportingSnapshot writes a snapshot, and then calls onWritten with the size of the user's
+// part.
+type sizeReportingSnapshot struct {
 	header    []byte
 	userData  io.WriterTo
 	onWritten func(size int64)
 }
 
 // WriteTo implements io.WriterTo.
-func (f frozenSnapshot) WriteTo(w io.Writer) (int64, error) {
+func (f sizeReportingSnapshot) WriteTo(w io.Writer) (int64, error) {
 	if f.userData == nil {
 		return 0, errors.New("the machine's Snapshot returned nil")
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
-// versionedMachine has the methods that rsm.VersionedMachine adds to a machine. The version in
+// versionedStateMachine has the methods that rsm.VersionedMachine adds to a machine. The version in
 // effect is the engine's feature level.
-type versionedMachine interface {
+type versionedStateMachine interface {
 	Version() int
 	VersionOf(command []byte) (version int, known bool)
 	UseVersion(version int)
@@ -50,15 +50,15 @@ func (Codec) TooOld(used, supported uint16, where string) error {
 		"supports only versions up to %d: deploy newer code", where, used, supported))
 }
 
-// dataVersion returns the version of the user's data, which may be ahead of the log.
-func (s *machineMetadata) dataVersion() uint16 {
+// effectiveMachineVersion returns the version of the user's data, which may be ahead of the log.
+func (s *replicatedMetadata) effectiveMachineVersion() uint16 {
 	return max(s.featureLevel, s.applied.machineVersion)
 }
 
-// activateVersion passes the version in effect to the user's machine. If that version is too new,
-// the engine stops before the next entry.
-func (m *Machine) activateVersion() {
-	v := m.metadata.dataVersion()
+// activateMachineVersion passes the version in effect to the user's machine. If that version is too
+// new, the engine stops before the next entry.
+func (m *Machine) activateMachineVersion() {
+	v := m.metadata.effectiveMachineVersion()
 	if m.versionedMachine != nil && v <= m.maxVersion && m.fatalErr == nil {
 		m.versionedMachine.UseVersion(int(v))
 		m.activeVersion.Store(int32(m.metadata.featureLevel))
@@ -79,15 +79,15 @@ func (m *Machine) Admit(ctx context.Context, n *engine.Node, command []byte) err
 	case v <= int(m.activeVersion.Load()):
 		return nil
 	}
-	if err := raiseVersion(ctx, n, uint16(v)); err != nil {
+	if err := raiseFeatureLevel(ctx, n, uint16(v)); err != nil {
 		return fmt.Errorf("the command needs version %d of the machine: %w", v, err)
 	}
 	return nil
 }
 
-// raiseVersion raises the version in effect. It tries for a while, because a voter that has just
-// started needs a moment to connect.
-func raiseVersion(ctx context.Context, n *engine.Node, version uint16) error {
+// raiseFeatureLevel raises the version in effect. It tries for a while, because a voter that has
+// just started needs a moment to connect.
+func raiseFeatureLevel(ctx context.Context, n *engine.Node, version uint16) error {
 	const attempts, pause = 20, 100 * time.Millisecond
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		// The version may have risen in a slot that this node has not applied yet.

@@ -115,7 +115,7 @@ type Changes struct {
 	proposals           *Proposals
 	peers               *peer.Peers
 	durableConfigNumber paxos.Era
-	planExecutor        *memberPlanExecutor
+	planExecutor        *membershipReconciler
 	clients             *Clients
 
 	processID     uint64 // random, so that request IDs differ between processes
@@ -137,7 +137,7 @@ func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Cl
 	machine *apply.Queue) *Changes {
 	return &Changes{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, applyQueue: machine,
 		proposals: proposals, peers: p, clients: clients, processID: c.Turn.Random.Uint64(),
-		planExecutor: &memberPlanExecutor{cfg: c.Config, replica: c.Replica, peers: p,
+		planExecutor: &membershipReconciler{cfg: c.Config, replica: c.Replica, peers: p,
 			applyQueue: machine, proposals: proposals}}
 }
 
@@ -146,21 +146,21 @@ func (k *Changes) Busy() bool { return len(k.pending) > 0 }
 
 // Add starts a change for a client of this node.
 func (k *Changes) Add(c *Change) {
-	c.id = k.nextID()
+	c.id = k.nextRequestID()
 	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultReconfigWait)), maxReconfigWait)
 	c.deadline = k.loopTurn.Now + paxos.Time(c.Wait)
-	k.admit(c)
+	k.admitReconfig(c)
 }
 
-func (k *Changes) nextID() frame.ID {
+func (k *Changes) nextRequestID() frame.ID {
 	k.lastSeq++
 	return frame.ID{Client: k.processID, Seq: k.lastSeq}
 }
 
-func (k *Changes) admit(c *Change) {
+func (k *Changes) admitReconfig(c *Change) {
 	k.pending = append(k.pending, c) // add it even if it will be refused, or end would ignore it
 	if len(k.pending) > maxPendingReconfigs {
-		k.refuse(c, "too many changes are pending")
+		k.refuseReconfig(c, "too many changes are pending")
 	}
 }
 
@@ -177,14 +177,14 @@ func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 	c := &Change{Change: f.Change}
 	c.id, c.from = f.ID, from
 	c.deadline = now + paxos.Time(min(f.Change.Wait, maxReconfigWait))
-	k.admit(c)
+	k.admitReconfig(c)
 }
 
 // RepeatAnswer sends a peer the answer to a change again. It reports false if it has no answer.
 func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
 	for i := range k.recentAnswers {
 		if p := &k.recentAnswers[i]; p.id == id {
-			k.sendResult(to, id, &p.answer)
+			k.sendReconfigResult(to, id, &p.answer)
 			return true
 		}
 	}
@@ -198,24 +198,24 @@ func (k *Changes) Work(now paxos.Time) {
 	for _, c := range slices.Clone(k.pending) { // a change that ends leaves k.pending
 		switch {
 		case c.clientGone() && c.state != reconfigProposed:
-			k.finish(c, reconfigResult{err: context.Canceled})
+			k.finishReconfig(c, reconfigResult{err: context.Canceled})
 		case c.state == reconfigWaiting:
-			k.tryStart(now, c)
+			k.tryStartReconfig(now, c)
 		case c.state == reconfigForwarded && k.succeededDespiteLeaderChange(c):
 			c.state, c.newConfig = reconfigDecided, k.replica.Era()
 		case c.state == reconfigForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 			c.resent = true
-			k.forward(now, c)
+			k.forwardToLeader(now, c)
 		case c.state == reconfigCancelingJoin && k.replica.Role() == paxos.Leader:
-			k.propose(now, c)
+			k.proposeReconfig(now, c)
 		case c.state == reconfigCancelingJoin:
-			k.resumeCancelingJoin(c)
+			k.resumeJoinCancellation(c)
 		case c.state == reconfigProposed && k.replica.Ballot() != c.ballot:
 			k.proposeNoopsUpTo(c.slot)
 		case c.state == reconfigTransferringLeader:
-			k.finishIfTransferred(c)
+			k.finishIfTargetIsLeader(c)
 		case c.state == reconfigDecided && k.isConfigDurable(&c.newConfig):
-			k.finish(c, reconfigResult{newConfig: c.newConfig})
+			k.finishReconfig(c, reconfigResult{newConfig: c.newConfig})
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
@@ -224,15 +224,15 @@ func (k *Changes) Work(now paxos.Time) {
 			c.deadline = min(c.deadline, now)
 		}
 		if now >= c.deadline {
-			k.expire(now, c)
+			k.expireReconfig(now, c)
 		}
 	}
 }
 
-// resumeCancelingJoin continues a removal after this node has lost the leadership while it was
+// resumeJoinCancellation continues a removal after this node has lost the leadership while it was
 // withdrawing the node's announcement. It first waits for the outcome of that command, which may
 // have completed the removal.
-func (k *Changes) resumeCancelingJoin(c *Change) {
+func (k *Changes) resumeJoinCancellation(c *Change) {
 	p, newest := k.planExecutor, k.replica.Era()
 	switch {
 	case !p.idle():
@@ -266,19 +266,20 @@ func (k *Changes) isConfigDurable(g *paxos.Governed) bool {
 	return k.durableConfigNumber >= g.Era && k.applyQueue.Applied+1 >= g.From
 }
 
-// expire ends a change whose time is up.
-func (k *Changes) expire(now paxos.Time, c *Change) {
+// expireReconfig ends a change whose time is up.
+func (k *Changes) expireReconfig(now paxos.Time, c *Change) {
 	switch c.state {
 	case reconfigWaiting:
-		k.refuse(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
+		k.refuseReconfig(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
 	case reconfigTransferringLeader:
-		k.refuse(c, fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
+		k.refuseReconfig(c,
+			fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
 		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
 			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.unknownOutcomeReason(c))
-			k.finish(c, reconfigResult{err: err})
+			k.finishReconfig(c, reconfigResult{err: err})
 		}
 	}
 }
@@ -297,8 +298,8 @@ func (k *Changes) unknownOutcomeReason(c *Change) string {
 	return "no answer in time"
 }
 
-// tryStart starts a change, or records the reason why it has to wait.
-func (k *Changes) tryStart(now paxos.Time, c *Change) {
+// tryStartReconfig starts a change, or records the reason why it has to wait.
+func (k *Changes) tryStartReconfig(now paxos.Time, c *Change) {
 	r := k.replica
 	switch {
 	case !r.IsOpen():
@@ -306,9 +307,9 @@ func (k *Changes) tryStart(now paxos.Time, c *Change) {
 	case r.Role() == paxos.Leader && c.Op == member.Lead:
 		k.transferLeadership(c)
 	case r.Role() == paxos.Leader:
-		k.propose(now, c)
+		k.proposeReconfig(now, c)
 	case c.fromPeer(): // a change is forwarded only once; the peer must find the leader
-		k.refuse(c, notLeaderReason(k.cfg.Node))
+		k.refuseReconfig(c, notLeaderReason(k.cfg.Node))
 	case k.replica.LiveLeader() == paxos.NoNode:
 		c.waitReason = "no leader is known"
 	case k.replica.LiveLeader() == c.leader && !c.unansweredFor(now, paxos.Time(base.ResendAfter)):
@@ -318,7 +319,7 @@ func (k *Changes) tryStart(now paxos.Time, c *Change) {
 		c.state = reconfigForwarded
 		c.leader, c.ballot, c.priorConfig = k.replica.LiveLeader(), r.Ballot(), r.Era()
 		c.leaderProcessID = k.peers.Process(c.leader)
-		k.forward(now, c)
+		k.forwardToLeader(now, c)
 	}
 }
 
@@ -339,9 +340,9 @@ func (k *Changes) succeededDespiteLeaderChange(c *Change) bool {
 	return life != c.priorConfig.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
 }
 
-// forward sends a change to the leader. Retries go to the same node even if the leader has changed,
-// because otherwise two leaders could both make the change.
-func (k *Changes) forward(now paxos.Time, c *Change) {
+// forwardToLeader sends a change to the leader. Retries go to the same node even if the leader has
+// changed, because otherwise two leaders could both make the change.
+func (k *Changes) forwardToLeader(now paxos.Time, c *Change) {
 	c.markSent(now)
 	// Deduct the seconds that have passed, so that the leader answers before this node gives up.
 	change := c.Change
@@ -355,11 +356,11 @@ func (k *Changes) forward(now paxos.Time, c *Change) {
 func (k *Changes) transferLeadership(c *Change) {
 	governing := k.replica.Members()
 	if !governing.Voters().Has(c.Node) {
-		k.refuse(c, fmt.Sprintf("node %d does not vote", c.Node))
+		k.refuseReconfig(c, fmt.Sprintf("node %d does not vote", c.Node))
 		return
 	}
 	if governing.Witnesses().Has(c.Node) {
-		k.refuse(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
+		k.refuseReconfig(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
 		return
 	}
 	if k.replica.Transfer(c.Node) != paxos.Taken {
@@ -368,24 +369,24 @@ func (k *Changes) transferLeadership(c *Change) {
 	}
 	c.state = reconfigTransferringLeader
 	k.OnTransfer(c.Node)
-	k.finishIfTransferred(c)
+	k.finishIfTargetIsLeader(c)
 }
 
-// finishIfTransferred ends a transfer when the other node leads.
-func (k *Changes) finishIfTransferred(c *Change) {
+// finishIfTargetIsLeader ends a transfer when the other node leads.
+func (k *Changes) finishIfTargetIsLeader(c *Change) {
 	if k.replica.Leader() == c.Node {
-		k.finish(c, reconfigResult{newConfig: k.replica.Era()})
+		k.finishReconfig(c, reconfigResult{newConfig: k.replica.Era()})
 	}
 }
 
-// propose proposes the configuration that the change leads to.
-func (k *Changes) propose(now paxos.Time, c *Change) {
+// proposeReconfig proposes the configuration that the change leads to.
+func (k *Changes) proposeReconfig(now paxos.Time, c *Change) {
 	newest := k.replica.Era()
 	// The client based the change on configuration number c.Base. If that is no longer the newest,
 	// the change could produce a membership that the client did not intend (B-44).
 	if c.Base != 0 && c.Base != newest.Era {
-		k.refuse(c, fmt.Sprintf("the newest configuration is era %d, not era %d", newest.Era,
-			c.Base))
+		k.refuseReconfig(c,
+			fmt.Sprintf("the newest configuration is era %d, not era %d", newest.Era, c.Base))
 		return
 	}
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
@@ -395,7 +396,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 		return
 	}
 	if c.state = reconfigWaiting; c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
-		k.finish(c, reconfigResult{newConfig: newest})
+		k.finishReconfig(c, reconfigResult{newConfig: newest})
 		return
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
@@ -408,12 +409,12 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	}
 	m, waits, err := k.peers.Compose(now, &c.Change)
 	if err != nil {
-		k.refuse(c, err.Error())
+		k.refuseReconfig(c, err.Error())
 		return
 	}
 	if c.waitReason = waits; waits != "" {
 		if c.Op == member.Promote { // Promote is an Add that does not wait
-			k.refuse(c, waits)
+			k.refuseReconfig(c, waits)
 		}
 		return
 	}
@@ -424,7 +425,7 @@ func (k *Changes) propose(now paxos.Time, c *Change) {
 	case paxos.Full, paxos.Electing, paxos.NotLeader: // only these refusals are temporary
 		c.waitReason = "the leader refused: " + refusal.String()
 	default:
-		k.refuse(c, "the leader refused: "+refusal.String())
+		k.refuseReconfig(c, "the leader refused: "+refusal.String())
 	}
 }
 
@@ -440,24 +441,24 @@ func (k *Changes) OnOutcomes(outcomes []paxos.Fate) {
 			// was proposed instead.
 			if f.Kind == paxos.Configure && c.state == reconfigProposed && c.slot == f.Slot &&
 				uint64(c.ballot) == f.Client {
-				k.onOutcome(c, f.Outcome)
+				k.onProposalOutcome(c, f.Outcome)
 			}
 		}
 	}
 }
 
-func (k *Changes) onOutcome(c *Change, o paxos.Outcome) {
+func (k *Changes) onProposalOutcome(c *Change, o paxos.Outcome) {
 	era := k.replica.Era()
 	switch o {
 	case paxos.Decided:
 		c.state, c.newConfig = reconfigDecided, era
 	case paxos.Superseded:
-		k.refuse(c, fmt.Sprintf("another change came first: era %d", era.Era))
+		k.refuseReconfig(c, fmt.Sprintf("another change came first: era %d", era.Era))
 	case paxos.Lost: // nothing was changed, so start over, perhaps with another leader
 		c.state = reconfigWaiting
 	default:
 		err := fmt.Errorf("%w: this node cannot determine the result", base.ErrUnknownOutcome)
-		k.finish(c, reconfigResult{err: err})
+		k.finishReconfig(c, reconfigResult{err: err})
 	}
 }
 
@@ -482,20 +483,20 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.
-			c.id, c.state, c.resent = k.nextID(), reconfigWaiting, false
+			c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
 			return
 		}
-		k.finish(c, reconfigResultFromFrame(&f.ChangeResult))
+		k.finishReconfig(c, reconfigResultFromFrame(&f.ChangeResult))
 		return
 	}
 }
 
-func (k *Changes) refuse(c *Change, why string) {
-	k.finish(c, reconfigResult{err: &ChangeError{why}})
+func (k *Changes) refuseReconfig(c *Change, why string) {
+	k.finishReconfig(c, reconfigResult{err: &ChangeError{why}})
 }
 
-// finish answers a change and forgets it.
-func (k *Changes) finish(c *Change, r reconfigResult) {
+// finishReconfig answers a change and forgets it.
+func (k *Changes) finishReconfig(c *Change, r reconfigResult) {
 	i := slices.Index(k.pending, c)
 	if i < 0 {
 		return // it has ended before
@@ -508,10 +509,10 @@ func (k *Changes) finish(c *Change, r reconfigResult) {
 	}
 	k.recentAnswers[k.numAnswers%len(k.recentAnswers)] = cachedReconfigAnswer{c.id, r}
 	k.numAnswers++
-	k.sendResult(c.from, c.id, &r)
+	k.sendReconfigResult(c.from, c.id, &r)
 }
 
-func (k *Changes) sendResult(to paxos.NodeID, id frame.ID, r *reconfigResult) {
+func (k *Changes) sendReconfigResult(to paxos.NodeID, id frame.ID, r *reconfigResult) {
 	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.toFrame())
 	k.peers.Send(to, wire.Bulk, f)
 }
@@ -523,6 +524,6 @@ func (k *Changes) Stop() {
 		if c.state != reconfigWaiting {
 			err = fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome)
 		}
-		k.finish(c, reconfigResult{err: err})
+		k.finishReconfig(c, reconfigResult{err: err})
 	}
 }

@@ -42,13 +42,13 @@ type Call struct {
 	deadline  time.Time
 	// notifyOnResume lets the event loop find out when an answered caller has resumed. The loop
 	// sets it to the Clients that counts such callers, and Wait decrements that count. Wait then
-	// sets it to callerReturnedSentinel.
+	// sets it to waitReturnedMarker.
 	notifyOnResume atomic.Pointer[Clients]
 }
 
-// callerReturnedSentinel is a sentinel for Call.notifyOnResume. It marks a Call whose caller has
+// waitReturnedMarker is a sentinel for Call.notifyOnResume. It marks a Call whose caller has
 // returned from Wait, so that the event loop does not wait for that caller to resume.
-var callerReturnedSentinel = new(Clients)
+var waitReturnedMarker = new(Clients)
 
 // NewCall returns a call without an answer.
 func NewCall() *Call { return &Call{done: make(chan struct{})} }
@@ -83,8 +83,8 @@ func (c *Call) Gone() bool { return c.abandoned.Load() }
 // The channel stopped may be nil for requests that the event loop answers at shutdown.
 func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) ([]byte, error) {
 	err := env.Wait(ctx, c.done, stopped, 0)
-	all := c.notifyOnResume.Swap(callerReturnedSentinel)
-	if all != nil && all != callerReturnedSentinel && all.numWakingCallers.Add(-1) == 0 {
+	all := c.notifyOnResume.Swap(waitReturnedMarker)
+	if all != nil && all != waitReturnedMarker && all.numWakingCallers.Add(-1) == 0 {
 		all.OnResumed()
 	}
 	if err != nil {
@@ -179,9 +179,9 @@ func (c *Clients) AdmitRead() bool {
 // ReleaseRead undoes AdmitRead.
 func (c *Clients) ReleaseRead() { c.Reads.Add(-1) }
 
-// countWakingCaller counts a blocked caller that is about to be answered. The next batch of
+// expectCallerToResume counts a blocked caller that is about to be answered. The next batch of
 // commands waits for that caller to wake up, because it will probably send another command.
-func (c *Clients) countWakingCaller(call *Call) {
+func (c *Clients) expectCallerToResume(call *Call) {
 	if c.numWakingCallers.Add(1); !call.notifyOnResume.CompareAndSwap(nil, c) {
 		c.numWakingCallers.Add(-1)
 	}
@@ -191,9 +191,9 @@ func (c *Clients) countWakingCaller(call *Call) {
 // the node's status reflects the request, and a slow waiter cannot delay the loop.
 func (c *Clients) queueAnswer(to Waiter, response []byte, err error) {
 	if c.queuedAnswers == nil {
-		c.queuedAnswers = answersPool.Get().(*Answers)
+		c.queuedAnswers = responseBatchPool.Get().(*Answers)
 	}
-	c.queuedAnswers.list = append(c.queuedAnswers.list, clientAnswer{to, response, err})
+	c.queuedAnswers.list = append(c.queuedAnswers.list, queuedResponse{to, response, err})
 }
 
 // TakeAnswers returns the answers queued in this iteration of the event loop, or nil if there are
@@ -206,15 +206,15 @@ func (c *Clients) TakeAnswers() *Answers {
 
 // Answers holds the answers from one iteration of the event loop. It belongs to the goroutine that
 // called TakeAnswers.
-type Answers struct{ list []clientAnswer }
+type Answers struct{ list []queuedResponse }
 
-type clientAnswer struct {
+type queuedResponse struct {
 	waiter   Waiter
 	response []byte
 	err      error
 }
 
-var answersPool = sync.Pool{New: func() any { return new(Answers) }}
+var responseBatchPool = sync.Pool{New: func() any { return new(Answers) }}
 
 // Len returns the number of answers.
 func (all *Answers) Len() int { return len(all.list) }
@@ -229,5 +229,5 @@ func (all *Answers) Deliver() {
 	}
 	clear(all.list)
 	all.list = all.list[:0]
-	answersPool.Put(all)
+	responseBatchPool.Put(all)
 }

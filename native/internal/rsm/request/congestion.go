@@ -5,9 +5,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// minInFlightBytes is the size of the commands that may be in flight however slowly they finish.
-// Less would only make the batches of a disk with slow syncs smaller.
-const minInFlightBytes = 64 << 10
+// congestionFloorBytes is the size of the commands that may be in flight however slowly they
+// finish. Less would only make the batches of a disk with slow syncs smaller.
+const congestionFloorBytes = 64 << 10
 
 // congestionWindow limits the bytes of the commands in flight: those that a leader has proposed but
 // that are not chosen yet, or those that a follower has forwarded. The replica has a similar limit,
@@ -37,9 +37,9 @@ type sentBatch struct {
 	sentAt             paxos.Time
 }
 
-// admits reports whether a command of the given size may be sent now. It always may if no other
+// hasRoomFor reports whether a command of the given size may be sent now. It always may if no other
 // command is in flight.
-func (s *congestionWindow) admits(bytes int) bool {
+func (s *congestionWindow) hasRoomFor(bytes int) bool {
 	if s.inFlightBytes == 0 {
 		return true
 	}
@@ -49,7 +49,7 @@ func (s *congestionWindow) admits(bytes int) bool {
 	return s.inFlightBytes+bytes <= most+base.MinInFlight || most == base.MaxInFlight
 }
 
-func (s *congestionWindow) noteSent(now paxos.Time, number uint64, bytes int) {
+func (s *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes int) {
 	if n := len(s.inFlight); n == 0 || s.inFlight[n-1].sentAt != now {
 		s.inFlight = append(s.inFlight, sentBatch{priorInFlightBytes: s.inFlightBytes, sentAt: now})
 	}
@@ -60,8 +60,9 @@ func (s *congestionWindow) noteSent(now paxos.Time, number uint64, bytes int) {
 	s.inFlightBytes += bytes
 }
 
-// noteFinished records that the commands up to the given number are no longer in flight.
-func (s *congestionWindow) noteFinished(now paxos.Time, ballot paxos.Ballot, number uint64) {
+// noteCommandsFinished records that the commands up to the given number are no longer in flight.
+func (s *congestionWindow) noteCommandsFinished(now paxos.Time, ballot paxos.Ballot,
+	number uint64) {
 	if ballot != s.ballot {
 		*s = congestionWindow{ballot: ballot}
 	}
@@ -89,10 +90,10 @@ func (s *congestionWindow) measureLatency(now paxos.Time, b *sentBatch) {
 	s.lastLatency, s.lastFinishedAt = took, now
 	// The round trip or the sync may have become slower. Only a small load can show that.
 	alone := b.priorInFlightBytes == 0 && b.commands == 1
-	if alone || load <= minInFlightBytes/2 || took < s.minLatency || s.minLatency == 0 {
+	if alone || load <= congestionFloorBytes/2 || took < s.minLatency || s.minLatency == 0 {
 		s.minLatency = took
-	} else if b.priorInFlightBytes < minInFlightBytes &&
-		(b.commands == 1 || load <= minInFlightBytes*3/2) {
+	} else if b.priorInFlightBytes < congestionFloorBytes &&
+		(b.commands == 1 || load <= congestionFloorBytes*3/2) {
 		s.minLatency = max(s.minLatency, took/3) // the load cannot be lowered any further
 	}
 }
@@ -122,10 +123,10 @@ func (s *congestionWindow) wouldExceedLatency(now, target paxos.Time) bool {
 	// A disk reports only at the end of a batch. Assume some progress, so that the next batch has
 	// reached the disk by then.
 	target += min(now-s.lastFinishedAt, target) / 2
-	return s.isQueueing() && float64(s.inFlightBytes) > s.throughput*float64(target)
+	return s.mayBeCongested() && float64(s.inFlightBytes) > s.throughput*float64(target)
 }
 
-// isQueueing reports whether there is reason to call wouldExceedLatency.
-func (s *congestionWindow) isQueueing() bool {
-	return s.throughput != 0 && s.inFlightBytes >= minInFlightBytes
+// mayBeCongested reports whether there is reason to call wouldExceedLatency.
+func (s *congestionWindow) mayBeCongested() bool {
+	return s.throughput != 0 && s.inFlightBytes >= congestionFloorBytes
 }

@@ -55,15 +55,15 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 	return 0, false
 }
 
-// seemsLost reports whether a forwarded command should be sent again. As long as earlier commands
-// keep finishing, it is only waiting behind them. A second copy would then add to the load, and
-// turn a later refusal into an unknown outcome.
-func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
+// shouldResendToLeader reports whether a forwarded command should be sent again. As long as earlier
+// commands keep finishing, it is only waiting behind them. A second copy would then add to the
+// load, and turn a later refusal into an unknown outcome.
+func (k *Proposals) shouldResendToLeader(now paxos.Time, p *Proposal) bool {
 	timeout := k.peers.ResendTimeout(p.leader, len(p.command))
 	if k.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine
 	}
-	last := k.lastExecutionInLane(p)
+	last := k.laneProgressFor(p)
 	return p.unansweredFor(now, timeout) &&
 		(p.urgent || p.id.Seq < last.commandSeq || now-last.executedAt >= timeout)
 }
@@ -72,30 +72,31 @@ func (k *Proposals) seemsLost(now paxos.Time, p *Proposal) bool {
 // it.
 func (p *Proposal) isBulkTraffic() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
 
-// lastExecutedCommand says which forwarded command was executed last, and when.
-type lastExecutedCommand struct {
+// laneProgress says which forwarded command was executed last, and when.
+type laneProgress struct {
 	commandSeq uint64
 	executedAt paxos.Time
 }
 
-// lastExecutionInLane returns the progress of the commands that stay in order with p.
-func (k *Proposals) lastExecutionInLane(p *Proposal) *lastExecutedCommand {
+// laneProgressFor returns the progress of the commands that stay in order with p.
+func (k *Proposals) laneProgressFor(p *Proposal) *laneProgress {
 	if p.isBulkTraffic() {
 		return &k.lastBulkExecution
 	}
 	return &k.lastSmallExecution
 }
 
-// noteForwardedExecuted records that a command of this node was executed.
-func (k *Proposals) noteForwardedExecuted(p *Proposal) {
+// updateLaneProgress records that a command of this node was executed.
+func (k *Proposals) updateLaneProgress(p *Proposal) {
 	if p.state == proposalForwarded && !p.urgent {
-		*k.lastExecutionInLane(p) = lastExecutedCommand{p.id.Seq, k.loopTurn.Now}
-		k.markDelivered(p)
+		*k.laneProgressFor(p) = laneProgress{p.id.Seq, k.loopTurn.Now}
+		k.releaseForwardWindow(p)
 	}
 }
 
-// markDelivered records that a command, and all before it, no longer count as being on the link.
-func (k *Proposals) markDelivered(p *Proposal) {
+// releaseForwardWindow records that a command, and all before it, no longer count as being on the
+// link.
+func (k *Proposals) releaseForwardWindow(p *Proposal) {
 	if p.isBulkTraffic() {
 		k.lastDeliveredBulkSeq = max(k.lastDeliveredBulkSeq, p.id.Seq)
 	}
@@ -126,7 +127,7 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 		return
 	case left == 0:
 		if p := k.fromPeers[f.ID]; p != nil && p.from == from && p.state == proposalQueued {
-			k.untrackForwarded(p)
+			k.untrackPeerCommand(p)
 		}
 		return
 	case k.fromPeers[f.ID] != nil:
@@ -147,15 +148,15 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	k.enqueue(p)
 }
 
-// onDequeued records that a forwarded command has left the queue.
-func (k *Proposals) onDequeued(p *Proposal) {
+// onForwardedDequeued records that a forwarded command has left the queue.
+func (k *Proposals) onForwardedDequeued(p *Proposal) {
 	k.forwardedQueued--
 	k.forwardedBytes -= len(p.command)
 }
 
-// endForwarded finishes a forwarded command, and notifies the peer if it was lost or its outcome is
-// unknown. The peer learns of a chosen command by executing it.
-func (k *Proposals) endForwarded(p *Proposal, o paxos.Outcome) {
+// finishPeerCommand finishes a forwarded command, and notifies the peer if it was lost or its
+// outcome is unknown. The peer learns of a chosen command by executing it.
+func (k *Proposals) finishPeerCommand(p *Proposal, o paxos.Outcome) {
 	switch o {
 	case paxos.Decided:
 		// The peer answers only at the end of a job, which also executes later commands.
@@ -167,19 +168,19 @@ func (k *Proposals) endForwarded(p *Proposal, o paxos.Outcome) {
 	case paxos.Unknown:
 		k.sendOutcome(p.from, p.id, frame.Unknown)
 	}
-	k.untrackForwarded(p)
+	k.untrackPeerCommand(p)
 }
 
-// refuseForwarded notifies the peer that its command was not proposed.
-func (k *Proposals) refuseForwarded(p *Proposal) {
+// refusePeerCommand notifies the peer that its command was not proposed.
+func (k *Proposals) refusePeerCommand(p *Proposal) {
 	k.sendOutcome(p.from, p.id, frame.Refused)
-	k.untrackForwarded(p)
+	k.untrackPeerCommand(p)
 }
 
-// untrackForwarded stops tracking a forwarded command.
-func (k *Proposals) untrackForwarded(p *Proposal) {
+// untrackPeerCommand stops tracking a forwarded command.
+func (k *Proposals) untrackPeerCommand(p *Proposal) {
 	if p.state == proposalQueued {
-		k.onDequeued(p)
+		k.onForwardedDequeued(p)
 	}
 	p.state = proposalAnswered
 	delete(k.fromPeers, p.id)
@@ -197,7 +198,7 @@ func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.
 	if p == nil || p.state != proposalForwarded || p.leader != from {
 		return
 	}
-	k.markDelivered(p)
+	k.releaseForwardWindow(p)
 	if f.Outcome == frame.Busy {
 		k.noteMissedDeadline(p)
 		// If the command was resent, the first copy may still succeed.

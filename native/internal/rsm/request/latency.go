@@ -24,8 +24,8 @@ const (
 type latencyPredictor struct {
 	pendingWork int // of all unfinished commands
 
-	currentPeriod throughputPeriod
-	pastPeriods   [3]throughputPeriod // the newest comes first
+	currentPeriod throughputSample
+	pastPeriods   [3]throughputSample // the newest comes first
 
 	lastFinishedAt    paxos.Time    // when the last command finished
 	baseLatency       paxos.Time    // the latency of a command that waits behind no other
@@ -38,15 +38,15 @@ type latencyPredictor struct {
 	maxTimeoutAtRisk, overloadEndsAt paxos.Time
 }
 
-// A throughputPeriod begins when a command finishes, so that it never divides a batch.
-type throughputPeriod struct {
+// A throughputSample begins when a command finishes, so that it never divides a batch.
+type throughputSample struct {
 	startedAt    paxos.Time
 	finishedWork int        // after startedAt, up to and including the start of the next period
 	minLatency   paxos.Time // the lowest latency
 }
 
-// addWork counts the work of a new command.
-func (f *latencyPredictor) addWork(now paxos.Time, work int) {
+// addPendingWork counts the work of a new command.
+func (f *latencyPredictor) addPendingWork(now paxos.Time, work int) {
 	if f.pendingWork == 0 && f.currentPeriod.startedAt != 0 &&
 		now-f.lastFinishedAt > minThroughputPeriod+f.minLatency/2 {
 		*f = latencyPredictor{baseLatency: f.baseLatency, unqueuedLatencies: f.unqueuedLatencies}
@@ -54,8 +54,8 @@ func (f *latencyPredictor) addWork(now paxos.Time, work int) {
 	f.pendingWork += work
 }
 
-// removeWork undoes addWork.
-func (f *latencyPredictor) removeWork(now paxos.Time, work int) {
+// removePendingWork undoes addPendingWork.
+func (f *latencyPredictor) removePendingWork(now paxos.Time, work int) {
 	f.pendingWork, f.lastFinishedAt = f.pendingWork-work, now
 }
 
@@ -64,7 +64,7 @@ func (f *latencyPredictor) recordLatency(now, latency paxos.Time, work int) {
 	c := &f.currentPeriod
 	if now-c.startedAt >= max(minThroughputPeriod, f.baseLatency, min(c.minLatency, latency)/4) {
 		copy(f.pastPeriods[1:], f.pastPeriods[:])
-		f.pastPeriods[0], *c = *c, throughputPeriod{startedAt: now, minLatency: latency}
+		f.pastPeriods[0], *c = *c, throughputSample{startedAt: now, minLatency: latency}
 	}
 	if c.startedAt == now {
 		f.pastPeriods[0].finishedWork += work
@@ -94,8 +94,8 @@ func (f *latencyPredictor) updateBaseLatency(latency paxos.Time, alone bool) {
 	f.baseLatency = max(f.baseLatency, slices.Min(f.unqueuedLatencies[:]))
 }
 
-// uncongested reports whether no command is in danger, whatever its timeout.
-func (f *latencyPredictor) uncongested(now paxos.Time) bool {
+// isUncongested reports whether no command is in danger, whatever its timeout.
+func (f *latencyPredictor) isUncongested(now paxos.Time) bool {
 	return f.minLatency < f.baseLatency+minThroughputPeriod/2 && now >= f.overloadEndsAt
 }
 
@@ -145,8 +145,8 @@ func (t *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
 	t.slowestByRound[0] = max(t.slowestByRound[0], takes)
 }
 
-// commandsPerRound returns how many commands finish in one round.
-func (t *latencyEstimator) commandsPerRound() int {
+// commandsPerRoundTrip returns how many commands finish in one round.
+func (t *latencyEstimator) commandsPerRoundTrip() int {
 	return max(t.commandsByRound[0], t.commandsByRound[1])
 }
 

@@ -11,10 +11,10 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
 
-// memberPlanExecutor carries out announced membership changes (plans) while this node is the
+// membershipReconciler carries out announced membership changes (plans) while this node is the
 // leader. For example, it makes an announced node a voter once the node has caught up. It keeps no
 // state that a new leader would need: any step that is lost is repeated at the next check.
-type memberPlanExecutor struct {
+type membershipReconciler struct {
 	cfg        *base.Config
 	replica    *recording.Replica
 	peers      *peer.Peers
@@ -30,7 +30,7 @@ type memberPlanExecutor struct {
 }
 
 // advance checks the announced membership changes twice a second, and takes the next step for each.
-func (k *memberPlanExecutor) advance(now paxos.Time) {
+func (k *membershipReconciler) advance(now paxos.Time) {
 	if now < k.nextCheckAt {
 		return
 	}
@@ -45,7 +45,7 @@ func (k *memberPlanExecutor) advance(now paxos.Time) {
 	// has been executed.
 	write := k.executedBallot != r.Ballot()
 	for _, p := range all.List() {
-		votes, address := era.Members.Voters().Has(p.Node), k.connectedAddress(p.Node)
+		votes, address := era.Members.Voters().Has(p.Node), k.addressIfConnected(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
 		switch {
 		case p.Kind == member.Witness:
@@ -72,12 +72,12 @@ func (k *memberPlanExecutor) advance(now paxos.Time) {
 		}
 	}
 	if write {
-		k.writePlans(&all, memo)
+		k.proposeMembershipPlans(&all, memo)
 	}
 }
 
-// connectedAddress returns the address that a node has announced, or "" if it is not connected.
-func (k *memberPlanExecutor) connectedAddress(id paxos.NodeID) string {
+// addressIfConnected returns the address that a node has announced, or "" if it is not connected.
+func (k *membershipReconciler) addressIfConnected(id paxos.NodeID) string {
 	switch {
 	case id == k.cfg.Node:
 		return k.cfg.Peers[id]
@@ -89,7 +89,7 @@ func (k *memberPlanExecutor) connectedAddress(id paxos.NodeID) string {
 
 // promote proposes to make a connected node a voter, if it has caught up. Repeating the proposal
 // is harmless, because only the first change based on a given configuration has any effect.
-func (k *memberPlanExecutor) promote(now paxos.Time, id paxos.NodeID) {
+func (k *membershipReconciler) promote(now paxos.Time, id paxos.NodeID) {
 	m, waits, err := k.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
 	if r := k.replica; err == nil && waits == "" {
 		r.Reconfigure(r.Era().Era, &m)
@@ -98,7 +98,7 @@ func (k *memberPlanExecutor) promote(now paxos.Time, id paxos.NodeID) {
 
 // cancelJoin starts deleting the announcement of a new node. It reports true as long as the
 // announcement still exists.
-func (k *memberPlanExecutor) cancelJoin(id paxos.NodeID) bool {
+func (k *membershipReconciler) cancelJoin(id paxos.NodeID) bool {
 	memo := k.applyQueue.Summary.Memo
 	all := member.ParsePlans(memo)
 	if all[id].Node == 0 || all[id].Kind == member.NewAddress ||
@@ -107,19 +107,20 @@ func (k *memberPlanExecutor) cancelJoin(id paxos.NodeID) bool {
 	}
 	if k.idle() {
 		all[id] = member.Plan{}
-		k.writePlans(&all, memo)
+		k.proposeMembershipPlans(&all, memo)
 	}
 	return true
 }
 
-func (k *memberPlanExecutor) writePlans(all *member.Plans, old string) {
+func (k *membershipReconciler) proposeMembershipPlans(all *member.Plans, old string) {
 	command := k.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
-	k.pendingUpdate, k.updateBallot = k.proposals.addLeaderCommand(command), k.replica.Ballot()
+	k.pendingUpdate, k.updateBallot =
+		k.proposals.enqueueAtCurrentBallot(command), k.replica.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,
 // the planner must not promote a node, because that command may cancel the node's announcement.
-func (k *memberPlanExecutor) idle() bool {
+func (k *membershipReconciler) idle() bool {
 	if k.pendingUpdate != nil && k.pendingUpdate.ended() {
 		if k.pendingUpdate.err == nil {
 			k.executedBallot = k.updateBallot

@@ -19,7 +19,7 @@ import (
 // Proposal is a command that is waiting to be chosen and executed.
 type Proposal struct {
 	request
-	commandLoad
+	commandLoadSample
 	command []byte
 
 	state         proposalState
@@ -28,7 +28,7 @@ type Proposal struct {
 	urgent        bool         // it is queued before all non-urgent commands
 	slot          paxos.Slot   // its slot, if it was proposed to the local replica
 	notBefore     paxos.Time   // when it may be given to a leader again
-	answerDueAt   paxos.Time   // the result of Proposals.answerDueAt, or 0
+	answerDueAt   paxos.Time   // the result of Proposals.responseDeadline, or 0
 	waitedInQueue bool         // it has had to wait behind other commands
 	// inDoubt is true if an earlier copy of the command was given to a leader and may have been
 	// chosen.
@@ -88,7 +88,7 @@ type Proposals struct {
 	batcher         batcher
 	lastDispatched  *Proposal // the last command given to a leader, until it is answered
 	noLeaderTimeout paxos.Time
-	loadControl
+	loadSheddingState
 
 	// newLeaderBarrier is an internal linearizable read that is started after a leader change. When
 	// it completes, this node has executed all proposals that the new leader recovered from earlier
@@ -159,17 +159,17 @@ func (k *Proposals) enqueue(p *Proposal) {
 	k.queue = slices.Insert(k.queue, at, p)
 }
 
-// internalCommandBackoff is how long the state machine must wait before it proposes commands of its
-// own again, after some were refused because of overload.
-const internalCommandBackoff = 250 * paxos.Time(time.Millisecond)
+// stateMachineProposalBackoff is how long the state machine must wait before it proposes commands
+// of its own again, after some were refused because of overload.
+const stateMachineProposalBackoff = 250 * paxos.Time(time.Millisecond)
 
 // AddInternal queues commands that the state machine itself wants to propose, such as lease
 // expiries. They are proposed at the given ballot or not at all.
 func (k *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
 	for _, command := range commands {
-		p := k.addLeaderCommand(command)
+		p := k.enqueueAtCurrentBallot(command)
 		if p == nil {
-			k.internalRetryAt = k.loopTurn.Now + internalCommandBackoff
+			k.internalRetryAt = k.loopTurn.Now + stateMachineProposalBackoff
 			return
 		}
 		p.ballot = ballot
@@ -196,9 +196,9 @@ func (k *Proposals) InternalIdle() bool {
 
 func (p *Proposal) ended() bool { return p.state == proposalAnswered }
 
-// addLeaderCommand queues an internal command of the leader. The command is proposed at the current
-// ballot or not at all. It returns nil if too many commands are pending.
-func (k *Proposals) addLeaderCommand(command []byte) *Proposal {
+// enqueueAtCurrentBallot queues an internal command of the leader. The command is proposed at the
+// current ballot or not at all. It returns nil if too many commands are pending.
+func (k *Proposals) enqueueAtCurrentBallot(command []byte) *Proposal {
 	urgent := k.cfg.Codec.IsUrgent(command)
 	if !k.clients.Admit(len(command)) && !(urgent && k.clients.AdmitUrgent(len(command))) {
 		return nil
@@ -226,12 +226,12 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 		return
 	}
 	if k.replica.IsOpen() {
-		k.updateLoadControl(now)
+		k.updateLoadSheddingState(now)
 	}
 	if len(k.queue) == 0 {
 		return
 	}
-	needs := k.timeNeededToFinish(now)
+	needs := k.requiredTimeBudget(now)
 	roundTrip := k.proposeWindow.roundTrip(now)
 	k.maxUnappliedSlots = paxos.Slot(k.applyQueue.Speed.Backlog(now, roundTrip))
 	kept := k.queue[:0]
@@ -241,7 +241,7 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 	for _, p := range k.queue {
 		switch {
 		case p.state != proposalQueued: // answered meanwhile
-		case k.expire(now, p), k.refuseForSpace(p), k.shedIfLate(now, p, needs):
+		case k.expire(now, p), k.refuseIfLowOnSpace(p), k.shedIfDeadlineTooClose(now, p, needs):
 		case full || now < p.notBefore || !k.dispatchOne(now, p, &full):
 			kept, p.waitedInQueue = append(kept, p), k.replica.LiveLeader() != paxos.NoNode
 		default:
@@ -294,10 +294,10 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	return true
 }
 
-// refuseForSpace fails a queued command for lack of disk space, and reports whether it did. It
+// refuseIfLowOnSpace fails a queued command for lack of disk space, and reports whether it did. It
 // never fails a command that an earlier leader may have received, because that command may still
 // take effect.
-func (k *Proposals) refuseForSpace(p *Proposal) bool {
+func (k *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	space := k.storage.Space
 	switch {
 	case p.inDoubt:
@@ -340,7 +340,7 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal, full *bool) bool {
 	p.deadline = now + 2*k.noLeaderTimeout
 	k.forward(now, p)
 	if p.isBulkTraffic() {
-		k.forwardWindow.noteSent(now, p.id.Seq, len(p.command))
+		k.forwardWindow.noteCommandSent(now, p.id.Seq, len(p.command))
 	}
 	return true
 }
@@ -355,12 +355,12 @@ func (k *Proposals) propose(now paxos.Time, p *Proposal, full *bool) bool {
 	slot, refusal := k.replica.Propose(&e)
 	switch refusal {
 	case paxos.Taken:
-		k.proposeWindow.noteSent(now, uint64(slot), len(p.command))
+		k.proposeWindow.noteCommandSent(now, uint64(slot), len(p.command))
 		k.lastProposedSlot = slot
 		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, k.replica.Ballot(), now
 		p.deadline = now + 2*k.noLeaderTimeout
 		if p.fromPeer() {
-			k.onDequeued(p)
+			k.onForwardedDequeued(p)
 		}
 		return true
 	case paxos.TooLarge, paxos.Malformed:
@@ -385,8 +385,8 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	if p == nil {
 		return
 	}
-	k.recordExecution(&p.commandLoad)
-	k.noteForwardedExecuted(p)
+	k.recordExecution(&p.commandLoadSample)
+	k.updateLaneProgress(p)
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
 		// command with this ID.
@@ -423,15 +423,15 @@ func (k *Proposals) fail(p *Proposal, why error) {
 // finish answers a command and forgets it.
 func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	if p.fromPeer() {
-		k.refuseForwarded(p)
+		k.refusePeerCommand(p)
 		return
 	}
 	delete(k.inFlight, p.id)
 	p.state = proposalAnswered
 	if p.costBytes != 0 {
-		k.predictor.removeWork(k.loopTurn.Now, p.costBytes)
+		k.predictor.removePendingWork(k.loopTurn.Now, p.costBytes)
 	}
-	k.markDelivered(p)
+	k.releaseForwardWindow(p)
 	k.clients.Release(len(p.command))
 	if p.waiter == nil {
 		p.err = err
@@ -440,7 +440,7 @@ func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {
-		k.clients.countWakingCaller(call)
+		k.clients.expectCallerToResume(call)
 	} else if err != nil {
 		k.counters.Failed.Add(1)
 	}
@@ -457,7 +457,7 @@ func (k *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 		}
 		id := frame.ID{Client: f.Client, Seq: f.Seq}
 		if p := k.fromPeers[id]; p != nil {
-			k.endForwarded(p, f.Outcome)
+			k.finishPeerCommand(p, f.Outcome)
 			continue
 		}
 		p := k.inFlight[id]

@@ -177,11 +177,11 @@ func TestChosenMembershipChangeHasAnUnknownOutcomeIfNotDurableInTime(t *testing.
 	c.waiter = NewCall()
 	k := &Changes{cfg: new(base.Config), peers: new(peer.Peers), pending: []*Change{c},
 		clients: new(Clients)}
-	k.expire(paxos.Time(time.Hour), c)
+	k.expireReconfig(paxos.Time(time.Hour), c)
 	require.ErrorIs(t, answerOf(k.clients, &c.request).err, base.ErrUnknownOutcome)
 }
 
-func TestAvailableResponseWinsOverClientCancellation(t *testing.T) {
+func TestCanceledCallReturnsAResponseThatAlreadyArrived(t *testing.T) {
 	var c base.Config
 	require.Error(t, c.Fill()) // it fails for lack of a directory, but sets Env
 	ctx, cancel := context.WithCancel(t.Context())

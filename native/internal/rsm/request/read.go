@@ -99,8 +99,8 @@ func (k *Reads) Add(all []*Read) {
 	k.queued = append(k.queued, all...)
 }
 
-// addInternal queues an internal read, which has no deadline.
-func (k *Reads) addInternal() *Read {
+// enqueueWithoutDeadline queues an internal read, which has no deadline.
+func (k *Reads) enqueueWithoutDeadline() *Read {
 	r := &Read{request: request{deadline: paxos.Never}, noLeaderDeadline: paxos.Never}
 	k.queued = append(k.queued, r)
 	return r
@@ -122,7 +122,7 @@ func (k *Reads) Dispatch(now paxos.Time) {
 	case len(k.queued) == 0 || !r.IsOpen():
 	case r.Role() == paxos.Leader:
 		if round, refusal := r.Read(now); refusal == paxos.Taken {
-			k.awaitingQuorum = k.moveQueuedTo(k.awaitingQuorum, now, round)
+			k.awaitingQuorum = k.batchQueuedInto(k.awaitingQuorum, now, round)
 		}
 	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pausedUntil:
 		k.requestIndex(now, r.Leader())
@@ -145,7 +145,7 @@ func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 		r.firstIndexRequestSeq = cmp.Or(r.firstIndexRequestSeq, k.lastRequestSeq)
 		r.vouchedBallot = cmp.Or(r.vouchedBallot, vouched)
 	}
-	k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, now, k.lastRequestSeq)
+	k.awaitingLeader = k.batchQueuedInto(k.awaitingLeader, now, k.lastRequestSeq)
 }
 
 // inFlight reports whether any read is waiting for the leader's confirmation.
@@ -170,8 +170,8 @@ func (k *Reads) complete(r *Read, err error) {
 	}
 }
 
-// moveQueuedTo assigns a round or request number to the waiting reads, and moves them to list.
-func (k *Reads) moveQueuedTo(list []*Read, now paxos.Time, number uint64) []*Read {
+// batchQueuedInto assigns a round or request number to the waiting reads, and moves them to list.
+func (k *Reads) batchQueuedInto(list []*Read, now paxos.Time, number uint64) []*Read {
 	for _, r := range k.queued {
 		r.batchNumber = number
 		r.markSent(now)
@@ -186,15 +186,15 @@ func (k *Reads) moveQueuedTo(list []*Read, now paxos.Time, number uint64) []*Rea
 func (k *Reads) OnRounds(ended []paxos.Confirmed) {
 	for i := range ended {
 		c := &ended[i] // ignore c.Until, because leader leases are never enabled
-		k.awaitingQuorum = k.confirmOrRetryUpTo(k.awaitingQuorum, c.Round, c.Index,
+		k.awaitingQuorum = k.resolveBatchesUpTo(k.awaitingQuorum, c.Round, c.Index,
 			c.Refusal == paxos.Taken)
 	}
 }
 
-// confirmOrRetryUpTo removes from list the reads whose number is at most to. A confirmation also
+// resolveBatchesUpTo removes from list the reads whose number is at most to. A confirmation also
 // covers all earlier reads. If taken is true, the reads are confirmed, and next wait for slot index
 // to be executed. Otherwise they are retried.
-func (k *Reads) confirmOrRetryUpTo(list []*Read, to uint64, index paxos.Slot,
+func (k *Reads) resolveBatchesUpTo(list []*Read, to uint64, index paxos.Slot,
 	taken bool) []*Read {
 	return slices.DeleteFunc(list, func(r *Read) bool {
 		switch {
@@ -202,7 +202,7 @@ func (k *Reads) confirmOrRetryUpTo(list []*Read, to uint64, index paxos.Slot,
 			return false
 		case r.fromPeer():
 			k.numFromPeers--
-			k.sendIndex(r.from, r.id, index, taken)
+			k.sendReadIndexResult(r.from, r.id, index, taken)
 		case taken:
 			r.index = index
 			k.awaitingApply = append(k.awaitingApply, r)
@@ -236,7 +236,7 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
 	if f.Kind == frame.VouchedRead && k.quorumPairs.Allows(from) {
 		if index, ok := k.replica.ReadFor(from, life, f.Ballot); ok {
-			k.sendIndex(from, f.ID, index, true)
+			k.sendReadIndexResult(from, f.ID, index, true)
 			return
 		}
 	}
@@ -250,10 +250,10 @@ func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, 
 			return
 		}
 	}
-	k.sendIndex(from, f.ID, 0, false)
+	k.sendReadIndexResult(from, f.ID, 0, false)
 }
 
-func (k *Reads) sendIndex(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
+func (k *Reads) sendReadIndexResult(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
 	f := frame.AppendReadIndexResult(k.peers.Buffer(), k.peers.Tag(), id, index, taken)
 	k.peers.Send(to, wire.Bulk, f)
 }
@@ -267,7 +267,7 @@ func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 	}
 	if !f.Confirmed { // an immediate retry would be refused again
 		k.pausedUntil = now + base.TimeoutPeriod
-		k.awaitingLeader = k.confirmOrRetryUpTo(k.awaitingLeader, f.ID.Seq, 0, false)
+		k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, f.ID.Seq, 0, false)
 		return
 	}
 	confirm := func(r *Read) bool {
@@ -292,7 +292,7 @@ func (k *Reads) CheckTimeouts(now paxos.Time) {
 			lost = r.batchNumber
 		}
 	}
-	k.awaitingLeader = k.confirmOrRetryUpTo(k.awaitingLeader, lost, 0, false)
+	k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, lost, 0, false)
 	leaderless := k.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
 		if !r.overdue(now) && (!leaderless || now < r.noLeaderDeadline) {

@@ -67,14 +67,14 @@ func TestFailedLeadershipCheckRetriesOnlyTheReadsItCovered(t *testing.T) {
 	require.EqualValues(t, 7, second.index)
 }
 
-func TestLateReplyConfirmsOnlyReadsThatArrivedBeforeItsRequest(t *testing.T) {
+func TestLateReadIndexReplyConfirmsOnlyReadsOlderThanItsRequest(t *testing.T) {
 	for _, resent := range []bool{false, true} {
 		k, early := oneReadInFlight()
 		k.CheckTimeouts(paxos.Time(base.ResendAfter))
-		late := k.addInternal()
+		late := k.enqueueWithoutDeadline()
 		if resent {
 			k.lastRequestSeq, late.firstIndexRequestSeq = 4, 4
-			k.awaitingLeader = k.moveQueuedTo(k.awaitingLeader, paxos.Time(base.ResendAfter), 4)
+			k.awaitingLeader = k.batchQueuedInto(k.awaitingLeader, paxos.Time(base.ResendAfter), 4)
 		}
 		k.OnReadIndexResult(paxos.Time(2*base.ResendAfter), readIndexReply(k.processID, 3))
 		require.Equal(t, []*Read{early}, k.awaitingApply)
@@ -88,7 +88,7 @@ func TestReadOnALaggingNodeWaitsUntilItsCallersDeadline(t *testing.T) {
 	k := newTestReads()
 	patient, plain := NewRead(NewCallUntil(ctx), nil), NewRead(NewCall(), nil)
 	k.Add([]*Read{patient, plain})
-	k.queued = k.confirmOrRetryUpTo(k.queued, 0, 5, true)
+	k.queued = k.resolveBatchesUpTo(k.queued, 0, 5, true)
 	k.CheckTimeouts(paxos.Time(time.Minute))
 	require.ErrorIs(t, plain.err, base.ErrBehind)
 	require.False(t, patient.ended)

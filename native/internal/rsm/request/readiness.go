@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// incompleteFileContent is the content of storage.IncompleteFile. It is only for human readers: the
+// incompleteMarkerText is the content of storage.IncompleteFile. It is only for human readers: the
 // node checks just whether the file exists.
-const incompleteFileContent = "synod incomplete 1\n" +
+const incompleteMarkerText = "synod incomplete 1\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
 
 // Readiness tracks how up to date a node is, in two steps. Once its disk has held the cluster's
@@ -48,8 +48,8 @@ func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 func (r *Readiness) Load(isNew bool) error {
 	log, files := r.storage.Log, r.storage.SideFiles
 	if isNew {
-		files.SetInitial(storage.IncompleteFile, []byte(incompleteFileContent))
-		return log.WriteFile(storage.IncompleteFile, []byte(incompleteFileContent))
+		files.SetInitial(storage.IncompleteFile, []byte(incompleteMarkerText))
+		return log.WriteFile(storage.IncompleteFile, []byte(incompleteMarkerText))
 	}
 	b, err := log.ReadFile(storage.IncompleteFile)
 	if errors.Is(err, fs.ErrNotExist) { // complete, or written by a version without this file
@@ -82,7 +82,7 @@ func (r *Readiness) Check() (reached bool) {
 			return true
 		}
 	case r.catchUpRead == nil && r.replica.LiveLeader() != paxos.NoNode:
-		r.catchUpRead = r.reads.addInternal()
+		r.catchUpRead = r.reads.enqueueWithoutDeadline()
 	}
 	return false
 }

@@ -22,21 +22,21 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	for _, p := range k.inFlight {
 		switch {
 		case p.state == proposalQueued: // expire handles queued commands
-		case k.tooLateToResend(now, p):
+		case k.resendWindowClosed(now, p):
 			silent = append(silent, p)
 		case k.replica.Ballot() != p.ballot:
 			orphaned = true
-		case p.state == proposalForwarded && k.seemsLost(now, p):
+		case p.state == proposalForwarded && k.shouldResendToLeader(now, p):
 			silent = append(silent, p)
 		}
 	}
 	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
 	for _, p := range silent {
-		// Calling tooLateToResend again is safe, because its result can only change from false to
-		// true.
-		if k.tooLateToResend(now, p) {
+		// Calling resendWindowClosed again is safe, because its result can only change from false
+		// to true.
+		if k.resendWindowClosed(now, p) {
 			k.cancelForwarded(p)
-			k.trackAbandoned(p)
+			k.keepAbandonedInForecast(p)
 			k.finish(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
 		} else {
 			p.inDoubt = true
@@ -44,25 +44,25 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 		}
 	}
 	if k.newLeaderBarrier != nil {
-		k.retryAfterBarrier()
+		k.retryAfterLeaderChange()
 	} else if orphaned && k.replica.LiveLeader() != paxos.NoNode {
-		k.newLeaderBarrier, k.barrierBallot = k.reads.addInternal(), k.replica.Ballot()
+		k.newLeaderBarrier, k.barrierBallot = k.reads.enqueueWithoutDeadline(), k.replica.Ballot()
 	}
 }
 
-// tooLateToResend reports whether a command must not be sent any more. That is the case if it is
+// resendWindowClosed reports whether a command must not be sent any more. That is the case if it is
 // overdue, or if too many later commands have been sent. The session table remembers only each
 // process's most recent commands, so it might soon be unable to recognize a duplicate of this one.
-func (k *Proposals) tooLateToResend(now paxos.Time, p *Proposal) bool {
+func (k *Proposals) resendWindowClosed(now paxos.Time, p *Proposal) bool {
 	return p.overdue(now) && !k.clientHasTimeLeft(p) || p.id.Seq+base.PendingCommands < k.lastSeq
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
 
-// retryAfterBarrier requeues the commands that were given to earlier leaders, once this node has
-// executed all proposals that the new leader recovered. A command that is still unanswered by then
-// was most likely lost. If it was not, the session table executes only the first copy (B-31).
-func (k *Proposals) retryAfterBarrier() {
+// retryAfterLeaderChange requeues the commands that were given to earlier leaders, once this node
+// has executed all proposals that the new leader recovered. A command that is still unanswered by
+// then was most likely lost. If it was not, the session table executes only the first copy (B-31).
+func (k *Proposals) retryAfterLeaderChange() {
 	if !k.newLeaderBarrier.ended {
 		return
 	}

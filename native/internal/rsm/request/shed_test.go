@@ -20,11 +20,11 @@ func TestFollowerShedsLongQueuedCommandsAfterTheLeaderReportsBusy(t *testing.T) 
 		p.arrivedAt, p.waitedInQueue = since, true
 		return p
 	}
-	require.False(t, k.shedIfLate(k.loopTurn.Now, queued(second), 0))
+	require.False(t, k.shedIfDeadlineTooClose(k.loopTurn.Now, queued(second), 0))
 	k.OnForwardResult(k.loopTurn.Now, 2, &frame.Frame{ID: late.id, Outcome: frame.Busy})
 	require.ErrorIs(t, answerOf(k.clients, &late.request).err, base.ErrBusy)
-	require.True(t, k.shedIfLate(k.loopTurn.Now, queued(second), 0))
-	require.False(t, k.shedIfLate(k.loopTurn.Now, queued(6*second), 0))
+	require.True(t, k.shedIfDeadlineTooClose(k.loopTurn.Now, queued(second), 0))
+	require.False(t, k.shedIfDeadlineTooClose(k.loopTurn.Now, queued(6*second), 0))
 }
 
 func TestResentCommandIsNeverReportedAsRefused(t *testing.T) {
@@ -40,9 +40,9 @@ func TestAdmissionControlAllocatesNothing(t *testing.T) {
 		k.loopTurn.Now += paxos.Time(time.Millisecond)
 		now := k.loopTurn.Now
 		k.admit(now, p)
-		k.proposeWindow.noteSent(now, 1, 100)
-		k.proposeWindow.noteFinished(now, 0, 1)
-		k.recordExecution(&p.commandLoad)
-		k.predictor.removeWork(now, p.costBytes)
+		k.proposeWindow.noteCommandSent(now, 1, 100)
+		k.proposeWindow.noteCommandsFinished(now, 0, 1)
+		k.recordExecution(&p.commandLoadSample)
+		k.predictor.removePendingWork(now, p.costBytes)
 	}))
 }

@@ -47,7 +47,7 @@ func (k *Transfers) Work(now paxos.Time) {
 	}
 	connected := k.peers.Connected()
 	k.pending = slices.DeleteFunc(k.pending, func(t *leadershipTransfer) bool {
-		if k.advance(now, t, connected) {
+		if k.advanceLeaderTransfer(now, t, connected) {
 			return false
 		}
 		k.clients.queueAnswer(t.waiter, nil, nil)
@@ -55,8 +55,9 @@ func (k *Transfers) Work(now paxos.Time) {
 	})
 }
 
-// advance advances a transfer, and reports whether it is still in progress.
-func (k *Transfers) advance(now paxos.Time, t *leadershipTransfer, connected paxos.NodeSet) bool {
+// advanceLeaderTransfer advances a transfer, and reports whether it is still in progress.
+func (k *Transfers) advanceLeaderTransfer(now paxos.Time, t *leadershipTransfer,
+	connected paxos.NodeSet) bool {
 	r := k.replica
 	switch {
 	case !r.IsOpen():

@@ -8,9 +8,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// peerExchange is the state of the communication with peers while lost data is being recovered. It
-// uses the messages of an ordinary catch-up, so healthy peers of any release can answer.
-type peerExchange struct {
+// peerCatchUpState is the state of the communication with peers while lost data is being recovered.
+// It uses the messages of an ordinary catch-up, so healthy peers of any release can answer.
+type peerCatchUpState struct {
 	clusterTag frame.Tag
 
 	fetchedEntries   map[paxos.Slot]paxos.Entry // entries that peers have sent
@@ -72,11 +72,11 @@ func (k *Salvage) sendMessage(m *paxos.Message) {
 	k.node.Send(m.To, frame.AppendMessage(nil, k.clusterTag, frame.MessageNumber(m.From, 0), m))
 }
 
-func (k *Salvage) handleFrame(p *receivedFrame) {
+func (k *Salvage) handlePeerFrame(p *receivedFrame) {
 	switch f := &p.frame; f.Kind {
 	case frame.FetchSnapshot:
 		if f.Snapshot == snapshot.Any && k.replayer.applyQueue.Disk != nil {
-			k.exportSnapshot(1)
+			k.writeSnapshotForPeer(1)
 		}
 		// After an error, the peer will ask elsewhere.
 		_ = k.snapshotSupplier.Piece(p.from, k.clusterTag, f.Snapshot, f.Offset)
@@ -91,7 +91,7 @@ func (k *Salvage) handleFrame(p *receivedFrame) {
 			return
 		}
 		if m.Kind == paxos.Fetch {
-			k.answerFetch(&m)
+			k.serveCatchUpRequest(&m)
 		} else if m.Kind == paxos.Chosen && m.Span.Len() == uint64(len(m.Entries)) {
 			k.storeEntries(&m)
 		}
@@ -108,8 +108,9 @@ func (k *Salvage) storeEntries(m *paxos.Message) {
 	}
 }
 
-// answerFetch answers a peer's request with one batch of entries, or with the offer of a snapshot.
-func (k *Salvage) answerFetch(ask *paxos.Message) {
+// serveCatchUpRequest answers a peer's request with one batch of entries, or with the offer of a
+// snapshot.
+func (k *Salvage) serveCatchUpRequest(ask *paxos.Message) {
 	limits, lo := &k.node.Config.Limits, ask.Span.Lo
 	var entries []paxos.Entry
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
@@ -125,14 +126,14 @@ func (k *Salvage) answerFetch(ask *paxos.Message) {
 	if k.replayer.replica.Supplied(&want, entries, &m) {
 		k.sendMessage(&m)
 	} else if lo <= k.node.Storage.Files.Inventory().Newest {
-		k.exportSnapshot(lo)
+		k.writeSnapshotForPeer(lo)
 		_ = k.snapshotSupplier.Offer(ask.From, k.clusterTag, 0, lo) // the peer will ask elsewhere
 	}
 }
 
-// exportSnapshot writes a whole snapshot for a peer that lacks a slot, if only a checkpoint covers
-// it.
-func (k *Salvage) exportSnapshot(lacks paxos.Slot) {
+// writeSnapshotForPeer writes a whole snapshot for a peer that lacks a slot, if only a checkpoint
+// covers it.
+func (k *Salvage) writeSnapshotForPeer(lacks paxos.Slot) {
 	files := k.node.Storage.Offered()
 	if lacks <= files.Inventory().Newest || k.nestedLoopTurn.Now < k.exportRetryAt {
 		return

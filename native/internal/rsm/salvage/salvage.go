@@ -61,7 +61,7 @@ type Salvage struct {
 	replayer           *entryReplayer
 	snapshotFetcher    *snapshot.Fetcher
 	snapshotSupplier   *snapshot.Supplier
-	peerExchange
+	peerCatchUpState
 	spaceCheckAt paxos.Time // when the free space is checked next
 	finished     bool
 	err          error
@@ -85,7 +85,7 @@ func New(n Node) (k *Salvage, err error) {
 	if err != nil {
 		return nil, err
 	}
-	k.peerExchange = peerExchange{clusterTag: frame.TagOf(s.Genesis.ID()),
+	k.peerCatchUpState = peerCatchUpState{clusterTag: frame.TagOf(s.Genesis.ID()),
 		fetchedEntries: map[paxos.Slot]paxos.Entry{},
 		entryBuf:       make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
 	k.snapshotFetcher = snapshot.NewFetcher(s.Files, k.nestedLoopTurn, n.Send,
@@ -135,7 +135,7 @@ func (k *Salvage) runRecoveryStep() error {
 		}
 	}
 	for i := range k.framesBeingHandled {
-		k.handleFrame(&k.framesBeingHandled[i])
+		k.handlePeerFrame(&k.framesBeingHandled[i])
 	}
 	k.snapshotFetcher.Work(k.replayer.appliedSlot())
 	if err := k.nestedLoopTurn.RunStarted(); err != nil {
@@ -147,7 +147,7 @@ func (k *Salvage) runRecoveryStep() error {
 		}
 	}
 	k.fetchedSnapshots = nil
-	if err := cmp.Or(k.executeKnownEntries(), k.replayer.applyQueue.Commit()); err != nil {
+	if err := cmp.Or(k.executeAvailableEntries(), k.replayer.applyQueue.Commit()); err != nil {
 		return err
 	}
 	if k.replayer.appliedSlot() < k.targetSlot {
@@ -157,9 +157,9 @@ func (k *Salvage) runRecoveryStep() error {
 	return k.writeFinalSnapshot()
 }
 
-// executeKnownEntries executes the entries that follow the machine's state, as far as they are
+// executeAvailableEntries executes the entries that follow the machine's state, as far as they are
 // known.
-func (k *Salvage) executeKnownEntries() error {
+func (k *Salvage) executeAvailableEntries() error {
 	for s := k.replayer.appliedSlot() + 1; s <= k.targetSlot && !base.Closed(k.node.Stopped); s++ {
 		e, known := k.chosenEntry(s, 0)
 		if !known || k.needsSnapshot() {

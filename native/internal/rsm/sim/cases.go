@@ -120,9 +120,9 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 	for _, dir := range dataDirFixtures {
 		for _, sc := range dir.damageScenarios {
 			c := Case{Directory: dir.name, Stop: sc.stopMode, Circumstance: sc.clusterCondition}
-			r := c.runOnFixture(Options{}, newWriter, func(s *scriptRunner) {
+			r := c.runOnDataDirFixture(Options{}, newWriter, func(s *scriptRunner) {
 				seen := map[string]bool{"": true}
-				for _, c.Damage = range c.damageSites(s) {
+				for _, c.Damage = range c.damageToEnumerate(s) {
 					if all = append(all, c); !slices.Contains(interruptedRepairScenarios, sc) {
 						continue
 					}
@@ -139,11 +139,11 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 	return all, toInterrupt, nil
 }
 
-// damageSites returns the damage that is enumerated in the scenario of c.
-func (c Case) damageSites(s *scriptRunner) (all []Damage) {
+// damageToEnumerate returns the damage that is enumerated in the scenario of c.
+func (c Case) damageToEnumerate(s *scriptRunner) (all []Damage) {
 	switch c.Circumstance {
 	case allPeersUp:
-		return s.distinctDamageSites(s.victim)
+		return s.distinctDiskDamage(s.victim)
 	case dataDirRolledBack:
 		for i := range s.victim.earlierDiskCopies {
 			all = append(all, Damage{outdatedFile, "all", i})
@@ -151,7 +151,7 @@ func (c Case) damageSites(s *scriptRunner) (all []Damage) {
 		return all
 	}
 	// The circumstances matter little for files other than the log and the snapshots.
-	return slices.DeleteFunc(s.distinctDamageSites(s.victim), func(d Damage) bool {
+	return slices.DeleteFunc(s.distinctDiskDamage(s.victim), func(d Damage) bool {
 		return !isLogFile(d.File) && !isSnapshotFile(d.File) && d.Kind != missingFile
 	})
 }
@@ -183,8 +183,8 @@ func (c Case) Interruptions(steps int) (all []Case) {
 	return all
 }
 
-// summaryFileDamage returns the damage that the circumstance adds to the victim's.
-func (c Case) summaryFileDamage(victim *Machine) (all []Damage) {
+// logSummaryDamage returns the damage that the circumstance adds to the victim's.
+func (c Case) logSummaryDamage(victim *Machine) (all []Damage) {
 	count := map[string]int{oneLogSummaryLost: 1, bothLogSummariesLost: 2}[c.Circumstance]
 	for _, name := range logSummaryFiles[:count] {
 		if name != c.File && victim.disk.Stored(name) != nil {

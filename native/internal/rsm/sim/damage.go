@@ -88,9 +88,9 @@ func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
 	}
 }
 
-// damageSites lists each kind of damage for each record, block and file of a machine. Of the unused
-// blocks at the end of a file, it includes only the first.
-func (w *World) damageSites(m *Machine) (all []Damage) {
+// possibleDiskDamage lists each kind of damage for each record, block and file of a machine. Of the
+// unused blocks at the end of a file, it includes only the first.
+func (w *World) possibleDiskDamage(m *Machine) (all []Damage) {
 	for _, name := range m.disk.Names() {
 		if strings.HasPrefix(name, "damaged-") {
 			continue
@@ -132,9 +132,9 @@ func (w *World) damageSites(m *Machine) (all []Damage) {
 	return all
 }
 
-// distinctDamageSites is like damageSites, but omits damage that changes nothing, or that leaves
-// the same bytes as other damage.
-func (w *World) distinctDamageSites(m *Machine) []Damage {
+// distinctDiskDamage is like possibleDiskDamage, but omits damage that changes nothing, or that
+// leaves the same bytes as other damage.
+func (w *World) distinctDiskDamage(m *Machine) []Damage {
 	type result struct {
 		file, contents string
 		exists         bool
@@ -143,7 +143,7 @@ func (w *World) distinctDamageSites(m *Machine) []Damage {
 	for _, name := range m.disk.Names() {
 		seen[result{name, string(m.disk.Stored(name)), true}] = true
 	}
-	return slices.DeleteFunc(w.damageSites(m), func(d Damage) bool {
+	return slices.DeleteFunc(w.possibleDiskDamage(m), func(d Damage) bool {
 		after := m.disk.Copy()
 		w.applyDamage(d, m, after)
 		r := result{d.File, string(after.Stored(d.File)), d.Kind != missingFile}

@@ -15,7 +15,7 @@ import (
 
 // hasUnrepairedDamage reports whether some machine may have damage that is not repaired.
 func (w *World) hasUnrepairedDamage() bool {
-	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool {
+	return slices.ContainsFunc(w.nonRetiredMachines(), func(m *Machine) bool {
 		return m.unrepairedDamage != nil
 	})
 }
@@ -24,36 +24,37 @@ func (w *World) hasUnrepairedDamage() bool {
 func (w *World) mayDamageDisk(m *Machine) bool {
 	return w.operator.bootstrapped && !w.faultsEnded && m.unrepairedDamage == nil &&
 		m.disk.Synced() && len(m.diskWrites.writes) > 0 &&
-		!slices.ContainsFunc(w.activeMachines(), func(x *Machine) bool {
+		!slices.ContainsFunc(w.nonRetiredMachines(), func(x *Machine) bool {
 			return x.diskWiped || x.unrepairedDamage != nil && x.unrepairedDamage.mayReplaceDisk
 		})
 }
 
-// damageIfRecoverable damages a machine if wanted returns true and the cluster must recover from
-// the damage.
-func (w *World) damageIfRecoverable(m *Machine, d Damage,
+// damageDiskIfRecoverable damages a machine if wanted returns true and the cluster must recover
+// from the damage.
+func (w *World) damageDiskIfRecoverable(m *Machine, d Damage,
 	wanted func(Damage, *damageAssessment) bool) bool {
 	l := w.assessDamage(m, d)
 	m.unrepairedDamage = l
-	ok := l.firstUndetectableLSN == 0 && wanted(d, l) && w.mustRecoverUnaided(w.activeMachines())
+	ok := l.firstUndetectableLSN == 0 && wanted(d, l) &&
+		w.shouldRecoverWithoutOperator(w.nonRetiredMachines())
 	if m.unrepairedDamage = nil; ok {
 		w.inflictDamage(m, l, d)
-		w.extendFaultPeriod(w.Plan.Duration)
+		w.extendFaultPhase(w.Plan.Duration)
 	}
 	return ok
 }
 
-// damageRandomSite tries random kinds of damage at random places, until damageIfRecoverable accepts
-// one. It considers only the files whose names begin with prefix.
-func (w *World) damageRandomSite(m *Machine, prefix string,
+// damageDiskAtRandom tries random kinds of damage at random places, until damageDiskIfRecoverable
+// accepts one. It considers only the files whose names begin with prefix.
+func (w *World) damageDiskAtRandom(m *Machine, prefix string,
 	wanted func(Damage, *damageAssessment) bool) {
-	places := w.damageSites(m)
+	places := w.possibleDiskDamage(m)
 	for range 20 {
 		kind := Pick(w.Random, DamageKinds()...)
 		some := slices.DeleteFunc(slices.Clone(places), func(d Damage) bool {
 			return d.Kind != kind || !strings.HasPrefix(d.File, prefix)
 		})
-		if len(some) > 0 && w.damageIfRecoverable(m, Pick(w.Random, some...), wanted) {
+		if len(some) > 0 && w.damageDiskIfRecoverable(m, Pick(w.Random, some...), wanted) {
 			return
 		}
 	}
@@ -69,7 +70,7 @@ func (w *World) damageOneNode(p *Process, down time.Duration) {
 			return
 		}
 		harm := !w.Chance(4)
-		w.damageRandomSite(m, "", func(d Damage, l *damageAssessment) bool {
+		w.damageDiskAtRandom(m, "", func(d Damage, l *damageAssessment) bool {
 			// A running node would go on writing to its newest file. The oracle cannot assess the
 			// loss of those records in advance.
 			return (l.damaged || !harm) && (m.process == nil || !d.affectsWholeFile() ||
@@ -93,9 +94,9 @@ func (w *World) damageOneNode(p *Process, down time.Duration) {
 // damageAllNodes cuts the power everywhere, and damages entries that each node needs.
 func (w *World) damageAllNodes(_ *Process, down time.Duration) {
 	w.cutAllPower(nil, down)
-	for _, m := range w.activeMachines() {
+	for _, m := range w.nonRetiredMachines() {
 		if w.mayDamageDisk(m) {
-			w.damageRandomSite(m, "", damageLosesEntries)
+			w.damageDiskAtRandom(m, "", damageLosesEntries)
 			m.disk.DropCache()
 		}
 	}
@@ -108,16 +109,16 @@ func (w *World) crashDuringRepair(p *Process) {
 	}
 }
 
-// prepareForNextDamage keeps copies of a running node's disk, and notes when its damage is gone, so
-// that it can be damaged again.
-func (w *World) prepareForNextDamage(p *Process) {
+// updateDiskDamageState keeps copies of a running node's disk, and notes when its damage is gone,
+// so that it can be damaged again.
+func (w *World) updateDiskDamageState(p *Process) {
 	switch m := p.machine; {
 	case len(w.Plan.Faults) == 0 || p.repairingDisk:
 	case m.unrepairedDamage == nil:
 		if w.faultEnabled(damagedFileFault) && w.Chance(10) {
 			m.saveDiskCopy()
 		}
-	case w.now < recordLossDetectionDelay+
+	case w.now < lostRecordDetectableAge+
 		max(p.startedAt, m.repairedAt, m.diskWrites.diskWritableSince):
 	case m.repairedAt > m.unrepairedDamage.damagedAt ||
 		!m.unrepairedDamage.damaged && p.startedAt > m.unrepairedDamage.damagedAt:
@@ -144,9 +145,9 @@ func (w *World) loseDisk(_ *Process, down time.Duration) {
 	}
 }
 
-// destroyStoredPromise destroys both copies of a node's summary and the header of its newest log
+// destroyAllPromiseCopies destroys both copies of a node's summary and the header of its newest log
 // file. This is the only damage after which the operator may replace the disk.
-func (w *World) destroyStoredPromise(_ *Process, down time.Duration) {
+func (w *World) destroyAllPromiseCopies(_ *Process, down time.Duration) {
 	p := w.pickDiskLossVictim()
 	if p == nil || !w.mayDamageDisk(p.machine) {
 		return
@@ -237,7 +238,7 @@ func (w *World) damageNextSnapshot(p *Process, old string) {
 			w.After(w.Between(0, w.randomEventsPausedUntil-w.now)/8, func() {
 				if m := p.machine; !p.dead && w.mayDamageDisk(m) {
 					w.crash(p, 0)
-					w.damageRandomSite(m, name, func(_ Damage, l *damageAssessment) bool {
+					w.damageDiskAtRandom(m, name, func(_ Damage, l *damageAssessment) bool {
 						return l.damaged
 					})
 					m.disk.DropCache()

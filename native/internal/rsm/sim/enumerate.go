@@ -39,9 +39,9 @@ type Verdict struct {
 
 // Run runs the case. Of the options, only Trace is used.
 func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
-	// Only World.endIfLossUndetectable ends a run early without a failure.
+	// Only World.endRunIfDataLossUndetectable ends a run early without a failure.
 	v := Verdict{Outcome: outcomeDamageUndetected}
-	v.Result = c.runOnFixture(o, newWriter, func(s *scriptRunner) {
+	v.Result = c.runOnDataDirFixture(o, newWriter, func(s *scriptRunner) {
 		// Vary the timing of the repair, and the writes that a power cut tears.
 		s.Random = rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.String()))), 0))
 		if c.Circumstance == dataDirRolledBack {
@@ -57,8 +57,8 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 	return v
 }
 
-// runOnFixture builds the directory, stops the nodes as the case says, and then calls rest.
-func (c Case) runOnFixture(o Options, newWriter func(*World) Writer,
+// runOnDataDirFixture builds the directory, stops the nodes as the case says, and then calls rest.
+func (c Case) runOnDataDirFixture(o Options, newWriter func(*World) Writer,
 	rest func(*scriptRunner)) *Result {
 	dir, w := c.dataDirFixture(), newWorld(0, o)
 	w.Plan = faultFreePlan(dir.initialNodes)
@@ -66,20 +66,21 @@ func (c Case) runOnFixture(o Options, newWriter func(*World) Writer,
 	w.Plan.ScrubPause = cmp.Or(dir.scrubPause, shortScrubPause)
 	return w.runScript(newWriter(w), func(s *scriptRunner) {
 		dir.build(s)
-		c.writeAndStopNodes(s)
+		c.writeValuesThenStopNodes(s)
 		rest(s)
 	})
 }
 
-// peersOfVictim returns the machines other than the victim. The last one is the one that lags.
-func (s *scriptRunner) peersOfVictim() []*Machine {
-	return slices.DeleteFunc(s.activeMachines(), func(m *Machine) bool { return m == s.victim })
+// peersOfDamageTarget returns the machines other than the victim. The last one is the one that
+// lags.
+func (s *scriptRunner) peersOfDamageTarget() []*Machine {
+	return slices.DeleteFunc(s.nonRetiredMachines(), func(m *Machine) bool { return m == s.victim })
 }
 
-// writeAndStopNodes makes the last writes, and then stops the victim and any other nodes that the
-// case stops.
-func (c Case) writeAndStopNodes(s *scriptRunner) {
-	victim, others := s.victim, s.peersOfVictim()
+// writeValuesThenStopNodes makes the last writes, and then stops the victim and any other nodes
+// that the case stops.
+func (c Case) writeValuesThenStopNodes(s *scriptRunner) {
+	victim, others := s.victim, s.peersOfDamageTarget()
 	s.sleep(operatorPollInterval) // lets the operator see which nodes vote
 	if c.hasLaggingPeer() && others[1].process != nil {
 		s.crash(others[1].process, foreverDuration)
@@ -92,7 +93,7 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 	}
 
 	if c.Circumstance == dataDirRolledBack {
-		s.sleep(recordLossDetectionDelay) // lets the peers learn where the log ends
+		s.sleep(lostRecordDetectableAge) // lets the peers learn where the log ends
 	}
 
 	stopped := []*Machine{victim}
@@ -101,10 +102,10 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 	}
 	switch c.Stop {
 	case victimKeepsRunning, victimLosesPageCache:
-		s.sleep(recordLossDetectionDelay + 2*operatorPollInterval)
+		s.sleep(lostRecordDetectableAge + 2*operatorPollInterval)
 		stopped = stopped[1:]
 	case killedWithUnsentVotes:
-		s.crashWithUnsentVotes(victim, recordLossDetectionDelay+2*operatorPollInterval)
+		s.crashWithUnsentVotes(victim, lostRecordDetectableAge+2*operatorPollInterval)
 	case victimLosesPower:
 		p := victim.process
 		p.fileSystem.KillAt(2, func() { p.dead = true }) // after the next write, before its sync
@@ -127,14 +128,14 @@ func (c Case) writeAndStopNodes(s *scriptRunner) {
 // damageDisks damages the victim, and the other nodes if the case says so.
 func (c Case) damageDisks(s *scriptRunner) {
 	s.require(slices.Contains(s.victim.disk.Names(), c.File), "setup", "there is no such file")
-	all := append([]Damage{c.Damage}, c.summaryFileDamage(s.victim)...)
+	all := append([]Damage{c.Damage}, c.logSummaryDamage(s.victim)...)
 	s.inflictDamage(s.victim, s.assessDamage(s.victim, all...), all...)
-	for _, m := range s.peersOfVictim() {
+	for _, m := range s.peersOfDamageTarget() {
 		if c.Circumstance == peersAlsoDamaged {
-			s.damageRandomSite(m, "", damageLosesEntries)
+			s.damageDiskAtRandom(m, "", damageLosesEntries)
 		}
 	}
-	for _, m := range s.activeMachines() {
+	for _, m := range s.nonRetiredMachines() {
 		if m.process == nil || c.Stop == victimLosesPageCache {
 			m.disk.DropCache()
 		}
@@ -144,10 +145,10 @@ func (c Case) damageDisks(s *scriptRunner) {
 // checkRecovery starts the nodes, checks that they recover as far as the oracle requires, and
 // returns the outcome.
 func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
-	victim, all, since := s.victim, s.activeMachines(), s.now
+	victim, all, since := s.victim, s.nonRetiredMachines(), s.now
 	// A running node has everything in memory, and can repair any damage unless it crashes.
 	fromMemory := c.damagesRunningNode() && c.Crash == ""
-	required := fromMemory || s.mustRecoverUnaided(all)
+	required := fromMemory || s.shouldRecoverWithoutOperator(all)
 	victim.onStart = func(p *Process) {
 		if victim.onStart = nil; c.Crash == victimKilled {
 			s.crashBeforeDiskMutation(p, c.Step, s.crash, 0)
@@ -162,21 +163,21 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 
 	outcome = outcomeRepaired
 	if c.hasLaggingPeer() {
-		present := []*Machine{victim, s.peersOfVictim()[0]}
+		present := []*Machine{victim, s.peersOfDamageTarget()[0]}
 		if c.Circumstance == onlyLaggingPeerUp {
-			present[1] = s.peersOfVictim()[1]
+			present[1] = s.peersOfDamageTarget()[1]
 		}
-		must := fromMemory || s.mustRecoverUnaided(present)
+		must := fromMemory || s.shouldRecoverWithoutOperator(present)
 		if s.startMachines(present...); must {
-			s.require(s.allServeRequests(availabilityTimeout, present...), "availability",
+			s.require(s.allNodesPassProbe(availabilityTimeout, present...), "availability",
 				"two nodes that have all the data do not serve")
-		} else if !s.allServeRequests(optionalRecoveryWait, present...) {
+		} else if !s.allNodesPassProbe(optionalRecoveryWait, present...) {
 			outcome = outcomeWaitedForPeer
 		}
 	}
 	s.startMachines(all...)
 	if fromMemory { // these writes may go to a file that is no longer in the directory
-		s.require(s.allServeRequests(scriptStepTimeout, victim), "availability",
+		s.require(s.allNodesPassProbe(scriptStepTimeout, victim), "availability",
 			"a running node stops serving")
 	}
 
@@ -189,7 +190,7 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 		*steps += p.fileSystem.Changes()
 		p.fileSystem.KillAt(0, nil)
 	}
-	recovered = recovered && s.allServeRequests(limit, all...)
+	recovered = recovered && s.allNodesPassProbe(limit, all...)
 	s.require(recovered || !required, "recovery", "the damage is not repaired")
 	switch {
 	case recovered && victim.repairedAt == 0:
@@ -199,7 +200,7 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 		if !victim.unrepairedDamage.mayReplaceDisk || len(all) < 3 {
 			return outcomeUnrepairable
 		}
-		return s.replaceVictimDisk()
+		return s.replaceDamagedDisk()
 	}
 	s.checkIntactAfterPowerCut()
 	return outcome
@@ -212,13 +213,13 @@ func (c Case) rollBackDataDir(s *scriptRunner) (outcome string) {
 	s.logEvent(m.ID, "gets an earlier copy of its directory")
 	m.disk, m.diskRolledBack = m.earlierDiskCopies[c.At], true
 	s.startMachines(m)
-	s.require(!s.allServeRequests(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
+	s.require(!s.allNodesPassProbe(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
 		repairAdvicePattern.MatchString(m.refusedToRunErr.Error()),
 		"old copy", "the peers do not refuse an earlier copy of a directory")
-	return s.replaceVictimDisk()
+	return s.replaceDamagedDisk()
 }
 
-func (s *scriptRunner) replaceVictimDisk() (outcome string) {
+func (s *scriptRunner) replaceDamagedDisk() (outcome string) {
 	s.replaceDisk(s.victim)
 	s.require(s.runUntil(scriptStepTimeout, func() bool { return !s.victim.diskWiped }), "recovery",
 		"the new disk does not vote")
@@ -240,12 +241,12 @@ func (s *scriptRunner) repairsDone(machines []*Machine, since time.Duration) boo
 // checkIntactAfterPowerCut cuts the power everywhere. The nodes must then find no damage, and serve
 // all data.
 func (s *scriptRunner) checkIntactAfterPowerCut() {
-	for _, m := range s.activeMachines() {
+	for _, m := range s.nonRetiredMachines() {
 		m.unrepairedDamage, m.diskEverDamaged = nil, false
 	}
 	s.cutAllPower(nil, 0)
-	s.startMachines(s.activeMachines()...)
-	s.require(s.allServeRequests(scriptStepTimeout, s.victim), "recovery",
+	s.startMachines(s.nonRetiredMachines()...)
+	s.require(s.allNodesPassProbe(scriptStepTimeout, s.victim), "recovery",
 		"a node does not serve after a restart")
 	s.serviceUnderTest.Finish(s.victim.process)
 }

@@ -55,7 +55,7 @@ var faultKinds = []faultKind{
 	{"long outage", "", (*World).beginLongOutage},
 	{membershipChangeFault, membershipFaultGroup, (*World).changeMembers},
 	{lostDiskFault, diskLossFaultGroup, (*World).loseDisk},
-	{"lost promise", diskLossFaultGroup, (*World).destroyStoredPromise},
+	{"lost promise", diskLossFaultGroup, (*World).destroyAllPromiseCopies},
 	{damagedFileFault, fileDamageFaultGroup, (*World).damageOneNode},
 	{"damaged files everywhere", fileDamageFaultGroup, (*World).damageAllNodes},
 	{"damaged snapshot after an install", fileDamageFaultGroup, (*World).damageInstalledSnapshot},
@@ -84,7 +84,7 @@ func (w *World) scheduleFault() {
 			name = Pick(w.Random, w.Plan.Faults...)
 		}
 		// A third of the faults hit the leader, where they do the most harm.
-		p := cmp.Or(w.maybeTargetLeader(), w.AnyProcess())
+		p := cmp.Or(w.maybePickLeader(), w.AnyProcess())
 		if p != nil && w.now >= w.randomEventsPausedUntil {
 			longest := Pick(w.Random, 200*time.Millisecond, 2*time.Second, 8*time.Second)
 			w.result.Faults[name]++
@@ -95,7 +95,7 @@ func (w *World) scheduleFault() {
 	})
 }
 
-func (w *World) maybeTargetLeader() *Process {
+func (w *World) maybePickLeader() *Process {
 	if !w.Chance(3) {
 		return nil
 	}
@@ -132,14 +132,14 @@ func (w *World) tearWrites(m *Machine) {
 // beginLongOutage kills a process for the rest of the faults, unless another node is down for that
 // long.
 func (w *World) beginLongOutage(p *Process, _ time.Duration) {
-	if w.operator.bootstrapped && w.now > w.Plan.Duration/3 && w.machineInLongOutage() == nil {
+	if w.operator.bootstrapped && w.now > w.Plan.Duration/3 && w.findHostInLongOutage() == nil {
 		w.crash(p, foreverDuration)
 		p.machine.inLongOutage = true
 	}
 }
 
 func (w *World) cutAllPower(_ *Process, down time.Duration) {
-	for _, m := range w.activeMachines() {
+	for _, m := range w.nonRetiredMachines() {
 		if m.process != nil {
 			w.cutPower(m.process, w.Between(down/2, down))
 		} else {
@@ -169,7 +169,7 @@ func (w *World) crashBeforeDiskMutation(p *Process, n int, end func(*Process, ti
 // restart stops a process as a service manager would.
 func (w *World) restart(p *Process, down time.Duration) {
 	w.logEvent(p.ID(), "is asked to stop")
-	w.extendFaultPeriod(down + 5*time.Second)
+	w.extendFaultPhase(down + 5*time.Second)
 	p.stopping = true
 	p.Call(func() {
 		for _, wait := range [...]func(context.Context){p.Engine.HandOver, p.Engine.AwaitIdle} {
@@ -191,9 +191,9 @@ func (w *World) pauseProcess(p *Process, lasts time.Duration) {
 		return
 	}
 	w.logEvent(p.ID(), fmt.Sprint("is paused for ", lasts.Round(time.Millisecond)))
-	w.extendFaultPeriod(lasts)
+	w.extendFaultPhase(lasts)
 	p.paused = true
-	p.machine.diskWrites.markDiskStalledUntil(w.now + lasts)
+	p.machine.diskWrites.deferLossDetectionUntil(w.now + lasts)
 	p.network.simulatePingTimeout(func(paxos.NodeID) bool { return p.paused })
 	w.After(lasts, func() {
 		for _, f := range p.deferredEvents {
@@ -205,14 +205,14 @@ func (w *World) pauseProcess(p *Process, lasts time.Duration) {
 
 func (w *World) stallDisk(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("has a stalled disk for ", lasts.Round(time.Millisecond)))
-	w.extendFaultPeriod(lasts)
+	w.extendFaultPhase(lasts)
 	p.machine.diskStalledUntil = w.now + lasts
-	p.machine.diskWrites.markDiskStalledUntil(w.now + lasts)
+	p.machine.diskWrites.deferLossDetectionUntil(w.now + lasts)
 }
 
 func (w *World) stallStateMachine(p *Process, lasts time.Duration) {
 	w.logEvent(p.ID(), fmt.Sprint("takes ", lasts.Round(time.Millisecond), " to apply a command"))
-	w.extendFaultPeriod(lasts)
+	w.extendFaultPhase(lasts)
 	p.machine.applyStalledUntil = w.now + lasts
 }
 
@@ -226,7 +226,7 @@ func (w *World) fillDisk(p *Process, lasts time.Duration) {
 		w.onlyDiskFullUntil = until
 	}
 	w.faultsEndAt = max(w.faultsEndAt, until)
-	p.machine.diskWrites.markDiskStalledUntil(until)
+	p.machine.diskWrites.deferLossDetectionUntil(until)
 	d := p.machine.disk
 	d.Resize(d.Used() + Pick[int64](w.Random, 0, 0, 8<<10, 64<<10))
 	w.After(lasts, func() { d.Resize(diskCapacityBytes) })
@@ -262,14 +262,14 @@ func (w *World) partition(p *Process, lasts time.Duration) {
 
 // isolate cuts all links of a machine.
 func (w *World) isolate(m *Machine, lasts time.Duration) {
-	for _, other := range w.activeMachines() {
+	for _, other := range w.nonRetiredMachines() {
 		w.cutLink(m.ID, other.ID, lasts)
 		w.cutLink(other.ID, m.ID, lasts)
 	}
 }
 
 func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
-	w.extendFaultPeriod(lasts + 2*time.Second) // a broken connection is redialed only after a pause
+	w.extendFaultPhase(lasts + 2*time.Second) // a broken connection is redialed only after a pause
 	w.links[from][to].isCut = true
 	w.After(lasts, func() { w.links[from][to].isCut = false })
 	for _, id := range [...]paxos.NodeID{from, to} {
@@ -284,7 +284,7 @@ func (w *World) cutLink(from, to paxos.NodeID, lasts time.Duration) {
 func (w *World) delayOutgoingLinks(p *Process, lasts time.Duration) {
 	delay := w.Between(0, w.Plan.Election)
 	w.logEvent(p.ID(), fmt.Sprint("sends with a delay of ", delay.Round(time.Millisecond)))
-	w.extendFaultPeriod(lasts + delay)
+	w.extendFaultPhase(lasts + delay)
 	for to := range w.links[p.ID()] {
 		l := &w.links[p.ID()][to]
 		l.extraDelay = delay

@@ -57,20 +57,21 @@ var dataDirFixtures = []dataDirFixture{
 			s.makeLeader(2)
 			s.writeValues(1, 4, largeValueBytes)
 			s.victim.saveDiskCopy()
-			for _, m := range s.activeMachines() {
+			for _, m := range s.nonRetiredMachines() {
 				s.defragment(m.ID)
 			}
 		}},
 	{name: "installed", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
-		build: buildInstalledSnapshotDir},
+		build: buildDirWithSnapshotFromPeer},
 	// The victim must notice the damage while it sends its snapshot, long before its scrubber does.
-	{name: "sender", initialNodes: 3, scrubPause: longScrubPause, build: buildSnapshotSenderDir,
+	{name: "sender", initialNodes: 3, scrubPause: longScrubPause,
+		build:           buildClusterWithLaggingPeer,
 		damageScenarios: []damageScenario{{victimLosesPageCache, onlyLaggingPeerUp}}},
 	{name: "founder", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
-		build: buildGrownCluster},
+		build: buildClusterFromOneNode},
 	{name: "added", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
-			buildGrownCluster(s)
+			buildClusterFromOneNode(s)
 			s.victim = s.machines[2]
 		}},
 	{name: "pair", initialNodes: 2, damageScenarios: twoNodeDamageScenarios,
@@ -86,14 +87,15 @@ func buildDirWithSnapshots(s *scriptRunner) {
 	s.writeValues(1, 4, largeValueBytes)
 }
 
-// buildInstalledSnapshotDir makes the victim install a snapshot that supersedes some of its votes.
-func buildInstalledSnapshotDir(s *scriptRunner) {
+// buildDirWithSnapshotFromPeer makes the victim install a snapshot that supersedes some of its
+// votes.
+func buildDirWithSnapshotFromPeer(s *scriptRunner) {
 	s.writeValues(1, 2, smallValueBytes)
 	s.defragment(1)
 	s.victim.saveDiskCopy()
 	s.crashWithUnsentVotes(s.victim, 0)
 	s.writeValues(2, 12, largeValueBytes)
-	s.discardLogs(s.activeMachines()[1:])
+	s.discardLogs(s.nonRetiredMachines()[1:])
 	own := newestFile(s.victim.disk, isSnapshotFile)
 	s.startMachines(s.victim)
 	s.writeValues(1, 2, largeValueBytes)
@@ -101,16 +103,16 @@ func buildInstalledSnapshotDir(s *scriptRunner) {
 		"no snapshot was installed")
 }
 
-// buildSnapshotSenderDir makes node 3 lag so far that it needs a snapshot.
-func buildSnapshotSenderDir(s *scriptRunner) {
+// buildClusterWithLaggingPeer makes node 3 lag so far that it needs a snapshot.
+func buildClusterWithLaggingPeer(s *scriptRunner) {
 	s.crash(s.runningProcess(3), foreverDuration)
 	s.writeValues(1, 12, largeValueBytes)
-	s.discardLogs(s.activeMachines()[:2])
+	s.discardLogs(s.nonRetiredMachines()[:2])
 }
 
-// buildGrownCluster grows a cluster from one node to four, and then removes the last one. The
+// buildClusterFromOneNode grows a cluster from one node to four, and then removes the last one. The
 // founder's list of peers is never updated.
-func buildGrownCluster(s *scriptRunner) {
+func buildClusterFromOneNode(s *scriptRunner) {
 	s.machines[1].noPeersConfigured = true
 	s.writeValues(1, 2, largeValueBytes)
 	s.addVoter(2)

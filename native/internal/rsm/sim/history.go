@@ -28,9 +28,9 @@ type voterID struct {
 	incarnation paxos.Life
 }
 
-// recordVoterDisk records the disk ID in a handshake under the sender's node number and incarnation
-// number.
-func (h *chosenLogChecker) recordVoterDisk(hello *wire.Hello) {
+// recordVoterDiskID records the disk ID in a handshake under the sender's node number and
+// incarnation number.
+func (h *chosenLogChecker) recordVoterDiskID(hello *wire.Hello) {
 	h.diskByVoter[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
 }
 
@@ -122,7 +122,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 	w := o.process.world
 	if o.started {
 		o.process.machine.diskWrites.add(out.Write)
-		o.process.accrueOutputLatency(out)
+		o.process.chargeDiskAndApplyTime(out)
 		o.invariants.Drained(o.diskID, o.replica, out)
 		o.conformanceMonitor().Drained(o.diskID, 0, out)
 	}

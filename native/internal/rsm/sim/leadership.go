@@ -20,14 +20,14 @@ func (w *World) leaderHasLowerPriority() bool {
 		return false
 	}
 	leader := w.leader()
-	return slices.ContainsFunc(w.activeMachines(), func(m *Machine) bool {
+	return slices.ContainsFunc(w.nonRetiredMachines(), func(m *Machine) bool {
 		priority := w.Plan.Priorities[m.ID]
 		return priority > 0 && (leader == nil || priority > w.Plan.Priorities[leader.ID()])
 	})
 }
 
-// leadershipRegressions returns the scripts about hand-overs and slow links.
-func leadershipRegressions() []Regression {
+// leadershipRegressionScripts returns the scripts about hand-overs and slow links.
+func leadershipRegressionScripts() []Regression {
 	const usual = 500 * time.Millisecond
 	three := func(name string, election time.Duration, steps func(*scriptRunner)) Regression {
 		// These scripts last minutes, and would spend most of that time scanning intact files.
@@ -36,12 +36,12 @@ func leadershipRegressions() []Regression {
 	}
 	return []Regression{
 		three("takeover-under-load", usual, changeLeaderUnderLoad),
-		three("preferred-crashes", usual, crashPreferredLeader),
+		three("preferred-crashes", usual, crashLoopPreferredLeader),
 		three("preferred-slow", usual, faultyPreferredLeaderScript((*World).stallStateMachine)),
 		three("preferred-stalled", usual, faultyPreferredLeaderScript((*World).stallDisk)),
 		three("preferred-full", usual, faultyPreferredLeaderScript((*World).fillDiskCompletely)),
 		three("preferred-cut", usual, faultyPreferredLeaderScript((*World).cutLinkToFollower)),
-		three("manual-transfer", usual, overridePriorityByTransfer),
+		three("manual-transfer", usual, manualLeaderTransferScript),
 		three("stuck-machine", usual, blockStateMachines),
 		three("slow-links", 10*time.Second, runClusterOnSlowLinks),
 	}
@@ -56,11 +56,11 @@ func (s *scriptRunner) setUpPreferredLeader() *Machine {
 	s.shutDown(m)
 	s.Plan.Priorities[3] = 9
 	s.startMachines(m)
-	s.require(s.allServeRequests(scriptStepTimeout, m), "setup", "a restarted node does not serve")
+	s.require(s.allNodesPassProbe(scriptStepTimeout, m), "setup", "a restarted node does not serve")
 	return m
 }
 
-func (s *scriptRunner) isLeaderPredicate(id paxos.NodeID) func() bool {
+func (s *scriptRunner) leaderIs(id paxos.NodeID) func() bool {
 	return func() bool { p := s.leader(); return p != nil && p.ID() == id }
 }
 
@@ -80,20 +80,20 @@ func (s *scriptRunner) keepSendingRequests(id paxos.NodeID) {
 func changeLeaderUnderLoad(s *scriptRunner) {
 	s.setUpPreferredLeader()
 	s.Plan.LinkTime = 20 * time.Millisecond
-	for _, m := range s.activeMachines() {
+	for _, m := range s.nonRetiredMachines() {
 		s.keepSendingRequests(m.ID)
 	}
-	s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
+	s.require(s.runUntil(2*scriptStepTimeout, s.leaderIs(3)), "placement",
 		"the preferred node does not lead")
 	s.sleep(3 * time.Second)
 }
 
-// crashPreferredLeader kills the preferred node every 15 s, which is longer than its first
+// crashLoopPreferredLeader kills the preferred node every 15 s, which is longer than its first
 // probation.
-func crashPreferredLeader(s *scriptRunner) {
+func crashLoopPreferredLeader(s *scriptRunner) {
 	m, terms := s.setUpPreferredLeader(), 0
 	for range 6 {
-		if s.sleep(15 * time.Second); s.isLeaderPredicate(3)() {
+		if s.sleep(15 * time.Second); s.leaderIs(3)() {
 			terms++
 		}
 		s.crash(m.process, 2*time.Second)
@@ -114,7 +114,7 @@ func faultyPreferredLeaderScript(inject func(*World, *Process, time.Duration)) f
 		s.sleep(lasts)
 		s.require(leader.Engine.Status().Ballot == ballot, "placement",
 			"the leader hands over to an impaired node")
-		s.require(s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
+		s.require(s.runUntil(2*scriptStepTimeout, s.leaderIs(3)), "placement",
 			"the preferred node does not lead")
 	}
 }
@@ -130,15 +130,15 @@ func (w *World) cutLinkToFollower(p *Process, lasts time.Duration) {
 	w.cutLink(p.ID(), 3-w.leader().ID(), lasts)
 }
 
-// overridePriorityByTransfer moves the leadership by hand, and then stops the appointed node.
-func overridePriorityByTransfer(s *scriptRunner) {
+// manualLeaderTransferScript moves the leadership by hand, and then stops the appointed node.
+func manualLeaderTransferScript(s *scriptRunner) {
 	s.setUpPreferredLeader()
 	other := 3 - s.leader().ID()
 	s.makeLeader(other)
-	s.require(!s.runUntil(2*scriptStepTimeout, s.isLeaderPredicate(3)), "placement",
+	s.require(!s.runUntil(2*scriptStepTimeout, s.leaderIs(3)), "placement",
 		"a manual transfer is undone")
 	s.shutDown(s.machines[other])
-	s.require(s.isLeaderPredicate(3)(), "placement", "a stopping leader ignores priorities")
+	s.require(s.leaderIs(3)(), "placement", "a stopping leader ignores priorities")
 }
 
 // blockStateMachines blocks all state machines, and then only the leader's.
@@ -160,7 +160,7 @@ func blockStateMachines(s *scriptRunner) {
 	s.stallStateMachine(s.runningProcess(1), time.Hour)
 	s.writeValues(2, 1, smallValueBytes)
 	s.require(s.runUntil(6*time.Second, func() bool {
-		return s.isLeaderPredicate(2)() || s.isLeaderPredicate(3)()
+		return s.leaderIs(2)() || s.leaderIs(3)()
 	}), "placement", "a leader with a stuck machine does not hand over")
 	s.writeValues(2, 3*s.Plan.Limits.Window, smallValueBytes)
 }
@@ -168,15 +168,15 @@ func blockStateMachines(s *scriptRunner) {
 // runClusterOnSlowLinks uses a cluster whose round trip takes two seconds. No request is repeated.
 func runClusterOnSlowLinks(s *scriptRunner) {
 	s.writeValues(1, 20, smallValueBytes)
-	s.discardLogs(s.activeMachines()) // so that the new node needs a snapshot
-	s.require(s.allServeRequests(time.Minute, s.activeMachines()...), "setup",
+	s.discardLogs(s.nonRetiredMachines()) // so that the new node needs a snapshot
+	s.require(s.allNodesPassProbe(time.Minute, s.nonRetiredMachines()...), "setup",
 		"the cluster does not restart")
 	for from := range s.links {
 		for to := range s.links[from] {
 			s.links[from][to].extraDelay = time.Second
 		}
 	}
-	for _, m := range s.activeMachines() {
+	for _, m := range s.nonRetiredMachines() {
 		s.keepSendingRequests(m.ID)
 	}
 	s.Plan.Priorities[4] = 1
@@ -189,7 +189,7 @@ func runClusterOnSlowLinks(s *scriptRunner) {
 			s.Fail("members", "a distant node cannot be added: %v", err)
 		}
 	})
-	s.require(s.runUntil(3*time.Minute, s.isLeaderPredicate(4)), "placement",
+	s.require(s.runUntil(3*time.Minute, s.leaderIs(4)), "placement",
 		"the preferred node does not lead")
 	s.sleep(scriptStepTimeout)
 	s.crash(s.runningProcess(4), foreverDuration)

@@ -29,7 +29,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 	if !w.operator.bootstrapped {
 		return
 	}
-	w.extendFaultPeriod(20 * time.Second)
+	w.extendFaultPhase(20 * time.Second)
 	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		// Pass the current configuration number (era), so that a change with an unknown outcome
 		// cannot take effect after a later change.
@@ -64,7 +64,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 // addNode starts a new machine and makes it a voter in one of the ways that the manual describes.
 func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberRequest) {
 	id := paxos.NodeID(1 + slices.Index(w.machines[1:], nil))
-	if id == 0 || len(w.activeMachines()) == MaxNodes {
+	if id == 0 || len(w.nonRetiredMachines()) == MaxNodes {
 		return
 	}
 	w.addMachine(id, true)
@@ -93,7 +93,7 @@ func (w *World) retireMachine(m *Machine, down time.Duration) {
 		w.kill(m.process, 0)
 	}
 	stalled := func(m *Machine) bool { return m.diskStalledUntil > w.now }
-	if !w.faultsEnded && (slices.ContainsFunc(w.activeMachines(), stalled) || w.Chance(2)) {
+	if !w.faultsEnded && (slices.ContainsFunc(w.nonRetiredMachines(), stalled) || w.Chance(2)) {
 		w.cutAllPower(nil, down)
 	}
 }
@@ -108,9 +108,9 @@ func (w *World) stallDisksAtReconfig() {
 	}
 }
 
-// stallDiskIfReconfigured is called before each disk job, and begins the stall that
+// stallDiskIfMembersChanged is called before each disk job, and begins the stall that
 // stallDisksAtReconfig planned.
-func (p *Process) stallDiskIfReconfigured() {
+func (p *Process) stallDiskIfMembersChanged() {
 	if p.stallDiskAfterConfig == 0 {
 		return
 	}
@@ -131,7 +131,7 @@ func (w *World) removeMemberUnderFault() {
 	o := &w.operator
 	o.removalsAttempted, o.lastRemovalAt, o.recoveredNodes = o.removalsAttempted+1, w.now, 0
 	switch leader := w.leader(); {
-	case leader == nil || len(w.activeMachines()) == 1 || w.hasUnrepairedDamage():
+	case leader == nil || len(w.nonRetiredMachines()) == 1 || w.hasUnrepairedDamage():
 	case o.removalsAttempted < memberRemovalsPerRun:
 		w.isolateLeaderDuringRemoval(leader, w.AnyProcess())
 	default:

@@ -105,7 +105,7 @@ func (n *simTransport) handshake(c *outboundPeer) bool {
 	}
 	n.cfg.OnHello(s.remoteHello)
 	c.session, c.redialBackoff, c.refusalReason, s.listener.inboundSessions[from] = s, 0, "", s
-	w.chosenLog.recordVoterDisk(&s.localHello)
+	w.chosenLog.recordVoterDiskID(&s.localHello)
 	return true
 }
 
@@ -129,7 +129,7 @@ func (n *simTransport) admitPeer(mine, theirs *wire.Hello) error {
 		w := n.process.world
 		if m := w.machines[theirs.Node]; m.diskRolledBack {
 			m.refusedToRunErr = err
-		} else if !w.endIfLossUndetectable(m, math.MaxUint64) {
+		} else if !w.endRunIfDataLossUndetectable(m, math.MaxUint64) {
 			w.Fail("refused", "node %d refused a peer whose disk needs no replacement: %v",
 				n.process.ID(), err)
 		}

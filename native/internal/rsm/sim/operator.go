@@ -24,8 +24,8 @@ const (
 	overloadRecoveryTimeout = 30 * time.Second
 )
 
-// clusterOperator holds the state of the simulated service manager and human operator.
-type clusterOperator struct {
+// simulatedAdminState holds the state of the simulated service manager and human operator.
+type simulatedAdminState struct {
 	bootstrapped    bool // all initial members have become ready
 	changingMembers bool // a membership change is in progress
 	hasWitness      bool
@@ -44,7 +44,7 @@ type clusterOperator struct {
 func (w *World) superviseNodes() {
 	w.After(operatorPollInterval, w.superviseNodes)
 	o, ready := &w.operator, 0
-	for _, m := range w.activeMachines() {
+	for _, m := range w.nonRetiredMachines() {
 		switch p := m.process; {
 		case p == nil && w.now >= m.nextStartAt && !m.inLongOutage:
 			w.startProcess(m)
@@ -56,17 +56,17 @@ func (w *World) superviseNodes() {
 				p.checkHealth()
 			}
 			w.checkStateHash(p)
-			m.diskWrites.markLossDetectable(w.now)
+			m.diskWrites.advanceLossDetectableCount(w.now)
 			if s := p.Engine.Status(); s.Ready {
 				ready, m.wasVoter = ready+1, s.Votes
 			}
-			w.prepareForNextDamage(p)
+			w.updateDiskDamageState(p)
 		}
 	}
 	o.bootstrapped = o.bootstrapped || ready == w.Plan.Nodes
 	isWiped := func(m *Machine) bool { return m.diskWiped }
-	if i := slices.IndexFunc(w.activeMachines(), isWiped); i >= 0 {
-		w.replaceMember(w.activeMachines()[i])
+	if i := slices.IndexFunc(w.nonRetiredMachines(), isWiped); i >= 0 {
+		w.replaceMember(w.nonRetiredMachines()[i])
 	} else if w.witness != nil && !o.hasWitness {
 		w.addWitness()
 	} else if w.faultsEnded {
@@ -120,7 +120,7 @@ func (w *World) onNodeRefusesToRun(m *Machine, check string, err error) {
 	w.logEvent(m.ID, "refuses to run")
 	w.logf("%v", err)
 	m.refusedToRunErr = err
-	if m.unrepairedDamage == nil || w.mustRecoverUnaided(w.activeMachines()) {
+	if m.unrepairedDamage == nil || w.shouldRecoverWithoutOperator(w.nonRetiredMachines()) {
 		w.Fail(check, "node %d refuses to run: %v", m.ID, err)
 	}
 }
@@ -179,24 +179,24 @@ func (w *World) addWitness() {
 func (w *World) endFaults() {
 	w.logEvent(0, "the faults end")
 	w.faultsEnded = true
-	for _, m := range w.activeMachines() {
+	for _, m := range w.nonRetiredMachines() {
 		if m.nextStartAt = min(m.nextStartAt, w.now); m.process != nil {
 			m.process.fileSystem.KillAt(0, nil)
 			m.process.stallDiskAfterConfig = 0
 		}
 	}
-	if m := w.machineInLongOutage(); m != nil {
-		others := slices.DeleteFunc(w.activeMachines(), func(x *Machine) bool { return x == m })
+	if m := w.findHostInLongOutage(); m != nil {
+		others := slices.DeleteFunc(w.nonRetiredMachines(), func(x *Machine) bool { return x == m })
 		m.inLongOutage = len(others) >= 2 && !w.faultEnabled(membershipChangeFault) &&
-			!w.faultEnabled(lostDiskFault) && w.mustRecoverUnaided(others)
+			!w.faultEnabled(lostDiskFault) && w.shouldRecoverWithoutOperator(others)
 	}
 }
 
-// machineInLongOutage returns the machine that stays down, or nil.
-func (w *World) machineInLongOutage() *Machine {
-	i := slices.IndexFunc(w.activeMachines(), func(m *Machine) bool { return m.inLongOutage })
+// findHostInLongOutage returns the machine that stays down, or nil.
+func (w *World) findHostInLongOutage() *Machine {
+	i := slices.IndexFunc(w.nonRetiredMachines(), func(m *Machine) bool { return m.inLongOutage })
 	if i >= 0 {
-		return w.activeMachines()[i]
+		return w.nonRetiredMachines()[i]
 	}
 	return nil
 }
@@ -221,10 +221,10 @@ func (w *World) probeRecovery() {
 	if o.probeInFlight || o.changingMembers {
 		return
 	}
-	i := slices.IndexFunc(w.activeMachines(), func(m *Machine) bool {
+	i := slices.IndexFunc(w.nonRetiredMachines(), func(m *Machine) bool {
 		return !o.recoveredNodes.Has(m.ID) && !m.inLongOutage
 	})
-	if m := w.machineInLongOutage(); i < 0 && m != nil {
+	if m := w.findHostInLongOutage(); i < 0 && m != nil {
 		m.inLongOutage, o.recoveredNodes = false, 0
 		return
 	}
@@ -251,7 +251,7 @@ func (w *World) probeRecovery() {
 		w.runEnded = true
 		return
 	}
-	p := w.runningProcess(w.activeMachines()[i].ID)
+	p := w.runningProcess(w.nonRetiredMachines()[i].ID)
 	if p == nil || p.stopping {
 		return
 	}
@@ -275,7 +275,7 @@ func (w *World) probeRecovery() {
 		defer cancel()
 		if err := w.serviceUnderTest.Probe(ctx, p); err != nil {
 			o.lastErr = fmt.Errorf("node %d: %w", p.ID(), err)
-		} else if p.repairingDisk && w.machineInLongOutage() == nil {
+		} else if p.repairingDisk && w.findHostInLongOutage() == nil {
 			o.lastErr = fmt.Errorf("node %d is still repairing its files", p.ID())
 		} else {
 			o.recoveredNodes = o.recoveredNodes.With(p.ID())

@@ -15,8 +15,8 @@ import (
 // recover, and when an operator may replace its disk. It uses only the records that the replica
 // wrote and the bytes that the damage changed, and never asks the node what it has lost.
 
-// recordLossDetectionDelay is the age at which the loss of a record must always be detected.
-const recordLossDetectionDelay = time.Second
+// lostRecordDetectableAge is the age at which the loss of a record must always be detected.
+const lostRecordDetectableAge = time.Second
 
 // A diskWriteHistory lists the records that a node has written to its current disk.
 type diskWriteHistory struct {
@@ -45,17 +45,17 @@ func (j *diskWriteHistory) markDurable(lsn paxos.LSN, now time.Duration) {
 	}
 }
 
-// markLossDetectable notes that the node is still running.
-func (j *diskWriteHistory) markLossDetectable(now time.Duration) {
+// advanceLossDetectableCount notes that the node is still running.
+func (j *diskWriteHistory) advanceLossDetectableCount(now time.Duration) {
 	for j.lossDetectableCount < j.durableCount &&
-		now >= recordLossDetectionDelay+
+		now >= lostRecordDetectableAge+
 			max(j.writes[j.lossDetectableCount].durableAt, j.diskWritableSince) {
 		j.lossDetectableCount++
 	}
 }
 
-// markDiskStalledUntil notes that the node cannot write to its disk until the given time.
-func (j *diskWriteHistory) markDiskStalledUntil(until time.Duration) {
+// deferLossDetectionUntil notes that the node cannot write to its disk until the given time.
+func (j *diskWriteHistory) deferLossDetectionUntil(until time.Duration) {
 	j.diskWritableSince = max(j.diskWritableSince, until)
 }
 
@@ -128,10 +128,10 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 	return l
 }
 
-// assessWritesToDeletedLog extends the verdict when a process dies before it has noticed that its
-// log file was deleted. The records that it has written since are lost too, and the loss of those
-// from the last second may go undetected.
-func (p *Process) assessWritesToDeletedLog() {
+// countDeletedLogWritesAsLost extends the verdict when a process dies before it has noticed that
+// its log file was deleted. The records that it has written since are lost too, and the loss of
+// those from the last second may go undetected.
+func (p *Process) countDeletedLogWritesAsLost() {
 	m := p.machine
 	l, j := m.unrepairedDamage, &m.diskWrites
 	if l == nil || l.deletedLogWriter != p || p.repairingDisk || m.repairedAt > l.damagedAt {
@@ -155,10 +155,10 @@ func (w *World) inflictDamage(m *Machine, l *damageAssessment, damage ...Damage)
 	m.unrepairedDamage, m.diskEverDamaged = l, true
 }
 
-// mustRecoverUnaided reports whether the given machines must serve without an operator, and without
-// the other machines. They must if the voters that have lost nothing are a majority. They also must
-// if every lost entry is readable on a peer and some candidate can win an election.
-func (w *World) mustRecoverUnaided(machines []*Machine) bool {
+// shouldRecoverWithoutOperator reports whether the given machines must serve without an operator,
+// and without the other machines. They must if the voters that have lost nothing are a majority.
+// They also must if every lost entry is readable on a peer and some candidate can win an election.
+func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 	var needs []lostEntry
 	var holders []*dataDirContents
 	unharmed := 0
@@ -173,7 +173,7 @@ func (w *World) mustRecoverUnaided(machines []*Machine) bool {
 		}
 	}
 	if len(needs) == 0 ||
-		!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.activeMachines()) {
+		!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.nonRetiredMachines()) {
 		return true
 	}
 	for _, m := range machines {
@@ -203,7 +203,7 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine,
 	for _, c := range holders {
 		decided = max(decided, c.chosenPrefix, c.intactSnapshotSlot)
 	}
-	voters, lostBy := len(w.activeMachines()), map[paxos.Slot]int{}
+	voters, lostBy := len(w.nonRetiredMachines()), map[paxos.Slot]int{}
 	for _, m := range machines {
 		if m == candidate || m.unrepairedDamage == nil {
 			continue
@@ -248,16 +248,16 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 		if r.Promised() < x.Ballot {
 			forgotten = "promise"
 		}
-		if forgotten != "" && !w.endIfLossUndetectable(m, x.LSN) {
+		if forgotten != "" && !w.endRunIfDataLossUndetectable(m, x.LSN) {
 			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, "+
 				"slots %v)", m.ID, forgotten, x.LSN, x.Ballot, x.Span)
 		}
 	}
 }
 
-// endIfLossUndetectable reports whether a machine may have lost the given record without noticing.
-// If so, it ends the run, because the guarantees no longer hold.
-func (w *World) endIfLossUndetectable(m *Machine, lsn paxos.LSN) bool {
+// endRunIfDataLossUndetectable reports whether a machine may have lost the given record without
+// noticing. If so, it ends the run, because the guarantees no longer hold.
+func (w *World) endRunIfDataLossUndetectable(m *Machine, lsn paxos.LSN) bool {
 	if m.unrepairedDamage == nil || m.unrepairedDamage.firstUndetectableLSN == 0 ||
 		lsn < m.unrepairedDamage.firstUndetectableLSN {
 		return false

@@ -148,7 +148,7 @@ func TestOverloadControlAdmitsSlowWritesWithALongDeadline(t *testing.T) {
 	})
 }
 
-func TestOverloadKeepsThroughputIfTheLeaderRunsAnOlderRelease(t *testing.T) {
+func TestOverloadDoesNotReduceThroughputIfTheLeaderRunsAnOlderRelease(t *testing.T) {
 	b := slowApply
 	b.impose = func(p *Plan) {
 		slowApply.impose(p)
@@ -165,7 +165,7 @@ func TestOverloadControlAdmitsABurstThatCanFinishInTime(t *testing.T) {
 	}
 	stall := func(l *loadTest, at []paxos.NodeID, lasts time.Duration) {
 		trickle(l, at)
-		for _, m := range l.activeMachines() {
+		for _, m := range l.nonRetiredMachines() {
 			m.diskStalledUntil = l.now + lasts
 		}
 		trickle(l, at)

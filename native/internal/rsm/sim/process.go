@@ -98,7 +98,7 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	delay := w.Between(2*time.Microsecond, 60*time.Microsecond)
 	switch kind {
 	case base.DiskJob:
-		p.stallDiskIfReconfigured()
+		p.stallDiskIfMembersChanged()
 		if p.pendingDiskLatency > 0 {
 			m.diskStalledUntil = max(m.diskStalledUntil, w.now) + p.pendingDiskLatency
 			p.pendingDiskLatency = 0
@@ -115,9 +115,9 @@ func (p *Process) Run(kind base.JobKind, f func()) {
 	w.schedule(p, delay, f)
 }
 
-// accrueOutputLatency adds up the time that the disk and the state machine need for the replica's
-// output.
-func (p *Process) accrueOutputLatency(out *paxos.Output) {
+// chargeDiskAndApplyTime adds up the time that the disk and the state machine need for the
+// replica's output.
+func (p *Process) chargeDiskAndApplyTime(out *paxos.Output) {
 	plan := &p.world.Plan
 	for i := 0; i < len(out.Write) && plan.DiskRate > 0; i++ {
 		for _, e := range out.Write[i].Entries {

@@ -27,17 +27,17 @@ func Regressions() []Regression {
 		{Name: "new-voter-removed", nodeCount: 1, script: removeNewVoter},
 		{Name: "withdrawal-chosen", nodeCount: 2, script: removePendingMember},
 		{Name: "withdrawal-lost", nodeCount: 3, script: func(s *scriptRunner) {
-			s.announceNewMember(4, true)
-			removeThroughIsolatedLeader(s, 4)
+			s.registerPlannedMember(4, true)
+			removeMemberViaIsolatedLeader(s, 4)
 		}},
 		{Name: "change-lost", nodeCount: 3, script: func(s *scriptRunner) {
-			removeThroughIsolatedLeader(s, 3)
+			removeMemberViaIsolatedLeader(s, 3)
 		}},
 		{Name: "resent-to-deposed-leader", nodeCount: 3, script: resendToDeposedLeader},
 		{Name: "resent-to-restarted-leader", nodeCount: 3, script: resendToRestartedLeader},
 		{Name: "read-index-never-chosen", nodeCount: 3, script: readAtUnchosenIndex},
-		{Name: "excluded-before-answer", nodeCount: 3, script: selfRemovalWithLostReply},
-		{Name: "answer-after-exclusion", nodeCount: 3, script: selfRemovalWithLateReply},
+		{Name: "excluded-before-answer", nodeCount: 3, script: selfRemovalLostReplyScript},
+		{Name: "answer-after-exclusion", nodeCount: 3, script: selfRemovalLateReplyScript},
 		{Name: "power-cut-after-removal", nodeCount: 2, script: func(s *scriptRunner) {
 			s.stallDisksAtReconfig()
 			removeVoterAndCutPower(s, 2)
@@ -56,11 +56,11 @@ func Regressions() []Regression {
 		{Name: "catch-up-from-older-node", nodeCount: 1, hasOlderReleaseNode: true,
 			script: catchUpWithLowBandwidth},
 		{Name: "repair-under-older-leader", nodeCount: 3, hasOlderReleaseNode: true,
-			script: repairDiskInIdleCluster},
-		{Name: "repair-before-joining", nodeCount: 1, script: repairLogBeforeJoining},
+			script: idleClusterDiskRepairScript},
+		{Name: "repair-before-joining", nodeCount: 1, script: joiningNodeLogRepairScript},
 		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
-	}, leadershipRegressions()...)
+	}, leadershipRegressionScripts()...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as
@@ -84,7 +84,7 @@ func (s *scriptRunner) requireMemberRemoved(answer func() error) {
 
 // removeNewVoter removes a voter so soon after its promotion that it is still announced.
 func removeNewVoter(s *scriptRunner) {
-	s.announceNewMember(2, false)
+	s.registerPlannedMember(2, false)
 	s.addMachine(2, true)
 	s.startMachines(s.machines[2])
 	s.require(s.runUntil(scriptStepTimeout, func() bool {
@@ -95,7 +95,7 @@ func removeNewVoter(s *scriptRunner) {
 
 // removePendingMember removes a node that is only announced.
 func removePendingMember(s *scriptRunner) {
-	s.announceNewMember(3, true)
+	s.registerPlannedMember(3, true)
 	s.sleep(time.Second)
 	removeDuringLeaderTransfer(s, 3)
 }
@@ -109,8 +109,8 @@ func removeDuringLeaderTransfer(s *scriptRunner, id paxos.NodeID) {
 	s.requireMemberRemoved(answer)
 }
 
-// removeThroughIsolatedLeader lets node 1 propose a removal that its successor never sees.
-func removeThroughIsolatedLeader(s *scriptRunner, id paxos.NodeID) {
+// removeMemberViaIsolatedLeader lets node 1 propose a removal that its successor never sees.
+func removeMemberViaIsolatedLeader(s *scriptRunner, id paxos.NodeID) {
 	s.sleep(time.Second)
 	s.isolate(s.machines[1], 4*s.Plan.Election)
 	// Take the slot of the successor's first command with a write that its client abandons.
@@ -138,17 +138,17 @@ func resendToRestartedLeader(s *scriptRunner) {
 	s.requireMemberRemoved(answer)
 }
 
-// selfRemovalWithLostReply asks a follower to remove itself. It hears nothing until it is excluded,
-// and the leader's answer cannot reach it in time.
-func selfRemovalWithLostReply(s *scriptRunner) {
+// selfRemovalLostReplyScript asks a follower to remove itself. It hears nothing until it is
+// excluded, and the leader's answer cannot reach it in time.
+func selfRemovalLostReplyScript(s *scriptRunner) {
 	s.cutLink(1, 2, 2*membershipChangeTimeout)
 	s.cutLink(3, 2, 2*time.Second)
 	s.require(!isMemberChangeRefused(s.beginMemberRemoval(2, 2)()), "members",
 		"a removal is refused")
 }
 
-// selfRemovalWithLateReply asks a follower to remove itself. The leader's first answer is lost.
-func selfRemovalWithLateReply(s *scriptRunner) {
+// selfRemovalLateReplyScript asks a follower to remove itself. The leader's first answer is lost.
+func selfRemovalLateReplyScript(s *scriptRunner) {
 	s.cutLink(1, 2, 2*time.Second)
 	s.cutLink(3, 2, 2*time.Second)
 	s.requireMemberRemoved(s.beginMemberRemoval(2, 2))
@@ -160,25 +160,25 @@ func removeVoterAndCutPower(s *scriptRunner, id paxos.NodeID) {
 	s.requireMemberRemoved(s.beginMemberRemoval(1, id))
 	s.retireMachine(s.machines[id], 0)
 	s.cutAllPower(nil, 0)
-	s.require(s.allServeRequests(scriptStepTimeout, s.activeMachines()...), "recovery",
+	s.require(s.allNodesPassProbe(scriptStepTimeout, s.nonRetiredMachines()...), "recovery",
 		"a removal was forgotten")
 }
 
-// repairDiskInIdleCluster damages a follower whose log has votes in slots that the leader has not
-// used.
-func repairDiskInIdleCluster(s *scriptRunner) {
+// idleClusterDiskRepairScript damages a follower whose log has votes in slots that the leader has
+// not used.
+func idleClusterDiskRepairScript(s *scriptRunner) {
 	m := s.machines[2]
 	s.writeValues(1, 2, smallValueBytes)
-	s.crashWithUnsentVotes(m, recordLossDetectionDelay+2*operatorPollInterval)
+	s.crashWithUnsentVotes(m, lostRecordDetectableAge+2*operatorPollInterval)
 	s.makeLeader(1)
-	s.damageRandomSite(m, "log-", damageLosesEntries)
+	s.damageDiskAtRandom(m, "log-", damageLosesEntries)
 	m.disk.DropCache()
 	s.startMachines(m)
 	s.requireDiskRepaired(m)
 }
 
-// repairLogBeforeJoining damages the log of a new node that has not reached its cluster yet.
-func repairLogBeforeJoining(s *scriptRunner) {
+// joiningNodeLogRepairScript damages the log of a new node that has not reached its cluster yet.
+func joiningNodeLogRepairScript(s *scriptRunner) {
 	s.addMachine(2, true)
 	m := s.machines[2]
 	s.isolate(m, 5*time.Second)
@@ -225,5 +225,5 @@ func stallFirstLogWrite(s *scriptRunner) {
 	s.sleep(3 * time.Second)
 	s.cutPower(m.process, 0)
 	s.startMachines(m)
-	s.require(s.allServeRequests(scriptStepTimeout, m), "recovery", "the new node does not serve")
+	s.require(s.allNodesPassProbe(scriptStepTimeout, m), "recovery", "the new node does not serve")
 }

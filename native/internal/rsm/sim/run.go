@@ -129,8 +129,8 @@ func (w *World) addMachine(id paxos.NodeID, join bool) {
 		nextStartAt: w.now + w.Between(0, 300*time.Millisecond)}
 }
 
-// activeMachines returns the machines that are not retired.
-func (w *World) activeMachines() (all []*Machine) {
+// nonRetiredMachines returns the machines that are not retired.
+func (w *World) nonRetiredMachines() (all []*Machine) {
 	for _, m := range w.machines {
 		if m != nil && !m.retired {
 			all = append(all, m)
@@ -192,7 +192,7 @@ func (w *World) startProcess(m *Machine) {
 	}
 	p := &Process{world: w, machine: m, fileSystem: m.disk.Mount(), startedAt: w.now}
 	m.process, p.replicaObserver = p, &replicaObserver{process: p}
-	m.diskWrites.markDiskStalledUntil(w.now)
+	m.diskWrites.deferLossDetectionUntil(w.now)
 	if m.onStart != nil {
 		m.onStart(p)
 	}
@@ -205,7 +205,7 @@ func (w *World) startProcess(m *Machine) {
 		SnapshotBytes: w.Plan.SnapshotBytes,
 		ClientURLs:    []string{"http://" + m.address()}, TraceValues: w.result.Seed%2 == 0,
 		Logger: slog.New(logHandler{w, m.ID})}
-	for _, other := range w.activeMachines() {
+	for _, other := range w.nonRetiredMachines() {
 		if other == m || !m.noPeersConfigured {
 			cfg.Peers[other.ID] = other.address()
 		}
@@ -247,9 +247,9 @@ func (w *World) kill(p *Process, down time.Duration) {
 		return
 	}
 	p.dead, m.process, m.nextStartAt = true, nil, w.now+down
-	m.diskWrites.markLossDetectable(w.now)
-	p.assessWritesToDeletedLog()
-	w.extendFaultPeriod(down)
+	m.diskWrites.advanceLossDetectableCount(w.now)
+	p.countDeletedLogWritesAsLost()
+	w.extendFaultPhase(down)
 	p.fileSystem.Kill()
 	p.cancelCoroutines()
 	if p.network != nil {
@@ -257,5 +257,5 @@ func (w *World) kill(p *Process, down time.Duration) {
 	}
 }
 
-// extendFaultPeriod records that a fault is active for the next d.
-func (w *World) extendFaultPeriod(d time.Duration) { w.faultsEndAt = max(w.faultsEndAt, w.now+d) }
+// extendFaultPhase records that a fault is active for the next d.
+func (w *World) extendFaultPhase(d time.Duration) { w.faultsEndAt = max(w.faultsEndAt, w.now+d) }

@@ -49,7 +49,7 @@ func (w *World) runScript(writer Writer, steps func(*scriptRunner)) (r *Result) 
 		}
 		r = s.finishRun()
 	}()
-	s.startMachines(s.activeMachines()...)
+	s.startMachines(s.nonRetiredMachines()...)
 	s.require(s.runUntil(scriptStepTimeout, func() bool { return s.operator.bootstrapped }),
 		"setup", "the cluster is not bootstrapped")
 	steps(s)
@@ -140,8 +140,8 @@ func (s *scriptRunner) addVoter(id paxos.NodeID) {
 	s.changeMember("add", id)
 }
 
-// announceNewMember announces a future member through node 1, as `etcdctl member add` does.
-func (s *scriptRunner) announceNewMember(id paxos.NodeID, learner bool) {
+// registerPlannedMember announces a future member through node 1, as `etcdctl member add` does.
+func (s *scriptRunner) registerPlannedMember(id paxos.NodeID, learner bool) {
 	s.mustRunOnNode(1, func(ctx context.Context, p *Process) error {
 		_, err := p.Engine.PlanMember(ctx, []string{(&Machine{ID: id}).address()}, learner)
 		return err
@@ -209,8 +209,9 @@ func (s *scriptRunner) shutDown(m *Machine) {
 		"a node does not stop")
 }
 
-// allServeRequests reports whether all the machines serve a write and a read within the given time.
-func (s *scriptRunner) allServeRequests(limit time.Duration, machines ...*Machine) bool {
+// allNodesPassProbe reports whether all the machines serve a write and a read within the given
+// time.
+func (s *scriptRunner) allNodesPassProbe(limit time.Duration, machines ...*Machine) bool {
 	for _, m := range machines {
 		if !s.retryOnNode(m.ID, limit, s.serviceUnderTest.Probe) {
 			return false

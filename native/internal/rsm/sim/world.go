@@ -33,7 +33,7 @@ type World struct {
 	links     [paxos.MaxNodes][paxos.MaxNodes]networkLink
 	witness   *inMemoryWitness
 	chosenLog chosenLogChecker
-	operator  clusterOperator
+	operator  simulatedAdminState
 
 	faultsEnded             bool          // the faults have ended
 	runEnded                bool          // the run has ended

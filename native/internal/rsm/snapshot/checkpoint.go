@@ -18,8 +18,9 @@ func (f *Files) UseCheckpoints(held paxos.Slot) {
 	f.omitsMachineData, f.machineDataSlot = true, held
 }
 
-// checkMachineData returns a *disk.CorruptError for a checkpoint whose data the machine has lost.
-func (f *Files) checkMachineData(s *State) error {
+// checkCheckpointDataExists returns a *disk.CorruptError for a checkpoint whose data the machine
+// has lost.
+func (f *Files) checkCheckpointDataExists(s *State) error {
 	if !f.omitsMachineData || !s.Image.Checkpoint || s.Image.DataSlot <= f.machineDataSlot {
 		return nil
 	}

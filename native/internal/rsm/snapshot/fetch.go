@@ -34,8 +34,8 @@ const (
 	maxQueuedPieces = 2 * MaxPiecesAhead
 )
 
-// receivedPiece is a frame that offers a snapshot or carries a part of it.
-type receivedPiece struct {
+// snapshotFrame is a frame that offers a snapshot or carries a part of it.
+type snapshotFrame struct {
 	from            paxos.NodeID
 	clusterTag      frame.Tag
 	slot            paxos.Slot
@@ -55,17 +55,17 @@ type Fetcher struct {
 	onFetched func(*State) error
 
 	diskJob         base.Job
-	queuedPieces    []receivedPiece // pieces that are waiting for the background job
+	queuedPieces    []snapshotFrame // pieces that are waiting for the background job
 	checkTimeoutsAt paxos.Time      // when the job must look for timeouts
 
 	// The remaining fields belong to the background job while it runs.
-	piecesBeingProcessed []receivedPiece
+	piecesBeingProcessed []snapshotFrame
 	now                  paxos.Time
 	appliedSlot          paxos.Slot // a snapshot up to this slot is of no use
 	fetchedState         *State     // the fetched snapshot, once it is complete
 
 	partialFile    *disk.SnapshotPart // nil if nothing is being fetched
-	acceptedOffer  receivedPiece      // the offer that began the transfer
+	acceptedOffer  snapshotFrame      // the offer that began the transfer
 	receivedBytes  int64              // everything up to this offset has arrived
 	requestedBytes int64              // everything up to this offset was asked for
 	receivedAt     paxos.Time
@@ -86,7 +86,8 @@ type Send func(to paxos.NodeID, frame []byte)
 func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) error) *Fetcher {
 	f := &Fetcher{files: files, loopTurn: turn, send: send, onFetched: fetched,
 		checkTimeoutsAt: paxos.Never}
-	f.diskJob = base.Job{Kind: base.DiskJob, Work: f.processPieces, Done: f.onPiecesProcessed}
+	f.diskJob = base.Job{Kind: base.DiskJob, Work: f.handleSnapshotFrames,
+		Done: f.onSnapshotFramesHandled}
 	return f
 }
 
@@ -96,7 +97,7 @@ func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
 	if len(f.queuedPieces) == maxQueuedPieces {
 		return
 	}
-	p := receivedPiece{from: from, clusterTag: in.Tag, slot: in.Snapshot, fileSize: in.Size,
+	p := snapshotFrame{from: from, clusterTag: in.Tag, slot: in.Snapshot, fileSize: in.Size,
 		offset: in.Offset, senderCanStream: streams}
 	if len(in.Body) > 0 {
 		p.data = bytes.Clone(in.Body)
@@ -114,20 +115,20 @@ func (f *Fetcher) Work(applied paxos.Slot) {
 	}
 }
 
-func (f *Fetcher) processPieces() {
+func (f *Fetcher) handleSnapshotFrames() {
 	for _, p := range f.piecesBeingProcessed {
 		switch {
 		case f.fetchedState != nil: // another transfer could remove the file before it is installed
 		case p.data == nil:
-			f.onOffer(p)
+			f.onSnapshotOffer(p)
 		default:
-			f.onPiece(p)
+			f.onSnapshotPiece(p)
 		}
 	}
 	f.checkTimeouts()
 }
 
-func (f *Fetcher) onPiecesProcessed() error {
+func (f *Fetcher) onSnapshotFramesHandled() error {
 	s := f.fetchedState
 	f.piecesBeingProcessed, f.fetchedState, f.checkTimeoutsAt = nil, nil, paxos.Never
 	if f.partialFile != nil {
@@ -142,9 +143,9 @@ func (f *Fetcher) onPiecesProcessed() error {
 // Close abandons the transfer. The background job must not be running.
 func (f *Fetcher) Close() { f.abort() }
 
-// onOffer starts fetching an offered snapshot, unless a transfer is in progress. A node that is
-// behind receives offers several times a second.
-func (f *Fetcher) onOffer(p receivedPiece) {
+// onSnapshotOffer starts fetching an offered snapshot, unless a transfer is in progress. A node
+// that is behind receives offers several times a second.
+func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 	switch o := &f.acceptedOffer; {
 	case p.fileSize <= 0 || p.slot <= max(f.files.Inventory().Newest, f.appliedSlot) ||
 		f.now < f.retryAt:
@@ -196,9 +197,9 @@ func (f *Fetcher) requestPieces() {
 	}
 }
 
-// onPiece writes the next piece to the file. Pieces on one connection arrive in order, so any other
-// piece is ignored and requested again later.
-func (f *Fetcher) onPiece(p receivedPiece) {
+// onSnapshotPiece writes the next piece to the file. Pieces on one connection arrive in order, so
+// any other piece is ignored and requested again later.
+func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
 	if f.partialFile == nil || p.from != f.acceptedOffer.from || p.slot != f.acceptedOffer.slot ||
 		p.fileSize != f.acceptedOffer.fileSize || p.offset > f.receivedBytes ||
 		int64(len(p.data)) > p.fileSize-p.offset {

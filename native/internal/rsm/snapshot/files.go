@@ -91,11 +91,11 @@ func (f *Files) Pin(slots [paxos.MaxNodes]paxos.Slot) {
 	}
 }
 
-// featureLevelError is the error for an intact snapshot whose feature level this program does not
-// support.
-type featureLevelError struct{ error }
+// unsupportedLevelError is the error for an intact snapshot whose feature level this program does
+// not support.
+type unsupportedLevelError struct{ error }
 
-func (e featureLevelError) Unwrap() error { return e.error }
+func (e unsupportedLevelError) Unwrap() error { return e.error }
 
 // Write writes s to a snapshot file and makes it durable. It gives up if stopped is closed first.
 func (f *Files) Write(s *State, stopped <-chan struct{}) error {
@@ -194,13 +194,13 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			continue
 		}
 		s, err := f.Load(paxos.Slot(number))
-		if old := (featureLevelError{}); errors.As(err, &old) {
+		if old := (unsupportedLevelError{}); errors.As(err, &old) {
 			// Do not fall back to an older snapshot. Replaying the log from there would reach the
 			// same unsupported feature level.
 			return nil, old.error
 		}
 		if f.foundUnreadable = f.foundUnreadable || err != nil; err == nil {
-			err = f.checkMachineData(s)
+			err = f.checkCheckpointDataExists(s)
 		}
 		if err != nil {
 			f.logDamage(err)
@@ -250,13 +250,13 @@ func (f *Files) Load(slot paxos.Slot) (*State, error) {
 
 // readAndVerify reads a snapshot whose file name has the given slot number. It returns a
 // *disk.CorruptError if the snapshot is unreadable or is for a different slot, and
-// featureLevelError if it is intact but needs a newer program.
+// unsupportedLevelError if it is intact but needs a newer program.
 func (f *Files) readAndVerify(r io.Reader, number uint64) (*State, error) {
 	s, err := Read(r, f.cfg.Codec.Load)
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
-			return nil, featureLevelError{old}
+			return nil, unsupportedLevelError{old}
 		}
 	}
 	if err == nil && uint64(s.Slot()) != number {

@@ -46,11 +46,11 @@ func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 
 // Release gives up a view that cannot be written because of err. The view may hold a transaction or
 // a lock until its WriteTo is called, so it is called with a writer that fails.
-func (s *State) Release(err error) { _, _ = s.Frozen.WriteTo(failingWriter{err}) }
+func (s *State) Release(err error) { _, _ = s.Frozen.WriteTo(alwaysFailingWriter{err}) }
 
-type failingWriter struct{ err error }
+type alwaysFailingWriter struct{ err error }
 
-func (w failingWriter) Write([]byte) (int, error) { return 0, w.err }
+func (w alwaysFailingWriter) Write([]byte) (int, error) { return 0, w.err }
 
 // stoppableWriter is a writer that fails once stopped is closed. A large snapshot takes seconds to
 // write, and a node that stops must not wait for it.

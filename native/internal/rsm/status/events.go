@@ -42,7 +42,7 @@ type Events struct {
 	quietPeriods     int // consecutive periods that used at most half of the rate limit
 	budgetRefilledAt paxos.Time
 	lineBuf          []byte
-	awaitingSync     []unsyncedEvent
+	awaitingSync     []eventAwaitingSync
 	// acceptedEndByPeer holds, for each peer, the end of the slot range in the last Accepted
 	// message exchanged with that peer.
 	acceptedEndByPeer [paxos.MaxNodes]paxos.Slot
@@ -52,9 +52,9 @@ type Events struct {
 	lastBallotText string
 }
 
-// unsyncedEvent is a promise or accept event that is delayed until its record is durable. Until
+// eventAwaitingSync is a promise or accept event that is delayed until its record is durable. Until
 // then, the promise or vote does not count.
-type unsyncedEvent struct {
+type eventAwaitingSync struct {
 	lsn    paxos.LSN
 	kind   trace.Kind
 	ballot paxos.Ballot
@@ -70,29 +70,30 @@ func NewEvents(c *base.Config, turn *base.Turn) *Events {
 
 func (v *Events) disabled() bool { return v.cfg.Feed == nil && v.flightRecorder == nil }
 
-// requestRecorderFlush is called before an election or configuration event, and reports whether
-// events are enabled. Such events are exempt from the rate limit, and make the flight recorder
-// write at the end of this iteration of the event loop.
-func (v *Events) requestRecorderFlush() bool {
+// scheduleFlightRecorderFlush is called before an election or configuration event, and reports
+// whether events are enabled. Such events are exempt from the rate limit, and make the flight
+// recorder write at the end of this iteration of the event loop.
+func (v *Events) scheduleFlightRecorderFlush() bool {
 	if v.flightRecorder != nil {
 		v.flightRecorder.electionOrFaultBuffered = true
 	}
 	return !v.disabled()
 }
 
-// spendBudget reports whether the rate limit allows one more event now, and counts the event if so.
-func (v *Events) spendBudget() bool {
+// takeRateLimitToken reports whether the rate limit allows one more event now, and counts the event
+// if so.
+func (v *Events) takeRateLimitToken() bool {
 	if v.disabled() {
 		return false
 	}
 	if now := v.loopTurn.Now; now-v.budgetRefilledAt >= paxos.Time(eventBudgetPeriod) {
-		v.adjustSampling(uint64(eventBudgetPerPeriod-v.rateBudget) + v.dropped)
+		v.adaptSampleRateToLoad(uint64(eventBudgetPerPeriod-v.rateBudget) + v.dropped)
 		v.rateBudget, v.budgetRefilledAt = eventBudgetPerPeriod, now
 		if v.dropped > 0 {
-			v.beginLine(trace.Note)
+			v.beginJSONLine(trace.Note)
 			v.addTextField(`,"note":`, strconv.FormatUint(v.dropped, 10)+" events are not shown")
-			v.closeLine()
-			v.publishLine()
+			v.finishLine()
+			v.publishLineToFeed()
 			v.dropped = 0
 		}
 	}
@@ -104,9 +105,9 @@ func (v *Events) spendBudget() bool {
 	return true
 }
 
-// adjustSampling adjusts the sampling rate. wanted is the number of events in the last period,
-// including those that the rate limit dropped.
-func (v *Events) adjustSampling(wanted uint64) {
+// adaptSampleRateToLoad adjusts the sampling rate. wanted is the number of events in the last
+// period, including those that the rate limit dropped.
+func (v *Events) adaptSampleRateToLoad(wanted uint64) {
 	for ; wanted > eventBudgetPerPeriod && v.sampleStride < maxSampleStride; wanted /= 2 {
 		v.sampleStride, v.quietPeriods = 2*v.sampleStride, 0
 	}
@@ -118,11 +119,11 @@ func (v *Events) adjustSampling(wanted uint64) {
 	}
 }
 
-// shouldEmit reports whether to emit an event about the n slots starting at first. That requires
-// that one of the slots is selected by sampling, and that the rate limit allows another event. If
-// so, it counts the event against the limit.
-func (v *Events) shouldEmit(first, n uint64) bool {
-	return v.nextSampledSlot(first) < first+n && v.spendBudget()
+// passesSamplingAndRateLimit reports whether to emit an event about the n slots starting at first.
+// That requires that one of the slots is selected by sampling, and that the rate limit allows
+// another event. If so, it counts the event against the limit.
+func (v *Events) passesSamplingAndRateLimit(first, n uint64) bool {
+	return v.nextSampledSlot(first) < first+n && v.takeRateLimitToken()
 }
 
 // nextSampledSlot returns the first sampled slot at or after s.
@@ -163,9 +164,9 @@ func (v *Events) slotsOfMessage(kind trace.Kind, m *paxos.Message) (first, n uin
 	return 0, 0
 }
 
-// beginLine starts the JSON line of an event. The caller must add the other fields in the same
+// beginJSONLine starts the JSON line of an event. The caller must add the other fields in the same
 // order as trace.Log.AppendJSON.
-func (v *Events) beginLine(kind trace.Kind) {
+func (v *Events) beginJSONLine(kind trace.Kind) {
 	b := append(v.lineBuf[:0], `{"event":`...)
 	b = strconv.AppendUint(b, v.nextEventNumber, 10)
 	b = append(b, `,"at":`...)
@@ -198,26 +199,26 @@ func (v *Events) addBallotField(key string, b paxos.Ballot) {
 	}
 }
 
-func (v *Events) emitLine() {
-	v.closeLine()
-	v.publishLine()
-	v.recordLine()
+func (v *Events) emitJSONLine() {
+	v.finishLine()
+	v.publishLineToFeed()
+	v.passLineToRecorderAndHook()
 }
 
-func (v *Events) closeLine() {
+func (v *Events) finishLine() {
 	if v.sampleStride > 1 {
 		v.addNumberField(`,"every":`, v.sampleStride)
 	}
 	v.lineBuf = append(v.lineBuf, '}')
 }
 
-func (v *Events) publishLine() {
+func (v *Events) publishLineToFeed() {
 	if v.nextEventNumber++; v.cfg.Feed != nil {
 		_ = v.cfg.Feed.Publish(v.lineBuf) // a line is never empty or too long
 	}
 }
 
-func (v *Events) recordLine() {
+func (v *Events) passLineToRecorderAndHook() {
 	if f := v.flightRecorder; f != nil {
 		f.eventLines = append(append(f.eventLines, v.lineBuf...), '\n')
 	}
@@ -234,11 +235,11 @@ func (v *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	var shown bool
 	switch {
 	case n > 0:
-		shown = v.shouldEmit(first, n)
+		shown = v.passesSamplingAndRateLimit(first, n)
 	case m.Kind == paxos.Prepare, m.Kind == paxos.Promise, m.Kind == paxos.Nack:
-		shown = v.requestRecorderFlush()
+		shown = v.scheduleFlightRecorderFlush()
 	default:
-		shown = v.spendBudget()
+		shown = v.takeRateLimitToken()
 	}
 	if !shown {
 		return
@@ -247,7 +248,7 @@ func (v *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	if len(m.Entries) > 0 {
 		value = v.entryText(&m.Entries[0])
 	}
-	v.beginLine(kind)
+	v.beginJSONLine(kind)
 	v.addNumberField(`,"id":`, uint64(number))
 	v.addTextField(`,"from":`, strconv.Itoa(int(m.From)))
 	v.addTextField(`,"to":`, strconv.Itoa(int(m.To)))
@@ -265,7 +266,7 @@ func (v *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	if n > 0 && first != uint64(m.Span.Lo) {
 		v.addNumberField(`,"round":`, first)
 	}
-	v.emitLine()
+	v.emitJSONLine()
 }
 
 // Write queues the promise or accept events of a record. They are emitted when the record is
@@ -277,13 +278,13 @@ func (v *Events) Write(rec *paxos.Record) {
 	switch rec.Kind {
 	case paxos.Promised:
 		v.awaitingSync = append(v.awaitingSync,
-			unsyncedEvent{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
+			eventAwaitingSync{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
 	case paxos.Accepted:
 		lo, n := uint64(rec.Span.Lo), uint64(len(rec.Entries))
 		first := v.nextSampledSlot(lo) - lo
 		for i := first; i < n && len(v.awaitingSync) < maxUnsyncedEvents; i += v.sampleStride {
-			v.awaitingSync = append(v.awaitingSync, unsyncedEvent{rec.LSN, trace.Accept, rec.Ballot,
-				rec.Span.Lo + paxos.Slot(i), v.entryText(&rec.Entries[i])})
+			v.awaitingSync = append(v.awaitingSync, eventAwaitingSync{rec.LSN, trace.Accept,
+				rec.Ballot, rec.Span.Lo + paxos.Slot(i), v.entryText(&rec.Entries[i])})
 		}
 	}
 }
@@ -293,8 +294,8 @@ func (v *Events) Durable(to paxos.LSN) {
 	n := 0
 	for ; n < len(v.awaitingSync) && v.awaitingSync[n].lsn <= to; n++ {
 		h := &v.awaitingSync[n]
-		if h.slot == 0 && v.requestRecorderFlush() ||
-			h.slot > 0 && v.shouldEmit(uint64(h.slot), 1) {
+		if h.slot == 0 && v.scheduleFlightRecorderFlush() ||
+			h.slot > 0 && v.passesSamplingAndRateLimit(uint64(h.slot), 1) {
 			v.emitSlotEvent(h.kind, h.ballot, h.slot, h.value)
 		}
 	}
@@ -310,12 +311,12 @@ func (v *Events) Chosen(s paxos.Slot, e *paxos.Entry) {
 }
 
 func (v *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
-	if !v.spendBudget() {
+	if !v.takeRateLimitToken() {
 		return
 	}
 	value := v.entryText(e)
 	v.emitSlotEvent(trace.Chosen, 0, s, value)
-	if v.spendBudget() {
+	if v.takeRateLimitToken() {
 		v.emitSlotEvent(trace.Execute, 0, s, value)
 	}
 }
@@ -324,7 +325,7 @@ func (v *Events) emitChosen(s paxos.Slot, e *paxos.Entry) {
 func (v *Events) Role(r *recording.Replica) {
 	if leads := r.Role() == paxos.Leader; leads != v.isLeader {
 		v.isLeader = leads
-		if !v.requestRecorderFlush() {
+		if !v.scheduleFlightRecorderFlush() {
 			return
 		}
 		kind := trace.StepDown
@@ -337,23 +338,23 @@ func (v *Events) Role(r *recording.Replica) {
 
 // Configured emits the event for a newly chosen configuration.
 func (v *Events) Configured(era *paxos.Governed) {
-	if !v.requestRecorderFlush() {
+	if !v.scheduleFlightRecorderFlush() {
 		return
 	}
-	v.beginLine(trace.Configure)
+	v.beginJSONLine(trace.Configure)
 	v.addNumberField(`,"ballot":`, uint64(era.Era))
 	v.addNumberField(`,"slot":`, uint64(era.From))
 	v.addTextField(`,"value":`, VotersText(&era.Members))
 	v.addTextField(`,"note":`, "quorums "+QuorumsText(&era.Members))
-	v.emitLine()
+	v.emitJSONLine()
 }
 
 func (v *Events) emitSlotEvent(kind trace.Kind, b paxos.Ballot, s paxos.Slot, value string) {
-	v.beginLine(kind)
+	v.beginJSONLine(kind)
 	v.addBallotField(`,"ballot":`, b)
 	v.addNumberField(`,"slot":`, uint64(s))
 	v.addTextField(`,"value":`, value)
-	v.emitLine()
+	v.emitJSONLine()
 }
 
 // entryText returns the text that represents an entry in events: a description of the command if

@@ -16,21 +16,21 @@ import (
 // rates is sampled by all of the nodes.
 func TestBusyNodeSamplesCommandsThenResumesFullTracing(t *testing.T) {
 	v := NewEvents(&base.Config{Feed: wire.NewFeed(wire.FeedOptions{})}, new(base.Turn))
-	v.adjustSampling(eventBudgetPerPeriod * 7)
+	v.adaptSampleRateToLoad(eventBudgetPerPeriod * 7)
 	require.EqualValues(t, 8, v.sampleStride)
 	v.rateBudget = 1 << 20
 	shown := 0
 	for s := uint64(1); s <= 80; s++ {
-		if v.shouldEmit(s, 1) {
+		if v.passesSamplingAndRateLimit(s, 1) {
 			require.Zero(t, s%8)
 			shown++
 		}
 	}
 	require.Equal(t, 10, shown)
-	require.True(t, v.shouldEmit(14, 3))
-	require.False(t, v.shouldEmit(17, 7))
+	require.True(t, v.passesSamplingAndRateLimit(14, 3))
+	require.False(t, v.passesSamplingAndRateLimit(17, 7))
 	for range 3 * quietPeriodsToSampleMore {
-		v.adjustSampling(eventBudgetPerPeriod / 2)
+		v.adaptSampleRateToLoad(eventBudgetPerPeriod / 2)
 	}
 	require.EqualValues(t, 1, v.sampleStride)
 	accepted := paxos.Message{Kind: paxos.Accepted, From: 1, To: 2, Span: paxos.Span{Lo: 1, Hi: 9}}
@@ -45,7 +45,7 @@ func TestElectionEventsAreExemptFromTheTraceRateLimit(t *testing.T) {
 	v := NewEvents(new(base.Config), new(base.Turn))
 	v.flightRecorder = new(Flight)
 	v.rateBudget, v.sampleStride = 0, maxSampleStride
-	v.awaitingSync = make([]unsyncedEvent, maxUnsyncedEvents)
+	v.awaitingSync = make([]eventAwaitingSync, maxUnsyncedEvents)
 	for i := range v.awaitingSync {
 		v.awaitingSync[i].slot = maxSampleStride
 	}
@@ -62,6 +62,6 @@ func TestElectionEventsAreExemptFromTheTraceRateLimit(t *testing.T) {
 
 func TestRecordingBufferIsBoundedOnASlowDisk(t *testing.T) {
 	f := Flight{Store: flight.Open("", 32<<10, nil, nil)}
-	require.True(t, f.queueForWrite(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
-	require.False(t, f.queueForWrite(flight.Part{Bytes: []byte{1}}))
+	require.True(t, f.queueRecordedData(flight.Part{Bytes: make([]byte, 8<<10), Begins: true}))
+	require.False(t, f.queueRecordedData(flight.Part{Bytes: []byte{1}}))
 }

@@ -25,13 +25,13 @@ func (v *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
 	if v.flightRecorder == nil {
 		return
 	}
-	v.beginLine(kind)
+	v.beginJSONLine(kind)
 	if about != paxos.NoNode {
 		v.addTextField(`,"to":`, strconv.Itoa(int(about)))
 	}
 	v.addTextField(`,"note":`, text)
-	v.closeLine()
-	v.recordLine()
+	v.finishLine()
+	v.passLineToRecorderAndHook()
 	v.flightRecorder.electionOrFaultBuffered = true
 }
 

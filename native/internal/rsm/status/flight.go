@@ -37,12 +37,12 @@ type Flight struct {
 	stateTooLargeToRecord   bool       // the replica's state is too large to record
 
 	writeJob                   base.Job
-	pendingBatch, writingBatch recorderBatch // writingBatch belongs to the job while it runs
+	pendingBatch, writingBatch flightRecorderBatch // writingBatch belongs to the job while it runs
 }
 
-// recorderBatch holds the data for one background write, and the callbacks to run when that write
-// is done.
-type recorderBatch struct {
+// flightRecorderBatch holds the data for one background write, and the callbacks to run when that
+// write is done.
+type flightRecorderBatch struct {
 	fileParts      []flight.Part
 	buf            []byte // of the parts
 	flushCallbacks []func()
@@ -62,7 +62,7 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 		return nil
 	}
 	f := &Flight{cfg: c, loopTurn: v.loopTurn, replica: r,
-		Store: flight.Open(dir, int(c.FlightBytes), newRecorderSpaceCheck(c, s), c.Logger)}
+		Store: flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger)}
 	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onRecordingWritten,
 		Work: func() { f.Store.Write(f.writingBatch.fileParts...) }}
 	v.flightRecorder = f
@@ -70,9 +70,9 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 	return f
 }
 
-// newRecorderSpaceCheck returns a function that reports whether the disk can spare the recorder's
+// recorderSpaceChecker returns a function that reports whether the disk can spare the recorder's
 // files.
-func newRecorderSpaceCheck(c *base.Config, s *storage.Storage) func() bool {
+func recorderSpaceChecker(c *base.Config, s *storage.Storage) func() bool {
 	spares, measureAt := true, paxos.Time(0)
 	return func() bool {
 		if now := c.Now(); now >= measureAt {
@@ -107,10 +107,11 @@ func (f *Flight) Work() {
 	if f.electionOrFaultBuffered || f.loopTurn.Now >= f.nextFlushAt ||
 		len(f.replicaInputs.Transcript) > min(recorderFlushBytes, f.inputFileBytesLeft) {
 		f.nextFlushAt = f.loopTurn.Now + recorderFlushInterval
-		f.queueBuffered()
+		f.queueEventsAndInputs()
 	}
 	if w := &f.pendingBatch; !f.writeJob.Running() && len(w.fileParts)+len(w.flushCallbacks) > 0 {
-		empty := recorderBatch{fileParts: f.writingBatch.fileParts[:0], buf: f.writingBatch.buf[:0]}
+		empty := flightRecorderBatch{fileParts: f.writingBatch.fileParts[:0],
+			buf: f.writingBatch.buf[:0]}
 		*w, f.writingBatch = empty, *w
 		f.loopTurn.Start(&f.writeJob)
 	}
@@ -123,9 +124,9 @@ func (f *Flight) onRecordingWritten() error {
 	return nil
 }
 
-// queueForWrite copies recorded data for the next background write. It reports false, and copies
-// nothing, if the disk is so slow that too much data is already queued.
-func (f *Flight) queueForWrite(p flight.Part) bool {
+// queueRecordedData copies recorded data for the next background write. It reports false, and
+// copies nothing, if the disk is so slow that too much data is already queued.
+func (f *Flight) queueRecordedData(p flight.Part) bool {
 	w, at := &f.pendingBatch, len(f.pendingBatch.buf)
 	if at+len(p.Bytes) > f.Store.MaxWriteBytes() {
 		return false
@@ -136,19 +137,19 @@ func (f *Flight) queueForWrite(p flight.Part) bool {
 	return true
 }
 
-func (f *Flight) queueBuffered() {
+func (f *Flight) queueEventsAndInputs() {
 	f.queueEventLines()
 	if b := f.replicaInputs.Take(); len(b) > 0 {
 		f.inputFileBytesLeft = max(f.inputFileBytesLeft-len(b), 0)
 		part := flight.Part{Track: flight.Inputs, Bytes: b, Notable: f.electionOrFaultBuffered}
-		if !f.queueForWrite(part) {
+		if !f.queueRecordedData(part) {
 			// inputs were dropped, so start a new file with the replica's state
 			f.inputFileBytesLeft = 0
 		}
 	}
 	f.electionOrFaultBuffered = false
 	if f.inputFileBytesLeft == 0 && f.replica.IsOpen() && !f.stateTooLargeToRecord {
-		f.beginInputFile()
+		f.beginReplicaInputsFile()
 	}
 }
 
@@ -156,7 +157,7 @@ func (f *Flight) queueEventLines() {
 	p := flight.Part{Track: flight.Events, Bytes: f.eventLines, Begins: f.eventFileBytesLeft <= 0}
 	switch {
 	case len(f.eventLines) == 0:
-	case f.queueForWrite(p):
+	case f.queueRecordedData(p):
 		if p.Begins {
 			f.eventFileBytesLeft = f.Store.FileBytes()
 		}
@@ -167,16 +168,16 @@ func (f *Flight) queueEventLines() {
 	f.eventLines = f.eventLines[:0]
 }
 
-// beginInputFile starts a new file for the replica's recorded inputs. The file begins with a copy
-// of the replica's current state.
-func (f *Flight) beginInputFile() {
+// beginReplicaInputsFile starts a new file for the replica's recorded inputs. The file begins with
+// a copy of the replica's current state.
+func (f *Flight) beginReplicaInputsFile() {
 	f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
 	image := f.replicaInputs.Take()
 	if f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes(); f.stateTooLargeToRecord {
 		f.cfg.Logger.Warn("the flight recorder is too small for this window, so it records events "+
 			"but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)
-	} else if f.queueForWrite(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
+	} else if f.queueRecordedData(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
 		f.inputFileBytesLeft = f.Store.FileBytes()
 		return
 	}

@@ -35,9 +35,9 @@ func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	if !s.Ready {
 		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
 	} else if s.Behind && s.Leader != paxos.NoNode &&
-		!slices.Contains(s.Troubles, machineStuckWarning) &&
-		!slices.Contains(s.Troubles, nodeBehindWarning) {
-		lines = append(lines, nodeBehindWarning)
+		!slices.Contains(s.Troubles, stateMachineStuckMessage) &&
+		!slices.Contains(s.Troubles, replicationLagMessage) {
+		lines = append(lines, replicationLagMessage)
 	}
 	if s.LoopStalled(now) {
 		lines = append(lines, "this node has stopped working: restart it")

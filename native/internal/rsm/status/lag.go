@@ -11,11 +11,11 @@ import (
 // to apply those that it has learned, before it counts as unhealthy.
 const maxHealthyLag = 3 * paxos.Time(time.Second)
 
-const nodeBehindWarning = "this node is far behind and is catching up: wait before you stop " +
+const replicationLagMessage = "this node is far behind and is catching up: wait before you stop " +
 	"another node"
 
-const machineStuckWarning = "the state machine is stuck or too slow: chosen commands have waited " +
-	"more than 3s to be applied; look for a long command, read or restore on this node"
+const stateMachineStuckMessage = "the state machine is stuck or too slow: chosen commands " +
+	"have waited more than 3s to be applied; look for a long command, read or restore on this node"
 
 // lagTracker measures how far a node is behind in time. A number of slots would mean little,
 // because it depends on the load and on the size of the commands.
@@ -38,9 +38,9 @@ func (g *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed b
 		// The threshold for recovering is stricter than the one for staying healthy, so that the
 		// status does not flap.
 		g.caughtUp = g.caughtUp || confirmed && (own >= longest || g.targetConfirmed &&
-			took <= g.scaleTimeout(base.StatusPeriod))
+			took <= g.scaleByElectionTimeout(base.StatusPeriod))
 		g.targetSlot, g.targetSetAt, g.targetConfirmed = longest, now, confirmed
-	case took > g.scaleTimeout(maxHealthyLag):
+	case took > g.scaleByElectionTimeout(maxHealthyLag):
 		g.caughtUp = false
 	}
 	if g.caughtUp {
@@ -48,6 +48,6 @@ func (g *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed b
 	}
 }
 
-func (g *lagTracker) scaleTimeout(limit paxos.Time) paxos.Time {
+func (g *lagTracker) scaleByElectionTimeout(limit paxos.Time) paxos.Time {
 	return paxos.Time(base.ScaleTimeout(time.Duration(limit), g.electionTimeout))
 }

@@ -82,7 +82,7 @@ type Reporter struct {
 	lastStatus Status
 	leadership leadershipNotifier
 
-	noVoteReason   string     // the last result of whyNoVote that was logged
+	noVoteReason   string     // the last result of notVotingReason that was logged
 	replicationLag lagTracker // of the log behind the peers' logs
 	applyLag       lagTracker // of the state machine behind the log
 	leaderSeenAt   paxos.Time // when a leader was last known
@@ -182,9 +182,9 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
-	if slices.Contains(troubles, conflictingValuesWarning) &&
-		!slices.Contains(r.lastStatus.Troubles, conflictingValuesWarning) {
-		r.cfg.Logger.Error(conflictingValuesWarning)
+	if slices.Contains(troubles, conflictingValuesMessage) &&
+		!slices.Contains(r.lastStatus.Troubles, conflictingValuesMessage) {
+		r.cfg.Logger.Error(conflictingValuesMessage)
 	}
 	r.mu.Lock()
 	r.lastStatus.Members = members
@@ -192,7 +192,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.lastStatus.LogBytes = r.storage.Journal.Bytes()
 	r.lastStatus.OtherStores = r.hashChecker.Differing()
 	r.lastStatus.WrongStores = r.hashChecker.Wrong()
-	r.lastStatus.SingleCopies = r.singleCopySlots()
+	r.lastStatus.SingleCopies = r.unreplicatedSlotCount()
 	r.lastStatus.Excluded = r.peers.Excluded() & r.peers.Connected()
 	s := r.lastStatus
 	r.mu.Unlock()
@@ -203,8 +203,8 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	return &s
 }
 
-// conflictingValuesWarning is the health message for a nonzero paxos.Contradictions counter.
-const conflictingValuesWarning = "a leader proposed two different values for one slot at the " +
+// conflictingValuesMessage is the health message for a nonzero paxos.Contradictions counter.
+const conflictingValuesMessage = "a leader proposed two different values for one slot at the " +
 	"same ballot: its disk has lost durable data, perhaps because an old copy of the data " +
 	"directory was restored; replace that node with `synod member replace`"
 
@@ -213,7 +213,7 @@ func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 	if r.peers.Removed() {
 		return []string{base.ErrRemoved.Error()}
 	}
-	if text := r.whyNoVote(); text != "" {
+	if text := r.notVotingReason(); text != "" {
 		out = append(out, text)
 	}
 	if text := r.storage.Space.Trouble(); text != "" {
@@ -229,18 +229,18 @@ func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 		out = append(out, text)
 	}
 	// Every node is briefly behind after it starts, so report only a lag that persists.
-	if r.replica.LiveLeader() != paxos.NoNode &&
-		r.loopTurn.Now-r.replicationLag.caughtUpAt > r.replicationLag.scaleTimeout(maxHealthyLag) {
-		out = append(out, nodeBehindWarning)
+	if r.replica.LiveLeader() != paxos.NoNode && r.loopTurn.Now-r.replicationLag.caughtUpAt >
+		r.replicationLag.scaleByElectionTimeout(maxHealthyLag) {
+		out = append(out, replicationLagMessage)
 	}
 	// Some commands wait for the disk before they are applied. The machine is not to blame then.
 	if space := r.storage.Space; r.lastStatus.Stuck && !space.Stalled() && !space.Full() {
-		out = append(out, machineStuckWarning)
+		out = append(out, stateMachineStuckMessage)
 	}
 	if text := r.peers.WitnessTrouble(); text != "" {
 		out = append(out, text)
 	}
-	if r.singleCopySlots() > 0 {
+	if r.unreplicatedSlotCount() > 0 {
 		out = append(out, "acknowledged writes may be on this disk alone: the other machine lacks "+
 			"them, and the witness no longer has them. Bring that machine back, or save a snapshot")
 	}
@@ -249,7 +249,7 @@ func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 			"peer list (--peers or Config.Peers)")
 	}
 	if r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
-		out = append(out, conflictingValuesWarning)
+		out = append(out, conflictingValuesMessage)
 	}
 	if r.roster.LacksMajority() {
 		// The refused nodes are a majority, so they may have elected a leader among themselves.
@@ -268,7 +268,7 @@ func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 	return out
 }
 
-func (r *Reporter) singleCopySlots() paxos.Slot {
+func (r *Reporter) unreplicatedSlotCount() paxos.Slot {
 	if !r.replica.IsOpen() {
 		return 0
 	}

@@ -9,9 +9,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
-// termFile stores the ballot round of a leader that this node has followed without making a promise
-// to it. The log has no record of such a round.
-const termFile = "TERM"
+// raftTermFile stores the ballot round of a leader that this node has followed without making a
+// promise to it. The log has no record of such a round.
+const raftTermFile = "TERM"
 
 // emulatedRaftTerm is the number that etcd clients see as the Raft term. It is the ballot round of
 // the newest leader that this node has followed, or at startup the round of its last promise.
@@ -24,10 +24,10 @@ type emulatedRaftTerm struct {
 	durableRound uint64    // the round of a promise that is durable
 	pendingRound uint64    // the promised round at the last call of update
 	pendingLSN   paxos.LSN // the promise of pendingRound is durable once this log record is
-	savedRound   uint64    // the round last written, or being written, to termFile
+	savedRound   uint64    // the round last written, or being written, to raftTermFile
 }
 
-func encodeTermFile(round uint64) []byte {
+func encodeRaftTermFile(round uint64) []byte {
 	b := fmt.Appendf(nil, "synod term 1\n%d\n", round)
 	return fmt.Appendf(b, "%08x\n", crc32.ChecksumIEEE(b))
 }
@@ -36,7 +36,7 @@ func encodeTermFile(round uint64) []byte {
 // none is known.
 func (t *emulatedRaftTerm) update(r recording.State, leader uint64, s *storage.Storage) {
 	if !t.loaded {
-		t.loaded, t.reportedRound = true, max(r.Promised().Round(), loadTerm(s))
+		t.loaded, t.reportedRound = true, max(r.Promised().Round(), loadRaftTerm(s))
 	}
 	if r.Durable() >= t.pendingLSN {
 		t.durableRound = t.pendingRound
@@ -49,17 +49,17 @@ func (t *emulatedRaftTerm) update(r recording.State, leader uint64, s *storage.S
 		t.reportedRound = leader
 	case leader > t.savedRound && leader > r.Promised().Round():
 		t.savedRound = leader
-		s.SideFiles.Set(termFile, encodeTermFile(leader))
+		s.SideFiles.Set(raftTermFile, encodeRaftTermFile(leader))
 		s.SideFiles.Work()
-	case leader == t.savedRound && s.SideFiles.IsDurable(termFile):
+	case leader == t.savedRound && s.SideFiles.IsDurable(raftTermFile):
 		t.reportedRound = leader
 	}
 }
 
-func loadTerm(s *storage.Storage) (round uint64) {
-	b, _ := s.Log.ReadFile(termFile) // without the file, the promise is all that is known
+func loadRaftTerm(s *storage.Storage) (round uint64) {
+	b, _ := s.Log.ReadFile(raftTermFile) // without the file, the promise is all that is known
 	if _, err := fmt.Sscanf(string(b), "synod term 1\n%d", &round); err != nil ||
-		string(b) != string(encodeTermFile(round)) {
+		string(b) != string(encodeRaftTermFile(round)) {
 		return 0
 	}
 	return round

@@ -9,8 +9,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// whyNoVote returns a health message that explains why this node does not vote, or "" if it votes.
-func (r *Reporter) whyNoVote() string {
+// notVotingReason returns a health message that explains why this node does not vote, or "" if it
+// votes.
+func (r *Reporter) notVotingReason() string {
 	p := r.replica
 	switch {
 	case r.peers.Duplicate() != "":
@@ -43,7 +44,7 @@ func (r *Reporter) whyNoVote() string {
 
 // LogVoterStatus logs whether this node votes, and if not, why. It logs only when that has changed.
 func (r *Reporter) LogVoterStatus() {
-	text := r.whyNoVote()
+	text := r.notVotingReason()
 	if text == r.noVoteReason {
 		return
 	}

@@ -10,21 +10,21 @@ import (
 
 // ballotsBySlot maps each slot to a ballot, which is 0 by default. It stores only the slots at
 // which the ballot changes, so a log that was written under one leader needs two runs.
-type ballotsBySlot []ballotRun
+type ballotsBySlot []ballotSlotRange
 
-// A ballotRun gives the ballot of the slots from its own up to that of the next run.
-type ballotRun struct {
+// A ballotSlotRange gives the ballot of the slots from its own up to that of the next run.
+type ballotSlotRange struct {
 	firstSlot paxos.Slot
 	ballot    paxos.Ballot
 }
 
-// runIndexAfter returns the index of the first run above slot s.
-func (m ballotsBySlot) runIndexAfter(s paxos.Slot) int {
+// indexOfRangeAfterSlot returns the index of the first run above slot s.
+func (m ballotsBySlot) indexOfRangeAfterSlot(s paxos.Slot) int {
 	return sort.Search(len(m), func(i int) bool { return m[i].firstSlot > s })
 }
 
 func (m ballotsBySlot) at(s paxos.Slot) paxos.Ballot {
-	if i := m.runIndexAfter(s); i > 0 {
+	if i := m.indexOfRangeAfterSlot(s); i > 0 {
 		return m[i-1].ballot
 	}
 	return 0
@@ -32,14 +32,15 @@ func (m ballotsBySlot) at(s paxos.Slot) paxos.Ballot {
 
 // set gives the ballot b to all slots of a span, which must not be empty or include slot 0.
 func (m *ballotsBySlot) set(span paxos.Span, b paxos.Ballot) {
-	runs := make([]ballotRun, 0, 2)
+	runs := make([]ballotSlotRange, 0, 2)
 	if m.at(span.Lo-1) != b {
-		runs = append(runs, ballotRun{span.Lo, b})
+		runs = append(runs, ballotSlotRange{span.Lo, b})
 	}
 	if next := m.at(span.Hi); next != b {
-		runs = append(runs, ballotRun{span.Hi, next})
+		runs = append(runs, ballotSlotRange{span.Hi, next})
 	}
-	*m = slices.Replace(*m, m.runIndexAfter(span.Lo-1), m.runIndexAfter(span.Hi), runs...)
+	*m = slices.Replace(*m, m.indexOfRangeAfterSlot(span.Lo-1),
+		m.indexOfRangeAfterSlot(span.Hi), runs...)
 }
 
 // addRecord gives the slots of a record its ballot, or paxos.Certain if the entries arrived as
@@ -59,11 +60,13 @@ func (m *ballotsBySlot) addRecord(rec *paxos.Record) bool {
 // maxBallotPerSlot returns the map that gives each slot the higher of its ballots in a and b.
 func maxBallotPerSlot(a, b ballotsBySlot) (m ballotsBySlot) {
 	all := slices.Concat(a, b)
-	slices.SortFunc(all, func(x, y ballotRun) int { return cmp.Compare(x.firstSlot, y.firstSlot) })
+	slices.SortFunc(all, func(x, y ballotSlotRange) int {
+		return cmp.Compare(x.firstSlot, y.firstSlot)
+	})
 	last := paxos.Ballot(0)
 	for _, s := range all {
 		if ballot := max(a.at(s.firstSlot), b.at(s.firstSlot)); ballot != last {
-			m, last = append(m, ballotRun{s.firstSlot, ballot}), ballot
+			m, last = append(m, ballotSlotRange{s.firstSlot, ballot}), ballot
 		}
 	}
 	return m

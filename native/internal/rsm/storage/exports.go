@@ -72,9 +72,9 @@ func (k *Exports) Trouble() string {
 	return "a snapshot for a peer or a backup could not be written: " + k.lastErr.Error()
 }
 
-// newestCovering returns the newest file if it is intact and covers the given slot, and otherwise
-// nil.
-func (k *Exports) newestCovering(slot paxos.Slot) *exportedSnapshot {
+// newestSnapshotCoveringSlot returns the newest file if it is intact and covers the given slot, and
+// otherwise nil.
+func (k *Exports) newestSnapshotCoveringSlot(slot paxos.Slot) *exportedSnapshot {
 	if n := len(k.snapshots); n > 0 && k.snapshots[n-1].slot >= slot && !k.snapshots[n-1].damaged {
 		return k.snapshots[n-1]
 	}
@@ -84,39 +84,41 @@ func (k *Exports) newestCovering(slot paxos.Slot) *exportedSnapshot {
 // notePeerNeedsSlot records that a peer lacks a slot that the log cannot supply.
 func (k *Exports) notePeerNeedsSlot(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
-	e, now := k.newestCovering(lacks), k.storage.loopTurn.Now
+	e, now := k.newestSnapshotCoveringSlot(lacks), k.storage.loopTurn.Now
 	if e != nil &&
 		(e.slot >= k.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
-		e.keepUntil = now + retainForPeerTime
+		e.keepUntil = now + peerRetentionPeriod
 	} else if !k.writingFile && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
 		k.peerNeedsNewerSnapshot = true
 	}
 }
 
-// notePeerFetch records that a peer has asked for a piece of a file.
-func (k *Exports) notePeerFetch(slot paxos.Slot) {
+// markSnapshotFetched records that a peer has asked for a piece of a file.
+func (k *Exports) markSnapshotFetched(slot paxos.Slot) {
 	for _, e := range k.snapshots {
 		if e.slot == slot {
 			e.fetchedAt = k.storage.loopTurn.Now
-			e.keepUntil = k.storage.loopTurn.Now + retainForPeerTime
+			e.keepUntil = k.storage.loopTurn.Now + peerRetentionPeriod
 		}
 	}
 }
 
-// markAllDamaged gives up the files after one of them could not be read. The peer's next request
-// causes a new one to be written.
-func (k *Exports) markAllDamaged() {
+// markAllSnapshotsDamaged gives up the files after one of them could not be read. The peer's next
+// request causes a new one to be written.
+func (k *Exports) markAllSnapshotsDamaged() {
 	for _, e := range k.snapshots {
 		e.damaged = true
 	}
 }
 
-// keepLogAfter returns the slot after which a peer that is about to fetch a file will need the log.
-func (k *Exports) keepLogAfter() paxos.Slot {
+// logRetentionSlot returns the slot after which a peer that is about to fetch a file will need the
+// log.
+func (k *Exports) logRetentionSlot() paxos.Slot {
 	if k.writingFile {
 		return k.minPendingSlot
 	}
-	if e := k.newestCovering(0); e != nil && k.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
+	if e := k.newestSnapshotCoveringSlot(0); e != nil &&
+		k.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
 		return e.slot
 	}
 	return paxos.Forever
@@ -124,11 +126,11 @@ func (k *Exports) keepLogAfter() paxos.Slot {
 
 func (k *Exports) snapshotBytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
 
-func (k *Exports) serveAndPrune() {
+func (k *Exports) serveAndPruneSnapshots() {
 	if k.writingFile || k.diskJob.Running() {
 		return
 	}
-	k.noteNewFile()
+	k.trackNewSnapshotFile()
 	k.serveRequests()
 	before := len(k.snapshots)
 	if k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable); len(k.snapshots) < before {
@@ -140,22 +142,22 @@ func (k *Exports) serveAndPrune() {
 	}
 }
 
-// noteNewFile lists a file that this component or package salvage has written.
-func (k *Exports) noteNewFile() {
+// trackNewSnapshotFile lists a file that this component or package salvage has written.
+func (k *Exports) trackNewSnapshotFile() {
 	slot, n, now := k.Files.Inventory().Newest, len(k.snapshots), k.storage.loopTurn.Now
 	if slot == 0 || n > 0 && k.snapshots[n-1].slot >= slot {
 		return
 	}
 	e := &exportedSnapshot{slot: slot, fetchedAt: now}
 	if k.peerNeedsNewerSnapshot {
-		e.keepUntil = now + retainForPeerTime
+		e.keepUntil = now + peerRetentionPeriod
 	}
 	k.snapshots, k.peerNeedsNewerSnapshot = append(k.snapshots, e), false
 }
 
 func (k *Exports) serveRequests() {
 	k.requests = slices.DeleteFunc(k.requests, func(l exportRequest) bool {
-		e := k.newestCovering(l.minSlot)
+		e := k.newestSnapshotCoveringSlot(l.minSlot)
 		if e != nil {
 			e.refs++
 			l.done(e.slot, func() { e.refs-- }, nil)

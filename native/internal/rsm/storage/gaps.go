@@ -11,18 +11,18 @@ import (
 // This file handles the gaps in a log of which the summaries say nothing, usually because an
 // earlier release wrote the lost records. It assumes the worst that the rest of the log allows.
 
-// A lostRecordRange is a run of unreadable records, with the bounds that the rest of the log gives
+// A logGap is a run of unreadable records, with the bounds that the rest of the log gives
 // for them.
-type lostRecordRange struct {
+type logGap struct {
 	disk.Gap
 	// The lost records held no slot up to priorChosenPrefix or above maxSlot.
 	priorChosenPrefix, maxSlot paxos.Slot
 	laterPromiseKnown          bool // a later promise is known, which implies any that was lost
 }
 
-// checkLogEnd returns a *disk.CorruptError if anything shows that the end of the log is lost. It is
-// for a log without an up-to-date summary, in which case nothing says how much is lost.
-func (v *Survey) checkLogEnd(log *disk.Log, history *logWriterHistory) error {
+// checkForLostLogTail returns a *disk.CorruptError if anything shows that the end of the log is
+// lost. It is for a log without an up-to-date summary, in which case nothing says how much is lost.
+func (v *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) error {
 	status := log.Status()
 	// A trailer that follows the gap says where the log ended, unless an earlier release went on.
 	if n := len(v.lostRanges); n > 0 && v.lostRanges[n-1].Next > status.Durable &&
@@ -37,11 +37,11 @@ func (v *Survey) checkLogEnd(log *disk.Log, history *logWriterHistory) error {
 	return status.LostEnd
 }
 
-// clampSummaryLSN notes that a later process has kept the records that f describes only up to end.
-// An earlier release ignores the facts, so it may have cut off a damaged end of the log and reused
-// the numbers of those records. The facts still say what was lost then, but not what the numbers
-// hold now.
-func (v *Survey) clampSummaryLSN(f *logSummary, end paxos.LSN) {
+// clampLogSummaryLSN notes that a later process has kept the records that f describes only up to
+// end. An earlier release ignores the facts, so it may have cut off a damaged end of the log and
+// reused the numbers of those records. The facts still say what was lost then, but not what the
+// numbers hold now.
+func (v *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
 	if end >= f.lastLSN {
 		return
 	}
@@ -53,15 +53,15 @@ func (v *Survey) clampSummaryLSN(f *logSummary, end paxos.LSN) {
 	f.lastLSN = end
 }
 
-// assumeVotesInLostRanges adds to the known facts whatever the gaps may have held, for the slots of
+// assumeLogGapsHeldVotes adds to the known facts whatever the gaps may have held, for the slots of
 // which the sources say nothing. That is needed only if the summaries are missing or out of date,
 // as in a directory of an earlier release.
-func (v *Survey) assumeVotesInLostRanges(sources []*logSummary) error {
+func (v *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 	k := &v.expectedLog
 	for i := range v.lostRanges {
 		g := &v.lostRanges[i]
 		for _, f := range sources {
-			if f.coversLostRange(g) {
+			if f.includesLogGap(g) {
 				g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, f.maxSlot), true
 			}
 		}
@@ -73,7 +73,7 @@ func (v *Survey) assumeVotesInLostRanges(sources []*logSummary) error {
 		}
 	}
 	for i := range v.lostRanges {
-		v.tightenLostSlotBound(&v.lostRanges[i])
+		v.reduceMaxSlotOfLogGap(&v.lostRanges[i])
 		k.maxSlot = max(k.maxSlot, v.lostRanges[i].maxSlot)
 	}
 	k.chosenUpTo = max(k.chosenUpTo, k.maxSlot-min(k.maxSlot, v.windowSlots))
@@ -81,8 +81,8 @@ func (v *Survey) assumeVotesInLostRanges(sources []*logSummary) error {
 		g := &v.lostRanges[i]
 		for s := max(g.priorChosenPrefix, k.truncatedUpTo) + 1; s <= g.maxSlot; s++ {
 			// A record after the gap replaces whatever was lost.
-			if uint64(v.slotIndex.Of(s)) >= g.Next || sources[0].coversSlotInLostRange(g, s) ||
-				sources[1].coversSlotInLostRange(g, s) {
+			if uint64(v.slotIndex.Of(s)) >= g.Next || sources[0].includesLogGapForSlot(g, s) ||
+				sources[1].includesLogGapForSlot(g, s) {
 				continue
 			}
 			// Assume the worst: the gap held a vote at the promised ballot or, if the slot is
@@ -97,10 +97,10 @@ func (v *Survey) assumeVotesInLostRanges(sources []*logSummary) error {
 	return nil
 }
 
-// tightenLostSlotBound lowers the bound for a gap of a single record. A record holds consecutive
+// reduceMaxSlotOfLogGap lowers the bound for a gap of a single record. A record holds consecutive
 // slots. If a chosen slot has no other record, it was in this one, whose size limits how many later
 // slots it held.
-func (v *Survey) tightenLostSlotBound(g *lostRecordRange) {
+func (v *Survey) reduceMaxSlotOfLogGap(g *logGap) {
 	most := (g.Bytes - paxos.RecordHeaderBytes) / paxos.EntryHeaderBytes
 	if g.Next != g.First+1 || most < 1 {
 		return
@@ -108,7 +108,7 @@ func (v *Survey) tightenLostSlotBound(g *lostRecordRange) {
 	first := max(g.priorChosenPrefix, v.maxRemovedSlot, v.expectedLog.truncatedUpTo) + 1
 	for s := first; s <= min(g.maxSlot, v.expectedLog.chosenUpTo); s++ {
 		if v.expectedLog.ballots.at(s) == 0 &&
-			!slices.ContainsFunc(v.lostRanges, func(other lostRecordRange) bool {
+			!slices.ContainsFunc(v.lostRanges, func(other logGap) bool {
 				// An installed snapshot, whose mark another gap may have held, also skips slots.
 				return other.First != g.First && other.priorChosenPrefix < s
 			}) {
@@ -118,13 +118,13 @@ func (v *Survey) tightenLostSlotBound(g *lostRecordRange) {
 	}
 }
 
-// coversLostRange reports whether the facts include all records of a gap.
-func (f *logSummary) coversLostRange(g *lostRecordRange) bool {
+// includesLogGap reports whether the facts include all records of a gap.
+func (f *logSummary) includesLogGap(g *logGap) bool {
 	return uint64(f.lastLSN) >= g.Next-1
 }
 
-// coversSlotInLostRange reports whether the facts include anything that a gap held for slot s. No
+// includesLogGapForSlot reports whether the facts include anything that a gap held for slot s. No
 // record changes a slot after it is known to be chosen.
-func (f *logSummary) coversSlotInLostRange(g *lostRecordRange, s paxos.Slot) bool {
-	return s > f.ballotsOmittedUpTo && (f.coversLostRange(g) || s <= f.chosenUpTo)
+func (f *logSummary) includesLogGapForSlot(g *logGap, s paxos.Slot) bool {
+	return s > f.ballotsOmittedUpTo && (f.includesLogGap(g) || s <= f.chosenUpTo)
 }

@@ -73,17 +73,17 @@ func HeaderOf(log *disk.Log, magic string) (Header, error) {
 	return Header{}, log.Skipped()
 }
 
-// checkLogOwner checks that a data directory belongs to the configuration.
-func checkLogOwner(c *base.Config, log *disk.Log) error {
+// checkDataDirMatchesConfig checks that a data directory belongs to the configuration.
+func checkDataDirMatchesConfig(c *base.Config, log *disk.Log) error {
 	h, err := HeaderOf(log, c.Codec.Format().Magic)
 	if errors.As(err, new(*disk.CorruptError)) {
 		return c.WithDir(err)
 	}
 	if err != nil {
-		return dirMismatchError(c, "%v", err)
+		return dirConfigMismatchError(c, "%v", err)
 	}
 	if h.Node != c.Node || h.Name != c.Cluster {
-		return dirMismatchError(c,
+		return dirConfigMismatchError(c,
 			"it belongs to node %d of cluster %q, expected node %d of cluster %q",
 			h.Node, h.Name, c.Node, c.Cluster)
 	}
@@ -115,6 +115,6 @@ func parseDiskIdentity(b []byte) (id diskIdentity, err error) {
 	return id, err
 }
 
-func dirMismatchError(c *base.Config, format string, args ...any) error {
+func dirConfigMismatchError(c *base.Config, format string, args ...any) error {
 	return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf(format, args...)}
 }

@@ -6,12 +6,12 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// snapshotInstallFinder infers where releases 0.1 and 0.2 may have installed a peer's snapshot. The
+// legacyInstallDetector infers where releases 0.1 and 0.2 may have installed a peer's snapshot. The
 // log can hold votes that were never chosen for the slots of such a snapshot. Later releases record
 // each installation, but these logs only show that more slots became chosen.
-type snapshotInstallFinder struct {
+type legacyInstallDetector struct {
 	node          paxos.NodeID
-	writerHistory *logWriterHistory
+	writerHistory *logWritersFile
 	summarizedLSN paxos.LSN // the summary lists the installations up to this record
 	snapshotSlots []uint64  // the slots of all snapshot files, oldest first
 	// ballotAtRestart is the promised ballot at the last restart. After the restart, this node
@@ -19,21 +19,21 @@ type snapshotInstallFinder struct {
 	ballotAtRestart paxos.Ballot
 }
 
-func (s *Storage) newSnapshotInstallFinder(h *logWriterHistory,
-	recorded paxos.LSN) (*snapshotInstallFinder, error) {
+func (s *Storage) newLegacyInstallDetector(h *logWritersFile,
+	recorded paxos.LSN) (*legacyInstallDetector, error) {
 	snapshots, err := s.Log.Snapshots().List()
 	slices.Reverse(snapshots)
-	return &snapshotInstallFinder{node: s.cfg.Node, writerHistory: h, summarizedLSN: recorded,
+	return &legacyInstallDetector{node: s.cfg.Node, writerHistory: h, summarizedLSN: recorded,
 		snapshotSlots: snapshots}, err
 }
 
-// inferFromRecord notes an installation in f if the record rec, which follows the records that f
-// describes, may declare slots chosen that came in a snapshot.
-func (c *snapshotInstallFinder) inferFromRecord(f *logSummary, rec *paxos.Record) {
+// inferSnapshotInstall notes an installation in f if the record rec, which follows the records that
+// f describes, may declare slots chosen that came in a snapshot.
+func (c *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.Record) {
 	if from := c.writerHistory.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
 	}
-	if slices.ContainsFunc(c.writerHistory.Writers, func(w writerProcess) bool {
+	if slices.ContainsFunc(c.writerHistory.Writers, func(w logWriterJSON) bool {
 		return w.After+1 == uint64(rec.LSN)
 	}) {
 		c.ballotAtRestart = f.promised

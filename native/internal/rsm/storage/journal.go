@@ -52,7 +52,7 @@ type Journal struct {
 
 	newSegmentDue bool   // a new segment is needed, so that a damaged one can be removed
 	firstLSN      uint64 // the oldest record that is kept
-	repairSegment repairSegment
+	repairSegment segmentStartedByRepair
 	// needsDamageMark is true while the directory must be marked as damaged, and hasDamageMark
 	// while it is.
 	needsDamageMark, hasDamageMark bool
@@ -69,16 +69,16 @@ type Journal struct {
 	writeResult       logWriteResult
 }
 
-// repairSegment describes the segment that a repair has started, so that the damaged segments
-// before it can be removed.
-type repairSegment struct {
+// segmentStartedByRepair describes the segment that a repair has started, so that the damaged
+// segments before it can be removed.
+type segmentStartedByRepair struct {
 	firstLSN       uint64
 	maxEarlierSlot paxos.Slot // the highest slot in the earlier segments
 }
 
 type logWriteResult struct {
 	durableLSN, firstLSN            uint64
-	repairSegment                   repairSegment
+	repairSegment                   segmentStartedByRepair
 	maxRemovedSlot                  paxos.Slot // the highest slot in the segments that were removed
 	logStatus                       disk.Status
 	err, truncateErr, damageMarkErr error
@@ -125,7 +125,7 @@ func (j *Journal) open() error {
 	if err != nil {
 		return c.WithDir(err)
 	}
-	if err := checkLogOwner(c, l); err != nil {
+	if err := checkDataDirMatchesConfig(c, l); err != nil {
 		return errors.Join(err, l.Close())
 	}
 	j.log, j.logStatus = l, l.Status()
@@ -143,7 +143,7 @@ func (j *Journal) Add(rec *paxos.Record) {
 	f, lo := &j.pendingBatch, len(j.pendingBatch.data)
 	f.data = paxos.AppendRecord(f.data, rec)
 	j.slotIndex.Add(rec)
-	j.summarizer.addRecord(rec, f.data[lo:])
+	j.summarizer.queueUnsyncedRecord(rec, f.data[lo:])
 	f.records = append(f.records, pendingRecord{lo, len(f.data), rec.LSN, j.slotIndex.maxSlot})
 	size := len(f.data) - lo
 	j.unwrittenBytes += size
@@ -236,7 +236,7 @@ func (j *Journal) writeAndSync() {
 		// Ignore a full disk here. It only delays the repair, and an append will report it.
 		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
 			// Nothing is removed without a snapshot, which needs at least one chosen slot.
-			r.repairSegment, appendErr = repairSegment{first, max(j.maxSlot, 1)}, err
+			r.repairSegment, appendErr = segmentStartedByRepair{first, max(j.maxSlot, 1)}, err
 		}
 	}
 	j.log.SetTrailer(j.batchTrailer)
@@ -292,7 +292,7 @@ func (j *Journal) onBatchWritten() error {
 	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus
 	j.unwrittenBytes = j.writingBatch.remainingBytes() + j.pendingBatch.remainingBytes()
 	j.firstLSN = r.firstLSN
-	j.summarizer.noteDurable(j.Durable)
+	j.summarizer.summarizeDurableRecords(j.Durable)
 	switch {
 	case r.damageMarkErr == nil:
 		j.hasDamageMark = j.damageMarkToWrite
@@ -310,7 +310,7 @@ func (j *Journal) onBatchWritten() error {
 			return r.truncateErr
 		default:
 			j.truncatedUpTo = j.truncatingUpTo
-			j.slotIndex.forgetUpTo(j.truncatedUpTo)
+			j.slotIndex.dropLSNPagesUpTo(j.truncatedUpTo)
 			j.summarizer.summary.noteSegmentsRemoved(r.maxRemovedSlot,
 				paxos.Slot(j.cfg.Limits.Window))
 		}

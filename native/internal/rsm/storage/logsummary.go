@@ -37,10 +37,10 @@ type logSummary struct {
 	writerProcess      uint64
 }
 
-// snapshotSentinelBallot takes the place of a ballot for a slot that came in a peer's snapshot. The
-// log may hold a vote for such a slot that was never chosen (B-34), so it is higher than any real
-// ballot.
-const snapshotSentinelBallot = paxos.Certain - 1
+// installedSnapshotBallot takes the place of a ballot for a slot that came in a peer's snapshot.
+// The log may hold a vote for such a slot that was never chosen (B-34), so it is higher than any
+// real ballot.
+const installedSnapshotBallot = paxos.Certain - 1
 
 const (
 	logSummaryVersion    = 1
@@ -64,7 +64,7 @@ func (f *logSummary) addRecord(rec *paxos.Record) {
 // noteSnapshotInstall notes that a snapshot has supplied the undecided slots up to s.
 func (f *logSummary) noteSnapshotInstall(s paxos.Slot) {
 	if s > f.chosenUpTo {
-		f.ballots.set(paxos.Span{Lo: f.chosenUpTo + 1, Hi: s + 1}, snapshotSentinelBallot)
+		f.ballots.set(paxos.Span{Lo: f.chosenUpTo + 1, Hi: s + 1}, installedSnapshotBallot)
 		f.chosenUpTo = s
 	}
 }
@@ -132,7 +132,7 @@ func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
 	f.writerProcess = next()
 	for n, previous := next(), paxos.Slot(0); n > 0 && valid; n-- {
 		from := previous + paxos.Slot(next())
-		f.ballots = append(f.ballots, ballotRun{from, paxos.Ballot(next())})
+		f.ballots = append(f.ballots, ballotSlotRange{from, paxos.Ballot(next())})
 		valid, previous = valid && from > previous, from
 	}
 	if !valid || f.ballots.at(paxos.Forever) != 0 {

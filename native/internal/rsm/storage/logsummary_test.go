@@ -65,7 +65,7 @@ func TestUpdatingTheLogSummaryAllocatesNothing(t *testing.T) {
 	}))
 }
 
-func FuzzFactsThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
+func FuzzLogSummaryIsRefusedOrRoundTrips(f *testing.F) {
 	seed := logSummary{promised: 3, maxSlot: 9,
 		ballots: ballotsBySlot{{2, 3}, {5, paxos.Certain}, {10, 0}}}
 	f.Add(seed.appendTo(nil, math.MaxInt))

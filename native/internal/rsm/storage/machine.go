@@ -35,7 +35,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	// An interrupted Restore may leave any bookmark or none. Only the loss of its snapshot then
 	// shows that the data may be partial.
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
-	missing := s.Survey.snapshotCovering(newest + 1)
+	missing := s.Survey.snapshotCoveringSlot(newest + 1)
 	if h.Restoring || (h.Empty || h.Unusable != nil) && s.Log.HasExternalState() &&
 		(s.Files.Unreadable() || missing != 0) {
 		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
@@ -43,9 +43,9 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 		return s.Files.Recover(0) // no checkpoint describes such data
 	}
 	if h.Unusable != nil {
-		return nil, dirMismatchError(s.cfg, "%v. Use the machine's files that belong to this "+
-			"directory, or move these away. An emptied directory also needs `synod member replace`",
-			h.Unusable)
+		return nil, dirConfigMismatchError(s.cfg, "%v. Use the machine's files that belong to "+
+			"this directory, or move these away. An emptied directory also needs "+
+			"`synod member replace`", h.Unusable)
 	}
 	return state, nil
 }
@@ -59,9 +59,10 @@ func (s *Storage) AdmitMachine(alone bool) error {
 	// A machine may be ahead of the local log, because peers can choose an entry without this node.
 	// A single node would choose new commands for those slots, and the machine would skip them.
 	if alone && s.machineSlotAtStart > max(s.Journal.MaxSlot(), s.applyQueue.Applied) {
-		return dirMismatchError(s.cfg, "the machine holds slot %d, but the log ends at slot %d, "+
-			"so the directory is an old copy or has lost data. Use the current directory, or run "+
-			"`synod restore` with a backup", s.machineSlotAtStart, s.Journal.MaxSlot())
+		return dirConfigMismatchError(s.cfg, "the machine holds slot %d, but the log ends at "+
+			"slot %d, so the directory is an old copy or has lost data. Use the current "+
+			"directory, or run `synod restore` with a backup",
+			s.machineSlotAtStart, s.Journal.MaxSlot())
 	}
 	return s.Log.MarkExternalState()
 }

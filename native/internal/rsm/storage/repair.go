@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
-// repairingWarning is the health message of a running node that has found damage.
-const repairingWarning = "a file is damaged, and is being replaced from memory: do not restart " +
-	"this node until that is done"
+// runtimeFileRepairWarning is the health message of a running node that has found damage.
+const runtimeFileRepairWarning = "a file is damaged, and is being replaced from memory: " +
+	"do not restart this node until that is done"
 
 // lostVotesWarning is the health message of a node that has started without some of its votes.
 const lostVotesWarning = "a file is damaged, and this node has lost recent votes, which its " +
@@ -20,11 +20,12 @@ const lostVotesWarning = "a file is damaged, and this node has lost recent votes
 	"votes: stop the cluster, and run `synod restore --survivor` on the directory with the " +
 	"most data"
 
-// salvagingWarning is the health message of a node that has found damage at startup.
-const salvagingWarning = "a file is damaged, and this node does not vote until it has fetched " +
-	"the lost data from its peers. If this persists although a majority of the other nodes is " +
-	"up, move the directory away, start the node with an empty one, and run `synod member " +
-	"replace`. If no peer has the data, stop the cluster and run `synod restore --survivor`"
+// startupFileRepairWarning is the health message of a node that has found damage at startup.
+const startupFileRepairWarning = "a file is damaged, and this node does not vote until it has " +
+	"fetched the lost data from its peers. If this persists although a majority of the other " +
+	"nodes is up, move the directory away, start the node with an empty one, and run " +
+	"`synod member replace`. If no peer has the data, stop the cluster and run " +
+	"`synod restore --survivor`"
 
 // Repair rewrites the files of a running node after one of them is found damaged. Nothing has to be
 // fetched, because memory holds everything that the files do: the state, the promise and the
@@ -82,17 +83,17 @@ func (k *Repair) begin(damage error) {
 	k.EndSalvage()
 }
 
-// beginIfDamage begins a repair if err reports damage, unless one is in progress. Other errors,
+// beginIfCorrupt begins a repair if err reports damage, unless one is in progress. Other errors,
 // such as a lack of file descriptors, say nothing about the files.
-func (k *Repair) beginIfDamage(err error) {
+func (k *Repair) beginIfCorrupt(err error) {
 	if err != nil && !k.Active.Load() && errors.As(err, new(*disk.CorruptError)) {
 		k.begin(err)
 	}
 }
 
-// onRecordReadBack handles the result of reading a record back. If the record is in the segment
+// onLogRecordVerified handles the result of reading a record back. If the record is in the segment
 // that a repair has started, the repair starts over. Earlier segments are already being replaced.
-func (k *Repair) onRecordReadBack(lsn uint64, err error) {
+func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 	j := k.storage.Journal
 	if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN &&
 		errors.As(err, new(*disk.CorruptError)) {
@@ -136,11 +137,11 @@ func (k *Repair) reportDamage(damage error) {
 func (k *Repair) Trouble() string {
 	switch {
 	case k.salvaging:
-		return salvagingWarning
+		return startupFileRepairWarning
 	case k.Active.Load() && k.storage.applyQueue.Applied < k.votesLostUpTo:
 		return lostVotesWarning
 	case k.Active.Load():
-		return repairingWarning
+		return runtimeFileRepairWarning
 	}
 	return ""
 }
@@ -158,7 +159,7 @@ func (k *Repair) AwaitedSlot() paxos.Slot {
 	return j.repairSegment.maxEarlierSlot
 }
 
-func (k *Repair) advance() {
+func (k *Repair) advanceFileReplacement() {
 	s, j, snapshots := k.storage, k.storage.Journal, k.storage.Snapshots
 	switch {
 	case !k.Active.Load():

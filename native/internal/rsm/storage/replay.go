@@ -21,7 +21,7 @@ import (
 // error: Replay reports it to the replica, and sets LostVotes.
 func (s *Storage) Replay(most paxos.Slot) (err error) {
 	s.LostVotes = nil
-	if s.Survey, err = s.surveyLog(); err != nil {
+	if s.Survey, err = s.surveyLogForDamage(); err != nil {
 		return err
 	}
 	v := s.Survey
@@ -31,7 +31,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err != nil || v.identityRecord == nil {
 		return err
 	}
-	format, err := s.openReplicaAs(v.identityRecord)
+	format, err := s.openReplicaWithIdentity(v.identityRecord)
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func (s *Storage) replayVotes() error {
 	for _, slot := range slots {
 		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.expectedLog.ballots.at(slot),
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
-		if v.hasLatestRecord(slot) {
+		if v.isLatestRecordReadable(slot) {
 			e, err := v.Entry(slot)
 			if err != nil {
 				return err
@@ -128,8 +128,8 @@ func (s *Storage) replayVotes() error {
 // had the entry or no longer has it, the error also wraps paxos.ErrSnapshotNeeded.
 func (s *Storage) lostEntryError(slot paxos.Slot) error {
 	v := s.Survey
-	snapshot := v.snapshotCovering(slot)
-	if damage := cmp.Or(v.damageAt(slot), s.Log.Skipped()); damage != nil && snapshot == 0 {
+	snapshot := v.snapshotCoveringSlot(slot)
+	if damage := cmp.Or(v.logDamageAtSlot(slot), s.Log.Skipped()); damage != nil && snapshot == 0 {
 		return damage
 	}
 	return errors.Join(paxos.ErrSnapshotNeeded, s.Log.Skipped(), &disk.CorruptError{
@@ -167,15 +167,15 @@ func (s *Storage) ResetReplay() error {
 	return s.replica.Reset()
 }
 
-// openReplicaAs opens the replica as the disk that an encoded Format record describes, after
-// checking that it matches this node's settings. It returns the decoded record.
-func (s *Storage) openReplicaAs(format []byte) (*paxos.Record, error) {
+// openReplicaWithIdentity opens the replica as the disk that an encoded Format record describes,
+// after checking that it matches this node's settings. It returns the decoded record.
+func (s *Storage) openReplicaWithIdentity(format []byte) (*paxos.Record, error) {
 	id, err := parseDiskIdentity(format)
 	if err != nil {
-		return nil, dirMismatchError(s.cfg, "%v", err)
+		return nil, dirConfigMismatchError(s.cfg, "%v", err)
 	}
 	if id.diskID != paxos.DiskID(s.Log.ID()) {
-		return nil, dirMismatchError(s.cfg, "its log was written on another disk")
+		return nil, dirConfigMismatchError(s.cfg, "its log was written on another disk")
 	}
 	if err := checkLimitsMatchGenesis(s.cfg, &id.genesis); err != nil {
 		return nil, err
@@ -190,12 +190,12 @@ func checkLimitsMatchGenesis(c *base.Config, g *paxos.Genesis) error {
 		c.Limits = g.Limits
 	}
 	if g.Limits.Window != c.Limits.Window {
-		return dirMismatchError(c, "the cluster was bootstrapped with a window of %d slots, but "+
-			"this node is configured with %d", g.Limits.Window, c.Limits.Window)
+		return dirConfigMismatchError(c, "the cluster was bootstrapped with a window of %d slots, "+
+			"but this node is configured with %d", g.Limits.Window, c.Limits.Window)
 	}
 	if g.Limits != c.Limits {
-		return dirMismatchError(c, "the cluster was bootstrapped with the limits %+v, but this "+
-			"node is configured with %+v", g.Limits, c.Limits)
+		return dirConfigMismatchError(c, "the cluster was bootstrapped with the limits %+v, but "+
+			"this node is configured with %+v", g.Limits, c.Limits)
 	}
 	return nil
 }

@@ -6,40 +6,40 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// retainForPeerTime is how long files are kept for a peer after it has last made progress, so that
-// a transfer can resume after an interruption.
-const retainForPeerTime = paxos.Time(time.Minute)
+// peerRetentionPeriod is how long files are kept for a peer after it has last made progress, so
+// that a transfer can resume after an interruption.
+const peerRetentionPeriod = paxos.Time(time.Minute)
 
-// A retentionForPeer keeps the snapshot and the log that a peer is fetching from being removed.
+// A peerRetention keeps the snapshot and the log that a peer is fetching from being removed.
 // Without it, heavy writes could replace those files before the peer has received them, and the
 // peer would start over forever.
-type retentionForPeer struct {
+type peerRetention struct {
 	snapshotSlot paxos.Slot // the snapshot that the peer is fetching, or 0
 	keepLogAfter paxos.Slot // the peer needs the log after this slot
 	expiresAt    paxos.Time
 }
 
-type retentionByPeer [paxos.MaxNodes]retentionForPeer
+type peerRetentions [paxos.MaxNodes]peerRetention
 
-func (all *retentionByPeer) noteSnapshotFetch(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
-	all[from] = retentionForPeer{snapshotSlot: slot, keepLogAfter: slot,
-		expiresAt: now + retainForPeerTime}
+func (all *peerRetentions) noteSnapshotFetch(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
+	all[from] = peerRetention{snapshotSlot: slot, keepLogAfter: slot,
+		expiresAt: now + peerRetentionPeriod}
 }
 
-func (all *retentionByPeer) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
+func (all *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
 	// Renew the pin only if the peer is making progress. Ignore requests for entries that the
 	// pinned snapshot covers, which the peer keeps sending until it has installed that snapshot.
 	// Also ignore a repeated request, because the peer may be unable to store the entries.
 	if p := &all[want.To]; !want.Snapshot && want.Span.Lo > p.snapshotSlot &&
 		(want.Span.Lo-1 != p.keepLogAfter || p.expiresAt == 0) {
-		*p = retentionForPeer{keepLogAfter: want.Span.Lo - 1, expiresAt: now + retainForPeerTime}
+		*p = peerRetention{keepLogAfter: want.Span.Lo - 1, expiresAt: now + peerRetentionPeriod}
 	}
 }
 
 // slotsToKeep returns the snapshots that must be kept, and the slot after which the log must be
 // kept. It keeps nothing for a peer that lacks disk space, because such a peer may be able to catch
 // up only from a newer, smaller snapshot.
-func (all *retentionByPeer) slotsToKeep(now paxos.Time,
+func (all *peerRetentions) slotsToKeep(now paxos.Time,
 	lacking paxos.NodeSet) (snapshots [paxos.MaxNodes]paxos.Slot, after paxos.Slot) {
 	after = paxos.Forever
 	for i := range all {

@@ -119,7 +119,7 @@ func (k *scrubber) endPass() {
 }
 
 func (k *scrubber) onChunkVerified() error {
-	k.storage.Repair.beginIfDamage(k.damageErr)
+	k.storage.Repair.beginIfCorrupt(k.damageErr)
 	k.nextStepAt, k.damageErr = k.storage.loopTurn.Now+scrubStepInterval, nil
 	if k.logReader == nil {
 		k.nextStepAt = k.storage.loopTurn.Now + paxos.Time(k.storage.cfg.ScrubPause)

@@ -41,15 +41,15 @@ func (s *Storage) BeforeStop(stop func()) {
 				_, record = s.Log.NewReader().Read(last)
 			},
 			Done: func() error {
-				s.Repair.beginIfDamage(heads)
-				s.Repair.onRecordReadBack(last, record)
+				s.Repair.beginIfCorrupt(heads)
+				s.Repair.onLogRecordVerified(last, record)
 				return nil
 			}}}
 	s.loopTurn.Start(&s.shutdown.damageCheckJob)
 }
 
-// stopIfReady stops the node if nothing is left to wait for.
-func (k *pendingShutdown) stopIfReady(s *Storage) {
+// stopNodeIfDoneWaiting stops the node if nothing is left to wait for.
+func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	var limit paxos.Time
 	if k.damageCheckJob.Running() {
 		limit = shutdownCheckTimeout

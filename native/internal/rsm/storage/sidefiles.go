@@ -13,59 +13,60 @@ type SideFiles struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
 	dataDir  *disk.Log
-	files    []*sideFile
+	files    []*metadataFile
 
 	writeJob     base.Job
-	activeWrites []sideFileWrite // belongs to the job while it runs
+	activeWrites []metadataFileWrite // belongs to the job while it runs
 }
 
-// sideFile holds the current and the desired content of one file. Nil content means that the file
-// does not exist.
-type sideFile struct {
+// metadataFile holds the current and the desired content of one file. Nil content means that the
+// file does not exist.
+type metadataFile struct {
 	name                          string
 	writtenContent, wantedContent []byte
 	dirty                         bool // Set was called since the last write began
 	writeFailed                   bool // the last write failed, and that was logged
 }
 
-type sideFileWrite struct {
-	file    *sideFile
+type metadataFileWrite struct {
+	file    *metadataFile
 	content []byte
 	err     error
 }
 
 func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
 	k := &SideFiles{cfg: cfg, loopTurn: turn, dataDir: log}
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeFiles, Done: k.onFilesWritten}
+	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeMetadataFiles,
+		Done: k.onMetadataFilesWritten}
 	return k
 }
 
-func (k *SideFiles) findOrAdd(name string) *sideFile {
+func (k *SideFiles) findOrAddMetadataFile(name string) *metadataFile {
 	for _, f := range k.files {
 		if f.name == name {
 			return f
 		}
 	}
-	f := &sideFile{name: name}
+	f := &metadataFile{name: name}
 	k.files = append(k.files, f)
 	return f
 }
 
 // SetInitial records the content that a file had at startup.
 func (k *SideFiles) SetInitial(name string, b []byte) {
-	k.findOrAdd(name).writtenContent = append([]byte{}, b...)
+	k.findOrAddMetadataFile(name).writtenContent = append([]byte{}, b...)
 }
 
 // Set sets the desired content of a file, which a later call of Work writes. Nil removes the file.
 // The caller must not modify b.
 func (k *SideFiles) Set(name string, b []byte) {
-	f := k.findOrAdd(name)
+	f := k.findOrAddMetadataFile(name)
 	f.wantedContent, f.dirty = b, true
 }
 
 // IsDurable reports whether the content last passed to Set is durable.
 func (k *SideFiles) IsDurable(name string) bool {
-	f := k.findOrAdd(name)
+	f := k.findOrAddMetadataFile(name)
 	return bytes.Equal(f.writtenContent, f.wantedContent)
 }
 
@@ -78,7 +79,7 @@ func (k *SideFiles) Work() {
 		if f.dirty && (!bytes.Equal(f.writtenContent, f.wantedContent) ||
 			(f.writtenContent == nil) != (f.wantedContent == nil)) {
 			k.activeWrites = append(k.activeWrites,
-				sideFileWrite{file: f, content: f.wantedContent})
+				metadataFileWrite{file: f, content: f.wantedContent})
 		}
 		f.dirty = false
 	}
@@ -87,7 +88,7 @@ func (k *SideFiles) Work() {
 	}
 }
 
-func (k *SideFiles) writeFiles() {
+func (k *SideFiles) writeMetadataFiles() {
 	for i := range k.activeWrites {
 		if w := &k.activeWrites[i]; w.content == nil {
 			w.err = k.dataDir.RemoveFile(w.file.name)
@@ -97,7 +98,7 @@ func (k *SideFiles) writeFiles() {
 	}
 }
 
-func (k *SideFiles) onFilesWritten() error {
+func (k *SideFiles) onMetadataFilesWritten() error {
 	for _, w := range k.activeWrites {
 		f := w.file
 		if w.err == nil {

@@ -22,14 +22,14 @@ func (x *Slots) Add(rec *paxos.Record) {
 		s := rec.Span.Lo + paxos.Slot(i)
 		x.maxSlot = max(x.maxSlot, s)
 		if page == nil || s%slotsPerIndexPage == 0 {
-			page = x.pageForSlot(s)
+			page = x.lsnPageForSlot(s)
 		}
 		page[s%slotsPerIndexPage] = rec.LSN
 	}
 }
 
-// pageForSlot returns the page for slot s, which it creates if necessary.
-func (x *Slots) pageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
+// lsnPageForSlot returns the page for slot s, which it creates if necessary.
+func (x *Slots) lsnPageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
 	if x.lsnPages == nil {
 		x.lsnPages = map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN{}
 	}
@@ -49,8 +49,8 @@ func (x *Slots) Of(s paxos.Slot) paxos.LSN {
 	return 0
 }
 
-// forgetUpTo forgets the pages that hold no slot above to.
-func (x *Slots) forgetUpTo(to paxos.Slot) {
+// dropLSNPagesUpTo forgets the pages that hold no slot above to.
+func (x *Slots) dropLSNPagesUpTo(to paxos.Slot) {
 	for i := range x.lsnPages {
 		if i < (to+1)/slotsPerIndexPage {
 			delete(x.lsnPages, i)

@@ -43,7 +43,7 @@ type Snapshots struct {
 	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
 	rewriteRequests    []*logRewriteRequest
-	retention          retentionByPeer
+	retention          peerRetentions
 
 	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -90,12 +90,13 @@ func (k *Snapshots) startIfDue() {
 	if s.replica.Durable() == 0 {
 		return
 	}
-	if to := min(s.Files.Inventory().Covered(), k.keepForPeers()); to > s.Journal.obsoleteUpTo {
+	if to := min(s.Files.Inventory().Covered(),
+		k.retainFilesForPeers()); to > s.Journal.obsoleteUpTo {
 		// Update the replica first, because it decides which entries this node offers to peers.
 		s.replica.Snapshotted(to)
 		s.Journal.obsoleteUpTo = to
 	}
-	k.advanceRewrites()
+	k.advanceLogRewrites()
 	// Replace a restored snapshot at once, so that the next start need not read it.
 	if kept := s.Files.Inventory(); kept.Redundant && s.applyQueue.Applied >= kept.Newest &&
 		!k.writing && s.loopTurn.Now >= k.pausedUntil {
@@ -110,17 +111,17 @@ func (k *Snapshots) startIfDue() {
 // up, even if snapshots are small.
 const minCatchUpLogBytes = 1 << 30
 
-// keepForPeers protects the snapshots that peers are fetching from removal, and returns the slot
-// after which those peers need the log. It keeps nothing for peers if this node's disk is low on
-// space. The same applies if a peer is so slow that the log has grown to several times the size of
-// a snapshot.
-func (k *Snapshots) keepForPeers() paxos.Slot {
+// retainFilesForPeers protects the snapshots that peers are fetching from removal, and returns the
+// slot after which those peers need the log. It keeps nothing for peers if this node's disk is low
+// on space. The same applies if a peer is so slow that the log has grown to several times the size
+// of a snapshot.
+func (k *Snapshots) retainFilesForPeers() paxos.Slot {
 	s := k.storage
 	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes())
-	exported := s.Exports.keepLogAfter()
+	exported := s.Exports.logRetentionSlot()
 	if s.Space.Tight() || len(k.rewriteRequests) > 0 ||
 		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes) {
-		k.retention, exported = retentionByPeer{}, paxos.Forever
+		k.retention, exported = peerRetentions{}, paxos.Forever
 	}
 	snapshots, after := k.retention.slotsToKeep(s.loopTurn.Now, s.Space.votersLowOnSpace)
 	s.Files.Pin(snapshots)
@@ -206,7 +207,7 @@ func (k *Snapshots) onFileWritten() error {
 			"err", k.err)
 	}
 	if k.stateToWrite != nil {
-		k.recordOutcome(k.err)
+		k.recordWriteResult(k.err)
 	}
 	if k.err != nil {
 		k.pausedUntil = k.storage.loopTurn.Now + diskRetryInterval
@@ -216,8 +217,8 @@ func (k *Snapshots) onFileWritten() error {
 	return nil
 }
 
-// recordOutcome records the outcome of an attempt to write a snapshot.
-func (k *Snapshots) recordOutcome(err error) {
+// recordWriteResult records the outcome of an attempt to write a snapshot.
+func (k *Snapshots) recordWriteResult(err error) {
 	k.lastWriteFailed, k.healthWarning = err != nil, ""
 	if err == nil {
 		k.Written.Add(1)
@@ -251,14 +252,14 @@ func (k *Snapshots) Rewrite(done func(error)) {
 	k.rewriteRequests = append(k.rewriteRequests, r)
 }
 
-func (k *Snapshots) advanceRewrites() {
+func (k *Snapshots) advanceLogRewrites() {
 	failure := k.unhandledErr
 	k.unhandledErr = nil
 	if len(k.rewriteRequests) == 0 || k.writing {
 		return
 	}
 	k.rewriteRequests = slices.DeleteFunc(k.rewriteRequests, func(r *logRewriteRequest) bool {
-		over, err := k.advanceRewrite(r, failure)
+		over, err := k.advanceLogRewrite(r, failure)
 		if over {
 			r.done(err)
 		}
@@ -266,9 +267,9 @@ func (k *Snapshots) advanceRewrites() {
 	})
 }
 
-// advanceRewrite begins the next step of a Rewrite request, and reports whether the request is
+// advanceLogRewrite begins the next step of a Rewrite request, and reports whether the request is
 // finished. The argument failure is the error of the snapshot that has just ended, or nil.
-func (k *Snapshots) advanceRewrite(r *logRewriteRequest, failure error) (over bool, err error) {
+func (k *Snapshots) advanceLogRewrite(r *logRewriteRequest, failure error) (over bool, err error) {
 	j := k.storage.Journal
 	switch {
 	case j.truncatedUpTo >= r.upToSlot:

@@ -52,10 +52,10 @@ type Space struct {
 	measureJob base.Job
 	// The remaining fields belong to the background job while it runs.
 	nextSnapshotBytes, minCapacityBytes int64 // the latter is for all files together
-	measurement                         spaceMeasurement
+	measurement                         diskSpaceSample
 }
 
-type spaceMeasurement struct {
+type diskSpaceSample struct {
 	valid                bool
 	freeBytes            int64
 	usedBytes            int64 // size of the node's files; measured only when space is short
@@ -63,9 +63,10 @@ type spaceMeasurement struct {
 	hasSpareSegment      bool
 }
 
-func newSpace(s *Storage) *Space {
+func newDiskSpaceMonitor(s *Storage) *Space {
 	k := &Space{storage: s}
-	k.measureJob = base.Job{Kind: base.DiskJob, Work: k.measure, Done: k.onMeasured}
+	k.measureJob = base.Job{Kind: base.DiskJob, Work: k.measureFreeDiskSpace,
+		Done: k.onFreeDiskSpaceMeasured}
 	return k
 }
 
@@ -110,19 +111,19 @@ func (k *Space) Changed() (changed bool) {
 func (k *Space) Trouble() string {
 	switch {
 	case k.diskStalled:
-		return k.stallWarning()
+		return k.writeStallWarning()
 	case k.diskFull.Load():
 		return FullText
-	case k.refusesWrites.Load() && k.machineLimitsWrites():
+	case k.refusesWrites.Load() && k.hasSpaceLimiter():
 		return k.writesRefusedWarning()
 	case k.belowReserve.Load():
-		return k.lowSpaceWarning()
+		return k.lowDiskSpaceWarning()
 	}
 	return ""
 }
 
-// machineLimitsWrites reports whether the state machine refuses any commands for lack of space.
-func (k *Space) machineLimitsWrites() bool {
+// hasSpaceLimiter reports whether the state machine refuses any commands for lack of space.
+func (k *Space) hasSpaceLimiter() bool {
 	_, ok := k.storage.cfg.Codec.(base.SpaceLimiter)
 	return ok
 }
@@ -132,7 +133,7 @@ func (k *Space) machineLimitsWrites() bool {
 func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 	k.votersLowOnSpace = lacking
 	k.anyVoterLow.Store(lacking != 0)
-	if k.refusesWrites.Swap(refuses) == refuses || !k.machineLimitsWrites() {
+	if k.refusesWrites.Swap(refuses) == refuses || !k.hasSpaceLimiter() {
 		return
 	}
 	if refuses {
@@ -149,15 +150,15 @@ func (k *Space) ShouldNotLead() bool {
 		k.storage.replica.Prefix() > k.chosenSlotAtLastWrite
 }
 
-// checkDisk checks whether log writes are stalled or blocked, and starts measuring the free space
-// if that is due.
-func (k *Space) checkDisk() {
+// checkDiskHealth checks whether log writes are stalled or blocked, and starts measuring the free
+// space if that is due.
+func (k *Space) checkDiskHealth() {
 	j, now := k.storage.Journal, k.storage.loopTurn.Now
-	k.updateDiskStalled()
+	k.updateWriteStallFlag()
 	if j.diskFull != (k.fullSince != 0) {
 		k.measureAt = 0
 	}
-	k.updateDiskFull()
+	k.updateDiskFullFlag()
 	if k.measureJob.Running() ||
 		now < k.measureAt && j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16 {
 		return
@@ -173,14 +174,14 @@ func (k *Space) checkDisk() {
 	k.storage.loopTurn.Start(&k.measureJob)
 }
 
-// measure runs in the background, and measures the free space.
-func (k *Space) measure() {
+// measureFreeDiskSpace runs in the background, and measures the free space.
+func (k *Space) measureFreeDiskSpace() {
 	log, files := k.storage.Log, k.storage.Files
 	if k.needsEarlyCleanup.Load() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
 	}
-	m := spaceMeasurement{partialSnapshotBytes: files.Written(), hasSpareSegment: log.HasSpare()}
+	m := diskSpaceSample{partialSnapshotBytes: files.Written(), hasSpareSegment: log.HasSpare()}
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
 	m.valid = files.Written() == m.partialSnapshotBytes
@@ -193,9 +194,9 @@ func (k *Space) measure() {
 	k.measurement = m
 }
 
-// onMeasured acts on the latest measurement of free space. It updates the low-space flags, and
-// tells the log how much space to leave free.
-func (k *Space) onMeasured() error {
+// onFreeDiskSpaceMeasured acts on the latest measurement of free space. It updates the low-space
+// flags, and tells the log how much space to leave free.
+func (k *Space) onFreeDiskSpaceMeasured() error {
 	m, s := &k.measurement, k.storage
 	if !m.valid {
 		k.measureAt = 0
@@ -206,7 +207,7 @@ func (k *Space) onMeasured() error {
 	// measurements that find too little space.
 	lacked := k.wasLow
 	k.wasLow = k.shortfallBytes > 0
-	k.setBelowReserve(lacked && k.wasLow || k.diskFull.Load())
+	k.setLowDiskSpaceFlag(lacked && k.wasLow || k.diskFull.Load())
 
 	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
 	next := free
@@ -219,9 +220,9 @@ func (k *Space) onMeasured() error {
 	return nil
 }
 
-// updateDiskFull updates the flag for a full disk. The log may wait briefly without setting it, for
-// example while a snapshot that will free space is being written.
-func (k *Space) updateDiskFull() {
+// updateDiskFullFlag updates the flag for a full disk. The log may wait briefly without setting it,
+// for example while a snapshot that will free space is being written.
+func (k *Space) updateDiskFullFlag() {
 	s, now := k.storage, k.storage.loopTurn.Now
 	switch {
 	case !s.Journal.diskFull:
@@ -248,12 +249,12 @@ func (k *Space) writeStallTimeout() time.Duration {
 	return max(2*time.Second, 2*k.storage.cfg.Election)
 }
 
-func (k *Space) stallWarning() string {
+func (k *Space) writeStallWarning() string {
 	return fmt.Sprintf("the disk has stalled: a write to the log has taken more than %v, and this "+
 		"node cannot vote until it ends; check the disk", k.writeStallTimeout())
 }
 
-func (k *Space) updateDiskStalled() {
+func (k *Space) updateWriteStallFlag() {
 	s, busy := k.storage, k.storage.Journal.BusyFor()
 	if busy == 0 && !s.Journal.diskFull {
 		k.chosenSlotAtLastWrite = s.replica.Prefix()
@@ -264,25 +265,25 @@ func (k *Space) updateDiskStalled() {
 	}
 	k.diskStalled, k.healthChanged = stalled, true
 	if stalled {
-		s.cfg.Logger.Error(k.stallWarning(), "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(k.writeStallWarning(), "dir", s.cfg.Dir)
 	} else {
 		s.cfg.Logger.Warn("the disk is responding again", "dir", s.cfg.Dir)
 	}
 }
 
-func (k *Space) setBelowReserve(lacks bool) {
+func (k *Space) setLowDiskSpaceFlag(lacks bool) {
 	if k.belowReserve.Swap(lacks) == lacks {
 		return
 	}
 	k.healthChanged = true
 	if c := k.storage.cfg; lacks {
-		c.Logger.Warn(k.lowSpaceWarning(), "dir", c.Dir)
+		c.Logger.Warn(k.lowDiskSpaceWarning(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
-func (k *Space) lowSpaceWarning() string {
+func (k *Space) lowDiskSpaceWarning() string {
 	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
 		"to vote", k.shortfallBytes>>20+1)
 }

@@ -94,7 +94,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	}
 	defer func() { err = errors.Join(err, j.log.Close()) }()
 	if !j.log.Status().Created {
-		return dirMismatchError(&c, "it already contains a log")
+		return dirConfigMismatchError(&c, "it already contains a log")
 	}
 	if err := j.log.Replay(nil, nil); err != nil {
 		return err
@@ -153,6 +153,6 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 	if err := j.writeResult.err; err != nil {
 		return rec, err
 	}
-	j.summarizer.noteDurable(paxos.LSN(j.writeResult.durableLSN))
+	j.summarizer.summarizeDurableRecords(paxos.LSN(j.writeResult.durableLSN))
 	return rec, j.log.WriteSummary(j.summarizer.encodeSummary(j.cfg))
 }

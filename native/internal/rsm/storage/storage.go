@@ -76,7 +76,7 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, loopTurn: turn, replica: r,
 		applyQueue: q}
 	s.Summarizer = j.summarizer.attachStorage(s)
-	s.Space = newSpace(s)
+	s.Space = newDiskSpaceMonitor(s)
 	s.Snapshots = newSnapshots(s, stopped)
 	s.Files.Stopped = stopped
 	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), storage: s,
@@ -99,17 +99,17 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 // iteration, after it has processed the replica's output.
 func (s *Storage) Work() {
 	if s.replica.IsOpen() {
-		s.Space.checkDisk()
-		s.Repair.advance()
-		s.Exports.serveAndPrune()
+		s.Space.checkDiskHealth()
+		s.Repair.advanceFileReplacement()
+		s.Exports.serveAndPruneSnapshots()
 		s.Snapshots.startIfDue()
 		s.scrubber.startIfDue()
 	}
 	if s.shutdown != nil {
-		s.shutdown.stopIfReady(s)
+		s.shutdown.stopNodeIfDoneWaiting(s)
 	}
 	s.Journal.Work()
-	s.Summarizer.startIfDue()
+	s.Summarizer.startSummaryWriteIfDue()
 	s.SideFiles.Work()
 }
 

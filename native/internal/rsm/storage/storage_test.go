@@ -22,15 +22,15 @@ func (testCodec) Format() base.Format { return base.Format{Magic: magic} }
 
 // savedWriters returns the content of a WritersFile, which lists the processes that wrote a log.
 func savedWriters(t testing.TB) []byte {
-	all := []writerProcess{{Process: 71, After: 0}, {Process: 72, After: 150}}
-	b, err := json.Marshal(&writerProcessList{writersFileVersion, all, Checksum(all)})
+	all := []logWriterJSON{{Process: 71, After: 0}, {Process: 72, After: 150}}
+	b, err := json.Marshal(&checksummedLogWriters{logWritersFileVersion, all, Checksum(all)})
 	require.NoError(t, err)
 	return b
 }
 
 func TestLogWriterHistoryFileIsRejectedIfADigitIsCorrupted(t *testing.T) {
 	file := savedWriters(t)
-	known, err := parseWritersFile(file)
+	known, err := parseLogWritersFile(file)
 	require.NoError(t, err)
 	require.Len(t, known, 2)
 	for i, c := range file {
@@ -42,15 +42,15 @@ func TestLogWriterHistoryFileIsRejectedIfADigitIsCorrupted(t *testing.T) {
 	}
 }
 
-func FuzzWritersAndHeadersThatAreAcceptedCanBeWrittenAgain(f *testing.F) {
+func FuzzWritersAndHeadersAreRefusedOrRoundTrip(f *testing.F) {
 	f.Add(savedWriters(f))
 	f.Add([]byte(magic + "\x01\x00\x00\x00\x00\x00\x00\x00\x00\x04test"))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if known, err := parseWritersFile(b); err == nil {
-			again, err := json.Marshal(&writerProcessList{writersFileVersion, known,
+		if known, err := parseLogWritersFile(b); err == nil {
+			again, err := json.Marshal(&checksummedLogWriters{logWritersFileVersion, known,
 				Checksum(known)})
 			require.NoError(t, err)
-			read, err := parseWritersFile(again)
+			read, err := parseLogWritersFile(again)
 			require.NoError(t, err)
 			require.Equal(t, known, read)
 		}
@@ -72,7 +72,7 @@ func TestDirectoryOfAnotherVersionOrStateMachineIsRefused(t *testing.T) {
 		log, err := disk.Open(c.Dir, disk.Options{FS: memfs.New(1 << 20).Mount(),
 			SegmentBytes: 16 << 10, Header: func(b []byte) []byte { return append(b, header...) }})
 		require.NoError(t, err)
-		err = checkLogOwner(&c, log)
+		err = checkDataDirMatchesConfig(&c, log)
 		require.ErrorAs(t, err, new(*base.MismatchError))
 		require.ErrorContains(t, err, wantErr)
 	}

@@ -58,11 +58,11 @@ func (s *catchUpStream) active(now paxos.Time) bool {
 		now-s.lastProgressAt <= s.link.ResendTimeout
 }
 
-// sendWindow returns how many more bytes may be sent now.
-func (s *catchUpStream) sendWindow() int { return s.pacer.InFlight() - s.inFlightBytes }
+// remainingWindowBytes returns how many more bytes may be sent now.
+func (s *catchUpStream) remainingWindowBytes() int { return s.pacer.InFlight() - s.inFlightBytes }
 
 func (s *catchUpStream) hasMore() bool {
-	return s.nextSlot < s.lastRequest.Span.Hi && s.sendWindow() > 0
+	return s.nextSlot < s.lastRequest.Span.Hi && s.remainingWindowBytes() > 0
 }
 
 func (s *catchUpStream) noteSent(entries, bytes int) {

@@ -53,7 +53,7 @@ func TestPeerOnAnOlderReleaseGetsOneCatchUpBatchPerRequest(t *testing.T) {
 }
 
 func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
-	var all retentionByPeer
+	var all peerRetentions
 	held := func(now paxos.Time) [2]paxos.Slot {
 		snapshots, after := all.slotsToKeep(now, 0)
 		return [2]paxos.Slot{snapshots[2], after}
@@ -65,10 +65,10 @@ func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
 	all.noteEntryFetch(ms, from(7)) // it has not installed the snapshot yet
 	require.Equal(t, [2]paxos.Slot{500, 500}, held(ms))
 	all.noteEntryFetch(2*ms, from(601))
-	require.Equal(t, [2]paxos.Slot{0, 600}, held(retainForPeerTime))
-	_, after := all.slotsToKeep(retainForPeerTime, paxos.NodeSet(0).With(2))
+	require.Equal(t, [2]paxos.Slot{0, 600}, held(peerRetentionPeriod))
+	_, after := all.slotsToKeep(peerRetentionPeriod, paxos.NodeSet(0).With(2))
 	require.Equal(t, paxos.Forever, after, "it lacks space")
-	for _, now := range []paxos.Time{retainForPeerTime + 2*ms, retainForPeerTime + 3*ms} {
+	for _, now := range []paxos.Time{peerRetentionPeriod + 2*ms, peerRetentionPeriod + 3*ms} {
 		all.noteEntryFetch(now-ms, from(601)) // it makes no progress
 		require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(now))
 	}

@@ -49,16 +49,16 @@ func (k *Summarizer) attachStorage(s *Storage) *Summarizer {
 	return k
 }
 
-// beginWriting takes over the facts that the survey has established, and writes them. That adds a
-// summary to a directory of an earlier release. It blocks until the write has ended.
-func (k *Summarizer) beginWriting(v *Survey, process uint64) {
+// writeInitialLogSummary takes over the facts that the survey has established, and writes them.
+// That adds a summary to a directory of an earlier release. It blocks until the write has ended.
+func (k *Summarizer) writeInitialLogSummary(v *Survey, process uint64) {
 	k.summary, k.identityRecord, k.writingEnabled = v.expectedLog, v.identityRecord, true
 	k.summary.writerProcess = process
-	k.writeNow()
+	k.writeLogSummaryNow()
 }
 
-// addRecord queues a record that was handed to the journal. encoded is its encoding.
-func (k *Summarizer) addRecord(rec *paxos.Record, encoded []byte) {
+// queueUnsyncedRecord queues a record that was handed to the journal. encoded is its encoding.
+func (k *Summarizer) queueUnsyncedRecord(rec *paxos.Record, encoded []byte) {
 	w := unsyncedRecord{Record: *rec}
 	if w.Entries = nil; rec.Kind == paxos.Format {
 		w.encodedIdentity = bytes.Clone(encoded)
@@ -66,8 +66,8 @@ func (k *Summarizer) addRecord(rec *paxos.Record, encoded []byte) {
 	k.unsyncedRecords = append(k.unsyncedRecords, w)
 }
 
-// noteDurable adds the records up to lsn to the facts.
-func (k *Summarizer) noteDurable(lsn paxos.LSN) {
+// summarizeDurableRecords adds the records up to lsn to the facts.
+func (k *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 	n := 0
 	for ; n < len(k.unsyncedRecords) && k.unsyncedRecords[n].LSN <= lsn; n++ {
 		w := &k.unsyncedRecords[n]
@@ -96,14 +96,14 @@ func (k *Summarizer) DueAt() paxos.Time {
 	return k.nextWriteAt
 }
 
-func (k *Summarizer) startIfDue() {
+func (k *Summarizer) startSummaryWriteIfDue() {
 	if k.storage.loopTurn.Now >= k.DueAt() {
-		k.prepareWrite()
+		k.prepareSummaryWrite()
 		k.storage.loopTurn.Start(&k.writeJob)
 	}
 }
 
-func (k *Summarizer) prepareWrite() {
+func (k *Summarizer) prepareSummaryWrite() {
 	k.nextWriteAt = k.storage.loopTurn.Now + logSummaryInterval
 	k.encodedSummary = k.encodeSummary(k.storage.cfg)
 }
@@ -121,21 +121,22 @@ func (k *Summarizer) writeSummaryFile() {
 }
 
 func (k *Summarizer) onSummaryFileWritten() error {
-	k.storage.Repair.onRecordReadBack(k.encodedSummary.LSN, k.readBackErr)
-	k.noteWriteResult()
+	k.storage.Repair.onLogRecordVerified(k.encodedSummary.LSN, k.readBackErr)
+	k.handleSummaryWriteResult()
 	return nil
 }
 
-// writeNow writes the summary on the caller's goroutine, while the event loop is not running.
-func (k *Summarizer) writeNow() {
-	k.prepareWrite()
+// writeLogSummaryNow writes the summary on the caller's goroutine, while the event loop is not
+// running.
+func (k *Summarizer) writeLogSummaryNow() {
+	k.prepareSummaryWrite()
 	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
-	k.noteWriteResult()
+	k.handleSummaryWriteResult()
 }
 
-// noteWriteResult handles the result of a write. A failure does not stop the node, whose log is
-// intact.
-func (k *Summarizer) noteWriteResult() {
+// handleSummaryWriteResult handles the result of a write. A failure does not stop the node, whose
+// log is intact.
+func (k *Summarizer) handleSummaryWriteResult() {
 	if k.err == nil {
 		k.Recorded = paxos.LSN(k.encodedSummary.LSN)
 	} else if !k.lastWriteFailed {
@@ -148,6 +149,6 @@ func (k *Summarizer) noteWriteResult() {
 // close writes the summary once more, so that any loss is detected after a clean stop.
 func (k *Summarizer) close() {
 	if k.writingEnabled && k.DueAt() != paxos.Never {
-		k.writeNow()
+		k.writeLogSummaryNow()
 	}
 }

@@ -80,7 +80,7 @@ func (s *Storage) NewSupplier(send snapshot.Send,
 	k := &Supplier{storage: s, onEntriesRead: supplied, logReader: s.Log.NewReader(),
 		snapshotSupplier: snapshot.NewSupplier(s.Offered(), send),
 		entryBuf:         make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
-	k.readJob = base.Job{Kind: base.DiskJob, Work: k.readRequestedData, Done: k.onDataRead}
+	k.readJob = base.Job{Kind: base.DiskJob, Work: k.readCatchUpData, Done: k.onCatchUpDataRead}
 	return k
 }
 
@@ -105,7 +105,7 @@ func (k *Supplier) Streams(to paxos.NodeID) bool {
 // OnFetchSnapshot handles a peer's request for a piece of a snapshot.
 func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	k.storage.Snapshots.retention.noteSnapshotFetch(k.storage.loopTurn.Now, from, f.Snapshot)
-	k.storage.Exports.notePeerFetch(f.Snapshot)
+	k.storage.Exports.markSnapshotFetched(f.Snapshot)
 	if f.Snapshot == snapshot.Any && k.storage.applyQueue.Disk != nil {
 		k.storage.Exports.notePeerNeedsSlot(1)
 	}
@@ -124,7 +124,7 @@ func (k *Supplier) Work(connected func() paxos.NodeSet) {
 	}
 	for i := range k.catchUpStreams {
 		if s := &k.catchUpStreams[i]; s.readDue && connected().Has(paxos.NodeID(i)) {
-			k.queuedRequests = append(k.queuedRequests, k.nextRequest(s))
+			k.queuedRequests = append(k.queuedRequests, k.nextCatchUpRequest(s))
 		}
 	}
 	if len(k.queuedRequests) > 0 {
@@ -133,10 +133,10 @@ func (k *Supplier) Work(connected func() paxos.NodeSet) {
 	}
 }
 
-func (k *Supplier) nextRequest(s *catchUpStream) catchUpRequest {
+func (k *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
 	limits := &k.storage.cfg.Limits
 	w := catchUpRequest{entryRequest: s.lastRequest, clusterTag: s.clusterTag,
-		maxBytes:     s.sendWindow(),
+		maxBytes:     s.remainingWindowBytes(),
 		snapshotSlot: k.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot}
 	w.entryRequest.Span.Lo, s.readDue = s.nextSlot, false
 	count := maxBatchesPerRead * limits.BatchEntries
@@ -151,7 +151,7 @@ func (k *Supplier) nextRequest(s *catchUpStream) catchUpRequest {
 	return w
 }
 
-func (k *Supplier) readRequestedData() {
+func (k *Supplier) readCatchUpData() {
 	for i := range k.activeRequests {
 		w := &k.activeRequests[i]
 		var err error
@@ -169,36 +169,36 @@ func (k *Supplier) readRequestedData() {
 				w.entryRequest.Span.Lo)
 		}
 		if err != nil && k.storage.applyQueue.Disk != nil {
-			k.logFailure(w.entryRequest.To, err)
+			k.reportCatchUpReadError(w.entryRequest.To, err)
 			w.exportUnreadable = true
 		} else if err != nil {
 			k.storage.Log.NoteDamage(err)
-			k.logFailure(w.entryRequest.To, err)
+			k.reportCatchUpReadError(w.entryRequest.To, err)
 			w.readErr = errors.Join(w.readErr, err)
 		}
 	}
 }
 
-func (k *Supplier) onDataRead() error {
+func (k *Supplier) onCatchUpDataRead() error {
 	for i := range k.activeRequests {
 		w := &k.activeRequests[i]
 		if len(w.entries) > 0 {
-			k.sendEntries(w)
+			k.sendCatchUpEntries(w)
 		}
 		if w.exportUnreadable {
-			k.storage.Exports.markAllDamaged()
+			k.storage.Exports.markAllSnapshotsDamaged()
 		} else if w.snapshotOffered && k.storage.applyQueue.Disk != nil {
 			k.storage.Exports.notePeerNeedsSlot(w.entryRequest.Span.Lo)
 		}
 		// A repair writes a new snapshot, which the peer can fetch instead of the damaged file.
-		k.storage.Repair.beginIfDamage(w.readErr)
+		k.storage.Repair.beginIfCorrupt(w.readErr)
 	}
 	k.activeRequests = nil
 	return nil
 }
 
-// sendEntries sends the entries that were read, in as many messages as they need.
-func (k *Supplier) sendEntries(w *catchUpRequest) {
+// sendCatchUpEntries sends the entries that were read, in as many messages as they need.
+func (k *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 	s, limits := &k.catchUpStreams[w.entryRequest.To], &k.storage.cfg.Limits
 	if s.nextSlot != w.entryRequest.Span.Lo {
 		return // the peer has asked for something else meanwhile
@@ -219,9 +219,9 @@ func (k *Supplier) sendEntries(w *catchUpRequest) {
 	}
 }
 
-// logFailure logs a read error. It logs the same error at most once a minute, because the peer
-// keeps repeating its request.
-func (k *Supplier) logFailure(to paxos.NodeID, err error) {
+// reportCatchUpReadError logs a read error. It logs the same error at most once a minute, because
+// the peer keeps repeating its request.
+func (k *Supplier) reportCatchUpReadError(to paxos.NodeID, err error) {
 	text, now := err.Error(), k.storage.cfg.Now()
 	if text != k.lastLoggedError || now-k.errorLoggedAt >= paxos.Time(time.Minute) {
 		k.lastLoggedError, k.errorLoggedAt = text, now
@@ -245,7 +245,7 @@ func (k *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err er
 		if w.lsns[i] == 0 {
 			return entries, disk.ErrReleased
 		}
-		if err := k.loadRecord(w.lsns[i]); err != nil {
+		if err := k.loadLogRecord(w.lsns[i]); err != nil {
 			if errors.Is(err, disk.ErrNotDurable) || errors.Is(err, disk.ErrClosed) {
 				err = nil // the peer asks again
 			}
@@ -258,8 +258,8 @@ func (k *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err er
 	return entries, nil
 }
 
-// loadRecord reads a record, unless it is the one that was read last.
-func (k *Supplier) loadRecord(lsn paxos.LSN) error {
+// loadLogRecord reads a record, unless it is the one that was read last.
+func (k *Supplier) loadLogRecord(lsn paxos.LSN) error {
 	if k.lastRecord.LSN == lsn {
 		return nil
 	}

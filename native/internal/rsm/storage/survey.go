@@ -24,7 +24,7 @@ type Survey struct {
 	readableBallots ballotsBySlot // the ballots of those records
 	identityRecord  []byte        // the Format record of the last incarnation, if any
 	windowSlots     paxos.Slot
-	lostRanges      []lostRecordRange
+	lostRanges      []logGap
 	// maxRemovedSlot is the highest slot in the segments that were removed, and loggedChosenUpTo is
 	// the chosen prefix that the records have stated.
 	maxRemovedSlot, loggedChosenUpTo paxos.Slot
@@ -40,20 +40,20 @@ type Survey struct {
 // maxBatchEntries is the number of entries in the largest record that a log can hold.
 const maxBatchEntries = disk.DefaultBatchBytes / paxos.EntryHeaderBytes
 
-// surveyLog reads the whole log. It returns a *disk.CorruptError if the node's identity or promise
-// is lost.
-func (s *Storage) surveyLog() (*Survey, error) {
+// surveyLogForDamage reads the whole log. It returns a *disk.CorruptError if the node's identity or
+// promise is lost.
+func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	v := &Survey{logReader: s.Log.NewReader()}
 	file, _ := s.Log.Summaries()
 	recorded, header := parseLogSummary(file)
 	if h, err := ParseHeader(header, s.cfg.Codec.Format().Magic); err == nil {
-		v.noteIdentityRecord(h.Format)
+		v.keepNewestDiskIdentity(h.Format)
 	}
 	// Without the file, assume that an older release wrote the log.
-	history, _ := readWriterHistory(s.Log)
-	installs, err := s.newSnapshotInstallFinder(&history, recorded.lastLSN)
+	history, _ := readLogWritersFile(s.Log)
+	installs, err := s.newLegacyInstallDetector(&history, recorded.lastLSN)
 	if err == nil {
-		err = v.scanRecords(s, installs)
+		err = v.scanLogRecords(s, installs)
 	}
 	if err != nil {
 		return nil, err
@@ -73,15 +73,15 @@ func (s *Storage) surveyLog() (*Survey, error) {
 	v.expectedLog.lastLSN = paxos.LSN(s.Log.Status().Durable)
 	for _, f := range sources {
 		v.expectedLog.merge(f)
-		v.clampSummaryLSN(f, history.lastLSNOf(f.writerProcess))
+		v.clampLogSummaryLSN(f, history.lastKeptLSNOfWriter(f.writerProcess))
 	}
 	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
 	if header == nil || len(history.Writers) > 0 && !history.Summarized {
-		if err := v.checkLogEnd(s.Log, &history); err != nil {
+		if err := v.checkForLostLogTail(s.Log, &history); err != nil {
 			return nil, err
 		}
 	}
-	if err := v.assumeVotesInLostRanges(sources); err != nil {
+	if err := v.assumeLogGapsHeldVotes(sources); err != nil {
 		return nil, err
 	}
 	// Segments are removed only after a snapshot has covered them, which no record may say yet.
@@ -90,13 +90,13 @@ func (s *Storage) surveyLog() (*Survey, error) {
 	return v, nil
 }
 
-// scanRecords collects the facts about the readable records, and lists the gaps between them.
-func (v *Survey) scanRecords(s *Storage, installs *snapshotInstallFinder) error {
+// scanLogRecords collects the facts about the readable records, and lists the gaps between them.
+func (v *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) error {
 	r, bounded := &v.readableLog, 0 // bounded counts the gaps that a record has followed
 	onHeader := func(at disk.Segment) error {
 		h, err := ParseHeader(at.Head, s.cfg.Codec.Format().Magic)
 		r.maxSlot = max(r.maxSlot, h.Top)
-		r.promised = max(r.promised, v.noteIdentityRecord(h.Format))
+		r.promised = max(r.promised, v.keepNewestDiskIdentity(h.Format))
 		if at.First == s.Log.First() {
 			v.maxRemovedSlot = max(v.maxRemovedSlot, h.Top)
 			r.noteSegmentsRemoved(h.Top, v.windowSlots)
@@ -109,18 +109,18 @@ func (v *Survey) scanRecords(s *Storage, installs *snapshotInstallFinder) error 
 	}
 	onGap := func(g disk.Gap) error {
 		v.lostRanges = append(v.lostRanges,
-			lostRecordRange{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
+			logGap{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
 		return nil
 	}
 	return s.Log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
-		rec, err := v.decodeRecord(lsn, b)
+		rec, err := v.decodeLogRecord(lsn, b)
 		if err != nil {
 			return fmt.Errorf("node: record %d of %s: %w", lsn, s.cfg.Dir, err)
 		}
 		if rec.Kind == paxos.Format {
-			v.noteIdentityRecord(b)
+			v.keepNewestDiskIdentity(b)
 		}
-		installs.inferFromRecord(r, rec)
+		installs.inferSnapshotInstall(r, rec)
 		r.addRecord(rec)
 		v.slotIndex.Add(rec)
 		v.readableBallots.addRecord(rec)
@@ -143,8 +143,8 @@ func (v *Survey) scanRecords(s *Storage, installs *snapshotInstallFinder) error 
 	})
 }
 
-// decodeRecord decodes a record of the log into v.lastRecord.
-func (v *Survey) decodeRecord(lsn uint64, b []byte) (*paxos.Record, error) {
+// decodeLogRecord decodes a record of the log into v.lastRecord.
+func (v *Survey) decodeLogRecord(lsn uint64, b []byte) (*paxos.Record, error) {
 	if most := len(b) / paxos.EntryHeaderBytes; len(v.entryBuf) < most {
 		v.entryBuf = make([]paxos.Entry, min(2*most, maxBatchEntries))
 	}
@@ -158,9 +158,9 @@ func (v *Survey) decodeRecord(lsn uint64, b []byte) (*paxos.Record, error) {
 	return &v.lastRecord, err
 }
 
-// noteIdentityRecord keeps an encoded Format record unless one with a higher incarnation is known.
-// It returns the promise that the record holds.
-func (v *Survey) noteIdentityRecord(b []byte) paxos.Ballot {
+// keepNewestDiskIdentity keeps an encoded Format record unless one with a higher incarnation is
+// known. It returns the promise that the record holds.
+func (v *Survey) keepNewestDiskIdentity(b []byte) paxos.Ballot {
 	id, err := parseDiskIdentity(b)
 	if err != nil {
 		return 0
@@ -172,16 +172,16 @@ func (v *Survey) noteIdentityRecord(b []byte) paxos.Ballot {
 	return id.record.Ballot
 }
 
-// hasLatestRecord reports whether the last readable record for slot s is the last that the log had
-// for it.
-func (v *Survey) hasLatestRecord(s paxos.Slot) bool {
+// isLatestRecordReadable reports whether the last readable record for slot s is the last that the
+// log had for it.
+func (v *Survey) isLatestRecordReadable(s paxos.Slot) bool {
 	b := v.readableBallots.at(s)
 	return s > v.expectedLog.truncatedUpTo && b != 0 && b >= v.expectedLog.ballots.at(s)
 }
 
 // HasChosen reports whether the log holds the chosen entry of slot s.
 func (v *Survey) HasChosen(s paxos.Slot) bool {
-	return s <= v.expectedLog.chosenUpTo && v.hasLatestRecord(s)
+	return s <= v.expectedLog.chosenUpTo && v.isLatestRecordReadable(s)
 }
 
 // HasVote reports whether the log holds the entry that was accepted in slot s at ballot b.
@@ -192,20 +192,20 @@ func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
 // ChosenVote returns the ballot at which this node accepted the chosen entry of slot s, or
 // paxos.Certain if it did not accept that entry or the ballot is unknown.
 func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
-	if b := v.expectedLog.ballots.at(s); b != 0 && b != snapshotSentinelBallot {
+	if b := v.expectedLog.ballots.at(s); b != 0 && b != installedSnapshotBallot {
 		return b
 	}
 	return paxos.Certain
 }
 
-// snapshotCovering returns the slot of the snapshot that holds slot s in place of the log, or 0 if
-// the log should hold it.
-func (v *Survey) snapshotCovering(s paxos.Slot) paxos.Slot {
+// snapshotCoveringSlot returns the slot of the snapshot that holds slot s in place of the log, or 0
+// if the log should hold it.
+func (v *Survey) snapshotCoveringSlot(s paxos.Slot) paxos.Slot {
 	switch m := v.expectedLog.ballots; {
 	case s <= v.expectedLog.truncatedUpTo, s <= v.maxRemovedSlot && v.readableBallots.at(s) == 0:
 		return max(v.expectedLog.truncatedUpTo, v.maxRemovedSlot)
-	case m.at(s) == snapshotSentinelBallot:
-		return m[m.runIndexAfter(s)].firstSlot - 1
+	case m.at(s) == installedSnapshotBallot:
+		return m[m.indexOfRangeAfterSlot(s)].firstSlot - 1
 	}
 	return 0
 }
@@ -226,7 +226,7 @@ func (v *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
 		v.lastRecord.LSN = 0
 		b, err := v.logReader.Read(uint64(lsn))
 		if err == nil {
-			_, err = v.decodeRecord(uint64(lsn), b)
+			_, err = v.decodeLogRecord(uint64(lsn), b)
 		}
 		if err != nil {
 			return paxos.Entry{}, err
@@ -235,8 +235,9 @@ func (v *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
 	return v.lastRecord.Entries[s-v.lastRecord.Span.Lo], nil
 }
 
-// damageAt returns the damage that has cost the entry of slot s, or nil if no gap can have held it.
-func (v *Survey) damageAt(s paxos.Slot) error {
+// logDamageAtSlot returns the damage that has cost the entry of slot s, or nil if no gap can have
+// held it.
+func (v *Survey) logDamageAtSlot(s paxos.Slot) error {
 	for _, g := range slices.Backward(v.lostRanges) {
 		if g.priorChosenPrefix < s && s <= g.maxSlot {
 			return g.Err

@@ -73,9 +73,9 @@ func (h *logBuilder) summarize() {
 		Data: h.summary.appendTo(nil, math.MaxInt)}))
 }
 
-func (h *logBuilder) saveWriters(summarized bool, all ...writerProcess) {
-	list := writerProcessList{writersFileVersion, all, Checksum(all)}
-	b, err := json.Marshal(logWriterHistory{list, 1, summarized})
+func (h *logBuilder) saveWriters(summarized bool, all ...logWriterJSON) {
+	list := checksummedLogWriters{logWritersFileVersion, all, Checksum(all)}
+	b, err := json.Marshal(logWritersFile{list, 1, summarized})
 	require.NoError(h.t, err)
 	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
 }
@@ -86,7 +86,7 @@ func (h *logBuilder) surveyWithout(lsn int) (*Survey, error) {
 		b[bytes.Index(b, fmt.Appendf(nil, "record %d.", lsn))]++
 	})
 	h.open()
-	return h.surveyLog()
+	return h.surveyLogForDamage()
 }
 
 func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
@@ -104,7 +104,7 @@ func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 		require.True(t, v.HasChosen(1), "it was chosen before the gap")
 		require.False(t, v.HasChosen(2))
 		require.Equal(t, paxos.Certain, v.ChosenVote(2), "the ballot is unknown")
-		require.True(t, v.hasLatestRecord(3), "its record follows the gap")
+		require.True(t, v.isLatestRecordReadable(3), "its record follows the gap")
 		require.EqualValues(t, 2, v.expectedLog.ballots.at(2+window),
 			"the gap may have held a vote")
 		require.Zero(t, v.expectedLog.ballots.at(3+window))
@@ -113,7 +113,7 @@ func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 
 func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
 	h := newLogBuilder(t)
-	h.saveWriters(false, writerProcess{Process: 1})
+	h.saveWriters(false, logWriterJSON{Process: 1})
 	for s := range paxos.Slot(4) {
 		h.addVote(1, s+1, s)
 	}
@@ -141,13 +141,13 @@ func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) 
 			h.summarize()
 		}
 		h.addVote(1, 1, 0)
-		h.saveWriters(tc.summarized, writerProcess{Process: 1, After: tc.after})
+		h.saveWriters(tc.summarized, logWriterJSON{Process: 1, After: tc.after})
 		if b := h.disk.Stored("log-00000001"); tc.truncated {
 			b = b[:bytes.Index(b, []byte("record 2."))]
 			require.NoError(t, h.Log.WriteFile("log-00000001", b))
 		}
 		h.open()
-		_, err := h.surveyLog()
+		_, err := h.surveyLogForDamage()
 		require.Equal(t, tc.starts, err == nil, "%s: %v", name, err)
 	}
 }
@@ -169,7 +169,7 @@ func TestLogSummaryDoesNotApplyToRecordsAnOlderReleaseOverwrote(t *testing.T) {
 			writerProcess: 1}
 		require.NoError(t, h.Log.WriteSummary(disk.Summary{LSN: 5,
 			Data: lost.appendTo(nil, math.MaxInt)}))
-		h.saveWriters(false, writerProcess{Process: 1}, writerProcess{Process: 2, After: 2})
+		h.saveWriters(false, logWriterJSON{Process: 1}, logWriterJSON{Process: 2, After: 2})
 		h.addVote(2, 5, 0)
 		for i := paxos.Slot(0); grown && i < 3; i++ {
 			h.addVote(2, 6+i, 0)
@@ -177,7 +177,7 @@ func TestLogSummaryDoesNotApplyToRecordsAnOlderReleaseOverwrote(t *testing.T) {
 		v, err := h.surveyWithout(3)
 		require.NoError(t, err)
 		require.EqualValues(t, 7, v.expectedLog.promised, "the highest promise is kept")
-		require.False(t, v.hasLatestRecord(2))
+		require.False(t, v.isLatestRecordReadable(2))
 		require.Equal(t, grown, v.expectedLog.ballots.at(5) != 0,
 			"only a later batch reveals the loss")
 	}

@@ -42,7 +42,7 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	}
 	s, err := d.replayChosenPrefix()
 	if err == nil {
-		err = d.executeAccepted(s)
+		err = d.forceChooseAccepted(s)
 	}
 	return s, errors.Join(err, d.Close())
 }
@@ -58,7 +58,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 		return nil, s.Config.WithDir(err)
 	}
 	if !r.IsOpen() {
-		return nil, dirMismatchError(s.Config, "this node has never belonged to a cluster")
+		return nil, dirConfigMismatchError(s.Config, "this node has never belonged to a cluster")
 	}
 	_, err = s.Log.ReadFile(IncompleteFile)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -76,9 +76,9 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	return v, nil
 }
 
-// executeAccepted declares the accepted slots after the chosen prefix to be chosen, and counts them
-// in v.
-func (s *Stopped) executeAccepted(v *Survivor) error {
+// forceChooseAccepted declares the accepted slots after the chosen prefix to be chosen, and counts
+// them in v.
+func (s *Stopped) forceChooseAccepted(v *Survivor) error {
 	var entries []paxos.Entry
 	for i := range v.Limits.Window {
 		var e paxos.Entry

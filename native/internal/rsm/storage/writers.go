@@ -20,19 +20,19 @@ import (
 // has lost records. If the file itself is lost, they admit the disk without that check.
 const WritersFile = "WRITERS"
 
-// writersFileVersion is the version of the file's format. Adding a field does not change it.
-const writersFileVersion = 1
+// logWritersFileVersion is the version of the file's format. Adding a field does not change it.
+const logWritersFileVersion = 1
 
-// writerProcessList is the part of WritersFile that holds the list of writers and its checksum.
-type writerProcessList struct {
+// checksummedLogWriters is the part of WritersFile that holds the list of writers and its checksum.
+type checksummedLogWriters struct {
 	Version int             `json:"version"`
-	Writers []writerProcess `json:"writers"` // the most recent writers, oldest first
+	Writers []logWriterJSON `json:"writers"` // the most recent writers, oldest first
 	Sum     uint32          `json:"sum"`     // checksum of Writers
 }
 
-// logWriterHistory is the JSON content of WritersFile.
-type logWriterHistory struct {
-	writerProcessList
+// logWritersFile is the JSON content of WritersFile.
+type logWritersFile struct {
+	checksummedLogWriters
 	// MarkedFrom is the first LSN of the part of the log that records every snapshot installation,
 	// or 0 if there is no such part. Older releases write no such records, and drop this field when
 	// they start.
@@ -42,40 +42,40 @@ type logWriterHistory struct {
 	Summarized bool `json:"summarized,omitempty"`
 }
 
-// readWriterHistory reads the file. If it is missing or there is an error, the history is empty.
-func readWriterHistory(log *disk.Log) (h logWriterHistory, err error) {
+// readLogWritersFile reads the file. If it is missing or there is an error, the history is empty.
+func readLogWritersFile(log *disk.Log) (h logWritersFile, err error) {
 	b, err := log.ReadFile(WritersFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
 	}
 	if err == nil {
-		_, err = parseWritersFile(b)
+		_, err = parseLogWritersFile(b)
 	}
 	if err == nil {
 		err = json.Unmarshal(b, &h)
 	}
 	if err != nil {
-		return logWriterHistory{}, err
+		return logWritersFile{}, err
 	}
 	return h, nil
 }
 
-// indexOfProcess returns the position of a process in the list, or -1.
-func (h *logWriterHistory) indexOfProcess(process uint64) int {
-	return slices.IndexFunc(h.Writers, func(w writerProcess) bool { return w.Process == process })
+// indexOfWriter returns the position of a process in the list, or -1.
+func (h *logWritersFile) indexOfWriter(process uint64) int {
+	return slices.IndexFunc(h.Writers, func(w logWriterJSON) bool { return w.Process == process })
 }
 
-// lastLSNOf returns the last record of a process that the next process has kept. It returns the
-// highest possible LSN if no later process is known.
-func (h *logWriterHistory) lastLSNOf(process uint64) paxos.LSN {
-	if i := h.indexOfProcess(process); i >= 0 && i+1 < len(h.Writers) {
+// lastKeptLSNOfWriter returns the last record of a process that the next process has kept. It
+// returns the highest possible LSN if no later process is known.
+func (h *logWritersFile) lastKeptLSNOfWriter(process uint64) paxos.LSN {
+	if i := h.indexOfWriter(process); i >= 0 && i+1 < len(h.Writers) {
 		return paxos.LSN(h.Writers[i+1].After)
 	}
 	return math.MaxUint64
 }
 
-// writerProcess is the JSON form of a wire.Writer.
-type writerProcess struct {
+// logWriterJSON is the JSON form of a wire.Writer.
+type logWriterJSON struct {
 	Process uint64 `json:"process"`
 	After   uint64 `json:"after"`
 }
@@ -91,13 +91,13 @@ func Checksum(kept any) uint32 {
 	return crc32.ChecksumIEEE(b)
 }
 
-func parseWritersFile(b []byte) ([]writerProcess, error) {
-	var all writerProcessList
+func parseLogWritersFile(b []byte) ([]logWriterJSON, error) {
+	var all checksummedLogWriters
 	if err := json.Unmarshal(b, &all); err != nil {
 		return nil, err
 	}
-	if all.Version != writersFileVersion {
-		return nil, fmt.Errorf("version %d, expected %d", all.Version, writersFileVersion)
+	if all.Version != logWritersFileVersion {
+		return nil, fmt.Errorf("version %d, expected %d", all.Version, logWritersFileVersion)
 	}
 	if all.Sum != Checksum(all.Writers) {
 		return nil, errors.New("it is damaged: checksum mismatch")
@@ -118,9 +118,9 @@ func parseWritersFile(b []byte) ([]writerProcess, error) {
 func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.Writer) {
 	c, log, end := s.cfg, s.Log, s.Log.Status().Durable
 	summary, _ := log.Summaries()
-	s.Summarizer.beginWriting(s.Survey, process)
+	s.Summarizer.writeInitialLogSummary(s.Survey, process)
 	s.Survey = nil
-	old, err := readWriterHistory(log)
+	old, err := readLogWritersFile(log)
 	if err != nil {
 		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
 			"file", filepath.Join(c.Dir, WritersFile), "err", err)
@@ -128,16 +128,16 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	s.Upgraded = old.MarkedFrom == 0
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
 	f, _ := parseLogSummary(summary)
-	if f.writerProcess != 0 && old.indexOfProcess(f.writerProcess) < 0 {
+	if f.writerProcess != 0 && old.indexOfWriter(f.writerProcess) < 0 {
 		known = nil // the list is out of date, and peers would blame the log for that
 	}
 	for len(known) > 0 && known[len(known)-1].After > end {
 		known = known[:len(known)-1] // none of this writer's records are left
 	}
-	known = append(known, writerProcess{process, end})
+	known = append(known, logWriterJSON{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
-	list := writerProcessList{writersFileVersion, known, Checksum(known)}
-	b, err := json.Marshal(&logWriterHistory{list, marked, !s.Summarizer.lastWriteFailed})
+	list := checksummedLogWriters{logWritersFileVersion, known, Checksum(known)}
+	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed})
 	if err == nil {
 		err = log.WriteFile(WritersFile, append(b, '\n'))
 	}
@@ -154,6 +154,6 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 
 // CheckWriters returns an error if b is not valid content for WritersFile.
 func CheckWriters(b []byte) error {
-	_, err := parseWritersFile(b)
+	_, err := parseLogWritersFile(b)
 	return err
 }

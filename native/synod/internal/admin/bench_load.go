@@ -24,8 +24,8 @@ const (
 	benchRetryDelay = 50 * time.Millisecond
 )
 
-// pipelineClient is implemented by [pipeline.Client].
-type pipelineClient interface {
+// pipeliningClient is implemented by [pipeline.Client].
+type pipeliningClient interface {
 	Send(id uint32, method pipeline.Method, request pipeline.Message) error
 	Receive() (pipeline.Record, error)
 	Close()
@@ -40,12 +40,12 @@ type pendingRequest struct {
 // loadGenerator sends the requests of `synod bench`.
 type loadGenerator struct {
 	*benchFlags
-	client    pipelineClient
+	client    pipeliningClient
 	keyPrefix string
 	nextKey   []byte // the key of the next request
 }
 
-func newLoadGenerator(f *benchFlags, client pipelineClient) *loadGenerator {
+func newLoadGenerator(f *benchFlags, client pipeliningClient) *loadGenerator {
 	prefix := "synod-bench/" + rand.Text()[:6] + "/"
 	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000")}
 }

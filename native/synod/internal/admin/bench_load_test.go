@@ -62,7 +62,7 @@ func putFiveKeys(ctx context.Context, err error, fails func(attempt int) bool) (
 	return node, result, runErr
 }
 
-func TestBenchWritesEachKeyOnceWhicheverAttemptsAreRefused(t *testing.T) {
+func TestBenchRetriesRefusedPutsAndWritesEachKeyOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for refused := range 1 << 10 {
 			node, result, err := putFiveKeys(t.Context(), rpctypes.ErrGRPCRequestTooManyRequests,

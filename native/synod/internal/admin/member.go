@@ -180,7 +180,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	if r.Op != "list" {
 		// A change takes many round trips, some of them before and after the node's own wait.
 		limit = f.waitTimeout +
-			base.ScaleTimeout(grace, f.fetchElectionTimeout(ctx, f.waitTimeout+grace))
+			base.ScaleTimeout(grace, f.queryNodeElectionTimeout(ctx, f.waitTimeout+grace))
 	}
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
@@ -200,9 +200,10 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	return nil
 }
 
-// fetchElectionTimeout returns the election timeout of the node at the endpoint, or 0 if it reports
-// none. An error is left for the request that follows to report.
-func (f *memberFlags) fetchElectionTimeout(ctx context.Context, limit time.Duration) time.Duration {
+// queryNodeElectionTimeout returns the election timeout of the node at the endpoint, or 0 if it
+// reports none. An error is left for the request that follows to report.
+func (f *memberFlags) queryNodeElectionTimeout(ctx context.Context,
+	limit time.Duration) time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	answer, err := sendMemberRequest(ctx, &f.connection, f.endpoint,

@@ -231,7 +231,7 @@ func (s *clusterStatus) diagnose() {
 		case n.Witness: // the other nodes report any problems with the witness
 		case !n.Up && s.Era == 0:
 			s.addProblem(n.Node, "has not connected yet", "start it")
-		case !n.Up && s.nodeHasNewDisk(n):
+		case !n.Up && s.isNodeUpWithAnotherDisk(n):
 			s.addProblem(n.Node, "has a new disk, which does not vote yet",
 				fmt.Sprintf("run: synod member replace %d", n.Node))
 		case !n.Up:
@@ -274,8 +274,8 @@ func (s *clusterStatus) countVoters() (up, all int) {
 	return up, all
 }
 
-// nodeHasNewDisk reports whether a node with the same number as n is up with another disk.
-func (s *clusterStatus) nodeHasNewDisk(n *nodeStatus) bool {
+// isNodeUpWithAnotherDisk reports whether a node with the same number as n is up with another disk.
+func (s *clusterStatus) isNodeUpWithAnotherDisk(n *nodeStatus) bool {
 	return slices.ContainsFunc(s.Nodes, func(other nodeStatus) bool {
 		return other.Node == n.Node && other.Disk != n.Disk && other.Up
 	})

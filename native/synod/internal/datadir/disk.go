@@ -35,10 +35,10 @@ Stop the node first. While the directory is in use, 'inspect' shows only a few d
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 	}
-	c.AddCommand(newDiskSubcommand("inspect",
+	c.AddCommand(newInspectOrVerifyCommand("inspect",
 		"Show which node a data directory belongs to, and what its files contain",
 		`Show which node a data directory belongs to, the node's Paxos state, a summary of its
-store, and what each file contains.`, false), newDiskSubcommand("verify",
+store, and what each file contains.`, false), newInspectOrVerifyCommand("verify",
 		"Read a whole data directory and check it for damage",
 		`Read a whole data directory and check it for damage. The command verifies every checksum,
 checks that no log record is missing, and checks that replaying the log from the oldest available
@@ -48,7 +48,7 @@ hash for the same revision.`, true))
 	return c
 }
 
-func newDiskSubcommand(name, short, long string, verify bool) *cobra.Command {
+func newInspectOrVerifyCommand(name, short, long string, verify bool) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
 		Use:   name + " DIR",

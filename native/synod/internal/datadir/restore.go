@@ -223,12 +223,12 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	for _, what := range held.LeftOut {
 		fmt.Fprintln(out, "not restored:", what)
 	}
-	f.printNextSteps(out, requiredServeFlags(out, s, held))
+	f.printNextSteps(out, serveFlagsNeededByStore(out, s, held))
 	return nil
 }
 
-// requiredServeFlags returns the flags of `synod serve` that a store needs, and prints why.
-func requiredServeFlags(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags string) {
+// serveFlagsNeededByStore returns the flags of `synod serve` that a store needs, and prints why.
+func serveFlagsNeededByStore(out io.Writer, s *kv.Store, held *snapfile.Contents) (flags string) {
 	need := func(why string, n int64, flag string) {
 		fmt.Fprintf(out, why+", so every node needs %s\n", n, flag)
 		flags += " " + flag

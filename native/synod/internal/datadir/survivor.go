@@ -55,7 +55,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		return err
 	}
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
-	f.printNextSteps(out, requiredServeFlags(out, state, new(snapfile.Contents)))
+	f.printNextSteps(out, serveFlagsNeededByStore(out, state, new(snapfile.Contents)))
 	return nil
 }
 

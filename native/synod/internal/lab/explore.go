@@ -161,7 +161,7 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 		return err == nil
 	}
 	if f.startEventGiven {
-		return f.searchFromEvent(ctx, out, log, file)
+		return f.searchFromStateAfterEvent(ctx, out, log, file)
 	}
 	return f.search(out, log, file, &cut)
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// searchFromEvent implements `synod explore --from`. It searches for a safety violation that can be
-// reached from the state after the given event of the scenario's run.
-func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
+// searchFromStateAfterEvent implements `synod explore --from`. It searches for a safety violation
+// that can be reached from the state after the given event of the scenario's run.
+func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log io.Writer,
 	file *scenario.File) error {
 	r, err := f.runScenarioSteps(file)
 	if err != nil {
@@ -45,7 +45,7 @@ func (f *exploreFlags) searchFromEvent(ctx context.Context, out, log io.Writer,
 			return cli.BadInput(err)
 		}
 		fmt.Fprintf(prose, "Search %d of %d: %s.\n", effort+1, scenario.Efforts, words)
-		v, err := f.runSearchScenario(file.Name, text)
+		v, err := f.runViolationSearch(file.Name, text)
 		if err != nil {
 			return cli.BadInput(err)
 		}
@@ -99,9 +99,9 @@ func (f *exploreFlags) runScenarioSteps(file *scenario.File) (*scenario.Run, err
 	return r, r.Err()
 }
 
-// runSearchScenario runs the search for a violation that scenario.Run.Question has generated. text
+// runViolationSearch runs the search for a violation that scenario.Run.Question has generated. text
 // is that search, written as a scenario.
-func (f *exploreFlags) runSearchScenario(name, text string) (*scenario.Verdict, error) {
+func (f *exploreFlags) runViolationSearch(name, text string) (*scenario.Verdict, error) {
 	file, err := scenario.Parse(name, text, scenario.Known())
 	if err != nil {
 		return nil, err

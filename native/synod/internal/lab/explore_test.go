@@ -43,7 +43,7 @@ func TestModelCheckerReportsEveryViolationInTheScenarioLibrary(t *testing.T) {
 		broken++
 		for _, f.startEventIndex = range []int{-1, at / 2, at - 1} {
 			var out strings.Builder
-			err := f.searchFromEvent(t.Context(), &out, &out, file)
+			err := f.searchFromStateAfterEvent(t.Context(), &out, &out, file)
 			require.Equal(t, &cli.Exit{Code: cli.ExitUnmet}, err,
 				"%s from %d", e.ID, f.startEventIndex)
 			require.Regexp(t, `\nYes: .*\n$`, out.String(), "%s from %d", e.ID, f.startEventIndex)

@@ -19,22 +19,22 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// nodeFuzzReport is the result of `synod fuzz --whole-node`.
-type nodeFuzzReport struct {
-	First       uint64            `json:"first"`
-	Last        uint64            `json:"last"`
-	Runs        int64             `json:"runs"`
-	Events      int64             `json:"events"`
-	Answers     int64             `json:"answers"`
-	Virtual     int64             `json:"virtual_us"`
-	Elapsed     int64             `json:"elapsed_us"`
-	Fingerprint string            `json:"fingerprint"`
-	Faults      map[string]int64  `json:"faults"`
-	Failures    []nodeFuzzFailure `json:"failures"`
-	Passed      bool              `json:"passed"`
+// wholeNodeFuzzReport is the result of `synod fuzz --whole-node`.
+type wholeNodeFuzzReport struct {
+	First       uint64                 `json:"first"`
+	Last        uint64                 `json:"last"`
+	Runs        int64                  `json:"runs"`
+	Events      int64                  `json:"events"`
+	Answers     int64                  `json:"answers"`
+	Virtual     int64                  `json:"virtual_us"`
+	Elapsed     int64                  `json:"elapsed_us"`
+	Fingerprint string                 `json:"fingerprint"`
+	Faults      map[string]int64       `json:"faults"`
+	Failures    []wholeNodeFuzzFailure `json:"failures"`
+	Passed      bool                   `json:"passed"`
 }
 
-type nodeFuzzFailure struct {
+type wholeNodeFuzzFailure struct {
 	Seed     uint64 `json:"seed"`
 	Name     string `json:"name"`
 	Detail   string `json:"detail"`
@@ -67,14 +67,15 @@ func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log
 	elapsed, total := time.Since(start), totals()
 	bar.stopAndClear()
 
-	r := nodeFuzzReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
+	r := wholeNodeFuzzReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
 		Runs: total.Runs, Events: total.Events, Answers: found.Answers,
 		Virtual: int64(total.Virtual), Elapsed: elapsed.Microseconds(),
 		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
-		Failures: []nodeFuzzFailure{}, Passed: len(found.Failed) == 0}
+		Failures: []wholeNodeFuzzFailure{}, Passed: len(found.Failed) == 0}
 	for i, x := range found.Failed {
-		failure := nodeFuzzFailure{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
-			AtMillis: x.Failure.At.Milliseconds(), Command: f.reproduceCommand(x.Seed)}
+		failure := wholeNodeFuzzFailure{Seed: x.Seed, Name: x.Failure.Name,
+			Detail: x.Failure.Detail, AtMillis: x.Failure.At.Milliseconds(),
+			Command: f.reproduceCommand(x.Seed)}
 		// Each trace takes megabytes, and a later failure is usually the same bug again.
 		if i < 3 {
 			if err := f.writeTrace(&failure); err != nil {
@@ -95,7 +96,7 @@ func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log
 }
 
 // writeTrace runs a failed seed again, and writes its trace and its log to files.
-func (f *fuzzFlags) writeTrace(x *nodeFuzzFailure) error {
+func (f *fuzzFlags) writeTrace(x *wholeNodeFuzzFailure) error {
 	o := f.nodeSimOptions()
 	o.Trace = true
 	r := runNodeSimulation(x.Seed, o)
@@ -110,7 +111,7 @@ func (f *fuzzFlags) writeTrace(x *nodeFuzzFailure) error {
 	return err
 }
 
-func (r *nodeFuzzReport) print(w io.Writer, speed string) {
+func (r *wholeNodeFuzzReport) print(w io.Writer, speed string) {
 	var faults []string
 	for _, name := range sim.FaultNames() {
 		if count := r.Faults[name]; count > 0 {

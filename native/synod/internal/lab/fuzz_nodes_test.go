@@ -27,7 +27,7 @@ func fuzzWholeNodes(t *testing.T, args ...string) (string, error) {
 }
 
 func TestNodeFuzzReportIsIndependentOfWorkerCount(t *testing.T) {
-	var reports [2]nodeFuzzReport
+	var reports [2]wholeNodeFuzzReport
 	for i, workers := range []string{"1", "3"} {
 		out, err := fuzzWholeNodes(t, "--seeds", "4..9", "--json", "--workers", workers)
 		require.NoError(t, err)

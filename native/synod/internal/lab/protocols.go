@@ -47,10 +47,10 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	for _, k := range p.Kinds {
 		fields := strings.Join(k.Fields, ", ")
 		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields,
-			formatNotationAliases(k.Name, k.Words))
+			formatAlternativeNames(k.Name, k.Words))
 	}
 	for _, r := range p.Rows {
-		fmt.Fprintf(w, "  row %s%s\n", r.Name, formatNotationAliases(r.Name, r.Words))
+		fmt.Fprintf(w, "  row %s%s\n", r.Name, formatAlternativeNames(r.Name, r.Words))
 	}
 	if len(p.Timers) > 0 {
 		fmt.Fprintf(w, "  timers %s\n", strings.Join(p.Timers, " "))
@@ -65,9 +65,9 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	fmt.Fprintln(w)
 }
 
-// formatNotationAliases lists the alternative names of a message or variable. Authors of Paxos
+// formatAlternativeNames lists the alternative names of a message or variable. Authors of Paxos
 // papers and lectures use different notations, and each name is labeled with its notation.
-func formatNotationAliases(name string, words protocols.Words) string {
+func formatAlternativeNames(name string, words protocols.Words) string {
 	var also []string
 	for i, v := range protocols.Vocabularies {
 		if word := words.In(i); word != name {
@@ -116,29 +116,29 @@ func protocolsJSON() []protocolJSON {
 	var all []protocolJSON
 	for _, p := range protocols.All {
 		x := protocolJSON{Name: p.Name, Title: p.Title, Seeds: p.Seeds,
-			Timers: nonNilCopy(p.Timers),
-			Disk:   nonNilCopy(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
+			Timers: cloneStringsNonNil(p.Timers),
+			Disk:   cloneStringsNonNil(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
 			Options: []protocolOptionJSON{}}
 		for _, o := range p.Options {
 			x.Options = append(x.Options, protocolOptionJSON{o.Name, o.Values, o.List, o.Doc})
 		}
 		for _, k := range p.Kinds {
-			x.Kinds = append(x.Kinds,
-				messageKindJSON{k.Name, namesByNotation(k.Words), nonNilCopy(k.Fields)})
+			x.Kinds = append(x.Kinds, messageKindJSON{k.Name, termsByPaxosNotation(k.Words),
+				cloneStringsNonNil(k.Fields)})
 		}
 		for _, r := range p.Rows {
-			x.Rows = append(x.Rows, stateVariableJSON{r.Name, namesByNotation(r.Words)})
+			x.Rows = append(x.Rows, stateVariableJSON{r.Name, termsByPaxosNotation(r.Words)})
 		}
 		all = append(all, x)
 	}
 	return all
 }
 
-// nonNilCopy returns a non-nil copy of list, so that JSON encodes an empty list as [] and not as
-// null.
-func nonNilCopy(list []string) []string { return append([]string{}, list...) }
+// cloneStringsNonNil returns a non-nil copy of list, so that JSON encodes an empty list as [] and
+// not as null.
+func cloneStringsNonNil(list []string) []string { return append([]string{}, list...) }
 
-func namesByNotation(w protocols.Words) map[string]string {
+func termsByPaxosNotation(w protocols.Words) map[string]string {
 	m := map[string]string{}
 	for i, v := range protocols.Vocabularies {
 		m[v] = w.In(i)

@@ -76,7 +76,7 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 		}
 		fmt.Fprintf(out, "%s was %s.\nThis is synod %s, which may decide differently even if the "+
 			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
-			subject, describeRecorderVersion(f), version.Get().Build())
+			subject, recordedByOtherVersionText(f), version.Get().Build())
 	}
 	if own := c.Different - f.Different; own > 0 {
 		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
@@ -88,7 +88,7 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 	return nil
 }
 
-func describeRecorderVersion(f paxos.Foreign) string {
+func recordedByOtherVersionText(f paxos.Foreign) string {
 	if f.Program == "" {
 		return "recorded by another version of synod, an older one that did not record its name"
 	}
@@ -113,7 +113,7 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 		played, bad := p.Play(b)
 		if at += played; bad != nil {
 			if f := p.Foreign(); f.Parts > 0 {
-				bad = fmt.Errorf("%w; the file was %s", bad, describeRecorderVersion(f))
+				bad = fmt.Errorf("%w; the file was %s", bad, recordedByOtherVersionText(f))
 			}
 			return nil, fmt.Errorf("at byte %d: %w", at, bad)
 		}

@@ -128,7 +128,7 @@ func shareLinkFragment(arg string) (string, error) {
 		return "", cli.BadInput(err)
 	}
 	if s.isTrace {
-		return s.traceLink()
+		return s.traceURLFragment()
 	}
 	f, err := s.parse()
 	if err != nil {

@@ -45,8 +45,8 @@ func (s *scenarioInput) parseTrace() (*trace.Reader, error) {
 	return r, nil
 }
 
-// traceLink returns the URL fragment of a link that contains the trace in s.
-func (s *scenarioInput) traceLink() (string, error) {
+// traceURLFragment returns the URL fragment of a link that contains the trace in s.
+func (s *scenarioInput) traceURLFragment() (string, error) {
 	r, err := s.parseTrace()
 	if err != nil {
 		return "", err

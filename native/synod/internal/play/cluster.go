@@ -74,7 +74,7 @@ func (c *localCluster) openPorts() error {
 				return err
 			}
 			*address = l.Addr().String()
-			if err := n.saveSocketForChild(l); err != nil {
+			if err := n.makeListenerInheritable(l); err != nil {
 				return err
 			}
 		}
@@ -90,15 +90,15 @@ func (n *localNode) reopenPorts() error {
 		if err != nil {
 			return err
 		}
-		if err := n.saveSocketForChild(l); err != nil {
+		if err := n.makeListenerInheritable(l); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// saveSocketForChild turns a listener into a file that a process can inherit.
-func (n *localNode) saveSocketForChild(l net.Listener) error {
+// makeListenerInheritable turns a listener into a file that a process can inherit.
+func (n *localNode) makeListenerInheritable(l net.Listener) error {
 	defer l.Close()
 	socket, err := l.(*net.TCPListener).File()
 	if err == nil {
@@ -241,7 +241,7 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 	}
 	number := strconv.Itoa(n.id)
 	args := []string{"serve", "--until-stdin-ends", "--inherit", "--node", number,
-		"--cluster", "play", "--data-dir", nodeDir(c.dir, n.id),
+		"--cluster", "play", "--data-dir", nodeDataDir(c.dir, n.id),
 		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
 		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
 		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB}

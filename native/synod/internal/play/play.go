@@ -139,7 +139,7 @@ func readNodeCount(dir string) (int, error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		// Releases 0.1 and 0.2 wrote no such file, and always ran three nodes.
 		for number := 1; number <= defaultNodeCount; number++ {
-			if _, err := os.Stat(nodeDir(dir, number)); err == nil {
+			if _, err := os.Stat(nodeDataDir(dir, number)); err == nil {
 				return defaultNodeCount, nil
 			}
 		}
@@ -168,7 +168,7 @@ func writeNodeCount(dir string, size int) error {
 	return os.WriteFile(filepath.Join(dir, nodeCountFile), fmt.Appendln(nil, size), 0o600)
 }
 
-func nodeDir(dir string, number int) string {
+func nodeDataDir(dir string, number int) string {
 	return filepath.Join(dir, "node"+strconv.Itoa(number))
 }
 

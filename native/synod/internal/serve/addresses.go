@@ -32,11 +32,11 @@ func addressScopeOf(host string) addressScope {
 	return scopeRoutable
 }
 
-// storedPeers returns the peer addresses for a start without --peers. They come from the data
-// directory, except that this node's own address is --peer-listen. However, this node keeps its
-// stored address if that is more widely reachable than --peer-listen, because there must then be a
-// tunnel or a NAT.
-func (f *serveFlags) storedPeers() (peers map[paxos.NodeID]string, join bool) {
+// storedPeerAddresses returns the peer addresses for a start without --peers. They come from the
+// data directory, except that this node's own address is --peer-listen. However, this node keeps
+// its stored address if that is more widely reachable than --peer-listen, because there must then
+// be a tunnel or a NAT.
+func (f *serveFlags) storedPeerAddresses() (peers map[paxos.NodeID]string, join bool) {
 	self := paxos.NodeID(f.nodeID)
 	peers, join = node.KeptPeers(f.dataDir)
 	if peers == nil {
@@ -73,8 +73,9 @@ func (f *serveFlags) applyAdvertisedPeerAddress(c *node.Config) error {
 	return nil
 }
 
-// logStoredPeers logs the peer addresses that came from the data directory instead of --peers.
-func (p *serverConfig) logStoredPeers() {
+// logStoredPeerAddresses logs the peer addresses that came from the data directory instead of
+// --peers.
+func (p *serverConfig) logStoredPeerAddresses() {
 	var others []string
 	for id, address := range p.node.Peers {
 		if id != p.node.Node {

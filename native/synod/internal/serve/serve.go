@@ -298,7 +298,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		p.log.Warn(warning)
 	}
 	if f.peers == "" {
-		p.logStoredPeers()
+		p.logStoredPeerAddresses()
 	}
 	return p, nil
 }
@@ -327,7 +327,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 	}
 	if f.peers == "" {
 		var join bool
-		c.Peers, join = f.storedPeers()
+		c.Peers, join = f.storedPeerAddresses()
 		c.Join = c.Join || join
 		return c, f.applyAdvertisedPeerAddress(&c)
 	}

@@ -280,7 +280,7 @@ func (s *server) notifySystemd(state string) {
 // flight, and gives the responses some time to arrive.
 func (s *server) close() error {
 	election := s.node.ElectionTimeout()
-	withTimeout(base.ScaleTimeout(leaderTransferTimeout, election), s.node.HandOver)
+	callWithTimeout(base.ScaleTimeout(leaderTransferTimeout, election), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // its server closes it again, and reports any error
@@ -297,20 +297,22 @@ func (s *server) close() error {
 	case <-gone:
 	case <-time.After(clientDrainDelay):
 	}
-	withTimeout(base.ScaleTimeout(shutdownTimeout, election), s.node.Settle)
+	callWithTimeout(base.ScaleTimeout(shutdownTimeout, election), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(shutdownTimeout, s.grpc.Stop)
 	defer late.Stop()
 	// Let the JSON gateway send its last responses. The Close below aborts any that take longer.
-	withTimeout(shutdownTimeout, func(ctx context.Context) { _ = s.clientHTTPServer.Shutdown(ctx) })
+	callWithTimeout(shutdownTimeout, func(ctx context.Context) {
+		_ = s.clientHTTPServer.Shutdown(ctx)
+	})
 	<-gone
 	s.traceStream.Close()
 	return errors.Join(err, s.peerServer.Close(), s.webUIServer.Close(), s.clientHTTPServer.Close(),
 		s.metricsServer.Close())
 }
 
-// withTimeout calls wait with a context that expires after limit.
-func withTimeout(limit time.Duration, wait func(context.Context)) {
+// callWithTimeout calls wait with a context that expires after limit.
+func callWithTimeout(limit time.Duration, wait func(context.Context)) {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	wait(ctx)

@@ -102,7 +102,7 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 			return name + " has stopped, and the cluster has no leader.",
 				"Without heartbeats, the election timers of the other servers run down."
 		}
-		return name + " has stopped.", t.majorityStillUpText(s)
+		return name + " has stopped.", t.describeRemainingMajority(s)
 	case trace.Restart:
 		if !s.members.Has(r.Node) {
 			return name + " has started.", "It must catch up with the log before it can join."
@@ -131,7 +131,7 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 	case trace.Lose:
 		return t.messageText(s, r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
-	if t.isAnnotation(r, trace.Holds) {
+	if t.isAnnotationWithText(r, trace.Holds) {
 		return t.messageText(s, r) + " is delayed.", "A late message cannot change a chosen value."
 	}
 	return t.describeNetworkChange(s, r)
@@ -142,7 +142,7 @@ func (t *Timeline) describeReplacedEntry(s *clusterState, name string) (sentence
 	old := s.caption.replacedEntry
 	replaced := " is replaced by " + t.entryNameWithSlot(s.caption.entry) + "."
 	// With a safeguard removed, even a chosen entry can be replaced.
-	if t.decisionForValue(old.slot, old.value, s.nextRecord) != nil &&
+	if t.findChosenValue(old.slot, old.value, s.nextRecord) != nil &&
 		old.value != s.caption.entry.value {
 		return name + "'s entry" + replaced,
 			"A majority had already chosen " + t.entryName(old) + "."
@@ -172,7 +172,7 @@ func (t *Timeline) describeNetworkChange(
 		}
 		return "The network is split, with " + t.joinNodeNames(near) + " cut off from the rest.",
 			"Only a side with " + strconv.Itoa(s.quorumSize()) + " servers can accept new writes."
-	case t.isAnnotation(r, trace.Mends):
+	case t.isAnnotationWithText(r, trace.Mends):
 		return link + " works again.", ""
 	}
 	return link + " is cut.", "Messages between them are lost."
@@ -208,17 +208,17 @@ func (t *Timeline) describeIdleCluster(s *clusterState, id trace.Node) (sentence
 	if apart := s.runningMembers() &^ s.reachableMembers(id); apart != 0 {
 		detail = t.joinNodeNames(apart) + " cannot hear the leader, but a majority can."
 	} else if s.runningMembers() != s.members {
-		detail = t.majorityStillUpText(s)
+		detail = t.describeRemainingMajority(s)
 	}
 	if s.lastChosenRecord == none {
 		return t.nodeName(id) + " is the leader.", detail
 	}
 	r := &t.trace.Records[s.lastChosenRecord]
-	entry := t.entryNameWithSlot(t.entryWithWinningBallot(s, entryOfRecord(r)))
+	entry := t.entryNameWithSlot(t.entryWithChosenBallot(s, logEntryFromRecord(r)))
 	return "A majority has accepted " + entry + ", so it is chosen.", detail
 }
 
-func (t *Timeline) majorityStillUpText(s *clusterState) string {
+func (t *Timeline) describeRemainingMajority(s *clusterState) string {
 	return strconv.Itoa(s.runningMembers().Len()) + " of " + strconv.Itoa(s.members.Len()) +
 		" servers are up, which is still a majority."
 }

@@ -53,7 +53,7 @@ func (t *Timeline) writeClockJSON(w *jsonWriter, s *clusterState, id trace.Node)
 		return
 	}
 	w.Open("clock", '{')
-	w.millis("now", n.clock.localTime(s.now))
+	w.writeMillis("now", n.clock.localTime(s.now))
 	w.Int("rate", perMilleScale*(100+n.clock.driftPercent)/100)
 	w.Close('}')
 	if t.leaseDuration == 0 || t.nodeStatusAt(s, id).leaseUntil == 0 {
@@ -61,8 +61,8 @@ func (t *Timeline) writeClockJSON(w *jsonWriter, s *clusterState, id trace.Node)
 	}
 	holder, left := t.leaseTimeLeft(s, id)
 	w.Open("lease", '{')
-	w.nodeIfPresent("holder", holder)
-	w.millis("left", left+999) // round up, because 0 means that the lease has expired
-	w.millis("length", t.leaseDuration)
+	w.writeNodeIDIfPresent("holder", holder)
+	w.writeMillis("left", left+999) // round up, because 0 means that the lease has expired
+	w.writeMillis("length", t.leaseDuration)
 	w.Close('}')
 }

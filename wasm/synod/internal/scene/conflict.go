@@ -18,7 +18,7 @@ func (t *Timeline) AppendConflict(dst []byte, failed check.Result) []byte {
 		}
 		headline, text := t.describeRecord(i)
 		w.Open("", '{')
-		w.millis("at", t.trace.Records[i].At)
+		w.writeMillis("at", t.trace.Records[i].At)
 		w.String("headline", headline)
 		w.String("text", text)
 		w.Close('}')
@@ -46,15 +46,15 @@ func (t *Timeline) describeRecord(i int) (headline, text string) {
 	}
 	headline = "slot " + strconv.FormatInt(slotOfRecord(r), 10) + ": " + t.shortValueText(r.Value)
 	if r.Kind == trace.Accept {
-		return headline, t.joinNodeNames(t.sameVoteAcceptorsSoFar(i)) + " chose " +
+		return headline, t.joinNodeNames(t.acceptorsWithSameVote(i)) + " chose " +
 			t.requestText(r.Value) + ", in ballot " + ballotText(r.Ballot) + "."
 	}
 	return headline, t.nodeName(r.Node) + " learned that " + t.requestText(r.Value) + " was chosen."
 }
 
-// sameVoteAcceptorsSoFar returns the nodes that had cast the same vote as the Accept record i by
+// acceptorsWithSameVote returns the nodes that had cast the same vote as the Accept record i by
 // then.
-func (t *Timeline) sameVoteAcceptorsSoFar(i int) (voters check.Set) {
+func (t *Timeline) acceptorsWithSameVote(i int) (voters check.Set) {
 	vote := &t.trace.Records[i]
 	for k := range i + 1 {
 		if r := &t.trace.Records[k]; r.Kind == trace.Accept && r.Slot == vote.Slot &&
@@ -73,7 +73,7 @@ func (t *Timeline) requestText(v trace.Value) string {
 		kind = "read"
 	}
 	for i := range t.trace.Records {
-		if r := &t.trace.Records[i]; r.Value == v && t.isAnnotation(r, trace.Proposes) {
+		if r := &t.trace.Records[i]; r.Value == v && t.isAnnotationWithText(r, trace.Proposes) {
 			return "the " + kind + " sent by " + t.nodeName(r.Node) + " at " +
 				formatPlaybackTime(r.At)
 		}

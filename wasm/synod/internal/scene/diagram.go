@@ -52,9 +52,9 @@ func (t *Timeline) addToDiagram(s *clusterState, r *trace.Record) {
 func (t *Timeline) writeDiagramJSON(w *jsonWriter, from, to int64) {
 	h, records := &t.diagram, t.trace.Records
 	w.Open("history", '{')
-	w.millis("from", from)
-	w.millis("to", to)
-	w.nodeSet("rows", h.visibleNodes|t.Members|t.Clients)
+	w.writeMillis("from", from)
+	w.writeMillis("to", to)
+	w.writeNodeSet("rows", h.visibleNodes|t.Members|t.Clients)
 
 	w.Open("arrows", '[')
 	first := sort.Search(len(h.arrows), func(i int) bool {
@@ -84,12 +84,12 @@ func (t *Timeline) writeMessageArrowJSON(w *jsonWriter, a messageArrow) {
 	r := &t.trace.Records[a.sendRecord]
 	w.Open("", '{')
 	t.writeMessageEndpoints(w, r)
-	w.millis("sent", r.At)
+	w.writeMillis("sent", r.At)
 	ends, position := r.At+t.messageDelay(r.Message), int64(perMilleScale)
 	if a.endRecord != none {
 		end := &t.trace.Records[a.endRecord]
 		if end.Kind == trace.Lose {
-			w.boolIfTrue("lost", true)
+			w.writeBoolIfTrue("lost", true)
 			position = min(max(perMilleScale*(end.At-r.At)/t.messageDelay(r.Message),
 				cutLinkStopPosition), perMilleScale)
 		}
@@ -97,7 +97,7 @@ func (t *Timeline) writeMessageArrowJSON(w *jsonWriter, a messageArrow) {
 	} else if now := t.trace.Records[len(t.trace.Records)-1].At; now > ends {
 		ends = now + t.Travel // it was held, and is still in flight
 	}
-	w.millis("ends", ends)
+	w.writeMillis("ends", ends)
 	w.Int("position", position)
 	w.Close('}')
 }
@@ -106,14 +106,14 @@ func (t *Timeline) writeEventMarkerJSON(w *jsonWriter, r *trace.Record) {
 	w.Open("", '{')
 	w.String("kind", r.Kind.String())
 	w.Int("node", int64(r.Node))
-	w.millis("at", r.At)
+	w.writeMillis("at", r.At)
 	owner := r.Node
 	if r.Kind == trace.Chosen {
-		c := t.entryWithWinningBallot(&t.newestState, entryOfRecord(r))
+		c := t.entryWithChosenBallot(&t.newestState, logEntryFromRecord(r))
 		if owner = c.proposer; t.kindOfEntry(c) != entryKindNoOp {
 			w.String("label", t.entryLabel(c))
 		}
 	}
-	w.nodeIfPresent("owner", owner)
+	w.writeNodeIDIfPresent("owner", owner)
 	w.Close('}')
 }

@@ -18,7 +18,7 @@ const (
 
 // membersInEntry returns the members that an entry names, or 0 if it is not known to change them.
 func (t *Timeline) membersInEntry(c logEntry) check.Set {
-	if p := (proposal{c.slot, c.ballot}); t.proposedReconfigs[p].members != 0 &&
+	if p := (proposalKey{c.slot, c.ballot}); t.proposedReconfigs[p].members != 0 &&
 		!t.isReconfigSuperseded(p) {
 		return t.proposedReconfigs[p].members
 	}
@@ -33,13 +33,13 @@ func (t *Timeline) membersInEntry(c logEntry) check.Set {
 
 // isReconfigSuperseded reports whether a change of members acts as a no-op, because an earlier slot
 // replaces the same configuration. That is common: a leader repeats a change until it is chosen.
-func (t *Timeline) isReconfigSuperseded(p proposal) bool {
-	won := func(p proposal) bool {
+func (t *Timeline) isReconfigSuperseded(p proposalKey) bool {
+	won := func(p proposalKey) bool {
 		all := t.decisionsBySlot[p.slot]
 		return len(all) > 0 && all[0].ballot == p.ballot
 	}
 	return slices.ContainsFunc(t.reconfigsByBaseConfig[t.proposedReconfigs[p].baseConfig],
-		func(earlier proposal) bool {
+		func(earlier proposalKey) bool {
 			switch {
 			case earlier.slot >= p.slot:
 				return false
@@ -84,7 +84,7 @@ func (t *Timeline) entryLabel(c logEntry) string {
 		return "–"
 	case kind == entryKindReconfig:
 		// There is no label if only a member's disk changes, or if the trace names no members.
-		return cmp.Or(t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}], "members")
+		return cmp.Or(t.reconfigLabels[reconfigLogEntry{c.slot, t.membersInEntry(c)}], "members")
 	case c.value == 0 && c.chosen:
 		return "earlier entry"
 	}
@@ -97,7 +97,7 @@ func (t *Timeline) entryName(c logEntry) string {
 	case entryKindNoOp:
 		return "an empty entry"
 	case entryKindReconfig:
-		label := t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}]
+		label := t.reconfigLabels[reconfigLogEntry{c.slot, t.membersInEntry(c)}]
 		return strings.TrimSpace("the membership change " + label)
 	}
 	return t.shortValueText(c.value)
@@ -109,7 +109,7 @@ func (t *Timeline) entryNameWithSlot(c logEntry) string {
 
 // firstEntryInMessage returns the first entry in a message, or an empty cell.
 func (t *Timeline) firstEntryInMessage(s *clusterState, r *trace.Record) logEntry {
-	c := entryOfRecord(r)
+	c := logEntryFromRecord(r)
 	switch kind := t.messageKind(r); {
 	case kind == "accept": // the trace omits the values of a batch, but not its ballot and slot
 	case r.Value == 0:
@@ -117,7 +117,7 @@ func (t *Timeline) firstEntryInMessage(s *clusterState, r *trace.Record) logEntr
 	case kind == "chosen":
 		c.chosen = true
 	}
-	return t.entryWithWinningBallot(s, c)
+	return t.entryWithChosenBallot(s, c)
 }
 
 // pendingReconfig returns a running node that is pursuing a change of members, and the members that

@@ -13,8 +13,8 @@ import (
 func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 	s, w := t.seekTime(at), newJSONWriter(dst)
 	w.Open("", '{')
-	w.millis("at", at)
-	w.boolIfTrue("stalled", !s.hasQuorum())
+	w.writeMillis("at", at)
+	w.writeBoolIfTrue("stalled", !s.hasQuorum())
 	sentence, detail := t.captionAt(s, at)
 	w.String("sentence", sentence)
 	w.String("detail", detail)
@@ -26,8 +26,8 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 	if asked, wanted := t.pendingReconfig(s); wanted != 0 {
 		w.Open("pending", '{')
 		w.String("label", t.reconfigLabel(s.members, wanted))
-		w.nodeSet("members", wanted)
-		w.nodeIfPresent("node", asked)
+		w.writeNodeSet("members", wanted)
+		w.writeNodeIDIfPresent("node", asked)
 		w.Close('}')
 	}
 	t.writeClusterJSON(w, s)
@@ -39,8 +39,8 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 // writeClusterJSON writes the fields that every picture has.
 func (t *Timeline) writeClusterJSON(w *jsonWriter, s *clusterState) {
 	w.Int("events", int64(s.nextRecord))
-	w.nodeIfPresent("leader", s.leader())
-	w.boolIfTrue("leases", t.leaseDuration > 0)
+	w.writeNodeIDIfPresent("leader", s.leader())
+	w.writeBoolIfTrue("leases", t.leaseDuration > 0)
 	w.Open("nodes", '[')
 	for n := range s.nodes {
 		t.writeNodeJSON(w, s, trace.Node(n))
@@ -58,38 +58,38 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 	w.Open("", '{')
 	w.String("name", t.trace.Nodes[id])
 	w.String("role", role)
-	w.boolIfTrue("member", s.members.Has(id))
-	w.boolIfTrue("outsider", t.isNonMember(s, id))
-	w.boolIfTrue("upper", t.isNonVoter(id) || t.Clients.Has(id))
-	w.boolIfTrue("waiting", n.pendingCommands > 0)
-	w.nodeSet("cut", n.cutLinks)
+	w.writeBoolIfTrue("member", s.members.Has(id))
+	w.writeBoolIfTrue("outsider", t.isNonMember(s, id))
+	w.writeBoolIfTrue("upper", t.isNonVoter(id) || t.Clients.Has(id))
+	w.writeBoolIfTrue("waiting", n.pendingCommands > 0)
+	w.writeNodeSet("cut", n.cutLinks)
 	if t.isNonVoter(id) || t.Clients.Has(id) && !t.playsInRealTime {
-		w.nodeIfPresent("owner", id)
+		w.writeNodeIDIfPresent("owner", id)
 	} else {
-		w.nodeIfPresent("owner", n.ballotOwner)
+		w.writeNodeIDIfPresent("owner", n.ballotOwner)
 	}
 	if t.playsInRealTime {
 		w.String("status", t.nodeStatusText(n, role, s.now))
-		w.boolIfTrue("hidden", !s.isNodeVisible(id))
-		t.writeTimerOrVotesJSON(w, s, n, role)
+		w.writeBoolIfTrue("hidden", !s.isNodeVisible(id))
+		t.writeRoleProgressJSON(w, s, n, role)
 	} else {
 		w.String("status", t.nodeRoleText(s, id, role))
 	}
 	if !t.Clients.Has(id) {
-		w.stringIfNotEmpty("promised", ballotText(t.nodeStatusAt(s, id).promisedBallot))
+		w.writeStringIfNotEmpty("promised", ballotText(t.nodeStatusAt(s, id).promisedBallot))
 		t.writeClockJSON(w, s, id)
 		t.writeDiskJSON(w, s, id)
 	} else if n.lastReplyRecord != none {
 		_, reads := t.keyReadByCommand(t.trace.Records[n.lastReplyRecord].Value)
-		w.boolIfTrue("wrote", !reads)
+		w.writeBoolIfTrue("wrote", !reads)
 	}
 	t.writeNodeLogJSON(w, s, n)
 	w.Close('}')
 }
 
-// writeTimerOrVotesJSON writes a follower's election timer, or the votes that a proposer has
+// writeRoleProgressJSON writes a follower's election timer, or the votes that a proposer has
 // collected.
-func (t *Timeline) writeTimerOrVotesJSON(
+func (t *Timeline) writeRoleProgressJSON(
 	w *jsonWriter, s *clusterState, n *nodeState, role string,
 ) {
 	switch c := n.firstUnchosen(); {
@@ -178,7 +178,7 @@ func (t *Timeline) nodeStatusText(n *nodeState, role string, at int64) string {
 	case role == "client" && n.pendingCommands > 1:
 		return strconv.Itoa(n.pendingCommands) + " requests waiting"
 	case role == "client" && n.pendingCommands > 0:
-		return t.commandText(t.trace.Records[n.lastRequestRecord].Value) + " …"
+		return t.commandInWords(t.trace.Records[n.lastRequestRecord].Value) + " …"
 	case role == "client" && n.lastReplyRecord != none:
 		r := &t.trace.Records[n.lastReplyRecord]
 		if _, reads := t.keyReadByCommand(r.Value); reads {

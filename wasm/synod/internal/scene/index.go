@@ -15,10 +15,10 @@ import (
 type traceIndex struct {
 	ballotOwners         map[int64]check.Set // several only if a protocol shares ballot numbers
 	votersByVote         map[vote]check.Set
-	decisionsBySlot      map[int64][]decision // by slot; several only if safety is violated
+	decisionsBySlot      map[int64][]chosenValue // by slot; several only if safety is violated
 	clientRequests       map[trace.Value]clientRequest
-	reconfigLabels       map[reconfigEntry]string
-	memberships          []membership
+	reconfigLabels       map[reconfigLogEntry]string
+	memberships          []membershipChange
 	firstConflictingSlot int64 // the first slot that has two decisions, or none
 
 	// These describe the whole trace, so that the picture keeps its layout while it is played.
@@ -28,12 +28,12 @@ type traceIndex struct {
 }
 
 type vote struct {
-	proposal
+	proposalKey
 	value trace.Value
 }
 
-// decision is a value that was chosen, or that a node took to be chosen.
-type decision struct {
+// chosenValue is a value that was chosen, or that a node took to be chosen.
+type chosenValue struct {
 	recordIndex int // the record from which it holds
 	value       trace.Value
 	ballot      int64 // NoNumber if the trace does not show which ballot chose the value
@@ -47,20 +47,20 @@ type clientRequest struct {
 	firstReplyRecord int // the record of the first reply, or none
 }
 
-// reconfigEntry is a log entry that changes the members.
-type reconfigEntry struct {
+// reconfigLogEntry is a log entry that changes the members.
+type reconfigLogEntry struct {
 	slot    int64
 	members check.Set
 }
 
-// membership is a configuration after the initial one.
-type membership struct {
+// membershipChange is a configuration after the initial one.
+type membershipChange struct {
 	recordIndex int // the first Configure record that reports it
 	members     check.Set
 }
 
-// indexRecord records the facts in r, which is the next record after state s.
-func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
+// addRecordToTraceIndex records the facts in r, which is the next record after state s.
+func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 	// Most records are messages in a ballot that their node already follows.
 	isRoutine := r.Type != 0 && r.Ballot == s.nodes[r.Node].ballot
 	if !isRoutine && r.Ballot != trace.NoNumber && r.Kind != trace.Configure {
@@ -69,12 +69,12 @@ func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
 	switch r.Kind {
 	case trace.Accept:
 		t.hasVotes = true
-		v := vote{proposal{slotOfRecord(r), r.Ballot}, r.Value}
+		v := vote{proposalKey{slotOfRecord(r), r.Ballot}, r.Value}
 		t.votersByVote[v] = t.votersByVote[v].With(r.Node)
 		// The checks mark the vote that completes a quorum, whatever the protocol's quorums are.
 		if string(t.trace.Names.Bytes(r.Note)) == "chosen" {
-			t.recordDecision(v.slot,
-				decision{s.nextRecord, r.Value, r.Ballot, t.ballotOwnerOfRecord(r),
+			t.recordChosenValue(v.slot,
+				chosenValue{s.nextRecord, r.Value, r.Ballot, t.ballotOwnerOfRecord(r),
 					t.votersByVote[v]})
 		}
 		t.recordEntryLabel(s, r)
@@ -84,7 +84,7 @@ func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
 	case trace.Execute:
 		t.recordEntryLabel(s, r)
 	case trace.Configure:
-		t.recordConfiguration(s, r)
+		t.recordMembershipChange(s, r)
 	case trace.Lead, trace.StepDown:
 		t.hasElection = true
 	case trace.Crash:
@@ -97,7 +97,7 @@ func (t *Timeline) indexRecord(s *clusterState, r *trace.Record) {
 			t.clientRequests[r.Value] = clientRequest{r.Node, s.nextRecord}
 		}
 	case trace.Note:
-		if t.isAnnotation(r, trace.Proposes) && t.Clients.Has(r.Node) {
+		if t.isAnnotationWithText(r, trace.Proposes) && t.Clients.Has(r.Node) {
 			t.clientRequests[r.Value] = clientRequest{r.Node, none}
 		}
 		t.hasClockFaults = t.hasClockFaults ||
@@ -115,7 +115,7 @@ func (t *Timeline) recordBallotOwner(r *trace.Record) {
 		if known == 0 {
 			t.ballotOwners[r.Ballot] = t.parseNodeList(strconv.Itoa(int(id)))
 		}
-	} else if known == 0 || r.Kind == trace.Lead || t.isAnnotation(r, trace.Round) {
+	} else if known == 0 || r.Kind == trace.Lead || t.isAnnotationWithText(r, trace.Round) {
 		t.ballotOwners[r.Ballot] = known.With(r.Node) // a ballot first appears where it is started
 	}
 }
@@ -152,18 +152,18 @@ func (t *Timeline) indexChosenRecord(s *clusterState, r *trace.Record) {
 		return
 	}
 	n := &s.nodes[r.Node]
-	d := decision{recordIndex: s.nextRecord, value: r.Value, ballot: trace.NoNumber,
+	d := chosenValue{recordIndex: s.nextRecord, value: r.Value, ballot: trace.NoNumber,
 		proposer: trace.NoNode}
 	// Only a leader counts votes, and it counts those of its own ballot.
-	voters := t.votersByVote[vote{proposal{r.Slot, n.ballot}, r.Value}]
+	voters := t.votersByVote[vote{proposalKey{r.Slot, n.ballot}, r.Value}]
 	if n.role == roleLeader && voters != 0 {
 		d.ballot, d.proposer, d.voters = n.ballot, r.Node, voters
 	}
-	t.recordDecision(r.Slot, d)
+	t.recordChosenValue(r.Slot, d)
 }
 
-func (t *Timeline) recordDecision(slot int64, d decision) {
-	if old := t.decisionForValue(slot, d.value, d.recordIndex); old != nil {
+func (t *Timeline) recordChosenValue(slot int64, d chosenValue) {
+	if old := t.findChosenValue(slot, d.value, d.recordIndex); old != nil {
 		if old.ballot == trace.NoNumber {
 			old.ballot, old.proposer, old.voters = d.ballot, d.proposer, d.voters
 		}
@@ -175,8 +175,8 @@ func (t *Timeline) recordDecision(slot int64, d decision) {
 	}
 }
 
-// decisionsInSlot returns the decisions about a slot before a position.
-func (t *Timeline) decisionsInSlot(slot int64, position int) []decision {
+// chosenValuesInSlot returns the decisions about a slot before a position.
+func (t *Timeline) chosenValuesInSlot(slot int64, position int) []chosenValue {
 	all := t.decisionsBySlot[slot]
 	for len(all) > 0 && all[len(all)-1].recordIndex >= position {
 		all = all[:len(all)-1]
@@ -184,9 +184,9 @@ func (t *Timeline) decisionsInSlot(slot int64, position int) []decision {
 	return all
 }
 
-// decisionForValue returns the decision that chose v in a slot before a position, or nil.
-func (t *Timeline) decisionForValue(slot int64, v trace.Value, position int) *decision {
-	all := t.decisionsInSlot(slot, position)
+// findChosenValue returns the decision that chose v in a slot before a position, or nil.
+func (t *Timeline) findChosenValue(slot int64, v trace.Value, position int) *chosenValue {
+	all := t.chosenValuesInSlot(slot, position)
 	for i := range all {
 		// One real node may report a command as text, and another as a digest.
 		if all[i].value == v || t.realCluster {
@@ -202,8 +202,8 @@ func (t *Timeline) recordEntryLabel(s *clusterState, r *trace.Record) {
 		return // a single value is not drawn as a log
 	}
 	t.hasLogSlots = t.hasLogSlots || r.Slot > 0
-	c := entryOfRecord(r)
-	if key := (reconfigEntry{c.slot, t.membersInEntry(c)}); key.members != 0 &&
+	c := logEntryFromRecord(r)
+	if key := (reconfigLogEntry{c.slot, t.membersInEntry(c)}); key.members != 0 &&
 		t.reconfigLabels[key] == "" {
 		t.reconfigLabels[key] = t.reconfigLabel(s.members, key.members)
 	}
@@ -212,7 +212,7 @@ func (t *Timeline) recordEntryLabel(s *clusterState, r *trace.Record) {
 	}
 }
 
-func (t *Timeline) recordConfiguration(s *clusterState, r *trace.Record) {
+func (t *Timeline) recordMembershipChange(s *clusterState, r *trace.Record) {
 	if len(t.memberships) > 0 {
 		// Every node reports each configuration. Protocols order them by number or by slot.
 		last := &t.trace.Records[t.memberships[len(t.memberships)-1].recordIndex]
@@ -221,7 +221,7 @@ func (t *Timeline) recordConfiguration(s *clusterState, r *trace.Record) {
 		}
 	}
 	t.memberships = append(t.memberships,
-		membership{s.nextRecord, t.parseNodeList(t.trace.Names.Text(r.Value))})
+		membershipChange{s.nextRecord, t.parseNodeList(t.trace.Names.Text(r.Value))})
 }
 
 // parseNodeList returns the nodes that a list names.

@@ -79,9 +79,9 @@ type recoveredLog struct {
 type nodeObservations struct {
 	statusSamples           [trace.MaxNodes][]nodeStatusSample
 	recoveredLogs           map[int]recoveredLog // by Restart record
-	proposedReconfigs       map[proposal]proposedReconfig
-	reconfigsByBaseConfig   map[int64][]proposal // by base: the changes that would replace it
-	reconfigsByTextPosition map[reconfigTextPosition]logEntry
+	proposedReconfigs       map[proposalKey]proposedReconfig
+	reconfigsByBaseConfig   map[int64][]proposalKey // by base: the changes that would replace it
+	reconfigsByTextPosition map[reconfigMentionInCell]logEntry
 	stateTextsWithReconfigs map[int]trace.Value // by index in the trace's Changes
 	leaseDuration           int64
 	logServers              check.Set
@@ -89,8 +89,8 @@ type nodeObservations struct {
 	singleDecreeNodes       check.Set
 }
 
-// proposal identifies the entry that a ballot proposed in a slot.
-type proposal struct{ slot, ballot int64 }
+// proposalKey identifies the entry that a ballot proposed in a slot.
+type proposalKey struct{ slot, ballot int64 }
 
 type proposedReconfig struct {
 	baseConfig int64
@@ -117,7 +117,7 @@ func (t *Timeline) installNodeStatusHook(w *sim.World) {
 		if server, ok := p.(reconfigurableReplica); ok {
 			server.TakeConfigurations(noteChange)
 			if len(t.trace.Changes) > 0 { // Play has no state table
-				t.indexReconfigsInStateText(server, seenChanges)
+				t.findReconfigsInTableCells(server, seenChanges)
 			}
 		}
 		seen, seenChanges = len(t.trace.Records), len(t.trace.Changes)
@@ -151,7 +151,7 @@ func (t *Timeline) queryNodeStatus(n trace.Node, p sim.Process, d *sim.Disk) nod
 }
 
 func (t *Timeline) recordProposedReconfig(slot, ballot, base int64, members uint64) {
-	if p := (proposal{slot, ballot}); t.proposedReconfigs[p].members == 0 {
+	if p := (proposalKey{slot, ballot}); t.proposedReconfigs[p].members == 0 {
 		t.proposedReconfigs[p] = proposedReconfig{base, check.Set(members)}
 		t.reconfigsByBaseConfig[base] = append(t.reconfigsByBaseConfig[base], p)
 	}

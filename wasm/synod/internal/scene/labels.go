@@ -42,8 +42,8 @@ func (t *Timeline) shortValueText(v trace.Value) string {
 	return t.clientCommandText(v)
 }
 
-// commandText returns a command as a request: "write x=1" or "read x".
-func (t *Timeline) commandText(v trace.Value) string {
+// commandInWords returns a command as a request: "write x=1" or "read x".
+func (t *Timeline) commandInWords(v trace.Value) string {
 	if key, ok := t.keyReadByCommand(v); ok {
 		return "read " + key
 	}
@@ -82,7 +82,7 @@ func (t *Timeline) messageLabel(s *clusterState, r *trace.Record) string {
 	case t.realCluster: // the page shortens long keys and values
 		return strings.TrimSpace(kind + " " + rest)
 	case kind == "request":
-		return t.commandText(r.Value)
+		return t.commandInWords(r.Value)
 	case kind == "reply" && r.VValue != 0:
 		return t.replyText(r)
 	case kind == "prepare":

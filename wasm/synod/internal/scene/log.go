@@ -18,8 +18,8 @@ type logEntry struct {
 	chosen   bool
 }
 
-// entryOfRecord returns the entry that a record is about.
-func entryOfRecord(r *trace.Record) logEntry {
+// logEntryFromRecord returns the entry that a record is about.
+func logEntryFromRecord(r *trace.Record) logEntry {
 	return logEntry{slot: slotOfRecord(r), ballot: r.Ballot, value: r.Value, proposer: trace.NoNode,
 		chosen: r.Kind == trace.Chosen || r.Kind == trace.Execute}
 }
@@ -51,14 +51,14 @@ func (n *nodeState) firstUnchosen() *logEntry {
 	return nil
 }
 
-// entryWithWinningBallot returns c with the ballot that chose it, if it is chosen. The node's own
+// entryWithChosenBallot returns c with the ballot that chose it, if it is chosen. The node's own
 // vote does not show that ballot, because a ballot that failed may have proposed the same value.
-func (t *Timeline) entryWithWinningBallot(s *clusterState, c logEntry) logEntry {
+func (t *Timeline) entryWithChosenBallot(s *clusterState, c logEntry) logEntry {
 	if !c.chosen {
 		return c
 	}
 	c.ballot, c.proposer = trace.NoNumber, trace.NoNode
-	if d := t.decisionForValue(c.slot, c.value, s.nextRecord); d != nil {
+	if d := t.findChosenValue(c.slot, c.value, s.nextRecord); d != nil {
 		c.ballot, c.proposer = d.ballot, d.proposer
 	}
 	return c
@@ -66,7 +66,7 @@ func (t *Timeline) entryWithWinningBallot(s *clusterState, c logEntry) logEntry 
 
 // applyAccept applies an Accept record.
 func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
-	n, c := &s.nodes[r.Node], entryOfRecord(r)
+	n, c := &s.nodes[r.Node], logEntryFromRecord(r)
 	c.proposer, c.votes = t.ballotOwnerOfRecord(r), check.SetOf(r.Node)
 	n.adoptBallot(r.Ballot, c.proposer, r.At)
 	t.storeEntry(s, n, c)
@@ -91,7 +91,7 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 		return
 	}
 	// The trace has one name for no-ops and changes of members, so compare the members too.
-	if now := t.entryWithWinningBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
+	if now := t.entryWithChosenBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
 		(old.value != c.value || t.membersInEntry(*old) != t.membersInEntry(now)) {
 		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReplacedEntry,
 			entry: now, replacedEntry: *old}
@@ -107,7 +107,7 @@ func (t *Timeline) markChosenUpTo(s *clusterState, n *nodeState, last int64) {
 			continue
 		}
 		c := logEntry{slot: slot, chosen: true}
-		if all := t.decisionsInSlot(slot, s.nextRecord); len(all) > 0 {
+		if all := t.chosenValuesInSlot(slot, s.nextRecord); len(all) > 0 {
 			c.value = all[len(all)-1].value
 		}
 		t.storeEntry(s, n, c)
@@ -132,7 +132,7 @@ func (t *Timeline) writeNodeLogJSON(w *jsonWriter, s *clusterState, n *nodeState
 	w.Open("log", '[')
 	for slot := n.firstShownSlot(); slot < n.logEnd; slot++ {
 		if c := n.entryAt(slot); c.value != 0 || c.chosen {
-			t.writeLogEntryJSON(w, s, t.entryWithWinningBallot(s, *c))
+			t.writeLogEntryJSON(w, s, t.entryWithChosenBallot(s, *c))
 		}
 	}
 	// Without slots, the order in which a server executed the commands takes the place of a log.
@@ -167,10 +167,10 @@ func (t *Timeline) writeLogEntryJSON(w *jsonWriter, s *clusterState, c logEntry)
 	w.Open("", '{')
 	w.Int("slot", c.slot)
 	w.String("label", t.entryLabel(c))
-	w.stringIfNotEmpty("kind", t.kindOfEntry(c))
-	w.stringIfNotEmpty("ballot", ballotText(c.ballot))
-	w.nodeIfPresent("owner", c.proposer)
-	w.boolIfTrue("chosen", c.chosen)
-	w.boolIfTrue("disputed", c.chosen && len(t.decisionsInSlot(c.slot, s.nextRecord)) > 1)
+	w.writeStringIfNotEmpty("kind", t.kindOfEntry(c))
+	w.writeStringIfNotEmpty("ballot", ballotText(c.ballot))
+	w.writeNodeIDIfPresent("owner", c.proposer)
+	w.writeBoolIfTrue("chosen", c.chosen)
+	w.writeBoolIfTrue("disputed", c.chosen && len(t.chosenValuesInSlot(c.slot, s.nextRecord)) > 1)
 	w.Close('}')
 }

@@ -76,7 +76,7 @@ func (s *clusterState) findInFlightMessage(r *trace.Record) *inFlightMessage {
 	return nil
 }
 
-func (t *Timeline) applyDeliver(s *clusterState, r *trace.Record) {
+func (t *Timeline) applyMessageDelivery(s *clusterState, r *trace.Record) {
 	f := s.findInFlightMessage(r)
 	if f == nil {
 		return
@@ -169,16 +169,16 @@ func (t *Timeline) writeMessageJSON(w *jsonWriter, s *clusterState, f *inFlightM
 	if t.playsInRealTime {
 		w.Int("id", int64(r.Message))
 		w.Int("position", t.messagePosition(f, s.now))
-		w.boolIfTrue("doomed", f.lostAt != none)
+		w.writeBoolIfTrue("doomed", f.lostAt != none)
 	} else {
 		w.Int("id", int64(f.sendRecord))
 	}
 	t.writeMessageEndpoints(w, r)
 	w.String("label", t.messageLabel(s, r))
-	w.stringIfNotEmpty("kind", t.kindOfEntry(t.firstEntryInMessage(s, r)))
-	w.boolIfTrue("heartbeat", t.isHeartbeat(r))
-	w.boolIfTrue("held", f.isHeldBack)
-	w.boolIfTrue("lost", f.lostAt != none && s.now >= f.lostAt)
+	w.writeStringIfNotEmpty("kind", t.kindOfEntry(t.firstEntryInMessage(s, r)))
+	w.writeBoolIfTrue("heartbeat", t.isHeartbeat(r))
+	w.writeBoolIfTrue("held", f.isHeldBack)
+	w.writeBoolIfTrue("lost", f.lostAt != none && s.now >= f.lostAt)
 	w.Close('}')
 }
 
@@ -193,6 +193,6 @@ func (t *Timeline) writeMessageEndpoints(w *jsonWriter, r *trace.Record) {
 	}
 	w.Int("from", int64(r.From))
 	w.Int("to", int64(r.To))
-	w.nodeIfPresent("owner", owner)
-	w.boolIfTrue("answer", owner == r.To || t.Clients.Has(r.To))
+	w.writeNodeIDIfPresent("owner", owner)
+	w.writeBoolIfTrue("answer", owner == r.To || t.Clients.Has(r.To))
 }

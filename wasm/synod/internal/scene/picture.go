@@ -17,7 +17,7 @@ const (
 func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
 	reports = reports[:min(len(reports), len(t.trace.Nodes))]
 	t.inferInitialLeader(reports)
-	s, w := t.stateWithNodeReports(t.seekRecord(position), reports), newJSONWriter(dst)
+	s, w := t.stateCorrectedByReports(t.seekRecord(position), reports), newJSONWriter(dst)
 	w.Open("", '{')
 	t.writeClusterJSON(w, s)
 	longest := t.longestEntryLabel
@@ -25,18 +25,18 @@ func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []b
 		longest = max(longest, 1)
 	}
 	w.Int("longestCell", int64(longest))
-	t.writeQuorumsJSON(w, s)
+	t.writeChosenValuesJSON(w, s)
 	t.writeMembershipsJSON(w, s)
 	t.writeNotableEventJSON(w, s)
 	w.Close('}')
 	return w.Buf
 }
 
-// writeQuorumsJSON writes the chosen values with their voters. Of a log, it writes only the first
-// slot that has more than one.
-func (t *Timeline) writeQuorumsJSON(w *jsonWriter, s *clusterState) {
+// writeChosenValuesJSON writes the chosen values with their voters. Of a log, it writes only the
+// first slot that has more than one.
+func (t *Timeline) writeChosenValuesJSON(w *jsonWriter, s *clusterState) {
 	slot := max(t.firstConflictingSlot, 0)
-	all := t.decisionsInSlot(slot, s.nextRecord)
+	all := t.chosenValuesInSlot(slot, s.nextRecord)
 	if slot > 0 && len(all) < 2 {
 		return
 	}
@@ -50,9 +50,9 @@ func (t *Timeline) writeQuorumsJSON(w *jsonWriter, s *clusterState) {
 		} else {
 			w.String("value", t.entryLabel(c))
 		}
-		w.stringIfNotEmpty("ballot", ballotText(d.ballot))
-		w.nodeIfPresent("owner", d.proposer)
-		w.nodeSet("voters", d.voters)
+		w.writeStringIfNotEmpty("ballot", ballotText(d.ballot))
+		w.writeNodeIDIfPresent("owner", d.proposer)
+		w.writeNodeSet("voters", d.voters)
 		w.Close('}')
 	}
 	w.Close(']')
@@ -77,15 +77,15 @@ func (t *Timeline) writeMembershipsJSON(w *jsonWriter, s *clusterState) {
 		if t.logServers != 0 {
 			w.Int("from", from)
 		}
-		w.nodeSet("members", members)
+		w.writeNodeSet("members", members)
 		w.Close('}')
 	}
 	w.Close(']')
 }
 
-// nodesWithDiskShown returns the nodes whose disks matter in this run: those that restart, and all
-// acceptors if one of them stops.
-func (t *Timeline) nodesWithDiskShown() check.Set {
+// nodesWhoseDisksAreDrawn returns the nodes whose disks matter in this run: those that restart, and
+// all acceptors if one of them stops.
+func (t *Timeline) nodesWhoseDisksAreDrawn() check.Set {
 	switch {
 	case t.singleDecreeNodes == 0:
 		return 0
@@ -105,13 +105,13 @@ func (t *Timeline) writeDiskJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 		w.String("disk", "wiped")
 	}
 	// An unreliable disk does not hold what its node reads from it.
-	if !t.nodesWithDiskShown().Has(id) || n.lostWrites {
+	if !t.nodesWhoseDisksAreDrawn().Has(id) || n.lostWrites {
 		return
 	}
 	w.Open("stored", '{')
-	w.stringIfNotEmpty("used", ballotText(status.disk.lastStartedBallot))
-	w.stringIfNotEmpty("promised", ballotText(status.disk.promisedBallot))
-	w.stringIfNotEmpty("accepted", ballotText(status.disk.acceptedBallot))
-	w.stringIfNotEmpty("value", t.shortValueText(status.disk.acceptedValue))
+	w.writeStringIfNotEmpty("used", ballotText(status.disk.lastStartedBallot))
+	w.writeStringIfNotEmpty("promised", ballotText(status.disk.promisedBallot))
+	w.writeStringIfNotEmpty("accepted", ballotText(status.disk.acceptedBallot))
+	w.writeStringIfNotEmpty("value", t.shortValueText(status.disk.acceptedValue))
 	w.Close('}')
 }

@@ -62,7 +62,7 @@ func TestMembershipChangeIsNamedInLogsAndCaptions(t *testing.T) {
 	require.Equal(t, "not a member", f.Nodes[2].Status)
 }
 
-func TestReconfigurationInAMinorityIsShownPendingThenOverwritten(t *testing.T) {
+func TestMembershipChangeInAMinorityIsShownPendingThenOverwritten(t *testing.T) {
 	w := startLiveRun(t,
 		partitionScenario+"members S1..S4\nat 30s App sends put(b,1) to S3\nat 40s heal\n")
 	require.Equal(t, "The membership change −S5 is waiting.", w.frameAt(29_000).Sentence)

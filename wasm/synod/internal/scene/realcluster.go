@@ -31,7 +31,7 @@ func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
 		case "prepare":
 			// A leader may repeat its prepare for a node that has not promised yet.
 			if notable = n.role != roleLeader || r.Ballot != n.ballot; notable {
-				n.campaign(r)
+				n.becomeCandidate(r)
 			}
 		case "accept":
 			n.role, n.ballot, n.ballotOwner, notable = roleLeader, r.Ballot, r.Node, true
@@ -74,8 +74,8 @@ func (s *clusterState) setLeader(id trace.Node) {
 	s.nodes[id].role = roleLeader
 }
 
-// stateWithNodeReports returns a copy of s that agrees with the reports.
-func (t *Timeline) stateWithNodeReports(s *clusterState, reports []Report) *clusterState {
+// stateCorrectedByReports returns a copy of s that agrees with the reports.
+func (t *Timeline) stateCorrectedByReports(s *clusterState, reports []Report) *clusterState {
 	c := s.clone()
 	for id, report := range reports {
 		n := &c.nodes[id]
@@ -102,8 +102,8 @@ func (t *Timeline) writeNotableEventJSON(w *jsonWriter, s *clusterState) {
 	w.Open("activity", '{')
 	w.Int("event", int64(s.lastNotableRecord))
 	w.String("kind", kind)
-	w.nodeIfPresent("node", r.Node)
-	w.String("entry", t.entryName(entryOfRecord(r)))
+	w.writeNodeIDIfPresent("node", r.Node)
+	w.String("entry", t.entryName(logEntryFromRecord(r)))
 	w.Int("slot", slotOfRecord(r))
 	w.Close('}')
 }

@@ -10,16 +10,16 @@ import (
 // noOpText is the trace's name for a no-op. A replica gives a change of members the same name.
 const noOpText = "no-op"
 
-// reconfigTextPosition identifies the nth noOpText in an element of the trace's Changes.
-type reconfigTextPosition struct{ stateChangeIndex, occurrence int }
+// reconfigMentionInCell identifies the nth noOpText in an element of the trace's Changes.
+type reconfigMentionInCell struct{ stateChangeIndex, occurrence int }
 
-// indexReconfigsInStateText finds the changes of members in the table cells that a replica has just
+// findReconfigsInTableCells finds the changes of members in the table cells that a replica has just
 // changed. Those cells begin at index `first` of the trace's Changes.
-func (t *Timeline) indexReconfigsInStateText(server reconfigurableReplica, first int) {
+func (t *Timeline) findReconfigsInTableCells(server reconfigurableReplica, first int) {
 	server.TakeMentions(func(text trace.Value, nth int, slot, ballot int64, chosen bool) {
 		for i := first; i < len(t.trace.Changes); i++ {
 			if t.trace.Changes[i].Cell == trace.ValueCell(text) {
-				t.reconfigsByTextPosition[reconfigTextPosition{i, nth}] = logEntry{
+				t.reconfigsByTextPosition[reconfigMentionInCell{i, nth}] = logEntry{
 					slot: slot, ballot: ballot, chosen: chosen}
 				t.stateTextsWithReconfigs[i] = text
 			}
@@ -41,10 +41,10 @@ func (t *Timeline) Renamed() *trace.Log {
 	noOp := names.Of(noOpText)
 	nameOf := func(c logEntry) string {
 		c.value = noOp
-		if c = t.entryWithWinningBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
+		if c = t.entryWithChosenBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
 			return noOpText
 		}
-		if label := t.reconfigLabels[reconfigEntry{c.slot, t.membersInEntry(c)}]; label != "" {
+		if label := t.reconfigLabels[reconfigLogEntry{c.slot, t.membersInEntry(c)}]; label != "" {
 			return "members(" + label + ")"
 		}
 		return "members" // only a member's disk changes
@@ -65,7 +65,7 @@ func (t *Timeline) Renamed() *trace.Log {
 		}
 		parts := strings.Split(names.Text(t.stateTextsWithReconfigs[i]), noOpText)
 		for nth := range len(parts) - 1 {
-			parts[nth] += nameOf(t.reconfigsByTextPosition[reconfigTextPosition{i, nth}])
+			parts[nth] += nameOf(t.reconfigsByTextPosition[reconfigMentionInCell{i, nth}])
 		}
 		shown.Changes[i].Cell = trace.ValueCell(names.Of(strings.Join(parts, "")))
 	}

@@ -146,7 +146,7 @@ func TestServerShowsAnUpToDateLogAfterSnapshotCatchUp(t *testing.T) {
 	require.Equal(t, f.Nodes[0].Log, f.Nodes[4].Log)
 }
 
-func TestHeldMessageIsDrawnAtTheSamePositionUntilItResumes(t *testing.T) {
+func TestDelayedMessageIsDrawnStationaryUntilItIsReleased(t *testing.T) {
 	w := startLiveRun(t, clusterScenario+"at 200ms hold every prepare #1 S1 -> S2 until 3s\n")
 	before, held := w.frameAt(200).Messages[0], w.frameAt(2900).Messages[0]
 	require.True(t, held.Held)

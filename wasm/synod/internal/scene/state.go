@@ -29,16 +29,16 @@ type clusterState struct {
 // captionEvent is the last event that is important enough to be described in the caption.
 type captionEvent struct {
 	recordIndex          int
-	topic                captionTopic
+	topic                captionKind
 	entry, replacedEntry logEntry
 }
 
-type captionTopic uint8
+type captionKind uint8
 
 const (
-	captionPlainEvent      captionTopic = iota // the record speaks for itself
-	captionReproposedEntry                     // a new leader proposes an entry from a promise
-	captionReplacedEntry                       // the entry replaces one that the node had accepted
+	captionPlainEvent      captionKind = iota // the record speaks for itself
+	captionReproposedEntry                    // a new leader proposes an entry from a promise
+	captionReplacedEntry                      // the entry replaces one that the node had accepted
 )
 
 type nodeRole uint8
@@ -117,7 +117,7 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 	case trace.Send, trace.Duplicate:
 		t.applySend(s, r)
 	case trace.Deliver:
-		t.applyDeliver(s, r)
+		t.applyMessageDelivery(s, r)
 	case trace.Lose:
 		t.applyMessageLoss(s, r)
 	case trace.Note:
@@ -133,14 +133,14 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 	case trace.Chosen:
 		if slotOfRecord(r) >= s.chosenSlotEnd {
 			s.chosenSlotEnd = slotOfRecord(r) + 1
-			if t.kindOfEntry(t.entryWithWinningBallot(s, entryOfRecord(r))) != entryKindNoOp {
+			if t.kindOfEntry(t.entryWithChosenBallot(s, logEntryFromRecord(r))) != entryKindNoOp {
 				s.lastChosenRecord = i
 			}
 		}
-		t.storeEntry(s, n, entryOfRecord(r))
+		t.storeEntry(s, n, logEntryFromRecord(r))
 	case trace.Execute:
 		n.executedCommands = r.State
-		t.storeEntry(s, n, entryOfRecord(r))
+		t.storeEntry(s, n, logEntryFromRecord(r))
 		// A replica executes slots in order, so all earlier slots are chosen. The trace omits those
 		// that arrived as no-ops in a snapshot, and those that a busy node left out.
 		if t.realCluster || t.paxosReplicas.Has(r.Node) {
@@ -213,8 +213,8 @@ func ballotSortKey(ballot int64) int64 {
 	return ballot
 }
 
-// campaign records that the node of r starts the ballot of r.
-func (n *nodeState) campaign(r *trace.Record) {
+// becomeCandidate records that the node of r starts the ballot of r.
+func (n *nodeState) becomeCandidate(r *trace.Record) {
 	n.role, n.ballot, n.ballotOwner, n.electionTimerStart = roleCandidate, r.Ballot, r.Node,
 		n.clock.localTime(r.At)
 	n.promises, n.reproposalEndSlot, n.ballotForcedByScenario = check.SetOf(r.Node), 0, r.Line != 0
@@ -223,7 +223,7 @@ func (n *nodeState) campaign(r *trace.Record) {
 func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 	switch n, text := &s.nodes[r.Node], t.trace.Names.Text(r.Note); text {
 	case trace.Round:
-		n.campaign(r)
+		n.becomeCandidate(r)
 	case trace.Proposes:
 		if t.Clients.Has(r.Node) {
 			n.lastRequestRecord = s.nextRecord - 1

@@ -51,11 +51,12 @@ func newTimeline(log *trace.Log, c Config) *Timeline {
 	t := &Timeline{Config: c, trace: log}
 	t.traceIndex = traceIndex{ballotOwners: map[int64]check.Set{},
 		votersByVote:    map[vote]check.Set{},
-		decisionsBySlot: map[int64][]decision{}, clientRequests: map[trace.Value]clientRequest{},
-		reconfigLabels: map[reconfigEntry]string{}, firstConflictingSlot: none}
-	t.recoveredLogs, t.proposedReconfigs = map[int]recoveredLog{}, map[proposal]proposedReconfig{}
-	t.reconfigsByBaseConfig = map[int64][]proposal{}
-	t.reconfigsByTextPosition = map[reconfigTextPosition]logEntry{}
+		decisionsBySlot: map[int64][]chosenValue{}, clientRequests: map[trace.Value]clientRequest{},
+		reconfigLabels: map[reconfigLogEntry]string{}, firstConflictingSlot: none}
+	t.recoveredLogs, t.proposedReconfigs =
+		map[int]recoveredLog{}, map[proposalKey]proposedReconfig{}
+	t.reconfigsByBaseConfig = map[int64][]proposalKey{}
+	t.reconfigsByTextPosition = map[reconfigMentionInCell]logEntry{}
 	t.stateTextsWithReconfigs = map[int]trace.Value{}
 	t.newestState = newClusterState(len(log.Nodes), c.Members)
 	t.playheadState = t.newestState.clone()
@@ -68,7 +69,7 @@ func (t *Timeline) readNewRecords() {
 	for s := &t.newestState; s.nextRecord < len(t.trace.Records); {
 		r := &t.trace.Records[s.nextRecord]
 		if t.isValidRecord(r) {
-			t.indexRecord(s, r)
+			t.addRecordToTraceIndex(s, r)
 		}
 		if t.playsInRealTime {
 			t.addToDiagram(s, r)
@@ -136,8 +137,8 @@ func (t *Timeline) isHeartbeat(r *trace.Record) bool {
 	return r.Type > 0 && t.heartbeatKinds>>(r.Type-1)&1 == 1
 }
 
-// isAnnotation reports whether a record is an annotation (trace.Note) with the given text.
-func (t *Timeline) isAnnotation(r *trace.Record, text string) bool {
+// isAnnotationWithText reports whether a record is an annotation (trace.Note) with the given text.
+func (t *Timeline) isAnnotationWithText(r *trace.Record, text string) bool {
 	return r.Kind == trace.Note && string(t.trace.Names.Bytes(r.Note)) == text
 }
 
