@@ -14,15 +14,16 @@ func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
 	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}
 	for shape, seeds := range shapes {
-		before := total["count"]
+		before := total["learnFromQuorum"]
 		for seed := range seeds {
 			require.Nil(t, r.runSeed(seed, shape, false).Failure)
 			total.Add(r.checker.modelMonitor.Steps())
 		}
-		require.Greater(t, total["count"], before, "%+v is not checked", shape)
+		require.Greater(t, total["learnFromQuorum"], before, "%+v is not checked", shape)
 	}
 	for action, n := range total {
-		needsDamage := action == "loseVote" || action == "reportLost" || action == "recognize"
+		needsDamage := action == "loseVote" || action == "reportLostVote" ||
+			action == "recoverLostEntry"
 		require.True(t, n > 0 || needsDamage, action)
 	}
 }
@@ -64,5 +65,5 @@ until 53ms`)
 	for !run.Advance(simStepsPerTraceCheck) {
 	}
 	require.NoError(t, r.checker.modelMonitor.Err())
-	require.Positive(t, r.checker.modelMonitor.Steps()["count"])
+	require.Positive(t, r.checker.modelMonitor.Steps()["learnFromQuorum"])
 }

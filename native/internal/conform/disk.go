@@ -45,7 +45,7 @@ func (m *Monitor) onWriteDurable(d *nodeTracker, w pendingWrite) {
 		m.raiseHighestSlot(d, w.slot)
 		m.checkModelStep(m.accept(d.modelNode, w.ballot, w.slot, w.value))
 		if w.ballot == m.leading.get(d.modelNode) {
-			m.checkModelStep(m.acknowledge(d.modelNode, w.ballot, w.slot))
+			m.checkModelStep(m.acknowledgeVote(d.modelNode, w.ballot, w.slot))
 			m.repliesByBallot.get(w.ballot).votersBySlot[w.slot] |= d.modelNode.asSet()
 		}
 	case d.leadsOrCampaignsAt(w.ballot):
@@ -81,7 +81,7 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 	d.pendingWrites = nil
 	m.checkModelStep(m.restart(d.modelNode, r.Promised()))
 	for s := d.chosenPrefix + 1; s <= r.Prefix(); s++ {
-		if !m.checkModelStep(m.discard(d.modelNode, s)) {
+		if !m.checkModelStep(m.discardChosenVote(d.modelNode, s)) {
 			break
 		}
 		m.raiseHighestSlot(d, s)
@@ -106,7 +106,7 @@ func (m *Monitor) checkVotesAfterRestart(d *nodeTracker) {
 		if b, v := d.acceptedEntryInMemory(s); b == 0 && lost[s] != 0 {
 			m.checkModelStep(m.loseVote(d.modelNode, s, lost[s]))
 		} else {
-			m.checkModelStep(m.replay(d.modelNode, s, b, v))
+			m.checkModelStep(m.replayVote(d.modelNode, s, b, v))
 		}
 	}
 }

@@ -53,9 +53,9 @@ func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
 	m.expireLeasesAndJoinBallot(d, b)
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if a := m.vote.get(d.modelNode, s); m.lost.get(d.modelNode, s) == 0 {
-			m.checkModelStep(m.report(d.modelNode, b, s, a, m.proposal.get(a, s)))
+			m.checkModelStep(m.reportVote(d.modelNode, b, s, a, m.proposal.get(a, s)))
 		} else {
-			m.checkModelStep(m.reportLost(d.modelNode, b, s))
+			m.checkModelStep(m.reportLostVote(d.modelNode, b, s))
 		}
 	}
 	m.reportNoVotesFromSlot(d, b, d.highestSlot+1)
@@ -93,7 +93,7 @@ func (m *Monitor) trackLeaderProgress(d *nodeTracker, b ballot) {
 	}
 	var err error
 	for s := m.prefix.get(b) + 1; s <= d.chosenPrefix && err == nil; s++ {
-		err = m.advance(b, s)
+		err = m.advanceChosenPrefix(b, s)
 	}
 	// A replica that has stepped down may have done so at any of these slots. If it announces more
 	// than the model allows here, that message is rejected.

@@ -14,7 +14,7 @@ func (m *Monitor) trackReplicaProgress(d *nodeTracker, sender node, cause *paxos
 			m.applyEntry(d, d.chosenPrefix, v)
 		}
 		m.raiseHighestSlot(d, d.chosenPrefix)
-		m.checkModelStep(m.discard(d.modelNode, d.chosenPrefix))
+		m.checkModelStep(m.discardChosenVote(d.modelNode, d.chosenPrefix))
 	}
 	if installed {
 		m.checkLoadedConfigs(d)
@@ -39,7 +39,7 @@ func (m *Monitor) learnChosenValue(
 		if b != 0 {
 			voters = m.repliesByBallot.get(b).votersBySlot[s]
 		}
-		return m.count(b, s, v, m.configAt(s), voters)
+		return m.learnFromQuorum(b, s, v, m.configAt(s), voters)
 	case cause.Kind == paxos.Promise:
 		testimony, _ := reportedVote(cause, s)
 		// The replica has overwritten its own vote, so try the best one that it can have had.
@@ -50,12 +50,12 @@ func (m *Monitor) learnChosenValue(
 				best = max(best, other)
 			}
 		}
-		return m.derive(d.modelNode, sender, s, testimony, best, v, m.configAt(s),
+		return m.learnFromWitnessVote(d.modelNode, sender, s, testimony, best, v, m.configAt(s),
 			d.modelNode.asSet()|sender.asSet())
 	case cause.Kind == paxos.Fetch:
-		return m.recognize(cause.VBallot, s, a, v)
+		return m.recoverLostEntry(cause.VBallot, s, a, v)
 	case cause.Ballot != 0:
-		return m.certify(cause.Ballot, cause.Chosen, s, a, v)
+		return m.learnFromLeaderPrefix(cause.Ballot, cause.Chosen, s, a, v)
 	}
-	return m.fetch(s, v)
+	return m.fetchChosenValue(s, v)
 }

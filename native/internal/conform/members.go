@@ -60,7 +60,7 @@ func (m *Monitor) applyEntry(d *nodeTracker, s slot, v value) {
 	if t == slot(len(m.configBySlot)) {
 		m.configBySlot = append(m.configBySlot, c)
 	}
-	m.checkModelStep(m.configure(s, v, t-1, t, m.configAt(t-1), c))
+	m.checkModelStep(m.applyConfigChange(s, v, t-1, t, m.configAt(t-1), c))
 }
 
 // checkLoadedConfigs checks the configurations that d has from a snapshot or a replay. A

@@ -6,41 +6,41 @@ var actionNames = [...]string{
 	"campaign",
 	"stepDown",
 	"promise",
-	"join",
-	"report",
-	"reportRest",
-	"reportLost",
+	"answerPrepare",
+	"reportVote",
+	"reportNoMoreVotes",
+	"reportLostVote",
 	"propose",
 	"accept",
-	"acknowledge",
-	"count",
-	"advance",
-	"announce",
-	"certify",
-	"fetch",
-	"recognize",
-	"testify",
-	"derive",
+	"acknowledgeVote",
+	"learnFromQuorum",
+	"advanceChosenPrefix",
+	"announceChosenPrefix",
+	"learnFromLeaderPrefix",
+	"fetchChosenValue",
+	"recoverLostEntry",
+	"sendWitnessVote",
+	"learnFromWitnessVote",
 	"bootstrap",
-	"configure",
-	"discard",
+	"applyConfigChange",
+	"discardChosenVote",
 	"loadConfig",
 	"restart",
-	"replay",
+	"replayVote",
 	"loseVote",
 	"beginRead",
-	"ask",
-	"answer",
-	"confirm",
-	"share",
-	"countPair",
+	"sendReadRound",
+	"answerReadRound",
+	"confirmRead",
+	"shareLeaderVote",
+	"learnFromSharedVote",
 	"beginFollowerRead",
-	"vouch",
-	"confirmPair",
+	"checkPromiseForRead",
+	"confirmFollowerRead",
 	"grantLease",
-	"expire",
-	"handOver",
-	"release",
+	"expireLease",
+	"transferLeadership",
+	"releaseLease",
 	"readUnderLease",
 }
 
@@ -77,7 +77,7 @@ type state struct {
 	vouched      table2[read, node, bool]
 }
 
-func (m *model) active(b ballot) bool {
+func (m *model) ballotIsActive(b ballot) bool {
 	return ((b != 0) &&
 		(m.leading.get(m.owner(b)) == b))
 }
@@ -92,7 +92,7 @@ func (m *model) withinReach(b ballot, s slot) bool {
 		(s <= m.shared.get(b)))
 }
 
-func (m *model) remembers(n node, s slot) bool {
+func (m *model) knowsOwnVote(n node, s slot) bool {
 	return (!m.discarded.get(n, s) &&
 		(m.lost.get(n, s) == 0))
 }
@@ -167,14 +167,14 @@ func (m *model) promise(n node, b ballot) error {
 	return nil
 }
 
-func (m *model) join(n node, b ballot) error {
+func (m *model) answerPrepare(n node, b ballot) error {
 	if !m.begun.get(b) {
-		return &rejection{"join", "n b",
+		return &rejection{"answerPrepare", "n b",
 			"begun(b)",
 			[]any{n, b}}
 	}
 	if !(m.promised.get(n) == b) {
-		return &rejection{"join", "n b",
+		return &rejection{"answerPrepare", "n b",
 			"promised(n) == b",
 			[]any{n, b}}
 	}
@@ -183,7 +183,7 @@ func (m *model) join(n node, b ballot) error {
 			(g < b)) ||
 			(m.owner(g) == m.owner(b)))
 	}) {
-		return &rejection{"join", "n b",
+		return &rejection{"answerPrepare", "n b",
 			"forall g Ballot: grant(n, g) and g < b implies owner(g) == owner(b)",
 			[]any{n, b}}
 	}
@@ -192,20 +192,20 @@ func (m *model) join(n node, b ballot) error {
 	return nil
 }
 
-func (m *model) report(n node, b ballot, s slot, a ballot, v value) error {
+func (m *model) reportVote(n node, b ballot, s slot, a ballot, v value) error {
 	if !m.joined.get(n, b) {
-		return &rejection{"report", "n b s a v",
+		return &rejection{"reportVote", "n b s a v",
 			"joined(n, b)",
 			[]any{n, b, s, a, v}}
 	}
-	if !m.remembers(n, s) {
-		return &rejection{"report", "n b s a v",
-			"remembers(n, s)",
+	if !m.knowsOwnVote(n, s) {
+		return &rejection{"reportVote", "n b s a v",
+			"knowsOwnVote(n, s)",
 			[]any{n, b, s, a, v}}
 	}
 	if !((a == m.vote.get(n, s)) &&
 		(v == m.proposal.get(a, s))) {
-		return &rejection{"report", "n b s a v",
+		return &rejection{"reportVote", "n b s a v",
 			"a == vote(n, s) and v == proposal(a, s)",
 			[]any{n, b, s, a, v}}
 	}
@@ -215,19 +215,19 @@ func (m *model) report(n node, b ballot, s slot, a ballot, v value) error {
 	return nil
 }
 
-func (m *model) reportRest(n node, b ballot, from slot) error {
+func (m *model) reportNoMoreVotes(n node, b ballot, from slot) error {
 	if !m.joined.get(n, b) {
-		return &rejection{"reportRest", "n b from",
+		return &rejection{"reportNoMoreVotes", "n b from",
 			"joined(n, b)",
 			[]any{n, b, from}}
 	}
 	if !forall(m.everySlot, func(s slot) bool {
 		return (!(from <= s) ||
-			(m.remembers(n, s) &&
+			(m.knowsOwnVote(n, s) &&
 				(m.vote.get(n, s) == 0)))
 	}) {
-		return &rejection{"reportRest", "n b from",
-			"forall s Slot: from <= s implies remembers(n, s) and vote(n, s) == none",
+		return &rejection{"reportNoMoreVotes", "n b from",
+			"forall s Slot: from <= s implies knowsOwnVote(n, s) and vote(n, s) == none",
 			[]any{n, b, from}}
 	}
 	m.emptyFrom.set(n, b, from)
@@ -235,15 +235,15 @@ func (m *model) reportRest(n node, b ballot, from slot) error {
 	return nil
 }
 
-func (m *model) reportLost(n node, b ballot, s slot) error {
+func (m *model) reportLostVote(n node, b ballot, s slot) error {
 	if !m.joined.get(n, b) {
-		return &rejection{"reportLost", "n b s",
+		return &rejection{"reportLostVote", "n b s",
 			"joined(n, b)",
 			[]any{n, b, s}}
 	}
 	if !((m.lost.get(n, s) != 0) &&
 		!m.discarded.get(n, s)) {
-		return &rejection{"reportLost", "n b s",
+		return &rejection{"reportLostVote", "n b s",
 			"lost(n, s) != none and not discarded(n, s)",
 			[]any{n, b, s}}
 	}
@@ -254,10 +254,10 @@ func (m *model) reportLost(n node, b ballot, s slot) error {
 }
 
 func (m *model) propose(b ballot, s slot, v value, c config, p nodes, a ballot) error {
-	if !(m.active(b) &&
+	if !(m.ballotIsActive(b) &&
 		(m.prefix.get(b) < s)) {
 		return &rejection{"propose", "b s v c p a",
-			"active(b) and prefix(b) < s",
+			"ballotIsActive(b) and prefix(b) < s",
 			[]any{b, s, v, c, p, a}}
 	}
 	if !((m.proposal.get(b, s) == 0) &&
@@ -303,11 +303,11 @@ func (m *model) accept(n node, b ballot, s slot, v value) error {
 	return nil
 }
 
-func (m *model) acknowledge(n node, b ballot, s slot) error {
+func (m *model) acknowledgeVote(n node, b ballot, s slot) error {
 	if !(m.voted.get(n, b, s) ||
 		(m.discarded.get(n, s) &&
 			(m.promised.get(n) <= b))) {
-		return &rejection{"acknowledge", "n b s",
+		return &rejection{"acknowledgeVote", "n b s",
 			"voted(n, b, s) or discarded(n, s) and promised(n) <= b",
 			[]any{n, b, s}}
 	}
@@ -316,21 +316,21 @@ func (m *model) acknowledge(n node, b ballot, s slot) error {
 	return nil
 }
 
-func (m *model) count(b ballot, s slot, v value, c config, q nodes) error {
-	if !(m.active(b) &&
+func (m *model) learnFromQuorum(b ballot, s slot, v value, c config, q nodes) error {
+	if !(m.ballotIsActive(b) &&
 		m.next(m.prefix.get(b), s)) {
-		return &rejection{"count", "b s v c q",
-			"active(b) and next(prefix(b), s)",
+		return &rejection{"learnFromQuorum", "b s v c q",
+			"ballotIsActive(b) and next(prefix(b), s)",
 			[]any{b, s, v, c, q}}
 	}
 	if !((v != 0) &&
 		(v == m.proposal.get(b, s))) {
-		return &rejection{"count", "b s v c q",
+		return &rejection{"learnFromQuorum", "b s v c q",
 			"v != none and v == proposal(b, s)",
 			[]any{b, s, v, c, q}}
 	}
 	if !m.governs.get(c, s) {
-		return &rejection{"count", "b s v c q",
+		return &rejection{"learnFromQuorum", "b s v c q",
 			"governs(c, s)",
 			[]any{b, s, v, c, q}}
 	}
@@ -339,7 +339,7 @@ func (m *model) count(b ballot, s slot, v value, c config, q nodes) error {
 			return (!m.member(n, q) ||
 				m.acknowledged.get(n, b, s))
 		})) {
-		return &rejection{"count", "b s v c q",
+		return &rejection{"learnFromQuorum", "b s v c q",
 			"acceptQuorum(q, c) and forall n Node: member(n, q) implies acknowledged(n, b, s)",
 			[]any{b, s, v, c, q}}
 	}
@@ -352,17 +352,17 @@ func (m *model) count(b ballot, s slot, v value, c config, q nodes) error {
 	return nil
 }
 
-func (m *model) advance(b ballot, s slot) error {
-	if !((m.active(b) &&
+func (m *model) advanceChosenPrefix(b ballot, s slot) error {
+	if !((m.ballotIsActive(b) &&
 		m.next(m.prefix.get(b), s)) &&
 		m.isDecided(s)) {
-		return &rejection{"advance", "b s",
-			"active(b) and next(prefix(b), s) and isDecided(s)",
+		return &rejection{"advanceChosenPrefix", "b s",
+			"ballotIsActive(b) and next(prefix(b), s) and isDecided(s)",
 			[]any{b, s}}
 	}
 	if !((m.proposal.get(b, s) == 0) ||
 		m.learned.get(s, m.proposal.get(b, s))) {
-		return &rejection{"advance", "b s",
+		return &rejection{"advanceChosenPrefix", "b s",
 			"proposal(b, s) == none or learned(s, proposal(b, s))",
 			[]any{b, s}}
 	}
@@ -371,9 +371,9 @@ func (m *model) advance(b ballot, s slot) error {
 	return nil
 }
 
-func (m *model) announce(b ballot, s slot) error {
+func (m *model) announceChosenPrefix(b ballot, s slot) error {
 	if !(s <= m.prefix.get(b)) {
-		return &rejection{"announce", "b s",
+		return &rejection{"announceChosenPrefix", "b s",
 			"s <= prefix(b)",
 			[]any{b, s}}
 	}
@@ -384,21 +384,21 @@ func (m *model) announce(b ballot, s slot) error {
 	return nil
 }
 
-func (m *model) certify(b ballot, heard slot, s slot, a ballot, v value) error {
+func (m *model) learnFromLeaderPrefix(b ballot, heard slot, s slot, a ballot, v value) error {
 	if !((heard <= m.announced.get(b)) &&
 		(s <= heard)) {
-		return &rejection{"certify", "b heard s a v",
+		return &rejection{"learnFromLeaderPrefix", "b heard s a v",
 			"heard <= announced(b) and s <= heard",
 			[]any{b, heard, s, a, v}}
 	}
 	if !((v != 0) &&
 		(v == m.proposal.get(a, s))) {
-		return &rejection{"certify", "b heard s a v",
+		return &rejection{"learnFromLeaderPrefix", "b heard s a v",
 			"v != none and v == proposal(a, s)",
 			[]any{b, heard, s, a, v}}
 	}
 	if !(a == b) {
-		return &rejection{"certify", "b heard s a v",
+		return &rejection{"learnFromLeaderPrefix", "b heard s a v",
 			"a == b",
 			[]any{b, heard, s, a, v}}
 	}
@@ -407,9 +407,9 @@ func (m *model) certify(b ballot, heard slot, s slot, a ballot, v value) error {
 	return nil
 }
 
-func (m *model) fetch(s slot, v value) error {
+func (m *model) fetchChosenValue(s slot, v value) error {
 	if !m.learned.get(s, v) {
-		return &rejection{"fetch", "s v",
+		return &rejection{"fetchChosenValue", "s v",
 			"learned(s, v)",
 			[]any{s, v}}
 	}
@@ -418,19 +418,19 @@ func (m *model) fetch(s slot, v value) error {
 	return nil
 }
 
-func (m *model) recognize(b ballot, s slot, a ballot, v value) error {
+func (m *model) recoverLostEntry(b ballot, s slot, a ballot, v value) error {
 	if !m.learned.get(s, m.proposal.get(b, s)) {
-		return &rejection{"recognize", "b s a v",
+		return &rejection{"recoverLostEntry", "b s a v",
 			"learned(s, proposal(b, s))",
 			[]any{b, s, a, v}}
 	}
 	if !(v == m.proposal.get(a, s)) {
-		return &rejection{"recognize", "b s a v",
+		return &rejection{"recoverLostEntry", "b s a v",
 			"v == proposal(a, s)",
 			[]any{b, s, a, v}}
 	}
 	if !(a == b) {
-		return &rejection{"recognize", "b s a v",
+		return &rejection{"recoverLostEntry", "b s a v",
 			"a == b",
 			[]any{b, s, a, v}}
 	}
@@ -439,17 +439,17 @@ func (m *model) recognize(b ballot, s slot, a ballot, v value) error {
 	return nil
 }
 
-func (m *model) testify(w node, s slot, a ballot, v value) error {
+func (m *model) sendWitnessVote(w node, s slot, a ballot, v value) error {
 	if !m.isDecided(s) {
-		return &rejection{"testify", "w s a v",
+		return &rejection{"sendWitnessVote", "w s a v",
 			"isDecided(s)",
 			[]any{w, s, a, v}}
 	}
-	if !((m.remembers(w, s) &&
+	if !((m.knowsOwnVote(w, s) &&
 		(a == m.vote.get(w, s))) &&
 		(v == m.proposal.get(a, s))) {
-		return &rejection{"testify", "w s a v",
-			"remembers(w, s) and a == vote(w, s) and v == proposal(a, s)",
+		return &rejection{"sendWitnessVote", "w s a v",
+			"knowsOwnVote(w, s) and a == vote(w, s) and v == proposal(a, s)",
 			[]any{w, s, a, v}}
 	}
 	m.testified.set(w, s, a, true)
@@ -457,10 +457,10 @@ func (m *model) testify(w node, s slot, a ballot, v value) error {
 	return nil
 }
 
-func (m *model) derive(n node, w node, s slot, a ballot, b ballot, v value, c config, p nodes) error {
+func (m *model) learnFromWitnessVote(n node, w node, s slot, a ballot, b ballot, v value, c config, p nodes) error {
 	if !(m.governs.get(c, s) &&
 		m.prepareQuorum(p, c)) {
-		return &rejection{"derive", "n w s a b v c p",
+		return &rejection{"learnFromWitnessVote", "n w s a b v c p",
 			"governs(c, s) and prepareQuorum(p, c)",
 			[]any{n, w, s, a, b, v, c, p}}
 	}
@@ -469,26 +469,26 @@ func (m *model) derive(n node, w node, s slot, a ballot, b ballot, v value, c co
 			((x == n) ||
 				(x == w)))
 	}) {
-		return &rejection{"derive", "n w s a b v c p",
+		return &rejection{"learnFromWitnessVote", "n w s a b v c p",
 			"forall x Node: member(x, p) implies x == n or x == w",
 			[]any{n, w, s, a, b, v, c, p}}
 	}
 	if !(m.testified.get(w, s, a) &&
 		(a <= b)) {
-		return &rejection{"derive", "n w s a b v c p",
+		return &rejection{"learnFromWitnessVote", "n w s a b v c p",
 			"testified(w, s, a) and a <= b",
 			[]any{n, w, s, a, b, v, c, p}}
 	}
 	if !((!m.discarded.get(n, s) &&
 		(m.vote.get(n, s) <= b)) &&
 		(m.lost.get(n, s) <= b)) {
-		return &rejection{"derive", "n w s a b v c p",
+		return &rejection{"learnFromWitnessVote", "n w s a b v c p",
 			"not discarded(n, s) and vote(n, s) <= b and lost(n, s) <= b",
 			[]any{n, w, s, a, b, v, c, p}}
 	}
 	if !((v != 0) &&
 		(v == m.proposal.get(b, s))) {
-		return &rejection{"derive", "n w s a b v c p",
+		return &rejection{"learnFromWitnessVote", "n w s a b v c p",
 			"v != none and v == proposal(b, s)",
 			[]any{n, w, s, a, b, v, c, p}}
 	}
@@ -508,25 +508,25 @@ func (m *model) bootstrap(s slot) error {
 	return nil
 }
 
-func (m *model) configure(s slot, v value, previous slot, t slot, old config, c config) error {
+func (m *model) applyConfigChange(s slot, v value, previous slot, t slot, old config, c config) error {
 	if !m.learned.get(s, v) {
-		return &rejection{"configure", "s v previous t old c",
+		return &rejection{"applyConfigChange", "s v previous t old c",
 			"learned(s, v)",
 			[]any{s, v, previous, t, old, c}}
 	}
 	if !m.windowApart(s, t) {
-		return &rejection{"configure", "s v previous t old c",
+		return &rejection{"applyConfigChange", "s v previous t old c",
 			"windowApart(s, t)",
 			[]any{s, v, previous, t, old, c}}
 	}
 	if !(m.next(previous, t) &&
 		m.governs.get(old, previous)) {
-		return &rejection{"configure", "s v previous t old c",
+		return &rejection{"applyConfigChange", "s v previous t old c",
 			"next(previous, t) and governs(old, previous)",
 			[]any{s, v, previous, t, old, c}}
 	}
 	if !m.changes(old, s, v, c) {
-		return &rejection{"configure", "s v previous t old c",
+		return &rejection{"applyConfigChange", "s v previous t old c",
 			"changes(old, s, v, c)",
 			[]any{s, v, previous, t, old, c}}
 	}
@@ -535,9 +535,9 @@ func (m *model) configure(s slot, v value, previous slot, t slot, old config, c 
 	return nil
 }
 
-func (m *model) discard(n node, s slot) error {
+func (m *model) discardChosenVote(n node, s slot) error {
 	if !m.isDecided(s) {
-		return &rejection{"discard", "n s",
+		return &rejection{"discardChosenVote", "n s",
 			"isDecided(s)",
 			[]any{n, s}}
 	}
@@ -570,19 +570,19 @@ func (m *model) restart(n node, b ballot) error {
 	return nil
 }
 
-func (m *model) replay(n node, s slot, a ballot, v value) error {
+func (m *model) replayVote(n node, s slot, a ballot, v value) error {
 	if !forall(m.everyBallot, func(b ballot) bool {
 		return (!m.voted.get(n, b, s) ||
 			(b <= a))
 	}) {
-		return &rejection{"replay", "n s a v",
+		return &rejection{"replayVote", "n s a v",
 			"forall b Ballot: voted(n, b, s) implies b <= a",
 			[]any{n, s, a, v}}
 	}
 	if !(((a == 0) ||
 		m.voted.get(n, a, s)) &&
 		(v == m.proposal.get(a, s))) {
-		return &rejection{"replay", "n s a v",
+		return &rejection{"replayVote", "n s a v",
 			"(a == none or voted(n, a, s)) and v == proposal(a, s)",
 			[]any{n, s, a, v}}
 	}
@@ -610,10 +610,10 @@ func (m *model) loseVote(n node, s slot, a ballot) error {
 }
 
 func (m *model) beginRead(r read, b ballot, k round) error {
-	if !(m.active(b) &&
+	if !(m.ballotIsActive(b) &&
 		(m.readBallot.get(r) == 0)) {
 		return &rejection{"beginRead", "r b k",
-			"active(b) and readBallot(r) == none",
+			"ballotIsActive(b) and readBallot(r) == none",
 			[]any{r, b, k}}
 	}
 	if !(m.asked.get(b) < k) {
@@ -631,9 +631,9 @@ func (m *model) beginRead(r read, b ballot, k round) error {
 	return nil
 }
 
-func (m *model) ask(b ballot, k round) error {
+func (m *model) sendReadRound(b ballot, k round) error {
 	if !(m.asked.get(b) <= k) {
-		return &rejection{"ask", "b k",
+		return &rejection{"sendReadRound", "b k",
 			"asked(b) <= k",
 			[]any{b, k}}
 	}
@@ -642,14 +642,14 @@ func (m *model) ask(b ballot, k round) error {
 	return nil
 }
 
-func (m *model) answer(n node, b ballot, k round) error {
+func (m *model) answerReadRound(n node, b ballot, k round) error {
 	if !(k <= m.asked.get(b)) {
-		return &rejection{"answer", "n b k",
+		return &rejection{"answerReadRound", "n b k",
 			"k <= asked(b)",
 			[]any{n, b, k}}
 	}
 	if !(m.promised.get(n) <= b) {
-		return &rejection{"answer", "n b k",
+		return &rejection{"answerReadRound", "n b k",
 			"promised(n) <= b",
 			[]any{n, b, k}}
 	}
@@ -660,27 +660,27 @@ func (m *model) answer(n node, b ballot, k round) error {
 	return nil
 }
 
-func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
+func (m *model) confirmRead(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
 	if !((((b != 0) &&
 		(b == m.readBallot.get(r))) &&
 		(m.readRound.get(r) != 0)) &&
 		m.next(index, s)) {
-		return &rejection{"confirm", "r b index s c p q",
+		return &rejection{"confirmRead", "r b index s c p q",
 			"b != none and b == readBallot(r) and readRound(r) != none and next(index, s)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !(m.readFloor.get(r) <= index) {
-		return &rejection{"confirm", "r b index s c p q",
+		return &rejection{"confirmRead", "r b index s c p q",
 			"readFloor(r) <= index",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !m.prepared(b, s, c, p, 0) {
-		return &rejection{"confirm", "r b index s c p q",
+		return &rejection{"confirmRead", "r b index s c p q",
 			"prepared(b, s, c, p, none)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !m.acceptQuorum(q, c) {
-		return &rejection{"confirm", "r b index s c p q",
+		return &rejection{"confirmRead", "r b index s c p q",
 			"acceptQuorum(q, c)",
 			[]any{r, b, index, s, c, p, q}}
 	}
@@ -689,7 +689,7 @@ func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes,
 			((m.readRound.get(r) <= m.answered.get(n, b)) ||
 				m.stillLeads(n, b)))
 	}) {
-		return &rejection{"confirm", "r b index s c p q",
+		return &rejection{"confirmRead", "r b index s c p q",
 			"forall n Node: member(n, q) implies readRound(r) <= answered(n, b) or stillLeads(n, b)",
 			[]any{r, b, index, s, c, p, q}}
 	}
@@ -697,14 +697,14 @@ func (m *model) confirm(r read, b ballot, index slot, s slot, c config, p nodes,
 	return nil
 }
 
-func (m *model) share(b ballot, s slot) error {
-	if !m.active(b) {
-		return &rejection{"share", "b s",
-			"active(b)",
+func (m *model) shareLeaderVote(b ballot, s slot) error {
+	if !m.ballotIsActive(b) {
+		return &rejection{"shareLeaderVote", "b s",
+			"ballotIsActive(b)",
 			[]any{b, s}}
 	}
 	if !m.voted.get(m.owner(b), b, s) {
-		return &rejection{"share", "b s",
+		return &rejection{"shareLeaderVote", "b s",
 			"voted(owner(b), b, s)",
 			[]any{b, s}}
 	}
@@ -716,22 +716,22 @@ func (m *model) share(b ballot, s slot) error {
 	return nil
 }
 
-func (m *model) countPair(n node, b ballot, known slot, s slot, v value, c config, q nodes) error {
+func (m *model) learnFromSharedVote(n node, b ballot, known slot, s slot, v value, c config, q nodes) error {
 	if !((known <= m.decided) &&
 		m.next(known, s)) {
-		return &rejection{"countPair", "n b known s v c q",
+		return &rejection{"learnFromSharedVote", "n b known s v c q",
 			"known <= decided and next(known, s)",
 			[]any{n, b, known, s, v, c, q}}
 	}
 	if !((m.offered.get(b, s) &&
 		m.voted.get(n, b, s)) &&
 		(v == m.proposal.get(b, s))) {
-		return &rejection{"countPair", "n b known s v c q",
+		return &rejection{"learnFromSharedVote", "n b known s v c q",
 			"offered(b, s) and voted(n, b, s) and v == proposal(b, s)",
 			[]any{n, b, known, s, v, c, q}}
 	}
 	if !m.governs.get(c, s) {
-		return &rejection{"countPair", "n b known s v c q",
+		return &rejection{"learnFromSharedVote", "n b known s v c q",
 			"governs(c, s)",
 			[]any{n, b, known, s, v, c, q}}
 	}
@@ -741,7 +741,7 @@ func (m *model) countPair(n node, b ballot, known slot, s slot, v value, c confi
 				((x == n) ||
 					(x == m.owner(b))))
 		})) {
-		return &rejection{"countPair", "n b known s v c q",
+		return &rejection{"learnFromSharedVote", "n b known s v c q",
 			"acceptQuorum(q, c) and forall x Node: member(x, q) implies x == n or x == owner(b)",
 			[]any{n, b, known, s, v, c, q}}
 	}
@@ -770,14 +770,14 @@ func (m *model) beginFollowerRead(r read, b ballot) error {
 	return nil
 }
 
-func (m *model) vouch(r read, n node) error {
+func (m *model) checkPromiseForRead(r read, n node) error {
 	if !(m.readBallot.get(r) != 0) {
-		return &rejection{"vouch", "r n",
+		return &rejection{"checkPromiseForRead", "r n",
 			"readBallot(r) != none",
 			[]any{r, n}}
 	}
 	if !(m.promised.get(n) <= m.readBallot.get(r)) {
-		return &rejection{"vouch", "r n",
+		return &rejection{"checkPromiseForRead", "r n",
 			"promised(n) <= readBallot(r)",
 			[]any{r, n}}
 	}
@@ -786,27 +786,27 @@ func (m *model) vouch(r read, n node) error {
 	return nil
 }
 
-func (m *model) confirmPair(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
-	if !((m.active(b) &&
+func (m *model) confirmFollowerRead(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
+	if !((m.ballotIsActive(b) &&
 		(b == m.readBallot.get(r))) &&
 		m.next(index, s)) {
-		return &rejection{"confirmPair", "r b index s c p q",
-			"active(b) and b == readBallot(r) and next(index, s)",
+		return &rejection{"confirmFollowerRead", "r b index s c p q",
+			"ballotIsActive(b) and b == readBallot(r) and next(index, s)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !((m.prefix.get(b) <= index) &&
 		(m.shared.get(b) <= index)) {
-		return &rejection{"confirmPair", "r b index s c p q",
+		return &rejection{"confirmFollowerRead", "r b index s c p q",
 			"prefix(b) <= index and shared(b) <= index",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !m.prepared(b, s, c, p, 0) {
-		return &rejection{"confirmPair", "r b index s c p q",
+		return &rejection{"confirmFollowerRead", "r b index s c p q",
 			"prepared(b, s, c, p, none)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !m.acceptQuorum(q, c) {
-		return &rejection{"confirmPair", "r b index s c p q",
+		return &rejection{"confirmFollowerRead", "r b index s c p q",
 			"acceptQuorum(q, c)",
 			[]any{r, b, index, s, c, p, q}}
 	}
@@ -815,7 +815,7 @@ func (m *model) confirmPair(r read, b ballot, index slot, s slot, c config, p no
 			(m.vouched.get(r, n) ||
 				m.stillLeads(n, b)))
 	}) {
-		return &rejection{"confirmPair", "r b index s c p q",
+		return &rejection{"confirmFollowerRead", "r b index s c p q",
 			"forall n Node: member(n, q) implies vouched(r, n) or stillLeads(n, b)",
 			[]any{r, b, index, s, c, p, q}}
 	}
@@ -840,9 +840,9 @@ func (m *model) grantLease(n node, b ballot) error {
 	return nil
 }
 
-func (m *model) expire(n node, b ballot, elapsed time) error {
+func (m *model) expireLease(n node, b ballot, elapsed time) error {
 	if !m.grantHasExpired(elapsed) {
-		return &rejection{"expire", "n b elapsed",
+		return &rejection{"expireLease", "n b elapsed",
 			"grantHasExpired(elapsed)",
 			[]any{n, b, elapsed}}
 	}
@@ -852,11 +852,11 @@ func (m *model) expire(n node, b ballot, elapsed time) error {
 	return nil
 }
 
-func (m *model) handOver(b ballot) error {
+func (m *model) transferLeadership(b ballot) error {
 	if !(m.begun.get(b) &&
-		!m.active(b)) {
-		return &rejection{"handOver", "b",
-			"begun(b) and not active(b)",
+		!m.ballotIsActive(b)) {
+		return &rejection{"transferLeadership", "b",
+			"begun(b) and not ballotIsActive(b)",
 			[]any{b}}
 	}
 	m.handedOver.set(b, true)
@@ -864,15 +864,15 @@ func (m *model) handOver(b ballot) error {
 	return nil
 }
 
-func (m *model) release(n node, g ballot, b ballot) error {
+func (m *model) releaseLease(n node, g ballot, b ballot) error {
 	if !m.handedOver.get(b) {
-		return &rejection{"release", "n g b",
+		return &rejection{"releaseLease", "n g b",
 			"handedOver(b)",
 			[]any{n, g, b}}
 	}
 	if !((m.owner(g) == m.owner(b)) &&
 		(g <= b)) {
-		return &rejection{"release", "n g b",
+		return &rejection{"releaseLease", "n g b",
 			"owner(g) == owner(b) and g <= b",
 			[]any{n, g, b}}
 	}
@@ -882,11 +882,11 @@ func (m *model) release(n node, g ballot, b ballot) error {
 }
 
 func (m *model) readUnderLease(r read, b ballot, index slot, s slot, c config, p nodes, q nodes) error {
-	if !((m.active(b) &&
+	if !((m.ballotIsActive(b) &&
 		(b == m.readBallot.get(r))) &&
 		m.next(index, s)) {
 		return &rejection{"readUnderLease", "r b index s c p q",
-			"active(b) and b == readBallot(r) and next(index, s)",
+			"ballotIsActive(b) and b == readBallot(r) and next(index, s)",
 			[]any{r, b, index, s, c, p, q}}
 	}
 	if !(m.readFloor.get(r) <= index) {

@@ -19,7 +19,7 @@ func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 	if in := m.repliesByBallot.get(b); in != nil && k > m.asked.get(b) {
 		in.readRoundSentAt[k] = d.now
 	}
-	m.checkModelStep(m.ask(b, k))
+	m.checkModelStep(m.sendReadRound(b, k))
 }
 
 // onReadReceived translates the arrival of a Read message. The acceptor decides now, although its
@@ -27,7 +27,7 @@ func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 // steps are harmless: no leader hears of them, and the grant counts as expired.
 func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 	b, k := msg.Ballot, round(msg.Round)
-	if d.replica.Promised() > b || !m.checkModelStep(m.answer(d.modelNode, b, k)) ||
+	if d.replica.Promised() > b || !m.checkModelStep(m.answerReadRound(d.modelNode, b, k)) ||
 		m.lease == 0 {
 		return
 	}
@@ -44,7 +44,7 @@ func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
 func (m *Monitor) onReadOK(d *nodeTracker, b ballot, k round) {
 	if m.answered.get(d.modelNode, b) < k {
 		// A witness decides and replies in one step.
-		m.checkModelStep(m.answer(d.modelNode, b, k))
+		m.checkModelStep(m.answerReadRound(d.modelNode, b, k))
 	}
 	if began, granted := d.leaseGrantedAt[b]; granted {
 		d.leaseGrantedAt[b] = max(began, d.readArrivalTimes.get(b, k))
@@ -55,17 +55,17 @@ func (m *Monitor) onReadOK(d *nodeTracker, b ballot, k round) {
 // grants in the way expire only now, if the acceptor's clock allows it.
 func (m *Monitor) expireLeasesAndJoinBallot(d *nodeTracker, b ballot) bool {
 	for g, began := range d.leaseGrantedAt {
-		if g < b && m.owner(g) != m.owner(b) && m.expire(d.modelNode, g, d.now-began) == nil {
+		if g < b && m.owner(g) != m.owner(b) && m.expireLease(d.modelNode, g, d.now-began) == nil {
 			delete(d.leaseGrantedAt, g)
 		}
 	}
-	return m.checkModelStep(m.join(d.modelNode, b))
+	return m.checkModelStep(m.answerPrepare(d.modelNode, b))
 }
 
 // onLeaderTransfer releases every grant that the model allows d to release.
 func (m *Monitor) onLeaderTransfer(d *nodeTracker, b ballot) {
 	for g := range d.leaseGrantedAt {
-		if m.release(d.modelNode, g, b) == nil {
+		if m.releaseLease(d.modelNode, g, b) == nil {
 			delete(d.leaseGrantedAt, g)
 		}
 	}
@@ -98,7 +98,7 @@ func (m *Monitor) serveRead(d *nodeTracker, r read, result paxos.Confirmed) erro
 		}
 	}
 	if result.Until == paxos.Never {
-		return m.confirm(r, b, result.Index, s, m.configAt(s),
+		return m.confirmRead(r, b, result.Index, s, m.configAt(s),
 			m.nodesWithNoVoteAbove(b, s, 0), answered)
 	}
 	return m.readUnderLease(r, b, result.Index, s, m.configAt(s),

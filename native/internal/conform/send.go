@@ -14,14 +14,14 @@ func (m *Monitor) onSend(d *nodeTracker, msg *paxos.Message) {
 	case paxos.Accepted:
 		// The leader never counts a slot in its prefix again, so those need no step.
 		for s := max(msg.Span.Lo, m.prefix.get(b)+1); s < msg.Span.Hi && !m.stopped; s++ {
-			m.checkModelStep(m.acknowledge(d.modelNode, b, s))
+			m.checkModelStep(m.acknowledgeVote(d.modelNode, b, s))
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Beat:
 		if senderOwnsBallot(msg) {
-			m.checkModelStep(m.announce(b, msg.Chosen))
+			m.checkModelStep(m.announceChosenPrefix(b, msg.Chosen))
 		}
 		if isLeaderTransfer(msg) {
-			m.checkModelStep(m.handOver(b))
+			m.checkModelStep(m.transferLeadership(b))
 		}
 	case paxos.Voted:
 		m.onLeaderVotesSent(msg)
@@ -55,7 +55,7 @@ func reportedVote(msg *paxos.Message, s slot) (ballot, value) {
 func (m *Monitor) onVoteReport(d *nodeTracker, msg *paxos.Message) {
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.checkModelStep(m.testify(d.modelNode, s, a, v))
+		m.checkModelStep(m.sendWitnessVote(d.modelNode, s, a, v))
 	}
 }
 
@@ -72,7 +72,7 @@ func (m *Monitor) onPromise(d *nodeTracker, msg *paxos.Message) {
 	}
 	for s := msg.Span.Lo; s < end && !m.stopped; s++ {
 		a, v := reportedVote(msg, s)
-		m.checkModelStep(m.report(d.modelNode, b, s, a, v))
+		m.checkModelStep(m.reportVote(d.modelNode, b, s, a, v))
 	}
 }
 
@@ -87,6 +87,6 @@ func (m *Monitor) firstSlotBeyondVoteWindow(msg *paxos.Message) slot {
 // much.
 func (m *Monitor) reportNoVotesFromSlot(d *nodeTracker, b ballot, s slot) {
 	if !m.reportedEmpty(d.modelNode, b, s) {
-		m.checkModelStep(m.reportRest(d.modelNode, b, s))
+		m.checkModelStep(m.reportNoMoreVotes(d.modelNode, b, s))
 	}
 }

@@ -5,9 +5,9 @@ import "github.com/synodlab/synod/core/paxos"
 // This file translates the decisions that a leader and one follower make without a third node.
 
 func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
-	m.checkModelStep(m.announce(msg.Ballot, msg.Chosen))
+	m.checkModelStep(m.announceChosenPrefix(msg.Ballot, msg.Chosen))
 	for s := msg.Span.Lo; s < msg.Span.Hi && !m.stopped; s++ {
-		m.checkModelStep(m.share(msg.Ballot, s))
+		m.checkModelStep(m.shareLeaderVote(msg.Ballot, s))
 	}
 }
 
@@ -18,7 +18,7 @@ func (m *Monitor) learnChosenFromSharedVote(d *nodeTracker, b ballot, v value) e
 	if s < d.leaderVotesEndSlot.get(b) {
 		voters |= m.owner(b).asSet()
 	}
-	return m.countPair(d.modelNode, b, s-1, s, v, m.configAt(s), voters)
+	return m.learnFromSharedVote(d.modelNode, b, s-1, s, v, m.configAt(s), voters)
 }
 
 // Vouched reports that Replica.Vouch has just returned b, which is not 0.
@@ -30,7 +30,7 @@ func (m *Monitor) Vouched(id paxos.DiskID, b paxos.Ballot) {
 	m.lastReadID++
 	d.lastFollowerRead.set(b, m.lastReadID)
 	m.checkModelStep(m.beginFollowerRead(m.lastReadID, b))
-	m.checkModelStep(m.vouch(m.lastReadID, d.modelNode))
+	m.checkModelStep(m.checkPromiseForRead(m.lastReadID, d.modelNode))
 }
 
 // ReadFor reports that Replica.ReadFor has just returned an index for the disk asker. The index is
@@ -45,6 +45,6 @@ func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index pa
 	if m.repliesByBallot.get(b) != nil {
 		prepared = m.nodesWithNoVoteAbove(b, s, 0)
 	}
-	m.checkModelStep(m.confirmPair(follower.lastFollowerRead.get(vouched), b, index, s,
+	m.checkModelStep(m.confirmFollowerRead(follower.lastFollowerRead.get(vouched), b, index, s,
 		m.configAt(s), prepared, d.modelNode.asSet()|follower.modelNode.asSet()))
 }

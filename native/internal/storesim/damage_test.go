@@ -58,8 +58,8 @@ func TestSampledDiskDamageCasesAreHandledSafely(t *testing.T) {
 	// The other simulators take the remaining actions of the proved model.
 	if *casePattern == "" {
 		assert.Positive(t, steps["loseVote"])
-		assert.Positive(t, steps["reportLost"])
-		assert.Positive(t, steps["recognize"])
+		assert.Positive(t, steps["reportLostVote"])
+		assert.Positive(t, steps["recoverLostEntry"])
 	}
 }
 

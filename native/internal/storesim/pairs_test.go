@@ -19,12 +19,13 @@ func compareVoteSharing(t *testing.T, l sim.Layout) (before, after sim.Latencies
 	l.Unpaired = true
 	before, without := sim.MeasureLatencies(l, newIdleService)
 	require.Nil(t, without.Failure)
-	require.Zero(t, without.Actions["share"]+without.Actions["vouch"], "nobody has negotiated it")
+	require.Zero(t, without.Actions["shareLeaderVote"]+without.Actions["checkPromiseForRead"],
+		"nobody has negotiated it")
 	for _, id := range l.Clients {
 		t.Logf("node %d: read %v, with pairs %v; write %v, with pairs %v", id, before.Read[id],
 			after.Read[id], before.Write[id], after.Write[id])
 	}
-	return before, after, with.Actions["share"]
+	return before, after, with.Actions["shareLeaderVote"]
 }
 
 func TestVoteSharingHalvesTheLatencyOfDistantFollowers(t *testing.T) {
