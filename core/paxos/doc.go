@@ -170,7 +170,7 @@
 //	keep fetching from the same peer                   catchup.go       preferredCatchupPeer
 //	derive missed entries from the votes of a witness  catchup.go       onWitnessVotes
 //	decide when to contact a witness                   standby.go       needsWitnesses
-//	delete old votes from a witness                    witness.go       save
+//	delete old votes from a witness                    witness.go       trimAndPersist
 //	leave a lost vote out of a promise                 acceptor.go      Report
 //	complete phase 1 despite lost votes                lost_votes.go    countPromisesPerSlot
 //	replace slots with a snapshot                      snapshot.go      Installed
