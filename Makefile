@@ -53,7 +53,7 @@ test:
 	.ci/setup
 	rm -f "$$SKIPPED_TESTS"
 	$(MAKE) -j2 build
-	$(MAKE) -j2 tests-with-clocks tests-without-clocks static-checks
+	$(MAKE) -j3 tests-with-clocks tests-without-clocks static-checks
 	@if [ -s "$$SKIPPED_TESTS" ]; then \
 	  echo "These tests were skipped on this machine:"; sort -u "$$SKIPPED_TESTS" | sed 's/^/  /'; \
 	else echo "No test was skipped for lack of a program or a privilege."; fi
@@ -340,9 +340,9 @@ check: lint
 	  tsc && biome check --error-on-warnings
 	@$(released) || true # only a warning here; the release workflow runs `make page-check`
 
-# `make test` runs two of these groups at a time. The first mostly waits for timers, frames and
+# `make test` runs these three groups at once. The first mostly waits for timers, frames and
 # processes. The second only computes, so it runs at a low priority and takes the idle CPU time.
-# The third starts when either has finished, so that no core is idle towards the end.
+# The third has the lowest priority, and takes whatever time is still left.
 .PHONY: tests-with-clocks tests-without-clocks static-checks clockless
 clockless: tests-without-clocks static-checks # an alias
 tests-with-clocks:
@@ -350,7 +350,7 @@ tests-with-clocks:
 tests-without-clocks:
 	for part in unit simulation; do GOGC=400 nice $(MAKE) $$part; done
 static-checks:
-	GOGC=400 nice $(MAKE) check
+	GOGC=400 nice -n 19 $(MAKE) check
 	if command -v z3 >/dev/null; then nice $(MAKE) prove; \
 	else echo 'make prove: z3 is not installed' >> "$${SKIPPED_TESTS:-/dev/stderr}"; fi
 
@@ -360,8 +360,9 @@ unit: build
 
 ## race: run the tests of the node and its parts with the race detector
 race: concurrent = $(filter-out $(simulated),$(shell go list ./native/... | grep -v /native/synod))
-# These tests only scan the bytes of files, which takes minutes under the race detector.
-race: bytewise = TornAtAnyByte|AnyChangedByte|AmongFalseFrames|OfAnOlderDataDirectory
+# These tests only work through the bytes of files, which takes minutes under the race detector.
+race: bytewise := TornAtAnyByte|AnyChangedByte|AmongFalseFrames|PowerFailure
+race: bytewise := $(bytewise)|OfAnOlderDataDirectory|OfflineCheckReadsDataDirectories
 race:
 	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node

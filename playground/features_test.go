@@ -16,6 +16,10 @@ var quickTests = map[string]string{
 	"Play's challenges": "TestDisksThatLoseDataOnRestartLetTwoValuesBeChosen",
 	"Play's links":      "TestSharedLinkOpensTheSameRunAtTheSameMoment",
 	"rewinding Play":    "TestActionAfterRewindingForksTheRunAndTheBackButtonUndoesIt",
+	"Play's messages":   "TestMessageCanBeDelayedAndDropped",
+	"Play's network":    "TestUserCanCutALinkPartitionTheNetworkAndHealIt",
+	"Play's members":    "TestServerCanBeAddedAndRemoved",
+	"Play's menu":       "TestServerMenuCanShowStateForceATimeoutAndSendAWrite",
 
 	"lessons":         "TestEveryLessonCanBeCompletedByClickingHighlightedElements",
 	"ballot exercise": "TestBallotExerciseCountsAsPassedOnlyWithoutMistakes",

@@ -35,9 +35,14 @@ func buildReleasedTo(ctx context.Context, t *testing.T, commit, program string) 
 		testenv.Missing(t, "the git history lacks commit %s; run git fetch --unshallow (%v: %s)",
 			commit, err, out)
 	}
+	build := []string{"go", "-C", source, "build", "-pgo=off", "-o", program}
+	// Optimization doubles the build time, and matters only to the soak's tests under load.
+	if os.Getenv("SYNOD_SOAK") == "" {
+		build = append(build, "-gcflags=./...=-N -l -dwarf=false")
+	}
 	steps := [][]string{
 		{"tar", "-xf", archive, "-C", source},
-		{"go", "-C", source, "build", "-pgo=off", "-o", program, "./native/synod"},
+		append(build, "./native/synod"),
 	}
 	for _, step := range steps {
 		c := exec.CommandContext(ctx, step[0], step[1:]...)

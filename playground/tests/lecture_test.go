@@ -46,6 +46,7 @@ func (p *tab) awaitStep(step string) {
 }
 
 func TestLessonConclusionAppearsOnlyAfterTheCorrectUserAction(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	page := firstLesson(t)
 	note := decisiveNote(page)

@@ -128,6 +128,7 @@ func TestServerMenuCanShowStateForceATimeoutAndSendAWrite(t *testing.T) {
 }
 
 func TestServerRemovalIsShownAsPendingUntilANewLeaderCommitsIt(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	p := pausedPlay(t, desktop)
 	p.tap(playControl("Compare logs"))

@@ -65,6 +65,7 @@ func TestEveryMessageArrowRespondsToHoverWhereItIsDrawn(t *testing.T) {
 }
 
 func TestVisualizationIsVisibleOnAPhoneWithoutScrolling(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	for _, id := range []string{"#K-15", "#M-55"} {
 		require.GreaterOrEqual(t,

@@ -40,6 +40,7 @@ func (p *tab) solveLesson(v viewport, page lessons.Page) {
 }
 
 func TestConflictingQuorumsAfterADiskWipeGetDifferentColours(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, "#disks.new-disk")
 	p.preferReducedMotion()
@@ -55,6 +56,7 @@ func TestConflictingQuorumsAfterADiskWipeGetDifferentColours(t *testing.T) {
 }
 
 func TestLessonsDisplayLeasesAndClusterMembership(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	p := open(t, desktop, "#reads.lease")
 	p.preferReducedMotion()
@@ -71,6 +73,7 @@ func TestLessonsDisplayLeasesAndClusterMembership(t *testing.T) {
 }
 
 func TestWorkbenchLabelsAMembershipChangeInTablesAndDiagram(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	const name = "members(−S5)"
 	p := open(t, desktop, linkOf(t, []byte(playScenario(t, "at 18800ms members S1..S4\n", 30_000))))
@@ -101,6 +104,7 @@ func TestBallotTableShowsBothValuesOfAReusedBallot(t *testing.T) {
 }
 
 func TestDiagramIsDisabledWhileAnExerciseHidesNodeState(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	const diagram = `document.querySelector(".pictures button:last-child")`
 	p := open(t, desktop, "#paxos.your-ballot")
@@ -137,6 +141,7 @@ const overlappingLabelsJS = `(() => {
 })()`
 
 func TestMessagesDoNotOverlapOnThePausedPlayScreen(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	p := openPlay(t, desktop, playLink(t, playScenario(t, "at 18800ms crash S1\n", 26_000)))
 	p.wait(`document.querySelectorAll(".message").length > 1`)

@@ -78,6 +78,7 @@ func TestLessonTextKeepsItsListsAndMultiplicationSigns(t *testing.T) {
 }
 
 func TestSharedLessonWorksInAnIframe(t *testing.T) {
+	testenv.Soak(t)
 	t.Parallel()
 	text := lessonTemplate(t)
 	p := open(t, projector, "")
