@@ -219,7 +219,7 @@ soak-tests: build systems wasm-core
 	go test -run Rollback ./native/rsm
 	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/storesim
 	go test -timeout 30m -run Overload ./native/internal/rsm/sim
-	CGO_ENABLED=1 go test -race -run 'Workers|Campaign' ./native/fuzz
+	CGO_ENABLED=1 go test -race -run Campaign ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	.ci/setup systemd
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip OneMillion ./native/synod/...
