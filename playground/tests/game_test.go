@@ -10,13 +10,6 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// click clicks the center of a button with the mouse.
-func (p *tab) click(part, text string) {
-	p.t.Helper()
-	p.clickOn(`[...document.querySelectorAll("` + part + ` button")].find((b) =>
-		b.textContent.trim() === "` + text + `")`)
-}
-
 // flawedScenario is a scenario in which acceptors follow a flawed rule for accepting a proposal.
 // The page opens it just before that rule leads to a violation.
 const flawedScenario = "title Literal\nprotocol textbook accept=literal\nproposers P0 P1 P2\n" +

@@ -16,17 +16,6 @@ import (
 	"github.com/synodlab/synod/playground/lessons"
 )
 
-// touch clicks or taps a point of the window.
-func (p *tab) touch(v viewport, place []float64) {
-	p.t.Helper()
-	require.Len(p.t, place, 2)
-	act := chromedp.MouseClickXY(place[0], place[1])
-	if v.width <= 700 {
-		act = chromedp.TapXY(place[0], place[1])
-	}
-	require.NoError(p.t, chromedp.Do(p.ctx, act))
-}
-
 // detailsOf returns the selector for the text next to a node in the cluster view.
 func detailsOf(node string) string { return `#nodes .details[data-node=` + node + `]` }
 
@@ -147,21 +136,6 @@ func answerOption(i int) string {
 func menuEntry(text string) string {
 	return `[...document.querySelectorAll(".menu[style] button")]
 		.find((b) => b.textContent.trim() === "` + text + `")`
-}
-
-// tap scrolls to an element, and clicks or taps the pixel in its middle once nothing covers it.
-func (p *tab) tap(v viewport, element string) {
-	p.t.Helper()
-	middle := `((e) => {
-		if (!e) return null;
-		if (e instanceof HTMLElement) e.scrollIntoView({ block: "nearest" });
-		const b = e.getBoundingClientRect(), at = [b.left + b.width / 2, b.top + b.height / 2];
-		const whole = e.closest("g") ?? e;
-		return whole.contains(document.elementFromPoint(...at)) ? at : null;
-	})(` + element + `)`
-	p.wait(middle)
-	p.touch(v, eval[[]float64](p, middle))
-	p.do("")
 }
 
 // completeTask completes a lesson's task by clicking the highlighted shape and then a menu entry.

@@ -104,15 +104,6 @@ func playControl(label string) string {
 		(e.ariaLabel ?? e.textContent.trim()) === "` + label + `")`
 }
 
-// tap clicks or taps the middle of an element, whatever is drawn there.
-func (p playTab) tap(element string) {
-	p.t.Helper()
-	p.wait(element)
-	p.touch(p.view, eval[[]float64](p.tab, `(() => { const e = `+element+`;
-		e.scrollIntoView({block: "nearest"});
-		const r = e.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2] })()`))
-}
-
 const playButton = `document.querySelector("#play .toggle")`
 
 // playUntil plays a paused cluster at its highest speed, and pauses it in the first frame in which

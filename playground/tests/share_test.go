@@ -37,17 +37,6 @@ func (p *tab) clipboardText() string {
 	return text
 }
 
-// clickOn clicks the center of an element with the mouse. A click from a script is not enough,
-// because the browser may deny it access to the clipboard.
-func (p *tab) clickOn(element string) {
-	p.t.Helper()
-	p.wait(element)
-	at := eval[[]float64](p, `(() => { const b = `+element+`; b.scrollIntoView({block: "center"});
-		const r = b.getBoundingClientRect(); return [r.x + r.width / 2, r.y + r.height / 2] })()`)
-	_, err := chromedp.Run(p.ctx, chromedp.MouseClickXY(at[0], at[1]))
-	require.NoError(p.t, err)
-}
-
 func toastButton(name string) string {
 	return `[...document.querySelectorAll("#toast button")].find((b) => b.textContent === "` +
 		name + `")`
