@@ -41,7 +41,7 @@ build: bin/synod wasm/edge/build/app.wasm
 play: build
 	bin/synod play
 
-## quick: run `make lint` and the short tests of the central packages (about a minute)
+## quick: run `make lint` and the short tests of the central packages (under two minutes)
 # The tests of nodes mostly wait for timers, so more of them run at once than there are cores.
 quick: lint
 	go test -short -parallel 8 ./core $(addprefix ./core/,paxos kv sim check trace diagram) \
@@ -139,7 +139,7 @@ profile: bin/synod
 	go tool pprof -proto -output native/synod/default.pgo \
 	  native/bench/raft/default.pgo native/bench/explore/default.pgo bin/node.pgo
 
-## bench-node: compare a cluster of three nodes with etcd 3.7 (takes ten minutes)
+## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
 bench-node: bin/synod
 	go -C native/bench run ./node
 
@@ -147,7 +147,7 @@ bench-node: bin/synod
 bench-links:
 	go -C native/bench run -pgo=auto ./links
 
-## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes five minutes)
+## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes six minutes)
 bench-recovery: bin/synod
 	go -C native/bench run ./recovery
 
@@ -155,7 +155,7 @@ bench-recovery: bin/synod
 bench-watches:
 	go -C native/bench run -pgo=auto ./watches
 
-## bench-rsm: compare native/rsm with hashicorp/raft and dragonboat (takes two minutes)
+## bench-rsm: compare native/rsm with hashicorp/raft and dragonboat (takes seven minutes)
 bench-rsm:
 	go -C native/bench run ./rsm
 
