@@ -57,7 +57,7 @@ func (p *tab) touchMiddle(v viewport, element string) {
 			continue
 		}
 		p.touch(v, middle)
-		// A link may have loaded a new page, which has no aim.
+		// If the click followed a link to another page, window.aim is undefined.
 		if !eval[bool](p, `window.aim?.done.abort(), !!window.aim?.missed`) {
 			return
 		}
