@@ -138,6 +138,14 @@ profile: bin/synod
 	go -C native/bench run ./node -groups plain,kubernetes -rounds 2 -profile ../../bin/node.pgo
 	go tool pprof -proto -output native/synod/default.pgo \
 	  native/bench/raft/default.pgo native/bench/explore/default.pgo bin/node.pgo
+	$(MAKE) allocations
+
+## allocations: run the tests that count allocations, compiled with the profile as a release is
+# The profile decides what is inlined, and inlining can move a value to the heap.
+allocations: counting = $(shell grep -rl --include='*_test.go' --exclude-dir=bench AllocsPerRun \
+	core native)
+allocations:
+	go test -pgo=native/synod/default.pgo -run Allocat $(addprefix ./,$(sort $(dir $(counting))))
 
 ## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
 bench-node: bin/synod
@@ -211,7 +219,7 @@ soak: mutants mutants-sim soak-tests soak-clients soak-seeds soak-parsers
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
-soak-tests: build systems wasm-core
+soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
 	$(built) go test -timeout 30m ./core/... ./native/fuzz

@@ -215,6 +215,11 @@ func (k *Reads) resolveBatchesUpTo(list []*Read, to uint64, index paxos.Slot,
 
 // OnExecuted answers the reads whose read index has been executed, and retries those whose
 // index may never be.
+//
+// It must not be inlined into the event loop. The compiler would then forget that slices.DeleteFunc
+// does not keep the closure, and allocate one on every iteration (https://go.dev/issue/79592).
+//
+//go:noinline
 func (k *Reads) OnExecuted(to paxos.Slot) {
 	k.awaitingApply = slices.DeleteFunc(k.awaitingApply, func(r *Read) bool {
 		switch {
@@ -282,7 +287,10 @@ func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 	k.queued = slices.DeleteFunc(k.queued, confirm) // these were about to be sent again
 }
 
-// CheckTimeouts retries reads whose request or reply was lost, and fails overdue reads.
+// CheckTimeouts retries reads whose request or reply was lost, and fails overdue reads. Like
+// OnExecuted, it would allocate its closures if it were inlined.
+//
+//go:noinline
 func (k *Reads) CheckTimeouts(now paxos.Time) {
 	// The reads are in the order in which they were sent. If one has timed out, so have all earlier
 	// ones.
