@@ -142,10 +142,10 @@ profile: bin/synod
 
 ## allocations: run the tests that count allocations, compiled with the profile as a release is
 # The profile decides what is inlined, and inlining can move a value to the heap.
-allocations: counting = $(shell grep -rl --include='*_test.go' --exclude-dir=bench AllocsPerRun \
-	core native)
 allocations:
-	go test -pgo=native/synod/default.pgo -run Allocat $(addprefix ./,$(sort $(dir $(counting))))
+	go test -pgo=native/synod/default.pgo -run Allocat ./core/paxos ./core/kv ./native/etcd \
+	  $(addprefix ./core/,check diagram sim trace) \
+	  $(addprefix ./native/,disk wire internal/rpc internal/rsm/request internal/rsm/storage)
 
 ## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
 bench-node: bin/synod
