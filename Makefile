@@ -140,12 +140,12 @@ profile: bin/synod
 	  native/bench/raft/default.pgo native/bench/explore/default.pgo bin/node.pgo
 	$(MAKE) allocations
 
-## allocations: run the tests that count allocations, compiled with the profile as a release is
+## allocations: test every package that counts allocations, compiled with the release's profile
 # The profile decides what is inlined, and inlining can move a value to the heap.
+allocations: files = $(shell grep -rl --include='*_test.go' --exclude-dir=bench AllocsPerRun \
+	core native)
 allocations:
-	go test -pgo=native/synod/default.pgo -run Allocat ./core/paxos ./core/kv ./native/etcd \
-	  $(addprefix ./core/,check diagram sim trace) \
-	  $(addprefix ./native/,disk wire internal/rpc internal/rsm/request internal/rsm/storage)
+	go test -pgo=native/synod/default.pgo $(addprefix ./,$(sort $(dir $(files))))
 
 ## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
 bench-node: bin/synod
