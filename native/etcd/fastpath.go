@@ -88,6 +88,7 @@ func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	}
 	w.decoder.reset() // message belongs to the transport
 	w.command, w.commandNamesCaller = command, r.Caller != anonymousCaller
+	w.user = r.Caller.User
 	switch {
 	case local:
 		w.Answer(nil, nil)
@@ -108,8 +109,9 @@ type kvFastPathCall struct {
 	call               unaryCall
 	command            []byte
 	startedAt          time.Time
-	commandNamesCaller bool // the command names its caller
-	hasOwnGoroutine    bool // a separate goroutine will answer the call
+	user               string // the caller's name, if authentication is enabled
+	commandNamesCaller bool   // the command names its caller
+	hasOwnGoroutine    bool   // a separate goroutine will answer the call
 
 	decoder requestDecoder
 	// responses can be reused, because a response is encoded before unaryCall.Answer returns.
@@ -124,24 +126,6 @@ var kvFastPathCallPool = sync.Pool{New: func() any { return new(kvFastPathCall) 
 const maxPooledCommandBytes = 16 << 10
 
 var _ node.Waiter = (*kvFastPathCall)(nil)
-
-// Gone implements node.Waiter.
-func (w *kvFastPathCall) Gone() bool {
-	return w.call.Err() != nil ||
-		time.Since(w.startedAt) > w.node.scaleByElectionTimeout(requestTimeout)
-}
-
-// Deadline returns the time after which the node may drop the command from whichever queue it is
-// in.
-func (w *kvFastPathCall) Deadline() (time.Time, bool) {
-	latest := w.startedAt.Add(w.node.scaleByElectionTimeout(requestTimeout))
-	if call, ok := w.call.(*rpc.Call); ok {
-		if at, known := call.Deadline(); known && at.Before(latest) {
-			return at, true
-		}
-	}
-	return latest, true
-}
 
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
 func (w *kvFastPathCall) Flush() {

@@ -84,6 +84,9 @@ func isFromBrowser(r *http.Request) bool {
 
 // grpcPeerFromHTTP describes the client of an HTTP request as a gRPC peer.
 func grpcPeerFromHTTP(r *http.Request) *peer.Peer {
+	if p, ok := peer.FromContext(r.Context()); ok {
+		return p // the request came over HTTP/2, and shares this value with its connection
+	}
 	remote, _ := netip.ParseAddrPort(r.RemoteAddr) // zero if it is not a TCP address
 	p := &peer.Peer{Addr: net.TCPAddrFromAddrPort(remote)}
 	p.LocalAddr, _ = r.Context().Value(http.LocalAddrContextKey).(net.Addr)

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 const (
@@ -21,8 +22,9 @@ const (
 	ServerVersion = "3.6.12"
 	// APIVersion is the cluster version and storage version that the server reports.
 	APIVersion = "3.6.0"
-	// requestTimeout limits a request that has no deadline or a later one. It is longer than a
-	// node's own wait for a leader, so that clients get the node's more informative error.
+	// requestTimeout limits a read, and the wait of a write at a node that executes no writes. It
+	// is longer than a node's own wait for a leader, so that clients get the node's more
+	// informative error.
 	requestTimeout = 7 * time.Second
 	// minClientPingInterval is the shortest interval at which a client may send pings, as in etcd.
 	minClientPingInterval = 5 * time.Second
@@ -164,6 +166,9 @@ func (e serviceBase) executeRequest(ctx context.Context, r *kv.Request, local bo
 	if err != nil {
 		return nil, err
 	}
+	if !r.ReadOnly() {
+		ctx = base.WithSender(ctx, e.senderOf(ctx, r.Caller.User))
+	}
 	answer, err := e.submitCommand(ctx, command, r.ReadOnly(), local)
 	if err != nil {
 		return nil, callErrorToGRPC(err, ctx.Err(), r.ReadOnly())
@@ -197,12 +202,7 @@ func (e serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 	if local {
 		return e.node.ReadLocal(command)
 	}
-	limit := requestTimeout
-	// A large command is replicated in parts, which takes longer.
-	if len(command) > kv.MaxCommandBytes {
-		limit += time.Duration(len(command)>>20) * time.Second
-	}
-	limit = e.node.scaleByElectionTimeout(limit)
+	limit := e.timeoutFor(ctx, len(command), read)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	do, late := e.node.Do, ErrUnknownOutcome

@@ -4,11 +4,20 @@ import (
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // maxResponseBytesPerJob is the total size of responses at which a job ends early. Small commands
 // can have huge responses, and none of them is handed over or dropped before its job has ended.
 const maxResponseBytesPerJob = 4 << 20
+
+// responseBytes returns how much a result counts toward maxResponseBytesPerJob.
+func responseBytes(r *base.Result) int {
+	if r.Shared != nil {
+		return maxResponseBytesPerJob / 16 // its size is unknown, but it is large
+	}
+	return len(r.Response)
+}
 
 // postponeRemainingTasks takes the unexecuted entries of s, and all later tasks, out of the running
 // job.

@@ -69,6 +69,8 @@ type Queue struct {
 
 	applyJob base.Job
 	stopped  atomic.Bool
+	// firstOwnClient is the first client ID of this process, or 0 if it has none yet.
+	firstOwnClient atomic.Uint64
 	// The remaining fields belong to the background job while it runs.
 	runningTasks      []*applyTask
 	shouldTickMachine bool
@@ -155,6 +157,17 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask 
 	}
 	q.pendingEntries, q.pendingBytes = q.pendingEntries+len(entries), q.pendingBytes+size
 	return s
+}
+
+// NoteOwnClient records a client ID that this process uses for its commands.
+func (q *Queue) NoteOwnClient(id uint64) { q.firstOwnClient.CompareAndSwap(0, id) }
+
+// isOwnClient reports whether this process may be waiting for the responses to a client's commands.
+// The lowest four bits of a client ID are its node number, and a node's IDs keep rising. A replay
+// therefore builds no response for a client of an earlier process.
+func (q *Queue) isOwnClient(id uint64) bool {
+	first := q.firstOwnClient.Load()
+	return first != 0 && id >= first && paxos.NodeID(id&15) == q.cfg.Node
 }
 
 // Full reports whether the backlog of unexecuted entries has reached Limits.Window entries or
@@ -357,13 +370,12 @@ func (q *Queue) applyEntries(s *applyTask) error {
 	defer q.machine.EndBatch()
 	for i := 0; i < len(s.entries) && !q.stopped.Load(); i++ {
 		e := &s.entries[i]
-		// The lowest four bits of a client ID are the number of the node that needs the response.
-		r := q.machine.Apply(s.firstSlot+paxos.Slot(i), e, paxos.NodeID(e.Client&15) == q.cfg.Node)
+		r := q.machine.Apply(s.firstSlot+paxos.Slot(i), e, q.isOwnClient(e.Client))
 		if r.Level > q.maxFeatureLevel {
 			return q.cfg.CheckLevel(r.Level, "the log")
 		}
 		s.results = append(s.results, r)
-		if q.responseBytes += len(r.Response); q.responseBytes >= maxResponseBytesPerJob {
+		if q.responseBytes += responseBytes(&r); q.responseBytes >= maxResponseBytesPerJob {
 			break
 		}
 	}

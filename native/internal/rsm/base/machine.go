@@ -43,6 +43,8 @@ type Result struct {
 	// Response and Err are returned to the client, which then owns Response.
 	Response []byte
 	Err      error
+	// Shared, if it is not nil, takes the place of Response.
+	Shared SharedResponse
 	// Forgotten reports that the session table has evicted the command's client or sequence
 	// number, so this copy of the command was not executed and no later copy will be.
 	Forgotten bool

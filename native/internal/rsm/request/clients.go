@@ -33,6 +33,17 @@ type DeadlineWaiter interface {
 	Deadline() (at time.Time, known bool)
 }
 
+// A SenderWaiter is a Waiter that knows which client sent its command.
+type SenderWaiter interface {
+	Sender() base.Sender
+}
+
+// A SharedWaiter is a Waiter that can use a large response without encoding it.
+type SharedWaiter interface {
+	// AnswerShared is called instead of Answer.
+	AnswerShared(base.SharedResponse)
+}
+
 // A Call is a Waiter for a synchronous request, whose goroutine blocks until it has the answer.
 type Call struct {
 	done      chan struct{} // closed at the answer; a reusable call sends one value instead
@@ -40,6 +51,8 @@ type Call struct {
 	err       error
 	abandoned atomic.Bool
 	deadline  time.Time
+	sender    base.Sender
+	shared    base.SharedResponse // takes the place of response if it is not nil
 	// notifyOnResume lets the event loop find out when an answered caller has resumed. The loop
 	// sets it to the Clients that counts such callers, and Wait decrements that count. Wait then
 	// sets it to waitReturnedMarker.
@@ -73,6 +86,15 @@ func (c *Call) Answer(response []byte, err error) {
 	}
 }
 
+// Sender implements SenderWaiter.
+func (c *Call) Sender() base.Sender { return c.sender }
+
+// AnswerShared implements SharedWaiter.
+func (c *Call) AnswerShared(response base.SharedResponse) {
+	c.shared = response
+	c.Answer(nil, nil)
+}
+
 // Flush implements Waiter.
 func (c *Call) Flush() {}
 
@@ -91,7 +113,14 @@ func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) 
 		c.abandoned.Store(true)
 		return nil, err
 	}
-	return c.response, c.err
+	switch {
+	case c.shared == nil:
+		return c.response, c.err
+	case c.sender.OnShared == nil:
+		return c.shared.Encode(), nil
+	}
+	c.sender.OnShared(c.shared)
+	return nil, nil
 }
 
 // Clients limits the pending requests of a node's clients, and collects their answers. Any
@@ -127,13 +156,14 @@ func (c *Clients) NewCall(ctx context.Context) *Call {
 		call = &Call{done: make(chan struct{}, 1)}
 	}
 	call.deadline, _ = ctx.Deadline()
+	call.sender = base.SenderOf(ctx)
 	return call
 }
 
 // Recycle keeps a call for reuse. Its Wait must have succeeded, because the event loop may still
 // answer a call whose caller has given up.
 func (c *Clients) Recycle(call *Call) {
-	call.response = nil
+	call.response, call.shared, call.sender = nil, nil, base.Sender{}
 	call.notifyOnResume.Store(nil)
 	c.callPool.Load().Put(call)
 }
@@ -190,10 +220,16 @@ func (c *Clients) expectCallerToResume(call *Call) {
 // queueAnswer queues an answer for delivery after the current iteration of the event loop. By then
 // the node's status reflects the request, and a slow waiter cannot delay the loop.
 func (c *Clients) queueAnswer(to Waiter, response []byte, err error) {
+	c.queueResult(to, &base.Result{Response: response, Err: err})
+}
+
+// queueResult is like queueAnswer, for a result that may have a shared response.
+func (c *Clients) queueResult(to Waiter, r *base.Result) {
 	if c.queuedAnswers == nil {
 		c.queuedAnswers = responseBatchPool.Get().(*Answers)
 	}
-	c.queuedAnswers.list = append(c.queuedAnswers.list, queuedResponse{to, response, err})
+	c.queuedAnswers.list = append(c.queuedAnswers.list,
+		queuedResponse{to, r.Response, r.Shared, r.Err})
 }
 
 // TakeAnswers returns the answers queued in this iteration of the event loop, or nil if there are
@@ -211,6 +247,7 @@ type Answers struct{ list []queuedResponse }
 type queuedResponse struct {
 	waiter   Waiter
 	response []byte
+	shared   base.SharedResponse
 	err      error
 }
 
@@ -222,7 +259,13 @@ func (all *Answers) Len() int { return len(all.list) }
 // Deliver delivers the answers to their waiters. The Answers must not be used afterwards.
 func (all *Answers) Deliver() {
 	for _, a := range all.list {
-		a.waiter.Answer(a.response, a.err)
+		if a.shared == nil {
+			a.waiter.Answer(a.response, a.err)
+		} else if w, ok := a.waiter.(SharedWaiter); ok {
+			w.AnswerShared(a.shared)
+		} else {
+			a.waiter.Answer(a.shared.Encode(), nil)
+		}
 	}
 	for _, a := range all.list {
 		a.waiter.Flush()

@@ -111,6 +111,7 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 // table has evicted the old ID.
 func (k *Proposals) NewClient() {
 	k.clientID = newClientID(k.loopTurn, k.applyQueue.MaxClientID, k.cfg.Node)
+	k.applyQueue.NoteOwnClient(k.clientID)
 }
 
 // newClientID generates a client ID. A session table refuses IDs below one that it has evicted
@@ -403,7 +404,7 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	}
 	// Do not reuse a proposal that the queue or k.lastDispatched still refers to.
 	free := p.waiter != nil && p.state != proposalQueued && p != k.lastDispatched
-	k.finish(p, result.Response, result.Err)
+	k.finishWith(p, result)
 	if free {
 		p.command, p.waiter = nil, nil
 		proposalPool.Put(p)
@@ -422,6 +423,11 @@ func (k *Proposals) fail(p *Proposal, why error) {
 
 // finish answers a command and forgets it.
 func (k *Proposals) finish(p *Proposal, data []byte, err error) {
+	k.finishWith(p, &base.Result{Response: data, Err: err})
+}
+
+// finishWith is like finish, for a result that may have a shared response.
+func (k *Proposals) finishWith(p *Proposal, r *base.Result) {
 	if p.fromPeer() {
 		k.refusePeerCommand(p)
 		return
@@ -434,17 +440,17 @@ func (k *Proposals) finish(p *Proposal, data []byte, err error) {
 	k.releaseForwardWindow(p)
 	k.clients.Release(len(p.command))
 	if p.waiter == nil {
-		p.err = err
+		p.err = r.Err
 		return
 	}
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {
 		k.clients.expectCallerToResume(call)
-	} else if err != nil {
+	} else if r.Err != nil {
 		k.counters.Failed.Add(1)
 	}
-	k.clients.queueAnswer(p.waiter, data, err)
+	k.clients.queueResult(p.waiter, r)
 }
 
 // OnOutcomes handles the outcomes of the commands proposed to the local replica. A chosen command

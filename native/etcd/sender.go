@@ -1,0 +1,74 @@
+package etcd
+
+import (
+	"context"
+	"math"
+	"time"
+
+	"google.golang.org/grpc/peer"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+)
+
+// This file tells the node which client sent a write, and how long the write may wait.
+
+// defaultWriteTimeout is the deadline of a write whose client has set none. It exceeds etcd's
+// timeout by a margin, so that a node does not refuse a write that etcd would have served.
+const defaultWriteTimeout = 10 * time.Second
+
+// senderOf describes the client of a call to the node. Every call on a connection has the same
+// *peer.Peer, which therefore identifies the connection.
+func (e serviceBase) senderOf(ctx context.Context, user string) base.Sender {
+	s := base.Sender{User: user, Patience: e.node.scaleByElectionTimeout(requestTimeout)}
+	if p, ok := peer.FromContext(ctx); ok {
+		s.Connection, s.Address = p, p.Addr
+	}
+	return s
+}
+
+// timeoutFor returns how long a command of the given size may take, unless ctx ends first.
+func (e serviceBase) timeoutFor(ctx context.Context, bytes int, read bool) time.Duration {
+	limit := requestTimeout
+	// A node of this module ends a write by itself if it makes no progress, so the write may wait
+	// its turn for as long as the client does.
+	if !read && e.node.synodNode != nil {
+		if _, known := ctx.Deadline(); known {
+			return math.MaxInt64
+		}
+		limit = defaultWriteTimeout
+	}
+	// A large command is replicated in parts, which takes longer.
+	if bytes > kv.MaxCommandBytes {
+		limit += time.Duration(bytes>>20) * time.Second
+	}
+	return e.node.scaleByElectionTimeout(limit)
+}
+
+// Sender implements request.SenderWaiter.
+func (w *kvFastPathCall) Sender() base.Sender { return w.senderOf(w.call.Connection(), w.user) }
+
+// Deadline implements request.DeadlineWaiter.
+func (w *kvFastPathCall) Deadline() (time.Time, bool) {
+	var at time.Time
+	if call, ok := w.call.(*rpc.Call); ok {
+		at, _ = call.Deadline()
+	}
+	if w.op == kv.OpRange {
+		// A read waits in no queue, so a long wait means that the client should try another node.
+		latest := w.startedAt.Add(w.node.scaleByElectionTimeout(requestTimeout))
+		if at.IsZero() || latest.Before(at) {
+			at = latest
+		}
+	} else if at.IsZero() {
+		at = w.startedAt.Add(w.node.scaleByElectionTimeout(defaultWriteTimeout))
+	}
+	return at, true
+}
+
+// Gone implements node.Waiter.
+func (w *kvFastPathCall) Gone() bool {
+	at, _ := w.Deadline()
+	return w.call.Err() != nil || time.Until(at) < 0
+}

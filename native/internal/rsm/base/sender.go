@@ -1,0 +1,47 @@
+package base
+
+import (
+	"context"
+	"net"
+	"time"
+)
+
+// A Sender describes the client of a command, so that a node can share its capacity fairly among
+// its clients. The zero value stands for the program that embeds the node, which counts as one
+// client.
+type Sender struct {
+	// Connection identifies the client. It must be comparable, and is usually a pointer.
+	Connection any
+	// Address and User tell an operator who the client is. Either may be unset.
+	Address net.Addr
+	User    string
+	// Patience, if it is not 0, ends the command before its deadline once the node has executed
+	// none of its clients' commands for this long. The client can then try another node.
+	Patience time.Duration
+	// Work estimates how long each node needs to execute the command. It may be 0 for a command
+	// whose work is in proportion to its size.
+	Work time.Duration
+	// OnShared, if it is not nil, receives the response if the machine returns a SharedResponse.
+	// Node.Do calls it, and then returns no encoded response.
+	OnShared func(SharedResponse)
+}
+
+type senderKey struct{}
+
+// WithSender returns a context whose commands come from s.
+func WithSender(ctx context.Context, s Sender) context.Context {
+	return context.WithValue(ctx, senderKey{}, s)
+}
+
+// SenderOf returns the Sender of a context, or the zero Sender if it has none.
+func SenderOf(ctx context.Context) Sender {
+	s, _ := ctx.Value(senderKey{}).(Sender)
+	return s
+}
+
+// A SharedResponse is a large response that shares its memory with the state machine, and has not
+// been encoded. Any goroutine may use it.
+type SharedResponse interface {
+	// Encode returns the bytes that Result.Response would have held.
+	Encode() []byte
+}
