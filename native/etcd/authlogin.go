@@ -3,11 +3,8 @@ package etcd
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
 	"encoding/base64"
 	"errors"
-	"runtime"
 	"sync"
 	"time"
 
@@ -17,8 +14,6 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"github.com/synodlab/synod/core/kv"
 )
 
 const (
@@ -58,75 +53,24 @@ type loginManager struct {
 	bcryptCost             int
 	publicMembersAndAlarms bool
 	now                    func() time.Time
-	hashSemaphore          chan struct{} // semaphore that limits concurrent password hashing
-	renewingTokens         sync.Map      // IDs of the tokens that are being renewed
-	localTokens            sync.Map      // maps a token ID to its *kv.Token, for LocalLogin
+	passwords              *passwordChecker
+	tokenCommands          *turnQueue
+	issued                 issuedTokens
+	renewingTokens         sync.Map // IDs of the tokens that are being renewed
+	localTokens            sync.Map // maps a token ID to its *kv.Token, for LocalLogin
 }
 
 func newServiceBase(node Node, o Logins) serviceBase {
 	e := serviceBase{node: newNodeWithCapabilities(node)}
 	if a := e.node.authProvider; a != nil {
-		// Anyone may attempt to log in, so hashing may use only half of the processors.
 		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
 			now:                    time.Now,
 			publicMembersAndAlarms: o.OpenLists,
 			bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
-			hashSemaphore:          make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
+			passwords:              newPasswordChecker(),
+			tokenCommands:          newTurnQueue(maxTokenCommands)}
 	}
 	return e
-}
-
-func tokenID(token string) string {
-	sum := sha256.Sum256([]byte(token))
-	return string(sum[:])
-}
-
-// resolveToken returns the token's owner, or anonymousCaller if the token is unknown or has
-// expired. It renews the token in the background if less than a full TTL remains.
-func (e serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
-	l, id := e.logins, tokenID(token)
-	t, now := a.Token(id), l.now().UnixMilli()
-	local := t == nil
-	if local {
-		found, _ := l.localTokens.Load(id)
-		t, _ = found.(*kv.Token)
-	}
-	if t == nil || t.Expires < now {
-		return anonymousCaller
-	}
-	c := kv.Caller{User: t.User, Epoch: t.Epoch}
-	if t.Expires < now+l.tokenTTL.Milliseconds() && a.Knows(c) == kv.OK {
-		if _, busy := l.renewingTokens.LoadOrStore(t.ID, nil); !busy {
-			go e.renewToken(t, local)
-		}
-	}
-	return c
-}
-
-func (e serviceBase) renewToken(t *kv.Token, local bool) {
-	defer e.logins.renewingTokens.Delete(t.ID)
-	_ = e.storeToken(context.Background(), kv.RenewToken, *t, local) // the next use tries again
-}
-
-// storeToken stores a token with an expiry of 1.25 times the TTL from now. The extra quarter means
-// that a busy client causes only four renewal commands per TTL.
-func (e serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
-	local bool) error {
-	l := e.logins
-	now := l.now().UnixMilli()
-	t.Expires = now + l.tokenTTL.Milliseconds()*5/4
-	if !local {
-		_, err := e.executeRequest(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
-			Auth: &kv.AuthChange{Action: action, Token: t, Now: now}}, false)
-		return err
-	}
-	for id, old := range l.localTokens.Range {
-		if old.(*kv.Token).Expires < now {
-			l.localTokens.Delete(id)
-		}
-	}
-	l.localTokens.Store(t.ID, &t)
-	return nil
 }
 
 // Authenticate checks a password and issues a token. Only the token's hash enters the replicated
@@ -149,29 +93,14 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	case u.NoPassword:
 		return nil, errNoPassword
 	}
-	if err := s.logins.checkPassword(ctx, u, r.Password); err != nil {
+	if err := s.logins.passwords.check(ctx, u, r.Password); err != nil {
 		return nil, err
 	}
-	token := rand.Text()
-	t := kv.Token{ID: tokenID(token), User: u.Name, Epoch: u.Epoch}
-	err := s.storeToken(ctx, kv.AddToken, t, local)
+	token, err := s.issueToken(ctx, u, local)
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the password was changed meanwhile
 		err = rpctypes.ErrGRPCAuthFailed
 	}
 	return &pb.AuthenticateResponse{Header: s.currentHeader(), Token: token}, err
-}
-
-func (l *loginManager) checkPassword(ctx context.Context, u *kv.User, password string) error {
-	select {
-	case l.hashSemaphore <- struct{}{}:
-		defer func() { <-l.hashSemaphore }()
-	case <-ctx.Done():
-		return status.FromContextError(ctx.Err()).Err()
-	}
-	if bcrypt.CompareHashAndPassword(u.Password, []byte(password)) != nil {
-		return rpctypes.ErrGRPCAuthFailed
-	}
-	return nil
 }
 
 // passwordHash returns the bcrypt hash to store for a password. If the client sent a precomputed

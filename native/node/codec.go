@@ -75,9 +75,14 @@ func (storeCodec) MemoWasSet(response []byte) (bool, error) {
 func (storeCodec) IsQuick(command []byte) bool { return kv.Quick(command) }
 
 // IsUrgent implements base.Codec. Renewals go first, so that a lease does not expire because its
-// renewal waits behind writes. The other urgent commands are the steps of a membership change.
+// renewal waits behind writes. So do tokens, because a client with a password needs one before it
+// can renew, watch or read. The other urgent commands are the steps of a membership change.
 func (storeCodec) IsUrgent(command []byte) bool {
 	op := kv.OpOf(command)
+	if op == kv.OpAuth && len(command) > 2 {
+		action := kv.AuthAction(command[2]) // it follows the version and the operation
+		return action == kv.AddToken || action == kv.RenewToken
+	}
 	return op == kv.OpLeaseKeepAlive || op == kv.OpMemo || op == kv.OpLevel ||
 		bytes.Equal(command, noopCommand)
 }
