@@ -127,8 +127,9 @@ func (s *Store) userMayExecuteTxn(u *User, t *Txn) bool {
 func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 	all := true
 	if id != 0 {
-		s.eachLeasedKey(id, func(v *keyVersion) {
-			all = all && s.auth.permitsRange(u, access, v.key(), nil)
+		s.eachLeasedKey(id, func(v *keyVersion) bool {
+			all = s.auth.permitsRange(u, access, v.key(), nil)
+			return all
 		})
 	}
 	return all

@@ -54,6 +54,15 @@ func (c *versionChain) atRevision(rev int64) *keyVersion {
 	return c.version(c.countUpToRevision(rev) - 1).liveOrNil()
 }
 
+// before is like atRevision, for the moment just before a position. Only a position in the store's
+// newest revision may have a Sub.
+func (c *versionChain) before(at Position) *keyVersion {
+	if c != nil && c.head.changeLogPosition().Before(at) {
+		return c.head.liveOrNil()
+	}
+	return c.atRevision(at.Revision - 1)
+}
+
 // push makes v the newest version.
 func (c *versionChain) push(v *keyVersion) { c.head, c.older = v, append(c.older, c.head) }
 

@@ -33,7 +33,11 @@ func (h digest) addUint64(w uint64) digest {
 // is padded with zeros.
 func (h digest) addBytes(b []byte) digest {
 	// Without the length, trailing zero bytes would not change the hash.
-	h = h.addUint64(uint64(len(b)))
+	return h.addUint64(uint64(len(b))).addWords(b)
+}
+
+// addWords adds the contents of b, without its length.
+func (h digest) addWords(b []byte) digest {
 	for len(b) >= 8 {
 		h = h.addUint64(binary.LittleEndian.Uint64(b))
 		b = b[8:]

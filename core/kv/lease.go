@@ -68,7 +68,7 @@ func (s *Store) runLeaseOp(r *Request, out *Response) {
 	case OpLeaseGrant:
 		s.runLeaseGrant(r.Lease, out)
 	case OpLeaseRevoke:
-		s.runLeaseRevoke(r.Lease.ID, out)
+		s.endLease(s.lease(r.Lease.ID), out)
 	case OpLeaseKeepAlive:
 		s.runKeepAlive(r.Leases, out)
 	case OpLeaseExpire:
@@ -149,31 +149,28 @@ func (s *Store) runLeaseExpireCommand(due []Lease, out *Response) {
 		// not seen the renewal when it proposed the expiry (B-36).
 		if l := s.lease(due[i].ID); l != nil && l.Renewal == due[i].Renewal {
 			out.Leases = append(out.Leases, *l)
-			s.eachLeasedKey(l.ID, func(v *keyVersion) {
-				s.pendingDeletes = append(s.pendingDeletes, v)
-			})
-			s.removeLease(l)
+			s.endLease(l, out)
 		}
 	}
-	out.Count = s.applyPendingDeletes()
 }
 
-func (s *Store) runLeaseRevoke(id int64, out *Response) {
-	s.eachLeasedKey(id, func(v *keyVersion) { s.pendingDeletes = append(s.pendingDeletes, v) })
-	s.removeLease(s.lease(id))
-	out.Count = s.applyPendingDeletes()
+// endLease removes a lease, deletes its keys, and adds their number to out.Count.
+func (s *Store) endLease(l *Lease, out *Response) {
+	s.removeLease(l)
+	for more := true; more; {
+		var batch deleteBatch
+		s.eachLeasedKey(l.ID, batch.add)
+		more = s.deleteKeys(&batch, out)
+	}
 }
 
-// eachLeasedKey calls visit with the current version of each key attached to a lease, in key order.
-func (s *Store) eachLeasedKey(id int64, visit func(*keyVersion)) {
+// eachLeasedKey calls visit with the current version of each key attached to a lease, in key order,
+// until visit returns false.
+func (s *Store) eachLeasedKey(id int64, visit func(*keyVersion) bool) {
 	// The search value has an empty key, so the search begins at the lease's first key.
 	s.versionSearchKey.lease = id
 	s.leasedKeys.Ascend(&s.versionSearchKey, func(v *keyVersion) bool {
-		if v.lease != id {
-			return false
-		}
-		visit(v)
-		return true
+		return v.lease == id && visit(v)
 	})
 }
 
@@ -184,12 +181,25 @@ func (s *Store) runLeaseTTLQuery(id int64, keys bool, out *Response) {
 		return
 	}
 	out.Leases = []Lease{*l}
-	if keys {
-		s.eachLeasedKey(id, func(v *keyVersion) { out.Keys = append(out.Keys, v.key()) })
+	if !keys {
+		return
 	}
+	s.eachLeasedKey(id, func(v *keyVersion) bool {
+		if !s.mayHold(1) {
+			out.Keys = nil
+			s.omit(out, Range{})
+			return false
+		}
+		out.Keys = append(out.Keys, v.key())
+		return true
+	})
 }
 
 func (s *Store) runLeaseList(out *Response) {
+	if !s.mayHold(int64(s.leases.Len())) {
+		s.omit(out, Range{})
+		return
+	}
 	s.leases.Scan(func(l *Lease) bool {
 		out.Leases = append(out.Leases, *l)
 		return true

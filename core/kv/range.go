@@ -27,29 +27,32 @@ func (s *Store) readRevisionFor(q *Range) int64 {
 	return s.visibleRevision()
 }
 
-// scanRange calls visit with the version at revision rev of each key in the range of q, until visit
-// returns false. It goes by ascending key, unless q asks for descending keys, and may leave out
-// versions before q.MinMod. visit must not modify the store.
-func (s *Store) scanRange(q *Range, rev int64, visit func(*keyVersion) bool) {
+// endOfRevision returns the position that follows all changes of a revision.
+func endOfRevision(rev int64) Position { return Position{Revision: rev + 1} }
+
+// scanRange calls visit with the version that each key in the range of q had just before a
+// position, until visit returns false. Only a position in the newest revision may have a Sub. The
+// scan goes by ascending key, unless q asks for descending keys, and may leave out versions before
+// q.MinMod. visit must not modify the store.
+func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 	if len(q.End) == 0 {
-		if v := s.keys.find(q.Key).atRevision(rev); v != nil {
+		if v := s.keys.find(q.Key).before(at); v != nil {
 			visit(v)
 		}
 		return
 	}
-	descending := q.Target == SortByKey && q.Order == SortDescend
+	descending := q.isDescendingByKey()
 	s.keys.walk(q.Key, q.End, &keyRangeWalker{
 		descending: descending,
 		skipSubtree: func(t *subtreeStats, _ bool) bool {
-			live, known := t.liveKeysAt(rev)
-			return known && live == 0 || t.maxModRevision < q.MinMod
+			return t.hasNoKeysBefore(at) || t.maxModRevision < q.MinMod
 		},
 		visit: func(chains []versionChain) bool {
 			for i := range chains {
 				if descending {
 					i = len(chains) - 1 - i
 				}
-				if v := chains[i].atRevision(rev); v != nil && !visit(v) {
+				if v := chains[i].before(at); v != nil && !visit(v) {
 					return false
 				}
 			}
@@ -60,50 +63,104 @@ func (s *Store) scanRange(q *Range, rev int64, visit func(*keyVersion) bool) {
 
 // runRange executes q.
 func (s *Store) runRange(q *Range, out *Response) {
-	s.eachRangeResult(q, out, func(v *keyVersion) {
-		// Without filters, the size of the answer is known, so one allocation is enough.
-		if len(out.KVs) == 0 && !q.hasFilters() && q.clampToLimit(out.Count) > int64(cap(out.KVs)) {
-			out.KVs = make([]KeyValue, 0, q.clampToLimit(out.Count))
+	rev := s.readRevisionFor(q)
+	if len(q.End) == 0 {
+		if v := s.keys.find(q.Key).atRevision(rev); v != nil {
+			if out.Count = 1; !q.CountOnly && q.passesFilters(v) {
+				out.KVs = append(out.KVs, q.pairOf(v))
+			}
 		}
-		out.KVs = append(out.KVs, v.keyValue())
-		// A query that is not in key order sees all pairs, but needs to keep only the best.
-		if q.Limit > 0 && int64(len(out.KVs)/2) > q.Limit {
-			q.sortAndLimit(out)
-		}
-	})
-	q.sortAndLimit(out)
-	if q.KeysOnly {
-		for i := range out.KVs {
-			out.KVs[i].Value = nil
-		}
+		return
+	}
+	// As in etcd, Count covers the whole range regardless of the limit and the filters.
+	if out.Count = s.countKeys(q, rev); !q.CountOnly {
+		s.listPairs(q, out)
 	}
 }
 
-// eachRangeResult sets out.Count, and calls visit for each pair that q selects, in the order of
-// scanRange. If q is ordered by key, it stops at q.Limit and sets out.More. As in etcd, Count
-// covers the whole range regardless of the limit and the filters.
-func (s *Store) eachRangeResult(q *Range, out *Response, visit func(*keyVersion)) {
-	rev, visited := s.readRevisionFor(q), int64(0)
+// countKeys returns the number of keys that the range of q had at a revision.
+func (s *Store) countKeys(q *Range, rev int64) (n int64) {
 	if len(q.End) > 0 {
-		out.Count, _ = s.keys.countLiveKeys(q.Key, q.End, rev, math.MaxInt)
+		n, _ = s.keys.countLiveKeys(q.Key, q.End, rev, math.MaxInt)
+	} else if s.keys.find(q.Key).atRevision(rev) != nil {
+		n = 1
 	}
-	s.scanRange(q, rev, func(v *keyVersion) bool {
-		if len(q.End) == 0 {
-			out.Count = 1
+	return n
+}
+
+// listPairs sets out.KVs and out.More, unless the list is too long to hold. out.Count must be the
+// number of keys in the range of q.
+func (s *Store) listPairs(q *Range, out *Response) {
+	most := q.clampToLimit(out.Count)
+	if !s.mayHold(most) {
+		s.omit(out, *q)
+		return
+	}
+	// Without filters, the size of the answer is known, so one allocation is enough.
+	if !q.hasFilters() && most > int64(cap(out.KVs)) {
+		out.KVs = make([]KeyValue, 0, most)
+	}
+	out.More = s.eachRangeResult(q, endOfRevision(s.readRevisionFor(q)), most,
+		func(v *keyVersion) { out.KVs = append(out.KVs, q.pairOf(v)) })
+}
+
+// eachRangeResult calls visit for each pair that q selects just before a position, in the order
+// that q asks for. It reports whether q.Limit has left out any pairs. If they have to be sorted, it
+// holds pointers to at most twice sortBatch of them.
+func (s *Store) eachRangeResult(
+	q *Range, at Position, sortBatch int64, visit func(*keyVersion),
+) (more bool) {
+	if q.Target != SortByKey {
+		return s.eachSortedResult(q, at, sortBatch, visit)
+	}
+	visited := int64(0)
+	s.scanRange(q, at, func(v *keyVersion) bool {
+		if !q.passesFilters(v) {
+			return true
 		}
-		switch {
-		case q.CountOnly:
-			return false
-		case !q.passesFilters(v):
-		case q.Limit > 0 && visited == q.Limit && q.Target == SortByKey:
-			out.More = true
-			return false
-		default:
+		if more = q.Limit > 0 && visited == q.Limit; !more {
 			visited++
 			visit(v)
 		}
-		return true
+		return !more
 	})
+	return more
+}
+
+// eachSortedResult implements eachRangeResult for an order other than that of the keys. It scans
+// the range once for each batch, and keeps the first pairs that follow the previous batch.
+func (s *Store) eachSortedResult(
+	q *Range, at Position, batch int64, visit func(*keyVersion),
+) (more bool) {
+	best := make([]*keyVersion, 0, 32) // on the stack
+	var previous *keyVersion           // the last pair of the previous batch
+	for left := q.clampToLimit(math.MaxInt64); left > 0; left -= int64(len(best)) {
+		keep := int(min(max(batch, 1), left))
+		var bound *keyVersion // the first pair that is known not to be in this batch
+		sortAndCut := func() {
+			if slices.SortFunc(best, q.compareVersions); len(best) > keep {
+				best, bound = best[:keep], best[keep]
+			}
+		}
+		best = best[:0]
+		s.scanRange(q, at, func(v *keyVersion) bool {
+			if q.passesFilters(v) && (previous == nil || q.compareVersions(previous, v) < 0) &&
+				(bound == nil || q.compareVersions(v, bound) < 0) {
+				if best = append(best, v); len(best)/2 == keep {
+					sortAndCut()
+				}
+			}
+			return true
+		})
+		sortAndCut()
+		for _, previous = range best {
+			visit(previous)
+		}
+		if bound == nil {
+			return false
+		}
+	}
+	return true
 }
 
 // Range executes q like Read, but passes the pairs to visit, in the requested order, instead of
@@ -119,17 +176,12 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	if code != OK {
 		return out
 	}
-	out.Op = OpRange
-	if q.Target != SortByKey {
-		s.runRange(q, &out)
-		for i := range out.KVs {
-			visit(&out.KVs[i])
-		}
-		out.KVs = nil
+	rev := s.readRevisionFor(q)
+	if out.Op, out.Count = OpRange, s.countKeys(q, rev); q.CountOnly {
 		return out
 	}
 	var pairs keyValueSlab
-	s.eachRangeResult(q, &out, func(v *keyVersion) {
+	out.More = s.eachRangeResult(q, endOfRevision(rev), out.Count, func(v *keyVersion) {
 		pair := pairs.alloc(v)
 		if q.KeysOnly {
 			pair.Value = nil
@@ -138,6 +190,17 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	})
 	return out
 }
+
+// pairOf returns v as q asks for it.
+func (q *Range) pairOf(v *keyVersion) KeyValue {
+	pair := v.keyValue()
+	if q.KeysOnly {
+		pair.Value = nil
+	}
+	return pair
+}
+
+func (q *Range) isDescendingByKey() bool { return q.Target == SortByKey && q.Order == SortDescend }
 
 // passesFilters reports whether v passes q's filters on the create and mod revisions.
 func (q *Range) passesFilters(v *keyVersion) bool {
@@ -158,35 +221,26 @@ func (q *Range) clampToLimit(n int64) int64 {
 	return n
 }
 
-// sortAndLimit puts the pairs from eachRangeResult in the order that q asks for, and drops those
-// beyond its limit. The sort is stable. etcd does not specify the order of pairs that compare
-// equal, but all replicas must return the same order.
-func (q *Range) sortAndLimit(out *Response) {
-	kvs := out.KVs
-	switch {
-	case q.Target == SortByKey:
-	case q.Order == SortDescend:
-		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compareBySortTarget(&b, &a) })
-	default:
-		slices.SortStableFunc(kvs, func(a, b KeyValue) int { return q.compareBySortTarget(&a, &b) })
-	}
-	if q.Limit > 0 && int64(len(kvs)) > q.Limit {
-		out.KVs, out.More = kvs[:q.Limit], true
-	}
-}
-
-func (q *Range) compareBySortTarget(a, b *KeyValue) int {
+// compareVersions orders two pairs as q asks for, if that is not by key. etcd does not specify the
+// order of pairs that compare equal, but all replicas must agree, so they go by ascending key.
+func (q *Range) compareVersions(a, b *keyVersion) (order int) {
 	switch q.Target {
 	case SortByVersion:
-		return cmp.Compare(a.Version, b.Version)
+		order = cmp.Compare(a.putCount, b.putCount)
 	case SortByCreate:
-		return cmp.Compare(a.Create, b.Create)
+		order = cmp.Compare(a.createRevision, b.createRevision)
 	case SortByMod:
-		return cmp.Compare(a.Mod, b.Mod)
+		order = cmp.Compare(a.modRevision, b.modRevision)
 	case SortByValue:
-		return bytes.Compare(a.Value, b.Value)
+		order = bytes.Compare(a.value(), b.value())
 	}
-	return bytes.Compare(a.Key, b.Key)
+	switch {
+	case order == 0:
+		return bytes.Compare(a.key(), b.key())
+	case q.Order == SortDescend:
+		return -order
+	}
+	return order
 }
 
 // runHashKV sums the digests of all versions that are visible between the compacted revision and

@@ -40,7 +40,7 @@ const (
 	// execute it (B-36).
 	SessionExpired
 	// ReplyGone: the command was already executed, exactly once, but its response was too large to
-	// store for a retry.
+	// store for a retry, or exceeded the limit given to ApplyShared.
 	ReplyGone
 	// NotReadOnly: a command that writes was given to Read.
 	NotReadOnly

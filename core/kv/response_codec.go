@@ -83,8 +83,10 @@ func appendKeyValues(dst []byte, kvs []KeyValue) []byte {
 }
 
 func appendKeyValue(dst []byte, kv *KeyValue) []byte {
-	dst = appendBytes(dst, kv.Key)
-	dst = appendBytes(dst, kv.Value)
+	return appendKeyValueNumbers(appendBytes(appendBytes(dst, kv.Key), kv.Value), kv)
+}
+
+func appendKeyValueNumbers(dst []byte, kv *KeyValue) []byte {
 	dst = appendInt64(dst, kv.Create)
 	dst = appendInt64(dst, kv.Mod)
 	dst = appendInt64(dst, kv.Version)

@@ -119,10 +119,13 @@ func (s *Store) appendCachedReply(old *cachedReply, command, dst []byte) []byte 
 // cacheReply stores a copy of the response to command seq, for retries. It drops the stored
 // responses that are no longer among the client's last Limits.Window sequence numbers.
 func (s *Store) cacheReply(k *clientSession, seq uint64, response []byte) {
-	given := cachedReply{seq: seq, responseDigest: responseDigest(response)}
-	if len(response) <= s.limits.ReplyBytes {
-		given.response = k.allocReply(len(response))
-		copy(given.response, response)
+	given := cachedReply{seq: seq, responseDigest: s.bound.digest}
+	if !s.bound.streamed {
+		given.responseDigest = responseDigest(response)
+		if len(response) <= s.limits.ReplyBytes {
+			given.response = k.allocReply(len(response))
+			copy(given.response, response)
+		}
 	}
 	k.addReply(given)
 	s.contentDigest += given.digestWithClient(k.client) -

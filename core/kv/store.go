@@ -98,7 +98,7 @@ type Store struct {
 	compareResults     []bool        // whether the compares held, for each transaction that runs
 	compareResultIndex int           // index in compareResults
 	txnResponses       []Response    // zeroed space for the responses of a transaction
-	pendingDeletes     []*keyVersion // pairs that the command deletes
+	bound              responseBound // in force only during ApplyShared
 	versionSearchKey   keyVersion    // key of a search in a tree of versions
 	leaseSearchKey     Lease         // key of a search in a tree of leases
 	sessionSearchKey   clientSession // key of a search in the tree of sessions
@@ -137,7 +137,7 @@ func (s *Store) Clone() *Store {
 	c.leasesByRenewal = s.leasesByRenewal.Copy()
 	c.leasedKeys = s.leasedKeys.Copy()
 	c.scratchRequest, c.scratchTxn, c.scratchResponse = Request{}, Txn{}, Response{}
-	c.compareResults, c.pendingDeletes, c.txnResponses = nil, nil, nil
+	c.compareResults, c.txnResponses = nil, nil
 	return &c
 }
 
@@ -258,7 +258,11 @@ func (s *Store) execute(dst []byte) []byte {
 	if code := s.checkAndRunRequest(); code != OK {
 		return s.appendErrorResponse(dst, code)
 	}
-	dst = AppendResponse(dst, &s.scratchResponse)
+	if s.bound.appendResponse != nil {
+		dst = s.bound.appendResponse(s, dst)
+	} else {
+		dst = AppendResponse(dst, &s.scratchResponse)
+	}
 	s.clearScratchBuffers()
 	return dst
 }
@@ -299,7 +303,7 @@ const maxScratchKeyValues = 64
 // clearScratchBuffers clears the scratch buffers' references to the keys and values of the last
 // command. Otherwise they could not be garbage collected after a later compaction.
 func (s *Store) clearScratchBuffers() {
-	kvs, found := s.scratchResponse.KVs, s.pendingDeletes
+	kvs := s.scratchResponse.KVs
 	if cap(kvs) > maxScratchKeyValues {
 		s.scratchResponse.KVs = nil
 	} else if len(kvs) > 0 {
@@ -308,9 +312,6 @@ func (s *Store) clearScratchBuffers() {
 	if answers := s.scratchResponse.Responses; answers != nil {
 		clear(answers)
 		s.txnResponses, s.scratchResponse.Responses = answers, nil
-	}
-	if cap(found) > maxScratchKeyValues {
-		s.pendingDeletes = nil
 	}
 }
 

@@ -64,6 +64,14 @@ func (t *subtreeStats) liveKeysAt(rev int64) (n int64, known bool) {
 	return n, t.keyCountTrackedSince <= rev
 }
 
+// hasNoKeysBefore reports whether the stats show that no key had a value just before a position.
+// Only a position in the store's newest revision may have a Sub.
+func (t *subtreeStats) hasNoKeysBefore(at Position) bool {
+	// A revision writes each key only once, so a key that it has put still has a value.
+	live, known := t.liveKeysAt(at.Revision - 1)
+	return known && live == 0 && (at.Sub == 0 || t.liveKeys == 0)
+}
+
 // recomputeStats computes the stats of n from its entries, after a split. The newest version of a
 // key may be much later than its creation, so the bound from before the split is kept if it is
 // tighter.

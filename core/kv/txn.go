@@ -61,8 +61,8 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 // compareHolds reports whether c is true for every pair in its range. An empty range is compared as
 // one pair whose fields are all zero, except that a comparison of values is always false.
 func (s *Store) compareHolds(c *Compare) bool {
-	all, some := true, false
-	s.scanRange(&Range{Key: c.Key, End: c.End}, s.revision, func(v *keyVersion) bool {
+	all, some, at := true, false, endOfRevision(s.revision)
+	s.scanRange(&Range{Key: c.Key, End: c.End}, at, func(v *keyVersion) bool {
 		some = true
 		pair := v.keyValue()
 		all = c.holds(&pair)

@@ -50,34 +50,46 @@ func (s *Store) runPut(p *Put, out *Response) {
 	s.writeVersion(v, c)
 }
 
-// runDelete deletes a range of keys. It collects them first, because a tree must not be modified
-// during an iteration.
+// runDelete deletes a range of keys.
 func (s *Store) runDelete(d *Delete, out *Response) {
-	s.pendingDeletes = s.pendingDeletes[:0]
-	s.scanRange(&Range{Key: d.Key, End: d.End}, s.visibleRevision(), func(v *keyVersion) bool {
-		s.pendingDeletes = append(s.pendingDeletes, v)
-		return true
-	})
+	q := Range{Key: d.Key, End: d.End}
 	if d.PrevKV {
-		for _, v := range s.pendingDeletes {
-			out.KVs = append(out.KVs, v.keyValue())
+		s.runRange(&q, out)
+	}
+	out.Count = 0
+	for more := true; more; {
+		var batch deleteBatch
+		s.scanRange(&q, endOfRevision(s.visibleRevision()), batch.add)
+		if more = s.deleteKeys(&batch, out); more {
+			q.Key = batch.versions[batch.len-1].key()
 		}
 	}
-	out.Count = s.applyPendingDeletes()
 }
 
-// applyPendingDeletes deletes the keys whose current versions are in s.pendingDeletes, and returns
-// their number.
-func (s *Store) applyPendingDeletes() int64 {
-	n := int64(len(s.pendingDeletes))
-	for _, v := range s.pendingDeletes {
+// A deleteBatch holds the current versions of some keys to delete. A tree must not be modified
+// during an iteration, and a list of all keys of a large range would take too much memory.
+type deleteBatch struct {
+	versions [32]*keyVersion
+	len      int
+}
+
+// add adds v, and reports whether there is room for more.
+func (b *deleteBatch) add(v *keyVersion) bool {
+	b.versions[b.len] = v
+	b.len++
+	return b.len < len(b.versions)
+}
+
+// deleteKeys deletes the keys of a batch, and adds their number to out.Count. It reports whether
+// the batch was full, in which case there may be more keys to delete.
+func (s *Store) deleteKeys(b *deleteBatch, out *Response) bool {
+	for _, v := range b.versions[:b.len] {
 		gone := newKeyVersion(v.key(), nil)
 		gone.tombstone = true
 		s.writeVersion(gone, s.keys.findChainCopyOnWrite(s.cowOwner, v.key(), s.revision+1))
 	}
-	clear(s.pendingDeletes)
-	s.pendingDeletes = s.pendingDeletes[:0]
-	return n
+	out.Count += int64(b.len)
+	return b.len == len(b.versions)
 }
 
 // writeVersion gives v the revision that the current command is creating and the next index within

@@ -43,7 +43,7 @@ var grpcErrorsByCode = map[kv.Code]error{
 	kv.OutOfOrder: status.Error(codes.FailedPrecondition,
 		"synod: the sequence number is out of order for its session"),
 	kv.ReplyGone: status.Error(codes.Unavailable,
-		"synod: the command took effect, once; its answer was too large to keep for this retry"),
+		"synod: the command took effect, once; its answer was too large to keep"),
 
 	kv.UserEmpty:            rpctypes.ErrGRPCUserEmpty,
 	kv.InvalidToken:         rpctypes.ErrGRPCInvalidAuthToken,

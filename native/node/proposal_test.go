@@ -65,14 +65,20 @@ func TestLeaderCrashCausesNoUnknownOutcomeOnOtherNodes(t *testing.T) {
 	}
 }
 
-func TestLargeResponseBufferIsNotRetained(t *testing.T) {
+func TestLargeResponseIsSharedAndBuiltOnlyIfWanted(t *testing.T) {
 	t.Parallel()
 	m, execute := newStore()
-	large := kv.Put{Key: []byte("a"), Value: make([]byte, maxReusedResponseBytes), PrevKV: true}
-	execute(encode(kv.Request{Op: kv.OpPut, Put: large}))
-	require.Greater(t, len(execute(encode(kv.Request{Op: kv.OpPut, Put: large}))),
-		maxReusedResponseBytes)
-	require.LessOrEqual(t, cap(m.buf), maxReusedResponseBytes)
+	large := kv.Put{Key: []byte("a"), Value: make([]byte, 1<<20), PrevKV: true}
+	e := paxos.Entry{Kind: paxos.Value, Client: 99, Seq: 1,
+		Data: encode(kv.Request{Op: kv.OpPut, Put: large})}
+	execute(e.Data)
+	want := m.store.Clone().Apply(e.Data, nil)
+	shared := m.Apply(2, &e, true).Shared
+	require.Equal(t, want, shared.Encode())
+	require.Len(t, shared.(interface{ Decoded() *kv.Response }).Decoded().KVs, 1)
+	e.Seq++
+	require.Nil(t, m.Apply(3, &e, false).Shared)
+	require.Less(t, cap(m.buf), 1<<10)
 }
 
 func TestStoreKeepsResponsesForAllCommandsInFlight(t *testing.T) {

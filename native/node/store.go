@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"io"
+	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -99,9 +100,6 @@ func (m *stateMachine) wakeWaiters() {
 	}
 }
 
-// maxReusedResponseBytes is the size of the largest response buffer that is reused.
-const maxReusedResponseBytes = 1 << 20
-
 // Apply implements base.Machine.
 func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Result) {
 	m.appliedSlot = slot
@@ -109,22 +107,30 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		if len(m.subscribers) > 0 {
 			m.copyStoreForSubscribers(compactionRevision(e.Data))
 		}
-		response := m.store.ApplyOnce(e.Client, e.Seq, e.Data, m.buf[:0])
-		reused := cap(response) <= maxReusedResponseBytes
-		if reused {
-			m.buf = response
-		}
+		var maxBytes int64
 		if wanted {
-			// Copy the response if its buffer will be reused. A large response is returned without
-			// a copy, which would double its memory.
-			if r.Response, r.Forgotten = response, sessionExpired(response); reused {
-				r.Response = m.copyResponse(response)
-			}
+			maxBytes = math.MaxInt64
+		}
+		var shared *kv.Response
+		m.buf, shared = m.store.ApplyShared(e.Client, e.Seq, e.Data, m.buf[:0], maxBytes)
+		if shared != nil {
+			r.Shared = sharedResponse{shared}
+		} else if wanted {
+			r.Response, r.Forgotten = m.copyResponse(m.buf), sessionExpired(m.buf)
 		}
 	}
 	r.Hash, r.Level = m.store.Hash(), m.store.Level()
 	return r
 }
+
+// sharedResponse is a large response whose keys and values are those of the store.
+type sharedResponse struct{ response *kv.Response }
+
+// Encode implements base.SharedResponse.
+func (r sharedResponse) Encode() []byte { return kv.AppendResponse(nil, r.response) }
+
+// Decoded returns the response. The caller must not modify its keys and values.
+func (r sharedResponse) Decoded() *kv.Response { return r.response }
 
 // copyResponse returns a copy that the client owns. Short responses are cut from a shared block,
 // which is never reused.
