@@ -13,8 +13,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
-
-	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // zeroLogFrom zeroes a stopped node's log from the given text to the end of the file.
@@ -68,12 +66,12 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	require.Error(t, count(ctx), "neither running node has the last write")
 
 	require.NoError(t, c.stop(2))
-	for _, r := range testenv.Releases(t, "0.1") {
-		program := buildReleased(t, r.Version)
+	for _, version := range []string{"0.1", "0.2", "0.3"} { // these cannot repair damage
+		program := buildReleased(t, version)
 		ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
 		out, _ := exec.CommandContext(ctx, program, c.arguments(2)...).CombinedOutput()
 		cancel()
-		require.Contains(t, string(out), "DISK", r.Version)
+		require.Contains(t, string(out), "DISK", version)
 	}
 
 	c.start(2)

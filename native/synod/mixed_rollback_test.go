@@ -57,7 +57,14 @@ func (l *strictLoad) requireWritten(key []byte, revision int64) {
 
 func TestUpgradeAndRollbackUnderLoadCauseNoClientError(t *testing.T) {
 	testenv.Soak(t)
-	old := buildReleased(t, "0.3")
+	for _, r := range testenv.Releases(t, "0.3") {
+		t.Run(r.Version, func(t *testing.T) {
+			upgradeAndRollBack(t, buildReleased(t, r.Version))
+		})
+	}
+}
+
+func upgradeAndRollBack(t *testing.T, old string) {
 	c := newProcessCluster(t, "--snapshot-mib", "1")
 	c.programs = [clusterSize]string{old, old, old}
 	c.startAll()

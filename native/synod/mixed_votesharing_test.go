@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // distantPeers is like relayedPeers, but its relays are slow enough for a leader to share its
@@ -30,7 +32,17 @@ func TestLeaderOnAnOlderReleaseKeepsAWriteCommittedByAFollower(t *testing.T) {
 		t.Skip("it builds another program")
 	}
 	t.Parallel()
-	old, c := buildReleased(t, "0.3"), newProcessCluster(t)
+	// Release 0.3 does not share votes, and later ones do.
+	for _, r := range testenv.Releases(t, "0.3") {
+		t.Run(r.Version, func(t *testing.T) {
+			t.Parallel()
+			rollBackAfterAFollowerCommits(t, buildReleased(t, r.Version))
+		})
+	}
+}
+
+func rollBackAfterAFollowerCommits(t *testing.T, old string) {
+	c := newProcessCluster(t)
 	c.programs[2] = old
 	var muted atomic.Int32
 	for n := 1; n <= clusterSize; n++ {

@@ -13,6 +13,8 @@ import (
 
 	"github.com/evanw/esbuild/pkg/api"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // These benchmarks print the figures in native/docs/benchmarks-wasm.md.
@@ -36,7 +38,7 @@ type contenders []*durableHost
 
 func newContenders(b *testing.B) (all contenders) {
 	dir := newProject(b)
-	installReleased(b, dir)
+	installReleased(b, dir, "0.3")
 	for _, c := range []struct{ from, version string }{{"synod-0.3", "undefined"},
 		{packageName + "/replicated", "undefined"}, {packageName + "/replicated", "1"}} {
 		require.NoError(b, runEsbuild(api.BuildOptions{Outdir: dir, External: []string{c.from},
@@ -165,7 +167,7 @@ func BenchmarkReplicatedMemory(b *testing.B) {
 // BenchmarkWebAssemblySlowdown compares the CPU time of core/paxos in WebAssembly and in native
 // code.
 func BenchmarkWebAssemblySlowdown(b *testing.B) {
-	released, err := releasedSource()
+	released, err := releasedSource(testenv.Releases(b, "0.3")[0].Commit)
 	require.NoError(b, err)
 	dir := newProject(b)
 	for _, source := range []struct{ name, dir string }{{"0.3", released}, {"now", root}} {

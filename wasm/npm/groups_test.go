@@ -18,13 +18,17 @@ func TestReplicationWorksOnSimulatedDurableObjects(t *testing.T) {
 	runScript(t, newProject(t), "groups", testdata)
 }
 
-func TestReplicasInteroperateWithThoseOfAnEarlierRelease(t *testing.T) {
+func TestReplicasInteroperateWithThoseOfEarlierReleases(t *testing.T) {
 	t.Parallel()
 	testenv.Soak(t)
 	dir := newProject(t)
-	installReleased(t, dir)
+	var versions []string
+	for _, r := range testenv.Releases(t, "0.3") {
+		installReleased(t, dir, r.Version)
+		versions = append(versions, r.Version)
+	}
 	bundleScript(t, dir, "replicated/mixed", packageName)
-	run(t, dir, "node", "mixed.js")
+	run(t, dir, "node", append([]string{"mixed.js"}, versions...)...)
 }
 
 func TestTutorialWorksAsWritten(t *testing.T) {

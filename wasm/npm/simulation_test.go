@@ -21,43 +21,49 @@ var (
 	onlySeed    = flag.Int("seed", 0, "simulate Replicated on this seed only, and print its steps")
 )
 
-// releasedCommit is release 0.3, the first with Replicated.
-const releasedCommit = "c6fe90d0"
+// releasedBuilds holds a function for each commit that builds its package once, and returns the
+// path of the tarball.
+var releasedBuilds sync.Map
 
-var errNoHistory = errors.New("the git history lacks release 0.3; run git fetch --unshallow")
-
-// releasedSource extracts release 0.3 from the git history, and returns its directory.
-var releasedSource = sync.OnceValues(func() (string, error) {
-	source := filepath.Join(scratchDir, "released")
-	if _, err := commandOutput(root, "git", "archive", "--prefix=released/", "--output",
-		source+".tar", releasedCommit); err != nil {
-		return "", errors.Join(errNoHistory, err)
-	}
-	_, err := commandOutput(scratchDir, "tar", "-xf", source+".tar")
-	return source, err
-})
-
-// releasedTarball builds package 0.3, unless SYNOD_RELEASED_NPM names its tarball.
-var releasedTarball = sync.OnceValues(func() (string, error) {
-	if given := os.Getenv("SYNOD_RELEASED_NPM"); given != "" {
-		return given, nil
-	}
-	source, err := releasedSource()
+// releasedSource extracts a release from the git history, and returns its directory.
+func releasedSource(commit string) (string, error) {
+	source, err := os.MkdirTemp(scratchDir, commit)
 	if err != nil {
 		return "", err
 	}
-	return commandOutput(source, "go", "run", "-trimpath", "./wasm/npm", "-o", source)
-})
+	if _, err := commandOutput(root, "git", "archive", "-o", source+".tar", commit); err != nil {
+		return "", errors.Join(errNoHistory, err)
+	}
+	_, err = commandOutput(source, "tar", "-xf", source+".tar")
+	return source, err
+}
 
-// installReleased adds package 0.3 to a project, under the name synod-0.3.
-func installReleased(t testing.TB, dir string) {
+var errNoHistory = errors.New("the git history lacks a release; run git fetch --unshallow")
+
+// releasedTarball builds the package of a release, unless SYNOD_RELEASED_NPM_<commit> names it.
+func releasedTarball(commit string) (string, error) {
+	if given := os.Getenv("SYNOD_RELEASED_NPM_" + commit); given != "" {
+		return given, nil
+	}
+	build, _ := releasedBuilds.LoadOrStore(commit, sync.OnceValues(func() (string, error) {
+		source, err := releasedSource(commit)
+		if err != nil {
+			return "", err
+		}
+		return commandOutput(source, "go", "run", "-trimpath", "./wasm/npm", "-o", source)
+	}))
+	return build.(func() (string, error))()
+}
+
+// installReleased adds the package of a release to a project, under a name such as synod-0.3.
+func installReleased(t testing.TB, dir, version string) {
 	t.Helper()
-	packed, err := releasedTarball()
+	packed, err := releasedTarball(testenv.Releases(t, version)[0].Commit)
 	if errors.Is(err, errNoHistory) {
 		testenv.Missing(t, "%v", err)
 	}
 	require.NoError(t, err)
-	target := filepath.Join(dir, "node_modules/synod-0.3")
+	target := filepath.Join(dir, "node_modules/synod-"+version)
 	require.NoError(t, os.Mkdir(target, 0o700))
 	run(t, target, "tar", "-xzf", packed, "--strip-components=1")
 }
@@ -77,7 +83,7 @@ func TestDurableObjectSimulatorFollowsCloudflareSemantics(t *testing.T) {
 func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
 	dir := newProject(t)
-	installReleased(t, dir)
+	installReleased(t, dir, "0.3")
 	var args []string
 	switch {
 	case *onlySeed != 0:

@@ -1,8 +1,10 @@
-// Tests groups in which some objects or callers run the real package 0.3.
+// Tests groups in which some objects or callers run the real package of an earlier release. The
+// arguments list the releases.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import * as released from "synod-0.3";
+import type { Code } from "../../src/testing/object";
 import { preload } from "../../src/testing/platform";
 import { add, type Command, listOn, NODES, QUIET_MS, run, scenario, V0, V1 } from "./fixtures";
 
@@ -13,27 +15,38 @@ class Compatible extends V1 {
   static versionOf = ({ op }: Command) => (op === "later" ? 1 : 0);
 }
 
-for (const [name, New] of Object.entries({ V0, Compatible }))
-  scenario(
-    `${name} exchanges logs and snapshots with 0.3, and rolls back`,
-    Old,
-    async (rig, p) => {
-      const items: number[] = [];
-      for (const code of [New, Old])
-        for (const node of NODES) {
-          rig.deploy(code, [node]);
-          for (const client of [released.group(p.namespace, "g"), rig.group]) {
-            const command = { ...add(items.length), unused: undefined };
-            assert.equal(await client.propose(command), items.push(items.length));
+for (const version of process.argv.slice(2)) {
+  const earlier: typeof released = await import(`synod-${version}`);
+  await preload(earlier.Replica);
+  const Earlier = listOn(earlier.Replicated);
+  const pairs: Record<string, [Code, Code]> = {
+    V0: [Earlier, V0],
+    Compatible: [Earlier, Compatible],
+  };
+  // Package 0.3 has no versions of classes.
+  if (version !== "0.3") pairs.V1 = [Object.assign(class extends Earlier {}, { version: 1 }), V1];
+  for (const [name, [From, To]] of Object.entries(pairs))
+    scenario(
+      `${name} exchanges logs and snapshots with ${version}, and rolls back`,
+      From,
+      async (rig, p) => {
+        const items: number[] = [];
+        for (const code of [To, From])
+          for (const node of NODES) {
+            rig.deploy(code, [node]);
+            for (const client of [earlier.group(p.namespace, "g"), rig.group]) {
+              const command = { ...add(items.length), unused: undefined };
+              assert.equal(await client.propose(command), items.push(items.length));
+            }
+            await rig.fillLog(20);
+            rig.object(node).wipe();
+            for (const n of NODES) assert.deepEqual(await rig.via(n).read(), items);
+            await p.sleep(QUIET_MS);
           }
-          await rig.fillLog(20);
-          rig.object(node).wipe();
-          for (const n of NODES) assert.deepEqual(await rig.via(n).read(), items);
-          await p.sleep(QUIET_MS);
-        }
-      assert.deepEqual(p.logs, []);
-    },
-  );
+        assert.deepEqual(p.logs, []);
+      },
+    );
+}
 
 scenario("package 0.3 blocks version 1, and later refuses its storage", Old, async (rig, p) => {
   await rig.group.propose(add("a"));

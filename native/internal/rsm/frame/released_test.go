@@ -1,0 +1,48 @@
+package frame
+
+import (
+	"encoding/hex"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// releasedFrames holds the frames of pinnedFrames as a release encoded them, one on each line.
+const releasedFrames = "testdata/%s-frames.txt"
+
+// pinnedFrames returns a frame of each kind, and a shared vote, which is new in revision 2.
+func pinnedFrames() (encoded []string) {
+	vote := paxos.Message{Kind: paxos.Voted, From: 1, To: 2, Life: 1,
+		Ballot: paxos.NewBallot(3, 1, 1), Span: paxos.Span{Lo: 4, Hi: 6}}
+	for _, b := range append(sampleFrames(), AppendMessage(nil, Tag{1, 2, 3}, 10, &vote)) {
+		encoded = append(encoded, hex.EncodeToString(b))
+	}
+	return encoded
+}
+
+func TestFramesOfEarlierReleasesAreDecodedAndEncodedInTheSameWay(t *testing.T) {
+	testenv.EachRelease(t, "0.4", func(t *testing.T, commit string) {
+		file := testenv.ReadFile(t, fmt.Sprintf(releasedFrames, commit))
+		for line := range strings.FieldsSeq(string(file)) {
+			require.Contains(t, pinnedFrames(), line)
+			b, err := hex.DecodeString(line)
+			require.NoError(t, err)
+			f, err := Decode(b)
+			require.NoError(t, err, line)
+			if f.Kind == Message {
+				_, err = paxos.DecodeMessage(f.Body, new(paxos.Message), nil)
+				require.NoError(t, err, line)
+			}
+		}
+	})
+}
+
+func TestPinReleaseWritesFrameFixtures(t *testing.T) {
+	testenv.WriteFile(t, fmt.Sprintf(releasedFrames, testenv.Pinning(t)),
+		[]byte(strings.Join(pinnedFrames(), "\n")+"\n"))
+}
