@@ -1,7 +1,7 @@
 // Package playground serves the playground page, a set of static files embedded in the binary.
 //
-// The page needs nothing from its server except these files. The repository holds a prebuilt copy
-// in released/page.zip, so the command can be compiled without Node. A build by `make`
+// The page needs nothing from its server except these files. The repository holds the page of the
+// last release in released/page.zip, so the command can be compiled without Node. A build by `make`
 // embeds a page built from the current sources instead.
 //
 // A Content Security Policy restricts the page to its own scripts, styles and connections. Other

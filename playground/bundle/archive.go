@@ -69,10 +69,10 @@ func findReusableCompressedCopy(archive fs.FS, name string, data []byte) []byte 
 	return packed
 }
 
-// errStaleArchive reports that the archive is older than its sources. That is acceptable during
-// development, but the archive must be rebuilt before the commits are published.
+// errStaleArchive reports that the archive is older than its sources. That is normal between
+// releases, but the archive must be rebuilt for a release.
 var errStaleArchive = errors.New("the released page is older than its sources; " +
-	"run `make page` to rebuild it before you publish your commits")
+	"run `make page` to rebuild it before you tag a release")
 
 // checkArchiveUpToDate returns errStaleArchive if the archive was built from different sources than
 // the current ones.

@@ -76,8 +76,8 @@ func buildArchive(to, source, wasm, library string) error {
 	if err := buildSite(source, wasm, library, site); err != nil {
 		return err
 	}
-	// Reuse the released page's compressed files, which match the sources in a fresh clone. If that
-	// page is missing, everything is compressed.
+	// Reuse the released page's compressed files where they have not changed. If that page is
+	// missing, everything is compressed.
 	earlier := new(zip.Reader)
 	if released, err := zip.OpenReader(filepath.Join(source, "released/page.zip")); err == nil {
 		defer released.Close()
