@@ -17,7 +17,11 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/tests/v3/framework/e2e"
 	"go.uber.org/zap"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 const nodes = 3
 

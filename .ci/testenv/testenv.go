@@ -5,7 +5,8 @@
 // test ran. Otherwise the test is skipped and is listed in the file named by SKIPPED_TESTS. `make
 // test` prints that file at the end.
 //
-// The package also lists the earlier releases, and reads and writes the test data that pins them.
+// The package also lists the earlier releases, reads and writes the test data that pins them, and
+// can turn off Go's cache of test results.
 package testenv
 
 import (

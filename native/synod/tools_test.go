@@ -9,7 +9,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 // buildTimeout is the timeout for a build, which must allow for an empty build cache.
 const buildTimeout = 5 * time.Minute

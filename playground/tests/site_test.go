@@ -22,6 +22,8 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
+func init() { testenv.DisableCache() }
+
 // All tests share the built page, its server and the browser.
 var (
 	archive string // the path of the built page's archive

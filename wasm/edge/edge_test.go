@@ -27,6 +27,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/link"
 )
 
+func init() { testenv.DisableCache() }
+
 // workerd is where npm puts Cloudflare's runtime for this platform.
 const workerd = "node_modules/@cloudflare/workerd-linux-64/bin/workerd"
 

@@ -20,6 +20,8 @@ import (
 	"github.com/synodlab/synod/core/scenario/link"
 )
 
+func init() { testenv.DisableCache() }
+
 const (
 	root         = "../.."
 	installedDir = "node_modules/" + packageName

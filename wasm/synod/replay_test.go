@@ -20,7 +20,11 @@ import (
 	"github.com/tetratelabs/wazero/imports/wasi_snapshot_preview1"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 // waitLimit is the timeout for a build or a cluster. It is generous because the machine may be
 // busy.

@@ -19,6 +19,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
+func init() { testenv.DisableCache() }
+
 const differencesPage = "../../docs/etcd-differences.md"
 
 var replay = flag.Uint64("seed", 0, "send only the random requests of this seed")

@@ -21,6 +21,8 @@ import (
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
+func init() { testenv.DisableCache() }
+
 const (
 	synodPath = "../../../bin/synod"
 	firstPort = 26100 // the first of 20 ports

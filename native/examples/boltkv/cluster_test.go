@@ -16,7 +16,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 // TestMain runs the example instead of the tests in the processes that cluster.start creates.
 func TestMain(m *testing.M) {

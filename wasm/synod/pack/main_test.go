@@ -17,6 +17,8 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
+func init() { testenv.DisableCache() }
+
 // buildReactor compiles a program as a WASI reactor, like synod.wasm.
 func buildReactor(t *testing.T, program string) []byte {
 	t.Helper()
