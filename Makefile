@@ -41,11 +41,9 @@ build: bin/synod wasm/edge/build/app.wasm
 play: build
 	bin/synod play
 
-## quick: run `make lint` and the short tests of the central packages (under two minutes)
-# The tests of nodes mostly wait for timers, so more of them run at once than there are cores.
-quick: lint
-	go test -short -parallel 8 ./core $(addprefix ./core/,paxos kv sim check trace diagram) \
-	  $(addprefix ./native/,disk wire internal/rsm/... rsm/... node etcd)
+## quick: lint and test only what differs from main, or from the commit BASE
+quick: playground/node_modules/.package-lock.json
+	@.ci/quick
 
 ## test: install missing tools, run the linters and tests, and list any skipped tests
 test: export SKIPPED_TESTS := $(CURDIR)/bin/skipped.txt
@@ -65,9 +63,9 @@ site: bin/page.zip
 	go run ./playground/bundle -page $< -out bin/site -public-url '$(PUBLIC_URL)' \
 	  -edge-url '$(EDGE_URL)'
 
-## page: rebuild the page that `go install` and `go run` embed
-# Every committed copy stays in the history. Rebuild the page only in the last commit of a change
-# that touches the page or the core, and before a release.
+## page: rebuild the page that `go install` and `go build` embed; run this only for a release
+# Every committed copy adds more than a megabyte to the history. Between releases the file is out of
+# date, and `make` embeds a page that it builds from the sources instead.
 page:
 	rm -f bin/synod.wasm bin/library.json bin/page.zip
 	$(MAKE) bin/page.zip
@@ -82,11 +80,9 @@ picture: bin/page.zip
 reference:
 	SYNOD_REFERENCE=1 go test -count=1 -run TestReferenceLists ./native/synod
 
-released := go run ./playground/bundle -check playground/released/page.zip
-
 ## page-check: fail if the sources have changed since the last `make page`; a release runs this
 page-check:
-	@$(released)
+	@go run ./playground/bundle -check playground/released/page.zip
 
 ## package: build the tar.gz, .deb, container image and npm packages in bin/package
 package:
@@ -346,7 +342,6 @@ check: lint
 	cd native/bench && $(staticcheck) ./...
 	cd wasm/npm && PATH="$(CURDIR)/playground/node_modules/.bin:$$PATH" && \
 	  tsc && biome check --error-on-warnings
-	@$(released) || true # only a warning here; the release workflow runs `make page-check`
 
 # `make test` runs these three groups at once. The first mostly waits for timers, frames and
 # processes. The second only computes, so it runs at a low priority and takes the idle CPU time.
