@@ -200,11 +200,10 @@ func (w *kvFastPathCall) retryInBlockingHandler() {
 	}
 	ctx := metadata.NewIncomingContext(w.call.Connection(), md)
 	var r kv.Request
-	var message any
 	_ = kv.DecodeRequest(w.command, &r) // cannot fail, because this process encoded the command
-	response, err := w.executeAsCaller(ctx, &r, false)
+	message, memory, err := w.executeKVRequest(ctx, &r, false)
 	if err == nil {
-		message = responseToProto(response, w.responseHeader(response.Revision))
+		message = memory.attach(message)
 	}
 	w.metrics.endUnary(w.startedAt, err)
 	w.call.Answer(message, err)

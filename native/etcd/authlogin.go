@@ -62,6 +62,7 @@ type loginManager struct {
 
 func newServiceBase(node Node, o Logins) serviceBase {
 	e := serviceBase{node: newNodeWithCapabilities(node)}
+	e.responses = newResponseLimits(e.node)
 	if a := e.node.authProvider; a != nil {
 		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
 			now:                    time.Now,

@@ -5,33 +5,18 @@ import (
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
+
+	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/pipeline"
 )
 
 // protoCodec encodes etcd's messages once, directly into the buffer that is sent. gRPC's default
 // codec cannot ask these older message types for their size, so it encodes them twice and copies
 // the result. That would triple the memory of a large range response, and double the work for
 // watches.
-type protoCodec struct {
-	encoding.CodecV2
-	memoryBudget *responseMemoryBudget
-}
+type protoCodec struct{ encoding.CodecV2 }
 
-func newProtoCodec(a *responseMemoryBudget) protoCodec {
-	return protoCodec{encoding.GetCodecV2(proto.Name), a}
-}
-
-// isLargeResponse reports whether a response of the given encoded size may share memory with the
-// store or hold part of the memory budget for large responses. Such a response must be encoded with
-// Marshal.
-func isLargeResponse(answer any, bytes int) bool {
-	switch r := answer.(type) {
-	case zeroCopyRangeResponse, zeroCopyWriteResponse:
-		return true
-	case *pb.RangeResponse:
-		return bytes+pairOverheadBytes*len(r.Kvs) >= minZeroCopyResponseBytes
-	}
-	return bytes >= largeResponseBytes
-}
+func newProtoCodec() protoCodec { return protoCodec{encoding.GetCodecV2(proto.Name)} }
 
 // zeroCopyRangeResponse is the response to a single-key read whose value is sent directly from the
 // store's memory.
@@ -39,34 +24,55 @@ type zeroCopyRangeResponse struct{ *pb.RangeResponse }
 
 // Marshal implements encoding.CodecV2.
 func (c protoCodec) Marshal(v any) (mem.BufferSlice, error) {
-	m, ok := v.(interface {
-		Size() int
-		MarshalToSizedBuffer(exact []byte) (int, error)
-	})
-	if !ok {
-		return c.CodecV2.Marshal(v)
-	}
-	if r, ok := v.(zeroCopyRangeResponse); ok {
-		return encodeRangeResponse(r.RangeResponse, func() {})
-	}
-	if r, ok := v.(zeroCopyWriteResponse); ok {
+	switch r := v.(type) {
+	case *heldResponse:
 		return r.encode()
-	}
-	size := m.Size()
-	if r, ok := v.(*pb.RangeResponse); ok && isLargeResponse(v, size) {
-		if release, large := detachMemoryReservation(c.memoryBudget, r); large {
-			return encodeRangeResponse(r, release)
+	case zeroCopyRangeResponse:
+		return encodeInPieces(r.RangeResponse, 0) // allocate only as much as each piece needs
+	case pipeline.Message:
+		size := r.Size()
+		if _, watch := v.(*pb.WatchResponse); watch && size >= largeResponseBytes {
+			return encodeInPieces(r, 4<<10) // small, because no limit counts the unused space
 		}
+		return encodeInOneBuffer(r, size)
 	}
-	if r, ok := v.(*pb.TxnResponse); ok && isLargeResponse(v, size) {
-		if release, given := detachMemoryReservation(c.memoryBudget, r); given {
-			// Do not use the pool, which would retain a buffer this large even if it is never
-			// needed again.
-			b := make([]byte, size)
-			_, err := m.MarshalToSizedBuffer(b)
-			return mem.BufferSlice{newBufferWithReleaseHook(&b, release)}, err
+	return c.CodecV2.Marshal(v)
+}
+
+func encodeInPieces(m pipeline.Message, pieceBytes int) (mem.BufferSlice, error) {
+	e := responseEncoder{minBufferBytes: pieceBytes}
+	err := e.encodeResponse(m)
+	e.flush()
+	return e.out, err
+}
+
+// encode encodes the response, and shrinks its reservation to the memory of the result.
+func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
+	var bytes int
+	// A moderate response with nothing to share is cheaper to encode into one pooled buffer. Values
+	// that are not the store's must be copied, because sharing would keep their memory uncounted.
+	if r.size.parts == 0 && (r.size.memory() < largeResponseBytes || r.size.hasForeignValues) {
+		bytes = r.Size()
+		parts, err = encodeInOneBuffer(r.etcdMessage, bytes)
+	} else {
+		e := responseEncoder{minBufferBytes: encodeBufferBytes,
+			out: make(mem.BufferSlice, 0, 2*r.size.parts+4)}
+		if r.size.pairs == 1 {
+			e.minBufferBytes = 0
 		}
+		err = e.encodeResponse(r.etcdMessage)
+		e.flush()
+		parts, bytes, r.end.pooledBuffers = e.out, e.bufferBytes, e.pooledBuffers
 	}
+	if err != nil {
+		r.end.Free()
+		return nil, err
+	}
+	r.end.reservation.Sending(bytes + len(parts)*rpc.PartBytes)
+	return append(parts, r.end), nil
+}
+
+func encodeInOneBuffer(m pipeline.Message, size int) (mem.BufferSlice, error) {
 	if mem.IsBelowBufferPoolingThreshold(size) {
 		b := make([]byte, size)
 		_, err := m.MarshalToSizedBuffer(b)

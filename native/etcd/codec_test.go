@@ -11,7 +11,7 @@ import (
 )
 
 func TestCodecOutputMatchesTheDefaultGRPCCodec(t *testing.T) {
-	own := newProtoCodec(newResponseMemoryBudget())
+	own := newProtoCodec()
 	one := func(bytes int) *mvccpb.KeyValue {
 		return &mvccpb.KeyValue{Key: []byte("k"), Value: []byte(strings.Repeat("v", bytes))}
 	}
@@ -20,6 +20,8 @@ func TestCodecOutputMatchesTheDefaultGRPCCodec(t *testing.T) {
 		&pb.RangeResponse{Header: &pb.ResponseHeader{Revision: 9}, More: true},
 		&pb.RangeResponse{Kvs: []*mvccpb.KeyValue{one(1 << 20), one(1 << 19)}},
 		&pb.WatchResponse{Events: []*mvccpb.Event{{Kv: one(5000), PrevKv: one(1)}}},
+		&pb.WatchResponse{WatchId: 3, Fragment: true, Events: []*mvccpb.Event{{Kv: one(1)},
+			{Type: mvccpb.DELETE, Kv: one(0), PrevKv: one(largeResponseBytes)}}},
 		&healthpb.HealthCheckResponse{Status: healthpb.HealthCheckResponse_SERVING},
 	} {
 		want, err := own.CodecV2.Marshal(m)
@@ -38,7 +40,7 @@ func BenchmarkEncoding(b *testing.B) {
 	for range 1000 {
 		r.Kvs = append(r.Kvs, &mvccpb.KeyValue{Key: make([]byte, 20), Value: make([]byte, 100)})
 	}
-	own := newProtoCodec(newResponseMemoryBudget())
+	own := newProtoCodec()
 	for name, marshal := range map[string]func(any) error{
 		"own":  func(v any) error { m, err := own.Marshal(v); m.Free(); return err },
 		"grpc": func(v any) error { m, err := own.CodecV2.Marshal(v); m.Free(); return err },

@@ -33,7 +33,8 @@
 //
 // If the Node provides copies of its store, as the result of [FromNode] does, long ranges are
 // answered from such a copy, and large values are sent directly from the store's memory. The
-// additional memory for large responses is limited, and further reads wait at that limit.
+// additional memory for responses is counted for each connection, and reads wait for their share of
+// it and of the processors (see responses.go). A response that could never fit is refused.
 //
 // Leases are served if the Node is also a [Lessor]. A lease's remaining time is measured with the
 // clock of the node that receives the request. A renewal waits a few milliseconds for other

@@ -18,7 +18,6 @@ type unaryCall interface {
 	Header(name string) string
 	Connection() context.Context
 	Err() error
-	Reserve(bytes int) error
 	Answer(message any, err error)
 	Flush()
 }
@@ -114,8 +113,8 @@ type kvFastPathCall struct {
 	hasOwnGoroutine    bool   // a separate goroutine will answer the call
 
 	decoder requestDecoder
-	// responses can be reused, because a response is encoded before unaryCall.Answer returns.
-	responses reusableResponses
+	// messages can be reused, because a response is encoded before unaryCall.Answer returns.
+	messages reusableResponses
 }
 
 // kvFastPathCallPool pools finished *kvFastPathCall values, which would otherwise make up most of a
@@ -125,6 +124,9 @@ var kvFastPathCallPool = sync.Pool{New: func() any { return new(kvFastPathCall) 
 // maxPooledCommandBytes is the size of the largest command buffer that is returned to the pool.
 const maxPooledCommandBytes = 16 << 10
 
+// maxUnsentCopyBytes is the backlog of a connection from which single reads avoid copying values.
+const maxUnsentCopyBytes = 2 << 20
+
 var _ node.Waiter = (*kvFastPathCall)(nil)
 
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
@@ -132,7 +134,7 @@ func (w *kvFastPathCall) Flush() {
 	w.call.Flush()
 	if !w.hasOwnGoroutine && cap(w.command) <= maxPooledCommandBytes {
 		w.kvFastPathHandler, w.call = nil, nil
-		w.responses.release()
+		w.messages.release()
 		kvFastPathCallPool.Put(w)
 	}
 }
@@ -143,11 +145,7 @@ func (w *kvFastPathCall) Answer(answer []byte, err error) {
 		w.serveRead()
 		return
 	}
-	if len(answer) < largeResponseBytes {
-		w.finish(answer, err)
-		return
-	}
-	w.finishLargeWrite(answer)
+	w.finish(answer, err)
 }
 
 func (w *kvFastPathCall) finish(answer []byte, err error) {
@@ -187,11 +185,20 @@ func (w *kvFastPathCall) replyToRead(r kv.Response) {
 		return
 	}
 	answer := w.toProto(&r)
-	if len(r.KVs) > 0 && len(r.KVs[0].Value) >= minZeroCopyResponseBytes {
-		w.reply(zeroCopyRangeResponse{answer.(*pb.RangeResponse)}, nil)
-	} else {
-		w.reply(answer, nil)
+	if len(r.KVs) > 0 && w.shouldShare(r.KVs[0].Value) {
+		answer = zeroCopyRangeResponse{answer.(*pb.RangeResponse)}
 	}
+	w.reply(answer, nil)
+}
+
+// shouldShare reports whether to send a value directly from the store's memory. A moderate value is
+// cheaper to copy, unless such copies are piling up because the client does not read them.
+func (w *kvFastPathCall) shouldShare(value []byte) bool {
+	if len(value) < minZeroCopyValueBytes || len(value) >= minZeroCopyResponseBytes {
+		return len(value) >= minZeroCopyResponseBytes
+	}
+	account := w.responses.memory.FromContext(w.call.Connection())
+	return account != nil && account.Unsent() > maxUnsentCopyBytes
 }
 
 func (w *kvFastPathCall) reply(message any, err error) {
@@ -201,7 +208,9 @@ func (w *kvFastPathCall) reply(message any, err error) {
 		return
 	}
 	w.metrics.endUnary(w.startedAt, err)
-	if call, ok := w.call.(*rpc.Call); !ok || err != nil || !call.TryAnswer(message.(rpc.Sized)) {
+	_, held := message.(*heldResponse) // only the codec releases its memory
+	if call, ok := w.call.(*rpc.Call); !ok || err != nil || held ||
+		!call.TryAnswer(message.(rpc.Sized)) {
 		w.call.Answer(message, err)
 	}
 }
@@ -209,7 +218,7 @@ func (w *kvFastPathCall) reply(message any, err error) {
 // toProto converts a response to etcd's message, which is valid until Flush.
 func (w *kvFastPathCall) toProto(r *kv.Response) any {
 	status := w.node.briefStatus()
-	return w.responses.toProto(r, headerFromStatus(&status, r.Revision))
+	return w.messages.toProto(r, headerFromStatus(&status, r.Revision))
 }
 
 // responseToProto converts the result of a range, put, delete or transaction to etcd's response

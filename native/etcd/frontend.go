@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
@@ -20,6 +21,7 @@ type Frontend struct {
 	rpcServer         *rpc.Server
 	codec             protoCodec
 	limits            Limits
+	responses         *budget.Budget
 	fastPath          kvFastPath
 	methods           map[string]registeredMethod // by path: /etcdserverpb.KV/Put
 	unaryInterceptor  grpc.UnaryServerInterceptor
@@ -38,19 +40,21 @@ type registeredMethod struct {
 // NewFrontend returns a frontend for node. It ignores all options except those defined in this
 // package. Stopping the frontend does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
-	set, answers := parseServerOptions(node, opts), newResponseMemoryBudget()
+	set := parseServerOptions(node, opts)
 	f := &Frontend{methods: map[string]registeredMethod{},
 		fastPath:          newKVFastPath(set.serviceBase, set.metrics.calls),
 		unaryInterceptor:  chainUnaryInterceptors(set.unaryInterceptors),
 		streamInterceptor: chainStreamInterceptors(set.streamInterceptors),
-		codec:             newProtoCodec(answers),
+		codec:             newProtoCodec(),
+		responses:         set.serviceBase.responses.memory,
 		limits:            set.serviceBase.limits}
 	f.stopped, f.stop = context.WithCancel(context.Background())
-	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec,
+	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec, Responses: f.responses,
 		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
 		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
 		Started: f.fastPath.flushStartedCalls})
-	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval, answers)
+	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
+		ownTransport)
 	set.metrics.trafficBytes = f.rpcServer.Traffic
 	for path, m := range f.fastPath.methods {
 		f.rpcServer.RegisterStarter(path, func(c *rpc.Call, r []byte) bool {

@@ -24,8 +24,14 @@ func (f *Frontend) Gateway() http.Handler {
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
 			c := &gatewayCall{writer: w, controller: http.NewResponseController(w),
-				memoryBudget:    f.codec.memoryBudget,
 				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes()))}
+			ctx, cancel := context.WithCancel(r.Context())
+			defer cancel()
+			// A request that came over the frontend's own HTTP/2 shares its connection's account.
+			if c.account = f.responses.FromContext(ctx); c.account == nil {
+				c.account = f.responses.Open(func() { cancel(); c.abort() })
+			}
+			c.ctx = c.account.NewContext(ctx)
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {
@@ -49,7 +55,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	case f.stopped.Err() != nil:
 		return rpctypes.ErrGRPCStopped
 	}
-	ctx, cancel := context.WithCancel(peer.NewContext(r.Context(), grpcPeerFromHTTP(r)))
+	ctx, cancel := context.WithCancel(peer.NewContext(c.ctx, grpcPeerFromHTTP(r)))
 	defer cancel()
 	var err error
 	if c.ctx, err = gateway.AnnotateIncomingContext(ctx, mux, r, method); err != nil {

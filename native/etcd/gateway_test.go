@@ -85,7 +85,7 @@ func TestGatewayReturnsTheSameJSONAsEtcd(t *testing.T) {
 	} {
 		require.Contains(t, g.post(c.code, c.path, c.body), c.want)
 	}
-	require.Empty(t, g.codec.memoryBudget.semaphore, "the large answer gave its room back")
+	requireAllMemoryReleased(t, g.responses)
 }
 
 func TestGatewayRefusesRequestsFromBrowsers(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	gateway "github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -20,6 +19,8 @@ import (
 	"google.golang.org/protobuf/protoadapt"
 
 	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/pipeline"
 )
 
 const (
@@ -27,8 +28,8 @@ const (
 	// is larger.
 	maxJSONRequestBytes = 4 << 20
 	// jsonMemoryFactor estimates the memory needed to convert a response to JSON, as a multiple of
-	// its protobuf size.
-	jsonMemoryFactor = 4
+	// its protobuf size. A response that needs more than maxBufferedJSONBytes is streamed instead.
+	jsonMemoryFactor, maxBufferedJSONBytes = 4, 32 << 10
 	// jsonWriteTimeout is how long a client may take to read one response.
 	jsonWriteTimeout = 2 * time.Minute
 )
@@ -53,7 +54,7 @@ type gatewayCall struct {
 	ctx             context.Context
 	writer          http.ResponseWriter
 	controller      *http.ResponseController
-	memoryBudget    *responseMemoryBudget
+	account         *budget.Account
 	maxRequestBytes int64 // size limit of one request in bytes
 	serverStreams   bool  // responses are streamed, one per line, wrapped in "result" or "error"
 	clientStreams   bool  // the client sends a stream of requests
@@ -62,6 +63,9 @@ type gatewayCall struct {
 	writeMu    sync.Mutex
 	headerSent bool // the HTTP status has been written
 	finished   bool // the call has finished, and nothing more may be written
+
+	abortMu  sync.Mutex
+	returned bool // the handler has returned, so the controller must not be used
 
 	readMu      sync.Mutex
 	body        io.LimitedReader
@@ -131,33 +135,34 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if err := c.ctx.Err(); err != nil && c.serverStreams {
 		return err
 	}
-	if size := c.releaseReservedMemory(v); size > 0 {
-		release, err := c.memoryBudget.reserve(c.ctx, jsonMemoryFactor*size)
-		if err != nil {
-			return err
-		}
-		defer release()
-		defer time.AfterFunc(maxMemoryReservationTime, release).Stop()
+	var own budget.Reservation
+	defer own.Release()
+	if held, ok := v.(*heldResponse); ok {
+		defer held.end.Free()
+		held.end.reservation.Sending(held.end.reservation.Bytes())
+		v = held.etcdMessage
+	}
+	size := 0
+	if m, ok := v.(pipeline.Message); ok {
+		size = m.Size()
+	}
+	// This much is buffered. It also tells the budget that the call is waiting for its client.
+	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, 2*maxBufferedJSONBytes))
+	if jsonMemoryFactor*size > maxBufferedJSONBytes {
+		return c.writeBody(http.StatusOK, func(w io.Writer) error {
+			return streamJSON(w, toProtobufAPIV2(v).ProtoReflect(), c.serverStreams)
+		})
 	}
 	return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 }
 
-// releaseReservedMemory releases a large response's memory reservation and returns the response's
-// size, or 0 if it has no reservation. The caller must then make a larger reservation, because the
-// JSON encoding cannot share values with the store.
-func (c *gatewayCall) releaseReservedMemory(v any) (size int) {
-	var release func()
-	switch r := v.(type) {
-	case *pb.RangeResponse:
-		release, _ = detachMemoryReservation(c.memoryBudget, r)
-	case *pb.TxnResponse:
-		release, _ = detachMemoryReservation(c.memoryBudget, r)
+// abort interrupts a write that is waiting for the client.
+func (c *gatewayCall) abort() {
+	c.abortMu.Lock()
+	defer c.abortMu.Unlock()
+	if !c.returned {
+		_ = c.controller.SetWriteDeadline(time.Now())
 	}
-	if release == nil {
-		return 0
-	}
-	release()
-	return v.(interface{ Size() int }).Size()
 }
 
 // write sends a message as JSON. In a stream, it wraps the message in an object with the given
@@ -185,6 +190,14 @@ func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) erro
 	if c.serverStreams {
 		b.WriteString("}\n")
 	}
+	return c.writeBody(code, func(w io.Writer) error {
+		_, err := w.Write(b.Bytes())
+		return err
+	})
+}
+
+// writeBody sends the JSON that encode writes.
+func (c *gatewayCall) writeBody(code int, encode func(io.Writer) error) error {
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
 	if c.finished {
@@ -196,12 +209,19 @@ func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) erro
 		c.writer.Header().Set("Content-Type", "application/json")
 		c.writer.WriteHeader(code)
 	}
-	if _, err := c.writer.Write(b.Bytes()); err != nil || !c.serverStreams {
+	if err := encode(c); err != nil || !c.serverStreams {
 		return err
 	}
-	err = c.controller.Flush()
+	err := c.controller.Flush()
 	_ = c.controller.SetWriteDeadline(time.Time{})
 	return err
+}
+
+// Write implements io.Writer for writeBody, and reports the progress to the connection's account.
+func (c *gatewayCall) Write(b []byte) (int, error) {
+	n, err := c.writer.Write(b)
+	c.account.Sent(n)
+	return n, err
 }
 
 // finish sends err, if any, to the client. It then blocks further reads and writes by goroutines
@@ -222,7 +242,9 @@ func (c *gatewayCall) finish(err error) {
 	defer c.readMu.Unlock()
 	c.writeMu.Lock()
 	defer c.writeMu.Unlock()
-	c.bodyDecoder, c.finished = nil, true
+	c.abortMu.Lock()
+	defer c.abortMu.Unlock()
+	c.bodyDecoder, c.finished, c.returned = nil, true, true
 	// This deadline is for net/http's final write.
 	_ = c.controller.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
 }

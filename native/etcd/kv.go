@@ -14,55 +14,93 @@ import (
 // kvServer serves the KV service: each request is one command.
 type kvServer struct {
 	serviceBase
-	memoryBudget *responseMemoryBudget // nil if the server does not use our codec
+	transport transportKind
 }
 
+// Range, Put, DeleteRange and Txn serve callers in this process. Calls from clients go to the
+// handlers below, which account for the memory of their responses.
+
 func (s *kvServer) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
-	request := rangeFromProto(r)
-	if s.node.storeCopier != nil && !r.CountOnly {
-		return s.serveRange(ctx, &request, r.Serializable)
-	}
-	return serveKVRequest[pb.RangeResponse](ctx, s, &request, r.Serializable)
+	return callInProcess(ctx, s.serveRange, r)
 }
 
 func (s *kvServer) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
-	request := putFromProto(r)
-	return serveKVRequest[pb.PutResponse](ctx, s, &request, false)
+	return callInProcess(ctx, s.servePut, r)
 }
 
 func (s *kvServer) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 	*pb.DeleteRangeResponse, error) {
-	request := deleteFromProto(r)
-	return serveKVRequest[pb.DeleteRangeResponse](ctx, s, &request, false)
+	return callInProcess(ctx, s.serveDeleteRange, r)
 }
 
-// Txn executes a transaction. A read-only transaction bypasses the log, and needs no leader if all
-// its operations are serializable reads.
 func (s *kvServer) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	return callInProcess(ctx, s.serveTxn, r)
+}
+
+func (s *kvServer) serveRange(ctx context.Context, r *pb.RangeRequest) (
+	*pb.RangeResponse, responseMemory, error) {
+	request := rangeFromProto(r)
+	if s.node.storeCopier != nil && !r.CountOnly {
+		return typed[pb.RangeResponse](s.read(ctx, &request, r.Serializable))
+	}
+	return typed[pb.RangeResponse](s.executeKVRequest(ctx, &request, r.Serializable))
+}
+
+func (s *kvServer) servePut(ctx context.Context, r *pb.PutRequest) (
+	*pb.PutResponse, responseMemory, error) {
+	request := putFromProto(r)
+	return typed[pb.PutResponse](s.executeKVRequest(ctx, &request, false))
+}
+
+func (s *kvServer) serveDeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
+	*pb.DeleteRangeResponse, responseMemory, error) {
+	request := deleteFromProto(r)
+	return typed[pb.DeleteRangeResponse](s.executeKVRequest(ctx, &request, false))
+}
+
+// serveTxn executes a transaction. A read-only transaction bypasses the log, and needs no leader if
+// all its operations are serializable reads.
+func (s *kvServer) serveTxn(ctx context.Context, r *pb.TxnRequest) (
+	*pb.TxnResponse, responseMemory, error) {
 	if err := s.limits.checkTxn(r); err != nil {
-		return nil, err
+		return nil, responseMemory{}, err
 	}
 	request := txnFromProto(r)
 	local := allSerializableReads(r.Success) && allSerializableReads(r.Failure)
 	if s.node.storeCopier != nil && request.ReadOnly() {
-		return s.serveReadOnlyTxn(ctx, &request, local)
+		return typed[pb.TxnResponse](s.read(ctx, &request, local))
 	}
-	return serveKVRequest[pb.TxnResponse](ctx, s, &request, local)
+	return typed[pb.TxnResponse](s.executeKVRequest(ctx, &request, local))
 }
 
-// serveKVRequest executes a request, and returns the result as a response of type Message.
-func serveKVRequest[Message any](ctx context.Context, s *kvServer, r *kv.Request, local bool) (
-	*Message, error) {
-	response, err := s.executeAsCaller(ctx, r, local)
+// typed gives a handler's answer the type of its method.
+func typed[Message any](answer any, memory responseMemory, err error) (
+	*Message, responseMemory, error) {
+	message, _ := answer.(*Message)
+	return message, memory, err
+}
+
+// executeKVRequest passes a request to the node as a command, and returns etcd's message.
+func (e serviceBase) executeKVRequest(ctx context.Context, r *kv.Request, local bool) (
+	answer any, memory responseMemory, err error) {
+	var result *commandResult
+	err = e.runAsCaller(ctx, r, local, func() (err error) {
+		result, err = e.execute(ctx, r, local)
+		return err
+	})
 	// As in etcd, an invalid request is reported first, because logging in would not help.
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
 		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
-		err = cmp.Or(s.validateRequest(r), err)
+		err = cmp.Or(e.validateRequest(r), err)
 	}
 	if err != nil {
-		return nil, err
+		return nil, memory, err
 	}
-	return responseToProto(response, s.responseHeader(response.Revision)).(*Message), nil
+	size := sizeOfResponse(&result.Response, result.fromStore)
+	if memory, err = e.responses.charge(ctx, size, !r.ReadOnly()); err != nil {
+		return nil, memory, err
+	}
+	return e.writeResponseToProto(ctx, &result.Response, &memory, r.Caller.User), memory, nil
 }
 
 // Compact takes effect for readers immediately, on every replica, but the memory is freed

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/rpc"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/pipeline"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -45,10 +46,11 @@ func (f *Frontend) Pipeline() http.Handler {
 		if err != nil {
 			return // Accept has already sent an error response
 		}
-		ctx := peer.NewContext(context.Background(), grpcPeerFromHTTP(r))
+		account := f.responses.Open(conn.Cut)
+		ctx := peer.NewContext(account.NewContext(context.Background()), grpcPeerFromHTTP(r))
 		ctx, cancel := context.WithCancel(ctx)
 		p := &webSocketConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
-			inFlight: make(chan struct{}, pipeline.MaxOutstanding)}
+			inFlight: make(chan struct{}, pipeline.MaxOutstanding), account: account}
 		p.latestAuthToken.Store(new(string))
 		go func() {
 			defer cancel()
@@ -57,6 +59,7 @@ func (f *Frontend) Pipeline() http.Handler {
 		p.writeLoop()
 		cancel()
 		conn.Cut()
+		p.discardResponses()
 	})
 }
 
@@ -65,21 +68,32 @@ type webSocketConn struct {
 	frontend        *Frontend
 	conn            *wire.Conn
 	ctx             context.Context // carries the peer, and is canceled when the connection ends
+	account         *budget.Account
 	latestAuthToken atomic.Pointer[string]
 	inFlight        chan struct{} // semaphore with one entry per request whose response is unsent
 	wakeWriter      chan struct{} // signaled when responses are waiting
 
 	mu              sync.Mutex
 	unsentResponses webSocketResponseQueue
-	responseMemory  rpc.Unsent // of the responses that are being prepared, waiting or being sent
+	closed          bool // the writing goroutine has ended
 }
 
 // webSocketResponseQueue holds the responses that are waiting for the writing goroutine.
 type webSocketResponseQueue struct {
 	count        int
-	bytes        int               // their share of webSocketConn.responseMemory
 	smallRecords []byte            // encoded records, concatenated
 	largeRecords []mem.BufferSlice // one record each; these may share memory with the store
+	largeBytes   int               // of the large records without a reservation of their own
+	memory       budget.Reservation
+}
+
+// free releases the memory of the responses, after they have been sent or discarded.
+func (q *webSocketResponseQueue) free() {
+	for _, record := range q.largeRecords {
+		record.Free()
+	}
+	q.largeRecords = nil
+	q.memory.Release()
 }
 
 func (p *webSocketConn) readLoop() {
@@ -154,16 +168,14 @@ func (p *webSocketConn) writeLoop() {
 		a, p.unsentResponses = p.unsentResponses, emptied
 		p.mu.Unlock()
 		sent := len(a.smallRecords) == 0 || p.send(a.smallRecords)
-		for _, record := range a.largeRecords {
-			sent = sent && p.send(record.Materialize())
+		for i, record := range a.largeRecords {
+			sent = sent && p.sendParts(record)
 			record.Free()
+			a.largeRecords[i] = nil
 		}
-		if !sent {
+		if a.free(); !sent {
 			return
 		}
-		p.mu.Lock()
-		p.responseMemory.Release(a.bytes)
-		p.mu.Unlock()
 		for range a.count {
 			<-p.inFlight
 		}
@@ -171,9 +183,45 @@ func (p *webSocketConn) writeLoop() {
 	p.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
+// discardResponses frees the responses that can no longer be sent, and any later ones.
+func (p *webSocketConn) discardResponses() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.closed = true
+	p.unsentResponses.free()
+}
+
 func (p *webSocketConn) send(message []byte) bool {
+	if len(message) > largeResponseBytes {
+		return p.sendParts(mem.BufferSlice{mem.SliceBuffer(message)})
+	}
 	defer time.AfterFunc(webSocketWriteTimeout, p.conn.Cut).Stop()
+	defer p.account.Sent(len(message))
 	return p.conn.Write(message, false) == nil
+}
+
+// sendParts sends a message without making a copy of it, unless it is short.
+func (p *webSocketConn) sendParts(parts mem.BufferSlice) bool {
+	if parts.Len() <= largeResponseBytes {
+		return p.send(parts.Materialize())
+	}
+	defer time.AfterFunc(webSocketWriteTimeout, p.conn.Cut).Stop()
+	r := parts.Reader()
+	defer r.Close()
+	return p.conn.WriteFrom(progressReader{r, p.account}) == nil
+}
+
+// progressReader reads a response on behalf of a client, and reports the progress to its account.
+type progressReader struct {
+	response *mem.Reader
+	account  *budget.Account
+}
+
+// Read implements io.Reader.
+func (r progressReader) Read(b []byte) (int, error) {
+	n, err := r.response.Read(b)
+	r.account.Sent(n)
+	return n, err
 }
 
 // Connection implements unaryCall.
@@ -193,20 +241,8 @@ func (p *webSocketConn) Flush() {
 // webSocketCall is one request on a webSocketConn.
 type webSocketCall struct {
 	*webSocketConn
-	id            uint32
-	authToken     *string // the connection's token at the time that the request arrived
-	reservedBytes int     // see Reserve
-}
-
-// Reserve implements unaryCall.
-func (c *webSocketCall) Reserve(bytes int) error {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	err := c.responseMemory.Hold(bytes)
-	if err == nil {
-		c.reservedBytes = bytes
-	}
-	return err
+	id        uint32
+	authToken *string // the connection's token at the time that the request arrived
 }
 
 // Header implements unaryCall.
@@ -241,25 +277,16 @@ func (c *webSocketCall) serve(m registeredMethod, request []byte) {
 
 // Answer implements unaryCall.
 func (c *webSocketCall) Answer(message any, err error) {
-	var large mem.BufferSlice
-	size := 0
-	if err == nil {
-		if size = message.(pipeline.Message).Size(); isLargeResponse(message, size) {
-			large, err = c.frontend.codec.Marshal(message)
-			size = rpc.OwnBytes(large)
-		}
-	}
+	large, largeBytes, err := c.encodeIfLarge(message, err)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if c.closed {
+		large.Free()
+		return
+	}
 	a := &c.unsentResponses
 	a.count++
-	c.responseMemory.Release(c.reservedBytes)
-	if full := c.responseMemory.Hold(size); full != nil {
-		large.Free()
-		err = full
-	} else {
-		a.bytes += size
-	}
+	a.largeBytes += largeBytes
 	switch {
 	case err != nil:
 		s := rpc.Status(err)
@@ -272,4 +299,29 @@ func (c *webSocketCall) Answer(message any, err error) {
 	default:
 		a.smallRecords = pipeline.Append(a.smallRecords, c.id, 0, message.(pipeline.Message))
 	}
+	// Count in steps, so that a small response does not have to lock the budget.
+	if bytes := len(a.smallRecords) + a.largeBytes; bytes >= a.memory.Bytes()+encodeBufferBytes {
+		c.account.Hold(&a.memory, bytes)
+	}
+}
+
+// encodeIfLarge encodes a message unless it is cheaper to copy it into a batch of records. bytes is
+// the memory that the connection has to count for it. The error is the one to send to the client.
+func (c *webSocketCall) encodeIfLarge(message any, err error) (
+	parts mem.BufferSlice, bytes int, _ error) {
+	if err != nil {
+		return nil, 0, err
+	}
+	switch message.(type) {
+	case *heldResponse:
+		parts, err = c.frontend.codec.Marshal(message)
+		return parts, 0, err
+	case zeroCopyRangeResponse:
+		parts, err = c.frontend.codec.Marshal(message)
+		return parts, rpc.OwnBytes(parts), err
+	}
+	if !c.account.HasRoom(message.(pipeline.Message).Size()) {
+		return nil, 0, rpc.ErrResponseDropped
+	}
+	return nil, 0, nil
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -17,6 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc"
 )
 
 // storeCopyingNode is a memoryNode that provides copies of its store.
@@ -62,71 +62,50 @@ func TestLargeResponseEncodingMatchesTheDefaultGRPCCodec(t *testing.T) {
 		}
 		want, err := r.Marshal()
 		require.NoError(t, err)
-		released := 0
-		got, err := encodeRangeResponse(r, func() { released++ })
+		got, err := encodeInPieces(r, encodeBufferBytes)
 		require.NoError(t, err)
 		require.Equal(t, want, got.Materialize())
-		require.Zero(t, released)
-		got.Free()
-		require.Equal(t, 1, released)
 	}
 }
 
 // Building a response takes little memory if its values are large, because they are shared with the
 // store. If they are small, it takes at most a few times the size of the response.
-func TestRangeResponseUsesLittleExtraMemory(t *testing.T) {
+func TestReadResponseUsesLittleExtraMemory(t *testing.T) {
 	for _, c := range []struct {
 		pairs, bytes int
 		maxRatio     float64 // bytes allocated for one byte of the answer
 	}{{1000, 8000, 0.1}, {4000, 1000, 0.5}, {20_000, 100, 4}} {
-		a := newResponseMemoryBudget()
-		node := newNodeWithCapabilities(filledNode(c.pairs, c.bytes))
-		server, codec := &kvServer{serviceBase{node: node}, a}, newProtoCodec(a)
-		var before, after runtime.MemStats
-		runtime.ReadMemStats(&before)
-		answer, err := server.Range(t.Context(),
-			&pb.RangeRequest{Key: []byte("f/"), RangeEnd: []byte("f0"), Serializable: true})
-		require.NoError(t, err)
-		encoded, err := codec.Marshal(answer)
-		require.NoError(t, err)
-		runtime.ReadMemStats(&after)
-		require.Len(t, answer.Kvs, c.pairs)
-		require.Greater(t, encoded.Len(), c.pairs*c.bytes)
-		took := float64(after.TotalAlloc-before.TotalAlloc) / float64(encoded.Len())
-		require.Less(t, took, c.maxRatio, "%d values of %d bytes", c.pairs, c.bytes)
-		require.NotEmpty(t, a.semaphore)
-		encoded.Free()
-		require.Empty(t, a.semaphore)
+		server := &kvServer{serviceBase: newServiceBase(filledNode(c.pairs, c.bytes), Logins{})}
+		list := rangeFromProto(listRequest)
+		txn := kv.Request{Op: kv.OpTxn, Txn: &kv.Txn{Success: []kv.Request{list, list}}}
+		for _, request := range []kv.Request{list, txn} {
+			var before, after runtime.MemStats
+			runtime.ReadMemStats(&before)
+			answer, memory, err := server.read(t.Context(), &request, true)
+			require.NoError(t, err)
+			reserved := memory.Bytes()
+			encoded, err := newProtoCodec().Marshal(memory.attach(answer))
+			require.NoError(t, err)
+			runtime.ReadMemStats(&after)
+			require.Greater(t, encoded.Len(), c.pairs*c.bytes)
+			took := float64(after.TotalAlloc - before.TotalAlloc)
+			require.Less(t, took/float64(encoded.Len()), c.maxRatio, "%+v", c)
+			require.Less(t, took, 1.25*float64(reserved), "%+v", c)
+			require.InDelta(t, rpc.OwnBytes(encoded), server.responses.memory.Used(),
+				2*encodeBufferBytes, "an unread response counts with its real size")
+			encoded.Free()
+			require.Zero(t, server.responses.memory.Used())
+		}
 	}
 }
 
-// A transaction copies the values that it reads only once, even if it also writes.
+// A transaction that writes copies the values that it reads at most once.
 func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 	node := filledNode(1000, 8000)
-	a := newResponseMemoryBudget()
-	server, codec := &kvServer{serviceBase{node: newNodeWithCapabilities(node)}, a},
-		newProtoCodec(a)
-	read := func() *pb.RequestOp {
-		return &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{
-			Key: []byte("f/"), RangeEnd: []byte("f0")}}}
-	}
 	var before, after runtime.MemStats
-	runtime.ReadMemStats(&before)
-	answer, err := server.Txn(t.Context(), &pb.TxnRequest{Success: []*pb.RequestOp{read()}})
-	require.NoError(t, err)
-	encoded, err := codec.Marshal(answer)
-	require.NoError(t, err)
-	runtime.ReadMemStats(&after)
-	require.Len(t, answer.Responses[0].GetResponseRange().Kvs, 1000)
-	require.Greater(t, encoded.Len(), 1000*8000)
-	require.Less(t, float64(after.TotalAlloc-before.TotalAlloc), 1.2*float64(encoded.Len()))
-	require.NotEmpty(t, a.semaphore)
-	encoded.Free()
-	require.Empty(t, a.semaphore)
-
 	write := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
 		Key: []byte("k")}}}
-	request := txnFromProto(&pb.TxnRequest{Success: []*pb.RequestOp{write, read()}})
+	request := txnFromProto(&pb.TxnRequest{Success: []*pb.RequestOp{write, listOp}})
 	command := kv.AppendRequest(nil, &request)
 	runtime.ReadMemStats(&before)
 	response := node.store.Apply(command, nil)
@@ -142,31 +121,6 @@ func TestRangeInATransactionCopiesValuesOnce(t *testing.T) {
 func raceEnabled() bool {
 	info, _ := debug.ReadBuildInfo()
 	return slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
-}
-
-func TestLargeResponseWaitsWhileOthersUseUpTheMemoryLimit(t *testing.T) {
-	a := newResponseMemoryBudget()
-	release, err := a.reserve(t.Context(), 10*responseBudgetBytes)
-	require.NoError(t, err, "the largest comes alone")
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	_, err = a.reserve(ctx, 1)
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-	next := make(chan func())
-	go func() {
-		release, _ := a.reserve(context.Background(), responseBudgetBytes/2)
-		next <- release
-	}()
-	release()
-	release()
-	(<-next)()
-	require.Empty(t, a.semaphore)
-
-	release, err = a.reserve(t.Context(), 1)
-	require.NoError(t, err)
-	attachMemoryReservation(a, new(pb.RangeResponse), release) // the response is never encoded
-	require.Eventually(t, func() bool { runtime.GC(); return len(a.semaphore) == 0 },
-		10*time.Second, time.Millisecond)
 }
 
 func TestConcurrentLargeRangesReturnEveryKey(t *testing.T) {

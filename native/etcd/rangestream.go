@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
 const (
@@ -19,6 +20,8 @@ const (
 	// rangeChunkBytes is the size at which a chunk ends. Even with the largest pair added, a chunk
 	// stays below the 4 MiB that gRPC clients accept by default.
 	rangeChunkBytes = 512 << 10
+	// pairOverheadBytes is how much each pair counts toward rangeChunkBytes besides its data.
+	pairOverheadBytes = 160
 )
 
 // rangeStreamChunk stands in for etcd 3.7's RangeStreamResponse, which the 3.6 modules lack. That
@@ -35,28 +38,41 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	if err := s.validateRequest(&request); err != nil {
 		return err
 	}
-	store, err := s.copyStoreForRangeStream(stream.Context(), &request, r.Serializable)
+	ctx := stream.Context()
+	var memory budget.Reservation
+	defer memory.Release()
+	store, err := s.copyStoreForRangeStream(ctx, &request, r.Serializable, &memory)
 	if err != nil {
 		return err
 	}
-	w := rangeChunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstRangeChunkPairs}
+	w := rangeChunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstRangeChunkPairs,
+		turns: s.responses.shortReads, user: request.Caller.User}
+	if request.Range.Target != kv.SortByKey {
+		w.turns = s.responses.longReads // the first chunk includes the sorting
+	}
+	if err := w.turns.enter(ctx, w.user); err != nil {
+		return err
+	}
 	// For a keys-only request, let rangeChunkWriter drop the values. The store would collect all
 	// pairs in memory before dropping them.
 	request.Range.KeysOnly = false
 	response := store.Range(&request.Range, w.add)
+	if w.err != nil {
+		return w.err
+	}
 	if response.Code != kv.OK {
+		w.turns.leave()
 		return storeCodeToGRPC(response.Code)
 	}
 	w.chunk.Header = s.responseHeader(response.Revision)
 	w.chunk.More, w.chunk.Count = response.More, response.Count
-	w.flush()
-	return w.err
+	return w.flush()
 }
 
-// copyStoreForRangeStream is like copyStoreForRead, but first refuses requests that cannot be
-// answered in chunks.
+// copyStoreForRangeStream returns a copy of the store from which to answer a request, if it is
+// permitted and can be answered in chunks. It first reserves the memory that the stream needs.
 func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
-	local bool) (*kv.Store, error) {
+	local bool, memory *budget.Reservation) (store *kv.Store, err error) {
 	switch q := &r.Range; {
 	case s.node.storeCopier == nil:
 		return nil, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
@@ -68,12 +84,35 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 		return nil, status.Error(codes.Unimplemented,
 			"RangeStream does not support revision filters")
 	}
-	return s.copyStoreForRead(ctx, r, local)
+	err = s.readAsCaller(ctx, r, local, func() (err error) {
+		needed := int64(3 * rangeChunkBytes) // the pairs, their encoding, and the codec's copy
+		if r.Range.Target != kv.SortByKey {  // the store collects all pairs to sort them
+			cost, err := s.costOfRead(ctx, r)
+			if err != nil {
+				return err
+			}
+			needed += cost.pairs * pairMemoryBytes
+		}
+		if err := s.responses.reserve(ctx, memory, needed); err != nil {
+			return err
+		}
+		if store, _, err = s.node.storeCopier.State(); err != nil {
+			return nodeErrorToGRPC(err)
+		}
+		if code := store.Permits(r); code != kv.OK {
+			return storeCodeToGRPC(code)
+		}
+		return nil
+	})
+	return store, err
 }
 
 // rangeChunkWriter collects pairs into chunks and sends them. It stops after the first error.
+// Until then, it holds a turn while it collects a chunk, but not while it sends one.
 type rangeChunkWriter struct {
 	stream     grpc.ServerStreamingServer[rangeStreamChunk]
+	turns      *turnQueue
+	user       string
 	keysOnly   bool
 	chunk      pb.RangeResponse
 	chunkBytes int // estimated size of chunk
@@ -88,7 +127,9 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 	// Send a full chunk only when another pair arrives, because the last chunk must carry the
 	// header.
 	if len(w.chunk.Kvs) == w.maxPairs || w.chunkBytes >= rangeChunkBytes {
-		w.flush()
+		if w.err = w.flush(); w.err == nil {
+			w.err = w.turns.enter(w.stream.Context(), w.user)
+		}
 	}
 	out := keyValueToProto(p)
 	if w.keysOnly {
@@ -98,13 +139,13 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 	w.chunkBytes += pairOverheadBytes + len(out.Key) + len(out.Value)
 }
 
-func (w *rangeChunkWriter) flush() {
-	if w.err != nil {
-		return
-	}
-	var b []byte
-	if b, w.err = w.chunk.Marshal(); w.err == nil {
-		w.err = w.stream.Send(&rangeStreamChunk{Value: b})
+// flush ends the turn, and sends the chunk.
+func (w *rangeChunkWriter) flush() error {
+	b, err := w.chunk.Marshal()
+	w.turns.leave()
+	if err != nil {
+		return err
 	}
 	w.maxPairs, w.chunkBytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
+	return w.stream.Send(&rangeStreamChunk{Value: b})
 }

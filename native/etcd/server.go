@@ -37,11 +37,10 @@ const (
 // are added to the server's own options. Stopping the server does not stop the node.
 func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 	set := parseServerOptions(node, opts)
-	budget := newResponseMemoryBudget()
 	own := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(set.serviceBase.limits.maxMessageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
-		grpc.ForceServerCodecV2(newProtoCodec(budget)),
+		grpc.ForceServerCodecV2(newProtoCodec()),
 		grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
 			MinTime: minClientPingInterval, PermitWithoutStream: true,
@@ -54,7 +53,8 @@ func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.ChainStreamInterceptor(set.streamInterceptors...),
 	}
 	s := grpc.NewServer(append(own, opts...)...)
-	set.metrics.watches = registerServices(s, set.serviceBase, set.watchProgressInterval, budget)
+	set.metrics.watches = registerServices(s, set.serviceBase, set.watchProgressInterval,
+		grpcTransport)
 	return s
 }
 
@@ -101,15 +101,14 @@ func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
 // clientv3.WithRequireLeader.
 func Register(s *grpc.Server, node Node) {
 	e := newServiceBase(node, Logins{})
-	registerServices(accessCheckingRegistrar{e, s}, e, defaultWatchProgressInterval, nil)
+	registerServices(accessCheckingRegistrar{e, s}, e, defaultWatchProgressInterval,
+		foreignTransport)
 }
 
 // registerServices registers all services with s, and returns the watch server for use in metrics.
-// budget is the memory budget of the server's codec, or nil if the server uses another codec.
 func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Duration,
-	budget *responseMemoryBudget) (
-	watches *watchServer) {
-	kvs := &kvServer{e, budget}
+	transport transportKind) (watches *watchServer) {
+	kvs := &kvServer{e, transport}
 	kvs.register(s)
 	(&maintenanceServer{e}).register(s)
 	(&clusterServer{e}).register(s)
@@ -131,9 +130,10 @@ func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Dura
 
 // serviceBase holds the state that all services share: the node, the limits and the logins.
 type serviceBase struct {
-	node   *nodeWithCapabilities
-	limits Limits
-	logins *loginManager // nil if the node does not support users
+	node      *nodeWithCapabilities
+	limits    Limits
+	responses *responseLimits
+	logins    *loginManager // nil if the node does not support users
 }
 
 // responseHeader returns the header for a response at the given revision.
@@ -162,22 +162,46 @@ func (e serviceBase) executeAsCaller(ctx context.Context, r *kv.Request, local b
 // executeRequest checks, encodes and executes r, and decodes the response. It returns gRPC errors.
 func (e serviceBase) executeRequest(ctx context.Context, r *kv.Request, local bool) (
 	*kv.Response, error) {
+	result, err := e.execute(ctx, r, local)
+	if err != nil {
+		return nil, err
+	}
+	return &result.Response, nil
+}
+
+// commandResult is the response to a command.
+type commandResult struct {
+	kv.Response
+	fromStore bool // its keys and values are the store's own
+}
+
+func (c *commandResult) setShared(r base.SharedResponse) {
+	c.Response, c.fromStore = *decodeShared(r), true
+}
+
+// execute implements executeRequest.
+func (e serviceBase) execute(ctx context.Context, r *kv.Request, local bool) (
+	*commandResult, error) {
 	command, err := e.encodeCommand(nil, r)
 	if err != nil {
 		return nil, err
 	}
+	result := new(commandResult)
 	if !r.ReadOnly() {
-		ctx = base.WithSender(ctx, e.senderOf(ctx, r.Caller.User))
+		sender := e.senderOf(ctx, r.Caller.User)
+		if r.Op == kv.OpTxn || r.Put.PrevKV || r.Delete.PrevKV { // no other write returns pairs
+			sender.OnShared = result.setShared
+		}
+		ctx = base.WithSender(ctx, sender)
 	}
 	answer, err := e.submitCommand(ctx, command, r.ReadOnly(), local)
 	if err != nil {
 		return nil, callErrorToGRPC(err, ctx.Err(), r.ReadOnly())
 	}
-	response := new(kv.Response)
-	if err := decodeResponse(answer, r.Op, response); err != nil {
-		return nil, err
+	if result.fromStore {
+		return result, nil
 	}
-	return response, nil
+	return result, decodeResponse(answer, r.Op, &result.Response)
 }
 
 // decodeResponse decodes the response to an operation, and converts a refusal to a gRPC error.

@@ -13,10 +13,10 @@ import (
 
 func (s *kvServer) register(r grpc.ServiceRegistrar) {
 	registerService(r, "etcdserverpb.KV", s,
-		withUnaryMethod("Range", s.Range),
-		withUnaryMethod("Put", s.Put),
-		withUnaryMethod("DeleteRange", s.DeleteRange),
-		withUnaryMethod("Txn", s.Txn),
+		withKVMethod("Range", s.transport, s.serveRange),
+		withKVMethod("Put", s.transport, s.servePut),
+		withKVMethod("DeleteRange", s.transport, s.serveDeleteRange),
+		withKVMethod("Txn", s.transport, s.serveTxn),
 		withUnaryMethod("Compact", s.Compact),
 		withServerStreamMethod[rangeStreamChunk]("RangeStream", s.RangeStream),
 	)

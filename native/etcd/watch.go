@@ -107,6 +107,8 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 	failed <-chan error) error {
 	ctx := stream.Context()
+	w.pacer = &watchPacer{ctx: ctx, limits: s.responses}
+	defer w.pacer.memory.Release()
 	var due <-chan time.Time
 	for {
 		select {
@@ -123,7 +125,7 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 		case <-w.wake:
 		}
 		if err := w.catchUpWatchers(); err != nil {
-			return nodeErrorToGRPC(err)
+			return err
 		}
 		messages, notify := w.takeQueued()
 		if notify && due == nil {
@@ -133,15 +135,20 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 			due = ticker.C
 		}
 		if len(messages) == 0 {
+			w.pacer.memory.Release()
 			continue
 		}
 		header := s.responseHeader(0)
 		for _, m := range messages {
 			m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
 			m.Header.RaftTerm = header.RaftTerm
+			if err := w.pacer.reserveToEncode(m); err != nil {
+				return err
+			}
 			if err := stream.Send(m); err != nil {
 				return err
 			}
 		}
+		w.pacer.memory.Release() // the transport counts a message that it has not sent yet
 	}
 }

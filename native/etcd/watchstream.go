@@ -31,6 +31,8 @@ type watchStream struct {
 
 	callerRevoked chan struct{} // signaled when the caller is no longer a valid user
 
+	pacer *watchPacer // only the sending goroutine uses it
+
 	// Only the receiving goroutine uses these two fields.
 	lastReadBarrierAt time.Time // when the last successful check with the leader ended
 	noLeader          bool      // the last such check found no leader
@@ -326,7 +328,7 @@ func (s *watchStream) notifyProgress() {
 }
 
 // catchUpWatchers reads history for the lagging watchers until one of them has queued a message. It
-// fails if the node no longer serves reads.
+// returns a gRPC error if the node no longer serves reads, or if the stream ends.
 func (s *watchStream) catchUpWatchers() error {
 	h := s.hub
 	h.mu.Lock()
@@ -357,21 +359,29 @@ func (s *watchStream) catchUpWatchers() error {
 // readHistory reads the next batch of events for a lagging watcher from a copy of the store. The
 // caller holds the hub's mu, which is released during the read, so that a long history does not
 // delay other streams.
-func (s *watchStream) readHistory(w *watcher) (err error) {
+func (s *watchStream) readHistory(w *watcher) error {
 	h := s.hub
 	if w.nextRev.Revision > h.dispatchedRev {
 		h.index.add(w)
 		return nil
 	}
-	store := h.store
+	store, user := h.store, s.caller.User
 	h.mu.Unlock()
-	if store == nil {
-		if store, _, err = h.storeCopier.State(); err != nil {
-			h.mu.Lock()
-			return err
+	var next kv.Position
+	var code kv.Code
+	events, err := s.pacer.readHistory(user, func() (events []kv.Event, err error) {
+		if h.storeCopier != nil {
+			if store, _, err = h.storeCopier.State(); err != nil {
+				return nil, nodeErrorToGRPC(err)
+			}
 		}
+		events, next, code = store.Watch(&w.Watch, w.nextRev, watchCatchUpBatchBytes, nil)
+		return events, nil
+	})
+	if err != nil {
+		h.mu.Lock()
+		return err
 	}
-	events, next, code := store.Watch(&w.Watch, w.nextRev, watchCatchUpBatchBytes, nil)
 	reported, bytes := make([]*mvccpb.Event, len(events)), 0
 	for i := range events {
 		reported[i] = eventToProto(&events[i], w.PrevKV)

@@ -41,7 +41,7 @@ func TestResponsesAreSentWithoutAllocating(t *testing.T) {
 		c.sendWindow = initialWindow
 		*call = Call{conn: c, streamID: 1, sendWindow: initialWindow, requestDone: true}
 		call.outgoingMessage.setGRPCPayload(long)
-		c.sendMessage(call)
+		c.sendMessage(call, 0)
 		require.True(t, call.TryAnswer(&short))
 		call.Flush()
 	}))

@@ -11,6 +11,8 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/mem"
+
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
 // Call is one gRPC call, carried by one HTTP/2 stream. None of its methods waits for the client.
@@ -31,8 +33,8 @@ type Call struct {
 	bodyBytesLeft       int64               // bytes still due according to content-length, or -1
 	httpResponse        *httpResponseWriter // nil for gRPC
 
-	requestBytes, responseBytes int // this call's share of the connection's memory usage
-	reservedBytes               int // see Reserve
+	requestBytes   int                // this call's share of the connection's memory for requests
+	responseMemory budget.Reservation // of outgoingMessage
 
 	headersSent     bool // the response headers have been queued
 	inSendQueue     bool // the call is in the connection's ready list
@@ -109,21 +111,20 @@ func (call *Call) Answer(message any, err error) {
 	if err == nil {
 		parts, err = c.server.encodeMessage(message)
 	}
+	bytes := 0
+	if _, reserved := message.(Reserved); !reserved {
+		bytes = OwnBytes(parts)
+	}
+	if !c.responses.HasRoom(bytes) {
+		err = ErrResponseDropped
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.unsentResponses.Release(call.reservedBytes)
-	call.reservedBytes = 0
-	if call.removedFromConn.Load() {
+	if err != nil || call.removedFromConn.Load() {
 		parts.Free()
-		return
-	}
-	if err == nil && !c.chargeResponseBytes(call, parts) {
-		parts.Free()
-		err = errResponseMemoryLimit
-	}
-	if err == nil {
+	} else {
 		call.outgoingMessage.setGRPCPayload(parts)
-		c.sendMessage(call)
+		c.sendMessage(call, bytes)
 	}
 	c.finishCall(call, err)
 }
@@ -142,8 +143,8 @@ func (call *Call) TryAnswer(m Sized) bool {
 	n := messagePrefixBytes + size
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call.removedFromConn.Load() || call.reservedBytes > 0 || len(c.readyCalls) > 0 ||
-		!c.hasSpace() || int64(n) > min(call.sendWindow, c.sendWindow, maxFrameBytes) {
+	if call.removedFromConn.Load() || len(c.readyCalls) > 0 || !c.hasSpace() ||
+		int64(n) > min(call.sendWindow, c.sendWindow, maxFrameBytes) {
 		return false
 	}
 	c.queueHeaders(call)

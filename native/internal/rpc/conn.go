@@ -36,7 +36,7 @@ const (
 type conn struct {
 	server *Server
 	socket net.Conn
-	ctx    context.Context // carries the peer
+	ctx    context.Context // carries the peer and its account of memory
 
 	// Only the reading goroutine uses these fields.
 	reader                *connReader
@@ -69,6 +69,7 @@ const (
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
 	c.reader = &connReader{source: c, unread: first, unpooledBuf: make([]byte, readBufferBytes)}
+	c.responses = s.opt.Responses.Open(c.close)
 	c.headers.init()
 	c.frameWriter.init(&c.mu)
 	return c
@@ -147,7 +148,8 @@ func (c *conn) exchangePrefaces() bool {
 		return false
 	}
 	_ = c.socket.SetReadDeadline(time.Time{})
-	c.ctx = peer.NewContext(context.Background(), grpcPeerFromConn(c.socket))
+	c.ctx = peer.NewContext(c.responses.NewContext(context.Background()),
+		grpcPeerFromConn(c.socket))
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.state = max(c.state, stateOpen)

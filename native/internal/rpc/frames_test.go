@@ -171,7 +171,7 @@ func FuzzConnection(f *testing.F) {
 		defer c.mu.Unlock()
 		require.Empty(t, c.calls)
 		require.Zero(t, c.requestBytes)
-		require.Zero(t, c.unsentResponses)
+		require.Zero(t, e.opt.Responses.Used())
 		answers := http2.NewFramer(nil, bytes.NewReader(c.buf))
 		var err error
 		for err == nil {

@@ -18,7 +18,6 @@ import (
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/credentials"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/peer"
 )
 
@@ -145,14 +144,9 @@ func (w *httpResponseWriter) FlushError() error {
 		if !call.headersSent && w.sentHeader["Content-Type"] == nil && len(w.bufferedBody) > 0 {
 			w.sentHeader.Set("Content-Type", http.DetectContentType(w.bufferedBody))
 		}
-		if !c.chargeResponseBytes(call, mem.BufferSlice{mem.SliceBuffer(w.bufferedBody)}) {
-			c.resetStream(call.streamID, http2.ErrCodeEnhanceYourCalm)
-			c.flushSoon()
-			break
-		}
 		call.outgoingMessage.setHTTPBody(w.bufferedBody)
+		c.sendMessage(call, cap(w.bufferedBody))
 		w.bufferedBody = nil
-		c.sendMessage(call)
 		c.flushSoon()
 		return nil
 	}

@@ -84,14 +84,17 @@ func (o *frameWriter) queueHeaders(call *Call) {
 }
 
 // sendMessage starts sending call.outgoingMessage, as far as the output buffer and flow control
-// allow.
-func (c *conn) sendMessage(call *Call) {
+// allow. If a part has to wait, ownBytes count toward the memory budget until it has been sent.
+func (c *conn) sendMessage(call *Call, ownBytes int) {
 	c.queueHeaders(call)
 	if len(c.readyCalls) == 0 && c.hasSpace() {
 		c.queueDataFrame(call)
 	}
 	c.markCallReadyToSend(call)
 	c.fillWriteBuffer()
+	if call.outgoingMessage.unsentBytes > 0 {
+		c.responses.Hold(&call.responseMemory, ownBytes+unsentCallBytes)
+	}
 }
 
 func (o *frameWriter) hasSpace() bool { return o.sendWindow > 0 && len(o.buf) < writeBufferBytes }
@@ -140,7 +143,7 @@ func (c *conn) queueDataFrame(call *Call) {
 	if call.outgoingMessage.unsentBytes > 0 {
 		return
 	}
-	if c.releaseResponseBytes(call); call.finished {
+	if call.responseMemory.Release(); call.finished {
 		c.sendTrailers(call)
 	} else if call.stream != nil {
 		signalNonBlocking(call.stream.writable)
@@ -197,7 +200,7 @@ func (c *conn) removeCall(call *Call) {
 	delete(c.calls, call.streamID)
 	call.removedFromConn.Store(true)
 	call.outgoingMessage.free()
-	c.releaseResponseBytes(call)
+	call.responseMemory.Release()
 	c.chargeRequestBytes(call, -call.requestBytes)
 	call.unreadBody = nil
 	if call.stream != nil {
@@ -212,11 +215,16 @@ func (c *conn) flush() {
 	}
 	if w, ok := c.socket.(socket.TryWriter); ok && len(c.buf) > 0 {
 		n := w.TryWrite(c.buf)
-		c.server.bytesSent.Add(uint64(n))
+		c.countSent(n)
 		c.buf = c.buf[:copy(c.buf, c.buf[n:])]
 		c.fillWriteBuffer()
 	}
 	c.flushSoon()
+}
+
+func (c *conn) countSent(bytes int) {
+	c.server.bytesSent.Add(uint64(bytes))
+	c.responses.Sent(bytes)
 }
 
 // flushSoon starts a goroutine to write the buffer. Frames queued before that goroutine runs go
@@ -252,7 +260,7 @@ func (c *conn) writeLoop() {
 		c.spaceFreed.Broadcast()
 		c.mu.Unlock()
 		n, err := c.socket.Write(b)
-		c.server.bytesSent.Add(uint64(n))
+		c.countSent(n)
 		if err != nil {
 			c.close()
 			return

@@ -50,7 +50,7 @@ func TestStreamWithAnUnreadResponseIsResetAtItsDeadline(t *testing.T) {
 func TestUnreadResponsesAreBoundedPerConnection(t *testing.T) {
 	e := newEchoServer()
 	f, _ := dialRaw(t, e)
-	answer := make([]byte, maxConnMemory/4)
+	answer := make([]byte, testResponseBudget/6)
 	for id := uint32(1); id <= 9; id += 2 {
 		require.NoError(t, beginCall(f, id, "Held"))
 		require.NoError(t, f.WriteData(id, true, []byte(abcMessage)))

@@ -8,12 +8,15 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
+
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
 // Options configure a Server. All fields are required.
 type Options struct {
 	Codec           encoding.CodecV2
-	MaxMessageBytes int // size limit of a request message
+	MaxMessageBytes int            // size limit of a request message
+	Responses       *budget.Budget // the memory for unsent responses
 	Unary           grpc.UnaryServerInterceptor
 	Stream          grpc.StreamServerInterceptor
 	// Unknown returns the error for a method that is not registered.

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
@@ -49,10 +50,12 @@ type echoServer struct {
 	waiting   chan context.Context
 }
 
+const testResponseBudget = 64 << 20
+
 func newEchoServer() *echoServer {
 	e := &echoServer{heldCalls: make(chan *Call, 1), waiting: make(chan context.Context, 1)}
 	e.Server = NewServer(Options{Codec: bytesCodec{}, MaxMessageBytes: testMessageLimit,
-		Started: func() {},
+		Started: func() {}, Responses: budget.New(testResponseBudget),
 		Unknown: func(m string) error { return status.Error(codes.Unimplemented, m) },
 		Stream: func(v any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 			next grpc.StreamHandler) error {

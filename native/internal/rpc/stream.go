@@ -80,6 +80,7 @@ func (s *serverStream) waitUnlocked(token chan struct{}) {
 }
 
 // SendMsg implements grpc.ServerStream. It first waits until the previous message has been sent.
+// It never drops a message, so the handler must reserve memory before it sends a large one.
 func (s *serverStream) SendMsg(v any) error {
 	call, c := s.call, s.call.conn
 	parts, err := c.server.encodeMessage(v)
@@ -90,12 +91,8 @@ func (s *serverStream) SendMsg(v any) error {
 	defer c.mu.Unlock()
 	for ; s.ctx.Err() == nil; s.waitUnlocked(s.writable) {
 		if call.outgoingMessage.unsentBytes == 0 {
-			if !c.chargeResponseBytes(call, parts) {
-				parts.Free()
-				return errResponseMemoryLimit
-			}
 			call.outgoingMessage.setGRPCPayload(parts)
-			c.sendMessage(call)
+			c.sendMessage(call, OwnBytes(parts))
 			// Waiting for more messages pays only while the write would be short.
 			if len(c.buf) >= maxFrameBytes {
 				c.flush()

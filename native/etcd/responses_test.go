@@ -1,0 +1,153 @@
+package etcd
+
+import (
+	"bytes"
+	"context"
+	"net/http"
+	"net/http/httptest"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/encoding/proto"
+	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
+)
+
+// listRequest and listOp list the keys of a filledNode.
+var (
+	listRequest = &pb.RangeRequest{Key: []byte("f/"), RangeEnd: []byte("f0"), Serializable: true}
+	listOp      = &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: listRequest}}
+)
+
+// requireAllMemoryReleased collects garbage too, because a grpc.Server may drop a response.
+func requireAllMemoryReleased(t *testing.T, b *budget.Budget) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		if b.Used() > 0 {
+			runtime.GC()
+		}
+		return b.Used() == 0
+	}, time.Minute, 20*time.Millisecond)
+}
+
+func TestResponseThatCannotFitIsRefusedBeforeItIsBuilt(t *testing.T) {
+	for want, n := range map[string]Node{
+		"its 1280000 keys need 273 MiB of memory": filledNode(10_000, 0),
+		"gRPC can send less than 2048 MiB":        filledNode(17, 1<<20),
+	} {
+		server := &kvServer{serviceBase: newServiceBase(n, Logins{})}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		_, err := server.Txn(t.Context(),
+			&pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{listOp}, 128)})
+		runtime.ReadMemStats(&after)
+		require.Equal(t, codes.ResourceExhausted, status.Code(err))
+		require.ErrorContains(t, err, want)
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(4<<20))
+		require.Zero(t, server.responses.memory.Used())
+	}
+}
+
+func TestReadOfManyKeysIsNotRefusedIfItReturnsFew(t *testing.T) {
+	server := &kvServer{serviceBase: newServiceBase(filledNode(1000, 0), Logins{})}
+	server.responses.nodeMemoryBytes = 1
+	ask := func(r pb.RangeRequest) error {
+		r.Key, r.RangeEnd, r.Serializable = listRequest.Key, listRequest.RangeEnd, true
+		op := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &r}}
+		_, err := server.Txn(t.Context(),
+			&pb.TxnRequest{Success: slices.Repeat([]*pb.RequestOp{op}, 128)})
+		return err
+	}
+	for _, r := range []pb.RangeRequest{{MinModRevision: 990}, {CountOnly: true}, {Limit: 10},
+		{Revision: 10}, {Limit: 10, SortTarget: pb.RangeRequest_MOD}} {
+		require.NoError(t, ask(r), r)
+	}
+	for _, r := range []pb.RangeRequest{{}, {MinModRevision: 1}, {Limit: 1 << 62},
+		{Limit: 1 << 62, SortTarget: pb.RangeRequest_MOD}} {
+		require.ErrorContains(t, ask(r), "too large", r)
+	}
+}
+
+func TestDroppedResponseSaysThatTheWriteTookEffect(t *testing.T) {
+	limits, ctx := newServiceBase(newMemoryNode(), Logins{}).responses, t.Context()
+	_, err := limits.charge(ctx, responseSize{pairs: 1 << 30}, true)
+	require.ErrorContains(t, err, "the command took effect")
+	for err = nil; err == nil; {
+		_, err = limits.charge(ctx, responseSize{pairs: 100_000}, true)
+	}
+	require.ErrorContains(t, err, "the command took effect")
+}
+
+func TestLightClientIsServedWhileLongReadsTakeAllTheirTurns(t *testing.T) {
+	server := &kvServer{serviceBase: newServiceBase(filledNode(2*maxShortReadKeys, 0), Logins{})}
+	server.responses.longReads.free = 0
+	page := *listRequest
+	page.Limit = 500
+	_, err := server.Range(t.Context(), &page)
+	require.NoError(t, err)
+
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = server.Range(ctx, listRequest)
+	require.Equal(t, codes.Canceled, status.Code(err), "a long read waits for a turn")
+	require.Zero(t, server.responses.memory.Used())
+}
+
+func TestInterceptorsAndOtherCodecsSeeEtcdsMessages(t *testing.T) {
+	t.Parallel()
+	twice := grpc.UnaryInterceptor(func(ctx context.Context, r any, _ *grpc.UnaryServerInfo,
+		next grpc.UnaryHandler) (any, error) {
+		_, _ = next(ctx, r)
+		answer, err := next(ctx, r)
+		return &pb.RangeResponse{Kvs: answer.(*pb.RangeResponse).Kvs[:3]}, err
+	})
+	for _, codec := range []encoding.CodecV2{newProtoCodec(), encoding.GetCodecV2(proto.Name)} {
+		m := newServerMetrics()
+		conn := dialServer(t,
+			NewServer(filledNode(1000, 1000), m, twice, grpc.ForceServerCodecV2(codec)))
+		answer, err := pb.NewKVClient(conn).Range(t.Context(), listRequest)
+		require.NoError(t, err)
+		require.Len(t, answer.Kvs, 3)
+		requireAllMemoryReleased(t, m.watches.responses.memory)
+	}
+}
+
+func TestStreamedJSONMatchesBufferedJSON(t *testing.T) {
+	header := &pb.ResponseHeader{ClusterId: 1 << 63, Revision: -1}
+	pair := kv.KeyValue{Key: []byte("k"), Value: bytes.Repeat([]byte{0xfb}, 10_000), Mod: 7}
+	list := kv.Response{Op: kv.OpRange, KVs: []kv.KeyValue{pair, {}}, More: true, Count: 9}
+	txn := kv.Response{Op: kv.OpTxn, Succeeded: true, Responses: []kv.Response{list,
+		{Op: kv.OpPut, KVs: list.KVs}, {Op: kv.OpDelete, KVs: list.KVs}, {Op: kv.OpTxn}}}
+	for _, m := range []any{responseToProto(&list, header), responseToProto(&txn, header),
+		&pb.WatchResponse{CancelReason: "<\"\né", Events: []*mvccpb.Event{{},
+			{Type: mvccpb.DELETE, Kv: new(keyValueToProto(&pair))}, {Type: 9}}},
+		&pb.LeaseTimeToLiveResponse{ID: 1, GrantedTTL: 2, Keys: [][]byte{nil, {1}}},
+		&pb.AuthUserListResponse{Users: []string{"a", ""}},
+	} {
+		for _, inStream := range []bool{false, true} {
+			var got strings.Builder
+			want := newJSONRecorder(inStream)
+			require.NoError(t, want.write(200, "result", toProtobufAPIV2(m)))
+			require.NoError(t, streamJSON(&got, toProtobufAPIV2(m).ProtoReflect(), inStream))
+			require.Equal(t, want.writer.(*httptest.ResponseRecorder).Body.String(),
+				got.String())
+		}
+	}
+}
+
+func newJSONRecorder(inStream bool) *gatewayCall {
+	w := httptest.NewRecorder()
+	return &gatewayCall{writer: w, controller: http.NewResponseController(w),
+		account: budget.New(1).Open(nil), serverStreams: inStream}
+}

@@ -1,0 +1,72 @@
+package etcd
+
+import (
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/rpc/budget"
+)
+
+// watchPacer makes a watch stream wait for its share of the server's memory and processors. A
+// message holds at least one whole revision, which may have deleted any number of keys.
+type watchPacer struct {
+	ctx    context.Context
+	limits *responseLimits
+	memory budget.Reservation // for the batch of messages that is being built or sent
+}
+
+// readHistory calls read in the client's turn, and returns its events once there is memory to send
+// them. If it has to wait for that, it discards the events and reads them again. A nil pacer just
+// calls read.
+func (p *watchPacer) readHistory(user string, read func() ([]kv.Event, error)) ([]kv.Event, error) {
+	if p == nil {
+		return read()
+	}
+	for {
+		if err := p.limits.shortReads.enter(p.ctx, user); err != nil {
+			return nil, err
+		}
+		events, err := read()
+		p.limits.shortReads.leave()
+		var size responseSize
+		for i := range events {
+			e := &events[i]
+			if size.addPair(e.KV.Key, e.KV.Value); e.Prev != nil {
+				size.addPair(e.Prev.Key, e.Prev.Value)
+			}
+		}
+		if err != nil || p.limits.memory.TryReserve(p.ctx, &p.memory, int(size.memory())) {
+			return events, err
+		}
+		if err := p.reserve(size.memory()); err != nil {
+			return nil, err
+		}
+	}
+}
+
+// reserveToEncode waits until there is memory to encode a message. Until then, its events are
+// shared with the other watchers and the store.
+func (p *watchPacer) reserveToEncode(m *pb.WatchResponse) error {
+	var size responseSize
+	for _, e := range m.Events {
+		if size.addPair(e.Kv.Key, e.Kv.Value); e.PrevKv != nil {
+			size.addPair(e.PrevKv.Key, e.PrevKv.Value)
+		}
+	}
+	needed := size.memory()
+	if size.copied+size.shared < largeResponseBytes {
+		needed += size.shared // the codec copies the values of a moderate message
+	}
+	if needed < minZeroCopyResponseBytes || needed <= int64(p.memory.Bytes()) ||
+		p.limits.memory.TryReserve(p.ctx, &p.memory, int(needed)) {
+		return nil
+	}
+	return p.reserve(needed)
+}
+
+// reserve waits for memory. If it is refused, the error lets the client resume its watches.
+func (p *watchPacer) reserve(bytes int64) error {
+	return makeCatchUpErrorRetryable(p.limits.reserve(p.ctx, &p.memory, bytes))
+}
