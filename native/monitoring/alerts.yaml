@@ -148,6 +148,15 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the requests fail"
           description: Check the node's log and "synod status" for the reason.
+      - alert: SynodOverloaded
+        expr: sum by (job, instance) (rate(synod_overload_refusals_total[2m])) > 0
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, and refuses {{ $value | humanize }} requests a second"
+          description: >-
+            Run "synod status", or read the node's log, to find the heaviest client, and make it send
+            less. A restart would not help.
       - alert: SynodVersionsDiffer
         expr: count by (job) (count by (job, version, commit) (synod_build_info)) > 1
         for: 1d

@@ -18,9 +18,9 @@ var (
 	// or at another node. A node that was removed from the group also returns this error, and then
 	// only another node can help.
 	ErrNoLeader = base.ErrNoLeader
-	// ErrBusy means that 4,096 requests, or 256 MiB of commands, are already waiting at this node,
-	// that a command would have missed its deadline behind others, or that a request waited too
-	// long for other requests or for a node to catch up. Try again after a pause.
+	// ErrBusy means that 256 MiB of commands are already waiting at this node, that a command would
+	// have missed its deadline behind others, or that a request waited too long for other requests
+	// or for a node to catch up. Try again after a pause.
 	ErrBusy = base.ErrBusy
 	// ErrTooLarge means that a command is 1.5 MiB or larger.
 	ErrTooLarge = base.ErrTooLarge

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"sync"
 	"time"
 
@@ -155,8 +154,7 @@ type Status struct {
 // Status reports the state of this node. It never waits.
 func (g *Group) Status() Status {
 	s := g.engine.Status()
-	out := Status{Applied: uint64(s.Applied), Troubles: slices.Clone(s.Troubles),
-		Version: int(s.Level)}
+	out := Status{Applied: uint64(s.Applied), Troubles: s.Warnings(), Version: int(s.Level)}
 	if s.Leader != paxos.NoNode {
 		out.Leader = int(s.Leader)
 	}

@@ -18,6 +18,7 @@ import (
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/metric/prom"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/rsm/status"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
@@ -88,7 +89,7 @@ func (o *Options) healthStatus() *status.Status {
 	s := o.Node.Status()
 	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
 		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
-		Troubles: s.Troubles, Removed: s.Removed}
+		Troubles: s.Troubles, Removed: s.Removed, Overload: engine.Of(o.Node).Status().Overload}
 }
 
 // serveHealth serves /health like etcd. The node is healthy if no alarm is active, apart from those

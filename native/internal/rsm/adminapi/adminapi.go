@@ -79,5 +79,6 @@ func (n Engine) View() View {
 	return View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept, Leader: s.Leader,
 		Members: s.Members, Self: NodeState{Node: uint8(s.Node), Ready: s.Ready,
 			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
-			Troubles: s.Troubles, NoStore: true, ElectionMS: n.ElectionTimeout().Milliseconds()}}
+			Troubles: s.Troubles, Overload: s.Overload, NoStore: true,
+			ElectionMS: n.ElectionTimeout().Milliseconds()}}
 }

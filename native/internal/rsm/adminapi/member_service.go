@@ -61,6 +61,8 @@ type NodeState struct {
 	Quota     int64    `json:"quota"` // the limit for Bytes; negative if there is none
 	Alarms    []string `json:"alarms,omitempty"`
 	Troubles  []string `json:"troubles,omitempty"`
+	// Overload describes the requests that the node has refused recently, if any.
+	Overload base.Overload `json:"overload,omitzero"`
 	// NoStore is true if the node runs a user's state machine (package rsm) instead of the
 	// key-value store, and so has no revision or keys.
 	NoStore bool `json:"no_store,omitempty"`

@@ -83,7 +83,8 @@ type Config struct {
 }
 
 const (
-	// PendingCommands is the number of unanswered commands above which a node returns ErrBusy.
+	// PendingCommands limits how far the sequence numbers of a node's unanswered commands lie
+	// apart. Further commands wait.
 	// Session tables are sized by it, so all nodes of a cluster must agree on it.
 	PendingCommands = 4096
 	// DefaultSnapshotBytes is the default growth of the log between two snapshots.

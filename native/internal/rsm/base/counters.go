@@ -24,8 +24,9 @@ func (r DropReason) String() string {
 
 // Counters holds the counters that several components share. It is safe for concurrent use.
 type Counters struct {
-	Dropped [DropReasons]atomic.Uint64
-	Failed  atomic.Uint64 // commands of this node's clients that ended in an error
+	Dropped  [DropReasons]atomic.Uint64
+	Refusals Refusals
+	Failed   atomic.Uint64 // commands of this node's clients that ended in an error
 }
 
 // Drop counts a dropped frame.

@@ -85,9 +85,11 @@
 //	taking inputs and draining the replica    loop.go                   runTurn
 //	routing a peer's frame to its component   receive.go                dispatchFrame
 //	batching requests                         ../request/batcher.go     shouldWait
+//	deciding whose command is next            ../request/queue.go       next
+//	limiting the commands in flight           ../request/congestion.go  resize
 //	proposing a command, or forwarding it     ../request/proposal.go    dispatchOne
 //	retrying a command after a leader change  ../request/retry.go       retryAfterLeaderChange
-//	refusing commands under overload          ../request/shed.go        admit
+//	refusing commands under overload          ../request/admission.go   refuseIfTooLate
 //	confirming a linearizable read            ../request/read.go        Dispatch
 //	handing over to a better leader           handover.go               considerHandover
 //	making a membership change                ../request/change.go      Work
@@ -147,11 +149,11 @@
 // # Overload
 //
 // A command that is executed after its client has left is wasted work, and a proposed command
-// cannot be taken back. A leader therefore proposes only as much as its links, disks and machine
-// finish in a short time. Other commands wait in its queue, where they are refused with ErrBusy
-// once they have too little time left. If its queue persists, each node also predicts the latency
-// of its clients' new commands, and refuses the late ones at once, before they use a link. Urgent,
-// in-doubt and internal commands are never refused in these ways.
+// cannot be taken back. A node therefore proposes or forwards only as much as the cluster finishes
+// in a short time. Other commands wait in its queue, where the connections of its clients take
+// turns, and so do the nodes at a leader. A command gets its sequence number when it leaves the
+// queue. It is refused with ErrBusy once it has too little time left, or if the queue is full and
+// its connection has the most bytes in it. Urgent, in-doubt and internal commands wait for no turn.
 //
 // # Reads
 //

@@ -42,6 +42,12 @@ func (n *Node) Roster() *peer.Roster { return n.loop.roster }
 // Counters returns the node's counters.
 func (n *Node) Counters() *base.Counters { return n.loop.counters }
 
+// NoteRefusedRead records for the operator that a client's read, or a response of the given size,
+// was refused for lack of memory.
+func (n *Node) NoteRefusedRead(from base.Sender, bytes int64) {
+	n.loop.counters.Refusals.Add(n.cfg.Now(), base.RefusedRead, from, bytes)
+}
+
 // Pending returns the numbers of commands and of reads that have no answer yet.
 func (n *Node) Pending() (commands, reads int64) {
 	return n.loop.clients.Commands.Load(), n.loop.clients.Reads.Load()

@@ -165,8 +165,6 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	}
 	if l.replica.IsOpen() {
 		l.driveReplica(now)
-	} else {
-		l.proposals.Dispatch(now) // lets commands time out while there is no cluster yet
 	}
 	l.startBackgroundJobs()
 	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()),

@@ -61,7 +61,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		l.quorumPairs.NoteRequest(p.from)
 		l.proposals.OnForward(p.from, f)
 	case frame.ForwardResult:
-		l.proposals.OnForwardResult(now, p.from, f)
+		l.proposals.OnForwardResult(p.from, f)
 	case frame.ReadIndex, frame.VouchedRead:
 		l.quorumPairs.NoteRequest(p.from)
 		l.reads.OnReadIndex(now, p.from, p.incarnation, f)

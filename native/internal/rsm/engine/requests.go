@@ -20,15 +20,13 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", base.ErrTooLarge, size,
 			limit)
 	}
-	if !clients.Admit(size) && !(n.cfg.Codec.IsUrgent(command) && clients.AdmitUrgent(size)) {
-		return nil, base.ErrBusy
-	}
+	clients.Commands.Add(1)
 	call, err := clients.NewCall(ctx), n.awaitReady(ctx)
 	if err == nil && !n.inbox.addProposal(request.NewProposal(command, call)) {
 		err = base.ErrStopped
 	}
 	if err != nil {
-		clients.Release(size)
+		clients.Commands.Add(-1)
 		return nil, err
 	}
 	n.Work()
@@ -44,11 +42,12 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 // or wait for the node to become ready, Start does nothing and reports false.
 func (n *Node) Start(command []byte, w request.Waiter) bool {
 	size, clients := len(command), &n.loop.clients
-	if size > n.cfg.Limits.EntryBytes || n.CheckServing() != nil || !clients.Admit(size) {
+	if size > n.cfg.Limits.EntryBytes || n.CheckServing() != nil {
 		return false
 	}
+	clients.Commands.Add(1)
 	if !n.inbox.addProposal(request.NewProposal(command, w)) {
-		clients.Release(size)
+		clients.Commands.Add(-1)
 		return false
 	}
 	return true
@@ -77,6 +76,7 @@ func (n *Node) read(ctx context.Context, read func(),
 	submit func(call *request.Call, then func()) bool) error {
 	clients, call := &n.loop.clients, request.NewCallUntil(ctx)
 	if !clients.AdmitRead() {
+		n.NoteRefusedRead(base.SenderOf(ctx), 1)
 		return base.ErrBusy
 	}
 	// claimed is set either by the goroutine that calls read or by a caller that gives up,

@@ -12,9 +12,13 @@ const (
 	// sendQueueRoundingBytes is the unit to which the size of a link's send queue is rounded down
 	// before it is reported to the replica. A smaller backlog is normal on any active link.
 	sendQueueRoundingBytes = 16 << 10
-	// SmallFrame is the size up to which a frame may be sent ahead of queued bulk data. Sending so
+	// smallFrame is the size up to which a frame may be sent ahead of queued bulk data. Sending so
 	// few bytes takes negligible time on any link.
-	SmallFrame = 512
+	smallFrame = 512
+	// maxOvertakingBytes limits the small frames that are sent ahead during one overtakingPeriod.
+	// They share a short queue with heartbeats, and a full queue drops its oldest frames.
+	maxOvertakingBytes = 8 << 10
+	overtakingPeriod   = 100 * time.Millisecond
 )
 
 // linkTrafficByPeer holds the throughput and backlog of the link to each peer, as last reported to
@@ -64,17 +68,48 @@ func (l *linkTraffic) sendTime(bytes int) time.Duration {
 }
 
 // Congested reports whether the data queued for a node would take more than half an election
-// timeout to send. The caller then holds back further commands, so that it can still send them to
-// another node if the leader changes.
+// timeout to send, or fills half of the send queue. The caller then holds back further commands, so
+// that none is dropped, and so that it can still send them to another node if the leader changes.
 func (p *Peers) Congested(to paxos.NodeID) bool {
 	l := &p.linkLoads[to]
-	return l.sendTime(l.queuedBytes+l.forwardedBytes) > p.cfg.Election/2
+	bytes := l.queuedBytes + l.forwardedBytes
+	return l.sendTime(bytes) > p.cfg.Election/2 || bytes > base.MaxInFlight
 }
 
-// NoteForwarded records that a command frame of the given size was sent to a leader.
-func (p *Peers) NoteForwarded(to paxos.NodeID, bytes int) {
-	p.linkLoads[to].forwardedBytes += bytes
+// SendInOrder sends a frame about a forwarded command. Unlike Send, it never lets the frame
+// overtake others.
+func (p *Peers) SendInOrder(to paxos.NodeID, f []byte) {
+	p.buf = f[:0]
+	p.queueFrame(to, f, &p.hasQueuedFrames)
+	p.linkLoads[to].forwardedBytes += len(f)
 }
+
+// overtakingBudget counts the small frames that were sent to one peer ahead of bulk data.
+type overtakingBudget struct {
+	bytes    int
+	renewsAt paxos.Time
+}
+
+// mayOvertake reports whether a frame of the given size should be sent ahead of the bulk data that
+// is queued for a node, and counts it if so.
+func (p *Peers) mayOvertake(to paxos.NodeID, bytes int) bool {
+	l, b, now := &p.linkLoads[to], &p.overtaking[to], p.loopTurn.Now
+	if bytes > smallFrame || l.queuedBytes == 0 {
+		return false
+	}
+	if now >= b.renewsAt {
+		*b = overtakingBudget{renewsAt: now + paxos.Time(overtakingPeriod)}
+	}
+	// On a thin link, leave most of the time to heartbeats and to the data.
+	if b.bytes >= maxOvertakingBytes || l.sendTime(b.bytes) > overtakingPeriod/4 {
+		return false
+	}
+	b.bytes += bytes
+	return true
+}
+
+// LongestRoundTrip returns the longest round-trip time to a peer, as of the last Update.
+func (p *Peers) LongestRoundTrip() paxos.Time { return p.longestRoundTrip }
 
 // ResendTimeout returns how long to wait for a node's reply before resending a request of the given
 // size. It grows with the size, because most requests are not actually lost, and needless

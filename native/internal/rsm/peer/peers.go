@@ -46,6 +46,9 @@ type Peers struct {
 	linkLoads linkTrafficByPeer
 	witness   *witnessConn
 
+	overtaking       [paxos.MaxNodes]overtakingBudget
+	longestRoundTrip paxos.Time
+
 	hasQueuedFrames  paxos.NodeSet // the nodes with frames to send at the next Flush
 	hasDelayedFrames paxos.NodeSet // the nodes with frames that are delayed for batching
 	delayedBytes     [paxos.MaxNodes]int
@@ -110,7 +113,7 @@ func (p *Peers) Buffer() []byte { return p.buf[:0] }
 // network cannot take is dropped, just as it might be lost in transit.
 func (p *Peers) Send(to paxos.NodeID, lane wire.Lane, f []byte) {
 	p.buf = f[:0]
-	if len(f) <= SmallFrame && p.linkLoads[to].queuedBytes > 0 {
+	if lane == wire.Bulk && p.mayOvertake(to, len(f)) {
 		lane = wire.Urgent // overtake bulk data, because a client may be waiting for this frame
 	}
 	if lane == wire.Bulk {
@@ -234,6 +237,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}
 	f := frame.BeginAddresses(p.buf[:0], p.clusterTag)
+	p.longestRoundTrip = 0
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
 		peer := &p.peerInfo.Nodes[id]
@@ -241,6 +245,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		switch {
 		case all[i].Up:
 			peer.SeenAt, peer.RoundTrip = now, paxos.Time(all[i].RTT)
+			p.longestRoundTrip = max(p.longestRoundTrip, peer.RoundTrip)
 			f = frame.AppendAddress(f, id, peer.Address)
 		case voters.Has(id):
 			// A node that joins while this voter is down needs the voter's address too.

@@ -11,14 +11,9 @@ import (
 )
 
 const (
-	// maxPendingCommandBytes bounds the size of a node's unanswered commands. A single command is
-	// admitted whatever its size.
-	maxPendingCommandBytes = 256 << 20
 	// bytesPerPendingRead is the approximate memory of one unanswered read, and maxPendingReadBytes
 	// limits the total for all of them.
 	bytesPerPendingRead, maxPendingReadBytes = 2 << 10, 512 << 20
-	// urgentCommandHeadroom is how many more commands are admitted if they are urgent.
-	urgentCommandHeadroom = 64
 )
 
 // A Waiter receives the outcome of a request. Package node documents its methods.
@@ -123,13 +118,14 @@ func (c *Call) Wait(ctx context.Context, env base.Env, stopped <-chan struct{}) 
 	return nil, nil
 }
 
-// Clients limits the pending requests of a node's clients, and collects their answers. Any
+// Clients counts the pending requests of a node's clients, and collects their answers. Any
 // goroutine may use the counts, but only the event loop may use the answers.
 type Clients struct {
 	// Commands and Reads count the requests that have no answer yet.
 	Commands, Reads atomic.Int64
 
-	// MemoryBytes is the most memory that the process may use, or 0. Reads get an eighth of it.
+	// MemoryBytes is the most memory that the process may use, or 0. Waiting commands get a
+	// quarter of it, and reads an eighth.
 	MemoryBytes int64
 
 	// OnResumed is called when every blocked caller whose command was answered has resumed. It may
@@ -138,7 +134,6 @@ type Clients struct {
 
 	// numWakingCallers counts callers that have an answer to a command, and have not resumed yet.
 	numWakingCallers atomic.Int64
-	pendingBytes     atomic.Int64 // total size of the pending commands
 	queuedAnswers    *Answers
 
 	// callPool is allocated separately, because the runtime refers to a pool for two collections
@@ -166,33 +161,6 @@ func (c *Clients) Recycle(call *Call) {
 	call.response, call.shared, call.sender = nil, nil, base.Sender{}
 	call.notifyOnResume.Store(nil)
 	c.callPool.Load().Put(call)
-}
-
-// Admit counts a new pending command. It reports false if the number or total size of pending
-// commands is at its limit.
-func (c *Clients) Admit(bytes int) bool {
-	count, total := c.Commands.Add(1), c.pendingBytes.Add(int64(bytes))
-	if count <= base.PendingCommands && (total <= maxPendingCommandBytes || count == 1) {
-		return true
-	}
-	c.Release(bytes)
-	return false
-}
-
-// AdmitUrgent is Admit for a small command that must get through an overload.
-func (c *Clients) AdmitUrgent(bytes int) bool {
-	c.pendingBytes.Add(int64(bytes))
-	if c.Commands.Add(1) <= base.PendingCommands+urgentCommandHeadroom {
-		return true
-	}
-	c.Release(bytes)
-	return false
-}
-
-// Release undoes Admit or AdmitUrgent.
-func (c *Clients) Release(bytes int) {
-	c.Commands.Add(-1)
-	c.pendingBytes.Add(-int64(bytes))
 }
 
 // AdmitRead counts a new pending read. It reports false if pending reads already take too much

@@ -1,132 +1,209 @@
 package request
 
 import (
+	"slices"
+	"time"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// congestionFloorBytes is the size of the commands that may be in flight however slowly they
-// finish. Less would only make the batches of a disk with slow syncs smaller.
-const congestionFloorBytes = 64 << 10
+const (
+	// minWindowBytes may be in flight however slowly the commands finish.
+	minWindowBytes = 32 << 10
+	// The window starts at initialWindowBytes, plus as much again for each initialWindowRoundTrip
+	// of the round-trip time. It grows with each round trip, so only a distant node needs more.
+	initialWindowBytes     = 256 << 10
+	initialWindowRoundTrip = 25 * paxos.Time(time.Millisecond)
+	maxInitialWindowBytes  = 2 << 20
+	// windowOverheadBytes is how much a command counts in addition to its size.
+	windowOverheadBytes = 512
+	// unusedWindowTime is the time after which a window that has not been needed starts over.
+	unusedWindowTime = paxos.Time(time.Second)
+	// shortLatency is a delay that any disk or scheduler may cause.
+	shortLatency = 50 * paxos.Time(time.Millisecond)
+)
 
-// congestionWindow limits the bytes of the commands in flight: those that a leader has proposed but
-// that are not chosen yet, or those that a follower has forwarded. The replica has a similar limit,
-// but only once it knows the throughput of its links, and not for disks. One burst of commands
-// could otherwise queue many seconds' worth of data, and a lease renewal would have to wait behind
-// all of it.
+// A congestionWindow limits the commands in flight: those that a leader has proposed but that are
+// not chosen yet, or those that a follower has forwarded but not executed. It admits as many bytes
+// as have recently finished within a target time. The target is therefore about how long any new
+// command waits for those of other clients, whether a link or a disk is the bottleneck.
 //
 // Commands have increasing numbers, which are slots at a leader and sequence numbers at a follower.
+// The zero value is an empty window.
 type congestionWindow struct {
-	ballot        paxos.Ballot // a new ballot resets the state, as older commands may never finish
-	pacer         base.Pacer
-	inFlight      []sentBatch // in the order of their numbers
-	inFlightBytes int
+	inFlight                        []sentBatch // in the order of their numbers
+	inFlightBytes, inFlightCommands int
 
-	throughput     float64    // in bytes per nanosecond; 0 until commands have queued
-	minLatency     paxos.Time // how long a batch takes that waits behind no other
-	lastLatency    paxos.Time // how long the last batch took
-	lastFinishedAt paxos.Time
+	limit            int        // in bytes; 0 until it has been measured
+	measuredAt       paxos.Time // when limit was set
+	target, targetAt paxos.Time // the shortest target of the recent commands, and when it was set
+	progressAt       paxos.Time // when a batch last finished, or the window ceased to be empty
+
+	// baseLatency is how long a batch takes that waits behind no other. No window can shorten it.
+	baseLatency paxos.Time
 }
 
-// sentBatch is the total size of the commands that were sent in one iteration of the event loop.
+// sentBatch describes the commands that were sent in one iteration of the event loop.
 type sentBatch struct {
-	lastCommandNumber  uint64 // the number of the last command
-	bytes              int
-	commands           int
-	priorInFlightBytes int // the bytes that were in flight already
-	sentAt             paxos.Time
+	lastNumber         uint64
+	bytes, commands    int
+	priorBytes         int // the bytes that were in flight already
+	sentAt, progressAt paxos.Time
+}
+
+// effectiveTarget returns the target, raised if it is so near the base latency that it would leave
+// the links idle.
+func (w *congestionWindow) effectiveTarget() paxos.Time {
+	return max(w.target, 3*w.baseLatency, shortLatency)
+}
+
+// limitAt returns the window's size in bytes, in a cluster with the given round-trip time.
+func (w *congestionWindow) limitAt(now, roundTrip paxos.Time) int {
+	initial := min(initialWindowBytes*int(1+roundTrip/initialWindowRoundTrip), maxInitialWindowBytes)
+	switch {
+	case w.limit == 0:
+		return initial
+	case now-w.measuredAt > unusedWindowTime && w.inFlightBytes < w.limit/4:
+		w.limit = 0 // the network may have changed meanwhile
+		return initial
+	}
+	return w.limit
 }
 
 // hasRoomFor reports whether a command of the given size may be sent now. It always may if no other
 // command is in flight.
-func (s *congestionWindow) hasRoomFor(bytes int) bool {
-	if s.inFlightBytes == 0 {
-		return true
-	}
-	// Once the limit has grown to its maximum, the links are known to be fast. From then on, only
-	// the replica's own limits apply.
-	most := s.pacer.InFlight()
-	return s.inFlightBytes+bytes <= most+base.MinInFlight || most == base.MaxInFlight
+func (w *congestionWindow) hasRoomFor(now paxos.Time, bytes int, roundTrip paxos.Time) bool {
+	limit, target := w.limitAt(now, roundTrip), w.effectiveTarget()
+	// A disk reports only at the end of a batch. Assume some progress, so that the next batch has
+	// reached the disk by then.
+	limit += int(float64(limit) * float64(min(now-w.progressAt, target)) / float64(2*target))
+	return w.inFlightBytes == 0 || w.inFlightBytes+windowOverheadBytes+bytes <= limit
 }
 
-func (s *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes int) {
-	if n := len(s.inFlight); n == 0 || s.inFlight[n-1].sentAt != now {
-		s.inFlight = append(s.inFlight, sentBatch{priorInFlightBytes: s.inFlightBytes, sentAt: now})
+// noteCommandSent counts a command that should finish within the time target.
+func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes int,
+	target paxos.Time) {
+	n := len(w.inFlight)
+	if n == 0 {
+		w.progressAt = now
 	}
-	b := &s.inFlight[len(s.inFlight)-1]
-	b.commands++
-	b.lastCommandNumber = max(b.lastCommandNumber, number)
-	b.bytes += bytes
-	s.inFlightBytes += bytes
+	if n == 0 || w.inFlight[n-1].sentAt != now {
+		w.inFlight = append(w.inFlight,
+			sentBatch{priorBytes: w.inFlightBytes, sentAt: now, progressAt: w.progressAt})
+	}
+	b := &w.inFlight[len(w.inFlight)-1]
+	bytes += windowOverheadBytes
+	b.lastNumber, b.bytes, b.commands = max(b.lastNumber, number), b.bytes+bytes, b.commands+1
+	w.inFlightBytes, w.inFlightCommands = w.inFlightBytes+bytes, w.inFlightCommands+1
+	if target <= w.target || w.target == 0 || now-w.targetAt > unusedWindowTime {
+		w.target, w.targetAt = target, now
+	}
 }
 
 // noteCommandsFinished records that the commands up to the given number are no longer in flight.
-func (s *congestionWindow) noteCommandsFinished(now paxos.Time, ballot paxos.Ballot,
-	number uint64) {
-	if ballot != s.ballot {
-		*s = congestionWindow{ballot: ballot}
+// It returns when the first of them was sent, and whether there were any.
+func (w *congestionWindow) noteCommandsFinished(now paxos.Time, number uint64,
+	roundTrip paxos.Time) (sentAt paxos.Time, finished bool) {
+	n := 0
+	for ; n < len(w.inFlight) && w.inFlight[n].lastNumber <= number; n++ {
+		w.inFlightBytes -= w.inFlight[n].bytes
+		w.inFlightCommands -= w.inFlight[n].commands
 	}
-	n, load, took := 0, 0, paxos.Time(0)
-	for ; n < len(s.inFlight) && s.inFlight[n].lastCommandNumber <= number; n++ {
-		s.pacer.Arrived(now, s.inFlight[n].bytes)
-		s.inFlightBytes -= s.inFlight[n].bytes
-		s.measureLatency(now, &s.inFlight[n])
-		load, took = load+s.inFlight[n].priorInFlightBytes+s.inFlight[n].bytes, took+s.lastLatency
-	}
-	s.pacer.Arrived(now, 0) // so that an idle node starts slowly again
 	if n > 0 {
-		// Batches that share a sync have waited for different times, so take the mean.
-		s.measureThroughput(load/n, took/paxos.Time(n))
-		s.inFlight = s.inFlight[:copy(s.inFlight, s.inFlight[n:])]
+		sentAt = w.inFlight[0].sentAt
+		// Batches that finish together have shared a sync, and the last has waited least.
+		w.measureBaseLatency(now, &w.inFlight[n-1], roundTrip)
+		w.resize(now, &w.inFlight[n-1], roundTrip)
+		w.inFlight, w.progressAt = w.inFlight[:copy(w.inFlight, w.inFlight[n:])], now
 	}
-	if s.inFlightBytes == 0 && now-s.lastFinishedAt > minThroughputPeriod {
-		s.throughput = 0
+	return sentAt, n > 0
+}
+
+// measureBaseLatency learns from the time that a finished batch has taken.
+func (w *congestionWindow) measureBaseLatency(now paxos.Time, b *sentBatch, roundTrip paxos.Time) {
+	most, plausible := w.baseLatency, 2*roundTrip+shortLatency
+	switch {
+	case b.priorBytes+b.bytes <= minWindowBytes*3/2:
+		// A link or a sync may have become slower. Rise in steps, because this may be one stall.
+		most = max(2*most, plausible)
+	case b.priorBytes == 0 && b.commands == 1, most == 0:
+		most = max(most, plausible) // any time beyond that may be due to the batch's size
+	}
+	w.baseLatency = max(min(now-b.sentAt, most), 1)
+}
+
+// resize sets the limit to the bytes that finish within the target, at the rate that a finished
+// batch has seen.
+func (w *congestionWindow) resize(now paxos.Time, b *sentBatch, roundTrip paxos.Time) {
+	// The earlier bytes have been making progress since before the batch was sent.
+	load, took := b.priorBytes+b.bytes, max(now-b.progressAt, 1)
+	target := w.effectiveTarget()
+	// Buffers make a link look fast at first, so grow only in steps.
+	fits := int(float64(load) * min(float64(target)/float64(took), 4))
+	// A load that finishes early may have been too small to show the capacity.
+	if limit := w.limitAt(now, roundTrip); fits >= limit || now-b.sentAt > target {
+		w.limit, w.measuredAt = max(fits, minWindowBytes), now
 	}
 }
 
-// measureLatency records the time that a finished batch has taken.
-func (s *congestionWindow) measureLatency(now paxos.Time, b *sentBatch) {
-	took, load := max(now-b.sentAt, 1), b.priorInFlightBytes+b.bytes
-	s.lastLatency, s.lastFinishedAt = took, now
-	// The round trip or the sync may have become slower. Only a small load can show that.
-	alone := b.priorInFlightBytes == 0 && b.commands == 1
-	if alone || load <= congestionFloorBytes/2 || took < s.minLatency || s.minLatency == 0 {
-		s.minLatency = took
-	} else if b.priorInFlightBytes < congestionFloorBytes &&
-		(b.commands == 1 || load <= congestionFloorBytes*3/2) {
-		s.minLatency = max(s.minLatency, took/3) // the load cannot be lowered any further
+// noteCommandDropped stops counting a command that the leader has not proposed. That says nothing
+// about the other commands.
+func (w *congestionWindow) noteCommandDropped(number uint64, bytes int) {
+	i := slices.IndexFunc(w.inFlight, func(b sentBatch) bool { return b.lastNumber >= number })
+	if i < 0 {
+		return
+	}
+	bytes = min(bytes+windowOverheadBytes, w.inFlight[i].bytes)
+	w.inFlightBytes, w.inFlightCommands = w.inFlightBytes-bytes, w.inFlightCommands-1
+	for j := range w.inFlight[i+1:] {
+		later := &w.inFlight[i+1+j]
+		later.priorBytes = max(later.priorBytes-bytes, 0)
+	}
+	b := &w.inFlight[i]
+	if b.bytes, b.commands = b.bytes-bytes, b.commands-1; b.commands == 0 {
+		w.inFlightBytes -= b.bytes
+		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}
 }
 
-// measureThroughput records how long the given number of bytes in flight took to finish.
-func (s *congestionWindow) measureThroughput(load int, took paxos.Time) {
-	if rate := float64(load) / float64(took); took > 2*s.minLatency && took > minThroughputPeriod {
-		s.throughput = rate
-	} else if s.throughput != 0 {
-		s.throughput = max(s.throughput, rate) // without a queue, the rate could have been higher
+// forgetCommands empties the window.
+func (w *congestionWindow) forgetCommands() {
+	w.inFlight, w.inFlightBytes, w.inFlightCommands = w.inFlight[:0], 0, 0
+}
+
+const (
+	// maxWorkInFlight is how much estimated work one node's commands may have in flight.
+	maxWorkInFlight = 50 * paxos.Time(time.Millisecond)
+	// workBytesPerMillisecond converts work to bytes, at roughly the rate at which a node replicates
+	// them.
+	workBytesPerMillisecond = 100 << 10
+)
+
+// A workLimit limits the commands in flight that take much longer to execute than their size
+// suggests. It counts a command until it is executed, even if its client has given up.
+type workLimit struct {
+	inFlight paxos.Time
+	lastSeq  uint64
+	lostAt   paxos.Time // when the last command is assumed to have been lost
+}
+
+func (w *workLimit) allows(now, work paxos.Time) bool {
+	if now >= w.lostAt {
+		w.inFlight = 0
+	}
+	return work == 0 || w.inFlight == 0 || w.inFlight+work <= maxWorkInFlight
+}
+
+func (w *workLimit) noteCommandSent(now paxos.Time, seq uint64, work paxos.Time) {
+	if work != 0 {
+		w.inFlight, w.lastSeq = w.inFlight+work, seq
+		w.lostAt = now + paxos.Time(base.ResendAfter) + 4*w.inFlight
 	}
 }
 
-// roundTrip estimates how long a small batch takes.
-func (s *congestionWindow) roundTrip(now paxos.Time) paxos.Time {
-	if s.lastLatency == 0 && len(s.inFlight) > 0 {
-		return now - s.inFlight[0].sentAt // the first batch has taken this long so far
+func (w *workLimit) noteCommandFinished(seq uint64) {
+	if seq >= w.lastSeq {
+		w.inFlight = 0
 	}
-	return min(s.lastLatency, 2*s.minLatency)
-}
-
-// wouldExceedLatency reports whether a command that is sent now would take longer than target,
-// because of the bytes ahead of it.
-func (s *congestionWindow) wouldExceedLatency(now, target paxos.Time) bool {
-	// A target near the round-trip time would leave the link idle.
-	target = max(target, 4*s.minLatency)
-	// A disk reports only at the end of a batch. Assume some progress, so that the next batch has
-	// reached the disk by then.
-	target += min(now-s.lastFinishedAt, target) / 2
-	return s.mayBeCongested() && float64(s.inFlightBytes) > s.throughput*float64(target)
-}
-
-// mayBeCongested reports whether there is reason to call wouldExceedLatency.
-func (s *congestionWindow) mayBeCongested() bool {
-	return s.throughput != 0 && s.inFlightBytes >= congestionFloorBytes
 }

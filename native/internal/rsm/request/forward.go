@@ -7,18 +7,10 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
-	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/wire"
 )
 
 // A follower forwards its commands to the leader. This file implements both sides of that exchange.
-
-// These constants limit the number and size of forwarded commands that the leader queues until it
-// can propose them. The count is large enough for all pending commands of two followers.
-const (
-	maxForwardedQueued = 2 * base.PendingCommands
-	maxForwardedBytes  = 64 << 20
-)
 
 // maxForwardedTimeout keeps a timeout within the range of a frame.
 const maxForwardedTimeout = 30 * 24 * time.Hour
@@ -32,15 +24,18 @@ func (k *Proposals) forward(now paxos.Time, p *Proposal) {
 	} else {
 		f = frame.AppendForward(buf, tag, p.ballot, p.id, p.command)
 	}
-	k.peers.Send(p.leader, wire.Bulk, f)
-	k.peers.NoteForwarded(p.leader, len(f))
+	if p.urgent {
+		k.peers.Send(p.leader, wire.Bulk, f)
+	} else {
+		k.peers.SendInOrder(p.leader, f)
+	}
 }
 
 // timeLeft returns the remaining timeout of a forwarded command.
 func (k *Proposals) timeLeft(p *Proposal) time.Duration {
 	left := time.Duration(p.deadline - k.loopTurn.Now)
-	if client, known := k.clientTimeLeft(p); known {
-		left = client
+	if p.hasDeadline {
+		left = time.Duration(p.dueAt - k.loopTurn.Now)
 	}
 	return max(left, time.Millisecond) // a timeout of 0 would cancel the command
 }
@@ -63,50 +58,23 @@ func (k *Proposals) shouldResendToLeader(now paxos.Time, p *Proposal) bool {
 	if k.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine
 	}
-	last := k.laneProgressFor(p)
+	last := &k.lastExecuted
 	return p.unansweredFor(now, timeout) &&
 		(p.urgent || p.id.Seq < last.commandSeq || now-last.executedAt >= timeout)
 }
 
-// isBulkTraffic reports whether a command waits its turn on the link. Other commands may overtake
-// it.
-func (p *Proposal) isBulkTraffic() bool { return len(p.command) > peer.SmallFrame && !p.urgent }
-
-// laneProgress says which forwarded command was executed last, and when.
-type laneProgress struct {
+// executionProgress says which command of this node was executed last, and when. It ignores urgent
+// commands, which overtake the others.
+type executionProgress struct {
 	commandSeq uint64
 	executedAt paxos.Time
-}
-
-// laneProgressFor returns the progress of the commands that stay in order with p.
-func (k *Proposals) laneProgressFor(p *Proposal) *laneProgress {
-	if p.isBulkTraffic() {
-		return &k.lastBulkExecution
-	}
-	return &k.lastSmallExecution
-}
-
-// updateLaneProgress records that a command of this node was executed.
-func (k *Proposals) updateLaneProgress(p *Proposal) {
-	if p.state == proposalForwarded && !p.urgent {
-		*k.laneProgressFor(p) = laneProgress{p.id.Seq, k.loopTurn.Now}
-		k.releaseForwardWindow(p)
-	}
-}
-
-// releaseForwardWindow records that a command, and all before it, no longer count as being on the
-// link.
-func (k *Proposals) releaseForwardWindow(p *Proposal) {
-	if p.isBulkTraffic() {
-		k.lastDeliveredBulkSeq = max(k.lastDeliveredBulkSeq, p.id.Seq)
-	}
 }
 
 // cancelForwarded notifies the leader that a forwarded command is no longer wanted, for example
 // because its client has disconnected. The leader may have proposed it already.
 func (k *Proposals) cancelForwarded(p *Proposal) {
 	if p.state == proposalForwarded && k.peers.Current().Has(p.leader) {
-		k.peers.Send(p.leader, wire.Bulk,
+		k.peers.SendInOrder(p.leader,
 			frame.AppendTimedForward(k.peers.Buffer(), k.peers.Tag(), 0, p.ballot, p.id, nil))
 	}
 }
@@ -132,26 +100,19 @@ func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 		return
 	case k.fromPeers[f.ID] != nil:
 		return // a duplicate; the peer will learn the outcome of the first copy
-	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot ||
-		k.forwardedQueued >= maxForwardedQueued+urgentCommandHeadroom || !urgent &&
-		(k.forwardedQueued >= maxForwardedQueued || k.forwardedBytes >= maxForwardedBytes):
+	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot:
 		k.sendOutcome(from, f.ID, frame.Refused)
 		return
 	}
 	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, boundToBallot: true,
 		urgent: urgent}
-	p.id, p.from, p.deadline = f.ID, from, k.loopTurn.Now+paxos.Time(left)
-	p.arrivedAt = k.loopTurn.Now
-	k.fromPeers[f.ID] = p
-	k.forwardedQueued++
-	k.forwardedBytes += len(p.command)
-	k.enqueue(p)
-}
-
-// onForwardedDequeued records that a forwarded command has left the queue.
-func (k *Proposals) onForwardedDequeued(p *Proposal) {
-	k.forwardedQueued--
-	k.forwardedBytes -= len(p.command)
+	p.id, p.from = f.ID, from
+	p.arrivedAt, p.dueAt = k.loopTurn.Now, k.loopTurn.Now+paxos.Time(left)
+	if k.admitFromPeer(p) {
+		k.fromPeers[f.ID] = p
+	} else {
+		k.sendOutcome(from, f.ID, frame.Refused)
+	}
 }
 
 // finishPeerCommand finishes a forwarded command, and notifies the peer if it was lost or its
@@ -160,9 +121,8 @@ func (k *Proposals) finishPeerCommand(p *Proposal, o paxos.Outcome) {
 	switch o {
 	case paxos.Decided:
 		// The peer answers only at the end of a job, which also executes later commands.
-		now := k.loopTurn.Now
 		waits := k.applyQueue.Speed.TimeFor(int(p.slot - min(p.slot, k.applyQueue.Applied)))
-		k.dispatchLatency.observe(now, p.dispatchedAt, now-p.dispatchedAt+waits*3/2)
+		k.noteLatency(p, k.loopTurn.Now+waits*3/2)
 	case paxos.Lost:
 		k.sendOutcome(p.from, p.id, frame.Lost)
 	case paxos.Unknown:
@@ -179,9 +139,7 @@ func (k *Proposals) refusePeerCommand(p *Proposal) {
 
 // untrackPeerCommand stops tracking a forwarded command.
 func (k *Proposals) untrackPeerCommand(p *Proposal) {
-	if p.state == proposalQueued {
-		k.onForwardedDequeued(p)
-	}
+	k.queue.remove(p)
 	p.state = proposalAnswered
 	delete(k.fromPeers, p.id)
 }
@@ -193,20 +151,24 @@ func (k *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
 // OnForwardResult handles the leader's report that a forwarded command failed, and queues the
 // command for another attempt. The report is conclusive only if the command was sent once. If it
 // was resent, an earlier copy may have been chosen (B-22).
-func (k *Proposals) OnForwardResult(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
-	p := k.inFlight[f.ID]
+func (k *Proposals) OnForwardResult(from paxos.NodeID, f *frame.Frame) {
+	p := k.findInFlight(f.ID)
 	if p == nil || p.state != proposalForwarded || p.leader != from {
 		return
 	}
-	k.releaseForwardWindow(p)
+	if !p.urgent {
+		k.window.noteCommandDropped(p.id.Seq, len(p.command))
+	}
+	k.work.noteCommandFinished(p.id.Seq)
 	if f.Outcome == frame.Busy {
-		k.noteMissedDeadline(p)
+		k.noteLatency(p, p.dueAt)
 		// If the command was resent, the first copy may still succeed.
 		if !p.inDoubt {
-			k.finish(p, nil, errOverloaded)
+			k.refuse(p, base.RefusedForDeadline)
 		}
 		return
 	}
 	p.inDoubt = p.inDoubt || f.Outcome == frame.Unknown
-	k.requeue(p, now+base.TimeoutPeriod)
+	k.requeue(p)
+	k.queue.delay(p)
 }

@@ -3,7 +3,9 @@ package request
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -25,7 +27,8 @@ func (testCodec) IsUrgent(command []byte) bool { return len(command) > 0 && comm
 // newTestReads returns the Reads of a node whose cluster is not bootstrapped yet.
 func newTestReads() *Reads {
 	turn := &base.Turn{Wall: time.Now(), Random: rand.New(rand.NewPCG(1, 1))}
-	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{}}
+	cfg := &base.Config{Node: 3, Election: time.Second, Codec: testCodec{},
+		Logger: slog.New(slog.DiscardHandler)}
 	c := base.Context{Config: cfg, Turn: turn, Replica: recording.New(nil),
 		Counters: new(base.Counters)}
 	p := peer.NewPeers(c, paxos.DiskID{3})
@@ -55,7 +58,7 @@ func oneForwardedProposal() (*Proposals, *Proposal) {
 	p := &Proposal{state: proposalForwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
 	k.clientID, k.lastDispatched = 7, p
-	k.inFlight[p.id] = p
+	k.inFlight[p.id.Seq] = p
 	return k, p
 }
 
@@ -68,9 +71,9 @@ func TestCommandIsRequeuedAfterFailedForwarding(t *testing.T) {
 		frame.Refused: false, frame.Lost: false, frame.Unknown: true,
 	} {
 		k, p := oneForwardedProposal()
-		k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: outcome})
+		k.OnForwardResult(2, &frame.Frame{ID: p.id, Outcome: outcome})
 		require.Equal(t, proposalQueued, p.state)
-		require.Equal(t, []*Proposal{p}, k.queue)
+		require.Equal(t, []*Proposal{p}, slices.Collect(k.queue.all()))
 		require.Equal(t, inDoubt, p.inDoubt)
 	}
 }
@@ -81,15 +84,15 @@ func TestCommandIsReportedAsNotAppliedOnlyWhenCertain(t *testing.T) { // B-22
 	} {
 		k, p := oneForwardedProposal()
 		p.inDoubt = inDoubt
-		k.requeue(p, 0)
-		k.Dispatch(p.deadline + 2*paxos.Time(base.LeaderWait))
+		k.requeue(p)
+		k.CheckTimeouts(p.deadline + 2*paxos.Time(base.LeaderWait))
 		err := answerOf(k.clients, &p.request).err
 		require.ErrorIs(t, err, want)
 		require.Equal(t, !inDoubt, errors.Is(err, base.ErrNoLeader))
 
 		k, p = oneForwardedProposal()
 		p.inDoubt = inDoubt
-		k.requeue(p, 0)
+		k.requeue(p)
 		k.Stop()
 		err = answerOf(k.clients, &p.request).err
 		require.Equal(t, inDoubt, errors.Is(err, base.ErrUnknownOutcome))
@@ -109,7 +112,7 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 
 	k, p := oneForwardedProposal()
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
-	require.Equal(t, []*Proposal{p}, k.queue)
+	require.Equal(t, []*Proposal{p}, slices.Collect(k.queue.all()))
 	require.Empty(t, k.inFlight)
 	k.assignID(p)
 	require.Greater(t, p.id.Client, uint64(7))
@@ -119,13 +122,13 @@ func TestCommandWithAnExpiredSessionGetsANewID(t *testing.T) {
 	p.inDoubt = true
 	execute(k, p, base.Result{Response: refusal, Forgotten: true})
 	require.Equal(t, refusal, answerOf(k.clients, &p.request).response)
-	require.Empty(t, k.queue)
+	require.Zero(t, k.queue.count)
 }
 
 func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 	for _, f := range []frame.Outcome{frame.Refused, frame.Lost, frame.Unknown} {
 		k, p := oneForwardedProposal()
-		k.OnForwardResult(1, 3, &frame.Frame{ID: p.id, Outcome: f})
+		k.OnForwardResult(3, &frame.Frame{ID: p.id, Outcome: f})
 		require.Equal(t, proposalForwarded, p.state)
 		require.Nil(t, answerOf(k.clients, &p.request))
 	}
@@ -133,25 +136,10 @@ func TestForwardResultFromANonLeaderIsIgnored(t *testing.T) {
 
 func TestClientGetsItsResponseIfACommandPresumedLostExecutes(t *testing.T) {
 	k, p := oneForwardedProposal()
-	k.OnForwardResult(1, 2, &frame.Frame{ID: p.id, Outcome: frame.Lost})
+	k.OnForwardResult(2, &frame.Frame{ID: p.id, Outcome: frame.Lost})
 	execute(k, p, base.Result{Response: []byte("response")})
 	require.Equal(t, "response", string(answerOf(k.clients, &p.request).response))
-	k.Dispatch(maxBatchDelay)
-	require.Empty(t, k.queue, "it is not given out a second time")
-}
-
-func TestPendingRequestsAreBoundedInCountAndBytes(t *testing.T) {
-	var n Clients
-	require.True(t, n.Admit(2*maxPendingCommandBytes), "one is let in whatever its size")
-	require.False(t, n.Admit(1))
-	n.Release(2 * maxPendingCommandBytes)
-	for range base.PendingCommands {
-		require.True(t, n.Admit(maxPendingCommandBytes/base.PendingCommands))
-	}
-	require.False(t, n.Admit(0))
-	n.Release(maxPendingCommandBytes / base.PendingCommands)
-	require.False(t, n.Admit(maxPendingCommandBytes/base.PendingCommands+1))
-	require.True(t, n.Admit(maxPendingCommandBytes/base.PendingCommands))
+	require.Zero(t, k.queue.count, "it is not given out a second time")
 }
 
 func TestNewClientIDExceedsAllEarlierOnes(t *testing.T) {
@@ -199,29 +187,4 @@ func TestCanceledCallReturnsAResponseThatAlreadyArrived(t *testing.T) {
 	_, err := call.Wait(ctx, c.Env, nil)
 	require.ErrorIs(t, err, context.Canceled)
 	require.True(t, r.overdue(9), "nobody waits for it")
-}
-
-func TestUrgentCommandsGoFirstAndKeepTheirOrder(t *testing.T) {
-	k, _ := oneForwardedProposal()
-	for _, command := range []string{"a", "!1", "b", "!2"} {
-		k.Add([]*Proposal{NewProposal([]byte(command), NewCall())})
-	}
-	var order []string
-	for _, p := range k.queue {
-		order = append(order, string(p.command))
-	}
-	require.Equal(t, []string{"!1", "!2", "a", "b"}, order)
-}
-
-func TestForwardedCommandCarriesItsRemainingTimeout(t *testing.T) {
-	k, p := oneForwardedProposal()
-	p.deadline = 8 * paxos.Time(time.Second)
-	require.Equal(t, 8*time.Second, k.timeLeft(p))
-	for left, want := range map[time.Duration]time.Duration{time.Second: time.Second,
-		time.Minute: time.Minute, -time.Second: time.Millisecond} {
-		ctx, cancel := context.WithDeadline(t.Context(), k.loopTurn.Wall.Add(left))
-		p.waiter = NewCallUntil(ctx)
-		require.Equal(t, want, k.timeLeft(p))
-		cancel()
-	}
 }

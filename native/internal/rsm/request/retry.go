@@ -13,16 +13,14 @@ import (
 // leader has been replaced, whose frames were lost, whose deadline has passed, or whose client is
 // gone.
 func (k *Proposals) CheckTimeouts(now paxos.Time) {
-	for len(k.abandonedCommands) > 0 &&
-		now-k.abandonedCommands[0].dispatchedAt > 2*k.noLeaderTimeout {
-		k.dropOldestAbandoned()
-	}
-	orphaned := false
+	k.scanQueue(now)
+	orphaned, awaited := false, false
 	var silent []*Proposal
 	for _, p := range k.inFlight {
+		awaited = awaited || p.state == proposalForwarded && !p.urgent
 		switch {
-		case p.state == proposalQueued: // expire handles queued commands
-		case k.resendWindowClosed(now, p):
+		case p.state == proposalQueued: // scanQueue handles queued commands
+		case !k.clientWaits(now, p, p.deadline):
 			silent = append(silent, p)
 		case k.replica.Ballot() != p.ballot:
 			orphaned = true
@@ -30,13 +28,19 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 			silent = append(silent, p)
 		}
 	}
+	// The leader silently drops a command whose client has gone, and nobody resends it.
+	if !awaited && k.replica.LiveLeader() != k.cfg.Node &&
+		now-k.window.progressAt > paxos.Time(base.ResendAfter) {
+		k.window.forgetCommands()
+	}
 	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
 	for _, p := range silent {
-		// Calling resendWindowClosed again is safe, because its result can only change from false
-		// to true.
-		if k.resendWindowClosed(now, p) {
+		// Calling clientWaits again is safe, because its result can only change from true to false.
+		if !k.clientWaits(now, p, p.deadline) {
 			k.cancelForwarded(p)
-			k.keepAbandonedInForecast(p)
+			if now >= p.dueAt {
+				k.noteLatency(p, now) // it would have needed at least this long
+			}
 			k.finish(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
 		} else {
 			p.inDoubt = true
@@ -48,13 +52,6 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	} else if orphaned && k.replica.LiveLeader() != paxos.NoNode {
 		k.newLeaderBarrier, k.barrierBallot = k.reads.enqueueWithoutDeadline(), k.replica.Ballot()
 	}
-}
-
-// resendWindowClosed reports whether a command must not be sent any more. That is the case if it is
-// overdue, or if too many later commands have been sent. The session table remembers only each
-// process's most recent commands, so it might soon be unable to recognize a duplicate of this one.
-func (k *Proposals) resendWindowClosed(now paxos.Time, p *Proposal) bool {
-	return p.overdue(now) && !k.clientHasTimeLeft(p) || p.id.Seq+base.PendingCommands < k.lastSeq
 }
 
 func bySeq(a, b *Proposal) int { return cmp.Compare(a.id.Seq, b.id.Seq) }
@@ -74,13 +71,8 @@ func (k *Proposals) retryAfterLeaderChange() {
 		}
 	}
 	slices.SortFunc(again, bySeq)
-	others := k.queue
-	k.queue = nil
 	for _, p := range again {
 		p.inDoubt = true
-		k.requeue(p, 0)
-	}
-	for _, p := range others { // these are newer, so they go last
-		k.enqueue(p)
+		k.requeue(p)
 	}
 }

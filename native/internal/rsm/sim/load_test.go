@@ -41,12 +41,25 @@ var (
 type loadTest struct {
 	*scriptRunner
 	bottleneck
-	puts []*trackedPut
+	puts          []*trackedPut
+	defaultClient *loadClient
+}
+
+// A loadClient is one connection to a node.
+type loadClient struct {
+	valueBytes int
+	work       time.Duration // the estimate for each put
+	onAnswer   func()
+}
+
+func (l *loadTest) newClient(valueBytes int) *loadClient {
+	return &loadClient{valueBytes: valueBytes, onAnswer: func() {}}
 }
 
 // A trackedPut is a request.Waiter that records what happens to one command.
 type trackedPut struct {
 	world                          *World
+	client                         *loadClient
 	timeout                        time.Duration // 0 for none
 	sentAt, executedAt, answeredAt time.Duration
 	err                            error
@@ -56,6 +69,11 @@ func (c *trackedPut) Answer(_ []byte, err error) {
 	if !c.Gone() {
 		c.answeredAt, c.err = c.world.now, err
 	}
+	c.client.onAnswer()
+}
+
+func (c *trackedPut) Sender() base.Sender {
+	return base.Sender{Connection: c.client, Work: c.client.work}
 }
 
 func (c *trackedPut) Flush()     {}
@@ -100,6 +118,7 @@ func runLoad(t *testing.T, b bottleneck, steps func(*loadTest)) {
 	w.Plan.LinkTime = 5 * time.Millisecond
 	b.impose(&w.Plan)
 	l := &loadTest{bottleneck: b}
+	l.defaultClient = l.newClient(b.valueBytes)
 	r := w.runScript(loadService{test: l}, func(s *scriptRunner) {
 		l.scriptRunner = s
 		s.makeLeader(1)
@@ -128,13 +147,18 @@ var zeros [64 << 10]byte
 
 // send starts the given number of puts at once.
 func (l *loadTest) send(to paxos.NodeID, count int, timeout time.Duration) {
+	l.sendFrom(l.defaultClient, to, count, timeout)
+}
+
+// sendFrom is like send, for the given client.
+func (l *loadTest) sendFrom(from *loadClient, to paxos.NodeID, count int, timeout time.Duration) {
 	n := l.runningProcess(to).Engine
 	for range count {
-		c := &trackedPut{world: l.World, timeout: timeout, sentAt: l.now}
+		c := &trackedPut{world: l.World, client: from, timeout: timeout, sentAt: l.now}
 		key := binary.BigEndian.AppendUint32(nil, uint32(len(l.puts)))
 		l.puts = append(l.puts, c)
-		r := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: key, Value: zeros[:l.valueBytes]}}
-		if !n.Start(kv.AppendRequest(make([]byte, 0, l.valueBytes+64), &r), c) {
+		r := kv.Request{Op: kv.OpPut, Put: kv.Put{Key: key, Value: zeros[:from.valueBytes]}}
+		if !n.Start(kv.AppendRequest(make([]byte, 0, from.valueBytes+64), &r), c) {
 			c.Answer(nil, base.ErrBusy)
 		}
 	}
@@ -170,14 +194,13 @@ func (l *loadTest) callWithin(what string, id paxos.NodeID, limit time.Duration,
 
 // A loadStats holds shares from 0 to 1.
 type loadStats struct {
-	goodput       float64 // acknowledged puts, of the capacity
-	unanswered    float64 // of the executed puts
-	refusedAtOnce float64 // puts that were refused at once, of all that failed
+	goodput    float64 // acknowledged puts, of the capacity
+	unanswered float64 // of the executed puts
 }
 
 // measure evaluates a span of time.
 func (l *loadTest) measure(from, to time.Duration) loadStats {
-	var executed, good, failed, prompt float64
+	var executed, good float64
 	for _, c := range l.puts {
 		ok := c.answeredAt != 0 && c.err == nil
 		if from <= c.executedAt && c.executedAt < to {
@@ -185,12 +208,6 @@ func (l *loadTest) measure(from, to time.Duration) loadStats {
 				good++
 			}
 		}
-		if !ok && from <= c.sentAt && c.sentAt < to {
-			if failed++; c.err != nil && c.answeredAt-c.sentAt < 25*time.Millisecond {
-				prompt++
-			}
-		}
 	}
-	return loadStats{good / (to - from).Seconds() / float64(l.capacity), 1 - good/executed,
-		(prompt + 1) / (failed + 1)}
+	return loadStats{good / (to - from).Seconds() / float64(l.capacity), 1 - good/executed}
 }

@@ -62,7 +62,6 @@ func checkOverload(t *testing.T, b bottleneck, factor float64, nodes []paxos.Nod
 		l.sleep(onset + steady + time.Second)
 		got := l.measure(begin+onset, begin+onset+steady)
 		whole := l.measure(begin, begin+onset+steady)
-		got.refusedAtOnce = l.measure(begin+onset, l.now-longest).refusedAtOnce
 		t.Logf("%s: steady %.2f, with the onset %.2f", t.Name(), got, whole)
 		if !(got.goodput > 0.9 && got.unanswered < 0.05) {
 			t.Errorf("the steady state is %+.3v", got)

@@ -20,7 +20,8 @@ func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > l
 
 // WriteHealth answers a request for /healthz. A node is healthy if it knows a leader, keeps up with
 // it, can write its log, and has the same state as the majority. The response ends with the node's
-// Troubles, whether or not it is healthy.
+// Warnings, whether or not it is healthy. An overloaded node is healthy, because neither a restart
+// nor another node would help.
 func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
@@ -48,5 +49,5 @@ func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
 	} else {
 		lines = append(lines, "ok: node "+strconv.Itoa(int(s.Leader))+" leads")
 	}
-	_, _ = w.Write([]byte(strings.Join(append(lines, s.Troubles...), "\n") + "\n"))
+	_, _ = w.Write([]byte(strings.Join(append(lines, s.Warnings()...), "\n") + "\n"))
 }

@@ -124,12 +124,14 @@ var (
 	connectedPeersMetric = Describe("peers_connected",
 		"The number of other nodes that this node is connected to.")
 	pendingCommandsMetric = Describe("commands_pending",
-		"The number of unanswered commands from this node's clients. At 4096, further commands "+
-			"are refused because the node is busy.")
+		"The number of unanswered commands from this node's clients.")
+	overloadRefusalsMetric = Describe("overload_refusals_total",
+		"The number of requests from this node's clients that were refused because of overload. "+
+			"The label \"reason\" is \"deadline\", \"write_memory\" or \"read_memory\".", "reason")
 	inFlightCommandsMetric = Describe("commands_under_way",
 		"The number of pending commands that have been given to a leader.")
 	queuedCommandsMetric = Describe("commands_queued",
-		"The number of pending commands that are waiting for a leader or for space in its window.")
+		"The number of pending commands that are waiting for a leader or for their turn.")
 	replicaEventsMetric = Describe("replica_total",
 		"The replica's other event counts, such as campaigns, resent batches and contradictions. "+
 			"The label \"what\" names the event.", "what")
@@ -200,6 +202,9 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 func (m *Metrics) collectCounters(out metric.Sink) {
 	for why := range base.DropReasons {
 		out.Count(droppedMessagesMetric, m.counters.Dropped[why].Load(), why.String())
+	}
+	for why := range base.RefusalReasons {
+		out.Count(overloadRefusalsMetric, m.counters.Refusals.Total(why), why.String())
 	}
 	// The sink may block, and the loop must not wait for the lock meanwhile.
 	m.mu.Lock()

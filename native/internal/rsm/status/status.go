@@ -47,8 +47,10 @@ type Status struct {
 	SingleCopies paxos.Slot
 	Crowded      bool          // no further client can connect; set by package web
 	Excluded     paxos.NodeSet // removed nodes that are still connected
-	Term         uint64
-	Updated      time.Time
+	// Overload is not among the Troubles, because etcd's tools take any of those for a failure.
+	Overload base.Overload
+	Term     uint64
+	Updated  time.Time
 
 	// These are from the machine's Summary.
 	Hash     uint64
@@ -61,6 +63,14 @@ type Status struct {
 // Founded reports whether the node belongs to a cluster yet.
 func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 
+// Warnings returns a copy of the Troubles, followed by a message about any overload.
+func (s *Status) Warnings() []string {
+	if s.Overload.Refused == 0 {
+		return slices.Clone(s.Troubles)
+	}
+	return append(slices.Clip(s.Troubles), s.Overload.Message())
+}
+
 // Reporter maintains the Status, and reports it to the logger, the live feed and the peers. Only
 // the event loop may use it, except that any goroutine may call Status and LeaderChanges.
 type Reporter struct {
@@ -70,6 +80,7 @@ type Reporter struct {
 	cfg         *base.Config
 	loopTurn    *base.Turn
 	replica     *recording.Replica
+	counters    *base.Counters
 	diskID      paxos.DiskID
 	peers       *peer.Peers
 	hashChecker *peer.HashChecker
@@ -93,7 +104,7 @@ type Reporter struct {
 // NewReporter returns the reporter of a node.
 func NewReporter(c base.Context, p *peer.Peers, hashes *peer.HashChecker, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
-	return &Reporter{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica,
+	return &Reporter{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
 		diskID: paxos.DiskID(s.Log.ID()), peers: p, hashChecker: hashes, roster: roster, storage: s,
 		replicationLag: lagTracker{electionTimeout: c.Config.Election},
 		applyLag:       lagTracker{caughtUp: true},
@@ -186,8 +197,9 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 		!slices.Contains(r.lastStatus.Troubles, conflictingValuesMessage) {
 		r.cfg.Logger.Error(conflictingValuesMessage)
 	}
+	overload := r.counters.Refusals.Report(r.loopTurn.Now, r.cfg.Logger)
 	r.mu.Lock()
-	r.lastStatus.Members = members
+	r.lastStatus.Members, r.lastStatus.Overload = members, overload
 	r.lastStatus.Troubles = troubles
 	r.lastStatus.LogBytes = r.storage.Journal.Bytes()
 	r.lastStatus.OtherStores = r.hashChecker.Differing()

@@ -299,6 +299,16 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 		}
 		s.addProblem(n.Node, text, do)
 	}
+	if o := self.Overload; o.Refused > 0 {
+		text := o.Message()
+		if o.Client != "" {
+			text += "; the heaviest is " + o.Client
+		}
+		if o.User != "" {
+			text += fmt.Sprintf(", user %q", o.User)
+		}
+		s.addProblem(n.Node, text, "make that client send less; a restart would not help")
+	}
 	if !self.Ready && len(self.Troubles) == 0 {
 		s.addProblem(n.Node, "not ready: it has not caught up yet", "wait")
 	}

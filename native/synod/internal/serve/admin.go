@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 	"github.com/synodlab/synod/native/internal/rsm/member"
 	"github.com/synodlab/synod/native/node"
 )
@@ -52,7 +53,8 @@ func (n adminBackend) View() adminapi.View {
 	self := adminapi.NodeState{Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
 		Applied: uint64(s.Applied), Revision: s.Store.Revision, Compacted: s.Store.CompactRevision,
 		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles,
-		ElectionMS: n.ElectionTimeout().Milliseconds(), Level: s.Level, MaxLevel: kv.Level}
+		ElectionMS: n.ElectionTimeout().Milliseconds(), Level: s.Level, MaxLevel: kv.Level,
+		Overload: engine.Of(n.Node).Status().Overload}
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}
