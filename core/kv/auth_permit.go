@@ -1,5 +1,7 @@
 package kv
 
+import "bytes"
+
 // Caller identifies the user who made a request. The server has already verified the identity. The
 // zero Caller is anonymous.
 type Caller struct {
@@ -124,33 +126,60 @@ func (s *Store) userMayExecuteTxn(u *User, t *Txn) bool {
 }
 
 // permitsAllKeysOfLease reports whether u has the given access to every key attached to a lease.
+// Every put with a lease calls it, so it skips the keys that the same permission covers.
 func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
-	all := true
-	if id != 0 {
-		s.eachLeasedKey(id, func(v *keyVersion) bool {
-			all = s.auth.permitsRange(u, access, v.key(), nil)
-			return all
-		})
+	const maxSteps = 16 // beyond this many keys, a new search is faster
+	if id == 0 {
+		return true
 	}
-	return all
+	s.versionSearchKey.lease = id // with an empty key, the search begins at the lease's first key
+	for from := &s.versionSearchKey; ; {
+		var permitted *keyRange
+		all, steps := true, 0
+		s.leasedKeys.Ascend(from, func(v *keyVersion) bool {
+			if v.lease != id {
+				return false
+			}
+			if steps++; permitted == nil || bytes.Compare(v.key(), permitted.to) >= 0 {
+				permitted, steps = s.auth.rangeContaining(u, access, v.key()), 0
+				all = permitted != nil
+			}
+			return all && permitted.to != nil && steps < maxSteps
+		})
+		if steps < maxSteps {
+			return all
+		}
+		from = newKeyVersion(permitted.to, nil)
+		from.lease = id
+	}
+}
+
+// rangeContaining returns a key range that contains key and to which a role of u has the given
+// access, or nil if there is none. u may be nil.
+func (a *Auth) rangeContaining(u *User, access Access, key []byte) *keyRange {
+	if u == nil {
+		return nil
+	}
+	for _, name := range u.Roles {
+		if s := a.Role(name).rangeContaining(access, key); s != nil {
+			return s
+		}
+	}
+	return nil
 }
 
 // permitsRange reports whether the roles of a user, together, give access to a whole range.
 func (a *Auth) permitsRange(u *User, access Access, key, end []byte) bool {
-	for moved := u != nil; moved; {
-		moved = false
-		for _, name := range u.Roles {
-			s := a.Role(name).rangeContaining(access, key)
-			if s == nil {
-				continue
-			}
-			if s.to == nil || !isUnboundedRangeEnd(end) && s.endsAtOrAfter(end) {
-				return true
-			}
-			key, moved = s.to, true // another role may cover the rest of the range
+	for {
+		s := a.rangeContaining(u, access, key)
+		if s == nil {
+			return false
 		}
+		if s.to == nil || !isUnboundedRangeEnd(end) && s.endsAtOrAfter(end) {
+			return true
+		}
+		key = s.to // another role may cover the rest of the range
 	}
-	return false
 }
 
 // authorizeAndExecute checks the caller's permissions and then executes s.scratchRequest. Unlike

@@ -3,12 +3,14 @@ package kv
 // maxCheapTxnOps is the length of the longest list in a quick transaction.
 const maxCheapTxnOps = 4
 
+// commandHeaderBytes is the size of a command's format version and operation.
+const commandHeaderBytes = 2
+
 // Quick reports whether a command touches only a few keys, whatever the store holds. That is so for
 // an operation on a single key, and for a short transaction of such operations. Quick does not
 // allocate, and its result is meaningful only if the command is well-formed.
 func Quick(command []byte) bool {
-	const header = 2 // the format version and the operation
-	c, op := decoder{data: command, offset: header}, OpOf(command)
+	c, op := decoder{data: command, offset: commandHeaderBytes}, OpOf(command)
 	if op != OpTxn {
 		return op == OpPut || c.skipSingleKeyOp(op)
 	}
@@ -52,4 +54,55 @@ func (c *decoder) skipSingleKeyOp(op Op) bool {
 		return len(d.End) == 0
 	}
 	return false
+}
+
+// WorkOf returns the Work of a command's [Cost], if that is known without a store. This is so if
+// the command scans no range or lease, and reads at most a few values. WorkOf does not allocate,
+// and its result is meaningful only if the command is well-formed.
+func WorkOf(command []byte) (work int64, known bool) {
+	c, ops := decoder{data: command, offset: commandHeaderBytes}, uint64(1)
+	switch op := OpOf(command); op {
+	case OpRange, OpPut, OpDelete:
+		known = c.skipAndCountValuesRead(op) <= 1
+	case OpTxn:
+		ops, known = c.skipFlatTxn()
+	case OpHash, OpLeaseRevoke, OpLeaseExpire, OpLeaseTimeToLive, OpLeases:
+	default:
+		known = true
+	}
+	return int64(ops)*opWork + int64(len(command))/digestedBytesPerNanosecond, known
+}
+
+// skipFlatTxn reads a transaction, and returns the number of its compares and operations. It
+// reports false as soon as it finds that the cost depends on the store.
+func (c *decoder) skipFlatTxn() (ops uint64, flat bool) {
+	for n := c.uvarint(""); n > 0 && c.err == nil; n, ops = n-1, ops+1 {
+		var p Compare
+		if c.txnCompare(&p); len(p.End) > 0 {
+			return ops, false
+		}
+	}
+	for range 2 {
+		values := 0
+		for n := c.uvarint(""); n > 0; n, ops = n-1, ops+1 {
+			values += c.skipAndCountValuesRead(Op(c.byte(byte(numOpKinds), "")))
+			if values > maxCheapTxnOps {
+				return ops, false
+			}
+		}
+	}
+	return ops, true
+}
+
+// skipAndCountValuesRead reads the arguments of an operation, and returns how many stored values it
+// reads. The result exceeds maxCheapTxnOps if there is no bound, or if it also stores a value that
+// is not in the command.
+func (c *decoder) skipAndCountValuesRead(op Op) int {
+	const many = maxCheapTxnOps + 1
+	if op != OpPut {
+		return int(max(1, bitOrZero(!c.skipSingleKeyOp(op), many)))
+	}
+	var p Put
+	c.decodePutOp(&p)
+	return int(max(bitOrZero(p.PrevKV, 1), bitOrZero(p.IgnoreValue, many)))
 }

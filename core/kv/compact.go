@@ -1,8 +1,8 @@
 package kv
 
 // compactionBatchSize is the number of compacted changes that the store cleans up ("sweeps") after
-// each command. A put adds only one change, so the cleanup outpaces writing, yet no command is
-// delayed for long.
+// each command, so that no command is delayed for long. It affects the store's hash, so it cannot
+// change. A command may create more changes than this; see [Store.SweepsOwed].
 const compactionBatchSize = 64
 
 func (s *Store) checkCompactRevision(rev int64) Code {
@@ -20,6 +20,20 @@ func (s *Store) checkCompactRevision(rev int64) Code {
 // cannot be decoded or that need a higher feature level.
 func (s *Store) Sweeping() bool { return s.nextVersionToSweep() != nil }
 
+// SweepsOwed returns how many more commands the store needs for sweeping to catch up with the
+// writes since it began. A driver that proposes them frees history at least as fast as any write
+// creates it. The count is not part of the replicated state, and is 0 after a snapshot is loaded.
+func (s *Store) SweepsOwed() int {
+	if !s.Sweeping() {
+		return 0
+	}
+	return int((s.sweepDebt + compactionBatchSize - 1) / compactionBatchSize)
+}
+
+// sweepsPerChange is how often a change may have to be swept: once by a compaction at its own
+// revision, and again by the next one.
+const sweepsPerChange = 2
+
 // sweepCompactedVersions frees some of the versions that compaction has made unreadable. It runs as
 // part of applying a command, so all replicas free the same versions at the same point and their
 // states stay equal.
@@ -27,10 +41,12 @@ func (s *Store) Sweeping() bool { return s.nextVersionToSweep() != nil }
 // The changes made at the compacted revision itself are kept, including deletions, because a watch
 // may start at that revision.
 func (s *Store) sweepCompactedVersions() {
+	s.sweepDebt = max(s.sweepDebt-compactionBatchSize, 0)
 	for range compactionBatchSize {
 		v := s.nextVersionToSweep()
 		switch {
 		case v == nil:
+			s.sweepDebt = 0
 			return
 		case v.modRevision < s.compactRevision:
 			s.changeLog.PopMin()

@@ -137,3 +137,18 @@ func TestNextCompactionFreesVersionsKeptByThePreviousOne(t *testing.T) {
 	require.EqualValues(t, 4, s.Stats().Bytes)
 	require.Equal(t, "ac", joinKeys(do(t, s, get("a", "\x00"))))
 }
+
+func TestOwedSweepsKeepUpWithAnyNumberOfChanges(t *testing.T) {
+	for _, changes := range []int{1, 33, 64, 128, 3000} {
+		s, write := storeAtLargeLevel(t), markLarge(manyPuts(changes))
+		for range 20 {
+			do(t, s, write)
+			require.True(t, s.Sweeping() || s.SweepsOwed() == 0)
+			for range s.SweepsOwed() {
+				do(t, s, Request{Op: OpCompact, Revision: s.compactRevision})
+			}
+			do(t, s, Request{Op: OpCompact, Revision: s.revision})
+			require.LessOrEqual(t, s.Stats().Versions, int64(3*changes))
+		}
+	}
+}

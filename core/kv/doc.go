@@ -45,6 +45,33 @@
 // log entry, the driver splits it into several [Part] commands. The store buffers the parts, up to
 // a limit, and executes the whole command in one revision when the last part arrives.
 //
+// # The cost of a command
+//
+// A command of a few bytes can read the whole store many times, on every replica and at every
+// replay. [Store.ApplyShared] bounds the memory for that: a replica that does not answer holds no
+// long list, and the one that answers shares keys and values with the store. A chosen command must
+// be executed however long it takes, so a driver bounds the time before it proposes the command,
+// with [WorkOf] and [Store.Cost]. These are the most expensive shapes, for n keys:
+//
+//	request          most expensive shape              time           memory without an answer
+//	range            sorted, at a past revision        n log n        2^20 pointers
+//	put              IgnoreValue and PrevKV            the value      the value, stored again
+//	delete           all keys, with PrevKV             n              the stored deletions
+//	transaction      such a range in every operation   ops * n log n  as for one range
+//	transaction      many compares of all keys         compares * n   none
+//	transaction      deeply nested                     ops * depth    1 KiB per operation
+//	revoke, expire   a lease with all keys             n              the stored deletions
+//	time to live     the keys of such a lease          n              none
+//	leases           any                               the leases     none
+//	grant, renew     MaxLeaseBatch leases              the command    the command
+//	hash             any                               all versions   none
+//	part             the last part of 128 MiB          the command    the whole command
+//	auth             MaxAccountsBytes, or MaxTokens    the accounts   the accounts
+//	all others       any                               constant       none
+//
+// A permission check on a lease takes one search for each permitted range that holds some of its
+// keys.
+//
 // # Exactly-once execution
 //
 // [Store.ApplyOnce] executes the command identified by (client, seq) at most once, and answers a
@@ -80,7 +107,8 @@
 // changes. All replicas therefore sweep in step, and no command waits for a whole compaction.
 // Responses, watch events and the result of OpHash do not depend on the progress of the sweep. To
 // reclaim the memory of an idle store, a driver proposes commands until [Store.Sweeping] returns
-// false. Repeating the compaction is enough, even though the store refuses it.
+// false. Repeating the compaction is enough, even though the store refuses it. A command can create
+// more changes than it sweeps, so a busy store needs such commands too ([Store.SweepsOwed]).
 //
 // # Alarms
 //
@@ -138,8 +166,6 @@
 // # Limitations
 //
 // The store trusts its driver to apply only chosen commands, in order, from one goroutine at a
-// time. It bounds the size of commands but not of responses: a range over all keys returns all
-// pairs, and deleting all keys takes time in proportion to their number. A driver that serves
-// untrusted clients should set Range.Limit. [Txn] refuses two kinds of overlapping writes that etcd
-// accepts.
+// time. Only ApplyShared bounds the size of a response: with the other methods, a range over all
+// keys returns all pairs. [Txn] refuses two kinds of overlapping writes that etcd accepts.
 package kv

@@ -43,10 +43,8 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 	}
 	descending := q.isDescendingByKey()
 	s.keys.walk(q.Key, q.End, &keyRangeWalker{
-		descending: descending,
-		skipSubtree: func(t *subtreeStats, _ bool) bool {
-			return t.hasNoKeysBefore(at) || t.maxModRevision < q.MinMod
-		},
+		descending:  descending,
+		skipSubtree: func(t *subtreeStats, _ bool) bool { return q.skipsSubtree(t, at) },
 		visit: func(chains []versionChain) bool {
 			for i := range chains {
 				if descending {
@@ -59,6 +57,11 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 			return true
 		},
 	})
+}
+
+// skipsSubtree reports whether a scan for q can leave out the subtree with these stats.
+func (q *Range) skipsSubtree(t *subtreeStats, at Position) bool {
+	return t.hasNoKeysBefore(at) || t.maxModRevision < q.MinMod
 }
 
 // runRange executes q.

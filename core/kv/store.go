@@ -88,6 +88,7 @@ type Store struct {
 	contentDigest uint64 // of the digests of all versions, leases, sessions and replies; see Hash
 
 	lastSweptRevision int64 // the last fully swept compaction; saves a search per command
+	sweepDebt         int64 // in changes; see SweepsOwed
 
 	// The remaining fields are scratch space for one command, and not part of the replicated state.
 	scratchRequest     Request
@@ -291,6 +292,7 @@ func (s *Store) checkAndRunRequest() Code {
 	// none.
 	if s.nextSubRevision > 0 {
 		s.revision++
+		s.sweepDebt += sweepsPerChange * s.nextSubRevision
 		s.nextSubRevision = 0
 	}
 	return OK

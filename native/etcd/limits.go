@@ -24,7 +24,9 @@ type Limits struct {
 	grpc.EmptyServerOption
 	// MaxTxnOps limits the number of comparisons in a transaction, and of operations in each
 	// branch: 128 by default, and at most kv.MaxLargeOps. A nested transaction may use only the
-	// part of the limit that its parent leaves unused.
+	// part of the limit that its parent leaves unused. Together with all nested transactions, a
+	// transaction may have 32,768 comparisons and operations, or three times MaxTxnOps if that is
+	// more.
 	MaxTxnOps int
 	// MaxRequestBytes limits a request's size: 1.5 MiB by default, and at most kv.MaxLargeBytes.
 	MaxRequestBytes int
@@ -33,6 +35,10 @@ type Limits struct {
 // grpcOverheadBytes is how far a message may exceed MaxRequestBytes and still be read, so that the
 // client receives etcd's "request is too large" error instead of gRPC's.
 const grpcOverheadBytes = 512 << 10
+
+// maxNestedOps is the default limit on all comparisons and operations of a transaction. While it
+// runs, each takes up to a kilobyte on every node, although it may take only four bytes to send.
+const maxNestedOps = 1 << 15
 
 func (l *Limits) maxTxnOps() int { return cmp.Or(l.MaxTxnOps, kv.MaxTxnOps) }
 
@@ -48,6 +54,11 @@ func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 	total := 0
 	if !txnFitsOpLimit(r, l.maxTxnOps(), &total) || total > kv.MaxLargeOps {
 		return rpctypes.ErrGRPCTooManyOps
+	}
+	if most := max(maxNestedOps, 3*l.maxTxnOps()); total > most {
+		return status.Errorf(codes.InvalidArgument, "synod: the transaction has %d comparisons and "+
+			"operations in all, but the limit is %d: split it, or raise --max-txn-ops to %d",
+			total, most, (total+2)/3)
 	}
 	return nil
 }

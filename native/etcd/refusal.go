@@ -88,6 +88,8 @@ func nodeErrorToGRPC(err error) error {
 		return rpctypes.ErrGRPCNoLeader
 	case errors.Is(err, ErrTooLarge):
 		return rpctypes.ErrGRPCRequestTooLarge
+	case errors.Is(err, node.ErrTooCostly):
+		return status.Error(codes.InvalidArgument, "synod: "+err.Error())
 	case errors.Is(err, ErrBusy):
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	case errors.Is(err, ErrRefused), errors.Is(err, ErrOlderNode):

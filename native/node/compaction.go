@@ -16,6 +16,10 @@ const (
 	// takes about 0.05 ms. Clients have to wait for the whole batch, so the leader then pauses for
 	// as long as the batch took.
 	compactionSweepsPerBatch = 32
+	// maxOwedSweepsAtOnce is the number of sweeps up to which one batch makes up for all the changes
+	// that writes have created. A larger debt is spread over several batches, so that a batch never
+	// delays clients for longer than those writes did.
+	maxOwedSweepsAtOnce = 1024
 	// minFreedVersionsForGC is how many versions a compaction must free for the node to return
 	// memory to the operating system at once. For fewer, the next regular garbage collection is
 	// soon enough.
@@ -31,9 +35,9 @@ const (
 )
 
 // compactor compacts the store automatically if Config asks for that. It also sweeps (frees)
-// compacted versions while no client is writing. The leader proposes both as commands, because
-// every replica must free the same data at the same position in the log. Every node samples the
-// revisions, so that a new leader can continue the schedule.
+// compacted versions, faster than clients create new ones. The leader proposes both as commands,
+// because every replica must free the same data at the same position in the log. Every node samples
+// the revisions, so that a new leader can continue the schedule.
 type compactor struct {
 	schedule compactionSchedule
 
@@ -44,8 +48,10 @@ type compactor struct {
 }
 
 // tick returns the compaction commands that the leader should propose now, and the time at which to
-// call tick again.
-func (k *compactor) tick(v *base.View, state *storeSummary) (commands [][]byte, next paxos.Time) {
+// call tick again. owed is the result of kv.Store.SweepsOwed.
+func (k *compactor) tick(
+	v *base.View, state *storeSummary, owed int,
+) (commands [][]byte, next paxos.Time) {
 	now, stats := v.Now, &state.stats
 	k.releaseMemory(stats.Versions, state.compactionInProgress)
 	rev := k.schedule.dueRevision(now, stats.Revision, v.Leads)
@@ -59,14 +65,16 @@ func (k *compactor) tick(v *base.View, state *storeSummary) (commands [][]byte, 
 	if !v.Leads || !v.Idle || !state.compactionInProgress {
 		return nil, k.schedule.nextCheckAt
 	}
-	if now < k.nextSweepAt {
+	// Do not pause while clients create changes faster than their own commands sweep them.
+	if now < k.nextSweepAt && owed == 0 {
 		return nil, min(k.schedule.nextCheckAt, k.nextSweepAt)
 	}
 	k.sweepPending, k.lastSweepAt = true, now
 	// Propose commands that free compacted versions. Every command frees some as a side effect, so
 	// repeat the last compaction, which has no other effect.
 	sweep := compactCommand(stats.CompactRevision)
-	return slices.Repeat([][]byte{sweep}, compactionSweepsPerBatch), k.schedule.nextCheckAt
+	count := compactionSweepsPerBatch + max(min(owed, maxOwedSweepsAtOnce), owed/4)
+	return slices.Repeat([][]byte{sweep}, count), k.schedule.nextCheckAt
 }
 
 func compactCommand(rev int64) []byte {

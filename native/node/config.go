@@ -84,6 +84,11 @@ type Config struct {
 	// MemoryBytes is the memory limit of the process, or 0 if it is unknown. The node lowers its
 	// quota and its limit on pending reads to fit.
 	MemoryBytes int64
+	// MaxWriteWork limits the estimated time that each node spends reading keys for one command of
+	// Do, as in the ranges and compares of a transaction. The default is one second. The response
+	// must also fit in half of the memory that the store leaves free. A negative value lifts both
+	// limits. They apply only before a command is proposed, so nodes may have different limits.
+	MaxWriteWork time.Duration
 	// KeepFor enables periodic compaction while this node is the leader, and is the period of
 	// history that remains available to reads and watches. KeepRevisions retains a number of
 	// revisions instead. If both are 0, there is no automatic compaction.

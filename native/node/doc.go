@@ -18,6 +18,7 @@
 // # Where to look
 //
 //	admitting a command                               requests.go    Do
+//	refusing a command that costs too much            cost.go        checkCost
 //	submitting a command asynchronously               waiter.go      Start
 //	executing a command in the store                  store.go       Apply
 //	describing the store's commands to the engine     codec.go       Format
@@ -57,8 +58,9 @@
 // limit.
 //
 // The versions that a compaction makes obsolete are freed gradually by the following commands, in
-// the same way on every replica. While no client is writing, the leader proposes commands for that
-// purpose. The leader also compacts automatically if Config asks for it.
+// the same way on every replica. The leader proposes further commands for that purpose, in
+// proportion to the changes that writes create. It also compacts automatically if Config asks for
+// that.
 //
 // # Diverging stores
 //

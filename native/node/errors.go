@@ -27,6 +27,9 @@ var (
 	ErrRemoved = base.ErrRemoved
 	// ErrTooLarge means that the command exceeds the cluster's size limit.
 	ErrTooLarge = rsm.ErrTooLarge
+	// ErrTooCostly means that the command would occupy every node for too long, or that this node
+	// lacks the memory for its response. See Config.MaxWriteWork.
+	ErrTooCostly = errors.New("the write is too costly")
 	// ErrBusy means that too many requests are pending, or that a command would have missed its
 	// deadline behind them. The command was not executed, so it is safe to retry.
 	ErrBusy = rsm.ErrBusy

@@ -40,6 +40,7 @@ func Open(c Config) (*Node, error) {
 	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
 	n.machine.largeStoreThreshold = cmp.Or(c.largeStoreThreshold, largeStoreThresholdBytes)
 	n.quota.setLimits(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
+	n.machine.costLimits = newWriteCostLimits(&c)
 	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
 	n.machine.onBatchApplied = n.metrics.observeApply
 	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip

@@ -27,11 +27,12 @@ const (
 )
 
 // proposeInParts implements Do for a command that does not fit into one log entry. Only the last
-// part changes any keys, so a failure before it means that the command definitely had no effect.
-func (n *Node) proposeInParts(ctx context.Context, command []byte) ([]byte, error) {
+// part changes any keys, so a failure before it means that the command definitely had no effect. All
+// of the command's work also falls on the last part.
+func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) ([]byte, error) {
 	size := min(commandPartBytes, n.cfg.Limits.EntryBytes-commandPartOverhead)
 	id := n.cfg.Env.Random()
-	send := func(offset int) ([]byte, error) {
+	send := func(ctx context.Context, offset int) ([]byte, error) {
 		end := min(offset+size, len(command))
 		return n.engine.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart, Part: &kv.Part{
 			Command: id, Offset: offset, Data: command[offset:end], Last: end == len(command)}}))
@@ -50,7 +51,8 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte) ([]byte, erro
 			for at := i * size; at < last && s.err == nil &&
 				s.refusal == nil; at += len(senders) * size {
 				var response []byte
-				if response, s.err = send(at); s.err == nil && responseCode(response) != kv.OK {
+				response, s.err = send(ctx, at)
+				if s.err == nil && responseCode(response) != kv.OK {
 					s.refusal = response
 				}
 			}
@@ -68,7 +70,7 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte) ([]byte, erro
 	}
 	switch {
 	case err == nil && refusal == nil:
-		return send(last)
+		return send(withWork(ctx, work), last)
 	case err == nil && responseCode(refusal) == kv.NoSpace:
 		return refusal, nil
 	case err != nil && !errors.Is(err, ErrUnknownOutcome):

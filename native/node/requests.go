@@ -14,7 +14,7 @@ import (
 //
 // If command grants a lease with ID 0, this node chooses a random ID before it proposes the grant.
 // A Large command that exceeds Limits.EntryBytes is sent in parts, and takes effect with the last
-// part.
+// part. A command that exceeds Config.MaxWriteWork fails with ErrTooCostly.
 func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err error) {
 	defer func() {
 		if err != nil {
@@ -30,7 +30,11 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
 		return nil, err
 	}
-	if refusal, err := n.refuseIfNoSpace(ctx, command); refusal != nil || err != nil {
+	cost, refusal, err := n.checkCost(ctx, command)
+	if refusal == nil && err == nil {
+		refusal, err = n.refuseIfNoSpace(ctx, command, cost.KeptBytes)
+	}
+	if refusal != nil || err != nil {
 		return refusal, err
 	}
 	switch size := len(command); {
@@ -38,9 +42,9 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 		return n.grantLease(ctx, command)
 	case size > n.cfg.Limits.EntryBytes && size <= kv.MaxLargeBytes &&
 		kv.LevelNeeded(command) == kv.LargeLevel:
-		return n.proposeInParts(ctx, command)
+		return n.proposeInParts(ctx, command, cost.Work)
 	}
-	return n.engine.Do(ctx, bytes.Clone(command))
+	return n.engine.Do(withWork(ctx, cost.Work), bytes.Clone(command))
 }
 
 // canProposeOnFastPath reports whether a command can be proposed without special handling, as
@@ -48,8 +52,8 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 func (n *Node) canProposeOnFastPath(command []byte) bool {
 	state := n.machine.latestSummary.Load()
 	return !isInternalCommand(command) && kv.LevelNeeded(command) <= state.featureLevel &&
-		n.hasSpace(&state.stats, len(command)) && kv.OpOf(command) != kv.OpLeaseGrant &&
-		len(command) <= n.cfg.Limits.EntryBytes
+		n.hasSpace(&state.stats, int64(len(command))) && kv.OpOf(command) != kv.OpLeaseGrant &&
+		len(command) <= n.cfg.Limits.EntryBytes && isCheap(command)
 }
 
 // isInternalCommand reports whether only the node itself may propose a command.

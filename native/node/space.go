@@ -27,10 +27,10 @@ const (
 // and otherwise nil. There is no space if this node's quota is exhausted, the NOSPACE alarm is
 // active, or too few voters have free disk space. The check runs before the command uses a slot or
 // disk space. Nodes may have different quotas, so one node's quota affects the others only through
-// an alarm in the log.
-func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, error) {
+// an alarm in the log. kept is the size of the stored values that the command writes again.
+func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) ([]byte, error) {
 	s := n.Stats()
-	if n.hasSpace(&s, len(command)) {
+	if n.hasSpace(&s, int64(len(command))+kept) {
 		return nil, nil
 	}
 	var r kv.Request
@@ -43,7 +43,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte) ([]byte, err
 	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
 		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
 	}
-	added := r.PutBytes()
+	added := r.PutBytes() + kept
 	if r.Op == kv.OpLeaseGrant {
 		added = quotaBytesPerLease
 	}
@@ -98,11 +98,10 @@ func commandAddsData(command []byte) bool {
 		r.Op == kv.OpPart && len(r.Part.Data) > 0)
 }
 
-// hasSpace reports whether any command of the given size can be proposed without further checks for
-// space.
-func (n *Node) hasSpace(s *kv.Stats, commandBytes int) bool {
-	// A command cannot add more data than its own length.
-	most := int64(commandBytes) + quotaBytesPerLease
+// hasSpace reports whether any command that puts at most putBytes can be proposed without further
+// checks for space.
+func (n *Node) hasSpace(s *kv.Stats, putBytes int64) bool {
+	most := putBytes + quotaBytesPerLease
 	return s.Alarms.NoSpace == 0 && n.quotaAllows(s, most) &&
 		s.Bytes+most <= n.sizeLimitUpgradeThreshold() && !n.engine.Space().AnyVoterLow()
 }

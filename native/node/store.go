@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"io"
-	"math"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -21,6 +20,7 @@ type stateMachine struct {
 	cfg              *base.Config
 	onBatchApplied   func(took time.Duration) // may be nil
 	builtinSizeLimit int64                    // the store's built-in size limit at feature level 0
+	costLimits       writeCostLimits
 
 	mu             sync.Mutex
 	store          *kv.Store
@@ -109,7 +109,9 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		}
 		var maxBytes int64
 		if wanted {
-			maxBytes = math.MaxInt64
+			// The store may have grown since the command's cost was estimated. If the response has
+			// outgrown its limit by far, the client loses it, and the node survives.
+			maxBytes = 2 * m.costLimits.responseBytes(&m.latestSummary.Load().stats)
 		}
 		var shared *kv.Response
 		m.buf, shared = m.store.ApplyShared(e.Client, e.Seq, e.Data, m.buf[:0], maxBytes)
@@ -172,10 +174,11 @@ func (m *stateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
 	defer m.mu.Unlock()
 	ends, endAt := m.leaseExpirer.tick(&v, m.store, m.cfg.Now)
 	ends = append(ends, m.multipartCommands.discardAbandoned(&v, m.store)...)
-	// Freeing compacted versions has the lowest priority, so do it only if no other maintenance
-	// commands are pending.
-	v.Idle = v.Idle && len(ends) == 0
-	compactions, compactAt := m.compactor.tick(&v, m.latestSummary.Load())
+	// Freeing compacted versions has the lowest priority, so unless it has fallen behind, do it
+	// only if no other maintenance commands are pending.
+	owed := m.store.SweepsOwed()
+	v.Idle = v.Idle && (len(ends) == 0 || owed > 0)
+	compactions, compactAt := m.compactor.tick(&v, m.latestSummary.Load(), owed)
 	return append(ends, compactions...), min(endAt, compactAt)
 }
 

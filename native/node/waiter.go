@@ -20,7 +20,7 @@ type Waiter interface {
 //
 // Start does nothing and reports false if the command cannot start immediately. Call Do instead,
 // which waits or returns the reason. Start also reports false for a lease grant, which may take
-// more than one command.
+// more than one command, and for a command that may need much work, such as a range deletion.
 func (n *Node) Start(command []byte, w Waiter) bool {
 	return n.canProposeOnFastPath(command) && n.engine.Start(command, w)
 }

@@ -38,6 +38,7 @@ type kvWorkload struct {
 	expectedWatchEvents []kv.Event // all events, including those that the nodes have compacted
 	nextWatchPosition   kv.Position
 	eventsByKey         map[string][]kv.Event // the same events, grouped by key
+	longestHistory      int                   // the most events that were ever uncompacted
 	leases              map[int64]*trackedLease
 	watchers            map[*sim.Process]*watcher
 }
@@ -83,12 +84,13 @@ func (s *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bo
 	for _, e := range events {
 		s.expectedWatchEvents = append(s.expectedWatchEvents, e)
 		s.eventsByKey[string(e.KV.Key)] = append(s.eventsByKey[string(e.KV.Key)], e)
-		if !e.Delete {
+		if !e.Delete && e.KV.Key[0] != churnPrefix {
 			digits, _, _ := bytes.Cut(e.KV.Value, []byte(" "))
 			tag, _ := strconv.Atoi(string(digits))
 			s.linearizabilityChecker.Executed(tag, uint64(e.KV.Mod))
 		}
 	}
+	s.checkStoreIsBounded()
 	return s.referenceStore.Hash(), true
 }
 
@@ -117,6 +119,8 @@ func (s *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
 	// Deletes and compactions are not registered with sim.Ledger, so their outcomes are not
 	// checked.
 	switch n, choice := kvNodeOfProcess(p), s.world.Random.IntN(100); {
+	case choice < 1 && s.sendsLargeRequests:
+		s.churn(ctx, p)
 	case choice < 6 && s.sendsLargeRequests:
 		s.sendMultiEntryWrite(ctx, p)
 	case choice < 45:
@@ -129,10 +133,15 @@ func (s *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
 		_, _ = n.Do(ctx,
 			encodeRequest(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: s.randomKey()}}))
 	case choice < 95:
-		_, _ = n.Do(ctx, encodeRequest(kv.Request{Op: kv.OpCompact, Revision: n.Stats().Revision}))
+		_, _ = n.Do(ctx, compaction(n))
 	default:
 		s.grantLease(ctx, p)
 	}
+}
+
+// compaction returns a command that compacts all history that n has executed.
+func compaction(n *node.Node) []byte {
+	return encodeRequest(kv.Request{Op: kv.OpCompact, Revision: n.Stats().Revision})
 }
 
 func (s *kvWorkload) put(ctx context.Context, p *sim.Process, lease int64) error {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strconv"
@@ -15,11 +16,12 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// storeLimitFlags limit the size of requests, of the store and of its history. They have the same
-// names as in etcd.
+// storeLimitFlags limit the size of requests, of the store and of its history. Those that etcd
+// has too have the same names.
 type storeLimitFlags struct {
 	quotaBytes, maxRequestBytes      cli.Size
 	maxTxnOps                        int
+	maxWriteWork                     time.Duration
 	compactionMode, historyRetention string
 }
 
@@ -34,6 +36,9 @@ func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 	flags.IntVar(&f.maxTxnOps, "max-txn-ops", kv.MaxTxnOps,
 		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node "+
 			"accepts in a transaction, up to 1048576")
+	flags.DurationVar(&f.maxWriteWork, "max-write-work", time.Second,
+		"refuse a write if every node would spend more than this `DURATION` reading keys for it, "+
+			"or if its response would not fit in this node's memory; 0 lifts both limits")
 	flags.StringVar(&f.compactionMode, "auto-compaction-mode", "periodic",
 		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a "+
 			"number of revisions")
@@ -66,9 +71,13 @@ func (f *storeLimitFlags) requiredFeatureLevel() uint16 {
 	return 0
 }
 
-// applyToNodeConfig validates the quota and compaction flags, and copies them into c.
+// applyToNodeConfig validates the flags that the node enforces, and copies them into c.
 func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 	c.QuotaBytes, c.MemoryBytes = int64(f.quotaBytes), sysmem.Limit()
+	if f.maxWriteWork < 0 {
+		return fmt.Errorf("--max-write-work %v: must not be negative", f.maxWriteWork)
+	}
+	c.MaxWriteWork = cmp.Or(f.maxWriteWork, -1)
 	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
 	kept, notTime := time.ParseDuration(f.historyRetention)
 	switch f.compactionMode {

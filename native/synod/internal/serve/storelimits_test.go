@@ -23,6 +23,19 @@ func TestCompactionRetentionIsADurationOrARevisionCount(t *testing.T) {
 		f := storeLimitFlags{compactionMode: c.mode, historyRetention: c.retention}
 		var got node.Config
 		require.NoError(t, f.applyToNodeConfig(&got))
-		require.Equal(t, c.want, got)
+		require.Equal(t, c.want.KeepFor, got.KeepFor)
+		require.Equal(t, c.want.KeepRevisions, got.KeepRevisions)
 	}
+}
+
+func TestMaxWriteWorkOfZeroLiftsTheLimit(t *testing.T) {
+	f := storeLimitFlags{compactionMode: "periodic", historyRetention: "0"}
+	var got node.Config
+	require.NoError(t, f.applyToNodeConfig(&got))
+	require.Negative(t, got.MaxWriteWork)
+	f.maxWriteWork = time.Minute
+	require.NoError(t, f.applyToNodeConfig(&got))
+	require.Equal(t, time.Minute, got.MaxWriteWork)
+	f.maxWriteWork = -1
+	require.ErrorContains(t, f.applyToNodeConfig(&got), "--max-write-work")
 }
