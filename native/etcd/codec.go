@@ -49,9 +49,8 @@ func encodeInPieces(m pipeline.Message, pieceBytes int) (mem.BufferSlice, error)
 // encode encodes the response, and shrinks its reservation to the memory of the result.
 func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 	var bytes int
-	// A moderate response with nothing to share is cheaper to encode into one pooled buffer. Values
-	// that are not the store's must be copied, because sharing would keep their memory uncounted.
-	if r.size.parts == 0 && (r.size.memory() < largeResponseBytes || r.size.hasForeignValues) {
+	// Values that are not the store's must be copied, or their memory would stay in use uncounted.
+	if r.size.isPlain() || r.size.hasForeignValues {
 		bytes = r.Size()
 		parts, err = encodeInOneBuffer(r.etcdMessage, bytes)
 	} else {

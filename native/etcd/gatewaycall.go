@@ -146,8 +146,9 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if m, ok := v.(pipeline.Message); ok {
 		size = m.Size()
 	}
-	// This much is buffered. It also tells the budget that the call is waiting for its client.
-	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, 2*maxBufferedJSONBytes))
+	// This covers the buffers, and a response that is too small to have a reservation. It also
+	// tells the budget that the call is waiting for its client.
+	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, largeResponseBytes))
 	if jsonMemoryFactor*size > maxBufferedJSONBytes {
 		return c.writeBody(http.StatusOK, func(w io.Writer) error {
 			return streamJSON(w, toProtobufAPIV2(v).ProtoReflect(), c.serverStreams)

@@ -141,7 +141,9 @@ func (c *kvCall[In, Out]) run(ctx context.Context, request any) (any, error) {
 func (c *kvCall[In, Out]) finish(answer any, err error, transport transportKind) (any, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.finished = true; err != nil || transport == foreignTransport {
+	// A Frontend counts a plain response itself, and does so more cheaply.
+	if c.finished = true; err != nil || transport == foreignTransport ||
+		transport == ownTransport && c.memory.size.isPlain() {
 		c.memory.Release()
 		return answer, err
 	}

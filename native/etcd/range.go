@@ -26,7 +26,8 @@ func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local 
 func (b *nodeWithCapabilities) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
 	if b.synodNode != nil && !request.Large {
-		return b.synodNode.Query(kv.AppendRequest(nil, request))
+		const usual = 128 // large enough for most commands
+		return b.synodNode.Query(kv.AppendRequest(make([]byte, 0, usual), request))
 	}
 	store, _, err := b.storeCopier.State()
 	if err != nil {

@@ -177,6 +177,10 @@ func (s responseSize) memory() int64 {
 // isLong reports whether the response is worth the cost of a heldResponse.
 func (s responseSize) isLong() bool { return s.memory()+s.shared >= minZeroCopyResponseBytes }
 
+// isPlain reports whether the response is moderate and has nothing to share, so that it is cheapest
+// to encode into one pooled buffer.
+func (s responseSize) isPlain() bool { return s.parts == 0 && s.memory() < largeResponseBytes }
+
 // responseMemory is the size of a response, and the memory that has been reserved for it.
 type responseMemory struct {
 	budget.Reservation
