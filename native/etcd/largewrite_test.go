@@ -1,6 +1,8 @@
 package etcd
 
 import (
+	"runtime"
+	"slices"
 	"strings"
 	"testing"
 
@@ -31,5 +33,25 @@ func TestSharingValuesDoesNotChangeLargeTxnResponses(t *testing.T) {
 			got.Txn().Header = want.Txn().Header
 			require.Equal(t, want.Txn(), got.Txn(), i)
 		}
+	}
+}
+
+func TestWriteResponseSharesValuesWithTheStore(t *testing.T) {
+	const valueBytes, reads = 1 << 20, 100
+	n := newReplica(t, nil)
+	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
+		Key: []byte("f/1"), Value: make([]byte, valueBytes)}}}}
+	ops = append(ops, slices.Repeat([]*pb.RequestOp{listOp}, reads)...)
+	for _, server := range []grpcServer{NewFrontend(n), NewServer(n)} {
+		client := pb.NewKVClient(dialServer(t, server))
+		_, err := client.Put(t.Context(), &pb.PutRequest{Key: []byte("ready")})
+		require.NoError(t, err)
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		// The client refuses the response as soon as it learns its size.
+		_, err = client.Txn(t.Context(), &pb.TxnRequest{Success: ops})
+		runtime.ReadMemStats(&after)
+		require.ErrorContains(t, err, "received message larger than max")
+		require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(reads*valueBytes/2))
 	}
 }
