@@ -57,9 +57,9 @@ func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 // TTL of -1 instead of an error.
 func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 	*pb.LeaseTimeToLiveResponse, error) {
-	response, err := s.executeAsCaller(ctx, &kv.Request{
+	response, err := s.readLeases(ctx, &kv.Request{
 		Op: kv.OpLeaseTimeToLive, Lease: kv.Lease{ID: r.ID}, Keys: r.Keys,
-	}, false)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 
 func (s *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (
 	*pb.LeaseLeasesResponse, error) {
-	response, err := s.executeAsCaller(ctx, &kv.Request{Op: kv.OpLeases}, false)
+	response, err := s.readLeases(ctx, &kv.Request{Op: kv.OpLeases})
 	if err != nil {
 		return nil, err
 	}
@@ -83,6 +83,24 @@ func (s *leaseServer) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest)
 		answer.Leases = append(answer.Leases, &pb.LeaseStatus{ID: response.Leases[i].ID})
 	}
 	return answer, nil
+}
+
+// readLeases executes a read. A list of leases or of a lease's keys may have any length, so only a
+// few such lists are built at a time.
+func (s *leaseServer) readLeases(ctx context.Context, r *kv.Request) (
+	response *kv.Response, err error) {
+	if r.Op == kv.OpLeaseTimeToLive && !r.Keys {
+		return s.executeAsCaller(ctx, r, false)
+	}
+	err = s.readAsCaller(ctx, r, false, func() (err error) {
+		if err := s.responses.longReads.enter(ctx, r.Caller.User); err != nil {
+			return err
+		}
+		defer s.responses.longReads.leave()
+		response, err = s.executeRequest(ctx, r, true) // the node has caught up already
+		return err
+	})
+	return response, err
 }
 
 // maxQueuedKeepAlives is how many renewal requests a stream reads ahead of its responses. It is

@@ -9,17 +9,17 @@ import (
 
 // readAsCaller checks that a request is valid, names its caller in it, and calls read. Unless local
 // is set, the node has by then applied every write acknowledged before the call.
-func (s *kvServer) readAsCaller(ctx context.Context, request *kv.Request, local bool,
+func (e serviceBase) readAsCaller(ctx context.Context, request *kv.Request, local bool,
 	read func() error) error {
-	if err := s.validateRequest(request); err != nil {
+	if err := e.validateRequest(request); err != nil {
 		return err
 	}
 	if !local {
-		if err := s.readBarrier(ctx); err != nil {
+		if err := e.readBarrier(ctx); err != nil {
 			return err
 		}
 	}
-	return s.runAsCaller(ctx, request, local, read)
+	return e.runAsCaller(ctx, request, local, read)
 }
 
 // query executes a read-only request. The response shares its keys and values with the store.

@@ -31,7 +31,6 @@ func TestPooledResponsesEqualNewlyBuiltResponses(t *testing.T) {
 
 // allocFreeCall is a caller that allocates nothing.
 type allocFreeCall struct {
-	unaryCall
 	err  error
 	done chan error
 }

@@ -1,3 +1,5 @@
+//lint:file-ignore SA1019 this module path is required
+
 package wire
 
 import (
