@@ -39,3 +39,19 @@ func TestLinkRateIsRoundedDownToThreeSignificantBits(t *testing.T) {
 		require.Equal(t, want, quantizeLinkRate(n), n)
 	}
 }
+
+func TestSmallFramesCannotFillTheQueueOfHeartbeats(t *testing.T) {
+	p := &Peers{loopTurn: new(base.Turn)}
+	overtaken := func() (bytes int) {
+		for p.mayOvertake(2, 100) {
+			bytes += 100
+		}
+		p.loopTurn.Now += paxos.Time(overtakingPeriod)
+		return bytes
+	}
+	require.Zero(t, overtaken(), "there is nothing to overtake")
+	p.linkLoads[2].queuedBytes = 1 << 20
+	require.InDelta(t, maxOvertakingBytes, overtaken(), 100)
+	p.linkLoads[2].bytesPerSecond = 40_000
+	require.InDelta(t, 1000, overtaken(), 100, "a quarter of a thin link")
+}

@@ -20,7 +20,7 @@ const (
 	maxQueuedClientBytes = 256 << 20
 	maxQueuedPeerBytes   = 32 << 20
 	maxQueuedUrgentBytes = 8 << 20
-	// maxForwardedBytes limits a follower's commands in flight, so that they fit the leader's queue.
+	// maxForwardedBytes limits a follower's commands in flight to fit the leader's queue.
 	maxForwardedBytes = maxQueuedPeerBytes / 2
 	// urgentSequenceNumbers is the part of the session window that is kept for urgent commands.
 	urgentSequenceNumbers = 256
@@ -44,7 +44,7 @@ type admissionState struct {
 	window      congestionWindow
 	work        workLimit
 	latency     latencyEstimator
-	refusedAt   paxos.Time   // when a command was last refused
+	shedUntil   paxos.Time   // until then, the node counts as overloaded
 	ballot      paxos.Ballot // the latest one
 	leaderSince paxos.Time   // since when its leader has been known
 	leaderSeen  paxos.Time   // when a leader was last known
@@ -73,6 +73,7 @@ func (k *Proposals) Add(all []*Proposal) {
 		case p.urgent || p.waiter == nil:
 			k.queue.addAhead(p)
 		default:
+			k.noteTimeout(p)
 			k.queue.addFromClient(p, sender.Connection)
 		}
 	}
@@ -98,6 +99,7 @@ func (k *Proposals) admitFromPeer(p *Proposal) bool {
 	case p.urgent && k.queue.urgent.bytes <= maxQueuedUrgentBytes:
 		k.queue.addAhead(p)
 	case !p.urgent && k.queue.peers[p.from].bytes <= maxQueuedPeerBytes:
+		k.noteTimeout(p)
 		k.queue.addFromPeer(p)
 	default:
 		return false
@@ -138,7 +140,8 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 // observeLeader takes note of finished commands and of a change of leader. It returns the node
 // that can be given commands, or paxos.NoNode.
 func (k *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
-	ballot, leader, finished := k.replica.Ballot(), k.replica.LiveLeader(), k.lastExecuted.commandSeq
+	ballot, leader := k.replica.Ballot(), k.replica.LiveLeader()
+	finished := k.lastExecuted.commandSeq
 	if k.replica.Role() == paxos.Leader {
 		leader, finished = k.cfg.Node, uint64(k.replica.Prefix())
 	} else if leader == k.cfg.Node {
@@ -146,7 +149,8 @@ func (k *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 	}
 	// Commands of an older ballot may never finish.
 	if k.ballot != ballot {
-		k.window, k.work, k.lastProposedSlot = congestionWindow{}, workLimit{}, 0
+		k.window = congestionWindow{target: k.window.target}
+		k.work, k.lastProposedSlot = workLimit{}, 0
 	}
 	// A wait for a leader says nothing about the load.
 	if k.ballot != ballot || leader == paxos.NoNode {
@@ -202,7 +206,7 @@ func (k *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID,
 func (k *Proposals) machineBacklog(now paxos.Time, leader paxos.NodeID) int {
 	choosing := k.window.baseLatency
 	if leader != k.cfg.Node {
-		// A follower's measurements include the wait for the machine, so they would feed on themselves.
+		// A follower's own measurements would grow with the backlog that they allow.
 		choosing = 2*k.peers.LongestRoundTrip() + k.window.target/3
 	} else if choosing == 0 {
 		choosing = k.peers.LongestRoundTrip()
@@ -210,29 +214,26 @@ func (k *Proposals) machineBacklog(now paxos.Time, leader paxos.NodeID) int {
 	return k.applyQueue.Speed.Backlog(now, choosing)
 }
 
-// latencyTarget returns how long a command should take once it has left the queue.
-func (k *Proposals) latencyTarget(p *Proposal) paxos.Time {
-	target := paxos.Time(k.cfg.Election) / 3
-	if p.dueAt != 0 && !p.urgent {
-		target = min(target, (p.dueAt-p.arrivedAt)/6)
-	}
-	if p.state == proposalForwarded {
+// noteTimeout keeps the window so short that a new command can pass it well within its timeout.
+func (k *Proposals) noteTimeout(p *Proposal) {
+	target := min(paxos.Time(k.cfg.Election)/3, max((p.dueAt-p.arrivedAt)/6, shortLatency))
+	if k.replica.LiveLeader() != k.cfg.Node {
 		// The command passes through the leader's window as well. With a shorter target, this node
 		// would have no command waiting at the leader when its turn comes.
-		return 2 * target
+		target *= 2
 	}
-	return target
+	k.window.noteTarget(p.arrivedAt, target)
 }
 
 // requiredTime returns the time that a command must have left when it leaves the queue, or 0 if
 // that is unknown.
 func (k *Proposals) requiredTime(now paxos.Time) paxos.Time {
-	takes := k.latency.estimate(now)
-	// At the end of a burst, no other command would gain from a refusal, so take the chance.
-	ending := k.queue.count <= k.latency.commandsPerRoundTrip() &&
-		(k.refusedAt == 0 || now-k.refusedAt >= 4*takes)
-	if takes == 0 || ending {
-		return takes / 3
+	takes, slowest := k.latency.estimate(now)
+	switch {
+	case takes != 0 && now < k.shedUntil:
+		takes = slowest // other commands will use the capacity, so take no chances
+	case takes == 0 || k.queue.count <= k.latency.commandsPerRoundTrip():
+		return takes / 3 // at the end of a burst, no other command would gain from a refusal
 	}
 	return takes + takes/4 + base.TimeoutPeriod
 }
@@ -334,16 +335,18 @@ func (k *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Tim
 	if p.fromPeer() {
 		needs += k.window.baseLatency // the round trip between the follower and this node
 	}
-	switch {
-	case now+needs < p.dueAt:
+	if now+needs < p.dueAt {
 		return false
+	}
+	k.shedUntil = max(k.shedUntil, now+min(needs, p.dueAt-p.arrivedAt))
+	switch {
 	case !p.fromPeer():
 		k.refuse(p, base.RefusedForDeadline)
 	case k.peers.Latest().Has(p.from):
 		k.sendOutcome(p.from, p.id, frame.Busy)
 		k.untrackPeerCommand(p)
 	default:
-		// An older follower would answer a refusal by sending the command again, so let it time out.
+		// An older follower would send a refused command again at once, so let it time out.
 		k.untrackPeerCommand(p)
 	}
 	return true
@@ -351,8 +354,7 @@ func (k *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Tim
 
 // refuse answers a command of this node's client with ErrBusy, and records that for the operator.
 func (k *Proposals) refuse(p *Proposal, why base.RefusalReason) {
-	k.refusedAt = k.loopTurn.Now
-	k.counters.Refusals.Add(k.refusedAt, why, p.sender(), p.cost())
+	k.counters.Refusals.Add(k.loopTurn.Now, why, p.sender(), p.cost())
 	if why == base.RefusedForMemory {
 		k.finish(p, nil, errQueueFull)
 	} else {

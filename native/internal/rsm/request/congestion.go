@@ -60,7 +60,8 @@ func (w *congestionWindow) effectiveTarget() paxos.Time {
 
 // limitAt returns the window's size in bytes, in a cluster with the given round-trip time.
 func (w *congestionWindow) limitAt(now, roundTrip paxos.Time) int {
-	initial := min(initialWindowBytes*int(1+roundTrip/initialWindowRoundTrip), maxInitialWindowBytes)
+	steps := int(1 + roundTrip/initialWindowRoundTrip)
+	initial := min(steps*initialWindowBytes, maxInitialWindowBytes)
 	switch {
 	case w.limit == 0:
 		return initial
@@ -81,9 +82,8 @@ func (w *congestionWindow) hasRoomFor(now paxos.Time, bytes int, roundTrip paxos
 	return w.inFlightBytes == 0 || w.inFlightBytes+windowOverheadBytes+bytes <= limit
 }
 
-// noteCommandSent counts a command that should finish within the time target.
-func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes int,
-	target paxos.Time) {
+// noteCommandSent counts a command.
+func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes int) {
 	n := len(w.inFlight)
 	if n == 0 {
 		w.progressAt = now
@@ -96,8 +96,14 @@ func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes 
 	bytes += windowOverheadBytes
 	b.lastNumber, b.bytes, b.commands = max(b.lastNumber, number), b.bytes+bytes, b.commands+1
 	w.inFlightBytes, w.inFlightCommands = w.inFlightBytes+bytes, w.inFlightCommands+1
-	if target <= w.target || w.target == 0 || now-w.targetAt > unusedWindowTime {
+}
+
+// noteTarget records the time within which a new command should finish once it has been sent.
+func (w *congestionWindow) noteTarget(now, target paxos.Time) {
+	if target <= w.target || w.target == 0 {
 		w.target, w.targetAt = target, now
+	} else if now-w.targetAt > unusedWindowTime {
+		w.target, w.targetAt = min(target, 2*w.target), now // a jump would release a burst
 	}
 }
 
@@ -175,8 +181,8 @@ func (w *congestionWindow) forgetCommands() {
 const (
 	// maxWorkInFlight is how much estimated work one node's commands may have in flight.
 	maxWorkInFlight = 50 * paxos.Time(time.Millisecond)
-	// workBytesPerMillisecond converts work to bytes, at roughly the rate at which a node replicates
-	// them.
+	// workBytesPerMillisecond converts work to bytes, at roughly the rate at which a node
+	// replicates them.
 	workBytesPerMillisecond = 100 << 10
 )
 

@@ -31,11 +31,11 @@ func (t *latencyEstimator) commandsPerRoundTrip() int {
 	return max(t.commandsByRound[0], t.commandsByRound[1])
 }
 
-// estimate returns the median of the last three rounds, or 0 if they were long ago.
-func (t *latencyEstimator) estimate(now paxos.Time) paxos.Time {
+// estimate returns the median and the maximum of the last three rounds, or 0 if they were long ago.
+func (t *latencyEstimator) estimate(now paxos.Time) (median, slowest paxos.Time) {
 	a, b, c := t.slowestByRound[0], t.slowestByRound[1], t.slowestByRound[2]
 	if now-t.roundStartedAt > 3*max(a, b, c) {
-		return 0
+		return 0, 0
 	}
-	return max(min(a, b), min(max(a, b), c))
+	return max(min(a, b), min(max(a, b), c)), max(a, b, c)
 }

@@ -254,13 +254,13 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 		}
 		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, k.replica.Ballot(), now
 		p.deadline, k.lastProposedSlot = now+2*k.noLeaderTimeout, slot
-		k.window.noteCommandSent(now, uint64(slot), len(p.command), k.latencyTarget(p))
+		k.window.noteCommandSent(now, uint64(slot), len(p.command))
 	} else {
 		p.state, p.ballot = proposalForwarded, k.replica.Ballot()
 		p.leader, p.deadline = p.ballot.Node(), now+2*k.noLeaderTimeout
 		// The window tracks commands in order, so it cannot count one that has been overtaken.
 		if k.forward(now, p); !p.urgent && p.id.Seq > k.lastExecuted.commandSeq {
-			k.window.noteCommandSent(now, p.id.Seq, len(p.command), k.latencyTarget(p))
+			k.window.noteCommandSent(now, p.id.Seq, len(p.command))
 		}
 	}
 	k.queue.serve(p)
@@ -274,7 +274,8 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
 	p := k.findInFlight(id)
-	if p != nil && !p.urgent || p == nil && id.Client == k.clientID && !k.cfg.Codec.IsUrgent(e.Data) {
+	abandoned := p == nil && id.Client == k.clientID
+	if p != nil && !p.urgent || abandoned && !k.cfg.Codec.IsUrgent(e.Data) {
 		k.lastExecuted = executionProgress{max(k.lastExecuted.commandSeq, id.Seq), k.loopTurn.Now}
 		k.work.noteCommandFinished(id.Seq)
 	}

@@ -120,7 +120,7 @@ func TestQueueAndWindowAllocateNothing(t *testing.T) {
 		now += paxos.Time(time.Millisecond)
 		q.addFromClient(p, &q)
 		serveNext(&q)
-		w.noteCommandSent(now, 1, 100, shortLatency)
+		w.noteCommandSent(now, 1, 100)
 		w.noteCommandsFinished(now, 1, 0)
 	}))
 }

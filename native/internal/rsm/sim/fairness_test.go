@@ -63,11 +63,11 @@ var heavyLoads = []struct {
 	}},
 }
 
-func TestLightClientIsServedBesideAHeavyOne(t *testing.T) {
+func TestOverloadByOneClientDoesNotDelayALightOne(t *testing.T) {
 	for i, b := range bottlenecks {
 		for j, heavy := range heavyLoads {
 			for k, at := range [][2]paxos.NodeID{{1, 1}, {2, 2}, {1, 2}, {2, 1}, {2, 3}} {
-				name := fmt.Sprint(b.name, "/", heavy.name, "/heavy at ", at[0], ", light at ", at[1])
+				name := fmt.Sprintf("%s/%s at %d/light at %d", b.name, heavy.name, at[0], at[1])
 				t.Run(name, func(t *testing.T) {
 					if i != j%len(bottlenecks) || j != k {
 						testenv.Soak(t)
@@ -101,7 +101,7 @@ func checkFairness(t *testing.T, l *loadTest, light *loadClient, heavyFits bool)
 	require.Less(t, slowest, lightTimeout/2)
 }
 
-func TestBusyClientsGetEqualSharesOfTheBytes(t *testing.T) {
+func TestOverloadGivesBusyClientsEqualBytes(t *testing.T) {
 	for _, at := range [][2]paxos.NodeID{{1, 1}, {2, 2}, {1, 2}, {2, 3}} {
 		t.Run(fmt.Sprint(at), func(t *testing.T) {
 			if at != [2]paxos.NodeID{1, 2} {
