@@ -7,6 +7,8 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/bufpool"
 )
 
 const (
@@ -123,17 +125,25 @@ var errNoMessage = status.Error(codes.Internal,
 
 // onData handles part of a request body. length includes any padding.
 func (c *conn) onData(id uint32, data []byte, length int, last bool) error {
-	call, m, err := c.bufferRequestData(id, data, length, last)
-	if call != nil {
-		call.startUnary(m) // mu must not be held, because startUnary may answer the call at once
+	r, err := c.bufferRequestData(id, data, length, last)
+	if r.call != nil {
+		r.call.startUnary(r.message) // without mu, because it may answer the call at once
+		bufpool.Put(r.buffer)
 	}
 	return err
 }
 
+// unaryRequest is the complete request of a unary call.
+type unaryRequest struct {
+	call    *Call
+	message grpcMessage // valid only until the next frame is read
+	buffer  []byte      // holds the message, if it took several frames
+}
+
 // bufferRequestData adds data to a call's request. If that completes a unary request, it returns
-// the call and its message, which is valid only until the next frame is read.
+// that request.
 func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) (
-	*Call, grpcMessage, error) {
+	unaryRequest, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pendingWindowUpdate += length; c.pendingWindowUpdate >= connRecvWindow/4 {
@@ -141,16 +151,16 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 		c.pendingWindowUpdate = 0
 	}
 	call, size := c.calls[id], int64(len(body))
-	fail := func(code http2.ErrCode) (*Call, grpcMessage, error) {
-		return nil, grpcMessage{}, http2.StreamError{StreamID: id, Code: code}
+	fail := func(code http2.ErrCode) (unaryRequest, error) {
+		return unaryRequest{}, http2.StreamError{StreamID: id, Code: code}
 	}
 	switch {
 	case id > c.highestOpenedStream:
-		return nil, grpcMessage{}, errProtocol
+		return unaryRequest{}, errProtocol
 	case call == nil && !c.streamWasReset(id), call != nil && call.requestDone:
 		return fail(http2.ErrCodeStreamClosed)
 	case call == nil || call.finished:
-		return nil, grpcMessage{}, nil // the frame was in flight when the call ended
+		return unaryRequest{}, nil // the frame was in flight when the call ended
 	case len(call.unreadBody)+call.pendingWindowUpdate+length > c.streamRecvWindow():
 		return fail(http2.ErrCodeFlowControl)
 	case call.bodyBytesLeft >= 0 &&
@@ -165,17 +175,19 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 			return fail(http2.ErrCodeEnhanceYourCalm)
 		}
 		c.finishCall(call, errRequestMemoryLimit)
-		return nil, grpcMessage{}, nil
+		return unaryRequest{}, nil
 	}
 	c.replenishWindow(call, length-len(body)) // padding counts as consumed immediately
-	// Most requests fit into one frame and need no copy. Buffer the others.
-	if len(call.unreadBody) > 0 || !last || call.stream != nil {
-		call.unreadBody = append(call.unreadBody, body...)
-		body = call.unreadBody
-	}
 	if call.stream != nil {
+		call.unreadBody = append(call.unreadBody, body...)
 		signalNonBlocking(call.stream.readable)
-		return nil, grpcMessage{}, nil
+		return unaryRequest{}, nil
+	}
+	// Most requests fit into one frame and need no copy. Buffer the others. The buffer grows with
+	// the bytes that have arrived, because a client may declare a length that it never sends.
+	if len(call.unreadBody) > 0 || !last {
+		call.unreadBody = bufpool.Append(call.unreadBody, body)
+		body = call.unreadBody
 	}
 	m, rest, err := splitFirstMessage(body, c.server.opt.MaxMessageBytes)
 	if err == nil && (len(rest) > 0 || m.data == nil && last) {
@@ -184,10 +196,11 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	if err != nil {
 		c.finishCall(call, err)
 	} else if last {
+		r := unaryRequest{call, m, call.unreadBody}
 		call.unreadBody = nil
-		return call, m, nil
+		return r, nil
 	}
-	return nil, grpcMessage{}, nil
+	return unaryRequest{}, nil
 }
 
 // streamWasReset reports whether the server may have reset a stream while the client was still

@@ -23,7 +23,7 @@ func responseBytes(r *base.Result) int {
 // job.
 func (q *Queue) postponeRemainingTasks(s *applyTask) {
 	if n := len(s.results); n < len(s.entries) {
-		// The remaining entries keep the memory of the commands, so that it is not reused yet.
+		// The remaining entries keep the buffer of small commands, so that it is not reused yet.
 		q.postponedTasks = append(q.postponedTasks,
 			&applyTask{firstSlot: s.firstSlot + paxos.Slot(n),
 				entries: slices.Clone(s.entries[n:]), commandBuf: s.commandBuf})

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/bufpool"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
@@ -89,7 +90,7 @@ type Queue struct {
 type applyTask struct {
 	firstSlot   paxos.Slot
 	entries     []paxos.Entry
-	commandBuf  []byte // backing memory for the entries' commands
+	commandBuf  []byte // holds the small commands; each large one has a buffer from bufpool
 	results     []base.Result
 	requiredLSN paxos.LSN // the log must be durable up to here before the task runs
 
@@ -141,21 +142,28 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask 
 	} else {
 		s = new(applyTask)
 	}
-	size := 0
+	smallBytes := 0
 	for i := range entries {
-		size += len(entries[i].Data)
+		if n := len(entries[i].Data); n < bufpool.MinBytes {
+			smallBytes += n
+		}
 	}
 	*s = applyTask{firstSlot: first, entries: append(s.entries[:0], entries...),
-		commandBuf: slices.Grow(s.commandBuf[:0], size), results: s.results[:0],
+		commandBuf: slices.Grow(s.commandBuf[:0], smallBytes), results: s.results[:0],
 		mayRunInline: q.Quick()}
 	for i := range s.entries {
 		e, at := &s.entries[i], len(s.commandBuf)
-		s.commandBuf = append(s.commandBuf, e.Data...)
-		e.Data = s.commandBuf[at:len(s.commandBuf):len(s.commandBuf)]
+		if len(e.Data) >= bufpool.MinBytes {
+			e.Data = bufpool.Append(nil, e.Data)
+		} else {
+			s.commandBuf = append(s.commandBuf, e.Data...)
+			e.Data = s.commandBuf[at:len(s.commandBuf):len(s.commandBuf)]
+		}
+		q.pendingBytes += len(e.Data)
 		s.mayRunInline = s.mayRunInline && (e.Kind != paxos.Value || q.quickMachine.IsQuick(e.Data))
 		q.MaxClientID = max(q.MaxClientID, e.Client)
 	}
-	q.pendingEntries, q.pendingBytes = q.pendingEntries+len(entries), q.pendingBytes+size
+	q.pendingEntries += len(entries)
 	return s
 }
 
@@ -417,7 +425,14 @@ func (q *Queue) onEntriesApplied(s *applyTask) {
 		q.OnExecuted(s.firstSlot, s.entries[:n], s.results)
 	}
 	q.pendingEntries -= len(s.entries)
-	q.pendingBytes -= len(s.commandBuf)
+	for i := range s.entries {
+		e := &s.entries[i]
+		q.pendingBytes -= len(e.Data)
+		if len(e.Data) >= bufpool.MinBytes {
+			bufpool.Put(e.Data)
+			e.Data = nil
+		}
+	}
 	if len(q.taskPool) < maxPooledTasks && cap(s.commandBuf) <= maxPooledTaskBytes {
 		clear(s.results)
 		q.taskPool = append(q.taskPool, s)

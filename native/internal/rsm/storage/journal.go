@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/bufpool"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
 )
@@ -86,23 +87,47 @@ type logWriteResult struct {
 
 // recordBatch is a series of encoded records.
 type recordBatch struct {
-	data         []byte
-	records      []pendingRecord
-	nextToAppend int // the first one that is not appended to the log
+	smallRecords   []byte // holds the small records; each large one has a buffer from bufpool
+	records        []pendingRecord
+	nextToAppend   int // the first one that is not appended to the log
+	remainingBytes int // the size of the records from nextToAppend on
 }
 
 type pendingRecord struct {
-	dataStart, dataEnd int // in data
-	lsn                paxos.LSN
-	maxSlot            paxos.Slot // the highest slot in this record or any earlier one
+	data    []byte
+	pooled  bool // data comes from bufpool
+	lsn     paxos.LSN
+	maxSlot paxos.Slot // the highest slot in this record or any earlier one
 }
 
-// remainingBytes returns the size of the records that are not appended to the log.
-func (r *recordBatch) remainingBytes() int {
-	if r.nextToAppend == len(r.records) {
-		return 0
+// add encodes a record at the end of the batch, and returns the encoding.
+func (b *recordBatch) add(rec *paxos.Record, maxSlot paxos.Slot) []byte {
+	size := paxos.RecordHeaderBytes
+	for i := range rec.Entries {
+		size += paxos.EntryHeaderBytes + len(rec.Entries[i].Data)
 	}
-	return len(r.data) - r.records[r.nextToAppend].dataStart
+	r := pendingRecord{pooled: size >= bufpool.MinBytes, lsn: rec.LSN, maxSlot: maxSlot}
+	if r.pooled {
+		r.data = paxos.AppendRecord(bufpool.Get(size), rec)
+	} else {
+		at := len(b.smallRecords)
+		b.smallRecords = paxos.AppendRecord(b.smallRecords, rec)
+		r.data = b.smallRecords[at:]
+	}
+	b.records = append(b.records, r)
+	b.remainingBytes += len(r.data)
+	return r.data
+}
+
+// dropNext removes the first record that was not appended to the log.
+func (b *recordBatch) dropNext() {
+	r := &b.records[b.nextToAppend]
+	b.nextToAppend++
+	b.remainingBytes -= len(r.data)
+	if r.pooled {
+		bufpool.Put(r.data)
+	}
+	r.data = nil
 }
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
@@ -140,12 +165,10 @@ func (j *Journal) resumeAtLogEnd(v *Survey) {
 
 // Add queues a record for the next write to the log.
 func (j *Journal) Add(rec *paxos.Record) {
-	f, lo := &j.pendingBatch, len(j.pendingBatch.data)
-	f.data = paxos.AppendRecord(f.data, rec)
 	j.slotIndex.Add(rec)
-	j.summarizer.queueUnsyncedRecord(rec, f.data[lo:])
-	f.records = append(f.records, pendingRecord{lo, len(f.data), rec.LSN, j.slotIndex.maxSlot})
-	size := len(f.data) - lo
+	encoded := j.pendingBatch.add(rec, j.slotIndex.maxSlot)
+	j.summarizer.queueUnsyncedRecord(rec, encoded)
+	size := len(encoded)
 	j.unwrittenBytes += size
 	j.bytesSinceSnapshot += int64(size)
 	j.appendedBytes += int64(size)
@@ -202,9 +225,10 @@ func (j *Journal) Work() {
 		return
 	}
 	// Records that found no space are written before any later ones.
-	if j.writingBatch.remainingBytes() == 0 {
-		empty := recordBatch{data: j.writingBatch.data[:0], records: j.writingBatch.records[:0]}
-		if cap(empty.data) > maxReusedBufferBytes {
+	if j.writingBatch.remainingBytes == 0 {
+		empty := recordBatch{smallRecords: j.writingBatch.smallRecords[:0],
+			records: j.writingBatch.records[:0]}
+		if cap(empty.smallRecords) > maxReusedBufferBytes {
 			empty = recordBatch{}
 		}
 		j.writingBatch, j.pendingBatch = j.pendingBatch, empty
@@ -253,9 +277,9 @@ func (j *Journal) writeAndSync() {
 
 // append appends records until an error occurs. After disk.ErrNoRoom it may be called again.
 func (j *Journal) append() error {
-	for w := &j.writingBatch; w.nextToAppend < len(w.records); w.nextToAppend++ {
+	for w := &j.writingBatch; w.nextToAppend < len(w.records); w.dropNext() {
 		rec := &w.records[w.nextToAppend]
-		lsn, err := j.log.Append(w.data[rec.dataStart:rec.dataEnd])
+		lsn, err := j.log.Append(rec.data)
 		if err != nil {
 			return err
 		}
@@ -290,7 +314,7 @@ func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 func (j *Journal) onBatchWritten() error {
 	r, now := &j.writeResult, j.loopTurn.Now
 	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus
-	j.unwrittenBytes = j.writingBatch.remainingBytes() + j.pendingBatch.remainingBytes()
+	j.unwrittenBytes = j.writingBatch.remainingBytes + j.pendingBatch.remainingBytes
 	j.firstLSN = r.firstLSN
 	j.summarizer.summarizeDurableRecords(j.Durable)
 	switch {
