@@ -8,44 +8,31 @@ import (
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
-// coalescingConn is a network connection that combines all writes between startBuffering and flush
-// into one. The WebSocket library masks a client's data through a 4 KiB buffer and writes it
-// whenever it fills, so a large frame would otherwise take many system calls.
+// coalescingConn is the network connection under the WebSocket library on the dialing end. It
+// writes the frames of messages itself, and keeps the library's control frames from splitting them.
 type coalescingConn struct {
 	net.Conn
 	throughput *throughputMeter // measures the writes; nil if they are not measured
 	mu         sync.Mutex
-	buffering  bool
 	buf        []byte
 }
 
+// Write implements net.Conn. The library passes each control frame in one call.
 func (g *coalescingConn) Write(b []byte) (int, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if !g.buffering && len(g.buf) == 0 {
+	if len(g.buf) == 0 {
 		return g.Conn.Write(b)
 	}
+	// tryWriteRawFrame wrote only part of a frame, and the rest must be sent first.
 	g.buf = append(g.buf, b...)
-	// If tryWriteRawFrame wrote only part of a frame, buf starts with the rest, which must be sent
-	// first.
-	if !g.buffering {
-		return len(b), g.writeBuffered()
-	}
-	return len(b), nil
+	return len(b), g.writeBuffered()
 }
 
-// startBuffering starts buffering writes until the next flush. Pings and pongs are buffered too.
-func (g *coalescingConn) startBuffering() {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.buffering = true
-}
-
-// flush writes the buffered data and stops buffering.
+// flush writes the rest of a frame that tryWriteRawFrame has begun.
 func (g *coalescingConn) flush() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.buffering = false
 	return g.writeBuffered()
 }
 
@@ -65,12 +52,29 @@ func (g *coalescingConn) maxUnfragmentedBytes() int {
 	return fragmentBytes
 }
 
-// writeRawFrame writes a binary message, bypassing the WebSocket library.
-func (g *coalescingConn) writeRawFrame(msg []byte) error {
+// writeRawFrame writes a message as one frame.
+func (g *coalescingConn) writeRawFrame(opcode byte, msg []byte) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.buf = appendWebSocketFrame(g.buf, msg)
+	g.buf = appendWebSocketFrame(g.buf, finalFrameBit|opcode, msg)
 	return g.writeBuffered()
+}
+
+// writeFragments writes the next fragments of a message with one system call, and returns the rest
+// of the message. opcode is that of the first of these fragments.
+func (g *coalescingConn) writeFragments(opcode byte, msg []byte) (rest []byte, err error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	count := min(g.maxUnfragmentedBytes()/fragmentBytes, maxFragmentsPerWrite)
+	for ; count > 0 && len(msg) > 0; count-- {
+		n := min(len(msg), fragmentBytes)
+		if n == len(msg) {
+			opcode |= finalFrameBit
+		}
+		g.buf = appendWebSocketFrame(g.buf, opcode, msg[:n])
+		opcode, msg = opcodeContinuation, msg[n:]
+	}
+	return msg, g.writeBuffered()
 }
 
 // tryWriteRawFrame is a non-blocking writeRawFrame. If the connection is free, it calls next to get
@@ -89,7 +93,7 @@ func (g *coalescingConn) tryWriteRawFrame(next func() []byte) bool {
 	if msg == nil {
 		return false
 	}
-	g.buf = appendWebSocketFrame(g.buf, msg)
+	g.buf = appendWebSocketFrame(g.buf, finalBinaryFrame, msg)
 	begin := time.Now()
 	n := w.TryWrite(g.buf)
 	g.throughput.record(n, time.Since(begin))

@@ -11,6 +11,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -28,28 +29,22 @@ func (c *writeCountingConn) Write(b []byte) (int, error) {
 }
 
 func TestFrameIsSentInOneWrite(t *testing.T) {
-	under := &writeCountingConn{}
-	g := &coalescingConn{Conn: under}
-	g.Write([]byte("a"))
-	g.startBuffering()
-	g.Write([]byte("b"))
-	g.Write([]byte("c"))
-	require.Equal(t, "a", under.written.String())
-	require.NoError(t, g.flush())
-	g.Write([]byte("d"))
-	require.Equal(t, "abcd", under.written.String())
-	require.Equal(t, 3, under.writes)
-
 	c, err := Dial(context.Background(), newNode(t, 1, nil).url(), DialOptions{})
 	require.NoError(t, err)
 	defer c.Cut()
-	under = &writeCountingConn{Conn: c.coalescer.Conn}
+	under := &writeCountingConn{Conn: c.coalescer.Conn}
 	c.coalescer.Conn = under
 	require.NoError(t, c.Write(make([]byte, fragmentBytes), false))
 	require.Greater(t, under.written.Len(), fragmentBytes)
 	require.Equal(t, 1, under.writes)
 	require.NoError(t, c.Write(make([]byte, 3*fragmentBytes-1), false))
 	require.Equal(t, 1+3, under.writes, "pings go in between")
+
+	fast := new(throughputMeter)
+	fast.record(1<<50, time.Second)
+	c.coalescer.setThroughputMeter(fast)
+	require.NoError(t, c.Write(make([]byte, 3*maxFragmentsPerWrite*fragmentBytes), false))
+	require.Equal(t, 1+3+3, under.writes, "a fast link takes several fragments at once")
 }
 
 func TestPeersConnectOverTLS(t *testing.T) {

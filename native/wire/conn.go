@@ -32,6 +32,9 @@ const (
 	// fragments, so both ends see that the other is alive while a large message crosses a slow
 	// link.
 	fragmentBytes = 32 << 10
+	// maxFragmentsPerWrite is how many fragments are written at a time on a fast link. The kernel
+	// buffers that much even if the link turns out to be slow.
+	maxFragmentsPerWrite = 4
 )
 
 // Code is a WebSocket close code, as defined in RFC 6455.
@@ -249,43 +252,25 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 
 // Write sends a text or binary message, and returns once the kernel has accepted it.
 func (c *Conn) Write(msg []byte, text bool) error {
-	typ := websocket.MessageBinary
+	typ, opcode := websocket.MessageBinary, byte(opcodeBinary)
 	if text {
-		typ = websocket.MessageText
+		typ, opcode = websocket.MessageText, opcodeText
 	}
 	if c.coalescer == nil {
 		return wrapCloseError(c.webSocket.Write(c.ctx, typ, msg))
 	}
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
-	if len(msg) > c.coalescer.maxUnfragmentedBytes() {
-		return wrapCloseError(c.writeFragments(typ, msg))
-	}
-	if !text {
+	if len(msg) <= c.coalescer.maxUnfragmentedBytes() {
 		c.ioProgressCount.Add(1)
-		return wrapCloseError(c.coalescer.writeRawFrame(msg))
+		return wrapCloseError(c.coalescer.writeRawFrame(opcode, msg))
 	}
-	c.coalescer.startBuffering()
-	err := c.webSocket.Write(c.ctx, typ, msg)
-	err = errors.Join(err, c.coalescer.flush())
-	c.ioProgressCount.Add(1)
+	var err error
+	for ; err == nil && len(msg) > 0; opcode = opcodeContinuation {
+		msg, err = c.coalescer.writeFragments(opcode, msg)
+		c.ioProgressCount.Add(1)
+	}
 	return wrapCloseError(err)
-}
-
-// writeFragments writes a message as several WebSocket fragments.
-func (c *Conn) writeFragments(typ websocket.MessageType, msg []byte) error {
-	w, err := c.webSocket.Writer(c.ctx, typ)
-	for err == nil && len(msg) > 0 {
-		n := min(len(msg), fragmentBytes)
-		c.coalescer.startBuffering()
-		_, err = w.Write(msg[:n])
-		if msg = msg[n:]; err == nil && len(msg) == 0 {
-			err = w.Close()
-		}
-		err = errors.Join(err, c.coalescer.flush())
-		c.ioProgressCount.Add(1)
-	}
-	return err
 }
 
 // Ping sends a ping and waits up to wait for the answer. If there is none, it cuts the connection.

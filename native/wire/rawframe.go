@@ -14,11 +14,13 @@ import (
 )
 
 // The WebSocket library notifies its own goroutine of every read and write, six times per message,
-// which costs more than all the other work that a node does for a command. The most common kind of
-// frame therefore bypasses the library: an unfragmented binary message of at most maxRawFrameBytes,
-// sent by the dialing end. Its layout is:
+// which costs more than all the other work that a node does for a command. It also masks data
+// through a small buffer. The dialing end therefore writes the frames of all messages itself. The
+// accepting end reads the most common kind itself: an unfragmented binary message of at most
+// maxRawFrameBytes. The layout of a frame is:
 //
-//	0x82 | 0x80 + length, or + 126 and two bytes, or + 127 and eight | key (4) | message ^ key
+//	opcode, + 0x80 if final | 0x80 + length, or + 126 and two bytes, or + 127 and eight |
+//	key (4) | data ^ key
 
 const (
 	maxRawFrameBytes = DefaultFrameBytes
@@ -26,39 +28,43 @@ const (
 	// maxRawFrameBytes does not delay pings noticeably.
 	fastLinkBytesPerSecond = 32 << 20
 
-	finalBinaryFrame   = 0x82
+	opcodeContinuation, opcodeText, opcodeBinary = 0, 1, 2
+
+	finalFrameBit      = 0x80
+	finalBinaryFrame   = finalFrameBit | opcodeBinary
 	frameMaskBit       = 0x80
 	payloadLen16Marker = 126
 	payloadLen64Marker = 127
 	maskKeyBytes       = 4
 )
 
-// appendWebSocketFrame appends the WebSocket frame of a message.
-func appendWebSocketFrame(dst, msg []byte) []byte {
+// appendWebSocketFrame appends a WebSocket frame with the given first byte and data.
+func appendWebSocketFrame(dst []byte, first byte, msg []byte) []byte {
 	switch n := len(msg); {
 	case n < payloadLen16Marker:
-		dst = append(dst, finalBinaryFrame, frameMaskBit|byte(n))
+		dst = append(dst, first, frameMaskBit|byte(n))
 	case n <= math.MaxUint16:
-		dst = append(dst, finalBinaryFrame, frameMaskBit|payloadLen16Marker, byte(n>>8), byte(n))
+		dst = append(dst, first, frameMaskBit|payloadLen16Marker, byte(n>>8), byte(n))
 	default:
-		dst = append(dst, finalBinaryFrame, frameMaskBit|payloadLen64Marker)
+		dst = append(dst, first, frameMaskBit|payloadLen64Marker)
 		dst = binary.BigEndian.AppendUint64(dst, uint64(n))
 	}
 	key := rand.Uint32() // Go's global generator is ChaCha8, seeded by the operating system
-	dst = append(binary.LittleEndian.AppendUint32(dst, key), msg...)
-	applyWebSocketMask(dst[len(dst)-len(msg):], key)
-	return dst
+	dst = slices.Grow(binary.LittleEndian.AppendUint32(dst, key), len(msg))
+	applyWebSocketMask(dst[len(dst):len(dst)+len(msg)], msg, key)
+	return dst[:len(dst)+len(msg)]
 }
 
-// applyWebSocketMask applies the WebSocket XOR mask to b in place. Applying it twice restores the
-// original.
-func applyWebSocketMask(b []byte, key uint32) {
+// applyWebSocketMask copies src to dst, which may be the same slice, and applies the WebSocket XOR
+// mask. Applying it twice restores the original.
+func applyWebSocketMask(dst, src []byte, key uint32) {
 	var keys [512]byte
-	for i := 0; i < min(len(keys), len(b)); i += maskKeyBytes {
+	for i := 0; i < min(len(keys), len(src)); i += maskKeyBytes {
 		binary.LittleEndian.PutUint32(keys[i:], key)
 	}
-	for len(b) > 0 {
-		b = b[subtle.XORBytes(b, b, keys[:]):]
+	for len(src) > 0 {
+		n := subtle.XORBytes(dst, src, keys[:])
+		dst, src = dst[n:], src[n:]
 	}
 }
 
@@ -133,7 +139,7 @@ func (d *rawFrameReader) readMessage(buf []byte, limit int) (msg []byte, taken b
 	if _, err := io.ReadFull(d.buffered, msg); err != nil {
 		return msg[:0], true, err
 	}
-	applyWebSocketMask(msg, key)
+	applyWebSocketMask(msg, msg, key)
 	return msg, true, nil
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The receiver stalls, so that some frames are only partly written. Pings and large messages, which
-// go through the WebSocket library, must not corrupt or overtake those frames.
+// The receiver stalls, so that some frames are only partly written. Pings, which go through the
+// WebSocket library, and large messages must not corrupt or overtake those frames.
 func TestRawFrameWritesStayInOrderWithWebSocketLibraryWrites(t *testing.T) {
 	often := func(_ *Hello, c *Config) { c.PingEvery = time.Millisecond }
 	a, b := newNode(t, 1, often), newNode(t, 2, often)
