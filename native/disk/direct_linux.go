@@ -23,8 +23,8 @@ func openDirect(path string, flags int) (*os.File, error) {
 	return os.OpenFile(path, flags|os.O_RDWR|syscall.O_DIRECT|syscall.O_DSYNC, 0o600)
 }
 
-// newDirectIOBuffer returns an aligned buffer for direct writes, and asks the kernel to put its
-// start in a huge page. A batch and its trailer then reach the device as one piece of memory
+// newDirectIOBuffer returns an aligned buffer for direct writes, and asks the kernel to put it
+// in huge pages. A batch and its trailer then reach the device as one piece of memory
 // instead of one piece per block, which makes the write faster, especially on a virtual disk.
 func newDirectIOBuffer(n int) []byte {
 	const hugePageBytes = 2 << 20
@@ -32,7 +32,7 @@ func newDirectIOBuffer(n int) []byte {
 		return alignedBuffer(n)
 	}
 	b := bufferAlignedTo(n, hugePageBytes)
-	_ = unix.Madvise(b[:hugePageBytes], unix.MADV_HUGEPAGE) // ordinary pages work too
+	_ = unix.Madvise(b, unix.MADV_HUGEPAGE) // ordinary pages work too
 	return b
 }
 
