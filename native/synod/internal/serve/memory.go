@@ -23,6 +23,12 @@ const (
 	largeHeapGCTriggerBytes, largeHeapGCPercent = 256 << 20, 10
 	// maxGCTriggerBytes limits the garbage right after a store stops growing.
 	maxGCTriggerBytes = 4 * minGCTriggerBytes
+	// largeHeapBytes is the size of the live heap from which a store counts as large.
+	largeHeapBytes = 2 * maxGCTriggerBytes
+	// The time of a collection depends on the memory that holds pointers, and large values have
+	// none. A large store's garbage is therefore also limited to garbagePerScannedByte times that
+	// memory, but to no less than cheapGCPercent of the live heap.
+	garbagePerScannedByte, cheapGCPercent = 2, 5
 	// maxIdleGarbageBytes is how much garbage an idle node may keep.
 	maxIdleGarbageBytes = 16 << 20
 	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it
@@ -49,6 +55,7 @@ type memoryReleaser struct {
 type memoryUsage struct {
 	allocatedBytes   uint64 // total since the process started
 	liveBytes        uint64 // in use at the last collection
+	scannedBytes     uint64 // heap, stacks and variables that may hold pointers
 	reclaimableBytes uint64 // garbage, plus free memory not yet returned to the system
 }
 
@@ -65,7 +72,7 @@ func tuneGC(ctx context.Context) {
 
 // releaseMemoryLoop periodically releases unused memory until ctx is done.
 func releaseMemoryLoop(ctx context.Context, trim func()) {
-	m := memoryReleaser{trimBuffers: trim, freeOSMemory: debug.FreeOSMemory, wasBusy: true}
+	m := memoryReleaser{trimBuffers: trim, freeOSMemory: freeOSMemory, wasBusy: true}
 	ticker := time.NewTicker(idleCheckInterval)
 	defer ticker.Stop()
 	for {
@@ -78,6 +85,12 @@ func releaseMemoryLoop(ctx context.Context, trim func()) {
 	}
 }
 
+// freeOSMemory returns all unused memory to the operating system.
+func freeOSMemory() {
+	runtime.GC() // pooled buffers survive the first collection
+	debug.FreeOSMemory()
+}
+
 // adjustGCPercent updates the GC percentage now, and again after each collection until ctx is done.
 // Updates must be that frequent, because the right percentage changes within a second while a store
 // is being filled. told is the percentage that was set last, and before is the memory usage at that
@@ -87,7 +100,7 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 		return
 	}
 	now := readMemoryUsage()
-	percent := gcPercentForGrowingHeap(before, now)
+	percent := limitByScanCost(gcPercentForGrowingHeap(before, now), now)
 	if percent != told {
 		debug.SetGCPercent(percent)
 	}
@@ -109,10 +122,20 @@ func gcPercentForGrowingHeap(before, now memoryUsage) int {
 	// percentage so that this garbage is at most maxGCTriggerBytes. For a small store, allow as
 	// much garbage as the live heap if that is more.
 	most := max(maxGCTriggerBytes*100/now.liveBytes, uint64(percent))
-	if now.liveBytes < 2*maxGCTriggerBytes {
+	if now.liveBytes < largeHeapBytes {
 		most = max(most, 100)
 	}
 	return int(min(uint64(percent)*allocated/garbage, most))
+}
+
+// limitByScanCost lowers a GOGC value if the store is large and collections are cheap. Go does not
+// move objects, so a store keeps much of the memory that its garbage has once taken.
+func limitByScanCost(percent int, u memoryUsage) int {
+	if u.liveBytes < largeHeapBytes {
+		return percent
+	}
+	garbage := max(garbagePerScannedByte*u.scannedBytes, minGCTriggerBytes)
+	return min(percent, int(max(garbage*100/u.liveBytes, cheapGCPercent)))
 }
 
 // gcPercentForHeap returns the GOGC value for a live heap of the given size. The value changes in
@@ -149,9 +172,11 @@ func readMemoryUsage() memoryUsage {
 	s := [...]metrics.Sample{
 		{Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/heap/live:bytes"},
 		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/scan/total:bytes"},
 	}
 	metrics.Read(s[:])
 	live, objects := s[1].Value.Uint64(), s[2].Value.Uint64()
 	return memoryUsage{allocatedBytes: s[0].Value.Uint64(), liveBytes: live,
+		scannedBytes:     s[4].Value.Uint64(),
 		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64()}
 }
