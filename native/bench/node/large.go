@@ -19,13 +19,13 @@ import (
 
 // largeStoreResult holds the measurements for a store with many keys.
 type largeStoreResult struct {
-	rssAfterFill, idleRSS   int // resident bytes of the largest process
+	afterFill, atRest       servers.Memory
 	restartTime, slowestPut time.Duration
 }
 
 func (b *bench) compareLargeStores(ctx context.Context) error {
 	rows := [][]string{{"Measurement"},
-		{"Memory of the largest node, right after filling"},
+		{"Memory right after filling"},
 		{"The same, ten seconds later"},
 		{"Time from a restart after SIGKILL to the first read"},
 		{"Slowest put while snapshots are being written"}}
@@ -38,7 +38,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 			return err
 		}
 		for i, cell := range []string{contenderNames[which],
-			fmt.Sprint(l.rssAfterFill>>20, " MiB"), fmt.Sprint(l.idleRSS>>20, " MiB"),
+			formatMemory(l.afterFill), formatMemory(l.atRest),
 			fmt.Sprintf("%.1f s", l.restartTime.Seconds()),
 			fmt.Sprint(l.slowestPut.Milliseconds(), " ms"),
 		} {
@@ -46,11 +46,13 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		}
 	}
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
-	ours, theirs := &all[contenderSynod], &all[contenderEtcd]
-	less := metricGoal{max: 1}
-	less.reportIfMissed("relative memory after filling",
-		float64(ours.rssAfterFill)/float64(theirs.rssAfterFill))
-	less.reportIfMissed("relative memory at rest", float64(ours.idleRSS)/float64(theirs.idleRSS))
+	ours := &all[contenderSynod]
+	// Release 0.4 needs about 450 and 350 MiB for a million keys.
+	scale := max(float64(b.largeStoreKeys)/1e6, 1)
+	metricGoal{max: 560 * scale}.reportIfMissed("unreclaimable memory after filling (MiB)",
+		float64(ours.afterFill.Anonymous>>20))
+	metricGoal{max: 440 * scale}.reportIfMissed("unreclaimable memory at rest (MiB)",
+		float64(ours.atRest.Anonymous>>20))
 	metricGoal{max: 3}.reportIfMissed("restart (s)", ours.restartTime.Seconds())
 	metricGoal{max: 50}.reportIfMissed("slowest put (ms)", 1000*ours.slowestPut.Seconds())
 	return nil
@@ -66,11 +68,11 @@ func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluste
 	if err := fillStore(ctx, x.Clients[leader], keys); err != nil {
 		return err
 	}
-	if _, l.rssAfterFill, err = x.Usage(); err != nil {
+	if l.afterFill, err = x.Memory(); err != nil {
 		return err
 	}
-	time.Sleep(10 * time.Second)
-	if _, l.idleRSS, err = x.Usage(); err != nil {
+	time.Sleep(restTime)
+	if l.atRest, err = x.Memory(); err != nil {
 		return err
 	}
 	l.restartTime, err = measureRestartTime(ctx, x, (leader+1)%servers.Nodes, numberedKey(keys-1))

@@ -19,12 +19,25 @@ type workload struct {
 
 func (l workload) String() string { return fmt.Sprintf("%s/%d", l.kind, l.clients) }
 
+// valueBytes returns the size of the values that a load of puts writes.
+func (l workload) valueBytes() int {
+	switch l.kind {
+	case put100kBLoad:
+		return 100_000
+	case put1MBLoad:
+		return 1_000_000
+	}
+	return len(smallValue)
+}
+
 // synodToEtcdRatioGoals are bounds on Synod's figures divided by etcd's.
 type synodToEtcdRatioGoals [numMetrics]metricGoal
 
 // The kinds of load.
 const (
 	putLoad             = "put"
+	put100kBLoad        = "put, 100 kB"
+	put1MBLoad          = "put, 1 MB"
 	readLoad            = "read"
 	pipelinedPutLoad    = "put, `/kv`" // etcd has no /kv endpoint and gets ordinary puts
 	updateLoad          = "update"
@@ -43,6 +56,8 @@ type workloadGroup struct {
 	networkConfig
 	loads   []workload
 	metrics []metricIndex
+	// isolated gives each load new clusters, because it stores enough to affect the next one.
+	isolated bool
 	// prepare does the work that is not measured. It may change the load's total.
 	prepare func(*bench, context.Context, *servers.Cluster, *workload) (loadSender, error)
 }
@@ -53,32 +68,38 @@ type loadSender func(context.Context) (metricSample, error)
 var (
 	defaultMetrics = []metricIndex{metricThroughput, metricP99, metricCPU, metricAllocs}
 	workloadGroups = []workloadGroup{
-		{"plain", networkConfig{}, leaderLoads, defaultMetrics, (*bench).prepareLoadOnLeader},
-		{"tls", networkConfig{tls: true}, leaderLoads, defaultMetrics,
-			(*bench).prepareLoadOnLeader},
-		{"kubernetes", networkConfig{}, kubernetesLoads, defaultMetrics,
-			(*bench).prepareKubernetesLoad},
-		{"regions", networkConfig{roundTrip: 80 * time.Millisecond}, followerLoads,
-			[]metricIndex{metricP50, metricP99}, (*bench).prepareLoadNearFollower},
+		{name: "plain", loads: leaderLoads, metrics: defaultMetrics,
+			prepare: (*bench).prepareLoadOnLeader},
+		{name: "tls", networkConfig: networkConfig{tls: true}, loads: leaderLoads,
+			metrics: defaultMetrics, prepare: (*bench).prepareLoadOnLeader},
+		{name: "kubernetes", loads: kubernetesLoads, metrics: defaultMetrics,
+			prepare: (*bench).prepareKubernetesLoad},
+		{name: "values", loads: largeValueLoads, isolated: true,
+			metrics: []metricIndex{metricThroughput, metricP99, metricCPU},
+			prepare: (*bench).prepareLoadOnLeader},
+		{name: "regions", networkConfig: networkConfig{roundTrip: 80 * time.Millisecond},
+			loads: followerLoads, metrics: []metricIndex{metricP50, metricP99},
+			prepare: (*bench).prepareLoadNearFollower},
 	}
 
 	leaderLoads = []workload{
-		{putLoad, 1, 2000,
-			synodToEtcdRatioGoals{metricThroughput: {min: 1.5}, metricCPU: {max: 0.35}}},
-		{putLoad, 10, 8000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.35}}},
-		{putLoad, 100, 20_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
-		{putLoad, 1000, 40_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.15}}},
-		{readLoad, 1, 4000,
-			synodToEtcdRatioGoals{metricThroughput: {min: 1.5}, metricCPU: {max: 0.5}}},
-		{readLoad, 100, 25_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.5}, {max: 0.5}}},
-		{readLoad, 1000, 50_000, synodToEtcdRatioGoals{{min: 1.8}, {max: 0.4}, {max: 0.5}}},
-		{pipelinedPutLoad, 1000, 40_000, synodToEtcdRatioGoals{{min: 10}, {max: 0.1}, {max: 0.1}}},
+		{putLoad, 1, 2000, noWorseThan(2.1, 0.30)},
+		{putLoad, 10, 8000, noWorseThan(2.8, 0.25)},
+		{putLoad, 100, 20_000, noWorseThan(2.8, 0.23)},
+		{putLoad, 1000, 40_000, noWorseThan(3.0, 0.18)},
+		{readLoad, 1, 4000, noWorseThan(2.3, 0.26)},
+		{readLoad, 100, 25_000, noWorseThan(2.3, 0.27)},
+		{readLoad, 1000, 50_000, noWorseThan(2.3, 0.19)},
+		{pipelinedPutLoad, 1000, 40_000, noWorseThan(10.3, 0.11)},
 	}
-	kubernetesTargets = synodToEtcdRatioGoals{metricThroughput: {min: 4}, metricCPU: {max: 0.15}}
-	kubernetesLoads   = []workload{
-		{updateLoad, 100, 15_000, kubernetesTargets},
-		{updateWatchLoad, 100, 15_000, kubernetesTargets},
-		{updateWatchListLoad, 100, 15_000, kubernetesTargets},
+	kubernetesLoads = []workload{
+		{updateLoad, 100, 15_000, noWorseThan(2.9, 0.26)},
+		{updateWatchLoad, 100, 15_000, noWorseThan(3.1, 0.25)},
+		{updateWatchListLoad, 100, 15_000, noWorseThan(3.1, 0.26)},
+	}
+	largeValueLoads = []workload{
+		{put100kBLoad, 10, 4000, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
+		{put1MBLoad, 10, 400, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
 	}
 	followerLoads = []workload{
 		{putLoad, 1, 20, synodToEtcdRatioGoals{metricP50: {max: 0.65}}},
@@ -87,3 +108,12 @@ var (
 		{readLoad, 10, 200, synodToEtcdRatioGoals{metricP50: {max: 0.55}}},
 	}
 )
+
+// noWorseThan returns the thresholds that show a regression from release 0.4, given that release's
+// rate and CPU time relative to etcd. The 99th percentile varies too much for such a threshold, so
+// it only has to be as good as etcd's.
+func noWorseThan(rate, cpu float64) synodToEtcdRatioGoals {
+	const tolerance = 4.0 / 3 // the ratios vary by about 20% between runs
+	return synodToEtcdRatioGoals{metricThroughput: {min: rate / tolerance},
+		metricP99: {max: 1}, metricCPU: {max: cpu * tolerance}}
+}

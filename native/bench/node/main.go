@@ -4,8 +4,10 @@
 //	plain       puts and reads at the leader, from etcd's own benchmark tool, and puts through /kv
 //	tls         the same with mutual TLS
 //	kubernetes  conditional updates, watches and paged lists at all three nodes
+//	values      puts of 100 kB and of 1 MB at the leader
 //	regions     puts and reads at a follower, with 80 ms between the nodes
 //	large       the cost of a store with many keys
+//	memory      the memory for 1 GiB of values, during and after updates and compactions
 //
 // Run all of them, or choose some and add another build of Synod:
 //
@@ -36,14 +38,15 @@ import (
 type bench struct {
 	selectedGroups, tlsMode                 string
 	workloadFilter                          regexp.Regexp
-	rounds, largeStoreKeys, basePort        int
+	rounds, basePort                        int
+	largeStoreKeys, memoryDataMiB           int
 	requestMultiplier                       float64
 	dataDir                                 string
 	synodBinary, baselineBinary, etcdBinDir string
 	profiler                                profiler
 }
 
-const workloadGroupNames = "plain,tls,kubernetes,regions,large"
+const workloadGroupNames = "plain,tls,kubernetes,values,regions,large,memory"
 
 func main() {
 	var b bench
@@ -55,6 +58,7 @@ func main() {
 		"factor for the number of requests in each load, and so for its duration")
 	flag.IntVar(&b.largeStoreKeys, "keys", 1_000_000,
 		"number of keys in the large store; 0 skips that test")
+	flag.IntVar(&b.memoryDataMiB, "mib", 1024, "size of the data in the group memory, in MiB")
 	flag.IntVar(&b.basePort, "port", 25900, "first of 36 loopback ports")
 	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
 	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "path of the synod binary")
@@ -86,6 +90,9 @@ func (b *bench) validateFlags() error {
 	}
 	if !(b.requestMultiplier > 0) {
 		return fmt.Errorf("-scale is %v, but must be positive", b.requestMultiplier)
+	}
+	if b.memoryDataMiB < 1 {
+		return fmt.Errorf("-mib is %d, but must be positive", b.memoryDataMiB)
 	}
 	return nil
 }
@@ -120,11 +127,14 @@ func (b *bench) run(ctx context.Context) (err error) {
 			err = errors.Join(err, b.runWorkloadGroup(ctx, g))
 		}
 	}
-	switch {
-	case b.profiler.enabled() && err == nil:
+	if !b.profiler.enabled() && b.isGroupSelected("large") && b.largeStoreKeys > 0 {
+		err = errors.Join(err, b.compareLargeStores(ctx))
+	}
+	if b.isGroupSelected("memory") && ctx.Err() == nil {
+		err = errors.Join(err, b.compareMemory(ctx))
+	}
+	if b.profiler.enabled() && err == nil {
 		return b.profiler.merge(ctx)
-	case !b.profiler.enabled() && b.isGroupSelected("large") && b.largeStoreKeys > 0:
-		return errors.Join(err, b.compareLargeStores(ctx))
 	}
 	return err
 }

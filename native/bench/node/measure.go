@@ -45,24 +45,36 @@ func (b *bench) runWorkloadGroup(ctx context.Context, g workloadGroup) error {
 		fmt.Fprintf(os.Stderr, "%s: no row matches -rows\n", g.name)
 		return nil
 	}
+	rowsPerCluster := len(rows)
+	if g.isolated {
+		rowsPerCluster = 1
+	}
 	for round := range b.rounds {
 		fmt.Fprintf(os.Stderr, "%s: round %d of %d\n", g.name, round+1, b.rounds)
-		var clusters []*servers.Cluster
-		for which := range b.programsToCompare() {
-			clusters = append(clusters, b.newCluster(which))
-		}
-		err := b.withClusters(ctx, g.networkConfig, clusters, func() (err error) {
-			for i := 0; i < len(rows) && err == nil; i++ {
-				err = b.measureRound(ctx, g, clusters, rows[i])
+		for together := range slices.Chunk(rows, rowsPerCluster) {
+			if err := b.measureOnNewClusters(ctx, g, together); err != nil {
+				return err
 			}
-			return errors.Join(err, b.profiler.recordAllocs(ctx, clusters[contenderSynod]))
-		})
-		if err != nil {
-			return err
 		}
 	}
 	printGroupResults(g, rows)
 	return nil
+}
+
+// measureOnNewClusters starts a cluster of each contender, and measures one round of the rows.
+func (b *bench) measureOnNewClusters(
+	ctx context.Context, g workloadGroup, rows []*workloadResult,
+) error {
+	var clusters []*servers.Cluster
+	for which := range b.programsToCompare() {
+		clusters = append(clusters, b.newCluster(which))
+	}
+	return b.withClusters(ctx, g.networkConfig, clusters, func() (err error) {
+		for i := 0; i < len(rows) && err == nil; i++ {
+			err = b.measureRound(ctx, g, clusters, rows[i])
+		}
+		return errors.Join(err, b.profiler.recordAllocs(ctx, clusters[contenderSynod]))
+	})
 }
 
 // measureRound measures the load of a row once on each cluster.

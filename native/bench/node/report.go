@@ -103,8 +103,8 @@ type metricGoal struct{ min, max float64 }
 func (g metricGoal) reportIfMissed(name string, value float64) {
 	switch {
 	case g.min > 0 && value < g.min:
-		fmt.Printf("MISSED: %s is %.3g, and the goal is at least %g\n", name, value, g.min)
+		fmt.Printf("MISSED: %s is %.3g, but should be at least %.3g\n", name, value, g.min)
 	case g.max > 0 && value > g.max:
-		fmt.Printf("MISSED: %s is %.3g, and the goal is at most %g\n", name, value, g.max)
+		fmt.Printf("MISSED: %s is %.3g, but should be at most %.3g\n", name, value, g.max)
 	}
 }

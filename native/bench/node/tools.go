@@ -33,7 +33,8 @@ var etcdBenchOutputPattern = regexp.MustCompile(`(?s)Requests/sec:\s+(\S+).* 99%
 
 func (b *bench) runEtcdBenchmark(ctx context.Context, x *servers.Cluster, leader int,
 	l workload) (s metricSample, err error) {
-	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size 256"
+	what := "put --key-size 8 --sequential-keys --key-space-size 100000 --val-size " +
+		strconv.Itoa(l.valueBytes())
 	if l.kind == readLoad {
 		what = "range " + keyForReads
 	}
