@@ -66,6 +66,7 @@ func TestOccasionalClientGetsATurnDuringAFlood(t *testing.T) {
 				}
 				stop()
 				time.Sleep(time.Minute)
+				synctest.Wait()
 				require.Equal(t, 1, q.free)
 				require.Empty(t, q.waiting)
 				require.Empty(t, q.lastTurn)
