@@ -28,7 +28,7 @@ const (
 	// The time of a collection depends on the memory that holds pointers, and large values have
 	// none. A large store's garbage is therefore also limited to garbagePerScannedByte times that
 	// memory, but to no less than cheapGCPercent of the live heap.
-	garbagePerScannedByte, cheapGCPercent = 2, 5
+	garbagePerScannedByte, cheapGCPercent = 4, 5
 	// maxIdleGarbageBytes is how much garbage an idle node may keep.
 	maxIdleGarbageBytes = 16 << 20
 	// The node's allocations are checked at the interval idleCheckInterval. It counts as idle if it

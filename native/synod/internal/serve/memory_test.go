@@ -67,7 +67,7 @@ func TestStoreOfLargeValuesKeepsLessGarbage(t *testing.T) {
 		{"empty", 0, 0, 1600},
 		{"small", 400 * mib, 4 * mib, 40},
 		{"values of 100 bytes", 600 * mib, 130 * mib, 40},
-		{"values of 3 KiB", 1200 * mib, 24 * mib, 5},
+		{"values of 3 KiB", 1200 * mib, 24 * mib, 8},
 		{"values of 1 MB", 1000 * mib, mib, 6},
 		{"many values of 1 MB", 8000 * mib, mib, 5},
 	} {
