@@ -51,9 +51,10 @@ func (b *bench) compareMemory(ctx context.Context) error {
 		}
 	}
 	printTable(fmt.Sprintf("memory: %d MiB in values of 2 to 4 KiB", b.memoryDataMiB), rows)
-	ratio := func(m servers.Memory) float64 { return float64(m.Anonymous) / float64(dataBytes) }
-	ours := &all[contenderSynod]
-	metricGoal{max: 1.4}.reportIfMissed("memory at rest, relative to the data", ratio(ours.atRest))
+	if dataBytes >= 1<<30 { // beside less data, a node's fixed buffers weigh too much
+		metricGoal{max: 1.4}.reportIfMissed("unreclaimable memory at rest, relative to the data",
+			float64(all[contenderSynod].atRest.Anonymous)/float64(dataBytes))
+	}
 	return nil
 }
 
