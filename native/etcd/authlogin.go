@@ -62,7 +62,6 @@ type loginManager struct {
 
 func newServiceBase(node Node, o Logins) serviceBase {
 	e := serviceBase{node: newNodeWithCapabilities(node)}
-	e.responses = newResponseLimits(e.node)
 	if a := e.node.authProvider; a != nil {
 		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
 			now:                    time.Now,
@@ -71,6 +70,7 @@ func newServiceBase(node Node, o Logins) serviceBase {
 			passwords:              newPasswordChecker(),
 			tokenCommands:          newTurnQueue(maxTokenCommands)}
 	}
+	e.responses = newResponseLimits(e.node, e.reportRefusal)
 	return e
 }
 

@@ -52,7 +52,7 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec, Responses: f.responses,
 		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
 		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
-		Started: f.fastPath.flushStartedCalls})
+		Started: f.fastPath.flushStartedCalls, Refused: set.serviceBase.reportRefusedCall})
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)
 	set.metrics.trafficBytes = f.rpcServer.Traffic

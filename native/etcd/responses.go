@@ -13,6 +13,8 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
 const (
@@ -39,14 +41,15 @@ type responseLimits struct {
 	shortReads, longReads *turnQueue
 	node                  *nodeWithCapabilities
 	nodeMemoryBytes       int64 // 0 if it is unknown
+	refusals              refusalReporter
 }
 
-func newResponseLimits(n *nodeWithCapabilities) *responseLimits {
+func newResponseLimits(n *nodeWithCapabilities, refusals refusalReporter) *responseLimits {
 	processors, bytes := runtime.GOMAXPROCS(0), int64(maxResponseBudgetBytes)
 	l := &responseLimits{node: n, shortReads: newTurnQueue(processors),
-		longReads: newTurnQueue(processors)}
+		longReads: newTurnQueue(processors), refusals: refusals}
 	if n.synodNode != nil {
-		l.nodeMemoryBytes = n.synodNode.MemoryLimit()
+		l.nodeMemoryBytes = engine.Of(n.synodNode.Node).MemoryLimit()
 	}
 	if l.nodeMemoryBytes > 0 {
 		bytes = min(max(l.nodeMemoryBytes/8, minResponseBudgetBytes), bytes)
@@ -105,6 +108,7 @@ func (l *responseLimits) checkSize(s responseSize, executed bool) error {
 func (l *responseLimits) reserve(ctx context.Context, r *budget.Reservation, bytes int64) error {
 	err := l.memory.Reserve(ctx, r, int(bytes))
 	if errors.Is(err, budget.ErrTooManyWaiters) {
+		l.refusals(ctx, metadataLookupFunc(ctx), base.RefusedRead, bytes)
 		return rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	return status.FromContextError(err).Err()
@@ -125,10 +129,11 @@ func (l *responseLimits) charge(ctx context.Context, s responseSize, write bool)
 	if err := l.checkSize(s, write); err != nil {
 		return m, err
 	}
-	switch {
-	case l.memory.Charge(ctx, &m.Reservation, int(s.memory())):
+	if l.memory.Charge(ctx, &m.Reservation, int(s.memory())) {
 		return m, nil
-	case write:
+	}
+	l.refusals(ctx, metadataLookupFunc(ctx), base.RefusedRead, s.memory())
+	if write {
 		return m, errWriteResponseDropped
 	}
 	return m, rpc.ErrResponseDropped

@@ -10,9 +10,10 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
-// This file tells the node which client sent a write, and how long the write may wait.
+// This file tells the node which client sent a request, and how long a write may wait.
 
 // defaultWriteTimeout is the deadline of a write whose client has set none. It exceeds etcd's
 // timeout by a margin, so that a node does not refuse a write that etcd would have served.
@@ -26,6 +27,29 @@ func (e serviceBase) senderOf(ctx context.Context, user string) base.Sender {
 		s.Connection, s.Address = p, p.Addr
 	}
 	return s
+}
+
+// A refusalReporter tells the operator that a call was refused because of overload. header looks up
+// the call's metadata, and bytes is the size of its request or response.
+type refusalReporter func(ctx context.Context, header func(string) string, why base.RefusalReason,
+	bytes int64)
+
+// reportRefusal is a refusalReporter.
+func (e serviceBase) reportRefusal(ctx context.Context, header func(string) string,
+	why base.RefusalReason, bytes int64) {
+	if n := e.node.synodNode; n != nil {
+		caller, _ := e.identifyCaller(ctx, e.usersAndRoles(), header)
+		engine.Of(n.Node).NoteRefusal(why, e.senderOf(ctx, caller.User), bytes)
+	}
+}
+
+// reportRefusedCall implements rpc.Options.Refused.
+func (e serviceBase) reportRefusedCall(c *rpc.Call, response bool, bytes int) {
+	why := base.RefusedForMemory
+	if response {
+		why = base.RefusedRead
+	}
+	e.reportRefusal(c.Connection(), c.Header, why, int64(bytes))
 }
 
 // timeoutFor returns how long a command of the given size may take, unless ctx ends first.

@@ -117,6 +117,7 @@ func (call *Call) Answer(message any, err error) {
 	}
 	if !c.responses.HasRoom(bytes) {
 		err = ErrResponseDropped
+		c.server.opt.Refused(call, true, bytes)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -162,6 +162,9 @@ func (c *conn) finishCall(call *Call, err error) {
 	if call.removedFromConn.Load() {
 		return
 	}
+	if err == errRequestMemoryLimit {
+		c.server.opt.Refused(call, false, call.requestBytes)
+	}
 	call.finished, call.err = true, err
 	if call.outgoingMessage.unsentBytes == 0 {
 		c.sendTrailers(call)

@@ -24,6 +24,9 @@ type Options struct {
 	// Started is called after [Starter] functions have accepted one or more calls, as soon as the
 	// connection has no more buffered input. It lets the server process those calls as one batch.
 	Started func()
+	// Refused is called if a connection has no memory for a call's request or response, of the
+	// given size. It must not block or end the call.
+	Refused func(call *Call, response bool, bytes int)
 }
 
 // A Starter tries to serve a unary call without a new goroutine. It runs on the goroutine that

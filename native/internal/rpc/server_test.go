@@ -55,7 +55,8 @@ const testResponseBudget = 64 << 20
 func newEchoServer() *echoServer {
 	e := &echoServer{heldCalls: make(chan *Call, 1), waiting: make(chan context.Context, 1)}
 	e.Server = NewServer(Options{Codec: bytesCodec{}, MaxMessageBytes: testMessageLimit,
-		Started: func() {}, Responses: budget.New(testResponseBudget),
+		Started: func() {}, Refused: func(*Call, bool, int) {},
+		Responses: budget.New(testResponseBudget),
 		Unknown: func(m string) error { return status.Error(codes.Unimplemented, m) },
 		Stream: func(v any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 			next grpc.StreamHandler) error {

@@ -25,7 +25,7 @@ type RefusalReason int
 // The reasons for refusing a request.
 const (
 	RefusedForDeadline RefusalReason = iota // a command could not have finished in time
-	RefusedForMemory                        // the waiting commands take too much memory
+	RefusedForMemory                        // commands or unfinished requests take too much memory
 	RefusedRead                             // reads or their responses take too much memory
 	RefusalReasons
 )

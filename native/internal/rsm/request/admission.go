@@ -290,7 +290,8 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 // clientWaits reports whether a command's client should keep waiting, given the node's own time
 // limit. A client with a later deadline outlasts that limit, but only while there is a leader.
 func (k *Proposals) clientWaits(now paxos.Time, p *Proposal, limit paxos.Time) bool {
-	if p.patience != 0 && now-max(p.arrivedAt, k.lastExecuted.executedAt) >= p.patience || p.clientGone() {
+	stalled := now - max(p.arrivedAt, k.lastExecuted.executedAt)
+	if p.patience != 0 && stalled >= p.patience || p.clientGone() {
 		return false
 	}
 	return now < limit || p.hasDeadline && now < p.dueAt && k.replica.LiveLeader() != paxos.NoNode
