@@ -60,6 +60,16 @@ func BenchmarkPutOnce(b *testing.B) {
 	}
 }
 
+func BenchmarkPutShared(b *testing.B) {
+	p := newPutWorkload()
+	seq := uint64(0)
+	b.ReportAllocs()
+	for b.Loop() {
+		seq++
+		p.response, _ = p.store.ApplyShared(1, seq, p.command, p.response[:0], 0)
+	}
+}
+
 func BenchmarkGet(b *testing.B) {
 	p := newPutWorkload()
 	r := Request{Op: OpRange, Range: Range{Key: p.command[5:21]}}
@@ -171,4 +181,8 @@ func TestConditionalUpdateAllocatesAtMostOnce(t *testing.T) {
 	})
 	require.EqualValues(t, seq, s.Stats().Versions)
 	require.LessOrEqual(t, allocs, 1.0)
+	require.LessOrEqual(t, testing.AllocsPerRun(2000, func() {
+		seq++
+		answer, _ = s.ApplyShared(1, seq, command, answer[:0], 0)
+	}), 1.0)
 }

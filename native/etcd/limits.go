@@ -37,7 +37,7 @@ type Limits struct {
 const grpcOverheadBytes = 512 << 10
 
 // maxNestedOps is the default limit on all comparisons and operations of a transaction. While it
-// runs, each takes up to a kilobyte on every node, although it may take only four bytes to send.
+// runs, each takes about a kilobyte on every node, although it may take only four bytes to send.
 const maxNestedOps = 1 << 15
 
 func (l *Limits) maxTxnOps() int { return cmp.Or(l.MaxTxnOps, kv.MaxTxnOps) }
@@ -56,8 +56,8 @@ func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 		return rpctypes.ErrGRPCTooManyOps
 	}
 	if most := max(maxNestedOps, 3*l.maxTxnOps()); total > most {
-		return status.Errorf(codes.InvalidArgument, "synod: the transaction has %d comparisons and "+
-			"operations in all, but the limit is %d: split it, or raise --max-txn-ops to %d",
+		return status.Errorf(codes.InvalidArgument, "synod: the transaction has %d comparisons "+
+			"and operations in all, but the limit is %d: split it, or raise --max-txn-ops to %d",
 			total, most, (total+2)/3)
 	}
 	return nil

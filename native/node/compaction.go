@@ -16,9 +16,9 @@ const (
 	// takes about 0.05 ms. Clients have to wait for the whole batch, so the leader then pauses for
 	// as long as the batch took.
 	compactionSweepsPerBatch = 32
-	// maxOwedSweepsAtOnce is the number of sweeps up to which one batch makes up for all the changes
-	// that writes have created. A larger debt is spread over several batches, so that a batch never
-	// delays clients for longer than those writes did.
+	// maxOwedSweepsAtOnce is the number of sweeps up to which one batch makes up for all the
+	// changes that writes have created. A larger debt is spread over several batches, so that no
+	// batch delays clients for much longer than those writes did.
 	maxOwedSweepsAtOnce = 1024
 	// minFreedVersionsForGC is how many versions a compaction must free for the node to return
 	// memory to the operating system at once. For fewer, the next regular garbage collection is

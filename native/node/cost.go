@@ -42,6 +42,10 @@ func newWriteCostLimits(c *Config) writeCostLimits {
 	return l
 }
 
+// MemoryLimit returns Config.MemoryBytes, so that a server can fit its own buffers within it. If
+// that is 0, it returns the Go runtime's memory limit at the time of Open, or 0 if there was none.
+func (n *Node) MemoryLimit() int64 { return n.machine.costLimits.memoryBytes }
+
 // responseBytes returns the size of the largest response that this node can afford, as
 // kv.Store.ApplyShared defines it.
 func (l *writeCostLimits) responseBytes(s *kv.Stats) int64 {

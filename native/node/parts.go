@@ -27,8 +27,8 @@ const (
 )
 
 // proposeInParts implements Do for a command that does not fit into one log entry. Only the last
-// part changes any keys, so a failure before it means that the command definitely had no effect. All
-// of the command's work also falls on the last part.
+// part changes any keys, so a failure before it means that the command definitely had no effect.
+// All of the command's work also falls on the last part.
 func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) ([]byte, error) {
 	size := min(commandPartBytes, n.cfg.Limits.EntryBytes-commandPartOverhead)
 	id := n.cfg.Env.Random()
