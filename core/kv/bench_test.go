@@ -157,6 +157,11 @@ func TestPutAllocatesOnce(t *testing.T) {
 		p.response = p.store.Apply(command, p.response[:0])
 	})
 	require.LessOrEqual(t, allocs, 1.0, "one for the version, few for trees")
+	var seq uint64
+	require.LessOrEqual(t, testing.AllocsPerRun(2000, func() {
+		seq++
+		p.response, _ = p.store.ApplyShared(1, seq, command, p.response[:0], 0)
+	}), 1.0)
 }
 
 func TestReadAllocatesNothing(t *testing.T) {

@@ -70,6 +70,9 @@ func appendOpResult(dst []byte, r *Response) []byte {
 const maxKeyValueOverhead = 50
 
 func appendKeyValues(dst []byte, kvs []KeyValue) []byte {
+	if len(kvs) == 0 {
+		return append(dst, 0)
+	}
 	bytes := binary.MaxVarintLen64
 	for i := range kvs {
 		bytes += len(kvs[i].Key) + len(kvs[i].Value) + maxKeyValueOverhead

@@ -62,6 +62,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 		s.contentDigest -= k.digest()
 	}
 	k = s.mutableSession(k)
+	s.lastSession = k
 	k.highestSeq, k.lastUsed = max(high, seq), s.sessionLRUClock
 	s.contentDigest += k.digest()
 	if seq <= high {
@@ -77,6 +78,11 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 
 // session returns the session of a client, nil if it has none.
 func (s *Store) session(client uint64) *clientSession {
+	// Commands arrive in runs from one client. A session that this store owns is modified in place,
+	// and only the command of another client can evict it, which also replaces s.lastSession.
+	if k := s.lastSession; k != nil && k.client == client && k.cowOwner == s.cowOwner {
+		return k
+	}
 	s.sessionSearchKey.client = client
 	k, _ := s.sessions.Get(&s.sessionSearchKey)
 	return k

@@ -17,12 +17,12 @@ const (
 // A responseBound limits the memory of the response to the current command. The zero value sets no
 // limit.
 type responseBound struct {
-	// appendResponse is appendBoundedResponse. It is a field, so that the linker omits that code
+	// appendLong is appendLongResponse. It is a field, so that the linker omits that code
 	// from a program that never calls ApplyShared.
-	appendResponse func(s *Store, dst []byte) []byte
-	encodedBytes   int64 // the largest response to encode
-	sharedBytes    int64 // the largest response to return without encoding it
-	sortBatch      int64
+	appendLong   func(s *Store, dst []byte) []byte
+	encodedBytes int64 // the largest response to encode
+	sharedBytes  int64 // the largest response to return without encoding it
+	sortBatch    int64
 
 	heldElements int64
 	omitted      []omittedList // in the order of the response
@@ -59,7 +59,7 @@ func (s *Store) ApplyShared(
 // applyWithinBound implements ApplyShared, once the sizes in s.bound are set.
 func (s *Store) applyWithinBound(client, seq uint64, command, dst []byte) ([]byte, *Response) {
 	b := &s.bound
-	b.appendResponse = (*Store).appendBoundedResponse
+	b.appendLong = (*Store).appendLongResponse
 	// A reply that is stored for retries has to be encoded.
 	b.encodedBytes = max(b.encodedBytes, int64(s.limits.ReplyBytes))
 	dst = s.applyInSession(client, seq, false, command, dst)
@@ -71,7 +71,7 @@ func (s *Store) applyWithinBound(client, seq uint64, command, dst []byte) ([]byt
 // mayHold reports whether the response has room for n more elements, and if so, reserves it.
 func (s *Store) mayHold(n int64) bool {
 	b := &s.bound
-	if b.appendResponse == nil {
+	if b.appendLong == nil {
 		return true
 	}
 	if (b.heldElements+n)*elementBytes > max(b.sharedBytes, b.encodedBytes) {
@@ -90,13 +90,17 @@ func (s *Store) omit(out *Response, q Range) {
 	s.bound.omitted = append(s.bound.omitted, omittedList{of: out, query: q, at: at})
 }
 
-// appendBoundedResponse appends the encoding of s.scratchResponse to dst if it is short. Otherwise
-// it leaves its digest in s.bound.
-func (s *Store) appendBoundedResponse(dst []byte) []byte {
+// isExceededBy reports whether r may be too long to encode.
+func (b *responseBound) isExceededBy(r *Response) bool {
+	// Most commands are puts that return no pair, so do not measure those.
+	return b.appendLong != nil && (r.Op != OpPut || len(r.KVs) > 0) &&
+		(len(b.omitted) > 0 || r.roughSize() > b.encodedBytes)
+}
+
+// appendLongResponse leaves the digest of s.scratchResponse in s.bound. If the response turns out
+// to be short, it appends the encoding to dst instead.
+func (s *Store) appendLongResponse(dst []byte) []byte {
 	b, out := &s.bound, &s.scratchResponse
-	if len(b.omitted) == 0 && out.roughSize() <= b.encodedBytes {
-		return AppendResponse(dst, out)
-	}
 	// A digest begins with the length of its input, so it takes two passes.
 	measured := s.streamResponse(nil)
 	if measured.size <= b.encodedBytes {

@@ -94,15 +94,16 @@ type Store struct {
 	scratchRequest     Request
 	scratchTxn         Txn // reused for scratchRequest.Txn
 	scratchResponse    Response
-	nextSubRevision    int64         // number of writes that the command has made so far
-	pendingPutBytes    int64         // bytes that the puts will add
-	compareResults     []bool        // whether the compares held, for each transaction that runs
-	compareResultIndex int           // index in compareResults
-	txnResponses       []Response    // zeroed space for the responses of a transaction
-	bound              responseBound // in force only during ApplyShared
-	versionSearchKey   keyVersion    // key of a search in a tree of versions
-	leaseSearchKey     Lease         // key of a search in a tree of leases
-	sessionSearchKey   clientSession // key of a search in the tree of sessions
+	nextSubRevision    int64          // number of writes that the command has made so far
+	pendingPutBytes    int64          // bytes that the puts will add
+	compareResults     []bool         // whether the compares held, for each transaction that runs
+	compareResultIndex int            // index in compareResults
+	txnResponses       []Response     // zeroed space for the responses of a transaction
+	bound              responseBound  // in force only during ApplyShared
+	versionSearchKey   keyVersion     // key of a search in a tree of versions
+	leaseSearchKey     Lease          // key of a search in a tree of leases
+	lastSession        *clientSession // of the last command; saves a search
+	sessionSearchKey   clientSession  // key of a search in the tree of sessions
 }
 
 // New returns an empty store at revision 1.
@@ -138,7 +139,7 @@ func (s *Store) Clone() *Store {
 	c.leasesByRenewal = s.leasesByRenewal.Copy()
 	c.leasedKeys = s.leasedKeys.Copy()
 	c.scratchRequest, c.scratchTxn, c.scratchResponse = Request{}, Txn{}, Response{}
-	c.compareResults, c.txnResponses = nil, nil
+	c.compareResults, c.txnResponses, c.lastSession = nil, nil, nil
 	return &c
 }
 
@@ -259,8 +260,8 @@ func (s *Store) execute(dst []byte) []byte {
 	if code := s.checkAndRunRequest(); code != OK {
 		return s.appendErrorResponse(dst, code)
 	}
-	if s.bound.appendResponse != nil {
-		dst = s.bound.appendResponse(s, dst)
+	if s.bound.isExceededBy(&s.scratchResponse) {
+		dst = s.bound.appendLong(s, dst)
 	} else {
 		dst = AppendResponse(dst, &s.scratchResponse)
 	}
