@@ -151,7 +151,7 @@ bench-node: bin/synod
 bench-links:
 	go -C native/bench run -pgo=auto ./links
 
-## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes six minutes)
+## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes seven minutes)
 bench-recovery: bin/synod
 	go -C native/bench run ./recovery
 

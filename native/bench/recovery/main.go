@@ -1,10 +1,12 @@
 // Command recovery measures how quickly a three-node cluster on slow links returns to normal after
 // a follower has fallen behind, during a rolling restart, and after overload. It also measures
-// how many writes succeed during an overload. It compares Synod with etcd 3.7.
+// how many writes succeed during an overload, and beside an import. It compares Synod with
+// etcd 3.7.
 //
 //	make bench-recovery
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes
+//	go -C native/bench run ./recovery -only import    # takes about a minute
 //	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
 //
 // Each measurement runs once, on a new cluster of each program. The rate of the links limits the
@@ -46,7 +48,7 @@ type benchRunner struct {
 
 func main() {
 	var b benchRunner
-	flag.StringVar(&b.selectedBenchmarks, "only", "log,snapshot,restart,overload,sustained",
+	flag.StringVar(&b.selectedBenchmarks, "only", "log,snapshot,restart,overload,sustained,import",
 		"measurements to run, separated by commas")
 	flag.IntVar(&b.basePort, "port", 32000, "first of 24 loopback ports")
 	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
@@ -68,7 +70,8 @@ func selectBenchmarks(names string) ([]benchmark, error) {
 	all := []benchmark{catchUpFromLogBenchmark(near), catchUpFromLogBenchmark(far),
 		catchUpFromSnapshotBenchmark(near), catchUpFromSnapshotBenchmark(far),
 		rollingRestartBenchmark(), overloadBenchmark(), sustainedOverloadBenchmark(1.3),
-		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), peakMemoryBenchmark()}
+		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), importBenchmark(),
+		peakMemoryBenchmark()}
 	var chosen []benchmark
 	for name := range strings.SplitSeq(names, ",") {
 		named := slices.DeleteFunc(slices.Clone(all), func(m benchmark) bool {
@@ -76,7 +79,7 @@ func selectBenchmarks(names string) ([]benchmark, error) {
 		})
 		if len(named) == 0 {
 			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, overload, "+
-				"sustained or memory", name)
+				"sustained, import or memory", name)
 		}
 		chosen = append(chosen, named...)
 	}
