@@ -215,6 +215,8 @@ soak: mutants mutants-sim soak-tests soak-clients soak-seeds soak-parsers
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
+# These tests would take ten times as long with the race detector, or miss their clients' deadlines.
+soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts
 soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
@@ -226,8 +228,8 @@ soak-tests: build systems wasm-core allocations
 	CGO_ENABLED=1 go test -race -run Campaign ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	.ci/setup systemd
-	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip OneMillion ./native/synod/...
-	go test -timeout 30m -run OneMillion ./native/synod # takes ten times as long with -race
+	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
+	go test -timeout 40m -run '$(heavy)' ./native/synod
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 

@@ -36,6 +36,13 @@ func TestMain(m *testing.M) {
 		main()
 		os.Exit(0)
 	}
+	if settings := os.Getenv(runAsLightClientsEnv); settings != "" {
+		if err := runLightClients(settings); err != nil {
+			fmt.Fprintln(os.Stderr, "the light clients:", err)
+			os.Exit(1)
+		}
+		os.Exit(0)
+	}
 	code := m.Run()
 	tools.remove()
 	os.Exit(code)
