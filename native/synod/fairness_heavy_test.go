@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"strings"
@@ -10,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
 )
@@ -25,9 +28,12 @@ type heavyClient struct {
 
 var heavyClients = []heavyClient{
 	{"import on one connection", importOn(1)},
+	{"import on many connections", importOn(importWriters)},
+	{"burst", startBursts},
 	{"paused reader", startPausedReader},
 	{"large lists", startLargeLists},
 	{"many watches", startWatches},
+	{"many logins", startLogins},
 }
 
 // The links need four seconds for the writes that an import keeps in flight. etcd serves such an
@@ -77,6 +83,17 @@ func sendBurst(ctx context.Context, client *clientv3.Client, result *tally) {
 		})
 	}
 	running.Wait()
+}
+
+func startBursts(c *loadedCluster, node int) func() {
+	client, result := c.connect(node), new(tally)
+	stop := c.repeat(1, func(ctx context.Context, _ int) { sendBurst(ctx, client, result) })
+	c.eventually("the burst to arrive", func() bool { return result.successes() > 0 })
+	return func() {
+		stop()
+		result.requireNoFailure(c.t)
+		assert.GreaterOrEqual(c.t, result.successes(), burstPuts)
+	}
 }
 
 // A pausableConn delivers nothing while its lock is held, like the socket of a stopped process.
@@ -186,5 +203,32 @@ func startWatches(c *loadedCluster, node int) func() {
 		stop()
 		result.requireNoFailure(c.t)
 		assert.Greater(c.t, result.successes(), 1, "changes that reached every watch")
+	}
+}
+
+// startLogins keeps more logins in flight than a node can check within a light client's deadline.
+// Half of them have an outdated password. The node may refuse any of them.
+func startLogins(c *loadedCluster, node int) func() {
+	const logins = 10_000
+	clients, result := c.connectMany(node, 8), new(tally)
+	flood, cancel := context.WithCancel(c.t.Context())
+	stop := c.repeat(logins, func(_ context.Context, i int) {
+		result.callAndBackOff(flood, func(ctx context.Context) error {
+			_, err := clients[i%len(clients)].Authenticate(ctx, "heavy",
+				[]string{loadPassword, "outdated"}[i%2])
+			if errors.Is(err, rpctypes.ErrAuthFailed) ||
+				errors.Is(err, rpctypes.ErrAuthNotEnabled) {
+				return nil
+			}
+			return err
+		})
+	})
+	c.eventually("the first logins", func() bool { return result.successes() >= 100 })
+	before := result.successes()
+	return func() {
+		c.t.Log("the heavy client:", result)
+		cancel()
+		stop()
+		require.Greater(c.t, result.successes(), before, "the logins have stalled")
 	}
 }
