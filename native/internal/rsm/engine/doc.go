@@ -95,6 +95,7 @@
 //	making a membership change                ../request/change.go      Work
 //	deciding when a new disk may serve reads  ../request/readiness.go   Check
 //	delaying messages outside the quorum      ../peer/coalesce.go       Delays
+//	dropping needless retransmissions         ../peer/repeats.go        Drops
 //	sharing votes with distant followers      ../peer/pairs.go          Share
 //	writing and syncing log records           ../storage/journal.go     writeAndSync
 //	executing chosen commands                 ../apply/queue.go         applyEntries

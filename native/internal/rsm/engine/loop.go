@@ -47,6 +47,7 @@ type eventLoop struct {
 	hashChecker  *peer.HashChecker
 	addressBook  *peer.AddressBook
 	coalescer    peer.Coalescer
+	repeats      peer.RepeatFilter
 	quorumPairs  *peer.Pairs
 	leaderPolicy *placement.Policy
 
@@ -130,6 +131,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	// that is processed before the bootstrap is dropped.
 	for i := range b.handshakes {
 		l.peers.NoteHello(&b.handshakes[i])
+		l.repeats.Reset(paxos.NodeID(b.handshakes[i].Node))
 		l.roster.OnHello(&b.handshakes[i])
 		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
 			b.handshakes[i].Incarnation)
@@ -313,6 +315,9 @@ func (l *eventLoop) send(m *paxos.Message) {
 	l.traceEvents.Message(trace.Send, number, m)
 	if witness, _ := l.peers.Witness(); m.To == witness && m.To != 0 {
 		l.peers.SendWitness(m)
+		return
+	}
+	if l.repeats.Drops(l.currentTurn.Now, paxos.Time(l.cfg.Election)/2, m) {
 		return
 	}
 	lane := wire.Bulk

@@ -138,6 +138,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	case paxos.Fetch:
 		l.catchUpSupplier.Confirm(m.From, m.Span.Lo)
 	case paxos.Accepted:
+		l.repeats.NoteAccepted(now, &m)
 		l.coalescer.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
 	case paxos.ReadOK:
 		l.coalescer.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
