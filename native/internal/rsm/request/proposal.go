@@ -43,7 +43,10 @@ type Proposal struct {
 	err     error // the result of an internal command, once it has ended
 }
 
-// bytes returns the size of a command, including its overhead.
+// memory returns the number of bytes that a waiting command occupies.
+func (p *Proposal) memory() int { return commandMemoryBytes + len(p.command) }
+
+// bytes returns the number of bytes that a command needs on a link or in the log.
 func (p *Proposal) bytes() int { return commandOverheadBytes + len(p.command) }
 
 // cost returns a command's share of the cluster's capacity, in bytes.

@@ -7,8 +7,9 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 )
 
-// commandOverheadBytes is the memory and the work of a command apart from its bytes, in bytes.
-const commandOverheadBytes = 1 << 10
+// In addition to its own bytes, a command needs about commandOverheadBytes on a link or in the log,
+// and commandMemoryBytes of memory while it waits.
+const commandOverheadBytes, commandMemoryBytes = 128, 1 << 10
 
 // A fairQueue holds the commands that wait to be proposed or forwarded, and decides which is next:
 //
@@ -42,7 +43,7 @@ type fairQueue struct {
 // A line is a list of commands in order of arrival.
 type line struct {
 	first, last *Proposal
-	bytes       int
+	bytes       int // the memory of the commands
 
 	// The remaining fields are used only for the line of a client.
 	isClient   bool
@@ -57,7 +58,7 @@ func (l *line) push(p *Proposal) {
 	} else {
 		l.last.next = p
 	}
-	l.last, l.bytes = p, l.bytes+p.bytes()
+	l.last, l.bytes = p, l.bytes+p.memory()
 }
 
 func (l *line) remove(p *Proposal) {
@@ -71,7 +72,7 @@ func (l *line) remove(p *Proposal) {
 	} else {
 		p.next.prev = p.prev
 	}
-	p.line, p.prev, p.next, l.bytes = nil, nil, nil, l.bytes-p.bytes()
+	p.line, p.prev, p.next, l.bytes = nil, nil, nil, l.bytes-p.memory()
 }
 
 // addFromClient queues a new command of this node's client with the given connection.
@@ -79,7 +80,7 @@ func (q *fairQueue) addFromClient(p *Proposal, connection any) {
 	if len(q.turns) == 0 {
 		q.served[0] = max(q.served[0], q.lastServed)
 	}
-	q.count, q.clientBytes = q.count+1, q.clientBytes+p.bytes()
+	q.count, q.clientBytes = q.count+1, q.clientBytes+p.memory()
 	if l := q.clients[connection]; l != nil {
 		l.push(p)
 		return
@@ -181,7 +182,7 @@ func (q *fairQueue) remove(p *Proposal) {
 		}
 		return
 	}
-	if q.clientBytes -= p.bytes(); l.first != nil {
+	if q.clientBytes -= p.memory(); l.first != nil {
 		heap.Fix(&q.turns, l.heapIndex)
 		return
 	}
