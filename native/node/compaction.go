@@ -1,6 +1,7 @@
 package node
 
 import (
+	"runtime"
 	"runtime/debug"
 	"slices"
 	"time"
@@ -40,6 +41,7 @@ const (
 // the revisions, so that a new leader can continue the schedule.
 type compactor struct {
 	schedule compactionSchedule
+	garbage  compactedGarbage
 
 	sweepPending        bool       // commands that free compacted versions may still be pending
 	lastSweepAt         paxos.Time // when they were proposed
@@ -54,6 +56,9 @@ func (k *compactor) tick(
 ) (commands [][]byte, next paxos.Time) {
 	now, stats := v.Now, &state.stats
 	k.releaseMemory(stats.Versions, state.compactionInProgress)
+	if k.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
+		go runtime.GC()
+	}
 	rev := k.schedule.dueRevision(now, stats.Revision, v.Leads)
 	if rev > max(stats.CompactRevision, 0) {
 		// If this compaction fails, the next one covers it.
