@@ -85,7 +85,7 @@ var importRules = []importRule{
 		"native/internal/rsm", "native/internal/seeds", "native/internal/conform",
 		"native/internal/metric"}, thirdParty: []string{"*"}},
 	{dir: "native/etcd", ownDirs: []string{"core/paxos", "core/kv", "native/node",
-		"native/snapfile",
+		"native/snapfile", "native/internal/bufpool",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire",
 		"native/internal/rsm/base"}, thirdParty: []string{"*"}},
 }

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/bufpool"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/node"
 )
@@ -81,6 +82,9 @@ func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 		s.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}
+	if n := len(message) + commandOverheadBytes; n > bufpool.MinBytes {
+		w.command = bufpool.Get(n)
+	}
 	command, err := s.encodeCommand(w.command[:0], &r)
 	if err != nil || r.Large {
 		return false
@@ -121,8 +125,8 @@ type kvFastPathCall struct {
 // busy node's garbage.
 var kvFastPathCallPool = sync.Pool{New: func() any { return new(kvFastPathCall) }}
 
-// maxPooledCommandBytes is the size of the largest command buffer that is returned to the pool.
-const maxPooledCommandBytes = 16 << 10
+// commandOverheadBytes is how much longer than its request a command usually is at most.
+const commandOverheadBytes = 256
 
 // maxUnsentCopyBytes is the backlog of a connection from which single reads avoid copying values.
 const maxUnsentCopyBytes = 2 << 20
@@ -132,11 +136,16 @@ var _ node.Waiter = (*kvFastPathCall)(nil)
 // Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
 func (w *kvFastPathCall) Flush() {
 	w.call.Flush()
-	if !w.hasOwnGoroutine && cap(w.command) <= maxPooledCommandBytes {
-		w.kvFastPathHandler, w.call = nil, nil
-		w.messages.release()
-		kvFastPathCallPool.Put(w)
+	if w.hasOwnGoroutine {
+		return
 	}
+	if cap(w.command) >= bufpool.MinBytes {
+		bufpool.Put(w.command)
+		w.command = nil
+	}
+	w.kvFastPathHandler, w.call = nil, nil
+	w.messages.release()
+	kvFastPathCallPool.Put(w)
 }
 
 // Answer implements node.Waiter.
