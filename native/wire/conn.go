@@ -250,6 +250,21 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 	}
 }
 
+// WriteFrom sends all of r as one binary message, without holding it in memory. It reads r no
+// faster than the kernel accepts the data. After an error, the connection can no longer be used.
+func (c *Conn) WriteFrom(r io.Reader) error {
+	c.sendMu.Lock()
+	defer c.sendMu.Unlock()
+	w, err := c.webSocket.Writer(c.ctx, websocket.MessageBinary)
+	if err == nil {
+		_, err = io.Copy(w, r)
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	return wrapCloseError(err)
+}
+
 // Write sends a text or binary message, and returns once the kernel has accepted it.
 func (c *Conn) Write(msg []byte, text bool) error {
 	typ, opcode := websocket.MessageBinary, byte(opcodeBinary)
