@@ -14,7 +14,6 @@ import (
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 	"github.com/synodlab/synod/native/internal/rsm/base"
-	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
 const (
@@ -49,7 +48,7 @@ func newResponseLimits(n *nodeWithCapabilities, refusals refusalReporter) *respo
 	l := &responseLimits{node: n, shortReads: newTurnQueue(processors),
 		longReads: newTurnQueue(processors), refusals: refusals}
 	if n.synodNode != nil {
-		l.nodeMemoryBytes = engine.Of(n.synodNode.Node).MemoryLimit()
+		l.nodeMemoryBytes = base.LoadOf(n.synodNode.Node).Config.MemoryBytes
 	}
 	if l.nodeMemoryBytes > 0 {
 		bytes = min(max(l.nodeMemoryBytes/8, minResponseBudgetBytes), bytes)

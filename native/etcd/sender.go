@@ -10,7 +10,6 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rsm/base"
-	"github.com/synodlab/synod/native/internal/rsm/engine"
 )
 
 // This file tells the node which client sent a request, and how long a write may wait.
@@ -39,7 +38,8 @@ func (e serviceBase) reportRefusal(ctx context.Context, header func(string) stri
 	why base.RefusalReason, bytes int64) {
 	if n := e.node.synodNode; n != nil {
 		caller, _ := e.identifyCaller(ctx, e.usersAndRoles(), header)
-		engine.Of(n.Node).NoteRefusal(why, e.senderOf(ctx, caller.User), bytes)
+		load := base.LoadOf(n.Node)
+		load.Counters.Refusals.Add(load.Config.Now(), why, e.senderOf(ctx, caller.User), bytes)
 	}
 }
 

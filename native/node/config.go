@@ -177,7 +177,7 @@ func (c *Config) engineConfig() base.Config {
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: storeCodec{},
-		MemoryBytes: c.MemoryBytes, Name: c.Name, Priority: c.Priority, OlderVoters: true,
+		MemoryBytes: c.memoryLimit(), Name: c.Name, Priority: c.Priority, OlderVoters: true,
 	}
 	cfg.Apply(c.engineConfigOverride)
 	return cfg

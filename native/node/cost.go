@@ -34,17 +34,17 @@ type writeCostLimits struct {
 }
 
 func newWriteCostLimits(c *Config) writeCostLimits {
-	l := writeCostLimits{cmp.Or(c.MaxWriteWork, defaultMaxWriteWork), c.MemoryBytes}
-	// Outside a container, GOMEMLIMIT is the only hint of how much memory the node may use.
-	if soft := debug.SetMemoryLimit(-1); l.memoryBytes == 0 && soft < math.MaxInt64 {
-		l.memoryBytes = soft
-	}
-	return l
+	return writeCostLimits{cmp.Or(c.MaxWriteWork, defaultMaxWriteWork), c.memoryLimit()}
 }
 
-// MemoryLimit returns Config.MemoryBytes, so that a server can fit its own buffers within it. If
-// that is 0, it returns the Go runtime's memory limit at the time of Open, or 0 if there was none.
-func (n *Node) MemoryLimit() int64 { return n.machine.costLimits.memoryBytes }
+// memoryLimit returns the memory within which queues and responses must fit, or 0 if it is unknown.
+func (c *Config) memoryLimit() int64 {
+	// Outside a container, GOMEMLIMIT is the only hint of how much memory the node may use.
+	if soft := debug.SetMemoryLimit(-1); c.MemoryBytes == 0 && soft < math.MaxInt64 {
+		return soft
+	}
+	return c.MemoryBytes
+}
 
 // responseBytes returns the size of the largest response that this node can afford, as
 // kv.Store.ApplyShared defines it.

@@ -14,6 +14,7 @@ import (
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
 type Node struct {
 	engineHandle // gives the simulator access to the engine
+	loadHandle   // gives package etcd access to the memory limit and the refusals
 
 	cfg     *base.Config
 	quota   storeSizeQuota
@@ -27,7 +28,10 @@ type Node struct {
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
 
-type engineHandle = engine.Handle
+type (
+	engineHandle = engine.Handle
+	loadHandle   = base.LoadHandle
+)
 
 // Open starts a node: it replays the log and begins to dial the peers. The caller must serve
 // [Node.Peers] at the node's peer address. Open fails with a configuration error, a *MismatchError,
@@ -50,6 +54,7 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.engineHandle = n.engine.Handle()
+	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters()}.Handle()
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
 	n.engine.Run()
 	return n, nil

@@ -42,15 +42,6 @@ func (n *Node) Roster() *peer.Roster { return n.loop.roster }
 // Counters returns the node's counters.
 func (n *Node) Counters() *base.Counters { return n.loop.counters }
 
-// NoteRefusal records for the operator that a request or a response of the given size was refused
-// because of overload.
-func (n *Node) NoteRefusal(why base.RefusalReason, from base.Sender, bytes int64) {
-	n.loop.counters.Refusals.Add(n.cfg.Now(), why, from, bytes)
-}
-
-// MemoryLimit returns Config.MemoryBytes.
-func (n *Node) MemoryLimit() int64 { return n.cfg.MemoryBytes }
-
 // Pending returns the numbers of commands and of reads that have no answer yet.
 func (n *Node) Pending() (commands, reads int64) {
 	return n.loop.clients.Commands.Load(), n.loop.clients.Reads.Load()

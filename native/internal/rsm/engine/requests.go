@@ -76,7 +76,7 @@ func (n *Node) read(ctx context.Context, read func(),
 	submit func(call *request.Call, then func()) bool) error {
 	clients, call := &n.loop.clients, request.NewCallUntil(ctx)
 	if !clients.AdmitRead() {
-		n.NoteRefusal(base.RefusedRead, base.SenderOf(ctx), 1)
+		n.loop.counters.Refusals.Add(n.cfg.Now(), base.RefusedRead, base.SenderOf(ctx), 1)
 		return base.ErrBusy
 	}
 	// claimed is set either by the goroutine that calls read or by a caller that gives up,
