@@ -95,7 +95,8 @@
 // [Store.Watch] reads the history from any revision that has not been compacted. It returns batches
 // of bounded size that end at revision boundaries. It does not modify the store, so a driver can
 // serve lagging watches from a clone. For watches that are up to date, the driver reads the new
-// events once with [Store.Changes] and filters them with [Watch.Wants].
+// events once with [Store.Changes] and filters them with [Watch.Wants]. One revision may delete
+// every key, so only [Watch.Fragment] bounds the memory of a batch strictly.
 //
 // As in etcd, a watch may start at the compacted revision itself, and then also receives the
 // deletions of that revision.

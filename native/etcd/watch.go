@@ -9,6 +9,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
@@ -142,13 +143,25 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 		for _, m := range messages {
 			m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
 			m.Header.RaftTerm = header.RaftTerm
-			if err := w.pacer.reserveToEncode(m); err != nil {
-				return err
-			}
-			if err := stream.Send(m); err != nil {
+			if err := w.send(stream, m); err != nil {
 				return err
 			}
 		}
 		w.pacer.memory.Release() // the transport counts a message that it has not sent yet
 	}
+}
+
+// send sends a queued message, or the messages for which it is a placeholder.
+func (s *watchStream) send(stream pb.Watch_WatchServer, m queuedMessage) error {
+	if m.placeholder != nil {
+		return m.placeholder.sendEvents(func(events []*mvccpb.Event, more bool) error {
+			part := *m.WatchResponse // m outlives the memory reserved for the events
+			part.Events, part.Fragment = events, more
+			return s.send(stream, queuedMessage{WatchResponse: &part})
+		})
+	}
+	if err := s.pacer.reserveToEncode(m.WatchResponse); err != nil {
+		return err
+	}
+	return stream.Send(m.WatchResponse)
 }

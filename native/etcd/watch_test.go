@@ -362,7 +362,7 @@ func TestSnapshotInstallCancelsWatchesThatWouldMissEvents(t *testing.T) {
 		require.NoError(t, s.catchUpWatchers())
 		messages, _ := s.takeQueued()
 		for _, m := range messages {
-			heard[m.WatchId] += responseText(m)
+			heard[m.WatchId] += responseText(m.WatchResponse)
 		}
 	}
 	require.Equal(t, map[int64]string{
@@ -404,5 +404,6 @@ func TestWatchFromAJustCompactedRevisionIsCanceledWithoutEvents(t *testing.T) {
 	h.dispatchFromStore(store.Clone())
 	require.NoError(t, s.catchUpWatchers())
 	messages, _ = s.takeQueued()
-	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n", responseText(messages[0]))
+	require.Equal(t, "  watch 0 revision 0 canceled compacted 4\n",
+		responseText(messages[0].WatchResponse))
 }

@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"slices"
 	"sort"
 	"sync"
 
@@ -153,16 +154,21 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	all := kv.Watch{Key: []byte{0}, End: []byte{0}, PrevKV: true}
 	var events []kv.Event
 	for next.Revision <= newest {
+		var large bool
 		var code kv.Code
-		events, next, code = store.Watch(&all, next, watchDispatchBatchBytes, events[:0])
+		events, next, large, code = readWholeRevisions(store, all, next, watchDispatchBatchBytes,
+			events)
 		h.mu.Lock()
-		if code != kv.OK {
-			h.skipCompactedRevisions(newest)
+		switch {
+		case code != kv.OK:
+			h.skipCompactedRevisions()
 			next.Revision = newest + 1
-		} else {
+		case large:
+			h.dispatchLargeRevision(store, next.Revision-1)
+		default:
 			h.dispatch(events)
-			h.dispatchedRev = next.Revision - 1
 		}
+		h.dispatchedRev = next.Revision - 1
 		for s := range h.awaitingProgress {
 			s.answerProgressRequest()
 		}
@@ -170,10 +176,10 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	}
 }
 
-// skipCompactedRevisions moves the hub past a gap in the history. A gap occurs when this node
+// skipCompactedRevisions prepares the hub to skip a gap in the history. A gap occurs when this node
 // installs another node's snapshot in which some events are already compacted. Every watcher then
 // has to read the history itself, and so finds out whether it missed any events.
-func (h *watchHub) skipCompactedRevisions(newest int64) {
+func (h *watchHub) skipCompactedRevisions() {
 	for s := range h.streams {
 		for _, w := range s.watchers {
 			if w.group != nil {
@@ -181,7 +187,21 @@ func (h *watchHub) skipCompactedRevisions(newest int64) {
 			}
 		}
 	}
-	h.dispatchedRev = newest
+}
+
+// newestStore returns a copy of the store that has at least the revisions up to h.dispatchedRev.
+// The caller must not hold mu.
+func (h *watchHub) newestStore() (*kv.Store, error) {
+	if h.storeCopier == nil {
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		return h.store, nil
+	}
+	store, _, err := h.storeCopier.State()
+	if err != nil {
+		return nil, nodeErrorToGRPC(err)
+	}
+	return store, nil
 }
 
 // dispatch queues events for the watchers that want them. The events must directly follow
@@ -221,8 +241,7 @@ func (h *watchHub) dispatch(events []kv.Event) {
 	h.groupsWithEvents = touched
 }
 
-// enqueue delivers new events to a watcher. If too many bytes are already queued, it marks the
-// watcher as lagging instead, so that it reads the events from the history later.
+// enqueue delivers new events to a watcher, unless it cannot keep up.
 func (h *watchHub) enqueue(w *watcher, events []*mvccpb.Event, bytes int) {
 	if w.nextRev.Revision > events[0].Kv.ModRevision {
 		events = events[sort.Search(len(events), func(i int) bool {
@@ -232,13 +251,20 @@ func (h *watchHub) enqueue(w *watcher, events []*mvccpb.Event, bytes int) {
 			return
 		}
 	}
-	s := w.stream
-	if s.queuedBytes > 0 && (s.queuedBytes+bytes > maxStreamQueueBytes ||
+	if h.keepsUp(w, bytes) {
+		w.stream.queueEvents(w, events, events[len(events)-1].Kv.ModRevision, bytes)
+	}
+}
+
+// keepsUp reports whether more bytes may be queued for a watcher. If not, it marks the watcher as
+// lagging, so that it reads the events from the history later.
+func (h *watchHub) keepsUp(w *watcher, bytes int) bool {
+	if s := w.stream; s.queuedBytes > 0 && (s.queuedBytes+bytes > maxStreamQueueBytes ||
 		h.queuedBytes+bytes > maxTotalQueueBytes) {
 		h.markLagging(w)
-		return
+		return false
 	}
-	s.queueEvents(w, events, events[len(events)-1].Kv.ModRevision, bytes)
+	return true
 }
 
 // markLagging moves an up-to-date watcher from the index to its stream's lagging list. From there
@@ -266,6 +292,14 @@ func (h *watchHub) addWatcher(w *watcher) bool {
 func (h *watchHub) hasCaughtUpTo(stats *kv.Stats) bool {
 	return h.knowsStoreRevision() && h.storeStats.Revision >= stats.Revision &&
 		h.storeStats.CompactRevision >= stats.CompactRevision
+}
+
+func appendEventsAsProto(dst []*mvccpb.Event, events []kv.Event, withPrev bool) []*mvccpb.Event {
+	dst = slices.Grow(dst, len(events))
+	for i := range events {
+		dst = append(dst, eventToProto(&events[i], withPrev))
+	}
+	return dst
 }
 
 // eventToProto converts e to etcd's event type. It allocates the event and its pairs together.

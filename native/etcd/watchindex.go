@@ -173,6 +173,17 @@ func (x *watchIndex) remove(w *watcher) {
 	x.setWatchGroupsForRange(&w.Watch, rest)
 }
 
+// allGroups returns a new list of all groups.
+func (x *watchIndex) allGroups() (all []*watchGroup) {
+	for _, groups := range x.groupsByKey {
+		all = append(all, groups...)
+	}
+	for _, groups := range x.groupsByRange {
+		all = append(all, *groups...)
+	}
+	return all
+}
+
 // visitGroupsForKey calls f with each group that watches a key.
 func (x *watchIndex) visitGroupsForKey(key []byte, f func(*watchGroup)) {
 	for _, g := range x.groupsByKey[string(key)] {

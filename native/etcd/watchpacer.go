@@ -9,39 +9,50 @@ import (
 	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
-// watchPacer makes a watch stream wait for its share of the server's memory and processors. A
-// message holds at least one whole revision, which may have deleted any number of keys.
+// watchPacer makes a watch stream wait for its share of the server's memory and processors.
 type watchPacer struct {
 	ctx    context.Context
 	limits *responseLimits
 	memory budget.Reservation // for the batch of messages that is being built or sent
 }
 
+// An eventReader reads a batch of events from a copy of the store.
+type eventReader func() ([]kv.Event, error)
+
+// readInTurn calls read in the client's turn.
+func (p *watchPacer) readInTurn(user string, read eventReader) ([]kv.Event, error) {
+	if err := p.limits.shortReads.enter(p.ctx, user); err != nil {
+		return nil, err
+	}
+	defer p.limits.shortReads.leave()
+	return read()
+}
+
 // readHistory calls read in the client's turn, and returns its events once there is memory to send
 // them. If it has to wait for that, it discards the events and reads them again. A nil pacer just
 // calls read.
-func (p *watchPacer) readHistory(user string, read func() ([]kv.Event, error)) ([]kv.Event, error) {
+func (p *watchPacer) readHistory(user string, read eventReader) ([]kv.Event, error) {
 	if p == nil {
 		return read()
 	}
 	for {
-		if err := p.limits.shortReads.enter(p.ctx, user); err != nil {
-			return nil, err
-		}
-		events, err := read()
-		p.limits.shortReads.leave()
+		events, err := p.readInTurn(user, read)
 		var size responseSize
-		for i := range events {
-			e := &events[i]
-			if size.addPair(e.KV.Key, e.KV.Value); e.Prev != nil {
-				size.addPair(e.Prev.Key, e.Prev.Value)
-			}
-		}
+		size.addEvents(events)
 		if err != nil || p.limits.memory.TryReserve(p.ctx, &p.memory, int(size.memory())) {
 			return events, err
 		}
 		if err := p.reserve(size.memory()); err != nil {
 			return nil, err
+		}
+	}
+}
+
+func (s *responseSize) addEvents(events []kv.Event) {
+	for i := range events {
+		e := &events[i]
+		if s.addPair(e.KV.Key, e.KV.Value); e.Prev != nil {
+			s.addPair(e.Prev.Key, e.Prev.Value)
 		}
 	}
 }

@@ -42,7 +42,7 @@ type watchStream struct {
 	watchers        map[int64]*watcher
 	lastWatchID     int64 // the last watch ID that the server assigned
 	laggingWatchers []*watcher
-	queue           []*pb.WatchResponse
+	queue           []queuedMessage
 	queuedBytes     int   // bytes that are queued or being sent
 	sendingBytes    int   // bytes that are being sent
 	progressRev     int64 // minimum revision for the pending progress response, or 0
@@ -51,6 +51,12 @@ type watchStream struct {
 	// Watchers that read the history wait until the hub's view of the store is at least as recent.
 	// Otherwise they could overlook a write or a compaction that the client has already seen.
 	storeStatsAtCreate kv.Stats
+}
+
+// queuedMessage is a message that waits to be sent.
+type queuedMessage struct {
+	*pb.WatchResponse
+	placeholder *largeRevisionReader // supplies the message's events, unless it is nil
 }
 
 func (h *watchHub) openStream() *watchStream {
@@ -243,7 +249,7 @@ func (s *watchStream) removeWatch(w *watcher) {
 // queue limits.
 func (s *watchStream) queueResponse(r *pb.WatchResponse, revision int64, eventBytes int) {
 	r.Header = &pb.ResponseHeader{Revision: revision}
-	s.queue = append(s.queue, r)
+	s.queue = append(s.queue, queuedMessage{WatchResponse: r})
 	s.queuedBytes += eventBytes + watchResponseOverhead
 	s.hub.queuedBytes += eventBytes + watchResponseOverhead
 	s.wakeUp()
@@ -277,7 +283,7 @@ func eventsInNextFragment(events []*mvccpb.Event) int {
 
 // takeQueued returns the queued messages for sending. Call it only after the previous batch has
 // been sent, because it stops counting that batch toward the queue limits.
-func (s *watchStream) takeQueued() (messages []*pb.WatchResponse, notify bool) {
+func (s *watchStream) takeQueued() (messages []queuedMessage, notify bool) {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	s.hub.queuedBytes -= s.sendingBytes
@@ -365,26 +371,26 @@ func (s *watchStream) readHistory(w *watcher) error {
 		h.index.add(w)
 		return nil
 	}
-	store, user := h.store, s.caller.User
+	user := s.caller.User
 	h.mu.Unlock()
+	var store *kv.Store
 	var next kv.Position
+	var large bool
 	var code kv.Code
 	events, err := s.pacer.readHistory(user, func() (events []kv.Event, err error) {
-		if h.storeCopier != nil {
-			if store, _, err = h.storeCopier.State(); err != nil {
-				return nil, nodeErrorToGRPC(err)
-			}
+		if store, err = h.newestStore(); err != nil {
+			return nil, err
 		}
-		events, next, code = store.Watch(&w.Watch, w.nextRev, watchCatchUpBatchBytes, nil)
+		events, next, large, code = readWholeRevisions(store, w.Watch, w.nextRev,
+			watchCatchUpBatchBytes, nil)
 		return events, nil
 	})
 	if err != nil {
 		h.mu.Lock()
 		return err
 	}
-	reported, bytes := make([]*mvccpb.Event, len(events)), 0
+	reported, bytes := appendEventsAsProto(nil, events, w.PrevKV), 0
 	for i := range events {
-		reported[i] = eventToProto(&events[i], w.PrevKV)
 		bytes += events[i].Bytes()
 	}
 	h.mu.Lock()
@@ -402,7 +408,9 @@ func (s *watchStream) readHistory(w *watcher) error {
 		}, 0, 0)
 		return nil
 	}
-	if len(events) > 0 {
+	if large {
+		s.queueLargeRevision(w, newLargeRevision(store, next.Revision-1))
+	} else if len(events) > 0 {
 		s.queueEvents(w, reported, next.Revision-1, bytes)
 	}
 	w.nextRev = next

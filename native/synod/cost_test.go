@@ -294,10 +294,39 @@ func (c *fullCluster) checkShapes(t *testing.T, shapes ...[]costlyShape) {
 	}
 }
 
+// checkShapesWithWatchers is checkShapes followed by costlyDeletions. A watcher of other keys must
+// cost node 2 nothing, and watchers at node 3 must receive every deletion.
+func (c *fullCluster) checkShapesWithWatchers(t *testing.T, shapes ...[]costlyShape) {
+	ctx, cancel := context.WithTimeout(t.Context(), 10*waitLimit)
+	defer cancel()
+	watch := func(node int, prefix string, options ...clientv3.OpOption) clientv3.WatchChan {
+		events := c.client(node).Watch(ctx, prefix,
+			append(options, clientv3.WithPrefix(), clientv3.WithCreatedNotify())...)
+		require.True(t, (<-events).Created)
+		return events
+	}
+	watch(2, "unrelated/")
+	watches := []clientv3.WatchChan{watch(3, "k/"),
+		watch(3, "k/", clientv3.WithFragment(), clientv3.WithPrevKV())}
+	c.checkShapes(t, append(shapes, costlyDeletions)...)
+	for _, events := range watches {
+		for first := 0; first < c.keys; first += c.keys / 2 {
+			r := <-events
+			require.NoError(t, r.Err())
+			require.Equal(t, c.keys/2, len(r.Events))
+			for i, e := range r.Events {
+				require.Equal(t, fmt.Sprintf("k/%07d", first+i), string(e.Kv.Key))
+			}
+		}
+	}
+	t.Logf("peak of %d MiB at the watched node", c.peakMiB(t, 3))
+	require.Less(t, c.peakMiB(t, 3), c.mib)
+}
+
 func TestCostlyWritesLeaveAllNodesRunning(t *testing.T) {
 	t.Parallel()
 	c := startFullCluster(t, commandWithoutRaceDetector(t), 20_000, 512)
-	c.checkShapes(t, costlyWrites[:4], costlyDeletions)
+	c.checkShapesWithWatchers(t, costlyWrites[:4])
 }
 
 func TestEveryCostlyRequestLeavesAllNodesRunning(t *testing.T) {
@@ -305,7 +334,7 @@ func TestEveryCostlyRequestLeavesAllNodesRunning(t *testing.T) {
 	for _, size := range []struct{ keys, mib int }{{100_000, 512}, {1_000_000, 1536}} {
 		t.Run(fmt.Sprint(size.keys), func(t *testing.T) {
 			c := startFullCluster(t, commandWithoutRaceDetector(t), size.keys, size.mib)
-			c.checkShapes(t, costlyWrites, costlyReads, costlyDeletions)
+			c.checkShapesWithWatchers(t, costlyWrites, costlyReads)
 		})
 	}
 }
