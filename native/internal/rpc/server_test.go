@@ -57,7 +57,7 @@ func newEchoServer() *echoServer {
 	e.Server = NewServer(Options{Codec: bytesCodec{}, MaxMessageBytes: testMessageLimit,
 		Started: func() {}, Refused: func(*Call, bool, int) {},
 		Responses: budget.New(testResponseBudget),
-		Unknown: func(m string) error { return status.Error(codes.Unimplemented, m) },
+		Unknown:   func(m string) error { return status.Error(codes.Unimplemented, m) },
 		Stream: func(v any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 			next grpc.StreamHandler) error {
 			return next(v, s)

@@ -26,6 +26,10 @@ type Sender struct {
 	OnShared func(SharedResponse)
 }
 
+// BlockedCallBytes estimates a server's memory for a call that waits on its own goroutine: the
+// stack, and copies of the request. commandBytes is the size of the call's command.
+func BlockedCallBytes(commandBytes int) int { return 8<<10 + 2*commandBytes }
+
 type senderKey struct{}
 
 // WithSender returns a context whose commands come from s.

@@ -9,7 +9,9 @@ const minCostlyRepeatBytes = 16 << 10
 // The replica retransmits after one heartbeat interval without an acknowledgment, unless the link
 // reports a backlog. A thin link whose buffers hold all of a leader's proposals reports none, and
 // would spend half of its time on copies. The zero value is ready to use.
-type RepeatFilter struct{ peers [paxos.MaxNodes]unacknowledged }
+type RepeatFilter struct {
+	peers [paxos.MaxNodes]unacknowledged
+}
 
 // unacknowledged describes the proposals that one peer has been sent but has not acknowledged.
 type unacknowledged struct {

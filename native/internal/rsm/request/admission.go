@@ -60,6 +60,9 @@ func (k *Proposals) Add(all []*Proposal) {
 		sender := p.sender()
 		p.number, p.arrivedAt, p.deadline = k.arrivals, now, now+k.noLeaderTimeout
 		p.work = paxos.Time(sender.Work)
+		if _, blocks := p.waiter.(*Call); blocks && sender.Connection != nil {
+			p.callerBytes = base.BlockedCallBytes(len(p.command))
+		}
 		if sender.Patience != 0 {
 			p.patience = paxos.Time(sender.Patience) + 2*p.work
 		}
@@ -96,7 +99,7 @@ func (k *Proposals) refuseHeaviestClients() {
 // admitFromPeer queues a forwarded command. It reports false if the peer has too many waiting.
 func (k *Proposals) admitFromPeer(p *Proposal) bool {
 	switch {
-	case p.urgent && k.queue.urgent.bytes <= maxQueuedUrgentBytes:
+	case p.urgent && k.queue.urgentWithID.bytes <= maxQueuedUrgentBytes:
 		k.queue.addAhead(p)
 	case !p.urgent && k.queue.peers[p.from].bytes <= maxQueuedPeerBytes:
 		k.noteTimeout(p)
@@ -118,22 +121,18 @@ func (k *Proposals) Dispatch(now paxos.Time) {
 	}
 	needs := k.requiredTime(now)
 	backlog := k.machineBacklog(now, leader)
-	for onlyPeers := false; ; {
-		p := k.queue.next(onlyPeers)
-		switch {
-		case p == nil && !onlyPeers:
-			return
-		case p == nil:
-		case k.endIfHopeless(now, p, needs):
-			continue
-		case p.line.isClient && !(k.hasSequenceNumberFor(p) && k.work.allows(now, p.work)):
-			onlyPeers = true // these limits apply to each node separately
-			continue
-		case k.hasRoomFor(now, p, leader, backlog) && k.dispatchOne(now, p):
-			continue
+	// These limits apply to each node separately, so they must not hold up the commands of peers.
+	ready := func(p *Proposal) bool {
+		return k.hasSequenceNumberFor(p) && (!p.line.isClient || k.work.allows(now, p.work))
+	}
+	for p := k.queue.next(ready); p != nil; p = k.queue.next(ready) {
+		if !k.endIfHopeless(now, p, needs) &&
+			!(k.hasRoomFor(now, p, leader, backlog) && k.dispatchOne(now, p)) {
+			break
 		}
+	}
+	if k.queue.count > 0 {
 		k.blockedAt = now
-		return
 	}
 }
 
@@ -189,8 +188,7 @@ func (k *Proposals) hasSequenceNumberFor(p *Proposal) bool {
 func (k *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID, backlog int) bool {
 	leads, w := leader == k.cfg.Node, &k.window
 	switch {
-	case !k.hasSequenceNumberFor(p),
-		leads && (k.applyQueue.Full() || k.storage.Journal.Overloaded()):
+	case leads && (k.applyQueue.Full() || k.storage.Journal.Overloaded()):
 		return false
 	case p.urgent:
 		return true
@@ -281,6 +279,9 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	}
 	if k.clientWaits(now, p, deadline+wait-k.noLeaderTimeout) {
 		return false
+	}
+	if why == base.ErrBusy && !p.inDoubt && p.waiter != nil && !p.clientGone() {
+		k.counters.Refusals.Add(now, base.RefusedForDeadline, p.sender(), p.cost())
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why,
 		time.Duration(now-p.arrivedAt).Round(time.Millisecond)))

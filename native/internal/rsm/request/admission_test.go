@@ -23,8 +23,8 @@ func add(k *Proposals, from base.Sender, command []byte) *Proposal {
 
 func TestFullQueueRefusesTheNewestCommandsOfTheHeaviestClient(t *testing.T) {
 	k, _ := oneForwardedProposal()
-	k.clients.MemoryBytes = 4 << 20
-	command := make([]byte, 15<<10)
+	k.clients.MemoryBytes = 16 << 20
+	command := make([]byte, 55<<10/3) // with the copies of a blocked caller, it takes 64 KiB
 	var heavy, light []*Proposal
 	for range 100 {
 		heavy = append(heavy, add(k, base.Sender{Connection: 1, User: "heavy"}, command))

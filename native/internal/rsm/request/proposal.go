@@ -31,6 +31,8 @@ type Proposal struct {
 	prev, next *Proposal
 	number     uint64 // counts the commands of this node's clients
 
+	callerBytes int // the memory of a server's goroutine that waits for it
+
 	arrivedAt      paxos.Time
 	dispatchedAt   paxos.Time // when it last left the queue
 	dueAt          paxos.Time // the time after which its answer is useless
@@ -44,7 +46,7 @@ type Proposal struct {
 }
 
 // memory returns the number of bytes that a waiting command occupies.
-func (p *Proposal) memory() int { return commandMemoryBytes + len(p.command) }
+func (p *Proposal) memory() int { return commandMemoryBytes + len(p.command) + p.callerBytes }
 
 // bytes returns the number of bytes that a command needs on a link or in the log.
 func (p *Proposal) bytes() int { return commandOverheadBytes + len(p.command) }

@@ -20,9 +20,11 @@ const commandOverheadBytes, commandMemoryBytes = 128, 1 << 10
 //
 // The zero value is an empty queue.
 type fairQueue struct {
-	count         int
-	urgent, ahead line
-	delayed       line // commands that are not offered until resume is called
+	count int
+	// Commands with an ID have lines of their own. A command that waits for a sequence number must
+	// not block them, because only their answers can free one.
+	urgentWithID, urgent, aheadWithID, ahead line
+	delayed                                  line // commands that are not offered until resume is called
 
 	peers        [paxos.MaxNodes]line
 	waitingPeers paxos.NodeSet
@@ -112,11 +114,22 @@ func (q *fairQueue) addFromPeer(p *Proposal) {
 
 // addAhead queues a command that does not have to wait for a turn.
 func (q *fairQueue) addAhead(p *Proposal) {
-	if q.count++; p.urgent {
+	q.count++
+	switch hasID := p.id.Client != 0; {
+	case p.urgent && hasID:
+		q.urgentWithID.push(p)
+	case p.urgent:
 		q.urgent.push(p)
-	} else {
+	case hasID:
+		q.aheadWithID.push(p)
+	default:
 		q.ahead.push(p)
 	}
+}
+
+// priorityLines returns the lines that wait for no turn, in the order in which they are served.
+func (q *fairQueue) priorityLines() [4]*line {
+	return [...]*line{&q.urgentWithID, &q.urgent, &q.aheadWithID, &q.ahead}
 }
 
 // delay sets a command aside until the next call of resume.
@@ -134,15 +147,15 @@ func (q *fairQueue) resume() {
 	}
 }
 
-// next returns the command whose turn it is, or nil. If onlyPeers is true, it passes over the
-// turn of this node's clients.
-func (q *fairQueue) next(onlyPeers bool) (p *Proposal) {
-	switch {
-	case q.urgent.first != nil:
-		return q.urgent.first
-	case q.ahead.first != nil:
-		return q.ahead.first
-	case len(q.turns) > 0 && !onlyPeers:
+// next returns the command whose turn it is, or nil. It passes over a line of this node's commands
+// if the first of them is not ready.
+func (q *fairQueue) next(ready func(*Proposal) bool) (p *Proposal) {
+	for _, l := range q.priorityLines() {
+		if l.first != nil && ready(l.first) {
+			return l.first
+		}
+	}
+	if len(q.turns) > 0 && ready(q.turns[0].first) {
 		p = q.turns[0].first
 	}
 	for id := q.waitingPeers.Next(0); id != paxos.NoNode; id = q.waitingPeers.Next(id + 1) {
@@ -207,7 +220,8 @@ func (q *fairQueue) heaviestClient() *line {
 func (q *fairQueue) all() iter.Seq[*Proposal] {
 	return func(yield func(*Proposal) bool) {
 		// Removing a command reorders the heap, so list the lines first.
-		lines := append([]*line{&q.urgent, &q.ahead, &q.delayed}, q.turns...)
+		first := q.priorityLines()
+		lines := append(append(first[:], &q.delayed), q.turns...)
 		for id := q.waitingPeers.Next(0); id != paxos.NoNode; id = q.waitingPeers.Next(id + 1) {
 			lines = append(lines, &q.peers[id])
 		}

@@ -22,8 +22,10 @@ func queued(q *fairQueue, connection any, bytes int) *Proposal {
 	return p
 }
 
+func isReady(*Proposal) bool { return true }
+
 func serveNext(q *fairQueue) *Proposal {
-	p := q.next(false)
+	p := q.next(isReady)
 	q.serve(p)
 	return p
 }
@@ -107,7 +109,7 @@ func TestQueueKeepsEachSendersOrderAndLosesNothing(t *testing.T) {
 	for _, p := range waiting {
 		require.Nil(t, p.line)
 	}
-	require.Nil(t, q.next(false))
+	require.Nil(t, q.next(isReady))
 	require.Empty(t, q.clients)
 	require.Zero(t, q.clientBytes)
 }

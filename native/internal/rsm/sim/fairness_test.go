@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -8,8 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/node"
 )
 
 const (
@@ -149,6 +152,49 @@ func TestSmallCommandsThatTakeLongDoNotLockOutOthers(t *testing.T) {
 				}
 			}
 			require.LessOrEqual(t, ahead, 2)
+		})
+	}
+}
+
+// Commands without a sequence number must not block the retries that would free one.
+func TestBurstThatFillsTheSessionWindowSurvivesALeaderCrash(t *testing.T) {
+	for name, meanwhile := range map[string]func(*loadTest, *Process){
+		"a compaction": func(l *loadTest, p *Process) {
+			l.callWithin("a compaction", p.ID(), time.Second,
+				func(ctx context.Context, n *node.Node) error {
+					r := kv.Request{Op: kv.OpCompact, Revision: n.Stats().Revision}
+					_, err := n.Do(ctx, kv.AppendRequest(nil, &r))
+					return err
+				})
+		},
+		"renewals during a slow election": func(l *loadTest, p *Process) {
+			for i := range time.Duration(700) {
+				l.After(i*11*time.Millisecond, func() {
+					p.Go(func() {
+						_, _ = p.Node.(*node.Node).KeepAlive(context.Background(), []int64{1})
+					})
+				})
+			}
+			l.isolate(l.machines[2], 2*time.Second)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			runLoad(t, bottleneck{impose: func(*Plan) {}}, func(l *loadTest) {
+				c := l.newClient(16)
+				allServed := func() bool {
+					acknowledged, sent := l.served(c)
+					return acknowledged == sent
+				}
+				// The first burst opens the congestion window.
+				for l.sendFrom(c, 3, 4*base.PendingCommands, heavyTimeout); !allServed(); {
+					l.sleep(10 * time.Millisecond)
+				}
+				meanwhile(l, l.runningProcess(3))
+				l.crash(l.runningProcess(1), foreverDuration)
+				l.sendFrom(c, 3, 2*base.PendingCommands, heavyTimeout)
+				l.sleep(8 * time.Second)
+				require.True(t, allServed())
+			})
 		})
 	}
 }
