@@ -86,13 +86,22 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 		// The engine treats all commands of this much work alike, so the estimate can stop there.
 		limit.Work, limit.ReadWork = int64(defaultMaxWriteWork), math.MaxInt64
 	}
-	cost, store := n.machine.estimateBriefly(&r, len(command), limit)
+	cost, brief := n.machine.estimateBriefly(&r, len(command), limit)
 	n.machine.mu.Unlock()
-	if store == nil {
+	if brief {
 		return cost, nil, nil
 	}
+	// A long estimate uses a copy of the store, so that it does not block writes.
+	var store *kv.Store
 	var err error
-	switch cost = store.Cost(&r, limit); {
+	if busy := n.estimates.run(ctx, base.LoadOf(n), len(command), func() {
+		if store, _, err = n.State(); err == nil {
+			cost = store.Cost(&r, limit)
+		}
+	}); busy != nil || err != nil {
+		return kv.Cost{}, nil, cmp.Or(busy, err)
+	}
+	switch {
 	case cost.ReadWork > limit.ReadWork:
 		err = fmt.Errorf("%w: every node would spend more than %v reading keys for it: read them "+
 			"in a separate request, or raise --max-write-work", ErrTooCostly, limits.readWork)
@@ -122,19 +131,15 @@ func (n *Node) lockCurrentStore(ctx context.Context) error {
 	return n.lockStore()
 }
 
-// estimateBriefly returns the cost of r if it is small and within the limit. Otherwise it returns a
-// copy of the store, so that the estimate does not block writes. The caller must hold mu.
-func (m *stateMachine) estimateBriefly(
-	r *kv.Request, size int, limit kv.Cost,
-) (kv.Cost, *kv.Store) {
-	if size <= maxBytesDecodedUnderLock {
-		limit.Work = min(int64(maxWorkEstimatedUnderLock), limit.ReadWork)
-		cost := m.store.Cost(r, limit)
-		if cost.Work <= limit.Work && cost.ResponseBytes <= limit.ResponseBytes {
-			return cost, nil
-		}
+// estimateBriefly returns the cost of r, and reports whether it is small and within the limit. The
+// caller must hold mu.
+func (m *stateMachine) estimateBriefly(r *kv.Request, size int, limit kv.Cost) (kv.Cost, bool) {
+	if size > maxBytesDecodedUnderLock {
+		return kv.Cost{}, false
 	}
-	return kv.Cost{}, m.store.Clone()
+	limit.Work = min(int64(maxWorkEstimatedUnderLock), limit.ReadWork)
+	cost := m.store.Cost(r, limit)
+	return cost, cost.Work <= limit.Work && cost.ResponseBytes <= limit.ResponseBytes
 }
 
 // withWork returns a context that tells the engine how much work its command needs.

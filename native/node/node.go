@@ -16,11 +16,12 @@ type Node struct {
 	engineHandle // gives the simulator access to the engine
 	loadHandle   // gives package etcd access to the memory limit and the refusals
 
-	cfg     *base.Config
-	quota   storeSizeQuota
-	engine  *engine.Node
-	machine *stateMachine
-	metrics etcdMetrics
+	cfg       *base.Config
+	quota     storeSizeQuota
+	engine    *engine.Node
+	machine   *stateMachine
+	metrics   etcdMetrics
+	estimates *estimateTurns
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
@@ -41,7 +42,8 @@ func Open(c Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics()}
+	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics(),
+		estimates: newEstimateTurns()}
 	n.machine.largeStoreThreshold = cmp.Or(c.largeStoreThreshold, largeStoreThresholdBytes)
 	n.quota.setLimits(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.costLimits = newWriteCostLimits(&c)

@@ -22,7 +22,7 @@ const (
 	// commandPartOverhead is an upper bound for the bytes that encoding adds to a part.
 	commandPartOverhead = 32
 	// multipartCommandTimeout is how long the leader waits for the next part of a command before it
-	// discards the earlier parts. The sending node times out sooner than that.
+	// discards the earlier parts. If the rest arrives later, the command fails without effect.
 	multipartCommandTimeout = paxos.Time(30 * time.Second)
 )
 
