@@ -34,9 +34,11 @@ func (w *kvFastPathCall) AnswerShared(shared base.SharedResponse) {
 // writeResponseToProto converts the response to a write, in the client's turn if it is long.
 func (e serviceBase) writeResponseToProto(ctx context.Context, r *kv.Response,
 	memory *responseMemory, user string) any {
-	// The write has taken effect, so only the transport may give up on its response.
-	if memory.size.pairs > maxShortReadKeys && e.responses.longReads.enter(ctx, user) == nil {
-		defer e.responses.longReads.leave()
+	if pairs := memory.size.pairs; pairs > maxShortReadKeys {
+		// The write has taken effect, so only the transport may give up on its response.
+		if leave, err := e.responses.takeTurn(ctx, user, pairs); err == nil {
+			defer leave()
+		}
 	}
 	return responseToProto(r, e.responseHeader(r.Revision))
 }

@@ -93,10 +93,11 @@ func (s *leaseServer) readLeases(ctx context.Context, r *kv.Request) (
 		return s.executeAsCaller(ctx, r, false)
 	}
 	err = s.readAsCaller(ctx, r, false, func() (err error) {
-		if err := s.responses.longReads.enter(ctx, r.Caller.User); err != nil {
+		leave, err := s.responses.leaseLists.enter(ctx, r.Caller.User)
+		if err != nil {
 			return err
 		}
-		defer s.responses.longReads.leave()
+		defer leave()
 		response, err = s.executeRequest(ctx, r, true) // the node has caught up already
 		return err
 	})

@@ -66,20 +66,19 @@ func (s *kvServer) tryRead(ctx context.Context, request *kv.Request, memory *res
 	}
 	// The size of the keys and values is unknown so far, but the store's response only refers to
 	// them.
-	turns, needed := limits.turnsFor(cost.examined), cost.pairs*pairMemoryBytes
-	if turns != nil {
-		needed += budget.CallBytes
+	needed = cost.pairs * pairMemoryBytes
+	if cost.examined > maxTrivialReadKeys {
+		needed += budget.CallBytes // it may wait for a turn
 	}
 	if needed > int64(memory.Bytes()) &&
 		!limits.memory.TryReserve(ctx, &memory.Reservation, int(needed)) {
 		return nil, needed, nil
 	}
-	if turns != nil {
-		if err := turns.enter(ctx, request.Caller.User); err != nil {
-			return nil, 0, err
-		}
-		defer turns.leave()
+	leave, err := limits.takeTurn(ctx, request.Caller.User, cost.examined)
+	if err != nil {
+		return nil, 0, err
 	}
+	defer leave()
 	response, err := s.node.query(request)
 	if err != nil {
 		return nil, 0, nodeErrorToGRPC(err)

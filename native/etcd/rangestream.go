@@ -41,16 +41,14 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	ctx := stream.Context()
 	var memory budget.Reservation
 	defer memory.Release()
-	store, err := s.copyStoreForRangeStream(ctx, &request, r.Serializable, &memory)
+	store, sorted, err := s.copyStoreForRangeStream(ctx, &request, r.Serializable, &memory)
 	if err != nil {
 		return err
 	}
 	w := rangeChunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstRangeChunkPairs,
-		turns: s.responses.shortReads, user: request.Caller.User}
-	if request.Range.Target != kv.SortByKey {
-		w.turns = s.responses.longReads // the first chunk includes the sorting
-	}
-	if err := w.turns.enter(ctx, w.user); err != nil {
+		limits: s.responses, user: request.Caller.User}
+	// The first chunk includes the sorting.
+	if w.leave, err = w.limits.takeTurn(ctx, w.user, max(sorted, maxShortReadKeys)); err != nil {
 		return err
 	}
 	// For a keys-only request, let rangeChunkWriter drop the values. The store would collect all
@@ -61,7 +59,7 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 		return w.err
 	}
 	if response.Code != kv.OK {
-		w.turns.leave()
+		w.leave()
 		return storeCodeToGRPC(response.Code)
 	}
 	w.chunk.Header = s.responseHeader(response.Revision)
@@ -71,17 +69,18 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 
 // copyStoreForRangeStream returns a copy of the store from which to answer a request, if it is
 // permitted and can be answered in chunks. It first reserves the memory that the stream needs.
+// sorted is the number of keys that the store will have to sort.
 func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
-	local bool, memory *budget.Reservation) (store *kv.Store, err error) {
+	local bool, memory *budget.Reservation) (store *kv.Store, sorted int64, err error) {
 	switch q := &r.Range; {
 	case s.node.storeCopier == nil:
-		return nil, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
+		return nil, 0, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
 	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
 	case q.Order == kv.SortDescend || q.Order == kv.SortAscend && q.Target != kv.SortByKey:
-		return nil, status.Error(codes.Unimplemented,
+		return nil, 0, status.Error(codes.Unimplemented,
 			"RangeStream does not support custom sort orders")
 	case q.MinMod != 0 || q.MaxMod != 0 || q.MinCreate != 0 || q.MaxCreate != 0:
-		return nil, status.Error(codes.Unimplemented,
+		return nil, 0, status.Error(codes.Unimplemented,
 			"RangeStream does not support revision filters")
 	}
 	err = s.readAsCaller(ctx, r, local, func() (err error) {
@@ -91,7 +90,7 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 			if err != nil {
 				return err
 			}
-			needed += cost.pairs * pairMemoryBytes
+			needed, sorted = needed+cost.pairs*pairMemoryBytes, cost.examined
 		}
 		if err := s.responses.reserve(ctx, memory, needed); err != nil {
 			return err
@@ -104,14 +103,15 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 		}
 		return nil
 	})
-	return store, err
+	return store, sorted, err
 }
 
 // rangeChunkWriter collects pairs into chunks and sends them. It stops after the first error.
 // Until then, it holds a turn while it collects a chunk, but not while it sends one.
 type rangeChunkWriter struct {
 	stream     grpc.ServerStreamingServer[rangeStreamChunk]
-	turns      *turnQueue
+	limits     *responseLimits
+	leave      func() // ends the current turn
 	user       string
 	keysOnly   bool
 	chunk      pb.RangeResponse
@@ -128,7 +128,7 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 	// header.
 	if len(w.chunk.Kvs) == w.maxPairs || w.chunkBytes >= rangeChunkBytes {
 		if w.err = w.flush(); w.err == nil {
-			w.err = w.turns.enter(w.stream.Context(), w.user)
+			w.leave, w.err = w.limits.takeTurn(w.stream.Context(), w.user, maxShortReadKeys)
 		}
 	}
 	out := keyValueToProto(p)
@@ -142,7 +142,7 @@ func (w *rangeChunkWriter) add(p *kv.KeyValue) {
 // flush ends the turn, and sends the chunk.
 func (w *rangeChunkWriter) flush() error {
 	b, err := w.chunk.Marshal()
-	w.turns.leave()
+	w.leave()
 	if err != nil {
 		return err
 	}

@@ -22,10 +22,11 @@ func (s *kvServer) costOfRead(ctx context.Context, r *kv.Request) (readCost, err
 		return cost, err
 	}
 	// The filters may pass only a few of the keys, but finding that out takes as long as the read.
-	if err := s.responses.longReads.enter(ctx, r.Caller.User); err != nil {
+	leave, err := s.responses.takeTurn(ctx, r.Caller.User, cost.examined)
+	if err != nil {
 		return cost, err
 	}
-	defer s.responses.longReads.leave()
+	defer leave()
 	if e.storeCopy, _, err = s.node.storeCopier.State(); err != nil {
 		return cost, nodeErrorToGRPC(err)
 	}
@@ -39,6 +40,7 @@ type readCostEstimator struct {
 	caller    kv.Caller
 	large     bool
 	sawFilter bool
+	uncounted int64     // the sum of the limits of the pages whose keys were not counted
 	storeCopy *kv.Store // if it is not nil, filters are applied to its keys
 }
 
@@ -68,8 +70,10 @@ func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
 		return readCost{examined: 1}
 	case len(q.End) == 0:
 		return readCost{1, 1}
-	case !filtered && !sorted && q.Limit > 0 && q.Limit <= maxShortReadKeys:
-		return readCost{q.Limit, q.Limit} // a page is not worth counting
+	case !filtered && !sorted && q.Limit > 0 && q.Limit <= maxShortReadKeys-e.uncounted:
+		// One page is not worth counting, but the limits of many may add up to far too much.
+		e.uncounted += q.Limit
+		return readCost{q.Limit, q.Limit}
 	}
 	// If this fails, the count is 0, and the read itself will report the error.
 	counted, _ := e.node.query(&kv.Request{Op: kv.OpRange, Caller: e.caller, Large: e.large,

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 	"runtime"
+	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -20,6 +21,10 @@ const (
 	// maxResponseBudgetBytes and minResponseBudgetBytes bound the memory for all of a server's
 	// responses, which is an eighth of the node's memory limit.
 	maxResponseBudgetBytes, minResponseBudgetBytes = 256 << 20, 16 << 20
+	// defaultMaxExcessBytes is budget.Budget.MaxExcess for a node that has no memory limit.
+	defaultMaxExcessBytes = 1 << 30
+	// deadlineSkew is how long before a call's deadline its client may cancel it as timed out.
+	deadlineSkew = 100 * time.Millisecond
 	// largeResponseBytes is the size from which a response is too large to encode into one buffer,
 	// or on a goroutine that serves other calls.
 	largeResponseBytes = 256 << 10
@@ -36,40 +41,56 @@ const (
 // clients.
 type responseLimits struct {
 	memory *budget.Budget
-	// Short reads have their own turns, so that they never wait for a long read to finish.
-	shortReads, longReads *turnQueue
-	node                  *nodeWithCapabilities
-	nodeMemoryBytes       int64 // 0 if it is unknown
-	refusals              refusalReporter
+	// A read cannot be interrupted, so it shares its turns only with reads of a similar length. The
+	// first class of long reads is for more than maxShortReadKeys keys, and each further class is
+	// for 16 times as many.
+	shortReads      *turnQueue
+	longReads       [6]*longTurnQueue
+	leaseLists      *longTurnQueue // their lengths are not known in advance
+	node            *nodeWithCapabilities
+	nodeMemoryBytes int64 // 0 if it is unknown
+	refusals        refusalReporter
 }
 
 func newResponseLimits(n *nodeWithCapabilities, refusals refusalReporter) *responseLimits {
 	processors, bytes := runtime.GOMAXPROCS(0), int64(maxResponseBudgetBytes)
 	l := &responseLimits{node: n, shortReads: newTurnQueue(processors),
-		longReads: newTurnQueue(processors), refusals: refusals}
+		leaseLists: newLongTurnQueue(processors), refusals: refusals}
+	for i := range l.longReads {
+		l.longReads[i] = newLongTurnQueue(processors)
+	}
 	if n.synodNode != nil {
 		l.nodeMemoryBytes = base.LoadOf(n.synodNode.Node).Config.MemoryBytes
 	}
+	excess := int64(defaultMaxExcessBytes)
 	if l.nodeMemoryBytes > 0 {
 		bytes = min(max(l.nodeMemoryBytes/8, minResponseBudgetBytes), bytes)
+		excess = l.nodeMemoryBytes / 3
 	}
 	l.memory = budget.New(int(bytes))
+	l.memory.MaxExcess = int(min(excess, math.MaxInt))
 	return l
 }
 
-// turnsFor returns the queue for work on the given number of keys, or nil if it needs no turn.
-func (l *responseLimits) turnsFor(keys int64) *turnQueue {
+// takeTurn waits for a turn to work on the given number of keys. Unless it returns a gRPC error,
+// the caller must call leave.
+func (l *responseLimits) takeTurn(ctx context.Context, user string, keys int64) (
+	leave func(), err error) {
 	switch {
 	case keys <= maxTrivialReadKeys:
-		return nil
+		return func() {}, nil
 	case keys <= maxShortReadKeys:
-		return l.shortReads
+		return l.shortReads.leave, l.shortReads.enter(ctx, user)
 	}
-	return l.longReads
+	class := 0
+	for keys > 16*maxShortReadKeys && class < len(l.longReads)-1 {
+		keys, class = keys/16, class+1
+	}
+	return l.longReads[class].enter(ctx, user)
 }
 
-// maxResponseMemory returns how much memory one response may use. Unless the node's memory is
-// limited, that is enough to list the whole store once, with a margin.
+// maxResponseMemory returns how much memory the response to a read may use. Unless the node's
+// memory is limited, that is enough to list the whole store once, with a margin.
 func (l *responseLimits) maxResponseMemory() int64 {
 	most := int64(maxResponseBudgetBytes)
 	if l.node.watchSource != nil {
@@ -95,7 +116,8 @@ func (l *responseLimits) checkSize(s responseSize, executed bool) error {
 		return status.Errorf(codes.ResourceExhausted, "synod: %s is too large: it has %d MiB, and "+
 			"gRPC can send less than 2048 MiB: %s", subject, bytes>>20, advice)
 	}
-	if most := l.maxResponseMemory(); s.memory() > most {
+	// The node has applied its own limit to the response to a write, before it built it.
+	if most := l.maxResponseMemory(); !executed && s.memory() > most {
 		return status.Errorf(codes.ResourceExhausted, "synod: %s is too large: its %d keys need "+
 			"%d MiB of memory, and the limit is %d MiB: %s", subject, s.pairs, s.memory()>>20,
 			most>>20, advice)
@@ -109,6 +131,10 @@ func (l *responseLimits) reserve(ctx context.Context, r *budget.Reservation, byt
 	if errors.Is(err, budget.ErrTooManyWaiters) {
 		l.refusals(ctx, metadataLookupFunc(ctx), base.RefusedRead, bytes)
 		return rpctypes.ErrGRPCRequestTooManyRequests
+	}
+	// A read that times out here has been refused in effect.
+	if deadline, ok := ctx.Deadline(); err != nil && ok && time.Until(deadline) < deadlineSkew {
+		l.refusals(ctx, metadataLookupFunc(ctx), base.RefusedRead, bytes)
 	}
 	return status.FromContextError(err).Err()
 }

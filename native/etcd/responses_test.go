@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -22,6 +23,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // listRequest and listOp list the keys of a filledNode.
@@ -81,7 +83,7 @@ func TestReadOfManyKeysIsNotRefusedIfItReturnsFew(t *testing.T) {
 
 func TestDroppedResponseSaysThatTheWriteTookEffect(t *testing.T) {
 	limits, ctx := newServiceBase(newMemoryNode(), Logins{}).responses, t.Context()
-	_, err := limits.charge(ctx, responseSize{pairs: 1 << 30}, true)
+	_, err := limits.charge(ctx, responseSize{pairs: 1, shared: 1 << 31}, true)
 	require.ErrorContains(t, err, "the command took effect")
 	for err = nil; err == nil; {
 		_, err = limits.charge(ctx, responseSize{pairs: 100_000}, true)
@@ -89,9 +91,90 @@ func TestDroppedResponseSaysThatTheWriteTookEffect(t *testing.T) {
 	require.ErrorContains(t, err, "the command took effect")
 }
 
+func TestResponseToAWriteIsNotHeldToTheLimitForReads(t *testing.T) {
+	limits := newServiceBase(newMemoryNode(), Logins{}).responses
+	size := responseSize{pairs: 4_000_000}
+	require.ErrorContains(t, limits.checkSize(size, false), "too large")
+	_, err := limits.charge(t.Context(), size, true)
+	require.NoError(t, err)
+}
+
+func TestManyPagesCostOnlyTheKeysThatExist(t *testing.T) {
+	server := &kvServer{serviceBase: newServiceBase(filledNode(3, 0), Logins{})}
+	page := *listRequest
+	page.Limit = maxShortReadKeys
+	pages := &kv.Txn{Success: slices.Repeat([]kv.Request{rangeFromProto(&page)}, 100)}
+	cost, err := server.costOfRead(t.Context(), &kv.Request{Op: kv.OpTxn,
+		Txn: &kv.Txn{Success: slices.Repeat([]kv.Request{{Op: kv.OpTxn, Txn: pages}}, 8)}})
+	require.NoError(t, err)
+	require.LessOrEqual(t, cost.pairs, int64(maxShortReadKeys+3*800))
+}
+
+func TestReadThatTimesOutWaitingForMemoryIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		reported := 0
+		limits := newResponseLimits(new(nodeWithCapabilities),
+			func(context.Context, func(string) string, base.RefusalReason, int64) { reported++ })
+		var held, waiting budget.Reservation
+		defer held.Release()
+		require.NoError(t, limits.reserve(t.Context(), &held, defaultMaxExcessBytes))
+		// The client cancels the call early, at its own deadline, or not at all.
+		for want, after := range []time.Duration{time.Second, time.Minute - 1, time.Hour} {
+			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+			time.AfterFunc(after, cancel)
+			require.Error(t, limits.reserve(ctx, &waiting, defaultMaxExcessBytes))
+			require.Equal(t, want, reported)
+		}
+	})
+}
+
+func TestLongReadsDelayOnlySimilarReadsOfOtherConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const huge = 400_000_000
+		limits := newResponseLimits(new(nodeWithCapabilities), nil)
+		flood, stop := context.WithCancel(t.Context())
+		startFlood := func() {
+			ctx := newConnection(flood, 1)
+			for range 2 * runtime.GOMAXPROCS(0) {
+				go func() {
+					if leave, err := limits.takeTurn(ctx, "", huge); err == nil {
+						<-flood.Done()
+						leave()
+					}
+				}()
+			}
+			synctest.Wait()
+		}
+		read := func(keys int64) error {
+			ctx, cancel := context.WithTimeout(newConnection(t.Context(), 1), time.Second)
+			defer cancel()
+			leave, err := limits.takeTurn(ctx, "", keys)
+			if err == nil {
+				leave()
+			}
+			return err
+		}
+		startFlood()
+		require.NoError(t, read(huge), "one connection cannot hold all turns")
+		for range 10 {
+			startFlood()
+		}
+		require.Error(t, read(huge), "the number of turns is limited")
+		for _, keys := range []int64{1, 100, 3000, 100_000, huge / 16} {
+			require.NoError(t, read(keys), keys)
+		}
+		stop()
+		synctest.Wait()
+		for _, q := range limits.longReads {
+			require.Empty(t, q.connections)
+			require.Equal(t, q.perConnection+1, q.turns.free)
+		}
+	})
+}
+
 func TestLightClientIsServedWhileLongReadsTakeAllTheirTurns(t *testing.T) {
 	server := &kvServer{serviceBase: newServiceBase(filledNode(2*maxShortReadKeys, 0), Logins{})}
-	server.responses.longReads.free = 0
+	server.responses.longReads[0].turns.free = 0
 	page := *listRequest
 	page.Limit = 500
 	_, err := server.Range(t.Context(), &page)

@@ -144,3 +144,58 @@ func (c *turnClient) servedAfter(other *turnClient) bool {
 	}
 	return false
 }
+
+// longTurnQueue is a turnQueue for work that may take long. It has one turn more than a connection
+// may hold, so that no connection can make the others wait.
+type longTurnQueue struct {
+	turns         *turnQueue
+	perConnection int
+
+	mu          sync.Mutex
+	connections map[*peer.Peer]*connectionTurns
+}
+
+// connectionTurns limits the calls of one connection that hold a turn or wait in the turnQueue.
+type connectionTurns struct {
+	*turnQueue
+	calls int // including those that wait here; guarded by longTurnQueue.mu
+}
+
+func newLongTurnQueue(perConnection int) *longTurnQueue {
+	return &longTurnQueue{turns: newTurnQueue(perConnection + 1), perConnection: perConnection,
+		connections: map[*peer.Peer]*connectionTurns{}}
+}
+
+// enter waits for a turn for the client of ctx. Unless it returns a gRPC error, the caller must
+// call leave.
+func (q *longTurnQueue) enter(ctx context.Context, user string) (leave func(), err error) {
+	connection, _ := peer.FromContext(ctx)
+	own := q.addCalls(connection, 1)
+	if err = own.enter(ctx, user); err == nil {
+		if err = q.turns.enter(ctx, user); err == nil {
+			return func() {
+				q.turns.leave()
+				own.leave()
+				q.addCalls(connection, -1)
+			}, nil
+		}
+		own.leave()
+	}
+	q.addCalls(connection, -1)
+	return nil, err
+}
+
+// addCalls counts the calls of a connection, and remembers it for as long as it has any.
+func (q *longTurnQueue) addCalls(connection *peer.Peer, calls int) *connectionTurns {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	own := q.connections[connection]
+	if own == nil {
+		own = &connectionTurns{turnQueue: newTurnQueue(q.perConnection)}
+		q.connections[connection] = own
+	}
+	if own.calls += calls; own.calls == 0 {
+		delete(q.connections, connection)
+	}
+	return own
+}

@@ -8,8 +8,9 @@
 //     Reads never use that margin, so other clients' reads do not cause it to be dropped.
 //   - If memory is short, heavy connections whose clients have stopped reading are closed.
 //
-// A response counts as at most half of the budget, so that the largest one neither waits forever
-// nor blocks the small ones. Only one response above that size exists at a time.
+// A response counts as at most a quarter of the budget, so that a read of any size fits beside
+// the share of any one connection. The rest of a larger response is its excess, which has a limit
+// of its own. That limit applies to reads and to writes separately, and never to a lone response.
 package budget
 
 import (
@@ -31,16 +32,27 @@ const (
 
 // A Budget is the memory for the responses of one server. It is safe for concurrent use.
 type Budget struct {
-	limit int
+	// MaxExcess limits the total excess of the reads, and that of the writes. It may be set only
+	// before the budget is used.
+	MaxExcess int
+	limit     int
 
-	mu        sync.Mutex
-	used      int
-	oversized int                     // number of responses above half of the limit
-	active    map[*Account]struct{}   // the accounts that hold memory or wait for it
-	byPeer    map[*peer.Peer]*Account // the active accounts that no transport has opened
+	mu     sync.Mutex
+	used   int
+	excess [2]int                  // by responseKind
+	active map[*Account]struct{}   // the accounts that hold memory or wait for it
+	byPeer map[*peer.Peer]*Account // the active accounts that no transport has opened
 	waitQueue
 	checking bool // closeStalled is scheduled
 }
+
+// responseKind says whether a response was able to wait for its memory.
+type responseKind uint8
+
+const (
+	readResponse responseKind = iota
+	writeResponse
+)
 
 // New returns a budget of the given size.
 func New(bytes int) *Budget {
@@ -116,13 +128,20 @@ func (b *Budget) track(a *Account) {
 }
 
 // counted returns how much of a response counts toward the budget.
-func (b *Budget) counted(bytes int) int { return min(bytes, b.limit/2) }
+func (b *Budget) counted(bytes int) int { return min(bytes, b.limit/4) }
+
+// excessFits reports whether a response may grow to the given size from that of r.
+func (b *Budget) excessFits(r *Reservation, bytes int) bool {
+	excess, others := bytes-b.counted(bytes), b.excess[r.kind]-(r.bytes-b.counted(r.bytes))
+	return excess == 0 || others == 0 || excess <= b.MaxExcess-others
+}
 
 // A Reservation is the memory of one response. The zero value holds none. It is not safe for
 // concurrent use, and only one of its copies may be used.
 type Reservation struct {
 	account *Account // nil if bytes is 0
 	bytes   int
+	kind    responseKind
 	sending bool
 }
 
@@ -145,7 +164,7 @@ func (a *Account) Hold(r *Reservation, bytes int) {
 	b := a.budget
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.set(r, Reservation{a, bytes, true})
+	b.set(r, Reservation{a, bytes, r.kind, true})
 	b.admitWaiters()
 }
 
@@ -172,9 +191,7 @@ func (b *Budget) add(a *Account, r *Reservation, sign int) {
 	if r.sending {
 		a.unsent.Add(int64(bytes))
 	}
-	if r.bytes > b.limit/2 {
-		b.oversized += sign
-	}
+	b.excess[r.kind] += sign*r.bytes - bytes
 }
 
 // Charge sets an empty reservation to the size of a response that cannot wait. It reports false if
@@ -186,7 +203,7 @@ func (b *Budget) Charge(ctx context.Context, r *Reservation, bytes int) bool {
 	if !b.hasRoom(a, bytes) {
 		return false
 	}
-	b.set(r, Reservation{account: a, bytes: bytes})
+	b.set(r, Reservation{account: a, bytes: bytes, kind: writeResponse})
 	b.scheduleCheck()
 	return true
 }
@@ -202,7 +219,7 @@ func (a *Account) HasRoom(bytes int) bool {
 }
 
 func (b *Budget) hasRoom(a *Account, bytes int) bool {
-	if bytes > b.limit/2 && b.oversized > 0 {
+	if !b.excessFits(&Reservation{kind: writeResponse}, bytes) {
 		return false
 	}
 	// One connection must leave room for the reads of the others. A light one keeps a small share

@@ -42,7 +42,8 @@ func run(t *testing.T, test func(*testing.T, *testServer)) {
 			stop()
 			s.calls.Wait()
 			assert.Zero(t, s.Used())
-			assert.Zero(t, s.oversized+s.waiters+len(s.rotation)+len(s.active)+len(s.byPeer))
+			assert.Zero(t, s.excess)
+			assert.Zero(t, s.waiters+len(s.rotation)+len(s.active)+len(s.byPeer))
 		}()
 		test(t, s)
 	})
@@ -112,7 +113,7 @@ func TestPausedClientsAreClosedWhenOthersNeedTheirMemory(t *testing.T) {
 			for range 200 {
 				s.start(s.connect(0), 10, bytes)
 				require.LessOrEqual(t, s.Used(), limit)
-				require.LessOrEqual(t, s.oversized, 1)
+				require.Less(t, s.excess[readResponse], 10*limit)
 			}
 			light := s.connect(1 << 40)
 			requireServedWithin(t, light, guaranteedBytes, 0)
@@ -121,6 +122,51 @@ func TestPausedClientsAreClosedWhenOthersNeedTheirMemory(t *testing.T) {
 			require.NoError(t, briefly.ctx.Err(), "closing a light client would not help")
 		})
 	}
+}
+
+func TestSlowClientDelaysOnlyItself(t *testing.T) {
+	for _, bytes := range []int{page, 20 << 20, 50 << 20, 80 << 20, limit} {
+		run(t, func(t *testing.T, s *testServer) {
+			s.MaxExcess = 4 * limit
+			s.start(s.connect(1<<20), 400, bytes)
+			for _, other := range []int{page, 20 << 20, 80 << 20, limit} {
+				requireServedWithin(t, s.connect(100<<20), other, 0)
+			}
+		})
+	}
+}
+
+func TestReadsOvertakeOneThatWaitsForSlowClients(t *testing.T) {
+	for _, bytes := range []int{60 << 20, 10 * limit} {
+		run(t, func(t *testing.T, s *testServer) {
+			var slow []*client
+			for i := range 100 {
+				slow = append(slow, s.connect(1<<20))
+				s.start(slow[i], 1, bytes)
+			}
+			requireServedWithin(t, s.connect(100<<20), page, 0)
+			requireServedWithin(t, s.connect(100<<20), 25<<20, checkInterval)
+			for range 10 {
+				requireServedWithin(t, s.connect(100<<20), 25<<20, 0)
+			}
+			require.LessOrEqual(t, s.Used(), limit)
+			require.Less(t, s.excess[readResponse], 10*limit)
+			for _, c := range slow {
+				require.NoError(t, c.ctx.Err())
+			}
+		})
+	}
+}
+
+func TestUnreadReadsLeaveRoomForAnyWrite(t *testing.T) {
+	run(t, func(t *testing.T, s *testServer) {
+		for i := range 50 {
+			s.start(s.connect(0), 10, 10*limit>>(i/5))
+		}
+		var r Reservation
+		defer r.Release()
+		require.True(t, s.Charge(s.connect(0).ctx, &r, 10*limit))
+	})
 }
 
 func TestClientsThatReadAreAllServed(t *testing.T) {
@@ -198,12 +244,14 @@ func TestOneConnectionCannotTakeAllWaitingPlaces(t *testing.T) {
 
 func TestConnectionsWithoutAnAccountAreToldApartByTheirPeer(t *testing.T) {
 	run(t, func(t *testing.T, s *testServer) {
-		var first, second Reservation
+		var first, second, third Reservation
 		defer first.Release()
 		defer second.Release()
+		defer third.Release()
 		ctx := peer.NewContext(s.ctx, new(peer.Peer))
-		require.True(t, s.TryReserve(ctx, &first, limit/3))
-		require.False(t, s.TryReserve(ctx, &second, limit/3))
-		require.True(t, s.TryReserve(peer.NewContext(s.ctx, new(peer.Peer)), &second, limit/3))
+		require.True(t, s.TryReserve(ctx, &first, limit/4))
+		require.True(t, s.TryReserve(ctx, &second, limit/4))
+		require.False(t, s.TryReserve(ctx, &third, limit/4))
+		require.True(t, s.TryReserve(peer.NewContext(s.ctx, new(peer.Peer)), &third, limit/4))
 	})
 }

@@ -14,6 +14,10 @@ const (
 	maxStalledChecks = 2
 )
 
+// A client is slow if, at its current rate, it needs more than slowChecks intervals to read the
+// responses that are waiting for it.
+const slowChecks = 5
+
 // progress records whether a client reads its responses.
 type progress struct {
 	watched       bool // responses have been waiting ever since the last check
@@ -41,16 +45,23 @@ func (b *Budget) scheduleCheck() {
 func (b *Budget) closeStalled() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	b.slowBytes = 0
 	for a := range b.active {
-		if a.watched && a.sent.Load()-a.sentAtCheck < minProgressBytes {
+		sent := a.sent.Load() - a.sentAtCheck
+		if a.watched && sent < minProgressBytes {
 			a.stalledChecks++
 		} else {
 			a.stalledChecks = 0
 		}
+		// The memory of a stalled client will soon be free, if its connection can be closed.
+		if a.watched && a.unsent.Load() > slowChecks*sent &&
+			(a.stalledChecks == 0 || a.close == nil) {
+			b.slowBytes += a.held
+		}
 	}
 	b.checking = false
 	b.admitWaiters() // no room is made for a stalled client
-	if b.makingRoomFor == 0 && b.used <= b.limit {
+	if !b.contended && b.used <= b.limit {
 		return
 	}
 	holders, closed := 0, false

@@ -17,9 +17,12 @@ var ErrTooManyWaiters = errors.New("too many reads are waiting on this connectio
 type waitQueue struct {
 	rotation []*Account
 	waiters  int
-	// makingRoomFor is the size of the first read that waits for other connections rather than for
-	// its own, or 0. Only much smaller reads may overtake it.
+	// contended says that a read waits for other connections rather than for its own.
+	contended bool
+	// makingRoomFor is the size of the first such read that does not have to wait for a slow
+	// client, or 0. Only much smaller reads may overtake it.
 	makingRoomFor int
+	slowBytes     int // the memory that slow clients held at the latest check
 }
 
 type waiter struct {
@@ -89,6 +92,9 @@ func (b *Budget) admits(held, replaced int) bool {
 
 // admitsNew reports whether a read that is not waiting may replace r with the given size.
 func (b *Budget) admitsNew(a *Account, r *Reservation, bytes int) bool {
+	if !b.excessFits(r, bytes) {
+		return false
+	}
 	bytes, replaced := b.counted(bytes), b.counted(r.bytes)
 	if a.waiters.Len() > 0 && replaced == 0 && bytes > b.counted(a.firstWaiter().bytes)/8 {
 		return false
@@ -100,20 +106,27 @@ func (a *Account) firstWaiter() *waiter { return a.waiters.Front().Value.(*waite
 
 // admitWaiters gives memory to all the waiting reads that fit. The caller holds mu.
 func (b *Budget) admitWaiters() {
-	b.makingRoomFor = 0
+	b.contended, b.makingRoomFor = false, 0
 	for i := 0; i < len(b.rotation); {
 		a := b.rotation[i]
 		w := a.firstWaiter()
-		bytes := b.counted(w.bytes)
-		if b.admits(a.held+bytes, 0) {
+		bytes, excessFits := b.counted(w.bytes), b.excessFits(&w.reservation, w.bytes)
+		if excessFits && b.admits(a.held+bytes, 0) {
 			b.set(&w.reservation, Reservation{account: a, bytes: w.bytes})
 			close(w.admitted)
 			b.rotation = append(slices.Delete(b.rotation, i, i+1), a)
 			b.removeWaiter(a, a.waiters.Front())
 			continue
 		}
-		if b.makingRoomFor == 0 && a.stalledChecks == 0 && bytes > share(b.limit-b.used+a.held) {
-			b.makingRoomFor = bytes
+		// Only a connection that holds as much as this read counts can have any excess.
+		if a.stalledChecks == 0 &&
+			(bytes > share(b.limit-b.used+a.held) || !excessFits && a.held < bytes) {
+			b.contended = true
+			// Holding back other reads would only make them wait for the slow clients too.
+			behindSlow := bytes > share(b.limit-b.slowBytes) || !excessFits && b.slowBytes >= bytes
+			if b.makingRoomFor == 0 && !behindSlow {
+				b.makingRoomFor = bytes
+			}
 		}
 		i++
 	}
