@@ -24,7 +24,8 @@ type fairQueue struct {
 	// Commands with an ID have lines of their own. A command that waits for a sequence number must
 	// not block them, because only their answers can free one.
 	urgentWithID, urgent, aheadWithID, ahead line
-	delayed                                  line // commands that are not offered until resume is called
+
+	delayed line // commands that are not offered until resume is called
 
 	peers        [paxos.MaxNodes]line
 	waitingPeers paxos.NodeSet
