@@ -57,15 +57,15 @@ func (c *decoder) skipSingleKeyOp(op Op) bool {
 }
 
 // WorkOf returns the Work of a command's [Cost], if that is known without a store. This is so if
-// the command scans no range or lease, and reads at most a few values. WorkOf does not allocate,
-// and its result is meaningful only if the command is well-formed.
-func WorkOf(command []byte) (work int64, known bool) {
+// the command scans no range or lease, and returns at most a few values, whose keys are not in
+// large. WorkOf does not allocate, and its result is meaningful only if the command is well-formed.
+func WorkOf(command []byte, large LargeValues) (work int64, known bool) {
 	c, ops := decoder{data: command, offset: commandHeaderBytes}, uint64(1)
 	switch op := OpOf(command); op {
 	case OpRange, OpPut, OpDelete:
-		known = c.skipAndCountValuesRead(op) <= 1
+		known = c.skipAndCountValuesRead(op, large) <= 1
 	case OpTxn:
-		ops, known = c.skipFlatTxn()
+		ops, known = c.skipFlatTxn(large)
 	case OpHash, OpLeaseRevoke, OpLeaseExpire, OpLeaseTimeToLive, OpLeases:
 	default:
 		known = true
@@ -75,7 +75,7 @@ func WorkOf(command []byte) (work int64, known bool) {
 
 // skipFlatTxn reads a transaction, and returns the number of its compares and operations. It
 // reports false as soon as it finds that the cost depends on the store.
-func (c *decoder) skipFlatTxn() (ops uint64, flat bool) {
+func (c *decoder) skipFlatTxn(large LargeValues) (ops uint64, flat bool) {
 	for n := c.uvarint(""); n > 0 && c.err == nil; n, ops = n-1, ops+1 {
 		var p Compare
 		if c.txnCompare(&p); len(p.End) > 0 {
@@ -85,7 +85,7 @@ func (c *decoder) skipFlatTxn() (ops uint64, flat bool) {
 	for range 2 {
 		values := 0
 		for n := c.uvarint(""); n > 0; n, ops = n-1, ops+1 {
-			values += c.skipAndCountValuesRead(Op(c.byte(byte(numOpKinds), "")))
+			values += c.skipAndCountValuesRead(Op(c.byte(byte(numOpKinds), "")), large)
 			if values > maxCheapTxnOps {
 				return ops, false
 			}
@@ -95,14 +95,27 @@ func (c *decoder) skipFlatTxn() (ops uint64, flat bool) {
 }
 
 // skipAndCountValuesRead reads the arguments of an operation, and returns how many stored values it
-// reads. The result exceeds maxCheapTxnOps if there is no bound, or if it also stores a value that
-// is not in the command.
-func (c *decoder) skipAndCountValuesRead(op Op) int {
+// reads. The result exceeds maxCheapTxnOps if there is no bound, if it may return a large value, or
+// if it also stores a value that is not in the command.
+func (c *decoder) skipAndCountValuesRead(op Op, large LargeValues) int {
 	const many = maxCheapTxnOps + 1
-	if op != OpPut {
-		return int(max(1, bitOrZero(!c.skipSingleKeyOp(op), many)))
+	switch op {
+	case OpPut:
+		var p Put
+		c.decodePutOp(&p)
+		if !p.IgnoreValue && !(p.PrevKV && large.mayHave(p.Key)) {
+			return int(bitOrZero(p.PrevKV, 1))
+		}
+	case OpRange:
+		var q Range
+		if c.decodeRangeOp(&q); len(q.End) == 0 && !large.mayHave(q.Key) {
+			return 1
+		}
+	case OpDelete:
+		var d Delete
+		if c.decodeDeleteOp(&d); len(d.End) == 0 && !(d.PrevKV && large.mayHave(d.Key)) {
+			return 1
+		}
 	}
-	var p Put
-	c.decodePutOp(&p)
-	return int(max(bitOrZero(p.PrevKV, 1), bitOrZero(p.IgnoreValue, many)))
+	return many
 }

@@ -70,6 +70,7 @@ type Store struct {
 	changeLog     *btree.BTreeG[*keyVersion] // in write order, until compaction frees them
 	keyValueBytes int64                      // total size of the keys and values of all versions
 	liveKeys      int64                      // number of keys that currently have a value
+	largeValues   LargeValues
 
 	leases              *btree.BTreeG[*Lease]      // ordered by lessByLeaseID
 	leasesByRenewal     *btree.BTreeG[*Lease]      // the same, ordered by lessByLeaseRenewalOrder

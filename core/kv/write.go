@@ -133,4 +133,7 @@ func (s *Store) accountForNewVersion(v *keyVersion) {
 	s.numVersions++
 	s.keyValueBytes += v.size()
 	s.contentDigest += v.digest()
+	if v.valueBytes >= largeValueBytes {
+		s.largeValues = s.largeValues.with(v.key())
+	}
 }

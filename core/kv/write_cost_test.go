@@ -35,7 +35,7 @@ func TestCostBoundsTheResponseAndTheGrowthOfTheStore(t *testing.T) {
 			const deletedKeyBytes = 10 // of all keys that drawKey returns
 			require.LessOrEqual(t, s.Stats().Bytes-before.Bytes,
 				r.PutBytes()+cost.KeptBytes+deletedKeyBytes)
-			if _, known := WorkOf(AppendRequest(nil, &r)); known {
+			if _, known := WorkOf(AppendRequest(nil, &r), s.LargeValues()); known {
 				require.Zero(t, cost.KeptBytes)
 				require.LessOrEqual(t, countElements(&out), maxCheapTxnOps)
 			}
@@ -44,18 +44,53 @@ func TestCostBoundsTheResponseAndTheGrowthOfTheStore(t *testing.T) {
 }
 
 func TestCostOfCommonWritesIsKnownWithoutAStore(t *testing.T) {
-	batch := manyPuts(MaxTxnOps)
+	batch, large := manyPuts(MaxTxnOps), LargeValues{}.with([]byte("other"))
 	commands := [][]byte{conditionalUpdate(), AppendRequest(nil, &batch)}
 	for _, r := range []Request{withLease(1, put("a", "1")), del("a", ""), keepAlive(1, 2)} {
 		commands = append(commands, AppendRequest(nil, &r))
 	}
 	require.Zero(t, testing.AllocsPerRun(10, func() {
 		for _, command := range commands {
-			if work, known := WorkOf(command); !known || work > 1e6 {
+			if work, known := WorkOf(command, large); !known || work > 1e6 {
 				t.Errorf("the work of %q is %d, known: %v", command, work, known)
 			}
 		}
 	}))
+}
+
+func TestCostOfReturningALargeValueIsNotKnownWithoutAStore(t *testing.T) {
+	s := New(Limits{})
+	before := s.LargeValues()
+	do(t, s, put("a", string(make([]byte, largeValueBytes))))
+	do(t, s, put("a", "small now, but a read may ask for the earlier revision"))
+	restored, err := Restore(s.AppendState(nil))
+	require.NoError(t, err)
+
+	key := []byte("a")
+	for _, command := range [][]byte{conditionalUpdate(),
+		AppendRequest(nil, &Request{Op: OpPut, Put: Put{Key: key, PrevKV: true}}),
+		AppendRequest(nil, &Request{Op: OpDelete, Delete: Delete{Key: key, PrevKV: true}}),
+	} {
+		for _, large := range []LargeValues{before, s.LargeValues(), restored.LargeValues()} {
+			_, known := WorkOf(command, large)
+			require.Equal(t, large == before, known, "%q", command)
+		}
+	}
+}
+
+func TestLargeValuesHasAllItsKeysAndFewOthers(t *testing.T) {
+	const keys = 10_000
+	key := func(i int) []byte { return fmt.Appendf(nil, "/registry/pods/default/web-%d", i) }
+	var large LargeValues
+	for i := range keys {
+		large = large.with(key(i))
+	}
+	others := 0
+	for i := range keys {
+		require.True(t, large.mayHave(key(i)))
+		others += int(bitOrZero(large.mayHave(key(keys+i)), 1))
+	}
+	require.Less(t, others, keys/50)
 }
 
 func TestReadWorkCountsRepeatedReadsButNotDeletions(t *testing.T) {

@@ -60,16 +60,16 @@ func (l *writeCostLimits) responseBytes(s *kv.Stats) int64 {
 	}
 }
 
-// isCheap reports whether a command needs little work, whatever the store holds.
-func isCheap(command []byte) bool {
-	work, known := kv.WorkOf(command)
+// isCheap reports whether a command is known to need little work, without a look at the store.
+func (p *storeSummary) isCheap(command []byte) bool {
+	work, known := kv.WorkOf(command, p.largeValues)
 	return known && time.Duration(work) <= maxUndeclaredWork
 }
 
 // checkCost estimates the cost of a command. It returns a refusal or an error if the command must
 // not be proposed.
 func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, error) {
-	if work, known := kv.WorkOf(command); known {
+	if work, known := kv.WorkOf(command, n.machine.latestSummary.Load().largeValues); known {
 		return kv.Cost{Work: work}, nil, nil
 	}
 	var r kv.Request

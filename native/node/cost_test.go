@@ -54,6 +54,25 @@ func TestCostLimitAppliesOnlyWhereACommandIsProposed(t *testing.T) {
 	c.awaitSameState()
 }
 
+func TestCompareAndSwapDeclaresWorkOnlyIfItMayReturnALargeValue(t *testing.T) {
+	t.Parallel()
+	n := startWithKeys(t, 1, func(c *Config) {
+		c.Limits, c.SegmentBytes = DefaultLimits(), 0
+	}).nodes[1]
+	do(t, n, put("large", strings.Repeat("v", 1e6)))
+	swap := func(key string) []byte {
+		return encode(kv.Request{Op: kv.OpTxn, Txn: &kv.Txn{
+			Compare: []kv.Compare{{Key: []byte(key), Target: kv.CompareMod}},
+			Success: []kv.Request{{Op: kv.OpPut, Put: kv.Put{Key: []byte(key)}}},
+			Failure: []kv.Request{{Op: kv.OpRange, Range: kv.Range{Key: []byte(key)}}}}})
+	}
+	require.True(t, n.canProposeOnFastPath(swap("k1")))
+	require.False(t, n.canProposeOnFastPath(swap("large")))
+	cost, _, err := n.checkCost(t.Context(), swap("large"))
+	require.NoError(t, err)
+	require.Greater(t, time.Duration(cost.Work), 400*time.Microsecond)
+}
+
 func TestDeletionsAreExemptFromTheLimitOnWork(t *testing.T) {
 	t.Parallel()
 	n := startWithKeys(t, 1, func(c *Config) { c.MaxWriteWork = 1 }).nodes[1]

@@ -53,7 +53,7 @@ func (n *Node) canProposeOnFastPath(command []byte) bool {
 	state := n.machine.latestSummary.Load()
 	return !isInternalCommand(command) && kv.LevelNeeded(command) <= state.featureLevel &&
 		n.hasSpace(&state.stats, int64(len(command))) && kv.OpOf(command) != kv.OpLeaseGrant &&
-		len(command) <= n.cfg.Limits.EntryBytes && isCheap(command)
+		len(command) <= n.cfg.Limits.EntryBytes && state.isCheap(command)
 }
 
 // isInternalCommand reports whether only the node itself may propose a command.

@@ -53,6 +53,7 @@ type storeSummary struct {
 	featureLevel         uint16
 	auth                 *kv.Auth
 	compactionInProgress bool
+	largeValues          kv.LargeValues
 }
 
 func newStateMachine(cfg *base.Config) *stateMachine {
@@ -79,7 +80,7 @@ func (m *stateMachine) EndBatch() {
 		m.onBatchApplied(time.Duration(m.cfg.Now() - m.batchStartedAt))
 	}
 	s := m.store
-	now := &storeSummary{s.Stats(), s.Level(), s.Auth(), s.Sweeping()}
+	now := &storeSummary{s.Stats(), s.Level(), s.Auth(), s.Sweeping(), s.LargeValues()}
 	if was := m.latestSummary.Swap(now); was.stats.Alarms != now.stats.Alarms {
 		logAlarms(m.cfg.Logger, now.stats.Alarms)
 	}
