@@ -247,7 +247,7 @@ func TestPausedReaderDelaysOnlyItself(t *testing.T) {
 			t.Parallel()
 			f, paused := newPausedFixture(t, name == "NewServer"), make(chan error, 1)
 			heavy := list(f, true)
-			go func() { paused <- heavy(20) }()
+			go func() { paused <- heavy(40) }()
 			f.awaitUsed(minResponseBudgetBytes / 8)
 			f.requireLightClientIsServed(list)
 			close(f.resume)
