@@ -91,7 +91,10 @@ func recoverFromFullDisks(t *testing.T) {
 
 	c.freeSpace(3)
 	for i := range 50 {
-		require.Zero(t, c.execute(2, put(fmt.Sprintf("new/%d", i), strings.Repeat("y", 4000))).Code)
+		// A disk may be low again for a moment, until its old snapshot has been replaced.
+		c.eventually("space for a new key", func() bool {
+			return c.execute(2, put(fmt.Sprintf("new/%d", i), strings.Repeat("y", 4000))).Code == 0
+		})
 	}
 	c.awaitSameState()
 }
