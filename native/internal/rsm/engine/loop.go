@@ -317,7 +317,7 @@ func (l *eventLoop) send(m *paxos.Message) {
 		l.peers.SendWitness(m)
 		return
 	}
-	if l.repeats.Drops(l.currentTurn.Now, paxos.Time(l.cfg.Election)/2, m) {
+	if l.repeats.Drops(l.currentTurn.Now, l.peers.RepeatPatience(m.To), m) {
 		return
 	}
 	lane := wire.Bulk
@@ -326,9 +326,12 @@ func (l *eventLoop) send(m *paxos.Message) {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
-	if l.coalescer.Delays(l.currentTurn.Now, m) {
+	switch {
+	case l.coalescer.Delays(l.currentTurn.Now, m):
 		l.peers.SendWithNext(m.To, f)
-	} else {
+	case m.Kind == paxos.Accept: // slots are executed in order, so overtaking would gain nothing
+		l.peers.SendInOrder(m.To, f)
+	default:
 		l.peers.Send(m.To, lane, f)
 	}
 }

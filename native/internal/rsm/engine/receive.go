@@ -132,13 +132,13 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	if len(m.Entries) > 0 && l.overloaded() {
 		return // drop the message; the peer will resend the entries
 	}
+	l.repeats.NoteMessage(now, &m)
 	switch m.Kind {
 	case paxos.Beat:
 		l.peers.NoteHeartbeat(m.From, m.Chosen)
 	case paxos.Fetch:
 		l.catchUpSupplier.Confirm(m.From, m.Span.Lo)
 	case paxos.Accepted:
-		l.repeats.NoteAccepted(now, &m)
 		l.coalescer.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
 	case paxos.ReadOK:
 		l.coalescer.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))

@@ -28,7 +28,7 @@ type linkTrafficByPeer [paxos.MaxNodes]linkTraffic
 type linkTraffic struct {
 	bytesPerSecond uint64 // bytes per second, to three significant bits; 0 if unknown or unlimited
 	queuedBytes    int    // bytes, rounded down to a multiple of sendQueueRoundingBytes
-	forwardedBytes int    // bytes of commands forwarded to this peer since the last measurement
+	forwardedBytes int    // bytes passed to SendInOrder since the last measurement
 }
 
 // MeasureLinks reports the throughput and backlog of each link to the replica, if they have
@@ -76,8 +76,7 @@ func (p *Peers) Congested(to paxos.NodeID) bool {
 	return l.sendTime(bytes) > p.cfg.Election/2 || bytes > base.MaxInFlight
 }
 
-// SendInOrder sends a frame about a forwarded command. Unlike Send, it never lets the frame
-// overtake others.
+// SendInOrder sends a frame on the bulk lane. Unlike Send, it never lets the frame overtake others.
 func (p *Peers) SendInOrder(to paxos.NodeID, f []byte) {
 	p.buf = f[:0]
 	p.queueFrame(to, f, &p.hasQueuedFrames)

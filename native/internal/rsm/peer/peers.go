@@ -128,7 +128,7 @@ func (p *Peers) Send(to paxos.NodeID, lane wire.Lane, f []byte) {
 func (p *Peers) SendWithNext(to paxos.NodeID, f []byte) {
 	p.delayedBytes[to] += len(f)
 	if p.delayedBytes[to] > maxCoalescedBytes || p.linkLoads[to].queuedBytes > 0 {
-		p.Send(to, wire.Bulk, f)
+		p.SendInOrder(to, f)
 		return
 	}
 	p.buf = f[:0]

@@ -5,10 +5,10 @@ import "github.com/synodlab/synod/core/paxos"
 // minCostlyRepeatBytes is the size from which repeating proposals wastes much of a thin link.
 const minCostlyRepeatBytes = 16 << 10
 
-// A RepeatFilter drops large retransmissions of proposals that are most likely still on their way.
-// The replica retransmits after one heartbeat interval without an acknowledgment, unless the link
-// reports a backlog. A thin link whose buffers hold all of a leader's proposals reports none, and
-// would spend half of its time on copies. The zero value is ready to use.
+// A RepeatFilter drops large copies of proposals that are most likely still on their way to a peer.
+// A thin link whose buffers hold all of a leader's proposals reports no backlog. The leader would
+// then retransmit them after each heartbeat interval, and a peer that is slightly behind would
+// fetch them as chosen entries. Each copy delays the peer further. The zero value is ready to use.
 type RepeatFilter struct {
 	peers [paxos.MaxNodes]unacknowledged
 }
@@ -16,41 +16,61 @@ type RepeatFilter struct {
 // unacknowledged describes the proposals that one peer has been sent but has not acknowledged.
 type unacknowledged struct {
 	ballot paxos.Ballot
+	first  paxos.Slot // all proposals from this slot on have been sent
 	slots  paxos.Span
 	since  paxos.Time // when slots last shrank, or ceased to be empty
 }
 
-// Drops reports whether a message should not be sent. A retransmission passes once its receiver has
-// made no progress for the time patience.
+// Drops reports whether a message should not be sent. A copy passes once its receiver has made no
+// progress for the time patience.
 func (f *RepeatFilter) Drops(now, patience paxos.Time, m *paxos.Message) bool {
-	if m.Kind != paxos.Accept {
-		return false
-	}
 	u := &f.peers[m.To]
 	switch {
-	case m.Ballot != u.ballot || u.slots.Lo >= u.slots.Hi:
-		*u = unacknowledged{m.Ballot, m.Span, now}
-	case m.Span.Hi > u.slots.Hi:
+	case m.Kind == paxos.Accept && (m.Ballot != u.ballot || m.Span.Lo > u.slots.Hi):
+		*u = unacknowledged{m.Ballot, m.Span.Lo, m.Span, now}
+	case m.Kind == paxos.Accept && u.slots.Lo >= u.slots.Hi:
+		u.slots, u.since = m.Span, now
+	case m.Kind == paxos.Accept && m.Span.Hi > u.slots.Hi:
 		u.slots.Hi = m.Span.Hi
-	case m.Span.Lo >= u.slots.Lo && now-u.since < patience:
+	case m.Kind != paxos.Accept && m.Kind != paxos.Chosen, len(m.Entries) == 0,
+		m.Span.Lo < u.first || m.Span.Hi <= u.slots.Lo || m.Span.Lo >= u.slots.Hi:
+	case now-u.since < patience:
 		bytes := 0
 		for i := range m.Entries {
 			bytes += len(m.Entries[i].Data)
 		}
 		return bytes >= minCostlyRepeatBytes
+	case m.Kind == paxos.Chosen:
+		f.Reset(m.To) // the proposals were lost, so let the peer catch up at full speed
 	}
 	return false
 }
 
-// NoteAccepted records an acknowledgment.
-func (f *RepeatFilter) NoteAccepted(now paxos.Time, m *paxos.Message) {
-	switch u := &f.peers[m.From]; {
-	case m.Round != 0: // the peer is short of memory, and may have discarded proposals
-		f.Reset(m.From)
-	case m.Ballot == u.ballot && m.Span.Hi > u.slots.Lo:
-		u.slots.Lo, u.since = m.Span.Hi, now
+// NoteMessage records the progress that a message from a peer shows.
+func (f *RepeatFilter) NoteMessage(now paxos.Time, m *paxos.Message) {
+	u, next := &f.peers[m.From], paxos.Slot(0)
+	switch {
+	case m.Kind == paxos.Accepted && m.Round != 0:
+		f.Reset(m.From) // the peer is short of memory, and may have discarded proposals
+	// An acknowledgment that follows a gap does not show that the missing proposals have arrived.
+	case m.Kind == paxos.Accepted && m.Ballot == u.ballot &&
+		m.Span.Lo <= max(u.slots.Lo, m.Chosen+1):
+		next = m.Span.Hi
+	case m.Kind == paxos.Fetch: // a peer does not acknowledge slots that it knows to be chosen
+		next = m.Span.Lo
+	case m.Kind == paxos.Beat:
+		next = m.Chosen + 1
+	}
+	if next > u.slots.Lo {
+		u.slots.Lo, u.since = next, now
 	}
 }
 
-// Reset lets the next retransmission to a peer pass, because earlier messages may have been lost.
+// Reset lets the next copy to a peer pass, because earlier messages may have been lost.
 func (f *RepeatFilter) Reset(peer paxos.NodeID) { f.peers[peer] = unacknowledged{} }
+
+// RepeatPatience returns how long a peer may make no progress although nothing has been lost.
+func (p *Peers) RepeatPatience(peer paxos.NodeID) paxos.Time {
+	l := &p.linkLoads[peer]
+	return paxos.Time(p.cfg.Election/2 + l.sendTime(l.queuedBytes))
+}
