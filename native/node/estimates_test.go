@@ -38,6 +38,8 @@ func TestOneConnectionsEstimatesDoNotDelayAnother(t *testing.T) {
 		require.Equal(t, 1800*time.Millisecond, time.Since(began))
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 93, load.Counters.Refusals.Total(base.RefusedForDeadline))
+		turns.mu.Lock()
+		defer turns.mu.Unlock()
 		require.Empty(t, turns.connections)
 	})
 }
