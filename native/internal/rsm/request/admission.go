@@ -229,7 +229,8 @@ func (k *Proposals) requiredTime(now paxos.Time) paxos.Time {
 	takes, slowest := k.latency.estimate(now)
 	switch {
 	case takes != 0 && now < k.shedUntil:
-		takes = slowest // other commands will use the capacity, so take no chances
+		// Other commands will use the capacity, so take no chances.
+		return slowest + slowest/2 + base.TimeoutPeriod
 	case takes == 0 || k.queue.count <= k.latency.commandsPerRoundTrip():
 		return takes / 3 // at the end of a burst, no other command would gain from a refusal
 	}
