@@ -2,28 +2,77 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"io"
-	"slices"
+	"io/fs"
+	"strings"
+	"syscall"
 )
 
 // This file reads files as a restart would: by name, and from the device instead of the page cache.
 // An open descriptor or a cached page can hold data that the directory has lost.
 
-// isUnreadableBlockError reports whether err means that the device cannot read a block. Other
-// errors, such as a lack of file descriptors, say nothing about the file.
-func isUnreadableBlockError(err error) bool {
-	return slices.ContainsFunc(unreadableBlockErrors, func(e error) bool {
-		return errors.Is(err, e)
-	})
+const (
+	accessAdvice = "check that the directory and its files belong to the user that runs Synod, " +
+		"and that the file system is mounted for writing"
+	descriptorAdvice = "raise the limit on open files"
+	memoryAdvice     = "free some memory"
+	busyAdvice       = "try again, and check whether another program is using the file"
+)
+
+// errorsThatAreNotDamage lists the errors that say nothing about the contents of a file, each with
+// advice for the operator. Every other error counts as damage, because file systems and devices
+// report damage in too many ways to list: EIO, ENODATA, EILSEQ, EBADMSG, EUCLEAN and more.
+var errorsThatAreNotDamage = []struct {
+	err    error
+	advice string
+}{
+	{io.EOF, ""}, {fs.ErrNotExist, ""}, // the caller knows whether it may do without the data
+	{fs.ErrClosed, ""},
+	{fs.ErrPermission, accessAdvice}, {syscall.EROFS, accessAdvice},
+	{syscall.EMFILE, descriptorAdvice}, {syscall.ENFILE, descriptorAdvice},
+	{syscall.ENOMEM, memoryAdvice}, {syscall.ENOBUFS, memoryAdvice},
+	{errDiskFull, "free some disk space"}, {syscall.EDQUOT, "raise the disk quota"},
+	{syscall.EINTR, busyAdvice}, {syscall.EBUSY, busyAdvice},
+	{errLockHeld, busyAdvice}, {errFileInUse, busyAdvice},
+	{syscall.EINVAL, "use a file system that supports direct I/O in blocks of 4096 bytes"},
 }
 
-// wrapUnreadableBlockError turns an error for an unreadable block into a *CorruptError, and returns
-// any other error unchanged.
-func wrapUnreadableBlockError(name string, offset int64, err error) error {
-	if isUnreadableBlockError(err) {
-		return newCorruptError(name, offset, "the device cannot read it: %v", err)
+// isDamage reports whether an error from opening, listing or reading means that data is lost. If it
+// does not, the second result may give advice.
+func isDamage(err error) (damage bool, advice string) {
+	for _, known := range errorsThatAreNotDamage {
+		if errors.Is(err, known.err) {
+			return false, known.advice
+		}
+	}
+	return err != nil, ""
+}
+
+// withAdvice adds advice to an error that is not damage, if there is any to give.
+func withAdvice(err error) error {
+	if _, advice := isDamage(err); advice != "" && !strings.Contains(err.Error(), advice) {
+		return fmt.Errorf("%w; %s", err, advice)
 	}
 	return err
+}
+
+// wrapUnreadableBlockError turns an error from opening, listing or reading into a *CorruptError,
+// unless it is known not to be damage.
+func wrapUnreadableBlockError(name string, offset int64, err error) error {
+	if damage, _ := isDamage(err); damage && !errors.As(err, new(*CorruptError)) {
+		return newCorruptError(name, offset, "the device cannot read it: %v", err)
+	}
+	return withAdvice(err)
+}
+
+// wrapDirectoryError adds advice to an error that keeps a process from using the directory at all.
+// No repair can help then, so the result is never a *CorruptError.
+func wrapDirectoryError(err error) error {
+	if damage, _ := isDamage(err); damage && !errors.Is(err, syscall.ENOTDIR) {
+		return fmt.Errorf("%w; check the device and its file system", err)
+	}
+	return withAdvice(err)
 }
 
 // evictPages drops a file's pages from the page cache, if the file system supports that.

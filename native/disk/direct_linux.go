@@ -8,14 +8,12 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// unreadableBlockErrors are the errors for a block that cannot be read. A direct read reports a bad
-// sector as ENODATA and a failed integrity check as EILSEQ, and file systems report bad checksums
-// as EBADMSG.
-var unreadableBlockErrors = []error{syscall.EIO, syscall.ENODATA, syscall.EILSEQ, syscall.EBADMSG}
-
 // dropCache removes a file's clean pages from the page cache.
 func dropCache(f *os.File) {
-	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED) // at worst, a check reads the cache
+	// If this fails, a check reads the cache.
+	_ = retryInterrupted(func() error {
+		return unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
+	})
 }
 
 // openDirect opens a file so that a write bypasses the page cache and is durable on return.
@@ -40,7 +38,7 @@ func newDirectIOBuffer(n int) []byte {
 // would also have to write. On file systems without fallocate, such as some network file systems,
 // it creates a sparse file instead.
 func preallocate(f *os.File, bytes int64) error {
-	err := syscall.Fallocate(int(f.Fd()), 0, 0, bytes)
+	err := retryInterrupted(func() error { return syscall.Fallocate(int(f.Fd()), 0, 0, bytes) })
 	if errors.Is(err, syscall.EOPNOTSUPP) || errors.Is(err, syscall.ENOSYS) {
 		return f.Truncate(bytes)
 	}
@@ -50,10 +48,6 @@ func preallocate(f *os.File, bytes int64) error {
 // syncData calls fdatasync, which flushes the contents and the metadata needed to read them, but
 // not the timestamps.
 func syncData(f *os.File) error {
-	for {
-		err := syscall.Fdatasync(int(f.Fd()))
-		if err == nil || !errors.Is(err, syscall.EINTR) {
-			return os.NewSyscallError("fdatasync", err)
-		}
-	}
+	err := retryInterrupted(func() error { return syscall.Fdatasync(int(f.Fd())) })
+	return os.NewSyscallError("fdatasync", err)
 }

@@ -5,11 +5,7 @@ package disk
 import (
 	"errors"
 	"os"
-	"syscall"
 )
-
-// unreadableBlockErrors are the errors for a block that cannot be read.
-var unreadableBlockErrors = []error{syscall.EIO}
 
 // dropCache does nothing outside Linux, so checks may read the page cache.
 func dropCache(*os.File) {}

@@ -22,7 +22,7 @@
 //
 // # The directory
 //
-//	LOCK          locked while a Log is open; holds the process ID
+//	LOCK          locked, like the directory itself, while a Log is open; holds the process ID
 //	DISK          the manifest: the version of all these formats, the disk ID, and the first and
 //	              last segment that must exist (text, replaced atomically)
 //	log-00000001  the segments, numbered without gaps

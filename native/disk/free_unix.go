@@ -9,11 +9,15 @@ import (
 	"syscall"
 )
 
+func statfs(dir string, s *syscall.Statfs_t) error {
+	return retryInterrupted(func() error { return syscall.Statfs(dir, s) })
+}
+
 // Free returns how many more bytes this process can write to the file system. It returns an error
 // if the file system does not report a usable number.
 func (f *osFS) Free() (int64, error) {
 	var s syscall.Statfs_t
-	if err := syscall.Statfs(f.dir, &s); err != nil {
+	if err := statfs(f.dir, &s); err != nil {
 		return 0, err
 	}
 	return freeBytesFromBlockCounts(uint64(s.Blocks), uint64(s.Bfree), uint64(s.Bavail),
@@ -41,7 +45,7 @@ func freeBytesFromBlockCounts(all, free, available uint64,
 // unknown. The directory does not have to exist yet.
 func diskSize(dir string) int64 {
 	var s syscall.Statfs_t
-	for syscall.Statfs(dir, &s) != nil {
+	for statfs(dir, &s) != nil {
 		parent := filepath.Dir(dir)
 		if parent == dir {
 			return 0

@@ -124,7 +124,7 @@ func Open(dir string, opt Options) (*Log, error) {
 	}
 	if l.fs == nil {
 		if err := l.openOSDirectory(); err != nil {
-			return nil, fmt.Errorf("disk: opening %s: %w", dir, err)
+			return nil, fmt.Errorf("disk: opening %s: %w", dir, wrapDirectoryError(err))
 		}
 	}
 	lock, err := l.fs.Lock()
@@ -139,6 +139,9 @@ func Open(dir string, opt Options) (*Log, error) {
 	direct := l.Status().Direct
 	l.activeBatch = newRecordBatch(opt.BatchBytes, direct)
 	l.flushingBatch = newRecordBatch(opt.BatchBytes, direct)
+	if lock, ok := lock.(*directoryLock); ok && lock.exclusive {
+		go l.keepLocked(lock)
+	}
 	return l, nil
 }
 

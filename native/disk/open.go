@@ -14,7 +14,7 @@ import (
 func (l *Log) openFiles() error {
 	// A killed process may have left directory entries that are visible but not durable yet.
 	if err := l.fs.SyncDir(); err != nil {
-		return err
+		return wrapDirectoryError(err)
 	}
 	present, err := l.segmentNumbers()
 	if err != nil {
@@ -61,7 +61,10 @@ func (l *Log) findSegments(present []uint64) (summary *logSummaryFile, isNew boo
 		return nil, false, damage
 	}
 	if damage != nil || !found {
-		m.id, _ = HeaderIn(l.fs) // each segment's header repeats the disk ID
+		// Each segment's header repeats the disk ID.
+		if m.id, _, err = firstReadableHeader(l.fs); err != nil {
+			return nil, false, err
+		}
 	}
 	if l.opt.KeepSummary {
 		if summary, err = l.readSummaryFiles(m.id); err != nil {

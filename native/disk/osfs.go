@@ -6,8 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -115,7 +113,7 @@ func (f *osFS) List() ([]string, error) {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	return names, err
+	return names, wrapUnreadableBlockError(".", 0, err)
 }
 
 func (f *osFS) ReadFile(name string) ([]byte, error) {
@@ -163,47 +161,7 @@ func (f *osFS) Remove(name string) error { return f.remove(filepath.Join(f.dir, 
 
 func (f *osFS) SyncDir() error { return syncPath(f.dir) }
 
-const lockFileName = "LOCK"
-
-// newLockedError returns a *LockedError with the process ID that the lock holder wrote to the lock
-// file.
-func newLockedError(dir string, lock io.Reader) error {
-	holder, _ := io.ReadAll(io.LimitReader(lock, 32))
-	pid, _ := strconv.Atoi(strings.TrimSpace(string(holder)))
-	return &LockedError{Dir: dir, PID: pid}
-}
-
-func (f *osFS) Lock() (io.Closer, error) {
-	path := filepath.Join(f.dir, lockFileName)
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
-		return nil, err
-	}
-	err = lockFile(file)
-	if errors.Is(err, errLockHeld) {
-		err = newLockedError(f.dir, file)
-		file.Close()
-		return nil, err
-	}
-	if err == nil {
-		// The process ID is only informational, so a full disk must not prevent the node from
-		// starting.
-		err = errors.Join(file.Truncate(0), writeAtFileStart(file, strconv.Itoa(os.Getpid())+"\n"))
-		if Full(err) {
-			err = nil
-		}
-	}
-	if err != nil {
-		file.Close()
-		return nil, fmt.Errorf("locking %s: %w", path, err)
-	}
-	return file, nil
-}
-
-func writeAtFileStart(file *os.File, text string) error {
-	_, err := file.WriteAt([]byte(text), 0)
-	return err
-}
+func (f *osFS) Lock() (io.Closer, error) { return lockDirectory(f.dir, true) }
 
 // osFile implements File with an operating system file.
 type osFile struct {

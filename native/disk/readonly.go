@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -9,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
+	"syscall"
 )
 
 // ReadOnly returns an FS, for use as Options.FS, that inspects an existing log without changing it.
@@ -21,14 +23,20 @@ import (
 func ReadOnly(dir string) (FS, error) {
 	files := &readOnlyFS{osFS{dir: dir}}
 	_, err := os.Stat(filepath.Join(dir, manifestName))
+	if err == nil {
+		return files, nil
+	}
 	// A log can be opened without its manifest, if a segment or a summary is left.
-	names, _ := files.List() // the error is as good as that of Stat
-	if err != nil && !slices.ContainsFunc(names, func(name string) bool {
+	names, listErr := files.List()
+	switch {
+	case slices.ContainsFunc(names, func(name string) bool {
 		return strings.HasPrefix(name, "log-") || slices.Contains(logSummaryFileNames[:], name)
-	}) {
+	}):
+		return files, nil
+	case errors.Is(err, syscall.ENOTDIR), Missing(err) && (listErr == nil || Missing(listErr)):
 		return nil, fmt.Errorf("disk: %s is not a node's data directory: %w", dir, err)
 	}
-	return files, nil
+	return nil, cmp.Or(listErr, wrapUnreadableBlockError(manifestName, 0, err))
 }
 
 // SnapshotsIn gives access to the snapshots of a directory whose log may be damaged.
@@ -37,22 +45,30 @@ func SnapshotsIn(dir FS) *Snapshots { return &Snapshots{fs: dir, writtenBytes: n
 // HeaderIn returns the disk ID and the header record of the first segment whose header is readable,
 // or a nil record if there is none. It identifies the owner of a log that cannot be opened.
 func HeaderIn(dir FS) (ID, []byte) {
-	numbers, err := (&Log{fs: dir}).segmentNumbers()
-	if err != nil {
-		return ID{}, nil
-	}
+	id, record, _ := firstReadableHeader(dir)
+	return id, record
+}
+
+// firstReadableHeader implements HeaderIn. If it finds no header, the error reports the segments
+// that it could not read for a reason other than damage.
+func firstReadableHeader(dir FS) (ID, []byte, error) {
+	numbers, failure := (&Log{fs: dir}).segmentNumbers()
 	for _, seq := range numbers {
+		var id ID
+		var err error
 		s := &segment{name: segmentName(seq), seq: seq}
-		if s.file, err = dir.Open(s.name); err != nil {
-			continue
+		if s.file, err = dir.Open(s.name); err == nil {
+			id, err = s.readHeader()
+			s.file.Close()
 		}
-		id, _ := s.readHeader() // a truncated file is an error, but its header is still usable
-		s.file.Close()
-		if s.headerRecord != nil {
-			return id, s.headerRecord
+		if s.headerRecord != nil { // a truncated file is an error, but its header is still usable
+			return id, s.headerRecord, nil
+		}
+		if damage, _ := isDamage(err); !damage && !Missing(err) {
+			failure = withAdvice(err)
 		}
 	}
-	return ID{}, nil
+	return ID{}, nil, failure
 }
 
 type readOnlyFS struct{ osFS }
@@ -73,25 +89,8 @@ func (f *readOnlyFS) Remove(string) error { return nil }
 
 func (f *readOnlyFS) SyncDir() error { return nil }
 
-// Lock locks the existing lock file. It succeeds without locking if the file is missing, as it may
-// be in a copy of a data directory.
-func (f *readOnlyFS) Lock() (io.Closer, error) {
-	file, err := os.Open(filepath.Join(f.dir, lockFileName))
-	if errors.Is(err, os.ErrNotExist) {
-		return io.NopCloser(nil), nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	err = lockFile(file)
-	if errors.Is(err, errLockHeld) {
-		return nil, errors.Join(newLockedError(f.dir, file), file.Close())
-	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("locking %s: %w", file.Name(), err), file.Close())
-	}
-	return file, nil
-}
+// Lock keeps out every process that writes to the directory, but not other readers.
+func (f *readOnlyFS) Lock() (io.Closer, error) { return lockDirectory(f.dir, false) }
 
 // writeDiscardingFile is a file that discards all writes. Its File is nil when it comes from
 // Create.

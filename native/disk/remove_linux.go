@@ -2,8 +2,9 @@ package disk
 
 import (
 	"os"
-	"syscall"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const (
@@ -68,11 +69,11 @@ func truncateGradually(file *os.File, size int64) {
 // link to it or be copying it. The kernel grants a write lease only if no other process has the
 // file open.
 func fileHasNoOtherUsers(file *os.File) bool {
-	lease := func(kind uintptr) bool {
-		_, _, errno := syscall.Syscall(syscall.SYS_FCNTL, file.Fd(), syscall.F_SETLEASE, kind)
-		return errno == 0
+	lease := func(kind int) bool {
+		return retryInterrupted(func() error {
+			_, err := unix.FcntlInt(file.Fd(), unix.F_SETLEASE, kind)
+			return err
+		}) == nil
 	}
-	var stat syscall.Stat_t
-	return syscall.Fstat(int(file.Fd()), &stat) == nil && stat.Nlink == 0 &&
-		lease(syscall.F_WRLCK) && lease(syscall.F_UNLCK)
+	return isUnlinked(file) && lease(unix.F_WRLCK) && lease(unix.F_UNLCK)
 }

@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 )
 
@@ -9,7 +10,14 @@ import (
 // them by name and bypasses the page cache. It returns a *CorruptError for the first one that has
 // changed since it was written. Writes to the log wait during the check. It does not check records;
 // use a Reader for that.
+//
+// CheckHeads also restores the directory's lock if the file LOCK was deleted or replaced.
 func (l *Log) CheckHeads() error {
+	lockErr := l.relock()
+	return cmp.Or(l.checkHeads(), lockErr)
+}
+
+func (l *Log) checkHeads() error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	if l.fatalErr != nil {

@@ -4,7 +4,14 @@ import "errors"
 
 // ReadFile returns the contents of a small file in the log's directory. If the file does not exist,
 // the error wraps fs.ErrNotExist.
-func (l *Log) ReadFile(name string) ([]byte, error) { return l.fs.ReadFile(name) }
+func (l *Log) ReadFile(name string) ([]byte, error) {
+	b, err := l.fs.ReadFile(name)
+	// Most callers can do without their file, and would let a failing disk go unnoticed.
+	if err = withAdvice(err); err != nil && !Missing(err) {
+		l.opt.Logger.Warn("a file cannot be read", "dir", l.dir, "file", name, "err", err)
+	}
+	return b, err
+}
 
 // WriteFile atomically and durably replaces a small file in the log's directory: after a power
 // failure, the file has either its old or its new contents. WriteFile may run concurrently with any

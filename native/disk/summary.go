@@ -115,7 +115,10 @@ func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 		if Missing(err) {
 			continue
 		}
-		if err != nil && !errors.As(err, new(*CorruptError)) {
+		if damage := (*CorruptError)(nil); errors.As(err, &damage) {
+			l.opt.Logger.Warn("a copy of the log's summary cannot be read", "dir", l.dir,
+				"err", damage.Finding())
+		} else if err != nil {
 			return nil, err
 		}
 		switch f := parseSummaryFile(b); {

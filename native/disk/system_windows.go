@@ -7,8 +7,9 @@ import (
 )
 
 const (
-	errLockHeld = windows.ERROR_LOCK_VIOLATION
-	errDiskFull = windows.ERROR_DISK_FULL
+	errLockHeld  = windows.ERROR_LOCK_VIOLATION
+	errDiskFull  = windows.ERROR_DISK_FULL
+	errFileInUse = windows.ERROR_SHARING_VIOLATION
 )
 
 // openFile opens a file so that it can be renamed while open, which a new segment needs and
@@ -53,11 +54,17 @@ func renameFile(old, new string) error {
 
 // lockFile locks a file until it is closed. It returns errLockHeld if the file is already locked.
 // Other processes cannot read locked bytes, so it locks one byte far past the stored process ID.
-func lockFile(f *os.File) error {
-	return windows.LockFileEx(windows.Handle(f.Fd()),
-		windows.LOCKFILE_EXCLUSIVE_LOCK|windows.LOCKFILE_FAIL_IMMEDIATELY, 0, 1, 0,
+func lockFile(f *os.File, exclusive bool) error {
+	var how uint32 = windows.LOCKFILE_FAIL_IMMEDIATELY
+	if exclusive {
+		how |= windows.LOCKFILE_EXCLUSIVE_LOCK
+	}
+	return windows.LockFileEx(windows.Handle(f.Fd()), how, 0, 1, 0,
 		&windows.Overlapped{Offset: 1 << 30})
 }
+
+// isUnlinked returns false, because Windows does not remove a file that os.OpenFile has opened.
+func isUnlinked(*os.File) bool { return false }
 
 // syncPath does nothing, because os.File.Sync fails for a directory on Windows.
 func syncPath(string) error { return nil }

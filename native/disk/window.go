@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"io"
+	"syscall"
 )
 
 // blockReaderBufferBytes is the minimum number of bytes that one read of a segment fetches.
@@ -79,18 +80,18 @@ func (w *bufferedBlockReader) loadRange(off, end int64) error {
 // readBlocks reads whole blocks into b, and zeroes those that are lost.
 func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 	n, err := w.file.ReadAt(b, off)
-	switch {
+	switch damage, _ := isDamage(err); {
 	case n == len(b):
 		return nil
 	// A direct read that continues at the unaligned end of a file may fail instead of reporting
 	// that end.
-	case errors.Is(err, io.EOF) || n%blockBytes != 0 && !isUnreadableBlockError(err):
+	case errors.Is(err, io.EOF) || n%blockBytes != 0 && errors.Is(err, syscall.EINVAL):
 		clear(b[n:])
 		w.unreadableRanges = append(w.unreadableRanges,
 			unreadableByteRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})
 		return nil
-	case !isUnreadableBlockError(err):
-		return err
+	case !damage:
+		return withAdvice(err)
 	case len(b) == blockBytes:
 		clear(b)
 		w.unreadableRanges = append(w.unreadableRanges,

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -27,6 +28,9 @@ const startupFileRepairWarning = "a file is damaged, and this node does not vote
 	"`synod member replace`. If no peer has the data, stop the cluster and run " +
 	"`synod restore --survivor`"
 
+// readWarningInterval is the least time between two messages about read errors that are not damage.
+const readWarningInterval = paxos.Time(30 * time.Second)
+
 // Repair rewrites the files of a running node after one of them is found damaged. Nothing has to be
 // fetched, because memory holds everything that the files do: the state, the promise and the
 // undecided votes. The exception is a vote that was already lost at startup, which stops mattering
@@ -46,6 +50,7 @@ type Repair struct {
 	votesLostUpTo   paxos.Slot // votes up to this slot were found to be lost at startup
 	snapshotStarted bool       // the new snapshot has been started
 	nextStepAt      paxos.Time // the next step waits until then
+	nextWarningAt   paxos.Time // no read error is logged until then
 }
 
 // AfterReplay marks the directory according to the result of Replay, and begins the repair of any
@@ -84,10 +89,20 @@ func (k *Repair) begin(damage error) {
 }
 
 // beginIfCorrupt begins a repair if err reports damage, unless one is in progress. Other errors,
-// such as a lack of file descriptors, say nothing about the files.
+// such as a lack of file descriptors, say nothing about the files, so it only logs them.
 func (k *Repair) beginIfCorrupt(err error) {
-	if err != nil && !k.Active.Load() && errors.As(err, new(*disk.CorruptError)) {
-		k.begin(err)
+	s := k.storage
+	switch {
+	case errors.As(err, new(*disk.CorruptError)):
+		if !k.Active.Load() {
+			k.begin(err)
+		}
+	case err == nil || errors.Is(err, disk.ErrReleased) || disk.Missing(err):
+		// A peer may ask for data that this node has discarded.
+	case s.loopTurn.Now >= k.nextWarningAt:
+		k.nextWarningAt = s.loopTurn.Now + readWarningInterval
+		s.cfg.Logger.Error("the data directory cannot be read, so a restart may fail",
+			"dir", s.cfg.Dir, "err", err)
 	}
 }
 

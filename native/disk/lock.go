@@ -1,0 +1,206 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const (
+	lockFileName = "LOCK"
+	// relockInterval limits how long a deleted LOCK admits a process that locks only that file.
+	relockInterval = time.Second
+)
+
+// directoryLock keeps other processes out of a directory, with two locks. The lock on the directory
+// itself survives the deletion of any file. The lock on the file LOCK is for releases up to 0.4,
+// which know no other, for file systems that cannot lock a directory, and for other NFS clients.
+type directoryLock struct {
+	dir       string
+	exclusive bool          // false for a process that only reads
+	closed    chan struct{} // is closed by Close
+
+	mu sync.Mutex
+	// held includes files that have been moved away, because the log's open files may have moved
+	// with them.
+	held []*os.File
+}
+
+func lockDirectory(dir string, exclusive bool) (io.Closer, error) {
+	k := &directoryLock{dir: dir, exclusive: exclusive, closed: make(chan struct{})}
+	if err := k.acquire(); err != nil {
+		_ = k.Close() // nothing of value was written
+		return nil, err
+	}
+	return k, nil
+}
+
+// acquire locks the directory and the file that now have the two names, unless it already holds
+// their locks.
+func (k *directoryLock) acquire() error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	select {
+	case <-k.closed:
+		return nil
+	default:
+	}
+	// Lock the directory first, so that a process that is refused does not create LOCK.
+	err := k.lockDir()
+	if err == nil {
+		err = k.lockLockFile()
+	}
+	switch {
+	case errors.Is(err, errLockHeld):
+		return &LockedError{Dir: k.dir, PID: k.holderPID()}
+	case err != nil:
+		return fmt.Errorf("disk: locking %s: %w", k.dir, wrapDirectoryError(err))
+	}
+	return nil
+}
+
+func (k *directoryLock) lockDir() error {
+	dir, err := k.openUnlessHeld(k.dir, os.O_RDONLY)
+	if dir == nil {
+		return err
+	}
+	if err := k.lock(dir); errors.Is(err, errLockHeld) {
+		return err
+	}
+	return nil // any other failure means that this file system cannot lock a directory
+}
+
+func (k *directoryLock) lockLockFile() error {
+	path := filepath.Join(k.dir, lockFileName)
+	if !k.exclusive {
+		file, err := os.Open(path)
+		// A copy of a data directory may lack the file, and its damage must not prevent a rescue.
+		if damage, _ := isDamage(err); damage || Missing(err) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		return k.lock(file)
+	}
+	file, err := k.openUnlessHeld(path, os.O_RDWR|os.O_CREATE)
+	if file == nil {
+		return err
+	}
+	if err := k.lock(file); err != nil {
+		return err
+	}
+	if err = file.Truncate(0); err == nil {
+		_, err = file.WriteAt([]byte(strconv.Itoa(os.Getpid())+"\n"), 0)
+	}
+	if Full(err) {
+		return nil // the process ID is only informational, so the node starts without it
+	}
+	return err
+}
+
+// openUnlessHeld opens a file, or returns nil if k has locked it. A second lock on the same file
+// would fail as if another process held the first.
+func (k *directoryLock) openUnlessHeld(path string, flags int) (*os.File, error) {
+	if held, _ := k.holds(os.Stat(path)); held { // after an error, the check below decides
+		return nil, nil
+	}
+	file, err := os.OpenFile(path, flags, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if held, err := k.holds(file.Stat()); held || err != nil {
+		file.Close()
+		return nil, err
+	}
+	return file, nil
+}
+
+// holds reports whether k has locked the file that a call of Stat has described.
+func (k *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
+	for i := 0; i < len(k.held) && err == nil; i++ {
+		var locked os.FileInfo
+		if locked, err = k.held[i].Stat(); err == nil && os.SameFile(locked, info) {
+			return true, nil
+		}
+	}
+	return false, err
+}
+
+// lock locks a file and keeps it open, in place of any deleted file of the same name. If that
+// fails, it closes the file.
+func (k *directoryLock) lock(f *os.File) error {
+	if err := lockFile(f, k.exclusive); err != nil {
+		f.Close()
+		return err
+	}
+	k.held = append(slices.DeleteFunc(k.held, func(old *os.File) bool {
+		deleted := old.Name() == f.Name() && isUnlinked(old)
+		if deleted {
+			old.Close()
+		}
+		return deleted
+	}), f)
+	return nil
+}
+
+// holderPID returns the process ID in the file LOCK, or 0.
+func (k *directoryLock) holderPID() int {
+	text, _ := os.ReadFile(filepath.Join(k.dir, lockFileName))
+	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
+	return pid
+}
+
+// Close releases the locks.
+func (k *directoryLock) Close() (err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	select {
+	case <-k.closed:
+		return os.ErrClosed
+	default:
+		close(k.closed)
+	}
+	// Release the directory last, so that a process that gets its lock finds LOCK free as well.
+	for _, f := range slices.Backward(k.held) {
+		err = errors.Join(err, f.Close())
+	}
+	return err
+}
+
+// keepLocked calls relock regularly until the lock is closed.
+func (l *Log) keepLocked(k *directoryLock) {
+	ticker := time.NewTicker(relockInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-k.closed:
+			return
+		case <-ticker.C:
+			_ = l.relock() // CheckHeads reports an error that persists
+		}
+	}
+}
+
+// relock locks the directory again if it, or the file LOCK, was deleted or replaced. If another
+// process was faster, the log becomes unusable, because each would overwrite the other's records.
+func (l *Log) relock() error {
+	k, ok := l.dirLock.(*directoryLock)
+	if !ok || !k.exclusive {
+		return nil
+	}
+	err := k.acquire()
+	if errors.As(err, new(*LockedError)) {
+		l.ioMu.Lock()
+		defer l.ioMu.Unlock()
+		return l.markFailed(err)
+	}
+	return err
+}
