@@ -24,6 +24,9 @@ type Options struct {
 	// MarkCompacted compacts the history at the resulting revision, which forces all earlier
 	// watches to start over.
 	MarkCompacted bool
+	// SkipKeys decodes every version of every key, but leaves them out of the store. It verifies a
+	// file of any size with little memory.
+	SkipKeys bool
 	// Progress, if not nil, is called periodically with the completed fraction, from 0 to 1.
 	Progress func(share float64)
 }
@@ -72,7 +75,7 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	if err != nil {
 		return nil, nil, err
 	}
-	l := &storeLoader{db: db, builder: b, summary: new(Contents)}
+	l := &storeLoader{db: db, builder: b, summary: new(Contents), skipKeys: o.SkipKeys}
 	s, err := l.load(&o)
 	return s, l.summary, err
 }
@@ -114,6 +117,7 @@ type storeLoader struct {
 	db             *bolt.DB
 	builder        *kv.Builder
 	summary        *Contents
+	skipKeys       bool
 	lastRevision   int64 // the latest revision read from the file
 	putsInRevision int   // number of puts in that revision
 }
@@ -197,7 +201,7 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 	}
 	l.summary.Versions++
 	// When etcdutl raises the revision during a restore, it stores a pair without a key.
-	if len(pair.Key) == 0 {
+	if len(pair.Key) == 0 || l.skipKeys {
 		return nil
 	}
 	code := l.builder.Change(at, kv.Event{Delete: deleted, KV: &kv.KeyValue{
