@@ -60,6 +60,7 @@ func (s *maintenanceServer) register(r grpc.ServiceRegistrar) {
 		withUnaryMethod("Downgrade", s.Downgrade),
 		withServerStreamMethod[pb.SnapshotResponse]("Snapshot", s.Snapshot),
 	)
+	registerService(r, "synod.Backups", s, withUnaryMethod("Report", s.reportBackup))
 }
 
 func (s *authServer) register(r grpc.ServiceRegistrar) {

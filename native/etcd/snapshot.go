@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/snapfile"
@@ -14,6 +15,10 @@ import (
 
 // snapshotBlobBytes is the approximate size of each message in a snapshot stream.
 const snapshotBlobBytes = 64 << 10
+
+// allowStaleHeader is a gRPC metadata key that `synod backup --allow-stale` sends. If it has any
+// value, Snapshot does not wait for the member to catch up.
+const allowStaleHeader = "synod-allow-stale"
 
 // storeCopier is a Node that can provide a copy of its store.
 type storeCopier interface {
@@ -59,9 +64,12 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 		return unsupportedError("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
 	}
 	ctx := stream.Context()
-	// A member that has a leader but is still catching up must not pass its state off as a backup.
-	if err := s.readBarrier(ctx); err != nil && !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
-		return err
+	// A member that has a leader but is still catching up must not pass its state off as a backup,
+	// unless the client asks for that. A member that cannot write its disk may never catch up.
+	if metadataLookupFunc(ctx)(allowStaleHeader) == "" {
+		if err := s.readBarrier(ctx); err != nil && !errors.Is(err, rpctypes.ErrGRPCNoLeader) {
+			return err
+		}
 	}
 	store, _, err := node.State()
 	if err != nil {
@@ -81,6 +89,15 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 		return err
 	}
 	return w.flush()
+}
+
+// reportBackup counts a backup that `synod backup` has verified and made durable. The end of a
+// Snapshot stream would prove neither.
+func (s *maintenanceServer) reportBackup(context.Context, *emptypb.Empty) (*emptypb.Empty, error) {
+	if n := s.node.synodNode; n != nil {
+		n.CountBackup()
+	}
+	return new(emptypb.Empty), nil
 }
 
 // snapshotStreamWriter is an io.Writer that sends its input as messages of a snapshot stream.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -48,13 +49,15 @@ func TestSnapshotIsServedByALeaderlessNodeButNotByALaggingOne(t *testing.T) {
 	n := newReplica(t, nil).(nodeAdapter)
 	_, err := serve(t, n).Put(t.Context(), "a", "1")
 	require.NoError(t, err)
-	first := func(why error) error {
+	first := func(why error, headers ...string) error {
 		conn := dialServer(t, NewFrontend(failingReadNode{n, why}))
-		stream, err := pb.NewMaintenanceClient(conn).Snapshot(t.Context(), &pb.SnapshotRequest{})
+		ctx := metadata.AppendToOutgoingContext(t.Context(), headers...)
+		stream, err := pb.NewMaintenanceClient(conn).Snapshot(ctx, &pb.SnapshotRequest{})
 		require.NoError(t, err)
 		_, err = stream.Recv()
 		return err
 	}
 	require.NoError(t, first(ErrNoLeader))
 	require.ErrorIs(t, first(ErrBehind), rpctypes.ErrGRPCTimeout)
+	require.NoError(t, first(ErrBehind, allowStaleHeader, "true"))
 }

@@ -3,6 +3,7 @@ package node
 import (
 	"math/bits"
 	"strconv"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,7 +34,13 @@ var (
 	alarmsMetric = status.Describe("alarms",
 		"The number of members with an active alarm, by alarm (NOSPACE or CORRUPT). All nodes "+
 			"refuse writes until the alarm is cleared.", "alarm")
+	backupsMetric = status.Describe("backups_total",
+		"The number of up-to-date backups of this node that `synod backup` has verified and saved.")
 )
+
+// CountBackup adds one to the metric synod_backups_total. Call it once a backup of this node is
+// verified and durable.
+func (n *Node) CountBackup() { n.metrics.backups.Add(1) }
 
 // Describe implements prometheus.Collector. It finds the set of metrics by collecting them.
 func (n *Node) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByCollect(n, ch) }
@@ -51,6 +58,7 @@ func (n *Node) Collect(ch chan<- prometheus.Metric) {
 	out.Gauge(storeLeasesMetric, float64(s.Store.Leases))
 	out.Gauge(alarmsMetric, float64(bits.OnesCount64(s.Store.Alarms.NoSpace)), "NOSPACE")
 	out.Gauge(alarmsMetric, float64(bits.OnesCount64(s.Store.Alarms.Corrupt)), "CORRUPT")
+	out.Count(backupsMetric, n.metrics.backups.Load())
 	n.collectEtcdMetrics(&s, out)
 	n.metrics.applyLatency.Collect(ch)
 	n.metrics.peerRoundTrip.Collect(ch)
@@ -106,8 +114,9 @@ var (
 			"The label \"To\" is the peer's node number.", "To")
 )
 
-// etcdMetrics are the histograms that have etcd's names.
+// etcdMetrics measure the work of a node as an etcd server. The histograms have etcd's names.
 type etcdMetrics struct {
+	backups       atomic.Uint64
 	fsyncLatency  *metric.Histogram
 	applyLatency  prometheus.Histogram
 	peerRoundTrip *prometheus.HistogramVec
