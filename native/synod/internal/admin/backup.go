@@ -1,31 +1,30 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"net"
-	"net/http"
 	"os"
 	"os/signal"
-	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // backupFlags are the flags of `synod backup`.
 type backupFlags struct {
 	connection connectionFlags
-	endpoint   string
+	endpoints  []string
+	dir        string
+	keep       int
+	allowStale bool
 	timeout    time.Duration
 }
 
@@ -33,127 +32,185 @@ type backupFlags struct {
 func BackupCommand() *cobra.Command {
 	var f backupFlags
 	c := &cobra.Command{
-		Use:   "backup FILE",
-		Short: "Save the state of a program that is built on package rsm",
-		Long: `Save the state of a program that is built on package rsm, while it keeps running. The
-backup includes every command that was acknowledged before, and 'synod restore' creates a new group
-from it. For the key-value store of 'synod serve', use 'etcdctl snapshot save' instead.
+		Use:   "backup FILE | --dir DIR",
+		Short: "Save the data of a running cluster",
+		Long: `Save the key-value store of a running cluster, in the format of 'etcdctl snapshot save', or the
+state of a program that is built on package rsm. 'synod restore' creates a new cluster from the
+file. If authentication is enabled, log in as a user with the root role.
+
+The command tries each endpoint in turn. The backup includes every write that was acknowledged
+before the command started, so a node without a leader is skipped. If no node can confirm that it
+is up to date, --allow-stale saves the key-value store of the node with the highest revision.
 
 FILE must not exist. It appears only once the whole backup has been verified and is durable. If
-FILE is -, the backup goes to standard output.
+FILE is -, the backup goes to standard output; discard it if the command fails.
 
-The exit code is 0 if the backup is complete, 1 if it failed, and 2 if a flag or FILE is invalid.`,
-		Example: `  synod backup jobs.backup --endpoint 127.0.0.1:7001
+With --dir, the command chooses the name of the file. --keep then deletes older backups once the
+new one is durable. It deletes only files that --dir created for the same cluster and that still
+have their names. A stale backup is never deleted, and replaces no other.
+
+The exit code is 0 if the backup is complete, 1 if it failed or an old backup could not be deleted,
+and 2 if a flag or FILE is invalid.`,
+		Example: `  synod backup backup.db --endpoint 10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379
+  synod backup --dir /mnt/backups --keep 24 --endpoint 127.0.0.1:2379
   synod backup - --endpoint 127.0.0.1:7001 | gzip > jobs.backup.gz`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) != 1 || args[0] == "" {
+			if len(args) > 1 || len(args) == 1 && args[0] == "" {
 				return cli.BadInputf("synod backup takes one argument: the file to write")
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			name := cmp.Or(args...)
+			if err := f.validate(name); err != nil {
+				return cli.BadInput(err)
+			}
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
-			return f.run(ctx, c.OutOrStdout(), args[0])
+			ctx, cancel := context.WithTimeoutCause(ctx, f.timeout,
+				fmt.Errorf("the backup took longer than --timeout %v", f.timeout))
+			defer cancel()
+			return f.run(ctx, c.OutOrStdout(), c.ErrOrStderr(), name)
 		},
 	}
-	c.Flags().StringVar(&f.endpoint, "endpoint", "",
-		"`HOST:PORT` of any node, as in Config.Peers (required)")
-	c.Flags().DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
-	f.connection.registerCertFlags(c.Flags())
+	flags := c.Flags()
+	flags.StringSliceVar(&f.endpoints, "endpoint", nil,
+		"client addresses of the nodes to try, as `HOST:PORT,...`; for package rsm, addresses "+
+			"from Config.Peers (required)")
+	flags.StringVar(&f.dir, "dir", "", "save the backup in this existing `DIR`, under a new name")
+	flags.IntVar(&f.keep, "keep", 0,
+		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: all)")
+	flags.BoolVar(&f.allowStale, "allow-stale", false,
+		"if no node is known to be up to date, save a key-value store that may lack recent writes")
+	flags.DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
+	f.connection.register(flags)
 	return c
 }
 
-func (f *backupFlags) run(ctx context.Context, out io.Writer, name string) error {
-	address, config, err := f.connection.addressAndTLSConfig(f.endpoint)
-	if f.timeout <= 0 {
-		err = fmt.Errorf("--timeout %v: must be positive", f.timeout)
+func (f *backupFlags) validate(name string) error {
+	switch {
+	case name == "" && f.dir == "":
+		return errors.New("specify the file to write, or --dir")
+	case name != "" && f.dir != "":
+		return errors.New("specify either the file to write or --dir, not both")
+	case f.keep < 0:
+		return fmt.Errorf("--keep %d: must not be negative", f.keep)
+	case f.keep > 0 && f.dir == "":
+		return errors.New("--keep requires --dir")
+	case f.timeout <= 0:
+		return fmt.Errorf("--timeout %v: must be positive", f.timeout)
+	case len(f.endpoints) == 0:
+		return errors.New("--endpoint is required: give the HOST:PORT of one or more nodes")
 	}
-	if err != nil {
-		return cli.BadInput(err)
-	}
-	url := "http://" + address + backup.Path
-	if config != nil {
-		url = "https://" + address + backup.Path
-	}
-	const patience = 10 * time.Second
-	transport := &http.Transport{TLSClientConfig: config, TLSHandshakeTimeout: patience,
-		DialContext: (&net.Dialer{Timeout: patience}).DialContext, ForceAttemptHTTP2: true}
-	defer transport.CloseIdleConnections()
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
-	defer cancel()
-	var h backup.Header
-	write := func(w io.Writer) (err error) {
-		if h, err = downloadBackup(ctx, transport, url, w); err != nil {
-			return fmt.Errorf("%s: %s", address, errorWithHint(err))
+	// A mistake in the last endpoint must not stay hidden until the day that it is needed.
+	for i := range f.endpoints {
+		f.endpoints[i] = strings.TrimSpace(f.endpoints[i])
+		if _, _, err := f.connection.addressAndTLSConfig(f.endpoints[i]); err != nil {
+			return err
 		}
-		return nil
 	}
-	if name == "-" {
-		return cli.Failed(write(out))
-	}
-	if err := createFileAtomically(name, write); err != nil {
-		return err
-	}
-	fmt.Fprintf(out, "%s holds %v\n", name, h)
 	return nil
 }
 
-// downloadBackup copies a backup to w, and verifies it on the way.
-func downloadBackup(ctx context.Context, transport http.RoundTripper, url string,
-	w io.Writer) (h backup.Header, err error) {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
+func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) error {
+	if name == "-" {
+		_, err := f.download(ctx, log, &backupOutput{writer: out})
+		return cli.Failed(err)
+	}
+	var dir *backupDir
+	var part *os.File
+	var err error
+	if f.dir == "" {
+		part, err = createPartFor(name)
+	} else if dir, err = openBackupDir(f.dir); err == nil {
+		part, err = dir.createPart(log)
+	}
 	if err != nil {
-		return h, err
+		return err
 	}
-	response, err := transport.RoundTrip(request)
+	defer os.Remove(part.Name())
+	b, err := f.download(ctx, log, &backupOutput{writer: part, file: part})
+	if err := errors.Join(err, part.Close()); err != nil {
+		return cli.Failed(err)
+	}
+	if dir == nil {
+		err = publishBackup(part.Name(), name)
+	} else {
+		name, err = dir.publish(part.Name(), b)
+	}
 	if err != nil {
-		return h, err
+		return err
 	}
-	defer response.Body.Close()
-	switch response.StatusCode {
-	case http.StatusOK:
-	case http.StatusNotFound, http.StatusMethodNotAllowed:
-		return h, errors.New("this node offers no backups: for `synod serve`, use `etcdctl " +
-			"snapshot save`, and rebuild a program that uses release 0.3 of package rsm")
-	default:
-		reason, _ := io.ReadAll(io.LimitReader(response.Body, 1024)) // the status may have to do
-		return h, fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(reason)))
+	fmt.Fprintf(out, "%s holds %s\n", name, b.description)
+	if b.stale {
+		return nil // it must neither silence the alert nor replace a complete backup
 	}
-	r, err := backup.NewReader(io.TeeReader(response.Body, w))
-	if err != nil {
-		return h, err
+	if b.isStore {
+		f.reportBackup(ctx, log, b.endpoint)
 	}
-	_, err = io.Copy(io.Discard, r)
-	return r.Header, err
+	if f.keep > 0 {
+		return cli.Failed(dir.prune(out, name, f.keep))
+	}
+	return nil
 }
 
-// createFileAtomically creates a file that appears only when it is complete and durable.
-func createFileAtomically(name string, write func(io.Writer) error) error {
-	exists := cli.BadInputf("%s already exists; choose a new name", name)
-	if _, err := os.Lstat(name); err == nil {
-		return exists
+// backupInfo describes a backup that has been downloaded and verified.
+type backupInfo struct {
+	endpoint    string
+	cluster     uint64
+	revision    int64 // for package rsm, the slot
+	isStore     bool  // false for package rsm
+	stale       bool
+	description string
+}
+
+// download copies a backup from the first endpoint that can provide one.
+func (f *backupFlags) download(ctx context.Context, log io.Writer,
+	out *backupOutput) (*backupInfo, error) {
+	var stores []*backupInfo // the nodes that may still provide a stale backup
+	try := func(b *backupInfo) (done bool, err error) {
+		if err := out.reset(); err != nil {
+			return true, err
+		}
+		err = f.downloadFrom(ctx, b, out)
+		switch {
+		case err == nil:
+			return true, nil
+		case out.err != nil: // another node would not help
+			return true, out.err
+		case ctx.Err() != nil:
+			return true, fmt.Errorf("%s: %w", b.endpoint, context.Cause(ctx))
+		}
+		fmt.Fprintf(log, "synod: %s: %s\n", b.endpoint, errorWithHint(err))
+		if out.file == nil && out.bytes > 0 {
+			return true, errors.New("the output is incomplete; discard it")
+		}
+		if errors.Is(err, errMayBeStale) {
+			stores = append(stores, b)
+		}
+		return false, nil
 	}
-	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
-	if err != nil {
-		return cli.BadInput(err)
+	for _, endpoint := range f.endpoints {
+		b := &backupInfo{endpoint: endpoint}
+		if done, err := try(b); done {
+			return b, err
+		}
 	}
-	defer os.Remove(file.Name())
-	if err := errors.Join(write(file), file.Sync(), file.Close()); err != nil {
-		return cli.Failed(err)
+	if len(stores) > 0 && !f.allowStale {
+		return nil, errors.New("no backup was made; to save data that may lack recent writes, " +
+			"add --allow-stale")
 	}
-	// Unlike a rename, a link does not replace a file that has appeared in the meantime.
-	if err = os.Link(file.Name(), name); errors.Is(err, fs.ErrExist) {
-		return exists
-	} else if err != nil { // some file systems have no links
-		err = os.Rename(file.Name(), name)
+	slices.SortStableFunc(stores, func(a, b *backupInfo) int {
+		return cmp.Compare(b.revision, a.revision)
+	})
+	for _, b := range stores {
+		b.stale = true
+		if done, err := try(b); done {
+			if err == nil {
+				fmt.Fprintf(log, "synod: the backup from %s may lack recent writes\n", b.endpoint)
+			}
+			return b, err
+		}
 	}
-	if err != nil {
-		return cli.Failed(err)
-	}
-	dir, err := disk.ReadWrite(filepath.Dir(name))
-	if err == nil {
-		err = dir.SyncDir()
-	}
-	return cli.Failed(err)
+	return nil, errors.New("no backup was made")
 }

@@ -1,0 +1,198 @@
+package admin
+
+import (
+	"cmp"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// backupDir is the directory of `synod backup --dir`. A backup in it has a name such as
+//
+//	synod-000042-20260102T030405Z-8f3a5c0e9b1d7246-r48213-5be0c1d2a3f49687.db
+//	      number time             cluster          revision seal
+//
+// The number orders the backups, because the clock may go backward. The seal is a hash of the rest
+// of the name and of the file. It shows that this command gave this name to this file, so the
+// directory needs no index that a crash could leave out of step. A stale backup has "-stale" before
+// its seal, which keeps it out of the list.
+type backupDir struct {
+	path    string
+	number  uint64 // of the backup that this run makes
+	started time.Time
+}
+
+// savedBackup is a file with a valid seal.
+type savedBackup struct {
+	name, cluster    string
+	number, revision uint64
+}
+
+var (
+	backupNamePattern = regexp.MustCompile(
+		`^(synod-(\d{6,18})-\d{8}T\d{6}Z-([0-9a-f]{16})-r(\d{1,19}))-([0-9a-f]{16})\.db$`)
+	partNamePattern = regexp.MustCompile(`^(synod-\w+)-([0-9a-f]{16})\.part$`)
+)
+
+// abandonedPartAge is how long a temporary file must be unchanged before it counts as left by a run
+// that was killed. If that run is alive after all, it fails and deletes nothing.
+const abandonedPartAge = time.Hour
+
+// openBackupDir does not create the directory, because a missing one may be an unmounted disk.
+func openBackupDir(path string) (*backupDir, error) {
+	// The number is chosen before the download, so that a slow run does not pass for the newest.
+	d := &backupDir{path: path, number: 1, started: time.Now()}
+	all, err := d.list()
+	if err != nil {
+		return nil, cli.BadInputf("--dir: %w", err)
+	}
+	if len(all) > 0 {
+		d.number = all[0].number + 1
+	}
+	return d, nil
+}
+
+func seal(text string) string {
+	sum := sha256.Sum256([]byte("synod backup\x00" + text))
+	return fmt.Sprintf("%x", sum[:8])
+}
+
+// sealFile returns the seal of a file whose name begins with stem. It reads only the end of the
+// file, where both formats have a checksum.
+func sealFile(path, stem string) (string, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return "", err
+	}
+	defer file.Close()
+	info, err := file.Stat()
+	if err != nil {
+		return "", err
+	}
+	tail := make([]byte, min(info.Size(), 4096))
+	if _, err := file.ReadAt(tail, info.Size()-int64(len(tail))); err != nil {
+		return "", err
+	}
+	return seal(fmt.Sprintf("%s %d %s", stem, info.Size(), tail)), nil
+}
+
+// list returns the backups that this command has made, newest first.
+func (d *backupDir) list() (all []savedBackup, err error) {
+	entries, err := os.ReadDir(d.path)
+	for _, e := range entries {
+		m := backupNamePattern.FindStringSubmatch(e.Name())
+		if m == nil || !e.Type().IsRegular() {
+			continue
+		}
+		// A file that cannot be read is not known to be ours, so it is neither counted nor deleted.
+		if s, err := sealFile(filepath.Join(d.path, e.Name()), m[1]); err != nil || s != m[5] {
+			continue
+		}
+		b := savedBackup{name: e.Name(), cluster: m[3]}
+		b.number, _ = strconv.ParseUint(m[2], 10, 64) // the pattern allows only valid numbers
+		b.revision, _ = strconv.ParseUint(m[4], 10, 64)
+		all = append(all, b)
+	}
+	slices.SortFunc(all, func(a, b savedBackup) int {
+		return cmp.Or(cmp.Compare(b.number, a.number), strings.Compare(b.name, a.name))
+	})
+	return all, err
+}
+
+// createPart creates the temporary file for a new backup. It first removes abandoned ones, which
+// could otherwise fill the disk and make every later run fail.
+func (d *backupDir) createPart(log io.Writer) (*os.File, error) {
+	entries, err := os.ReadDir(d.path)
+	if err != nil {
+		return nil, cli.Failed(err)
+	}
+	for _, e := range entries {
+		m := partNamePattern.FindStringSubmatch(e.Name())
+		if m == nil || seal(m[1]) != m[2] {
+			continue
+		}
+		if info, err := e.Info(); err != nil || d.started.Sub(info.ModTime()) < abandonedPartAge {
+			continue
+		}
+		if err := removeIfPresent(filepath.Join(d.path, e.Name())); err != nil {
+			fmt.Fprintln(log, "synod:", err)
+		}
+	}
+	stem := "synod-" + rand.Text()
+	file, err := os.OpenFile(filepath.Join(d.path, stem+"-"+seal(stem)+".part"),
+		os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	return file, cli.Failed(err)
+}
+
+// publish gives a complete and synced file its name, and returns its path.
+func (d *backupDir) publish(part string, b *backupInfo) (string, error) {
+	stem := fmt.Sprintf("synod-%06d-%s-%016x-r%d", d.number,
+		d.started.UTC().Format("20060102T150405Z"), b.cluster, b.revision)
+	if b.stale {
+		stem += "-stale"
+	}
+	s, err := sealFile(part, stem)
+	if err != nil {
+		return "", cli.Failed(err)
+	}
+	path := filepath.Join(d.path, stem+"-"+s+".db")
+	if err := publishBackup(part, path); !errors.Is(err, errBackupExists) {
+		return path, err
+	}
+	// The seals are equal, so a simultaneous run has saved the same data.
+	return path, cli.Failed(syncDirectory(d.path))
+}
+
+// prune keeps the backup at path and the keep-1 before it, and deletes that cluster's older ones.
+//
+// It needs no lock. All runs agree on the order, and each deletes only backups that are older than
+// its own, so simultaneous runs cannot delete each other's.
+func (d *backupDir) prune(out io.Writer, path string, keep int) error {
+	all, err := d.list()
+	i := slices.IndexFunc(all, func(b savedBackup) bool { return b.name == filepath.Base(path) })
+	if err != nil || i < 0 { // a later run has already replaced this backup
+		return err
+	}
+	foreign := 0
+	for _, old := range all[i:] {
+		// A cluster that was restored or created anew has another ID, and must not displace the
+		// backups of its predecessor. etcd reuses IDs, but its revision then goes backward.
+		if old.cluster != all[i].cluster || old.revision > all[i].revision {
+			foreign++
+		} else if keep--; keep < 0 {
+			name := filepath.Join(d.path, old.name)
+			if failure := removeIfPresent(name); failure != nil {
+				err = errors.Join(err, failure)
+			} else {
+				fmt.Fprintln(out, "deleted", name)
+			}
+		}
+	}
+	if foreign > 0 {
+		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d\n",
+			foreign)
+	}
+	if err != nil {
+		return fmt.Errorf("the new backup is complete, but an old one remains: %w", err)
+	}
+	return nil
+}
+
+func removeIfPresent(path string) error {
+	if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package admin
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// backupOutput receives a backup. It remembers its own errors, so that they are not blamed on a
+// node.
+type backupOutput struct {
+	writer io.Writer
+	file   *os.File // the same as writer, or nil for standard output
+	bytes  int64
+	err    error
+}
+
+// Write implements io.Writer.
+func (o *backupOutput) Write(b []byte) (n int, err error) {
+	if o.err == nil {
+		n, o.err = o.writer.Write(b)
+		o.bytes += int64(n)
+	}
+	return n, o.err
+}
+
+// reset discards the output of a failed attempt.
+func (o *backupOutput) reset() error {
+	if o.bytes == 0 {
+		return nil
+	}
+	o.bytes = 0
+	_, err := o.file.Seek(0, io.SeekStart)
+	return errors.Join(err, o.file.Truncate(0))
+}
+
+func (o *backupOutput) sync() error {
+	if o.file != nil && o.err == nil {
+		o.err = o.file.Sync()
+	}
+	return o.err
+}
+
+var errBackupExists = errors.New("already exists; choose a new name")
+
+// createPartFor creates the temporary file for a backup that will have the given name.
+func createPartFor(name string) (*os.File, error) {
+	if info, err := os.Lstat(name); err == nil && info.IsDir() {
+		return nil, cli.BadInputf("%s already exists; to save a backup in it, use --dir", name)
+	} else if err == nil {
+		return nil, cli.BadInputf("%s %w", name, errBackupExists)
+	}
+	file, err := os.CreateTemp(filepath.Dir(name), filepath.Base(name)+".*.part")
+	return file, cli.BadInput(err)
+}
+
+// publishBackup durably gives a complete and synced file its name.
+func publishBackup(part, name string) error {
+	// Unlike a rename, a link does not replace a file that has appeared in the meantime.
+	err := os.Link(part, name)
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		return cli.BadInput(fmt.Errorf("%s %w", name, errBackupExists))
+	case err == nil:
+		err = os.Remove(part)
+	default: // some file systems have no links
+		err = os.Rename(part, name)
+	}
+	if err != nil {
+		return cli.Failed(err)
+	}
+	return cli.Failed(syncDirectory(filepath.Dir(name)))
+}
+
+func syncDirectory(path string) error {
+	dir, err := disk.ReadWrite(path)
+	if err != nil {
+		return err
+	}
+	return dir.SyncDir()
+}
