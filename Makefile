@@ -228,6 +228,7 @@ soak-tests: build systems wasm-core allocations
 	CGO_ENABLED=1 go test -race -run Campaign ./native/fuzz
 	go -C native/bench test -timeout 10m ./raft ./rsm
 	.ci/setup systemd
+	.ci/setup promtool
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
 	go test -timeout 40m -run '$(heavy)' ./native/synod
 	.ci/setup npm wasm/npm/deno

@@ -106,13 +106,14 @@ func (r *release) readCommit() error {
 // licenses, shell completions and man pages.
 func (r *release) addSupportFiles(dir string) error {
 	const unit = ".ci/package/"
-	for to, from := range map[string]string{"synod.service": unit + "synod.service",
-		"synod.default": unit + "synod.default", "README.md": "README.md"} {
+	for _, from := range []string{unit + "synod.service", unit + "synod.default",
+		unit + "synod-backup.service", unit + "synod-backup.timer", unit + "synod-backup.default",
+		"README.md"} {
 		data, err := os.ReadFile(from)
 		if err != nil {
 			return err
 		}
-		if err := os.WriteFile(filepath.Join(dir, to), data, 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(dir, filepath.Base(from)), data, 0o644); err != nil {
 			return err
 		}
 	}

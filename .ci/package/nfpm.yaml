@@ -18,6 +18,12 @@ contents:
   - {src: synod, dst: /usr/bin/synod}
   - {src: synod.service, dst: /usr/lib/systemd/system/synod.service}
   - {src: synod.default, dst: /etc/default/synod, type: config|noreplace}
+  - {src: synod-backup.service, dst: /usr/lib/systemd/system/synod-backup.service}
+  - {src: synod-backup.timer, dst: /usr/lib/systemd/system/synod-backup.timer}
+  - src: synod-backup.default
+    dst: /etc/default/synod-backup
+    type: config|noreplace
+    file_info: {mode: 0600} # it may hold a password
   - {src: man/man1, dst: /usr/share/man/man1}
   - {src: completion/synod.bash, dst: /usr/share/bash-completion/completions/synod}
   - {src: completion/synod.zsh, dst: /usr/share/zsh/vendor-completions/_synod}

@@ -114,7 +114,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may have the only copy of some acknowledged writes"
-          description: Bring the other machine back, or save a snapshot with etcdctl.
+          description: Bring the other machine back, or run "synod backup".
       - alert: SynodManyElections
         expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
         labels: {severity: warning}
@@ -157,6 +157,20 @@ groups:
           description: >-
             Run "synod status", or read the node's log, to find the heaviest client, and make it send
             less. A restart would not help.
+      # This rule suits hourly backups. It fires 90m + 90m after the last one, or 90m after Prometheus
+      # first sees a cluster that has none. Keep the window longer than the time between backups.
+      # Prometheus holds the history, so neither a node's restart nor its clock affects the rule.
+      - alert: SynodBackupTooOld
+        expr: >-
+          count by (job) (last_over_time(synod_backups_total[1d]))
+          unless sum by (job) (increase(synod_backups_total[90m])) > 0
+        for: 90m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no recent backup"
+          description: >-
+            Check the log of the timer or CronJob that runs "synod backup". If there is none, schedule
+            backups.
       - alert: SynodVersionsDiffer
         expr: count by (job) (count by (job, version, commit) (synod_build_info)) > 1
         for: 1d

@@ -66,13 +66,21 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	}
 	onAll("test ! -L /var/lib/synod; test ! -e /var/lib/private/synod")
 
+	// Schedule backups, which the upgrade must not have done.
+	onAll("test $(systemctl is-enabled synod-backup.timer) = disabled")
+	r.run(1, `sed -i '/USER/!s/^#SYNOD/SYNOD/' /etc/default/synod-backup`)
+	r.run(1, r.find("backup", "systemctl start synod-backup"))
+	r.run(1, r.find("backup", "systemctl enable"))
+	r.run(1, `test -s /var/lib/synod-backup/synod-000001-*.db &&
+		test $(stat -c %a /etc/default/synod-backup) = 600`)
+
 	// Replace a disk.
 	r.run(3, "systemctl stop synod; mv /var/lib/synod{,.replaced}; systemctl start synod")
 	r.runCommand("membership", "synod member replace 3")
 	expect("old")
 
 	// Restore a backup.
-	r.runCommand("backup", "etcdctl snapshot save")
+	r.runCommand("backup", "synod backup backup.db")
 	r.inShell("etcdctl put greeting lost")
 	onAll("systemctl stop synod; mv /var/lib/synod{,.lost}")
 	r.move(operatorHost, 1, "/home/operator/backup.db")
@@ -115,7 +123,7 @@ func buildPackages(t *testing.T) (old, current string) {
 		go build -modfile=.ci/package/tools.mod -o "$1/" github.com/goreleaser/nfpm/v2/cmd/nfpm
 		for version in 0.3.0 99.0.0; do
 			cd "$1/$version/bin/package/stage"
-			cp ../../../.ci/package/{synod.*,nfpm.yaml} .
+			cp ../../../.ci/package/{synod*,nfpm.yaml} .
 			sed -i 's/compression: xz/compression: none/' nfpm.yaml
 			touch LICENSES man/man1/synod.1 completion/synod.{bash,zsh,fish}
 			ARCH=$(go env GOARCH) VERSION=$version "$1/nfpm" package --target "$1/$version.deb"

@@ -151,7 +151,7 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 	require.Contains(t, r.inShell("synod member list --endpoint 10.0.0.1:2379"), "10.0.0.5:2380")
 
 	// Make a backup, and restore it on empty disks.
-	r.runCommand("backup", "etcdctl snapshot save")
+	r.runCommand("backup", "synod backup backup.db")
 	r.inShell("etcdctl put greeting lost")
 	for n, host := range map[int]int{1: 1, 2: 2, 3: 5} {
 		r.nodes[n].stop()

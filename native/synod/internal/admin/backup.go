@@ -34,9 +34,9 @@ func BackupCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup FILE | --dir DIR",
 		Short: "Save the data of a running cluster",
-		Long: `Save the key-value store of a running cluster, in the format of 'etcdctl snapshot save', or the
-state of a program that is built on package rsm. 'synod restore' creates a new cluster from the
-file. If authentication is enabled, log in as a user with the root role.
+		Long: `Save the key-value store of a running cluster, or the state of a program that is
+built on package rsm. 'synod restore' creates a new cluster from the file. A store is saved in the
+format of 'etcdctl snapshot save', and requires the root role if authentication is enabled.
 
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it

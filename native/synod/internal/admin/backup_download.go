@@ -97,7 +97,8 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 		} else if err != nil {
 			return fmt.Errorf("%w: %s", errMayBeStale, status.Convert(err).Message())
 		}
-		confirmed, b.cluster, b.revision = p.LocalAddr, r.Header.GetClusterId(), r.Header.GetRevision()
+		confirmed = p.LocalAddr
+		b.cluster, b.revision = r.Header.GetClusterId(), r.Header.GetRevision()
 	}
 	if err := receiveSnapshot(ctx, conn, confirmed, out); err != nil || out.file == nil {
 		return err

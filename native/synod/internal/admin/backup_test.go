@@ -21,7 +21,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
 	"github.com/synodlab/synod/core/kv"
@@ -83,9 +82,6 @@ func (s *fakeStore) Range(_ context.Context, r *pb.RangeRequest) (*pb.RangeRespo
 }
 
 func (s *fakeStore) Snapshot(_ *pb.SnapshotRequest, stream pb.Maintenance_SnapshotServer) error {
-	if s.leaderless && metadata.ValueFromIncomingContext(stream.Context(), allowStaleHeader) == nil {
-		return rpctypes.ErrGRPCTimeout
-	}
 	// The checksum spans two messages.
 	if err := stream.Send(&pb.SnapshotResponse{Blob: s.file[:len(s.file)-7]}); err != nil {
 		return err
@@ -137,13 +133,14 @@ func requireContent(t *testing.T, path string, want []byte) {
 
 func TestBackupSkipsEveryNodeThatCannotProvideAGoodOne(t *testing.T) {
 	whole := snapshotAt(t, 9)
+	damaged := bytes.Replace(whole, []byte("value"), []byte("valve"), 1)
 	good := &fakeStore{revision: 9}
 	for name, bad := range map[string]*fakeStore{
 		"no leader":      {revision: 8, leaderless: true},
 		"older snapshot": {revision: 9, file: snapshotAt(t, 8)},
 		"truncated":      {revision: 9, file: whole[:len(whole)-4096]},
 		"too long":       {revision: 9, file: append(bytes.Clone(whole), whole...)},
-		"damaged":        {revision: 9, file: bytes.Replace(whole, []byte("value"), []byte("valve"), 1)},
+		"damaged":        {revision: 9, file: damaged},
 		"no database":    {revision: 9, file: withChecksum(make([]byte, 8192))},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -177,11 +174,13 @@ func TestBackupRefusesASnapshotOnAnotherConnectionThanTheRead(t *testing.T) {
 	_, err := pb.NewKVClient(conns[0]).Range(t.Context(), &pb.RangeRequest{}, grpc.Peer(&p))
 	require.NoError(t, err)
 	require.NoError(t, receiveSnapshot(t.Context(), conns[0], p.LocalAddr, io.Discard))
-	require.ErrorIs(t, receiveSnapshot(t.Context(), conns[1], p.LocalAddr, io.Discard), errMayBeStale)
+	err = receiveSnapshot(t.Context(), conns[1], p.LocalAddr, io.Discard)
+	require.ErrorIs(t, err, errMayBeStale)
 }
 
 func TestAllowStalePrefersAnUpToDateNodeAndThenTheHighestRevision(t *testing.T) {
-	low, high := &fakeStore{revision: 5, leaderless: true}, &fakeStore{revision: 7, leaderless: true}
+	low := &fakeStore{revision: 5, leaderless: true}
+	high := &fakeStore{revision: 7, leaderless: true}
 	stale, current := low.serve(t)+","+high.serve(t), &fakeStore{revision: 9}
 	out, err := runBackup("-", "--allow-stale", "--endpoint", stale)
 	require.NoError(t, err)
