@@ -223,6 +223,8 @@ soak-tests: build systems wasm-core allocations
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
 	$(built) go test ./native/examples/boltkv ./native/examples/locks ./native/internal/rsm/backup
 	go test -run Rollback ./native/rsm
+	.ci/setup mkfs
+	go test -run PowerCut ./native/internal/durability
 	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/storesim
 	go test -timeout 30m -run Overload ./native/internal/rsm/sim
 	CGO_ENABLED=1 go test -race -run Campaign ./native/fuzz
