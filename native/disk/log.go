@@ -20,7 +20,7 @@ const (
 	maxHeaderBytes  = 1 << 20
 )
 
-// Options configure a log. Only Header is required.
+// Options configure a log. Header is required, and KeepSummary should be set.
 type Options struct {
 	// Header appends to dst the header record that starts each segment. It must contain all state
 	// that a restart needs after the records that held the state have been released (`synod run
@@ -48,12 +48,18 @@ type Options struct {
 	// damaged header. The log then starts after that segment, and [Log.Skipped] reports the damage.
 	// The caller must refuse the log unless a snapshot covers the lost records. If DISK is damaged,
 	// Open uses the segments that it finds in the directory.
+	//
+	// Deprecated: Set KeepSummary, which also recovers the records of a segment whose header is
+	// damaged.
 	SkipDamagedHeads bool
 	// KeepSummary protects the end of the log and the segments' headers with a [Summary], which the
 	// caller supplies through [Log.WriteSummary] and [Log.SetTrailer]. Open then succeeds whichever
 	// files are damaged, provided that it can tell where the newest segment begins, and
 	// [Log.ReplayWithGaps] returns every record that is still readable. Damaged files are set aside
 	// instead of being deleted. KeepSummary overrides SkipDamagedHeads.
+	//
+	// Always set it. Opening a log without KeepSummary still works, but is deprecated, because such
+	// a log mistakes the loss of its last acknowledged records for a torn write.
 	KeepSummary bool
 }
 
