@@ -100,6 +100,10 @@ func TestEarlierReleaseAndThisOneExcludeEachOther(t *testing.T) {
 	reader, err := lockDirectory(dir, false)
 	require.NoError(t, err)
 	require.ErrorIs(t, lockAsEarlierRelease(t, dir), errLockHeld)
+	// NFS refuses an exclusive lock on a file that is open only for reading.
+	second, err := lockDirectory(dir, false)
+	require.NoError(t, err, "a reader's lock must be a shared one")
+	require.NoError(t, second.Close())
 	require.NoError(t, reader.Close())
 
 	require.NoError(t, lockAsEarlierRelease(t, dir))
