@@ -71,7 +71,7 @@ func (k *directoryLock) lockDir() error {
 	if dir == nil {
 		return err
 	}
-	if err := k.lock(dir); errors.Is(err, errLockHeld) {
+	if err := k.lock(dir, true); errors.Is(err, errLockHeld) {
 		return err
 	}
 	return nil // any other failure means that this file system cannot lock a directory
@@ -88,13 +88,14 @@ func (k *directoryLock) lockLockFile() error {
 		if err != nil {
 			return err
 		}
-		return k.lock(file)
+		// NFS refuses an exclusive lock on a file that is open only for reading.
+		return k.lock(file, false)
 	}
 	file, err := k.openUnlessHeld(path, os.O_RDWR|os.O_CREATE)
 	if file == nil {
 		return err
 	}
-	if err := k.lock(file); err != nil {
+	if err := k.lock(file, true); err != nil {
 		return err
 	}
 	if err = file.Truncate(0); err == nil {
@@ -136,8 +137,8 @@ func (k *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
 
 // lock locks a file and keeps it open, in place of any deleted file of the same name. If that
 // fails, it closes the file.
-func (k *directoryLock) lock(f *os.File) error {
-	if err := lockFile(f, k.exclusive); err != nil {
+func (k *directoryLock) lock(f *os.File, exclusive bool) error {
+	if err := lockFile(f, exclusive); err != nil {
 		f.Close()
 		return err
 	}

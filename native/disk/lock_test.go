@@ -100,10 +100,12 @@ func TestEarlierReleaseAndThisOneExcludeEachOther(t *testing.T) {
 	reader, err := lockDirectory(dir, false)
 	require.NoError(t, err)
 	require.ErrorIs(t, lockAsEarlierRelease(t, dir), errLockHeld)
+	requireRefused(t, dir)
 	// NFS refuses an exclusive lock on a file that is open only for reading.
-	second, err := lockDirectory(dir, false)
-	require.NoError(t, err, "a reader's lock must be a shared one")
-	require.NoError(t, second.Close())
+	file, err := os.Open(filepath.Join(dir, lockFileName))
+	require.NoError(t, err)
+	require.NoError(t, lockFile(file, false), "a reader's lock on LOCK must be a shared one")
+	require.NoError(t, file.Close())
 	require.NoError(t, reader.Close())
 
 	require.NoError(t, lockAsEarlierRelease(t, dir))

@@ -89,7 +89,7 @@ func (f *readOnlyFS) Remove(string) error { return nil }
 
 func (f *readOnlyFS) SyncDir() error { return nil }
 
-// Lock keeps out every process that writes to the directory, but not other readers.
+// Lock locks the directory without creating or changing the file LOCK.
 func (f *readOnlyFS) Lock() (io.Closer, error) { return lockDirectory(f.dir, false) }
 
 // writeDiscardingFile is a file that discards all writes. Its File is nil when it comes from
