@@ -58,6 +58,7 @@ cluster. To get started:
 		admin.MemberCommand(),
 		admin.LevelCommand(),
 		admin.BackupCommand(),
+		admin.RevertCommand(),
 		datadir.RestoreCommand(),
 		admin.BenchCommand(),
 	} {

@@ -1,0 +1,18 @@
+// Package revert undoes what some revisions, called the mistake, did to the keys under a prefix. It
+// is an ordinary client of the etcd API.
+//
+// A [Plan] has one entry for each key that the mistake wrote, with the key's old value. It follows
+// the history of the prefix from the mistake until the revert ends, so it knows of every later
+// write. Each of its own writes is conditional on the key's latest revision.
+//
+// A condition cannot tell whether an absent key has been written and deleted again. The plan
+// therefore catches up with the history after each transaction. If that shows such a write just
+// before its own, it deletes the key again.
+//
+// Compacted history is replaced by a comparison of the states before and after the gap, with a
+// backup as the state before. A key whose case that comparison cannot decide is [Uncertain].
+//
+// Memory is proportional to the old values, plus the largest revision and the backup. Time is
+// proportional to the history of the prefix since the mistake. With a backup or a gap, the keys
+// under the prefix are also read. Only one request is in flight at a time.
+package revert

@@ -1,0 +1,277 @@
+package admin
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/synodlab/synod/native/internal/revert"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// revertFlags are the flags of `synod revert`.
+type revertFlags struct {
+	options          revert.Options
+	revision, backup string
+	yes              bool
+	endpoints        string
+	connection       connectionFlags
+}
+
+// RevertCommand returns `synod revert`.
+func RevertCommand() *cobra.Command {
+	var f revertFlags
+	c := &cobra.Command{
+		Use:   "revert --prefix PREFIX [--revision N]",
+		Short: "Undo a mistaken write on a running cluster",
+		Long: `Undo what some revisions did to the keys under a prefix, and nothing else.
+Without --revision, list the largest and the latest changes under the prefix.
+
+The old values come from the cluster's history, or from --backup if that has been compacted. The
+command shows what it would change, and asks before it writes. It skips and reports each key that
+has been written since the mistake, or whose lease has ended. To review every key, redirect the
+output to a file.
+
+A large revert is not atomic. If it is interrupted, run the same command again. At the end, it
+prints the command that would undo it.
+
+The exit code is 0 if every key is as it was before the mistake, 1 if a key was skipped or the
+revert failed or was not confirmed, and 2 if a flag or the backup is invalid.`,
+		Example: `  synod revert --prefix /app/
+  synod revert --prefix /app/ --revision 1234
+  synod revert --prefix /app/ --revision 1234-1240 --backup backup.db`,
+		Args: cli.NoArgs,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if err := f.load(c); err != nil {
+				return cli.BadInput(err)
+			}
+			err := f.run(c)
+			if errors.Is(err, revert.ErrForeignBackup) {
+				return cli.BadInput(err)
+			} else if err != nil {
+				return cli.Failed(errors.New(errorWithHint(err)))
+			}
+			return nil
+		},
+	}
+	flags := c.Flags()
+	flags.SortFlags = false
+	flags.StringVar(&f.options.Prefix, "prefix", "",
+		"revert only keys that start with `PREFIX`; required, and '' means all keys")
+	flags.StringVar(&f.revision, "revision", "",
+		"the mistake: a `REVISION`, a list like 7,10-20, @FILE with such a list, or 'unknown' if "+
+			"it was compacted after the backup (default: list the changes)")
+	flags.StringVar(&f.backup, "backup", "",
+		"backup `FILE` to read if the history has been compacted; it may be gzipped")
+	flags.BoolVar(&f.options.Overwrite, "overwrite", false,
+		"also revert keys that have been written since the mistake")
+	flags.BoolVar(&f.options.IncludeUncertain, "include-uncertain", false,
+		"also revert keys for which the history is missing, even if they were deleted on purpose")
+	flags.BoolVar(&f.yes, "yes", false, "write without asking for confirmation")
+	flags.StringVar(&f.endpoints, "endpoint", "127.0.0.1:2379",
+		"client `ADDRESSES` of one or more nodes, separated by commas")
+	f.connection.register(flags)
+	return c
+}
+
+// load validates the flags, and reads the files that they name.
+func (f *revertFlags) load(c *cobra.Command) (err error) {
+	switch {
+	case !c.Flags().Changed("prefix"):
+		return errors.New("--prefix is required; use --prefix '' for all keys")
+	case f.revision == "unknown" && f.backup == "":
+		return errors.New("--revision unknown requires --backup")
+	case f.revision == "" && f.yes:
+		return errors.New("--yes requires --revision; leave out both to list the changes")
+	}
+	if text := f.revision; text != "unknown" && c.Flags().Changed("revision") {
+		if name, ok := strings.CutPrefix(text, "@"); ok {
+			content, err := os.ReadFile(name)
+			if err != nil {
+				return fmt.Errorf("--revision: %w", err)
+			}
+			text = string(content)
+		}
+		if f.options.Mistake, err = revert.ParseRevisions(text); err != nil {
+			return fmt.Errorf("--revision: %w", err)
+		}
+	}
+	for endpoint := range strings.SplitSeq(f.endpoints, ",") {
+		if _, _, err := f.connection.addressAndTLSConfig(endpoint); err != nil {
+			return err
+		}
+	}
+	if f.backup != "" {
+		bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.backup)
+		defer bar.End()
+		if f.options.Backup, err = revert.ReadBackup(f.backup, bar.Show); err != nil {
+			return fmt.Errorf("--backup %s: %w", f.backup, err)
+		}
+	}
+	return nil
+}
+
+func (f *revertFlags) run(c *cobra.Command) error {
+	ctx, out, log := c.Context(), c.OutOrStdout(), c.ErrOrStderr()
+	client := &revert.Client{Endpoints: strings.Split(f.endpoints, ","),
+		Connect:  f.connection.connect,
+		Retrying: func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) }}
+	defer client.Close()
+	bar := cli.NewBar(log, "reading the history")
+	if f.revision == "" {
+		listing, err := revert.List(ctx, client, f.options.Prefix, f.options.Backup)
+		if bar.End(); err == nil {
+			listing.Print(out)
+		}
+		return err
+	}
+	plan, err := revert.NewPlan(ctx, client, f.options)
+	if bar.End(); err != nil {
+		return err
+	}
+	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
+	counts := plan.Counts()
+	if counts.Pending() == 0 { // the preview is the only report, so it must name the skipped keys
+		plan.PrintPreview(out, !onScreen || counts[revert.Uncertain] == 0)
+		fmt.Fprintln(out, "\nNothing was changed.")
+		return skippedError(counts)
+	}
+	plan.PrintPreview(out, !onScreen && !f.yes)
+	if !f.yes {
+		if !onScreen || !term.IsTerminal(int(os.Stdin.Fd())) {
+			return errors.New("nothing was changed; add --yes to confirm without a terminal")
+		}
+		if err := confirmRevert(ctx, out, plan, "Revert %d keys?", counts.Pending()); err != nil {
+			return err
+		}
+	}
+	err = applyRevert(ctx, log, plan)
+	// The plan may hold the only copy of the old values, so do not discard them without asking.
+	if lost := plan.Counts()[revert.Uncertain]; err == nil && !f.yes && lost > 0 &&
+		counts[revert.Uncertain] == 0 {
+		plan.PrintResult(out, false)
+		if confirmRevert(ctx, out, plan, "Revert the %d uncertain keys too?", lost) == nil {
+			plan.IncludeUncertain = true
+			err = applyRevert(ctx, log, plan)
+		}
+	}
+	plan.PrintResult(out, !onScreen)
+	f.printUndo(c, plan.Undo())
+	if err != nil {
+		return fmt.Errorf("%w\nthe revert is incomplete; run the same command to continue", err)
+	}
+	return skippedError(plan.Counts())
+}
+
+func skippedError(counts revert.Counts) error {
+	if n := counts.Skipped(); n > 0 {
+		return fmt.Errorf("skipped keys: %d", n)
+	}
+	return nil
+}
+
+// confirmRevert asks a question on the terminal, and keeps the plan up to date while it waits.
+func confirmRevert(ctx context.Context, out io.Writer, plan *revert.Plan, question string,
+	keys int) error {
+	fmt.Fprintf(out, "\n"+question+" Type yes to confirm: ", keys)
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // an error is a refusal
+		answer <- strings.TrimSpace(line)
+	}()
+	for {
+		select {
+		case text := <-answer:
+			if !strings.EqualFold(text, "yes") {
+				return errors.New("not confirmed; nothing was changed")
+			}
+			return nil
+		case <-time.After(time.Second):
+			if err := plan.CatchUp(ctx); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// applyRevert applies a plan and shows its progress. A signal stops it after the current
+// transaction, and a second signal ends the process.
+func applyRevert(ctx context.Context, log io.Writer, plan *revert.Plan) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	defer stop()
+	context.AfterFunc(ctx, stop)
+	bar := cli.NewBar(log, "reverting")
+	defer bar.End()
+	tenths := 0
+	err := plan.Apply(ctx, func(share float64) {
+		if bar.Show(share); int(10*share) > tenths && share < 1 && !cli.IsTerminal(log) {
+			tenths = int(10 * share)
+			fmt.Fprintf(log, "reverting: %d%%\n", 10*tenths)
+		}
+	})
+	if errors.Is(err, context.Canceled) {
+		return errors.New("interrupted")
+	}
+	return err
+}
+
+// printUndo prints the command that reverts the given revisions. It leaves out the password.
+func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions) {
+	if len(undo) == 0 {
+		return
+	}
+	const maxInline = 400
+	list := undo.String()
+	if len(list) > maxInline { // other clients wrote under the prefix between the transactions
+		if file, err := os.CreateTemp("", "synod-undo-*.txt"); err == nil {
+			if _, err := fmt.Fprintln(file, list); errors.Join(err, file.Close()) == nil {
+				list = "@" + file.Name()
+			}
+		}
+	}
+	command := c.CommandPath() + " --prefix " + shellWord(f.options.Prefix) + " --revision " +
+		shellWord(list)
+	for _, name := range [...]string{"endpoint", "cacert", "cert", "key"} {
+		if flag := c.Flags().Lookup(name); flag.Changed {
+			command += " --" + name + " " + shellWord(flag.Value.String())
+		}
+	}
+	if user, _ := f.connection.userAndPassword(); user != "" {
+		command += " --user " + shellWord(user)
+	}
+	fmt.Fprintf(c.OutOrStdout(), "\nUntil the history is compacted, this command undoes the "+
+		"revert:\n\n    %s\n", command)
+}
+
+// shellWord quotes text as one word for a POSIX shell, using only printable characters.
+func shellWord(text string) string {
+	const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789/.,:@_-"
+	if text != "" && strings.Trim(text, plain) == "" {
+		return text
+	}
+	if utf8.ValidString(text) &&
+		!strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }) {
+		return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+	}
+	var word strings.Builder
+	for _, b := range []byte(text) {
+		if strings.IndexByte(plain, b) >= 0 {
+			word.WriteByte(b)
+		} else {
+			fmt.Fprintf(&word, `\%03o`, b)
+		}
+	}
+	return "$'" + word.String() + "'"
+}

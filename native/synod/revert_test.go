@@ -1,0 +1,351 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+// revertFixture is a running cluster on which a test makes mistakes.
+type revertFixture struct {
+	*processCluster
+	etcd  *clientv3.Client
+	flags []string // how `synod revert` connects
+}
+
+func newRevertFixture(t *testing.T, program string, extra ...string) *revertFixture {
+	c := newProcessCluster(t, extra...)
+	c.programs = [clusterSize]string{program, program, program}
+	c.startAll()
+	var endpoints []string
+	for _, a := range c.addrs {
+		endpoints = append(endpoints, a.client)
+	}
+	f := &revertFixture{c, c.client(), []string{"--endpoint", strings.Join(endpoints, ",")}}
+	put(t, f.etcd, "/other", "untouched")
+	return f
+}
+
+func (f *revertFixture) args(args ...string) []string {
+	return append(append([]string{"revert", "--prefix", "/app/"}, f.flags...), args...)
+}
+
+func (f *revertFixture) revert(code int, args ...string) string {
+	f.t.Helper()
+	return requireExit(f.t, code, f.args(args...)...)
+}
+
+// fill writes keys under /app/, in transactions of 50.
+func (f *revertFixture) fill(keys int) {
+	for i := 0; i < keys; i += 50 {
+		var puts []clientv3.Op
+		for j := i; j < min(keys, i+50); j++ {
+			puts = append(puts, clientv3.OpPut(fmt.Sprintf("/app/%06d", j), fmt.Sprint("old ", j)))
+		}
+		retry(f.t, func(ctx context.Context) error {
+			_, err := f.etcd.Txn(ctx).Then(puts...).Commit()
+			return err
+		})
+	}
+}
+
+// deleteAll deletes every key under /app/, and returns the revision that did so.
+func (f *revertFixture) deleteAll() string {
+	r, err := f.etcd.Delete(f.t.Context(), "/app/", clientv3.WithPrefix())
+	require.NoError(f.t, err)
+	return fmt.Sprint(r.Header.Revision)
+}
+
+func (f *revertFixture) contents() map[string]string {
+	var r *clientv3.GetResponse
+	retry(f.t, func(ctx context.Context) (err error) {
+		r, err = f.etcd.Get(ctx, "/app/", clientv3.WithPrefix())
+		return err
+	})
+	all := map[string]string{}
+	for _, pair := range r.Kvs {
+		all[string(pair.Key)] = fmt.Sprintf("%s, lease %d", pair.Value, pair.Lease)
+	}
+	return all
+}
+
+func (f *revertFixture) requireContents(want map[string]string) {
+	f.t.Helper()
+	got := f.contents()
+	require.True(f.t, maps.Equal(want, got), "want %d keys, got %d", len(want), len(got))
+}
+
+func (f *revertFixture) compact() {
+	r, err := f.etcd.Put(f.t.Context(), "/later", "")
+	require.NoError(f.t, err)
+	_, err = f.etcd.Compact(f.t.Context(), r.Header.Revision)
+	require.NoError(f.t, err)
+}
+
+// backUp saves a gzipped backup, and returns its name.
+func (f *revertFixture) backUp() string {
+	client := f.client(1)
+	_, err := client.Get(f.t.Context(), "/other") // the node catches up
+	require.NoError(f.t, err)
+	snapshot, err := client.Snapshot(f.t.Context())
+	require.NoError(f.t, err)
+	defer snapshot.Close()
+	var packed bytes.Buffer
+	z := gzip.NewWriter(&packed)
+	_, err = io.Copy(z, snapshot)
+	require.NoError(f.t, err)
+	require.NoError(f.t, z.Close())
+	name := filepath.Join(f.t.TempDir(), "backup.db.gz")
+	require.NoError(f.t, os.WriteFile(name, packed.Bytes(), 0o600))
+	return name
+}
+
+// keepWriting puts new keys under /app/ until stop is called, which returns them.
+func (f *revertFixture) keepWriting(name string) (stop func() map[string]string) {
+	written, done := map[string]string{}, make(chan struct{})
+	var writer sync.WaitGroup
+	writer.Go(func() {
+		for {
+			select {
+			case <-done:
+				return
+			default:
+			}
+			key := fmt.Sprintf("/app/%s/%d", name, len(written))
+			if _, err := f.etcd.Put(f.t.Context(), key, "new"); err == nil {
+				written[key] = "new, lease 0"
+			} else if f.t.Context().Err() != nil {
+				return
+			}
+		}
+	})
+	return func() map[string]string {
+		close(done)
+		writer.Wait()
+		last := fmt.Sprintf("/app/%s/%d", name, len(written)) // its outcome may be unknown
+		put(f.t, f.etcd, last, "new")
+		written[last] = "new, lease 0"
+		return written
+	}
+}
+
+// undo runs, in a shell, the command that a revert printed.
+func (f *revertFixture) undo(output string) {
+	f.t.Helper()
+	line := regexp.MustCompile(`(?m)^    synod (revert .*)$`).FindStringSubmatch(output)
+	require.NotNil(f.t, line, output)
+	shell := exec.CommandContext(f.t.Context(), "bash", "-c", `"$0" `+line[1]+" --yes", os.Args[0])
+	shell.Env = append(synod(f.t.Context()).Env, "TMPDIR="+f.t.TempDir())
+	out, err := shell.CombinedOutput()
+	require.NoError(f.t, err, "%s", out)
+}
+
+func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
+	t.Parallel()
+	f, ctx := newRevertFixture(t, "", "--max-txn-ops", "50"), t.Context()
+	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
+	f.fill(300)
+	const hostile = "/app/\x1b[2J\xff\n"
+	put(t, f.etcd, hostile, "\x1b]0;title\a")
+	for i := range 3 { // together they exceed the size of a request
+		put(t, f.etcd, fmt.Sprint("/app/large", i), strings.Repeat("x", 1<<20))
+	}
+	var leases [2]clientv3.LeaseID
+	for i := range leases {
+		lease, err := f.etcd.Grant(ctx, 600)
+		require.NoError(t, err)
+		leases[i] = lease.ID
+		ok(f.etcd.Put(ctx, fmt.Sprint("/app/leased", i), "", clientv3.WithLease(lease.ID)))
+	}
+	want := f.contents()
+	mistake := f.deleteAll()
+	ok(f.etcd.Revoke(ctx, leases[1]))
+	put(t, f.etcd, "/app/000001", "new")
+	put(t, f.etcd, "/app/000002", "new")
+	ok(f.etcd.Delete(ctx, "/app/000002"))
+	after := f.contents()
+
+	require.Regexp(t, `\n`+mistake+` +306 `, f.revert(0))
+	preview := f.revert(1, "--revision", mistake)
+	require.Contains(t, preview, `"/app/000299" = "old 299"`)
+	require.Contains(t, preview, `"/app/\x1b[2J\xff\n" = "\x1b]0;title\a"`)
+	require.NotContains(t, preview, "\x1b")
+	f.requireContents(after)
+
+	f.kill(1) // the first endpoint
+	delete(want, "/app/leased1")
+	skipping := maps.Clone(want)
+	skipping["/app/000001"] = "new, lease 0"
+	delete(skipping, "/app/000002")
+	for _, done := range []string{"Reverted: 303 keys", "before the mistake: 303 keys"} {
+		out := f.revert(1, "--revision", mistake, "--yes")
+		require.Contains(t, out, done)
+		for _, key := range []string{"/app/000001", "/app/000002", "/app/leased1"} {
+			require.Contains(t, out, key)
+		}
+		f.requireContents(skipping)
+	}
+	out := f.revert(1, "--revision", mistake, "--yes", "--overwrite")
+	f.requireContents(want)
+	f.undo(out)
+	f.requireContents(skipping)
+	require.Contains(t, requireExit(t, 0, "level", "--endpoint", f.addrs[1].client), "level 0;")
+
+	put(t, f.etcd, hostile+"'", "a mistake")
+	r, err := f.etcd.Put(ctx, hostile+"'", "another")
+	require.NoError(t, err)
+	want = f.contents()
+	mistake = fmt.Sprint(r.Header.Revision)
+	f.undo(f.revert(0, "--prefix", hostile+"'", "--revision", mistake, "--yes"))
+	f.requireContents(want)
+}
+
+func TestRevertReadsABackupIfTheHistoryIsCompacted(t *testing.T) {
+	t.Parallel()
+	f := newRevertFixture(t, "")
+	f.fill(200)
+	before, want := f.backUp(), f.contents()
+	mistake := f.deleteAll()
+	after := f.backUp()
+	f.compact()
+	require.Contains(t, f.revert(1, "--revision", mistake, "--yes"), "--backup")
+	require.Regexp(t, `\n`+mistake+` +200 `, f.revert(0, "--backup", after))
+	f.revert(2, "--revision", mistake, "--yes", "--backup", etcdSnapshotPath(t))
+	f.revert(2, "--revision", mistake, "--yes", "--backup", os.Args[0])
+
+	// No revision lies between this backup and the remaining history.
+	out := f.revert(0, "--revision", mistake, "--yes", "--backup", after)
+	require.NotContains(t, out, "Warning")
+	f.requireContents(want)
+	f.undo(out)
+	put(t, f.etcd, "/app/000001", "new")
+	f.compact()
+
+	require.Contains(t, f.revert(0, "--backup", before), "--revision unknown")
+	out = f.revert(1, "--revision", "unknown", "--yes", "--backup", before)
+	require.Contains(t, out, "may be older")
+	require.Len(t, f.contents(), 1)
+	f.revert(1, "--revision", "unknown", "--yes", "--backup", before, "--include-uncertain")
+	want["/app/000001"] = "new, lease 0"
+	f.requireContents(want)
+}
+
+func TestRevertNeedsOnlyPermissionForItsKeys(t *testing.T) {
+	t.Parallel()
+	c, ctx := newTLSCluster(t), t.Context()
+	for i := range clusterSize {
+		c.start(i+1, append(c.tlsFlags(fmt.Sprint("node-", i+1)), "--bcrypt-cost", "4")...)
+	}
+	c.awaitAllPeers(1)
+	f := &revertFixture{c.processCluster, c.client(), []string{"--endpoint", c.addrs[0].client,
+		"--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"), "--key", c.file("client.key"),
+		"--user", "ann:secret"}}
+	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
+	f.fill(20)
+	mistake := f.deleteAll()
+	backup := f.backUp()
+	f.compact()
+	ok(f.etcd.UserAdd(ctx, "root", "root"))
+	ok(f.etcd.UserGrantRole(ctx, "root", "root"))
+	ok(f.etcd.UserAdd(ctx, "ann", "secret"))
+	ok(f.etcd.RoleAdd(ctx, "app"))
+	ok(f.etcd.RoleGrantPermission(ctx, "app", "/app/", "/app0",
+		clientv3.PermissionType(clientv3.PermRead)))
+	ok(f.etcd.RoleGrantPermission(ctx, "app", "/app/000002", "/app0",
+		clientv3.PermissionType(clientv3.PermWrite)))
+	ok(f.etcd.UserGrantRole(ctx, "ann", "app"))
+	ok(f.etcd.AuthEnable(ctx))
+
+	require.Contains(t, f.revert(1, "--prefix", ""), "permission denied")
+	// Ann can read no key that would confirm the backup.
+	require.Contains(t, f.revert(1, "--revision", mistake, "--backup", backup, "--yes"),
+		"Nothing was changed")
+	out := f.revert(1, "--revision", mistake, "--backup", backup, "--yes", "--include-uncertain")
+	require.Contains(t, out, "Reverted: 18 keys")
+	require.Contains(t, out, "may not write them: 2 keys")
+	require.Contains(t, out, "--user ann\n")
+	require.NotContains(t, out, "secret")
+}
+
+func TestRevertRefusesInvalidFlags(t *testing.T) {
+	t.Parallel()
+	for _, args := range []string{"--revision=2", "--prefix=a --revision=", "--prefix=a --yes",
+		"--prefix=a --revision=3-2", "--prefix=a --revision=unknown", "--prefix=a --backup=.",
+		"--prefix=a --revision=@missing", "--prefix=a --user=ann"} {
+		requireExit(t, 2, strings.Fields("revert --endpoint=unix:"+t.TempDir()+"/none "+args)...)
+	}
+}
+
+func TestRevertOfManyKeysLosesNoOtherWrite(t *testing.T) {
+	t.Parallel()
+	revertUnderLoad(t, "", 3000)
+}
+
+func TestRevertOf100000KeysLosesNoOtherWrite(t *testing.T) {
+	testenv.Soak(t)
+	t.Run("current", func(t *testing.T) { revertUnderLoad(t, "", 100_000) })
+	t.Run("0.4", func(t *testing.T) { revertUnderLoad(t, buildReleased(t, "0.4"), 100_000) })
+}
+
+// revertUnderLoad reverts a deletion from the history, undoes that, and reverts it from a backup
+// while the node in use fails. Another client writes under the same prefix throughout.
+func revertUnderLoad(t *testing.T, program string, keys int) {
+	f := newRevertFixture(t, program)
+	f.fill(keys)
+	backup, want := f.backUp(), f.contents()
+	mistake := f.deleteAll()
+	stop := f.keepWriting("first")
+	ctx, cancel := context.WithTimeout(t.Context(), 10*waitLimit)
+	defer cancel()
+	revert := func(args ...string) *exec.Cmd {
+		c := synod(ctx, f.args(append(args, "--revision", mistake, "--yes")...)...)
+		c.Env = append(c.Env, "TMPDIR="+t.TempDir())
+		return c
+	}
+	out, err := revert().CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	others := stop()
+	maps.Copy(want, others)
+	f.requireContents(want)
+
+	stop = f.keepWriting("second")
+	f.undo(string(out))
+	maps.Copy(others, stop())
+	f.requireContents(others)
+
+	f.compact()
+	stop = f.keepWriting("third")
+	command := revert("--backup", backup, "--include-uncertain")
+	var report bytes.Buffer
+	command.Stdout = &report
+	progress, err := command.StderrPipe()
+	require.NoError(t, err)
+	require.NoError(t, command.Start())
+	for lines := bufio.NewScanner(progress); lines.Scan(); {
+		if lines.Text() == "reverting: 10%" {
+			f.kill(1)
+		}
+	}
+	assert.NoError(t, command.Wait())
+	require.Contains(t, report.String(), fmt.Sprintf("Reverted: %d keys", keys))
+	maps.Copy(want, others)
+	maps.Copy(want, stop())
+	f.requireContents(want)
+}
