@@ -74,6 +74,25 @@ func TestBackupNeedsACertificateAndOverwritesNothing(t *testing.T) {
 	require.Len(t, strings.Fields(m.text), 100)
 }
 
+func TestBackupsOfAGroupAreKeptInADirectory(t *testing.T) {
+	t.Parallel()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	dir, address := t.TempDir(), l.Addr().String()
+	g, err := rsm.Open(rsm.Config{Dir: t.TempDir(), Cluster: "jobs", Node: 1, Listener: l,
+		Peers: map[int]string{1: address}}, new(lineMachine))
+	require.NoError(t, err)
+	defer g.Close()
+	endpoints := "unix:" + filepath.Join(dir, "missing") + "," + address
+	for range 3 {
+		requireExit(t, 0, "backup", "--dir", dir, "--keep", "2", "--endpoint", endpoints)
+	}
+	files, _ := filepath.Glob(filepath.Join(dir, "*"))
+	require.Len(t, files, 2)
+	require.Contains(t, files[0], "synod-000002-")
+	requireExit(t, 0, "restore", files[1], "--data-dir", t.TempDir())
+}
+
 func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {
 	t.Parallel()
 	whole := string(testenv.ReadFile(t, groupBackup))
