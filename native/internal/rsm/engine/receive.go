@@ -84,7 +84,9 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		l.roster.NoteRelayed(f.Body)
 		l.peers.DialRelayed(f.Body)
 	case frame.State:
-		l.roster.NoteRecord(p.from, f.State.Process, f.State.Record)
+		if l.roster.NoteRecord(p.from, f.State.Process, f.State.Record) {
+			l.peers.Reconnect()
+		}
 		l.hashChecker.OnStateReport(p.from, &f.State)
 		l.leaderPolicy.OnApplied(p.from, f.State.Slot)
 	case frame.Candidacy:

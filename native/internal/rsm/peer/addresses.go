@@ -72,7 +72,8 @@ func (k savedLogEnd) parse() (end durableLogEnd) {
 	if err != nil || len(disk) != len(end.diskID) || sum != storage.Checksum(k) {
 		return durableLogEnd{}
 	}
-	return durableLogEnd{paxos.DiskID(disk), k.Writer, k.Record}
+	return durableLogEnd{diskID: paxos.DiskID(disk), writerProcess: k.Writer,
+		lsn: k.Record}
 }
 
 func parseAddressFile(b []byte) (a addressFileContent, err error) {

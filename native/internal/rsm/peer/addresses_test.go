@@ -13,7 +13,7 @@ import (
 func savedAddresses() []byte {
 	a := addressFileContent{Version: addressFileVersion,
 		Nodes: []nodeAddresses{{Node: 2, Peer: "a.example:1",
-			Log: newSavedLogEnd(&durableLogEnd{paxos.DiskID{1, 2}, 71, 140})}}}
+			Log: newSavedLogEnd(&durableLogEnd{paxos.DiskID{1, 2}, 71, 140, false})}}}
 	return a.encode()
 }
 

@@ -18,6 +18,9 @@ type durableLogEnd struct {
 	diskID        paxos.DiskID
 	writerProcess uint64 // the process that wrote it
 	lsn           uint64 // 0: nothing is known
+	// reverted is true if the same process has since reported an earlier record. Only a virtual
+	// machine that was reverted together with its memory does that.
+	reverted bool
 }
 
 // logEndFromHello returns the durableLogEnd for a peer whose log is durable up to record. It
@@ -25,7 +28,8 @@ type durableLogEnd struct {
 func logEndFromHello(h *wire.Hello, record uint64) (end durableLogEnd) {
 	for _, w := range h.Writers {
 		if w.Incarnation != 0 && w.After < record {
-			end = durableLogEnd{paxos.DiskID(h.Disk), w.Incarnation, record}
+			end = durableLogEnd{diskID: paxos.DiskID(h.Disk), writerProcess: w.Incarnation,
+				lsn: record}
 		}
 	}
 	return end
@@ -42,7 +46,7 @@ func (e *durableLogEnd) isStillInLog(h *wire.Hello) bool {
 			continue
 		}
 		last := i+1 == len(h.Writers) || h.Writers[i+1].Incarnation == 0
-		return last || e.lsn <= h.Writers[i+1].After
+		return !e.reverted && (last || e.lsn <= h.Writers[i+1].After)
 	}
 	return e.lsn <= h.Writers[0].After // a writer that is not listed may predate all listed ones
 }
@@ -76,20 +80,31 @@ func (r *Roster) OnHello(h *wire.Hello) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.peerHellos[h.Node] = *h
+	r.awaitedReports = r.awaitedReports.With(paxos.NodeID(h.Node))
 }
 
 // NoteRecord records the last durable record that a peer has reported. It ignores disks that do not
-// vote, because they have no promises to break.
-func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) {
+// vote, because they have no promises to break. It returns true if the report shows that the peer
+// has lost records. The caller must then close the connection, and Admit refuses the next one.
+func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) (lost bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h := &r.peerHellos[from]
+	h, known := &r.peerHellos[from], &r.peerLogEnds[from]
 	if h.Incarnation != process || r.members.Disk(from) != paxos.DiskID(h.Disk) {
-		return
+		return false
 	}
-	if end := logEndFromHello(h, record); end.lsn != 0 {
-		r.peerLogEnds[from] = end
+	first, end := r.awaitedReports.Has(from), logEndFromHello(h, record)
+	r.awaitedReports = r.awaitedReports.Without(from)
+	switch sameDisk := known.diskID == paxos.DiskID(h.Disk); {
+	case end.lsn == 0, sameDisk && known.reverted:
+	case sameDisk && known.writerProcess == process && record < known.lsn:
+		// A later report may be a delayed one from the previous connection.
+		known.reverted = first
+		return first
+	default:
+		*known = end
 	}
+	return false
 }
 
 // LastRecord returns the last record that a node's disk is known to have had.

@@ -56,9 +56,9 @@ func TestPeerIsReportedToHaveLostLogRecordsOnlyWhenCertain(t *testing.T) {
 	}
 	now := hello(wire.Writer{Incarnation: 5, After: 10}, wire.Writer{Incarnation: 6, After: 20})
 	require.Zero(t, logEndFromHello(now, 10), "it was written by a process that nobody knows")
-	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 5, 20}, logEndFromHello(now, 20))
+	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 5, 20, false}, logEndFromHello(now, 20))
 	end := logEndFromHello(now, 25)
-	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 6, 25}, end)
+	require.Equal(t, durableLogEnd{paxos.DiskID{1}, 6, 25, false}, end)
 	other := hello(wire.Writer{Incarnation: 6, After: 20}, wire.Writer{Incarnation: 7, After: 24})
 	other.Disk = [16]byte{2}
 	for what, c := range map[string]struct {

@@ -28,6 +28,7 @@ type Roster struct {
 	peerHellos           [paxos.MaxNodes]wire.Hello
 	peerLogEnds          [paxos.MaxNodes]durableLogEnd // as each voter has last reported
 	peersWithLostRecords paxos.NodeSet                 // nodes last refused because of lost records
+	awaitedReports       paxos.NodeSet                 // no record reported since the handshake
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
