@@ -28,7 +28,7 @@ var errorsThatAreNotDamage = []struct {
 	advice string
 }{
 	{io.EOF, ""}, {fs.ErrNotExist, ""}, // the caller knows whether it may do without the data
-	{fs.ErrClosed, ""},
+	{fs.ErrClosed, ""}, {ErrNoRoom, ""},
 	{fs.ErrPermission, accessAdvice}, {syscall.EROFS, accessAdvice},
 	{syscall.EMFILE, descriptorAdvice}, {syscall.ENFILE, descriptorAdvice},
 	{syscall.ENOMEM, memoryAdvice}, {syscall.ENOBUFS, memoryAdvice},

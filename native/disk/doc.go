@@ -28,6 +28,7 @@
 //	log-00000001  the segments, numbered without gaps
 //	SUMMARY-1, -2 two copies of the summary, if Options.KeepSummary is set
 //	damaged-…     damaged files that have been replaced
+//	foreign-…     segments and snapshots that belong elsewhere; they are never deleted
 //	next          a segment that is being prepared; it is ignored until it is renamed
 //	spare         a released segment whose blocks will be reused
 //	ballast       a few blocks that are freed when the disk is too full to write a small file

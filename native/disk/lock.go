@@ -194,11 +194,15 @@ func (l *Log) keepLocked(k *directoryLock) {
 // process was faster, the log becomes unusable, because each would overwrite the other's records.
 func (l *Log) relock() error {
 	k, ok := l.dirLock.(*directoryLock)
-	if !ok || !k.exclusive {
+	// Another directory with the same name is not this log's to lock.
+	if present, _ := l.CheckDirectory(); !ok || !k.exclusive || !present {
 		return nil
 	}
 	err := k.acquire()
 	if errors.As(err, new(*LockedError)) {
+		if f, ok := l.fs.(*osFS); ok {
+			f.takenOver.Store(true) // snapshots and small files do not check for a failed log
+		}
 		l.ioMu.Lock()
 		defer l.ioMu.Unlock()
 		return l.markFailed(err)

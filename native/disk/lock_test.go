@@ -124,18 +124,20 @@ func TestReaderKeepsOutANodeWithoutALockFile(t *testing.T) {
 	require.NoFileExists(t, filepath.Join(dir, lockFileName))
 }
 
-func TestMovedDirectoryStaysLockedUnderBothNames(t *testing.T) {
+func TestMovedDirectoryStaysLocked(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "data")
 	l := openSmallLog(t, dir, smallLogOptions())
 	require.NoError(t, os.Rename(dir, dir+".moved"))
-	require.ErrorIs(t, l.relock(), os.ErrNotExist)
+	require.NoError(t, l.relock())
 	require.NoDirExists(t, dir)
 
 	require.NoError(t, os.Mkdir(dir, 0o700))
 	require.NoError(t, l.relock())
 	requireRefused(t, dir+".moved")
-	_, err := Open(dir, smallLogOptions())
-	require.ErrorAs(t, err, new(*LockedError))
+	require.ErrorIs(t, l.WriteFile("side", nil), ErrNoRoom)
+	names, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Empty(t, names, "that directory is somebody else's")
 
 	require.NoError(t, os.Rename(dir, dir+".empty"))
 	require.NoError(t, os.Rename(dir+".moved", dir))

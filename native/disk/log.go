@@ -138,7 +138,13 @@ func Open(dir string, opt Options) (*Log, error) {
 		return nil, err
 	}
 	l.dirLock = lock
-	if err := l.openFiles(); err != nil {
+	if opt.FS == nil {
+		err = l.fs.(*osFS).pin()
+	}
+	if err == nil {
+		err = l.openFiles()
+	}
+	if err != nil {
 		l.Close()
 		return nil, err
 	}
@@ -379,6 +385,9 @@ func (l *Log) Close() error {
 	var err error
 	for _, s := range l.segments {
 		err = errors.Join(err, s.file.Close())
+	}
+	if l.opt.FS == nil {
+		_ = l.fs.(*osFS).pinned.Load().Close() // it was only used for Stat
 	}
 	return errors.Join(err, l.dirLock.Close())
 }

@@ -20,7 +20,7 @@ func (l *Log) openFiles() error {
 	if err != nil {
 		return err
 	}
-	summary, isNew, err := l.findSegments(present)
+	summary, isNew, err := l.findSegments(&present)
 	if err != nil {
 		return err
 	}
@@ -54,9 +54,14 @@ func (l *Log) recordSkippedDamage(damage error) {
 }
 
 // findSegments sets l.manifest to the range of segments that must exist, and returns the summary if
-// there is one. It reports isNew if the directory holds no log yet.
-func (l *Log) findSegments(present []uint64) (summary *logSummaryFile, isNew bool, err error) {
+// there is one. It reports isNew if the directory holds no log yet. It removes the segments of
+// other disks from the list of segment numbers.
+func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bool, err error) {
 	m, found, damage := readManifest(l.fs, l.opt.KeepSummary)
+	if damage == nil && found && l.opt.KeepSummary {
+		*numbers, damage = l.checkOwner(m, *numbers)
+	}
+	present := *numbers
 	if damage != nil && !errors.As(damage, new(*CorruptError)) {
 		return nil, false, damage
 	}

@@ -16,6 +16,9 @@ type osFS struct {
 	dir      string
 	directIO bool // segments bypass the page cache, and each write is durable when it returns
 
+	pinned    atomic.Pointer[os.File] // the directory, if a Log has opened it; see vanished.go
+	takenOver atomic.Bool             // another process has got the lock
+
 	gradualDeleteMu sync.Mutex   // held while the blocks of a removed file are freed
 	bytesBeingFreed atomic.Int64 // total size of the removed files that still hold blocks
 }
@@ -121,6 +124,9 @@ func (f *osFS) ReadFile(name string) ([]byte, error) {
 }
 
 func (f *osFS) Open(name string) (File, error) {
+	if err := f.checkPresent(); err != nil {
+		return nil, err
+	}
 	path := filepath.Join(f.dir, name)
 	if !f.directIO {
 		file, err := openFile(path, os.O_RDWR)
@@ -137,7 +143,11 @@ func (f *osFS) OpenBuffered(name string) (File, error) {
 
 func (f *osFS) Create(name string, bytes int64) (File, error) {
 	path := filepath.Join(f.dir, name)
-	file, err := openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+	var file *os.File
+	err := f.ifPresent(func() (err error) {
+		file, err = openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
+		return err
+	})
 	if err != nil || bytes == 0 {
 		return newOSFile(file, false, err)
 	}
@@ -154,12 +164,18 @@ func (f *osFS) Create(name string, bytes int64) (File, error) {
 }
 
 func (f *osFS) Rename(old, new string) error {
-	return renameFile(filepath.Join(f.dir, old), filepath.Join(f.dir, new))
+	return f.ifPresent(func() error {
+		return renameFile(filepath.Join(f.dir, old), filepath.Join(f.dir, new))
+	})
 }
 
-func (f *osFS) Remove(name string) error { return f.remove(filepath.Join(f.dir, name)) }
+func (f *osFS) Remove(name string) error {
+	return f.ifPresent(func() error { return f.remove(filepath.Join(f.dir, name)) })
+}
 
-func (f *osFS) SyncDir() error { return syncPath(f.dir) }
+func (f *osFS) SyncDir() error {
+	return f.ifPresent(func() error { return syncPath(f.dir) })
+}
 
 func (f *osFS) Lock() (io.Closer, error) { return lockDirectory(f.dir, true) }
 

@@ -42,7 +42,7 @@ func (l *Log) checkHeads() error {
 			return l.damagedFiles.addFromError(err)
 		}
 	}
-	return l.checkSummaryFiles()
+	return cmp.Or(l.checkSummaryFiles(), l.setAsideStraySegments())
 }
 
 // MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.

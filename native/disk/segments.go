@@ -19,6 +19,11 @@ func (l *Log) removeObsoleteSegments(present []uint64) error {
 				l.manifest.oldestSegment, l.manifest.newestSegment)
 		}
 		if seq < l.manifest.oldestSegment {
+			if foreign, err := l.setAsideIfForeign(seq); err != nil {
+				return err
+			} else if foreign {
+				continue
+			}
 			// In a damaged directory, the file may hold the only data that is left.
 			if l.damageSkippedByOpen != nil || l.manifest.logDamaged {
 				l.NoteDamage(newCorruptError(segmentName(seq), 0, "it was released"))
@@ -56,6 +61,9 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	// bad header is proof of damage.
 	if err == nil {
 		err = s.file.Sync()
+	}
+	if err == nil {
+		_, err = l.setAsideIfForeign(seq)
 	}
 	if err == nil {
 		_, err = l.damagedFiles.quarantine(l.fs, s.name)
@@ -209,7 +217,10 @@ func (l *Log) dropSegments(n int) error {
 		if err := s.file.Close(); err != nil {
 			return err
 		}
-		aside, err := l.damagedFiles.quarantine(l.fs, s.name)
+		aside, err := l.setAsideIfForeign(s.seq)
+		if !aside {
+			aside, err = l.damagedFiles.quarantine(l.fs, s.name)
+		}
 		switch {
 		case aside || err != nil:
 		// Never rename over an existing spare file: the rename would block until that file's blocks

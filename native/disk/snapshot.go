@@ -89,14 +89,14 @@ func (s *Snapshots) Size(number uint64) int64 {
 	return size
 }
 
-// Keep removes all snapshots except those with the given numbers.
+// Keep removes all snapshots except those with the given numbers, and any that it may not read.
 func (s *Snapshots) Keep(numbers ...uint64) error {
 	all, err := s.List()
 	if err != nil {
 		return err
 	}
 	for _, n := range all {
-		if slices.Contains(numbers, n) {
+		if slices.Contains(numbers, n) || s.belongsToAnotherUser(n) {
 			continue
 		}
 		if err := s.damagedFiles.removeOrQuarantine(s.fs, SnapshotName(n)); err != nil {
@@ -104,6 +104,22 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 		}
 	}
 	return s.fs.SyncDir()
+}
+
+// belongsToAnotherUser reports whether this process may not read a snapshot. It then cannot have
+// written the file, and cannot tell whose data it holds.
+func (s *Snapshots) belongsToAnotherUser(number uint64) bool {
+	file, err := s.fs.OpenBuffered(SnapshotName(number))
+	if err == nil {
+		file.Close()
+	}
+	return errors.Is(err, fs.ErrPermission)
+}
+
+// SetAside durably renames a snapshot that belongs elsewhere, to a name that begins with
+// "foreign-". No release reads, overwrites or deletes such a file.
+func (s *Snapshots) SetAside(number uint64) error {
+	return setAsideForeignFile(s.fs, SnapshotName(number))
 }
 
 // SnapshotWriter writes a snapshot. It holds less than 1 MiB of it in memory.

@@ -52,6 +52,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: a log write is stalled, so the node cannot vote"
           description: Check the disk. The node resumes automatically when the write completes.
+      - alert: SynodDiskUnwritable
+        expr: synod_disk_unwritable > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its log, so it does not vote"
+          description: >-
+            Run "synod status" for the cause. Unless other nodes are healthy, run "synod backup
+            --allow-stale" before you restart the node, because its memory may hold the only copy.
       - alert: SynodFileDamaged
         expr: increase(synod_damage_found_total[1h]) > 0 or synod_repairing > 0
         labels: {severity: warning}

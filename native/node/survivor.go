@@ -5,7 +5,6 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
@@ -14,7 +13,7 @@ import (
 // permanently lost a quorum of disks. It lacks any acknowledged writes that only the lost disks
 // had. To start a new cluster from it, copy its Store into a builder from NewBuilder and pass the
 // result to Restore. No node of the old cluster may keep running, or both clusters would serve the
-// same keys and diverge.
+// same keys and diverge. Node, Name, Cluster and Members are zero if the disk has lost them.
 type Survivor struct {
 	Node    paxos.NodeID
 	Name    string // of the cluster
@@ -39,7 +38,7 @@ type Survivor struct {
 // earlier writes. The price is that a write whose client got "unknown outcome" may take effect.
 // Slots after a gap are ignored, because a transaction must not see a state that no node ever had.
 func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
-	files, err := disk.ReadOnly(dir)
+	files, err := storage.SurvivorFiles(dir)
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,10 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
@@ -91,6 +94,35 @@ func TestBackupsOfAGroupAreKeptInADirectory(t *testing.T) {
 	require.Len(t, files, 2)
 	require.Contains(t, files[0], "synod-000002-")
 	requireExit(t, 0, "restore", files[1], "--data-dir", t.TempDir())
+}
+
+func TestGroupWithoutAQuorumIsBackedUpOnlyWithAllowStale(t *testing.T) {
+	t.Parallel()
+	dir, peers := t.TempDir(), map[int]string{}
+	var listeners [3]net.Listener
+	var groups [3]*rsm.Group
+	var err error
+	for n := 1; n <= 2; n++ {
+		listeners[n], err = net.Listen("tcp", "127.0.0.1:0")
+		require.NoError(t, err)
+		peers[n] = listeners[n].Addr().String()
+	}
+	for n := 1; n <= 2; n++ {
+		groups[n], err = rsm.Open(rsm.Config{Dir: filepath.Join(dir, fmt.Sprint(n)), Node: n,
+			Peers: peers, Listener: listeners[n]}, new(lineMachine))
+		require.NoError(t, err)
+		defer groups[n].Close()
+	}
+	retry(t, func(ctx context.Context) error {
+		_, err := groups[1].Do(ctx, []byte("only-copy"))
+		return errors.Join(err, groups[1].Read(ctx, func() {}))
+	})
+	require.NoError(t, groups[2].Close())
+	saved := filepath.Join(dir, "saved")
+	require.Contains(t, requireExit(t, cli.ExitUnmet, "backup", saved, "--endpoint", peers[1]),
+		"--allow-stale")
+	requireExit(t, 0, "backup", saved, "--endpoint", peers[1], "--allow-stale")
+	require.Contains(t, string(testenv.ReadFile(t, saved)), "only-copy")
 }
 
 func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {

@@ -222,7 +222,7 @@ func (o *Options) readinessChecks() []healthCheck {
 		{"caught_up", func(context.Context) error {
 			switch s := o.healthStatus(); {
 			case s.Full:
-				return errors.New("the disk is full")
+				return errors.New("the disk is full or cannot be written")
 			case s.Behind:
 				return errors.New("this node is catching up")
 			}

@@ -48,7 +48,7 @@ func main() {
 	})
 	go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
 
-	<-group.Done() // a node stops by itself only if its disk fails
+	<-group.Done() // a node stops by itself only if it cannot continue safely
 	log.Fatal(group.Close())
 }
 

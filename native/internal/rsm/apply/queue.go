@@ -232,6 +232,7 @@ func (q *Queue) queueSnapshot(view func(paxos.Slot) io.WriterTo, after paxos.Slo
 	entry := s.Record.Entries[0]
 	entry.Data = slices.Clone(entry.Data)
 	s.Record.Entries = []paxos.Entry{entry}
+	s.SetCluster(q.replica.Cluster())
 	q.readyTasks = append(q.readyTasks,
 		&applyTask{takesSnapshot: true, onDone: func() { frozen(s) },
 			run: func() error { s.Frozen = view(s.Slot()); return nil }})

@@ -21,6 +21,11 @@ func Write(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) err
 	if err := n.Read(ctx, nil); err != nil {
 		return err
 	}
+	return writeApplied(ctx, n, c, w)
+}
+
+// writeApplied writes a backup of whatever this node has applied, which may be stale.
+func writeApplied(ctx context.Context, n *engine.Node, c *base.Config, w io.Writer) error {
 	if n.Status().Applied == 0 { // a snapshot needs at least one slot
 		if _, err := n.Do(ctx, c.Codec.NoopCommand()); err != nil {
 			return err
@@ -55,6 +60,10 @@ func (f writerFunc) Write(b []byte) (int, error) { return f(b) }
 // Path is the route from which `synod backup` gets a backup.
 const Path = "/backup"
 
+// If a node cannot confirm that it is up to date, its refusal has the header MayBeStaleHeader. A
+// request with the query StaleQuery then gets the state that the node has.
+const MayBeStaleHeader, StaleQuery = "Synod-May-Be-Stale", "stale"
+
 // clientStallTimeout is how long a client may stop reading. The space of its snapshot is not freed
 // meanwhile.
 const clientStallTimeout = time.Minute
@@ -64,7 +73,20 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		began, control := false, http.NewResponseController(w)
 		w.Header().Set("Content-Type", "application/octet-stream")
-		err := Write(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
+		// A node that has never caught up, or whose state is wrong, has nothing worth saving.
+		var err error
+		if n.CheckServing() != nil || !r.URL.Query().Has(StaleQuery) {
+			err = n.Read(r.Context(), nil)
+		}
+		if err != nil {
+			c.Logger.Warn("a backup failed", "client", r.RemoteAddr, "err", err)
+			if n.CheckServing() == nil {
+				w.Header().Set(MayBeStaleHeader, "true")
+			}
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		err = writeApplied(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
 			began = true
 			// It fails only if Write will.
 			_ = control.SetWriteDeadline(time.Now().Add(clientStallTimeout))

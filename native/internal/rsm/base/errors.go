@@ -19,12 +19,13 @@ var (
 		"another node")
 	ErrRemoved error = unavailableError("this node was removed from the cluster and serves no " +
 		"clients: shut it down, or run `synod member add` against another node to let it rejoin")
-	ErrDiskFull  error = unavailableError("this node's disk is full: ask another node")
-	ErrTooLarge        = errors.New("command is too large")
-	ErrBusy            = errors.New("too many commands are pending")
-	ErrBehind          = errors.New("this node is behind")
-	ErrStopped         = errors.New("the node has stopped")
-	ErrOlderNode       = errors.New("all nodes must run a version that supports this feature")
+	ErrDiskFull   error = unavailableError("this node's disk is full: ask another node")
+	ErrUnwritable error = unavailableError("this node cannot write its log: ask another node")
+	ErrTooLarge         = errors.New("command is too large")
+	ErrBusy             = errors.New("too many commands are pending")
+	ErrBehind           = errors.New("this node is behind")
+	ErrStopped          = errors.New("the node has stopped")
+	ErrOlderNode        = errors.New("all nodes must run a version that supports this feature")
 )
 
 // unavailableError is an error that wraps ErrNoLeader, so that callers who check only for

@@ -135,6 +135,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
+	l.storage.HasOnlyCopy = func() bool { return l.isOnlyVoter() && l.peers.Connected() == 0 }
 	l.applyQueue.OnExecuted, l.applyQueue.OnAdopted = l.onExecuted, l.onSnapshotRestored
 	l.applyQueue.OnCommands = l.proposals.AddInternal
 	return l, nil
@@ -172,7 +173,7 @@ func (l *eventLoop) replayLog() error {
 		return errors.Join(failure, err)
 	}
 	if failure != nil {
-		return l.cfg.WithDir(l.beginLogSalvage(failure))
+		return l.cfg.WithDir(l.storage.WithAdvice(l.beginLogSalvage(failure)))
 	}
 	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.hasNoPeers()); err != nil {
 		return err

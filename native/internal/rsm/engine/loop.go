@@ -449,6 +449,7 @@ func (l *eventLoop) applyNewConfiguration() {
 	if era := l.replica.Era(); era.Era != l.configNumber {
 		l.configNumber, l.reportStatusAt = era.Era, 0 // update the status at once
 		l.roster.Configure(era.Members)
+		l.storage.Files.SetOwner(l.storage.Files.Owner().WithMembers(&era.Members))
 		l.statusReporter.Configure(&era)
 		l.memberRemovals.onNewConfiguration(era.Members, l.readiness.CaughtUp())
 		l.traceEvents.Configured(&era)

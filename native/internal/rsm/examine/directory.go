@@ -133,6 +133,8 @@ func filePurpose(name string) string {
 	switch {
 	case strings.HasPrefix(name, "damaged-"):
 		return "a damaged file that has been replaced; not needed"
+	case strings.HasPrefix(name, "foreign-"):
+		return "a file of another cluster or node, which was set aside; move it elsewhere"
 	case strings.HasPrefix(name, "log-"):
 		return "an old log file; not needed"
 	case strings.HasPrefix(name, "flight-"):

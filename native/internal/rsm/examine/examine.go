@@ -248,7 +248,7 @@ func (x *dataDirCheck) replayLog(most paxos.Slot) error {
 	}
 	defer d.Log.Close()
 	d.OnHash = func(s paxos.Slot, hash uint64) {
-		if held, known := x.snapshotHashes[s]; known && held != hash {
+		if held, known := x.snapshotHashes[s]; known && held != hash && !d.IsForeign(s) {
 			x.Differs = true
 			x.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
 				"its state has the hash %016x, but replaying the log gives %016x", held, hash)})
@@ -256,6 +256,11 @@ func (x *dataDirCheck) replayLog(most paxos.Slot) error {
 	}
 	if err = d.Replay(most); err == nil {
 		err = d.LostVotes
+	}
+	for _, foreign := range d.Foreign {
+		name := disk.SnapshotName(uint64(foreign.Slot))
+		x.fileNamed(name).Holds = "a snapshot of another cluster"
+		x.addFault(Fault{File: name, What: foreign.Error() + "; the next start sets it aside"})
 	}
 	// a skipped segment is always damage, so noteDamage returns nil
 	_ = x.noteDamage(d.Log.Skipped())

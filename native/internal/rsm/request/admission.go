@@ -299,6 +299,13 @@ func (k *Proposals) clientWaits(now paxos.Time, p *Proposal, limit paxos.Time) b
 	return now < limit || p.hasDeadline && now < p.dueAt && k.replica.LiveLeader() != paxos.NoNode
 }
 
+// strandedByDisk reports whether no command of this node can get an answer, because the node cannot
+// write its log. A leader with peers goes on, because their progress is what makes it hand over.
+func (k *Proposals) strandedByDisk() bool {
+	return k.storage.Unwritable() != nil &&
+		(k.replica.Role() != paxos.Leader || k.storage.HasOnlyCopy())
+}
+
 // refuseIfLowOnSpace fails a queued command for lack of disk space, and reports whether it did. It
 // never fails a command that an earlier leader may have received, because that command may still
 // take effect.
@@ -307,6 +314,9 @@ func (k *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	switch {
 	case p.inDoubt:
 		return false
+	case k.strandedByDisk():
+		k.fail(p, base.ErrUnwritable)
+		return true
 	case space.Full() && !space.RefusesWrites() && k.replica.Role() != paxos.Leader:
 		// The other nodes would choose the command, but this node could not store and execute it to
 		// get the result.

@@ -14,13 +14,13 @@ import (
 // gone.
 func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	k.scanQueue(now)
-	orphaned, awaited := false, false
+	orphaned, awaited, stranded := false, false, k.strandedByDisk()
 	var silent []*Proposal
 	for _, p := range k.inFlight {
 		awaited = awaited || p.state == proposalForwarded && !p.urgent
 		switch {
 		case p.state == proposalQueued: // scanQueue handles queued commands
-		case !k.clientWaits(now, p, p.deadline):
+		case stranded || !k.clientWaits(now, p, p.deadline):
 			silent = append(silent, p)
 		case k.replica.Ballot() != p.ballot:
 			orphaned = true
@@ -36,7 +36,9 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
 	for _, p := range silent {
 		// Calling clientWaits again is safe, because its result can only change from true to false.
-		if !k.clientWaits(now, p, p.deadline) {
+		if stranded {
+			k.finish(p, nil, fmt.Errorf("%w: %v", base.ErrUnknownOutcome, base.ErrUnwritable))
+		} else if !k.clientWaits(now, p, p.deadline) {
 			k.cancelForwarded(p)
 			if now >= p.dueAt {
 				k.noteLatency(p, now) // it would have needed at least this long

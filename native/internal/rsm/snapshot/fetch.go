@@ -74,6 +74,9 @@ type Fetcher struct {
 	pacer          base.Pacer
 	lacksSpace     bool // the last offer was too large for the disk
 
+	// foreignOffers holds the slot of the last foreign snapshot that each peer has sent.
+	foreignOffers [paxos.MaxNodes]paxos.Slot
+
 	backoff time.Duration // current backoff after a failure; 0 after a success
 	retryAt paxos.Time    // when the pause ends
 }
@@ -148,7 +151,7 @@ func (f *Fetcher) Close() { f.abort() }
 func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 	switch o := &f.acceptedOffer; {
 	case p.fileSize <= 0 || p.slot <= max(f.files.Inventory().Newest, f.appliedSlot) ||
-		f.now < f.retryAt:
+		f.now < f.retryAt || p.slot == f.foreignOffers[p.from]:
 		return
 	case f.partialFile == nil:
 	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.pieceTimeout:
@@ -224,6 +227,10 @@ func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
 		return
 	}
 	if err := f.verifyAndCommit(); err != nil && !base.Closed(f.files.Stopped) {
+		// Fetching it again would only keep this node from the offers of healthy peers.
+		if errors.As(err, new(*ForeignError)) {
+			f.foreignOffers[p.from] = p.slot
+		}
 		f.fail("cannot use a peer's snapshot", p.from, err)
 		return
 	}
@@ -269,7 +276,7 @@ func (f *Fetcher) verifyAndCommit() error {
 	if err = errors.Join(err, r.Close()); err != nil {
 		return err
 	}
-	err = f.files.commit(f.acceptedOffer.slot, f.files.omitsMachineData, f.partialFile.Commit)
+	err = f.files.commit(f.acceptedOffer.slot, f.files.omitsMachineData, f.partialFile)
 	f.partialFile = nil
 	if err != nil {
 		return err

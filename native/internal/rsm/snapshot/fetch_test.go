@@ -44,7 +44,8 @@ func interruptedTransfer(t *testing.T, perPiece time.Duration) int {
 	source := newFiles()
 	require.NoError(t, source.Write(&State{Frozen: bytes.NewReader(make([]byte, size)),
 		Record: paxos.Record{Kind: paxos.Snapshot, Span: paxos.Span{Lo: 1, Hi: slot + 1},
-			Chosen: slot, Entries: []paxos.Entry{{Kind: paxos.Configure}}}}, nil))
+			Chosen: slot, Entries: []paxos.Entry{
+				{Kind: paxos.Configure, Data: make([]byte, diskTableBytes)}}}}, nil))
 
 	var asked []int64
 	var fetched *State

@@ -36,6 +36,7 @@ type Files struct {
 	machineDataSlot  paxos.Slot
 
 	addRemoveMu   sync.Mutex // held while files are added or removed
+	owner         atomic.Pointer[Owner]
 	inventory     atomic.Pointer[Inventory]
 	retainedSlots atomic.Pointer[[paxos.MaxNodes]paxos.Slot]
 }
@@ -107,7 +108,7 @@ func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 	if err := s.Encode(w, stopped); err != nil {
 		return errors.Join(err, w.Abort())
 	}
-	return f.commit(s.Slot(), false, w.Commit)
+	return f.commit(s.Slot(), false, w)
 }
 
 // Prune verifies the newest snapshot and, if it is intact, removes all others. The log up to that
@@ -117,6 +118,10 @@ func (f *Files) Prune() {
 	defer f.addRemoveMu.Unlock()
 	v := f.Inventory()
 	if v.Pruned() {
+		return
+	}
+	if _, err := f.setAsideForeign(); err != nil {
+		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
 		return
 	}
 	r, err := f.dir.Open(uint64(v.Newest))
@@ -137,14 +142,37 @@ func (f *Files) Prune() {
 	}
 }
 
+// CheckNewest returns a *disk.CorruptError if the newest snapshot is missing, truncated or foreign.
+// It reads only the beginning and the end of the file.
+func (f *Files) CheckNewest() error {
+	f.addRemoveMu.Lock()
+	defer f.addRemoveMu.Unlock()
+	v := f.Inventory()
+	if v.Newest == 0 {
+		return nil
+	}
+	_, _, err := f.dir.Piece(uint64(v.Newest), v.Size, make([]byte, 1))
+	return cmp.Or(MissingAsDamage(v.Newest, err), f.checkNotReplaced(v.Newest))
+}
+
 // Written returns the current size of the snapshot that is being written.
 func (f *Files) Written() int64 { return f.dir.Begun() }
 
+// An unfinishedFile is a snapshot that has been written or received, but has no name yet.
+type unfinishedFile interface {
+	Commit() error
+	Abort() error
+}
+
 // commit makes a snapshot durable, and removes those that are no longer needed.
-func (f *Files) commit(slot paxos.Slot, redundant bool, durable func() error) error {
+func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) error {
 	f.addRemoveMu.Lock()
 	defer f.addRemoveMu.Unlock()
-	if err := durable(); err != nil {
+	// The new file could overwrite a foreign one, and Keep would delete it.
+	if _, err := f.setAsideForeign(); err != nil {
+		return errors.Join(err, file.Abort())
+	}
+	if err := file.Commit(); err != nil {
 		return err
 	}
 	// The snapshot may not be the newest, if a newer one arrived from a peer while it was being
@@ -194,6 +222,9 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			continue
 		}
 		s, err := f.Load(paxos.Slot(number))
+		if errors.As(err, new(*ForeignError)) {
+			continue // a tool that only reads the directory cannot set the file aside
+		}
 		if old := (unsupportedLevelError{}); errors.As(err, &old) {
 			// Do not fall back to an older snapshot. Replaying the log from there would reach the
 			// same unsupported feature level.
@@ -249,18 +280,24 @@ func (f *Files) Load(slot paxos.Slot) (*State, error) {
 }
 
 // readAndVerify reads a snapshot whose file name has the given slot number. It returns a
-// *disk.CorruptError if the snapshot is unreadable or is for a different slot, and
-// unsupportedLevelError if it is intact but needs a newer program.
+// *disk.CorruptError if the snapshot is unreadable or is for a different slot. If it is intact, the
+// error may be a *ForeignError, or an unsupportedLevelError if it needs a newer program.
 func (f *Files) readAndVerify(r io.Reader, number uint64) (*State, error) {
-	s, err := Read(r, f.cfg.Codec.Load)
+	s, err := readHeader(r)
+	if err == nil && uint64(s.Slot()) != number {
+		s, err = nil, fmt.Errorf("it contains the snapshot of slot %d", s.Slot())
+	}
+	if err == nil {
+		if err := f.Owner().check(s); err != nil {
+			return nil, err
+		}
+		s.Image, err = f.cfg.Codec.Load(r)
+	}
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
 			return nil, unsupportedLevelError{old}
 		}
-	}
-	if err == nil && uint64(s.Slot()) != number {
-		err = fmt.Errorf("it contains the snapshot of slot %d", s.Slot())
 	}
 	if err == nil {
 		s.Image.Open = func() (io.ReadCloser, error) { return f.openMachineData(number) }

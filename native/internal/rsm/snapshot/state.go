@@ -20,7 +20,8 @@ import (
 var littleEndian = binary.LittleEndian
 
 // State is a snapshot in memory. A snapshot file holds the length of Record (4 bytes), Record
-// itself, the highest client ID (8 bytes), and then the state machine's data.
+// itself, the highest client ID (8 bytes), and then the state machine's data. The record also
+// identifies the cluster; see State.Cluster.
 type State struct {
 	Record      paxos.Record // of kind Snapshot; shares no memory with the replica
 	MaxClientID uint64       // the highest client id in the log up to here
@@ -110,7 +111,8 @@ func readHeader(r io.Reader) (*State, error) {
 	}
 	s := &State{MaxClientID: littleEndian.Uint64(b[n:])}
 	used, err := paxos.DecodeRecord(b[:n], &s.Record, make([]paxos.Entry, 1))
-	if err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot) {
+	if err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot ||
+		len(s.Record.Entries) != 1 || len(s.Record.Entries[0].Data) < diskTableBytes) {
 		err = errors.New("node: snapshot: it does not begin with a snapshot record")
 	}
 	if err != nil {

@@ -29,6 +29,12 @@ func (s *Supplier) Piece(to paxos.NodeID, t frame.Tag, slot paxos.Slot, offset i
 	if s.buf == nil {
 		s.buf = make([]byte, transferPieceBytes)
 	}
+	// A peer of an earlier release would install a foreign snapshot.
+	if offset == 0 {
+		if err := s.files.checkNotReplaced(slot); err != nil {
+			return err
+		}
+	}
 	n, size, err := s.files.dir.Piece(uint64(slot), offset, s.buf)
 	if disk.Missing(err) {
 		return s.Offer(to, t, 0, 1)

@@ -98,6 +98,9 @@ var (
 	diskFullMetric = Describe("disk_full",
 		"The value is 1 if the disk is nearly full, 2 if the log is waiting for free space, and "+
 			"0 otherwise.")
+	diskUnwritableMetric = Describe("disk_unwritable",
+		"The value is 1 after a write to the log has failed, and while the data directory is "+
+			"missing. The node then does not vote.")
 	diskStalledMetric = Describe("disk_stalled",
 		"The value is 1 while a write to the log has been running for more than 2 seconds, or "+
 			"two election timeouts if that is longer.")
@@ -247,6 +250,7 @@ func (m *Metrics) collectDisk(out metric.Sink) {
 	out.Count(logRecordsMetric, stats.Records)
 	out.Count(logSyncsMetric, stats.Writes)
 	out.Gauge(diskFullMetric, s.Space.Metric())
+	out.Flag(diskUnwritableMetric, s.Unwritable() != nil)
 	out.Count(damageFoundMetric, s.Repair.Found.Load())
 	out.Flag(repairingMetric, s.Repair.Active.Load())
 	out.Count(snapshotsWrittenMetric, s.Snapshots.Written.Load())

@@ -62,5 +62,6 @@ func loadRaftTerm(s *storage.Storage) (round uint64) {
 		string(b) != string(encodeRaftTermFile(round)) {
 		return 0
 	}
+	s.SideFiles.SetInitial(raftTermFile, b)
 	return round
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -41,6 +42,8 @@ type Journal struct {
 	unwrittenBytes     int         // bytes of records that are not in the log yet
 	bytesSinceSnapshot int64       // bytes of records since the last snapshot was started
 	appendedBytes      int64       // bytes of all records
+
+	failure atomic.Pointer[error] // see stopWriting
 
 	diskFull       bool       // the last write failed for lack of space
 	retryAt        paxos.Time // when a write that found no space is retried
@@ -132,7 +135,8 @@ func (b *recordBatch) dropNext() {
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
 	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
-	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync, Done: j.onBatchWritten}
+	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync,
+		Done: func() error { j.stopWriting(j.onBatchWritten()); return nil }}
 	return j
 }
 
@@ -206,7 +210,7 @@ func (j *Journal) Trim() {
 
 // Work starts the background job if there are records to write or old segments to remove.
 func (j *Journal) Work() {
-	if j.writeJob.Running() {
+	if j.writeJob.Running() || j.failure.Load() != nil {
 		return
 	}
 	now := j.loopTurn.Now
@@ -309,8 +313,7 @@ func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 }
 
 // onBatchWritten handles the result of a background write. A write that found the disk full is
-// retried. Any other error stops the node, because only a restart can determine what reached the
-// disk (B-08).
+// retried. It returns any other error.
 func (j *Journal) onBatchWritten() error {
 	r, now := &j.writeResult, j.loopTurn.Now
 	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus

@@ -86,6 +86,7 @@ func (k *Repair) AfterReplay(failure error) error {
 func (k *Repair) begin(damage error) {
 	k.reportDamage(damage)
 	k.EndSalvage()
+	k.storage.SideFiles.rewriteAll() // whatever has cost one file may have cost these too
 }
 
 // beginIfCorrupt begins a repair if err reports damage, unless one is in progress. Other errors,
@@ -97,7 +98,8 @@ func (k *Repair) beginIfCorrupt(err error) {
 		if !k.Active.Load() {
 			k.begin(err)
 		}
-	case err == nil || errors.Is(err, disk.ErrReleased) || disk.Missing(err):
+	case err == nil || errors.Is(err, disk.ErrReleased) || disk.Missing(err) ||
+		errors.Is(err, disk.ErrNotDurable):
 		// A peer may ask for data that this node has discarded.
 	case s.loopTurn.Now >= k.nextWarningAt:
 		k.nextWarningAt = s.loopTurn.Now + readWarningInterval
@@ -110,8 +112,9 @@ func (k *Repair) beginIfCorrupt(err error) {
 // that a repair has started, the repair starts over. Earlier segments are already being replaced.
 func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 	j := k.storage.Journal
-	if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN &&
-		errors.As(err, new(*disk.CorruptError)) {
+	if !errors.As(err, new(*disk.CorruptError)) {
+		k.beginIfCorrupt(err)
+	} else if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN {
 		k.begin(err)
 	}
 }
@@ -121,8 +124,9 @@ func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 func (k *Repair) safeToRestart() bool {
 	s, j := k.storage, k.storage.Journal
 	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing &&
-		(s.Snapshots.diskWasFull || !s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
-			s.Files.Inventory().Newest >= min(j.repairSegment.maxEarlierSlot, s.replica.Prefix()))
+		(s.Snapshots.diskWasFull || j.failure.Load() != nil ||
+			!s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
+				s.Files.Inventory().Newest >= min(j.repairSegment.maxEarlierSlot, s.replica.Prefix()))
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.

@@ -24,6 +24,14 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if s.Survey, err = s.surveyLogForDamage(); err != nil {
 		return err
 	}
+	found, err := s.setAsideForeignSnapshots(s.Survey)
+	if found && err == nil {
+		// The survey of an old log draws conclusions from the names of the snapshots.
+		s.Survey, err = s.surveyLogForDamage()
+	}
+	if err != nil {
+		return err
+	}
 	v := s.Survey
 	s.Journal.resumeAtLogEnd(v)
 	defer func() { err = cmp.Or(s.applyQueue.Commit(), err) }()
@@ -153,6 +161,16 @@ func (s *Storage) replayRecord(rec *paxos.Record) error {
 		}
 	}
 	return nil
+}
+
+// WithAdvice adds a likely cause to the error with which a node refuses to start after Replay.
+func (s *Storage) WithAdvice(err error) error {
+	if !s.summaryIsNewer || !errors.As(err, new(*disk.CorruptError)) {
+		return err
+	}
+	return fmt.Errorf("%w. The log's summary is newer than the other files. If this is a single "+
+		"node, and you have unpacked an older copy over its directory on purpose, delete "+
+		"SUMMARY-1 and SUMMARY-2 to accept the loss of the later writes", err)
 }
 
 // Damage returns the damage that Replay has found, or nil.

@@ -53,6 +53,8 @@ func (k *scrubber) startIfDue() {
 func (k *scrubber) verifyNextChunk() {
 	s := k.storage
 	if k.logReader == nil {
+		// If a foreign file has replaced one of ours, the pass then finds that one missing.
+		_, _ = s.Files.SetAsideForeign() // the next pass or snapshot tries again
 		k.logReader, k.snapshotsLeft = s.Log.NewReader(), s.Files.Inventory().Slots()
 		k.nextLSN = s.Log.First()
 		k.lastLSN = s.Log.Status().Durable

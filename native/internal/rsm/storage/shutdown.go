@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -18,7 +19,13 @@ const (
 type pendingShutdown struct {
 	stopNode       func()
 	requestedAt    paxos.Time
+	checkStarted   bool
 	damageCheckJob base.Job
+}
+
+// checksDirectory reports whether the last check is due or in progress. k may be nil.
+func (k *pendingShutdown) checksDirectory() bool {
+	return k != nil && (!k.checkStarted || k.damageCheckJob.Running())
 }
 
 // BeforeStop checks the files once more, and then calls stop. If they are damaged, memory may hold
@@ -31,29 +38,45 @@ func (s *Storage) BeforeStop(stop func()) {
 		stop()
 		return
 	}
-	var heads, record error
-	last := s.Log.Status().Durable
-	s.shutdown = &pendingShutdown{stopNode: stop, requestedAt: s.loopTurn.Now,
-		damageCheckJob: base.Job{Kind: base.DiskJob,
-			Work: func() {
-				heads = s.Log.CheckHeads()
-				s.Log.NoteDamage(heads)
-				_, record = s.Log.NewReader().Read(last)
-			},
-			Done: func() error {
-				s.Repair.beginIfCorrupt(heads)
-				s.Repair.onLogRecordVerified(last, record)
-				return nil
-			}}}
-	s.loopTurn.Start(&s.shutdown.damageCheckJob)
+	s.shutdown = &pendingShutdown{stopNode: stop, requestedAt: s.loopTurn.Now}
+}
+
+// startLastCheck checks that a restart would find the directory, the log and the newest snapshot.
+func (k *pendingShutdown) startLastCheck(s *Storage) {
+	var files, record error
+	last, directory := s.Log.Status().Durable, s.newDirectoryCheck(true)
+	k.checkStarted, k.damageCheckJob = true, base.Job{Kind: base.DiskJob,
+		Work: func() {
+			if directory.run(); !directory.present {
+				return
+			}
+			files = cmp.Or(s.Log.CheckHeads(), s.Files.CheckNewest())
+			s.Log.NoteDamage(files)
+			_, record = s.Log.NewReader().Read(last)
+		},
+		Done: func() error {
+			directory.finish()
+			s.Repair.beginIfCorrupt(files)
+			s.Repair.onLogRecordVerified(last, record)
+			// The files of a failed log cannot be checked, but a snapshot may still succeed.
+			if failure := s.Journal.failure.Load(); failure != nil && !s.Repair.Active.Load() {
+				s.Repair.begin(*failure)
+			}
+			return nil
+		}}
+	s.loopTurn.Start(&k.damageCheckJob)
 }
 
 // stopNodeIfDoneWaiting stops the node if nothing is left to wait for.
 func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
+	// Two checks of the directory must not overlap, or the older result could come last.
+	if !k.checkStarted && !s.Space.measureJob.Running() {
+		k.startLastCheck(s)
+	}
 	var limit paxos.Time
-	if k.damageCheckJob.Running() {
+	if k.checksDirectory() {
 		limit = shutdownCheckTimeout
-	} else if !s.Repair.safeToRestart() {
+	} else if !s.directoryVanished.Load() && !s.Repair.safeToRestart() {
 		limit = shutdownSnapshotTimeout
 	}
 	if s.loopTurn.Now >= k.requestedAt+limit {

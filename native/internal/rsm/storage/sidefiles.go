@@ -15,6 +15,8 @@ type SideFiles struct {
 	dataDir  *disk.Log
 	files    []*metadataFile
 
+	rewriteDue bool
+
 	writeJob     base.Job
 	activeWrites []metadataFileWrite // belongs to the job while it runs
 }
@@ -57,6 +59,9 @@ func (k *SideFiles) SetInitial(name string, b []byte) {
 	k.findOrAddMetadataFile(name).writtenContent = append([]byte{}, b...)
 }
 
+// rewriteAll makes Work write every file that should exist again.
+func (k *SideFiles) rewriteAll() { k.rewriteDue = true }
+
 // Set sets the desired content of a file, which a later call of Work writes. Nil removes the file.
 // The caller must not modify b.
 func (k *SideFiles) Set(name string, b []byte) {
@@ -80,9 +85,13 @@ func (k *SideFiles) Work() {
 			(f.writtenContent == nil) != (f.wantedContent == nil)) {
 			k.activeWrites = append(k.activeWrites,
 				metadataFileWrite{file: f, content: f.wantedContent})
+		} else if k.rewriteDue && len(f.writtenContent) > 0 {
+			k.activeWrites = append(k.activeWrites,
+				metadataFileWrite{file: f, content: f.writtenContent})
 		}
 		f.dirty = false
 	}
+	k.rewriteDue = false
 	if len(k.activeWrites) > 0 {
 		k.loopTurn.Start(&k.writeJob)
 	}

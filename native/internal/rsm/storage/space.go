@@ -28,7 +28,7 @@ const FullText = "the disk is full: this node cannot write its log or vote; free
 // Other programs may fill the disk anyway. The log then behaves as on a slow disk: records wait in
 // memory, and nothing that depends on them is acknowledged.
 //
-// Space also detects a stalled disk.
+// Space also detects a stalled disk, and a directory that has vanished.
 type Space struct {
 	storage *Storage
 
@@ -53,6 +53,7 @@ type Space struct {
 	// The remaining fields belong to the background job while it runs.
 	nextSnapshotBytes, minCapacityBytes int64 // the latter is for all files together
 	measurement                         diskSpaceSample
+	directoryCheck                      directoryCheck
 }
 
 type diskSpaceSample struct {
@@ -81,8 +82,9 @@ func (k *Space) AnyVoterLow() bool { return k.anyVoterLow.Load() }
 // deletions.
 func (k *Space) Low() bool { return k.belowReserve.Load() }
 
-// Full reports whether writes to the log have been blocked for a while by a full disk.
-func (k *Space) Full() bool { return k.diskFull.Load() }
+// Full reports whether writes to the log have been blocked for a while by a full disk, or are
+// impossible for another reason.
+func (k *Space) Full() bool { return k.diskFull.Load() || k.storage.Unwritable() != nil }
 
 // Stalled reports whether a write of the log has been taking too long.
 func (k *Space) Stalled() bool { return k.diskStalled }
@@ -109,7 +111,9 @@ func (k *Space) Changed() (changed bool) {
 
 // Trouble returns the health message for a disk problem, or "".
 func (k *Space) Trouble() string {
-	switch {
+	switch err := k.storage.Unwritable(); {
+	case err != nil:
+		return unwritableWarning(err)
 	case k.diskStalled:
 		return k.writeStallWarning()
 	case k.diskFull.Load():
@@ -146,8 +150,7 @@ func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 // ShouldNotLead reports whether this node cannot write its log while the other voters keep choosing
 // slots. Another node should then take over as leader.
 func (k *Space) ShouldNotLead() bool {
-	return (k.diskFull.Load() || k.diskStalled) &&
-		k.storage.replica.Prefix() > k.chosenSlotAtLastWrite
+	return (k.Full() || k.diskStalled) && k.storage.replica.Prefix() > k.chosenSlotAtLastWrite
 }
 
 // checkDiskHealth checks whether log writes are stalled or blocked, and starts measuring the free
@@ -159,7 +162,7 @@ func (k *Space) checkDiskHealth() {
 		k.measureAt = 0
 	}
 	k.updateDiskFullFlag()
-	if k.measureJob.Running() ||
+	if k.measureJob.Running() || k.storage.shutdown.checksDirectory() ||
 		now < k.measureAt && j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16 {
 		return
 	}
@@ -171,12 +174,16 @@ func (k *Space) checkDiskHealth() {
 	k.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
 	k.minCapacityBytes = 2*k.nextSnapshotBytes + k.nextSnapshotBytes/4 + state.DeletionBytes +
 		3*segment + segment/4
+	k.directoryCheck = k.storage.newDirectoryCheck(false)
 	k.storage.loopTurn.Start(&k.measureJob)
 }
 
 // measureFreeDiskSpace runs in the background, and measures the free space.
 func (k *Space) measureFreeDiskSpace() {
 	log, files := k.storage.Log, k.storage.Files
+	if k.directoryCheck.run(); !k.directoryCheck.present {
+		return
+	}
 	if k.needsEarlyCleanup.Load() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
@@ -198,6 +205,9 @@ func (k *Space) measureFreeDiskSpace() {
 // flags, and tells the log how much space to leave free.
 func (k *Space) onFreeDiskSpaceMeasured() error {
 	m, s := &k.measurement, k.storage
+	if k.directoryCheck.finish(); !k.directoryCheck.present {
+		return nil
+	}
 	if !m.valid {
 		k.measureAt = 0
 		return nil
@@ -256,7 +266,7 @@ func (k *Space) writeStallWarning() string {
 
 func (k *Space) updateWriteStallFlag() {
 	s, busy := k.storage, k.storage.Journal.BusyFor()
-	if busy == 0 && !s.Journal.diskFull {
+	if busy == 0 && !s.Journal.diskFull && s.Unwritable() == nil {
 		k.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
 	stalled := busy > k.writeStallTimeout()

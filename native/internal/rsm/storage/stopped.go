@@ -118,6 +118,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	// The first configuration governs every slot, so the record is also valid for a later one.
 	rec.Chosen, rec.Span.Hi = slot, slot+1
 	first := &snapshot.State{Record: rec, Frozen: state}
+	first.SetCluster(genesis.ID())
 	return snapshot.NewFiles(&c, j.log.Snapshots()).Write(first, ctx.Done())
 }
 

@@ -14,6 +14,9 @@
 //
 // In each case, and if a running node finds damage, [Repair] then replaces the files from memory.
 //
+// A node that cannot write its log stops voting, but keeps running (unwritable.go). Files of other
+// clusters are set aside (foreign.go).
+//
 // # Concurrency
 //
 // Only the event loop may use this package's types. Each component makes its system calls in a job
@@ -24,6 +27,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
@@ -50,10 +54,14 @@ type Storage struct {
 	LostVotes error
 	// LostData is set by Replay if only a peer's whole snapshot can repair a machine on disk.
 	LostData error
+	// Foreign lists the snapshots of other clusters that Replay has found.
+	Foreign []*snapshot.ForeignError
 	// Genesis is the cluster's initial configuration. It is nil until the replica is open.
 	Genesis *paxos.Genesis
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
 	Upgraded bool
+	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.
+	HasOnlyCopy func() bool
 
 	cfg                *base.Config
 	loopTurn           *base.Turn
@@ -62,6 +70,12 @@ type Storage struct {
 	scrubber           *scrubber
 	machineSlotAtStart paxos.Slot       // the last slot that a machine on disk held at startup
 	shutdown           *pendingShutdown // nil until BeforeStop is called
+	summaryIsNewer     bool             // WritersFile does not list the process that wrote the summary
+	directoryVanished  atomic.Bool
+
+	rescuing         bool               // no node will start from this replay; see rescue.go
+	toleratedDamage  *disk.CorruptError // the first damage that a voter could not have ignored
+	identityInvented bool
 }
 
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
@@ -92,6 +106,9 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 		return fmt.Errorf("node: opening the replica: %w", err)
 	}
 	s.Genesis = g
+	if s.Files.Owner() == nil { // the node is new, so there was no log to replay
+		s.Files.SetOwner(snapshot.NewOwner(g))
+	}
 	return nil
 }
 
@@ -100,22 +117,29 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 func (s *Storage) Work() {
 	if s.replica.IsOpen() {
 		s.Space.checkDiskHealth()
+	}
+	if s.shutdown != nil {
+		s.shutdown.stopNodeIfDoneWaiting(s)
+	}
+	// The open log file could still be written, but no restart would find the votes in it.
+	if s.directoryVanished.Load() {
+		return
+	}
+	if s.replica.IsOpen() {
 		s.Repair.advanceFileReplacement()
 		s.Exports.serveAndPruneSnapshots()
 		s.Snapshots.startIfDue()
 		s.scrubber.startIfDue()
-	}
-	if s.shutdown != nil {
-		s.shutdown.stopNodeIfDoneWaiting(s)
 	}
 	s.Journal.Work()
 	s.Summarizer.startSummaryWriteIfDue()
 	s.SideFiles.Work()
 }
 
-// Close closes the directory. No background job may be running.
+// Close closes the directory. No background job may be running. If the node could not write its log
+// at the end, the error says why.
 func (s *Storage) Close() error {
 	s.scrubber.endPass()
 	s.Summarizer.close()
-	return errors.Join(s.replica.Close(), s.Log.Close())
+	return errors.Join(s.Unwritable(), s.replica.Close(), s.Log.Close())
 }

@@ -90,7 +90,8 @@ func (k *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
 
 // DueAt returns when the summary must be written next.
 func (k *Summarizer) DueAt() paxos.Time {
-	if k.writeJob.Running() || k.summary.lastLSN == k.Recorded && !k.lastWriteFailed {
+	if k.writeJob.Running() || k.summary.lastLSN == k.Recorded && !k.lastWriteFailed ||
+		k.storage.directoryVanished.Load() {
 		return paxos.Never
 	}
 	return k.nextWriteAt

@@ -51,8 +51,13 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	}
 	// Without the file, assume that an older release wrote the log.
 	history, _ := readLogWritersFile(s.Log)
+	s.summaryIsNewer = recorded.writerProcess != 0 && len(history.Writers) > 0 &&
+		history.indexOfWriter(recorded.writerProcess) < 0
 	installs, err := s.newLegacyInstallDetector(&history, recorded.lastLSN)
 	if err == nil {
+		installs.snapshotSlots = slices.DeleteFunc(installs.snapshotSlots, func(n uint64) bool {
+			return s.IsForeign(paxos.Slot(n))
+		})
 		err = v.scanLogRecords(s, installs)
 	}
 	if err != nil {
@@ -61,9 +66,15 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	// Only a directory that has never joined a cluster may lack its identity.
 	if v.identityRecord == nil && (v.readableLog.lastLSN > 0 || len(v.lostRanges) > 0 ||
 		v.maxRemovedSlot > 0 || len(installs.snapshotSlots) > 0) {
-		return nil, cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
+		err := s.tolerateInRescue(cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
 			File: s.Log.Segments()[0].Name,
-			What: "the first record, which identifies the node, is lost"})
+			What: "the first record, which identifies the node, is lost"}))
+		if err == nil {
+			err = s.inventIdentity(v)
+		}
+		if err != nil {
+			return nil, err
+		}
 	}
 
 	_, trailer := s.Log.Summaries()
@@ -77,11 +88,17 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	}
 	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
 	if header == nil || len(history.Writers) > 0 && !history.Summarized {
-		if err := v.checkForLostLogTail(s.Log, &history); err != nil {
+		if err := s.tolerateInRescue(v.checkForLostLogTail(s.Log, &history)); err != nil {
 			return nil, err
 		}
 	}
-	if err := v.assumeLogGapsHeldVotes(sources); err != nil {
+	if err = v.assumeLogGapsHeldVotes(sources); err != nil && s.tolerateInRescue(err) == nil {
+		for i := range v.lostRanges {
+			v.lostRanges[i].laterPromiseKnown = true // a new cluster has no use for the promise
+		}
+		err = v.assumeLogGapsHeldVotes(sources)
+	}
+	if err != nil {
 		return nil, err
 	}
 	// Segments are removed only after a snapshot has covered them, which no record may say yet.

@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"io/fs"
 	"slices"
 
@@ -10,7 +12,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// A Survivor describes the state that ReadSurvivor has recovered from one data directory.
+// A Survivor describes the state that ReadSurvivor has recovered from one data directory. Node,
+// Name, Cluster and Members are zero if the files that held them are lost.
 type Survivor struct {
 	Node    paxos.NodeID
 	Name    string // of the cluster
@@ -34,17 +37,25 @@ func (s *Survivor) Slot() paxos.Slot { return s.Chosen + paxos.Slot(s.Accepted) 
 //
 // It tolerates damage. A normal node must not vote with a damaged log, because it may have
 // forgotten a vote. Here the old cluster will never vote again, and the data before the damage is
-// better than nothing.
+// better than nothing. If there is no such data, the error wraps ErrNothingReadable.
 func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
-	d, err := OpenStopped(c, m)
+	d, damage, err := openReadablePart(c, m)
 	if err != nil {
 		return nil, err
 	}
+	if d == nil {
+		return rescueSnapshot(c, m, damage)
+	}
+	d.rescuing, d.toleratedDamage = true, damage
 	s, err := d.replayChosenPrefix()
 	if err == nil {
 		err = d.forceChooseAccepted(s)
 	}
-	return s, errors.Join(err, d.Close())
+	if err = errors.Join(err, d.Close()); errors.Is(err, errNoRecords) {
+		c.Node, c.Cluster = d.Config.Node, d.Config.Cluster
+		return rescueSnapshot(c, m, d.toleratedDamage)
+	}
+	return s, err
 }
 
 func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
@@ -54,8 +65,15 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 		err = s.LostVotes
 	}
 	// A half-restored machine holds a state that no node ever had.
-	if err != nil && !(errors.As(err, &damage) && r.IsOpen() && s.LostData == nil) {
+	if errors.As(s.LostData, &damage) {
+		return nil, fmt.Errorf("data directory %s: %s; %w", s.Config.Dir, damage.Finding(),
+			ErrNothingReadable)
+	}
+	if err != nil && !(errors.As(err, &damage) && r.IsOpen()) {
 		return nil, s.Config.WithDir(err)
+	}
+	if !r.IsOpen() && s.toleratedDamage != nil {
+		return nil, errNoRecords
 	}
 	if !r.IsOpen() {
 		return nil, dirConfigMismatchError(s.Config, "this node has never belonged to a cluster")
@@ -70,8 +88,11 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	if skipped := s.Files.Skipped(); damage == nil && len(skipped) > 0 && skipped[0] > v.Chosen {
 		errors.As(s.Files.Damage(), &damage)
 	}
-	if damage != nil {
+	if damage = cmp.Or(damage, s.toleratedDamage); damage != nil {
 		v.Damage = damage.Finding()
+	}
+	if s.identityInvented {
+		v.Cluster, v.Members = paxos.ClusterID{}, paxos.Members{}
 	}
 	return v, nil
 }

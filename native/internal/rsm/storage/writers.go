@@ -146,6 +146,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 			"notice if this disk loses data", "file", WritersFile, "err", err)
 		return announced
 	}
+	s.SideFiles.SetInitial(WritersFile, append(b, '\n'))
 	for i, w := range known {
 		announced[i] = wire.Writer{Incarnation: w.Process, After: w.After}
 	}

@@ -40,7 +40,8 @@ format of 'etcdctl snapshot save', and requires the root role if authentication 
 
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it
-is up to date, --allow-stale saves the key-value store of the node with the highest revision.
+is up to date, --allow-stale saves the data of one that cannot. For a key-value store, it chooses the
+node with the highest revision.
 
 FILE must not exist. It appears only once the whole backup has been verified and is durable. If
 FILE is -, the backup goes to standard output; discard it if the command fails.
@@ -81,7 +82,7 @@ and 2 if a flag or FILE is invalid.`,
 	flags.IntVar(&f.keep, "keep", 0,
 		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: all)")
 	flags.BoolVar(&f.allowStale, "allow-stale", false,
-		"if no node is known to be up to date, save a key-value store that may lack recent writes")
+		"if no node is known to be up to date, save data that may lack recent writes")
 	flags.DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
 	f.connection.register(flags)
 	return c

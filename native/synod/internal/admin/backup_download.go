@@ -61,7 +61,7 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 	if brief.Err() != nil {
 		return fmt.Errorf("no answer within %v", backupCallTimeout)
 	}
-	if b.stale {
+	if b.stale && b.isStore {
 		return err
 	}
 	if groupErr := f.downloadGroup(ctx, b, out); !errors.Is(groupErr, errNotAGroup) {
@@ -192,6 +192,9 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if config != nil {
 		url = "https://" + address + backup.Path
 	}
+	if b.stale {
+		url += "?" + backup.StaleQuery
+	}
 	transport := &http.Transport{TLSClientConfig: config, TLSHandshakeTimeout: backupCallTimeout,
 		DialContext: (&net.Dialer{Timeout: backupCallTimeout}).DialContext, ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
@@ -210,7 +213,11 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 		return errNotAGroup
 	default:
 		reason, _ := io.ReadAll(io.LimitReader(response.Body, 1024)) // the status may have to do
-		return fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(reason)))
+		err := fmt.Errorf("%s: %s", response.Status, strings.TrimSpace(string(reason)))
+		if response.Header.Get(backup.MayBeStaleHeader) != "" {
+			err = fmt.Errorf("%w: %w", errMayBeStale, err)
+		}
+		return err
 	}
 	r, err := backup.NewReader(io.TeeReader(response.Body, out))
 	if err != nil {

@@ -40,9 +40,9 @@ func RestoreCommand() *cobra.Command {
 		Use:   "restore FILE | --survivor DIR",
 		Short: "Create a cluster from a snapshot or a surviving disk",
 		Long: `Create the data directory of a new cluster from a snapshot file. The file comes from
-'etcdctl snapshot save' against Synod or against etcd 3.4 to 3.7, and may be gzipped. Keys, their
-history, revisions, leases, users and roles are preserved, and each lease starts again with its
-full TTL. The command prints any 'synod serve' flags that the data needs.
+'synod backup', or from 'etcdctl snapshot save' against Synod or etcd 3.4 to 3.7, and may be
+gzipped. Keys, their history, revisions, leases, users and roles are preserved, and each lease
+starts again with its full TTL. The command prints any 'synod serve' flags that the data needs.
 
 Restore on one machine only. This differs from 'etcdutl snapshot restore', which you run on each
 machine with --initial-cluster. Every restore creates a separate cluster with a single voter, and
@@ -60,7 +60,7 @@ from a survivor. Only --data-dir, --node, --cluster, --survivor and --accept-los
 
 The exit code is 0 if the directory was created, 1 if it could not be written, and 2 if a flag or
 the input is invalid.`,
-		Example: `  etcdctl --endpoints 127.0.0.1:2379 snapshot save backup.db
+		Example: `  synod backup backup.db --endpoint 127.0.0.1:2379
   synod restore backup.db --data-dir data
   synod restore --survivor /var/lib/synod --data-dir data`,
 		Args: func(_ *cobra.Command, args []string) error {

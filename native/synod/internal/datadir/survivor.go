@@ -10,6 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/rsm/backup"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -24,6 +27,12 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivingNodeDir)
 	s, err := node.ReadSurvivor(f.survivingNodeDir, log)
 	bar.End()
+	// Without a log, only the snapshots can show which kind of machine the directory holds.
+	if errors.Is(err, storage.ErrNothingReadable) {
+		if _, err := backup.ReadSurvivor(base.Config{Dir: f.survivingNodeDir}); err == nil {
+			return f.restoreRSMFromSurvivor(c, log)
+		}
+	}
 	if errors.Is(err, storage.ErrOtherMachine) {
 		return f.restoreRSMFromSurvivor(c, log)
 	}
@@ -65,10 +74,10 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 func (f *restoreFlags) confirmDataLoss(c *cobra.Command, s *storage.Survivor, held, unit string,
 	position int64) error {
 	flags := c.Flags()
-	if !flags.Changed("node") {
+	if !flags.Changed("node") && s.Node != 0 {
 		f.nodeID = int(s.Node)
 	}
-	if !flags.Changed("cluster") {
+	if !flags.Changed("cluster") && s.Name != "" {
 		f.clusterName = s.Name
 	}
 	if !flags.Changed("window") {
@@ -90,8 +99,18 @@ func (f *restoreFlags) confirmDataLoss(c *cobra.Command, s *storage.Survivor, he
 // lose.
 func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
 	held, unit string) {
-	fmt.Fprintf(out, "%s is the disk of node %d of cluster %q (%s).\n", f.survivingNodeDir, s.Node,
-		s.Name, hex.EncodeToString(s.Cluster[:]))
+	id := ""
+	if s.Cluster != (paxos.ClusterID{}) {
+		id = " (" + hex.EncodeToString(s.Cluster[:]) + ")"
+	}
+	if s.Node != 0 {
+		fmt.Fprintf(out, "%s is the disk of node %d of cluster %q%s.\n", f.survivingNodeDir, s.Node,
+			s.Name, id)
+	} else {
+		fmt.Fprintf(out, "%s has lost its node number and its cluster's name%s.\nThe new "+
+			"directory is for node %d of cluster %q; --node and --cluster change that.\n",
+			f.survivingNodeDir, id, f.nodeID, f.clusterName)
+	}
 	fmt.Fprintf(out, "It holds %s.\n", held)
 	fmt.Fprintf(out, "Its log is known to be chosen up to slot %d", s.Chosen)
 	if s.Accepted > 0 {
@@ -109,12 +128,16 @@ func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
 	if s.Partial {
 		fmt.Fprintln(out, "THIS DISK HAS NEVER HELD ALL DATA: it was new and still catching up.")
 	}
+	voters := "an unknown number of"
+	if n := s.Members.Voters().Len(); n > 0 {
+		voters = fmt.Sprint(n)
+	}
 	fmt.Fprintf(out, `
 A CLUSTER RESTORED FROM ONE DISK CAN LACK ACKNOWLEDGED WRITES: any write that was only on the
-other disks is lost. The old cluster had %d voters. If a majority of their disks is still readable,
+other disks is lost. The old cluster had %s voters. If a majority of their disks is still readable,
 start those nodes instead, which loses nothing. Otherwise use the disk with the highest %s.
 
 Never start a node of the old cluster again, including this one: it would serve stale data next to
 the new cluster. Delete the old data directories, or keep copies where nothing will start them.
-`, s.Members.Voters().Len(), unit)
+`, voters, unit)
 }

@@ -1,0 +1,107 @@
+package disk
+
+import (
+	"fmt"
+	"slices"
+)
+
+// foreignPrefix begins the name of a file that belongs to another disk or cluster. Unlike a damaged
+// file, it is kept even when space is short, because it may be somebody's only copy.
+const foreignPrefix = "foreign-"
+
+// setAsideForeignFile durably gives a file an unused name that begins with foreignPrefix.
+func setAsideForeignFile(dir FS, name string) error {
+	taken, err := dir.List()
+	if err != nil {
+		return err
+	}
+	aside := foreignPrefix + name
+	for n := 2; slices.Contains(taken, aside); n++ {
+		aside = fmt.Sprintf("%s%d-%s", foreignPrefix, n, name)
+	}
+	if err := dir.Rename(name, aside); err != nil {
+		return err
+	}
+	return dir.SyncDir()
+}
+
+// segmentOwner returns the disk ID in a segment's header, or zero if that is unreadable.
+func (l *Log) segmentOwner(seq uint64) ID {
+	file, err := l.fs.Open(segmentName(seq))
+	if err != nil {
+		return ID{}
+	}
+	defer file.Close()
+	s := segment{seq: seq, file: file}
+	if id, _ := s.readHeader(); s.headerRecord != nil { // a truncated file still has an owner
+		return id
+	}
+	return ID{}
+}
+
+// setAsideIfForeign renames the file with a segment's name if it belongs to another disk, and
+// reports whether it does. Call it before such a file is deleted or overwritten.
+func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
+	if id := l.segmentOwner(seq); !l.opt.KeepSummary || id == (ID{}) || id == l.id {
+		return false, nil
+	}
+	l.opt.Logger.Error("setting aside a log file of another disk", "dir", l.dir,
+		"file", segmentName(seq))
+	return true, setAsideForeignFile(l.fs, segmentName(seq))
+}
+
+// summaryOwners returns the disk IDs in the readable copies of the summary.
+func (l *Log) summaryOwners() (all []ID) {
+	for _, name := range logSummaryFileNames {
+		b, _ := readSmallFile(l.fs, name) // readSummaryFiles reports the error
+		if f := parseSummaryFile(b); f != nil {
+			all = append(all, f.diskID)
+		}
+	}
+	return all
+}
+
+// checkOwner compares the manifest's disk ID with that of the other files. If they confirm it, it
+// sets aside the segments of other disks, and returns the remaining ones. If they agree on another
+// ID, it returns a *CorruptError for the manifest. In every other case it changes nothing, because
+// it cannot tell which files are the foreign ones.
+func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error) {
+	summaries, segments := l.summaryOwners(), make([]ID, len(present))
+	for i, seq := range present {
+		segments[i] = l.segmentOwner(seq)
+	}
+	switch {
+	case slices.Contains(summaries, m.id),
+		len(summaries) == 0 && l.segmentOwner(m.newestSegment) == m.id:
+	case len(summaries) > 0 && slices.Contains(segments, summaries[0]) &&
+		!slices.Contains(segments, m.id):
+		return present, newCorruptError(manifestName, 0, "belongs to disk %s, but this is disk %s",
+			m.id, summaries[0])
+	default:
+		return present, nil
+	}
+	for i, seq := range present {
+		if segments[i] == m.id || segments[i] == (ID{}) {
+			own = append(own, seq)
+			continue
+		}
+		if err := setAsideForeignFile(l.fs, segmentName(seq)); err != nil {
+			return nil, err
+		}
+		l.recordSkippedDamage(newCorruptError(segmentName(seq), 8,
+			"belongs to disk %s, but this is disk %s", segments[i], m.id))
+	}
+	return own, nil
+}
+
+// setAsideStraySegments sets aside the segments of other disks that were copied into the directory
+// while the log was open. The caller holds ioMu.
+func (l *Log) setAsideStraySegments() error {
+	present, err := l.segmentNumbers()
+	for _, seq := range present {
+		if err == nil && (seq < l.manifest.oldestSegment || seq > l.manifest.newestSegment) {
+			_, err = l.setAsideIfForeign(seq)
+		}
+	}
+	return err
+}

@@ -1,0 +1,110 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// This file handles a directory that is deleted, moved, replaced or unmounted while its log is
+// open. The log finds its files by name, so it must change nothing until the name is its own again.
+
+// vanishedError is the error for a change to such a directory. Like a full disk, it leaves the log
+// unchanged and may go away, so it counts as ErrNoRoom.
+type vanishedError struct{ dir string }
+
+func (e vanishedError) Error() string {
+	return "disk: " + e.dir + " has been deleted, moved, replaced or unmounted"
+}
+
+func (vanishedError) Unwrap() error { return ErrNoRoom }
+
+// pin remembers the directory that now has f's name. It stays open, so that no other directory can
+// get its inode number.
+func (f *osFS) pin() error {
+	dir, err := os.Open(f.dir)
+	if err != nil {
+		return err
+	}
+	if old := f.pinned.Swap(dir); old != nil {
+		_ = old.Close() // it was only used for Stat
+	}
+	return nil
+}
+
+// checkPresent returns a vanishedError if f's name no longer leads to the pinned directory, or if
+// that now belongs to another process. Other failures show nothing, and the operation that follows
+// will report them.
+func (f *osFS) checkPresent() error {
+	pinned := f.pinned.Load()
+	if pinned == nil {
+		return nil
+	}
+	named, err := os.Stat(f.dir)
+	if f.takenOver.Load() || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+		return vanishedError{f.dir}
+	}
+	if own, failure := pinned.Stat(); err == nil && failure == nil && !os.SameFile(own, named) {
+		return vanishedError{f.dir}
+	}
+	return nil
+}
+
+// ifPresent makes a change unless the directory has vanished.
+func (f *osFS) ifPresent(change func() error) error {
+	if err := f.checkPresent(); err != nil {
+		return err
+	}
+	err := change()
+	if Missing(err) && f.checkPresent() != nil { // it has vanished in between
+		return vanishedError{f.dir}
+	}
+	return err
+}
+
+// CheckDirectory reports whether the log's directory still has the name under which it was opened.
+// While it does not, the log changes nothing under that name, and such attempts fail with
+// ErrNoRoom. The directory may then still exist elsewhere, unless deleted is true.
+func (l *Log) CheckDirectory() (present, deleted bool) {
+	f, ok := l.fs.(*osFS)
+	if !ok || f.checkPresent() == nil {
+		return true, false
+	}
+	return false, isUnlinked(f.pinned.Load())
+}
+
+// RecreateDirectory gives the log a new directory in place of one that has vanished, unless another
+// log is there now. Every file is then missing, and the caller must replace them as after damage.
+// If the old directory still exists, the two have the same ID, and only one may ever be used.
+func (l *Log) RecreateDirectory() error {
+	f, ok := l.fs.(*osFS)
+	if !ok {
+		return nil
+	}
+	if err := makeDir(filepath.Clean(f.dir)); err != nil {
+		return err
+	}
+	names, err := f.List()
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(names, func(name string) bool {
+		return name == manifestName || strings.HasPrefix(name, "log-") ||
+			strings.HasPrefix(name, snapshotFilePrefix) ||
+			slices.Contains(logSummaryFileNames[:], name)
+	}) {
+		return fmt.Errorf("disk: %s now holds other data, which must not be overwritten", f.dir)
+	}
+	// Lock it first, because another process may be about to create a log there.
+	if k, ok := l.dirLock.(*directoryLock); ok {
+		if err := k.acquire(); err != nil {
+			return err
+		}
+	}
+	return f.pin()
+}

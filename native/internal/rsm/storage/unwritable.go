@@ -1,0 +1,101 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+)
+
+// This file handles a node that cannot write its log, for another reason than a lack of space. Its
+// memory may hold the only copy of the data, so it keeps running. As on a full disk, its records
+// wait in memory, and no vote or acknowledgment that depends on them is sent.
+
+// backupAdvice tells the operator how to get the data out of such a node.
+const backupAdvice = "Unless other nodes are healthy, save its data with " +
+	"`synod backup --allow-stale` before you stop it"
+
+// Unwritable returns why the node cannot write its log, or nil. A full disk does not count. Any
+// goroutine may call it.
+func (s *Storage) Unwritable() error {
+	if err := s.Journal.failure.Load(); err != nil {
+		return *err
+	}
+	if s.directoryVanished.Load() {
+		return errDirectoryVanished
+	}
+	return nil
+}
+
+var errDirectoryVanished = errors.New("the data directory has been deleted, moved, replaced or " +
+	"unmounted")
+
+// unwritableWarning returns the health message for an error from Unwritable.
+func unwritableWarning(err error) string {
+	remedy := "Check the disk, and then restart the node"
+	if err == errDirectoryVanished {
+		remedy = "It resumes if you put the same directory back"
+	}
+	return fmt.Sprintf("this node cannot write its log, and does not vote: %v. %s. %s", err, remedy,
+		backupAdvice)
+}
+
+// stopWriting makes the journal give up after an error. It never tries again, because only a
+// restart can determine what has reached the disk (B-08).
+func (j *Journal) stopWriting(err error) {
+	if err != nil && j.failure.CompareAndSwap(nil, &err) {
+		j.diskFull = false
+		j.cfg.Logger.Error(unwritableWarning(err), "dir", j.cfg.Dir)
+	}
+}
+
+// A directoryCheck finds out whether the data directory is still in place, and recreates it if that
+// is safe.
+type directoryCheck struct {
+	storage *Storage
+	// These say in which cases the job may create a new directory.
+	recreateIfDeleted, recreateIfMoved bool
+
+	present, recreated bool
+	err                error // why the directory could not be recreated
+}
+
+// newDirectoryCheck prepares a check. stopping is true if it is the last one before a clean stop.
+func (s *Storage) newDirectoryCheck(stopping bool) directoryCheck {
+	// Even a deleted directory may have been moved to another file system. If it came back, two
+	// disks would have one ID, and the older one could vote against the promises of the newer. That
+	// is harmless only for a node that has no peers.
+	alone := s.HasOnlyCopy != nil && s.HasOnlyCopy()
+	// A directory that still exists may return, and would then lack the writes that went to its
+	// replacement. Wait for it as long as possible, which is until the node stops.
+	return directoryCheck{storage: s, recreateIfDeleted: alone, recreateIfMoved: alone && stopping}
+}
+
+// run runs in the background.
+func (c *directoryCheck) run() {
+	log, deleted := c.storage.Log, false
+	c.present, deleted = log.CheckDirectory()
+	if !c.present && (c.recreateIfMoved || deleted && c.recreateIfDeleted) {
+		c.err = log.RecreateDirectory()
+		c.present, c.recreated = c.err == nil, c.err == nil
+	}
+}
+
+// finish acts on the result of run.
+func (c *directoryCheck) finish() {
+	s := c.storage
+	if c.recreated {
+		s.cfg.Logger.Error("the data directory had vanished, and has been created again; if the "+
+			"old one still exists, never start a node from it", "dir", s.cfg.Dir)
+		s.Repair.begin(errDirectoryVanished)
+	}
+	if s.directoryVanished.Swap(!c.present) != c.present {
+		return
+	}
+	s.Space.healthChanged = true
+	if c.present {
+		s.cfg.Logger.Warn("the data directory is back", "dir", s.cfg.Dir)
+	} else {
+		s.cfg.Logger.Error(unwritableWarning(errDirectoryVanished), "dir", s.cfg.Dir,
+			"err", cmp.Or(c.err, errDirectoryVanished))
+	}
+}

@@ -1,0 +1,169 @@
+package node
+
+import (
+	"bytes"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/snapshot"
+)
+
+// removeClusterIDs rewrites the snapshots of a directory as release 0.4 would have written them.
+func removeClusterIDs(t *testing.T, dir string) {
+	files, err := disk.ReadWrite(dir)
+	require.NoError(t, err)
+	all := disk.SnapshotsIn(files)
+	numbers, err := all.List()
+	require.NoError(t, err)
+	for _, n := range numbers {
+		r, err := all.Open(n)
+		require.NoError(t, err)
+		var data bytes.Buffer
+		s, err := snapshot.Read(r, func(r io.Reader) (base.Image, error) {
+			_, err := data.ReadFrom(r)
+			return base.Image{}, err
+		})
+		require.NoError(t, err)
+		require.NoError(t, r.Close())
+		require.NotZero(t, s.Cluster())
+		s.SetCluster(paxos.ClusterID{})
+		s.Frozen = &data
+		cfg := &base.Config{Logger: slog.New(slog.DiscardHandler)}
+		require.NoError(t, snapshot.NewExports(cfg, all).Write(s, nil))
+	}
+}
+
+// replaceDisk gives a node a new disk, and waits until that disk votes.
+func (c *cluster) replaceDisk(id paxos.NodeID) {
+	c.wipe(id)
+	by := id%3 + 1
+	c.eventually("the new disk to connect", func() bool { return c.bootstrapped(id) })
+	c.execute(id, put("caught", "up"))
+	c.changeMembers(by, Change{Op: Replace, Node: id})
+	c.eventually("the new disk to vote", func() bool { return c.nodes[id].Status().Votes })
+}
+
+// foreignSnapshot returns the name and contents of a snapshot with a high slot, from a cluster in
+// which the given nodes have got new disks.
+func foreignSnapshot(t *testing.T, old bool, replaced ...paxos.NodeID) (string, []byte) {
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	for _, id := range replaced {
+		c.replaceDisk(id)
+	}
+	c.fill(1, 1000, 600)
+	c.defragment(1)
+	if c.stop(1); old {
+		removeClusterIDs(t, c.dir(1))
+	}
+	path := c.snapshotFiles(1)[0]
+	return filepath.Base(path), testenv.ReadFile(t, path)
+}
+
+func TestForeignSnapshotIsReportedIgnoredAndKept(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		old          bool
+		ours, theirs []paxos.NodeID
+	}{
+		"with an identity": {theirs: []paxos.NodeID{1}},
+		"without one":      {old: true},
+		// Neither a founder's disk nor node 1's own has the same incarnation in both clusters.
+		"only the log contradicts it": {true, []paxos.NodeID{2}, []paxos.NodeID{1, 2, 3}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			file, data := foreignSnapshot(t, test.old, test.theirs...)
+			c := newCluster(t, 3, nil)
+			c.startAll()
+			for _, id := range test.ours {
+				c.replaceDisk(id)
+			}
+			c.execute(1, put("own", "v"))
+			c.stop(1)
+			for _, aside := range []string{"foreign-", "foreign-2-"} {
+				testenv.WriteFile(t, filepath.Join(c.dir(1), file), data)
+				d, err := Examine(c.dir(1), true, nil)
+				require.NoError(t, err)
+				require.Len(t, d.Damage, 1)
+				require.Equal(t, file, d.Damage[0].File)
+				require.True(t, d.Starts && !d.Differs)
+				s, err := ReadSurvivor(c.dir(1), nil)
+				require.NoError(t, err)
+				require.Less(t, s.Store.Stats().Keys, int64(3))
+
+				c.start(1)
+				require.EqualValues(t, 1, c.execute(1, get("own")).Count)
+				require.Zero(t, c.execute(1, get("1000")).Count)
+				c.defragment(1)
+				c.stop(1)
+				require.Equal(t, data, testenv.ReadFile(t, filepath.Join(c.dir(1), aside+file)))
+			}
+		})
+	}
+}
+
+func TestOldSnapshotIsAcceptedAfterEveryMemberWasReplaced(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	c.fill(1, 0, 10)
+	c.defragment(1)
+	early := c.snapshotFiles(1)[0]
+	earlyData := testenv.ReadFile(t, early)
+	for _, id := range []paxos.NodeID{1, 2, 3, 1} {
+		c.replaceDisk(id)
+	}
+	for id := range c.peers {
+		c.defragment(id)
+		c.stop(id)
+		testenv.WriteFile(t, filepath.Join(c.dir(id), filepath.Base(early)), earlyData)
+		removeClusterIDs(t, c.dir(id))
+		c.start(id)
+	}
+	c.replaceDisk(2) // it fetches a snapshot that names no disk that it knows
+	for id := range c.peers {
+		require.EqualValues(t, 1, c.execute(id, get("9")).Count)
+		aside, err := filepath.Glob(filepath.Join(c.dir(id), "foreign-*"))
+		require.NoError(t, err)
+		require.Empty(t, aside)
+	}
+}
+
+func TestRescueReadsASnapshotWithoutALogUnlessClustersAreMixed(t *testing.T) {
+	t.Parallel()
+	file, data := foreignSnapshot(t, false)
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 10)
+	c.defragment(1)
+	c.stop(1)
+	own, dir := c.snapshotFiles(1)[0], t.TempDir()
+	require.NoError(t, os.Rename(own, filepath.Join(dir, filepath.Base(own))))
+	requireRescued := func() {
+		s, err := ReadSurvivor(dir, nil)
+		require.NoError(t, err)
+		require.EqualValues(t, 10, s.Store.Stats().Keys)
+		require.NotEmpty(t, s.Damage)
+	}
+	requireRescued()
+
+	cfg := c.config(1)
+	cfg.Dir = dir
+	_, err := Open(cfg) // this leaves a new, empty log behind
+	require.ErrorContains(t, err, "--survivor")
+	requireRescued()
+
+	testenv.WriteFile(t, filepath.Join(dir, file), data)
+	_, err = ReadSurvivor(dir, nil)
+	require.ErrorContains(t, err, "different clusters")
+}

@@ -1,0 +1,164 @@
+package node
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
+)
+
+func (c *cluster) awaitUnwritable(id paxos.NodeID) {
+	c.t.Helper()
+	c.eventually("the node to stop voting", func() bool {
+		return c.nodes[id].Status().Full && strings.Contains(c.healthMessages(id), "synod backup")
+	})
+}
+
+// stopUnwritable stops a node that cannot write, whose Close must say so.
+func (c *cluster) stopUnwritable(id paxos.NodeID) {
+	require.Error(c.t, c.nodes[id].Close())
+	require.NoError(c.t, c.servers[id].Close())
+	delete(c.nodes, id)
+}
+
+// deleteDir removes a directory at once. A running node could add a file during os.RemoveAll.
+func deleteDir(t *testing.T, dir string) {
+	require.NoError(t, os.Rename(dir, dir+".deleted"))
+	require.NoError(t, os.RemoveAll(dir+".deleted"))
+}
+
+func TestNodeWhoseWriteFailedRefusesWritesAndKeepsItsData(t *testing.T) {
+	t.Parallel()
+	var failing atomic.Bool
+	d := memfs.New(64 << 20)
+	c := newCluster(t, 1, func(c *Config) {
+		base.SetOverride(c, func(c *base.Config) {
+			c.Files = hookedFS{d.Mount(), func(name string, _ []byte, _ int64) error {
+				if name == "next" && failing.Load() {
+					return syscall.EIO
+				}
+				return nil
+			}}
+		})
+	})
+	c.start(1)
+	c.fill(1, 0, 10)
+	failing.Store(true)
+	_, err := c.nodes[1].Do(t.Context(), put("lost", "v"))
+	require.ErrorIs(t, err, ErrUnknownOutcome)
+	require.ErrorContains(t, err, "cannot write")
+	c.awaitUnwritable(1)
+	failing.Store(false) // the log must not be tried again
+	_, err = c.nodes[1].Do(t.Context(), put("refused", "v"))
+	require.ErrorIs(t, err, base.ErrUnwritable)
+	require.EqualValues(t, 10, c.nodes[1].Status().Store.Keys)
+
+	// Even if the log is lost too, the stop leaves the data where a rescue finds it.
+	d.Replace(filesOf(d, "log-")[0], nil)
+	c.stopUnwritable(1)
+	m := newReplayStateMachine()
+	_, err = storage.ReadSurvivor(base.Config{Dir: "d", Files: d.Mount()}, m)
+	require.NoError(t, err)
+	require.EqualValues(t, 10, m.store.Stats().Keys)
+}
+
+func TestSingleNodeRecreatesItsDeletedDirectory(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 10)
+	deleteDir(t, c.dir(1))
+	c.awaitLog(1, "the damaged file has been replaced")
+	c.execute(1, put("later", "v"))
+	_, err := Open(Config{Dir: c.dir(1), Cluster: c.name, Node: 1, Peers: c.peers})
+	require.ErrorContains(t, err, "in use")
+	c.stop(1)
+	require.FileExists(t, filepath.Join(c.dir(1), storage.WritersFile))
+	c.start(1)
+	require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
+}
+
+func TestSingleNodeWaitsForItsMovedDirectoryUntilItStops(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 10)
+	moved := c.dir(1) + ".moved"
+	require.NoError(t, os.Rename(c.dir(1), moved))
+	c.awaitUnwritable(1)
+	_, err := c.nodes[1].Do(t.Context(), put("refused", "v"))
+	require.ErrorIs(t, err, base.ErrUnwritable)
+	require.NoError(t, os.Rename(moved, c.dir(1)))
+	c.execute(1, put("later", "v"))
+
+	require.NoError(t, os.Rename(c.dir(1), moved))
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
+}
+
+func TestNodeLeavesAnotherDirectoryWithItsNameAlone(t *testing.T) {
+	t.Parallel()
+	other, c := newCluster(t, 1, nil), newCluster(t, 1, nil)
+	other.start(1)
+	other.execute(1, put("theirs", "v"))
+	other.stop(1)
+	c.start(1)
+	c.fill(1, 0, 10)
+	require.NoError(t, os.Rename(c.dir(1), c.dir(1)+".moved"))
+	require.NoError(t, os.Rename(other.dir(1), c.dir(1)))
+	c.awaitUnwritable(1)
+	c.stopUnwritable(1)
+	d, err := Examine(c.dir(1), true, nil)
+	require.NoError(t, err)
+	require.Empty(t, d.Damage)
+	require.EqualValues(t, 1, d.State.Keys)
+}
+
+func TestNodeWithPeersNeverRecreatesItsDirectory(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3, nil)
+	c.startAll()
+	leader := c.leader()
+	other := leader%3 + 1
+	c.fill(leader, 0, 10)
+	deleteDir(t, c.dir(leader))
+	c.awaitUnwritable(leader)
+	c.execute(other, put("later", "v"))
+	c.eventually("a hand-over", func() bool { return c.nodes[leader].Status().Role != paxos.Leader })
+
+	// Its vote must not complete a quorum.
+	c.stop(other)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*c.nodes[leader].ElectionTimeout())
+	defer cancel()
+	_, err := c.nodes[other%3+1].Do(ctx, put("unacknowledged", "v"))
+	require.Error(t, err)
+	c.stop(other%3 + 1)
+	c.stopUnwritable(leader)
+	require.NoDirExists(t, c.dir(leader))
+}
+
+func TestCleanStopRewritesAMissingOrTruncatedSnapshot(t *testing.T) {
+	t.Parallel()
+	for _, damage := range []func(string) error{os.Remove,
+		func(name string) error { return os.Truncate(name, 5000) }} {
+		c := newCluster(t, 1, frequentSnapshots)
+		c.start(1)
+		c.fill(1, 0, 200)
+		c.defragment(1)
+		require.NoError(t, damage(c.snapshotFiles(1)[0]))
+		c.stop(1)
+		c.start(1)
+		require.EqualValues(t, 200, c.nodes[1].Status().Store.Keys)
+	}
+}
