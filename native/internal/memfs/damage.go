@@ -145,17 +145,17 @@ func (d *Disk) Truncate(name string, size int64) {
 	d.withFile(name, func(f *inode) { f.data = f.data[:min(size, int64(len(f.data)))] })
 }
 
-// Replace durably replaces a file with a new one. If contents is nil, it removes the file.
+// Replace durably creates or replaces a file. If contents is nil, it removes the file.
 func (d *Disk) Replace(name string, contents []byte) {
-	d.withFile(name, func(old *inode) {
-		f := newInode(slices.Clone(contents))
-		for _, files := range append(slices.Clip(d.unsyncedDirStates), d.files) {
-			if files[name] != old {
-				continue
-			}
-			if files[name] = f; contents == nil {
-				delete(files, name)
-			}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	old, f := d.files[name], newInode(slices.Clone(contents))
+	for _, files := range append(slices.Clip(d.unsyncedDirStates), d.files) {
+		if files[name] != old {
+			continue
 		}
-	})
+		if files[name] = f; contents == nil {
+			delete(files, name)
+		}
+	}
 }

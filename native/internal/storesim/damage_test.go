@@ -46,7 +46,8 @@ func TestSampledDiskDamageCasesAreHandledSafely(t *testing.T) {
 	for _, c := range cases {
 		kinds[c.Kind] = true
 	}
-	assert.ElementsMatch(t, sim.DamageKinds(), slices.Collect(maps.Keys(kinds)))
+	assert.ElementsMatch(t, append(sim.DamageKinds(), sim.MisplacedKinds()...),
+		slices.Collect(maps.Keys(kinds)))
 	interrupted := sampleCases(interruptedRepairCases(t, toInterrupt), func(c sim.Case) string {
 		// This node votes after its log file was deleted, so the moment of the crash matters.
 		if c.Directory == "leaders" && c.Stop == "uncached" && c.Kind == "missing" && c.Step < 6 {

@@ -143,7 +143,7 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 func (c Case) damageToEnumerate(s *scriptRunner) (all []Damage) {
 	switch c.Circumstance {
 	case allPeersUp:
-		return s.distinctDiskDamage(s.victim)
+		return append(s.distinctDiskDamage(s.victim), s.misplacedFiles()...)
 	case dataDirRolledBack:
 		for i := range s.victim.earlierDiskCopies {
 			all = append(all, Damage{outdatedFile, "all", i})
@@ -151,7 +151,8 @@ func (c Case) damageToEnumerate(s *scriptRunner) (all []Damage) {
 		return all
 	}
 	// The circumstances matter little for files other than the log and the snapshots.
-	return slices.DeleteFunc(s.distinctDiskDamage(s.victim), func(d Damage) bool {
+	all = append(s.distinctDiskDamage(s.victim), s.misplacedFiles()...)
+	return slices.DeleteFunc(all, func(d Damage) bool {
 		return !isLogFile(d.File) && !isSnapshotFile(d.File) && d.Kind != missingFile
 	})
 }
@@ -162,6 +163,8 @@ func (s *scriptRunner) classifyDamage(d Damage) string {
 	switch l := s.assessDamage(s.victim, d); {
 	case d.File == "DISK" || d.File == logSummaryFiles[0]:
 		return d.File
+	case d.isMisplaced() && (isLogFile(d.File) || isSnapshotFile(d.File)) && !l.damaged:
+		return d.Kind + d.File[:3]
 	case !l.damaged || l.firstUndetectableLSN != 0:
 		return ""
 	case isSnapshotFile(d.File):

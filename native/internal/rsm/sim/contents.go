@@ -89,6 +89,8 @@ type dataDirContents struct {
 	peerSnapshotSlot      paxos.Slot // the newest snapshot from a peer; the log lacks its entries
 	chosenPrefix          paxos.Slot // according to the intact records
 
+	lostHeaders map[string]bool // the segments whose first block has changed
+
 	logDamaged bool // a record or a segment's header is lost
 	damaged    bool // the log or a snapshot is damaged
 }
@@ -96,7 +98,8 @@ type dataDirContents struct {
 // contentsAfterDamage returns the contents of the disk after, which is the disk before with some
 // damage. It looks at the device, not at the page cache.
 func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents {
-	c := &dataDirContents{lastRecordBySlot: map[paxos.Slot]*storedLogRecord{}}
+	c := &dataDirContents{lastRecordBySlot: map[paxos.Slot]*storedLogRecord{},
+		lostHeaders: map[string]bool{}}
 	for _, name := range before.Names() {
 		if !isLogFile(name) {
 			continue
@@ -105,7 +108,8 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 		changed := func(lo, hi int) bool {
 			return hi > len(now) || hi > len(old) || !bytes.Equal(old[lo:hi], now[lo:hi])
 		}
-		c.logDamaged = c.logDamaged || len(now) != len(old) || changed(0, diskBlockBytes)
+		c.lostHeaders[name] = changed(0, diskBlockBytes)
+		c.logDamaged = c.logDamaged || len(now) != len(old) || c.lostHeaders[name]
 		for _, r := range w.parseLogSegment(name, old) {
 			r.lost = changed(r.startOffset, r.endOffset)
 			c.logRecords, c.logDamaged = append(c.logRecords, r), c.logDamaged || r.lost

@@ -44,7 +44,8 @@ func (d Damage) affectsOneBlock() bool {
 
 // affectsWholeFile reports whether the damage happens in the file system instead of on the device.
 func (d Damage) affectsWholeFile() bool {
-	return d.Kind == truncatedFile || d.Kind == missingFile || d.Kind == outdatedFile
+	return d.Kind == truncatedFile || d.Kind == missingFile || d.Kind == outdatedFile ||
+		d.isMisplaced()
 }
 
 // saveDiskCopy saves a copy of a machine's disk, from which outdated files are taken.
@@ -81,8 +82,10 @@ func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
 		disk.Truncate(d.File, at)
 	case missingFile:
 		disk.Replace(d.File, nil)
+	case peerFile, foreignFile:
+		disk.Replace(d.File, w.misplacedContents(d))
 	case outdatedFile:
-		if old := m.earlierDiskCopies[d.At].Stored(d.File); old != nil {
+		if old := m.earlierDiskCopies[d.At].Stored(d.File); old != nil && data != nil {
 			disk.Replace(d.File, old)
 		}
 	}

@@ -5,7 +5,10 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/memfs"
 )
 
 // The outcomes of a case that passes.
@@ -49,7 +52,11 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 			return
 		}
 		c.damageDisks(s)
+		copied := s.victim.disk.Stored(c.File)
 		v.Outcome = c.checkRecovery(s, &v.Steps)
+		if c.isMisplaced() && v.Outcome != outcomeDiskReplaced {
+			s.checkMisplacedFileKept(c.Damage, copied)
+		}
 	})
 	if v.Failure != nil {
 		v.Outcome = "FAILED: " + v.Failure.Name
@@ -60,13 +67,22 @@ func (c Case) Run(o Options, newWriter func(*World) Writer) Verdict {
 // runOnDataDirFixture builds the directory, stops the nodes as the case says, and then calls rest.
 func (c Case) runOnDataDirFixture(o Options, newWriter func(*World) Writer,
 	rest func(*scriptRunner)) *Result {
-	dir, w := c.dataDirFixture(), newWorld(0, o)
-	w.Plan = faultFreePlan(dir.initialNodes)
-	w.Plan.Witness, w.Plan.SnapshotBytes = dir.hasWitness, dir.snapshotIntervalBytes
-	w.Plan.ScrubPause = cmp.Or(dir.scrubPause, shortScrubPause)
-	return w.runScript(newWriter(w), func(s *scriptRunner) {
-		dir.build(s)
+	return c.dataDirFixture().run(0, o, newWriter, func(s *scriptRunner) {
+		s.foreignDirs = func() []*memfs.Disk { return c.foreignDirs(newWriter) }
 		c.writeValuesThenStopNodes(s)
+		rest(s)
+	})
+}
+
+// run builds the directory, and then calls rest.
+func (f *dataDirFixture) run(seed uint64, o Options, newWriter func(*World) Writer,
+	rest func(*scriptRunner)) *Result {
+	w := newWorld(seed, o)
+	w.Plan = faultFreePlan(f.initialNodes)
+	w.Plan.Witness, w.Plan.SnapshotBytes = f.hasWitness, f.snapshotIntervalBytes
+	w.Plan.ScrubPause = cmp.Or(f.scrubPause, shortScrubPause)
+	return w.runScript(newWriter(w), func(s *scriptRunner) {
+		f.build(s)
 		rest(s)
 	})
 }
@@ -127,7 +143,8 @@ func (c Case) writeValuesThenStopNodes(s *scriptRunner) {
 
 // damageDisks damages the victim, and the other nodes if the case says so.
 func (c Case) damageDisks(s *scriptRunner) {
-	s.require(slices.Contains(s.victim.disk.Names(), c.File), "setup", "there is no such file")
+	s.require(c.isMisplaced() || slices.Contains(s.victim.disk.Names(), c.File), "setup",
+		"there is no such file")
 	all := append([]Damage{c.Damage}, c.logSummaryDamage(s.victim)...)
 	s.inflictDamage(s.victim, s.assessDamage(s.victim, all...), all...)
 	for _, m := range s.peersOfDamageTarget() {
@@ -214,7 +231,7 @@ func (c Case) rollBackDataDir(s *scriptRunner) (outcome string) {
 	m.disk, m.diskRolledBack = m.earlierDiskCopies[c.At], true
 	s.startMachines(m)
 	s.require(!s.allNodesPassProbe(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
-		repairAdvicePattern.MatchString(m.refusedToRunErr.Error()),
+		strings.Contains(m.refusedToRunErr.Error(), replaceAdvice),
 		"old copy", "the peers do not refuse an earlier copy of a directory")
 	return s.replaceDamagedDisk()
 }

@@ -2,7 +2,6 @@ package sim
 
 import (
 	"bytes"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -79,8 +78,11 @@ type damageAssessment struct {
 func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 	l := &damageAssessment{damagedDisk: m.disk.Copy(), damagedAt: w.now}
 	for _, d := range damage {
+		if d.Kind == foreignFile && isSnapshotFile(d.File) {
+			d.Kind = missingFile // it is intact, but of no use
+		}
 		w.applyDamage(d, m, l.damagedDisk)
-		if d.Kind == missingFile && d.File == newestFile(m.disk, isLogFile) {
+		if (d.Kind == missingFile || d.isMisplaced()) && d.File == newestFile(m.disk, isLogFile) {
 			l.deletedLogWriter = m.process
 		}
 	}
@@ -283,22 +285,13 @@ func (w *World) trackRepairState(p *Process) {
 	}
 }
 
-// repairAdvicePattern matches the remedies that the manual offers for damage that a node cannot
-// repair.
-var repairAdvicePattern = regexp.MustCompile("synod member replace|synod recover|synod restore")
-
-// checkUnrepairableNode checks a damaged node that does not serve. It must tell the operator what
-// to do, and must have kept its log and snapshots.
+// checkUnrepairableNode checks a damaged node that does not serve. It must advise a rescue that
+// works, and must have kept its log and snapshots.
 func (w *World) checkUnrepairableNode(m *Machine) {
-	text := ""
-	if p := w.runningProcess(m.ID); p != nil {
-		text = strings.Join(p.Engine.Status().Troubles, "; ")
-	} else if m.refusedToRunErr != nil {
-		text = m.refusedToRunErr.Error()
-	}
-	if !repairAdvicePattern.MatchString(text) {
+	if text := w.adviceOf(m); !strings.Contains(text, rescueAdvice) {
 		w.Fail("advice", "node %d does not serve, and does not say what to do: %q", m.ID, text)
 	}
+	w.checkRescue(m)
 	for _, name := range m.unrepairedDamage.damagedDisk.Names() {
 		kept := m.unrepairedDamage.damagedDisk.Stored(name)
 		if isLogFile(name) { // the node may append to the log
@@ -312,8 +305,9 @@ func (w *World) checkUnrepairableNode(m *Machine) {
 		} else if !isSnapshotFile(name) {
 			continue
 		}
-		if !bytes.HasPrefix(m.disk.Stored(name), kept) &&
-			!bytes.HasPrefix(m.disk.Stored("damaged-"+name), kept) {
+		if !slices.ContainsFunc([]string{"", "damaged-", "foreign-"}, func(prefix string) bool {
+			return bytes.HasPrefix(m.disk.Stored(prefix+name), kept)
+		}) {
 			w.Fail("deleted file", "node %d cannot repair its damage, but has deleted or "+
 				"overwritten %s", m.ID, name)
 		}

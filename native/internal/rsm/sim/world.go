@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
@@ -34,6 +35,8 @@ type World struct {
 	witness   *inMemoryWitness
 	chosenLog chosenLogChecker
 	operator  simulatedAdminState
+
+	foreignDirs func() []*memfs.Disk // directories of another cluster; only in the enumeration
 
 	faultsEnded             bool          // the faults have ended
 	runEnded                bool          // the run has ended
