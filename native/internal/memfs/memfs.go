@@ -25,6 +25,7 @@ type Disk struct {
 	mu            sync.Mutex
 	capacityBytes int64
 	files         directory
+	lock          *directoryLock // nil if the directory is not locked
 	// unsyncedDirStates holds the state of the directory before each change that is not durable
 	// yet, oldest first.
 	unsyncedDirStates []directory
@@ -110,7 +111,7 @@ func (d *Disk) CutPower(random *rand.Rand) {
 	if n := random.IntN(len(d.unsyncedDirStates) + 1); n < len(d.unsyncedDirStates) {
 		d.files = d.unsyncedDirStates[n]
 	}
-	d.unsyncedDirStates = nil
+	d.unsyncedDirStates, d.lock = nil, nil
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
 		f := d.files[name]
 		for _, w := range slices.Backward(f.unsyncedWrites) {
@@ -312,8 +313,29 @@ func (p *FS) SyncDir() error {
 	})
 }
 
-// Lock implements disk.FS. It always succeeds.
-func (p *FS) Lock() (io.Closer, error) { return io.NopCloser(nil), nil }
+// Lock implements disk.FS. The lock ends when the process is killed or the power is cut.
+func (p *FS) Lock() (io.Closer, error) {
+	d := p.disk
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lock != nil && !d.lock.holder.processKilled {
+		return nil, &disk.LockedError{Dir: "the simulated directory"}
+	}
+	d.lock = &directoryLock{p}
+	return d.lock, nil
+}
+
+type directoryLock struct{ holder *FS }
+
+func (k *directoryLock) Close() error {
+	d := k.holder.disk
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.lock == k {
+		d.lock = nil
+	}
+	return nil
+}
 
 // fileHandle implements disk.File.
 type fileHandle struct {

@@ -64,3 +64,23 @@ func TestSnapshotThatRunsOutOfSpaceLeavesNoFile(t *testing.T) {
 	require.True(t, disk.Full(w.Commit()))
 	require.Empty(t, d.Names())
 }
+
+func TestLockExcludesUntilItIsClosedOrItsProcessDies(t *testing.T) {
+	d := New(1 << 20)
+	first, second := d.Mount(), d.Mount()
+	stale, err := first.Lock()
+	require.NoError(t, err)
+	_, err = second.Lock()
+	require.ErrorAs(t, err, new(*disk.LockedError))
+
+	first.Kill()
+	lock, err := second.Lock()
+	require.NoError(t, err)
+	require.NoError(t, stale.Close())
+	_, err = d.Mount().Lock()
+	require.ErrorAs(t, err, new(*disk.LockedError))
+
+	require.NoError(t, lock.Close())
+	_, err = d.Mount().Lock()
+	require.NoError(t, err)
+}

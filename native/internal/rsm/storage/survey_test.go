@@ -85,6 +85,7 @@ func (h *logBuilder) surveyWithout(lsn int) (*Survey, error) {
 	h.disk.Edit("log-00000001", func(b []byte) {
 		b[bytes.Index(b, fmt.Appendf(nil, "record %d.", lsn))]++
 	})
+	require.NoError(h.t, h.Log.Close())
 	h.open()
 	return h.surveyLogForDamage()
 }
@@ -146,6 +147,7 @@ func TestLostLogTailPreventsStartupUnlessTheSummaryFileIsUpToDate(t *testing.T) 
 			b = b[:bytes.Index(b, []byte("record 2."))]
 			require.NoError(t, h.Log.WriteFile("log-00000001", b))
 		}
+		require.NoError(t, h.Log.Close())
 		h.open()
 		_, err := h.surveyLogForDamage()
 		require.Equal(t, tc.starts, err == nil, "%s: %v", name, err)
