@@ -119,5 +119,5 @@ func (f *commandFlags) run(ctx context.Context, out, errOut io.Writer) error {
 	if err = server.Serve(limited); errors.Is(err, http.ErrServerClosed) {
 		err = nil
 	}
-	return cli.Failed(errors.Join(err, h.db.Close()))
+	return cli.Failed(errors.Join(err, h.close()))
 }

@@ -6,7 +6,9 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/binary"
+	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"net/http"
@@ -21,6 +23,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/core/witness"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -32,6 +35,7 @@ var witnessNamePattern = regexp.MustCompile(`^[\w.-]{1,64}$`)
 // server serves all witnesses in one database. Each witness has its own bucket.
 type server struct {
 	db         *bbolt.DB
+	dirLock    io.Closer
 	secretFile string
 	log        *slog.Logger
 
@@ -42,17 +46,31 @@ type server struct {
 }
 
 func openServer(dir, secretFile string, log *slog.Logger) (*server, error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	files, err := disk.ReadWrite(dir)
+	if err != nil {
+		return nil, err
+	}
+	// The database locks only its own file, which would admit a second process once it is deleted.
+	lock, err := files.Lock()
+	if err != nil {
 		return nil, err
 	}
 	file := filepath.Join(dir, "witness.db")
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{Timeout: time.Second})
 	if err != nil {
+		lock.Close()
 		return nil, fmt.Errorf("%s is damaged, or in use by another process: %w", file, err)
 	}
-	return &server{db: db, secretFile: secretFile, log: log,
-		witnessesByName: map[string]*witness.Object{}}, nil
+	h := &server{db: db, dirLock: lock, secretFile: secretFile, log: log,
+		witnessesByName: map[string]*witness.Object{}}
+	// The database does not make the name of a new file durable.
+	if err := files.SyncDir(); err != nil {
+		return nil, errors.Join(err, h.close())
+	}
+	return h, nil
 }
+
+func (h *server) close() error { return errors.Join(h.db.Close(), h.dirLock.Close()) }
 
 func readSecret(file string) (string, error) {
 	text, err := os.ReadFile(file)
