@@ -16,6 +16,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -302,6 +303,9 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 	bar.End()
 	if err == nil {
 		return nil
+	}
+	if errors.As(err, new(*disk.LockedError)) {
+		return cli.Failed(err) // the files belong to the process that holds the lock
 	}
 	if errors.Is(before, os.ErrNotExist) {
 		return cli.Failed(errors.Join(err, os.RemoveAll(f.dir)))
