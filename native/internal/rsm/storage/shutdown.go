@@ -56,6 +56,7 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 		},
 		Done: func() error {
 			directory.finish()
+			s.Snapshots.pausedUntil = 0 // this is the last chance, whatever has failed before
 			s.Repair.beginIfCorrupt(files)
 			s.Repair.onLogRecordVerified(last, record)
 			// The files of a failed log cannot be checked, but a snapshot may still succeed.
