@@ -1,7 +1,9 @@
 package disk
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 )
 
@@ -25,6 +27,16 @@ func setAsideForeignFile(dir FS, name string) error {
 	return dir.SyncDir()
 }
 
+// belongsToAnotherUser reports whether this process may not read a file. It then cannot have
+// written the file, and cannot tell whose data it holds.
+func belongsToAnotherUser(dir FS, name string) bool {
+	file, err := dir.OpenBuffered(name)
+	if err == nil {
+		file.Close()
+	}
+	return errors.Is(err, fs.ErrPermission)
+}
+
 // segmentOwner returns the disk ID in a segment's header, or zero if that is unreadable.
 func (l *Log) segmentOwner(seq uint64) ID {
 	file, err := l.fs.Open(segmentName(seq))
@@ -42,7 +54,11 @@ func (l *Log) segmentOwner(seq uint64) ID {
 // setAsideIfForeign renames the file with a segment's name if it belongs to another disk, and
 // reports whether it does. Call it before such a file is deleted or overwritten.
 func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
-	if id := l.segmentOwner(seq); !l.opt.KeepSummary || id == (ID{}) || id == l.id {
+	if !l.opt.KeepSummary {
+		return false, nil
+	}
+	if id := l.segmentOwner(seq); id == l.id ||
+		id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq)) {
 		return false, nil
 	}
 	l.opt.Logger.Error("setting aside a log file of another disk", "dir", l.dir,
@@ -61,6 +77,18 @@ func (l *Log) summaryOwners() (all []ID) {
 	return all
 }
 
+// ownerWithoutManifest returns the disk ID of a directory whose manifest is lost. Each summary and
+// each segment's header repeats it, but any one of those files may be foreign.
+func (l *Log) ownerWithoutManifest(present []uint64) (ID, error) {
+	for _, id := range l.summaryOwners() {
+		if slices.ContainsFunc(present, func(seq uint64) bool { return l.segmentOwner(seq) == id }) {
+			return id, nil
+		}
+	}
+	id, _, err := firstReadableHeader(l.fs)
+	return id, err
+}
+
 // checkOwner compares the manifest's disk ID with that of the other files. If they confirm it, it
 // sets aside the segments of other disks, and returns the remaining ones. If they agree on another
 // ID, it returns a *CorruptError for the manifest. In every other case it changes nothing, because
@@ -71,7 +99,7 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 		segments[i] = l.segmentOwner(seq)
 	}
 	switch {
-	case slices.Contains(summaries, m.id),
+	case slices.Contains(summaries, m.id) && slices.Contains(segments, m.id),
 		len(summaries) == 0 && l.segmentOwner(m.newestSegment) == m.id:
 	case len(summaries) > 0 && slices.Contains(segments, summaries[0]) &&
 		!slices.Contains(segments, m.id):

@@ -35,8 +35,11 @@ func (l *Log) openFiles() error {
 	if err := l.openSegments(summary); err != nil {
 		return err
 	}
-	if err := l.removeObsoleteSegments(present); err != nil {
-		return err
+	// If no segment confirms the manifest, the files that it does not list may be the right ones.
+	if slices.ContainsFunc(l.segments, func(s *segment) bool { return s.headerRecord != nil }) {
+		if err := l.removeObsoleteSegments(present); err != nil {
+			return err
+		}
 	}
 	l.findSpareAndBallast()
 	if l.manifestStale && l.damageSkippedByOpen == nil {
@@ -61,16 +64,19 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	if damage == nil && found && l.opt.KeepSummary {
 		*numbers, damage = l.checkOwner(m, *numbers)
 	}
-	present := *numbers
 	if damage != nil && !errors.As(damage, new(*CorruptError)) {
 		return nil, false, damage
 	}
 	if damage != nil || !found {
-		// Each segment's header repeats the disk ID.
-		if m.id, _, err = firstReadableHeader(l.fs); err != nil {
+		if m.id, err = l.ownerWithoutManifest(*numbers); err == nil && l.opt.KeepSummary &&
+			m.id != (ID{}) {
+			*numbers, err = l.checkOwner(m, *numbers)
+		}
+		if err != nil && !errors.As(err, new(*CorruptError)) {
 			return nil, false, err
 		}
 	}
+	present := *numbers
 	if l.opt.KeepSummary {
 		if summary, err = l.readSummaryFiles(m.id); err != nil {
 			return nil, false, err

@@ -16,8 +16,9 @@ type osFS struct {
 	dir      string
 	directIO bool // segments bypass the page cache, and each write is durable when it returns
 
-	pinned    atomic.Pointer[os.File] // the directory, if a Log has opened it; see vanished.go
-	takenOver atomic.Bool             // another process has got the lock
+	pinned      atomic.Pointer[os.File] // the directory, if a Log has opened it; see vanished.go
+	resolvedDir string                  // its name without symbolic links
+	takenOver   atomic.Bool             // another process has got the lock
 
 	gradualDeleteMu sync.Mutex   // held while the blocks of a removed file are freed
 	bytesBeingFreed atomic.Int64 // total size of the removed files that still hold blocks

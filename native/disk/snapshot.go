@@ -96,7 +96,7 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 		return err
 	}
 	for _, n := range all {
-		if slices.Contains(numbers, n) || s.belongsToAnotherUser(n) {
+		if slices.Contains(numbers, n) || belongsToAnotherUser(s.fs, SnapshotName(n)) {
 			continue
 		}
 		if err := s.damagedFiles.removeOrQuarantine(s.fs, SnapshotName(n)); err != nil {
@@ -104,16 +104,6 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 		}
 	}
 	return s.fs.SyncDir()
-}
-
-// belongsToAnotherUser reports whether this process may not read a snapshot. It then cannot have
-// written the file, and cannot tell whose data it holds.
-func (s *Snapshots) belongsToAnotherUser(number uint64) bool {
-	file, err := s.fs.OpenBuffered(SnapshotName(number))
-	if err == nil {
-		file.Close()
-	}
-	return errors.Is(err, fs.ErrPermission)
 }
 
 // SetAside durably renames a snapshot that belongs elsewhere, to a name that begins with

@@ -1,14 +1,11 @@
 package disk
 
 import (
-	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 )
 
 // This file handles a directory that is deleted, moved, replaced or unmounted while its log is
@@ -31,28 +28,27 @@ func (f *osFS) pin() error {
 	if err != nil {
 		return err
 	}
+	f.resolvedDir, _ = filepath.EvalSymlinks(f.dir) // only RecreateDirectory needs it
 	if old := f.pinned.Swap(dir); old != nil {
 		_ = old.Close() // it was only used for Stat
 	}
 	return nil
 }
 
-// checkPresent returns a vanishedError if f's name no longer leads to the pinned directory, or if
-// that now belongs to another process. Other failures show nothing, and the operation that follows
-// will report them.
+// checkPresent returns a vanishedError unless f's name certainly still leads to the pinned
+// directory, and that has not passed to another process.
 func (f *osFS) checkPresent() error {
 	pinned := f.pinned.Load()
 	if pinned == nil {
 		return nil
 	}
-	named, err := os.Stat(f.dir)
-	if f.takenOver.Load() || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
-		return vanishedError{f.dir}
+	own, err := pinned.Stat()
+	if err == nil && !f.takenOver.Load() {
+		if named, err := os.Stat(f.dir); err == nil && os.SameFile(own, named) {
+			return nil
+		}
 	}
-	if own, failure := pinned.Stat(); err == nil && failure == nil && !os.SameFile(own, named) {
-		return vanishedError{f.dir}
-	}
-	return nil
+	return vanishedError{f.dir}
 }
 
 // ifPresent makes a change unless the directory has vanished.
@@ -86,7 +82,8 @@ func (l *Log) RecreateDirectory() error {
 	if !ok {
 		return nil
 	}
-	if err := makeDir(filepath.Clean(f.dir)); err != nil {
+	// The name may be a symbolic link, whose target has been deleted.
+	if err := makeDir(filepath.Clean(f.dir)); err != nil && makeDir(f.resolvedDir) != nil {
 		return err
 	}
 	names, err := f.List()

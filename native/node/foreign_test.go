@@ -14,6 +14,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
@@ -166,4 +167,74 @@ func TestRescueReadsASnapshotWithoutALogUnlessClustersAreMixed(t *testing.T) {
 	testenv.WriteFile(t, filepath.Join(dir, file), data)
 	_, err = ReadSurvivor(dir, nil)
 	require.ErrorContains(t, err, "different clusters")
+}
+
+// stoppedSingleNode returns the directory of a single node that has a snapshot and then more keys.
+func stoppedSingleNode(t *testing.T, keys int) *cluster {
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, keys-5)
+	c.defragment(1)
+	c.fill(1, keys-5, 5)
+	c.stop(1)
+	return c
+}
+
+// Several mistakes at once may stop a node, but must not make it or a rescue prefer foreign data.
+func TestMixedDirectoryNeverYieldsForeignData(t *testing.T) {
+	t.Parallel()
+	other := stoppedSingleNode(t, 100)
+	for name, test := range map[string]struct {
+		removed, copied []string
+		refusal         string // "" if the node's own keys must be rescued
+	}{
+		"a log file without DISK": {removed: []string{"DISK"}, copied: []string{"log-*"}},
+		"only the summary is left": {[]string{"log-*", "snap-*"}, []string{"snap-*"},
+			"neither its log nor any snapshot"},
+		"the first files of a copy": {nil, []string{"DISK", "SUMMARY-*"}, "delete them"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := stoppedSingleNode(t, 300) // its log has moved on to the second file
+			each := func(dir string, patterns []string, do func(path string)) {
+				for _, pattern := range patterns {
+					paths, _ := filepath.Glob(filepath.Join(dir, pattern))
+					for _, path := range paths {
+						do(path)
+					}
+				}
+			}
+			remove := func(path string) { require.NoError(t, os.Remove(path)) }
+			each(c.dir(1), test.removed, remove)
+			each(other.dir(1), test.copied, func(path string) {
+				testenv.WriteFile(t, filepath.Join(c.dir(1), filepath.Base(path)),
+					testenv.ReadFile(t, path))
+			})
+			s, err := ReadSurvivor(c.dir(1), nil)
+			if test.refusal == "" {
+				require.NoError(t, err)
+				require.EqualValues(t, 300, s.Store.Stats().Keys)
+				return
+			}
+			require.ErrorContains(t, err, test.refusal)
+			if _, err = Open(c.config(1)); test.removed == nil {
+				require.ErrorContains(t, err, test.refusal)
+				each(c.dir(1), test.copied, remove)
+				c.start(1)
+				require.EqualValues(t, 300, c.nodes[1].Status().Store.Keys)
+			}
+		})
+	}
+}
+
+func TestAddressesOfAnotherDirectoryAreIgnored(t *testing.T) {
+	t.Parallel()
+	other, c := stoppedSingleNode(t, 10), stoppedSingleNode(t, 10)
+	peers, _ := peer.SavedPeers(other.dir(1))
+	require.NotEmpty(t, peers)
+	testenv.WriteFile(t, c.addressesFile(1), testenv.ReadFile(t, other.addressesFile(1)))
+	peers, _ = peer.SavedPeers(c.dir(1))
+	require.Empty(t, peers)
+	c.start(1)
+	c.awaitLog(1, "copied from another data directory")
 }

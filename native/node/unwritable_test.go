@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/storage"
@@ -146,6 +148,101 @@ func TestNodeWithPeersNeverRecreatesItsDirectory(t *testing.T) {
 	c.stop(other%3 + 1)
 	c.stopUnwritable(leader)
 	require.NoDirExists(t, c.dir(leader))
+}
+
+func TestDeletedTargetOfASymbolicLinkIsRecreated(t *testing.T) {
+	t.Parallel()
+	c, target := newCluster(t, 1, nil), filepath.Join(t.TempDir(), "target")
+	require.NoError(t, os.Mkdir(target, 0o700))
+	require.NoError(t, os.Symlink(target, c.dir(1)))
+	c.start(1)
+	c.fill(1, 0, 10)
+	deleteDir(t, target)
+	c.awaitLog(1, "the damaged file has been replaced")
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 10, c.nodes[1].Status().Store.Keys)
+}
+
+// A link to itself makes Stat fail with an error that does not say whether the directory exists.
+func TestUnreachableDirectoryCountsAsVanished(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 10)
+	require.NoError(t, os.Rename(c.dir(1), c.dir(1)+".moved"))
+	require.NoError(t, os.Symlink(c.dir(1), c.dir(1)))
+	c.awaitUnwritable(1)
+	c.stopUnwritable(1)
+}
+
+// deniedFS does not let the node open one of its files, as after a copy by another user.
+type deniedFS struct {
+	*memfs.FS
+	name *atomic.Value
+}
+
+func (d deniedFS) Open(name string) (disk.File, error) {
+	if d.name.Load() == name {
+		return nil, syscall.EACCES
+	}
+	return d.FS.Open(name)
+}
+
+func (d deniedFS) OpenBuffered(name string) (disk.File, error) { return d.Open(name) }
+
+func TestLogFileThatAnotherUserHasReplacedIsRepaired(t *testing.T) {
+	t.Parallel()
+	d, denied := memfs.New(64<<20), new(atomic.Value)
+	c := newCluster(t, 1, func(c *Config) {
+		base.SetOverride(c, func(c *base.Config) { c.Files = deniedFS{d.Mount(), denied} })
+	})
+	c.start(1)
+	c.fill(1, 0, 10)
+	denied.Store("log-00000001")
+	d.Replace("log-00000001", d.Stored("log-00000001"))
+	c.fill(1, 10, 10)
+	c.awaitLog(1, "the damaged file has been replaced")
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 20, c.nodes[1].Status().Store.Keys)
+	require.Contains(t, d.Names(), "foreign-log-00000001")
+}
+
+func TestCleanStopRepairsWhatWasDeletedDuringARepair(t *testing.T) {
+	t.Parallel()
+	for range 10 {
+		d := memfs.New(64 << 20)
+		c := newCluster(t, 1, func(c *Config) {
+			base.SetOverride(c, func(c *base.Config) { c.Files = d.Mount() })
+		})
+		c.start(1)
+		c.fill(1, 0, 10)
+		d.Replace("log-00000001", nil)
+		c.fill(1, 10, 1)
+		c.eventually("the repair's snapshot", func() bool { return len(filesOf(d, "snap-")) > 0 })
+		for _, name := range d.Names() {
+			d.Replace(name, nil)
+		}
+		c.stop(1)
+		c.start(1)
+		require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
+	}
+}
+
+func TestCleanStopNoticesAnOutdatedCopyOfAnEarlierLogFile(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1, nil)
+	c.start(1)
+	c.fill(1, 0, 10)
+	first := filepath.Join(c.dir(1), "log-00000001")
+	outdated := testenv.ReadFile(t, first)
+	c.fill(1, 10, 300)
+	require.FileExists(t, filepath.Join(c.dir(1), "log-00000002"))
+	testenv.WriteFile(t, first, outdated)
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 310, c.nodes[1].Status().Store.Keys)
 }
 
 func TestCleanStopRewritesAMissingOrTruncatedSnapshot(t *testing.T) {

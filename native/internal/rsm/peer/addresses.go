@@ -31,6 +31,8 @@ const addressFileVersion = 1
 // addressFileContent is the JSON content of AddressesFile. Unknown fields are ignored.
 type addressFileContent struct {
 	Version int `json:"version"`
+	// Disk is the ID of the directory that the file belongs to. Releases up to 0.4 leave it out.
+	Disk string `json:"disk,omitempty"`
 	// Join is set while this node is trying to join an existing cluster, and must not bootstrap a
 	// new one.
 	Join  bool            `json:"join,omitempty"`
@@ -133,7 +135,8 @@ func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 		return nil, false
 	}
 	a, err := parseAddressFile(b)
-	if err != nil {
+	manifest, _ := os.ReadFile(filepath.Join(dir, "DISK"))
+	if err != nil || a.Disk != "" && storage.NamesOtherDisk(manifest, a.Disk) {
 		return nil, false
 	}
 	peers = map[paxos.NodeID]string{}
@@ -210,6 +213,10 @@ func (k *AddressBook) Load() {
 	if err == nil {
 		a, err = parseAddressFile(b)
 	}
+	// A node that dialed another cluster's new machines could draw them into its own.
+	if err == nil && a.Disk != "" && a.Disk != k.dataDir.ID().String() {
+		err = errors.New("it was copied from another data directory")
+	}
 	if err != nil {
 		k.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
 			"the configured peers", "file", filepath.Join(k.cfg.Dir, AddressesFile), "err", err)
@@ -264,7 +271,8 @@ func (k *AddressBook) Save(members []Member) {
 	if now := k.loopTurn.Now; now >= k.refreshLogEndsAt {
 		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
-	a := addressFileContent{Version: addressFileVersion, Join: !founded && k.cfg.Join}
+	a := addressFileContent{Version: addressFileVersion, Disk: k.dataDir.ID().String(),
+		Join: !founded && k.cfg.Join}
 	for i := range members {
 		m := &members[i]
 		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||

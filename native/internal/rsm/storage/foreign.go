@@ -1,9 +1,12 @@
 package storage
 
 import (
+	"bytes"
+	"regexp"
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
 
@@ -25,6 +28,10 @@ func (s *Storage) setAsideForeignSnapshots(v *Survey) (found bool, err error) {
 	if slices.ContainsFunc(all, func(h *snapshot.State) bool { return !owner.Recognizes(h) }) {
 		owner = s.withLoggedConfigurations(owner, v, &id, all)
 	}
+	// Renaming the snapshots would be wrong if it is the summary that was copied here.
+	if len(all) > 0 && !slices.ContainsFunc(all, owner.Recognizes) && s.logIsForeign() {
+		return false, dirConfigMismatchError(s.cfg, "%s", mixedFilesAdvice)
+	}
 	s.Files.SetOwner(owner)
 	foreign, err := s.Files.SetAsideForeign()
 	for _, f := range foreign {
@@ -34,6 +41,34 @@ func (s *Storage) setAsideForeignSnapshots(v *Survey) (found bool, err error) {
 	}
 	return found, err
 }
+
+const mixedFilesAdvice = "its log files belong to another disk than the files DISK, SUMMARY-1 " +
+	"and SUMMARY-2. If those three were copied here, delete them. Otherwise move the copied log " +
+	"files and snapshots away"
+
+// logIsForeign reports whether the directory has log files of another disk, and none of its own.
+func (s *Storage) logIsForeign() bool {
+	if slices.ContainsFunc(s.Log.Segments(), func(g disk.Segment) bool { return g.Head != nil }) {
+		return false
+	}
+	files := s.cfg.Files
+	if files == nil {
+		files, _ = disk.ReadOnly(s.cfg.Dir) // it fails only if there is no log file
+	}
+	if files == nil {
+		return false
+	}
+	id, header := disk.HeaderIn(files)
+	return header != nil && id != s.Log.ID()
+}
+
+// NamesOtherDisk reports whether the contents of a file DISK give another disk ID than id, which is
+// in hexadecimal. A file without a readable ID shows nothing.
+func NamesOtherDisk(manifest []byte, id string) bool {
+	return manifestIDPattern.Match(manifest) && !bytes.Contains(manifest, []byte(id))
+}
+
+var manifestIDPattern = regexp.MustCompile(`(?m)^id [0-9a-f]{32}$`)
 
 // IsForeign reports whether Replay has found the snapshot of a slot to belong to another cluster.
 func (s *Storage) IsForeign(slot paxos.Slot) bool {

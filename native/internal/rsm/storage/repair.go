@@ -3,6 +3,7 @@ package storage
 import (
 	"cmp"
 	"errors"
+	"io/fs"
 	"sync/atomic"
 	"time"
 
@@ -89,12 +90,32 @@ func (k *Repair) begin(damage error) {
 	k.storage.SideFiles.rewriteAll() // whatever has cost one file may have cost these too
 }
 
+// beginAgain begins a repair even if one is in progress, because the damage may have hit the files
+// that it has already written. A snapshot that is still being written is good enough.
+func (k *Repair) beginAgain(damage error) {
+	if !k.Active.Load() {
+		k.begin(damage)
+		return
+	}
+	writing := k.snapshotStarted && k.storage.Snapshots.stateToWrite != nil
+	k.EndSalvage()
+	k.snapshotStarted = writing
+	k.storage.SideFiles.rewriteAll()
+}
+
+// needsRepair reports whether a read error of a running node calls for a repair. The node could
+// read all of its files at startup. If it now may not, another user has changed or replaced one, and
+// the open file may no longer be the one that a restart would find.
+func needsRepair(err error) bool {
+	return errors.As(err, new(*disk.CorruptError)) || errors.Is(err, fs.ErrPermission)
+}
+
 // beginIfCorrupt begins a repair if err reports damage, unless one is in progress. Other errors,
 // such as a lack of file descriptors, say nothing about the files, so it only logs them.
 func (k *Repair) beginIfCorrupt(err error) {
 	s := k.storage
 	switch {
-	case errors.As(err, new(*disk.CorruptError)):
+	case needsRepair(err):
 		if !k.Active.Load() {
 			k.begin(err)
 		}
@@ -112,7 +133,7 @@ func (k *Repair) beginIfCorrupt(err error) {
 // that a repair has started, the repair starts over. Earlier segments are already being replaced.
 func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 	j := k.storage.Journal
-	if !errors.As(err, new(*disk.CorruptError)) {
+	if !needsRepair(err) {
 		k.beginIfCorrupt(err)
 	} else if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN {
 		k.begin(err)

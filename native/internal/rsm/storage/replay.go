@@ -165,7 +165,12 @@ func (s *Storage) replayRecord(rec *paxos.Record) error {
 
 // WithAdvice adds a likely cause to the error with which a node refuses to start after Replay.
 func (s *Storage) WithAdvice(err error) error {
-	if !s.summaryIsNewer || !errors.As(err, new(*disk.CorruptError)) {
+	switch {
+	case !errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, ErrNothingReadable):
+		return err
+	case s.logIsForeign():
+		return fmt.Errorf("%w. But first note that %s", err, mixedFilesAdvice)
+	case !s.summaryIsNewer:
 		return err
 	}
 	return fmt.Errorf("%w. The log's summary is newer than the other files. If this is a single "+

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"io/fs"
 	"log/slog"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -80,19 +78,22 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 	if err != nil {
 		return nil, nil, err
 	}
+	// The summary says whose directory this is, even if every log file is gone.
+	hasSummary := slices.Contains(names, "SUMMARY-1") || slices.Contains(names, "SUMMARY-2")
 	logs := slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, "log-") })
 	slices.Sort(logs)
 	// A log cannot be opened without the header of its last segment. So do without the list of
 	// segments, and leave out the newest ones, one by one.
 	views, hidden := []disk.FS{c.Files}, []string{"DISK", "SUMMARY-1", "SUMMARY-2"}
+	manifest, _ := c.Files.ReadFile("DISK")
 	for n := len(logs); n > 0; n-- {
 		view := partialFS{c.Files, slices.Concat(hidden, logs[n:])}
-		if belongsToDisk(view, c.Files) {
+		if id, _ := disk.HeaderIn(view); !NamesOtherDisk(manifest, id.String()) {
 			views = append(views, view)
 		}
 	}
 	damage = &disk.CorruptError{File: "log-*", What: "missing"}
-	for i := 0; i < len(views) && len(logs) > 0; i++ {
+	for i := 0; i < len(views) && (len(logs) > 0 || hasSummary); i++ {
 		c.Files = views[i]
 		d, err = OpenStopped(c, m)
 		found := (*disk.CorruptError)(nil)
@@ -105,16 +106,6 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 	}
 	return nil, damage, nil
 }
-
-// belongsToDisk reports whether the log in view has the ID that the file DISK in dir gives, if that
-// is readable. Otherwise the log was copied from elsewhere.
-func belongsToDisk(view, dir disk.FS) bool {
-	manifest, _ := dir.ReadFile("DISK")
-	id, _ := disk.HeaderIn(view)
-	return !manifestIDPattern.Match(manifest) || bytes.Contains(manifest, []byte(id.String()))
-}
-
-var manifestIDPattern = regexp.MustCompile(`(?m)^id [0-9a-f]{32}$`)
 
 // tolerateInRescue returns an error that keeps a voter from starting, unless s is being rescued.
 func (s *Storage) tolerateInRescue(err error) error {

@@ -43,29 +43,40 @@ func (s *Storage) BeforeStop(stop func()) {
 
 // startLastCheck checks that a restart would find the directory, the log and the newest snapshot.
 func (k *pendingShutdown) startLastCheck(s *Storage) {
-	var files, record error
-	last, directory := s.Log.Status().Durable, s.newDirectoryCheck(true)
+	var files error
+	directory := s.newDirectoryCheck(true)
 	k.checkStarted, k.damageCheckJob = true, base.Job{Kind: base.DiskJob,
 		Work: func() {
 			if directory.run(); !directory.present {
 				return
 			}
-			files = cmp.Or(s.Log.CheckHeads(), s.Files.CheckNewest())
+			files = cmp.Or(s.Log.CheckHeads(), s.Files.CheckNewest(), s.checkSegmentEnds())
 			s.Log.NoteDamage(files)
-			_, record = s.Log.NewReader().Read(last)
 		},
 		Done: func() error {
 			directory.finish()
 			s.Snapshots.pausedUntil = 0 // this is the last chance, whatever has failed before
-			s.Repair.beginIfCorrupt(files)
-			s.Repair.onLogRecordVerified(last, record)
 			// The files of a failed log cannot be checked, but a snapshot may still succeed.
-			if failure := s.Journal.failure.Load(); failure != nil && !s.Repair.Active.Load() {
-				s.Repair.begin(*failure)
+			if failure := s.Journal.failure.Load(); failure != nil {
+				s.Repair.beginAgain(*failure)
+			} else if needsRepair(files) {
+				s.Repair.beginAgain(files)
 			}
 			return nil
 		}}
 	s.loopTurn.Start(&k.damageCheckJob)
+}
+
+// checkSegmentEnds reads the last record of each log file, which an outdated copy of the file lacks.
+func (s *Storage) checkSegmentEnds() error {
+	r := s.Log.NewReader()
+	_, err := r.Read(s.Log.Status().Durable)
+	for _, segment := range s.Log.Segments()[1:] {
+		if !needsRepair(err) {
+			_, err = r.Read(segment.First - 1)
+		}
+	}
+	return err
 }
 
 // stopNodeIfDoneWaiting stops the node if nothing is left to wait for.

@@ -51,6 +51,10 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	if err == nil {
 		err = d.forceChooseAccepted(s)
 	}
+	if err == nil && s.Slot() == 0 && s.Damage != "" {
+		err = d.WithAdvice(fmt.Errorf("data directory %s: %s; %w", c.Dir, s.Damage,
+			ErrNothingReadable))
+	}
 	if err = errors.Join(err, d.Close()); errors.Is(err, errNoRecords) {
 		c.Node, c.Cluster = d.Config.Node, d.Config.Cluster
 		return rescueSnapshot(c, m, d.toleratedDamage)
