@@ -16,5 +16,6 @@
 //	authUsers, authRoles  name  →  authpb.User, authpb.Role
 //
 // The other buckets exist but are empty, because members, versions and alarms describe a cluster
-// rather than its data. Tokens are not saved.
+// rather than its data. Tokens are not saved. Readers ignore any pages after the end of the
+// database, where `synod backup` records the ID of the cluster.
 package snapfile

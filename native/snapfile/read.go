@@ -46,7 +46,7 @@ type Contents struct {
 // Read returns these errors for a file that is not a valid snapshot.
 var (
 	ErrNoSum = errors.New("the file does not end with a SHA-256 checksum: it is truncated, or " +
-		"was not saved by etcdctl")
+		"is not a backup")
 	ErrWrongSum = errors.New("the SHA-256 checksum does not match: the file is damaged")
 	ErrNotEtcd  = errors.New("the file is a bbolt database, but does not come from etcd")
 )

@@ -1,0 +1,90 @@
+package backupfile
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+)
+
+// formatSniffBytes is how many bytes of a file are needed to detect its format.
+const formatSniffBytes = 512
+
+// archiveFormats lists common compression and archive formats, with their magic numbers.
+var archiveFormats = []struct {
+	name, magic string
+	offset      int
+}{
+	{"gzip", "\x1f\x8b", 0}, {"zip", "PK\x03\x04", 0}, {"zstd", "\x28\xb5\x2f\xfd", 0},
+	{"xz", "\xfd7zXZ", 0}, {"bzip2", "BZh", 0}, {"tar", "ustar", 257},
+}
+
+// IsDatabase reports whether a file begins with a bbolt meta page.
+func IsDatabase(head []byte) bool { return hasMagic(head, "\xed\xda\x0c\xed", 16) }
+
+func hasMagic(head []byte, magic string, offset int) bool {
+	return len(head) > offset && bytes.HasPrefix(head[offset:], []byte(magic))
+}
+
+// archiveFormatOf returns the name of a file's compression or archive format, or "".
+func archiveFormatOf(head []byte) string {
+	for _, f := range archiveFormats {
+		if hasMagic(head, f.magic, f.offset) && !IsDatabase(head) {
+			return f.name
+		}
+	}
+	return ""
+}
+
+// ReadHeader returns the first bytes of a file. It ignores errors, which recur when the file is
+// read.
+func ReadHeader(file *os.File) []byte {
+	head := make([]byte, formatSniffBytes)
+	n, _ := file.ReadAt(head, 0)
+	return head[:n]
+}
+
+// Unpack returns the uncompressed snapshot file, and a cleanup function to call after reading it. A
+// database needs random access, so a gzipped one is unpacked into a temporary file. That is in the
+// first of dirs that can be written, or else in the system's temporary directory.
+func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
+	switch format := archiveFormatOf(ReadHeader(file)); format {
+	case "":
+		return file, func() {}, nil
+	case "gzip":
+	default:
+		return nil, nil, fmt.Errorf("it is packed with %s: unpack it first", format)
+	}
+	z, err := gzip.NewReader(file)
+	if err != nil {
+		return nil, nil, err
+	}
+	content := bufio.NewReader(z)
+	if head, err := content.Peek(formatSniffBytes); err == nil && archiveFormatOf(head) != "" {
+		return nil, nil, fmt.Errorf("it is packed with %s and gzip: unpack it first",
+			archiveFormatOf(head))
+	} else if !IsDatabase(head) {
+		return nil, nil, errors.Join(errors.New("the gzip file does not contain a snapshot"), err)
+	}
+	var temporary *os.File
+	for _, dir := range append(dirs, "") {
+		if temporary, err = os.CreateTemp(dir, "synod-unpacked-"); err == nil {
+			break
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	// Unlink the open file right away if the system allows it, so that even a crash leaves nothing
+	// behind.
+	_ = os.Remove(temporary.Name())
+	done := func() { _, _ = temporary.Close(), os.Remove(temporary.Name()) }
+	if _, err := io.Copy(temporary, content); err != nil {
+		done()
+		return nil, nil, fmt.Errorf("it cannot be unpacked: %w", err)
+	}
+	return temporary, done, nil
+}
