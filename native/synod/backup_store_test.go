@@ -62,7 +62,7 @@ func TestStoreIsBackedUpWithTLSAndUsersAndWithoutAQuorum(t *testing.T) {
 
 	require.Contains(t, backup(cli.ExitUnmet, "guest:secret", "--dir="+dir), "root role")
 	require.Contains(t, backup(cli.ExitUnmet, "root:wrong", "--dir="+dir), "password")
-	backup(0, "root:secret", "--dir="+dir, "--keep=1")
+	require.Contains(t, backup(0, "root:secret", "--dir="+dir, "--keep=1"), ": keys 1, ")
 	require.Equal(t, 1, counted())
 	files, _ := filepath.Glob(filepath.Join(dir, "*"))
 	require.Len(t, files, 1)
@@ -105,6 +105,25 @@ func TestNodeWithoutALeaderIsBackedUpOnlyWithAllowStale(t *testing.T) {
 	for _, r := range testenv.Releases(t, "0.2") {
 		t.Run(r.Version, func(t *testing.T) { check(t, buildReleased(t, r.Version)) })
 	}
+}
+
+// The label that names the cluster must not disturb etcd.
+func TestEtcdRestoresABackup(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	server, tool := buildEtcdProgram(t, "server"), buildEtcdProgram(t, "etcdutl")
+	c := newProcessCluster(t)
+	c.startAll()
+	populateStore(t, c.client())
+	file, dir := filepath.Join(c.dir, "backup.db"), filepath.Join(c.dir, "default.etcd")
+	requireExit(t, 0, "backup", file, "--endpoint", c.clientEndpoints())
+	out, err := exec.CommandContext(t.Context(), tool, "snapshot", "restore", file, "--data-dir",
+		dir).CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	restored, stop := startEtcd(t, server, dir)
+	defer stop()
+	require.Equal(t, visibleState(t, c.client()), visibleState(t, restored))
+	populateStore(t, restored)
 }
 
 // The settings that ship for the timer and the CronJob are run against a real node.

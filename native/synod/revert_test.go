@@ -101,15 +101,11 @@ func (f *revertFixture) compact() {
 
 // backUp saves a gzipped backup, and returns its name.
 func (f *revertFixture) backUp() string {
-	client := f.client(1)
-	_, err := client.Get(f.t.Context(), "/other") // the node catches up
-	require.NoError(f.t, err)
-	snapshot, err := client.Snapshot(f.t.Context())
-	require.NoError(f.t, err)
-	defer snapshot.Close()
+	file, log, code := run(f.t, append([]string{"backup", "-"}, f.flags...)...)
+	require.Zero(f.t, code, log)
 	var packed bytes.Buffer
 	z := gzip.NewWriter(&packed)
-	_, err = io.Copy(z, snapshot)
+	_, err := io.WriteString(z, file)
 	require.NoError(f.t, err)
 	require.NoError(f.t, z.Close())
 	name := filepath.Join(f.t.TempDir(), "backup.db.gz")
@@ -247,6 +243,70 @@ func TestRevertReadsABackupIfTheHistoryIsCompacted(t *testing.T) {
 	f.requireContents(want)
 }
 
+func TestRevertRefusesTheBackupOfAClusterWithTheSameHistory(t *testing.T) {
+	t.Parallel()
+	f, twin := newRevertFixture(t, ""), newRevertFixture(t, "")
+	twin.fill(50)
+	f.fill(50)
+	want, mistake := f.contents(), f.deleteAll()
+	unlabeled := saveSnapshot(t, f.client(1))
+	f.compact()
+	args := []string{"--revision", mistake, "--yes", "--include-uncertain", "--backup"}
+	for _, backup := range []string{twin.backUp(), unlabeled} {
+		require.Contains(t, f.revert(2, append(args, backup)...), "--trust-backup")
+	}
+	require.Empty(t, f.contents())
+	f.revert(0, append(args, twin.backUp(), "--trust-backup")...)
+	f.requireContents(want)
+}
+
+func TestRevertThatWouldExceedTheQuotaWritesNothing(t *testing.T) {
+	t.Parallel()
+	f := newRevertFixture(t, "", "--quota-backend-bytes", "1500000")
+	for i := range 10 {
+		put(t, f.etcd, fmt.Sprint("/app/", i), strings.Repeat("x", 100_000))
+	}
+	want, mistake := f.contents(), f.deleteAll()
+	require.Contains(t, f.revert(1, "--revision", mistake, "--yes"), "do not compact yet")
+	require.Empty(t, f.contents())
+
+	// Follow the advice. The put also shows that there is no alarm.
+	r, err := f.etcd.Put(t.Context(), "/any", "")
+	require.NoError(t, err)
+	backup := f.backUp()
+	_, err = f.client(1).Compact(t.Context(), r.Header.Revision, clientv3.WithCompactPhysical())
+	require.NoError(t, err)
+	f.revert(0, "--revision", mistake, "--yes", "--backup", backup)
+	f.requireContents(want)
+}
+
+func TestRevertSurvivesAClosedPipe(t *testing.T) {
+	t.Parallel()
+	f, dir := newRevertFixture(t, ""), t.TempDir()
+	f.fill(300)
+	want := f.contents()
+	reader, closed, err := os.Pipe()
+	require.NoError(t, err)
+	defer closed.Close()
+	require.NoError(t, reader.Close())
+	revertAll := func(log io.Writer) {
+		c := synod(t.Context(), f.args("--revision", f.deleteAll(), "--yes")...)
+		c.Env, c.Stdout, c.Stderr = append(c.Env, "TMPDIR="+dir), closed, log
+		require.Error(t, c.Run())
+		require.Equal(t, 2, c.ProcessState.ExitCode())
+		f.requireContents(want)
+	}
+	revertAll(closed)
+	saved, _ := filepath.Glob(filepath.Join(dir, "synod-undo-*.txt"))
+	require.Len(t, saved, 1)
+	f.undo(f.revert(0, "--revision", "@"+saved[0], "--yes"))
+
+	var log bytes.Buffer
+	revertAll(&log)
+	f.undo(log.String())
+	require.Empty(t, f.contents())
+}
+
 func TestRevertNeedsOnlyPermissionForItsKeys(t *testing.T) {
 	t.Parallel()
 	c, ctx := newTLSCluster(t), t.Context()
@@ -274,12 +334,10 @@ func TestRevertNeedsOnlyPermissionForItsKeys(t *testing.T) {
 	ok(f.etcd.AuthEnable(ctx))
 
 	require.Contains(t, f.revert(1, "--prefix", ""), "permission denied")
-	// Ann can read no key that would confirm the backup.
-	require.Contains(t, f.revert(1, "--revision", mistake, "--backup", backup, "--yes"),
-		"Nothing was changed")
-	out := f.revert(1, "--revision", mistake, "--backup", backup, "--yes", "--include-uncertain")
+	out := f.revert(1, "--revision", mistake, "--backup", backup, "--yes")
 	require.Contains(t, out, "Reverted: 18 keys")
 	require.Contains(t, out, "may not write them: 2 keys")
+	require.Contains(t, out, "reverted 18 keys, and skipped 2 (permission denied: 2)\n")
 	require.Contains(t, out, "--user ann\n")
 	require.NotContains(t, out, "secret")
 }
@@ -288,7 +346,8 @@ func TestRevertRefusesInvalidFlags(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"--revision=2", "--prefix=a --revision=", "--prefix=a --yes",
 		"--prefix=a --revision=3-2", "--prefix=a --revision=unknown", "--prefix=a --backup=.",
-		"--prefix=a --revision=@missing", "--prefix=a --user=ann"} {
+		"--prefix=a --revision=@missing", "--prefix=a --user=ann",
+		"--prefix=a --revision=2 --list-all"} {
 		requireExit(t, 2, strings.Fields("revert --endpoint=unix:"+t.TempDir()+"/none "+args)...)
 	}
 }
@@ -344,7 +403,7 @@ func revertUnderLoad(t *testing.T, program string, keys int) {
 		}
 	}
 	assert.NoError(t, command.Wait())
-	require.Contains(t, report.String(), fmt.Sprintf("Reverted: %d keys", keys))
+	require.Contains(t, report.String(), fmt.Sprintf("Now as in the backup: %d keys", keys))
 	maps.Copy(want, others)
 	maps.Copy(want, stop())
 	f.requireContents(want)

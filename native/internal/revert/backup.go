@@ -2,47 +2,51 @@ package revert
 
 import (
 	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
 )
 
-// ErrForeignBackup means that a backup contradicts the cluster's data.
-var ErrForeignBackup = errors.New("the backup is from another cluster, or from before this one " +
-	"was restored")
+// These errors refuse a backup. TrustBackup overrides only the second.
+var (
+	ErrForeignBackup = errors.New("the backup is from another cluster, or from before this one " +
+		"was restored")
+	ErrUntrustedBackup = errors.New("the backup is not known to be from this cluster")
+)
 
-// ReadBackup loads a snapshot file, which may be gzipped. It reports its progress, from 0 to 1.
-func ReadBackup(name string, progress func(float64)) (*kv.Store, error) {
+// ReadBackup loads a snapshot file, which may be gzipped, and returns the ID of its cluster, or 0
+// if the file does not name it. It reports its progress, from 0 to 1.
+func ReadBackup(name string, progress func(float64)) (s *kv.Store, cluster uint64, err error) {
 	file, err := os.Open(name)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
 	defer file.Close()
-	info, err := file.Stat()
-	if err != nil || !info.Mode().IsRegular() {
-		return nil, errors.Join(err, errors.New("not a regular file"))
+	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil, 0, errors.Join(err, errors.New("not a regular file"))
 	}
-	size := info.Size()
-	if packed, err := gzip.NewReader(file); err == nil {
-		// A database needs random access.
-		if file, err = os.CreateTemp("", "synod-revert-"); err != nil {
-			return nil, err
-		}
-		_ = os.Remove(file.Name()) // if the system allows it, even a crash leaves nothing behind
-		defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
-		if size, err = io.Copy(file, packed); err != nil {
-			return nil, fmt.Errorf("it cannot be unpacked: %w", err)
-		}
+	unpacked, done, err := backupfile.Unpack(file)
+	if err != nil {
+		return nil, 0, err
 	}
-	s, _, err := snapfile.Read(file, size, snapfile.Options{Progress: progress}, node.NewBuilder())
-	return s, err
+	defer done()
+	info, err := unpacked.Stat()
+	if err != nil {
+		return nil, 0, err
+	}
+	s, _, err = snapfile.Read(unpacked, info.Size(), snapfile.Options{Progress: progress},
+		node.NewBuilder())
+	if err != nil {
+		return nil, 0, err
+	}
+	cluster, err = backupfile.Cluster(unpacked, info.Size())
+	return s, cluster, err
 }
 
 // pairIn returns the pair that a store has for a key, or nil.
@@ -80,14 +84,29 @@ func lengthOfRevision(events []kv.Event) (n int) {
 	return n
 }
 
-// checkBackup compares a backup with the cluster, because the file does not name its cluster. A
-// pair that is older than the backup must be in the backup. The backup is confirmed if there is
-// such a pair, and no contradiction. now is the cluster's revision.
-func checkBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
-	now int64) (confirmed bool, err error) {
+// checkBackup returns an error unless the backup belongs to the cluster, whose revision is now.
+// Equal data does not show that, because a script fills two clusters with the same revisions.
+func (o *Options) checkBackup(ctx context.Context, c Cluster, now int64) error {
+	switch err := compareBackup(ctx, c, watchOf(o.Prefix), o.Backup, now); {
+	case err != nil || o.TrustBackup:
+		return err
+	case o.BackupCluster == 0:
+		return fmt.Errorf("%w: only a file from `synod backup` names its cluster\nif you are sure "+
+			"that it is from this one, add --trust-backup", ErrUntrustedBackup)
+	case o.BackupCluster != c.id():
+		return fmt.Errorf("%w: it is from cluster %016x, and this is cluster %016x\nif this "+
+			"cluster was restored from that one, add --trust-backup", ErrUntrustedBackup,
+			o.BackupCluster, c.id())
+	}
+	return nil
+}
+
+// compareBackup looks for a contradiction between a backup and the cluster: a pair that is older
+// than the backup must be in the backup. A cluster that was rolled back keeps its ID.
+func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store, now int64) error {
 	saved := backup.Stats().Revision
 	if saved > now {
-		return false, fmt.Errorf("%w: it is at revision %d, and the cluster only at %d",
+		return fmt.Errorf("%w: it is at revision %d, and the cluster only at %d",
 			ErrForeignBackup, saved, now)
 	}
 	var differs []byte
@@ -101,18 +120,17 @@ func checkBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 			unchanged && (b.Mod != pair.Mod || !bytes.Equal(b.Value, pair.Value)) {
 			differs = pair.Key
 		}
-		confirmed = confirmed || unchanged
 	}
-	err = scan(ctx, c, w, saved, compare)
+	err := scan(ctx, c, w, saved, compare)
 	count := backup.Range(&kv.Range{Key: w.Key, End: w.End, CountOnly: true}, nil).Count
 	if err == nil && pairs != count {
-		return false, fmt.Errorf("%w: it has %d keys under the prefix, and the cluster had %d at "+
+		return fmt.Errorf("%w: it has %d keys under the prefix, and the cluster had %d at "+
 			"the same revision", ErrForeignBackup, count, pairs)
 	} else if errors.Is(err, errReadCompacted) {
 		err = scan(ctx, c, w, 0, compare)
 	}
 	if err != nil {
-		return false, err
+		return err
 	}
 	// The mistake may have left nothing under the prefix, so look at other keys too. Two clusters
 	// with a common past differ in the keys that were written last.
@@ -124,11 +142,11 @@ func checkBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 			compare(&sample.KVs[i])
 		}
 	} else if !errors.Is(err, errDenied) && !errors.Is(err, errTooLarge) {
-		return false, err
+		return err
 	}
 	if differs != nil {
-		return false, fmt.Errorf("%w: they disagree about the key %q at revision %d",
+		return fmt.Errorf("%w: they disagree about the key %q at revision %d",
 			ErrForeignBackup, differs, saved)
 	}
-	return confirmed, nil
+	return nil
 }

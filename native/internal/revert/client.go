@@ -124,7 +124,7 @@ var errorClasses = map[error]error{
 	rpctypes.ErrGRPCPermissionDenied:       errDenied,
 	rpctypes.ErrGRPCLeaseNotFound:          errNoLease,
 	rpctypes.ErrGRPCCompacted:              errReadCompacted,
-	rpctypes.ErrGRPCNoSpace:                nil,
+	rpctypes.ErrGRPCNoSpace:                ErrNoSpace,
 }
 
 func classify(s *status.Status) error {
@@ -171,6 +171,22 @@ func (c *Client) checkCluster(h *pb.ResponseHeader) error {
 	return nil
 }
 
+func (c *Client) id() uint64 { return c.clusterID }
+
+func (c *Client) space(ctx context.Context) (size, quota int64, err error) {
+	err = c.retry(ctx, func() error {
+		ctx, cancel := context.WithTimeout(ctx, callTimeout)
+		defer cancel()
+		answer, err := pb.NewMaintenanceClient(c.conn).Status(ctx, &pb.StatusRequest{})
+		if err != nil {
+			return err
+		}
+		size, quota = answer.DbSizeInUse, answer.DbSizeQuota
+		return c.checkCluster(answer.Header)
+	})
+	return size, quota, err
+}
+
 func (c *Client) read(ctx context.Context, q kv.Range) (r *kv.Response, err error) {
 	request := &pb.RangeRequest{Key: q.Key, RangeEnd: q.End, Limit: q.Limit, Revision: q.Revision,
 		MaxModRevision: q.MaxMod, KeysOnly: q.KeysOnly, CountOnly: q.CountOnly,
@@ -183,7 +199,8 @@ func (c *Client) read(ctx context.Context, q kv.Range) (r *kv.Response, err erro
 		if err != nil {
 			return err
 		}
-		r = &kv.Response{Revision: answer.Header.GetRevision(), More: answer.More}
+		r = &kv.Response{Revision: answer.Header.GetRevision(), More: answer.More,
+			Count: answer.Count}
 		for _, pair := range answer.Kvs {
 			r.KVs = append(r.KVs, *pairOf(pair))
 		}

@@ -23,7 +23,7 @@ func TestOnlyADefiniteRefusalCountsAsOne(t *testing.T) {
 		status.Error(codes.DeadlineExceeded, "context deadline exceeded"):  errUnknownOutcome,
 		status.Error(codes.InvalidArgument, node.ErrTooCostly.Error()):     errTooLarge,
 		status.Error(codes.ResourceExhausted, "message larger than limit"): errTooLarge,
-		rpctypes.ErrGRPCNoSpace:                                            nil,
+		rpctypes.ErrGRPCNoSpace:                                            ErrNoSpace,
 		rpctypes.ErrGRPCAuthFailed:                                         nil,
 	} {
 		require.Equal(t, want, classify(status.Convert(err)), "%v", err)

@@ -10,6 +10,11 @@ import (
 
 // A Cluster is the part of the etcd API that a revert uses. [Client] implements it.
 type Cluster interface {
+	// id returns the cluster's ID, which is known after the first read.
+	id() uint64
+	// space returns the size of the store's keys and values, and its quota. A quota that is not
+	// positive means that there is none.
+	space(ctx context.Context) (size, quota int64, err error)
 	// read executes a linearizable range request.
 	read(ctx context.Context, q kv.Range) (*kv.Response, error)
 	// changes calls visit with the events of each revision in s that w selects, in order. If it
@@ -38,6 +43,8 @@ var (
 	errDenied         = errors.New("the user lacks a permission")
 	errNoLease        = errors.New("a lease has ended")
 	errReadCompacted  = errors.New("the history was compacted while it was being read")
+	// ErrNoSpace means that the store has reached its quota, or that the disks are full.
+	ErrNoSpace = errors.New("the cluster has too little space")
 )
 
 // compactedError reports that the history is compacted at this revision. The events of that

@@ -22,7 +22,8 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 	deletedAtEnd := map[string]int64{}
 	err := p.cluster.changes(ctx, p.watch, span{end, end}, func(events []kv.Event) error {
 		for _, e := range events {
-			if e.Delete {
+			// An unknown mistake may be this very revision, so its deletions count as in the gap.
+			if e.Delete && (backup == nil || len(p.Mistake) > 0) {
 				deletedAtEnd[string(e.KV.Key)] = end
 			}
 		}

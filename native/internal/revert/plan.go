@@ -15,10 +15,14 @@ import (
 type Options struct {
 	Prefix string
 	// Mistake holds the revisions to undo. If it is empty, the mistake is at an unknown revision
-	// between the backup and the start of the cluster's history.
+	// after the backup, and no later than the compaction of the cluster's history.
 	Mistake Revisions
 	// Backup is used only if the cluster's history is not enough. It may be nil.
 	Backup *kv.Store
+	// BackupCluster is the ID of the backup's cluster, or 0 if that is unknown.
+	BackupCluster uint64
+	// TrustBackup accepts a backup whose cluster is unknown, or has another ID.
+	TrustBackup bool
 	// Overwrite includes the keys that were written between the mistake and the plan.
 	Overwrite bool
 	// IncludeUncertain includes the keys that would otherwise be Uncertain.
@@ -35,7 +39,7 @@ const (
 	ToChangeBack
 	ToDelete
 	Reverted  // this run has written the key
-	Unchanged // the key is already as it was before the mistake
+	Unchanged // the key is already as it was before the mistake, or as in an older backup
 	WrittenSince
 	Uncertain // the history that would show whether it is right to write the key is gone
 	LeaseEnded
@@ -103,7 +107,6 @@ type Plan struct {
 
 	overwriteUntil int64 // writes up to this revision may be overwritten
 	usedBackup     bool
-	unconfirmed    bool // nothing shows that the backup is from this cluster
 	gap            span // the latest revisions that were compacted before the plan saw them
 
 	// own maps each revision that this run wrote to an earlier or equal one, such that only this
@@ -161,20 +164,16 @@ func (p *Plan) build(ctx context.Context) error {
 	}
 	p.sorted = slices.SortedFunc(maps.Values(p.entries),
 		func(a, b *entry) int { return bytes.Compare(a.key, b.key) })
-	for _, e := range p.sorted {
-		e.uncertain = e.uncertain || p.unconfirmed
-	}
 	return p.checkLeases(ctx, p.sorted, func(l *leaseState) bool { return !l.checked })
 }
 
 // startFromBackup reads the mistake, or the state before it, from the backup. It then continues
 // with the cluster's history, at least until the end of the mistake.
 func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
-	confirmed, err := checkBackup(ctx, p.cluster, p.watch, p.Backup, now)
-	if err != nil {
+	if err := p.checkBackup(ctx, p.cluster, now); err != nil {
 		return err
 	}
-	p.usedBackup, p.unconfirmed = true, !confirmed
+	p.usedBackup = true
 	clear(p.entries)
 	saved, mistake := p.Backup.Stats().Revision, p.Mistake.bounds()
 	if len(p.Mistake) == 0 {
@@ -200,7 +199,8 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 		return errors.New("no revision since the backup is unknown; leave out --revision to list " +
 			"the changes")
 	}
-	if err = p.follow(ctx, mistake.last); errors.As(err, &compacted) {
+	err := p.follow(ctx, mistake.last)
+	if errors.As(err, &compacted) {
 		return errReadCompacted
 	}
 	return err

@@ -1,6 +1,7 @@
 package revert
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/node"
 )
 
 // A trial is a random history with a mistake, and the runs that try to undo it.
@@ -37,7 +39,8 @@ func checkSeeds(t *testing.T, seeds uint64) {
 	for seed := range seeds {
 		(&trial{world: newWorld(seed), t: t, seed: seed, reached: reached}).run()
 	}
-	cases := []string{"race", "undo", "stale", "gap during a run", "second run", "interrupted"}
+	cases := []string{"race", "undo", "stale", "gap during a run", "second run", "interrupted",
+		"unknown, compacted at the mistake"}
 	for s := range TooLarge {
 		cases = append(cases, headings[s])
 	}
@@ -61,7 +64,7 @@ func (r *trial) makeHistory() {
 			r.act(by)
 			if steps++; steps == backupAt {
 				r.logf("backup")
-				r.options.Backup = r.store.Clone()
+				r.options.Backup, r.options.BackupCluster = r.store.Clone(), testCluster
 			}
 		}
 	}
@@ -82,10 +85,13 @@ func (r *trial) makeHistory() {
 	if first := r.options.Mistake.bounds().first; r.oneIn(2) {
 		r.compact(first - 1 + r.Int64N(r.revision()-first+2))
 	}
-	if b := r.options.Backup; b != nil && r.oneIn(4) &&
-		b.Stats().Revision < r.options.Mistake.bounds().first &&
-		r.store.Stats().CompactRevision > r.options.Mistake.bounds().last {
+	mistake, compacted := r.options.Mistake.bounds(), r.store.Stats().CompactRevision
+	if b := r.options.Backup; b != nil && r.oneIn(4) && b.Stats().Revision < mistake.first &&
+		compacted >= mistake.last && compacted > b.Stats().Revision+1 {
 		r.options.Mistake = nil
+		if compacted == mistake.last && r.reached != nil {
+			r.reached["unknown, compacted at the mistake"]++
+		}
 	}
 	r.options.Overwrite, r.options.IncludeUncertain = r.oneIn(6), r.oneIn(4)
 }
@@ -238,7 +244,7 @@ func (r *trial) checkWrite(p *Plan, key string, i int, planned int64, gapDuringR
 // reason.
 func (r *trial) checkResult(p *Plan) {
 	r.check(p.Counts().Pending() == 0, "keys are left")
-	exact := p.gap == span{} && !p.unconfirmed
+	exact := p.gap == span{}
 	for _, key := range testKeys {
 		old, writtenAt, hit := r.history(key, p.seen+1)
 		now, e := r.at(key, p.seen), p.entries[key]
@@ -252,6 +258,10 @@ func (r *trial) checkResult(p *Plan) {
 		}
 		ok := !exact
 		switch status := p.status(e); {
+		case status == WrittenSince && !exact && now.pair == nil: // never blame the mistake itself
+			since := cmp.Or(p.Mistake.bounds().first, old.revision)
+			ok = slices.ContainsFunc(r.versions[key],
+				func(v version) bool { return v.by != byMistake && v.revision > since })
 		case !exact:
 		case status == Reverted:
 			ok = sameContent(now.pair, old.pair) || now.by == byClient
@@ -301,33 +311,78 @@ func (r *trial) checkUndo(p *Plan, start int64, hadFaults bool) {
 	}
 }
 
-func TestBackupOfAnotherClusterIsNeverWritten(t *testing.T) {
-	refused := 0
+func TestBackupOfAnotherClusterIsRefused(t *testing.T) {
+	contradicted := 0
 	for seed := range uint64(1000) {
 		r := &trial{world: newWorld(seed), t: t, seed: seed}
-		r.makeHistory()
-		r.compact(r.revision())
-		// The other cluster has the same keys at the same revisions, with other values.
-		other := kv.NewBuilder(kv.Limits{})
-		twin := &trial{world: newWorld(seed)}
-		if twin.makeHistory(); twin.options.Backup == nil {
+		if r.makeHistory(); r.options.Backup == nil {
 			continue
 		}
-		for at, e := range twin.options.Backup.History() {
+		r.execute(byClient, r.randomPut([]byte("/later")))
+		r.compact(r.revision())
+		// The other cluster has the same keys at the same revisions, and some of the same values.
+		other := kv.NewBuilder(kv.Limits{})
+		for at, e := range r.options.Backup.History() {
 			if pair := *e.KV; !e.Delete {
-				pair.Value, pair.Lease = []byte("other"), 0
+				if pair.Lease = 0; r.oneIn(2) {
+					pair.Value = []byte("other")
+				}
 				e.KV = &pair
 			}
 			require.Equal(t, kv.OK, other.Change(at, e))
 		}
 		r.options.Backup, _ = other.Store(0)
-		r.options.IncludeUncertain = false
+		r.options.BackupCluster = 2 * uint64(r.IntN(2)) // unknown, or another one
+		_, err := NewPlan(t.Context(), r.world, r.options)
+		_, listErr := List(t.Context(), r.world, r.options, false)
+		r.options.TrustBackup = true
+		_, trustedErr := NewPlan(t.Context(), r.world, r.options)
+		want := ErrUntrustedBackup
+		if trustedErr != nil { // no flag overrides a contradiction
+			want = ErrForeignBackup
+			contradicted++
+			r.check(errors.Is(trustedErr, want), "%v", trustedErr)
+		}
+		r.check(errors.Is(err, want) && errors.Is(listErr, want), "accepted: %v, %v", err, listErr)
+	}
+	require.Greater(t, contradicted, 100)
+	require.Less(t, contradicted, 700)
+}
+
+func TestRevertThatFitsTheQuotaIsNeverRefused(t *testing.T) {
+	foreseen := 0
+	for seed := range uint64(1000) {
+		r := &trial{world: newWorld(seed), t: t, seed: seed}
+		twin := &trial{world: newWorld(seed), t: t, seed: seed}
+		r.makeHistory()
+		twin.makeHistory()
 		p, err := NewPlan(t.Context(), r.world, r.options)
-		if errors.Is(err, ErrForeignBackup) {
-			refused++
+		if err != nil {
 			continue
 		}
-		r.check(err == nil && (!p.usedBackup || p.Counts().Pending() == 0), "accepted: %v", err)
+		applied, err := NewPlan(t.Context(), twin.world, twin.options)
+		require.NoError(t, err)
+		require.NoError(t, applied.Apply(t.Context(), func(float64) {}))
+		r.quota = node.QuotaNeeded(twin.store.Stats())
+		r.check(p.CheckSpace(t.Context()) == nil, "refused")
+		if r.quota /= 8; errors.Is(p.CheckSpace(t.Context()), ErrNoSpace) {
+			foreseen++
+		}
 	}
-	require.Greater(t, refused, 100)
+	require.Greater(t, foreseen, 100)
+}
+
+func TestOlderBackupClaimsNothingAboutTheStateBeforeTheMistake(t *testing.T) {
+	for seed := range uint64(1000) {
+		r := &trial{world: newWorld(seed), t: t, seed: seed}
+		r.makeHistory()
+		p, err := NewPlan(t.Context(), r.world, r.options)
+		if err != nil || !p.backupIsOlder() {
+			continue
+		}
+		var text strings.Builder
+		p.PrintPreview(&text, true)
+		r.check(!strings.Contains(text.String(), headings[Unchanged]), "%s", &text)
+		r.check(len(p.sorted) > 0 || p.Err() != nil, "finding nothing counts as a success")
+	}
 }

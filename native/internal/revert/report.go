@@ -1,10 +1,12 @@
 package revert
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 )
 
@@ -24,6 +26,15 @@ var headings = [statusCount]string{
 	Denied:        "Skipped, because the user may not write them",
 	TooLarge:      "Skipped, because they exceed the node's --max-request-bytes",
 }
+
+// unfinishedHeadings replace the headings of the keys that a run has left pending.
+var unfinishedHeadings = [...]string{ToRecreate: "Not yet recreated",
+	ToChangeBack: "Not yet changed back", ToDelete: "Not yet deleted"}
+
+// reasons are the short forms of the headings of skipped keys.
+var reasons = [statusCount]string{WrittenSince: "written since", Uncertain: "uncertain",
+	LeaseEnded: "lease ended", LeaseUnproven: "lease may have ended",
+	NoOldValue: "newer than the backup", Denied: "permission denied", TooLarge: "too large"}
 
 // examples is the number of keys that a shortened list shows.
 const examples = 10
@@ -47,11 +58,14 @@ func excerpt(text []byte) string {
 
 // PrintPreview writes what Apply would do. Unless complete is set, it shortens the lists of keys.
 func (p *Plan) PrintPreview(out io.Writer, complete bool) {
-	mistake := "revision " + p.Mistake.String()
-	if len(p.Mistake) == 0 {
+	mistake := "revisions " + p.Mistake.String()
+	switch n := len(p.Mistake); {
+	case n == 0:
 		mistake = "an unknown revision"
-	} else if len(p.Mistake) > examples {
-		mistake = fmt.Sprintf("a selection of revisions %v", p.Mistake.bounds())
+	case n == 1:
+		mistake = p.Mistake[0].describe()
+	case n > examples:
+		mistake = "a selection of " + p.Mistake.bounds().describe()
 	}
 	fmt.Fprintf(out, "Undoing what %s did to %s.\n", mistake, describePrefix(p.Prefix))
 	switch {
@@ -61,14 +75,18 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 	case p.Backup != nil:
 		fmt.Fprintln(out, "The backup is not needed, because the cluster has the history.")
 	}
-	if p.backupIsOlder() {
-		fmt.Fprintln(out, "Warning: the backup is from before the mistake, so its values may be "+
-			"older than those that were lost.\nKeys that were created after the backup cannot be "+
-			"recovered.")
+	if len(p.Mistake) == 0 {
+		fmt.Fprintln(out, "This assumes that the mistake came after the backup. If it did not, "+
+			"use an earlier backup.")
+	} else if p.backupIsOlder() {
+		fmt.Fprintln(out, "The backup is from before the mistake.")
 	}
-	if p.unconfirmed {
-		fmt.Fprintln(out, "Warning: no key confirms that the backup is from this cluster, so "+
-			"every key is uncertain.")
+	if p.backupIsOlder() {
+		fmt.Fprintln(out, "Warning: the backup's values may be older than those that were lost.\n"+
+			"Keys that were created after the backup cannot be recovered.")
+	}
+	if p.usedBackup && p.BackupCluster != p.cluster.id() {
+		fmt.Fprintln(out, "Warning: the backup is not known to be from this cluster.")
 	}
 	p.printGap(out)
 	overwritten := 0
@@ -80,10 +98,10 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 	if overwritten > 0 {
 		fmt.Fprintf(out, "Warning: this overwrites later writes to %s.\n", countKeys(overwritten))
 	}
-	if len(p.sorted) == 0 {
+	if len(p.sorted) == 0 && !p.backupIsOlder() {
 		fmt.Fprintln(out, "\nNo such key was affected. Leave out --revision to list the changes.")
 	}
-	p.printKeys(out, func(Status) bool { return complete })
+	p.printKeys(out, false, func(Status) bool { return complete })
 }
 
 // backupIsOlder reports whether writes between the backup and the mistake may be lost.
@@ -95,8 +113,8 @@ func (p *Plan) backupIsOlder() bool {
 func (p *Plan) printGap(out io.Writer) {
 	if slices.ContainsFunc(p.sorted, func(e *entry) bool { return e.uncertain && !e.isOld }) &&
 		p.gap != (span{}) {
-		fmt.Fprintf(out, "Warning: the history of revision %v is gone. A key that is missing now "+
-			"may have been\ndeleted on purpose during that time, so it is uncertain.\n", p.gap)
+		fmt.Fprintf(out, "Warning: the history of %s is gone. A key that is missing now may have "+
+			"been\ndeleted on purpose during that time, so it is uncertain.\n", p.gap.describe())
 	}
 }
 
@@ -106,7 +124,8 @@ func (p *Plan) PrintResult(out io.Writer, complete bool) {
 	if p.Counts()[Uncertain] > 0 {
 		p.printGap(out)
 	}
-	p.printKeys(out, func(s Status) bool { return !s.pending() && (complete || s != Uncertain) })
+	p.printKeys(out, true,
+		func(s Status) bool { return !s.pending() && (complete || s != Uncertain) })
 	for _, w := range p.raced {
 		fmt.Fprintf(out, "\nWarning: %q was recreated just after another client had deleted it. "+
 			"Delete it again.\n", w.key)
@@ -117,13 +136,55 @@ func (p *Plan) PrintResult(out io.Writer, complete bool) {
 	}
 }
 
-func (p *Plan) printKeys(out io.Writer, complete func(Status) bool) {
+// Err returns nil if a finished revert has skipped no key, and otherwise a summary of one line.
+func (p *Plan) Err() error {
+	// The mistake may have hit only keys that the backup lacks, so this is no success.
+	if len(p.sorted) == 0 && p.backupIsOlder() {
+		return errors.New("found nothing to revert: the backup has no key that the mistake can " +
+			"have affected; check --prefix, or try another backup")
+	}
+	counts := p.Counts()
+	var skipped []string
+	for s := WrittenSince; s < statusCount; s++ {
+		if counts[s] > 0 {
+			skipped = append(skipped, fmt.Sprintf("%s: %d", reasons[s], counts[s]))
+		}
+	}
+	if len(skipped) == 0 {
+		return nil
+	}
+	done := "reverted " + countKeys(counts[Reverted])
+	if p.backupIsOlder() {
+		done += " to the backup's values"
+	}
+	if counts[Unchanged] > 0 {
+		done += fmt.Sprintf(", found %d %s", counts[Unchanged],
+			strings.ToLower(p.heading(Unchanged, true)))
+	}
+	return fmt.Errorf("%s, and skipped %d (%s)", done, counts.Skipped(),
+		strings.Join(skipped, ", "))
+}
+
+// heading introduces the keys with a status, either before or after Apply.
+func (p *Plan) heading(s Status, applied bool) string {
+	switch {
+	case s.pending() && applied:
+		return unfinishedHeadings[s]
+	case s == Unchanged && p.backupIsOlder():
+		return "Already as in the backup"
+	case s == Reverted && p.backupIsOlder():
+		return "Now as in the backup"
+	}
+	return headings[s]
+}
+
+func (p *Plan) printKeys(out io.Writer, applied bool, complete func(Status) bool) {
 	for i, count := range p.Counts() {
 		if count == 0 {
 			continue
 		}
 		status, shown := Status(i), 0
-		fmt.Fprintf(out, "\n%s: %s\n", headings[status], countKeys(count))
+		fmt.Fprintf(out, "\n%s: %s\n", p.heading(status, applied), countKeys(count))
 		if status == Reverted || status == Unchanged {
 			continue
 		}

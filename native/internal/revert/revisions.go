@@ -20,13 +20,24 @@ func (s span) String() string {
 	return fmt.Sprintf("%d-%d", s.first, s.last)
 }
 
+// describe formats s for a sentence.
+func (s span) describe() string {
+	if s.first == s.last {
+		return "revision " + s.String()
+	}
+	return "revisions " + s.String()
+}
+
 // Revisions is a set of revisions. Its spans ascend, and neither overlap nor touch.
 type Revisions []span
 
-// ParseRevisions reads a list of revisions and spans, such as "7,10-20".
+// ParseRevisions reads a list of revisions and spans, such as "7,10-20". The list may have several
+// lines, and begin with a byte order mark.
 func ParseRevisions(text string) (Revisions, error) {
 	var spans []span
-	for part := range strings.SplitSeq(text, ",") {
+	lines := slices.DeleteFunc(strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n"),
+		func(line string) bool { return strings.TrimSpace(line) == "" })
+	for part := range strings.SplitSeq(strings.Join(lines, ","), ",") {
 		from, to, isSpan := strings.Cut(strings.TrimSpace(part), "-")
 		if !isSpan {
 			to = from

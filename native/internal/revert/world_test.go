@@ -38,12 +38,13 @@ type world struct {
 
 	busy, faulty, compacting bool // what may happen during each call
 	maxOps                   int
+	quota                    int64
 	forbidden                string    // a key that the user may not write
 	delayed                  [][]write // transactions with an unknown outcome that are on their way
 	commits                  int
 }
 
-const testPrefix = "/a/"
+const testPrefix, testCluster = "/a/", 1
 
 var testKeys = []string{"/a", "/a/", "/a/1", "/a/2", "/a/3", "/a/4\x1b[2J", "/a/\xff\xff", "/a0"}
 
@@ -146,6 +147,12 @@ func (w *world) meanwhile() {
 	if w.compacting && w.oneIn(10) {
 		w.compact(w.revision())
 	}
+}
+
+func (w *world) id() uint64 { return testCluster }
+
+func (w *world) space(context.Context) (size, quota int64, err error) {
+	return w.store.Stats().Bytes, w.quota, nil
 }
 
 func (w *world) read(_ context.Context, q kv.Range) (*kv.Response, error) {

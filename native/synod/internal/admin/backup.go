@@ -26,6 +26,8 @@ type backupFlags struct {
 	keep       int
 	allowStale bool
 	timeout    time.Duration
+
+	first *backupInfo // the first endpoint that reported its cluster
 }
 
 // BackupCommand returns `synod backup`.
@@ -40,11 +42,12 @@ format of 'etcdctl snapshot save', and requires the root role if authentication 
 
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it
-is up to date, --allow-stale saves the data of one that cannot. For a key-value store, it chooses the
-node with the highest revision.
+is up to date, --allow-stale saves the data of one that cannot. For a key-value store, it chooses
+the node with the highest revision. Endpoints that report different clusters are refused.
 
 FILE must not exist. It appears only once the whole backup has been verified and is durable. If
-FILE is -, the backup goes to standard output; discard it if the command fails.
+FILE is -, the backup goes to standard output; discard it if the command fails. FILE overrides any
+--dir and --keep from the environment or the --config file.
 
 With --dir, the command chooses the name of the file. --keep then deletes older backups once the
 new one is durable. It deletes only files that --dir created for the same cluster and that still
@@ -59,10 +62,17 @@ and 2 if a flag or FILE is invalid.`,
 			if len(args) > 1 || len(args) == 1 && args[0] == "" {
 				return cli.BadInputf("synod backup takes one argument: the file to write")
 			}
+			// So far, only the command line has set flags.
+			if len(args) == 1 && (f.dir != "" || f.keep != 0) {
+				return cli.BadInputf("specify either the file to write, or --dir and --keep")
+			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			name := cmp.Or(args...)
+			if name != "" {
+				f.dir, f.keep = "", 0
+			}
 			if err := f.validate(name); err != nil {
 				return cli.BadInput(err)
 			}
@@ -71,7 +81,7 @@ and 2 if a flag or FILE is invalid.`,
 			ctx, cancel := context.WithTimeoutCause(ctx, f.timeout,
 				fmt.Errorf("the backup took longer than --timeout %v", f.timeout))
 			defer cancel()
-			return f.run(ctx, c.OutOrStdout(), c.ErrOrStderr(), name)
+			return explainFullDisk(f.run(ctx, c.OutOrStdout(), c.ErrOrStderr(), name))
 		},
 	}
 	flags := c.Flags()
@@ -80,7 +90,8 @@ and 2 if a flag or FILE is invalid.`,
 			"from Config.Peers (required)")
 	flags.StringVar(&f.dir, "dir", "", "save the backup in this existing `DIR`, under a new name")
 	flags.IntVar(&f.keep, "keep", 0,
-		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: all)")
+		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: 0, which "+
+			"keeps all)")
 	flags.BoolVar(&f.allowStale, "allow-stale", false,
 		"if no node is known to be up to date, save data that may lack recent writes")
 	flags.DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
@@ -92,12 +103,8 @@ func (f *backupFlags) validate(name string) error {
 	switch {
 	case name == "" && f.dir == "":
 		return errors.New("specify the file to write, or --dir")
-	case name != "" && f.dir != "":
-		return errors.New("specify either the file to write or --dir, not both")
 	case f.keep < 0:
 		return fmt.Errorf("--keep %d: must not be negative", f.keep)
-	case f.keep > 0 && f.dir == "":
-		return errors.New("--keep requires --dir")
 	case f.timeout <= 0:
 		return fmt.Errorf("--timeout %v: must be positive", f.timeout)
 	case len(f.endpoints) == 0:
@@ -155,6 +162,15 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 	return nil
 }
 
+// explainFullDisk adds advice to an error that reports a full disk.
+func explainFullDisk(err error) error {
+	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
+		return err
+	}
+	return fmt.Errorf("%w\nfree some space, or use another disk; --keep deletes old backups only "+
+		"after the new one is complete, so it needs room for one more", err)
+}
+
 // backupInfo describes a backup that has been downloaded and verified.
 type backupInfo struct {
 	endpoint    string
@@ -168,6 +184,9 @@ type backupInfo struct {
 // download copies a backup from the first endpoint that can provide one.
 func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	out *backupOutput) (*backupInfo, error) {
+	if err := f.compareClusters(ctx); err != nil {
+		return nil, err
+	}
 	var stores []*backupInfo // the nodes that may still provide a stale backup
 	try := func(b *backupInfo) (done bool, err error) {
 		if err := out.reset(); err != nil {
@@ -175,8 +194,8 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 		}
 		err = f.downloadFrom(ctx, b, out)
 		switch {
-		case err == nil:
-			return true, nil
+		case err == nil || errors.Is(err, errMixedClusters):
+			return true, err
 		case out.err != nil: // another node would not help
 			return true, out.err
 		case ctx.Err() != nil:

@@ -106,7 +106,8 @@ func (d *backupDir) list() (all []savedBackup, err error) {
 		all = append(all, b)
 	}
 	slices.SortFunc(all, func(a, b savedBackup) int {
-		return cmp.Or(cmp.Compare(b.number, a.number), strings.Compare(b.name, a.name))
+		return cmp.Or(cmp.Compare(b.number, a.number), cmp.Compare(b.revision, a.revision),
+			strings.Compare(b.name, a.name))
 	})
 	return all, err
 }
@@ -148,10 +149,11 @@ func (d *backupDir) publish(part string, b *backupInfo) (string, error) {
 		return "", cli.Failed(err)
 	}
 	path := filepath.Join(d.path, stem+"-"+s+".db")
-	if err := publishBackup(part, path); !errors.Is(err, errBackupExists) {
-		return path, err
+	// The name contains the seal, so an existing file is either the same backup from a simultaneous
+	// run, or a damaged copy of it.
+	if err := os.Rename(part, path); err != nil {
+		return "", cli.Failed(err)
 	}
-	// The seals are equal, so a simultaneous run has saved the same data.
 	return path, cli.Failed(syncDirectory(d.path))
 }
 
@@ -165,24 +167,31 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 	if err != nil || i < 0 { // a later run has already replaced this backup
 		return err
 	}
-	foreign := 0
-	for _, old := range all[i:] {
-		// A cluster that was restored or created anew has another ID, and must not displace the
-		// backups of its predecessor. etcd reuses IDs, but its revision then goes backward.
-		if old.cluster != all[i].cluster || old.revision > all[i].revision {
-			foreign++
-		} else if keep--; keep < 0 {
-			name := filepath.Join(d.path, old.name)
-			if failure := removeIfPresent(name); failure != nil {
-				err = errors.Join(err, failure)
-			} else {
-				fmt.Fprintln(out, "deleted", name)
-			}
-		}
-	}
-	if foreign > 0 {
+	// A cluster that was restored or created anew has another ID, and must not displace the backups
+	// of its predecessor.
+	own := slices.DeleteFunc(slices.Clone(all[i:]),
+		func(b savedBackup) bool { return b.cluster != all[i].cluster })
+	if foreign := len(all[i:]) - len(own); foreign > 0 {
 		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d\n",
 			foreign)
+	}
+	for n, old := range own {
+		// If a cluster is rolled back, or etcd reuses an ID, only the earlier backups hold the lost
+		// writes. The first backup after that stays too, so that later runs can still see the drop.
+		if n+1 < len(own) && own[n+1].revision > old.revision {
+			fmt.Fprintf(out, "the revision went back from %d to %d, so %s and the backups before "+
+				"it are never deleted\n", own[n+1].revision, old.revision, old.name)
+			break
+		}
+		if n < keep {
+			continue
+		}
+		name := filepath.Join(d.path, old.name)
+		if failure := removeIfPresent(name); failure != nil {
+			err = errors.Join(err, failure)
+		} else {
+			fmt.Fprintln(out, "deleted", name)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("the new backup is complete, but an old one remains: %w", err)

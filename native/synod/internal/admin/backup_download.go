@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/emptypb"
 
+	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -56,6 +57,9 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 	s, err := pb.NewMaintenanceClient(conn).Status(brief, &pb.StatusRequest{})
 	if err == nil {
 		b.isStore, b.cluster, b.revision = true, s.Header.GetClusterId(), s.Header.GetRevision()
+		if err := f.checkCluster(*b); err != nil {
+			return err
+		}
 		return downloadStore(ctx, conn, b, out)
 	}
 	if brief.Err() != nil {
@@ -100,7 +104,8 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 		confirmed = p.LocalAddr
 		b.cluster, b.revision = r.Header.GetClusterId(), r.Header.GetRevision()
 	}
-	if err := receiveSnapshot(ctx, conn, confirmed, out); err != nil || out.file == nil {
+	if err := receiveSnapshot(ctx, conn, confirmed, b.cluster, out); err != nil ||
+		out.file == nil {
 		return err
 	}
 	if err := out.sync(); err != nil {
@@ -116,14 +121,29 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 			held.Store.Revision, b.revision)
 	}
 	b.revision = held.Store.Revision
-	b.description = fmt.Sprintf("revision %d of cluster %016x: versions %d, leases %d, bytes %d",
-		b.revision, b.cluster, held.Versions, held.Store.Leases, out.bytes)
+	b.description = fmt.Sprintf("revision %d of cluster %016x: %sversions %d, leases %d, bytes %d",
+		b.revision, b.cluster, describeKeys(ctx, conn, b.revision), held.Versions,
+		held.Store.Leases, out.bytes)
 	return nil
 }
 
-// receiveSnapshot copies a snapshot to w, and verifies its checksum on the way. Unless confirmed is
-// nil, it is the local address of the connection that the snapshot must use.
-func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.Addr,
+// describeKeys returns the number of keys at a revision as a part of a description, or "". It asks
+// the node, because counting them in the file would take memory for each.
+func describeKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) string {
+	ctx, cancel := context.WithTimeout(ctx, backupCallTimeout)
+	defer cancel()
+	r, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0},
+		Revision: revision, CountOnly: true, Serializable: true})
+	if err != nil { // the revision may have been compacted since, which does not harm the backup
+		return ""
+	}
+	return fmt.Sprintf("keys %d, ", r.Count)
+}
+
+// receiveSnapshot copies a snapshot to w, verifies its checksum on the way, and labels it with its
+// cluster. Unless confirmed is nil, it is the local address of the connection that the snapshot
+// must use.
+func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.Addr, cluster uint64,
 	w io.Writer) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -147,16 +167,18 @@ func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.A
 		case err == io.EOF && !bytes.Equal(tail, sum.Sum(nil)):
 			return snapfile.ErrWrongSum
 		case err == io.EOF:
-			return nil
-		case err != nil:
+			label := backupfile.Label(cluster)
+			sum.Write(label)
+			_, err := w.Write(sum.Sum(label))
 			return err
-		}
-		if _, err := w.Write(part.Blob); err != nil {
+		case err != nil:
 			return err
 		}
 		tail = append(tail, part.Blob...)
 		summed := max(len(tail)-sha256.Size, 0)
-		sum.Write(tail[:summed])
+		if _, err := io.MultiWriter(sum, w).Write(tail[:summed]); err != nil {
+			return err
+		}
 		tail = append(tail[:0], tail[summed:]...)
 		stall.Reset(backupStallTimeout)
 	}
@@ -223,11 +245,14 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if err != nil {
 		return err
 	}
-	if _, err := io.Copy(io.Discard, r); err != nil {
-		return err
-	}
 	h := r.Header
 	b.cluster, b.revision = binary.BigEndian.Uint64(h.Cluster[:]), int64(h.Slot)
 	b.description = h.String()
+	if err := f.checkCluster(*b); err != nil {
+		return err
+	}
+	if _, err := io.Copy(io.Discard, r); err != nil {
+		return err
+	}
 	return out.sync()
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,6 +25,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -64,6 +66,12 @@ func (s *fakeStore) serve(t *testing.T) string {
 	go func() { _ = server.Serve(l) }()
 	t.Cleanup(server.Stop)
 	return l.Addr().String()
+}
+
+// backup returns the file that `synod backup` makes of the snapshot.
+func (s *fakeStore) backup() []byte {
+	database := s.file[:len(s.file)-sha256.Size]
+	return withChecksum(slices.Concat(database, backupfile.Label(s.cluster)))
 }
 
 func (s *fakeStore) header() *pb.ResponseHeader {
@@ -151,7 +159,7 @@ func TestBackupSkipsEveryNodeThatCannotProvideAGoodOne(t *testing.T) {
 			_, err := runBackup(path, "--endpoint", endpoint+","+good.serve(t))
 			require.NoError(t, err)
 			requireFiles(t, dir, path)
-			requireContent(t, path, whole)
+			requireContent(t, path, good.backup())
 		})
 	}
 }
@@ -173,8 +181,8 @@ func TestBackupRefusesASnapshotOnAnotherConnectionThanTheRead(t *testing.T) {
 	var p peer.Peer
 	_, err := pb.NewKVClient(conns[0]).Range(t.Context(), &pb.RangeRequest{}, grpc.Peer(&p))
 	require.NoError(t, err)
-	require.NoError(t, receiveSnapshot(t.Context(), conns[0], p.LocalAddr, io.Discard))
-	err = receiveSnapshot(t.Context(), conns[1], p.LocalAddr, io.Discard)
+	require.NoError(t, receiveSnapshot(t.Context(), conns[0], p.LocalAddr, 1, io.Discard))
+	err = receiveSnapshot(t.Context(), conns[1], p.LocalAddr, 1, io.Discard)
 	require.ErrorIs(t, err, errMayBeStale)
 }
 
@@ -184,10 +192,10 @@ func TestAllowStalePrefersAnUpToDateNodeAndThenTheHighestRevision(t *testing.T) 
 	stale, current := low.serve(t)+","+high.serve(t), &fakeStore{revision: 9}
 	out, err := runBackup("-", "--allow-stale", "--endpoint", stale)
 	require.NoError(t, err)
-	require.True(t, out == string(high.file))
+	require.True(t, out == string(high.backup()))
 	out, err = runBackup("-", "--allow-stale", "--endpoint", stale+","+current.serve(t))
 	require.NoError(t, err)
-	require.True(t, out == string(current.file))
+	require.True(t, out == string(current.backup()))
 }
 
 func TestBackupToStandardOutputFailsRatherThanAppendASecondOne(t *testing.T) {
@@ -204,6 +212,57 @@ func TestFullDiskIsNotBlamedOnTheNodes(t *testing.T) {
 	f := backupFlags{endpoints: []string{(&fakeStore{revision: 9}).serve(t)}}
 	_, err := f.download(t.Context(), io.Discard, &backupOutput{writer: fullDisk{}})
 	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.ErrorContains(t, explainFullDisk(cli.Failed(err)), "--keep")
+}
+
+func TestEndpointsOfDifferentClustersAreRefused(t *testing.T) {
+	dir := t.TempDir()
+	for _, leaderless := range []bool{false, true} {
+		ours := &fakeStore{cluster: 1, revision: 5, leaderless: leaderless}
+		other := &fakeStore{cluster: 2, revision: 9, leaderless: leaderless}
+		_, err := runBackup("--dir", dir, "--allow-stale", "--endpoint",
+			ours.serve(t)+","+other.serve(t))
+		require.ErrorIs(t, err, errMixedClusters)
+
+		// An endpoint that answers only after the comparison is refused too.
+		f := backupFlags{endpoints: []string{other.serve(t)}, first: &backupInfo{cluster: 1}}
+		_, err = f.download(t.Context(), io.Discard, &backupOutput{writer: io.Discard})
+		require.ErrorIs(t, err, errMixedClusters)
+	}
+	requireFiles(t, dir)
+}
+
+func TestKeepPreservesTheBackupsFromBeforeARollback(t *testing.T) {
+	for _, keep := range []int{1, 2, 3} {
+		dir := t.TempDir()
+		var all []string
+		for _, revision := range []int64{12, 2, 2, 14, 15, 16, 17, 18} {
+			all = append(all, saveIn(t, dir, &fakeStore{cluster: 1, revision: revision},
+				"--keep", strconv.Itoa(keep)))
+		}
+		requireFiles(t, dir, slices.Concat(all[:2], all[len(all)-keep:])...)
+	}
+}
+
+func TestDamagedFileWithTheNewNameIsReplaced(t *testing.T) {
+	d := mustOpenBackupDir(t, t.TempDir())
+	path := publishIn(t, d, "data")
+	require.NoError(t, os.Truncate(path, 0))
+	require.Equal(t, path, publishIn(t, d, "data"))
+	requireContent(t, path, []byte("data"))
+}
+
+func TestFileOnTheCommandLineOverridesTheEnvironment(t *testing.T) {
+	dir, path := t.TempDir(), filepath.Join(t.TempDir(), "one.db")
+	t.Setenv("SYNOD_DIR", dir)
+	t.Setenv("SYNOD_KEEP", "2")
+	c := cli.Configurable(BackupCommand())
+	c.SetOut(io.Discard)
+	c.SetErr(io.Discard)
+	c.SetArgs([]string{path, "--endpoint", (&fakeStore{revision: 9}).serve(t)})
+	require.NoError(t, c.Execute())
+	require.FileExists(t, path)
+	requireFiles(t, dir)
 }
 
 func TestInvalidBackupFlagsAreRefused(t *testing.T) {
@@ -224,7 +283,6 @@ func TestKeepDeletesOnlyItsOwnOlderBackupsOfTheSameCluster(t *testing.T) {
 	renamed, replaced, copied := saveIn(t, dir, at(2)), saveIn(t, dir, at(3)), saveIn(t, dir, at(4))
 	kept := []string{renamed + ".keep", replaced, strings.Replace(copied, "000003", "000000", 1),
 		saveIn(t, dir, &fakeStore{cluster: 2, revision: 2}),
-		saveIn(t, dir, at(1000)), // an earlier etcd cluster with the same ID
 		saveIn(t, dir, &fakeStore{cluster: 1, revision: 4, leaderless: true}, "--allow-stale",
 			"--keep", "1")}
 	require.NoError(t, os.Rename(renamed, kept[0]))

@@ -25,7 +25,7 @@ import (
 type revertFlags struct {
 	options          revert.Options
 	revision, backup string
-	yes              bool
+	yes, listAll     bool
 	endpoints        string
 	connection       connectionFlags
 }
@@ -44,11 +44,14 @@ command shows what it would change, and asks before it writes. It skips and repo
 has been written since the mistake, or whose lease has ended. To review every key, redirect the
 output to a file.
 
-A large revert is not atomic. If it is interrupted, run the same command again. At the end, it
-prints the command that would undo it.
+A large revert is not atomic. If it is interrupted, run the same command again, but note that
+--overwrite then also covers the writes made in between. At the end, it prints the command that
+would undo it. A revert needs room under the quota for a second copy of the old values.
 
-The exit code is 0 if every key is as it was before the mistake, 1 if a key was skipped or the
-revert failed or was not confirmed, and 2 if a flag or the backup is invalid.`,
+The exit code is 0 if no key was skipped. Every key is then as it was before the mistake, or, with
+a backup from before the mistake, only as it is in the backup. The code is 1 if a key was skipped,
+if such a backup has nothing to revert, or if the revert failed or was not confirmed. It is 2 if a
+flag or the backup is invalid, or if the only failure is that the output could not be written.`,
 		Example: `  synod revert --prefix /app/
   synod revert --prefix /app/ --revision 1234
   synod revert --prefix /app/ --revision 1234-1240 --backup backup.db`,
@@ -58,7 +61,8 @@ revert failed or was not confirmed, and 2 if a flag or the backup is invalid.`,
 				return cli.BadInput(err)
 			}
 			err := f.run(c)
-			if errors.Is(err, revert.ErrForeignBackup) {
+			if errors.Is(err, revert.ErrForeignBackup) ||
+				errors.Is(err, revert.ErrUntrustedBackup) {
 				return cli.BadInput(err)
 			} else if err != nil {
 				return cli.Failed(errors.New(errorWithHint(err)))
@@ -73,8 +77,12 @@ revert failed or was not confirmed, and 2 if a flag or the backup is invalid.`,
 	flags.StringVar(&f.revision, "revision", "",
 		"the mistake: a `REVISION`, a list like 7,10-20, @FILE with such a list, or 'unknown' if "+
 			"it was compacted after the backup (default: list the changes)")
+	flags.BoolVar(&f.listAll, "list-all", false,
+		"list every revision that wrote under the prefix, not only the largest and the latest")
 	flags.StringVar(&f.backup, "backup", "",
 		"backup `FILE` to read if the history has been compacted; it may be gzipped")
+	flags.BoolVar(&f.options.TrustBackup, "trust-backup", false,
+		"accept a backup that names another cluster or none, such as one from before a restore")
 	flags.BoolVar(&f.options.Overwrite, "overwrite", false,
 		"also revert keys that have been written since the mistake")
 	flags.BoolVar(&f.options.IncludeUncertain, "include-uncertain", false,
@@ -93,6 +101,8 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 		return errors.New("--prefix is required; use --prefix '' for all keys")
 	case f.revision == "unknown" && f.backup == "":
 		return errors.New("--revision unknown requires --backup")
+	case f.revision != "" && f.listAll:
+		return errors.New("specify either --revision or --list-all, not both")
 	case f.revision == "" && f.yes:
 		return errors.New("--yes requires --revision; leave out both to list the changes")
 	}
@@ -116,7 +126,8 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 	if f.backup != "" {
 		bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.backup)
 		defer bar.End()
-		if f.options.Backup, err = revert.ReadBackup(f.backup, bar.Show); err != nil {
+		f.options.Backup, f.options.BackupCluster, err = revert.ReadBackup(f.backup, bar.Show)
+		if err != nil {
 			return fmt.Errorf("--backup %s: %w", f.backup, err)
 		}
 	}
@@ -131,7 +142,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	defer client.Close()
 	bar := cli.NewBar(log, "reading the history")
 	if f.revision == "" {
-		listing, err := revert.List(ctx, client, f.options.Prefix, f.options.Backup)
+		listing, err := revert.List(ctx, client, f.options, f.listAll)
 		if bar.End(); err == nil {
 			listing.Print(out)
 		}
@@ -146,9 +157,16 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	if counts.Pending() == 0 { // the preview is the only report, so it must name the skipped keys
 		plan.PrintPreview(out, !onScreen || counts[revert.Uncertain] == 0)
 		fmt.Fprintln(out, "\nNothing was changed.")
-		return skippedError(counts)
+		return plan.Err()
 	}
+	// The end of a pipe's reader must not stop a revert halfway.
+	signal.Ignore(syscall.SIGPIPE)
 	plan.PrintPreview(out, !onScreen && !f.yes)
+	if err := plan.CheckSpace(ctx); errors.Is(err, revert.ErrNoSpace) {
+		return fmt.Errorf("%w\nnothing was changed; %s", err, noSpaceAdvice)
+	} else if err != nil {
+		return err
+	}
 	if !f.yes {
 		if !onScreen || !term.IsTerminal(int(os.Stdin.Fd())) {
 			return errors.New("nothing was changed; add --yes to confirm without a terminal")
@@ -164,22 +182,35 @@ func (f *revertFlags) run(c *cobra.Command) error {
 		plan.PrintResult(out, false)
 		if confirmRevert(ctx, out, plan, "Revert the %d uncertain keys too?", lost) == nil {
 			plan.IncludeUncertain = true
-			err = applyRevert(ctx, log, plan)
+			if err = plan.CheckSpace(ctx); err == nil {
+				err = applyRevert(ctx, log, plan)
+			}
 		}
 	}
 	plan.PrintResult(out, !onScreen)
-	f.printUndo(c, plan.Undo())
+	f.printUndo(c, plan.Undo(), err != nil)
 	if err != nil {
-		return fmt.Errorf("%w\nthe revert is incomplete; run the same command to continue", err)
+		return fmt.Errorf("%w\nthe revert is incomplete; %s", err, f.howToContinue(err))
 	}
-	return skippedError(plan.Counts())
+	return plan.Err()
 }
 
-func skippedError(counts revert.Counts) error {
-	if n := counts.Skipped(); n > 0 {
-		return fmt.Errorf("skipped keys: %d", n)
+const noSpaceAdvice = `do not compact yet, because that removes the old values
+either raise --quota-backend-bytes on every node, and run the same command again,
+or run 'synod backup FILE', compact at that backup's revision, and continue with --backup FILE
+(if nothing has been written since the mistake, first write any key, or no space is freed)`
+
+// howToContinue returns the advice after a run that err has stopped.
+func (f *revertFlags) howToContinue(err error) string {
+	advice := "run the same command to continue"
+	if errors.Is(err, revert.ErrNoSpace) {
+		advice = noSpaceAdvice + "\nbefore you run it again, clear any alarm: etcdctl alarm disarm"
 	}
-	return nil
+	if f.options.Overwrite {
+		advice += "\nwith --overwrite, the next run also overwrites every write made until then, " +
+			"even to keys\nthat this run has reverted; leave out --yes, and review its preview"
+	}
+	return advice
 }
 
 // confirmRevert asks a question on the terminal, and keeps the plan up to date while it waits.
@@ -228,18 +259,15 @@ func applyRevert(ctx context.Context, log io.Writer, plan *revert.Plan) error {
 }
 
 // printUndo prints the command that reverts the given revisions. It leaves out the password.
-func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions) {
+// stopped says that the run ended early.
+func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions, stopped bool) {
 	if len(undo) == 0 {
 		return
 	}
 	const maxInline = 400
 	list := undo.String()
 	if len(list) > maxInline { // other clients wrote under the prefix between the transactions
-		if file, err := os.CreateTemp("", "synod-undo-*.txt"); err == nil {
-			if _, err := fmt.Fprintln(file, list); errors.Join(err, file.Close()) == nil {
-				list = "@" + file.Name()
-			}
-		}
+		list = saveRevisions(list)
 	}
 	command := c.CommandPath() + " --prefix " + shellWord(f.options.Prefix) + " --revision " +
 		shellWord(list)
@@ -251,8 +279,35 @@ func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions) {
 	if user, _ := f.connection.userAndPassword(); user != "" {
 		command += " --user " + shellWord(user)
 	}
-	fmt.Fprintf(c.OutOrStdout(), "\nUntil the history is compacted, this command undoes the "+
-		"revert:\n\n    %s\n", command)
+	text := "\nUntil the history is compacted, this command undoes the revert:\n\n    " + command
+	_, err := fmt.Fprintln(c.OutOrStdout(), text)
+	// A successful write to a pipe does not mean that anyone reads it.
+	if !sameFile(os.Stdout, os.Stderr) {
+		_, err = fmt.Fprintln(c.ErrOrStderr(), text)
+	}
+	// Standard error may be such a pipe too, and Ctrl-C also ends its reader.
+	if (err != nil || stopped && !cli.IsTerminal(c.ErrOrStderr())) && list[0] != '@' {
+		saveRevisions(list)
+	}
+}
+
+// saveRevisions saves a list in a temporary file, and returns the value of --revision for that
+// file. If it fails, it returns the list.
+func saveRevisions(list string) string {
+	file, err := os.CreateTemp("", "synod-undo-*.txt")
+	if err != nil {
+		return list
+	}
+	if _, err := fmt.Fprintln(file, list); errors.Join(err, file.Close()) != nil {
+		return list
+	}
+	return "@" + file.Name()
+}
+
+func sameFile(a, b *os.File) bool {
+	infoA, errA := a.Stat()
+	infoB, errB := b.Stat()
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
 
 // shellWord quotes text as one word for a POSIX shell, using only printable characters.
