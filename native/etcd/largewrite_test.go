@@ -37,7 +37,7 @@ func TestSharingValuesDoesNotChangeLargeTxnResponses(t *testing.T) {
 }
 
 func TestWriteResponseSharesValuesWithTheStore(t *testing.T) {
-	const valueBytes, reads = 1 << 20, 100
+	const valueBytes, reads = 256 << 10, 100
 	n := newReplica(t, nil)
 	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{
 		Key: []byte("f/1"), Value: make([]byte, valueBytes)}}}}

@@ -20,6 +20,8 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
+func init() { testenv.DisableCache() }
+
 // An image is a file system in a file, which is mounted through a loop device.
 type image struct {
 	t         *testing.T

@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 // testCodec treats commands that begin with an exclamation mark as urgent.
@@ -54,7 +55,8 @@ func oneForwardedProposal() (*Proposals, *Proposal) {
 	reads := newTestReads()
 	c := base.Context{Config: reads.cfg, Turn: reads.loopTurn, Replica: reads.replica,
 		Counters: reads.counters}
-	k := NewProposals(c, reads.peers, reads, reads.clients, reads.applyQueue, nil)
+	k := NewProposals(c, reads.peers, reads, reads.clients, reads.applyQueue,
+		&storage.Storage{Journal: new(storage.Journal)})
 	p := &Proposal{state: proposalForwarded, ballot: paxos.NewBallot(1, 1, 2)}
 	p.id, p.leader, p.waiter = frame.ID{Client: 7, Seq: 1}, 2, NewCall()
 	k.clientID, k.lastDispatched = 7, p
