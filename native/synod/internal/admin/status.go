@@ -317,7 +317,8 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 			"wait; if the lag grows, check its disk and its network link")
 	}
 	for _, alarm := range self.Alarms {
-		do := "delete keys and compact, or raise the quota; then run: etcdctl alarm disarm"
+		do := "raise the quota, or save a backup, delete keys and compact; then run: " +
+			"etcdctl alarm disarm"
 		if alarm == "CORRUPT" {
 			do = "replace the node whose data differs (synod member replace NODE); then run: " +
 				"etcdctl alarm disarm"

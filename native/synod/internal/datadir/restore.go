@@ -17,6 +17,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/rsm/backup"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/snapfile"
@@ -178,7 +179,8 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	}
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
 	defer bar.End()
-	file, done, err := decompressSnapshot(file, f.dir)
+	// Prefer the data directory's disk, because the temporary directory may be small or in memory.
+	file, done, err := backupfile.Unpack(file, f.dir, filepath.Dir(filepath.Clean(f.dir)))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -189,7 +191,7 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	}
 	f.snapshotOptions.Progress = bar.Show
 	s, held, err := snapfile.Read(file, info.Size(), f.snapshotOptions, node.NewBuilder())
-	if errors.Is(err, snapfile.ErrNoSum) && isBoltDatabase(readFileHeader(file)) {
+	if errors.Is(err, snapfile.ErrNoSum) && backupfile.IsDatabase(backupfile.ReadHeader(file)) {
 		err = fmt.Errorf("%w; if the database is complete, read it with --skip-hash-check", err)
 	}
 	return s, held, err
