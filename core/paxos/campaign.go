@@ -84,7 +84,10 @@ func (r *Replica) onOwnPromise(b Ballot) {
 // hear the replies must stop sending them (B-52).
 func (r *Replica) repeatPrepare() {
 	e := &r.elector
-	if r.canReachBothQuorums() {
+	if r.abandonStalledCampaign() {
+		return
+	}
+	if r.mayWinElection() {
 		e.quorumSeenAt = r.now
 	}
 	if r.now-e.quorumSeenAt > r.config.Election {
@@ -111,9 +114,13 @@ func (r *Replica) repeatPrepare() {
 // "recently" lasts. A candidate that must first fetch chosen entries does not count as making
 // progress.
 func (r *Replica) madeRecentPhase1Progress() bool {
-	e := &r.elector
 	return r.role == Candidate && r.proposer.peerChosenPrefix == 0 &&
-		r.now-e.lastProgressAt <= 2*r.config.Election+4*e.promiseWriteTime
+		r.now-r.elector.lastProgressAt <= r.phase1Patience()
+}
+
+// phase1Patience returns how long a campaign may go without progress before it counts as stalled.
+func (r *Replica) phase1Patience() Time {
+	return 2*r.config.Election + 4*r.elector.promiseWriteTime
 }
 
 // onPromise handles one Promise message; a large promise is split into several. A leader keeps
@@ -203,6 +210,7 @@ func (r *Replica) becomeLeader() {
 	r.updateInflightLimit()
 	r.sentChosenPrefix, r.leaderVotes.lastSentSlot = 0, 0
 	r.lastSlotToRepropose = r.proposer.lastReportedSlot
+	r.fillSlotsWithLostVotes(r.slotsWithLostVotes().Hi)
 	r.repropose()
 }
 

@@ -23,7 +23,10 @@ type Config struct {
 	// is Election / 10.
 	Beat Time
 	// Delay is added to the election timeout, which makes this node less likely to become leader.
-	// It may be at most one hour.
+	// It may be at most one hour. From rules 2 on, it does not apply while the node has lost votes.
+	//
+	// Deprecated: A delay also prolongs the outage when only this node can lead. To prefer another
+	// node, call [Replica.Transfer] instead.
 	Delay Time
 	// Lease is how long an acceptor refuses promises to other nodes after it has confirmed a
 	// leader's reads. It must be the same on all nodes, and 0 disables leases. Drift is the maximum
@@ -32,16 +35,17 @@ type Config struct {
 	// Contacts are nodes that receive this node's heartbeats in addition to the known voters. A new
 	// node that is not in any configuration yet uses them to find the cluster.
 	Contacts NodeSet
-	// Rules selects the version of the rules for progress. New programs should set it to 1. With 0,
+	// Rules selects the version of the rules for progress. New programs should set it to 2. With 0,
 	// the replica follows the rules of release 0.3, so that earlier runs can be reproduced. Version
 	// 1 reports when a membership change is complete (see [Output.Settled]), fetches missed entries
-	// from one peer at a time, and recovers faster with a witness. Nodes with different rules work
-	// in one cluster, and a node may change its rules when it restarts.
+	// from one peer at a time, and recovers faster with a witness. Version 2 also stays available
+	// after a disk has lost votes (see [Replica.Replay]). Nodes with different rules work in one
+	// cluster, and a node may change its rules when it restarts.
 	Rules uint8
 }
 
 // newestProtocolVersion is the highest valid value of Config.Rules.
-const newestProtocolVersion = 1
+const newestProtocolVersion = 2
 
 const (
 	defaultElectionTimeout Time = 1_000_000_000
@@ -57,7 +61,7 @@ var (
 		"Election, Election must be at most an hour, and Delay must be between 0 and an hour")
 	errElectionTimeoutUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
 		"its unit is nanoseconds")
-	errBadProtocolVersion   = errors.New("paxos: config: Rules must be 0 or 1")
+	errBadProtocolVersion   = errors.New("paxos: config: Rules must be 0, 1 or 2")
 	errInvalidLeaseDuration = errors.New("paxos: config: Lease must be greater than 2 x Beat " +
 		"+ Drift and at most an hour, and Drift must not be negative; " +
 		"set both to 0 to disable leases")

@@ -122,7 +122,8 @@
 // A driver that knows which votes its disk has lost can report them (see [Replica.Replay]). The
 // replica then keeps accepting entries, but its promises leave out those slots, so no candidate
 // takes a lost vote for an empty slot. As a candidate, the replica counts a quorum for each slot
-// separately. Nodes that have lost different votes can therefore still elect a leader.
+// separately. Nodes that have lost different votes can therefore still elect a leader. With
+// rules 2, a leader fills the slots of lost votes even if it has no commands.
 //
 // # Two replicas and a witness
 //
@@ -173,6 +174,7 @@
 //	delete old votes from a witness                    witness.go       trimAndPersist
 //	leave a lost vote out of a promise                 acceptor.go      Report
 //	complete phase 1 despite lost votes                lost_votes.go    countPromisesPerSlot
+//	resolve lost votes, and elect a node that can win  lost_votes_progress.go
 //	replace slots with a snapshot                      snapshot.go      Installed
 //	record in the log that a snapshot was installed    prefix.go        writeSnapshotInstallRecord
 //

@@ -50,6 +50,17 @@ func (r *Replica) resetElectionTimer() {
 	e.electionTimeout = r.config.Election/4 + Time(e.random.next()%jitter) + r.config.Delay
 }
 
+// electionDueAt returns the time at which the election timer expires.
+func (r *Replica) electionDueAt() Time {
+	at := r.elector.timerResetAt + r.elector.electionTimeout
+	// Config.Delay leaves the election to other nodes. If none of them can win, their campaigns
+	// would restart the delay forever.
+	if r.mayBeOnlyElectableNode() {
+		at -= r.config.Delay
+	}
+	return at
+}
+
 // noteLeaderContact resets the election timer if b is the ballot of the current leader. It reports
 // whether b is higher than that ballot, in which case the caller must follow the new leader.
 func (e *elector) noteLeaderContact(b Ballot, now Time) (newer bool) {
@@ -164,8 +175,8 @@ func (r *Replica) campaignIfDue() {
 	}
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
 	// election, and this node must reach the quorums that it needs to win.
-	if r.now-e.timerResetAt >= e.electionTimeout && !r.anyPeerHasStatus(statusLeaderExpected) &&
-		r.canReachBothQuorums() {
+	if r.now >= r.electionDueAt() && !r.anyPeerHasStatus(statusLeaderExpected) &&
+		r.mayWinElection() {
 		r.campaign()
 	}
 }

@@ -21,7 +21,7 @@ func Example() {
 	for i := range nodes {
 		var err error
 		nodes[i], err = paxos.Open(&paxos.Config{Genesis: genesis, Node: paxos.NodeID(i), Life: 1,
-			Disk: genesis.Founders[i], Seed: uint64(i), Rules: 1})
+			Disk: genesis.Founders[i], Seed: uint64(i), Rules: 2})
 		if err != nil {
 			panic(err)
 		}

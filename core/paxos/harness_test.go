@@ -61,6 +61,7 @@ type network struct {
 	sent            map[Kind]int
 	seq             uint64
 	delay           [MaxNodes]Time // Config.Delay of each node
+	newestRules     NodeSet        // nodes with the newest rules; the seed picks those of the rest
 	stalledDisks    NodeSet        // nodes whose disk writes never finish
 	clockFaults     bool           // enables clock jumps, pauses and one-way links
 	maxCommandBytes int            // maximum command size
@@ -162,6 +163,9 @@ func (w *network) start(nd *simNode) {
 	}
 	c.Delay, c.Lease = w.delay[nd.id], w.lease
 	c.Rules = uint8(w.seed>>(1+nd.id%2)) & 1 // some clusters have mixed rules
+	if w.newestRules.Has(nd.id) {
+		c.Rules = newestProtocolVersion
+	}
 	c.Contacts = NodeSet(1<<len(w.nodes) - 1)
 	if nd.r == nil {
 		nd.r = &Replica{}

@@ -13,6 +13,7 @@ package paxos
 //	             is a candidate that is making progress, or its promise is in flight
 //	bit  2       statusCampaignNow: the sender has stepped down, and the recipient should campaign
 //	bit  3       statusDiskBusy: the sender has records that are not durable yet
+//	bit  4       statusLostVotes: the sender has lost votes, in some of the slots of Message.Span
 //	bits 16..31  the nodes that the sender hears
 type peerStatus uint64
 
@@ -21,6 +22,7 @@ const (
 	statusLeaderExpected
 	statusCampaignNow
 	statusDiskBusy
+	statusLostVotes
 )
 
 const statusHeardNodesShift = 16
@@ -78,13 +80,13 @@ func (r *Replica) peersHeardWithin(within Time) (set NodeSet) {
 // heartbeats, which report a leader, expire after that time. If the peers counted as reachable for
 // any longer, the node could start a needless election in between (B-23).
 func (r *Replica) canReachBothQuorums() bool {
-	return r.formsBothQuorumsWith(r.peersHeardWithin(r.heartbeatTTL()))
+	return r.formsQuorumsWith(r.peersHeardWithin(r.heartbeatTTL()), true)
 }
 
-// formsBothQuorumsWith reports whether this node and the nodes in hears form a prepare quorum and
-// an accept quorum in the configuration of every undecided slot. A peer counts only if it also
-// hears this node.
-func (r *Replica) formsBothQuorumsWith(hears NodeSet) bool {
+// formsQuorumsWith reports whether this node and the nodes in hears form a prepare quorum in the
+// configuration of every undecided slot, and also an accept quorum if accept is set. A peer counts
+// only if it also hears this node.
+func (r *Replica) formsQuorumsWith(hears NodeSet, accept bool) bool {
 	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	for i := range list {
 		m := &list[i].Members
@@ -97,7 +99,7 @@ func (r *Replica) formsBothQuorumsWith(hears NodeSet) bool {
 				n++
 			}
 		}
-		if n < max(m.Prepare(), m.Accept()) {
+		if n < m.Prepare() || accept && n < m.Accept() {
 			return false
 		}
 	}
@@ -139,6 +141,9 @@ func (r *Replica) onHeartbeat(m *Message) {
 	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
 	from.status, from.heartbeatChosenPrefix = flags, max(from.heartbeatChosenPrefix, m.Chosen)
+	if flags&statusLostVotes != 0 {
+		r.fillSlotsWithLostVotes(m.Span.Hi)
+	}
 	if m.From == e.leader && flags&statusHasLeader == 0 {
 		e.leader = NoNode // the leader has stepped down
 		e.heartbeatPending = true
@@ -201,6 +206,9 @@ func (r *Replica) sendHeartbeats() {
 	e := &r.elector
 	e.heartbeatPending = false
 	m := Message{Kind: Beat, Chosen: r.chosenPrefixToReport(), Round: uint64(r.heartbeatStatus())}
+	if lost := r.slotsWithLostVotes(); lost.Len() > 0 && r.resolvesLostVotes() {
+		m.Span, m.Round = lost, m.Round|uint64(statusLostVotes)
+	}
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot
 		r.sentChosenPrefix = max(r.sentChosenPrefix, m.Chosen)

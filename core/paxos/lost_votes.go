@@ -67,6 +67,13 @@ func (a *Acceptor) unreadableVoteBallot(s Slot) Ballot {
 	return 0
 }
 
+// wasDamagedInUndecidedSlots reports whether the disk had lost a vote in a slot that is still
+// undecided. The replica may have voted there again since.
+func (r *Replica) wasDamagedInUndecidedSlots() bool {
+	l := r.acceptor.unreadableVotes
+	return l != nil && l.highestSlot > r.log.chosenPrefix
+}
+
 // clearPerSlotPromises prepares for a new campaign, in which the promises for earlier ballots do
 // not count (B-16).
 func (a *Acceptor) clearPerSlotPromises() {
@@ -84,7 +91,7 @@ func (a *Acceptor) clearPerSlotPromises() {
 // After a failed election, several nodes campaign at once, and the lowest ID would lose every time.
 // The number is random, so that it also breaks ties between damaged nodes.
 func (r *Replica) tieBreakRoundsForLostVotes() uint64 {
-	if l := r.acceptor.unreadableVotes; l == nil || l.highestSlot <= r.log.chosenPrefix {
+	if !r.wasDamagedInUndecidedSlots() {
 		return 0
 	}
 	return 1 + r.elector.random.next()%4

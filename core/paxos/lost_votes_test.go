@@ -190,12 +190,16 @@ func TestLogReplayRefusesAMalformedRecordOfLostVotes(t *testing.T) {
 // loseVotes crashes a node, and restarts it without a random part of its undecided votes. It
 // returns how many it has lost.
 func (w *network) loseVotes(nd *simNode) (lost int) {
+	return w.loseVotesIf(nd, func(Slot) bool { return w.rng.Intn(2) == 0 })
+}
+
+func (w *network) loseVotesIf(nd *simNode, isLost func(Slot) bool) (lost int) {
 	w.crash(nd)
 	w.start(nd)
 	w.crash(nd)
 	var e Entry
 	for s := nd.r.Prefix() + 1; s <= nd.r.Prefix()+Slot(w.limits.Window); s++ {
-		if b := nd.r.Accepted(s, &e); b != 0 && w.rng.Intn(2) == 0 {
+		if b := nd.r.Accepted(s, &e); b != 0 && isLost(s) {
 			nd.log = append(nd.log, Record{Kind: Unreadable, LSN: nd.log[len(nd.log)-1].LSN + 1,
 				Ballot: b, Span: Span{s, s + 1}})
 			lost++
@@ -213,6 +217,7 @@ func TestNodesAgreeDespiteVotesLostToDiskDamage(t *testing.T) {
 	lost := 0
 	for seed := range int64(300) {
 		w := newNetwork(t, 2+int(seed/2%4), smallLimits(), seed)
+		w.newestRules = NodeSet(w.rng.Intn(64)) // from the next restart on
 		w.commit(1)
 		w.lossPercent = 15
 		for range 60 {

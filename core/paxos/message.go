@@ -77,7 +77,7 @@ type Entry struct {
 // pointer. Fields that a kind does not use are zero.
 //
 //	Kind      Ballot     VBallot     Span              Entries       Round
-//	Beat      leader's                                               sender's status
+//	Beat      leader's               up to lost votes                sender's status
 //	Prepare   requested              slots requested                 1 if a part was lost
 //	Promise   requested  of Entries  slots covered     first slots   oldest slot available
 //	Accept    leader's               slots of Entries  all of Span

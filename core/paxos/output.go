@@ -432,10 +432,9 @@ func (r *Replica) deliverChosen() {
 
 // wakeAt returns the time of the next heartbeat or election timeout, whichever comes first.
 func (r *Replica) wakeAt() Time {
-	e := &r.elector
-	at := e.nextHeartbeatAt
+	at := r.elector.nextHeartbeatAt
 	if r.role != Leader && r.isVoter {
-		if due := e.timerResetAt + e.electionTimeout; due < at && due > r.now {
+		if due := r.electionDueAt(); due < at && due > r.now {
 			at = due
 		}
 	}

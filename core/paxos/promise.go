@@ -183,6 +183,11 @@ func (r *Replica) promiseInFlight() bool {
 	if b == 0 || g.ballot != b || r.now-g.updatedAt > slowDiskTimeoutFactor*r.config.Election {
 		return false
 	}
+	// A promise with gaps never becomes complete, so a candidate that cannot win asks for it
+	// forever. Wait only for the first copy, whose end starts the retry timer.
+	if g.retry.backoff != 0 && r.mayBeOnlyElectableNode() {
+		return false
+	}
 	return g.waitsForDisk || r.peersAwaitingPromise.Has(n) ||
 		r.links[n].messageMayBeQueued(g.sendQueueBytes, r.now-g.updatedAt)
 }

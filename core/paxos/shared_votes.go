@@ -37,8 +37,7 @@ func (r *Replica) ShareVotes(peers NodeSet) { r.leaderVotes.peers = peers }
 func (r *Replica) formsTwoNodeQuorumWith(n NodeID, life Life) bool {
 	// Two nodes that are a quorum now need not be one in the next configuration.
 	changing := r.memberships.count > 1 || r.log.lastConfigSlot > r.log.chosenPrefix
-	repairing := r.acceptor.unreadableVotes != nil &&
-		r.acceptor.unreadableVotes.highestSlot > r.log.chosenPrefix
+	repairing := r.wasDamagedInUndecidedSlots()
 	m := &r.memberships.list[0].Members
 	return !changing && !repairing && m.Accept() <= 2 &&
 		r.isVoter && n != r.config.Node && m.Names(n, life)

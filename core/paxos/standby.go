@@ -55,7 +55,7 @@ func (r *Replica) needsWitnesses() bool {
 	return r.witnessStandby.replicationTargetSetAt < late ||
 		d.numPending > 0 && d.startedAt[d.pendingHead] < late ||
 		r.role == Candidate && r.elector.campaignStart < late ||
-		!r.formsBothQuorumsWith(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses)
+		!r.formsQuorumsWith(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses, true)
 }
 
 // dropWitnessMessages removes the messages addressed to witnesses from the output.

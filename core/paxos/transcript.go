@@ -36,8 +36,8 @@ import "errors"
 // A recording of version 1 begins with event 1, and uses only events 1 to 16. Version 2 begins with
 // event 18, and version 3 is an [Excerpt]. Version 4 is like version 2 or 3, with an origin event
 // before each open or resume. Version 5 may also hold the rebuilt records and lost votes that
-// [Replica.Replay] describes. Version 6 opens with event 26, and its images have more fields. A
-// Player can replay all versions.
+// [Replica.Replay] describes. Version 6 opens with event 26, and its images have more fields.
+// Version 7 differs only in that its rules may be 2. A Player can replay all versions.
 type Transcript []byte
 
 const (

@@ -43,9 +43,9 @@ var multiPaxosOptions = []Option{
 		Doc: "how many commands of the maximum size fit in the window: 2 to 16; 16 by default"},
 	{Name: "entries", Values: []string{"N"},
 		Doc: "how many entries one message or record holds: 1 to 16; 16 by default"},
-	{Name: "rules", Values: []string{"0", "1"},
-		Doc: "the version of the rules for progress: 1 is that of a real node, and 0 reproduces " +
-			"the runs of release 0.3"},
+	{Name: "rules", Values: []string{"0", "1", "2"},
+		Doc: "the version of the rules for progress: 2 is that of a real node, 1 reproduces the " +
+			"runs of release 0.4, and 0 those of release 0.3"},
 	{Name: "pairs", Values: []string{"none", "every-server", "WORD"}, List: true,
 		Doc: "the servers that save a round trip as a follower, if they form a quorum with a " +
 			"leader that is also listed"},

@@ -227,7 +227,7 @@ func (c *Config) Genesis() paxos.Genesis {
 // Core returns the Paxos configuration for this node's replica on the given disk.
 func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Config {
 	core := &paxos.Config{
-		Genesis: g, Node: c.Node, Disk: disk, Seed: seed, Rules: 1,
+		Genesis: g, Node: c.Node, Disk: disk, Seed: seed, Rules: 2,
 		Election: paxos.Time(c.Election), Beat: paxos.Time(c.Beat),
 	}
 	if g.Founders[c.Node] == disk {

@@ -88,7 +88,9 @@ func (l *eventLoop) advanceLogSalvage(b *inputBatch) {
 }
 
 // requestNoopsToUnblockRepair asks the leader to propose no-ops in the slots that hold up a repair.
-// This node can remove its damaged log files only after all slots in them are chosen.
+// This node can remove its damaged log files only after all slots in them are chosen, including
+// those whose votes are intact. The core fills the slots of lost votes by itself, so those are
+// still open here only if the leader runs release 0.4 or earlier.
 func (l *eventLoop) requestNoopsToUnblockRepair() {
 	switch to, leader := l.storage.Repair.AwaitedSlot(), l.replica.LiveLeader(); {
 	case to == 0 || leader == paxos.NoNode:
@@ -99,8 +101,8 @@ func (l *eventLoop) requestNoopsToUnblockRepair() {
 	}
 }
 
-// proposeNoops proposes no-ops until all slots up to the given one are chosen, for a peer that may
-// have lost its votes in those slots.
+// proposeNoops proposes no-ops until all slots up to the given one are chosen, for a node that is
+// replacing the log files with those slots.
 func (l *eventLoop) proposeNoops(to paxos.Slot) {
 	// A leader of an earlier release does not understand Fill requests, so its followers propose
 	// the no-ops instead.
