@@ -64,6 +64,11 @@ func (r *Replica) onNonMemberMessage(m *Message) {
 	r.slowPathPending = true
 	if m.Kind == Beat {
 		r.notePeerContact(m)
+		if r.config.Rules >= 2 {
+			// The sender may be a replaced disk that has kept running. If its last status as a
+			// voter stayed in force, it could announce a leader or a candidate forever.
+			r.elector.peers[m.From].status = 0
+		}
 	}
 	switch {
 	case m.Kind != Beat && m.Kind != Prepare && m.Kind != Accept:

@@ -391,3 +391,19 @@ func TestNodeWithAnElectionDelayLeadsOnlyIfNoOtherCan(t *testing.T) {
 		w.requireStableLeader()
 	}
 }
+
+func TestReplacedDiskThatKeepsRunningDoesNotPreventElections(t *testing.T) {
+	s := soloWithRules(t, 2)
+	s.step(s.heartbeat(2, statusHasLeader|statusLeaderExpected))
+	m, err := NewMembers(2, 2, s.r.Voter(0, DiskID{1}), s.r.Voter(1, DiskID{2}),
+		s.r.Voter(2, DiskID{9}))
+	require.NoError(t, err)
+	s.stepChosen(1, configEntry(1, m))
+	for range largeLimits().Window {
+		s.persist()
+		s.execute()
+		s.stepChosen(1, Entry{Kind: Noop})
+	}
+	require.Equal(t, m, s.r.Members())
+	require.Positive(t, s.wait(300*millisecond, 0, func() {}))
+}

@@ -90,7 +90,7 @@ func TestIntactNodeCampaignsOnlyWithAQuorumOfIntactNodes(t *testing.T) {
 func TestDamagedCandidateBeginsAgainAfterItsCampaignStalls(t *testing.T) {
 	s := damagedSoloWithRules(t, 2)
 	s.campaign()
-	s.promise(2, Message{Span: Span{1, 1}, Chosen: 1}) // this peer is ahead, and never answers again
+	s.promise(2, Message{Span: Span{1, 1}, Chosen: 1}) // this peer is ahead, and then crashes
 	for first := s.r.Ballot(); s.r.Ballot() == first; {
 		require.Less(t, s.now, 700*millisecond)
 		s.wait(10*millisecond, 0, func() {})
@@ -134,4 +134,17 @@ func TestNewLeaderFillsTheSlotsOfItsOwnLostVotes(t *testing.T) {
 	s.promise(1, s.emptyPromise())
 	s.promise(2, s.emptyPromise())
 	require.Equal(t, Slot(10), s.r.proposer.nextSlot)
+}
+
+func TestPeerThatHasLostItsWholeWindowCountsForLaterSlots(t *testing.T) {
+	c := configOf(4, 0, smallLimits(), 1)
+	c.Rules = 2
+	s := withLostVote(t, 4, c)
+	s.campaign()
+	for _, m := range promiseWithVote(lostBallot, "b") {
+		s.promise(1, m)
+	}
+	require.Equal(t, Candidate, s.r.Role())
+	s.promise(2, Message{Span: Span{Slot(smallLimits().Window) + 1, Forever}})
+	require.Equal(t, Leader, s.r.Role())
 }
