@@ -1,8 +1,8 @@
-// Command simulate runs the adversary and swarm simulators with fixed seeds. With -search, it then
-// runs the library's exhaustive searches of the replica. At the first failure, it prints one line
-// and exits with status 1.
+// Command simulate runs the adversary, the check of progress and the swarm with fixed seeds. With
+// -search, it then runs the library's exhaustive searches of the replica. At the first failure, it
+// prints one line and exits with status 1.
 //
-//	go run ./.ci/simulate [-adversary N] [-swarm N] [-search]
+//	go run ./.ci/simulate [-adversary N] [-states N] [-swarm N] [-search]
 //
 // It contains no regression tests, so it shows which bugs the simulators find on their own. The
 // coverage check and `make mutants-sim` both use it.
@@ -24,10 +24,12 @@ func main() {
 	adversary := flag.Uint64("adversary", 3000, "number of seeds for the adversary")
 	swarm := flag.Uint64("swarm", 400,
 		"number of seeds for the swarm; a quarter as many also run with a witness")
+	states := flag.Uint64("states", 500, "number of states from which to check progress")
 	search := flag.Bool("search", false, "also run the searches of X-19 and X-20")
 	flag.Parse()
 	debug.SetGCPercent(400)
 	runFuzzCampaign("--adversary", *adversary, fuzz.Shape{Adversary: true})
+	runFuzzCampaign("--progress", *states, fuzz.Shape{Progress: true})
 	runFuzzCampaign("", *swarm, fuzz.Shape{})
 	runFuzzCampaign("--witness", *swarm/4, fuzz.Shape{Witness: true})
 	if *search {

@@ -108,6 +108,12 @@ type multiPaxosCluster struct {
 	slowServers                        paxos.NodeSet
 	witnesses                          paxos.NodeSet
 	voteSharingServers                 paxos.NodeSet
+	olderServers                       paxos.NodeSet // servers that have rules 0 until they restart
+	delayedServers                     paxos.NodeSet
+	electionDelay                      paxos.Time // see paxos.Config.Delay
+	extraTicks                         tickMoment
+	startsDespiteDamage                bool
+	hidesLostVotes                     bool
 	witnessCapacityBytes               int        // how many bytes of votes a witness keeps
 	maxBatchDelay                      sim.Micros // how long a server may collect messages
 	// padded entry data of each command that is declared larger than its text
@@ -142,6 +148,9 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseQuorumPairsOption(p, o); err != nil {
 		return nil, err
 	}
+	if err := e.parseDriverOptions(p, o); err != nil {
+		return nil, err
+	}
 	if text := o.Word("batch"); text != "at-once" {
 		e.maxBatchDelay = parseMicros(text)
 	}
@@ -171,7 +180,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 		return nil, err
 	}
 	e.invariantChecker = invariant.New(&e.genesisConfig)
-	if p.Forgets {
+	if p.Forgets || e.hidesLostVotes {
 		// Disable the invariant checks, because no replica can satisfy them on a disk that loses
 		// durable records.
 		e.invariantChecker = &invariant.Checker{}
@@ -215,6 +224,7 @@ type multiPaxosServer struct {
 	walRecords          []walRecordLocation          // log records on disk, oldest first
 	unsyncedRecords     []walRecordLocation          // records that are not durable yet
 	snapshot            storedSnapshot
+	damagedLog          *damagedLog // not nil while the server fetches lost entries
 
 	unansweredCommands []sim.Value // client requests that this server has not executed
 	unproposedCommands []sim.Value // the client commands that are not yet proposed
@@ -238,9 +248,11 @@ type multiPaxosServer struct {
 func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	out.Free()
 	now := paxos.Time(in.Now) * 1000
+	if !m.started {
+		return m.stepBeforeStart(in, now, out)
+	}
+	m.tickIfAsked(tickBeforeInput, now)
 	switch in.Kind {
-	case sim.Boot:
-		m.boot(in.Disk, now, out)
 	case sim.Deliver:
 		m.deliver(in, now, out)
 	case sim.Fired:
@@ -284,12 +296,42 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	default:
 		return "servers in this protocol only replicate commands from clients"
 	}
-	if m.maxBatchDelay > 0 && in.Kind != sim.Boot {
+	if m.maxBatchDelay > 0 {
 		m.scheduleOutputDrain(in, out)
 	} else {
 		m.drainOutput(now, out)
 	}
 	return ""
+}
+
+// stepBeforeStart boots the server. That takes several steps if it must fetch lost entries.
+func (m *multiPaxosServer) stepBeforeStart(in *sim.Input, now paxos.Time, out *sim.Out) string {
+	if in.Kind == sim.Boot {
+		m.boot(in.Disk, now, out)
+	} else if refusal := m.stepWhileFetchingLostEntries(in, now, out); refusal != "" {
+		return refusal
+	}
+	if m.started {
+		m.drainOutput(now, out)
+	}
+	return ""
+}
+
+// A tickMoment is a set of moments at which a server calls Tick although its timer is not due. The
+// contract of Replica allows that at any time.
+type tickMoment uint8
+
+const (
+	tickBeforeInput tickMoment = 1 << iota
+	tickBeforeDrain
+	tickAtRandom // only at half of those moments
+)
+
+func (m *multiPaxosServer) tickIfAsked(moment tickMoment, now paxos.Time) {
+	if m.extraTicks&moment != 0 && (m.extraTicks&tickAtRandom == 0 ||
+		sim.Own(m.runConfig.Seed, m.self, 1+uint64(moment), uint64(now))%2 == 0) {
+		m.replica.Tick(now)
+	}
 }
 
 // isKeepaliveMessage reports whether an idle cluster keeps sending this kind of message. That is

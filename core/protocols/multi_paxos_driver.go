@@ -15,6 +15,13 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		Seed: sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())), Election: m.electionTimeout,
 		Beat: m.heartbeatInterval, Lease: m.leaseDuration, Drift: m.maxClockDrift(),
 		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.livenessRulesVersion}
+	if m.olderServers.Has(config.Node) && d.Last() == 0 {
+		config.Rules = 0
+	}
+	if m.delayedServers.Has(config.Node) {
+		//lint:ignore SA1019 The field must keep working, so the simulators exercise it.
+		config.Delay = m.electionDelay
+	}
 	if m.genesisConfig.Founders[m.self] == config.Disk {
 		// This is an initial member with its original disk, so it may vote at once. A node with any
 		// other disk must wait until a configuration lists that disk (B-11).
@@ -29,26 +36,41 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 	if n := m.witnesses.Next(0); n != paxos.NoNode {
 		m.diskIDs[n] = m.genesisConfig.Founders[n] // a witness only replies, and announces no disk
 	}
-	replay := func(rec *paxos.Record) {
-		if err := m.replica.Replay(rec); err != nil {
-			panic("protocols: cannot replay a record that the replica wrote: " + err.Error())
-		}
-		m.invariantChecker.Replayed(config.Disk, rec)
-		m.fetchAndCheckReplicaOutput()
-		m.executeChosen(out)
+	if d.Damaged() {
+		m.bootFromDamagedDisk(&config, d, now, out)
+		return
 	}
-	from := m.loadSnapshot(d.Field(diskFieldSnapshot), replay, out)
+	from := m.loadSnapshot(d.Field(diskFieldSnapshot), out)
 	d.Records(func(lsn sim.LSN, b []byte) bool {
 		var rec paxos.Record
 		if _, err := paxos.DecodeRecord(b, &rec, m.decodedEntries[:]); err != nil {
 			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
 		}
 		if rec.LSN > from {
-			replay(&rec)
+			m.replayRecord(&rec, out)
 			m.walRecords = append(m.walRecords, walRecordLocation{lsn, rec.LSN, rec.Span.Hi})
 		}
 		return true
 	})
+	m.startReplica(&config, now)
+}
+
+// replayRecord passes a record to the replica, and executes the entries that it makes chosen.
+func (m *multiPaxosServer) replayRecord(rec *paxos.Record, out *sim.Out) {
+	if err := m.replica.Replay(rec); err != nil {
+		panic("protocols: cannot replay a record that the replica wrote: " + err.Error())
+	}
+	m.invariantChecker.Replayed(m.diskIDs[m.self], rec)
+	if m.observer != nil {
+		observed := *rec // without this copy, every record would escape to the heap
+		m.observer.Replayed(m.diskIDs[m.self], &observed)
+	}
+	m.fetchAndCheckReplicaOutput()
+	m.executeChosen(out)
+}
+
+// startReplica starts the replica after its log has been replayed.
+func (m *multiPaxosServer) startReplica(config *paxos.Config, now paxos.Time) {
 	m.replica.Start(now)
 	if m.voteSharingServers.Has(config.Node) {
 		m.replica.ShareVotes(m.voteSharingServers)
@@ -57,7 +79,7 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		sim.NoNode, now+m.leaseDuration
 	m.invariantChecker.Started(config.Disk, m.replica)
 	if m.observer != nil {
-		m.observer.Started(&config, m.replica)
+		m.observer.Started(config, m.replica)
 	}
 	m.started, m.tracedConfigNumber = true, m.replica.Era().Era
 }
@@ -109,6 +131,7 @@ func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) 
 			// each member's current disk.
 			m.diskIDs[msg.From] = paxos.DiskID(s.Body[n:])
 			if m.witnesses.Has(msg.From) {
+				m.unreportedWitnessSteps.reportDurableToObserver(m.observer)
 				if msg.Life = m.incarnationOfWitness(msg.From); msg.Life == 0 {
 					return
 				}
@@ -218,6 +241,7 @@ func (m *multiPaxosServer) proposeQueuedCommands(out *sim.Out) {
 
 // drainOutput processes the replica's output until there is none left.
 func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
+	m.tickIfAsked(tickBeforeDrain, now)
 	for {
 		m.proposeQueuedCommands(out)
 		m.retryMemberChange(now, out)

@@ -11,6 +11,7 @@ import (
 // one in Place.Observer, to check its runs against the proved model. Package
 // native/internal/conform documents the methods.
 type replicaObserver interface {
+	Replayed(id paxos.DiskID, rec *paxos.Record)
 	Started(c *paxos.Config, r *paxos.Replica)
 	Stepped(id, from paxos.DiskID, now paxos.Time, m *paxos.Message)
 	Persisted(id paxos.DiskID, now paxos.Time, lsn paxos.LSN)

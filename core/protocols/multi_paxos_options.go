@@ -49,6 +49,19 @@ var multiPaxosOptions = []Option{
 	{Name: "pairs", Values: []string{"none", "every-server", "WORD"}, List: true,
 		Doc: "the servers that save a round trip as a follower, if they form a quorum with a " +
 			"leader that is also listed"},
+	{Name: "damage", Values: []string{"stop", "report", "hide"},
+		Doc: "what a server does with a corrupted record: it stays down, or it fetches the " +
+			"chosen entries and reports its lost votes, or it hides that it has lost votes, " +
+			"which is unsafe (B-61)"},
+	{Name: "older", Values: []string{"none", "WORD"}, List: true,
+		Doc: "the servers that have rules 0 until they first restart, as before an upgrade"},
+	{Name: "delay", Values: []string{"none", "TIME"},
+		Doc: "how much longer a delayed server waits before it starts an election"},
+	{Name: "delayed", Values: []string{"every-server", "WORD"}, List: true,
+		Doc: "the servers to which the delay option applies"},
+	{Name: "tick", Values: []string{"timer", "before-input", "before-drain", "random"},
+		Doc: "when a server runs its replica's timers: only when they are due, also before " +
+			"each input, also before it handles the output, or at any of those moments"},
 }
 
 const (
@@ -103,6 +116,33 @@ func (e *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 		if e.leaseDuration-e.maxClockDrift() <= 2*e.heartbeatInterval || e.leaseDuration > 3600e9 {
 			return Error("seven eighths of the lease must be longer than two heartbeat " +
 				"intervals, and the lease at most an hour")
+		}
+	}
+	return nil
+}
+
+// parseDriverOptions reads the options that vary how a server drives its replica.
+func (e *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
+	e.startsDespiteDamage, e.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
+	switch o.Word("tick") {
+	case "before-input":
+		e.extraTicks = tickBeforeInput
+	case "before-drain":
+		e.extraTicks = tickBeforeDrain
+	case "random":
+		e.extraTicks = tickBeforeInput | tickBeforeDrain | tickAtRandom
+	}
+	if o.Word("older") != "none" {
+		if e.olderServers = serversListedInOption(p, o, "older"); e.olderServers == 0 {
+			return Error("older must name a server of this run")
+		}
+	}
+	if text := o.Word("delay"); text != "none" {
+		if e.electionDelay = paxos.Time(parseMicros(text)) * 1000; e.electionDelay > 3600e9 {
+			return Error("delay must be at most an hour")
+		}
+		if e.delayedServers = serversListedInOption(p, o, "delayed"); e.delayedServers == 0 {
+			return Error("delayed must name a server of this run")
 		}
 	}
 	return nil

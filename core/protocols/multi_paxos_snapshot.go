@@ -87,20 +87,25 @@ func (m *multiPaxosServer) replaySnapshotCommands(b []byte, out *sim.Out) {
 
 // loadSnapshot restores the snapshot b from disk, if there is one. It returns the LSN of the last
 // log record that the snapshot covers.
-func (m *multiPaxosServer) loadSnapshot(b []byte, replay func(*paxos.Record),
-	out *sim.Out) paxos.LSN {
+func (m *multiPaxosServer) loadSnapshot(b []byte, out *sim.Out) paxos.LSN {
 	if b == nil {
 		return 0
 	}
-	var header, rec paxos.Record
+	var header paxos.Record
 	n := must(paxos.DecodeRecord(b, &header, m.decodedEntries[:1]))
-	replay(&header)
-	size := must(paxos.DecodeRecord(b[n:], &rec, m.decodedEntries[:1]))
-	m.replaySnapshotCommands(b[n+size:], out)
-	replay(&rec)
-	m.snapshot = storedSnapshot{lastSlot: rec.Chosen, bytes: append([]byte(nil), b[n:]...)}
-	m.snapshotSlot = rec.Chosen
+	m.replayRecord(&header, out)
+	m.replaySnapshot(b[n:], out)
 	return header.LSN
+}
+
+// replaySnapshot restores a snapshot without its header, before the replica has started.
+func (m *multiPaxosServer) replaySnapshot(b []byte, out *sim.Out) {
+	var rec paxos.Record
+	size := must(paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]))
+	m.replaySnapshotCommands(b[size:], out)
+	m.replayRecord(&rec, out)
+	m.snapshot = storedSnapshot{lastSlot: rec.Chosen, bytes: append([]byte(nil), b...)}
+	m.chosenEntries, m.snapshotSlot = m.chosenEntries[:0], rec.Chosen
 }
 
 // sendSnapshot sends the newest snapshot.

@@ -48,6 +48,15 @@ func (d *Disk) Records(yield func(lsn LSN, record []byte) bool) {
 	})
 }
 
+// Undamaged returns a view of the disk in which no record is damaged. It lets a [Salvager] model
+// the redundant summary from which a real node can tell what it has lost. The view shares the
+// disk's memory, so the caller must not retain it.
+func (d *Disk) Undamaged() *Disk {
+	view := *d
+	view.damagedFields, view.damagedLSNs = 0, nil
+	return &view
+}
+
 // Wipes returns the disk's identity number. It starts at 0, and each wipe assigns the next number,
 // because a wiped disk counts as a different disk (B-11). Restoring a backup also restores the
 // number that the disk had at the time.

@@ -3,12 +3,10 @@ package fuzz
 import (
 	"fmt"
 	"runtime/debug"
-	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
 )
 
@@ -42,16 +40,29 @@ type adversary struct {
 // adversary chose, as a plan, and the outcome.
 func (r *Runner) runAdversary(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
 	p, s := randomClusterAndStrategy(seed, shape)
-	return p, r.runManualSchedule(p, whole, func(a *adversary) {
+	moves := func(a *adversary) {
 		a.adversaryStrategy = s
 		a.replayPlan()
 		a.runTactics()
-	})
+		p.ending = a.pickEnding()
+	}
+	if shape.Progress {
+		return r.runEveryEnding(p, whole, moves)
+	}
+	return p, r.runManualSchedule(p, whole, moves)
 }
 
 // runManualSchedule starts a manually scheduled run, and calls moves to execute its steps. It then
 // checks that the cluster recovers.
-func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
+func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) *Outcome {
+	return r.runMoves(p, whole, func(a *adversary) {
+		moves(a)
+		a.checkProgress()
+	})
+}
+
+// runMoves is like runManualSchedule, but ends the run after the moves.
+func (r *Runner) runMoves(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
 	o, p.recoveryScenarioLines = &Outcome{}, nil
 	var header planWriter
 	header.writeHeader(p)
@@ -77,7 +88,6 @@ func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) 
 		}
 	}()
 	moves(a)
-	a.recoverCluster()
 	return o
 }
 
@@ -139,105 +149,6 @@ func (r *Runner) parseStep(line string) (*scenario.Step, error) {
 	}
 	r.parsedStepCache[line] = s.Body[0].(*scenario.Step)
 	return r.parsedStepCache[line], nil
-}
-
-// A cluster must answer livenessProbeCommand within livenessProbeTimeouts election timeouts, not
-// counting the time in which it answers earlier commands.
-const (
-	livenessProbeCommand  = "put(k,last)"
-	livenessProbeTimeouts = 40
-)
-
-// recoverCluster ends all faults except those that the cluster must tolerate, and expects the
-// cluster to answer a command. It depends only on the plan, so it also works for a shrunk plan.
-func (a *adversary) recoverCluster() {
-	p := a.plan
-	down, possible := p.serversDownInRecovery()
-	if !possible {
-		return
-	}
-	end := func(line string) {
-		if a.failure == nil {
-			p.recoveryScenarioLines = append(p.recoveryScenarioLines, "try "+line)
-			a.executeScenarioLine(line)
-		}
-	}
-	// In half of the runs, drop the messages in flight. They could repair the damage that the
-	// adversary has done, and so hide a bug in recovery.
-	if p.Seed%2 == 0 {
-		for _, kind := range []string{"accept", "chosen", "beat"} {
-			end("lose all " + kind)
-		}
-	}
-	for n := range p.serverCount() {
-		switch up := a.simulation.World.Up(sim.Node(n)); {
-		case up && down.has(n):
-			end("crash " + serverName(n+1))
-		case !up && !down.has(n):
-			end("restart " + serverName(n+1))
-		case a.simulation.World.Paused(sim.Node(n)):
-			end("resume " + serverName(n+1))
-		}
-	}
-	to := " to " + a.allServers().String()
-	end("C1 sends " + livenessProbeCommand + to)
-	v := a.simulation.Log.Names.Of(livenessProbeCommand)
-	for waited := 0; waited < livenessProbeTimeouts; {
-		before := a.runner.checker.answeredCount()
-		end("run " + (2 * adversaryElectionTimeout).String())
-		if a.failure != nil || a.runner.checker.commandState(v).answered {
-			return
-		}
-		// The command may be queued behind many others, and a tiny window passes them slowly. Time
-		// in which the cluster answers those does not count.
-		if a.runner.checker.answeredCount() == before {
-			waited += 2
-		}
-		end("C1 resends " + livenessProbeCommand + to)
-	}
-	if a.failure == nil {
-		a.failure = a.runner.checker.newFailure(Unanswered,
-			fmt.Sprintf("a quorum is up and connected, "+
-				"but does not answer a command within %d election timeouts", livenessProbeTimeouts))
-		a.failure.Claim = "not C1 has heard " + livenessProbeCommand
-	}
-}
-
-// serversDownInRecovery returns the servers that stay down during the recovery. It reports false if
-// the cluster cannot be expected to recover.
-func (p *Plan) serversDownInRecovery() (down nodeSet, possible bool) {
-	changes := false
-	for _, s := range p.Steps {
-		switch verb, name, _ := strings.Cut(s.Text, " "); verb {
-		case "members":
-			changes = true
-		case "wipe":
-			n, _ := strconv.Atoi(name[1:])
-			down = down.with(n - 1)
-		}
-	}
-	switch {
-	case !strings.HasPrefix(p.Protocol, Shipping):
-		return 0, false // this protocol does not serve clients
-	case changes && p.protocolOption("witness") != "" &&
-		p.protocolOption("keep") != unlimitedWitnessBytes:
-		// A witness that has discarded votes can only help if both other nodes are there, and one
-		// of them may have left the cluster.
-		return 0, false
-	case changes || p.protocolOption("witness") != "" &&
-		(down != 0 || p.protocolOption("keep") != unlimitedWitnessBytes):
-		// Any server may be needed, for a quorum or for the votes that a witness has forgotten.
-		return 0, down == 0
-	}
-	// Leave only a bare quorum up. Take down the most recent leaders first, because they know the
-	// most.
-	for _, s := range slices.Backward(p.Steps) {
-		if name, ok := strings.CutSuffix(s.Text, " leads"); ok && down.len() < p.faultTolerance() {
-			n, _ := strconv.Atoi(name[1:])
-			down = down.with(n - 1)
-		}
-	}
-	return down, down.len() <= p.faultTolerance()
 }
 
 // observedNodeState returns the state of server n, counted from 0, as observed in the trace.

@@ -48,7 +48,11 @@ func (a *adversary) wipeAndRejoin() {
 		return
 	}
 	n := a.pickLeader()
-	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
+	a.replaceDisk(n, a.pickFromFirstNonEmpty(a.voters(n)&^(1<<n)))
+}
+
+// replaceDisk wipes the disk of server x, and lets leader n make the new disk a voter.
+func (a *adversary) replaceDisk(n, x int) {
 	a.wipeDisk(x)
 	a.catchUpFrom(n, 1<<x, 2)
 	a.advanceClocks(1<<x, adversaryElectionTimeout/4)

@@ -24,6 +24,7 @@ const (
 	traitOneEntryPerMessage                          // each message carries one entry
 	traitSlowLinks                                   // messages wait in send queues
 	traitVoteSharing                                 // followers count the votes of their leader
+	traitLostVotes                                   // servers restart without some of their votes
 )
 
 // networkTactics act on single messages, links and partitions, or set a trap.
@@ -76,12 +77,20 @@ var rareStateTactics = []adversaryTactic{
 		traitLowByteLimit},
 	{(*adversary).overloadQueuesThenElect, []int{0, 0, 0, 0, 0, 0, 0, 10}, traitBatchedInputs},
 	{(*adversary).letFollowerLearnFirst, []int{0, 0, 0, 0, 0, 20}, traitVoteSharing},
+	{(*adversary).electAmongDamagedServers, []int{0, 0, 0, 10, 100}, traitLostVotes},
+	{(*adversary).loseChosenEntries, []int{0, 0, 0, 0, 0, 0, 0, 30}, traitLostVotes},
+	{(*adversary).loseVotesDuringReconfig, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
+		traitLostVotes},
+	{(*adversary).overtakeDamagedCandidate, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 40},
+		traitLostVotes | traitOneEntryPerMessage},
+	{(*adversary).reviveReplacedDisk, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20}, 0},
 }
 
 // witnessTactics are added to rareStateTactics in a cluster that has a witness.
 var witnessTactics = []adversaryTactic{
 	{(*adversary).alternateLeaders, []int{5, 100}, traitSlowDisks},
 	{(*adversary).leaveUnchosenVotes, []int{0, 30}, traitSlowDisks},
+	{(*adversary).leaveUnchosenVotes, []int{0, 0, 0, 200}, traitSlowDisks | traitLostVotes},
 }
 
 // rivalLeaderTactics mostly let one leader take one step of the protocol with a few servers.

@@ -10,6 +10,7 @@ func (a *adversary) runRivalLeaders() {
 	for range a.between(3, 12) {
 		a.hidesNewBallots = !a.oneIn(12)
 		a.rivalTactics.pick(&a.prng)(a)
+		a.maybeLoseVotes()
 		if all, _ := a.leaders(); all.len() > 1 && (a.usesLeases || a.oneIn(4)) {
 			a.sendGetToEveryLeader()
 		}

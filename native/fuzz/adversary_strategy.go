@@ -16,6 +16,7 @@ type adversaryStrategy struct {
 	reordersMessages bool // messages of different kinds overtake each other
 	batchPercent     int  // chance, in percent, that a server delays an input to batch it
 	numTacticsToRun  int  // how many tactics to apply
+	damagePercent    int  // chance, in percent, that a disk loses votes between two moves
 	usesLeases       bool
 	commandsSent     int                        // number of commands sent so far
 	heldLinks        [MaxAdversaryNodes]nodeSet // by sender: the receivers whose messages are held
@@ -142,9 +143,20 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	case r.oneIn(5):
 		option("accept-quorum", r.between(1, p.Servers))
 	}
-	if r.oneIn(2) {
-		option("rules", 1)
+	if s.damagePercent = pick(r, 0, 2, 10); r.oneIn(6) {
+		s.clusterTraits, s.damagePercent = s.clusterTraits|traitLostVotes, pick(r, 3, 10, 25)
 	}
+	if s.hasTrait(traitLostVotes) {
+		p.Protocol += " damage=report"
+		option("rules", pick(r, 0, 1, 2, 2, 2, 2, 2, 2))
+	} else {
+		option("rules", pick(r, 0, 0, 1, 2, 2))
+	}
+	if r.oneIn(6) {
+		p.Protocol += " older=" + serverName(r.between(1, p.Servers))
+	}
+	p.Protocol += randomBeatOption(r, s.usesLeases) +
+		randomDriverOptions(r, p.Servers, adversaryElectionTimeout)
 	if r.oneIn(3) || s.hasTrait(traitVoteSharing) {
 		p.Protocol += randomQuorumPairsOption(r, p.Servers)
 	}

@@ -24,6 +24,7 @@ func (a *adversary) runTactics() {
 	for turn := 0; turn < a.numTacticsToRun && a.scenarioTextBytes < maxPlanBytes &&
 		a.failure == nil; turn++ {
 		a.tactics.pick(&a.prng)(a)
+		a.maybeLoseVotes()
 		if turn%8 == 0 {
 			a.dropMessageBacklog()
 		}

@@ -203,6 +203,9 @@ func (a *adversary) leaveUnchosenVotes() {
 	a.exchangeMessagesAmong(winners.with(n), 1)
 	a.takeStep("lose all chosen")
 	a.takeStep("lose all accept")
+	if a.hasTrait(traitLostVotes) && winners != 0 && !a.oneIn(3) {
+		a.loseVotes(a.pickServer(winners))
+	}
 	work(losers.with(n))
 	work(losers | winners)
 }

@@ -34,6 +34,9 @@ func (a *adversary) alternateLeaders() {
 		if a.oneIn(3) {
 			a.rivalTactics.pick(&a.prng)(a)
 		}
+		if a.hasTrait(traitLostVotes) && a.oneIn(3) {
+			a.loseVotes(a.randomServer())
+		}
 		if a.oneIn(2) {
 			a.catchUpFromWitness()
 		}

@@ -52,8 +52,9 @@ type Found struct {
 
 // Campaign runs a range of seeds in parallel.
 type Campaign struct {
-	config Config
-	seeds  seeds.Range
+	config       Config
+	seeds        seeds.Range
+	searchStates stateSpace // shared by the workers
 }
 
 // NewCampaign returns a campaign that is ready to run.
@@ -114,7 +115,7 @@ func (r *Report) merge(part *Report) {
 // newWorker returns a function that runs one seed and adds its result to r.
 func (c *Campaign) newWorker(r *Report) func(seed uint64) seeds.Outcome {
 	runner := NewRunner()
-	runner.Matrix = &r.Matrix
+	runner.Matrix, runner.searchStates = &r.Matrix, &c.searchStates
 	return func(seed uint64) seeds.Outcome {
 		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
 		r.Last = max(r.Last, seed)

@@ -42,6 +42,12 @@ func (w *simulationChecker) checkNewRecords() *Failure {
 		w.recoveryTimer.observe(r)
 		switch r.Kind {
 		case trace.Violation:
+			// These two checks follow a node, not its disks, so they object when a replaced disk
+			// returns. The model and the invariants check the same rules for each disk.
+			if name := log.Names.Text(r.Note); w.hasRevivedDisk &&
+				(name == "promise" || name == "learn") {
+				continue
+			}
 			f := w.newFailure(log.Names.Text(r.Note), log.Names.Text(r.Value))
 			f.Claim = "breaks " + f.Name
 			w.checkedRecordCount++

@@ -36,6 +36,12 @@
 // configurations in the trace, and lets each leader talk to only as many servers as it needs. That
 // keeps several leaders active, even in different configurations, and fills the replicas' buffers.
 //
+// # Progress
+//
+// A manually scheduled run ends by keeping some servers running. If the model says that they
+// must make progress (see core/docs/guarantees.md), they must answer a write and a read. With
+// [Shape.Progress], the run is repeated for every such set.
+//
 // # Limits
 //
 // Passing runs prove nothing about the runs that were not tried. [Matrix] counts which messages the

@@ -1,6 +1,9 @@
 package fuzz
 
-import "strconv"
+import (
+	"strconv"
+	"strings"
+)
 
 // This file contains the disk and clock faults.
 
@@ -84,4 +87,49 @@ func (w *planGenerator) addClockFault(at Millis) {
 		"clock "+serverName(n)+" rate "+pick(&w.prng, "10%", "50%", "90%", "110%", "200%",
 			"500%"))
 	w.addOptionalStep(at+w.faultDuration(), "clock "+serverName(n)+" rate 100%")
+}
+
+// addLostVotes lets the servers of some plans start from damaged disks, and makes them lose votes.
+// It also varies the settings of the servers. It uses a separate random number generator, so that
+// the rest of a plan does not depend on it.
+func (w *planGenerator) addLostVotes() {
+	p := w.plan
+	if !strings.HasPrefix(p.Protocol, Shipping) {
+		return
+	}
+	defer func(shared prng) { w.prng = shared }(w.prng)
+	w.prng = prng{state: splitMix64(p.Seed + 1<<60)}
+	if w.oneIn(4) {
+		p.Protocol += " tick=" + pick(&w.prng, "before-input", "before-drain", "random")
+	}
+	if w.oneIn(8) {
+		p.Protocol += " older=" + serverName(w.between(1, p.Servers))
+	}
+	if p.protocolOption("damage") != "" || !w.oneIn(3) {
+		return
+	}
+	p.Protocol += " damage=report"
+	w.mayLoseEveryCopy = w.oneIn(3)
+	for range w.between(1, 5) {
+		n, at := w.pickFaultTarget(), Millis(w.intN(int(w.faultsEnd)))
+		if w.hasWitness && n == p.Servers || !w.mayLoseEveryCopy && !w.canLeaveServerDown(n) {
+			continue
+		}
+		w.serverMayStayDown[n] = true
+		w.loseRecentVotes(at, n)
+	}
+}
+
+// loseRecentVotes makes server n vote without hearing the outcome, and restarts it without its last
+// records.
+func (w *planGenerator) loseRecentVotes(at Millis, n int) {
+	name, crashAt := serverName(n), min(at+w.electionTimeout/4, w.faultsEnd)
+	w.addOptionalStep(at, "lose every accepted until "+crashAt.String())
+	w.addOptionalStep(at, "C1 sends "+w.randomCommand()+" "+w.randomCommand()+" to leader")
+	w.addOptionalStep(crashAt,
+		"disk "+name+" corrupts "+pick(&w.prng, "1 record", "1 record", "2 records", "5 records"))
+	w.addStep(crashAt, "restart "+name)
+	if w.oneIn(2) {
+		w.addOptionalStep(crashAt, "restart leader")
+	}
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/synodlab/synod/native/internal/conform"
 )
 
-// Only the whole-node simulation damages records, so the tests of storesim check those actions.
 func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
 	r, total := NewRunner(), conform.Steps{}
 	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}
@@ -22,9 +21,7 @@ func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
 		require.Greater(t, total["learnFromQuorum"], before, "%+v is not checked", shape)
 	}
 	for action, n := range total {
-		needsDamage := action == "loseVote" || action == "reportLostVote" ||
-			action == "recoverLostEntry"
-		require.True(t, n > 0 || needsDamage, action)
+		require.Positive(t, n, action)
 	}
 }
 

@@ -29,6 +29,7 @@ type Plan struct {
 	// and nothing happens unless a step says so. Running it adds a recovery phase, whose lines are
 	// stored in recoveryScenarioLines.
 	ByHand                bool
+	ending                ending
 	recoveryScenarioLines []string
 	Title                 string
 	About                 []string

@@ -12,6 +12,10 @@ type Shape struct {
 	Witness  bool   // there are three servers, and the last is a witness
 	// Adversary lets a scheduler that looks at the state choose each step. Protocol is ignored.
 	Adversary bool
+	// Progress checks that every quorum makes progress from the last state of a run. Without
+	// Adversary, seed n stands for the nth state of an exhaustive search of three servers, and the
+	// other fields are ignored.
+	Progress bool
 }
 
 // Shipping is the protocol of the production replica, which is fuzzed by default.
@@ -37,6 +41,7 @@ type planGenerator struct {
 	hasLease             bool   // reads use leases, so clock drift must be limited
 	needsFastLinks       bool   // heartbeats or commands alone would saturate a slow link
 	witnessDropsVotes    bool   // the witness discards votes, so both other nodes must recover
+	mayLoseEveryCopy     bool   // disks may lose so many votes that the cluster cannot recover
 	maxCommandBurst      int    // maximum number of commands in one step
 	maxCommands          int    // maximum number of commands in the plan
 	stickyClients        bool   // clients retry at the same server, so none may stay down
@@ -48,8 +53,8 @@ type planGenerator struct {
 
 // Draw returns the plan for a seed. The same seed and shape always give the same plan.
 func Draw(seed uint64, shape Shape) *Plan {
-	if shape.Adversary {
-		p, _ := NewRunner().runAdversary(seed, shape, false)
+	if shape.Adversary || shape.Progress {
+		p, _ := NewRunner().runManualSeed(seed, shape, false)
 		return p
 	}
 	w := &planGenerator{prng: prng{state: seed},
@@ -81,11 +86,15 @@ func Draw(seed uint64, shape Shape) *Plan {
 	w.addFaults()
 	w.addOverlappingFaults()
 	w.addProductionOptionsAndSteps()
+	w.addLostVotes()
 	w.healAllFaults()
 	w.maybeUseSlowHardware()
 	w.varyCommandSizes()
 	w.broadcastCommand(p.lastFaultEndTime())
 	w.setClientResponseDeadline()
+	if w.mayLoseEveryCopy {
+		p.Recovers, p.Until = false, p.lastFaultEndTime()+p.Rest
+	}
 	p.sortStepsByTime()
 	return p
 }

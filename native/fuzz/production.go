@@ -23,7 +23,7 @@ func (w *planGenerator) pickProductionOptions() {
 		p.Protocol += " accept-quorum=" + strconv.Itoa(own.between(1, p.Servers))
 	}
 	if !own.oneIn(3) && p.protocolOption("rules") == "" {
-		p.Protocol += " rules=1"
+		p.Protocol += " rules=" + strconv.Itoa(1+min(int(p.Seed%4), 1))
 	}
 	if own.oneIn(2) && p.protocolOption("pairs") == "" {
 		p.Protocol += randomQuorumPairsOption(own, p.Servers)

@@ -17,6 +17,7 @@ type Runner struct {
 	previousRun        *scenario.Run // the previous run, whose memory the next run reuses
 	checker            simulationChecker
 	parsedStepCache    map[string]*scenario.Step // the adversary's moves, by their text
+	searchStates       *stateSpace
 }
 
 // Outcome is the result of one run.
@@ -35,7 +36,7 @@ type Outcome struct {
 // NewRunner returns a new Runner.
 func NewRunner() *Runner {
 	return &Runner{scenarioVocabulary: scenario.Known(),
-		parsedStepCache: map[string]*scenario.Step{}}
+		parsedStepCache: map[string]*scenario.Step{}, searchStates: new(stateSpace)}
 }
 
 // simStepsPerTraceCheck is how many steps are simulated between two checks of the trace.
@@ -76,11 +77,19 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 
 // runSeed runs the plan of a seed.
 func (r *Runner) runSeed(seed uint64, shape Shape, whole bool) *Outcome {
-	if shape.Adversary {
-		_, o := r.runAdversary(seed, shape, whole)
+	if shape.Adversary || shape.Progress {
+		_, o := r.runManualSeed(seed, shape, whole)
 		return o
 	}
 	return r.Run(Draw(seed, shape), whole)
+}
+
+// runManualSeed runs a seed whose plan is known only once it has run.
+func (r *Runner) runManualSeed(seed uint64, shape Shape, whole bool) (*Plan, *Outcome) {
+	if shape.Adversary {
+		return r.runAdversary(seed, shape, whole)
+	}
+	return r.runSearchState(seed, whole)
 }
 
 func (r *Runner) beginRun(text string) (*scenario.Run, error) {

@@ -14,6 +14,7 @@ type traceObserver struct {
 	messageCoverage      *Matrix
 	faultCounts          Faults
 	pastRecoveryDeadline bool
+	hasRevivedDisk       bool                          // a replaced disk is in use again
 	noteKindCache        map[trace.Value]traceNoteKind // cache of classifyTraceNote; never iterated
 	nodes                [trace.MaxNodes]nodeState
 	links                []linkState            // by sender and receiver
@@ -88,6 +89,7 @@ const (
 	diskSlowedNote
 	clockChangedNote
 	diskAlarmNote
+	diskRevivedNote
 )
 
 var traceNoteKindsByText = map[string]traceNoteKind{
@@ -103,6 +105,7 @@ var traceNoteKindsByText = map[string]traceNoteKind{
 	recoveryDeadlineText: recoveryDeadlineNote,
 	"torn record":        tornWriteNote,
 	"disk stalls":        diskSlowedNote,
+	"disk is the backup": diskRevivedNote,
 	trace.Alarm:          diskAlarmNote,
 }
 
@@ -334,6 +337,8 @@ func (c *traceObserver) onAnnotation(r *trace.Record) {
 		c.faultCounts[SlowDisks]++
 	case clockChangedNote:
 		c.faultCounts[Drifts]++
+	case diskRevivedNote:
+		c.hasRevivedDisk = true
 	case diskAlarmNote:
 		c.faultCounts[Alarms]++
 	}

@@ -121,6 +121,7 @@ var scenarioCollections = []scenarioCollection{
 		{44, 49, "Membership changes"},
 		{50, 55, "Quorums and partial network failures"},
 		{56, 60, "Leader changes"},
+		{61, 61, "Damaged disks"},
 	}},
 }
 

@@ -34,7 +34,7 @@ var teachingTopics = []struct{ title, ids string }{
 		T-03 B-23 B-51 B-52 B-54`},
 	{"Disks and restarts", `
 		X-04 L-19 L-23 K-33 K-34 B-04 B-03 K-35 B-02 B-06 B-01 B-30 B-10 B-13 L-20 L-17 B-15
-		E-41 B-21 B-12 B-07 B-08 B-11`},
+		E-41 B-21 B-12 B-07 B-61 B-08 B-11`},
 	{"Multi-Paxos and snapshots", `
 		M-56 E-39 M-55 L-24 X-18 M-58 X-19 B-26 B-29 B-28 B-24 B-56 B-59 B-32 B-55 X-12 E-40
 		B-05 B-33 B-34 B-37`},

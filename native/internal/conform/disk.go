@@ -57,7 +57,11 @@ func (m *Monitor) onWriteDurable(d *nodeTracker, w pendingWrite) {
 
 // Replayed reports a record that a replica has replayed before it starts.
 func (m *Monitor) Replayed(id paxos.DiskID, rec *paxos.Record) {
-	if d := m.beginEvent(id, 0); d != nil && rec.Kind == paxos.Unreadable {
+	d := m.beginEvent(id, 0)
+	if d == nil {
+		return
+	}
+	if d.replaying = true; rec.Kind == paxos.Unreadable {
 		d.unreadableVotes = append(d.unreadableVotes, *rec)
 	}
 }
@@ -71,7 +75,8 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 	if m.window == 0 {
 		m.initCluster(c)
 	}
-	d.nodeID, d.replica, d.now, d.pendingReads = c.Node, r, 0, nil
+	d.nodeID, d.replica, d.now, d.pendingReads, d.replaying = c.Node, r, 0, nil, false
+	m.diskInUse[c.Node] = d
 	// Some writes may have reached the disk although the replica was never told.
 	for _, w := range d.pendingWrites {
 		if b, _ := d.acceptedEntryInMemory(w.slot); w.slot != 0 && b == w.ballot {

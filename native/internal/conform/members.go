@@ -27,6 +27,9 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 	for n := all.Next(0); n != paxos.NoNode; n = all.Next(n + 1) {
 		d := m.nodeTrackerForDisk(g.Members.Disk(n))
 		d.nodeID = n
+		if m.diskInUse[n] == nil {
+			m.diskInUse[n] = d // a witness shows no sign of life until it is needed
+		}
 		added.voters |= d.modelNode.asSet()
 		// A ballot keeps its first owner, so the model rejects a second disk that uses it.
 		if life := g.Members.Life(n); m.ballotOwners.get(n, life) == nil {

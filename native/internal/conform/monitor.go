@@ -23,6 +23,7 @@ type Monitor struct {
 	trackers        []*nodeTracker // by node
 	currentNode     *nodeTracker   // the node whose event is being translated
 	repliesByBallot table1[ballot, *ballotReplies]
+	diskInUse       [paxos.MaxNodes]*nodeTracker // the disk with which each replica last started
 	lastReadID      read
 	stopped         bool
 	err             error
@@ -43,6 +44,8 @@ type nodeTracker struct {
 	nextProposalSlot slot
 	pendingWrites    []pendingWrite
 	unreadableVotes  []paxos.Record // the lost votes of the replay that is in progress
+	replaying        bool           // the replica has begun a replay, and has not started yet
+	firstKeptSlot    slot           // a witness has deleted its votes below this slot
 	hasLostVotes     bool           // the replica has started with lost votes
 
 	pendingReads     []read                      // the reads that have no result yet
@@ -187,6 +190,7 @@ func (m *Monitor) Witnessed(id paxos.DiskID, votes [][]byte, promised ballot, re
 			return
 		}
 		m.onSend(d, &msg)
+		m.noteWitnessReply(d, &msg)
 		replies = replies[n:]
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -100,6 +101,44 @@ func (w *World) damageAllNodes(_ *Process, down time.Duration) {
 			m.disk.DropCache()
 		}
 	}
+}
+
+// loseUndecidedVotes restarts a node without votes in slots that it does not know to be chosen.
+// Random damage rarely hits those, because they are the last records, and are soon superseded. The
+// leader is therefore isolated with commands in flight, until their loss would be detectable.
+func (w *World) loseUndecidedVotes(p *Process, down time.Duration) {
+	const apart = lostRecordDetectableAge + 500*time.Millisecond
+	p = cmp.Or(w.leader(), p)
+	m := p.machine
+	if len(w.processes()) < 2 || !p.Serves() || w.hasUnrepairedDamage() ||
+		!w.operator.bootstrapped || w.now+apart > w.Plan.Duration {
+		return
+	}
+	w.randomEventsPausedUntil = w.now + apart
+	// Depending on the moment of the cut, the votes reach no peer, or are even chosen.
+	w.After(Pick(w.Random, 0, w.Between(0, 2*(w.Plan.LinkTime+w.Plan.DiskTime))), func() {
+		w.logEvent(m.ID, "is isolated with commands in flight")
+		w.isolate(m, apart)
+	})
+	p.Go(func() { w.serviceUnderTest.Overload(p, 1+w.Random.IntN(6), time.Second) })
+	w.After(apart, func() {
+		if p.dead || !w.mayDamageDisk(m) {
+			return
+		}
+		w.crash(p, down/8)
+		contents := w.contentsAfterDamage(m.disk, m.disk)
+		votes := slices.DeleteFunc(contents.logRecords, func(r storedLogRecord) bool {
+			return r.Kind != paxos.Accepted || r.Span.Lo <= contents.chosenPrefix
+		})
+		if len(votes) == 0 {
+			return
+		}
+		r := Pick(w.Random, votes...)
+		if w.damageDiskIfRecoverable(m, Damage{flippedBit, r.file, r.endOffset - 1},
+			damageLosesEntries) {
+			m.disk.DropCache()
+		}
+	})
 }
 
 // crashDuringRepair often makes a process that has begun a repair die in the middle of it.

@@ -36,6 +36,10 @@ const (
 	lostDiskFault         = "lost disk"
 )
 
+// startWithLostVotes is the name under which a result counts the starts of replicas that have lost
+// votes, whichever fault caused that.
+const startWithLostVotes = "start with lost votes"
+
 var faultKinds = []faultKind{
 	{"crash", "", (*World).crash},
 	{"power cut", "", (*World).cutPower},
@@ -59,6 +63,7 @@ var faultKinds = []faultKind{
 	{damagedFileFault, fileDamageFaultGroup, (*World).damageOneNode},
 	{"damaged files everywhere", fileDamageFaultGroup, (*World).damageAllNodes},
 	{"damaged snapshot after an install", fileDamageFaultGroup, (*World).damageInstalledSnapshot},
+	{"lost votes", fileDamageFaultGroup, (*World).loseUndecidedVotes},
 }
 
 func faultNamed(name string) faultKind {
@@ -318,10 +323,10 @@ func (w *World) runMaintenanceCommands(p *Process, _ time.Duration) {
 	})
 }
 
-// FaultNames returns the name of each kind of fault.
+// FaultNames returns the names under which a result counts faults.
 func FaultNames() (names []string) {
 	for _, f := range faultKinds {
 		names = append(names, f.name)
 	}
-	return names
+	return append(names, startWithLostVotes)
 }

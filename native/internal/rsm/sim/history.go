@@ -72,6 +72,10 @@ func (o *replicaObserver) Replayed(rec *paxos.Record) {
 
 func (o *replicaObserver) Started() {
 	o.process.world.checkDurability(o.process.machine, o.replica, o.replayedRecords)
+	if slices.ContainsFunc(o.replayedRecords,
+		func(r paxos.Record) bool { return r.Kind == paxos.Unreadable }) {
+		o.process.world.result.Faults[startWithLostVotes]++
+	}
 	for i := range o.replayedRecords {
 		o.invariants.Replayed(o.diskID, &o.replayedRecords[i])
 		o.conformanceMonitor().Replayed(o.diskID, &o.replayedRecords[i])

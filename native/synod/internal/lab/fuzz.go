@@ -31,6 +31,7 @@ type fuzzFlags struct {
 	showScenario, withWitness bool
 	adversarialScheduler      bool
 	simulateWholeNodes        bool
+	checkProgress             bool
 	shrinkBudget              fuzz.Budget // for shrinking a failure
 	publicURL                 string
 	seedGiven                 bool   // --seed was given
@@ -59,9 +60,14 @@ slowly, R also includes the time to work off its backlog.
 With --adversary, nothing is left to chance or to timers. A scheduler inspects the state of 3 to 7
 nodes and chooses each step: it hides a new ballot from the deposed leader, holds messages back,
 moves each node's clock separately, and gives a node several inputs before it may respond. Then
-the faults end, and a new command must be answered within 40 election timeouts, even if only a
-bare quorum is left. Time in which earlier commands are answered does not count. Use this mode to
-find bugs that need a rare order of events.
+the faults end, and a write and a read must be answered within 40 election timeouts each, even if
+only a bare quorum is left. Time in which earlier commands are answered does not count. Use this
+mode to find bugs that need a rare order of events.
+
+With --progress, a run is repeated for every quorum that could be left at its end, and for the crash
+of each node after a quiet period. With --adversary, this applies to the adversary's runs. Otherwise
+seed N stands for the Nth state of an exhaustive search of three nodes, which has to find all
+earlier states first.
 
 With --whole-node, the cluster consists of complete nodes: the event loop, the log and snapshot
 files on an in-memory disk, and the store with its leases and watches. Power fails, bits flip,
@@ -81,6 +87,7 @@ and 2 for invalid input.`,
 		Example: `  synod fuzz --seeds 1000
   synod fuzz --for 10m --nodes 5
   synod fuzz --adversary --for 10m
+  synod fuzz --progress --seeds 10000
   synod fuzz --whole-node --for 10m
   synod fuzz --seed 43
   synod fuzz --seed 43 --show > 43.synod`,
@@ -104,6 +111,8 @@ and 2 for invalid input.`,
 	flags.BoolVar(&f.withWitness, "witness", false, "simulate clusters of two nodes and a witness")
 	flags.BoolVar(&f.adversarialScheduler, "adversary", false,
 		"let a scheduler that inspects the cluster's state choose each step")
+	flags.BoolVar(&f.checkProgress, "progress", false,
+		"check that every quorum makes progress from the last state of each run")
 	flags.BoolVar(&f.simulateWholeNodes, "whole-node", false,
 		"simulate complete nodes, with their files, leases and watches")
 	flags.IntVar(&f.workers, "workers", 0,
@@ -117,13 +126,20 @@ and 2 for invalid input.`,
 	flags.StringVar(&f.publicURL, "public-url", "", "`URL` of a playground, to prefix the links")
 	c.MarkFlagsMutuallyExclusive("seed", "seeds")
 	c.MarkFlagsMutuallyExclusive("nodes", "witness")
+	c.MarkFlagsMutuallyExclusive("progress", "whole-node")
 	return c
 }
 
 func (f *fuzzFlags) clusterShape() fuzz.Shape {
 	return fuzz.Shape{Servers: f.nodeCount, Protocol: f.protocol, Witness: f.withWitness,
-		Adversary: f.adversarialScheduler}
+		Adversary: f.adversarialScheduler, Progress: f.checkProgress}
 }
+
+// searchesStates reports whether the seeds stand for the states of an exhaustive search.
+func (f *fuzzFlags) searchesStates() bool { return f.checkProgress && !f.adversarialScheduler }
+
+// maxSearchStates limits the seeds of that search, which keeps all earlier states in memory.
+const maxSearchStates = 20_000_000
 
 // maxFuzzNodes is the largest number of servers that can be fuzzed. It stays below a scenario's
 // limit on nodes, which also counts clients.
@@ -150,16 +166,24 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 		return c, errors.New("--for, --events, --workers and --shrink cannot be negative")
 	case f.showScenario && f.json && f.simulateWholeNodes:
 		return c, errors.New("--show prints text, so it cannot be used with --json")
+	case f.searchesStates() && (f.nodeCount != 0 || f.withWitness):
+		return c, errors.New("--progress searches a cluster of three nodes; " +
+			"add --adversary to use --nodes or --witness")
 	case f.showScenario && !f.seedGiven:
 		return c, errors.New("--show requires --seed")
 	case f.seedGiven:
 		c.First, c.Count, c.Whole = f.seed, 1, true
 	case f.seedRange != "":
 		c.First, c.Count, err = parseSeedRange(f.seedRange)
+	case f.searchesStates() && (f.duration > 0 || f.maxEvents > 0):
+		c.Count = maxSearchStates
 	case f.duration > 0:
 		c.First = uint64(time.Now().Unix()) * 1_000_000
 	case f.maxEvents == 0:
 		c.Count = 200
+	}
+	if err == nil && f.searchesStates() && c.First+c.Count-1 > maxSearchStates {
+		err = fmt.Errorf("with --progress alone, seeds must be at most %d", maxSearchStates)
 	}
 	return c, err
 }
@@ -244,6 +268,9 @@ func (f *fuzzFlags) reproduceCommand(seed uint64) string {
 	text := "synod fuzz --seed " + strconv.FormatUint(seed, 10)
 	if f.adversarialScheduler {
 		text += " --adversary"
+	}
+	if f.checkProgress {
+		text += " --progress"
 	}
 	if f.simulateWholeNodes {
 		text += " --whole-node"

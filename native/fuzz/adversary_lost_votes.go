@@ -1,0 +1,235 @@
+package fuzz
+
+import (
+	"slices"
+	"strconv"
+
+	"github.com/synodlab/synod/core/sim"
+)
+
+// This file contains the tactics that make disks lose votes. They may destroy every copy of a vote,
+// after which the cluster must stop rather than guess.
+
+// countRecords returns how many records of the given kind the disk of server n holds.
+func (a *adversary) countRecords(n int, kind string) int {
+	return len(slices.DeleteFunc(a.simulation.World.Stored(nil, sim.Node(n)),
+		func(k string) bool { return k != kind }))
+}
+
+// corruptRecord corrupts a record of the given kind on the disk of server n. age counts back from
+// the newest one. The server notices when it restarts.
+func (a *adversary) corruptRecord(n int, kind string, age int) {
+	if nth := a.countRecords(n, kind) - age; nth > 0 {
+		a.takeStep("disk", serverNameByIndex(n), "corrupts", kind, "#"+strconv.Itoa(nth))
+	}
+}
+
+// loseVotes restarts server n without some of its recent votes.
+func (a *adversary) loseVotes(n int) {
+	if a.witnesses().has(n) {
+		return
+	}
+	for range pick(&a.prng, 1, 1, 1, 2, 3) {
+		a.corruptRecord(n, "accepted", pick(&a.prng, 0, 0, 0, 1, 1, 2, 3))
+	}
+	if a.oneIn(12) {
+		a.corruptRecord(n, pick(&a.prng, "snapshot", "chosen"), 0)
+	}
+	a.takeStep("restart", serverNameByIndex(n))
+}
+
+// maybeLoseVotes runs between other moves, so that lost votes meet every other feature.
+func (a *adversary) maybeLoseVotes() {
+	if a.hasTrait(traitLostVotes) && a.intN(100) < a.damagePercent {
+		leaders, _ := a.leaders()
+		a.loseVotes(a.pickFromFirstNonEmpty(a.allServers() &^ a.randomSubset(leaders)))
+	}
+}
+
+// scatterVotes lets a new leader propose commands, each of which reaches other servers. The leader
+// may learn that some are chosen, but its followers do not. scatterVotes returns the leader.
+func (a *adversary) scatterVotes() int {
+	n := a.pickCandidate()
+	if leaders, newest := a.leaders(); leaders != 0 && a.oneIn(2) {
+		n = newest
+	} else {
+		a.runElection(n, a.pickQuorum(n, preparePhase, 0), 2)
+	}
+	if a.hasTrait(traitReconfig) && a.oneIn(2) {
+		a.commitReconfig(n, a.pickRecipients(n), a.randomMembers(1<<n))
+	}
+	from := serverNameByIndex(n)
+	for range a.between(1, min(a.maxSlotsInFlight(), 4)) {
+		a.sendPuts(n, 1, "")
+		set := pick(&a.prng, a.pickQuorum(n, acceptPhase, 0), a.randomSubset(a.allServers()))
+		if a.deliverRequests(n, set.with(n), "accept"); !a.oneIn(6) {
+			a.takeStep("lose all accept", from, "-> *")
+		}
+	}
+	if a.oneIn(2) {
+		a.takeStep("deliver all accepted * ->", from)
+		a.runServerUntilIdle(n)
+	}
+	a.takeStep("lose all chosen", from, "-> *")
+	return n
+}
+
+// electAmongDamagedServers scatters the votes of several leaders, and destroys some of them. A
+// damaged server then campaigns, with different peers for each ballot, so that it must count a
+// quorum slot by slot.
+func (a *adversary) electAmongDamagedServers() {
+	var damaged nodeSet
+	for range a.between(1, 3) {
+		old := a.scatterVotes()
+		if a.oneIn(2) {
+			old = a.scatterVotes()
+		}
+		for range pick(&a.prng, 1, 1, 2, 2, 3) {
+			n := a.pickFromFirstNonEmpty(a.candidates()&^a.randomSubset(1<<old), a.candidates())
+			a.loseVotes(n)
+			damaged = damaged.with(n)
+		}
+		n := pick(&a.prng, a.pickServer(damaged), a.pickServer(damaged), a.pickCandidate())
+		for range a.between(1, 3) {
+			a.campaignWithFewPeers(n, 1<<old)
+			if a.observedNodeState(n).role == Leader {
+				break
+			}
+			switch a.intN(4) {
+			case 0: // other servers vote after they have reported to the failed ballot
+				old = a.scatterVotes()
+			case 1:
+				a.rivalTactics.pick(&a.prng)(a)
+			}
+		}
+		a.commitCommand(n, a.pickRecipients(n), a.pickMessageKindsToHold()...)
+		a.sendGetToEveryLeader()
+	}
+	if a.oneIn(2) {
+		a.runRivalLeaders()
+	}
+}
+
+// campaignWithFewPeers makes server n campaign, and lets peers answer one at a time. Parts of their
+// promises get lost, and n may fetch entries in between.
+func (a *adversary) campaignWithFewPeers(n int, avoid nodeSet) {
+	defer func(hides bool) { a.hidesNewBallots = hides }(a.hidesNewBallots)
+	a.hidesNewBallots = false
+	set := pick(&a.prng, a.pickQuorum(n, preparePhase, avoid), a.pickQuorum(n, preparePhase, 0),
+		a.randomSubset(a.allServers()), a.allServers())
+	a.awaitLeaseExpiry(n)
+	a.activateWitness(n, set)
+	for range a.between(1, 2) {
+		a.takeStep(serverNameByIndex(n), "leads")
+	}
+	peers := slices.Collect((set &^ (1 << n)).all)
+	shuffle(&a.prng, peers)
+	for _, x := range peers {
+		if a.deliverRequests(n, 1<<x, "prepare"); a.oneIn(5) {
+			a.takeStep("lose promise", serverNameByIndex(x), "->", serverNameByIndex(n))
+		}
+		a.exchangeMessagesWith(n, 1<<x, pick(&a.prng, 1, 1, 3, 5), "accept", "read", "beat")
+	}
+}
+
+// overtakeDamagedCandidate lets the peers of a damaged candidate learn a chosen slot between two
+// parts of their promises. The last part arrives after the candidate has caught up.
+func (a *adversary) overtakeDamagedCandidate() {
+	a.reconnectAll()
+	old := a.pickLeader()
+	n := a.pickFromFirstNonEmpty(a.candidates() &^ (1 << old))
+	peers := a.allServers() &^ nodeSet(0).with(old).with(n)
+	for _, set := range []nodeSet{a.allServers(), peers, peers} {
+		a.sendPuts(old, 1, "")
+		a.deliverRequests(old, set.with(old), "accept")
+	}
+	forEachPeer := func(to int, verbs ...string) {
+		for x := range peers.all {
+			for _, verb := range verbs {
+				a.takeStep(verb, serverNameByIndex(x), "->", serverNameByIndex(to))
+			}
+		}
+		a.runServerUntilIdle(to)
+	}
+	a.takeStep("lose all accept")
+	forEachPeer(old, "deliver accepted", "lose all accepted")
+	a.loseVotes(n)
+	a.awaitLeaseExpiry(n)
+	a.takeStep(serverNameByIndex(n), "leads")
+	a.deliverRequests(n, a.allServers(), "prepare")
+	forEachPeer(n, "deliver promise", "lose all promise")
+	a.hidesNewBallots = false
+	for range 3 {
+		a.exchangeHeartbeats(peers.with(old), 3)
+	}
+	a.advanceClocks(peers.with(n), adversaryElectionTimeout/2)
+	a.tick(n)
+	a.deliverRequests(n, peers, "prepare")
+	forEachPeer(n, "deliver promise")
+	a.exchangeMessagesWith(n, peers, 2, "prepare", "promise", "accept")
+	forEachPeer(n, "deliver promise")
+	a.commitCommand(n, a.pickRecipients(n))
+	a.runRivalLeaders()
+}
+
+// loseChosenEntries makes a leader lose entries that only it knows to be chosen. It asks its peers
+// for them, some of which hold other votes in those slots, or lag further behind.
+func (a *adversary) loseChosenEntries() {
+	a.scatterVotes()
+	n := a.scatterVotes()
+	for range a.between(1, 3) { // each record logs that the earlier slots are chosen
+		a.commitCommand(n, a.pickQuorum(n, acceptPhase, 0), "chosen", "beat", "voted", "fetch")
+		a.takeStep("lose all accept", serverNameByIndex(n), "-> *")
+	}
+	a.corruptRecord(n, "accepted", a.between(1, 3))
+	a.takeStep("restart", serverNameByIndex(n))
+	for range 2 {
+		a.exchangeMessagesWith(n, a.randomSubset(a.allServers()), 4, "accept", "beat")
+		a.tick(n)
+	}
+	a.runRivalLeaders()
+}
+
+// loseVotesDuringReconfig damages a server from which a leader needs a promise for a new
+// configuration.
+func (a *adversary) loseVotesDuringReconfig() {
+	a.reconnectAll()
+	old := a.pickLeader()
+	x := a.pickFromFirstNonEmpty(a.voters(old) &^ (1 << old))
+	for range min(a.maxSlotsInFlight(), 4) {
+		a.sendPuts(old, 1, "")
+		a.deliverRequests(old, nodeSet(0).with(old).with(x), "accept")
+	}
+	a.takeStep("lose all accept")
+	a.takeStep("lose all accepted")
+	a.loseVotes(x)
+	n := a.pickFromFirstNonEmpty(a.candidates() &^ nodeSet(0).with(old).with(x))
+	set := a.pickQuorum(n, preparePhase, nodeSet(0).with(old).with(x))
+	a.runElection(n, set, 2)
+	a.requestReconfig(n, nodeSet(0).with(n).with(x)|a.randomSubset(a.voters(n)))
+	a.exchangeMessagesWith(n, set, 4, "read")
+	a.advanceClocks(1<<x, adversaryElectionTimeout/2)
+	a.sendHeartbeatsTo(n, 1<<x)
+	a.tick(n)
+	a.deliverRequestsAndReplies(n, a.pickRecipients(n).with(x), "prepare", "promise")
+	a.completeReconfig(n, a.pickRecipients(n))
+	a.runRivalLeaders()
+}
+
+// reviveReplacedDisk replaces the disk of a voter, and later starts the old disk again. Its votes
+// must no longer count, even among the messages that the new disk has left in flight.
+func (a *adversary) reviveReplacedDisk() {
+	if a.hasWipedDisk {
+		return
+	}
+	n := a.scatterVotes()
+	x := a.pickFromFirstNonEmpty(a.voters(n) &^ a.witnesses() &^ (1 << n))
+	a.takeStep("crash", serverNameByIndex(x))
+	a.takeStep("disk", serverNameByIndex(x), "backup")
+	a.replaceDisk(n, x)
+	a.scatterVotes()
+	a.takeStep("restart", serverNameByIndex(x), "from backup")
+	a.maybeLoseVotes()
+	a.campaignWithFewPeers(pick(&a.prng, x, a.pickCandidate()), 0)
+	a.runRivalLeaders()
+}
