@@ -22,6 +22,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -65,12 +66,17 @@ func checkCoverage(verbose bool) error {
 }
 
 func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
-	all, reached, exempt := 0, 0, 0
+	all, reached, exempt, exemptReached := 0, 0, 0, 0
 	var missed []string
+	needless := exemptions()
 	for _, b := range blocks {
 		switch {
-		case b.isExempt():
-			exempt += b.statements
+		case slices.ContainsFunc(exemptions(), b.isExemptedBy):
+			if exempt += b.statements; b.reached {
+				exemptReached += b.statements
+			} else {
+				needless = slices.DeleteFunc(needless, b.isExemptedBy)
+			}
 			continue
 		case b.reached:
 			reached += b.statements
@@ -84,11 +90,16 @@ func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
 	if verbose || !enough {
 		fmt.Println(strings.Join(missed, "\n"))
 	}
-	fmt.Printf("the simulators reach %d of %d statements in %s (%.1f%%); %d more are exempt\n",
-		reached, all, coveredPackageDir, 100*float64(reached)/float64(all), exempt)
+	fmt.Printf("the simulators reach %d of %d statements in %s (%.1f%%)\n",
+		reached, all, coveredPackageDir, 100*float64(reached)/float64(all))
+	fmt.Printf("counting the %d exempt statements too, they reach %d of %d (%.1f%%)\n", exempt,
+		reached+exemptReached, all+exempt, 100*float64(reached+exemptReached)/float64(all+exempt))
 	if !enough {
 		return fmt.Errorf("coverage is below %d%%; extend native/fuzz to reach the lines above",
 			minCoveragePercent)
+	}
+	if len(needless) > 0 {
+		return fmt.Errorf("remove these needless lines from exempt.txt: %q", needless)
 	}
 	return nil
 }
@@ -102,24 +113,22 @@ type coverageBlock struct {
 	reached        bool
 }
 
-// isExempt reports whether a rule in exempt.txt matches the block.
-func (b *coverageBlock) isExempt() bool {
-	for line := range strings.Lines(coverageExemptionsText) {
-		switch kind, name, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
-		case "file":
-			if b.file == name {
-				return true
-			}
-		case "func":
-			if b.function == name {
-				return true
-			}
-		case "branch":
-			// Exempt only short branches, since a longer one does more than reject an argument.
-			if b.statements <= 2 && regexp.MustCompile(name).MatchString(b.sourceText) {
-				return true
-			}
-		}
+// exemptions returns the rules in exempt.txt.
+func exemptions() []string {
+	return slices.DeleteFunc(strings.Split(coverageExemptionsText, "\n"),
+		func(line string) bool { return line == "" || line[0] == '#' })
+}
+
+// isExemptedBy reports whether a rule of exempt.txt matches the block.
+func (b *coverageBlock) isExemptedBy(rule string) bool {
+	switch kind, name, _ := strings.Cut(rule, " "); kind {
+	case "file":
+		return b.file == name
+	case "func":
+		return b.function == name
+	case "branch":
+		// Exempt only short branches, since a longer one does more than reject an argument.
+		return b.statements <= 2 && regexp.MustCompile(name).MatchString(b.sourceText)
 	}
 	return false
 }

@@ -37,7 +37,7 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	all = slices.DeleteFunc(slices.Clone(all), func(m mutant) bool {
 		return filepath.Dir(m.file) != "core/paxos" ||
 			strings.HasPrefix(m.expectedSimResult, simResultSafe) ||
-			m.killingPackage != "" || !wanted.MatchString(m.name)
+			m.expectedSimResult == simResultNodeSimKills || !wanted.MatchString(m.name)
 	})
 	if len(all) == 0 {
 		return nil
