@@ -116,5 +116,5 @@ func (c modelMutation) counterexampleGoal(text string) (proofGoal, error) {
 		return proofGoal{}, fmt.Errorf("the model has no invariant %s", c.brokenInvariant)
 	}
 	return proofGoal{c.description + " breaks the proof",
-		assertNegation(inductionStepScript(m, a, fourElementSorts), broken), "sat"}, nil
+		assertNegation(inductionStepScript(m, a, fourElementSorts), broken), "sat", nil}, nil
 }

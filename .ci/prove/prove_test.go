@@ -75,6 +75,34 @@ func TestProverNamesTheObligationThatAFlawedModelFails(t *testing.T) {
 	}
 }
 
+func TestFailedGoalShowsACounterexampleInTheNamesOfTheModel(t *testing.T) {
+	if _, err := exec.LookPath("z3"); err != nil {
+		testenv.Missing(t, "z3 is not installed")
+	}
+	// Only one counterexample exists, because the requirements fix every choice.
+	m, err := parseModel(`ordered sort Ballot
+state promised Ballot
+state voted(b Ballot)
+invariant bounded: forall b Ballot: voted(b) implies b <= promised
+action lower(b Ballot) {
+    require forall c Ballot: c <= promised and voted(c) == (c == promised)
+    require b == none
+    promised := b
+}`)
+	require.NoError(t, err)
+	all := proofGoals(m)
+	require.ErrorContains(t, all[len(all)-1].check("z3", time.Minute), `
+  parameters of lower:
+    b = none
+  the claim is false for:
+    b = Ballot3
+  before the step:
+    promised = Ballot3
+    voted(Ballot3) = true
+  changed by the step:
+    promised = none`)
+}
+
 func TestProofPassesOnlyOnTheExpectedSolverAnswer(t *testing.T) {
 	for commands, passes := range map[string]bool{"echo unsat": true, "echo unknown": false,
 		"echo timeout": false, "echo '(error)'; echo unsat": false, "echo unsat; exit 1": false} {
