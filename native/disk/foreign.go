@@ -81,7 +81,8 @@ func (l *Log) summaryOwners() (all []ID) {
 // each segment's header repeats it, but any one of those files may be foreign.
 func (l *Log) ownerWithoutManifest(present []uint64) (ID, error) {
 	for _, id := range l.summaryOwners() {
-		if slices.ContainsFunc(present, func(seq uint64) bool { return l.segmentOwner(seq) == id }) {
+		confirms := func(seq uint64) bool { return l.segmentOwner(seq) == id }
+		if slices.ContainsFunc(present, confirms) {
 			return id, nil
 		}
 	}

@@ -45,6 +45,9 @@ func removeClusterIDs(t *testing.T, dir string) {
 
 // replaceDisk gives a node a new disk, and waits until that disk votes.
 func (c *cluster) replaceDisk(id paxos.NodeID) {
+	for each := range c.peers { // a wipe during the bootstrap could found two clusters
+		c.execute(each, put("caught", "up"))
+	}
 	c.wipe(id)
 	by := id%3 + 1
 	c.eventually("the new disk to connect", func() bool { return c.bootstrapped(id) })

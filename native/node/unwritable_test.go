@@ -137,7 +137,9 @@ func TestNodeWithPeersNeverRecreatesItsDirectory(t *testing.T) {
 	deleteDir(t, c.dir(leader))
 	c.awaitUnwritable(leader)
 	c.execute(other, put("later", "v"))
-	c.eventually("a hand-over", func() bool { return c.nodes[leader].Status().Role != paxos.Leader })
+	c.eventually("a hand-over", func() bool {
+		return c.nodes[leader].Status().Role != paxos.Leader
+	})
 
 	// Its vote must not complete a quorum.
 	c.stop(other)

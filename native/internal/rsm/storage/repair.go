@@ -104,8 +104,8 @@ func (k *Repair) beginAgain(damage error) {
 }
 
 // needsRepair reports whether a read error of a running node calls for a repair. The node could
-// read all of its files at startup. If it now may not, another user has changed or replaced one, and
-// the open file may no longer be the one that a restart would find.
+// read all of its files at startup. If it now may not, another user has changed or replaced one,
+// and the open file may no longer be the one that a restart would find.
 func needsRepair(err error) bool {
 	return errors.As(err, new(*disk.CorruptError)) || errors.Is(err, fs.ErrPermission)
 }
@@ -144,10 +144,11 @@ func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 // written.
 func (k *Repair) safeToRestart() bool {
 	s, j := k.storage, k.storage.Journal
+	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
 	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing &&
 		(s.Snapshots.diskWasFull || j.failure.Load() != nil ||
 			!s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
-				s.Files.Inventory().Newest >= min(j.repairSegment.maxEarlierSlot, s.replica.Prefix()))
+				s.Files.Inventory().Newest >= covered)
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.

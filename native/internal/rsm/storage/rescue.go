@@ -53,7 +53,8 @@ type partialFS struct {
 
 func (p partialFS) List() ([]string, error) {
 	names, err := p.FS.List()
-	return slices.DeleteFunc(names, func(n string) bool { return slices.Contains(p.hidden, n) }), err
+	isHidden := func(name string) bool { return slices.Contains(p.hidden, name) }
+	return slices.DeleteFunc(names, isHidden), err
 }
 
 func (p partialFS) ReadFile(name string) ([]byte, error) {

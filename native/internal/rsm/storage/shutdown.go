@@ -67,7 +67,7 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 	s.loopTurn.Start(&k.damageCheckJob)
 }
 
-// checkSegmentEnds reads the last record of each log file, which an outdated copy of the file lacks.
+// checkSegmentEnds reads the last record of each log file, which an outdated copy would lack.
 func (s *Storage) checkSegmentEnds() error {
 	r := s.Log.NewReader()
 	_, err := r.Read(s.Log.Status().Durable)

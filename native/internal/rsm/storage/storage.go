@@ -70,7 +70,7 @@ type Storage struct {
 	scrubber           *scrubber
 	machineSlotAtStart paxos.Slot       // the last slot that a machine on disk held at startup
 	shutdown           *pendingShutdown // nil until BeforeStop is called
-	summaryIsNewer     bool             // WritersFile does not list the process that wrote the summary
+	summaryIsNewer     bool             // WritersFile does not list the summary's writer
 	directoryVanished  atomic.Bool
 
 	rescuing         bool               // no node will start from this replay; see rescue.go
