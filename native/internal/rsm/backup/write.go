@@ -62,7 +62,10 @@ const Path = "/backup"
 
 // If a node cannot confirm that it is up to date, its refusal has the header MayBeStaleHeader. A
 // request with the query StaleQuery then gets the state that the node has.
-const MayBeStaleHeader, StaleQuery = "Synod-May-Be-Stale", "stale"
+const (
+	MayBeStaleHeader = "Synod-May-Be-Stale"
+	StaleQuery       = "stale"
+)
 
 // clientStallTimeout is how long a client may stop reading. The space of its snapshot is not freed
 // meanwhile.
