@@ -12,22 +12,22 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// forbiddenFS refuses to read small files once forbidden is set.
-type forbiddenFS struct {
+// exhaustedFS runs out of descriptors for small files once exhausted is set.
+type exhaustedFS struct {
 	*memfs.FS
-	forbidden atomic.Bool
+	exhausted atomic.Bool
 }
 
-func (f *forbiddenFS) ReadFile(name string) ([]byte, error) {
-	if f.forbidden.Load() {
-		return nil, syscall.EACCES
+func (f *exhaustedFS) ReadFile(name string) ([]byte, error) {
+	if f.exhausted.Load() {
+		return nil, syscall.EMFILE
 	}
 	return f.FS.ReadFile(name)
 }
 
 func TestReadErrorThatIsNotDamageIsLoggedWithAdvice(t *testing.T) {
 	t.Parallel()
-	files := &forbiddenFS{FS: memfs.New(64 << 20).Mount()}
+	files := &exhaustedFS{FS: memfs.New(64 << 20).Mount()}
 	c := newCluster(t, 1, func(c *Config) {
 		base.SetOverride(c, func(c *base.Config) {
 			c.Files, c.ScrubPause = files, 10*time.Millisecond
@@ -35,9 +35,9 @@ func TestReadErrorThatIsNotDamageIsLoggedWithAdvice(t *testing.T) {
 	})
 	c.start(1)
 	c.leader()
-	files.forbidden.Store(true)
+	files.exhausted.Store(true)
 	c.awaitLog(1, "the data directory cannot be read")
-	c.awaitLog(1, "belong to the user that runs Synod")
+	c.awaitLog(1, "raise the limit on open files")
 	do(t, c.nodes[1], put("key", "value"))
 	require.NotContains(t, c.logs[1].String(), "damaged")
 }

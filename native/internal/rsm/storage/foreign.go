@@ -46,9 +46,14 @@ const mixedFilesAdvice = "its log files belong to another disk than the files DI
 	"and SUMMARY-2. If those three were copied here, delete them. Otherwise move the copied log " +
 	"files and snapshots away"
 
+// hasOwnLogFile reports whether any log file has an intact header with this disk's ID.
+func (s *Storage) hasOwnLogFile() bool {
+	return slices.ContainsFunc(s.Log.Segments(), func(g disk.Segment) bool { return g.Head != nil })
+}
+
 // logIsForeign reports whether the directory has log files of another disk, and none of its own.
 func (s *Storage) logIsForeign() bool {
-	if slices.ContainsFunc(s.Log.Segments(), func(g disk.Segment) bool { return g.Head != nil }) {
+	if s.hasOwnLogFile() {
 		return false
 	}
 	files := s.cfg.Files

@@ -51,7 +51,7 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	if err == nil {
 		err = d.forceChooseAccepted(s)
 	}
-	if err == nil && s.Slot() == 0 && s.Damage != "" {
+	if err == nil && s.Slot() == 0 && !d.hasOwnLogFile() {
 		err = d.WithAdvice(fmt.Errorf("data directory %s: %s; %w", c.Dir, s.Damage,
 			ErrNothingReadable))
 	}
