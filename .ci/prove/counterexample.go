@@ -53,7 +53,8 @@ func (o *proofObligation) counterexample(solver string, limit time.Duration) str
 	if lines[0] != "sat" || len(lines) != 1+2*len(terms) {
 		return "  z3 found no counterexample with four elements in each sort"
 	}
-	text, section := "  counterexample (anything that is not listed is false or none):", ""
+	text := "  counterexample (element 0 is none, and unlisted values are false or none):"
+	section := ""
 	for i, t := range terms {
 		if lines[1+2*i] == "true" {
 			continue
@@ -150,12 +151,8 @@ func everyArgumentList(params []variable) (all [][]string) {
 
 // elementName returns a name such as Ballot2 for a value that z3 has printed.
 func elementName(sort, value string) string {
-	switch i := slices.Index(finiteElements, value); i {
-	case -1:
-		return value // a truth value or a time
-	case 0:
-		return "none"
-	default:
+	if i := slices.Index(finiteElements, value); i >= 0 {
 		return fmt.Sprint(sort, i)
 	}
+	return value // a truth value or a time
 }

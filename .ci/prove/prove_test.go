@@ -93,14 +93,14 @@ action lower(b Ballot) {
 	all := proofGoals(m)
 	require.ErrorContains(t, all[len(all)-1].check("z3", time.Minute), `
   parameters of lower:
-    b = none
+    b = Ballot0
   the claim is false for:
     b = Ballot3
   before the step:
     promised = Ballot3
     voted(Ballot3) = true
   changed by the step:
-    promised = none`)
+    promised = Ballot0`)
 }
 
 func TestProofPassesOnlyOnTheExpectedSolverAnswer(t *testing.T) {
