@@ -89,3 +89,36 @@ func TestDiskDamageLosesNoWritesInAMixedVersionCluster(t *testing.T) {
 	c.start(2)
 	retry(t, count)
 }
+
+// The damaged node's heartbeats name its lost votes, which release 0.4 must ignore.
+func TestLostVotesAreResolvedBesideNodesOfAnEarlierRelease(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it builds another program")
+	}
+	t.Parallel()
+	old := buildReleased(t, "0.4")
+	c := newProcessCluster(t, "--election", "3s") // the leader must outlast its peers for a moment
+	c.programs = [clusterSize]string{old, old, ""}
+	c.startAll()
+	client := c.client(3)
+	put(t, client, "first", "v")
+	c.member(3, "lead", "3")
+	put(t, client, "second", "v")
+	c.kill(1)
+	c.kill(2)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+	defer cancel()
+	_, err := client.Put(ctx, "unchosen", "only node 3 has voted for this")
+	require.Error(t, err)
+	require.NoError(t, c.stop(3))
+	c.zeroLogFrom(3, "only node 3 has voted for this")
+
+	c.extraArgs = []string{"--election", "400ms"}
+	c.start(3)
+	require.True(t, c.hasUnrepairedDamage(3))
+	c.start(1)
+	c.start(2)
+	c.eventually("the repair", func() bool { return !c.hasUnrepairedDamage(3) })
+	c.kill(1)
+	put(t, c.client(3), "third", "v")
+}
