@@ -56,6 +56,9 @@ type Config struct {
 	// OlderVoters is true if some voters may be running release 0.1 or 0.2. Those releases record
 	// on disk which slots are chosen only when they write their next vote.
 	OlderVoters bool
+	// OlderRules makes the replica follow the rules of release 0.4, so that a simulated node can
+	// stand in for an earlier release.
+	OlderRules bool
 	// OnSync and OnPing, if they are not nil, are called with the duration of each log sync and of
 	// each ping. They may be called from any goroutine.
 	OnSync func(took time.Duration)
@@ -229,6 +232,9 @@ func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Co
 	core := &paxos.Config{
 		Genesis: g, Node: c.Node, Disk: disk, Seed: seed, Rules: 2,
 		Election: paxos.Time(c.Election), Beat: paxos.Time(c.Beat),
+	}
+	if c.OlderRules {
+		core.Rules = 1
 	}
 	if g.Founders[c.Node] == disk {
 		core.Life = FirstLife

@@ -215,6 +215,7 @@ func (w *World) startProcess(m *Machine) {
 		c.Env, c.Files, c.Observer = p, p.fileSystem, p.replicaObserver
 		w.stateMachineCodec = c.Codec
 		c.ScrubPause, c.Priority = w.Plan.ScrubPause, w.Plan.Priorities[m.ID]
+		c.OlderRules = w.Plan.Older && m.ID == 1
 		// With OlderVoters set, the engine commits a no-op after each membership change, for
 		// the sake of voters that run older releases. Turn it off in most runs, because the no-op
 		// would hide a bug that reports a change as done before it is durable.
