@@ -1,7 +1,7 @@
 package storage
 
 import (
-	"cmp"
+	"errors"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -50,7 +50,8 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 			if directory.run(); !directory.present {
 				return
 			}
-			files = cmp.Or(s.Log.CheckHeads(), s.Files.CheckNewest(), s.checkSegmentEnds())
+			// A harmless error from one check must not hide the damage that another has found.
+			files = errors.Join(s.Log.CheckHeads(), s.Files.CheckNewest(), s.checkSegmentEnds())
 			s.Log.NoteDamage(files)
 		},
 		Done: func() error {
