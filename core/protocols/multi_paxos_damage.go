@@ -112,7 +112,7 @@ func (l *damagedLog) addRecord(rec *paxos.Record, damaged bool) {
 }
 
 // continueDamagedReplay replays the chosen entries up to the first one that is lost, and asks the
-// peers for that one. If none is lost, it replays the votes and starts the replica.
+// peers for that entry. If none is lost, it replays the votes and starts the replica.
 func (m *multiPaxosServer) continueDamagedReplay(now paxos.Time, out *sim.Out) {
 	l := m.damagedLog
 	for s := m.replica.Prefix() + 1; s <= l.chosenPrefix; s++ {

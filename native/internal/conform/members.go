@@ -28,7 +28,7 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 		d := m.nodeTrackerForDisk(g.Members.Disk(n))
 		d.nodeID = n
 		if m.diskInUse[n] == nil {
-			m.diskInUse[n] = d // a witness shows no sign of life until it is needed
+			m.diskInUse[n] = d // a witness sends no messages until it is needed
 		}
 		added.voters |= d.modelNode.asSet()
 		// A ballot keeps its first owner, so the model rejects a second disk that uses it.

@@ -57,7 +57,7 @@ type Config struct {
 	// on disk which slots are chosen only when they write their next vote.
 	OlderVoters bool
 	// OlderRules makes the replica follow the rules of release 0.4, so that a simulated node can
-	// stand in for an earlier release.
+	// behave like an earlier release.
 	OlderRules bool
 	// OnSync and OnPing, if they are not nil, are called with the duration of each log sync and of
 	// each ping. They may be called from any goroutine.

@@ -121,7 +121,7 @@ func (s *Storage) tolerateInRescue(err error) error {
 // errNoRecords ends the survey of a rescue in which the log has nothing to offer.
 var errNoRecords = errors.New("the log has no readable record")
 
-// inventIdentity stands in for the lost first record of a log that is being rescued.
+// inventIdentity creates a placeholder for the lost first record of a log that is being rescued.
 func (s *Storage) inventIdentity(v *Survey) error {
 	if v.readableLog.lastLSN == 0 {
 		return errNoRecords

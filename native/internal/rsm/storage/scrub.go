@@ -53,7 +53,7 @@ func (k *scrubber) startIfDue() {
 func (k *scrubber) verifyNextChunk() {
 	s := k.storage
 	if k.logReader == nil {
-		// If a foreign file has replaced one of ours, the pass then finds that one missing.
+		// If a foreign file has replaced a snapshot, the pass then reports that as missing.
 		_, _ = s.Files.SetAsideForeign() // the next pass or snapshot tries again
 		k.logReader, k.snapshotsLeft = s.Log.NewReader(), s.Files.Inventory().Slots()
 		k.nextLSN = s.Log.First()

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// This file handles a node that cannot write its log, for another reason than a lack of space. Its
+// This file handles a node that cannot write its log, for a reason other than a lack of space. Its
 // memory may hold the only copy of the data, so it keeps running. As on a full disk, its records
 // wait in memory, and no vote or acknowledgment that depends on them is sent.
 
@@ -52,7 +52,7 @@ func (j *Journal) stopWriting(err error) {
 // is safe.
 type directoryCheck struct {
 	storage *Storage
-	// These say in which cases the job may create a new directory.
+	// These flags determine when the job may create a new directory.
 	recreateIfDeleted, recreateIfMoved bool
 
 	present, recreated bool

@@ -167,7 +167,7 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 	if err != nil || i < 0 { // a later run has already replaced this backup
 		return err
 	}
-	// A cluster that was restored or created anew has another ID, and must not displace the backups
+	// A restored or recreated cluster has a different ID, and must not displace the backups
 	// of its predecessor.
 	own := slices.DeleteFunc(slices.Clone(all[i:]),
 		func(b savedBackup) bool { return b.cluster != all[i].cluster })
