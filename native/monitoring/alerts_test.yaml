@@ -57,3 +57,18 @@ tests:
       - expr: count by (instance) (count_over_time(ALERTS{alertstate="firing"}[10m]))
         eval_time: 10m
         exp_samples: [{labels: '{instance="lasting"}', value: 1}]
+
+  - name: a node that cannot write its log raises an alert until it can again
+    interval: 1m
+    input_series:
+      - series: synod_disk_unwritable{job="demo", instance="failed"}
+        values: 0 0 1 1 0
+      - series: synod_disk_unwritable{job="demo", instance="healthy"}
+        values: 0x4
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 2m
+        exp_samples: [{labels: '{alertname="SynodDiskUnwritable", instance="failed"}', value: 1}]
+      - expr: count(ALERTS)
+        eval_time: 4m
+        exp_samples: []
