@@ -126,8 +126,11 @@ func (l *Log) rollSegment() error {
 		}
 	}
 	last := l.segments[len(l.segments)-1]
-	s, err := l.newSegment(last.seq+1, l.nextLSN)
-	if err != nil {
+	var s *segment
+	if err := retryIfDeleted(func() (err error) {
+		s, err = l.newSegment(last.seq+1, l.nextLSN)
+		return err
+	}); err != nil {
 		return err
 	}
 	l.filesMu.Lock()

@@ -34,8 +34,23 @@ func (l *Log) RemoveFile(name string) error {
 	return l.fs.SyncDir()
 }
 
+// retryIfDeleted calls create again if its temporary file was deleted before it could be renamed.
+// That leaves the directory unchanged, and is no sign of a failing disk.
+func retryIfDeleted(create func() error) error {
+	const maxAttempts = 3
+	for attempt := 1; ; attempt++ {
+		if err := create(); !Missing(err) || attempt == maxAttempts {
+			return err
+		}
+	}
+}
+
 // replaceFile writes a file under a temporary name, syncs it, and then renames it into place.
 func replaceFile(dir FS, name string, b []byte) error {
+	return retryIfDeleted(func() error { return writeAndRename(dir, name, b) })
+}
+
+func writeAndRename(dir FS, name string, b []byte) error {
 	f, err := dir.Create(name+".new", 0)
 	if err != nil {
 		return err

@@ -2,12 +2,15 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -211,25 +214,91 @@ func TestLogFileThatAnotherUserHasReplacedIsRepaired(t *testing.T) {
 	require.Contains(t, d.Names(), "foreign-log-00000001")
 }
 
+// observedFS calls a function after each change to the directory.
+type observedFS struct {
+	disk.FS
+	changed func()
+}
+
+func (o observedFS) Create(name string, bytes int64) (disk.File, error) {
+	defer o.changed()
+	return o.FS.Create(name, bytes)
+}
+
+func (o observedFS) Rename(from, to string) error {
+	defer o.changed()
+	return o.FS.Rename(from, to)
+}
+
+func (o observedFS) SyncDir() error {
+	defer o.changed()
+	return o.FS.SyncDir()
+}
+
 func TestCleanStopRepairsWhatWasDeletedDuringARepair(t *testing.T) {
 	t.Parallel()
-	for range 10 {
-		d := memfs.New(64 << 20)
-		c := newCluster(t, 1, func(c *Config) {
-			base.SetOverride(c, func(c *base.Config) { c.Files = d.Mount() })
+	// The runs mostly wait for timers, so they need not take turns.
+	var runs sync.WaitGroup
+	var pastTheEnd atomic.Bool
+	for changes := 1; changes <= 40; changes++ {
+		runs.Go(func() {
+			t.Run(fmt.Sprint("after change ", changes), func(t *testing.T) {
+				if !deleteEverythingDuringARepair(t, changes) {
+					pastTheEnd.Store(true)
+				}
+			})
 		})
-		c.start(1)
-		c.fill(1, 0, 10)
-		d.Replace("log-00000001", nil)
-		c.fill(1, 10, 1)
-		c.eventually("the repair's snapshot", func() bool { return len(filesOf(d, "snap-")) > 0 })
-		for _, name := range d.Names() {
-			d.Replace(name, nil)
-		}
-		c.stop(1)
-		c.start(1)
-		require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
 	}
+	runs.Wait()
+	require.True(t, pastTheEnd.Load(), "a repair makes more changes than this test covers")
+}
+
+// deleteEverythingDuringARepair deletes every file after the given number of a repair's changes to
+// the directory, and restarts the node. It reports whether the repair made that many changes.
+func deleteEverythingDuringARepair(t *testing.T, changes int) bool {
+	d := memfs.New(64 << 20)
+	var mu sync.Mutex
+	remaining := -1
+	countDownFrom := func(n int) (reached bool) {
+		mu.Lock()
+		defer mu.Unlock()
+		reached, remaining = remaining == 0, n
+		return reached
+	}
+	var deleted atomic.Bool
+	changed := func() {
+		mu.Lock()
+		due := remaining == 1
+		if remaining > 0 {
+			remaining--
+		}
+		if due {
+			for _, name := range d.Names() {
+				d.Replace(name, nil)
+			}
+			deleted.Store(true)
+		}
+		mu.Unlock()
+		if due {
+			time.Sleep(30 * time.Millisecond) // the stop begins while this job is still running
+		}
+	}
+	c := newCluster(t, 1, func(c *Config) {
+		base.SetOverride(c, func(c *base.Config) { c.Files = observedFS{d.Mount(), changed} })
+	})
+	c.start(1)
+	c.fill(1, 0, 10)
+	d.Replace("log-00000001", nil)
+	c.fill(1, 10, 1)
+	countDownFrom(changes)
+	c.eventually("the deletion, or the end of the repair", func() bool {
+		return deleted.Load() || strings.Contains(c.logs[1].String(), "has been replaced")
+	})
+	reached := countDownFrom(-1)
+	c.stop(1)
+	c.start(1)
+	require.EqualValues(t, 11, c.nodes[1].Status().Store.Keys)
+	return reached
 }
 
 func TestCleanStopNoticesAnOutdatedCopyOfAnEarlierLogFile(t *testing.T) {

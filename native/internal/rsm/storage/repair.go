@@ -91,15 +91,13 @@ func (k *Repair) begin(damage error) {
 }
 
 // beginAgain begins a repair even if one is in progress, because the damage may have hit the files
-// that it has already written. A snapshot that is still being written is good enough.
+// that it has already written. That includes a snapshot whose job has not reported back yet.
 func (k *Repair) beginAgain(damage error) {
 	if !k.Active.Load() {
 		k.begin(damage)
 		return
 	}
-	writing := k.snapshotStarted && k.storage.Snapshots.stateToWrite != nil
 	k.EndSalvage()
-	k.snapshotStarted = writing
 	k.storage.SideFiles.rewriteAll()
 }
 
@@ -225,10 +223,11 @@ func (k *Repair) advanceFileReplacement() {
 		// too. Until now, the only snapshot that covered it may have been the damaged one.
 		k.nextStepAt, j.truncatedUpTo = s.loopTurn.Now+diskRetryInterval, 0
 		snapshots.Rewrite(func(err error) {
+			// If the repair has started over in the meantime, this snapshot does not count.
+			k.snapshotStarted = k.snapshotStarted && err == nil
 			// Skip the pause, so that the repair finishes at the next call of advance. It can
 			// finish only while there is a single snapshot, and the next regular snapshot would add
 			// a second one.
-			k.snapshotStarted = err == nil
 			if k.snapshotStarted && j.firstLSN >= j.repairSegment.firstLSN {
 				k.nextStepAt = 0
 			}

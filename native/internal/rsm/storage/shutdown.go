@@ -82,14 +82,21 @@ func (s *Storage) checkSegmentEnds() error {
 
 // stopNodeIfDoneWaiting stops the node if nothing is left to wait for.
 func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
-	// Two checks of the directory must not overlap, or the older result could come last.
-	if !k.checkStarted && !s.Space.measureJob.Running() {
+	// Two checks of the directory must not overlap, or the older result could come last. Likewise,
+	// a segment that was started before the damage must not be taken for its replacement.
+	rolling := s.Journal.writeJob.Running() && s.Journal.startingSegment
+	if !k.checkStarted && !s.Space.measureJob.Running() && !rolling {
 		k.startLastCheck(s)
 	}
 	var limit paxos.Time
-	if k.checksDirectory() {
+	switch {
+	case k.checksDirectory():
 		limit = shutdownCheckTimeout
-	} else if !s.directoryVanished.Load() && !s.Repair.safeToRestart() {
+		// A slow check proves nothing, so wait for it if the data may depend on its result.
+		if s.Repair.Active.Load() || s.HasOnlyCopy != nil && s.HasOnlyCopy() {
+			limit = shutdownSnapshotTimeout
+		}
+	case !s.directoryVanished.Load() && !s.Repair.safeToRestart():
 		limit = shutdownSnapshotTimeout
 	}
 	if s.loopTurn.Now >= k.requestedAt+limit {
