@@ -64,13 +64,7 @@ func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) 
 // runMoves is like runManualSchedule, but ends the run after the moves.
 func (r *Runner) runMoves(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
 	o, p.recoveryScenarioLines = &Outcome{}, nil
-	var header planWriter
-	header.writeHeader(p)
-	// These lines are never executed. They are added to the header so that the simulator is set up
-	// for large commands, wiped disks and joins, which later steps may use.
-	header.writeLine("C1 sends get(k)", commandSizeClause(p.maxCommandBytes()),
-		"\nwipe S1\njoin S1")
-	run, err := r.beginRun(header.buf.String())
+	run, err := r.beginManualRun(p)
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
@@ -89,6 +83,33 @@ func (r *Runner) runMoves(p *Plan, whole bool, moves func(*adversary)) (o *Outco
 	}()
 	moves(a)
 	return o
+}
+
+// beginManualRun starts a run with the header of p. It caches the parsed header without its seed,
+// because a check of progress starts many short runs that differ in nothing else.
+func (r *Runner) beginManualRun(p *Plan) (*scenario.Run, error) {
+	var header planWriter
+	unseeded := *p
+	unseeded.Seed = 1
+	header.writeHeader(&unseeded)
+	// These lines are never executed. They are added to the header so that the simulator is set up
+	// for large commands, wiped disks and joins, which later steps may use.
+	header.writeLine("C1 sends get(k)", commandSizeClause(p.maxCommandBytes()),
+		"\nwipe S1\njoin S1")
+	text := header.buf.String()
+	if r.parsedHeaderCache[text] == nil {
+		s, err := parseScenario(text, r.scenarioVocabulary)
+		if err != nil {
+			return nil, err
+		}
+		if len(r.parsedHeaderCache) >= 1<<9 {
+			clear(r.parsedHeaderCache)
+		}
+		r.parsedHeaderCache[text] = s
+	}
+	seeded := *r.parsedHeaderCache[text]
+	seeded.Header.Seed = p.Seed
+	return r.beginScenario(&seeded)
 }
 
 // traceHash returns the hash that `synod run` prints for the plan.

@@ -19,3 +19,14 @@ func BenchmarkSeeds(b *testing.B) {
 	b.ReportMetric(float64(events)/b.Elapsed().Seconds(), "events/s")
 	b.ReportMetric(float64(events)/float64(b.N), "events/run")
 }
+
+// BenchmarkProgressSearch measures how many states of the search one core finds and checks.
+func BenchmarkProgressSearch(b *testing.B) {
+	r := NewRunner()
+	r.Matrix = &Matrix{}
+	for seed := uint64(1); b.Loop(); seed++ {
+		if _, o := r.runSearchState(seed, false); o.Failure != nil {
+			b.Fatalf("seed %d: %+v", seed, o.Failure)
+		}
+	}
+}

@@ -69,12 +69,13 @@ func (a *adversary) everyEnding() (all []ending) {
 // returns the first plan that fails, or else the last one. The outcome counts the events of all.
 func (r *Runner) runEveryEnding(p *Plan, whole bool, moves func(*adversary)) (*Plan, *Outcome) {
 	var endings []ending
-	o := r.runMoves(p, whole, func(a *adversary) {
+	o := r.runManualSchedule(p, whole, func(a *adversary) {
 		if moves(a); a.servesClients() {
 			endings = a.everyEnding()
+			p.ending = endings[0]
 		}
 	})
-	for i := 0; i < len(endings) && o.Failure == nil; i++ {
+	for i := 1; i < len(endings) && o.Failure == nil; i++ {
 		p.ending = endings[i]
 		earlier := o
 		o = r.Run(p, whole)

@@ -16,7 +16,8 @@ type Runner struct {
 	scenarioVocabulary *scenario.Vocabulary
 	previousRun        *scenario.Run // the previous run, whose memory the next run reuses
 	checker            simulationChecker
-	parsedStepCache    map[string]*scenario.Step // the adversary's moves, by their text
+	parsedStepCache    map[string]*scenario.Step     // the adversary's moves, by their text
+	parsedHeaderCache  map[string]*scenario.Scenario // see beginManualRun
 	searchStates       *stateSpace
 }
 
@@ -35,8 +36,9 @@ type Outcome struct {
 
 // NewRunner returns a new Runner.
 func NewRunner() *Runner {
-	return &Runner{scenarioVocabulary: scenario.Known(),
-		parsedStepCache: map[string]*scenario.Step{}, searchStates: new(stateSpace)}
+	return &Runner{scenarioVocabulary: scenario.Known(), searchStates: new(stateSpace),
+		parsedStepCache:   map[string]*scenario.Step{},
+		parsedHeaderCache: map[string]*scenario.Scenario{}}
 }
 
 // simStepsPerTraceCheck is how many steps are simulated between two checks of the trace.
@@ -97,6 +99,10 @@ func (r *Runner) beginRun(text string) (*scenario.Run, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.beginScenario(s)
+}
+
+func (r *Runner) beginScenario(s *scenario.Scenario) (*scenario.Run, error) {
 	spare := r.previousRun
 	r.previousRun = nil
 	r.checker.modelMonitor = new(conform.Monitor)
