@@ -90,7 +90,7 @@ groups:
             Run "synod cert renew FILE", and copy the renewed certificate to the node. No restart is
             needed.
       - alert: SynodStoreNearlyFull
-        expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        expr: synod_quota_used_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:

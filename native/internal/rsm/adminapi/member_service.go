@@ -57,10 +57,12 @@ type NodeState struct {
 	Revision  int64    `json:"revision"`
 	Compacted int64    `json:"compacted"` // the compacted revision; -1 if there is none
 	Keys      int64    `json:"keys"`
-	Bytes     int64    `json:"bytes"` // the size of the store
-	Quota     int64    `json:"quota"` // the limit for Bytes; negative if there is none
+	Bytes     int64    `json:"bytes"` // the size of the keys and values
+	Quota     int64    `json:"quota"` // the limit for QuotaUsed; negative if there is none
 	Alarms    []string `json:"alarms,omitempty"`
 	Troubles  []string `json:"troubles,omitempty"`
+	// QuotaUsed is Bytes plus the store's overhead. Releases up to 0.4 do not report it.
+	QuotaUsed int64 `json:"quota_used,omitempty"`
 	// Overload describes the requests that the node has refused recently, if any.
 	Overload base.Overload `json:"overload,omitzero"`
 	// NoStore is true if the node runs a user's state machine (package rsm) instead of the

@@ -16,7 +16,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -325,10 +327,23 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 		}
 		s.addProblem(0, "alarm "+alarm+": writes are refused", do)
 	}
-	if q := self.Quota; q > 0 && len(self.Alarms) == 0 && self.Bytes*100 >= q*quotaWarningPercent {
-		s.addProblem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", self.Bytes*100/q),
+	if self.Quota <= 0 || len(self.Alarms) > 0 {
+		return
+	}
+	if percent := quotaUsed(self) * 100 / self.Quota; percent >= quotaWarningPercent {
+		s.addProblem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", percent),
 			"compact, delete keys, or raise the quota")
 	}
+}
+
+// quotaUsed returns the size of a node's store as its quota counts it.
+func quotaUsed(n *adminapi.NodeState) int64 {
+	if n.QuotaUsed > 0 {
+		return n.QuotaUsed
+	}
+	// Releases up to 0.4 report no overhead. Each key has at least one version, which gives a lower
+	// bound.
+	return node.QuotaNeeded(kv.Stats{Bytes: n.Bytes, Keys: n.Keys, Versions: n.Keys})
 }
 
 func (s *clusterStatus) print(out io.Writer) {
@@ -366,7 +381,7 @@ func (s *clusterStatus) print(out io.Writer) {
 			version = n.Self.Version
 		}
 		if n.Self != nil && !n.Self.NoStore {
-			revision, store = fmt.Sprint(n.Self.Revision), cli.FormatBytes(n.Self.Bytes)
+			revision, store = fmt.Sprint(n.Self.Revision), cli.FormatBytes(quotaUsed(n.Self))
 			if n.Self.Quota > 0 {
 				quota = cli.FormatBytes(n.Self.Quota)
 			}

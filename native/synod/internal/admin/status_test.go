@@ -46,8 +46,10 @@ func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
 			s.Era, s.Leader, s.Nodes[1].Up = 0, 0, false
 			s.Nodes[0].Self.Troubles = []string{"the cluster is not bootstrapped yet"}
 		}, "node 1: the cluster is not bootstrapped yet", "peer addresses", false},
-		"full": {func(s *clusterStatus) { s.Nodes[1].Self.Bytes = 900 << 20 },
-			"node 2: the store uses 87 % of its quota", "compact", false},
+		"full": {func(s *clusterStatus) { s.Nodes[1].Self.QuotaUsed = 900 << 20 },
+			"node 2: the store uses 87 % of its quota", "900.0 MiB", false},
+		"full of small keys in 0.4": {func(s *clusterStatus) { s.Nodes[1].Self.Keys = 6 << 20 },
+			"node 2: the store uses 88 % of its quota", "compact", false},
 		"alarm": {func(s *clusterStatus) {
 			for i := range s.Nodes {
 				s.Nodes[i].Self.Alarms = []string{"NOSPACE"}

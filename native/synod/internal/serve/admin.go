@@ -54,7 +54,7 @@ func (n adminBackend) View() adminapi.View {
 		Applied: uint64(s.Applied), Revision: s.Store.Revision, Compacted: s.Store.CompactRevision,
 		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles,
 		ElectionMS: n.ElectionTimeout().Milliseconds(), Level: s.Level, MaxLevel: kv.Level,
-		Overload: engine.Of(n.Node).Status().Overload}
+		QuotaUsed: node.QuotaNeeded(s.Store), Overload: engine.Of(n.Node).Status().Overload}
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}
