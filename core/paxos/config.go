@@ -39,9 +39,9 @@ type Config struct {
 	// the replica follows the rules of release 0.3, so that earlier runs can be reproduced. Version
 	// 1 reports when a membership change is complete (see [Output.Settled]), fetches missed entries
 	// from one peer at a time, and recovers faster with a witness. Version 2 also stays available
-	// after a disk has lost votes (see [Replica.Replay]), and beside a replaced disk that keeps
-	// running. Nodes with different rules work in one cluster, and a node may change its rules when
-	// it restarts.
+	// after a disk has lost votes (see [Replica.Replay]) and beside a replaced disk that keeps
+	// running, and replaces a crashed leader at once (see [Replica.Suspect]). Nodes with different
+	// rules work in one cluster, and a node may change its rules when it restarts.
 	Rules uint8
 }
 

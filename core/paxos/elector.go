@@ -24,6 +24,7 @@ type elector struct {
 	newConfigPrepareAt       Time           // when the leader began phase 1 for a new configuration
 	promiseDurable           bool           // the candidate's own promise is durable
 	heartbeatPending         bool           // the next Drain sends heartbeats
+	leaderSuspected          bool           // no leader or candidate has been heard since Suspect
 	transferTo               NodeID         // target of a leadership transfer; NoNode if none
 	prepareTargets           NodeSet        // peers to which the next Drain sends a Prepare
 	peersMissingPromiseParts NodeSet        // peers in prepareTargets whose promise was partly lost
@@ -66,6 +67,7 @@ func (r *Replica) electionDueAt() Time {
 func (e *elector) noteLeaderContact(b Ballot, now Time) (newer bool) {
 	if b == e.leaderBallot {
 		e.leader, e.leaderHeardAt, e.timerResetAt = b.Node(), now, now
+		e.leaderSuspected = false
 	}
 	return b > e.leaderBallot
 }
@@ -87,7 +89,7 @@ func (r *Replica) stepDown() {
 		r.elector.heartbeatPending = true // tell the peers to stop waiting for this candidate
 	}
 	r.role = Follower
-	r.elector.leader = NoNode
+	r.elector.leader, r.elector.leaderSuspected = NoNode, false
 	r.elector.prepareTargets = 0
 	r.elector.resendTargets, r.elector.windowFullPeers = 0, 0
 	r.slowPathPending = true
@@ -175,9 +177,12 @@ func (r *Replica) campaignIfDue() {
 	}
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
 	// election, and this node must reach the quorums that it needs to win.
-	if r.now >= r.electionDueAt() && !r.anyPeerHasStatus(statusLeaderExpected) &&
+	first := r.isFirstSuccessor()
+	if (first || r.now >= r.electionDueAt()) && !r.anyPeerHasStatus(statusLeaderExpected) &&
 		r.mayWinElection() {
 		r.campaign()
+		// The other followers are waiting to see whether the first successor campaigns.
+		e.heartbeatPending = e.heartbeatPending || first && r.role == Candidate
 	}
 }
 

@@ -140,6 +140,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 	e := &r.elector
 	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
+	previous := from.status
 	from.status, from.heartbeatChosenPrefix = flags, max(from.heartbeatChosenPrefix, m.Chosen)
 	if flags&statusLostVotes != 0 {
 		r.fillSlotsWithLostVotes(m.Span.Hi)
@@ -154,6 +155,9 @@ func (r *Replica) onHeartbeat(m *Message) {
 	if m.Ballot.Node() != m.From || m.Ballot.Life() != m.Life || m.Ballot == 0 {
 		if m.Chosen > r.log.chosenPrefix {
 			r.scheduleFetch(m.From, m.Chosen, r.config.Beat)
+		}
+		if e.leaderSuspected {
+			r.onStatusWhileSuspecting(previous)
 		}
 		return
 	}

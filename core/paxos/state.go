@@ -153,6 +153,9 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		dst = appendUint64s(dst, uint64(p.peers), uint64(p.sentTo), uint64(p.lastSentSlot),
 			uint64(p.ballot), uint64(p.votedSpan.Lo), uint64(p.votedSpan.Hi))
 	}
+	if e.leaderSuspected {
+		dst = append(dst, '?')
+	}
 	if l := r.acceptor.unreadableVotes; l != nil {
 		dst = appendUint64s(dst, uint64(l.highestSlot))
 		for _, c := range l.slots {

@@ -92,6 +92,9 @@ func (m *stateCodec) visitReplica(r *Replica) {
 	if !m.beforeVersion6 {
 		m.visitVersion6Fields(r)
 	}
+	if r.config.Rules >= 2 { // only recordings of version 7 have these rules, and this field
+		m.visitBools(&r.elector.leaderSuspected)
+	}
 	m.visitWitnessActivation(&r.witnessStandby, &r.memberships)
 	m.visitEntryBufferOverflow(r)
 	m.visitVotesLostOnDisk(&r.acceptor)

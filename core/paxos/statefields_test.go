@@ -54,6 +54,7 @@ func requireFieldsEncoded(t *testing.T, bytesOf func(*Replica) []byte, but ...st
 	visit(soloWithWitness(t, 0).r)
 	visit(newSoloWithLease(t, 0).r)
 	visit(damagedSolo(t, 3).r)
+	visit(soloWithRules(t, newestProtocolVersion).r)
 	var missing []string
 	for path, changed := range seen {
 		if !changed {

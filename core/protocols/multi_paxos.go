@@ -292,7 +292,13 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 			return refusal
 		}
 	case sim.Suspect, sim.Trust:
-		return "replicas in this protocol detect the leader by its heartbeats"
+		if m.livenessRulesVersion < 2 {
+			return "replicas in this protocol detect the leader by its heartbeats"
+		}
+		// The replica trusts a node again as soon as it hears from it.
+		for i := 0; in.Kind == sim.Suspect && i < len(in.Peers); i++ {
+			m.replica.Suspect(now, paxos.NodeID(in.Peers[i]))
+		}
 	default:
 		return "servers in this protocol only replicate commands from clients"
 	}

@@ -25,6 +25,7 @@ func (a *adversary) runTactics() {
 		a.failure == nil; turn++ {
 		a.tactics.pick(&a.prng)(a)
 		a.maybeLoseVotes()
+		a.maybeSuspect()
 		if turn%8 == 0 {
 			a.dropMessageBacklog()
 		}

@@ -57,6 +57,7 @@ func (w *planGenerator) addProductionOptionsAndSteps() {
 	if w.oneIn(4) {
 		w.restartServersWhenIdle()
 	}
+	w.addSuspicions()
 }
 
 // saturateInFlightBytes limits the bytes in flight to the size of a few commands, and sends bursts

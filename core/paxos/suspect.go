@@ -1,0 +1,66 @@
+package paxos
+
+// This file lets the followers of a crashed leader skip the election timeout. It affects only
+// liveness, and a false suspicion is as harmless as a timeout that expires too early.
+//
+// A follower that suspects its leader acts as if the leader's last heartbeat had just expired, and
+// tells its peers at once. The usual conditions for a campaign still apply, so nothing happens
+// while any reachable peer hears the leader. Once none does, one of the followers campaigns
+// immediately. The others start their election timeouts, in case that one fails.
+
+// Suspect reports evidence that the process of node n has stopped, such as a closed connection
+// followed by a refused one. Call it after passing in all messages that were received from n. If n
+// is the leader and the other followers suspect it too, one of them starts an election at once.
+//
+// It is only a hint, and is safe at any time. It never shortens a lease, and the next message from
+// the leader cancels it. It has no effect unless [Config.Rules] is at least 2. A driver that has no
+// such evidence need not call Suspect.
+func (r *Replica) Suspect(now Time, n NodeID) {
+	r.now = max(r.now, now)
+	e := &r.elector
+	// If the leader's heartbeat has expired, the election timeout is already running.
+	if r.config.Rules < 2 || !r.isVoter || r.role != Follower || n >= MaxNodes ||
+		n != e.leader || r.now-e.leaderHeardAt >= r.heartbeatTTL() {
+		return
+	}
+	e.leader, e.leaderSuspected, e.peers[n].status = NoNode, true, 0
+	e.heartbeatPending, e.timerResetAt, r.slowPathPending = true, r.now, true
+	if r.witnessStandby.witnesses != 0 {
+		r.wakeWitnesses()
+	}
+	r.campaignIfDue()
+}
+
+// onStatusWhileSuspecting reacts to a peer's new status without waiting for the next tick.
+func (r *Replica) onStatusWhileSuspecting(previous peerStatus) {
+	e := &r.elector
+	if previous&statusHasLeader != 0 && !r.anyPeerHasStatus(statusHasLeader) {
+		// This node has been telling its peers to expect a leader, and they are waiting for that to
+		// end. Restart the timer, so that the first successor has time to announce its campaign.
+		e.heartbeatPending, e.timerResetAt = true, r.now
+	}
+	if r.isVoter {
+		r.campaignIfDue()
+	}
+}
+
+// isFirstSuccessor reports whether this node is the one that replaces a suspected leader without a
+// timeout. That is the node with the longest chosen prefix, which need not fetch entries first, and
+// among those the one with the lowest ID. The followers agree on it, because they compare the
+// prefixes in the heartbeats that they have exchanged since the crash.
+func (r *Replica) isFirstSuccessor() bool {
+	if !r.elector.leaderSuspected || r.config.Delay > 0 {
+		return false
+	}
+	own := r.chosenPrefixToReport()
+	rivals := r.peersHeardWithin(r.heartbeatTTL()) &^ r.witnessStandby.witnesses
+	for ; rivals != 0; rivals = rivals.withoutFirst() {
+		n := rivals.first()
+		p := &r.elector.peers[n]
+		ahead := p.heartbeatChosenPrefix > own || p.heartbeatChosenPrefix == own && n < r.config.Node
+		if ahead && p.status.nodesHeardBySender().Has(r.config.Node) {
+			return false
+		}
+	}
+	return true
+}
