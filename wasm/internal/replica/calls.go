@@ -35,7 +35,7 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 		limits := paxos.Limits{Window: int(window), EntryBytes: int(entryBytes),
 			WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
 		c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
-			Seed: uint64(seed), Election: millisToNanos(election), Rules: 1}
+			Seed: uint64(seed), Election: millisToNanos(election), Rules: 2}
 		founders, rest := decodeDiskIDs(inputBuffer[:n])
 		name := rest[copy(c.Disk[:], rest):]
 		c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: limits}
