@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -23,6 +24,7 @@ type outboundLink struct {
 func (l *outboundLink) redialLoop(wanted func() bool) {
 	p := l.peer
 	wait, afterBrief := minDialBackoff, minDialBackoff
+	var hurriedAt time.Time
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
 		connected, err := l.dialAndServe()
@@ -34,8 +36,12 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		if lasted >= minStableConnTime {
 			wait, afterBrief = minDialBackoff, minDialBackoff
 		}
+		if connected && !l.isDataConn && time.Since(hurriedAt) >= minStableConnTime {
+			wait, hurriedAt = firstRedialPause, time.Now()
+		}
 		l.markDown(err, lasted)
 		if !connected && !l.isDataConn {
+			l.reportIfStopped(err)
 			p.rotateAddress()
 		}
 		// If the dial failed, an incoming connection from the peer ends the pause early. If a
@@ -53,6 +59,23 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		case <-time.After(wait/2 + rand.N(wait/2)):
 		}
 		wait = min(2*wait, maxDialBackoff)
+	}
+}
+
+// reportIfStopped calls Config.OnStopped if a dial's error shows that the peer's process is gone.
+func (l *outboundLink) reportIfStopped(err error) {
+	const refusedOnWindows = syscall.Errno(10061) // WSAECONNREFUSED
+	t := l.peer.manager
+	if t.cfg.OnStopped == nil ||
+		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, refusedOnWindows) {
+		return
+	}
+	// While another connection lasts, the address may just be wrong, or messages may still arrive.
+	t.mu.Lock()
+	connected := len(t.nodeIDOwners[l.peer.node].conns) > 0
+	t.mu.Unlock()
+	if !connected {
+		t.cfg.OnStopped(l.peer.node)
 	}
 }
 

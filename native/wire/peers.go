@@ -28,6 +28,10 @@ const (
 	// DefaultTimeout is the default for Config.Timeout.
 	DefaultTimeout = 5 * time.Second
 
+	// firstRedialPause follows the end of a heartbeat connection. It is short, because a refusal of
+	// the next dial is the evidence that lets followers replace a crashed leader.
+	firstRedialPause = 2 * time.Millisecond
+
 	minDialBackoff = 50 * time.Millisecond
 	maxDialBackoff = 2 * time.Second
 
@@ -65,6 +69,10 @@ type Config struct {
 	// OnPing, if not nil, is called with the round-trip time of each ping, except for pings on a
 	// separate data connection.
 	OnPing func(node uint8, took time.Duration)
+	// OnStopped, if not nil, is called when a node's process seems to have stopped: its host has
+	// refused a connection, and no other connection with the node remains. All of its messages have
+	// been passed to Receive by then. The call is repeated for each refused dial.
+	OnStopped func(node uint8)
 	// OnDuplicate, if not nil, is called once when a peer reports that another process with this
 	// node's disk is connected to it. By then Peers has closed all connections, and it makes no
 	// more.

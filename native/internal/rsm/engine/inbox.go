@@ -46,6 +46,7 @@ type inputBatch struct {
 	proposals    []*request.Proposal
 	reads        []*request.Read
 	handshakes   []wire.Hello
+	stoppedPeers paxos.NodeSet // peers whose processes seem to have stopped
 	finishedJobs []*base.Job
 	callbacks    []func() // functions to run in the event loop, for rare requests
 }
@@ -151,6 +152,16 @@ func (in *inbox) queueCall(f func()) bool {
 func (in *inbox) onHello(h wire.Hello) {
 	in.add(func(b *inputBatch) bool { b.handshakes = append(b.handshakes, h); return true })
 	in.wakeLoop()
+}
+
+func (in *inbox) onPeerStopped(node uint8) {
+	if node < paxos.MaxNodes {
+		in.add(func(b *inputBatch) bool {
+			b.stoppedPeers = b.stoppedPeers.With(paxos.NodeID(node))
+			return true
+		})
+		in.wakeLoop()
+	}
 }
 
 // onBatchClientsUnblocked wakes the event loop to send the next batch of commands. It is called

@@ -146,7 +146,7 @@ func (n *Node) networkConfig() wire.Config {
 	return wire.Config{
 		Hello: l.roster.OwnHello, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
 		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
-		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame,
+		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame, OnStopped: in.onPeerStopped,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		OnDuplicate: func(why string) {
 			in.queueCall(func() {

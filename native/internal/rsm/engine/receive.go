@@ -36,6 +36,12 @@ func (l *eventLoop) receiveFrames(now paxos.Time, b *inputBatch) error {
 			l.dispatchFrame(now, p, &f)
 		}
 	}
+	// This follows the frames, because a peer's last messages would cancel the suspicion.
+	for n := b.stoppedPeers.Next(0); n != paxos.NoNode; n = b.stoppedPeers.Next(n + 1) {
+		if l.replica.IsOpen() {
+			l.replica.Suspect(now, n)
+		}
+	}
 	return nil
 }
 

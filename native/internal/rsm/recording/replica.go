@@ -293,6 +293,17 @@ func (r *Replica) Transfer(to paxos.NodeID) paxos.Refusal {
 	return r.replica.Transfer(to)
 }
 
+// Suspect records its input and calls [paxos.Replica.Suspect].
+func (r *Replica) Suspect(now paxos.Time, n paxos.NodeID) {
+	if r.recorder.enabled() {
+		r.recorder.transcript.Suspect(now, n)
+	}
+	if r.flightRecorderInputs != nil {
+		r.flightRecorderInputs.Suspect(now, n)
+	}
+	r.replica.Suspect(now, n)
+}
+
 // Reconfigure records its input and calls [paxos.Replica.Reconfigure].
 func (r *Replica) Reconfigure(base paxos.Era, m *paxos.Members) (paxos.Slot, paxos.Refusal) {
 	if r.recorder.enabled() {

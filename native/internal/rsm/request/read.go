@@ -57,9 +57,10 @@ type Reads struct {
 	clients     *Clients
 	applyQueue  *apply.Queue
 
-	processID      uint64     // random, so that replies to an earlier process are ignored
-	lastRequestSeq uint64     // the number of the last request to a leader
-	pausedUntil    paxos.Time // no request is sent to a leader before this time
+	processID      uint64       // random, so that replies to an earlier process are ignored
+	lastRequestSeq uint64       // the number of the last request to a leader
+	pausedUntil    paxos.Time   // no request is sent to a leader before this time
+	askedBallot    paxos.Ballot // the leader's ballot at the last request
 
 	queued         []*Read // no leader was asked yet
 	awaitingQuorum []*Read // waiting for a local confirmation round; includes peers' reads
@@ -117,6 +118,10 @@ func (k *Reads) Released() bool { return k.batcher.holding && !k.inFlight() }
 // confirmation round in its replica, and a follower asks the leader for the read index.
 func (k *Reads) Dispatch(now paxos.Time) {
 	r := k.replica
+	// A former leader may never answer, so ask its successor without waiting for a timeout.
+	if len(k.awaitingLeader) > 0 && r.Ballot() != k.askedBallot {
+		k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, k.lastRequestSeq, 0, false)
+	}
 	switch {
 	case k.batcher.shouldWait(now, len(k.queued), k.inFlight()):
 	case len(k.queued) == 0 || !r.IsOpen():
@@ -132,6 +137,7 @@ func (k *Reads) Dispatch(now paxos.Time) {
 // requestIndex sends the leader one request for the read index of all waiting reads.
 func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 	k.lastRequestSeq++
+	k.askedBallot = k.replica.Ballot()
 	p, id, vouched := k.peers, frame.ID{Client: k.processID, Seq: k.lastRequestSeq}, paxos.Ballot(0)
 	if k.quorumPairs.Allows(leader) {
 		vouched = k.replica.Vouch()

@@ -53,6 +53,7 @@ var faultKinds = []faultKind{
 	{"full disk", "", (*World).fillDisk},
 	{"slow machine", "", (*World).stallStateMachine},
 	{"partition", "", (*World).partition},
+	{"refused link", "", (*World).refuseLinks},
 	{"slow link", "", (*World).delayOutgoingLinks},
 	{overloadFault, "", (*World).overloadNode},
 	{"maintenance", "", (*World).runMaintenanceCommands},
@@ -130,7 +131,7 @@ func (w *World) cutPower(p *Process, down time.Duration) {
 
 // tearWrites cuts the power of a machine that is down.
 func (w *World) tearWrites(m *Machine) {
-	m.hasTornWrite = m.hasTornWrite || !m.disk.Synced()
+	m.hasTornWrite, m.poweredOff = m.hasTornWrite || !m.disk.Synced(), true
 	m.disk.CutPower(w.Random)
 }
 

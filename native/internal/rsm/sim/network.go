@@ -17,9 +17,10 @@ const maxLinkBacklogBytes = 1 << 20
 
 // A networkLink is the one-way network path from one machine to another.
 type networkLink struct {
-	isCut      bool
-	extraDelay time.Duration // added to the normal latency, Plan.LinkTime
-	busyUntil  time.Duration // when the link will have finished sending its queued data
+	isCut        bool
+	extraDelay   time.Duration // added to the normal latency, Plan.LinkTime
+	refusesUntil time.Duration // until then, a dial is refused instead of being ignored
+	busyUntil    time.Duration // when the link will have finished sending its queued data
 }
 
 // simTransport implements base.Network with the same guarantees as package wire. Each process dials
@@ -89,7 +90,9 @@ func (n *simTransport) handshake(c *outboundPeer) bool {
 	w, from := n.process.world, n.process.ID()
 	other := w.runningProcess(c.id)
 	if other == nil || other.paused || other.network.closed || w.partitioned(from, c.id) {
-		c.refusalReason = ""
+		if c.refusalReason = ""; w.refusesDial(from, c.id) {
+			n.cfg.OnStopped(uint8(c.id))
+		}
 		return false
 	}
 	s := &peerSession{dialer: n, listener: other.network, localHello: n.localHello(),
@@ -278,6 +281,14 @@ func (w *World) messageDelay(from, to paxos.NodeID) time.Duration {
 // roundTripTime returns the mean time of a ping.
 func (w *World) roundTripTime(a, b paxos.NodeID) time.Duration {
 	return w.Plan.LinkTime*3/2 + w.links[a][b].extraDelay + w.links[b][a].extraDelay
+}
+
+// refusesDial reports whether a dial is answered with a refusal, as by the kernel of a machine
+// whose process has died.
+func (w *World) refusesDial(from, to paxos.NodeID) bool {
+	m := w.machines[to]
+	return w.now < w.links[from][to].refusesUntil ||
+		m != nil && m.process == nil && !m.poweredOff && !w.partitioned(from, to)
 }
 
 // partitioned reports whether the link is cut in either direction, so that no connection can be

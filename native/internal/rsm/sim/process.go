@@ -22,6 +22,7 @@ type Machine struct {
 	disk                *memfs.Disk
 	process             *Process // nil while the machine is down
 	nextStartAt         time.Duration
+	poweredOff          bool // while the machine is down, it does not even refuse connections
 	joinsCluster        bool // a new data directory joins the cluster instead of bootstrapping it
 	retired             bool // the node was removed and is permanently switched off
 	removalRequestCount int  // the number of removal requests for this node that were not refused

@@ -60,7 +60,7 @@ func Regressions() []Regression {
 		{Name: "repair-before-joining", nodeCount: 1, script: joiningNodeLogRepairScript},
 		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
-	}, leadershipRegressionScripts()...)
+	}, append(leadershipRegressionScripts(), failoverRegressionScripts()...)...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as

@@ -247,7 +247,7 @@ func (w *World) kill(p *Process, down time.Duration) {
 	if m.process != p {
 		return
 	}
-	p.dead, m.process, m.nextStartAt = true, nil, w.now+down
+	p.dead, m.process, m.nextStartAt, m.poweredOff = true, nil, w.now+down, false
 	m.diskWrites.advanceLossDetectableCount(w.now)
 	p.countDeletedLogWritesAsLost()
 	w.extendFaultPhase(down)

@@ -1,0 +1,97 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// failoverRegressionScripts returns the scripts about the evidence that a leader has crashed.
+func failoverRegressionScripts() []Regression {
+	return []Regression{
+		{Name: "leader-crashes", nodeCount: 3, script: crashLeaderUnderLoad},
+		{Name: "leader-of-five-crashes", nodeCount: 5, script: crashLeaderUnderLoad},
+		{Name: "link-refuses", nodeCount: 3, script: refuseLinkToLeader},
+	}
+}
+
+// crashLeaderUnderLoad kills the leader while every follower has writes and reads in flight. All of
+// them must succeed long before an election timeout, and after a single campaign.
+func crashLeaderUnderLoad(s *scriptRunner) {
+	leader := s.leader()
+	followerCampaigns := func() (n uint64) {
+		for _, p := range s.processes() {
+			if p != leader {
+				n += p.replicaObserver.replica.Counter(paxos.Campaigns)
+			}
+		}
+		return n
+	}
+	before := followerCampaigns()
+	for _, p := range s.processes() {
+		for clients := 0; p != leader && clients < 3; clients++ {
+			s.keepCalling(p, s.serviceUnderTest.Probe)
+			s.keepCalling(p, func(ctx context.Context, p *Process) error {
+				return p.Engine.Read(ctx, func() {})
+			})
+		}
+	}
+	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
+	s.crash(leader, foreverDuration)
+	s.sleep(s.Plan.Election)
+	s.require(followerCampaigns() == before+1, "failover", "the followers duel")
+}
+
+// keepCalling repeats a client's call on a node until the run ends. Each call must succeed within a
+// quarter of the election timeout.
+func (s *scriptRunner) keepCalling(p *Process, call func(context.Context, *Process) error) {
+	p.Go(func() {
+		for ; !s.runEnded; p.Sleep(s.Between(0, time.Millisecond)) {
+			ctx, cancel := p.WithTimeout(context.Background(), s.Plan.Election/4)
+			if err := call(ctx, p); err != nil {
+				s.Fail("failover", "a request at node %d has failed: %v", p.ID(), err)
+			}
+			cancel()
+		}
+	})
+}
+
+// refuseLinkToLeader breaks each follower's link to the leader in turn, as a firewall that rejects
+// connections would. The leader must stay, because the other follower still hears it.
+func refuseLinkToLeader(s *scriptRunner) {
+	leader := s.leader()
+	ballot := leader.Engine.Status().Ballot
+	for _, id := range [...]paxos.NodeID{2, 3} {
+		s.rejectConnections(leader.ID(), id, 3*time.Second)
+		s.sleep(6 * time.Second)
+	}
+	s.require(s.leader() == leader && leader.Engine.Status().Ballot == ballot, "failover",
+		"one broken link has deposed the leader")
+}
+
+// refuseLinks is a fault that makes some links of a process reject connections.
+func (w *World) refuseLinks(p *Process, lasts time.Duration) {
+	for _, other := range w.nonRetiredMachines() {
+		if other.ID != p.ID() && w.Chance(2) {
+			w.logEvent(p.ID(), fmt.Sprintf("is refused by node %d for %v", other.ID,
+				lasts.Round(time.Millisecond)))
+			w.rejectConnections(p.ID(), other.ID, lasts)
+		}
+	}
+}
+
+// rejectConnections cuts the link between two nodes in both directions, resets their connections
+// and refuses new ones. Each node then has false evidence that the other has crashed.
+func (w *World) rejectConnections(a, b paxos.NodeID, lasts time.Duration) {
+	for _, ends := range [...][2]paxos.NodeID{{a, b}, {b, a}} {
+		w.cutLink(ends[0], ends[1], lasts)
+		w.links[ends[0]][ends[1]].refusesUntil = w.now + lasts
+		if p := w.runningProcess(ends[0]); p != nil {
+			if s := p.network.inboundSessions[ends[1]]; s != nil {
+				s.disconnectAfter(0, func() bool { return true })
+			}
+		}
+	}
+}
