@@ -151,7 +151,7 @@ bench-node: bin/synod
 bench-links:
 	go -C native/bench run -pgo=auto ./links
 
-## bench-recovery: compare catch-up, restarts and overload with etcd 3.7 (takes seven minutes)
+## bench-recovery: compare failures, catch-up and overload with etcd 3.7 (takes 13 minutes)
 bench-recovery: bin/synod
 	go -C native/bench run ./recovery
 

@@ -22,10 +22,22 @@ import (
 // nodeWaitTimeout bounds the wait for a node to stop, start or answer.
 const nodeWaitTimeout = 90 * time.Second
 
-// A cluster is three nodes whose links can be slowed down while they run.
+// A topology says how the nodes of a cluster are connected.
+type topology int
+
+const (
+	sharedLinks   topology = iota // through inboundLinks, which can be slowed down
+	separateLinks                 // through pairLinks, which can be cut
+	// directLinks has no forwarders. A forwarder would accept connections for a dead process.
+	directLinks
+)
+
+// A cluster is three nodes whose links can be slowed down or cut while they run.
 type cluster struct {
 	servers.Cluster
-	inboundLinks [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	topology     topology
+	inboundLinks [servers.Nodes]forward.Wire                // carries all peer traffic into a node
+	pairLinks    [servers.Nodes][servers.Nodes]forward.Wire // by sender and receiver
 	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
 	conns [servers.Nodes]*grpc.ClientConn
 }
@@ -36,16 +48,7 @@ func (x *cluster) start(ctx context.Context) error {
 	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeWaitTimeout,
 		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
 	for i := range servers.Nodes {
-		// Both programs may send data over a connection that the receiver opened. Therefore also
-		// limit the reverse direction, as part of the traffic into the node that dialed.
-		route := func(c net.Conn) (in, out *forward.Wire) {
-			if dialer, ok := x.Dialer(c); ok {
-				return &x.inboundLinks[i], &x.inboundLinks[dialer]
-			}
-			return nil, nil
-		}
-		x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
-		err := forward.Listen(ctx, x.Links[i], x.Peer(i), route)
+		err := x.startForwarder(ctx, i)
 		if err != nil {
 			return err
 		}
@@ -64,6 +67,26 @@ func (x *cluster) start(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// startForwarder relays the connections from its peers to node i, if the topology needs that.
+func (x *cluster) startForwarder(ctx context.Context, i int) error {
+	if x.topology == directLinks {
+		return nil
+	}
+	x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
+	// Both programs may send data over a connection that the receiver opened. Therefore the reverse
+	// direction counts as traffic into the node that dialed.
+	return forward.Listen(ctx, x.Links[i], x.Peer(i), func(c net.Conn) (in, out *forward.Wire) {
+		dialer, ok := x.Dialer(c)
+		if !ok {
+			return nil, nil
+		}
+		if x.topology == separateLinks {
+			return &x.pairLinks[dialer][i], &x.pairLinks[i][dialer]
+		}
+		return &x.inboundLinks[i], &x.inboundLinks[dialer]
+	})
 }
 
 func (x *cluster) stop() {
@@ -112,7 +135,7 @@ func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
 	})
 }
 
-func (x *cluster) logFile(i int) string { return filepath.Join(x.Dir, fmt.Sprintf("%d.log", i+1)) }
+func (x *cluster) logFile(i int) string { return x.DataDir(i) + ".log" }
 
 // saveLogs copies the log of each node to a file whose name begins with prefix.
 func (x *cluster) saveLogs(prefix string) {

@@ -1,16 +1,18 @@
 // Command recovery measures how quickly a three-node cluster on slow links returns to normal after
 // a follower has fallen behind, during a rolling restart, and after overload. It also measures
-// how many writes succeed during an overload, and beside an import. It compares Synod with
-// etcd 3.7.
+// how many writes succeed during an overload, and beside an import, and what clients
+// notice when a node fails. It compares Synod with etcd 3.7.
 //
 //	make bench-recovery
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes
 //	go -C native/bench run ./recovery -only import    # takes about a minute
+//	go -C native/bench run ./recovery -only failures  # takes under six minutes
 //	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
 //
-// Each measurement runs once, on a new cluster of each program. The rate of the links limits the
-// total traffic into each node from both of its peers. Clients connect directly. It needs Linux.
+// Each measurement runs on a new cluster of each program, and only some of the failures are
+// repeated. The rate of the links limits the total traffic into each node from both of its peers.
+// Clients connect directly. It needs Linux.
 //
 // etcd 3.7.0 sends each batch of Raft messages in reverse order, so its followers reject most of
 // the log that they are sent. Version 3.7.5 keeps the order. Use -etcd to measure another version.
@@ -25,6 +27,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -42,15 +45,35 @@ type benchmark struct {
 
 // benchRunner holds the values of the flags.
 type benchRunner struct {
-	basePort                                                     int
-	dataDir, logDir, selectedBenchmarks, synodBinary, etcdBinary string
+	basePort                             int
+	dataDir, logDir, selectedBenchmarks  string
+	synodBinary, etcdBinary, otherBinary string
+	systems                              []string
+	otherNodes                           []int // the indexes of the nodes that run otherBinary
+
+	// These apply only to the failures.
+	failures []failure
+	outage   time.Duration
+	rounds   int
 }
 
 func main() {
-	var b benchRunner
-	flag.StringVar(&b.selectedBenchmarks, "only", "log,snapshot,restart,overload,sustained,import",
+	b := benchRunner{systems: []string{"etcd", "synod"}, otherNodes: []int{0}, failures: failures}
+	flag.StringVar(&b.selectedBenchmarks, "only",
+		"log,snapshot,restart,overload,sustained,import,failures",
 		"measurements to run, separated by commas")
-	flag.IntVar(&b.basePort, "port", 32000, "first of 24 loopback ports")
+	listFlag(&b.systems, b.systems, "systems", "programs to measure (default: both)",
+		func(name string) string { return name })
+	listFlag(&b.failures, failures, "rows", "failures to cause (default: all)",
+		func(f failure) string { return f.name })
+	flag.DurationVar(&b.outage, "outage", time.Minute,
+		"how long a node is cut off, and the longest wait for an empty node to vote")
+	flag.IntVar(&b.rounds, "rounds", 0, "rounds of each failure (default: 9 kills, 5 freezes, "+
+		"and 1 of the others, or 2 with -other)")
+	flag.StringVar(&b.otherBinary, "other", "", "another synod program, such as an older release")
+	listFlag(&b.otherNodes, []int{0, 1, 2}, "other-nodes", "nodes that run -other (default: 1)",
+		func(i int) string { return strconv.Itoa(i + 1) })
+	flag.IntVar(&b.basePort, "port", 32000, "first of 96 loopback ports")
 	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
 	flag.StringVar(&b.logDir, "logs", "", "directory in which to keep the logs of the nodes")
 	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "the synod program")
@@ -64,32 +87,60 @@ func main() {
 	}
 }
 
-// selectBenchmarks returns the measurements that are named in a comma-separated list.
-func selectBenchmarks(names string) ([]benchmark, error) {
+// listFlag defines a flag that selects some of the choices by a comma-separated list of names.
+func listFlag[T any](chosen *[]T, choices []T, name, usage string, nameOf func(T) string) {
+	var names []string
+	for _, c := range choices {
+		names = append(names, nameOf(c))
+	}
+	known := strings.Join(names, ",")
+	flag.Func(name, usage+"; any of `"+known+"`", func(list string) error {
+		wanted := strings.Split(list, ",")
+		for _, w := range wanted {
+			if !slices.Contains(names, w) {
+				return fmt.Errorf("%q is not one of %s", w, known)
+			}
+		}
+		*chosen = slices.DeleteFunc(slices.Clone(choices), func(c T) bool {
+			return !slices.Contains(wanted, nameOf(c))
+		})
+		return nil
+	})
+}
+
+// selectBenchmarks returns the measurements that are named in a comma-separated list, and whether
+// the list also names the failures.
+func selectBenchmarks(names string) (chosen []benchmark, withFailures bool, err error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
 	all := []benchmark{catchUpFromLogBenchmark(near), catchUpFromLogBenchmark(far),
 		catchUpFromSnapshotBenchmark(near), catchUpFromSnapshotBenchmark(far),
 		rollingRestartBenchmark(), overloadBenchmark(), sustainedOverloadBenchmark(1.3),
 		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), importBenchmark(),
 		peakMemoryBenchmark()}
-	var chosen []benchmark
 	for name := range strings.SplitSeq(names, ",") {
+		if name == "failures" {
+			withFailures = true
+			continue
+		}
 		named := slices.DeleteFunc(slices.Clone(all), func(m benchmark) bool {
 			return m.name != name
 		})
 		if len(named) == 0 {
-			return nil, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, overload, "+
-				"sustained, import or memory", name)
+			return nil, false, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, "+
+				"overload, sustained, import, failures or memory", name)
 		}
 		chosen = append(chosen, named...)
 	}
-	return chosen, nil
+	return chosen, withFailures, nil
 }
 
 func (b *benchRunner) run(ctx context.Context) error {
-	chosen, err := selectBenchmarks(b.selectedBenchmarks)
+	chosen, withFailures, err := selectBenchmarks(b.selectedBenchmarks)
 	if err != nil {
 		return err
+	}
+	if b.outage < minOutage {
+		return fmt.Errorf("-outage is %v, but must be at least %v", b.outage, minOutage)
 	}
 	if err := os.MkdirAll(b.dataDir, 0o755); err != nil {
 		return err
@@ -98,7 +149,7 @@ func (b *benchRunner) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(b.dataDir)
-	if b.etcdBinary == "" {
+	if b.etcdBinary == "" && slices.Contains(b.systems, "etcd") {
 		// etcd 3.7 has a module file of its own, because the rest of this module uses etcd 3.6.
 		b.etcdBinary = filepath.Join(b.dataDir, "etcd")
 		build := exec.CommandContext(ctx, "go", "build", "-modfile=node/etcd.mod", "-o",
@@ -112,39 +163,61 @@ func (b *benchRunner) run(ctx context.Context) error {
 	defer func() { printResults(os.Stdout, results) }()
 	for n, m := range chosen {
 		fmt.Fprintf(os.Stderr, "%d of %d: %s\n", n+1, len(chosen), m.title)
-		r := benchmarkResult{title: m.title}
-		if r.etcdMetrics, err = b.runBenchmark(ctx, n, m, "etcd", b.etcdBinary); err != nil {
-			return fmt.Errorf("etcd: %w", err)
-		}
-		if r.synodMetrics, err = b.runBenchmark(ctx, n, m, "synod", b.synodBinary); err != nil {
-			return fmt.Errorf("synod: %w", err)
+		r := benchmarkResult{title: m.title, metrics: map[string][]metric{}}
+		for i, system := range b.systems {
+			x := b.newCluster(system, fmt.Sprintf("%d-%s", n+1, m.name),
+				(n*len(b.systems)+i)%2)
+			x.Flags = m.serverFlags[system]
+			err := b.runCluster(ctx, x, func(ctx context.Context) (err error) {
+				r.metrics[system], err = m.measure(ctx, x)
+				return err
+			})
+			if err != nil {
+				return fmt.Errorf("%s: %w", system, err)
+			}
 		}
 		results = append(results, r)
 	}
-	return nil
+	if withFailures {
+		var rows []benchmarkResult
+		rows, err = b.runFailures(ctx)
+		results = append(results, rows...)
+	}
+	return err
 }
 
-// runBenchmark runs measurement number n on a new cluster of one program.
-func (b *benchRunner) runBenchmark(ctx context.Context, n int, m benchmark, name, program string,
-) ([]metric, error) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	// The programs use different ports, because the forwarders close in the background.
-	port := b.basePort
-	if name == "synod" {
-		port += 4 * servers.Nodes
-	}
-	label := fmt.Sprintf("%d-%s-%s", n+1, m.name, name)
+// newCluster returns a cluster of one program that uses the given block of ports. Consecutive
+// clusters should use different blocks, because the forwarders close in the background.
+func (b *benchRunner) newCluster(system, label string, portBlock int) *cluster {
 	x := &cluster{Cluster: servers.Cluster{
-		Contender: servers.Contender{Name: name, Program: program},
-		Dir:       filepath.Join(b.dataDir, label), Port: port, Flags: m.serverFlags[name]}}
+		Contender: servers.Contender{Name: system, Program: b.etcdBinary},
+		Dir:       filepath.Join(b.dataDir, label+"-"+system),
+		Port:      b.basePort + portBlock*4*servers.Nodes}}
+	if system == "synod" {
+		x.Program = b.synodBinary
+		if b.otherBinary != "" {
+			x.OtherPrograms = map[int]string{}
+			for _, i := range b.otherNodes {
+				x.OtherPrograms[i] = b.otherBinary
+			}
+		}
+	}
+	return x
+}
+
+// runCluster starts a cluster, calls measure, and removes the cluster.
+func (b *benchRunner) runCluster(ctx context.Context, x *cluster,
+	measure func(context.Context) error,
+) error {
 	defer os.RemoveAll(x.Dir)
 	if b.logDir != "" {
-		defer x.saveLogs(filepath.Join(b.logDir, label))
+		defer x.saveLogs(filepath.Join(b.logDir, filepath.Base(x.Dir)))
 	}
 	defer x.stop()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	if err := x.start(ctx); err != nil {
-		return nil, fmt.Errorf("starting the cluster: %w", err)
+		return fmt.Errorf("starting the cluster: %w", err)
 	}
-	return m.measure(ctx, x)
+	return measure(ctx)
 }

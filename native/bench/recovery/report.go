@@ -37,8 +37,9 @@ func (f metric) String() string {
 
 // A benchmarkResult holds the figures of one measurement, in the same order for both programs.
 type benchmarkResult struct {
-	title                     string
-	etcdMetrics, synodMetrics []metric
+	title   string
+	metrics map[string][]metric // by the name of the program
+	notes   []string            // printed below the table
 }
 
 // formatRatio formats ours divided by theirs, as a bound if one of them is a bound.
@@ -57,11 +58,23 @@ func printResults(w io.Writer, results []benchmarkResult) {
 	fmt.Fprintln(table, "\tetcd\tsynod\tsynod/etcd")
 	for _, r := range results {
 		fmt.Fprintf(table, "%s\t\t\t\n", r.title)
-		for i, ours := range r.synodMetrics {
-			theirs := r.etcdMetrics[i]
-			fmt.Fprintf(table, "  %s\t%v\t%v\t%s\n", ours.name, theirs, ours,
-				formatRatio(ours, theirs))
+		etcd, synod := r.metrics["etcd"], r.metrics["synod"]
+		for i := range max(len(etcd), len(synod)) {
+			switch {
+			case etcd == nil:
+				fmt.Fprintf(table, "  %s\t-\t%v\t-\n", synod[i].name, synod[i])
+			case synod == nil:
+				fmt.Fprintf(table, "  %s\t%v\t-\t-\n", etcd[i].name, etcd[i])
+			default:
+				fmt.Fprintf(table, "  %s\t%v\t%v\t%s\n", synod[i].name, etcd[i], synod[i],
+					formatRatio(synod[i], etcd[i]))
+			}
 		}
 	}
 	table.Flush()
+	for _, r := range results {
+		for _, note := range r.notes {
+			fmt.Fprintf(w, "%s: %s\n", r.title, note)
+		}
+	}
 }

@@ -42,6 +42,9 @@ type Cluster struct {
 	Links []string
 	// Flags are added to the command line of every node.
 	Flags []string
+	// OtherPrograms replaces Program for some nodes, by index. Those nodes do not get Flags, which
+	// another release may not know.
+	OtherPrograms map[int]string
 	// Certs is a directory created by `synod cert cluster`. If it is set, clients and peers use
 	// mutual TLS.
 	Certs string
@@ -63,6 +66,9 @@ func (x *Cluster) Endpoint(i int) string { return Address(x.Port + Nodes + i) }
 
 // HTTP returns the address on which Synod node i serves its web page and /healthz.
 func (x *Cluster) HTTP(i int) string { return Address(x.Port + 2*Nodes + i) }
+
+// DataDir returns the data directory of node i.
+func (x *Cluster) DataDir(i int) string { return filepath.Join(x.Dir, strconv.Itoa(i+1)) }
 
 func (x *Cluster) serverArgs(i int, dir string) []string {
 	link, number := x.Peer, strconv.Itoa(i+1)
@@ -159,7 +165,7 @@ func (x *Cluster) Start(ctx context.Context) error {
 
 // StartNode starts one process.
 func (x *Cluster) StartNode(ctx context.Context, i int) error {
-	data := filepath.Join(x.Dir, strconv.Itoa(i+1))
+	data := x.DataDir(i)
 	if err := os.MkdirAll(data, 0o700); err != nil {
 		return err
 	}
@@ -168,8 +174,12 @@ func (x *Cluster) StartNode(ctx context.Context, i int) error {
 		return err
 	}
 	defer log.Close()
-	p := exec.CommandContext(ctx, x.Program,
-		slices.Concat(x.serverArgs(i, data), x.tlsFlags(i), x.Flags)...)
+	program, flags := x.Program, x.Flags
+	if other, ok := x.OtherPrograms[i]; ok {
+		program, flags = other, nil
+	}
+	p := exec.CommandContext(ctx, program,
+		slices.Concat(x.serverArgs(i, data), x.tlsFlags(i), flags)...)
 	p.Stdout, p.Stderr = log, log
 	x.processesMu.Lock()
 	defer x.processesMu.Unlock()
