@@ -155,10 +155,11 @@ func (a *adversary) maybeFlushBatch(n int) {
 // pending input, syncs its disk and applies chosen commands.
 func (a *adversary) runServerUntilIdle(n int) {
 	for range 4 {
-		a.fireTimer(n, "batch")
+		// A batch can lead to another one, because a disk without a delay reports its write at once.
+		hadBatch := a.fireTimer(n, "batch")
 		if a.simulation.World.Writing(sim.Node(n)) && !a.stalledDisks.has(n) {
 			a.takeStep("sync", serverNameByIndex(n))
-		} else if !a.fireTimer(n, "apply") {
+		} else if !a.fireTimer(n, "apply") && !hadBatch {
 			return
 		}
 	}
