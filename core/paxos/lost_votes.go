@@ -109,8 +109,8 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are
 	// therefore empty, unless an acceptor is ahead of this candidate.
 	complete, all := p.peerChosenPrefix == 0, NodeSet(0).With(r.config.Node)
-	if r.adaptsElectionsToLostVotes() {
-		// Even if the sender has lost every vote in the window, it counts for the later slots.
+	if r.adaptsElectionsToLostVotes() && m.Span.Hi == Forever {
+		// Even if the sender has lost every vote in the window, it has reported the later slots.
 		all = all.With(m.From)
 	}
 	for s := p.chosenPrefix + 1; s <= p.chosenPrefix+Slot(r.log.limits.Window); s++ {

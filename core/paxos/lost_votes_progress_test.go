@@ -144,7 +144,45 @@ func TestPeerThatHasLostItsWholeWindowCountsForLaterSlots(t *testing.T) {
 	for _, m := range promiseWithVote(lostBallot, "b") {
 		s.promise(1, m)
 	}
+	s.promise(2, Message{Span: Span{1, 1}}) // a reply that reports no slot does not count
 	require.Equal(t, Candidate, s.r.Role())
 	s.promise(2, Message{Span: Span{Slot(smallLimits().Window) + 1, Forever}})
 	require.Equal(t, Leader, s.r.Role())
+}
+
+// With an oversized prepare quorum, the nodes that cover every slot can be too few to elect a
+// leader. The nodes that have lost all their votes must then make up the number. Each of them
+// counts when it answers a repeated Prepare, if its first answer came before the slots were covered.
+func TestNodesThatHaveLostTheirWholeWindowCompleteAnOversizedQuorum(t *testing.T) {
+	limits := smallLimits()
+	limits.Window, limits.BatchEntries = 2, 2
+	for _, tc := range []struct{ nodes, prepare, accept, down, damaged int }{
+		{3, 3, 2, 0, 1}, {3, 3, 3, 0, 2}, {4, 4, 3, 0, 2}, {4, 4, 4, 0, 3},
+		{5, 4, 4, 1, 2}, {5, 5, 3, 0, 2}, {5, 5, 4, 0, 3}, {5, 5, 5, 0, 4}, {7, 6, 6, 1, 4},
+	} {
+		for seed := range int64(10) {
+			w := newNetworkFromSpec(t, clusterSpec{tc.nodes, limits, tc.prepare, tc.accept}, seed)
+			w.newestRules = 1<<tc.nodes - 1
+			w.commit(1)
+			old := w.awaitLeader()
+			w.cut = func(_, to NodeID) bool { return to == old.id }
+			for range limits.Window {
+				require.Equal(t, Taken, w.propose(old))
+			}
+			w.run(5 * millisecond)
+			for i, n := range w.rng.Perm(tc.nodes) {
+				switch nd := w.nodes[n]; {
+				case i < tc.damaged:
+					require.Equal(t, limits.Window, w.loseVotesIf(nd, everySlot))
+				case i < tc.damaged+tc.down:
+					w.crash(nd)
+				default:
+					w.crash(nd)
+					w.start(nd)
+				}
+			}
+			w.cut = nil
+			w.timeToCommit(400 * millisecond)
+		}
+	}
 }
