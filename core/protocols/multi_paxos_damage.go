@@ -154,6 +154,12 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 	}) {
 		m.replaySlot(paxos.Accepted, s, votes[s], out)
 	}
+	// The contract leaves the order of the lost votes open within a ballot, so vary it.
+	if sim.Own(m.runConfig.Seed, m.self, 0, uint64(l.header.LSN))%2 == 0 {
+		slices.Reverse(lost)
+	}
+	slices.SortStableFunc(lost,
+		func(s, t paxos.Slot) int { return cmp.Compare(l.slots[s].ballot, l.slots[t].ballot) })
 	for _, s := range lost {
 		m.replaySlot(paxos.Unreadable, s, l.slots[s], out)
 		out.Note("has lost its vote in slot "+strconv.FormatUint(uint64(s), 10), 0)

@@ -24,13 +24,25 @@ func (a *adversary) corruptRecord(n int, kind string, age int) {
 	}
 }
 
+// corruptNewestVotes corrupts neighboring records of votes on the disk of server n, as a bad sector
+// would.
+func (a *adversary) corruptNewestVotes(n, records int) {
+	for age := range records {
+		a.corruptRecord(n, "accepted", age)
+	}
+}
+
 // loseVotes restarts server n without some of its recent votes.
 func (a *adversary) loseVotes(n int) {
 	if a.witnesses().has(n) {
 		return
 	}
-	for range pick(&a.prng, 1, 1, 1, 2, 3) {
-		a.corruptRecord(n, "accepted", pick(&a.prng, 0, 0, 0, 1, 1, 2, 3))
+	if a.oneIn(4) {
+		a.corruptNewestVotes(n, a.between(2, 4))
+	} else {
+		for range pick(&a.prng, 1, 1, 1, 2, 3) {
+			a.corruptRecord(n, "accepted", pick(&a.prng, 0, 0, 0, 1, 1, 2, 3))
+		}
 	}
 	if a.oneIn(12) {
 		a.corruptRecord(n, pick(&a.prng, "snapshot", "chosen"), 0)
@@ -46,8 +58,7 @@ func (a *adversary) maybeLoseVotes() {
 	}
 }
 
-// scatterVotes lets a new leader propose commands, each of which reaches other servers. The leader
-// may learn that some are chosen, but its followers do not. scatterVotes returns the leader.
+// scatterVotes scatters the votes of a leader, which is often a new one, and returns that leader.
 func (a *adversary) scatterVotes() int {
 	n := a.pickCandidate()
 	if leaders, newest := a.leaders(); leaders != 0 && a.oneIn(2) {
@@ -58,6 +69,13 @@ func (a *adversary) scatterVotes() int {
 	if a.hasTrait(traitReconfig) && a.oneIn(2) {
 		a.commitReconfig(n, a.pickRecipients(n), a.randomMembers(1<<n))
 	}
+	a.scatterVotesOf(n)
+	return n
+}
+
+// scatterVotesOf lets leader n propose commands, each of which reaches other servers. The leader
+// may learn that some are chosen, but its followers do not.
+func (a *adversary) scatterVotesOf(n int) {
 	from := serverNameByIndex(n)
 	for range a.between(1, min(a.maxSlotsInFlight(), 4)) {
 		a.sendPuts(n, 1, "")
@@ -71,7 +89,65 @@ func (a *adversary) scatterVotes() int {
 		a.runServerUntilIdle(n)
 	}
 	a.takeStep("lose all chosen", from, "-> *")
-	return n
+}
+
+// raceCandidates makes two servers campaign at the same moment, so that their ballots usually have
+// the same round. The lower ballot wins first, and then the higher one. Both leaders scatter their
+// votes. raceCandidates returns them in that order.
+func (a *adversary) raceCandidates() (first, second int) {
+	a.reconnectAll()
+	first = a.pickCandidate()
+	leaders, _ := a.leaders()
+	second = a.pickFromFirstNonEmpty(a.candidates() &^ leaders.with(first))
+	both := nodeSet(0).with(first).with(second)
+	for n := range both.all {
+		a.runElection(n, 1<<n, 1)
+	}
+	if a.observedNodeState(first).ballot > a.observedNodeState(second).ballot {
+		first, second = second, first
+	}
+	for _, n := range []int{first, second} {
+		a.runElection(n, a.pickQuorum(n, preparePhase, both), 0)
+	}
+	a.scatterVotesOf(first)
+	a.scatterVotesOf(second)
+	return first, second
+}
+
+// loseWinningVotes lets the winner of a race lose votes, and campaign again. It usually hears from
+// the loser, whose votes are only just lower than the lost ones.
+func (a *adversary) loseWinningVotes() {
+	loser, winner := a.raceCandidates()
+	if a.oneIn(2) {
+		a.corruptNewestVotes(winner, min(a.maxSlotsInFlight(), 4))
+	}
+	a.loseVotes(winner)
+	for i := 0; i < 3 && a.observedNodeState(winner).role != Leader; i++ {
+		a.campaignWithFewPeers(winner, a.allServers()&^(1<<loser))
+	}
+	a.commitCommand(winner, a.pickRecipients(winner))
+	a.runRivalLeaders()
+}
+
+// damageThenRecover makes several servers lose a vote, each in another slot if there are enough,
+// and ends the run before any election can repair that.
+func (a *adversary) damageThenRecover() {
+	a.reconnectAll()
+	old := a.pickLeader()
+	voters := pick(&a.prng, a.allServers(), a.allServers(), a.randomSubset(a.allServers()), 0)
+	commands := a.between(1, min(a.maxSlotsInFlight(), 4))
+	for range commands {
+		a.sendPuts(old, 1, "")
+		a.deliverRequests(old, voters.with(old), "accept")
+	}
+	a.takeStep("lose all accept")
+	a.takeStep("lose all accepted")
+	damaged := (a.randomSubset(voters) | a.randomSubset(voters)).with(old) &^ a.witnesses()
+	for i, n := range slices.Collect(damaged.all) {
+		a.corruptRecord(n, "accepted", i%commands)
+		a.takeStep("restart", serverNameByIndex(n))
+	}
+	a.numTacticsToRun = 0
 }
 
 // electAmongDamagedServers scatters the votes of several leaders, and destroys some of them. A
@@ -223,13 +299,46 @@ func (a *adversary) reviveReplacedDisk() {
 		return
 	}
 	n := a.scatterVotes()
-	x := a.pickFromFirstNonEmpty(a.voters(n) &^ a.witnesses() &^ (1 << n))
-	a.takeStep("crash", serverNameByIndex(x))
-	a.takeStep("disk", serverNameByIndex(x), "backup")
+	x := a.backUpVoter(n)
 	a.replaceDisk(n, x)
 	a.scatterVotes()
 	a.takeStep("restart", serverNameByIndex(x), "from backup")
 	a.maybeLoseVotes()
 	a.campaignWithFewPeers(pick(&a.prng, x, a.pickCandidate()), 0)
 	a.runRivalLeaders()
+}
+
+// outliveReplacement replaces the disk of a voter whose machine was wrongly given up for dead. The
+// new disk runs only until the change is proposed. The old disk then returns, follows the leader as
+// a voter, and keeps running after the change has taken effect.
+func (a *adversary) outliveReplacement() {
+	if a.hasWipedDisk {
+		return
+	}
+	a.reconnectAll()
+	n := a.pickLeader()
+	x := a.backUpVoter(n)
+	a.introduceNewDisk(n, x)
+	a.requestReconfig(n, a.voters(n))
+	a.runServerUntilIdle(n)
+	a.takeStep("restart", serverNameByIndex(x), "from backup")
+	a.heldMessageKinds = []string{"accept"}
+	for range a.between(1, 4) {
+		a.exchangeHeartbeats(a.allServers(), 2)
+	}
+	a.heldMessageKinds = nil
+	a.reconnectAll()
+	if a.completeReconfig(n, a.allServers()); a.oneIn(4) {
+		a.runRivalLeaders()
+	} else {
+		a.numTacticsToRun = 0 // stop here, before a restart makes a server forget the old disk
+	}
+}
+
+// backUpVoter stops a voter other than leader n, copies its disk, and returns it.
+func (a *adversary) backUpVoter(n int) int {
+	x := a.pickFromFirstNonEmpty(a.voters(n) &^ a.witnesses() &^ (1 << n))
+	a.takeStep("crash", serverNameByIndex(x))
+	a.takeStep("disk", serverNameByIndex(x), "backup")
+	return x
 }

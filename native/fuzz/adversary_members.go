@@ -51,12 +51,18 @@ func (a *adversary) wipeAndRejoin() {
 	a.replaceDisk(n, a.pickFromFirstNonEmpty(a.voters(n)&^(1<<n)))
 }
 
-// replaceDisk wipes the disk of server x, and lets leader n make the new disk a voter.
-func (a *adversary) replaceDisk(n, x int) {
+// introduceNewDisk wipes the disk of server x, and lets leader n see that the new disk has caught
+// up.
+func (a *adversary) introduceNewDisk(n, x int) {
 	a.wipeDisk(x)
 	a.catchUpFrom(n, 1<<x, 2)
 	a.advanceClocks(1<<x, adversaryElectionTimeout/4)
 	a.sendHeartbeatsTo(n, 1<<x)
+}
+
+// replaceDisk wipes the disk of server x, and lets leader n make the new disk a voter.
+func (a *adversary) replaceDisk(n, x int) {
+	a.introduceNewDisk(n, x)
 	a.commitReconfig(n, a.allServers(), a.voters(n))
 	if a.oneIn(3) {
 		return

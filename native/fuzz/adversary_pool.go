@@ -78,12 +78,15 @@ var rareStateTactics = []adversaryTactic{
 	{(*adversary).overloadQueuesThenElect, []int{0, 0, 0, 0, 0, 0, 0, 10}, traitBatchedInputs},
 	{(*adversary).letFollowerLearnFirst, []int{0, 0, 0, 0, 0, 20}, traitVoteSharing},
 	{(*adversary).electAmongDamagedServers, []int{0, 0, 0, 10, 100}, traitLostVotes},
+	{(*adversary).loseWinningVotes, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 100}, traitLostVotes},
+	{(*adversary).damageThenRecover, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 40}, traitLostVotes},
 	{(*adversary).loseChosenEntries, []int{0, 0, 0, 0, 0, 0, 0, 30}, traitLostVotes},
 	{(*adversary).loseVotesDuringReconfig, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 30},
 		traitLostVotes},
 	{(*adversary).overtakeDamagedCandidate, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 40},
 		traitLostVotes | traitOneEntryPerMessage},
 	{(*adversary).reviveReplacedDisk, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 20}, 0},
+	{(*adversary).outliveReplacement, []int{0, 0, 0, 0, 0, 0, 0, 0, 0, 100}, 0},
 }
 
 // witnessTactics are added to rareStateTactics in a cluster that has a witness.

@@ -35,7 +35,9 @@ func (a *adversary) outlook(running nodeSet) conform.Outlook {
 // pickEnding draws one ending. It usually leaves only a bare quorum up, and prefers to take down
 // the leaders, because they know the most.
 func (a *adversary) pickEnding() (e ending) {
-	if a.oneIn(8) || a.hasTrait(traitLostVotes) && a.oneIn(3) {
+	// Some faults do their harm only at the next election, however long the cluster runs first.
+	hasLatentFault := a.hasTrait(traitLostVotes) || a.runner.checker.hasRevivedDisk
+	if a.oneIn(8) || hasLatentFault && a.oneIn(3) {
 		return ending{down: pick[nodeSet](&a.prng, 0, 0, 0, 1<<a.randomServer()), afterQuiet: true}
 	}
 	order := slices.Collect(a.allServers().all)
