@@ -30,6 +30,11 @@ type Config struct {
 	// over to a voter with a higher priority once that voter has been healthy and caught up for ten
 	// election timeouts, or for longer if it has proved unstable. It may change at any restart.
 	Priority int
+	// AutoReplace, if it is not 0, lets the leader give the vote of a lost disk to the new disk of
+	// the same node, as Change does with Replace. No voter may have had a sign of the old disk for
+	// this long, and the new one must have been healthy and caught up for ten election timeouts.
+	// All voters must be running with this setting, and the cluster must have no witness.
+	AutoReplace time.Duration
 	// Peers maps node numbers to the host:port of their peer listeners, and must include this node.
 	// With an empty data directory, these nodes bootstrap a new cluster unless Join is set. After
 	// that, the log determines which nodes vote, and Peers only supplies addresses. A node that is
@@ -178,6 +183,7 @@ func (c *Config) engineConfig() base.Config {
 		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
 		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: storeCodec{},
 		MemoryBytes: c.memoryLimit(), Name: c.Name, Priority: c.Priority, OlderVoters: true,
+		AutoReplace: c.AutoReplace,
 	}
 	cfg.Apply(c.engineConfigOverride)
 	return cfg

@@ -48,6 +48,7 @@ type Config struct {
 	MemoryBytes       int64
 	Name              string
 	Priority          int
+	AutoReplace       time.Duration
 	Logger            *slog.Logger
 
 	// Codec is the part of the state machine that any goroutine may call. The functions that take a
@@ -101,6 +102,8 @@ const (
 	// MaxMemoBytes is the maximum size of the memo, the replicated string in which a state machine
 	// stores pending membership changes and removed disks.
 	MaxMemoBytes = 32 << 10
+	// maxAutoReplace is the maximum for Config.AutoReplace. It rules out an overflow.
+	maxAutoReplace = 365 * 24 * time.Hour
 	// FirstLife is the incarnation number of the disks that bootstrap a cluster. Any other disk has
 	// no incarnation number until a configuration adds it.
 	FirstLife paxos.Life = 1
@@ -175,6 +178,9 @@ func (c *Config) validate() error {
 			MaxNameBytes)
 	case c.Priority < 0 || c.Priority > math.MaxUint8:
 		return fmt.Errorf("node: the priority is %d, but must be from 0 to 255", c.Priority)
+	case c.AutoReplace < 0 || c.AutoReplace > maxAutoReplace:
+		return fmt.Errorf("node: the time after which a lost disk is replaced is %v, but must be "+
+			"from 0 to %v", c.AutoReplace, maxAutoReplace)
 	// The limits cannot be changed after bootstrap. If they allowed a message too large for a
 	// connection, or a record too large for a log segment, the first command of that size would
 	// stop the cluster.

@@ -93,6 +93,7 @@
 //	confirming a linearizable read            ../request/read.go        Dispatch
 //	handing over to a better leader           handover.go               considerHandover
 //	making a membership change                ../request/change.go      Work
+//	replacing a lost disk automatically       replace.go                considerReplacement
 //	deciding when a new disk may serve reads  ../request/readiness.go   Check
 //	delaying messages outside the quorum      ../peer/coalesce.go       Delays
 //	dropping needless retransmissions         ../peer/repeats.go        Drops

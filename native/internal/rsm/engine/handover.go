@@ -18,6 +18,7 @@ func (n *Node) ElectionTimeout() time.Duration { return n.cfg.Election }
 // if package placement decides so.
 func (l *eventLoop) considerHandover(all []wire.PeerStatus) {
 	v := l.leaderPlacementInputs(all)
+	l.considerReplacement(&v, all)
 	fitness := l.leaderPolicy.Fitness(&v)
 	for i := range all {
 		if p := &all[i]; p.Up && l.peers.Latest().Has(paxos.NodeID(p.Node)) {
@@ -57,7 +58,8 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 		Applied: l.applyQueue.Applied, LowDisk: l.lowSpace.lowPeers, Stuck: s.Stuck,
 		LacksSpace: space.Low() && !space.RefusesWrites(), DiskFails: space.ShouldNotLead(),
 		Changing: l.memberChanges.Busy() || r.Era().From > r.Prefix()+1,
-		Healthy: s.Ready && s.Votes && !s.Behind && !space.Full() && !l.hashChecker.MayBeWrong() &&
+		Healthy: (s.Votes || l.readiness.CaughtUp() && l.awaitsVote()) && s.Ready && !s.Behind &&
+			!space.Full() && !l.hashChecker.MayBeWrong() &&
 			l.storage.Journal.BusyFor() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
 	members := r.Members()
 	for i := range all {

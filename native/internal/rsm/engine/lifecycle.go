@@ -125,7 +125,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.reads = request.NewReads(c, l.peers, l.quorumPairs, &l.clients, l.applyQueue)
 	l.proposals = request.NewProposals(c, l.peers, l.reads, &l.clients, l.applyQueue, l.storage)
 	l.memberChanges = request.NewChanges(c, l.peers, l.proposals, &l.clients, l.applyQueue)
-	l.leaderPolicy = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election)
+	l.leaderPolicy = placement.New(cfg.Node, uint8(cfg.Priority), cfg.Election, cfg.AutoReplace)
 	l.memberChanges.OnTransfer = l.onManualTransfer
 	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)

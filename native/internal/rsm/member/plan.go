@@ -106,6 +106,14 @@ func (all *Plans) Memo(removals []Removal) (memo []byte) {
 	return memo
 }
 
+// ChangesVoters reports whether a voter is about to be added or to move. A learner's plan does not
+// count, because it lasts for as long as the node stays a learner.
+func (all *Plans) ChangesVoters() bool {
+	return slices.ContainsFunc(all[:], func(p Plan) bool {
+		return p.Kind == NewVoter || p.Kind == NewAddress
+	})
+}
+
 // Admits reports whether a new node has been announced under the given node number.
 func (all *Plans) Admits(id paxos.NodeID) bool {
 	return all[id].Node != 0 && all[id].Kind != NewAddress

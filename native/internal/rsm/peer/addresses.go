@@ -35,8 +35,11 @@ type addressFileContent struct {
 	Disk string `json:"disk,omitempty"`
 	// Join is set while this node is trying to join an existing cluster, and must not bootstrap a
 	// new one.
-	Join  bool            `json:"join,omitempty"`
-	Nodes []nodeAddresses `json:"nodes"`
+	Join bool `json:"join,omitempty"`
+	// Succeeds is the incarnation that voted under this node's number when this disk first caught
+	// up as a learner, or 0 if there was none. See AddressBook.IsSuccessor.
+	Succeeds *paxos.Life     `json:"succeeds,omitempty"`
+	Nodes    []nodeAddresses `json:"nodes"`
 }
 
 type nodeAddresses struct {
@@ -192,6 +195,7 @@ type AddressBook struct {
 	savedMembers     []Member                      // the members that were saved last
 	peerLogEnds      [paxos.MaxNodes]durableLogEnd // as saved in the file
 	refreshLogEndsAt paxos.Time
+	predecessor      *paxos.Life // see addressFileContent.Succeeds
 }
 
 // NewAddressBook returns the address book of a data directory.
@@ -223,6 +227,7 @@ func (k *AddressBook) Load() {
 		return
 	}
 	k.sideFiles.SetInitial(AddressesFile, b)
+	k.predecessor = a.Succeeds
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
 		if n.Node == k.cfg.Node {
@@ -272,7 +277,7 @@ func (k *AddressBook) Save(members []Member) {
 		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
 	a := addressFileContent{Version: addressFileVersion, Disk: k.dataDir.ID().String(),
-		Join: !founded && k.cfg.Join}
+		Join: !founded && k.cfg.Join, Succeeds: k.predecessor}
 	for i := range members {
 		m := &members[i]
 		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||

@@ -63,6 +63,9 @@ func (k *HashChecker) Diverged() bool { return k.diverged.Load() }
 // Differing returns the nodes whose states differ from this node's.
 func (k *HashChecker) Differing() paxos.NodeSet { return k.differingPeers }
 
+// Matching returns the connected nodes whose states matched this node's at the last comparison.
+func (k *HashChecker) Matching() paxos.NodeSet { return k.matchingPeers }
+
 // Executed records the state hash after a slot.
 func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
 	if s != k.lastSlot+1 {

@@ -40,6 +40,8 @@ type Peers struct {
 	selfRemoved                          bool
 	processIDs                           [paxos.MaxNodes]uint64
 
+	replacementOutlook string // see Outlook
+
 	dialed    paxos.NodeSet // the nodes whose addresses are known
 	endpoints [paxos.MaxNodes]clientEndpoints
 	nodeNames [paxos.MaxNodes]string
@@ -221,8 +223,12 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 		return
 	}
 	peer.WarnedDisk = peer.Disk
+	until := "you run `synod member replace`"
+	if p.cfg.AutoReplace > 0 {
+		until = "the leader replaces the old disk; `synod status` shows whether that is automatic"
+	}
 	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
-		"cannot vote until you run `synod member replace`",
+		"cannot vote until "+until,
 		"peer", id, "disk", shortDiskID(peer.Disk), "votes", shortDiskID(named))
 }
 

@@ -29,6 +29,8 @@ type Roster struct {
 	peerLogEnds          [paxos.MaxNodes]durableLogEnd // as each voter has last reported
 	peersWithLostRecords paxos.NodeSet                 // nodes last refused because of lost records
 	awaitedReports       paxos.NodeSet                 // no record reported since the handshake
+	claimedNumbers       paxos.NodeSet                 // see TakeClaims
+	lastClaimants        [paxos.MaxNodes]paxos.DiskID  // admitted or not
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
@@ -72,6 +74,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	if id == 0 || id >= paxos.MaxNodes {
 		return fmt.Errorf("node %d: node numbers must be from 1 to %d", h.Node, paxos.MaxNodes-1)
 	}
+	r.noteClaim(&h)
 	if m, ok := r.cfg.Codec.(base.LevelExplainer); ok && h.Level < r.featureLevel {
 		return fmt.Errorf("node %d is too old: %w", h.Node,
 			m.TooOld(r.featureLevel, h.Level, "the group"))

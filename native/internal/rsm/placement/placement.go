@@ -1,5 +1,6 @@
 // Package placement decides when a working leader hands over, and to which node. It does so if its
 // disk fails, if its state machine is stuck, or if a node with a higher priority has proved stable.
+// It also decides when the leader gives the vote of a lost disk to a new one.
 //
 // Elections ignore all of this, so that a cluster without a leader gets one as soon as it can. No
 // decision here affects safety. The package does no I/O and reads no clock.
@@ -40,7 +41,7 @@ type View struct {
 	Reaches    paxos.NodeSet // the voters to which this node has a good link
 	LowDisk    paxos.NodeSet // the peers that lack disk space
 
-	Healthy    bool // nothing speaks against this node as the leader
+	Healthy    bool // nothing speaks against this node as the leader, or as a new voter
 	LacksSpace bool // this node is low on disk space, and the others can do without it
 	DiskFails  bool // this node cannot write its log, and the others continue
 	Stuck      bool // the state machine is seconds behind the log
@@ -68,6 +69,8 @@ type Policy struct {
 	manualChoiceExpiresAt     paxos.Time   // when that choice lapses unless the node leads
 	announceManualLeaderUntil paxos.Time   // until then, this node tells its peers of the choice
 	leadsByManualChoice       bool         // this node leads by an operator's choice
+
+	diskObserver
 }
 
 type leaderCandidate struct {
@@ -95,9 +98,11 @@ func (c *slotLagTimer) update(now paxos.Time, back, front paxos.Slot) {
 	}
 }
 
-// New returns the policy of a node.
-func New(node paxos.NodeID, priority uint8, election time.Duration) *Policy {
+// New returns the policy of a node. A disk that has been absent for autoReplace may be replaced,
+// unless that is 0.
+func New(node paxos.NodeID, priority uint8, election, autoReplace time.Duration) *Policy {
 	return &Policy{node: node, priority: priority, leader: paxos.NoNode,
+		diskObserver:    diskObserver{requiredAbsence: paxos.Time(autoReplace)},
 		probationPeriod: paxos.Time(max(10*election, 5*time.Second)),
 		maxReportDelay:  paxos.Time(election) + 2*base.StatusPeriod}
 }
@@ -106,7 +111,9 @@ func New(node paxos.NodeID, priority uint8, election time.Duration) *Policy {
 func (p *Policy) OnHello(now paxos.Time, from paxos.NodeID, process uint64) {
 	if n := &p.peers[from]; n.processID != process {
 		*n = leaderCandidate{processID: process, lastUnreadyAt: now, numShortTerms: n.numShortTerms}
+		p.checkReport(now, from)
 	}
+	p.readySince[from] = now // its connection has just been down
 }
 
 // OnApplied notes the last slot that a peer has applied.
@@ -115,9 +122,12 @@ func (p *Policy) OnApplied(from paxos.NodeID, slot paxos.Slot) { p.peers[from].a
 // OnFitness notes a peer's report.
 func (p *Policy) OnFitness(now paxos.Time, from paxos.NodeID, f frame.Fitness) {
 	n := &p.peers[from]
+	p.checkReport(now, from) // this report may be late
+	// The next report may replace this one before Decide or ObserveDisks runs.
 	if n.fitness, n.reportedAt = f, now; !f.Willing {
-		n.lastUnreadyAt = now // the next report may replace this one before Decide runs
+		n.lastUnreadyAt, p.readySince[from] = now, now
 	}
+	p.checkReport(now, from)
 	if f.Appointee == p.node {
 		p.manualChoiceExpiresAt = now + p.maxReportDelay
 	}
@@ -137,6 +147,9 @@ func (p *Policy) Fitness(v *View) frame.Fitness {
 		Willing: v.Healthy && v.Now >= p.refuseLeadershipUntil}
 	if v.Now < p.announceManualLeaderUntil {
 		f.Appointee = p.manualLeader
+	}
+	if p.mayConfirmAbsence(v) {
+		f.Reaches |= confirmsAbsence
 	}
 	return f
 }
@@ -230,13 +243,18 @@ func (p *Policy) isPeerWillingToLead(v *View, id paxos.NodeID) bool {
 	return !v.LowDisk.Has(id) && (n.reportedAt == 0 || n.fitness.Willing)
 }
 
+// isPeerKeepingUp reports whether a peer has recently said that it is healthy, and follows the log.
+func (p *Policy) isPeerKeepingUp(v *View, id paxos.NodeID) bool {
+	n := &p.peers[id]
+	return p.isPeerWillingToLead(v, id) && v.Now-n.reportedAt <= p.maxReportDelay &&
+		v.Now-n.lagBehindUs.targetSetAt <= p.maxReportDelay
+}
+
 // isPeerReadyToLead reports whether a peer is healthy, keeps up, and is connected as well as this
 // node is.
 func (p *Policy) isPeerReadyToLead(v *View, id paxos.NodeID) bool {
 	n := &p.peers[id]
-	if !(v.Candidates & v.Reaches).Has(id) || !p.isPeerWillingToLead(v, id) ||
-		v.Now-n.reportedAt > p.maxReportDelay ||
-		v.Now-n.lagBehindUs.targetSetAt > p.maxReportDelay {
+	if !(v.Candidates & v.Reaches).Has(id) || !p.isPeerKeepingUp(v, id) {
 		return false
 	}
 	// A link may work in only one direction, so consult both of its ends.

@@ -21,7 +21,7 @@ type cluster struct {
 
 func newCluster() *cluster {
 	peers := paxos.NodeSet(0).With(2).With(3)
-	return &cluster{Policy: New(1, 0, time.Second),
+	return &cluster{Policy: New(1, 0, time.Second, 0),
 		view: View{Leader: 1, Candidates: peers, Reaches: peers, Healthy: true},
 		reports: map[paxos.NodeID]*frame.Fitness{
 			2: {Willing: true, Reaches: peers.With(1)},
@@ -78,7 +78,7 @@ func TestLeaderHandsOverOnlyToAHealthierOrHigherPriorityVoter(t *testing.T) {
 		"all are stuck":       {none, func(c *cluster) { c.view.Stuck, c.stuck = true, two|three }},
 		"two are stuck":       {2, func(c *cluster) { c.view.Stuck, c.stuck = true, three }},
 		"stuck, older peers": {2, func(c *cluster) {
-			c.Policy, c.view.Stuck, c.reports = New(1, 0, time.Second), true, nil
+			c.Policy, c.view.Stuck, c.reports = New(1, 0, time.Second, 0), true, nil
 		}},
 		"two lack space": {2, func(c *cluster) { c.view.LacksSpace, c.view.LowDisk = true, three }},
 		"appointed, bad disk": {3, func(c *cluster) {
@@ -129,7 +129,7 @@ func TestManuallyChosenLeaderOverridesPrioritiesUntilAnotherNodeLeads(t *testing
 }
 
 func TestStoppingNodeIsTheLastChoiceForTheNextLeader(t *testing.T) {
-	c, stopping := newCluster(), New(3, 9, time.Second)
+	c, stopping := newCluster(), New(3, 9, time.Second, 0)
 	c.runUntilHandover(time.Second)
 	require.EqualValues(t, 3, c.Successor(&c.view))
 	stopping.Leave(c.view.Now)

@@ -26,6 +26,7 @@ type serveFlags struct {
 	peers, witnessSecretFile       string
 	nodeID, leaderPriority         int
 	join                           bool
+	autoReplace                    time.Duration
 
 	maxSlotsInFlight                int
 	segmentMiB, snapshotIntervalMiB int
@@ -67,8 +68,9 @@ add, replace and remove nodes.
 
 A node that starts with --join, or that has lost its data directory, copies the data from the
 other nodes. Because it may have forgotten a promise, it does not vote until 'synod member add' or
-'synod member replace' admits its new disk. If a cluster was bootstrapped by a single node and
-that node loses its directory, restart it with --join. Otherwise it bootstraps a new cluster.
+'synod member replace' admits its new disk, or --auto-replace does. If a cluster was bootstrapped
+by a single node and that node loses its directory, restart it with --join. Otherwise it bootstraps
+a new cluster.
 
 To accept connections from other machines, enable TLS: --cert-file and --key-file are this node's
 certificate and key, and --trusted-ca-file is the CA that verifies clients and other nodes. See
@@ -120,6 +122,10 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"directory, or only this node)")
 	flags.BoolVar(&f.join, "join", false,
 		"join an existing cluster; --peers must list this node and at least one member")
+	flags.DurationVar(&f.autoReplace, "auto-replace", 0,
+		"give the vote of a lost disk to the same node's new disk once the old one has been "+
+			"absent for this `DURATION`; set it on all nodes; 0 leaves it to "+
+			"'synod member replace'")
 	flags.StringVar(&f.nodeName, "name", "",
 		"`NAME` of this node in member lists (default: node1, node2 and so on)")
 	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
@@ -309,7 +315,7 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 		Limits: node.DefaultLimits(), Election: f.electionTimeout, Beat: f.heartbeatInterval,
 		Record: f.recordingFile, TraceValues: f.showValuesInTrace,
 		WitnessSecretFile: f.witnessSecretFile, Name: f.nodeName, Priority: f.leaderPriority,
-		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join,
+		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join, AutoReplace: f.autoReplace,
 		SnapshotBytes: int64(f.snapshotIntervalMiB) << 20,
 	}
 	switch {
@@ -353,6 +359,8 @@ func (f *serveFlags) validateRanges() error {
 	switch {
 	case f.electionTimeout < 10*time.Millisecond || f.electionTimeout > time.Hour:
 		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.electionTimeout)
+	case f.autoReplace < 0 || f.autoReplace > 8760*time.Hour:
+		return fmt.Errorf("--auto-replace %v: must be from 0 to 8760h", f.autoReplace)
 	case f.leaderPriority < 0 || f.leaderPriority > 255:
 		return fmt.Errorf("--priority %d: must be from 0 to 255", f.leaderPriority)
 	case f.heartbeatInterval != 0 && f.heartbeatInterval < time.Millisecond ||
