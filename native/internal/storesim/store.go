@@ -70,6 +70,9 @@ func (s *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 	return err
 }
 
+// OffersAutoReplace implements sim.DiskReplacer.
+func (*kvWorkload) OffersAutoReplace() {}
+
 func kvNodeOfProcess(p *sim.Process) *node.Node { return p.Node.(*node.Node) }
 
 func (s *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bool) {

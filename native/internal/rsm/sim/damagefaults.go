@@ -179,8 +179,12 @@ func (w *World) pickDiskLossVictim() *Process {
 
 func (w *World) loseDisk(_ *Process, down time.Duration) {
 	if p := w.pickDiskLossVictim(); p != nil {
+		hello := p.network.localHello()
 		w.crash(p, down)
 		w.replaceDisk(p.machine)
+		if w.Plan.AutoReplace > 0 && w.Chance(3) {
+			w.keepDialing(hello, w.Between(0, w.Plan.Duration-w.now), w.AnyProcess())
+		}
 	}
 }
 

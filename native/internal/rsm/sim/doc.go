@@ -13,7 +13,7 @@
 // The power fails on one machine or on all of them, which can lose or tear any write that was not
 // synced. Disks stall and fill up, state machines apply commands slowly, and links are delayed,
 // limited in bandwidth, or cut in one or both directions. Clients overload a node. Members are
-// added, removed and replaced.
+// added, removed and replaced. Replaced disks come back, and two machines claim one node number.
 //
 // Files are damaged in each of the ways that [DamageKinds] lists, on any number of nodes, whether
 // they are running or stopped. A page cache can hide the damage. A random run avoids damage that
@@ -28,6 +28,9 @@
 //
 // An oracle (oracle.go) decides what a damaged node may forget, and when it must recover. A
 // simulated operator replaces a disk only if it is lost or if the oracle allows it.
+//
+// In some runs, the leader replaces lost disks by itself. A second oracle (replacementoracle.go)
+// checks each such proposal, and keeps the operator waiting if the vote must return without help.
 //
 // # Enumeration of damage
 //

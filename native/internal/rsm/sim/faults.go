@@ -329,5 +329,6 @@ func FaultNames() (names []string) {
 	for _, f := range faultKinds {
 		names = append(names, f.name)
 	}
-	return append(names, startWithLostVotes)
+	return append(names, startWithLostVotes, automaticReplacement, refusedDiskTrial,
+		returningDiskTrial, rivalDiskTrial)
 }

@@ -126,6 +126,7 @@ func (o *replicaObserver) Drained(out *paxos.Output) {
 	w := o.process.world
 	if o.started {
 		o.process.machine.diskWrites.add(out.Write)
+		w.checkReplacements(o.process, o.replica, out)
 		o.process.chargeDiskAndApplyTime(out)
 		o.invariants.Drained(o.diskID, o.replica, out)
 		o.conformanceMonitor().Drained(o.diskID, 0, out)

@@ -123,6 +123,7 @@ func (n *simTransport) localHello() wire.Hello {
 }
 
 func (n *simTransport) admitPeer(mine, theirs *wire.Hello) error {
+	n.process.world.noteContact(n.process, theirs)
 	if err := errors.Join(mine.Check(theirs), n.cfg.Judge(*theirs)); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
-	"github.com/synodlab/synod/native/internal/memfs"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
@@ -31,7 +30,9 @@ type simulatedAdminState struct {
 	hasWitness      bool
 
 	removalsAttempted int           // the number of calls of removeMemberUnderFault
-	lastRemovalAt     time.Duration // the time of the last one
+	replacementTrials int           // the number of calls of replaceDiskUnderFault
+	lastTrialAt       time.Duration // when the last of either ends
+	leavesDisksAlone  bool          // a script decides when to run `synod member replace`
 
 	awaitingPreferredLeader bool // all nodes have served, and only the leader has yet to move
 	probeInFlight           bool
@@ -56,6 +57,7 @@ func (w *World) superviseNodes() {
 				p.checkHealth()
 			}
 			w.checkStateHash(p)
+			w.noteConnections(p)
 			m.diskWrites.advanceLossDetectableCount(w.now)
 			if s := p.Engine.Status(); s.Ready {
 				ready, m.wasVoter = ready+1, s.Votes
@@ -64,12 +66,11 @@ func (w *World) superviseNodes() {
 		}
 	}
 	o.bootstrapped = o.bootstrapped || ready == w.Plan.Nodes
-	isWiped := func(m *Machine) bool { return m.diskWiped }
-	if i := slices.IndexFunc(w.nonRetiredMachines(), isWiped); i >= 0 {
-		w.replaceMember(w.nonRetiredMachines()[i])
-	} else if w.witness != nil && !o.hasWitness {
+	switch {
+	case o.leavesDisksAlone, w.now <= o.lastTrialAt, w.restoreVotes():
+	case w.witness != nil && !o.hasWitness:
 		w.addWitness()
-	} else if w.faultsEnded {
+	case w.faultsEnded:
 		w.probeRecovery()
 	}
 	limit := recoveryTimeout
@@ -85,7 +86,7 @@ func (w *World) superviseNodes() {
 	if o.awaitingPreferredLeader {
 		limit += leaderPlacementTimeout
 	}
-	if w.now > max(w.Plan.Duration, o.lastRemovalAt)+limit {
+	if w.now > max(w.Plan.Duration, o.lastTrialAt)+limit {
 		w.Fail("recovery", "some nodes still do not serve %v after the last fault: %v%s", limit,
 			o.lastErr, w.describeNodes())
 	}
@@ -131,9 +132,8 @@ func (w *World) replaceDisk(m *Machine) {
 		w.kill(m.process, 0)
 	}
 	w.logEvent(m.ID, "gets an empty disk")
-	m.disk = memfs.New(diskCapacityBytes)
-	m.diskWrites, m.earlierDiskCopies = diskWriteHistory{}, nil
-	m.unrepairedDamage, m.diskEverDamaged, m.diskRolledBack, m.diskWiped = nil, false, false, true
+	m.setDisk(w.emptyDisk(m))
+	m.diskWiped = true
 	m.noPeersConfigured = false // otherwise the node would bootstrap a new cluster
 }
 
@@ -154,12 +154,6 @@ func (w *World) runMembershipChange(run func(context.Context, *Process)) {
 
 // replaceMember runs `synod member replace` for a wiped machine, so that its new disk can vote.
 func (w *World) replaceMember(m *Machine) {
-	if p := w.runningProcess(m.ID); p == nil {
-		return
-	} else if p.Engine.Status().Votes {
-		m.diskWiped = false
-		return
-	}
 	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		w.operator.lastErr = p.sendMemberRequest(ctx,
 			adminapi.MemberRequest{Op: "replace", Node: uint8(m.ID), WaitMS: 2000})
@@ -228,7 +222,7 @@ func (w *World) probeRecovery() {
 		m.inLongOutage, o.recoveredNodes = false, 0
 		return
 	}
-	if i < 0 && w.leaderHasLowerPriority() {
+	if i < 0 && o.replacementTrials == 0 && w.leaderHasLowerPriority() {
 		o.awaitingPreferredLeader = true
 		o.lastErr = errors.New("no node with the highest priority leads")
 		return
@@ -243,6 +237,10 @@ func (w *World) probeRecovery() {
 		}
 		if w.faultEnabled(membershipChangeFault) && o.removalsAttempted < memberRemovalsPerRun {
 			w.removeMemberUnderFault()
+			return
+		}
+		if w.wantsReplacementTrial() {
+			w.replaceDiskUnderFault()
 			return
 		}
 		for _, p := range w.processes() {

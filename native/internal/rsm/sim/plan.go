@@ -17,7 +17,8 @@ type Plan struct {
 	Witness bool // the cluster has two nodes and adds a witness
 	Older   bool // node 1 claims to understand only the message formats of release 0.2
 
-	Priorities [paxos.MaxNodes]int // of each node as the leader
+	Priorities  [paxos.MaxNodes]int // of each node as the leader
+	AutoReplace time.Duration       // the setting of every node but the older one
 
 	Limits        paxos.Limits
 	SnapshotBytes int64
@@ -102,6 +103,9 @@ func randomPlan(r *rand.Rand, o *Options) Plan {
 			p.Priorities[id] = r.IntN(3)
 		}
 	}
+	if r.IntN(3) == 0 || groups[diskLossFaultGroup] && r.IntN(2) == 0 {
+		p.AutoReplace = Pick(r, time.Second, 8*time.Second, 14*time.Second)
+	}
 	if o.Calm {
 		p = Plan{Nodes: 3, Limits: p.Limits, SnapshotBytes: 64 << 10, Election: time.Second,
 			DiskTime: ms, LinkTime: ms, Clients: 3, ThinkTime: 600 * ms, ValueBytes: 300,
@@ -121,6 +125,9 @@ func (p Plan) String() string {
 	}
 	if p.Priorities != [paxos.MaxNodes]int{} {
 		nodes += fmt.Sprint(", priorities ", p.Priorities[1:p.Nodes+1])
+	}
+	if p.AutoReplace > 0 {
+		nodes += fmt.Sprint(", lost disks are replaced after ", p.AutoReplace)
 	}
 	if p.Bandwidth > 0 {
 		links += fmt.Sprintf(", %d KiB/s", p.Bandwidth>>10)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -60,7 +61,8 @@ func Regressions() []Regression {
 		{Name: "repair-before-joining", nodeCount: 1, script: joiningNodeLogRepairScript},
 		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
-	}, append(leadershipRegressionScripts(), failoverRegressionScripts()...)...)
+	}, slices.Concat(leadershipRegressionScripts(), failoverRegressionScripts(),
+		replacementRegressionScripts())...)
 }
 
 // Run runs the script in an idle cluster that node 1 leads. The seed varies only details, such as

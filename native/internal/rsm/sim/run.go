@@ -34,6 +34,13 @@ type Service interface {
 	Finish(p *Process)
 }
 
+// A DiskReplacer is a Service whose users can turn on the automatic replacement of disks. Other
+// services run without Plan.AutoReplace.
+type DiskReplacer interface {
+	Service
+	OffersAutoReplace()
+}
+
 // Options restrict the kind of cluster, load and faults that a seed can select.
 type Options struct {
 	Nodes   int  // the size of the cluster; 0 lets the seed choose
@@ -75,7 +82,11 @@ type Failure struct {
 func Run(seed uint64, o Options, newService func(*World) Service) *Result {
 	w := newWorld(seed, o)
 	w.Plan = randomPlan(w.Random, &o)
-	w.createCluster(newService(w))
+	service := newService(w)
+	if _, ok := service.(DiskReplacer); !ok {
+		w.Plan.AutoReplace = 0
+	}
+	w.createCluster(service)
 	for range w.Plan.Clients {
 		w.runClient()
 	}
@@ -216,6 +227,9 @@ func (w *World) startProcess(m *Machine) {
 		w.stateMachineCodec = c.Codec
 		c.ScrubPause, c.Priority = w.Plan.ScrubPause, w.Plan.Priorities[m.ID]
 		c.OlderRules = w.Plan.Older && m.ID == 1
+		if !c.OlderRules {
+			c.AutoReplace = w.Plan.AutoReplace
+		}
 		// With OlderVoters set, the engine commits a no-op after each membership change, for
 		// the sake of voters that run older releases. Turn it off in most runs, because the no-op
 		// would hide a bug that reports a change as done before it is durable.

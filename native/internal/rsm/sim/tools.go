@@ -25,6 +25,9 @@ func (p *Process) callAdminAPI(ctx context.Context, method string, body []byte) 
 // sendMemberRequest sends a request as `synod member` does. After a removal, it checks that the
 // response no longer lists the node as a voter.
 func (p *Process) sendMemberRequest(ctx context.Context, r adminapi.MemberRequest) error {
+	if r.Op == "replace" {
+		p.world.replacements.manualUntil[r.Node] = p.world.now + operatorRequestLifetime
+	}
 	body, _ := json.Marshal(r) // it cannot fail for this type
 	body, err := p.callAdminAPI(ctx, adminapi.MemberMethod, body)
 	if err != nil {

@@ -36,6 +36,8 @@ type World struct {
 	chosenLog chosenLogChecker
 	operator  simulatedAdminState
 
+	replacements replacementOracle
+
 	foreignDirs func() []*memfs.Disk // directories of another cluster; only in the enumeration
 
 	faultsEnded             bool          // the faults have ended
