@@ -32,5 +32,6 @@ contents:
 scripts:
   postinstall: ../../../.ci/package/postinst
   preremove: ../../../.ci/package/prerm
+  postremove: ../../../.ci/package/postrm
 deb:
   compression: xz

@@ -52,6 +52,8 @@ spec:
         - name: synod
           image: synod
           args: [serve]
+          envFrom: # see new-cluster.yaml
+            - configMapRef: {name: synod-settings, optional: true}
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}

@@ -23,7 +23,7 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	testenv.Soak(t)
 	t.Parallel()
 	r := newManualRunner(t, 1, 2, 3, operatorHost)
-	old, current := buildPackages(t)
+	old, current := buildPackages(t, "0.3")
 	r.bootDebian(1, 2, 3)
 	onAll := func(line string) {
 		for n := 1; n <= 3; n++ {
@@ -101,6 +101,36 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	expect("new")
 }
 
+func TestOnlyANewInstallationCompactsAndReplacesDisks(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	r := newManualRunner(t, 1, operatorHost)
+	old, current := buildPackages(t, "0.4")
+	r.bootDebian(1)
+	r.runInNamespaces(1, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(1)))
+	const (
+		on      = "SYNOD_AUTO_COMPACTION_RETENTION=24h\nSYNOD_AUTO_REPLACE=5m\n"
+		install = "dpkg -i 99.0.0.deb"
+	)
+	for _, step := range []struct{ commands, settings string }{
+		{install, on},
+		{"dpkg -i 0.4.0.deb", on}, // a downgraded node starts, and still compacts
+		{install, on},
+		{"dpkg --remove synod; " + install, on},
+		{"echo SYNOD_AUTO_REPLACE=0 >>/etc/default/synod", strings.Replace(on, "5m", "0", 1)},
+		{"dpkg --purge synod; " + install, ""}, // the data is still there
+		{"dpkg --purge synod; rm -r /var/lib/synod; dpkg -i 0.4.0.deb", ""},
+		// Without any data, only dpkg knows that these are not new installations.
+		{"systemctl stop synod; rm -r /var/lib/synod; " + install, ""},
+		{"dpkg --remove synod; rm -r /var/lib/synod; " + install, ""},
+	} {
+		r.run(1, "set -e; "+step.commands+"; systemctl reset-failed; systemctl restart synod")
+		require.Equal(t, step.settings, r.run(1, `tr '\0' '\n' \
+			</proc/$(systemctl show -P MainPID synod)/environ | sed -n /^SYNOD_AUTO/p | sort`),
+			step.commands)
+	}
+}
+
 // shell runs a script in the root of the repository.
 func shell(t *testing.T, script string, args ...string) {
 	t.Helper()
@@ -110,25 +140,26 @@ func shell(t *testing.T, script string, args ...string) {
 	require.NoError(t, err, "%s", out)
 }
 
-// buildPackages builds the Debian packages of release 0.3 and of the current code, each from its
+// buildPackages builds the Debian packages of a release and of the current code, each from its
 // own packaging files, but with empty documentation.
-func buildPackages(t *testing.T) (old, current string) {
+func buildPackages(t *testing.T, release string) (old, current string) {
 	dir := t.TempDir()
-	shell(t, `mkdir -p "$1"/{0.3.0,99.0.0}/bin/package/stage/{man/man1,completion}
-		git archive "$2" .ci/package | tar -xC "$1/0.3.0"
-		cp "$3" "$1/0.3.0/bin/package/stage/synod"
+	shell(t, `mkdir -p "$1"/{"$4",99.0.0}/bin/package/stage/{man/man1,completion}
+		git archive "$2" .ci/package | tar -xC "$1/$4"
+		cp "$3" "$1/$4/bin/package/stage/synod"
 		cp -r --parents .ci/package "$1/99.0.0"
 		export CGO_ENABLED=0
 		go build -pgo=off -o "$1/99.0.0/bin/package/stage/" ./native/synod
 		go build -modfile=.ci/package/tools.mod -o "$1/" github.com/goreleaser/nfpm/v2/cmd/nfpm
-		for version in 0.3.0 99.0.0; do
+		for version in "$4" 99.0.0; do
 			cd "$1/$version/bin/package/stage"
 			cp ../../../.ci/package/{synod*,nfpm.yaml} .
 			sed -i 's/compression: xz/compression: none/' nfpm.yaml
 			touch LICENSES man/man1/synod.1 completion/synod.{bash,zsh,fish}
 			ARCH=$(go env GOARCH) VERSION=$version "$1/nfpm" package --target "$1/$version.deb"
-		done`, dir, testenv.Releases(t, "0.3")[0].Commit, buildReleased(t, "0.3"))
-	return filepath.Join(dir, "0.3.0.deb"), filepath.Join(dir, "99.0.0.deb")
+		done`, dir, testenv.Releases(t, release)[0].Commit, buildReleased(t, release),
+		release+".0")
+	return filepath.Join(dir, release+".0.deb"), filepath.Join(dir, "99.0.0.deb")
 }
 
 // bootScript runs systemd in the directory $1. Each container needs a control group of its own,

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
@@ -23,6 +24,7 @@ import (
 type manifest struct {
 	Kind     string
 	Metadata struct{ Name string }
+	Data     map[string]string
 	Spec     struct {
 		ServiceName string `yaml:"serviceName"`
 		Replicas    int
@@ -30,8 +32,14 @@ type manifest struct {
 		Template    struct {
 			Spec struct {
 				Containers []struct {
-					Args []string
-					Env  []struct{ Name, Value string }
+					Args    []string
+					Env     []struct{ Name, Value string }
+					EnvFrom []struct {
+						ConfigMapRef struct {
+							Name     string
+							Optional bool
+						} `yaml:"configMapRef"`
+					} `yaml:"envFrom"`
 				}
 				Volumes []struct {
 					Secret struct{ Items []struct{ Key, Path string } }
@@ -57,6 +65,8 @@ func readStatefulSet(t *testing.T) *manifest {
 		switch m.Kind {
 		case "Service":
 			services[m.Metadata.Name] = true
+		case "ConfigMap":
+			t.Fatal("applying the manifest again would create the settings of a new cluster")
 		case "StatefulSet":
 			set = m
 		}
@@ -131,5 +141,37 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		log.Reset()
 		warnOfUnreachableAddresses(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])
 		require.Empty(t, log.String())
+	}
+}
+
+func TestOnlyANewClusterCompactsAndReplacesDisks(t *testing.T) {
+	configure := func(variables map[string]string) (keepFor, autoReplace time.Duration) {
+		var f serveFlags
+		c := &cobra.Command{}
+		f.register(c)
+		f.dataDir = t.TempDir()
+		for name, value := range variables {
+			require.NoError(t, c.Flags().Set(cli.FlagName(name), value), name)
+		}
+		cfg, err := f.nodeConfig()
+		require.NoError(t, err)
+		return cfg.KeepFor, cfg.AutoReplace
+	}
+	file, err := os.ReadFile("../../../kubernetes/new-cluster.yaml")
+	require.NoError(t, err)
+	var settings manifest
+	require.NoError(t, yaml.Unmarshal(file, &settings))
+	keepFor, autoReplace := configure(settings.Data)
+	require.Equal(t, 24*time.Hour, keepFor)
+	require.Positive(t, autoReplace)
+	keepFor, autoReplace = configure(nil)
+	require.Zero(t, keepFor+autoReplace)
+
+	// An existing cluster applies only synod.yaml again.
+	container := readStatefulSet(t).Spec.Template.Spec.Containers[0]
+	require.Equal(t, settings.Metadata.Name, container.EnvFrom[0].ConfigMapRef.Name)
+	require.True(t, container.EnvFrom[0].ConfigMapRef.Optional)
+	for _, v := range container.Env {
+		require.NotContains(t, settings.Data, v.Name)
 	}
 }

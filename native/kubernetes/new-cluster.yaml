@@ -1,0 +1,12 @@
+# Settings for a new cluster, which the pods of synod.yaml read when they start. They have a file of
+# their own so that applying synod.yaml to an existing cluster does not turn them on.
+#
+# WARNING: in an existing cluster, they permanently discard all history that is older than a day.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: synod-settings
+  labels: {app: synod}
+data:
+  SYNOD_AUTO_REPLACE: 5m # a pod with a new volume votes once the old one has been gone this long
+  SYNOD_AUTO_COMPACTION_RETENTION: 24h
