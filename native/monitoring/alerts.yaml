@@ -1,10 +1,15 @@
 # Prometheus alerting rules for Synod. List this file under rule_files.
-# ../docs/monitoring.md covers the setup, and ../docs/reference/metrics.md describes each metric.
+# The label "job" must name one cluster. ../docs/monitoring.md covers the setup, and
+# ../docs/metrics-guide.md lists the alerts.
 groups:
   - name: synod
     rules:
+      # The rule ignores targets that are not Synod nodes. It refers to its own alert, which would
+      # otherwise end once the node has been down for a day.
       - alert: SynodNodeDown
-        expr: up == 0 and on (job, instance) max_over_time(synod_build_info[1d])
+        expr: >-
+          up == 0 and on (job, instance)
+          (max_over_time(synod_build_info[1d]) or max_over_time(ALERTS{alertname="SynodNodeDown"}[1d]))
         for: 1m
         labels: {severity: warning}
         annotations:
@@ -19,8 +24,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has no leader, so its clients cannot write"
           description: >-
-            Either a majority of the nodes is down, or they cannot reach each other. Run
-            "synod status" to find out which.
+            A majority of the nodes is down, or this node cannot reach the others, or they refuse it.
+            Run "synod status" to find out which.
       - alert: SynodNodeDoesNotVote
         expr: synod_votes == 0
         for: 15m
@@ -29,7 +34,7 @@ groups:
           summary: "{{ $labels.instance }} is not a voter, so it adds no fault tolerance"
           description: >-
             If its disk was wiped, run "synod member replace NODE". If it is a new node, run
-            "synod member add NODE".
+            "synod member add NODE". If it was removed, shut it down.
       - alert: SynodAlarm
         expr: max by (job, alarm) (synod_alarms) > 0
         labels: {severity: critical}
@@ -42,7 +47,7 @@ groups:
         expr: synod_disk_full > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }}: the disk is full"
+          summary: "{{ $labels.instance }}: the disk is {{ if lt $value 2.0 }}nearly {{ end }}full"
           description: >-
             Free up disk space, or delete keys and compact. Writes continue while a quorum has space.
       - alert: SynodDiskStalled
@@ -60,8 +65,11 @@ groups:
           description: >-
             Run "synod status" for the cause. Unless other nodes are healthy, run "synod backup
             --allow-stale" before you restart the node, because its memory may hold the only copy.
+      # A node may find damage as it starts, before its first scrape. increase() can miss that.
       - alert: SynodFileDamaged
-        expr: increase(synod_damage_found_total[1h]) > 0 or synod_repairing > 0
+        expr: >-
+          increase(synod_damage_found_total[1h]) > 0 or synod_repairing > 0
+          or (synod_damage_found_total > 0 and time() - process_start_time_seconds < 3600)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has found a damaged file"
@@ -95,13 +103,18 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: {{ $value | humanizePercentage }} of the quota is used"
-          description: Compact, delete keys or raise the quota before writes are refused.
+          description: >-
+            Compact, or raise the quota, before writes are refused. If you delete keys, do so in small
+            steps and compact after each, because a deletion takes space until it is compacted.
       - alert: SynodDiskForgot
-        expr: synod_replica_total{what="contradictions"} > 0
+        expr: synod_peer_records_lost > 0 or synod_replica_total{what="contradictions"} > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} has detected a disk that lost durable writes"
-          description: Run "synod status" to find the node, and then "synod member replace NODE".
+          summary: "{{ $labels.instance }} has detected a disk that lost durable writes{{ with $labels.peer }}, on node {{ . }}{{ end }}"
+          description: >-
+            Run "synod status" first, because if most voters have lost writes, you must empty no
+            directory. Otherwise start the node with an empty data directory, and run "synod member
+            replace NODE". If this alert names no node, it lasts until the reporting node restarts.
       - alert: SynodConnectionsNearlyFull
         expr: synod_client_connections / synod_client_connections_limit > 0.9
         for: 1m
@@ -122,13 +135,19 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may have the only copy of some acknowledged writes"
-          description: Bring the other machine back, or run "synod backup".
+          description: Bring the other machine back. Until it has caught up, run "synod backup" regularly.
+      # Each node that has just restarted excuses two changes: it may have handed over the leadership,
+      # and taken it back. round() undoes the extrapolation of increase(), which turns 3 into 3.05.
       - alert: SynodManyElections
-        expr: increase(etcd_server_leader_changes_seen_total[15m]) > 3
+        expr: >-
+          round(increase(etcd_server_leader_changes_seen_total[15m])) > on (job) group_left ()
+          3 + 2 * sum by (job) (time() - process_start_time_seconds < bool 900 and synod_leader)
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} has seen {{ $value | humanize }} leader changes in 15 minutes"
-          description: Check for slow disks or network links, or raise --election.
+          description: >-
+            Check for slow disks or network links, or raise --election. If only one node reports
+            this, it keeps losing contact with the leader.
       - alert: SynodNodeFallsBehind
         expr: synod_peer_behind_slots > 10000 and on (job, instance) synod_leads == 1
         for: 5m
@@ -136,10 +155,11 @@ groups:
         annotations:
           summary: "Node {{ $labels.peer }} is {{ $value | humanize }} slots behind the leader"
           description: Check that node's disk, CPU and network link.
+      # The limit is the boundary of a bucket. With 0.1, syncs of 52 ms would be estimated to exceed it.
       - alert: SynodSlowDisk
         expr: >-
           histogram_quantile(0.99, sum by (job, instance, le) (rate(synod_fsync_seconds_bucket[5m])))
-          > 0.1
+          > 0.1024
         for: 10m
         labels: {severity: warning}
         annotations:

@@ -72,3 +72,82 @@ tests:
       - expr: count(ALERTS)
         eval_time: 4m
         exp_samples: []
+
+  - name: a node is reported for as long as it is down, and other targets are not
+    interval: 5m
+    input_series:
+      - {series: 'up{job="demo", instance="node"}', values: 1 0x400 1x5}
+      - {series: 'synod_build_info{job="demo", instance="node"}', values: 1 stale _x399 1x5}
+      - {series: 'up{job="demo", instance="other"}', values: 1 0x406}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 30h
+        exp_samples: [{labels: '{alertname="SynodNodeDown", instance="node"}', value: 1}]
+      - expr: count(ALERTS)
+        eval_time: 33h40m
+        exp_samples: []
+
+  - name: syncs of 60 ms are not reported as slower than 100 ms
+    interval: 1m
+    input_series:
+      - {series: 'synod_fsync_seconds_bucket{instance="60ms", le="0.0512"}', values: 0x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="60ms", le="0.1024"}', values: 0+100x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="60ms", le="0.2048"}', values: 0+100x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="60ms", le="+Inf"}', values: 0+100x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="slow", le="0.1024"}', values: 0+98x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="slow", le="0.2048"}', values: 0+100x20}
+      - {series: 'synod_fsync_seconds_bucket{instance="slow", le="+Inf"}', values: 0+100x20}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples: [{labels: '{alertname="SynodSlowDisk", instance="slow"}', value: 1}]
+
+  - name: a node that keeps crashing does not excuse all the elections that it causes
+    interval: 1m
+    input_series:
+      - {series: 'process_start_time_seconds{job="demo", instance="1"}', values: 0+60x30}
+      - {series: 'process_start_time_seconds{job="demo", instance="2"}', values: 0x30}
+      - {series: 'synod_leader{job="demo", instance="1"}', values: 2x30}
+      - {series: 'synod_leader{job="demo", instance="2"}', values: 2x30}
+      - {series: 'etcd_server_leader_changes_seen_total{job="demo", instance="2"}', values: 0x20 1+1x9}
+    alert_rule_test:
+      - {alertname: SynodManyElections, eval_time: 25m}
+      - {alertname: SynodManyElections, eval_time: 26m, exp_alerts: [{
+          exp_labels: {job: demo, instance: "2", severity: warning},
+          exp_annotations: {
+            summary: "2 has seen 6 leader changes in 15 minutes",
+            description: "Check for slow disks or network links, or raise --election. If only one node
+              reports this, it keeps losing contact with the leader."}}]}
+
+  - name: summaries tell a nearly full disk from a full one, and name a forgetful node if it is known
+    interval: 1m
+    input_series:
+      - {series: 'synod_disk_full{instance="1"}', values: 1x1}
+      - {series: 'synod_disk_full{instance="2"}', values: 2x1}
+      - {series: 'synod_peer_records_lost{instance="1", peer="3"}', values: 1x1}
+      - {series: 'synod_replica_total{instance="2", what="contradictions"}', values: 1x1}
+    alert_rule_test:
+      - alertname: SynodDiskFull
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {instance: "1", severity: critical}
+            exp_annotations:
+              summary: "1: the disk is nearly full"
+              description: &freeSpace >-
+                Free up disk space, or delete keys and compact. Writes continue while a quorum has space.
+          - exp_labels: {instance: "2", severity: critical}
+            exp_annotations: {summary: "2: the disk is full", description: *freeSpace}
+      - alertname: SynodDiskForgot
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {instance: "1", peer: "3", severity: critical}
+            exp_annotations:
+              summary: 1 has detected a disk that lost durable writes, on node 3
+              description: &replace >-
+                Run "synod status" first, because if most voters have lost writes, you must empty no
+                directory. Otherwise start the node with an empty data directory, and run "synod member
+                replace NODE". If this alert names no node, it lasts until the reporting node restarts.
+          - exp_labels: {instance: "2", what: contradictions, severity: critical}
+            exp_annotations:
+              summary: 2 has detected a disk that lost durable writes
+              description: *replace

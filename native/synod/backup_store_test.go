@@ -169,18 +169,6 @@ func TestShippedBackupSettingsWork(t *testing.T) {
 	requireExit(t, 0, job.Spec.Template.Spec.Containers[0].Args...)
 }
 
-func TestAlertsFireWhenTheyShould(t *testing.T) {
-	testenv.Soak(t)
-	t.Parallel()
-	promtool, err := exec.LookPath("../../bin/promtool/promtool") // from .ci/setup
-	if err != nil {
-		promtool = testenv.Program(t, "promtool")
-	}
-	out, err := exec.CommandContext(t.Context(), promtool, "test", "rules",
-		"../monitoring/alerts_test.yaml").CombinedOutput()
-	require.NoError(t, err, "%s", out)
-}
-
 func TestSystemdAcceptsTheUnits(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

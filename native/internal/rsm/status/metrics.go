@@ -153,6 +153,9 @@ var (
 	lostMessagesMetric = Describe("peer_lost_total",
 		"The number of messages to each peer that were discarded. The label \"why\" is \"down\" "+
 			"if the peer was down, and \"full\" if its send queue was full.", "peer", "why")
+	lostRecordsMetric = Describe("peer_records_lost",
+		"The value is 1 for each voter that this node refuses because its disk has lost durable "+
+			"log records, as an old copy of a data directory has.", "peer")
 	refusedHandshakesMetric = Describe("handshakes_refused_total",
 		"The number of refused handshakes. The label \"by\" is \"this\" if this node refused, and "+
 			"\"peer\" if the peer did.", "by")
@@ -228,7 +231,7 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 }
 
 func (m *Metrics) collectPeers(out metric.Sink) {
-	up, network := 0.0, m.network
+	up, network, forgetful := 0.0, m.network, m.reporter.roster.VotersWithLostRecords()
 	for _, p := range network.Status() {
 		if p.Up {
 			up++
@@ -236,6 +239,11 @@ func (m *Metrics) collectPeers(out metric.Sink) {
 		peer := strconv.Itoa(int(p.Node))
 		out.Count(lostMessagesMetric, p.Stats.LostDown, peer, "down")
 		out.Count(lostMessagesMetric, p.Stats.LostFull, peer, "full")
+		lost := 0.0
+		if forgetful.Has(paxos.NodeID(p.Node)) {
+			lost = 1
+		}
+		out.Gauge(lostRecordsMetric, lost, peer)
 	}
 	out.Gauge(connectedPeersMetric, up)
 	all := network.Stats()

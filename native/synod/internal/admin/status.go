@@ -332,7 +332,7 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 	}
 	if percent := quotaUsed(self) * 100 / self.Quota; percent >= quotaWarningPercent {
 		s.addProblem(n.Node, fmt.Sprintf("the store uses %d %% of its quota", percent),
-			"compact, delete keys, or raise the quota")
+			"compact, or raise the quota; if you delete keys, compact after each small step")
 	}
 }
 

@@ -1,0 +1,286 @@
+package main
+
+// These are the cases of the alerts about nodes, their links and their clients.
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func stopANode(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	c.lead(1)
+	c.kill(3)
+	s.expectAfter(2*time.Minute, "SynodNodeDown 3")
+	c.start(3)
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func loseTheMajority(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	c.lead(1) // the leader is the last to admit that there is none
+	c.kill(2)
+	c.kill(3)
+	c.awaitHealthText(1, "no leader")
+	s.expectAfter(2*time.Minute, "SynodNoLeader 1", "SynodNodeDown 2 3")
+	c.start(2)
+	c.start(3)
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func freezeLeaders(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	s.expectAfter(16 * time.Minute) // the start of the cluster excuses no election after this
+	for range 4 {
+		old := c.leader()
+		process, other := c.nodes[old-1].cmd.Process, old%clusterSize+1
+		require.NoError(s.t, process.Signal(syscall.SIGSTOP))
+		c.eventually("another leader", func() bool {
+			leader := int(c.metric(other, "synod_leader"))
+			return leader != 0 && leader != old
+		})
+		require.NoError(s.t, process.Signal(syscall.SIGCONT))
+		c.eventually("the old leader to follow", func() bool {
+			return c.metric(old, "synod_leader") == c.metric(other, "synod_leader")
+		})
+		c.awaitHealthy()
+		s.wait(time.Minute)
+	}
+	s.expectAfter(time.Minute, "SynodManyElections 1 2 3")
+	s.expectAfter(15 * time.Minute)
+}
+
+// startWithAThinLink starts a cluster in which node 1 leads, and linkRate limits only the links of
+// node 3.
+func startWithAThinLink(s *scraper) (c *loadedCluster, startNode3 func()) {
+	c = &loadedCluster{processCluster: newAlertCluster(s.t)}
+	start := func(n int) {
+		var peers []string
+		for i, a := range c.addrs {
+			// Peers learn a node's own address, and node 3 must not reach it directly.
+			if n == 3 || i+1 == 3 || i+1 == n {
+				a.peer = c.startThinRelay(a.peer)
+			}
+			peers = append(peers, fmt.Sprint(i+1, "=", a.peer))
+		}
+		c.start(n, "--peers", strings.Join(peers, ","))
+	}
+	for n := 1; n <= clusterSize; n++ {
+		start(n)
+	}
+	startScraped(s, c.processCluster).lead(1)
+	return c, func() { start(3) }
+}
+
+const thinLinkRate = 100_000 // bytes per second
+
+func restartBehindAThinLink(s *scraper) {
+	c, startNode3 := startWithAThinLink(s)
+	require.NoError(s.t, c.stop(3))
+	client := c.client(1)
+	for range 1000 {
+		put(s.t, client, "k", strings.Repeat("v", 20_000))
+	}
+	c.linkRate.Store(thinLinkRate)
+	startNode3()
+	c.eventually("node 3 to find the leader", func() bool { return c.metric(3, "synod_leader") == 1 })
+	s.expectAfter(11*time.Minute, "SynodNodeCatchesUp 3")
+	c.linkRate.Store(0)
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func outrunAThinLink(s *scraper) {
+	c, _ := startWithAThinLink(s)
+	c.linkRate.Store(thinLinkRate)
+	client, value := c.client(1), strings.Repeat("v", 1000)
+	stop := c.repeat(100, func(ctx context.Context, _ int) { _, _ = client.Put(ctx, "k", value) })
+	c.eventually("node 3 to fall behind", func() bool {
+		return c.metric(1, "synod_chosen_slots")-c.metric(3, "synod_chosen_slots") > 30_000
+	})
+	stop()
+	s.expectAfter(6*time.Minute, "SynodNodeFallsBehind 3")
+	c.linkRate.Store(0)
+	c.eventually("node 3 to catch up", func() bool {
+		return c.metric(1, `synod_peer_behind_slots{peer="3"}`) == 0
+	})
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func missDeadlines(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	c.kill(2)
+	c.kill(3)
+	c.awaitHealthText(1, "no leader")
+	client := c.client(1)
+	s.beforeScrape = func() {
+		ctx, cancel := context.WithTimeout(s.t.Context(), 200*time.Millisecond)
+		defer cancel()
+		_, err := client.Put(ctx, "k", "v")
+		require.Error(s.t, err)
+	}
+	s.expectAfter(7*time.Minute, "SynodRequestsFail 1", "SynodNoLeader 1", "SynodNodeDown 2 3")
+	c.start(2)
+	c.start(3)
+	c.awaitHealthy()
+	s.beforeScrape = func() { put(s.t, client, "k", "v") }
+	s.expectAfter(6 * time.Minute)
+}
+
+func overloadANode(s *scraper) {
+	c := newLoadedCluster(s.t)
+	startScraped(s, c.processCluster)
+	node := c.nodeAt[atLeader]
+	client, value := c.connect(node), strings.Repeat("v", importValueBytes)
+	c.linkRate.Store(importLinkRate)
+	stop := c.repeat(importWriters, func(ctx context.Context, i int) {
+		ctx, cancel := context.WithTimeout(ctx, importQueueTime/2)
+		defer cancel()
+		_, _ = client.Put(ctx, fmt.Sprint("import/", i), value) // the node counts the refusals
+	})
+	var refused float64
+	s.beforeScrape = func() {
+		c.eventually("another refusal", func() bool {
+			before := refused
+			refused = c.metric(node, `synod_overload_refusals_total{reason="deadline"}`)
+			return refused > before
+		})
+	}
+	s.expectAfter(4*time.Minute, fmt.Sprint("SynodOverloaded ", node))
+	s.beforeScrape = nil
+	c.linkRate.Store(0)
+	stop()
+	c.awaitHealthy()
+	s.expectAfter(6 * time.Minute)
+}
+
+func leakConnections(s *scraper) {
+	c := newAlertCluster(s.t)
+	c.prepareWithShell(3, "", "ulimit -n 256")
+	startScraped(s, c)
+	var leaked []net.Conn
+	for range int(c.metric(3, "synod_client_connections_limit")) {
+		conn, err := net.Dial("tcp", c.addrs[2].client)
+		require.NoError(s.t, err)
+		_, err = conn.Write([]byte("GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n"))
+		require.NoError(s.t, err)
+		leaked = append(leaked, conn)
+	}
+	c.awaitHealthText(3, "client connections are in use")
+	s.expectAfter(2*time.Minute, "SynodConnectionsNearlyFull 3")
+	for _, conn := range leaked {
+		require.NoError(s.t, conn.Close())
+	}
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func shortenACertificate(s *scraper) {
+	c := newTLSCluster(s.t)
+	for n := 1; n <= clusterSize; n++ {
+		c.start(n, append(c.tlsFlags(fmt.Sprint("node-", n)), "--election", "3s")...)
+	}
+	startScraped(s, c.processCluster)
+	renew := func(days string) {
+		const expiry = `synod_certificate_expiry_timestamp_seconds{port="%s"}`
+		before := c.metric(3, fmt.Sprintf(expiry, "peers"))
+		requireExit(s.t, 0, "cert", "renew", c.file("node-3.crt"), "--dir", c.dir, "--days", days)
+		c.eventually("the node to read the certificate", func() bool {
+			return c.metric(3, fmt.Sprintf(expiry, "peers")) != before &&
+				c.metric(3, fmt.Sprintf(expiry, "clients")) != before
+		})
+	}
+	renew("15")
+	s.expectAfter(time.Minute)
+	renew("13")
+	s.expectAfter(time.Minute, "SynodCertificateEnds 3")
+	renew("365")
+	s.expectAfter(time.Minute)
+}
+
+func startScrapedWithAWitness(s *scraper) nativeWitnessCluster {
+	c := newNativeWitnessCluster(s.t)
+	s.addTargets(c.processCluster, 1, 2)
+	c.awaitWitnessAndNodes()
+	s.expectAfter(time.Minute)
+	return c
+}
+
+func (c nativeWitnessCluster) awaitWitnessAndNodes() {
+	for n := 1; n <= 2; n++ {
+		c.eventually("the witness", func() bool { return c.metric(n, "synod_witness_can_vote") == 1 })
+		c.awaitReady(n)
+	}
+}
+
+func stopTheWitness(s *scraper) {
+	c := startScrapedWithAWitness(s)
+	c.kill(3)
+	c.awaitHealthText(1, "witness 3")
+	c.awaitHealthText(2, "witness 3")
+	s.expectAfter(6*time.Minute, "SynodWitnessCannotVote 1 2")
+	c.startWitness()
+	c.awaitWitnessAndNodes()
+	s.expectAfter(time.Minute)
+}
+
+func outrunTheWitness(s *scraper) {
+	c := startScrapedWithAWitness(s)
+	c.kill(2)
+	client := c.client(1)
+	put(s.t, client, "k", "the witness keeps this")
+	s.expectAfter(2*time.Minute, "SynodNodeDown 2")
+	for range 300 { // the witness keeps 64 MiB
+		put(s.t, client, "k", strings.Repeat("v", 256<<10))
+	}
+	c.awaitHealthText(1, "on this disk alone")
+	s.expectAfter(2*time.Minute, "SynodWritesOnOneDisk 1", "SynodNodeDown 2")
+	c.startNode(2)
+	c.awaitWitnessAndNodes()
+	s.expectAfter(time.Minute)
+}
+
+// backUp makes a backup of node 1.
+func (c *processCluster) backUp() {
+	requireExit(c.t, 0, "backup", filepath.Join(c.t.TempDir(), "backup.db"), "--endpoint",
+		c.addrs[0].client)
+}
+
+func stopBackingUp(s *scraper) {
+	s.interval = time.Minute
+	c := startScraped(s, newAlertCluster(s.t))
+	for range 3 {
+		c.backUp()
+		s.wait(time.Hour)
+	}
+	s.wait(110 * time.Minute)
+	s.expectNoAlertSoFar()
+	s.expectAfter(15*time.Minute, "SynodBackupTooOld")
+	c.backUp()
+	s.expectAfter(time.Minute)
+}
+
+func abandonAnUpgrade(s *scraper) {
+	s.interval = 4 * time.Minute
+	c := newAlertCluster(s.t)
+	c.programs[2] = buildReleased(s.t, "0.3")
+	startScraped(s, c).lead(1)
+	s.expectAfter(23*time.Hour, "SynodBackupTooOld")
+	s.expectAfter(2*time.Hour, "SynodVersionsDiffer", "SynodBackupTooOld")
+	require.NoError(s.t, c.stop(3))
+	c.programs[2] = ""
+	c.start(3)
+	c.awaitHealthy()
+	c.backUp()
+	s.expectAfter(s.interval)
+}
