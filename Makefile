@@ -210,13 +210,13 @@ differential: bin/synod
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./differential \
 	  $(if $(SEED),-seed $(SEED))
 
-## soak: run the long tests: `make mutants mutants-sim` and the four targets below (needs 4 GB)
-soak: mutants mutants-sim soak-tests soak-clients soak-seeds soak-parsers
+## soak: run the long tests: `make mutants mutants-sim` and the five targets below (needs 4 GB)
+soak: mutants mutants-sim soak-tests soak-clients soak-containers soak-seeds soak-parsers
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
 # These tests would take ten times as long with the race detector, or miss their clients' deadlines.
-soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts
+soak-tests: heavy := OneMillion|BesideAHeavyClient|BurstOfSmallPuts|Alerts
 soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
@@ -232,7 +232,7 @@ soak-tests: build systems wasm-core allocations
 	.ci/setup systemd
 	.ci/setup promtool
 	CGO_ENABLED=1 go test -race -parallel 4 -timeout 90m -skip '$(heavy)' ./native/synod/...
-	go test -timeout 40m -run '$(heavy)' ./native/synod
+	go test -timeout 50m -run '$(heavy)' ./native/synod
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 
@@ -242,6 +242,11 @@ soak-clients: programs differential
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
 	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
+
+## soak-containers: run a cluster of the container image in Podman, which it installs (needs root)
+soak-containers:
+	.ci/setup podman
+	SYNOD_SOAK=1 go test -v -timeout 20m -run InPodman ./.ci/package
 
 ## soak-seeds: run each simulator on new seeds, for the duration SOAK (1m)
 SOAK ?= 1m

@@ -19,7 +19,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # These are the parts of `make soak`.
+        # These are the parts of `make soak`, except for the job below.
         target: [mutants, mutants-sim, soak-tests, soak-clients, soak-seeds, soak-parsers]
     steps:
       - uses: actions/checkout@v5
@@ -36,3 +36,13 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/setup
       - run: make ${{ matrix.target }}
+
+  containers: # Inside another container, Podman may be unable to set memory limits.
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-go@v6
+        with:
+          go-version-file: go.mod
+      - run: sudo --preserve-env env "PATH=$PATH" make soak-containers

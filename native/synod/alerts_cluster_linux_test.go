@@ -92,7 +92,7 @@ func restartBehindAThinLink(s *scraper) {
 	}
 	c.linkRate.Store(thinLinkRate)
 	startNode3()
-	c.eventually("node 3 to find the leader", func() bool { return c.metric(3, "synod_leader") == 1 })
+	c.eventually("a leader at node 3", func() bool { return c.metric(3, "synod_leader") == 1 })
 	s.expectAfter(11*time.Minute, "SynodNodeCatchesUp 3")
 	c.linkRate.Store(0)
 	c.awaitHealthy()
@@ -218,7 +218,9 @@ func startScrapedWithAWitness(s *scraper) nativeWitnessCluster {
 
 func (c nativeWitnessCluster) awaitWitnessAndNodes() {
 	for n := 1; n <= 2; n++ {
-		c.eventually("the witness", func() bool { return c.metric(n, "synod_witness_can_vote") == 1 })
+		c.eventually("the witness to vote", func() bool {
+			return c.metric(n, "synod_witness_can_vote") == 1
+		})
 		c.awaitReady(n)
 	}
 }

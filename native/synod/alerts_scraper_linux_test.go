@@ -153,9 +153,9 @@ func (s *scraper) expectAfter(d time.Duration, alerts ...string) {
 		}
 	}
 	// An alert with the label "peer" is about that node, whichever node reports it.
-	s.expectSeries(`group by (alertname, node) (label_replace(label_replace(`+
-		`ALERTS{alertstate="firing"}, "node", "$0", "instance", ".+"), "node", "$0", "peer", ".+"))`,
-		labels...)
+	const firing = `label_replace(ALERTS{alertstate="firing"}, "node", "$0", "instance", ".+")`
+	s.expectSeries(`group by (alertname, node) (label_replace(`+firing+
+		`, "node", "$0", "peer", ".+"))`, labels...)
 }
 
 // expectNoAlertSoFar expects that no alert has fired at any time.
@@ -178,7 +178,8 @@ func (s *scraper) expectSeries(query string, labels ...string) {
 func (s *scraper) expectPanel(panel dashboardPanel, condition string) {
 	variables := strings.NewReplacer("$job", "test", "$__rate_interval", "5m")
 	for _, target := range panel.Targets {
-		s.expectSeries(fmt.Sprintf("group((%s) %s)", variables.Replace(target.Expr), condition), "{}")
+		query := variables.Replace(target.Expr)
+		s.expectSeries(fmt.Sprintf("group((%s) %s)", query, condition), "{}")
 	}
 }
 
