@@ -152,7 +152,7 @@ func TestPeerThatHasLostItsWholeWindowCountsForLaterSlots(t *testing.T) {
 
 // With an oversized prepare quorum, the nodes that cover every slot can be too few to elect a
 // leader. The nodes that have lost all their votes must then make up the number. Each of them
-// counts when it answers a repeated Prepare, if its first answer came before the slots were covered.
+// counts when it answers a repeated Prepare, if it first answered before the slots were covered.
 func TestNodesThatHaveLostTheirWholeWindowCompleteAnOversizedQuorum(t *testing.T) {
 	limits := smallLimits()
 	limits.Window, limits.BatchEntries = 2, 2

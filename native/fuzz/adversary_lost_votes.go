@@ -142,7 +142,7 @@ func (a *adversary) damageThenRecover() {
 	}
 	a.takeStep("lose all accept")
 	a.takeStep("lose all accepted")
-	damaged := (a.randomSubset(voters) | a.randomSubset(voters)).with(old) &^ a.witnesses()
+	damaged := voters.with(old) &^ a.randomSubset(a.randomSubset(voters&^(1<<old))) &^ a.witnesses()
 	for i, n := range slices.Collect(damaged.all) {
 		a.corruptRecord(n, "accepted", i%commands)
 		a.takeStep("restart", serverNameByIndex(n))

@@ -155,7 +155,7 @@ func (a *adversary) maybeFlushBatch(n int) {
 // pending input, syncs its disk and applies chosen commands.
 func (a *adversary) runServerUntilIdle(n int) {
 	for range 4 {
-		// A batch can lead to another one, because a disk without a delay reports its write at once.
+		// One batch can start another, because a disk without a delay reports its write at once.
 		hadBatch := a.fireTimer(n, "batch")
 		if a.simulation.World.Writing(sim.Node(n)) && !a.stalledDisks.has(n) {
 			a.takeStep("sync", serverNameByIndex(n))
