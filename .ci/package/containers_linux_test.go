@@ -39,33 +39,73 @@ func TestImageRunsInPodmanAsTheManualSays(t *testing.T) {
 	testenv.Soak(t)
 	runIsolated(t, func(dir string) {
 		s := newPodmanShell(t, dir)
-		s.run(scriptsIn(t, "install.md", "Containers", 1)[0])
-		s.await("synod status", "healthy: node 1 leads")
-		require.Equal(t, "0\n", s.run("podman wait $(podman stop --all --time 60)"),
-			"as process 1, the node must still shut down on SIGTERM")
-		s.run("podman rm --all; podman rmi --all")
-
-		c := startContainers(s)
-		require.Equal(t, 3, strings.Count(c.awaitHealthy(), " 153.6 MiB "),
-			"the nodes must fit their quotas to their memory limits")
-		require.NoError(t, c.fill(100<<20)) // so that a new volume needs a snapshot
-		stop := c.keepWriting()
-		for _, script := range scriptsIn(t, "containers.md", "Restarting a node", 2) {
-			s.await("podman exec synod-2 /synod member lead 2", "")
-			c.step(script)
-			c.awaitHealthy()
+		for _, part := range []func(*podmanShell){runOneNode, runOnThreeHosts, runAndRepair} {
+			part(s)
+			s.run("podman rm --all --force; podman system prune --all --volumes --force; " +
+				"rm -rf certs tls-?")
 		}
-		replace := scriptsIn(t, "containers.md", "Replacing a lost volume", 2)
-		c.step(replace[0])
-		c.step(replace[1])
-		c.requireNode3Votes()
-		c.requireKeys(stop())
-
-		// The quota must stop the writes before the kernel kills a node.
-		require.ErrorIs(t, c.fill(512<<20), rpctypes.ErrNoSpace)
-		require.Equal(t, strings.Repeat("running false\n", 3), s.run(
-			"podman inspect -f '{{.State.Status}} {{.State.OOMKilled}}' synod-1 synod-2 synod-3"))
 	})
+}
+
+func runOneNode(s *podmanShell) {
+	s.run(scriptsIn(s.t, "install.md", "Containers", 1)[0])
+	s.await("synod status", "healthy: node 1 leads")
+	require.Equal(s.t, "0\n", s.run("podman wait $(podman stop --all --time 60)"),
+		"as process 1, the node must still shut down on SIGTERM")
+}
+
+// runOnThreeHosts changes the commands as the manual says for several machines.
+func runOnThreeHosts(s *podmanShell) {
+	s.run(`ip link add switch up type bridge
+		for n in 1 2 3; do
+			ip netns add host$n
+			ip link add port$n up master switch type veth peer name eth0 netns host$n
+			ip -n host$n addr add 10.0.0.$n/24 dev eth0
+			ip -n host$n link set eth0 up
+			ip -n host$n link set lo up
+		done`)
+	c := startContainers(s, func(script string) string {
+		script = strings.NewReplacer("podman run", "nsenter --net=/run/netns/host$1 podman run",
+			"podman exec", "nsenter --net=/run/netns/host1 podman exec").Replace(script)
+		script = regexp.MustCompile(`--network synod --publish \S+`).
+			ReplaceAllString(script, "--network host")
+		return regexp.MustCompile(`synod-(\$?\d:23)`).ReplaceAllString(script, "10.0.0.$1")
+	})
+	require.Contains(s.t, c.awaitHealthy(), "https://10.0.0.3:2379")
+}
+
+func runAndRepair(s *podmanShell) {
+	t, c := s.t, startContainers(s, strings.Clone)
+	require.Equal(t, 3, strings.Count(c.awaitHealthy(), " 153.6 MiB "),
+		"the nodes must fit their quotas to their memory limits")
+	require.NoError(t, c.fill(100<<20)) // so that a new volume has much to fetch
+	stop := c.keepWriting()
+	restart := scriptsIn(t, "containers.md", "Restarting a node", 2)
+	for _, script := range restart {
+		s.await("podman exec synod-2 /synod member lead 2", "")
+		c.step(script)
+		c.awaitHealthy()
+	}
+	replace := scriptsIn(t, "containers.md", "Replacing a lost volume", 2)
+	c.step(replace[0])
+	c.step(replace[1])
+	c.requireNode3Votes()
+
+	// Shorten the wait for an automatic replacement, and lose the volume again.
+	s.run("grep -q SYNOD_AUTO_REPLACE=5m synod.env; sed -i s/REPLACE=5m/REPLACE=5s/ synod.env")
+	for _, n := range []string{"1", "2", "3"} {
+		c.step(strings.ReplaceAll(restart[1], "2", n))
+		c.awaitHealthy()
+	}
+	c.step(replace[0])
+	s.await("podman logs synod-3", "this node is a voter now")
+	c.requireNode3Votes()
+	c.requireKeys(stop())
+
+	// The quota must stop the writes before the kernel kills a node.
+	require.ErrorIs(t, c.fill(512<<20), rpctypes.ErrNoSpace)
+	require.Equal(t, strings.Repeat("running false\n", 3), s.run(
+		"podman inspect -f '{{.State.Status}} {{.State.OOMKilled}}' synod-1 synod-2 synod-3"))
 }
 
 // containerCluster is the cluster of three containers that the manual describes.
@@ -76,14 +116,15 @@ type containerCluster struct {
 	tls          *tls.Config
 }
 
-func startContainers(s *podmanShell) *containerCluster {
+// startContainers runs the manual's commands for a new cluster, after adapt has changed them.
+func startContainers(s *podmanShell, adapt func(script string) string) *containerCluster {
 	steps := scriptsIn(s.t, "containers.md", "Starting a cluster", 4)
-	s.run(strings.Join(steps[:3], ""))
+	s.run(adapt(strings.Join(steps[:3], "")))
 	pair, err := tls.LoadX509KeyPair(s.dir+"/certs/client.crt", s.dir+"/certs/client.key")
 	require.NoError(s.t, err)
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(testenv.ReadFile(s.t, s.dir+"/certs/ca.crt"))
-	return &containerCluster{podmanShell: s, statusScript: steps[3], tls: config,
+	return &containerCluster{podmanShell: s, statusScript: adapt(steps[3]), tls: config,
 		functions: regexp.MustCompile(`(?ms)^\w+\(\) \{.*?^\}\n`).FindString(steps[2])}
 }
 

@@ -16,7 +16,8 @@ groups:
           summary: "{{ $labels.instance }} is not responding"
           description: >-
             The cluster keeps working while a majority is up. Start the node. If its disk is lost,
-            start it with an empty data directory and run "synod member replace NODE".
+            start it with an empty data directory. Unless --auto-replace is set, then run "synod member
+            replace NODE".
       - alert: SynodNoLeader
         expr: synod_leader == 0
         for: 30s
