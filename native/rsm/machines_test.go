@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/memfs"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
 // ledgerFile is the content of a ledger's imaginary file, and also its snapshot.
@@ -109,7 +110,7 @@ func newMemCluster(t *testing.T, size int) memCluster {
 	return r
 }
 
-func (r memCluster) open(node int, files *memfs.FS, m Machine) (*Group, error) {
+func (r memCluster) config(node int, files *memfs.FS) (*Config, *base.Config) {
 	config := Config{Dir: r.dir, Node: node, Peers: maps.Clone(r.peers), SnapshotBytes: 4000,
 		ElectionTimeout: 500 * time.Millisecond}
 	cfg, err := config.engineConfig()
@@ -117,7 +118,12 @@ func (r memCluster) open(node int, files *memfs.FS, m Machine) (*Group, error) {
 	cfg.Files, cfg.SegmentBytes, cfg.FlightBytes = files, 32<<10, 1<<20
 	cfg.Limits = paxos.Limits{Window: 16, EntryBytes: 2 << 10, WindowBytes: 32 << 10,
 		BatchEntries: 4, BatchBytes: 4 << 10}
-	return openGroup(&config, cfg, m)
+	return &config, cfg
+}
+
+func (r memCluster) open(node int, files *memfs.FS, m Machine) (*Group, error) {
+	config, cfg := r.config(node, files)
+	return openGroup(config, cfg, m)
 }
 
 func (r memCluster) mustOpen(node int, m Machine) {

@@ -104,7 +104,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.roster = peer.NewRoster(cfg, id, incarnation)
 	l.bootstrap = peer.NewBootstrap(c, l.peers, l.roster)
 	l.featureLevel = peer.NewFeatureLevel(c, l.peers, l.roster)
-	l.hashChecker = peer.NewHashChecker(c, l.peers, incarnation)
+	l.hashChecker = peer.NewHashChecker(c, l.peers, l.storage, incarnation)
 	l.addressBook = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
 
 	l.catchUpSupplier = l.storage.NewSupplier(l.sendOnBulkLane, l.sendCatchUpEntries)

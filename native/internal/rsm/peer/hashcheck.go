@@ -1,13 +1,14 @@
 package peer
 
 import (
+	"cmp"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
 	"github.com/synodlab/synod/native/internal/rsm/recording"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -35,7 +36,7 @@ type HashChecker struct {
 	replica   *recording.Replica
 	peers     *Peers
 	processID uint64 // the random number that identifies this process
-	diverged  atomic.Bool
+	verdict   verdict
 
 	hashes    [stateHashHistoryLen]uint64 // the state hash after each slot, as a ring buffer
 	firstSlot paxos.Slot                  // the first slot from which hashes has no gap
@@ -44,21 +45,24 @@ type HashChecker struct {
 	// each peer's oldest report that is still waiting to be compared, because this node has not
 	// executed its slot yet.
 	peerReports, pendingReports   [paxos.MaxNodes]frame.StateReport
-	matchingPeers, differingPeers paxos.NodeSet // at the last comparison
-	voters                        paxos.NodeSet
+	matchingPeers, differingPeers paxos.NodeSet              // at the last comparison
+	comparedAt                    [paxos.MaxNodes]paxos.Slot // the slot of that comparison
+	voters, connected             paxos.NodeSet
 	checksWithoutMajority         int // consecutive checks with all voters compared
 }
 
 // NewHashChecker returns a HashChecker. The argument process is the random number that identifies
 // this process.
-func NewHashChecker(c base.Context, p *Peers, process uint64) *HashChecker {
-	return &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, processID: process,
+func NewHashChecker(c base.Context, p *Peers, s *storage.Storage, process uint64) *HashChecker {
+	k := &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, processID: process,
 		Results: *NewResults(c.Config.Node, c.Config.Logger)}
+	k.verdict.load(s)
+	return k
 }
 
-// Diverged reports whether this node's state differs from the majority's. Any goroutine may call
-// it.
-func (k *HashChecker) Diverged() bool { return k.diverged.Load() }
+// Diverged reports whether this node's state has differed from the majority's, and has not matched
+// a majority's since. Any goroutine may call it.
+func (k *HashChecker) Diverged() bool { return k.verdict.inForce.Load() }
 
 // Differing returns the nodes whose states differ from this node's.
 func (k *HashChecker) Differing() paxos.NodeSet { return k.differingPeers }
@@ -102,6 +106,7 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	}
 	// forget the results for disconnected peers
 	k.matchingPeers, k.differingPeers = k.matchingPeers&there, k.differingPeers&there
+	k.connected = there
 	k.checkDivergence()
 	k.SendResults()
 }
@@ -145,7 +150,7 @@ func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
 	if slot < k.firstSlot || k.lastSlot-slot >= stateHashHistoryLen {
 		return
 	}
-	if k.hashes[slot%stateHashHistoryLen] == hash {
+	if k.comparedAt[id] = slot; k.hashes[slot%stateHashHistoryLen] == hash {
 		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
 		return
 	}
@@ -214,9 +219,16 @@ func (k *HashChecker) isMajority(group paxos.NodeSet) bool {
 	return 2*(group&k.voters).Len() > k.voters.Len()
 }
 
-// Wrong returns the nodes whose state differs from the majority's. It returns the empty set if no
-// majority is known.
+// Wrong returns the nodes whose state is known to differ from the majority's.
 func (k *HashChecker) Wrong() paxos.NodeSet {
+	if k.Diverged() {
+		return k.outvoted().With(k.cfg.Node)
+	}
+	return k.outvoted()
+}
+
+// outvoted returns the nodes whose state differs from that of a majority that is connected now.
+func (k *HashChecker) outvoted() paxos.NodeSet {
 	most := k.agreeingMajority()
 	if k.differingPeers == 0 || most == 0 {
 		return 0
@@ -227,7 +239,7 @@ func (k *HashChecker) Wrong() paxos.NodeSet {
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
 func (k *HashChecker) MayBeWrong() bool {
-	return k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
+	return k.Diverged() || k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
 }
 
 // checkDivergence acts on the comparisons. If this node's state differs from the majority's, the
@@ -235,14 +247,12 @@ func (k *HashChecker) MayBeWrong() bool {
 // majority agrees, no node's answers can be trusted. It then notifies the machine. The key-value
 // store raises an alarm that stops all writes until an operator intervenes.
 func (k *HashChecker) checkDivergence() {
-	wrong, all := k.Wrong(), (k.matchingPeers | k.differingPeers).With(k.cfg.Node)
-	diverged := wrong.Has(k.cfg.Node)
-	k.diverged.Store(diverged)
-	if r := k.replica; diverged && r.Role() == paxos.Leader {
-		for next := k.agreeingMajority() & k.voters; next != 0; next = next.Without(next.Next(0)) {
-			if r.Transfer(next.Next(0)) == paxos.Taken {
-				break
-			}
+	k.updateVerdict()
+	wrong, all := k.outvoted(), (k.matchingPeers | k.differingPeers).With(k.cfg.Node)
+	if r := k.replica; k.Diverged() && r.Role() == paxos.Leader {
+		next := cmp.Or(k.agreeingMajority(), k.verdict.Majority) & k.voters & k.differingPeers
+		for next != 0 && r.Transfer(next.Next(0)) != paxos.Taken {
+			next = next.Without(next.Next(0))
 		}
 	}
 	if k.differingPeers == 0 || wrong != 0 || k.voters&^all != 0 || k.majorityMayHaveSameState() {
@@ -258,18 +268,45 @@ func (k *HashChecker) checkDivergence() {
 
 // Troubles returns health messages that say which states differ and what to do.
 func (k *HashChecker) Troubles() (out []string) {
-	out, wrong := k.Results.Troubles(), k.Wrong()
-	if k.differingPeers != 0 && wrong == 0 {
-		return append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
-			"no majority shows which is right: compare their data (in the key-value store, with "+
-			"`etcdctl get --consistency=s`), then empty the data directory of the wrong node, "+
-			"start it, and run `synod member replace NODE`",
-			k.cfg.Node, base.NodesText(k.differingPeers)))
-	}
+	out, wrong := k.Results.Troubles(), k.outvoted()
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		out = append(out, fmt.Sprintf("node %d: its state differs from that of nodes %s, which "+
 			"agree, so it serves no clients: empty its data directory, start it, and run `synod "+
 			"member replace %d`", id, base.NodesText(k.agreeingMajority()), id))
 	}
+	switch disputed := k.peersWithoutMajority(); {
+	case k.Diverged() && !wrong.Has(k.cfg.Node):
+		out = append(out, fmt.Sprintf("node %d: its state has differed from the majority's, so it "+
+			"serves no clients until it matches a majority's again. Start all voters, so that "+
+			"they can be compared", k.cfg.Node))
+	case k.differingPeers != 0 && wrong == 0:
+		out = append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
+			"no majority shows which is right. %s", k.cfg.Node, base.NodesText(k.differingPeers),
+			noMajorityAdvice))
+	case k.matchingPeers|k.differingPeers == 0 && disputed != 0:
+		out = append(out, fmt.Sprintf("the states of nodes %s differ, and no majority shows which "+
+			"is right, so they send this node no snapshot. %s", base.NodesText(disputed),
+			noMajorityAdvice))
+	}
 	return out
+}
+
+// noMajorityAdvice does not suggest replacing a node, because its peers would withhold their
+// snapshots from it for as long as they differ from each other.
+const noMajorityAdvice = "Start any voter that is down. If all are up, correct the cause, run " +
+	"`synod backup` against the node whose data you trust, and restore that backup as a new cluster"
+
+// peersWithoutMajority returns the connected peers that report differences among each other, unless
+// one of them reports a majority. A node that has no state to compare yet has no other evidence.
+func (k *HashChecker) peersWithoutMajority() (disputed paxos.NodeSet) {
+	for id := k.connected.Next(0); id != paxos.NoNode; id = k.connected.Next(id + 1) {
+		h := &k.peerReports[id]
+		if k.isMajority(h.Same.With(id)) {
+			return 0
+		}
+		if others := h.Other.Without(k.cfg.Node); others != 0 {
+			disputed |= others.With(id)
+		}
+	}
+	return disputed
 }

@@ -51,6 +51,9 @@ func Read(ctx context.Context, n *engine.Node, read func()) error {
 // Guard lets run call a user's function on one of the engine's goroutines. If that function panics
 // or calls runtime.Goexit, the engine continues, and the caller of Guard does the same instead.
 func Guard(read func(), run func(guarded func()) error) error {
+	if read == nil {
+		read = func() {}
+	}
 	var panicked any
 	var aborted bool
 	err := run(func() {

@@ -7,8 +7,8 @@ import (
 	"github.com/synodlab/synod/native/internal/rsm/base"
 )
 
-// SideFiles writes the small metadata files in the data directory. None of them is needed for
-// safety, so a write that fails is logged, and tried again at the next call of Set.
+// SideFiles writes the small metadata files in the data directory. No vote depends on
+// them, so a write that fails is logged, and tried again at the next call of Set.
 type SideFiles struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
