@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -115,6 +116,23 @@ func TestCommandIsNotAcknowledgedIfTheDatabaseCommitFails(t *testing.T) {
 	require.Equal(t, 2, r.checkLedger(1, l))
 }
 
+func TestHealthCheckFailsAfterAFailedCommit(t *testing.T) {
+	t.Parallel()
+	r, l := newMemCluster(t, 1), newLedger(ledgerFile{})
+	r.peers = map[int]string{1: freeAddress(t)}
+	g, err := r.open(1, r.disks[1].Mount(), l)
+	require.NoError(t, err)
+	broken := errors.New("input/output error")
+	r.eventually(func() bool {
+		return g.Read(t.Context(), func() { l.beforeIO = func() error { return broken } }) == nil
+	})
+	_, err = g.Do(t.Context(), []byte("1"))
+	require.ErrorIs(t, err, ErrUnknownOutcome)
+	status, _ := r.health(1)
+	require.Equal(t, http.StatusServiceUnavailable, status)
+	require.ErrorIs(t, g.Close(), broken)
+}
+
 func TestQueuedCommandsAreBatchedIntoOneCommit(t *testing.T) {
 	t.Parallel()
 	r, l := stoppedLedger(t, 1)
@@ -163,7 +181,7 @@ func TestOpenRefusesAStateMachineInconsistentWithTheDataDirectory(t *testing.T) 
 		require.Equal(t, c.file, m.file)
 	}
 	r.disks[1] = current
-	require.ErrorContains(t, r.tryOpen(1, new(listMachine)), "checkpoint of a DiskMachine")
+	require.ErrorContains(t, r.tryOpen(1, new(listMachine)), "belongs to a DiskMachine")
 	r.mustOpen(1, l)
 	require.Equal(t, 20, r.checkLedger(1, l))
 }

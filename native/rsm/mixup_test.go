@@ -183,3 +183,37 @@ func TestNodeWithAnOlderStateMachineCannotBecomeAVoter(t *testing.T) {
 	require.Empty(t, old.Machine.(*listMachine).lines)
 	require.Equal(t, "2 at 2", r.do(1, "2"), "node 1 is still a majority")
 }
+
+func TestWrapperThatHidesCommitIsRefusedBeforeTheFirstCheckpoint(t *testing.T) {
+	t.Parallel()
+	r, l := newMemCluster(t, 1), newLedger(ledgerFile{})
+	r.mustOpen(1, l)
+	r.do(1, "1")
+	r.stop(1)
+	require.Empty(t, r.files(1, "snap-"))
+	require.ErrorContains(t, r.tryOpen(1, memoryLedger{l}), "belongs to a DiskMachine")
+	r.recoverFrom(r.disks[1])
+	require.ErrorContains(t, r.tryOpen(1, memoryLedger{l}), "belongs to a DiskMachine")
+	require.EqualValues(t, 1, l.applied.Load())
+}
+
+func TestDamagedCheckpointIsNoReasonToOverwriteAnotherGroupsDatabase(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	for node := 1; node <= 3; node++ {
+		r.mustOpen(node, newLedger(ledgerFile{}))
+	}
+	r.fill(3, 1, 2)
+	require.NoError(t, r.groups[3].Snapshot(t.Context()))
+	r.stop(3)
+	for _, name := range r.files(3, "snap-") {
+		r.disks[3].Truncate(name, 30)
+	}
+	_, foreign := stoppedLedger(t, 7)
+	require.ErrorContains(t, r.tryOpen(3, foreign), "belongs to another data directory")
+	require.Len(t, foreign.file.Lines, 7)
+
+	l := newLedger(ledgerFile{}) // the error advises moving the database away
+	r.mustOpen(3, l)
+	require.Equal(t, 2, r.checkLedger(3, l))
+}

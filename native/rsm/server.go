@@ -66,6 +66,11 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 	mux.Handle("GET /metrics",
 		metric.Handler(n.Collect, version.Get().Collect, metric.Runtime, metric.Process))
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
+		// The status of a node that is stopping is no longer updated.
+		if n.Context().Err() != nil {
+			http.Error(w, base.ErrStopped.Error(), http.StatusServiceUnavailable)
+			return
+		}
 		s := n.Status()
 		s.WriteHealth(w, time.Now())
 	})

@@ -15,7 +15,8 @@ import (
 const survivorFilePrefix = "survivor-"
 
 // replayInputFilePattern matches the files that a replay reads.
-var replayInputFilePattern = regexp.MustCompile(`^(DISK|SUMMARY-\d|WRITERS|(log|snap)-\d+)$`)
+var replayInputFilePattern = regexp.MustCompile(
+	`^(DISK|SUMMARY-\d|WRITERS|OVERWRITING|(log|snap)-\d+)$`)
 
 // copyDirectory copies a data directory. The caller must sync the directory to.
 func copyDirectory(ctx context.Context, from, to disk.FS) error {

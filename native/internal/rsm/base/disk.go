@@ -13,6 +13,12 @@ type DiskMachine interface {
 	Machine
 	// OnDisk reports whether the machine has such files. If not, the engine uses it as a Machine.
 	OnDisk() bool
+	// InMemory reports whether a user's machine without such files executes the commands. It is
+	// false for a tool that only inspects a directory.
+	InMemory() bool
+	// OnRestore sets a function that is called with true before the data is overwritten, and with
+	// false once the new data is durable. An error stops the node.
+	OnRestore(func(running bool) error)
 	// Attach is called before each replay with the ID of the data directory.
 	Attach(disk paxos.DiskID) (DiskContents, error)
 	// Commit stores the entries that have been applied since the last call. Their results are

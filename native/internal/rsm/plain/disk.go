@@ -76,6 +76,12 @@ func parseAppliedBookmark(b []byte) (k appliedBookmark, valid bool) {
 // OnDisk implements base.DiskMachine.
 func (m *Machine) OnDisk() bool { return m.diskMachine != nil }
 
+// InMemory implements base.DiskMachine.
+func (m *Machine) InMemory() bool { return m.diskMachine == nil && m.userMachine != nil }
+
+// OnRestore implements base.DiskMachine.
+func (m *Machine) OnRestore(f func(running bool) error) { m.noteRestore = f }
+
 // Attach implements base.DiskMachine.
 func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	b, err := m.diskMachine.Sync()

@@ -84,7 +84,8 @@ type Machine struct {
 	ownerDiskID    paxos.DiskID
 	storedBookmark []byte // the machine's bookmark; nil if it has no usable one
 	uncommitted    uncommittedBatch
-	fatalErr       error // once this is set, the user's machine is not called again
+	noteRestore    func(running bool) error // see OnRestore
+	fatalErr       error                    // once this is set, the user's machine is not called again
 
 	knownChosenUpTo paxos.Slot // see ExpectVotesAfter
 	votesSuperseded bool       // the machine's data shows that those votes were not chosen
@@ -116,7 +117,8 @@ type snapshotSizeSample struct{ size, commandBytes int64 }
 // a nil machine, the result replays only this package's state, at any version, and cannot be
 // frozen.
 func New(user UserMachine) *Machine {
-	m := &Machine{userMachine: user, knownChosenUpTo: paxos.Forever}
+	m := &Machine{userMachine: user, knownChosenUpTo: paxos.Forever,
+		noteRestore: func(bool) error { return nil }}
 	m.lastSnapshotSize.Store(new(snapshotSizeSample))
 	m.diskMachine, _ = user.(onDiskStateMachine)
 	if m.versionedMachine, _ = user.(versionedStateMachine); m.versionedMachine != nil {
@@ -245,6 +247,8 @@ func (m *Machine) Summary() base.Summary {
 	if m.diskMachine != nil { // only a checkpoint is needed to trim the log
 		out.SnapshotBytes = int64(snapshotHeaderBytes + len(s.membershipMemo) +
 			len(s.sessions.list)*encodedSessionBytes)
+		// A log that is short beside the data would make a brief absence cost a whole transfer.
+		out.Bytes = last.size
 	}
 	out.Hash, out.Unhashed = m.stateHash()
 	return out

@@ -83,6 +83,9 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 	if m.activateMachineVersion(); holds || m.userMachine == nil {
 		return m.fatalErr
 	}
+	if m.fatalErr = cmp.Or(m.fatalErr, m.noteRestore(true)); m.fatalErr != nil {
+		return m.fatalErr
+	}
 	// The old bookmark must not outlive the data that it describes.
 	if err := m.commitDurably(appliedPosition{slot: restoreInProgressSlot}); err != nil {
 		return err
@@ -96,7 +99,10 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 	if m.diskMachine != nil {
 		_, m.fatalErr = m.diskMachine.Sync()
 	}
-	return m.commitDurably(s.applied)
+	if err := m.commitDurably(s.applied); err != nil {
+		return err
+	}
+	return m.noteRestore(false)
 }
 
 // errorTrackingReader remembers the first error, so that a part of a snapshot is never taken for

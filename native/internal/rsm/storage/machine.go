@@ -5,8 +5,23 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/snapshot"
 )
+
+// OverwritingFile is an empty file that exists while the data of a machine on disk is being
+// replaced with a snapshot.
+const OverwritingFile = "OVERWRITING"
+
+// noteRestore creates or removes OverwritingFile. It blocks on the disk.
+func (s *Storage) noteRestore(running bool) error {
+	if running {
+		return s.Log.WriteFile(OverwritingFile, nil)
+	}
+	// A file that stays behind is removed at the next start.
+	_ = s.Log.RemoveFile(OverwritingFile)
+	return nil
+}
 
 // recoverSnapshot returns the snapshot from which the replay starts, or nil.
 //
@@ -14,14 +29,25 @@ import (
 // Other checkpoints are skipped like damaged ones, so a machine that is behind catches up from the
 // older log or from its peers.
 func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
+	if m, ok := s.cfg.Codec.(base.DiskMachine); ok && m.InMemory() && s.Log.HasExternalState() {
+		// It may be a wrapper around the database, which would get every command a second time.
+		return nil, dirConfigMismatchError(s.cfg, "it belongs to a DiskMachine, but this machine "+
+			"lacks the methods Commit and Sync. If it wraps a DiskMachine, it must pass both on")
+	}
 	if s.applyQueue.Disk == nil {
 		return s.Files.Recover(most)
 	}
+	s.applyQueue.Disk.OnRestore(s.noteRestore)
 	h, err := s.applyQueue.Disk.Attach(paxos.DiskID(s.Log.ID()))
 	if err != nil {
 		return nil, err
 	}
 	s.machineSlotAtStart, s.LostData = h.Slot, nil
+	_, err = s.Log.ReadFile(OverwritingFile)
+	interrupted := err == nil
+	if interrupted && h.Slot != 0 { // the machine has this directory's bookmark, so Restore has ended
+		_ = s.noteRestore(false)
+	}
 	s.Files.UseCheckpoints(h.Slot)
 	state, err := s.Files.Recover(most)
 	if err != nil {
@@ -32,11 +58,11 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if state != nil && !state.Image.Checkpoint && (h.Unusable == nil || s.Log.HasExternalState()) {
 		return state, s.Log.MarkExternalState()
 	}
-	// An interrupted Restore may leave any bookmark or none. Only the loss of its snapshot then
-	// shows that the data may be partial.
+	// An interrupted Restore may leave any bookmark or none, and its snapshot may be lost too. Data
+	// with a foreign bookmark is given up only if a Restore is known to have begun.
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
 	missing := s.Survey.snapshotCoveringSlot(newest + 1)
-	if h.Restoring || (h.Empty || h.Unusable != nil) && s.Log.HasExternalState() &&
+	if h.Restoring || (h.Empty || h.Unusable != nil && interrupted) && s.Log.HasExternalState() &&
 		(s.Files.Unreadable() || missing != 0) {
 		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
 			What: "a snapshot is lost, and the machine may have restored only a part of it"}
