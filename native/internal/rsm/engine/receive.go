@@ -95,6 +95,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		}
 		l.hashChecker.OnStateReport(p.from, &f.State)
 		l.leaderPolicy.OnApplied(p.from, f.State.Slot)
+		l.storage.Snapshots.NotePeerProgress(p.from, f.State.Slot)
 	case frame.Candidacy:
 		l.leaderPolicy.OnFitness(now, p.from, f.Fitness)
 	case frame.Note:

@@ -51,3 +51,42 @@ func (all *peerRetentions) slotsToKeep(now paxos.Time,
 	}
 	return snapshots, after
 }
+
+// restoringPeers keeps the log for connected peers whose state machines are restoring a snapshot.
+// Such a peer stops fetching once its queue is full, so its peerRetention expires. It would then
+// need another snapshot, and another Restore, for as long as the load lasts.
+type restoringPeers [paxos.MaxNodes]struct {
+	neededSnapshot bool       // and its machine has executed nothing since
+	applied        paxos.Slot // in the peer's last report
+	keepLogAfter   paxos.Slot
+	expiresAt      paxos.Time
+}
+
+// noteReport takes the last slot that a peer has executed, and the last one that its log holds.
+// This node's log begins after the slot gone.
+func (all *restoringPeers) noteReport(now paxos.Time, from paxos.NodeID, applied, chosen,
+	gone paxos.Slot) {
+	p := &all[from]
+	// Only a snapshot takes a peer past the start of this log. A peer that is stuck for another
+	// reason, such as a stalled disk, must not make the healthy nodes fill their disks.
+	switch {
+	case chosen < gone:
+		p.neededSnapshot, p.expiresAt = true, 0
+	case p.neededSnapshot && applied == p.applied && applied < chosen:
+		p.expiresAt = now + peerRetentionPeriod
+	default:
+		p.neededSnapshot = false
+	}
+	p.applied, p.keepLogAfter = applied, chosen
+}
+
+// logToKeep returns the slot after which these peers need the log.
+func (all *restoringPeers) logToKeep(now paxos.Time, lacking paxos.NodeSet) paxos.Slot {
+	after := paxos.Forever
+	for i := range all {
+		if now < all[i].expiresAt && !lacking.Has(paxos.NodeID(i)) {
+			after = min(after, all[i].keepLogAfter)
+		}
+	}
+	return after
+}

@@ -44,6 +44,10 @@ type Snapshots struct {
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
+	restoringPeers     restoringPeers
+	// logBytesForRestore is the size that the log has reached for the sake of a restoring peer. That
+	// peer needs time to catch up afterwards.
+	logBytesForRestore int64
 
 	writeJob base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -113,19 +117,34 @@ const minCatchUpLogBytes = 1 << 30
 
 // retainFilesForPeers protects the snapshots that peers are fetching from removal, and returns the
 // slot after which those peers need the log. It keeps nothing for peers if this node's disk is low
-// on space. The same applies if a peer is so slow that the log has grown to several times the size
-// of a snapshot.
+// on space. The same applies if a peer fetches so slowly that the log has grown to several times
+// the size of a snapshot.
 func (k *Snapshots) retainFilesForPeers() paxos.Slot {
-	s := k.storage
-	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes())
+	s, now := k.storage, k.storage.loopTurn.Now
+	size := max(s.Files.Inventory().Size, s.Exports.snapshotBytes(), k.logBytesForRestore)
 	exported := s.Exports.logRetentionSlot()
-	if s.Space.Tight() || len(k.rewriteRequests) > 0 ||
-		s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes) {
+	restoring := k.restoringPeers.logToKeep(now, s.Space.votersLowOnSpace)
+	switch {
+	case s.Space.Tight() || len(k.rewriteRequests) > 0:
+		k.retention, exported, restoring = peerRetentions{}, paxos.Forever, paxos.Forever
+	case restoring < s.Files.Inventory().Covered():
+		k.logBytesForRestore = s.Journal.Bytes()
+	case s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes):
 		k.retention, exported = peerRetentions{}, paxos.Forever
 	}
-	snapshots, after := k.retention.slotsToKeep(s.loopTurn.Now, s.Space.votersLowOnSpace)
+	snapshots, after := k.retention.slotsToKeep(now, s.Space.votersLowOnSpace)
 	s.Files.Pin(snapshots)
-	return min(after, exported)
+	if after = min(after, exported, restoring); after == paxos.Forever {
+		k.logBytesForRestore = 0
+	}
+	return after
+}
+
+// NotePeerProgress takes a peer's report of the last slot that it has executed.
+func (k *Snapshots) NotePeerProgress(from paxos.NodeID, applied paxos.Slot) {
+	s := k.storage
+	chosen, _ := s.replica.Heard(from)
+	k.restoringPeers.noteReport(s.loopTurn.Now, from, applied, chosen, s.Journal.obsoleteUpTo)
 }
 
 // isDue reports whether it is time for a snapshot. The log must have grown by Config.SnapshotBytes,
