@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"context"
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -122,4 +123,27 @@ func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
 		defer cancel()
 		require.InDelta(t, 7199, timeToFail(ctx), 1)
 	})
+}
+
+func TestRefusedAdditionLeavesARemovedNodeExcluded(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 3)
+	c.start(1, 2, 3)
+	c.do(3, "before")
+	excluded := func() bool {
+		return len(member.ParseRemovals(c.groups[1].engine.Status().Memo)) == 1
+	}
+	c.eventually(func() bool { _ = c.groups[1].Remove(t.Context(), 3); return excluded() })
+	c.stop(3)
+	c.eventually(func() bool {
+		_, err := c.groups[1].engine.Change(t.Context(),
+			member.Change{Op: member.Add, Node: 3, Wait: 200 * time.Millisecond}, "")
+		refusal, ok := errors.AsType[*request.ChangeError](err)
+		return ok && refusal.Lags()
+	})
+	c.eventually(excluded)
+
+	c.start(3)
+	memCluster{c}.addVoters(1, 3)
+	require.Equal(t, "2", c.do(3, "after"))
 }

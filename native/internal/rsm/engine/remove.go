@@ -114,9 +114,8 @@ func (n *Node) addVoter(ctx context.Context, c member.Change) (paxos.Governed, e
 		return paxos.Governed{}, err
 	}
 	governed, err := n.changeConfiguration(ctx, c)
-	// A node that only needs more time stays a learner, so that a retry finds it further ahead.
-	refused, ok := errors.AsType[*request.ChangeError](err)
-	if ok && !refused.Lags() && len(lifted) > 0 {
+	// A node that only needed more time keeps what it has fetched, and a retry continues from there.
+	if errors.As(err, new(*request.ChangeError)) && len(lifted) > 0 {
 		n.inbox.queueCall(func() {
 			// A removal that still seems to be listed would be dropped.
 			n.loop.memberRemovals.refreshMemberPlans()
