@@ -13,8 +13,9 @@ import "github.com/synodlab/synod/native/internal/rsm/base"
 // the data directory and the last slot applied. Open refuses a machine whose bookmark belongs to
 // another directory. A machine without a bookmark must be in its initial state.
 //
-// Restore need not be atomic, because the next Open repeats it if it was interrupted. It may keep,
-// drop or overwrite the bookmark, so a snapshot can be a plain copy of the database.
+// Restore need not be atomic, because the next Open repeats it if it was interrupted. Your program
+// must still be able to open the files then, so do not overwrite a database file in place. Restore
+// may keep, drop or overwrite the bookmark, so a snapshot can be a plain copy of the database.
 type DiskMachine interface {
 	Machine
 	// Commit ends a batch, which may be empty. It stores the batch's changes and the bookmark

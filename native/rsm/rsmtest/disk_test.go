@@ -3,6 +3,7 @@ package rsmtest_test
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -61,6 +62,15 @@ func (m *diskTally) Sync() ([]byte, error) {
 	return m.Bookmark, m.save()
 }
 
+func (m *diskTally) Restore(r io.Reader) error {
+	if m.bug == "Restore works in place" {
+		if err := os.Truncate(m.path, 0); err != nil {
+			return err
+		}
+	}
+	return errors.Join(m.tally.Restore(r), m.save())
+}
+
 func (m *diskTally) Close() error { return m.save() }
 func (m *diskTally) state() any   { return []any{maps.Clone(m.Counts), m.Total} }
 
@@ -83,6 +93,20 @@ func TestEachOnDiskStateMachineBugIsDiagnosed(t *testing.T) {
 				rsmtest.RunOnDisk(t, diskTallyWithBug(bug), randomCommand, (*diskTally).state)
 			}))
 		})
+	}
+}
+
+func TestClassicBugsOfATransferAreFoundByEverySeed(t *testing.T) {
+	for bug, want := range map[string]string{
+		"view is not frozen":     `does not bring the state back`,
+		"Restore works in place": `after a crash within Restore, opening the machine fails`,
+	} {
+		for _, seed := range []string{"1", "2", "3"} {
+			t.Setenv("RSMTEST_SEED", seed)
+			require.Regexp(t, want, failureMessage(t, func(t testing.TB) {
+				rsmtest.RunOnDisk(t, diskTallyWithBug(bug), randomCommand, (*diskTally).state)
+			}), "seed "+seed)
+		}
 	}
 }
 

@@ -74,6 +74,9 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 		if difference := s.findClockDependence(); difference != "" {
 			s.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 		}
+		if _, onDisk := s.referenceMachine.userMachine.(rsm.DiskMachine); onDisk && !s.failed() {
+			s.checkTransfer()
+		}
 		if s.latestBackup.data != nil && !s.failed() {
 			if err := s.checkBackup(); err != nil {
 				s.fail(failureBadBackup, "%v", err)
