@@ -113,7 +113,8 @@ func (g *Group) Do(ctx context.Context, command []byte) (result []byte, err erro
 
 // Read calls read when this node's machine has applied every command that returned, on any node,
 // before Read was called. It writes nothing to the log. read may look at the machine but must not
-// change it, and commands wait until it returns. After an error, read has not been called.
+// change it, and commands wait until it returns. After an error, read has not been called. It may
+// be nil, if you only want to wait.
 //
 // While a leader is known, Read waits until the deadline of ctx. Without a deadline, it fails with
 // [ErrBusy] if the machine stays behind for several seconds.
@@ -149,6 +150,14 @@ type Status struct {
 	Applied  uint64   // the last slot that this node has applied
 	Troubles []string // health messages for operators, one per problem
 	Version  int      // the version in effect; see [VersionedMachine]
+	Members  []Member // the voters and the connected learners, as recent as Voters
+}
+
+// A Member is one node of a group.
+type Member struct {
+	Node    int
+	Address string // its host and port, or the URL of a witness; empty if it is not known
+	Role    string // "leader", "follower", "learner" or "witness"
 }
 
 // Status reports the state of this node. It never waits.
@@ -162,6 +171,16 @@ func (g *Group) Status() Status {
 		if m.Life != 0 {
 			out.Voters = append(out.Voters, int(m.Node))
 		}
+		role := "follower"
+		switch {
+		case m.Witness:
+			role = "witness"
+		case m.Life == 0:
+			role = "learner"
+		case m.Node == s.Leader:
+			role = "leader"
+		}
+		out.Members = append(out.Members, Member{int(m.Node), m.PeerAddress, role})
 	}
 	return out
 }
