@@ -132,6 +132,8 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	for i := range b.handshakes {
 		l.peers.NoteHello(&b.handshakes[i])
 		l.repeats.Reset(paxos.NodeID(b.handshakes[i].Node))
+		l.proposals.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
+		l.reads.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
 		l.roster.OnHello(&b.handshakes[i])
 		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
 			b.handshakes[i].Incarnation)

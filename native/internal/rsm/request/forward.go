@@ -18,6 +18,7 @@ const maxForwardedTimeout = 30 * 24 * time.Hour
 // forward sends a command to the node that is the leader at the command's ballot.
 func (k *Proposals) forward(now paxos.Time, p *Proposal) {
 	p.markSent(now)
+	p.mayBeLost = false
 	var f []byte
 	if buf, tag := k.peers.Buffer(), k.peers.Tag(); k.peers.Current().Has(p.leader) {
 		f = frame.AppendTimedForward(buf, tag, k.timeLeft(p), p.ballot, p.id, p.command)
@@ -50,10 +51,21 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 	return 0, false
 }
 
+// OnReconnect notes a new connection with a peer. The commands that were forwarded to it may have
+// been lost with the old one, and the timeout of a large command can outlast its client.
+func (k *Proposals) OnReconnect(peer paxos.NodeID) {
+	for _, p := range k.inFlight {
+		p.mayBeLost = p.mayBeLost || p.state == proposalForwarded && p.leader == peer
+	}
+}
+
 // shouldResendToLeader reports whether a forwarded command should be sent again. As long as earlier
 // commands keep finishing, it is only waiting behind them. A second copy would then add to the
 // load, and turn a later refusal into an unknown outcome.
 func (k *Proposals) shouldResendToLeader(now paxos.Time, p *Proposal) bool {
+	if p.mayBeLost {
+		return true
+	}
 	timeout := k.peers.ResendTimeout(p.leader, len(p.command))
 	if k.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine

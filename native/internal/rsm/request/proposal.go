@@ -41,8 +41,9 @@ type Proposal struct {
 
 	// inDoubt is true if an earlier copy of the command was given to a leader and may have been
 	// chosen.
-	inDoubt bool
-	err     error // the result of an internal command, once it has ended
+	inDoubt   bool
+	mayBeLost bool  // a connection to the leader has ended since it was last forwarded
+	err       error // the result of an internal command, once it has ended
 }
 
 // memory returns the number of bytes that a waiting command occupies.

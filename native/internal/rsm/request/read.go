@@ -134,6 +134,14 @@ func (k *Reads) Dispatch(now paxos.Time) {
 	}
 }
 
+// OnReconnect notes a new connection with a peer. If that is the leader, Dispatch asks it again,
+// because a request or its reply may have been lost with the old connection.
+func (k *Reads) OnReconnect(peer paxos.NodeID) {
+	if peer == k.askedBallot.Node() {
+		k.askedBallot = 0
+	}
+}
+
 // requestIndex sends the leader one request for the read index of all waiting reads.
 func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 	k.lastRequestSeq++

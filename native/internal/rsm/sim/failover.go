@@ -13,6 +13,7 @@ func failoverRegressionScripts() []Regression {
 	return []Regression{
 		{Name: "leader-crashes", nodeCount: 3, script: crashLeaderUnderLoad},
 		{Name: "leader-of-five-crashes", nodeCount: 5, script: crashLeaderUnderLoad},
+		{Name: "follower-reconnects", nodeCount: 3, script: reconnectUnderLoad},
 		{Name: "link-refuses", nodeCount: 3, script: refuseLinkToLeader},
 	}
 }
@@ -31,17 +32,36 @@ func crashLeaderUnderLoad(s *scriptRunner) {
 	}
 	before := followerCampaigns()
 	for _, p := range s.processes() {
-		for clients := 0; p != leader && clients < 3; clients++ {
-			s.keepCalling(p, s.serviceUnderTest.Probe)
-			s.keepCalling(p, func(ctx context.Context, p *Process) error {
-				return p.Engine.Read(ctx, func() {})
-			})
+		if p != leader {
+			s.startImpatientClients(p)
 		}
 	}
 	s.sleep(s.Between(100*time.Millisecond, 200*time.Millisecond))
 	s.crash(leader, foreverDuration)
 	s.sleep(s.Plan.Election)
 	s.require(followerCampaigns() == before+1, "failover", "the followers duel")
+}
+
+// reconnectUnderLoad makes a follower repeat its handshakes, as it does when the feature level
+// rises. The requests that are lost with its connections must not wait for their timeouts.
+func reconnectUnderLoad(s *scriptRunner) {
+	p := s.runningProcess(2)
+	s.startImpatientClients(p)
+	for range 10 {
+		s.sleep(s.Between(50*time.Millisecond, 100*time.Millisecond))
+		p.network.Refresh()
+	}
+	s.sleep(s.Plan.Election)
+}
+
+// startImpatientClients keeps writes and reads in flight at a node.
+func (s *scriptRunner) startImpatientClients(p *Process) {
+	for range 3 {
+		s.keepCalling(p, s.serviceUnderTest.Probe)
+		s.keepCalling(p, func(ctx context.Context, p *Process) error {
+			return p.Engine.Read(ctx, func() {})
+		})
+	}
 }
 
 // keepCalling repeats a client's call on a node until the run ends. Each call must succeed within a
