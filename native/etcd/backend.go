@@ -11,6 +11,8 @@ type nodeWithCapabilities struct {
 	Node
 	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
+	availability availability
+
 	authProvider    Authority
 	watchSource     Follower
 	lessor          Lessor
@@ -19,6 +21,7 @@ type nodeWithCapabilities struct {
 	compactor       compactor
 	defragmenter    defragmenter
 	catchUpReporter startupCatchUpReporter
+	troubleReporter troubleReporter
 }
 
 // compactor is a Node that frees compacted history in the background.
@@ -49,6 +52,7 @@ func newNodeWithCapabilities(n Node) *nodeWithCapabilities {
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
 	b.catchUpReporter, _ = n.(startupCatchUpReporter)
+	b.troubleReporter, _ = n.(troubleReporter)
 	return b
 }
 

@@ -64,6 +64,12 @@
 // this package, using a table of methods. A method that is not in the table requires root, even if
 // it belongs to a service that a program has added to a Frontend or to the server from NewServer.
 //
+// # Nodes that cannot serve
+//
+// If the result of [FromNode] has been cut off, behind or unable to write for longer than an
+// election takes, the server makes etcd's Go client try its other endpoints. Other clients are
+// turned away only if they require a leader (see redirect.go).
+//
 // # Errors
 //
 // An error means that the request was refused and will never take effect, with these exceptions

@@ -14,7 +14,7 @@ import (
 const healthPollInterval = 500 * time.Millisecond
 
 // healthServer implements the gRPC health protocol, except for List. A member is SERVING if it
-// knows a leader, has caught up at least once, and is not a learner.
+// knows a leader, has caught up at least once, is not a learner, and does not turn clients away.
 type healthServer struct {
 	healthpb.UnimplementedHealthServer
 	serviceBase
@@ -31,7 +31,8 @@ func (s *healthServer) Check(_ context.Context, r *healthpb.HealthCheckRequest) 
 }
 
 func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatus {
-	if now := s.node.Status(); now.LeaderID == 0 || now.Learner || now.NotReady {
+	if now := s.node.Status(); now.LeaderID == 0 || now.Learner || now.NotReady ||
+		s.node.stillTroubled() {
 		return healthpb.HealthCheckResponse_NOT_SERVING
 	}
 	return healthpb.HealthCheckResponse_SERVING

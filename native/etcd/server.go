@@ -87,18 +87,19 @@ func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
 	e := newServiceBase(node, logins)
 	e.limits = limits
 	set.serviceBase = e
+	e.node.monitorAvailability()
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
-		leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
+		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream,
-		leaderStreamInterceptor(e.node), e.checkStreamAccess)
+		e.redirectStream, leaderStreamInterceptor(e.node), e.checkStreamAccess)
 	return set
 }
 
 // Register registers all of this package's services for node with s, for callers that configure
 // their own server. s must accept messages of 2 MiB. Authentication is checked for these services,
 // but not for other services on s. Unlike NewServer, Register does not honor
-// clientv3.WithRequireLeader.
+// clientv3.WithRequireLeader, and does not send clients away from a node that cannot serve.
 func Register(s *grpc.Server, node Node) {
 	e := newServiceBase(node, Logins{})
 	registerServices(accessCheckingRegistrar{e, s}, e, defaultWatchProgressInterval,

@@ -97,7 +97,15 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 		// After io.EOF the stream stays open: the client has finished sending, but may still
 		// receive events.
 	}()
+	w.pacer = &watchPacer{ctx: stream.Context(), limits: s.responses}
+	defer w.pacer.memory.Release()
 	err := s.sendLoop(stream, w, failed)
+	// The client must not hear of a later revision if an earlier message may have been dropped.
+	if context.Cause(stream.Context()) == errStreamMoved && !w.sendFailed {
+		w.prepareToMove(s.node.watchSource.Stats().CompactRevision)
+		messages, _ := w.takeQueued()
+		_ = s.sendAll(stream, w, messages) // the stream ends anyway
+	}
 	if errors.Is(err, context.Canceled) {
 		return rpctypes.ErrGRPCWatchCanceled
 	}
@@ -108,8 +116,6 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 	failed <-chan error) error {
 	ctx := stream.Context()
-	w.pacer = &watchPacer{ctx: ctx, limits: s.responses}
-	defer w.pacer.memory.Release()
 	var due <-chan time.Time
 	for {
 		select {
@@ -135,20 +141,29 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 			defer ticker.Stop()
 			due = ticker.C
 		}
-		if len(messages) == 0 {
-			w.pacer.memory.Release()
-			continue
-		}
-		header := s.responseHeader(0)
-		for _, m := range messages {
-			m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
-			m.Header.RaftTerm = header.RaftTerm
-			if err := w.send(stream, m); err != nil {
-				return err
-			}
+		if err := s.sendAll(stream, w, messages); err != nil {
+			w.sendFailed = true
+			return err
 		}
 		w.pacer.memory.Release() // the transport counts a message that it has not sent yet
 	}
+}
+
+// sendAll completes the headers of messages, and sends them.
+func (s *watchServer) sendAll(stream pb.Watch_WatchServer, w *watchStream,
+	messages []queuedMessage) error {
+	if len(messages) == 0 {
+		return nil
+	}
+	header := s.responseHeader(0)
+	for _, m := range messages {
+		m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
+		m.Header.RaftTerm = header.RaftTerm
+		if err := w.send(stream, m); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // send sends a queued message, or the messages for which it is a placeholder.

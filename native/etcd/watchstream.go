@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"time"
 
@@ -31,7 +32,9 @@ type watchStream struct {
 
 	callerRevoked chan struct{} // signaled when the caller is no longer a valid user
 
-	pacer *watchPacer // only the sending goroutine uses it
+	// Only the sending goroutine uses these two fields.
+	pacer      *watchPacer
+	sendFailed bool // a message was taken from the queue, but not sent
 
 	// Only the receiving goroutine uses these two fields.
 	lastReadBarrierAt time.Time // when the last successful check with the leader ended
@@ -117,6 +120,9 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 		switch now := server.node.watchSource.Stats(); {
 		case err == nil:
 			s.handleRequest(r, now)
+		// The stream is ending. The client must try the watch again, so do not refuse it.
+		case stream.Context().Err() != nil:
+			return stream.Context().Err()
 		// End the stream, so that the client tries another member.
 		case status.Code(err) == codes.Unavailable:
 			return makeCatchUpErrorRetryable(err)
@@ -186,7 +192,7 @@ func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
 	if w.nextRev.Revision == 0 {
 		w.nextRev.Revision = now + 1
 	}
-	s.watchers[w.id] = w
+	s.watchers[w.id], w.resumeRev = w, cmp.Or(r.StartRevision, now)
 	s.wantsProgress = s.wantsProgress || w.wantsProgress
 	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
 	s.hub.addWatcher(w)
@@ -258,7 +264,7 @@ func (s *watchStream) queueResponse(r *pb.WatchResponse, revision int64, eventBy
 // queueEvents queues events for a watcher. They must include all its remaining events up to
 // revision.
 func (s *watchStream) queueEvents(w *watcher, events []*mvccpb.Event, revision int64, bytes int) {
-	w.idle = false
+	w.idle, w.resumeRev = false, events[len(events)-1].Kv.ModRevision+1
 	if w.allowsFragments && bytes > watchFragmentBytes {
 		for n := eventsInNextFragment(events); n < len(events); n = eventsInNextFragment(events) {
 			part := &pb.WatchResponse{WatchId: w.id, Events: events[:n], Fragment: true}
@@ -325,11 +331,31 @@ func (s *watchStream) notifyProgress() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	for _, w := range s.watchers {
-		if w.wantsProgress && w.idle && w.group != nil &&
-			w.nextRev.Revision <= s.hub.dispatchedRev+1 {
-			s.queueResponse(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
+		if w.wantsProgress && w.idle {
+			s.queueProgress(w)
 		}
 		w.idle = true
+	}
+}
+
+// queueProgress queues a progress notification for a watch, if it is up to date.
+func (s *watchStream) queueProgress(w *watcher) {
+	if w.group != nil && w.nextRev.Revision <= s.hub.dispatchedRev+1 {
+		w.resumeRev = s.hub.dispatchedRev + 1
+		s.queueResponse(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
+	}
+}
+
+// prepareToMove lets the client resume its idle watches at another node. A client resumes after the
+// last revision that it has heard of, and fails if that has been compacted. Other watches get no
+// notification, because a program that has asked for none may not expect one.
+func (s *watchStream) prepareToMove(compacted int64) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	for _, w := range s.watchers {
+		if w.resumeRev < compacted {
+			s.queueProgress(w)
+		}
 	}
 }
 

@@ -56,7 +56,8 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.engineHandle = n.engine.Handle()
-	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters()}.Handle()
+	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters(),
+		LeaderSilent: n.engine.LeaderSilent}.Handle()
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
 	n.engine.Run()
 	return n, nil

@@ -38,6 +38,8 @@ type conn struct {
 	socket net.Conn
 	ctx    context.Context // carries the peer and its account of memory
 
+	delayedAt time.Time // when delayHandshake began to wait, if it did
+
 	// Only the reading goroutine uses these fields.
 	reader                *connReader
 	headers               headerReader

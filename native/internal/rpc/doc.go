@@ -14,6 +14,8 @@
 // Requests that are not gRPC go to an [http.Handler], so that an HTTP/2 proxy or client can reach
 // every path on the port.
 //
+// A handler can call [StepAside] to make its client prefer other servers for a moment.
+//
 // # Limits
 //
 // Only a handler that is sending ever waits for a client. A connection's output buffer is filled up

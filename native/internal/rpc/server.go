@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/encoding"
@@ -46,6 +47,7 @@ type Server struct {
 	mu             sync.Mutex
 	conns          map[*conn]struct{}
 	stopped        bool
+	steppedAsideAt time.Time // of the latest call of StepAside
 	connGoroutines sync.WaitGroup
 }
 
@@ -95,6 +97,7 @@ func (s *Server) Traffic() (received, sent uint64) {
 func (s *Server) ServeConn(socket net.Conn, first []byte) {
 	c := newConn(s, socket, first)
 	defer c.close()
+	c.delayHandshake()
 	s.mu.Lock()
 	if s.stopped {
 		s.mu.Unlock()

@@ -1,6 +1,8 @@
 package engine
 
 import (
+	"sync/atomic"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
@@ -20,7 +22,14 @@ type leaderOutageTracker struct {
 	leaderSeenAt paxos.Time // when a leader was last known to work
 	downtime     paxos.Time // total time without a working leader
 	hasSoftState bool       // a peer has sent a note that is still valid
+
+	leaderSilent atomic.Bool // see Node.LeaderSilent
 }
+
+// LeaderSilent reports whether this node has heard from no leader for an election timeout. That
+// also happens if only its link to the leader is broken, although Status then still names the
+// leader. Any goroutine may call it.
+func (n *Node) LeaderSilent() bool { return n.loop.leaderOutages.leaderSilent.Load() }
 
 func newLeaderOutageTracker(c base.Context, p *peer.Peers) *leaderOutageTracker {
 	sharer, _ := c.Config.Codec.(base.NoteSharer)
@@ -44,7 +53,7 @@ func (o *leaderOutageTracker) updateLeaderlessTime(leader paxos.NodeID) (ended b
 	at := o.loopTurn.Now
 	switch leader {
 	case paxos.NoNode:
-		return false
+		at = o.leaderSeenAt // any outage goes on
 	case o.cfg.Node:
 	default:
 		at = o.peers.Info(leader).HeardAt
@@ -54,6 +63,8 @@ func (o *leaderOutageTracker) updateLeaderlessTime(leader paxos.NodeID) (ended b
 		o.hasSoftState, ended = false, true // ask the peers again: they may have had no outage
 	}
 	o.leaderSeenAt = max(o.leaderSeenAt, at)
+	o.leaderSilent.Store(o.loopTurn.Now-o.leaderSeenAt >
+		max(o.outageThreshold(), paxos.Time(o.cfg.Election)))
 	return ended
 }
 
