@@ -13,6 +13,9 @@ import (
 type receivedPromise struct {
 	from diskBitSet
 	span paxos.Span
+	// The slots lie beyond the sender's window, so they are empty although it has not said so. Only
+	// a candidate with lost votes may rely on that.
+	implied bool
 }
 
 // Received reports that a message from the given disk has arrived. Call it before the replica's
@@ -24,7 +27,10 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 	switch d := c.replicaUnlessStopped(from); {
 	case d == nil:
 	case m.Kind == paxos.Promise:
-		c.stateOfBallot(m.Ballot).addPromise(d, m.Span)
+		b := c.stateOfBallot(m.Ballot)
+		b.addPromise(d, m.Span)
+		beyond := paxos.Span{Lo: m.Chosen + c.configActivationDelay + 1, Hi: paxos.Forever}
+		b.addPromisePart(receivedPromise{d.diskSetBit, beyond, true})
 	default:
 		b := c.stateOfBallot(m.Ballot)
 		if b.ackedReadRounds == nil {
@@ -35,16 +41,20 @@ func (c *Checker) Received(from paxos.DiskID, m *paxos.Message) {
 }
 
 func (b *ballotState) addPromise(d *replicaState, span paxos.Span) {
-	if part := (receivedPromise{d.diskSetBit, span}); !slices.Contains(b.promises, part) {
+	b.addPromisePart(receivedPromise{from: d.diskSetBit, span: span})
+}
+
+func (b *ballotState) addPromisePart(part receivedPromise) {
+	if !slices.Contains(b.promises, part) {
 		b.promises = append(b.promises, part)
 	}
 }
 
 // promisersOf returns the disks whose promises for slot s are durable and have reached the ballot's
-// owner.
-func (b *ballotState) promisersOf(s paxos.Slot) (from diskBitSet) {
+// owner, which runs on disk d.
+func (b *ballotState) promisersOf(d *replicaState, s paxos.Slot) (from diskBitSet) {
 	for _, part := range b.promises {
-		if part.span.Has(s) {
+		if part.span.Has(s) && (!part.implied || d.hasLostVotes) {
 			from |= part.from
 		}
 	}
@@ -65,7 +75,7 @@ func (d *replicaState) prepareQuorumSize(e *membershipEpoch) int {
 // ballot between b and p's own.
 func (c *Checker) checkSafeProposal(d *replicaState, s paxos.Slot, p *proposal) {
 	e := c.membershipAt(s)
-	quorum := c.stateOfBallot(p.ballot).promisersOf(s) & e.voters
+	quorum := c.stateOfBallot(p.ballot).promisersOf(d, s) & e.voters
 	// A configuration takes effect c.configActivationDelay slots after the slot in which it is
 	// chosen. The voters of a slot further ahead than that cannot be known yet.
 	if s > c.chosenPrefix()+c.configActivationDelay ||
@@ -109,7 +119,7 @@ func (c *Checker) checkReadQuorums(d *replicaState, r *pendingRead, index paxos.
 			e.firstSlot <= index && e != c.membershipAt(index+1) {
 			continue
 		}
-		if countDisksInSet(b.promisersOf(max(e.firstSlot, index+1))&e.voters) <
+		if countDisksInSet(b.promisersOf(d, max(e.firstSlot, index+1))&e.voters) <
 			d.prepareQuorumSize(e) {
 			c.fail("read", 0, "confirms a read before phase 1 is complete")
 		}

@@ -57,7 +57,8 @@ func (r *Replica) isFirstSuccessor() bool {
 	for ; rivals != 0; rivals = rivals.withoutFirst() {
 		n := rivals.first()
 		p := &r.elector.peers[n]
-		ahead := p.heartbeatChosenPrefix > own || p.heartbeatChosenPrefix == own && n < r.config.Node
+		theirs := p.heartbeatChosenPrefix
+		ahead := theirs > own || theirs == own && n < r.config.Node
 		if ahead && p.status.nodesHeardBySender().Has(r.config.Node) {
 			return false
 		}
