@@ -102,11 +102,18 @@ func restartBehindAThinLink(s *scraper) {
 func outrunAThinLink(s *scraper) {
 	c, _ := startWithAThinLink(s)
 	c.linkRate.Store(thinLinkRate)
-	client, value := c.client(1), strings.Repeat("v", 1000)
-	stop := c.repeat(100, func(ctx context.Context, _ int) { _, _ = client.Put(ctx, "k", value) })
-	c.eventually("node 3 to fall behind", func() bool {
-		return c.metric(1, "synod_chosen_slots")-c.metric(3, "synod_chosen_slots") > 30_000
-	})
+	// The link needs ten minutes for the large values, so the later slots queue up behind them
+	// however slowly a busy machine produces those.
+	client := c.client(1)
+	for range 300 {
+		put(s.t, client, "k", strings.Repeat("v", 2*thinLinkRate))
+	}
+	stop := c.repeat(16, func(ctx context.Context, _ int) { _, _ = client.Put(ctx, "k", "v") })
+	for _, lag := range []float64{2000, 4000, 6000, 8000, 11_000} {
+		c.eventually("node 3 to fall behind", func() bool {
+			return c.metric(1, "synod_chosen_slots")-c.metric(3, "synod_chosen_slots") > lag
+		})
+	}
 	stop()
 	s.expectAfter(6*time.Minute, "SynodNodeFallsBehind 3")
 	c.linkRate.Store(0)
