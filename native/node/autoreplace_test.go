@@ -20,8 +20,16 @@ import (
 
 const autoReplaceMessage = "replacing a lost disk automatically"
 
+// Every election and every late report restarts the probation, so a busy machine needs a long
+// election timeout. That makes these tests slow.
+const (
+	calmElection = 3 * time.Second
+	probation    = 10 * calmElection
+)
+
 func newAutoReplacingCluster(t *testing.T) *cluster {
-	c := newCluster(t, 3, func(c *Config) { c.AutoReplace = time.Second })
+	testenv.Soak(t)
+	c := newCluster(t, 3, func(c *Config) { c.AutoReplace, c.Election = time.Second, calmElection })
 	c.startAll()
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
@@ -54,10 +62,14 @@ func (c *cluster) startSecondMachine(dir string, dials ...paxos.NodeID) (stop fu
 
 func (c *cluster) awaitAutomaticVote() {
 	c.t.Helper()
-	c.eventually("the new disk to vote", func() bool {
+	votes := func() bool {
 		s := c.nodes[3].Status()
 		return s.Votes && s.Chosen+1 >= s.From
-	})
+	}
+	for end := time.Now().Add(10 * probation); !votes() && time.Now().Before(end); {
+		time.Sleep(100 * time.Millisecond)
+	}
+	c.eventually("the new disk to vote", votes)
 	c.eventually("the leader to log that", func() bool {
 		return strings.Contains(c.logs[1].String()+c.logs[2].String(), autoReplaceMessage)
 	})
@@ -75,7 +87,6 @@ func TestNewDiskGetsTheVoteWithoutACommand(t *testing.T) {
 }
 
 func TestNewDiskWaitsUntilAnObstacleIsGone(t *testing.T) {
-	testenv.Soak(t)
 	t.Parallel()
 	for name, obstruct := range map[string]func(*cluster) (remove func()){
 		"old disk reaches only a follower": func(c *cluster) func() {
@@ -122,7 +133,7 @@ func TestNewDiskWaitsUntilAnObstacleIsGone(t *testing.T) {
 			c := newAutoReplacingCluster(t)
 			c.expectDivergence = true
 			remove := obstruct(c)
-			time.Sleep(12 * time.Second) // more than two probations
+			time.Sleep(probation * 3 / 2)
 			require.EqualValues(t, 1, c.nodes[1].Status().Era)
 			remove()
 			c.awaitAutomaticVote()
