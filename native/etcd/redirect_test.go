@@ -151,7 +151,8 @@ func (c *troubledCluster) client(nodes int, user string) *clientv3.Client {
 		c.attempts.Add(1)
 		return invoke(ctx, method, in, out, conn, opts...)
 	}
-	client, err := clientv3.New(clientv3.Config{Logger: zap.NewNop(), Username: user, Password: user,
+	client, err := clientv3.New(clientv3.Config{Logger: zap.NewNop(),
+		Username: user, Password: user,
 		Endpoints:   []string{"n:0", "n:1", "n:2"}[:nodes],
 		DialOptions: []grpc.DialOption{c.dialer(), grpc.WithChainUnaryInterceptor(count)}})
 	require.NoError(c.t, err)
@@ -305,6 +306,22 @@ func TestRenewalsMoveAtTheFirstAttemptInSpiteOfOtherCalls(t *testing.T) {
 			require.Len(t, renewals, 1)
 		})
 	}
+}
+
+func TestWatchThatIsBeingCreatedMoves(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client, watches := c.client(3, ""), make(chan clientv3.WatchChan, 90)
+		c.nodes[0].why.Store(troubleNoLeader)
+		for range cap(watches) {
+			go func() { watches <- clientv3.NewWatcher(client).Watch(t.Context(), "a") }()
+		}
+		time.Sleep(goalTime)
+		require.Len(t, watches, cap(watches))
+		c.write("a")
+		for range cap(watches) {
+			require.Len(t, (<-<-watches).Events, 1)
+		}
+	})
 }
 
 func TestFrequentLoginsAreNotHeldAtAnUnavailableNode(t *testing.T) {
