@@ -124,24 +124,24 @@ func outrunAThinLink(s *scraper) {
 	s.expectAfter(time.Minute)
 }
 
+// missDeadlines makes requests fail in a cluster that has a leader. Without one, a node would send
+// its clients elsewhere.
 func missDeadlines(s *scraper) {
 	c := startScraped(s, newAlertCluster(s.t))
-	c.kill(2)
-	c.kill(3)
-	c.awaitHealthText(1, "no leader")
+	c.lead(1)
 	client := c.client(1)
+	put(s.t, client, "k", "v")
+	end2, end3 := c.delayWrites(2, time.Second/2), c.delayWrites(3, time.Second/2)
 	s.beforeScrape = func() {
 		ctx, cancel := context.WithTimeout(s.t.Context(), 200*time.Millisecond)
 		defer cancel()
-		_, err := client.Put(ctx, "k", "v")
-		require.Error(s.t, err)
+		_, _ = client.Put(ctx, "k", "v") // the node counts the failures
 	}
-	s.expectAfter(7*time.Minute, "SynodRequestsFail 1", "SynodNoLeader 1", "SynodNodeDown 2 3")
-	c.start(2)
-	c.start(3)
-	c.awaitHealthy()
+	s.expectAfter(7*time.Minute, "SynodRequestsFail 1")
+	end2()
+	end3()
 	s.beforeScrape = func() { put(s.t, client, "k", "v") }
-	s.expectAfter(6 * time.Minute)
+	s.expectAfter(7 * time.Minute)
 }
 
 func overloadANode(s *scraper) {

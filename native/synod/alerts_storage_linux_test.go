@@ -217,6 +217,12 @@ func corruptMemory(s *scraper) {
 	c := startScraped(s, newAlertCluster(s.t))
 	c.lead(1)
 	put(s.t, c.client(3), "k", value)
+	// The log rewrites its last block from memory, so move on from the block that has the value.
+	const padding = 64 << 10
+	put(s.t, c.client(3), "padding", strings.Repeat("v", padding))
+	c.eventually("node 3 to write its log", func() bool {
+		return c.metric(3, "synod_log_written_bytes_total") > padding
+	})
 	c.overwriteInMemory(3, value, strings.ToUpper(value))
 	_, err := c.client(1).Txn(s.t.Context()).If(clientv3.Compare(clientv3.Value("k"), "=", value)).
 		Then(clientv3.OpPut("intact", "")).Commit()
