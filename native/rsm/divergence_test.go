@@ -63,7 +63,8 @@ func (r memCluster) requireOutOfService(node int) {
 	require.ErrorContains(r.t, g.Backup(ctx, io.Discard), base.ErrAstray.Error())
 	r.eventually(func() bool {
 		status, body := r.health(node)
-		return status == http.StatusServiceUnavailable && strings.Contains(body, "serves no clients")
+		return status == http.StatusServiceUnavailable &&
+			strings.Contains(body, "serves no clients")
 	})
 }
 

@@ -52,7 +52,8 @@ func (s *simulation) checkTransfer() {
 	if f := s.failure.Load(); f != nil {
 		s.failure.Store(&failedCheck{failureLostCommit, "after a crash within Restore, " + f.name +
 			": " + f.detail + "\nRestore may leave partial data, but you must be able to open " +
-			"the files and restore them again. Write a new file, and rename it when it is complete."})
+			"the files and restore them again. Write a new file, and rename it when it is " +
+			"complete."})
 	}
 }
 

@@ -221,9 +221,9 @@
 // program execute a command differently.
 //
 // If a majority of the voters agrees, the cluster continues. The node that differs answers its
-// clients with ErrAstray until its state matches a majority's again, even if it or its peers restart
-// meanwhile. The machine is asked to raise an alarm only if all voters have been compared and no
-// majority agrees.
+// clients with ErrAstray until its state matches a majority's again, even if it or its peers
+// restart meanwhile. The machine is asked to raise an alarm only if all voters have been compared
+// and no majority agrees.
 //
 // # Snapshots
 //

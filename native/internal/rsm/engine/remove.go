@@ -114,7 +114,7 @@ func (n *Node) addVoter(ctx context.Context, c member.Change) (paxos.Governed, e
 		return paxos.Governed{}, err
 	}
 	governed, err := n.changeConfiguration(ctx, c)
-	// A node that only needed more time keeps what it has fetched, and a retry continues from there.
+	// A node that only needed more time keeps what it has fetched, so a retry loses nothing.
 	if errors.As(err, new(*request.ChangeError)) && len(lifted) > 0 {
 		n.inbox.queueCall(func() {
 			// A removal that still seems to be listed would be dropped.

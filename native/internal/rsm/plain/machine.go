@@ -85,7 +85,7 @@ type Machine struct {
 	storedBookmark []byte // the machine's bookmark; nil if it has no usable one
 	uncommitted    uncommittedBatch
 	noteRestore    func(running bool) error // see OnRestore
-	fatalErr       error                    // once this is set, the user's machine is not called again
+	fatalErr       error                    // once set, the user's machine is not called again
 
 	knownChosenUpTo paxos.Slot // see ExpectVotesAfter
 	votesSuperseded bool       // the machine's data shows that those votes were not chosen

@@ -45,7 +45,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	s.machineSlotAtStart, s.LostData = h.Slot, nil
 	_, err = s.Log.ReadFile(OverwritingFile)
 	interrupted := err == nil
-	if interrupted && h.Slot != 0 { // the machine has this directory's bookmark, so Restore has ended
+	if interrupted && h.Slot != 0 { // this directory's own bookmark shows that Restore has ended
 		_ = s.noteRestore(false)
 	}
 	s.Files.UseCheckpoints(h.Slot)

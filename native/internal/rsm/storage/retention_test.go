@@ -22,7 +22,7 @@ func TestLogIsKeptForAsLongAsAPeerRestoresASnapshot(t *testing.T) {
 	for range 100 {
 		require.EqualValues(t, 150, report(7, 150))
 	}
-	require.Equal(t, paxos.Forever, peers.logToKeep(now, paxos.NodeSet(0).With(2)), "it lacks space")
+	require.Equal(t, paxos.Forever, peers.logToKeep(now, paxos.NodeSet(0).With(2)), "no space")
 	require.Equal(t, paxos.Forever, peers.logToKeep(now+peerRetentionPeriod, 0), "it is gone")
 
 	require.EqualValues(t, 150, report(120, 150), "it needs a moment to resume fetching")

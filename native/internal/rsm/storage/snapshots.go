@@ -45,8 +45,8 @@ type Snapshots struct {
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
 	restoringPeers     restoringPeers
-	// logBytesForRestore is the size that the log has reached for the sake of a restoring peer. That
-	// peer needs time to catch up afterwards.
+	// logBytesForRestore is the size that the log has reached for the sake of a restoring peer.
+	// That peer needs time to catch up afterwards.
 	logBytesForRestore int64
 
 	writeJob base.Job
