@@ -89,11 +89,11 @@ func (p *Policy) mayBeSeenBy(now paxos.Time, voter paxos.NodeID) paxos.NodeSet {
 }
 
 // mayConfirmAbsence reports whether this node has had no recent sign of any missing voter. One bit
-// covers all voters, so it ignores those that the leader reaches, which will not be replaced.
+// covers all voters, so it ignores the leader and those that it reaches, which keep their votes.
 func (p *Policy) mayConfirmAbsence(v *View) bool {
 	present := v.Reaches
 	if v.Leader != paxos.NoNode && v.Now-p.peers[v.Leader].reportedAt <= p.maxReportDelay {
-		present |= p.peers[v.Leader].fitness.Reaches
+		present |= p.peers[v.Leader].fitness.Reaches.With(v.Leader)
 	}
 	return p.requiredAbsence > 0 && filterNodes(^present,
 		func(id paxos.NodeID) bool { return v.Now < p.seenUntil[id] }) == 0

@@ -194,3 +194,10 @@ func TestNewDiskPredictsItsVote(t *testing.T) {
 	_, obstacle = c.Outlook(&c.view)
 	require.Contains(t, obstacle, "synod member replace 3")
 }
+
+func TestSlowLinkToTheLeaderIsNoObjection(t *testing.T) {
+	c := newWipedCluster()
+	c.view.Leader, c.view.Reaches, c.disks.Seen = 2, 0, nodes(2)
+	c.runUntilReplacement(time.Second)
+	require.Equal(t, confirmsAbsence, c.Fitness(&c.view).Reaches)
+}
