@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/frame"
+	"github.com/synodlab/synod/native/internal/rsm/storage"
 )
 
 func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
@@ -66,7 +67,7 @@ func TestDivergenceAlarmWaitsUntilAllStateHashesAreCompared(t *testing.T) {
 	machine := new(testCodec)
 	k := &HashChecker{cfg: p.cfg, replica: p.replica, peers: p,
 		voters: paxos.NodeSet(0).With(1).With(2).With(3)}
-	p.cfg.Codec = machine
+	p.cfg.Codec, k.verdict.files = machine, new(storage.SideFiles)
 	check := func() {
 		for range 2 * maxHashChecksWithoutMajority {
 			k.checkDivergence()
