@@ -7,6 +7,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/rsm/member"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/rsm/placement"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -70,8 +71,8 @@ func shortDisk(id paxos.DiskID) string { return fmt.Sprintf("%x", id[:4]) }
 func (l *eventLoop) describeOutlook(v *placement.View) string {
 	dueAt, obstacle := l.leaderPolicy.Outlook(v)
 	if obstacle != "" {
-		return "this new disk will get the vote automatically, but " + obstacle
+		return peer.OutlookPrefix + ", but " + obstacle
 	}
-	return "this new disk will get the vote automatically by about " +
+	return peer.OutlookPrefix + " by about " +
 		l.cfg.Epoch.Add(time.Duration(dueAt)).UTC().Format(time.DateTime) + " UTC"
 }

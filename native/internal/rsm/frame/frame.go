@@ -46,7 +46,8 @@
 // The following kinds need revision 2:
 //
 //	22 candidacy          priority (1), 1 if the sender is willing to lead, the node that an
-//	                      operator has chosen as the leader (1), voters with a good link (2)
+//	                      operator has chosen as the leader (1), voters with a good link (2);
+//	                      bit 0 of those confirms that the missing voters are absent
 //	23 vouched read       as in "read index", then the ballot (8) from paxos.Replica.Vouch
 //
 // A message of the kind paxos.Voted also needs revision 2.

@@ -74,6 +74,9 @@ func (k *AddressBook) IsSuccessor(caughtUp bool) bool {
 	return voter != 0 && (!caughtUp || voter == *k.predecessor)
 }
 
+// OutlookPrefix begins every Outlook. `synod status` looks for it, so it must not change.
+const OutlookPrefix = "this new disk will get the vote automatically"
+
 // Outlook says when this node's new disk will get the vote automatically, or what prevents that. It
 // returns "" if the disk votes, or if it needs an operator in any case.
 func (p *Peers) Outlook() string { return p.replacementOutlook }

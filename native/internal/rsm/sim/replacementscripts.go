@@ -2,10 +2,12 @@ package sim
 
 import (
 	"context"
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
 
 // scriptedAbsence is Plan.AutoReplace in the scripts. It is longer than the probation.
@@ -109,6 +111,10 @@ func restartDuringAbsence(s *scriptRunner) {
 	s.crash(s.runningProcess(1), 0)
 	s.startMachines(m)
 	s.makeLeader(1)
+	s.sleep(2 * time.Second)
+	advice := strings.Join(m.process.Engine.Status().Troubles, "\n")
+	s.require(strings.Contains(advice, peer.OutlookPrefix+" by") &&
+		!strings.Contains(advice, replaceAdvice), "advice", "a new disk does not say when it votes")
 	s.requireVoteReturns(m)
 }
 

@@ -228,6 +228,9 @@ func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
 	if text := r.notVotingReason(); text != "" {
 		out = append(out, text)
 	}
+	if text := r.peers.Outlook(); text != "" {
+		out = append(out, text)
+	}
 	if text := r.storage.Space.Trouble(); text != "" {
 		out = append(out, text)
 	}

@@ -34,6 +34,8 @@ func (r *Reporter) notVotingReason() string {
 	case p.Life() != 0:
 		return fmt.Sprintf("learner: this disk no longer votes, because it is not in the "+
 			"configuration of era %d", era.Era)
+	case r.peers.Outlook() != "": // it changes often, so healthWarnings reports it separately
+		return fmt.Sprintf("learner: another disk of node %d votes; this one is new", own)
 	case named != paxos.DiskID{}:
 		return fmt.Sprintf("learner: another disk of node %d votes; this one was wiped or "+
 			"replaced, and cannot vote until you run `synod member replace %d`", own, own)

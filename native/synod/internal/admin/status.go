@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -233,6 +234,7 @@ func (s *clusterStatus) diagnose() {
 		case n.Witness: // the other nodes report any problems with the witness
 		case !n.Up && s.Era == 0:
 			s.addProblem(n.Node, "has not connected yet", "start it")
+		case !n.Up && s.getsVoteAutomatically(n.Node): // the new disk's own message says when
 		case !n.Up && s.isNodeUpWithAnotherDisk(n):
 			s.addProblem(n.Node, "has a new disk, which does not vote yet",
 				fmt.Sprintf("run: synod member replace %d", n.Node))
@@ -280,6 +282,16 @@ func (s *clusterStatus) countVoters() (up, all int) {
 func (s *clusterStatus) isNodeUpWithAnotherDisk(n *nodeStatus) bool {
 	return slices.ContainsFunc(s.Nodes, func(other nodeStatus) bool {
 		return other.Node == n.Node && other.Disk != n.Disk && other.Up
+	})
+}
+
+// getsVoteAutomatically reports whether a node has a new disk that expects to need no operator.
+func (s *clusterStatus) getsVoteAutomatically(node uint8) bool {
+	return slices.ContainsFunc(s.Nodes, func(n nodeStatus) bool {
+		return n.Node == node && n.Up && n.Self != nil &&
+			slices.ContainsFunc(n.Self.Troubles, func(text string) bool {
+				return strings.HasPrefix(text, peer.OutlookPrefix)
+			})
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/internal/rsm/adminapi"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 )
 
 // healthyStatus returns the status of three healthy nodes, with node 2 as the leader.
@@ -76,4 +77,14 @@ func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
 		require.Equal(t, 1, bytes.Count(out.Bytes(), []byte(c.problem)), "%s: once", name)
 		require.Equal(t, c.healthy, bytes.HasPrefix(out.Bytes(), []byte("healthy")), name)
 	}
+}
+
+func TestStatusSuggestsNoCommandIfTheVoteReturnsByItself(t *testing.T) {
+	s := healthyStatus()
+	s.Nodes[2].Self.Troubles = []string{peer.OutlookPrefix + " by about noon"}
+	fresh := s.Nodes[2]
+	fresh.Role, fresh.Disk, s.Nodes[2].Up = "learner", "0a1b2c3d", false
+	s.Nodes = append(s.Nodes, fresh)
+	s.diagnose()
+	require.Equal(t, []healthFinding{{Node: 3, What: fresh.Self.Troubles[0]}}, s.Problems)
 }
