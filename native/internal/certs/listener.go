@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"io"
 	"log/slog"
@@ -30,6 +31,8 @@ type ListenOptions struct {
 	// Name identifies the listener in log messages.
 	Name   string
 	Logger *slog.Logger
+	// OnInvalid, if it is not nil, is called with each client certificate that fails verification.
+	OnInvalid func(*x509.Certificate)
 }
 
 // Listen wraps a plaintext listener with TLS. Closing the result also closes plain. Handshakes run
@@ -109,6 +112,10 @@ func (l *tlsListener) handshake(c net.Conn) {
 	ready, err := l.negotiateTLS(c)
 	if err != nil {
 		l.logHandshakeFailure(c.RemoteAddr(), err)
+		invalid, ok := errors.AsType[*tls.CertificateVerificationError](err)
+		if ok && l.options.OnInvalid != nil {
+			l.options.OnInvalid(invalid.UnverifiedCertificates[0])
+		}
 		// Drain the input first. Closing a socket with unread data resets the connection, which can
 		// discard the error that was just sent to the client.
 		_ = c.SetDeadline(time.Now().Add(refusedConnDrainTimeout))

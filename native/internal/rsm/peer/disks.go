@@ -1,6 +1,8 @@
 package peer
 
 import (
+	"crypto/x509"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/rsm/base"
 	"github.com/synodlab/synod/native/wire"
@@ -21,6 +23,21 @@ func (r *Roster) noteClaim(h *wire.Hello) {
 		r.claimedNumbers = r.claimedNumbers.With(id)
 	}
 	r.lastClaimants[id] = disk
+}
+
+// NoteInvalidCertificate records a connection that TLS refused, before it could name its disk. It
+// counts as a claim by the voting disk of each node that the certificate names. The certificate may
+// be forged, but a claim can only delay a replacement.
+func (r *Roster) NoteInvalidCertificate(cert *x509.Certificate) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	voters := r.members.Voters().Without(r.cfg.Node)
+	for id := voters.Next(0); id != paxos.NoNode; id = voters.Next(id + 1) {
+		h := wire.Hello{Node: uint8(id), Certificate: cert}
+		if verifyIdentity(r.cfg, &h, &r.addresses[id]) == nil {
+			r.claimedNumbers = r.claimedNumbers.With(id)
+		}
+	}
 }
 
 // TakeClaims returns the node numbers that their voting disk, or a second new disk, has claimed in

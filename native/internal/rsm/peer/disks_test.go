@@ -2,6 +2,8 @@ package peer
 
 import (
 	"crypto/tls"
+	"crypto/x509"
+	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -49,4 +51,14 @@ func TestOnlyASecondNewDiskIsAClaim(t *testing.T) {
 	require.True(t, claims(5, false))
 	require.True(t, claims(5, false), "the second keeps dialing")
 	require.True(t, claims(4, true), "the first follows the second")
+}
+
+func TestInvalidCertificateIsAClaimOnlyForTheNodeThatItNames(t *testing.T) {
+	r := newRosterWithVoter(t)
+	r.cfg.Cluster, r.cfg.PeerTLS = "test", &tls.Config{}
+	for name, want := range map[string]bool{"test/node/3": true, "other/node/3": false} {
+		r.NoteInvalidCertificate(
+			&x509.Certificate{URIs: []*url.URL{{Scheme: "synod", Opaque: name}}})
+		require.Equal(t, want, r.TakeClaims().Has(3), name)
+	}
 }

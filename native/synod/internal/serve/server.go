@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -10,6 +11,7 @@ import (
 	"net/http/pprof"
 	"os"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
@@ -19,6 +21,8 @@ import (
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/flight"
 	"github.com/synodlab/synod/native/internal/rsm/base"
+	"github.com/synodlab/synod/native/internal/rsm/engine"
+	"github.com/synodlab/synod/native/internal/rsm/peer"
 	"github.com/synodlab/synod/native/internal/socket"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -80,6 +84,12 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	s := &server{listenErr: make(chan error, len(p.ports)), nodeID: p.node.Node, ports: p.ports,
 		clusterName: p.node.Cluster, webUIScheme: p.tls.urlScheme(), log: p.log,
 		connectionLimits: newConnectionLimits(openFileLimit(), p.log)}
+	var roster atomic.Pointer[peer.Roster] // nil until the node is open
+	onInvalidCertificate := func(cert *x509.Certificate) {
+		if r := roster.Load(); r != nil {
+			r.NoteInvalidCertificate(cert)
+		}
+	}
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connectionLimits
 		if err := at.listen(p.inheritSockets); err != nil {
@@ -88,7 +98,7 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
 			webUIListener: c.webUI, metricsListener: c.webUI}
 		at.listener = limiters[at.role].Limit(at.listener)
-		p.tls.wrapListener(at)
+		p.tls.wrapListener(at, onInvalidCertificate)
 	}
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
@@ -104,6 +114,7 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	if s.node, err = s.openNode(ctx, &p.node); err != nil {
 		return nil, errors.Join(err, s.closeListeners())
 	}
+	roster.Store(engine.Of(s.node).Roster())
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
 	go s.refuseClientsWhileRemoved(ctx)

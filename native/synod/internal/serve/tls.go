@@ -157,8 +157,9 @@ func (s *serverTLS) certExpiryMetrics() (all []prometheus.Collector) {
 	return all
 }
 
-// wrapListener wraps the listener of p in TLS, if p uses TLS.
-func (s *serverTLS) wrapListener(p *listenPort) {
+// wrapListener wraps the listener of p in TLS, if p uses TLS. A peer listener passes the
+// certificates that it refuses to onInvalid.
+func (s *serverTLS) wrapListener(p *listenPort, onInvalid func(*x509.Certificate)) {
 	if !p.usesTLS {
 		return
 	}
@@ -175,6 +176,10 @@ func (s *serverTLS) wrapListener(p *listenPort) {
 	case s.requireClientCert:
 		ask = tls.VerifyClientCertIfGiven
 	}
+	if p.role != peerListener {
+		onInvalid = nil
+	}
 	p.listener = certs.Listen(p.listener, certs.ListenOptions{TLS: files.Server(ask, speak...),
-		Plain: s.allowPlaintext && !p.hasURLScheme, Name: name, Logger: s.log})
+		Plain: s.allowPlaintext && !p.hasURLScheme, Name: name, Logger: s.log,
+		OnInvalid: onInvalid})
 }
