@@ -66,8 +66,10 @@ func startWithAThinLink(s *scraper) (c *loadedCluster, startNode3 func()) {
 	start := func(n int) {
 		var peers []string
 		for i, a := range c.addrs {
-			// Peers learn a node's own address, and node 3 must not reach it directly.
-			if n == 3 || i+1 == 3 || i+1 == n {
+			switch {
+			case i+1 == n: // peers learn this address, and must not use it instead of their own
+				a.peer = startRelay(s.t, a.peer, func() bool { return false })
+			case n == 3 || i+1 == 3:
 				a.peer = c.startThinRelay(a.peer)
 			}
 			peers = append(peers, fmt.Sprint(i+1, "=", a.peer))
