@@ -109,8 +109,9 @@ func (b *nodeWithCapabilities) monitorAvailability() {
 				healthy, patience = true, limit
 			case why == noTrouble:
 				// A node that has just found its leader does not know yet how far behind it is. The
-				// read shows that it has caught up, so that it will not turn clients away again.
-				if b.readsWithin(limit) {
+				// read shows that it has caught up, so that it will not turn clients away again. It
+				// may be slow, because a node that was never cut off would serve at that speed too.
+				if b.readsWithin(b.scaleByElectionTimeout(base.LeaderWait)) {
 					node.logger().Info("this node serves all clients again")
 					healthy, patience, lost = false, limit, new(make(chan struct{}))
 					a.lost.Store(lost)

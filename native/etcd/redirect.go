@@ -234,8 +234,10 @@ func (e serviceBase) serveGoStream(service any, s grpc.ServerStream, method stri
 	if err == errStreamMoved {
 		returns.forget(id)
 	}
-	deadline, _ := ctx.Deadline()
-	if e.shouldRetryElsewhere(metadataLookupFunc(ctx), deadline, err) {
+	// KeepAliveOnce does not count its attempts, so without a deadline it would never give up.
+	deadline, limited := ctx.Deadline()
+	if (limited || method != keepAlivePath) &&
+		e.shouldRetryElsewhere(metadataLookupFunc(ctx), deadline, err) {
 		sleepUntil(ctx, time.Now().Add(streamRetryDelay))
 		return errStreamMoved
 	}

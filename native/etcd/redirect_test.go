@@ -382,6 +382,44 @@ func TestClientWithOneEndpointStillLearnsThatThereIsNoLeader(t *testing.T) {
 		_, err = client.Put(t.Context(), "a", "1")
 		require.ErrorIs(t, err, rpctypes.ErrNoLeader)
 		require.Less(t, time.Since(began), 30*time.Second)
+		_, err = client.KeepAliveOnce(t.Context(), 1)
+		require.ErrorIs(t, err, rpctypes.ErrNoLeader)
+	})
+}
+
+func TestMovedWatchGetsNoEventFromBeforeItsCreation(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client := c.client(1, "")
+		c.write("b")
+		c.write("a")
+		a, b := client.Watch(t.Context(), "a"), client.Watch(t.Context(), "b")
+		c.fail(troubleNoLeader)
+		time.Sleep(goalTime)
+		c.heal()
+		progress := <-a
+		require.True(t, progress.IsProgressNotify())
+		for key, w := range map[string]clientv3.WatchChan{"a": a, "b": b} {
+			revision := c.write(key)
+			events := (<-w).Events
+			require.Len(t, events, 1)
+			require.Equal(t, revision, events[0].Kv.ModRevision)
+		}
+	})
+}
+
+func TestIdleWatchIsPreparedForACompactionThatItsNodeHasMissed(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client := c.client(1, "")
+		_, err := client.Compact(t.Context(), c.write("other"))
+		require.NoError(t, err)
+		idle := client.Watch(t.Context(), "idle", clientv3.WithRev(c.write("other")))
+		c.write("other")
+		newest := c.write("other")
+		synctest.Wait()
+		c.fail(troubleNoLeader)
+		progress := <-idle
+		require.True(t, progress.IsProgressNotify())
+		require.Equal(t, newest, progress.Header.Revision)
 	})
 }
 
@@ -511,10 +549,10 @@ func TestNodeIsUnavailableFromAfterAnElectionUntilItHasCaughtUp(t *testing.T) {
 		assert.False(t, after(noTrouble, time.Second))
 		assert.False(t, after(troubleNoLeader, time.Second), "a later election")
 		assert.True(t, after(troubleNoLeader, time.Second))
-		n.readDelay.Store(int64(3 * time.Second))
-		assert.True(t, after(noTrouble, 10*time.Second), "it has a leader, but reads are slow")
-		n.readDelay.Store(0)
-		assert.False(t, after(noTrouble, 2*time.Second))
+		n.readDelay.Store(int64(time.Minute))
+		assert.True(t, after(noTrouble, 10*time.Second), "it has a leader, but reads time out")
+		n.readDelay.Store(int64(2 * time.Second))
+		assert.False(t, after(noTrouble, 7*time.Second), "reads are merely slow")
 		assert.True(t, after(troubleBehind, availabilityCheckInterval))
 	})
 }

@@ -102,7 +102,10 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	err := s.sendLoop(stream, w, failed)
 	// The client must not hear of a later revision if an earlier message may have been dropped.
 	if context.Cause(stream.Context()) == errStreamMoved && !w.sendFailed {
-		w.prepareToMove(s.node.watchSource.Stats().CompactRevision)
+		// A node whose store is wrong has no copy of it to offer, and vouches for no revision.
+		if store, err := w.hub.newestStore(); err == nil {
+			w.prepareToMove(store)
+		}
 		messages, _ := w.takeQueued()
 		_ = s.sendAll(stream, w, messages) // the stream ends anyway
 	}

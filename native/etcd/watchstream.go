@@ -192,7 +192,7 @@ func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
 	if w.nextRev.Revision == 0 {
 		w.nextRev.Revision = now + 1
 	}
-	s.watchers[w.id], w.resumeRev = w, cmp.Or(r.StartRevision, now)
+	s.watchers[w.id], w.firstRev, w.resumeRev = w, w.nextRev.Revision, cmp.Or(r.StartRevision, now)
 	s.wantsProgress = s.wantsProgress || w.wantsProgress
 	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
 	s.hub.addWatcher(w)
@@ -347,16 +347,30 @@ func (s *watchStream) queueProgress(w *watcher) {
 }
 
 // prepareToMove lets the client resume its idle watches at another node. A client resumes after the
-// last revision that it has heard of, and fails if that has been compacted. Other watches get no
-// notification, because a program that has asked for none may not expect one.
-func (s *watchStream) prepareToMove(compacted int64) {
+// last revision that it has heard of, which a progress notification advances. A watch gets one only
+// if it needs it, because a program that has asked for none may not expect one.
+func (s *watchStream) prepareToMove(store *kv.Store) {
+	// The other nodes may have compacted further than this one knows.
+	compacts := store.Stats().CompactRevision > 0
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	for _, w := range s.watchers {
-		if w.resumeRev < compacted {
+		if compacts && w.resumeRev < s.hub.dispatchedRev || w.resumesTooEarly(store) {
 			s.queueProgress(w)
 		}
 	}
+}
+
+// resumesTooEarly reports whether a resumed watch would get an event from before its creation. If a
+// watch has no start revision and has heard nothing, the Go client resumes it at the revision of
+// its creation, instead of the next one.
+func (w *watcher) resumesTooEarly(store *kv.Store) bool {
+	if w.resumeRev >= w.firstRev {
+		return false
+	}
+	events, _, large, code := readWholeRevisions(store, w.Watch,
+		kv.Position{Revision: w.resumeRev}, 1, nil)
+	return large || code != kv.OK || len(events) > 0 && events[0].KV.Mod == w.resumeRev
 }
 
 // catchUpWatchers reads history for the lagging watchers until one of them has queued a message. It

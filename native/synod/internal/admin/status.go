@@ -257,8 +257,9 @@ func (s *clusterStatus) diagnose() {
 	if s.Era != 0 && s.Leader == 0 {
 		up, voters := s.countVoters()
 		s.addProblem(0, "no leader is known: writes are blocked",
-			fmt.Sprintf("%d of %d voters are "+
-				"up; start the others, and check the network between them", up, voters))
+			fmt.Sprintf("%d of %d voters are up; start the others, and check the network between "+
+				"them. No disk can be replaced without a leader, so if most disks are lost, see: "+
+				"synod restore --help", up, voters))
 	}
 	if len(versions) > 1 {
 		s.Notes = append(s.Notes, healthFinding{0, "the nodes run different versions",
