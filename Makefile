@@ -246,7 +246,7 @@ soak-clients: programs differential
 ## soak-containers: run a cluster of the container image in Podman, which it installs (needs root)
 soak-containers:
 	.ci/setup podman
-	SYNOD_SOAK=1 go test -v -timeout 20m -run InPodman ./.ci/package
+	SYNOD_SOAK=1 go test -v -timeout 20m ./.ci/package
 
 ## soak-seeds: run each simulator on new seeds, for the duration SOAK (1m)
 SOAK ?= 1m

@@ -6,7 +6,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
+
+func init() { testenv.DisableCache() }
 
 func second(n int) time.Time { return time.Unix(int64(n), 0) }
 

@@ -7,7 +7,7 @@ var noInlinePackages = []string{
 	modulePrefix + "core/scenario", modulePrefix + "core/scenario/internal/syntax",
 	modulePrefix + "core/diagram", modulePrefix + "core/check", modulePrefix + "core/protocols",
 	modulePrefix + "core/kv", modulePrefix + "wasm/synod", modulePrefix + "playground/lessons",
-	modulePrefix + "wasm/synod/internal/scene",
+	modulePrefix + "wasm/synod/internal/scene", modulePrefix + "core/invariant",
 	"github.com/tidwall/btree", "slices", "strconv", "strings",
 }
 
