@@ -6,7 +6,7 @@ package paxos
 // A follower that suspects its leader acts as if the leader's last heartbeat had just expired, and
 // tells its peers at once. The usual conditions for a campaign still apply, so nothing happens
 // while any reachable peer hears the leader. Once none does, one of the followers campaigns
-// immediately. The others start their election timeouts, in case that one fails.
+// immediately. The others start their election timers, so they can take over if it fails.
 
 // Suspect reports evidence that the process of node n has stopped, such as a closed connection
 // followed by a refused one. Call it after passing in all messages that were received from n. If n

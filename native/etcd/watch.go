@@ -102,7 +102,7 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	err := s.sendLoop(stream, w, failed)
 	// The client must not hear of a later revision if an earlier message may have been dropped.
 	if context.Cause(stream.Context()) == errStreamMoved && !w.sendFailed {
-		// A node whose store is wrong has no copy of it to offer, and vouches for no revision.
+		// This fails if the store has diverged. Such a node must not report progress.
 		if store, err := w.hub.newestStore(); err == nil {
 			w.prepareToMove(store)
 		}

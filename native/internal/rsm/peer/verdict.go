@@ -30,7 +30,7 @@ const checksToConfirmVerdict = 20
 type verdict struct {
 	verdictFileContent
 	inForce atomic.Bool // any goroutine may read it
-	checks  int         // how often it has been found since it came into force
+	checks  int         // the number of checks that have supported it
 	files   *storage.SideFiles
 }
 
