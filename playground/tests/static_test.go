@@ -13,6 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/cdproto/cdp"
+	"github.com/chromedp/cdproto/target"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -181,6 +183,18 @@ func (p *tab) reload() {
 	p.settle()
 }
 
+// detachFromWorkers detaches the debugger from the tab's workers. If a request restarts the old
+// service worker during an update, the new one waits until Chromium stops the old one as idle. That
+// takes half a minute, but it never happens while a debugger is attached.
+func (p *tab) detachFromWorkers() {
+	p.t.Helper()
+	detach := chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		_, err := cdp.Call(ctx, t, target.SetAutoAttach, target.SetAutoAttachParams{})
+		return err
+	})
+	require.NoError(p.t, chromedp.Do(p.ctx, detach))
+}
+
 // pageVersionJS is an expression for the version of the loaded page.
 const pageVersionJS = `document.querySelector("script[src]").src.split("?v=")[1]`
 
@@ -242,6 +256,7 @@ func TestStaticSiteWorksOfflineAndNeverMixesCachedVersions(t *testing.T) {
 
 	// Do not reload here: if the browser had already found the update, a reload would open the new
 	// version without the notice. Instead, check for an update from the open page until it appears.
+	p.detachFromWorkers()
 	server.setHandler(staticHandler(second))
 	for asked := 0; !eval[bool](p, `window.said.includes("A newer version is ready")`); asked++ {
 		workers := eval[string](p, `navigator.serviceWorker.getRegistration()
