@@ -23,7 +23,7 @@ const chapters = readChapters();
 const sources = [CONTENTS, ...chapters.flatMap((chapter) => chapter.pages.map((p) => p.source))];
 const site = {
   pages: new Set(sources),
-  images: new Set(),
+  copies: new Set(),
   sourceURL: (process.env.SOURCE_URL ?? "").replace(/(\.git)?\/*([?#].*)?$/, ""),
   sourceRef: process.env.SOURCE_REF || "HEAD",
 };
@@ -33,8 +33,8 @@ process.chdir(import.meta.dirname);
 fs.rmSync(out, { recursive: true, force: true });
 const contents = await renderPages();
 fs.cpSync("assets", out, { recursive: true });
-for (const image of site.images) {
-  fs.cpSync(path.join(REPOSITORY, image), path.join(out, outputPath(image)));
+for (const file of site.copies) {
+  fs.cpSync(path.join(REPOSITORY, file), path.join(out, outputPath(file)));
 }
 await writeSearchIndex(path.join(out, "search"), chapters, contents);
 

@@ -12,6 +12,8 @@ import { REPOSITORY, rootOf, urlOf } from "./contents.js";
 const PROJECT = /^https:\/\/github\.com\/synodlab\/synod(?=\/|$)/;
 const SCENARIO_ID = /(?<![\w-])([A-Z]-\d\d)(?![\w-])/g;
 const LIBRARY = "core/scenario/library/";
+/** The site carries these files, because the operators who install them may have no checkout. */
+const DOWNLOADS = /^native\/monitoring\/.*\.(json|yaml)$/;
 
 const libraryIDs = new Set(
   fs.readdirSync(path.join(REPOSITORY, LIBRARY), { recursive: true }).map(idOfFile),
@@ -130,7 +132,7 @@ function rewriteImage(token, source, site) {
   if (!fs.existsSync(path.join(REPOSITORY, image))) {
     throw new Error(`${source} shows ${token.attrGet("src")}, which is not in the repository`);
   }
-  site.images.add(image);
+  site.copies.add(image);
   token.attrSet("src", urlOf(image, source));
 }
 
@@ -143,7 +145,7 @@ function fileOf(link, source) {
 }
 
 /** Returns the URL on the site for a link of a page, or undefined if its target has none. */
-function siteURL(link, source, { pages, sourceURL, sourceRef }) {
+function siteURL(link, source, { pages, copies, sourceURL, sourceRef }) {
   const [, address, anchor] = link.match(/^([^#]*)(.*)$/);
   const file = fileOf(link, source);
   if (file === undefined) {
@@ -151,6 +153,10 @@ function siteURL(link, source, { pages, sourceURL, sourceRef }) {
     return sourceURL ? sourceURL + address.replace(PROJECT, "") + anchor : undefined;
   }
   if (pages.has(file)) return urlOf(file, source) + anchor;
+  if (DOWNLOADS.test(file)) {
+    copies.add(file);
+    return urlOf(file, source);
+  }
   if (file.startsWith(LIBRARY) && idOfFile(file)) return playgroundURL(idOfFile(file), source);
   return sourceURL ? `${sourceURL}/blob/${sourceRef}/${file}${anchor}` : undefined;
 }

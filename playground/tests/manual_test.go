@@ -93,6 +93,10 @@ func TestManualLinksOnlyToAddressesThatExist(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(content), text)
 	}
+	for _, download := range []string{"alerts.yaml", "dashboard.json"} {
+		_, err := fs.Stat(site, "manual/native/monitoring/"+download)
+		require.NoError(t, err)
+	}
 	links := checkManualLinks(t, os.DirFS(makeSiteWithManual(t, source+"/")))
 	require.Contains(t, links, source+"/blob/v1/core/paxos/paxos.model")
 	for _, link := range links {
