@@ -79,8 +79,16 @@ func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluste
 	if err != nil {
 		return err
 	}
-	l.slowestPut, err = slowestPutDuringSnapshots(ctx, x, leader, keys)
-	return err
+	// Take the median of three snapshots, because one stall of a shared disk decides a maximum.
+	var slowest [3]time.Duration
+	for i := range slowest {
+		if slowest[i], err = slowestPutDuringSnapshots(ctx, x, leader, keys); err != nil {
+			return err
+		}
+	}
+	slices.Sort(slowest[:])
+	l.slowestPut = slowest[len(slowest)/2]
+	return nil
 }
 
 func numberedKey(i int) string { return fmt.Sprintf("key/%08d", i) }
