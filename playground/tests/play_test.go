@@ -293,6 +293,16 @@ func TestPlayScreenAdaptsToTheWindowAndPassesAccessibilityAudit(t *testing.T) {
 	}
 }
 
+func TestClusterFitsItsBoxWithoutWaitingForTheCore(t *testing.T) {
+	t.Parallel()
+	p := pausedPlay(t, desktop)
+	p.do(`Worker.prototype.postMessage = () => {}`)
+	const drawnWidth = `document.querySelector(".cluster-view").viewBox.baseVal.width`
+	before := eval[float64](p.tab, drawnWidth)
+	require.NoError(t, chromedp.Do(p.ctx, p.emulateViewport(smallPhone)))
+	p.wait(fmt.Sprint(drawnWidth, " < ", before/2))
+}
+
 func TestHeaderNavigatesBetweenPlayLearnAndWorkbench(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
