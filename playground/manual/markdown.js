@@ -88,7 +88,9 @@ function runLinks(block, source) {
 function linkScenarioIDs(tokens, { Token, env }) {
   const linked = (id, token) => {
     const open = new Token("scenario_open", "a", 1);
-    open.attrSet("href", playgroundURL(id, env.source));
+    // An example of an address may have options after the ID.
+    const fragment = token.content.startsWith(`#${id}&`) ? token.content.slice(1) : id;
+    open.attrSet("href", playgroundURL(fragment, env.source));
     open.attrSet("title", `Run ${id} in the playground`);
     return [open, token, new Token("scenario_close", "a", -1)];
   };

@@ -93,6 +93,9 @@ func TestManualLinksOnlyToAddressesThatExist(t *testing.T) {
 		require.NoError(t, err)
 		require.Contains(t, string(content), text)
 	}
+	hosting, err := fs.ReadFile(site, "manual/playground/docs/hosting.html")
+	require.NoError(t, err)
+	require.Contains(t, string(hosting), `#L-08&amp;at=12"`)
 	for _, download := range []string{"alerts.yaml", "dashboard.json"} {
 		_, err := fs.Stat(site, "manual/native/monitoring/"+download)
 		require.NoError(t, err)
