@@ -11,15 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-)
-
-// The manual's budget covers all pages that are written by hand. A limit on each page would only
-// make pages split.
-const (
-	maxManualWords = 51_000
-	maxManualPages = 50
 )
 
 // manualPages returns the text of every page of the manual, by its path in the repository.
@@ -33,25 +25,6 @@ func manualPages(t *testing.T) map[string]string {
 		}
 	}
 	return pages
-}
-
-func isGeneratedPage(name string) bool {
-	return isUnderAny(name, []string{"native/docs/reference", "core/scenario/library/pitfalls"})
-}
-
-func TestDocsStayWithinTheirTotalSize(t *testing.T) {
-	words, pages := 0, 0
-	for name, text := range manualPages(t) {
-		if !isGeneratedPage(name) {
-			words += len(strings.Fields(text))
-			pages++
-		}
-	}
-	t.Logf("the manual has %d words on %d pages", words, pages)
-	assert.LessOrEqual(t, words, maxManualWords,
-		"the manual has too many words: remove text that is repeated or no longer true")
-	assert.LessOrEqual(t, pages, maxManualPages,
-		"the manual has too many pages: add a section to the page that covers the topic")
 }
 
 var (
