@@ -92,9 +92,6 @@
 //   - A client that makes fewer than 17 attempts, or waits 300 ms between them, is refused until
 //     the node has recovered. If that node is its only endpoint and is merely behind, it may also
 //     lose a lease with a TTL below 10 s.
-//   - Before an idle watch moves, it may receive a progress notification, even if it asked for
-//     none. That happens if the store has ever been compacted, or if the watch would otherwise get
-//     an event from just before its creation.
 //   - Clients with leases are asked to reconnect. For a second after that, the node delays each new
 //     gRPC connection by a second. A server from [NewServer] cannot do that, so its clients may
 //     need several attempts to move their renewals, and can then lose a short lease.

@@ -387,63 +387,22 @@ func TestClientWithOneEndpointStillLearnsThatThereIsNoLeader(t *testing.T) {
 	})
 }
 
-func TestMovedWatchGetsNoEventFromBeforeItsCreation(t *testing.T) {
-	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		client := c.client(1, "")
-		c.write("b")
-		c.write("a")
-		a, b := client.Watch(t.Context(), "a"), client.Watch(t.Context(), "b")
-		c.fail(troubleNoLeader)
-		time.Sleep(goalTime)
-		c.heal()
-		progress := <-a
-		require.True(t, progress.IsProgressNotify())
-		for key, w := range map[string]clientv3.WatchChan{"a": a, "b": b} {
-			revision := c.write(key)
-			events := (<-w).Events
-			require.Len(t, events, 1)
-			require.Equal(t, revision, events[0].Kv.ModRevision)
-		}
-	})
-}
-
-func TestIdleWatchIsPreparedForACompactionThatItsNodeHasMissed(t *testing.T) {
-	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		client := c.client(1, "")
-		_, err := client.Compact(t.Context(), c.write("other"))
-		require.NoError(t, err)
-		idle := client.Watch(t.Context(), "idle", clientv3.WithRev(c.write("other")))
-		c.write("other")
-		newest := c.write("other")
-		synctest.Wait()
-		c.fail(troubleNoLeader)
-		progress := <-idle
-		require.True(t, progress.IsProgressNotify())
-		require.Equal(t, newest, progress.Header.Revision)
-	})
-}
-
-func TestIdleWatchAtItsOnlyEndpointSurvivesAnOutageAndACompaction(t *testing.T) {
+func TestIdleWatchGetsOnlyEventsAfterAnOutage(t *testing.T) {
 	for _, user := range []string{"", "ann"} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 			client := c.client(1, user)
-			idle := client.Watch(t.Context(), "idle")
-			c.write("other")
 			_, err := client.Compact(t.Context(), c.write("other"))
 			require.NoError(t, err)
-			recent := client.Watch(t.Context(), "idle")
+			idle := client.Watch(t.Context(), "idle")
+			c.write("other")
 			synctest.Wait()
 			c.fail(troubleNoLeader)
 			time.Sleep(2 * time.Minute)
 			c.heal()
 			revision := c.write("idle")
-			progress := <-idle
-			require.True(t, progress.IsProgressNotify())
-			for _, w := range []clientv3.WatchChan{idle, recent} {
-				events := (<-w).Events
-				require.Len(t, events, 1)
-				require.Equal(t, revision, events[0].Kv.ModRevision)
-			}
+			events := (<-idle).Events
+			require.Len(t, events, 1)
+			require.Equal(t, revision, events[0].Kv.ModRevision)
 		})
 	}
 }

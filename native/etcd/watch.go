@@ -100,15 +100,6 @@ func (s *watchServer) Watch(stream pb.Watch_WatchServer) error {
 	w.pacer = &watchPacer{ctx: stream.Context(), limits: s.responses}
 	defer w.pacer.memory.Release()
 	err := s.sendLoop(stream, w, failed)
-	// The client must not hear of a later revision if an earlier message may have been dropped.
-	if context.Cause(stream.Context()) == errStreamMoved && !w.sendFailed {
-		// This fails if the store has diverged. Such a node must not report progress.
-		if store, err := w.hub.newestStore(); err == nil {
-			w.prepareToMove(store)
-		}
-		messages, _ := w.takeQueued()
-		_ = s.sendAll(stream, w, messages) // the stream ends anyway
-	}
 	if errors.Is(err, context.Canceled) {
 		return rpctypes.ErrGRPCWatchCanceled
 	}
@@ -145,7 +136,6 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 			due = ticker.C
 		}
 		if err := s.sendAll(stream, w, messages); err != nil {
-			w.sendFailed = true
 			return err
 		}
 		w.pacer.memory.Release() // the transport counts a message that it has not sent yet

@@ -69,8 +69,6 @@ type watcher struct {
 	nextRev         kv.Position // all earlier events have been delivered or are not wanted
 	wantsProgress   bool        // the client wants progress notifications while the watch is idle
 	idle            bool        // nothing has been sent since the last progress interval ended
-	firstRev        int64       // the first revision that the watch wants
-	resumeRev       int64       // the client would resume the watch at this revision or later
 
 	group        *watchGroup // the watcher's group in the index; nil while it lags
 	indexInGroup int         // index in group.watchers

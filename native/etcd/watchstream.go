@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"time"
 
@@ -32,9 +31,7 @@ type watchStream struct {
 
 	callerRevoked chan struct{} // signaled when the caller is no longer a valid user
 
-	// Only the sending goroutine uses these two fields.
-	pacer      *watchPacer
-	sendFailed bool // a message was taken from the queue, but not sent
+	pacer *watchPacer // only the sending goroutine uses it
 
 	// Only the receiving goroutine uses these two fields.
 	lastReadBarrierAt time.Time // when the last successful check with the leader ended
@@ -192,7 +189,7 @@ func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
 	if w.nextRev.Revision == 0 {
 		w.nextRev.Revision = now + 1
 	}
-	s.watchers[w.id], w.firstRev, w.resumeRev = w, w.nextRev.Revision, cmp.Or(r.StartRevision, now)
+	s.watchers[w.id] = w
 	s.wantsProgress = s.wantsProgress || w.wantsProgress
 	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
 	s.hub.addWatcher(w)
@@ -264,7 +261,7 @@ func (s *watchStream) queueResponse(r *pb.WatchResponse, revision int64, eventBy
 // queueEvents queues events for a watcher. They must include all its remaining events up to
 // revision.
 func (s *watchStream) queueEvents(w *watcher, events []*mvccpb.Event, revision int64, bytes int) {
-	w.idle, w.resumeRev = false, events[len(events)-1].Kv.ModRevision+1
+	w.idle = false
 	if w.allowsFragments && bytes > watchFragmentBytes {
 		for n := eventsInNextFragment(events); n < len(events); n = eventsInNextFragment(events) {
 			part := &pb.WatchResponse{WatchId: w.id, Events: events[:n], Fragment: true}
@@ -331,46 +328,12 @@ func (s *watchStream) notifyProgress() {
 	s.hub.mu.Lock()
 	defer s.hub.mu.Unlock()
 	for _, w := range s.watchers {
-		if w.wantsProgress && w.idle {
-			s.queueProgress(w)
+		if w.wantsProgress && w.idle && w.group != nil &&
+			w.nextRev.Revision <= s.hub.dispatchedRev+1 {
+			s.queueResponse(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
 		}
 		w.idle = true
 	}
-}
-
-// queueProgress queues a progress notification for a watch, if it is up to date.
-func (s *watchStream) queueProgress(w *watcher) {
-	if w.group != nil && w.nextRev.Revision <= s.hub.dispatchedRev+1 {
-		w.resumeRev = s.hub.dispatchedRev + 1
-		s.queueResponse(&pb.WatchResponse{WatchId: w.id}, s.hub.dispatchedRev, 0)
-	}
-}
-
-// prepareToMove lets the client resume its idle watches at another node. A client resumes after the
-// last revision that it has heard of, which a progress notification advances. A watch gets one only
-// if it needs it, because a program that has asked for none may not expect one.
-func (s *watchStream) prepareToMove(store *kv.Store) {
-	// The other nodes may have compacted further than this one knows.
-	compacts := store.Stats().CompactRevision > 0
-	s.hub.mu.Lock()
-	defer s.hub.mu.Unlock()
-	for _, w := range s.watchers {
-		if compacts && w.resumeRev < s.hub.dispatchedRev || w.resumesTooEarly(store) {
-			s.queueProgress(w)
-		}
-	}
-}
-
-// resumesTooEarly reports whether a resumed watch would get an event from before its creation. If a
-// watch has no start revision and has heard nothing, the Go client resumes it at the revision of
-// its creation, instead of the next one.
-func (w *watcher) resumesTooEarly(store *kv.Store) bool {
-	if w.resumeRev >= w.firstRev {
-		return false
-	}
-	events, _, large, code := readWholeRevisions(store, w.Watch,
-		kv.Position{Revision: w.resumeRev}, 1, nil)
-	return large || code != kv.OK || len(events) > 0 && events[0].KV.Mod == w.resumeRev
 }
 
 // catchUpWatchers reads history for the lagging watchers until one of them has queued a message. It
