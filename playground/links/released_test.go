@@ -24,19 +24,29 @@ func TestLessonLinksOfEarlierReleasesStillOpen(t *testing.T) {
 	})
 }
 
-// Only the page writes lesson links, so this test runs the page's encoder in Node.
+func TestLessonLinkOfThePageOpens(t *testing.T) {
+	target, err := Read(string(lessonLinkOfThePage(t)))
+	require.NoError(t, err)
+	require.Contains(t, target.Text, "title A message to one server\n")
+}
+
 func TestPinReleaseWritesLessonLinkFixture(t *testing.T) {
-	commit := testenv.Pinning(t)
+	name := fmt.Sprintf(releasedLesson, testenv.Pinning(t))
+	testenv.WriteFile(t, name, lessonLinkOfThePage(t))
+}
+
+// lessonLinkOfThePage runs the page's encoder in Node, because only the page writes lesson links.
+func lessonLinkOfThePage(t *testing.T) []byte {
 	script := api.Build(api.BuildOptions{Bundle: true, Format: api.FormatESModule,
 		Loader: map[string]api.Loader{".md": api.LoaderText},
 		Stdin: &api.StdinOptions{ResolveDir: "..", Contents: `
 			import lesson from "./lessons/template.md";
-			import { encode, seal } from "./src/engine/link";
-			console.log(seal(await encode(lesson)).replace("#s", "#l"));`}})
+			import { encode, withChecksum } from "./src/engine/link";
+			console.log(withChecksum(await encode(lesson)).replace("#s", "#l"));`}})
 	require.Empty(t, script.Errors)
 	node := exec.Command(testenv.Program(t, "node"), "--input-type=module")
 	node.Stdin, node.Stderr = strings.NewReader(string(script.OutputFiles[0].Contents)), t.Output()
 	link, err := node.Output()
 	require.NoError(t, err)
-	testenv.WriteFile(t, fmt.Sprintf(releasedLesson, commit), link)
+	return link
 }
