@@ -26,10 +26,6 @@ const (
 	// removes the partial file.
 	stalledFetchTimeout = 10 * paxos.Time(time.Second)
 	abandonFetchTimeout = 2 * paxos.Time(time.Minute)
-	// RetryPause is the pause after a failed transfer, which may have failed for lack of disk
-	// space. It doubles with each further failure, up to maxRetryPause.
-	RetryPause    = time.Second
-	maxRetryPause = time.Minute
 	// maxQueuedPieces limits the frames queued for the fetcher. Dropped pieces are requested again.
 	maxQueuedPieces = 2 * MaxPiecesAhead
 )
@@ -68,6 +64,7 @@ type Fetcher struct {
 	acceptedOffer  snapshotFrame      // the offer that began the transfer
 	receivedBytes  int64              // everything up to this offset has arrived
 	requestedBytes int64              // everything up to this offset was asked for
+	startedAt      paxos.Time
 	receivedAt     paxos.Time
 	requestedAt    paxos.Time
 	pieceTimeout   paxos.Time // how long to wait for a piece of this transfer
@@ -174,6 +171,7 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 		f.lacksSpace, f.retryAt = true, f.now+paxos.Time(RetryPause)
 		return
 	}
+	f.startedAt = f.now
 	part, err := f.files.dir.Receive(uint64(p.slot))
 	if f.lacksSpace = false; err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
@@ -242,7 +240,7 @@ func (f *Fetcher) fail(what string, from paxos.NodeID, err error) {
 	f.abort()
 	// Peers repeat their offers several times a second. Without a pause, a nearly full disk would
 	// be filled and emptied constantly.
-	f.backoff = min(max(2*f.backoff, RetryPause), maxRetryPause)
+	f.backoff = NextRetryPause(f.backoff, time.Duration(f.now-f.startedAt))
 	f.retryAt = f.now + paxos.Time(f.backoff)
 	f.files.cfg.Logger.Error(what, "from", from, "err", err, "again in", f.backoff)
 }

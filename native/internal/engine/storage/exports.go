@@ -13,12 +13,8 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-const (
-	// transferIdleTime is the time without a request after which a transfer counts as over.
-	transferIdleTime = 10 * paxos.Time(time.Second)
-	// maxExportBackoff limits the pause after a failed export, which doubles with each failure.
-	maxExportBackoff = 16 * diskRetryInterval
-)
+// transferIdleTime is the time without a request after which a transfer counts as over.
+const transferIdleTime = 10 * paxos.Time(time.Second)
 
 // Exports writes whole snapshots on demand: for backups, and for the peers of a machine on disk,
 // whose regular snapshots are only checkpoints. No restart depends on these files, so they are
@@ -36,7 +32,7 @@ type Exports struct {
 	writingFile    bool
 	minPendingSlot paxos.Slot // the file that is being written covers at least this slot
 	lastErr        error      // of the last attempt
-	backoff        paxos.Time
+	backoff        time.Duration
 	retryAt        paxos.Time
 	diskJob        base.Job
 }
@@ -187,21 +183,23 @@ func (k *Exports) removeUnlistedFiles() {
 
 func (k *Exports) startWrite(state *snapshot.State) {
 	var err error
+	began := k.storage.loopTurn.Now
 	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: k.storage.Log,
 		reservedBytes: k.storage.cfg.SegmentBytes}
 	k.diskJob = base.Job{Kind: base.DiskJob,
 		Work: func() { err = k.Files.Write(state, k.nodeStopped) },
-		Done: func() error { k.onSnapshotWritten(err); return nil }}
+		Done: func() error { k.onSnapshotWritten(began, err); return nil }}
 	k.storage.loopTurn.Start(&k.diskJob)
 }
 
-func (k *Exports) onSnapshotWritten(err error) {
+func (k *Exports) onSnapshotWritten(began paxos.Time, err error) {
 	if k.writingFile, k.lastErr = false, err; err == nil || base.Closed(k.nodeStopped) {
 		k.backoff = 0
 		return
 	}
-	k.backoff = min(max(2*k.backoff, diskRetryInterval), maxExportBackoff)
-	k.retryAt = k.storage.loopTurn.Now + k.backoff
+	now := k.storage.loopTurn.Now
+	k.backoff = snapshot.NextRetryPause(k.backoff, time.Duration(now-began))
+	k.retryAt = now + paxos.Time(k.backoff)
 	k.storage.cfg.Logger.Error(k.Trouble())
 	for _, l := range k.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
