@@ -44,7 +44,7 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 		l = certs.Listen(l, certs.ListenOptions{TLS: accept, Plain: c.Insecure, Name: "peers",
 			Logger: cfg.Logger})
 	}
-	cfg.ClientURLs = []string{scheme + c.Peers[c.Node]}
+	cfg.ClientURLs, cfg.PeerListenAddr = []string{scheme + c.Peers[c.Node]}, l.Addr()
 	requireCert := accept != nil && !c.Insecure
 	s := &nodeServer{listener: l, requireClientCert: requireCert, httpServer: &http.Server{
 		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,

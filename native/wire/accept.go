@@ -40,7 +40,11 @@ func (t *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	defer t.unregisterInbound(&hello, c)
 	var beside sync.WaitGroup
-	beside.Go(func() { t.pingLoop(c, hello.Purpose, func(time.Duration) {}) })
+	var silence time.Duration
+	if hello.Purpose == ForBulk {
+		silence = t.cfg.Timeout
+	}
+	beside.Go(func() { t.pingLoop(c, silence, func(time.Duration) {}) })
 	err = t.readLoop(c, hello)
 	c.cancel()
 	beside.Wait()
@@ -95,6 +99,8 @@ func (t *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 		return Hello{}, false
 	}
 	c.setReadLimit(t.maxFrameBytes)
+	t.takeLocations(&hello, remote, true)
+	mine.locations = t.encodeLocations(mine.Node)
 	if err := c.Write(mine.AppendTo(nil), false); err != nil {
 		t.unregisterInbound(&hello, c)
 		return Hello{}, false
@@ -217,32 +223,6 @@ func (t *Peers) readLoop(c *Conn, hello Hello) error {
 		forEachFrameMessage(buf, deliver)
 		if t.cfg.OnFrame != nil {
 			t.cfg.OnFrame(hello.Purpose)
-		}
-	}
-}
-
-// pingLoop pings the peer periodically until the connection ends or a ping times out. On a data
-// connection the pong may be queued after a large message, so there any traffic also proves that
-// the peer is alive.
-func (t *Peers) pingLoop(c *Conn, purpose Purpose, measured func(time.Duration)) error {
-	every := time.NewTicker(t.cfg.PingEvery)
-	defer every.Stop()
-	for {
-		select {
-		case <-c.ctx.Done():
-			return nil
-		case <-every.C:
-		}
-		begin, moved := time.Now(), c.ioProgressCount.Load()
-		err := c.pingAndWait(t.cfg.Timeout)
-		switch {
-		case err == nil:
-			measured(time.Since(begin))
-		case c.ctx.Err() != nil:
-			return nil // the connection was closed during the ping
-		case purpose != ForBulk || c.ioProgressCount.Load() == moved:
-			c.cancel()
-			return fmt.Errorf("wire: the peer did not answer a ping: %w", err)
 		}
 	}
 }

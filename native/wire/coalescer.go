@@ -13,8 +13,18 @@ import (
 type coalescingConn struct {
 	net.Conn
 	throughput *throughputMeter // measures the writes; nil if they are not measured
+	contact    lastContact
 	mu         sync.Mutex
 	buf        []byte
+}
+
+// Read implements net.Conn. Unlike Conn.Read, it also sees the other end's pings.
+func (g *coalescingConn) Read(b []byte) (int, error) {
+	n, err := g.Conn.Read(b)
+	if n > 0 {
+		g.contact.note()
+	}
+	return n, err
 }
 
 // Write implements net.Conn. The library passes each control frame in one call.
@@ -96,7 +106,7 @@ func (g *coalescingConn) tryWriteRawFrame(next func() []byte) bool {
 	g.buf = appendWebSocketFrame(g.buf, finalBinaryFrame, msg)
 	begin := time.Now()
 	n := w.TryWrite(g.buf)
-	g.throughput.record(n, time.Since(begin))
+	g.throughput.recordWrite(n, time.Since(begin))
 	g.buf = g.buf[:copy(g.buf, g.buf[n:])]
 	return len(g.buf) == 0
 }
@@ -108,9 +118,15 @@ func (g *coalescingConn) writeBuffered() error {
 	}
 	begin := time.Now()
 	n, err := g.Conn.Write(g.buf)
-	if g.throughput != nil {
-		g.throughput.record(n, time.Since(begin))
+	if g.buf = g.buf[:0]; err != nil {
+		return err
 	}
-	g.buf = g.buf[:0]
-	return err
+	took := time.Since(begin)
+	if took >= minBlockedWriteTime {
+		g.contact.note()
+	}
+	if g.throughput != nil {
+		g.throughput.recordWrite(n, took)
+	}
+	return nil
 }

@@ -43,6 +43,8 @@ func FuzzHelloIsRefusedOrRoundTrips(f *testing.F) {
 	f.Add(h.AppendTo(nil))
 	h.Writers = [MaxWriters]Writer{{4, 0}, {5, 77}}
 	f.Add(h.AppendTo(nil))
+	h.locations = strings.Repeat("x", 2*locationBytes)
+	f.Add(h.AppendTo(nil))
 	f.Add((&Hello{}).AppendTo(nil))
 	f.Add([]byte("SYNH\x01\x00"))
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -14,7 +14,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 	"unicode/utf8"
@@ -67,14 +66,15 @@ func (e *ClosedError) Error() string {
 // Conn is a WebSocket connection. One goroutine may read, and any goroutine may write. Pings from
 // the other end are only answered during a Read, so some goroutine must always be reading.
 type Conn struct {
-	webSocket       *websocket.Conn
-	coalescer       *coalescingConn // set only on the dialing end
-	rawReader       *rawFrameReader // set only on the accepting end, and may be nil even there
-	readLimit       int             // maximum size of an incoming message
-	sendMu          sync.Mutex      // held while a message is written; pings may interleave
-	ioProgressCount atomic.Uint64   // counts each part of a message that is read or written
-	ctx             context.Context
-	cancel          context.CancelFunc
+	webSocket *websocket.Conn
+	coalescer *coalescingConn // set only on the dialing end
+	rawReader *rawFrameReader // set only on the accepting end, and may be nil even there
+	readLimit int             // maximum size of an incoming message
+	sendMu    sync.Mutex      // held while a message is written; pings may interleave
+	socket    *watchedSocket  // set only by dialRoutes
+	contact   *lastContact
+	ctx       context.Context
+	cancel    context.CancelFunc
 	// peerCertificate is the other end's certificate. It is nil without TLS, or if a client
 	// presented none.
 	peerCertificate *x509.Certificate
@@ -97,8 +97,12 @@ func Dial(ctx context.Context, url string, opt DialOptions) (*Conn, error) {
 
 // dial is like Dial, but also offers WebSocket subprotocols, in order of preference.
 func dial(ctx context.Context, url string, opt DialOptions, protocols []string) (*Conn, error) {
+	return (&dialer{opt: opt}).dial(ctx, url, protocols)
+}
+
+func (d *dialer) dial(ctx context.Context, url string, protocols []string) (*Conn, error) {
+	opt := d.opt
 	// Use a private transport, so that nothing else shares the connection after the upgrade.
-	d := dialer{opt: opt}
 	client := &http.Client{
 		Transport: &http.Transport{
 			DialContext: d.dialPlain, DialTLSContext: d.dialTLS, DisableKeepAlives: true,
@@ -135,7 +139,7 @@ func dial(ctx context.Context, url string, opt DialOptions, protocols []string) 
 		return nil, fmt.Errorf("wire: dialing %s: %w", url, err)
 	}
 	c := newConn(ws, opt.ReadLimit)
-	c.coalescer, c.peerCertificate = d.conn, d.peerCertificate
+	c.coalescer, c.contact, c.peerCertificate = d.conn, &d.conn.contact, d.peerCertificate
 	// Cancellation only interrupts the library's own writes, so close the socket to interrupt
 	// direct writes too.
 	context.AfterFunc(c.ctx, func() { _ = c.coalescer.Close() })
@@ -199,7 +203,7 @@ func escapeIPv6Brackets(host string) string {
 }
 
 func newConn(ws *websocket.Conn, limit int) *Conn {
-	c := &Conn{webSocket: ws}
+	c := &Conn{webSocket: ws, contact: new(lastContact)}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	if limit > 0 {
 		c.setReadLimit(limit)
@@ -222,7 +226,7 @@ func (c *Conn) setReadLimit(bytes int) {
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 	if c.rawReader != nil {
 		if msg, taken, err := c.rawReader.readMessage(buf, c.readLimit); taken {
-			c.ioProgressCount.Add(1)
+			c.contact.note()
 			return msg, false, wrapCloseError(err)
 		}
 	}
@@ -240,7 +244,7 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 		}
 		n, err := r.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+n]
-		c.ioProgressCount.Add(1)
+		c.contact.note()
 		if errors.Is(err, io.EOF) {
 			return buf, typ == websocket.MessageText, nil
 		}
@@ -277,13 +281,11 @@ func (c *Conn) Write(msg []byte, text bool) error {
 	c.sendMu.Lock()
 	defer c.sendMu.Unlock()
 	if len(msg) <= c.coalescer.maxUnfragmentedBytes() {
-		c.ioProgressCount.Add(1)
 		return wrapCloseError(c.coalescer.writeRawFrame(opcode, msg))
 	}
 	var err error
 	for ; err == nil && len(msg) > 0; opcode = opcodeContinuation {
 		msg, err = c.coalescer.writeFragments(opcode, msg)
-		c.ioProgressCount.Add(1)
 	}
 	return wrapCloseError(err)
 }

@@ -14,17 +14,23 @@ import (
 // dialer opens the network connection for one WebSocket connection. It remembers that connection
 // and the server's certificate, which the HTTP client would otherwise hide.
 type dialer struct {
-	opt             DialOptions
+	opt DialOptions
+	// connect, if it is not nil, replaces dialing the URL's host.
+	connect         func(context.Context) (net.Conn, error)
 	conn            *coalescingConn
 	peerCertificate *x509.Certificate // the other end's certificate; nil without TLS
 }
 
 // dialPlain dials without TLS.
-func (d *dialer) dialPlain(ctx context.Context, network, addr string) (net.Conn, error) {
-	if d.opt.Socket != "" {
-		network, addr = "unix", d.opt.Socket
+func (d *dialer) dialPlain(ctx context.Context, network, addr string) (c net.Conn, err error) {
+	switch {
+	case d.connect != nil:
+		c, err = d.connect(ctx)
+	case d.opt.Socket != "":
+		c, err = new(net.Dialer).DialContext(ctx, "unix", d.opt.Socket)
+	default:
+		c, err = new(net.Dialer).DialContext(ctx, network, addr)
 	}
-	c, err := new(net.Dialer).DialContext(ctx, network, addr)
 	if err != nil {
 		return nil, err
 	}

@@ -23,17 +23,28 @@
 //
 // The dialer sends its Hello first. The acceptor checks it and replies with its own Hello, which
 // the dialer checks in turn. Either end refuses by closing the connection with a reason, which then
-// appears in both logs. Binary frames follow the handshake. Both ends send pings, and abandon a
-// connection that does not answer in time.
+// appears in both logs. Binary frames follow the handshake.
 //
-// A broken connection is redialed with a backoff that starts at 50 ms and doubles up to 2 s. Each
-// pause is chosen at random between half and all of the current backoff. A connection that lasted
-// less than 2 s counts as a failed attempt. Only unexpected events are logged as warnings: a
-// refusal (once), a connection that breaks without a close frame, and a peer that stays unreachable
-// for ten seconds.
+// A broken connection is redialed with a backoff that starts at 50 ms and doubles up to 2 s, or up
+// to 400 ms while the peer is unreachable. Each pause is chosen at random between half and all of
+// the current backoff. A connection that lasted less than 2 s counts as a failed attempt. Only
+// unexpected events are logged as warnings: a refusal (once), a connection that breaks without a
+// close frame, and a peer that stays unreachable for ten seconds.
 //
 // A witness is not a peer: it never dials, and it sleeps while idle. [Witness] maintains the
 // connections to it, with a shared secret instead of the handshake and TLS instead of the checksum.
+//
+// # Recovering from network faults
+//
+// TCP's backoff can last as long as the fault itself, so nothing here waits for it:
+//
+//   - On Linux, the dialer abandons a connection after three unanswered retransmissions.
+//   - Both ends send pings, and abandon a connection that does not answer in time. This also
+//     detects a frozen process, and a fault behind a proxy. A data connection may miss its pings
+//     while there is other evidence that its peer is alive.
+//   - While a dial hangs, new attempts go to all addresses of the peer four times a second.
+//   - If a peer's host name leads nowhere, the dialer tries the IP addresses at which it or another
+//     node last saw that peer. The certificate and the handshake are checked as usual.
 //
 // # One process per node number
 //
@@ -78,6 +89,8 @@
 //	4    16 each  up to 16 processes that wrote the disk's log: incarnation (8), and the
 //	              record after which the process started writing (8)
 //	5    1        revision of the message format that the node understands
+//	6    17 each  where the sender and its connected peers listen: node number (1), and IPv6
+//	              address or IPv4-mapped address (16)
 //
 // After the handshake, messages travel in frames:
 //

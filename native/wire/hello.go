@@ -81,6 +81,8 @@ type Hello struct {
 	// Certificate is the sender's verified TLS certificate, or nil without TLS. Peers sets it from
 	// the connection; it is not part of the encoding.
 	Certificate *x509.Certificate
+
+	locations string // the encoded IP addresses of nodes; Peers sets and consumes them
 }
 
 // MaxWriters is the maximum number of writers in a Hello.
@@ -101,6 +103,7 @@ const (
 	helloKeyConnPurpose        = 3 // 1 byte
 	helloKeyIncarnationHistory = 4 // 16 bytes each
 	helloKeyMessageFormat      = 5 // 1 byte
+	helloKeyLocations          = 6 // 17 bytes each
 
 	helloFieldHeaderBytes = 4
 	incarnationEntryBytes = 16
@@ -109,8 +112,7 @@ const (
 // errInvalidHello is wrapped by every error that DecodeHello returns.
 var errInvalidHello = errors.New("wire: invalid handshake")
 
-// AppendTo appends the encoding of h, which is less than 1 KiB, to dst. Cluster and Address are
-// truncated to 255 bytes.
+// AppendTo appends the encoding of h to dst. Cluster and Address are truncated to 255 bytes.
 func (h *Hello) AppendTo(dst []byte) []byte {
 	le := binary.LittleEndian
 	name := truncateUTF8(h.Cluster, maxHelloStringBytes)
@@ -133,6 +135,10 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	dst = append(appendHelloFieldHeader(dst, helloKeyConnPurpose, 1), byte(h.Purpose))
 	if h.Messages != 0 {
 		dst = append(appendHelloFieldHeader(dst, helloKeyMessageFormat, 1), h.Messages)
+	}
+	if h.locations != "" {
+		dst = appendHelloFieldHeader(dst, helloKeyLocations, uint16(len(h.locations)))
+		dst = append(dst, h.locations...)
 	}
 	count := 0
 	for count < MaxWriters && h.Writers[count].Incarnation != 0 {
@@ -206,7 +212,9 @@ func (h *Hello) decodeFields(b []byte) bool {
 		case key == helloKeyIncarnationHistory && h.decodeIncarnationHistory(value):
 		case key == helloKeyMessageFormat && len(value) == 1:
 			h.Messages = value[0]
-		case key <= helloKeyMessageFormat:
+		case key == helloKeyLocations && len(value)%locationBytes == 0:
+			h.locations = string(value)
+		case key <= helloKeyLocations:
 			return false
 		}
 		b = b[helloFieldHeaderBytes+len(value):]

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"syscall"
 	"time"
@@ -16,6 +17,11 @@ type outboundLink struct {
 	peer       *peer
 	isDataConn bool // this is the peer's second connection, which carries data
 	outage     peerOutage
+
+	route       route           // of the latest attempt
+	lastRoute   route           // of the latest connection
+	connectedAt time.Time       // when that connection was established
+	failures    map[route]error // the errors in the last call of tryRoutes
 }
 
 // redialLoop keeps dialing while wanted returns true, and backs off after each failure. It also
@@ -27,10 +33,10 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 	var hurriedAt time.Time
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
-		connected, err := l.dialAndServe()
+		connected, err := l.tryRoutes()
 		var lasted time.Duration
 		if connected {
-			lasted = time.Since(began)
+			lasted = time.Since(l.connectedAt)
 			wait, afterBrief = afterBrief, min(2*afterBrief, maxDialBackoff)
 		}
 		if lasted >= minStableConnTime {
@@ -39,10 +45,11 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		if connected && !l.isDataConn && time.Since(hurriedAt) >= minStableConnTime {
 			wait, hurriedAt = firstRedialPause, time.Now()
 		}
-		l.markDown(err, lasted)
-		if !connected && !l.isDataConn {
-			l.reportIfStopped(err)
-			p.rotateAddress()
+		if connected {
+			l.markDown(err, lasted)
+		} else if l.nothingAnswers() {
+			// A dial that has timed out has waited long enough.
+			wait = min(wait, max(maxUnreachableBackoff-time.Since(began), minDialBackoff))
 		}
 		// If the dial failed, an incoming connection from the peer ends the pause early. If a
 		// connection was established and then broke, wait for the whole pause, to prevent a
@@ -60,6 +67,75 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		}
 		wait = min(2*wait, maxDialBackoff)
 	}
+}
+
+// routes returns the routes that this link may use. The data connection follows the heartbeat
+// connection.
+func (l *outboundLink) routes() []route {
+	if l.isDataConn {
+		return []route{l.peer.currentRoute()}
+	}
+	return l.peer.routes()
+}
+
+// tryRoutes dials each route once, until it has a connection, and serves that until it ends. It
+// returns whether it had a connection, and why that ended.
+func (l *outboundLink) tryRoutes() (connected bool, err error) {
+	tried := map[route]error{}
+	defer func() { l.failures = tried }()
+	next := l.peer.currentRoute()
+	if all := l.routes(); !slices.Contains(all, next) {
+		next = all[0] // the peer has been seen elsewhere since
+	}
+	for l.peer.ctx.Err() == nil {
+		connected, err = l.dialAndServe(next, func() []route {
+			// Leave out the routes at which the wrong program answers. It would always win against
+			// a peer that is far away.
+			return slices.DeleteFunc(l.routes(), func(r route) bool {
+				return tried[r] != nil && !isUnreachable(tried[r])
+			})
+		})
+		if connected {
+			l.lastRoute, tried = l.route, nil
+			return true, err
+		}
+		// The peer's last known IP address is only a guess, which proves nothing if it fails.
+		isGuess := l.route.ip.IsValid()
+		if !isGuess || l.isDataConn {
+			l.markDown(err, 0)
+		}
+		if !l.isDataConn && (!isGuess || l.route == l.lastRoute) {
+			l.reportIfStopped(err)
+		}
+		tried[l.route] = err
+		left := slices.DeleteFunc(l.routes(), func(r route) bool { return tried[r] != nil })
+		if len(left) == 0 {
+			break
+		}
+		next = left[0]
+	}
+	l.forgetWrongGuesses(tried)
+	return false, nil
+}
+
+// forgetWrongGuesses forgets the IP addresses at which the handshake was refused. They may belong
+// to another node by now, which should not be disturbed again.
+func (l *outboundLink) forgetWrongGuesses(failures map[route]error) {
+	for r, err := range failures {
+		if _, refused := errors.AsType[*refusedError](err); refused && r.ip.IsValid() {
+			l.peer.manager.forgetIP(l.peer.node, r.ip)
+		}
+	}
+}
+
+// nothingAnswers reports whether no program accepted a connection in the last call of tryRoutes.
+func (l *outboundLink) nothingAnswers() bool {
+	for _, err := range l.failures {
+		if !isUnreachable(err) {
+			return false
+		}
+	}
+	return true
 }
 
 // reportIfStopped calls Config.OnStopped if a dial's error shows that the peer's process is gone.
@@ -83,8 +159,9 @@ func (l *outboundLink) reportIfStopped(err error) {
 // was never established.
 func (l *outboundLink) markDown(err error, lasted time.Duration) {
 	p := l.peer
-	url := p.address()
-	same := p.onDisconnected(l.isDataConn, err)
+	url, previous := l.route.url, l.failures[l.route]
+	same := previous != nil && previous.Error() == err.Error()
+	p.onDisconnected(l.isDataConn, err)
 	if p.ctx.Err() != nil {
 		return
 	}
@@ -128,14 +205,13 @@ func (l *outboundLink) markUp(hello Hello, url string) (ended func()) {
 
 // dialAndServe dials one connection and serves it until it ends. It returns whether the handshake
 // succeeded, and why the connection ended.
-func (l *outboundLink) dialAndServe() (connected bool, err error) {
+func (l *outboundLink) dialAndServe(first route, extra func() []route) (connected bool, err error) {
 	p, t := l.peer, l.peer.manager
 	ctx, cancel := context.WithTimeout(p.ctx, t.cfg.Timeout)
-	url := p.address()
-	c, err := dial(ctx, url, DialOptions{TLS: t.cfg.TLS, PlainToo: t.cfg.PlainToo,
-		ReadLimit: maxHelloBytes}, t.subprotocols)
+	c, chosen, err := dialRoutes(ctx, first, extra, DialOptions{TLS: t.cfg.TLS,
+		PlainToo: t.cfg.PlainToo, ReadLimit: maxHelloBytes}, t.subprotocols)
 	cancel()
-	if err != nil {
+	if l.route = chosen; err != nil {
 		return false, err
 	}
 	if !t.trackConn(c) {
@@ -145,14 +221,18 @@ func (l *outboundLink) dialAndServe() (connected bool, err error) {
 	defer t.untrackConn(c)
 	unhook := context.AfterFunc(p.ctx, func() { c.Close(CodeAway, "no longer dialing this peer") })
 	defer unhook()
-	hello, err := l.handshake(c, url)
+	hello, err := l.handshake(c, chosen.url)
 	if err != nil {
 		return false, err
 	}
 	defer t.releaseNodeID(hello.Node, c)
+	if !l.isDataConn {
+		p.useRoute(chosen)
+	}
+	l.connectedAt = time.Now()
 	p.onConnected(hello)
-	defer l.markUp(hello, url)()
-	return true, l.serve(c, hello)
+	defer l.markUp(hello, chosen.url)()
+	return true, c.socket.explain(l.serve(c, hello))
 }
 
 // errDataConnUnsupported ends a data connection to a peer that does not support one, which happens
@@ -175,6 +255,7 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 	default:
 		mine.Purpose = ForUrgent
 	}
+	mine.locations = t.encodeLocations(mine.Node)
 	late := time.AfterFunc(t.cfg.Timeout, c.Cut)
 	defer late.Stop()
 	if err := c.Write(mine.AppendTo(nil), false); err != nil {
@@ -208,6 +289,7 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 		return Hello{}, &refusedError{reason: err.Error(), logged: true}
 	}
 	c.setReadLimit(t.maxFrameBytes)
+	t.takeLocations(&hello, c.socket.RemoteAddr().String(), false)
 	return hello, nil
 }
 
@@ -216,9 +298,9 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 func (l *outboundLink) serve(c *Conn, hello Hello) error {
 	t := l.peer.manager
 	var beside sync.WaitGroup
-	var readErr, pingErr error
+	var readErr error
 	beside.Go(func() { readErr = t.readLoop(c, hello) })
-	beside.Go(func() { pingErr = t.pingLoop(c, hello.Purpose, l.recordRTT) })
+	beside.Go(func() { l.pingLoop(c) })
 	writeErr := (&frameWriter{peer: l.peer, conn: c, connPurpose: hello.Purpose}).run()
 	c.cancel()
 	beside.Wait()
@@ -230,7 +312,7 @@ func (l *outboundLink) serve(c *Conn, hello Hello) error {
 	}
 	// The first goroutine to fail canceled the others, so return the error that is not a
 	// cancellation.
-	for _, err := range [...]error{pingErr, readErr, writeErr} {
+	for _, err := range [...]error{readErr, writeErr} {
 		if err != nil && !errors.Is(err, context.Canceled) {
 			return err
 		}
@@ -238,12 +320,24 @@ func (l *outboundLink) serve(c *Conn, hello Hello) error {
 	return readErr
 }
 
-// recordRTT records a ping's round-trip time. It ignores the data connection, where a ping may have
-// waited behind large messages.
-func (l *outboundLink) recordRTT(rtt time.Duration) {
+// pingLoop pings the peer until the connection ends, and ends it if the peer stops answering.
+func (l *outboundLink) pingLoop(c *Conn) {
+	t := l.peer.manager
 	if l.isDataConn {
+		// While pongs wait behind data, the peer's pings arrive only once per timeout.
+		_ = t.pingLoop(c, 2*t.cfg.Timeout, func(time.Duration) {}) // the socket keeps the reason
 		return
 	}
+	err := t.pingLoop(c, 0, l.recordRTT)
+	// If heartbeats do not arrive either, a silent data connection is dead rather than slow.
+	if w := l.peer.dataWriter.Load(); err != nil && w != nil &&
+		w.conn.contact.age() >= t.cfg.Timeout-t.cfg.PingEvery {
+		w.conn.abort(err)
+	}
+}
+
+// recordRTT records the round-trip time of a ping on the heartbeat connection.
+func (l *outboundLink) recordRTT(rtt time.Duration) {
 	if l.peer.manager.cfg.OnPing != nil {
 		l.peer.manager.cfg.OnPing(l.peer.node, rtt)
 	}

@@ -3,6 +3,7 @@ package wire
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,7 +28,8 @@ type peer struct {
 	dataWriter atomic.Pointer[frameWriter] // nil without a separate data connection
 
 	mu                    sync.Mutex
-	urls                  []string // candidate addresses; the first is in use or is dialed next
+	urls                  []string   // candidate addresses; the first is in use or is dialed next
+	ip                    netip.Addr // completes the first address to a route
 	connected             bool
 	dataConnected         bool // the separate data connection is up
 	hello                 Hello
@@ -115,18 +117,39 @@ func (p *peer) addAddress(url string) {
 	p.urls = slices.Insert(p.urls, min(1, len(p.urls)), url)
 }
 
-// address returns the URL to dial next.
-func (p *peer) address() string {
+// currentRoute returns the route that is in use or is dialed next.
+func (p *peer) currentRoute() route {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.urls[0]
+	return route{p.urls[0], p.ip}
 }
 
-// rotateAddress moves the address that was just dialed to the end of the list.
-func (p *peer) rotateAddress() {
+// routes returns all routes to the peer, in the order in which they are tried.
+func (p *peer) routes() (all []route) {
+	ips := p.manager.knownIPs(p.node)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.urls = append(p.urls[1:len(p.urls):len(p.urls)], p.urls[0])
+	for _, url := range p.urls {
+		all = append(all, route{url: url})
+		for _, ip := range ips {
+			if hasHostName(url) {
+				all = append(all, route{url, ip})
+			}
+		}
+	}
+	return all
+}
+
+// useRoute makes r the current route, and keeps the cyclic order of the addresses.
+func (p *peer) useRoute(r route) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.Index(p.urls, r.url); i >= 0 {
+		p.urls = slices.Concat(p.urls[i:], p.urls[:i])
+	} else {
+		p.urls[0] = r.url // addAddress has dropped it during the dial
+	}
+	p.ip = r.ip
 }
 
 // run keeps the peer connected until it is stopped. It maintains one connection for heartbeats and,
@@ -189,16 +212,13 @@ func (p *peer) onConnected(hello Hello) {
 	}
 }
 
-// onDisconnected records that a connection ended or could not be established, and reports whether
-// the previous attempt failed for the same reason. It drops the queued messages that no remaining
-// connection can carry.
-func (p *peer) onDisconnected(data bool, why error) (known bool) {
+// onDisconnected records that a connection ended or could not be established. It drops the queued
+// messages that no remaining connection can carry.
+func (p *peer) onDisconnected(data bool, why error) {
 	p.mu.Lock()
 	if data {
-		known = !p.dataConnected && p.dataConnDownReason == why.Error()
 		p.dataConnected, p.dataConnDownReason = false, why.Error()
 	} else {
-		known = !p.connected && p.downReason == why.Error()
 		p.connected, p.hello, p.downReason = false, Hello{}, why.Error()
 		var refused *refusedError
 		p.lastDialRefused = errors.As(why, &refused)
@@ -211,5 +231,4 @@ func (p *peer) onDisconnected(data bool, why error) (known bool) {
 	if closeBulk {
 		p.queue.stopAcceptingAndDiscard(Bulk)
 	}
-	return known
 }

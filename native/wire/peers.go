@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,6 +35,9 @@ const (
 
 	minDialBackoff = 50 * time.Millisecond
 	maxDialBackoff = 2 * time.Second
+	// maxUnreachableBackoff replaces maxDialBackoff while nothing answers at a peer's address. Such
+	// attempts cost little, and the pause delays the recovery from a fault.
+	maxUnreachableBackoff = 400 * time.Millisecond
 
 	// maxInboundConns is the maximum number of simultaneous inbound connections.
 	maxInboundConns = 64
@@ -87,6 +91,9 @@ type Config struct {
 	TLS *tls.Config
 	// PlainToo falls back to plaintext when a peer at a wss address does not support TLS.
 	PlainToo bool
+	// ListenAddr, if not nil, is the address of this node's listener. Peers try its IP address when
+	// this node's host name leads nowhere. Without one, they try the source of its connections.
+	ListenAddr net.Addr
 	// Logger receives connection events and refusals. If it is nil, nothing is logged.
 	Logger *slog.Logger
 
@@ -123,6 +130,7 @@ type Peers struct {
 	conns        map[*Conn]struct{}
 	inboundConns map[inboundConnKey]*Conn
 	nodeIDOwners map[uint8]processUsingNodeID
+	locations    map[uint8]location
 	inboundCount int // inbound connections, including those still in the handshake
 
 	refusalReasons map[uint8]string // each node's latest refusal reason, until it is admitted
@@ -147,7 +155,7 @@ func NewPeers(cfg Config) (*Peers, error) {
 	}
 	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inboundConns: map[inboundConnKey]*Conn{},
 		nodeIDOwners: map[uint8]processUsingNodeID{}, refusalReasons: map[uint8]string{},
-		subprotocols: subprotocols}
+		locations: map[uint8]location{}, subprotocols: subprotocols}
 	t.maxFrameBytes = max(cfg.FrameBytes, frameHeaderBytes+lengthPrefixBytes+cfg.MaxMessageBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil

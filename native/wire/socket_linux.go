@@ -2,14 +2,12 @@ package wire
 
 import (
 	"net"
-	"syscall"
+
+	"golang.org/x/sys/unix"
 )
 
 // maxUnsentBytes limits how much unsent data the kernel buffers for a connection.
 const maxUnsentBytes = 128 << 10
-
-// tcpNotsentLowat is TCP_NOTSENT_LOWAT from linux/tcp.h, which package syscall does not define.
-const tcpNotsentLowat = 25
 
 // limitSendBuffer limits the unsent data in the kernel's buffer, so that messages stay in this
 // package's queues. Bytes in the kernel cannot be counted or dropped, and heartbeats cannot
@@ -20,9 +18,27 @@ func limitSendBuffer(c net.Conn) {
 		if raw, err := tcp.SyscallConn(); err == nil {
 			_ = raw.Control(func(fd uintptr) {
 				// A failure is harmless: the kernel just buffers more.
-				_ = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpNotsentLowat,
+				_ = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_NOTSENT_LOWAT,
 					maxUnsentBytes)
 			})
 		}
 	}
+}
+
+// unansweredRetransmissions returns how often in a row the kernel has tried to reach the other
+// machine without an answer. It counts probes too, which replace retransmissions when packets
+// cannot even leave this machine, or when the other end's buffer was full.
+func unansweredRetransmissions(c *net.TCPConn) (count int, known bool) {
+	raw, err := c.SyscallConn()
+	if err != nil {
+		return 0, false
+	}
+	// Control fails only if the connection is closed, and the count is then unknown.
+	_ = raw.Control(func(fd uintptr) {
+		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
+		if err == nil {
+			count, known = int(max(info.Retransmits, info.Probes)), true
+		}
+	})
+	return count, known
 }

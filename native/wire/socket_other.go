@@ -15,3 +15,6 @@ func limitSendBuffer(c net.Conn) {
 		_ = tcp.SetWriteBuffer(sendBufferBytes)
 	}
 }
+
+// unansweredRetransmissions is implemented only for Linux.
+func unansweredRetransmissions(*net.TCPConn) (count int, known bool) { return 0, false }

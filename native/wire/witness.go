@@ -25,9 +25,10 @@ const (
 	// still write to its storage. Each check costs one request and one row written, so two nodes
 	// use less than 3% of Cloudflare's free plan.
 	witnessProbeInterval = 2 * time.Minute
-	// maxWitnessRefusalBackoff is the maximum backoff after a refusal. It is long because each
-	// attempt is a billed request.
+	// maxWitnessRefusalBackoff is the maximum backoff once refusals have lasted for
+	// lastingRefusalTime. It is long because each attempt is a billed request.
 	maxWitnessRefusalBackoff = 30 * time.Second
+	lastingRefusalTime       = 5 * time.Minute
 )
 
 // WitnessConfig describes how to connect to a witness.
@@ -152,25 +153,29 @@ func (w *Witness) Run(ctx context.Context) {
 }
 
 func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
-	for pause := minDialBackoff; ; {
+	for pause, workedAt := minDialBackoff, time.Now(); ; {
 		c, disk, err := w.connect(ctx)
 		if began := time.Now(); err == nil {
 			w.setStatus(lane, disk, nil)
 			if err = w.serveConn(ctx, lane, c); time.Since(began) > maxDialBackoff {
-				pause = minDialBackoff
+				pause, workedAt = minDialBackoff, time.Now()
 			}
 		}
 		w.setStatus(lane, [16]byte{}, err)
+		switch {
+		case isUnreachable(err):
+			pause = min(pause, maxUnreachableBackoff)
+		case WitnessRefused(err) && time.Since(workedAt) > lastingRefusalTime:
+			pause = min(pause, maxWitnessRefusalBackoff)
+		default:
+			pause = min(pause, maxDialBackoff)
+		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-time.After(pause):
 		}
-		if pause *= 2; WitnessRefused(err) {
-			pause = min(pause, maxWitnessRefusalBackoff)
-		} else {
-			pause = min(pause, maxDialBackoff)
-		}
+		pause *= 2
 	}
 }
 
@@ -189,8 +194,9 @@ func (w *Witness) connect(ctx context.Context) (c *Conn, disk [16]byte, err erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.cfg.Timeout, DefaultTimeout))
 	defer cancel()
-	c, err = Dial(ctx, w.cfg.URL, DialOptions{ReadLimit: DefaultMaxMessageBytes, Bearer: secret,
-		TLS: w.cfg.TLS})
+	only := route{url: w.cfg.URL}
+	c, _, err = dialRoutes(ctx, only, func() []route { return []route{only} },
+		DialOptions{ReadLimit: DefaultMaxMessageBytes, Bearer: secret, TLS: w.cfg.TLS}, nil)
 	if err != nil {
 		return nil, disk, err
 	}
@@ -219,18 +225,19 @@ func readWitnessResponse(c *Conn) (disk [16]byte, messages []byte, err error) {
 // serveConn runs a connection's reader, writer and health check until one of them fails.
 func (w *Witness) serveConn(ctx context.Context, lane Lane, c *Conn) error {
 	ctx, end := context.WithCancelCause(ctx)
+	if lane == Bulk {
+		c.coalescer.setThroughputMeter(&w.throughput)
+		defer w.throughput.reset()
+	}
 	var work sync.WaitGroup
 	defer work.Wait()
 	defer c.Cut()
-	if lane == Bulk {
-		c.coalescer.setThroughputMeter(&w.throughput)
-	}
 	answered := make(chan struct{}, 1)
 	work.Go(func() { end(w.writeLoop(ctx, lane, c)) })
 	work.Go(func() { end(w.healthLoop(ctx, lane, c, answered)) })
 	work.Go(func() { end(w.readLoop(c, answered)) })
 	<-ctx.Done()
-	return context.Cause(ctx)
+	return c.socket.explain(context.Cause(ctx))
 }
 
 func (w *Witness) readLoop(c *Conn, answered chan<- struct{}) error {
@@ -262,8 +269,7 @@ func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
 		case <-time.After(witnessPingInterval):
 		}
 		// A ping may wait behind data, whose progress then shows that the connection works.
-		moved := c.ioProgressCount.Load()
-		if c.pingAndWait(patience) != nil && (lane != Bulk || c.ioProgressCount.Load() == moved) {
+		if c.pingAndWait(patience) != nil && (lane != Bulk || c.contact.age() >= patience) {
 			return errors.New("wire: a ping was not answered")
 		}
 		if lane == Bulk || time.Since(probed) < witnessProbeInterval {

@@ -20,6 +20,7 @@ func (w *frameWriter) run() error {
 	p := w.peer
 	if w.connPurpose.carriesLane(Bulk) {
 		w.conn.coalescer.setThroughputMeter(&p.throughput)
+		defer p.throughput.reset()
 	}
 	if w.connPurpose == ForBulk {
 		p.dataWriter.Store(w)
@@ -76,7 +77,6 @@ func (w *frameWriter) trySend() bool {
 		frame := w.peer.queue.takeBulkFrameIfFits(w.frame, limit)
 		if frame != nil {
 			w.frame = frame
-			w.conn.ioProgressCount.Add(1)
 		}
 		return frame
 	})

@@ -148,6 +148,7 @@ func (n *Node) networkConfig() wire.Config {
 		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
 		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame, OnStopped: in.onPeerStopped,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
+		ListenAddr: n.cfg.PeerListenAddr,
 		OnDuplicate: func(why string) {
 			in.queueCall(func() {
 				l.peers.SetDuplicate(why)

@@ -73,8 +73,8 @@ func (n *simTransport) Offer(node uint8, url string) error { return n.Connect(no
 
 func (n *simTransport) Disconnect(node uint8) { n.peers[node] = nil }
 
-// redial drops the current session and dials again, with the same exponential backoff as package
-// wire.
+// redial drops the current session and dials again, with the longest backoff that package wire
+// uses.
 func (n *simTransport) redial(c *outboundPeer) {
 	w := n.process.world
 	pause := w.Between(c.redialBackoff/2, c.redialBackoff) + 3*w.messageDelay(n.process.ID(), c.id)

@@ -60,6 +60,8 @@ type Config struct {
 	// OlderRules makes the replica follow the rules of release 0.4, so that a simulated node can
 	// behave like an earlier release.
 	OlderRules bool
+	// PeerListenAddr, if it is not nil, is where this node accepts its peers' connections.
+	PeerListenAddr net.Addr
 	// OnSync and OnPing, if they are not nil, are called with the duration of each log sync and of
 	// each ping. They may be called from any goroutine.
 	OnSync func(took time.Duration)

@@ -1,7 +1,7 @@
 package base
 
-// An Override lets tests and the simulator change settings that a public configuration does not
-// offer, such as the clock and the files. That configuration embeds the Override under an
+// An Override lets the command, tests and the simulator change settings that a public configuration
+// does not offer, such as the clock and the files. That configuration embeds the Override under an
 // unexported alias. An Override has no exported fields or methods, so it adds nothing to the public
 // API. The zero value changes nothing.
 type Override struct{ adjustConfig func(*Config) }

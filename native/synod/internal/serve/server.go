@@ -99,6 +99,10 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 			webUIListener: c.webUI, metricsListener: c.webUI}
 		at.listener = limiters[at.role].Limit(at.listener)
 		p.tls.wrapListener(at, onInvalidCertificate)
+		if at.role == peerListener {
+			address := at.listener.Addr()
+			base.SetOverride(&p.node, func(c *base.Config) { c.PeerListenAddr = address })
+		}
 	}
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)

@@ -1,0 +1,137 @@
+package wire
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"time"
+)
+
+const (
+	// extraDialInterval is the time between the extra attempts that accompany a hanging dial.
+	extraDialInterval = 250 * time.Millisecond
+	// extraDialTimeout limits each of them. Only the first attempt waits for a slower link.
+	extraDialTimeout = time.Second
+)
+
+// A route is one way to reach a node.
+type route struct {
+	url string
+	// ip, if it is valid, replaces the result of looking up the URL's host name. The node's
+	// certificate must still be valid for that name.
+	ip netip.Addr
+}
+
+// connect opens a TCP connection.
+func (r route) connect(ctx context.Context) (net.Conn, error) {
+	u, err := url.Parse(r.url)
+	if err != nil {
+		return nil, err
+	}
+	host, defaultPort := u.Hostname(), "80"
+	if r.ip.IsValid() {
+		host = r.ip.String()
+	}
+	if u.Scheme == "wss" || u.Scheme == "https" {
+		defaultPort = "443"
+	}
+	// A shared resolver would make this attempt wait for an earlier lookup whose packet was lost.
+	shared := net.DefaultResolver
+	d := net.Dialer{Resolver: &net.Resolver{PreferGo: shared.PreferGo,
+		StrictErrors: shared.StrictErrors, Dial: shared.Dial}}
+	return d.DialContext(ctx, "tcp", net.JoinHostPort(host, cmp.Or(u.Port(), defaultPort)))
+}
+
+// hasHostName reports whether a URL names its host, rather than giving its IP address.
+func hasHostName(address string) bool {
+	u, err := url.Parse(address)
+	if err != nil {
+		return false
+	}
+	_, err = netip.ParseAddr(u.Hostname())
+	return err != nil
+}
+
+// connectAny connects over the route first. The kernel repeats a lost request ever more rarely, and
+// the node may have moved, so while that attempt hangs, connectAny keeps making new ones over the
+// routes that extra returns. It returns the earliest connection, or the error of the first attempt.
+func connectAny(ctx context.Context, first route, extra func() []route,
+	connect func(route, context.Context) (net.Conn, error)) (net.Conn, route, error) {
+	type result struct {
+		conn  net.Conn
+		route route
+		err   error
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, finished := make(chan result), make(chan struct{})
+	defer close(finished)
+	report := func(r result) {
+		select {
+		case results <- r:
+		case <-finished:
+			if r.err == nil {
+				_ = r.conn.Close() // nothing was sent on it
+			}
+		}
+	}
+	go func() {
+		c, err := connect(first, ctx)
+		report(result{c, first, err})
+	}()
+	for {
+		select {
+		case r := <-results:
+			return r.conn, r.route, r.err
+		case <-time.After(extraDialInterval):
+		}
+		for _, r := range extra() {
+			go func() {
+				ctx, cancel := context.WithTimeout(ctx, extraDialTimeout)
+				defer cancel()
+				if c, err := connect(r, ctx); err == nil {
+					report(result{c, r, nil})
+				}
+			}()
+		}
+	}
+}
+
+// dialRoutes opens a long-lived WebSocket connection as described at connectAny, and watches its
+// socket. It also returns the route that the connection or the error belongs to.
+func dialRoutes(ctx context.Context, first route, extra func() []route, opt DialOptions,
+	protocols []string) (*Conn, route, error) {
+	tcp, chosen, err := connectAny(ctx, first, extra, route.connect)
+	if err != nil {
+		return nil, chosen, fmt.Errorf("wire: %w", err)
+	}
+	var socket *watchedSocket
+	d := dialer{opt: opt, connect: func(ctx context.Context) (c net.Conn, err error) {
+		// The dialer needs a second connection only if it falls back to plaintext.
+		if c = tcp; socket != nil {
+			if c, err = chosen.connect(ctx); err != nil {
+				return nil, err
+			}
+		}
+		socket = &watchedSocket{TCPConn: c.(*net.TCPConn)}
+		socket.watch(false)
+		return c, nil
+	}}
+	c, err := d.dial(ctx, chosen.url, protocols)
+	if err != nil {
+		_ = tcp.Close() // the dialer may not have taken it
+		return nil, chosen, err
+	}
+	c.socket = socket
+	return c, chosen, nil
+}
+
+// isUnreachable reports whether a dial failed before any program had accepted the connection.
+func isUnreachable(err error) bool {
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "dial"
+}
