@@ -170,8 +170,9 @@ bench-node: bin/synod
 bench-links: bin/synod
 	go -C native/bench run ./recovery -only links
 
-## bench-recovery: compare failures, catch-up and overload with etcd 3.7 (takes 13 minutes)
-bench-recovery: bin/synod
+## bench-recovery: compare faults, catch-up and overload with etcd 3.7 (takes 20 minutes)
+bench-recovery: bin/synod bin/synod-previous
+	.ci/setup faults
 	go -C native/bench run ./recovery
 
 ## bench-watches: compare the cost of watches and paged lists with etcd
@@ -229,8 +230,8 @@ differential: bin/synod
 	SYNOD_SOAK=1 go -C native/bench test -count=1 -v -timeout 30m ./differential \
 	  $(if $(SEED),-seed $(SEED))
 
-## soak: run the long tests: `make mutants mutants-sim` and the five targets below (needs 4 GB)
-soak: mutants mutants-sim soak-tests soak-clients soak-containers soak-seeds soak-parsers
+## soak: run the long tests: `make mutants mutants-sim` and the six targets below (needs 4 GB)
+soak: mutants mutants-sim soak-tests soak-clients soak-faults soak-containers soak-seeds soak-parsers
 
 ## soak-tests: run all tests including the slow ones, also in Firefox, Deno and WebAssembly
 soak-tests: export SYNOD_SOAK := 1
@@ -261,6 +262,13 @@ soak-clients: programs differential
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
 	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
+
+## soak-faults: cause and end each fault of networks, processes and disks; ROWS='cut-*' selects some
+soak-faults: bin/synod bin/synod-previous
+	.ci/setup faults
+	go -C native/bench test ./recovery
+	go -C native/bench run ./recovery -systems synod -rounds 1 -rows "$${ROWS:-*}" \
+	  -logs ../../bin/fault-logs
 
 ## soak-containers: run a cluster of the container image in Podman, which it installs (needs root)
 soak-containers:
@@ -320,6 +328,12 @@ compile := go build -pgo=$(PGO) $(stamp) $(lean) -overlay bin/overlay.json
 bin/synod: $(core) $(call go_in,native playground) native/synod/default.pgo \
 		native/synod/licenses.txt bin/overlay.json bin/pgo-$(PGO) $(head)
 	$(compile) -o $@ ./native/synod
+
+# The latest pinned release, built from the git history.
+bin/synod-previous: .ci/testenv/releases.txt
+	mkdir -p bin; source=$$(mktemp -d); trap 'rm -rf "$$source"' EXIT; \
+	  git archive "$$(awk 'END { print $$2 }' $<)" | tar -x -C "$$source"; \
+	  go -C "$$source" build -buildvcs=false $(lean) -o '$(CURDIR)/$@' ./native/synod
 
 # This file's name records the last value of PGO, so that changing it rebuilds the command.
 bin/pgo-$(PGO):

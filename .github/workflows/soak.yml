@@ -21,7 +21,8 @@ jobs:
       matrix:
         # These are the parts of `make soak`, except for the job below. The audit runs every night
         # too, because a vulnerability can become known without any commit.
-        target: [mutants, mutants-sim, soak-tests, soak-clients, soak-seeds, soak-parsers, audit]
+        target:
+          [mutants, mutants-sim, soak-tests, soak-clients, soak-faults, soak-seeds, soak-parsers, audit]
     steps:
       - uses: actions/checkout@v5
         with:
@@ -35,6 +36,11 @@ jobs:
           init-shell: none
           micromamba-binary-path: /usr/local/bin/micromamba
       - run: make ${{ matrix.target }}
+      - if: failure() && matrix.target == 'soak-faults'
+        uses: actions/upload-artifact@v4
+        with:
+          name: fault-logs
+          path: bin/fault-logs
 
   containers: # Inside another container, Podman may be unable to set memory limits.
     runs-on: ubuntu-latest

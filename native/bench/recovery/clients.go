@@ -10,22 +10,18 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/stats"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
-
-	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
 const (
 	requestTimeout = 5 * time.Second // etcdctl's default
 	lockTTLSeconds = 10
-	watchCount     = 2 * servers.Nodes
-	lockCount      = servers.Nodes
+	watchesPerNode = 2
 	// writesPerKey is small, because the time to check a key's history grows exponentially with
 	// the number of its concurrent or failed requests.
 	writesPerKey = 4
@@ -38,6 +34,7 @@ const (
 // implements stats.Handler, which lets it observe its calls without changing them.
 type client struct {
 	*clientv3.Client
+	endpoints  []string     // for the login, which happens before Client is set
 	streamNode atomic.Int32 // the node that got the latest watch or stream of renewals, or noNode
 	renewals   atomic.Int32 // the number of answers to lease renewals
 }
@@ -57,7 +54,7 @@ func (c *client) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	a, isRequest := ctx.Value(attemptsKey{}).(*attempts)
 	switch e := event.(type) {
 	case *stats.OutHeader:
-		node := slices.Index(c.Endpoints(), e.RemoteAddr.String())
+		node := slices.Index(c.endpoints, e.RemoteAddr.String())
 		if isRequest {
 			a.node = node
 		}
@@ -87,9 +84,13 @@ func (*client) HandleConn(context.Context, stats.ConnStats)                     
 func newClient(ctx context.Context, x *cluster) (c *client, err error) {
 	c = new(client)
 	c.streamNode.Store(noNode)
-	c.Client, err = clientv3.New(clientv3.Config{Context: ctx, Logger: zap.NewNop(),
-		Endpoints:   []string{x.Endpoint(0), x.Endpoint(1), x.Endpoint(2)},
-		DialOptions: []grpc.DialOption{grpc.WithStatsHandler(c)}})
+	config, err := x.ClientConfig(x.nodes()...)
+	if err != nil {
+		return nil, err
+	}
+	c.endpoints = config.Endpoints
+	config.Context, config.DialOptions = ctx, []grpc.DialOption{grpc.WithStatsHandler(c)}
+	c.Client, err = clientv3.New(config)
 	if err == nil {
 		context.AfterFunc(ctx, func() { c.Close() })
 	}
@@ -137,7 +138,7 @@ func (l *lock) expired() bool {
 // A workload writes, reads, watches and holds locks, and records what its clients see.
 type workload struct {
 	writer, reader *client
-	locks          [lockCount]lock
+	locks          []lock // one for each node
 
 	mu sync.Mutex
 	history
@@ -146,8 +147,8 @@ type workload struct {
 // newWorkload opens the watches and takes the locks, so that every node serves some of each. They
 // last until ctx is done.
 func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
-	w = new(workload)
-	w.watches = make([][]event, watchCount)
+	w = &workload{locks: make([]lock, x.Size())}
+	w.watches = make([][]event, watchesPerNode*x.Size())
 	if w.writer, err = newClient(ctx, x); err != nil {
 		return nil, err
 	}
@@ -156,7 +157,7 @@ func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
 	}
 	for i := range w.watches {
 		var responses clientv3.WatchChan
-		err := openStreamAt(ctx, x, i%servers.Nodes, func(c *client) error {
+		err := openStreamAt(ctx, x, i%x.Size(), func(c *client) error {
 			responses = c.Watch(ctx, "key/", clientv3.WithPrefix(), clientv3.WithCreatedNotify())
 			if created := <-responses; !created.Created {
 				return errors.Join(errors.New("the watch was not created"), created.Err())
@@ -243,7 +244,7 @@ func (w *workload) send(ctx context.Context, r request) {
 // countLostLocks waits until each lock has either been renewed once more or expired, because a
 // round may be shorter than the TTL. It then counts the locks that are no longer held.
 func (w *workload) countLostLocks(ctx context.Context, c *clientv3.Client,
-	renewalsBefore [lockCount]int32,
+	renewalsBefore []int32,
 ) (lost int, err error) {
 	for i, l := range w.locks {
 		err := pollUntil(ctx, "a lock to be renewed or to expire", func() bool {
@@ -264,9 +265,9 @@ func (w *workload) countLostLocks(ctx context.Context, c *clientv3.Client,
 }
 
 // renewals returns how often each lock has been renewed.
-func (w *workload) renewals() (counts [lockCount]int32) {
-	for i, l := range w.locks {
-		counts[i] = l.client.renewals.Load()
+func (w *workload) renewals() (counts []int32) {
+	for _, l := range w.locks {
+		counts = append(counts, l.client.renewals.Load())
 	}
 	return counts
 }

@@ -12,10 +12,12 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/bench/internal/forward"
+	"github.com/synodlab/synod/native/bench/internal/netns"
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
@@ -27,20 +29,20 @@ type topology int
 
 const (
 	sharedLinks     topology = iota // through inboundLinks, which can be slowed down
-	separateLinks                   // through pairLinks, which can be cut
 	slowConnections                 // with a fixed rate for each connection and direction
-	// directLinks has no forwarders. A forwarder would accept connections for a dead process.
-	directLinks
+	// ownHosts gives each node a network namespace. It has no forwarders, which would hide TCP's
+	// backoff, and accept connections for a dead process.
+	ownHosts
 )
 
-// A cluster is three nodes whose links can be slowed down or cut while they run.
+// A cluster is a group of nodes whose links can be slowed down or cut while they run.
 type cluster struct {
 	servers.Cluster
 	topology     topology
-	inboundLinks [servers.Nodes]forward.Wire                // carries all peer traffic into a node
-	pairLinks    [servers.Nodes][servers.Nodes]forward.Wire // by sender and receiver
+	inboundLinks [servers.Nodes]forward.Wire // carries all peer traffic into a node
+	network      *netns.Network              // with ownHosts
 	// conns reconnect quickly and never retry a request, so that the client adds no pauses.
-	conns [servers.Nodes]*grpc.ClientConn
+	conns []*grpc.ClientConn
 }
 
 // start starts the nodes. Call stop afterwards, even if start fails.
@@ -48,21 +50,28 @@ func (x *cluster) start(ctx context.Context) error {
 	const retry = 20 * time.Millisecond
 	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeWaitTimeout,
 		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
-	for i := range servers.Nodes {
-		err := x.startForwarder(ctx, i)
+	secure, err := x.ClientTLS()
+	if err != nil {
+		return err
+	}
+	transport := insecure.NewCredentials()
+	if secure != nil {
+		transport = credentials.NewTLS(secure)
+	}
+	for i := range x.Size() {
+		if err := x.startForwarder(ctx, i); err != nil {
+			return err
+		}
+		c, err := grpc.NewClient(x.Endpoint(i), reconnect, grpc.WithTransportCredentials(transport))
 		if err != nil {
 			return err
 		}
-		x.conns[i], err = grpc.NewClient(x.Endpoint(i), reconnect,
-			grpc.WithTransportCredentials(insecure.NewCredentials()))
-		if err != nil {
-			return err
-		}
+		x.conns = append(x.conns, c)
 	}
 	if err := x.Start(ctx); err != nil {
 		return err
 	}
-	for i := range servers.Nodes {
+	for i := range x.Size() {
 		if err := x.awaitHealthy(ctx, i); err != nil {
 			return err
 		}
@@ -72,7 +81,7 @@ func (x *cluster) start(ctx context.Context) error {
 
 // startForwarder relays the connections from its peers to node i, if the topology needs that.
 func (x *cluster) startForwarder(ctx context.Context, i int) error {
-	if x.topology == directLinks {
+	if x.topology == ownHosts {
 		return nil
 	}
 	x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
@@ -89,20 +98,26 @@ func (x *cluster) startForwarder(ctx context.Context, i int) error {
 		if !ok {
 			return nil, nil
 		}
-		if x.topology == separateLinks {
-			return &x.pairLinks[dialer][i], &x.pairLinks[i][dialer]
-		}
 		return &x.inboundLinks[i], &x.inboundLinks[dialer]
 	})
 }
 
 func (x *cluster) stop() {
 	for _, c := range x.conns {
-		if c != nil {
-			c.Close()
-		}
+		c.Close()
 	}
 	x.Stop()
+	if x.network != nil {
+		x.network.Close()
+	}
+}
+
+// nodes returns the indexes of all nodes, without a witness.
+func (x *cluster) nodes() (all []int) {
+	for i := range x.Size() {
+		all = append(all, i)
+	}
+	return all
 }
 
 // throttleLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
@@ -133,7 +148,9 @@ func (x *cluster) terminateNode(i int) error {
 
 func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
 	address, path := x.HTTP(i), "/healthz"
-	if x.Name == "etcd" {
+	if x.topology == ownHosts {
+		address, path = x.Health(i), "/readyz"
+	} else if x.Name == "etcd" {
 		address, path = x.Endpoint(i), "/health"
 	}
 	return pollUntil(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
@@ -145,7 +162,7 @@ func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
 // saveLogs copies the log of each node to a file whose name begins with prefix.
 func (x *cluster) saveLogs(prefix string) {
 	_ = os.MkdirAll(filepath.Dir(prefix), 0o755) // WriteFile reports a missing directory.
-	for i := range servers.Nodes {
+	for i := range max(x.Size(), len(x.Hosts)) {
 		log, err := os.ReadFile(x.LogFile(i))
 		if err == nil {
 			err = os.WriteFile(fmt.Sprintf("%s-%d.log", prefix, i+1), log, 0o644)
@@ -176,4 +193,12 @@ func pollUntil(ctx context.Context, event string, done func() bool) error {
 		}
 	}
 	return nil
+}
+
+// sleep waits for d, or until ctx is done.
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
 }

@@ -1,183 +1,150 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
-	"regexp"
-	"syscall"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"sync"
 	"time"
-
-	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-const (
-	// warmUpTime and coolDownTime are how long the load runs before and after a fault.
-	warmUpTime, coolDownTime = time.Second, 3 * time.Second
-	// freezeTime exceeds the TTL of the locks.
-	freezeTime = 12 * time.Second
-	// minOutage leaves time for requests to start after settleTime and still fail during the cut.
-	minOutage = settleTime + requestTimeout + 2*time.Second
-)
-
-// A round causes one failure on a new cluster.
-type round struct {
-	*cluster
-	leader, victim int
-	outage         time.Duration
-	// timeToVote is how long an empty node took to report that it is a voter, or 0 if it did not.
-	timeToVote time.Duration
-	errorList  string // describes the failed requests
+// A row is a fault with the results of its rounds.
+type row struct {
+	fault
+	load    *impact
+	rounds  int
+	tallies map[string]*tally // by the name of the program
+	notes   []string
+	err     error
 }
 
-// run causes the failure under load, and adds the outcome to t.
-func (r *round) run(ctx context.Context, f failure, number int, t *tally) error {
-	if err := r.chooseLeader(ctx, number); err != nil {
-		return err
+// runFaults runs the selected rows of the table. A row that fails does not stop the others.
+func (b *benchRunner) runFaults(ctx context.Context) ([]benchmarkResult, error) {
+	if err := b.resolvePaths(); err != nil {
+		return nil, err
 	}
-	w, err := newWorkload(ctx, r.cluster)
-	if err != nil {
-		return err
+	var rows, sideBySide []*row
+	for _, f := range b.faults {
+		w := b.newRow(f)
+		rows = append(rows, w)
+		if w.load.alone {
+			b.runRow(ctx, w)
+		} else {
+			sideBySide = append(sideBySide, w)
+		}
 	}
-	stop := w.start(ctx, f.interval)
-	defer stop()
-	sleep(ctx, warmUpTime)
-	if r.leader, err = r.Leader(ctx); err != nil {
-		return err
+	// The longest rows start first, so that the run does not end by waiting for one of them.
+	slices.SortStableFunc(sideBySide, func(a, b *row) int {
+		return cmp.Compare(b.length*time.Duration(b.rounds), a.length*time.Duration(a.rounds))
+	})
+	var running sync.WaitGroup
+	slots := make(chan struct{}, b.parallel)
+	for _, w := range sideBySide {
+		slots <- struct{}{}
+		running.Go(func() { b.runRow(ctx, w); <-slots })
+		sleep(ctx, time.Second) // Starting a cluster is the most expensive part of a row.
 	}
-	r.victim = r.leader
-	if f.hitsFollower {
-		r.victim = followers(r.leader)[0]
-	}
-	fault := time.Now()
-	if err := f.cause(r, ctx); err != nil {
-		return err
-	}
-	renewals := w.renewals()
-	sleep(ctx, coolDownTime)
-	end := time.Now()
-	stop()
-
-	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
-	defer cancel()
-	survivor := r.Clients[followers(r.victim)[0]]
-	h, err := w.finish(ctx, survivor)
-	if err != nil {
-		return err
-	}
-	lost, err := w.countLostLocks(ctx, survivor, renewals)
-	if err != nil {
-		return err
-	}
-	t.lostLocks += lost
-	t.pauses = append(t.pauses, h.longestPause(fault, end))
-	h.countRequests(t, r.victim, fault)
-	h.countEvents(t, fault)
-	r.errorList = h.listErrors()
-	if f.emptiesDisk {
-		r.checkVote(ctx, t)
-	}
-	return h.checkLinearizable()
+	running.Wait()
+	results, err := reportRows(rows)
+	return results, cmp.Or(ctx.Err(), err)
 }
 
-// chooseLeader moves the leadership of a mixed cluster to the other program in the first round,
-// away from it in the second, and so on.
-func (r *round) chooseLeader(ctx context.Context, number int) error {
-	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
-	defer cancel()
-	leader, err := r.Leader(ctx)
-	suits := func(i int) bool { return (r.OtherPrograms[i] != "") == (number%2 == 0) }
-	if err != nil || suits(leader) {
-		return err
+// resolvePaths checks that the programs exist, and makes all paths absolute for use on the hosts.
+func (b *benchRunner) resolvePaths() (err error) {
+	for _, tool := range []string{"nft", "nsenter", "strace"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			return fmt.Errorf("%w; run `.ci/setup faults`", err)
+		}
 	}
-	for _, i := range followers(leader) {
-		if !suits(i) {
+	programs := []*string{&b.synodBinary, &b.etcdBinary, &b.otherBinary}
+	if slices.ContainsFunc(b.faults, func(f fault) bool { return f.setup.has(withPreviousLeader) }) {
+		programs = append(programs, &b.previousBinary)
+	}
+	for _, p := range programs {
+		if *p == "" {
 			continue
 		}
-		status, err := r.Clients[i].Status(ctx, r.Endpoint(i))
-		if err == nil {
-			_, err = r.Clients[leader].MoveLeader(ctx, status.Header.MemberId)
+		if *p, err = exec.LookPath(*p); err != nil {
+			return fmt.Errorf("%w; `make bin/synod bin/synod-previous` builds the defaults", err)
 		}
+		if *p, err = filepath.Abs(*p); err != nil {
+			return err
+		}
+	}
+	b.dataDir, err = filepath.Abs(b.dataDir)
+	return err
+}
+
+// newRow applies the defaults and the flags to a fault.
+func (b *benchRunner) newRow(f fault) *row {
+	w := &row{fault: f, load: cmp.Or(f.impact, &lightLoad),
+		tallies: map[string]*tally{"etcd": {}, "synod": {}}}
+	w.limit, w.rounds = cmp.Or(f.limit, defaultLimit), w.load.rounds
+	if f.length > 0 && b.outage > 0 {
+		w.length = b.outage
+	}
+	if b.otherBinary != "" {
+		w.rounds = max(w.rounds, 2) // Each of the two Synod programs leads once.
+	}
+	w.rounds = cmp.Or(max(b.rounds, 0), w.rounds)
+	return w
+}
+
+// runRow runs all rounds of one fault. The programs take turns, so that a change in the machine's
+// load affects both.
+func (b *benchRunner) runRow(ctx context.Context, w *row) {
+	for n := 0; n < w.rounds*len(b.systems) && ctx.Err() == nil; n++ {
+		number, system := n/len(b.systems), b.systems[n%len(b.systems)]
+		if system == "etcd" && w.setup.has(withWitness|withPreviousLeader) {
+			continue
+		}
+		label := fmt.Sprintf("%s-%d", w.name, number+1)
+		r := &round{cluster: b.newCluster(system, label, 0), row: w, tally: w.tallies[system]}
+		if w.setup.has(withPreviousLeader) {
+			r.OtherPrograms = map[int]string{0: b.previousBinary}
+		}
+		err := b.runCluster(ctx, r.cluster, func(ctx context.Context) error {
+			if err := r.startOnHosts(ctx, w.setup, b.synodBinary); err != nil {
+				return fmt.Errorf("starting the cluster: %w", err)
+			}
+			return r.run(ctx, number)
+		})
+		verdict := "done"
 		if err != nil {
-			return fmt.Errorf("making node %d the leader: %w", i+1, err)
+			verdict = "FAILED: " + err.Error()
+			w.err = errors.Join(w.err, fmt.Errorf("%s, %s: %w", label, system, err))
+			r.note("FAILED")
 		}
-		return nil
+		fmt.Fprintf(os.Stderr, "%s, %s: %s\n%s", label, system, verdict, r.details)
 	}
-	return nil // All nodes run the same program.
 }
 
-func (r *round) kill(context.Context) error {
-	r.Kill(r.victim)
-	return nil
-}
-
-func (r *round) cutOff(ctx context.Context) error {
-	cut, cancel := context.WithTimeout(ctx, r.outage)
-	defer cancel()
-	for _, peer := range followers(r.victim) {
-		r.pairLinks[r.victim][peer].Cut(cut)
-		r.pairLinks[peer][r.victim].Cut(cut)
-	}
-	<-cut.Done()
-	return ctx.Err()
-}
-
-func (r *round) freeze(ctx context.Context) error {
-	p := r.Processes[r.victim].Process
-	if err := p.Signal(syscall.SIGSTOP); err != nil {
-		return err
-	}
-	sleep(ctx, freezeTime)
-	return p.Signal(syscall.SIGCONT)
-}
-
-// restartEmpty restarts the victim with the same flags and no data, and waits until it reports that
-// it is a voter, or for the duration of an outage.
-func (r *round) restartEmpty(ctx context.Context) error {
-	r.Kill(r.victim)
-	if err := os.RemoveAll(r.DataDir(r.victim)); err != nil {
-		return err
-	}
-	if err := r.StartNode(ctx, r.victim); err != nil {
-		return err
-	}
-	for begin := time.Now(); time.Since(begin) < r.outage && ctx.Err() == nil; {
-		within, cancel := context.WithTimeout(ctx, time.Second)
-		// Client.Status would open a new connection, whose backoff would delay the answer.
-		status, err := pb.NewMaintenanceClient(r.conns[r.victim]).Status(within,
-			new(pb.StatusRequest))
-		cancel()
-		if err == nil && status.Leader != 0 && !status.IsLearner {
-			r.timeToVote = time.Since(begin)
-			break
+// reportRows returns the impact of some faults, followed by the recovery times of all.
+func reportRows(rows []*row) (results []benchmarkResult, err error) {
+	times := benchmarkResult{title: "Seconds from the end of a fault to the first write",
+		metrics: map[string][]metric{}}
+	for _, w := range rows {
+		err = errors.Join(err, w.err)
+		if w.impact != nil {
+			results = append(results, w.impact.result(w.name, w.tallies, w.rounds))
 		}
-		sleep(ctx, 100*time.Millisecond)
+		name := w.name
+		if w.length > 0 {
+			name += fmt.Sprintf(" (%g s)", w.length.Seconds())
+		}
+		etcd := medianWait(name, w.tallies["etcd"].firstWrites)
+		synod := medianWait(name, w.tallies["synod"].firstWrites)
+		times.metrics["etcd"] = append(times.metrics["etcd"], etcd)
+		times.metrics["synod"] = append(times.metrics["synod"], synod)
+		times.notes = append(times.notes, w.notes...)
+		if etcd.exactness != notMeasured && synod.value > etcd.value+2*probeInterval.Seconds() {
+			times.notes = append(times.notes, w.name+": goal missed (back no later than etcd)")
+		}
 	}
-	return ctx.Err()
-}
-
-// fatalMessage matches the line with which etcd exits, and captures the reason.
-var fatalMessage = regexp.MustCompile(`"level":"(?:fatal|panic)".*?("msg":.*?),"stacktrace"`)
-
-// checkVote kills one of the nodes that kept their disks. A write can then succeed only if the
-// victim votes.
-func (r *round) checkVote(ctx context.Context, t *tally) {
-	r.Kill(followers(r.leader)[1])
-	if r.Write(ctx, r.leader, "vote", "", requestTimeout) == nil {
-		t.votes++
-	}
-	t.timeToVote = max(t.timeToVote, r.timeToVote)
-	t.voteTimedOut = t.voteTimedOut || r.timeToVote == 0
-	log, _ := os.ReadFile(r.LogFile(r.victim)) // The log only adds an explanation.
-	if match := fatalMessage.FindSubmatch(log); match != nil {
-		t.exitReason = string(match[1])
-	}
-}
-
-// sleep waits for d, or until ctx is done.
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
+	return append(results, times), err
 }

@@ -1,26 +1,47 @@
-// Command recovery measures how quickly a three-node cluster on slow links returns to normal after
-// a follower has fallen behind, during a rolling restart, and after overload. It also measures
-// how many writes succeed during an overload, and beside an import, and what clients
-// notice when a node fails. It compares Synod with etcd 3.7.
+// Command recovery measures what clients notice during a fault, and how quickly a cluster returns
+// to normal after it. On slow links, it also measures catching up, a rolling restart, overload, and
+// writes beside an import. It compares Synod with etcd 3.7.
 //
 //	make bench-recovery
+//	make soak-faults                                  # the faults, once, and only for Synod
+//	go -C native/bench run ./recovery -only faults
+//	go -C native/bench run ./recovery -rows 'kill,cut-all-*' -systems synod -synod /usr/bin/synod
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes
 //	go -C native/bench run ./recovery -only import    # takes about a minute
-//	go -C native/bench run ./recovery -only failures  # takes under six minutes
 //	go -C native/bench run ./recovery -only memory    # needs 12 GiB, and is not run by default
 //	go -C native/bench run ./recovery -only links     # or: make bench-links; not run by default
 //
-// Each measurement runs on a new cluster of each program, and only links and some of the failures
-// are repeated. The rate of the links limits the total traffic into each node from both of its
-// peers. Clients connect directly. It needs Linux.
+// Each measurement runs on a new cluster of each program, and only links and some of the faults
+// are repeated. It needs Linux. The faults also need root or user namespaces, and the programs
+// that `.ci/setup faults` installs.
 //
 // etcd 3.7.0 sends each batch of Raft messages in reverse order, so its followers reject most of
 // the log that they are sent. Version 3.7.5 keeps the order. Use -etcd to measure another version.
 //
-// # Failures
+// # Faults
 //
-// The programs take turns, with a new cluster for each round. -rows chooses from these rows:
+// The table of faults is in table.go, and -rows chooses from it. Each node has its own network
+// namespace, and a router between them drops packets with nftables. Clients always reach every
+// node. strace makes disks stall or fail, and a full disk is a small tmpfs. The programs take
+// turns, with a new cluster for each round. A round has these steps:
+//
+//  1. It causes the fault under load, and waits for evidence of it, such as a dropped packet, a
+//     failed system call or a refused write.
+//  2. It ends the fault, and then starts a put at each node every 50 ms, without retries. The
+//     reported time ends when every affected node has acknowledged one.
+//  3. Every node must acknowledge a put and pass /readyz within the row's limit, and no process
+//     may have exited.
+//  4. It checks the history of the load, as described below.
+//  5. It freezes each voter in turn, or two of five, and writes. That needs all remaining votes.
+//  6. It kills and restarts all nodes. Before and after that, each must have all the data.
+//
+// Steps 3, 5 and 6 apply only to Synod. An etcd process that has exited is restarted as soon as the
+// fault ends, as by an ideal supervisor, but gets no other help. A note says so, or gives the last
+// error if etcd is not back after a minute. The goal is to be no more than 0.1 s slower than etcd,
+// which is the precision of the measurement.
+//
+// These rows also report what clients noticed during the fault:
 //
 //	kill          SIGKILL for the leader. The goal is a tenth of etcd's pause, and that only
 //	              requests at the dead node fail.
@@ -28,13 +49,13 @@
 //	cut-leader    no watch should be silent. No lock should be lost.
 //	freeze        SIGSTOP for the leader. Synod should be no worse than etcd.
 //	empty         A follower restarts with an empty disk. It should vote again without a command,
-//	              and no request at another node should fail. To prove that it votes, the
-//	              benchmark finally kills the other follower and writes.
+//	              and no request at another node should fail.
 //
-// The clients send no keepalive pings. A put and a linearizable get start every 25 ms, or every
-// 4 ms in kill, with a deadline of 5 s, so no pause is shorter than that interval. The load runs
-// from 1 s before the fault until 3 s after its end. At the start, every node serves two watches
-// without WithRequireLeader, and renews one lock with a TTL of 10 s.
+// The clients send no keepalive pings. A put and a linearizable get start every 25 ms in these
+// rows, or every 4 ms in kill, so no pause is shorter than that. In the other rows, they start
+// every 200 ms. Their deadline is 5 s. The load runs from 1 s before the fault until 3 s after the
+// nodes are back. In kill, it ends before the node restarts. At the start, every node serves two
+// watches without WithRequireLeader, and renews one lock with a TTL of 10 s.
 //
 // A failed request that the client retried belongs to the node where it waited longest. A watch is
 // silent if, more than 5 s after the fault began, it lacks a write that was acknowledged over 1 s
@@ -42,12 +63,13 @@
 // history, and treats a failed write as possibly executed. The run fails if a history is not
 // linearizable, or if a watch misses or repeats an event. A missed goal is only reported.
 //
-// Peers connect directly, except during a cut. There, a proxy holds back all data, and neither
-// closes nor refuses a connection. Unlike a real partition, it still completes TCP handshakes. The
-// row kill runs alone, and the others run side by side. With -other, some nodes run another release
-// of Synod, which leads in every second round.
+// The row kill runs alone, and the others run side by side. With -other, some nodes run another
+// release of Synod, which leads in every second round.
 //
 // # Slow links
+//
+// A forwarder limits the total traffic into each node from both of its peers. Clients connect
+// directly.
 //
 // The time to catch up starts when the follower first responds, so it includes connecting to the
 // peers. After an overload, a put counts as fast when it takes at most twice as long as on an idle
@@ -82,6 +104,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/synodlab/synod/native/bench/internal/netns"
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
 
@@ -105,33 +128,47 @@ type benchRunner struct {
 	rounds                               int
 	clustersStarted                      int // by runBenchmark
 
-	// These apply only to the failures.
-	failures []failure
-	outage   time.Duration
+	// These apply only to the faults.
+	faults         []fault
+	outage         time.Duration
+	parallel       int
+	previousBinary string
 }
 
+const defaultBenchmarks = "log,snapshot,restart,overload,sustained,import,faults"
+
 func main() {
-	b := benchRunner{systems: []string{"etcd", "synod"}, otherNodes: []int{0}, failures: failures}
-	flag.StringVar(&b.selectedBenchmarks, "only",
-		"log,snapshot,restart,overload,sustained,import,failures",
-		"measurements to run, separated by commas")
+	b := benchRunner{systems: []string{"etcd", "synod"}, otherNodes: []int{0}}
+	flag.StringVar(&b.selectedBenchmarks, "only", "", "measurements to run, separated by commas "+
+		"(default: "+defaultBenchmarks+", or only faults with -rows)")
 	listFlag(&b.systems, b.systems, "systems", "programs to measure (default: both)",
 		func(name string) string { return name })
-	listFlag(&b.failures, failures, "rows", "failures to cause (default: all)",
-		func(f failure) string { return f.name })
-	flag.DurationVar(&b.outage, "outage", time.Minute,
-		"how long a node is cut off, and the longest wait for an empty node to vote")
-	flag.IntVar(&b.rounds, "rounds", 0, "rounds of links and of each failure (default: 5 of "+
+	listFlag(&b.faults, faults, "rows", "faults to cause, with * as a wildcard (default: all)",
+		func(f fault) string { return f.name })
+	flag.DurationVar(&b.outage, "outage", 0, "length of each fault (default: as in the table)")
+	flag.IntVar(&b.parallel, "parallel", 8, "number of faults that run side by side")
+	flag.StringVar(&b.previousBinary, "previous", "../../bin/synod-previous",
+		"the previous release, for the rows mixed-*; 'make bin/synod-previous' builds it")
+	flag.IntVar(&b.rounds, "rounds", 0, "rounds of links and of each fault (default: 5 of "+
 		"links, 9 kills, 5 freezes, and 1 of the others, or 2 with -other)")
 	flag.StringVar(&b.otherBinary, "other", "", "another synod program, such as an older release")
 	listFlag(&b.otherNodes, []int{0, 1, 2}, "other-nodes", "nodes that run -other (default: 1)",
 		func(i int) string { return strconv.Itoa(i + 1) })
-	flag.IntVar(&b.basePort, "port", 32000, "first of 96 loopback ports")
+	flag.IntVar(&b.basePort, "port", 32000, "first of 24 loopback ports")
 	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
 	flag.StringVar(&b.logDir, "logs", "", "directory in which to keep the logs of the nodes")
 	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "the synod program")
 	flag.StringVar(&b.etcdBinary, "etcd", "", "the etcd program; by default, etcd 3.7 is built")
 	flag.Parse()
+	if flag.NArg() > 0 || b.parallel < 1 {
+		flag.Usage()
+		os.Exit(2)
+	}
+	if b.faults == nil {
+		b.faults, b.selectedBenchmarks = faults, cmp.Or(b.selectedBenchmarks, defaultBenchmarks)
+	} else {
+		b.selectedBenchmarks = cmp.Or(b.selectedBenchmarks, "faults")
+	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := b.run(ctx); err != nil {
@@ -140,7 +177,7 @@ func main() {
 	}
 }
 
-// listFlag defines a flag that selects some of the choices by a comma-separated list of names.
+// listFlag defines a flag that selects some of the choices by a comma-separated list of patterns.
 func listFlag[T any](chosen *[]T, choices []T, name, usage string, nameOf func(T) string) {
 	var names []string
 	for _, c := range choices {
@@ -148,11 +185,16 @@ func listFlag[T any](chosen *[]T, choices []T, name, usage string, nameOf func(T
 	}
 	known := strings.Join(names, ",")
 	flag.Func(name, usage+"; any of `"+known+"`", func(list string) error {
-		wanted := strings.Split(list, ",")
-		for _, w := range wanted {
-			if !slices.Contains(names, w) {
-				return fmt.Errorf("%q is not one of %s", w, known)
+		var wanted []string
+		for pattern := range strings.SplitSeq(list, ",") {
+			matches := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+				match, _ := filepath.Match(pattern, name) // A malformed pattern matches nothing.
+				return !match
+			})
+			if len(matches) == 0 {
+				return fmt.Errorf("%q matches none of %s", pattern, known)
 			}
+			wanted = append(wanted, matches...)
 		}
 		*chosen = slices.DeleteFunc(slices.Clone(choices), func(c T) bool {
 			return !slices.Contains(wanted, nameOf(c))
@@ -162,8 +204,8 @@ func listFlag[T any](chosen *[]T, choices []T, name, usage string, nameOf func(T
 }
 
 // selectBenchmarks returns the measurements that are named in a comma-separated list, and whether
-// the list also names the failures.
-func selectBenchmarks(names string) (chosen []benchmark, withFailures bool, err error) {
+// the list also names the faults.
+func selectBenchmarks(names string) (chosen []benchmark, withFaults bool, err error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
 	all := []benchmark{catchUpFromLogBenchmark(near), catchUpFromLogBenchmark(far),
 		catchUpFromSnapshotBenchmark(near), catchUpFromSnapshotBenchmark(far),
@@ -171,8 +213,8 @@ func selectBenchmarks(names string) (chosen []benchmark, withFailures bool, err 
 		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), importBenchmark(),
 		peakMemoryBenchmark(), failoverBenchmark()}
 	for name := range strings.SplitSeq(names, ",") {
-		if name == "failures" {
-			withFailures = true
+		if name == "faults" {
+			withFaults = true
 			continue
 		}
 		named := slices.DeleteFunc(slices.Clone(all), func(m benchmark) bool {
@@ -180,20 +222,22 @@ func selectBenchmarks(names string) (chosen []benchmark, withFailures bool, err 
 		})
 		if len(named) == 0 {
 			return nil, false, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, "+
-				"overload, sustained, import, failures, memory or links", name)
+				"overload, sustained, import, faults, memory or links", name)
 		}
 		chosen = append(chosen, named...)
 	}
-	return chosen, withFailures, nil
+	return chosen, withFaults, nil
 }
 
 func (b *benchRunner) run(ctx context.Context) error {
-	chosen, withFailures, err := selectBenchmarks(b.selectedBenchmarks)
+	chosen, withFaults, err := selectBenchmarks(b.selectedBenchmarks)
 	if err != nil {
 		return err
 	}
-	if b.outage < minOutage {
-		return fmt.Errorf("-outage is %v, but must be at least %v", b.outage, minOutage)
+	if netns.Isolated() {
+		if err := netns.Init(); err != nil {
+			return err
+		}
 	}
 	if err := os.MkdirAll(b.dataDir, 0o755); err != nil {
 		return err
@@ -211,6 +255,11 @@ func (b *benchRunner) run(ctx context.Context) error {
 			return fmt.Errorf("building etcd: %w: %s", err, out)
 		}
 	}
+	// This comes after the build, which may need the network.
+	if withFaults && !netns.Isolated() {
+		return netns.RunIsolated(ctx,
+			append(os.Args[1:], "-etcd", b.etcdBinary, "-dir", b.dataDir)...)
+	}
 	// The finished measurements are printed even if a later one fails.
 	var results []benchmarkResult
 	defer func() { printResults(os.Stdout, results) }()
@@ -222,9 +271,9 @@ func (b *benchRunner) run(ctx context.Context) error {
 		}
 		results = append(results, r)
 	}
-	if withFailures {
+	if withFaults {
 		var rows []benchmarkResult
-		rows, err = b.runFailures(ctx)
+		rows, err = b.runFaults(ctx)
 		results = append(results, rows...)
 	}
 	return err
@@ -246,6 +295,9 @@ func (b *benchRunner) runBenchmark(ctx context.Context, m benchmark, label strin
 		x.Flags, x.topology = m.serverFlags[system], m.topology
 		var metrics []metric
 		err := b.runCluster(ctx, x, func(ctx context.Context) (err error) {
+			if err := x.start(ctx); err != nil {
+				return fmt.Errorf("starting the cluster: %w", err)
+			}
 			metrics, err = m.measure(ctx, x)
 			return err
 		})
@@ -283,7 +335,7 @@ func (b *benchRunner) newCluster(system, label string, portBlock int) *cluster {
 	return x
 }
 
-// runCluster starts a cluster, calls measure, and removes the cluster.
+// runCluster calls measure, which starts the cluster, and then removes the cluster.
 func (b *benchRunner) runCluster(ctx context.Context, x *cluster,
 	measure func(context.Context) error,
 ) error {
@@ -294,8 +346,5 @@ func (b *benchRunner) runCluster(ctx context.Context, x *cluster,
 	defer x.stop()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := x.start(ctx); err != nil {
-		return fmt.Errorf("starting the cluster: %w", err)
-	}
 	return measure(ctx)
 }

@@ -22,6 +22,7 @@ const (
 	upperBoundOnly metricBoundKind = iota - 1
 	exactValue
 	lowerBoundOnly
+	notMeasured
 )
 
 func (b metricBoundKind) String() string {
@@ -29,6 +30,9 @@ func (b metricBoundKind) String() string {
 }
 
 func (f metric) String() string {
+	if f.exactness == notMeasured {
+		return "-"
+	}
 	if f.exactness != exactValue {
 		return fmt.Sprintf("%v%.0f", f.exactness, f.value)
 	}
@@ -44,7 +48,8 @@ type benchmarkResult struct {
 
 // formatRatio formats ours divided by theirs, as a bound if one of them is a bound.
 func formatRatio(ours, theirs metric) string {
-	if theirs.value == 0 || ours.exactness != exactValue && theirs.exactness != exactValue {
+	if theirs.value == 0 || ours.exactness == notMeasured ||
+		ours.exactness != exactValue && theirs.exactness != exactValue {
 		return "-"
 	}
 	return fmt.Sprintf("%v%.2f", ours.exactness-theirs.exactness, ours.value/theirs.value)
@@ -74,7 +79,7 @@ func printResults(w io.Writer, results []benchmarkResult) {
 	table.Flush()
 	for _, r := range results {
 		for _, note := range r.notes {
-			fmt.Fprintf(w, "%s: %s\n", r.title, note)
+			fmt.Fprintln(w, note)
 		}
 	}
 }

@@ -1,6 +1,5 @@
 // Package forward relays TCP connections at a limited rate and with a delay, as a slow link would.
-// A link can also be cut. The package does not model random packet loss, the TCP handshake or
-// congestion control.
+// The package does not model packet loss, the TCP handshake or congestion control.
 package forward
 
 import (
@@ -31,25 +30,6 @@ type Wire struct {
 	delay         time.Duration
 	busyUntil     time.Time // when all accepted data will have been sent
 	bytesCarried  int
-	restored      <-chan struct{} // closed when the last cut ends; nil if there has been none
-}
-
-// Cut stops the wire until ctx is done. Neither data nor the end of a connection arrives during
-// that time. Both arrive afterwards, as they would when TCP retransmits them.
-func (w *Wire) Cut(ctx context.Context) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.restored = ctx.Done()
-}
-
-// awaitRestored waits while the wire is cut.
-func (w *Wire) awaitRestored() {
-	w.mu.Lock()
-	restored := w.restored
-	w.mu.Unlock()
-	if restored != nil {
-		<-restored
-	}
 }
 
 // Set changes the rate, in Mbit/s, and the one-way delay. A rate of 0 means no limit.
@@ -143,10 +123,8 @@ func (w *Wire) relay(from, to net.Conn) {
 	arriving.Go(func() {
 		defer from.Close()
 		defer to.Close()
-		defer w.awaitRestored()
 		for p := range way {
 			time.Sleep(time.Until(p.arrivalTime))
-			w.awaitRestored()
 			if _, err := to.Write(p.data); err != nil {
 				break
 			}

@@ -24,8 +24,20 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 )
 
-// Nodes is the size of a cluster.
+// Nodes is the usual size of a cluster.
 const Nodes = 3
+
+const maxNodes = 5
+
+// PeerPort is the port on which a node with a Host listens for peers.
+const PeerPort = "2380"
+
+// A Host is a network namespace that one node has to itself.
+type Host struct {
+	Name     string   // the name that its peers dial
+	ClientIP string   // the address that clients dial
+	Prefix   []string // makes a command run there
+}
 
 // A Contender is a server program that implements the etcd API.
 type Contender struct {
@@ -33,14 +45,19 @@ type Contender struct {
 	Program string
 }
 
-// A Cluster is three processes of the same server program. They use default settings unless Flags
-// is set.
+// A Cluster is a group of processes of one server program, by default three on the loopback
+// interface. They use default settings unless Flags is set.
 type Cluster struct {
 	Contender
 	Dir  string // holds the data directories and log files
 	Port int    // the first of nine consecutive ports
 	// Single makes a cluster of only the first node.
 	Single bool
+	// Hosts makes a cluster of one node on each host, up to five. Port is then unused.
+	Hosts []Host
+	// WitnessSecret names the file with a witness's secret. If it is set, the last of the Hosts
+	// runs a witness instead of a node, which needs Certs. The caller adds it to the cluster.
+	WitnessSecret string
 	// Links are the addresses that the nodes dial to reach each other. If Links is nil, they dial
 	// each other's peer ports directly.
 	Links []string
@@ -52,9 +69,11 @@ type Cluster struct {
 	// Certs is a directory created by `synod cert cluster`. If it is set, clients and peers use
 	// mutual TLS.
 	Certs string
+	// Password makes new clients log in as root.
+	Password string
 
-	Processes [Nodes]*exec.Cmd
-	Clients   [Nodes]*clientv3.Client
+	Processes [maxNodes]*exec.Cmd
+	Clients   [maxNodes]*clientv3.Client
 
 	processesMu sync.Mutex // guards Processes between StartNode and Dialer
 }
@@ -62,21 +81,54 @@ type Cluster struct {
 // Address returns the loopback address with the given port.
 func Address(port int) string { return "127.0.0.1:" + strconv.Itoa(port) }
 
-func (x *Cluster) size() int {
-	if x.Single {
+// Size returns the number of nodes, not counting a witness.
+func (x *Cluster) Size() int {
+	switch {
+	case x.Single:
 		return 1
+	case x.WitnessSecret != "":
+		return len(x.Hosts) - 1
 	}
-	return Nodes
+	return cmp.Or(len(x.Hosts), Nodes)
 }
 
 // Peer returns the address on which node i listens for peers. Nodes are indexed from 0.
-func (x *Cluster) Peer(i int) string { return Address(x.Port + i) }
+func (x *Cluster) Peer(i int) string {
+	if x.Hosts != nil {
+		return "0.0.0.0:" + PeerPort
+	}
+	return Address(x.Port + i)
+}
+
+// Link returns the address that the other nodes dial to reach node i.
+func (x *Cluster) Link(i int) string {
+	switch {
+	case x.Hosts != nil:
+		return x.Hosts[i].Name + ":" + PeerPort
+	case x.Links != nil:
+		return x.Links[i]
+	}
+	return x.Peer(i)
+}
 
 // Endpoint returns the address on which node i listens for clients.
-func (x *Cluster) Endpoint(i int) string { return Address(x.Port + Nodes + i) }
+func (x *Cluster) Endpoint(i int) string {
+	if x.Hosts != nil {
+		return x.Hosts[i].ClientIP + ":2379"
+	}
+	return Address(x.Port + Nodes + i)
+}
 
 // HTTP returns the address on which Synod node i serves its web page and /healthz.
-func (x *Cluster) HTTP(i int) string { return Address(x.Port + 2*Nodes + i) }
+func (x *Cluster) HTTP(i int) string {
+	if x.Hosts != nil {
+		return x.Hosts[i].ClientIP + ":2381"
+	}
+	return Address(x.Port + 2*Nodes + i)
+}
+
+// Health returns the address on which a node with a Host serves /readyz, always without TLS.
+func (x *Cluster) Health(i int) string { return x.Hosts[i].ClientIP + ":2382" }
 
 // DataDir returns the data directory of node i.
 func (x *Cluster) DataDir(i int) string { return filepath.Join(x.Dir, strconv.Itoa(i+1)) }
@@ -84,15 +136,36 @@ func (x *Cluster) DataDir(i int) string { return filepath.Join(x.Dir, strconv.It
 // LogFile returns the file that holds the output of node i.
 func (x *Cluster) LogFile(i int) string { return x.DataDir(i) + ".log" }
 
-func (x *Cluster) serverArgs(i int, dir string) []string {
-	link, number := x.Peer, strconv.Itoa(i+1)
-	if x.Links != nil {
-		link = func(i int) string { return x.Links[i] }
+// commandLine returns the command that runs node i, or the witness.
+func (x *Cluster) commandLine(i int) []string {
+	program, flags := x.Program, x.Flags
+	if other, ok := x.OtherPrograms[i]; ok {
+		program, flags = other, nil
 	}
+	line := slices.Concat([]string{program}, x.serverArgs(i, x.DataDir(i)), x.tlsFlags(i), flags)
+	if x.Hosts == nil {
+		return line
+	}
+	line = append(line, "--listen-metrics-urls", "http://"+x.Health(i))
+	if x.Name == "synod" && x.Certs == "" {
+		line = append(line, "--insecure")
+	}
+	if x.WitnessSecret != "" {
+		if i == x.Size() {
+			line = []string{program, "witness", "--data-dir", x.DataDir(i), "--listen", x.Peer(i),
+				"--cert-file", x.certName(i) + ".crt", "--key-file", x.certName(i) + ".key"}
+		}
+		line = append(line, "--witness-secret-file", x.WitnessSecret)
+	}
+	return slices.Concat(x.Hosts[i].Prefix, line)
+}
+
+func (x *Cluster) serverArgs(i int, dir string) []string {
+	number := strconv.Itoa(i + 1)
 	peers := func(scheme string) string {
 		var all []string
-		for i := range x.size() {
-			all = append(all, strconv.Itoa(i+1)+"="+scheme+link(i))
+		for i := range x.Size() {
+			all = append(all, strconv.Itoa(i+1)+"="+scheme+x.Link(i))
 		}
 		return strings.Join(all, ",")
 	}
@@ -108,10 +181,15 @@ func (x *Cluster) serverArgs(i int, dir string) []string {
 		scheme = "https://"
 	}
 	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers(scheme),
-		"--initial-advertise-peer-urls", scheme + link(i),
+		"--initial-advertise-peer-urls", scheme + x.Link(i),
 		"--listen-peer-urls", scheme + x.Peer(i),
 		"--listen-client-urls", scheme + x.Endpoint(i),
 		"--advertise-client-urls", scheme + x.Endpoint(i), "--log-level", "error"}
+}
+
+// certName returns the path of node i's certificate and key, without the extension.
+func (x *Cluster) certName(i int) string {
+	return filepath.Join(x.Certs, "node-"+strconv.Itoa(i+1))
 }
 
 // tlsFlags returns the TLS flags for node i. Both contenders use the same flag names.
@@ -119,7 +197,7 @@ func (x *Cluster) tlsFlags(i int) (flags []string) {
 	if x.Certs == "" {
 		return nil
 	}
-	own := filepath.Join(x.Certs, "node-"+strconv.Itoa(i+1))
+	own := x.certName(i)
 	for _, prefix := range []string{"--", "--peer-"} {
 		flags = append(flags, prefix+"cert-file", own+".crt", prefix+"key-file", own+".key",
 			prefix+"trusted-ca-file", filepath.Join(x.Certs, "ca.crt"))
@@ -151,22 +229,46 @@ func (x *Cluster) ClientTLS() (*tls.Config, error) {
 	return keeper.Client(), nil
 }
 
-// Launch starts all nodes and creates their clients, but writes nothing. Call Stop afterward, even
-// if Launch fails.
-func (x *Cluster) Launch(ctx context.Context) error {
-	secure, err := x.ClientTLS()
+// ClientConfig returns the settings with which a client connects to the given nodes.
+func (x *Cluster) ClientConfig(nodes ...int) (config clientv3.Config, err error) {
+	config.Logger = zap.NewNop()
+	for _, i := range nodes {
+		config.Endpoints = append(config.Endpoints, x.Endpoint(i))
+	}
+	if x.Password != "" {
+		config.Username, config.Password, config.DialTimeout = "root", x.Password, time.Minute
+	}
+	config.TLS, err = x.ClientTLS()
+	return config, err
+}
+
+// Connect gives node i a new client.
+func (x *Cluster) Connect(i int) error {
+	config, err := x.ClientConfig(i)
 	if err != nil {
 		return err
 	}
-	for i := range x.size() {
+	if x.Clients[i] != nil {
+		x.Clients[i].Close()
+	}
+	config.MaxCallSendMsgSize = 64 << 20
+	x.Clients[i], err = clientv3.New(config)
+	return err
+}
+
+// Launch starts all nodes and creates their clients, but writes nothing. Call Stop afterward, even
+// if Launch fails.
+func (x *Cluster) Launch(ctx context.Context) error {
+	for i := range x.Size() {
 		if err := x.StartNode(ctx, i); err != nil {
 			return err
 		}
-		x.Clients[i], err = clientv3.New(clientv3.Config{Endpoints: []string{x.Endpoint(i)},
-			Logger: zap.NewNop(), MaxCallSendMsgSize: 64 << 20, TLS: secure})
-		if err != nil {
+		if err := x.Connect(i); err != nil {
 			return err
 		}
+	}
+	if x.WitnessSecret != "" {
+		return x.StartNode(ctx, x.Size())
 	}
 	return nil
 }
@@ -196,12 +298,8 @@ func (x *Cluster) StartNode(ctx context.Context, i int) error {
 		return err
 	}
 	defer log.Close()
-	program, flags := x.Program, x.Flags
-	if other, ok := x.OtherPrograms[i]; ok {
-		program, flags = other, nil
-	}
-	p := exec.CommandContext(ctx, program,
-		slices.Concat(x.serverArgs(i, data), x.tlsFlags(i), flags)...)
+	line := x.commandLine(i)
+	p := exec.CommandContext(ctx, line[0], line[1:]...)
 	p.Stdout, p.Stderr = log, log
 	x.processesMu.Lock()
 	defer x.processesMu.Unlock()
@@ -221,7 +319,7 @@ func (x *Cluster) Kill(i int) {
 
 // Stop ends all processes.
 func (x *Cluster) Stop() {
-	for i := range Nodes {
+	for i := range maxNodes {
 		if x.Clients[i] != nil {
 			x.Clients[i].Close()
 		}
@@ -242,7 +340,7 @@ func (x *Cluster) Write(ctx context.Context, by int, key, value string,
 // Leader waits until the cluster has a leader, and returns the leader's index.
 func (x *Cluster) Leader(ctx context.Context) (int, error) {
 	for until := time.Now().Add(time.Minute); time.Now().Before(until) && ctx.Err() == nil; {
-		for i, c := range x.Clients[:x.size()] {
+		for i, c := range x.Clients[:x.Size()] {
 			within, cancel := context.WithTimeout(ctx, time.Second)
 			s, err := c.Status(within, c.Endpoints()[0])
 			cancel()

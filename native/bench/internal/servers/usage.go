@@ -27,7 +27,7 @@ func Usage(pid int) (time.Duration, int, error) {
 
 // Usage returns the CPU time of all nodes together, and the resident bytes of the largest.
 func (x *Cluster) Usage() (cpu time.Duration, bytes int, err error) {
-	for _, p := range x.Processes[:x.size()] {
+	for _, p := range x.Processes[:x.Size()] {
 		c, b, err := Usage(p.Process.Pid)
 		if err != nil {
 			return 0, 0, err

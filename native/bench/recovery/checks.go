@@ -1,0 +1,200 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"google.golang.org/grpc/metadata"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+)
+
+const probeInterval = 50 * time.Millisecond
+
+var errNotBack = fmt.Errorf("not back after %v without a command", patience)
+
+// logIn adds a new token from node i to ctx, if the cluster has passwords.
+func (r *round) logIn(ctx context.Context, i int) (context.Context, error) {
+	if r.Password == "" {
+		return ctx, nil
+	}
+	response, err := pb.NewAuthClient(r.conns[i]).Authenticate(ctx,
+		&pb.AuthenticateRequest{Name: "root", Password: r.Password})
+	if err != nil {
+		return nil, err
+	}
+	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, response.Token), nil
+}
+
+// put makes one attempt to write at node i.
+func (r *round) put(ctx context.Context, i int, key string, value []byte) error {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	ctx, err := r.logIn(ctx, i)
+	if err == nil {
+		_, err = pb.NewKVClient(r.conns[i]).Put(ctx, &pb.PutRequest{Key: []byte(key), Value: value})
+	}
+	return err
+}
+
+// probe writes a new key at node i, and remembers it for checkData if it is acknowledged.
+func (r *round) probe(ctx context.Context, i int) error {
+	key := fmt.Sprint("probe/", r.probes.Add(1))
+	err := r.put(ctx, i, key, []byte(key))
+	if err == nil {
+		r.ackedProbes.Store(key, nil)
+	}
+	return err
+}
+
+// awaitWrite probes node i until it acknowledges a write, or until ctx is done. The probes overlap,
+// so that one that hangs does not delay the result.
+func (r *round) awaitWrite(ctx context.Context, i int) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results, last := make(chan error), context.DeadlineExceeded
+	go sendOpenLoop(ctx, new(sync.WaitGroup), probeInterval, func(int) {
+		select {
+		case results <- r.probe(ctx, i):
+		case <-ctx.Done():
+		}
+	})
+	for last != nil {
+		select {
+		case last = <-results:
+		case <-ctx.Done():
+			return fmt.Errorf("node %d accepts no write: %w", i+1, last)
+		}
+	}
+	return nil
+}
+
+// awaitRecovery returns the time until every node has acknowledged a write and passed /readyz.
+func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
+	ended := time.Now()
+	waiting, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	exits := make(chan error, 1)
+	go func() {
+		defer cancel()
+		var err error
+		for err == nil && waiting.Err() == nil {
+			err = r.handleExits(ctx)
+			sleep(waiting, time.Second)
+		}
+		exits <- err
+	}()
+	writes := make([]time.Duration, r.Size())
+	err := forEach(r.nodes(), func(i int) error {
+		err := r.awaitWrite(waiting, i)
+		if slices.Contains(r.victims, i) {
+			writes[i] = time.Since(ended)
+		}
+		if err == nil && r.awaitHealthy(waiting, i) != nil {
+			_, body := httpGet(ctx, r.Health(i), "/readyz")
+			err = fmt.Errorf("node %d fails /readyz: %q", i+1, body)
+		}
+		return err
+	})
+	took, firstWrite := time.Since(ended), slices.Max(writes)
+	cancel()
+	if err := cmp.Or(<-exits, ctx.Err()); err != nil {
+		return 0, err
+	}
+	r.tally.firstWrites = append(r.tally.firstWrites, firstWrite)
+	r.tally.recoveries = append(r.tally.recoveries, took)
+	r.details += fmt.Sprintf("  leader %d, fault at %v until %s", r.leader+1, numbers(r.victims),
+		ended.Format("15:04:05.000"))
+	if err != nil {
+		r.details += "\n"
+		return took, fmt.Errorf("%w: %w", errNotBack, err)
+	}
+	r.details += fmt.Sprintf(", first write after %.2f s, all ready after %.2f s\n",
+		firstWrite.Seconds(), took.Seconds())
+	return took, nil
+}
+
+// checkVotesAndData checks that every voter votes, and that every node has h's final values and
+// all acknowledged probes, both now and after a crash of the whole cluster.
+func (r *round) checkVotesAndData(ctx context.Context, h *history) error {
+	checkData := func(i int) error { return r.checkData(ctx, i, h) }
+	err := errors.Join(r.checkVotes(ctx), forEach(r.nodes(), checkData), r.handleExits(ctx))
+	if err != nil {
+		return err
+	}
+	for i := range r.Hosts {
+		r.Kill(i)
+	}
+	if err := r.startNodes(ctx, r.votersExcept()); err != nil {
+		return err
+	}
+	if err := errors.Join(forEach(r.nodes(), checkData), r.handleExits(ctx)); err != nil {
+		return fmt.Errorf("after a restart of all nodes: %w", err)
+	}
+	return nil
+}
+
+// checkVotes freezes as many voters as the cluster can spare, so that a write needs the votes of
+// all the others. Each voter takes its turn, which also tests the links between followers.
+func (r *round) checkVotes(ctx context.Context) error {
+	voters := len(r.Hosts)
+	for first := range voters {
+		var frozen []int
+		for n := range voters / 2 {
+			frozen = append(frozen, (first+n)%voters)
+		}
+		if err := r.suspend(ctx, frozen); err != nil {
+			return err
+		}
+		within, cancel := context.WithTimeout(ctx, slowLimit)
+		err := r.awaitWrite(within, r.votersExcept(frozen...)[0]) // A witness is never the first.
+		cancel()
+		if err := errors.Join(err, r.signal(frozen, syscall.SIGCONT)); err != nil {
+			return fmt.Errorf("one of the nodes %v does not vote: %w",
+				numbers(r.votersExcept(frozen...)), err)
+		}
+	}
+	return nil
+}
+
+// checkData checks that node i has h's final values, and all acknowledged probes.
+func (r *round) checkData(ctx context.Context, i int, h *history) error {
+	missing := maps.Clone(h.finalValues)
+	for key := range r.ackedProbes.Range {
+		missing[key.(string)] = key.(string)
+	}
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	var response *pb.RangeResponse
+	var last error
+	err := pollUntil(ctx, "a read", func() bool {
+		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+		defer cancel()
+		if ctx, last = r.logIn(ctx, i); last == nil {
+			response, last = pb.NewKVClient(r.conns[i]).Range(ctx,
+				&pb.RangeRequest{Key: []byte("key/"), RangeEnd: []byte("probe0")})
+		}
+		return last == nil
+	})
+	if err != nil {
+		return fmt.Errorf("reading all keys at node %d: %w", i+1, last)
+	}
+	for _, kv := range response.Kvs {
+		// A write that timed out may still have been executed after the history's final read.
+		if missing[string(kv.Key)] == string(kv.Value) || kv.ModRevision > h.lastRevision {
+			delete(missing, string(kv.Key))
+		}
+	}
+	if len(missing) > 0 {
+		return fmt.Errorf("node %d has lost acknowledged writes: %v", i+1, missing)
+	}
+	return nil
+}

@@ -1,0 +1,188 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// warmUpTime and coolDownTime are how long the load runs before a fault, and after the recovery.
+const warmUpTime, coolDownTime = time.Second, 3 * time.Second
+
+// A round causes and ends one fault on a new cluster.
+type round struct {
+	*cluster
+	row   *row
+	tally *tally
+
+	leader  int
+	victims []int
+	details string // for the progress report
+
+	probes      atomic.Int32 // numbers the keys that probe writes
+	ackedProbes sync.Map     // holds those that were acknowledged
+}
+
+// run follows the steps that the package comment lists, and adds the outcome to the tally.
+func (r *round) run(ctx context.Context, number int) error {
+	if err := r.chooseLeader(ctx, number); err != nil {
+		return err
+	}
+	clients, closeClients := context.WithCancel(ctx)
+	defer closeClients()
+	w, err := newWorkload(clients, r.cluster)
+	if err != nil {
+		return err
+	}
+	stop := w.start(ctx, r.row.load.interval)
+	stopLoad := sync.OnceValue(func() time.Time { defer stop(); return time.Now() })
+	defer stopLoad()
+	sleep(ctx, warmUpTime)
+	if err := r.chooseVictims(ctx); err != nil {
+		return err
+	}
+
+	began := time.Now()
+	endFault, err := r.row.begin(r, ctx)
+	if err != nil {
+		return fmt.Errorf("causing the fault: %w", err)
+	}
+	sleep(ctx, r.row.length)
+	if r.row.load.alone {
+		stopLoad() // A starting process would take the CPU for longer than the pause.
+	}
+	if err := endFault(); err != nil {
+		return fmt.Errorf("ending the fault: %w", err)
+	}
+	renewals := w.renewals()
+
+	took, err := r.awaitRecovery(ctx)
+	if err != nil {
+		if r.Name == "synod" || !errors.Is(err, errNotBack) {
+			return err
+		}
+		r.note(err.Error())
+		if r.row.impact == nil {
+			return nil // The history cannot be completed, and nothing is reported from it.
+		}
+	}
+	if !r.row.load.alone {
+		sleep(ctx, coolDownTime)
+	}
+	h, err := r.checkHistory(ctx, w, began, stopLoad(), renewals)
+	if err != nil || r.Name != "synod" {
+		return err
+	}
+	closeClients()
+	if took > r.row.limit {
+		err = fmt.Errorf("the nodes were back after %.1f s, but the limit is %v", took.Seconds(),
+			r.row.limit)
+	}
+	return errors.Join(err, r.checkVotesAndData(ctx, h))
+}
+
+// checkHistory checks and counts what the clients saw. The load must have stopped.
+func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped time.Time,
+	renewals []int32,
+) (*history, error) {
+	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
+	defer cancel()
+	// The first victim may be a node of etcd that has not returned.
+	reader, t := r.Clients[(r.victims[0]+1)%r.Size()], r.tally
+	h, err := w.finish(ctx, reader)
+	if err != nil {
+		return nil, err
+	}
+	if r.row.impact != nil {
+		lost, err := w.countLostLocks(ctx, reader, renewals)
+		if err != nil {
+			return nil, err
+		}
+		pause := h.longestPause(began, stopped)
+		t.locks, t.lostLocks = t.locks+len(w.locks), t.lostLocks+lost
+		t.watches, t.pauses = t.watches+len(h.watches), append(t.pauses, pause)
+		h.countRequests(t, r.victims[0], began)
+		r.details += fmt.Sprintf("  writes paused for %v\n%s", pause.Round(time.Millisecond),
+			h.listErrors())
+	}
+	missed, repeated := t.missedEvents, t.repeatedEvents
+	h.countEvents(t, began)
+	if t.missedEvents > missed || t.repeatedEvents > repeated {
+		err = fmt.Errorf("the watches missed %d events, and repeated or reordered %d",
+			t.missedEvents-missed, t.repeatedEvents-repeated)
+	}
+	return h, errors.Join(err, h.checkLinearizable())
+}
+
+// chooseLeader moves the leadership of a mixed cluster to the other program in the first round,
+// away from it in the second, and so on.
+func (r *round) chooseLeader(ctx context.Context, number int) error {
+	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
+	defer cancel()
+	leader, err := r.Leader(ctx)
+	otherLeads := number%2 == 0 || r.row.setup.has(withPreviousLeader)
+	suits := func(i int) bool { return (r.OtherPrograms[i] != "") == otherLeads }
+	i := slices.IndexFunc(r.nodes(), suits)
+	if err != nil || suits(leader) || i < 0 {
+		return err
+	}
+	status, err := r.Clients[i].Status(ctx, r.Endpoint(i))
+	if err == nil {
+		_, err = r.Clients[leader].MoveLeader(ctx, status.Header.MemberId)
+	}
+	if err != nil {
+		return fmt.Errorf("making node %d the leader: %w", i+1, err)
+	}
+	return nil
+}
+
+func (r *round) chooseVictims(ctx context.Context) (err error) {
+	if r.leader, err = r.Leader(ctx); err != nil {
+		return err
+	}
+	for _, distance := range r.row.hits {
+		r.victims = append(r.victims, (r.leader+distance)%r.Size())
+	}
+	return nil
+}
+
+// votersExcept returns all other voters, including a witness.
+func (r *round) votersExcept(some ...int) (others []int) {
+	for i := range r.Hosts {
+		if !slices.Contains(some, i) {
+			others = append(others, i)
+		}
+	}
+	return others
+}
+
+// note adds a line below the report, unless it is already there.
+func (r *round) note(text string) {
+	line := fmt.Sprintf("%s, %s: %s", r.row.name, r.Name, text)
+	if !slices.Contains(r.row.notes, line) {
+		r.row.notes = append(r.row.notes, line)
+	}
+}
+
+// numbers converts the indexes of nodes to their numbers.
+func numbers(indexes []int) (all []int) {
+	for _, i := range indexes {
+		all = append(all, i+1)
+	}
+	return all
+}
+
+// forEach calls do for all the nodes at once, and waits for the results.
+func forEach(nodes []int, do func(i int) error) error {
+	var calls sync.WaitGroup
+	errs := make([]error, len(nodes))
+	for n, i := range nodes {
+		calls.Go(func() { errs[n] = do(i) })
+	}
+	calls.Wait()
+	return errors.Join(errs...)
+}

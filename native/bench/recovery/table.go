@@ -1,0 +1,124 @@
+package main
+
+import (
+	"context"
+	"time"
+)
+
+// A fault is one row of the table.
+type fault struct {
+	name string // for -rows and the report
+	// begin causes the fault, and returns once it has evidence that the fault has taken effect.
+	begin  func(*round, context.Context) (end func() error, err error)
+	hits   victims
+	length time.Duration
+	// limit is the longest time after the fault that Synod may need to serve at every node. It
+	// leaves room for a busy machine. The default is defaultLimit.
+	limit time.Duration
+	setup setup
+	// impact is set if the row also reports what clients noticed during the fault.
+	impact *impact
+}
+
+// victims lists the voters that a fault hits, by their distance from the leader.
+type victims []int
+
+var (
+	theLeader         = victims{0}
+	oneFollower       = victims{1}
+	twoFollowers      = victims{1, 2}
+	leaderAndFollower = victims{0, 1}
+	allThree          = victims{0, 1, 2}
+	allFive           = victims{0, 1, 2, 3, 4}
+)
+
+const (
+	sec          = time.Second
+	defaultLimit = 5 * sec
+	// slowLimit applies if a node must first restart, or notice by itself that something changed.
+	slowLimit = 15 * sec
+	// patience is how long a round waits for the nodes, so that it can report a missed limit.
+	patience = 60 * sec
+)
+
+// faults is the table of faults.
+var faults = []fault{
+	// Processes.
+	{name: "kill", begin: (*round).kill, hits: theLeader, length: 3 * sec, impact: &killImpact},
+	{name: "kill-all", begin: (*round).kill, hits: allThree, length: 2 * sec, limit: slowLimit},
+	// This freeze outlasts the TTL of the locks.
+	{name: "freeze", begin: (*round).freeze, hits: theLeader, length: 12 * sec,
+		impact: &freezeImpact},
+	{name: "freeze-follower", begin: (*round).freeze, hits: oneFollower, length: 30 * sec,
+		setup: withPasswords},
+	{name: "freeze-all", begin: (*round).freeze, hits: allThree, length: 15 * sec},
+	{name: "empty", begin: (*round).wipe, hits: oneFollower, limit: 30 * sec,
+		setup: withAutoReplace, impact: &emptyImpact},
+
+	// Full cuts. TCP retransmits after about 6, 13, 26, 53 and 107 s, so most of these cuts end
+	// long before its next attempt.
+	{name: "cut-follower", begin: (*round).isolate, hits: oneFollower, length: 60 * sec,
+		impact: &cutImpact},
+	{name: "cut-leader", begin: (*round).isolate, hits: theLeader, length: 60 * sec,
+		impact: &cutImpact},
+	{name: "cut-leader-passwords", begin: (*round).isolate, hits: theLeader, length: 15 * sec,
+		setup: withPasswords},
+	{name: "cut-all-2s", begin: (*round).isolate, hits: allThree, length: 2 * sec},
+	{name: "cut-all-8s", begin: (*round).isolate, hits: allThree, length: 8 * sec},
+	{name: "cut-all-15s", begin: (*round).isolate, hits: allThree, length: 15 * sec},
+	{name: "cut-all-30s", begin: (*round).isolate, hits: allThree, length: 30 * sec},
+	{name: "cut-all-60s", begin: (*round).isolate, hits: allThree, length: 60 * sec},
+	{name: "cut-all-tls", begin: (*round).isolate, hits: allThree, length: 15 * sec,
+		setup: withTLS | withPasswords},
+	{name: "cut-all-five", begin: (*round).isolate, hits: allFive, length: 15 * sec,
+		setup: withFiveNodes},
+	{name: "reject-leader", begin: (*round).reject, hits: theLeader, length: 30 * sec},
+
+	// Partial and one-way cuts.
+	{name: "cut-link", begin: (*round).cutLink, hits: leaderAndFollower, length: 30 * sec},
+	{name: "split-five", begin: (*round).split, hits: leaderAndFollower, length: 15 * sec,
+		setup: withFiveNodes},
+	{name: "one-way-out", begin: (*round).dropOutgoing, hits: theLeader, length: 15 * sec},
+	{name: "one-way-in", begin: (*round).dropIncoming, hits: oneFollower, length: 30 * sec},
+	{name: "one-way-dials", begin: (*round).dropDialed, hits: oneFollower, length: 15 * sec},
+
+	// Forgotten connections and new addresses.
+	{name: "forget-follower", begin: (*round).forget, hits: oneFollower, limit: slowLimit},
+	{name: "forget-all-tls", begin: (*round).forget, hits: allThree, limit: slowLimit,
+		setup: withTLS},
+	{name: "move", begin: (*round).stopAndMove, hits: oneFollower, length: 2 * sec},
+	{name: "move-tls", begin: (*round).stopAndMove, hits: oneFollower, length: 2 * sec,
+		setup: withTLS},
+	{name: "move-crashed", begin: (*round).crashAndMove, hits: theLeader, length: 2 * sec},
+
+	// Disks and space.
+	{name: "stall-leader", begin: (*round).stallDisks, hits: theLeader, length: 15 * sec},
+	{name: "stall-all", begin: (*round).stallDisks, hits: allThree, length: 8 * sec},
+	{name: "eio-follower", begin: (*round).failDisks, hits: oneFollower, length: 3 * sec,
+		limit: slowLimit},
+	{name: "eio-leader", begin: (*round).failDisks, hits: theLeader, length: 30 * sec,
+		limit: slowLimit, setup: withTLS | withPasswords},
+	{name: "eio-two", begin: (*round).failDisks, hits: twoFollowers, length: 3 * sec,
+		limit: slowLimit},
+	{name: "eio-all", begin: (*round).failDisks, hits: allThree, length: 3 * sec, limit: slowLimit},
+	{name: "full-disk", begin: (*round).fillDisks, hits: oneFollower, length: 8 * sec,
+		limit: slowLimit, setup: withSmallDisks},
+	{name: "full-disk-all", begin: (*round).fillDisks, hits: allThree, length: 8 * sec,
+		limit: slowLimit, setup: withSmallDisks},
+	{name: "full-store", begin: (*round).fillStore, hits: allThree, length: 3 * sec,
+		limit: slowLimit, setup: withSmallQuota},
+
+	// Clusters that etcd has no counterpart for. The previous release may be slow to reconnect.
+	{name: "witness-cut-leader", begin: (*round).isolate, hits: theLeader, length: 15 * sec,
+		setup: withWitness | withTLS},
+	{name: "witness-cut-link", begin: (*round).cutLink, hits: leaderAndFollower, length: 15 * sec,
+		setup: withWitness | withTLS},
+	{name: "witness-cut-all", begin: (*round).isolate, hits: leaderAndFollower, length: 30 * sec,
+		setup: withWitness | withTLS},
+	{name: "mixed-cut-all", begin: (*round).isolate, hits: allThree, length: 8 * sec,
+		limit: slowLimit, setup: withPreviousLeader},
+	{name: "mixed-kill", begin: (*round).kill, hits: theLeader, length: 3 * sec,
+		setup: withPreviousLeader | withTLS},
+	{name: "mixed-eio", begin: (*round).failDisks, hits: oneFollower, length: 3 * sec,
+		limit: slowLimit, setup: withPreviousLeader},
+}
