@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 )
 
@@ -11,7 +12,7 @@ type nodeWithCapabilities struct {
 	Node
 	synodNode *nodeAdapter // a node of this module, which offers cheaper ways to do some things
 
-	availability availability
+	period atomic.Pointer[period] // the current one; see availability.go
 
 	authProvider    Authority
 	watchSource     Follower
@@ -21,7 +22,6 @@ type nodeWithCapabilities struct {
 	compactor       compactor
 	defragmenter    defragmenter
 	catchUpReporter startupCatchUpReporter
-	troubleReporter troubleReporter
 }
 
 // compactor is a Node that frees compacted history in the background.
@@ -52,7 +52,7 @@ func newNodeWithCapabilities(n Node) *nodeWithCapabilities {
 	b.compactor, _ = n.(compactor)
 	b.defragmenter, _ = n.(defragmenter)
 	b.catchUpReporter, _ = n.(startupCatchUpReporter)
-	b.troubleReporter, _ = n.(troubleReporter)
+	b.beginPeriod(false)
 	return b
 }
 

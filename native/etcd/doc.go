@@ -75,26 +75,25 @@
 //
 // # Nodes that cannot serve
 //
-// If the result of [FromNode] has been cut off, behind or unable to write for longer than an
-// election takes, the server makes etcd's Go client try its other endpoints. Other clients are
-// turned away only if they require a leader (see redirect.go).
+// A server checks the result of [FromNode] with a linearizable read, once a second unless it leads.
+// While that read fails, the node is unavailable (see availability.go). Unless [RedirectClients]
+// turns this off, the server then treats its clients as follows (see redirect.go):
 //
-// A call that keeps coming back is admitted after 16 refusals. A node that is only behind then
-// serves it, and a node without a leader lets it wait for 4 s in each of the client's 100 attempts.
-// A write that was already waiting for a leader is refused after 4 s, and moves to another node if
-// at least 5 s of its timeout are left. Without any leader, KeepAliveOnce fails in the last 5 s of
-// its timeout, or after about 5 s if it has none, and a watch tries the other endpoints every 10 s.
-// The mechanism has these limits:
+//   - A call or stream that requires a leader fails with "no leader", whatever its client.
+//   - Any other call or watch of etcd's Go client gets an error after which that client tries its
+//     next endpoint. A call that has come back 16 times has no better endpoint, so it waits for the
+//     node to recover. The server recognizes it by its connection, request and deadline.
+//   - Other clients may not retry, so their calls wait.
 //
-//   - The node tells identical requests apart by their deadlines. If a program repeats one request
-//     more than about three times a second without a new timeout each time, some of these calls
-//     wait for 4 s before they move. With WithRequireLeader, such a write fails.
-//   - A client that makes fewer than 17 attempts, or waits 300 ms between them, is refused until
-//     the node has recovered. If that node is its only endpoint and is merely behind, it may also
-//     lose a lease with a TTL below 10 s.
-//   - Clients with leases are asked to reconnect. For a second after that, the node delays each new
-//     gRPC connection by a second. A server from [NewServer] cannot do that, so its clients may
-//     need several attempts to move their renewals, and can then lose a short lease.
+// A [Frontend] also asks Go clients with leases, or with a password and a watch that keeps coming
+// back, to reconnect. It then delays new gRPC connections by up to a second, during which these
+// clients use their other endpoints. A server from [NewServer] cannot do that, so such a stream may
+// stay at the node, as it does with etcd.
+//
+// Simpler means do not work. The Go client ignores the gRPC health service, and reconnects at once
+// after GOAWAY. Refusing connections would also end serializable reads and diagnosis. A fixed delay
+// before each refusal either slows down clients with several endpoints, or lets those with one use
+// up their 100 attempts.
 //
 // # Errors
 //

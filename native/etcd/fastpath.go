@@ -79,7 +79,7 @@ func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.kvFastPathHandler, w.call, w.startedAt = s, c, time.Now()
 	local, ok := w.decode(message, &r)
 	if !ok || lacksRequiredLeader(s.node, c.Header) ||
-		s.node.unavailable() && isRedirectable(c.Header) ||
+		s.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header)) ||
 		s.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}
@@ -216,11 +216,6 @@ func (w *kvFastPathCall) reply(message any, err error) {
 		w.hasOwnGoroutine = true
 		go w.retryInBlockingHandler()
 		return
-	}
-	if call, ok := w.call.(*rpc.Call); ok && err != nil && w.op != kv.OpRange {
-		if deadline, _ := call.Deadline(); w.shouldRetryElsewhere(call.Header, deadline, err) {
-			err = invitationToRetry(err)
-		}
 	}
 	w.metrics.endUnary(w.startedAt, err)
 	_, held := message.(*heldResponse) // only the codec releases its memory

@@ -40,15 +40,15 @@ type registeredMethod struct {
 // NewFrontend returns a frontend for node. It ignores all options except those defined in this
 // package. Stopping the frontend does not stop the node.
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
-	set := parseServerOptions(node, opts)
-	f := &Frontend{methods: map[string]registeredMethod{},
+	stopped, stop := context.WithCancel(context.Background())
+	set := parseServerOptions(stopped, node, opts)
+	f := &Frontend{methods: map[string]registeredMethod{}, stopped: stopped, stop: stop,
 		fastPath:          newKVFastPath(set.serviceBase, set.metrics.calls),
 		unaryInterceptor:  chainUnaryInterceptors(set.unaryInterceptors),
 		streamInterceptor: chainStreamInterceptors(set.streamInterceptors),
 		codec:             newProtoCodec(),
 		responses:         set.serviceBase.responses.memory,
 		limits:            set.serviceBase.limits}
-	f.stopped, f.stop = context.WithCancel(context.Background())
 	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec, Responses: f.responses,
 		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
 		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,

@@ -32,7 +32,7 @@ func (s *healthServer) Check(_ context.Context, r *healthpb.HealthCheckRequest) 
 
 func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatus {
 	if now := s.node.Status(); now.LeaderID == 0 || now.Learner || now.NotReady ||
-		s.node.stillTroubled() {
+		s.node.unavailable() {
 		return healthpb.HealthCheckResponse_NOT_SERVING
 	}
 	return healthpb.HealthCheckResponse_SERVING

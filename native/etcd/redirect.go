@@ -3,7 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -19,74 +19,26 @@ import (
 	"github.com/synodlab/synod/native/internal/rpc"
 )
 
-// This file makes clients leave a node that is unavailable; see availability.go.
-//
-// etcd's Go client sends each attempt of a call to the next of its connections, and makes up to 100
-// attempts. The node refuses a call at once, with an error that the client retries. It cannot see
-// whether the client has a better endpoint, but it can see that the same call keeps coming back. It
-// then admits the call, which waits for a leader as it would during an election. A client with one
-// endpoint thus keeps most of its attempts, and a cluster without a leader sees few of them.
-//
-// Other clients may have no retries at all, and may not reopen a stream. They are turned away only
-// if they require a leader, which says that they prefer an error to waiting.
-//
-// These alternatives do not work:
-//
-//   - After GOAWAY or a closed connection, the client connects again. Holding that connection
-//     back for more than a moment would also end serializable reads and diagnosis.
-//   - gRPC retries REFUSED_STREAM only once, and with concurrent calls the retry may reach the same
-//     node. etcd's client then fails a write. Its stream of renewals is not retried at all.
-//   - etcd's client does not use the gRPC health service.
-//   - A fixed delay before each refusal either slows down clients with several endpoints, or lets
-//     those with one run out of attempts.
+// This file makes clients leave a node that is unavailable. The package comment has an overview.
 
 const (
-	authenticatePath = "/etcdserverpb.Auth/Authenticate"
-	watchPath        = "/etcdserverpb.Watch/Watch"
-	keepAlivePath    = "/etcdserverpb.Lease/LeaseKeepAlive"
-	observePath      = "/v3electionpb.Election/Observe"
-
-	// minAdmittedTime is the least time between two attempts of a call that has been admitted.
-	minAdmittedTime = time.Second
-	// admittedStreamTime is how long a stream may stay at an unavailable node, before its client
-	// has to check again whether another node has become available.
-	admittedStreamTime = 10 * time.Second
-	// streamRetryDelay paces clients that open a new stream as soon as one is refused.
-	streamRetryDelay = 250 * time.Millisecond
+	watchPath     = "/etcdserverpb.Watch/Watch"
+	keepAlivePath = "/etcdserverpb.Lease/LeaseKeepAlive"
+	observePath   = "/v3electionpb.Election/Observe"
 )
 
 var (
-	// Even if concurrent calls make its choice of three endpoints random, only one call in 40
-	// million reaches the same node 16 times in a row. A client with one endpoint needs 0.4 s.
-	callRefusals = refusalLimit{16, 300 * time.Millisecond}
-	// The Go client's shared stream for renewals makes only one attempt every 500 ms.
-	renewalRefusals = refusalLimit{4, time.Second}
-
 	// errStreamMoved ends a stream. ErrGRPCNoLeader would make the Go client give up its watches.
 	errStreamMoved = status.Error(codes.Unavailable,
 		"synod: this node cannot serve at the moment: try another node")
-	// errRetryLogin is one of the two texts with which the Go client retries any call. The client
-	// logs in before it reopens a stream, and abandons the stream unless the login's last error is
-	// Unavailable and is not one of etcd's own.
+	// errRetryLogin has the one kind of text after which the Go client both retries a login and,
+	// once it has run out of attempts, keeps the watches for which it logs in.
 	errRetryLogin = status.Error(codes.Unavailable, "there is no connection available")
 )
 
-// isGoClient reports whether a call comes from etcd's Go client. The interceptor that sets this
-// header is also the one that retries.
+// isGoClient recognizes etcd's Go client by a header from the interceptor that retries its calls.
 func isGoClient(header func(string) string) bool {
 	return header(rpctypes.MetadataClientAPIVersionKey) != ""
-}
-
-// isRedirectable reports whether a client is turned away by an unavailable node.
-func isRedirectable(header func(string) string) bool {
-	return isGoClient(header) || requiresLeader(header)
-}
-
-// invitationToRetry returns an error that makes the Go client repeat a call that was not executed.
-// The client retries Canceled, even for a write, unless it has canceled the call itself. It
-// identifies errors by their text alone, so after its last attempt the program still sees why.
-func invitationToRetry(why error) error {
-	return status.Error(codes.Canceled, rpctypes.ErrorDesc(why))
 }
 
 // needsCluster reports whether a unary call needs more than this node's own state.
@@ -114,201 +66,175 @@ func (e serviceBase) needsCluster(ctx context.Context, method string, request an
 	return !local || code == kv.InvalidToken
 }
 
-// redirectUnary is the interceptor that turns unary calls away from an unavailable node.
+// redirectUnary is the interceptor that turns unary calls away from an unavailable node. Except for
+// a login, it invites a retry only instead of calling the handler, so no write runs twice.
 func (e serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	header, method := metadataLookupFunc(ctx), info.FullMethod
-	deadline, _ := ctx.Deadline()
-	invite := invitationToRetry
-	if method == authenticatePath {
-		invite = func(error) error { return errRetryLogin }
-	}
-	switch returns := &e.node.availability.returns; {
-	case !e.node.unavailable() || !isRedirectable(header) || !e.needsCluster(ctx, method, r):
-	case !isGoClient(header):
-		if e.node.stillTroubled() {
-			return nil, rpctypes.ErrGRPCNoLeader
-		}
-	default:
-		id := identifyCall(ctx, method, r)
-		if !returns.admit(id, callRefusals) {
-			return nil, invite(rpctypes.ErrGRPCNoLeader)
-		}
-		if !deadline.IsZero() || !isSingleCommand(method) {
-			break
-		}
-		// Without a deadline, this may be a new call with the same request. The logins for all
-		// streams of a client look alike, and are retried forever, so delay those only briefly.
-		if why := e.node.troubleReporter.trouble(); method == authenticatePath &&
-			!requiresLeader(header) && why != noTrouble && why != troubleBehind {
-			sleepUntil(ctx, time.Now().Add(streamRetryDelay))
+	header, p := metadataLookupFunc(ctx), e.node.period.Load()
+	login, isLogin := r.(*pb.AuthenticateRequest)
+	deadline, limited := ctx.Deadline()
+	mayBeForWatch := isLogin && !limited && isGoClient(header) && !requiresLeader(header)
+	switch {
+	case !p.unavailable || !e.needsCluster(ctx, info.FullMethod, r):
+		answer, err := next(ctx, r)
+		// The watch may come from a node that became unavailable just before this one.
+		if mayBeForWatch && status.Code(err) == codes.Unavailable && e.node.unavailable() {
 			return nil, errRetryLogin
 		}
-		// Let the next attempts look for another node. This also bounds the wait of a write.
-		defer returns.forget(id)
+		return answer, err
+	case requiresLeader(header):
+		return nil, rpctypes.ErrGRPCNoLeader
+	case !isGoClient(header): // it may not retry
+		return next(ctx, r)
 	}
-	began := time.Now()
-	answer, err := next(ctx, r)
-	if err != nil && isSingleCommand(method) && e.shouldRetryElsewhere(header, deadline, err) {
-		sleepUntil(ctx, began.Add(minAdmittedTime))
-		return nil, invite(err)
-	}
-	return answer, err
-}
-
-// isSingleCommand reports whether a method writes only in its last step, so that a refusal by the
-// node means that the call had no effect. Lock, for example, may fail after it has written its key.
-func isSingleCommand(method string) bool {
-	switch method {
-	case "/etcdserverpb.KV/Put", "/etcdserverpb.KV/DeleteRange", "/etcdserverpb.KV/Txn",
-		authenticatePath:
-		return true
-	}
-	return false // the Go client retries reads and the calls for leases by itself
-}
-
-// shouldRetryElsewhere reports whether a call that has failed with err should be repeated. It was
-// either waiting when the node became unavailable, or may have been mistaken for a returning call.
-// deadline is zero if the client has none.
-func (e serviceBase) shouldRetryElsewhere(header func(string) string, deadline time.Time,
-	err error) bool {
-	if !e.node.unavailable() || !isGoClient(header) || requiresLeader(header) {
-		return false
-	}
-	// If the call comes back and has to wait again, its client must still learn why it failed.
-	if wait := e.node.scaleByElectionTimeout(base.LeaderWait); !deadline.IsZero() &&
-		time.Until(deadline) < wait+minAdmittedTime {
-		return false
-	}
-	// These errors guarantee that the command was not executed, and never will be.
-	return slices.ContainsFunc([]error{ErrNoLeader, ErrNotReady, ErrAstray, ErrBehind},
-		func(refusal error) bool { return errors.Is(err, nodeErrorToGRPC(refusal)) })
-}
-
-// redirectStream is the interceptor that moves watches and lease renewals away from an unavailable
-// node. It ends running streams, and refuses new ones.
-func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc.StreamServerInfo,
-	next grpc.StreamHandler) error {
-	header, method := metadataLookupFunc(s.Context()), info.FullMethod
-	switch longLived := method == watchPath || method == keepAlivePath; {
-	case longLived && isGoClient(header):
-	case (longLived || method == observePath) && requiresLeader(header):
-		if e.node.stillTroubled() {
-			sleepUntil(s.Context(), time.Now().Add(streamRetryDelay))
-			return rpctypes.ErrGRPCNoLeader
+	returning, forget := p.returning.note(ctx, info.FullMethod, r)
+	err := rpctypes.ErrGRPCNoLeader
+	switch {
+	case mayBeForWatch && returning:
+		return (&authServer{e}).repeatLogin(ctx, login)
+	case mayBeForWatch:
+		return nil, errRetryLogin
+	case returning: // the client has no better endpoint, so let the call wait here
+		if err = e.readBarrier(ctx); err == nil {
+			return next(ctx, r)
 		}
-		return e.serveWhileAvailable(service, s, next, rpctypes.ErrGRPCNoLeader)
-	default:
+		// If no time is left to wait again, the program must still learn why the call failed.
+		wait := e.node.scaleByElectionTimeout(base.LeaderWait + time.Second)
+		if isLogin || limited && time.Until(deadline) < wait {
+			return nil, err
+		}
+		if _, read := r.(*pb.RangeRequest); !limited && !read {
+			forget() // the next attempt may be a new call; this also bounds the wait of a write
+		}
+	}
+	// The client retries Canceled, even for a write. It identifies errors by their text alone.
+	return nil, status.Error(codes.Canceled, rpctypes.ErrorDesc(err))
+}
+
+// repeatLogin answers a login that no node can serve with the token that its caller already has.
+// The Go client logs in before each stream, and the login does not say for which. Any error would
+// thus either end a watch for good, or make KeepAliveOnce try forever.
+func (s *authServer) repeatLogin(ctx context.Context, r *pb.AuthenticateRequest) (any, error) {
+	header, users := metadataLookupFunc(ctx), s.usersAndRoles()
+	token := header(rpctypes.TokenFieldNameGRPC)
+	switch caller, code := s.identifyCaller(ctx, users, header); {
+	case token == "" && users.Enabled(): // a first login, so there is no watch to lose
+		return s.Authenticate(ctx, r)
+	case s.node.briefStatus().NotReady || !s.hasCaughtUpOnce(): // its users cannot be trusted
+	case token == "":
+		return nil, rpctypes.ErrGRPCAuthNotEnabled
+	case users.Enabled() && code == kv.OK && caller.User == r.Name &&
+		s.logins.passwords.check(ctx, users.User(r.Name), r.Password) == nil:
+		return &pb.AuthenticateResponse{Header: s.currentHeader(), Token: token}, nil
+	}
+	time.Sleep(monitorTick) // the client retries without end
+	return nil, errRetryLogin
+}
+
+// redirectStream is the interceptor that ends long-lived streams at an unavailable node.
+func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+	next grpc.StreamHandler) (err error) {
+	ctx, method, scale := s.Context(), info.FullMethod, e.node.scaleByElectionTimeout
+	header := metadataLookupFunc(ctx)
+	goClient, required := isGoClient(header), requiresLeader(header)
+	if !(goClient || required) ||
+		method != watchPath && method != keepAlivePath && !(method == observePath && required) {
 		return next(service, s)
 	}
-	err := e.serveGoStream(service, s, method, next)
-	if err == errStreamMoved && isSharedRenewalStream(method, header) {
-		// The client opens its next stream after 500 ms. Its other calls may by then have made it
-		// this node's turn again, and it has only a few tries before a lease expires.
-		rpc.StepAside(s.Context())
-	}
-	return err
-}
-
-// isSharedRenewalStream reports whether a stream of the Go client is the one that renews all its
-// leases, as opposed to that of a KeepAliveOnce call.
-func isSharedRenewalStream(method string, header func(string) string) bool {
-	return method == keepAlivePath && requiresLeader(header)
-}
-
-// serveGoStream serves a stream that the Go client opens again after errStreamMoved.
-func (e serviceBase) serveGoStream(service any, s grpc.ServerStream, method string,
-	next grpc.StreamHandler) error {
-	ctx := s.Context()
-	returns := &e.node.availability.returns
-	var id callIdentity
-	if e.node.unavailable() {
-		var limit refusalLimit
-		if s, id, limit = identifyStream(s, method); !returns.admit(id, limit) {
-			// The delay varies, so that the attempts do not fall into step with other calls.
-			sleepUntil(ctx, time.Now().Add(retrySpacing+rand.N(retrySpacing)))
-			return errStreamMoved
-		}
-	}
-	err := e.serveWhileAvailable(service, s, next, errStreamMoved)
-	if err == errStreamMoved {
-		returns.forget(id)
-	}
-	// KeepAliveOnce does not count its attempts, so without a deadline it would never give up.
-	deadline, limited := ctx.Deadline()
-	if (limited || method != keepAlivePath) &&
-		e.shouldRetryElsewhere(metadataLookupFunc(ctx), deadline, err) {
-		sleepUntil(ctx, time.Now().Add(streamRetryDelay))
-		return errStreamMoved
-	}
-	return err
-}
-
-// serveWhileAvailable serves a stream, and ends it with the error why when the node becomes
-// unavailable. If the node is unavailable already, the stream may stay for admittedStreamTime.
-func (e serviceBase) serveWhileAvailable(service any, s grpc.ServerStream, next grpc.StreamHandler,
-	why error) error {
-	ctx, end := context.WithCancelCause(s.Context())
-	defer end(nil)
-	admitted := e.node.unavailable()
-	go func() {
-		if admitted {
-			sleepUntil(ctx, time.Now().Add(e.node.scaleByElectionTimeout(admittedStreamTime)))
-		}
-		select {
-		case <-ctx.Done():
-		case <-e.node.availability.whenLost():
-			end(why)
+	// ErrGRPCNoLeader is final for a Go program, so it must not come sooner than in leader.go.
+	grace := scale(maxLeaderlessTime - unavailableAfter)
+	// The Go client renews all its leases on one stream, which always requires a leader.
+	renewals := goClient && required && method == keepAlivePath
+	defer func() {
+		// A login or another call may take the turn of the healthy endpoint before each attempt.
+		p := e.node.period.Load()
+		watchStays := errors.Is(err, errStreamMoved) && method == watchPath &&
+			header(rpctypes.TokenFieldNameGRPC) != "" && time.Since(p.began) >= grace
+		if p.unavailable && ctx.Err() == nil && (renewals || watchStays) {
+			rpc.StepAside(ctx, p.ended)
 		}
 	}()
-	err := next(service, streamWithContext{s, ctx})
-	if context.Cause(ctx) == why {
-		return why
+	// The minimum age paces clients that open their next stream without a pause.
+	end := streamEnd{err: rpctypes.ErrGRPCNoLeader, minAge: 250 * time.Millisecond}
+	switch p := e.node.period.Load(); {
+	case !goClient:
+	case renewals:
+		end.grace = grace
+	case required:
+		end.grace, end.minAge = grace, scale(maxLeaderlessTime)
+	case !p.unavailable:
+		end.err = errStreamMoved
+	default:
+		// The first request identifies the stream. KeepAliveOnce also fails if it cannot send it.
+		watch := new(pb.WatchRequest)
+		var first any = watch
+		if method == keepAlivePath {
+			first = new(pb.LeaseKeepAliveRequest)
+		}
+		if err := s.RecvMsg(first); err != nil {
+			return err
+		}
+		s = &peekedStream{s, first}
+		returning, forget := p.returning.note(ctx, method, first)
+		if !returning {
+			time.Sleep(minRetryGap / 4) // KeepAliveOnce does not pause between its attempts
+			return errStreamMoved
+		}
+		defer forget()
+		end = streamEnd{err: errStreamMoved, minAge: time.Second} // enough to read some history
+		if watch.GetCreateRequest().GetStartRevision() == 0 {
+			end.minAge += scale(base.LeaderWait) // the program is blocked until the watch starts
+		}
+	}
+	if method == keepAlivePath && !required { // KeepAliveOnce fails by itself
+		return next(service, s)
+	}
+	bounded, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	go func() { cancel(end.await(bounded, e.node)) }()
+	if err = next(service, streamWithContext{s, bounded}); context.Cause(bounded) == end.err {
+		return end.err
 	}
 	return err
-}
-
-// identifyStream identifies a stream of the Go client by its first request, and returns a stream
-// that still yields that request.
-func identifyStream(s grpc.ServerStream, method string) (grpc.ServerStream, callIdentity,
-	refusalLimit) {
-	// A client has only one such stream, which may send nothing until a renewal is due.
-	if isSharedRenewalStream(method, metadataLookupFunc(s.Context())) {
-		return s, identifyCall(s.Context(), method, nil), renewalRefusals
-	}
-	peeked := &peekedStream{ServerStream: s, first: new(pb.WatchRequest)}
-	if method == keepAlivePath {
-		peeked.first = new(pb.LeaseKeepAliveRequest)
-	}
-	peeked.err = s.RecvMsg(peeked.first)
-	return peeked, identifyCall(s.Context(), method, peeked.first), callRefusals
 }
 
 // peekedStream is a stream whose first request has already been received.
 type peekedStream struct {
 	grpc.ServerStream
 	first any // nil once the handler has it
-	err   error
 }
 
 // RecvMsg implements grpc.ServerStream.
 func (s *peekedStream) RecvMsg(m any) error {
-	switch first := s.first.(type) {
-	case *pb.WatchRequest:
-		*m.(*pb.WatchRequest) = *first
-	case *pb.LeaseKeepAliveRequest:
-		*m.(*pb.LeaseKeepAliveRequest) = *first
-	default:
+	if s.first == nil {
 		return s.ServerStream.RecvMsg(m)
 	}
+	reflect.ValueOf(m).Elem().Set(reflect.ValueOf(s.first).Elem())
 	s.first = nil
-	return s.err
+	return nil
 }
 
-// sleepUntil returns at the given time, or when ctx is done.
-func sleepUntil(ctx context.Context, at time.Time) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(time.Until(at)):
+// A streamEnd says how and when an unavailable node ends a stream.
+type streamEnd struct {
+	err    error
+	grace  time.Duration // how long the node must have been unavailable
+	minAge time.Duration // how long the stream must have been open
+}
+
+// await returns s.err when the stream has to end, or nil when ctx is done.
+func (s streamEnd) await(ctx context.Context, node *nodeWithCapabilities) error {
+	for opened := time.Now(); ; {
+		var due <-chan time.Time
+		p := node.period.Load()
+		if p.unavailable {
+			due = time.After(max(s.grace-time.Since(p.began), s.minAge-time.Since(opened)))
+		}
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-due:
+			return s.err
+		case <-p.ended:
+		}
 	}
 }

@@ -2,14 +2,10 @@ package etcd
 
 import (
 	"context"
-	"log/slog"
-	"net"
 	"strconv"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
-	_ "unsafe" // for go:linkname
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,181 +13,10 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/credentials/insecure"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
-	"google.golang.org/grpc/test/bufconn"
-
-	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine/base"
 )
-
-// Every watch of etcd's client waits for this global channel, which is never closed. That would
-// stop virtual time, whereas a nil channel means the same and does not.
-//
-//go:linkname watchContextDone go.etcd.io/etcd/client/v3.valCtxCh
-var watchContextDone chan struct{}
-
-func init() { watchContextDone = nil }
-
-// troubledNode is one of several members that share a store. While it is in trouble, it reports no
-// events, and its requests wait and then fail as those of a real node do.
-type troubledNode struct {
-	*memoryNode
-	why        atomic.Value // a trouble
-	readDelay  atomic.Int64 // a time.Duration
-	writeErr   error        // the result of a write that has waited in vain
-	hasRenewed atomic.Bool
-	done       chan struct{}
-	listener   *bufconn.Listener
-}
-
-func (n *troubledNode) trouble() trouble      { return n.why.Load().(trouble) }
-func (n *troubledNode) logger() *slog.Logger  { return slog.New(slog.DiscardHandler) }
-func (n *troubledNode) Done() <-chan struct{} { return n.done }
-func (n *troubledNode) MinLeaseTTL() int64    { return 1 }
-
-func (n *troubledNode) LeaseTimeLeft(kv.Lease) time.Duration { return 0 }
-
-// isCutOff is false for a node that is behind, which still serves.
-func (n *troubledNode) isCutOff() bool { return n.trouble() == troubleNoLeader }
-
-func (n *troubledNode) awaitLeader(ctx context.Context, failure error) error {
-	for began := time.Now(); n.isCutOff() && ctx.Err() == nil; {
-		if time.Since(began) >= base.LeaderWait {
-			return failure
-		}
-		sleepUntil(ctx, time.Now().Add(50*time.Millisecond))
-	}
-	return ctx.Err()
-}
-
-func (n *troubledNode) Do(ctx context.Context, command []byte) ([]byte, error) {
-	if err := n.awaitLeader(ctx, n.writeErr); err != nil {
-		return nil, err
-	}
-	return n.memoryNode.Do(ctx, command)
-}
-
-func (n *troubledNode) Read(ctx context.Context, command []byte) ([]byte, error) {
-	sleepUntil(ctx, time.Now().Add(time.Duration(n.readDelay.Load())))
-	if err := n.awaitLeader(ctx, ErrNoLeader); err != nil {
-		return nil, err
-	}
-	return n.ReadLocal(command)
-}
-
-func (n *troubledNode) KeepAlive(ctx context.Context, ids []int64) (all []kv.Lease, _ error) {
-	n.hasRenewed.Store(true)
-	for _, id := range ids {
-		all = append(all, kv.Lease{ID: id, TTL: 10})
-	}
-	return all, n.awaitLeader(ctx, ErrNoLeader)
-}
-
-func (n *troubledNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
-	first := true
-	return n.memoryNode.Follow(ctx, func(s *kv.Store) {
-		for !first && n.isCutOff() && ctx.Err() == nil {
-			_ = n.awaitLeader(ctx, nil)
-		}
-		first = false
-		notify(s)
-	})
-}
-
-func (n *troubledNode) Status() Status {
-	s := n.memoryNode.Status()
-	if n.isCutOff() {
-		s.LeaderID = 0
-	}
-	return s
-}
-
-// troubledCluster serves three nodes over connections in memory, for tests in virtual time.
-type troubledCluster struct {
-	t        *testing.T
-	nodes    [3]*troubledNode
-	attempts atomic.Int64 // of the clients' unary calls
-}
-
-// goalTime is the time after a failure from which clients must not notice it.
-const goalTime = 5 * time.Second
-
-func inTroubledCluster(t *testing.T, test func(t *testing.T, c *troubledCluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		c, store := &troubledCluster{t: t}, newMemoryNode()
-		t.Cleanup(func() { time.Sleep(time.Minute) }) // lets the clients' goroutines end
-		for i := range c.nodes {
-			n := &troubledNode{memoryNode: store, writeErr: ErrNoLeader, done: make(chan struct{}),
-				listener: bufconn.Listen(1 << 20)}
-			n.why.Store(noTrouble)
-			c.nodes[i] = n
-			server := NewFrontend(n)
-			go server.Serve(n.listener)
-			t.Cleanup(func() { close(n.done); server.Stop() })
-		}
-		time.Sleep(time.Second)
-		test(t, c)
-	})
-}
-
-func (c *troubledCluster) dialer() grpc.DialOption {
-	return grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) {
-		return c.nodes[address[len(address)-1]-'0'].listener.DialContext(ctx)
-	})
-}
-
-// client returns etcd's Go client for the first nodes. A user makes it log in for every stream.
-func (c *troubledCluster) client(nodes int, user string) *clientv3.Client {
-	count := func(ctx context.Context, method string, in, out any, conn *grpc.ClientConn,
-		invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-		c.attempts.Add(1)
-		return invoke(ctx, method, in, out, conn, opts...)
-	}
-	client, err := clientv3.New(clientv3.Config{Logger: zap.NewNop(),
-		Username: user, Password: user,
-		Endpoints:   []string{"n:0", "n:1", "n:2"}[:nodes],
-		DialOptions: []grpc.DialOption{c.dialer(), grpc.WithChainUnaryInterceptor(count)}})
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = client.Close() })
-	synctest.Wait()
-	return client
-}
-
-// otherClient returns a plain gRPC connection to the first node.
-func (c *troubledCluster) otherClient() *grpc.ClientConn {
-	conn, err := grpc.NewClient("passthrough:///n:0", c.dialer(),
-		grpc.WithTransportCredentials(insecure.NewCredentials()))
-	require.NoError(c.t, err)
-	c.t.Cleanup(func() { _ = conn.Close() })
-	return conn
-}
-
-// fail puts the first node in trouble, and returns when it has become unavailable.
-func (c *troubledCluster) fail(why trouble) {
-	c.nodes[0].why.Store(why)
-	time.Sleep(unavailableAfter + 2*availabilityCheckInterval)
-}
-
-func (c *troubledCluster) heal() { c.nodes[0].why.Store(noTrouble) }
-
-func (c *troubledCluster) within(limit time.Duration) context.Context {
-	ctx, cancel := context.WithTimeout(c.t.Context(), limit)
-	c.t.Cleanup(cancel)
-	return ctx
-}
-
-// write writes a key directly to the store, and returns the new revision.
-func (c *troubledCluster) write(key string) int64 {
-	store := c.nodes[0].memoryNode
-	r := putFromProto(&pb.PutRequest{Key: []byte(key)})
-	_, err := store.Do(c.t.Context(), kv.AppendRequest(nil, &r))
-	require.NoError(c.t, err)
-	return store.Stats().Revision
-}
 
 func TestGoClientLeavesAnUnavailableNodeWithoutErrors(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
@@ -202,7 +27,7 @@ func TestGoClientLeavesAnUnavailableNodeWithoutErrors(t *testing.T) {
 			ctx := c.within(100 * time.Millisecond)
 			_, err := client.Put(ctx, "a", "1")
 			require.NoError(t, err)
-			_, err = client.Put(clientv3.WithRequireLeader(ctx), "a", "1")
+			_, err = client.Get(clientv3.WithRequireLeader(ctx), "a")
 			require.NoError(t, err)
 			_, err = client.Get(ctx, "a")
 			require.NoError(t, err)
@@ -210,7 +35,7 @@ func TestGoClientLeavesAnUnavailableNodeWithoutErrors(t *testing.T) {
 			require.NoError(t, err)
 			time.Sleep(25 * time.Millisecond)
 		}
-		require.EqualValues(t, 2*rounds, c.nodes[0].commandCount(), "each write is executed once")
+		require.EqualValues(t, rounds, c.nodes[0].commandCount(), "each write is executed once")
 	})
 }
 
@@ -232,43 +57,46 @@ func TestRepeatedWriteWithoutADeadlineDoesNotFail(t *testing.T) {
 	})
 }
 
-func TestWaitingWriteIsRetriedOnlyIfItWasNotExecuted(t *testing.T) {
-	for failure, retried := range map[error]bool{ErrNoLeader: true, ErrUnknownOutcome: false} {
+func TestWriteThatHasReachedTheNodeIsNeverRetried(t *testing.T) {
+	for _, failure := range []error{ErrNoLeader, ErrUnknownOutcome} {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 			client := c.client(1, "")
 			c.nodes[0].writeErr = failure
 			c.nodes[0].why.Store(troubleNoLeader)
-			time.AfterFunc(base.LeaderWait+time.Second, c.heal)
 			_, err := client.Put(c.within(time.Minute), "a", "1")
-			require.Equal(t, retried, err == nil, err)
-			require.Equal(t, retried, c.attempts.Load() > 1)
+			require.ErrorContains(t, err, failure.Error())
+			require.EqualValues(t, 1, c.attempts.Load())
 		})
 	}
 }
 
 func TestWatchesAndLeasesMoveWithoutLoss(t *testing.T) {
-	for _, user := range []string{"", "ann"} {
-		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+	for _, why := range []trouble{troubleNoLeader, troubleLeaderLink} {
+		withEachClient(t, []int{2, 3, 5}, func(t *testing.T, c *troubledCluster,
+			client *clientv3.Client) {
 			var watches []clientv3.WatchChan
 			var leases []<-chan *clientv3.LeaseKeepAliveResponse
-			client := c.client(3, user)
-			// With and without a login, each kind of stream reaches every node in turn.
-			for _, ctx := range []context.Context{t.Context(),
-				clientv3.WithRequireLeader(t.Context())} {
-				for range c.nodes {
-					watches = append(watches, clientv3.NewWatcher(client).Watch(ctx, "a"))
-				}
-				for range c.nodes {
-					lease := clientv3.NewLease(client)
-					defer lease.Close()
-					renewals, err := lease.KeepAlive(ctx, 1)
+			for i := range 10 {
+				if i == 5 { // with two endpoints, the logins have all taken the same one's turn
+					_, err := client.Get(t.Context(), "a")
 					require.NoError(t, err)
-					<-renewals
-					leases = append(leases, renewals)
 				}
+				watches = append(watches, clientv3.NewWatcher(client).Watch(t.Context(), "a"))
+			}
+			for i := range 10 {
+				if i == 5 {
+					_, err := client.Get(t.Context(), "a")
+					require.NoError(t, err)
+				}
+				lease := clientv3.NewLease(client)
+				defer lease.Close()
+				renewals, err := lease.KeepAlive(t.Context(), 1)
+				require.NoError(t, err)
+				<-renewals
+				leases = append(leases, renewals)
 			}
 			time.Sleep(3 * time.Second) // the next renewal is almost due
-			c.nodes[0].why.Store(troubleNoLeader)
+			c.nodes[0].why.Store(why)
 			revision := c.write("a")
 			time.Sleep(goalTime)
 			for _, w := range watches {
@@ -281,6 +109,114 @@ func TestWatchesAndLeasesMoveWithoutLoss(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestWatchWithAPasswordAndTwoEndpointsMoves(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client := c.client(2, "root")
+		c.fail(troubleNoLeader)
+		watch := client.Watch(c.within(goalTime), "a", clientv3.WithRev(c.write("b")))
+		c.write("a")
+		require.Len(t, (<-watch).Events, 1)
+	})
+}
+
+func TestCallsThatRequireALeaderEndWithoutOne(t *testing.T) {
+	withEachClient(t, []int{1, 2, 3, 5}, func(t *testing.T, c *troubledCluster,
+		client *clientv3.Client) {
+		required := clientv3.WithRequireLeader(t.Context())
+		watch := client.Watch(required, "a")
+		renewals, err := client.KeepAlive(required, 1)
+		require.NoError(t, err)
+		<-renewals
+		c.setAll(troubleNoLeader)
+		time.Sleep(maxLeaderlessTime - leaderCheckInterval)
+		require.Empty(t, watch, "a short outage ends nothing")
+		began := time.Now()
+		_, err = client.Put(required, "a", "1")
+		require.ErrorIs(t, err, rpctypes.ErrNoLeader)
+		require.Zero(t, time.Since(began))
+		_, open := <-renewals
+		require.False(t, open)
+		require.Positive(t, time.Since(began))
+		require.ErrorIs(t, new(<-watch).Err(), rpctypes.ErrNoLeader)
+		require.LessOrEqual(t, time.Since(began), time.Second)
+
+		began = time.Now()
+		require.ErrorIs(t, new(<-client.Watch(required, "a")).Err(), rpctypes.ErrNoLeader)
+		_, err = client.Get(required, "a")
+		require.ErrorIs(t, err, rpctypes.ErrNoLeader)
+		require.Less(t, time.Since(began), 7*time.Second)
+	})
+}
+
+func TestKeepAliveOnceEndsWithoutALeaderWhileAWatchWaits(t *testing.T) {
+	withEachClient(t, []int{1, 2, 3, 5}, func(t *testing.T, c *troubledCluster,
+		client *clientv3.Client) {
+		watch := client.Watch(t.Context(), "a")
+		c.nodes[0].why.Store(troubleNoLeader)
+		time.Sleep(time.Second) // nodes do not all notice an outage at the same time
+		c.setAll(troubleNoLeader)
+		limit := 11 * time.Second // the first call may wait both to log in and to renew
+		for range 2 {
+			for _, ctx := range []context.Context{t.Context(), c.within(time.Hour)} {
+				began := time.Now()
+				_, err := client.KeepAliveOnce(ctx, 1)
+				require.ErrorIs(t, err, rpctypes.ErrNoLeader)
+				require.Less(t, time.Since(began), limit)
+				limit = 6 * time.Second
+			}
+		}
+		c.setAll(noTrouble)
+		c.write("a")
+		time.Sleep(500 * time.Millisecond)
+		require.Len(t, watch, 1)
+		require.Len(t, (<-watch).Events, 1)
+	})
+}
+
+// KeepAliveOnce gives up with io.EOF if its stream ends before it has sent its request.
+func TestSingleRenewalIsRefusedOnlyAfterItsRequest(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		leases := pb.NewLeaseClient(c.client(1, "").ActiveConnection())
+		c.fail(troubleNoLeader)
+		stream, err := leases.LeaseKeepAlive(t.Context())
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		require.NoError(t, stream.Send(&pb.LeaseKeepAliveRequest{ID: 1}))
+		_, err = stream.Recv()
+		require.ErrorIs(t, err, errStreamMoved)
+	})
+}
+
+func TestUnavailableNodeRepeatsOnlyACorrectLoginWithItsOwnToken(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client, stranger := c.client(1, "root"), c.client(1, "")
+		_, err := client.UserAdd(t.Context(), "bob", "bob")
+		require.NoError(t, err)
+		c.fail(troubleNoLeader)
+		logsIn := func(client *clientv3.Client, user, password string) bool {
+			_, err := client.Authenticate(t.Context(), user, password)
+			return err == nil
+		}
+		assert.True(t, logsIn(client, "root", "root"))
+		assert.False(t, logsIn(client, "root", "wrong"))
+		assert.False(t, logsIn(client, "bob", "bob"))
+		assert.False(t, logsIn(stranger, "root", "root"))
+		time.Sleep(7 * time.Minute)
+		assert.False(t, logsIn(client, "root", "root"), "the token has expired")
+	})
+}
+
+func TestNodeTurnsNobodyAwayIfRedirectionIsOff(t *testing.T) {
+	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+		client := c.client(1, "")
+		c.fail(troubleNoLeader)
+		_, err := client.Put(t.Context(), "a", "1")
+		require.ErrorIs(t, err, rpctypes.ErrNoLeader)
+		require.EqualValues(t, 1, c.attempts.Load())
+		require.Zero(t, c.nodes[0].reads.Load())
+	}, RedirectClients(false))
 }
 
 // Two calls between its attempts would bring the stream of renewals back to the same node of three.
@@ -297,7 +233,7 @@ func TestRenewalsMoveAtTheFirstAttemptInSpiteOfOtherCalls(t *testing.T) {
 					n.why.Store(troubleNoLeader)
 				}
 			}
-			time.Sleep(unavailableAfter + 2*availabilityCheckInterval)
+			time.Sleep(maxLeaderlessTime + 2*monitorTick)
 			for range calls {
 				_, err := client.Get(t.Context(), "a", clientv3.WithSerializable())
 				require.NoError(t, err)
@@ -370,7 +306,7 @@ func TestClientWithOneEndpointStillLearnsThatThereIsNoLeader(t *testing.T) {
 		default:
 			require.Fail(t, "the renewals have not ended")
 		}
-		for _, limit := range []time.Duration{5 * time.Second, 20 * time.Second} {
+		for _, limit := range []time.Duration{6 * time.Second, 20 * time.Second} {
 			_, err = client.Put(c.within(limit), "a", "1")
 			require.ErrorIs(t, err, rpctypes.ErrNoLeader)
 			_, err = client.KeepAliveOnce(c.within(limit), 1)
@@ -421,7 +357,7 @@ func TestAdmittedWatchLooksForAnotherNodeAgain(t *testing.T) {
 		time.Sleep(goalTime)
 		c.nodes[2].why.Store(noTrouble)
 		c.write("a")
-		time.Sleep(admittedStreamTime + time.Second)
+		time.Sleep(3 * time.Second)
 		for _, w := range watches {
 			require.Len(t, w, 1)
 		}
@@ -442,17 +378,22 @@ func TestUnavailableNodeStillServesItsOwnState(t *testing.T) {
 		require.EqualValues(t, 3, c.attempts.Load(), "nothing is refused")
 		history := <-client.Watch(c.within(time.Second), "a", clientv3.WithRev(revision))
 		require.Len(t, history.Events, 1)
+		created := <-clientv3.NewWatcher(client).Watch(c.within(2*goalTime), "a",
+			clientv3.WithCreatedNotify())
+		require.True(t, created.Created)
 	})
 }
 
-func TestNodeThatIsBehindServesAClientWithOneEndpoint(t *testing.T) {
+func TestRecoveryEndsTheDelayOfNewConnections(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
-		client := c.client(1, "ann")
-		c.fail(troubleBehind)
-		_, err := client.Put(c.within(time.Second), "a", "1")
+		client := c.client(1, "")
+		_, err := client.KeepAlive(t.Context(), 1)
 		require.NoError(t, err)
-		require.Greater(t, c.attempts.Load(), int64(callRefusals.count))
-		_, err = client.KeepAliveOnce(c.within(time.Minute), 1)
+		synctest.Wait()
+		c.nodes[0].why.Store(troubleNoLeader)
+		time.Sleep(maxLeaderlessTime + monitorTick)
+		c.heal()
+		_, err = client.Put(c.within(2*monitorTick), "a", "1")
 		require.NoError(t, err)
 	})
 }
@@ -469,7 +410,7 @@ func TestOtherClientsAreTurnedAwayOnlyIfTheyRequireALeader(t *testing.T) {
 			return w
 		}
 		plain, strict := watch(t.Context()), watch(required)
-		c.fail(troubleBehind)
+		c.fail(troubleLeaderLink)
 		_, err := strict.Recv()
 		require.ErrorIs(t, err, rpctypes.ErrGRPCNoLeader)
 		require.Equal(t, rpctypes.ErrGRPCNoLeader.Error(),
@@ -482,6 +423,7 @@ func TestOtherClientsAreTurnedAwayOnlyIfTheyRequireALeader(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, healthpb.HealthCheckResponse_NOT_SERVING, health.Status)
 
+		time.AfterFunc(time.Second, c.heal)
 		_, err = pb.NewKVClient(conn).Put(t.Context(), put)
 		require.NoError(t, err)
 		event, err := plain.Recv()
@@ -493,30 +435,39 @@ func TestOtherClientsAreTurnedAwayOnlyIfTheyRequireALeader(t *testing.T) {
 	})
 }
 
-func TestNodeIsUnavailableFromAfterAnElectionUntilItHasCaughtUp(t *testing.T) {
+func TestNodeIsUnavailableOnlyWhileItsReadsFail(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		n := c.nodes[0]
-		b := newNodeWithCapabilities(n)
-		b.monitorAvailability()
-		after := func(why trouble, wait time.Duration) bool {
+		// during reports whether the node is unavailable at any time while it has a trouble.
+		during := func(why trouble, wait time.Duration) (ever bool) {
 			n.why.Store(why)
-			time.Sleep(wait + time.Millisecond)
-			return b.unavailable()
+			for range wait / monitorTick {
+				time.Sleep(monitorTick)
+				ever = ever || n.unavailable()
+			}
+			c.heal()
+			time.Sleep(2 * monitorTick)
+			assert.False(t, n.unavailable(), "it returns at once")
+			return ever
 		}
-		assert.False(t, after(troubleNoLeader, 2*time.Second), "the first election")
-		assert.False(t, after(troubleBehind, 300*time.Millisecond), "its first catch-up")
-		assert.False(t, after(noTrouble, time.Second))
-		assert.False(t, after(troubleNoLeader, time.Second), "a later election")
-		assert.True(t, after(troubleNoLeader, time.Second))
-		n.readDelay.Store(int64(time.Minute))
-		assert.True(t, after(noTrouble, 10*time.Second), "it has a leader, but reads time out")
-		n.readDelay.Store(int64(2 * time.Second))
-		assert.False(t, after(noTrouble, 7*time.Second), "reads are merely slow")
-		assert.True(t, after(troubleBehind, availabilityCheckInterval))
+		assert.False(t, during(noTrouble, 10*time.Second))
+		assert.EqualValues(t, 11, n.reads.Load())
+		assert.False(t, during(troubleNoLeader, time.Second), "an election")
+		assert.True(t, during(troubleNoLeader, 2*time.Second))
+		assert.True(t, during(troubleLeaderLink, time.Minute))
+		assert.True(t, during(troubleCannotSend, 9*time.Second))
+		assert.False(t, during(troubleHarmless, 20*time.Second))
+		assert.False(t, during(troubleBusy, 20*time.Second))
+		n.readDelay.Store(int64(6 * time.Second))
+		assert.False(t, during(noTrouble, 20*time.Second), "reads are merely slow")
+		n.setLeader(n.Status().MemberID)
+		n.reads.Store(0)
+		assert.False(t, during(noTrouble, 20*time.Second))
+		assert.Zero(t, n.reads.Load(), "a leader does not check itself")
 	})
 }
 
-// This test covers the node's real status, and a write that waits on the fast path.
+// This test covers the node's real status and reads, and the fast path.
 func TestWriteAtARealNodeOutlastsTheLossOfAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newThreeNodeCluster(t)
@@ -528,24 +479,15 @@ func TestWriteAtARealNodeOutlastsTheLossOfAQuorum(t *testing.T) {
 	require.NoError(t, err)
 	defer client.Close()
 	c.stop(2, 3)
-	require.Eventually(t, func() bool {
-		return n.Status().LeaderID == 0 && base.LoadOf(n.Node).LeaderSilent()
-	}, time.Minute, 10*time.Millisecond)
-	require.NotEqual(t, noTrouble, n.trouble())
-	failures := &base.LoadOf(n.Node).Counters.Failed
-	before, written := failures.Load(), make(chan error, 1)
+	unavailable := server.fastPath.methods["/etcdserverpb.KV/Put"].node.unavailable
+	require.Eventually(t, unavailable, time.Minute, 10*time.Millisecond)
+	require.True(t, n.impaired())
+	written := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 	defer cancel()
 	go func() { _, err := client.Put(ctx, "a", "1"); written <- err }()
-	// The monitor may be late on a busy machine, so do not depend on it.
-	time.Sleep(100 * time.Millisecond)
-	lost := make(chan struct{})
-	close(lost)
-	server.fastPath.methods["/etcdserverpb.KV/Put"].node.availability.lost.Store(&lost)
-	require.Eventually(t, func() bool { return failures.Load() > before }, time.Minute,
-		10*time.Millisecond)
+	time.Sleep(time.Second)
 	c.start(2, 3)
 	require.NoError(t, <-written)
-	require.Eventually(t, func() bool { return n.trouble() == noTrouble }, time.Minute,
-		10*time.Millisecond)
+	require.Eventually(t, func() bool { return !unavailable() }, time.Minute, 10*time.Millisecond)
 }

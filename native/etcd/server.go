@@ -36,7 +36,7 @@ const (
 // NewServer returns a gRPC server for node that is ready for Serve. opts, such as TLS credentials,
 // are added to the server's own options. Stopping the server does not stop the node.
 func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
-	set := parseServerOptions(node, opts)
+	set := parseServerOptions(context.Background(), node, opts)
 	own := []grpc.ServerOption{
 		grpc.MaxRecvMsgSize(set.serviceBase.limits.maxMessageBytes()),
 		grpc.MaxSendMsgSize(math.MaxInt32),
@@ -67,15 +67,29 @@ type serverSettings struct {
 	streamInterceptors    []grpc.StreamServerInterceptor
 }
 
-func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
+// RedirectClients returns an option for NewServer and NewFrontend that says whether a node that
+// cannot serve sends its clients to other nodes. That is the default. Otherwise their requests wait
+// and fail at that node, as they do with etcd.
+func RedirectClients(on bool) grpc.ServerOption { return redirectOption{on: on} }
+
+type redirectOption struct {
+	grpc.EmptyServerOption
+	on bool
+}
+
+// parseServerOptions returns a server's settings, and monitors its node until ctx is done.
+func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption) serverSettings {
 	set := serverSettings{watchProgressInterval: defaultWatchProgressInterval,
 		metrics: newServerMetrics()}
 	var logins Logins
 	var limits Limits
+	redirect := true
 	for _, o := range opts {
 		switch o := o.(type) {
 		case watchProgressOption:
 			set.watchProgressInterval = o.interval
+		case redirectOption:
+			redirect = o.on
 		case Logins:
 			logins = o
 		case Limits:
@@ -87,7 +101,9 @@ func parseServerOptions(node Node, opts []grpc.ServerOption) serverSettings {
 	e := newServiceBase(node, logins)
 	e.limits = limits
 	set.serviceBase = e
-	e.node.monitorAvailability()
+	if monitored, ok := node.(monitoredNode); ok && redirect {
+		go e.node.monitorAvailability(ctx, monitored)
+	}
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
 		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)

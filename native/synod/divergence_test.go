@@ -116,3 +116,31 @@ func TestRestoreRefusesAnOutvotedSurvivor(t *testing.T) {
 	require.NoError(t, os.Remove(verdict))
 	require.Contains(t, requireExit(t, cli.ExitBad, restore...), "add --accept-loss")
 }
+
+func TestOutvotedNodeServesNobodyWithOrWithoutRedirection(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newDivergedCluster(t, 3)
+	verdict := filepath.Join(c.dataDir(3), storage.VerdictFile)
+	c.eventually("the verdict", func() bool { _, err := os.Stat(verdict); return err == nil })
+	for _, flag := range []string{"--redirect-clients=false", "--redirect-clients"} {
+		c.kill(3)
+		c.start(3, flag)
+		client := c.client(3)
+		watch := make(chan clientv3.WatchResponse, 1)
+		go func() { watch <- <-client.Watch(t.Context(), "greeting", clientv3.WithRev(1)) }()
+		for _, op := range []clientv3.Op{clientv3.OpGet("greeting", clientv3.WithSerializable()),
+			clientv3.OpGet("greeting"), clientv3.OpPut("other", "")} {
+			ctx, cancel := context.WithTimeout(t.Context(), waitLimit)
+			_, err := client.Do(ctx, op)
+			cancel()
+			require.ErrorContains(t, err, node.ErrAstray.Error(), flag)
+		}
+		require.Empty(t, watch, flag)
+	}
+	all := c.client()
+	for range 2 * clusterSize {
+		_, err := all.Put(t.Context(), "other", "")
+		require.NoError(t, err)
+	}
+}

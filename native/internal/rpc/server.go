@@ -47,7 +47,8 @@ type Server struct {
 	mu             sync.Mutex
 	conns          map[*conn]struct{}
 	stopped        bool
-	steppedAsideAt time.Time // of the latest call of StepAside
+	steppedAsideAt time.Time       // of the latest call of StepAside
+	recovered      <-chan struct{} // the argument of that call
 	connGoroutines sync.WaitGroup
 }
 

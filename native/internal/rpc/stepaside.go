@@ -21,8 +21,8 @@ const (
 //
 // The server cannot tell which new connection is that client's, so it delays all that arrive during
 // that second. StepAside does nothing on such a connection while it is new, or if the call belongs
-// to another kind of server.
-func StepAside(ctx context.Context) {
+// to another kind of server. Closing recovered ends the delay early.
+func StepAside(ctx context.Context, recovered <-chan struct{}) {
 	s, ok := grpc.ServerTransportStreamFromContext(ctx).(transportStream)
 	if !ok {
 		return
@@ -32,7 +32,7 @@ func StepAside(ctx context.Context) {
 		return
 	}
 	c.server.mu.Lock()
-	c.server.steppedAsideAt = time.Now()
+	c.server.steppedAsideAt, c.server.recovered = time.Now(), recovered
 	c.server.mu.Unlock()
 	c.drain()
 }
@@ -40,10 +40,14 @@ func StepAside(ctx context.Context) {
 // delayHandshake waits if a client has just been told to step aside.
 func (c *conn) delayHandshake() {
 	c.server.mu.Lock()
-	recent := time.Since(c.server.steppedAsideAt) < stepAsideTime
+	recent, recovered := time.Since(c.server.steppedAsideAt) < stepAsideTime, c.server.recovered
 	c.server.mu.Unlock()
 	if recent {
 		c.delayedAt = time.Now()
-		time.Sleep(stepAsideTime)
+		select {
+		case <-time.After(stepAsideTime):
+		case <-recovered:
+			c.delayedAt = time.Time{} // the next fault must be able to move this client
+		}
 	}
 }

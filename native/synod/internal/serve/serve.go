@@ -39,6 +39,7 @@ type serveFlags struct {
 	httpListenAddr, peerHTTPAddrs          string
 	metricsURLs, allowedHTTPHosts          []string
 	playgroundURL                          string
+	redirectClients                        bool
 	serveKVOverHTTP, pprof                 bool
 
 	tls                              tlsFlags
@@ -178,6 +179,9 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.DurationVar(&f.watchProgressInterval, "watch-progress", 5*time.Second,
 		"`DURATION` between progress notifications on an idle watch that requests them; "+
 			"Kubernetes needs 5s or less")
+	flags.BoolVar(&f.redirectClients, "redirect-clients", true,
+		"send clients to other nodes while this node cannot serve; with =false, their requests "+
+			"wait and fail here, as with etcd")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
 		"`FILE` with the secret for connecting to the cluster's witness")
 	flags.StringVar(&f.recordingFile, "record", "",
@@ -248,7 +252,8 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	p := &serverConfig{httpListenAddr: f.httpListenAddr, inheritSockets: f.inheritSockets,
 		pprof: f.pprof, playgroundURL: f.playgroundURL, allowedHTTPHosts: f.allowedHTTPHosts,
 		watchProgressInterval: f.watchProgressInterval, serveKVOverHTTP: f.serveKVOverHTTP,
-		featureLevel: f.storeLimits.requiredFeatureLevel(),
+		featureLevel:    f.storeLimits.requiredFeatureLevel(),
+		redirectClients: f.redirectClients,
 		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.publicMembersAndAlarms,
 			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}
 	var err error

@@ -44,6 +44,7 @@ type serverConfig struct {
 	playgroundURL         string
 	allowedHTTPHosts      []string // additional host names of this machine
 	serveKVOverHTTP       bool     // the HTTP port also serves /kv
+	redirectClients       bool
 	watchProgressInterval time.Duration
 	authOptions           etcd.Logins
 	tls                   serverTLS
@@ -206,7 +207,7 @@ func (p *serverConfig) hostNames() []string {
 
 func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
-	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts,
+	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.RedirectClients(p.redirectClients),
 		etcd.WatchProgress(p.watchProgressInterval), p.authOptions, p.requestLimits)
 	registerAdminServices(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
