@@ -256,8 +256,9 @@ soak-tests: build systems wasm-core allocations
 	.ci/setup npm wasm/npm/deno
 	$(built) go test -timeout 60m ./wasm/...
 
-## soak-clients: run `make programs differential`, and the tests of Kubernetes, etcd and a Node client
+## soak-clients: run `make programs differential`, and the tests of Kubernetes, etcd and its clients
 soak-clients: programs differential
+	.ci/goclients/run
 	.ci/kubernetes/run
 	.ci/setup npm .ci/etcd3
 	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
