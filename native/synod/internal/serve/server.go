@@ -207,7 +207,8 @@ func (p *serverConfig) hostNames() []string {
 
 func (s *server) serve(p *serverConfig) {
 	counts := etcd.NewMetrics()
-	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts, etcd.RedirectClients(p.redirectClients),
+	s.grpc = etcd.NewFrontend(etcd.FromNode(s.node), counts,
+		etcd.RedirectClients(p.redirectClients),
 		etcd.WatchProgress(p.watchProgressInterval), p.authOptions, p.requestLimits)
 	registerAdminServices(s.grpc, adminBackend{s.node})
 	mux := http.NewServeMux()
