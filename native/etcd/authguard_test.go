@@ -193,7 +193,8 @@ func TestWebSocketAndJSONAPIsCheckCredentials(t *testing.T) {
 
 func TestFeatureLevelIsRaisedOnlyAsFarAsNeeded(t *testing.T) {
 	t.Parallel()
-	n, ctx := newReplica(t, nil), metadata.AppendToOutgoingContext(t.Context(), "token", "old")
+	n := newReplicaAtLevel(t, nil, -1)
+	ctx := metadata.AppendToOutgoingContext(t.Context(), "token", "old")
 	u := &authFixture{serve(t, n), t, n}
 	level := func() uint16 {
 		store, _, err := n.(storeCopier).State()

@@ -82,5 +82,6 @@
 //
 // A command that older nodes could not execute requires a higher cluster feature level, and fails
 // with [ErrOlderNode] while such a node is a member. Once the level is raised, an older program is
-// refused with a [LevelError]. Package kv explains how to assign a level to a new feature.
+// refused with a [LevelError]. Package kv explains how to assign a level to a new feature. A new
+// cluster begins at Config.InitialLevel.
 package node

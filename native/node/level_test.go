@@ -21,7 +21,7 @@ func TestFeatureLevelRisesWhenNeededAndSupportedByAll(t *testing.T) {
 	knows := map[paxos.NodeID]uint16{1: next, 2: next, 3: kv.Level, 4: kv.Level}
 	c := newCluster(t, 3, func(c *Config) {
 		c.SnapshotBytes, c.Join = 16<<10, c.Node == 4
-		c.maxFeatureLevel = knows[c.Node]
+		c.maxFeatureLevel, c.InitialLevel = knows[c.Node], -1
 	})
 	c.startAll()
 	leader := c.leader()

@@ -51,6 +51,7 @@ func Open(c Config) (*Node, error) {
 	n.machine.onBatchApplied = n.metrics.observeApply
 	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
 	m := &runningStateMachine{stateMachine: n.machine, node: n,
+		initialLevel:    uint16(max(cmp.Or(c.InitialLevel, DefaultInitialLevel), 0)),
 		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level)}
 	if n.engine, err = engine.Open(cfg, m); err != nil {
 		return nil, err

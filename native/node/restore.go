@@ -19,17 +19,17 @@ func NewBuilder() *kv.Builder {
 // Restore creates the data directory of a new cluster whose initial state is s, which must have
 // been built with NewBuilder. This node is the only voter. Other nodes can join it and be added
 // with Change. The cluster gets a new ID, so nodes of any other cluster cannot take part, even if
-// they have the same state.
+// they have the same state. Config.InitialLevel applies when the directory is first opened.
 //
 // Restore uses Dir, Cluster, Node and Limits from c, and the settings for how files are written.
 // Peers may be nil; otherwise it is saved as the addresses of the nodes that will join. The
 // directory must not contain a log. If Restore fails or ctx is canceled, a node will refuse to
 // start from the incomplete directory.
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
-	files := map[string][]byte{}
+	files := map[string][]byte{storage.RestoredFile: nil}
 	if len(c.Peers) > 0 {
 		files[peer.AddressesFile] = peer.AddressesOf(c.Peers)
 	}
 	snapshot := storeSnapshotWriter{s.Clone(), func(int64) {}}
-	return storage.Create(ctx, c.engineConfig(), 1, snapshot, files)
+	return storage.Create(ctx, c.engineConfig(), storage.RestoredSlot, snapshot, files)
 }

@@ -11,10 +11,12 @@ type runningStateMachine struct {
 	*stateMachine
 	node            *Node
 	maxFeatureLevel uint16 // the highest supported feature level
+	initialLevel    uint16
 }
 
 var _ interface {
 	base.QuickMachine
+	base.InitialLeveler
 	base.NoteSharer
 	base.SpaceLimiter
 	base.DivergenceHandler
@@ -26,6 +28,9 @@ func (m *runningStateMachine) Format() base.Format {
 	f.Level = m.maxFeatureLevel
 	return f
 }
+
+// InitialLevel implements base.InitialLeveler.
+func (m *runningStateMachine) InitialLevel() uint16 { return m.initialLevel }
 
 // Note implements base.NoteSharer.
 func (m *runningStateMachine) Note(downtime paxos.Time) []byte {

@@ -31,7 +31,7 @@ func putOfSize(key string, size int) kv.Request {
 func TestExhaustedQuotaStopsWritesOnAllNodes(t *testing.T) {
 	t.Parallel()
 	quota := map[paxos.NodeID]int64{1: 11_000, 2: 0, 3: -1}
-	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes = quota[c.Node] })
+	c := newCluster(t, 3, func(c *Config) { c.QuotaBytes, c.InitialLevel = quota[c.Node], -1 })
 	c.startAll()
 	c.leader()
 	for i := range 9 {
@@ -111,7 +111,7 @@ func TestRepeatedDivergenceRaisesOneAlarm(t *testing.T) {
 // is normally 2 GiB and applies at feature level 0.
 func TestOutgrowingTheBuiltInSizeLimitRaisesTheFeatureLevel(t *testing.T) {
 	t.Parallel()
-	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes = 1 << 40 })
+	c := newCluster(t, 1, func(c *Config) { c.QuotaBytes, c.InitialLevel = 1<<40, -1 })
 	c.startAll()
 	c.leader()
 	n := c.nodes[1]

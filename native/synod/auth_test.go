@@ -50,7 +50,7 @@ func TestUsersSurviveDiskLossAndLeaderChanges(t *testing.T) {
 	c, ctx := newTLSCluster(t), t.Context()
 	start := func(number int) {
 		c.start(number, append(c.tlsFlags("node-"+strconv.Itoa(number)), "--snapshot-mib", "1",
-			"--bcrypt-cost", "4")...)
+			"--bcrypt-cost", "4", "--initial-feature-level", "0")...)
 	}
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	for i := range 3 {

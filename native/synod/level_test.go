@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -29,7 +31,7 @@ func (c *processCluster) awaitLevelOutput(number int, text string, args ...strin
 
 func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 	t.Parallel()
-	c := newProcessCluster(t, "--election", "400ms")
+	c := newProcessCluster(t, "--election", "400ms", "--initial-feature-level", "0")
 	c.startAll()
 	put(t, c.client(3), "k", "v")
 	require.NoError(t, c.stop(3))
@@ -51,25 +53,56 @@ func TestFeatureLevelCanBeRaisedOnlyWhileAllVotersRun(t *testing.T) {
 	require.JSONEq(t, fmt.Sprintf(`{"level": 0, "max_level": %d}`, kv.Level), out)
 
 	c.start(3)
+	c.eventually("a healthy status with advice", func() bool {
+		out, _, code := run(t, "status", "--endpoint", c.addrs[0].client)
+		return code == 0 && strings.Contains(out, "synod level raise 4")
+	})
 	c.awaitLevelOutput(1, "cannot downgrade", "raise", "4")
 	c.awaitLevelOutput(3, "feature level 4;")
 	out, code := c.runLevel(3, "raise", "2")
 	require.Zero(t, code, out)
 	require.Contains(t, out, "feature level 4;")
+	out, _, _ = run(t, "status", "--endpoint", c.addrs[0].client)
+	require.NotContains(t, out, "synod level raise")
 }
 
-func TestSizeLimitRaisesTheFeatureLevelOnlyRightAfterARestore(t *testing.T) {
+func TestInitialFeatureLevelAppliesOnlyRightAfterARestore(t *testing.T) {
 	t.Parallel()
-	for firstLimit, want := range map[string]string{"1024": "level 4;", "128": "level 2;"} {
+	for first, want := range map[string]string{"4": "level 4;", "0": "level 2;"} {
 		c := newProcessCluster(t)
 		_, log, code := run(t, "restore", etcdSnapshotPath(t), "--data-dir", c.dataDir(1),
 			"--cluster", "test")
 		require.Zero(t, code, log)
-		for _, limit := range []string{firstLimit, "1024"} {
-			c.start(1, "--max-txn-ops", limit)
+		for _, level := range []string{first, "4"} {
+			c.start(1, "--initial-feature-level", level)
 			put(t, c.client(1), "k", "v")
 			c.awaitLevelOutput(1, want)
 			require.NoError(t, c.stop(1))
 		}
+	}
+}
+
+func TestClusterFoundedWithAnEarlierReleaseBeginsAtALevelThatItSupports(t *testing.T) {
+	t.Parallel()
+	for _, r := range testenv.Releases(t, "0.1") {
+		t.Run(r.Version, func(t *testing.T) {
+			lower := map[string]string{"0.1": "level 0;", "0.2": "level 3;"}
+			want := cmp.Or(lower[r.Version], "level 4;")
+			old := buildReleased(t, r.Version)
+			c := newProcessCluster(t, "--election", "400ms")
+			c.programs[1], c.programs[2] = old, old
+			c.startAll()
+			put(t, c.client(1), "k", "v")
+			c.awaitLevelOutput(1, want)
+			// Roll node 1 back, and then upgrade all nodes.
+			for i, program := range []string{old, "", "", ""} {
+				number := i%3 + 1
+				require.NoError(t, c.stop(number))
+				c.programs[number-1] = program
+				c.start(number)
+				put(t, c.client(number), "k", "v")
+			}
+			c.awaitLevelOutput(1, want)
+		})
 	}
 }

@@ -87,7 +87,11 @@ func TestSizeLimitRaisedAtBootstrapAppliesWhileANodeIsDown(t *testing.T) {
 func TestSizeLimitAloneDoesNotRaiseAnExistingClustersFeatureLevel(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
-	c.startAll()
+	c.start(1)
+	c.start(2, "--initial-feature-level", "0")
+	c.start(3)
+	put(t, c.client(1), "k", "v")
+	put(t, c.client(3), "k", "v")
 	for number := 2; number <= 3; number++ {
 		put(t, c.client(number), "k", "v")
 		require.NoError(t, c.stop(number))

@@ -156,7 +156,8 @@ func (f *revertFixture) undo(output string) {
 func TestRevertUndoesAMistakeAndNothingElse(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	f, ctx := newRevertFixture(t, "", "--max-txn-ops", "50"), t.Context()
+	f := newRevertFixture(t, "", "--max-txn-ops", "50", "--initial-feature-level", "0")
+	ctx := t.Context()
 	ok := func(_ any, err error) { t.Helper(); require.NoError(t, err) }
 	f.fill(300)
 	const hostile = "/app/\x1b[2J\xff\n"

@@ -22,7 +22,7 @@ func TestHelloEncodingRoundTrips(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, want, got)
 	}
-	h.Version, h.Messages = Version, 1
+	h.Version, h.Messages, h.InitialLevelBelow = Version, 1, 3
 	later := append(appendHelloFieldHeader(h.AppendTo(nil), 99, 3), "new"...)
 	got, err := DecodeHello(later)
 	require.NoError(t, err, "a field of a later version is passed over")

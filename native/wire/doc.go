@@ -91,6 +91,7 @@
 //	5    1        revision of the message format that the node understands
 //	6    17 each  where the sender and its connected peers listen: node number (1), and IPv6
 //	              address or IPv4-mapped address (16)
+//	7    2        a new cluster must begin below this feature level
 //
 // After the handshake, messages travel in frames:
 //

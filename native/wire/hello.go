@@ -77,6 +77,8 @@ type Hello struct {
 	// including the sender. Unused entries at the end are zero. All entries are zero if the sender
 	// does not know its history.
 	Writers [MaxWriters]Writer
+	// InitialLevelBelow, if it is not 0, asks that a new cluster begin below this feature level.
+	InitialLevelBelow uint16
 
 	// Certificate is the sender's verified TLS certificate, or nil without TLS. Peers sets it from
 	// the connection; it is not part of the encoding.
@@ -104,6 +106,7 @@ const (
 	helloKeyIncarnationHistory = 4 // 16 bytes each
 	helloKeyMessageFormat      = 5 // 1 byte
 	helloKeyLocations          = 6 // 17 bytes each
+	helloKeyInitialLevelBelow  = 7 // 2 bytes
 
 	helloFieldHeaderBytes = 4
 	incarnationEntryBytes = 16
@@ -133,6 +136,9 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	dst = le.AppendUint64(appendHelloFieldHeader(dst, helloKeyIncarnation, 8), h.Incarnation)
 	dst = le.AppendUint16(appendHelloFieldHeader(dst, helloKeyFeatureLevel, 2), h.Level)
 	dst = append(appendHelloFieldHeader(dst, helloKeyConnPurpose, 1), byte(h.Purpose))
+	if below := h.InitialLevelBelow; below != 0 {
+		dst = le.AppendUint16(appendHelloFieldHeader(dst, helloKeyInitialLevelBelow, 2), below)
+	}
 	if h.Messages != 0 {
 		dst = append(appendHelloFieldHeader(dst, helloKeyMessageFormat, 1), h.Messages)
 	}
@@ -207,6 +213,8 @@ func (h *Hello) decodeFields(b []byte) bool {
 			h.Incarnation = le.Uint64(value)
 		case key == helloKeyFeatureLevel && len(value) == 2:
 			h.Level = le.Uint16(value)
+		case key == helloKeyInitialLevelBelow && len(value) == 2:
+			h.InitialLevelBelow = le.Uint16(value)
 		case key == helloKeyConnPurpose && len(value) == 1 && Purpose(value[0]) <= ForBulk:
 			h.Purpose = Purpose(value[0])
 		case key == helloKeyIncarnationHistory && h.decodeIncarnationHistory(value):
@@ -214,7 +222,7 @@ func (h *Hello) decodeFields(b []byte) bool {
 			h.Messages = value[0]
 		case key == helloKeyLocations && len(value)%locationBytes == 0:
 			h.locations = string(value)
-		case key <= helloKeyLocations:
+		case key <= helloKeyInitialLevelBelow:
 			return false
 		}
 		b = b[helloFieldHeaderBytes+len(value):]

@@ -51,6 +51,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onBatchClientsUnblocked, cfg.MemoryBytes
 	n.loop = l
 	l.memberRemovals.load()
+	l.storage.LoadRestored()
 	if err = l.replayLog(); err == nil {
 		l.network, err = cfg.Env.NewNetwork(n.networkConfig())
 	}
@@ -129,6 +130,8 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.memberChanges.OnTransfer = l.onManualTransfer
 	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
+	l.initialLevel = &initialLevel{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
+		storage: l.storage, roster: l.roster, proposals: l.proposals}
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.statusReporter.Priority = l.leaderPolicy.Priority

@@ -52,6 +52,7 @@ type eventLoop struct {
 	leaderPolicy *placement.Policy
 
 	catchUp        *catchUpBuffer
+	initialLevel   *initialLevel
 	memberRemovals *memberRemovalTracker
 	lowSpace       *lowSpaceTracker
 	leaderOutages  *leaderOutageTracker
@@ -198,6 +199,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	if now >= l.nextTickAt {
 		l.replica.Tick(now)
 	}
+	levelRises := l.initialLevel.advance(now)
 	// Processing the output may unblock more requests, so repeat while it does. Newly chosen slots
 	// let the leader propose more commands, and a confirmed batch of reads lets the next batch
 	// start.
@@ -213,7 +215,9 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	if l.bootstrap.Announce() {
 		l.peers.Reconnect()
 	}
-	if l.readiness.Check() {
+	// A founder becomes ready only at the initial level, so that its first client has all features.
+	if !levelRises && l.readiness.Check() {
+		l.initialLevel.onReady(now)
 		l.reportStatusAt = 0
 	}
 }
@@ -443,6 +447,7 @@ func (l *eventLoop) startReplica() {
 	l.bootstrap.Begin(l.storage.Genesis)
 	l.replica.Start(l.currentTurn.Now)
 	l.proposals.NewClient()
+	l.initialLevel.begin(l.currentTurn.Now, base.Closed(l.readiness.Reached()))
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()
 	l.applyNewConfiguration()

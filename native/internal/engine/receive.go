@@ -50,8 +50,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 	// A node that was removed from the cluster may still send data to this node, but its requests
 	// are ignored.
 	if l.peers.Excluded().Has(p.from) && f.Kind != frame.SnapshotPiece && f.Kind != frame.Removed {
-		// It may have asked for its own removal, and lost the answer when the nodes reconnected at
-		// a new feature level.
+		// It may have asked for its own removal, and lost the answer with a connection.
 		if f.Kind == frame.Change {
 			l.memberChanges.RepeatAnswer(p.from, f.ID)
 		}

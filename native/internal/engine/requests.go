@@ -176,8 +176,6 @@ func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 		if err != nil {
 			return err
 		}
-		// Go straight to the target level instead of raising it step by step. Each raise makes all
-		// nodes reconnect, which briefly interrupts their communication.
 		if _, err := n.Do(ctx, n.cfg.Codec.LevelCommand(level)); err != nil {
 			return err
 		}

@@ -97,6 +97,7 @@ var filePurposes = map[string]string{
 	"SUMMARY-2":             "the second copy of the summary",
 	"REMOVALS":              "member removals that are not in the log yet",
 	"RESTORING":             "marks a restored directory that no node has opened yet",
+	storage.RestoredFile:    "marks a restored directory whose cluster has not started yet",
 	"TERM":                  "the highest term reported to clients",
 	"QUOTA":                 "marks that the quota includes overhead",
 }

@@ -62,3 +62,10 @@ func TestInvalidCertificateIsAClaimOnlyForTheNodeThatItNames(t *testing.T) {
 		require.Equal(t, want, r.TakeClaims().Has(3), name)
 	}
 }
+
+func TestRisingLevelClosesConnectionsOnlyAfterAnOlderNodeWasAdmitted(t *testing.T) {
+	r := newRosterWithVoter(t)
+	require.NoError(t, r.CheckPeer(wire.Hello{Node: 3, Level: 2}))
+	require.False(t, r.raiseFeatureLevel(2))
+	require.True(t, r.raiseFeatureLevel(3))
+}

@@ -31,12 +31,13 @@ func NewFeatureLevel(c base.Context, p *Peers, r *Roster) *FeatureLevel {
 func (f *FeatureLevel) Follow(level uint16, where string) {
 	if level > f.current {
 		f.current = level
-		f.roster.raiseFeatureLevel(level)
+		olderAdmitted := f.roster.raiseFeatureLevel(level)
 		notice.Log(f.cfg.Logger, "the cluster uses a feature level that older versions do not "+
 			"support; they can no longer take part", slog.Int("level", int(level)),
 			slog.String("says", where))
-		if f.peers.network != nil {
-			f.peers.Reconnect() // an older node may already be connected
+		// Reconnecting pauses writes, so do it only if an older node may still be connected.
+		if olderAdmitted && f.peers.network != nil {
+			f.peers.Reconnect()
 		}
 	}
 }
@@ -79,11 +80,39 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	return nil
 }
 
-// raiseFeatureLevel sets the feature level that a node must support to be admitted.
-func (r *Roster) raiseFeatureLevel(level uint16) {
+// raiseFeatureLevel sets the feature level that a node must support to be admitted. It reports
+// whether a node without that level has been admitted, whose connections the caller must close.
+func (r *Roster) raiseFeatureLevel(level uint16) (olderAdmitted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.featureLevel = level
+	if olderAdmitted = r.lowestAdmittedLevel < level; olderAdmitted {
+		r.lowestAdmittedLevel = level
+	}
+	return olderAdmitted
+}
+
+// InitialLevel returns the highest feature level that every founder accepts for a new cluster, and
+// that every known node supports. If a founder has not connected yet, known is false, and the level
+// is only an upper bound.
+func (r *Roster) InitialLevel(founders paxos.NodeSet) (level uint16, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	level, known = r.ownHello.Level, true
+	for id := range paxos.NodeID(paxos.MaxNodes) {
+		h := &r.peerHellos[id]
+		if id == r.cfg.Node {
+			h = &r.ownHello
+		}
+		if h.Node == 0 {
+			known = known && !founders.Has(id)
+			continue
+		}
+		if level = min(level, h.Level); founders.Has(id) && h.InitialLevelBelow != 0 {
+			level = min(level, h.InitialLevelBelow-1)
+		}
+	}
+	return level, known
 }
 
 // SupportedLevel returns the feature level in a node's last handshake, or 0 if it has never

@@ -3,6 +3,7 @@ package peer
 import (
 	"encoding/hex"
 	"fmt"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -24,6 +25,7 @@ type Roster struct {
 	bootstrapped         bool                    // the cluster has been bootstrapped
 	members              paxos.Members           // the newest configuration, after bootstrap
 	featureLevel         uint16                  // feature level that the cluster uses
+	lowestAdmittedLevel  uint16                  // no connected node supports less
 	addresses            [paxos.MaxNodes]knownAddresses
 	peerHellos           [paxos.MaxNodes]wire.Hello
 	peerLogEnds          [paxos.MaxNodes]durableLogEnd // as each voter has last reported
@@ -36,11 +38,15 @@ type Roster struct {
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
 // the process.
 func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
-	return &Roster{cfg: c, initialNodes: c.Peers, ownHello: wire.Hello{
+	r := &Roster{cfg: c, initialNodes: c.Peers, ownHello: wire.Hello{
 		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
 		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
 		Level: c.Codec.Format().Level, Messages: frame.Revision,
-	}}
+	}, lowestAdmittedLevel: math.MaxUint16}
+	if m, ok := c.Codec.(base.InitialLeveler); ok && m.InitialLevel() < r.ownHello.Level {
+		r.ownHello.InitialLevelBelow = m.InitialLevel() + 1
+	}
+	return r
 }
 
 // OwnHello returns this node's handshake. Once the node has durably joined a cluster, the handshake
@@ -102,6 +108,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 		return fmt.Errorf("disk %s of node %d claims incarnation %d, which belongs to disk %s",
 			shortDiskID(h.Disk), h.Node, h.Life, shortDiskID(m.Disk))
 	}
+	r.lowestAdmittedLevel = min(r.lowestAdmittedLevel, h.Level)
 	return nil
 }
 

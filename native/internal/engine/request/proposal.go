@@ -171,15 +171,20 @@ func (k *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
 	}
 }
 
-// AddNoops queues no-op commands whose only purpose is to use up slots. They may be forwarded to
-// any leader, and InternalIdle reports false until they have ended.
+// AddNoops calls AddForAnyLeader with no-op commands, whose only purpose is to use up slots.
 func (k *Proposals) AddNoops(count int) {
-	for noop := k.cfg.Codec.NoopCommand(); count > 0; count-- {
-		k.clients.Commands.Add(1)
-		p := &Proposal{command: noop}
-		k.Add([]*Proposal{p})
-		k.internalCommands = append(k.internalCommands, p)
+	for range count {
+		k.AddForAnyLeader(k.cfg.Codec.NoopCommand())
 	}
+}
+
+// AddForAnyLeader queues a command of the engine itself. It may be forwarded to any leader, and
+// InternalIdle reports false until it has ended.
+func (k *Proposals) AddForAnyLeader(command []byte) {
+	k.clients.Commands.Add(1)
+	p := &Proposal{command: command}
+	k.Add([]*Proposal{p})
+	k.internalCommands = append(k.internalCommands, p)
 }
 
 // InternalIdle reports whether the state machine may propose more commands of its own. Its earlier

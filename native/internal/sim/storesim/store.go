@@ -21,7 +21,14 @@ import (
 
 // Run simulates the key-value store with one seed.
 func Run(seed uint64, o sim.Options) *sim.Result {
-	return sim.Run(seed, o, func(w *sim.World) sim.Service { return newKVWorkload(w) })
+	return sim.Run(seed, o, func(w *sim.World) sim.Service {
+		s := newKVWorkload(w).(*kvWorkload)
+		// A third of the runs begin at level 0, like the clusters of earlier releases.
+		if seed%3 != 0 {
+			s.initialLevel = node.DefaultInitialLevel
+		}
+		return s
+	})
 }
 
 // kvWorkload implements sim.Writer.
@@ -30,6 +37,7 @@ type kvWorkload struct {
 	linearizabilityChecker *sim.Ledger
 	historyRetention       time.Duration // how long nodes retain old revisions; 0 means forever
 	sendsLargeRequests     bool          // some requests are too large for one log entry
+	initialLevel           int           // as in node.Config
 
 	referenceStore      *kv.Store
 	expectedWatchEvents []kv.Event // all events, including those that the nodes have compacted
@@ -48,6 +56,7 @@ func newKVWorkload(w *sim.World) sim.Writer {
 		referenceStore:     reference,
 		historyRetention:   sim.Pick(w.Random, 0, 0, 3*time.Second),
 		sendsLargeRequests: w.Chance(3),
+		initialLevel:       -1, // scripts and damage cases begin with an empty log
 		nextWatchPosition:  kv.Position{Revision: 1},
 		eventsByKey:        map[string][]kv.Event{}, leases: map[int64]*trackedLease{},
 		watchers: map[*sim.Process]*watcher{}}
@@ -57,7 +66,8 @@ func (s *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.historyRetention}
+		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.historyRetention,
+		InitialLevel: s.initialLevel}
 	base.SetOverride(&config, adjust)
 	n, err := node.Open(config)
 	if err == nil {
@@ -101,7 +111,8 @@ func (s *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bo
 	for _, e := range events {
 		s.expectedWatchEvents = append(s.expectedWatchEvents, e)
 		s.eventsByKey[string(e.KV.Key)] = append(s.eventsByKey[string(e.KV.Key)], e)
-		if !e.Delete && e.KV.Key[0] != churnPrefix {
+		// Only the key that a node writes to free a full store has no value.
+		if !e.Delete && e.KV.Key[0] != churnPrefix && len(e.KV.Value) > 0 {
 			digits, _, _ := bytes.Cut(e.KV.Value, []byte(" "))
 			tag, _ := strconv.Atoi(string(digits))
 			s.linearizabilityChecker.Executed(tag, uint64(e.KV.Mod))

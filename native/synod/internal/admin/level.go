@@ -27,9 +27,9 @@ func LevelCommand() *cobra.Command {
 		Short: "Show or raise the feature level of a running cluster",
 		Long: `Show the feature level of a running cluster, as the node at --endpoint knows it.
 
-A cluster raises its level when it first uses a feature that needs a higher one, such as a user or
-a transaction above the default limits. That request is refused while a voter is down. To avoid
-this, raise the level in advance with 'synod level raise'.
+A new cluster begins at level 4. An older cluster raises its level when it first uses a feature that
+needs a higher one, such as a user or an alarm. That request is refused while a voter is down. To
+avoid this, raise the level in advance with 'synod level raise'.
 
 The exit code is 0 on success, 1 if the request was refused or its outcome is unknown, and 2 if an
 argument is invalid.`,

@@ -198,7 +198,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 const noSpaceAdvice = `do not compact yet, because that removes the old values
 either raise --quota-backend-bytes on every node, and run the same command again,
 or run 'synod backup FILE', compact at that backup's revision, and continue with --backup FILE
-(if there is no alarm and nothing has been written since the mistake, first write any key,
+(at feature level 0, if nothing has been written since the mistake, first write any key,
 because the compaction otherwise frees no space)`
 
 // howToContinue returns the advice after a run that err has stopped.

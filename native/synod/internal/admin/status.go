@@ -265,7 +265,29 @@ func (s *clusterStatus) diagnose() {
 		s.Notes = append(s.Notes, healthFinding{0, "the nodes run different versions",
 			"finish the upgrade"})
 	}
+	s.recommendLevel()
 	s.Healthy = len(s.Problems) == 0
+}
+
+// recommendLevel adds a note if the cluster lacks features that a new one would have.
+func (s *clusterStatus) recommendLevel() {
+	level := -1
+	for i := range s.Nodes {
+		switch n := &s.Nodes[i]; {
+		case n.Witness || !n.Up || n.Error != "":
+		case n.Self == nil || n.Self.NoStore || n.Self.MaxLevel < node.DefaultInitialLevel:
+			return // this node may not support the level
+		case n.Self.Ready:
+			level = max(level, int(n.Self.Level))
+		}
+	}
+	if level >= 0 && level < node.DefaultInitialLevel {
+		s.Notes = append(s.Notes, healthFinding{0,
+			fmt.Sprintf("the cluster is at feature level %d, so it lacks some features while a "+
+				"voter is down", level),
+			fmt.Sprintf("unless you still need release 0.1 or 0.2, run this while all voters are "+
+				"up: synod level raise %d", node.DefaultInitialLevel)})
+	}
 }
 
 func (s *clusterStatus) countVoters() (up, all int) {

@@ -58,7 +58,7 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	}
 	// Check the cluster name only for a new directory. An existing directory has stored its name,
 	// and the node rejects any other.
-	if IsNewDirectory(dir) {
+	if isNewDirectory(dir) {
 		if why := describeUnexpandedShellSyntax(cluster); why != "" {
 			return fmt.Errorf("--cluster %q %s", cluster, why)
 		}
@@ -66,8 +66,8 @@ func CheckDirectory(dir string, number int, cluster string, window int) error {
 	return CheckNewPath(dir)
 }
 
-// IsNewDirectory reports whether no node has used a data directory yet.
-func IsNewDirectory(dir string) bool {
+// isNewDirectory reports whether no node has used a data directory yet.
+func isNewDirectory(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, "DISK"))
 	return err != nil
 }

@@ -283,11 +283,7 @@ func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
 // createKVDataDir creates the data directory of a new cluster that holds s.
 func (f *restoreFlags) createKVDataDir(c *cobra.Command, config node.Config, s *kv.Store) error {
 	return f.createDataDir(c, func(ctx context.Context) error {
-		if err := node.Restore(ctx, config, s); err != nil {
-			return err
-		}
-		// The feature level also depends on the limits, which only `synod serve` is given.
-		return cli.MarkRestored(f.dir)
+		return node.Restore(ctx, config, s)
 	})
 }
 

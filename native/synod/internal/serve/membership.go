@@ -15,9 +15,6 @@ const (
 	// removedNodeGracePeriod is how long a removed node may still answer its requests in flight.
 	// One of them may be the request for the removal.
 	removedNodeGracePeriod = request.ChangeGrace + time.Second
-	// bootstrapElectionTimeouts is the number of election timeouts for which a cluster counts as
-	// new.
-	bootstrapElectionTimeouts = 5
 )
 
 // awaitNodeStatus waits until the node's status meets a condition. It returns false if ctx ends
@@ -52,27 +49,5 @@ func (s *server) refuseClientsWhileRemoved(ctx context.Context) {
 		late.Stop()
 		s.clientHTTPServer.SetKeepAlivesEnabled(true)
 		clients.Refuse(false)
-	}
-}
-
-// raiseInitialFeatureLevel raises the feature level if this node, which started with an empty or
-// newly restored directory, bootstraps a cluster. All voters are running at that time, whereas the
-// first request that needs the level may come while one is down.
-func (s *server) raiseInitialFeatureLevel(ctx context.Context, level uint16,
-	election time.Duration) {
-	if !s.awaitNodeStatus(ctx, func(now node.Status) bool { return now.Ready }) {
-		return
-	}
-	// A disk that joins an existing cluster is not a voter of the first configuration.
-	if now := s.node.Status(); !now.Votes || now.Era != 1 {
-		return
-	}
-	// Give up soon. If a voter runs an older release, its later upgrade must not raise the level.
-	ctx, cancel := context.WithTimeout(ctx, bootstrapElectionTimeouts*election)
-	defer cancel()
-	raise := func(node.Status) bool { return s.node.UseLevel(ctx, level) == nil }
-	if !s.awaitNodeStatus(ctx, raise) {
-		s.log.Warn("the raised limits are not in effect yet; the first request that needs them " +
-			"succeeds only if all voters are running and support them")
 	}
 }

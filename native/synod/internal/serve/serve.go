@@ -252,7 +252,6 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	p := &serverConfig{httpListenAddr: f.httpListenAddr, inheritSockets: f.inheritSockets,
 		pprof: f.pprof, playgroundURL: f.playgroundURL, allowedHTTPHosts: f.allowedHTTPHosts,
 		watchProgressInterval: f.watchProgressInterval, serveKVOverHTTP: f.serveKVOverHTTP,
-		featureLevel:    f.storeLimits.requiredFeatureLevel(),
 		redirectClients: f.redirectClients,
 		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.publicMembersAndAlarms,
 			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}

@@ -37,8 +37,7 @@ type serverConfig struct {
 	httpListenAddr        string // the value of --http-listen
 	pprof                 bool
 	requestLimits         etcd.Limits
-	featureLevel          uint16 // the feature level that the limits and the quota need
-	inheritSockets        bool   // the parent process has opened the sockets
+	inheritSockets        bool // the parent process has opened the sockets
 	advertiseClientURLs   []string
 	peerHTTPAddrs         map[paxos.NodeID]string
 	playgroundURL         string
@@ -114,7 +113,6 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	p.node.HTTPAddress = s.listenAddresses(webUIListener)
 	s.traceStream = p.newTraceStream()
 	p.node.Feed = s.traceStream
-	isNew := cli.IsNewDirectory(p.node.Dir)
 	var err error
 	if s.node, err = s.openNode(ctx, &p.node); err != nil {
 		return nil, errors.Join(err, s.closeListeners())
@@ -123,9 +121,6 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
 	go s.refuseClientsWhileRemoved(ctx)
-	if restored := cli.ClearRestored(p.node.Dir); (isNew || restored) && p.featureLevel > 0 {
-		go s.raiseInitialFeatureLevel(ctx, p.featureLevel, p.node.Election)
-	}
 	if files := p.tls.peerCerts; files != nil {
 		// Peer connections stay open indefinitely, so a revocation has to close them.
 		go files.WatchRevocations(ctx, s.node.Reconnect)

@@ -16,11 +16,11 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// storeLimitFlags limit the size of requests, of the store and of its history. Those that etcd
-// has too have the same names.
+// storeLimitFlags limit the store's features, its size, its history and its requests. Those that
+// etcd has too have the same names.
 type storeLimitFlags struct {
 	quotaBytes, maxRequestBytes      cli.Size
-	maxTxnOps                        int
+	maxTxnOps, initialLevel          int
 	maxWriteWork                     time.Duration
 	compactionMode, historyRetention string
 }
@@ -45,6 +45,9 @@ func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.historyRetention, "auto-compaction-retention", "0",
 		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number "+
 			"of hours (of revisions in revision mode); 0 disables automatic compaction")
+	flags.IntVar(&f.initialLevel, "initial-feature-level", node.DefaultInitialLevel,
+		"feature `LEVEL` at which a new or restored cluster begins; use 0 if nodes of release 0.1 "+
+			"or 0.2 must join later; it has no effect on an existing cluster")
 }
 
 // requestLimits validates and returns the request limits.
@@ -59,18 +62,6 @@ func (f *storeLimitFlags) requestLimits() (etcd.Limits, error) {
 	return l, nil
 }
 
-// requiredFeatureLevel returns the feature level that a cluster needs in order to use these limits
-// in full.
-func (f *storeLimitFlags) requiredFeatureLevel() uint16 {
-	switch {
-	case f.maxRequestBytes > kv.MaxCommandBytes || f.maxTxnOps > kv.MaxTxnOps:
-		return kv.LargeLevel
-	case f.quotaBytes < 0 || f.quotaBytes > node.DefaultQuotaBytes:
-		return 1 // at level 0, the store has a size limit of its own
-	}
-	return 0
-}
-
 // applyToNodeConfig validates the flags that the node enforces, and copies them into c.
 func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 	c.QuotaBytes, c.MemoryBytes = int64(f.quotaBytes), sysmem.Limit()
@@ -78,6 +69,11 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 		return fmt.Errorf("--max-write-work %v: must not be negative", f.maxWriteWork)
 	}
 	c.MaxWriteWork = cmp.Or(f.maxWriteWork, -1)
+	if f.initialLevel < 0 || f.initialLevel > kv.Level {
+		return fmt.Errorf("--initial-feature-level %d: must be from 0 to %d", f.initialLevel,
+			kv.Level)
+	}
+	c.InitialLevel = cmp.Or(f.initialLevel, -1)
 	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
 	kept, notTime := time.ParseDuration(f.historyRetention)
 	switch f.compactionMode {

@@ -1,0 +1,93 @@
+package engine
+
+import (
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/apply"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/recording"
+	"github.com/synodlab/synod/native/internal/engine/request"
+	"github.com/synodlab/synod/native/internal/engine/storage"
+)
+
+// newClusterPeriod is how long a cluster counts as new, once a node has found it to be new.
+const newClusterPeriod = paxos.Time(10 * time.Minute)
+
+// initialLevel raises a new cluster to the highest feature level that all its founders accept, with
+// the ordinary command in the log. That cannot be undone, so a node needs one of these proofs that
+// its cluster is new:
+//
+//   - This process created a disk that is among the founders. The cluster cannot be older.
+//   - The directory was restored, and has executed nothing since.
+//   - The disk is among the founders, and finds no writes when it catches up for the first time.
+//     This covers a restart between the bootstrap and the command.
+//
+// A disk that joins later is never a founder, and an upgraded one has caught up before.
+type initialLevel struct {
+	cfg        *base.Config
+	replica    *recording.Replica
+	applyQueue *apply.Queue
+	storage    *storage.Storage
+	roster     *peer.Roster
+	proposals  *request.Proposals
+
+	mayBeNew  bool       // this disk is a founder, and has never caught up
+	newUntil  paxos.Time // the cluster counts as new until then
+	proposeAt paxos.Time // the earliest time for the next attempt; 0 until a leader is known
+}
+
+// begin is called when the replica starts. wasReady reports whether the disk has ever held the
+// cluster's complete state.
+func (k *initialLevel) begin(now paxos.Time, wasReady bool) {
+	log := k.storage.Log
+	if _, ok := k.cfg.Codec.(base.InitialLeveler); !ok ||
+		k.storage.Genesis.Founders[k.cfg.Node] != paxos.DiskID(log.ID()) {
+		return
+	}
+	k.mayBeNew = !wasReady
+	// Some earlier releases use a restored directory without removing the marker.
+	if log.Status().Created || k.storage.Restored && k.replica.Prefix() <= storage.RestoredSlot {
+		k.newUntil = now + newClusterPeriod
+	} else {
+		k.storage.ClearRestored()
+	}
+}
+
+// onReady is called when the disk has caught up for the first time.
+func (k *initialLevel) onReady(now paxos.Time) {
+	if state := &k.applyQueue.Summary; k.mayBeNew && state.Revision <= 1 && state.Level == 0 {
+		k.newUntil = now + newClusterPeriod
+	}
+	k.mayBeNew = false
+}
+
+// advance proposes the level if that is due. It reports whether the level is about to rise.
+func (k *initialLevel) advance(now paxos.Time) (rising bool) {
+	if now >= k.newUntil {
+		return false
+	}
+	// A founder that has stopped since its handshake does not delay the level.
+	era := k.replica.Era()
+	level, known := k.roster.InitialLevel(era.Members.Voters())
+	if era.Era != 1 || k.applyQueue.Summary.Level >= level {
+		k.mayBeNew, k.newUntil = false, 0
+		k.storage.ClearRestored()
+		return false
+	}
+	if !known || k.replica.LiveLeader() == paxos.NoNode {
+		return known
+	}
+	// One command is enough, so a follower waits for the leader's. It cannot rely on that command,
+	// because the leader may run an earlier release.
+	pause := 2 * paxos.Time(k.cfg.Beat)
+	if k.proposeAt == 0 && k.replica.Role() != paxos.Leader {
+		k.proposeAt = now + pause
+	}
+	if now >= k.proposeAt && k.proposals.InternalIdle() {
+		k.proposeAt = now + pause
+		k.proposals.AddForAnyLeader(k.cfg.Codec.LevelCommand(level))
+	}
+	return true
+}
