@@ -139,7 +139,7 @@ func (storeCodec) Describe(command []byte) string {
 	case kv.OpLevel:
 		return "raise the feature level to " + strconv.Itoa(int(r.Level))
 	case kv.OpAlarm:
-		if r.Clear != (kv.Alarms{}) {
+		if r.Clear != (kv.Alarms{}) && r.Clear != r.Raise {
 			return "clear " + formatAlarms(r.Clear)
 		}
 		return "raise " + formatAlarms(r.Raise)

@@ -106,18 +106,19 @@ type compactionSchedule struct {
 	keepRevisions int64      // the number of revisions to retain
 	keepPeriod    paxos.Time // the period to retain, or 0
 
-	nextCheckAt         paxos.Time // when dueRevision must be called next
-	lastRevision        int64      // the last compaction revision that dueRevision returned
-	lastCompactedAt     paxos.Time // when it did so, or when this node started
-	firstKeepPeriodOver bool       // the first period is over
-	sampledRevisions    []int64    // the revisions sampled during the period, oldest first
-	interval            paxos.Time // between two compactions
+	nextCheckAt      paxos.Time // when dueRevision must be called next
+	lastRevision     int64      // the last compaction revision that dueRevision returned
+	nextCompactionAt paxos.Time // the earliest time for the next periodic compaction
+	interval         paxos.Time // between two compactions
+
+	samples    revisionSamples // they cover keepPeriod
+	nextSaveAt paxos.Time      // when to save them
+	resumed    bool            // some are from an earlier process, and this one has not led yet
 }
 
 func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
 	s := compactionSchedule{keepRevisions: c.KeepRevisions, keepPeriod: paxos.Time(c.KeepFor),
-		nextCheckAt:     paxos.Never,
-		lastCompactedAt: now}
+		nextCheckAt: paxos.Never}
 	switch {
 	case s.keepPeriod > 0:
 		s.interval, s.nextCheckAt = min(s.keepPeriod, maxCompactionInterval), now
@@ -127,9 +128,18 @@ func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
 	return s
 }
 
+func (s *compactionSchedule) enabled() bool { return s.keepPeriod > 0 || s.keepRevisions > 0 }
+
+func (s *compactionSchedule) sampleInterval() paxos.Time {
+	return s.interval / revisionSamplesPerInterval
+}
+
 // dueRevision returns the revision to compact at now, or 0 if no compaction is due. It must be
 // called by s.nextCheckAt at the latest.
 func (s *compactionSchedule) dueRevision(now paxos.Time, revision int64, leads bool) int64 {
+	if s.resumed && leads { // the node may restart again before its next regular check
+		s.resumed, s.nextCheckAt = false, now
+	}
 	if now < s.nextCheckAt {
 		return 0
 	}
@@ -137,20 +147,13 @@ func (s *compactionSchedule) dueRevision(now paxos.Time, revision int64, leads b
 		s.nextCheckAt = now + revisionCompactionInterval
 		return s.recordCompaction(now, revision-s.keepRevisions, leads)
 	}
-	pause := s.interval / revisionSamplesPerInterval
-	s.nextCheckAt = now + pause
-	s.sampledRevisions = append(s.sampledRevisions, revision)
-	if most := int(s.keepPeriod/pause) + 1; len(s.sampledRevisions) > most {
-		s.sampledRevisions = s.sampledRevisions[1:]
-	}
-	wait := s.interval
-	if !s.firstKeepPeriodOver {
-		wait = s.keepPeriod
-	}
-	if now-s.lastCompactedAt < wait {
+	s.nextCheckAt = now + s.sampleInterval()
+	s.samples.add(revision, now)
+	expired := s.samples.advanceTo(now - s.keepPeriod)
+	if now < s.nextCompactionAt {
 		return 0
 	}
-	return s.recordCompaction(now, s.sampledRevisions[0], leads)
+	return s.recordCompaction(now, expired, leads)
 }
 
 // recordCompaction records a compaction at rev and returns rev. It returns 0 if this node is not
@@ -159,6 +162,6 @@ func (s *compactionSchedule) recordCompaction(now paxos.Time, rev int64, leads b
 	if !leads || rev <= s.lastRevision {
 		return 0
 	}
-	s.lastRevision, s.lastCompactedAt, s.firstKeepPeriodOver = rev, now, true
+	s.lastRevision, s.nextCompactionAt = rev, now+s.interval
 	return rev
 }

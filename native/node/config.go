@@ -103,7 +103,9 @@ type Config struct {
 	MaxWriteWork time.Duration
 	// KeepFor enables periodic compaction while this node is the leader, and is the period of
 	// history that remains available to reads and watches. KeepRevisions retains a number of
-	// revisions instead. If both are 0, there is no automatic compaction.
+	// revisions instead. If both are 0, there is no automatic compaction. The period counts only
+	// the time for which this node runs, across restarts. With either setting, the node clears the
+	// alarm that it has raised for QuotaBytes once it uses less than 80% of that.
 	KeepFor       time.Duration
 	KeepRevisions int64
 

@@ -25,6 +25,8 @@ type Node struct {
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
+	reclaiming           atomic.Bool               // the work of reclaimSpace is running
+	refusedBytes         atomic.Int64              // the last write that did not fit at level 0
 	noSpaceLogLimiter    warningLimiter            // for the warning that the NOSPACE alarm failed
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed
 }
@@ -60,6 +62,8 @@ func Open(c Config) (*Node, error) {
 	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters(),
 		LeaderSilent: n.engine.LeaderSilent}.Handle()
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
+	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, alarmFileName)
+	n.loadHistoryAge()
 	n.engine.Run()
 	return n, nil
 }
@@ -67,7 +71,10 @@ func Open(c Config) (*Node, error) {
 // Close stops the node, closes its log, and returns when it has stopped. Queued commands fail with
 // ErrStopped, and commands in flight with ErrUnknownOutcome. If an error had already stopped the
 // node, Close returns that error.
-func (n *Node) Close() error { return n.engine.Close() }
+func (n *Node) Close() error {
+	n.saveHistoryAge(n.cfg.Now(), true)
+	return n.engine.Close()
+}
 
 // Done returns a channel that is closed when the node has stopped. Err then returns the reason.
 func (n *Node) Done() <-chan struct{} { return n.engine.Done() }

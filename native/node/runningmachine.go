@@ -1,6 +1,8 @@
 package node
 
 import (
+	"io"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
@@ -12,6 +14,7 @@ type runningStateMachine struct {
 	node            *Node
 	maxFeatureLevel uint16 // the highest supported feature level
 	initialLevel    uint16
+	nextUpkeepAt    paxos.Time
 }
 
 var _ interface {
@@ -27,6 +30,23 @@ func (m *runningStateMachine) Format() base.Format {
 	f := storeFormatDescriptor
 	f.Level = m.maxFeatureLevel
 	return f
+}
+
+// Tick implements base.Machine. It adds the upkeep that every node does, whether or not it leads.
+func (m *runningStateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
+	commands, next = m.stateMachine.Tick(v)
+	if v.Now >= m.nextUpkeepAt { // a busy node ticks after every batch
+		m.nextUpkeepAt = v.Now + base.StatusPeriod/2
+		m.node.saveHistoryAge(v.Now, false)
+		m.node.reclaimSpace()
+	}
+	return commands, next
+}
+
+// Freeze implements base.Machine.
+func (m *runningStateMachine) Freeze(slot paxos.Slot) io.WriterTo {
+	m.node.saveQuotaAlarm(slot)
+	return m.stateMachine.Freeze(slot)
 }
 
 // InitialLevel implements base.InitialLeveler.

@@ -117,6 +117,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 		m.copyStoreForSubscribers(math.MaxInt64)
 	}
 	m.store, m.appliedSlot, m.storeDropped = loaded.store, slot, false
+	m.quotaAlarm.onSnapshot(m.cfg.Node, slot, m.store.Stats().Alarms)
 	m.replyCacheSize.Store(&replyCacheSize{loaded.replyCacheBytes, slot})
 	return nil
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"context"
 	"log/slog"
 	"math"
@@ -39,7 +40,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 	}
 	// On a full disk, a compaction at the current revision must free the keys deleted in that
 	// revision, because no write can create a later one. That requires a higher feature level, so
-	// try to raise it. If an older node prevents that, compact anyway.
+	// try to raise it. If that fails, finishCompaction frees them in a way that watches can see.
 	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
 		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
 	}
@@ -69,6 +70,10 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		}
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
+	if n.machine.latestSummary.Load().featureLevel == 0 && !n.fitsAtLevelZero(&s, added) {
+		n.awaitReclaimedSpace(ctx, added)
+		s = n.Stats()
+	}
 	if !n.quotaAllows(&s, added) {
 		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
@@ -82,9 +87,9 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 }
 
 // refuseCommandIfItAddsData returns a NoSpace response if the command may add data, and nil
-// otherwise.
+// otherwise. It lets putSpacer pass, which serves to free space.
 func (n *Node) refuseCommandIfItAddsData(command []byte) []byte {
-	if !commandAddsData(command) {
+	if !commandAddsData(command) || bytes.Equal(command, putSpacer) {
 		return nil
 	}
 	return kv.AppendResponse(nil, &kv.Response{Code: kv.NoSpace, Revision: n.Stats().Revision})
@@ -121,14 +126,14 @@ func (n *Node) sizeLimitUpgradeThreshold() int64 {
 }
 
 // raiseNoSpaceAlarm raises the NOSPACE alarm, which makes all nodes refuse commands that add data.
-func (n *Node) raiseNoSpaceAlarm(ctx context.Context, bytes int64) {
-	err := n.raiseAlarm(ctx, kv.Alarms{NoSpace: 1 << n.cfg.Node})
+func (n *Node) raiseNoSpaceAlarm(ctx context.Context, used int64) {
+	_, err := n.Do(ctx, quotaAlarmCommand(n.cfg.Node))
 	if err == nil {
 		return
 	}
 	if n.noSpaceLogLimiter.allow(n.cfg.Now()) {
 		n.cfg.Logger.Warn("the quota is exhausted, but the alarm could not be raised, so only "+
-			"this node refuses writes", "bytes", bytes, "quota", n.quota.effectiveBytes, "err", err)
+			"this node refuses writes", "bytes", used, "quota", n.quota.effectiveBytes, "err", err)
 	}
 }
 
@@ -153,14 +158,6 @@ func (n *Node) readAlarms(ctx context.Context) (kv.Alarms, error) {
 	return r.Alarms, err
 }
 
-// raiseAlarm raises the given alarms (see [kv.Alarms]), which stay active until an operator clears
-// them. All nodes must run a version that supports alarms, and after the first alarm they can no
-// longer be downgraded to 0.1. The errors are those of Do.
-func (n *Node) raiseAlarm(ctx context.Context, on kv.Alarms) error {
-	_, err := n.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Raise: on}))
-	return err
-}
-
 // onStoresDiverged raises the CORRUPT alarm in the background. It does not retry, because the event
 // loop calls it again for as long as the stores differ.
 func (n *Node) onStoresDiverged(nodes paxos.NodeSet) {
@@ -172,7 +169,8 @@ func (n *Node) onStoresDiverged(nodes paxos.NodeSet) {
 		defer n.raisingAlarm.Store(false)
 		ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 		defer cancel()
-		if err := n.raiseAlarm(ctx, on); err != nil && n.corruptionLogLimiter.allow(n.cfg.Now()) {
+		_, err := n.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Raise: on}))
+		if err != nil && n.corruptionLogLimiter.allow(n.cfg.Now()) {
 			n.cfg.Logger.Warn("an alarm could not be raised", "alarm", formatAlarms(on), "err", err)
 		}
 	})
@@ -184,8 +182,8 @@ func logAlarms(log *slog.Logger, on kv.Alarms) {
 		notice.Log(log, "all alarms have been cleared")
 		return
 	}
-	log.Warn("an alarm is active: all nodes refuse writes until you run `etcdctl alarm disarm`",
-		"alarm", formatAlarms(on))
+	log.Warn("an alarm is active: all nodes refuse writes until it is cleared, as with "+
+		"`etcdctl alarm disarm`", "alarm", formatAlarms(on))
 }
 
 // formatAlarms formats alarms for operators, as in "NOSPACE of node 1, CORRUPT of node 3".

@@ -26,6 +26,7 @@ type stateMachine struct {
 	store          *kv.Store
 	storeChanged   chan struct{} // closed at the next change; nil if there are no waiters
 	subscribers    []*storeSubscriber
+	quotaAlarm     quotaAlarm
 	scratchRequest kv.Request // reused to decode read-only commands
 	storeDropped   bool       // store is a placeholder, while a large snapshot is loaded
 
@@ -120,6 +121,9 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 			r.Shared = sharedResponse{shared}
 		} else if wanted {
 			r.Response, r.Forgotten = m.copyResponse(m.buf), sessionExpired(m.buf)
+		}
+		if kv.OpOf(e.Data) == kv.OpAlarm {
+			m.quotaAlarm.onCommand(m.cfg.Node, slot, e.Data, m.store.Stats().Alarms)
 		}
 	}
 	r.Hash, r.Level = m.store.Hash(), m.store.Level()

@@ -101,6 +101,11 @@ func (n *Node) HasSideFile(name string) bool {
 	return !s.Upgraded
 }
 
+// ReadSideFile returns a file that SaveSideFile has written. It must be called before Run.
+func (n *Node) ReadSideFile(name string) ([]byte, error) {
+	return n.loop.storage.Log.ReadFile(name)
+}
+
 // SaveSideFile writes a small file into the data directory in the background.
 func (n *Node) SaveSideFile(name string, b []byte) {
 	n.inbox.queueCall(func() { n.loop.storage.SideFiles.Set(name, b) })

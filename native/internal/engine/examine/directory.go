@@ -98,6 +98,8 @@ var filePurposes = map[string]string{
 	"REMOVALS":              "member removals that are not in the log yet",
 	"RESTORING":             "marks a restored directory that no node has opened yet",
 	storage.RestoredFile:    "marks a restored directory whose cluster has not started yet",
+	"ALARM":                 "the slots in which a NOSPACE alarm was due to this node's quota",
+	"HISTORY":               "the ages of revisions, for automatic compaction",
 	"TERM":                  "the highest term reported to clients",
 	"QUOTA":                 "marks that the quota includes overhead",
 }

@@ -355,7 +355,8 @@ func (s *clusterStatus) checkNode(n *nodeStatus) {
 	}
 	for _, alarm := range self.Alarms {
 		do := "raise the quota, or save a backup, delete keys and compact; then run: " +
-			"etcdctl alarm disarm"
+			"etcdctl alarm disarm (with automatic compaction, an alarm for the quota ends by " +
+			"itself below 80 %)"
 		if alarm == "CORRUPT" {
 			do = "replace the node whose data differs (synod member replace NODE); then run: " +
 				"etcdctl alarm disarm"

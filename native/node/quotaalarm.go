@@ -1,0 +1,107 @@
+package node
+
+import (
+	"bytes"
+	"context"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+)
+
+const (
+	// alarmFileName is the sideFile that holds a slotRange, throughout which this node's NOSPACE
+	// alarm was one that it had raised for its quota. The log shows that too, but a snapshot does
+	// not.
+	alarmFileName = "ALARM"
+	// alarmClearingShare is the share of its quota below which a node clears that alarm.
+	alarmClearingShare = 0.8
+)
+
+type slotRange struct {
+	First paxos.Slot `json:"first"`
+	Last  paxos.Slot `json:"last"`
+}
+
+func noSpaceOf(id paxos.NodeID) kv.Alarms { return kv.Alarms{NoSpace: 1 << id} }
+
+// quotaAlarmCommand returns the command with which a node raises NOSPACE for its quota. The store
+// clears before it raises, so naming the alarm twice changes nothing. It only distinguishes this
+// command in the log from an operator's, which may name the same node.
+func quotaAlarmCommand(id paxos.NodeID) []byte {
+	own := noSpaceOf(id)
+	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Raise: own, Clear: own})
+}
+
+// quotaAlarm tracks whether the NOSPACE alarm with this node's number was raised for its quota. The
+// state machine's lock guards it.
+type quotaAlarm struct {
+	active   bool
+	raisedAt paxos.Slot // the slot of the quotaAlarmCommand that raised it, or 0
+	loadedAt paxos.Slot // the slot of the snapshot that it came from, or 0
+	saved    slotRange  // the content of the file at startup
+}
+
+// onCommand is called after each OpAlarm, with the alarms that are then active.
+func (a *quotaAlarm) onCommand(id paxos.NodeID, slot paxos.Slot, command []byte, on kv.Alarms) {
+	wasActive, own := a.active, noSpaceOf(id).NoSpace
+	a.active = on.NoSpace&own != 0
+	var r kv.Request
+	switch {
+	case a.active && bytes.Equal(command, quotaAlarmCommand(id)):
+		if !wasActive { // otherwise the alarm keeps its earlier reason
+			a.raisedAt = slot
+		}
+	case !a.active || kv.DecodeRequest(command, &r) == nil && r.Raise.NoSpace&own != 0:
+		a.raisedAt, a.loadedAt = 0, 0
+	}
+}
+
+// onSnapshot is called when a snapshot has replaced the store.
+func (a *quotaAlarm) onSnapshot(id paxos.NodeID, slot paxos.Slot, on kv.Alarms) {
+	a.raisedAt, a.loadedAt = 0, 0
+	if a.active = on.NoSpace&noSpaceOf(id).NoSpace != 0; a.active {
+		a.loadedAt = slot
+	}
+}
+
+// since returns the slot in which this node raised the active alarm for its quota. It returns 0 if
+// there is no alarm, or if it may have another reason.
+func (a *quotaAlarm) since() paxos.Slot {
+	if a.loadedAt != 0 && a.saved.First <= a.loadedAt && a.loadedAt <= a.saved.Last {
+		return a.saved.First
+	}
+	return a.raisedAt
+}
+
+func (n *Node) quotaAlarmSince() paxos.Slot {
+	n.machine.mu.Lock()
+	defer n.machine.mu.Unlock()
+	return n.machine.quotaAlarm.since()
+}
+
+// saveQuotaAlarm records the reason for the alarm in the snapshot that is being taken at slot.
+func (n *Node) saveQuotaAlarm(slot paxos.Slot) {
+	if first := n.quotaAlarmSince(); first != 0 {
+		n.saveSideFile(alarmFileName, slotRange{first, slot})
+	}
+}
+
+// quotaAlarmIsOver reports whether this node should clear its alarm. Without automatic compaction,
+// the store would only fill up again, so the alarm is left to the operator.
+func (n *Node) quotaAlarmIsOver() bool {
+	s, quota := n.Stats(), n.quota.effectiveBytes
+	return s.Alarms.NoSpace != 0 && n.machine.compactor.schedule.enabled() &&
+		(quota < 0 || float64(quotaUsedBytes(&s)) < alarmClearingShare*float64(quota)) &&
+		n.quotaAlarmSince() != 0
+}
+
+// clearQuotaAlarm clears this node's alarm if it is over.
+func (n *Node) clearQuotaAlarm(ctx context.Context) error {
+	// Catch up first, because an operator may have cleared the alarm and raised another.
+	if err := n.engine.Read(ctx, nil); err != nil || !n.quotaAlarmIsOver() {
+		return err
+	}
+	_, err := n.engine.Do(ctx,
+		kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Clear: noSpaceOf(n.cfg.Node)}))
+	return err
+}
