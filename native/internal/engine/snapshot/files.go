@@ -197,7 +197,12 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) err
 	for _, slot := range f.retainedSlots.Load() {
 		keep = append(keep, uint64(slot))
 	}
-	return f.dir.Keep(keep...)
+	// The new snapshot is durable and listed, so this is not its failure. A fetcher would otherwise
+	// neither install it nor fetch it again.
+	if err := f.dir.Keep(keep...); err != nil {
+		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
+	}
+	return nil
 }
 
 // Damage returns the errors of the damaged snapshots that Recover skipped, or nil if there were

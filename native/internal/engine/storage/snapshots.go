@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -17,8 +18,7 @@ import (
 // one (Files.Prune). An attempt fails if the newest snapshot is damaged.
 const snapshotPruneInterval = paxos.Time(time.Minute)
 
-// snapshotRetryDelay is the pause before a failed snapshot is tried again, unless another one is
-// due.
+// snapshotRetryDelay is the longest pause before a failed snapshot is tried again.
 const snapshotRetryDelay = paxos.Time(30 * time.Second)
 
 // Snapshots decides when to write a snapshot, so that the log can be truncated.
@@ -35,6 +35,8 @@ type Snapshots struct {
 	healthWarning      string     // the health message about that attempt
 	diskWasFull        bool       // the last snapshot failed for lack of space
 	pausedUntil        paxos.Time // no snapshot is started before this time
+	startedAt          paxos.Time // when the last job began
+	retryDelay         paxos.Time // how long after pausedUntil a failed snapshot is tried again
 	expectedBytes      int64      // the expected size of the next snapshot
 	mayFitOnDisk       bool       // at least three quarters of that size is free
 	surelyFitsOnDisk   bool       // all of that size is free
@@ -184,7 +186,7 @@ func (k *Snapshots) isDue() bool {
 	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
 	if !s.Space.Tight() {
 		// Try again even if the log does not grow, so that the trouble ends with its cause.
-		if k.healthWarning != "" && s.loopTurn.Now >= k.pausedUntil+snapshotRetryDelay {
+		if k.healthWarning != "" && s.loopTurn.Now >= k.pausedUntil+k.retryDelay {
 			return true
 		}
 		// Also write a snapshot if the last one is far larger than the current state, as after many
@@ -215,7 +217,7 @@ func (k *Snapshots) freezeAndWrite() bool {
 }
 
 func (k *Snapshots) startWriteJob(state *snapshot.State) {
-	k.writing, k.stateToWrite = true, state
+	k.writing, k.stateToWrite, k.startedAt = true, state, k.storage.loopTurn.Now
 	k.storage.loopTurn.Start(&k.writeJob)
 }
 
@@ -244,8 +246,9 @@ func (k *Snapshots) writeFile() {
 // is just not truncated.
 func (k *Snapshots) onFileWritten() error {
 	full := disk.Full(k.err)
-	// A full disk causes repeated attempts, so log only the first failure.
-	if k.err != nil && !base.Closed(k.nodeStopped) && !(full && k.diskWasFull) {
+	// A full or failing disk causes repeated attempts, so log only the first failure.
+	repeated := full && k.diskWasFull || isDiskFault(k.err) && k.lastWriteFailed
+	if k.err != nil && !base.Closed(k.nodeStopped) && !repeated {
 		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),
 			"err", k.err)
 	}
@@ -268,11 +271,18 @@ func (k *Snapshots) recordWriteResult(err error) {
 		return
 	}
 	k.Failures.Add(1)
+	if k.retryDelay = snapshotRetryDelay; isDiskFault(err) {
+		// The fault may end at any moment, so spend up to a tenth of the time on finding out.
+		k.retryDelay = min(10*(k.storage.loopTurn.Now-k.startedAt), snapshotRetryDelay)
+	}
 	if !disk.Full(err) || !k.storage.Space.Tight() { // otherwise Space reports the full disk
 		k.healthWarning = "a snapshot could not be written, so the log keeps growing: " +
 			err.Error()
 	}
 }
+
+// isDiskFault reports whether a system call has failed for a reason other than a lack of space.
+func isDiskFault(err error) bool { return errors.As(err, new(syscall.Errno)) && !disk.Full(err) }
 
 // Trouble returns a health message if the last snapshot failed, and otherwise "".
 func (k *Snapshots) Trouble() string { return k.healthWarning }
