@@ -41,7 +41,7 @@ type File interface {
 	// Size returns the length of the file in bytes.
 	Size() (int64, error)
 	// Sync makes all earlier writes durable. After a failure the file's contents are unknown, so
-	// the log never calls Sync on that file again (`synod run B-08`).
+	// the log never relies on a later Sync for those writes (`synod run B-08`).
 	Sync() error
 	// Durable reports whether data is durable as soon as WriteAt returns, without a call of Sync.
 	Durable() bool

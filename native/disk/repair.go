@@ -31,6 +31,14 @@ func (l *Log) checkHeads() error {
 		return newCorruptError(manifestName, 0,
 			"the file is missing, or has changed since it was written")
 	}
+	if err := l.checkSegmentHeaders(); err != nil {
+		return err
+	}
+	return cmp.Or(l.checkSummaryFiles(), l.setAsideStraySegments())
+}
+
+// checkSegmentHeaders rereads the header of each segment. The caller holds ioMu.
+func (l *Log) checkSegmentHeaders() error {
 	for _, s := range l.segments {
 		again, err := l.openSegment(s.seq)
 		again.file.Close()
@@ -42,7 +50,7 @@ func (l *Log) checkHeads() error {
 			return l.damagedFiles.addFromError(err)
 		}
 	}
-	return cmp.Or(l.checkSummaryFiles(), l.setAsideStraySegments())
+	return nil
 }
 
 // MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.

@@ -216,10 +216,14 @@ func (l *Log) dropSegments(n int) error {
 	gone := slices.Clone(l.segments[:n])
 	l.segments = slices.Delete(l.segments, 0, n)
 	l.mu.Unlock()
+	var err error
+	for _, s := range gone { // first, so that an error below leaves no file open
+		err = errors.Join(err, s.file.Close())
+	}
+	if err != nil {
+		return err
+	}
 	for _, s := range gone {
-		if err := s.file.Close(); err != nil {
-			return err
-		}
 		aside, err := l.setAsideIfForeign(s.seq)
 		if !aside {
 			aside, err = l.damagedFiles.quarantine(l.fs, s.name)

@@ -67,8 +67,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot write its log, so it does not vote"
           description: >-
-            Run "synod status" for the cause. Unless other nodes are healthy, run "synod backup
-            --allow-stale" before you restart the node, because its memory may hold the only copy.
+            Run "synod status" for the cause. "synod serve" returns by itself once the disk works,
+            if its files are intact. Unless other nodes are healthy, run "synod backup
+            --allow-stale" before you stop the node, because its memory may hold the only copy.
       # A node may find damage as it starts, before its first scrape. increase() can miss that.
       - alert: SynodFileDamaged
         expr: >-

@@ -195,7 +195,8 @@ func (g *Group) Status() Status {
 
 // Done returns a channel that is closed when the node has stopped, whether by Close or by itself,
 // as after a failed Commit. Close returns the reason. A node that cannot write its log does not
-// stop, because its memory may hold the only copy of the state; [Status] reports that instead.
+// stop, because its memory may hold the only copy of the state; [Status] reports that instead,
+// and says when it is safe to close the group and open it again.
 func (g *Group) Done() <-chan struct{} { return g.engine.Done() }
 
 // Close stops this node. A leader first hands over to another node, and requests in flight get a

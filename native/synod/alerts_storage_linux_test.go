@@ -109,11 +109,16 @@ func fillADisk(s *scraper) {
 
 // delayWrites delays each write of a node to its disk, until end is called.
 func (c *processCluster) delayWrites(n int, delay time.Duration) (end func()) {
+	return c.disturbWrites(n, fmt.Sprint("delay_enter=", delay.Microseconds()))
+}
+
+// disturbWrites has strace inject a fault into each write of a node, until end is called.
+func (c *processCluster) disturbWrites(n int, fault string) (end func()) {
 	const calls = "pwrite64,fdatasync"
 	log := new(syncBuffer)
 	strace := exec.Command(testenv.Program(c.t, "strace"), "-f", "-o", os.DevNull,
 		"-p", strconv.Itoa(c.nodes[n-1].cmd.Process.Pid), "-e", "trace="+calls,
-		"-e", fmt.Sprintf("inject=%s:delay_enter=%d", calls, delay.Microseconds()))
+		"-e", "inject="+calls+":"+fault)
 	strace.Stderr = log
 	require.NoError(c.t, strace.Start())
 	end = func() {

@@ -36,6 +36,9 @@ func (n *Node) Repairing() bool { return n.loop.storage.Repair.Active.Load() }
 // LogStatus describes the log.
 func (n *Node) LogStatus() disk.Status { return n.loop.storage.Log.Status() }
 
+// DiskID returns the identity of the data directory.
+func (n *Node) DiskID() disk.ID { return n.loop.storage.Log.ID() }
+
 // Roster returns what the node knows about the disks of its peers.
 func (n *Node) Roster() *peer.Roster { return n.loop.roster }
 

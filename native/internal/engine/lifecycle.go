@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"runtime"
 	"strings"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/apply"
@@ -302,6 +303,20 @@ func (n *Node) Close() error {
 		return err
 	}
 	return n.err
+}
+
+// AwaitRestartable returns nil when the node's log has failed, but closing the node and opening it
+// again is likely to help, and loses nothing. The caller must then do that promptly. It waits for
+// at least the given time. Only one goroutine may call it.
+func (n *Node) AwaitRestartable(ctx context.Context, atLeast time.Duration) error {
+	if atLeast > 0 {
+		if err := n.Wait(ctx, nil, atLeast); err != base.ErrTimeout {
+			return err
+		}
+	}
+	ready := make(chan struct{})
+	n.inbox.queueCall(func() { n.loop.storage.WhenRestartable(func() { close(ready) }) })
+	return n.Wait(ctx, ready, 0)
 }
 
 // Done returns a channel that is closed when the node has stopped.

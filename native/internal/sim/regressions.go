@@ -61,6 +61,10 @@ func Regressions() []Regression {
 		{Name: "repair-under-older-leader", nodeCount: 3, hasOlderReleaseNode: true,
 			script: idleClusterDiskRepairScript},
 		{Name: "repair-before-joining", nodeCount: 1, script: joiningNodeLogRepairScript},
+		{Name: "passing-write-error", Long: true, nodeCount: 3, script: passingWriteErrorScript,
+			adjustPlan: func(p *Plan) {
+				p.SnapshotBytes, p.ValueBytes, p.ThinkTime = 8<<10, 3000, 100*time.Millisecond
+			}},
 		{Name: "addition-refused", nodeCount: 3, script: refuseAdditions},
 		{Name: "slow-restore-in-salvage", nodeCount: 3, script: restoreSlowlyInSalvage,
 			adjustPlan: func(p *Plan) { p.SnapshotBytes = 8 << 10 }},

@@ -166,6 +166,7 @@ func (k *Repair) EndSalvage() {
 }
 
 func (k *Repair) reportDamage(damage error) {
+	k.storage.restartCheck.restarting = false
 	k.Found.Add(1)
 	k.Active.Store(true)
 	k.storage.cfg.Logger.Error(k.Trouble(), "dir", k.storage.cfg.Dir,
@@ -201,7 +202,7 @@ func (k *Repair) AwaitedSlot() paxos.Slot {
 func (k *Repair) advanceFileReplacement() {
 	s, j, snapshots := k.storage, k.storage.Journal, k.storage.Snapshots
 	switch {
-	case !k.Active.Load():
+	case !k.Active.Load() || s.restartCheck.holdsFiles():
 	case !j.needsDamageMark: // the files have been replaced, and only the mark is left
 		if !j.hasDamageMark {
 			k.Active.Store(false)

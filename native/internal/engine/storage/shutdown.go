@@ -57,11 +57,12 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 		Done: func() error {
 			directory.finish()
 			s.Snapshots.pausedUntil = 0 // this is the last chance, whatever has failed before
-			// The files of a failed log cannot be checked, but a snapshot may still succeed.
-			if failure := s.Journal.failure.Load(); failure != nil {
-				s.Repair.beginAgain(*failure)
-			} else if needsRepair(files) {
+			if failure := s.Journal.failure.Load(); needsRepair(files) {
+				s.restartCheck.restarting = false
 				s.Repair.beginAgain(files)
+			} else if failure != nil && !s.restartCheck.restarting {
+				// This quick check is not enough for a failed log, but a snapshot may succeed.
+				s.Repair.beginAgain(*failure)
 			}
 			return nil
 		}}
@@ -96,7 +97,7 @@ func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 		if s.Repair.Active.Load() || s.HasOnlyCopy != nil && s.HasOnlyCopy() {
 			limit = shutdownSnapshotTimeout
 		}
-	case !s.directoryVanished.Load() && !s.Repair.safeToRestart():
+	case !s.directoryVanished.Load() && !s.restartCheck.restarting && !s.Repair.safeToRestart():
 		limit = shutdownSnapshotTimeout
 	}
 	if s.loopTurn.Now >= k.requestedAt+limit {

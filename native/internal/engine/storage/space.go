@@ -112,8 +112,10 @@ func (k *Space) Changed() (changed bool) {
 // Trouble returns the health message for a disk problem, or "".
 func (k *Space) Trouble() string {
 	switch err := k.storage.Unwritable(); {
+	case k.storage.directoryVanished.Load():
+		return unwritableWarning(errDirectoryVanished, vanishedAdvice)
 	case err != nil:
-		return unwritableWarning(err)
+		return unwritableWarning(err, k.storage.restartCheck.advice)
 	case k.diskStalled:
 		return k.writeStallWarning()
 	case k.diskFull.Load():

@@ -14,8 +14,8 @@
 //
 // In each case, and if a running node finds damage, [Repair] then replaces the files from memory.
 //
-// A node that cannot write its log stops voting, but keeps running (unwritable.go). Files of other
-// clusters are set aside (foreign.go).
+// A node that cannot write its log stops voting, but keeps running (unwritable.go), and finds out
+// when a restart is safe (restart.go). Files of other clusters are set aside (foreign.go).
 //
 // # Concurrency
 //
@@ -70,6 +70,7 @@ type Storage struct {
 	replica            *recording.Replica
 	applyQueue         *apply.Queue
 	scrubber           *scrubber
+	restartCheck       *restartCheck
 	machineSlotAtStart paxos.Slot       // the last slot that a machine on disk held at startup
 	shutdown           *pendingShutdown // nil until BeforeStop is called
 	summaryIsNewer     bool             // WritersFile does not list the summary's writer
@@ -98,6 +99,7 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), storage: s,
 		nodeStopped: stopped}
 	s.Repair, s.scrubber = &Repair{storage: s}, newScrubber(s)
+	s.restartCheck = newRestartCheck(s)
 	return s, nil
 }
 
@@ -133,6 +135,7 @@ func (s *Storage) Work() {
 		s.Snapshots.startIfDue()
 		s.scrubber.startIfDue()
 	}
+	s.restartCheck.startIfDue()
 	s.Journal.Work()
 	s.Summarizer.startSummaryWriteIfDue()
 	s.SideFiles.Work()

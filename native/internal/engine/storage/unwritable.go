@@ -9,10 +9,20 @@ import (
 // This file handles a node that cannot write its log, for a reason other than a lack of space. Its
 // memory may hold the only copy of the data, so it keeps running. As on a full disk, its records
 // wait in memory, and no vote or acknowledgment that depends on them is sent.
+// restart.go determines when it can safely restart.
 
-// backupAdvice tells the operator how to get the data out of such a node.
-const backupAdvice = "Unless other nodes are healthy, save its data with " +
-	"`synod backup --allow-stale` before you stop it"
+// The advice for the operator of such a node.
+const (
+	backupAdvice = "Unless other nodes are healthy, save its data with " +
+		"`synod backup --allow-stale` before you stop it"
+	vanishedAdvice = "It resumes if you put the same directory back. " + backupAdvice
+	waitAdvice     = "Check the disk. Once it works, the node needs a restart, which `synod serve` " +
+		"does by itself. " + backupAdvice
+	damageAdvice = "A file is damaged or missing (%s), so the node does not restart by itself. " +
+		"Check the disk, and then restart the node. " + backupAdvice
+	restartAdvice = "The disk works again and holds all acknowledged data, so it is safe to " +
+		"restart the node, which `synod serve` does by itself"
+)
 
 // Unwritable returns why the node cannot write its log, or nil. A full disk does not count. Any
 // goroutine may call it.
@@ -30,13 +40,8 @@ var errDirectoryVanished = errors.New("the data directory has been deleted, move
 	"unmounted")
 
 // unwritableWarning returns the health message for an error from Unwritable.
-func unwritableWarning(err error) string {
-	remedy := "Check the disk, and then restart the node"
-	if err == errDirectoryVanished {
-		remedy = "It resumes if you put the same directory back"
-	}
-	return fmt.Sprintf("this node cannot write its log, and does not vote: %v. %s. %s", err, remedy,
-		backupAdvice)
+func unwritableWarning(err error, advice string) string {
+	return fmt.Sprintf("this node cannot write its log, and does not vote: %v. %s", err, advice)
 }
 
 // stopWriting makes the journal give up after an error. It never tries again, because only a
@@ -44,7 +49,7 @@ func unwritableWarning(err error) string {
 func (j *Journal) stopWriting(err error) {
 	if err != nil && j.failure.CompareAndSwap(nil, &err) {
 		j.diskFull = false
-		j.cfg.Logger.Error(unwritableWarning(err), "dir", j.cfg.Dir)
+		j.cfg.Logger.Error(unwritableWarning(err, waitAdvice), "dir", j.cfg.Dir)
 	}
 }
 
@@ -95,7 +100,7 @@ func (c *directoryCheck) finish() {
 	if c.present {
 		s.cfg.Logger.Warn("the data directory is back", "dir", s.cfg.Dir)
 	} else {
-		s.cfg.Logger.Error(unwritableWarning(errDirectoryVanished), "dir", s.cfg.Dir,
-			"err", cmp.Or(c.err, errDirectoryVanished))
+		s.cfg.Logger.Error(unwritableWarning(errDirectoryVanished, vanishedAdvice),
+			"dir", s.cfg.Dir, "err", cmp.Or(c.err, errDirectoryVanished))
 	}
 }

@@ -29,6 +29,8 @@ type Disk struct {
 	// unsyncedDirStates holds the state of the directory before each change that is not durable
 	// yet, oldest first.
 	unsyncedDirStates []directory
+	// After changesBeforeFault more changes, the next failingChanges fail. See FailChanges.
+	changesBeforeFault, failingChanges int
 }
 
 type directory map[string]*inode
@@ -219,6 +221,9 @@ func (p *FS) mutateDisk(f func(*Disk) error) error {
 	if p.processKilled {
 		return syscall.EIO
 	}
+	if d.nextChangeFails() {
+		return errFailedChange
+	}
 	return f(d)
 }
 
@@ -383,10 +388,16 @@ func (f fileHandle) Size() (int64, error) {
 }
 
 func (f fileHandle) Sync() error {
-	return f.fileSystem.mutateDisk(func(*Disk) error {
+	err := f.fileSystem.mutateDisk(func(*Disk) error {
 		f.unsyncedWrites = nil
 		return nil
 	})
+	if err == errFailedChange {
+		f.fileSystem.disk.mu.Lock()
+		defer f.fileSystem.disk.mu.Unlock()
+		f.abandonUnsyncedWrites()
+	}
+	return err
 }
 
 // Evict drops the file's clean pages from the page cache.

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/spf13/cobra"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -236,15 +235,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 		return cli.BadInput(err)
 	}
 	tuneGC(ctx) // before the store is loaded
-	s, err := plan.startServer(ctx)
-	if err != nil {
-		return cli.Failed(err)
-	}
-	raiseTimerSlack()
-	go releaseMemoryLoop(ctx, s.node.Trim)
-	fmt.Fprintln(out, s.startupLine())
-	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
-	return cli.Failed(s.waitAndShutDown(ctx))
+	return cli.Failed(plan.serveUntilStopped(ctx, out))
 }
 
 // serverConfig validates all flags and combines them into the server's configuration.

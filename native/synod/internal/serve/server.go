@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"net/http"
 	"net/http/pprof"
@@ -48,6 +49,7 @@ type serverConfig struct {
 	authOptions           etcd.Logins
 	tls                   serverTLS
 	log                   *slog.Logger
+	diskID                disk.ID // zero until the node has started once
 }
 
 // server is a node with its listeners.
@@ -114,7 +116,8 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	s.traceStream = p.newTraceStream()
 	p.node.Feed = s.traceStream
 	var err error
-	if s.node, err = s.openNode(ctx, &p.node); err != nil {
+	if s.node, err = s.openNode(ctx, p); err != nil {
+		s.traceStream.Close()
 		return nil, errors.Join(err, s.closeListeners())
 	}
 	roster.Store(engine.Of(s.node).Roster())
@@ -130,7 +133,8 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 
 // openNode opens the node. If the disk is full, it waits for free space instead of failing, because
 // a service manager would restart the process in a loop.
-func (s *server) openNode(ctx context.Context, c *node.Config) (*node.Node, error) {
+func (s *server) openNode(ctx context.Context, p *serverConfig) (*node.Node, error) {
+	c := &p.node
 	n, err := node.Open(*c)
 	if !disk.Full(err) {
 		return n, err
@@ -144,7 +148,9 @@ func (s *server) openNode(ctx context.Context, c *node.Config) (*node.Node, erro
 			return nil, err
 		case <-time.After(time.Second):
 		}
-		n, err = node.Open(*c)
+		if err = p.checkSameDisk(); err == nil {
+			n, err = node.Open(*c)
+		}
 	}
 	return n, err
 }
@@ -266,12 +272,19 @@ func (s *server) startupLine() string {
 }
 
 // waitAndShutDown blocks until ctx is done or the node or a listener fails, and then shuts the
-// server down.
-func (s *server) waitAndShutDown(ctx context.Context) error {
+// server down. If restartable is closed first, it does the same and returns errRestart.
+func (s *server) waitAndShutDown(ctx context.Context, restartable <-chan struct{},
+	restarted bool) error {
 	var err error
 	select {
 	case <-ctx.Done():
 	case <-s.node.Done():
+		// Fetching lost data from peers is the last part of a start, so this restart has failed.
+		if restarted && engine.Of(s.node).Repairing() {
+			return s.closeForRestart()
+		}
+	case <-restartable:
+		return s.closeForRestart()
 	case err = <-s.listenErr:
 		// The other listeners may be the only way to get the data out of this node's memory.
 		if s.node.Status().Full {
@@ -280,11 +293,13 @@ func (s *server) waitAndShutDown(ctx context.Context) error {
 			select {
 			case <-ctx.Done():
 			case <-s.node.Done():
+			case <-restartable:
+				return s.closeForRestart()
 			}
 		}
 	}
 	s.notifySystemd(daemon.SdNotifyStopping)
-	return errors.Join(err, s.close())
+	return errors.Join(err, s.close(math.MaxInt64))
 }
 
 // notifySystemd sends a state notification to the service manager, if there is one. "Ready" means
@@ -298,10 +313,10 @@ func (s *server) notifySystemd(state string) {
 
 // close stops the server with minimal disruption for clients. It first transfers leadership, while
 // still serving clients and followers. It then refuses new connections, finishes the requests in
-// flight, and gives the responses some time to arrive.
-func (s *server) close() error {
+// flight, and gives the responses some time to arrive. No step waits for others longer than limit.
+func (s *server) close(limit time.Duration) error {
 	election := s.node.ElectionTimeout()
-	callWithTimeout(base.ScaleTimeout(leaderTransferTimeout, election), s.node.HandOver)
+	callWithTimeout(min(base.ScaleTimeout(leaderTransferTimeout, election), limit), s.node.HandOver)
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // its server closes it again, and reports any error
@@ -318,12 +333,12 @@ func (s *server) close() error {
 	case <-gone:
 	case <-time.After(clientDrainDelay):
 	}
-	callWithTimeout(base.ScaleTimeout(shutdownTimeout, election), s.node.Settle)
+	callWithTimeout(min(base.ScaleTimeout(shutdownTimeout, election), limit), s.node.Settle)
 	err := s.node.Close()
-	late := time.AfterFunc(shutdownTimeout, s.grpc.Stop)
+	late := time.AfterFunc(min(shutdownTimeout, limit), s.grpc.Stop)
 	defer late.Stop()
 	// Let the JSON gateway send its last responses. The Close below aborts any that take longer.
-	callWithTimeout(shutdownTimeout, func(ctx context.Context) {
+	callWithTimeout(min(shutdownTimeout, limit), func(ctx context.Context) {
 		_ = s.clientHTTPServer.Shutdown(ctx)
 	})
 	<-gone

@@ -1,0 +1,126 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/snapshot"
+)
+
+// The pause after a restartCheck is restartCheckInterval, plus restartCheckPausePerByte for the
+// data that it has read. That limits repeated checks to 50 MB a second.
+const (
+	restartCheckInterval     = paxos.Time(200 * time.Millisecond)
+	restartCheckPausePerByte = paxos.Time(20 * time.Nanosecond)
+)
+
+// restartCheck finds out whether a node whose log has failed can restart without losing anything.
+//
+// A node acknowledges only what is in a durable record or snapshot, so a failed write alone leaves
+// nothing of value in memory. But the same fault may have destroyed earlier writes, and a failed
+// log cannot be repaired. The check therefore requires that test writes succeed, and that the
+// newest snapshot and every durable record can then be read from the device. Any error fails it.
+//
+// It does not ask the peers, which may all have the same fault. Nor does it ask whether a repair is
+// pending, because a disk that refuses reads for a while starts one although nothing is lost.
+type restartCheck struct {
+	storage *Storage
+	nextAt  paxos.Time
+	advice  string // for the operator, from the last check
+	restart func() // see WhenRestartable
+	// restarting is true once restart has been called, unless damage has been found since.
+	restarting bool
+
+	job base.Job
+	// The remaining fields belong to the background job while it runs.
+	bytesRead int64
+	err       error
+}
+
+func newRestartCheck(s *Storage) *restartCheck {
+	k := &restartCheck{storage: s, advice: waitAdvice}
+	k.job = base.Job{Kind: base.DiskJob, Work: k.run, Done: k.finish}
+	return k
+}
+
+// WhenRestartable calls restart once the log has failed, the disk works again, and a check has just
+// found all acknowledged data on it. The node must then be closed promptly.
+func (s *Storage) WhenRestartable(restart func()) {
+	s.restartCheck.restart, s.restartCheck.nextAt = restart, 0
+}
+
+// holdsFiles reports whether a repair must wait, because it would replace files that were checked.
+func (k *restartCheck) holdsFiles() bool { return k.job.Running() || k.restarting }
+
+func (k *restartCheck) startIfDue() {
+	s := k.storage
+	if s.Journal.failure.Load() != nil && s.loopTurn.Now >= k.nextAt && !k.holdsFiles() &&
+		!s.Snapshots.writing && s.shutdown == nil {
+		s.loopTurn.Start(&k.job)
+	}
+}
+
+// run runs in the background.
+func (k *restartCheck) run() {
+	k.bytesRead = 0
+	// Reading may take long, so probe again in case the fault has returned or a file has gone.
+	probe := k.storage.Log.Probe
+	for _, step := range [...]func() error{probe, k.readLog, k.readSnapshot, probe} {
+		if k.err = step(); k.err != nil {
+			return
+		}
+	}
+}
+
+func (k *restartCheck) readLog() error {
+	r, log := k.storage.Log.NewReader(), k.storage.Log.Status()
+	for lsn := log.First; lsn <= log.Durable; lsn++ {
+		b, err := r.Read(lsn)
+		if err != nil {
+			return err
+		}
+		k.bytesRead += int64(len(b))
+	}
+	return nil
+}
+
+func (k *restartCheck) readSnapshot() error {
+	s := k.storage
+	slot := s.Files.Inventory().Newest
+	if err := s.Files.CheckNewest(); err != nil || slot == 0 {
+		return err
+	}
+	r, err := s.Log.Snapshots().Open(uint64(slot))
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	n, err := io.Copy(io.Discard, r)
+	k.bytesRead += n
+	return err
+}
+
+func (k *restartCheck) finish() error {
+	s, advice := k.storage, restartAdvice
+	k.nextAt = s.loopTurn.Now + restartCheckInterval +
+		paxos.Time(k.bytesRead)*restartCheckPausePerByte
+	switch {
+	case errors.As(k.err, new(*disk.CorruptError)):
+		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
+	case k.err != nil:
+		advice = fmt.Sprintf("A test of the disk has failed too (%v). %s", k.err, waitAdvice)
+	case k.restart != nil && s.shutdown == nil:
+		k.restart()
+		k.restart, k.restarting = nil, true
+	}
+	if advice != k.advice {
+		k.advice, s.Space.healthChanged = advice, true
+		s.cfg.Logger.Warn("this node cannot write its log. "+advice, "dir", s.cfg.Dir)
+	}
+	return nil
+}

@@ -1,0 +1,136 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/engine"
+)
+
+// This file restarts a node after a passing write error. The restart happens within the process, so
+// it needs no supervisor, and cannot pick up another binary or other settings.
+
+const (
+	// The pause between two starts doubles from minRestartPause to maxRestartPause. It begins anew
+	// once a node has run for stableRunTime.
+	minRestartPause = 250 * time.Millisecond
+	maxRestartPause = 2 * time.Second
+	stableRunTime   = 10 * time.Second
+	// restartPatience limits each wait of the shutdown before a restart. The node cannot finish its
+	// clients' writes anyway, and the cluster may be waiting for its vote.
+	restartPatience = 200 * time.Millisecond
+)
+
+// errRestart reports that a server has shut down in order to start again.
+var errRestart = errors.New("the node restarts")
+
+// serveUntilStopped runs one server after another, until ctx is done or one has to stop for good.
+func (p *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) error {
+	var pause time.Duration
+	var lastFailure string
+	for {
+		began, minRunTime := time.Now(), pause
+		started, err := p.serveOnce(ctx, out, minRunTime)
+		if started && time.Since(began) >= stableRunTime {
+			pause = 0
+		}
+		pause = min(max(2*pause, minRestartPause), maxRestartPause)
+		wait := pause
+		switch {
+		case err == errRestart:
+			freeOSMemory() // there may not be enough for two stores
+			err, lastFailure, wait = nil, "", minRunTime-time.Since(began)
+		case started || !p.isRestart():
+			return err
+		// No error of a restart is final, because a disk that fails again can look like any damage.
+		case err.Error() != lastFailure:
+			lastFailure = err.Error()
+			p.log.Error("the node cannot restart yet, and keeps trying; check the disk", "err", err)
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(wait):
+		}
+		if ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// serveOnce starts a server, and returns when it has shut down. It does not shut it down for a
+// restart before minRunTime has passed.
+func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
+	minRunTime time.Duration) (started bool, err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if err := p.checkSameDisk(); err != nil {
+		return false, err
+	}
+	own := *p // the server adds references to itself, which must not outlive it
+	own.ports = slices.Clone(p.ports)
+	s, err := own.startServer(ctx)
+	if err != nil {
+		return false, err
+	}
+	restarted := p.isRestart()
+	if restarted {
+		p.log.Warn("the node has restarted after a write error; check the disk")
+	} else {
+		raiseTimerSlack()
+		fmt.Fprintln(out, s.startupLine())
+		p.prepareForRestarts(s)
+	}
+	go releaseMemoryLoop(ctx, s.node.Trim)
+	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
+
+	restartable := make(chan struct{})
+	go func() {
+		if engine.Of(s.node).AwaitRestartable(ctx, minRunTime) == nil {
+			close(restartable)
+		}
+	}()
+	return true, s.waitAndShutDown(ctx, restartable, restarted)
+}
+
+// closeForRestart shuts the server down, and returns errRestart. It does not tell the service
+// manager that it is stopping, because that would then kill the process.
+func (s *server) closeForRestart() error {
+	s.notifySystemd("STATUS=restarting after a write error")
+	s.log.Warn("restarting the node", "err", s.close(restartPatience))
+	return errRestart
+}
+
+// prepareForRestarts makes later servers use the disk and the addresses of the first one, even if
+// the system or the parent process has chosen its ports.
+func (p *serverConfig) prepareForRestarts(first *server) {
+	p.diskID, p.inheritSockets = engine.Of(first.node).DiskID(), false
+	for i := range p.ports {
+		p.ports[i].address = first.ports[i].listener.Addr().String()
+	}
+}
+
+func (p *serverConfig) isRestart() bool { return p.diskID != disk.ID{} }
+
+// checkSameDisk keeps a restart away from any other directory than the one that the node has left.
+// An operator may well unmount a failing disk, and the node would then start without its data.
+func (p *serverConfig) checkSameDisk() error {
+	if !p.isRestart() {
+		return nil
+	}
+	files, err := disk.ReadOnly(p.node.Dir)
+	if err != nil {
+		return err
+	}
+	if id, _ := disk.HeaderIn(files); id != p.diskID {
+		return fmt.Errorf("%s has no readable log of disk %s; to use another disk, stop this "+
+			"process and start it again", p.node.Dir, p.diskID)
+	}
+	return nil
+}
