@@ -16,6 +16,9 @@ import (
 const runtimeFileRepairWarning = "a file is damaged, and is being replaced from memory: " +
 	"do not restart this node until that is done"
 
+// blockedRepairWarning replaces it after a failed write. The message about that has the advice.
+const blockedRepairWarning = "a file may be damaged, and cannot be replaced before a restart"
+
 // lostVotesWarning is the health message of a node that has started without some of its votes.
 const lostVotesWarning = "a file is damaged, and this node has lost recent votes, which its " +
 	"peers will make up for. If this persists although all nodes are up, no node has those " +
@@ -180,6 +183,8 @@ func (k *Repair) Trouble() string {
 		return startupFileRepairWarning
 	case k.Active.Load() && k.storage.applyQueue.Applied < k.votesLostUpTo:
 		return lostVotesWarning
+	case k.Active.Load() && k.storage.Journal.failure.Load() != nil:
+		return blockedRepairWarning
 	case k.Active.Load():
 		return runtimeFileRepairWarning
 	}

@@ -16,8 +16,8 @@ const (
 	backupAdvice = "Unless other nodes are healthy, save its data with " +
 		"`synod backup --allow-stale` before you stop it"
 	vanishedAdvice = "It resumes if you put the same directory back. " + backupAdvice
-	waitAdvice     = "Check the disk. Once it works, the node needs a restart, which `synod serve` " +
-		"does by itself. " + backupAdvice
+	waitAdvice     = "Check the disk. Once it works, the node needs a restart, which " +
+		"`synod serve` does by itself. " + backupAdvice
 	damageAdvice = "A file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
 	restartAdvice = "The disk works again and holds all acknowledged data, so it is safe to " +
