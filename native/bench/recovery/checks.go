@@ -11,7 +11,9 @@ import (
 	"syscall"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -21,28 +23,38 @@ const probeInterval = 50 * time.Millisecond
 
 var errNotBack = fmt.Errorf("not back after %v without a command", patience)
 
-// logIn adds a new token from node i to ctx, if the cluster has passwords.
-func (r *round) logIn(ctx context.Context, i int) (context.Context, error) {
+// call makes one attempt at a request to node i. If the cluster has passwords, it logs in only
+// when the node rejects the last token, so that logins do not add to the measured times.
+func (r *round) call(ctx context.Context, i int, send func(context.Context, pb.KVClient) error,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	kv := pb.NewKVClient(r.conns[i])
 	if r.Password == "" {
-		return ctx, nil
+		return send(ctx, kv)
+	}
+	sendWith := func(token string) error {
+		return send(metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token), kv)
+	}
+	if token, ok := r.tokens.Load(i); ok {
+		if err := sendWith(token.(string)); status.Code(err) != codes.Unauthenticated {
+			return err
+		}
 	}
 	response, err := pb.NewAuthClient(r.conns[i]).Authenticate(ctx,
 		&pb.AuthenticateRequest{Name: "root", Password: r.Password})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, response.Token), nil
+	r.tokens.Store(i, response.Token)
+	return sendWith(response.Token)
 }
 
-// put makes one attempt to write at node i.
 func (r *round) put(ctx context.Context, i int, key string, value []byte) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	ctx, err := r.logIn(ctx, i)
-	if err == nil {
-		_, err = pb.NewKVClient(r.conns[i]).Put(ctx, &pb.PutRequest{Key: []byte(key), Value: value})
-	}
-	return err
+	return r.call(ctx, i, func(ctx context.Context, kv pb.KVClient) error {
+		_, err := kv.Put(ctx, &pb.PutRequest{Key: []byte(key), Value: value})
+		return err
+	})
 }
 
 // probe writes a new key at node i, and remembers it for checkData if it is acknowledged.
@@ -55,10 +67,10 @@ func (r *round) probe(ctx context.Context, i int) error {
 	return err
 }
 
-// awaitWrite probes node i until it acknowledges a write, or until ctx is done. The probes overlap,
-// so that one that hangs does not delay the result.
-func (r *round) awaitWrite(ctx context.Context, i int) error {
-	ctx, cancel := context.WithCancel(ctx)
+// awaitWrite probes node i until it acknowledges a write, or for at most limit. The probes
+// overlap, so that one that hangs does not delay the result.
+func (r *round) awaitWrite(ctx context.Context, i int, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	results, last := make(chan error), context.DeadlineExceeded
 	go sendOpenLoop(ctx, new(sync.WaitGroup), probeInterval, func(int) {
@@ -67,14 +79,19 @@ func (r *round) awaitWrite(ctx context.Context, i int) error {
 		case <-ctx.Done():
 		}
 	})
-	for last != nil {
+	for {
 		select {
-		case last = <-results:
+		case err := <-results:
+			if err == nil {
+				return nil
+			}
+			if status.Code(err) != codes.DeadlineExceeded { // Any other error explains more.
+				last = err
+			}
 		case <-ctx.Done():
 			return fmt.Errorf("node %d accepts no write: %w", i+1, last)
 		}
 	}
-	return nil
 }
 
 // awaitRecovery returns the time until every node has acknowledged a write and passed /readyz.
@@ -82,19 +99,16 @@ func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
 	ended := time.Now()
 	waiting, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	exits := make(chan error, 1)
-	go func() {
-		defer cancel()
-		var err error
-		for err == nil && waiting.Err() == nil {
-			err = r.handleExits(ctx)
-			sleep(waiting, time.Second)
+	stopSupervising := repeat(ctx, time.Second, func() error {
+		err := r.handleExits(ctx)
+		if err != nil {
+			cancel()
 		}
-		exits <- err
-	}()
+		return err
+	})
 	writes := make([]time.Duration, r.Size())
 	err := forEach(r.nodes(), func(i int) error {
-		err := r.awaitWrite(waiting, i)
+		err := r.awaitWrite(waiting, i, patience)
 		if slices.Contains(r.victims, i) {
 			writes[i] = time.Since(ended)
 		}
@@ -105,8 +119,7 @@ func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
 		return err
 	})
 	took, firstWrite := time.Since(ended), slices.Max(writes)
-	cancel()
-	if err := cmp.Or(<-exits, ctx.Err()); err != nil {
+	if err := cmp.Or(stopSupervising(), ctx.Err()); err != nil {
 		return 0, err
 	}
 	r.tally.firstWrites = append(r.tally.firstWrites, firstWrite)
@@ -154,12 +167,10 @@ func (r *round) checkVotes(ctx context.Context) error {
 		if err := r.suspend(ctx, frozen); err != nil {
 			return err
 		}
-		within, cancel := context.WithTimeout(ctx, slowLimit)
-		err := r.awaitWrite(within, r.votersExcept(frozen...)[0]) // A witness is never the first.
-		cancel()
+		running := r.votersExcept(frozen...)
+		err := r.awaitWrite(ctx, running[0], slowLimit) // A witness is never the first.
 		if err := errors.Join(err, r.signal(frozen, syscall.SIGCONT)); err != nil {
-			return fmt.Errorf("one of the nodes %v does not vote: %w",
-				numbers(r.votersExcept(frozen...)), err)
+			return fmt.Errorf("one of the nodes %v does not vote: %w", numbers(running), err)
 		}
 	}
 	return nil
@@ -176,12 +187,11 @@ func (r *round) checkData(ctx context.Context, i int, h *history) error {
 	var response *pb.RangeResponse
 	var last error
 	err := pollUntil(ctx, "a read", func() bool {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		if ctx, last = r.logIn(ctx, i); last == nil {
-			response, last = pb.NewKVClient(r.conns[i]).Range(ctx,
+		last = r.call(ctx, i, func(ctx context.Context, kv pb.KVClient) (err error) {
+			response, err = kv.Range(ctx,
 				&pb.RangeRequest{Key: []byte("key/"), RangeEnd: []byte("probe0")})
-		}
+			return err
+		})
 		return last == nil
 	})
 	if err != nil {

@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"google.golang.org/grpc/stats"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.etcd.io/etcd/client/v3/concurrency"
 )
@@ -111,6 +114,11 @@ func openStreamAt(ctx context.Context, x *cluster, node int, open func(*client) 
 		if err == nil {
 			err = pollUntil(ctx, "a stream", func() bool { return c.streamNode.Load() != noNode })
 		}
+		// etcd refuses a watch at a node that has not yet applied the client's login.
+		if err != nil && strings.Contains(err.Error(), rpctypes.ErrInvalidAuthToken.Error()) {
+			c.Close()
+			continue
+		}
 		if err != nil || int(c.streamNode.Load()) == node {
 			return err
 		}
@@ -193,6 +201,7 @@ func (w *workload) recordEvents(watch int, responses clientv3.WatchChan) {
 	for response := range responses {
 		now := time.Now()
 		w.mu.Lock()
+		w.watchErr = cmp.Or(w.watchErr, response.Err())
 		for _, e := range response.Events {
 			w.watches[watch] = append(w.watches[watch],
 				event{change{e.Kv.ModRevision, string(e.Kv.Value)}, now})
@@ -290,9 +299,9 @@ func (w *workload) finish(ctx context.Context, c *clientv3.Client) (*history, er
 	return h, pollUntil(ctx, "the watches", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		h.watches = slices.Clone(w.watches)
+		h.watches, h.watchErr = slices.Clone(w.watches), w.watchErr
 		// The events that a watch still lacks after the timeout count as missed.
-		return time.Since(end) > lastEventsTimeout ||
+		return time.Since(end) > lastEventsTimeout || h.watchErr != nil ||
 			!slices.ContainsFunc(h.watches, func(events []event) bool {
 				return len(events) == 0 || events[len(events)-1].revision < h.lastRevision
 			})

@@ -28,30 +28,39 @@ func (b *benchRunner) runFaults(ctx context.Context) ([]benchmarkResult, error) 
 	if err := b.resolvePaths(); err != nil {
 		return nil, err
 	}
-	var rows, sideBySide []*row
+	var rows, withImpact, others []*row
 	for _, f := range b.faults {
 		w := b.newRow(f)
 		rows = append(rows, w)
-		if w.load.alone {
+		switch {
+		case w.load.alone:
 			b.runRow(ctx, w)
-		} else {
-			sideBySide = append(sideBySide, w)
+		case w.impact != nil:
+			withImpact = append(withImpact, w)
+		default:
+			others = append(others, w)
 		}
 	}
+	// The many short rows keep starting clusters, which would show up in the measured pauses.
+	b.runSideBySide(ctx, withImpact)
+	b.runSideBySide(ctx, others)
+	results, err := reportRows(rows)
+	return results, cmp.Or(ctx.Err(), err)
+}
+
+func (b *benchRunner) runSideBySide(ctx context.Context, rows []*row) {
 	// The longest rows start first, so that the run does not end by waiting for one of them.
-	slices.SortStableFunc(sideBySide, func(a, b *row) int {
+	slices.SortStableFunc(rows, func(a, b *row) int {
 		return cmp.Compare(b.length*time.Duration(b.rounds), a.length*time.Duration(a.rounds))
 	})
 	var running sync.WaitGroup
 	slots := make(chan struct{}, b.parallel)
-	for _, w := range sideBySide {
+	for _, w := range rows {
 		slots <- struct{}{}
 		running.Go(func() { b.runRow(ctx, w); <-slots })
 		sleep(ctx, time.Second) // Starting a cluster is the most expensive part of a row.
 	}
 	running.Wait()
-	results, err := reportRows(rows)
-	return results, cmp.Or(ctx.Err(), err)
 }
 
 // resolvePaths checks that the programs exist, and makes all paths absolute for use on the hosts.
@@ -114,6 +123,9 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 			}
 			return r.run(ctx, number)
 		})
+		if ctx.Err() != nil {
+			return // An interrupted round has not failed.
+		}
 		verdict := "done"
 		if err != nil {
 			verdict = "FAILED: " + err.Error()

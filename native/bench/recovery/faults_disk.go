@@ -81,21 +81,32 @@ func (r *round) fillDisks(ctx context.Context) (func() error, error) {
 	ballast := func(i int) string {
 		return r.network.Hosts[i].Path(filepath.Join(r.DataDir(i), "ballast"))
 	}
-	var fillErr error
+	// A node frees what it can, so the file keeps growing for as long as the fault lasts.
+	stopGrowing := repeat(ctx, 20*time.Millisecond, func() error {
+		return forEach(r.victims, func(i int) error { return growUntilFull(ballast(i)) })
+	})
+	free := func() error {
+		return errors.Join(stopGrowing(),
+			forEach(r.victims, func(i int) error { return os.Remove(ballast(i)) }))
+	}
+	puts := 0
 	err := pollUntil(ctx, "a node to run out of space", func() bool {
-		// A node may free some space, so take that too.
-		fillErr = forEach(r.victims, func(i int) error { return growUntilFull(ballast(i)) })
-		err := r.put(ctx, r.leader, "filler", largeValue())
-		return fillErr != nil || errors.Is(err, rpctypes.ErrGRPCNoSpace) ||
+		puts++
+		// These 16 MiB fit well once the fault is over.
+		err := r.put(ctx, r.leader, fmt.Sprint("filler/", puts%64), largeValue())
+		return errors.Is(err, rpctypes.ErrGRPCNoSpace) ||
 			slices.ContainsFunc(r.victims, func(i int) bool {
 				status, _ := httpGet(ctx, r.Health(i), "/readyz")
 				return status == http.StatusServiceUnavailable || r.inState(i, unix.WEXITED)
 			})
 	})
-	return func() error {
-		return forEach(r.victims, func(i int) error { return os.Remove(ballast(i)) })
-	}, errors.Join(err, fillErr)
+	if err != nil {
+		return nil, errors.Join(err, free())
+	}
+	return free, nil
 }
+
+var ballastBlock [1 << 20]byte
 
 func growUntilFull(name string) error {
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
@@ -103,8 +114,8 @@ func growUntilFull(name string) error {
 		return err
 	}
 	defer f.Close()
-	for block := make([]byte, 1<<20); err == nil; {
-		_, err = f.Write(block)
+	for err == nil {
+		_, err = f.Write(ballastBlock[:])
 	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return nil

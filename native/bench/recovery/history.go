@@ -47,6 +47,7 @@ type event struct {
 type history struct {
 	requests []request
 	watches  [][]event
+	watchErr error // the first error that ended a watch
 	// These describe the read of all keys after the last request.
 	finalValues          map[string]string
 	finalStart, finalEnd time.Time

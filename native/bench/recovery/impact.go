@@ -24,7 +24,7 @@ const modestInterval = 25 * time.Millisecond
 
 var (
 	// lightLoad is for the rows that do not report their impact.
-	lightLoad = impact{rounds: 1, interval: 200 * time.Millisecond}
+	lightLoad = impact{rounds: 1, interval: 500 * time.Millisecond}
 
 	killImpact = impact{rounds: 9, interval: 4 * time.Millisecond, alone: true, goalCompares: true,
 		goal: "a tenth of etcd's pause, and no failed request at another node",

@@ -53,7 +53,7 @@
 //
 // The clients send no keepalive pings. A put and a linearizable get start every 25 ms in these
 // rows, or every 4 ms in kill, so no pause is shorter than that. In the other rows, they start
-// every 200 ms. Their deadline is 5 s. The load runs from 1 s before the fault until 3 s after the
+// every 500 ms. Their deadline is 5 s. The load runs from 1 s before the fault until 3 s after the
 // nodes are back. In kill, it ends before the node restarts. At the start, every node serves two
 // watches without WithRequireLeader, and renews one lock with a TTL of 10 s.
 //
@@ -63,8 +63,8 @@
 // history, and treats a failed write as possibly executed. The run fails if a history is not
 // linearizable, or if a watch misses or repeats an event. A missed goal is only reported.
 //
-// The row kill runs alone, and the others run side by side. With -other, some nodes run another
-// release of Synod, which leads in every second round.
+// The row kill runs alone. The four others above then run side by side, and after them the rest.
+// With -other, some nodes run another release of Synod, which leads in every second round.
 //
 // # Slow links
 //

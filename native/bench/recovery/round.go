@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ type round struct {
 	victims []int
 	details string // for the progress report
 
+	tokens      sync.Map     // the last login at each node
 	probes      atomic.Int32 // numbers the keys that probe writes
 	ackedProbes sync.Map     // holds those that were acknowledged
 }
@@ -30,6 +32,11 @@ type round struct {
 // run follows the steps that the package comment lists, and adds the outcome to the tally.
 func (r *round) run(ctx context.Context, number int) error {
 	if err := r.chooseLeader(ctx, number); err != nil {
+		return err
+	}
+	// The probes connect and log in now, so that they need not do so after the fault.
+	err := forEach(r.nodes(), func(i int) error { return r.awaitWrite(ctx, i, patience) })
+	if err != nil {
 		return err
 	}
 	clients, closeClients := context.WithCancel(ctx)
@@ -115,6 +122,14 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		err = fmt.Errorf("the watches missed %d events, and repeated or reordered %d",
 			t.missedEvents-missed, t.repeatedEvents-repeated)
 	}
+	if h.watchErr != nil {
+		err = fmt.Errorf("a watch ended: %w", h.watchErr)
+		// The client was told, so this is no violation of etcd's guarantees.
+		if r.Name == "etcd" {
+			r.note(err.Error())
+			err = nil
+		}
+	}
 	return h, errors.Join(err, h.checkLinearizable())
 }
 
@@ -176,7 +191,7 @@ func numbers(indexes []int) (all []int) {
 	return all
 }
 
-// forEach calls do for all the nodes at once, and waits for the results.
+// forEach calls do for all the nodes at once, waits for the calls, and returns the first error.
 func forEach(nodes []int, do func(i int) error) error {
 	var calls sync.WaitGroup
 	errs := make([]error, len(nodes))
@@ -184,5 +199,21 @@ func forEach(nodes []int, do func(i int) error) error {
 		calls.Go(func() { errs[n] = do(i) })
 	}
 	calls.Wait()
-	return errors.Join(errs...)
+	return cmp.Or(errs...)
+}
+
+// repeat calls do in the background, with pauses, until it fails. The function that it returns
+// stops that, and returns do's error.
+func repeat(ctx context.Context, pause time.Duration, do func() error) (stop func() error) {
+	ctx, cancel := context.WithCancel(ctx)
+	result := make(chan error, 1)
+	go func() {
+		var err error
+		for err == nil && ctx.Err() == nil {
+			err = do()
+			sleep(ctx, pause)
+		}
+		result <- err
+	}()
+	return func() error { cancel(); return <-result }
 }

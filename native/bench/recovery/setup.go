@@ -33,7 +33,7 @@ func (s setup) has(options setup) bool { return s&options != 0 }
 
 func (s setup) flags(system string) (flags []string) {
 	if s.has(withPasswords) {
-		flags = append(flags, "--bcrypt-cost", "4") // Every probe logs in.
+		flags = append(flags, "--bcrypt-cost", "4") // Dozens of clients log in.
 	}
 	if s.has(withAutoReplace) && system == "synod" {
 		flags = append(flags, "--auto-replace", "5s")

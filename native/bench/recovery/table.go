@@ -90,6 +90,7 @@ var faults = []fault{
 	{name: "move-tls", begin: (*round).stopAndMove, hits: oneFollower, length: 2 * sec,
 		setup: withTLS},
 	{name: "move-crashed", begin: (*round).crashAndMove, hits: theLeader, length: 2 * sec},
+	{name: "move-crashed-tls", begin: (*round).crashAndMove, hits: oneFollower, setup: withTLS},
 
 	// Disks and space.
 	{name: "stall-leader", begin: (*round).stallDisks, hits: theLeader, length: 15 * sec},
