@@ -265,7 +265,7 @@ func (c *processCluster) freeTheStore() {
 		_, err := client.Delete(ctx, fmt.Sprintf("/services/web/%08d", thousand),
 			clientv3.WithPrefix())
 		require.NoError(c.t, err)
-		// Unless an alarm has been raised, a compaction keeps what its own revision has deleted.
+		// At feature level 0, a compaction keeps what its own revision has deleted.
 		if _, err := client.Put(ctx, "k", "v"); err != nil {
 			require.ErrorIs(c.t, err, rpctypes.ErrNoSpace)
 		}
