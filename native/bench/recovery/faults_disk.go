@@ -76,7 +76,6 @@ func largeValue() []byte {
 }
 
 // fillDisks lets another file take all free space on the victims' disks, and deletes it at the end.
-// Both programs preallocate their logs, so it writes until the victims feel the lack of space.
 func (r *round) fillDisks(ctx context.Context) (func() error, error) {
 	ballast := func(i int) string {
 		return r.network.Hosts[i].Path(filepath.Join(r.DataDir(i), "ballast"))
@@ -89,21 +88,31 @@ func (r *round) fillDisks(ctx context.Context) (func() error, error) {
 		return errors.Join(stopGrowing(),
 			forEach(r.victims, func(i int) error { return os.Remove(ballast(i)) }))
 	}
-	puts := 0
-	err := pollUntil(ctx, "a node to run out of space", func() bool {
-		puts++
-		// These 16 MiB fit well once the fault is over.
-		err := r.put(ctx, r.leader, fmt.Sprint("filler/", puts%64), largeValue())
-		return errors.Is(err, rpctypes.ErrGRPCNoSpace) ||
-			slices.ContainsFunc(r.victims, func(i int) bool {
-				status, _ := httpGet(ctx, r.Health(i), "/readyz")
-				return status == http.StatusServiceUnavailable || r.inState(i, unix.WEXITED)
-			})
-	})
-	if err != nil {
+	if err := r.exhaustLogs(ctx); err != nil {
 		return nil, errors.Join(err, free())
 	}
-	return free, nil
+	// A node may meanwhile have found room in its own files, and would have nothing to recover from.
+	return func() error { return errors.Join(r.exhaustLogs(ctx), free()) }, nil
+}
+
+// exhaustLogs writes until a victim feels that its disk is full. Both programs preallocate their
+// logs, so that takes a while.
+func (r *round) exhaustLogs(ctx context.Context) error {
+	isStuck := func(i int) bool {
+		status, _ := httpGet(ctx, r.Health(i), "/readyz")
+		return status == http.StatusServiceUnavailable || r.inState(i, unix.WEXITED)
+	}
+	puts := 0
+	return pollUntil(ctx, "a node to run out of space", func() bool {
+		if slices.ContainsFunc(r.victims, isStuck) {
+			return true
+		}
+		within, cancel := context.WithTimeout(ctx, time.Second)
+		defer cancel()
+		puts++
+		err := r.put(within, r.leader, fmt.Sprint("filler/", puts), largeValue())
+		return errors.Is(err, rpctypes.ErrGRPCNoSpace)
+	})
 }
 
 var ballastBlock [1 << 20]byte

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"syscall"
 
 	"github.com/synodlab/synod/native/bench/internal/servers"
 )
@@ -65,6 +66,29 @@ func (r *round) cutOff(ctx context.Context, rules ...string) (func() error, erro
 // isolate cuts each victim off from all other voters.
 func (r *round) isolate(ctx context.Context) (func() error, error) {
 	return r.cutOff(ctx, r.outgoing(drop), r.incoming(drop))
+}
+
+// isolateFromWitness freezes the follower, and then isolates the leader. The follower continues
+// only after the leader's next write, which therefore needs the connection to the witness.
+func (r *round) isolateFromWitness(ctx context.Context) (func() error, error) {
+	follower := 1 - r.leader
+	if err := r.suspend(ctx, []int{follower}); err != nil {
+		return nil, err
+	}
+	if err := r.awaitWrite(ctx, r.leader, slowLimit); err != nil {
+		return nil, err
+	}
+	frozen := r.Processes[follower].Process
+	restore, err := r.isolate(ctx)
+	return func() error {
+		go func() {
+			// If either call fails, the round reports that a node is not back.
+			if r.awaitWrite(ctx, r.leader, patience) == nil {
+				_ = frozen.Signal(syscall.SIGCONT)
+			}
+		}()
+		return restore()
+	}, err
 }
 
 // reject is like isolate, but connections fail at once, which exercises the backoff between dials.

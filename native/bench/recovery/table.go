@@ -116,6 +116,8 @@ var faults = []fault{
 		setup: withWitness | withTLS},
 	{name: "witness-cut-all", begin: (*round).isolate, hits: leaderAndFollower, length: 30 * sec,
 		setup: withWitness | withTLS},
+	{name: "witness-cut-in-use", begin: (*round).isolateFromWitness, hits: theLeader,
+		length: 15 * sec, setup: withWitness | withTLS},
 	{name: "mixed-cut-all", begin: (*round).isolate, hits: allThree, length: 8 * sec,
 		limit: slowLimit, setup: withPreviousLeader},
 	{name: "mixed-kill", begin: (*round).kill, hits: theLeader, length: 3 * sec,
