@@ -71,7 +71,8 @@ func (b *benchRunner) resolvePaths() (err error) {
 		}
 	}
 	programs := []*string{&b.synodBinary, &b.etcdBinary, &b.otherBinary}
-	if slices.ContainsFunc(b.faults, func(f fault) bool { return f.setup.has(withPreviousLeader) }) {
+	isMixed := func(f fault) bool { return f.setup.has(withPreviousLeader) }
+	if slices.ContainsFunc(b.faults, isMixed) {
 		programs = append(programs, &b.previousBinary)
 	}
 	for _, p := range programs {

@@ -91,7 +91,7 @@ func (r *round) fillDisks(ctx context.Context) (func() error, error) {
 	if err := r.exhaustLogs(ctx); err != nil {
 		return nil, errors.Join(err, free())
 	}
-	// A node may meanwhile have found room in its own files, and would have nothing to recover from.
+	// By the end, a node may be reusing its own files, and have nothing to recover from.
 	return func() error { return errors.Join(r.exhaustLogs(ctx), free()) }, nil
 }
 

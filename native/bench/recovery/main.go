@@ -4,7 +4,7 @@
 //
 //	make bench-recovery
 //	make soak-faults                                  # the faults, once, and only for Synod
-//	go -C native/bench run ./recovery -only faults
+//	go -C native/bench run ./recovery -only faults    # takes about 13 minutes
 //	go -C native/bench run ./recovery -rows 'kill,cut-all-*' -systems synod -synod /usr/bin/synod
 //	go -C native/bench run ./recovery -only log,snapshot
 //	go -C native/bench run ./recovery -only sustained # takes about two minutes

@@ -59,7 +59,8 @@ func (x *cluster) startOnHosts(ctx context.Context, s setup, synod string) error
 	}
 	if s.has(withWitness) {
 		x.WitnessSecret = filepath.Join(x.Dir, "secret")
-		if err := os.WriteFile(x.WitnessSecret, []byte(rand.Text()+rand.Text()), 0o600); err != nil {
+		secret := []byte(rand.Text() + rand.Text())
+		if err := os.WriteFile(x.WitnessSecret, secret, 0o600); err != nil {
 			return err
 		}
 	}
@@ -91,7 +92,8 @@ func (x *cluster) createHosts(s setup) (err error) {
 		return err
 	}
 	for i, h := range x.network.Hosts {
-		x.Hosts = append(x.Hosts, servers.Host{Name: h.Name, ClientIP: h.ClientIP, Prefix: h.Prefix()})
+		x.Hosts = append(x.Hosts,
+			servers.Host{Name: h.Name, ClientIP: h.ClientIP, Prefix: h.Prefix()})
 		if s.has(withSmallDisks) {
 			// etcd preallocates two log files of 64 MB.
 			err = errors.Join(err, h.Shell(
@@ -107,7 +109,8 @@ func (x *cluster) issueCertificates(ctx context.Context, synod string) error {
 	x.Certs = filepath.Join(x.Dir, "certs")
 	commands := [][]string{{"cert", "ca"}, {"cert", "client", "client"}}
 	for i, h := range x.Hosts {
-		commands = append(commands, []string{"cert", "node", strconv.Itoa(i + 1), h.Name, h.ClientIP})
+		commands = append(commands,
+			[]string{"cert", "node", strconv.Itoa(i + 1), h.Name, h.ClientIP})
 	}
 	for _, args := range commands {
 		if err := runCommand(ctx, synod, append(args, "--dir", x.Certs)...); err != nil {
