@@ -85,7 +85,8 @@ func (r *round) awaitWrite(ctx context.Context, i int, limit time.Duration) erro
 			if err == nil {
 				return nil
 			}
-			if status.Code(err) != codes.DeadlineExceeded { // Any other error explains more.
+			// The last probes fail only because the wait ends, which explains nothing.
+			if deadline, _ := ctx.Deadline(); time.Until(deadline) > time.Second {
 				last = err
 			}
 		case <-ctx.Done():
