@@ -232,7 +232,11 @@ func (l *outboundLink) dialAndServe(first route, extra func() []route) (connecte
 	l.connectedAt = time.Now()
 	p.onConnected(hello)
 	defer l.markUp(hello, chosen.url)()
-	return true, c.socket.explain(l.serve(c, hello))
+	err = c.socket.explain(l.serve(c, hello))
+	if err == errUnacknowledged && !l.isDataConn {
+		t.dropProcessIfSilent(hello.Node, err)
+	}
+	return true, err
 }
 
 // errDataConnUnsupported ends a data connection to a peer that does not support one, which happens

@@ -11,18 +11,38 @@ import (
 
 // The nodes in this file send no pings, so only the kernel's evidence counts.
 
-func TestConnectionWhosePacketsAreDroppedIsReplaced(t *testing.T) {
-	t.Parallel()
-	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
-	connect(t, a, 1, b)
-	requireDataArrives(t, a, 1, b)
-	raw, err := a.byNodeID[1].Load().dataWriter.Load().conn.socket.SyscallConn()
+func dropIncomingPackets(t *testing.T, c *Conn) {
+	raw, err := c.socket.SyscallConn()
 	require.NoError(t, err)
 	dropAll := unix.SockFprog{Len: 1, Filter: &unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K}}
 	require.NoError(t, raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
 	}))
 	require.NoError(t, err)
+}
+
+func TestSilentMachineLosesTheConnectionsThatItDialedToo(t *testing.T) {
+	t.Parallel()
+	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
+	connect(t, a, 1, b)
+	connect(t, b, 0, a)
+	requireDataArrives(t, a, 1, b)
+	requireDataArrives(t, b, 0, a)
+	for _, c := range a.openConns() {
+		if c.socket != nil {
+			dropIncomingPackets(t, c)
+		}
+	}
+	require.NoError(t, a.Send(1, Urgent, []byte("beat")))
+	waitUntil(t, "a new connection", func() bool { return b.Status()[0].Stats.Connects > 1 })
+}
+
+func TestConnectionWhosePacketsAreDroppedIsReplaced(t *testing.T) {
+	t.Parallel()
+	a, b := newNode(t, 0, nil), newNode(t, 1, nil)
+	connect(t, a, 1, b)
+	requireDataArrives(t, a, 1, b)
+	dropIncomingPackets(t, a.byNodeID[1].Load().dataWriter.Load().conn)
 	require.NoError(t, a.Send(1, Bulk, []byte("unacknowledged")))
 	waitUntil(t, "the end of the connection", func() bool {
 		return strings.Contains(a.log.String(), errUnacknowledged.Error())

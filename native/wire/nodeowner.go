@@ -144,6 +144,22 @@ func (t *Peers) dropConns(node uint8, conns map[*Conn]Purpose) {
 	}
 }
 
+// dropProcessIfSilent closes all connections of a node whose machine has stopped answering, unless
+// one of them still carries its messages. They would otherwise delay the process that succeeds it.
+func (t *Peers) dropProcessIfSilent(node uint8, why error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	conns := t.nodeIDOwners[node].conns
+	for c := range conns {
+		if c.contact.age() < duplicateNodePingTimeout {
+			return
+		}
+	}
+	for c := range conns {
+		c.abort(why)
+	}
+}
+
 func (t *Peers) releaseNodeID(node uint8, c *Conn) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -9,8 +9,11 @@ import (
 const (
 	// throughputHalfLife is the time after which a measurement has half its original weight.
 	throughputHalfLife = 2 * time.Second
-	// longWriteTime is the duration from which a write may have waited for a fault to end.
-	longWriteTime = 500 * time.Millisecond
+	// slowLinkMemory is how long a link counts as slow after a write had to wait for it.
+	slowLinkMemory = 30 * time.Second
+	// maxFirstWaitTime is the most that a write counts on any other link, where it may have waited
+	// for a fault to end. It must count for something, or a first burst would flood a slow link.
+	maxFirstWaitTime = 500 * time.Millisecond
 	// minBufferedBytes is an amount of data that the kernel accepts without waiting for the link.
 	minBufferedBytes = 16 << 10
 )
@@ -21,34 +24,41 @@ const (
 // Timers for retransmissions are computed from the estimate, and keep running when it improves. A
 // link that has merely paused must therefore not appear slow either.
 type throughputMeter struct {
-	mu          sync.Mutex
-	bytes       float64
-	busyTime    time.Duration
-	updatedAt   time.Time
-	longWriteAt time.Time // when the last long write ended
+	mu        sync.Mutex
+	bytes     float64
+	busyTime  time.Duration
+	updatedAt time.Time
+	blockedAt time.Time // when a write last had to wait for the link
 }
 
-// recordWrite is like record, but ignores a write whose duration says nothing about the link.
+// recordWrite is like record, but leaves out the time that the link's speed does not explain.
 func (p *throughputMeter) recordWrite(bytes int, took time.Duration) {
-	if took <= time.Millisecond || p.waitedForLink(bytes, took) {
-		p.record(bytes, took)
+	if took > time.Millisecond {
+		if took = p.timeSpentOnLink(bytes, took); took == 0 {
+			return
+		}
 	}
+	p.record(bytes, took)
 }
 
-// waitedForLink reports whether the link's speed explains a write that has just taken long.
-func (p *throughputMeter) waitedForLink(bytes int, took time.Duration) bool {
+// timeSpentOnLink returns how much of a slow write, which has just ended, counts toward the rate.
+func (p *throughputMeter) timeSpentOnLink(bytes int, took time.Duration) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.bytes+float64(bytes) < minBufferedBytes {
-		return false // this process was not running
+	now := time.Now()
+	// A cut or a frozen peer holds up one write, whereas a slow link does so again and again.
+	knownSlow := now.Sub(p.blockedAt) <= slowLinkMemory
+	if !knownSlow && p.bytes+float64(bytes) < minBufferedBytes {
+		return 0 // this process was not running
 	}
-	if took < longWriteTime {
-		return true
+	if took >= minBlockedWriteTime {
+		p.blockedAt = now
 	}
-	// A cut or a frozen peer holds up one write, whereas a slow link holds up the next one too.
-	previous := p.longWriteAt
-	p.longWriteAt = time.Now()
-	return p.longWriteAt.Sub(previous)-took <= throughputHalfLife
+	if knownSlow || took <= maxFirstWaitTime {
+		return took
+	}
+	p.updatedAt = now.Add(-maxFirstWaitTime) // earlier writes do not age during a pause
+	return maxFirstWaitTime
 }
 
 // record records that writing the given number of bytes took the time busy.
@@ -67,7 +77,7 @@ func (p *throughputMeter) record(bytes int, busy time.Duration) {
 func (p *throughputMeter) reset() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.bytes, p.busyTime, p.longWriteAt = 0, 0, time.Time{}
+	p.bytes, p.busyTime, p.blockedAt = 0, 0, time.Time{}
 }
 
 // bytesPerSecond returns the bytes per second, 0 if nothing was measured yet.

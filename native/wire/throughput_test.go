@@ -16,34 +16,40 @@ func simulateWrites(m *throughputMeter, count, bytes int, took time.Duration) {
 	}
 }
 
-func TestPauseDoesNotMakeALinkLookSlow(t *testing.T) {
-	for name, c := range map[string]struct {
-		bytes int
-		pause time.Duration
-	}{
-		"a short cut":                  {fragmentBytes, time.Second},
-		"a frozen peer":                {fragmentBytes, time.Minute},
-		"an idle node on a loaded CPU": {50, 100 * time.Millisecond},
-	} {
+func TestBacklogOfAPauseIsExpectedToDrainQuickly(t *testing.T) {
+	const writesPerSecond = 10
+	// No pause lasts longer than a missed ping, which ends the connection.
+	longest := DefaultPingEvery + DefaultTimeout
+	for _, pause := range []time.Duration{time.Second, 3 * time.Second, longest} {
 		synctest.Test(t, func(t *testing.T) {
 			var m throughputMeter
-			for range 3 {
-				simulateWrites(&m, 10, c.bytes, 20*time.Microsecond)
-				before := m.bytesPerSecond()
-				simulateWrites(&m, 1, c.bytes, c.pause)
-				require.Equal(t, before, m.bytesPerSecond(), name)
-				time.Sleep(5 * time.Second)
+			for range 10 * writesPerSecond {
+				time.Sleep(time.Second / writesPerSecond)
+				simulateWrites(&m, 1, fragmentBytes, 20*time.Microsecond)
 			}
+			simulateWrites(&m, 1, fragmentBytes, pause)
+			backlog := pause.Seconds() * writesPerSecond * fragmentBytes
+			require.Less(t, backlog/m.bytesPerSecond(), 2.0, pause)
 		})
 	}
+}
+
+func TestBusyCPUDoesNotMakeAnIdleLinkLookSlow(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var m throughputMeter
+		simulateWrites(&m, 10, 50, 20*time.Microsecond)
+		before := m.bytesPerSecond()
+		simulateWrites(&m, 1, 50, 100*time.Millisecond)
+		require.Equal(t, before, m.bytesPerSecond())
+	})
 }
 
 func TestSlowLinksAreMeasured(t *testing.T) {
 	for _, rate := range []time.Duration{8_000, 60_000, 125_000, 5_000_000} {
 		synctest.Test(t, func(t *testing.T) {
 			var m throughputMeter
-			simulateWrites(&m, 2, fragmentBytes, fragmentBytes*time.Second/rate)
-			require.InEpsilon(t, float64(rate), m.bytesPerSecond(), 0.01)
+			simulateWrites(&m, 3, fragmentBytes, fragmentBytes*time.Second/rate)
+			require.InEpsilon(t, float64(rate), m.bytesPerSecond(), 0.05)
 		})
 	}
 }
