@@ -98,6 +98,19 @@ func TestInitialLevelSurvivesARestartAfterTheBootstrap(t *testing.T) {
 	c.awaitLevel(DefaultInitialLevel)
 }
 
+func TestUpgradeOfFoundersThatNeverCaughtUpKeepsTheLevel(t *testing.T) {
+	t.Parallel()
+	c := bootstrapWithoutElection(t)
+	released, err := os.ReadFile("testdata/INCOMPLETE-1")
+	require.NoError(t, err)
+	for id := range c.peers {
+		marker := filepath.Join(c.dir(id), storage.IncompleteFile)
+		require.NoError(t, os.WriteFile(marker, released, 0o600))
+	}
+	c.startAll()
+	c.requireLevelStaysZero(t)
+}
+
 func TestNoDiskRaisesTheLevelOfAnExistingCluster(t *testing.T) {
 	t.Parallel()
 	c := bootstrapWithoutElection(t)

@@ -21,10 +21,10 @@ const newClusterPeriod = paxos.Time(10 * time.Minute)
 //
 //   - This process created a disk that is among the founders. The cluster cannot be older.
 //   - The directory was restored, and has executed nothing since.
-//   - The disk is among the founders, and finds no writes when it catches up for the first time.
+//   - The disk is a fresh founder, and finds no writes when it catches up for the first time.
 //     This covers a restart between the bootstrap and the command.
 //
-// A disk that joins later is never a founder, and an upgraded one has caught up before.
+// A disk that joins later is never a founder, and an upgraded one is never fresh.
 type initialLevel struct {
 	cfg        *base.Config
 	replica    *recording.Replica
@@ -38,15 +38,14 @@ type initialLevel struct {
 	proposeAt paxos.Time // the earliest time for the next attempt; 0 until a leader is known
 }
 
-// begin is called when the replica starts. wasReady reports whether the disk has ever held the
-// cluster's complete state.
-func (k *initialLevel) begin(now paxos.Time, wasReady bool) {
+// begin is called when the replica starts. fresh is the result of Readiness.Fresh.
+func (k *initialLevel) begin(now paxos.Time, fresh bool) {
 	log := k.storage.Log
 	if _, ok := k.cfg.Codec.(base.InitialLeveler); !ok ||
 		k.storage.Genesis.Founders[k.cfg.Node] != paxos.DiskID(log.ID()) {
 		return
 	}
-	k.mayBeNew = !wasReady
+	k.mayBeNew = fresh
 	// Some earlier releases use a restored directory without removing the marker.
 	if log.Status().Created || k.storage.Restored && k.replica.Prefix() <= storage.RestoredSlot {
 		k.newUntil = now + newClusterPeriod

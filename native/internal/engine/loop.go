@@ -447,7 +447,7 @@ func (l *eventLoop) startReplica() {
 	l.bootstrap.Begin(l.storage.Genesis)
 	l.replica.Start(l.currentTurn.Now)
 	l.proposals.NewClient()
-	l.initialLevel.begin(l.currentTurn.Now, base.Closed(l.readiness.Reached()))
+	l.initialLevel.begin(l.currentTurn.Now, l.readiness.Fresh())
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()
 	l.applyNewConfiguration()

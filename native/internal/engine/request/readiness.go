@@ -11,9 +11,9 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// incompleteMarkerText is the content of storage.IncompleteFile. It is only for human readers: the
-// node checks just whether the file exists.
-const incompleteMarkerText = "synod incomplete 1\n" +
+// incompleteMarkerText is the content of storage.IncompleteFile. Releases up to 0.5 write version
+// 1, and check just whether the file exists.
+const incompleteMarkerText = "synod incomplete 2\n" +
 	"This directory has not held the whole state of its cluster yet.\n"
 
 // Readiness tracks how up to date a node is, in two steps. Once its disk has held the cluster's
@@ -28,6 +28,8 @@ type Readiness struct {
 	catchUpRead *Read         // the pending read that detects catch-up, or nil
 	catchUpLSN  paxos.LSN     // IncompleteFile is removed once this record is durable; 0 afterwards
 
+	fresh bool // see Fresh
+
 	caughtUp atomic.Bool // a leader has confirmed a read of this process
 }
 
@@ -39,6 +41,10 @@ func NewReadiness(c base.Context, reads *Reads, s *storage.Storage) *Readiness {
 // CaughtUp reports whether this process has caught up at least once. Any goroutine may call it.
 func (r *Readiness) CaughtUp() bool { return r.caughtUp.Load() }
 
+// Fresh reports whether the disk had never held the complete state when the node started, and is
+// known not to come from release 0.5 or earlier.
+func (r *Readiness) Fresh() bool { return r.fresh }
+
 // Reached returns a channel that is closed once the disk has held the cluster's state.
 func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 
@@ -47,7 +53,7 @@ func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 // complete after a crash.
 func (r *Readiness) Load(isNew bool) error {
 	log, files := r.storage.Log, r.storage.SideFiles
-	if isNew {
+	if r.fresh = isNew; isNew {
 		files.SetInitial(storage.IncompleteFile, []byte(incompleteMarkerText))
 		return log.WriteFile(storage.IncompleteFile, []byte(incompleteMarkerText))
 	}
@@ -56,7 +62,8 @@ func (r *Readiness) Load(isNew bool) error {
 		close(r.ready)
 		return nil
 	}
-	// only its presence matters, so it may be unreadable
+	// Even an unreadable file marks the disk as incomplete.
+	r.fresh = string(b) == incompleteMarkerText
 	files.SetInitial(storage.IncompleteFile, b)
 	return nil
 }
