@@ -2,13 +2,20 @@ package node
 
 import (
 	"maps"
+	"math"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+	"github.com/synodlab/synod/native/wire"
 )
 
 func TestNodeClonedFromARunningMemberStaysInactive(t *testing.T) {
@@ -40,4 +47,31 @@ func TestNodeClonedFromARunningMemberStaysInactive(t *testing.T) {
 
 	c.stop(3) // the quorum now needs the vote of the first process
 	do(t, c.nodes[1], put("a", "2"))
+}
+
+func TestWithdrawnCloneIsNotRestartableAfterAWriteError(t *testing.T) {
+	t.Parallel()
+	d := memfs.New(64 << 20)
+	c := startSingleNodeOn(t, func() disk.FS { return d.Mount() })
+	c.fill(1, 0, 1)
+	d.FailChanges(0, math.MaxInt)
+	c.writeUntilTheLogFails()
+
+	peer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if conn, err := wire.Accept(w, r, wire.AcceptOptions{}); err == nil {
+			_, _, _ = conn.Read(nil)
+			conn.Close(wire.CodeDuplicate, "another process has this disk")
+		}
+	}))
+	defer peer.Close()
+	n := c.nodes[1]
+	require.NoError(t, n.engine.Network().Connect(2, peer.URL))
+	c.eventually("the withdrawal", n.engine.Duplicated)
+
+	d.FailChanges(0, 0)
+	require.False(t, c.restartableWithin(time.Second))
+	c.eventually("the advice", func() bool {
+		return strings.Contains(strings.Join(n.Status().Troubles, " "), "Do not restart")
+	})
+	c.stopUnwritable(1)
 }

@@ -154,6 +154,7 @@ func (n *Node) networkConfig() wire.Config {
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		ListenAddr: n.cfg.PeerListenAddr,
 		OnDuplicate: func(why string) {
+			l.storage.Duplicated.Store(true)
 			in.queueCall(func() {
 				l.peers.SetDuplicate(why)
 				l.reportStatusAt = 0
@@ -318,6 +319,10 @@ func (n *Node) AwaitRestartable(ctx context.Context, atLeast time.Duration) erro
 	n.inbox.queueCall(func() { n.loop.storage.WhenRestartable(func() { close(ready) }) })
 	return n.Wait(ctx, ready, 0)
 }
+
+// Duplicated reports whether the node has withdrawn, because another process uses a copy of its
+// directory.
+func (n *Node) Duplicated() bool { return n.loop.storage.Duplicated.Load() }
 
 // Done returns a channel that is closed when the node has stopped.
 func (n *Node) Done() <-chan struct{} { return n.done }

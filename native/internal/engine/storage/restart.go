@@ -110,6 +110,9 @@ func (k *restartCheck) finish() error {
 	k.nextAt = s.loopTurn.Now + restartCheckInterval +
 		paxos.Time(k.bytesRead)*restartCheckPausePerByte
 	switch {
+	// A restart would forget that, and could then vote against the promises of the other copy.
+	case s.Duplicated.Load():
+		advice = duplicateAdvice
 	case errors.As(k.err, new(*disk.CorruptError)):
 		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
 	case k.err != nil:

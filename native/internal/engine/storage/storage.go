@@ -64,6 +64,8 @@ type Storage struct {
 	Restored bool
 	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.
 	HasOnlyCopy func() bool
+	// Duplicated is set, by any goroutine, once another process is known to use a copy of the disk.
+	Duplicated atomic.Bool
 
 	cfg                *base.Config
 	loopTurn           *base.Turn

@@ -20,7 +20,8 @@ const (
 		"`synod serve` does by itself. " + backupAdvice
 	damageAdvice = "A file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
-	restartAdvice = "The disk works again and holds all acknowledged data, so it is safe to " +
+	duplicateAdvice = "Do not restart it, because another process uses a copy of its directory"
+	restartAdvice   = "The disk works again and holds all acknowledged data, so it is safe to " +
 		"restart the node, which `synod serve` does by itself"
 )
 

@@ -96,7 +96,14 @@ func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 			close(restartable)
 		}
 	}()
-	return true, s.waitAndShutDown(ctx, restartable, restarted)
+	err = s.waitAndShutDown(ctx, restartable, restarted)
+	// The node may learn this while it shuts down. Exiting would let a supervisor restart it.
+	if err == errRestart && engine.Of(s.node).Duplicated() {
+		p.log.Error("the node does not restart, because another process uses a copy of its " +
+			"directory; stop this process")
+		<-ctx.Done()
+	}
+	return true, err
 }
 
 // closeForRestart shuts the server down, and returns errRestart. It does not tell the service
