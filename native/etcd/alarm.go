@@ -59,9 +59,10 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 			return nil, err
 		}
 	}
-	// Submit a command only if it changes something. Once the log holds any alarm command, the
-	// cluster cannot be downgraded to a release without alarms.
-	if on == (r.Action == pb.AlarmRequest_DEACTIVATE) {
+	// Do not clear an alarm that is off. Once the log holds any alarm command, the cluster cannot
+	// be downgraded to a release without alarms. Raising an alarm again does have an effect: it
+	// becomes the operator's, which no node clears by itself.
+	if on || r.Action != pb.AlarmRequest_DEACTIVATE {
 		if response, err = s.executeAsCaller(ctx, &change, false); err != nil {
 			return nil, err
 		}

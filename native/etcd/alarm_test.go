@@ -40,9 +40,11 @@ func TestAlarmsAreRaisedListedAndCleared(t *testing.T) {
 	require.NoError(t, err)
 	three := []*pb.AlarmMember{{MemberID: 3, Alarm: noSpace}}
 	for range 2 {
+		before := node.commandCount()
 		raised, err := ask(on, 3, noSpace)
 		require.NoError(t, err)
 		require.Equal(t, three, raised)
+		require.Equal(t, before+1, node.commandCount(), "the log shows who raised it last")
 	}
 	_, err = client.Put(t.Context(), "a", "1")
 	require.ErrorIs(t, err, rpctypes.ErrNoSpace)
