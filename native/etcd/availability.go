@@ -20,7 +20,8 @@ const (
 
 // monitoredNode is a Node whose server turns clients away while its linearizable reads fail.
 type monitoredNode interface {
-	impaired() bool // something other than load would explain a read that gets no answer
+	impaired() bool      // something other than load would explain a read that gets no answer
+	refusesWrites() bool // it is a follower that cannot write its log
 	logger() *slog.Logger
 	Done() <-chan struct{}
 }
@@ -31,7 +32,12 @@ func (r nodeAdapter) impaired() bool {
 	s := r.Node.Status()
 	brief := briefStatusFromNode(&s)
 	return brief.LeaderID == 0 || base.LoadOf(r.Node).LeaderSilent() || brief.NotReady ||
-		!r.CaughtUp() || s.Full && s.Leader != s.Node
+		!r.CaughtUp() || r.refusesWrites()
+}
+
+func (r nodeAdapter) refusesWrites() bool {
+	s := r.Node.Status()
+	return s.Full && s.Leader != s.Node
 }
 
 // A period is a time during which a node is either available or unavailable throughout.
@@ -66,7 +72,9 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 		case <-node.Done():
 			return
 		case err := <-result:
-			if reading = false; err == nil || errors.Is(err, ErrBusy) && !node.impaired() {
+			answered := err == nil || errors.Is(err, ErrBusy) && !node.impaired()
+			// A node without a working disk can still read, but only its peers can serve writes.
+			if reading = false; answered && !node.refusesWrites() {
 				if elapsed, impaired = 0, 0; b.unavailable() {
 					b.beginPeriod(false)
 					node.logger().Info("this node serves all clients again")
@@ -91,7 +99,7 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 			elapsed >= probeInterval+scale(requestTimeout)) {
 			b.beginPeriod(true)
 			node.logger().Info("this node sends clients to other nodes",
-				"because", "its linearizable reads fail")
+				"because", "its linearizable reads fail, or it cannot write its log")
 		}
 	}
 }

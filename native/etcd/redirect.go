@@ -77,9 +77,13 @@ func (e serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 	switch {
 	case !p.unavailable || !e.needsCluster(ctx, info.FullMethod, r):
 		answer, err := next(ctx, r)
-		// The watch may come from a node that became unavailable just before this one.
-		if mayBeForWatch && status.Code(err) == codes.Unavailable && e.node.unavailable() {
+		switch {
+		case !mayBeForWatch || status.Code(err) != codes.Unavailable:
+		// The error would end the watch for good, although this node or another may serve it soon.
+		case e.node.unavailable() || errors.Is(err, rpctypes.ErrGRPCStopped):
 			return nil, errRetryLogin
+		case header(rpctypes.TokenFieldNameGRPC) != "":
+			return (&authServer{e}).repeatLogin(ctx, login)
 		}
 		return answer, err
 	case requiresLeader(header):

@@ -121,6 +121,22 @@ func TestWatchWithAPasswordAndTwoEndpointsMoves(t *testing.T) {
 	})
 }
 
+func TestWatchOutlastsALoginThatANodeCannotRecord(t *testing.T) {
+	for _, failure := range []error{ErrNoLeader, ErrStopped} {
+		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
+			client := c.client(1, "root")
+			time.Sleep(2 * time.Minute) // so that the next login needs a new token
+			c.nodes[0].writeErr = failure
+			c.nodes[0].why.Store(troubleUnwritable)
+			time.AfterFunc(time.Second, c.heal)
+			watch := client.Watch(c.within(goalTime), "a")
+			time.Sleep(2 * time.Second)
+			c.write("a")
+			require.Len(t, (<-watch).Events, 1, failure)
+		})
+	}
+}
+
 func TestCallsThatRequireALeaderEndWithoutOne(t *testing.T) {
 	withEachClient(t, []int{1, 2, 3, 5}, func(t *testing.T, c *troubledCluster,
 		client *clientv3.Client) {
@@ -435,7 +451,7 @@ func TestOtherClientsAreTurnedAwayOnlyIfTheyRequireALeader(t *testing.T) {
 	})
 }
 
-func TestNodeIsUnavailableOnlyWhileItsReadsFail(t *testing.T) {
+func TestNodeIsUnavailableOnlyWhileItCannotServe(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		n := c.nodes[0]
 		// during reports whether the node is unavailable at any time while it has a trouble.
@@ -456,6 +472,7 @@ func TestNodeIsUnavailableOnlyWhileItsReadsFail(t *testing.T) {
 		assert.True(t, during(troubleNoLeader, 2*time.Second))
 		assert.True(t, during(troubleLeaderLink, time.Minute))
 		assert.True(t, during(troubleCannotSend, 9*time.Second))
+		assert.True(t, during(troubleUnwritable, 2*time.Second))
 		assert.False(t, during(troubleHarmless, 20*time.Second))
 		assert.False(t, during(troubleBusy, 20*time.Second))
 		n.readDelay.Store(int64(6 * time.Second))

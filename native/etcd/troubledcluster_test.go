@@ -42,6 +42,7 @@ const (
 	troubleLeaderLink         // it names a leader, but does not hear from it
 	troubleCannotSend         // its status is healthy, but no request gets an answer
 	troubleHarmless           // it is impaired, but serves
+	troubleUnwritable         // it reads, but fails each write at once
 	troubleBusy               // it refuses reads because of overload
 )
 
@@ -80,8 +81,10 @@ func (n *troubledNode) isCutOff() bool {
 }
 
 func (n *troubledNode) impaired() bool {
-	return n.has(troubleNoLeader, troubleLeaderLink, troubleHarmless)
+	return n.has(troubleNoLeader, troubleLeaderLink, troubleHarmless, troubleUnwritable)
 }
+
+func (n *troubledNode) refusesWrites() bool { return n.has(troubleUnwritable) }
 
 func (n *troubledNode) Auth() *kv.Auth {
 	n.mu.Lock()
@@ -106,6 +109,9 @@ func (n *troubledNode) awaitLeader(ctx context.Context, failure error) error {
 }
 
 func (n *troubledNode) Do(ctx context.Context, command []byte) ([]byte, error) {
+	if n.refusesWrites() {
+		return nil, n.writeErr
+	}
 	if err := n.awaitLeader(ctx, n.writeErr); err != nil {
 		return nil, err
 	}
