@@ -244,8 +244,7 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 		"--cluster", "play", "--data-dir", nodeDataDir(c.dir, n.id),
 		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
 		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
-		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB,
-		"--initial-feature-level", "0"} // so that the log on the page begins with the user's write
+		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB}
 	if c.flags.recordingDir != "" {
 		args = append(args, "--record",
 			filepath.Join(c.flags.recordingDir, "node"+number+".transcript"))
