@@ -128,6 +128,7 @@ func TestOldSnapshotIsAcceptedAfterEveryMemberWasReplaced(t *testing.T) {
 	for _, id := range []paxos.NodeID{1, 2, 3, 1} {
 		c.replaceDisk(id)
 	}
+	c.awaitSameState() // a node that is behind would fetch a snapshot that already lacks the ID
 	for id := range c.peers {
 		c.defragment(id)
 		c.stop(id)
