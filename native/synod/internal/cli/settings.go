@@ -33,7 +33,8 @@ const (
 func Configurable(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{acceptsConfigAnnotation: ""}
 	c.PersistentFlags().String("config", "",
-		"read flags from this YAML `FILE`, with one 'name: value' on each line")
+		"read flags from `PATH`: a folder that 'synod init' wrote, or a YAML file with one "+
+			"'name: value' on each line")
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		return BadInput(applyEnvAndConfigFile(c))
 	}
@@ -59,7 +60,11 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 	c.Flags().VisitAll(func(f *pflag.Flag) {
 		name := envVarName(f.Name)
 		value := os.Getenv(name)
-		if value != "" && isConfigurableFlag(f) && !f.Changed && err == nil {
+		switch {
+		case value == "" || !isConfigurableFlag(f) || err != nil:
+		case f.Changed:
+			noteOverridden(f, name, value)
+		default:
 			err = setFlag(c, name, f.Name, value)
 		}
 	})
@@ -81,8 +86,12 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 		case !slices.Contains(known, l.name) || l.name == "config":
 			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.location, l.name,
 				didYouMean(func(s string) string { return s }, FlagName(l.name), known)))
-		case f != nil && !f.Changed && l.value != "":
-			if err := setFlag(c, l.location, l.name, l.value); err != nil {
+		case f == nil || l.value == "":
+		case f.Changed:
+			noteOverridden(f, l.location, l.value)
+		default:
+			err := cmp.Or(l.checkFolderWasNotMeant(file), setFlag(c, l.location, l.name, l.value))
+			if err != nil {
 				return errors.Join(append(unknown, err)...)
 			}
 		}
@@ -257,10 +266,10 @@ func SuggestFlag(c *cobra.Command, err error) string {
 // configFileEntry is one entry of the --config file.
 type configFileEntry struct{ location, name, value string }
 
-// readConfigFile reads a --config file, which is a YAML mapping like etcd's. Values are used
+// parseConfigFile reads a --config file, which is a YAML mapping like etcd's. Values are used
 // verbatim, so they have the same syntax as on the command line. A list may also be a YAML
 // sequence.
-func readConfigFile(file string) (all []configFileEntry, err error) {
+func parseConfigFile(file string) (all []configFileEntry, err error) {
 	f, err := os.Open(file)
 	if err != nil {
 		return nil, fmt.Errorf("--config: %w", err)
