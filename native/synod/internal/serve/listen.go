@@ -28,6 +28,7 @@ type listenPort struct {
 	network, address string
 	usesTLS          bool // it uses TLS
 	hasURLScheme     bool // the URL's scheme decided about TLS, so --insecure does not apply
+	optional         bool // the node also starts without it
 	listener         net.Listener
 }
 

@@ -118,8 +118,9 @@ func (s *server) closeForRestart() error {
 // the system or the parent process has chosen its ports.
 func (p *serverConfig) prepareForRestarts(first *server) {
 	p.diskID, p.inheritSockets = engine.Of(first.node).DiskID(), false
-	for i := range p.ports {
-		p.ports[i].address = first.ports[i].listener.Addr().String()
+	p.ports = slices.Clone(first.ports)
+	for i, port := range p.ports {
+		p.ports[i].address, p.ports[i].listener = port.listener.Addr().String(), nil
 	}
 }
 

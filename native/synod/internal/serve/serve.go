@@ -50,6 +50,10 @@ type serveFlags struct {
 	showValuesInTrace                  bool
 
 	exitOnStdinEOF, inheritSockets bool
+
+	folder            string   // the folder that --config names, if any
+	defaultPeerListen bool     // nothing sets --peer-listen
+	warnings          []string // about settings, until there is a logger
 }
 
 // Command returns `synod serve`.
@@ -60,7 +64,9 @@ func Command() *cobra.Command {
 		Short: "Run one node of a replicated key-value store with the etcd API",
 		Long: `Run one node of a replicated key-value store that serves the etcd v3 API.
 
-Start every node with the same --cluster and --peers, and with its own --node number and
+The easiest way is to let 'synod init' write a folder for each node, and to name it with --config.
+
+Otherwise, give every node the same --cluster and --peers, and its own --node number and
 --data-dir. Once all nodes have connected to each other, they bootstrap the cluster. From then on,
 the log records which nodes vote, and --peers only supplies their addresses. The addresses are
 stored in the data directory, so you can restart a node without --peers. Use 'synod member' to
@@ -82,12 +88,17 @@ A size in bytes may have a unit: 8GB is decimal, and 8GiB is binary.
 
 The exit code is 0 after an interrupt, 1 if the node could not start or had to stop, and 2 if a
 flag is invalid.`,
-		Example: `  synod serve --data-dir /var/lib/synod --node 1
+		Example: `  synod serve --config node-1
+  synod serve --data-dir /var/lib/synod --node 1
   synod serve --data-dir d2 --node 2 --peers 1=127.0.0.1:2380,2=127.0.0.1:2480,3=127.0.0.1:2580 \
     --client-listen 127.0.0.1:2479 --peer-listen 127.0.0.1:2480 --http-listen 127.0.0.1:2481
   etcdctl --endpoints 127.0.0.1:2379 put greeting hello`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if err := f.checkSources(c.Flags()); err != nil {
+				return cli.BadInput(err)
+			}
+			f.defaultPeerListen = !c.Flags().Changed("peer-listen") && !f.inheritSockets
 			if !c.Flags().Changed("segment-mib") {
 				f.segmentMiB = int(disk.SegmentBytesFor(f.dataDir) >> 20)
 			}
@@ -133,7 +144,8 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and "+
 			"unixs:PATH always do")
 	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
-		"listen for other nodes at `HOST:PORT`")
+		"listen for other nodes at `HOST:PORT`; without this flag, a node that has peers also "+
+			"listens at its address in --peers, if TLS or --insecure allows that")
 	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
 	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,
@@ -284,6 +296,12 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if p.node, err = f.nodeConfig(); err != nil {
 		return nil, err
 	}
+	if f.defaultPeerListen {
+		p.ports = f.listenAtOwnAddress(p.ports, &p.node)
+	}
+	if f.folder != "" && f.tls.clientAuth && !f.insecure {
+		listenBeyondLoopback(p.ports, &p.node)
+	}
 	p.node.Logger = p.log
 	if p.tls, err = f.loadCertificates(p.log); err != nil {
 		return nil, err
@@ -295,7 +313,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 	version.Get().Log(p.log, "starting")
-	for _, warning := range f.etcdCompatibilityWarnings(p.ports) {
+	for _, warning := range append(f.warnings, f.etcdCompatibilityWarnings(p.ports)...) {
 		p.log.Warn(warning)
 	}
 	if f.peers == "" {

@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/pprof"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -94,18 +95,21 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	}
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connectionLimits
-		if err := at.listen(p.inheritSockets); err != nil {
-			return nil, errors.Join(err, s.closeListeners())
+		if err := at.listen(p.inheritSockets); err != nil && at.optional {
+			continue
+		} else if err != nil {
+			return nil, errors.Join(p.explainListenError(at, err), s.closeListeners())
 		}
 		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
 			webUIListener: c.webUI, metricsListener: c.webUI}
 		at.listener = limiters[at.role].Limit(at.listener)
 		p.tls.wrapListener(at, onInvalidCertificate)
-		if at.role == peerListener {
+		if at.role == peerListener && !at.optional {
 			address := at.listener.Addr()
 			base.SetOverride(&p.node, func(c *base.Config) { c.PeerListenAddr = address })
 		}
 	}
+	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
 	}
@@ -159,7 +163,7 @@ func (s *server) openNode(ctx context.Context, p *serverConfig) (*node.Node, err
 func (s *server) listenAddresses(of listenerRole) string {
 	var all []string
 	for _, p := range s.ports {
-		if p.role == of {
+		if p.role == of && !p.optional {
 			all = append(all, p.listener.Addr().String())
 		}
 	}

@@ -1,0 +1,84 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// This file checks for settings that would not have the effect that the operator expects.
+
+// checkSources returns an error if the node must not start with the settings from the environment
+// and --config. It adds smaller problems to f.warnings.
+func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
+	if config, _ := flags.GetString("config"); cli.IsFolder(config) {
+		f.folder = config
+	}
+	if cli.IsAdminFolder(f.folder) {
+		return fmt.Errorf("%s has the CA's key, so it is the administrator's folder; name a "+
+			"node's folder, as in --config node-1, or unset SYNOD_CONFIG", f.folder)
+	}
+	// The Debian package sets variables for these two, which an operator who edits the folder may
+	// not know about.
+	for _, name := range []string{"auto-compaction-retention", "auto-replace"} {
+		flag := flags.Lookup(name)
+		for place, value := range cli.Overridden(flag) {
+			if f.folder != "" && canonical(value) != canonical(flag.Value.String()) {
+				f.warnings = append(f.warnings, fmt.Sprintf("%s sets %s to %s, but a flag or "+
+					"variable overrides it with %s", place, name, value, flag.Value))
+			}
+		}
+	}
+	return f.checkServiceDirectory(flags.Lookup("data-dir"))
+}
+
+// canonical returns the same text for equal durations, and leaves other values unchanged.
+func canonical(value string) string {
+	if d, err := time.ParseDuration(value); err == nil {
+		return d.String()
+	}
+	return value
+}
+
+// checkServiceDirectory reports settings that the --data-dir of a systemd unit overrides. Obeying
+// them would switch directories in an upgrade, and the unit cannot write anywhere else.
+func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
+	if !sameDirectory(os.Getenv("STATE_DIRECTORY"), f.dataDir) {
+		return nil
+	}
+	for place, other := range cli.Overridden(flag) {
+		problem := fmt.Sprintf("%s sets the data directory %s, but this service always uses %s",
+			place, other, f.dataDir)
+		switch {
+		case sameDirectory(other, f.dataDir):
+		case f.folder != "" && other == filepath.Join(f.folder, cli.FolderData) &&
+			isMissing(other, "DISK"):
+			// Every folder of `synod init` has this setting.
+		case isMissing(f.dataDir, "DISK"):
+			// The operator may have moved the data, and the node would start without it.
+			return fmt.Errorf("%s, which holds no data; mount the disk there or move the data "+
+				"there, and remove the setting", problem)
+		default:
+			f.warnings = append(f.warnings, problem+", which holds its data; remove the setting")
+		}
+	}
+	return nil
+}
+
+// isMissing reports whether a path is known not to exist.
+func isMissing(path ...string) bool {
+	_, err := os.Stat(filepath.Join(path...))
+	return os.IsNotExist(err)
+}
+
+func sameDirectory(a, b string) bool {
+	first, errA := os.Stat(a)
+	second, errB := os.Stat(b)
+	return cmp.Or(errA, errB) == nil && os.SameFile(first, second)
+}

@@ -1,0 +1,57 @@
+package serve
+
+import (
+	"os"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
+	for name, c := range map[string]struct {
+		variable, file, dataIn string
+		warns, refuses         bool
+	}{
+		"upgrade":             {variable: "other", dataIn: "state", warns: true},
+		"moved data":          {variable: "other", dataIn: "other", refuses: true},
+		"new node":            {variable: "other", refuses: true},
+		"same directory":      {variable: "./state/"},
+		"new folder":          {file: "data-dir: data"},
+		"folder that has run": {file: "data-dir: data", dataIn: "folder/data", refuses: true},
+		"edited folder":       {file: "data-dir: ../other", refuses: true},
+		"same replacement":    {file: "auto-replace: 300s"},
+		"other replacement":   {file: "auto-replace: 1h", warns: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for _, dir := range []string{"state", "other", "folder/data"} {
+				require.NoError(t, os.MkdirAll(dir, 0o700))
+			}
+			testenv.WriteFile(t, "./"+c.dataIn+"/DISK", nil)
+			testenv.WriteFile(t, "folder/synod.yaml", []byte(c.file))
+			t.Setenv("STATE_DIRECTORY", "state")
+			t.Setenv("SYNOD_AUTO_REPLACE", "5m")
+			t.Setenv("SYNOD_DATA_DIR", c.variable)
+
+			var f serveFlags
+			serve := &cobra.Command{Use: "serve", RunE: func(c *cobra.Command, _ []string) error {
+				return f.checkSources(c.Flags())
+			}}
+			f.register(serve)
+			root := &cobra.Command{SilenceErrors: true, SilenceUsage: true}
+			root.AddCommand(cli.Configurable(serve))
+			root.SetArgs([]string{"serve", "--data-dir", "state", "--config", "folder"})
+			err := root.Execute()
+			require.Equal(t, c.refuses, err != nil, "%v", err)
+			require.Equal(t, c.warns, len(f.warnings) > 0, "%v", f.warnings)
+			require.Equal(t, "state", f.dataDir)
+			if c.warns && c.variable != "" {
+				require.Regexp(t, "SYNOD_DATA_DIR.* other.* state", f.warnings[0])
+			}
+		})
+	}
+}
