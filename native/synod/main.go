@@ -19,6 +19,7 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/lab"
 	"github.com/synodlab/synod/native/synod/internal/play"
 	"github.com/synodlab/synod/native/synod/internal/serve"
+	"github.com/synodlab/synod/native/synod/internal/setup"
 	"github.com/synodlab/synod/native/synod/internal/witness"
 )
 
@@ -33,7 +34,9 @@ cluster. To get started:
 
   synod library            list the built-in scenarios
   synod run K-15           run one of them, check its expectations and print its final state
-  synod play               run a real cluster on this machine, with a web page to watch it`,
+  synod play               run a real cluster on this machine, with a web page to watch it
+  synod init HOST...       prepare a cluster with TLS, and print the commands that start it;
+                           for three nodes on this machine, give localhost three times`,
 		Version:       version.Get().String(),
 		SilenceUsage:  true,
 		SilenceErrors: true,
@@ -47,7 +50,7 @@ cluster. To get started:
 	})
 	// A configurable command also reads its flags from a file and the environment.
 	configurable := cli.Configurable
-	addGroup(root, "Run nodes", configurable(cli.RunsNodes(play.Command())),
+	addGroup(root, "Run nodes", configurable(cli.RunsNodes(play.Command())), setup.Command(),
 		configurable(cli.RunsNodes(serve.Command())),
 		configurable(cli.RunsNodes(witness.Command())), datadir.CertCommand())
 	addGroup(root, "Inspect and change a cluster", configurable(admin.StatusCommand()),

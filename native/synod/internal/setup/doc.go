@@ -1,0 +1,3 @@
+// Package setup implements `synod init`, which writes the folders that --config reads. They hold
+// only ordinary settings and the files of `synod cert`.
+package setup

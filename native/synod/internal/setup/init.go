@@ -1,0 +1,177 @@
+package setup
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// adminFolder is the name of the administrator's folder.
+const adminFolder = "admin"
+
+// A plan describes one run of `synod init`. The templates use its exported names.
+type plan struct {
+	Cluster  string
+	Add      bool
+	Admin    string // the path of the administrator's folder
+	Old, New []member
+	dir      string
+	first    int // the number of the first new node
+}
+
+// Command returns `synod init`.
+func Command() *cobra.Command {
+	var p plan
+	c := &cobra.Command{
+		Use:   "init HOST...",
+		Short: "Prepare a cluster with TLS: a folder for each node, and one for you",
+		Long: `Prepare a cluster with mutual TLS, and print the commands that start and use it. This
+command only writes folders. It connects to no machine, and never overwrites a key.
+
+  node-1, node-2, ...   each node's settings and certificate, for 'synod serve --config node-1'
+  admin                 your settings and certificate, for 'synod status --config admin' and the
+                        other commands; keep it private, because it also has the CA's key
+
+Each HOST is the name or IP address at which clients and other nodes reach a node. Three nodes
+survive one failure, and five survive two. A node serves clients on port 2379, or on the port of
+HOST:PORT, and uses the next two ports for its peers and its web page. Repeat a host to run
+several nodes on it, with the ports 2379, 2479, 2579 and so on.
+
+The nodes keep a day of history, and replace a lost disk after five minutes. To change that, edit
+synod.yaml in their folders. The certificates are valid for a year; see 'synod cert --help'.`,
+		Example: `  synod init 10.0.0.1 10.0.0.2 10.0.0.3
+  synod init localhost localhost localhost
+  synod init --cluster prod db1.example:4000 db2.example:4000 '[2001:db8::3]:4000'
+  synod init --add 10.0.0.4`,
+		RunE: func(c *cobra.Command, hosts []string) error {
+			if err := p.prepare(hosts, c.Flags().Changed); err != nil {
+				return cli.BadInput(err)
+			}
+			if err := p.write(); err != nil {
+				return cli.Failed(err)
+			}
+			return templates().ExecuteTemplate(c.OutOrStdout(), "steps.txt", &p)
+		},
+	}
+	flags := c.Flags()
+	flags.StringVar(&p.Cluster, "cluster", "synod", "permanent `NAME` of a new cluster")
+	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
+	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
+	flags.StringVar(&p.Admin, "config", "",
+		"administrator's `FOLDER`, for --add (default: admin in --dir if you give that flag, or "+
+			"else SYNOD_CONFIG, or else admin)")
+	flags.IntVar(&p.first, "node", 0,
+		"`NUMBER` of the first new node (default: one above the highest number so far)")
+	return c
+}
+
+// prepare completes and checks the plan, without writing anything.
+func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error) {
+	switch {
+	case len(hosts) == 0:
+		return errors.New("name a host for each node, as in `synod init 10.0.0.1 10.0.0.2 " +
+			"10.0.0.3`, or `synod init localhost localhost localhost` for one machine")
+	case p.Admin != "" && !p.Add:
+		return errors.New("--config needs --add; choose the place of a new cluster with --dir")
+	case p.Add && !isSet("dir"):
+		p.Admin = cmp.Or(p.Admin, os.Getenv("SYNOD_CONFIG"))
+	}
+	p.Admin = cmp.Or(p.Admin, filepath.Join(p.dir, adminFolder))
+	if p.Add {
+		if err := p.readCluster(isSet("cluster")); err != nil {
+			return err
+		}
+	} else if exists(p.Admin) {
+		return fmt.Errorf("%s already exists, so nothing was written; add a node to that cluster "+
+			"with `synod init --add HOST`, or prepare another cluster with --dir", p.Admin)
+	}
+	// The name is permanent, so it must pass the check of `synod serve` now.
+	if err := cli.CheckDirectory(p.dir, 1, p.Cluster, node.DefaultLimits().Window); err != nil {
+		return errors.New(strings.Replace(err.Error(), "--data-dir", "--dir", 1))
+	}
+	if !isSet("node") {
+		for p.first = paxos.MaxNodes; p.first > 1 && !p.isTaken(p.first-1); {
+			p.first--
+		}
+	}
+	if p.first < 1 || p.first > paxos.MaxNodes-len(hosts) {
+		return fmt.Errorf("node numbers must be from 1 to %d, but these would be %d to %d; give "+
+			"fewer hosts, or an unused --node", paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
+	}
+	if p.New, err = placeMembers(p.Old, p.first, hosts); err != nil {
+		return err
+	}
+	for _, m := range p.New {
+		switch {
+		case p.isTaken(m.Number):
+			return fmt.Errorf("node %d already has a certificate or an address in %s; choose "+
+				"another --node", m.Number, p.Admin)
+		case exists(p.Folder(m)):
+			return fmt.Errorf("%s already exists, so nothing was written; move it away, or "+
+				"choose another --dir", p.Folder(m))
+		}
+	}
+	return nil
+}
+
+// readCluster reads the cluster's name and nodes from the administrator's folder.
+func (p *plan) readCluster(named bool) error {
+	if !cli.IsAdminFolder(p.Admin) {
+		return fmt.Errorf("--add needs the administrator's folder, but there is no %s; name the "+
+			"folder with --config", filepath.Join(p.Admin, "ca.key"))
+	}
+	settings, err := cli.ReadSettings(p.Admin)
+	if err != nil {
+		return err
+	}
+	file := filepath.Join(p.Admin, cli.FolderSettings)
+	peers, err := cli.ParseAddresses(file+": peers", settings["peers"])
+	switch {
+	case err != nil:
+		return err
+	case len(peers) == 0 || settings["cluster"] == "":
+		return fmt.Errorf("%s must set cluster and peers, as for `synod serve`", file)
+	case named && p.Cluster != settings["cluster"]:
+		return fmt.Errorf("--cluster %q: %s belongs to the cluster %q", p.Cluster, p.Admin,
+			settings["cluster"])
+	}
+	p.Cluster = settings["cluster"]
+	for _, id := range slices.Sorted(maps.Keys(peers)) {
+		host, port, _ := net.SplitHostPort(peers[id]) // ParseAddresses has checked both parts
+		peerPort, _ := strconv.Atoi(port)
+		p.Old = append(p.Old, member{Number: int(id), Host: host, port: peerPort - 1})
+	}
+	return nil
+}
+
+// isTaken reports whether a number is in use. A removed node's certificate keeps its number taken,
+// because its holder could pose as the new node.
+func (p *plan) isTaken(number int) bool {
+	files := filepath.Join(p.Admin, member{Number: number}.Name())
+	return exists(files+".crt") || exists(files+".key") ||
+		slices.ContainsFunc(p.Old, func(m member) bool { return m.Number == number })
+}
+
+// All returns the existing nodes and the new ones.
+func (p *plan) All() []member { return slices.Concat(p.Old, p.New) }
+
+// Folder returns the path of a node's folder.
+func (p *plan) Folder(m member) string { return filepath.Join(p.dir, m.Name()) }
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}

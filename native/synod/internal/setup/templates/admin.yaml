@@ -1,0 +1,21 @@
+# The administrator's settings. Name this folder with --config or SYNOD_CONFIG.
+# Keep it private: anyone who has ca.key can pose as any node or client.
+
+# The addresses that commands try.
+endpoint:
+{{- range .All}}
+  - "{{.Client}}"
+{{- end}}
+
+# The CA, and a certificate for the user root. Relative paths start at this folder.
+cacert: ca.crt
+cert: root.crt
+key: root.key
+
+# `synod init --add` gives these settings to new nodes, and extends both lists in this file.
+# When you remove or move a node, edit the lists yourself.
+cluster: {{printf "%q" .Cluster}}
+peers:
+{{- range .All}}
+  - "{{.Number}}={{.Peer}}"
+{{- end}}

@@ -1,0 +1,58 @@
+# The settings of node {{.Number}}, which runs on {{.Host}}. Start it with `synod serve --config FOLDER`.
+# Each setting is a flag of `synod serve --help`. Relative paths start at this folder.
+# Flags and SYNOD_ variables take precedence over this file.
+
+# These two cannot change after the first start.
+cluster: {{printf "%q" .Cluster}}
+node: {{.Number}}
+
+# The Debian service uses /var/lib/synod instead, and the container image uses /data.
+# Never run a node from a copy of this directory.
+data-dir: data
+
+{{if .Add -}}
+# This node copies the data from these nodes, and votes after `synod member add {{.Number}}`.
+join: true
+{{- else -}}
+# These nodes create the cluster. Leave the list as it is when you add others.
+{{- end}}
+peers:
+{{- range .All}}
+  - "{{.Number}}={{.Peer}}"
+{{- end}}
+
+# If the machine does not have this address itself, as behind NAT or in a container with published
+# ports, replace the host with 0.0.0.0 in these three lines.
+client-listen: "{{.Client}}"
+peer-listen: "{{.Peer}}"
+http-listen: "{{.Page}}"
+
+# The address that member lists give to clients, and the nodes that the web page shows.
+advertise-client: "https://{{.Client}}"
+http-peers:
+{{- range .All}}
+  - "{{.Number}}={{.Page}}"
+{{- end}}
+
+# Clients and peers need a certificate from this CA. You can replace the files at any time.
+trusted-ca-file: ca.crt
+client-crl-file: revoked.crl
+client-cert-auth: true
+cert-file: {{.Name}}.crt
+key-file: {{.Name}}.key
+
+# Keep a day of history, and give a lost disk's vote to the node's new disk after five minutes.
+# Use the same values on all nodes. The Debian service has variables for both, so there you must
+# change SYNOD_AUTO_COMPACTION_RETENTION and SYNOD_AUTO_REPLACE in /etc/default/synod too.
+auto-compaction-retention: 24h
+auto-replace: 5m
+
+# These let `synod status`, `synod backup` and the other commands use this folder too.
+endpoint:
+  - "{{.Client}}"
+{{- range .All}}{{if ne .Number $.Number}}
+  - "{{.Client}}"
+{{- end}}{{end}}
+cacert: ca.crt
+cert: {{.Name}}.crt
+key: {{.Name}}.key
