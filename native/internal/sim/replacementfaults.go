@@ -142,7 +142,8 @@ func (w *World) restoreVotes() bool {
 		switch p := w.runningProcess(m.ID); {
 		case p == nil:
 		case w.hasVote(p):
-			m.diskWiped = false
+			// The lost disk counts as a fault until all slots in which it votes are chosen.
+			m.diskWiped = paxos.Slot(p.Engine.Status().Chosen)+1 < w.replacements.newest.From
 		case w.replacements.newest.Members.Disk(m.ID) == paxos.DiskID(p.Engine.Status().Disk):
 		case m.succession.operatorIsImpatient || !w.mustGetVoteAutomatically(m):
 			w.replaceMember(m)
