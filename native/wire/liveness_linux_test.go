@@ -28,8 +28,11 @@ func TestSilentMachineLosesTheConnectionsThatItDialedToo(t *testing.T) {
 	connect(t, b, 0, a)
 	requireDataArrives(t, a, 1, b)
 	requireDataArrives(t, b, 0, a)
+	// The idle data connection is left alone. If it lost an acknowledgment, it would be dialed
+	// again, and the answer would prove that the machine is not silent.
+	data := a.byNodeID[1].Load().dataWriter.Load().conn
 	for _, c := range a.openConns() {
-		if c.socket != nil {
+		if c.socket != nil && c != data {
 			dropIncomingPackets(t, c)
 		}
 	}
