@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/native/internal/version"
@@ -53,6 +54,7 @@ cluster. To get started:
 	addGroup(root, "Run nodes", configurable(cli.RunsNodes(play.Command())), setup.Command(),
 		configurable(cli.RunsNodes(serve.Command())),
 		configurable(cli.RunsNodes(witness.Command())), datadir.CertCommand())
+	addGroup(root, "Read and write data", append(admin.KeyCommands(), admin.CtlCommand())...)
 	addGroup(root, "Inspect and change a cluster", configurable(admin.StatusCommand()),
 		configurable(admin.MemberCommand()), configurable(admin.LevelCommand()),
 		configurable(admin.TraceCommand()), configurable(admin.BenchCommand()))
@@ -63,6 +65,12 @@ cluster. To get started:
 		lab.ShowCommand(), lab.LinkCommand(), lab.FmtCommand(), lab.ProtocolsCommand())
 	addGroup(root, "Find bugs", lab.ExploreCommand(), lab.FuzzCommand(), lab.ReplayCommand())
 	root.AddCommand(versionCommand(), licensesCommand(), manCommand(), scenarioHelp())
+	root.SetGlobalNormalizationFunc(func(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+		if name == "endpoints" { // etcdctl's spelling
+			return "endpoint"
+		}
+		return pflag.NormalizedName(name)
+	})
 	return root
 }
 
@@ -92,12 +100,15 @@ func (o *errorRecordingWriter) Write(p []byte) (int, error) {
 
 // rejectUnicodeDashFlags rejects an argument that begins with a long dash. Word processors replace
 // two hyphens with a long dash, and the flag would then be mistaken for a file name.
-func rejectUnicodeDashFlags(args []string) error {
+func rejectUnicodeDashFlags(c *cobra.Command, args []string) error {
 	for _, arg := range args {
 		if arg == "--" {
 			break
 		}
 		name := strings.TrimLeft(arg, "–—−")
+		if flag, _, _ := strings.Cut(name, "="); admin.IsCtl(c) && c.Flag(flag) == nil {
+			continue // a key or a value may be any text
+		}
 		if name != arg && name != "" && 'a' <= name[0] && name[0] <= 'z' {
 			return fmt.Errorf("`%s` begins with a long dash; did you mean `--%s`?", arg, name)
 		}
@@ -108,7 +119,13 @@ func rejectUnicodeDashFlags(args []string) error {
 func main() {
 	root, out := rootCommand(), &errorRecordingWriter{out: os.Stdout}
 	root.SetOut(out)
-	err := cli.BadInput(rejectUnicodeDashFlags(os.Args[1:]))
+	// Only etcdctl's commands may be abbreviated, as in `synod ctl user del`.
+	c, _, _ := root.Find(os.Args[1:]) // Execute reports an unknown command
+	if admin.IsCtl(c) {
+		cobra.EnablePrefixMatching = true
+		c, _, _ = root.Find(os.Args[1:])
+	}
+	err := cli.BadInput(rejectUnicodeDashFlags(c, os.Args[1:]))
 	if err == nil {
 		err = root.Execute()
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -53,7 +54,7 @@ func flagTable(c *cobra.Command) (table string) {
 			!slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
 			usage += " (default: `" + strings.Trim(f.DefValue, "[]") + "`)"
 		}
-		usage = strings.ToUpper(usage[:1]) + usage[1:] + "."
+		usage = strings.ToUpper(usage[:1]) + strings.TrimSuffix(usage[1:], ".") + "."
 		table += tableRow("`"+strings.TrimSpace("--"+f.Name+" "+value)+"`", usage)
 	})
 	if table == "" {
@@ -63,7 +64,8 @@ func flagTable(c *cobra.Command) (table string) {
 }
 
 func commandSections(c *cobra.Command) string {
-	text := fmt.Sprintf("\n## %s\n\n%s.\n%s", c.CommandPath(), c.Short, flagTable(c))
+	text := fmt.Sprintf("\n## %s\n\n%s.\n%s", c.CommandPath(), strings.TrimSuffix(c.Short, "."),
+		flagTable(c))
 	for _, sub := range c.Commands() {
 		text += commandSections(sub)
 	}
@@ -73,6 +75,7 @@ func commandSections(c *cobra.Command) string {
 func TestReferenceListsEveryFlag(t *testing.T) {
 	pages := []struct{ file, title, commands string }{
 		{"flags.md", "Flags of a node", "serve"},
+		{"client-commands.md", "Commands for keys, leases and users", "ctl"},
 		{"cluster-commands.md", "Commands for a running cluster",
 			"bench level member status trace"},
 		{"setup-commands.md", "Commands for setup and recovery",
@@ -82,7 +85,8 @@ func TestReferenceListsEveryFlag(t *testing.T) {
 	}
 	left := map[string]*cobra.Command{}
 	for _, c := range rootCommand().Commands() {
-		if c.IsAvailableCommand() {
+		// The short forms are listed under `synod ctl`.
+		if c.IsAvailableCommand() && (!admin.IsCtl(c) || c.HasSubCommands()) {
 			left[c.Name()] = c
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"os/signal"
 	"slices"
-	"strings"
 	"syscall"
 	"time"
 
@@ -21,7 +20,6 @@ import (
 // backupFlags are the flags of `synod backup`.
 type backupFlags struct {
 	connection connectionFlags
-	endpoints  []string
 	dir        string
 	keep       int
 	allowStale bool
@@ -37,8 +35,9 @@ func BackupCommand() *cobra.Command {
 		Use:   "backup FILE | --dir DIR",
 		Short: "Save the data of a running cluster",
 		Long: `Save the key-value store of a running cluster, or the state of a program that is
-built on package rsm. 'synod restore' creates a new cluster from the file. A store is saved in the
-format of 'etcdctl snapshot save', and requires the root role if authentication is enabled.
+built on package rsm. 'synod restore' creates a new cluster from the file. A store is saved as an
+etcd snapshot, and requires the root role if authentication is enabled. For package rsm, the
+endpoints are addresses from Config.Peers.
 
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it
@@ -85,9 +84,7 @@ and 2 if a flag or FILE is invalid.`,
 		},
 	}
 	flags := c.Flags()
-	flags.StringSliceVar(&f.endpoints, "endpoint", nil,
-		"client addresses of the nodes to try, as `HOST:PORT,...`; for package rsm, addresses "+
-			"from Config.Peers (required)")
+	f.connection.endpoints.appends = true
 	flags.StringVar(&f.dir, "dir", "", "save the backup in this existing `DIR`, under a new name")
 	flags.IntVar(&f.keep, "keep", 0,
 		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: 0, which "+
@@ -107,17 +104,8 @@ func (f *backupFlags) validate(name string) error {
 		return fmt.Errorf("--keep %d: must not be negative", f.keep)
 	case f.timeout <= 0:
 		return fmt.Errorf("--timeout %v: must be positive", f.timeout)
-	case len(f.endpoints) == 0:
-		return errors.New("--endpoint is required: give the HOST:PORT of one or more nodes")
 	}
-	// A mistake in the last endpoint must not stay hidden until the day that it is needed.
-	for i := range f.endpoints {
-		f.endpoints[i] = strings.TrimSpace(f.endpoints[i])
-		if _, _, err := f.connection.addressAndTLSConfig(f.endpoints[i]); err != nil {
-			return err
-		}
-	}
-	return nil
+	return f.connection.validate()
 }
 
 func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) error {
@@ -184,6 +172,9 @@ type backupInfo struct {
 // download copies a backup from the first endpoint that can provide one.
 func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	out *backupOutput) (*backupInfo, error) {
+	if _, err := f.connection.findNode(ctx, dialTimeout, backupCallTimeout); err != nil {
+		return nil, err
+	}
 	if err := f.compareClusters(ctx); err != nil {
 		return nil, err
 	}
@@ -210,7 +201,7 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 		}
 		return false, nil
 	}
-	for _, endpoint := range f.endpoints {
+	for _, endpoint := range f.connection.endpoints.list {
 		b := &backupInfo{endpoint: endpoint}
 		if done, err := try(b); done {
 			return b, err

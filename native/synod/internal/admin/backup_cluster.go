@@ -18,14 +18,14 @@ var errMixedClusters = errors.New("the endpoints belong to different clusters")
 // compareClusters asks all endpoints for their cluster, so that a wrong address is noticed before
 // the day on which the other nodes are down. It ignores those that do not answer.
 func (f *backupFlags) compareClusters(ctx context.Context) error {
-	if len(f.endpoints) == 1 {
+	if len(f.connection.endpoints.list) == 1 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, compareClustersTimeout)
 	defer cancel()
-	answers := make([]backupInfo, len(f.endpoints))
+	answers := make([]backupInfo, len(f.connection.endpoints.list))
 	var calls sync.WaitGroup
-	for i, endpoint := range f.endpoints {
+	for i, endpoint := range f.connection.endpoints.list {
 		if conn, err := f.connection.connect(endpoint); err == nil {
 			calls.Go(func() {
 				defer conn.Close()

@@ -209,7 +209,7 @@ type fullDisk struct{}
 func (fullDisk) Write([]byte) (int, error) { return 0, syscall.ENOSPC }
 
 func TestFullDiskIsNotBlamedOnTheNodes(t *testing.T) {
-	f := backupFlags{endpoints: []string{(&fakeStore{revision: 9}).serve(t)}}
+	f := backupFlags{connection: connectionTo((&fakeStore{revision: 9}).serve(t))}
 	_, err := f.download(t.Context(), io.Discard, &backupOutput{writer: fullDisk{}})
 	require.ErrorIs(t, err, syscall.ENOSPC)
 	require.ErrorContains(t, explainFullDisk(cli.Failed(err)), "--keep")
@@ -225,7 +225,7 @@ func TestEndpointsOfDifferentClustersAreRefused(t *testing.T) {
 		require.ErrorIs(t, err, errMixedClusters)
 
 		// An endpoint that answers only after the comparison is refused too.
-		f := backupFlags{endpoints: []string{other.serve(t)}, first: &backupInfo{cluster: 1}}
+		f := backupFlags{connection: connectionTo(other.serve(t)), first: &backupInfo{cluster: 1}}
 		_, err = f.download(t.Context(), io.Discard, &backupOutput{writer: io.Discard})
 		require.ErrorIs(t, err, errMixedClusters)
 	}
@@ -268,7 +268,6 @@ func TestFileOnTheCommandLineOverridesTheEnvironment(t *testing.T) {
 func TestInvalidBackupFlagsAreRefused(t *testing.T) {
 	dir, endpoint := t.TempDir(), (&fakeStore{revision: 9}).serve(t)
 	file := filepath.Join(dir, "file")
-	requireExitCode(t, cli.ExitBad, file)
 	for _, args := range [][]string{{}, {dir}, {file, "--dir", dir}, {file, "--keep", "1"},
 		{"--dir", dir, "--keep", "-1"}, {"--dir", file}, {file, "--endpoint", "nonsense"},
 		{file, "--timeout", "0s"}} {

@@ -26,7 +26,6 @@ const (
 // benchFlags are the flags of `synod bench`.
 type benchFlags struct {
 	connectionFlags
-	address                                          string
 	maxInFlight, totalRequests, keyCount, valueBytes int
 	duration                                         time.Duration
 	serializableReads, keepKeys, json                bool
@@ -67,8 +66,6 @@ and 2 if a flag is invalid.`,
 	}
 	flags := c.Flags()
 	f.register(flags)
-	flags.StringVar(&f.address, "endpoint", "127.0.0.1:2379",
-		"client address of a node, as `HOST:PORT`")
 	flags.IntVar(&f.maxInFlight, "outstanding", 1000, "`NUMBER` of requests to keep in flight")
 	flags.IntVar(&f.totalRequests, "total", 0,
 		"total `NUMBER` of requests (default: 100000, or no limit with --for)")
@@ -108,7 +105,14 @@ func (f *benchFlags) validate(args []string) (operation string, err error) {
 }
 
 func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) error {
-	address, config, err := f.addressAndTLSConfig(f.address)
+	if err := f.connectionFlags.validate(); err != nil {
+		return cli.BadInput(err)
+	}
+	node, err := f.findNode(ctx, dialTimeout, statusTimeout)
+	if err != nil {
+		return cli.Failed(err)
+	}
+	address, config, err := f.addressAndTLSConfig(node.endpoint)
 	if err != nil {
 		return cli.BadInput(err)
 	}

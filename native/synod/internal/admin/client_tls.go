@@ -19,9 +19,9 @@ import (
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
-// connectionFlags holds the TLS and login flags for connecting to nodes. They have the same names
-// as in etcdctl.
+// connectionFlags holds the flags with which every command finds a cluster and logs in to it.
 type connectionFlags struct {
+	endpoints      endpointList
 	certFiles      certs.Files
 	user, password string
 }
@@ -34,6 +34,9 @@ func (c *connectionFlags) registerCertFlags(flags *pflag.FlagSet) {
 }
 
 func (c *connectionFlags) register(flags *pflag.FlagSet) {
+	c.endpoints.list = []string{cli.DefaultEndpoint}
+	flags.Var(&c.endpoints, "endpoint", "client `ADDRESSES` of one or more nodes, separated by "+
+		"commas; each is HOST:PORT, or an http, https, unix or unixs URL")
 	c.registerCertFlags(flags)
 	flags.StringVar(&c.user, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
@@ -76,6 +79,12 @@ func (c *connectionFlags) addressAndTLSConfig(endpoint string) (address string, 
 
 // connect returns a gRPC connection to an endpoint.
 func (c *connectionFlags) connect(endpoint string) (*grpc.ClientConn, error) {
+	return c.connectAndNotify(endpoint, func() {})
+}
+
+// connectAndNotify is like connect, and calls accepted before each handshake.
+func (c *connectionFlags) connectAndNotify(endpoint string,
+	accepted func()) (*grpc.ClientConn, error) {
 	address, config, err := c.addressAndTLSConfig(endpoint)
 	if err != nil {
 		return nil, err
@@ -84,6 +93,7 @@ func (c *connectionFlags) connect(endpoint string) (*grpc.ClientConn, error) {
 	if config != nil {
 		transport = credentials.NewTLS(config)
 	}
+	transport = notifyingTransport{transport, accepted}
 	opts := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		address = "localhost" // the name that the node's certificate must have
@@ -107,7 +117,8 @@ const connectionClosedHint = "the node closed the connection; " +
 // error. The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
 var errorHints = []struct{ text, hint string }{
 	{"HTTP/1.1 header", "the node requires TLS: use https:// and --cacert, plus --cert and " +
-		"--key if it requires client certificates; otherwise this is not its client port"},
+		"--key if it requires client certificates, or name the administrator's folder with " +
+		"--config; otherwise this is not its client port"},
 	{"does not look like a TLS handshake", "the node does not use TLS: put http:// before " +
 		"its address, or leave out the certificate flags"},
 	{"certificate required", "the node requires a client certificate: use --cert and --key"},

@@ -63,8 +63,11 @@ must be running and support it. If authentication is enabled, you need the role 
 
 // run raises the feature level if it is below atLeast, and prints it.
 func (f *featureLevelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) error {
-	if _, err := f.connection.parseEndpoint(f.endpoint); err != nil {
+	if err := f.connection.validate(); err != nil {
 		return cli.BadInput(err)
+	}
+	if err := f.chooseEndpoint(ctx); err != nil {
+		return cli.Failed(err)
 	}
 	// Ask first, because an older node would only answer that the operation is unknown.
 	state, err := f.fetchNodeState(ctx, statusTimeout, &adminapi.MemberRequest{Op: "list"})

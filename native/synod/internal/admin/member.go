@@ -24,7 +24,7 @@ import (
 
 // memberFlags are the flags of `synod member`.
 type memberFlags struct {
-	endpoint              string
+	endpoint              string // set by chooseEndpoint
 	json                  bool
 	expectedConfigVersion uint32
 	quorumSizes           string
@@ -91,10 +91,15 @@ if a flag is invalid.`,
 
 // register adds the flags that `synod member`, `level`, `status` and `trace` share.
 func (f *memberFlags) register(flags *pflag.FlagSet) {
-	flags.StringVar(&f.endpoint, "endpoint", "127.0.0.1:2379",
-		"client address of any node, as `HOST:PORT` or as an http, https, unix or unixs URL")
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	f.connection.register(flags)
+}
+
+// chooseEndpoint selects the node that the command talks to.
+func (f *memberFlags) chooseEndpoint(ctx context.Context) error {
+	node, err := f.connection.findNode(ctx, dialTimeout, statusTimeout)
+	f.endpoint = node.endpoint
+	return err
 }
 
 func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Command {
@@ -137,7 +142,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
 			"--witness", f.peerAddress)
 	}
-	if _, err := f.connection.parseEndpoint(f.endpoint); err != nil {
+	if err := f.connection.validate(); err != nil {
 		return nil, err
 	}
 	if f.waitTimeout < 0 || f.waitTimeout > time.Hour {
@@ -175,6 +180,9 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 // run sends the request to a node and prints the response.
 func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	r *adminapi.MemberRequest) error {
+	if err := f.chooseEndpoint(ctx); err != nil {
+		return cli.Failed(err)
+	}
 	const grace = 5 * time.Second
 	began, limit := time.Now(), statusTimeout
 	if r.Op != "list" {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -26,7 +27,6 @@ type revertFlags struct {
 	options          revert.Options
 	revision, backup string
 	yes, listAll     bool
-	endpoints        string
 	connection       connectionFlags
 }
 
@@ -88,8 +88,6 @@ flag or the backup is invalid, or if the only failure is that the output could n
 	flags.BoolVar(&f.options.IncludeUncertain, "include-uncertain", false,
 		"also revert keys for which the history is missing, even if they were deleted on purpose")
 	flags.BoolVar(&f.yes, "yes", false, "write without asking for confirmation")
-	flags.StringVar(&f.endpoints, "endpoint", "127.0.0.1:2379",
-		"client `ADDRESSES` of one or more nodes, separated by commas")
 	f.connection.register(flags)
 	return c
 }
@@ -118,10 +116,8 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 			return fmt.Errorf("--revision: %w", err)
 		}
 	}
-	for endpoint := range strings.SplitSeq(f.endpoints, ",") {
-		if _, _, err := f.connection.addressAndTLSConfig(endpoint); err != nil {
-			return err
-		}
+	if err := f.connection.validate(); err != nil {
+		return err
 	}
 	if f.backup != "" {
 		bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.backup)
@@ -136,7 +132,13 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 
 func (f *revertFlags) run(c *cobra.Command) error {
 	ctx, out, log := c.Context(), c.OutOrStdout(), c.ErrOrStderr()
-	client := &revert.Client{Endpoints: strings.Split(f.endpoints, ","),
+	node, err := f.connection.findNode(ctx, dialTimeout, statusTimeout)
+	if err != nil {
+		return err
+	}
+	list := f.connection.endpoints.list
+	first := slices.Index(list, node.endpoint)
+	client := &revert.Client{Endpoints: slices.Concat(list[first:], list[:first]),
 		Connect:  f.connection.connect,
 		Retrying: func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) }}
 	defer client.Close()
@@ -273,7 +275,8 @@ func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions, stopped
 	command := c.CommandPath() + " --prefix " + shellWord(f.options.Prefix) + " --revision " +
 		shellWord(list)
 	for _, name := range [...]string{"endpoint", "cacert", "cert", "key"} {
-		if flag := c.Flags().Lookup(name); flag.Changed {
+		if flag := c.Flags().Lookup(name); flag.Changed ||
+			flag.Value.String() != flag.DefValue {
 			command += " --" + name + " " + shellWord(flag.Value.String())
 		}
 	}

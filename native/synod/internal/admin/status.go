@@ -145,6 +145,9 @@ type healthFinding struct {
 
 // queryCluster queries the node at the endpoint, and then every other member that this node lists.
 func (f *statusFlags) queryCluster(ctx context.Context) (*clusterStatus, error) {
+	if err := f.chooseEndpoint(ctx); err != nil {
+		return nil, err
+	}
 	first, err := f.queryNode(ctx, f.endpoint)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err))

@@ -99,8 +99,12 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 		}
 		origins[r.Node()] = &recordingSource{location: dir, recording: r}
 	}
+	var unreachable error
 	if asks {
-		if err := f.fetchRecordings(ctx, origins); err != nil {
+		// The directories are all that is left of a cluster that is down.
+		if err := f.fetchRecordings(ctx, origins); errors.Is(err, errNoNode) && len(dirs) > 0 {
+			unreachable = fmt.Errorf("the trace covers only the directories, because %w", err)
+		} else if err != nil {
 			return cli.Failed(err)
 		}
 	}
@@ -132,13 +136,16 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	if reasons != nil {
 		return &cli.Exit{Code: cli.ExitUnmet, Err: nil}
 	}
-	return nil
+	return cli.Failed(unreachable)
 }
 
 // fetchRecordings concurrently fetches the recordings of the members that are not in origins yet,
 // and adds them to it.
 func (f *traceFlags) fetchRecordings(ctx context.Context,
 	origins map[uint8]*recordingSource) error {
+	if err := f.chooseEndpoint(ctx); err != nil {
+		return err
+	}
 	first, err := f.queryNode(ctx, f.endpoint)
 	if err != nil {
 		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",

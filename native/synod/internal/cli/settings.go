@@ -26,6 +26,8 @@ const (
 	MaxSettings = 1 << 20
 	// acceptsConfigAnnotation is the annotation that Configurable puts on a command.
 	acceptsConfigAnnotation = "configurable"
+	// commandLineOnlyAnnotation is the annotation that CommandLineOnly puts on a flag.
+	commandLineOnlyAnnotation = "command-line-only"
 )
 
 // Configurable makes a command and its subcommands read their flags from the environment and from
@@ -70,7 +72,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 	})
 	file, _ := c.Flags().GetString("config") // Configurable has defined this flag
 	if err != nil || file == "" {
-		return err
+		return cmp.Or(err, useOwnNode(c.Flags(), nil))
 	}
 	lines, err := readConfigFile(file)
 	if err != nil {
@@ -86,7 +88,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 		case !slices.Contains(known, l.name) || l.name == "config":
 			unknown = append(unknown, fmt.Errorf("%s: %q is not a synod flag%s", l.location, l.name,
 				didYouMean(func(s string) string { return s }, FlagName(l.name), known)))
-		case f == nil || l.value == "":
+		case f == nil || !isConfigurableFlag(f) || l.value == "":
 		case f.Changed:
 			noteOverridden(f, l.location, l.value)
 		default:
@@ -96,7 +98,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 			}
 		}
 	}
-	return errors.Join(unknown...)
+	return errors.Join(append(unknown, useOwnNode(c.Flags(), lines))...)
 }
 
 // warnOfIgnoredEnvVars warns about environment variables that look like settings but have no
@@ -159,7 +161,15 @@ func ExplainValue(err error) error {
 
 // isConfigurableFlag reports whether a flag can also be set in the environment or in the --config
 // file.
-func isConfigurableFlag(f *pflag.Flag) bool { return !f.Hidden && f.Name != "help" }
+func isConfigurableFlag(f *pflag.Flag) bool {
+	_, excluded := f.Annotations[commandLineOnlyAnnotation]
+	return !f.Hidden && f.Name != "help" && !excluded
+}
+
+// CommandLineOnly keeps the environment and the --config file from setting a flag.
+func CommandLineOnly(f *pflag.Flag) {
+	f.Annotations = map[string][]string{commandLineOnlyAnnotation: nil}
+}
 
 // envVarName returns the name of the environment variable for a flag.
 func envVarName(flag string) string {

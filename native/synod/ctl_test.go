@@ -1,0 +1,110 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// runLine runs a command line that may begin with variables, as in a shell. It checks the exit
+// code, and returns both outputs.
+func runLine(t *testing.T, code int, line string) string {
+	t.Helper()
+	args, env := strings.Fields(line), []string{"ETCDCTL_COMMAND_TIMEOUT=1m"}
+	for ; strings.Contains(args[0], "="); args = args[1:] {
+		env = append(env, args[0])
+	}
+	c := synod(t.Context(), args...)
+	c.Env = append(c.Env, env...)
+	out, _ := c.CombinedOutput()
+	require.Equal(t, code, c.ProcessState.ExitCode(), "%s: %s", line, out)
+	return string(out)
+}
+
+// newLoneNode starts node 1 as a cluster of its own. The addresses of the other nodes stay unused.
+func newLoneNode(t *testing.T, flags ...string) *processCluster {
+	c := newProcessCluster(t, flags...)
+	c.start(1, "--peers", "1="+c.addrs[0].peer)
+	c.leader()
+	return c
+}
+
+func TestCtlPrintsWhatEtcdctlPrints(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	tool := filepath.Join(t.TempDir(), "ctl")
+	script := fmt.Sprintf("#!/bin/sh\nexec env -i %s=1 GORACE=atexit_sleep_ms=0 PATH=\"$PATH\" "+
+		"ETCDCTL_DIAL_TIMEOUT=1m ETCDCTL_COMMAND_TIMEOUT=1m '%s' ctl \"$@\"\n", runAsSynodEnv,
+		os.Args[0])
+	require.NoError(t, os.WriteFile(tool, []byte(script), 0o755))
+	for _, file := range []string{transcriptFile, "testdata/auth.txt"} {
+		compareTranscript(t, file, tool, newLoneNode(t, "--bcrypt-cost", "4").addrs[0].client)
+	}
+}
+
+func TestCtlRanksEtcdctlVariablesLast(t *testing.T) {
+	t.Parallel()
+	c := newLoneNode(t)
+	up, down := c.addrs[0].client, c.addrs[1].client
+	right, stale := "ETCDCTL_API=3 ETCDCTL_ENDPOINTS="+up, "ETCDCTL_ENDPOINTS="+down
+	for _, line := range []string{
+		right + " put key —value",
+		stale + " put key v --endpoints " + up,
+		stale + " SYNOD_ENDPOINT=" + up + " ctl put key v",
+		stale + " put key v --config " + configFile(t, "client-listen: "+up),
+	} {
+		require.Equal(t, "OK\n", runLine(t, 0, line))
+	}
+	require.Contains(t, runLine(t, 0, right+" ETCDCTL_WRITE_OUT=json get key"), `"count":1`)
+	require.Contains(t, runLine(t, 0, right+" ctl endpoint health --cluster"), "is healthy")
+	require.Equal(t, up+"\n", runLine(t, 0, right+" ctl lock name printenv ETCDCTL_ENDPOINTS"))
+
+	// The settings of other commands must not reach etcdctl's flags of the same name.
+	shared := configFile(t, "prefix: true\ncluster: demo\nmax-request-bytes: 4MiB")
+	require.Equal(t, "0\n", runLine(t, 0, right+" SYNOD_PREFIX=1 del k --config "+shared))
+	runLine(t, 0, right+" ctl endpoint stat --config "+shared)
+}
+
+func TestCtlRefusesInvalidArgumentsWithoutACluster(t *testing.T) {
+	t.Parallel()
+	down := newProcessCluster(t).addrs[0].client
+	for line, code := range map[string]int{"get": 128, "get k --nope": 1, "ctl user nope": 1,
+		"ctl check perf": 1, "ctl downgrade cancel": 1, "ctl make-mirror": 1, "del k —prefix": 2,
+		"get k --endpoint nonsense": 128, "ETCDCTL_HEX=maybe get k": 128, "stat": 2} {
+		require.NotContains(t, runLine(t, code, "SYNOD_ENDPOINT="+down+" "+line), "no node")
+	}
+}
+
+func TestEveryCommandFindsTheClusterInTheSameWay(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newLoneNode(t)
+	commands := func() []string {
+		dir := t.TempDir()
+		return []string{"put k v", "get k", "del k", "ctl alarm list", "status", "member list",
+			"level", "bench --total 1", "revert --prefix k", "trace --out " + dir + "/trace",
+			"backup " + dir + "/backup", "ctl snapshot save " + dir + "/snapshot"}
+	}
+	list := "SYNOD_ENDPOINT=" + c.addrs[1].client + "," + c.addrs[0].client
+	for _, setting := range []string{list,
+		"SYNOD_CONFIG=" + configFile(t, "client-listen: "+c.addrs[0].client)} {
+		for _, command := range commands() {
+			runLine(t, 0, setting+" "+command)
+		}
+	}
+	require.NoError(t, c.stop(1))
+	for _, command := range append(commands(), "watch k", "ctl lock name", "ctl endpoint health") {
+		require.Regexp(t, `^synod: no node answers at .* \(connection refused\); .*\n$`,
+			runLine(t, cli.ExitUnmet, list+" ETCDCTL_DIAL_TIMEOUT=1ms "+command))
+	}
+	trace := filepath.Join(t.TempDir(), "trace")
+	runLine(t, cli.ExitUnmet, list+" trace --out "+trace+" "+c.dataDir(1))
+	require.FileExists(t, trace)
+}

@@ -1,0 +1,57 @@
+package admin
+
+import (
+	"net"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+)
+
+func connectionTo(endpoints ...string) connectionFlags {
+	return connectionFlags{endpoints: endpointList{list: endpoints}}
+}
+
+// listen returns a listener that, like a frozen node, answers nothing until a server uses it.
+func listen(t *testing.T) net.Listener {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	t.Cleanup(func() { l.Close() })
+	return l
+}
+
+func serveHealth(t *testing.T, status healthpb.HealthCheckResponse_ServingStatus) string {
+	l, server, service := listen(t), grpc.NewServer(), health.NewServer()
+	service.SetServingStatus("", status)
+	healthpb.RegisterHealthServer(server, service)
+	go func() { _ = server.Serve(l) }()
+	t.Cleanup(server.Stop)
+	return l.Addr().String()
+}
+
+func TestFindNodeChoosesTheMostUsefulEndpoint(t *testing.T) {
+	t.Parallel()
+	down, frozen := "unix:"+filepath.Join(t.TempDir(), "s"), listen(t).Addr().String()
+	serving := serveHealth(t, healthpb.HealthCheckResponse_SERVING)
+	isolated := serveHealth(t, healthpb.HealthCheckResponse_NOT_SERVING)
+	wrongScheme := "https://" + serving
+	for _, list := range [][]string{
+		{down, frozen, wrongScheme, isolated, serving},
+		{frozen, wrongScheme, isolated},
+		{down, wrongScheme},
+	} {
+		c := connectionTo(list...)
+		// On a busy machine, the best node can miss probeGrace.
+		require.Eventually(t, func() bool {
+			node, err := c.findNode(t.Context(), time.Hour, time.Hour)
+			return err == nil && node.endpoint == list[len(list)-1]
+		}, time.Minute, time.Millisecond, list)
+	}
+	c := connectionTo(down, frozen)
+	_, err := c.findNode(t.Context(), time.Hour, 50*time.Millisecond)
+	require.ErrorIs(t, err, errNoNode)
+}

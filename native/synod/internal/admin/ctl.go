@@ -1,0 +1,124 @@
+package admin
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/etcdctl/v3/ctlv3/command"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// This file mounts etcdctl's own commands. It must not import their parent, package ctlv3, which
+// makes the whole program accept abbreviated commands.
+
+// etcdctlGlobals guards the package variables to which etcdctl's constructors bind their flags.
+var etcdctlGlobals sync.Mutex
+
+const ctlSettingsHelp = `
+
+To name the cluster, point --config or SYNOD_CONFIG at the administrator's folder. You can also set
+--endpoint, --cacert, --cert, --key, --user and --password, as flags or as variables such as
+SYNOD_ENDPOINT. ETCDCTL_ variables apply where nothing else gives a value.
+
+The exit codes are etcdctl's: 0 on success, 1 if the request failed, 2 if the login failed, and
+128 if an argument is invalid.`
+
+// CtlCommand returns `synod ctl`.
+func CtlCommand() *cobra.Command {
+	etcdctlGlobals.Lock()
+	defer etcdctlGlobals.Unlock()
+	c := &cobra.Command{
+		Use:   "ctl",
+		Short: "Manage users, roles, leases, locks, compaction and alarms",
+		Long: `Run one of etcdctl's commands, which are built into this program with their usual
+arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.`,
+		Example: `  synod ctl user add alice
+  synod ctl lease grant 60
+  synod ctl lock nightly ./report.sh
+  synod ctl compact 1234
+  synod ctl alarm list`,
+		SuggestFor: []string{"etcdctl", "user", "role", "auth", "lease", "lock", "elect", "txn",
+			"compact", "compaction", "alarm", "defrag", "endpoint"},
+	}
+	compaction := command.NewCompactionCommand()
+	compaction.Aliases = []string{"compact"}
+	c.AddCommand(command.NewPutCommand(), command.NewGetCommand(), command.NewDelCommand(),
+		command.NewWatchCommand(), command.NewTxnCommand(), compaction, command.NewAlarmCommand(),
+		command.NewDefragCommand(), command.NewEndpointCommand(), command.NewMoveLeaderCommand(),
+		command.NewLeaseCommand(), command.NewMemberCommand(), command.NewSnapshotCommand(),
+		command.NewLockCommand(), command.NewElectCommand(), command.NewAuthCommand(),
+		command.NewUserCommand(), command.NewRoleCommand(), command.NewVersionCommand())
+	return mount(c)
+}
+
+// KeyCommands returns `synod put`, `get`, `del` and `watch`.
+func KeyCommands() []*cobra.Command {
+	etcdctlGlobals.Lock()
+	defer etcdctlGlobals.Unlock()
+	shortForm := func(c *cobra.Command, short string, examples ...string) *cobra.Command {
+		c.Short, c.Example = short, "  synod "+strings.Join(examples, "\n  synod ")
+		c.Long = short + ". This is short for 'synod ctl " + c.Name() + "'."
+		return mount(c)
+	}
+	return []*cobra.Command{
+		shortForm(command.NewPutCommand(), "Write a key", "put greeting hello",
+			"put /app/config < config.json", "put temperature -- -5"),
+		shortForm(command.NewGetCommand(), "Read a key or a range of keys", "get greeting",
+			"get /app/ --prefix --keys-only"),
+		shortForm(command.NewDelCommand(), "Delete a key or a range of keys", "del greeting",
+			"del /app/ --prefix"),
+		shortForm(command.NewWatchCommand(), "Print the changes to keys as they happen",
+			"watch /app/ --prefix", "watch /app/config -- ./reload.sh"),
+	}
+}
+
+// IsCtl reports whether a command is `synod ctl`, one of its subcommands, or a short form.
+func IsCtl(c *cobra.Command) bool { return c.Flag("write-out") != nil }
+
+// mount makes a tree of etcdctl's commands find the cluster as Synod's own commands do.
+func mount(c *cobra.Command) *cobra.Command {
+	f, long := newCtlFlags(), c.Long
+	c.PersistentFlags().AddFlagSet(f.global)
+	f.adapt(c)
+	f.connection.register(c.PersistentFlags())
+	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
+		return cli.Failed(c.Root().FlagErrorFunc()(c, err)) // etcdctl's exit code
+	})
+	cli.Configurable(c).Long = long + ctlSettingsHelp
+	return c
+}
+
+// adapt prepares a command of etcdctl and its subcommands.
+func (f *ctlFlags) adapt(c *cobra.Command) {
+	// Other commands have settings with the same names and another meaning. SYNOD_PREFIX, for
+	// example, must never make `del` delete a whole prefix.
+	c.Flags().VisitAll(cli.CommandLineOnly)
+	c.PersistentFlags().VisitAll(cli.CommandLineOnly)
+	rename := strings.NewReplacer("etcdctl ", "synod ctl ").Replace
+	c.Long, c.Example = rename(c.Long), rename(c.Example)
+	for _, below := range c.Commands() {
+		f.adapt(below)
+	}
+	if run := c.Run; run != nil {
+		c.Run, c.RunE = nil, func(c *cobra.Command, args []string) error {
+			detached, err := f.detach(c)
+			if err == nil {
+				run(detached, args) // it exits the process if it fails
+			}
+			return err
+		}
+		return
+	}
+	// By default, a mistyped subcommand would print the help and exit with 0.
+	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
+	c.Args = func(c *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return cli.Failed(fmt.Errorf("unknown command %q; see `%s --help`", args[0],
+			c.CommandPath()))
+	}
+}

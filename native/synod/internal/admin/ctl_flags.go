@@ -1,0 +1,169 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"go.etcd.io/etcd/client/pkg/v3/logutil"
+	"go.etcd.io/etcd/pkg/v3/cobrautl"
+	etcdflags "go.etcd.io/etcd/pkg/v3/flags"
+	"golang.org/x/term"
+
+	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// ctlFlags are the flags that all of etcdctl's commands look up by name.
+type ctlFlags struct {
+	connection connectionFlags
+	global     *pflag.FlagSet // those that Synod's own commands do not have
+
+	format                       string
+	dialTimeout, commandTimeout  time.Duration
+	debug, plaintext, skipVerify bool
+}
+
+func newCtlFlags() *ctlFlags {
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	f := &ctlFlags{global: flags}
+	f.connection.endpoints.appends = true
+	// These flags are rarely needed, so the help leaves them out.
+	flags.Duration("keepalive-time", 2*time.Second, "")
+	flags.Duration("keepalive-timeout", 6*time.Second, "")
+	flags.Int("max-recv-bytes", 0, "")
+	flags.BoolVar(&f.plaintext, "insecure-transport", true, "")
+	flags.BoolVar(&f.skipVerify, "insecure-skip-tls-verify", false, "")
+	flags.Bool("insecure-discovery", true, "")
+	flags.StringP("discovery-srv", "d", "", "")
+	flags.String("discovery-srv-name", "", "")
+	flags.VisitAll(func(flag *pflag.Flag) { flag.Hidden = true })
+
+	flags.StringVarP(&f.format, "write-out", "w", "simple",
+		"output `FORMAT`: simple, json, table, fields or protobuf")
+	flags.Bool("hex", false, "print keys and values in hexadecimal")
+	flags.DurationVar(&f.dialTimeout, "dial-timeout", 3*time.Second,
+		"keep trying to connect for this `DURATION`")
+	flags.DurationVar(&f.commandTimeout, "command-timeout", 5*time.Second,
+		"give up on a request after this `DURATION`")
+	flags.Int("max-request-bytes", 0, "`SIZE` of the largest request, in bytes (default: 2 MiB)")
+	flags.BoolVar(&f.debug, "debug", false, "print the client's log")
+	return f
+}
+
+// detach returns a command without a parent that has the final flags of c, for etcdctl to run with.
+//
+// etcdctl applies its variables to the flags that a command inherits, and exits if one of them is
+// set already. A detached command inherits none. Unsetting the variables would work too, but the
+// programs that `lock` and `watch` run may need them.
+func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
+	err := f.applyEtcdctlVariables(c.Flags())
+	// etcdctl's own prompt would count the time for typing against --command-timeout.
+	if err == nil && f.connection.user != "" && term.IsTerminal(int(os.Stdin.Fd())) {
+		err = f.connection.promptForPassword()
+	}
+	if err != nil {
+		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
+	}
+	if !f.debug { // the log repeats each error as a long line of JSON
+		logutil.DefaultZapLoggerConfig.OutputPaths = nil
+	}
+	detached := &cobra.Command{Use: c.Use}
+	detached.Flags().AddFlagSet(c.Flags())
+	endpoints := sync.OnceValue(func() []string {
+		list, exit := f.findEndpoints(c)
+		if exit != nil {
+			fmt.Fprintln(c.ErrOrStderr(), "synod:", exit)
+			os.Exit(exit.Code)
+		}
+		return list
+	})
+	detached.Flags().AddFlag(&pflag.Flag{Name: "endpoints", Value: lazyList(endpoints)})
+	return detached, nil
+}
+
+// applyEtcdctlVariables sets the flags that are still unset from ETCDCTL_ variables. These come
+// last, because they may be left over from the etcd cluster that Synod has replaced.
+func (f *ctlFlags) applyEtcdctlVariables(flags *pflag.FlagSet) (err error) {
+	names := []string{"endpoints", "cacert", "cert", "key", "user", "password"}
+	f.global.VisitAll(func(flag *pflag.Flag) { names = append(names, flag.Name) })
+	hasCluster := f.connection.endpoints.isSet
+	for _, name := range names {
+		variable := etcdflags.FlagToEnv("ETCDCTL", name)
+		value := os.Getenv(variable)
+		if value == "" || flags.Changed(name) ||
+			hasCluster && (name == "endpoints" || name == "discovery-srv") {
+			continue
+		}
+		if err := flags.Set(name, value); err != nil {
+			return fmt.Errorf("%s: %w", variable, cli.ExplainValue(err))
+		}
+	}
+	return nil
+}
+
+// findEndpoints checks that a node answers, and returns the endpoints for etcd's client. That client
+// would only report an exceeded deadline, or wait forever.
+func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
+	cluster := connectionFlags{endpoints: f.connection.endpoints, certFiles: f.connection.certFiles}
+	if err := cluster.validate(); err != nil {
+		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
+	}
+	list, asksEach := cluster.endpoints.list, c.Parent().Name() == "endpoint"
+	if asksEach && f.format != "simple" {
+		return list, nil // a script expects an entry for each endpoint, even if all are down
+	}
+	node, err := f.awaitNode(c, &cluster)
+	// The probe does not know etcdctl's other TLS flags, so its handshake says nothing about them.
+	if err == nil && node.err != nil && f.plaintext && !f.skipVerify {
+		err = fmt.Errorf("%s: %s", node.endpoint, errorWithHint(node.err))
+	}
+	switch {
+	case err != nil && f.connection.user != "": // etcdctl would fail at the login
+		return nil, &cli.Exit{Code: cobrautl.ExitBadConnection, Err: err}
+	case err != nil:
+		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: err}
+	case asksEach || c.Name() == "defrag":
+		return list, nil
+	case c.Parent().Name() == "snapshot": // it refuses a list
+		return []string{node.endpoint}, nil
+	}
+	// etcd's client uses TLS either with all endpoints or with none.
+	secure := func(endpoint string) bool {
+		e, _ := cli.ParseEndpoint(endpoint) // validated above
+		return e.Secure(cluster.certFiles != certs.Files{})
+	}
+	return slices.DeleteFunc(slices.Clone(list),
+		func(endpoint string) bool { return secure(endpoint) != secure(node.endpoint) }), nil
+}
+
+// awaitNode repeats findNode for --dial-timeout, because a script may just have started the node.
+func (f *ctlFlags) awaitNode(c *cobra.Command, cluster *connectionFlags) (probeResult, error) {
+	total := cmp.Or(max(f.dialTimeout, f.commandTimeout), dialTimeout)
+	for end := time.Now().Add(f.dialTimeout); ; time.Sleep(100 * time.Millisecond) {
+		node, err := cluster.findNode(c.Context(), max(f.dialTimeout, dialTimeout), total)
+		if !errors.Is(err, errNoNode) || time.Now().After(end) {
+			return node, err
+		}
+	}
+}
+
+// lazyList is a read-only flag value that is computed when it is needed. It lets etcdctl report
+// invalid arguments before the search for a node begins.
+type lazyList func() []string
+
+// String implements pflag.Value.
+func (l lazyList) String() string { return "[" + strings.Join(l(), ",") + "]" }
+
+// Type implements pflag.Value.
+func (lazyList) Type() string { return "stringSlice" }
+
+// Set implements pflag.Value.
+func (lazyList) Set(string) error { return errors.ErrUnsupported }
