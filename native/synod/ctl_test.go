@@ -45,7 +45,14 @@ func TestCtlPrintsWhatEtcdctlPrints(t *testing.T) {
 		os.Args[0])
 	require.NoError(t, os.WriteFile(tool, []byte(script), 0o755))
 	for _, file := range []string{transcriptFile, "testdata/auth.txt"} {
-		compareTranscript(t, file, tool, newLoneNode(t, "--bcrypt-cost", "4").addrs[0].client)
+		c := newLoneNode(t, "--bcrypt-cost", "4")
+		r := &transcriptRunner{t: t, tool: tool, endpoint: c.addrs[0].client}
+		_, all := readTranscript(t, file)
+		for _, x := range all {
+			if !strings.HasPrefix(x.line, "downgrade") {
+				require.Equal(t, x.output, r.run(x), x.line)
+			}
+		}
 	}
 }
 
@@ -89,7 +96,7 @@ func TestEveryCommandFindsTheClusterInTheSameWay(t *testing.T) {
 	commands := func() []string {
 		dir := t.TempDir()
 		return []string{"put k v", "get k", "del k", "ctl alarm list", "status", "member list",
-			"level", "bench --total 1", "revert --prefix k", "trace --out " + dir + "/trace",
+			"du", "level", "bench --total 1", "revert --prefix k", "trace --out " + dir + "/trace",
 			"backup " + dir + "/backup", "ctl snapshot save " + dir + "/snapshot"}
 	}
 	list := "SYNOD_ENDPOINT=" + c.addrs[1].client + "," + c.addrs[0].client

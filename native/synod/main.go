@@ -57,7 +57,8 @@ cluster. To get started:
 	addGroup(root, "Read and write data", append(admin.KeyCommands(), admin.CtlCommand())...)
 	addGroup(root, "Inspect and change a cluster", configurable(admin.StatusCommand()),
 		configurable(admin.MemberCommand()), configurable(admin.LevelCommand()),
-		configurable(admin.TraceCommand()), configurable(admin.BenchCommand()))
+		configurable(admin.TraceCommand()), configurable(admin.BenchCommand()),
+		configurable(admin.DuCommand()))
 	addGroup(root, "Back up and recover", configurable(admin.BackupCommand()),
 		configurable(admin.RevertCommand()), configurable(datadir.RestoreCommand()),
 		datadir.DiskCommand())

@@ -89,7 +89,7 @@ if a flag is invalid.`,
 	return c
 }
 
-// register adds the flags that `synod member`, `level`, `status` and `trace` share.
+// register adds the flags that `synod member`, `du`, `level`, `status` and `trace` share.
 func (f *memberFlags) register(flags *pflag.FlagSet) {
 	flags.BoolVar(&f.json, "json", false, "print the result as JSON")
 	f.connection.register(flags)
@@ -224,22 +224,30 @@ func (f *memberFlags) queryNodeElectionTimeout(ctx context.Context,
 
 func sendMemberRequest(ctx context.Context, t *connectionFlags, endpoint string,
 	r *adminapi.MemberRequest) (*adminapi.MemberAnswer, error) {
-	conn, err := t.connect(endpoint)
-	if err != nil {
+	answer := new(adminapi.MemberAnswer)
+	if err := t.callJSON(ctx, endpoint, adminapi.MemberMethod, r, answer); err != nil {
 		return nil, err
+	}
+	return answer, nil
+}
+
+// callJSON calls one of Synod's own gRPC methods, whose messages hold JSON.
+func (c *connectionFlags) callJSON(ctx context.Context, endpoint, method string,
+	request, answer any) error {
+	conn, err := c.connect(endpoint)
+	if err != nil {
+		return err
 	}
 	defer conn.Close()
-	b, err := json.Marshal(r)
+	b, err := json.Marshal(request)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	back := new(wrapperspb.BytesValue)
-	err = conn.Invoke(ctx, adminapi.MemberMethod, &wrapperspb.BytesValue{Value: b}, back)
-	if err != nil {
-		return nil, err
+	if err := conn.Invoke(ctx, method, wrapperspb.Bytes(b), back); err != nil {
+		return err
 	}
-	answer := new(adminapi.MemberAnswer)
-	return answer, json.Unmarshal(back.Value, answer)
+	return json.Unmarshal(back.Value, answer)
 }
 
 func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
