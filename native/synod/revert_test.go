@@ -411,3 +411,40 @@ func revertUnderLoad(t *testing.T, program string, keys int) {
 	maps.Copy(want, stop())
 	f.requireContents(want)
 }
+
+func TestRevertWarnsOfWhatThePrefixMisses(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	f := newRevertFixture(t, "")
+	f.fill(3)
+	r, err := f.etcd.Delete(t.Context(), "/", clientv3.WithPrefix())
+	require.NoError(t, err)
+	warnings := func(args ...string) string {
+		_, log, code := run(t, f.args(append(args, "--yes", "--include-uncertain", "--revision",
+			fmt.Sprint(r.Header.Revision))...)...)
+		require.Zero(t, code, log)
+		return log
+	}
+	require.Regexp(t, `(?s)deleted 4 keys.*nothing to revert`, warnings("--prefix", "/apq/"))
+	backup := f.backUp()
+	f.compact()
+	require.Regexp(t, `deleted 1 key .*"/other"`, warnings("--backup", backup))
+	require.Len(t, f.contents(), 3)
+}
+
+func TestRevertReadsLongKeysFromABackup(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	f := newRevertFixture(t, "")
+	long := strings.Repeat("k", 40_000)
+	put(t, f.etcd, long, "outside")
+	put(t, f.etcd, "/app/"+long, "inside")
+	want, backup := f.contents(), f.backUp()
+	for _, prefix := range []string{"/app/", "/app/" + long} {
+		mistake := f.deleteAll()
+		f.compact()
+		f.revert(0, "--prefix", prefix, "--revision", mistake, "--backup", backup,
+			"--include-uncertain", "--yes")
+		f.requireContents(want)
+	}
+}

@@ -5,12 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/backupfile"
-	"github.com/synodlab/synod/native/node"
-	"github.com/synodlab/synod/native/snapfile"
 )
 
 // These errors refuse a backup. TrustBackup overrides only the second.
@@ -20,39 +16,19 @@ var (
 	ErrUntrustedBackup = errors.New("the backup is not known to be from this cluster")
 )
 
-// ReadBackup loads a snapshot file, which may be gzipped, and returns the ID of its cluster, or 0
-// if the file does not name it. It reports its progress, from 0 to 1.
-func ReadBackup(name string, progress func(float64)) (s *kv.Store, cluster uint64, err error) {
-	file, err := os.Open(name)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer file.Close()
-	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
-		return nil, 0, errors.Join(err, errors.New("not a regular file"))
-	}
-	unpacked, done, err := backupfile.Unpack(file)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer done()
-	info, err := unpacked.Stat()
-	if err != nil {
-		return nil, 0, err
-	}
-	s, _, err = snapfile.Read(unpacked, info.Size(), snapfile.Options{Progress: progress},
-		node.NewBuilder())
-	if err != nil {
-		return nil, 0, err
-	}
-	cluster, err = backupfile.Cluster(unpacked, info.Size())
-	return s, cluster, err
+// rangeIn reads a local store at its current revision. Store.Range would refuse a key that is
+// longer than kv.MaxKeyBytes.
+func rangeIn(s *kv.Store, q kv.Range) kv.Response {
+	return s.Query(&kv.Request{Op: kv.OpRange, Range: q, Large: true,
+		Caller: kv.Caller{Trusted: true}})
 }
 
 // pairIn returns the pair that a store has for a key, or nil.
-func pairIn(s *kv.Store, key []byte) (pair *kv.KeyValue) {
-	s.Range(&kv.Range{Key: key}, func(p *kv.KeyValue) { pair = new(*p) })
-	return pair
+func pairIn(s *kv.Store, key []byte) *kv.KeyValue {
+	if pairs := rangeIn(s, kv.Range{Key: key}).KVs; len(pairs) > 0 {
+		return &pairs[0]
+	}
+	return nil
 }
 
 // changesIn is Cluster.changes for a local store.
@@ -122,7 +98,7 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 		}
 	}
 	err := scan(ctx, c, w, saved, compare)
-	count := backup.Range(&kv.Range{Key: w.Key, End: w.End, CountOnly: true}, nil).Count
+	count := rangeIn(backup, kv.Range{Key: w.Key, End: w.End, CountOnly: true}).Count
 	if err == nil && pairs != count {
 		return fmt.Errorf("%w: it has %d keys under the prefix, and the cluster had %d at "+
 			"the same revision", ErrForeignBackup, count, pairs)

@@ -59,8 +59,9 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 		visit(gapKey{key: e.key})
 	}
 	if backup != nil {
-		backup.Range(&kv.Range{Key: p.watch.Key, End: p.watch.End},
-			func(pair *kv.KeyValue) { visit(gapKey{key: pair.Key}) })
+		for _, pair := range rangeIn(backup, kv.Range{Key: p.watch.Key, End: p.watch.End}).KVs {
+			visit(gapKey{key: pair.Key})
+		}
 	}
 	if p.seen, p.streak = end, 0; hidden.first <= hidden.last {
 		p.gap = hidden

@@ -33,7 +33,7 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 // CheckFinished returns an error if dir is the directory of a group that has not been founded yet.
 // Its files would otherwise look damaged.
 func CheckFinished(dir string) error {
-	if _, err := os.Stat(dir); err != nil {
+	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return nil // the caller reports that, and openRestoreTarget must not create the directory
 	}
 	t, err := openRestoreTarget(&base.Config{Dir: dir})

@@ -37,7 +37,7 @@ func BackupCommand() *cobra.Command {
 		Long: `Save the key-value store of a running cluster, or the state of a program that is
 built on package rsm. 'synod restore' creates a new cluster from the file. A store is saved as an
 etcd snapshot, and requires the root role if authentication is enabled. For package rsm, the
-endpoints are addresses from Config.Peers.
+endpoints are addresses from Config.Peers. 'synod disk verify FILE' checks a saved backup.
 
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it
@@ -126,6 +126,9 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 	}
 	defer os.Remove(part.Name())
 	b, err := f.download(ctx, log, &backupOutput{writer: part, file: part})
+	if dir != nil && f.first != nil { // also after a failure, because they may have filled the disk
+		defer dir.reportOtherClusters(out, f.first.cluster)
+	}
 	if err := errors.Join(err, part.Close()); err != nil {
 		return cli.Failed(err)
 	}

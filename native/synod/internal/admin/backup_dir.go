@@ -38,6 +38,7 @@ type backupDir struct {
 type savedBackup struct {
 	name, cluster    string
 	number, revision uint64
+	bytes            int64
 }
 
 var (
@@ -101,6 +102,9 @@ func (d *backupDir) list() (all []savedBackup, err error) {
 			continue
 		}
 		b := savedBackup{name: e.Name(), cluster: m[3]}
+		if info, err := e.Info(); err == nil {
+			b.bytes = info.Size()
+		}
 		b.number, _ = strconv.ParseUint(m[2], 10, 64) // the pattern allows only valid numbers
 		b.revision, _ = strconv.ParseUint(m[4], 10, 64)
 		all = append(all, b)
@@ -171,10 +175,9 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 	// of its predecessor.
 	own := slices.DeleteFunc(slices.Clone(all[i:]),
 		func(b savedBackup) bool { return b.cluster != all[i].cluster })
-	if foreign := len(all[i:]) - len(own); foreign > 0 {
-		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d\n",
-			foreign)
-	}
+	// Several schedules that share a directory also share --keep, and so reach back less far.
+	fmt.Fprintf(out, "the backups that --keep retains reach back to %s\n",
+		strings.Split(own[min(keep, len(own))-1].name, "-")[2])
 	for n, old := range own {
 		// If a cluster is rolled back, or etcd reuses an ID, only the earlier backups hold the lost
 		// writes. The first backup after that stays too, so that later runs can still see the drop.
@@ -197,6 +200,21 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 		return fmt.Errorf("the new backup is complete, but an old one remains: %w", err)
 	}
 	return nil
+}
+
+// reportOtherClusters prints how much space the backups of all but one cluster take, if any.
+func (d *backupDir) reportOtherClusters(out io.Writer, cluster uint64) {
+	all, _ := d.list() // the report is only advice
+	var count, bytes int64
+	for _, b := range all {
+		if b.cluster != fmt.Sprintf("%016x", cluster) {
+			count, bytes = count+1, bytes+b.bytes
+		}
+	}
+	if count > 0 {
+		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d, "+
+			"taking %s; remove those that you no longer need\n", count, cli.FormatBytes(bytes))
+	}
 }
 
 func removeIfPresent(path string) error {

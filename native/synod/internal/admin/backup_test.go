@@ -375,3 +375,15 @@ func TestOnlyAbandonedPartsAreRemoved(t *testing.T) {
 	}
 	requireFiles(t, dir, running, similar, saveIn(t, dir, &fakeStore{revision: 2}))
 }
+
+func TestBackupReportsTheSizeOfOtherClustersBackups(t *testing.T) {
+	dir, earlier := t.TempDir(), &fakeStore{cluster: 1, revision: 9}
+	first, second := saveIn(t, dir, earlier), saveIn(t, dir, earlier)
+	out, err := runBackup("--dir", dir, "--keep", "1", "--endpoint",
+		(&fakeStore{cluster: 2, revision: 9}).serve(t))
+	require.NoError(t, err)
+	require.Contains(t, out, cli.FormatBytes(2*int64(len(earlier.backup()))))
+	require.Contains(t, out, "reach back to")
+	own, _, _ := strings.Cut(out, " holds ")
+	requireFiles(t, dir, first, second, own)
+}

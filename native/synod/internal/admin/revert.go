@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
 
+	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/revert"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -122,7 +123,7 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 	if f.backup != "" {
 		bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.backup)
 		defer bar.End()
-		f.options.Backup, f.options.BackupCluster, err = revert.ReadBackup(f.backup, bar.Show)
+		f.options.Backup, f.options.BackupCluster, err = backupfile.Read(f.backup, bar.Show)
 		if err != nil {
 			return fmt.Errorf("--backup %s: %w", f.backup, err)
 		}
@@ -154,11 +155,22 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	if bar.End(); err != nil {
 		return err
 	}
+	second := &revert.Client{Endpoints: client.Endpoints, Connect: client.Connect,
+		Retrying: func(error) {}}
+	plan.WarnOfOtherKeys(ctx, second, log)
+	second.Close()
 	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	counts := plan.Counts()
 	if counts.Pending() == 0 { // the preview is the only report, so it must name the skipped keys
 		plan.PrintPreview(out, !onScreen || counts[revert.Uncertain] == 0)
 		fmt.Fprintln(out, "\nNothing was changed.")
+		if counts == (revert.Counts{}) && plan.Err() == nil {
+			fmt.Fprintf(log, "synod: warning: there is nothing to revert under %q; check --prefix "+
+				"and --revision\n", f.options.Prefix)
+		} else if plan.Err() == nil {
+			fmt.Fprintln(log, "synod: warning: there is nothing to revert, because the keys "+
+				"already have their old values")
+		}
 		return plan.Err()
 	}
 	// The end of a pipe's reader must not stop a revert halfway.

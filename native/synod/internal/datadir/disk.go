@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"text/tabwriter"
 
@@ -21,8 +22,8 @@ import (
 func DiskCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "disk",
-		Short: "Inspect or verify the data directory of a node",
-		Long: `Inspect or verify the data directory of a node, without modifying it.
+		Short: "Inspect or verify a data directory or a backup file",
+		Long: `Inspect or verify the data directory of a node, or a backup, without modifying it.
 
 Stop the node first. While the directory is in use, 'inspect' shows only a few details and
 'verify' does not run. To check a running node, use 'synod status'.`,
@@ -39,7 +40,7 @@ Stop the node first. While the directory is in use, 'inspect' shows only a few d
 		"Show which node a data directory belongs to, and what its files contain",
 		`Show which node a data directory belongs to, the node's Paxos state, a summary of its
 store, and what each file contains.`, false), newInspectOrVerifyCommand("verify",
-		"Read a whole data directory and check it for damage",
+		"Read a whole data directory or backup file, and check it for damage",
 		`Read a whole data directory and check it for damage. The command verifies every checksum,
 checks that no log record is missing, and checks that replaying the log from the oldest available
 state reproduces each later snapshot. It then prints the revision and hash that the store will
@@ -51,7 +52,7 @@ hash for the same revision.`, true))
 func newInspectOrVerifyCommand(name, short, long string, verify bool) *cobra.Command {
 	var asJSON bool
 	c := &cobra.Command{
-		Use:   name + " DIR",
+		Use:   name + " DIR | FILE",
 		Short: short,
 		Long: long + `
 
@@ -61,16 +62,23 @@ that program's machine, so it checks the files and the sequence of commands, but
 The directory is not modified, and no node can start in it while the command runs. The command
 needs as much memory as the node would.
 
+Given a backup FILE, which may be gzipped, the command checks all of it and prints a summary. It
+exits with 1 if the file is damaged or is not a backup.
+
 The exit code is 0 if no damage was found, and 1 if something is damaged. It is 2 if the directory
 cannot be checked: it is not a data directory, another version wrote it, or a flag is invalid.`,
-		Example: "  synod disk " + name + " /var/lib/synod",
+		Example: "  synod disk " + name + " /var/lib/synod\n  synod disk " + name + " backup.db",
 		Args: func(c *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return cli.BadInputf("%s takes one argument: a data directory", c.CommandPath())
+				return cli.BadInputf("%s takes one argument: a data directory or a backup file",
+					c.CommandPath())
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			if info, err := os.Stat(args[0]); err == nil && info.Mode().IsRegular() {
+				return verifyBackup(c, args[0], asJSON)
+			}
 			bar := cli.NewBar(c.ErrOrStderr(), "reading "+args[0])
 			d, err := examineDirectory(args[0], verify, bar.Show)
 			bar.End()

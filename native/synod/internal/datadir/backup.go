@@ -1,0 +1,86 @@
+package datadir
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodlab/synod/native/internal/backupfile"
+	"github.com/synodlab/synod/native/internal/engine/backup"
+	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// backupReport is the result of `synod disk` for a backup file. Scripts rely on its JSON field
+// names.
+type backupReport struct {
+	Path    string       `json:"path"`
+	Intact  bool         `json:"intact"`
+	Summary string       `json:"summary"` // of the contents, or of the damage
+	Cluster string       `json:"cluster,omitempty"`
+	Store   *backupStore `json:"store,omitempty"`
+	Slot    uint64       `json:"slot,omitempty"` // for package rsm
+}
+
+type backupStore struct {
+	Revision  int64 `json:"revision"`
+	Keys      int64 `json:"keys"`
+	Versions  int64 `json:"versions"`
+	Leases    int   `json:"leases"`
+	QuotaUsed int64 `json:"quota_used"`
+}
+
+// verifyBackup reads a whole backup as `synod restore` would, and prints what it holds.
+func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
+	r := backupReport{Path: name}
+	bar := cli.NewBar(c.ErrOrStderr(), "reading "+name)
+	err := r.read(bar.Show)
+	// A missing permission or a full temporary directory says nothing about the backup.
+	if bar.End(); errors.As(err, new(*fs.PathError)) {
+		return cli.BadInputf("%s cannot be checked: %w", name, err)
+	}
+	verdict := "is an intact backup of"
+	if r.Intact = err == nil; !r.Intact {
+		verdict, r.Summary = "is not a usable backup:", err.Error()
+		err = &cli.Exit{Code: cli.ExitUnmet}
+	}
+	if asJSON {
+		return errors.Join(cli.PrintJSON(c.OutOrStdout(), &r), err)
+	}
+	fmt.Fprintln(c.OutOrStdout(), name, verdict, r.Summary)
+	return err
+}
+
+func (r *backupReport) read(progress func(float64)) error {
+	file, err := os.Open(r.Path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	switch group, err := backup.NewReader(file); {
+	case err == nil:
+		r.Summary, r.Slot = group.String(), uint64(group.Slot)
+		r.Cluster = fmt.Sprintf("%016x", binary.BigEndian.Uint64(group.Cluster[:]))
+		_, err = io.Copy(io.Discard, group)
+		return err
+	case !errors.Is(err, backup.ErrForeign):
+		return err
+	}
+	s, cluster, err := backupfile.Read(r.Path, progress)
+	if err != nil {
+		return err
+	}
+	t := s.Stats()
+	r.Store = &backupStore{t.Revision, t.Keys, t.Versions, t.Leases, node.QuotaNeeded(t)}
+	r.Summary = summarizeStore(s) + ", " + cli.FormatBytes(r.Store.QuotaUsed) + " of the quota"
+	if cluster != 0 {
+		r.Cluster = fmt.Sprintf("%016x", cluster)
+		r.Summary = "cluster " + r.Cluster + " at " + r.Summary
+	}
+	return nil
+}
