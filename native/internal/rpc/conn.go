@@ -134,6 +134,7 @@ func (c *conn) exchangePrefaces() bool {
 	for _, s := range [...]http2.Setting{
 		{ID: http2.SettingInitialWindowSize, Val: uint32(c.streamRecvWindow())},
 		{ID: http2.SettingMaxConcurrentStreams, Val: maxStreams},
+		{ID: http2.SettingMaxHeaderListSize, Val: maxHeaderBytes},
 	} {
 		settings = binary.BigEndian.AppendUint16(settings, uint16(s.ID))
 		settings = binary.BigEndian.AppendUint32(settings, s.Val)
@@ -173,7 +174,9 @@ func grpcPeerFromConn(socket net.Conn) *peer.Peer {
 // handleError reports err to the client, and returns true if the connection can still be used.
 func (c *conn) handleError(err error) bool {
 	c.notifyCallsStarted()
-	if one, ok := errors.AsType[http2.StreamError](err); ok {
+	if one, ok := errors.AsType[http2.StreamError](err); ok && c.isIdle(one.StreamID) {
+		err = http2.ConnectionError(one.Code) // an idle stream must not be reset (RFC 9113, 6.4)
+	} else if ok {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.resetStream(one.StreamID, one.Code)

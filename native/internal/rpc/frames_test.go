@@ -130,6 +130,49 @@ func TestProtocolViolationsGetTheMatchingErrorCode(t *testing.T) {
 	}
 }
 
+func TestBadFrameOnAnIdleStreamEndsTheConnection(t *testing.T) {
+	for _, violate := range []func(*http2.Framer) error{
+		func(f *http2.Framer) error { return f.WriteData(2, true, nil) },
+		func(f *http2.Framer) error { return f.WriteRSTStream(2, http2.ErrCodeCancel) },
+		func(f *http2.Framer) error { return f.WriteWindowUpdate(2, 1) },
+		func(f *http2.Framer) error { return f.WriteWindowUpdate(5, 0) },
+		func(f *http2.Framer) error {
+			return f.WritePriority(5, http2.PriorityParam{StreamDep: 5})
+		},
+	} {
+		f, _ := dialRaw(t, newEchoServer())
+		f.AllowIllegalWrites = true
+		require.NoError(t, beginCall(f, 3, "Echo"))
+		require.NoError(t, violate(f))
+		require.Equal(t, http2.ErrCodeProtocol, nextFrame[*http2.GoAwayFrame](t, f).ErrCode)
+	}
+}
+
+func TestUnusualHeadersAreTreatedAsSpecified(t *testing.T) {
+	e := newEchoServer()
+	e.HandleHTTP(http.NotFoundHandler())
+	f, _ := dialRaw(t, e)
+	f.ReadMetaHeaders = hpack.NewDecoder(hpackTableBytes, nil)
+	limit, _ := nextFrame[*http2.SettingsFrame](t, f).Value(http2.SettingMaxHeaderListSize)
+	require.EqualValues(t, maxHeaderBytes, limit)
+
+	require.NoError(t, writeHeaders(f, 1, append(callHeaders("Echo", "1H"),
+		[2]string{"te", "Trailers"}, [2]string{"authorization", "Bearer "})))
+	require.NoError(t, f.WriteData(1, true, []byte(abcMessage)))
+	require.EqualValues(t, abcMessage, nextFrame[*http2.DataFrame](t, f).Data())
+	require.True(t, nextFrame[*http2.MetaHeadersFrame](t, f).StreamEnded())
+
+	require.NoError(t, beginCall(f, 3, "Ec\nho"))
+	require.Equal(t, http2.ErrCodeProtocol, nextFrame[*http2.RSTStreamFrame](t, f).ErrCode)
+
+	require.NoError(t, writeHeaders(f, 5,
+		append(callHeaders("page", "")[:3], [2]string{"expect", "100-continue"})))
+	require.Equal(t, "100", nextFrame[*http2.MetaHeadersFrame](t, f).PseudoValue("status"))
+
+	joined := toMetadata([]hpack.HeaderField{{Name: "x-bin", Value: "YQ==, Yg"}})
+	require.Equal(t, []string{"a", "b"}, joined["x-bin"])
+}
+
 func TestServerStopsReadingFromAClientThatNeverReads(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()

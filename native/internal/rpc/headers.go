@@ -83,7 +83,7 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 	}
 	switch h.sawRegularField = true; f.Name {
 	case "te":
-		h.malformed = h.malformed || f.Value != "trailers"
+		h.malformed = h.malformed || !strings.EqualFold(f.Value, "trailers")
 	case "content-length":
 		n, err := strconv.ParseUint(f.Value, 10, 63)
 		h.malformed = h.malformed || err != nil || h.contentLength >= 0 &&
@@ -99,6 +99,7 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 			h.deadline = time.Now().Add(d)
 		}
 	default:
+		f.Value = strings.TrimRight(f.Value, " ") // gRPC allows this, as in "Bearer "
 		h.fields = append(h.fields, f)
 	}
 }
@@ -139,7 +140,7 @@ func (h *headerReader) wellFormed() bool {
 	return !h.malformed && h.lastFieldsValid &&
 		h.httpMethod != "" && h.scheme != "" && h.path != "" &&
 		(!h.endsStream || h.contentLength <= 0) && validHeaderValue(h.authority) &&
-		validHeaderValue(h.contentType)
+		validHeaderValue(h.contentType) && validHeaderValue(h.path)
 }
 
 // validHeaderFields reports whether header fields are valid according to RFC 9113, 8.2.1 and 8.2.2.
@@ -204,14 +205,16 @@ const binaryHeaderSuffix = "-bin"
 func toMetadata(fields []hpack.HeaderField) metadata.MD {
 	md := make(metadata.MD, len(fields))
 	for _, f := range fields {
-		if strings.HasSuffix(f.Name, binaryHeaderSuffix) {
-			b, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(f.Value, "="))
-			if err != nil {
-				continue
-			}
-			f.Value = string(b)
+		if !strings.HasSuffix(f.Name, binaryHeaderSuffix) {
+			md[f.Name] = append(md[f.Name], f.Value)
+			continue
 		}
-		md[f.Name] = append(md[f.Name], f.Value)
+		for value := range strings.SplitSeq(f.Value, ",") { // a proxy may have joined several
+			b, err := base64.RawStdEncoding.DecodeString(strings.Trim(value, "= "))
+			if err == nil {
+				md[f.Name] = append(md[f.Name], string(b))
+			}
+		}
 	}
 	return md
 }

@@ -71,6 +71,10 @@ func (c *conn) startHTTPHandler(call *Call, h *requestHeaders) error {
 			r.Header.Set(name, value)
 		}
 	}
+	if !call.requestDone && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
+		c.addHeaderField(":status", "100")
+		c.queueHeaderBlock(call.streamID, 0)
+	}
 	client, _ := peer.FromContext(c.ctx)
 	r.Host, r.RemoteAddr = cmp.Or(h.authority, r.Header.Get("Host")), client.Addr.String()
 	if secure, ok := client.AuthInfo.(credentials.TLSInfo); ok {

@@ -40,7 +40,7 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.SettingsFrame:
 		return c.onSettings(f)
 	case *http2.RSTStreamFrame:
-		if f.StreamID > c.highestOpenedStream {
+		if c.isIdle(f.StreamID) {
 			return errProtocol
 		}
 		c.lastCanceledStream = f.StreamID
@@ -155,7 +155,7 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 		return unaryRequest{}, http2.StreamError{StreamID: id, Code: code}
 	}
 	switch {
-	case id > c.highestOpenedStream:
+	case c.isIdle(id):
 		return unaryRequest{}, errProtocol
 	case call == nil && !c.streamWasReset(id), call != nil && call.requestDone:
 		return fail(http2.ErrCodeStreamClosed)
@@ -203,6 +203,10 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	return unaryRequest{}, nil
 }
 
+// isIdle reports whether a stream has not been opened yet. Even IDs belong to the server, which
+// opens none.
+func (c *conn) isIdle(id uint32) bool { return id > c.highestOpenedStream || id != 0 && id%2 == 0 }
+
 // streamWasReset reports whether the server may have reset a stream while the client was still
 // sending. Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
 func (c *conn) streamWasReset(id uint32) bool {
@@ -231,7 +235,7 @@ func (c *conn) replenishWindow(call *Call, bytes int) {
 
 func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	switch call := c.calls[f.StreamID]; {
-	case f.StreamID > c.highestOpenedStream:
+	case c.isIdle(f.StreamID):
 		return errProtocol
 	case f.StreamID == 0:
 		if c.sendWindow += int64(f.Increment); c.sendWindow > math.MaxInt32 {
