@@ -33,7 +33,7 @@ func (f *FeatureLevel) Follow(level uint16, where string) {
 		f.current = level
 		olderAdmitted := f.roster.raiseFeatureLevel(level)
 		notice.Log(f.cfg.Logger, "the cluster uses a feature level that older versions do not "+
-			"support; they can no longer take part", slog.Int("level", int(level)),
+			"support; they can no longer take part", slog.Int("feature_level", int(level)),
 			slog.String("says", where))
 		// Reconnecting pauses writes, so do it only if an older node may still be connected.
 		if olderAdmitted && f.peers.network != nil {
