@@ -31,6 +31,11 @@ func TestInvalidFlagErrorNamesTheExpectedValue(t *testing.T) {
 		{"--data-dir D --max-request-bytes 1GB", "from 1 to 128MiB"},
 		{"--data-dir D --client-listen https://127.0.0.1:0", "needs --cert-file"},
 		{"--data-dir D --client-listen 127.0.0.1:0,http://0.0.0.0:0", "open to other machines"},
+		{"--data-dir D --peer-cert-allowed-cn a", "needs --peer-trusted-ca-file"},
+		{"--data-dir D --peer-cert-allowed-hostname a,", "an empty name"},
+		{"--data-dir D --peer-cert-allowed-cn a --peer-cert-allowed-hostname a", "either"},
+		{"--data-dir D --peer-cert-allowed-cn a --cert-file F --key-file F --trusted-ca-file F " +
+			"--insecure", "cannot be combined"},
 		{"--data-dir D --client-crl-file F", "needs --trusted-ca-file"},
 		{"--data-dir D --log-format xml", "text or json"},
 		{"--data-dir D --quota-backend-bytes 99999999999999999999", "closer to 0"},

@@ -3,6 +3,7 @@ package main
 import (
 	"crypto/tls"
 	"fmt"
+	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -250,4 +251,89 @@ func (c *tlsCluster) renewUnderLoad() {
 	done.Store(true)
 	work.Wait()
 	require.Empty(c.t, failed)
+}
+
+func TestRevokingAClientClosesItsConnectionsOnEveryPort(t *testing.T) {
+	t.Parallel()
+	c := newTLSCluster(t)
+	cert := func(args ...string) {
+		_, log, code := run(t, append([]string{"cert", "--dir", c.dir}, args...)...)
+		require.Zero(t, code, log)
+	}
+	cert("client", "ann")
+	c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer,
+		"--client-crl-file", c.file("revoked.crl"))...)
+	client, ann := c.client(1), c.clientConfig("ann")
+	put(t, client, "k", "v")
+	var open []*tls.Conn
+	for address, request := range map[string]string{
+		c.addrs[0].client: grpcPreface + "\x00\x00\x00\x04\x00\x00\x00\x00\x00",
+		c.addrs[0].http:   "GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n",
+	} {
+		conn, err := tls.Dial("tcp", address, ann)
+		require.NoError(t, err)
+		defer conn.Close()
+		_, err = io.WriteString(conn, request)
+		require.NoError(t, err)
+		_, err = conn.Read([]byte{0})
+		require.NoError(t, err)
+		open = append(open, conn)
+	}
+	cert("renew", c.file("ann.crt"))
+	cert("revoke", c.file("ann.crt"))
+	c.awaitLog(1, "connections=2")
+	for _, conn := range open {
+		require.NoError(t, conn.SetDeadline(time.Now().Add(waitLimit)))
+		_, err := io.ReadAll(conn)
+		require.NotErrorIs(t, err, os.ErrDeadlineExceeded)
+	}
+	require.Error(t, c.tryConnect(ann))
+	put(t, client, "k", "w")
+}
+
+func TestPeerSettingsDoNotLockOutClients(t *testing.T) {
+	t.Parallel()
+	c := newTLSCluster(t)
+	c.start(1, append(c.tlsFlags("node-1"), "--peers", "1="+c.addrs[0].peer,
+		"--peer-cert-allowed-cn", "node 1 of test, node 2 of test")...)
+	for _, kind := range []string{".crt", ".key"} {
+		require.NoError(t, os.WriteFile(c.file("node-1"+kind),
+			[]byte(readDocument(t, c.file("node-2"+kind))), 0o600))
+	}
+	for _, address := range []string{c.addrs[0].client, c.addrs[0].http, c.addrs[0].peer} {
+		conn, err := tls.Dial("tcp", address, c.tls)
+		require.NoError(t, err)
+		defer conn.Close()
+		require.NoError(t, certs.Belongs(conn.ConnectionState().PeerCertificates[0], "test", 1))
+	}
+	put(t, c.client(1), "k", "v")
+	require.Contains(t, getWithTLS(c.clientConfig("node-2"), c.addrs[0].peer, "/"), "not found")
+	require.NotContains(t, getWithTLS(c.clientConfig("node-3"), c.addrs[0].peer, "/"), "not found")
+}
+
+func TestNewNodeCertificateNamesTheClusterOfItsDirectory(t *testing.T) {
+	t.Parallel()
+	for _, commands := range [][]string{
+		{"ca --cluster a/b"},
+		{"ca", "node 1 one --cluster a/b"},
+		{"cluster --cluster a/b --peers 1=one:1", "node 2 two --cluster mistake"},
+	} {
+		dir := t.TempDir()
+		for _, command := range append(commands, "node 4 four") {
+			_, log, code := run(t, append(strings.Fields("cert "+command), "--dir", dir)...)
+			require.Zero(t, code, log)
+		}
+		chain, err := certs.Read(filepath.Join(dir, "node-4.crt"))
+		require.NoError(t, err)
+		require.NoError(t, certs.Belongs(chain[0], "a/b", 4))
+	}
+}
+
+func TestCertShowEscapesControlCharacters(t *testing.T) {
+	t.Parallel()
+	files := certstest.Issue(t, t.TempDir(), "a",
+		certs.Subject{Name: "\x1b[2J\u009b", Hosts: []string{"\x1b[1m"}}, time.Hour)
+	out, log, code := run(t, "cert", "show", files.Cert)
+	require.Zero(t, code, log)
+	require.False(t, strings.ContainsAny(out, "\x1b\u009b"), "%q", out)
 }

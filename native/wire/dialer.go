@@ -53,8 +53,8 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 	if cfg.ServerName == "" {
 		cfg.ServerName, _, _ = net.SplitHostPort(addr)
 	}
-	secure := tls.Client(d.conn.Conn, cfg)
-	if err := secure.HandshakeContext(ctx); err != nil {
+	secure, err := certs.Handshake(ctx, tls.Client, d.conn.Conn, cfg)
+	if err != nil {
 		_ = c.Close()
 		if isPlain := (tls.RecordHeaderError{}); !errors.As(err, &isPlain) {
 			return nil, wrapCertificateError(addr, err)

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -32,6 +33,9 @@ const (
 	keyFileSuffix  = ".key"
 	certPEMType    = "CERTIFICATE"
 )
+
+// ErrExists reports that a certificate or key is in the way of a new one.
+var ErrExists = errors.New("already exists and will not be overwritten")
 
 // Subject describes the owner of a certificate.
 type Subject struct {
@@ -61,7 +65,7 @@ type Authority struct {
 	key  crypto.Signer
 }
 
-// NewAuthority creates a CA in dir, and creates the directory if necessary.
+// NewAuthority creates a CA and its empty revocation list in dir, which it creates if necessary.
 func NewAuthority(dir, name string) (*Authority, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
@@ -74,7 +78,38 @@ func NewAuthority(dir, name string) (*Authority, error) {
 	if err := a.createCertAndKey(caFileBaseName, template, CAValidity); err != nil {
 		return nil, err
 	}
-	return OpenAuthority(dir)
+	a, err := OpenAuthority(dir)
+	if err != nil {
+		return nil, err
+	}
+	_, err = a.Revoke(nil)
+	return a, err
+}
+
+// AuthorityName returns the name for the CA of a cluster.
+func AuthorityName(cluster string) string { return "authority of " + cluster }
+
+// Cluster returns the name of the cluster that the CA serves, or "" if it is unknown. The node
+// certificates in the directory decide if they agree, because the CA may have been created without
+// the cluster's name.
+func (a *Authority) Cluster() string {
+	var names []string
+	files, _ := os.ReadDir(a.dir) // without them, the CA's name decides
+	for _, file := range files {
+		if filepath.Ext(file.Name()) != certFileSuffix {
+			continue
+		}
+		if chain, err := Read(filepath.Join(a.dir, file.Name())); err == nil {
+			names = append(names, clustersInCert(chain[0])...)
+		}
+	}
+	if names = slices.Compact(names); len(names) == 1 {
+		return names[0]
+	}
+	if name, ok := strings.CutPrefix(a.cert.Subject.CommonName, AuthorityName("")); ok {
+		return name
+	}
+	return ""
 }
 
 // OpenAuthority loads the CA that is stored in dir.
@@ -119,6 +154,11 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	if err != nil {
 		return err
 	}
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	if err != nil {
+		return err
+	}
+	template.SerialNumber = keySerial(public)
 	cert, err := a.sign(template, key.Public(), key, lifetime)
 	if err != nil {
 		return err
@@ -129,7 +169,7 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	}
 	path := filepath.Join(a.dir, file)
 	if _, err := os.Lstat(path + certFileSuffix); err == nil {
-		return fmt.Errorf("%s already exists and will not be overwritten", path+certFileSuffix)
+		return fmt.Errorf("%s %w", path+certFileSuffix, ErrExists)
 	}
 	if err := createPEMFile(path+keyFileSuffix, "PRIVATE KEY", secret, 0o600); err != nil {
 		return err
@@ -161,7 +201,7 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if errors.Is(err, os.ErrExist) {
-		return fmt.Errorf("%s already exists and will not be overwritten", path)
+		return fmt.Errorf("%s %w", path, ErrExists)
 	}
 	if err != nil {
 		return err
@@ -170,8 +210,13 @@ func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 }
 
 // Renew replaces a certificate issued by this CA with one that has the same public key and names
-// but a new validity period. Its private key is not needed.
+// but a new validity period. Its private key is not needed. It refuses a key that is revoked.
 func (a *Authority) Renew(path string, lifetime time.Duration) error {
+	unlock, err := a.lock()
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	old, err := Read(path)
 	if err != nil {
 		return err
@@ -183,12 +228,19 @@ func (a *Authority) Renew(path string, lifetime time.Duration) error {
 	if err := old[0].CheckSignatureFrom(a.cert); err != nil {
 		return fmt.Errorf("%s was not issued by the CA in %s: %w", path, a.dir, err)
 	}
+	if err := a.checkNotRevoked(old[0]); err != nil {
+		return fmt.Errorf("cannot renew %s: %w", path, err)
+	}
 	template := &x509.Certificate{
 		Subject: old[0].Subject, URIs: old[0].URIs, DNSNames: old[0].DNSNames,
 		IPAddresses: old[0].IPAddresses, KeyUsage: old[0].KeyUsage, ExtKeyUsage: old[0].ExtKeyUsage,
 	}
 	cert, err := a.sign(template, old[0].PublicKey, nil, lifetime)
 	if err != nil {
+		return err
+	}
+	// Record both first, so that a crash cannot leave a certificate that Revoke would miss.
+	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil {
 		return err
 	}
 	return replacePEMFile(path, certPEMType, cert)

@@ -251,3 +251,27 @@ func TestExpiringCertificateIsLoggedOnceADay(t *testing.T) {
 		require.Contains(t, log.String(), s.text)
 	}
 }
+
+func TestAllowedNamesRestrictPeersInBothDirections(t *testing.T) {
+	t.Parallel()
+	p := newTestCA(t)
+	node := p.newNodeKeeper("node", nil)
+	for _, name := range []string{"peer", "peer2"} {
+		cert := p.issue(name, Subject{Name: name, Hosts: []string{"127.0.0.1", name + ".test"}})
+		other := p.openKeeper(name, io.Discard)
+		for _, node.use.Allowed = range []AllowedNames{{CommonNames: []string{"x", "peer"}},
+			{Hosts: []string{"x", "peer.test"}}} {
+			accepting, _ := handshake(t, node, other.Peer())
+			_, dialing := handshake(t, other, node.Peer())
+			for _, err := range []error{accepting, dialing} {
+				if name == "peer" {
+					require.NoError(t, err)
+				} else {
+					require.Contains(t, ExplainError(err), "--peer-cert-allowed-")
+				}
+			}
+			witness := tls.ConnectionState{PeerCertificates: []*x509.Certificate{cert}}
+			require.NoError(t, node.Peer().VerifyConnection(witness))
+		}
+	}
+}

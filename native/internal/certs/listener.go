@@ -141,8 +141,7 @@ func (l *tlsListener) negotiateTLS(c net.Conn) (net.Conn, error) {
 	// Every TLS connection starts with this byte, which is not a printable character.
 	const handshakeRecord = 22
 	if first[0] == handshakeRecord {
-		secure := tls.Server(begun, l.options.TLS)
-		return secure, secure.Handshake()
+		return Handshake(context.Background(), tls.Server, begun, l.options.TLS)
 	}
 	if l.options.Plain {
 		return begun, nil

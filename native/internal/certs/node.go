@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"net"
@@ -54,6 +55,51 @@ func nodeURIsInCert(cert *x509.Certificate) (names []string) {
 		}
 	}
 	return names
+}
+
+// clustersInCert returns the cluster of each node URI in a certificate.
+func clustersInCert(cert *x509.Certificate) (names []string) {
+	for _, uri := range cert.URIs {
+		escaped, _, _ := strings.Cut(uri.Opaque, "/")
+		if name, err := url.PathUnescape(escaped); err == nil && uri.Scheme == nodeURIScheme {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// AllowedNames holds the values of --peer-cert-allowed-cn and --peer-cert-allowed-hostname. An
+// empty list allows every certificate.
+type AllowedNames struct{ CommonNames, Hosts []string }
+
+func (a AllowedNames) check(cert *x509.Certificate) error {
+	name := cert.Subject.CommonName
+	isValidFor := func(host string) bool { return cert.VerifyHostname(host) == nil }
+	switch {
+	case len(a.CommonNames) > 0 && !slices.Contains(a.CommonNames, name):
+		return fmt.Errorf("the common name %q is not in --peer-cert-allowed-cn", name)
+	case len(a.Hosts) > 0 && !slices.ContainsFunc(a.Hosts, isValidFor):
+		return fmt.Errorf("the certificate %q names no host in --peer-cert-allowed-hostname", name)
+	}
+	return nil
+}
+
+// verify implements tls.Config.VerifyPeerCertificate.
+func (a AllowedNames) verify(chain [][]byte, _ [][]*x509.Certificate) error {
+	if len(a.CommonNames)+len(a.Hosts) == 0 || len(chain) == 0 {
+		return nil // tls.Config.ClientAuth decides whether a certificate is required
+	}
+	cert, err := x509.ParseCertificate(chain[0])
+	if err != nil {
+		return err
+	}
+	if err := a.check(cert); err != nil {
+		// With this type, the listener reports the certificate, so that a voter who is missing from
+		// the list is not taken for lost and replaced.
+		return &tls.CertificateVerificationError{Err: err,
+			UnverifiedCertificates: []*x509.Certificate{cert}}
+	}
+	return nil
 }
 
 // IsHost reports whether host is valid as a host in a certificate: an IP address, or a DNS name

@@ -1,27 +1,19 @@
+//lint:file-ignore SA1019 The newer parser refuses version 1, which `openssl ca -gencrl` may write.
+
 package certs
 
 import (
-	"context"
-	"crypto/rand"
+	"crypto/sha256"
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
 	"errors"
-	"fmt"
+	"log/slog"
 	"math/big"
-	"os"
-	"path/filepath"
 	"slices"
-	"time"
 )
 
-const (
-	crlPEMType = "X509 CRL"
-	// crlFileName is the name of the revocation list in an Authority's directory.
-	crlFileName = "revoked.crl"
-	// crlPollInterval is how often WatchRevocations reads the files.
-	crlPollInterval = time.Second
-)
+const crlPEMType = "X509 CRL"
 
 var errRevoked = errors.New("its certificate has been revoked")
 
@@ -29,6 +21,7 @@ var errRevoked = errors.New("its certificate has been revoked")
 // file, so, as in etcd, its signature and dates are not checked.
 type revocationList struct {
 	fileContents []byte
+	lists        []*pkix.CertificateList
 	serials      map[certID]bool
 }
 
@@ -49,99 +42,73 @@ func parseRevocations(file []byte) (*revocationList, error) {
 	}
 	r := &revocationList{fileContents: file, serials: map[certID]bool{}}
 	for _, der := range lists {
-		//lint:ignore SA1019 Its successor refuses version 1, which `openssl ca -gencrl` may write.
 		list, err := x509.ParseDERCRL(der)
 		if err != nil {
 			return nil, errors.New("not a certificate revocation list in PEM or DER format; " +
 				"`synod cert revoke` writes one")
 		}
-		var issuer pkix.Name
-		issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
-		name := issuer.String()
-		for _, entry := range list.TBSCertList.RevokedCertificates {
-			r.serials[certID{name, entry.SerialNumber.String()}] = true
-		}
+		r.add(list)
 	}
 	return r, nil
 }
 
-// checkChains returns an error if any certificate of the chains is revoked. r may be nil.
-func (r *revocationList) checkChains(chains [][]*x509.Certificate) error {
-	if r != nil && slices.ContainsFunc(slices.Concat(chains...), func(c *x509.Certificate) bool {
-		return r.serials[certID{c.Issuer.String(), c.SerialNumber.String()}]
-	}) {
+func (r *revocationList) add(list *pkix.CertificateList) {
+	r.lists = append(r.lists, list)
+	var issuer pkix.Name
+	issuer.FillFromRDNSequence(&list.TBSCertList.Issuer)
+	name := issuer.String()
+	for _, entry := range list.TBSCertList.RevokedCertificates {
+		r.serials[certID{name, entry.SerialNumber.String()}] = true
+	}
+}
+
+// succeed prepares r to replace old. Only a CA's own list can withdraw its revocations, so r
+// inherits the lists of those among cas that have none in the new file.
+func (r *revocationList) succeed(old *revocationList, cas []*x509.Certificate, log *slog.Logger) {
+	for _, ca := range cas {
+		signed := func(list *pkix.CertificateList) bool { return ca.CheckCRLSignature(list) == nil }
+		if slices.ContainsFunc(r.lists, signed) {
+			continue
+		}
+		for _, list := range old.lists {
+			if len(list.TBSCertList.RevokedCertificates) > 0 && signed(list) {
+				log.Warn("the new file lacks the revocation list of a trusted CA; keeping its "+
+					"previous list until the next restart", "ca", ca.Subject.CommonName)
+				r.add(list)
+			}
+		}
+	}
+	for id := range old.serials {
+		if !r.serials[id] {
+			log.Warn("the new revocation list omits certificates that were revoked; check that " +
+				"it is not an old copy")
+			return
+		}
+	}
+}
+
+// keySerial returns the serial number that stands for a public key in DER: the first 19 bytes of
+// its SHA-256 hash, which fit into the 20 that RFC 5280 allows. A list with this number revokes all
+// of its issuer's certificates for that key, even those of which the CA has no record.
+func keySerial(publicKey []byte) *big.Int {
+	sum := sha256.Sum256(publicKey)
+	return new(big.Int).SetBytes(sum[:19])
+}
+
+// check returns an error if a certificate or its key is revoked. r may be nil.
+func (r *revocationList) check(c *x509.Certificate) error {
+	if r == nil {
+		return nil
+	}
+	issuer := c.Issuer.String()
+	if r.serials[certID{issuer, c.SerialNumber.String()}] ||
+		r.serials[certID{issuer, keySerial(c.RawSubjectPublicKeyInfo).String()}] {
 		return errRevoked
 	}
 	return nil
 }
 
-// WatchRevocations calls revoked whenever a certificate is added to the revocation list, until ctx
-// is done.
-func (k *Keeper) WatchRevocations(ctx context.Context, revoked func()) {
-	for known := k.reload().revocationList; known != nil; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(crlPollInterval):
-		}
-		current := k.reload().revocationList
-		for id := range current.serials {
-			if !known.serials[id] {
-				revoked()
-				break
-			}
-		}
-		known = current
-	}
-}
-
-// Revoke adds the certificates in the given files to the CA's revocation list, which it creates if
-// necessary. It returns the path of the list.
-func (a *Authority) Revoke(paths []string) (string, error) {
-	file, now := filepath.Join(a.dir, crlFileName), time.Now()
-	list, err := readCRL(file)
-	if err != nil {
-		return "", err
-	}
-	entries := list.RevokedCertificateEntries
-	for _, path := range paths {
-		chain, err := Read(path)
-		if err != nil {
-			return "", err
-		}
-		if chain[0].IsCA || chain[0].CheckSignatureFrom(a.cert) != nil {
-			return "", fmt.Errorf("%s was not issued by the CA in %s", path, a.dir)
-		}
-		serial := chain[0].SerialNumber
-		if !slices.ContainsFunc(entries, func(e x509.RevocationListEntry) bool {
-			return e.SerialNumber.Cmp(serial) == 0
-		}) {
-			entries = append(entries,
-				x509.RevocationListEntry{SerialNumber: serial, RevocationTime: now})
-		}
-	}
-	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
-		Number: new(big.Int).Add(list.Number, big.NewInt(1)), RevokedCertificateEntries: entries,
-		ThisUpdate: now.Add(-clockSkewAllowance), NextUpdate: a.cert.NotAfter}, a.cert, a.key)
-	if err != nil {
-		return "", err
-	}
-	return file, replacePEMFile(file, crlPEMType, der)
-}
-
-// readCRL returns the list that Revoke has written, or an empty one.
-func readCRL(file string) (*x509.RevocationList, error) {
-	text, err := os.ReadFile(file)
-	if errors.Is(err, os.ErrNotExist) {
-		return &x509.RevocationList{Number: new(big.Int)}, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	if block, _ := pem.Decode(normalizePEM(text)); block != nil {
-		if list, err := x509.ParseRevocationList(block.Bytes); err == nil && list.Number != nil {
-			return list, nil
-		}
-	}
-	return nil, fmt.Errorf("%s is not a revocation list written by `synod cert revoke`", file)
+// checkChains returns an error if any certificate of the chains is revoked. r may be nil.
+func (r *revocationList) checkChains(chains ...[]*x509.Certificate) error {
+	return checkEach(slices.Concat(chains...), r.check)
 }

@@ -29,13 +29,15 @@ var unsupportedEtcdFlags = []struct{ names, advice string }{
 	{"log-outputs log-output enable-log-rotation log-rotation-config-json",
 		"redirect standard error, which gets the log"},
 	{"client-transport-security",
-		"use --cert-file, --key-file, --trusted-ca-file and --client-cert-auth"},
-	{"peer-transport-security", "use --peer-cert-file, --peer-key-file and --peer-trusted-ca-file"},
+		"use --cert-file, --key-file, --trusted-ca-file and --client-cert-auth; instead of " +
+			"allowed names, use a CA that signs only for these clients, or enable users"},
+	{"peer-transport-security", "use --peer-cert-file, --peer-key-file, --peer-trusted-ca-file, " +
+		"and --peer-cert-allowed-cn or --peer-cert-allowed-hostname"},
 	{"auto-tls peer-auto-tls self-signed-cert-validity", "use `synod cert cluster`"},
 	{"peer-client-cert-auth", "use --peer-trusted-ca-file, which always demands certificates"},
 	{"client-cert-file client-key-file peer-client-cert-file peer-client-key-file",
 		"use one --peer-cert-file that is valid for both servers and clients"},
-	{"peer-cert-allowed-cn peer-cert-allowed-hostname peer-skip-client-san-verification",
+	{"peer-skip-client-san-verification",
 		"leave it out: a peer's certificate must name its node or its host"},
 	{"client-cert-allowed-hostname",
 		"use a --trusted-ca-file that signs only for these clients, or enable users"},
@@ -48,21 +50,29 @@ var unsupportedEtcdFlags = []struct{ names, advice string }{
 	{"enable-distributed-tracing distributed-tracing-address distributed-tracing-instance-id " +
 		"distributed-tracing-sampling-rate distributed-tracing-service-name",
 		"use `synod trace`: there is no OpenTelemetry"},
-	{"auth-token", "leave it out: tokens are valid at every node, and there are no JWTs"},
+	{"auth-token", "use --auth-token-ttl, but note that each use extends a token, unlike a JWT; " +
+		"tokens are valid at every node"},
+	{"enable-grpc-gateway", "the JSON gateway cannot be turned off; protect it like gRPC, with " +
+		"--client-cert-auth or users"},
+	{"memory-mlock", "memory is not locked; to keep keys and values out of swap, turn swap off " +
+		"for the node, as with systemd's MemorySwapMax=0"},
+	{"max-concurrent-streams grpc-keepalive-min-time", "there is no such limit; the node limits " +
+		"connections and memory instead, so admit only trusted clients with --client-cert-auth"},
+	{"cors", "leave it out: web pages from other origins are always refused"},
 	{"wal-dir max-wals max-snapshots",
 		"leave it out: the log and two snapshots are kept in --data-dir"},
 	{"backend-batch-interval backend-batch-limit backend-bbolt-freelist-type " +
 		"bootstrap-defrag-threshold-megabytes compaction-batch-limit compaction-sleep-interval " +
-		"memory-mlock stop-grpc-service-on-defrag txn-mode-write-with-shared-buffer",
+		"stop-grpc-service-on-defrag txn-mode-write-with-shared-buffer",
 		"leave it out: the store is in memory, and needs no tuning"},
 	{"pre-vote strict-reconfig-check initial-corrupt-check corrupt-check-time " +
 		"compact-hash-check-enabled compact-hash-check-time enable-lease-checkpoint " +
-		"enable-lease-checkpoint-persist enable-grpc-gateway metrics socket-reuse-address",
+		"enable-lease-checkpoint-persist metrics socket-reuse-address",
 		"leave it out: this is always on"},
-	{"cors enable-v2 v2-deprecation proxy unsafe-no-fsync tls-max-version socket-reuse-port " +
+	{"enable-v2 v2-deprecation proxy unsafe-no-fsync tls-max-version socket-reuse-port " +
 		"feature-gates", "leave it out: this is not supported"},
-	{"grpc-keepalive-interval grpc-keepalive-min-time grpc-keepalive-timeout " +
-		"max-concurrent-streams max-learners initial-election-tick-advance raft-read-timeout " +
+	{"grpc-keepalive-interval grpc-keepalive-timeout " +
+		"max-learners initial-election-tick-advance raft-read-timeout " +
 		"raft-write-timeout downgrade-check-time warning-apply-duration " +
 		"warning-unary-request-duration", "leave it out: there is no such setting"},
 }

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -23,6 +25,7 @@ import (
 type certFlags struct {
 	dir, clusterName, peers string
 	validityDays            int
+	isFlagSet               func(flag string) bool
 }
 
 // CertCommand returns `synod cert`.
@@ -40,13 +43,14 @@ For a new cluster, one command creates all the files. Run it on a machine that y
   certs/ca.crt                    the CA certificate, which every node and client needs
   certs/ca.key                    the CA's key; keep it on this machine, because anyone who has
                                   it can impersonate any node or client
+  certs/revoked.crl               the list of revoked certificates, which every node needs
   certs/node-1.crt, node-1.key    for node 1, and likewise for the other nodes
   certs/client.crt, client.key    for etcdctl, 'synod member' and your programs
 
-Copy ca.crt and the node's two files to each machine, and pass them when you start the node:
+Copy ca.crt, revoked.crl and the node's two files to each machine, and pass them to the node:
 
   synod serve --cert-file node-1.crt --key-file node-1.key --trusted-ca-file ca.crt \
-    --client-cert-auth ...
+    --client-cert-auth --client-crl-file revoked.crl ...
 
 Clients also need three files:
 
@@ -74,7 +78,8 @@ a renewed certificate as soon as you copy the file into place.`,
 	flags := c.PersistentFlags()
 	flags.StringVar(&f.dir, "dir", "certs", "keep the CA and its certificates in `DIR`")
 	flags.StringVar(&f.clusterName, "cluster", "synod",
-		"`NAME` of the cluster, as in 'synod serve'")
+		"`NAME` of the cluster, as in 'synod serve'; 'cert node' takes it from the files in --dir")
+	f.isFlagSet = flags.Changed
 	flags.IntVar(&f.validityDays, "days", 365,
 		"number of `DAYS` that a certificate is valid; a CA is valid for ten years")
 	whole := f.newSubcommand("cluster --peers 1=HOST:PORT,...", "Create a CA, a certificate for "+
@@ -82,7 +87,7 @@ a renewed certificate as soon as you copy the file into place.`,
 	whole.Flags().StringVar(&f.peers, "peers", "", "addresses of the nodes, as `1=HOST:PORT,2=...`")
 	c.AddCommand(whole,
 		f.newSubcommand("ca", "Create a CA", cli.NoArgs, func(io.Writer, []string) error {
-			_, err := certs.NewAuthority(f.dir, "authority of "+f.clusterName)
+			_, err := certs.NewAuthority(f.dir, certs.AuthorityName(f.clusterName))
 			return err
 		}),
 		f.newSubcommand("node NUMBER HOST...",
@@ -93,8 +98,8 @@ a renewed certificate as soon as you copy the file into place.`,
 		f.newSubcommand("renew FILE...", "Extend the validity of certificates, keeping their keys",
 			cobra.MinimumNArgs(1), f.renew),
 		f.newSubcommand("revoke [FILE...]",
-			"Add certificates to the revocation list, and create the list "+
-				"if it does not exist", cobra.ArbitraryArgs, f.revoke),
+			"Revoke certificates and all others for the same keys, or create an "+
+				"empty list", cobra.ArbitraryArgs, f.revoke),
 		f.newSubcommand("show FILE...", "Show the subject, issuer and expiry date of certificates",
 			cobra.MinimumNArgs(1), showCertFiles))
 	return c
@@ -139,7 +144,7 @@ func (f *certFlags) createClusterCerts(out io.Writer, _ []string) error {
 			return fmt.Errorf("--peers: %q: %w", host, errInvalidHost)
 		}
 	}
-	a, err := certs.NewAuthority(f.dir, "authority of "+f.clusterName)
+	a, err := certs.NewAuthority(f.dir, certs.AuthorityName(f.clusterName))
 	if err != nil {
 		return err
 	}
@@ -181,10 +186,23 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
-	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
-		return err
+	if !f.isFlagSet("cluster") {
+		f.clusterName = cmp.Or(a.Cluster(), f.clusterName)
 	}
-	return f.printPaths(out, "node-"+args[0])
+	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
+		return explainExisting(err)
+	}
+	fmt.Fprintf(out, "issued a certificate for node %d of cluster %q\n", number, f.clusterName)
+	return f.printPaths(out, "node-"+strconv.Itoa(number))
+}
+
+// explainExisting adds advice to an error about a certificate that already exists.
+func explainExisting(err error) error {
+	if errors.Is(err, certs.ErrExists) {
+		return fmt.Errorf("%w; to replace it, run `synod cert revoke` if its key must no longer "+
+			"work, move the .crt and .key files away, and repeat this command", err)
+	}
+	return err
 }
 
 func (f *certFlags) createClientCert(out io.Writer, args []string) error {
@@ -200,7 +218,7 @@ func (f *certFlags) createClientCert(out io.Writer, args []string) error {
 		return err
 	}
 	if err := a.Issue(args[0], certs.Subject{Name: args[0]}, f.validity()); err != nil {
-		return err
+		return explainExisting(err)
 	}
 	return f.printPaths(out, args[0])
 }
@@ -226,12 +244,11 @@ func (f *certFlags) renew(_ io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+	// A revoked certificate among many must not keep the others from being renewed.
 	for _, path := range args {
-		if err := a.Renew(path, f.validity()); err != nil {
-			return err
-		}
+		err = errors.Join(err, a.Renew(path, f.validity()))
 	}
-	return nil
+	return err
 }
 
 func (f *certFlags) revoke(out io.Writer, args []string) error {
@@ -240,11 +257,23 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 		return err
 	}
 	list, err := a.Revoke(args)
-	if err == nil {
-		fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node.\n", list)
+	if err != nil {
+		return err
 	}
+	for _, path := range args {
+		if !a.KnowsHistory(path) {
+			fmt.Fprintf(out, unknownHistoryWarning, f.dir, path)
+		}
+	}
+	_, err = fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node, and to any "+
+		"--peer-crl-file.\n", list)
 	return err
 }
+
+const unknownHistoryWarning = `Warning: %s has no record of earlier certificates for the key of %s.
+Synod 0.5 kept none, so it is unknown whether older copies exist. Nodes of 0.6 or later refuse the
+key itself. Older nodes accept such a copy until it expires, unless you revoke that file too.
+`
 
 func showCertFiles(out io.Writer, args []string) error {
 	for _, path := range args {
@@ -268,16 +297,26 @@ func showCertificate(out io.Writer, path string, cert *x509.Certificate) {
 	case time.Now().Before(cert.NotBefore):
 		state = "not valid yet"
 	}
-	fmt.Fprintf(out, "%s: %s\n  from    %s\n  until   %s, %s\n", path, cert.Subject.CommonName,
-		cert.Issuer.CommonName, cert.NotAfter.UTC().Format(time.DateTime), state)
+	fmt.Fprintf(out, "%s: %s\n  from    %s\n  until   %s, %s\n", printable(path),
+		printable(cert.Subject.CommonName), printable(cert.Issuer.CommonName),
+		cert.NotAfter.UTC().Format(time.DateTime), state)
 	names := slices.Clone(cert.DNSNames)
 	for _, ip := range cert.IPAddresses {
 		names = append(names, ip.String())
 	}
 	if len(names) > 0 {
-		fmt.Fprintf(out, "  serves  %s\n", strings.Join(names, " "))
+		fmt.Fprintf(out, "  serves  %s\n", printable(strings.Join(names, " ")))
 	}
 	for _, uri := range cert.URIs {
-		fmt.Fprintf(out, "  is      %s\n", uri)
+		fmt.Fprintf(out, "  is      %s\n", printable(uri.String()))
 	}
+}
+
+// printable escapes the characters with which a name could control a terminal.
+func printable(text string) string {
+	if !utf8.ValidString(text) ||
+		strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) }) {
+		return strconv.Quote(text)
+	}
+	return text
 }

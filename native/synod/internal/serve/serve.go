@@ -303,7 +303,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		listenBeyondLoopback(p.ports, &p.node)
 	}
 	p.node.Logger = p.log
-	if p.tls, err = f.loadCertificates(p.log); err != nil {
+	if p.tls, err = f.loadCertificates(p); err != nil {
 		return nil, err
 	}
 	if p.tls.peerCerts != nil {

@@ -1,6 +1,7 @@
 package serve
 
 import (
+	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
@@ -128,9 +129,8 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
 	s.serve(p)
 	go s.refuseClientsWhileRemoved(ctx)
-	if files := p.tls.peerCerts; files != nil {
-		// Peer connections stay open indefinitely, so a revocation has to close them.
-		go files.WatchRevocations(ctx, s.node.Reconnect)
+	if files := cmp.Or(p.tls.clientCerts, p.tls.peerCerts); files != nil {
+		go files.Watch(s.node.Done())
 	}
 	return s, nil
 }

@@ -6,16 +6,20 @@ import (
 	"crypto/x509"
 	"errors"
 	"log/slog"
+	"slices"
+	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 // tlsFlags are the TLS flags of `synod serve`. They have the same names as in etcd.
 type tlsFlags struct {
 	clientFiles, peerFiles certs.Files
+	allowedPeers           certs.AllowedNames
 	clientAuth             bool
 	minVersion             string
 	cipherSuites           []string
@@ -37,6 +41,11 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 		"private key `FILE` for --peer-cert-file")
 	flags.StringVar(&f.peerFiles.CA, "peer-trusted-ca-file", "",
 		"CA bundle `FILE` that verifies other nodes (default: --trusted-ca-file)")
+	flags.StringSliceVar(&f.allowedPeers.CommonNames, "peer-cert-allowed-cn", nil,
+		"accept another node only if its certificate has one of these common `NAMES`; use it if "+
+			"the CA also signs for applications")
+	flags.StringSliceVar(&f.allowedPeers.Hosts, "peer-cert-allowed-hostname", nil,
+		"accept another node only if its certificate is valid for one of these `HOSTS`")
 	flags.StringVar(&f.clientFiles.CRL, "client-crl-file", "",
 		"certificate revocation list `FILE`, in PEM or DER format, which you can replace at any "+
 			"time; 'synod cert revoke' writes one")
@@ -90,6 +99,30 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 	return err
 }
 
+// validateAllowedPeers refuses a restriction of peers that would not be enforced.
+func (f *tlsFlags) validateAllowedPeers(insecure bool) error {
+	flag, names := "--peer-cert-allowed-cn", f.allowedPeers.CommonNames
+	if hosts := f.allowedPeers.Hosts; len(names) == 0 {
+		flag, names = "--peer-cert-allowed-hostname", hosts
+	} else if len(hosts) > 0 {
+		return errors.New("give either --peer-cert-allowed-cn or --peer-cert-allowed-hostname")
+	}
+	for i := range names {
+		names[i] = strings.TrimSpace(names[i])
+	}
+	switch {
+	case len(names) == 0:
+	case slices.Contains(names, ""):
+		return errors.New(flag + " has an empty name; remove the extra comma")
+	case !f.peerTLSEnabled():
+		return errors.New(flag + " needs --peer-trusted-ca-file or --trusted-ca-file")
+	case insecure:
+		return errors.New(flag + " cannot be combined with --insecure, which admits peers " +
+			"without a certificate")
+	}
+	return nil
+}
+
 // peerTLSEnabled reports whether mutual TLS between nodes is fully configured.
 func (f *tlsFlags) peerTLSEnabled() bool { return f.peerFiles.Cert != "" && f.peerFiles.CA != "" }
 
@@ -104,23 +137,60 @@ type serverTLS struct {
 	log            *slog.Logger
 }
 
-// loadCertificates loads the certificates.
-func (f *serveFlags) loadCertificates(log *slog.Logger) (s serverTLS, err error) {
-	s = serverTLS{requireClientCert: f.tls.clientAuth, allowPlaintext: f.insecure, log: log}
+// loadCertificates loads the certificates for all ports of p.
+func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
+	s := serverTLS{requireClientCert: f.tls.clientAuth, allowPlaintext: f.insecure, log: p.log}
+	if err := f.tls.validateAllowedPeers(f.insecure); err != nil {
+		return s, err
+	}
+	var uses []certs.Use
 	if f.tls.clientFiles.Cert != "" {
-		if s.clientCerts, err = certs.Open(f.tls.clientFiles, log, nil); err != nil {
-			return s, err
-		}
+		uses = append(uses, certs.Use{Files: f.tls.clientFiles, Hosts: p.clientHosts(),
+			Identify: f.checkOwnCertificate})
 	}
 	if f.tls.peerTLSEnabled() {
-		if s.peerCerts, err = certs.Open(f.tls.peerFiles, log, f.checkOwnCertificate); err != nil {
-			return s, err
+		uses = append(uses, certs.Use{Files: f.tls.peerFiles, Peers: true,
+			Hosts: specificHosts(p.node.Peers[p.node.Node]), Check: f.checkOwnCertificate,
+			Allowed: f.tls.allowedPeers})
+	}
+	keepers, err := certs.OpenAll(p.log, uses...)
+	if err != nil {
+		return s, err
+	}
+	for i, use := range uses {
+		if use.Peers {
+			s.peerCerts = keepers[i]
+		} else {
+			s.clientCerts = keepers[i]
 		}
 	}
-	if f.insecure && (s.clientCerts != nil || s.peerCerts != nil) {
-		log.Warn("--insecure is set: accepting plaintext connections as well as TLS")
+	if f.insecure && len(uses) > 0 {
+		p.log.Warn("--insecure is set: accepting plaintext connections as well as TLS")
 	}
 	return s, nil
+}
+
+// clientHosts returns the hosts that clients are told to connect to.
+func (p *serverConfig) clientHosts() (hosts []string) {
+	if len(p.advertiseClientURLs) > 0 {
+		return specificHosts(p.advertiseClientURLs...)
+	}
+	for _, port := range p.ports {
+		if port.role == clientListener && port.usesTLS {
+			hosts = append(hosts, specificHosts(port.address)...)
+		}
+	}
+	return hosts
+}
+
+// specificHosts returns the hosts of addresses or URLs, without those like 0.0.0.0.
+func specificHosts(addresses ...string) (hosts []string) {
+	for _, address := range addresses {
+		if host := cli.HostOf(address); addressScopeOf(host) != scopeUnspecified {
+			hosts = append(hosts, host)
+		}
+	}
+	return hosts
 }
 
 // checkOwnCertificate rejects a certificate that names a different node, because all peers would

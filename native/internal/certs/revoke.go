@@ -1,0 +1,173 @@
+package certs
+
+import (
+	"crypto/rand"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"math/big"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// This file is the CA's side of revocation, which applies to a key. The first certificate for a key
+// has the serial number that keySerial derives from the key. Renew keeps a copy of each certificate
+// that it reads or writes as renewed/KEY-SERIAL.crt, with both numbers in hexadecimal. Revoke lists
+// all of these numbers, so that the list also works in programs that compare only serial numbers.
+
+// These are the names of files in an Authority's directory.
+const (
+	crlFileName    = "revoked.crl"
+	renewedDirName = "renewed"
+	lockFileName   = "ca.lock"
+)
+
+// Revoke adds all certificates for the keys of the given certificate files to the CA's revocation
+// list, which it creates if necessary. It returns the path of the list.
+func (a *Authority) Revoke(paths []string) (string, error) {
+	unlock, err := a.lock()
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	list, err := a.readCRL()
+	if err != nil {
+		return "", err
+	}
+	now := time.Now()
+	for _, path := range paths {
+		chain, err := Read(path)
+		if err != nil {
+			return "", err
+		}
+		if chain[0].IsCA || chain[0].CheckSignatureFrom(a.cert) != nil {
+			return "", fmt.Errorf("%s was not issued by the CA in %s", path, a.dir)
+		}
+		serials, _, err := a.serialsForKey(chain[0])
+		if err != nil {
+			return "", err
+		}
+		for _, serial := range serials {
+			if !isListed(list, serial) {
+				list.RevokedCertificateEntries = append(list.RevokedCertificateEntries,
+					x509.RevocationListEntry{SerialNumber: serial, RevocationTime: now})
+			}
+		}
+	}
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
+		RevokedCertificateEntries: list.RevokedCertificateEntries,
+		Number:                    new(big.Int).Add(list.Number, big.NewInt(1)),
+		ThisUpdate:                now.Add(-clockSkewAllowance),
+		NextUpdate:                a.cert.NotAfter,
+	}, a.cert, a.key)
+	if err != nil {
+		return "", err
+	}
+	file := filepath.Join(a.dir, crlFileName)
+	return file, replacePEMFile(file, crlPEMType, der)
+}
+
+// KnowsHistory reports whether the CA's record for the key of a certificate file goes back to the
+// first certificate. Releases up to 0.5 kept no record.
+func (a *Authority) KnowsHistory(path string) bool {
+	chain, err := Read(path)
+	if err != nil {
+		return false
+	}
+	_, complete, _ := a.serialsForKey(chain[0]) // it is false after an error
+	return complete
+}
+
+// serialsForKey returns the serial numbers that revoke the key of cert, and reports whether the
+// key's first certificate is known.
+func (a *Authority) serialsForKey(cert *x509.Certificate) (_ []*big.Int, complete bool, _ error) {
+	files, err := os.ReadDir(filepath.Join(a.dir, renewedDirName))
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, false, err
+	}
+	first, serials := keySerial(cert.RawSubjectPublicKeyInfo), []*big.Int{cert.SerialNumber}
+	for _, file := range files {
+		key, number, _ := strings.Cut(strings.TrimSuffix(file.Name(), certFileSuffix), "-")
+		if serial, ok := new(big.Int).SetString(number, 16); ok && key == first.Text(16) {
+			serials = append(serials, serial)
+		}
+	}
+	complete = slices.ContainsFunc(serials, func(n *big.Int) bool { return n.Cmp(first) == 0 })
+	return append(serials, first), complete, nil
+}
+
+// record keeps a copy of a certificate, so that Revoke finds it.
+func (a *Authority) record(der []byte) error {
+	cert, err := x509.ParseCertificate(der)
+	if err != nil {
+		return err
+	}
+	dir := filepath.Join(a.dir, renewedDirName)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	name := fmt.Sprintf("%x-%x", keySerial(cert.RawSubjectPublicKeyInfo), cert.SerialNumber)
+	return replacePEMFile(filepath.Join(dir, name+certFileSuffix), certPEMType, der)
+}
+
+var errKeyRevoked = errors.New("its key has been revoked; delete the certificate and the key, " +
+	"and issue new ones")
+
+// checkNotRevoked returns an error if any known certificate for the key of cert is revoked.
+func (a *Authority) checkNotRevoked(cert *x509.Certificate) error {
+	list, err := a.readCRL()
+	if err != nil {
+		return err
+	}
+	serials, _, err := a.serialsForKey(cert)
+	if slices.ContainsFunc(serials, func(n *big.Int) bool { return isListed(list, n) }) {
+		return errKeyRevoked
+	}
+	return err
+}
+
+func isListed(list *x509.RevocationList, serial *big.Int) bool {
+	return slices.ContainsFunc(list.RevokedCertificateEntries,
+		func(e x509.RevocationListEntry) bool { return e.SerialNumber.Cmp(serial) == 0 })
+}
+
+// readCRL returns the list that Revoke has written, or an empty one.
+func (a *Authority) readCRL() (*x509.RevocationList, error) {
+	file := filepath.Join(a.dir, crlFileName)
+	text, err := os.ReadFile(file)
+	if errors.Is(err, os.ErrNotExist) {
+		return &x509.RevocationList{Number: new(big.Int)}, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if block, _ := pem.Decode(normalizePEM(text)); block != nil {
+		if list, err := x509.ParseRevocationList(block.Bytes); err == nil && list.Number != nil {
+			return list, nil
+		}
+	}
+	return nil, fmt.Errorf("%s is not a revocation list written by `synod cert revoke`", file)
+}
+
+// lock makes renewals and revocations take turns. Simultaneous ones could lose a revocation.
+func (a *Authority) lock() (unlock func(), err error) {
+	const patience, pause = 10 * time.Second, 10 * time.Millisecond
+	path := filepath.Join(a.dir, lockFileName)
+	for range patience / pause {
+		f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+		if err == nil {
+			// The next command reports a file that could not be removed.
+			return func() { _ = os.Remove(path) }, f.Close()
+		}
+		if !errors.Is(err, os.ErrExist) {
+			return nil, err
+		}
+		time.Sleep(pause)
+	}
+	return nil, fmt.Errorf("another `synod cert` is using the CA; if none is running, delete %s",
+		path)
+}
