@@ -115,3 +115,33 @@ func TestEveryCommandFindsTheClusterInTheSameWay(t *testing.T) {
 	runLine(t, cli.ExitUnmet, list+" trace --out "+trace+" "+c.dataDir(1))
 	require.FileExists(t, trace)
 }
+
+func TestCtlUsesTLSWhereOtherCommandsDo(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	dir, address, peers := t.TempDir(), c.addrs[0].client, "1="+c.addrs[0].peer
+	runLine(t, 0, "cert cluster --cluster test --dir "+dir+" --peers "+peers)
+	sockets := fmt.Sprintf("unixs:%s/s,unix:%[1]s/p", dir)
+	own := configFile(t, fmt.Sprintf("trusted-ca-file: %s/ca.crt\ncert-file: %[1]s/node-1.crt\n"+
+		"key-file: %[1]s/node-1.key\nclient-listen: %s", dir, sockets))
+	c.start(1, "--config", own, "--peers", peers, "--client-listen", sockets)
+	runLine(t, 0, "put k v --config "+own)
+	runLine(t, 0, "status --config "+own)
+	runLine(t, 0, fmt.Sprintf("ETCDCTL_CACERT=%s/ca.crt get k --endpoint unix:%[1]s/p", dir))
+	require.Contains(t, runLine(t, 1, "get k --endpoint "+address), "requires TLS")
+}
+
+func TestCtlSaysThatTheClusterCannotServe(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	c.start(1)
+	var log syncBuffer
+	lock := synod(t.Context(), "ctl", "lock", "k", "--dial-timeout", "1m", "--endpoint",
+		c.addrs[0].client)
+	lock.Stderr = &log
+	require.NoError(t, lock.Start())
+	t.Cleanup(func() { _ = lock.Wait() })
+	c.eventually("a warning", func() bool { return strings.Contains(log.String(), "synod status") })
+}

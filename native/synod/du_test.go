@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
 	"strings"
 	"testing"
@@ -23,13 +22,12 @@ func TestDuShowsAnAdministratorWhatFilledTheStore(t *testing.T) {
 	c := newLoneNode(t, "--quota-backend-bytes", "4MiB", "--bcrypt-cost", "4")
 	client, at := c.client(1), "ETCDCTL_DIAL_TIMEOUT=1m SYNOD_ENDPOINT="+c.addrs[0].client+" "
 	put(t, client, "/app/config/a", "small")
-	for _, line := range []string{"lease grant 3600", "user add root:secret", "user add bob:secret"} {
+	for _, line := range []string{"lease grant 3600", "user add root:secret", "user add bob:secret",
+		"role add root", "user grant-role root root"} {
 		runLine(t, 0, at+"ctl "+line)
 	}
-	runLine(t, 0, at+"ctl role add root")
-	runLine(t, 0, at+"ctl user grant-role root root")
 	c.eventually("a full store", func() bool {
-		_, err := client.Put(context.Background(), "/app/beats/1", strings.Repeat("x", 200<<10))
+		_, err := client.Put(t.Context(), "/app/beats/1", strings.Repeat("x", 200<<10))
 		return err == rpctypes.ErrNoSpace
 	})
 	var r usage.Report

@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -20,6 +19,10 @@ import (
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
+
+// stuckWarningDelay is how long a command waits for a cluster without a leader before it says so.
+// It is longer than a usual election, and shorter than the default of --command-timeout.
+const stuckWarningDelay = 3 * time.Second
 
 // ctlFlags are the flags that all of etcdctl's commands look up by name.
 type ctlFlags struct {
@@ -83,6 +86,13 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 			fmt.Fprintln(c.ErrOrStderr(), "synod:", exit)
 			os.Exit(exit.Code)
 		}
+		// etcd's client would use certificates even with unix:PATH. It reads them after the list.
+		if !slices.ContainsFunc(list, f.usesTLS) {
+			f.connection.certFiles = certs.Files{}
+			for _, name := range [...]string{"cacert", "cert", "key"} {
+				c.Flag(name).Changed = false
+			}
+		}
 		return list
 	})
 	detached.Flags().AddFlag(&pflag.Flag{Name: "endpoints", Value: lazyList(endpoints)})
@@ -109,7 +119,7 @@ func (f *ctlFlags) applyEtcdctlVariables(flags *pflag.FlagSet) (err error) {
 	return nil
 }
 
-// findEndpoints checks that a node answers, and returns the endpoints for etcd's client. That client
+// findEndpoints checks that a node answers, and returns the endpoints for etcd's client, which
 // would only report an exceeded deadline, or wait forever.
 func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	cluster := connectionFlags{endpoints: f.connection.endpoints, certFiles: f.connection.certFiles}
@@ -135,21 +145,34 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	case c.Parent().Name() == "snapshot": // it refuses a list
 		return []string{node.endpoint}, nil
 	}
-	// etcd's client uses TLS either with all endpoints or with none.
-	secure := func(endpoint string) bool {
-		e, _ := cli.ParseEndpoint(endpoint) // validated above
-		return e.Secure(cluster.certFiles != certs.Files{})
+	if node.reach == reachedNode {
+		time.AfterFunc(stuckWarningDelay, func() {
+			if now, _ := f.awaitNode(c, &cluster); now.reach == reachedNode {
+				fmt.Fprintf(c.ErrOrStderr(), "synod: the node at %s is running, but is not ready "+
+					"to serve; `synod status` says why\n", now.endpoint)
+			}
+		})
 	}
+	// etcd's client uses TLS either with all endpoints or with none.
 	return slices.DeleteFunc(slices.Clone(list),
-		func(endpoint string) bool { return secure(endpoint) != secure(node.endpoint) }), nil
+		func(endpoint string) bool { return f.usesTLS(endpoint) != f.usesTLS(node.endpoint) }), nil
+}
+
+// usesTLS reports whether a valid endpoint uses TLS.
+func (f *ctlFlags) usesTLS(endpoint string) bool {
+	e, _ := cli.ParseEndpoint(endpoint)
+	return e.Secure(f.connection.certFiles != certs.Files{})
 }
 
 // awaitNode repeats findNode for --dial-timeout, because a script may just have started the node.
 func (f *ctlFlags) awaitNode(c *cobra.Command, cluster *connectionFlags) (probeResult, error) {
-	total := cmp.Or(max(f.dialTimeout, f.commandTimeout), dialTimeout)
+	total := max(f.dialTimeout, min(f.commandTimeout, statusTimeout))
 	for end := time.Now().Add(f.dialTimeout); ; time.Sleep(100 * time.Millisecond) {
 		node, err := cluster.findNode(c.Context(), max(f.dialTimeout, dialTimeout), total)
-		if !errors.Is(err, errNoNode) || time.Now().After(end) {
+		// A proxy accepts connections for a node that has not started yet, and closes them.
+		closed := node.err != nil &&
+			strings.HasSuffix(errorWithHint(node.err), connectionClosedHint)
+		if !closed && !errors.Is(err, errNoNode) || time.Now().After(end) {
 			return node, err
 		}
 	}

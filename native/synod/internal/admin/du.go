@@ -112,7 +112,7 @@ func printUsage(out io.Writer, r *usage.Report) {
 	}
 	fmt.Fprintln(out, ".")
 	if most := r.MostRewritten; most.OldVersions > 0 {
-		fmt.Fprintf(out, "%s is rewritten most: it has %d of the %d old versions.\n", most.Prefix,
-			most.OldVersions, r.Total.OldVersions)
+		fmt.Fprintf(out, "%s is rewritten most, and has %d%% of the old versions.\n", most.Prefix,
+			100*most.OldVersions/r.Total.OldVersions)
 	}
 }

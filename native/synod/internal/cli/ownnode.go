@@ -46,7 +46,8 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 		e.Scheme = cmp.Or(e.Scheme, "https")
 		borrow("cacert", "trusted-ca-file")
 		required, unset := strconv.ParseBool(setting("client-cert-auth"))
-		if (required || unset != nil) && setting("trusted-ca-file") != "" && !flags.Changed("cert") {
+		if (required || unset != nil) && setting("trusted-ca-file") != "" &&
+			!flags.Changed("cert") {
 			borrow("cert", "cert-file")
 			borrow("key", "key-file")
 		}
