@@ -61,7 +61,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	stream pb.Maintenance_SnapshotServer) error {
 	node := s.node.storeCopier
 	if node == nil {
-		return unsupportedError("Maintenance.Snapshot", "`etcdctl make-mirror` copies all keys")
+		return unsupportedError("Maintenance.Snapshot", "read all keys with a range request")
 	}
 	ctx := stream.Context()
 	// A member that has a leader but is still catching up must not pass its state off as a backup,

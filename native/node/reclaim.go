@@ -98,7 +98,7 @@ func (n *Node) fitsAtLevelZero(s *kv.Stats, added int64) bool {
 }
 
 // awaitReclaimedSpace is called for a write that does not fit into a store at feature level 0. It
-// waits while a compaction may still make space, as `etcdctl alarm disarm` does at higher levels.
+// waits while a compaction may still make space, as `synod ctl alarm disarm` does at higher levels.
 func (n *Node) awaitReclaimedSpace(ctx context.Context, added int64) {
 	const pause = 10 * time.Millisecond
 	n.refusedBytes.Store(added)

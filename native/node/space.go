@@ -183,7 +183,7 @@ func logAlarms(log *slog.Logger, on kv.Alarms) {
 		return
 	}
 	log.Warn("an alarm is active: all nodes refuse writes until it is cleared, as with "+
-		"`etcdctl alarm disarm`", "alarm", formatAlarms(on))
+		"`synod ctl alarm disarm`", "alarm", formatAlarms(on))
 }
 
 // formatAlarms formats alarms for operators, as in "NOSPACE of node 1, CORRUPT of node 3".

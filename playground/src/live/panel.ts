@@ -66,7 +66,7 @@ function terminal({ members }: Cluster): TemplateResult | typeof nothing {
   return html`<section>
     <h2>From a terminal</h2>
     <p class="quiet">Any etcd client works, and its writes appear here too.</p>
-    <code class="shell" .textContent=${`etcdctl --endpoints ${client} put colour red`}></code>
+    <code class="shell" .textContent=${`synod put colour red --endpoint ${client}`}></code>
   </section>`;
 }
 

@@ -67,7 +67,7 @@ func (k *membershipReconciler) advance(now paxos.Time) {
 			k.warnedAddresses[p.Node] = address
 			k.cfg.Logger.Warn("a node connected with a different address than it was "+
 				"added with, and will not become a voter: correct its peer list (--peers or "+
-				"Config.Peers), or run `etcdctl member update`",
+				"Config.Peers), or run `synod ctl member update`",
 				"node", p.Node, "address", address, "expected", p.Addresses)
 		}
 	}

@@ -219,7 +219,8 @@ because the compaction otherwise frees no space)`
 func (f *revertFlags) howToContinue(err error) string {
 	advice := "run the same command to continue"
 	if errors.Is(err, revert.ErrNoSpace) {
-		advice = noSpaceAdvice + "\nbefore you run it again, clear any alarm: etcdctl alarm disarm"
+		advice = noSpaceAdvice + "\nbefore you run it again, clear any alarm: " +
+			"synod ctl alarm disarm"
 	}
 	if f.options.Overwrite {
 		advice += "\nwith --overwrite, the next run also overwrites every write made until then, " +

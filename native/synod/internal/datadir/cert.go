@@ -45,7 +45,7 @@ For a new cluster, one command creates all the files. Run it on a machine that y
                                   it can impersonate any node or client
   certs/revoked.crl               the list of revoked certificates, which every node needs
   certs/node-1.crt, node-1.key    for node 1, and likewise for the other nodes
-  certs/client.crt, client.key    for etcdctl, 'synod member' and your programs
+  certs/client.crt, client.key    for synod's commands and your programs
 
 Copy ca.crt, revoked.crl and the node's two files to each machine, and pass them to the node:
 
@@ -54,8 +54,8 @@ Copy ca.crt, revoked.crl and the node's two files to each machine, and pass them
 
 Clients also need three files:
 
-  etcdctl --endpoints https://10.0.0.1:2379 --cacert ca.crt --cert client.crt --key client.key \
-    put greeting hello
+  synod put greeting hello --endpoint 10.0.0.1:2379 --cacert ca.crt --cert client.crt \
+    --key client.key
 
 A node's certificate contains its cluster name and node number, and the other nodes check both.
 Keys are readable only by their owner. Existing keys and certificates are never overwritten,

@@ -44,8 +44,8 @@ store, and what each file contains.`, false), newInspectOrVerifyCommand("verify"
 		`Read a whole data directory and check it for damage. The command verifies every checksum,
 checks that no log record is missing, and checks that replaying the log from the oldest available
 state reproduces each later snapshot. It then prints the revision and hash that the store will
-have after a start, before the node hears from its peers. 'etcdctl endpoint hashkv' shows the same
-hash for the same revision.`, true))
+have after a start, before the node hears from its peers. 'synod ctl endpoint hashkv' shows the
+same hash for the same revision.`, true))
 	return c
 }
 

@@ -250,7 +250,7 @@ func startupMessage(cluster *localCluster, page net.Addr) string {
 	return fmt.Sprintf(`The cluster is running and has a leader. Open the page in your browser.
 
   page       http://%s/
-  clients    etcdctl --endpoints %s put greeting hello
+  clients    synod put --endpoints %s greeting hello
   processes  %s
   data       %s
 

@@ -92,7 +92,7 @@ flag is invalid.`,
   synod serve --data-dir /var/lib/synod --node 1
   synod serve --data-dir d2 --node 2 --peers 1=127.0.0.1:2380,2=127.0.0.1:2480,3=127.0.0.1:2580 \
     --client-listen 127.0.0.1:2479 --peer-listen 127.0.0.1:2480 --http-listen 127.0.0.1:2481
-  etcdctl --endpoints 127.0.0.1:2379 put greeting hello`,
+  synod put greeting hello`,
 		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if err := f.checkSources(c.Flags()); err != nil {
