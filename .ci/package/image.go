@@ -2,10 +2,13 @@ package main
 
 import (
 	"encoding/json"
+	"encoding/pem"
 	"os"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
 // These are the OCI media types that a single-layer image needs.
@@ -95,12 +98,16 @@ func (i *ociLayout) addJSONBlob(kind string, v any) (ociDescriptor, error) {
 }
 
 // addImage adds the image for one architecture. It contains the synod binary, /data for the node's
-// data, and /tmp for the temporary files of `synod play`.
+// data, /tmp for the temporary files of `synod play`, and the public CAs.
 func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	var files tarball
 	files.addFile("synod", 0o755, synod)
 	files.addDir("data", 0o700, containerUID)
 	files.addDir("tmp", 0o1777, 0)
+	for _, dir := range []string{"etc", "etc/ssl", "etc/ssl/certs"} {
+		files.addDir(dir, 0o755, 0)
+	}
+	files.addFile("etc/ssl/certs/ca-certificates.crt", 0o644, publicCAs())
 	plain, err := files.bytes(r.commitTime)
 	if err != nil {
 		return err
@@ -133,6 +140,19 @@ func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
 		[]string{"synod:" + r.imageTag() + "-" + processor},
 		[]string{blobPath(layer)}})
 	return nil
+}
+
+// publicCAs returns Mozilla's root certificates, with which a node verifies a witness. They come
+// from a module, because the build machine's own list may include private CAs.
+func publicCAs() (file []byte) {
+	for root := range bundle.Roots() {
+		// A PEM file cannot express that a CA is trusted only in part.
+		if root.Constraint == nil {
+			block := &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}
+			file = append(file, pem.EncodeToMemory(block)...)
+		}
+	}
+	return file
 }
 
 func (r *release) imageLabels() map[string]string {

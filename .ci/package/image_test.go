@@ -2,6 +2,9 @@ package main
 
 import (
 	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"crypto/x509"
 	"encoding/json"
 	"io"
 	"os"
@@ -26,6 +29,11 @@ func built(t *testing.T) map[string][]byte {
 	f, err := os.Open(filepath.Join(r.outDir, "synod_1.2.3+dirty_image.tar"))
 	require.NoError(t, err)
 	defer f.Close()
+	return unpack(t, f)
+}
+
+// unpack returns the files in a tar archive.
+func unpack(t *testing.T, f io.Reader) map[string][]byte {
 	files := map[string][]byte{}
 	for archive := tar.NewReader(f); ; {
 		h, err := archive.Next()
@@ -68,6 +76,17 @@ func TestImageHasABinaryForEachArchitecture(t *testing.T) {
 		require.Equal(t, architectures[i], c.Architecture)
 		require.Equal(t, "65532:65532", c.Config.User)
 	}
+}
+
+func TestImageHasPublicCAsWhereGoLooksForThem(t *testing.T) {
+	files := built(t)
+	var images []dockerManifest
+	require.NoError(t, json.Unmarshal(files["manifest.json"], &images))
+	layer, err := gzip.NewReader(bytes.NewReader(files[images[0].Layers[0]]))
+	require.NoError(t, err)
+	roots := unpack(t, layer)["etc/ssl/certs/ca-certificates.crt"]
+	require.True(t, x509.NewCertPool().AppendCertsFromPEM(roots))
+	require.Greater(t, bytes.Count(roots, []byte("BEGIN CERTIFICATE")), 50)
 }
 
 func TestImageBuildIsReproducible(t *testing.T) {

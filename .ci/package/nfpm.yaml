@@ -14,6 +14,7 @@ description: |
   searches on the same Paxos implementation.
 homepage: https://github.com/synodlab/synod
 license: Apache-2.0
+recommends: [ca-certificates] # to verify a witness that has a public certificate
 contents:
   - {src: synod, dst: /usr/bin/synod}
   - {src: synod.service, dst: /usr/lib/systemd/system/synod.service}
