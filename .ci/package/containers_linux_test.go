@@ -42,7 +42,7 @@ func TestImageRunsInPodmanAsTheManualSays(t *testing.T) {
 		for _, part := range []func(*podmanShell){runOneNode, runOnThreeHosts, runAndRepair} {
 			part(s)
 			s.run("podman rm --all --force; podman system prune --all --volumes --force; " +
-				"rm -rf certs tls-?")
+				"rm -rf admin node-?")
 		}
 	})
 }
@@ -69,7 +69,7 @@ func runOnThreeHosts(s *podmanShell) {
 			"podman exec", "nsenter --net=/run/netns/host1 podman exec").Replace(script)
 		script = regexp.MustCompile(`--network synod --publish \S+`).
 			ReplaceAllString(script, "--network host")
-		return regexp.MustCompile(`synod-(\$?\d:23)`).ReplaceAllString(script, "10.0.0.$1")
+		return strings.ReplaceAll(script, "synod-1 synod-2 synod-3", "10.0.0.1 10.0.0.2 10.0.0.3")
 	})
 	require.Contains(s.t, c.awaitHealthy(), "https://10.0.0.3:2379")
 }
@@ -92,7 +92,7 @@ func runAndRepair(s *podmanShell) {
 	c.requireNode3Votes()
 
 	// Shorten the wait for an automatic replacement, and lose the volume again.
-	s.run("grep -q SYNOD_AUTO_REPLACE=5m synod.env; sed -i s/REPLACE=5m/REPLACE=5s/ synod.env")
+	s.run("sed -i 's/^auto-replace: 5m/auto-replace: 5s/' node-?/synod.yaml")
 	for _, n := range []string{"1", "2", "3"} {
 		c.step(strings.ReplaceAll(restart[1], "2", n))
 		c.awaitHealthy()
@@ -118,14 +118,14 @@ type containerCluster struct {
 
 // startContainers runs the manual's commands for a new cluster, after adapt has changed them.
 func startContainers(s *podmanShell, adapt func(script string) string) *containerCluster {
-	steps := scriptsIn(s.t, "containers.md", "Starting a cluster", 4)
-	s.run(adapt(strings.Join(steps[:3], "")))
-	pair, err := tls.LoadX509KeyPair(s.dir+"/certs/client.crt", s.dir+"/certs/client.key")
+	steps := scriptsIn(s.t, "containers.md", "Starting a cluster", 3)
+	s.run(adapt(strings.Join(steps[:2], "")))
+	pair, err := tls.LoadX509KeyPair(s.dir+"/admin/root.crt", s.dir+"/admin/root.key")
 	require.NoError(s.t, err)
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
-	config.RootCAs.AppendCertsFromPEM(testenv.ReadFile(s.t, s.dir+"/certs/ca.crt"))
-	return &containerCluster{podmanShell: s, statusScript: adapt(steps[3]), tls: config,
-		functions: regexp.MustCompile(`(?ms)^\w+\(\) \{.*?^\}\n`).FindString(steps[2])}
+	config.RootCAs.AppendCertsFromPEM(testenv.ReadFile(s.t, s.dir+"/admin/ca.crt"))
+	return &containerCluster{podmanShell: s, statusScript: adapt(steps[2]), tls: config,
+		functions: regexp.MustCompile(`(?ms)^\w+\(\) \{.*?^\}\n`).FindString(steps[1])}
 }
 
 // step runs a script that may call the manual's functions.

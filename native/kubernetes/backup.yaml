@@ -27,7 +27,11 @@ spec:
           enableServiceLinks: false
           automountServiceAccountToken: false
           securityContext:
-            {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
+            runAsNonRoot: true
+            runAsUser: 65532
+            runAsGroup: 65532
+            fsGroup: 65532
+            seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
               image: synod

@@ -1,5 +1,8 @@
 # A three-node Synod cluster on Kubernetes. It needs a secret with the nodes' certificates.
 # ../docs/containers.md explains how to create the secret, and how to scale and upgrade.
+#
+# Before you apply this file to a cluster that has the manifest of release 0.5 or earlier, follow
+# "Updating an older manifest" on that page.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,18 +32,24 @@ metadata:
   labels: {app: synod}
 spec:
   serviceName: synod
-  replicas: 3
+  replicas: 3 # change it here, because applying this file undoes `kubectl scale`
+  minReadySeconds: 30 # etcd's Go client can spend 20 s dialing a restarted pod's old address
   ordinals: {start: 1} # synod-1 is node 1
   podManagementPolicy: Parallel # bootstrap needs all pods at once; upgrades are still sequential
   selector: {matchLabels: {app: synod}}
   template:
     metadata:
       labels: {app: synod}
+      # Prometheus also needs the TLS settings in ../docs/containers.md.
       annotations: {prometheus.io/scrape: "true", prometheus.io/port: "2381", prometheus.io/scheme: https}
     spec:
       enableServiceLinks: false
       securityContext:
-        {runAsNonRoot: true, runAsUser: 65532, runAsGroup: 65532, fsGroup: 65532}
+        runAsNonRoot: true
+        runAsUser: 65532
+        runAsGroup: 65532
+        fsGroup: 65532
+        seccompProfile: {type: RuntimeDefault}
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -57,6 +66,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            - name: POD_NAMESPACE
+              valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
             - {name: SYNOD_NODE, value: hostname}
             - {name: SYNOD_CLUSTER, value: demo}
             - {name: SYNOD_DATA_DIR, value: /data/synod}
@@ -64,7 +75,8 @@ spec:
             - name: SYNOD_PEERS
               value: 1=synod-1.synod:2380,2=synod-2.synod:2380,3=synod-3.synod:2380
             - {name: SYNOD_ADVERTISE_PEER, value: "$(POD_NAME).synod:2380"}
-            - {name: SYNOD_ADVERTISE_CLIENT, value: "https://$(POD_NAME).synod:2379"}
+            - name: SYNOD_ADVERTISE_CLIENT
+              value: https://$(POD_NAME).synod.$(POD_NAMESPACE).svc:2379
             - {name: SYNOD_CLIENT_LISTEN, value: "0.0.0.0:2379"}
             - {name: SYNOD_PEER_LISTEN, value: "0.0.0.0:2380"}
             - {name: SYNOD_HTTP_LISTEN, value: "0.0.0.0:2381"}
@@ -80,7 +92,8 @@ spec:
             - {name: client, containerPort: 2379}
             - {name: peer, containerPort: 2380}
             - {name: http, containerPort: 2381}
-          # A node is ready only when it can vote, so a rolling upgrade never has two voters down.
+          # A rollout waits until each restarted pod votes again. It may ignore a pod that was
+          # already unready, and it ignores the disruption budget, so check `synod status` first.
           readinessProbe:
             httpGet: {path: /readyz, port: http, scheme: HTTPS}
             timeoutSeconds: 8
@@ -93,8 +106,11 @@ spec:
             httpGet: {path: /livez, port: http, scheme: HTTPS}
             periodSeconds: 5
             failureThreshold: 120
+          # The default quota of 2 GiB needs this much memory. With less, the node lowers its quota,
+          # for example to 358 MiB with 1Gi. Keep the request and the limit equal.
           resources:
-            requests: {cpu: 250m, memory: 512Mi}
+            requests: {cpu: 250m, memory: 5248Mi}
+            limits: {memory: 5248Mi}
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true
@@ -110,6 +126,7 @@ spec:
             optional: true # the files of nodes that do not exist yet may be missing
             items:
               - {key: ca.crt, path: ca.crt}
+              - {key: revoked.crl, path: revoked.crl}
               - {key: node-1.crt, path: synod-1.crt}
               - {key: node-1.key, path: synod-1.key}
               - {key: node-2.crt, path: synod-2.crt}

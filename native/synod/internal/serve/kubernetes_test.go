@@ -2,10 +2,13 @@ package serve
 
 import (
 	"bytes"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -81,10 +84,14 @@ func readStatefulSet(t *testing.T) *manifest {
 func mountCertificates(t *testing.T, set *manifest) string {
 	t.Helper()
 	certs, folder := t.TempDir(), t.TempDir()
-	for _, args := range []string{
-		"cluster --peers 1=synod-1.synod:2380,2=synod-2.synod:2380,3=synod-3.synod:2380",
-		"node 4 synod-4.synod", "node 5 synod-5.synod",
-	} {
+	page, err := os.ReadFile("../../../docs/containers.md")
+	require.NoError(t, err)
+	steps, _, _ := strings.Cut(strings.ReplaceAll(string(page), "\\\n", ""), "### Upgrading")
+	lines := regexp.MustCompile(`(?m)^ *(for .*)?synod cert .*\n`).FindAllString(steps, -1)
+	expanded, err := exec.Command("bash", "-ec",
+		`NAMESPACE=prod; synod() { echo "${@:2}"; }; `+strings.Join(lines, "")).Output()
+	require.NoError(t, err)
+	for args := range strings.Lines(string(expanded)) {
 		root := &cobra.Command{}
 		root.AddCommand(datadir.CertCommand())
 		root.SetOut(io.Discard)
@@ -117,14 +124,15 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		f.register(c)
 		for _, v := range container.Env {
 			flag := cli.FlagName(v.Name)
-			if v.Name == "POD_NAME" {
+			if strings.HasPrefix(v.Name, "POD_") {
 				continue
 			}
 			require.Contains(t, known, flag)
 			if c.Flags().Lookup(flag) == nil {
 				continue // a flag of `synod status` and `synod member`
 			}
-			value := strings.NewReplacer("$(POD_NAME)", pod, "/tls/", certs+"/").Replace(v.Value)
+			value := strings.NewReplacer("$(POD_NAME)", pod, "$(POD_NAMESPACE)", "prod",
+				"/tls/", certs+"/").Replace(v.Value)
 			if flag == "node" {
 				require.Equal(t, "hostname", value)
 				value = fmt.Sprint(number)
@@ -138,6 +146,13 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 		bootstraps := number < set.Spec.Ordinals.Start+set.Spec.Replicas
 		require.Equal(t, !bootstraps, p.node.Join, "%s: those that are added later join", pod)
 		require.Equal(t, pod+"."+set.Spec.ServiceName+":2380", p.node.Peers[paxos.NodeID(number)])
+		pair, err := tls.LoadX509KeyPair(certs+"/"+pod+".crt", certs+"/"+pod+".key")
+		require.NoError(t, err)
+		advertised := cli.HostOf(f.advertiseClientURLs[0])
+		require.Contains(t, advertised, ".prod.")
+		for _, name := range []string{advertised, pod + ".synod", "synod", "synod.prod"} {
+			require.NoError(t, pair.Leaf.VerifyHostname(name))
+		}
 		log.Reset()
 		warnOfUnreachableAddresses(p.log, &p.node, f.peerListenAddr, f.advertiseClientURLs[0])
 		require.Empty(t, log.String())
@@ -173,5 +188,20 @@ func TestOnlyANewClusterCompactsAndReplacesDisks(t *testing.T) {
 	require.True(t, container.EnvFrom[0].ConfigMapRef.Optional)
 	for _, v := range container.Env {
 		require.NotContains(t, settings.Data, v.Name)
+	}
+}
+
+func TestEveryPodHasTheSettingsOfTheRestrictedStandard(t *testing.T) {
+	names, err := filepath.Glob("../../../kubernetes/*.yaml")
+	require.NoError(t, err)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		file, err := os.ReadFile(name)
+		require.NoError(t, err)
+		for _, setting := range []string{"runAsNonRoot: true", "allowPrivilegeEscalation: false",
+			"seccompProfile: {type: RuntimeDefault}", "capabilities: {drop: [ALL]}"} {
+			require.Equal(t, strings.Count(string(file), " image: "),
+				strings.Count(string(file), setting), "%s: %s", name, setting)
+		}
 	}
 }
