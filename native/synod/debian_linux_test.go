@@ -35,29 +35,30 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 		for n := 1; n <= 3; n++ {
 			r.retryCommand(fmt.Sprintf(healthCommand, n))
 			require.Equal(t, greeting+"\n", r.inShell(
-				fmt.Sprintf("ETCDCTL_ENDPOINTS=https://10.0.0.%d:2379 %s", n, getGreeting)))
+				fmt.Sprintf("%s --endpoint 10.0.0.%d:2379", getGreeting, n)))
 		}
 	}
 	regrow := func() {
-		onAll("systemctl start synod")
+		r.run(1, r.find("backup", "chown"))
+		onAll("systemctl reset-failed; systemctl start synod")
 		r.retryCommand(fmt.Sprintf(healthCommand, 1))
 		r.runCommand("backup", "synod member add 2")
 		r.runCommand("backup", "synod member add 3")
 	}
 
 	// Deploy release 0.3 with the example in its settings file.
-	r.runCommand("deploy", "synod cert cluster --cluster demo --peers 1=10")
+	r.runCommand("deploy", "synod init --cluster")
 	for n := 1; n <= 3; n++ {
 		r.runInNamespaces(n, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(n)))
 		r.run(operatorHost,
-			fmt.Sprintf("mkdir /etc/synod; cp certs/{ca.crt,node-%d.*} /etc/synod", n))
+			fmt.Sprintf("mkdir /etc/synod; cp admin/{ca.crt,node-%d.*} /etc/synod", n))
 		r.move(operatorHost, n, "/etc/synod")
 	}
 	onAll(`dpkg -i 0.3.0.deb; chown synod /etc/synod/node-$N.key; sed -i 's/^#SYNOD/SYNOD/
 		s/NODE=1/NODE=$N/; s/node-1/node-$N/
 		s/LISTEN=10.0.0.1/LISTEN=10.0.0.$N/' /etc/default/synod`)
 	onAll(r.find("install", "systemctl enable") + "; test -L /var/lib/synod")
-	r.inShell("until etcdctl put greeting old; do sleep 0.1; done")
+	r.inShell("until synod put greeting old; do sleep 0.1; done")
 
 	// Upgrade, downgrade, and upgrade again. A node without its data would not be healthy.
 	for _, file := range []string{current, old, current} {
@@ -65,38 +66,66 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 		expect("old")
 	}
 	onAll("test ! -L /var/lib/synod; test ! -e /var/lib/private/synod")
-
-	// Schedule backups, which the upgrade must not have done.
 	onAll("test $(systemctl is-enabled synod-backup.timer) = disabled")
-	r.run(1, `sed -i '/USER/!s/^#SYNOD/SYNOD/' /etc/default/synod-backup`)
+
+	// Switch to the folders of `synod init` and the settings of a new installation.
+	for n := 1; n <= 3; n++ {
+		r.move(operatorHost, n, forNode("/home/operator/node-1", n))
+		r.run(n, "dpkg --purge synod; rm -r /etc/synod; dpkg -i "+filepath.Base(current))
+		for _, prefix := range []string{"mv -T node-1", "echo SYNOD_CONFIG", "systemctl enable"} {
+			r.run(n, forNode(r.find("install", prefix), n))
+		}
+	}
+	expect("old")
+
+	// SYNOD_DATA_DIR never switches directories, and never leads to an empty store.
+	r.run(1, `echo SYNOD_DATA_DIR=/srv/synod >>/etc/default/synod; systemctl restart synod
+		until journalctl -u synod | grep 'WARN.*/srv/synod.*/var/lib/synod'; do sleep 0.1; done
+		systemctl stop synod; mv /var/lib/synod /srv/synod
+		if systemctl start synod; then exit 1; fi
+		systemctl stop synod; mv -T /srv/synod /var/lib/synod; sed -i '$d' /etc/default/synod`)
+
+	// Move to dedicated disks, so that all further steps work on mount points.
+	onAll(`systemctl reset-failed; mkdir /disk; mount --bind /disk /mnt
+		echo /disk /var/lib/synod none bind >>/etc/fstab`)
+	onAll(r.find("install", "systemctl stop synod"))
+	onAll("mountpoint /var/lib/synod")
+	expect("old")
+	stopAndEmpty := "systemctl stop synod; rm -rf /var/lib/synod.old; " + r.find("backup", setAside)
+
+	// Schedule backups.
+	r.run(1, r.find("backup", "echo SYNOD_CONFIG"))
 	r.run(1, r.find("backup", "systemctl start synod-backup"))
 	r.run(1, r.find("backup", "systemctl enable"))
 	r.run(1, `test -s /var/lib/synod-backup/synod-000001-*.db &&
 		test $(stat -c %a /etc/default/synod-backup) = 600`)
+	r.run(1, `echo SYNOD_DIR=/var/tmp >>/etc/default/synod-backup; systemctl start synod-backup
+		test -s /var/tmp/synod-000001-*.db`)
 
 	// Replace a disk.
-	r.run(3, "systemctl stop synod; mv /var/lib/synod{,.replaced}; systemctl start synod")
+	r.run(3, stopAndEmpty+" && systemctl start synod")
 	r.runCommand("membership", "synod member replace 3")
 	expect("old")
 
 	// Restore a backup.
 	r.runCommand("backup", "synod backup backup.db")
-	r.inShell("etcdctl put greeting lost")
-	onAll("systemctl stop synod; mv /var/lib/synod{,.lost}")
+	r.inShell("synod put greeting lost")
+	onAll(stopAndEmpty)
 	r.move(operatorHost, 1, "/home/operator/backup.db")
-	r.run(1, r.find("backup", "synod restore backup.db --data-dir /var/lib/synod --node 1"))
+	r.run(1, r.find("backup", "synod restore backup.db"))
 	regrow()
 	expect("old")
 
 	// Recover from a survivor.
-	r.inShell("etcdctl put greeting new")
+	r.inShell("synod put greeting new")
 	expect("new")
-	onAll("systemctl stop synod; [ $N = 1 ] || rm -r /var/lib/synod")
+	onAll("systemctl stop synod; [ $N = 1 ] || rm -r /var/lib/synod/*")
 	const inspect = "synod restore --survivor /var/lib/synod --data-dir /var/lib/synod.new"
 	accept := regexp.MustCompile(`--accept-loss \d+`)
 	flag := accept.FindString(r.run(1, inspect+" 2>&1 || true"))
-	r.run(1, accept.ReplaceAllString(r.find("backup", inspect+" --accept-loss"), flag))
-	r.run(1, r.find("backup", "mv /var/lib/synod ")+"; "+r.find("backup", "mv /var/lib/synod.new"))
+	onAll(stopAndEmpty)
+	r.run(1, accept.ReplaceAllString(
+		r.find("backup", "synod restore --survivor /var/lib/synod.old"), flag))
 	regrow()
 	expect("new")
 }
@@ -185,7 +214,7 @@ func (h *hosts) bootDebian(numbers ...int) {
 	testenv.Program(t, "systemd-nspawn")
 	if system == "" {
 		system = filepath.Join(t.TempDir(), "debian")
-		shell(t, `"$1" --variant=essential --include=systemd,passwd "" "$2" \
+		shell(t, `"$1" --variant=essential --include=systemd,passwd,mount "" "$2" \
 			/etc/apt/sources.list.d/debian.sources`, testenv.Program(t, "mmdebstrap"), system)
 	}
 	for _, n := range numbers {

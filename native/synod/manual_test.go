@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -21,9 +22,8 @@ type manualRunner struct {
 }
 
 func newManualRunner(t *testing.T, numbers ...int) *manualRunner {
-	tool := buildEtcdctl(t)
 	r := &manualRunner{hosts: newHosts(t, numbers...), nodes: map[int]*service{}}
-	r.installTools(tool)
+	r.installTools()
 	return r
 }
 
@@ -41,8 +41,17 @@ func (r *manualRunner) find(page, prefix string) string {
 			found = append(found, c)
 		}
 	}
+	found = slices.Compact(found)
 	require.Len(r.t, found, 1, "%s.md must have one command that begins with %q", page, prefix)
 	return found[0]
+}
+
+// section returns the text below a heading of a page.
+func (r *manualRunner) section(page, heading string) string {
+	_, text, found := strings.Cut(readDocument(r.t, manualDir+page+".md"), "## "+heading+"\n")
+	require.True(r.t, found, "%s.md has no section %q", page, heading)
+	text, _, _ = strings.Cut(text, "\n## ")
+	return text
 }
 
 // runCommand runs a command of the manual on the operator's host, and returns its output. The
@@ -50,38 +59,37 @@ func (r *manualRunner) find(page, prefix string) string {
 func (r *manualRunner) runCommand(page, prefix string, replacements ...string) string {
 	r.t.Helper()
 	line := strings.NewReplacer(replacements...).Replace(r.find(page, prefix))
-	if page == "deploy" { // these steps come before the shell is set up
-		return r.run(operatorHost, line)
-	}
 	return r.inShell(line)
 }
 
 // inShell runs a command on the operator's host, with the variables that the manual exports.
 func (r *manualRunner) inShell(line string) string {
 	r.t.Helper()
-	return r.run(operatorHost, strings.Join([]string{r.find("deploy", "export SYNOD_CACERT"),
-		r.find("deploy", "export ETCDCTL_CACERT"), r.find("deploy", "export ETCDCTL_ENDPOINTS"),
-		line}, "\n"))
+	return r.run(operatorHost, r.find("deploy", "export")+"\n"+line)
 }
 
-// forNode adapts a command for node 1 to another node, which runs on the given host.
-func forNode(line string, number int, host int) string {
-	n := fmt.Sprint(number)
-	line = strings.NewReplacer("--node 1", "--node "+n, "node-1", "node-"+n,
-		"listen 10.0.0.1:", fmt.Sprintf("listen 10.0.0.%d:", host)).Replace(line)
-	if host != number {
-		line = strings.ReplaceAll(line, fmt.Sprintf("%d=10.0.0.%d:", number, number),
-			fmt.Sprintf("%d=10.0.0.%d:", number, host))
+// forNode adapts a command for the folder of node 1 to another node.
+func forNode(line string, number int) string {
+	return strings.ReplaceAll(line, "node-1", fmt.Sprint("node-", number))
+}
+
+// deploy starts three nodes with the paths of the Debian package, which most pages assume.
+func (r *manualRunner) deploy() {
+	r.runCommand("deploy", "synod init --cluster")
+	r.runCommand("deploy", "for n in 1 2 3; do scp")
+	for n := 1; n <= 3; n++ {
+		r.run(n, forNode("mv node-1 /etc/synod", n))
+		r.serve(n, n)
 	}
-	return line
+	for n := 1; n <= 3; n++ {
+		r.retryCommand(fmt.Sprintf(healthCommand, n))
+	}
 }
 
-// serve starts a node with the command that the manual gives for three machines.
-func (r *manualRunner) serve(number, host int, replacements ...string) {
+// serve starts a node on a host that has its folder.
+func (r *manualRunner) serve(number, host int) {
 	r.t.Helper()
-	line := r.find("deploy", "synod serve --node 1 --data-dir /var")
-	line = strings.NewReplacer(replacements...).Replace(line)
-	r.nodes[number] = r.start(host, forNode(line, number, host))
+	r.nodes[number] = r.start(host, "synod serve --config /etc/synod --data-dir /var/lib/synod")
 }
 
 // retryCommand repeats a command on the operator's host until it succeeds.
@@ -94,7 +102,9 @@ const (
 	// healthCommand does not verify the certificate, because the test moves a node to an address
 	// that its certificate does not name.
 	healthCommand = "curl -fsk https://10.0.0.%d:2381/healthz"
-	getGreeting   = "etcdctl get greeting --print-value-only"
+	getGreeting   = "synod get greeting --print-value-only"
+	// setAside is the beginning of the command that saves and empties a data directory.
+	setAside = "mkdir /var/lib/synod.old"
 )
 
 // TestProceduresInTheManualWorkAsWritten sets up, repairs, moves, backs up and restores a cluster
@@ -104,24 +114,8 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 	t.Parallel()
 	r := newManualRunner(t, 1, 2, 3, 5, operatorHost)
 
-	// Deploy three machines with TLS.
-	for n := 1; n <= 3; n++ {
-		r.runCommand("deploy", "scp synod 10.0.0.1:", "10.0.0.1", fmt.Sprintf("10.0.0.%d", n))
-	}
-	r.runCommand("deploy", "synod cert cluster --cluster demo --peers 1=10")
-	for n := 1; n <= 3; n++ {
-		to := []string{"10.0.0.1", fmt.Sprintf("10.0.0.%d", n), "node-1", fmt.Sprint("node-", n)}
-		r.runCommand("deploy", "ssh 10.0.0.1 mkdir", to...)
-		r.runCommand("deploy", "scp certs/ca.crt certs/node-1.crt", to...)
-	}
-	for n := 1; n <= 3; n++ {
-		r.serve(n, n)
-	}
-	for n := 1; n <= 3; n++ {
-		r.retryCommand(fmt.Sprintf(healthCommand, n))
-	}
-	require.Contains(t, r.runCommand("deploy", "synod status --endpoint"), "healthy")
-	require.Equal(t, "OK\n", r.runCommand("deploy", "etcdctl --endpoints https://10.0.0.1:2379,"))
+	r.deploy()
+	r.runCommand("deploy", "synod put greeting")
 	require.Contains(t, r.runCommand("upgrade", "curl"), "ok")
 
 	// Renew a certificate.
@@ -143,22 +137,23 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 
 	// Change an address: node 3 moves to another machine.
 	r.nodes[3].stop()
-	for _, path := range []string{"/var/lib/synod", "/etc/synod", "/usr/local/bin/synod"} {
+	for _, path := range []string{"/var/lib/synod", "/etc/synod"} {
 		r.move(3, 5, path)
 	}
+	r.run(5, "sed -i s/10.0.0.3/10.0.0.5/ /etc/synod/synod.yaml")
 	r.serve(3, 5)
 	r.retryCommand(fmt.Sprintf(healthCommand, 5))
 	require.Contains(t, r.inShell("synod member list --endpoint 10.0.0.1:2379"), "10.0.0.5:2380")
 
 	// Make a backup, and restore it on empty disks.
 	r.runCommand("backup", "synod backup backup.db")
-	r.inShell("etcdctl put greeting lost")
+	r.inShell("synod put greeting lost")
 	for n, host := range map[int]int{1: 1, 2: 2, 3: 5} {
 		r.nodes[n].stop()
 		r.run(host, "rm -r /var/lib/synod")
 	}
 	r.move(operatorHost, 1, "/home/operator/backup.db")
-	r.run(1, r.find("backup", "synod restore backup.db --data-dir /var/lib/synod --node 1"))
+	r.run(1, r.find("backup", "synod restore backup.db"))
 	r.serve(1, 1)
 	r.serve(2, 2)
 	r.serve(3, 5)
@@ -178,37 +173,43 @@ func TestDocumentedUpgradeAndDowngradeWork(t *testing.T) {
 	old := buildReleased(t, "0.1")
 	r := newManualRunner(t, 1, 2, 3, operatorHost)
 	// Release 0.1 does not support TLS.
-	withoutTLS := []string{"--trusted-ca-file", "--insecure #"}
+	serve := func(n int) {
+		r.nodes[n] = r.start(n, fmt.Sprintf("synod serve --node %d --data-dir data --insecure "+
+			"--peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380 --client-listen %s:2379 "+
+			"--peer-listen %[2]s:2380 --http-listen %[2]s:2381", n, fmt.Sprint("10.0.0.", n)))
+	}
 	program := func(n int, of string) {
 		r.run(n, "cp --remove-destination "+of+" /usr/local/bin/synod")
 	}
 	health := func(n int) string { return fmt.Sprintf("curl -fs http://10.0.0.%d:2381/healthz", n) }
 	for n := 1; n <= 3; n++ {
 		program(n, old)
-		r.serve(n, n, withoutTLS...)
+		serve(n)
 	}
-	r.retryCommand("etcdctl --endpoints 10.0.0.1:2379 put written 0")
+	r.retryCommand("synod ctl --endpoints 10.0.0.1:2379 put written 0")
 	for round, of := range []string{os.Args[0], old} {
 		for n := 1; n <= 3; n++ {
 			program(n, of)
 			r.nodes[n].stop()
-			r.serve(n, n, withoutTLS...)
+			serve(n)
 			require.Contains(t, r.retryCommand(health(n)), "ok")
 			written := fmt.Sprint(round*3 + n)
-			require.Equal(t, "OK\n", r.run(operatorHost, "etcdctl --endpoints 10.0.0.1:2379,"+
+			require.Equal(t, "OK\n", r.run(operatorHost, "synod ctl --endpoints 10.0.0.1:2379,"+
 				"10.0.0.2:2379,10.0.0.3:2379 put written "+written))
 			require.Equal(t, written+"\n", r.run(operatorHost, fmt.Sprintf(
-				"etcdctl --endpoints 10.0.0.%d:2379 get written --print-value-only", n)))
+				"synod ctl --endpoints 10.0.0.%d:2379 get written --print-value-only", n)))
 		}
 	}
 }
 
-// installTools puts synod and etcdctl on the operator's host. It also installs stand-ins for ssh
+// installTools makes synod the only client on all hosts. The operator also gets stand-ins for ssh
 // and scp that reach the other hosts by entering their namespaces.
-func (r *manualRunner) installTools(etcdctl string) {
-	r.run(operatorHost,
-		fmt.Sprintf("cp %s synod; cp synod /usr/local/bin; cp %s /usr/local/bin/etcdctl",
-			os.Args[0], etcdctl))
+func (r *manualRunner) installTools() {
+	for n := range r.namespacePIDs {
+		if n != switchHost {
+			r.run(n, "rm -f /usr/{,local/}bin/etcd?tl; ln -sf "+os.Args[0]+" /usr/local/bin/synod")
+		}
+	}
 	enter := "case ${1##*.} in\n"
 	for n := range r.namespacePIDs {
 		enter += fmt.Sprintf("%d) enter='%s' ;;\n", n, strings.Join(r.commandPrefix(n), " "))
@@ -216,8 +217,12 @@ func (r *manualRunner) installTools(etcdctl string) {
 	enter += "esac\nshift\n"
 	for name, script := range map[string]string{
 		"ssh": enter + `exec $enter "$@"`,
-		"scp": `to=${!#}` + "\n" + `tar --transform 's|.*/||' -cf - "${@:1:$#-1}" |` +
-			` ssh "${to%%:*}" tar -C "${to#*:}" -xf -`,
+		"scp": `PATH=/usr/local/bin:/usr/bin:/usr/sbin; to=${!#}; dir=${to#*:}
+			[ "$1" != -r ] || shift
+			for file in "${@:1:$#-1}"; do
+				tar -C "$(dirname "$file")" -cf - "${file##*/}" |
+					ssh "${to%%:*}" tar -C "${dir:-/home/operator}" -xf - || exit
+			done`,
 	} {
 		c := r.command(r.t.Context(), operatorHost, fmt.Sprintf(
 			"cat > /usr/local/bin/%s; chmod +x /usr/local/bin/%[1]s", name))

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -24,6 +25,7 @@ import (
 // certFlags are the flags of `synod cert`.
 type certFlags struct {
 	dir, clusterName, peers string
+	config                  string
 	validityDays            int
 	isFlagSet               func(flag string) bool
 }
@@ -36,7 +38,8 @@ func CertCommand() *cobra.Command {
 		Short: "Create a CA and TLS certificates for a cluster",
 		Long: `Create a private certificate authority (CA) and TLS certificates for a cluster.
 
-For a new cluster, one command creates all the files. Run it on a machine that you trust:
+For a new cluster, 'synod init' creates these files together with the nodes' settings. To create
+only the files, run this on a machine that you trust:
 
   synod cert cluster --cluster demo --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
 
@@ -77,6 +80,8 @@ a renewed certificate as soon as you copy the file into place.`,
 	}
 	flags := c.PersistentFlags()
 	flags.StringVar(&f.dir, "dir", "certs", "keep the CA and its certificates in `DIR`")
+	flags.StringVar(&f.config, "config", "", "without --dir, use the CA in this administrator's "+
+		"`FOLDER` from 'synod init' (default: SYNOD_CONFIG, if it names such a folder)")
 	flags.StringVar(&f.clusterName, "cluster", "synod",
 		"`NAME` of the cluster, as in 'synod serve'; 'cert node' takes it from the files in --dir")
 	f.isFlagSet = flags.Changed
@@ -122,6 +127,13 @@ func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 			if f.clusterName == "" || len(f.clusterName) > node.MaxNameBytes {
 				return cli.BadInputf("--cluster %q: must be 1 to %d bytes long",
 					f.clusterName, node.MaxNameBytes)
+			}
+			switch folder := cmp.Or(f.config, os.Getenv("SYNOD_CONFIG")); {
+			case f.isFlagSet("dir"):
+			case cli.IsAdminFolder(folder):
+				f.dir = folder
+			case f.config != "":
+				return cli.BadInputf("--config %s: must be the folder that has ca.key", folder)
 			}
 			return cli.BadInput(run(c.OutOrStdout(), given))
 		}}

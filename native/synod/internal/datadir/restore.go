@@ -28,7 +28,7 @@ import (
 type restoreFlags struct {
 	dir, clusterName         string
 	nodeID, maxSlotsInFlight int
-	peers                    string
+	peers, config            string
 	peerAddresses            map[paxos.NodeID]string // parsed from peers
 	snapshotOptions          snapfile.Options
 	survivingNodeDir         string
@@ -122,6 +122,7 @@ func (f *restoreFlags) register(c *cobra.Command) {
 const SurvivorBump = 1_000_000_000
 
 func (f *restoreFlags) validate(c *cobra.Command) error {
+	f.config, _ = c.Flags().GetString("config") // cli.Configurable has defined this flag
 	if flags := c.Flags(); f.survivingNodeDir != "" && !flags.Changed("bump-revision") &&
 		!flags.Changed("mark-compacted") {
 		f.snapshotOptions.BumpRevision, f.snapshotOptions.MarkCompacted = SurvivorBump, true
@@ -321,12 +322,18 @@ func (f *restoreFlags) createDataDir(c *cobra.Command, write func(context.Contex
 func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	serve := fmt.Sprintf("synod serve --data-dir %s --node %d --cluster %s%s", f.dir, f.nodeID,
 		f.clusterName, flags)
+	if f.config != "" {
+		serve += " --config " + f.config
+	}
 	if f.maxSlotsInFlight != node.DefaultLimits().Window {
 		serve += fmt.Sprintf(" --window %d", f.maxSlotsInFlight)
 	}
 	also := "--peers, listeners and certificates"
 	if len(f.peerAddresses) > 0 {
 		also = "listeners and certificates"
+	}
+	if f.config != "" {
+		also = "anything that --config lacks"
 	}
 	fmt.Fprintf(out, "\nStart the first node, adding your usual flags for %s:\n\n    %s\n\n"+
 		"Then start the other nodes with empty data directories (do not restore them), and make "+

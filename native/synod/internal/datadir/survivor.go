@@ -138,6 +138,7 @@ other disks is lost. The old cluster had %s voters. If a majority of their disks
 start those nodes instead, which loses nothing. Otherwise use the disk with the highest %s.
 
 Never start a node of the old cluster again, including this one: it would serve stale data next to
-the new cluster. Delete the old data directories, or keep copies where nothing will start them.
+the new cluster. Keep the old data where nothing will start it, until you have checked the new
+cluster and made a backup of it.
 `, voters, unit)
 }

@@ -90,11 +90,8 @@ func (p *plan) authority() (*certs.Authority, error) {
 	if p.Add {
 		return certs.OpenAuthority(p.Admin)
 	}
-	ca, err := certs.NewAuthority(p.Admin, "authority of "+p.Cluster)
+	ca, err := certs.NewAuthority(p.Admin, certs.AuthorityName(p.Cluster))
 	if err != nil {
-		return nil, err
-	}
-	if _, err := ca.Revoke(nil); err != nil {
 		return nil, err
 	}
 	return ca, ca.Issue(adminUser, certs.Subject{Name: adminUser}, validity)

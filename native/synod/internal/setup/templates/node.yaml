@@ -28,6 +28,7 @@ peer-listen: "{{.Peer}}"
 http-listen: "{{.Page}}"
 
 # The address that member lists give to clients, and the nodes that the web page shows.
+# To show a node that you add later, add it to http-peers on all nodes.
 advertise-client: "https://{{.Client}}"
 http-peers:
 {{- range .All}}
