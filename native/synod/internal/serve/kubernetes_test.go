@@ -17,11 +17,14 @@ import (
 	"github.com/stretchr/testify/require"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 	"github.com/synodlab/synod/native/synod/internal/datadir"
 )
+
+func init() { testenv.DisableCache() }
 
 // manifest holds the fields of a Kubernetes object that the tests use.
 type manifest struct {
