@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
@@ -21,6 +22,8 @@ type Frontend struct {
 	rpcServer         *rpc.Server
 	codec             protoCodec
 	limits            Limits
+	requests          *intake.Budget
+	reportRefusal     refusalReporter
 	responses         *budget.Budget
 	fastPath          kvFastPath
 	methods           map[string]registeredMethod // by path: /etcdserverpb.KV/Put
@@ -47,15 +50,17 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 		unaryInterceptor:  chainUnaryInterceptors(set.unaryInterceptors),
 		streamInterceptor: chainStreamInterceptors(set.streamInterceptors),
 		codec:             newProtoCodec(),
+		requests:          intake.New(set.serviceBase.requestBudgetBytes()),
+		reportRefusal:     set.serviceBase.reportRefusal,
 		responses:         set.serviceBase.responses.memory,
 		limits:            set.serviceBase.limits}
 	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec, Responses: f.responses,
-		Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
+		Requests: f.requests, Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
 		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
 		Started: f.fastPath.flushStartedCalls, Refused: set.serviceBase.reportRefusedCall})
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)
-	set.metrics.trafficBytes = f.rpcServer.Traffic
+	set.metrics.trafficBytes, set.metrics.requestBytes = f.rpcServer.Traffic, f.requests.Used
 	for path, m := range f.fastPath.methods {
 		f.rpcServer.RegisterStarter(path, func(c *rpc.Call, r []byte) bool {
 			return m.tryStartCall(c, r)

@@ -24,6 +24,7 @@ func (f *Frontend) Gateway() http.Handler {
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
 			c := &gatewayCall{writer: w, controller: http.NewResponseController(w),
+				reportRefusal:   f.reportRefusal,
 				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes()))}
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
@@ -61,7 +62,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	if c.ctx, err = gateway.AnnotateIncomingContext(ctx, mux, r, method); err != nil {
 		return err
 	}
-	if err := c.prepareRequestBody(r, m.streamDesc); err != nil {
+	if err := c.prepareRequestBody(r, m.streamDesc, f.requests); err != nil {
 		return err
 	}
 	if m.streamDesc == nil {
@@ -69,6 +70,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 		if err != nil {
 			return err
 		}
+		c.requestMemory.Release() // the client may take long to read the response
 		return c.SendMsg(answer)
 	}
 	defer context.AfterFunc(f.stopped, cancel)()

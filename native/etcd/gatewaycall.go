@@ -11,7 +11,6 @@ import (
 	"time"
 
 	gateway "github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 	"github.com/synodlab/synod/native/pipeline"
 )
 
@@ -55,6 +55,8 @@ type gatewayCall struct {
 	writer          http.ResponseWriter
 	controller      *http.ResponseController
 	account         *budget.Account
+	requestMemory   *intake.Request
+	reportRefusal   refusalReporter
 	maxRequestBytes int64 // size limit of one request in bytes
 	serverStreams   bool  // responses are streamed, one per line, wrapped in "result" or "error"
 	clientStreams   bool  // the client sends a stream of requests
@@ -68,61 +70,9 @@ type gatewayCall struct {
 	returned bool // the handler has returned, so the controller must not be used
 
 	readMu      sync.Mutex
+	wholeBody   []byte // nil if fullDuplex is set
 	body        io.LimitedReader
-	bodyDecoder *json.Decoder // decodes body; nil once the call has finished
-}
-
-// prepareRequestBody prepares to read requests from the body of r. stream is nil for a unary
-// method.
-func (c *gatewayCall) prepareRequestBody(r *http.Request, stream *grpc.StreamDesc) error {
-	c.clientStreams = stream != nil && stream.ClientStreams
-	c.fullDuplex = c.clientStreams && (r.ContentLength < 0 || r.ContentLength > c.maxRequestBytes)
-	if c.fullDuplex {
-		_ = c.controller.EnableFullDuplex()
-		c.writer.Header().Set("Connection", "close") // the call may end in the middle of the body
-		c.body.R = r.Body
-	} else {
-		// Read the whole body now, because net/http only detects a disconnected client once the
-		// body has been consumed.
-		all, err := io.ReadAll(io.LimitReader(r.Body, c.maxRequestBytes+1))
-		if err != nil {
-			return status.Error(codes.InvalidArgument, err.Error())
-		}
-		if int64(len(all)) > c.maxRequestBytes {
-			return c.tooLargeError()
-		}
-		c.body.R = bytes.NewReader(all)
-	}
-	c.bodyDecoder, c.serverStreams = json.NewDecoder(&c.body), stream != nil
-	_ = c.controller.SetReadDeadline(time.Time{})
-	_ = c.controller.SetWriteDeadline(time.Time{})
-	return nil
-}
-
-// RecvMsg implements grpc.ServerStream.
-func (c *gatewayCall) RecvMsg(v any) error {
-	c.readMu.Lock()
-	defer c.readMu.Unlock()
-	if c.bodyDecoder == nil {
-		return io.EOF
-	}
-	c.body.N = c.maxRequestBytes + 1
-	var text json.RawMessage
-	err := c.bodyDecoder.Decode(&text)
-	switch {
-	case err == nil:
-		err = gatewayMarshaler.UnmarshalOptions.Unmarshal(text, toProtobufAPIV2(v))
-	case c.body.N == 0:
-		return c.tooLargeError()
-	case err == io.EOF && c.clientStreams:
-		return io.EOF
-	case err == io.EOF: // an empty body is a request with no fields set
-		return nil
-	}
-	if err != nil {
-		return status.Error(codes.InvalidArgument, err.Error())
-	}
-	return nil
+	bodyDecoder *json.Decoder // decodes body; nil after the last request
 }
 
 // toProtobufAPIV2 adapts one of etcd's messages, which use the older protobuf API, for protojson.
@@ -228,6 +178,7 @@ func (c *gatewayCall) Write(b []byte) (int, error) {
 // finish sends err, if any, to the client. It then blocks further reads and writes by goroutines
 // that the method left running, because an HTTP request must not be used after its handler returns.
 func (c *gatewayCall) finish(err error) {
+	c.requestMemory.Release()
 	if err != nil {
 		s := rpc.Status(err)
 		if s.Code() == codes.Unauthenticated {

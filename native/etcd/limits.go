@@ -3,6 +3,7 @@ package etcd
 import (
 	"cmp"
 	"fmt"
+	"math"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -11,6 +12,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/sysmem"
+	"github.com/synodlab/synod/native/pipeline"
 )
 
 // Limits is an option for NewServer and NewFrontend that limits the size of requests. Zero fields
@@ -47,6 +50,17 @@ func (l *Limits) maxRequestBytes() int {
 }
 
 func (l *Limits) maxMessageBytes() int { return l.maxRequestBytes() + grpcOverheadBytes }
+
+func (l *Limits) maxWebSocketBytes() int {
+	return max(pipeline.MaxMessageBytes, l.maxMessageBytes())
+}
+
+// requestBudgetBytes returns the size of the budget for requests. It is a small share of the node's
+// memory, because a request is copied as it is decoded, but the largest one fits even as JSON.
+func (e serviceBase) requestBudgetBytes() int {
+	memory := cmp.Or(e.responses.nodeMemoryBytes, sysmem.Total(), math.MaxInt64)
+	return max(int(min(memory/6, math.MaxInt/2)), 2*e.limits.maxMessageBytes()+maxJSONRequestBytes)
+}
 
 // checkTxn checks the number of operations in a transaction. It runs before the conversion, which
 // would use a lot of memory for an oversized transaction.

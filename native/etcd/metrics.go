@@ -22,6 +22,7 @@ type serverMetrics struct {
 	calls        *callMetrics
 	watches      *watchServer                   // nil until the option has been passed to a server
 	trafficBytes func() (received, sent uint64) // nil unless the server is a Frontend
+	requestBytes func() int                     // likewise
 }
 
 func newWatchMetricDesc(name, help string) *prometheus.Desc {
@@ -40,6 +41,8 @@ var (
 		"Number of bytes that this node has received from gRPC clients.", nil, nil)
 	sentBytesMetric = prometheus.NewDesc("etcd_network_client_grpc_sent_bytes_total",
 		"Number of bytes that this node has sent to gRPC clients.", nil, nil)
+	requestBytesMetric = prometheus.NewDesc("synod_request_memory_bytes",
+		"Size of the large requests that this node is receiving or has not answered yet.", nil, nil)
 )
 
 // Describe implements prometheus.Collector.
@@ -50,6 +53,7 @@ func (m *serverMetrics) Describe(ch chan<- *prometheus.Desc) {
 	ch <- slowWatchersMetric
 	ch <- receivedBytesMetric
 	ch <- sentBytesMetric
+	ch <- requestBytesMetric
 }
 
 // Collect implements prometheus.Collector.
@@ -60,6 +64,8 @@ func (m *serverMetrics) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(receivedBytesMetric, prometheus.CounterValue,
 			float64(in))
 		ch <- prometheus.MustNewConstMetric(sentBytesMetric, prometheus.CounterValue, float64(out))
+		ch <- prometheus.MustNewConstMetric(requestBytesMetric, prometheus.GaugeValue,
+			float64(m.requestBytes()))
 	}
 	if m.watches == nil {
 		return

@@ -1,7 +1,7 @@
 package etcd
 
 import (
-	"bytes"
+	"bufio"
 	"context"
 	"net/http"
 	"sync"
@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 	"github.com/synodlab/synod/native/pipeline"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -41,7 +42,7 @@ const webSocketWriteTimeout = time.Minute
 func (f *Frontend) Pipeline() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, err := wire.Accept(w, r, wire.AcceptOptions{
-			ReadLimit: max(pipeline.MaxMessageBytes, f.limits.maxMessageBytes()),
+			ReadLimit: f.limits.maxWebSocketBytes(),
 			Protocols: []string{pipeline.Protocol}})
 		if err != nil {
 			return // Accept has already sent an error response
@@ -50,7 +51,8 @@ func (f *Frontend) Pipeline() http.Handler {
 		ctx := peer.NewContext(account.NewContext(context.Background()), grpcPeerFromHTTP(r))
 		ctx, cancel := context.WithCancel(ctx)
 		p := &webSocketConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
-			inFlight: make(chan struct{}, pipeline.MaxOutstanding), account: account}
+			inFlight: make(chan struct{}, pipeline.MaxOutstanding), account: account,
+			requests: f.requests.Open()}
 		p.latestAuthToken.Store(new(string))
 		go func() {
 			defer cancel()
@@ -73,6 +75,11 @@ type webSocketConn struct {
 	inFlight        chan struct{} // semaphore with one entry per request whose response is unsent
 	wakeWriter      chan struct{} // signaled when responses are waiting
 
+	// Only the reading goroutine uses these fields.
+	requests        *intake.Account
+	records         *bufio.Reader // nil until the first long message
+	hasStartedCalls bool
+
 	mu              sync.Mutex
 	unsentResponses webSocketResponseQueue
 	closed          bool // the writing goroutine has ended
@@ -94,60 +101,6 @@ func (q *webSocketResponseQueue) free() {
 	}
 	q.largeRecords = nil
 	q.memory.Release()
-}
-
-func (p *webSocketConn) readLoop() {
-	var message []byte
-	for {
-		var text bool
-		var err error
-		if message, text, err = p.conn.Read(message); err != nil {
-			return
-		}
-		if text || p.dispatchRequests(message) != nil {
-			p.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
-			return
-		}
-	}
-}
-
-// dispatchRequests starts all requests in a WebSocket message.
-func (p *webSocketConn) dispatchRequests(message []byte) (err error) {
-	work := p.frontend.fastPath.flushStartedCalls
-	defer p.Flush()
-	defer work()
-	for len(message) > 0 {
-		var r pipeline.Record
-		if r, message, err = pipeline.Cut(message); err != nil {
-			return err
-		}
-		select {
-		case p.inFlight <- struct{}{}:
-		default:
-			work() // the limit is reached, so the earlier requests must run to free a slot
-			p.Flush()
-			select {
-			case p.inFlight <- struct{}{}:
-			case <-p.ctx.Done():
-				return nil
-			}
-		}
-		p.dispatchRequest(&r)
-	}
-	return nil
-}
-
-func (p *webSocketConn) dispatchRequest(r *pipeline.Record) {
-	call := &webSocketCall{webSocketConn: p, id: r.ID, authToken: p.latestAuthToken.Load()}
-	path := grpcPathsByWebSocketMethod[r.Kind]
-	switch s := p.frontend.fastPath.methods[path]; {
-	case path == "":
-		call.Answer(nil, status.Errorf(codes.Unimplemented, "synod: /kv has no method %d", r.Kind))
-	case p.frontend.stopped.Err() != nil:
-		call.Answer(nil, nodeErrorToGRPC(ErrStopped))
-	case s == nil || !s.tryStartCall(call, r.Body):
-		go call.serve(p.frontend.methods[path], bytes.Clone(r.Body))
-	}
 }
 
 func (p *webSocketConn) writeLoop() {
@@ -243,6 +196,8 @@ type webSocketCall struct {
 	*webSocketConn
 	id        uint32
 	authToken *string // the connection's token at the time that the request arrived
+
+	requestMemory *intake.Request // nil for a small request
 }
 
 // Header implements unaryCall.
@@ -277,6 +232,7 @@ func (c *webSocketCall) serve(m registeredMethod, request []byte) {
 
 // Answer implements unaryCall.
 func (c *webSocketCall) Answer(message any, err error) {
+	c.requestMemory.Release()
 	large, largeBytes, err := c.encodeIfLarge(message, err)
 	c.mu.Lock()
 	defer c.mu.Unlock()

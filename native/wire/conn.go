@@ -224,15 +224,9 @@ func (c *Conn) setReadLimit(bytes int) {
 // the result to the next Read to reuse the memory. The error is a *ClosedError if the other end
 // sent a close frame.
 func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
-	if c.rawReader != nil {
-		if msg, taken, err := c.rawReader.readMessage(buf, c.readLimit); taken {
-			c.contact.note()
-			return msg, false, wrapCloseError(err)
-		}
-	}
-	typ, r, err := c.webSocket.Reader(c.ctx)
-	if err != nil {
-		return buf[:0], false, wrapCloseError(err)
+	msg, r, text, err := c.ReadOrStream(buf, c.readLimit)
+	if r == nil {
+		return msg, text, err
 	}
 	if cap(buf) < minReadBufferBytes {
 		buf = make([]byte, minReadBufferBytes)
@@ -246,12 +240,28 @@ func (c *Conn) Read(buf []byte) (msg []byte, text bool, err error) {
 		buf = buf[:len(buf)+n]
 		c.contact.note()
 		if errors.Is(err, io.EOF) {
-			return buf, typ == websocket.MessageText, nil
+			return buf, text, nil
 		}
 		if err != nil {
 			return buf[:0], false, wrapCloseError(err)
 		}
 	}
+}
+
+// ReadOrStream is like Read, but returns a reader instead of msg if the message is longer than
+// limit, and may do so for any other. The caller must read it to its end before the next message.
+func (c *Conn) ReadOrStream(buf []byte, limit int) (msg []byte, r io.Reader, text bool, err error) {
+	if c.rawReader != nil {
+		if msg, taken, err := c.rawReader.readMessage(buf, min(limit, c.readLimit)); taken {
+			c.contact.note()
+			return msg, nil, false, wrapCloseError(err)
+		}
+	}
+	typ, r, err := c.webSocket.Reader(c.ctx)
+	if err != nil {
+		return buf[:0], nil, false, wrapCloseError(err)
+	}
+	return nil, r, typ == websocket.MessageText, nil
 }
 
 // WriteFrom sends all of r as one binary message, without holding it in memory. It reads r no

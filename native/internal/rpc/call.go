@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 )
 
 // Call is one gRPC call, carried by one HTTP/2 stream. None of its methods waits for the client.
@@ -34,6 +35,7 @@ type Call struct {
 	httpResponse        *httpResponseWriter // nil for gRPC
 
 	requestBytes   int                // this call's share of the connection's memory for requests
+	requestMemory  *intake.Request    // nil for most small requests; only the reader sets it
 	responseMemory budget.Reservation // of outgoingMessage
 
 	headersSent     bool // the response headers have been queued
@@ -51,15 +53,11 @@ type Call struct {
 func (call *Call) startUnary(m grpcMessage) {
 	c := call.conn
 	request, err := call.decompress(m)
-	if m.compressed {
-		c.mu.Lock()
-		if err == nil && !call.removedFromConn.Load() && !c.chargeRequestBytes(call, len(request)) {
-			err = errRequestMemoryLimit
-		}
-		c.mu.Unlock()
-	}
 	if err != nil {
 		call.Answer(nil, err)
+		return
+	}
+	if (m.compressed || call.requestMemory != nil) && !c.completeRequest(call, m, request) {
 		return
 	}
 	if start := call.method.inlineHandler; start != nil && start(call, request) {

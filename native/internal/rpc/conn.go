@@ -36,7 +36,7 @@ const (
 type conn struct {
 	server *Server
 	socket net.Conn
-	ctx    context.Context // carries the peer and its account of memory
+	ctx    context.Context // carries the peer and its accounts of memory
 
 	delayedAt time.Time // when delayHandshake began to wait, if it did
 
@@ -71,7 +71,7 @@ const (
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
 	c.reader = &connReader{source: c, unread: first, unpooledBuf: make([]byte, readBufferBytes)}
-	c.responses = s.opt.Responses.Open(c.close)
+	c.requests, c.responses = s.opt.Requests.Open(), s.opt.Responses.Open(c.close)
 	c.headers.init()
 	c.frameWriter.init(&c.mu)
 	return c
@@ -151,7 +151,7 @@ func (c *conn) exchangePrefaces() bool {
 		return false
 	}
 	_ = c.socket.SetReadDeadline(time.Time{})
-	c.ctx = peer.NewContext(c.responses.NewContext(context.Background()),
+	c.ctx = peer.NewContext(c.requests.NewContext(c.responses.NewContext(context.Background())),
 		grpcPeerFromConn(c.socket))
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -23,10 +23,10 @@
 // response stays in the codec's buffers. A stream buffers at most two maximum-size messages that
 // its handler has not consumed.
 //
-// The requests of one connection may use up to maxConnMemory. Its unsent responses count toward
-// Options.Responses, except for [Shared] memory; see package budget. A call that exceeds a limit
-// fails with ResourceExhausted. Every call ends at its deadline, even if its request is incomplete
-// or its response has not been read.
+// The requests of one connection may use up to maxConnMemory, and count toward Options.Requests;
+// see package intake. Its unsent responses count toward Options.Responses, except for [Shared]
+// memory; see package budget. A call that exceeds a limit fails with ResourceExhausted. Every call
+// ends at its deadline, even if its request is incomplete or its response has not been read.
 //
 // # Omitted features
 //

@@ -19,6 +19,8 @@ import (
 	"golang.org/x/net/http2/hpack"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/peer"
+
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 )
 
 // This file serves plain HTTP requests, meaning those that are not gRPC.
@@ -43,6 +45,7 @@ type httpResponseWriter struct {
 	// These are guarded by the connection's mu.
 	sentHeader      http.Header // copy of header, taken when the status was set
 	bodyReadStopped bool
+	bodyRefused     bool // there was no memory for the request
 }
 
 // startHTTPHandler starts the HTTP handler for a plain request. The caller holds mu.
@@ -205,6 +208,8 @@ func (b httpRequestBody) Read(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	for ; w.ctx.Err() == nil; w.waitUnlocked(w.readable) {
 		switch {
+		case w.bodyRefused:
+			return 0, intake.ErrRefused
 		case w.bodyReadStopped:
 			return 0, os.ErrDeadlineExceeded
 		case len(call.unreadBody) > 0:

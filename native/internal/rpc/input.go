@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"encoding/binary"
 	"math"
 	"net/http"
 
@@ -85,10 +86,13 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	c.calls[id], c.highestAcceptedStream = call, id
 	c.armDeadlineTimer(call.deadline)
 	httpStatus, err := h.validate()
+	isHTTP := httpStatus == http.StatusUnsupportedMediaType && c.server.httpHandler != nil
+	if isHTTP {
+		call.httpStatus = http.StatusTooManyRequests // in case it ends before its handler starts
+	}
 	switch {
-	case !c.chargeRequestBytes(call, fieldBytes):
-		c.finishCall(call, errRequestMemoryLimit)
-	case httpStatus == http.StatusUnsupportedMediaType && c.server.httpHandler != nil:
+	case !c.admitRequestBytes(call, fieldBytes, 0):
+	case isHTTP:
 		return c.startHTTPHandler(call, &h.requestHeaders)
 	case err != nil:
 		call.httpStatus = httpStatus
@@ -170,11 +174,8 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 		call.bodyBytesLeft -= size
 	}
 	call.requestDone = last
-	if !c.chargeRequestBytes(call, len(body)) {
-		if call.httpResponse != nil || call.outgoingMessage.unsentBytes > 0 {
-			return fail(http2.ErrCodeEnhanceYourCalm)
-		}
-		c.finishCall(call, errRequestMemoryLimit)
+	if call.httpResponse != nil && call.httpResponse.bodyRefused ||
+		!c.admitRequestBytes(call, len(body), call.declaredBytes(body)) {
 		return unaryRequest{}, nil
 	}
 	c.replenishWindow(call, length-len(body)) // padding counts as consumed immediately
@@ -207,6 +208,18 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 // opens none.
 func (c *conn) isIdle(id uint32) bool { return id > c.highestOpenedStream || id != 0 && id%2 == 0 }
 
+// declaredBytes returns the size of the message that next begins or continues, or 0 if it is
+// unknown. The caller holds mu.
+func (call *Call) declaredBytes(next []byte) int {
+	if len(call.unreadBody) > 0 {
+		next = call.unreadBody
+	}
+	if call.httpResponse != nil || len(next) < messagePrefixBytes {
+		return 0
+	}
+	return int(min(binary.BigEndian.Uint32(next[1:]), uint32(call.conn.server.opt.MaxMessageBytes)))
+}
+
 // streamWasReset reports whether the server may have reset a stream while the client was still
 // sending. Late frames for such a stream are ignored (RFC 9113, 5.1). The caller holds mu.
 func (c *conn) streamWasReset(id uint32) bool {
@@ -218,7 +231,9 @@ func (c *conn) consumeBody(call *Call, bytes int) {
 	if call.unreadBody = call.unreadBody[bytes:]; len(call.unreadBody) == 0 {
 		call.unreadBody = nil // an idle stream holds no memory
 	}
-	c.chargeRequestBytes(call, -bytes)
+	if c.countRequestBytes(call, -bytes); call.requestMemory != nil {
+		call.requestMemory.Resize(call.requestBytes, 0) // shrinking causes no refusal
+	}
 	c.replenishWindow(call, bytes)
 }
 

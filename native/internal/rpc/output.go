@@ -162,9 +162,7 @@ func (c *conn) finishCall(call *Call, err error) {
 	if call.removedFromConn.Load() {
 		return
 	}
-	if err == errRequestMemoryLimit {
-		c.server.opt.Refused(call, false, call.requestBytes)
-	}
+	c.freeRequest(call) // the client may take long to read the response
 	call.finished, call.err = true, err
 	if call.outgoingMessage.unsentBytes == 0 {
 		c.sendTrailers(call)
@@ -204,8 +202,7 @@ func (c *conn) removeCall(call *Call) {
 	call.removedFromConn.Store(true)
 	call.outgoingMessage.free()
 	call.responseMemory.Release()
-	c.chargeRequestBytes(call, -call.requestBytes)
-	call.unreadBody = nil
+	c.freeRequest(call)
 	if call.stream != nil {
 		call.stream.cancel()
 	}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 )
 
 // This file limits how much memory a connection's calls use, and for how long. Unless noted
@@ -48,18 +49,83 @@ type Reserved interface{ Reserved() }
 // connMemoryAndDeadlines tracks the memory and the deadlines of a connection's calls.
 type connMemoryAndDeadlines struct {
 	requestBytes int
+	requests     *intake.Account
 	responses    *budget.Account
 
 	deadlineTimer *time.Timer
 	nextDeadline  time.Time // zero if the timer is not set
 }
 
-// chargeRequestBytes adds bytes, which may be negative, to the memory of a call's request. It
-// reports whether the connection is still within its limit.
-func (u *connMemoryAndDeadlines) chargeRequestBytes(call *Call, bytes int) bool {
+// countRequestBytes adds bytes, which may be negative, to the memory of a call's request.
+func (u *connMemoryAndDeadlines) countRequestBytes(call *Call, bytes int) {
 	call.requestBytes += bytes
 	u.requestBytes += bytes
-	return u.requestBytes <= maxConnMemory || u.requestBytes == call.requestBytes
+}
+
+// admitRequestBytes charges bytes that have arrived for a call, whose current message has the
+// declared size. If there is no memory for them, it refuses the call and reports false.
+func (c *conn) admitRequestBytes(call *Call, bytes, declared int) bool {
+	c.countRequestBytes(call, bytes)
+	size := call.requestBytes
+	if c.requestBytes > maxConnMemory && c.requestBytes != size {
+		c.refuseRequest(call, errRequestMemoryLimit)
+		return false
+	}
+	if call.requestMemory == nil {
+		// Most requests are small and arrive at once, and need not lock the budget.
+		if size <= intake.TinyBytes || call.requestDone && size <= intake.SmallBytes {
+			return true
+		}
+		call.requestMemory = c.requests.Begin(func(bool) {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.refuseRequest(call, intake.ErrRefused)
+			c.flush()
+		})
+	}
+	if !call.requestMemory.Resize(size, declared) {
+		c.refuseRequest(call, intake.ErrRefused)
+		return false
+	}
+	return true
+}
+
+// completeRequest reports whether a unary call may be executed, and refuses it otherwise. content
+// is its message after decompression. It is called without mu.
+func (c *conn) completeRequest(call *Call, m grpcMessage, content []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if call.removedFromConn.Load() || m.compressed && !c.admitRequestBytes(call, len(content), 0) {
+		return false
+	}
+	if call.requestMemory != nil && !call.requestMemory.Complete() {
+		c.refuseRequest(call, intake.ErrRefused)
+		return false
+	}
+	return true
+}
+
+// refuseRequest ends a call whose request has no room.
+func (c *conn) refuseRequest(call *Call, err error) {
+	switch {
+	case call.removedFromConn.Load():
+	case call.httpResponse != nil: // only its handler knows how to answer
+		call.httpResponse.bodyRefused = true
+		c.freeRequest(call)
+		signalNonBlocking(call.stream.readable)
+	case call.outgoingMessage.unsentBytes > 0: // a status cannot follow a partial message
+		c.resetStream(call.streamID, http2.ErrCodeEnhanceYourCalm)
+	default:
+		c.server.opt.Refused(call, false, call.requestBytes)
+		c.finishCall(call, err)
+	}
+}
+
+// freeRequest frees all memory of a call's request.
+func (c *conn) freeRequest(call *Call) {
+	c.countRequestBytes(call, -call.requestBytes)
+	call.requestMemory.Release()
+	call.unreadBody = nil
 }
 
 // OwnBytes returns the memory of a message without the data of its [Shared] parts.

@@ -11,12 +11,14 @@ import (
 	"google.golang.org/grpc/encoding"
 
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 )
 
 // Options configure a Server. All fields are required.
 type Options struct {
 	Codec           encoding.CodecV2
 	MaxMessageBytes int            // size limit of a request message
+	Requests        *intake.Budget // the memory for unanswered requests
 	Responses       *budget.Budget // the memory for unsent responses
 	Unary           grpc.UnaryServerInterceptor
 	Stream          grpc.StreamServerInterceptor

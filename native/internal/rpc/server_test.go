@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/rpc/intake"
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
@@ -56,6 +57,7 @@ func newEchoServer() *echoServer {
 	e := &echoServer{heldCalls: make(chan *Call, 1), waiting: make(chan context.Context, 1)}
 	e.Server = NewServer(Options{Codec: bytesCodec{}, MaxMessageBytes: testMessageLimit,
 		Started: func() {}, Refused: func(*Call, bool, int) {},
+		Requests:  intake.New(2 * maxConnMemory),
 		Responses: budget.New(testResponseBudget),
 		Unknown:   func(m string) error { return status.Error(codes.Unimplemented, m) },
 		Stream: func(v any, s grpc.ServerStream, _ *grpc.StreamServerInfo,

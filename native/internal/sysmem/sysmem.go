@@ -18,6 +18,11 @@ func Free() (bytes int, known bool) { return freeMemory(os.DirFS("/")) }
 // Limit returns the lowest memory limit of this process's control groups, or 0 if there is none.
 func Limit() int64 { return cgroupMemoryLimit(os.DirFS("/")) }
 
+// Total returns the size of the machine's memory, or 0 if it is unknown.
+func Total() int64 {
+	return max(readNumberFromFile(os.DirFS("/"), "proc/meminfo", "MemTotal:"), 0) << 10
+}
+
 func cgroupMemoryLimit(root fs.FS) (lowest int64) {
 	const none = 1 << 60 // cgroup v1 represents "no limit" as a number near the maximum
 	lowest = none
