@@ -69,11 +69,11 @@ var importRules = []importRule{
 	{dir: "core/scenario", ownDirs: []string{"core"}},
 	{dir: "core/scenario/internal/syntax", ownDirs: []string{"core/sim", "core/trace"}},
 	{dir: "native/node", ownDirs: []string{"core/paxos", "core/kv", "native/disk", "native/wire",
-		"native/internal/metric", "native/internal/notice", "native/internal/engine", "native/rsm"},
-		thirdParty: []string{"*"}},
+		"native/internal/metric", "native/internal/notice", "native/internal/engine", "native/rsm",
+		"native/internal/audit"}, thirdParty: []string{"*"}},
 	{dir: "native/rsm", ownDirs: []string{"core/paxos", "native/disk", "native/wire",
 		"native/internal/certs", "native/internal/metric", "native/internal/engine",
-		"native/internal/version"}, thirdParty: []string{"*"}},
+		"native/internal/version", "native/internal/notice"}, thirdParty: []string{"*"}},
 	{dir: "native/rsm/rsmtest", ownDirs: []string{"core/paxos", "native/internal/sim",
 		"native/internal/engine", "native/rsm"}, thirdParty: []string{"*"}},
 	{dir: "native/internal/engine", ownDirs: []string{"core/paxos", "core/trace", "native/disk",
@@ -88,7 +88,7 @@ var importRules = []importRule{
 	{dir: "native/etcd", ownDirs: []string{"core/paxos", "core/kv", "native/node",
 		"native/snapfile", "native/internal/bufpool", "native/internal/sysmem",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire",
-		"native/internal/engine/base"}, thirdParty: []string{"*"}},
+		"native/internal/engine/base", "native/internal/notice"}, thirdParty: []string{"*"}},
 }
 
 // goFile is one Go file and its direct imports.

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/peer"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/notice"
 )
 
 // Authority is the additional interface that a [Node] must implement for the server to support
@@ -86,8 +87,8 @@ func (e serviceBase) identifyCaller(ctx context.Context, a *kv.Auth, header func
 // a certificate.
 func certCommonName(ctx context.Context) string {
 	if p, ok := peer.FromContext(ctx); ok {
-		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok && len(info.State.VerifiedChains) > 0 {
-			return info.State.VerifiedChains[0][0].Subject.CommonName
+		if info, ok := p.AuthInfo.(credentials.TLSInfo); ok {
+			return notice.CommonName(&info.State)
 		}
 	}
 	return ""

@@ -222,6 +222,9 @@ func (e serviceBase) checkUnaryAccess(ctx context.Context, r any, info *grpc.Una
 	if err != nil {
 		return nil, err
 	}
+	if info.FullMethod == membersRPCPath { // its handler is in another package
+		ctx = e.actor(ctx).NewContext(ctx)
+	}
 	return next(ctx, r)
 }
 

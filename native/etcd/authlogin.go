@@ -55,6 +55,7 @@ type loginManager struct {
 	now                    func() time.Time
 	passwords              *passwordChecker
 	tokenCommands          *turnQueue
+	failures               failedLogins
 	issued                 issuedTokens
 	renewingTokens         sync.Map // IDs of the tokens that are being renewed
 	localTokens            sync.Map // maps a token ID to its *kv.Token, for LocalLogin
@@ -90,11 +91,16 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	case !a.Enabled():
 		return nil, rpctypes.ErrGRPCAuthNotEnabled
 	case u == nil:
+		s.logins.failures.record(s.actor(ctx), nil)
 		return nil, rpctypes.ErrGRPCAuthFailed
 	case u.NoPassword:
+		s.logins.failures.record(s.actor(ctx), u)
 		return nil, errNoPassword
 	}
 	if err := s.logins.passwords.check(ctx, u, r.Password); err != nil {
+		if errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+			s.logins.failures.record(s.actor(ctx), u)
+		}
 		return nil, err
 	}
 	token, err := s.issueToken(ctx, u, local)

@@ -39,7 +39,7 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 				"then make it a voter with `synod member add`")
 	}
 	m, err := p.announceMember(ctx, r.PeerURLs, r.IsLearner)
-	if err != nil {
+	if s.recordMemberChange(ctx, "member-add", m.ID, err) != nil {
 		return nil, err
 	}
 	return &pb.MemberAddResponse{Header: s.responseHeader(0), Member: m.toProto(),
@@ -49,7 +49,8 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 // MemberRemove removes a voter, a learner, or a member that was added but has not started.
 func (s *clusterServer) MemberRemove(ctx context.Context, r *pb.MemberRemoveRequest) (
 	*pb.MemberRemoveResponse, error) {
-	if err := s.node.Remove(ctx, r.ID); err != nil {
+	err := s.node.Remove(ctx, r.ID)
+	if s.recordMemberChange(ctx, "member-remove", r.ID, err) != nil {
 		return nil, nodeErrorToGRPC(err)
 	}
 	// The leader's response may arrive before this node has applied the change.
@@ -66,7 +67,8 @@ func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 			unsupportedError("Cluster.MemberUpdate", "a member advertises its own address: "+
 				"restart it with the new address in `synod serve --peers`")
 	}
-	if err := p.announcePeerURLs(ctx, r.ID, r.PeerURLs); err != nil {
+	err := p.announcePeerURLs(ctx, r.ID, r.PeerURLs)
+	if s.recordMemberChange(ctx, "member-update", r.ID, err) != nil {
 		return nil, err
 	}
 	return &pb.MemberUpdateResponse{Header: s.responseHeader(0), Members: s.members()}, nil
@@ -75,7 +77,7 @@ func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 // MemberPromote turns a learner that has caught up into a voter.
 func (s *clusterServer) MemberPromote(ctx context.Context, r *pb.MemberPromoteRequest) (
 	*pb.MemberPromoteResponse, error) {
-	err := s.node.Promote(ctx, r.ID)
+	err := s.recordMemberChange(ctx, "member-promote", r.ID, s.node.Promote(ctx, r.ID))
 	// Tools use these two etcd errors to decide whether to retry.
 	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
 		learns := func(m *pb.Member) bool { return m.ID == r.ID && m.IsLearner }

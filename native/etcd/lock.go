@@ -16,6 +16,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
+
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // registerLockAndElection registers etcd's own implementations of the Lock and Election services.
@@ -23,18 +25,32 @@ import (
 // each call's context, and therefore acts as the calling user.
 func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *leaseServer,
 	watches pb.WatchServer) {
-	// The services use the client's own context only to delete the key of a caller that has stopped
-	// waiting. That context may therefore bypass the permission checks.
-	own := withCaller(context.Background(), trustedCaller)
-	c := clientv3.NewCtxClient(own, clientv3.WithZapLogger(zap.NewNop()))
+	c := clientv3.NewCtxClient(context.Background(), clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
 	c.Lease = noKeepAliveLeaseClient{clientv3.NewLeaseFromLeaseClient(
 		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
 	c.Watcher = authBypassWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
-	lessor := leases.node.lessor
-	lockServer{v3lock.NewLockServer(c), c, lessor}.register(s)
-	electionServer{v3election.NewElectionServer(c), c, lessor, leases.serviceBase}.register(s)
+	lessor, client := leases.node.lessor, lockClient{c, leases.serviceBase}
+	lockServer{v3lock.NewLockServer(c), client, lessor}.register(s)
+	electionServer{v3election.NewElectionServer(c), client, lessor, leases.serviceBase}.register(s)
+}
+
+// lockClient is the client that the Lock and Election services use.
+type lockClient struct {
+	*clientv3.Client
+	server serviceBase
+}
+
+// forCall returns the client for a call that may wait. The services use a client's own context only
+// to delete the key of a caller that has stopped waiting. That context may therefore bypass the
+// permission checks, but it names the caller for the audit log.
+func (c lockClient) forCall(ctx context.Context) *clientv3.Client {
+	own := base.WithSender(withCaller(context.Background(), trustedCaller),
+		c.server.authorizedSender(ctx))
+	client := clientv3.NewCtxClient(own, clientv3.WithZapLogger(c.GetLogger()))
+	client.KV, client.Lease, client.Watcher = c.KV, c.Lease, c.Watcher
+	return client
 }
 
 // lockServer and electionServer wrap etcd's services to cancel waiting calls when the node stops.
@@ -43,12 +59,12 @@ func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *le
 type (
 	lockServer struct {
 		v3lockpb.LockServer
-		kvClient clientv3.KV
+		kvClient lockClient
 		lessor   Lessor
 	}
 	electionServer struct {
 		v3electionpb.ElectionServer
-		kvClient clientv3.KV
+		kvClient lockClient
 		lessor   Lessor
 		serviceBase
 	}
@@ -57,7 +73,7 @@ type (
 func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 	answer *v3lockpb.LockResponse, err error) {
 	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
-		answer, err = s.LockServer.Lock(ctx, r)
+		answer, err = v3lock.NewLockServer(s.kvClient.forCall(ctx)).Lock(ctx, r)
 		return err
 	})
 	if err != nil {
@@ -74,7 +90,7 @@ func (s lockServer) Lock(ctx context.Context, r *v3lockpb.LockRequest) (
 func (s electionServer) Campaign(ctx context.Context, r *v3electionpb.CampaignRequest) (
 	answer *v3electionpb.CampaignResponse, err error) {
 	err = runUntilNodeStops(ctx, s.lessor, func(ctx context.Context) error {
-		answer, err = s.ElectionServer.Campaign(ctx, r)
+		answer, err = v3election.NewElectionServer(s.kvClient.forCall(ctx)).Campaign(ctx, r)
 		return err
 	})
 	if err != nil {

@@ -92,7 +92,8 @@ func (s *maintenanceServer) Defragment(ctx context.Context, _ *pb.DefragmentRequ
 // MoveLeader transfers leadership to another voter. Any member accepts the request.
 func (s *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequest) (
 	*pb.MoveLeaderResponse, error) {
-	if err := s.node.Lead(ctx, r.TargetID); errors.Is(err, ErrNoMember) {
+	err := s.recordMemberChange(ctx, "member-lead", r.TargetID, s.node.Lead(ctx, r.TargetID))
+	if errors.Is(err, ErrNoMember) {
 		return nil, rpctypes.ErrGRPCBadLeaderTransferee
 	} else if err != nil {
 		return nil, nodeErrorToGRPC(err)

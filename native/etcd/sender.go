@@ -24,6 +24,11 @@ func (e serviceBase) senderOf(ctx context.Context, user string) base.Sender {
 	s := base.Sender{User: user, Patience: e.node.scaleByElectionTimeout(requestTimeout)}
 	if p, ok := peer.FromContext(ctx); ok {
 		s.Connection, s.Address = p, p.Addr
+		if user == "" && p.AuthInfo != nil {
+			s.Certificate = certCommonName(ctx)
+		}
+	} else if client := base.SenderOf(ctx); client.Address != nil { // see lockClient.forCall
+		s.Address, s.User, s.Certificate = client.Address, client.User, client.Certificate
 	}
 	return s
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"log/slog"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -77,13 +78,17 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	}
 	// Check the caller again. The check before this method ran may have used an older state, in
 	// which there were no users yet.
-	if _, err := s.authorize(ctx, (*kv.Auth).IsRoot); err != nil {
+	caller, err := s.authorize(ctx, (*kv.Auth).IsRoot)
+	if err != nil {
 		return err
 	}
 	file, err := snapfile.New(store)
 	if err != nil {
 		return badResponseError(err.Error())
 	}
+	// Log it first, because even an interrupted download reveals data.
+	s.actor(withCaller(ctx, caller)).Record("backup", true,
+		slog.Int64("revision", store.Stats().Revision))
 	w := snapshotStreamWriter{stream: stream, remainingBytes: file.Bytes()}
 	if _, err := file.WriteTo(&w); err != nil {
 		return err

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodlab/synod/native/internal/audit"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
@@ -52,6 +53,7 @@ func Open(c Config) (*Node, error) {
 	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
 	n.machine.onBatchApplied = n.metrics.observeApply
 	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
+	cfg.Auditor = audit.New(cfg.Logger, cfg.AuditLog)
 	m := &runningStateMachine{stateMachine: n.machine, node: n,
 		initialLevel:    uint16(max(cmp.Or(c.InitialLevel, DefaultInitialLevel), 0)),
 		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level)}

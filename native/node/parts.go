@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/audit"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -70,6 +71,11 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) (
 	}
 	switch {
 	case err == nil && refusal == nil:
+		if n.cfg.AuditLog != nil { // the last part does not show what the command writes
+			sender := base.SenderOf(ctx)
+			sender.Outline = audit.Outline(command)
+			ctx = base.WithSender(ctx, sender)
+		}
 		return send(withWork(ctx, work), last)
 	case err == nil && responseCode(refusal) == kv.NoSpace:
 		return refusal, nil

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/metric"
+	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -21,6 +22,7 @@ import (
 // and `trace`, and /healthz and /metrics. A nil pointer is a node without a port.
 type nodeServer struct {
 	listener          net.Listener
+	logger            *slog.Logger
 	httpServer        *http.Server
 	requireClientCert bool // a certificate is required, except by monitoring
 }
@@ -76,7 +78,7 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 	})
 	mux.Handle("GET "+backup.Path, s.withAuthorization(backup.Handler(n, cfg)))
 	mux.Handle("POST /", s.withAuthorization(adminapi.Handler(adminapi.Engine{Node: n})))
-	s.httpServer.Handler = mux
+	s.httpServer.Handler, s.logger = mux, cfg.Logger
 	go func() { _ = s.httpServer.Serve(s.listener) }() // it returns when the listener is closed
 }
 
@@ -86,7 +88,9 @@ func (s *nodeServer) withAuthorization(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case !s.requireClientCert || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
-			next.ServeHTTP(w, r)
+			client := notice.Actor{Logger: s.logger, User: notice.CommonName(r.TLS),
+				Address: r.RemoteAddr}
+			next.ServeHTTP(w, r.WithContext(client.NewContext(r.Context())))
 		case adminapi.IsCall(r):
 			adminapi.WriteError(w, &adminapi.Error{Code: adminapi.Unauthenticated, Text: why})
 		default:

@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/request"
+	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/version"
 )
 
@@ -123,7 +126,9 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 	case "list":
 		return listMembers(n, nil), nil
 	case RaiseLevel:
-		return raiseFeatureLevel(ctx, n, r.Level)
+		answer, err := raiseFeatureLevel(ctx, n, r.Level)
+		notice.ActorOf(ctx).Record("level-raise", err == nil, slog.Int("to", int(r.Level)))
+		return answer, err
 	}
 	op, known := memberOpsByName[r.Op]
 	if !known {
@@ -132,6 +137,8 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 	governed, err := n.Change(ctx, member.Change{Op: op, Node: paxos.NodeID(r.Node),
 		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
 		Wait: time.Duration(r.WaitMS) * time.Millisecond, Address: r.Address}, r.Witness)
+	notice.ActorOf(ctx).Record("member-"+strings.ReplaceAll(r.Op, " ", "-"), err == nil,
+		slog.Int("member", int(r.Node)))
 	if refused := (*request.ChangeError)(nil); errors.As(err, &refused) {
 		return nil, &Error{FailedPrecondition, refused.Why}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/notice"
 )
 
 // Write writes a backup with every command that was acknowledged before the call. The node writes a
@@ -94,6 +95,7 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
+		notice.ActorOf(r.Context()).Record("backup", true)
 		err = writeApplied(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
 			began = true
 			// It fails only if Write will.

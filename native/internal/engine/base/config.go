@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"io"
 	"log/slog"
 	"maps"
 	"math"
@@ -62,6 +63,9 @@ type Config struct {
 	OlderRules bool
 	// PeerListenAddr, if it is not nil, is where this node accepts its peers' connections.
 	PeerListenAddr net.Addr
+	// Auditor may be nil. AuditLog, if it is not nil, is where a key-value node's Auditor writes.
+	Auditor  Auditor
+	AuditLog io.Writer
 	// OnSync and OnPing, if they are not nil, are called with the duration of each log sync and of
 	// each ping. They may be called from any goroutine.
 	OnSync func(took time.Duration)

@@ -15,6 +15,10 @@ type Sender struct {
 	// Address and User tell an operator who the client is. Either may be unset.
 	Address net.Addr
 	User    string
+	// Certificate is the name in the client's certificate, if it has one and User is unset.
+	Certificate string
+	// Outline, if it is not nil, is the command that the Auditor records in place of this one.
+	Outline []byte
 	// Patience, if it is not 0, ends the command before its deadline once the node has executed
 	// none of its clients' commands for this long. The client can then try another node.
 	Patience time.Duration
@@ -24,6 +28,15 @@ type Sender struct {
 	// OnShared, if it is not nil, receives the response if the machine returns a SharedResponse.
 	// Node.Do calls it, and then returns no encoded response.
 	OnShared func(SharedResponse)
+}
+
+// An Auditor records the commands of a node and of its own clients. Only the event loop calls it.
+type Auditor interface {
+	// Wants reports whether Record should be called for a command.
+	Wants(command []byte) bool
+	// Record is called when a command has been executed. If its sender stops waiting before that,
+	// Record is also called then, with ErrUnknownOutcome. It must not retain command.
+	Record(now time.Time, from Sender, command []byte, result Result)
 }
 
 // BlockedCallBytes estimates a server's memory for a call that waits on its own goroutine: the

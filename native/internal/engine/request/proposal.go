@@ -107,6 +107,7 @@ type Proposals struct {
 	inFlight     map[uint64]*Proposal   // local commands that have a sequence number
 	fromPeers    map[frame.ID]*Proposal // commands forwarded by peers
 	lastExecuted executionProgress
+	unconfirmed  map[frame.ID]base.Sender // see audit.go
 
 	internalCommands []*Proposal // unfinished commands of the state machine itself, and no-ops
 
@@ -129,6 +130,7 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 	return &Proposals{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
 		peers: p, reads: r, clients: clients, applyQueue: machine, storage: s,
 		inFlight: map[uint64]*Proposal{}, fromPeers: map[frame.ID]*Proposal{},
+		unconfirmed:     map[frame.ID]base.Sender{},
 		noLeaderTimeout: paxos.Time(c.Config.LeaderWait())}
 }
 
@@ -285,6 +287,9 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
 	p := k.findInFlight(id)
+	if len(k.unconfirmed) > 0 {
+		k.auditLateResult(e, result)
+	}
 	abandoned := p == nil && id.Client == k.clientID
 	if p != nil && !p.urgent || abandoned && !k.cfg.Codec.IsUrgent(e.Data) {
 		k.lastExecuted = executionProgress{max(k.lastExecuted.commandSeq, id.Seq), k.loopTurn.Now}
@@ -338,6 +343,7 @@ func (k *Proposals) finishWith(p *Proposal, r *base.Result) {
 		k.refusePeerCommand(p)
 		return
 	}
+	k.audit(p, r)
 	delete(k.inFlight, p.id.Seq)
 	k.queue.remove(p)
 	p.state = proposalAnswered

@@ -48,6 +48,7 @@ type Space struct {
 	refusesWrites     atomic.Bool // too few voters have space for commands that add data
 	diskFull          atomic.Bool // the log has been blocked long enough to report it
 	needsEarlyCleanup atomic.Bool // space is low, so superseded files are removed early
+	scarce            atomic.Bool // the free space alone would not hold all files
 
 	measureJob base.Job
 	// The remaining fields belong to the background job while it runs.
@@ -91,6 +92,10 @@ func (k *Space) Stalled() bool { return k.diskStalled }
 
 // Tight reports whether the disk has no space to spare.
 func (k *Space) Tight() bool { return k.needsEarlyCleanup.Load() }
+
+// Scarce reports whether optional files should stop growing. That happens well before Low, so that
+// they do not cause writes to be refused. Any goroutine may call it.
+func (k *Space) Scarce() bool { return k.scarce.Load() }
 
 // Metric returns 1 if the disk lacks space, 2 if the log waits for space, and otherwise 0.
 func (k *Space) Metric() float64 {
@@ -214,6 +219,7 @@ func (k *Space) onFreeDiskSpaceMeasured() error {
 		k.measureAt = 0
 		return nil
 	}
+	k.scarce.Store(m.freeBytes < k.minCapacityBytes+s.cfg.SegmentBytes)
 	k.shortfallBytes = max(k.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
 	// measurements that find too little space.

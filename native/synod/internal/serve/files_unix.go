@@ -12,3 +12,10 @@ func openFileLimit() int {
 	}
 	return int(min(limit.Cur, maxOpenFiles))
 }
+
+// takesSpaceFrom reports whether path is a regular file on the same file system as dir.
+func takesSpaceFrom(path, dir string) bool {
+	var a, b syscall.Stat_t
+	return syscall.Stat(path, &a) == nil && syscall.Stat(dir, &b) == nil && a.Dev == b.Dev &&
+		a.Mode&syscall.S_IFMT == syscall.S_IFREG
+}

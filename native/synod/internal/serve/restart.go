@@ -79,6 +79,8 @@ func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 	if err != nil {
 		return false, err
 	}
+	p.logs.spareDisk(p.node.Dir, engine.Of(s.node).Space())
+	defer p.logs.sharedSpace.Store(nil) // it would keep the stopped node in memory
 	restarted := p.isRestart()
 	if restarted {
 		p.log.Warn("the node has restarted after a write error; check the disk")

@@ -46,6 +46,7 @@ type serveFlags struct {
 	tokenTTLSeconds, bcryptCost      int
 
 	logLevel, logFormat, recordingFile string
+	auditLog                           string
 	flightRecorderMiB                  int
 	showValuesInTrace                  bool
 
@@ -210,6 +211,9 @@ func (f *serveFlags) register(c *cobra.Command) {
 		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version "+
 			"at start-up and leader changes, are always written unless the level is error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
+	flags.StringVar(&f.auditLog, "audit-log", "",
+		"append a line of JSON to `FILE` for each write that this node receives, with the user, "+
+			"the address, the key and the revision, but never the value")
 	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
 		"maximum number of `SLOTS` that are undecided at a time, a power of two; it must be the "+
 			"same on all nodes, and cannot change after bootstrap")
@@ -246,6 +250,10 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 	if err != nil {
 		return cli.BadInput(err)
 	}
+	defer plan.logs.flush()
+	if err := plan.logs.openAuditLog(plan.log); err != nil {
+		return cli.Failed(err)
+	}
 	tuneGC(ctx) // before the store is loaded
 	return cli.Failed(plan.serveUntilStopped(ctx, out))
 }
@@ -258,10 +266,11 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		redirectClients: f.redirectClients,
 		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.publicMembersAndAlarms,
 			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}
-	var err error
-	if p.log, err = f.newLogger(log); err != nil {
+	err := f.openLogs(p, log)
+	if err != nil {
 		return nil, err
 	}
+	defer p.logs.flush()
 	if err := f.tls.setDefaultsAndValidate(); err != nil {
 		return nil, err
 	}

@@ -51,6 +51,7 @@ type serverConfig struct {
 	authOptions           etcd.Logins
 	tls                   serverTLS
 	log                   *slog.Logger
+	logs                  *serverLogs
 	diskID                disk.ID // zero until the node has started once
 }
 
@@ -94,6 +95,7 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 			r.NoteInvalidCertificate(cert)
 		}
 	}
+	var peerAddress net.Addr
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connectionLimits
 		if err := at.listen(p.inheritSockets); err != nil && at.optional {
@@ -106,11 +108,13 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 		at.listener = limiters[at.role].Limit(at.listener)
 		p.tls.wrapListener(at, onInvalidCertificate)
 		if at.role == peerListener && !at.optional {
-			address := at.listener.Addr()
-			base.SetOverride(&p.node, func(c *base.Config) { c.PeerListenAddr = address })
+			peerAddress = at.listener.Addr()
 		}
 	}
 	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
+	base.SetOverride(&p.node, func(c *base.Config) {
+		c.PeerListenAddr, c.AuditLog = peerAddress, p.logs.auditWriter()
+	})
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
 	}
@@ -231,6 +235,7 @@ func (s *server) serve(p *serverConfig) {
 		Metrics: append(append(p.tls.certExpiryMetrics(), s.connectionLimits.metrics()...),
 			counts),
 		Crowded: s.connectionLimits.checkClientLimit}
+	options.Metrics = append(options.Metrics, p.logs.metrics()...)
 	options.Pipeline = s.grpc.Pipeline()
 	s.clientHTTPServer = web.ProbeServer(options)
 	if p.pprof {

@@ -1,0 +1,206 @@
+// Package audit records who changed the key-value store. It sees the commands of a node's own
+// clients as they are executed, so it depends neither on the way that a request came in, nor on
+// whether its client is still waiting.
+//
+// Changes of users, roles and alarms go to the node's log, without any key. The optional audit log
+// has those and all writes, as lines of JSON that native/docs/users.md describes.
+package audit
+
+import (
+	"io"
+	"log/slog"
+	"math/bits"
+	"time"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/notice"
+)
+
+// A Recorder implements base.Auditor. Recording a put allocates nothing.
+type Recorder struct {
+	logger *slog.Logger
+	lines  lineWriter
+}
+
+// New returns a Recorder. auditLog may be nil, and must not block.
+func New(logger *slog.Logger, auditLog io.Writer) *Recorder {
+	return &Recorder{logger: logger, lines: lineWriter{out: auditLog}}
+}
+
+// Wants implements base.Auditor.
+func (a *Recorder) Wants(command []byte) bool {
+	op := kv.OpOf(command)
+	return op == kv.OpAuth || op == kv.OpAlarm || a.lines.out != nil && op != kv.OpLeaseKeepAlive
+}
+
+// Outline returns a copy of a write without its values and comparisons, for base.Sender.Outline.
+func Outline(command []byte) []byte {
+	var r kv.Request
+	if kv.DecodeRequest(command, &r) != nil {
+		return nil
+	}
+	dropValues(&r)
+	return kv.AppendRequest(nil, &r)
+}
+
+func dropValues(r *kv.Request) {
+	if r.Put.Value = nil; r.Txn != nil {
+		r.Txn.Compare = nil
+		for _, branch := range [...][]kv.Request{r.Txn.Success, r.Txn.Failure} {
+			for i := range branch {
+				dropValues(&branch[i])
+			}
+		}
+	}
+}
+
+// Record implements base.Auditor.
+func (a *Recorder) Record(now time.Time, from base.Sender, command []byte, result base.Result) {
+	if from.Outline != nil {
+		command = from.Outline
+	}
+	var r kv.Request
+	if kv.DecodeRequest(command, &r) != nil {
+		return // the store refuses it too
+	}
+	response := new(kv.Response)
+	if result.Shared != nil {
+		response = result.Shared.(interface{ Decoded() *kv.Response }).Decoded()
+	} else if result.Err != nil || result.Forgotten ||
+		kv.DecodeResponse(result.Response, response) != nil {
+		response = nil // the outcome is unknown
+	}
+	var revision int64
+	switch {
+	case response == nil:
+	case response.Code == kv.OK:
+		revision = response.Revision
+	case response.Code == kv.ReplyGone: // it was executed, but its results are unknown
+		revision, response = response.Revision, nil
+	default:
+		return
+	}
+	a.lines.setCommand(now, &from, revision, response != nil)
+	switch r.Op {
+	case kv.OpAuth:
+		a.recordAuth(r.Auth)
+	case kv.OpAlarm:
+		// The store clears before it raises, so an alarm that is in both sets ends up raised.
+		a.recordAlarms("alarm-disarm", "NOSPACE", r.Clear.NoSpace&^r.Raise.NoSpace)
+		a.recordAlarms("alarm-disarm", "CORRUPT", r.Clear.Corrupt&^r.Raise.Corrupt)
+		a.recordAlarms("alarm-raise", "NOSPACE", r.Raise.NoSpace)
+		a.recordAlarms("alarm-raise", "CORRUPT", r.Raise.Corrupt)
+	default:
+		a.recordWrite(&r, response)
+	}
+}
+
+// recordWrite writes a line for each operation that changes the store. response may be nil.
+func (a *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
+	w, keys := &a.lines, int64(0)
+	if response != nil {
+		keys = response.Count
+	}
+	switch r.Op {
+	case kv.OpPut:
+		keys = 1
+		w.begin("put")
+		w.keyRange(r.Put.Key, nil)
+		w.lease(r.Put.Lease)
+	case kv.OpDelete:
+		w.begin("delete")
+		w.keyRange(r.Delete.Key, r.Delete.End)
+	case kv.OpCompact:
+		w.begin("compact")
+		w.number("compact_revision", r.Revision)
+	case kv.OpLeaseGrant:
+		w.begin("lease-grant")
+		w.lease(r.Lease.ID)
+	case kv.OpLeaseRevoke:
+		w.begin("lease-revoke")
+		w.lease(r.Lease.ID)
+	case kv.OpLeaseExpire:
+		if len(r.Leases) == 0 || response != nil && len(response.Leases) == 0 {
+			return // the lease was renewed in time
+		}
+		w.begin("lease-expire")
+		w.lease(r.Leases[0].ID) // a leader expires each lease with a command of its own
+	case kv.OpTxn:
+		a.recordTxn(r.Txn, response)
+		return
+	default:
+		return
+	}
+	w.end(keys)
+}
+
+// recordTxn records the branch that ran, or both if that is unknown.
+func (a *Recorder) recordTxn(t *kv.Txn, response *kv.Response) {
+	for side, branch := range [...][]kv.Request{t.Success, t.Failure} {
+		for i := range branch {
+			if response == nil {
+				a.recordWrite(&branch[i], nil)
+			} else if response.Succeeded == (side == 0) {
+				a.recordWrite(&branch[i], &response.Responses[i])
+			}
+		}
+	}
+}
+
+// authOps names the changes after etcdctl's commands. It leaves out those of tokens.
+var authOps = map[kv.AuthAction]string{
+	kv.EnableAuth: "auth-enable", kv.DisableAuth: "auth-disable",
+	kv.AddUser: "user-add", kv.DeleteUser: "user-delete", kv.ChangePassword: "user-passwd",
+	kv.GrantRole: "user-grant-role", kv.RevokeRole: "user-revoke-role",
+	kv.AddRole: "role-add", kv.DeleteRole: "role-delete",
+	kv.GrantPermission: "role-grant-permission", kv.RevokePermission: "role-revoke-permission",
+}
+
+var accessNames = map[kv.Access]string{kv.MayRead: "read", kv.MayWrite: "write",
+	kv.MayReadWrite: "readwrite"}
+
+func (a *Recorder) recordAuth(c *kv.AuthChange) {
+	op, known := authOps[c.Action]
+	if !known {
+		return
+	}
+	var attrs []slog.Attr
+	if c.User != "" {
+		attrs = append(attrs, slog.String("account", c.User))
+	}
+	if c.Role != "" {
+		attrs = append(attrs, slog.String("role", c.Role))
+	}
+	if c.Action == kv.GrantPermission {
+		attrs = append(attrs, slog.String("access", accessNames[c.Permission.Access]))
+	}
+	a.recordChange(op, c.Permission, attrs...)
+}
+
+func (a *Recorder) recordAlarms(op, alarm string, members uint64) {
+	for ; members != 0; members &= members - 1 {
+		a.recordChange(op, kv.Permission{}, slog.String("alarm", alarm),
+			slog.Int("member", bits.TrailingZeros64(members)))
+	}
+}
+
+// recordChange writes to both logs. Only the audit log gets the keys of a permission.
+func (a *Recorder) recordChange(op string, p kv.Permission, attrs ...slog.Attr) {
+	w := &a.lines
+	actor := notice.Actor{Logger: a.logger, User: w.user,
+		Address: string(appendAddress(nil, w.address))}
+	if actor.Record(op, w.confirmed, attrs...); w.out == nil {
+		return
+	}
+	w.begin(op)
+	for _, attr := range attrs {
+		if attr.Value.Kind() == slog.KindInt64 {
+			w.number(attr.Key, attr.Value.Int64())
+		} else {
+			w.text(attr.Key, []byte(attr.Value.String()))
+		}
+	}
+	w.keyRange(p.Key, p.End)
+	w.end(0)
+}

@@ -1,0 +1,100 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync/atomic"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/logsink"
+)
+
+// serverLogs holds the destinations of the node's log and of the audit log. They outlive a restart
+// of the node, and neither of them can hold it up.
+type serverLogs struct {
+	standardError, audit logsink.Queue
+	// sharedSpace is the running node's disk, if the audit log is on it too.
+	sharedSpace atomic.Pointer[storage.Space]
+	auditPath   string // "" if there is no audit log
+}
+
+// openLogs sets p.logs and p.log.
+func (f *serveFlags) openLogs(p *serverConfig, standardError io.Writer) (err error) {
+	p.logs = &serverLogs{auditPath: f.auditLog}
+	if p.log, err = f.newLogger(&p.logs.standardError); err != nil {
+		return err
+	}
+	p.logs.standardError = logsink.Queue{Out: standardError, OnLoss: warnOfLoss(p.log, "stderr")}
+	return nil
+}
+
+func warnOfLoss(log *slog.Logger, name string) func(uint64, error) {
+	return func(total uint64, why error) {
+		log.Warn("lines of a log were lost", "log", name, "total", total, "err", why)
+	}
+}
+
+// openAuditLog opens the audit log, if there is one.
+func (l *serverLogs) openAuditLog(log *slog.Logger) error {
+	if l.auditPath == "" {
+		return nil
+	}
+	file, err := logsink.OpenFile(l.auditPath)
+	if err != nil {
+		return fmt.Errorf("--audit-log: %w; name a file in a directory that the node may write", err)
+	}
+	l.audit = logsink.Queue{Out: sparingWriter{file, l}, Batched: true,
+		OnLoss: warnOfLoss(log, "audit")}
+	return nil
+}
+
+// auditWriter returns the audit log, or nil.
+func (l *serverLogs) auditWriter() io.Writer {
+	if l.auditPath == "" {
+		return nil
+	}
+	return &l.audit
+}
+
+// spareDisk keeps the audit log from using up the space of a node's data directory.
+func (l *serverLogs) spareDisk(dir string, space *storage.Space) {
+	if l.auditPath != "" && takesSpaceFrom(l.auditPath, dir) {
+		l.sharedSpace.Store(space)
+	}
+}
+
+var errSpaceNeeded = errors.New("the data directory needs the remaining disk space; free some, " +
+	"or put --audit-log on another file system")
+
+// sparingWriter refuses to write while the node is short of space.
+type sparingWriter struct {
+	file io.Writer
+	logs *serverLogs
+}
+
+// Write implements io.Writer.
+func (w sparingWriter) Write(lines []byte) (int, error) {
+	if space := w.logs.sharedSpace.Load(); space != nil && space.Scarce() {
+		return 0, errSpaceNeeded
+	}
+	return w.file.Write(lines)
+}
+
+func (l *serverLogs) flush() {
+	l.audit.Flush()
+	l.standardError.Flush()
+}
+
+func (l *serverLogs) metrics() (all []prometheus.Collector) {
+	for name, q := range map[string]*logsink.Queue{"stderr": &l.standardError, "audit": &l.audit} {
+		all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
+			Name: "synod_log_lines_lost_total", ConstLabels: prometheus.Labels{"log": name},
+			Help: "Number of lines that were lost because standard error or the audit log was " +
+				"slow or full."}, func() float64 { return float64(q.Lost()) }))
+	}
+	return all
+}
