@@ -13,6 +13,9 @@ const rotationPause = 100 * time.Millisecond
 // A File appends lines to whichever file has its path, so it may be renamed, truncated or deleted
 // at any time, without a signal. Only one goroutine may use it at a time.
 type File struct {
+	// CheckSpace, if it is not nil, can refuse a write.
+	CheckSpace func() error
+
 	path string
 	file *os.File // nil if the path must be opened again
 	info os.FileInfo
@@ -56,6 +59,12 @@ func (f *File) Write(lines []byte) (int, error) {
 	}
 	if f.file == nil {
 		if err := f.open(); err != nil {
+			return 0, err
+		}
+	}
+	// This comes after the rotation, because a deleted file keeps its space while it is open.
+	if f.CheckSpace != nil {
+		if err := f.CheckSpace(); err != nil {
 			return 0, err
 		}
 	}

@@ -45,10 +45,10 @@ func (l *serverLogs) openAuditLog(log *slog.Logger) error {
 	}
 	file, err := logsink.OpenFile(l.auditPath)
 	if err != nil {
-		return fmt.Errorf("--audit-log: %w; name a file in a directory that the node may write", err)
+		return fmt.Errorf("--audit-log: %w; name a file that the node may write", err)
 	}
-	l.audit = logsink.Queue{Out: sparingWriter{file, l}, Batched: true,
-		OnLoss: warnOfLoss(log, "audit")}
+	file.CheckSpace = l.checkSpace
+	l.audit = logsink.Queue{Out: file, Batched: true, OnLoss: warnOfLoss(log, "audit")}
 	return nil
 }
 
@@ -70,18 +70,11 @@ func (l *serverLogs) spareDisk(dir string, space *storage.Space) {
 var errSpaceNeeded = errors.New("the data directory needs the remaining disk space; free some, " +
 	"or put --audit-log on another file system")
 
-// sparingWriter refuses to write while the node is short of space.
-type sparingWriter struct {
-	file io.Writer
-	logs *serverLogs
-}
-
-// Write implements io.Writer.
-func (w sparingWriter) Write(lines []byte) (int, error) {
-	if space := w.logs.sharedSpace.Load(); space != nil && space.Scarce() {
-		return 0, errSpaceNeeded
+func (l *serverLogs) checkSpace() error {
+	if space := l.sharedSpace.Load(); space != nil && space.Scarce() {
+		return errSpaceNeeded
 	}
-	return w.file.Write(lines)
+	return nil
 }
 
 func (l *serverLogs) flush() {
