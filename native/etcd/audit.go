@@ -41,7 +41,8 @@ func (e serviceBase) actor(ctx context.Context) (a notice.Actor) {
 
 // recordMemberChange logs a request to change a member, and returns its error. Even a failed
 // request is logged, because the leader may still complete it.
-func (e serviceBase) recordMemberChange(ctx context.Context, op string, id uint64, err error) error {
+func (e serviceBase) recordMemberChange(ctx context.Context, op string, id uint64,
+	err error) error {
 	e.actor(ctx).Record(op, err == nil, slog.Uint64("member", id))
 	return err
 }

@@ -132,7 +132,8 @@ func TestStalledUploadsAreAnsweredWhenTheirMemoryIsNeeded(t *testing.T) {
 	conn, err := net.Dial("tcp", f.http1.Listener.Addr().String())
 	require.NoError(t, err)
 	defer conn.Close()
-	fmt.Fprint(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nContent-Length: 999999\r\n\r\n", padding)
+	fmt.Fprint(conn, "POST /v3/kv/put HTTP/1.1\r\nHost: a\r\nContent-Length: 999999\r\n\r\n",
+		padding)
 	statuses := make(chan string, 3)
 	for _, upload := range [][3]string{{"/v3/kv/put", "", "{"}, {"/v3/watch", "", "{"},
 		{"/etcdserverpb.KV/Put", "application/grpc", "\x00\x00\x10\x00\x00"}} {
@@ -163,7 +164,8 @@ func TestStalledUploadsAreAnsweredWhenTheirMemoryIsNeeded(t *testing.T) {
 func TestOpenWatchKeepsNoMemoryForItsRequests(t *testing.T) {
 	t.Parallel()
 	f := newSmallFrontend(t)
-	requests := strings.Repeat(`{"create_request":{"key":"YQ=="`+strings.Repeat(" ", 200_000)+`}}`, 2)
+	padding := strings.Repeat(" ", 200_000)
+	requests := strings.Repeat(`{"create_request":{"key":"YQ=="`+padding+`}}`, 2)
 	open, w := io.Pipe()
 	defer w.Close()
 	for _, body := range []io.Reader{strings.NewReader(requests),

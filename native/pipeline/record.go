@@ -18,6 +18,7 @@
 // requires it. The server stops reading while MaxOutstanding requests are unanswered. It closes the
 // connection if the client sends anything but records, or does not read a response within a minute.
 // As in gRPC, a response is replaced by ResourceExhausted if the unread ones already use 256 MiB.
+// A large request gets that code too, and is not executed, if the node has no memory for it.
 package pipeline
 
 import (

@@ -3,6 +3,7 @@ package rsm
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -13,8 +14,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/certs/certstest"
+	"github.com/synodlab/synod/native/internal/engine/backup"
 )
 
 // These packages register handlers, flags, metrics or types when they are imported. The test's own
@@ -103,4 +106,25 @@ func TestFailedOpenClosesTheListener(t *testing.T) {
 		require.ErrorContains(t, err, want)
 		require.ErrorIs(t, c.Listener.Close(), net.ErrClosed)
 	}
+}
+
+func TestBackupDownloadIsLoggedWithItsClient(t *testing.T) {
+	t.Parallel()
+	log, err := os.CreateTemp(t.TempDir(), "log")
+	require.NoError(t, err)
+	defer log.Close()
+	c, own := newCluster(t, 1), newCustomTLS(t)
+	l := freeListener(t)
+	c.peers[1] = l.Addr().String()
+	c.adjustConfig = func(c *Config) {
+		c.Listener, c.TLS, c.Logger = l, own, slog.New(slog.NewTextHandler(log, nil))
+	}
+	c.start(1)
+	c.do(1, "first")
+	client := &http.Client{Transport: &http.Transport{TLSClientConfig: own.Clone()}}
+	answer, err := client.Get("https://" + c.peers[1] + backup.Path)
+	require.NoError(t, err)
+	require.NoError(t, answer.Body.Close())
+	require.Regexp(t, `op=backup user="?`+own.Certificates[0].Leaf.Subject.CommonName+
+		`"? address=127`, string(testenv.ReadFile(t, log.Name())))
 }

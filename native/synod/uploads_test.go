@@ -21,7 +21,7 @@ import (
 
 func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 	testenv.Slow(t)
-	const mib, uploads = 384, 300
+	const mib, uploads = 512, 500
 	// The value is only compared, so the store stays small. The key's version counts the writes.
 	request := &pb.TxnRequest{Compare: []*pb.Compare{{Key: []byte("absent"),
 		Target: pb.Compare_VALUE, TargetUnion: &pb.Compare_Value{Value: make([]byte, 1_000_000)}}},

@@ -55,7 +55,8 @@ func (w *lineWriter) setCommand(now time.Time, from *base.Sender, revision int64
 	} else if from.Connection != nil && from.Connection == w.connection && user == w.user {
 		return
 	}
-	w.connection, w.user, w.address, w.line = from.Connection, user, from.Address, w.line[:w.timeEnd]
+	w.connection, w.user, w.address = from.Connection, user, from.Address
+	w.line = w.line[:w.timeEnd]
 	w.text("user", []byte(user))
 	w.text("address", appendAddress(make([]byte, 0, 64), from.Address))
 	w.senderEnd = len(w.line)
@@ -110,7 +111,7 @@ func (w *lineWriter) keyRange(key, end []byte) {
 	}
 }
 
-// text adds a string. JSON cannot hold invalid UTF-8, so such a string gets a field of another name.
+// text adds a string. JSON cannot hold invalid UTF-8, so such a string gets another field name.
 func (w *lineWriter) text(name string, s []byte) {
 	b := append(append(w.line, `,"`...), name...)
 	plain := 0
