@@ -5,7 +5,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -177,19 +176,9 @@ func leakConnections(s *scraper) {
 	c := newAlertCluster(s.t)
 	c.prepareWithShell(3, "", "ulimit -n 256")
 	startScraped(s, c)
-	var leaked []net.Conn
-	for range int(c.metric(3, "synod_client_connections_limit")) {
-		conn, err := net.Dial("tcp", c.addrs[2].client)
-		require.NoError(s.t, err)
-		_, err = conn.Write([]byte("GET /version HTTP/1.1\r\nHost: localhost\r\n\r\n"))
-		require.NoError(s.t, err)
-		leaked = append(leaked, conn)
-	}
-	c.awaitHealthText(3, "client connections are in use")
+	release := c.leakConnectionsOfNode3()
 	s.expectAfter(2*time.Minute, "SynodConnectionsNearlyFull 3")
-	for _, conn := range leaked {
-		require.NoError(s.t, conn.Close())
-	}
+	release()
 	c.awaitHealthy()
 	s.expectAfter(time.Minute)
 }

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -62,20 +61,7 @@ func wipeADisk(s *scraper) {
 func revertADisk(s *scraper) {
 	c := startScraped(s, newAlertCluster(s.t))
 	c.lead(1)
-	old := filepath.Join(s.t.TempDir(), "old")
-	require.NoError(s.t, c.stop(3))
-	require.NoError(s.t, os.CopyFS(old, os.DirFS(c.dataDir(3))))
-	c.start(3)
-	client := c.client(3)
-	// A node reports its last record twice a second.
-	for range 30 {
-		put(s.t, client, "k", "v")
-		time.Sleep(100 * time.Millisecond)
-	}
-	require.NoError(s.t, c.stop(3))
-	require.NoError(s.t, os.RemoveAll(c.dataDir(3)))
-	require.NoError(s.t, os.Rename(old, c.dataDir(3)))
-	c.start(3)
+	c.startFromOldCopies(3)
 	c.awaitHealthText(1, "has lost log records")
 	c.awaitHealthText(2, "has lost log records")
 	s.expectAfter(2*time.Minute, "SynodDiskForgot 3", "SynodNoLeader 3")
@@ -85,24 +71,15 @@ func revertADisk(s *scraper) {
 }
 
 func fillADisk(s *scraper) {
-	if exec.Command("unshare", "--mount", "true").Run() != nil {
-		testenv.Missing(s.t, "only root may mount file systems")
-	}
-	c, mount := newAlertCluster(s.t), s.t.TempDir()
-	c.prepareWithShell(3, "unshare --mount", "mount -t tmpfs -o size=64m none "+mount)
-	c.start(3, "--data-dir", mount+"/data")
+	c := newAlertCluster(s.t)
+	fill := c.startOnSmallDisk()
 	startScraped(s, c).lead(1)
-	ballast := fmt.Sprintf("/proc/%d/root%s/ballast", c.nodes[2].cmd.Process.Pid, mount)
-	require.ErrorIs(s.t, os.WriteFile(ballast, make([]byte, 64<<20), 0o600), syscall.ENOSPC)
+	free := fill()
 	c.awaitHealthText(3, "the disk is nearly full")
 	s.expectAfter(time.Minute, "SynodDiskFull 3")
-	client := c.client(1)
-	c.eventually("the log to fill up", func() bool {
-		put(s.t, client, "k", strings.Repeat("v", 200_000))
-		return strings.Contains(c.httpGet(3, "/healthz"), "the disk is full")
-	})
+	c.exhaustLogOfNode3()
 	s.expectAfter(time.Minute, "SynodDiskFull 3")
-	require.NoError(s.t, os.Remove(ballast))
+	free()
 	c.awaitHealthy()
 	s.expectAfter(time.Minute)
 }
