@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"fmt"
 	"net"
 	"time"
 )
@@ -21,6 +22,10 @@ func ExplainError(err error) string {
 	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
 		if begin := invalid.Cert.NotBefore; time.Now().Before(begin) {
 			return "its certificate is not valid before " + formatTime(begin)
+		}
+		if c := invalid.Cert; c.IsCA {
+			return fmt.Sprintf("the CA certificate %q in its chain expired on %s",
+				c.Subject.CommonName, formatTime(c.NotAfter))
 		}
 		return "its certificate expired on " + formatTime(invalid.Cert.NotAfter)
 	}

@@ -15,6 +15,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
 )
 
@@ -55,35 +56,7 @@ type Keeper struct {
 
 	credentials    *credentials
 	expiryWarnedAt time.Time
-}
-
-const (
-	// expiryWarningPeriod is how long before a certificate expires the warnings start. For a
-	// short-lived certificate, they start in the last third of its validity period instead.
-	expiryWarningPeriod = 14 * 24 * time.Hour
-	// expiryWarningInterval is the time between two such warnings.
-	expiryWarningInterval = 24 * time.Hour
-)
-
-// warnOfExpiry logs a warning if the certificate has expired or expires soon. It runs on each
-// handshake. No timer is needed, because monitoring systems connect regularly.
-func (k *Keeper) warnOfExpiry(now time.Time) {
-	cert := k.credentials.cert
-	if cert == nil || now.Sub(k.expiryWarnedAt) < expiryWarningInterval {
-		return
-	}
-	begin, end := cert.Leaf.NotBefore, cert.Leaf.NotAfter
-	switch left := end.Sub(now); {
-	case left < 0:
-		k.log.Error("the certificate has expired; peers and clients will refuse it", "file",
-			k.use.Files.Cert, "ended", formatTime(end))
-	case left < min(expiryWarningPeriod, end.Sub(begin)/3):
-		k.log.Warn("the certificate expires soon; renew it with `synod cert renew`",
-			"file", k.use.Files.Cert, "ends", formatTime(end))
-	default:
-		return
-	}
-	k.expiryWarnedAt = now
+	expiry         atomic.Pointer[Expiry]
 }
 
 // credentials holds the parsed certificates and revocation lists that a handshake needs.
@@ -139,14 +112,6 @@ func (k *Keeper) current() *credentials {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.credentials
-}
-
-// Expires returns the expiry time of the certificate in use, or the zero time if there is none.
-func (k *Keeper) Expires() time.Time {
-	if m := k.reload(); m.cert != nil {
-		return m.cert.Leaf.NotAfter
-	}
-	return time.Time{}
 }
 
 // Server returns a TLS configuration for listeners. ask is the policy for client certificates, and

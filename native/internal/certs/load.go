@@ -100,6 +100,7 @@ func (l *loader) load(files fileSet) error {
 			k.expiryWarnedAt = time.Time{}
 		}
 		k.credentials = &next[i]
+		k.expiry.Store(next[i].findExpiry(&k.use.Files))
 	}
 	l.files, l.loadedAt = files, time.Now()
 	seen := map[string]bool{} // Keepers that share a file report the same error

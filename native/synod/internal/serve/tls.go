@@ -219,7 +219,7 @@ func (s *serverTLS) certExpiryMetrics() (all []prometheus.Collector) {
 		if files != nil {
 			all = append(all, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 				Name:        "synod_certificate_expiry_timestamp_seconds",
-				Help:        "Expiry time of a port's certificate, in seconds since 1970.",
+				Help:        "Earliest expiry in a port's certificate chain, as a Unix time.",
 				ConstLabels: prometheus.Labels{"port": port},
 			}, func() float64 { return float64(files.Expires().Unix()) }))
 		}

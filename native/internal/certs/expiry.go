@@ -1,0 +1,125 @@
+package certs
+
+import (
+	"bytes"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// expiryWarningPeriod is how long before a certificate expires the warnings start. For a
+	// short-lived certificate, they start in the last third of its validity period instead.
+	expiryWarningPeriod = 14 * 24 * time.Hour
+	// expiryWarningInterval is the time between two such warnings.
+	expiryWarningInterval = 24 * time.Hour
+	// maxChainLength ends the search for issuers, which may have signed each other.
+	maxChainLength = 6
+)
+
+// An Expiry names the certificate whose end will be the first to make handshakes fail.
+type Expiry struct {
+	Begin, End time.Time // zero if there is no certificate
+	File       string
+	Issuer     bool // it belongs to an intermediate or root CA
+	subject    string
+}
+
+// Near reports whether the certificate should be replaced now.
+func (e Expiry) Near(now time.Time) bool {
+	return !e.End.IsZero() && e.End.Sub(now) < min(expiryWarningPeriod, e.End.Sub(e.Begin)/3)
+}
+
+// Describe says which certificate ends, and when.
+func (e Expiry) Describe(now time.Time) string {
+	which, verb := "the certificate", "expires"
+	if e.Issuer {
+		which = fmt.Sprintf("the CA certificate %q", e.subject)
+	}
+	if now.After(e.End) {
+		verb = "expired"
+	}
+	return fmt.Sprintf("%s in %s %s on %s", which, e.File, verb, formatTime(e.End))
+}
+
+// Remedy says how to replace the certificate.
+func (e Expiry) Remedy() string {
+	if e.Issuer {
+		return "put a renewed certificate of that CA into the file, or move to a new CA; " +
+			"renewing the node's own certificate does not help"
+	}
+	return fmt.Sprintf("run `synod cert renew %s` with the --dir of the CA, or have your own CA "+
+		"renew it; the node reads the new file without a restart", e.File)
+}
+
+// Expiry returns the earliest expiry in the chains in use. It never blocks.
+func (k *Keeper) Expiry() Expiry { return *k.expiry.Load() }
+
+// Expires rereads the files, and returns the time of that expiry.
+func (k *Keeper) Expires() time.Time {
+	k.reload()
+	return k.Expiry().End
+}
+
+// warnOfExpiry logs a warning if a certificate has expired or expires soon.
+func (k *Keeper) warnOfExpiry(now time.Time) {
+	e := k.Expiry()
+	if !e.Near(now) || now.Sub(k.expiryWarnedAt) < expiryWarningInterval {
+		return
+	}
+	if k.expiryWarnedAt = now; now.After(e.End) {
+		k.log.Error("a certificate has expired; peers and clients will refuse it",
+			"what", e.Describe(now), "remedy", e.Remedy())
+	} else {
+		k.log.Warn("a certificate expires soon", "what", e.Describe(now), "remedy", e.Remedy())
+	}
+}
+
+func (m *credentials) findExpiry(files *Files) *Expiry {
+	if m.cert == nil {
+		return new(Expiry)
+	}
+	chain, _ := x509.ParseCertificates(bytes.Join(m.cert.Certificate[1:], nil)) // nil if damaged
+	first := firstToExpire(m.cert.Leaf, append(chain, m.caCerts...), maxChainLength)
+	// The other end may have another issuer, which could be any of the trusted CAs.
+	if len(m.caCerts) > 0 {
+		first = earlier(first, slices.MaxFunc(m.caCerts, compareExpiry))
+	}
+	e := &Expiry{Begin: first.NotBefore, End: first.NotAfter, File: files.Cert,
+		Issuer: first != m.cert.Leaf, subject: first.Subject.CommonName}
+	if slices.Contains(m.caCerts, first) {
+		e.File = files.CA
+	}
+	return e
+}
+
+// firstToExpire returns the certificate that ends the longest-lived chain from cert through the
+// candidates. An old CA that remains in a bundle beside its successor thus causes no warning.
+func firstToExpire(cert *x509.Certificate, candidates []*x509.Certificate,
+	depth int) *x509.Certificate {
+	if depth == 0 || bytes.Equal(cert.RawIssuer, cert.RawSubject) &&
+		cert.CheckSignatureFrom(cert) == nil {
+		return cert
+	}
+	var ends []*x509.Certificate
+	for _, c := range candidates {
+		if bytes.Equal(cert.RawIssuer, c.RawSubject) && cert.CheckSignatureFrom(c) == nil {
+			ends = append(ends, firstToExpire(c, candidates, depth-1))
+		}
+	}
+	if len(ends) == 0 {
+		return cert
+	}
+	return earlier(cert, slices.MaxFunc(ends, compareExpiry))
+}
+
+func compareExpiry(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }
+
+// earlier prefers the issuer in a tie, because a certificate is often cut off at its issuer's end.
+func earlier(cert, issuer *x509.Certificate) *x509.Certificate {
+	if cert.NotAfter.Before(issuer.NotAfter) || cert.Equal(issuer) {
+		return cert
+	}
+	return issuer
+}
