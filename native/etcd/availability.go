@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 const (
@@ -29,15 +31,12 @@ type monitoredNode interface {
 func (r nodeAdapter) logger() *slog.Logger { return base.LoadOf(r.Node).Config.Logger }
 
 func (r nodeAdapter) impaired() bool {
-	s := r.Node.Status()
-	brief := briefStatusFromNode(&s)
-	return brief.LeaderID == 0 || base.LoadOf(r.Node).LeaderSilent() || brief.NotReady ||
-		!r.CaughtUp() || r.refusesWrites()
+	return engine.Of(r.Node).Status().Conditions.Fails(health.Unimpaired) || r.refusesWrites()
 }
 
 func (r nodeAdapter) refusesWrites() bool {
-	s := r.Node.Status()
-	return s.Full && s.Leader != s.Node
+	s := engine.Of(r.Node).Status()
+	return s.Conditions.Fails(health.Writes) && s.Leader != s.Node
 }
 
 // A period is a time during which a node is either available or unavailable throughout.
@@ -59,6 +58,13 @@ func (b *nodeWithCapabilities) beginPeriod(unavailable bool) {
 
 // monitorAvailability keeps b.period up to date until ctx is done or the node stops.
 func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node monitoredNode) {
+	if b.synodNode != nil {
+		remove := engine.Of(b.synodNode.Node).AddConditions(func(set *health.Set) {
+			// The other conditions name the cause, so this one is for an unexplained failure.
+			set.AddIf(b.unavailable() && !set.Fails(health.Reads|health.Writes), health.ReadsFail)
+		})
+		defer remove()
+	}
 	tick := time.NewTicker(monitorTick)
 	defer tick.Stop()
 	scale, result, reading := b.scaleByElectionTimeout, make(chan error, 1), false

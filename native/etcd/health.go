@@ -7,6 +7,9 @@ import (
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/engine"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // healthPollInterval is how often Watch polls the node's status, and therefore the longest delay
@@ -31,11 +34,18 @@ func (s *healthServer) Check(_ context.Context, r *healthpb.HealthCheckRequest) 
 }
 
 func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatus {
-	if now := s.node.Status(); now.LeaderID == 0 || now.Learner || now.NotReady ||
-		s.node.unavailable() {
+	if s.node.failsHealthCheck() || s.node.unavailable() {
 		return healthpb.HealthCheckResponse_NOT_SERVING
 	}
 	return healthpb.HealthCheckResponse_SERVING
+}
+
+func (b *nodeWithCapabilities) failsHealthCheck() bool {
+	if b.synodNode != nil {
+		return engine.Of(b.synodNode.Node).Health().Conditions.Fails(health.GRPC)
+	}
+	s := b.Status() // another implementation of Node has no conditions
+	return s.LeaderID == 0 || s.Learner || s.NotReady
 }
 
 // Watch sends the member's health immediately, and again whenever it changes. gRPC clients that

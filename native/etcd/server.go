@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -100,6 +101,10 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 	}
 	e := newServiceBase(node, logins)
 	e.limits = limits
+	if n := e.node.synodNode; n != nil {
+		// Every node judges a token by its own clock, so a difference shortens its life.
+		engine.Of(n.Node).SetClockTolerance(max(e.logins.tokenTTL/10, time.Second))
+	}
 	set.serviceBase = e
 	if monitored, ok := node.(monitoredNode); ok && redirect {
 		go e.node.monitorAvailability(ctx, monitored)

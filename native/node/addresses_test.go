@@ -110,7 +110,7 @@ func TestNodeReportsMissingPeerAddressesAndIsFoundByPeers(t *testing.T) {
 	require.Contains(t, c.logs[1].String(), "no address is known")
 	require.Contains(t, c.logs[1].String(), `nodes="2 3"`)
 	c.eventually("it to go on saying so", func() bool {
-		return strings.Contains(c.healthMessages(1), "node 2: no address is known")
+		return strings.Contains(c.healthMessages(1), "no address is known for node 2")
 	})
 	c.start(2)
 	c.start(3)

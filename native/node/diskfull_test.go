@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +13,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -168,7 +167,7 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 		return s.Leader != full && s.Leader != paxos.NoNode
 	})
 	c.eventually("the status to report the full disk", func() bool {
-		return slices.Contains(c.nodes[full].Status().Troubles, storage.FullText)
+		return c.nodes[full].engine.Health().Conditions.Has(health.DiskFull)
 	})
 	require.Equal(t, kv.OK, c.execute(other, put("k", "v")).Code)
 	_, err := c.nodes[full].Do(t.Context(), put("k", "v"))
@@ -180,7 +179,7 @@ func TestNodeWithAFullDiskWaitsWhileOthersContinue(t *testing.T) {
 	for range 100 { // more data than the full node can buffer in memory
 		c.execute(other, absent)
 	}
-	require.Equal(t, 1, strings.Count(c.logs[full].String(), storage.FullText))
+	require.Equal(t, 1, strings.Count(c.logs[full].String(), health.DiskFull.New().What))
 	c.stop(full)
 	c.start(full)
 	disks[full].Resize(large)

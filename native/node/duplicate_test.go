@@ -71,7 +71,7 @@ func TestWithdrawnCloneIsNotRestartableAfterAWriteError(t *testing.T) {
 	d.FailChanges(0, 0)
 	require.False(t, c.restartableWithin(time.Second))
 	c.eventually("the advice", func() bool {
-		return strings.Contains(strings.Join(n.Status().Troubles, " "), "Do not restart")
+		return strings.Contains(strings.Join(n.Status().Troubles, " "), "do not restart it")
 	})
 	c.stopUnwritable(1)
 }

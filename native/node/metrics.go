@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/status"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/metric"
 	"github.com/synodlab/synod/native/internal/metric/prom"
 )
@@ -73,7 +74,7 @@ func newEtcdMetric(name, help string, labels ...string) *metric.Desc {
 
 var (
 	hasLeaderMetric = newEtcdMetric("server_has_leader",
-		"The value is 1 if this node knows a leader, and 0 otherwise.")
+		"The value is 1 if this node knows a leader and reaches it, and 0 otherwise.")
 	isLeaderMetric = newEtcdMetric("server_is_leader",
 		"The value is 1 if this node is the leader, and 0 otherwise.")
 	isLearnerMetric = newEtcdMetric("server_is_learner",
@@ -150,7 +151,8 @@ func (m *etcdMetrics) observeRoundTrip(node uint8, took time.Duration) {
 
 func (n *Node) collectEtcdMetrics(s *Status, out metric.Sink) {
 	pending, _ := n.engine.Pending()
-	out.Flag(hasLeaderMetric, s.Leader != paxos.NoNode)
+	out.Flag(hasLeaderMetric, s.Leader != paxos.NoNode &&
+		!n.engine.Status().Conditions.Has(health.LeaderUnreachable))
 	out.Flag(isLeaderMetric, s.Role == paxos.Leader)
 	out.Flag(isLearnerMetric, s.Founded() && !s.Votes)
 	out.Count(leaderChangesMetric, n.engine.LeaderChanges())

@@ -51,7 +51,7 @@ func TestPendingMemberAddSurvivesRestartsAndIsUsedOnlyOnce(t *testing.T) {
 	require.NoError(t, os.RemoveAll(c.dir(3)))
 	c.join(3)
 	c.eventually("the wiped disk to learn", func() bool {
-		return strings.Contains(c.healthMessages(3), "another disk of node 3 votes")
+		return strings.Contains(c.healthMessages(3), "another disk of this node votes")
 	})
 	_, err := c.nodes[1].PlanMember(t.Context(), []string{address}, false)
 	require.ErrorIs(t, err, ErrAddressInUse)

@@ -8,6 +8,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/status"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // Status describes a node and its view of the cluster.
@@ -94,6 +95,12 @@ func (n *Node) Status() Status {
 		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
 		Removed: s.Removed, Term: s.Term, Electing: s.Electing, Level: s.Level,
 	}
+}
+
+func (n *Node) addStoreConditions(set *health.Set) {
+	s := n.Stats()
+	set.Add(health.OfStore(quotaUsedBytes(&s), n.quota.effectiveBytes, s.Alarms.NoSpace != 0,
+		s.Alarms.Corrupt != 0)...)
 }
 
 // AppendJSON appends the JSON object that a status line of Config.Feed has under "status".

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // A Machine is the state that a group replicates. Every node has its own, and applies the same
@@ -171,7 +172,8 @@ type Member struct {
 // Status reports the state of this node. It never waits.
 func (g *Group) Status() Status {
 	s := g.engine.Status()
-	out := Status{Applied: uint64(s.Applied), Troubles: s.Warnings(), Version: int(s.Level)}
+	out := Status{Applied: uint64(s.Applied), Version: int(s.Level),
+		Troubles: s.Conditions.Failing(health.Untroubled | health.UntroubledRSM).Lines()}
 	if s.Leader != paxos.NoNode {
 		out.Leader = int(s.Leader)
 	}

@@ -73,8 +73,7 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 			http.Error(w, base.ErrStopped.Error(), http.StatusServiceUnavailable)
 			return
 		}
-		s := n.Status()
-		s.WriteHealth(w, time.Now())
+		n.Health().WriteHealth(w)
 	})
 	mux.Handle("GET "+backup.Path, s.withAuthorization(backup.Handler(n, cfg)))
 	mux.Handle("POST /", s.withAuthorization(adminapi.Handler(adminapi.Engine{Node: n})))

@@ -14,11 +14,11 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/etcd"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/status"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/metric/prom"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
@@ -46,9 +46,8 @@ func ProbeServer(o Options) *http.Server {
 // In this package, the comment above each route is its description in the manual; see `make
 // reference`.
 func (o *Options) registerMonitoringRoutes(mux *http.ServeMux) {
-	// Returns 200 and the leader's number if this node can serve clients. Returns 503 and the
-	// reasons if it knows no leader, is catching up, has a stalled or full disk, has a store that
-	// differs from the others, was removed, or has no free client connections.
+	// Returns 200 and the leader's number if this node can serve clients, and 503 otherwise. Both
+	// responses list the node's [conditions](conditions.md) with their remedies.
 	mux.HandleFunc("GET /healthz", o.serveHealthz)
 	// Reports health as JSON, as etcd does. With `?serializable=true`, it checks only this node and
 	// does not need a leader.
@@ -70,26 +69,31 @@ func (o *Options) registerMonitoringRoutes(mux *http.ServeMux) {
 }
 
 // serveHealthz reports whether this node can serve clients.
-func (o *Options) serveHealthz(w http.ResponseWriter, r *http.Request) {
-	s := o.healthStatus()
-	if err := o.checkConnectionLimit(r.Context()); err != nil {
-		s.Crowded, s.Troubles = true, append(slices.Clip(s.Troubles), err.Error())
-	}
-	s.WriteHealth(w, time.Now())
-}
-
-func (o *Options) checkConnectionLimit(context.Context) error {
-	if o.Crowded == nil {
-		return nil
-	}
-	return o.Crowded()
+func (o *Options) serveHealthz(w http.ResponseWriter, _ *http.Request) {
+	o.healthStatus().WriteHealth(w)
 }
 
 func (o *Options) healthStatus() *status.Status {
-	s := o.Node.Status()
-	return &status.Status{Node: s.Node, Leader: s.Leader, Ready: s.Ready, Behind: s.Behind,
-		Stalled: s.Stalled, Full: s.Full, Updated: s.Updated, WrongStores: s.WrongStores,
-		Troubles: s.Troubles, Removed: s.Removed, Overload: engine.Of(o.Node).Status().Overload}
+	s := engine.Of(o.Node).Health()
+	if o.Crowded != nil {
+		if err := o.Crowded(); err != nil {
+			s.Conditions.Add(health.ConnectionsFull.Saying("%v", err))
+		}
+	}
+	return s
+}
+
+// check returns a function that fails if one of the node's conditions fails c.
+func (o *Options) check(c health.Check) func(context.Context) error {
+	return func(context.Context) error {
+		switch failing := o.healthStatus().Conditions.Failing(c); {
+		case failing.Has(health.AlarmCorrupt):
+			return errors.New("alarm activated: CORRUPT") // as in etcd
+		case len(failing) > 0:
+			return errors.New(failing[0].What)
+		}
+		return nil
+	}
 }
 
 // serveHealth serves /health like etcd. The node is healthy if no alarm is active, apart from those
@@ -102,12 +106,12 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 	}{Health: "true"}
 	query := r.URL.Query()
 	local := query.Get("serializable") == "true"
-	s := o.Node.Status()
-	if alarm := activeAlarm(&s, query["exclude"]); alarm != "" {
+	conditions := o.healthStatus().Conditions
+	if alarm := activeAlarm(conditions, query["exclude"]); alarm != "" {
 		answer.Health, answer.Reason = "false", "ALARM "+alarm
-	} else if !local && s.Leader == paxos.NoNode {
+	} else if !local && conditions.Has(health.NoLeader) {
 		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
-	} else if err := o.checkConnectionLimit(r.Context()); err != nil && !local {
+	} else if err := o.check(health.Connections)(r.Context()); err != nil && !local {
 		answer.Health, answer.Reason = "false", err.Error()
 	} else if err := o.checkReadSucceeds(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
@@ -120,12 +124,12 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 }
 
 // activeAlarm returns the name of an active alarm that is not excluded, or "" if there is none.
-func activeAlarm(s *node.Status, excluded []string) string {
-	switch a := s.Store.Alarms; {
-	case a.Corrupt != 0 && !slices.Contains(excluded, "CORRUPT"):
-		return "CORRUPT"
-	case a.NoSpace != 0 && !slices.Contains(excluded, "NOSPACE"):
-		return "NOSPACE"
+func activeAlarm(conditions health.Set, excluded []string) string {
+	names := map[health.Name]string{health.AlarmCorrupt: "CORRUPT", health.AlarmNoSpace: "NOSPACE"}
+	for _, c := range conditions.Failing(health.NoAlarm) {
+		if !slices.Contains(excluded, names[c.Name]) {
+			return names[c.Name]
+		}
 	}
 	return ""
 }
@@ -147,13 +151,8 @@ func (o *Options) checkReadSucceeds(ctx context.Context, local bool) error {
 		_, err := o.Node.ReadLocal(command)
 		return err
 	}
-	switch s := o.Node.Status(); {
-	case s.Removed:
-		return node.ErrRemoved
-	case !s.Ready:
-		return node.ErrNotReady
-	case s.Leader == paxos.NoNode:
-		return node.ErrNoLeader
+	if err := o.check(health.Reads)(ctx); err != nil {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx,
 		base.ScaleTimeout(healthProbeTimeout, o.Node.ElectionTimeout()))
@@ -175,59 +174,27 @@ type healthCheck struct {
 func (o *Options) livenessChecks() []healthCheck {
 	return []healthCheck{{"serializable_read", func(ctx context.Context) error {
 		err := o.checkReadSucceeds(ctx, true)
-		if errors.Is(err, node.ErrNotReady) || errors.Is(err, node.ErrAstray) ||
-			errors.Is(err, node.ErrRemoved) {
+		if errors.Is(err, node.ErrNoLeader) { // every deliberate refusal to serve wraps it
 			return nil
 		}
 		return err
-	}}, {"not_stalled", o.checkNotStalled}}
-}
-
-func (o *Options) checkNotStalled(context.Context) error {
-	switch s := o.healthStatus(); {
-	case s.Stalled:
-		return errors.New("the disk has stalled")
-	case s.LoopStalled(time.Now()):
-		return errors.New("this node has stopped working")
-	}
-	return nil
+	}}, {"not_stalled", o.check(health.NotStalled)}}
 }
 
 // readinessChecks returns the checks for /readyz, which pass if clients may be sent to this node.
 func (o *Options) readinessChecks() []healthCheck {
 	return []healthCheck{
-		{"data_corruption", func(context.Context) error {
-			switch s := o.Node.Status(); {
-			case s.Store.Alarms.Corrupt != 0:
-				return errors.New("alarm activated: CORRUPT")
-			case s.WrongStores.Has(s.Node):
-				return node.ErrAstray
-			}
-			return nil
-		}},
+		{"data_corruption", o.check(health.Intact)},
 		{"serializable_read", func(ctx context.Context) error {
 			return o.checkReadSucceeds(ctx, true)
 		}},
 		{"linearizable_read", func(ctx context.Context) error {
 			return o.checkReadSucceeds(ctx, false)
 		}},
-		{"non_learner", func(context.Context) error {
-			if s := o.Node.Status(); !s.Votes {
-				return errors.New("this node does not vote")
-			}
-			return nil
-		}},
-		{"not_stalled", o.checkNotStalled},
-		{"connections", o.checkConnectionLimit},
-		{"caught_up", func(context.Context) error {
-			switch s := o.healthStatus(); {
-			case s.Full:
-				return errors.New("the disk is full or cannot be written")
-			case s.Behind:
-				return errors.New("this node is catching up")
-			}
-			return nil
-		}},
+		{"non_learner", o.check(health.Votes)},
+		{"not_stalled", o.check(health.NotStalled)},
+		{"connections", o.check(health.Connections)},
+		{"caught_up", o.check(health.CaughtUp)},
 	}
 }
 

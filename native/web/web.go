@@ -35,6 +35,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/version"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/playground"
@@ -99,7 +100,8 @@ func Handler(o Options) http.Handler {
 	// Serves the playground, which shows this cluster.
 	mux.Handle("/", playground.Handler(playground.Options{Connect: o.peerOrigins(),
 		PublicURL: o.PublicURL}))
-	// Returns the list of nodes, and the status and build of this node, as JSON.
+	// Returns the list of nodes, the status and build of this node, and its view of the cluster's
+	// health, as JSON.
 	mux.HandleFunc("GET /cluster.json", o.serveClusterJSON)
 	o.registerMonitoringRoutes(mux)
 	o.registerKVWebSocket(mux)
@@ -181,6 +183,8 @@ func (o *Options) webSocketOrigin(address string) string {
 // clusterResponse is the content of /cluster.json.
 type clusterResponse struct {
 	Nodes []clusterNodeJSON `json:"nodes"`
+	// Health is the verdict of `synod status`, from the reports that reach this node.
+	Health health.Assessment `json:"health"`
 }
 
 type clusterNodeJSON struct {
@@ -198,7 +202,7 @@ func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	s, build := o.Node.Status(), version.Get()
 	v := clusterResponse{Nodes: []clusterNodeJSON{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
-	}}}
+	}}, Health: o.healthStatus().Observed().Assess()}
 	if o.Pipeline != nil {
 		v.Nodes[0].KV = "kv"
 	}

@@ -19,6 +19,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/wire"
 )
@@ -189,13 +190,11 @@ func TestHealthReportsWhyANodeIsUnhealthy(t *testing.T) {
 }
 
 func TestAlarmFailsTheHealthCheckUnlessExcluded(t *testing.T) {
-	var s node.Status
-	require.Empty(t, activeAlarm(&s, nil))
-	s.Store.Alarms.NoSpace = 1 << 3
-	require.Equal(t, "NOSPACE", activeAlarm(&s, []string{"CORRUPT"}))
-	require.Empty(t, activeAlarm(&s, []string{"NOSPACE"}))
-	s.Store.Alarms.Corrupt = 1 << 2
-	require.Equal(t, "CORRUPT", activeAlarm(&s, []string{"NOSPACE"}))
+	require.Empty(t, activeAlarm(health.OfStore(99, 100, false, false), nil))
+	full := health.OfStore(0, 0, true, false)
+	require.Equal(t, "NOSPACE", activeAlarm(full, []string{"CORRUPT"}))
+	require.Empty(t, activeAlarm(full, []string{"NOSPACE"}))
+	require.Equal(t, "CORRUPT", activeAlarm(health.OfStore(0, 0, true, true), []string{"NOSPACE"}))
 }
 
 func TestHealthProbeResponsesMatchEtcd(t *testing.T) {

@@ -80,7 +80,7 @@ func (m *credentials) findExpiry(files *Files) *Expiry {
 	if m.cert == nil {
 		return new(Expiry)
 	}
-	chain, _ := x509.ParseCertificates(bytes.Join(m.cert.Certificate[1:], nil)) // nil if damaged
+	chain := parseChain(m.cert)[1:]
 	first := firstToExpire(m.cert.Leaf, append(chain, m.caCerts...), maxChainLength)
 	// The other end may have another issuer, which could be any of the trusted CAs.
 	if len(m.caCerts) > 0 {

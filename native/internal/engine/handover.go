@@ -60,7 +60,8 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 		Changing: l.memberChanges.Busy() || r.Era().From > r.Prefix()+1,
 		Healthy: (s.Votes || l.readiness.CaughtUp() && l.awaitsVote()) && s.Ready && !s.Behind &&
 			!space.Full() && !l.hashChecker.MayBeWrong() &&
-			l.storage.Journal.BusyFor() < l.cfg.Election/2 && l.storage.Repair.Trouble() == ""}
+			l.storage.Journal.BusyFor() < l.cfg.Election/2 &&
+			l.storage.Repair.Condition().Name == ""}
 	members := r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
@@ -73,7 +74,7 @@ func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View 
 			v.Reaches = v.Reaches.With(id)
 		}
 	}
-	if l.peers.WitnessTrouble() == "" {
+	if l.peers.WitnessCondition().Name == "" {
 		v.Reaches |= members.Witnesses()
 	}
 	return v

@@ -17,6 +17,17 @@ import (
 // Status returns a copy of the node's status. It reflects every request that the node has answered.
 func (n *Node) Status() status.Status { return n.loop.statusReporter.Status() }
 
+// Health returns the node's status with all of its conditions.
+func (n *Node) Health() *status.Status { return n.loop.statusReporter.Health(n.cfg.Env.Now()) }
+
+// AddConditions adds a source of conditions, until remove is called.
+func (n *Node) AddConditions(s status.Source) (remove func()) {
+	return n.loop.statusReporter.AddSource(s)
+}
+
+// SetClockTolerance makes the node report a peer whose clock is ahead by more than d.
+func (n *Node) SetClockTolerance(d time.Duration) { n.loop.statusReporter.SetClockTolerance(d) }
+
 // ClusterName returns Config.Cluster.
 func (n *Node) ClusterName() string { return n.cfg.Cluster }
 

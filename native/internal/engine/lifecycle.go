@@ -66,7 +66,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if l.salvage != nil {
 		l.fail(l.storage.ResetReplay())
 	}
-	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()), false)
+	l.statusReporter.Refresh(l.applyQueue, status.Inputs{Ready: base.Closed(l.readiness.Reached())})
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
 		cfg.Logger.Warn("no address is known for some members; waiting for them to connect. "+
 			"Add them to the peer list (--peers or Config.Peers)",
@@ -136,6 +136,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.statusReporter.Priority = l.leaderPolicy.Priority
+	l.lowSpace.ownHealth = l.statusReporter.HealthReport
 	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced

@@ -172,8 +172,9 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.driveReplica(now)
 	}
 	l.startBackgroundJobs()
-	l.statusReporter.Refresh(l.applyQueue, base.Closed(l.readiness.Reached()),
-		l.readiness.CaughtUp())
+	l.statusReporter.Refresh(l.applyQueue, status.Inputs{Ready: base.Closed(l.readiness.Reached()),
+		CaughtUp: l.readiness.CaughtUp(), LeaderSilent: l.leaderOutages.leaderSilent,
+		Changing: l.memberChanges.Busy()})
 	if now >= l.reportStatusAt {
 		l.reportStatusAt = now + base.StatusPeriod
 		l.reportStatus()

@@ -19,6 +19,7 @@ type lowSpaceTracker struct {
 	replica    *recording.Replica
 	peers      *peer.Peers
 	localSpace spaceMonitor
+	ownHealth  func() *frame.HealthReport // it travels in the same frame
 
 	lowPeers paxos.NodeSet // the peers whose latest report says that they lack disk space
 }
@@ -31,7 +32,8 @@ type spaceMonitor interface {
 
 func newLowSpaceTracker(c base.Context, p *peer.Peers, space spaceMonitor) *lowSpaceTracker {
 	return &lowSpaceTracker{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p,
-		localSpace: space}
+		localSpace: space,
+		ownHealth:  func() *frame.HealthReport { return new(frame.HealthReport) }}
 }
 
 // broadcastSpaceStatus tells the peers whether this node lacks disk space, in a frame that also
@@ -47,9 +49,13 @@ func (d *lowSpaceTracker) sendCondition(flags frame.Flags) {
 	if d.localSpace.Low() {
 		flags |= frame.LacksSpace
 	}
-	to := d.peers.Connected() & d.peers.Current()
+	to, report := d.peers.Connected()&d.peers.Current(), d.ownHealth()
 	for id := to.Next(0); id != paxos.NoNode; id = to.Next(id + 1) {
-		d.peers.Send(id, wire.Urgent, frame.AppendCondition(d.peers.Buffer(), d.peers.Tag(), flags))
+		if buf, tag := d.peers.Buffer(), d.peers.Tag(); d.peers.SharingHealth().Has(id) {
+			d.peers.Send(id, wire.Urgent, frame.AppendHealth(buf, tag, flags, report))
+		} else {
+			d.peers.Send(id, wire.Urgent, frame.AppendCondition(buf, tag, flags))
+		}
 	}
 }
 

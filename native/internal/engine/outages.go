@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"sync/atomic"
-
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
@@ -23,13 +21,10 @@ type leaderOutageTracker struct {
 	downtime     paxos.Time // total time without a working leader
 	hasSoftState bool       // a peer has sent a note that is still valid
 
-	leaderSilent atomic.Bool // see Node.LeaderSilent
+	// leaderSilent is true if this node has heard from no leader for an election timeout. That also
+	// happens if only its link to the leader is broken, although it then still knows the leader.
+	leaderSilent bool
 }
-
-// LeaderSilent reports whether this node has heard from no leader for an election timeout. That
-// also happens if only its link to the leader is broken, although Status then still names the
-// leader. Any goroutine may call it.
-func (n *Node) LeaderSilent() bool { return n.loop.leaderOutages.leaderSilent.Load() }
 
 func newLeaderOutageTracker(c base.Context, p *peer.Peers) *leaderOutageTracker {
 	sharer, _ := c.Config.Codec.(base.NoteSharer)
@@ -63,8 +58,8 @@ func (o *leaderOutageTracker) updateLeaderlessTime(leader paxos.NodeID) (ended b
 		o.hasSoftState, ended = false, true // ask the peers again: they may have had no outage
 	}
 	o.leaderSeenAt = max(o.leaderSeenAt, at)
-	o.leaderSilent.Store(o.loopTurn.Now-o.leaderSeenAt >
-		max(o.outageThreshold(), paxos.Time(o.cfg.Election)))
+	o.leaderSilent = o.loopTurn.Now-o.leaderSeenAt >
+		max(o.outageThreshold(), paxos.Time(o.cfg.Election))
 	return ended
 }
 

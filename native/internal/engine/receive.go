@@ -19,6 +19,7 @@ func (l *eventLoop) receiveFrames(now paxos.Time, b *inputBatch) error {
 			l.counters.Drop(base.DropGarbage)
 		// These two kinds of frames are valid even before this node knows its cluster's ID.
 		case f.Kind == frame.About:
+			l.statusReporter.NoteFrame(p.from)
 			l.peers.NoteAbout(p.from, f.HTTPAddress, f.ClientURLs)
 		case f.Kind == frame.Genesis:
 			if err := l.openNewReplica(l.bootstrap.OnGenesis(&f)); err != nil {
@@ -31,6 +32,7 @@ func (l *eventLoop) receiveFrames(now paxos.Time, b *inputBatch) error {
 		case f.Tag != l.peers.Tag():
 			l.counters.Drop(base.DropCluster)
 		case f.Kind == frame.Message:
+			l.statusReporter.NoteFrame(p.from)
 			l.handlePaxosMessage(now, p, &f)
 		default:
 			l.dispatchFrame(now, p, &f)
@@ -106,6 +108,9 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		}
 	case frame.Fill:
 		l.proposeNoops(f.Index)
+	case frame.Health:
+		l.statusReporter.OnPeerHealth(p.from, frame.DecodeHealth(f.Body))
+		fallthrough
 	case frame.Condition:
 		if l.lowSpace.onPeerReport(p.from, f.Flags) {
 			l.reportStatusAt = 0

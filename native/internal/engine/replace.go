@@ -32,7 +32,8 @@ func (l *eventLoop) considerReplacement(v *placement.View, all []wire.PeerStatus
 		l.replaceDisk(id, time.Duration(absent))
 	}
 	outlook := ""
-	if waits && members.Witnesses() == 0 { // a witness never confirms an absence
+	// Only a leader can give the vote, and a witness never confirms an absence.
+	if waits && v.Leader != paxos.NoNode && members.Witnesses() == 0 {
 		outlook = l.describeOutlook(v)
 	}
 	if outlook != "" && outlook != l.peers.Outlook() {
@@ -61,6 +62,7 @@ func (l *eventLoop) replaceDisk(id paxos.NodeID, absent time.Duration) {
 		return
 	}
 	l.nextTickAt = l.currentTurn.Now // send the proposal at once
+	l.statusReporter.NoteReplacement(id)
 	l.cfg.Logger.Warn("replacing a lost disk automatically", "peer", id,
 		"old", shortDisk(era.Members.Disk(id)), "new", shortDisk(next.Disk(id)),
 		"absent", absent.Round(time.Second))

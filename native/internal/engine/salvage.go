@@ -80,6 +80,7 @@ func (l *eventLoop) advanceLogSalvage(b *inputBatch) {
 		p := &b.frames[i]
 		f, err := frame.Decode(b.frameData[p.dataStart:p.dataEnd:p.dataEnd])
 		if err == nil && f.Tag == l.peers.Tag() && p.from < paxos.MaxNodes {
+			l.statusReporter.NoteFrame(p.from)
 			l.salvage.Enqueue(p.from, f)
 		}
 	}

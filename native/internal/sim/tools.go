@@ -60,8 +60,8 @@ func (p *Process) readFlightRecorder(ctx context.Context) error {
 // checkHealth fails the run if /healthz reports a node as healthy while the node refuses client
 // requests.
 func (p *Process) checkHealth() {
-	s, answer := p.Engine.Status(), httptest.NewRecorder()
-	if s.WriteHealth(answer, p.Now()); answer.Code != http.StatusOK {
+	s, answer := p.Engine.Health(), httptest.NewRecorder()
+	if s.WriteHealth(answer); answer.Code != http.StatusOK {
 		return
 	}
 	if p.Engine.CheckServing() != nil {

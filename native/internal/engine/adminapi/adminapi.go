@@ -4,6 +4,7 @@ package adminapi
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -75,10 +76,14 @@ type Engine struct{ *engine.Node }
 
 // View implements Backend.
 func (n Engine) View() View {
-	s := n.Status()
+	s, cluster := n.Health(), ""
+	if s.Founded() {
+		cluster = hex.EncodeToString(s.Cluster[:])
+	}
 	return View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept, Leader: s.Leader,
 		Members: s.Members, Self: NodeState{Node: uint8(s.Node), Ready: s.Ready,
 			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
 			Troubles: s.Troubles, Overload: s.Overload, NoStore: true,
+			Cluster: cluster, Health: s.Report(), PeerHealth: s.PeerReports,
 			ElectionMS: n.ElectionTimeout().Milliseconds()}}
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/request"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/notice"
 	"github.com/synodlab/synod/native/internal/version"
 )
@@ -77,6 +78,11 @@ type NodeState struct {
 	// up to 0.3 and nodes without a store report neither.
 	Level    uint16 `json:"level,omitempty"`
 	MaxLevel uint16 `json:"max_level,omitempty"`
+	// Cluster is the cluster's ID, Health the node's own report, and PeerHealth the latest reports
+	// of its peers. Releases up to 0.5 have none of these.
+	Cluster    string          `json:"cluster,omitempty"`
+	Health     *health.Report  `json:"health,omitempty"`
+	PeerHealth []health.Report `json:"peer_health,omitempty"`
 }
 
 // MemberLine describes one member in a MemberAnswer.

@@ -6,8 +6,6 @@ package base
 type Load struct {
 	Config   *Config
 	Counters *Counters
-	// LeaderSilent reports whether the node has heard from no leader for an election timeout.
-	LeaderSilent func() bool
 }
 
 // A LoadHandle holds a Load.

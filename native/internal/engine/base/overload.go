@@ -1,7 +1,6 @@
 package base
 
 import (
-	"fmt"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -9,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 const (
@@ -46,10 +46,12 @@ type Overload struct {
 	User   string `json:"user,omitempty"`
 }
 
-// Message returns a health message. It does not name the client, so anybody may read it.
-func (o *Overload) Message() string {
-	return fmt.Sprintf("overloaded: this node is refusing the requests of its heaviest clients "+
-		"(%d so far)", o.Refused)
+// Condition returns the overload as a condition, if there is one. It does not name the client.
+func (o *Overload) Condition() health.Condition {
+	if o.Refused == 0 {
+		return health.Condition{}
+	}
+	return health.Overloaded.Saying("%s (%d so far)", health.Overloaded.New().What, o.Refused)
 }
 
 // Refusals records the requests that a node refuses because of overload. It is safe for concurrent

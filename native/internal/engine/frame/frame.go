@@ -50,7 +50,12 @@
 //	                      bit 0 of those confirms that the missing voters are absent
 //	23 vouched read       as in "read index", then the ballot (8) from paxos.Replica.Vouch
 //
-// A message of the kind paxos.Voted also needs revision 2.
+// A message of the kind paxos.Voted also needs revision 2. Revision 3 replaces "condition":
+//
+//	24 health             flags (1) as in "condition", Unix time in milliseconds (8), the peers
+//	                      that are heard (2), silent (2), connected (2) and unreached (2), 1 if
+//	                      the sender has just started, then the names of its conditions,
+//	                      separated by spaces
 package frame
 
 import (
@@ -91,12 +96,13 @@ const (
 	Name
 	Candidacy
 	VouchedRead
+	Health
 	numKinds
 )
 
 // Revision is the version of the set of frame kinds that this program understands. Nodes announce
 // it in their handshakes.
-const Revision = 2
+const Revision = 3
 
 const (
 	headerSize = 1 + 8
@@ -314,6 +320,9 @@ func Decode(b []byte) (f Frame, err error) {
 		}
 	case f.Kind == Condition && len(b) == headerSize+1:
 		f.Flags = Flags(b[headerSize])
+	case f.Kind == Health && len(b) >= healthHeaderSize:
+		f.Flags, f.Body = Flags(b[headerSize]), b[headerSize+1:]
+		return f, validateHealth(b)
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
 		f.ID, f.Outcome = decodeRequestID(b[headerSize:]), Outcome(b[forwardResultSize-1])
 		if f.Outcome < Refused || f.Outcome > Busy {

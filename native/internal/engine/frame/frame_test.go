@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/member"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 func sampleFrames() [][]byte {
@@ -40,6 +41,9 @@ func sampleFrames() [][]byte {
 		AppendTimedForward(nil, t, time.Second, m.Ballot, ID{5, 6}, []byte("command")),
 		AppendCandidacy(nil, t, Fitness{Priority: 9, Willing: true, Appointee: 3, Reaches: 12}),
 		AppendVouchedRead(nil, t, ID{5, 6}, 7),
+		AppendHealth(nil, t, LacksSpace, &HealthReport{UnixMilli: 1 << 40,
+			Links:      health.Links{Heard: 2, Silent: 4, Connected: 8, Unreached: 16, Fresh: true},
+			Conditions: []string{"disk_full", "starting"}}),
 	}
 }
 
@@ -143,6 +147,8 @@ func FuzzFrameDecodingNeverPanics(f *testing.F) {
 			again = AppendForward(nil, got.Tag, got.Ballot, got.ID, got.Body)
 		case TimedForward:
 			again = AppendTimedForward(nil, got.Tag, got.TimeLeft, got.Ballot, got.ID, got.Body)
+		case Health:
+			again = AppendHealth(nil, got.Tag, got.Flags, new(DecodeHealth(got.Body)))
 		case Condition:
 			again = AppendCondition(nil, got.Tag, got.Flags)
 		case Candidacy:

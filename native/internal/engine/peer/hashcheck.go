@@ -2,13 +2,13 @@ package peer
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -282,40 +282,38 @@ func (k *HashChecker) checkDivergence() {
 	}
 }
 
-// Troubles returns health messages that say which states differ and what to do.
-func (k *HashChecker) Troubles() (out []string) {
-	out, wrong := k.Results.Troubles(), k.outvoted()
+// Conditions says which states differ and what to do.
+func (k *HashChecker) Conditions() health.Set {
+	set, wrong, self := k.Results.Conditions(), k.outvoted(), k.cfg.Node
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
-		out = append(out, fmt.Sprintf("node %d: its state differs from that of nodes %s, which "+
-			"agree, so it serves no clients: empty its data directory, start it, and run `synod "+
-			"member replace %d`", id, base.NodesText(k.agreeingMajority()), id))
+		name := health.PeerDiverged
+		if id == self {
+			name = health.Diverged
+		}
+		set.Add(name.Saying("its state differs from that of nodes %s, which agree, so it serves "+
+			"no clients", base.NodesText(k.agreeingMajority())).About(id))
 	}
+	const differed = "its state has differed from the majority's, so it serves no clients"
 	switch disputed := k.peersWithoutMajority(); {
-	case k.Diverged() && k.voters == paxos.NodeSet(0).With(k.cfg.Node):
-		out = append(out, fmt.Sprintf("node %d: its state has differed from the majority's, so it "+
-			"serves no clients, and no other voter is left. Restore a backup, or run `synod "+
-			"restore --survivor` on a removed node's directory. If you trust this node, stop it "+
-			"and delete its file %s", k.cfg.Node, storage.VerdictFile))
-	case k.Diverged() && !wrong.Has(k.cfg.Node):
-		out = append(out, fmt.Sprintf("node %d: its state has differed from the majority's, so it "+
-			"serves no clients until it matches a majority's again. Start all voters, so that "+
-			"they can be compared", k.cfg.Node))
+	case k.Diverged() && k.voters == paxos.NodeSet(0).With(self):
+		set.Add(health.Diverged.Saying(differed+", and no other voter is left").Advising(
+			"restore a backup, or run `synod restore --survivor` on a removed node's directory. "+
+				"If you trust this node, stop it and delete its file %s",
+			storage.VerdictFile).About(self))
+	case k.Diverged() && !wrong.Has(self):
+		set.Add(health.Diverged.Saying(differed + " until it matches a majority's again").Advising(
+			"start all voters, so that they can be compared").About(self))
+	// Replacing a node would not help in these cases, because its peers withhold their snapshots
+	// for as long as they differ from each other.
 	case k.differingPeers != 0 && wrong == 0:
-		out = append(out, fmt.Sprintf("the state of node %d differs from that of node %s, and "+
-			"no majority shows which is right. %s", k.cfg.Node, base.NodesText(k.differingPeers),
-			noMajorityAdvice))
+		set.Add(health.StatesDiffer.Saying("the state of node %d differs from that of node %s, "+
+			"and no majority shows which is right", self, base.NodesText(k.differingPeers)))
 	case k.matchingPeers|k.differingPeers == 0 && disputed != 0:
-		out = append(out, fmt.Sprintf("the states of nodes %s differ, and no majority shows which "+
-			"is right, so they send this node no snapshot. %s", base.NodesText(disputed),
-			noMajorityAdvice))
+		set.Add(health.StatesDiffer.Saying("the states of nodes %s differ, and no majority shows "+
+			"which is right, so they send this node no snapshot", base.NodesText(disputed)))
 	}
-	return out
+	return set
 }
-
-// noMajorityAdvice does not suggest replacing a node, because its peers would withhold their
-// snapshots from it for as long as they differ from each other.
-const noMajorityAdvice = "Start any voter that is down. If all are up, correct the cause, run " +
-	"`synod backup` against the node whose data you trust, and restore that backup as a new cluster"
 
 // peersWithoutMajority returns the connected peers that report differences among each other, unless
 // one of them reports a majority. A node that has no state to compare yet has no other evidence.

@@ -29,15 +29,15 @@ func TestStateHashesOfDifferentSlotsAreNeverCompared(t *testing.T) {
 	}
 	k.compareWithPeer(3)
 	require.Equal(t, paxos.NodeSet(0).With(3), k.differingPeers)
-	require.Len(t, k.Troubles(), 1)
-	require.Contains(t, k.Troubles()[0], "no majority")
+	require.Len(t, k.Conditions().Lines(), 1)
+	require.Contains(t, k.Conditions().Lines()[0], "no majority")
 	report(2, 119, 119)
 	require.Equal(t, paxos.NodeSet(0).With(2), k.matchingPeers)
 	require.Equal(t, paxos.NodeSet(0).With(3), k.Wrong())
 
 	// The peer has restarted and rebuilt its state.
 	k.OnStateReport(3, &frame.StateReport{Process: 8, Slot: 119, Hash: 119})
-	require.Empty(t, k.Troubles())
+	require.Empty(t, k.Conditions().Lines())
 
 	k.Executed(1000, 1) // skips slots, as installing a snapshot does
 	report(2, 119, 5)
@@ -98,5 +98,5 @@ func TestVerdictDoesNotEndBecauseItsNodeIsTheOnlyVoter(t *testing.T) {
 	k.verdict.inForce.Store(true)
 	k.updateVerdict()
 	require.True(t, k.Diverged())
-	require.Contains(t, k.Troubles()[0], "no other voter is left")
+	require.Contains(t, k.Conditions().Lines()[0], "no other voter is left")
 }

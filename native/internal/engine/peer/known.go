@@ -15,6 +15,9 @@ func (p *Peers) Current() paxos.NodeSet { return p.supportsRevision1 }
 // Latest returns the nodes that also understand the frames of revision 2.
 func (p *Peers) Latest() paxos.NodeSet { return p.supportsRevision2 }
 
+// SharingHealth returns the nodes that also understand the frame of revision 3.
+func (p *Peers) SharingHealth() paxos.NodeSet { return p.supportsRevision3 }
+
 // Process returns the random number that identifies a peer's process. It changes when the peer
 // restarts.
 func (p *Peers) Process(id paxos.NodeID) uint64 { return p.processIDs[id] }

@@ -36,6 +36,7 @@ type Peers struct {
 	clusterTag                           frame.Tag
 	duplicateDiskReason                  string
 	supportsRevision1, supportsRevision2 paxos.NodeSet
+	supportsRevision3                    paxos.NodeSet
 	excludedPeers                        paxos.NodeSet
 	selfRemoved                          bool
 	processIDs                           [paxos.MaxNodes]uint64
@@ -190,6 +191,9 @@ func (p *Peers) NoteHello(h *wire.Hello) {
 	}
 	if p.supportsRevision2 = p.supportsRevision2.Without(id); h.Messages >= 2 {
 		p.supportsRevision2 = p.supportsRevision2.With(id)
+	}
+	if p.supportsRevision3 = p.supportsRevision3.Without(id); h.Messages >= 3 {
+		p.supportsRevision3 = p.supportsRevision3.With(id)
 	}
 	if Dialable(h.Address) {
 		p.peerInfo.Nodes[id].Address = h.Address

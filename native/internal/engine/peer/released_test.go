@@ -35,7 +35,7 @@ func TestDigestsOfEarlierReleasesAreSentAndComparedInTheSameWay(t *testing.T) {
 			for _, note := range notes {
 				k.OnNote(1, note)
 			}
-			require.Len(t, k.Troubles(), troubles)
+			require.Len(t, k.Conditions().Lines(), troubles)
 		}
 	})
 }

@@ -2,10 +2,10 @@ package peer
 
 import (
 	"encoding/binary"
-	"fmt"
 	"log/slog"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 const (
@@ -121,7 +121,7 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	if len(note) == 1+4 && note[0] == initialStateNoteFormat && k.InitialDigest != 0 &&
 		le.Uint32(note[1:]) != k.InitialDigest && !c.initialStatesDiffer {
 		c.initialStatesDiffer = true
-		k.logger.Warn(k.initialStateWarning(from))
+		k.logger.Warn(k.initialStateWarning(from).String())
 	}
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
@@ -137,12 +137,12 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 		}
 	}
 	if c.firstMismatchSlot() != known && c.firstMismatchSlot() != 0 {
-		k.logger.Warn(k.resultMismatchWarning(from))
+		k.logger.Warn(k.resultMismatchWarning(from).String())
 	}
 }
 
-// Troubles returns a health message for each peer whose initial state or results have differed.
-func (k *Results) Troubles() (out []string) {
+// Conditions returns a condition for each peer whose initial state or results have differed.
+func (k *Results) Conditions() (out health.Set) {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if k.peerComparisons[id].initialStatesDiffer {
 			out = append(out, k.initialStateWarning(id))
@@ -154,15 +154,14 @@ func (k *Results) Troubles() (out []string) {
 	return out
 }
 
-func (k *Results) resultMismatchWarning(id paxos.NodeID) string {
-	return fmt.Sprintf("the results of nodes %d and %d differ in slot %d: Apply is not "+
-		"deterministic, or it was changed without a new version",
+func (k *Results) resultMismatchWarning(id paxos.NodeID) health.Condition {
+	return health.ResultsDiffer.Saying("the results of nodes %d and %d differ in slot %d: Apply "+
+		"is not deterministic, or it was changed without a new version",
 		min(id, k.selfID), max(id, k.selfID), k.peerComparisons[id].firstMismatchSlot())
 }
 
-func (k *Results) initialStateWarning(id paxos.NodeID) string {
-	return fmt.Sprintf("nodes %d and %d started with different states, according to their "+
-		"snapshots, and the log carries only later changes. To replicate existing data, open it "+
-		"as a group of one, call Backup, and restore that backup as a new group",
+func (k *Results) initialStateWarning(id paxos.NodeID) health.Condition {
+	return health.InitialStatesDiffer.Saying("nodes %d and %d started with different states, "+
+		"according to their snapshots, and the log carries only later changes",
 		min(id, k.selfID), max(id, k.selfID))
 }

@@ -38,9 +38,9 @@ func TestDivergedNodesBothFindTheFirstSlotWhereResultsDiffer(t *testing.T) {
 		}
 	}
 	require.EqualValues(t, wrongFrom, a.peerComparisons[2].firstMismatchSlot())
-	require.Equal(t, a.Troubles(), b.Troubles())
+	require.Equal(t, a.Conditions().Lines(), b.Conditions().Lines())
 	a.OnHello(2, 99)
-	require.Empty(t, a.Troubles())
+	require.Empty(t, a.Conditions().Lines())
 }
 
 func FuzzResultsFindOnlySlotsThatWereExecuted(f *testing.F) {

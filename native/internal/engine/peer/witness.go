@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/binary"
-	"fmt"
 	"net/url"
 	"sync/atomic"
 
@@ -13,19 +12,20 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/member"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/wire"
 )
 
 // witnessConn is this node's connection to the cluster's witness, a voter that has no state
 // machine. The replica decides when to use the witness.
 type witnessConn struct {
-	node          paxos.NodeID // 0: there is none
-	url           string
-	link          base.WitnessLink
-	stop          func()
-	diskID        paxos.DiskID // the connected disk; zero if there is none
-	healthWarning string
-	inFlight      inFlightProposals
+	node      paxos.NodeID // 0: there is none
+	url       string
+	link      base.WitnessLink
+	stop      func()
+	diskID    paxos.DiskID     // the connected disk; zero if there is none
+	condition health.Condition // why it cannot be used
+	inFlight  inFlightProposals
 
 	// The connection's goroutine and the event loop both use these fields.
 	configEntry   atomic.Pointer[paxos.Member] // the witness's entry in the configuration
@@ -79,8 +79,8 @@ type Receiver func(from paxos.NodeID, life paxos.Life, frame []byte)
 // Witness returns the number and the address of the witness that is dialed, or 0 and "".
 func (p *Peers) Witness() (paxos.NodeID, string) { return p.witness.node, p.witness.url }
 
-// WitnessTrouble returns the reason why the witness cannot be used, or "".
-func (p *Peers) WitnessTrouble() string { return p.witness.healthWarning }
+// WitnessCondition says why the witness cannot be used, if it cannot.
+func (p *Peers) WitnessCondition() health.Condition { return p.witness.condition }
 
 // CloseWitness ends the connection to the witness, if there is one.
 func (p *Peers) CloseWitness() {
@@ -115,9 +115,9 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	if w.diskID = disk; w.diskID.IsWitness() {
 		p.peerInfo.OnHello(id, disk, p.loopTurn.Now)
 	}
-	was := w.healthWarning
-	if w.healthWarning = p.diagnoseWitness(w, err); w.healthWarning != "" && was == "" {
-		p.cfg.Logger.Warn(w.healthWarning)
+	was := w.condition.Name
+	if w.condition = p.diagnoseWitness(w, err); w.condition.Name != "" && was == "" {
+		p.cfg.Logger.Warn(w.condition.String())
 	}
 }
 
@@ -141,21 +141,22 @@ func (p *Peers) SingleCopies() paxos.Slot {
 	return last - min(p.peerInfo.Nodes[other].Prefix, last)
 }
 
-func (p *Peers) diagnoseWitness(w *witnessConn, err error) string {
+func (p *Peers) diagnoseWitness(w *witnessConn, err error) health.Condition {
 	voter, lacks := w.configEntry.Load(), uint64(p.replica.Prefix())+1
 	switch kept := w.firstKeptSlot.Load(); {
 	case wire.WitnessRefused(err):
-		return fmt.Sprintf("witness %d cannot vote: %v", w.node, err)
+		return health.WitnessUnusable.Saying("witness %d cannot vote: %v", w.node, err)
 	case err != nil:
-		return fmt.Sprintf("witness %d is unreachable: %v", w.node, err)
+		return health.WitnessUnusable.Saying("witness %d is unreachable: %v", w.node, err)
 	case voter.Life != 0 && w.diskID.IsWitness() && w.diskID != voter.Disk:
-		return fmt.Sprintf("witness %d has lost its storage and can no longer vote: remove it "+
-			"and add it again", w.node)
+		return health.WitnessUnusable.Saying("witness %d has lost its storage and can no longer "+
+			"vote", w.node).Advising("while both nodes are up, remove it and add it again")
 	case lacks < kept:
-		return fmt.Sprintf("node %d is waiting for the other machine: it lacks slots %d to %d, "+
-			"and witness %d keeps only later ones", p.cfg.Node, lacks, kept-1, w.node)
+		return health.WitnessUnusable.Saying("node %d is waiting for the other machine: it lacks "+
+			"slots %d to %d, and witness %d keeps only later ones", p.cfg.Node, lacks, kept-1,
+			w.node).Advising("bring that machine back")
 	}
-	return ""
+	return health.Condition{}
 }
 
 func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) {
@@ -207,7 +208,7 @@ func (p *Peers) SendWitness(m *paxos.Message) {
 
 // fillMemberInfo fills in the witness-specific fields of m.
 func (w *witnessConn) fillMemberInfo(m *Member) {
-	m.Witness, m.PeerAddress, m.Note = true, w.url, w.healthWarning
+	m.Witness, m.PeerAddress, m.Note = true, w.url, w.condition.String()
 	m.HTTPAddress, m.ClientURLs = "", nil // left over from an earlier node with this number
 	m.Up, m.Behind = w.diskID.IsWitness() && w.diskID == paxos.DiskID(m.Disk), -1
 }
@@ -220,7 +221,7 @@ func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string
 	if w := p.witness; w.diskID.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)
 	} else if c.Node == w.node && c.Op != member.Remove {
-		return paxos.Members{}, cmp.Or(w.healthWarning, "the witness is being dialed"), nil
+		return paxos.Members{}, cmp.Or(w.condition.String(), "the witness is being dialed"), nil
 	}
 	return cluster.Compose(now, c)
 }

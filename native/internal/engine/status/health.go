@@ -1,53 +1,81 @@
 package status
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // loopStallTimeout is the time without an iteration after which the event loop counts as stuck. It
 // normally runs at least twice a second.
 const loopStallTimeout = 10 * time.Second
 
-// LoopStalled reports whether the status is so old that the loop must be stuck.
-func (s *Status) LoopStalled(now time.Time) bool { return now.Sub(s.Updated) > loopStallTimeout }
+// A Source adds the conditions of a layer above the engine to those found so far. It is called from
+// any goroutine, including the event loop, and must not block.
+type Source func(*health.Set)
 
-// WriteHealth answers a request for /healthz. A node is healthy if it knows a leader, keeps up with
-// it, can write its log, and has the same state as the majority. The response ends with the node's
-// Warnings, whether or not it is healthy. An overloaded node is healthy, because neither a restart
-// nor another node would help.
-func (s *Status) WriteHealth(w http.ResponseWriter, now time.Time) {
+// AddSource adds a source of conditions, until remove is called. Any goroutine may call both.
+func (r *Reporter) AddSource(s Source) (remove func()) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.sources = append(slices.Clip(r.sources), &s)
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.sources = slices.DeleteFunc(slices.Clone(r.sources),
+			func(other *Source) bool { return other == &s })
+	}
+}
+
+// Health is like Status, but its Conditions are complete. Any goroutine may call it.
+func (r *Reporter) Health(now time.Time) *Status {
+	r.mu.Lock()
+	s, sources := r.lastStatus, r.sources
+	r.mu.Unlock()
+	s.Conditions = slices.Clip(s.Conditions)
+	s.Conditions.AddIf(now.Sub(s.Updated) > loopStallTimeout, health.LoopStalled)
+	for _, add := range sources {
+		(*add)(&s.Conditions)
+	}
+	return &s
+}
+
+// Report returns the node's own report.
+func (s *Status) Report() *health.Report {
+	return &health.Report{Node: s.Node, Conditions: s.Conditions, Links: s.Links}
+}
+
+// Observed returns the cluster as this node sees it, from the reports that its peers send.
+func (s *Status) Observed() *health.Cluster {
+	c := &health.Cluster{Founded: s.Founded(), Quorum: max(s.Prepare, s.Accept)}
+	if s.Leader != paxos.NoNode {
+		c.Leader = s.Leader
+	}
+	for i := range s.Members {
+		line := &s.Members[i]
+		m := c.Add(line.Node, line.Life != 0, line.Witness)
+		if m.Report = health.ReportOf(m.Node, s.PeerReports); m.Node == s.Node {
+			m.Report, m.Answered = s.Report(), true
+		}
+	}
+	return c
+}
+
+// WriteHealth answers a request for /healthz. The response lists the node's problems, whether or
+// not they fail the check.
+func (s *Status) WriteHealth(w http.ResponseWriter) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
-	if s.Removed {
-		http.Error(w, base.ErrRemoved.Error(), http.StatusServiceUnavailable)
-		return
-	}
-	var lines []string
-	if s.Leader == paxos.NoNode {
-		lines = append(lines, "no leader is known")
-	}
-	if !s.Ready {
-		lines = append(lines, "not ready: this node has not caught up with its cluster yet")
-	} else if s.Behind && s.Leader != paxos.NoNode &&
-		!slices.Contains(s.Troubles, stateMachineStuckMessage) &&
-		!slices.Contains(s.Troubles, replicationLagMessage) {
-		lines = append(lines, replicationLagMessage)
-	}
-	if s.LoopStalled(now) {
-		lines = append(lines, "this node has stopped working: restart it")
-	}
-	if len(lines) > 0 || s.Behind || s.Stalled || s.Full || s.Crowded ||
-		s.WrongStores.Has(s.Node) {
+	lines := s.Conditions.Problems().Lines()
+	if s.Conditions.Fails(health.Healthz) {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	} else {
-		lines = append(lines, "ok: node "+strconv.Itoa(int(s.Leader))+" leads")
+		lines = slices.Insert(lines, 0, fmt.Sprintf("ok: node %d leads", s.Leader))
 	}
-	_, _ = w.Write([]byte(strings.Join(append(lines, s.Warnings()...), "\n") + "\n"))
+	_, _ = w.Write([]byte(strings.Join(lines, "\n") + "\n"))
 }

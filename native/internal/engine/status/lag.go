@@ -11,12 +11,6 @@ import (
 // to apply those that it has learned, before it counts as unhealthy.
 const maxHealthyLag = 3 * paxos.Time(time.Second)
 
-const replicationLagMessage = "this node is far behind and is catching up: wait before you stop " +
-	"another node"
-
-const stateMachineStuckMessage = "the state machine is stuck or too slow: chosen commands " +
-	"have waited more than 3s to be applied; look for a long command, read or restore on this node"
-
 // lagTracker measures how far a node is behind in time. A number of slots would mean little,
 // because it depends on the load and on the size of the commands.
 type lagTracker struct {

@@ -7,11 +7,12 @@ import "github.com/synodlab/synod/core/paxos"
 type leadershipNotifier struct {
 	ballot  paxos.Ballot  // 0 if this node does not lead
 	changed chan struct{} // nil until somebody asks
+	barred  bool          // a condition fails health.Leads
 }
 
 func (l *leadershipNotifier) update(s *Status) {
 	var ballot paxos.Ballot
-	if s.Role == paxos.Leader && s.Leader == s.Node && !s.Removed && !s.WrongStores.Has(s.Node) {
+	if s.Role == paxos.Leader && s.Leader == s.Node && !l.barred {
 		ballot = s.Ballot
 	}
 	if ballot != l.ballot && l.changed != nil {

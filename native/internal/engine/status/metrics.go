@@ -15,6 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/request"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/metric"
 )
 
@@ -83,6 +84,12 @@ func Describe(name, help string, labels ...string) *metric.Desc {
 // The help texts appear at /metrics and in the manual. The names must not change, because
 // dashboards use them.
 var (
+	conditionMetric = Describe("condition",
+		"The value is 1 while this node reports the named condition, and 0 otherwise.", "name",
+		"severity")
+	replacementsMetric = Describe("automatic_replacements_total",
+		"The number of times that this node, as the leader, has proposed to give the vote of a "+
+			"lost disk to a new one without an operator.")
 	chosenSlotsMetric = Describe("chosen_slots",
 		"The number of consecutive log slots that this node knows to be chosen.")
 	appliedSlotsMetric = Describe("applied_slots",
@@ -177,7 +184,18 @@ func (m *Metrics) Collect(out metric.Sink) {
 }
 
 func (m *Metrics) collectReplica(out metric.Sink) {
-	s := m.reporter.Status()
+	s := m.reporter.Health(m.cfg.Env.Now())
+	for _, k := range health.Table {
+		if k.Scope == health.OfAssessment {
+			continue
+		}
+		holds := 0.0
+		if s.Conditions.Has(k.Name) {
+			holds = 1
+		}
+		out.Gauge(conditionMetric, holds, string(k.Name), string(k.Severity))
+	}
+	out.Count(replacementsMetric, m.reporter.replacements.Load())
 	leader := 0.0
 	if s.Leader != paxos.NoNode {
 		leader = float64(s.Leader)

@@ -2,7 +2,6 @@ package status
 
 import (
 	"encoding/hex"
-	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -16,6 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/recording"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -45,12 +45,15 @@ type Status struct {
 	// SingleCopies is the number of chosen slots that may exist only on this node's disk, in a
 	// cluster of two nodes and a witness.
 	SingleCopies paxos.Slot
-	Crowded      bool          // no further client can connect; set by package web
 	Excluded     paxos.NodeSet // removed nodes that are still connected
-	// Overload is not among the Troubles, because etcd's tools take any of those for a failure.
-	Overload base.Overload
-	Term     uint64
-	Updated  time.Time
+	Overload     base.Overload
+	Term         uint64
+	Updated      time.Time
+
+	// Conditions holds only those of the event loop, unless the status comes from Health.
+	Conditions  health.Set
+	Links       health.Links
+	PeerReports []health.Report
 
 	// These are from the machine's Summary.
 	Hash     uint64
@@ -62,14 +65,6 @@ type Status struct {
 
 // Founded reports whether the node belongs to a cluster yet.
 func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
-
-// Warnings returns a copy of the Troubles, followed by a message about any overload.
-func (s *Status) Warnings() []string {
-	if s.Overload.Refused == 0 {
-		return slices.Clone(s.Troubles)
-	}
-	return append(slices.Clip(s.Troubles), s.Overload.Message())
-}
 
 // Reporter maintains the Status, and reports it to the logger, the live feed and the peers. Only
 // the event loop may use it, except that any goroutine may call Status and LeaderChanges.
@@ -87,13 +82,21 @@ type Reporter struct {
 	roster      *peer.Roster
 	storage     *storage.Storage
 
-	leaderChanges atomic.Uint64
+	leaderChanges, replacements atomic.Uint64
+	clockTolerance              atomic.Int64 // a time.Duration
 
 	mu         sync.Mutex // held only while these fields are copied or changed
 	lastStatus Status
 	leadership leadershipNotifier
+	sources    []*Source
 
-	noVoteReason   string     // the last result of notVotingReason that was logged
+	urgentFacts      urgentFacts
+	connections      []wire.PeerStatus // as of the last Report
+	links            linkTracker
+	replacedAt       [paxos.MaxNodes]paxos.Time
+	sawContradiction bool
+
+	noVoteReason   string     // the last sentence of votingCondition that was logged
 	replicationLag lagTracker // of the log behind the peers' logs
 	applyLag       lagTracker // of the state machine behind the log
 	leaderSeenAt   paxos.Time // when a leader was last known
@@ -132,15 +135,15 @@ func (r *Reporter) Configure(era *paxos.Governed) {
 }
 
 // Refresh updates the frequently changing fields of the status. It is called once per turn.
-func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
+func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s, state := &r.lastStatus, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	s.Unhashed = state.Unhashed
 	space := r.storage.Space
-	s.Applied, s.Ready, s.Updated = machine.Applied, ready && !r.peers.Removed(), r.loopTurn.Wall
 	s.Removed = r.peers.Removed()
+	s.Applied, s.Ready, s.Updated = machine.Applied, in.Ready && !s.Removed, r.loopTurn.Wall
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.RefusesWrites()
@@ -153,6 +156,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Role, s.Leader = p.Role(), leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
+		in.Changing = in.Changing || s.From > s.Chosen+1
 		var round uint64
 		if leader != paxos.NoNode {
 			round, r.leaderSeenAt = s.Ballot.Round(), r.loopTurn.Now
@@ -160,12 +164,17 @@ func (r *Reporter) Refresh(machine *apply.Queue, ready, caughtUp bool) {
 		s.Electing = leader == paxos.NoNode && r.expectsLeaderSoon()
 		r.raftTerm.update(p, round, r.storage)
 		s.Term = r.raftTerm.reportedRound
-		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), caughtUp)
+		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), in.CaughtUp)
 		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
 	}
-	r.leadership.update(s)
 	s.Stuck = !r.applyLag.caughtUp
 	s.Behind = !r.replicationLag.caughtUp || s.Stuck
+	if facts := (urgentFacts{in, s.Leader, s.Votes, s.Behind, s.Stuck, s.Stalled, s.Full,
+		s.Removed, r.hashChecker.Diverged()}); facts != r.urgentFacts {
+		r.urgentFacts = facts
+		r.updateConditions()
+	}
+	r.leadership.update(s)
 }
 
 // expectsLeaderSoon reports whether this node has only just lost its leader and is not cut off, as
@@ -182,30 +191,33 @@ func (r *Reporter) expectsLeaderSoon() bool {
 	return false
 }
 
-// Report updates the members and health messages in the status, and returns the new status. It also
+// Report updates the members and conditions in the status, and returns the new status. It also
 // reports the node's state to the logger, the live feed and the peers.
 func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	if r.replica.IsOpen() {
 		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
 			r.replica.Promised().Round())
 	}
-	members, troubles := r.peers.Members(all), r.healthWarnings(all)
+	members := r.peers.Members(all)
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
-	if slices.Contains(troubles, conflictingValuesMessage) &&
-		!slices.Contains(r.lastStatus.Troubles, conflictingValuesMessage) {
-		r.cfg.Logger.Error(conflictingValuesMessage)
+	if !r.sawContradiction && r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
+		r.sawContradiction = true
+		r.cfg.Logger.Error(health.Contradiction.New().String())
 	}
+	r.connections = all
 	overload := r.counters.Refusals.Report(r.loopTurn.Now, r.cfg.Logger)
 	r.mu.Lock()
 	r.lastStatus.Members, r.lastStatus.Overload = members, overload
-	r.lastStatus.Troubles = troubles
+	r.lastStatus.Links, r.lastStatus.PeerReports = r.surveyLinks(all, members), r.peerReports()
 	r.lastStatus.LogBytes = r.storage.Journal.Bytes()
 	r.lastStatus.OtherStores = r.hashChecker.Differing()
 	r.lastStatus.WrongStores = r.hashChecker.Wrong()
 	r.lastStatus.SingleCopies = r.unreplicatedSlotCount()
 	r.lastStatus.Excluded = r.peers.Excluded() & r.peers.Connected()
+	r.updateConditions()
+	r.leadership.update(&r.lastStatus)
 	s := r.lastStatus
 	r.mu.Unlock()
 	r.peers.Announce(all, members)
@@ -213,74 +225,6 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 		_ = r.cfg.Feed.Publish(s.appendJSONLine(nil)) // a line is never empty or too long
 	}
 	return &s
-}
-
-// conflictingValuesMessage is the health message for a nonzero paxos.Contradictions counter.
-const conflictingValuesMessage = "a leader proposed two different values for one slot at the " +
-	"same ballot: its disk has lost durable data, perhaps because an old copy of the data " +
-	"directory was restored; replace that node with `synod member replace`"
-
-// healthWarnings returns the current health messages for operators.
-func (r *Reporter) healthWarnings(all []wire.PeerStatus) (out []string) {
-	if r.peers.Removed() {
-		return []string{base.ErrRemoved.Error()}
-	}
-	if text := r.notVotingReason(); text != "" {
-		out = append(out, text)
-	}
-	if text := r.peers.Outlook(); text != "" {
-		out = append(out, text)
-	}
-	if text := r.storage.Space.Trouble(); text != "" {
-		out = append(out, text)
-	}
-	if text := r.storage.Snapshots.Trouble(); text != "" {
-		out = append(out, text)
-	}
-	if text := r.storage.Exports.Trouble(); text != "" {
-		out = append(out, text)
-	}
-	if text := r.storage.Repair.Trouble(); text != "" {
-		out = append(out, text)
-	}
-	// Every node is briefly behind after it starts, so report only a lag that persists.
-	if r.replica.LiveLeader() != paxos.NoNode && r.loopTurn.Now-r.replicationLag.caughtUpAt >
-		r.replicationLag.scaleByElectionTimeout(maxHealthyLag) {
-		out = append(out, replicationLagMessage)
-	}
-	// Some commands wait for the disk before they are applied. The machine is not to blame then.
-	if space := r.storage.Space; r.lastStatus.Stuck && !space.Stalled() && !space.Full() {
-		out = append(out, stateMachineStuckMessage)
-	}
-	if text := r.peers.WitnessTrouble(); text != "" {
-		out = append(out, text)
-	}
-	if r.unreplicatedSlotCount() > 0 {
-		out = append(out, "acknowledged writes may be on this disk alone: the other machine lacks "+
-			"them, and the witness no longer has them. Bring that machine back, or save a snapshot")
-	}
-	for _, id := range r.peers.Unlocated() {
-		out = append(out, "node "+strconv.Itoa(int(id))+": no address is known; add it to the "+
-			"peer list (--peers or Config.Peers)")
-	}
-	if r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
-		out = append(out, conflictingValuesMessage)
-	}
-	if r.roster.LacksMajority() {
-		// The refused nodes are a majority, so they may have elected a leader among themselves.
-		out = append(out, "most voters have lost records that this node has: stop all nodes "+
-			"before you empty any data directory, and rebuild the cluster from this one (for the "+
-			"key-value store, with `synod restore --survivor`)")
-	}
-	out = append(out, r.hashChecker.Troubles()...)
-	for i := range all {
-		// Report a peer that refuses the handshake, because an operator has to fix that. A failed
-		// TCP connection only means that the peer is down.
-		if p := &all[i]; p.Refused {
-			out = append(out, "node "+strconv.Itoa(int(p.Node))+": "+p.Why)
-		}
-	}
-	return out
 }
 
 func (r *Reporter) unreplicatedSlotCount() paxos.Slot {

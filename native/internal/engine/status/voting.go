@@ -1,61 +1,61 @@
 package status
 
 import (
-	"fmt"
 	"strconv"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/notice"
 )
 
-// notVotingReason returns a health message that explains why this node does not vote, or "" if it
-// votes.
-func (r *Reporter) notVotingReason() string {
+// votingCondition explains why this node does not vote. It returns no condition if it votes.
+func (r *Reporter) votingCondition() health.Condition {
 	p := r.replica
 	switch {
 	case r.peers.Duplicate() != "":
-		return "inactive: this data directory is a copy, or was copied, and the other one is in " +
-			"use: stop this process and remove " + r.cfg.Dir + " (" + r.peers.Duplicate() + ")"
-	case r.storage.Repair.Salvaging():
-		return "" // the repair reports its own health message
+		return health.Duplicate.New().Advising("stop this process and remove %s (%s)", r.cfg.Dir,
+			r.peers.Duplicate())
+	case r.storage.Repair.Salvaging(), p.IsOpen() && p.Votes(): // a repair has its own condition
+		return health.Condition{}
 	case !p.IsOpen() && r.cfg.Join:
-		return "not joined yet: no member of the cluster has connected"
+		return health.NotJoined.New()
 	case !p.IsOpen():
-		return "the cluster is not bootstrapped yet: not all peers have connected"
-	case p.Votes():
-		return ""
+		return health.NotBootstrapped.New()
 	}
-	era, own := p.Era(), p.Node()
-	named := era.Members.Disk(own)
-	switch {
+	era := p.Era()
+	switch named := era.Members.Disk(p.Node()); {
 	case named == r.diskID: // the configuration is chosen, but not in effect yet
-		return fmt.Sprintf("learner: this disk votes from slot %d on", era.From)
+		return health.Learner.Saying("learner: this disk votes from slot %d on",
+			era.From).Advising("wait")
+	case named == paxos.DiskID{} && p.Life() != 0:
+		return health.Learner.Saying("learner: this disk no longer votes, because it is not in "+
+			"the configuration of era %d", era.Era)
+	case named == paxos.DiskID{}:
+		return health.Learner.New()
 	case p.Life() != 0:
-		return fmt.Sprintf("learner: this disk no longer votes, because it is not in the "+
-			"configuration of era %d", era.Era)
-	case r.peers.Outlook() != "": // it changes often, so healthWarnings reports it separately
-		return fmt.Sprintf("learner: another disk of node %d votes; this one is new", own)
-	case named != paxos.DiskID{}:
-		return fmt.Sprintf("learner: another disk of node %d votes; this one was wiped or "+
-			"replaced, and cannot vote until you run `synod member replace %d`", own, own)
+		return health.DiskReturned.New()
+	case r.peers.Outlook() != "" && p.LiveLeader() != paxos.NoNode:
+		return health.AwaitingVote.Saying("%s", r.peers.Outlook())
 	}
-	return fmt.Sprintf("learner: no configuration names this disk; run `synod member add %d` to "+
-		"make it a voter", own)
+	return health.NewDisk.New()
 }
 
 // LogVoterStatus logs whether this node votes, and if not, why. It logs only when that has changed.
 func (r *Reporter) LogVoterStatus() {
-	text := r.notVotingReason()
-	if text == r.noVoteReason {
+	c := r.votingCondition()
+	if c.Name == health.AwaitingVote { // the outlook changes often, and is logged separately
+		c = health.NewDisk.New()
+	}
+	if c.What == r.noVoteReason {
 		return
 	}
-	r.noVoteReason = text
-	if text == "" {
+	if r.noVoteReason = c.What; c.What == "" {
 		notice.Log(r.cfg.Logger, "this node is a voter now")
 		return
 	}
-	r.cfg.Logger.Warn(text)
+	// The remedy depends on the state of the cluster, which a starting node does not know yet.
+	r.cfg.Logger.Warn(c.What + "; `synod status` and /healthz say what to do")
 }
 
 // VotersText lists the voters. A disk's incarnation number follows the node number unless it is 1:

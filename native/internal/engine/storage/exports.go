@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // transferIdleTime is the time without a request after which a transfer counts as over.
@@ -60,12 +61,13 @@ func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error))
 	k.requests = append(k.requests, exportRequest{k.storage.applyQueue.Applied, done})
 }
 
-// Trouble returns the health message for a recent failure, or "".
-func (k *Exports) Trouble() string {
+// Condition describes a recent failure, if there was one.
+func (k *Exports) Condition() health.Condition {
 	if k.lastErr == nil || !k.writingFile && k.storage.loopTurn.Now > k.retryAt+transferIdleTime {
-		return ""
+		return health.Condition{}
 	}
-	return "a snapshot for a peer or a backup could not be written: " + k.lastErr.Error()
+	return health.SnapshotFailed.Saying("a snapshot for a peer or a backup could not be "+
+		"written: %v", k.lastErr)
 }
 
 // newestSnapshotCoveringSlot returns the newest file if it is intact and covers the given slot, and
@@ -200,7 +202,7 @@ func (k *Exports) onSnapshotWritten(began paxos.Time, err error) {
 	now := k.storage.loopTurn.Now
 	k.backoff = snapshot.NextRetryPause(k.backoff, time.Duration(now-began))
 	k.retryAt = now + paxos.Time(k.backoff)
-	k.storage.cfg.Logger.Error(k.Trouble())
+	k.storage.cfg.Logger.Error(k.Condition().String())
 	for _, l := range k.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}

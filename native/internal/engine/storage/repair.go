@@ -10,27 +10,8 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/health"
 )
-
-// runtimeFileRepairWarning is the health message of a running node that has found damage.
-const runtimeFileRepairWarning = "a file is damaged, and is being replaced from memory: " +
-	"do not restart this node until that is done"
-
-// blockedRepairWarning replaces it after a failed write. The message about that has the advice.
-const blockedRepairWarning = "a file may be damaged, and cannot be replaced before a restart"
-
-// lostVotesWarning is the health message of a node that has started without some of its votes.
-const lostVotesWarning = "a file is damaged, and this node has lost recent votes, which its " +
-	"peers will make up for. If this persists although all nodes are up, no node has those " +
-	"votes: stop the cluster, and run `synod restore --survivor` on the directory with the " +
-	"most data"
-
-// startupFileRepairWarning is the health message of a node that has found damage at startup.
-const startupFileRepairWarning = "a file is damaged, and this node does not vote until it has " +
-	"fetched the lost data from its peers. If this persists although a majority of the other " +
-	"nodes is up, move the directory away, start the node with an empty one, and run " +
-	"`synod member replace`. If no peer has the data, stop the cluster and run " +
-	"`synod restore --survivor`"
 
 // readWarningInterval is the least time between two messages about read errors that are not damage.
 const readWarningInterval = paxos.Time(30 * time.Second)
@@ -172,23 +153,24 @@ func (k *Repair) reportDamage(damage error) {
 	k.storage.restartCheck.restarting = false
 	k.Found.Add(1)
 	k.Active.Store(true)
-	k.storage.cfg.Logger.Error(k.Trouble(), "dir", k.storage.cfg.Dir,
+	k.storage.cfg.Logger.Error(k.Condition().String(), "dir", k.storage.cfg.Dir,
 		"err", snapshot.DescribeDamage(damage))
 }
 
-// Trouble returns the health message for a repair in progress, or "".
-func (k *Repair) Trouble() string {
+// Condition describes the repair in progress, if there is one.
+func (k *Repair) Condition() health.Condition {
 	switch {
 	case k.salvaging:
-		return startupFileRepairWarning
+		return health.Salvaging.New().At(k.storage.cfg.Node, false)
 	case k.Active.Load() && k.storage.applyQueue.Applied < k.votesLostUpTo:
-		return lostVotesWarning
+		return health.LostVotes.New()
 	case k.Active.Load() && k.storage.Journal.failure.Load() != nil:
-		return blockedRepairWarning
+		return health.FileDamaged.Saying("a file may be damaged, and cannot be replaced before " +
+			"a restart").Advising("follow the advice about the failed write")
 	case k.Active.Load():
-		return runtimeFileRepairWarning
+		return health.FileDamaged.New()
 	}
-	return ""
+	return health.Condition{}
 }
 
 // AwaitedSlot returns the slot that must be chosen before the repair can end, or 0. An old segment

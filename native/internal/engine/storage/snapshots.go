@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // snapshotPruneInterval is the pause between two attempts to remove all snapshots but the newest
@@ -32,7 +33,6 @@ type Snapshots struct {
 	writing            bool       // a snapshot is being frozen, written or verified
 	unhandledErr       error      // the error of the snapshot that has just ended
 	lastWriteFailed    bool       // the last attempt to write a snapshot failed
-	healthWarning      string     // the health message about that attempt
 	diskWasFull        bool       // the last snapshot failed for lack of space
 	pausedUntil        paxos.Time // no snapshot is started before this time
 	startedAt          paxos.Time // when the last job began
@@ -57,6 +57,8 @@ type Snapshots struct {
 	// The remaining fields belong to the background job while it runs.
 	stateToWrite *snapshot.State // nil if the job only removes the older snapshot
 	err          error
+
+	condition health.Condition // why the last attempt failed
 }
 
 func newSnapshots(s *Storage, stopped <-chan struct{}) *Snapshots {
@@ -186,7 +188,7 @@ func (k *Snapshots) isDue() bool {
 	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
 	if !s.Space.Tight() {
 		// Try again even if the log does not grow, so that the trouble ends with its cause.
-		if k.healthWarning != "" && s.loopTurn.Now >= k.pausedUntil+k.retryDelay {
+		if k.condition.Name != "" && s.loopTurn.Now >= k.pausedUntil+k.retryDelay {
 			return true
 		}
 		// Also write a snapshot if the last one is far larger than the current state, as after many
@@ -265,7 +267,7 @@ func (k *Snapshots) onFileWritten() error {
 
 // recordWriteResult records the outcome of an attempt to write a snapshot.
 func (k *Snapshots) recordWriteResult(err error) {
-	k.lastWriteFailed, k.healthWarning = err != nil, ""
+	k.lastWriteFailed, k.condition = err != nil, health.Condition{}
 	if err == nil {
 		k.Written.Add(1)
 		return
@@ -276,16 +278,16 @@ func (k *Snapshots) recordWriteResult(err error) {
 		k.retryDelay = min(10*(k.storage.loopTurn.Now-k.startedAt), snapshotRetryDelay)
 	}
 	if !disk.Full(err) || !k.storage.Space.Tight() { // otherwise Space reports the full disk
-		k.healthWarning = "a snapshot could not be written, so the log keeps growing: " +
-			err.Error()
+		k.condition = health.SnapshotFailed.Saying("a snapshot could not be written, so the log "+
+			"keeps growing: %v", err)
 	}
 }
 
 // isDiskFault reports whether a system call has failed for a reason other than a lack of space.
 func isDiskFault(err error) bool { return errors.As(err, new(syscall.Errno)) && !disk.Full(err) }
 
-// Trouble returns a health message if the last snapshot failed, and otherwise "".
-func (k *Snapshots) Trouble() string { return k.healthWarning }
+// Condition describes the failure of the last snapshot, if it failed.
+func (k *Snapshots) Condition() health.Condition { return k.condition }
 
 // A logRewriteRequest is a request to remove all files that are older than the current state.
 type logRewriteRequest struct {

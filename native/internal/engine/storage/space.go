@@ -1,22 +1,18 @@
 package storage
 
 import (
-	"fmt"
 	"math"
 	"sync/atomic"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // spaceCheckInterval is the time between two measurements of the free space. Heavy writing triggers
 // a measurement sooner.
 const spaceCheckInterval = 100 * paxos.Time(time.Millisecond)
-
-// FullText is the health message of a node whose log is waiting for free space.
-const FullText = "the disk is full: this node cannot write its log or vote; free some space, and " +
-	"it will resume automatically"
 
 // Space monitors free disk space, and reserves enough for a snapshot of the current state and one
 // more log segment. Without a snapshot, neither the log nor deleted data can be removed, so clients
@@ -36,7 +32,7 @@ type Space struct {
 	logBytesAtLastCheck int64 // Journal.appendedBytes at the last measurement
 	wasLow              bool  // the last measurement found too little space
 	shortfallBytes      int64 // the number of bytes that are missing
-	healthChanged       bool  // the result of Trouble has changed since the last call of Changed
+	healthChanged       bool  // the result of Conditions has changed since Changed was called
 
 	fullSince             paxos.Time // since when the log waits for space; 0 if it does not
 	diskStalled           bool
@@ -108,29 +104,34 @@ func (k *Space) Metric() float64 {
 	return 0
 }
 
-// Changed reports whether Trouble has changed since the last call.
+// Changed reports whether Conditions has changed since the last call.
 func (k *Space) Changed() (changed bool) {
 	changed, k.healthChanged = k.healthChanged, false
 	return changed
 }
 
-// Trouble returns the health message for a disk problem, or "".
-func (k *Space) Trouble() string {
+// Conditions returns the problems of the disk.
+func (k *Space) Conditions() (set health.Set) {
 	switch err := k.storage.Unwritable(); {
 	case k.storage.directoryVanished.Load():
-		return unwritableWarning(errDirectoryVanished, vanishedAdvice)
+		set.Add(unwritableWarning(errDirectoryVanished, vanishedAdvice))
 	case err != nil:
-		return unwritableWarning(err, k.storage.restartCheck.advice)
-	case k.diskStalled:
-		return k.writeStallWarning()
+		set.Add(unwritableWarning(err, k.storage.restartCheck.advice))
 	case k.diskFull.Load():
-		return FullText
+		set.Add(health.DiskFull.New())
 	case k.refusesWrites.Load() && k.hasSpaceLimiter():
-		return k.writesRefusedWarning()
+		set.Add(k.writesRefusedWarning())
 	case k.belowReserve.Load():
-		return k.lowDiskSpaceWarning()
+		set.Add(k.lowDiskSpaceWarning())
 	}
-	return ""
+	// If every node failed its probes, clients could reach none of them to delete keys.
+	if k.RefusesWrites() && set.Fails(health.Writes) {
+		set[0].Name = health.NeededDiskFull
+	}
+	if k.diskStalled {
+		set.Add(k.writeStallWarning())
+	}
+	return set
 }
 
 // hasSpaceLimiter reports whether the state machine refuses any commands for lack of space.
@@ -148,7 +149,7 @@ func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
 		return
 	}
 	if refuses {
-		k.storage.cfg.Logger.Warn(k.writesRefusedWarning())
+		k.storage.cfg.Logger.Warn(k.writesRefusedWarning().String())
 	} else {
 		k.storage.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
 	}
@@ -256,7 +257,7 @@ func (k *Space) updateDiskFullFlag() {
 	k.diskFull.Store(long)
 	k.healthChanged, k.measureAt = true, 0
 	if long {
-		s.cfg.Logger.Error(FullText, "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(health.DiskFull.New().String(), "dir", s.cfg.Dir)
 	} else {
 		s.cfg.Logger.Warn("the disk has space for the log again", "dir", s.cfg.Dir)
 	}
@@ -267,9 +268,9 @@ func (k *Space) writeStallTimeout() time.Duration {
 	return max(2*time.Second, 2*k.storage.cfg.Election)
 }
 
-func (k *Space) writeStallWarning() string {
-	return fmt.Sprintf("the disk has stalled: a write to the log has taken more than %v, and this "+
-		"node cannot vote until it ends; check the disk", k.writeStallTimeout())
+func (k *Space) writeStallWarning() health.Condition {
+	return health.DiskStalled.Saying("the disk has stalled: a write to the log has taken more "+
+		"than %v, and this node cannot vote until it ends", k.writeStallTimeout())
 }
 
 func (k *Space) updateWriteStallFlag() {
@@ -283,7 +284,7 @@ func (k *Space) updateWriteStallFlag() {
 	}
 	k.diskStalled, k.healthChanged = stalled, true
 	if stalled {
-		s.cfg.Logger.Error(k.writeStallWarning(), "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(k.writeStallWarning().String(), "dir", s.cfg.Dir)
 	} else {
 		s.cfg.Logger.Warn("the disk is responding again", "dir", s.cfg.Dir)
 	}
@@ -295,18 +296,18 @@ func (k *Space) setLowDiskSpaceFlag(lacks bool) {
 	}
 	k.healthChanged = true
 	if c := k.storage.cfg; lacks {
-		c.Logger.Warn(k.lowDiskSpaceWarning(), "dir", c.Dir)
+		c.Logger.Warn(k.lowDiskSpaceWarning().String(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
-func (k *Space) lowDiskSpaceWarning() string {
-	return fmt.Sprintf("the disk is nearly full: free %d MiB, or this node will soon be unable "+
+func (k *Space) lowDiskSpaceWarning() health.Condition {
+	return health.DiskNearlyFull.New().Advising("free %d MiB, or this node will soon be unable "+
 		"to vote", k.shortfallBytes>>20+1)
 }
 
-func (k *Space) writesRefusedWarning() string {
-	return "too few voters have disk space, so writes that add data are refused: free space on " +
-		"node " + base.NodesText(k.votersLowOnSpace) + ", or delete keys and compact"
+func (k *Space) writesRefusedWarning() health.Condition {
+	return health.ClusterOutOfSpace.New().Advising("free space on node %s, or delete keys and "+
+		"compact", base.NodesText(k.votersLowOnSpace))
 }

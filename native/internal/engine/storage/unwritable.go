@@ -3,7 +3,8 @@ package storage
 import (
 	"cmp"
 	"errors"
-	"fmt"
+
+	"github.com/synodlab/synod/native/internal/health"
 )
 
 // This file handles a node that cannot write its log, for a reason other than a lack of space. Its
@@ -15,13 +16,13 @@ import (
 const (
 	backupAdvice = "Unless other nodes are healthy, save its data with " +
 		"`synod backup --allow-stale` before you stop it"
-	vanishedAdvice = "It resumes if you put the same directory back. " + backupAdvice
-	waitAdvice     = "Check the disk. Once it works, the node needs a restart, which " +
+	vanishedAdvice = "it resumes if you put the same directory back. " + backupAdvice
+	waitAdvice     = "check the disk. Once it works, the node needs a restart, which " +
 		"`synod serve` does by itself. " + backupAdvice
-	damageAdvice = "A file is damaged or missing (%s), so the node does not restart by itself. " +
+	damageAdvice = "a file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
-	duplicateAdvice = "Do not restart it, because another process uses a copy of its directory"
-	restartAdvice   = "The disk works again and holds all acknowledged data, so it is safe to " +
+	duplicateAdvice = "do not restart it, because another process uses a copy of its directory"
+	restartAdvice   = "the disk works again and holds all acknowledged data, so it is safe to " +
 		"restart the node, which `synod serve` does by itself"
 )
 
@@ -40,9 +41,10 @@ func (s *Storage) Unwritable() error {
 var errDirectoryVanished = errors.New("the data directory has been deleted, moved, replaced or " +
 	"unmounted")
 
-// unwritableWarning returns the health message for an error from Unwritable.
-func unwritableWarning(err error, advice string) string {
-	return fmt.Sprintf("this node cannot write its log, and does not vote: %v. %s", err, advice)
+// unwritableWarning returns the condition for an error from Unwritable.
+func unwritableWarning(err error, advice string) health.Condition {
+	return health.DiskUnwritable.Saying("this node cannot write its log, and does not vote: %v",
+		err).Advising("%s", advice)
 }
 
 // stopWriting makes the journal give up after an error. It never tries again, because only a
@@ -50,7 +52,7 @@ func unwritableWarning(err error, advice string) string {
 func (j *Journal) stopWriting(err error) {
 	if err != nil && j.failure.CompareAndSwap(nil, &err) {
 		j.diskFull = false
-		j.cfg.Logger.Error(unwritableWarning(err, waitAdvice), "dir", j.cfg.Dir)
+		j.cfg.Logger.Error(unwritableWarning(err, waitAdvice).String(), "dir", j.cfg.Dir)
 	}
 }
 
@@ -101,7 +103,7 @@ func (c *directoryCheck) finish() {
 	if c.present {
 		s.cfg.Logger.Warn("the data directory is back", "dir", s.cfg.Dir)
 	} else {
-		s.cfg.Logger.Error(unwritableWarning(errDirectoryVanished, vanishedAdvice),
+		s.cfg.Logger.Error(unwritableWarning(errDirectoryVanished, vanishedAdvice).String(),
 			"dir", s.cfg.Dir, "err", cmp.Or(c.err, errDirectoryVanished))
 	}
 }

@@ -2,7 +2,13 @@ package admin
 
 import (
 	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,81 +16,137 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/peer"
 )
 
-// healthyStatus returns the status of three healthy nodes, with node 2 as the leader.
-func healthyStatus() *clusterStatus {
-	s := &clusterStatus{Leader: 2, Era: 1}
-	for i := range uint8(3) {
-		behind := int64(i)
-		s.Nodes = append(s.Nodes, nodeStatus{
-			MemberLine: adminapi.MemberLine{Node: i + 1, Role: "voter", Life: 1, Up: true,
-				Behind: &behind},
-			Self: &adminapi.NodeState{Node: i + 1, Version: "v1", Ready: true, Bytes: 3 << 20,
-				Quota: 1 << 30, Revision: 7},
-		})
+type answer = adminapi.MemberAnswer
+
+// healthySurvey returns the answers of three healthy nodes of release 0.5, of which node 2 leads.
+// Package health tests the reports of later releases.
+func healthySurvey() *survey {
+	s := &survey{answers: map[uint8]*answer{}, errs: map[uint8]error{}}
+	for id := uint8(1); id <= 3; id++ {
+		a := &answer{Era: 1, From: 1, Prepare: 2, Accept: 2, Leader: 2,
+			Self: &adminapi.NodeState{Node: id, Version: "v1", Ready: true, Bytes: 3 << 20,
+				Quota: 1 << 30, Chosen: 7, Applied: 7}}
+		for m := uint8(1); m <= 3; m++ {
+			a.Members = append(a.Members, adminapi.MemberLine{Node: m, Role: "voter", Life: 1,
+				Up: true, Disk: fmt.Sprint("disk", m), Behind: new(int64)})
+		}
+		s.answers[id] = a
 	}
+	s.first = s.answers[1]
 	return s
 }
 
-func TestClusterStatusListsProblemsWithTheirRemedies(t *testing.T) {
-	for name, c := range map[string]struct {
-		change          func(*clusterStatus)
-		problem, remedy string
-		healthy         bool
-	}{
-		"healthy": {func(*clusterStatus) {}, "healthy: node 2 leads\n", "3.0 MiB", true},
-		"down": {func(s *clusterStatus) { s.Nodes[2].Up = false }, "node 3: down",
-			"synod member replace 3", false},
-		"still a quorum": {func(s *clusterStatus) { s.Nodes[2].Up = false },
-			"NOT healthy: node 2 leads, and 2 of 3 voters are up", "start it", false},
-		"a new disk": {func(s *clusterStatus) {
-			fresh := s.Nodes[2]
-			fresh.Role, fresh.Disk, s.Nodes[2].Up = "learner", "0a1b2c3d", false
-			s.Nodes = append(s.Nodes, fresh)
-		}, "node 3: has a new disk", "-> run: synod member replace 3", false},
-		"no node ever leads": {func(s *clusterStatus) { s.Leader, s.Nodes[0].Up = 0, false },
-			"no leader is known", "2 of 3 voters are up; start", false},
-		"not bootstrapped": {func(s *clusterStatus) {
-			s.Era, s.Leader, s.Nodes[1].Up = 0, 0, false
-			s.Nodes[0].Self.Troubles = []string{"the cluster is not bootstrapped yet"}
-		}, "node 1: the cluster is not bootstrapped yet", "peer addresses", false},
-		"full": {func(s *clusterStatus) { s.Nodes[1].Self.QuotaUsed = 900 << 20 },
-			"node 2: the store uses 87 % of its quota", "900.0 MiB", false},
-		"full of small keys in 0.4": {func(s *clusterStatus) { s.Nodes[1].Self.Keys = 6 << 20 },
-			"node 2: the store uses 88 % of its quota", "compact", false},
-		"alarm": {func(s *clusterStatus) {
-			for i := range s.Nodes {
-				s.Nodes[i].Self.Alarms = []string{"NOSPACE"}
-			}
-		}, "alarm NOSPACE: writes are refused", "etcdctl alarm disarm", false},
-		"behind": {func(s *clusterStatus) { *s.Nodes[0].Behind = 1e6 },
-			"node 1: 1000000 slots behind", "its disk", false},
-		"not reached from here": {func(s *clusterStatus) {
-			s.Nodes[0].Self, s.Nodes[0].Error = nil, "timeout"
-		}, "node 1: up, but unreachable from here: timeout", "--advertise-client", true},
-		"an upgrade in progress": {func(s *clusterStatus) { s.Nodes[0].Self.Version = "v2" },
-			"different versions", "finish the upgrade", true},
-		"an older node": {func(s *clusterStatus) { s.Nodes[0].Self = nil }, "an older version",
-			"healthy", true},
-	} {
-		s := healthyStatus()
-		c.change(s)
-		s.diagnose()
-		require.Equal(t, c.healthy, s.Healthy, name)
-		var out bytes.Buffer
-		s.print(&out)
-		require.Contains(t, out.String(), c.problem, name)
-		require.Contains(t, out.String(), c.remedy, name)
-		require.Equal(t, 1, bytes.Count(out.Bytes(), []byte(c.problem)), "%s: once", name)
-		require.Equal(t, c.healthy, bytes.HasPrefix(out.Bytes(), []byte("healthy")), name)
+func atAll(change func(*answer)) func(*survey) {
+	return func(s *survey) {
+		for _, a := range s.answers {
+			change(a)
+		}
 	}
 }
 
-func TestStatusSuggestsNoCommandIfTheVoteReturnsByItself(t *testing.T) {
-	s := healthyStatus()
-	s.Nodes[2].Self.Troubles = []string{peer.OutlookPrefix + " by about noon"}
-	fresh := s.Nodes[2]
-	fresh.Role, fresh.Disk, s.Nodes[2].Up = "learner", "0a1b2c3d", false
-	s.Nodes = append(s.Nodes, fresh)
-	s.diagnose()
-	require.Equal(t, []healthFinding{{Node: 3, What: fresh.Self.Troubles[0]}}, s.Problems)
+func (s *survey) hideNode3() {
+	delete(s.answers, 3)
+	s.errs[3] = errors.New("timeout")
+}
+
+func (s *survey) stopNode3() {
+	s.hideNode3()
+	atAll(func(a *answer) { a.Members[2].Up = false })(s)
+}
+
+var wipeNode3 = atAll(func(a *answer) {
+	a.Members[2].Up = false
+	a.Members = append(a.Members,
+		adminapi.MemberLine{Node: 3, Role: "learner", Disk: "new", Up: true})
+})
+
+func TestStatusOfOlderNodesListsProblemsWithTheirRemedies(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*survey)
+		problems string
+		text     string
+		survives int
+	}{
+		"healthy": {func(*survey) {}, "", "healthy: node 2 leads\nthe cluster survives 1 more", 1},
+		"down":    {(*survey).stopNode3, "node_down", "leads, and 2 of 3 voters are up", 0},
+		"hidden":  {(*survey).hideNode3, "", "node 3: up, but unreachable from here: timeout", 0},
+		"wiped":   {wipeNode3, "new_disk", "synod member replace 3", 0},
+		"wiped, with automatic replacement": {func(s *survey) {
+			wipeNode3(s)
+			s.answers[3].Self.Troubles = []string{peer.OutlookPrefix + " by about noon"}
+		}, "awaiting_vote", "by about noon", 0},
+		"no leader": {atAll(func(a *answer) { a.Leader = 0 }), "no_leader", "enough voters", 0},
+		"a link": {func(s *survey) { s.answers[2].Members[2].Up = false }, "link_broken",
+			"from node 2 to node 3", 0},
+		"a trouble": {func(s *survey) { s.answers[3].Self.Troubles = []string{"lost votes"} },
+			"older_trouble", "node 3: lost votes", 0},
+		"full": {func(s *survey) { s.answers[2].Self.QuotaUsed = 900 << 20 }, "store_nearly_full",
+			"node 2: the store uses 87 % of its quota", 1},
+		"full of small keys in 0.4": {func(s *survey) { s.answers[2].Self.Keys = 6 << 20 },
+			"store_nearly_full", "88 %", 1},
+		"alarm": {atAll(func(a *answer) { a.Self.Alarms = []string{"NOSPACE"} }), "alarm_nospace",
+			"synod ctl alarm disarm", 1},
+		"behind": {atAll(func(a *answer) { *a.Members[0].Behind = 1e6 }), "far_behind",
+			"node 1: 1000000 slots behind", 0},
+		"an upgrade":       {func(s *survey) { s.first.Self.Version = "v2" }, "", "finish", 1},
+		"release 0.1":      {func(s *survey) { s.answers[3].Self = nil }, "", "older", 0},
+		"a change":         {atAll(func(a *answer) { a.From = 1000 }), "", "in progress", 0},
+		"flexible quorums": {atAll(func(a *answer) { a.Prepare, a.Accept = 3, 1 }), "", "", 0},
+		"a missed change":  {func(s *survey) { s.answers[2].Era, s.first.Era = 2, 2 }, "", "", 0},
+		"another cluster at an address": {func(s *survey) {
+			stranger := s.answers[3]
+			s.stopNode3()
+			stranger.Era, stranger.Leader, stranger.Members[2].Disk = 9, 3, "other"
+			s.answers[3], s.errs = stranger, nil
+		}, "wrong_cluster", "NOT healthy: node 2 leads", 0},
+	} {
+		s := healthySurvey()
+		c.change(s)
+		status, problems := s.status(), ""
+		for _, p := range status.Problems {
+			problems += string(p.Name)
+		}
+		var out bytes.Buffer
+		status.print(&out)
+		require.Equal(t, c.problems, problems, name)
+		require.Equal(t, c.problems == "", status.Healthy, name)
+		require.Equal(t, c.survives, status.Survives, name)
+		require.Contains(t, out.String(), c.text, name)
+	}
+}
+
+func TestCanStopWaitsForAnAnswerThatHolds(t *testing.T) {
+	const never = time.Hour
+	for name, c := range map[string]struct {
+		fault       func(*survey)
+		from, until time.Duration
+		takes       time.Duration
+	}{
+		"healthy":            {takes: olderConfirmationTime},
+		"a node returns":     {(*survey).stopNode3, 0, time.Minute, 68 * time.Second},
+		"a fault shows late": {(*survey).stopNode3, 5 * time.Second, never, never},
+		"no answer":          {(*survey).hideNode3, 0, never, never},
+		"a new disk":         {wipeNode3, 0, never, never},
+		"an unreported lag":  {func(s *survey) { s.answers[3].Self.Applied = 6 }, 0, never, never},
+		"a witness": {func(s *survey) {
+			delete(s.answers, 3)
+			atAll(func(a *answer) { a.Members[2].Witness = true })(s)
+		}, 0, never, witnessConfirmationTime},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			began := time.Now()
+			ask := func(context.Context) (*survey, error) {
+				s := healthySurvey()
+				if now := time.Since(began); now >= c.from && now < c.until {
+					c.fault(s)
+				}
+				return s, nil
+			}
+			took := never
+			if awaitStoppable(t.Context(), 1, 5*time.Minute, ask, io.Discard) == nil {
+				took = time.Since(began)
+			}
+			require.Equal(t, c.takes, took, name)
+		})
+	}
 }

@@ -108,14 +108,14 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 			return cli.Failed(err)
 		}
 	}
-	report := TraceReport{Missing: []healthFinding{},
+	report := TraceReport{Missing: []missingNode{},
 		File: cmp.Or(f.outputFile, time.Now().UTC().Format("trace-20060102-150405.jsonl"))}
 	var found []*recordingSource
 	var reasons error
 	for _, n := range slices.Sorted(maps.Keys(origins)) {
 		if o := origins[n]; o.err != nil {
 			report.Missing = append(report.Missing,
-				healthFinding{n, o.err.Error(), "pass its data " +
+				missingNode{n, o.err.Error(), "pass its data " +
 					"directory or a copy of it: synod trace --endpoint " + f.endpoint + " DIR"})
 			reasons = errors.Join(reasons, fmt.Errorf("node %d: %w", n, o.err))
 		} else {
@@ -146,7 +146,7 @@ func (f *traceFlags) fetchRecordings(ctx context.Context,
 	if err := f.chooseEndpoint(ctx); err != nil {
 		return err
 	}
-	first, err := f.queryNode(ctx, f.endpoint)
+	first, err := f.queryNode(ctx, f.endpoint, statusTimeout)
 	if err != nil {
 		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",
 			f.endpoint, errorWithHint(err))

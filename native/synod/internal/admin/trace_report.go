@@ -19,7 +19,7 @@ type TraceReport struct {
 	Began      time.Time          `json:"began"`   // time 0 of the trace
 	Skipped    int                `json:"skipped"` // lines that are damaged or over the limit
 	Nodes      []nodeTraceSummary `json:"nodes"`
-	Missing    []healthFinding    `json:"missing"`
+	Missing    []missingNode      `json:"missing"`
 	Link       string             `json:"link"` // "" if there are no events
 	LinkEvents int                `json:"link_events"`
 	LinkLacks  int                `json:"link_lacks"` // election and fault events not in the link
@@ -112,4 +112,11 @@ func (r *TraceReport) Print(out io.Writer) {
 	}
 	fmt.Fprintf(out, "\nDrop any of these files on the web page to view it.\n"+
 		"This link contains %s:\n%s\n", holds, r.Link)
+}
+
+// missingNode says why a node's recording is missing, and how to get it.
+type missingNode struct {
+	Node uint8  `json:"node,omitempty"`
+	What string `json:"what"`
+	Do   string `json:"do,omitempty"`
 }

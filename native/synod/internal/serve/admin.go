@@ -49,20 +49,19 @@ func adminHandler(name string) grpc.MethodHandler {
 type adminBackend struct{ *node.Node }
 
 func (n adminBackend) View() adminapi.View {
-	s := n.Status()
-	self := adminapi.NodeState{Node: uint8(s.Node), Ready: s.Ready, Chosen: uint64(s.Chosen),
-		Applied: uint64(s.Applied), Revision: s.Store.Revision, Compacted: s.Store.CompactRevision,
-		Keys: s.Store.Keys, Bytes: s.Store.Bytes, Quota: s.Quota, Troubles: s.Troubles,
-		ElectionMS: n.ElectionTimeout().Milliseconds(), Level: s.Level, MaxLevel: kv.Level,
-		QuotaUsed: node.QuotaNeeded(s.Store), Overload: engine.Of(n.Node).Status().Overload}
+	s, view := n.Status(), adminapi.Engine{Node: engine.Of(n.Node)}.View()
+	self := &view.Self
+	self.NoStore, self.Revision, self.Compacted = false, s.Store.Revision, s.Store.CompactRevision
+	self.Keys, self.Bytes = s.Store.Keys, s.Store.Bytes
+	self.Level, self.MaxLevel = s.Level, kv.Level
+	self.Quota, self.QuotaUsed = s.Quota, node.QuotaNeeded(s.Store)
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}
 	if s.Store.Alarms.Corrupt != 0 {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
-	return adminapi.View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
-		Leader: s.Leader, Members: s.Members, Self: self}
+	return view
 }
 
 func (n adminBackend) Change(ctx context.Context, c member.Change,

@@ -1,13 +1,13 @@
 package serve
 
 import (
-	"fmt"
 	"log/slog"
 	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/socket"
 )
 
@@ -46,18 +46,18 @@ func newConnectionLimits(files int, log *slog.Logger) *connectionLimits {
 
 func (c *connectionLimits) logLimitReached() {
 	minute := time.Now().Unix() / 60
-	if err := c.checkClientLimit(); err != nil && c.warnedAt.Swap(minute) != minute {
-		c.log.Error(err.Error())
+	if full := c.condition(); full.Name != "" && c.warnedAt.Swap(minute) != minute {
+		c.log.Error(full.String())
 	}
 }
 
-// checkClientLimit returns an error while the limit on client connections is reached.
-func (c *connectionLimits) checkClientLimit() error {
+// condition returns a condition while the limit on client connections is reached.
+func (c *connectionLimits) condition() health.Condition {
 	if open, most := c.clients.Count(); open == most {
-		return fmt.Errorf("all %d client connections are in use, and further clients wait: raise "+
-			"the limit of open files (ulimit -n, or LimitNOFILE)", most)
+		return health.ConnectionsFull.Saying("all %d client connections are in use, and further "+
+			"clients wait", most)
 	}
-	return nil
+	return health.Condition{}
 }
 
 func (c *connectionLimits) metrics() []prometheus.Collector {

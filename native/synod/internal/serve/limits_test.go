@@ -27,7 +27,7 @@ func TestClientPortReportsItsConnectionLimitAndRecovers(t *testing.T) {
 	var first net.Conn
 	for i := range minConnectionLimit + 1 {
 		if i == minConnectionLimit {
-			require.ErrorContains(t, c.checkClientLimit(), "all 16 client connections are in use")
+			require.Contains(t, c.condition().What, "all 16 client connections are in use")
 			require.Empty(t, log.String())
 			go func() {
 				for c.warnedAt.Load() == 0 {

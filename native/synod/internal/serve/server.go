@@ -131,6 +131,7 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	}
 	roster.Store(engine.Of(s.node).Roster())
 	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
+	s.publishConditions(&p.tls)
 	s.serve(p)
 	go s.refuseClientsWhileRemoved(ctx)
 	if files := cmp.Or(p.tls.clientCerts, p.tls.peerCerts); files != nil {
@@ -233,8 +234,7 @@ func (s *server) serve(p *serverConfig) {
 		PublicURL:    p.playgroundURL,
 		Gateway:      s.grpc.Gateway(),
 		Metrics: append(append(p.tls.certExpiryMetrics(), s.connectionLimits.metrics()...),
-			counts),
-		Crowded: s.connectionLimits.checkClientLimit}
+			counts)}
 	options.Metrics = append(options.Metrics, p.logs.metrics()...)
 	options.Pipeline = s.grpc.Pipeline()
 	s.clientHTTPServer = web.ProbeServer(options)
@@ -246,8 +246,7 @@ func (s *server) serve(p *serverConfig) {
 		options.Pipeline = nil
 	}
 	s.webUIServer = web.Server(options)
-	s.metricsServer = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics,
-		Crowded: options.Crowded})
+	s.metricsServer = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics})
 	servers := [...]*http.Server{clientListener: s.clientHTTPServer, peerListener: s.peerServer,
 		webUIListener: s.webUIServer, metricsListener: s.metricsServer}
 	for _, h := range servers {

@@ -1,0 +1,55 @@
+package frame
+
+import (
+	"bytes"
+	"strings"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+const (
+	healthHeaderSize  = headerSize + 1 + 8 + 4*2 + 1
+	maxConditionBytes = 2 << 10
+)
+
+// HealthReport is what a node tells its peers about its health. It has no effect on the protocol.
+type HealthReport struct {
+	UnixMilli  int64 // the sender's clock
+	Links      health.Links
+	Conditions []string // their names
+}
+
+// AppendHealth appends a frame of kind Health, which extends one of kind Condition.
+func AppendHealth(dst []byte, t Tag, f Flags, h *HealthReport) []byte {
+	dst = le.AppendUint64(append(appendHeader(dst, Health, t), byte(f)), uint64(h.UnixMilli))
+	l := &h.Links
+	for _, set := range [...]paxos.NodeSet{l.Heard, l.Silent, l.Connected, l.Unreached} {
+		dst = le.AppendUint16(dst, uint16(set))
+	}
+	var fresh byte
+	if l.Fresh {
+		fresh = 1
+	}
+	return append(append(dst, fresh), strings.Join(h.Conditions, " ")...)
+}
+
+// DecodeHealth decodes the Body of a frame of kind Health, which Decode has validated.
+func DecodeHealth(b []byte) HealthReport {
+	set := func(at int) paxos.NodeSet { return paxos.NodeSet(le.Uint16(b[at:])) }
+	h := HealthReport{UnixMilli: int64(le.Uint64(b)), Links: health.Links{Heard: set(8),
+		Silent: set(10), Connected: set(12), Unreached: set(14), Fresh: b[16] == 1}}
+	if names := b[17:]; len(names) > 0 {
+		h.Conditions = strings.Split(string(names), " ")
+	}
+	return h
+}
+
+func validateHealth(frame []byte) error {
+	names := frame[healthHeaderSize:]
+	if frame[healthHeaderSize-1] > 1 || len(names) > maxConditionBytes ||
+		len(bytes.Trim(names, "abcdefghijklmnopqrstuvwxyz0123456789_ ")) > 0 {
+		return errInvalidText
+	}
+	return nil
+}

@@ -1,0 +1,146 @@
+package health
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/synodlab/synod/core/paxos"
+)
+
+// An Assessment is the verdict on a cluster. Scripts rely on its JSON field names.
+type Assessment struct {
+	Healthy bool         `json:"healthy"`
+	Leader  paxos.NodeID `json:"leader,omitempty"`
+	// Survives is the number of further voters that may fail, whichever they are. It is a lower
+	// bound, because a node of unknown health counts as failed.
+	Survives int           `json:"survives"`
+	Members  []MemberState `json:"members"`
+	Problems Set           `json:"problems"`
+	Notes    Set           `json:"notes"`
+}
+
+// A MemberState is the verdict on one node.
+type MemberState struct {
+	Node    paxos.NodeID `json:"node"`
+	Voter   bool         `json:"voter"`
+	Witness bool         `json:"witness,omitempty"`
+	Running bool         `json:"running"`
+	Known   bool         `json:"known"` // its conditions are known
+}
+
+// Assess merges the members' reports into one list of causes, each with a remedy that is possible
+// in the cluster's state. The most severe come first.
+func (c *Cluster) Assess() Assessment {
+	a := Assessment{Leader: c.Leader, Survives: c.survives()}
+	var all Set
+	if c.Founded && c.Leader == 0 {
+		all.Add(c.explainNoLeader())
+	}
+	running := c.Running()
+	for i := range c.Members {
+		m := &c.Members[i]
+		a.Members = append(a.Members, MemberState{m.Node, m.Voter, m.Witness, running.Has(m.Node),
+			running.Has(m.Node) && (m.Report != nil || m.Witness)})
+		for _, found := range c.conditionsOf(m, running.Has(m.Node)) {
+			if found = found.At(m.Node, c.Leader != 0); found.Name.kind().Scope != OfCluster {
+				found.Node = found.subject(m.Node)
+			}
+			all.Add(found)
+		}
+	}
+	all.Add(c.BrokenLinks()...)
+	slices.SortStableFunc(all, func(a, b Condition) int { return cmp.Compare(a.rank(), b.rank()) })
+	var causes Set
+	for _, found := range all {
+		if !slices.ContainsFunc(all, found.followsFrom) &&
+			!slices.ContainsFunc(causes, found.repeats) {
+			causes.Add(found)
+		}
+	}
+	a.Problems = causes.Problems()
+	a.Notes = causes.where(func(c Condition) bool { return c.Severity == Note })
+	a.Healthy = len(a.Problems) == 0
+	return a
+}
+
+func (c Condition) rank() int {
+	return slices.Index([]Severity{Critical, Warning, Note}, c.Severity)
+}
+
+// conditionsOf returns a member's own conditions, and those that only an observer can see.
+func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
+	switch {
+	case m.Witness: // the other nodes report any problems with it
+		return nil
+	case !running && !c.Founded:
+		return Set{NodeDown.Saying("has not connected yet").Advising(
+			"start it, and check its address in --peers")}
+	case !running && !m.Voter:
+		return Set{NodeDown.New().Advising("restart this learner, or shut it down")}
+	case !running:
+		return Set{NodeDown.New()}
+	case m.Error != "":
+		s.Add(NoAnswer.Saying("up, but unreachable from here: %s", m.Error))
+	case m.Report == nil:
+		s.Add(NoDetails.New())
+	}
+	for _, own := range m.report().Conditions {
+		switch own.Name {
+		case LinkBroken: // the observer may know more about links than this node
+		case NoLeader:
+			s.Add(NoLeader.Saying("it knows no leader, so it serves no clients").Advising(
+				"repair its links to the other nodes, or wait if it has just started"))
+		default:
+			s.Add(own)
+		}
+	}
+	// A node that has not reached its cluster cannot get the vote yet.
+	s.AddIf(m.OtherDisk && m.Doubt == "" && !s.Fails(Votes), NewDisk)
+	return s
+}
+
+func (c Condition) repeats(other Condition) bool {
+	return c.Node == other.Node && c.What == other.What
+}
+
+// followsFrom reports whether c is only a symptom of the cause, so that its remedy would mislead.
+func (c Condition) followsFrom(cause Condition) bool {
+	is := Set{c}.Has
+	waits := is(NotReady, Starting, CatchingUp, FarBehind, ReadsFail)
+	same := c.Node == cause.Node
+	touches := is(LinkBroken, PeerRefused) && (c.From == cause.Node || c.To == cause.Node)
+	switch cause.Name {
+	case NoLeader:
+		return waits && same || cause.Node == 0 && (waits || is(NoLeader) && !same)
+	case LeaderUnreachable, DiskStalled, DiskUnwritable, DiskFull:
+		return waits && same
+	case NotBootstrapped, NotJoined, Salvaging:
+		return same && (waits || is(NoLeader))
+	case LostRecords, Duplicate, WrongCluster:
+		return touches || same && is(NoLeader, NodeDown)
+	case MajorityLostRecords:
+		return touches || is(LostRecords, NoLeader)
+	case Diverged:
+		return same && is(PeerDiverged)
+	case PeerRefused: // a node that takes part in a handshake is running
+		return is(NodeDown) && c.Node == cause.To || is(NoLeader) && same || is(LinkBroken) &&
+			(c.From == cause.From && c.To == cause.To || c.From == cause.To && c.To == cause.From)
+	}
+	return false
+}
+
+// explainNoLeader says what a cluster needs in order to elect a leader.
+func (c *Cluster) explainNoLeader() Condition {
+	voters := c.nodes(func(m *Member) bool { return m.Voter })
+	replaced := c.nodes(func(m *Member) bool { return m.OtherDisk })
+	present := voters & c.Running() &^ replaced
+	found := NoLeader.Saying("no leader is known: writes are blocked")
+	if present.Len() >= c.Quorum {
+		return found.Advising("enough voters are running, so solve the other problems; if there " +
+			"are none, wait for the election")
+	}
+	return found.Advising("a leader needs %d of the %d voting disks, so bring back %s with the "+
+		"data that voted last. Only if too many of those disks are lost for good, stop all nodes, "+
+		"and run `synod restore --survivor` on the directory with the highest revision",
+		c.Quorum, voters.Len(), nodesText(voters&^present))
+}

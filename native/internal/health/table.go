@@ -1,0 +1,338 @@
+package health
+
+// A Scope says who finds a condition, and what it is about.
+type Scope uint8
+
+// The scopes.
+const (
+	OfNode       Scope = iota // a node reports it about itself
+	OfPeer                    // a node reports it about another node, or about their link
+	OfCluster                 // every node reports the same
+	OfAssessment              // no node reports it, so it is in no metric
+)
+
+// A Kind is a row of the table. In its remedies, NODE stands for the node's number.
+type Kind struct {
+	Name     Name
+	Severity Severity
+	Scope    Scope
+	Fails    Check
+	Passes   bool // it normally ends without an operator
+	What, Do string
+	// WithoutLeader replaces a remedy that needs a leader, while there is none.
+	WithoutLeader string
+}
+
+// Table lists all kinds of conditions.
+var Table []Kind
+
+var kindsByName = map[Name]*Kind{}
+
+func define(k Kind) Name {
+	Table, kindsByName[k.Name] = append(Table, k), &k
+	return k.Name
+}
+
+// unknownKind stands for a condition of a later release, which may be of any gravity.
+var unknownKind = Kind{Severity: Warning, Fails: Dependable,
+	What: "it reports a condition that this release does not know", Do: "read its /healthz"}
+
+func (n Name) kind() *Kind {
+	if k := kindsByName[n]; k != nil {
+		return k
+	}
+	return &unknownKind
+}
+
+// These groups of checks fail together. A condition of another node, or one that clients must cure
+// by deleting keys, fails neither /healthz nor /readyz: a load balancer would then block the cure.
+const (
+	noService = Healthz | Reads | GRPC | Unimpaired | Dependable
+	noVote    = Votes | GRPC | Untroubled | Dependable
+	lagging   = Healthz | CaughtUp | Dependable
+	noWrites  = lagging | Writes | Untroubled
+)
+
+// These are parts of several remedies.
+const (
+	// Without --join, a node that once founded its cluster alone would found another.
+	rejoin = "move its directory away, start it with --join and with all nodes in --peers, and " +
+		"run `synod member replace NODE`"
+	quorumFirst = "keep its directory, and first solve the other problems, because the " +
+		"membership cannot change without a leader"
+	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
+		"compact REVISION`; if that is not enough, raise --quota-backend-bytes on all nodes, or " +
+		"delete keys in small steps and compact after each"
+)
+
+// Starting and catching up.
+var (
+	NotBootstrapped = define(Kind{Name: "not_bootstrapped", Severity: Critical, Fails: noVote,
+		What: "the cluster is not bootstrapped yet: not all peers have connected",
+		Do:   "start every node in --peers; each must reach the others' peer addresses"})
+	NotJoined = define(Kind{Name: "not_joined", Severity: Critical, Fails: noVote,
+		What: "not joined yet: no member of the cluster has connected",
+		Do:   "start the members, and check their addresses in --peers"})
+	NotReady = define(Kind{Name: "not_ready", Severity: Critical, Fails: noService | CaughtUp,
+		Passes: true,
+		What:   "not ready: this node has not caught up with its cluster yet",
+		Do:     "wait"})
+	Starting = define(Kind{Name: "starting", Severity: Critical, Fails: lagging | Unimpaired,
+		Passes: true,
+		What:   "this node has not caught up since it started",
+		Do:     "wait"})
+	CatchingUp = define(Kind{Name: "catching_up", Severity: Critical, Fails: lagging, Passes: true,
+		What: "this node is catching up",
+		Do:   "wait"})
+	FarBehind = define(Kind{Name: "far_behind", Severity: Critical, Fails: lagging | Untroubled,
+		Passes: true,
+		What:   "this node is far behind and is catching up",
+		Do:     "wait before you stop another node; if the lag grows, check its disk and its link"})
+	MachineStuck = define(Kind{Name: "machine_stuck", Severity: Critical,
+		Fails: lagging | Untroubled,
+		What: "the state machine is stuck or too slow: chosen commands have waited more than 3s " +
+			"to be applied",
+		Do: "look for a long command, read or restore on this node"})
+	LoopStalled = define(Kind{Name: "loop_stalled", Severity: Critical,
+		Fails: Healthz | NotStalled | Dependable,
+		What:  "this node has stopped working",
+		Do:    "restart it"})
+)
+
+// The leader and the network.
+var (
+	NoLeader = define(Kind{Name: "no_leader", Severity: Critical, Fails: noService,
+		What: "no leader is known",
+		Do:   "run `synod status` to see which nodes or links are missing"})
+	LeaderUnreachable = define(Kind{Name: "leader_unreachable", Severity: Critical,
+		Fails: noService | Untroubled,
+		What:  "this node has no working link to the leader, so it serves no clients",
+		Do:    "repair the network between the two nodes"})
+	ReadsFail = define(Kind{Name: "reads_fail", Severity: Critical,
+		Fails: Healthz | Reads | GRPC | Dependable, Passes: true,
+		What: "this node's linearizable reads get no answer, so it sends its clients elsewhere",
+		Do:   "wait; if this lasts, check the load and the links of this node and of the leader"})
+	NodeDown = define(Kind{Name: "node_down", Severity: Critical, Scope: OfAssessment,
+		Fails: Dependable,
+		What:  "down, or cut off from all nodes and from here",
+		Do: "start it, or restart it if it hangs, and check its network; only if its disk is " +
+			"lost, " +
+			rejoin,
+		WithoutLeader: "start it with its data, or restart it if it hangs, and check its " +
+			"network; an empty directory would not help, because no disk gets a vote without a " +
+			"leader"})
+	LinkBroken = define(Kind{Name: "link_broken", Severity: Warning, Scope: OfPeer,
+		What: "the messages of one running node do not reach another",
+		Do: "check the network, the firewall and the receiver's peer address; a restart would " +
+			"not help"})
+	PeerRefused = define(Kind{Name: "peer_refused", Severity: Warning, Scope: OfPeer,
+		Fails: Untroubled,
+		What:  "a connection between two nodes is refused",
+		Do:    "correct the setting or the certificate that the message names"})
+	NoAddress = define(Kind{Name: "no_address", Severity: Warning, Scope: OfPeer,
+		Fails: Untroubled,
+		What:  "no address is known",
+		Do:    "add that node to the peer list (--peers or Config.Peers)"})
+	WitnessUnusable = define(Kind{Name: "witness_unusable", Severity: Critical, Scope: OfPeer,
+		Fails: Untroubled,
+		What:  "the witness cannot vote",
+		Do: "start the witness, and check the network, the secret, and its disk or Cloudflare " +
+			"plan"})
+	SingleCopy = define(Kind{Name: "single_copy", Severity: Critical, Fails: Untroubled,
+		What: "acknowledged writes may be on this disk alone: the other machine lacks them, and " +
+			"the witness no longer has them",
+		Do: "bring that machine back, and make backups until then"})
+)
+
+// Membership.
+var (
+	Learner = define(Kind{Name: "learner", Severity: Critical, Fails: noVote,
+		What:          "learner: no configuration names this disk",
+		Do:            "run `synod member add NODE` to make it a voter, or shut it down",
+		WithoutLeader: quorumFirst})
+	NewDisk = define(Kind{Name: "new_disk", Severity: Critical, Fails: noVote,
+		What: "learner: another disk of this node votes; this one was wiped or replaced, and " +
+			"cannot vote",
+		Do: "if the old directory still exists, as on a volume that is not mounted, restart the " +
+			"node with it; otherwise run `synod member replace NODE`",
+		WithoutLeader: "if the old directory still exists, as on a volume that is not mounted, " +
+			"restart the node with it; no disk gets a vote without a leader"})
+	AwaitingVote = define(Kind{Name: "awaiting_vote", Severity: Critical, Fails: noVote,
+		Passes: true,
+		What:   "this new disk will get the vote automatically",
+		Do:     "if the old disk is only unmounted, stop the node now and mount it"})
+	DiskReturned = define(Kind{Name: "disk_returned", Severity: Critical, Fails: noVote,
+		What: "learner: this disk was replaced by another, and has returned without a vote",
+		Do: "restart the node with the directory that replaced it, which a mounted volume may " +
+			"hide; or run `synod member replace NODE` to give the vote back to this disk",
+		WithoutLeader: "restart the node with the directory that replaced it, which a mounted " +
+			"volume may hide; no disk gets a vote without a leader"})
+	DiskReplaced = define(Kind{Name: "disk_replaced", Severity: Note, Scope: OfPeer, Passes: true,
+		What: "its disk was replaced automatically within the last hour",
+		Do:   "check that its data directory is on the intended volume"})
+	MembershipChanging = define(Kind{Name: "membership_changing", Severity: Note, Passes: true,
+		What: "a membership change is in progress",
+		Do:   "stop no node until it has taken effect"})
+	Removed = define(Kind{Name: "removed", Severity: Critical, Fails: noService | noVote | Leads,
+		What: "this node was removed from the cluster and serves no clients",
+		Do:   "shut it down, or run `synod member add NODE` against another node to let it rejoin"})
+	WrongCluster = define(Kind{Name: "wrong_cluster", Severity: Critical, Scope: OfAssessment,
+		Fails:         Votes | Dependable,
+		What:          "the node at its address belongs to another cluster",
+		Do:            "back up any data that you need from it, stop it, " + rejoin,
+		WithoutLeader: "if its old directory still exists, restart it with that one"})
+	Duplicate = define(Kind{Name: "duplicate", Severity: Critical, Fails: Untroubled | Dependable,
+		What: "inactive: this data directory is a copy, or was copied, and the other one is in " +
+			"use",
+		Do: "stop this process, and remove its directory"})
+)
+
+// Disks and space.
+var (
+	DiskStalled = define(Kind{Name: "disk_stalled", Severity: Critical,
+		Fails: Healthz | NotStalled | Untroubled | Dependable,
+		What:  "the disk has stalled, and this node cannot vote until a write to its log ends",
+		Do:    "check the disk"})
+	DiskUnwritable = define(Kind{Name: "disk_unwritable", Severity: Critical, Fails: noWrites,
+		What: "this node cannot write its log, and does not vote",
+		Do:   "fix the disk, or put the directory back"})
+	DiskFull = define(Kind{Name: "disk_full", Severity: Critical, Fails: noWrites,
+		What: "the disk is full: this node cannot write its log or vote",
+		Do:   "free some space, and it will resume automatically"})
+	NeededDiskFull = define(Kind{Name: "needed_disk_full", Severity: Critical,
+		Fails: Untroubled | Dependable,
+		What:  "this node cannot write its log, and too few other voters have disk space",
+		Do:    "free some space, and it will resume automatically"})
+	DiskNearlyFull = define(Kind{Name: "disk_nearly_full", Severity: Warning,
+		Fails: Untroubled | Dependable,
+		What:  "the disk is nearly full",
+		Do:    "free some space, or this node will soon be unable to vote"})
+	ClusterOutOfSpace = define(Kind{Name: "cluster_out_of_space", Severity: Critical,
+		Scope: OfCluster, Fails: Untroubled,
+		What: "too few voters have disk space, so writes that add data are refused",
+		Do:   "free space on their disks, or delete keys and compact"})
+	SnapshotFailed = define(Kind{Name: "snapshot_failed", Severity: Warning, Fails: Untroubled,
+		What: "a snapshot could not be written",
+		Do:   "fix the cause of the error; the node keeps trying"})
+	StoreNearlyFull = define(Kind{Name: "store_nearly_full", Severity: Warning,
+		What: "the store uses over 80 % of its quota",
+		Do:   freeStore})
+	AlarmNoSpace = define(Kind{Name: "alarm_nospace", Severity: Critical, Scope: OfCluster,
+		Fails: NoAlarm,
+		What:  "alarm NOSPACE: writes are refused",
+		Do: freeStore +
+			"; then run `synod ctl alarm disarm`, unless automatic compaction has ended the " +
+			"alarm"})
+)
+
+// Damaged or lost data.
+var (
+	FileDamaged = define(Kind{Name: "file_damaged", Severity: Warning,
+		Fails: Untroubled | Dependable, Passes: true,
+		What: "a file is damaged, and is being replaced from memory",
+		Do:   "do not restart this node until that is done"})
+	Salvaging = define(Kind{Name: "fetching_lost_data", Severity: Critical, Fails: noVote,
+		What: "a file is damaged, and this node does not vote until it has fetched the lost data " +
+			"from its peers",
+		Do: "start all nodes. If this persists although a majority of the other nodes is up, " +
+			rejoin +
+			". If no peer has the data, stop the cluster and run `synod restore --survivor`"})
+	LostVotes = define(Kind{Name: "lost_votes", Severity: Critical,
+		Fails: Untroubled | Dependable,
+		What: "a file is damaged, and this node has lost recent votes, which its peers will make " +
+			"up for",
+		Do: "start all nodes. If this persists although all are up, no node has those votes: " +
+			"stop the cluster, and run `synod restore --survivor` on the directory with the " +
+			"most data"})
+	LostRecords = define(Kind{Name: "lost_records", Severity: Critical, Scope: OfPeer,
+		Fails: Untroubled | Dependable,
+		What:  "a peer has lost log records (old copy or bad disk), so it is refused",
+		Do: "stop it, " +
+			rejoin,
+		WithoutLeader: quorumFirst})
+	MajorityLostRecords = define(Kind{Name: "majority_lost_records", Severity: Critical,
+		Fails: Untroubled,
+		What:  "most voters have lost records that this node has",
+		Do: "stop all nodes before you empty any data directory, and rebuild the cluster from " +
+			"this one (for the key-value store, with `synod restore --survivor`)"})
+	Contradiction = define(Kind{Name: "contradiction", Severity: Critical, Fails: Untroubled,
+		What: "a leader proposed two different values for one slot at the same ballot: its disk " +
+			"has lost durable data, perhaps because an old copy of the data directory was " +
+			"restored",
+		Do: "replace that leader's disk with `synod member replace`, and then restart this node"})
+	Diverged = define(Kind{Name: "diverged", Severity: Critical,
+		Fails: noService | Intact | Untroubled | Leads,
+		What:  "its state differs from the majority's, so it serves no clients",
+		Do: "stop it, " +
+			rejoin,
+		WithoutLeader: quorumFirst})
+	PeerDiverged = define(Kind{Name: "peer_diverged", Severity: Warning, Scope: OfPeer,
+		Fails: Untroubled | Dependable,
+		What:  "a peer's state differs from the majority's, so it serves no clients",
+		Do: "stop it, " +
+			rejoin,
+		WithoutLeader: quorumFirst})
+	StatesDiffer = define(Kind{Name: "states_differ", Severity: Critical,
+		Fails: Untroubled | Dependable,
+		What:  "the states of some nodes differ, and no majority shows which is right",
+		Do: "start any voter that is down. If all are up, correct the cause, run `synod backup` " +
+			"against the node whose data you trust, and restore that backup as a new cluster"})
+	AlarmCorrupt = define(Kind{Name: "alarm_corrupt", Severity: Critical, Scope: OfCluster,
+		Fails: NoAlarm | Intact,
+		What:  "alarm CORRUPT: writes are refused",
+		Do:    "once no states are reported to differ, run `synod ctl alarm disarm`"})
+	ResultsDiffer = define(Kind{Name: "results_differ", Severity: Critical, Scope: OfPeer,
+		Fails: Untroubled,
+		What:  "two nodes of package rsm got different results for one command",
+		Do: "deploy correct code to all nodes, and then replace the disks of those whose data is " +
+			"wrong"})
+	InitialStatesDiffer = define(Kind{Name: "initial_states_differ", Severity: Critical,
+		Scope: OfPeer, Fails: Untroubled,
+		What: "two nodes of package rsm started with different states",
+		Do: "to replicate existing data, open it as a group of one, call Backup, and restore " +
+			"that backup as a new group"})
+)
+
+// Clients, certificates and clocks.
+var (
+	Overloaded = define(Kind{Name: "overloaded", Severity: Warning, Fails: UntroubledRSM,
+		What: "overloaded: this node is refusing the requests of its heaviest clients",
+		Do:   "make them send less; a restart would not help"})
+	ConnectionsFull = define(Kind{Name: "connections_full", Severity: Critical,
+		Fails: Healthz | Connections,
+		What:  "all client connections are in use, and further clients wait",
+		Do: "find the client that leaks connections, or raise the limit of open files (ulimit " +
+			"-n, or LimitNOFILE)"})
+	CertificateExpiring = define(Kind{Name: "certificate_expiring", Severity: Warning,
+		What: "a certificate in this node's chain expires soon",
+		Do:   "replace it; the node needs no restart"})
+	CertificateExpired = define(Kind{Name: "certificate_expired", Severity: Critical,
+		Fails: Healthz | Dependable,
+		What:  "a certificate in this node's chain has expired, so new connections fail",
+		Do:    "replace it; the node needs no restart"})
+	ClocksDiffer = define(Kind{Name: "clocks_differ", Severity: Warning, Scope: OfPeer,
+		What: "the clocks of two nodes differ enough to end logins early",
+		Do:   "synchronize the clocks, for example with NTP"})
+)
+
+// Limits of an assessment, and upgrades.
+var (
+	NoAnswer = define(Kind{Name: "no_answer", Severity: Note, Scope: OfAssessment,
+		Fails: Dependable,
+		What:  "up, but unreachable from here",
+		Do:    "check its --advertise-client; until it answers, it counts as a failure"})
+	NoDetails = define(Kind{Name: "no_details", Severity: Note, Scope: OfAssessment,
+		Fails: Dependable,
+		What:  "its health is unknown from here, so it counts as a failure",
+		Do:    "upgrade it if it runs an older version"})
+	OlderTrouble = define(Kind{Name: "older_trouble", Severity: Warning, Scope: OfAssessment,
+		Fails: Dependable,
+		What:  "a node of release 0.5 or earlier reports a problem",
+		Do:    "if you start a node with an empty directory, add --join"})
+	VersionsDiffer = define(Kind{Name: "versions_differ", Severity: Note, Scope: OfAssessment,
+		What: "the nodes run different versions",
+		Do:   "finish the upgrade"})
+	LowFeatureLevel = define(Kind{Name: "low_feature_level", Severity: Note, Scope: OfAssessment,
+		What: "the cluster lacks some features while a voter is down",
+		Do:   "run `synod level raise`"})
+)

@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// A node takes a while to notice a fault. An answer counts only once it has held for so long that
+// any fault from before the command would have shown.
+const (
+	// confirmationTime covers a silent link and a stalled disk.
+	confirmationTime = 3 * time.Second
+	// Releases up to 0.5 notice a silent link only when a ping times out.
+	olderConfirmationTime = 8 * time.Second
+	// A witness is pinged every 10 s, and has as long to answer.
+	witnessConfirmationTime = 21 * time.Second
+
+	stopPollInterval = 500 * time.Millisecond
+)
+
+// runCanStop waits until a node can be stopped, and prints the answer.
+func (f *statusFlags) runCanStop(ctx context.Context, out, log io.Writer) error {
+	refusal := awaitStoppable(ctx, paxos.NodeID(f.canStop), f.waitTimeout, f.surveyCluster, log)
+	answer := struct {
+		Node    uint8  `json:"node"`
+		CanStop bool   `json:"can_stop"`
+		Why     string `json:"why,omitempty"`
+	}{Node: f.canStop, CanStop: refusal == nil}
+	text := fmt.Sprintf("you can stop node %d now: the others have a quorum", f.canStop)
+	var result error
+	if refusal != nil {
+		answer.Why, result = refusal.Error(), &cli.Exit{Code: cli.ExitUnmet}
+		text = fmt.Sprintf("do NOT stop node %d: %v", f.canStop, refusal)
+	}
+	if !f.json {
+		fmt.Fprintln(out, text)
+	} else if err := json.NewEncoder(out).Encode(answer); err != nil {
+		return cli.Failed(err)
+	}
+	return result
+}
+
+// awaitStoppable returns nil once the cluster does not need a node. It gives up at the first
+// negative answer after the given time.
+func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration,
+	ask func(context.Context) (*survey, error), log io.Writer) error {
+	var since time.Time // when the run of positive answers began
+	var slot uint64     // how far the log was chosen then
+	for deadline, logged := time.Now().Add(patience), ""; ; {
+		asked := time.Now()
+		s, err := ask(ctx)
+		if err == nil {
+			err = s.cluster(0).CanStop(id)
+		}
+		if err == nil && since.IsZero() {
+			since, slot = time.Now(), s.longestLog()
+		} else if err == nil && asked.Sub(since) >= s.confirmationTime(id) {
+			// A node of an older release does not say that it is behind just after a start.
+			if err = s.cluster(slot).CanStop(id); err == nil {
+				return nil
+			}
+		}
+		if err != nil {
+			if errors.Is(err, health.ErrNoSpareVoter) || !time.Now().Before(deadline) {
+				return err
+			}
+			if since = (time.Time{}); err.Error() != logged {
+				logged = err.Error()
+				fmt.Fprintln(log, "waiting:", logged)
+			}
+		}
+		select {
+		case <-ctx.Done():
+			return errors.New("the check was interrupted")
+		case <-time.After(stopPollInterval):
+		}
+	}
+}
+
+func (s *survey) longestLog() (slot uint64) {
+	for _, a := range s.answers {
+		if a.Self != nil && sameCluster(s.bestInformed(), a) {
+			slot = max(slot, a.Self.Chosen)
+		}
+	}
+	return slot
+}
+
+// confirmationTime returns how long the other nodes must look healthy before a node may stop.
+func (s *survey) confirmationTime(stopping paxos.NodeID) time.Duration {
+	wait, election := confirmationTime, time.Duration(0)
+	for _, m := range s.bestInformed().Members {
+		switch a := s.answers[m.Node]; {
+		case paxos.NodeID(m.Node) == stopping:
+		case m.Witness:
+			wait = witnessConfirmationTime
+		case a != nil && a.Self != nil:
+			election = max(election, time.Duration(a.Self.ElectionMS)*time.Millisecond)
+			if a.Self.Health == nil {
+				wait = max(wait, olderConfirmationTime)
+			}
+		}
+	}
+	return base.ScaleTimeout(wait, election)
+}

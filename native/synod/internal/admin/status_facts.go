@@ -1,0 +1,132 @@
+package admin
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/adminapi"
+	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/health"
+	"github.com/synodlab/synod/native/node"
+)
+
+// This file translates the answers of nodes of any release into the terms of package health.
+
+// maxHealthyLagSlots is the lag above which a node of an older release is far behind. A healthy
+// node lags only by the slots in flight, whose number the leader limits.
+const maxHealthyLagSlots = 10_000
+
+// cluster returns the facts of the survey. No quorum may depend on a node that has not applied the
+// given slot.
+func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
+	best := s.bestInformed()
+	c := &health.Cluster{Founded: best.Era != 0, Leader: paxos.NodeID(best.Leader),
+		Quorum: max(best.Prepare, best.Accept)}
+	for _, line := range best.Members {
+		m, a := c.Add(paxos.NodeID(line.Node), line.Life != 0, line.Witness), s.answers[line.Node]
+		if m.Answered = a != nil; a == nil {
+			if m.Report = s.relayedReport(m.Node); s.errs[line.Node] != nil {
+				m.Error = s.errs[line.Node].Error()
+			} else {
+				m.Doubt = "was not asked"
+			}
+			continue
+		}
+		if a.Self == nil {
+			continue
+		}
+		if m.Report = a.Self.Health; m.Report == nil {
+			m.Report = olderReport(a, line.Behind)
+		}
+		m.OtherDisk = m.OtherDisk || line.Life != 0 && diskOf(a) != line.Disk
+		switch {
+		case a.Era != 0 && !sameCluster(best, a):
+			// Its report is about that other cluster.
+			m.Report = &health.Report{Conditions: health.Set{health.WrongCluster.New()}}
+		case a.Era != best.Era || a.Leader != best.Leader:
+			m.Doubt = "does not agree on the members or the leader yet"
+		case a.Self.Applied < mustHaveApplied || a.Self.Chosen+1 < a.From:
+			m.Doubt = "is behind"
+		}
+	}
+	return c
+}
+
+// relayedReport returns what a node has recently told any of its peers, or nil.
+func (s *survey) relayedReport(of paxos.NodeID) *health.Report {
+	for _, id := range slices.Sorted(maps.Keys(s.answers)) {
+		if a := s.answers[id]; a.Self != nil && sameCluster(s.bestInformed(), a) {
+			if r := health.ReportOf(of, a.Self.PeerHealth); r != nil {
+				return r
+			}
+		}
+	}
+	return nil
+}
+
+// olderReport derives the report of a node of release 0.5 or earlier.
+func olderReport(a *adminapi.MemberAnswer, behind *int64) *health.Report {
+	self := a.Self
+	r := &health.Report{Node: paxos.NodeID(self.Node)}
+	for _, m := range a.Members {
+		if m.Up && m.Note == "" {
+			r.Links.Connected = r.Links.Connected.With(paxos.NodeID(m.Node))
+		}
+	}
+	r.Links.Heard, r.Links.Unreached = r.Links.Connected, ^r.Links.Connected
+	set := &r.Conditions
+	for _, text := range self.Troubles {
+		if !strings.HasPrefix(text, peer.OutlookPrefix) {
+			set.Add(health.OlderTrouble.Saying("%s", text))
+		} else if a.Leader != 0 {
+			set.Add(health.AwaitingVote.Saying("%s", text))
+		}
+	}
+	set.AddIf(!self.Ready, health.NotReady)
+	set.AddIf(a.Era != 0 && a.Leader == 0, health.NoLeader)
+	set.AddIf(a.Leader == self.Node && self.Chosen+1 < a.From, health.MembershipChanging)
+	if behind != nil && *behind > maxHealthyLagSlots {
+		set.Add(health.FarBehind.Saying("%d slots behind", *behind))
+	}
+	set.Add(self.Overload.Condition())
+	set.Add(health.OfStore(quotaUsed(self), self.Quota, slices.Contains(self.Alarms, "NOSPACE"),
+		slices.Contains(self.Alarms, "CORRUPT"))...)
+	return r
+}
+
+// upgradeNotes says what is left to do in an upgrade.
+func (s *survey) upgradeNotes() (notes health.Set) {
+	versions, level, supported := map[string]bool{}, -1, true
+	for _, a := range s.answers {
+		if a.Self == nil {
+			supported = false
+			continue
+		}
+		versions[a.Self.Version] = true
+		supported = supported && a.Self.MaxLevel >= node.DefaultInitialLevel
+		if a.Self.Ready {
+			level = max(level, int(a.Self.Level))
+		}
+	}
+	notes.AddIf(len(versions) > 1, health.VersionsDiffer)
+	if supported && level >= 0 && level < node.DefaultInitialLevel {
+		notes.Add(health.LowFeatureLevel.Saying("the cluster is at feature level %d, so it lacks "+
+			"some features while a voter is down", level).Advising("unless you still need release "+
+			"0.1 or 0.2, run this while all voters are up: synod level raise %d",
+			node.DefaultInitialLevel))
+	}
+	return notes
+}
+
+// quotaUsed returns the size of a node's store as its quota counts it.
+func quotaUsed(n *adminapi.NodeState) int64 {
+	if n.QuotaUsed > 0 {
+		return n.QuotaUsed
+	}
+	// Releases up to 0.4 report no overhead. Each key has at least one version, which gives a lower
+	// bound.
+	return node.QuotaNeeded(kv.Stats{Bytes: n.Bytes, Keys: n.Keys, Versions: n.Keys})
+}

@@ -1,0 +1,59 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+const conditionsIntroduction = `# Conditions
+
+These names appear in ~synod status~, in ~/cluster.json~ and in the metric ~synod_condition~. The
+metric lacks those marked with †, which no node reports about itself. A real report adds details,
+and adapts the remedy to the state of the cluster.
+
+~synod status~ exits with 1 for any condition but a note. The column "Effects" lists the
+[health checks](../monitoring.md#health-checks) that fail at the reporting node, and these effects:
+
+- *gRPC:* the gRPC health service reports ~NOT_SERVING~.
+- *Redirects:* the node [turns clients away](../availability.md#when-a-node-turns-clients-away)
+  within seconds, unless it still serves them.
+- *Error:* it is among the errors of etcd's ~Status~ call, and the ~Troubles~ of package ~node~.
+- *rsm:* it is among the ~Troubles~ of package ~rsm~.
+- *Cannot lead:* package ~rsm~ does not report the node as the leader.
+- *Failure:* the affected node counts as failed when you ask
+  [whether you can stop another](../monitoring.md#before-you-stop-a-node).
+
+| Name | Severity | Effects | Message | Remedy |
+|---|---|---|---|---|
+`
+
+func TestReferenceListsEveryCondition(t *testing.T) {
+	text := strings.ReplaceAll(conditionsIntroduction, "~", "`")
+	sentence := func(s string) string { return strings.ToUpper(s[:1]) + s[1:] + "." }
+	for _, k := range health.Table {
+		name, effects := "`"+string(k.Name)+"`", []string{}
+		if k.Scope == health.OfAssessment {
+			name, k.Fails = name+" †", k.Fails&health.Dependable
+		}
+		for _, e := range []struct {
+			checks health.Check
+			name   string
+		}{
+			{health.Healthz, "`/healthz`"}, {health.NotStalled, "`/livez`"},
+			{health.Readyz, "`/readyz`"},
+			{health.NoAlarm | health.Reads | health.Connections, "`/health`"},
+			{health.GRPC, "gRPC"}, {health.Unimpaired | health.Writes, "redirects"},
+			{health.Untroubled, "error"}, {health.Untroubled | health.UntroubledRSM, "rsm"},
+			{health.Leads, "cannot lead"}, {health.Dependable, "failure"},
+		} {
+			if k.Fails&e.checks != 0 {
+				effects = append(effects, e.name)
+			}
+		}
+		text += tableRow(name, string(k.Severity), strings.Join(effects, ", "), sentence(k.What),
+			sentence(k.Do))
+	}
+	checkReference(t, "conditions.md", text)
+}
