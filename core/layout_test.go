@@ -86,7 +86,7 @@ var importRules = []importRule{
 	{dir: "native/internal/sim/storesim", ownDirs: []string{"core", "native"},
 		thirdParty: []string{"*"}},
 	{dir: "native/etcd", ownDirs: []string{"core/paxos", "core/kv", "native/node",
-		"native/snapfile", "native/internal/bufpool", "native/internal/sysmem",
+		"native/snapfile", "native/internal/bufpool", "native/internal/sysmem", "native/internal/usage",
 		"native/internal/rpc", "native/internal/socket", "native/pipeline", "native/wire",
 		"native/internal/engine/base", "native/internal/notice"}, thirdParty: []string{"*"}},
 }
