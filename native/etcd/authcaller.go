@@ -123,7 +123,9 @@ func (e serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 		if caughtUp || code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0 {
 			return anonymousCaller, storeCodeToGRPC(code)
 		}
-		if err := catchUp(e, ctx); err != nil {
+		// At a node that a rival has stopped, an operator must learn that a login is missing.
+		err := catchUp(e, ctx)
+		if err != nil && (code == kv.InvalidToken || !errors.Is(err, errStoppedByRival)) {
 			return anonymousCaller, err
 		}
 	}

@@ -193,7 +193,13 @@ func (e serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
 	for !e.hasDiverged() {
+		caughtUp := e.hasCaughtUpOnce()
 		err := e.readBarrier(bounded)
+		// A node that a rival has stopped is its cluster's only voter, so it knows all users. It
+		// must serve the request that ends the stop, and refuses any other change by itself.
+		if caughtUp && errors.Is(err, errStoppedByRival) {
+			return nil
+		}
 		if err != nil && bounded.Err() != nil && ctx.Err() == nil {
 			return rpctypes.ErrGRPCNoLeader
 		}

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/node"
 )
 
@@ -69,6 +70,8 @@ func storeCodeToGRPC(code kv.Code) error {
 	return status.Error(codes.Internal, "synod: "+code.String())
 }
 
+var errStoppedByRival = status.Error(codes.Unavailable, "synod: "+base.ErrRival.Error())
+
 // nodeErrorToGRPC converts an error from a Node to a gRPC error. The command may still take effect
 // only after ErrUnknownOutcome, the caller's deadline or cancellation, or an unrecognized error
 // (B-22).
@@ -84,6 +87,8 @@ func nodeErrorToGRPC(err error) error {
 		return status.Error(codes.Unavailable, "synod: "+node.ErrRemoved.Error())
 	case errors.Is(err, ErrAstray):
 		return status.Error(codes.Unavailable, "synod: "+ErrAstray.Error())
+	case errors.Is(err, base.ErrRival):
+		return errStoppedByRival
 	case errors.Is(err, ErrNoLeader):
 		return rpctypes.ErrGRPCNoLeader
 	case errors.Is(err, ErrTooLarge):

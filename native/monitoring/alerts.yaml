@@ -39,6 +39,15 @@ groups:
           description: >-
             If its disk was wiped, run "synod member replace NODE". If it is a new node, run
             "synod member add NODE". If it was removed, shut it down.
+      - alert: SynodRivalCluster
+        expr: max without (name, severity) (synod_condition{name=~"rival|stopped_by_rival"}) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has met another cluster of the same name"
+          description: >-
+            A backup was restored on several machines, a wiped node started without --join, or an old
+            node came back after a restore. Each side may have writes that the other lacks. Run
+            "synod status" against both, which says how to continue with either.
       - alert: SynodAlarm
         expr: max by (job, alarm) (synod_alarms) > 0
         labels: {severity: critical}

@@ -78,6 +78,10 @@
 // the directory is an ordinary one, and older versions can open it. [ReadSurvivor] recovers the
 // state from the disk of a stopped node.
 //
+// The only voter of a new or restored cluster stops serving if it meets another cluster of the same
+// name during its first day. All requests, including local reads, then fail with an error that
+// wraps [ErrNoLeader]. To keep its cluster, close the node and delete its file PROBATION.
+//
 // # Versions
 //
 // A command that older nodes could not execute requires a higher cluster feature level, and fails

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // The store gets one revision in each minute of running time.
@@ -49,7 +50,7 @@ func TestNodeSavesAgesAndTrustsOnlyItsOwnFile(t *testing.T) {
 	disk, name := c.nodes[1].engine.Roster().OwnHello().Disk, filepath.Join(c.dir(1), "HISTORY")
 	saved := func() []revisionAge {
 		b, _ := os.ReadFile(name)
-		ages, _ := decodeSideFile[[]revisionAge](disk, b)
+		ages, _ := storage.DecodeFacts[[]revisionAge](disk, b)
 		return ages
 	}
 	c.eventually("the file", func() bool { return len(saved()) > 0 })
@@ -58,7 +59,7 @@ func TestNodeSavesAgesAndTrustsOnlyItsOwnFile(t *testing.T) {
 	require.Greater(t, saved()[0].Nanos, before)
 
 	old := []revisionAge{{revision, int64(time.Hour)}}
-	for _, b := range [][]byte{nil, []byte("{"), encodeSideFile([16]byte{1}, old)} {
+	for _, b := range [][]byte{nil, []byte("{"), storage.EncodeFacts([16]byte{1}, old)} {
 		require.NoError(t, os.WriteFile(name, b, 0o600))
 		c.start(1)
 		c.awaitLog(1, "file=HISTORY")
@@ -66,7 +67,7 @@ func TestNodeSavesAgesAndTrustsOnlyItsOwnFile(t *testing.T) {
 		require.Less(t, c.nodes[1].Stats().CompactRevision, revision)
 		c.stop(1)
 	}
-	require.NoError(t, os.WriteFile(name, encodeSideFile(disk, old), 0o600))
+	require.NoError(t, os.WriteFile(name, storage.EncodeFacts(disk, old), 0o600))
 	c.start(1)
 	c.eventually("a compaction", func() bool {
 		return c.nodes[1].Stats().CompactRevision == revision

@@ -1,8 +1,10 @@
 package node
 
 import (
+	"errors"
 	"io"
 
+	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
@@ -40,6 +42,12 @@ func (m *runningStateMachine) Tick(v base.View) (commands [][]byte, next paxos.T
 		m.node.saveHistoryAge(v.Now, false)
 		m.node.reclaimSpace()
 	}
+	// No further batch will wake the subscribers of a node that a rival has stopped.
+	if v.Leader == paxos.NoNode && errors.Is(m.node.engine.CheckServing(), base.ErrRival) {
+		m.mu.Lock()
+		m.wakeWaiters()
+		m.mu.Unlock()
+	}
 	return commands, next
 }
 
@@ -48,6 +56,10 @@ func (m *runningStateMachine) Freeze(slot paxos.Slot) io.WriterTo {
 	m.node.saveQuotaAlarm(slot)
 	return m.stateMachine.Freeze(slot)
 }
+
+// CopyStore returns a copy of the store, even if the node serves no clients. Package etcd uses it
+// for the backup of a node that a rival has stopped.
+func (m *runningStateMachine) CopyStore() *kv.Store { return m.cloneStore() }
 
 // InitialLevel implements base.InitialLeveler.
 func (m *runningStateMachine) InitialLevel() uint16 { return m.initialLevel }

@@ -7,34 +7,38 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 func TestSideFilesOfVersion1AreReadAndTheirDamageIsDetected(t *testing.T) {
 	checkSideFile(t, "testdata/HISTORY-1", []revisionAge{{7, 3e9}, {90, 1e9}})
 	checkSideFile(t, "testdata/ALARM-1", slotRange{5, 9})
+	checkSideFile(t, "testdata/PROBATION-1", 90)
+	checkSideFile(t, "testdata/RIVAL-1", storage.Rival{Node: 2, Cluster: "0700000000000000"})
 }
 
 func checkSideFile[T any](t *testing.T, name string, want T) {
 	b, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Equal(t, b, encodeSideFile([16]byte{1}, want))
-	got, err := decodeSideFile[T]([16]byte{1}, b)
+	require.Equal(t, b, storage.EncodeFacts([16]byte{1}, want))
+	got, err := storage.DecodeFacts[T]([16]byte{1}, b)
 	require.NoError(t, err)
 	require.Equal(t, want, got)
 	for bit := range 8 * len(b) {
 		damaged := slices.Clone(b)
 		damaged[bit/8] ^= 1 << (bit % 8)
 		// JSON ignores the case of names, so some flips are harmless.
-		if got, err := decodeSideFile[T]([16]byte{1}, damaged); err == nil {
+		if got, err := storage.DecodeFacts[T]([16]byte{1}, damaged); err == nil {
 			require.Equal(t, want, got)
 		}
 	}
 }
 
 func FuzzHistoryFileNeverCompactsNewRevisions(f *testing.F) {
-	f.Add(encodeSideFile([16]byte{}, []revisionAge{{7, 3e9}}), int64(90), int64(2e9))
+	f.Add(storage.EncodeFacts([16]byte{}, []revisionAge{{7, 3e9}}), int64(90), int64(2e9))
 	f.Fuzz(func(t *testing.T, b []byte, revision, age int64) {
-		ages, _ := decodeSideFile[[]revisionAge]([16]byte{}, b)
+		ages, _ := storage.DecodeFacts[[]revisionAge]([16]byte{}, b)
 		s := newCompactionSchedule(&Config{KeepFor: time.Second}, 0)
 		s.resume(0, append(ages, revisionAge{revision, age}), 50)
 		require.LessOrEqual(t, s.dueRevision(1, 100, true), int64(50))

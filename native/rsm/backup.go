@@ -27,6 +27,9 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) error {
 // 1,000,000,000 above those of the backup, so that fencing tokens keep rising unless the old group
 // ran for more slots than that after the backup.
 //
+// If the node meets another group of the same name before it has a second voter or has run for a
+// day, its requests fail with [ErrNoLeader] until you run `synod member keep`.
+//
 // The error wraps [ErrInvalid] if c.Dir is not empty, or if r is not a complete and intact backup.
 // If Restore is interrupted, repeat it.
 func Restore(ctx context.Context, c Config, r io.Reader) error {

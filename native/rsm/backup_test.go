@@ -3,8 +3,10 @@ package rsm
 import (
 	"bytes"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +17,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/backup"
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // restoreConfig returns the configuration for restoring a node.
@@ -76,6 +79,19 @@ func TestRestoredClustersRejectEachOtherAndTheOriginal(t *testing.T) {
 		require.NoError(t,
 			Restore(t.Context(), c.restoreConfig(node), bytes.NewReader(file.Bytes())))
 		c.start(node)
+		g := c.groups[node]
+		c.eventually(func() bool {
+			leads, _ := g.engine.Leads()
+			return !leads && errors.Is(g.engine.CheckServing(), base.ErrRival)
+		})
+		_, err := g.Do(t.Context(), []byte("refused"))
+		require.ErrorIs(t, err, ErrNoLeader)
+		for path, want := range map[string]int{"/healthz": 503, "/backup": 503,
+			"/backup?stale": 200} {
+			code, _ := get(t, http.DefaultClient, "http://"+g.cfg.Peers[g.cfg.Node]+path)
+			require.Equal(t, want, code, path)
+		}
+		require.NoError(t, g.engine.Keep(t.Context(), g.cfg.Node))
 		c.do(node, fmt.Sprint(node))
 	}
 	for _, g := range c.groups {

@@ -284,3 +284,16 @@ func abandonAnUpgrade(s *scraper) {
 	c.backUp()
 	s.expectAfter(s.interval)
 }
+
+func foundARivalCluster(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	c.lead(1)
+	c.discardNode(3)
+	c.start(3, c.listOnly(3))
+	c.awaitRivalReport(metRival, 1, 2)
+	c.awaitRivalReport(stoppedByRival, 3)
+	s.expectAfter(2*time.Minute, "SynodRivalCluster 1 2 3")
+	c.rejoinRival(3, 1, "replace")
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}

@@ -28,6 +28,7 @@ var alertCases = map[string]func(*scraper){
 	"SynodDiskUnwritable":        moveADirectoryAway,
 	"SynodFileDamaged":           damageALog,
 	"SynodNodeCatchesUp":         restartBehindAThinLink,
+	"SynodRivalCluster":          foundARivalCluster,
 	"SynodStoresDiffer":          corruptMemory,
 	"SynodCertificateEnds":       shortenACertificate,
 	"SynodStoreNearlyFull":       storeSmallRecords,

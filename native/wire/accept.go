@@ -118,6 +118,7 @@ func (t *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 // checkHello checks the peer's Hello, and returns an error if the peer must be refused.
 func (t *Peers) checkHello(mine, theirs *Hello) error {
 	if err := mine.Check(theirs); err != nil {
+		t.reportIfRival(theirs, err)
 		return err
 	}
 	if t.cfg.Judge == nil {

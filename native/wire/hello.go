@@ -3,7 +3,6 @@ package wire
 import (
 	"crypto/x509"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 )
@@ -259,9 +258,7 @@ func (mine *Hello) Check(theirs *Hello) error {
 	case theirs.Cluster != mine.Cluster:
 		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, mine.Cluster)
 	case theirs.ClusterID != mine.ClusterID && theirs.ClusterID != none && mine.ClusterID != none:
-		return fmt.Errorf("cluster id %s, expected %s: another cluster of that name was "+
-			"bootstrapped or restored separately", shortClusterID(theirs.ClusterID),
-			shortClusterID(mine.ClusterID))
+		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(mine.ClusterID[:])}
 	case theirs.Alpha != mine.Alpha:
 		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, mine.Alpha)
 	case theirs.Limits != mine.Limits:
@@ -271,5 +268,3 @@ func (mine *Hello) Check(theirs *Hello) error {
 	}
 	return nil
 }
-
-func shortClusterID(id [32]byte) string { return hex.EncodeToString(id[:8]) }

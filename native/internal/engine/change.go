@@ -21,6 +21,8 @@ func (n *Node) Change(ctx context.Context, c member.Change,
 		return paxos.Governed{}, newMemberChangeError("invalid change: %v of node %d", c.Op, c.Node)
 	}
 	switch {
+	case n.loop.rivals.Stopped():
+		return paxos.Governed{}, base.ErrRival
 	case witness != "":
 		return n.addWitness(ctx, c, witness)
 	case c.Op == member.Add && c.Base != 0 && c.Base < n.Status().Era:

@@ -108,6 +108,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.featureLevel = peer.NewFeatureLevel(c, l.peers, l.roster)
 	l.hashChecker = peer.NewHashChecker(c, l.peers, l.storage, incarnation)
 	l.addressBook = peer.NewAddressBook(c, l.peers, l.roster, l.storage)
+	l.rivals = peer.NewRivals(c, l.peers, l.roster, l.storage)
 
 	l.catchUpSupplier = l.storage.NewSupplier(l.sendOnBulkLane, l.sendCatchUpEntries)
 	l.snapshotFetcher = snapshot.NewFetcher(l.storage.Files, l.currentTurn, l.sendOnBulkLane,
@@ -135,7 +136,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		storage: l.storage, roster: l.roster, proposals: l.proposals}
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
-	l.statusReporter.Priority = l.leaderPolicy.Priority
+	l.statusReporter.Priority, l.statusReporter.Rivals = l.leaderPolicy.Priority, l.rivals
 	l.lowSpace.ownHealth = l.statusReporter.HealthReport
 	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
@@ -154,6 +155,11 @@ func (n *Node) networkConfig() wire.Config {
 		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame, OnStopped: in.onPeerStopped,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
 		ListenAddr: n.cfg.PeerListenAddr,
+		OnRival: func(h wire.Hello) {
+			if l.roster.NoteRival(h) {
+				in.queueCall(func() {}) // the turn calls Rivals.Work
+			}
+		},
 		OnDuplicate: func(why string) {
 			l.storage.Duplicated.Store(true)
 			in.queueCall(func() {
@@ -209,7 +215,13 @@ func (l *eventLoop) replayLog() error {
 		return nil
 	}
 	own := l.roster.OwnHello()
-	return l.openNewReplica(l.bootstrap.OnHello(&own))
+	genesis := l.bootstrap.OnHello(&own)
+	if genesis != nil { // no peer had to agree
+		if err := storage.BeginProbation(l.storage.Log); err != nil {
+			return err
+		}
+	}
+	return l.openNewReplica(genesis)
 }
 
 // shutdownState is the shutdown state of the event loop. The loop keeps running until its last

@@ -46,6 +46,7 @@ type eventLoop struct {
 	featureLevel *peer.FeatureLevel
 	hashChecker  *peer.HashChecker
 	addressBook  *peer.AddressBook
+	rivals       *peer.Rivals
 	coalescer    peer.Coalescer
 	repeats      peer.RepeatFilter
 	quorumPairs  *peer.Pairs
@@ -136,6 +137,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.proposals.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
 		l.reads.OnReconnect(paxos.NodeID(b.handshakes[i].Node))
 		l.roster.OnHello(&b.handshakes[i])
+		l.rivals.OnHello(paxos.NodeID(b.handshakes[i].Node))
 		l.hashChecker.Results.OnHello(paxos.NodeID(b.handshakes[i].Node),
 			b.handshakes[i].Incarnation)
 		l.leaderPolicy.OnHello(now, paxos.NodeID(b.handshakes[i].Node), b.handshakes[i].Incarnation)
@@ -170,6 +172,9 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	}
 	if l.replica.IsOpen() {
 		l.driveReplica(now)
+		if l.rivals.Work() {
+			l.reportStatusAt = 0
+		}
 	}
 	l.startBackgroundJobs()
 	l.statusReporter.Refresh(l.applyQueue, status.Inputs{Ready: base.Closed(l.readiness.Reached()),
@@ -238,12 +243,16 @@ func (l *eventLoop) startBackgroundJobs() {
 		if r.Durable() > 0 {
 			l.snapshotFetcher.Work(r.Prefix())
 		}
-		leader := r.LiveLeader()
+		leader, leads := r.LiveLeader(), r.Role() == paxos.Leader
+		// The machine sees a stop as an outage, so it neither expires leases nor compacts history.
+		if l.rivals.Stopped() {
+			leader, leads = paxos.NoNode, false
+		}
 		if l.leaderOutages.updateLeaderlessTime(leader) {
 			l.reportStatusAt = 0
 		}
 		l.applyQueue.Work(base.View{Now: l.currentTurn.Now, Leader: leader, Ballot: r.Ballot(),
-			Leads: r.Role() == paxos.Leader, Idle: l.proposals.InternalIdle(),
+			Leads: leads, Idle: l.proposals.InternalIdle(),
 			Downtime: l.leaderOutages.downtime})
 	}
 }
@@ -447,6 +456,7 @@ func (l *eventLoop) openNewReplica(g *paxos.Genesis) error {
 func (l *eventLoop) startReplica() {
 	l.bootstrap.Begin(l.storage.Genesis)
 	l.replica.Start(l.currentTurn.Now)
+	l.rivals.Load()
 	l.proposals.NewClient()
 	l.initialLevel.begin(l.currentTurn.Now, l.readiness.Fresh())
 	l.nextTickAt = l.currentTurn.Now

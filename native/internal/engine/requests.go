@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -134,6 +135,8 @@ func (n *Node) CheckServing() error {
 		return base.ErrRemoved
 	case !base.Closed(n.loop.readiness.Reached()):
 		return base.ErrNotReady
+	case n.loop.rivals.Stopped(): // last, because it implies that the state is worth a backup
+		return base.ErrRival
 	}
 	return nil
 }
@@ -147,7 +150,7 @@ func (n *Node) awaitReady(ctx context.Context) error {
 	if err == base.ErrTimeout {
 		return base.ErrNotReady
 	}
-	return err
+	return cmp.Or(err, n.CheckServing())
 }
 
 // Wait is like Env.Wait, but also returns if the node stops.

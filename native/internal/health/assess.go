@@ -120,6 +120,10 @@ func (c Condition) followsFrom(cause Condition) bool {
 		return touches || same && is(NoLeader, NodeDown)
 	case MajorityLostRecords:
 		return touches || is(LostRecords, NoLeader)
+	case StoppedByRival:
+		return waits && same || is(Rival)
+	case Rival: // To is set if the rival answers at that member's address
+		return is(NodeDown) && c.Node == cause.To
 	case Diverged:
 		return same && is(PeerDiverged)
 	case PeerRefused: // a node that takes part in a handshake is running

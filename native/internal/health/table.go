@@ -58,6 +58,9 @@ const (
 	// Without --join, a node that once founded its cluster alone would found another.
 	rejoin = "move its directory away, start it with --join and with all nodes in --peers, and " +
 		"run `synod member replace NODE`"
+	changeSides = "save its writes with `synod backup FILE --allow-stale`, stop it, move its " +
+		"directory away, and start it with --join and with all nodes in --peers. Then give it a " +
+		"vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
 		"membership cannot change without a leader"
 	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
@@ -180,7 +183,20 @@ var (
 		Fails:         Votes | Dependable,
 		What:          "the node at its address belongs to another cluster",
 		Do:            "back up any data that you need from it, stop it, " + rejoin,
-		WithoutLeader: "if its old directory still exists, restart it with that one"})
+		WithoutLeader: "unless you restored it on purpose, restart it with its old directory, " +
+			"if that still exists"})
+	Rival = define(Kind{Name: "rival", Severity: Warning, Scope: OfCluster, Fails: Untroubled,
+		What: "another cluster of the same name is running",
+		Do: "run `synod status` against both, and keep the one with the right data. At each " +
+			"node of the other, " + changeSides})
+	StoppedByRival = define(Kind{Name: "stopped_by_rival", Severity: Critical,
+		Fails: noService | Untroubled | Leads,
+		What: "this node founded or restored a cluster alone, and has stopped serving because " +
+			"it met another cluster of the same name",
+		Do: "choose one cluster. Only if this node has the right data, as after a deliberate " +
+			"restore, stop the other cluster's nodes and run `synod member keep NODE` against " +
+			"this one. At each node that you give up (this one, if its disk was wiped), " +
+			changeSides})
 	Duplicate = define(Kind{Name: "duplicate", Severity: Critical, Fails: Untroubled | Dependable,
 		What: "inactive: this data directory is a copy, or was copied, and the other one is in " +
 			"use",

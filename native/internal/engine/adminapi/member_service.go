@@ -27,6 +27,9 @@ const MemberMethod = "/synod.Members/Ask"
 // RaiseLevel is the operation that raises the feature level to MemberRequest.Level.
 const RaiseLevel = "raise level"
 
+// Keep is the operation that makes the answering node serve regardless of rival clusters.
+const Keep = "keep"
+
 // MemberRequest asks for the member list, a membership change or a higher feature level.
 type MemberRequest struct {
 	Op      string `json:"op"`
@@ -131,6 +134,13 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 	switch r.Op {
 	case "list":
 		return listMembers(n, nil), nil
+	case Keep:
+		err := n.Keep(ctx, paxos.NodeID(r.Node))
+		notice.ActorOf(ctx).Record("member-keep", err == nil, slog.Int("member", int(r.Node)))
+		if err != nil {
+			return nil, changeError(err)
+		}
+		return listMembers(n, nil), nil
 	case RaiseLevel:
 		answer, err := raiseFeatureLevel(ctx, n, r.Level)
 		notice.ActorOf(ctx).Record("level-raise", err == nil, slog.Int("to", int(r.Level)))
@@ -145,13 +155,17 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 		Wait: time.Duration(r.WaitMS) * time.Millisecond, Address: r.Address}, r.Witness)
 	notice.ActorOf(ctx).Record("member-"+strings.ReplaceAll(r.Op, " ", "-"), err == nil,
 		slog.Int("member", int(r.Node)))
-	if refused := (*request.ChangeError)(nil); errors.As(err, &refused) {
-		return nil, &Error{FailedPrecondition, refused.Why}
-	}
 	if err != nil {
-		return nil, &Error{Unavailable, err.Error()}
+		return nil, changeError(err)
 	}
 	return listMembers(n, &governed), nil
+}
+
+func changeError(err error) error {
+	if refused, ok := errors.AsType[*request.ChangeError](err); ok {
+		return &Error{FailedPrecondition, refused.Why}
+	}
+	return &Error{Unavailable, err.Error()}
 }
 
 func raiseFeatureLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {

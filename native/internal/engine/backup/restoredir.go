@@ -31,7 +31,7 @@ var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
 var (
 	snapshotFilePattern = regexp.MustCompile(`^snap-\d+$`)
 	logFilePattern      = regexp.MustCompile(
-		`^(DISK|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?$`)
+		`^(DISK|PROBATION|SUMMARY-\d|log-\d+|next|ballast|snapshot)(\.new)?$`)
 	survivorFilePattern = regexp.MustCompile(`^` + survivorFilePrefix)
 )
 

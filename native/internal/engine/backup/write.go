@@ -83,13 +83,17 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		began, control := false, http.NewResponseController(w)
 		w.Header().Set("Content-Type", "application/octet-stream")
 		// A node that has never caught up, or whose state is wrong, has nothing worth saving.
+		worthSaving := func() bool {
+			err := n.CheckServing()
+			return err == nil || errors.Is(err, base.ErrRival)
+		}
 		var err error
-		if n.CheckServing() != nil || !r.URL.Query().Has(StaleQuery) {
+		if !worthSaving() || !r.URL.Query().Has(StaleQuery) {
 			err = n.Read(r.Context(), nil)
 		}
 		if err != nil {
 			c.Logger.Warn("a backup failed", "client", r.RemoteAddr, "err", err)
-			if n.CheckServing() == nil {
+			if worthSaving() {
 				w.Header().Set(MayBeStaleHeader, "true")
 			}
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)

@@ -19,6 +19,8 @@ var (
 		"another node")
 	ErrRemoved error = unavailableError("this node was removed from the cluster and serves no " +
 		"clients: shut it down, or run `synod member add` against another node to let it rejoin")
+	ErrRival error = unavailableError("this node has stopped serving, because it has met another " +
+		"cluster of the same name: run `synod status` against it to see how to continue")
 	ErrDiskFull   error = unavailableError("this node's disk is full: ask another node")
 	ErrUnwritable error = unavailableError("this node cannot write its log: ask another node")
 	ErrTooLarge         = errors.New("command is too large")

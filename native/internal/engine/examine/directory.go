@@ -92,6 +92,8 @@ var filePurposes = map[string]string{
 	storage.IncompleteFile:  "marks a disk that has never held the complete state",
 	storage.OverwritingFile: "marks that the machine's database is being restored",
 	storage.VerdictFile:     "marks that this node's state differs from the majority's",
+	storage.ProbationFile:   "marks a new cluster's only voter, which a rival would stop",
+	storage.RivalFile:       "the rival cluster that has made this node stop serving",
 	"SALVAGED":              "left over from a repair by release 0.3; not needed",
 	"SUMMARY-1":             "the summary of the log, which shows what damage has cost",
 	"SUMMARY-2":             "the second copy of the summary",

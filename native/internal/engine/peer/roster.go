@@ -33,6 +33,10 @@ type Roster struct {
 	awaitedReports       paxos.NodeSet                 // no record reported since the handshake
 	claimedNumbers       paxos.NodeSet                 // see TakeClaims
 	lastClaimants        [paxos.MaxNodes]paxos.DiskID  // admitted or not
+
+	rivalClusters  [paxos.MaxNodes]string // see NoteRival
+	hasNewRivals   atomic.Bool            // rivalClusters is not empty
+	stoppedByRival atomic.Bool
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
@@ -91,6 +95,10 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	}
 	if err := verifyIdentity(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
+	}
+	if r.stoppedByRival.Load() {
+		return fmt.Errorf("node %d has met a rival cluster and stopped serving: run `synod "+
+			"status` against that node", r.cfg.Node)
 	}
 	if r.members.Witnesses().Has(id) {
 		return fmt.Errorf("node %d is a witness: remove the witness, or use another number", id)

@@ -71,6 +71,8 @@ func (s *Status) Founded() bool { return s.Cluster != (paxos.ClusterID{}) }
 type Reporter struct {
 	// Priority returns a node's priority as the leader. It must be set.
 	Priority func(paxos.NodeID) uint8
+	// Rivals must be set too.
+	Rivals *peer.Rivals
 
 	cfg         *base.Config
 	loopTurn    *base.Turn

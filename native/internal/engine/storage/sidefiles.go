@@ -71,8 +71,12 @@ func (k *SideFiles) Set(name string, b []byte) {
 
 // IsDurable reports whether the content last passed to Set is durable.
 func (k *SideFiles) IsDurable(name string) bool {
-	f := k.findOrAddMetadataFile(name)
-	return bytes.Equal(f.writtenContent, f.wantedContent)
+	return k.findOrAddMetadataFile(name).isWritten()
+}
+
+func (f *metadataFile) isWritten() bool {
+	return bytes.Equal(f.writtenContent, f.wantedContent) &&
+		(f.writtenContent == nil) == (f.wantedContent == nil)
 }
 
 // Work starts writing in the background if any file differs from its desired content.
@@ -81,8 +85,7 @@ func (k *SideFiles) Work() {
 		return
 	}
 	for _, f := range k.files {
-		if f.dirty && (!bytes.Equal(f.writtenContent, f.wantedContent) ||
-			(f.writtenContent == nil) != (f.wantedContent == nil)) {
+		if f.dirty && !f.isWritten() {
 			k.activeWrites = append(k.activeWrites,
 				metadataFileWrite{file: f, content: f.wantedContent})
 		} else if k.rewriteDue && len(f.writtenContent) > 0 {
@@ -100,7 +103,9 @@ func (k *SideFiles) Work() {
 func (k *SideFiles) writeMetadataFiles() {
 	for i := range k.activeWrites {
 		if w := &k.activeWrites[i]; w.content == nil {
-			w.err = k.dataDir.RemoveFile(w.file.name)
+			if err := k.dataDir.RemoveFile(w.file.name); !disk.Missing(err) {
+				w.err = err
+			}
 		} else {
 			w.err = k.dataDir.WriteFile(w.file.name, w.content)
 		}

@@ -60,6 +60,8 @@ type Storage struct {
 	Genesis *paxos.Genesis
 	// Upgraded is true if the previous process in this directory may have been an earlier release.
 	Upgraded bool
+	// onlyWritersKnowRivals is logWritersFile.KnowRivals, once BeginWriting has been called.
+	onlyWritersKnowRivals bool
 	// Restored is true while the directory has RestoredFile.
 	Restored bool
 	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.

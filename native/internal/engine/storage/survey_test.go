@@ -75,7 +75,7 @@ func (h *logBuilder) summarize() {
 
 func (h *logBuilder) saveWriters(summarized bool, all ...logWriterJSON) {
 	list := checksummedLogWriters{logWritersFileVersion, all, Checksum(all)}
-	b, err := json.Marshal(logWritersFile{list, 1, summarized})
+	b, err := json.Marshal(logWritersFile{list, 1, summarized, true})
 	require.NoError(h.t, err)
 	require.NoError(h.t, h.Log.WriteFile(WritersFile, b))
 }

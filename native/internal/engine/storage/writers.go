@@ -40,6 +40,9 @@ type logWritersFile struct {
 	// Summarized is true if the last writer keeps the summary of the log up to date. Releases up to
 	// 0.3 do not, and drop this field when they start.
 	Summarized bool `json:"summarized,omitempty"`
+	// KnowRivals is true if all writers have obeyed ProbationFile. Releases up to 0.5 do not, and
+	// drop this field when they start. It is not set again afterwards.
+	KnowRivals bool `json:"know_rivals,omitempty"`
 }
 
 // readLogWritersFile reads the file. If it is missing or there is an error, the history is empty.
@@ -126,6 +129,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 			"file", filepath.Join(c.Dir, WritersFile), "err", err)
 	}
 	s.Upgraded = old.MarkedFrom == 0
+	s.onlyWritersKnowRivals = old.KnowRivals || len(old.Writers) == 0 || end == 0
 	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
 	f, _ := parseLogSummary(summary)
 	if f.writerProcess != 0 && old.indexOfWriter(f.writerProcess) < 0 {
@@ -137,7 +141,8 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	known = append(known, logWriterJSON{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
 	list := checksummedLogWriters{logWritersFileVersion, known, Checksum(known)}
-	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed})
+	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed,
+		s.onlyWritersKnowRivals})
 	if err == nil {
 		err = log.WriteFile(WritersFile, append(b, '\n'))
 	}

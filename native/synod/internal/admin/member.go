@@ -59,6 +59,10 @@ has had.
 
 You can send the request to any node, which forwards it to the leader.
 
+The exception is 'keep', which must reach the node that it names. The only voter of a new or
+restored cluster stops serving when it meets another cluster of the same name. 'keep' ends or
+prevents that stop for good. Stop the other cluster's nodes first, or both will accept writes.
+
 The exit code is 0 if the change was made, 1 if it was rejected or its outcome is unknown, and 2
 if a flag is invalid.`,
 		Example: `  synod member list
@@ -85,7 +89,8 @@ if a flag is invalid.`,
 		f.newSubcommand("promote", "Make a node a voter if it has already caught up", true),
 		f.newSubcommand("replace", "Transfer a node's vote from its old disk to its new one", true),
 		f.newSubcommand("remove", "Remove a node from the cluster", true),
-		f.newSubcommand("lead", "Transfer leadership to a voter", true))
+		f.newSubcommand("lead", "Transfer leadership to a voter", true),
+		f.newSubcommand(adminapi.Keep, "Let a node serve despite a rival cluster, for good", true))
 	return c
 }
 
@@ -115,6 +120,9 @@ func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Comma
 		return c
 	}
 	c.Use, c.Args = op+" NODE", cli.OneArg("a node number")
+	if op == adminapi.Keep {
+		return c
+	}
 	c.Flags().DurationVar(&f.waitTimeout, "wait", 10*time.Second,
 		"wait up to this `DURATION` for the change, including the time to catch up; at most 1h")
 	if op == "add" {
@@ -179,8 +187,13 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 
 // run sends the request to a node and prints the response.
 func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
-	r *adminapi.MemberRequest) error {
-	if err := f.chooseEndpoint(ctx); err != nil {
+	r *adminapi.MemberRequest) (err error) {
+	if r.Op == adminapi.Keep {
+		err = f.chooseEndpointOf(ctx, r.Node)
+	} else {
+		err = f.chooseEndpoint(ctx)
+	}
+	if err != nil {
 		return cli.Failed(err)
 	}
 	const grace = 5 * time.Second

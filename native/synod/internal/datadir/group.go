@@ -101,5 +101,6 @@ data directories (do not restore them), and make each a voter:
 
     synod member add NODE --endpoint HOST:PORT --wait 10m
 `, f.dir, held, f.nodeID, f.clusterName)
+	f.printRivalAdvice(c.OutOrStdout())
 	return nil
 }

@@ -348,4 +348,23 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	if others == 0 {
 		fmt.Fprintln(out, "    synod member add NODE")
 	}
+	f.printRivalAdvice(out)
+	if f.snapshotOptions.BumpRevision == 0 {
+		fmt.Fprintf(out, `
+WARNING: the revision was not raised. If the old cluster accepted later writes, running watchers
+will miss events without any error, and clients will see revisions twice. Restart all clients that
+watch, or restore again into an empty directory with --bump-revision %d --mark-compacted.
+`, SurvivorBump)
+	}
+}
+
+// printRivalAdvice warns of the mistakes that leave two clusters with one name.
+func (f *restoreFlags) printRivalAdvice(out io.Writer) {
+	fmt.Fprintf(out, `
+Restore on one machine only, because each restore creates a separate cluster. If the new node meets
+another restored node or one of the old cluster before it has a second voter, it stops serving.
+In that case, stop the other node, and run this against the new one:
+
+    synod member keep %d
+`, f.nodeID)
 }

@@ -64,6 +64,10 @@ func (n adminBackend) View() adminapi.View {
 	return view
 }
 
+func (n adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {
+	return engine.Of(n.Node).Keep(ctx, id)
+}
+
 func (n adminBackend) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
 	return n.Node.Change(ctx, node.Change{Op: node.Op(c.Op), Node: c.Node, Base: c.Base,

@@ -1,0 +1,49 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+)
+
+// otherClusterPrefix begins the reason for refusing a node of another cluster with the same name.
+// It is part of the protocol: a refused dialer gets no Hello, and every release sends this text.
+const otherClusterPrefix = "cluster id %x, expected %x"
+
+// otherClusterError reports that two nodes have the same cluster name, but different cluster IDs.
+// It holds the first bytes of each.
+type otherClusterError struct{ got, expected [8]byte }
+
+// Error returns a text that fits into a close frame.
+func (e *otherClusterError) Error() string {
+	return fmt.Sprintf(otherClusterPrefix+": another cluster of that name was created or "+
+		"restored separately", e.got, e.expected)
+}
+
+// parseOtherCluster returns the error that a peer's reason for a refusal describes, or nil if the
+// peer had another reason.
+func parseOtherCluster(reason string) *otherClusterError {
+	var got, expected []byte
+	_, err := fmt.Sscanf(reason, otherClusterPrefix, &got, &expected)
+	if err != nil || len(got) != 8 || len(expected) != 8 || [8]byte(got) == [8]byte(expected) {
+		return nil
+	}
+	return &otherClusterError{[8]byte(got), [8]byte(expected)}
+}
+
+// reportIfRival calls Config.OnRival if err shows that the peer belongs to another cluster.
+func (t *Peers) reportIfRival(peer *Hello, err error) {
+	if _, rival := errors.AsType[*otherClusterError](err); rival && t.cfg.OnRival != nil {
+		t.cfg.OnRival(*peer)
+	}
+}
+
+// onRefused handles a node's refusal of the Hello mine, and returns the error of the dial.
+func (t *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) error {
+	if e := parseOtherCluster(reason); e != nil && e.got == [8]byte(mine.ClusterID[:]) {
+		peer := Hello{Cluster: mine.Cluster, Node: node, Certificate: c.peerCertificate}
+		copy(peer.ClusterID[:], e.expected[:])
+		t.reportIfRival(&peer, e)
+		reason = e.Error() // releases up to 0.5 send a text that does not fit
+	}
+	return &refusedError{refusedBy: fmt.Sprintf("node %d", node), reason: reason}
+}

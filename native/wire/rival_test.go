@@ -1,0 +1,46 @@
+package wire
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestBothEndsOfADialReportARival(t *testing.T) {
+	met := [2]chan Hello{make(chan Hello, 1), make(chan Hello, 1)}
+	configure := func(h *Hello, c *Config) {
+		own := met[h.Node]
+		h.ClusterID[7], h.Alpha = h.Node, uint32(h.Node) // other differences do not hide a rival
+		c.OnRival = func(peer Hello) {
+			select {
+			case own <- peer:
+			default:
+			}
+		}
+	}
+	a, b := newNode(t, 0, configure), newNode(t, 1, configure)
+	require.NoError(t, a.Connect(1, b.url()))
+	waitUntil(t, "reports", func() bool { return len(met[0]) == 1 && len(met[1]) == 1 })
+	for own := range uint8(2) {
+		peer := <-met[own]
+		require.Equal(t, 1-own, peer.Node)
+		require.Equal(t, [32]byte{0: 7, 7: 1 - own}, peer.ClusterID)
+	}
+	require.LessOrEqual(t, len(new(otherClusterError).Error()), maxCloseReasonBytes)
+}
+
+func FuzzRefusalOfARival(f *testing.F) {
+	const of05 = "cluster id 0800000000000000, expected 0700000000000000: another cluster of " +
+		"that name was bootstrapped or restored separatel"
+	require.Equal(f, &otherClusterError{[8]byte{8}, [8]byte{7}}, parseOtherCluster(of05))
+	f.Add(of05)
+	for _, other := range []string{"", of05[:50], `cluster name "a", expected "b"`} {
+		require.Nil(f, parseOtherCluster(other))
+		f.Add(other)
+	}
+	f.Fuzz(func(t *testing.T, reason string) {
+		if e := parseOtherCluster(reason); e != nil {
+			require.Equal(t, e, parseOtherCluster(e.Error()))
+		}
+	})
+}
