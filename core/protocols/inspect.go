@@ -112,10 +112,7 @@ func (m *multiPaxosServer) entriesOfDamagedLog(
 	yield func(slot, ballot int64, v sim.Value, chosen bool),
 ) {
 	l := m.damagedLog
-	end := l.chosenPrefix
-	for s := range l.slots {
-		end = max(end, s)
-	}
+	end := l.lastSlot()
 	for s := m.replica.Prefix() + 1; s <= end; s++ {
 		switch x, logged := l.slots[s]; {
 		case x.entry.Kind != 0:

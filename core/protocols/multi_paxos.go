@@ -114,6 +114,7 @@ type multiPaxosCluster struct {
 	extraTicks                         tickMoment
 	startsDespiteDamage                bool
 	hidesLostVotes                     bool
+	repairsDisk                        bool
 	witnessCapacityBytes               int        // how many bytes of votes a witness keeps
 	maxBatchDelay                      sim.Micros // how long a server may collect messages
 	// padded entry data of each command that is declared larger than its text
@@ -225,6 +226,7 @@ type multiPaxosServer struct {
 	unsyncedRecords     []walRecordLocation          // records that are not durable yet
 	snapshot            storedSnapshot
 	damagedLog          *damagedLog // not nil while the server fetches lost entries
+	repair              *diskRepair // nil unless damaged records are waiting to be replaced
 
 	unansweredCommands []sim.Value // client requests that this server has not executed
 	unproposedCommands []sim.Value // the client commands that are not yet proposed

@@ -14,8 +14,8 @@ import (
 // With the option damage=report, a server starts from a damaged disk as a real node does. It can
 // still tell its identity, its promise, and the slots and ballots of each damaged record, but the
 // entries in those records are gone. It fetches the chosen ones from its peers before it starts,
-// and reports the others to the replica as lost votes. The disk stays damaged until a snapshot
-// replaces the records, so each restart finds the same loss again.
+// and reports the others to the replica as lost votes. With repair=disk, it then replaces the
+// damaged records by a snapshot. Otherwise each restart finds the same loss again.
 
 // A damagedLog is the part of a damaged log that has not been replayed yet.
 type damagedLog struct {
@@ -125,6 +125,54 @@ func (m *multiPaxosServer) continueDamagedReplay(now paxos.Time, out *sim.Out) {
 	m.replayVotesOfDamagedLog(out)
 	m.damagedLog = nil
 	m.startReplica(&l.config, now)
+	if m.repairsDisk {
+		m.beginRepair(l, out)
+	}
+}
+
+// A diskRepair is the progress of replacing a damaged log.
+type diskRepair struct {
+	newSegment   sim.LSN    // the position of the first record after the damaged log
+	lastSlot     paxos.Slot // the highest slot in the damaged log
+	savedFetched bool       // whether a snapshot holds the entries that the server has fetched
+}
+
+// beginRepair starts a new segment of the log, so that all earlier records can be dropped.
+func (m *multiPaxosServer) beginRepair(l *damagedLog, out *sim.Out) {
+	var header paxos.Record
+	m.replica.Header(&header)
+	m.encodeBuf = paxos.AppendRecord(m.encodeBuf[:0], &header)
+	m.repair = &diskRepair{newSegment: out.Write(sim.Stream, m.encodeBuf), lastSlot: l.lastSlot()}
+	m.walRecords = append(m.walRecords, walRecordLocation{m.repair.newSegment, header.LSN, 0})
+	m.noteRestoredPrefix(out)
+}
+
+// noteRestoredPrefix traces the chosen prefix, because no-ops from a snapshot leave no other event.
+func (m *multiPaxosServer) noteRestoredPrefix(out *sim.Out) {
+	out.Note("has its log up to slot "+strconv.FormatUint(uint64(m.replica.Prefix()), 10), 0)
+}
+
+func (l *damagedLog) lastSlot() paxos.Slot {
+	last := l.chosenPrefix
+	for s := range l.slots {
+		last = max(last, s)
+	}
+	return last
+}
+
+// continueRepair stores the fetched entries in a snapshot, and drops the damaged log once all of
+// its slots are chosen.
+func (m *multiPaxosServer) continueRepair(out *sim.Out) {
+	switch r := m.repair; {
+	case r == nil:
+	case m.replica.AppliedTo() < r.lastSlot:
+		// The damaged records must stay, because only they show that a vote was lost (B-61).
+		r.savedFetched = r.savedFetched || m.writeSnapshot(0, out)
+	case m.writeSnapshot(r.newSegment, out):
+		m.repair = nil
+		m.noteRestoredPrefix(out)
+		out.Note("has repaired its disk", 0)
+	}
 }
 
 // replayVotesOfDamagedLog replays the undecided slots.

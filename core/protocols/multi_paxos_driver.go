@@ -266,6 +266,7 @@ func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 		m.serveFetches(out)
 		chosen := len(m.output.Chosen)
 		m.executeChosen(out)
+		m.continueRepair(out)
 		m.snapshotIfDue(out)
 		// Executing slots frees space in the replica's buffer, which may let it produce more
 		// output. Stop only if this pass executed nothing.

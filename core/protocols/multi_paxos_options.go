@@ -53,6 +53,9 @@ var multiPaxosOptions = []Option{
 		Doc: "what a server does with a corrupted record: it stays down, or it fetches the " +
 			"chosen entries and reports its lost votes, or it hides that it has lost votes, " +
 			"which is unsafe (B-61)"},
+	{Name: "repair", Values: []string{"memory", "disk"},
+		Doc: "where a damaged server keeps the entries that it has fetched: only in memory, or " +
+			"also on its disk in place of the damaged records, as a real node does"},
 	{Name: "older", Values: []string{"none", "WORD"}, List: true,
 		Doc: "the servers that have rules 0 until they first restart, as before an upgrade"},
 	{Name: "delay", Values: []string{"none", "TIME"},
@@ -124,6 +127,7 @@ func (e *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 // parseDriverOptions reads the options that vary how a server drives its replica.
 func (e *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
 	e.startsDespiteDamage, e.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
+	e.repairsDisk = o.Word("repair") == "disk"
 	switch o.Word("tick") {
 	case "before-input":
 		e.extraTicks = tickBeforeInput

@@ -108,3 +108,30 @@ until 319ms
 expect promise
 `)
 }
+
+// A repair must not erase the evidence of a lost vote. Otherwise S2 would call slot 2 empty after
+// its second restart, and choose another value there with S3.
+func TestRepairKeepsFetchedEntriesAndRemembersALostVote(t *testing.T) {
+	requireMet(t, `protocol multi-paxos rules=2 damage=report repair=disk
+servers S1..S3
+clients C1 C2
+network delay 1ms
+S1 leads
+at 10ms C1 sends m1 to S1
+at 200ms crash S3
+at 210ms C1 sends m2 to S1
+at 212500us crash S1 S2
+at 220ms disk S2 corrupts all
+at 220ms restart S2 S3
+at 1s crash S3
+at 1s restart S2
+at 1100ms expect S2 executed m1
+at 1200ms restart S3
+at 1300ms C2 sends m3 to S3
+at 4s expect S3 executed m1
+at 4s restart S1
+until 8s
+expect chosen-once
+expect S2 executed m1 m2 m3
+`)
+}

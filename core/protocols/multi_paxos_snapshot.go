@@ -21,21 +21,28 @@ type storedSnapshot struct {
 	receivedBytesLSN sim.LSN    // disk position of receivedBytes
 }
 
-// snapshotIfDue writes a snapshot if it is time for one, and drops the part of the log that it
-// covers.
+// snapshotIfDue writes a snapshot if it is time for one.
 func (m *multiPaxosServer) snapshotIfDue(out *sim.Out) {
+	if m.slotsPerSnapshot != 0 && m.replica.AppliedTo() >= m.snapshot.lastSlot+m.slotsPerSnapshot {
+		m.writeSnapshot(0, out)
+	}
+}
+
+// writeSnapshot writes a snapshot, and reports whether that was possible. It drops the part of the
+// log that the snapshot covers, which must include every record before the position dropBefore.
+func (m *multiPaxosServer) writeSnapshot(dropBefore sim.LSN, out *sim.Out) bool {
 	at := m.replica.AppliedTo()
 	var rec paxos.Record
-	if m.slotsPerSnapshot == 0 || at < m.snapshot.lastSlot+m.slotsPerSnapshot ||
-		m.snapshot.receivedBytes != nil || !m.replica.Checkpoint(&rec) {
-		return
+	if m.snapshot.receivedBytes != nil || !m.replica.Checkpoint(&rec) {
+		return false
 	}
 	m.snapshot.lastSlot = at
 	m.snapshot.bytes = m.encodeExecutedCommands(paxos.AppendRecord(m.snapshot.bytes[:0], &rec))
 	// Find the first record to keep. A record that holds any slot after the snapshot must stay,
 	// even if it also holds earlier slots, and so must all later records (B-34).
 	keep := 0
-	for keep < len(m.walRecords)-1 && m.walRecords[keep].endSlot <= at+1 {
+	for keep < len(m.walRecords)-1 &&
+		(m.walRecords[keep].endSlot <= at+1 || m.walRecords[keep].diskPosition < dropBefore) {
 		keep++
 	}
 	m.storeSnapshot(out, m.snapshot.bytes, keep)
@@ -43,6 +50,7 @@ func (m *multiPaxosServer) snapshotIfDue(out *sim.Out) {
 	m.replica.Trim()
 	m.chosenEntries = append(m.chosenEntries[:0], m.chosenEntries[at-m.snapshotSlot:]...)
 	m.snapshotSlot = at
+	return true
 }
 
 // storeSnapshot writes a snapshot, and drops the first keep log records once it is durable. Those

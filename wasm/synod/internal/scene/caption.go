@@ -119,7 +119,7 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 		return name + " has stopped.", t.describeRemainingMajority(s)
 	case trace.Restart:
 		if !s.members.Has(r.Node) {
-			return name + " has started.", "It must catch up with the log before it can join."
+			return name + " has started.", "It cannot vote until the members agree to add it."
 		}
 		if n := &s.nodes[r.Node]; n.lostWrites || n.diskBlank {
 			return name + " restarts, but its disk has forgotten promises and votes.",

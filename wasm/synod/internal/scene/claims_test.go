@@ -106,7 +106,7 @@ var sentenceClaims = []claim{
 	newClaim("@ finds its disk damaged",
 		func(o *oracle, m []string) bool { return o.isFetching(m[1]) }),
 	newClaim("@ has copied the chosen entries back", func(o *oracle, m []string) bool {
-		return o.unsound[m[1]] && o.isUp(m[1]) && !o.isFetching(m[1])
+		return o.damaged[m[1]] && o.isUp(m[1]) && !o.isFetching(m[1])
 	}),
 	newClaim("@ has lost its vote in slot #, and says so.", func(o *oracle, m []string) bool {
 		return o.hasLostVote(m[1], m[2]) && o.reportedLostVote(m[1], m[2])
@@ -263,9 +263,8 @@ var detailClaims = []claim{
 // factClaims has an entry for every fact on a card, as "headline: text". Each is tested on the
 // records of the fact's millisecond, and is true if one of them matches.
 var factClaims = map[*regexp.Regexp]func(o *oracle, r *trace.Record, m []string) bool{
-	factForm("slot #: *: @ chose *, in ballot #."): func(o *oracle, r *trace.Record,
-		m []string) bool {
-		voters := o.voters[ballotVote{number(m[1]), number(m[5]), r.Value}]
+	factForm("slot #: *: @ chose it."): func(o *oracle, r *trace.Record, m []string) bool {
+		voters := o.voters[ballotVote{number(m[1]), r.Ballot, r.Value}]
 		return r.Kind == trace.Accept && (m[2] == "no-op" || o.isCalled(r.Value, m[2])) &&
 			slices.Contains(o.chosen[number(m[1])], r.Value) &&
 			allOf(m[3], func(name string) bool { return o.lastVote(name, r.Slot) != 0 }) &&
@@ -274,10 +273,9 @@ var factClaims = map[*regexp.Regexp]func(o *oracle, r *trace.Record, m []string)
 	factForm("slot #: *: @ learned"): func(o *oracle, r *trace.Record, m []string) bool {
 		return r.Kind == trace.Chosen && r.Node == o.node(m[3]) && o.wasChosen(number(m[1]), m[2])
 	},
-	factForm("*: @ confirmed the write sent by * #.# s earlier"): func(o *oracle, r *trace.Record,
-		m []string) bool {
-		return r.Kind == trace.Reply && r.Node == o.node(m[3]) && o.isCalled(r.Value, m[1]) &&
-			(r.At-o.issued[r.Value]+50_000)/100_000 == number(m[4]+m[5])
+	factForm("*: @ confirmed this write"): func(o *oracle, r *trace.Record, m []string) bool {
+		return r.Kind == trace.Reply && o.isCalled(r.Value, m[1]) &&
+			o.run.Log.Records[r.Cause-1].From == o.node(m[2])
 	},
 	factForm("*: @ gave this answer"): func(o *oracle, r *trace.Record, m []string) bool {
 		return r.Kind == trace.Reply && o.answerText(*r) == m[1] &&
@@ -291,9 +289,9 @@ var factClaims = map[*regexp.Regexp]func(o *oracle, r *trace.Record, m []string)
 	factForm("@ (?:starts|is damaged)"): isEventOfSubject(trace.Restart),
 	factForm("@ leads"):                 isEventOfSubject(trace.Lead),
 	factForm("@ recovers"): func(o *oracle, _ *trace.Record, m []string) bool {
-		return o.unsound[m[1]] && !o.isFetching(m[1]) || o.recently(trace.Restart, m[1])
+		return o.damaged[m[1]] && !o.isFetching(m[1]) || o.recently(trace.Restart, m[1])
 	},
-	factForm("@ votes"): func(o *oracle, r *trace.Record, m []string) bool {
+	factForm("@ is added"): func(o *oracle, r *trace.Record, m []string) bool {
 		return r.Kind == trace.Configure && strings.Contains(o.text(r.Value), m[1])
 	},
 	factForm("@ is cut off"): func(o *oracle, r *trace.Record, _ []string) bool {

@@ -42,8 +42,13 @@ func (n *nodeState) hasLostEntries() bool {
 func (n *nodeState) hasSoundDisk() bool { return !n.lostWrites && !n.diskBlank && !n.diskDamaged }
 
 // applyDamageNote applies a note of the simulator or of a server, if it is about a damaged disk.
-func (n *nodeState) applyDamageNote(note string) {
-	n.diskDamaged = n.diskDamaged || strings.HasPrefix(note, "disk corrupts ")
+func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
+	if number, ok := strings.CutPrefix(note, "has its log up to slot "); ok {
+		slot, _ := strconv.ParseInt(number, 10, 64)
+		t.markChosenUpTo(s, n, min(slot, maxSlot))
+	}
+	n.diskDamaged = n.diskDamaged && note != "has repaired its disk" ||
+		strings.HasPrefix(note, "disk corrupts ")
 	if number, ok := strings.CutPrefix(note, "has lost its vote in slot "); ok {
 		slot, _ := strconv.ParseInt(number, 10, 64)
 		if c := n.entryAt(min(slot, maxSlot)); c != nil {

@@ -52,6 +52,10 @@ func (t *Timeline) factsOfRecords(records ...int) (facts []fact) {
 	for _, i := range records {
 		if i >= 0 {
 			headline, text := t.describeRecord(i)
+			// Two different commands can have the same text, and would then seem to agree.
+			if len(facts) > 0 && facts[0].headline == headline {
+				text += " It is a different request."
+			}
 			facts = append(facts, fact{t.trace.Records[i].At, headline, text})
 		}
 	}
@@ -68,16 +72,15 @@ func (t *Timeline) describeRecord(i int) (headline, text string) {
 	case trace.Reply:
 		server := t.senderOfReply(r)
 		if _, reads := t.keyReadByCommand(r.Value); reads {
-			return t.replyText(r), server + " gave this answer to " + t.requestText(r) + "."
+			return t.replyText(r), server + " gave this answer."
 		}
-		return t.shortValueText(r.Value), server + " confirmed " + t.requestText(r) + "."
+		return t.shortValueText(r.Value), server + " confirmed this write."
 	}
 	headline = "slot " + strconv.FormatInt(slotOfRecord(r), 10) + ": " + t.shortValueText(r.Value)
 	if r.Kind == trace.Accept {
-		return headline, t.joinNodeNames(t.acceptorsWithSameVote(i)) + " chose " +
-			t.requestText(r) + ", in ballot " + ballotText(r.Ballot) + "."
+		return headline, t.joinNodeNames(t.acceptorsWithSameVote(i)) + " chose it."
 	}
-	return headline, t.nodeName(r.Node) + " learned that " + t.requestText(r) + " was chosen."
+	return headline, t.nodeName(r.Node) + " learned that it was chosen."
 }
 
 // senderOfReply names the server that sent the answer of a Reply record.
@@ -99,18 +102,4 @@ func (t *Timeline) acceptorsWithSameVote(i int) (voters check.Set) {
 		}
 	}
 	return voters
-}
-
-// requestText identifies the command of a record by its client and its age, because two different
-// commands can have the same text.
-func (t *Timeline) requestText(r *trace.Record) string {
-	kind := "write"
-	if _, reads := t.keyReadByCommand(r.Value); reads {
-		kind = "read"
-	}
-	if c, known := t.clientRequests[r.Value]; known {
-		return "the " + kind + " sent by " + t.nodeName(c.client) + " " +
-			secondsText(r.At-c.sentAt) + " earlier"
-	}
-	return "an entry without a write"
 }

@@ -44,7 +44,6 @@ type chosenValue struct {
 // clientRequest is a request of a client.
 type clientRequest struct {
 	client           trace.Node
-	sentAt           int64
 	firstReplyRecord int   // the record of the first reply, or none
 	slot             int64 // the slot in which it was last executed, or 0
 }
@@ -105,7 +104,7 @@ func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 		}
 	case trace.Note:
 		if t.isAnnotationWithText(r, trace.Proposes) && t.Clients.Has(r.Node) {
-			t.clientRequests[r.Value] = clientRequest{r.Node, r.At, none, 0}
+			t.clientRequests[r.Value] = clientRequest{r.Node, none, 0}
 		}
 		t.hasClockFaults = t.hasClockFaults ||
 			new(nodeClock).applyDriftOrJump(t.trace.Names.Text(r.Note), r.At)

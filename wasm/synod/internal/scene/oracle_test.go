@@ -16,7 +16,9 @@ type oracle struct {
 	now       int64
 	seen      int // the number of records that it has read
 	processes map[string]sim.Process
-	unsound   map[string]bool // the servers whose disks lie or have been damaged
+	unsound   map[string]bool // the servers whose disks lie or are damaged now
+	damaged   map[string]bool // the servers whose disks have ever been damaged
+	lying     map[string]bool
 
 	learned  map[string]map[int64]trace.Value // by server and slot, since its last start
 	leading  map[string]int64                 // the ballot of each server that acts as a leader
@@ -41,6 +43,7 @@ type era struct {
 
 func newOracle(run *scenario.Run) *oracle {
 	o := &oracle{run: run, processes: map[string]sim.Process{}, unsound: map[string]bool{},
+		damaged: map[string]bool{}, lying: map[string]bool{},
 		learned: map[string]map[int64]trace.Value{}, leading: map[string]int64{},
 		started: map[string]trace.Record{}, voters: map[ballotVote][]string{},
 		chosen: map[int64][]trace.Value{}, issued: map[trace.Value]int64{},
@@ -105,8 +108,12 @@ func (o *oracle) read(r trace.Record) {
 		o.issued[r.Value] = r.At
 	case note == trace.Round:
 		o.started[name] = r
-	case note == "disk lies", strings.HasPrefix(note, "disk corrupts"):
-		o.unsound[name] = true
+	case note == "disk lies":
+		o.unsound[name], o.lying[name] = true, true
+	case strings.HasPrefix(note, "disk corrupts"):
+		o.unsound[name], o.damaged[name] = true, true
+	case note == "has repaired its disk" && !o.lying[name]:
+		delete(o.unsound, name)
 	}
 }
 

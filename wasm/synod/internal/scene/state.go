@@ -282,7 +282,7 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 		}
 	default:
 		n.lostWrites = n.lostWrites || strings.HasPrefix(text, "disk forgets ")
-		n.applyDamageNote(text)
+		t.applyDamageNote(s, n, text)
 		n.clock.applyDriftOrJump(text, r.At)
 	}
 }

@@ -106,7 +106,11 @@ func (t *Timeline) describeRecovery(
 			text: "It has every entry again, up to slot " + slotText(n.logEnd-1) + "."}
 	case kind == newMember && s.members.Has(p.node):
 		name = t.nodeName(p.node)
-		return name + " has joined the running cluster.", fact{headline: name + " votes",
+		title = name + " has joined the running cluster."
+		if s.nodes[p.node].down { // the old members can decide on the change without it
+			title = name + " is now a member, although it is stopped."
+		}
+		return title, fact{headline: name + " is added",
 			text: "A write now needs " + strconv.Itoa(s.quorumSize()) + " of " +
 				strconv.Itoa(s.members.Len()) + " servers."}
 	}
