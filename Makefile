@@ -32,7 +32,7 @@ all_in = $(shell find $(1) -type f)
 
 core := go.mod go.sum $(call go_in,core) $(shell find core -name '*.synod')
 page := $(call all_in,playground/src playground/lessons) $(call go_in,playground/bundle) \
-	$(wildcard $(addprefix playground/*.,css html json png svg))
+	$(wildcard $(addprefix playground/*.,css html json png svg)) playground/docs/course-to-code.md
 
 ## build: build bin/synod, which embeds the page, and the edge worker
 build: bin/synod wasm/edge/build/app.wasm

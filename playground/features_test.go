@@ -52,6 +52,7 @@ var quickTests = map[string]string{
 	"form of settings":    "TestNewUserFindsAndSharesSafeAndUnsafeQuorumsWithoutTyping",
 	"Why?":                "TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum",
 
+	"shared links":    "TestSharedScenarioOpensAsAPageToReadAndLeadsToTheWorkbench",
 	"browser history": "TestBackButtonReturnsToThePreviousRun",
 	"My runs":         "TestSavedRunsListKeepsAnEditedRunAcrossVisits",
 	"copying a link":  "TestSharedLinkUsesThePublicURL",

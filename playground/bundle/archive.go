@@ -97,7 +97,10 @@ func checkArchiveUpToDate(archive string) error {
 var sourcePaths = []string{"core", "go.mod", "playground/bundle", "playground/icon.png",
 	"playground/icon.svg", "playground/index.html", "playground/lessons",
 	"playground/levels", "playground/package-lock.json", "playground/panels.css",
-	"playground/src", "playground/style.css", "wasm/synod"}
+	"playground/src", "playground/style.css", "wasm/synod", codeTable}
+
+// codeTable is the only page of the manual that the playground shows too.
+const codeTable = "playground/docs/course-to-code.md"
 
 // hashSources returns a hash of the names and contents of the page's source files.
 func hashSources(root fs.FS) (string, error) {
@@ -132,7 +135,7 @@ func isSourceFile(name string) bool {
 	case ".css", ".html", ".json", ".mod", ".png", ".svg", ".synod", ".ts":
 		return true
 	case ".md":
-		return strings.HasPrefix(name, "playground/lessons/")
+		return strings.HasPrefix(name, "playground/lessons/") || name == codeTable
 	}
 	return false
 }

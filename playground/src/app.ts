@@ -47,6 +47,10 @@ export interface Deferred {
   whyButton(event: number): TemplateResult | typeof nothing;
   /** Names the library scenario that the text was edited from, if there is one. */
   origin(): TemplateResult | undefined;
+  /** The text of a shared scenario. */
+  readingPage(): TemplateResult;
+  /** Says which messages the pictures fade. */
+  fading(): Scene["fading"];
 }
 
 export interface App {
@@ -55,7 +59,7 @@ export interface App {
   store: Store;
   /** The run that the panels show. */
   run: Run;
-  /** Whether a lesson or the game is shown without the Workbench's panels. */
+  /** Whether a lesson, the game or a shared scenario is shown without the Workbench's panels. */
   calm: boolean;
   /** The screen that the navigation marks as the current one. */
   screen: Screen;

@@ -18,7 +18,7 @@ import { header, narrow, pickers } from "./shell/header";
 import { transport } from "./shell/playback";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
 import { now, story } from "./shell/summary";
-import { loadLibrary, loadTexts, textOf } from "./state/catalog";
+import { entryOf, loadLibrary, loadTexts, textOf } from "./state/catalog";
 import { loadLessons } from "./state/course";
 import type { ExternalRun } from "./state/external-run";
 import { Lessons } from "./state/lessons";
@@ -64,6 +64,7 @@ const app: App = {
     return store.run;
   },
   get calm() {
+    if (store.state.reading) return true;
     return (
       (lessons.here !== undefined || app.deferred?.isGame() === true) && !store.state.showsPanels
     );
@@ -103,7 +104,7 @@ const app: App = {
   },
   openText(text, view) {
     leave();
-    void session.begin(text, view);
+    void session.begin(text, view, entryOf(store.state.library, text));
   },
   async openTrace(events, name) {
     await openTrace(events, name);
@@ -140,7 +141,8 @@ const second = new Diagram(
 );
 diagram.drawsPartition = () => store.state.drawsPartition;
 diagram.shownChecks = () => lessons.shownChecks;
-diagram.compact = () => app.calm;
+diagram.fading = () => app.deferred?.fading();
+diagram.compact = () => app.calm && !store.state.reading;
 diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
 second.compact = () => true;
 diagram.staged = () => store.state.staged;
@@ -162,9 +164,10 @@ function loadDeferred(): Promise<Loaded> {
 
 /**
  * Whether it is time to load the rest of the page's code. That is the case once a run or an error
- * is ready to be shown, or if the scenario may be a level of the game.
+ * is ready to be shown, or if the scenario is shared or may be a level of the game.
  */
 function shouldLoadDeferred(): boolean {
+  if (store.state.reading) return true;
   const { describe, errors, broken, text } = store.run.state;
   return describe !== undefined || errors.length > 0 || broken !== "" || deliversManually(text);
 }
@@ -176,7 +179,7 @@ function shouldLoadDeferred(): boolean {
 function show(tab: Tab): void {
   if (tab === "cluster" && loaded?.app.cluster.present) showRun(loaded.app.cluster.run);
   if (tab === "text") showRun(session.run);
-  store.set({ tab });
+  store.set({ tab, reading: false });
 }
 
 /** Makes another run the one that the page shows. */
@@ -307,12 +310,20 @@ function panel(tab: Tab): TemplateResult | undefined {
   }
 }
 
+/** Whether the open scenario has a page of its own, or errors that only the Workbench can show. */
+function isUnreadable(): boolean {
+  const { pending, errors, broken } = store.run.state;
+  return Boolean(lessons.here || app.deferred?.isGame() || broken || (!pending && errors.length));
+}
+
 /** Draws every panel from the state; the diagram draws itself in the next frame. */
 function draw(): void {
+  if (store.state.reading && isUnreadable()) store.set({ reading: false });
   const { drawer, staged } = store.state;
   const { describe, playing } = store.run.state;
   document.body.classList.toggle("drawer", drawer);
   document.body.classList.toggle("calm", app.calm);
+  document.body.classList.toggle("reading", store.state.reading && !staged);
   document.body.classList.toggle("docked", store.state.docked);
   document.body.classList.toggle("staged", staged);
   document.body.classList.toggle("lecture", isLecture(app));

@@ -27,6 +27,8 @@ func TestPlayLearnAndWorkbenchScreensWorkInFirefox(t *testing.T) {
 	entry, found := library.Find("L-08")
 	require.True(t, found)
 	f.open("#" + entry.ID)
+	f.wait(`document.querySelector(".reading .cluster-view")`)
+	f.click(namedButton("Open in the workbench"))
 	require.Equal(t, fmt.Sprintf("%016x", runScenario(t, entry.Text).Hash()),
 		f.wait(textOf("#trace-hash"))["value"])
 

@@ -58,7 +58,17 @@ func (p playTab) replayWithSafeguard(lastAction string) {
 	text := p.savedText("(safeguard restored)")
 	require.Contains(p.t, text, lastAction)
 	runScenario(p.t, text)
+	shared := openPlay(p.t, p.view, playLink(p.t, text))
+	shared.wait(safeEndingJS)
+	shared.tap(playControl("Watch it happen"))
+	shared.wait(`document.querySelector(".to-now") || ` + safeEndingJS)
+	require.False(p.t, eval[bool](shared.tab, skipButtonCoversALogJS))
 }
+
+const skipButtonCoversALogJS = `((a) => !!a && [...document.querySelectorAll(".ring .cell")]
+	.map((cell) => cell.getBoundingClientRect())
+	.some((b) => b.right > a.left && b.left < a.right && b.bottom > a.top && b.top < a.bottom)
+)(document.querySelector(".to-now")?.getBoundingClientRect())`
 
 func TestDisksThatLoseDataOnRestartLetTwoValuesBeChosen(t *testing.T) {
 	t.Parallel()

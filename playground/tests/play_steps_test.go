@@ -152,7 +152,7 @@ func TestNewcomerBreaksTheClusterWithinAMinuteOnALaptop(t *testing.T) {
 	require.Less(t, p.playSteps(3), 45_000, "the rest of the minute is for reading")
 	require.Regexp(t, `^x=1 x=1( x=4| y=5){3}$`, eval[string](p.tab, `[...document.querySelectorAll(
 		".evidence .disputed")].map((cell) => cell.innerText).join(" ")`))
-	p.do(`navigator.clipboard.writeText = async (text) => { window.copied = text }`)
+	p.do(recordCopyJS)
 	p.tap(`document.querySelector(".offers [aria-haspopup]")`)
 	p.tap(menuEntry("Copy link"))
 	p.wait("window.copied")

@@ -28,7 +28,7 @@ type playTab struct {
 
 func openPlay(t testing.TB, v viewport, hash string) playTab {
 	t.Helper()
-	p := playTab{navigate(t, v, address, hash), v}
+	p := playTab{navigateWith(t, v, address, hash, ""), v}
 	p.wait(coreHasLoaded)
 	p.do("") // the picture adapts to its box before the browser paints it
 	return p
@@ -205,3 +205,9 @@ func (p playTab) setHidden(hidden bool) {
 	require.NoError(p.t, err)
 	p.wait(fmt.Sprint("document.hidden === ", hidden))
 }
+
+// recordCopyJS replaces the clipboard by window.copied. Like WebKit, it works only during a click.
+const recordCopyJS = `navigator.clipboard.write = async ([item]) => {
+	if (window.event?.type !== "click") throw new Error("the click is over");
+	window.copied = await (await item.getType("text/plain")).text();
+}`

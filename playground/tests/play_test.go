@@ -154,7 +154,7 @@ func TestSharedLinkOpensTheSameRunAtTheSameMoment(t *testing.T) {
 	p.playUntil(visitorShows("wrote a=42"))
 	p.tap(serverShape("S2"))
 	p.awaitRole("S2", "follower")
-	p.do(`navigator.clipboard.writeText = async (text) => { window.copied = text }`)
+	p.do(recordCopyJS)
 	p.tap(playControl("Copy link"))
 	p.wait("window.copied")
 	link := eval[string](p.tab, "window.copied")

@@ -102,12 +102,13 @@ func findAndShareQuorums(t *testing.T, v viewport) {
 	}
 	p.do(recordPositionsJS)
 	p.tap(v, namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "ballot 1 chose red")
+	p.awaitText(".happening", "Two values were chosen")
+	p.awaitText(".decision", "Two values are chosen")
 	p.settle()
 	require.Greater(t, eval[int](p, `window.positions.size`), 3, "the run plays from its start")
 	requireFormInPlace()
 	require.Contains(t, p.text("#story .about"), cause)
-	require.Contains(t, p.text("#story .about"), end)
+	require.Contains(t, p.text("#story .about"), "two different values chosen")
 	require.NotRegexp(t, "safe-proposal|explore|actions", p.text("h1")+p.text("#story .about"))
 
 	// The explanation would be false for other settings.
@@ -134,7 +135,7 @@ func TestFailingRunIsNotAnimatedWithReducedMotion(t *testing.T) {
 	p.awaitText(".board", unsafeAnswer)
 	p.do(recordPositionsJS)
 	p.clickOn(namedButton("Watch it go wrong"))
-	p.awaitText(".happening", "is violated")
+	p.awaitText(".happening", "Two values were chosen")
 	require.LessOrEqual(t, eval[int](p, `window.positions.size`), 2, "only the start and the end")
 }
 
@@ -160,6 +161,27 @@ func TestEachMainRuleIsNeededForSafety(t *testing.T) {
 	p.choose("answers", "early")
 	p.awaitText(".answer", "Option: answers=early")
 	p.awaitText(".answer", unsafeAnswer)
+}
+
+func TestKnownMistakeLeadsToItsCounterexample(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, desktop, "#workbench")
+	p.preferReducedMotion()
+	p.click(".asks", "Can this go wrong?")
+	p.awaitText(".answer", safeAnswer)
+	p.click(".setup", "Rules")
+	p.clickOn(`document.querySelector("#rule-menu summary")`)
+	p.choose("adopt", "lowest")
+	p.awaitText(".answer .violated", "known mistake")
+	p.settle()
+
+	p = openShared(t, phone, eval[string](p, "location.hash"))
+	p.awaitText(".answer .violated", "known mistake")
+	require.Empty(t, p.accessibilityViolations())
+	p.tap(phone, namedButton("Watch it go wrong"))
+	p.awaitText(".happening", "Two values were chosen")
+	require.Contains(t, p.text(".trail"), "L-04")
 }
 
 // choose selects a value of a protocol's option. A test cannot click the browser's own list.

@@ -45,7 +45,8 @@ type tab struct {
 }
 
 // open opens the page with a URL fragment. An empty fragment opens scenario K-15. The test fails if
-// the tab logs an error or sends a request to any other origin.
+// the tab logs an error or sends a request to any other origin. Scenarios open in the Workbench;
+// see openShared for the page that the recipient of a link gets.
 func open(t testing.TB, v viewport, fragment string) *tab {
 	t.Helper()
 	if fragment == "" {
@@ -62,8 +63,21 @@ func openAt(t testing.TB, v viewport, origin, fragment string) *tab {
 	return p
 }
 
+// inWorkbenchJS makes each scenario open in the Workbench, as it does when its author reloads.
+const inWorkbenchJS = `{
+	const mark = () => history.state ?? history.replaceState("workbench", "");
+	if (location.protocol === "http:") mark();
+	addEventListener("hashchange", mark);
+}`
+
 // navigate is like openAt, but does not wait for the run to finish.
 func navigate(t testing.TB, v viewport, origin, fragment string) *tab {
+	t.Helper()
+	return navigateWith(t, v, origin, fragment, inWorkbenchJS)
+}
+
+// navigateWith opens a tab that runs a script before each page.
+func navigateWith(t testing.TB, v viewport, origin, fragment, script string) *tab {
 	t.Helper()
 	p := &tab{t: t, origin: origin}
 	ctx, leave := chromedp.NewContext(browser, chromedp.WithNewBrowserContext(),
@@ -71,8 +85,11 @@ func navigate(t testing.TB, v viewport, origin, fragment string) *tab {
 	t.Cleanup(leave)
 	p.ctx = ctx
 	t.Cleanup(p.checkErrorsAndRequests)
+	prepare := chromedp.Func(func(ctx context.Context, t *chromedp.Target) error {
+		return addInitScript(ctx, t, script)
+	})
 	require.NoError(t,
-		chromedp.Do(ctx, p.emulateViewport(v), chromedp.Navigate(origin+"/"+fragment)))
+		chromedp.Do(ctx, p.emulateViewport(v), prepare, chromedp.Navigate(origin+"/"+fragment)))
 	return p
 }
 

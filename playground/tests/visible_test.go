@@ -55,7 +55,7 @@ func TestEveryMessageArrowRespondsToHoverWhereItIsDrawn(t *testing.T) {
 	// The scenario has messages that stay in flight, are lost, or are sent by a node to itself.
 	text := "protocol paxos\nservers S1 S2 S3\nnetwork delay 10ms self\n" +
 		"hold every prepare S2 -> S1 S3\nlose prepare S3 -> S1\n" +
-		"S2 proposes red\nS3 proposes blue\nuntil 25ms\n"
+		"S2 proposes v\nS3 proposes w\nuntil 25ms\n"
 	for _, v := range []viewport{desktop, phone} {
 		p := open(t, v, linkOf(t, []byte(text)))
 		counts := eval[[]int](p, hoverMissesJS)

@@ -2,6 +2,7 @@
 
 import { type SVGTemplateResult, svg } from "lit-html";
 import type { Cluster, Quorum } from "../engine/frame";
+import { hueNamedIn } from "../engine/value-colours";
 import { colourOf } from "./colour";
 import { type Box, covered, freePlace, type Geometry, shorten } from "./geometry";
 
@@ -15,8 +16,12 @@ export function cardsOf(cluster: Cluster, g: Geometry, taken: Box[]): Card[] {
   const { quorums = [], eras } = cluster;
   const cards: Card[] = [];
   if (quorums.length > 1) cards.push(conflict(cluster, quorums, g, taken));
-  else if (quorums[0])
-    cards.push(list("decision", ["chosen", shorten(quorums[0].value, 14)], g, taken));
+  else if (quorums[0]) {
+    const { value, owner } = quorums[0];
+    // The card is normally green, which would contradict a value such as "red".
+    const kind = hueNamedIn(value) === undefined ? "decision" : `decision ${colourOf(owner)}`;
+    cards.push(list(kind, ["chosen", shorten(value, 14)], g, taken));
+  }
   if (eras) {
     const others = [...taken, ...cards.map((card) => card.box)];
     const members = list("roster", roster(cluster, g), g, others);

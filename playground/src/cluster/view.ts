@@ -4,7 +4,7 @@
 
 import { html, nothing, type SVGTemplateResult, svg, type TemplateResult } from "lit-html";
 import { repeat } from "lit-html/directives/repeat.js";
-import type { Cluster, FrameMessage, FrameNode } from "../engine/frame";
+import { type Cluster, type FrameMessage, type FrameNode, WHOLE } from "../engine/frame";
 import { cardsOf, quorumColours } from "./cards";
 import { colourOf } from "./colour";
 import { describeNode, details } from "./details";
@@ -61,9 +61,10 @@ export function clusterView(
   const messages = cluster.messages
     .filter((m) => g.places[m.from] && g.places[m.to])
     .map((m) => (m.held ? { ...m, label: `${m.label} · delayed` } : m));
+  const faint = messages.filter((m) => m.faint && m.id !== options.selected);
   // The highlighted message comes last, so that no other covers it.
   const labelled = messages
-    .filter((m) => !m.heartbeat)
+    .filter((m) => !m.heartbeat && !faint.includes(m))
     .sort((a, b) => Number(a.id === options.selected) - Number(b.id === options.selected));
   const blocks = shown.map((n) => details(cluster, n, g));
   const disc = { width: 2 * g.radius, height: 2 * g.radius };
@@ -102,6 +103,7 @@ export function clusterView(
           : messages.filter((m) => m.heartbeat).map((m) => pulse(g, m))
       }
     </g>
+    <g aria-hidden="true">${faint.map((m) => dot(g, m, options))}</g>
     ${cards.map(({ view }) => view)}
     ${behind ? nothing : beside}
     <g aria-hidden="true">
@@ -275,6 +277,16 @@ function trail(g: Geometry, m: FrameMessage, point: Point): SVGTemplateResult {
 function pulse(g: Geometry, m: FrameMessage): SVGTemplateResult {
   return svg`<circle class="pulse ${colourOf(m.owner)}" r=${m.lost ? 0 : g.compact ? 3 : 4.5}
     transform=${at(messagePoint(g, m, false))} />`;
+}
+
+/** Draws a faint message. It stays short of the middle of its link, to keep clear of replies. */
+function dot(g: Geometry, m: FrameMessage, options: ClusterOptions): SVGTemplateResult {
+  const point = along(g, m.from, m.to, (m.position / WHOLE) * (0.4 + 0.08 * (m.id % 7)));
+  return svg`<g class="message faint ${colourOf(m.owner)}" transform=${at(point)}
+    @click=${(event: Event) => options.onMessage(m.id, event)}>
+    <title .textContent=${m.label}></title>
+    <circle class="target" r="9" /><circle class="dot" r=${g.compact ? 3 : 4.5} />
+  </g>`;
 }
 
 function message(

@@ -74,6 +74,7 @@ export class Diagram {
   commonEvents: () => number | undefined = () => undefined;
   /** The properties whose violations are drawn; undefined means all. */
   shownChecks: () => string[] | undefined = () => undefined;
+  fading: () => Scene["fading"] = () => undefined;
   /** Called with each scene that has been painted. */
   onPaint: (scene: Scene) => void = () => undefined;
   /** Counts repaints, so that tests can wait for one. */
@@ -202,6 +203,7 @@ export class Diagram {
       highlighted,
       captioned: this.run().state.playing || this.compact() ? -1 : position - 1,
       shownChecks: this.shownChecks(),
+      fading: this.fading(),
       selectedSend: sent,
       selectedNode: selection?.is === "node" ? selection.node : -1,
       divergesAt,

@@ -3,6 +3,7 @@
 
 import { Dash, Flag, GapKind, Lane, Mark, NO_ROW } from "../engine/core.gen";
 import type { Arrow, MarkItem } from "../engine/layout";
+import { faintMessages } from "../model/faint";
 import { time } from "../model/narration";
 import { drawDraft } from "./draft";
 import { drawDelivery, drawHead, drawMark } from "./glyphs";
@@ -232,7 +233,9 @@ function wall(c: Context, s: PaintState, x1: number, x2: number, row: number): v
 function arrows(c: Context, s: PaintState, visible: number[]): void {
   if (visible.length > DENSE) return density(c, s, visible);
   const crowd = visible.length >= CROWD;
-  for (const i of visible) arrow(c, s, s.layout.arrow(i), crowd);
+  const all = visible.map((i) => s.layout.arrow(i));
+  const faint = faintMessages(all, s.position, s.fading);
+  for (const a of all) arrow(c, s, a, crowd, faint.has(a.send));
   c.setLineDash([]);
   c.globalAlpha = 1;
 }
@@ -267,7 +270,7 @@ function density(c: Context, s: PaintState, visible: number[]): void {
 }
 
 /** Draws one message. If `crowd` is set, it is a thin line without dashes, head or label. */
-function arrow(c: Context, s: PaintState, a: Arrow, crowd: boolean): void {
+function arrow(c: Context, s: PaintState, a: Arrow, crowd: boolean, faint: boolean): void {
   const { position, playhead: now, inks } = s;
   const path = arrowPath(s, a);
   s.targets.push({ hit: hitOf(a), path, radius: 0 });
@@ -277,6 +280,7 @@ function arrow(c: Context, s: PaintState, a: Arrow, crowd: boolean): void {
   const lit = isHighlighted(s, a);
   c.globalAlpha = 1;
   if (s.view.zoom >= 0.8 && a.labelX >= 0 && (lit || (sent && !crowd))) label(c, s, a);
+  if (faint && !lit) return fadedArrow(c, s, path);
   const hue = s.inks.hues[a.hue] ?? inks.ink;
   c.strokeStyle = c.fillStyle = hue;
   c.lineWidth = lit ? 2.6 : crowd ? 0.7 : 1.4;
@@ -310,7 +314,7 @@ function isHighlighted(s: PaintState, a: Arrow): boolean {
   return s.highlighted.has(a.send) || s.highlighted.has(a.end);
 }
 
-/** Draws an arrow that is outside the highlighted set of events. */
+/** Draws an arrow that is outside the highlighted set of events, or that is faint. */
 function fadedArrow(c: Context, s: PaintState, path: Point[]): void {
   c.globalAlpha = FADED_ALPHA;
   c.lineWidth = 1;

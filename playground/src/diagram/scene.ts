@@ -4,6 +4,7 @@
 
 import { Flag, Lane, LOOP_DEPTH, WHOLE } from "../engine/core.gen";
 import type { Arrow } from "../engine/layout";
+import type { Fading } from "../model/faint";
 import type { Draft } from "./draft";
 import type { Drawing } from "./visible";
 
@@ -36,6 +37,7 @@ export interface Scene {
   captioned: number;
   /** The properties whose violations are drawn; undefined means all. */
   shownChecks: string[] | undefined;
+  fading: Fading | undefined;
   /** The event that sent the selected message, or -1. */
   selectedSend: number;
   /** The selected node, or -1. */

@@ -54,6 +54,6 @@ function readInks(): Inks {
     bad: colour("bad"),
     good: colour("good"),
     marker: colour("marker"),
-    hues: [0, 1, 2, 3, 4, 5, 6, 7].map((i) => colour(`hue${i}`)),
+    hues: [0, 1, 2, 3, 4, 5, 6, 7, 8].map((i) => colour(`hue${i}`)),
   };
 }

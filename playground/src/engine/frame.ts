@@ -3,6 +3,9 @@
 
 export const WHOLE = 1000;
 
+/** As an `owner`, this selects the color of the value "red", which no node has. */
+export const RED_OWNER = -1;
+
 /** The input of the cluster view. */
 export interface Cluster {
   nodes: FrameNode[];
@@ -25,7 +28,7 @@ export interface Quorum {
   slot: number;
   value: string;
   ballot?: string;
-  owner?: number;
+  owner?: number | undefined;
   voters: number[];
 }
 
@@ -178,6 +181,8 @@ export interface FrameMessage extends Route {
   held?: boolean;
   /** Whether the message is lost or heading for a cut link. The user can no longer act on it. */
   doomed?: boolean;
+  /** Whether the message is drawn as a faint dot, without its label. */
+  faint?: boolean;
 }
 
 /** The space-time diagram between two times. */

@@ -20,6 +20,7 @@ import {
   WORDS_SHIFT,
 } from "./core.gen";
 import type { Instance } from "./instance";
+import { hueNamedIn } from "./value-colours";
 
 /**
  * Returns the layout flag that selects a notation (one author's names for messages and variables)
@@ -131,6 +132,8 @@ export class Layout {
   private arrows: Arrows;
   private marks: Marks;
   private labels: string[];
+  /** The hue of each label, if colors stand for values. */
+  private valueHues: (number | undefined)[] | undefined;
 
   constructor(arrays: LayoutArrays, figures: number[], shape: LayoutOptions) {
     this.x = new Int32Array(arrays.x);
@@ -151,6 +154,19 @@ export class Layout {
     this.endsHidden = left.at(-1) === 1;
     this.ticks = readTicks(arrays.ticks);
     this.reach = this.blockMaxima();
+    const hues = this.labels.map(hueNamedIn);
+    // Only messages count, because a note may mention a color that is not a value.
+    for (let i = 0; i < this.arrowCount && !this.valueHues; i++)
+      if (hues[this.arrows.label(i)] !== undefined) this.valueHues = hues;
+  }
+
+  /** Whether colors stand for values instead of nodes. See value-colours.ts. */
+  get coloursValues(): boolean {
+    return this.valueHues !== undefined;
+  }
+
+  private hueOf(items: Arrows | Marks, i: number): number {
+    return this.valueHues ? (this.valueHues[items.label(i)] ?? 0) : items.hue(i);
   }
 
   /** Returns the playhead's x after `position` events. */
@@ -185,7 +201,7 @@ export class Layout {
       to: a.to(i),
       owner: a.owner(i),
       lost: (a.flags(i) & Flag.Lost) !== 0,
-      hue: a.hue(i),
+      hue: this.hueOf(a, i),
       dash: style & 15,
       head: style >> 4,
       reach: a.reach(i),
@@ -202,7 +218,7 @@ export class Layout {
       labelX: m.labelX(i),
       row: m.row(i),
       kind: m.kind(i),
-      hue: m.hue(i),
+      hue: this.hueOf(m, i),
       lane: m.lane(i),
     };
   }

@@ -132,6 +132,11 @@ function turns(app: App, here: Place): TemplateResult {
   const next = () => (offersPaths ? showOtherPaths() : lessons.turn(1));
   const aid = (text: string, click: () => void) =>
     html`<button class="jump" @click=${click}>${text}</button>`;
+  const showCode = (): void =>
+    void import("./code-table").then(
+      (table) => table.openCodeTable(),
+      () => app.session.toast("The table could not be loaded. Check your connection."),
+    );
   const begun =
     lessons.changed || lessons.shownMistake || lessons.done || lessons.picked.length > 0;
   const alone = !inCourse(here) && path.pages.length === 1;
@@ -146,6 +151,7 @@ function turns(app: App, here: Place): TemplateResult {
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
+      ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
     ${alone ? nothing : contents(app, here)}
     ${app.store.state.writing ? nothing : forTeachers(here)}`;

@@ -1,6 +1,8 @@
-// Explains in plain words why Paxos goes wrong under the form's settings.
+// Explains in plain words how a run goes wrong, and why Paxos does under the form's settings.
 
+import { Kind } from "../engine/core.gen";
 import type { Sizes } from "./settings";
+import type { Trace } from "./trace";
 
 /** The title of the run that "Watch it go wrong" opens. */
 export const FAILURE_TITLE = "How Paxos goes wrong with these settings";
@@ -26,14 +28,25 @@ export function fatalEnd(property: string, guarantee: string | undefined): strin
   if (property === "chosen-once") return "The run ends with two different values chosen.";
   if (property === "safe-proposal")
     return (
-      "The run ends with one value chosen and another proposed in a higher ballot, " +
+      "One value is chosen and another is proposed in a higher ballot, " +
       "so both can be chosen."
     );
-  return `The run ends by breaking a guarantee of Paxos${guarantee ? `: ${guarantee}` : ""}.`;
+  return `The run breaks a guarantee of Paxos${guarantee ? `: ${guarantee}` : ""}.`;
 }
 
 /** Replaces the title and description that the search wrote, which quote the scenario language. */
 export function describedFailure(counterexample: string, explanation: string): string {
   const steps = counterexample.replace(/^(title|about) .*\n/gm, "");
   return `title ${FAILURE_TITLE}\nabout ${explanation}\n${steps}`;
+}
+
+/** The properties that say best what went wrong. Others, such as a broken promise, lead to them. */
+const CONSEQUENCES = ["chosen-once", "agree"];
+
+/** Returns the event of the violation that a reader should see, or -1 if the run has none. */
+export function worstViolation(trace: Trace): number {
+  const all: number[] = [];
+  for (let i = 0; i < trace.count; i++) if (trace.kind(i) === Kind.Violation) all.push(i);
+  const worst = CONSEQUENCES.flatMap((name) => all.filter((i) => trace.note(i) === name));
+  return worst[0] ?? all[0] ?? -1;
 }

@@ -102,6 +102,17 @@ export class Narrator {
       : `${network} (${whole.replace(/^T/, "t")})`;
   }
 
+  /** Describes the violation at event i without the name of its property, and without a period. */
+  violation(i: number): string {
+    // The name of a node or a value keeps its case, so only known words are capitalized.
+    return this.trace
+      .explanation(i)
+      .replace(
+        /^(two|ballot|the|a reply|node) /,
+        (word) => word[0]!.toUpperCase() + word.slice(1),
+      );
+  }
+
   /** Describes the resulting network, if event i is one of several simultaneous link changes. */
   private networkChange(i: number): string | undefined {
     const { trace } = this;

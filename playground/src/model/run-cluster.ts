@@ -5,10 +5,13 @@ import {
   type Cluster,
   type FrameMessage,
   type FrameNode,
+  RED_OWNER,
   type Snapshot,
   WHOLE,
 } from "../engine/frame";
 import type { Arrow, Layout } from "../engine/layout";
+import { hueNamedIn, RED } from "../engine/value-colours";
+import { type Fading, faintMessages } from "./faint";
 import type { Narrator } from "./narration";
 
 export interface Moment {
@@ -24,6 +27,7 @@ export interface Moment {
    * such names in braces.
    */
   rows: string[];
+  fading?: Fading | undefined;
 }
 
 /**
@@ -39,18 +43,27 @@ const LONGEST_LABEL = 26;
 const LONGEST_CELL = 10;
 
 export function clusterAt(moment: Moment): Cluster {
-  const { snapshot, narrator } = moment;
+  const { snapshot, narrator, layout } = moment;
   const { describe } = narrator;
+  const colour = (label: string) => (layout.coloursValues ? { owner: ownerOfColour(label) } : {});
+  const arrows = snapshot.messages.flatMap((m) => (!m.heartbeat && layout.arrowOf(m.id)) || []);
+  const faint = faintMessages(arrows, snapshot.events, moment.fading);
   const nodes = snapshot.nodes.map((node, n) => ({
     ...node,
-    log: node.log.map((cell) => ({ ...cell, label: shortLabel(cell.label) })),
+    ...colour(""),
+    log: node.log.map((cell) => ({
+      ...cell,
+      ...colour(cell.label),
+      label: shortLabel(cell.label),
+    })),
     rows: moment.rows.flatMap((row) => line(moment, row, n) ?? []),
   }));
   const messages = messagesAt(moment).map((m) => {
     // The diagram's label for a change of members is too long, and a batch has no value in it.
     const label = m.kind === "members" ? m.label : narrator.label(m.id);
     const fits = label.length <= LONGEST_LABEL;
-    return { ...m, label: fits ? label : `${label.slice(0, LONGEST_LABEL - 1)}…` };
+    const shown = fits ? label : `${label.slice(0, LONGEST_LABEL - 1)}…`;
+    return { ...m, ...colour(label), label: shown, faint: faint.has(m.id) };
   });
   const hasRow = (n: number) => (row: string) =>
     describe.rows.find((r) => r.name === rowsIn(row)[0])?.nodes?.includes(n) ?? true;
@@ -58,9 +71,16 @@ export function clusterAt(moment: Moment): Cluster {
     ...snapshot,
     nodes,
     messages,
+    quorums: (snapshot.quorums ?? []).map((quorum) => ({ ...quorum, ...colour(quorum.value) })),
     rows: Math.max(0, ...nodes.map((_, n) => moment.rows.filter(hasRow(n)).length)),
     longestCell: Math.min(snapshot.longestCell ?? 0, LONGEST_CELL),
   };
+}
+
+/** Returns the `owner` that has the color named in a label. */
+function ownerOfColour(label: string): number | undefined {
+  const hue = hueNamedIn(label);
+  return hue === RED ? RED_OWNER : hue ? hue - 1 : undefined;
 }
 
 /**

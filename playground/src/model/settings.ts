@@ -191,6 +191,14 @@ export function searchScenario({ protocol, options, sizes }: Settings): string {
   return `${lines.join("\n")}\n`;
 }
 
+/** Like `searchScenario`, but the search goes past other violations until two values are chosen. */
+export function twoValuesScenario(settings: Settings): string {
+  const search = searchScenario(settings).replace(/^expect .*\n/m, "");
+  // This search is deeper, and a needless crash would make it several times larger.
+  const crash = ABOUT_CRASHES.some((o) => o in settings.options);
+  return `${crash ? search : search.replace(" crashes 1", "")}expect safe chosen-once\n`;
+}
+
 /** Whether a text is exactly the search of its own settings. */
 export function isSearchScenario(shown: Shown): boolean {
   const settings = readSettings(shown);

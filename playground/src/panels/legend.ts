@@ -69,7 +69,8 @@ export function legend(app: App, scene: Scene): TemplateResult {
   const deliveries = new Set(arrows.flatMap((a) => deliveriesOf(a, scene, inSight)));
   const skips = layout.folds.some((fold) => inSight(fold.x));
   return html`<ul class="key" aria-label="Legend">
-    ${owners(app, arrows)} ${styles(arrows)}
+    ${app.run.state.layout?.coloursValues ? html`<li>Colors show the values</li>` : owners(app, arrows)}
+    ${styles(arrows)}
     ${(Object.keys(DELIVERY_NAMES) as Delivery[])
       .filter((delivery) => deliveries.has(delivery))
       .map(

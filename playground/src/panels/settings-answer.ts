@@ -4,7 +4,9 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { Exploration } from "../engine/abi";
 import { describedFailure, fatalEnd, quorumFlaw, quorumsOverlap } from "../model/failure";
+import { knownMistake, type Mistake } from "../model/mistakes";
 import type { Sizes } from "../model/settings";
+import { textOf } from "../state/catalog";
 import { icon } from "../ui/icons";
 import { button, controls, explorations, formatCount } from "./search-results";
 import { changedRules, type SettingsApp } from "./settings-form";
@@ -47,8 +49,8 @@ function quorums(sizes: Sizes): string {
 }
 
 const thirdBallot = html`<p>
-  Some wrong rules fail only with a third ballot. To allow one, change <code>1..2</code> to
-  <code>1..3</code> in the Scenario tab.
+  To allow a third ballot as well, change <code>1..2</code> to
+  <code>1..3</code> in the workbench's Scenario tab.
 </p>`;
 
 function outcome(app: SettingsApp, x: Exploration | undefined): TemplateResult {
@@ -58,22 +60,10 @@ function outcome(app: SettingsApp, x: Exploration | undefined): TemplateResult {
       <p>${states} so far.</p>
       <div class="actions">${x ? controls(app, x, true) : nothing}</div>`;
   const share = button("Share this answer", "Copy a link that repeats this search", app.copyLink);
-  if (x.violation) {
-    const guarantee = app.store.state.meanings[x.violation];
-    if (!guarantee) void app.session.loadMeanings();
-    const { settings } = app.experiment.current!;
-    const [flaw, end] = [quorumFlaw(settings.sizes!), fatalEnd(x.violation, guarantee)];
-    const watch = (): void => {
-      const explanation = [...changedRules(settings), flaw, end].filter(Boolean).join(" ");
-      app.openText(describedFailure(x.counterexample, explanation), { at: -1 });
-      app.experiment.awaitsFailure = true;
-    };
-    return html`<p class="outcome violated">${icon("broken")}<span>Yes, it can go wrong.</span></p>
-      <p>${flaw} The search found a run that fails. ${end}</p>
-      <div class="actions">
-        ${button("Watch it go wrong", "Play that run; the Back button returns here", watch)}${share}
-      </div>`;
-  }
+  if (x.violation) return failure(app, x, share);
+  const mistake = knownMistake(app.experiment.current!.settings.options);
+  // An unfinished search leaves safety open, which matters more than getting stuck.
+  if (mistake && (x.complete || !mistake.stalls)) return libraryFailure(app, mistake, share);
   if (x.complete)
     return html`<p class="outcome holds">
         ${icon("holds")}<span>No, it is safe within these bounds.</span>
@@ -88,4 +78,55 @@ function outcome(app: SettingsApp, x: Exploration | undefined): TemplateResult {
   return html`<p class="outcome idle">${icon("unknown")}<span>Unknown: ${why}.</span></p>
     <p>It found no violation in the first ${states}.</p>
     <div class="actions">${controls(app, x, false)}</div>`;
+}
+
+function watchButton(watch: () => unknown): TemplateResult {
+  return button("Watch it go wrong", "Play that run; the Back button returns here", watch);
+}
+
+function failure(app: SettingsApp, x: Exploration, share: TemplateResult): TemplateResult {
+  const { experiment } = app;
+  const { meanings } = app.store.state;
+  if (!meanings[x.violation]) void app.session.loadMeanings();
+  const { settings } = experiment.current!;
+  const flaw = quorumFlaw(settings.sizes!);
+  const watch = async (): Promise<void> => {
+    const worst = await experiment.worstFailure(x);
+    if (!worst) return;
+    const end = fatalEnd(worst.violation, meanings[worst.violation]);
+    const explanation = [...changedRules(settings), flaw, end].filter(Boolean).join(" ");
+    play(app, describedFailure(worst.counterexample, explanation));
+  };
+  return html`<p class="outcome violated">${icon("broken")}<span>Yes, it can go wrong.</span></p>
+    <p>${flaw} The search found a run that fails. ${fatalEnd(x.violation, meanings[x.violation])}</p>
+    <div class="actions">${watchButton(watch)}${share}</div>
+    ${experiment.prolongs ? html`<p>Looking for a run that chooses two values…</p>` : nothing}`;
+}
+
+/** The answer for a mistake that the search has not exposed. */
+function libraryFailure(
+  app: SettingsApp,
+  { text, id, case: chosen, needs, stalls }: Mistake & { text: string },
+  share: TemplateResult,
+): TemplateResult {
+  const entry = app.store.state.library.find((e) => e.id === id);
+  const watch = async (): Promise<void> => {
+    const scenario = entry && (await textOf(app.store, entry).catch(() => undefined));
+    if (scenario) play(app, scenario, chosen);
+    else app.session.toast("This scenario could not be loaded. Check your connection.");
+  };
+  const verdict = stalls ? "This rule can get Paxos stuck." : "This rule is a known mistake.";
+  return html`<p class="outcome violated">${icon("broken")}<span>${verdict}</span></p>
+    <p>
+      The search below found no violation, but <code>${text}</code>
+      ${stalls ? "can keep a value from being chosen" : "goes wrong"}${needs && ` with ${needs}`}.
+      Scenario ${id} shows how, with its own nodes and settings.
+    </p>
+    <div class="actions">${watchButton(watch)}${share}</div>`;
+}
+
+function play(app: SettingsApp, scenario: string, chosen = 0): void {
+  app.openText(scenario, { at: -1, case: chosen });
+  app.store.set({ picture: "cluster" }); // only this picture shows the chosen values side by side
+  app.experiment.awaitsFailure = true;
 }

@@ -50,13 +50,13 @@ export class Address {
     clearTimeout(this.timer);
   }
 
-  async fragment(view?: string): Promise<string> {
+  async fragment(view: string): Promise<string> {
     const { script, end, frame, rewound } = this.run;
     // If a link has no position, the Play screen opens it at the end of the run, but the Workbench
     // does not. Include the position if the visitor has rewound, or if the link is for the
     // Workbench.
-    const at = frame && (rewound || !view) ? { at: frame.events - 1 } : {};
-    return withChecksum(await encode(script.text(end), view ? { ...at, view } : at));
+    const at = frame && (rewound || view !== PLAY) ? { at: frame.events - 1 } : {};
+    return withChecksum(await encode(script.text(end), { ...at, view }));
   }
 
   /** Repairs a link that a mail or chat program has changed. */

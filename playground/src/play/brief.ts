@@ -21,8 +21,10 @@ export function instruction(play: Controller): TemplateResult {
   const segment = (other: Step) =>
     html`<i class=${other === step ? "current" : play.won.has(other) ? "won" : ""}></i>`;
   const effect = `Safeguard off: ${step.effect}`;
-  const setting = `This step starts with a new cluster. ${step.setting ?? ""}`;
   const isLater = step !== steps[0];
+  const setting = isLater
+    ? `This step starts with a new cluster. ${step.setting ?? ""}`
+    : "This simulation runs in slow motion.";
   const [label, act] = hint?.offer ?? [];
   const offer = html`<button class="button filled" @click=${() => act?.(play)}>${label}</button>`;
   const classes = [isLater && "later", !hint && "over", play.shared && "shared"].filter(Boolean);
@@ -34,7 +36,7 @@ export function instruction(play: Controller): TemplateResult {
       ${icon("down")}
     </button>
     <h2 .textContent=${step.title}></h2>
-    ${isLater && hint ? html`<p class="setting" .textContent=${setting}></p>` : nothing}
+    ${hint ? html`<p class="setting" .textContent=${setting}></p>` : nothing}
     ${play.shared && !hint ? html`<p class="story" .textContent=${story(play)}></p>` : nothing}
     ${missing && (hint || play.shared) ? html`<p class="effect">${effect}</p>` : nothing}
     <div class="next-step">

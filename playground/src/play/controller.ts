@@ -11,7 +11,7 @@ import { Address } from "./address";
 import { type Hint, startAgain } from "./hints";
 import { LiveRun } from "./live-run";
 import { Loading } from "./loading";
-import { missingFrom, restored, type Safeguard } from "./safeguards";
+import { missingFrom, restored, restoredIn, type Safeguard } from "./safeguards";
 import { type Step, scriptOf, stepOf, steps } from "./steps";
 import { wantedMembers } from "./waiting";
 
@@ -155,14 +155,19 @@ export class Controller {
    */
   async openAddress(): Promise<void> {
     this.reset();
+    this.brokenSlot = 0;
     this.playing = !location.hash.includes("s=");
     if (this.loading) this.draw();
     if (this.playing) return await this.awaitRequest(this.run.open());
     try {
       const { isForeign } = this.address;
       await this.address.open();
-      this.shared = isForeign && Boolean(this.conflict ?? this.survival);
-      if (!this.conflict && !this.shared)
+      const { script, end } = this.run;
+      // A run that ends sooner after its last action has not shown yet that nothing breaks.
+      const settled = end >= (script.actions.at(-1)?.at ?? Infinity) + AFTERMATH_MS;
+      if (settled && !this.run.conflict) this.replayed = restoredIn(script);
+      this.shared = isForeign && this.result !== "";
+      if (!this.conflict && !this.shared && !this.replayEnded)
         this.notify(
           "This run is paused at the moment when it was shared. Press Play to continue.",
         );
@@ -302,8 +307,9 @@ export class Controller {
 
   /** Copies a link to this run and this moment. */
   async share(): Promise<void> {
-    const link = await this.link();
-    if (!(await copy(link))) return void prompt("Copy this link:", link);
+    const pending = this.link();
+    const [copied, link] = await Promise.all([copy(pending), pending]);
+    if (!copied) return void prompt("Copy this link:", link);
     this.notify(`Link copied. It opens this exact run at this moment. ${audienceNotice(link)}`);
   }
 
@@ -319,7 +325,7 @@ export class Controller {
 
   async openInWorkbench(): Promise<void> {
     await this.address.save();
-    location.hash = await this.address.fragment();
+    location.hash = await this.address.fragment("inspect");
   }
 
   async openGame(): Promise<void> {

@@ -44,8 +44,9 @@ export function progress(play: Controller, frame: Frame): string {
 
 export function backToNow(play: Controller): TemplateResult | typeof nothing {
   if (!play.run.rewound) return nothing;
-  return html`<button class="button to-now" @click=${() => play.returnToPresent()}
-    .textContent=${play.replayed ? "Skip to the end" : "Back to now"}></button>`;
+  const label = play.replayed ? "Skip to the end" : "Back to now";
+  return html`<button class="button to-now" aria-label=${label}
+    @click=${() => play.returnToPresent()}>${icon("last")}<span .textContent=${label}></span></button>`;
 }
 
 export function controls(play: Controller): TemplateResult {

@@ -159,7 +159,7 @@ export function hideVote(frame: Frame): Hint {
 
 export function growCluster(frame: Frame): Hint {
   if (frame.stalled) return unstall(frame)!;
-  if (frame.pending) return { text: "Watch it catch up with the log." };
+  if (frame.pending) return { text: "Watch the members agree to add it." };
   return {
     text: "The cluster can grow while it runs.",
     offer: ["Add a server", (play) => play.act(addServer)],

@@ -34,10 +34,16 @@ const safeguards = [forgetfulDisks, localReads, hiddenDamage, slowClock];
 export const missingFrom = ({ title }: Pick<Script, "title">) =>
   safeguards.find((s) => s.name === title);
 
+const restoredTitle = (name: string) => `${name} (safeguard restored)`;
+
+/** Returns the safeguard that `restored` has put back into a script, if there is one. */
+export const restoredIn = ({ title }: Script) =>
+  safeguards.find((s) => restoredTitle(s.name) === title);
+
 /** Returns a script with the same actions at the same times, and with the safeguard in place. */
 export function restored({ name, text }: Safeguard, broken: Script): Script {
   return broken
     .edited((old) => (text ? old.replace(text[1], text[0]) : old))
     .edited((old) => old.replace(/\nat \d+ms try clock .*/g, ""))
-    .titled(`${name} (safeguard restored)`);
+    .titled(restoredTitle(name));
 }

@@ -61,6 +61,7 @@ function compose(app: App, snapshot: Snapshot, playhead: number): Cluster {
     layout: state.layout!,
     cells: table.at(snapshot.events),
     rows: rowsShown(app),
+    fading: app.deferred?.fading(),
   });
   for (const [n, node] of cluster.nodes.entries()) node.hidden = state.hidden.includes(n);
   return conceal(cluster, app.lessons.hidden);

@@ -31,6 +31,7 @@ import { pictureChoice } from "./cluster-picture";
 import { listenKeys, openHelp } from "./keyboard";
 import { openMenu, openMessageList } from "./menu";
 import type { MyRunsApp } from "./my-runs";
+import { fading, readingPage } from "./reading";
 import { share } from "./share";
 
 export { listen } from "../diagram/pointer";
@@ -136,6 +137,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     runTools: () => runTools(app, cores),
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),
+    readingPage: () => readingPage(app),
+    fading: () => fading(app),
   };
   listenKeys(app);
   listenDrops(app);

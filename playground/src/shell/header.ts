@@ -16,7 +16,7 @@ export function header(app: App): TemplateResult {
   // A file can be too large for a link, and a live cluster shares its last minute instead.
   const hasLink = source === "text" || (source === "file" && app.store.state.link);
   return pageHeader({
-    screen: app.screen,
+    screen: app.store.state.reading ? undefined : app.screen,
     left: html`${libraryButton(app)}${narrow.matches ? nothing : pickers(app)}`,
     right: html`${iconButton("stage", "Present", () => enterStage(app), "P")}
       ${iconButton("help", "Keyboard and mouse", () => app.deferred?.openHelp(), "?")}`,
@@ -50,7 +50,7 @@ export function pickers(app: App): TemplateResult {
   return html`<div class="pickers">${app.run.state.pending ? noChange : menus}</div>`;
 }
 
-function cases(app: App): TemplateResult | typeof nothing {
+export function cases(app: App): TemplateResult | typeof nothing {
   const { parsed, case: chosen } = app.run.state;
   if (!parsed?.cases || parsed.cases.length < 2) return nothing;
   return select(

@@ -9,18 +9,24 @@ import { time, withFullStop } from "../model/narration";
 import { hasOnlyErrors, withCodeSpans } from "../panels/placeholder";
 import { hasSearch, searchLine } from "../panels/search-results";
 
-/** The same placeholder as in index.html, so that nothing moves before the first run is ready. */
-const welcome = html`<div class="welcome">
-  <h1>Synod</h1>
-  <p class="about">Paxos that you can see, share and run.</p>
-</div>`;
+/** Continues the placeholder in index.html. A shared scenario can be read while the core loads. */
+function welcome(app: App): TemplateResult {
+  const text = app.store.state.reading ? app.run.state.text : "";
+  const lines = (word: string) => text.match(new RegExp(`(?<=^${word} ).*`, "gm"))?.join(" ");
+  return html`<div class="welcome">
+    <h1>${lines("title") ?? "Synod"}</h1>
+    <p class="about">${lines("about") ?? "Paxos that you can see, share and run."}</p>
+    <p role="status">Loading…</p>
+  </div>`;
+}
 
 export function story(app: App): TemplateResult {
   const { describe, parsed, broken, errors, pending } = app.run.state;
   const { tab, libraryDocument } = app.store.state;
   if (app.run.state.source !== "text") return html`${app.deferred?.traceHeader()}${now(app)}`;
-  if (!describe && !broken && !errors.length) return welcome;
-  if (app.lessons.here && !app.deferred) return welcome;
+  if (!describe && !broken && !errors.length) return welcome(app);
+  if (app.lessons.here && !app.deferred) return welcome(app);
+  if (app.store.state.reading) return app.deferred?.readingPage() ?? welcome(app);
   const title = hasOnlyErrors(app)
     ? "This text cannot run"
     : describe?.title || parsed?.title || (describe ? "Untitled run" : "");
@@ -60,11 +66,14 @@ export function story(app: App): TemplateResult {
     ${app.calm ? nothing : now(app)}`;
 }
 
+/** Whether the run is shown as part of a lesson or the game. */
+const isTaught = (app: App) => app.calm && !app.store.state.reading;
+
 /** Returns the event that the caption at a position describes, or -1. */
 function captioned(app: App, position: number): number {
   let i = position - 1;
   // A lesson explains a violation in its own text, so describe the event before it instead.
-  while (app.calm && i >= 0 && app.run.state.trace.kind(i) === Kind.Violation) i--;
+  while (isTaught(app) && i >= 0 && app.run.state.trace.kind(i) === Kind.Violation) i--;
   return i;
 }
 
@@ -73,8 +82,12 @@ export function captionAt(app: App, position: number): string {
   const { narrator } = app.run;
   const i = captioned(app, position);
   if (!narrator || i < 0) return "Nothing has happened yet.";
-  if (app.calm && narrator.withholds(i)) return "This is not the run that the lesson describes.";
-  return withFullStop(narrator.sentence(i));
+  if (isTaught(app) && narrator.withholds(i))
+    return "This is not the run that the lesson describes.";
+  const { trace } = narrator;
+  if (trace.kind(i) !== Kind.Violation) return withFullStop(narrator.sentence(i));
+  const needsNoName = app.store.state.reading || trace.note(i) === "chosen-once";
+  return withFullStop(needsNoName ? narrator.violation(i) : narrator.sentence(i));
 }
 
 /** The sentence about the current event. A lesson shows it below the picture. */

@@ -1,9 +1,9 @@
 // The state behind the form of settings. The form stores no settings of its own: it reads them from
 // the scenario's text, and each change rewrites that text as a step that can be undone.
 
-import type { Fault, OptionTable } from "../engine/abi";
+import type { Exploration, Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
-import { FAILURE_TITLE } from "../model/failure";
+import { FAILURE_TITLE, worstViolation } from "../model/failure";
 import {
   acceptorsOf,
   isSearchScenario,
@@ -15,12 +15,14 @@ import {
   type Shown,
   type Sizes,
   searchScenario,
+  twoValuesScenario,
   withAcceptor,
   withOptions,
   withoutDescription,
 } from "../model/settings";
 import { textOf } from "./catalog";
 import type { Player } from "./player";
+import { startSearch } from "./question";
 import type { Session } from "./session";
 import type { Store } from "./store";
 
@@ -29,6 +31,8 @@ const MAX_ACCEPTORS = 5;
 const REFUSAL_MS = 10_000;
 /** The longest time that a failing run takes to play. */
 const PLAYED_SECONDS = 12;
+/** The limit of the search for two chosen values. It suffices for quorums of 2 among 5. */
+const TWO_VALUES_STATES = 200_000;
 
 /** A changed text, the name of its branch, and the node that it no longer has. */
 interface Edit {
@@ -59,6 +63,8 @@ export class Experiment {
   showsRules = false;
   /** Whether the user has asked to watch a failing run, which has not arrived yet. */
   awaitsFailure = false;
+  /** Whether `worstFailure` is searching. */
+  prolongs = false;
   /** Changes are applied one at a time, so that two quick clicks both count. */
   private queue: Promise<void>;
   private read: (Shown & { settings: Settings; isSearch: boolean }) | undefined;
@@ -131,11 +137,32 @@ export class Experiment {
     });
   }
 
+  /**
+   * The form's search stops at the first violation, often before any harm is done. This returns a
+   * search that ends with two chosen values or, failing that, the first one. It returns undefined
+   * if it is already searching, or if the user has moved on in the meantime.
+   */
+  async worstFailure(first: Exploration): Promise<Exploration | undefined> {
+    if (this.prolongs) return undefined;
+    if (first.violation === "chosen-once") return first;
+    const { text } = this.session;
+    const scenario = twoValuesScenario(this.current!.settings);
+    const { core, result } = startSearch(this.cores, scenario, TWO_VALUES_STATES);
+    this.prolongs = true;
+    this.store.changed();
+    const found = await result;
+    core.close();
+    this.prolongs = false;
+    this.store.changed();
+    if (text !== this.session.text || this.store.run !== this.session.run) return undefined;
+    return typeof found !== "string" && found.counterexample ? found : first;
+  }
+
   private playFailure(): void {
-    const { describe, verdict, pending, moved, trace } = this.store.run.state;
-    if (!this.awaitsFailure || describe?.title !== FAILURE_TITLE || !verdict || pending) return;
+    const { verdict, pending, moved, trace } = this.store.run.state;
+    if (!this.awaitsFailure || !verdict || pending) return;
     this.awaitsFailure = false;
-    if (!moved) this.player.playTo(trace.count, PLAYED_SECONDS);
+    if (!moved) this.player.playTo(worstViolation(trace) + 1 || trace.count, PLAYED_SECONDS);
   }
 
   private enqueue(work: (shown: Shown, settings: Settings) => Promise<void>): void {

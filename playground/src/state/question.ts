@@ -113,24 +113,14 @@ export class Question {
     this.end(finished ? { is: "none" } : { is: "unfinished", stopped: false });
   }
 
-  /** Runs one search, and returns its result or an error message. */
   private explore(text: string, progress: { states: number }): Promise<Exploration | string> {
     this.core?.close();
-    return new Promise((resolve) => {
-      this.core = this.cores.create((s) => {
-        if (s.stream === "ended") resolve(s.verdict.explorations[0]!);
-        else if (s.stream === "failed") resolve(s.errors[0]?.text ?? "");
-        else if (s.stream === "broken") resolve(s.problem);
-        else if (s.stream === "searching") {
-          progress.states = s.searching.explorations[0]?.states ?? 0;
-          this.store.changed();
-        }
-      });
-      const which = { text, case: 0, run: 0, control: -1, states: this.limit };
-      void this.core.open(which, ANY_LAYOUT, false).then(({ errors }) => {
-        if (errors.length) resolve(errors[0]!.text);
-      });
+    const { core, result } = startSearch(this.cores, text, this.limit, (states) => {
+      progress.states = states;
+      this.store.changed();
     });
+    this.core = core;
+    return result;
   }
 
   /** Ends the search, frees its core and sets the answer. */
@@ -147,4 +137,29 @@ function firstViolation(trace: Trace): Answer | undefined {
     if (trace.kind(i) === Kind.Violation)
       return { is: "witnessed", check: trace.note(i), event: trace.cause(i) };
   return undefined;
+}
+
+/**
+ * Starts a search of at most `states` states in a new core, which the caller must close. If the
+ * search fails, its result is an error message.
+ */
+export function startSearch(
+  cores: Cores,
+  text: string,
+  states: number,
+  onProgress?: (states: number) => void,
+): { core: Core; result: Promise<Exploration | string> } {
+  let finish: (result: Exploration | string) => void;
+  const result = new Promise<Exploration | string>((resolve) => (finish = resolve));
+  const core = cores.create((s) => {
+    if (s.stream === "ended") finish(s.verdict.explorations[0]!);
+    else if (s.stream === "failed") finish(s.errors[0]?.text ?? "");
+    else if (s.stream === "broken") finish(s.problem);
+    else if (s.stream === "searching") onProgress?.(s.searching.explorations[0]?.states ?? 0);
+  });
+  const which = { text, case: 0, run: 0, control: -1, states };
+  void core.open(which, ANY_LAYOUT, false).then(({ errors }) => {
+    if (errors.length) finish(errors[0]!.text);
+  });
+  return { core, result };
 }

@@ -238,6 +238,7 @@ export class Session {
     const kept = this.currentBranches();
     const tree = kept.length ? { branches: kept, branch } : root(old, from);
     this.run.set({ ...grow(tree, text, said, position), open: this.entryOf(text) });
+    this.store.set({ reading: false }); // only the Workbench shows and saves a changed scenario
     this.onEdit(old, text);
   }
 

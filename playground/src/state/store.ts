@@ -65,6 +65,8 @@ export interface State {
   paths: Path[];
   /** Whether the Workbench's library and panels are shown beside a lesson or game level. */
   showsPanels: boolean;
+  /** Whether a shared scenario is shown as a page to read. See shell/reading.ts. */
+  reading: boolean;
   /** Whether the lesson editor is open. */
   writing: boolean;
   /** Why the lesson in that editor cannot be shared, or "". */
@@ -112,6 +114,7 @@ const initial = (): State => ({
   library: [],
   paths: [],
   showsPanels: false,
+  reading: false,
   writing: false,
   unshareable: "",
   link: "",

@@ -28,11 +28,20 @@ const STAGE = "stage";
  * view.
  */
 const NODES = "nodes";
+/** The value of `view` if the user has chosen the diagram, and no other tab than the first. */
+const DIAGRAM = "diagram";
+/**
+ * Marks the entries of the browser's history that show the Workbench. It is not in the URL, so that
+ * a reload returns to the Workbench, while someone who is sent the URL gets the page to read.
+ */
+const EDITING = "workbench";
 const CLUSTER = "#cluster";
 /** The lesson editor. A dot and the name of a page to copy may follow. */
 const WRITE = "#write";
 /** The start of a link that holds a teacher's lesson. Mail software may have escaped it. */
 const LESSON = /^#l(?==|%3D)/i;
+/** The start of a full or short link to a scenario. */
+const SCENARIO = /^#(s=|[a-z]{1,2}-?\d)/i;
 const QUIET_MS = 200;
 /**
  * Safari rejects more than 100 URL changes in 30 seconds. Changes are therefore at least
@@ -115,7 +124,10 @@ export class Address {
     const asked = location.hash;
     const unwritten = takeUnwritten(asked);
     const writing = asked.split(".")[0] === WRITE;
+    const wasEditing = history.state === EDITING;
     this.store.set({ writing });
+    // Between two shared scenarios, the Workbench must not flash up.
+    if (!SCENARIO.test(asked)) this.store.set({ reading: false });
     if (asked.startsWith("#t=")) return await this.openTrace(asked);
     // Showing the live cluster keeps the Workbench's scenario, if one is already open.
     if (asked === CLUSTER) this.show("cluster");
@@ -136,13 +148,7 @@ export class Address {
         if (LESSON.test(asked)) return await this.openCustom(asked);
         const link = unwritten ?? (await this.read(asked));
         if (visit !== this.visits) return;
-        const [panel = "", reading = ""] = (link.view ?? "").split("-");
-        const tab = panel.replace(NODES, "");
-        const picture = tab === panel ? undefined : "cluster";
-        this.store.set({ staged: framed || tab === STAGE, picture });
-        if (isTab(tab)) this.show(tab);
-        const { words, detail } = parseDisplayOptions(reading);
-        this.store.set({ detail });
+        const words = this.showView(link.view ?? "", wasEditing);
         this.openedLink = link;
         this.lessons.custom = undefined;
         const known = entryOf(this.store.state.library, link.text);
@@ -165,6 +171,29 @@ export class Address {
     // A phone shows only a small part of a diagram, but the whole cluster.
     if (innerWidth <= 700) this.store.set({ picture: "cluster" });
     await this.session.begin(text ?? WELCOME, {}, text ? entry : undefined, COURSE);
+  }
+
+  /** Applies a link's `view` option, and returns the notation that it names. */
+  private showView(view: string, wasEditing: boolean): string | undefined {
+    const [panel = "", options = ""] = view.split("-");
+    const tab = panel.replace(NODES, "");
+    const { words, detail } = parseDisplayOptions(options);
+    const staged = framed || tab === STAGE;
+    // Before a picture or a notation, "inspect" only fills the place of the tab.
+    const namesTab = isTab(tab) && (tab !== "inspect" || view === tab);
+    const reading = !staged && !namesTab && !wasEditing;
+    const namesDiagram = tab === DIAGRAM || (reading && detail !== "story");
+    const picture = tab !== panel ? "cluster" : namesDiagram ? "diagram" : undefined;
+    if (isTab(tab)) this.show(tab);
+    else if (reading) this.show("inspect");
+    this.store.set({ staged, picture, detail, reading });
+    return words;
+  }
+
+  /** Leaves the page to read for the Workbench, at the same moment of the run. */
+  edit(): void {
+    this.store.set({ reading: false });
+    this.putFragment(location.hash);
   }
 
   /** Opens a link that holds a teacher's lesson. Its `case` option is the index of a page. */
@@ -301,8 +330,8 @@ export class Address {
     if (this.store.run.state.source === "file") return;
     this.compareTrace();
     const { parsed, text, position, describe, pending } = this.session.run.state;
-    const { staged, showsPanels, unshareable } = this.store.state;
-    const lesson = [this.lessons.custom, showsPanels, unshareable];
+    const { staged, showsPanels, unshareable, reading } = this.store.state;
+    const lesson = [this.lessons.custom, showsPanels, unshareable, reading];
     const now = [parsed, text, describe, pending, this.view(position), staged, ...lesson];
     if (this.lastState.length && now.every((x, i) => x === this.lastState[i])) return;
     this.lastState = now;
@@ -406,9 +435,10 @@ export class Address {
     // The visitor has followed a link, and its `hashchange` event has not arrived yet.
     if (location.hash !== this.seen) return;
     try {
-      if (fragment !== this.written) {
-        if (this.pushNext) history.pushState(null, "", fragment);
-        else history.replaceState(null, "", fragment);
+      const mark = this.store.state.reading ? null : EDITING;
+      if (fragment !== this.written || mark !== history.state) {
+        if (this.pushNext && fragment !== this.written) history.pushState(mark, "", fragment);
+        else history.replaceState(mark, "", fragment);
         this.written = fragment;
         this.seen = location.hash;
         this.writtenAt = performance.now();
@@ -435,7 +465,8 @@ export class Address {
     if (chosen) view += `&case=${chosen}`;
     if (control >= 0) view += `&control=${control}`;
     const read = formatDisplayOptions(describe && words !== describe.words ? words : "", detail);
-    const panel = picture === "cluster" ? tab + NODES : tab;
+    const namesDiagram = picture === "diagram" && tab === "inspect";
+    const panel = picture === "cluster" ? tab + NODES : namesDiagram ? DIAGRAM : tab;
     if (panel !== "inspect" || read) view += `&view=${panel}${read && `-${read}`}`;
     return view;
   }

@@ -16,24 +16,23 @@ const NOTICE_MS = 8000;
  * short link, and offers the full link that contains the whole scenario.
  */
 export async function copyLink(store: Store, session: Session, address: Address): Promise<void> {
-  // Some browsers allow copying only directly in the click handler, and an `await` would leave that
-  // handler. Wait for a new link only if the current one is out of date.
   const { run } = store;
+  const current = () => store.state.short || address.fragment;
+  const update = () => session.runTyped().then(() => address.write());
   try {
-    if (run.state.source === "text" && (session.isTyping || !address.isCurrent)) {
-      await session.runTyped();
-      await address.write();
-    }
-    await give(store.state.short || address.fragment);
+    const outdated = run.state.source === "text" && (session.isTyping || !address.isCurrent);
+    await give(outdated ? update().then(current) : current());
   } catch (error) {
     session.toast(`Cannot create a link: ${error instanceof Error ? error.message : error}.`);
   }
 
-  async function give(fragment: string): Promise<void> {
+  async function give(wanted: string | Promise<string>): Promise<void> {
     const { base } = address;
+    const url = typeof wanted === "string" ? base + wanted : wanted.then((f) => base + f);
+    const [copied, fragment] = await Promise.all([copy(url), wanted]);
     const { link, short } = store.state;
     const { open, source } = run.state;
-    if (!(await copy(base + fragment)))
+    if (!copied)
       return void prompt("Your browser blocked the clipboard. Copy this link:", base + fragment);
     const offers: Offer[] = [];
     if (fragment !== link) offers.push(["Copy the full link", () => void give(link)]);
@@ -68,8 +67,12 @@ function isLoopback(address: string): boolean {
   return /^(localhost|.*\.localhost|127\.[\d.]+|\[::1\])$/.test(new URL(address).hostname);
 }
 
-/** Copies a text, and returns whether the browser allowed it. */
-export async function copy(text: string): Promise<boolean> {
+/**
+ * Copies a text, and returns whether the browser allowed it. WebKit allows it only during a click,
+ * so pass a text that is not ready yet as a promise, instead of awaiting it.
+ */
+export async function copy(text: string | Promise<string>): Promise<boolean> {
+  if (typeof text !== "string") return (await copyWhenReady(text)) || copy(await text);
   // Pages served over plain http have no clipboard interface.
   if (!navigator.clipboard) return copyViaSelection(text);
   try {
@@ -77,6 +80,17 @@ export async function copy(text: string): Promise<boolean> {
     return true;
   } catch {
     return copyViaSelection(text);
+  }
+}
+
+async function copyWhenReady(text: Promise<string>): Promise<boolean> {
+  const blob = text.then((ready) => new Blob([ready], { type: "text/plain" }));
+  blob.catch(() => undefined); // the caller reports why there is no text
+  try {
+    await navigator.clipboard.write([new ClipboardItem({ "text/plain": blob })]);
+    return true;
+  } catch {
+    return false;
   }
 }
 

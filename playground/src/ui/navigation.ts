@@ -12,7 +12,8 @@ const SCREENS: [Screen, string][] = [
 ];
 
 interface Header {
-  screen: Screen;
+  /** It is undefined on the page of a shared scenario. */
+  screen: Screen | undefined;
   /** The screen's own controls, after the links to the screens and before the common buttons. */
   left?: TemplateResult;
   right?: TemplateResult;
@@ -56,7 +57,7 @@ export function openAbout(): void {
     .catch(() => alert("This part of the page could not be loaded. Check your connection."));
 }
 
-function screenLinks(current: Screen): TemplateResult {
+function screenLinks(current: Screen | undefined): TemplateResult {
   return html`<nav class="screens" aria-label="Screens">
     ${SCREENS.filter(([screen]) => screen !== "cluster" || hasClusterScreen()).map(
       ([screen, title]) =>

@@ -3,9 +3,11 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { arrange, spread } from "../../src/cluster/geometry";
 import type { Describe } from "../../src/engine/abi";
-import type { Snapshot } from "../../src/engine/frame";
+import { RED_OWNER, type Snapshot } from "../../src/engine/frame";
 import { Instance } from "../../src/engine/instance";
 import { Layout, readLayout } from "../../src/engine/layout";
+import { RED } from "../../src/engine/value-colours";
+import type { Fading } from "../../src/model/faint";
 import { Narrator } from "../../src/model/narration";
 import { condition } from "../../src/model/navigation";
 import { clusterAt } from "../../src/model/run-cluster";
@@ -32,10 +34,11 @@ function film(text: string, rows?: string[]) {
   const layout = new Layout(arrays, figures, shape);
   const narrator = new Narrator(trace, describe, layout, describe.words, () => "a state");
   const table = new TableState(trace, describe.rows.length, describe.nodes.length);
-  const at = (position: number) => {
+  const at = (position: number, fading?: Fading) => {
     assert.equal(core.call("picture", 0, position), 1);
     return clusterAt({
       snapshot: core.json() as Snapshot,
+      fading,
       narrator,
       layout,
       playhead: layout.playhead(position),
@@ -43,7 +46,7 @@ function film(text: string, rows?: string[]) {
       rows: rows ?? describe.rows.slice(0, 3).map((row) => row.name),
     });
   };
-  return { at, trace, layout };
+  return { at, trace, layout, opening: describe.openAt + 1 };
 }
 
 const THREE_PHASES =
@@ -108,6 +111,36 @@ test("a chosen value shows its quorum, and a state line is hidden until it has v
   );
   assert.deepEqual(at(2).nodes[1]!.rows, []);
   const { nodes, quorums } = at(trace.count);
-  assert.deepEqual(quorums, [{ slot: 0, value: "red", ballot: "7", owner: 0, voters: [1, 2] }]);
+  assert.deepEqual(quorums, [{ slot: 0, value: "red", ballot: "7", owner: RED_OWNER, voters: [1, 2] }]);
   assert.equal(nodes[1]!.rows![0]!.text, "red in 7");
+});
+
+const filmOf = (id: string) => film(library.find((e) => e.id === id)!.text);
+
+test("a value that is named after a color has that color in both pictures", () => {
+  const { at, layout, opening } = filmOf("L-06");
+  const { messages } = at(opening);
+  for (const [word, owner, hue] of [
+    ["red", RED_OWNER, RED],
+    ["blue", 0, 1],
+    ["prepare", undefined, 0],
+  ] as const) {
+    const named = messages.filter((m) => m.label.includes(word));
+    assert.ok(named.length, word);
+    for (const m of named) assert.deepEqual([m.owner, layout.arrowOf(m.id)!.hue], [owner, hue]);
+  }
+  assert.ok(!filmOf("B-14").layout.coloursValues);
+});
+
+test("messages fade if they never arrive, or if a crowd of others arrives first", () => {
+  const labels = (id: string, fading: Fading) => {
+    const { at, opening } = filmOf(id);
+    return at(opening, fading).messages.flatMap((m) => (m.faint ? [] : m.label));
+  };
+  assert.deepEqual(labels("B-14", { undelivered: true, crowd: 10 }), ["accept(0, v0)"]);
+  assert.ok(labels("B-14", { undelivered: false, crowd: 20 }).length > 5);
+  assert.deepEqual(labels("L-06", { undelivered: false, crowd: 5 }), [
+    "promise(4, 1, red)",
+    "promise(4, 0, blue)",
+  ]);
 });
