@@ -2,7 +2,6 @@
 
 import { type SVGTemplateResult, svg } from "lit-html";
 import type { Cluster, Quorum } from "../engine/frame";
-import { hueNamedIn } from "../engine/value-colours";
 import { colourOf } from "./colour";
 import { type Box, covered, freePlace, type Geometry, shorten } from "./geometry";
 
@@ -19,7 +18,7 @@ export function cardsOf(cluster: Cluster, g: Geometry, taken: Box[]): Card[] {
   else if (quorums[0]) {
     const { value, owner } = quorums[0];
     // The card is normally green, which would contradict a value such as "red".
-    const kind = hueNamedIn(value) === undefined ? "decision" : `decision ${colourOf(owner)}`;
+    const kind = cluster.coloursValues ? `decision ${colourOf(owner)}` : "decision";
     cards.push(list(kind, ["chosen", shorten(value, 14)], g, taken));
   }
   if (eras) {

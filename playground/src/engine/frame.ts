@@ -14,6 +14,8 @@ export interface Cluster {
   quorums?: Quorum[];
   /** The newest sets of members, oldest first, each with the first slot that it governs. */
   eras?: { from?: number; members: number[] }[];
+  /** Whether each `owner` stands for the color of a value. See value-colours.ts. */
+  coloursValues?: boolean;
   /** Whether the protocol uses leases. */
   leases?: boolean;
   /** The largest number of state lines that any node has during the run. */

@@ -11,7 +11,8 @@ export function openCodeTable(): void {
   // A second click can arrive while this code is being fetched.
   if (document.querySelector(".code-table")) return;
   const source = siteSetting("source-url");
-  const content = html`<p>Real nodes run these functions, from the Go package <code>core/paxos</code>.
+  const content = html`<p>
+      Real nodes run these functions, from the Go package <code>core/paxos</code>.
       ${source ? html`<a class="jump" href=${source} target="_blank">Source code</a>` : nothing}</p>
     <table>
       <thead><tr><th>Rule</th><th>Functions</th></tr></thead>

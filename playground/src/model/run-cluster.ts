@@ -71,6 +71,7 @@ export function clusterAt(moment: Moment): Cluster {
     ...snapshot,
     nodes,
     messages,
+    coloursValues: layout.coloursValues,
     quorums: (snapshot.quorums ?? []).map((quorum) => ({ ...quorum, ...colour(quorum.value) })),
     rows: Math.max(0, ...nodes.map((_, n) => moment.rows.filter(hasRow(n)).length)),
     longestCell: Math.min(snapshot.longestCell ?? 0, LONGEST_CELL),

@@ -69,8 +69,7 @@ export function legend(app: App, scene: Scene): TemplateResult {
   const deliveries = new Set(arrows.flatMap((a) => deliveriesOf(a, scene, inSight)));
   const skips = layout.folds.some((fold) => inSight(fold.x));
   return html`<ul class="key" aria-label="Legend">
-    ${app.run.state.layout?.coloursValues ? html`<li>Colors show the values</li>` : owners(app, arrows)}
-    ${styles(arrows)}
+    ${owners(app, arrows)} ${styles(arrows)}
     ${(Object.keys(DELIVERY_NAMES) as Delivery[])
       .filter((delivery) => deliveries.has(delivery))
       .map(
@@ -103,6 +102,7 @@ function deliveriesOf(a: Arrow, scene: Scene, inSight: (x: number) => boolean): 
 
 /** Lists the nodes whose ballots or commands give the arrows their colors. */
 function owners(app: App, arrows: Arrow[]): unknown[] {
+  if (app.run.state.layout?.coloursValues) return [html`<li>colors show the values</li>`];
   const hues = new Map(arrows.map((a) => [a.owner, a.hue]));
   return app.run.state.describe!.nodes.map(({ name }, n) =>
     hues.get(n) ? html`<li><i class="hue${hues.get(n)}"></i>started by ${name}</li>` : nothing,

@@ -98,7 +98,8 @@ function failure(app: SettingsApp, x: Exploration, share: TemplateResult): Templ
     play(app, describedFailure(worst.counterexample, explanation));
   };
   return html`<p class="outcome violated">${icon("broken")}<span>Yes, it can go wrong.</span></p>
-    <p>${flaw} The search found a run that fails. ${fatalEnd(x.violation, meanings[x.violation])}</p>
+    <p>${flaw} The search found a run that fails.
+      ${fatalEnd(x.violation, meanings[x.violation])}</p>
     <div class="actions">${watchButton(watch)}${share}</div>
     ${experiment.prolongs ? html`<p>Looking for a run that chooses two values…</p>` : nothing}`;
 }

@@ -46,7 +46,9 @@ export function backToNow(play: Controller): TemplateResult | typeof nothing {
   if (!play.run.rewound) return nothing;
   const label = play.replayed ? "Skip to the end" : "Back to now";
   return html`<button class="button to-now" aria-label=${label}
-    @click=${() => play.returnToPresent()}>${icon("last")}<span .textContent=${label}></span></button>`;
+    @click=${() => play.returnToPresent()}>
+    ${icon("last")}<span .textContent=${label}></span>
+  </button>`;
 }
 
 export function controls(play: Controller): TemplateResult {

@@ -18,7 +18,10 @@ export function run(id: string): { trace: Trace; verdict: Verdict } {
   return runText(library.find((e) => e.id === id)!.text);
 }
 
-export function runText(text: string, chosen = 0): { trace: Trace; describe: Describe; verdict: Verdict } {
+export function runText(
+  text: string,
+  chosen = 0,
+): { trace: Trace; describe: Describe; verdict: Verdict } {
   assert.equal(core.call("open", core.input(text), chosen, 0), 1, core.out());
   while (core.call("advance", 1000) === 0) if (core.call("searching")) core.call("stopsearches");
   const trace = new Trace();

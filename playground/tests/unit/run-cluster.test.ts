@@ -111,7 +111,9 @@ test("a chosen value shows its quorum, and a state line is hidden until it has v
   );
   assert.deepEqual(at(2).nodes[1]!.rows, []);
   const { nodes, quorums } = at(trace.count);
-  assert.deepEqual(quorums, [{ slot: 0, value: "red", ballot: "7", owner: RED_OWNER, voters: [1, 2] }]);
+  assert.deepEqual(quorums, [
+    { slot: 0, value: "red", ballot: "7", owner: RED_OWNER, voters: [1, 2] },
+  ]);
   assert.equal(nodes[1]!.rows![0]!.text, "red in 7");
 });
 
