@@ -1,8 +1,9 @@
 #!/bin/bash
 # Measures the CPU time of a small put with and without --audit-log, in alternating runs.
-# Usage: [PORT=25900] [ROUNDS=9] [NODES=3] native/bench/audit-cost.sh bin/synod
+# Usage: [PORT=25900] [ROUNDS=9] [NODES=3] [PUTS=200000] native/bench/audit-cost.sh bin/synod
 set -euo pipefail
-synod=$1 port=${PORT:-25900} rounds=${ROUNDS:-9} nodes=$(seq "${NODES:-3}") puts=200000
+synod=$1 port=${PORT:-25900} rounds=${ROUNDS:-9} nodes=$(seq "${NODES:-3}")
+puts=${PUTS:-200000}
 dir=$(mktemp -d) pids=
 trap '[ -z "$pids" ] || kill $pids; wait; rm -rf "$dir"' EXIT
 
