@@ -4,10 +4,12 @@ import (
 	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/synod/internal/cli"
@@ -123,4 +125,22 @@ func TestUnknownEnvironmentVariableIsReported(t *testing.T) {
 	require.ErrorContains(t, err, "SYNOD_NODE: ")
 	_, _, err = parseServeFlags(t, "--datadir", "x")
 	require.ErrorContains(t, err, "did you mean --data-dir?")
+}
+
+func TestEveryPathInAFolderIsRelativeToIt(t *testing.T) {
+	root, folder := rootCommand(), t.TempDir()
+	known := cli.Settings(root)
+	for _, c := range root.Commands() {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			kind, _ := pflag.UnquoteUsage(f)
+			if kind != "FILE" && kind != "DIR" || !slices.Contains(known, f.Name) {
+				return
+			}
+			file := filepath.Join(folder, cli.FolderSettings)
+			require.NoError(t, os.WriteFile(file, []byte(f.Name+": x"), 0o600))
+			settings, err := cli.ReadSettings(folder)
+			require.NoError(t, err)
+			require.Equal(t, filepath.Join(folder, "x"), settings[f.Name], f.Name)
+		})
+	}
 }

@@ -68,7 +68,7 @@ func readConfigFile(config string) ([]configFileEntry, error) {
 // count, because the command must still be able to recognize that mistake.
 func (e configFileEntry) isRelativePath() bool {
 	isPath := strings.HasSuffix(e.name, "-file") || slices.Contains([]string{"data-dir", "dir",
-		"cacert", "cert", "key", "record", "backup", "survivor", "out"}, e.name)
+		"cacert", "cert", "key", "record", "audit-log", "backup", "survivor", "out"}, e.name)
 	return isPath && e.value != "" && e.value != "-" && !filepath.IsAbs(e.value) &&
 		describeUnexpandedShellSyntax(e.value) == ""
 }
