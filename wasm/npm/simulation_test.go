@@ -95,8 +95,10 @@ func TestSimulatedGroupsLoseNoAcknowledgedCommand(t *testing.T) {
 		args = []string{"--runs=100"}
 	}
 	if args != nil {
-		installReleased(t, dir, "0.4")
-		args = append(args, "--previous=synod-0.4")
+		for _, r := range testenv.Releases(t, "0.4") {
+			installReleased(t, dir, r.Version)
+			args = append(args, "--previous=synod-"+r.Version)
+		}
 	}
 	t.Log(runScript(t, dir, "simulation", args...))
 }

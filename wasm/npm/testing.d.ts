@@ -12,6 +12,8 @@ import type { Replicated } from "./synod.js";
  * up to 2 s. A run fails unless all of the following hold:
  *
  * - Each command gives the same result and state on every replica and after every restart.
+ * - After a deploy onto a sleeping group, the new class gets the same state from the old snapshot
+ *   as from the commands in it.
  * - No acknowledged command is lost, none is executed twice, and no read is stale.
  * - Callers receive exactly the values that `apply` and `query` returned.
  * - After the faults, `status()` reports no problems, and any two objects can answer.

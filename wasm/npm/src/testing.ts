@@ -2,7 +2,7 @@
 
 import type * as api from "@synodlab/synod/testing";
 import { check, checkOptions, FUNCTION, integer, OBJECT, type Rule } from "./argument";
-import { emptyReport, runTrial } from "./testing/trial";
+import { emptyReport, runTrial, SleepingTrial } from "./testing/trial";
 
 export { SimulationError } from "./testing/trial";
 
@@ -36,7 +36,9 @@ export const simulate: typeof api.simulate = async (options) => {
   for (let run = 0; run < runs; run++) {
     const plan = { seed: seed + run, first: options, next: deploy ?? options };
     const { history } = await runTrial(plan, report);
-    if (deploy) changed ??= history.initializers.get(deploy);
+    if (!deploy) continue;
+    changed ??= history.initializers.get(deploy);
+    await runTrial(plan, report, SleepingTrial);
   }
   // The runs have shown that this does no harm, but they cannot know of older groups.
   if (changed)

@@ -121,6 +121,36 @@ void test("a changed initializer of a saved field does no harm, and is named", a
   assert.match(warn.mock.calls[0]!.arguments[0], /initializer: state was first 0 and then 20/);
 });
 
+void test("a restore that misreads the old form is reported at every seed", async () => {
+  class Names extends Replicated<number> {
+    static version = 1;
+    names = new Set<number>();
+    apply(name: number): void {
+      this.names.add(name);
+    }
+    save(): unknown {
+      return this.names;
+    }
+    restore(saved: unknown, _version: number): void {
+      this.names = new Set(saved as Set<number>);
+    }
+  }
+  const next = (readsOldForm: boolean) =>
+    class extends Names {
+      static override version = 2;
+      override save(): unknown {
+        return { names: this.names };
+      }
+      override restore(saved: { names: unknown }, version: number): void {
+        super.restore(readsOldForm && version < 2 ? saved : saved.names, version);
+      }
+    };
+  const run = (Next: typeof Names, seed: number) =>
+    simulate({ class: Names, command, deploy: { class: Next, command }, seed, runs: 1 });
+  for (const seed of [1, 2, 3]) await assert.rejects(run(next(false), seed), /snapshot: state/);
+  await run(next(true), 1);
+});
+
 for (const [company, everyMs] of Object.entries({ alone: 0, "beside a frequent one": 30_000 }))
   void test(`a bug in the second run of a daily timer is reported ${company}`, async () => {
     const DAY_MS = 86_400_000;

@@ -2,7 +2,7 @@
 //
 // The unmodified package runs in Node, in virtual time, on the model in src/testing/platform.ts.
 // The faults and checks are those of the test kit. This simulation adds upgrades from packages 0.3
-// and 0.4, which are built from the git history, and interrupted calls to move, recover, import and
+// onward, which are built from the git history, and interrupted calls to move, recover, import and
 // destroy. It also calls move and recover while replicas are alive but unreachable, and recover
 // during an unfinished move. kit.ts shows that the checks catch a vote that leaves before it is
 // durable.
@@ -74,12 +74,14 @@ const { values: flags } = parseArgs({
     runs: { type: "string", default: "6" },
     seconds: { type: "string" },
     steps: { type: "boolean" },
-    previous: { type: "string" },
+    previous: { type: "string", multiple: true, default: ["@synodlab/synod"] },
   },
 });
 
-/** The last release takes long to build, so a short test uses today's package in its place. */
-const previous: typeof released = await import(flags.previous ?? "@synodlab/synod");
+/** The later releases take long to build, so a short test uses today's package instead. */
+const previous: (typeof released)[] = await Promise.all(
+  flags.previous.map((name) => import(name)),
+);
 const listing = (version: number, Base = Replicated) =>
   counter(Base, version, { hasVersionOf: true });
 const PLANS: [first: Workload, next: Workload, kind: typeof Trial][] = [
@@ -88,15 +90,15 @@ const PLANS: [first: Workload, next: Workload, kind: typeof Trial][] = [
   [counter(Replicated), counter(Replicated, 1), Trial],
   [counter(Replicated, 1), counter(Replicated, 2), OperatedTrial],
   [listing(1), listing(2), OperatedTrial],
-  [listing(1, previous.Replicated), listing(1), Trial],
 ];
+for (const p of previous) PLANS.push([listing(1, p.Replicated), listing(1), Trial]);
 
 const end = Date.now() + 1000 * Number(flags.seconds);
 const report = emptyReport();
 let runs = 0;
 
 await preload(released.Replica);
-await preload(previous.Replica);
+for (const p of previous) await preload(p.Replica);
 for (; flags.seconds ? Date.now() < end : runs < Number(flags.runs); runs++) {
   const seed = Number(flags.seed) + runs;
   const [first, next, Kind] = PLANS[seed % PLANS.length]!;

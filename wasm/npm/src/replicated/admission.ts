@@ -56,7 +56,11 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
   if (needs > code.version) throw outdated(needs, code.version);
   const version = Math.max(machine.version, versionNeeded(proposal, state));
   if (version > machine.version) checkSupport(version, machine.version, peers);
-  else if (state.logFullError) throw state.logFullError;
+  else if (state.logFullError) {
+    // A deploy has removed the cause, and the snapshot that empties the log is on its way.
+    if (state.awaitsSnapshot && !state.unsavable && !state.audit.mustKeepLog) return undefined;
+    throw state.logFullError;
+  }
   // A refused import must not raise the version, and version 0 has no entry for it.
   if (action && !version) throw new GroupError("refused", ALREADY_USED);
   if (!version) unwrapJson(value, (problem) => code.warn(problem));
@@ -76,12 +80,13 @@ export function admit(proposal: Proposal, state: State, peers: Peers): Uint8Arra
 
 export function versionNeeded(
   { value, key, action }: Proposal,
-  { code, machine }: State,
+  { code, machine, unsavable, logFullError }: State,
 ): number {
   if (!code.version) return 0;
   if (action && "backup" in action) return machine.ledger.used ? 0 : code.version;
   if (action) return code.savesAs(1);
-  const needsFormat2 = key !== undefined || value.problem !== undefined;
+  // If JSON cannot hold the state, only the exact encoding can empty a full log.
+  const needsFormat2 = key !== undefined || value.problem || (unsavable && logFullError);
   return Math.max(code.versionOf(unwrapExact(value)), needsFormat2 ? 1 : 0);
 }
 

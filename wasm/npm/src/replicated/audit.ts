@@ -70,6 +70,12 @@ export class Audit {
     return this.problems.length > 0 || this.peers.some((peer) => peer.disputed);
   }
 
+  /** Why the version must not rise, which would rule out a rollback. */
+  get objection(): string | undefined {
+    if (!this.mustKeepLog) return undefined;
+    return this.problems[0] ?? "another replica reports that states differ; see status()";
+  }
+
   differsFrom(node: number): boolean {
     return this.machine.version > 0 && node in this.disputes;
   }
@@ -86,13 +92,20 @@ export class Audit {
     }
     if (!digest) return;
     // Keep a check that the replay contradicts, so that the next restart repeats it.
-    if (slot > this.storedSlot && !(this.replayProblem && this.stored?.version)) {
+    if (slot > this.storedSlot && !(this.replayProblem && this.code.version)) {
       this.stored = this.store.set("check", check);
       this.repeated = undefined;
     }
     this.latest = [slot, digest];
     remember(this.digests, slot, digest);
     for (const node of NODES) this.compare(node, slot);
+  }
+
+  /** Moves the stored check to a later slot, at which the peers make none. */
+  advance(slot: number, digest: string | undefined): void {
+    if (!this.stored || !digest || this.replayProblem) return;
+    this.stored = this.store.set("check", { ...this.stored, slot, digest });
+    this.repeated = undefined;
   }
 
   /**
@@ -134,7 +147,7 @@ export class Audit {
       return failuresDiffer(stored.slot, stored.failures, repeated.failures);
     if (!repeated.digest || stored.digest === repeated.digest) return undefined;
     if (stored.classVersion === repeated.classVersion) return `${start}: ${CAUSES}`;
-    // A new class may save in another form, which does no harm once a rollback is impossible.
+    // This replica has missed a rise, after which a class need not save the old form any more.
     // Without a snapshot, it may instead have replayed the log on other field initializers.
     if (this.machine.version > stored.version && this.store.get("snapshot")) return undefined;
     return (

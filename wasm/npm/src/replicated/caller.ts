@@ -32,8 +32,15 @@ function prepare(value: unknown, name: string): Parcel {
   return parcel;
 }
 
-function understood(response: Response): boolean {
-  return !response.ok || typeof response.headers.get("Paths") === "string";
+/** Reports whether package 0.3 sent a successful response. It throws if no package did. */
+function isFromOldPackage({ headers }: Response, text: string): boolean {
+  if (typeof headers.get("Paths") === "string") return false;
+  if (headers.get("Leader") || /^\{"disk":"[\da-f-]{32,}"/.test(text)) return true;
+  throw new GroupError(
+    "setup",
+    "the class's own fetch method answered in place of Replicated; remove it, or return " +
+      "super.fetch(request) for the host replica.invalid",
+  );
 }
 
 function oldPackage(node: number): Retry {
@@ -121,7 +128,7 @@ export class Caller {
       const object = this.address.with(new Places(UNMOVED.with(node, path)));
       const response = await object.send(node, "identity", { op }, { method: "POST", body });
       const text = await bodyOf(response);
-      if (!understood(response)) throw oldPackage(node);
+      if (isFromOldPackage(response, text)) throw oldPackage(node);
       return text;
     };
     const plan = { group: this.name, route: this.route, nodes: [node], timeoutMs };
@@ -151,7 +158,7 @@ export class Caller {
       if (error instanceof Retry && error.advice.misplaced) this.route.places.paths = UNMOVED;
       throw error;
     });
-    if (exact !== undefined && !understood(response)) {
+    if (isFromOldPackage(response, text) && exact !== undefined) {
       if (json === undefined) throw oldPackage(node);
       return this.ask(node, op, { exact: undefined, json }, fields);
     }

@@ -53,7 +53,8 @@ export class Chores {
     let { version } = state.machine;
     // A new class without versionOf can take no snapshot before the rise, and a group that only
     // runs timers gets no command that would cause one. A follower's state may be outdated.
-    if (leading && !state.comparable && state.logIsLong) {
+    const audited = state.applied >= state.audit.storedSlot;
+    if (leading && audited && !state.comparable && state.logIsLong) {
       try {
         checkSupport(state.code.version, version, peers);
         state.rehearse(state.code.version);

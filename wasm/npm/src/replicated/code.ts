@@ -169,7 +169,8 @@ export class Code {
       spare.restore(text && fromText(text, version), version);
       const restored = spare.save(version);
       const changed = difference(saved, restored, ["state"]);
-      const lost = changed && (version ? changed : dropped(saved, restored, ["state"]));
+      // A method toJSON hides a lost number from `difference`.
+      const lost = version ? changed : !isPlainJson(saved) && dropped(saved, restored, ["state"]);
       if (lost) throw new Error(`${lost} is different after save and restore`);
       if (changed) {
         this.jsonWarning = `${changed} is different after save and restore, and so after a restart`;

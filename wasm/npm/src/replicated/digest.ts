@@ -72,9 +72,20 @@ export function difference(a: unknown, b: unknown, path: Step[]): string | undef
   return ours.children.length === theirs.children.length ? undefined : formatPath(path);
 }
 
-/** Returns the path of a value whose content JSON drops, unless `restored` has rebuilt it. */
-export function dropped(saved: unknown, restored: unknown, path: Step[]): string | undefined {
-  if (typeof saved !== "object" || typeof Object(saved).toJSON === "function") return undefined;
+/** Returns what JSON stores in place of a value. For a Date, that is a string or null. */
+function jsonForm(value: unknown): unknown {
+  return typeof Object(value).toJSON === "function" ? Object(value).toJSON() : value;
+}
+
+/**
+ * Returns the path of a value whose content JSON drops, or of a number that it turns into null,
+ * unless `after` has rebuilt it.
+ */
+export function dropped(before: unknown, after: unknown, path: Step[]): string | undefined {
+  const [saved, restored] = [jsonForm(before), jsonForm(after)];
+  if (typeof saved === "number" && !Number.isFinite(saved))
+    return difference(saved, restored, path);
+  if (typeof saved !== "object") return undefined;
   const fields = Object.entries(saved ?? {});
   const kept = Array.isArray(saved)
     ? fields.every(([key]) => /^\d+$/.test(key))

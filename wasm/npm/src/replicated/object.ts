@@ -42,7 +42,11 @@ export abstract class Replicated extends DurableObject implements Methods {
     const [ctx, Class] = [state as ObjectState, new.target];
     const construct = () => Reflect.construct(Class, [state, env]);
     const open = (query: URLSearchParams): Site => {
-      this[DRIVER].site ??= new Site(ctx, env, new Code(this, Class, construct), query);
+      const { site } = this[DRIVER];
+      if (site && !site.superseded) return site;
+      // A replay needs the initial state, which this instance has lost if it has run before.
+      const code = new Code(site ? construct() : this, Class, construct);
+      this[DRIVER].site = new Site(ctx, env, code, query);
       return this[DRIVER].site;
     };
     this[DRIVER] = { ctx, open };

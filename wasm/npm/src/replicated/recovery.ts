@@ -10,6 +10,8 @@ import { locate, reports } from "./inspect";
 import { NODES, objectsOf } from "./places";
 
 const NO_VOTES = Number.MAX_SAFE_INTEGER;
+/** How often a survivor is asked whether it has reached its peers' snapshots, and the pause. */
+const [MAX_POLLS, POLL_MS] = [10, 150];
 
 /** An object and its disk ID. Without a `path`, it is the one that holds the replica now. */
 interface Holder {
@@ -60,7 +62,14 @@ async function collectVotes(caller: Caller, base: Holder, others: Holder[], know
     throw new GroupError("refused", `another operation has changed replica ${object.node}`);
   };
   const all = await Promise.all(others.map((object) => ask(object, known)));
-  const own = await ask(base, NO_VOTES);
+  let own = await ask(base, NO_VOTES);
+  // Even in a healthy group, a follower may learn only from the next heartbeat that the last slots
+  // of a new snapshot are chosen.
+  const newest = Math.max(...all.map((o) => (o.cluster === own.cluster ? o.snapshot : 0)));
+  for (let i = 0; i < MAX_POLLS && Math.max(known, own.chosen) < newest; i++) {
+    await new Promise((resume) => setTimeout(resume, POLL_MS));
+    own = await ask(base, NO_VOTES);
+  }
   const chosen = Math.max(known, own.chosen);
   const votes = all.flatMap(({ cluster, disk, snapshot, votes }, i) => {
     if (!cluster || own.replaced.includes(disk)) return [];

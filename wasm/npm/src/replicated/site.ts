@@ -21,6 +21,12 @@ import { installSeed } from "./seed";
 import { State } from "./state";
 import { Store } from "./store";
 
+/**
+ * The property of a storage that holds the one Site that may write to it. When a file is saved,
+ * Vite makes a new instance inside the running object, and may also load this module again.
+ */
+const OWNER = Symbol.for("synod.site");
+
 export class Site implements Home {
   readonly node: number;
   readonly address: Address;
@@ -59,6 +65,13 @@ export class Site implements Home {
     this.places = new Places(this.store.get("paths"), (node) => this.onMove(node));
     this.address = new Address(namespace, group, query.getAll("location"), this.places);
     this.alarm = new Alarm(ctx.storage, this.store, String(query));
+    (Reflect.get(ctx.storage, OWNER) as Site | undefined)?.awake?.stop();
+    Reflect.set(ctx.storage, OWNER, this);
+  }
+
+  /** Whether another instance has taken over the storage. */
+  get superseded(): boolean {
+    return (Reflect.get(this.ctx.storage, OWNER) ?? this) !== this;
   }
 
   private get retired(): boolean {
@@ -82,6 +95,7 @@ export class Site implements Home {
 
   /** Throws unless the object is empty or a member. */
   checkInService(): void {
+    if (this.superseded) throw new Retry("the class was reloaded");
     if (this.erased || this.store.get("destroyed"))
       throw new GroupError("destroyed", "the group is being destroyed; call destroy() to finish");
     if (this.retired) throw new Retry("the replica has moved");
@@ -183,7 +197,7 @@ export class Site implements Home {
   }
 
   private onMove(node: number): void {
-    if (this.erased) return;
+    if (this.erased || this.superseded) return;
     this.store.upgrade();
     this.store.set("paths", this.places.paths);
     if (this.retired) this.stop();

@@ -42,6 +42,10 @@ function sizeOf(records: Uint8Array[]): number {
   return records.reduce((size, record) => size + record.length + ENTRY_OVERHEAD, 0);
 }
 
+function cannotRise(version: number, problem: string): GroupError {
+  return new GroupError("state", `the version cannot rise to ${version}: ${problem}`);
+}
+
 export class State {
   readonly machine: Machine;
   readonly audit: Audit;
@@ -129,7 +133,11 @@ export class State {
       true,
     );
     this.seen = slot;
-    if (!this.halted) this.applied = slot;
+    if (this.halted) return;
+    this.applied = slot;
+    // Format 1 does not hold the entry of its check, which must be repeated before the first rise.
+    if (!records.length && this.code.version && slot === this.audit.storedSlot)
+      this.check(slot, true);
   }
 
   execute(chosen: Chosen[], replaying: boolean): void {
@@ -160,9 +168,11 @@ export class State {
    * throws if the version must not rise. It returns the initial state, if that can be recorded.
    */
   rehearse(version: number, entry?: Uint8Array): string | undefined {
-    const { machine } = this;
+    const { machine, audit } = this;
     const [{ used }, rises] = [machine.ledger, version > machine.version];
     if (used && !rises) return undefined;
+    // The test below would pass on a state that this class has misread.
+    if (used && audit.objection) throw cannotRise(version, audit.objection);
     const of = `${this.applied} ${version}`;
     if (this.rehearsal?.of !== of) {
       this.rehearsal = { of };
@@ -177,7 +187,7 @@ export class State {
     }
     const { initial, problem } = this.rehearsal;
     if (problem && !(entry && this.canSaveAfter(entry, version)))
-      throw new GroupError("state", `the version cannot rise to ${version}: ${problem}`);
+      throw cannotRise(version, problem);
     return initial;
   }
 
@@ -217,6 +227,12 @@ export class State {
     // Format 1 has no place for later entries, so the state is saved again.
     const parts = machine.version ? candidate : this.trySave(() => [machine.save()]);
     if (!parts || !this.worthSaving) return undefined;
+    // The next start can repeat only a check that the snapshot does not skip.
+    if (!machine.version && this.applied > this.checked.slot && !this.jsonWarning)
+      audit.advance(
+        this.applied,
+        this.trySave(() => machine.digest()),
+      );
     this.changed = machine.version > 0 && this.uncheckedBytes > 0;
     this.snapshotBytes = parts[0]!.length;
     this.logBytes = sizeOf(parts.slice(1));

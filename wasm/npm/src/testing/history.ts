@@ -10,6 +10,7 @@ export interface Execution {
   id: string;
   command: unknown;
   time: number;
+  version: number;
   outcome: Outcome;
 }
 
@@ -46,6 +47,10 @@ export class History {
   readonly steps: string[] = [];
   /** For each workload, how the initial state of its class differs from the group's. */
   readonly initializers = new Map<object, string>();
+  /** The state after the first command, as `restore` would receive it. */
+  origin: [saved: unknown, version: number] | undefined;
+  /** Whether to compare the next state that is restored with a replay from `origin`. */
+  checksRestore = false;
   /** The number of commands that callers have seen, and which later calls must therefore see. */
   acknowledged = 0;
   /** Classes may save the same state differently, so each execution has a state for each class. */
@@ -90,6 +95,21 @@ export class History {
     this.#positions.set(id, position);
     this.#executions.push({ ...execution, states: new Map() });
     return this.#executions.at(-1)!;
+  }
+
+  /** Returns the commands that lead from `origin` to a position. */
+  sinceOrigin(position: number): Execution[] {
+    return this.#executions.slice(1, position);
+  }
+
+  /** Checks that a class gets the same state from a snapshot as from the commands in it. */
+  restored(replayed: unknown, restored: unknown): void {
+    if (isDeepStrictEqual(replayed, restored)) return;
+    this.fail(
+      "the new class gets one state by replaying the old commands, and another from the old " +
+        `class's snapshot: ${difference("state", replayed, restored)}. Check that restore reads ` +
+        "the forms of all earlier versions.",
+    );
   }
 
   /** Records the state of a new instance before and after it got the group's initial state. */

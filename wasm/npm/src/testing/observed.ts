@@ -21,6 +21,7 @@ interface Saved {
 }
 
 declare class User {
+  constructor(...context: unknown[]);
   static version?: number;
   static versionOf?: ((command: unknown) => number) | undefined;
   apply(command: unknown, time: number, version: number): unknown;
@@ -36,6 +37,24 @@ export function observed(
   report: api.SimulationReport,
 ): Code {
   const Base = workload.class as unknown as typeof User;
+  // Only a class with versionOf has to save the forms of earlier versions.
+  const formAt = (version: number) => (Base.versionOf ? version : (Base.version ?? 0));
+
+  /** Returns the state that the user's class reaches by executing the history up to a position. */
+  function replay(context: unknown[], position: number, form: number): unknown {
+    const object = new (class extends Base {
+      override proposeAt(): void {} // the history includes the commands of timers
+    })(...context);
+    object.restore(...structuredClone(history.origin!));
+    for (const { command, time, version } of history.sinceOrigin(position)) {
+      try {
+        object.apply(structuredClone(command), time, version);
+      } catch {
+        // A command may fail, and keeps its changes.
+      }
+    }
+    return structuredClone(object.save(form));
+  }
 
   class Observed extends Base {
     #position = 0;
@@ -44,6 +63,12 @@ export function observed(
     #inside = false;
     /** Whether the state still comes from the field initializers. */
     #pristine = true;
+    #context: unknown[];
+
+    constructor(...context: unknown[]) {
+      super(...context);
+      this.#context = context;
+    }
 
     override apply(call: Call, time: number, version: number): unknown {
       if (this.#inside) return super.apply(call, time, version);
@@ -54,15 +79,20 @@ export function observed(
       return this.#observe(
         () => super.apply(call.value, time, version),
         (outcome) => {
-          // Only a class with versionOf has to save the forms of earlier versions.
-          const state = structuredClone(
-            super.save(Base.versionOf ? version : (Base.version ?? 0)),
-          );
+          const form = formAt(version);
+          const saved = super.save(form);
+          const state = structuredClone(saved);
+          history.origin ??= [form ? state : JSON.parse(JSON.stringify({ saved })).saved, form];
           const [position, violation] = [this.#position, this.#violation()];
           // A leader counts its own vote at once, and relies on the output gate. If that vote is
           // lost, nobody has seen this execution, and another command may take its place.
           history.scheduler.actor.whenDurable(() => {
-            history.executed(position, { id: call.id, command, time, outcome }, Base, state);
+            history.executed(
+              position,
+              { id: call.id, command, time, version, outcome },
+              Base,
+              state,
+            );
             if (violation)
               history.fail(`the invariant fails after ${show(command)}: ${violation}`);
           });
@@ -92,6 +122,13 @@ export function observed(
       this.#pristine = false;
       this.#mustSucceed("restore", () => super.restore(saved.value, version));
       if (own) history.restoredInitialState(workload, own, this.#copyState());
+      if (!history.checksRestore || !saved.position) return;
+      history.checksRestore = false;
+      this.#mustSucceed("reading the old class's state", () => {
+        const form = formAt(version);
+        const state = structuredClone(super.save(form));
+        history.restored(replay(this.#context, saved.position, form), state);
+      });
     }
 
     override proposeAt(time: number, value: unknown): void {

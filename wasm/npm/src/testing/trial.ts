@@ -18,6 +18,8 @@ const CALLERS = 4;
 const DAY_MS = 86_400_000;
 /** The times that a group with timers is left alone, and the alarms that may ring in each. */
 const [SKIPPED_DAYS, ALARMS_PER_SKIP] = [[1, 1, 6, 24], 3];
+/** The commands that fill a group before it sleeps, and the time that it needs to fall asleep. */
+const [COMMANDS_BEFORE_SLEEP, BEFORE_DEPLOY_MS] = [40, 6000];
 const SHOWN_STEPS = 12;
 
 export interface Plan {
@@ -115,18 +117,18 @@ export class Trial {
     await this.callers.propose(REPAIR_MS);
     // Without versionOf, a timer that runs in the new class raises the version, like any command.
     const mayRise = this.#hasTimers() && !("versionOf" in next.class);
-    await this.#deployAndRead(next);
+    await this.deployAndRead(next);
     try {
-      await this.#deployAndRead(first);
+      await this.deployAndRead(first);
       return true;
     } catch (error) {
       if (!mayRise || Object(error).code !== "outdated") throw error;
-      await this.#deployAndRead(next);
+      await this.deployAndRead(next);
       return false;
     }
   }
 
-  async #deployAndRead(workload: api.Workload): Promise<void> {
+  protected async deployAndRead(workload: api.Workload): Promise<void> {
     this.history.note(`${workload === this.plan.first ? "roll back" : "deploy to"} all objects`);
     this.platform.deploy(this.#codes.get(workload)!);
     await this.callers.probe();
@@ -253,5 +255,20 @@ export class Trial {
       await this.callers.probe();
       network.heal();
     }
+  }
+}
+
+/** Deploys onto a sleeping group that holds data, so that the next class finds only a snapshot. */
+export class SleepingTrial extends Trial {
+  override async run(): Promise<void> {
+    const { platform, callers, history, plan } = this;
+    for (let i = 0; i < COMMANDS_BEFORE_SLEEP; i++) await callers.propose(REPAIR_MS);
+    history.note("let the group fall asleep");
+    await platform.sleep(BEFORE_DEPLOY_MS);
+    history.checksRestore = true;
+    await this.deployAndRead(plan.next);
+    callers.workload = plan.next;
+    await callers.propose(REPAIR_MS);
+    await this.checkRecovery(plan.next);
   }
 }

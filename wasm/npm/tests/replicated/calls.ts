@@ -143,3 +143,19 @@ scenario("a group stays in its jurisdiction", V1, async (_, p) => {
   assert.ok(p.objects().every(({ id, alarm }) => id.jurisdiction === "eu" && !alarm));
   assert.deepEqual(await restricted.read(), ["a"]);
 });
+
+for (const body of ["{}", '{"result":1}', "hello"])
+  scenario(`a class whose own fetch answers ${body} is refused`, V1, async (rig) => {
+    rig.deploy(
+      class extends V1 {
+        override async fetch() {
+          return new Response(body);
+        }
+      },
+    );
+    const refusal = { code: "setup", message: /own fetch/ };
+    await assert.rejects(rig.group.propose(add("a")), refusal);
+    await assert.rejects(rig.group.propose(add("a"), { key: "k" }), refusal);
+    await assert.rejects(rig.group.read(), refusal);
+    assert.match(await rig.problems(), refusal.message);
+  });

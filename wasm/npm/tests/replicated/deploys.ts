@@ -42,7 +42,7 @@ scenario("a failed command that succeeds after a deploy is reported", V1, async 
   rig.deploy(V2, [1]);
   await rig.problems();
   rig.deploy(V2);
-  await rig.group.propose(add("c"));
+  await assert.rejects(rig.group.propose(add("c")), { code: "state" });
   assert.match(await rig.problems(), /differs/);
 });
 
@@ -202,13 +202,13 @@ scenario("a group can be repaired after a deploy accepts a failed command", V1, 
   const slots = rig.snapshotSlots();
   await assert.rejects(rig.group.propose(prepend("b")), /unknown command/);
   rig.deploy(V2);
-  await rig.group.propose(add("a"));
-  await assert.rejects(rig.group.propose({ op: "?" }), /unknown command/);
-  await rig.fillLog();
+  await assert.rejects(rig.group.propose(add("a")), { code: "state" });
+  await rig.platform.sleep(QUIET_MS);
   assert.match(await rig.problems(), /1 commands had failed, and now 0 do/);
   assert.deepEqual(rig.snapshotSlots(), slots);
   rig.deploy(Guarded);
-  await acceptRepair(rig, ["a"]);
+  await rig.group.propose(add("a"));
+  await rig.expect(["a"]);
 });
 
 scenario("a diverged, isolated replica keeps its state for recovery", V1, async (rig, p) => {
@@ -249,6 +249,9 @@ scenario("a snapshot that would break a rollback is not stored", Listing1, async
   rig.deploy(Listing1);
   await rig.expect(["a"]);
   rig.deploy(Reshaped);
+  // No replica can tell another form from a state that was misread.
+  await assert.rejects(rig.group.propose(prepend("b")), { code: "state" });
+  await rig.group.recover(0);
   await rig.group.propose(prepend("b"));
   await rig.expect(["b", "a"]);
 });
@@ -265,3 +268,27 @@ if (SOAK)
     await acceptRepair(rig, ["a", "a"]);
     await rig.group.propose(add("b"));
   });
+
+scenario("a new instance inside a running object takes over its storage", V1, async (rig, p) => {
+  let reloads = 0;
+  class Reloading {
+    private instances: V1[] = [];
+    constructor(
+      private ctx: object,
+      private env: object,
+    ) {}
+    fetch(request: Request) {
+      // A request that was already on its way may still reach the previous instance.
+      const n = reloads && p.random.chance(0.02) ? reloads - 1 : reloads;
+      this.instances[n] ??= new V1(this.ctx, this.env);
+      return this.instances[n].fetch(request);
+    }
+  }
+  rig.deploy(Reloading);
+  const { failed } = await rig.underLoad(async () => {
+    for (; reloads < 12; reloads++) await p.sleep(p.random.pick([20, 300, 1500]));
+    await p.sleep(2000);
+    rig.deploy(V1);
+  });
+  assert.equal(failed, 0);
+});

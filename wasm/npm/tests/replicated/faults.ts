@@ -70,3 +70,15 @@ if (SOAK)
     await p.sleep(QUIET_MS);
     assert.equal(await copy.propose(add("last")), 167);
   });
+
+scenario("another group's storage neither spreads nor is overwritten", V1, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  for (const item of "xyz") await group(p.namespace, "other").propose(add(item));
+  await p.sleep(QUIET_MS);
+  rig.object(2).database = p.object("other/2").database.clone();
+  await rig.group.propose(add("b"));
+  await assert.rejects(rig.via(2).read());
+  assert.match(await rig.problems(), /^replica 2/);
+  assert.deepEqual(await rig.group.read(), ["a", "b"]);
+  assert.deepEqual(JSON.parse(await rig.group.export({ from: 2 })).state, [..."xyz"]);
+});

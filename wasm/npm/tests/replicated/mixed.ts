@@ -63,7 +63,7 @@ for (const version of process.argv.slice(2)) {
     scenario(`status() protects a small group of ${version} as ${name}`, From, async (rig, p) => {
       await rig.group.propose(add("a"));
       await p.sleep(QUIET_MS);
-      assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+      assert.equal(rig.snapshotSlots().some(Boolean), !["0.3", "0.4"].includes(version));
       rig.deploy(To);
       assert.equal(await rig.problems(), "");
       rig.deploy(

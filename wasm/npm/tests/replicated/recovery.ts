@@ -145,3 +145,16 @@ scenario("a replica whose state differs does not move", V1, async (rig) => {
   await assert.rejects(rig.group.move(2, "oc"), { code: "refused" });
   assert.deepEqual(await rig.via(2).read(), ["a"]);
 });
+
+for (const [name, Class] of Object.entries({ V0, V1 }))
+  scenario(`${name} recovers from any replica of a healthy group`, Class, async (rig, p) => {
+    p.network.latencyMs = (from, to) =>
+      `${from}${to}`.includes("caller") ? 0 : p.random.below(40);
+    await rig.group.propose(add("a"));
+    await rig.underLoad(async () => {
+      for (let i = 0; i < 30; i++) {
+        await p.sleep(300);
+        await rig.group.recover(i % 3);
+      }
+    });
+  });

@@ -232,3 +232,77 @@ scenario("a class with a version tests restore before a large snapshot", V1, asy
   assert.equal(await rig.group.read(), 1);
   assert.match(await rig.problems(), /restore failed/);
 });
+
+class Misreading extends Listing2 {
+  override restore(saved: unknown[], version?: number) {
+    this.items = version === 2 ? saved : [];
+  }
+}
+
+for (const Old of [V0, Listing1])
+  for (const Remedy of [Old, Listing2])
+    for (const inspected of [false, true])
+      scenario(
+        `${Remedy.name} finds a misread state of ${Old.name}, ${inspected ? "with" : "no"} status`,
+        Old,
+        async (rig, p) => {
+          await rig.group.propose(add("a"));
+          if (inspected) await rig.problems();
+          await p.sleep(QUIET_MS);
+          rig.deploy(Misreading);
+          await assert.rejects(rig.group.propose(prepend("b")), NO_RISE);
+          for (const node of NODES) {
+            if (inspected) assert.match(await rig.problems(), /differs after a restart/);
+            await assert.rejects(rig.via(node).propose(prepend("b")));
+            await p.sleep(QUIET_MS);
+          }
+          rig.deploy(Remedy);
+          for (const node of NODES) assert.deepEqual(await rig.via(node).read(), ["a"]);
+          rig.deploy(Listing2);
+          // A replica that caught up from a snapshot has stored a digest of the misread state.
+          if (inspected && (await rig.problems())) await rig.group.recover(0);
+          await rig.group.propose(prepend("c"));
+          await rig.expect(["c", "a"]);
+        },
+      );
+
+scenario("a replica with new storage heeds its peers' evidence", Listing1, async (rig, p) => {
+  await rig.group.propose(add("a"));
+  await p.sleep(QUIET_MS);
+  rig.deploy(Misreading);
+  rig.object(2).wipe();
+  await assert.rejects(rig.via(2).propose(prepend("b")), NO_RISE);
+  rig.deploy(Listing1);
+  assert.deepEqual(await rig.group.read(), ["a"]);
+});
+
+scenario("a command that is too large does not raise the version", Listing1, async (rig) => {
+  await rig.group.propose(add("a"));
+  rig.deploy(Listing2);
+  for (const size of [65_490, 70_000])
+    await assert.rejects(rig.group.propose(prepend("x".repeat(size))), /at most 65536/);
+  assert.equal((await rig.group.status()).version, 1);
+});
+
+scenario("founders with different initializers begin with one state", V1, async (rig) => {
+  rig.deploy(startingWith(V1, "old"), [0]);
+  await rig.via(0).propose(add("a"));
+  await rig.expect(["old", "a"]);
+});
+
+scenario("no command is applied to a half-restored state", V1, async (rig, p) => {
+  for (const item of "ab") await rig.group.propose(add(item));
+  await p.sleep(QUIET_MS);
+  rig.deploy(
+    class extends V1 {
+      override restore([first]: unknown[]) {
+        this.items = [first];
+        throw new Error("interrupted");
+      }
+    },
+  );
+  await assert.rejects(rig.group.propose(add("c")), { code: "state" });
+  await p.sleep(QUIET_MS);
+  rig.deploy(V1);
+  await rig.expect(["a", "b"]);
+});

@@ -196,3 +196,62 @@ scenario("without a version, commands stay JSON and cause a warning", V0, async 
   await rig.expect([{}]);
   for (const node of NODES) assert.equal(rig.fact(node, "version"), 1);
 });
+
+for (const [value, path] of [
+  [Infinity, ""],
+  [[new Date(1), -Infinity], "[1]"],
+  [{ mean: Number.NaN }, ".mean"],
+  [new Float64Array([Infinity]), '["0"]'],
+  [{ toJSON: () => ({ until: Infinity }) }, ".until"],
+])
+  scenario(
+    `without a version, a number at state[0]${path} that becomes null is lost`,
+    holding(() => value),
+    async (rig) => {
+      await rig.group.propose(add(0));
+      assert.ok((await rig.problems()).includes(`cannot be saved: state[0]${path} is`));
+      await rig.fillLog(20);
+      assert.deepEqual(rig.snapshotSlots(), [0, 0, 0]);
+    },
+  );
+
+const InvalidDates = holding(() => new Date(Number.NaN));
+
+scenario("without a version, an invalid Date is only a warning", InvalidDates, async (rig) => {
+  await rig.group.propose(add(0));
+  assert.doesNotMatch(await rig.problems(), /cannot be saved/);
+  await rig.fillLog(20);
+  assert.ok(rig.snapshotSlots().every(Boolean));
+});
+
+class Endless extends holding(() => Infinity) {
+  override query() {
+    return this.items.filter((item) => item === Infinity).length;
+  }
+}
+
+class Rebuilding extends Endless {
+  override restore(saved: unknown[]) {
+    this.items = saved.map((item) => item ?? Infinity);
+  }
+}
+
+class Exact extends Endless {
+  static version = 1;
+}
+
+class ExactIfNeeded extends Exact {
+  static versionOf = () => 0;
+}
+
+for (const Fixed of [Rebuilding, Exact, ExactIfNeeded])
+  scenario(`deploying ${Fixed.name} rescues a group with a full log`, Endless, async (rig, p) => {
+    await rig.group.propose(add(0));
+    await assert.rejects(rig.fillLog(300), { code: "state", message: /is full.*state\[0\]/ });
+    rig.deploy(Fixed);
+    for (const count of [2, 3]) assert.equal(await rig.via(0).propose(add(0)), count);
+    await p.sleep(QUIET_MS);
+    assert.ok(rig.snapshotSlots().every(Boolean));
+    for (const node of NODES) assert.equal(await rig.via(node).read(), 3);
+    assert.equal(await rig.problems(), "");
+  });
