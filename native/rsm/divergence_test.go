@@ -44,6 +44,11 @@ func divergedCluster(t *testing.T, stamps ...string) memCluster {
 	for i, stamp := range stamps {
 		r.deploy(i+1, stamp)
 	}
+	// Even on a busy computer, the first snapshots must not include the command.
+	r.eventually(func() bool { return r.groups[1].engine.UseLevel(t.Context(), 1) == nil })
+	for i := range stamps {
+		r.awaitSnapshot(i + 1)
+	}
 	r.do(1, "1")
 	return r
 }

@@ -44,7 +44,8 @@ type DiskMachine interface {
 // back. Afterwards, older code can neither join the group nor open its data directories.
 //
 // Nodes compare digests of their results. Once the version in effect is 1 or higher, a node whose
-// results differ from the majority's serves no clients. At version 0 a difference is a warning.
+// results differ from the majority's, or from its own before a restart, serves no clients. At
+// version 0 a difference is a warning.
 type VersionedMachine interface {
 	Machine
 	// Version returns the highest version that this code supports, from 0 to 65,535. Raise it

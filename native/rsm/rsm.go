@@ -56,6 +56,9 @@ type engineHandle = engine.Handle
 // Open starts a node. The machine must be in its initial state: Open restores it from the data
 // directory before it returns. Open does not wait for the other nodes, but Do and Read do.
 //
+// A new group records that state in a snapshot just before its first command. Restarted and new
+// nodes begin with that snapshot, whatever their own initial state is.
+//
 // With a new directory and several Peers, Open calls Snapshot, so that [Status] can report founders
 // whose states differ. That is only a warning, and lasts until one of them restarts. It compares
 // the first 16 MiB in any order, and skips a machine whose snapshot changes from call to call.
@@ -207,7 +210,8 @@ func (g *Group) Close() error { return g.closeOnce() }
 
 func (g *Group) stop() error {
 	g.cancelClosingCtx()
-	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.AwaitIdle} {
+	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.AwaitIdle,
+		g.engine.AwaitFirstSnapshot} {
 		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.ScaleTimeout(time.Second))
 		wait(ctx)
 		cancel()

@@ -105,10 +105,13 @@ func TestFounderWithAnExistingDatabaseIsReported(t *testing.T) {
 }
 
 func TestExistingDatabaseIsImportedIntoThreeNodes(t *testing.T) {
-	configs := newConfigs(t)
-	importDatabase(t, newExistingDatabase(t), configs[0])
-	var nodes []embeddedNode
-	for _, config := range configs {
+	configs, dir := newConfigs(t), newExistingDatabase(t)
+	alone := openNode(t, rsm.Config{Dir: configs[0].Dir}, dir)
+	alone.append(t, "/first", "command")
+	require.NoError(t, alone.close())
+	nodes := []embeddedNode{openNode(t, configs[0], dir)}
+	for _, config := range configs[1:] {
+		config.Join = true
 		nodes = append(nodes, openNode(t, config, t.TempDir()))
 	}
 	awaitRoles := func(others string) {

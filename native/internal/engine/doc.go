@@ -290,6 +290,9 @@
 // A node that knows that its state differs from a peer's sends no snapshots, unless a majority
 // shares that state.
 //
+// A user's machine may get other code or another initial state at each start. Its node therefore
+// writes an early snapshot (firstSnapshot), and checks each replay (peer.Replay).
+//
 // # Snapshots
 //
 // When the log has grown by both Config.SnapshotBytes and half the size of the state, the machine

@@ -134,6 +134,12 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
 	l.initialLevel = &initialLevel{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
 		storage: l.storage, roster: l.roster, proposals: l.proposals}
+	l.firstSnapshot = &firstSnapshot{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
+		storage: l.storage, peers: l.peers, hashChecker: l.hashChecker, proposals: l.proposals,
+		settled: make(chan struct{})}
+	_, isUsers := m.(base.UserMachine)
+	l.storage.PeersHoldInitialState = isUsers &&
+		(len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.statusReporter.Priority, l.statusReporter.Rivals = l.leaderPolicy.Priority, l.rivals
@@ -195,12 +201,13 @@ func (l *eventLoop) replayLog() error {
 		return err
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
+	l.hashChecker.FinishReplay()
 	founded := l.replica.IsOpen()
 	if !founded {
 		if err := peer.CheckFounders(l.cfg, l.storage.Log); err != nil {
 			return err
 		}
-		m, ok := l.stateMachine.(base.InitialStateDigester)
+		m, ok := l.stateMachine.(base.UserMachine)
 		if ok && len(l.cfg.Peers) > 1 && !l.cfg.Join {
 			l.hashChecker.Results.InitialDigest = m.InitialDigest()
 		}
@@ -288,6 +295,7 @@ func (l *eventLoop) failPendingRequests() {
 		l.replica.WritePrefix()
 		l.queueRecords(l.replica.Drain())
 		l.storage.Journal.Retry()
+		l.hashChecker.SaveResults(l.applyQueue.Applied, l.applyQueue.Summary.Level)
 	}
 	l.traceEvents.Stopped(l.err)
 }

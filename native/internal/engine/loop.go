@@ -54,6 +54,7 @@ type eventLoop struct {
 
 	catchUp        *catchUpBuffer
 	initialLevel   *initialLevel
+	firstSnapshot  *firstSnapshot
 	memberRemovals *memberRemovalTracker
 	lowSpace       *lowSpaceTracker
 	leaderOutages  *leaderOutageTracker
@@ -221,8 +222,9 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 	if l.bootstrap.Announce() {
 		l.peers.Reconnect()
 	}
+	lacksState := l.firstSnapshot.advance(now)
 	// A founder becomes ready only at the initial level, so that its first client has all features.
-	if !levelRises && l.readiness.Check() {
+	if !levelRises && !lacksState && l.readiness.Check() {
 		l.initialLevel.onReady(now)
 		l.reportStatusAt = 0
 	}
@@ -234,6 +236,7 @@ func (l *eventLoop) startBackgroundJobs() {
 	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong()
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
+	l.storage.Snapshots.KeepLog = l.hashChecker.Replay.Refuses()
 	if l.storage.Work(); l.storage.Space.Changed() {
 		l.reportStatusAt = 0
 	}
@@ -313,14 +316,17 @@ func (l *eventLoop) drainReplicaOutput() {
 		l.reads.OnRounds(o.Reads)
 		l.reads.OnExecuted(l.applyQueue.Applied)
 		for i := range o.Supply {
-			to := o.Supply[i].To
-			l.catchUpSupplier.Supply(&o.Supply[i], l.peers.Tag(),
-				storage.Link{Streams: l.peers.Current().Has(to),
-					ResendTimeout: l.peers.ResendTimeout(to, 0)})
+			l.supply(&o.Supply[i])
 		}
 		l.nextTickAt = o.WakeAt
 	}
 	l.traceEvents.Role(l.replica)
+}
+
+// supply serves a peer's request for entries from the data directory.
+func (l *eventLoop) supply(s *paxos.Supply) {
+	l.catchUpSupplier.Supply(s, l.peers.Tag(), storage.Link{Streams: l.peers.Current().Has(s.To),
+		ResendTimeout: l.peers.ResendTimeout(s.To, 0)})
 }
 
 // send queues a message for a peer. Heartbeats, election messages and requests for missing entries
@@ -459,6 +465,7 @@ func (l *eventLoop) startReplica() {
 	l.rivals.Load()
 	l.proposals.NewClient()
 	l.initialLevel.begin(l.currentTurn.Now, l.readiness.Fresh())
+	l.firstSnapshot.begin()
 	l.nextTickAt = l.currentTurn.Now
 	l.leaderOutages.startMeasuring()
 	l.applyNewConfiguration()
@@ -507,6 +514,7 @@ func (l *eventLoop) reportStatus() {
 	l.addressBook.UpdateRoster()
 	l.hashChecker.SendHash(all, l.storage.Summarizer.Recorded)
 	if l.replica.IsOpen() {
+		l.hashChecker.SaveResults(l.storage.Summarizer.Chosen(), l.applyQueue.Summary.Level)
 		l.lowSpace.broadcastSpaceStatus(all, l.leaderOutages.softStateRequestFlag())
 		l.storage.Snapshots.NoteConnections(l.peers.Connected())
 		l.considerHandover(all)

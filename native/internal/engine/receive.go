@@ -154,6 +154,10 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 		l.peers.NoteHeartbeat(m.From, m.Chosen)
 	case paxos.Fetch:
 		l.catchUpSupplier.Confirm(m.From, m.Span.Lo)
+		if l.firstSnapshot.answersFetch(&m) {
+			l.supply(&paxos.Supply{To: m.From, Life: m.Life, Span: m.Span, Snapshot: true})
+			return
+		}
 	case paxos.Accepted:
 		l.coalescer.NoteAnswer(m.From, m.Span.Hi > l.replica.Prefix()+1)
 	case paxos.ReadOK:

@@ -129,6 +129,8 @@ func (n *Node) Work() { n.inbox.runEventLoopOnCaller(false) }
 // CheckServing returns the reason why this node must not serve clients, or nil if it may.
 func (n *Node) CheckServing() error {
 	switch {
+	case n.loop.hashChecker.Replay.Refuses():
+		return base.ErrReplayChanged
 	case n.loop.hashChecker.Diverged():
 		return base.ErrAstray
 	case n.loop.memberRemovals.selfRemoved():

@@ -305,9 +305,18 @@ var (
 	InitialStatesDiffer = define(Kind{Name: "initial_states_differ", Severity: Critical,
 		Scope: OfPeer, Fails: Untroubled,
 		What: "two nodes of package rsm started with different states",
-		Do: "to replicate existing data, open it as a group of one, call Backup, and restore " +
-			"that backup as a new group"})
+		Do:   "to replicate existing data, open it as a group of one, and add the other nodes"})
+	ReplayRefused = define(Kind{Name: "replay_refused", Severity: Critical,
+		Fails: noService | Intact | Untroubled | Leads,
+		What:  "the results of old commands differ after a restart, so this node serves no clients",
+		Do:    rollBack})
+	ReplayDiffers = define(Kind{Name: "replay_differs", Severity: Warning, Fails: Untroubled,
+		What: "the results of old commands differ after a restart",
+		Do:   rollBack})
 )
+
+const rollBack = "roll back the code of your machine for package rsm, or make it deterministic. " +
+	"To accept the new results instead, stop the node and delete its file RESULTS"
 
 // Clients, certificates and clocks.
 var (

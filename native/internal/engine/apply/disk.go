@@ -10,7 +10,7 @@ func (q *Queue) Export(after paxos.Slot, frozen func(*snapshot.State)) bool {
 	if q.Disk == nil {
 		return q.Freeze(after, frozen)
 	}
-	return q.queueSnapshot(q.Disk.Export, after, frozen)
+	return q.FreezeWith(q.Disk.Export, after, frozen)
 }
 
 // Commit ends the batch of a machine on disk. Replay and Flush leave the batch open, so that a

@@ -218,10 +218,11 @@ func (q *Queue) Call(work func(), quick bool, done func()) {
 // Once the machine has returned a view, frozen is called even if the node is stopping. It must
 // write or release the view without waiting for the machine.
 func (q *Queue) Freeze(after paxos.Slot, frozen func(*snapshot.State)) bool {
-	return q.queueSnapshot(q.machine.Freeze, after, frozen)
+	return q.FreezeWith(q.machine.Freeze, after, frozen)
 }
 
-func (q *Queue) queueSnapshot(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
+// FreezeWith is like Freeze, but calls view in place of Machine.Freeze.
+func (q *Queue) FreezeWith(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	frozen func(*snapshot.State)) bool {
 	s := &snapshot.State{MaxClientID: q.MaxClientID}
 	if !q.durabilityGate.fillSnapshotMeta(&s.Record) || s.Slot() <= after {

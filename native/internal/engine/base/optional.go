@@ -1,6 +1,11 @@
 package base
 
-import "github.com/synodlab/synod/core/paxos"
+import (
+	"errors"
+	"io"
+
+	"github.com/synodlab/synod/core/paxos"
+)
 
 // A Machine may implement any of the interfaces in this file. Any goroutine may call their methods,
 // which must return at once.
@@ -36,13 +41,20 @@ type DivergenceHandler interface {
 	OnDiverged(paxos.NodeSet)
 }
 
-// An InitialStateDigester starts from a state that the user supplies, so the founders of a cluster
-// may differ. Its method is an exception: it is called once, before any entry is applied, and may
-// take time.
-type InitialStateDigester interface {
-	// InitialDigest returns a digest of the state, or 0 if there is none that nodes can compare.
+// A UserMachine has code and an initial state that the user supplies, so both may differ between
+// nodes and between restarts. Its methods are exceptions: they are called like those of Machine,
+// and may take time.
+type UserMachine interface {
+	// InitialDigest returns a digest of the state, or 0 if there is none that nodes can compare. It
+	// is called before any entry is applied.
 	InitialDigest() uint32
+	// FreezeFirst is like Freeze, for a snapshot that the log does not need yet.
+	FreezeFirst(slot paxos.Slot) io.WriterTo
 }
+
+// ErrEmptySnapshot is the error of a view from FreezeFirst that may be only a stub's.
+var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty; " +
+	"call Group.Snapshot if that is correct")
 
 // An InitialLeveler wants a new cluster to begin at a feature level other than 0. Its
 // Summary.Revision must exceed 1 once a client has written to it.

@@ -31,12 +31,17 @@ const minStateReportVersion = 3
 type HashChecker struct {
 	// Results finds the slot in which a difference began.
 	Results Results
+	// Replay compares this node's results with its own from before the restart.
+	Replay Replay
 
 	cfg       *base.Config
 	replica   *recording.Replica
 	peers     *Peers
 	processID uint64 // the random number that identifies this process
 	verdict   verdict
+
+	replayedSlot paxos.Slot // the last slot that was executed at startup
+	level        uint16     // the feature level at the last call of SaveResults
 
 	hashes    [stateHashHistoryLen]uint64 // the state hash after each slot, as a ring buffer
 	firstSlot paxos.Slot                  // the first slot from which hashes has no gap
@@ -60,6 +65,7 @@ func NewHashChecker(c base.Context, p *Peers, s *storage.Storage, process uint64
 	k := &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, processID: process,
 		Results: *NewResults(c.Config.Node, c.Config.Logger)}
 	k.verdict.load(s)
+	k.Replay.load(c.Config, s)
 	return k
 }
 
@@ -80,6 +86,7 @@ func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
 	}
 	k.lastSlot = s
 	k.hashes[s%stateHashHistoryLen] = hash
+	k.Replay.compare(s, hash, &k.Results)
 }
 
 // SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for
@@ -94,6 +101,9 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
 		Hash: k.hashes[k.lastSlot%stateHashHistoryLen],
 		Same: k.matchingPeers, Other: k.differingPeers}
+	if k.Replay.Refuses() { // a faulty deploy to most nodes must not outvote the others
+		h = frame.StateReport{Process: h.Process, Record: h.Record}
+	}
 	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
@@ -110,7 +120,9 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	// forget the results for disconnected peers
 	k.matchingPeers, k.differingPeers = k.matchingPeers&there, k.differingPeers&there
 	k.connected = there
-	k.checkDivergence()
+	if !k.Replay.Refuses() { // a verdict would outlast the rollback
+		k.checkDivergence()
+	}
 	k.SendResults()
 }
 
@@ -155,6 +167,7 @@ func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
 	}
 	if k.comparedAt[id] = slot; k.hashes[slot%stateHashHistoryLen] == hash {
 		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
+		k.Results.peerComparisons[id].hashChecks++
 		return
 	}
 	if !k.differingPeers.Has(id) {
@@ -233,7 +246,7 @@ func (k *HashChecker) Wrong() paxos.NodeSet {
 // outvoted returns the nodes whose state differs from that of a majority that is connected now.
 func (k *HashChecker) outvoted() paxos.NodeSet {
 	most := k.agreeingMajority()
-	if k.differingPeers == 0 || most == 0 {
+	if k.differingPeers == 0 || most == 0 || k.Replay.Refuses() {
 		return 0
 	}
 	return (k.matchingPeers | k.differingPeers).With(k.cfg.Node) &^ most
@@ -252,7 +265,8 @@ func (k *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
 func (k *HashChecker) MayBeWrong() bool {
-	return k.Diverged() || k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
+	return k.Diverged() || k.Replay.Refuses() ||
+		k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
 }
 
 // checkDivergence acts on the comparisons. If this node's state differs from the majority's, the
@@ -285,6 +299,7 @@ func (k *HashChecker) checkDivergence() {
 // Conditions says which states differ and what to do.
 func (k *HashChecker) Conditions() health.Set {
 	set, wrong, self := k.Results.Conditions(), k.outvoted(), k.cfg.Node
+	set.Add(k.Replay.condition())
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		name := health.PeerDiverged
 		if id == self {
@@ -305,7 +320,7 @@ func (k *HashChecker) Conditions() health.Set {
 			"start all voters, so that they can be compared").About(self))
 	// Replacing a node would not help in these cases, because its peers withhold their snapshots
 	// for as long as they differ from each other.
-	case k.differingPeers != 0 && wrong == 0:
+	case k.differingPeers != 0 && wrong == 0 && !k.Replay.Refuses():
 		set.Add(health.StatesDiffer.Saying("the state of node %d differs from that of node %s, "+
 			"and no majority shows which is right", self, base.NodesText(k.differingPeers)))
 	case k.matchingPeers|k.differingPeers == 0 && disputed != 0:

@@ -49,6 +49,10 @@ type digestComparison struct {
 	firstUnsentSlot                   paxos.Slot
 	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
 	initialStatesDiffer               bool
+
+	comparedUpTo paxos.Slot // the last slot of the peer's notes that this node had executed
+	anyMatched   bool       // both nodes have had the same result in some slot
+	hashChecks   int        // how often the state hashes have matched
 }
 
 func (c *digestComparison) firstMismatchSlot() paxos.Slot {
@@ -78,6 +82,30 @@ func (k *Results) Executed(slot paxos.Slot, digest uint32) {
 	if k.nextDigestSlot-k.firstDigestSlot > digestHistorySlots {
 		k.firstDigestSlot++
 	}
+}
+
+// None reports whether this process has computed no result yet.
+func (k *Results) None() bool { return k.digests == nil }
+
+// firstResultAfter returns the first later slot whose digest is known. A process that starts from a
+// snapshot of the given slot has the digests from there on.
+func (k *Results) firstResultAfter(slot paxos.Slot) paxos.Slot {
+	s := max(slot+1, k.firstDigestSlot)
+	for s < k.nextDigestSlot && k.digests[s%digestHistorySlots] == 0 {
+		s++
+	}
+	return s
+}
+
+// digestOf combines the digests of the slots from first to last, if this process has all of them.
+func (k *Results) digestOf(first, last paxos.Slot) (digest uint64, known bool) {
+	if k.None() || first < k.firstDigestSlot || first > last || last >= k.nextDigestSlot {
+		return 0, false
+	}
+	for s := first; s <= last; s++ {
+		digest = (digest ^ uint64(k.digests[s%digestHistorySlots])) * 0x100000001b3 // as in FNV
+	}
+	return digest, true
 }
 
 // OnHello notes the process that a peer runs. A new process may have computed new results.
@@ -132,7 +160,11 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	b := note[digestHeaderBytes:]
 	for ; len(b) >= 4 && s < k.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
 		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
-		if s >= k.firstDigestSlot && own != other && own != 0 && other != 0 {
+		switch c.comparedUpTo = s; {
+		case s < k.firstDigestSlot || own == 0 || other == 0:
+		case own == other:
+			c.anyMatched = true
+		default:
 			c.ownMismatchSlot = s
 		}
 	}

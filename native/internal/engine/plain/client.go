@@ -35,7 +35,11 @@ func Do(ctx context.Context, n *engine.Node, maxBytes int, command []byte) ([]by
 	}
 	entry := entryBufferPool.Get().(*[]byte)
 	*entry = append(append(slices.Grow((*entry)[:0], 1+len(command)), entryUserCommand), command...)
-	result, err := n.Do(ctx, *entry)
+	var result []byte
+	err := n.RecordInitialState(ctx)
+	if err == nil {
+		result, err = n.Do(ctx, *entry)
+	}
 	// After an error, the engine may still use the entry.
 	if err == nil && cap(*entry) <= maxPooledEntryBytes {
 		entryBufferPool.Put(entry)

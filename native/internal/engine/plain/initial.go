@@ -1,11 +1,18 @@
 package plain
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+)
 
 // maxDigestedBytes is how much of an initial state is read. All larger states have one digest.
 const maxDigestedBytes = 16 << 20
 
-// InitialDigest implements base.InitialStateDigester. Snapshot need not write equal states as equal
+// InitialDigest implements base.UserMachine. Snapshot need not write equal states as equal
 // bytes. The digest therefore ignores the order of the bytes, which a map would change, and there
 // is none if two views differ even so, as they would with a timestamp.
 func (m *Machine) InitialDigest() (digest uint32) {
@@ -41,4 +48,49 @@ func (d *unorderedDigest) Write(b []byte) (int, error) {
 		d.sum += castagnoli[c] + 1 // the table serves as a list of random numbers
 	}
 	return len(b), nil
+}
+
+// FreezeFirst implements base.UserMachine. A program that has never needed a snapshot may have only
+// stubs for them, which must neither stop it nor replace its state with an empty one.
+func (m *Machine) FreezeFirst(slot paxos.Slot) (view io.WriterTo) {
+	if m.diskMachine != nil {
+		return m.Freeze(slot)
+	}
+	defer func() {
+		if cause := recover(); cause != nil {
+			view = failedSnapshot{fmt.Errorf("the machine's Snapshot panicked: %v", cause)}
+		}
+	}()
+	view = m.Freeze(slot)
+	if whole, ok := view.(sizeReportingSnapshot); ok {
+		return firstView{whole, m.metadata.applied.slot != 0}
+	}
+	return view
+}
+
+type firstView struct {
+	whole         sizeReportingSnapshot
+	afterCommands bool
+}
+
+// WriteTo implements io.WriterTo.
+func (v firstView) WriteTo(w io.Writer) (n int64, err error) {
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = fmt.Errorf("the view's WriteTo panicked: %v", cause)
+		}
+	}()
+	n, err = v.whole.WriteTo(w)
+	if err == nil && v.afterCommands && n == int64(len(v.whole.header)) {
+		err = base.ErrEmptySnapshot
+	}
+	return n, err
+}
+
+// isEmpty reports whether the user's machine writes an empty snapshot.
+func (m *Machine) isEmpty() (empty bool) {
+	defer func() { _ = recover() }()
+	d := unorderedDigest{size: maxDigestedBytes} // it fails at the first byte
+	_, err := m.userMachine.Snapshot().WriteTo(&d)
+	return err == nil && d.size == maxDigestedBytes
 }

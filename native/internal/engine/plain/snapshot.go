@@ -78,6 +78,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 	} else if s.omitsUserData && m.userMachine != nil {
 		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
 	}
+	unused := m.diskMachine == nil && m.appliedSlot == 0
 	s.omitsUserData = false
 	m.metadata, m.appliedSlot = s, slot
 	if m.activateMachineVersion(); holds || m.userMachine == nil {
@@ -91,7 +92,10 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 		return err
 	}
 	checked := &errorTrackingReader{Reader: r}
-	err = m.userMachine.Restore(checked)
+	// The first snapshot is often empty, and the user's Restore may never have met an empty input.
+	if !unused || !checked.atEnd() || !m.isEmpty() {
+		err = m.userMachine.Restore(checked)
+	}
 	if m.fatalErr = cmp.Or(checked.err, err); m.fatalErr != nil {
 		return m.fatalErr
 	}
@@ -118,6 +122,14 @@ func (r *errorTrackingReader) Read(b []byte) (int, error) {
 		r.err = cmp.Or(r.err, err)
 	}
 	return n, err
+}
+
+// atEnd reports whether the input has ended, without consuming any of it.
+func (r *errorTrackingReader) atEnd() bool {
+	var b [1]byte
+	n, err := io.ReadFull(r, b[:])
+	r.Reader = io.MultiReader(bytes.NewReader(b[:n]), r.Reader)
+	return err == io.EOF
 }
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.

@@ -48,7 +48,7 @@ func (r *Reporter) collectConditions(s *Status) (set health.Set) {
 	set.Add(r.votingCondition())
 	set.Add(r.storage.Space.Conditions()...)
 	set.Add(r.storage.Snapshots.Condition(), r.storage.Exports.Condition(),
-		r.storage.Repair.Condition())
+		r.storage.Snapshots.First.Condition(), r.storage.Repair.Condition())
 	set.Add(r.lagConditions(s)...)
 	set.Add(r.peers.WitnessCondition())
 	set.AddIf(s.SingleCopies > 0, health.SingleCopy)

@@ -35,7 +35,9 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 			"lacks the methods Commit and Sync. If it wraps a DiskMachine, it must pass both on")
 	}
 	if s.applyQueue.Disk == nil {
-		return s.Files.Recover(most)
+		state, err := s.Files.Recover(most)
+		s.LostData = s.lostInitialState(state, true)
+		return state, err
 	}
 	s.applyQueue.Disk.OnRestore(s.noteRestore)
 	h, err := s.applyQueue.Disk.Attach(paxos.DiskID(s.Log.ID()))
@@ -77,6 +79,9 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	}
 	if h.Unusable != nil {
 		return nil, s.foreignDataError(h.Unusable)
+	}
+	if s.LostData = s.lostInitialState(state, h.Empty); s.LostData != nil {
+		return s.Files.Recover(0)
 	}
 	return state, nil
 }

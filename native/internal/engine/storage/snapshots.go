@@ -26,6 +26,10 @@ const snapshotRetryDelay = paxos.Time(30 * time.Second)
 type Snapshots struct {
 	// Written and Failures count the snapshots of this process. Any goroutine may read them.
 	Written, Failures atomic.Uint64
+	// First writes a snapshot before the log needs one.
+	First FirstSnapshot
+	// KeepLog must be true while a rollback needs the log to compute the right state again.
+	KeepLog bool
 
 	storage     *Storage
 	nodeStopped <-chan struct{}
@@ -112,6 +116,7 @@ func (k *Snapshots) startIfDue() {
 		!k.writing && s.loopTurn.Now >= k.pausedUntil {
 		k.writing = s.applyQueue.Freeze(kept.Newest-1, k.startWriteJob)
 	}
+	k.First.startIfDue(k)
 	if !k.isDue() || !k.freezeAndWrite() {
 		k.pruneIfLowOnSpace()
 	}
@@ -182,7 +187,7 @@ func (k *Snapshots) NoteConnections(connected paxos.NodeSet) {
 // instead of four, and startup would have twice as much log to read.
 func (k *Snapshots) isDue() bool {
 	s := k.storage
-	if k.writing || s.loopTurn.Now < k.pausedUntil {
+	if k.writing || k.KeepLog || s.loopTurn.Now < k.pausedUntil {
 		return false
 	}
 	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes

@@ -52,7 +52,7 @@ type Storage struct {
 	Survey *Survey
 	// LostVotes is the damage that has cost votes in undecided slots, if Replay found any.
 	LostVotes error
-	// LostData is set by Replay if only a peer's whole snapshot can repair a machine on disk.
+	// LostData is set by Replay if only a peer's whole snapshot can repair the machine.
 	LostData error
 	// Foreign lists the snapshots of other clusters that Replay has found.
 	Foreign []*snapshot.ForeignError
@@ -64,6 +64,8 @@ type Storage struct {
 	onlyWritersKnowRivals bool
 	// Restored is true while the directory has RestoredFile.
 	Restored bool
+	// PeersHoldInitialState lets Replay ask for a peer's snapshot if the first one is lost.
+	PeersHoldInitialState bool
 	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.
 	HasOnlyCopy func() bool
 	// Duplicated is set, by any goroutine, once another process is known to use a copy of the disk.

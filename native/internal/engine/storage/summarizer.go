@@ -88,6 +88,9 @@ func (k *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
 		Data: k.summary.appendTo(buf[:0], maxTrailerBallotRuns)}
 }
 
+// Chosen returns the last slot that the durable records show to be chosen.
+func (k *Summarizer) Chosen() paxos.Slot { return k.summary.chosenUpTo }
+
 // DueAt returns when the summary must be written next.
 func (k *Summarizer) DueAt() paxos.Time {
 	if k.writeJob.Running() || k.summary.lastLSN == k.Recorded && !k.lastWriteFailed ||

@@ -1,0 +1,153 @@
+package peer
+
+import (
+	"sync/atomic"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+// ResultsFile holds a savedResults, in the form of storage.EncodeFacts.
+const ResultsFile = "RESULTS"
+
+// savedResults describes the results that a node had computed up to a slot.
+type savedResults struct {
+	Slot  paxos.Slot `json:"slot"`
+	Level uint16     `json:"level"` // the version in effect
+	Hash  uint64     `json:"hash"`  // the state hash, which covers the results from version 1 on
+	// Digest covers the results of the slots from First to Slot, at any version. First is 0 if
+	// there is no such digest.
+	First  paxos.Slot `json:"first"`
+	Digest uint64     `json:"digest"`
+	// Changed is true if the last replay has contradicted these results.
+	Changed bool `json:"changed"`
+}
+
+// Replay compares the results that a base.UserMachine computes from the log at startup with those
+// that it had computed before the restart. It needs no peer, and has its verdict before the first
+// client is served. The zero value does nothing.
+type Replay struct {
+	storage *storage.Storage
+	saved   savedResults
+
+	hashMatches, differs bool // the outcome of the replay so far
+	finished             bool
+	trusted              bool
+	refuses              atomic.Bool // any goroutine may read it
+}
+
+func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
+	if _, ok := cfg.Codec.(base.UserMachine); !ok {
+		return
+	}
+	r.storage = s
+	b, err := s.Log.ReadFile(ResultsFile)
+	if err != nil {
+		return // package disk has logged any error other than a missing file
+	}
+	s.SideFiles.SetInitial(ResultsFile, b)
+	if r.saved, err = storage.DecodeFacts[savedResults](s.Log.ID(), b); err != nil {
+		cfg.Logger.Warn("the replay cannot be compared with earlier results", "file", ResultsFile,
+			"err", err)
+	}
+}
+
+// Trust lets the node save its results. A directory of an earlier release must wait until the peers
+// have confirmed them, or the results of a faulty deploy would be held against its rollback.
+func (r *Replay) Trust() { r.trusted = true }
+
+// Refuses reports whether the node must serve no clients. Any goroutine may call it.
+func (r *Replay) Refuses() bool { return r.refuses.Load() }
+
+func (r *Replay) condition() health.Condition {
+	switch {
+	case r.Refuses():
+		return health.ReplayRefused.New()
+	case r.differs:
+		return health.ReplayDiffers.New()
+	}
+	return health.Condition{}
+}
+
+func (r *Replay) compare(slot paxos.Slot, hash uint64, results *Results) {
+	if r.finished || slot != r.saved.Slot {
+		return
+	}
+	digest, known := results.digestOf(r.saved.First, slot)
+	r.hashMatches = hash == r.saved.Hash
+	r.differs = !r.hashMatches || known && digest != r.saved.Digest
+}
+
+// FinishReplay reaches the verdict, once the log has been replayed.
+func (k *HashChecker) FinishReplay() {
+	r := &k.Replay
+	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
+	r.finished, r.differs = true, r.differs || r.saved.Changed && !r.hashMatches
+	r.refuses.Store(r.differs && r.saved.Level > 0)
+	if k.replayedSlot = k.lastSlot; r.differs {
+		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
+	}
+}
+
+// SaveResults saves the digest for the next start, which must be certain to replay the given slot.
+func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
+	k.level = level
+	r, s := &k.Replay, k.Replay.storage
+	if s == nil || !r.finished {
+		return
+	}
+	// The earlier results were the wrong ones, and this code corrects them. A node that refuses
+	// sends no hash, so the nodes of a faulty deploy cannot vouch for each other.
+	if r.Refuses() && k.matchingPeers != 0 && k.isMajority(k.agreeingPeers().With(k.cfg.Node)) {
+		r.differs = false
+		r.refuses.Store(false)
+		k.cfg.Logger.Warn("this node's new results match the majority's, so it serves clients")
+	}
+	newest := s.Files.Inventory().Newest
+	slot = min(slot, k.lastSlot)
+	switch hash := k.hashes[slot%stateHashHistoryLen]; {
+	case r.Refuses():
+		r.saved.Changed = true
+	// Keep the earlier results for as long as a rollback can bring them back.
+	case r.differs && level == 0 && newest < r.saved.First:
+		return
+	case !r.trusted || slot < max(k.firstSlot, 1) || k.lastSlot-slot >= stateHashHistoryLen:
+		return
+	case slot != r.saved.Slot || hash != r.saved.Hash || r.saved.Changed:
+		r.saved = savedResults{Slot: slot, Level: level, Hash: hash}
+		first := k.Results.firstResultAfter(newest)
+		if digest, known := k.Results.digestOf(first, slot); known {
+			r.saved.First, r.saved.Digest = first, digest
+		}
+	}
+	s.SideFiles.Set(ResultsFile, storage.EncodeFacts(s.Log.ID(), r.saved))
+}
+
+// checksToTrustHashes is the number of checks in which a peer can send all the digests that it has.
+const checksToTrustHashes = digestHistorySlots/(2*digestsPerMessage) + 2
+
+// agreeingPeers returns the peers whose results are known to equal those of this node's replay.
+func (k *HashChecker) agreeingPeers() (out paxos.NodeSet) {
+	for id := k.matchingPeers.Next(0); id != paxos.NoNode; id = k.matchingPeers.Next(id + 1) {
+		c := &k.Results.peerComparisons[id]
+		// A peer that has started from a snapshot has no digests for those slots. Its hash has to
+		// do, which says nothing about results at version 0.
+		hashSuffices := k.level > 0 && c.hashChecks >= checksToTrustHashes
+		if c.firstMismatchSlot() == 0 && k.comparedAt[id] >= k.replayedSlot &&
+			(c.anyMatched && c.comparedUpTo >= k.replayedSlot || hashSuffices) {
+			out = out.With(id)
+		}
+	}
+	return out
+}
+
+// QuorumAgrees reports whether a majority, including every connected voter, has this node's
+// results. Two nodes of a faulty deploy agree with each other, but not with the third.
+func (k *HashChecker) QuorumAgrees() bool {
+	members, same := k.replica.Era().Members, k.agreeingPeers().With(k.cfg.Node)
+	voters := members.Voters() &^ members.Witnesses()
+	return !k.Replay.differs && !k.Diverged() && 2*(same&voters).Len() > voters.Len() &&
+		k.connected&voters&^same == 0
+}

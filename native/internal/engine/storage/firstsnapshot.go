@@ -1,0 +1,85 @@
+package storage
+
+import (
+	"errors"
+	"io"
+
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/snapshot"
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+// FirstSnapshot writes the snapshot that records the initial state of a base.UserMachine, long
+// before the log needs one. The log is not trimmed for it, and a failure is only a warning.
+type FirstSnapshot struct {
+	// Freeze returns the view to write. It is nil unless the snapshot is due.
+	Freeze func(paxos.Slot) io.WriterTo
+
+	err     error // of the last attempt
+	retryAt paxos.Time
+}
+
+// Failed reports whether the last attempt has failed.
+func (k *FirstSnapshot) Failed() bool { return k.err != nil }
+
+func (k *FirstSnapshot) startIfDue(all *Snapshots) {
+	s := all.storage
+	if k.Freeze == nil || all.writing || s.loopTurn.Now < k.retryAt || s.restartCheck.holdsFiles() {
+		return
+	}
+	all.writing = s.applyQueue.FreezeWith(k.Freeze, 0, func(state *snapshot.State) {
+		var err error
+		// The size of the state is unknown, so the log's space has to be protected.
+		state.Frozen = &spaceReservingWriter{source: state.Frozen, log: s.Log,
+			reservedBytes: s.cfg.SegmentBytes / 4}
+		s.loopTurn.Start(&base.Job{Kind: base.DiskJob,
+			Work: func() { err = s.Files.Write(state, all.nodeStopped) },
+			Done: func() error { k.onWritten(all, err); return nil }})
+	})
+}
+
+func (k *FirstSnapshot) onWritten(all *Snapshots, err error) {
+	s := all.storage
+	if err == nil {
+		s.cfg.Logger.Info("the first snapshot was written", "slot", s.Files.Inventory().Newest)
+	} else if k.err == nil && !base.Closed(all.nodeStopped) {
+		s.cfg.Logger.Warn(firstSnapshotWarning, "err", err)
+	}
+	all.writing, k.err, k.retryAt = false, err, s.loopTurn.Now+snapshotRetryDelay
+	s.Journal.Retry()
+}
+
+const firstSnapshotWarning = "the first snapshot could not be written, so restarted and new " +
+	"nodes must be given the state with which the group began"
+
+// Condition describes the failure of the last attempt, while the snapshot is still due.
+func (k *FirstSnapshot) Condition() health.Condition {
+	// A machine whose state is empty is healthy.
+	if k.Freeze == nil || k.err == nil || errors.Is(k.err, base.ErrEmptySnapshot) {
+		return health.Condition{}
+	}
+	return health.SnapshotFailed.Saying("%s: %v", firstSnapshotWarning, k.err)
+}
+
+// lostInitialState returns an error if the replay would apply the log to a new machine, although
+// this directory has recorded the group's initial state. A peer must then supply a snapshot. The
+// argument start is the snapshot that the replay would use, and empty is true if the machine holds
+// no data of this directory.
+func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
+	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
+	if !s.PeersHoldInitialState || !empty || len(slots) == 0 ||
+		start != nil && !start.Image.Checkpoint {
+		return nil
+	}
+	// The configured peers may not have joined yet.
+	id, err := parseDiskIdentity(s.Survey.identityRecord)
+	var alone [paxos.MaxNodes]paxos.DiskID
+	if alone[s.cfg.Node] = paxos.DiskID(s.Log.ID()); err != nil ||
+		id.genesis.Founders == alone && !s.Survey.Reconfigured {
+		return nil
+	}
+	return &disk.CorruptError{File: disk.SnapshotName(uint64(slots[0])), What: "this snapshot " +
+		"or the machine's data is lost, and the log lacks the state with which the group began"}
+}

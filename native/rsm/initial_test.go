@@ -1,0 +1,234 @@
+package rsm
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
+)
+
+// wallet adds each command to its balance, less a fee. Every command needs its version.
+type wallet struct {
+	balance, fee      int
+	version, inEffect int
+	view              func() io.WriterTo // replaces Snapshot, unless it is nil
+}
+
+func (w *wallet) Apply(_ uint64, command []byte) []byte {
+	n, _ := strconv.Atoi(strings.TrimSpace(string(command)))
+	w.balance += n - w.fee
+	return fmt.Append(nil, w.balance)
+}
+
+func (w *wallet) Snapshot() io.WriterTo {
+	if w.view != nil {
+		return w.view()
+	}
+	return strings.NewReader(fmt.Sprint(w.balance))
+}
+
+func (w *wallet) Restore(r io.Reader) error    { _, err := fmt.Fscan(r, &w.balance); return err }
+func (w *wallet) Version() int                 { return w.version }
+func (w *wallet) VersionOf([]byte) (int, bool) { return w.version, true }
+func (w *wallet) UseVersion(v int)             { w.inEffect = v }
+
+// run starts or restarts nodes, each with a copy of w.
+func (r memCluster) run(w wallet, nodes ...int) {
+	for _, node := range nodes {
+		if r.groups[node] != nil {
+			r.stop(node)
+		}
+		r.mustOpen(node, new(w))
+	}
+}
+
+func (r memCluster) awaitSnapshot(nodes ...int) {
+	for _, node := range nodes {
+		r.eventually(func() bool { return len(r.files(node, "snap-")) > 0 })
+	}
+}
+
+func (r memCluster) awaitTrouble(node int, text string) {
+	r.t.Helper()
+	r.eventually(func() bool { return strings.Contains(r.healthMessages(node), text) })
+}
+
+// crash stops a node, and discards whatever it writes while it stops.
+func (r memCluster) crash(node int) {
+	crashed := r.disks[node].Copy()
+	r.stop(node)
+	r.disks[node] = crashed
+}
+
+func atEachVersion(t *testing.T, test func(t *testing.T, version int)) {
+	t.Parallel()
+	for version := range 2 {
+		t.Run(fmt.Sprint("version ", version), func(t *testing.T) {
+			t.Parallel()
+			test(t, version)
+		})
+	}
+}
+
+func TestGroupKeepsItsStateWhateverMachineItIsOpenedWith(t *testing.T) {
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := newMemCluster(t, 1)
+		r.run(wallet{balance: 100, version: version}, 1)
+		require.Equal(t, "70", r.do(1, "-30"))
+		for _, balance := range []int{20, 70} { // a new default, and data that reflects the log
+			r.crash(1)
+			r.run(wallet{balance: balance, version: version}, 1)
+			require.Equal(t, "70", r.do(1, "0"))
+		}
+	})
+}
+
+func TestFirstSnapshotHasTheVersionOfTheFirstCommand(t *testing.T) {
+	t.Parallel()
+	r, w := newMemCluster(t, 1), &wallet{version: 3}
+	w.view = func() io.WriterTo { return strings.NewReader(fmt.Sprint(w.inEffect)) }
+	r.mustOpen(1, w)
+	r.do(1, "0")
+	r.stop(1)
+	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.run(wallet{version: 3}, 1)
+	require.Equal(t, "3", r.do(1, "0"))
+}
+
+func TestFounderThatMissedTheFirstCommandGetsTheInitialState(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	r.run(wallet{balance: 100}, 1, 2, 3)
+	r.awaitServing(1, 2, 3)
+	r.stop(3)
+	r.do(1, "-30")
+	r.run(wallet{balance: 20}, 3)
+	r.awaitServing(3)
+	require.Equal(t, "70", r.do(3, "0"))
+}
+
+func TestNewNodeGetsTheFoundersData(t *testing.T) {
+	t.Parallel()
+	for name, wrap := range map[string]func(*ledger) Machine{
+		"on disk":   func(l *ledger) Machine { return l },
+		"in memory": func(l *ledger) Machine { return memoryLedger{l} },
+	} {
+		for last := 2; last <= 3; last++ {
+			t.Run(fmt.Sprint(name, " after commands: ", last-2), func(t *testing.T) {
+				t.Parallel()
+				r, own := newMemCluster(t, 2), newLedger(ledgerFile{Lines: []string{"1", "2"}})
+				both := r.peers
+				r.peers = map[int]string{1: both[1]}
+				r.mustOpen(1, wrap(own))
+				if r.fill(1, 3, last); name == "on disk" {
+					require.Zero(t, own.snapshots.Load(), "nobody needs a copy yet")
+				}
+				r.peers = both
+				config, cfg := r.config(2, r.disks[2].Mount())
+				cfg.Join = true
+				joined := newLedger(ledgerFile{})
+				g, err := openGroup(config, cfg, wrap(joined))
+				require.NoError(t, err)
+				r.groups[2] = g
+				require.Equal(t, last, r.checkLedger(2, joined))
+				r.addVoters(1, 2)
+				r.fill(2, last+1, last+1)
+
+				// The founder's log alone cannot bring its data back.
+				r.awaitSnapshot(1)
+				r.stop(1)
+				if own = newLedger(ledgerFile{}); name == "in memory" {
+					for _, file := range r.files(1, "snap-") {
+						r.disks[1].Replace(file, []byte("damaged"))
+					}
+				}
+				r.mustOpen(1, wrap(own))
+				require.Equal(t, last+1, r.checkLedger(1, own))
+			})
+		}
+	}
+}
+
+func TestFailedFirstSnapshotOnlyWarns(t *testing.T) {
+	t.Parallel()
+	failing := func(f writerToFunc) func() io.WriterTo { return func() io.WriterTo { return f } }
+	for name, view := range map[string]func() io.WriterTo{
+		"nil":         func() io.WriterTo { return nil },
+		"panic":       func() io.WriterTo { panic("unimplemented") },
+		"later panic": failing(func(io.Writer) (int64, error) { panic("unimplemented") }),
+		"error":       failing(func(io.Writer) (int64, error) { return 0, errors.ErrUnsupported }),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newMemCluster(t, 3)
+			r.run(wallet{view: view}, 1, 2, 3)
+			require.Equal(t, "5", r.do(1, "5"))
+			r.awaitTrouble(1, "the first snapshot could not be written")
+			r.eventually(func() bool { status, _ := r.health(1); return status == http.StatusOK })
+			r.stop(3)
+			r.disks[3] = memfs.New(1 << 30)
+			r.run(wallet{view: view}, 3)
+			require.Equal(t, "6", r.do(3, "1"))
+		})
+	}
+}
+
+// makeOld stops a node, and removes the files that release 0.5 would not have written yet.
+func (r memCluster) makeOld(node int) {
+	r.stop(node)
+	for _, name := range append(r.files(node, "snap-"), r.files(node, peer.ResultsFile)...) {
+		r.disks[node].Replace(name, nil)
+	}
+}
+
+func TestStubThatWritesNothingLosesNoState(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	stub := wallet{view: func() io.WriterTo { return strings.NewReader("") }}
+	for n := 1; n <= 4; n++ {
+		r.run(stub, 1)
+		if require.Equal(t, fmt.Sprint(n), r.do(1, "1")); n == 2 {
+			r.makeOld(1)
+		}
+	}
+}
+
+func TestExistingGroupTakesItsFirstSnapshotOnlyIfResultsAgree(t *testing.T) {
+	testenv.Slow(t)
+	atEachVersion(t, func(t *testing.T, version int) {
+		r := newMemCluster(t, 3)
+		right := wallet{balance: 100, version: version}
+		faulty := wallet{balance: 20, version: version}
+		r.run(right, 1, 2, 3)
+		r.do(1, "-30")
+		r.awaitServing(1, 2, 3)
+		for node := 1; node <= 3; node++ {
+			r.makeOld(node)
+		}
+		r.run(right, 3)
+		for node := 1; node <= 2; node++ {
+			r.run(faulty, node)
+			r.awaitTrouble(node, "and 3 differ in slot")
+		}
+		require.Never(t, func() bool {
+			return len(r.files(1, "snap-"))+len(r.files(2, "snap-")) > 0
+		}, 2*time.Second, 50*time.Millisecond)
+		r.run(right, 1, 2)
+		r.awaitSnapshot(1, 2, 3)
+		r.run(faulty, 1, 2, 3)
+		r.awaitServing(1, 2, 3)
+		for node := 1; node <= 3; node++ {
+			require.Equal(t, "70", r.do(node, "0"))
+		}
+	})
+}
