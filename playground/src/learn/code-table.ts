@@ -12,7 +12,7 @@ export function openCodeTable(): void {
   if (document.querySelector(".code-table")) return;
   const source = siteSetting("source-url");
   const content = html`<p>
-      Real nodes run these functions, from the Go package <code>core/paxos</code>.
+      These functions are in <code>core/paxos</code>, the Go package that real nodes run.
       ${source ? html`<a class="jump" href=${source} target="_blank">Source code</a>` : nothing}</p>
     <table>
       <thead><tr><th>Rule</th><th>Functions</th></tr></thead>

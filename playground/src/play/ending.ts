@@ -54,8 +54,7 @@ function remark({ conflict, replayed, step, won }: Controller, frame: Frame): st
     if (status === "client") return "";
     return waiting ? "Your request is still waiting." : `Your last result: ${status}.`;
   }
-  if (step.survives === "crash")
-    return "This is slow motion: each message takes half a second, instead of about a millisecond.";
+  if (step.survives === "crash") return "This is slow motion: a message takes half a second.";
   const [before, after] = won.get(steps[0]!)?.facts ?? [];
   if (step.survives === "silence" && before && after)
     return `In step 1, where the leader crashed, it took ${secondsBetween(before, after)}.`;
