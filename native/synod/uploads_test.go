@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -42,6 +43,9 @@ func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 			web := &http.Transport{Protocols: new(http.Protocols)}
 			web.Protocols.SetHTTP1(transport == "HTTP1")
 			web.Protocols.SetUnencryptedHTTP2(transport == "HTTP2")
+			// Without a deadline, the clients would wait forever for a node that has died.
+			ctx, cancel := context.WithTimeout(t.Context(), 3*waitLimit)
+			defer cancel()
 			var served, refused atomic.Int64
 			var running sync.WaitGroup
 			for i := range uploads {
@@ -49,7 +53,7 @@ func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 					var err error
 					switch transport {
 					case "gRPC":
-						_, err = heavy[i%len(heavy)].Txn(t.Context(), request)
+						_, err = heavy[i%len(heavy)].Txn(ctx, request)
 					case "WebSocket":
 						err = uploadToWebSocket(t, address, request)
 					default:
@@ -66,14 +70,14 @@ func TestBurstOfLargeRequestsStaysWithinTheMemoryLimit(t *testing.T) {
 				})
 			}
 			for range 20 {
-				_, err := light.Put(t.Context(), "light", "v")
+				_, err := light.Put(ctx, "light", "v")
 				assert.NoError(t, err)
 			}
 			running.Wait()
 			t.Logf("%d served, %d refused, %d MiB", served.Load(), refused.Load(), c.peakMiB(t, 1))
 			require.Less(t, c.peakMiB(t, 1), mib)
 			require.Greater(t, served.Load(), int64(10))
-			got, err := light.Get(t.Context(), "k")
+			got, err := light.Get(ctx, "k")
 			require.NoError(t, err)
 			require.GreaterOrEqual(t, got.Kvs[0].Version, served.Load())
 			require.LessOrEqual(t, got.Kvs[0].Version, uploads-refused.Load())
