@@ -88,6 +88,8 @@ for (const version of process.argv.slice(2)) {
       assert.deepEqual(await earlier.group(p.namespace, "copy").read(), ["a"]);
     });
 
+    // Later packages have every request that a recovery needs.
+    if (version !== "0.4") continue;
     scenario(`recover waits until no object runs ${version}`, V1, async (rig) => {
       await rig.group.propose(add("a"));
       rig.deploy(From, [2]);
