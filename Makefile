@@ -267,6 +267,7 @@ soak-clients: programs differential
 ## soak-faults: cause and end each fault of networks, processes and disks; ROWS='cut-*' selects some
 soak-faults: bin/synod bin/synod-previous
 	.ci/setup faults
+	.ci/setup promtool
 	go -C native/bench test ./recovery
 	go -C native/bench run ./recovery -systems synod -rounds 1 -rows "$${ROWS:-*}" \
 	  -logs ../../bin/fault-logs

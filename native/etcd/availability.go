@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/health"
 )
@@ -30,13 +29,15 @@ type monitoredNode interface {
 
 func (r nodeAdapter) logger() *slog.Logger { return base.LoadOf(r.Node).Config.Logger }
 
+func (r nodeAdapter) health() base.Health { return base.LoadOf(r.Node).Health }
+
 func (r nodeAdapter) impaired() bool {
-	return engine.Of(r.Node).Status().Conditions.Fails(health.Unimpaired) || r.refusesWrites()
+	return r.health().Conditions().Fails(health.Unimpaired) || r.refusesWrites()
 }
 
 func (r nodeAdapter) refusesWrites() bool {
-	s := engine.Of(r.Node).Status()
-	return s.Conditions.Fails(health.Writes) && s.Leader != s.Node
+	s := r.Node.Status()
+	return r.health().Conditions().Fails(health.Writes) && s.Leader != s.Node
 }
 
 // A period is a time during which a node is either available or unavailable throughout.
@@ -59,9 +60,9 @@ func (b *nodeWithCapabilities) beginPeriod(unavailable bool) {
 // monitorAvailability keeps b.period up to date until ctx is done or the node stops.
 func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node monitoredNode) {
 	if b.synodNode != nil {
-		remove := engine.Of(b.synodNode.Node).AddConditions(func(set *health.Set) {
+		remove := b.synodNode.health().AddConditions(func(set *health.Set) {
 			// The other conditions name the cause, so this one is for an unexplained failure.
-			set.AddIf(b.unavailable() && !set.Fails(health.Reads|health.Writes), health.ReadsFail)
+			set.AddIf(b.unavailable() && !set.Fails(health.Reads|health.CaughtUp), health.ReadsFail)
 		})
 		defer remove()
 	}

@@ -8,7 +8,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/health"
 )
 
@@ -42,7 +41,7 @@ func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatu
 
 func (b *nodeWithCapabilities) failsHealthCheck() bool {
 	if b.synodNode != nil {
-		return engine.Of(b.synodNode.Node).Health().Conditions.Fails(health.GRPC)
+		return b.synodNode.health().Conditions().Fails(health.GRPC)
 	}
 	s := b.Status() // another implementation of Node has no conditions
 	return s.LeaderID == 0 || s.Learner || s.NotReady

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
@@ -103,7 +102,7 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 	e.limits = limits
 	if n := e.node.synodNode; n != nil {
 		// Every node judges a token by its own clock, so a difference shortens its life.
-		engine.Of(n.Node).SetClockTolerance(max(e.logins.tokenTTL/10, time.Second))
+		n.health().SetClockTolerance(max(e.logins.tokenTTL/10, time.Second))
 	}
 	set.serviceBase = e
 	if monitored, ok := node.(monitoredNode); ok && redirect {

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/synodlab/synod/core/kv"
-	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/snapfile"
 )
@@ -77,7 +76,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	store, _, err := node.State()
 	// A node that a rival has stopped may hold the only copy of some writes.
 	if n := s.node.synodNode; n != nil && errors.Is(err, base.ErrRival) {
-		machine := engine.Of(n.Node).Machine().(interface{ CopyStore() *kv.Store })
+		machine := base.LoadOf(n.Node).Machine.(interface{ CopyStore() *kv.Store })
 		store, err = machine.CopyStore(), nil
 	}
 	if err != nil {

@@ -19,8 +19,8 @@ groups:
           summary: "{{ $labels.instance }} is not responding"
           description: >-
             The cluster keeps working while a majority is up. Start the node. If its disk is lost,
-            start it with an empty data directory. Unless --auto-replace is set, then run "synod member
-            replace NODE".
+            follow the advice of "synod status". Never start it with an empty data directory without
+            --join, because it could create a second cluster.
       - alert: SynodNoLeader
         expr: synod_leader == 0
         for: 30s
@@ -30,6 +30,40 @@ groups:
           description: >-
             A majority of the nodes is down, or this node cannot reach the others, or they refuse it.
             Run "synod status" to find out which.
+      - alert: SynodNodeCannotServe
+        expr: max by (job, instance) (synod_condition{name=~"leader_unreachable|reads_fail|loop_stalled"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows a leader, but cannot serve its clients"
+          description: Run "synod status", which names the cause. It is usually a broken link to the leader.
+      - alert: SynodLinkBroken
+        expr: synod_condition{name="link_broken"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has a broken link to or from a running node"
+          description: >-
+            Run "synod status" for the link and its direction, and check the network and the firewall.
+            The cluster may not survive another failure.
+      - alert: SynodClocksDiffer
+        expr: max by (job) (synod_condition{name="clocks_differ"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.job }} differ enough to end logins early"
+          description: Run "synod status" to see which clocks differ, and synchronize them.
+      # The alert begins while the new disk still waits, so that there is time to mount the old one.
+      - alert: SynodDiskReplaced
+        expr: >-
+          count by (job) (synod_condition{name="awaiting_vote"} > 0
+          or increase(synod_automatic_replacements_total[1h]) > 0)
+        labels: {severity: warning}
+        annotations:
+          summary: "A disk of {{ $labels.job }} is being replaced automatically, or was in the last hour"
+          description: >-
+            Run "synod status" to see which node started with an empty data directory. If you did not
+            expect that, check that its volume is mounted.
       - alert: SynodNodeDoesNotVote
         expr: synod_votes == 0
         for: 15m
@@ -37,8 +71,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is not a voter, so it adds no fault tolerance"
           description: >-
-            If its disk was wiped, run "synod member replace NODE". If it is a new node, run
-            "synod member add NODE". If it was removed, shut it down.
+            Run "synod status", which says whether its disk is new or was replaced, and how it can get
+            a vote. If the node was removed, shut it down.
       - alert: SynodRivalCluster
         expr: max without (name, severity) (synod_condition{name=~"rival|stopped_by_rival"}) == 1
         labels: {severity: critical}
@@ -54,8 +88,8 @@ groups:
         annotations:
           summary: "The {{ $labels.alarm }} alarm is raised, and writes are refused"
           description: >-
-            For NOSPACE, delete keys and compact, or raise the quota. For CORRUPT, replace the node
-            whose data differs. Then run "etcdctl alarm disarm".
+            For NOSPACE, delete keys and compact, or raise the quota. For CORRUPT, follow the advice of
+            "synod status". Then run "synod ctl alarm disarm".
       - alert: SynodDiskFull
         expr: synod_disk_full > 0
         labels: {severity: critical}
@@ -107,10 +141,10 @@ groups:
         expr: synod_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: the certificate for {{ $labels.port }} expires within 14 days"
+          summary: "{{ $labels.instance }}: a certificate in the chain for {{ $labels.port }} expires within 14 days"
           description: >-
-            Run "synod cert renew FILE", and copy the renewed certificate to the node. No restart is
-            needed.
+            Run "synod status" to see whether it is the node's or a CA's. For the node's, run "synod cert
+            renew FILE", and copy the result to the node. No restart is needed.
       - alert: SynodStoreNearlyFull
         expr: synod_quota_used_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 5m
@@ -127,8 +161,8 @@ groups:
           summary: "{{ $labels.instance }} has detected a disk that lost durable writes{{ with $labels.peer }}, on node {{ . }}{{ end }}"
           description: >-
             Run "synod status" first, because if most voters have lost writes, you must empty no
-            directory. Otherwise start the node with an empty data directory, and run "synod member
-            replace NODE". If this alert names no node, it lasts until the reporting node restarts.
+            directory. Otherwise start the node with an empty data directory and --join, and run "synod
+            member replace NODE". If this alert names no node, it lasts until the reporting node restarts.
       - alert: SynodConnectionsNearlyFull
         expr: synod_client_connections / synod_client_connections_limit > 0.9
         for: 1m

@@ -61,7 +61,8 @@ func Open(c Config) (*Node, error) {
 		return nil, err
 	}
 	n.engineHandle = n.engine.Handle()
-	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters()}.Handle()
+	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters(), Machine: m,
+		Health: n.engine}.Handle()
 	n.engine.AddConditions(n.addStoreConditions)
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
 	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, alarmFileName)

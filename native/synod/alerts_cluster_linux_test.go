@@ -36,6 +36,44 @@ func loseTheMajority(s *scraper) {
 	s.expectAfter(time.Minute)
 }
 
+func cutALink(s *scraper) {
+	c := newAlertCluster(s.t)
+	cut := c.startWithRelays()
+	startScraped(s, c).lead(1)
+	cut("31")
+	c.awaitHealthText(1, "the link from node 3 to node 1")
+	c.awaitHealthText(3, "the link from node 3 to node 1")
+	s.expectAfter(2*time.Minute, "SynodLinkBroken 1 3", "SynodNodeCannotServe 3")
+	cut("")
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func skewAClock(s *scraper) {
+	c := startScraped(s, newAlertCluster(s.t))
+	c.lead(1)
+	restart := c.embedNode3(&faultyEnv{lead: time.Minute})
+	c.awaitHealthText(1, "behind that of node 3")
+	s.expectAfter(6*time.Minute, "SynodClocksDiffer")
+	restart()
+	c.awaitHealthy()
+	s.expectAfter(time.Minute)
+}
+
+func forgetAVolume(s *scraper) {
+	s.interval = time.Minute
+	c := startScraped(s, newAlertCluster(s.t, "--auto-replace", "30s"))
+	c.lead(1)
+	c.swapDisks(3)
+	c.awaitHealthText(3, "will get the vote automatically by")
+	s.expectAfter(time.Minute, "SynodDiskReplaced")
+	c.awaitHealthy()
+	out, _, _ := run(s.t, "status", "--endpoint", c.addrs[0].client)
+	require.Contains(s.t, out, "node 3: its disk was replaced automatically")
+	s.expectAfter(30*time.Minute, "SynodDiskReplaced")
+	s.expectAfter(32 * time.Minute)
+}
+
 func freezeLeaders(s *scraper) {
 	c := startScraped(s, newAlertCluster(s.t))
 	s.expectAfter(16 * time.Minute) // the start of the cluster excuses no election after this

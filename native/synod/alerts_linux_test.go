@@ -22,6 +22,10 @@ var alertCases = map[string]func(*scraper){
 	"SynodNodeDown":              stopANode,
 	"SynodNoLeader":              loseTheMajority,
 	"SynodNodeDoesNotVote":       wipeADisk,
+	"SynodNodeCannotServe":       cutALink,
+	"SynodLinkBroken":            cutALink,
+	"SynodClocksDiffer":          skewAClock,
+	"SynodDiskReplaced":          forgetAVolume,
 	"SynodAlarm":                 exceedTheQuota,
 	"SynodDiskFull":              fillADisk,
 	"SynodDiskStalled":           stallADisk,
@@ -88,7 +92,10 @@ func TestAlertsAreSilentUnderLoadAndInARollingRestart(t *testing.T) {
 		_, _ = client.Get(ctx, key)
 		_, _ = client.Get(ctx, key, clientv3.WithRev(1<<40)) // the client's own mistake
 	})
-	s.wait(16 * time.Minute)
+	for range 16 {
+		s.wait(time.Minute)
+		requireExit(t, 0, "status", "--endpoint", c.addrs[0].client)
+	}
 	c.eventually("a ping", func() bool {
 		return strings.Contains(c.httpGet(1, "/metrics"), "round_trip_time_seconds_count")
 	})

@@ -1,20 +1,35 @@
 package main
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"log/slog"
 	"net"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"github.com/stretchr/testify/require"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/certs/certstest"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/native/web"
+	"github.com/synodlab/synod/native/wire"
 )
 
 // A brokenCluster is a cluster with a fault. Unless it has no leader, node 1 leads.
@@ -22,6 +37,10 @@ type brokenCluster struct {
 	*processCluster
 	// undo does the part of a remedy that is not a command, such as repairing a cable.
 	undo func()
+
+	endpoint    int // the node that commands go to, if not node 1
+	clientFlags []string
+	page        string // if set, the report comes from this HTTP address instead of `synod status`
 }
 
 // startHealthy starts the nodes that are not running yet, and writes the key "greeting".
@@ -44,12 +63,20 @@ func (c *brokenCluster) omitAFounder() {
 
 func (c *brokenCluster) joinNobody() {
 	c.start(3, "--join")
+	c.endpoint = 3
 	c.undo = func() {
 		for n := 1; n <= 2; n++ {
 			c.start(n, "--peers", "1="+c.addrs[0].peer+",2="+c.addrs[1].peer)
 		}
 		put(c.t, c.client(1), "greeting", "hello")
+		c.followRemedies(c.awaitProblems("learner").Problems)
 	}
+}
+
+func (c *brokenCluster) joinAsLearner() {
+	c.removeNode3()
+	c.startEmpty(3)
+	c.page = ""
 }
 
 func (c *brokenCluster) killAPeer() {
@@ -61,6 +88,7 @@ func (c *brokenCluster) killAPeer() {
 func (c *brokenCluster) killBothPeers() {
 	c.killAPeer()
 	c.kill(1)
+	c.endpoint = 3
 	c.undo = func() { c.start(1); c.start(2) }
 }
 
@@ -129,6 +157,7 @@ func (c *processCluster) startFromOldCopies(nodes ...int) {
 func (c *brokenCluster) removeNode3() {
 	c.startHealthy()
 	c.member(1, "remove", "3", "--wait", "50s")
+	c.page = c.addrs[2].http
 }
 
 func (c *brokenCluster) moveDirectory() {
@@ -214,5 +243,232 @@ func (c *processCluster) leakConnectionsOfNode3() (release func()) {
 		for _, conn := range leaked {
 			require.NoError(c.t, conn.Close())
 		}
+	}
+}
+
+func (c *brokenCluster) freezeAPeer() {
+	c.startHealthy()
+	require.NoError(c.t, c.nodes[1].cmd.Process.Signal(syscall.SIGSTOP))
+	c.undo = func() { c.kill(2); c.start(2) }
+}
+
+func (c *brokenCluster) forgetAddresses() {
+	c.killBothPeers()
+	c.kill(3)
+	require.NoError(c.t, os.RemoveAll(filepath.Join(c.dataDir(3), "ADDRESSES")))
+	c.start(3, "--peers", "3="+c.addrs[2].peer)
+	c.undo = func() { c.kill(3); c.startAll() }
+}
+
+func (c *brokenCluster) misnameCluster() {
+	c.start(1)
+	c.start(2)
+	c.start(3, "--cluster", "typo")
+	c.undo = func() { c.startEmpty(3); c.startHealthy() }
+}
+
+func (c *brokenCluster) wipeOlderNode() {
+	c.programs[2] = buildReleased(c.t, "0.5")
+	c.wipeNode3()
+	c.programs[2] = ""
+	c.undo = func() { c.kill(3); c.start(3) }
+}
+
+func (c *brokenCluster) wipeTwoNodes() {
+	c.extraArgs = []string{"--auto-replace", "5m"}
+	c.startHealthy()
+	c.startEmpty(2)
+	c.startEmpty(3)
+}
+
+// swapDisks restarts nodes with their other directories, as if volumes were mounted or unmounted.
+func (c *processCluster) swapDisks(nodes ...int) {
+	for _, n := range nodes {
+		dir := c.dataDir(n)
+		c.kill(n)
+		require.NoError(c.t, errors.Join(os.MkdirAll(dir+".other", 0o700),
+			os.Rename(dir, dir+".swap"), os.Rename(dir+".other", dir),
+			os.Rename(dir+".swap", dir+".other")))
+		c.start(n)
+	}
+}
+
+func returnDisks(nodes ...int) func(*brokenCluster) {
+	return func(c *brokenCluster) {
+		c.startHealthy()
+		for _, n := range nodes {
+			c.swapDisks(n)
+			c.member(1, "replace", strconv.Itoa(n), "--wait", "50s")
+			c.awaitHealthy()
+		}
+		if c.swapDisks(nodes...); len(nodes) > 1 {
+			c.undo = func() { c.swapDisks(nodes...) }
+		}
+	}
+}
+
+func (c *brokenCluster) foundAnotherCluster() {
+	c.startHealthy()
+	c.kill(3)
+	require.NoError(c.t, os.RemoveAll(c.dataDir(3)))
+	c.start(3, "--cluster", "other", "--peers", "3="+c.addrs[2].peer)
+}
+
+func (c *brokenCluster) revertTwoNodes() {
+	c.startHealthy()
+	c.startFromOldCopies(2, 3)
+}
+
+func (c *brokenCluster) startACopy() {
+	c.startHealthy()
+	twin := newProcessCluster(c.t)
+	twin.addrs[0], twin.addrs[1], c.page = c.addrs[0], c.addrs[1], twin.addrs[2].http
+	require.NoError(c.t, os.CopyFS(twin.dataDir(3), os.DirFS(c.dataDir(3))))
+	twin.start(3)
+	c.undo = func() { twin.kill(3) }
+}
+
+func (c *brokenCluster) loseData() {
+	c.startHealthy()
+	put(c.t, c.client(3), "k", "v")
+	c.damageWhileAlone("hello")
+}
+
+func (c *brokenCluster) loseAVote() {
+	const value = "a value that only the leader accepts"
+	c.startHealthy()
+	c.lead(3)
+	client := c.client(3)
+	put(c.t, client, "k", "v")
+	for _, p := range c.nodes[:2] {
+		require.NoError(c.t, p.cmd.Process.Signal(syscall.SIGSTOP))
+	}
+	ctx, cancel := context.WithTimeout(c.t.Context(), 2*time.Second)
+	defer cancel()
+	_, _ = client.Put(ctx, "k", value) // it cannot be chosen
+	c.damageWhileAlone(value)
+}
+
+// damageWhileAlone stops all nodes, and starts node 3 with its log erased from a text on.
+func (c *brokenCluster) damageWhileAlone(text string) {
+	c.kill(1)
+	c.kill(2)
+	require.NoError(c.t, c.stop(3))
+	c.zeroLogFrom(3, text)
+	c.start(3)
+	c.endpoint, c.undo = 3, func() { c.start(1); c.start(2) }
+}
+
+func (c *brokenCluster) fillNeededDisk() {
+	c.fillDisk()
+	c.kill(2)
+	free := c.undo
+	c.undo = func() { free(); c.start(2) }
+}
+
+func (c *brokenCluster) raiseCorruptionAlarm() {
+	c.startHealthy()
+	client := pb.NewMaintenanceClient(c.client(1).ActiveConnection())
+	retry(c.t, func(ctx context.Context) error {
+		_, err := client.Alarm(ctx, &pb.AlarmRequest{Action: pb.AlarmRequest_ACTIVATE,
+			MemberID: 1, Alarm: pb.AlarmType_CORRUPT})
+		return err
+	})
+}
+
+func shortenCertificate(left time.Duration) func(*brokenCluster) {
+	return func(c *brokenCluster) {
+		secure := newTLSCluster(c.t)
+		c.processCluster = secure.processCluster
+		c.clientFlags = []string{"--cacert", secure.file("ca.crt"), "--cert",
+			secure.file("client.crt"), "--key", secure.file("client.key")}
+		for n := 1; n <= clusterSize; n++ {
+			c.start(n, secure.tlsFlags(fmt.Sprint("node-", n))...)
+		}
+		c.awaitHealthy()
+		put(c.t, c.client(), "greeting", "hello")
+		a := c.addrs[2]
+		certstest.Issue(c.t, secure.dir, "short", certs.Node("test", 3,
+			[]string{cli.HostOf(a.client), cli.HostOf(a.peer), cli.HostOf(a.http)}), left)
+		for _, kind := range []string{".crt", ".key"} {
+			require.NoError(c.t, os.Rename(secure.file("short"+kind), secure.file("node-3"+kind)))
+		}
+		c.undo = func() {
+			requireExit(c.t, 0, "cert", "renew", secure.file("node-3.crt"), "--dir", secure.dir)
+		}
+	}
+}
+
+// faultyEnv has a clock that is ahead, and a network that hangs while the lock is held.
+type faultyEnv struct {
+	base.Env
+	lead time.Duration
+	hang sync.Mutex
+}
+
+func (e *faultyEnv) Now() time.Time { return e.Env.Now().Add(e.lead) }
+
+func (e *faultyEnv) NewNetwork(c wire.Config) (base.Network, error) {
+	network, err := e.Env.NewNetwork(c)
+	if err != nil {
+		return nil, err
+	}
+	return hangingNetwork{network, network.(http.Handler), &e.hang}, nil
+}
+
+type hangingNetwork struct {
+	base.Network
+	http.Handler
+	hang *sync.Mutex
+}
+
+func (n hangingNetwork) Status() []wire.PeerStatus {
+	n.hang.Lock()
+	defer n.hang.Unlock()
+	return n.Network.Status()
+}
+
+// embedNode3 runs node 3 in this process with a faulty environment, until restart is called.
+func (c *processCluster) embedNode3(env *faultyEnv) (restart func()) {
+	require.NoError(c.t, c.stop(3))
+	a := c.addrs[2]
+	config := node.Config{Dir: c.dataDir(3), Cluster: "test", Node: 3, SegmentBytes: 8 << 20,
+		Peers:  map[paxos.NodeID]string{1: c.addrs[0].peer, 2: c.addrs[1].peer, 3: a.peer},
+		Logger: slog.New(slog.DiscardHandler)}
+	base.SetOverride(&config, func(c *base.Config) {
+		defaults := *c
+		_ = defaults.Fill() // Open reports any error
+		env.Env, c.Env = defaults.Env, env
+	})
+	n, err := node.Open(config)
+	require.NoError(c.t, err)
+	peers := &http.Server{Addr: a.peer, Handler: n.Peers()}
+	page := &http.Server{Addr: a.http, Handler: web.Handler(web.Options{Node: n, AnyHost: true})}
+	for _, s := range []*http.Server{peers, page} {
+		go func() { _ = s.ListenAndServe() }() // a failure shows in the next line
+	}
+	c.awaitReady(3)
+	return func() {
+		require.NoError(c.t, errors.Join(n.Close(), peers.Close(), page.Close()))
+		c.start(3)
+	}
+}
+
+func (c *brokenCluster) advanceAClock() {
+	c.startHealthy()
+	c.undo = c.embedNode3(&faultyEnv{lead: 10 * time.Minute})
+}
+
+func (c *brokenCluster) stallLoop() {
+	c.startHealthy()
+	env := new(faultyEnv)
+	restart := c.embedNode3(env)
+	c.page = c.addrs[2].http
+	c.awaitProblems("")
+	env.hang.Lock()
+	c.undo = func() {
+		require.Contains(c.t, c.httpGet(3, "/livez"), "not_stalled failed")
+		env.hang.Unlock()
+		restart()
 	}
 }

@@ -116,7 +116,7 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 
 	r.deploy()
 	r.runCommand("deploy", "synod put greeting")
-	require.Contains(t, r.runCommand("upgrade", "curl"), "ok")
+	require.Contains(t, r.runCommand("upgrade", "synod status --can-stop"), "you can stop")
 
 	// Renew a certificate.
 	for _, prefix := range []string{"synod cert show", "synod cert renew", "scp"} {

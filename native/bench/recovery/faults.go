@@ -63,12 +63,18 @@ func (b *benchRunner) runSideBySide(ctx context.Context, rows []*row) {
 	running.Wait()
 }
 
+// checksReports is false in a comparison with etcd, whose faults must be of the same length.
+func (b *benchRunner) checksReports() bool { return !slices.Contains(b.systems, "etcd") }
+
 // resolvePaths checks that the programs exist, and makes all paths absolute for use on the hosts.
 func (b *benchRunner) resolvePaths() (err error) {
 	for _, tool := range []string{"nft", "nsenter", "strace"} {
 		if _, err := exec.LookPath(tool); err != nil {
 			return fmt.Errorf("%w; run `.ci/setup faults`", err)
 		}
+	}
+	if _, err := exec.LookPath(promtool()); err != nil && b.checksReports() {
+		return fmt.Errorf("%w; run `.ci/setup promtool`", err)
 	}
 	programs := []*string{&b.synodBinary, &b.etcdBinary, &b.otherBinary}
 	isMixed := func(f fault) bool { return f.setup.has(withPreviousLeader) }
@@ -114,7 +120,8 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 			continue
 		}
 		label := fmt.Sprintf("%s-%d", w.name, number+1)
-		r := &round{cluster: b.newCluster(system, label, 0), row: w, tally: w.tallies[system]}
+		r := &round{cluster: b.newCluster(system, label, 0), row: w, tally: w.tallies[system],
+			checksReports: b.checksReports()}
 		if w.setup.has(withPreviousLeader) {
 			r.OtherPrograms = map[int]string{0: b.previousBinary}
 		}

@@ -41,6 +41,9 @@
 // error if etcd is not back after a minute. The goal is to be no more than 0.1 s slower than etcd,
 // which is the precision of the measurement.
 //
+// With -systems synod, a round also checks `synod status`, the probes and the alerts before, during
+// and after the fault; see reports.go. Most faults then last for at least 7 s.
+//
 // These rows also report what clients noticed during the fault:
 //
 //	kill          SIGKILL for the leader. The goal is a tenth of etcd's pause, and that only

@@ -19,6 +19,8 @@ type round struct {
 	*cluster
 	row   *row
 	tally *tally
+	// checksReports makes the round compare the reports with the fault, which may prolong it.
+	checksReports bool
 
 	leader  int
 	victims []int
@@ -49,6 +51,9 @@ func (r *round) run(ctx context.Context, number int) error {
 	stopLoad := sync.OnceValue(func() time.Time { defer stop(); return time.Now() })
 	defer stopLoad()
 	sleep(ctx, warmUpTime)
+	if err := r.awaitNoTrouble(ctx, "healthy under load"); err != nil {
+		return err
+	}
 	if err := r.chooseVictims(ctx); err != nil {
 		return err
 	}
@@ -58,7 +63,9 @@ func (r *round) run(ctx context.Context, number int) error {
 	if err != nil {
 		return fmt.Errorf("causing the fault: %w", err)
 	}
-	sleep(ctx, r.row.length)
+	ends := time.Now().Add(r.row.length)
+	reportErr := r.checkReports(ctx)
+	sleep(ctx, time.Until(ends))
 	if r.row.load.alone {
 		stopLoad() // A starting process would take the CPU for longer than the pause.
 	}
@@ -77,6 +84,7 @@ func (r *round) run(ctx context.Context, number int) error {
 			return nil // The history cannot be completed, and nothing is reported from it.
 		}
 	}
+	reportErr = errors.Join(reportErr, r.awaitNoTrouble(ctx, "healthy again"))
 	if !r.row.load.alone {
 		sleep(ctx, coolDownTime)
 	}
@@ -89,7 +97,7 @@ func (r *round) run(ctx context.Context, number int) error {
 		err = fmt.Errorf("the nodes were back after %.1f s, but the limit is %v", took.Seconds(),
 			r.row.limit)
 	}
-	return errors.Join(err, r.checkVotesAndData(ctx, h))
+	return errors.Join(err, reportErr, r.checkVotesAndData(ctx, h))
 }
 
 // checkHistory checks and counts what the clients saw. The load must have stopped.

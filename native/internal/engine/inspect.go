@@ -11,6 +11,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/request"
 	"github.com/synodlab/synod/native/internal/engine/status"
 	"github.com/synodlab/synod/native/internal/engine/storage"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/internal/metric"
 )
 
@@ -19,6 +20,9 @@ func (n *Node) Status() status.Status { return n.loop.statusReporter.Status() }
 
 // Health returns the node's status with all of its conditions.
 func (n *Node) Health() *status.Status { return n.loop.statusReporter.Health(n.cfg.Env.Now()) }
+
+// Conditions returns those conditions.
+func (n *Node) Conditions() health.Set { return n.Health().Conditions }
 
 // AddConditions adds a source of conditions, until remove is called.
 func (n *Node) AddConditions(s status.Source) (remove func()) {

@@ -63,6 +63,7 @@ const (
 		"vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
 		"membership cannot change without a leader"
+	renew     = "renew it, for example with `synod cert renew FILE`; the node needs no restart"
 	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
 		"compact REVISION`; if that is not enough, raise --quota-backend-bytes on all nodes, or " +
 		"delete keys in small steps and compact after each"
@@ -180,9 +181,9 @@ var (
 		What: "this node was removed from the cluster and serves no clients",
 		Do:   "shut it down, or run `synod member add NODE` against another node to let it rejoin"})
 	WrongCluster = define(Kind{Name: "wrong_cluster", Severity: Critical, Scope: OfAssessment,
-		Fails:         Votes | Dependable,
-		What:          "the node at its address belongs to another cluster",
-		Do:            "back up any data that you need from it, stop it, " + rejoin,
+		Fails: Votes | Dependable,
+		What:  "the node at its address belongs to another cluster",
+		Do:    "back up any data that you need from it, stop it, " + rejoin,
 		WithoutLeader: "unless you restored it on purpose, restart it with its old directory, " +
 			"if that still exists"})
 	Rival = define(Kind{Name: "rival", Severity: Warning, Scope: OfCluster, Fails: Untroubled,
@@ -252,13 +253,13 @@ var (
 			"from its peers",
 		Do: "start all nodes. If this persists although a majority of the other nodes is up, " +
 			rejoin +
-			". If no peer has the data, stop the cluster and run `synod restore --survivor`"})
+			". If no peer has the data, stop the cluster and run `synod restore --survivor DIR`"})
 	LostVotes = define(Kind{Name: "lost_votes", Severity: Critical,
 		Fails: Untroubled | Dependable,
 		What: "a file is damaged, and this node has lost recent votes, which its peers will make " +
 			"up for",
 		Do: "start all nodes. If this persists although all are up, no node has those votes: " +
-			"stop the cluster, and run `synod restore --survivor` on the directory with the " +
+			"stop the cluster, and run `synod restore --survivor DIR` on the directory with the " +
 			"most data"})
 	LostRecords = define(Kind{Name: "lost_records", Severity: Critical, Scope: OfPeer,
 		Fails: Untroubled | Dependable,
@@ -270,7 +271,7 @@ var (
 		Fails: Untroubled,
 		What:  "most voters have lost records that this node has",
 		Do: "stop all nodes before you empty any data directory, and rebuild the cluster from " +
-			"this one (for the key-value store, with `synod restore --survivor`)"})
+			"this one (for the key-value store, with `synod restore --survivor DIR`)"})
 	Contradiction = define(Kind{Name: "contradiction", Severity: Critical, Fails: Untroubled,
 		What: "a leader proposed two different values for one slot at the same ballot: its disk " +
 			"has lost durable data, perhaps because an old copy of the data directory was " +
@@ -330,11 +331,11 @@ var (
 			"-n, or LimitNOFILE)"})
 	CertificateExpiring = define(Kind{Name: "certificate_expiring", Severity: Warning,
 		What: "a certificate in this node's chain expires soon",
-		Do:   "replace it; the node needs no restart"})
+		Do:   renew})
 	CertificateExpired = define(Kind{Name: "certificate_expired", Severity: Critical,
 		Fails: Healthz | Dependable,
 		What:  "a certificate in this node's chain has expired, so new connections fail",
-		Do:    "replace it; the node needs no restart"})
+		Do:    renew})
 	ClocksDiffer = define(Kind{Name: "clocks_differ", Severity: Warning, Scope: OfPeer,
 		What: "the clocks of two nodes differ enough to end logins early",
 		Do:   "synchronize the clocks, for example with NTP"})

@@ -1,11 +1,26 @@
 package base
 
-// A Load lets a server in this module use a node's memory limit and its record of refusals. The
+import (
+	"time"
+
+	"github.com/synodlab/synod/native/internal/health"
+)
+
+// A Load lets a server in this module use a node's memory limit, refusals and conditions. The
 // node embeds a LoadHandle, which has no exported fields or methods and so adds nothing to the
 // public API.
 type Load struct {
 	Config   *Config
 	Counters *Counters
+	Machine  Machine
+	Health   Health
+}
+
+// Health has the methods of engine.Node with which a server reads and adds conditions.
+type Health interface {
+	Conditions() health.Set
+	AddConditions(func(*health.Set)) (remove func())
+	SetClockTolerance(time.Duration)
 }
 
 // A LoadHandle holds a Load.

@@ -17,7 +17,7 @@ const loopStallTimeout = 10 * time.Second
 
 // A Source adds the conditions of a layer above the engine to those found so far. It is called from
 // any goroutine, including the event loop, and must not block.
-type Source func(*health.Set)
+type Source = func(*health.Set)
 
 // AddSource adds a source of conditions, until remove is called. Any goroutine may call both.
 func (r *Reporter) AddSource(s Source) (remove func()) {

@@ -116,14 +116,14 @@ func (k *restartCheck) finish() error {
 	case errors.As(k.err, new(*disk.CorruptError)):
 		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
 	case k.err != nil:
-		advice = fmt.Sprintf("A test of the disk has failed too (%v). %s", k.err, waitAdvice)
+		advice = fmt.Sprintf("a test of the disk has failed too (%v); %s", k.err, waitAdvice)
 	case k.restart != nil && s.shutdown == nil:
 		k.restart()
 		k.restart, k.restarting = nil, true
 	}
 	if advice != k.advice {
 		k.advice, s.Space.healthChanged = advice, true
-		s.cfg.Logger.Warn("this node cannot write its log. "+advice, "dir", s.cfg.Dir)
+		s.cfg.Logger.Warn("this node cannot write its log; "+advice, "dir", s.cfg.Dir)
 	}
 	return nil
 }

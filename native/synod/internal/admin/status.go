@@ -132,9 +132,14 @@ func (f *statusFlags) printStatus(out io.Writer, answers *survey) error {
 
 // clusterStatus is the result of `synod status`. Scripts rely on its JSON field names.
 type clusterStatus struct {
-	health.Assessment
-	Era   uint32       `json:"era"`
-	Nodes []nodeStatus `json:"nodes"`
+	Healthy  bool                 `json:"healthy"`
+	Leader   uint8                `json:"leader,omitempty"`
+	Survives int                  `json:"survives"`
+	Members  []health.MemberState `json:"members"`
+	Era      uint32               `json:"era"`
+	Nodes    []nodeStatus         `json:"nodes"`
+	Problems health.Set           `json:"problems"`
+	Notes    health.Set           `json:"notes"`
 }
 
 // nodeStatus combines two views of a node: that of the leader (or of the node at --endpoint, if the
@@ -150,7 +155,10 @@ type nodeStatus struct {
 // status returns the result of a survey.
 func (s *survey) status() *clusterStatus {
 	c, best := s.cluster(0), s.bestInformed()
-	status := &clusterStatus{Assessment: c.Assess(), Era: best.Era, Nodes: []nodeStatus{}}
+	found := c.Assess()
+	status := &clusterStatus{Healthy: found.Healthy, Leader: best.Leader, Survives: found.Survives,
+		Members: found.Members, Problems: found.Problems, Notes: found.Notes,
+		Era: best.Era, Nodes: []nodeStatus{}}
 	status.Notes.Add(s.upgradeNotes()...)
 	for _, line := range best.Members {
 		n := nodeStatus{MemberLine: line,
@@ -200,7 +208,7 @@ func (s *clusterStatus) print(out io.Writer) {
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
 		role, up, behind := n.ShownRole(), "yes", "-"
-		if n.Node == uint8(s.Leader) && n.Role == "voter" {
+		if n.Node == s.Leader && n.Role == "voter" {
 			role = "leader"
 		}
 		if n.Priority != 0 {
