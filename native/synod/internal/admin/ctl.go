@@ -26,6 +26,25 @@ SYNOD_ENDPOINT. ETCDCTL_ variables apply where nothing else gives a value.
 The exit codes are etcdctl's: 0 on success, 1 if the request failed, 2 if the login failed, and
 128 if an argument is invalid.`
 
+// ctlUsersHelp gives the order of the commands for users, which etcdctl's own help lacks.
+const ctlUsersHelp = `
+
+Permissions apply only after 'auth enable', which needs a user named root. A client certificate
+logs in the user of the same name without a password, and 'synod init' has made one for root. A
+permission is read, write or readwrite. These commands limit the user app to the keys under /app/:
+
+  synod cert client app
+  synod ctl user add root --no-password
+  synod ctl user add app --no-password
+  synod ctl role add app
+  synod ctl role grant-permission app readwrite /app/ --prefix
+  synod ctl user grant-role app app
+  synod ctl auth enable
+
+Give the application ca.crt, app.crt and app.key, for its --cacert, --cert and --key. If the nodes
+do not verify client certificates, omit the first command and both --no-password flags, or nobody
+could log in.`
+
 // CtlCommand returns `synod ctl`.
 func CtlCommand() *cobra.Command {
 	etcdctlGlobals.Lock()
@@ -34,9 +53,8 @@ func CtlCommand() *cobra.Command {
 		Use:   "ctl",
 		Short: "Manage users, roles, leases, locks, compaction and alarms",
 		Long: `Run one of etcdctl's commands, which are built into this program with their usual
-arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.`,
-		Example: `  synod ctl user add alice
-  synod ctl lease grant 60
+arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + ctlUsersHelp,
+		Example: `  synod ctl lease grant 60
   synod ctl lock nightly ./report.sh
   synod ctl compact 1234
   synod ctl alarm list`,
@@ -51,6 +69,11 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.`,
 		command.NewLeaseCommand(), command.NewMemberCommand(), command.NewSnapshotCommand(),
 		command.NewLockCommand(), command.NewElectCommand(), command.NewAuthCommand(),
 		command.NewUserCommand(), command.NewRoleCommand(), command.NewVersionCommand())
+	for _, path := range []string{"user", "role", "role grant-permission", "auth", "auth enable"} {
+		if below, _, err := c.Find(strings.Fields(path)); err == nil {
+			below.Long = below.Short + "." + ctlUsersHelp
+		}
+	}
 	return mount(c)
 }
 

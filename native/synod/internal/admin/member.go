@@ -218,6 +218,9 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 		return cli.Failed(json.NewEncoder(out).Encode(answer))
 	}
 	printMembers(out, answer)
+	if r.Op == "add" || r.Op == "replace" {
+		fmt.Fprintf(log, "node %d is a voter now\n", r.Node)
+	}
 	return nil
 }
 
