@@ -2,7 +2,7 @@
 // cluster, and the endpoints for operators and their tools.
 //
 //	/              the page (package playground)
-//	/cluster.json  the nodes, the URL of each node's trace, and this node's status and build
+//	/cluster.json  the URL of each node's trace, this node's status, and the cluster's health
 //	/trace         this node's events, as JSON lines over WebSocket (wire.Feed)
 //	/kv            key-value requests over WebSocket (package pipeline)
 //	/healthz       200 if this node has a leader and has caught up, or else 503 with the reason
@@ -68,8 +68,8 @@ type Options struct {
 	// addresses and cannot know its own names.
 	Hosts   []string
 	AnyHost bool
-	// Peers maps the other nodes to the addresses of their HTTP listeners. The page can show only
-	// the nodes listed here.
+	// Peers maps the other nodes to the addresses of their HTTP listeners. The page can show the
+	// logs and events of only these nodes.
 	Peers map[paxos.NodeID]string
 	// Metrics are collectors to serve in addition to the node's own.
 	Metrics []prometheus.Collector
@@ -185,6 +185,14 @@ type clusterResponse struct {
 	Nodes []clusterNodeJSON `json:"nodes"`
 	// Health is the verdict of `synod status`, from the reports that reach this node.
 	Health health.Assessment `json:"health"`
+	// Observer is this node, and Space is that of its own store.
+	Observer paxos.NodeID `json:"observer"`
+	Space    spaceJSON    `json:"space"`
+}
+
+type spaceJSON struct {
+	Used  int64 `json:"used"`            // in bytes, as the quota counts them
+	Quota int64 `json:"quota,omitempty"` // absent if there is none
 }
 
 type clusterNodeJSON struct {
@@ -203,6 +211,7 @@ func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	v := clusterResponse{Nodes: []clusterNodeJSON{{
 		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
 	}}, Health: o.healthStatus().Observed().Assess()}
+	v.Observer, v.Space = s.Node, spaceJSON{node.QuotaNeeded(s.Store), max(s.Quota, 0)}
 	if o.Pipeline != nil {
 		v.Nodes[0].KV = "kv"
 	}

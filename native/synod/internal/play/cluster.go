@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -27,6 +27,8 @@ const (
 	firstLeaderTimeout = time.Minute
 	// shutdownTimeout is how long a node may take to shut down before it is killed.
 	shutdownTimeout = 10 * time.Second
+	// autoReplaceTime is far shorter than in production, because a visitor waits for it.
+	autoReplaceTime = "5s"
 )
 
 // localCluster runs the nodes of `synod play` as child processes.
@@ -51,6 +53,7 @@ type localNode struct {
 	sockets []*os.File
 	process *os.Process   // nil while the node is stopped
 	exited  chan struct{} // closed when the process has exited
+	frozen  atomic.Bool
 }
 
 // nodeAddresses are the three addresses at which a node listens.
@@ -64,6 +67,9 @@ func newLocalCluster(f *playFlags, dir string, log io.Writer) *localCluster {
 	}
 	return c
 }
+
+// isTemporary reports whether the command has created the data directory, and will delete it.
+func (c *localCluster) isTemporary() bool { return c.flags.dataDir == "" }
 
 // openPorts chooses the addresses of all nodes, and opens their sockets.
 func (c *localCluster) openPorts() error {
@@ -124,7 +130,7 @@ func (c *localCluster) startAll(ctx context.Context) error {
 	ctx, stop := context.WithTimeout(ctx, firstLeaderTimeout)
 	defer stop()
 	for _, n := range c.nodes {
-		for !isNodeHealthy(ctx, n.http) {
+		for !n.isHealthy(ctx) {
 			select {
 			case <-ctx.Done():
 				if errors.Is(ctx.Err(), context.DeadlineExceeded) {
@@ -166,6 +172,7 @@ func (c *localCluster) startNode(n *localNode) error {
 	cmd.Env = cli.WithoutSettings(os.Environ())
 	cmd.Stderr = &prefixWriter{out: c.log, prefix: fmt.Sprintf("node %d: ", n.id)}
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
+	cmd.SysProcAttr = processAttributes
 	cmd.WaitDelay = shutdownTimeout
 	cmd.ExtraFiles = n.sockets
 	if _, err := cmd.StdinPipe(); err != nil { // cmd holds it open until Wait returns
@@ -212,6 +219,19 @@ func (c *localCluster) killNode(n *localNode) error {
 	return nil
 }
 
+// setFrozen suspends or resumes a node's process. Its connections stay open, as in a hang.
+func (c *localCluster) setFrozen(n *localNode, frozen bool) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	switch {
+	case n.frozen.Swap(frozen) == frozen || n.process == nil:
+		return nil
+	case frozen:
+		return n.process.Signal(freezeSignal)
+	}
+	return n.process.Signal(resumeSignal)
+}
+
 // nodePID returns the id of a node's process, or 0 if the node is stopped.
 func (c *localCluster) nodePID(n *localNode) int {
 	c.mu.Lock()
@@ -249,23 +269,18 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 		args = append(args, "--record",
 			filepath.Join(c.flags.recordingDir, "node"+number+".transcript"))
 	}
+	if c.isTemporary() {
+		args = append(args, "--auto-replace", autoReplaceTime)
+	}
 	if c.flags.showValuesInTrace {
 		args = append(args, "--trace-values")
 	}
 	return args
 }
 
-func isNodeHealthy(ctx context.Context, address string) bool {
-	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+"/healthz", nil)
-	if err != nil {
-		return false
-	}
-	answer, err := http.DefaultClient.Do(r)
-	if err != nil {
-		return false
-	}
-	defer answer.Body.Close()
-	return answer.StatusCode == http.StatusOK
+func (n *localNode) isHealthy(ctx context.Context) bool {
+	_, err := n.get(ctx, "/healthz")
+	return err == nil
 }
 
 // lineWriter lets several goroutines write whole lines.

@@ -15,19 +15,23 @@ import (
 // webUIHandler serves the page of `synod play`. It runs in the parent process, so the page keeps
 // working whichever nodes are stopped, and `synod serve` has no way to stop or start a process.
 func webUIHandler(c *localCluster) http.Handler {
-	mux := http.NewServeMux()
+	mux, t := http.NewServeMux(), &tour{cluster: c}
 	mux.Handle("/", playground.Handler(playground.Options{}))
-	mux.HandleFunc("GET /cluster.json", c.serveNodeList)
+	mux.HandleFunc("GET /cluster.json", t.serveClusterJSON)
+	mux.Handle("POST /reset", nodeControlHandler(t.reset))
+	for name := range faults {
+		mux.Handle("POST /steps/"+name, nodeControlHandler(func() error { return t.start(name) }))
+	}
 	for _, n := range c.nodes {
 		prefix := "/" + n.urlPath()
 		proxy := http.StripPrefix(prefix, proxyToNode(n))
 		mux.Handle("GET "+prefix+"/trace", proxy)
 		mux.Handle("GET "+prefix+"/kv", proxy)
 		mux.Handle("POST "+prefix+"/stop", nodeControlHandler(func() error {
-			return c.killNode(n)
+			return t.interrupt(func() error { return c.killNode(n) })
 		}))
 		mux.Handle("POST "+prefix+"/restart", nodeControlHandler(func() error {
-			return c.startNode(n)
+			return t.interrupt(func() error { return c.startNode(n) })
 		}))
 	}
 	// Forward these paths to node 1, because programs expect a node's endpoints at the address that
@@ -51,18 +55,26 @@ type ListedNode struct {
 	Client  string `json:"client"`        // the address of its etcd API
 	Control string `json:"control"`       // the path prefix of its stop and restart routes
 	PID     int    `json:"pid,omitempty"` // absent while it is stopped
+	Frozen  bool   `json:"frozen,omitempty"`
 }
 
-func (c *localCluster) serveNodeList(w http.ResponseWriter, _ *http.Request) {
+func (t *tour) serveClusterJSON(w http.ResponseWriter, r *http.Request) {
+	c := t.cluster
+	view := c.survey(r.Context())
 	var nodes []ListedNode
 	for _, n := range c.nodes {
 		nodes = append(nodes, ListedNode{Name: strconv.Itoa(n.id), Trace: n.urlPath() + "/trace",
-			KV: n.urlPath() + "/kv", Client: n.client, Control: n.urlPath(), PID: c.nodePID(n)})
+			KV: n.urlPath() + "/kv", Client: n.client, Control: n.urlPath(), PID: c.nodePID(n),
+			Frozen: n.frozen.Load()})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	// fails only if the client has gone
-	_ = json.NewEncoder(w).Encode(map[string]any{"nodes": nodes})
+	_ = json.NewEncoder(w).Encode(struct {
+		Nodes []ListedNode `json:"nodes"`
+		nodeView
+		Tour TourReport `json:"tour"`
+	}{nodes, view, t.report(view)})
 }
 
 // proxyToNode forwards a request to a node. Host and Origin pass unchanged, so the node itself
@@ -88,7 +100,7 @@ func nodeControlHandler(action func() error) http.HandlerFunc {
 		// as another site.
 		site := r.Header.Get("Sec-Fetch-Site")
 		if r.Header.Get("Origin") != "http://"+r.Host || site != "" && site != "same-origin" {
-			http.Error(w, "only the page of `synod play` may stop and restart nodes",
+			http.Error(w, "only the page of `synod play` may control its nodes",
 				http.StatusForbidden)
 			return
 		}

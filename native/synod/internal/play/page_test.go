@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestOnlySameOriginRequestsMayStopANode(t *testing.T) {
+func TestOnlySameOriginRequestsMayControlNodes(t *testing.T) {
 	t.Parallel()
 	handler := webUIHandler(newLocalCluster(&playFlags{nodeCount: 1}, t.TempDir(), io.Discard))
 	const host, own, local = "127.0.0.1:2378", "http://127.0.0.1:2378", "127.0.0.1:50000"
@@ -32,13 +32,22 @@ func TestOnlySameOriginRequestsMayStopANode(t *testing.T) {
 		{"a cross-site request", local, host, own, "cross-site", refused},
 		{"a same-site request", local, host, own, "same-site", refused},
 	} {
-		r := httptest.NewRequest(http.MethodPost, "/nodes/1/stop", nil)
-		r.RemoteAddr, r.Host = c.peer, c.host
-		r.Header.Set("Origin", c.origin)
-		r.Header.Set("Sec-Fetch-Site", c.site)
-		w := httptest.NewRecorder()
-		handler.ServeHTTP(w, r)
-		require.Equal(t, c.want, w.Code, c.name)
+		paths := []string{"/nodes/1/stop"}
+		if c.want == refused {
+			paths = append(paths, "/nodes/1/restart", "/reset")
+			for name := range faults {
+				paths = append(paths, "/steps/"+name)
+			}
+		}
+		for _, path := range paths {
+			r := httptest.NewRequest(http.MethodPost, path, nil)
+			r.RemoteAddr, r.Host = c.peer, c.host
+			r.Header.Set("Origin", c.origin)
+			r.Header.Set("Sec-Fetch-Site", c.site)
+			w := httptest.NewRecorder()
+			handler.ServeHTTP(w, r)
+			require.Equal(t, c.want, w.Code, "%s: %s", c.name, path)
+		}
 	}
 
 	get := func(url string) *httptest.ResponseRecorder {

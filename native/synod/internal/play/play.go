@@ -56,6 +56,10 @@ func Command() *cobra.Command {
 separate 'synod serve' process, as in production. In the page you can write and read keys, and
 click a node to kill or restart its process. A restarted node keeps its data.
 
+The page also offers four steps, which kill the leader, freeze it, damage a file and wipe a disk
+while a client writes. Each reports how long writes paused, and reads all of them back. The steps
+need at least three nodes, and are not available with --data-dir.
+
 Everything listens on 127.0.0.1 only. The page uses the base port, and node 1 uses the next three
 ports for clients, peers and HTTP. Each further node adds 100 to these. If a port is busy and you
 did not set --base-port, a free port is used instead. The command prints the addresses.

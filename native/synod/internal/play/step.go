@@ -1,0 +1,187 @@
+package play
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+)
+
+const (
+	// These times let a visitor see the cluster before and during a fault.
+	leadInTime, faultTime = 1200 * time.Millisecond, 2 * time.Second
+	// stepTimeout also bounds the number of keys that a step writes.
+	stepTimeout  = 2 * time.Minute
+	pollInterval = 50 * time.Millisecond
+)
+
+// StepReport is the progress of a step in cluster.json. Its times are in milliseconds.
+type StepReport struct {
+	Name string `json:"name"`
+	// Phase is "writing", "fault", "recovering" and "reading" in turn, and then "done" or "failed".
+	Phase     string `json:"phase"`
+	Error     string `json:"error,omitempty"`
+	Node      int    `json:"node"`           // the victim
+	Through   int    `json:"through"`        // the node that the client writes to
+	Prefix    string `json:"prefix"`         // of the client's keys
+	File      string `json:"file,omitempty"` // the damaged file
+	Confirmed int    `json:"confirmed"`
+	Chart     []int  `json:"chart"` // the confirmed writes in each tenth of a second
+	// FaultAt and RevivedAt count from the start of the chart.
+	FaultAt   int64       `json:"fault_at,omitempty"`
+	RevivedAt int64       `json:"revived_at,omitempty"`
+	Result    *StepResult `json:"result,omitempty"` // only in the phase "done"
+}
+
+// StepResult holds the measurements of a step that has run to its end.
+type StepResult struct {
+	// Pause is the longest time between two confirmed writes, from the fault until another leader
+	// confirms writes. If the victim is a follower, it is measured until that has recovered.
+	Pause       int64 `json:"pause"`
+	PauseBefore int64 `json:"pause_before"` // the longest before the fault
+	Recovery    int64 `json:"recovery"`     // from the victim's return until all is well
+	Missing     int   `json:"missing"`      // the most confirmed writes that any node lacks
+	DamageFound bool  `json:"damage_found,omitempty"`
+}
+
+// A step injects one fault while a client writes, ends the fault, and reads the writes back.
+type step struct {
+	fault
+	cluster         *localCluster
+	victim, through *localNode
+	writer          writer
+	cancel          context.CancelCauseFunc
+	ended           chan struct{}
+
+	mu     sync.Mutex
+	report StepReport
+}
+
+func (s *step) update(change func(*StepReport)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	change(&s.report)
+}
+
+func (s *step) progress() StepReport {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.report
+}
+
+func (s *step) run(ctx context.Context) {
+	defer close(s.ended)
+	defer s.cancel(nil)
+	timeout := time.AfterFunc(stepTimeout, func() {
+		s.cancel(fmt.Errorf("the cluster has not recovered after %v", stepTimeout))
+	})
+	defer timeout.Stop()
+
+	writing, stopWriting := context.WithCancel(ctx)
+	var client sync.WaitGroup
+	client.Go(func() {
+		if err := s.writer.run(writing, s.through); err != nil {
+			s.cancel(err)
+		}
+	})
+	var result StepResult
+	err := s.measure(ctx, &result)
+	stopWriting()
+	client.Wait()
+	if err == nil {
+		err = s.verify(ctx, &result)
+	}
+	// The page can restart a node that an interrupted step leaves stopped, but cannot resume one.
+	err = errors.Join(err, s.cluster.setFrozen(s.victim, false))
+	s.update(func(r *StepReport) {
+		if err != nil {
+			r.Phase, r.Error = "failed", err.Error()
+		} else {
+			r.Phase, r.Result = "done", &result
+		}
+	})
+}
+
+// measure takes the cluster through the fault and the recovery.
+func (s *step) measure(ctx context.Context, result *StepResult) error {
+	c, w := s.cluster, &s.writer
+	if err := s.writeUntil(ctx, func() bool { return w.now() > leadInTime }); err != nil {
+		return err
+	}
+	// Otherwise the death of a follower could pass for a very quick failover.
+	if leads := c.survey(ctx).leader() == s.victim.id; leads != s.hitsLeader {
+		return errors.New("the leader changed before the fault")
+	}
+	result.PauseBefore = longestPause(w.times(), 0).Milliseconds()
+	faultAt := w.now()
+	if err := s.inject(s); err != nil {
+		return err
+	}
+	s.update(func(r *StepReport) { r.Phase, r.FaultAt = "fault", faultAt.Milliseconds() })
+	if err := s.writeUntil(ctx, func() bool { return c.survey(ctx).leader() != 0 }); err != nil {
+		return err
+	}
+	pause, until := longestPause(w.times(), faultAt), w.now()+faultTime
+	if err := s.writeUntil(ctx, func() bool { return w.now() > until }); err != nil {
+		return err
+	}
+
+	revivedAt := w.now()
+	if err := s.revive(); err != nil {
+		return err
+	}
+	s.update(func(r *StepReport) { r.Phase, r.RevivedAt = "recovering", revivedAt.Milliseconds() })
+	err := s.writeUntil(ctx, func() bool {
+		if c.nodePID(s.victim) == 0 {
+			s.cancel(fmt.Errorf("node %d has exited; see the terminal", s.victim.id))
+		}
+		return c.isWhole(c.survey(ctx))
+	})
+	if !s.hitsLeader {
+		pause = longestPause(w.times(), faultAt)
+	}
+	result.Pause = (pause + time.Millisecond - 1).Milliseconds() // never less than it was
+	result.Recovery = (w.now() - revivedAt).Milliseconds()
+	return err
+}
+
+// writeUntil waits until a condition holds, and then until a later write is confirmed. Any pause
+// that began before the condition held has then been recorded.
+func (s *step) writeUntil(ctx context.Context, holds func() bool) error {
+	w, inFlight := &s.writer, 0
+	return poll(ctx, func() bool {
+		s.update(func(r *StepReport) { r.Confirmed, r.Chart = w.count(), w.chart() })
+		if inFlight == 0 && holds() {
+			inFlight = w.count() + 1
+		}
+		return inFlight != 0 && w.count() > inFlight
+	})
+}
+
+// verify reads the confirmed writes from every node, including the victim.
+func (s *step) verify(ctx context.Context, result *StepResult) error {
+	s.update(func(r *StepReport) { r.Phase, r.Confirmed = "reading", s.writer.count() })
+	for _, n := range s.cluster.nodes {
+		if err := poll(ctx, func() bool {
+			missing, err := s.writer.readBack(ctx, n)
+			result.Missing = max(result.Missing, missing)
+			return err == nil
+		}); err != nil {
+			return err
+		}
+	}
+	if s.progress().File == "" {
+		return nil
+	}
+	metrics, err := s.victim.get(ctx, "/metrics")
+	result.DamageFound = reportsDamage.Match(metrics)
+	return err
+}
+
+func poll(ctx context.Context, done func() bool) error {
+	for ctx.Err() == nil && !done() {
+		time.Sleep(pollInterval)
+	}
+	return context.Cause(ctx)
+}
