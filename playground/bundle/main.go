@@ -155,7 +155,8 @@ var criticalStyleSheets = []string{"style.css", "panels.css", "src/shell/stage.c
 // deferredStyleSheets are fetched together with the code of the views that they style.
 var deferredStyleSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
-	"src/learn/ballot-exercise.css", "src/learn/lesson-slide.css", "src/shell/reading.css"}
+	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
+	"src/shell/reading.css"}
 
 // joinStyleSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinStyleSheets(to, dir string, names []string) error {

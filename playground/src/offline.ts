@@ -48,6 +48,8 @@ here.addEventListener("fetch", (event) => {
   const address = origin + pathname;
   const name = address.startsWith(root) ? address.slice(root.length) || INDEX : "";
   if (request.method !== "GET" || !site || !(name in site.files)) return;
+  // A kept copy must not pass for the answer of a node that has gone silent.
+  if (name === LIVE && request.cache === "no-store") return;
   if (request.mode === "navigate") event.waitUntil(removeOldVersions(site));
   event.respondWith(answer(request, name, searchParams.get("v") ?? site.version));
 });

@@ -74,6 +74,7 @@ const app: App = {
     return lessons.here || store.state.writing ? "learn" : "workbench";
   },
   get picture() {
+    if (loaded?.app.cluster.showsOverview) return "cluster";
     // The diagram would reveal the nodes that a lesson conceals.
     if (app.calm && lessons.hidden.length) return "cluster";
     // A lesson's two diagrams are drawn in the place of the cluster.
@@ -330,7 +331,14 @@ function draw(): void {
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");
   document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
-  keepFocus(panels);
+  const overview = loaded?.app.cluster.showsOverview ?? false;
+  keepFocus(() => {
+    document.body.classList.toggle("playing", overview);
+    document.body.classList.toggle("overview", overview);
+    if (loaded?.app.cluster.present) loaded.views.live(app)?.drawOverview(loaded.app);
+    if (!overview) panels();
+    surroundings();
+  });
   loaded?.app.comparison.follow();
   diagram.resize();
   drawCluster();
@@ -346,34 +354,28 @@ function draw(): void {
     );
 }
 
-let nextClusterFrame = 0;
-
 /** Draws the cluster view. Call it after the panels, which determine how much space it has. */
 function drawCluster(): void {
   const nodes = element("nodes");
-  cancelAnimationFrame(nextClusterFrame);
   // Reading clientWidth forces a layout, so that condition is tested last.
   if (!loaded || app.picture !== "cluster" || !nodes.clientWidth)
     return void render(nothing, nodes);
   const box = { width: nodes.clientWidth, height: nodes.clientHeight };
-  const { source, moved } = store.run.state;
+  const { source } = store.run.state;
   const { views } = loaded;
   const picture = source === "cluster" ? views.live(app)?.livePicture : views.clusterPicture;
   keepFocus(() => render(picture?.(loaded!.app, box, pick, drawCluster), nodes));
-  // The live cluster is animated by the clock, so redraw it even if the state has not changed.
-  if (source === "cluster" && !moved) nextClusterFrame = requestAnimationFrame(drawCluster);
 }
 
 function panels(): void {
   // The placeholder from index.html stays until the first panel is drawn.
-  if (!element("top").hasChildNodes()) element("story").replaceChildren();
+  if (!element("side").hasChildNodes()) element("story").replaceChildren();
   const compared = loaded?.app.comparison.open ?? false;
   const { describe, parsed } = app.run.state;
   const picture = element("picture");
   picture.classList.toggle("boarded", isSearchAlone(app) || hasOnlyErrors(app));
   picture.classList.toggle("past", describe !== undefined && parsed?.ok === false);
   beneath(store.state.drawer && overlaid());
-  render(header(app), element("top"));
   render(loaded?.views.library(loaded.app), element("library"));
   render(store.state.staged ? sentence(app) : story(app), element("story"));
   const pictures = describe && !isSearchAlone(app) ? app.deferred?.pictureChoice() : undefined;
@@ -392,6 +394,11 @@ function panels(): void {
   render(below, element("tables"));
   render(side(), element("side"));
   render(store.state.staged ? stageButtons(app) : transport(app), element("transport"));
+}
+
+/** Draws the parts that the panels share with the overview of a real cluster. */
+function surroundings(): void {
+  render(header(app), element("top"));
   render(toast(), element("toast"));
   const sheets = loaded && [
     loaded.views.menu(app),

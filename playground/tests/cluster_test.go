@@ -45,12 +45,20 @@ func serveFakeCluster(t *testing.T, visits *atomic.Int32) string {
 	return server.URL
 }
 
+// openEvents opens the page of a cluster, and goes from its overview to its events.
+func openEvents(t *testing.T, origin string) *tab {
+	t.Helper()
+	p := navigate(t, desktop, origin, "")
+	p.press(".action-bar", "Events")
+	return p
+}
+
 func TestPageShowsALiveClusterAndReconnects(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	var visits atomic.Int32
 	origin := serveFakeCluster(t, &visits)
-	p := playTab{openAt(t, desktop, origin, ""), desktop}
+	p := playTab{openEvents(t, origin), desktop}
 	p.awaitText(".tabs [aria-selected=true]", "Cluster")
 	p.awaitText(".cluster", "42")
 	p.awaitText(".cluster", "leader")
@@ -95,7 +103,7 @@ func TestLiveClusterViewSortsLateArrivingEventsByTime(t *testing.T) {
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
 
-	p := openAt(t, desktop, server.URL, "")
+	p := openEvents(t, server.URL)
 	p.awaitText(".log", "slot 1")
 	p.awaitText(".log", "slot 3")
 	require.Regexp(t, `(?s)slot 3.*slot 2.*slot 1`, p.text(".log"), "the newest is first")

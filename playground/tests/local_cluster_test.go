@@ -4,12 +4,15 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
+	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -22,9 +25,8 @@ import (
 	"github.com/synodlab/synod/playground"
 )
 
-// openLocalCluster runs `synod play`, and opens the page under test through a proxy to that
-// command.
-func openLocalCluster(t *testing.T, v viewport, args ...string) playTab {
+// startLocalCluster runs `synod play`, and returns the address of its page.
+func startLocalCluster(t *testing.T, args ...string) string {
 	t.Helper()
 	play := exec.Command(synodCommand(t), append([]string{"play", "--base-port=0"}, args...)...)
 	out, err := play.StdoutPipe()
@@ -42,24 +44,42 @@ func openLocalCluster(t *testing.T, v viewport, args ...string) playTab {
 			require.NoError(t, err)
 		}
 	}
+	return page.Host
+}
 
+func openLocalCluster(t *testing.T, v viewport, args ...string) playTab {
+	t.Helper()
+	p := openPageOf(t, v, startLocalCluster(t, args...))
+	p.leaderName()
+	return p
+}
+
+// servePageOf serves the page under test as the server at an address would, and returns its origin.
+func servePageOf(t *testing.T, address string) string {
+	t.Helper()
 	// The command may embed an older page, so the proxy forwards only the requests about nodes.
-	mux, proxy := http.NewServeMux(), httputil.NewSingleHostReverseProxy(page)
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	proxy.ErrorLog = log.New(io.Discard, "", 0)
+	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
-	mux.Handle("/cluster.json", proxy)
-	mux.Handle("/nodes/", proxy)
+	for _, path := range strings.Fields("/cluster.json /trace /kv /nodes/ /steps/ /reset") {
+		mux.Handle(path, proxy)
+	}
 	server := httptest.NewServer(mux)
 	t.Cleanup(server.Close)
-	p := playTab{navigate(t, v, server.URL, ""), v}
-	// Ignore the console error for a WebSocket that was still connecting when its node was killed.
+	return server.URL
+}
+
+func openPageOf(t *testing.T, v viewport, address string) playTab {
+	t.Helper()
+	p := playTab{navigate(t, v, servePageOf(t, address), ""), v}
+	// Ignore the console errors for requests to a node that has stopped, and for a refused step.
+	expected := regexp.MustCompile("WebSocket connection to|status of (409|502)")
 	t.Cleanup(func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		p.consoleErrors = slices.DeleteFunc(p.consoleErrors, func(fault string) bool {
-			return strings.Contains(fault, "WebSocket connection to")
-		})
+		p.consoleErrors = slices.DeleteFunc(p.consoleErrors, expected.MatchString)
 	})
-	p.leaderName()
 	return p
 }
 
@@ -92,7 +112,7 @@ func (p playTab) write() {
 	for confirmed := false; !confirmed; {
 		p.tap(element(".keyform [value=write]"))
 		p.do("")
-		p.wait(textOf(".keyform output") + `.match(/\.$|etcdserver/)`)
+		p.wait(textOf(".keyform output") + `.match(/\.$/)`)
 		confirmed = strings.HasPrefix(p.text(".keyform output"), "Wrote")
 	}
 }
@@ -100,8 +120,11 @@ func (p playTab) write() {
 func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 	t.Parallel()
 	p := openLocalCluster(t, desktop)
+	p.awaitText(".vitals", "1 more failure")
+	p.press(".action-bar", "Keys")
 	old := p.leaderName()
-	pid := eval[int](p.tab, pidOf(old))
+	p.wait("window.pid = " + pidOf(old))
+	pid := eval[int](p.tab, "window.pid")
 	require.NoError(t, syscall.Kill(pid, 0), "the picture names a running process")
 
 	p.tap(serverShape(old))
@@ -116,33 +139,44 @@ func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 		window.pills = new Set();
 		new MutationObserver(() => {
 			for (const m of document.querySelectorAll(".message text")) pills.add(m.textContent);
-		}).observe(document.querySelector("#nodes"), {childList: true, subtree: true})`)
+		}).observe(document.querySelector(".scene"), {childList: true, subtree: true})`)
 	p.write()
 	p.awaitChosen(successor, "greeting=<b>hi</b>")
-	require.True(t, eval[bool](p.tab, `pills.has("accept greeting=<b>hi</b>")`))
+	// On a busy machine, the replay may skip a message to catch up.
+	for tries := 0; !eval[bool](p.tab, `pills.has("accept greeting=<b>hi</b>")`); tries++ {
+		require.Less(t, tries, 10, "no message is drawn")
+		p.write()
+		time.Sleep(3 * time.Second)
+	}
 	require.Empty(t, p.accessibilityViolations())
 
 	p.tap(serverShape(old))
 	p.awaitChosen(old, "greeting=<b>hi</b>")
-	require.NoError(t, syscall.Kill(eval[int](p.tab, pidOf(old)), 0))
+	p.wait("window.pid = " + pidOf(old))
+	require.NoError(t, syscall.Kill(eval[int](p.tab, "window.pid"), 0))
 
 	// While the page shows a past moment, clicking a server only selects it.
+	p.press(".action-bar", "Events")
 	p.press(".live", "Pause")
 	p.tap(serverShape(old))
 	p.wait(serverShape(old) + `.classList.contains("selected")`)
+	p.press(".live", "Overview")
+	p.press(".action-bar", "Diagram")
+	p.wait(element("#diagram") + ".offsetParent")
 }
 
 func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
 	p := openLocalCluster(t, smallPhone, "--nodes=1")
+	p.press(".action-bar", "Keys")
 	p.write()
 	p.tap(serverShape("1"))
 	p.awaitText(".narration", "The only node is stopped.")
 
 	follow := func(screen string) { p.leaveBy(element(`header a[href="#` + screen + `"]`)) }
 	follow("play")
-	p.wait(element("#play .server"))
+	p.wait(element("body:not(.overview) #play .server"))
 	follow("cluster")
 	p.awaitRole("1", "stopped")
 	p.tap(serverShape("1"))

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -33,6 +34,7 @@ type realNode struct {
 	recordingPath string // the file in which the node records all its inputs
 	dir           string
 	client        string
+	peer          string
 	page          string
 }
 
@@ -49,47 +51,71 @@ func synodCommand(t *testing.T) string {
 	return program
 }
 
-// startRealNodes starts a cluster, and serves the page under test as the cluster's nodes would.
-func startRealNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
+// listen opens the node's ports, and returns them as files that its process can inherit.
+func (n *realNode) listen(t *testing.T) (files []*os.File) {
+	t.Helper()
+	for _, address := range []*string{&n.client, &n.peer, &n.page} {
+		l, err := net.Listen("tcp", cmp.Or(*address, "127.0.0.1:0"))
+		require.NoError(t, err)
+		file, err := l.(*net.TCPListener).File()
+		require.NoError(t, err)
+		*address, files = l.Addr().String(), append(files, file)
+		require.NoError(t, l.Close())
+	}
+	return files
+}
+
+func (n *realNode) start(t *testing.T, sockets []*os.File, command ...string) {
+	t.Helper()
+	n.process = exec.Command(command[0], command[1:]...)
+	n.process.ExtraFiles = sockets
+	require.NoError(t, n.process.Start())
+	t.Cleanup(n.kill)
+	for _, file := range sockets {
+		require.NoError(t, file.Close())
+	}
+}
+
+func (n *realNode) kill() {
+	_ = n.process.Process.Kill() // the process may have exited already
+	_ = n.process.Wait()
+}
+
+// launchNodes starts a cluster. route returns the address at which one node dials another.
+func launchNodes(t *testing.T, count int, route func(from, to *realNode) string,
+	flags ...string) (nodes []*realNode) {
 	t.Helper()
 	program := synodCommand(t)
 	var sockets [][]*os.File
-	var peers []string
-	for i := range count {
-		var addresses []string
-		var files []*os.File
-		for range 3 {
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			require.NoError(t, err)
-			file, err := l.(*net.TCPListener).File()
-			require.NoError(t, err)
-			addresses, files = append(addresses, l.Addr().String()), append(files, file)
-			require.NoError(t, l.Close())
-		}
-		nodes = append(nodes, &realNode{client: addresses[0], page: addresses[2]})
-		peers = append(peers, fmt.Sprint(i+1, "=", addresses[1]))
-		sockets = append(sockets, files)
+	for range count {
+		n := &realNode{dir: t.TempDir(), recordingPath: filepath.Join(t.TempDir(), "recording")}
+		nodes, sockets = append(nodes, n), append(sockets, n.listen(t))
 	}
+	for i, n := range nodes {
+		var peers []string
+		for j, other := range nodes {
+			peers = append(peers, fmt.Sprint(j+1, "=", route(n, other)))
+		}
+		n.start(t, sockets[i], append([]string{program, "serve", "--inherit",
+			"--node", strconv.Itoa(i + 1), "--data-dir", n.dir, "--peers", strings.Join(peers, ","),
+			"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.page,
+			"--cluster", "page", "--segment-mib", "8", "--log-level", "error", "--trace-values",
+			"--record", n.recordingPath}, flags...)...)
+	}
+	return nodes
+}
+
+func directRoute(_, to *realNode) string { return to.peer }
+
+// startRealNodes starts a cluster, and serves the page under test with a list of all its traces.
+func startRealNodes(t *testing.T, count int) (nodes []*realNode, origin string) {
+	t.Helper()
+	nodes = launchNodes(t, count, directRoute)
 	mux := http.NewServeMux()
 	mux.Handle("/", playground.New(site, playground.Options{}))
 	listed := make([]string, count)
 	for i, n := range nodes {
 		number := strconv.Itoa(i + 1)
-		n.dir, n.recordingPath = t.TempDir(), filepath.Join(t.TempDir(), "recording")
-		n.process = exec.Command(program, "serve", "--inherit", "--node", number, "--data-dir",
-			n.dir, "--peers", strings.Join(peers, ","), "--client-listen", n.client,
-			"--peer-listen", strings.SplitN(peers[i], "=", 2)[1], "--http-listen", n.page,
-			"--segment-mib", "8", "--log-level", "error", "--trace-values",
-			"--record", n.recordingPath)
-		n.process.ExtraFiles = sockets[i]
-		require.NoError(t, n.process.Start())
-		t.Cleanup(func() {
-			_ = n.process.Process.Kill() // the process may have exited already
-			_ = n.process.Wait()
-		})
-		for _, file := range sockets[i] {
-			require.NoError(t, file.Close())
-		}
 		to := &url.URL{Scheme: "http", Host: n.page}
 		forward := func(r *httputil.ProxyRequest) {
 			r.SetURL(to)
@@ -97,8 +123,7 @@ func startRealNodes(t *testing.T, count int) (nodes []*realNode, origin string) 
 			r.Out.Header.Set("Origin", to.String())
 		}
 		mux.Handle("/trace/"+number, &httputil.ReverseProxy{Rewrite: forward})
-		mux.Handle("/kv/"+number, &httputil.ReverseProxy{Rewrite: forward})
-		listed[i] = fmt.Sprintf(`{"name":%[1]q,"trace":"trace/%[1]s","kv":"kv/%[1]s"}`, number)
+		listed[i] = fmt.Sprintf(`{"name":%[1]q,"trace":"trace/%[1]s"}`, number)
 	}
 	mux.HandleFunc("/cluster.json", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, `{"nodes":[`+strings.Join(listed, ",")+`]}`)
@@ -136,9 +161,11 @@ func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 	t.Parallel()
 	useClipboard(t)
 	nodes, origin := startRealNodes(t, 3)
-	p := openAt(t, desktop, origin, "")
-	p.awaitText("#story", "3 of 3 nodes can be reached, and node")
+	p := openEvents(t, origin)
+	p.awaitText("#story", "This page can reach 3 of 3 nodes")
 	p.press(".pictures", "Diagram")
+	// If the page was slow to load, the election is no longer among the events that it gets.
+	put(t, nodes[0], "colour", "green")
 	p.wait(leaderJS)
 	leader := eval[int](p, leaderJS)
 

@@ -21,7 +21,7 @@ export function details(
   /** The number of lines above gauge i. */
   const above = (i: number) =>
     gauges.slice(0, i).reduce((sum, gauge) => sum + gauge.lines, lines.length);
-  const hasLog = !isClient && !node.upper;
+  const hasLog = !isClient && !node.upper && !node.logUnknown;
   const height = detailsHeight(hasLog ? g : { ...g, cells: 0 }, above(gauges.length) - 1);
   const gaugeWidth = Math.min(place.space - 4, g.compact ? 104 : node.stored ? 140 : 160);
   const width = Math.max(
@@ -97,7 +97,7 @@ export function describeNode(cluster: Cluster, node: FrameNode, g: Geometry): st
     const entry = kind === "noop" ? "an empty entry" : label;
     return chosen ? entry : `${entry} not yet chosen`;
   });
-  if (g.cells && node.role !== "client")
+  if (g.cells && node.role !== "client" && !node.logUnknown)
     facts.push(log.length ? `its log ends with ${log.join(", ")}` : "its log is empty");
   return facts.join("; ");
 }

@@ -129,6 +129,8 @@ export interface FrameNode {
   cut: number[];
   /** The newest slots of the node's log. */
   log: FrameCell[];
+  /** Whether the log cannot be observed, so that it must not be drawn as empty. */
+  logUnknown?: boolean;
   /** The slots around that of the frame's conflict, however old they are. */
   evidence?: FrameCell[];
   /** The highest ballot that the node has promised. */

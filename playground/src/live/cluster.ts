@@ -8,6 +8,7 @@ import type { Listing } from "../state/served-by";
 import type { Store } from "../state/store";
 import { KeyForm } from "./key-form";
 import { Member, webSocketURL } from "./member";
+import { Reports } from "./report";
 
 /** Above this many events a second, only a sample of the commands is drawn. */
 const MAX_EVENT_RATE = 120;
@@ -43,7 +44,15 @@ export class Cluster {
   /** The name of the node whose events the panel lists; empty for all nodes. */
   eventsOf = "";
   showsHeartbeats = false;
+  showsKeys = false;
+  readonly reports = new Reports(() => this.onReport());
+  /** The name of the step that the visitor has chosen in this tab. */
+  chosenStep: string | undefined;
+  /** The actions that `synod play` has not answered yet. */
+  readonly pending = new Set<string>();
 
+  private showsDetails = false;
+  private lastReport = "";
   /** The lines that have arrived since the last merge. */
   private received: string[] = [];
   private lastReceived = 0;
@@ -69,13 +78,44 @@ export class Cluster {
     return this.members.some((m) => m.listing.control);
   }
 
-  /** The reachable node that reports itself as the leader. */
+  /** Whether the overview takes the place of the Workbench's panels. */
+  get showsOverview(): boolean {
+    return this.store.run === this.run && !this.showsDetails && !this.store.state.staged;
+  }
+
+  /** Opens the Workbench's views of the cluster's history, or returns to the present. */
+  showDetails(shown: boolean): void {
+    this.showsDetails = shown;
+    const position = this.run.state.trace.count;
+    this.run.set({ moved: false, playing: 0, position, selection: undefined });
+    if (!shown) this.store.set({ tab: "cluster", picture: undefined });
+    scrollTo(0, 0);
+  }
+
   get leader(): Member | undefined {
-    return this.members.find((m) => !m.down && m.status?.role === "leader");
+    const health = this.reports.latest?.health;
+    // A site that serves its own cluster.json may list only the traces.
+    const leads = (m: Member) =>
+      health ? m.name === String(health.leader) : m.status?.role === "leader";
+    return this.members.find((m) => !m.down && leads(m));
+  }
+
+  private onReport(): void {
+    for (const listing of this.reports.latest?.nodes ?? [])
+      this.members.find((m) => m.name === listing.name)?.update(listing);
+    // The diagram is expensive to draw, and most reports repeat the one before.
+    const report = JSON.stringify([this.reports.stale, this.reports.latest]);
+    const skips = this.store.state.picture === "diagram" && report === this.lastReport;
+    if (this.store.run === this.run && !skips) this.store.changed();
+    this.lastReport = report;
   }
 
   /** Connects to the nodes. If the core fails to load, the cluster is not shown. */
   async join(nodes: Listing[]): Promise<void> {
+    void this.reports.refresh();
+    window.addEventListener("hashchange", ({ newURL }) => {
+      if (newURL.endsWith("#cluster")) this.showDetails(false);
+    });
     try {
       await this.feed.begin(
         nodes.map((node) => node.name),
@@ -88,6 +128,7 @@ export class Cluster {
       const member: Member = new Member(listing, {
         onLines: (lines) => {
           this.received.push(lines);
+          if (webSocketURL(listing.trace).host === location.host) this.reports.heard();
           this.heardFrom(member);
         },
         onDown: () => this.heardFrom(member),
@@ -109,7 +150,9 @@ export class Cluster {
    * requests need not be forwarded.
    */
   private keyServer(): URL | undefined {
-    const member = [this.leader, ...this.members].find((m) => m?.listing.kv && !m.down);
+    const member = [this.leader, ...this.members].find(
+      (m) => m?.listing.kv && m.action !== "Restart" && !m.listing.frozen,
+    );
     return member && webSocketURL(member.listing.kv!);
   }
 

@@ -1,6 +1,6 @@
 // One node of the live cluster: its entry in cluster.json, and the connection to its trace.
 
-import { type Listing, listedNodes, type Status } from "../state/served-by";
+import type { Listing, Status } from "../state/served-by";
 
 const RETRY_MS = [500, 1000, 2000, 5000];
 
@@ -19,15 +19,12 @@ export class Member {
   down = false;
   /** When the node went down, by `performance.now()`. */
   downSince = -Infinity;
-  /** Whether the server no longer lists the node, which means that `synod play` has exited. */
-  orphaned = false;
   /** When the node's role last changed, by `performance.now()`. */
   roleSince = -Infinity;
   private statusLine = "";
   private socket: WebSocket | undefined;
   private failures = 0;
   private retry: ReturnType<typeof setTimeout> | undefined;
-  private switching = false;
 
   constructor(
     public listing: Listing,
@@ -40,27 +37,19 @@ export class Member {
     return this.listing.name;
   }
 
-  /** What `toggle` would do, or undefined if the page has no control over the process. */
+  /** What a click would do, or undefined if the page has no control over the process. */
   get action(): "Stop" | "Restart" | undefined {
-    if (!this.listing.control || this.orphaned) return undefined;
+    if (!this.listing.control) return undefined;
     return this.listing.pid ? "Stop" : "Restart";
   }
 
-  /** Kills or restarts the process. Throws the server's reason if that fails. */
-  async toggle(): Promise<void> {
-    if (!this.action || this.switching) return;
-    this.switching = true;
-    try {
-      // Under the page's own referrer policy, some browsers would hide the origin from the server.
-      const answer = await fetch(`${this.listing.control}/${this.action.toLowerCase()}`, {
-        method: "POST",
-        referrerPolicy: "same-origin",
-      });
-      if (!answer.ok) throw new Error((await answer.text()).trim());
-    } finally {
-      await this.reconnect();
-      this.switching = false;
-    }
+  /** Takes the node's entry from a newer report, and connects at once to a new process. */
+  update(listing: Listing): void {
+    const restarted = listing.pid && listing.pid !== this.listing.pid;
+    this.listing = listing;
+    if (!restarted) return;
+    this.failures = 0;
+    this.connect();
   }
 
   connect(): void {
@@ -83,21 +72,9 @@ export class Member {
     if (!this.down) this.downSince = performance.now();
     [this.socket, this.down] = [undefined, true];
     this.events.onDown();
-    // Do not back off under `synod play`: polling is cheap, and another tab may restart the node.
-    const backsOff = !this.listing.control || this.orphaned;
-    const delay = RETRY_MS[backsOff ? Math.min(this.failures++, RETRY_MS.length - 1) : 0];
+    const delay = RETRY_MS[Math.min(this.failures++, RETRY_MS.length - 1)];
     clearTimeout(this.retry);
-    this.retry = setTimeout(() => void this.reconnect(), delay);
-  }
-
-  private async reconnect(): Promise<void> {
-    if (this.listing.control) {
-      const { pid: _, ...stopped } = this.listing;
-      const listing = (await listedNodes()).find((node) => node.name === this.name);
-      [this.listing, this.orphaned] = [listing ?? stopped, !listing];
-      this.events.onChange();
-    }
-    this.connect();
+    this.retry = setTimeout(() => this.connect(), delay);
   }
 
   /**

@@ -1,33 +1,22 @@
-// The panel beside the live cluster: the key form, the nodes, and the latest events.
+// The panel beside the live cluster's history: the traced nodes, and the latest events.
 
-import { html, nothing, type TemplateResult } from "lit-html";
+import { html, type TemplateResult } from "lit-html";
 import { time } from "../model/narration";
-import type { Cluster, ClusterApp } from "./cluster";
+import type { ClusterApp } from "./cluster";
 import type { Member } from "./member";
+import { roster } from "./roster";
 
 const LISTED_EVENTS = 200;
 
 export function clusterPanel(app: ClusterApp): TemplateResult {
-  const { cluster } = app;
-  const keys = cluster.keys?.view(cluster.controlled) ?? nothing;
-  return html`${keys} ${nodes(app)} ${terminal(cluster)} ${events(app)}`;
-}
-
-/** Stops or restarts a node's process, and reports a failure. */
-export function toggleProcess(app: ClusterApp, member: Member): void {
-  const failure = `Could not ${member.action?.toLowerCase()} node ${member.name}`;
-  member
-    .toggle()
-    .catch((error: Error) => app.session.toast(`${failure}: ${error.message}`, 10_000));
+  return html`${nodes(app)} ${events(app)}`;
 }
 
 function nodes(app: ClusterApp): TemplateResult {
-  const { members, controlled } = app.cluster;
-  const columns = controlled
-    ? ["node", "role", "process"]
-    : ["node", "role", "ballot", "chosen", "applied"];
+  const { members } = app.cluster;
+  const columns = ["node", "role", "ballot", "chosen", "applied"];
   return html`<section>
-    <h2>Nodes</h2>
+    <h2>Traced nodes</h2>
     <div class="scroll" tabindex="0" role="region" aria-label="Nodes">
       <table class="cluster">
         <thead>
@@ -40,34 +29,17 @@ function nodes(app: ClusterApp): TemplateResult {
 }
 
 function row(app: ClusterApp, member: Member): TemplateResult {
-  const { controlled } = app.cluster;
-  const { name, down, action, listing } = member;
-  const status = down ? undefined : member.status;
+  const { latest, stale } = app.cluster.reports;
+  const { name } = member;
+  // The last status of a frozen node still claims its old role.
+  const reported = latest?.health && roster(latest).find((node) => node.name === name)?.role;
+  const silent = stale || member.down || reported === "stopped" || reported === "paused";
+  const status = silent ? { role: "unreachable" } : member.status;
   const cell = (value: unknown) => html`<td .textContent=${String(value ?? "") || "–"}></td>`;
-  const absent = controlled ? (listing.pid ? "starting" : "stopped") : "unreachable";
-  const button = html`<button class="act" aria-label="${action} node ${name}"
-    .textContent=${action} @click=${() => toggleProcess(app, member)}></button>`;
-  return html`<tr class=${down ? "quiet" : ""}>
+  return html`<tr class=${silent ? "quiet" : ""}>
     <th scope="row">${name}</th>
-    ${cell(down ? absent : status?.role)}
-    ${
-      controlled
-        ? html`<td class="process">
-            <span .textContent=${listing.pid ?? "–"}></span>${action ? button : nothing}
-          </td>`
-        : [status?.ballot, status?.chosen, status?.applied].map(cell)
-    }
+    ${[status?.role, status?.ballot, status?.chosen, status?.applied].map(cell)}
   </tr>`;
-}
-
-function terminal({ members }: Cluster): TemplateResult | typeof nothing {
-  const client = members.find((m) => m.listing.pid)?.listing.client;
-  if (!client) return nothing;
-  return html`<section>
-    <h2>From a terminal</h2>
-    <p class="quiet">Any etcd client works, and its writes appear here too.</p>
-    <code class="shell" .textContent=${`synod put colour red --endpoint ${client}`}></code>
-  </section>`;
 }
 
 function events(app: ClusterApp): TemplateResult {
@@ -82,7 +54,7 @@ function events(app: ClusterApp): TemplateResult {
     store.changed();
   };
   return html`<section>
-    <details class="latest" ?open=${!cluster.controlled}>
+    <details class="latest" open>
       <summary><h2>Latest events</h2></summary>
       <div class="actions">
         <label class="picker">

@@ -3,7 +3,8 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { time } from "../model/narration";
 import { icon } from "../ui/icons";
-import type { Cluster, ClusterApp } from "./cluster";
+import type { ClusterApp } from "./cluster";
+import { summary } from "./sentence";
 
 export function traceHeader(app: ClusterApp): TemplateResult {
   const { source, describe, broken } = app.run.state;
@@ -19,16 +20,14 @@ export function traceHeader(app: ClusterApp): TemplateResult {
 
 function cluster(app: ClusterApp): TemplateResult {
   const { moved, trace, describe } = app.run.state;
-  const { controlled, members } = app.cluster;
   const part = describe?.part ?? 1;
-  const processes = members.length === 1 ? "1 real process" : `${members.length} real processes`;
-  const title = controlled ? `${processes}, one log. Try to break it.` : "Your cluster";
-  const about = controlled ? "The nodes run on your machine." : summary(app.cluster);
+  const about = summary(app.cluster);
   const slowed = app.picture === "cluster" ? "Messages are shown in slow motion." : "";
   const sampled = part > 1 ? `The cluster is busy, so 1 in ${part} commands is drawn.` : "";
-  return html`<h1 .textContent=${title}></h1>
+  return html`<h1>Your cluster</h1>
     <p class="about" .textContent=${`${about} ${sampled || slowed}`}></p>
     <div class="actions live">
+      <button class="act" @click=${() => app.cluster.showDetails(false)}>Overview</button>
       <button class="act ${moved ? "paused" : ""}" @click=${() => app.player.toggle()}>
         ${icon(moved ? "play" : "pause")} ${moved ? "Back to now" : "Pause"}
       </button>
@@ -36,13 +35,6 @@ function cluster(app: ClusterApp): TemplateResult {
         Save the last minute
       </button>
     </div>`;
-}
-
-function summary({ members, leader }: Cluster): string {
-  const up = members.filter((m) => !m.down).length;
-  const reachable = `${up} of ${several(members.length, "node")} can be reached`;
-  const leads = leader ? `node ${leader.name} is the leader` : "no leader is known";
-  return `${reachable}, and ${leads}.`;
 }
 
 function file(app: ClusterApp): TemplateResult {

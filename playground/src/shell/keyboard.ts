@@ -4,6 +4,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import { turn } from "../learn/paths";
+import type { ClusterApp } from "../live/cluster";
 import { move, type Unit } from "../model/navigation";
 import { icon } from "../ui/icons";
 import { closeMenu, openMessageList } from "./menu";
@@ -28,9 +29,11 @@ const list: [string[], string][] = [
   [["?"], "Show this list"],
 ];
 
-export function listenKeys(app: App): void {
+export function listenKeys(app: ClusterApp): void {
   document.addEventListener("keydown", (e) => {
     if (e.defaultPrevented || e.altKey) return;
+    // The overview of a real cluster has no playhead to move, and no scenario to edit.
+    if (app.cluster.showsOverview && e.key !== "Escape") return;
     if (e.ctrlKey || e.metaKey) {
       if (!isTyping(e) && handleUndo(app, e)) e.preventDefault();
       return;

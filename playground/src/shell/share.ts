@@ -35,7 +35,7 @@ export function share(app: App, button: HTMLElement): void {
 
 function sentenceOnScreen(app: App): string {
   // A real cluster is shown in slow motion, with a sentence of its own.
-  const live = document.querySelector("#nodes .says")?.textContent;
+  const live = document.querySelector(".live-picture + .narration .says")?.textContent;
   return live ?? captionAt(app, app.run.state.position);
 }
 

@@ -10,7 +10,7 @@ export interface Status {
   cluster?: string;
 }
 
-/** A node in cluster.json. Only `synod play` sets the last three fields. */
+/** A node in cluster.json. Only `synod play` sets the last four fields. */
 export interface Listing {
   name: string;
   trace: string;
@@ -22,6 +22,7 @@ export interface Listing {
   control?: string;
   /** The id of its process, while that is running. */
   pid?: number;
+  frozen?: boolean;
 }
 
 /** Fetches the list. It is empty on a static site, and if the server does not answer. */

@@ -163,7 +163,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"joins the cluster of the listed nodes (default: this node's address in --peers)")
 	flags.StringVar(&f.peerHTTPAddrs, "http-peers", "",
 		"web page addresses of all nodes, as `1=HOST:PORT,2=...`, so that one page shows the "+
-			"whole cluster")
+			"logs and messages of all")
 	flags.StringVar(&f.playgroundURL, "public-url", "",
 		"`URL` of a playground, to prefix the links that the web page copies (default: the "+
 			"page's own URL)")

@@ -1,0 +1,43 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { Condition, MemberState, Report } from "../../src/live/report";
+import { headline, roster } from "../../src/live/roster";
+import { outcome, steps } from "../../src/live/steps";
+import { formatStored } from "../../src/live/text";
+
+/** The report of node 2, which takes node 9 for the leader. */
+function reportWith(leader: Partial<MemberState>, ...problems: Condition[]): Report {
+  const members = [2, 5, 9].map((node) => ({ node, voter: true, running: true, known: true }));
+  Object.assign(members[2]!, leader);
+  const health = { healthy: false, leader: 9, survives: 0, members, problems, notes: [] };
+  return { nodes: [{ name: "2", trace: "trace" }], observer: 2, health };
+}
+
+test("a silent leader has no crown", () => {
+  assert.equal(roster(reportWith({}))[2]!.role, "leader");
+  assert.equal(roster(reportWith({ running: false }))[2]!.role, "stopped");
+  assert.doesNotMatch(headline(reportWith({ running: false })), /9/);
+});
+
+test("a member that reports nothing is marked as unknown", () => {
+  assert.match(roster(reportWith({ known: false }))[2]!.status, /unknown/);
+});
+
+test("a broken link keeps its direction", () => {
+  const link: Condition = { name: "link_broken", severity: "warning", what: "", from: 9, to: 5 };
+  const cuts = roster(reportWith({}, link)).map((node) => node.cut);
+  assert.deepEqual(cuts, [[], [], [1]]);
+});
+
+test("missing writes are never said to be there", () => {
+  const result = { pause: 21, pause_before: 4, recovery: 1, missing: 2 };
+  assert.match(outcome(steps[0]!, 1204, result), /2 of 1,204 confirmed writes could not/);
+});
+
+test("stored bytes are shown as text, and escaped if they are none", () => {
+  const shown = (text: string, limit = 99) => formatStored(new TextEncoder().encode(text), limit);
+  assert.equal(shown("grün\n"), "grün\n");
+  assert.equal(shown("üü", 3), "ü…");
+  assert.equal(shown("a\0\u202e"), "a\\x00\\xe2\\x80\\xae");
+  assert.equal(formatStored(new Uint8Array([107, 0xc3]), 99), "k\\xc3");
+});
