@@ -21,7 +21,8 @@ func (g *Group) Backup(ctx context.Context, w io.Writer) error {
 
 // Restore creates c.Dir as the data directory of a new group, from a backup that may be compressed
 // with gzip. Call it for one node only, and then Open that node, which is the only voter. Start the
-// other nodes with empty directories, and add them with [Group.Add].
+// other nodes with empty directories, with Join and all nodes in Peers, and add them with
+// [Group.Add].
 //
 // Each call creates a separate group, whose nodes refuse those of any other. Its slots continue
 // 1,000,000,000 above those of the backup, so that fencing tokens keep rising unless the old group

@@ -120,6 +120,9 @@ func TestRestoreOnEveryNodeStopsAllUntilOneIsKept(t *testing.T) {
 	c.awaitRivalReport(stoppedByRival, 1, 2, 3)
 	for n := 1; n <= clusterSize; n++ {
 		c.requireServes(n, false)
+	}
+	requireExit(t, 1, "backup", "--dir", t.TempDir(), "--endpoint", c.clientEndpoints())
+	for n := 1; n <= clusterSize; n++ {
 		c.kill(n)
 	}
 	c.start(2)
@@ -155,15 +158,29 @@ func TestWipedFounderStopsKeepsItsWritesAndRejoins(t *testing.T) {
 	require.NoError(t, c.stop(3))
 	c.start(1, c.listOnly(1))
 	put(t, c.client(1), "stray", "v") // it has not heard of the others yet
+	backups := t.TempDir()
+	scheduled := []string{"backup", "--dir", backups, "--keep", "1"}
+	c.runAt(1, 0, scheduled...)
 	c.start(2)
 	c.start(3)
 	c.awaitRivalReport(stoppedByRival, 1)
 	c.awaitRivalReport(metRival, 2, 3)
+	all := "--endpoint=" + c.clientEndpoints()
+	require.Contains(t, requireExit(t, 1, "member", "keep", "1", all), "another cluster")
 	c.requireServes(1, false)
 	c.requireServes(2, true)
+	for range 2 {
+		require.Contains(t, requireExit(t, 0, append(scheduled, all)...),
+			"skipping "+c.addrs[0].client)
+	}
+	files, err := os.ReadDir(backups)
+	require.NoError(t, err)
+	require.Len(t, files, 2, "each cluster keeps one backup")
+	require.Contains(t, requireExit(t, 1, append(scheduled, all, "--allow-stale")...),
+		"different clusters")
 	for n := 1; n <= 2; n++ {
 		advice := c.runAt(n, 1, "status")
-		for _, step := range []string{"--allow-stale", "--join", "member replace"} {
+		for _, step := range []string{"--allow-stale --endpoint", "--join", "member replace"} {
 			require.Contains(t, advice, step)
 		}
 	}
@@ -223,8 +240,24 @@ func TestSeveralFoundersOnlyReportARival(t *testing.T) {
 	c.awaitRivalReport(metRival, 1, 2)
 	c.awaitRivalReport(stoppedByRival, 3) // only from the refusals of its own dials
 	c.requireServes(1, true)
+	require.Contains(t, c.runAt(3, 0, "member", "keep", "3"), "still saw a rival")
+	c.requireServes(3, true)
 	c.rejoinRival(3, 1, "add")
 	c.requireOneCluster("k")
+}
+
+func TestFoundersJoinARestoreOnAnAddedNode(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	require.Contains(t, c.restoreSnapshotOn(3), "with --join and all nodes in --peers")
+	for n := 1; n <= clusterSize; n++ {
+		c.start(n, "--join") // an added node has this among its usual flags
+	}
+	requireExit(t, 0, "member", "keep", "3", "--endpoint", c.clientEndpoints())
+	c.member(3, "add", "1", "--wait", "50s")
+	c.member(3, "add", "2", "--wait", "50s")
+	c.requireOneCluster("a")
 }
 
 func TestRivalOfRelease05IsNoticedButAnUpgradeStopsNothing(t *testing.T) {

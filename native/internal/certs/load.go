@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -24,7 +25,14 @@ type loader struct {
 	mu        sync.Mutex // also guards the changing fields of the Keepers
 	files     fileSet
 	loadedAt  time.Time
-	loadError string // why some of the files are unusable; "" if all are in use
+	loadError atomic.Value // the result of Refusal
+}
+
+// Refusal says why some of the files are unusable, or returns "" if all are in use. It never waits
+// for a file to be read.
+func (l *loader) Refusal() string {
+	why, _ := l.loadError.Load().(string)
+	return why
 }
 
 // fileSet holds the result of reading each file, by name.
@@ -58,22 +66,22 @@ func (l *loader) refresh() {
 	files := l.readFiles()
 	// Try refused files again from time to time, because a certificate may have become valid.
 	if maps.EqualFunc(files, l.files, fileContents.equal) &&
-		(l.loadError == "" || time.Since(l.loadedAt) < pollInterval) {
+		(l.Refusal() == "" || time.Since(l.loadedAt) < pollInterval) {
 		return
 	}
 	if err := l.load(files); err != nil {
-		if why := err.Error(); why != l.loadError {
+		if why := err.Error(); why != l.Refusal() {
 			l.log.Warn("new certificates cannot be used; keeping the previous ones", "why", why)
-			l.loadError = why
+			l.loadError.Store(why)
 		}
 		return
 	}
 	file := l.keepers[0].use.Files.Cert
 	l.log.Info("certificates were replaced", "file", file)
-	if l.loadError != "" {
+	if l.Refusal() != "" {
 		// This is a warning, so that every log that shows the problem also shows its resolution.
 		l.log.Warn("the new certificates are in use", "file", file)
-		l.loadError = ""
+		l.loadError.Store("")
 	}
 }
 

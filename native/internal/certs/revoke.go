@@ -1,6 +1,8 @@
 package certs
 
 import (
+	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/x509"
 	"encoding/pem"
@@ -69,6 +71,66 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	}
 	file := filepath.Join(a.dir, crlFileName)
 	return file, replacePEMFile(file, crlPEMType, der)
+}
+
+// A Successor is the current certificate, in the CA's directory, for the key of another file.
+type Successor struct {
+	Path, Of string
+	IsNode   bool
+}
+
+// Successors returns the current certificates that Revoke would newly revoke, although they are not
+// among the given ones.
+func (a *Authority) Successors(paths []string) (all []Successor, err error) {
+	list, err := a.readCRL()
+	if err != nil {
+		return nil, err
+	}
+	var named []*x509.Certificate
+	for _, path := range paths {
+		chain, err := Read(path)
+		if err != nil {
+			return nil, err
+		}
+		named = append(named, chain[0])
+	}
+	for i, cert := range named {
+		path, current, err := a.currentForKey(cert)
+		if err != nil {
+			return nil, err
+		}
+		if current != nil && !slices.ContainsFunc(named, current.Equal) &&
+			!isListed(list, current.SerialNumber) {
+			all = append(all, Successor{Path: path, Of: paths[i], IsNode: NamesNodes(current)})
+		}
+	}
+	return all, nil
+}
+
+// currentForKey returns the newest certificate in the CA's directory for the key of cert, if any.
+func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *x509.Certificate,
+	err error) {
+	files, err := os.ReadDir(a.dir)
+	for _, file := range files {
+		name := filepath.Join(a.dir, file.Name())
+		if filepath.Ext(name) != certFileSuffix {
+			continue
+		}
+		chain, err := Read(name)
+		if errors.Is(err, os.ErrPermission) { // it may be the one
+			return "", nil, err
+		}
+		if err != nil ||
+			!bytes.Equal(chain[0].RawSubjectPublicKeyInfo, cert.RawSubjectPublicKeyInfo) {
+			continue
+		}
+		// Of two from the same second, the longer name is the copy, as in node-1.old.crt.
+		if newest == nil ||
+			cmp.Or(chain[0].NotBefore.Compare(newest.NotBefore), len(path)-len(name)) > 0 {
+			path, newest = name, chain[0]
+		}
+	}
+	return path, newest, err
 }
 
 // KnowsHistory reports whether the CA's record for the key of a certificate file goes back to the

@@ -103,6 +103,7 @@ func TestOnlyVotersThatAreKnownToWorkCount(t *testing.T) {
 		"a new disk":         {newCluster(3, wiped(3)), 0, "3"},
 		"lost votes":         {newCluster(3, has(2, LostVotes)), 0, "2"},
 		"lost records":       {newCluster(3, says(1, LostRecords.New().About(2))), 0, "2"},
+		"a damaged file":     {newCluster(5, has(2, FileDamaged)), 1, "1345"},
 		"just started":       {newCluster(3, has(2, Starting)), 0, "2"},
 		"a later release":    {newCluster(3, has(2, "new_name")), 0, "2"},
 		"a full store":       {newCluster(3, has(2, AlarmNoSpace)), 1, "123"},
@@ -114,6 +115,7 @@ func TestOnlyVotersThatAreKnownToWorkCount(t *testing.T) {
 		"a witness":          {newCluster(3, witness3), 1, "123"},
 		"a witness down":     {newCluster(3, witness3, down(3)), 0, "3"},
 		"a witness cut off":  {newCluster(3, witness3, cut(2, 3)), 0, "23"},
+		"a failed write":     {newCluster(3, has(2, FileDamaged), has(2, DiskUnwritable)), 0, "2"},
 		"writes on one disk": {newCluster(3, witness3, has(1, SingleCopy)), 0, "2"},
 	} {
 		stoppable := ""

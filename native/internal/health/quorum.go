@@ -15,16 +15,19 @@ import (
 var ErrNoSpareVoter = errors.New("a quorum needs every voter; add a node first, or accept an " +
 	"outage")
 
-// CanStop returns nil if the cluster can elect a leader and commit writes without the given node.
-// Otherwise it says why that is not certain.
+// CanStop returns nil if the cluster can elect a leader and commit writes without the given node,
+// and the node loses nothing by stopping. Otherwise it says why that is not certain.
 func (c *Cluster) CanStop(id paxos.NodeID) error {
 	if err := c.checkSettled(); err != nil {
 		return err
 	}
 	others := c.nodes(func(m *Member) bool { return m.Node != id })
-	switch {
+	switch own := c.member(id).report().Conditions; {
 	case c.member(id).Node == 0: // the caller may have mistyped it, or asked another cluster
 		return fmt.Errorf("node %d is not a member of this cluster", id)
+	case own.Has(FileDamaged) && !own.Has(DiskUnwritable): // a failed write needs the restart
+		return fmt.Errorf("node %d has the condition %s, and a stop would lose the intact copy in "+
+			"its memory", id, FileDamaged)
 	case c.hasQuorum(c.dependable() & others):
 		return nil
 	case others.Len() < c.Quorum:

@@ -58,7 +58,9 @@ const (
 	// Without --join, a node that once founded its cluster alone would found another.
 	rejoin = "move its directory away, start it with --join and with all nodes in --peers, and " +
 		"run `synod member replace NODE`"
-	changeSides = "save its writes with `synod backup FILE --allow-stale`, stop it, move its " +
+	// The usual list of endpoints would name nodes of both clusters.
+	saveWrites  = "save its writes with `synod backup FILE --allow-stale --endpoint ITS_ADDRESS`"
+	changeSides = saveWrites + ", stop it, move its " +
 		"directory away, and start it with --join and with all nodes in --peers. Then give it a " +
 		"vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
@@ -183,7 +185,7 @@ var (
 	WrongCluster = define(Kind{Name: "wrong_cluster", Severity: Critical, Scope: OfAssessment,
 		Fails: Votes | Dependable,
 		What:  "the node at its address belongs to another cluster",
-		Do:    "back up any data that you need from it, stop it, " + rejoin,
+		Do:    saveWrites + ", stop it, " + rejoin,
 		WithoutLeader: "unless you restored it on purpose, restart it with its old directory, " +
 			"if that still exists"})
 	Rival = define(Kind{Name: "rival", Severity: Warning, Scope: OfCluster, Fails: Untroubled,
@@ -292,8 +294,9 @@ var (
 	StatesDiffer = define(Kind{Name: "states_differ", Severity: Critical,
 		Fails: Untroubled | Dependable,
 		What:  "the states of some nodes differ, and no majority shows which is right",
-		Do: "start any voter that is down. If all are up, correct the cause, run `synod backup` " +
-			"against the node whose data you trust, and restore that backup as a new cluster"})
+		Do: "start any voter that is down. If all are up, correct the cause, choose the node " +
+			"whose data you trust, run `synod backup FILE --endpoint ITS_ADDRESS`, and restore " +
+			"that backup as a new cluster"})
 	AlarmCorrupt = define(Kind{Name: "alarm_corrupt", Severity: Critical, Scope: OfCluster,
 		Fails: NoAlarm | Intact,
 		What:  "alarm CORRUPT: writes are refused",
@@ -336,6 +339,10 @@ var (
 		Fails: Healthz | Dependable,
 		What:  "a certificate in this node's chain has expired, so new connections fail",
 		Do:    renew})
+	CertificateRefused = define(Kind{Name: "certificate_refused", Severity: Warning,
+		What: "this node has refused a changed TLS file, and still uses the previous contents",
+		Do: "correct the file or put the previous one back; a restart uses the files as they " +
+			"are and may fail, so restart only if the change was intended"})
 	ClocksDiffer = define(Kind{Name: "clocks_differ", Severity: Warning, Scope: OfPeer,
 		What: "the clocks of two nodes differ enough to end logins early",
 		Do:   "synchronize the clocks, for example with NTP"})
@@ -354,7 +361,7 @@ var (
 	OlderTrouble = define(Kind{Name: "older_trouble", Severity: Warning, Scope: OfAssessment,
 		Fails: Dependable,
 		What:  "a node of release 0.5 or earlier reports a problem",
-		Do:    "if you start a node with an empty directory, add --join"})
+		Do:    "if you start a node with an empty directory, add --join and all nodes in --peers"})
 	VersionsDiffer = define(Kind{Name: "versions_differ", Severity: Note, Scope: OfAssessment,
 		What: "the nodes run different versions",
 		Do:   "finish the upgrade"})

@@ -42,7 +42,8 @@ endpoints are addresses from Config.Peers. 'synod disk verify FILE' checks a sav
 The command tries each endpoint in turn. The backup includes every write that was acknowledged
 before the command started, so a node without a leader is skipped. If no node can confirm that it
 is up to date, --allow-stale saves the data of one that cannot. For a key-value store, it chooses
-the node with the highest revision. Endpoints that report different clusters are refused.
+the node with the highest revision. Endpoints that report different clusters are refused, but
+without --allow-stale, a node that a rival cluster has stopped is skipped.
 
 FILE must not exist. It appears only once the whole backup has been verified and is durable. If
 FILE is -, the backup goes to standard output; discard it if the command fails. FILE overrides any
@@ -178,7 +179,7 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	if _, err := f.connection.findNode(ctx, dialTimeout, backupCallTimeout); err != nil {
 		return nil, err
 	}
-	if err := f.compareClusters(ctx); err != nil {
+	if err := f.compareClusters(ctx, log); err != nil {
 		return nil, err
 	}
 	var stores []*backupInfo // the nodes that may still provide a stale backup

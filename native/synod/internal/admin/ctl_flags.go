@@ -105,10 +105,11 @@ func (f *ctlFlags) applyEtcdctlVariables(flags *pflag.FlagSet) (err error) {
 	names := []string{"endpoints", "cacert", "cert", "key", "user", "password"}
 	f.global.VisitAll(func(flag *pflag.Flag) { names = append(names, flag.Name) })
 	hasCluster := f.connection.endpoints.isSet
+	hasPassword := strings.Contains(f.connection.user, ":")
 	for _, name := range names {
 		variable := etcdflags.FlagToEnv("ETCDCTL", name)
 		value := os.Getenv(variable)
-		if value == "" || flags.Changed(name) ||
+		if value == "" || flags.Changed(name) || hasPassword && name == "password" ||
 			hasCluster && (name == "endpoints" || name == "discovery-srv") {
 			continue
 		}

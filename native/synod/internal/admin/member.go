@@ -43,8 +43,8 @@ func MemberCommand() *cobra.Command {
 		Long: `List and change the members of a running cluster.
 
 To add a node, start it with 'synod serve --join'. It copies the data from the other nodes, and
-'add' makes it a voter once it has caught up. If a node has lost its disk, start it with the same
-flags as before. It also copies the data, and 'replace' transfers the vote of the lost disk to
+'add' makes it a voter once it has caught up. If a node has lost its disk, start it with --join and
+all nodes in --peers. It also copies the data, and 'replace' transfers the vote of the lost disk to
 the new one. 'remove' takes a node out of the cluster. You can then shut the node down; it serves
 no clients until it is added again.
 
@@ -62,6 +62,7 @@ You can send the request to any node, which forwards it to the leader.
 The exception is 'keep', which must reach the node that it names. The only voter of a new or
 restored cluster stops serving when it meets another cluster of the same name. 'keep' ends or
 prevents that stop for good. Stop the other cluster's nodes first, or both will accept writes.
+The command refuses if another address in --endpoint answers for a different cluster.
 
 The exit code is 0 if the change was made, 1 if it was rejected or its outcome is unknown, and 2
 if a flag is invalid.`,
@@ -189,7 +190,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	r *adminapi.MemberRequest) (err error) {
 	if r.Op == adminapi.Keep {
-		err = f.chooseEndpointOf(ctx, r.Node)
+		err = f.chooseEndpointToKeep(ctx, log, r.Node)
 	} else {
 		err = f.chooseEndpoint(ctx)
 	}

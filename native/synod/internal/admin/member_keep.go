@@ -3,19 +3,21 @@ package admin
 import (
 	"context"
 	"fmt"
+	"io"
 	"strings"
 	"sync"
 
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
+	"github.com/synodlab/synod/native/internal/health"
 )
 
-// chooseEndpointOf selects the endpoint of one particular node, whether or not it serves clients.
+// chooseEndpointToKeep selects the endpoint of the given node, whether or not it serves clients.
 // Rival clusters can have nodes with the same number, so it refuses to guess between two.
-func (f *memberFlags) chooseEndpointOf(ctx context.Context, node uint8) error {
+func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, node uint8) error {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	list := f.connection.endpoints.list
-	findings, matches := make([]string, len(list)), make([]bool, len(list))
+	findings, answers := make([]string, len(list)), make([]*adminapi.MemberAnswer, len(list))
 	var calls sync.WaitGroup
 	for i, endpoint := range list {
 		calls.Go(func() {
@@ -27,20 +29,42 @@ func (f *memberFlags) chooseEndpointOf(ctx context.Context, node uint8) error {
 				findings[i] = endpoint + " runs an older version"
 			default:
 				findings[i] = fmt.Sprintf("%s is node %d", endpoint, a.Self.Node)
-				matches[i] = a.Self.Node == node
+				answers[i] = a
 			}
 		})
 	}
 	calls.Wait()
 	found := 0
-	for i := range list {
-		if matches[i] {
-			f.endpoint, found = list[i], found+1
+	var kept *adminapi.MemberAnswer
+	for i, a := range answers {
+		if a != nil && a.Self.Node == node {
+			f.endpoint, kept, found = list[i], a, found+1
 		}
 	}
 	if found != 1 {
 		return fmt.Errorf("exactly one address in --endpoint must answer as node %d:\n%s", node,
 			strings.Join(findings, "\n"))
 	}
+	var others []string
+	for i, a := range answers {
+		// A node at era 0 is in no cluster yet.
+		if a != nil && a != kept && min(a.Era, kept.Era) > 0 && !sameCluster(kept, a) {
+			others = append(others, findings[i])
+		}
+	}
+	if len(others) > 0 {
+		return fmt.Errorf("nodes of another cluster are still running, so clients could write to "+
+			"both:\n%s\nstop them first; to keep node %d regardless, pass only --endpoint %s",
+			strings.Join(others, "\n"), node, f.endpoint)
+	}
+	if reportsCondition(kept, health.Rival) {
+		fmt.Fprintf(log, "synod: warning: node %d still saw a rival a moment ago; unless you have "+
+			"stopped the other cluster's nodes, both clusters may accept writes\n", node)
+	}
 	return nil
+}
+
+// reportsCondition reports whether the node that gave an answer has a condition.
+func reportsCondition(a *adminapi.MemberAnswer, name health.Name) bool {
+	return a.Self != nil && a.Self.Health != nil && a.Self.Health.Conditions.Has(name)
 }

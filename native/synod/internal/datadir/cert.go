@@ -268,9 +268,23 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 	if err != nil {
 		return err
 	}
+	successors, err := a.Successors(args)
+	for _, s := range successors {
+		if s.IsNode { // tidying up after a renewal must not stop the cluster
+			err = errors.Join(err, fmt.Errorf("%s has the same key as the node's current "+
+				"certificate, %s; naming that file revokes the key, and locks the node out",
+				s.Of, s.Path))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w\nnothing was revoked", err)
+	}
 	list, err := a.Revoke(args)
 	if err != nil {
 		return err
+	}
+	for _, s := range successors {
+		fmt.Fprintf(out, "%s is revoked too, because it has the same key as %s.\n", s.Path, s.Of)
 	}
 	for _, path := range args {
 		if !a.KnowsHistory(path) {

@@ -290,7 +290,7 @@ func repairAdvice(d *directoryReport) string {
 	}
 	return fmt.Sprintf(`%s
 If a majority of the other nodes is up, move the directory away, start the node with an empty
-one, and run: synod member replace %s
+one, with --join and all nodes in --peers, and run: synod member replace %s
 Otherwise restore a backup, or see what is left: synod restore --survivor %s --data-dir NEW`,
 		text, number, d.Path)
 }

@@ -97,7 +97,8 @@ func (f *restoreFlags) createRSMDataDir(c *cobra.Command, held string,
 	fmt.Fprintf(c.OutOrStdout(), `%s holds %s.
 
 Start your program there as node %d of cluster %q. Then start the other nodes with empty
-data directories (do not restore them), and make each a voter:
+data directories (do not restore them), with Config.Join and all nodes in Config.Peers.
+Make each a voter:
 
     synod member add NODE --endpoint HOST:PORT --wait 10m
 `, f.dir, held, f.nodeID, f.clusterName)

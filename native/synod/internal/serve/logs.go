@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/logsink"
 )
@@ -24,6 +26,10 @@ type serverLogs struct {
 
 // openLogs sets p.logs and p.log.
 func (f *serveFlags) openLogs(p *serverConfig, standardError io.Writer) (err error) {
+	if f.auditLog == "-" {
+		return errors.New("--audit-log -: must name a file; for standard output, use " +
+			"/dev/stdout, except on Windows or with systemd's journal")
+	}
 	p.logs = &serverLogs{auditPath: f.auditLog}
 	if p.log, err = f.newLogger(&p.logs.standardError); err != nil {
 		return err
@@ -39,9 +45,16 @@ func warnOfLoss(log *slog.Logger, name string) func(uint64, error) {
 }
 
 // openAuditLog opens the audit log, if there is one.
-func (l *serverLogs) openAuditLog(log *slog.Logger) error {
+func (l *serverLogs) openAuditLog(log *slog.Logger, dataDir string) error {
 	if l.auditPath == "" {
 		return nil
+	}
+	// At the first start, the node has not created its directory yet. Any other missing directory
+	// may be a disk that is not mounted.
+	if samePath(filepath.Dir(l.auditPath), dataDir) {
+		if _, err := disk.ReadWrite(dataDir); err != nil {
+			return fmt.Errorf("--data-dir: %w", err)
+		}
 	}
 	file, err := logsink.OpenFile(l.auditPath)
 	if err != nil {
@@ -50,6 +63,12 @@ func (l *serverLogs) openAuditLog(log *slog.Logger) error {
 	file.CheckSpace = l.checkSpace
 	l.audit = logsink.Queue{Out: file, Batched: true, OnLoss: warnOfLoss(log, "audit")}
 	return nil
+}
+
+func samePath(a, b string) bool {
+	a, errA := filepath.Abs(a)
+	b, errB := filepath.Abs(b)
+	return errA == nil && errB == nil && a == b
 }
 
 // auditWriter returns the audit log, or nil.

@@ -251,7 +251,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 		return cli.BadInput(err)
 	}
 	defer plan.logs.flush()
-	if err := plan.logs.openAuditLog(plan.log); err != nil {
+	if err := plan.logs.openAuditLog(plan.log, plan.node.Dir); err != nil {
 		return cli.Failed(err)
 	}
 	tuneGC(ctx) // before the store is loaded
