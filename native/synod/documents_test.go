@@ -165,7 +165,7 @@ var messageTable = regexp.MustCompile(`(?m)^\| Message \| What to do \|\n[-|]+\n
 func TestMessagesQuotedInTheManualExistInTheSource(t *testing.T) {
 	var source strings.Builder
 	for _, dir := range []string{"../node", "../web", "../disk", "../wire", "../internal/certs",
-		"../internal/engine/*", "internal/serve"} {
+		"../internal/engine/*", "../internal/health", "internal/serve"} {
 		names, err := filepath.Glob(dir + "/*.go")
 		require.NoError(t, err)
 		for _, name := range names {
@@ -173,7 +173,7 @@ func TestMessagesQuotedInTheManualExistInTheSource(t *testing.T) {
 		}
 	}
 	joined := regexp.MustCompile(`" ?\+\s*"`).ReplaceAllString(source.String(), "")
-	placeholder := regexp.MustCompile(`…|\bN\b|[0-9]`)
+	placeholder := regexp.MustCompile(`…|\b[ABN]\b|[0-9]`)
 	quoted := 0
 	for _, name := range markdownFiles(t) {
 		for _, table := range messageTable.FindAllStringSubmatch(readDocument(t, name), -1) {
