@@ -63,7 +63,7 @@ func (c *brokenCluster) followRemedies(problems health.Set) {
 	case undo != nil:
 		c.undo = nil
 		undo()
-	case strings.Contains(advice, "`synod restore --survivor DIR`"):
+	case strings.Contains(advice, "`synod restore --survivor DIR --data-dir NEW_DIR`"):
 		require.NotRegexp(c.t, printedCommand, advice)
 		c.rebuildFromNode1()
 		return

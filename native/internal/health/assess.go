@@ -145,6 +145,6 @@ func (c *Cluster) explainNoLeader() Condition {
 	}
 	return found.Advising("a leader needs %d of the %d voting disks, so bring back %s with the "+
 		"data that voted last. Only if too many of those disks are lost for good, stop all nodes, "+
-		"and run `synod restore --survivor DIR` on the directory with the highest revision",
-		c.Quorum, voters.Len(), nodesText(voters&^present))
+		"and run %s on the directory with the highest revision, preferring a voter's in a tie",
+		c.Quorum, voters.Len(), nodesText(voters&^present), rescue)
 }

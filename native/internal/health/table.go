@@ -66,9 +66,10 @@ const (
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
 		"membership cannot change without a leader"
 	renew     = "renew it, for example with `synod cert renew FILE`; the node needs no restart"
+	rescue    = "`synod restore --survivor DIR --data-dir NEW_DIR`"
 	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
-		"compact REVISION`; if that is not enough, raise --quota-backend-bytes on all nodes, or " +
-		"delete keys in small steps and compact after each"
+		"compact REVISION`, using the revision in `synod status`; if that is not enough, raise " +
+		"--quota-backend-bytes on all nodes, or delete keys in small steps and compact after each"
 )
 
 // Starting and catching up.
@@ -129,8 +130,8 @@ var (
 			"leader"})
 	LinkBroken = define(Kind{Name: "link_broken", Severity: Warning, Scope: OfPeer,
 		What: "the messages of one running node do not reach another",
-		Do: "check the network, the firewall and the receiver's peer address; a restart would " +
-			"not help"})
+		Do: "check the network and the firewall, and that the receiver's --peer-listen matches " +
+			"its address in `synod member list`"})
 	PeerRefused = define(Kind{Name: "peer_refused", Severity: Warning, Scope: OfPeer,
 		Fails: Untroubled,
 		What:  "a connection between two nodes is refused",
@@ -255,14 +256,13 @@ var (
 			"from its peers",
 		Do: "start all nodes. If this persists although a majority of the other nodes is up, " +
 			rejoin +
-			". If no peer has the data, stop the cluster and run `synod restore --survivor DIR`"})
+			". If no peer has the data, stop the cluster and run " + rescue})
 	LostVotes = define(Kind{Name: "lost_votes", Severity: Critical,
 		Fails: Untroubled | Dependable,
 		What: "a file is damaged, and this node has lost recent votes, which its peers will make " +
 			"up for",
 		Do: "start all nodes. If this persists although all are up, no node has those votes: " +
-			"stop the cluster, and run `synod restore --survivor DIR` on the directory with the " +
-			"most data"})
+			"stop the cluster, and run " + rescue + " on the directory with the most data"})
 	LostRecords = define(Kind{Name: "lost_records", Severity: Critical, Scope: OfPeer,
 		Fails: Untroubled | Dependable,
 		What:  "a peer has lost log records (old copy or bad disk), so it is refused",
@@ -273,7 +273,7 @@ var (
 		Fails: Untroubled,
 		What:  "most voters have lost records that this node has",
 		Do: "stop all nodes before you empty any data directory, and rebuild the cluster from " +
-			"this one (for the key-value store, with `synod restore --survivor DIR`)"})
+			"this one (for the key-value store, with " + rescue + ")"})
 	Contradiction = define(Kind{Name: "contradiction", Severity: Critical, Fails: Untroubled,
 		What: "a leader proposed two different values for one slot at the same ballot: its disk " +
 			"has lost durable data, perhaps because an old copy of the data directory was " +

@@ -2,6 +2,7 @@ package peer
 
 import (
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"time"
 
@@ -169,7 +170,14 @@ func (k *Rivals) Nodes() (set paxos.NodeSet) {
 // Conditions reports any stop, and each rival. connections is the state of this node's dials.
 func (k *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
 	if k.Stopped() {
-		set.Add(k.stopCondition())
+		// A report of the stop hides those of the rivals, so it must name them all.
+		stop, first := k.stopCondition(), k.probation.StoppedBy
+		for id, contact := range k.met {
+			if contact.cluster != "" && (first == nil || int(first.Node) != id) {
+				stop.What += fmt.Sprintf("; rival node %d has cluster ID %s", id, contact.cluster)
+			}
+		}
+		set.Add(stop)
 	}
 	for id, contact := range k.met {
 		if contact.cluster == "" {

@@ -202,6 +202,9 @@ func (s *clusterStatus) print(out io.Writer) {
 	} else if s.Leader != 0 {
 		fmt.Fprintf(out, "the cluster survives %d more failures\n", s.Survives)
 	}
+	if _, voters := s.countVoters(); voters == 2 && s.Healthy {
+		fmt.Fprintln(out, "to survive one, add a third voter or a witness with `synod member add`")
+	}
 	fmt.Fprintln(out)
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "node\trole\tup\tbehind\trevision\tstore\tquota\tversion\tclients")
