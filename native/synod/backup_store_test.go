@@ -135,6 +135,8 @@ func TestShippedBackupSettingsWork(t *testing.T) {
 		c.start(n, c.tlsFlags("node-"+strconv.Itoa(n))...)
 	}
 	put(t, c.client(), "greeting", "hello")
+	testenv.WriteFile(t, filepath.Join(c.dir, "synod.yaml"), // as in a folder from `synod init`
+		[]byte("cacert: ca.crt\ncert: node-1.crt\nkey: node-1.key\nendpoint: "+c.clientEndpoints()))
 	var saved string
 	for file, setting := range map[string]string{
 		"../../.ci/package/synod-backup.default": `(?m)^#?(SYNOD_\w+)=(.+)$`,
