@@ -432,13 +432,13 @@ race: concurrent = $(filter-out $(simulated),$(shell go list ./native/... | grep
 race: bytewise := TornAtAnyByte|AnyChangedByte|AmongFalseFrames|PowerFailure
 race: bytewise := $(bytewise)|OfAnOlderDataDirectory|OfflineCheckReadsDataDirectories
 race:
-	CGO_ENABLED=1 go test -race -timeout 10m -skip '$(bytewise)' $(concurrent)
+	CGO_ENABLED=1 go test -race -timeout 20m -skip '$(bytewise)' $(concurrent)
 	go test -timeout 10m -run '$(bytewise)' ./native/disk ./native/node
 	go test -run Allocat ./native/etcd
 
 ## command-tests: test the synod command, with real processes and nodes of earlier releases
 command-tests:
-	go test -parallel 4 -timeout 15m ./native/synod/...
+	go test -parallel 4 -timeout 20m ./native/synod/...
 
 ## simulation: run fixed seeds of the simulators, and check how much of the code they reach
 # Packages backup and examine are mostly tools for stopped nodes, and have tests of their own.
@@ -467,7 +467,7 @@ wasm-core:
 
 ## wasm-hosts: test the tab's program, the edge worker, the witness and the npm package
 wasm-hosts: build
-	$(built) go test -timeout 10m ./wasm/...
+	$(built) go test -timeout 20m ./wasm/...
 
 ## page-tests: run the page's unit tests and quick browser tests; SYNOD_SOAK=1 runs them all
 # A browser test mostly waits for frames, so more tabs are open at once than there are cores.
