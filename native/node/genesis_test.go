@@ -137,7 +137,7 @@ func TestNodesWithConflictingBootstrapsNeverVoteTogether(t *testing.T) {
 		c.start(id)
 	}
 	refused := func(id paxos.NodeID) bool {
-		return strings.Contains(strings.Join(c.nodes[id].Status().Troubles, " "), "refused")
+		return strings.Contains(strings.Join(c.nodes[id].Status().Troubles, " "), "rival node")
 	}
 	split := false
 	c.eventually("one cluster, or two that refuse each other", func() bool {
