@@ -57,6 +57,7 @@ func (r *Reporter) collectConditions(s *Status) (set health.Set) {
 	set.Add(r.Rivals.Conditions(r.connections)...)
 	set.Add(r.peerConditions()...)
 	set.Add(r.linkConditions(s)...)
+	set.Add(r.peerDisksCondition(s))
 	set.Add(r.clockConditions()...)
 	set.Add(s.Overload.Condition())
 	set.AddIf(r.urgentFacts.Changing && s.Leader == s.Node, health.MembershipChanging)
@@ -72,6 +73,29 @@ func (r *Reporter) lagConditions(s *Status) (set health.Set) {
 	set.AddIf(s.Stuck && !s.Stalled && !r.storage.Space.Full(), health.MachineStuck)
 	set.AddIf(s.Ready && s.Behind && len(set) == 0, health.CatchingUp)
 	return set
+}
+
+// peerDisksCondition reports a leader whose followers answer its heartbeats, but cannot write. It
+// keeps the leadership, while its reads wait for entries that cannot be chosen. Full disks do not
+// count, because clients must reach the leader to delete keys.
+func (r *Reporter) peerDisksCondition(s *Status) (none health.Condition) {
+	if s.Leader != s.Node || !r.replica.IsOpen() {
+		return none
+	}
+	members := r.replica.Members()
+	var failed paxos.NodeSet
+	for _, report := range r.peerReports() {
+		if report.Conditions.Has(health.DiskUnwritable, health.DiskStalled) {
+			failed = failed.With(report.Node)
+		}
+	}
+	silent := s.Links.Silent.Without(s.Node) &^ members.Witnesses() // an idle witness sends nothing
+	able := members.Voters() &^ failed &^ silent
+	if failed&members.Voters() == 0 || able.Len() >= members.Accept() {
+		return none
+	}
+	return health.ReadsFail.Saying("too few voters can write their logs, so this leader answers " +
+		"no reads or writes").Advising("repair the other nodes")
 }
 
 func (r *Reporter) peerConditions() (set health.Set) {
