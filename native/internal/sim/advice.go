@@ -12,8 +12,8 @@ import (
 
 // The commands that a node may advise if it cannot repair its damage.
 const (
-	replaceAdvice = "synod member replace"
-	rescueAdvice  = "synod restore --survivor"
+	statusAdvice = "synod status"
+	rescueAdvice = "synod restore --survivor"
 )
 
 // adviceOf returns what a node that does not serve tells the operator.

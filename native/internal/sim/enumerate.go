@@ -231,7 +231,7 @@ func (c Case) rollBackDataDir(s *scriptRunner) (outcome string) {
 	m.disk, m.diskRolledBack = m.earlierDiskCopies[c.At], true
 	s.startMachines(m)
 	s.require(!s.allNodesPassProbe(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
-		strings.Contains(m.refusedToRunErr.Error(), replaceAdvice),
+		strings.Contains(m.refusedToRunErr.Error(), statusAdvice),
 		"old copy", "the peers do not refuse an earlier copy of a directory")
 	return s.replaceDamagedDisk()
 }
