@@ -12,8 +12,9 @@ import (
 
 // The commands that a node may advise if it cannot repair its damage.
 const (
-	statusAdvice = "synod status"
-	rescueAdvice = "synod restore --survivor"
+	replaceAdvice = "synod member replace"
+	statusAdvice  = "synod status"
+	rescueAdvice  = "synod restore --survivor"
 )
 
 // adviceOf returns what a node that does not serve tells the operator.
