@@ -1,4 +1,7 @@
-// Package playground serves the playground page, a set of static files embedded in the binary.
+// Package playground is a supporting package that serves the playground page, a set of static files
+// embedded in the binary.
+//
+// To serve it from an embedded node, use [github.com/synodlab/synod/native/web].
 //
 // The page needs nothing from its server except these files. The repository holds the page of the
 // last release in released/page.zip, so the command can be compiled without Node. A build by `make`

@@ -1,6 +1,8 @@
-// Package check verifies the safety and liveness properties of a run as its events happen. For
-// example, it detects that two nodes learned different values, that a state shown to a client was
-// lost, or that the run has stopped making progress.
+// Package check is a supporting package that verifies the safety and liveness properties of a run
+// as its events happen. For example, it detects that two nodes learned different values, that a
+// state shown to a client was lost, or that the run has stopped making progress.
+//
+// To run a simulation, use [github.com/synodlab/synod/core/scenario].
 //
 // A [Judge] reads the records of a trace in order, and knows nothing about any protocol. It never
 // relies on what a node believes. Instead it derives the chosen values from the nodes' accepts and

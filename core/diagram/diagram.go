@@ -1,4 +1,7 @@
-// Package diagram lays out a run as a space-time diagram and draws it as SVG.
+// Package diagram is a supporting package that lays out a run as a space-time diagram and draws it
+// as SVG.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
 // Each node is a lifeline along which time runs, and each message is an arrow between two lifelines
 // (M-04, K-15). The layout depends only on the trace and the options. At full detail it is also

@@ -1,5 +1,8 @@
-// Package explore is an explicit-state model checker. It visits every reachable state of a model in
-// breadth-first order, and finds a shortest path to a state that violates a property.
+// Package explore is a supporting package that implements an explicit-state model checker. It
+// visits every reachable state of a model in breadth-first order, and finds a shortest path to a
+// state that violates a property.
+//
+// To search the runs of a protocol, use [github.com/synodlab/synod/core/scenario].
 //
 // A [Model] defines states, each a fixed number of 64-bit words, and the transitions between them.
 // The models [Soup] and [Actors] run real protocol code and cover everything that a sim.World could

@@ -1,5 +1,7 @@
-// Package invariant checks every message, record and chosen entry at the moment when it leaves a
-// [paxos.Replica].
+// Package invariant is a supporting package that checks every message, record and chosen entry at
+// the moment when it leaves a [paxos.Replica].
+//
+// To test your own state machine, use [github.com/synodlab/synod/native/rsm/rsmtest].
 //
 // A check of end results finds a bug only if the faulty message reaches a node in exactly the state
 // in which it does harm, which may take millions of runs. A [Checker] detects the faulty message

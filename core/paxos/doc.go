@@ -1,6 +1,8 @@
-// Package paxos implements Multi-Paxos. It lets a small cluster agree on a log of commands. An
-// entry that the cluster has agreed on never changes, and survives the crash of any minority of the
-// nodes.
+// Package paxos is for users who run Multi-Paxos with their own disk and network. It lets a small
+// cluster agree on a log of commands. An entry that the cluster has agreed on never changes, and
+// survives the crash of any minority of the nodes.
+//
+// For a library that includes the disk and the network, use [github.com/synodlab/synod/native/rsm].
 //
 // # Guarantees and assumptions
 //

@@ -1,6 +1,8 @@
-// Package protocols implements a series of replication protocols for the simulator, from a single
-// server to Multi-Paxos. Most of them have a deliberate flaw that a scenario demonstrates. The
-// protocols paxos and multi-paxos run the production code of core/paxos.
+// Package protocols is a supporting package that implements a series of replication protocols for
+// the simulator, from a single server to Multi-Paxos. Most of them have a deliberate flaw that a
+// scenario demonstrates. The protocols paxos and multi-paxos run the production code of core/paxos.
+//
+// To run a simulation, use [github.com/synodlab/synod/core/scenario].
 //
 // The protocols come from five documents that teach Paxos: slides by Meling and by Marshall, a
 // lecture by Karp, an article by Lin, and Wattenhofer's lecture notes from ETH Zurich.

@@ -1,6 +1,6 @@
-// Package scenario runs texts written in the scenario language. A text describes one reproducible
-// run, or a family of runs, together with the expected results. It behaves identically on the
-// command line, in the playground and in an edge worker.
+// Package scenario is for users who run texts in the scenario language from Go. A text describes
+// one reproducible run, or a family of runs, together with the expected results. It behaves
+// identically on the command line, in the playground and in an edge worker.
 //
 //	f, err := scenario.Parse("two.synod", text, scenario.Known())
 //	verdict, err := scenario.RunFile(f, scenario.Choice{})

@@ -1,6 +1,8 @@
-// Package sim is a deterministic simulator for distributed protocols. It provides a virtual clock,
-// a network, disks and crashes. The same choices always produce the same trace.Log on every
-// platform, provided that each [Process] is deterministic.
+// Package sim is a supporting package that simulates distributed protocols deterministically. It
+// provides a virtual clock, a network, disks and crashes. The same choices always produce the same
+// trace.Log on every platform, provided that each [Process] is deterministic.
+//
+// To run a simulation, use [github.com/synodlab/synod/core/scenario].
 //
 // A [World] knows nothing about any protocol. It holds one Process per node, the messages in
 // flight, the timers, the disks and the time. It does one thing at a time, such as delivering a

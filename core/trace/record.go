@@ -1,6 +1,8 @@
-// Package trace defines Synod's event format, which records what happened, at which node, and when.
-// The simulator, the checks, the diagrams and real nodes all use it. A log is append-only: a record
-// never changes once the next one has been appended.
+// Package trace is a supporting package that defines Synod's event format, which records what
+// happened, at which node, and when. The simulator, the checks, the diagrams and real nodes all use
+// it. A log is append-only: a record never changes once the next one has been appended.
+//
+// To produce a trace, use [github.com/synodlab/synod/core/scenario].
 //
 // A run is a [Log], whether it comes from a browser tab, the command line, a native node or an edge
 // worker. A Log holds fixed-size [Record] values that Go or JavaScript can read in place, and two

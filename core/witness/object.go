@@ -1,6 +1,8 @@
-// Package witness serves a paxos.Witness to the nodes of a cluster. Both the Durable Object in
-// wasm/witness and the `synod witness` command use it, and provide it with storage and a
-// connection.
+// Package witness is a supporting package that serves a paxos.Witness to the nodes of a cluster.
+// Both the Durable Object in wasm/witness and the `synod witness` command use it, and provide it
+// with storage and a connection.
+//
+// To run your own state machine with a witness, use [github.com/synodlab/synod/native/rsm].
 //
 // Each WebSocket message is self-contained, because the object may have been suspended or wiped
 // since the previous one. Numbers are little-endian, and sizes are given in bytes. The genesis and

@@ -1,6 +1,8 @@
-// Package disk implements a node's write-ahead log: an append-only stream of opaque records, each
-// with a log sequence number (LSN). Records are made durable in batches, with one write call per
-// batch.
+// Package disk is a supporting package that implements a node's write-ahead log: an append-only
+// stream of opaque records, each with a log sequence number (LSN). Records are made durable in
+// batches, with one write call per batch.
+//
+// To replicate your own state machine, use [github.com/synodlab/synod/native/rsm].
 //
 // # Assumptions and limits
 //

@@ -1,5 +1,7 @@
-// Package etcd serves the etcd v3 gRPC API over a replicated key-value store, so that etcdctl and
-// etcd's client libraries work unchanged.
+// Package etcd is for users who serve the etcd v3 gRPC API from an embedded node, so that etcdctl
+// and etcd's client libraries work unchanged.
+//
+// It needs version 3.6 of etcd's Go modules, and does not compile with 3.7.
 //
 // # Supported services
 //

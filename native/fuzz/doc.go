@@ -1,5 +1,7 @@
-// Package fuzz simulates whole clusters of the production replica, with clients and random faults,
-// and checks each run for safety and liveness failures.
+// Package fuzz is a supporting package that simulates whole clusters of the production replica,
+// with clients and random faults, and checks each run for safety and liveness failures.
+//
+// To test your own state machine, use [github.com/synodlab/synod/native/rsm/rsmtest].
 //
 // [Draw] turns a numeric seed into a [Plan]: the number of nodes, the behavior of the network and
 // the disks, the clients' commands, and the faults, each with its time. Each seed enables only a

@@ -1,5 +1,6 @@
-// Package node runs one node of Synod's key-value store: the store of package kv, replicated by the
-// same engine as the state machines of package rsm.
+// Package node is for users who embed a node of Synod's key-value store in their program. The node
+// holds the store of package kv, replicated by the same engine as the state machines of package
+// rsm.
 //
 // [Open] starts a node. [Node.Do] executes a command through the log, [Node.Read] serves a
 // linearizable read, and [Node.ReadLocal] reads this node's possibly stale state. [Node.Follow]

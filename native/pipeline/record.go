@@ -1,6 +1,6 @@
-// Package pipeline defines the protocol of /kv, and implements a client for it. The protocol
-// pipelines many requests of etcd's KV service over one WebSocket. It is meant for browsers, and
-// for programs that need more throughput than gRPC offers.
+// Package pipeline is for users who need a client for a node's /kv endpoint. It also defines that
+// endpoint's protocol. The protocol pipelines many requests of etcd's KV service over one
+// WebSocket. It is meant for browsers, and for programs that need more throughput than gRPC offers.
 //
 // Each binary message holds one or more records. Integers are little-endian.
 //

@@ -1,7 +1,7 @@
-// Package rsm replicates a state machine of your own across a few machines. You write [Machine]'s
-// three methods. The package supplies the durable log, the transport with TLS, snapshots,
-// membership changes, the witness, metrics and the flight recorder. It is the engine on which
-// Synod's key-value store runs.
+// Package rsm is for users who replicate their own state machine across a few machines. You write
+// [Machine]'s three methods. The package supplies the durable log, the transport with TLS,
+// snapshots, membership changes, the witness, metrics and the flight recorder. It is the engine on
+// which Synod's key-value store runs.
 //
 //	group, err := rsm.Open(rsm.Config{Dir: dir, Node: 1, Peers: peers}, machine)
 //	result, err := group.Do(ctx, command)  // at any node

@@ -1,4 +1,7 @@
-// Package search runs an exhaustive search of package core/explore on several cores.
+// Package search is a supporting package that runs an exhaustive search of package core/explore on
+// several cores.
+//
+// To search the runs of a protocol, use [github.com/synodlab/synod/core/scenario].
 //
 // Package explore defines the search and its order, and splits each phase into tasks. This package
 // only distributes those tasks among goroutines. The states, their numbers, the counts and the

@@ -1,5 +1,6 @@
-// Package web implements a node's HTTP listener, which serves the page with a live view of the
-// cluster, and the endpoints for operators and their tools.
+// Package web is for users who add the web UI, health checks and metrics to an embedded node. It
+// implements a node's HTTP listener, which serves the page with a live view of the cluster, and the
+// endpoints for operators and their tools.
 //
 //	/              the page (package playground)
 //	/cluster.json  the URL of each node's trace, this node's status, and the cluster's health

@@ -1,5 +1,8 @@
-// Package wire carries messages over WebSocket between nodes, and from a node to its observers.
-// Messages are opaque bytes, which the package's users encode and validate.
+// Package wire is a supporting package that carries messages over WebSocket between nodes, and from
+// a node to its observers. Messages are opaque bytes, which the package's users encode and
+// validate.
+//
+// To replicate your own state machine, use [github.com/synodlab/synod/native/rsm].
 //
 // # Assumptions and limits
 //

@@ -1,7 +1,9 @@
-// Package lessons holds the course that the playground shows under Learn. The course consists of
-// paths, which are sequences of pages. Each page explains one idea with a simulated run that the
-// learner takes part in. The manual describes the format in playground/docs/teaching.md, and how to
-// add a page in playground/docs/developing.md.
+// Package lessons is a supporting package that holds the course that the playground shows under
+// Learn. The course consists of paths, which are sequences of pages. Each page explains one idea
+// with a simulated run that the learner takes part in. The manual describes the format in
+// playground/docs/teaching.md, and how to add a page in playground/docs/developing.md.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 package lessons
 
 import (

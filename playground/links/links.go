@@ -1,5 +1,7 @@
-// Package links reads every kind of link that Synod prints or serves, for the command, the edge
-// Worker and the npm package.
+// Package links is a supporting package that reads every kind of link that Synod prints or serves,
+// for the command, the edge Worker and the npm package.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
 //	#s=1.…          a scenario (package link)
 //	#t=1.…          the events of a trace, encoded in the same way

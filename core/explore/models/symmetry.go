@@ -1,6 +1,8 @@
-// Package models implements published specifications as models for package explore. They test the
-// search, not Synod: TLC and Stateright report known state counts for them, and the tests of this
-// package require the same counts.
+// Package models is a supporting package that implements published specifications as models for
+// package explore. They test the search, not Synod: TLC and Stateright report known state counts
+// for them, and the tests of this package require the same counts.
+//
+// To search the runs of a protocol, use [github.com/synodlab/synod/core/scenario].
 //
 //	model      description                                             source
 //	Paxos      Lamport's Paxos.tla, with optional defects;             tlaplus/Examples

@@ -1,6 +1,8 @@
-// Package address parses scenario links, including links that mail programs, chat programs and web
-// pages have wrapped or escaped. It does not decompress the scenario's text, because the playground
-// does that itself.
+// Package address is a supporting package that parses scenario links, including links that mail
+// programs, chat programs and web pages have wrapped or escaped. It does not decompress the
+// scenario's text, because the playground does that itself.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
 //	#s=1.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
 //

@@ -1,6 +1,9 @@
-// Package library holds the scenario files that come with Synod. Five folders each follow one
-// introduction to Paxos. The folder cross covers the ideas that all five share, and pitfalls shows
-// mistakes that implementers have made, each with its fix. Index assigns each scenario a topic.
+// Package library is a supporting package that holds the scenario files that come with Synod. Five
+// folders each follow one introduction to Paxos. The folder cross covers the ideas that all five
+// share, and pitfalls shows mistakes that implementers have made, each with its fix. Index assigns
+// each scenario a topic.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 package library
 
 import (

@@ -1,4 +1,7 @@
-// Package link encodes the canonical text of a scenario as a URL fragment, and decodes it again.
+// Package link is a supporting package that encodes the canonical text of a scenario as a URL
+// fragment, and decodes it again.
+//
+// To run a scenario, use [github.com/synodlab/synod/core/scenario].
 //
 //	#s=1.TEXT[&at=EVENT][&run=N][&case=N][&control=N][&view=NAME][&h=HASH][&c=CHECKSUM]
 //

@@ -1,4 +1,5 @@
-// Package rsmprom adds the metrics of an [rsm.Group] to your own Prometheus registry.
+// Package rsmprom is for users who add the metrics of an [rsm.Group] to their own Prometheus
+// registry.
 //
 // It is a separate package because importing the Prometheus client registers /debug/vars on
 // http.DefaultServeMux, whereas importing package rsm changes no global state.
