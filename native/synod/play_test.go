@@ -256,8 +256,15 @@ func TestDemoClusterReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	survivor := nodePID(t, p.dataDir, 1)
 	require.NoError(t, p.cmd.Process.Kill())
 	require.Error(t, p.awaitExit(t))
-	require.Eventually(t, func() bool { return syscall.Kill(survivor, 0) != nil }, waitLimit,
+	require.Eventually(t, func() bool { return hasExited(survivor) }, waitLimit,
 		20*time.Millisecond, "a node outlives its parent")
+}
+
+// hasExited reports whether a process has ended. An orphan remains a zombie until process 1 reaps
+// it, which in a container may never happen.
+func hasExited(pid int) bool {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)) // only Linux has this file
+	return strings.Contains(string(status), "\nState:\tZ") || syscall.Kill(pid, 0) != nil
 }
 
 // nodePID returns the process that has locked the directory of a node.
