@@ -27,16 +27,16 @@ const examplesPage = "native/examples/README.md"
 
 func TestReplicatedListGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
-	runGuide(t, "SYNOD=$ROOT\n", pageSection(t, examplesPage, "A list built directly on the core"))
+	runGuide(t, "", pageSection(t, examplesPage, "A list built directly on the core"))
 }
 
 func TestLockServiceSurvivesCrashesAndDiskReplacement(t *testing.T) {
-	runGuide(t, "SYNOD=$ROOT\n", pageSection(t, examplesPage, "A lock service"))
+	runGuide(t, "", pageSection(t, examplesPage, "A lock service"))
 }
 
 func TestBoltUpgradeAndRestoreGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
-	runGuide(t, "SYNOD=$ROOT\n", pageSection(t, examplesPage, "A replicated bbolt database"))
+	runGuide(t, "", pageSection(t, examplesPage, "A replicated bbolt database"))
 }
 
 func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
@@ -49,16 +49,11 @@ func TestCloudflareWorkerGuideWorksAsWritten(t *testing.T) {
 		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", goGuideIn(t, "wasm/docs/edge.md"))
 }
 
-// useCheckoutScript makes a new module use Synod from this checkout. Other modules come from the
-// module cache or else the proxy, because a new module reads go.mod files that our builds never
-// need.
-const useCheckoutScript = `set -euo pipefail
+// guidePrelude runs before a guide's commands. Modules come from the module cache or else the
+// proxy, because a new module reads go.mod files that our builds never need.
+const guidePrelude = `set -euo pipefail
 export GOWORK=off GOSUMDB=off
 export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
-go() {
-	command go "$@"
-	[ "$1 ${2-}" != "mod init" ] || command go mod edit -replace "github.com/synodlab/synod=$ROOT"
-}
 trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 `
 
@@ -125,9 +120,9 @@ func runGuide(t *testing.T, before, text string) {
 	ctx, stop := context.WithTimeout(t.Context(), 8*time.Minute)
 	defer stop()
 	var out, log strings.Builder
-	shell := exec.CommandContext(ctx, "bash", "-c", useCheckoutScript+before+typed)
+	shell := exec.CommandContext(ctx, "bash", "-c", guidePrelude+before+typed)
 	shell.Dir, shell.Stdout, shell.Stderr = t.TempDir(), &out, &log
-	shell.Env = append(shell.Environ(), "ROOT="+root)
+	shell.Env = append(shell.Environ(), "SYNOD="+root)
 	// A step that fails leaves servers behind, which hold the output open.
 	shell.SysProcAttr, shell.WaitDelay = &syscall.SysProcAttr{Setpgid: true}, 20*time.Second
 	require.NoError(t, shell.Start())
