@@ -1,7 +1,7 @@
 // Tests the npm package etcd3, an etcd client for Node, against a Synod node that this file starts.
 // SYNOD_COMMAND is the path of the synod binary.
 //
-//	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
+//	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/*.test.mjs
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
