@@ -22,7 +22,9 @@ export PGO ?= $(if $(filter play test test-full soak soak-%,$(MAKECMDGOALS)),off
 # Unlike `go tool`, `go run` uses GOFLAGS, and so does not compile the standard library again.
 tool := go run -modfile='$(CURDIR)/.ci/tools.mod'
 staticcheck := $(tool) honnef.co/go/tools/cmd/staticcheck
+govulncheck := go run golang.org/x/vuln/cmd/govulncheck@v1.10.0
 lean := -ldflags='-s -w'
+version = $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' core/release/release.go)
 # In a git checkout, the command records its commit.
 stamp := -buildvcs=$(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 head := $(wildcard $(shell git rev-parse --git-path logs/HEAD 2>/dev/null))
@@ -67,9 +69,8 @@ test test-full:
 	@echo '$(reminder)'
 
 ## audit: check the Go modules and npm packages for known vulnerabilities (needs the internet)
-audit: govulncheck := golang.org/x/vuln/cmd/govulncheck@v1.10.0
 audit:
-	go run $(govulncheck) ./...
+	$(govulncheck) ./...
 	for lockfile in $$(git ls-files '*/package-lock.json'); do \
 	  npm --prefix "$${lockfile%/*}" audit --package-lock-only --audit-level high; \
 	done
@@ -95,7 +96,7 @@ picture: bin/page.zip
 	  SYNOD_PREVIEW='$(CURDIR)/playground/preview.png' \
 	  go test -count=1 -run 'RecordingOfPlay|PreviewPicture' ./playground/tests
 
-## reference: regenerate the manual's lists of flags, metrics and endpoints
+## reference: regenerate the manual's lists of flags, metrics, endpoints, protocols and statements
 reference:
 	SYNOD_REFERENCE=1 go test -count=1 -run TestReferenceLists ./native/synod
 
@@ -104,18 +105,33 @@ page-check:
 	@go run ./playground/bundle -check playground/released/page.zip
 
 ## package: build the tar.gz, .deb, container image and npm packages in bin/package
+# The executables keep their symbols. Otherwise a scanner would report every vulnerability of a
+# module, even in code that is not linked.
 package:
 	rm -rf bin/package bin/synod
 	$(MAKE) bin/synod
 	for processor in amd64 arm64; do \
-	  GOOS=linux GOARCH=$$processor $(compile) -o bin/package/$$processor/synod ./native/synod; \
+	  GOOS=linux GOARCH=$$processor $(compile) -ldflags=-w \
+	    -o bin/package/$$processor/synod ./native/synod; \
 	done
 	go run ./.ci/package -command bin/synod bin/package
 	$(MAKE) npm
 	cd bin/package && sha256sum * > SHA256SUMS
 
+## audit-package: check the executables of `make package` for known vulnerabilities
+audit-package:
+	program=$$(mktemp); trap 'rm -f "$$program"' EXIT; \
+	for archive in bin/package/*.tar.gz; do \
+	  tar -xzOf "$$archive" "$$(basename "$$archive" .tar.gz)/synod" > "$$program"; \
+	  $(govulncheck) -mode binary "$$program"; \
+	done
+
+## push-image: push the image of `make package` to the address in native/kubernetes (needs skopeo)
+push-image:
+	skopeo copy --all oci-archive:bin/package/synod_$(version)_image.tar \
+	  docker://$(shell awk '$$1 == "image:" { print $$2; exit }' native/kubernetes/synod.yaml)
+
 ## check-tag: fail unless TAG names the release in core/release
-check-tag: version = $(shell sed -n 's/^const Version = "\(.*\)"$$/\1/p' core/release/release.go)
 check-tag:
 	@[ "$$TAG" = 'v$(version)' ] || { echo "the tag is $$TAG, but the release is $(version)"; exit 1; }
 
@@ -153,6 +169,7 @@ profile: bin/synod
 	go -C native/bench run ./node -groups plain,kubernetes -rounds 2 -profile ../../bin/node.pgo
 	go tool pprof -proto -output native/synod/default.pgo \
 	  native/bench/raft/default.pgo native/bench/explore/default.pgo bin/node.pgo
+	go run ./.ci/profiles native/synod/default.pgo native/bench/*/default.pgo
 	$(MAKE) allocations
 
 ## allocations: test every package that counts allocations, compiled with the release's profile
@@ -261,7 +278,7 @@ soak-clients: programs differential
 	.ci/goclients/run
 	.ci/kubernetes/run
 	.ci/setup npm .ci/etcd3
-	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/
+	SYNOD_COMMAND=bin/synod node --test .ci/etcd3/*.test.mjs
 	go -C .ci/robustness test -trimpath=false -mod=mod -timeout 30m .
 
 ## soak-faults: cause and end each fault of networks, processes and disks; ROWS='cut-*' selects some
@@ -359,7 +376,7 @@ built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/bui
 # The parts of `make test` and `make test-full`.
 
 # The pattern ./... does not match these packages, because their folder begins with a dot.
-ci_tools := $(addprefix ./.ci/,coverage mutants package prove simulate testenv)
+ci_tools := $(addprefix ./.ci/,coverage mutants package profiles prove simulate testenv)
 
 # The tests of these packages run simulations in one thread, where the race detector finds nothing.
 simulated := $(addprefix github.com/synodlab/synod/native/, \

@@ -14,9 +14,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 40
     # .ci/setup installs Debian packages, and some tests create network namespaces and mounts.
+    # Without --init, nothing in the container would reap orphaned processes.
     container:
-      image: golang:1.26
-      options: --privileged --shm-size=1g
+      image: golang:1.26-bookworm
+      options: --init --privileged --shm-size=1g
     strategy:
       fail-fast: false
       matrix:

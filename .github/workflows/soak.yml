@@ -14,8 +14,8 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 180
     container:
-      image: golang:1.26
-      options: --privileged --shm-size=1g
+      image: golang:1.26-bookworm
+      options: --init --privileged --shm-size=1g
     strategy:
       fail-fast: false
       matrix:
@@ -43,11 +43,16 @@ jobs:
           path: bin/fault-logs
 
   containers: # Inside another container, Podman may be unable to set memory limits.
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          go-version: "1.26"
+          check-latest: true
+      # The runner already has Podman, so .ci/setup would not install its network programs.
+      - run: sudo apt-get update && sudo apt-get install -y netavark aardvark-dns
+      # On Ubuntu, this file is a link into /run, which the test hides.
+      - run: cp /etc/resolv.conf "$RUNNER_TEMP" && sudo mv "$RUNNER_TEMP/resolv.conf" /etc/
       - run: sudo --preserve-env env "PATH=$PATH" make soak-containers

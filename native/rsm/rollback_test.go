@@ -1,9 +1,9 @@
 package rsm
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +21,11 @@ func buildOpener(t *testing.T) (program string) {
 		testenv.Missing(t, "the history lacks commit %s: %s", commit, out)
 	}
 	testenv.Unpack(t, archive, dir)
-	require.NoError(t, os.CopyFS(filepath.Join(dir, "native/opener"), os.DirFS("testdata/opener")))
+	// The module may have had another path in that release.
+	module := strings.Fields(string(testenv.ReadFile(t, filepath.Join(dir, "go.mod"))))[1]
+	source := string(testenv.ReadFile(t, "testdata/opener/main.go"))
+	source = strings.ReplaceAll(source, "github.com/synodlab/synod", module)
+	testenv.WriteFile(t, filepath.Join(dir, "native/opener/main.go"), []byte(source))
 	out, err = exec.Command("go", "-C", dir, "build", "-o", program, "./native/opener").
 		CombinedOutput()
 	require.NoError(t, err, "%s", out)

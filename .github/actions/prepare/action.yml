@@ -12,10 +12,13 @@ runs:
     - uses: actions/setup-node@v5
       with:
         node-version: 22
+    # The checkout belongs to another user. This setting is for the whole system, because a test
+    # fetches from the checkout with an empty home directory.
+    - shell: bash
+      run: git config --system --add safe.directory '*'
     - id: go
       shell: bash
       run: |
-        git config --global --add safe.directory "$PWD"
         echo "build=$(go env GOCACHE)" >> "$GITHUB_OUTPUT"
         echo "modules=$(go env GOMODCACHE)" >> "$GITHUB_OUTPUT"
         echo "week=$(go env GOVERSION)-$(date +%G-%V)" >> "$GITHUB_OUTPUT"
