@@ -8,6 +8,7 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -61,6 +62,14 @@ func readLogWritersFile(log *disk.Log) (h logWritersFile, err error) {
 		return logWritersFile{}, err
 	}
 	return h, nil
+}
+
+// UsedByRelease05 reports whether release 0.5 or an earlier one is known to have run in a data
+// directory. It may be called before the directory is opened.
+func UsedByRelease05(dir string) bool {
+	var h logWritersFile
+	b, err := os.ReadFile(filepath.Join(dir, WritersFile))
+	return err == nil && json.Unmarshal(b, &h) == nil && !h.KnowRivals
 }
 
 // indexOfWriter returns the position of a process in the list, or -1.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"syscall"
 
+	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/node"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -20,6 +21,11 @@ func (f *serveFlags) listenAtOwnAddress(ports []listenPort, c *node.Config) []li
 	own := ports[at]
 	own.address = c.Peers[c.Node]
 	if len(c.Peers) < 2 || own == ports[at] || own.exposedWithoutTLS() && !f.insecure {
+		return ports
+	}
+	// Such a node has been reached through a tunnel, which may start later than the node. Taking
+	// its address would cut the node off, or expose a port that the tunnel protects.
+	if storage.UsedByRelease05(c.Dir) {
 		return ports
 	}
 	probe, err := net.Listen(own.network, own.address)

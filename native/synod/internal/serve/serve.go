@@ -146,7 +146,8 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"unixs:PATH always do")
 	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
 		"listen for other nodes at `HOST:PORT`; without this flag, a node that has peers also "+
-			"listens at its address in --peers, if TLS or --insecure allows that")
+			"listens at its address in --peers, if TLS or --insecure allows that and no "+
+			"release up to 0.5 has used its directory")
 	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
 	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,
