@@ -44,6 +44,16 @@ func TestRevokingAnOldCopyLocksNoNodeOut(t *testing.T) {
 	cert(0, "revoke", beside)
 }
 
+func TestReadOnlyCARenewsAllButRevokedCertificates(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, operatorHost)
+	r.run(operatorHost, "synod cert cluster --peers 1=10.0.0.1:2380 && cp certs/*.crt . && "+
+		"synod cert revoke client.crt && mount --bind -o ro certs certs")
+	r.run(operatorHost, "synod cert renew node-1.crt && ! cmp node-1.crt certs/node-1.crt")
+	require.Contains(t, r.run(operatorHost, "! synod cert renew client.crt 2>&1"), "revoked")
+}
+
 func TestRestoreWithTheAdministratorsFolderNamesTheNodesFolder(t *testing.T) {
 	t.Parallel()
 	admin := newAdminFolder(t)

@@ -17,6 +17,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
@@ -213,10 +214,13 @@ func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 // but a new validity period. Its private key is not needed. It refuses a key that is revoked.
 func (a *Authority) Renew(path string, lifetime time.Duration) error {
 	unlock, err := a.lock()
-	if err != nil {
+	// The CA may be on a read-only medium. Nodes refuse a revoked key even without a record.
+	readOnly := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
+	if err == nil {
+		defer unlock()
+	} else if !readOnly {
 		return err
 	}
-	defer unlock()
 	old, err := Read(path)
 	if err != nil {
 		return err
@@ -240,7 +244,7 @@ func (a *Authority) Renew(path string, lifetime time.Duration) error {
 		return err
 	}
 	// Record both first, so that a crash cannot leave a certificate that Revoke would miss.
-	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil {
+	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil && !readOnly {
 		return err
 	}
 	return replacePEMFile(path, certPEMType, cert)
