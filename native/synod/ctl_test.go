@@ -79,6 +79,24 @@ func TestCtlRanksEtcdctlVariablesLast(t *testing.T) {
 	runLine(t, 0, right+" ctl endpoint stat --config "+shared)
 }
 
+func TestColonInUserSeparatesAPasswordUnlessItIsPartOfTheName(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	env := "SYNOD_ENDPOINT=" + newLoneNode(t, "--bcrypt-cost", "4").addrs[0].client + " "
+	for _, command := range []string{"user add root:inline", "role add root",
+		"user add system:backup --new-user-password variable",
+		"user grant-role system:backup root", "user grant-role root root", "auth enable"} {
+		runLine(t, 0, env+"ctl "+command)
+	}
+	env += "SYNOD_PASSWORD=variable "
+	for _, command := range []string{"put k v", "du", "bench --total 1", "member keep 1",
+		"ctl endpoint health -w json", "backup -"} {
+		runLine(t, 0, env+command+" --user root:inline")
+		runLine(t, 0, env+command+" --user system:backup")
+	}
+	require.Contains(t, runLine(t, 1, env+"du --user root:wrong"), "authentication failed")
+}
+
 func TestCtlRefusesInvalidArgumentsWithoutACluster(t *testing.T) {
 	t.Parallel()
 	down := newProcessCluster(t).addrs[0].client
@@ -114,6 +132,8 @@ func TestEveryCommandFindsTheClusterInTheSameWay(t *testing.T) {
 	trace := filepath.Join(t.TempDir(), "trace")
 	runLine(t, cli.ExitUnmet, list+" trace --out "+trace+" "+c.dataDir(1))
 	require.FileExists(t, trace)
+	unreadable := "SYNOD_CERT_FILE=missing SYNOD_KEY_FILE=missing SYNOD_TRUSTED_CA_FILE=missing"
+	runLine(t, 0, unreadable+" trace --out "+trace+"2 "+c.dataDir(1))
 }
 
 func TestCtlUsesTLSWhereOtherCommandsDo(t *testing.T) {

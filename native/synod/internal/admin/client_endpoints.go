@@ -82,12 +82,13 @@ type probeResult struct {
 
 // findNode returns the first endpoint whose node serves clients, or else the one that got furthest.
 // It fails only if nothing answers at all. An endpoint has the time dial to accept the connection,
-// and the time total to answer.
+// and the time total to answer. It also calls resolveLogin.
 //
 // Commands choose their node before they send a change, because they could not safely repeat it at
 // a second one.
 func (c *connectionFlags) findNode(ctx context.Context,
 	dial, total time.Duration) (best probeResult, err error) {
+	c.resolveLogin(ctx)
 	probing, cancel := context.WithCancel(ctx)
 	defer cancel()
 	list := c.endpoints.list

@@ -27,6 +27,26 @@ func (c *connectionFlags) userAndPassword() (name, password string) {
 	return name, password
 }
 
+// resolveLogin decides what --user A:B means if a password is set too, as by SYNOD_PASSWORD. Only
+// the cluster knows whether A:B is a name. If it refuses that login, B is the password of A.
+func (c *connectionFlags) resolveLogin(ctx context.Context) {
+	if _, inline, _ := strings.Cut(c.user, ":"); inline == "" || c.password == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	anonymous := connectionFlags{endpoints: c.endpoints, certFiles: c.certFiles}
+	node, _ := anonymous.findNode(ctx, dialTimeout, statusTimeout)
+	conn, err := anonymous.connect(node.endpoint)
+	if err != nil {
+		return // the command itself reports that no node answers
+	}
+	defer conn.Close()
+	if _, err := c.fetchAuthToken(ctx, conn); errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+		c.password = ""
+	}
+}
+
 // promptForPassword asks for the password if the flags give only a name, as etcdctl does.
 func (c *connectionFlags) promptForPassword() error {
 	name, password := c.userAndPassword()

@@ -86,6 +86,7 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 			fmt.Fprintln(c.ErrOrStderr(), "synod:", exit)
 			os.Exit(exit.Code)
 		}
+		f.connection.resolveLogin(c.Context())
 		// etcd's client would use certificates even with unix:PATH. It reads them after the list.
 		if !slices.ContainsFunc(list, f.usesTLS) {
 			f.connection.certFiles = certs.Files{}

@@ -14,6 +14,7 @@ import (
 // chooseEndpointToKeep selects the endpoint of the given node, whether or not it serves clients.
 // Rival clusters can have nodes with the same number, so it refuses to guess between two.
 func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, node uint8) error {
+	f.connection.resolveLogin(ctx)
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	list := f.connection.endpoints.list

@@ -81,7 +81,10 @@ type recordingSource struct {
 }
 
 func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks bool) error {
-	_, err := f.buildRequest("list", nil)
+	var err error
+	if asks { // directories need no certificates, which this user may be unable to read
+		err = f.connection.validate()
+	}
 	if f.maxEventAge < 0 {
 		err = fmt.Errorf("--last %v: must not be negative", f.maxEventAge)
 	}

@@ -60,7 +60,8 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 }
 
 // chooseListener returns the address at which this machine reaches one of a node's listeners. It
-// prefers DefaultEndpoint, and otherwise takes the first.
+// prefers DefaultEndpoint under any name, because releases up to 0.5 always used it, and otherwise
+// takes the first.
 func chooseListener(list string) (Endpoint, bool) {
 	var all []Endpoint
 	for text := range strings.SplitSeq(list, ",") {
@@ -69,7 +70,8 @@ func chooseListener(list string) (Endpoint, bool) {
 			return e, false
 		}
 		host, port, err := net.SplitHostPort(e.Address)
-		if err == nil && (host == "" || net.ParseIP(host).IsUnspecified()) {
+		if err == nil && (host == "" || net.ParseIP(host).IsUnspecified() ||
+			e.Address == "localhost:2379") {
 			e.Address = net.JoinHostPort("127.0.0.1", port)
 		}
 		all = append(all, e)

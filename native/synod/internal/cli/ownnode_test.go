@@ -16,6 +16,7 @@ func TestCommandsFindANodeFromItsOwnSettings(t *testing.T) {
 		{"client-listen=a:1,b:2", "", "a:1"},
 		{"client-listen=[::]:7", "", "127.0.0.1:7"},
 		{"client-listen=a:1,:2379", "", DefaultEndpoint},
+		{"client-listen=https://a:1,http://localhost:2379" + certs, "", "http://127.0.0.1:2379"},
 		{"client-listen=unix:/run/s" + certs, "", "unix:///run/s"},
 		{"client-listen=a:1" + certs, "", "https://a:1 ca crt key"},
 		{"client-listen=a:1" + certs, "--cert mine --key secret", "https://a:1 ca mine secret"},
