@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/concurrency"
 
 	"github.com/synodlab/synod/.ci/testenv"
 )
@@ -29,7 +30,7 @@ var strictValue = strings.Repeat("v", 2<<10) // large enough that both releases 
 func (l *strictLoad) run(ctx context.Context, client *clientv3.Client, writer int) {
 	for i := 0; ctx.Err() == nil; i++ {
 		assert.NoError(l.t, l.writeAndRead(client, fmt.Sprintf("load/%d/%d", writer, i)))
-		time.Sleep(time.Millisecond)
+		time.Sleep(20 * time.Millisecond)
 	}
 }
 
@@ -56,28 +57,60 @@ func (l *strictLoad) requireWritten(key []byte, revision int64) {
 }
 
 func TestUpgradeAndRollbackUnderLoadCauseNoClientError(t *testing.T) {
-	testenv.Soak(t)
-	for _, r := range testenv.Releases(t, "0.3") {
+	testenv.Slow(t)
+	releases := testenv.Releases(t, "0.3")
+	for i, r := range releases {
 		t.Run(r.Version, func(t *testing.T) {
-			upgradeAndRollBack(t, buildReleased(t, r.Version))
+			if i < len(releases)-1 {
+				testenv.Soak(t)
+			}
+			switchProgramAndReturn(t, buildReleased(t, r.Version), "")
 		})
 	}
 }
 
-func upgradeAndRollBack(t *testing.T, old string) {
+func TestRollbackAndUpgradeOfANewClusterUnderLoadCauseNoClientError(t *testing.T) {
+	releases := testenv.Releases(t, "0.5")
+	switchProgramAndReturn(t, "", buildReleased(t, releases[len(releases)-1].Version))
+}
+
+// holdLease keeps a key alive with a lease. The returned function checks that it still does.
+func holdLease(t *testing.T, client *clientv3.Client) (check func()) {
+	const ttl = 15 // seconds, which is much less than the restarts take together
+	session, err := concurrency.NewSession(client, concurrency.WithTTL(ttl))
+	require.NoError(t, err)
+	_, err = client.Put(t.Context(), "leased", "", clientv3.WithLease(session.Lease()))
+	require.NoError(t, err)
+	return func() {
+		select {
+		case <-session.Done():
+			t.Fatal("the client has lost its lease")
+		default:
+		}
+		read, err := client.Get(t.Context(), "leased")
+		require.NoError(t, err)
+		require.Len(t, read.Kvs, 1)
+	}
+}
+
+// switchProgramAndReturn follows the steps of upgrade.md to move a cluster from its founder to
+// another program, and back. "" stands for the command under test.
+func switchProgramAndReturn(t *testing.T, founder, other string) {
 	c := newProcessCluster(t, "--snapshot-mib", "1")
-	c.programs = [clusterSize]string{old, old, old}
+	c.programs = [clusterSize]string{founder, founder, founder}
 	c.startAll()
-	awaitHealth := func(number int) {
-		c.eventually("the node to be healthy", func() bool {
-			return strings.HasPrefix(c.httpGet(number, "/healthz"), "ok")
+	status := fmt.Sprintf("status --endpoint %s,%s,%s", c.addrs[0].client, c.addrs[1].client,
+		c.addrs[2].client)
+	awaitHealth := func() {
+		c.eventually("the cluster to be healthy", func() bool {
+			_, _, code := run(t, strings.Fields(status)...)
+			return code == 0
 		})
 	}
-	for number := 1; number <= clusterSize; number++ {
-		awaitHealth(number)
-	}
+	awaitHealth()
+	checkLease := holdLease(t, c.client())
 	// The client receives and buffers the events while the load runs.
-	const firstRevision = 2
+	const firstRevision = 3
 	watch := c.client().Watch(t.Context(), "load/", clientv3.WithPrefix(),
 		clientv3.WithRev(firstRevision))
 	load := &strictLoad{t: t}
@@ -95,15 +128,17 @@ func upgradeAndRollBack(t *testing.T, old string) {
 	}
 
 	awaitWrites()
-	for _, program := range []string{"", old} {
+	for _, program := range []string{other, founder} {
 		for number := 1; number <= clusterSize; number++ {
+			runLine(t, 0, fmt.Sprint(status, " --can-stop ", number))
 			t.Logf("restarting node %d while node %d leads", number, c.leader())
 			require.NoError(t, c.stop(number))
 			c.programs[number-1] = program
 			c.start(number)
-			awaitHealth(number)
-			awaitWrites()
 		}
+		awaitHealth()
+		awaitWrites()
+		checkLease()
 	}
 	stop()
 	writers.Wait()
