@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -85,7 +87,7 @@ func TestGroupKeepsItsStateWhateverMachineItIsOpenedWith(t *testing.T) {
 		r := newMemCluster(t, 1)
 		r.run(wallet{balance: 100, version: version}, 1)
 		require.Equal(t, "70", r.do(1, "-30"))
-		for _, balance := range []int{20, 70} { // a new default, and data that reflects the log
+		for _, balance := range []int{20, 100, 70} { // a new default, the old one, and data that reflects the log
 			r.crash(1)
 			r.run(wallet{balance: balance, version: version}, 1)
 			require.Equal(t, "70", r.do(1, "0"))
@@ -186,7 +188,8 @@ func TestFailedFirstSnapshotOnlyWarns(t *testing.T) {
 // makeOld stops a node, and removes the files that release 0.5 would not have written yet.
 func (r memCluster) makeOld(node int) {
 	r.stop(node)
-	for _, name := range append(r.files(node, "snap-"), r.files(node, peer.ResultsFile)...) {
+	for _, name := range slices.Concat(r.files(node, "snap-"), r.files(node, peer.ResultsFile),
+		r.files(node, storage.OriginFile)) {
 		r.disks[node].Replace(name, nil)
 	}
 }
@@ -201,6 +204,60 @@ func TestStubThatWritesNothingLosesNoState(t *testing.T) {
 			r.makeOld(1)
 		}
 	}
+}
+
+// carelessWallet is a wallet whose Restore does nothing.
+type carelessWallet struct {
+	wallet
+	err error
+}
+
+func (w *carelessWallet) Restore(io.Reader) error { return w.err }
+
+func TestUnchangedProgramDoesNotDependOnItsFirstSnapshot(t *testing.T) {
+	t.Parallel()
+	saving := func(part func(balance int) int) func() Machine {
+		return func() Machine {
+			w := &wallet{balance: 100}
+			w.view = func() io.WriterTo { return strings.NewReader(fmt.Sprint(part(w.balance))) }
+			return w
+		}
+	}
+	restoring := func(err error) func() Machine {
+		return func() Machine { return &carelessWallet{wallet{balance: 100}, err} }
+	}
+	for name, machine := range map[string]func() Machine{
+		"constant Snapshot":   saving(func(int) int { return 0 }),
+		"incomplete Snapshot": saving(func(balance int) int { return balance % 10 }),
+		"empty Restore":       restoring(nil),
+		"failing Restore":     restoring(errors.ErrUnsupported),
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newMemCluster(t, 1)
+			for n, end := range []func(int){r.crash, r.stop, r.makeOld, r.crash, r.stop, r.stop} {
+				r.mustOpen(1, machine())
+				require.Equal(t, fmt.Sprint(101+n), r.do(1, "1"))
+				end(1)
+			}
+			if name == "constant Snapshot" {
+				require.Empty(t, r.files(1, "snap-"), "release 0.5 would restore it")
+			}
+		})
+	}
+}
+
+func TestRequestedSnapshotEndsTheReplayOfOldCommands(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.run(wallet{balance: 100}, 1)
+	r.do(1, "-30")
+	r.makeOld(1)
+	r.run(wallet{balance: 100}, 1)
+	r.awaitSnapshot(1)
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.run(wallet{balance: 100, fee: 5}, 1)
+	require.Equal(t, "70", r.do(1, "5"))
 }
 
 func TestExistingGroupTakesItsFirstSnapshotOnlyIfResultsAgree(t *testing.T) {

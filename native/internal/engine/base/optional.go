@@ -50,11 +50,17 @@ type UserMachine interface {
 	InitialDigest() uint32
 	// FreezeFirst is like Freeze, for a snapshot that the log does not need yet.
 	FreezeFirst(slot paxos.Slot) io.WriterTo
+	// RememberOrigin records the state, if no entry has been applied yet.
+	RememberOrigin()
+	// Origin identifies the exact state to which this process has applied the log from its start.
+	// It is 0 if that is unknown. RememberOrigin sets it, and so does writing a view from
+	// FreezeFirst that precedes all commands. Any goroutine may call it.
+	Origin() uint64
 }
 
 // ErrEmptySnapshot is the error of a view from FreezeFirst that may be only a stub's.
-var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty; " +
-	"call Group.Snapshot if that is correct")
+var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty " +
+	"or unchanged; call Group.Snapshot if that is correct")
 
 // An InitialLeveler wants a new cluster to begin at a feature level other than 0. Its
 // Summary.Revision must exceed 1 once a client has written to it.

@@ -88,6 +88,7 @@ var filePurposes = map[string]string{
 	"snapshot.part":         "a snapshot that was being fetched from another node",
 	"probe":                 "left over from a disk test; not needed",
 	peer.AddressesFile:      "the addresses of the cluster's nodes",
+	storage.OriginFile:      "a digest of the state with which the group began",
 	peer.ResultsFile:        "a digest of the machine's results, to check the next replay",
 	storage.WritersFile:     "the processes that wrote the log",
 	storage.IncompleteFile:  "marks a disk that has never held the complete state",

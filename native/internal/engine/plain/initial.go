@@ -3,6 +3,7 @@ package plain
 import (
 	"errors"
 	"fmt"
+	"hash/fnv"
 	"io"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -50,6 +51,42 @@ func (d *unorderedDigest) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
+// Origin implements base.UserMachine.
+func (m *Machine) Origin() uint64 {
+	// A snapshot has the format of one version, which may lack a field whose default has changed.
+	if m.maxVersion > 0 {
+		return 0
+	}
+	return m.origin.Load()
+}
+
+// RememberOrigin implements base.UserMachine.
+func (m *Machine) RememberOrigin() {
+	m.origin.Store(0)
+	if m.userMachine == nil || m.diskMachine != nil || m.appliedSlot != 0 {
+		return
+	}
+	defer func() { _ = recover() }() // see InitialDigest
+	view, limit := hashedView{view: m.userMachine.Snapshot()}, unorderedDigest{}
+	if _, err := view.WriteTo(&limit); err == nil && limit.size <= maxDigestedBytes {
+		m.origin.Store(view.sum)
+	}
+}
+
+// A hashedView keeps a hash of the bytes that a view has written.
+type hashedView struct {
+	view io.WriterTo
+	sum  uint64
+}
+
+// WriteTo implements io.WriterTo.
+func (v *hashedView) WriteTo(w io.Writer) (int64, error) {
+	h := fnv.New64a()
+	n, err := v.view.WriteTo(io.MultiWriter(w, h))
+	v.sum = h.Sum64()
+	return n, err
+}
+
 // FreezeFirst implements base.UserMachine. A program that has never needed a snapshot may have only
 // stubs for them, which must neither stop it nor replace its state with an empty one.
 func (m *Machine) FreezeFirst(slot paxos.Slot) (view io.WriterTo) {
@@ -62,13 +99,14 @@ func (m *Machine) FreezeFirst(slot paxos.Slot) (view io.WriterTo) {
 		}
 	}()
 	view = m.Freeze(slot)
-	if whole, ok := view.(sizeReportingSnapshot); ok {
-		return firstView{whole, m.metadata.applied.slot != 0}
+	if whole, ok := view.(sizeReportingSnapshot); ok && whole.userData != nil {
+		return firstView{m, whole, m.metadata.applied.slot != 0}
 	}
 	return view
 }
 
 type firstView struct {
+	machine       *Machine
 	whole         sizeReportingSnapshot
 	afterCommands bool
 }
@@ -80,8 +118,15 @@ func (v firstView) WriteTo(w io.Writer) (n int64, err error) {
 			err = fmt.Errorf("the view's WriteTo panicked: %v", cause)
 		}
 	}()
-	n, err = v.whole.WriteTo(w)
-	if err == nil && v.afterCommands && n == int64(len(v.whole.header)) {
+	data := &hashedView{view: v.whole.userData}
+	v.whole.userData = data
+	switch n, err = v.whole.WriteTo(w); {
+	case err != nil:
+	case !v.afterCommands:
+		if n <= maxDigestedBytes { // otherwise RememberOrigin would read the state in vain
+			v.machine.origin.Store(data.sum)
+		}
+	case n == int64(len(v.whole.header)) || data.sum == v.machine.origin.Load():
 		err = base.ErrEmptySnapshot
 	}
 	return n, err

@@ -95,6 +95,8 @@ type Machine struct {
 	// that are applied to it.
 	appliedCommandBytes int64
 	lastSnapshotSize    atomic.Pointer[snapshotSizeSample]
+
+	origin atomic.Uint64 // see Origin
 }
 
 // replicatedMetadata is the replicated state that this package keeps in addition to the user's

@@ -35,7 +35,11 @@ func (k *FirstSnapshot) startIfDue(all *Snapshots) {
 		state.Frozen = &spaceReservingWriter{source: state.Frozen, log: s.Log,
 			reservedBytes: s.cfg.SegmentBytes / 4}
 		s.loopTurn.Start(&base.Job{Kind: base.DiskJob,
-			Work: func() { err = s.Files.Write(state, all.nodeStopped) },
+			Work: func() {
+				if err = s.Files.Write(state, all.nodeStopped); err == nil {
+					s.saveOrigin(state.Slot())
+				}
+			},
 			Done: func() error { k.onWritten(all, err); return nil }})
 	})
 }

@@ -50,7 +50,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if s.LostData != nil {
 		return s.LostData
 	}
-	if state != nil {
+	if s.needsSnapshot(state) {
 		s.applyQueue.Adopt(state)
 		if err := s.replayRecord(&state.Record); err != nil {
 			return err

@@ -247,6 +247,10 @@ func (k *Snapshots) writeFile() {
 	if k.stateToWrite == nil || k.err == nil && k.storage.Space.Tight() {
 		k.storage.Files.Prune()
 	}
+	// A program that asks for a snapshot may rely on its old commands not being replayed.
+	if k.err == nil {
+		k.err = k.storage.forgetOrigin()
+	}
 }
 
 // onFileWritten handles the result of writeFile. A failed snapshot does not stop the node; the log
@@ -255,7 +259,7 @@ func (k *Snapshots) onFileWritten() error {
 	full := disk.Full(k.err)
 	// A full or failing disk causes repeated attempts, so log only the first failure.
 	repeated := full && k.diskWasFull || isDiskFault(k.err) && k.lastWriteFailed
-	if k.err != nil && !base.Closed(k.nodeStopped) && !repeated {
+	if k.err != nil && k.stateToWrite != nil && !base.Closed(k.nodeStopped) && !repeated {
 		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),
 			"err", k.err)
 	}

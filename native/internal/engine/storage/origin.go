@@ -1,0 +1,62 @@
+package storage
+
+import (
+	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/snapshot"
+)
+
+// OriginFile holds an origin, in the form of EncodeFacts, while the first snapshot is the only one.
+const OriginFile = "ORIGIN"
+
+// An origin says that the log leads from a certain state of the user's machine to a snapshot.
+type origin struct {
+	State    uint64     `json:"state"` // see base.UserMachine.Origin
+	Snapshot paxos.Slot `json:"snapshot"`
+}
+
+// saveOrigin runs in the background, after the first snapshot has been written.
+func (s *Storage) saveOrigin(slot paxos.Slot) {
+	if state := s.cfg.Codec.(base.UserMachine).Origin(); state != 0 {
+		// Without the file, the next start uses the snapshot.
+		_ = s.Log.WriteFile(OriginFile, EncodeFacts(s.Log.ID(), origin{state, slot}))
+	}
+}
+
+// forgetOrigin makes the next start use a snapshot. It blocks on the disk.
+func (s *Storage) forgetOrigin() error {
+	if _, ok := s.cfg.Codec.(base.UserMachine); ok {
+		if _, err := s.Log.ReadFile(OriginFile); err == nil {
+			return s.Log.RemoveFile(OriginFile)
+		}
+	}
+	return nil
+}
+
+// needsSnapshot reports whether the replay must start from the given snapshot, which may be nil.
+//
+// The first snapshot is only needed if the machine is not in the state with which the group began.
+// Otherwise the log is the safer source, because a small group may have run for years without ever
+// testing its Snapshot and Restore.
+func (s *Storage) needsSnapshot(start *snapshot.State) bool {
+	m, ok := s.cfg.Codec.(base.UserMachine)
+	if !ok {
+		return start != nil
+	}
+	if start == nil {
+		m.RememberOrigin() // for the first snapshot, which is still to come
+		return false
+	}
+	b, _ := s.Log.ReadFile(OriginFile)
+	saved, err := DecodeFacts[origin](s.Log.ID(), b)
+	if err != nil || saved.Snapshot != start.Slot() {
+		return true
+	}
+	for slot := range start.Slot() {
+		if !s.Survey.HasChosen(slot + 1) {
+			return true
+		}
+	}
+	m.RememberOrigin()
+	return m.Origin() != saved.State
+}
