@@ -33,6 +33,10 @@ func newScrubCluster(t *testing.T, pause time.Duration) (*cluster, *memfs.Disk) 
 		c.execute(1, put(fmt.Sprintf("fill/%d", i%100), strings.Repeat("x", 4000)))
 	}
 	c.eventually("two snapshots", func() bool { return len(filesOf(d, "snap-")) == 2 })
+	// Trimming rewrites the list of segments, which would undo any damage to it.
+	c.eventually("the log is trimmed", func() bool {
+		return filesOf(d, "log-")[0] != "log-00000001"
+	})
 	return c, d
 }
 
