@@ -62,7 +62,8 @@ test test-full:
 	.ci/setup
 	rm -f "$$SKIPPED_TESTS"
 	$(MAKE) -j2 $(programs)
-	$(MAKE) -j3 $(parts)
+	@$(MAKE) -j3 $(parts) 2>&1 | tee bin/test.log || \
+	  { echo; echo "These failed (see bin/test.log):"; .ci/failures bin/test.log; exit 1; }
 	@if [ -s "$$SKIPPED_TESTS" ]; then \
 	  echo "These tests were skipped on this machine:"; sort -u "$$SKIPPED_TESTS" | sed 's/^/  /'; \
 	else echo "No test was skipped for lack of a program or a privilege."; fi
@@ -181,6 +182,7 @@ allocations:
 
 ## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
 bench-node: bin/synod
+	.ci/setup faults
 	go -C native/bench run ./node
 
 ## bench-links: compare failover time on slow links with etcd
