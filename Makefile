@@ -97,9 +97,10 @@ picture: bin/page.zip
 	  SYNOD_PREVIEW='$(CURDIR)/playground/preview.png' \
 	  go test -count=1 -run 'RecordingOfPlay|PreviewPicture' ./playground/tests
 
-## reference: regenerate the manual's lists of flags, metrics, endpoints, protocols and statements
+## reference: regenerate the manual's reference pages, such as the list of flags, and its chart
 reference:
 	SYNOD_REFERENCE=1 go test -count=1 -run TestReferenceLists ./native/synod
+	SYNOD_REFERENCE=1 go test -count=1 -run TestChartShows ./core
 
 ## page-check: fail if the sources have changed since the last `make page`; a release runs this
 page-check:

@@ -58,6 +58,8 @@ type workloadGroup struct {
 	metrics []metricIndex
 	// isolated gives each load new clusters, because it stores enough to affect the next one.
 	isolated bool
+	// syncDelay is added to each durable write.
+	syncDelay time.Duration
 	// prepare does the work that is not measured. It may change the load's total.
 	prepare func(*bench, context.Context, *servers.Cluster, *workload) (loadSender, error)
 }
@@ -76,6 +78,9 @@ var (
 			prepare: (*bench).prepareKubernetesLoad},
 		{name: "values", loads: largeValueLoads, isolated: true,
 			metrics: []metricIndex{metricThroughput, metricP99, metricCPU},
+			prepare: (*bench).prepareLoadOnLeader},
+		{name: "disk", syncDelay: 5 * time.Millisecond, loads: slowDiskLoads,
+			metrics: []metricIndex{metricThroughput, metricP99},
 			prepare: (*bench).prepareLoadOnLeader},
 		{name: "regions", networkConfig: networkConfig{roundTrip: 80 * time.Millisecond},
 			loads: followerLoads, metrics: []metricIndex{metricP50, metricP99},
@@ -100,6 +105,11 @@ var (
 	largeValueLoads = []workload{
 		{put100kBLoad, 10, 4000, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
 		{put1MBLoad, 10, 400, synodToEtcdRatioGoals{metricCPU: {max: 0.5}}},
+	}
+	slowDiskLoads = []workload{
+		{kind: putLoad, clients: 1, requests: 400},
+		{kind: putLoad, clients: 10, requests: 2000},
+		{kind: putLoad, clients: 100, requests: 10_000},
 	}
 	followerLoads = []workload{
 		{putLoad, 1, 20, synodToEtcdRatioGoals{metricP50: {max: 0.65}}},

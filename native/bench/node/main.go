@@ -5,6 +5,7 @@
 //	tls         the same with mutual TLS
 //	kubernetes  conditional updates, watches and paged lists at all three nodes
 //	values      puts of 100 kB and of 1 MB at the leader
+//	disk        puts at the leader, while strace adds 5 ms to every sync
 //	regions     puts and reads at a follower, with 80 ms between the nodes
 //	large       the cost of a store with many keys
 //	memory      the memory for 1 GiB of values, during and after updates and compactions
@@ -84,7 +85,7 @@ type bench struct {
 	profiler                                profiler
 }
 
-const workloadGroupNames = "plain,tls,kubernetes,values,regions,large,memory"
+const workloadGroupNames = "plain,tls,kubernetes,values,disk,regions,large,memory"
 
 func main() {
 	var b bench

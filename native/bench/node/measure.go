@@ -69,6 +69,7 @@ func (b *bench) measureOnNewClusters(
 	var clusters []*servers.Cluster
 	for which := range b.programsToCompare() {
 		clusters = append(clusters, b.newCluster(which))
+		clusters[which].SyncDelay = g.syncDelay
 	}
 	return b.withClusters(ctx, g.networkConfig, clusters, func() (err error) {
 		for i := 0; i < len(rows) && err == nil; i++ {

@@ -71,6 +71,8 @@ type Cluster struct {
 	Certs string
 	// Password makes new clients log in as root.
 	Password string
+	// SyncDelay is added to each durable write, with strace.
+	SyncDelay time.Duration
 
 	Processes [maxNodes]*exec.Cmd
 	Clients   [maxNodes]*clientv3.Client
@@ -143,6 +145,9 @@ func (x *Cluster) commandLine(i int) []string {
 		program, flags = other, nil
 	}
 	line := slices.Concat([]string{program}, x.serverArgs(i, x.DataDir(i)), x.tlsFlags(i), flags)
+	if x.SyncDelay > 0 {
+		line = append(x.delaySyncs(), line...)
+	}
 	if x.Hosts == nil {
 		return line
 	}
@@ -158,6 +163,18 @@ func (x *Cluster) commandLine(i int) []string {
 		line = append(line, "--witness-secret-file", x.WitnessSecret)
 	}
 	return slices.Concat(x.Hosts[i].Prefix, line)
+}
+
+// delaySyncs returns the prefix of a command whose durable writes take SyncDelay longer. With -D,
+// the server remains this process's child. With --seccomp-bpf, its other calls run at full speed.
+func (x *Cluster) delaySyncs() []string {
+	calls := "fsync,fdatasync"
+	if x.Name == "synod" { // its log has O_DSYNC, so a write includes the sync
+		calls += ",pwrite64"
+	}
+	return []string{"strace", "-D", "-f", "--seccomp-bpf", "-qq", "-o", os.DevNull,
+		"-e", "signal=none", "-e", "trace=" + calls,
+		"-e", "inject=" + calls + ":delay_exit=" + strconv.Itoa(int(x.SyncDelay.Microseconds()))}
 }
 
 func (x *Cluster) serverArgs(i int, dir string) []string {
