@@ -41,7 +41,7 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	}
 	p := svgRenderer{
 		svgWriter: svgWriter{out: dst}, layout: d, traceLog: log, options: svg,
-		subtitleLines: []string{svg.About},
+		subtitleLines: []string{svg.About}, colorsValues: d.hasColorValues(),
 	}
 	p.computeDimensions()
 	p.writeHeader()

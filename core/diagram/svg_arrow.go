@@ -37,7 +37,7 @@ func (p *svgRenderer) drawArrow(a *Arrow) {
 		p.drawMessageFaultIcon(a, (x1+x2)/2, (y1+y2)/2)
 	}
 	if a.Flags&Copy != 0 {
-		p.drawShape("copy", a.Hue, x1, y1)
+		p.drawShape("copy", p.arrowHue(a), x1, y1)
 	}
 }
 
@@ -68,7 +68,7 @@ const selfArrowDepthPx = 19
 // beginArrowPath writes the start of an arrow's path element, up to the opening quote of its d
 // attribute.
 func (p *svgRenderer) beginArrowPath(a *Arrow) {
-	p.printf(`<path class="m d% o%`, int32(a.Style&15), int32(a.Hue))
+	p.printf(`<path class="m d% o%`, int32(a.Style&15), int32(p.arrowHue(a)))
 	if a.Flags&Lost != 0 {
 		p.writeRaw(" lost")
 	}
@@ -86,7 +86,7 @@ func (p *svgRenderer) drawArrowhead(a *Arrow, x, y, c, s int32) {
 	if a.End < 0 {
 		head = inFlightArrowhead
 	}
-	p.printf(`<use href="#synod-h%" class="o%" transform="matrix(`, head, int32(a.Hue))
+	p.printf(`<use href="#synod-h%" class="o%" transform="matrix(`, head, int32(p.arrowHue(a)))
 	for _, n := range [...]int32{c, s, -s, c} {
 		p.writeFixedPointDecimal(n)
 		p.writeRaw(" ")
@@ -103,16 +103,16 @@ func (p *svgRenderer) drawLossCrosses() {
 		}
 		from := p.rowOffset(a.From)
 		x, y := p.toSVGPoint(a.X2, from+(p.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
-		p.drawShape("cross", a.Hue, x, y)
+		p.drawShape("cross", p.arrowHue(a), x, y)
 	}
 }
 
 func (p *svgRenderer) drawMessageFaultIcon(a *Arrow, x, y int32) {
 	if a.Flags&Corrupt != 0 {
-		p.drawShape("corrupt", a.Hue, x, y)
+		p.drawShape("corrupt", p.arrowHue(a), x, y)
 		return
 	}
-	p.drawShape("held", a.Hue, x, y)
+	p.drawShape("held", p.arrowHue(a), x, y)
 }
 
 func (p *svgRenderer) drawShape(glyph string, hue uint8, x, y int32) {
@@ -131,12 +131,12 @@ func (p *svgRenderer) drawLabels() {
 		if a.Flags&Below != 0 {
 			lane = After
 		}
-		p.drawLabel("t", a.Hue, trace.Value(a.Label), a.LabelX, a.From, lane)
+		p.drawLabel("t", p.arrowHue(a), trace.Value(a.Label), a.LabelX, a.From, lane)
 	}
 	for k := range p.visibleEventMarks() {
 		if m := &p.layout.Marks[k]; m.LabelX != NoPlace {
-			p.drawLabel(eventLabelCSSClass(m.Kind), m.Hue, trace.Value(m.Label), m.LabelX, m.Row,
-				m.Lane)
+			p.drawLabel(eventLabelCSSClass(m.Kind), p.markHue(m), trace.Value(m.Label), m.LabelX,
+				m.Row, m.Lane)
 		}
 	}
 	p.writeRaw("\n")

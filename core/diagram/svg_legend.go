@@ -30,7 +30,7 @@ func (p *svgRenderer) collectLegendContents() (u legendContents) {
 }
 
 func (u *legendContents) addNodeColor(p *svgRenderer, owner, hue uint8, record int) {
-	if int(owner) >= p.layout.rowCount {
+	if p.colorsValues || int(owner) >= p.layout.rowCount {
 		return
 	}
 	u.hueByNode[owner] = hue

@@ -136,7 +136,7 @@ func (p *svgRenderer) drawEventMarks() {
 			continue
 		}
 		x, y := p.toSVGPoint(m.X, p.rowOffset(m.Row))
-		p.drawShape(eventGlyphs[m.Kind].name, m.Hue, x, y)
+		p.drawShape(eventGlyphs[m.Kind].name, p.markHue(m), x, y)
 	}
 	p.writeRaw("\n")
 }

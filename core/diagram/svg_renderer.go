@@ -23,6 +23,7 @@ type svgRenderer struct {
 	legendTop              int32 // y where the legend begins
 	legendContents         legendContents
 	showsCutLinks          bool // a link was cut at some time
+	colorsValues           bool // colors stand for values instead of nodes
 }
 
 // Dimensions of the SVG image, in px.

@@ -65,4 +65,8 @@ func (p *svgRenderer) writeColors(k *themeColors, dark bool) {
 		p.printf(".o%{color:", int32(hue))
 		p.writeRaw(colour + "}")
 	}
+	if p.colorsValues {
+		p.printf(".o%{color:", redHue)
+		p.writeRaw(k.failure + "}")
+	}
 }

@@ -1,5 +1,6 @@
 // A color normally stands for the node that started a ballot. In a run whose values are named after
-// colors, it stands for the value instead, so that "red" is never drawn in blue.
+// colors, it stands for the value instead, so that "red" is never drawn in blue. Package diagram
+// follows the same rule for SVG images.
 
 /** The hue that only the value "red" has. The lower ones are also the hues of nodes. */
 export const RED = 8;

@@ -1,0 +1,65 @@
+package diagram
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/trace"
+)
+
+// A color normally stands for the node that started a ballot. In a run whose values are named after
+// colors, it stands for the value instead, so that "red" is never drawn in blue. The playground
+// follows the same rule in value-colours.ts.
+
+// redHue is the hue of the value "red". It is not in the Palette, because no node has it.
+const redHue = 1 + numHues
+
+// valueHues lists the names of colors, with their hues. 0 is the neutral hue.
+var valueHues = [...]struct {
+	name string
+	hue  uint8
+}{
+	{"red", redHue}, {"blue", 1}, {"orange", 2}, {"green", 3}, {"purple", 4}, {"pink", 4},
+	{"yellow", 7}, {"black", 0}, {"white", 0},
+}
+
+// hueNamedIn returns the hue of the first color in a label such as "accept(1, red)".
+func hueNamedIn(label string) (hue uint8, found bool) {
+	for start, end := 0, 0; start < len(label); start = end + 1 {
+		for end = start; end < len(label) && isWordByte(label[end]); {
+			end++
+		}
+		for _, color := range valueHues {
+			if strings.EqualFold(label[start:end], color.name) {
+				return color.hue, true
+			}
+		}
+	}
+	return 0, false
+}
+
+// isWordByte includes "=", because a command such as "x=red" is not the value "red".
+func isWordByte(c byte) bool {
+	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' ||
+		c == '_' || c == '-' || c == '='
+}
+
+// hasColorValues looks only at messages, because a note may mention a color that is not a value.
+func (d *Diagram) hasColorValues() bool {
+	return slices.ContainsFunc(d.Arrows, func(a Arrow) bool {
+		_, found := hueNamedIn(d.Labels.Text(trace.Value(a.Label)))
+		return found
+	})
+}
+
+func (p *svgRenderer) arrowHue(a *Arrow) uint8 { return p.hue(trace.Value(a.Label), a.Hue) }
+
+func (p *svgRenderer) markHue(m *Mark) uint8 { return p.hue(trace.Value(m.Label), m.Hue) }
+
+func (p *svgRenderer) hue(label trace.Value, ownerHue uint8) uint8 {
+	if !p.colorsValues {
+		return ownerHue
+	}
+	hue, _ := hueNamedIn(p.layout.Labels.Text(label))
+	return hue
+}
