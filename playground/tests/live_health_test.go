@@ -156,6 +156,7 @@ func TestPageAgreesWithStatusThroughEveryFault(t *testing.T) {
 	require.NoError(t, os.RemoveAll(third.dir))
 	third.start(t, third.listen(t), third.process.Args...)
 	p.awaitAgreement(t, own, "new_disk")
+	p.awaitText(".cluster-view", "learner · new disk")
 
 	for _, key := range []string{"a", "b", "c"} {
 		fill := exec.Command(own.process.Path, "put", "--endpoint", own.client, key)

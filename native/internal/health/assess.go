@@ -22,7 +22,7 @@ type Assessment struct {
 // A MemberState is the verdict on one node.
 type MemberState struct {
 	Node    paxos.NodeID `json:"node"`
-	Voter   bool         `json:"voter"`
+	Voter   bool         `json:"voter"` // false while it runs on a disk without the vote
 	Witness bool         `json:"witness,omitempty"`
 	Running bool         `json:"running"`
 	Known   bool         `json:"known"` // its conditions are known
@@ -39,8 +39,8 @@ func (c *Cluster) Assess() Assessment {
 	running := c.Running()
 	for i := range c.Members {
 		m := &c.Members[i]
-		a.Members = append(a.Members, MemberState{m.Node, m.Voter, m.Witness, running.Has(m.Node),
-			running.Has(m.Node) && (m.Report != nil || m.Witness)})
+		a.Members = append(a.Members, MemberState{m.Node, m.Voter && !m.OtherDisk, m.Witness,
+			running.Has(m.Node), running.Has(m.Node) && (m.Report != nil || m.Witness)})
 		for _, found := range c.conditionsOf(m, running.Has(m.Node)) {
 			if found = found.At(m.Node, c.Leader != 0); found.Name.kind().Scope != OfCluster {
 				found.Node = found.subject(m.Node)

@@ -150,3 +150,11 @@ func TestCanStopWaitsForAnAnswerThatHolds(t *testing.T) {
 		})
 	}
 }
+
+func TestWipedNodeIsNotListedAsAVoter(t *testing.T) {
+	s := healthySurvey()
+	wipeNode3(s)
+	members := s.status().Members
+	require.True(t, members[1].Voter)
+	require.False(t, members[2].Voter)
+}
