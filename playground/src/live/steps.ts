@@ -15,7 +15,7 @@ export interface Step {
   during(step: StepReport): string;
   after(step: StepReport): string;
   explain(step: StepReport, result: StepResult): string;
-  /** What etcd does after the same fault. */
+  /** What etcd 3.7 does after the same fault. */
   etcd: string;
 }
 
@@ -45,7 +45,7 @@ export const steps: Step[] = [
     explain: ({ node }) =>
       "A silent leader may only be slow, so the others wait for the election timeout. Node " +
       `${node} then woke up, and caught up with them.`,
-    etcd: "etcd waits like this after every failure of its leader, even a plain crash.",
+    etcd: "etcd waits like this too, and does so even after a plain crash.",
   },
   {
     name: "damage",
@@ -60,7 +60,7 @@ export const steps: Step[] = [
         ? `Node ${node} found the damage in ${file}, and repaired it without an operator. `
         : `Node ${node} did not need the damaged part of ${file} to start. `) +
       `It was healthy ${formatDuration(recovery)} after its restart.`,
-    etcd: "An etcd member with a damaged log refuses to start, and you have to replace it.",
+    etcd: "With the same damage, an etcd member refuses to start, and you have to replace it.",
   },
   {
     name: "wipe",
@@ -76,7 +76,7 @@ export const steps: Step[] = [
       `Node ${node} copied the data from its peers, and voted again ` +
       `${formatDuration(recovery)} after its restart. That needs only the setting ` +
       "`--auto-replace`.",
-    etcd: "An etcd member with an empty disk cannot rejoin until you remove it and add it again.",
+    etcd: "A wiped etcd member can rejoin safely only if you remove it and add it again.",
   },
 ];
 
