@@ -25,6 +25,7 @@ export function layout(source, content, chapters) {
 <link rel="stylesheet" href="${root}manual.css">
 <script src="${root}theme.js"></script>
 <script type="module" src="${root}search.js"></script>
+<script type="module" src="${root}copy.js"></script>
 </head>
 <body>
 <header>

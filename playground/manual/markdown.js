@@ -15,6 +15,9 @@ const LIBRARY = "core/scenario/library/";
 /** The site carries these files, because the operators who install them may have no checkout. */
 const DOWNLOADS = /^native\/monitoring\/.*\.(json|yaml)$/;
 
+/** Each row of this page's tables answers one symptom, so it gets its own address. */
+const TROUBLESHOOTING = "native/docs/troubleshooting.md";
+
 const libraryIDs = new Set(
   fs.readdirSync(path.join(REPOSITORY, LIBRARY), { recursive: true }).map(idOfFile),
 );
@@ -39,9 +42,13 @@ export function manualMarkdown(md, site) {
     const slugger = new Slugger();
     for (const [i, token] of state.tokens.entries()) {
       if (token.type !== "inline") continue;
-      const parent = state.tokens[i - 1];
+      const [row, parent] = [state.tokens[i - 2], state.tokens[i - 1]];
+      const newID = () => slugger.slug(token.children.map((t) => t.content).join(""));
+      if (state.env.source === TROUBLESHOOTING && parent.tag === "td" && row.tag === "tr") {
+        row.attrSet("id", newID());
+      }
       if (parent.type === "heading_open") {
-        parent.attrSet("id", slugger.slug(token.children.map((t) => t.content).join("")));
+        parent.attrSet("id", newID());
       } else {
         token.children = linkScenarioIDs(token.children, state);
       }
@@ -55,9 +62,10 @@ export function manualMarkdown(md, site) {
   rules.table_close = () => "</table></div>";
   for (const kind of ["fence", "code_block"]) {
     const render = rules[kind];
-    rules[kind] = (tokens, i, options, env, renderer) =>
-      render(tokens, i, options, env, renderer).replace("<pre", '<pre tabindex="0"') +
-      runLinks(tokens[i], env.source);
+    rules[kind] = (tokens, i, options, env, renderer) => {
+      const pre = render(tokens, i, options, env, renderer).replace("<pre", '<pre tabindex="0"');
+      return `<div class="code">${pre}</div>${runLinks(tokens[i], env.source)}`;
+    };
   }
 }
 

@@ -7,6 +7,9 @@ import * as pagefind from "pagefind";
 import { outputPath } from "./contents.js";
 import { escapeHTML, stripTags } from "./layout.js";
 
+const SECTION = /<h([1-3]) id="([^"]*)">(.*?)<\/h\1>(.*?)(?=<h[1-3] |$)/gs;
+const SYMPTOM = /<tr id="([^"]*)">\s*<td[^>]*>(.*?)<\/td>\s*<td[^>]*>(.*?)<\/td>\s*<\/tr>/gs;
+
 /** Writes the index and Pagefind's program to dir. contents holds each page's HTML, by source. */
 export async function writeSearchIndex(dir, chapters, contents) {
   try {
@@ -31,17 +34,22 @@ export async function writeSearchIndex(dir, chapters, contents) {
   }
 }
 
-function sectionsOf(chapter, page, content) {
-  const pattern = /<h([1-3]) id="([^"]*)">(.*?)<\/h\1>(.*?)(?=<h[1-3] |$)/gs;
-  return Array.from(content.matchAll(pattern), ([, level, id, heading, text]) => {
-    const first = level === "1";
-    const place = escapeHTML(first ? chapter.title : `${chapter.title} › ${page.title}`);
+function* sectionsOf(chapter, page, content) {
+  const section = (id, heading, text) => {
+    const place = escapeHTML(id ? `${chapter.title} › ${page.title}` : chapter.title);
     return {
-      url: `/${outputPath(page.source)}${first ? "" : `#${id}`}`,
+      url: `/${outputPath(page.source)}${id && `#${id}`}`,
       content: `<html lang="en"><body data-pagefind-meta="place:${place}">
         <h1>${stripTags(heading)}</h1>${text}</body></html>`,
     };
-  });
+  };
+  for (const [, level, id, heading, text] of content.matchAll(SECTION)) {
+    yield section(level === "1" ? "" : id, heading, text.replace(SYMPTOM, ""));
+    // A symptom ranks high only as a title, because its words occur throughout the manual.
+    for (const [, row, symptom, advice] of text.matchAll(SYMPTOM)) {
+      yield section(row, symptom, advice);
+    }
+  }
 }
 
 function checked(result) {

@@ -172,3 +172,44 @@ func TestManualWorksBesideThePlaygroundUnderAnyPath(t *testing.T) {
 		p.follow(`.runs a[href*="#s=1."]`, running+` && document.title.includes("Two proposers")`)
 	}
 }
+
+func TestManualFindsSymptomsCopiesCommandsAndShowsPictures(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	server := serveStatic(t, makeSiteWithManual(t, ""), networkProfile{})
+	p := navigate(t, phone, server.URL, "manual/index.html")
+	visit := func(name string) {
+		require.NoError(t, chromedp.Do(p.ctx, chromedp.Navigate(server.URL+"/manual/"+name)))
+		p.awaitPage(`location.pathname.endsWith("` + name + `")`)
+	}
+	p.awaitPage("true")
+	const best = `#results li:nth-child(-n+3) a[href*="troubleshooting.html#"]`
+	for _, symptom := range []string{"etcdserver: mvcc: database space exceeded", "slow writes",
+		"context deadline exceeded", "certificate expired", "lost quorum", "no leader"} {
+		p.do(`query.value = "` + symptom + `"; query.dispatchEvent(new Event("input"))`)
+		p.wait(element("#results:not([aria-busy])"))
+		require.NotEmpty(t, p.text(best), symptom)
+	}
+	p.follow(best, textOf("tr:target")+`.includes("no leader")`)
+
+	for _, name := range []string{"playground/README.html", "playground/docs/workbench.html",
+		"native/docs/availability.html", "native/docs/membership.html"} {
+		visit(name)
+		p.wait(element("article img:not([alt=''])") + ".naturalWidth")
+		require.True(t, eval[bool](p, `document.documentElement.scrollWidth <= innerWidth`), name)
+	}
+
+	useClipboard(t)
+	copyBlock := func(language string) string {
+		button := ".code:has(.language-" + language + ") button"
+		p.do(`window.pressed = false; new MutationObserver(() => (pressed = true))
+			.observe(` + element(button) + `, {childList: true})`)
+		p.follow(button, "pressed")
+		return p.clipboardText()
+	}
+	visit("native/docs/space.html")
+	require.Equal(t, "synod du", copyBlock("console"), "the prompt and the output are left out")
+	require.Empty(t, p.accessibilityViolations())
+	p.do(`delete Navigator.prototype.clipboard`) // as on a site without HTTPS
+	require.Equal(t, strings.Fields(p.text(".language-sh")), strings.Fields(copyBlock("sh")))
+}
