@@ -2,9 +2,11 @@ package tests
 
 import (
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
 
@@ -41,4 +43,44 @@ func TestClusterFitsThePreviewPicture(t *testing.T) {
 	if name := os.Getenv("SYNOD_PREVIEW"); name != "" {
 		require.NoError(t, os.WriteFile(name, picture, 0o644))
 	}
+}
+
+// screenshotWindow is small, so that its text stays legible at the width of a page of the manual.
+var screenshotWindow = viewport{width: 1180, height: 720}
+
+// screenshot takes a picture for the manual. If SYNOD_SCREENSHOTS is set, it saves the picture in
+// that directory.
+func (p *tab) screenshot(name string) {
+	p.t.Helper()
+	p.wait("!" + textOf("#toast"))
+	p.do("document.activeElement.blur()")
+	picture, err := chromedp.Call(p.ctx, page.CaptureScreenshot,
+		page.CaptureScreenshotParams{Format: "webp"})
+	require.NoError(p.t, err)
+	require.Less(p.t, len(picture.Data), 100_000)
+	if dir := os.Getenv("SYNOD_SCREENSHOTS"); dir != "" {
+		require.NoError(p.t, os.WriteFile(filepath.Join(dir, name), picture.Data, 0o644))
+	}
+}
+
+func TestRealClusterFitsItsScreenshot(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, screenshotWindow)
+	p.awaitText(".vitals", "1 more failure")
+	p.do(element(".proceed .filled") + ".focus()")
+	p.finishStep("Kill the leader")
+	p.awaitText(".narration", "3 of 3 nodes are up")
+	p.wait(fullyVisible(".measured") + " && " + fullyVisible(".cluster-view"))
+	p.screenshot("cluster.webp")
+}
+
+func TestWorkbenchFitsItsScreenshot(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := open(t, screenshotWindow, "#workbench")
+	p.dispatchKey("End")
+	p.settle()
+	p.wait(fullyVisible("#diagram"))
+	p.screenshot("workbench.webp")
 }
