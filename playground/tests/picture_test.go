@@ -45,8 +45,8 @@ func TestClusterFitsThePreviewPicture(t *testing.T) {
 	}
 }
 
-// screenshotWindow is small, so that its text stays legible at the width of a page of the manual.
-var screenshotWindow = viewport{width: 1180, height: 720}
+// screenshotWindow is a small laptop's. In a narrower one, the Workbench's legend is cut off.
+var screenshotWindow = viewport{width: 1366, height: 768}
 
 // screenshot takes a picture for the manual. If SYNOD_SCREENSHOTS is set, it saves the picture in
 // that directory.
@@ -81,6 +81,6 @@ func TestWorkbenchFitsItsScreenshot(t *testing.T) {
 	p := open(t, screenshotWindow, "#workbench")
 	p.dispatchKey("End")
 	p.settle()
-	p.wait(fullyVisible("#diagram"))
+	p.wait(fullyVisible("#legend .key"))
 	p.screenshot("workbench.webp")
 }
