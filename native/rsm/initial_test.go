@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -55,8 +56,9 @@ func (r memCluster) run(w wallet, nodes ...int) {
 }
 
 func (r memCluster) awaitSnapshot(nodes ...int) {
+	committed := regexp.MustCompile(`^snap-\d+$`).MatchString
 	for _, node := range nodes {
-		r.eventually(func() bool { return len(r.files(node, "snap-")) > 0 })
+		r.eventually(func() bool { return slices.ContainsFunc(r.files(node, "snap-"), committed) })
 	}
 }
 
@@ -245,6 +247,21 @@ func TestUnchangedProgramDoesNotDependOnItsFirstSnapshot(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestUnchangedProgramSurvivesDamageToEveryFirstSnapshot(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 2)
+	r.run(wallet{balance: 100}, 1, 2)
+	r.do(1, "-30")
+	for node := 1; node <= 2; node++ {
+		r.awaitSnapshot(node)
+		r.stop(node)
+		r.disks[node].Replace(r.files(node, "snap-")[0], []byte("damaged"))
+	}
+	r.run(wallet{balance: 100}, 1, 2)
+	r.awaitServing(1, 2)
+	require.Equal(t, "70", r.do(2, "0"))
 }
 
 func TestRequestedSnapshotEndsTheReplayOfOldCommands(t *testing.T) {

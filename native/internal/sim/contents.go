@@ -149,7 +149,8 @@ func intactSnapshots(d *memfs.Disk) []paxos.Slot {
 	return slots
 }
 
-// A lostEntry is an entry that a node has lost and cannot do without.
+// A lostEntry is an entry that a node has lost and cannot do without. The zero value stands for the
+// initial state of a user's machine.
 type lostEntry struct {
 	slot   paxos.Slot
 	ballot paxos.Ballot // of the lost vote; 0 if the node had learned the entry without voting
@@ -173,6 +174,9 @@ func (c *dataDirContents) lostEntries() (all []lostEntry) {
 // canSupplyEntry reports whether the directory can supply an entry: in a snapshot, as a chosen
 // entry, or as a vote at the same ballot.
 func (c *dataDirContents) canSupplyEntry(n lostEntry) bool {
+	if n.slot == 0 {
+		return c.intactSnapshotSlot != 0
+	}
 	r := c.lastRecordBySlot[n.slot]
 	return n.slot <= c.intactSnapshotSlot || r != nil && !r.lost && n.slot > c.peerSnapshotSlot &&
 		(n.slot <= c.chosenPrefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -88,6 +89,11 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 	}
 	l.dataDirContents = w.contentsAfterDamage(m.disk, l.damagedDisk)
 	l.lostEntries = l.dataDirContents.lostEntries()
+	// The log lacks the initial state of a user's machine, so some node must keep a snapshot.
+	if _, isUsers := w.stateMachineCodec.(base.UserMachine); isUsers &&
+		l.intactSnapshotSlot == 0 && l.preDamageSnapshotSlot != 0 {
+		l.lostEntries = append(l.lostEntries, lostEntry{})
+	}
 	summaries := 0
 	for _, d := range damage {
 		if slices.Contains(logSummaryFiles, d.File) {

@@ -31,15 +31,12 @@ func (k *FirstSnapshot) startIfDue(all *Snapshots) {
 	}
 	all.writing = s.applyQueue.FreezeWith(k.Freeze, 0, func(state *snapshot.State) {
 		var err error
+		state.Frozen = originSavingView{state.Frozen, s, state.Slot()}
 		// The size of the state is unknown, so the log's space has to be protected.
 		state.Frozen = &spaceReservingWriter{source: state.Frozen, log: s.Log,
 			reservedBytes: s.cfg.SegmentBytes / 4}
 		s.loopTurn.Start(&base.Job{Kind: base.DiskJob,
-			Work: func() {
-				if err = s.Files.Write(state, all.nodeStopped); err == nil {
-					s.saveOrigin(state.Slot())
-				}
-			},
+			Work: func() { err = s.Files.Write(state, all.nodeStopped) },
 			Done: func() error { k.onWritten(all, err); return nil }})
 	})
 }
@@ -74,7 +71,7 @@ func (k *FirstSnapshot) Condition() health.Condition {
 func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
 	if !s.PeersHoldInitialState || !empty || len(slots) == 0 ||
-		start != nil && !start.Image.Checkpoint {
+		start != nil && !start.Image.Checkpoint || s.isAtOriginOf(slots[0]) {
 		return nil
 	}
 	// The configured peers may not have joined yet.

@@ -1,6 +1,8 @@
 package storage
 
 import (
+	"io"
+
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
@@ -15,12 +17,22 @@ type origin struct {
 	Snapshot paxos.Slot `json:"snapshot"`
 }
 
-// saveOrigin runs in the background, after the first snapshot has been written.
-func (s *Storage) saveOrigin(slot paxos.Slot) {
-	if state := s.cfg.Codec.(base.UserMachine).Origin(); state != 0 {
-		// Without the file, the next start uses the snapshot.
-		_ = s.Log.WriteFile(OriginFile, EncodeFacts(s.Log.ID(), origin{state, slot}))
+// originSavingView writes the first snapshot's data and then OriginFile, so that no crash leaves a
+// committed snapshot without that file.
+type originSavingView struct {
+	source  io.WriterTo
+	storage *Storage
+	slot    paxos.Slot
+}
+
+// WriteTo implements io.WriterTo.
+func (v originSavingView) WriteTo(w io.Writer) (int64, error) {
+	n, err := v.source.WriteTo(w)
+	log, state := v.storage.Log, v.storage.cfg.Codec.(base.UserMachine).Origin()
+	if err == nil && state != 0 {
+		err = log.WriteFile(OriginFile, EncodeFacts(log.ID(), origin{state, v.slot}))
 	}
+	return n, err
 }
 
 // forgetOrigin makes the next start use a snapshot. It blocks on the disk.
@@ -47,16 +59,23 @@ func (s *Storage) needsSnapshot(start *snapshot.State) bool {
 		m.RememberOrigin() // for the first snapshot, which is still to come
 		return false
 	}
-	b, _ := s.Log.ReadFile(OriginFile)
-	saved, err := DecodeFacts[origin](s.Log.ID(), b)
-	if err != nil || saved.Snapshot != start.Slot() {
-		return true
-	}
 	for slot := range start.Slot() {
 		if !s.Survey.HasChosen(slot + 1) {
 			return true
 		}
 	}
+	return !s.isAtOriginOf(start.Slot())
+}
+
+// isAtOriginOf reports whether the log leads from the state of the base.UserMachine to the snapshot
+// of the given slot.
+func (s *Storage) isAtOriginOf(slot paxos.Slot) bool {
+	b, _ := s.Log.ReadFile(OriginFile)
+	saved, err := DecodeFacts[origin](s.Log.ID(), b)
+	if err != nil || saved.Snapshot != slot {
+		return false
+	}
+	m := s.cfg.Codec.(base.UserMachine)
 	m.RememberOrigin()
-	return m.Origin() != saved.State
+	return m.Origin() == saved.State
 }
