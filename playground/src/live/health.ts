@@ -1,17 +1,19 @@
 // The facts of `synod status`: the verdict, the spare voters, the space, and each problem.
 
 import { html, nothing, type TemplateResult } from "lit-html";
-import type { Condition, Health, Reports } from "./report";
+import { type Condition, currentHealth, type Health, type Reports } from "./report";
 import { formatBytes, prose } from "./text";
 
 /** The verdict, as the heading of a node's own page. */
-export function verdict({ latest, stale }: Reports): string {
-  if (stale || !latest?.health) return "The health of your cluster is unknown.";
-  return latest.health.healthy ? "Your cluster is healthy." : "Your cluster is not healthy.";
+export function verdict(reports: Reports): string {
+  const health = currentHealth(reports);
+  if (!health) return "The health of your cluster is unknown.";
+  return health.healthy ? "Your cluster is healthy." : "Your cluster is not healthy.";
 }
 
 export function healthView(reports: Reports): TemplateResult {
-  const { health, space, observer, tour } = (!reports.stale && reports.latest) || {};
+  const health = currentHealth(reports);
+  const { space, observer, tour } = (!reports.stale && reports.latest) || {};
   const conditions = [...(health?.problems ?? []), ...(health?.notes ?? [])];
   // A step applies its own remedy, and the disk that it has replaced needs no checking.
   const advises = (c: Condition) => !reports.running && !(tour && c.severity === "note");

@@ -128,6 +128,15 @@ export class Reports {
   }
 }
 
+/** Returns the nodes' verdict, unless it is known to be out of date. */
+export function currentHealth(reports: Pick<Reports, "latest" | "stale">): Health | undefined {
+  const { health, nodes = [] } = (!reports.stale && reports.latest) || {};
+  // `synod play` knows that a process has stopped a second or two before the other nodes do.
+  const isHalted = ({ node }: MemberState) =>
+    nodes.some((n) => n.name === String(node) && n.control && (!n.pid || n.frozen));
+  return health?.healthy && health.members?.some(isHalted) ? undefined : health;
+}
+
 async function fetchReport(): Promise<Report | undefined> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);
   const answer = await fetch("cluster.json", { cache: "no-store", signal });

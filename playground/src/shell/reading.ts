@@ -45,7 +45,7 @@ function ending(app: App): TemplateResult | typeof nothing {
   const event = breaks ? worstViolation(trace) : -1;
   if (event < 0) return nothing;
   const watch = (): void => {
-    if (app.run.state.position > trace.cause(event)) app.go(0);
+    app.go(0); // the mistake may lie before the moment at which the link opens
     app.player.playTo(event + 1, PLAYED_SECONDS);
   };
   return html`<p class="alarm">

@@ -1,6 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Condition, MemberState, Report } from "../../src/live/report";
+import {
+  type Condition,
+  currentHealth,
+  type MemberState,
+  type Report,
+} from "../../src/live/report";
 import { headline, roster } from "../../src/live/roster";
 import { outcome, steps } from "../../src/live/steps";
 import { formatStored } from "../../src/live/text";
@@ -17,6 +22,19 @@ test("a silent leader has no crown", () => {
   assert.equal(roster(reportWith({}))[2]!.role, "leader");
   assert.equal(roster(reportWith({ running: false }))[2]!.role, "stopped");
   assert.doesNotMatch(headline(reportWith({ running: false })), /9/);
+});
+
+test("a cluster is not called healthy beside a process that is known to be halted", () => {
+  const verdict = (healthy: boolean, process: { pid?: number; frozen?: boolean }) => {
+    const latest = reportWith({});
+    latest.health!.healthy = healthy;
+    Object.assign(latest.nodes[0]!, { control: "nodes/2" }, process);
+    return currentHealth({ latest, stale: false })?.healthy;
+  };
+  assert.equal(verdict(true, { pid: 7 }), true);
+  assert.equal(verdict(true, {}), undefined);
+  assert.equal(verdict(true, { pid: 7, frozen: true }), undefined);
+  assert.equal(verdict(false, {}), false);
 });
 
 test("a member that reports nothing is marked as unknown", () => {
