@@ -269,7 +269,7 @@ function side(): TemplateResult {
             aria-controls="panel"
             tabindex=${tab === name ? 0 : -1}
             @keydown=${onTabKey}
-            @click=${() => show(name)}
+            @click=${() => onTabClick(name)}
           >
             ${title}${
               name === "text" && app.run.state.errors.length
@@ -282,6 +282,13 @@ function side(): TemplateResult {
     <div class="panel ${tab}" id="panel" role="tabpanel" aria-labelledby="tab-${tab}">
       ${panel(tab)}
     </div>`;
+}
+
+function onTabClick(tab: Tab): void {
+  const cluster = loaded?.app.cluster;
+  // The cluster's overview would hide the very tab that was chosen.
+  if (tab === "cluster" && store.run !== cluster?.run) cluster?.showDetails(true);
+  show(tab);
 }
 
 function onTabKey(e: KeyboardEvent): void {
