@@ -89,7 +89,8 @@ func TestGroupKeepsItsStateWhateverMachineItIsOpenedWith(t *testing.T) {
 		r := newMemCluster(t, 1)
 		r.run(wallet{balance: 100, version: version}, 1)
 		require.Equal(t, "70", r.do(1, "-30"))
-		for _, balance := range []int{20, 100, 70} { // a new default, the old one, and data that reflects the log
+		// Try a new default, the old one, and data that reflects the log.
+		for _, balance := range []int{20, 100, 70} {
 			r.crash(1)
 			r.run(wallet{balance: balance, version: version}, 1)
 			require.Equal(t, "70", r.do(1, "0"))
