@@ -1,12 +1,15 @@
 package wire
 
 import (
+	"errors"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 // The nodes in this file send no pings, so only the kernel's evidence counts.
@@ -18,6 +21,9 @@ func dropIncomingPackets(t *testing.T, c *Conn) {
 	require.NoError(t, raw.Control(func(fd uintptr) {
 		err = unix.SetsockoptSockFprog(int(fd), unix.SOL_SOCKET, unix.SO_ATTACH_FILTER, &dropAll)
 	}))
+	if errors.Is(err, unix.EPERM) {
+		testenv.Missing(t, "this kernel lets only root attach a filter to a TCP socket")
+	}
 	require.NoError(t, err)
 }
 
