@@ -43,11 +43,11 @@ func TestDefragmentReturnsWhenHistoryAndOldFilesAreGone(t *testing.T) {
 	require.NoError(t, n.Defragment(t.Context()))
 }
 
-// defragment makes a node replace its log with a snapshot. A new node refuses until a read has
-// confirmed that it has caught up, even if it already has the same state as its peers.
+// defragment makes a node replace its log with a snapshot. It first waits for the node to catch up.
 func (c *cluster) defragment(id paxos.NodeID) {
 	c.t.Helper()
 	n := c.nodes[id]
 	c.eventually("the node to be ready", func() bool { return n.Status().Ready })
-	require.NoError(c.t, n.Defragment(c.t.Context()))
+	// Node.Defragment would also wait until the memory of all parallel tests has been released.
+	require.NoError(c.t, n.engine.Rewrite(c.t.Context()))
 }

@@ -22,9 +22,14 @@ import (
 
 // startSingleNodeOn starts a cluster of one node with small files, which mount supplies.
 func startSingleNodeOn(t *testing.T, mount func() disk.FS) *cluster {
+	// A scan for damage would repair files at a moment that the test does not control.
+	return startScrubbingNodeOn(t, time.Hour, mount)
+}
+
+func startScrubbingNodeOn(t *testing.T, pause time.Duration, mount func() disk.FS) *cluster {
 	c := newCluster(t, 1, func(c *Config) {
 		frequentSnapshots(c)
-		base.SetOverride(c, func(c *base.Config) { c.Files = mount() })
+		base.SetOverride(c, func(c *base.Config) { c.Files, c.ScrubPause = mount(), pause })
 	})
 	c.start(1)
 	return c
@@ -117,6 +122,23 @@ func TestNodeIsNotRestartableWhileOnlyItsMemoryHasTheData(t *testing.T) {
 			})
 		}
 	}
+}
+
+// Unlike the log, a snapshot can be written again from memory after the log has failed.
+func TestNodeIsRestartableOnceItHasReplacedItsDamagedSnapshot(t *testing.T) {
+	t.Parallel()
+	d := memfs.New(64 << 20)
+	c := startScrubbingNodeOn(t, 50*time.Millisecond, func() disk.FS { return d.Mount() })
+	c.fill(1, 0, 100)
+	c.defragment(1)
+	d.FailChanges(0, math.MaxInt)
+	c.writeUntilTheLogFails()
+	d.Truncate(filesOf(d, "snap-")[0], 8192)
+	d.FailChanges(0, 0)
+	c.restartWhenSafe()
+	c.execute(1, put("later", "v"))
+	require.EqualValues(t, 101, c.nodes[1].Status().Store.Keys)
+	require.NotContains(t, c.logs[1].String(), "damaged")
 }
 
 // failingLogFS fails the reads or the writes of the log files that are opened by name.

@@ -1,7 +1,6 @@
 package base
 
 import (
-	"cmp"
 	"crypto/tls"
 	"errors"
 	"fmt"
@@ -81,8 +80,8 @@ type Config struct {
 	// OnEvent, if it is not nil, is called with each event line that goes to the flight recorder.
 	// It must not retain the line.
 	OnEvent func(line []byte)
-	// ScrubPause is the pause between two background scans of all files for damage. The default is
-	// one minute.
+	// ScrubPause is the pause before each background scan of all files for damage. By default, it
+	// is ten seconds before the first scan, and then a minute.
 	ScrubPause time.Duration
 	// AdoptLimits makes the node use the limits stored in the log instead of Limits. It is for
 	// tools that read the directory of a stopped node.
@@ -139,7 +138,7 @@ var errLimitsTooLarge = errors.New("node: the limits allow messages or records t
 
 // Fill sets the defaults and checks the result.
 func (c *Config) Fill() error {
-	c.Peers, c.ScrubPause = maps.Clone(c.Peers), cmp.Or(c.ScrubPause, time.Minute)
+	c.Peers = maps.Clone(c.Peers)
 	if c.Limits == (paxos.Limits{}) {
 		c.Limits = DefaultLimits()
 	}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"time"
@@ -16,6 +17,13 @@ import (
 const (
 	scrubBytesPerStep = 2 << 20
 	scrubStepInterval = base.StatusPeriod
+)
+
+// These are the pauses before the first pass and between two passes, unless Config.ScrubPause is
+// set. The first pass can wait, because startup has just read most of the files.
+const (
+	firstScrubPause = 10 * time.Second
+	scrubPause      = time.Minute
 )
 
 // scrubber continuously rereads all files from the device, as a restart would. It aims to find
@@ -34,8 +42,7 @@ type scrubber struct {
 }
 
 func newScrubber(s *Storage) *scrubber {
-	// Startup has just read most of the files, so delay the first pass.
-	k := &scrubber{storage: s, nextStepAt: paxos.Time(min(s.cfg.ScrubPause, 10*time.Second))}
+	k := &scrubber{storage: s, nextStepAt: paxos.Time(cmp.Or(s.cfg.ScrubPause, firstScrubPause))}
 	k.readJob = base.Job{Kind: base.DiskJob, Work: k.verifyNextChunk, Done: k.onChunkVerified}
 	return k
 }
@@ -124,7 +131,8 @@ func (k *scrubber) onChunkVerified() error {
 	k.storage.Repair.beginIfCorrupt(k.damageErr)
 	k.nextStepAt, k.damageErr = k.storage.loopTurn.Now+scrubStepInterval, nil
 	if k.logReader == nil {
-		k.nextStepAt = k.storage.loopTurn.Now + paxos.Time(k.storage.cfg.ScrubPause)
+		pause := cmp.Or(k.storage.cfg.ScrubPause, scrubPause)
+		k.nextStepAt = k.storage.loopTurn.Now + paxos.Time(pause)
 	}
 	return nil
 }
