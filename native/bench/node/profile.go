@@ -67,6 +67,9 @@ func (p *profiler) fetchProfile(
 func (p *profiler) filePath(n int64) string { return filepath.Join(p.dir, fmt.Sprint(n, ".pprof")) }
 
 func (p *profiler) merge(ctx context.Context) error {
+	if p.fileCount.Load() == 0 {
+		return errors.New("none of the selected groups records a profile; try -groups plain")
+	}
 	args := []string{"tool", "pprof", "-proto", "-output", p.outputFile}
 	for n := range p.fileCount.Load() {
 		args = append(args, p.filePath(n+1))
