@@ -253,10 +253,10 @@ func TestDemoClusterReportsNodeExitsAndLeavesNoOrphans(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return strings.Contains(p.log.String(), "node 2 has stopped: signal: killed")
 	}, waitLimit, 20*time.Millisecond, p.log.String())
-	survivor := nodePID(t, p.dataDir, 1)
+	first, third := nodePID(t, p.dataDir, 1), nodePID(t, p.dataDir, 3)
 	require.NoError(t, p.cmd.Process.Kill())
 	require.Error(t, p.awaitExit(t))
-	require.Eventually(t, func() bool { return hasExited(survivor) }, waitLimit,
+	require.Eventually(t, func() bool { return hasExited(first) && hasExited(third) }, waitLimit,
 		20*time.Millisecond, "a node outlives its parent")
 }
 
