@@ -41,6 +41,7 @@ type firstSnapshot struct {
 	founded          bool
 	founderProcesses [paxos.MaxNodes]uint64
 
+	requested       bool // a peer has asked this node for a snapshot
 	proposeAt       paxos.Time
 	giveUpAt        paxos.Time // 0 until the snapshot is due
 	writtenBytes    int64
@@ -95,6 +96,8 @@ func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 			first.Freeze = k.machine.FreezeFirst
 		}
 	case k.founded, k.hashChecker.QuorumAgrees(),
+		// A peer that has lost its state cannot agree with anything until it has this snapshot.
+		k.requested && k.hashChecker.Replay.Matches(),
 		k.hashChecker.Results.None() && k.applyQueue.Applied == k.replica.Prefix():
 		k.hashChecker.Replay.Trust()
 		first.Freeze = k.machine.FreezeFirst

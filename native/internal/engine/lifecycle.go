@@ -138,8 +138,8 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		storage: l.storage, peers: l.peers, hashChecker: l.hashChecker, proposals: l.proposals,
 		settled: make(chan struct{})}
 	_, isUsers := m.(base.UserMachine)
-	l.storage.PeersHoldInitialState = isUsers &&
-		(len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))
+	l.storage.RequiresInitialState = isUsers &&
+		(l.applyQueue.Disk == nil || len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
 	l.statusReporter.Priority, l.statusReporter.Rivals = l.leaderPolicy.Priority, l.rivals

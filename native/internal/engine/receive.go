@@ -79,6 +79,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 	case frame.ChangeResult:
 		l.memberChanges.OnChangeResult(f)
 	case frame.FetchSnapshot:
+		l.firstSnapshot.requested = true
 		l.catchUpSupplier.OnFetchSnapshot(p.from, f)
 	case frame.SnapshotPiece:
 		// Ignore snapshot data while the state machine is loading a snapshot. A new snapshot could

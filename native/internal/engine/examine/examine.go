@@ -268,7 +268,9 @@ func (x *dataDirCheck) replayLog(most paxos.Slot) error {
 	if cut := log.Cut; cut.File != "" {
 		x.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
-	if x.Starts = err == nil; x.Starts {
+	// This replay may have skipped an intact snapshot, which a starting node would use.
+	x.Starts = err == nil && (len(x.snapshotHashes) > 0 || !d.SkippedInitialState())
+	if err == nil {
 		x.fileNamed(d.Log.Segments()[log.Files-1].Name).setLogEnd(log.Durable,
 			d.Journal.MaxSlot())
 	}

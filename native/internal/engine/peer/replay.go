@@ -58,6 +58,9 @@ func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
 // have confirmed them, or the results of a faulty deploy would be held against its rollback.
 func (r *Replay) Trust() { r.trusted = true }
 
+// Matches reports whether the replay has reproduced saved results.
+func (r *Replay) Matches() bool { return r.hashMatches && !r.differs }
+
 // Refuses reports whether the node must serve no clients. Any goroutine may call it.
 func (r *Replay) Refuses() bool { return r.refuses.Load() }
 

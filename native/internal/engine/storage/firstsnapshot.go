@@ -64,23 +64,41 @@ func (k *FirstSnapshot) Condition() health.Condition {
 	return health.SnapshotFailed.Saying("%s: %v", firstSnapshotWarning, k.err)
 }
 
+// SkippedInitialState reports whether Replay has skipped every snapshot of a user's machine in
+// memory. A tool that lacks the machine cannot tell whether the log is then enough.
+func (s *Storage) SkippedInitialState() bool {
+	_, isUsers := s.cfg.Codec.(base.UserMachine)
+	return isUsers && !s.Log.HasExternalState() && s.Files.Inventory().Newest == 0 &&
+		len(s.Files.Skipped()) > 0
+}
+
 // lostInitialState returns an error if the replay would apply the log to a new machine, although
-// this directory has recorded the group's initial state. A peer must then supply a snapshot. The
-// argument start is the snapshot that the replay would use, and empty is true if the machine holds
-// no data of this directory.
+// this directory has recorded the group's initial state. The repair would make the wrong result
+// permanent, so a peer must supply a snapshot, and a single node does not start. The argument start
+// is the snapshot that the replay would use, and empty is true if the machine holds no data of this
+// directory.
 func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
-	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
-	if !s.PeersHoldInitialState || !empty || len(slots) == 0 ||
-		start != nil && !start.Image.Checkpoint || s.isAtOriginOf(slots[0]) {
+	if !s.RequiresInitialState || !empty || start != nil && !start.Image.Checkpoint {
 		return nil
 	}
-	// The configured peers may not have joined yet.
+	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
+	advice := ". If no node has a copy, restore a backup, or move the file away and start with " +
+		"a machine in that state"
+	// The log of a node that joined begins after a snapshot, whose file may be missing altogether.
+	if slot := s.Survey.snapshotCoveringSlot(1); slot != 0 {
+		slots, advice = append(slots, slot), ""
+	}
+	if len(slots) == 0 || s.isAtOriginOf(slots[0]) {
+		return nil
+	}
+	// A single node rebuilds a lost database from its log. Its peers may not have joined yet.
 	id, err := parseDiskIdentity(s.Survey.identityRecord)
 	var alone [paxos.MaxNodes]paxos.DiskID
 	if alone[s.cfg.Node] = paxos.DiskID(s.Log.ID()); err != nil ||
-		id.genesis.Founders == alone && !s.Survey.Reconfigured {
+		s.applyQueue.Disk != nil && id.genesis.Founders == alone && !s.Survey.Reconfigured {
 		return nil
 	}
 	return &disk.CorruptError{File: disk.SnapshotName(uint64(slots[0])), What: "this snapshot " +
-		"or the machine's data is lost, and the log lacks the state with which the group began"}
+		"or the machine's data is lost, and the log lacks the state with which the group began" +
+		advice}
 }

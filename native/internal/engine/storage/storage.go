@@ -64,8 +64,8 @@ type Storage struct {
 	onlyWritersKnowRivals bool
 	// Restored is true while the directory has RestoredFile.
 	Restored bool
-	// PeersHoldInitialState lets Replay ask for a peer's snapshot if the first one is lost.
-	PeersHoldInitialState bool
+	// RequiresInitialState makes Replay fail if the first snapshot is lost, even with a whole log.
+	RequiresInitialState bool
 	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.
 	HasOnlyCopy func() bool
 	// Duplicated is set, by any goroutine, once another process is known to use a copy of the disk.

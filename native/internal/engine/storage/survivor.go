@@ -100,7 +100,8 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	v := &Survivor{Node: s.Config.Node, Name: s.Config.Cluster, Cluster: r.Cluster(),
 		Members: r.Members(), Limits: s.Config.Limits, Chosen: r.Prefix(), Partial: err == nil}
 	// The log may end before a damaged snapshot, whose writes are then lost too.
-	if skipped := s.Files.Skipped(); damage == nil && len(skipped) > 0 && skipped[0] > v.Chosen {
+	if skipped := s.Files.Skipped(); damage == nil && len(skipped) > 0 &&
+		(skipped[0] > v.Chosen || s.SkippedInitialState()) {
 		errors.As(s.Files.Damage(), &damage)
 	}
 	if damage = cmp.Or(damage, s.toleratedDamage); damage != nil {
