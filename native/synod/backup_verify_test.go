@@ -32,10 +32,13 @@ func TestDiskVerifyChecksABackupFile(t *testing.T) {
 		require.Contains(t, verify(0, packed.Bytes()), field)
 		flipped := bytes.Clone(whole)
 		flipped[len(whole)/2] ^= 1
-		for _, broken := range [][]byte{nil, flipped, whole[:len(whole)-1],
+		for _, broken := range [][]byte{flipped, whole[:len(whole)-1],
 			packed.Bytes()[:packed.Len()/2]} {
 			require.Contains(t, verify(cli.ExitUnmet, broken), `"intact": false`)
 		}
+	}
+	for _, other := range []string{"", "some other file"} {
+		require.Contains(t, verify(cli.ExitBad, []byte(other)), `"intact": false`)
 	}
 	require.NotContains(t, runLine(t, cli.ExitBad,
 		"restore --survivor "+name+" --data-dir "+t.TempDir()), "device")

@@ -165,3 +165,14 @@ func TestCtlSaysThatTheClusterCannotServe(t *testing.T) {
 	t.Cleanup(func() { _ = lock.Wait() })
 	c.eventually("a warning", func() bool { return strings.Contains(log.String(), "synod status") })
 }
+
+func TestUnreadableCertificateKeepsItsReleasedExitCodes(t *testing.T) {
+	t.Parallel()
+	missing := filepath.Join(t.TempDir(), "missing")
+	for command, code := range map[string]int{"status": 1, "member list": 1, "level": 1, "trace": 1,
+		"backup -": 2, "bench": 2} {
+		out := runLine(t, code, command+" --endpoint unixs:"+missing+" --cacert "+missing+".crt")
+		require.Contains(t, out, missing+".crt")
+		require.NotContains(t, out, "no node answers")
+	}
+}

@@ -52,8 +52,18 @@ func (e *endpointList) Set(text string) error {
 	return nil
 }
 
-// validate checks the flags with every endpoint, because a mistake in the last one must not stay
-// hidden until the day that it is needed.
+// validateSyntax checks the flags with every endpoint, because a mistake in the last one must not
+// stay hidden until the day that it is needed.
+func (c *connectionFlags) validateSyntax() error {
+	for _, endpoint := range c.endpoints.list {
+		if _, err := c.parseEndpoint(endpoint); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// validate is like validateSyntax, and also reads the certificate files.
 func (c *connectionFlags) validate() error {
 	for _, endpoint := range c.endpoints.list {
 		if _, _, err := c.addressAndTLSConfig(endpoint); err != nil {

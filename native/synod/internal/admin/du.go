@@ -50,7 +50,7 @@ The exit code is 0 on success, 1 if the request failed, and 2 if an argument is 
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(c *cobra.Command, args []string) error {
 			r.Prefix = []byte(cmp.Or(args...))
-			if err := cmp.Or(r.Check(), f.connection.validate()); err != nil {
+			if err := cmp.Or(r.Check(), f.connection.validateSyntax()); err != nil {
 				return cli.BadInput(err)
 			}
 			return cli.Failed(f.run(c.Context(), c.OutOrStdout()))

@@ -63,7 +63,7 @@ must be running and support it. If authentication is enabled, you need the role 
 
 // run raises the feature level if it is below atLeast, and prints it.
 func (f *featureLevelFlags) run(ctx context.Context, out io.Writer, atLeast uint16) error {
-	if err := f.connection.validate(); err != nil {
+	if err := f.connection.validateSyntax(); err != nil {
 		return cli.BadInput(err)
 	}
 	if err := f.chooseEndpoint(ctx); err != nil {

@@ -103,6 +103,10 @@ func (f *memberFlags) register(flags *pflag.FlagSet) {
 
 // chooseEndpoint selects the node that the command talks to.
 func (f *memberFlags) chooseEndpoint(ctx context.Context) error {
+	// For the exit code of these commands, an unreadable certificate is a failure to connect.
+	if err := f.connection.validate(); err != nil {
+		return err
+	}
 	node, err := f.connection.findNode(ctx, dialTimeout, statusTimeout)
 	f.endpoint = node.endpoint
 	return err
@@ -151,7 +155,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
 			"--witness", f.peerAddress)
 	}
-	if err := f.connection.validate(); err != nil {
+	if err := f.connection.validateSyntax(); err != nil {
 		return nil, err
 	}
 	if f.waitTimeout < 0 || f.waitTimeout > time.Hour {

@@ -82,8 +82,8 @@ type recordingSource struct {
 
 func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks bool) error {
 	var err error
-	if asks { // directories need no certificates, which this user may be unable to read
-		err = f.connection.validate()
+	if asks { // directories need no connection
+		err = f.connection.validateSyntax()
 	}
 	if f.maxEventAge < 0 {
 		err = fmt.Errorf("--last %v: must not be negative", f.maxEventAge)

@@ -1,11 +1,13 @@
 package datadir
 
 import (
+	"compress/gzip"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -13,6 +15,7 @@ import (
 	"github.com/synodlab/synod/native/internal/backupfile"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/node"
+	"github.com/synodlab/synod/native/snapfile"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -25,6 +28,8 @@ type backupReport struct {
 	Cluster string       `json:"cluster,omitempty"`
 	Store   *backupStore `json:"store,omitempty"`
 	Slot    uint64       `json:"slot,omitempty"` // for package rsm
+
+	recognized bool // the file looks like a backup, whether or not it is intact
 }
 
 type backupStore struct {
@@ -47,7 +52,11 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 	verdict := "is an intact backup of"
 	if r.Intact = err == nil; !r.Intact {
 		verdict, r.Summary = "is not a usable backup:", err.Error()
-		err = &cli.Exit{Code: cli.ExitUnmet}
+		code := cli.ExitUnmet
+		if !r.recognized { // a wrong argument is not damage
+			code = cli.ExitBad
+		}
+		err = &cli.Exit{Code: code}
 	}
 	if asJSON {
 		return errors.Join(cli.PrintJSON(c.OutOrStdout(), &r), err)
@@ -56,12 +65,24 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 	return err
 }
 
+// unpackedHeader returns the start of a file's content, which may be gzipped.
+func unpackedHeader(file *os.File) []byte {
+	head := backupfile.ReadHeader(file)
+	if z, err := gzip.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)); err == nil {
+		n, _ := io.ReadFull(z, head) // reading the whole file reports any error
+		return head[:n]
+	}
+	return head
+}
+
 func (r *backupReport) read(progress func(float64)) error {
 	file, err := os.Open(r.Path)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
+	head := unpackedHeader(file)
+	r.recognized = len(head) > 0
 	switch group, err := backup.NewReader(file); {
 	case err == nil:
 		r.Summary, r.Slot = group.String(), uint64(group.Slot)
@@ -73,6 +94,7 @@ func (r *backupReport) read(progress func(float64)) error {
 	}
 	s, cluster, err := backupfile.Read(r.Path, progress)
 	if err != nil {
+		r.recognized = backupfile.IsDatabase(head) && !errors.Is(err, snapfile.ErrNotEtcd)
 		return err
 	}
 	t := s.Stats()

@@ -63,7 +63,7 @@ The directory is not modified, and no node can start in it while the command run
 needs as much memory as the node would.
 
 Given a backup FILE, which may be gzipped, the command checks all of it and prints a summary. It
-exits with 1 if the file is damaged or is not a backup.
+exits with 1 if the file is damaged, and with 2 if it does not begin like a backup.
 
 The exit code is 0 if no damage was found, and 1 if something is damaged. It is 2 if the directory
 cannot be checked: it is not a data directory, another version wrote it, or a flag is invalid.`,
