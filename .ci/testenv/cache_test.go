@@ -2,6 +2,7 @@ package testenv
 
 import (
 	"os/exec"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,6 +12,12 @@ func init() { DisableCache() }
 
 // DisableCache relies on a detail of the go command, which a new release of Go could change.
 func TestDisableCacheMakesTheGoCommandRunATestAgain(t *testing.T) {
+	// A flag such as -count=1 would disable the cache. The flags of the Makefile must stay, or the
+	// standard library would be compiled again.
+	flags, err := exec.Command("go", "env", "GOFLAGS").Output()
+	require.NoError(t, err)
+	uncached := regexp.MustCompile(`--?(count|exec|shuffle)=\S+`)
+	t.Setenv("GOFLAGS", uncached.ReplaceAllString(string(flags), ""))
 	secondRun := func(test, disable string) string {
 		var out []byte
 		for range 2 {
