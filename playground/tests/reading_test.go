@@ -67,6 +67,20 @@ func TestSharedScenarioSaysWhatGoesWrongOnItsFirstScreen(t *testing.T) {
 	}
 }
 
+func TestWatchingASharedMistakeStartsFromTheBeginning(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#B-14")
+	opening := p.position()
+	p.do(`window.earliest = Infinity;
+		new MutationObserver(([{ target }]) => {
+			earliest = Math.min(earliest, target.dataset.position);
+		}).observe(document.querySelector("#diagram"), { attributeFilter: ["data-position"] })`)
+	p.tap(desktop, namedButton("Watch it happen"))
+	p.awaitText(".happening", "Two values were chosen")
+	require.Less(t, eval[int](p, "earliest"), opening)
+}
+
 func TestLinkShowsTheViewAndTheSelectionThatItNames(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
