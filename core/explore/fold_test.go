@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/explore"
 	"github.com/synodlab/synod/core/sim"
 )
@@ -17,6 +18,7 @@ func unreducedStateCount(s *explore.Search, f *explore.Fold) (states int) {
 }
 
 func TestSymmetryReducedStateCountsMatchPaxosTLA(t *testing.T) {
+	testenv.Slow(t)
 	for _, use := range []string{"paxos", "textbook"} {
 		for _, x := range []struct {
 			acceptors, numbers     int
@@ -43,6 +45,7 @@ func TestSymmetryReducedStateCountsMatchPaxosTLA(t *testing.T) {
 }
 
 func TestSymmetryReductionLosesNoStateWithRetriesOrLearners(t *testing.T) {
+	testenv.Slow(t)
 	for _, x := range []struct {
 		use    string
 		change func(*explore.Scene)

@@ -16,6 +16,8 @@ import (
 	"google.golang.org/grpc/codes"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/.ci/testenv"
 )
 
 func TestGoClientLeavesAnUnavailableNodeWithoutErrors(t *testing.T) {
@@ -167,6 +169,7 @@ func TestCallsThatRequireALeaderEndWithoutOne(t *testing.T) {
 }
 
 func TestKeepAliveOnceEndsWithoutALeaderWhileAWatchWaits(t *testing.T) {
+	testenv.Slow(t)
 	withEachClient(t, []int{1, 2, 3, 5}, func(t *testing.T, c *troubledCluster,
 		client *clientv3.Client) {
 		watch := client.Watch(t.Context(), "a")

@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/sim/conform"
 )
 
 func TestFuzzRunsCoverEveryActionOfTheFormalModel(t *testing.T) {
+	testenv.Slow(t)
 	r, total := NewRunner(), conform.Steps{}
 	shapes := map[Shape]uint64{{Adversary: true}: 150, {}: 10, {Witness: true}: 20}
 	for shape, seeds := range shapes {

@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario"
 )
 
 func TestTwoReplicasAndAWitnessAreSafeAndRecover(t *testing.T) {
+	testenv.Slow(t)
 	r := NewRunner()
 	for seed := range uint64(200) {
 		o := r.Run(Draw(seed, Shape{Witness: true}), false)

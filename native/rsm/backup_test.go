@@ -127,6 +127,7 @@ func TestGoldenBackupIsRestoredButNeverOverExistingData(t *testing.T) {
 }
 
 func TestDirectoryOfAnEarlierReleaseIsRecoveredWithoutBeingModified(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		c, old := newCluster(t, 2), t.TempDir()

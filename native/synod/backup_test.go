@@ -148,6 +148,7 @@ func TestRestoreExplainsWhyAStateMachineBackupIsInvalid(t *testing.T) {
 }
 
 func TestDiskVerifyChecksAnRSMDataDirectoryOfAnOlderRelease(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	testenv.EachRelease(t, "0.3", func(t *testing.T, commit string) {
 		all := t.TempDir()

@@ -126,6 +126,7 @@ func TestDocumentedCommandLinesAreAccepted(t *testing.T) {
 // The commands that operate a cluster are run by manual_test.go. This test runs those that need
 // only a scenario from the library.
 func TestDocumentedScenarioCommandsSucceed(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	selfContained := regexp.MustCompile(`^ (library|protocols|.* [A-Z]-[0-9][0-9])\b`)
 	var lines []string

@@ -32,6 +32,7 @@ func (c *processCluster) hasUnrepairedDamage(number int) bool {
 }
 
 func TestDamageThatAnEarlierReleaseFoundIsRepaired(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	testenv.EachRelease(t, "0.4", func(t *testing.T, commit string) {
 		c := releasedDamagedCluster(t, commit)
@@ -52,6 +53,7 @@ func TestDamageThatAnEarlierReleaseFoundIsRepaired(t *testing.T) {
 
 // Without a summary, the loss of the last records looks like a write that a crash interrupted.
 func TestLogSummariesOfEarlierReleasesRevealLostRecords(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	testenv.EachRelease(t, "0.4", func(t *testing.T, commit string) {
 		verifyWith := func(files, trailer bool) (code int) {

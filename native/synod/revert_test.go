@@ -246,6 +246,7 @@ func TestRevertReadsABackupIfTheHistoryIsCompacted(t *testing.T) {
 }
 
 func TestRevertRefusesTheBackupOfAClusterWithTheSameHistory(t *testing.T) {
+	testenv.Slow(t)
 	t.Parallel()
 	f, twin := newRevertFixture(t, ""), newRevertFixture(t, "")
 	twin.fill(50)

@@ -88,6 +88,7 @@ func TestOverloadDoesNotReduceThroughputOnHighLatencyLinks(t *testing.T) {
 }
 
 func TestHigherLatencyIsNotMistakenForOverload(t *testing.T) {
+	testenv.Slow(t)
 	for name, slowDown := range map[string]func(*loadTest){
 		"links": func(l *loadTest) { l.delayLinks(200 * time.Millisecond) },
 		"syncs": func(l *loadTest) { l.Plan.DiskTime = 200 * time.Millisecond },
@@ -109,6 +110,7 @@ func TestHigherLatencyIsNotMistakenForOverload(t *testing.T) {
 
 // A round trip that grows to most of the timeout looks like a queue at first.
 func TestOverloadSheddingStopsIfItDoesNotLowerLatency(t *testing.T) {
+	testenv.Slow(t)
 	unlimited := bottleneck{capacity: 100, valueBytes: 16, impose: func(*Plan) {}}
 	runLoad(t, unlimited, func(l *loadTest) {
 		l.offerLoad(1, 60*time.Second, []paxos.NodeID{2}, 550*time.Millisecond)
@@ -122,6 +124,7 @@ func TestOverloadSheddingStopsIfItDoesNotLowerLatency(t *testing.T) {
 }
 
 func TestOverloadThatBeginsWithoutALeaderDoesNotReduceThroughput(t *testing.T) {
+	testenv.Slow(t)
 	runLoad(t, withHighLatency(slowLink), func(l *loadTest) {
 		l.offerLoad(10, 16*time.Second, []paxos.NodeID{2}, 2*time.Second)
 		l.isolate(l.machines[2], 3*time.Second)
