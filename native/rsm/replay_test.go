@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 )
@@ -41,6 +43,69 @@ func TestChangedReplayIsRefusedUntilTheRollback(t *testing.T) {
 		r.run(wallet{version: version}, 1)
 		require.Equal(t, "70", r.do(1, "0"))
 		require.NotContains(t, r.healthMessages(1), changedReplay)
+	})
+}
+
+func TestRollbackToRelease05ClearsTheRefusal(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.run(wallet{version: 1}, 1)
+	r.do(1, "70")
+	r.run(wallet{version: 1, fee: 5}, 1)
+	r.requireRefusedReplay(1)
+	r.stop(1)
+
+	// Release 0.5 leaves the file alone, while its snapshots pass the slot that the file names.
+	untouched := r.disks[1].Stored(peer.ResultsFile)
+	r.run(wallet{version: 1}, 1)
+	r.do(1, "1")
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.stop(1)
+	r.disks[1].Replace(peer.ResultsFile, untouched)
+
+	r.run(wallet{version: 1}, 1)
+	require.NoError(t, r.groups[1].Read(t.Context(), nil))
+	require.Equal(t, "71", r.do(1, "0"))
+}
+
+// ledgerAtVersion1 is a ledger whose commands all need version 1.
+type ledgerAtVersion1 struct{ *ledger }
+
+func (ledgerAtVersion1) Version() int                 { return 1 }
+func (ledgerAtVersion1) VersionOf([]byte) (int, bool) { return 1, true }
+func (ledgerAtVersion1) UseVersion(int)               {}
+
+func TestRefusalOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
+	t.Parallel()
+	// The last command is missing from the digest, so the stored state is of a later slot.
+	prepare := func(t *testing.T) memCluster {
+		r := newMemCluster(t, 1)
+		r.run(wallet{version: 1}, 1)
+		r.do(1, "70")
+		r.run(wallet{version: 1}, 1)
+		earlier := r.disks[1].Stored(peer.ResultsFile)
+		r.do(1, "1")
+		r.stop(1)
+		r.disks[1].Replace(peer.ResultsFile, earlier)
+		return r
+	}
+	t.Run("by a repair", func(t *testing.T) {
+		r := prepare(t)
+		r.disks[1].Replace(disk.SnapshotName(2), []byte("damaged"))
+		r.run(wallet{version: 1, fee: 5}, 1)
+		repaired := disk.SnapshotName(3)
+		r.eventually(func() bool { return slices.Contains(r.disks[1].Names(), repaired) })
+		r.run(wallet{version: 1, fee: 5}, 1)
+		r.requireRefusedReplay(1)
+	})
+	t.Run("by a machine on disk", func(t *testing.T) {
+		r, l := prepare(t), newLedger(ledgerFile{})
+		r.replaceSnapshots(nil, 1)
+		for range 2 {
+			r.mustOpen(1, ledgerAtVersion1{l}) // its results are not a wallet's
+			r.requireRefusedReplay(1)
+			r.stop(1)
+		}
 	})
 }
 

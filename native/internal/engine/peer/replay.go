@@ -21,7 +21,8 @@ type savedResults struct {
 	// there is no such digest.
 	First  paxos.Slot `json:"first"`
 	Digest uint64     `json:"digest"`
-	// Changed is true if the last replay has contradicted these results.
+	// Changed is true if a replay has contradicted these results, and its state may have been
+	// stored, so that the next replay may begin after Slot.
 	Changed bool `json:"changed"`
 }
 
@@ -112,7 +113,11 @@ func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 	slot = min(slot, k.lastSlot)
 	switch hash := k.hashes[slot%stateHashHistoryLen]; {
 	case r.Refuses():
-		r.saved.Changed = true
+		// Otherwise the next replay finds the difference again. A needless mark would outlast a
+		// rollback to release 0.5, which ignores this file and writes later snapshots.
+		if s.Log.HasExternalState() || s.Repair.Found.Load() > 0 || newest >= r.saved.Slot {
+			r.saved.Changed = true
+		}
 	// Keep the earlier results for as long as a rollback can bring them back.
 	case r.differs && level == 0 && newest < r.saved.First:
 		return
