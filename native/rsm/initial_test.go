@@ -250,6 +250,31 @@ func TestUnchangedProgramDoesNotDependOnItsFirstSnapshot(t *testing.T) {
 	}
 }
 
+func TestNewNodeDoesNotTakeAConstantStubForItsState(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newMemCluster(t, 2)
+	stub := wallet{view: func() io.WriterTo { return strings.NewReader("0") }}
+	both := r.peers
+	r.peers = map[int]string{1: both[1]}
+	r.run(stub, 1)
+	r.do(1, "70")
+	r.makeOld(1) // the founder then has no snapshot, and sends its log
+	r.peers = both
+	r.run(stub, 1)
+
+	config, cfg := r.config(2, r.disks[2].Mount())
+	cfg.Join = true
+	g, err := openGroup(config, cfg, new(stub))
+	require.NoError(t, err)
+	r.groups[2] = g
+	require.Equal(t, "70", r.do(2, "0"))
+	// A node saves its results from the moment at which its first snapshot is due.
+	r.eventually(func() bool { return slices.Contains(r.disks[2].Names(), peer.ResultsFile) })
+	r.run(stub, 2)
+	require.Equal(t, "70", r.do(2, "0"))
+}
+
 func TestUnchangedProgramSurvivesDamageToEveryFirstSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 2)

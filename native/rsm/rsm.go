@@ -59,9 +59,10 @@ type engineHandle = engine.Handle
 // A new group records that state in a snapshot just before its first command. Restarted and new
 // nodes begin with that snapshot, whatever their own initial state is.
 //
-// With a new directory and several Peers, Open calls Snapshot, so that [Status] can report founders
-// whose states differ. That is only a warning, and lasts until one of them restarts. It compares
-// the first 16 MiB in any order, and skips a machine whose snapshot changes from call to call.
+// Open may call Snapshot to identify the initial state. With new directories, [Status] then reports
+// founders whose states differ. That is only a warning, and lasts until one of them restarts. The
+// check compares the first 16 MiB in any order, and skips a machine whose snapshot changes from
+// call to call.
 func Open(c Config, m Machine) (_ *Group, err error) {
 	defer func() {
 		if err = classifyError(err, ErrInvalid); err != nil && c.Listener != nil {

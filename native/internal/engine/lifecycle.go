@@ -207,9 +207,11 @@ func (l *eventLoop) replayLog() error {
 		if err := peer.CheckFounders(l.cfg, l.storage.Log); err != nil {
 			return err
 		}
-		m, ok := l.stateMachine.(base.UserMachine)
-		if ok && len(l.cfg.Peers) > 1 && !l.cfg.Join {
-			l.hashChecker.Results.InitialDigest = m.InitialDigest()
+		if m, ok := l.stateMachine.(base.UserMachine); ok && (len(l.cfg.Peers) > 1 || l.cfg.Join) {
+			m.RememberOrigin() // the peers' commands may arrive before the first snapshot
+			if !l.cfg.Join {
+				l.hashChecker.Results.InitialDigest = m.InitialDigest()
+			}
 		}
 	}
 	if err := l.readiness.Load(!founded); err != nil {
