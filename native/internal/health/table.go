@@ -309,7 +309,9 @@ var (
 	InitialStatesDiffer = define(Kind{Name: "initial_states_differ", Severity: Critical,
 		Scope: OfPeer, Fails: Untroubled,
 		What: "two nodes of package rsm started with different states",
-		Do:   "to replicate existing data, open it as a group of one, and add the other nodes"})
+		Do: "restore a backup of the node whose state is right, because a restart only ends this " +
+			"warning. To replicate existing data, open it as a group of one, and add the other " +
+			"nodes"})
 	ReplayRefused = define(Kind{Name: "replay_refused", Severity: Critical,
 		Fails: noService | Intact | Untroubled | Leads,
 		What:  "the results of old commands differ after a restart, so this node serves no clients",
