@@ -11,7 +11,6 @@ import type { Id } from "./entry";
 import { pack, toBytes, toText, unpack } from "./parts";
 import { NODES } from "./places";
 import { type Socket, socketOf, upgrade } from "./runtime";
-import { PIECE_BYTES } from "./store";
 
 const REDIAL_MS = 200;
 const OVERLOADED_MS = 10_000;
@@ -19,6 +18,11 @@ const OVERLOADED_MS = 10_000;
  * A connection is closed if the peer sends nothing for this long after a message was sent to it.
  */
 const SILENCE_MS = 3000;
+/**
+ * A message takes no further frames at this size. The peer receives nothing until a message is
+ * complete, so a long one on a slow link looks like silence.
+ */
+export const MESSAGE_BYTES = 128 << 10;
 const MAX_WAITING_FRAMES = 64;
 const NO_BYTES = new Uint8Array();
 
@@ -112,7 +116,7 @@ export class Links {
     try {
       while (link.waiting.length) {
         let [count, size] = [0, 0];
-        for (; count < link.waiting.length && size < PIECE_BYTES; count += 2)
+        for (; count < link.waiting.length && size < MESSAGE_BYTES; count += 2)
           size += link.waiting[count + 1]!.length;
         link.sockets.at(-1)!.send(pack([flags, ...link.waiting.splice(0, count)]));
       }

@@ -1,10 +1,11 @@
 // Sends snapshots to peers that are too far behind for the log, and receives them. The recipient
 // acknowledges each piece, so a slow link holds little data, and a broken one resumes where it was.
 
-import type { Frame, Links } from "./links";
+import { type Frame, type Links, MESSAGE_BYTES } from "./links";
 import type { Store } from "./store";
 
-const PIECE_BYTES = 128 << 10;
+/** Each piece fills a message, so that it is acknowledged without waiting for the next. */
+const PIECE_BYTES = MESSAGE_BYTES;
 const WINDOW_BYTES = 4 * PIECE_BYTES;
 /** How long a transfer may make no progress. The sender doubles this each time that it resends. */
 const STALL_MS = 2000;

@@ -106,6 +106,19 @@ scenario("a snapshot crosses a slow link once, in small steps", V1, async (rig, 
   assert.ok(p.stats.bytes < 6_000_000, `${p.stats.bytes} bytes were sent`);
 });
 
+scenario("a snapshot arrives at 100 KB/s while commands continue", V1, async (rig, p) => {
+  for (let i = 0; i < 20; i++) await rig.group.propose(add("x".repeat(60_000)));
+  await rig.fillLog(25);
+  rig.object(2).wipe();
+  p.network.bytesPerMs = 100;
+  for (let i = 0; i < 30; i++) {
+    await rig.via(0).propose({ op: "time" });
+    await p.sleep(1000);
+  }
+  assert.ok(rig.snapshotSlots()[2]);
+  assert.equal(await rig.problems(), "");
+});
+
 for (const away of NODES)
   scenario(`timers run in order without a caller or object ${away}`, V1, async (rig, p) => {
     const alarms = () => NODES.filter((node) => rig.object(node).alarm !== undefined);
