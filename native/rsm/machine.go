@@ -62,6 +62,7 @@ type VersionedMachine interface {
 }
 
 // ErrVersion means that some node's code is too old. Do returns it for a command that this node
-// does not know, or that needs a version which not all voters are known to support. Open and Close
-// return it if the version in effect is newer than this node's code.
+// does not know, or that needs a version which not all voters are known to support. It also does so
+// instead of raising the version while this node's state may be wrong. Open and Close return it if
+// the version in effect is newer than this node's code.
 var ErrVersion = base.ErrOlderNode

@@ -163,3 +163,45 @@ func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
 		require.Equal(t, "70", r.do(node, "0"))
 	}
 }
+
+func TestVersionDoesNotRiseAfterAChangedReplay(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.run(wallet{}, 1)
+	r.do(1, "70")
+	r.run(wallet{version: 1, fee: 5}, 1)
+	r.awaitServing(1)
+	_, err := r.groups[1].Do(t.Context(), []byte("5"))
+	require.ErrorIs(t, err, ErrVersion)
+	require.ErrorContains(t, err, changedReplay)
+
+	r.run(wallet{}, 1)
+	require.Equal(t, "70", r.do(1, "0"))
+	r.run(wallet{version: 1}, 1)
+	require.Equal(t, "75", r.do(1, "5"))
+	require.Equal(t, 1, r.groups[1].Status().Version)
+}
+
+func TestVersionRisesOnceAChangedReplayIsAccepted(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.run(wallet{}, 1)
+	r.do(1, "70")
+	r.stop(1)
+	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.run(wallet{version: 1, fee: 5}, 1)
+	require.Equal(t, "65", r.do(1, "5"))
+}
+
+func TestVersionDoesNotRiseWhileNoMajorityAgrees(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	for i, stamp := range []string{"a", "b", "c"} {
+		r.mustOpen(i+1, &versionedMachine{Machine: &stampingMachine{stamp: stamp}, version: 2})
+	}
+	r.do(1, "1")
+	r.awaitTrouble(1, "no majority")
+	_, err := r.groups[1].Do(t.Context(), []byte("2"))
+	require.ErrorIs(t, err, ErrVersion)
+	require.Equal(t, 1, r.groups[1].Status().Version)
+}

@@ -176,7 +176,8 @@ func (n *Node) callInLoop(ctx context.Context, f func(*request.Call)) error {
 func (n *Node) UseLevel(ctx context.Context, level uint16) error {
 	for n.Status().Level < level {
 		err := n.callInLoop(ctx, func(c *request.Call) {
-			c.Answer(nil, n.loop.featureLevel.CheckUsable(level))
+			l := n.loop
+			c.Answer(nil, cmp.Or(l.featureLevel.CheckUsable(level), l.hashChecker.CheckRise()))
 		})
 		if err != nil {
 			return err

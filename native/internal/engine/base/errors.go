@@ -41,6 +41,14 @@ func (e unavailableError) Error() string { return string(e) }
 
 func (unavailableError) Unwrap() error { return ErrNoLeader }
 
+// A VersionError wraps ErrOlderNode without repeating its text.
+type VersionError string
+
+func (e VersionError) Error() string { return string(e) }
+
+// Unwrap returns ErrOlderNode.
+func (VersionError) Unwrap() error { return ErrOlderNode }
+
 // A MismatchError reports that a data directory does not match the configuration.
 type MismatchError struct {
 	Dir  string

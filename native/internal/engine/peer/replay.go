@@ -159,3 +159,19 @@ func (k *HashChecker) QuorumAgrees() bool {
 	return !k.Replay.differs && !k.Diverged() && 2*(same&voters).Len() > voters.Len() &&
 		k.connected&voters&^same == 0
 }
+
+// CheckRise returns an error if the version of a base.UserMachine must not rise, because its state
+// may be wrong. A rise would rule out the rollback that can still correct that state.
+func (k *HashChecker) CheckRise() error {
+	switch {
+	case k.Replay.storage == nil: // the key-value store may need a rise for its alarm CORRUPT
+	case k.Replay.differs:
+		return base.VersionError("the version cannot rise, because this node's results differ " +
+			"after a restart: roll the code back, or stop the node and delete its file " +
+			ResultsFile + " to accept the new results")
+	case k.MayBeWrong():
+		return base.VersionError("the version cannot rise, because the states of the nodes " +
+			"differ: run `synod status` to see how to repair them")
+	}
+	return nil
+}

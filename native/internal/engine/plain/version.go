@@ -35,18 +35,11 @@ func (m *Machine) Format() base.Format {
 	return f
 }
 
-// versionError wraps base.ErrOlderNode without repeating its text.
-type versionError string
-
-func (e versionError) Error() string { return string(e) }
-
-func (versionError) Unwrap() error { return base.ErrOlderNode }
-
 var _ base.LevelExplainer = Codec{}
 
 // TooOld implements base.LevelExplainer.
 func (Codec) TooOld(used, supported uint16, where string) error {
-	return versionError(fmt.Sprintf("%s uses version %d of the machine, but the node's code "+
+	return base.VersionError(fmt.Sprintf("%s uses version %d of the machine, but the node's code "+
 		"supports only versions up to %d: deploy newer code", where, used, supported))
 }
 
@@ -74,8 +67,8 @@ func (m *Machine) Admit(ctx context.Context, n *engine.Node, command []byte) err
 	v, known := m.versionedMachine.VersionOf(command)
 	switch {
 	case !known || v < 0 || v > int(m.maxVersion):
-		return versionError(fmt.Sprintf("version %d of the machine, which this node runs, does "+
-			"not know the command", m.maxVersion))
+		return base.VersionError(fmt.Sprintf("version %d of the machine, which this node runs, "+
+			"does not know the command", m.maxVersion))
 	case v <= int(m.activeVersion.Load()):
 		return nil
 	}
