@@ -2,6 +2,7 @@ package health
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -143,8 +144,13 @@ func (c *Cluster) explainNoLeader() Condition {
 		return found.Advising("enough voters are running, so solve the other problems; if there " +
 			"are none, wait for the election")
 	}
+	absent, needed := voters&^present, c.Quorum-present.Len()
+	wanted := nodesText(absent)
+	if needed < absent.Len() { // otherwise one lost disk would seem to call for the rescue
+		wanted = fmt.Sprintf("at least %d of %s", needed, wanted)
+	}
 	return found.Advising("a leader needs %d of the %d voting disks, so bring back %s with the "+
 		"data that voted last. Only if too many of those disks are lost for good, stop all nodes, "+
 		"and run %s on the directory with the highest revision, preferring a voter's in a tie",
-		c.Quorum, voters.Len(), nodesText(voters&^present), rescue)
+		c.Quorum, voters.Len(), wanted, rescue)
 }

@@ -137,7 +137,7 @@ func TestAssessmentNamesCausesWithPossibleRemedies(t *testing.T) {
 		"node_down":   {newCluster(3, down(3)), "--join", "link"},
 		"link_broken": {newCluster(3, cut(3, 2)), "from node 3 to node 2", "down"},
 		"no_leader node_down node_down": {newCluster(3, noLeader, has(1, NoLeader), down(2),
-			down(3)), "bring back nodes 2, 3", "member replace"},
+			down(3)), "bring back at least 1 of nodes 2, 3", "member replace"},
 		"no_leader new_disk disk_returned": {newCluster(3, noLeader, wiped(2), wiped(3),
 			has(2, NotReady), has(3, DiskReturned)), "--survivor", "member replace"},
 		"no_leader": {newCluster(3, noLeader), "enough voters", "start"},
