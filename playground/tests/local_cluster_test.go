@@ -173,6 +173,8 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	p.write()
 	p.tap(serverShape("1"))
 	p.awaitText(".narration", "The only node is stopped.")
+	p.press(".keylist", "List")
+	p.awaitText(".key-pages", "No node can be reached.")
 
 	follow := func(screen string) { p.leaveBy(element(`header a[href="#` + screen + `"]`)) }
 	follow("play")
@@ -182,6 +184,7 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	p.tap(serverShape("1"))
 	p.awaitRole("1", "leader")
 	p.awaitChosen("1", "greeting=hello")
+	p.awaitText(".key-pages", "1–1 of 1")
 
 	for _, screen := range []string{"workbench", "cluster", "learn", "cluster"} {
 		p.do(element(`#top a[href="#`+screen+`"]`) + ".click()")

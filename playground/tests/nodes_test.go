@@ -181,6 +181,7 @@ func TestRealClusterTraceIsDrawnAndSaved(t *testing.T) {
 
 	// Pause the live view and save the last minute. The saved file must open with the same events.
 	p.press(".live", "Pause")
+	p.awaitText(".about", "This is an earlier moment.")
 	p.press(".live", "Back to now")
 	p.press(".live", "Pause")
 	p.do(`const make = URL.createObjectURL;

@@ -53,6 +53,7 @@ export class Cluster {
 
   private showsDetails = false;
   private lastReport = "";
+  private lastLeader: number | undefined;
   /** The lines that have arrived since the last merge. */
   private received: string[] = [];
   private lastReceived = 0;
@@ -103,6 +104,10 @@ export class Cluster {
   private onReport(): void {
     for (const listing of this.reports.latest?.nodes ?? [])
       this.members.find((m) => m.name === listing.name)?.update(listing);
+    // Without a leader, the list of keys shows an error, which a new leader makes untrue.
+    const leader = this.reports.stale ? undefined : this.reports.latest?.health?.leader;
+    if (leader && leader !== this.lastLeader && this.showsKeys) void this.keys?.list.load();
+    this.lastLeader = leader;
     // The diagram is expensive to draw, and most reports repeat the one before.
     const report = JSON.stringify([this.reports.stale, this.reports.latest]);
     const skips = this.store.state.picture === "diagram" && report === this.lastReport;

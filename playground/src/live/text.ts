@@ -3,9 +3,20 @@
 import { html, type TemplateResult } from "lit-html";
 
 /** Turns a message of the server into a sentence, with its `commands` marked as code. */
-export function prose(message: string): (TemplateResult | string)[] {
+export function prose(message: string): TemplateResult[] {
   const sentence = message.charAt(0).toUpperCase() + message.slice(1).replace(/\.?$/, ".");
-  return sentence.split("`").map((part, i) => (i % 2 ? html`<code>${part}</code>` : part));
+  return sentence
+    .split("`")
+    .map((part, i) =>
+      i % 2 ? html`<code>${keepFlagsWhole(part)}</code>` : keepFlagsWhole(part),
+    );
+}
+
+/** Keeps a line from breaking at the hyphens of a flag such as --data-dir. */
+function keepFlagsWhole(text: string): TemplateResult {
+  const mark = (part: string, i: number) =>
+    i % 2 ? html`<span class="cli-flag">${part}</span>` : part;
+  return html`${text.split(/(--[\w-]+)/).map(mark)}`;
 }
 
 export function formatCount(n: number): string {

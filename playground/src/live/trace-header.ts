@@ -21,9 +21,10 @@ export function traceHeader(app: ClusterApp): TemplateResult {
 function cluster(app: ClusterApp): TemplateResult {
   const { moved, trace, describe } = app.run.state;
   const part = describe?.part ?? 1;
-  const about = summary(app.cluster);
+  // The summary describes the present, which would contradict an earlier picture.
+  const about = moved ? "This is an earlier moment." : summary(app.cluster);
   const slowed = app.picture === "cluster" ? "Messages are shown in slow motion." : "";
-  const sampled = part > 1 ? `The cluster is busy, so 1 in ${part} commands is drawn.` : "";
+  const sampled = part > 1 ? `While the cluster is busy, 1 in ${part} commands is drawn.` : "";
   return html`<h1>Your cluster</h1>
     <p class="about" .textContent=${`${about} ${sampled || slowed}`}></p>
     <div class="actions live">
