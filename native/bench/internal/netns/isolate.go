@@ -21,7 +21,7 @@ import (
 	"time"
 )
 
-const isolatedEnv = "SYNOD_BENCH_ISOLATED"
+const isolatedEnv = "BENCH_ISOLATED" // the nodes would warn about a name that begins with SYNOD_
 
 // Isolated reports whether RunIsolated started this process.
 func Isolated() bool { return os.Getenv(isolatedEnv) != "" && os.Getpid() == 1 }
