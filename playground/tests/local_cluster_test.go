@@ -165,6 +165,20 @@ func TestClickKillsTheLeaderProcessAndASecondClickRestartsIt(t *testing.T) {
 	p.wait(element("#diagram") + ".offsetParent")
 }
 
+func TestListOfKeysReturnsWithTheLeader(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openLocalCluster(t, desktop, "--nodes=1")
+	p.press(".action-bar", "Keys")
+	p.write()
+	p.tap(serverShape("1"))
+	p.awaitText(".narration", "The only node is stopped.")
+	p.press(".keylist", "List")
+	p.awaitText(".key-pages", "No node can be reached.")
+	p.tap(serverShape("1"))
+	p.awaitText(".key-pages", "1–1 of 1")
+}
+
 func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
@@ -173,8 +187,6 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	p.write()
 	p.tap(serverShape("1"))
 	p.awaitText(".narration", "The only node is stopped.")
-	p.press(".keylist", "List")
-	p.awaitText(".key-pages", "No node can be reached.")
 
 	follow := func(screen string) { p.leaveBy(element(`header a[href="#` + screen + `"]`)) }
 	follow("play")
@@ -184,7 +196,6 @@ func TestLocalClusterPageStillWorksWithAllNodesStopped(t *testing.T) {
 	p.tap(serverShape("1"))
 	p.awaitRole("1", "leader")
 	p.awaitChosen("1", "greeting=hello")
-	p.awaitText(".key-pages", "1–1 of 1")
 
 	for _, screen := range []string{"workbench", "cluster", "learn", "cluster"} {
 		p.do(element(`#top a[href="#`+screen+`"]`) + ".click()")
