@@ -63,7 +63,7 @@ func TestOnDiskStateMachineSurvivesACrashAtEveryStep(t *testing.T) {
 	r := newMemCluster(t, 1)
 	r.mustOpen(1, memoryLedger{newLedger(ledgerFile{})})
 	r.fill(1, 1, before)
-	r.eventually(func() bool { return len(r.files(1, "snap-")) > 0 })
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.stop(1)
 	original, repeatedRestores := r.disks[1], int64(0)
 	for step := 1; ; step++ {

@@ -18,7 +18,8 @@ func stoppedMemoryLedger(t *testing.T) memCluster {
 	r := newMemCluster(t, 1)
 	r.mustOpen(1, memoryLedger{newLedger(ledgerFile{})})
 	r.fill(1, 1, 10)
-	r.eventually(func() bool { return len(r.files(1, "snap-")) > 0 })
+	// Waiting for a file would not do, because the first snapshot has none of the commands.
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.stop(1)
 	return r
 }
