@@ -17,17 +17,17 @@ const lostRecordsMessage = " has lost log records"
 
 // copyDirs returns copies of the directories of stopped nodes.
 func (c *cluster) copyDirs(ids ...paxos.NodeID) map[paxos.NodeID]string {
-	hashChecker := map[paxos.NodeID]string{}
+	copies := map[paxos.NodeID]string{}
 	for _, id := range ids {
-		hashChecker[id] = c.t.TempDir()
-		require.NoError(c.t, os.CopyFS(hashChecker[id], os.DirFS(c.dir(id))))
+		copies[id] = c.t.TempDir()
+		require.NoError(c.t, os.CopyFS(copies[id], os.DirFS(c.dir(id))))
 	}
-	return hashChecker
+	return copies
 }
 
 // restoreDirs replaces the nodes' directories with the copies.
-func (c *cluster) restoreDirs(hashChecker map[paxos.NodeID]string) {
-	for id, dir := range hashChecker {
+func (c *cluster) restoreDirs(copies map[paxos.NodeID]string) {
+	for id, dir := range copies {
 		require.NoError(c.t, os.RemoveAll(c.dir(id)))
 		require.NoError(c.t, os.CopyFS(c.dir(id), os.DirFS(dir)))
 	}
@@ -42,20 +42,21 @@ func (c *cluster) awaitHealthMessage(by, of paxos.NodeID, what string) {
 	})
 }
 
-// writeDurably writes some keys through a node, and waits until that node knows that all others
-// have made the writes durable.
+// writeDurably writes some keys through a node, and waits until that node knows of a durable record
+// at each other node that no earlier copy of its directory has.
 func (c *cluster) writeDurably(by paxos.NodeID) {
 	c.t.Helper()
+	// Read the ends before writing. Afterwards, a node with a slow disk may have executed the
+	// writes without having appended any of them yet.
+	firstNew := map[paxos.NodeID]uint64{}
+	for id, n := range c.nodes {
+		firstNew[id] = n.engine.LogStatus().Next
+	}
 	c.fill(by, 0, 3)
 	c.awaitSameState()
-	written := map[paxos.NodeID]uint64{}
-	for id, n := range c.nodes {
-		// Use the last appended record, because executed entries may not be durable yet.
-		written[id] = n.engine.LogStatus().Next - 1
-	}
 	c.eventually("the logs' ends to be known", func() bool {
 		for id := range c.nodes {
-			if id != by && c.nodes[by].engine.Roster().LastRecord(id) < written[id] {
+			if id != by && c.nodes[by].engine.Roster().LastRecord(id) < firstNew[id] {
 				return false
 			}
 		}
