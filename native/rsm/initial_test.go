@@ -275,6 +275,32 @@ func TestNewNodeDoesNotTakeAConstantStubForItsState(t *testing.T) {
 	require.Equal(t, "70", r.do(2, "0"))
 }
 
+func TestNewNodeRestoresTheInitialStateOnlyIfItsOwnDiffers(t *testing.T) {
+	t.Parallel()
+	for name, machine := range map[string]Machine{
+		"same state":    &carelessWallet{wallet{balance: 100}, errors.ErrUnsupported},
+		"other state":   &wallet{balance: 200},
+		"longer state":  &wallet{balance: 1000},
+		"shorter state": &wallet{balance: 10},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newMemCluster(t, 2)
+			both := r.peers
+			r.peers = map[int]string{1: both[1]}
+			r.run(wallet{balance: 100}, 1)
+			r.do(1, "-30")
+			r.peers = both
+			config, cfg := r.config(2, r.disks[2].Mount())
+			cfg.Join = true
+			g, err := openGroup(config, cfg, machine)
+			require.NoError(t, err)
+			r.groups[2] = g
+			require.Equal(t, "70", r.do(2, "0"))
+		})
+	}
+}
+
 func TestUnchangedProgramSurvivesDamageToEveryFirstSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 2)

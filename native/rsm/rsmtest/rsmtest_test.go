@@ -88,6 +88,10 @@ func (m *tally) Restore(r io.Reader) error {
 	switch m.bug {
 	case "field is forgotten":
 		m.Total = 0
+	case "initial map is lost":
+		if m.Total == 0 {
+			m.Counts = nil
+		}
 	case "Restore fails":
 		err = errors.New("unexpected token")
 	}
@@ -154,6 +158,7 @@ func TestEachKindOfStateMachineBugIsDiagnosed(t *testing.T) {
 		"old state is kept":       `does not bring the state back`,
 		"view is not frozen":      `does not bring the state back`,
 		"Restore fails":           `does not bring the state back.*unexpected token`,
+		"initial map is lost":     `nil map`,
 		"panic":                   `(?s)panic.*index out of range.*\(\*tally\).Apply`,
 	} {
 		t.Run(bug, func(t *testing.T) {

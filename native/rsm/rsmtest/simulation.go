@@ -78,6 +78,8 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 			if s.checkTransfer(); !s.failed() {
 				s.checkCommits()
 			}
+		} else if !s.failed() && s.referenceMachine.Version() == 0 {
+			s.checkInitialTransfer()
 		}
 		if s.latestBackup.data != nil && !s.failed() {
 			if err := s.checkBackup(); err != nil {

@@ -57,6 +57,22 @@ func (s *simulation) checkTransfer() {
 	}
 }
 
+// checkInitialTransfer restores the initial state, and applies all commands to it. A node skips
+// that Restore for a machine without versions, but needs it after a downgrade or a changed default.
+func (s *simulation) checkInitialTransfer() {
+	m := &checkedMachine{machineInstance: s.openMachine(s.openNewVersion, nil)}
+	defer m.close()
+	var data bytes.Buffer
+	if _, err := m.Snapshot().WriteTo(&data); err != nil || m.Restore(&data) != nil {
+		return // the method has reported the failure
+	}
+	if !s.failed() {
+		m.appliedCount = uint64(len(s.appliedCommands))
+		s.replayAppliedCommands(m.machineInstance, m.appliedCount)
+		m.checkAgainstReference()
+	}
+}
+
 // A crashingReader supplies a snapshot, and copies the machine's directory at its start, in its
 // middle and at its end. Those are the files that a crash would leave.
 type crashingReader struct {

@@ -1,6 +1,7 @@
 package plain
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"hash/fnv"
@@ -12,6 +13,8 @@ import (
 
 // maxDigestedBytes is how much of an initial state is read. All larger states have one digest.
 const maxDigestedBytes = 16 << 20
+
+var errViewNotNeeded = errors.New("rsm: the rest of this view is not needed")
 
 // InitialDigest implements base.UserMachine. Snapshot need not write equal states as equal
 // bytes. The digest therefore ignores the order of the bytes, which a map would change, and there
@@ -43,7 +46,7 @@ type unorderedDigest struct {
 
 func (d *unorderedDigest) Write(b []byte) (int, error) {
 	if d.size += len(b); d.size > maxDigestedBytes {
-		return 0, errors.New("rsm: the rest of this view is not needed")
+		return 0, errViewNotNeeded
 	}
 	for _, c := range b {
 		d.sum += castagnoli[c] + 1 // the table serves as a list of random numbers
@@ -132,10 +135,37 @@ func (v firstView) WriteTo(w io.Writer) (n int64, err error) {
 	return n, err
 }
 
-// isEmpty reports whether the user's machine writes an empty snapshot.
-func (m *Machine) isEmpty() (empty bool) {
-	defer func() { _ = recover() }()
-	d := unorderedDigest{size: maxDigestedBytes} // it fails at the first byte
-	_, err := m.userMachine.Snapshot().WriteTo(&d)
-	return err == nil && d.size == maxDigestedBytes
+// maxComparedBytes is enough for any encoding of a state without data.
+const maxComparedBytes = 4 << 10
+
+// beginsAs reports whether the unused machine already has the state in a snapshot. It consumes
+// none of r.
+func (m *Machine) beginsAs(r *errorTrackingReader) (same bool) {
+	limit := maxComparedBytes
+	if m.maxVersion > 0 { // Restore may have to set fields that the format lacks; see Origin
+		limit = 0
+	}
+	data, ok := r.peekAll(limit)
+	if !ok {
+		return false
+	}
+	defer func() { _ = recover() }() // see InitialDigest
+	own := comparingWriter{expected: data}
+	_, err := m.userMachine.Snapshot().WriteTo(&own)
+	return err == nil && !own.differs && len(own.expected) == 0
+}
+
+// A comparingWriter fails at the first write that differs from the expected bytes.
+type comparingWriter struct {
+	expected []byte
+	differs  bool
+}
+
+func (w *comparingWriter) Write(b []byte) (int, error) {
+	rest, same := bytes.CutPrefix(w.expected, b)
+	if w.differs = w.differs || !same; w.differs {
+		return 0, errViewNotNeeded
+	}
+	w.expected = rest
+	return len(b), nil
 }

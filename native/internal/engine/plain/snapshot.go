@@ -92,8 +92,8 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 		return err
 	}
 	checked := &errorTrackingReader{Reader: r}
-	// The first snapshot is often empty, and the user's Restore may never have met an empty input.
-	if !unused || !checked.atEnd() || !m.isEmpty() {
+	// The user's Restore may never have met the initial state, which is often empty.
+	if !unused || !m.beginsAs(checked) {
 		err = m.userMachine.Restore(checked)
 	}
 	if m.fatalErr = cmp.Or(checked.err, err); m.fatalErr != nil {
@@ -124,12 +124,11 @@ func (r *errorTrackingReader) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// atEnd reports whether the input has ended, without consuming any of it.
-func (r *errorTrackingReader) atEnd() bool {
-	var b [1]byte
-	n, err := io.ReadFull(r, b[:])
-	r.Reader = io.MultiReader(bytes.NewReader(b[:n]), r.Reader)
-	return err == io.EOF
+// peekAll returns the rest of the input without consuming it, unless it is longer than limit.
+func (r *errorTrackingReader) peekAll(limit int) (rest []byte, ok bool) {
+	rest, err := io.ReadAll(io.LimitReader(r, int64(limit)+1))
+	r.Reader = io.MultiReader(bytes.NewReader(rest), r.Reader)
+	return rest, err == nil && len(rest) <= limit
 }
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
