@@ -88,11 +88,18 @@ func (r *revocationList) succeed(old *revocationList, cas []*x509.Certificate, l
 }
 
 // keySerial returns the serial number that stands for a public key in DER: the first 19 bytes of
-// its SHA-256 hash, which fit into the 20 that RFC 5280 allows. A list with this number revokes all
-// of its issuer's certificates for that key, even those of which the CA has no record.
+// its SHA-256 hash, which fit into the 20 that RFC 5280 allows.
 func keySerial(publicKey []byte) *big.Int {
 	sum := sha256.Sum256(publicKey)
 	return new(big.Int).SetBytes(sum[:19])
+}
+
+// revokedKeyMark returns the number with which a list revokes all of its issuer's certificates for
+// a key, even those of which the CA has no record. It is no certificate's serial number, because
+// release 0.5 and other tools list that to revoke a single certificate.
+func revokedKeyMark(publicKey []byte) *big.Int {
+	serial := keySerial(publicKey)
+	return serial.Add(serial, big.NewInt(1))
 }
 
 // check returns an error if a certificate or its key is revoked. r may be nil.
@@ -102,7 +109,7 @@ func (r *revocationList) check(c *x509.Certificate) error {
 	}
 	issuer := c.Issuer.String()
 	if r.serials[certID{issuer, c.SerialNumber.String()}] ||
-		r.serials[certID{issuer, keySerial(c.RawSubjectPublicKeyInfo).String()}] {
+		r.serials[certID{issuer, revokedKeyMark(c.RawSubjectPublicKeyInfo).String()}] {
 		return errRevoked
 	}
 	return nil

@@ -20,6 +20,7 @@ import (
 // has the serial number that keySerial derives from the key. Renew keeps a copy of each certificate
 // that it reads or writes as renewed/KEY-SERIAL.crt, with both numbers in hexadecimal. Revoke lists
 // all of these numbers, so that the list also works in programs that compare only serial numbers.
+// It adds the key's revokedKeyMark, which also covers any certificate without a record.
 
 // These are the names of files in an Authority's directory.
 const (
@@ -73,7 +74,7 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	return file, replacePEMFile(file, crlPEMType, der)
 }
 
-// A Successor is the current certificate, in the CA's directory, for the key of another file.
+// A Successor is the CA's copy of the current certificate for the key of another file.
 type Successor struct {
 	Path, Of string
 	IsNode   bool
@@ -107,30 +108,66 @@ func (a *Authority) Successors(paths []string) (all []Successor, err error) {
 	return all, nil
 }
 
-// currentForKey returns the newest certificate in the CA's directory for the key of cert, if any.
+// currentForKey returns the newest certificate that the CA has for the key of cert, if any. One
+// that was renewed outside the CA's directory is only among the records.
 func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *x509.Certificate,
 	err error) {
-	files, err := os.ReadDir(a.dir)
-	for _, file := range files {
-		name := filepath.Join(a.dir, file.Name())
-		if filepath.Ext(name) != certFileSuffix {
-			continue
-		}
+	key := cert.RawSubjectPublicKeyInfo
+	own, err := certFilesIn(a.dir, "")
+	if err != nil {
+		return "", nil, err
+	}
+	records, err := a.recordsForKey(key)
+	if err != nil {
+		return "", nil, err
+	}
+	for _, name := range append(own, records...) {
 		chain, err := Read(name)
 		if errors.Is(err, os.ErrPermission) { // it may be the one
 			return "", nil, err
 		}
-		if err != nil ||
-			!bytes.Equal(chain[0].RawSubjectPublicKeyInfo, cert.RawSubjectPublicKeyInfo) {
+		if err != nil || !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, key) {
 			continue
 		}
-		// Of two from the same second, the longer name is the copy, as in node-1.old.crt.
-		if newest == nil ||
-			cmp.Or(chain[0].NotBefore.Compare(newest.NotBefore), len(path)-len(name)) > 0 {
+		// If that does not decide, the longer name is the copy, as in node-1.old.crt.
+		if newest == nil || cmp.Or(compareIssuance(chain[0], newest), len(path)-len(name)) > 0 {
 			path, newest = name, chain[0]
 		}
 	}
-	return path, newest, err
+	return path, newest, nil
+}
+
+// compareIssuance orders two certificates for one key by when they were issued. Their times have a
+// resolution of one second, but the key's first certificate can be told by its serial number.
+func compareIssuance(a, b *x509.Certificate) int {
+	renewals := func(c *x509.Certificate) int {
+		if c.SerialNumber.Cmp(keySerial(c.RawSubjectPublicKeyInfo)) == 0 {
+			return 0
+		}
+		return 1
+	}
+	return cmp.Or(renewals(a)-renewals(b), a.NotBefore.Compare(b.NotBefore))
+}
+
+// recordsForKey returns the paths of the copies that Renew has kept for a public key.
+func (a *Authority) recordsForKey(key []byte) ([]string, error) {
+	return certFilesIn(filepath.Join(a.dir, renewedDirName), keySerial(key).Text(16)+"-")
+}
+
+// certFilesIn returns the paths of the certificate files in dir whose names have a prefix. A
+// missing directory has none.
+func certFilesIn(dir, prefix string) (paths []string, err error) {
+	files, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		return nil, nil
+	}
+	for _, file := range files {
+		name := file.Name()
+		if strings.HasPrefix(name, prefix) && filepath.Ext(name) == certFileSuffix {
+			paths = append(paths, filepath.Join(dir, name))
+		}
+	}
+	return paths, err
 }
 
 // KnowsHistory reports whether the CA's record for the key of a certificate file goes back to the
@@ -147,19 +184,19 @@ func (a *Authority) KnowsHistory(path string) bool {
 // serialsForKey returns the serial numbers that revoke the key of cert, and reports whether the
 // key's first certificate is known.
 func (a *Authority) serialsForKey(cert *x509.Certificate) (_ []*big.Int, complete bool, _ error) {
-	files, err := os.ReadDir(filepath.Join(a.dir, renewedDirName))
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+	records, err := a.recordsForKey(cert.RawSubjectPublicKeyInfo)
+	if err != nil {
 		return nil, false, err
 	}
 	first, serials := keySerial(cert.RawSubjectPublicKeyInfo), []*big.Int{cert.SerialNumber}
-	for _, file := range files {
-		key, number, _ := strings.Cut(strings.TrimSuffix(file.Name(), certFileSuffix), "-")
-		if serial, ok := new(big.Int).SetString(number, 16); ok && key == first.Text(16) {
+	for _, path := range records {
+		_, number, _ := strings.Cut(strings.TrimSuffix(filepath.Base(path), certFileSuffix), "-")
+		if serial, ok := new(big.Int).SetString(number, 16); ok {
 			serials = append(serials, serial)
 		}
 	}
 	complete = slices.ContainsFunc(serials, func(n *big.Int) bool { return n.Cmp(first) == 0 })
-	return append(serials, first), complete, nil
+	return append(serials, first, revokedKeyMark(cert.RawSubjectPublicKeyInfo)), complete, nil
 }
 
 // record keeps a copy of a certificate, so that Revoke finds it.
@@ -169,7 +206,10 @@ func (a *Authority) record(der []byte) error {
 		return err
 	}
 	dir := filepath.Join(a.dir, renewedDirName)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := os.Mkdir(dir, 0o700); err == nil {
+		// Otherwise one renewal by root would lock the CA's owner out of this folder.
+		copyOwner(a.dir, dir)
+	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}
 	name := fmt.Sprintf("%x-%x", keySerial(cert.RawSubjectPublicKeyInfo), cert.SerialNumber)

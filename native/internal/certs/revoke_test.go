@@ -1,12 +1,16 @@
 package certs
 
 import (
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
 	"io"
 	"log/slog"
+	"math/big"
 	"net"
+	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 	"time"
@@ -75,9 +79,51 @@ func TestRevocationCoversCertificatesWithoutARecord(t *testing.T) {
 	require.ErrorIs(t, p.Renew(p.path("lost.crt"), time.Hour), errKeyRevoked)
 }
 
-// Stored revocation lists depend on this number.
+func TestListedSerialNumberRevokesOnlyThatCertificate(t *testing.T) {
+	t.Parallel()
+	p := newTestCA(t)
+	first := p.issue("a", Subject{Name: "a"})
+	require.NoError(t, p.Renew(p.path("a.crt"), time.Hour))
+	// Release 0.5 writes such a list to revoke an old copy.
+	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{Number: big.NewInt(1),
+		RevokedCertificateEntries: []x509.RevocationListEntry{
+			{SerialNumber: first.SerialNumber, RevocationTime: time.Now()}}}, p.cert, p.key)
+	require.NoError(t, err)
+	list, err := parseRevocations(der)
+	require.NoError(t, err)
+	require.ErrorIs(t, list.check(first), errRevoked)
+	require.NoError(t, list.check(p.readCert("a.crt")))
+}
+
+func TestSuccessorIsFoundWhereverItWasRenewed(t *testing.T) {
+	t.Parallel()
+	p := newTestCA(t)
+	p.issue("a", Subject{Name: "a"})
+	inUse := filepath.Join(t.TempDir(), "node.crt")
+	require.NoError(t, os.WriteFile(inUse, []byte(p.readFile("a.crt")), 0o600))
+	require.NoError(t, p.Renew(inUse, time.Hour))
+	successors := func(path string) []Successor {
+		all, err := p.Successors([]string{path})
+		require.NoError(t, err)
+		return all
+	}
+	found := successors(p.path("a.crt"))
+	require.Len(t, found, 1)
+	require.Empty(t, successors(inUse))
+	require.Empty(t, successors(found[0].Path), "the named file must revoke the key on purpose")
+
+	p.issue("b", Subject{Name: "b"})
+	p.writeFile("b.old.crt", p.readFile("b.crt"))
+	require.NoError(t, p.Renew(p.path("b.crt"), time.Hour))
+	require.Equal(t, []Successor{{Path: p.path("b.crt"), Of: p.path("b.old.crt")}},
+		successors(p.path("b.old.crt")))
+}
+
+// Stored revocation lists depend on these numbers.
 func TestKeySerialIsStable(t *testing.T) {
 	require.Equal(t, "ba7816bf8f01cfea414140de5dae2223b00361", keySerial([]byte("abc")).Text(16))
+	require.Equal(t, "ba7816bf8f01cfea414140de5dae2223b00362",
+		revokedKeyMark([]byte("abc")).Text(16))
 }
 
 func TestSimultaneousRevocationsAllCount(t *testing.T) {
