@@ -83,6 +83,8 @@ func (f *statusFlags) validate(isSet func(flag string) bool) error {
 			paxos.MaxNodes-1)
 	case f.canStop != 0 && f.watch:
 		return errors.New("--can-stop and --watch cannot be combined")
+	case f.canStop == 0:
+		f.waitTimeout = 0 // SYNOD_WAIT may be meant for another command
 	}
 	_, err := f.buildRequest("list", nil)
 	return err
