@@ -23,6 +23,7 @@ type Expiry struct {
 	Begin, End time.Time // zero if there is no certificate
 	File       string
 	Issuer     bool // it belongs to an intermediate or root CA
+	InCAFile   bool // File is the CA file
 	subject    string
 }
 
@@ -88,7 +89,7 @@ func (m *credentials) findExpiry(files *Files) *Expiry {
 	}
 	e := &Expiry{Begin: first.NotBefore, End: first.NotAfter, File: files.Cert,
 		Issuer: first != m.cert.Leaf, subject: first.Subject.CommonName}
-	if slices.Contains(m.caCerts, first) {
+	if e.InCAFile = slices.Contains(m.caCerts, first); e.InCAFile {
 		e.File = files.CA
 	}
 	return e

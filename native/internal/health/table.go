@@ -335,8 +335,9 @@ var (
 		Do: "find the client that leaks connections, or raise the limit of open files (ulimit " +
 			"-n, or LimitNOFILE)"})
 	CertificateExpiring = define(Kind{Name: "certificate_expiring", Severity: Warning,
-		What: "a certificate in this node's chain expires soon",
-		Do:   renew})
+		What: "a certificate in this node's chain expires soon, or one that only clients might " +
+			"need has expired",
+		Do: renew})
 	CertificateExpired = define(Kind{Name: "certificate_expired", Severity: Critical,
 		Fails: Healthz | Dependable,
 		What:  "a certificate in this node's chain has expired, so new connections fail",

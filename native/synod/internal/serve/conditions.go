@@ -2,7 +2,6 @@ package serve
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,24 +12,27 @@ import (
 
 // publishConditions adds the conditions of the listeners to those of the node.
 func (s *server) publishConditions(t *serverTLS) {
-	engine.Of(s.node).AddConditions(func(set *health.Set) {
+	n := engine.Of(s.node)
+	n.AddConditions(func(set *health.Set) {
 		set.Add(s.connectionLimits.condition())
-		set.Add(t.conditions(time.Now())...)
+		set.Add(t.conditions(time.Now(), len(n.Status().Members) > 1)...)
 	})
 }
 
-func (s *serverTLS) conditions(now time.Time) (set health.Set) {
-	for _, files := range []*certs.Keeper{s.clientCerts, s.peerCerts} {
-		if files == nil {
-			continue
-		}
-		e, name := files.Expiry(), health.CertificateExpiring
-		if now.After(e.End) {
-			name = health.CertificateExpired
-		}
-		if e.Near(now) {
-			set.Add(name.Saying("%s", e.Describe(now)).Advising("%s", e.Remedy()))
-		}
+func (s *serverTLS) conditions(now time.Time, hasPeers bool) (set health.Set) {
+	var clients, peers certs.Expiry
+	if s.clientCerts != nil {
+		clients = s.clientCerts.Expiry()
+	}
+	if s.peerCerts != nil {
+		peers = s.peerCerts.Expiry()
+	}
+	verifiesClients := s.requireClientCert && clients.InCAFile
+	if clients == peers { // both ports often use the same files
+		set.Add(expiryCondition(clients, verifiesClients || hasPeers, now))
+	} else {
+		set.Add(expiryCondition(clients, verifiesClients, now))
+		set.Add(expiryCondition(peers, hasPeers, now))
 	}
 	// The Keepers load their files together, so either one knows of all refusals.
 	if files := cmp.Or(s.clientCerts, s.peerCerts); files != nil {
@@ -39,5 +41,19 @@ func (s *serverTLS) conditions(now time.Time) (set health.Set) {
 				health.CertificateRefused.New().What, strings.ReplaceAll(why, "\n", "; ")))
 		}
 	}
-	return slices.Compact(set) // both ports often use the same files
+	return set
+}
+
+// expiryCondition returns the condition for a certificate that ends soon or has ended, if any.
+func expiryCondition(e certs.Expiry, verifiedByNodes bool, now time.Time) health.Condition {
+	if !e.Near(now) {
+		return health.Condition{}
+	}
+	name := health.CertificateExpiring
+	// Clients may know a path to their root that avoids an expired CA. A failing /healthz would
+	// then take all nodes away from them at once.
+	if now.After(e.End) && (!e.Issuer || verifiedByNodes) {
+		name = health.CertificateExpired
+	}
+	return name.Saying("%s", e.Describe(now)).Advising("%s", e.Remedy())
 }
