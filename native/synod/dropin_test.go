@@ -278,8 +278,11 @@ func TestReportedRaftTermNeverDecreases(t *testing.T) {
 	}
 	c.start(3)
 	put(t, client, "k", "v")
-	check()
-	require.Greater(t, highest, uint64(2))
+	// The node reports a term only once it has saved it, which can take longer than the put.
+	c.eventually("node 3 to report the newest term", func() bool {
+		check()
+		return highest > 2
+	})
 	c.kill(1)
 	c.kill(2)
 	c.eventually("node 3 to lose its leader", func() bool {
