@@ -129,7 +129,7 @@ func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *
 		if err != nil || !bytes.Equal(chain[0].RawSubjectPublicKeyInfo, key) {
 			continue
 		}
-		// If that does not decide, the longer name is the copy, as in node-1.old.crt.
+		// In a tie, the file with the longer name is the copy, as in node-1.old.crt.
 		if newest == nil || cmp.Or(compareIssuance(chain[0], newest), len(path)-len(name)) > 0 {
 			path, newest = name, chain[0]
 		}
@@ -138,7 +138,7 @@ func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *
 }
 
 // compareIssuance orders two certificates for one key by when they were issued. Their times have a
-// resolution of one second, but the key's first certificate can be told by its serial number.
+// resolution of one second, but the serial number identifies the key's first certificate.
 func compareIssuance(a, b *x509.Certificate) int {
 	renewals := func(c *x509.Certificate) int {
 		if c.SerialNumber.Cmp(keySerial(c.RawSubjectPublicKeyInfo)) == 0 {
@@ -154,8 +154,8 @@ func (a *Authority) recordsForKey(key []byte) ([]string, error) {
 	return certFilesIn(filepath.Join(a.dir, renewedDirName), keySerial(key).Text(16)+"-")
 }
 
-// certFilesIn returns the paths of the certificate files in dir whose names have a prefix. A
-// missing directory has none.
+// certFilesIn returns the paths of the certificate files in dir whose names begin with prefix.
+// A missing directory has none.
 func certFilesIn(dir, prefix string) (paths []string, err error) {
 	files, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
