@@ -70,7 +70,7 @@ func (k *Keeper) warnOfExpiry(now time.Time) {
 		return
 	}
 	if k.expiryWarnedAt = now; now.After(e.End) {
-		k.log.Error("a certificate has expired; peers and clients will refuse it",
+		k.log.Error("a certificate has expired; peers and clients may refuse it",
 			"what", e.Describe(now), "remedy", e.Remedy())
 	} else {
 		k.log.Warn("a certificate expires soon", "what", e.Describe(now), "remedy", e.Remedy())
