@@ -10,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
@@ -157,4 +158,14 @@ func TestWipedNodeIsNotListedAsAVoter(t *testing.T) {
 	members := s.status().Members
 	require.True(t, members[1].Voter)
 	require.False(t, members[2].Voter)
+}
+
+func TestTimeToWaitMattersOnlyWithCanStop(t *testing.T) {
+	for canStop, refused := range []bool{false, true} {
+		f := statusFlags{canStop: uint8(canStop)}
+		f.register(new(pflag.FlagSet))
+		f.waitTimeout = 2 * time.Hour // as from SYNOD_WAIT
+		err := f.validate(func(string) bool { return false })
+		require.Equal(t, refused, err != nil, "--can-stop %d: %v", canStop, err)
+	}
 }
