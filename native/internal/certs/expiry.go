@@ -25,6 +25,23 @@ type Expiry struct {
 	Issuer     bool // it belongs to an intermediate or root CA
 	InCAFile   bool // File is the CA file
 	subject    string
+	// These describe the node's own certificate, which may outlast its CA's.
+	leafBegin, leafEnd time.Time
+	leafFile           string
+}
+
+// Leaf returns the expiry of the node's own certificate in the same chain.
+func (e Expiry) Leaf() Expiry {
+	return Expiry{Begin: e.leafBegin, End: e.leafEnd, File: e.leafFile}
+}
+
+// All returns e, and then the node's own certificate if that ends later. Clients may do without an
+// expired CA for years, so it must not hide the other expiry.
+func (e Expiry) All() []Expiry {
+	if e.leafEnd.After(e.End) {
+		return []Expiry{e, e.Leaf()}
+	}
+	return []Expiry{e}
 }
 
 // Near reports whether the certificate should be replaced now.
@@ -65,15 +82,19 @@ func (k *Keeper) Expires() time.Time {
 
 // warnOfExpiry logs a warning if a certificate has expired or expires soon.
 func (k *Keeper) warnOfExpiry(now time.Time) {
-	e := k.Expiry()
-	if !e.Near(now) || now.Sub(k.expiryWarnedAt) < expiryWarningInterval {
+	if now.Sub(k.expiryWarnedAt) < expiryWarningInterval {
 		return
 	}
-	if k.expiryWarnedAt = now; now.After(e.End) {
-		k.log.Error("a certificate has expired; peers and clients may refuse it",
-			"what", e.Describe(now), "remedy", e.Remedy())
-	} else {
-		k.log.Warn("a certificate expires soon", "what", e.Describe(now), "remedy", e.Remedy())
+	for _, e := range k.Expiry().All() {
+		if !e.Near(now) {
+			continue
+		}
+		if k.expiryWarnedAt = now; now.After(e.End) {
+			k.log.Error("a certificate has expired; peers and clients may refuse it",
+				"what", e.Describe(now), "remedy", e.Remedy())
+		} else {
+			k.log.Warn("a certificate expires soon", "what", e.Describe(now), "remedy", e.Remedy())
+		}
 	}
 }
 
@@ -88,7 +109,8 @@ func (m *credentials) findExpiry(files *Files) *Expiry {
 		first = earlier(first, slices.MaxFunc(m.caCerts, compareExpiry))
 	}
 	e := &Expiry{Begin: first.NotBefore, End: first.NotAfter, File: files.Cert,
-		Issuer: first != m.cert.Leaf, subject: first.Subject.CommonName}
+		Issuer: first != m.cert.Leaf, subject: first.Subject.CommonName,
+		leafBegin: m.cert.Leaf.NotBefore, leafEnd: m.cert.Leaf.NotAfter, leafFile: files.Cert}
 	if e.InCAFile = slices.Contains(m.caCerts, first); e.InCAFile {
 		e.File = files.CA
 	}

@@ -29,10 +29,10 @@ func (s *serverTLS) conditions(now time.Time, hasPeers bool) (set health.Set) {
 	}
 	verifiesClients := s.requireClientCert && clients.InCAFile
 	if clients == peers { // both ports often use the same files
-		set.Add(expiryCondition(clients, verifiesClients || hasPeers, now))
+		set.Add(expiryConditions(clients, verifiesClients || hasPeers, now)...)
 	} else {
-		set.Add(expiryCondition(clients, verifiesClients, now))
-		set.Add(expiryCondition(peers, hasPeers, now))
+		set.Add(expiryConditions(clients, verifiesClients, now)...)
+		set.Add(expiryConditions(peers, hasPeers, now)...)
 	}
 	// The Keepers load their files together, so either one knows of all refusals.
 	if files := cmp.Or(s.clientCerts, s.peerCerts); files != nil {
@@ -44,16 +44,20 @@ func (s *serverTLS) conditions(now time.Time, hasPeers bool) (set health.Set) {
 	return set
 }
 
-// expiryCondition returns the condition for a certificate that ends soon or has ended, if any.
-func expiryCondition(e certs.Expiry, verifiedByNodes bool, now time.Time) health.Condition {
-	if !e.Near(now) {
-		return health.Condition{}
+// expiryConditions returns the conditions for certificates that end soon or have ended.
+func expiryConditions(chain certs.Expiry, verifiedByNodes bool, now time.Time) (set health.Set) {
+	for _, e := range chain.All() {
+		if !e.Near(now) {
+			continue
+		}
+		name := health.CertificateExpiring
+		// Clients may know a path to their root that avoids an expired CA. A failing /healthz would
+		// then take all nodes away from them at once. No path avoids the node's own certificate,
+		// which often ends together with its CA's.
+		if now.After(e.End) && (verifiedByNodes || e.End.Equal(chain.Leaf().End)) {
+			name = health.CertificateExpired
+		}
+		set.Add(name.Saying("%s", e.Describe(now)).Advising("%s", e.Remedy()))
 	}
-	name := health.CertificateExpiring
-	// Clients may know a path to their root that avoids an expired CA. A failing /healthz would
-	// then take all nodes away from them at once.
-	if now.After(e.End) && (!e.Issuer || verifiedByNodes) {
-		name = health.CertificateExpired
-	}
-	return name.Saying("%s", e.Describe(now)).Advising("%s", e.Remedy())
+	return set
 }

@@ -18,14 +18,16 @@ import (
 	"github.com/synodlab/synod/native/internal/health"
 )
 
-// filesWithExpired writes a chain from "leaf" through "middle" to "root", of which one has expired.
-func filesWithExpired(t *testing.T, expired string) certs.Files {
+// serverWithExpired uses a chain from "leaf" through "middle" to "root". The given certificates
+// expired that long ago.
+func serverWithExpired(t *testing.T, expired map[string]time.Duration) *serverTLS {
+	now := time.Now()
 	public, key, err := ed25519.GenerateKey(rand.Reader)
 	require.NoError(t, err)
 	issue := func(name, by string) []byte {
-		end := time.Now().AddDate(1, 0, 0)
-		if name == expired {
-			end = time.Now().Add(-time.Hour)
+		end := now.AddDate(1, 0, 0)
+		if ago, ok := expired[name]; ok {
+			end = now.Add(-ago)
 		}
 		der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 			Subject: pkix.Name{CommonName: name}, NotBefore: end.AddDate(-2, 0, 0), NotAfter: end,
@@ -41,9 +43,13 @@ func filesWithExpired(t *testing.T, expired string) certs.Files {
 	}
 	der, err := x509.MarshalPKCS8PrivateKey(key)
 	require.NoError(t, err)
-	return certs.Files{Cert: write(append(issue("leaf", "middle"), issue("middle", "root")...)),
-		Key: write(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})),
-		CA:  write(issue("root", "root"))}
+	use := certs.Use{Files: certs.Files{
+		Cert: write(append(issue("leaf", "middle"), issue("middle", "root")...)),
+		Key:  write(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})),
+		CA:   write(issue("root", "root"))}}
+	keepers, err := certs.OpenAll(slog.New(slog.DiscardHandler), use, use)
+	require.NoError(t, err)
+	return &serverTLS{clientCerts: keepers[0], peerCerts: keepers[1]}
 }
 
 func TestExpiredCAIsCriticalOnlyIfNodesVerifyIt(t *testing.T) {
@@ -60,13 +66,29 @@ func TestExpiredCAIsCriticalOnlyIfNodesVerifyIt(t *testing.T) {
 		{expired: "root", clientAuth: true, critical: true},
 		{expired: "root", hasPeers: true, critical: true},
 	} {
-		use := certs.Use{Files: filesWithExpired(t, c.expired)}
-		keepers, err := certs.OpenAll(slog.New(slog.DiscardHandler), use, use)
-		require.NoError(t, err)
-		s := serverTLS{clientCerts: keepers[0], peerCerts: keepers[1],
-			requireClientCert: c.clientAuth}
+		s := serverWithExpired(t, map[string]time.Duration{c.expired: time.Hour})
+		s.requireClientCert = c.clientAuth
 		set := s.conditions(time.Now(), c.hasPeers)
 		require.Len(t, set, 1, "%+v", c)
+		require.Equal(t, c.critical, set.Has(health.CertificateExpired), "%+v", c)
+	}
+}
+
+func TestExpiredCADoesNotHideTheEndOfTheNodesCertificate(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		leafExpiredAgo time.Duration
+		conditions     int
+		critical       bool
+	}{
+		{leafExpiredAgo: -time.Hour, conditions: 2},
+		{leafExpiredAgo: time.Minute, conditions: 2, critical: true},
+		{leafExpiredAgo: time.Hour, conditions: 1, critical: true}, // together with the CA
+	} {
+		s := serverWithExpired(t,
+			map[string]time.Duration{"middle": time.Hour, "leaf": c.leafExpiredAgo})
+		set := s.conditions(time.Now(), false)
+		require.Len(t, set, c.conditions, "%+v", c)
 		require.Equal(t, c.critical, set.Has(health.CertificateExpired), "%+v", c)
 	}
 }
