@@ -19,6 +19,7 @@ type File struct {
 	path string
 	file *os.File // nil if the path must be opened again
 	info os.FileInfo
+	torn bool // the file ends in a partial line
 }
 
 // OpenFile opens or creates a log that only its owner may read.
@@ -33,17 +34,15 @@ func (f *File) open() error {
 	if err != nil {
 		return err
 	}
-	if f.info, err = file.Stat(); err == nil && f.info.Size() > 0 {
-		// A crash may have left a partial line, which must not spoil the next one.
-		var last [1]byte
-		if n, _ := file.ReadAt(last[:], f.info.Size()-1); n == 1 && last[0] != '\n' {
-			_, err = file.WriteString("\n")
-		}
-	}
-	if f.file = file; err != nil {
+	f.file = file
+	if f.info, err = file.Stat(); err != nil {
 		f.close()
+		return err
 	}
-	return err
+	var last [1]byte
+	n, _ := file.ReadAt(last[:], f.info.Size()-1) // this fails if the file is empty
+	f.torn = n == 1 && last[0] != '\n'
+	return nil
 }
 
 func (f *File) close() {
@@ -68,13 +67,22 @@ func (f *File) Write(lines []byte) (int, error) {
 			return 0, err
 		}
 	}
+	// A crash may have left a partial line, which must not spoil the next one. Ending it in open
+	// would keep a node from starting while the disk is full.
+	if f.torn {
+		if _, err := f.file.WriteString("\n"); err != nil {
+			f.close()
+			return 0, err
+		}
+		f.torn = false
+	}
 	n, err := f.file.Write(lines)
 	if err == nil {
 		return n, nil
 	}
 	whole := bytes.LastIndexByte(lines[:n], '\n') + 1
 	if now, statErr := f.file.Stat(); statErr == nil && whole < n {
-		_ = f.file.Truncate(now.Size() - int64(n-whole)) // if it fails, open ends the partial line
+		_ = f.file.Truncate(now.Size() - int64(n-whole)) // if this fails, Write ends the line later
 	}
 	f.close()
 	return whole, err

@@ -44,6 +44,7 @@ func TestFileFollowsEveryKindOfRotation(t *testing.T) {
 	f, err := OpenFile(path)
 	require.NoError(t, err)
 	defer f.close()
+	require.Equal(t, "torn", string(testenv.ReadFile(t, path)), "opening must need no free space")
 	expect := func(rotation error, want string) {
 		require.NoError(t, rotation)
 		_, err := f.Write([]byte("line\n"))
