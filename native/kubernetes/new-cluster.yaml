@@ -10,4 +10,6 @@ metadata:
 data:
   SYNOD_AUTO_REPLACE: 5m # a pod with a new volume votes once the old one has been gone this long
   SYNOD_AUTO_COMPACTION_RETENTION: 24h
-  SYNOD_CLIENT_CRL_FILE: /tls/revoked.crl # a pod does not start unless the secret has this file
+  # A pod does not start unless the secret has this file. The manifest of release 0.5 does not mount
+  # it, so this key has a name that only the current manifest reads.
+  REVOCATION_LIST: /tls/revoked.crl

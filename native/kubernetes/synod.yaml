@@ -81,6 +81,9 @@ spec:
             - {name: SYNOD_PEER_LISTEN, value: "0.0.0.0:2380"}
             - {name: SYNOD_HTTP_LISTEN, value: "0.0.0.0:2381"}
             - {name: SYNOD_TRUSTED_CA_FILE, value: /tls/ca.crt}
+            - name: SYNOD_CLIENT_CRL_FILE
+              valueFrom:
+                configMapKeyRef: {name: synod-settings, key: REVOCATION_LIST, optional: true}
             - {name: SYNOD_CLIENT_CERT_AUTH, value: "true"}
             - {name: SYNOD_CERT_FILE, value: /tls/$(POD_NAME).crt}
             - {name: SYNOD_KEY_FILE, value: /tls/$(POD_NAME).key}

@@ -39,7 +39,7 @@ type manifest struct {
 			Spec struct {
 				Containers []struct {
 					Args    []string
-					Env     []struct{ Name, Value string }
+					Env     []variable
 					EnvFrom []struct {
 						ConfigMapRef struct {
 							Name     string
@@ -53,6 +53,24 @@ type manifest struct {
 			}
 		}
 	}
+}
+
+type variable struct {
+	Name, Value string
+	ValueFrom   struct {
+		ConfigMapKeyRef struct {
+			Name, Key string
+			Optional  bool
+		} `yaml:"configMapKeyRef"`
+	} `yaml:"valueFrom"`
+}
+
+func readNewClusterSettings(t *testing.T) (settings manifest) {
+	t.Helper()
+	file, err := os.ReadFile("../../../kubernetes/new-cluster.yaml")
+	require.NoError(t, err)
+	require.NoError(t, yaml.Unmarshal(file, &settings))
+	return settings
 }
 
 // readStatefulSet reads the StatefulSet, and checks that the service which gives its pods DNS names
@@ -114,7 +132,7 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 	container, certs := set.Spec.Template.Spec.Containers[0], mountCertificates(t, set)
 	root := &cobra.Command{}
 	root.AddCommand(cli.Configurable(Command()), cli.Configurable(admin.StatusCommand()))
-	known := cli.Settings(root)
+	known, settings := cli.Settings(root), readNewClusterSettings(t)
 	require.Equal(t, []string{"serve"}, container.Args)
 	for number := set.Spec.Ordinals.Start; number < set.Spec.Ordinals.Start+5; number++ {
 		pod := fmt.Sprintf("%s-%d", set.Metadata.Name, number)
@@ -133,6 +151,12 @@ func TestStatefulSetPodsFindEachOther(t *testing.T) {
 			require.Contains(t, known, flag)
 			if c.Flags().Lookup(flag) == nil {
 				continue // a flag of `synod status` and `synod member`
+			}
+			if from := v.ValueFrom.ConfigMapKeyRef; from.Key != "" {
+				require.Equal(t, settings.Metadata.Name, from.Name)
+				require.True(t, from.Optional, "an existing cluster may lack %s", from.Key)
+				v.Value = settings.Data[from.Key]
+				require.NotEmpty(t, v.Value, from.Key)
 			}
 			value := strings.NewReplacer("$(POD_NAME)", pod, "$(POD_NAMESPACE)", "prod",
 				"/tls/", certs+"/").Replace(v.Value)
@@ -169,16 +193,17 @@ func TestOnlyANewClusterCompactsAndReplacesDisks(t *testing.T) {
 		f.register(c)
 		f.dataDir = t.TempDir()
 		for name, value := range variables {
+			if !strings.HasPrefix(name, "SYNOD_") {
+				continue
+			}
+			require.NotContains(t, value, "/", "an older manifest may not mount that file")
 			require.NoError(t, c.Flags().Set(cli.FlagName(name), value), name)
 		}
 		cfg, err := f.nodeConfig()
 		require.NoError(t, err)
 		return cfg.KeepFor, cfg.AutoReplace
 	}
-	file, err := os.ReadFile("../../../kubernetes/new-cluster.yaml")
-	require.NoError(t, err)
-	var settings manifest
-	require.NoError(t, yaml.Unmarshal(file, &settings))
+	settings := readNewClusterSettings(t)
 	keepFor, autoReplace := configure(settings.Data)
 	require.Equal(t, 24*time.Hour, keepFor)
 	require.Positive(t, autoReplace)
