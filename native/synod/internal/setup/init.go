@@ -7,10 +7,12 @@ import (
 	"maps"
 	"net"
 	"os"
+	"os/signal"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -60,6 +62,9 @@ synod.yaml in their folders. The certificates are valid for a year; see 'synod c
 			if err := p.prepare(hosts, c.Flags().Changed); err != nil {
 				return cli.BadInput(err)
 			}
+			// Writing takes only a moment, so finish it rather than leave incomplete folders.
+			_, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
 			if err := p.write(); err != nil {
 				return cli.Failed(err)
 			}
