@@ -35,7 +35,38 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 			}
 		}
 	}
-	return f.checkServiceDirectory(flags.Lookup("data-dir"))
+	if err := f.checkServiceDirectory(flags.Lookup("data-dir")); err != nil {
+		return err
+	}
+	return f.checkDataOfFolder(packageFolder, packageData)
+}
+
+// The manual puts a node's folder here for the Debian service, which keeps its data elsewhere.
+const (
+	packageFolder = "/etc/synod"
+	packageData   = "/var/lib/synod"
+)
+
+// checkDataOfFolder refuses an empty data directory if the node's folder has already run with
+// another one. A start by hand, the service and a container each have their own, so after a switch
+// between them the node could create an empty cluster that has the old addresses and certificates.
+func (f *serveFlags) checkDataOfFolder(serviceFolder, serviceData string) error {
+	// A node that joins never creates a cluster.
+	if f.folder == "" || f.join || !isMissing(f.dataDir, "DISK") {
+		return nil
+	}
+	others := []string{filepath.Join(f.folder, cli.FolderData)}
+	if sameDirectory(f.folder, serviceFolder) {
+		others = append(others, serviceData)
+	}
+	for _, other := range others {
+		if !isMissing(other, "DISK") {
+			return fmt.Errorf("the data directory %s is empty, but the node of %s has used %s; "+
+				"start the node as before, or move its data; to give it a new disk instead, "+
+				"add --join", f.dataDir, f.folder, other)
+		}
+	}
+	return nil
 }
 
 // canonical returns the same text for equal durations, and leaves other values unchanged.

@@ -55,3 +55,32 @@ func TestServiceReportsSettingsThatItOverrides(t *testing.T) {
 		})
 	}
 }
+
+func TestFolderThatHasRunDoesNotStartEmptyElsewhere(t *testing.T) {
+	for name, c := range map[string]struct {
+		folder, uses, dataIn string
+		join, refuses        bool
+	}{
+		"first start":      {folder: "node", uses: "node/data"},
+		"restart":          {folder: "node", uses: "node/data", dataIn: "node/data"},
+		"new container":    {folder: "node", uses: "volume"},
+		"to a container":   {folder: "node", uses: "volume", dataIn: "node/data", refuses: true},
+		"moved data":       {folder: "node", uses: "volume", dataIn: "volume"},
+		"new disk":         {folder: "node", uses: "volume", dataIn: "node/data", join: true},
+		"service by hand":  {folder: "etc", uses: "etc/data", dataIn: "state", refuses: true},
+		"beside a service": {folder: "node", uses: "node/data", dataIn: "state"},
+		"new service":      {folder: "etc", uses: "state"},
+		"no folder":        {uses: "volume", dataIn: "data"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			for _, dir := range []string{"node/data", "etc", "state", "volume", "data"} {
+				require.NoError(t, os.MkdirAll(dir, 0o700))
+			}
+			testenv.WriteFile(t, "./"+c.dataIn+"/DISK", nil)
+			f := serveFlags{folder: c.folder, dataDir: c.uses, join: c.join}
+			err := f.checkDataOfFolder("etc", "state")
+			require.Equal(t, c.refuses, err != nil, "%v", err)
+		})
+	}
+}

@@ -7,7 +7,7 @@ cluster: {{printf "%q" .Cluster}}
 node: {{.Number}}
 
 # The Debian service uses /var/lib/synod instead, and the container image uses /data.
-# Never run a node from a copy of this directory.
+# If you switch between them, move the data. Never run a node from a copy of this directory.
 data-dir: data
 
 {{if .Add -}}
