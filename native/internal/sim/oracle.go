@@ -100,7 +100,7 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 			summaries++
 		}
 	}
-	l.mayReplaceDisk = summaries == len(logSummaryFiles) && l.logDamaged
+	l.mayReplaceDisk = summaries == len(logSummaryFiles) && (l.logDamaged || l.hidesLogEnd(damage))
 	if !slices.ContainsFunc(l.logRecords, func(r storedLogRecord) bool { return r.lost }) {
 		return l
 	}
@@ -134,6 +134,22 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 		l.lostEntries = append(l.lostEntries, lostEntry{slot: paxos.Forever})
 	}
 	return l
+}
+
+// hidesLogEnd reports whether an unreadable block covers the place at which the next record would
+// begin. No record is lost then, but without a summary the node cannot know that.
+func (l *damageAssessment) hidesLogEnd(damage []Damage) bool {
+	file, end := newestFile(l.damagedDisk, isLogFile), diskBlockBytes
+	for _, r := range l.logRecords {
+		if r.file == file {
+			end = r.endOffset
+		}
+	}
+	return slices.ContainsFunc(damage, func(d Damage) bool {
+		block := d.At &^ (diskBlockBytes - 1)
+		return d.Kind == unreadableBlock && d.File == file &&
+			block < end+recordFrameBytes && end < block+diskBlockBytes
+	})
 }
 
 // countDeletedLogWritesAsLost extends the verdict when a process dies before it has noticed that
