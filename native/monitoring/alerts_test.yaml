@@ -145,8 +145,8 @@ tests:
               summary: 1 has detected a disk that lost durable writes, on node 3
               description: &replace >-
                 Run "synod status" first, because if most voters have lost writes, you must empty no
-                directory. Otherwise start the node with an empty data directory, and run "synod member
-                replace NODE". If this alert names no node, it lasts until the reporting node restarts.
+                directory. Otherwise start the node with an empty data directory and --join, and run "synod
+                member replace NODE". If this alert names no node, it lasts until the reporting node restarts.
           - exp_labels: {instance: "2", what: contradictions, severity: critical}
             exp_annotations:
               summary: 2 has detected a disk that lost durable writes
