@@ -1,0 +1,34 @@
+package protocols
+
+import "slices"
+
+// Code says which code runs the protocol with the options o. The label is "production core" or
+// "teaching model", and the explanation is one sentence. A missing option has its default value.
+func (p *Protocol) Code(o Options) (label, explanation string) {
+	const production = "production core"
+	switch p.Name {
+	case paxosProtocol.Name:
+		return production, "The proposers, acceptors and learners run the same Go code as those " +
+			"in a real Synod node, here for a single value and on a simulated network."
+	case multiPaxosProtocol.Name:
+		return production, "The servers run the same Go replica as a real Synod node, " +
+			"on simulated disks and a simulated network" + olderElectionRules(o) + "."
+	}
+	return "teaching model", "This is a separate implementation that was written for teaching, " +
+		"and a real Synod node does not run it."
+}
+
+// olderElectionRules returns a clause that says how the elections of multi-paxos differ from those
+// of a real node, or "" if they do not.
+func olderElectionRules(o Options) string {
+	const older = "the older election rules of release "
+	switch {
+	case slices.Contains(o["rules"], "1"):
+		return ", but with " + older + "0.4"
+	case !slices.Contains(o["rules"], "2"):
+		return ", but with " + older + "0.3"
+	case len(o["older"]) > 0 && o.Word("older") != "none":
+		return ", but some of them start with " + older + "0.3"
+	}
+	return ""
+}

@@ -1,0 +1,30 @@
+package protocols_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/core/protocols"
+)
+
+func TestOnlyTwoProtocolsAreLabeledAsTheProductionCore(t *testing.T) {
+	names := map[string][]string{}
+	for _, p := range protocols.All {
+		label, _ := p.Code(nil)
+		names[label] = append(names[label], p.Name)
+	}
+	require.Equal(t, []string{"paxos", "multi-paxos"}, names["production core"])
+	require.Len(t, names["teaching model"], len(protocols.All)-2)
+}
+
+func TestCodeNamesOlderElectionRules(t *testing.T) {
+	explain := func(o protocols.Options) string {
+		_, explanation := protocols.Find("multi-paxos").Code(o)
+		return explanation
+	}
+	require.Contains(t, explain(nil), "0.3")
+	require.Contains(t, explain(protocols.Options{"rules": {"1"}}), "0.4")
+	require.Contains(t, explain(protocols.Options{"rules": {"2"}, "older": {"S1"}}), "0.3")
+	require.NotContains(t, explain(protocols.Options{"rules": {"2"}, "older": {"none"}}), "older")
+}
