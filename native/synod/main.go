@@ -99,6 +99,9 @@ func (o *errorRecordingWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
+// Unwrap lets cli.IsTerminal see standard output.
+func (o *errorRecordingWriter) Unwrap() io.Writer { return o.out }
+
 // rejectUnicodeDashFlags rejects an argument that begins with a long dash. Word processors replace
 // two hyphens with a long dash, and the flag would then be mistaken for a file name.
 func rejectUnicodeDashFlags(c *cobra.Command, args []string) error {

@@ -63,7 +63,7 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 		for wait := progressBarDelay; ; wait = progressInterval {
 			select {
 			case <-ctx.Done():
-				fmt.Fprint(w, "\r\x1b[K")
+				cli.Redraw(w, "")
 				return
 			case <-time.After(wait):
 			}
@@ -73,7 +73,7 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 				a = nil
 			}
 			if ctx.Err() == nil {
-				fmt.Fprint(w, "\r\x1b[K"+c.formatLine(a, time.Now()))
+				cli.Redraw(w, c.formatLine(a, time.Now()))
 			}
 		}
 	})

@@ -17,7 +17,7 @@ func NewBar(w io.Writer, what string) *Bar {
 	if !IsTerminal(w) {
 		w = io.Discard
 	}
-	fmt.Fprintf(w, "\r\x1b[K%s", what)
+	Redraw(w, what)
 	return &Bar{w, what}
 }
 
@@ -25,9 +25,9 @@ func NewBar(w io.Writer, what string) *Bar {
 func (b *Bar) Show(share float64) {
 	const width = 24
 	full := min(width, int(share*width))
-	fmt.Fprintf(b.out, "\r\x1b[K[%s%s] %3.0f %%  %s", strings.Repeat("█", full),
-		strings.Repeat("·", width-full), 100*share, b.label)
+	Redraw(b.out, fmt.Sprintf("[%s%s] %3.0f %%  %s", strings.Repeat("█", full),
+		strings.Repeat("·", width-full), 100*share, b.label))
 }
 
 // End clears the line.
-func (b *Bar) End() { fmt.Fprint(b.out, "\r\x1b[K") }
+func (b *Bar) End() { Redraw(b.out, "") }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"os"
 )
 
 // PrintJSON writes v as indented JSON.
@@ -25,10 +24,4 @@ func FormatBytes(n int64) string {
 		return fmt.Sprintf("%d B", n)
 	}
 	return fmt.Sprintf("%.1f %ciB", size, " KMGT"[unit])
-}
-
-// IsTerminal reports whether w is a terminal that supports escape sequences.
-func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && supportsANSIEscapes(f)
 }

@@ -6,13 +6,11 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 )
 
 // RunsNodes marks a command that is unavailable on Windows. On Unix it returns c unchanged.
 func RunsNodes(c *cobra.Command) *cobra.Command { return c }
 
 // supportsANSIEscapes reports whether f is a terminal, on which a line can be redrawn.
-func supportsANSIEscapes(f *os.File) bool {
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
-}
+func supportsANSIEscapes(f *os.File) bool { return term.IsTerminal(int(f.Fd())) }

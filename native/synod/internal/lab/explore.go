@@ -214,14 +214,15 @@ func (b *searchProgressBar) redraw(r explore.Result) {
 		return
 	}
 	rate := float64(r.Distinct) / time.Since(b.startedAt).Seconds()
-	fmt.Fprintf(b.out, "\r\x1b[K%s: %d states, depth %d, %d to visit, %.2f M/s", b.label,
-		r.Distinct, r.Depth, r.Frontier, rate/1e6)
+	// The label comes last, because a narrow terminal cuts off the end of the line.
+	cli.Redraw(b.out, fmt.Sprintf("%d states, depth %d, %d to visit, %.2f M/s: %s",
+		r.Distinct, r.Depth, r.Frontier, rate/1e6, b.label))
 }
 
 // clear clears the line.
 func (b *searchProgressBar) clear() {
 	if b.enabled {
-		fmt.Fprint(b.out, "\r\x1b[K")
+		cli.Redraw(b.out, "")
 	}
 }
 

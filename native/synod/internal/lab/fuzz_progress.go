@@ -30,10 +30,10 @@ func newFuzzProgressBar(w io.Writer, totals func() fuzz.Totals,
 		for {
 			select {
 			case <-p.stop:
-				fmt.Fprint(w, "\r\x1b[K")
+				cli.Redraw(w, "")
 				return
 			case <-tick.C:
-				fmt.Fprint(w, "\r\x1b[K"+formatFuzzProgress(totals(), config, time.Since(start)))
+				cli.Redraw(w, formatFuzzProgress(totals(), config, time.Since(start)))
 			}
 		}
 	})
