@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync/atomic"
 	"time"
+
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // nodeWithCapabilities is a Node together with its optional interfaces. A field is nil if the Node
@@ -73,4 +75,16 @@ func (b *nodeWithCapabilities) scaleByElectionTimeout(wait time.Duration) time.D
 		return wait
 	}
 	return b.synodNode.scaleByElectionTimeout(wait)
+}
+
+// compactionHorizon returns the revision below which the history is compacted, or may soon be.
+func (b *nodeWithCapabilities) compactionHorizon() int64 {
+	switch {
+	case b.synodNode != nil:
+		machine := base.LoadOf(b.synodNode.Node).Machine
+		return machine.(interface{ CompactionHorizon() int64 }).CompactionHorizon()
+	case b.watchSource != nil:
+		return b.watchSource.Stats().CompactRevision
+	}
+	return 0
 }

@@ -193,6 +193,10 @@ func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	if method == keepAlivePath && !required { // KeepAliveOnce fails by itself
 		return next(service, s)
 	}
+	if method == watchPath && !required {
+		end.watches = newResumeTracker(s)
+		s = end.watches
+	}
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() { cancel(end.await(bounded, e.node)) }()
@@ -223,6 +227,8 @@ type streamEnd struct {
 	err    error
 	grace  time.Duration // how long the node must have been unavailable
 	minAge time.Duration // how long the stream must have been open
+	// watches is nil unless the stream has watches that the client will try to resume.
+	watches *resumeTracker
 }
 
 // await returns s.err when the stream has to end, or nil when ctx is done.
@@ -237,7 +243,12 @@ func (s streamEnd) await(ctx context.Context, node *nodeWithCapabilities) error 
 		case <-ctx.Done():
 			return nil
 		case <-due:
-			return s.err
+			if s.watches == nil || !s.watches.resumesBelow(node.compactionHorizon()) {
+				return s.err
+			}
+			// Moving would cancel a watch, whereas here it only has to wait. Check again later,
+			// because the client may close that watch.
+			s.minAge = time.Since(opened) + time.Second
 		case <-p.ended:
 		}
 	}

@@ -152,6 +152,15 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	ask("disk inspect", c.dataDir(3)) // while the node is still running
 	ask("status", endpoint)
 	ask("member list", endpoint)
+	// A peer's conditions appear only while it has some.
+	require.NoError(t, os.Rename(c.dataDir(3), c.dataDir(3)+".moved"))
+	c.eventually("a peer's condition", func() bool {
+		return strings.Contains(c.member(1, "list", "--json"), "disk_unwritable")
+	})
+	ask("member lead", "2", endpoint)
+	ask("member list", endpoint)
+	ask("status", endpoint)
+	require.NoError(t, os.Rename(c.dataDir(3)+".moved", c.dataDir(3)))
 	require.NoError(t, c.stop(3))
 	ask("disk inspect", c.dataDir(3))
 	ask("disk verify", c.dataDir(3))
