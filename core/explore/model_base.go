@@ -120,7 +120,8 @@ func (s *modelBase) growStateLayout() (move func(out, state []uint64)) {
 	for i, a := range s.actors {
 		s.localStates[i].widenToFitValues(len(a.localStates))
 	}
-	s.messageWords = (len(s.messageIDs.messages) + 63) / 64
+	// The layout can grow before any message has been sent. The set must not shrink then.
+	s.messageWords = max(s.messageWords, (len(s.messageIDs.messages)+63)/64)
 	s.spreadUnusedBitsOverFields()
 	if s.messageWords != old.messageWords {
 		s.growMessageBitSets()

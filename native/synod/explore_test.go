@@ -148,3 +148,10 @@ func TestModelCheckerSucceedsOnlyIfEverySearchFinishes(t *testing.T) {
 	require.Equal(t, cli.ExitBad, code)
 	require.Contains(t, log, "--from is 9999")
 }
+
+func TestModelCheckerCanWidenItsStatesBeforeTheFirstMessage(t *testing.T) {
+	t.Parallel()
+	out, log, code := run(t, "explore", "--from", "-1", "--states", "200", "K-13")
+	require.Equal(t, cli.ExitUnmet, code, log)
+	require.Contains(t, out, "Search 4 of 4")
+}
