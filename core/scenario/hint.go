@@ -12,10 +12,22 @@ import (
 // maxMessagesPerHint is the maximum number of messages that a hint lists.
 const maxMessagesPerHint = 5
 
+// loopbackHint explains why a step cannot act on a node's message to itself.
+const loopbackHint = "a node's message to itself arrives at once and is never lost, " +
+	"so leave that receiver out; with the line `network self`, steps can deliver or delay it"
+
+// bypassesNetwork reports whether m selects only messages that are never in flight.
+func (r *Run) bypassesNetwork(m *messageMatcher) bool {
+	return m.matchesOnlyLoopbackMessages() && !r.Scenario.Header.Network.Self
+}
+
 // noMatchingMessageHint returns a hint for a step whose matcher m matched no message. It lists the
 // messages in flight between the same nodes or, failing that, those to the same receiver, or else
 // any messages.
 func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
+	if r.bypassesNetwork(m) {
+		return loopbackHint
+	}
 	between, near := *m, *m
 	any := messageMatcher{kinds: allMessageKindsMask, from: allNodesMask, to: allNodesMask}
 	between.kinds, between.fields, between.ordinal = allMessageKindsMask, nil, 0
@@ -96,6 +108,9 @@ func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
 
 // explainUnmatchedRule explains why a step that waited for a message never ran.
 func (r *Run) explainUnmatchedRule(x *messageRule) string {
+	if r.bypassesNetwork(&x.matcher) {
+		return loopbackHint
+	}
 	before := x.matcher.ordinal > 0 && r.nthMessageID(&x.matcher) != 0
 	for i := 0; i < len(r.Log.Records) && x.matcher.ordinal == 0 && !before; i++ {
 		before = r.isMatchingEvent(&x.matcher, trace.Send, &r.Log.Records[i])

@@ -47,3 +47,16 @@ func TestUnmatchedMessageErrorListsMessagesInFlight(t *testing.T) {
 			"no such message is in flight; "+wants, line)
 	}
 }
+
+func TestStepOnAMessageToOneselfNamesASettingThatAllowsIt(t *testing.T) {
+	const head = "protocol paxos\nservers S1..S3\n"
+	const steps = "schedule by-hand\nS1 proposes red\ndeliver prepare S1 -> S1 S2\n"
+	require.Contains(t, runError(t, head+steps), loopbackHint)
+	require.Empty(t, warnings(t, head+"network self\n"+steps))
+
+	timed, err := Parse("", head+"S1 proposes red\nlose accept S1 -> S1\n", Known())
+	require.NoError(t, err)
+	v, err := RunFile(timed, Choice{})
+	require.NoError(t, err)
+	require.Contains(t, v.First.Expectations[0].Detail, loopbackHint)
+}

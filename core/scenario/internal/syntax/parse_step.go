@@ -1,6 +1,9 @@
 package syntax
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // parseStep parses a line that is a step.
 func (p *lineParser) parseStep() *Step {
@@ -89,9 +92,15 @@ func (p *lineParser) failUnknownStatement(start int) {
 	case p.isDeclaredNodeName(first): // test this first, because a node name may resemble a keyword
 		p.cursor = start + 1
 		p.failUnexpected("an action of `"+first+"`: "+QuoteAll(nodeActionVerbs), nodeActionVerbs)
-		if verb := Nearest(second, actionKeywords); p.err.Suggest == "" && verb != "" {
+		form, verb := formForEverydayWord(second), Nearest(second, actionKeywords)
+		switch {
+		case form != "" && !strings.EqualFold(p.err.Suggest, second+"s"):
+			p.err.Wanted, p.err.Suggest = form, ""
+		case p.err.Suggest == "" && verb != "":
 			p.err.Suggest = verb + " " + first
 		}
+	case formForEverydayWord(first) != "" && findIgnoringCase(nodeActionVerbs, second) == "":
+		p.fail("unknown command `"+first+"`", formForEverydayWord(first))
 	case near != "" && Nearest(after, nodeActionVerbs) == "":
 		p.fail("unknown command `"+first+"`", "a step, an expectation or a setup line")
 		p.err.Suggest = near
@@ -152,7 +161,8 @@ func (p *lineParser) parseBallotClause() (number uint64, has bool) {
 	if !p.consume("with") {
 		return 0, false
 	}
-	return p.parseUint("a proposal number"), true
+	return p.parseUint("a proposal number that is a whole number, such as `51` for round 5 " +
+		"of server 1"), true
 }
 
 func (p *lineParser) parsePropose(nodes []string) Action {
