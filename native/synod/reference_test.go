@@ -131,7 +131,8 @@ func TestReferenceListsEveryProtocol(t *testing.T) {
 	text := "# Protocols for scenarios\n\n`synod protocols` prints this list. Each protocol " +
 		"begins with its options, which you can add to\na scenario's `protocol` line. Its " +
 		"messages, state variables (`row`), timers and\n" +
-		"[properties](statements.md#properties) (`checks`) follow.\n"
+		"[properties](statements.md#properties) (`checks`) follow. An ID such as B-14 names a " +
+		"scenario,\nwhich `synod run B-14` explains.\n"
 	for section := range strings.SplitSeq(strings.TrimSpace(out), "\n\n") {
 		heading, details, _ := strings.Cut(section, "\n")
 		name, title, found := strings.Cut(heading, " — ")

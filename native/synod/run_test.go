@@ -168,7 +168,7 @@ func TestUnnamedScenarioWithSeveralRunsIsTitledByItsRunCount(t *testing.T) {
 	} {
 		out, _, code := run(t, "run", scenarioFile(t, text))
 		require.Zero(t, code)
-		require.True(t, strings.HasPrefix(out, want), out)
+		require.Contains(t, out, "\nChecks:\n"+want)
 	}
 }
 

@@ -4,6 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"regexp"
+	"strings"
 )
 
 // PrintJSON writes v as indented JSON.
@@ -24,4 +26,14 @@ func FormatBytes(n int64) string {
 		return fmt.Sprintf("%d B", n)
 	}
 	return fmt.Sprintf("%.1f %ciB", size, " KMGT"[unit])
+}
+
+var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
+
+// ShellQuote returns text as one word of a shell command.
+func ShellQuote(text string) string {
+	if plainWord.MatchString(text) {
+		return text
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

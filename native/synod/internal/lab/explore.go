@@ -43,7 +43,8 @@ func ExploreCommand() *cobra.Command {
 		Short: "Model-check a scenario: search every interleaving within bounds",
 		Long: `Search every interleaving that the explore lines of a scenario allow, and check the
 expectations. 'synod run' does the same, but this command uses all cores and more memory, and
-shows its progress.
+shows its progress. The outcome of each search is repeated at the end, under "Search results".
+Without an explore line, nothing is searched, and the last line says so; use --from -1 instead.
 
 The search is exhaustive and exact within the bounds of its explore line, and proves nothing
 beyond them. A violation is printed as the shortest scenario that leads to it. Ctrl-C ends a
@@ -163,27 +164,31 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 	if f.startEventGiven {
 		return f.searchFromStateAfterEvent(ctx, out, log, file)
 	}
-	return f.search(out, log, file, &cut)
+	return f.search(out, log, arg, file, &cut)
 }
 
 // search runs a scenario file, including the exhaustive searches that it requests, and prints the
 // result. The searches set *cut if they hit the memory limit.
-func (f *exploreFlags) search(out, log io.Writer, file *scenario.File, cut *bool) error {
+func (f *exploreFlags) search(out, log io.Writer, arg string, file *scenario.File,
+	cut *bool) error {
 	*cut = false
-	v, err := scenario.RunFile(file, scenario.Choice{Case: f.caseName, Search: f.searchBounds})
+	r, err := runForReport(file, scenario.Choice{Case: f.caseName, Search: f.searchBounds})
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	printWarnings(v.Warnings[len(file.Warnings):])
+	v := r.verdict
 	if f.json {
 		fmt.Fprintln(out, string(v.AppendJSON(nil)))
 		out = log // keep standard output valid JSON
 	} else {
-		printScenarioResult(out, file.Name, v, false)
+		r.print(out)
 	}
 	if *cut {
 		fmt.Fprintf(out, "The memory limit was %s; use --bytes to change it.\n",
 			cli.FormatBytes(int64(f.searchBounds.Bytes)))
+	}
+	if len(r.searchOutcomes()) == 0 {
+		f.printNothingSearched(out, arg)
 	}
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}

@@ -18,7 +18,9 @@ func ProtocolsCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "protocols",
 		Short: "List the protocols, with their options, messages and variables",
-		Args:  cli.NoArgs,
+		Long: `List the protocols, with their options, messages and variables. An ID such as B-14
+names a scenario that shows an option's effect, and 'synod run B-14' explains it.`,
+		Args: cli.NoArgs,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if asJSON {
 				return cli.PrintJSON(c.OutOrStdout(), protocolsJSON())
@@ -34,7 +36,8 @@ func ProtocolsCommand() *cobra.Command {
 }
 
 func describeProtocol(w io.Writer, p *protocols.Protocol) {
-	fmt.Fprintf(w, "%s — %s  (%s)\n", p.Name, p.Title, strings.Join(p.Seeds, " "))
+	label, _ := p.Code(nil)
+	fmt.Fprintf(w, "%s — %s  (%s)\n", p.Name, p.Title, label)
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, o := range p.Options {
 		values := strings.Join(o.Values, "|")

@@ -3,6 +3,7 @@ package lab
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -11,27 +12,67 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 )
 
-// printScenarioResult prints the result of a scenario in human-readable form: one line per
-// expectation, with the actual value if it is not met, and then the overall result. other means
-// that the scenario ran on a different protocol than the one it names. It then also prints the
-// result of each property check.
-func printScenarioResult(w io.Writer, name string, v *scenario.Verdict, other bool) {
-	if v.Title != "" {
-		fmt.Fprintln(w, v.Title)
+// report is the result of a scenario, with everything that is needed to explain it.
+type report struct {
+	file    *scenario.File
+	verdict *scenario.Verdict
+	cases   []*scenario.Scenario // the first run of each of the verdict's cases
+	story   story                // of the very first run
+	// otherProtocol, if not nil, has replaced the protocol that the scenario names.
+	otherProtocol *scenario.Protocol
+}
+
+// runForReport runs a scenario, and prints the warnings of its runs to standard error.
+func runForReport(file *scenario.File, choice scenario.Choice) (*report, error) {
+	r := &report{file: file, otherProtocol: choice.Protocol}
+	inspect := choice.First
+	choice.First = func(first *scenario.Run) {
+		r.story = storyOf(first)
+		if inspect != nil {
+			inspect(first)
+		}
 	}
+	var err error
+	if r.verdict, err = scenario.RunFile(file, choice); err != nil {
+		return nil, err
+	}
+	printWarnings(r.verdict.Warnings[len(file.Warnings):])
+	for i := range r.verdict.Cases {
+		if choice.Case != "" {
+			i = file.CaseIndex(choice.Case)
+		}
+		s, err := file.Expand(i, 0)
+		if err != nil {
+			return nil, err
+		}
+		r.cases = append(r.cases, s)
+	}
+	return r, nil
+}
+
+// print prints the introduction, one line per expectation, and then the overall result. If the
+// scenario ran on another protocol, it prints each property check instead of the expectations.
+func (r *report) print(w io.Writer) {
+	r.printIntroduction(w)
+	v := r.verdict
 	single := len(v.Cases) == 1 && v.Cases[0].Runs == 1
-	if single && !other {
-		printSkippedSteps(w, "  ", v.First.Skipped)
+	var results strings.Builder
+	if single && r.otherProtocol == nil {
+		printSkippedSteps(&results, "  ", v.First.Skipped)
 	}
 	for i := range v.Cases {
-		printCaseResult(w, &v.Cases[i], len(v.Cases) > 1)
+		r.printCase(&results, i)
 	}
-	if other {
-		printPropertyChecks(w, v.First.Checks)
+	if r.otherProtocol != nil {
+		printPropertyChecks(&results, v.First.Checks)
+	}
+	if results.Len() > 0 {
+		fmt.Fprintf(w, "Checks:\n%s\n", &results)
 	}
 	if single {
-		printFinalState(w, &v.First.Table)
+		printFinalState(w, &v.First.Table, r.story.conditions)
 	}
+	r.printSearchSummary(w)
 	verdict := "passed"
 	if !v.Passed {
 		verdict = "FAILED"
@@ -41,7 +82,7 @@ func printScenarioResult(w io.Writer, name string, v *scenario.Verdict, other bo
 	if first.NotQuiet {
 		end += ", not quiet"
 	}
-	fmt.Fprintf(w, "%s: %s  (%s, seed %d: %d events, %s, trace %016x)\n", name, verdict,
+	fmt.Fprintf(w, "%s: %s  (%s, seed %d: %d events, %s, trace %016x)\n", r.file.Name, verdict,
 		first.Protocol, first.Seed, first.Events, end, first.TraceHash)
 }
 
@@ -49,10 +90,11 @@ func formatVirtualTime(at scenario.Micros) string {
 	return fmt.Sprintf("%d.%03d ms", at/1000, at%1000)
 }
 
-func printCaseResult(w io.Writer, c *scenario.CaseVerdict, named bool) {
+func (r *report) printCase(w io.Writer, index int) {
+	c, s := &r.verdict.Cases[index], r.cases[index]
 	indent := "  "
 	switch {
-	case named || c.Name != "" && c.Runs > 1:
+	case len(r.cases) > 1 || c.Name != "" && c.Runs > 1:
 		fmt.Fprintf(w, "case %s", c.Name)
 		if c.Title != "" {
 			fmt.Fprintf(w, " %s", c.Title)
@@ -63,6 +105,11 @@ func printCaseResult(w io.Writer, c *scenario.CaseVerdict, named bool) {
 		fmt.Fprintln(w)
 	case c.Runs > 1:
 		fmt.Fprintf(w, "%d runs\n", c.Runs)
+	}
+	// The introduction names only the protocol of the first case.
+	if p := r.protocolOf(s); formatProtocol(p) != formatProtocol(r.protocolOf(r.cases[0])) {
+		label, _ := codeOf(p)
+		fmt.Fprintf(w, "%sprotocol %s (%s)\n", indent, formatProtocol(p), label)
 	}
 	printSkippedSteps(w, indent, c.Skipped)
 	printExpectations(w, indent, c.Expectations, c.Runs > 1)
@@ -76,7 +123,7 @@ func printCaseResult(w io.Writer, c *scenario.CaseVerdict, named bool) {
 			formatMeasurement(&m, m.P99), formatMeasurement(&m, m.Max), m.Runs)
 	}
 	for i := range c.Controls {
-		printControlRunResult(w, &c.Controls[i])
+		printControlRunResult(w, &s.Controls[i], &c.Controls[i])
 	}
 }
 
@@ -88,8 +135,9 @@ func formatMeasurement(m *scenario.Measured, n int64) string {
 	return strconv.FormatInt(n, 10)
 }
 
-func printControlRunResult(w io.Writer, v *scenario.RunVerdict) {
-	fmt.Fprintf(w, "  control %s\n", v.Protocol)
+func printControlRunResult(w io.Writer, control *scenario.Variant, v *scenario.RunVerdict) {
+	label, _ := codeOf(&control.Protocol)
+	fmt.Fprintf(w, "  %s (%s)\n", control.Raw, label)
 	printSkippedSteps(w, "    ", v.Skipped)
 	printExpectations(w, "    ", v.Expectations, false)
 	printSearchResults(w, "    ", v.Searches)
@@ -142,13 +190,20 @@ func printPropertyChecks(w io.Writer, checks []check.Result) {
 }
 
 // printFinalState prints the final state, with a row for each variable and a column for each node.
-func printFinalState(w io.Writer, t *scenario.Table) {
+// conditions has a mark such as "stopped" for each node.
+func printFinalState(w io.Writer, t *scenario.Table, conditions []string) {
 	if len(t.Rows) == 0 {
 		return
 	}
-	fmt.Fprintln(w)
+	fmt.Fprintln(w, "Final state:")
+	headings := slices.Clone(t.Nodes)
+	for n, condition := range conditions {
+		if condition != "" {
+			headings[n] += " (" + condition + ")"
+		}
+	}
 	tw := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
-	fmt.Fprintf(tw, "  \t%s\n", strings.Join(t.Nodes, "\t"))
+	fmt.Fprintf(tw, "  \t%s\n", strings.Join(headings, "\t"))
 	for i, row := range t.Rows {
 		fmt.Fprintf(tw, "  %s\t%s\n", row, strings.Join(t.Cells[i], "\t"))
 	}

@@ -29,9 +29,13 @@ func RunCommand() *cobra.Command {
 		Short: "Run a scenario and check its expectations",
 		Long: `Run a scenario, including every case, every run of each family, and every control.
 
-The command prints whether each expectation is met. If the scenario has only one run, it also
-prints a table of the final state. The exit code is 0 if all expectations are met and no safety
-check fails unexpectedly, 1 otherwise, and 2 for invalid input.
+The command prints the scenario's explanation, whether the production core or a teaching model
+runs it, what happens in its first run, and whether each expectation is met. A control repeats the
+steps with another protocol or other options. If the scenario has only one run, a table shows the
+final state, and marks stopped nodes and clients with unanswered commands.
+
+The exit code is 0 if all expectations are met and no safety check fails unexpectedly, 1 otherwise,
+and 2 for invalid input.
 
 With --svg or --trace, only the first run is executed and printed. Nothing is checked, so the exit
 code is 0 or 2. With --protocol, the result of each check is printed instead of the expectations,
@@ -93,16 +97,16 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if f.svg || f.printEvents {
 		return f.printEventsOrSVG(w, file, &choice)
 	}
-	v, err := scenario.RunFile(file, choice)
+	r, err := runForReport(file, choice)
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	printWarnings(v.Warnings[len(file.Warnings):])
+	v := r.verdict
 	v.Link = f.publicURL + link.Link{Text: scenario.Format(file)}.String()
 	if f.json {
 		fmt.Fprintln(w, string(v.AppendJSON(nil)))
 	} else {
-		printScenarioResult(w, file.Name, v, choice.Protocol != nil)
+		r.print(w)
 	}
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}

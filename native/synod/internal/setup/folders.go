@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"text/template"
@@ -30,18 +29,8 @@ const (
 var templateFiles embed.FS
 
 func templates() *template.Template {
-	return template.Must(template.New("").Funcs(template.FuncMap{"sh": shellQuote,
+	return template.Must(template.New("").Funcs(template.FuncMap{"sh": cli.ShellQuote,
 		"abs": filepath.Abs, "program": os.Executable}).ParseFS(templateFiles, "templates/*"))
-}
-
-var plainWord = regexp.MustCompile(`^[\w./:-]+$`)
-
-// shellQuote returns text as one word of a shell command.
-func shellQuote(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
 // write creates the folders. If that fails, it removes them, so that the command can be repeated.

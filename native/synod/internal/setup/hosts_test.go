@@ -47,7 +47,8 @@ func FuzzAcceptedHostIsAValidPeer(f *testing.F) {
 		}
 		_, err = cli.ParseAddresses("--peers", "1="+members[0].Page())
 		require.NoError(t, err)
-		require.Regexp(t, plainWord, members[0].Host, "the templates do not escape hosts")
+		host := members[0].Host
+		require.Equal(t, host, cli.ShellQuote(host), "the templates do not escape hosts")
 		again, err := placeMembers(nil, 1, []string{members[0].Client()})
 		require.NoError(t, err)
 		require.Equal(t, members, again)

@@ -1,0 +1,112 @@
+package lab
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/synodlab/synod/core/protocols"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/scenario/library"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// proseColumns is the width of a paragraph, unless the terminal is narrower.
+const proseColumns = 100
+
+// printIntroduction prints the prose above the expectations: the scenario's explanation, the code
+// that ran, and the story of the first run.
+func (r *report) printIntroduction(w io.Writer) {
+	if r.verdict.Title != "" {
+		fmt.Fprintf(w, "%s\n\n", r.verdict.Title)
+	}
+	if text := r.explanation(); text != "" {
+		printParagraph(w, "", text)
+		fmt.Fprintln(w)
+	}
+	protocol := r.protocolOf(r.cases[0])
+	label, explanation := codeOf(protocol)
+	printParagraph(w, "", fmt.Sprintf("Protocol: %s (%s). %s", formatProtocol(protocol), label,
+		explanation))
+	fmt.Fprintln(w)
+	// A scenario that only searches has no story.
+	if len(r.story.events)+len(r.story.ending) == 0 {
+		return
+	}
+	heading := "What happens"
+	if r.verdict.Cases[0].Runs > 1 {
+		heading += " in the first run"
+	}
+	if len(r.cases) > 1 {
+		heading += " in case " + r.cases[0].Case
+	}
+	fmt.Fprintln(w, heading+":")
+	printParagraph(w, "  ", strings.Join(r.story.events, " "))
+	for _, sentence := range r.story.ending {
+		printParagraph(w, "  ", sentence)
+	}
+	fmt.Fprintln(w)
+}
+
+// explanation returns the scenario's `about` text, unless that was written for a different run.
+func (r *report) explanation() string {
+	about := r.cases[0].Header.About
+	if len(about) == 0 || r.otherProtocol != nil {
+		return ""
+	}
+	for _, e := range library.All() {
+		// Searching the text first avoids parsing the whole library.
+		if !strings.Contains(e.Text, about[0]) {
+			continue
+		}
+		original, err := scenario.Parse(e.ID, e.Text, scenario.Known())
+		if err != nil || scenario.Format(original) == scenario.Format(r.file) {
+			break
+		}
+		if s, err := original.Expand(0, 0); err == nil && slices.Equal(s.Header.About, about) {
+			return "This is a changed copy of " + e.ID + ", so the original's explanation may " +
+				"no longer apply: " + strings.Join(about, " ")
+		}
+	}
+	return strings.Join(about, " ")
+}
+
+// protocolOf returns the protocol on which s ran.
+func (r *report) protocolOf(s *scenario.Scenario) *scenario.Protocol {
+	return cmp.Or(r.otherProtocol, &s.Header.Protocol)
+}
+
+// codeOf says whether a protocol that has run is the production core or a teaching model.
+func codeOf(p *scenario.Protocol) (label, explanation string) {
+	options := protocols.Options{}
+	for _, o := range p.Options {
+		options[o.Key] = o.Values
+	}
+	return protocols.Find(p.Name).Code(options)
+}
+
+// formatProtocol returns a protocol with its options, as a scenario writes it.
+func formatProtocol(p *scenario.Protocol) string {
+	words := []string{p.Name}
+	for _, o := range p.Options {
+		words = append(words, o.Key+"="+strings.Join(o.Values, ","))
+	}
+	return strings.Join(words, " ")
+}
+
+// printParagraph prints text in indented lines, which it breaks between words.
+func printParagraph(w io.Writer, indent, text string) {
+	width := min(cmp.Or(cli.Columns(w), proseColumns), proseColumns)
+	for words := strings.Fields(text); len(words) > 0; {
+		line := indent + words[0]
+		words = words[1:]
+		for len(words) > 0 && utf8.RuneCountInString(line+words[0]) < width {
+			line += " " + words[0]
+			words = words[1:]
+		}
+		fmt.Fprintln(w, line)
+	}
+}

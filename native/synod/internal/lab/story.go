@@ -1,0 +1,215 @@
+package lab
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/scenario"
+	"github.com/synodlab/synod/core/sim"
+	"github.com/synodlab/synod/core/trace"
+)
+
+const (
+	// maxStorySentences is the number of sentences above which a story leaves out its middle.
+	maxStorySentences = 12
+	// maxListedNames is the number of names above which a list counts the remaining ones.
+	maxListedNames = 5
+	// decreeAccept is the index of the accept message in Protocol.Decree.
+	decreeAccept = 2
+)
+
+// story describes a finished run in plain sentences.
+type story struct {
+	events []string // the main events, in order
+	ending []string // the state at the end, and the violated properties
+	// conditions marks each node as "stopped", "paused" or "unanswered", or is empty for it.
+	conditions []string
+}
+
+func storyOf(r *scenario.Run) story {
+	s := story{events: mainEvents(r), conditions: make([]string, r.Nodes())}
+	// Other protocols can execute a command without anything that the checks count as a choice.
+	choosesOneValue := r.Protocol.Decree != nil
+	if choosesOneValue && len(s.events) > 0 && len(r.Judge.Chosen()) == 0 {
+		s.ending = append(s.ending, "No value is chosen.")
+	}
+	s.addLosses(r.Log)
+	s.addUnansweredCommands(r)
+	for n := range s.conditions {
+		if !r.World.Up(sim.Node(n)) {
+			s.conditions[n] = "stopped"
+		} else if r.World.Paused(sim.Node(n)) {
+			s.conditions[n] = "paused"
+		}
+	}
+	h := &r.Scenario.Header
+	// In a run by hand, no timer would trigger a retry anyway.
+	couldRetry := h.Retry.Kind == scenario.RetryNever && !h.ByHand
+	if couldRetry && slices.Contains(s.conditions, "unanswered") {
+		s.ending = append(s.ending,
+			"To make clients resend their commands, add a line such as `retry 50ms next`.")
+	}
+	for _, c := range r.Judge.Results(nil) {
+		if c.Status == check.Breaks {
+			s.ending = append(s.ending, fmt.Sprintf("The run violates %s: %s.", c.Name, c.Detail))
+		}
+	}
+	return s
+}
+
+// mainEvents returns a sentence for each request, fault, election and decision of a run.
+func mainEvents(r *scenario.Run) []string {
+	choices := map[int]check.Choice{}
+	for _, c := range r.Judge.Chosen() {
+		choices[c.Event] = c
+	}
+	var sentences []string
+	for i := range r.Log.Records {
+		sentence := describeEvent(r, &r.Log.Records[i])
+		if c, ok := choices[i]; ok {
+			sentence = describeChoice(r.Log, c)
+		}
+		if sentence != "" {
+			sentences = append(sentences, sentence)
+		}
+	}
+	// A broadcast or a partition has an event for every link.
+	sentences = slices.Compact(sentences)
+	const half = maxStorySentences / 2
+	if omitted := len(sentences) - maxStorySentences; omitted > 1 {
+		gap := fmt.Sprintf("(%d events are left out here.)", omitted)
+		return slices.Replace(sentences, half, half+omitted, gap)
+	}
+	return sentences
+}
+
+func describeChoice(log *trace.Log, c check.Choice) string {
+	sentence := log.Names.Text(c.Value) + " is chosen"
+	if c.Slot != trace.NoNumber {
+		return fmt.Sprintf("%s for slot %d.", sentence, c.Slot)
+	}
+	return sentence + "."
+}
+
+// describeEvent returns the sentence for an event, or "" if a short story can do without it.
+func describeEvent(r *scenario.Run, e *trace.Record) string {
+	note, value := r.Log.Names.Text(e.Note), r.Log.Names.Text(e.Value)
+	switch isLinkNote := e.Kind == trace.Note && e.From != trace.NoNode; {
+	case isLinkNote && note == trace.Cuts:
+		return "Part of the network is cut."
+	case isLinkNote && note == trace.Mends:
+		return "A cut in the network is repaired."
+	case e.Node == trace.NoNode:
+		return ""
+	}
+	node := subjectFor(r.Log.Nodes[e.Node])
+	switch e.Kind {
+	case trace.Crash:
+		return node + " crashes."
+	case trace.Restart:
+		return node + " restarts."
+	case trace.Lead:
+		// In single-value Paxos, the proposal that follows says more.
+		if r.Protocol.Decree == nil {
+			return node + " takes the lead."
+		}
+	case trace.Send:
+		if kinds := r.Protocol.Decree; kinds != nil && e.Type == kinds[decreeAccept]+1 {
+			return fmt.Sprintf("%s proposes %s in ballot %d.", node, value, e.Ballot)
+		}
+	case trace.Execute:
+		// Where values are chosen, every server would only repeat that sentence.
+		if len(r.Judge.Chosen()) == 0 {
+			return node + " executes " + value + "."
+		}
+	case trace.Reply:
+		if result := r.Log.Names.Text(e.VValue); result != "" {
+			return node + " gets the reply " + result + " to " + value + "."
+		}
+		return node + " gets a reply to " + value + "."
+	case trace.Note:
+		return describeNote(node, note, value, isClient(r, e.Node))
+	}
+	return ""
+}
+
+func describeNote(node, note, value string, byClient bool) string {
+	switch note {
+	case trace.Proposes:
+		if byClient {
+			return node + " requests " + value + "."
+		}
+		// The proposer may have to adopt another value, and so never propose this one.
+		return node + " wants " + value + "."
+	case trace.Pauses, trace.Resumes, trace.Commits, trace.Aborts:
+		return node + " " + note + "."
+	case trace.Wiped:
+		return node + " loses its disk."
+	}
+	return ""
+}
+
+// subjectFor returns a node's name as the beginning of a sentence.
+func subjectFor(node string) string {
+	if strings.Trim(node, "0123456789") == "" {
+		return "Node " + node
+	}
+	return node
+}
+
+func isClient(r *scenario.Run, n trace.Node) bool {
+	return slices.Contains(r.Scenario.Header.Role("clients"), r.Log.Nodes[n])
+}
+
+func (s *story) addLosses(log *trace.Log) {
+	lost := 0
+	for i := range log.Records {
+		if log.Records[i].Kind == trace.Lose {
+			lost++
+		}
+	}
+	if lost == 1 {
+		s.events = append(s.events, "One message is lost along the way.")
+	} else if lost > 1 {
+		s.events = append(s.events, fmt.Sprintf("%d messages are lost along the way.", lost))
+	}
+}
+
+func (s *story) addUnansweredCommands(r *scenario.Run) {
+	answered := map[trace.Value]bool{}
+	for i := range r.Log.Records {
+		if e := &r.Log.Records[i]; e.Kind == trace.Reply {
+			answered[e.Value] = true
+		}
+	}
+	unanswered := make([][]string, r.Nodes())
+	for i := range r.Log.Records {
+		e := &r.Log.Records[i]
+		isRequest := e.Kind == trace.Note && e.Node != trace.NoNode &&
+			r.Log.Names.Text(e.Note) == trace.Proposes && isClient(r, e.Node)
+		if isRequest && !answered[e.Value] {
+			unanswered[e.Node] = append(unanswered[e.Node], r.Log.Names.Text(e.Value))
+		}
+	}
+	for n, commands := range unanswered {
+		if len(commands) > 0 {
+			s.conditions[n] = "unanswered"
+			s.ending = append(s.ending,
+				subjectFor(r.Log.Nodes[n])+" has no reply to "+listNames(commands)+".")
+		}
+	}
+}
+
+// listNames joins one or more names, as in "a, b and c".
+func listNames(names []string) string {
+	if more := len(names) - maxListedNames; more > 1 {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxListedNames], ", "), more)
+	}
+	last := len(names) - 1
+	if last == 0 {
+		return names[0]
+	}
+	return strings.Join(names[:last], ", ") + " and " + names[last]
+}
