@@ -149,8 +149,8 @@ func buildSite(source, wasm, library, out string) error {
 
 // criticalStyleSheets are the style sheets that the first render needs, in the order of their
 // cascade.
-var criticalStyleSheets = []string{"style.css", "panels.css", "src/shell/stage.css",
-	"src/ui/navigation.css"}
+var criticalStyleSheets = []string{"src/ui/palette.css", "style.css", "panels.css",
+	"src/shell/stage.css", "src/ui/navigation.css"}
 
 // deferredStyleSheets are fetched together with the code of the views that they style.
 var deferredStyleSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",

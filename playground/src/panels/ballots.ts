@@ -4,6 +4,7 @@
 
 import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import type { Describe } from "../engine/abi";
 import { Kind, NO_NUMBER } from "../engine/core.gen";
 import { EventIndex } from "../model/event-index";
 import type { Trace } from "../model/trace";
@@ -18,7 +19,7 @@ interface Vote {
 }
 
 /** A ballot has several values only if the protocol is broken. */
-interface Ballot {
+export interface Ballot {
   number: number;
   votes: Map<number, Vote>;
   /** The values that have been proposed so far. */
@@ -100,7 +101,7 @@ export function ballotBoard(app: App): TemplateResult {
   const slots = slotsOf(trace, position);
   const wanted = app.store.state.slot;
   const slot = slots.includes(wanted) ? wanted : slots.at(-1)!;
-  const all = visible(app, ballotsOf(trace, position, slot));
+  const all = withoutNodes(ballotsOf(trace, position, slot), app.lessons.hidden, describe!);
   const ballots = all.slice(-MAX_BALLOTS);
   const voters = app.run.visible.filter((n) => ballots.some((b) => b.votes.has(n)));
   if (!ballots.length)
@@ -138,10 +139,9 @@ export function ballotBoard(app: App): TemplateResult {
 }
 
 /** Omits the votes of the nodes that a lesson conceals, and anything that would reveal them. */
-function visible(app: App, ballots: Ballot[]): Ballot[] {
-  const { hidden } = app.lessons;
+export function withoutNodes(ballots: Ballot[], hidden: string[], describe: Describe): Ballot[] {
   if (!hidden.length) return ballots;
-  const { nodes } = app.run.state.describe!;
+  const { nodes } = describe;
   return ballots.flatMap(({ number, votes: all }) => {
     const votes = new Map([...all].filter(([n]) => !hidden.includes(nodes[n]!.name)));
     const proposes = new Set([...votes.values()].flatMap((vote) => [...vote.accepted.keys()]));

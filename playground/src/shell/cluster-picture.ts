@@ -3,10 +3,11 @@
 
 import { html, noChange, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { conceal } from "../cluster/conceal";
 import { arrange, gaugeLines, type Size } from "../cluster/geometry";
 import { clusterView, SELECT } from "../cluster/view";
 import type { Hit } from "../diagram/scene";
-import type { Cluster, FrameNode, Snapshot } from "../engine/frame";
+import type { Cluster, Snapshot } from "../engine/frame";
 import { Snapshots } from "../engine/snapshots";
 import { type DiagramsApp, twoDiagrams } from "../learn/two-diagrams";
 import { clusterAt } from "../model/run-cluster";
@@ -89,20 +90,6 @@ function view(app: App, cluster: Cluster, box: Size, pick: OnPick): TemplateResu
       act({ is: "arrow", send, end }, event);
     },
   });
-}
-
-/** Replaces the state of the named nodes with "?", and removes anything that would reveal it. */
-function conceal(cluster: Cluster, names: string[]): Cluster {
-  if (!names.length) return cluster;
-  const concealed = (n: number) => names.includes(cluster.nodes[n]!.name);
-  const nodes = cluster.nodes.map((node, n): FrameNode => {
-    if (!concealed(n)) return node;
-    const { name, cut, upper = false, hidden = false } = node;
-    const rows = [{ text: "?", fresh: false }];
-    return { name, cut, upper, hidden, role: "server", status: "", rows, log: [] };
-  });
-  const messages = cluster.messages.filter((m) => !m.lost && !concealed(m.from));
-  return { ...cluster, nodes, messages, quorums: [] };
 }
 
 /**

@@ -1,7 +1,7 @@
 // The lesson page that is open, and how far the learner has come on it. The page is recognized by
 // the text of the run, so a link, a reload and the Back button all lead to it.
 
-import { Kind, NO_NODE } from "../engine/core.gen";
+import { decisivePosition } from "../model/decisive";
 import {
   type Answer,
   address,
@@ -296,15 +296,10 @@ export class Lessons {
     this.store.changed();
   }
 
-  /**
-   * The position at which playback stops. That is the scenario's first `note` line after
-   * `open here`, or else the end of the run.
-   */
+  /** The position at which playback stops. */
   get decisive(): number {
     const { trace, describe } = this.store.run.state;
-    for (let i = describe!.openAt + 1; i < trace.count; i++)
-      if (trace.kind(i) === Kind.Note && trace.node(i) === NO_NODE && trace.line(i)) return i + 1;
-    return trace.count;
+    return decisivePosition(trace, describe!);
   }
 
   /** Highlights the message or node that the learner should click, once it is time for the move. */
