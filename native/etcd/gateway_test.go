@@ -2,7 +2,10 @@ package etcd
 
 import (
 	"bufio"
+	"encoding/json"
+	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -131,4 +134,35 @@ func TestGatewayStreamOutlivesTimeoutsAndEndsAtShutdown(t *testing.T) {
 	require.False(t, lines.Scan())
 	require.NoError(t, lines.Err())
 	g.post(503, "/v3/lease/leases", "")
+}
+
+func TestGatewaySendsEachMessageOfAStreamInOneChunk(t *testing.T) {
+	t.Parallel()
+	g := newTestGateway(t, nil)
+	g.post(200, "/v3/lease/leases", "") // the node is ready
+	conn, err := net.Dial("tcp", g.server.Listener.Addr().String())
+	require.NoError(t, err)
+	defer conn.Close()
+	const create = `{"create_request":{"key":"YQ==","prev_kv":true}}`
+	fmt.Fprintf(conn, "POST /v3/watch HTTP/1.1\r\nHost: node\r\nContent-Length: %d\r\n\r\n%s",
+		len(create), create)
+	in := bufio.NewReader(conn)
+	_, err = http.ReadResponse(in, nil) // this reads only the header
+	require.NoError(t, err)
+	nextChunk := func() []byte {
+		var size int
+		_, err := fmt.Fscanf(in, "%x\n", &size)
+		require.NoError(t, err)
+		chunk := make([]byte, size+len("\r\n"))
+		_, err = io.ReadFull(in, chunk)
+		require.NoError(t, err)
+		require.True(t, json.Valid(chunk), "a chunk of %d bytes", size)
+		return chunk
+	}
+	nextChunk()
+	for _, size := range []int{3000, 30_000, 1_000_000, 1_000_000} {
+		g.post(200, "/v3/kv/put", `{"key":"YQ==","value":"`+strings.Repeat("AAAA", size/3)+`"}`)
+		require.Greater(t, len(nextChunk()), size)
+	}
+	requireAllMemoryReleased(t, g.responses)
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/protoadapt"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
@@ -30,6 +31,9 @@ const (
 	// jsonMemoryFactor estimates the memory needed to convert a response to JSON, as a multiple of
 	// its protobuf size. A response that needs more than maxBufferedJSONBytes is streamed instead.
 	jsonMemoryFactor, maxBufferedJSONBytes = 4, 32 << 10
+	// maxChunkBytes is the size of JSON up to which a stream's message is sent in one piece. By
+	// default, the largest value and its predecessor fit.
+	maxChunkBytes = 6 << 20
 	// jsonWriteTimeout is how long a client may take to read one response.
 	jsonWriteTimeout = 2 * time.Minute
 )
@@ -98,13 +102,31 @@ func (c *gatewayCall) SendMsg(v any) error {
 	}
 	// This covers the buffers, and a response that is too small to have a reservation. It also
 	// tells the budget that the call is waiting for its client.
-	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, largeResponseBytes))
-	if jsonMemoryFactor*size > maxBufferedJSONBytes {
-		return c.writeBody(http.StatusOK, func(w io.Writer) error {
-			return streamJSON(w, toProtobufAPIV2(v).ProtoReflect(), c.serverStreams)
-		})
+	memory := 1 + min(jsonMemoryFactor*size, largeResponseBytes)
+	if jsonMemoryFactor*size <= maxBufferedJSONBytes {
+		c.account.Hold(&own, memory)
+		return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 	}
-	return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
+	message := toProtobufAPIV2(v).ProtoReflect()
+	chunk := c.chunkBytes(message, size)
+	c.account.Hold(&own, max(memory, chunk))
+	return c.writeBody(http.StatusOK, func(w io.Writer) error {
+		return streamJSON(w, message, c.serverStreams, chunk)
+	})
+}
+
+// chunkBytes returns how much JSON to write at a time, for a message of the given protobuf size.
+// Some clients take each HTTP chunk of a stream for one message, because etcd sends them that way.
+func (c *gatewayCall) chunkBytes(message protoreflect.Message, size int) int {
+	if !c.serverStreams || size > maxChunkBytes {
+		return maxBufferedJSONBytes
+	}
+	var whole byteCounter
+	_ = streamJSON(&whole, message, true, 4<<10) // counting cannot fail
+	if whole > maxChunkBytes || !c.account.HasRoom(int(whole)) {
+		return maxBufferedJSONBytes
+	}
+	return int(whole)
 }
 
 // abort interrupts a write that is waiting for the client.

@@ -13,11 +13,11 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
-// streamJSON writes the same text as gatewayCall.write, but needs only a small buffer, whereas
-// protojson needs several times the size of the message. It supports the types of fields that
-// etcd's responses have. inStream selects the format of a stream's messages.
-func streamJSON(to io.Writer, m protoreflect.Message, inStream bool) error {
-	w := jsonWriter{Writer: bufio.NewWriterSize(to, maxBufferedJSONBytes)}
+// streamJSON writes the same text as gatewayCall.write, but needs only a buffer of the given size,
+// whereas protojson needs several times the size of the message. It supports the types of fields
+// that etcd's responses have. inStream selects the format of a stream's messages.
+func streamJSON(to io.Writer, m protoreflect.Message, inStream bool, bufferBytes int) error {
+	w := jsonWriter{Writer: bufio.NewWriterSize(to, bufferBytes)}
 	if inStream {
 		w.text(`{"result":`)
 	}
@@ -26,6 +26,14 @@ func streamJSON(to io.Writer, m protoreflect.Message, inStream bool) error {
 		w.text("}\n")
 	}
 	return w.Flush()
+}
+
+// byteCounter is an io.Writer that only counts.
+type byteCounter int
+
+func (n *byteCounter) Write(b []byte) (int, error) {
+	*n += byteCounter(len(b))
+	return len(b), nil
 }
 
 // jsonWriter writes messages as JSON. Flush reports the first error.

@@ -222,7 +222,7 @@ func TestStreamedJSONMatchesBufferedJSON(t *testing.T) {
 			var got strings.Builder
 			want := newJSONRecorder(inStream)
 			require.NoError(t, want.write(200, "result", toProtobufAPIV2(m)))
-			require.NoError(t, streamJSON(&got, toProtobufAPIV2(m).ProtoReflect(), inStream))
+			require.NoError(t, streamJSON(&got, toProtobufAPIV2(m).ProtoReflect(), inStream, 100))
 			require.Equal(t, want.writer.(*httptest.ResponseRecorder).Body.String(),
 				got.String())
 		}
