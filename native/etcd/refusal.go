@@ -80,7 +80,7 @@ func nodeErrorToGRPC(err error) error {
 	// Check this first. An unknown outcome may wrap its cause, such as ErrNoLeader, and the client
 	// must not mistake that for a definite refusal.
 	case errors.Is(err, ErrUnknownOutcome):
-		return status.Error(codes.Unavailable, "synod: "+err.Error())
+		return status.Error(codes.Unavailable, "synod: "+withEtcdTimeout(err))
 	case errors.Is(err, ErrNotReady): // before ErrNoLeader, which it wraps
 		return status.Error(codes.Unavailable, "synod: "+ErrNotReady.Error())
 	case errors.Is(err, node.ErrRemoved):
@@ -107,9 +107,18 @@ func nodeErrorToGRPC(err error) error {
 		return rpctypes.ErrGRPCStopped
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return status.Error(status.FromContextError(err).Code(),
-			"synod: "+ErrUnknownOutcome.Error()+": "+err.Error())
+			"synod: "+ErrUnknownOutcome.Error()+": "+withEtcdTimeout(err))
 	}
 	return status.Error(codes.Unavailable, "synod: "+ErrUnknownOutcome.Error()+": "+err.Error())
+}
+
+// withEtcdTimeout returns the text of an error. For a timeout, it adds etcd's text, which programs
+// look for to tell that a failure will pass.
+func withEtcdTimeout(err error) string {
+	if errors.As(err, new(base.TimeoutError)) || errors.Is(err, context.DeadlineExceeded) {
+		return err.Error() + ": " + rpctypes.ErrTimeout.Error()
+	}
+	return err.Error()
 }
 
 // callErrorToGRPC is like nodeErrorToGRPC, for a call whose client may have given up. gone is the

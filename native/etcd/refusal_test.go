@@ -2,6 +2,7 @@ package etcd
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
 )
 
@@ -76,6 +78,29 @@ func TestServerSideTimeoutIsAnUnknownOutcome(t *testing.T) {
 	_, err := serviceBase{node: newNodeWithCapabilities(node)}.submitCommand(
 		t.Context(), nil, false, false)
 	require.ErrorIs(t, err, ErrUnknownOutcome)
+	require.Regexp(t, timedOutWrite, status.Convert(nodeErrorToGRPC(err)).Message())
+}
+
+// Programs written for Synod match the beginning of this text, and those for etcd match its end.
+const timedOutWrite = "^synod: unknown outcome: .*: etcdserver: request timed out$"
+
+func TestWriteAtALeaderThatLosesItsQuorumHasEtcdsTimeoutText(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newThreeNodeCluster(t)
+	put := kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut, Put: kv.Put{Key: []byte("a")}})
+	for {
+		c.awaitCatchUp(1)
+		n := c.node(1)
+		_ = n.Lead(t.Context(), 1) // a follower's write times out too
+		c.stop(2, 3)
+		// The write is refused instead if the node has already noticed its loss.
+		if _, err := n.Do(t.Context(), put); !errors.Is(err, ErrNoLeader) {
+			require.Regexp(t, timedOutWrite, status.Convert(nodeErrorToGRPC(err)).Message())
+			return
+		}
+		c.start(2, 3)
+	}
 }
 
 func TestCanceledReadIsNotAnUnknownOutcome(t *testing.T) {

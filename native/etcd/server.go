@@ -260,7 +260,7 @@ func (e serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 		if e.node.synodNode != nil && read && e.node.briefStatus().LeaderID != 0 {
 			late = ErrBehind
 		}
-		err = fmt.Errorf("%w: no answer within %v", late, limit)
+		err = base.TimeoutError{Err: fmt.Errorf("%w: no answer within %v", late, limit)}
 	}
 	return answer, err
 }

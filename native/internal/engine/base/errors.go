@@ -41,6 +41,14 @@ func (e unavailableError) Error() string { return string(e) }
 
 func (unavailableError) Unwrap() error { return ErrNoLeader }
 
+// A TimeoutError marks the error of a command whose time has run out. It adds no text.
+type TimeoutError struct{ Err error }
+
+func (e TimeoutError) Error() string { return e.Err.Error() }
+
+// Unwrap returns e.Err.
+func (e TimeoutError) Unwrap() error { return e.Err }
+
 // A VersionError wraps ErrOlderNode without repeating its text.
 type VersionError string
 

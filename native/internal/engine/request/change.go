@@ -279,6 +279,7 @@ func (k *Changes) expireReconfig(now paxos.Time, c *Change) {
 		// longer for its answer before reporting an unknown outcome.
 		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
 			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.unknownOutcomeReason(c))
+			err = base.TimeoutError{Err: err}
 			k.finishReconfig(c, reconfigResult{err: err})
 		}
 	}

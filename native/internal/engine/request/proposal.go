@@ -1,6 +1,7 @@
 package request
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -326,8 +327,12 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 // becomes ErrUnknownOutcome (B-22).
 func (k *Proposals) fail(p *Proposal, why error) {
 	if p.inDoubt {
+		expired := errors.Is(why, base.ErrNoLeader) || errors.Is(why, base.ErrBusy)
 		why = fmt.Errorf("%w: it was sent to a former leader, and the retry failed: %v",
 			base.ErrUnknownOutcome, why)
+		if expired {
+			why = base.TimeoutError{Err: why}
+		}
 	}
 	k.finish(p, nil, why)
 }

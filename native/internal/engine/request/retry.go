@@ -43,7 +43,8 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 			if now >= p.dueAt {
 				k.noteLatency(p, now) // it would have needed at least this long
 			}
-			k.finish(p, nil, fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome))
+			k.finish(p, nil, base.TimeoutError{
+				Err: fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome)})
 		} else {
 			p.inDoubt = true
 			k.forward(now, p)
