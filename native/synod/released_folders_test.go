@@ -49,7 +49,7 @@ func TestFoldersAndAuditLogsOfEarlierReleasesStillWork(t *testing.T) {
 		const get = getGreeting + " --config admin --cert admin/app.crt --key admin/app.key"
 		require.Equal(t, "hello\n", r.retryCommand(get))
 		r.run(operatorHost, "! "+strings.ReplaceAll(get, "app", "former"))
-		r.run(operatorHost, "synod init --add localhost; test -s node-4/synod.yaml")
+		r.run(operatorHost, "synod init --add localhost:2679; test -s node-4/synod.yaml")
 
 		r.retryCommand(auditedPut)
 		r.nodes[1].stop()
