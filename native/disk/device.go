@@ -49,6 +49,16 @@ func isDamage(err error) (damage bool, advice string) {
 	return err != nil, ""
 }
 
+// isDeviceError reports whether a system call has failed in a way that suggests a failing device.
+func isDeviceError(err error) bool {
+	errno, isErrno := errors.AsType[syscall.Errno](err)
+	if !isErrno || errno == syscall.EISDIR || errno.Is(errors.ErrUnsupported) {
+		return false
+	}
+	damage, _ := isDamage(errno)
+	return damage
+}
+
 // withAdvice adds advice to an error that is not damage, if there is any to give.
 func withAdvice(err error) error {
 	if _, advice := isDamage(err); advice != "" && !strings.Contains(err.Error(), advice) {

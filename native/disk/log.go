@@ -95,6 +95,7 @@ type Log struct {
 	batchTrailer   Summary // follows each batch, if it has any data
 	hasBallastFile bool    // the small file that reserves space for a full disk exists
 
+	hadWriteError        atomic.Bool  // see changeSmallFile
 	minFreeBytes         atomic.Int64 // bytes that must remain free after a new segment is created
 	snapshotBytesWritten atomic.Int64 // of the snapshot in progress; counts toward minFreeBytes
 
@@ -352,6 +353,7 @@ func (l *Log) markFailed(err error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fatalErr == nil {
+		l.hadWriteError.Store(true)
 		l.fatalErr = fmt.Errorf("%w: %s: %w", ErrDead, l.dir, err)
 		l.opt.Logger.Error("the log is unusable after a failed write", "dir", l.dir, "err", err)
 	}

@@ -43,6 +43,10 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 			return nil, "", err // buffered writes would fail in the same way
 		}
 	}
+	// The error may pass, whereas the choice of buffered writes would last until the next start.
+	if isDeviceError(err) {
+		return nil, "", err
+	}
 	if err != nil {
 		return f, "direct writes refused: " + err.Error(), nil
 	}

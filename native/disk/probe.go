@@ -15,8 +15,10 @@ func (l *Log) Probe() error {
 	if errors.Is(l.fatalErr, ErrClosed) {
 		return ErrClosed
 	}
-	// Touch the log's own files only if the disk has passed a harmless test, and they are still
-	// this log's.
+	if err := l.probeWithoutMetadata(); err != nil {
+		return err
+	}
+	// Touch the segments only if a new file could be written, and they are still this log's.
 	if err := l.probeNewSegment(); err != nil {
 		return err
 	}
@@ -33,6 +35,43 @@ func (l *Log) Probe() error {
 	}
 	l.refreshSummaryFiles()
 	return l.checkSummaryFiles()
+}
+
+// probeWithoutMetadata tests whether the device accepts writes, in a way that cannot harm the file
+// system. ext4 and XFS survive a failed write of data, but shut down for all programs after a failed
+// commit of their journal. Syncing a new file forces such a commit, and so does the first write to
+// a preallocated block.
+//
+// It rewrites a block of the summary, and tries the other copy too in case that block is bad.
+func (l *Log) probeWithoutMetadata() (err error) {
+	k := &l.summaryFiles
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	for _, i := range k.writeOrder() {
+		result := rewriteBlock(l.fs, logSummaryFileNames[i], 0)
+		if result == nil {
+			return nil
+		}
+		// A missing or truncated copy says nothing about the device.
+		if isDeviceError(result) {
+			err = result
+		}
+	}
+	return err
+}
+
+// rewriteBlock durably writes one block of a file back unchanged, so a torn write does no harm.
+func rewriteBlock(dir FS, name string, offset int64) error {
+	f, err := dir.Open(name)
+	if err != nil {
+		return err
+	}
+	evictPages(f)
+	block := alignedBuffer(blockBytes)
+	if _, err = f.ReadAt(block, offset); err == nil {
+		err = writeDurable(f, block, offset)
+	}
+	return cmp.Or(err, f.Close())
 }
 
 // probeNewSegment writes a small file in the way that a new segment is prepared.
@@ -54,13 +93,5 @@ func (l *Log) probeNewestSegment() error {
 	if s.damaged {
 		return nil // it is never written again
 	}
-	f, err := l.fs.Open(s.name)
-	if err != nil {
-		return err
-	}
-	block := alignedBuffer(blockBytes)
-	if _, err = f.ReadAt(block, s.size-blockBytes); err == nil {
-		err = writeDurable(f, block, s.size-blockBytes)
-	}
-	return cmp.Or(err, f.Close())
+	return rewriteBlock(l.fs, s.name, s.size-blockBytes)
 }

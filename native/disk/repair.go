@@ -42,8 +42,7 @@ func (l *Log) checkSegmentHeaders() error {
 	for _, s := range l.segments {
 		again, err := l.openSegment(s.seq)
 		again.file.Close()
-		if err == nil &&
-			(again.crcSalt != s.crcSalt || !bytes.Equal(again.headerRecord, s.headerRecord)) {
+		if err == nil && !s.agreesWithHeader(again) {
 			err = newCorruptError(s.name, 0, "the header has changed since it was written")
 		}
 		if err != nil {
@@ -51,6 +50,15 @@ func (l *Log) checkSegmentHeaders() error {
 		}
 	}
 	return nil
+}
+
+// agreesWithHeader reports whether a header that has just been read fits what Open learned about s.
+func (s *segment) agreesWithHeader(read *segment) bool {
+	// If Open could not read the header, it has at most the salt, from the summary.
+	if s.headerRecord == nil {
+		return s.size == 0 || read.crcSalt == s.crcSalt
+	}
+	return read.crcSalt == s.crcSalt && bytes.Equal(read.headerRecord, s.headerRecord)
 }
 
 // MarkDamaged records in the manifest whether the directory has damage that is not repaired yet.

@@ -1,6 +1,9 @@
 package disk
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // ReadFile returns the contents of a small file in the log's directory. If the file does not exist,
 // the error wraps fs.ErrNotExist.
@@ -17,7 +20,7 @@ func (l *Log) ReadFile(name string) ([]byte, error) {
 // failure, the file has either its old or its new contents. WriteFile may run concurrently with any
 // method except Close, but not with another WriteFile for the same name.
 func (l *Log) WriteFile(name string, b []byte) error {
-	err := replaceFile(l.fs, name, b)
+	err := l.changeSmallFile(func() error { return replaceFile(l.fs, name, b) })
 	if !Full(err) {
 		return err
 	}
@@ -28,10 +31,33 @@ func (l *Log) WriteFile(name string, b []byte) error {
 
 // RemoveFile durably removes a small file from the log's directory.
 func (l *Log) RemoveFile(name string) error {
-	if err := l.fs.Remove(name); err != nil {
+	return l.changeSmallFile(func() error {
+		err := l.fs.Remove(name)
+		// If the file is missing, an earlier call may have failed to make its removal durable.
+		if err == nil || Missing(err) && l.hadWriteError.Load() {
+			err = cmp.Or(l.fs.SyncDir(), err)
+		}
 		return err
+	})
+}
+
+// changeSmallFile makes a change to the directory. Once the device has failed a write, it first has
+// to pass a harmless test.
+func (l *Log) changeSmallFile(change func() error) error {
+	if l.hadWriteError.Load() {
+		if err := l.probeWithoutMetadata(); err != nil {
+			return err
+		}
 	}
-	return l.fs.SyncDir()
+	return l.noteWriteError(change())
+}
+
+// noteWriteError remembers if err comes from the device, and returns err.
+func (l *Log) noteWriteError(err error) error {
+	if isDeviceError(err) {
+		l.hadWriteError.Store(true)
+	}
+	return err
 }
 
 // retryIfDeleted calls create again if its temporary file was deleted before it could be renamed.
