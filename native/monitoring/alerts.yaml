@@ -113,6 +113,16 @@ groups:
             Run "synod status" for the cause. "synod serve" returns by itself once the disk works,
             if its files are intact. Unless other nodes are healthy, run "synod backup
             --allow-stale" before you stop the node, because its memory may hold the only copy.
+            If the file system is read-only or has shut down, stop the node and mount it again.
+      # A node may restart before its first scrape. increase() can miss that.
+      - alert: SynodWriteErrors
+        expr: >-
+          increase(synod_write_error_restarts_total[1h]) > 0
+          or (synod_write_error_restarts_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has restarted after a write error in the last hour"
+          description: Check the disk and the kernel's log. If the errors return, replace the disk.
       # A node may find damage as it starts, before its first scrape. increase() can miss that.
       - alert: SynodFileDamaged
         expr: >-

@@ -30,6 +30,7 @@ var alertCases = map[string]func(*scraper){
 	"SynodDiskFull":              fillADisk,
 	"SynodDiskStalled":           stallADisk,
 	"SynodDiskUnwritable":        moveADirectoryAway,
+	"SynodWriteErrors":           failWritesBriefly,
 	"SynodFileDamaged":           damageALog,
 	"SynodNodeCatchesUp":         restartBehindAThinLink,
 	"SynodRivalCluster":          foundARivalCluster,

@@ -149,6 +149,17 @@ func moveADirectoryAway(s *scraper) {
 	s.expectAfter(time.Minute)
 }
 
+// failWritesBriefly ends its fault between two scrapes.
+func failWritesBriefly(s *scraper) {
+	s.interval = time.Minute
+	c := startScraped(s, newAlertCluster(s.t))
+	c.lead(1)
+	c.failLogs(3)[0]()
+	c.awaitHealthy()
+	s.expectAfter(2*time.Minute, "SynodWriteErrors 3")
+	s.expectAfter(62 * time.Minute)
+}
+
 // damageALog has a node find damage as it starts, and repair it before it is scraped. The second
 // time, its count of damaged files is the same as before the restart.
 func damageALog(s *scraper) {

@@ -41,6 +41,8 @@ func TestAllNodesReturnByThemselvesAfterAWriteError(t *testing.T) {
 		got, err := c.client(n).Get(t.Context(), "kept")
 		require.NoError(t, err)
 		require.EqualValues(t, 1, got.Count)
+		require.Positive(t,
+			numberAfter(t, `\nsynod_write_error_restarts_total`, c.httpGet(n, "/metrics")))
 	}
 	require.NoError(t, c.stop(1))
 }

@@ -333,13 +333,8 @@ func (n *Node) Close() error {
 // again is likely to help, and loses nothing. The caller must then do that promptly. It waits for
 // at least the given time. Only one goroutine may call it.
 func (n *Node) AwaitRestartable(ctx context.Context, atLeast time.Duration) error {
-	if atLeast > 0 {
-		if err := n.Wait(ctx, nil, atLeast); err != base.ErrTimeout {
-			return err
-		}
-	}
 	ready := make(chan struct{})
-	n.inbox.queueCall(func() { n.loop.storage.WhenRestartable(func() { close(ready) }) })
+	n.inbox.queueCall(func() { n.loop.storage.WhenRestartable(atLeast, func() { close(ready) }) })
 	return n.Wait(ctx, ready, 0)
 }
 

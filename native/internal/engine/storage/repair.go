@@ -189,7 +189,7 @@ func (k *Repair) AwaitedSlot() paxos.Slot {
 func (k *Repair) advanceFileReplacement() {
 	s, j, snapshots := k.storage, k.storage.Journal, k.storage.Snapshots
 	switch {
-	case !k.Active.Load() || s.restartCheck.holdsFiles():
+	case !k.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing():
 	case !j.needsDamageMark: // the files have been replaced, and only the mark is left
 		if !j.hasDamageMark {
 			k.Active.Store(false)

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -12,10 +13,12 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-// The pause after a restartCheck is restartCheckInterval, plus restartCheckPausePerByte for the
-// data that it has read. That limits repeated checks to 50 MB a second.
+// The pause after a restartCheck is a twentieth of the time for which checks have been running,
+// within these bounds. It grows by restartCheckPausePerByte for the data that the check has read,
+// which limits repeated checks to 50 MB a second.
 const (
-	restartCheckInterval     = paxos.Time(200 * time.Millisecond)
+	minRestartCheckPause     = paxos.Time(200 * time.Millisecond)
+	maxRestartCheckPause     = paxos.Time(2 * time.Minute)
 	restartCheckPausePerByte = paxos.Time(20 * time.Nanosecond)
 )
 
@@ -31,8 +34,13 @@ const (
 type restartCheck struct {
 	storage *Storage
 	nextAt  paxos.Time
-	advice  string // for the operator, from the last check
-	restart func() // see WhenRestartable
+	firstAt paxos.Time // when the first check ended, or 0
+	// diskWorks is true if the last check met no error other than damage.
+	diskWorks bool
+	advice    string // for the operator, from the last check
+	// These two come from WhenRestartable.
+	restart     func()
+	pausedUntil paxos.Time
 	// restarting is true once restart has been called, unless damage has been found since.
 	restarting bool
 
@@ -49,9 +57,20 @@ func newRestartCheck(s *Storage) *restartCheck {
 }
 
 // WhenRestartable calls restart once the log has failed, the disk works again, and a check has just
-// found all acknowledged data on it. The node must then be closed promptly.
-func (s *Storage) WhenRestartable(restart func()) {
-	s.restartCheck.restart, s.restartCheck.nextAt = restart, 0
+// found all acknowledged data on it. The node must then be closed promptly. No check begins during
+// the given pause.
+func (s *Storage) WhenRestartable(pause time.Duration, restart func()) {
+	k := s.restartCheck
+	k.restart, k.pausedUntil = restart, s.loopTurn.Now+paxos.Time(pause)
+	if pause > time.Second {
+		k.advice = fmt.Sprintf(pauseAdvice, pause)
+	}
+}
+
+// diskMayBeFailing reports whether the node should create no file of its own accord, because that
+// can make a file system read-only. The snapshot at a shutdown is worth that risk.
+func (s *Storage) diskMayBeFailing() bool {
+	return s.Journal.failure.Load() != nil && !s.restartCheck.diskWorks && s.shutdown == nil
 }
 
 // holdsFiles reports whether a repair must wait, because it would replace files that were checked.
@@ -59,8 +78,8 @@ func (k *restartCheck) holdsFiles() bool { return k.job.Running() || k.restartin
 
 func (k *restartCheck) startIfDue() {
 	s := k.storage
-	if s.Journal.failure.Load() != nil && s.loopTurn.Now >= k.nextAt && !k.holdsFiles() &&
-		!s.Snapshots.writing && s.shutdown == nil {
+	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= max(k.nextAt, k.pausedUntil)
+	if due && !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil {
 		s.loopTurn.Start(&k.job)
 	}
 }
@@ -107,16 +126,21 @@ func (k *restartCheck) readSnapshot() error {
 
 func (k *restartCheck) finish() error {
 	s, advice := k.storage, restartAdvice
-	k.nextAt = s.loopTurn.Now + restartCheckInterval +
-		paxos.Time(k.bytesRead)*restartCheckPausePerByte
+	now, damaged := s.loopTurn.Now, errors.As(k.err, new(*disk.CorruptError))
+	k.firstAt = cmp.Or(k.firstAt, now)
+	pause := min(max((now-k.firstAt)/20, minRestartCheckPause), maxRestartCheckPause)
+	k.nextAt = now + pause + paxos.Time(k.bytesRead)*restartCheckPausePerByte
+	k.diskWorks = k.err == nil || damaged
 	switch {
 	// A restart would forget that, and could then vote against the promises of the other copy.
 	case s.Duplicated.Load():
 		advice = duplicateAdvice
-	case errors.As(k.err, new(*disk.CorruptError)):
+	case damaged:
 		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
 	case k.err != nil:
 		advice = fmt.Sprintf("a test of the disk has failed too (%v); %s", k.err, waitAdvice)
+	case now < k.pausedUntil: // the check began before the pause was set
+		advice = k.advice
 	case k.restart != nil && s.shutdown == nil:
 		k.restart()
 		k.restart, k.restarting = nil, true

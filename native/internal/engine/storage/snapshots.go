@@ -117,6 +117,9 @@ func (k *Snapshots) startIfDue() {
 		k.writing = s.applyQueue.Freeze(kept.Newest-1, k.startWriteJob)
 	}
 	k.First.startIfDue(k)
+	if s.diskMayBeFailing() {
+		return
+	}
 	if !k.isDue() || !k.freezeAndWrite() {
 		k.pruneIfLowOnSpace()
 	}

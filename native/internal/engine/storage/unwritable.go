@@ -18,7 +18,10 @@ const (
 		"`synod backup --allow-stale` before you stop it"
 	vanishedAdvice = "it resumes if you put the same directory back. " + backupAdvice
 	waitAdvice     = "check the disk. Once it works, the node needs a restart, which " +
-		"`synod serve` does by itself. " + backupAdvice
+		"`synod serve` does by itself. If the file system is read-only or has shut down, stop " +
+		"the node and mount it again. " + backupAdvice
+	pauseAdvice = "the error keeps returning, so replace the disk. The node now stays up for %v " +
+		"before it restarts. " + backupAdvice
 	damageAdvice = "a file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
 	duplicateAdvice = "do not restart it, because another process uses a copy of its directory"

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine"
@@ -18,11 +19,16 @@ import (
 // it needs no supervisor, and cannot pick up another binary or other settings.
 
 const (
-	// The pause between two starts doubles from minRestartPause to maxRestartPause. It begins anew
-	// once a node has run for stableRunTime.
-	minRestartPause = 250 * time.Millisecond
-	maxRestartPause = 2 * time.Second
-	stableRunTime   = 10 * time.Second
+	// The pause after a failed start doubles from minRetryPause to maxRetryPause.
+	minRetryPause = 250 * time.Millisecond
+	maxRetryPause = 2 * time.Second
+	// After quickRestarts in a row, the time for which a node stays up doubles from minUptime to
+	// maxUptime. Each restart breaks all connections, including that of a backup. The count begins
+	// again once a node has run for stableUptime.
+	quickRestarts = 3
+	minUptime     = 20 * time.Second
+	maxUptime     = 5 * time.Minute
+	stableUptime  = 10 * time.Minute
 	// restartPatience limits each wait of the shutdown before a restart. The node cannot finish its
 	// clients' writes anyway, and the cluster may be waiting for its vote.
 	restartPatience = 200 * time.Millisecond
@@ -31,22 +37,43 @@ const (
 // errRestart reports that a server has shut down in order to start again.
 var errRestart = errors.New("the node restarts")
 
+// restartBackoff decides how long a node stays up before its next restart.
+type restartBackoff struct {
+	inARow int
+	uptime time.Duration
+}
+
+// noteRestart records the restart of a node that has run for the given time.
+func (b *restartBackoff) noteRestart(ran time.Duration) {
+	if ran >= stableUptime {
+		b.inARow = 0
+	}
+	b.inARow++
+	if b.inARow < quickRestarts {
+		b.uptime = minRetryPause
+	} else {
+		b.uptime = min(max(2*b.uptime, minUptime), maxUptime)
+	}
+}
+
 // serveUntilStopped runs one server after another, until ctx is done or one has to stop for good.
 func (p *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) error {
-	var pause time.Duration
+	var backoff restartBackoff
+	var wait time.Duration
 	var lastFailure string
 	for {
-		began, minRunTime := time.Now(), pause
-		started, err := p.serveOnce(ctx, out, minRunTime)
-		if started && time.Since(began) >= stableRunTime {
-			pause = 0
-		}
-		pause = min(max(2*pause, minRestartPause), maxRestartPause)
-		wait := pause
+		began := time.Now()
+		started, err := p.serveOnce(ctx, out, backoff.uptime)
+		wait = min(max(2*wait, minRetryPause), maxRetryPause)
 		switch {
 		case err == errRestart:
 			freeOSMemory() // there may not be enough for two stores
-			err, lastFailure, wait = nil, "", minRunTime-time.Since(began)
+			ran := time.Since(began)
+			// Only a node that has stopped by itself ends early, which counts as a failed start.
+			wait = min(backoff.uptime, maxRetryPause) - ran
+			backoff.noteRestart(ran)
+			p.restarts++
+			err, lastFailure = nil, ""
 		case started || !p.isRestart():
 			return err
 		// No error of a restart is final, because a disk that fails again can look like any damage.
@@ -124,6 +151,15 @@ func (p *serverConfig) prepareForRestarts(first *server) {
 	for i, port := range p.ports {
 		p.ports[i].address, p.ports[i].listener = port.listener.Addr().String(), nil
 	}
+}
+
+// restartsMetric returns the counter of restarts. The node's own metrics begin at zero after each.
+func (p *serverConfig) restartsMetric() prometheus.Collector {
+	counter := prometheus.NewCounter(prometheus.CounterOpts{
+		Name: "synod_write_error_restarts_total",
+		Help: "Number of times that this process has restarted its node after a write error."})
+	counter.Add(float64(p.restarts))
+	return counter
 }
 
 func (p *serverConfig) isRestart() bool { return p.diskID != disk.ID{} }

@@ -53,6 +53,7 @@ type serverConfig struct {
 	log                   *slog.Logger
 	logs                  *serverLogs
 	diskID                disk.ID // zero until the node has started once
+	restarts              int     // after write errors
 }
 
 // server is a node with its listeners.
@@ -234,7 +235,7 @@ func (s *server) serve(p *serverConfig) {
 		PublicURL:    p.playgroundURL,
 		Gateway:      s.grpc.Gateway(),
 		Metrics: append(append(p.tls.certExpiryMetrics(), s.connectionLimits.metrics()...),
-			counts)}
+			counts, p.restartsMetric())}
 	options.Metrics = append(options.Metrics, p.logs.metrics()...)
 	options.Pipeline = s.grpc.Pipeline()
 	s.clientHTTPServer = web.ProbeServer(options)
