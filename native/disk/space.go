@@ -3,6 +3,7 @@ package disk
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"syscall"
 )
 
@@ -47,10 +48,19 @@ func freeBytes(dir FS) (bytes int64, known bool) {
 	return bytes, err == nil
 }
 
-// Taken returns the total size in bytes of the files in the directory.
+// reusableFileName matches the files whose space a node frees or reuses when it needs to: segments,
+// snapshots, their damaged or exported copies, and the files of the flight recorder.
+var reusableFileName = regexp.MustCompile(`^(damaged-|export-)?(log-\d{8,}|snap-\d{20}|` +
+	`snapshot\.(new|part)|next|spare|ballast|flight-\d{10,}\.(events|inputs))$`)
+
+// Taken returns the total size in bytes of the files in the directory whose space the node can use
+// again. Other files, such as a backup, do not count.
 func (l *Log) Taken() (bytes int64) {
 	names, _ := l.fs.List()
 	for _, name := range names {
+		if !reusableFileName.MatchString(name) {
+			continue
+		}
 		file, err := l.fs.OpenBuffered(name)
 		if err != nil {
 			continue // the file was removed after it was listed
