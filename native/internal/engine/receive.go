@@ -154,7 +154,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	case paxos.Beat:
 		l.peers.NoteHeartbeat(m.From, m.Chosen)
 	case paxos.Fetch:
-		l.catchUpSupplier.Confirm(m.From, m.Span.Lo)
+		l.catchUpSupplier.Confirm(m.From, m.Life, m.Span.Lo)
 		if l.firstSnapshot.answersFetch(&m) {
 			l.supply(&paxos.Supply{To: m.From, Life: m.Life, Span: m.Span, Snapshot: true})
 			return

@@ -73,3 +73,12 @@ func TestSnapshotAndLogAreKeptWhileAPeerFetchesThem(t *testing.T) {
 		require.Equal(t, [2]paxos.Slot{0, paxos.Forever}, held(now))
 	}
 }
+
+func TestCatchUpStreamEndsWhenThePeersIncarnationChanges(t *testing.T) {
+	var s catchUpStream
+	s.simulateFetch(0, 1, true)
+	s.confirm(ms, 1, 11)
+	require.True(t, s.active(ms))
+	s.confirm(2*ms, 2, 21)
+	require.False(t, s.active(2*ms))
+}

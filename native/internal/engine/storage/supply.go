@@ -93,8 +93,8 @@ func (k *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
 
 // Confirm records that a peer has all entries before the slot lacks. It is called for every Fetch
 // message, including those that the replica does not pass on to Supply.
-func (k *Supplier) Confirm(from paxos.NodeID, lacks paxos.Slot) {
-	k.catchUpStreams[from].acknowledge(k.storage.loopTurn.Now, lacks)
+func (k *Supplier) Confirm(from paxos.NodeID, life paxos.Life, lacks paxos.Slot) {
+	k.catchUpStreams[from].confirm(k.storage.loopTurn.Now, life, lacks)
 }
 
 // Streams reports whether old entries are currently being streamed to a peer.
@@ -200,7 +200,7 @@ func (k *Supplier) onCatchUpDataRead() error {
 // sendCatchUpEntries sends the entries that were read, in as many messages as they need.
 func (k *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 	s, limits := &k.catchUpStreams[w.entryRequest.To], &k.storage.cfg.Limits
-	if s.nextSlot != w.entryRequest.Span.Lo {
+	if s.nextSlot != w.entryRequest.Span.Lo || s.lastRequest.Life != w.entryRequest.Life {
 		return // the peer has asked for something else meanwhile
 	}
 	most := limits.BatchBytes
