@@ -23,6 +23,7 @@ var _ interface {
 	base.QuickMachine
 	base.InitialLeveler
 	base.NoteSharer
+	base.EmptinessReporter
 	base.SpaceLimiter
 	base.DivergenceHandler
 } = (*runningStateMachine)(nil)
@@ -63,6 +64,13 @@ func (m *runningStateMachine) CopyStore() *kv.Store { return m.cloneStore() }
 
 // InitialLevel implements base.InitialLeveler.
 func (m *runningStateMachine) InitialLevel() uint16 { return m.initialLevel }
+
+// IsEmpty implements base.EmptinessReporter.
+func (m *runningStateMachine) IsEmpty() bool {
+	state := m.latestSummary.Load()
+	return state.stats.Revision <= 1 && state.stats.Leases == 0 &&
+		state.auth.Accounts().Revision <= 1
+}
 
 // Note implements base.NoteSharer.
 func (m *runningStateMachine) Note(downtime paxos.Time) []byte {

@@ -339,3 +339,47 @@ func TestRestoreWarnsOfWatchersUnlessItRaisesTheRevision(t *testing.T) {
 		require.Equal(t, flags == nil, strings.Contains(out, "watchers"))
 	}
 }
+
+func TestOnlyAnEmptyRivalThatStopsItselfSparesANodeWithData(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	for name, test := range map[string]struct {
+		dialer  int
+		command string // for the rival
+	}{
+		"dials": {dialer: 2}, "is dialed": {dialer: 1},
+		"key": {2, "put k v"}, "lease": {1, "ctl lease grant 600"}, "role": {2, "ctl role add r"},
+		"kept": {1, "member keep 2"}, "restored": {2, "backup"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newProcessCluster(t)
+			c.start(1, c.listOnly(1))
+			c.start(2, c.listOnly(2))
+			put(t, c.client(1), "k", "v")
+			c.runAt(2, 0, "get", "k")
+			switch test.command {
+			case "":
+			case "backup":
+				file := filepath.Join(c.dir, "empty.db")
+				c.runAt(2, 0, "backup", file)
+				c.discardNode(2)
+				requireExit(t, 0, "restore", file, "--cluster", "test", "--node", "2",
+					"--data-dir", c.dataDir(2))
+			default:
+				c.runAt(2, 0, strings.Fields(test.command)...)
+			}
+			c.kill(test.dialer)
+			c.start(test.dialer, "--join")
+			if test.command != "" {
+				c.awaitRivalReport(stoppedByRival, 1)
+				return
+			}
+			c.awaitRivalReport(stoppedByRival, 2)
+			c.awaitRivalReport(metRival, 1)
+			c.requireServes(1, true)
+			require.NoError(t, c.stop(1))
+			require.NoFileExists(t, filepath.Join(c.dataDir(1), "RIVAL"))
+		})
+	}
+}

@@ -95,6 +95,7 @@
 //	6    17 each  where the sender and its connected peers listen: node number (1), and IPv6
 //	              address or IPv4-mapped address (16)
 //	7    2        a new cluster must begin below this feature level
+//	8    0        the sender holds no data, and stops serving if it meets a rival
 //
 // After the handshake, messages travel in frames:
 //

@@ -78,6 +78,8 @@ type Hello struct {
 	Writers [MaxWriters]Writer
 	// InitialLevelBelow, if it is not 0, asks that a new cluster begin below this feature level.
 	InitialLevelBelow uint16
+	// Yields says that the sender holds no data, and stops serving if it meets a rival.
+	Yields bool
 
 	// Certificate is the sender's verified TLS certificate, or nil without TLS. Peers sets it from
 	// the connection; it is not part of the encoding.
@@ -106,6 +108,7 @@ const (
 	helloKeyMessageFormat      = 5 // 1 byte
 	helloKeyLocations          = 6 // 17 bytes each
 	helloKeyInitialLevelBelow  = 7 // 2 bytes
+	helloKeyYields             = 8 // no value
 
 	helloFieldHeaderBytes = 4
 	incarnationEntryBytes = 16
@@ -137,6 +140,9 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	dst = append(appendHelloFieldHeader(dst, helloKeyConnPurpose, 1), byte(h.Purpose))
 	if below := h.InitialLevelBelow; below != 0 {
 		dst = le.AppendUint16(appendHelloFieldHeader(dst, helloKeyInitialLevelBelow, 2), below)
+	}
+	if h.Yields {
+		dst = appendHelloFieldHeader(dst, helloKeyYields, 0)
 	}
 	if h.Messages != 0 {
 		dst = append(appendHelloFieldHeader(dst, helloKeyMessageFormat, 1), h.Messages)
@@ -221,7 +227,9 @@ func (h *Hello) decodeFields(b []byte) bool {
 			h.Messages = value[0]
 		case key == helloKeyLocations && len(value)%locationBytes == 0:
 			h.locations = string(value)
-		case key <= helloKeyInitialLevelBelow:
+		case key == helloKeyYields && len(value) == 0:
+			h.Yields = true
+		case key <= helloKeyYields:
 			return false
 		}
 		b = b[helloFieldHeaderBytes+len(value):]
@@ -258,7 +266,8 @@ func (mine *Hello) Check(theirs *Hello) error {
 	case theirs.Cluster != mine.Cluster:
 		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, mine.Cluster)
 	case theirs.ClusterID != mine.ClusterID && theirs.ClusterID != none && mine.ClusterID != none:
-		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(mine.ClusterID[:])}
+		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(mine.ClusterID[:]),
+			mine.Yields}
 	case theirs.Alpha != mine.Alpha:
 		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, mine.Alpha)
 	case theirs.Limits != mine.Limits:

@@ -3,18 +3,29 @@ package wire
 import (
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // otherClusterPrefix begins the reason for refusing a node of another cluster with the same name.
 // It is part of the protocol: a refused dialer gets no Hello, and every release sends this text.
 const otherClusterPrefix = "cluster id %x, expected %x"
 
+// yieldsSuffix ends that reason if the refusing node has set Hello.Yields. It is part of the
+// protocol too.
+const yieldsSuffix = ": an empty cluster of that name was created separately"
+
 // otherClusterError reports that two nodes have the same cluster name, but different cluster IDs.
 // It holds the first bytes of each.
-type otherClusterError struct{ got, expected [8]byte }
+type otherClusterError struct {
+	got, expected [8]byte
+	yields        bool // Hello.Yields of the node that refuses
+}
 
 // Error returns a text that fits into a close frame.
 func (e *otherClusterError) Error() string {
+	if e.yields {
+		return fmt.Sprintf(otherClusterPrefix+yieldsSuffix, e.got, e.expected)
+	}
 	return fmt.Sprintf(otherClusterPrefix+": another cluster of that name was created or "+
 		"restored separately", e.got, e.expected)
 }
@@ -27,7 +38,8 @@ func parseOtherCluster(reason string) *otherClusterError {
 	if err != nil || len(got) != 8 || len(expected) != 8 || [8]byte(got) == [8]byte(expected) {
 		return nil
 	}
-	return &otherClusterError{[8]byte(got), [8]byte(expected)}
+	return &otherClusterError{[8]byte(got), [8]byte(expected),
+		strings.HasSuffix(reason, yieldsSuffix)}
 }
 
 // reportIfRival calls Config.OnRival if err shows that the peer belongs to another cluster.
@@ -40,7 +52,8 @@ func (t *Peers) reportIfRival(peer *Hello, err error) {
 // onRefused handles a node's refusal of the Hello mine, and returns the error of the dial.
 func (t *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) error {
 	if e := parseOtherCluster(reason); e != nil && e.got == [8]byte(mine.ClusterID[:]) {
-		peer := Hello{Cluster: mine.Cluster, Node: node, Certificate: c.peerCertificate}
+		peer := Hello{Cluster: mine.Cluster, Node: node, Certificate: c.peerCertificate,
+			Yields: e.yields}
 		copy(peer.ClusterID[:], e.expected[:])
 		t.reportIfRival(&peer, e)
 		reason = e.Error() // releases up to 0.5 send a text that does not fit

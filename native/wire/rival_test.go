@@ -11,6 +11,7 @@ func TestBothEndsOfADialReportARival(t *testing.T) {
 	configure := func(h *Hello, c *Config) {
 		own := met[h.Node]
 		h.ClusterID[7], h.Alpha = h.Node, uint32(h.Node) // other differences do not hide a rival
+		h.Yields = true
 		c.OnRival = func(peer Hello) {
 			select {
 			case own <- peer:
@@ -24,6 +25,7 @@ func TestBothEndsOfADialReportARival(t *testing.T) {
 	for own := range uint8(2) {
 		peer := <-met[own]
 		require.Equal(t, 1-own, peer.Node)
+		require.True(t, peer.Yields)
 		require.Equal(t, [32]byte{0: 7, 7: 1 - own}, peer.ClusterID)
 	}
 	require.LessOrEqual(t, len(new(otherClusterError).Error()), maxCloseReasonBytes)
@@ -32,8 +34,9 @@ func TestBothEndsOfADialReportARival(t *testing.T) {
 func FuzzRefusalOfARival(f *testing.F) {
 	const of05 = "cluster id 0800000000000000, expected 0700000000000000: another cluster of " +
 		"that name was bootstrapped or restored separatel"
-	require.Equal(f, &otherClusterError{[8]byte{8}, [8]byte{7}}, parseOtherCluster(of05))
+	require.Equal(f, &otherClusterError{[8]byte{8}, [8]byte{7}, false}, parseOtherCluster(of05))
 	f.Add(of05)
+	f.Add(of05[:54] + yieldsSuffix)
 	for _, other := range []string{"", of05[:50], `cluster name "a", expected "b"`} {
 		require.Nil(f, parseOtherCluster(other))
 		f.Add(other)

@@ -35,6 +35,12 @@ type SpaceLimiter interface {
 	RefuseForSpace(command []byte) []byte
 }
 
+// An EmptinessReporter knows whether it holds any data.
+type EmptinessReporter interface {
+	// IsEmpty reports whether no client has stored anything.
+	IsEmpty() bool
+}
+
 // A DivergenceHandler is notified when no majority agrees on a state.
 type DivergenceHandler interface {
 	// OnDiverged is called with the nodes whose states differ.

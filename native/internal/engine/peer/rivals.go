@@ -27,12 +27,13 @@ func (r *Roster) NoteRival(h wire.Hello) bool {
 	if id == 0 || id >= paxos.MaxNodes || verifyIdentity(r.cfg, &h, &r.addresses[id]) != nil {
 		return false
 	}
-	r.rivalClusters[id] = hex.EncodeToString(h.ClusterID[:8])
+	r.rivalClusters[id] = rivalContact{cluster: hex.EncodeToString(h.ClusterID[:8]),
+		yields: h.Yields}
 	return !r.hasNewRivals.Swap(true)
 }
 
-// takeRivals returns the cluster of each node that NoteRival has recorded since the last call.
-func (r *Roster) takeRivals() [paxos.MaxNodes]string {
+// takeRivals returns each node that NoteRival has recorded since the last call.
+func (r *Roster) takeRivals() [paxos.MaxNodes]rivalContact {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	all := r.rivalClusters
@@ -47,6 +48,8 @@ func (r *Roster) takeRivals() [paxos.MaxNodes]string {
 // Only a node on probation stops. Probation begins when a node founds or restores a cluster alone,
 // which is easily done by mistake. It ends for good with a second voter, after probationPeriod,
 // when an earlier release has used the directory, or when an operator says so.
+//
+// A rival that is empty and on probation stops itself, so it does not stop a node with data.
 //
 // A stopped node also refuses its peers. Learners would otherwise serve clients on its behalf, and
 // empty nodes could join the cluster that the operator is about to discard.
@@ -66,6 +69,7 @@ type Rivals struct {
 
 type rivalContact struct {
 	cluster string // "" if there is no such rival
+	yields  bool   // see wire.Hello.Yields
 	at      paxos.Time
 }
 
@@ -80,6 +84,27 @@ func (k *Rivals) Load() {
 	k.probation, k.updatedAt = k.storage.LoadProbation(), k.loopTurn.Now
 	k.updateProbation()
 	k.enforce()
+	k.roster.yieldsToRivals.Store(k.yields())
+}
+
+// yields reports whether this node is certain to hold no data, and any rival would stop it.
+func (k *Rivals) yields() bool {
+	if !k.probation.Active {
+		return false
+	}
+	m, ok := k.cfg.Codec.(base.EmptinessReporter)
+	// A restored node begins with a snapshot, and counts as holding data even if that is empty.
+	return ok && m.IsEmpty() && k.storage.Files.Inventory().Newest == 0
+}
+
+// firstThreat returns the first rival that is a reason to stop, or paxos.NoNode.
+func (k *Rivals) firstThreat() paxos.NodeID {
+	for id, contact := range k.met {
+		if contact.cluster != "" && (!contact.yields || k.yields()) {
+			return paxos.NodeID(id)
+		}
+	}
+	return paxos.NoNode
 }
 
 // Stopped reports whether this node has stopped serving. Any goroutine may call it.
@@ -103,6 +128,7 @@ func (k *Rivals) Work() (changed bool) {
 		k.updateContacts()
 		k.updateProbation()
 	}
+	k.roster.yieldsToRivals.Store(k.yields())
 	if changed = k.enforce(); changed {
 		k.peers.Reconnect()
 	}
@@ -111,9 +137,10 @@ func (k *Rivals) Work() (changed bool) {
 
 func (k *Rivals) updateContacts() {
 	now := k.loopTurn.Now
-	for id, cluster := range k.roster.takeRivals() {
-		if cluster != "" {
-			k.met[id] = rivalContact{cluster, now}
+	for id, contact := range k.roster.takeRivals() {
+		if contact.cluster != "" {
+			contact.at = now
+			k.met[id] = contact
 		} else if now-k.met[id].at > 2*paxos.Time(k.cfg.LinkTimeout()) {
 			k.met[id] = rivalContact{} // refused dials are repeated much sooner than that
 		}
@@ -125,7 +152,7 @@ func (k *Rivals) updateProbation() {
 	// The first change of a cluster with one voter can only add a second.
 	alwaysAlone := era.Era == 1 && era.Members.Voters().Len() == 1 &&
 		era.Members.Disk(k.cfg.Node) == k.peers.ownDiskID
-	switch first := k.Nodes().Next(0); {
+	switch first := k.firstThreat(); {
 	case !p.Active || !alwaysAlone || p.Served >= probationPeriod:
 		*p = storage.Probation{}
 	case p.StoppedBy != nil: // the rival's absence does not show which side has the right data

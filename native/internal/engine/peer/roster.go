@@ -34,9 +34,10 @@ type Roster struct {
 	claimedNumbers       paxos.NodeSet                 // see TakeClaims
 	lastClaimants        [paxos.MaxNodes]paxos.DiskID  // admitted or not
 
-	rivalClusters  [paxos.MaxNodes]string // see NoteRival
-	hasNewRivals   atomic.Bool            // rivalClusters is not empty
+	rivalClusters  [paxos.MaxNodes]rivalContact // see NoteRival
+	hasNewRivals   atomic.Bool                  // rivalClusters is not empty
 	stoppedByRival atomic.Bool
+	yieldsToRivals atomic.Bool // see wire.Hello.Yields
 }
 
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
@@ -58,7 +59,9 @@ func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
 func (r *Roster) OwnHello() wire.Hello {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.ownHello
+	h := r.ownHello
+	h.Yields = r.yieldsToRivals.Load()
+	return h
 }
 
 // SetWriters sets the list of processes that have written this node's log. Handshakes carry the
