@@ -86,6 +86,10 @@ func (t *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 	}
 	mine := t.cfg.Hello()
 	hello, err := DecodeHello(b)
+	if hello.ClusterID == questionClusterID {
+		answerQuestion(c, &mine, &hello)
+		return Hello{}, false
+	}
 	mine.Version, mine.Purpose = hello.Version, hello.Purpose
 	hello.Certificate = c.peerCertificate
 	if err == nil {

@@ -47,7 +47,8 @@
 //     while there is other evidence that its peer is alive.
 //   - While a dial hangs, new attempts go to all addresses of the peer four times a second.
 //   - If a peer's host name leads nowhere, the dialer tries the IP addresses at which it or another
-//     node last saw that peer. The certificate and the handshake are checked as usual.
+//     node last saw that peer. The certificate and the handshake are checked as usual. Without TLS,
+//     the node there must first show that it already belongs to this cluster (see guess.go).
 //
 // # One process per node number
 //

@@ -203,14 +203,32 @@ func (l *outboundLink) markUp(hello Hello, url string) (ended func()) {
 	return func() { steady.Stop() }
 }
 
+// dial opens a connection on which this node may introduce itself. It also returns the route that
+// the connection or the error belongs to.
+func (l *outboundLink) dial(first route, extra func() []route) (*Conn, route, error) {
+	t := l.peer.manager
+	open := func(first route, extra func() []route) (*Conn, route, error) {
+		ctx, cancel := context.WithTimeout(l.peer.ctx, t.cfg.Timeout)
+		defer cancel()
+		return dialRoutes(ctx, first, extra, DialOptions{TLS: t.cfg.TLS, PlainToo: t.cfg.PlainToo,
+			ReadLimit: maxHelloBytes}, t.subprotocols)
+	}
+	c, chosen, err := open(first, extra)
+	// A name or a certificate vouches for the other end, but a remembered IP address does not.
+	if err != nil || !chosen.ip.IsValid() || c.peerCertificate != nil {
+		return c, chosen, err
+	}
+	if err := t.confirmGuess(c); err != nil {
+		return nil, chosen, err
+	}
+	return open(chosen, func() []route { return []route{chosen} })
+}
+
 // dialAndServe dials one connection and serves it until it ends. It returns whether the handshake
 // succeeded, and why the connection ended.
 func (l *outboundLink) dialAndServe(first route, extra func() []route) (connected bool, err error) {
 	p, t := l.peer, l.peer.manager
-	ctx, cancel := context.WithTimeout(p.ctx, t.cfg.Timeout)
-	c, chosen, err := dialRoutes(ctx, first, extra, DialOptions{TLS: t.cfg.TLS,
-		PlainToo: t.cfg.PlainToo, ReadLimit: maxHelloBytes}, t.subprotocols)
-	cancel()
+	c, chosen, err := l.dial(first, extra)
 	if l.route = chosen; err != nil {
 		return false, err
 	}

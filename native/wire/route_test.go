@@ -54,14 +54,20 @@ func TestDialWaitsForADistantPeer(t *testing.T) {
 
 // newMovedNode returns a node, and a URL whose host name no longer leads to it. Another node of the
 // cluster has taken over the old address.
-func newMovedNode(t *testing.T, id uint8, secure *tls.Config) (n *node, staleURL string) {
+func newMovedNode(t *testing.T, id uint8, secure *tls.Config,
+	changes ...func(*Hello, *Config)) (n *node, staleURL string) {
 	successor := newNode(t, 9, nil)
 	port := successor.srv.Listener.Addr().(*net.TCPAddr).Port
 	l, err := net.Listen("tcp", fmt.Sprintf("127.0.2.%d:%d", id, port))
 	if err != nil {
 		testenv.Missing(t, "this system has only one loopback address")
 	}
-	n = newNode(t, id, func(_ *Hello, c *Config) { c.ListenAddr = l.Addr() })
+	n = newNode(t, id, func(h *Hello, c *Config) {
+		c.ListenAddr = l.Addr()
+		for _, change := range changes {
+			change(h, c)
+		}
+	})
 	s := httptest.NewUnstartedServer(n.Peers)
 	require.NoError(t, s.Listener.Close())
 	s.Listener, s.Config.ErrorLog = l, log.New(io.Discard, "", 0)
@@ -94,6 +100,24 @@ func TestMovedNodesFindEachOtherDespiteStaleDNS(t *testing.T) {
 	requireDataArrives(t, a, 2, b)
 	requireDataArrives(t, b, 3, c)
 	waitUntil(t, "the other direction", func() bool { return c.isUp(2) })
+}
+
+func TestStrangerAtARememberedAddressIsLeftAlone(t *testing.T) {
+	for _, cluster := range [][32]byte{{}, {8}} {
+		var contacts atomic.Int32
+		count := func(_ *Hello, c *Config) {
+			c.OnRival = func(Hello) { contacts.Add(1) }
+			c.OnHello = c.OnRival
+		}
+		a := newNode(t, 1, count)
+		stranger, stale := newMovedNode(t, 2, nil, count,
+			func(h *Hello, _ *Config) { h.ClusterID = cluster })
+		a.takeLocations(&Hello{Node: 2}, stranger.cfg.ListenAddr.String(), true)
+		require.NotEmpty(t, a.knownIPs(2))
+		require.NoError(t, a.Connect(2, stale))
+		waitUntil(t, "an outcome", func() bool { return a.isUp(2) || len(a.knownIPs(2)) == 0 })
+		require.Zero(t, contacts.Load())
+	}
 }
 
 func TestMovedNodeMustProveItsHostName(t *testing.T) {

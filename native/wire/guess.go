@@ -1,0 +1,52 @@
+package wire
+
+import (
+	"errors"
+	"fmt"
+	"time"
+)
+
+// A remembered IP address may have passed to a node of another cluster, and without TLS no
+// certificate shows that. A real Hello would draw that node into this cluster, or stop it as a
+// rival. The dialer therefore first asks for the cluster's ID, on a connection of its own.
+//
+// The question is a Hello from node 0 of a cluster that does not exist. Every release refuses it,
+// names its own cluster ID in the reason, and does not take node 0 for a rival.
+
+// questionClusterID is the cluster ID of that Hello. A real one is a hash.
+var questionClusterID = [32]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
+
+// confirmGuess returns nil if the node at the other end belongs to this cluster. It ends c.
+func (t *Peers) confirmGuess(c *Conn) error {
+	if !t.trackConn(c) {
+		c.Cut()
+		return ErrClosed
+	}
+	defer t.untrackConn(c)
+	late := time.AfterFunc(t.cfg.Timeout, c.Cut)
+	defer late.Stop()
+	mine := t.cfg.Hello()
+	question := Hello{Cluster: mine.Cluster, ClusterID: questionClusterID}
+	err := c.Write(question.AppendTo(nil), false)
+	if err == nil {
+		_, _, err = c.Read(nil)
+	}
+	refusal, answered := errors.AsType[*ClosedError](err)
+	if !answered || refusal.Code != CodeRefused {
+		return fmt.Errorf("wire: no answer to the question for the cluster ID: %v", err)
+	}
+	theirs := parseOtherCluster(refusal.Reason)
+	if theirs == nil || theirs.expected != [8]byte(mine.ClusterID[:]) {
+		return &refusedError{reason: "the node at its last IP address is not in this cluster"}
+	}
+	return nil
+}
+
+// answerQuestion answers the question of confirmGuess, which is no cause for a warning.
+func answerQuestion(c *Conn, mine, question *Hello) {
+	reason := "this node belongs to no cluster yet"
+	if err := mine.Check(question); err != nil && mine.ClusterID != [32]byte{} {
+		reason = err.Error()
+	}
+	c.Close(CodeRefused, reason)
+}
