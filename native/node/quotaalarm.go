@@ -105,3 +105,15 @@ func (n *Node) clearQuotaAlarm(ctx context.Context) error {
 		kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Clear: noSpaceOf(n.cfg.Node)}))
 	return err
 }
+
+// clearAlarmsOfRemovedNodes clears the NOSPACE alarms that no node is left to clear. If the store
+// is still full, the next write raises another.
+func (n *Node) clearAlarmsOfRemovedNodes(ctx context.Context) error {
+	removed, err := n.engine.RemovedNodes(ctx)
+	orphans := kv.Alarms{NoSpace: n.Stats().Alarms.NoSpace & uint64(removed)}
+	if err != nil || orphans.NoSpace == 0 {
+		return err
+	}
+	_, err = n.engine.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpAlarm, Clear: orphans}))
+	return err
+}

@@ -63,3 +63,23 @@ func TestAlarmInASnapshotOfUnseenSlotsIsLeftToTheOperator(t *testing.T) {
 		require.Equal(t, want, a.since(), "slot %d", slot)
 	}
 }
+
+func TestRemovalOfANodeClearsOnlyItsOwnQuotaAlarm(t *testing.T) {
+	t.Parallel()
+	for _, dead := range []bool{false, true} {
+		c := newCluster(t, 3, nil)
+		c.startAll()
+		do(t, c.nodes[1], quotaAlarmCommand(1))
+		do(t, c.nodes[3], quotaAlarmCommand(3))
+		by := c.nodes[3]
+		if dead {
+			c.stop(3)
+			by = c.nodes[1]
+		}
+		c.eventually("the removal", func() bool {
+			_, _ = by.Change(t.Context(), Change{Op: Remove, Node: 3}) // the leader may change
+			return c.nodes[1].Status().Era > 1
+		})
+		c.eventually("the alarm", func() bool { return c.nodes[1].Stats().Alarms == noSpaceOf(1) })
+	}
+}

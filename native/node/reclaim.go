@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/notice"
 )
@@ -73,6 +74,9 @@ func (n *Node) reclaimSpace() {
 		work = n.clearQuotaAlarm
 	case n.machine.stuckCompaction() != 0 && n.isFull():
 		work = n.finishCompaction
+	// A follower's list of removals may be out of date.
+	case n.Stats().Alarms.NoSpace != 0 && n.engine.Status().Role == paxos.Leader:
+		work = n.clearAlarmsOfRemovedNodes
 	}
 	if work == nil || !n.reclaiming.CompareAndSwap(false, true) {
 		return

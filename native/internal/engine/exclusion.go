@@ -75,6 +75,16 @@ type removalsFileContent struct {
 // selfRemoved reports whether this node has been removed. Any goroutine may call it.
 func (k *memberRemovalTracker) selfRemoved() bool { return k.selfExcluded.Load() }
 
+// removedNodes returns the numbers of removed nodes that no other disk has taken since.
+func (k *memberRemovalTracker) removedNodes() (set paxos.NodeSet) {
+	for _, r := range slices.Concat(k.committed, k.Pending) {
+		if disk := k.peers.DiskOf(r.Node); disk == (paxos.DiskID{}) || r.Is(r.Node, disk) {
+			set = set.With(r.Node)
+		}
+	}
+	return set &^ k.members.Voters()
+}
+
 // onProposalDone notes that an attempt to record a removal has ended, whether or not it succeeded.
 func (k *memberRemovalTracker) onProposalDone() { k.proposing = false }
 

@@ -100,6 +100,18 @@ func (n *Node) awaitMemberExcluded(ctx context.Context, id paxos.NodeID, era pax
 	}
 }
 
+// RemovedNodes returns the numbers of removed nodes that no other disk has taken since.
+func (n *Node) RemovedNodes(ctx context.Context) (paxos.NodeSet, error) {
+	var set paxos.NodeSet
+	if err := n.callInLoop(ctx, func(c *request.Call) {
+		set = n.loop.memberRemovals.removedNodes()
+		c.Answer(nil, nil)
+	}); err != nil {
+		return 0, err
+	}
+	return set, nil
+}
+
 // proposeRemoval records a removal in the log, unless the node has been added again in the
 // meantime.
 func (n *Node) proposeRemoval(r member.Removal) {
