@@ -5,6 +5,7 @@ import "./replicated/calls";
 import "./replicated/costs";
 import "./replicated/deploys";
 import "./replicated/faults";
+import "./replicated/fields";
 import "./replicated/formats";
 import "./replicated/operations";
 import "./replicated/overlaps";

@@ -11,6 +11,8 @@ import type { Check, Store } from "./store";
 const MAX_DIGESTS = 16;
 const CAUSES = "apply is not deterministic, or the class changed without a new version";
 const REMEDY = "deploy the correct class, and call recover() if this report remains";
+const ADDED_FIELD =
+  'if the class has a new field, see "Adding a field" in REPLICATED-operations.md';
 
 function remember(digests: Map<number, string>, slot: number, digest: string): void {
   digests.set(slot, digest);
@@ -59,7 +61,8 @@ export class Audit {
 
   get problems(): string[] {
     const problems = Object.entries(this.disputes).map(
-      ([node, { slot }]) => `the state differs from replica ${node}'s at slot ${slot}: ${CAUSES}`,
+      ([node, { slot }]) =>
+        `the state differs from replica ${node}'s at slot ${slot}: ${CAUSES}; ${ADDED_FIELD}`,
     );
     const { replayProblem } = this;
     return replayProblem ? [...problems, `${replayProblem}; ${REMEDY}`] : problems;
@@ -146,13 +149,14 @@ export class Audit {
     if (stored.failures !== repeated.failures)
       return failuresDiffer(stored.slot, stored.failures, repeated.failures);
     if (!repeated.digest || stored.digest === repeated.digest) return undefined;
-    if (stored.classVersion === repeated.classVersion) return `${start}: ${CAUSES}`;
+    if (stored.classVersion === repeated.classVersion)
+      return `${start}: ${CAUSES}; ${ADDED_FIELD}`;
     // This replica has missed a rise, after which a class need not save the old form any more.
     // Without a snapshot, it may instead have replayed the log on other field initializers.
     if (this.machine.version > stored.version && this.store.get("snapshot")) return undefined;
     return (
       `${start}: versions ${stored.classVersion} and ${repeated.classVersion} of the class must ` +
-      `apply and save alike while the group is at version ${stored.version}`
+      `apply and save alike while the group is at version ${stored.version}; ${ADDED_FIELD}`
     );
   }
 
