@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"net"
@@ -91,7 +92,7 @@ func (c *cluster) start(nodes ...int) {
 	for _, node := range nodes {
 		config := Config{Dir: filepath.Join(c.dir, fmt.Sprint(node)), Node: node,
 			Peers: maps.Clone(c.peers), ElectionTimeout: 500 * time.Millisecond,
-			SnapshotBytes: 2000}
+			SnapshotBytes: 2000, Logger: slog.New(slog.DiscardHandler)}
 		c.adjustConfig(&config)
 		cfg, err := config.engineConfig()
 		require.NoError(c.t, err)

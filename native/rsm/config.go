@@ -69,7 +69,8 @@ type Config struct {
 	// SnapshotBytes is how much the log grows, at least, between two snapshots. The default is
 	// 64 MiB.
 	SnapshotBytes int64
-	// Logger receives messages for operators. If it is nil, they are discarded.
+	// Logger receives messages for operators. If it is nil, warnings and errors go to
+	// [slog.Default]. To discard them, use [slog.DiscardHandler].
 	Logger *slog.Logger
 }
 
@@ -80,6 +81,9 @@ func (c *Config) engineConfig() (*base.Config, error) {
 		Priority: c.Priority,
 		Election: c.ElectionTimeout, SnapshotBytes: c.SnapshotBytes, Logger: c.Logger,
 		SegmentBytes: disk.SegmentBytesFor(c.Dir), Codec: plain.Codec{}}
+	if cfg.Logger == nil {
+		cfg.Logger = slog.New(warningsOnly{slog.Default().Handler()})
+	}
 	number := c.Node
 	if len(c.Peers) == 0 {
 		number = cmp.Or(number, 1)

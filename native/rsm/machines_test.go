@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -112,7 +113,7 @@ func newMemCluster(t *testing.T, size int) memCluster {
 
 func (r memCluster) config(node int, files *memfs.FS) (*Config, *base.Config) {
 	config := Config{Dir: r.dir, Node: node, Peers: maps.Clone(r.peers), SnapshotBytes: 4000,
-		ElectionTimeout: 500 * time.Millisecond}
+		ElectionTimeout: 500 * time.Millisecond, Logger: slog.New(slog.DiscardHandler)}
 	cfg, err := config.engineConfig()
 	require.NoError(r.t, err)
 	cfg.Files, cfg.SegmentBytes, cfg.FlightBytes = files, 32<<10, 1<<20
