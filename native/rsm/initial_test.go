@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
@@ -269,8 +270,13 @@ func TestNewNodeDoesNotTakeAConstantStubForItsState(t *testing.T) {
 	require.NoError(t, err)
 	r.groups[2] = g
 	require.Equal(t, "70", r.do(2, "0"))
-	// A node saves its results from the moment at which its first snapshot is due.
-	r.eventually(func() bool { return slices.Contains(r.disks[2].Names(), peer.ResultsFile) })
+	// A node saves its results once its peers have confirmed them. That may take several commands,
+	// because it ignores a digest that arrives before it has executed the slot.
+	r.eventually(func() bool {
+		r.do(2, "0")
+		time.Sleep(time.Duration(base.StatusPeriod) / 3)
+		return slices.Contains(r.disks[2].Names(), peer.ResultsFile)
+	})
 	r.run(stub, 2)
 	require.Equal(t, "70", r.do(2, "0"))
 }
@@ -301,6 +307,72 @@ func TestNewNodeRestoresTheInitialStateOnlyIfItsOwnDiffers(t *testing.T) {
 	}
 }
 
+// restoreCountingWallet is a wallet whose commands need version 1, whatever its own version is.
+type restoreCountingWallet struct {
+	wallet
+	restores int
+}
+
+func (*restoreCountingWallet) VersionOf([]byte) (int, bool) { return 1, true }
+
+func (w *restoreCountingWallet) Restore(r io.Reader) error {
+	w.restores++
+	return w.wallet.Restore(r)
+}
+
+func TestOnlyNewerCodeRestoresAnInitialStateThatItAlreadyHas(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ founder, next, restores int }{
+		{1, 1, 0}, {1, 2, 1}, {2, 1, 0}, {2, 2, 0}, {2, 3, 1},
+	} {
+		r := newMemCluster(t, 1)
+		r.mustOpen(1, &restoreCountingWallet{wallet: wallet{version: c.founder}})
+		r.do(1, "70")
+		r.stop(1)
+		next := &restoreCountingWallet{wallet: wallet{version: c.next}}
+		r.mustOpen(1, next)
+		require.Equal(t, "70", r.do(1, "0"))
+		require.Equal(t, c.restores, next.restores, "%+v", c)
+	}
+}
+
+// stubLedger is a ledger with stubs for Snapshot and Restore.
+type stubLedger struct {
+	*ledger
+	view io.WriterTo
+}
+
+func (l stubLedger) Snapshot() io.WriterTo { return l.view }
+func (stubLedger) Restore(io.Reader) error { return nil }
+
+func TestEmptyDatabaseGetsTheLogIfTheSnapshotHasNoBytes(t *testing.T) {
+	t.Parallel()
+	returning := func(err error) io.WriterTo {
+		return writerToFunc(func(io.Writer) (int64, error) { return 0, err })
+	}
+	for name, view := range map[string]io.WriterTo{
+		"empty": returning(nil), "unsupported": returning(errors.ErrUnsupported), "nil": nil,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := newMemCluster(t, 3)
+			for node := 1; node <= 3; node++ {
+				r.mustOpen(node, stubLedger{newLedger(ledgerFile{}), view})
+			}
+			r.fill(1, 1, 2)
+			r.awaitServing(3)
+			// The node loses its database, and then its directory too.
+			for _, directory := range []*memfs.Disk{r.disks[3], memfs.New(1 << 30)} {
+				r.stop(3)
+				r.disks[3] = directory
+				empty := newLedger(ledgerFile{})
+				r.mustOpen(3, stubLedger{empty, view})
+				require.Equal(t, 2, r.checkLedger(3, empty))
+			}
+		})
+	}
+}
+
 func TestUnchangedProgramSurvivesDamageToEveryFirstSnapshot(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 2)
@@ -323,13 +395,12 @@ func TestRequestedSnapshotEndsTheReplayOfOldCommands(t *testing.T) {
 	r.do(1, "-30")
 	r.makeOld(1)
 	r.run(wallet{balance: 100}, 1)
-	r.awaitSnapshot(1)
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.run(wallet{balance: 100, fee: 5}, 1)
 	require.Equal(t, "70", r.do(1, "5"))
 }
 
-func TestExistingGroupTakesItsFirstSnapshotOnlyIfResultsAgree(t *testing.T) {
+func TestExistingGroupSavesAgreedResultsAndTakesNoSnapshot(t *testing.T) {
 	testenv.Slow(t)
 	atEachVersion(t, func(t *testing.T, version int) {
 		r := newMemCluster(t, 3)
@@ -347,10 +418,19 @@ func TestExistingGroupTakesItsFirstSnapshotOnlyIfResultsAgree(t *testing.T) {
 			r.awaitTrouble(node, "and 3 differ in slot")
 		}
 		require.Never(t, func() bool {
-			return len(r.files(1, "snap-"))+len(r.files(2, "snap-")) > 0
+			return len(r.files(1, peer.ResultsFile))+len(r.files(2, peer.ResultsFile)) > 0
 		}, 2*time.Second, 50*time.Millisecond)
 		r.run(right, 1, 2)
-		r.awaitSnapshot(1, 2, 3)
+		r.awaitServing(1, 2, 3)
+		for node := 1; node <= 3; node++ {
+			r.eventually(func() bool { return len(r.files(node, peer.ResultsFile)) > 0 })
+		}
+		for node := 1; node <= 3; node++ {
+			r.run(right, node)
+			r.awaitServing(node)
+			require.Empty(t, r.files(node, "snap-"))
+			require.NoError(t, r.groups[node].Snapshot(t.Context()))
+		}
 		r.run(faulty, 1, 2, 3)
 		r.awaitServing(1, 2, 3)
 		for node := 1; node <= 3; node++ {

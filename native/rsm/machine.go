@@ -4,7 +4,8 @@ import "github.com/synodlab/synod/native/internal/engine/base"
 
 // A DiskMachine is a [Machine] that keeps its state in files of its own, such as a database. A
 // restart applies only the commands that the machine lacks, and Snapshot is called only when a peer
-// or a backup needs the whole state, or the node needs its size.
+// or a backup needs the whole state, or the node needs its size. If that snapshot has no bytes, a
+// new node receives the log instead, for as long as the log is complete.
 //
 // Commands arrive in batches. A batch is a series of calls to Apply that ends with Commit, so it
 // fits into one transaction. Apply must see the changes of the earlier commands in its batch. No
@@ -44,8 +45,8 @@ type DiskMachine interface {
 // back. Afterwards, older code can neither join the group nor open its data directories.
 //
 // Nodes compare digests of their results. Once the version in effect is 1 or higher, a node whose
-// results differ from the majority's, or from its own before a restart, serves no clients. At
-// version 0 a difference is a warning.
+// results differ from the majority's serves no clients. Any other difference is a warning. While a
+// node's results differ from its own before a restart, it does not raise the version.
 type VersionedMachine interface {
 	Machine
 	// Version returns the highest version that this code supports, from 0 to 65,535. Raise it

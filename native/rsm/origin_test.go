@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
@@ -113,6 +115,35 @@ func TestFounderRebuildsTheFirstSnapshotForJoinedNodes(t *testing.T) {
 			})
 		}
 	})
+}
+
+func TestLogBringsBackWhatALateFirstSnapshotHasDropped(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r, right := grownGroup(t, 1), wallet{balance: 100, version: 1}
+	r.stop(2)
+	// The founder replaces its first snapshot with a faulty one, as the upgrade to 0.6 did.
+	r.replaceSnapshots(nil, 1, 2)
+	faulty := new(right)
+	faulty.view = func() io.WriterTo { return strings.NewReader(fmt.Sprint(faulty.balance / 10)) }
+	r.mustOpen(1, faulty)
+	r.run(right, 2)
+	r.awaitServing(1, 2)
+	r.run(right, 1)
+	r.awaitServing(1)
+	require.Equal(t, "8", r.do(1, "1"))
+
+	r.replaceSnapshots(nil, 1, 2)
+	for node := 1; node <= 2; node++ {
+		r.disks[node].Replace(peer.ResultsFile, nil)
+	}
+	r.run(right, 1)
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+	r.run(right, 2)
+	for node := 1; node <= 2; node++ {
+		r.awaitServing(node)
+		require.Equal(t, "71", r.do(node, "0"))
+	}
 }
 
 func TestRecoveryKeepsTheInitialStateOrReportsItsLoss(t *testing.T) {

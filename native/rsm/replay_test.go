@@ -10,35 +10,42 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
 const changedReplay = "differ after a restart"
 
 func (r memCluster) requireRefusedReplay(node int) {
+	r.awaitTrouble(node, "serves no clients")
 	g, ctx := r.groups[node], r.t.Context()
 	_, err := g.Do(ctx, []byte("0"))
 	for _, err := range []error{err, g.Read(ctx, nil), g.ReadStale(ctx, nil), g.Snapshot(ctx),
 		g.Backup(ctx, io.Discard)} {
 		require.ErrorIs(r.t, err, base.ErrReplayChanged)
 	}
-	r.awaitTrouble(node, changedReplay)
+	status, _ := r.health(node)
+	require.Equal(r.t, http.StatusServiceUnavailable, status)
 }
 
-func TestChangedReplayIsRefusedUntilTheRollback(t *testing.T) {
+func (r memCluster) requireServingWithWarning(nodes ...int) {
+	for _, node := range nodes {
+		r.awaitServing(node)
+		r.awaitTrouble(node, changedReplay)
+	}
+}
+
+func TestChangedReplayIsReportedUntilTheRollback(t *testing.T) {
 	atEachVersion(t, func(t *testing.T, version int) {
 		r := newMemCluster(t, 1)
 		r.run(wallet{version: version}, 1)
 		r.do(1, "70")
 		for range 2 {
-			if r.run(wallet{version: version, fee: 5}, 1); version > 0 {
-				r.requireRefusedReplay(1)
-				continue
-			}
-			r.awaitTrouble(1, changedReplay)
-			r.awaitServing(1)
+			r.run(wallet{version: version, fee: 5}, 1)
+			r.requireServingWithWarning(1)
 		}
 		r.run(wallet{version: version}, 1)
 		require.Equal(t, "70", r.do(1, "0"))
@@ -46,13 +53,13 @@ func TestChangedReplayIsRefusedUntilTheRollback(t *testing.T) {
 	})
 }
 
-func TestRollbackToRelease05ClearsTheRefusal(t *testing.T) {
+func TestRollbackToRelease05ClearsTheWarning(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 1)
 	r.run(wallet{version: 1}, 1)
 	r.do(1, "70")
 	r.run(wallet{version: 1, fee: 5}, 1)
-	r.requireRefusedReplay(1)
+	r.requireServingWithWarning(1)
 	r.stop(1)
 
 	// Release 0.5 leaves the file alone, while its snapshots pass the slot that the file names.
@@ -64,8 +71,8 @@ func TestRollbackToRelease05ClearsTheRefusal(t *testing.T) {
 	r.disks[1].Replace(peer.ResultsFile, untouched)
 
 	r.run(wallet{version: 1}, 1)
-	require.NoError(t, r.groups[1].Read(t.Context(), nil))
 	require.Equal(t, "71", r.do(1, "0"))
+	require.NotContains(t, r.healthMessages(1), changedReplay)
 }
 
 // ledgerAtVersion1 is a ledger whose commands all need version 1.
@@ -75,7 +82,7 @@ func (ledgerAtVersion1) Version() int                 { return 1 }
 func (ledgerAtVersion1) VersionOf([]byte) (int, bool) { return 1, true }
 func (ledgerAtVersion1) UseVersion(int)               {}
 
-func TestRefusalOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
+func TestWarningOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
 	t.Parallel()
 	// The last command is missing from the digest, so the stored state is of a later slot.
 	prepare := func(t *testing.T) memCluster {
@@ -96,14 +103,14 @@ func TestRefusalOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
 		repaired := disk.SnapshotName(3)
 		r.eventually(func() bool { return slices.Contains(r.disks[1].Names(), repaired) })
 		r.run(wallet{version: 1, fee: 5}, 1)
-		r.requireRefusedReplay(1)
+		r.requireServingWithWarning(1)
 	})
 	t.Run("by a machine on disk", func(t *testing.T) {
 		r, l := prepare(t), newLedger(ledgerFile{})
 		r.replaceSnapshots(nil, 1)
 		for range 2 {
 			r.mustOpen(1, ledgerAtVersion1{l}) // its results are not a wallet's
-			r.requireRefusedReplay(1)
+			r.requireServingWithWarning(1)
 			r.stop(1)
 		}
 	})
@@ -120,7 +127,7 @@ func TestChangedReplayIsFoundAfterACrash(t *testing.T) {
 	})
 	r.crash(1)
 	r.run(wallet{version: 1, fee: 5}, 1)
-	r.requireRefusedReplay(1)
+	r.requireServingWithWarning(1)
 }
 
 func TestNodeWithoutAUsableDigestServes(t *testing.T) {
@@ -136,32 +143,114 @@ func TestNodeWithoutAUsableDigestServes(t *testing.T) {
 	}
 }
 
-func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
-	t.Parallel()
-	r := newMemCluster(t, 3)
+// foundWallets starts three wallets at version 1, and pays in 70 after their first snapshots.
+func (r memCluster) foundWallets() {
 	r.run(wallet{version: 1}, 1, 2, 3)
-	r.do(1, "0")
+	r.eventually(func() bool { return r.groups[1].engine.UseLevel(r.t.Context(), 1) == nil })
 	r.awaitSnapshot(1, 2, 3)
 	r.do(1, "70")
 	r.awaitServing(1, 2, 3)
+}
+
+// growLog sends commands that pay in nothing. Four of them are enough for a snapshot.
+func (r memCluster) growLog(node, commands int) {
+	for range commands {
+		r.do(node, paddedNumber(0))
+	}
+}
+
+func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
+	t.Parallel()
+	r, faulty := newMemCluster(t, 3), wallet{version: 1, fee: 5}
+	r.foundWallets()
+	r.run(faulty, 1)
+	r.requireRefusedReplay(1)
+	r.run(faulty, 2) // no majority is left to contradict node 1
+	r.requireServingWithWarning(1, 2)
+	r.growLog(3, 20)
 	for node := 1; node <= 2; node++ {
-		r.run(wallet{version: 1, fee: 5}, node)
-		r.requireRefusedReplay(node)
-		status, _ := r.health(node)
-		require.Equal(t, http.StatusServiceUnavailable, status)
 		r.awaitTrouble(3, fmt.Sprint("nodes ", node, " and 3 differ"))
-	}
-	for range 6 { // enough for a snapshot, which would make the wrong state permanent
-		require.Equal(t, "70", r.do(3, paddedNumber(0)))
-	}
-	for node := 1; node <= 2; node++ {
-		r.requireRefusedReplay(node)
+		require.Equal(t, "70", r.do(3, "0"))
+		require.ErrorIs(t, r.groups[node].Snapshot(t.Context()), base.ErrReplayChanged)
 		require.NotContains(t, r.healthMessages(node), "empty its data directory")
 		r.run(wallet{version: 1}, node)
 		require.NoError(t, r.groups[node].ReadStale(t.Context(), nil))
 		r.awaitServing(node)
 		require.Equal(t, "70", r.do(node, "0"))
 	}
+}
+
+func TestFaultyNodesKeepTheirLogsWhileTheRightNodeIsDown(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	r.foundWallets()
+	r.stop(3)
+	for range 2 {
+		r.run(wallet{version: 1, fee: 5}, 1, 2)
+		r.requireServingWithWarning(1, 2)
+		r.growLog(1, 20)
+	}
+	r.run(wallet{version: 1}, 3, 2, 1)
+	for node := 1; node <= 3; node++ {
+		r.awaitServing(node)
+		require.Equal(t, "70", r.do(node, "0"))
+	}
+}
+
+func TestChangedReplayPostponesASnapshotThatWasNearlyDue(t *testing.T) {
+	t.Parallel()
+	r := newMemCluster(t, 1)
+	r.run(wallet{version: 1}, 1)
+	r.do(1, "70")
+	r.growLog(1, 2)
+	r.run(wallet{version: 1, fee: 5}, 1)
+	r.growLog(1, 4)
+	r.run(wallet{version: 1}, 1)
+	require.Equal(t, "70", r.do(1, "0"))
+}
+
+func TestLogIsTrimmedIfNoPeerHasTheEarlierResults(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	r.foundWallets()
+	r.run(wallet{version: 1, fee: 5}, 1, 2, 3)
+	r.requireServingWithWarning(1, 2, 3)
+	for node := 1; node <= 3; node++ {
+		r.eventually(func() bool {
+			r.growLog(node, 1)
+			return len(r.files(node, "log-00000001")) == 0
+		})
+	}
+	require.NoError(t, r.groups[1].Snapshot(t.Context()))
+
+	// Once one node has accepted the results, the others find a majority for theirs.
+	r.stop(1)
+	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.run(wallet{version: 1, fee: 5}, 1)
+	for node := 1; node <= 3; node++ {
+		r.eventually(func() bool { return r.healthMessages(node) == "" })
+	}
+}
+
+func TestDisputedLogDoesNotFillTheDisk(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newMemCluster(t, 3)
+	r.disks[1] = memfs.New(1 << 20)
+	r.foundWallets()
+	r.stop(3)
+	r.run(wallet{version: 1, fee: 5}, 1, 2)
+	r.requireServingWithWarning(1, 2)
+	for range 1500 {
+		r.eventually(func() bool {
+			_, err := r.groups[2].Do(t.Context(), []byte(paddedNumber(0)))
+			return err == nil
+		})
+	}
+	require.Empty(t, r.files(1, "log-00000001"))
+	require.NotEmpty(t, r.files(2, "log-00000001"))
 }
 
 func TestVersionDoesNotRiseAfterAChangedReplay(t *testing.T) {

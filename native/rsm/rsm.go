@@ -148,7 +148,10 @@ func (g *Group) ReadStale(ctx context.Context, read func()) error {
 // Snapshot writes a snapshot of everything that this node has applied, verifies it, and removes the
 // older snapshots and log files. The next Open then has little to replay. A peer that is catching
 // up from those files starts over. For a [DiskMachine], it calls Sync and writes no copy of the
-// state. Nodes write snapshots by themselves, so you never have to call it.
+// state. Nodes write snapshots by themselves, so you rarely have to call it.
+//
+// If this node's results differ after a restart, and a peer may still have the earlier ones, it
+// fails with [ErrNoLeader], because a rollback needs the log.
 func (g *Group) Snapshot(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -24,7 +24,8 @@ const firstSnapshotPatience = paxos.Time(2 * time.Second)
 //
 // A new group takes the snapshot just before its first command, and not when it is founded, because
 // that command may raise the version, which decides the snapshot's format. A node that has replayed
-// commands may have done so with faulty code, so it waits until a quorum has the same results.
+// commands takes none, unless a peer needs it for a repair. Its log is known to work, whereas its
+// Snapshot and Restore may never have run.
 type firstSnapshot struct {
 	cfg         *base.Config
 	replica     *recording.Replica
@@ -33,6 +34,7 @@ type firstSnapshot struct {
 	peers       *peer.Peers
 	hashChecker *peer.HashChecker
 	proposals   *request.Proposals
+	loopTurn    *base.Turn
 
 	machine base.UserMachine // nil for the key-value store, which always begins empty
 	settled chan struct{}    // closed once there is no snapshot to wait for
@@ -40,6 +42,10 @@ type firstSnapshot struct {
 	// founded is true if this process was among the founders, whose processes are then listed.
 	founded          bool
 	founderProcesses [paxos.MaxNodes]uint64
+
+	// An empty database may fill up, so each new node gets a probe of its own.
+	checkpointProbe snapshotProbe
+	peerProbes      [paxos.MaxNodes]*snapshotProbe
 
 	requested       bool // a peer has asked this node for a snapshot
 	proposeAt       paxos.Time
@@ -91,13 +97,15 @@ func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 		}
 	case k.applyQueue.Disk != nil:
 		// A checkpoint copies nothing. It lets the node notice that its database is lost, and ask
-		// a peer for the data instead of applying the log to an empty one.
+		// a peer for the data instead of applying the log to an empty one. That is of no
+		// use if the peer's snapshot has no bytes.
 		if members := k.replica.Era().Members; members.Voters().Len() > 1 {
+			k.checkpointProbe.start(k.machine, k.applyQueue, k.loopTurn)
+		}
+		if k.checkpointProbe.finished && !k.checkpointProbe.empty {
 			first.Freeze = k.machine.FreezeFirst
 		}
-	case k.founded, k.hashChecker.QuorumAgrees(),
-		// A peer that has lost its state cannot agree with anything until it has this snapshot.
-		k.requested && k.hashChecker.Replay.Matches(),
+	case k.founded, k.requested && k.replayIsConfirmed(),
 		k.hashChecker.Results.None() && k.applyQueue.Applied == k.replica.Prefix():
 		k.hashChecker.Replay.Trust()
 		first.Freeze = k.machine.FreezeFirst
@@ -111,9 +119,26 @@ func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 			k.settle()
 		}
 	case !k.hashChecker.Results.None():
+		if k.replayIsConfirmed() {
+			k.hashChecker.Replay.Trust()
+		}
 		k.settle()
 	}
 	return false
+}
+
+// replayIsConfirmed reports whether this node's earlier results or a quorum vouch for its code. A
+// quorum alone would not do, because a peer that has lost its state cannot agree with anything.
+func (k *firstSnapshot) replayIsConfirmed() bool {
+	return k.hashChecker.Replay.Matches() || k.hashChecker.QuorumAgrees()
+}
+
+// isInitialState reports whether the snapshot that peers would receive precedes all commands. It
+// then cannot spread their results.
+func (k *firstSnapshot) isInitialState() bool {
+	newest := k.storage.Files.Inventory().Newest
+	return k.machine != nil && k.applyQueue.Disk == nil && newest != 0 &&
+		newest <= k.machine.InitialUpTo()
 }
 
 // foundersHaveBegun reports whether the other founders know of a chosen slot. Their first snapshots
@@ -135,16 +160,37 @@ func (k *firstSnapshot) settle() {
 	}
 }
 
+// startsFromNothing reports whether a request for entries comes from a user's machine that has
+// applied none.
+func (k *firstSnapshot) startsFromNothing(m *paxos.Message) bool {
+	witness, _ := k.peers.Witness()
+	return k.machine != nil && m.Span.Lo == 1 && m.VBallot == 0 && m.From != witness
+}
+
+// postponesFetch reports whether a peer's request for entries must wait for a snapshotProbe, which
+// it starts. It must be called before answersFetch.
+func (k *firstSnapshot) postponesFetch(m *paxos.Message) bool {
+	if k.applyQueue.Disk == nil || !k.startsFromNothing(m) || k.isFounder(m.From) {
+		return false
+	}
+	probe, process := k.peerProbes[m.From], k.peers.Process(m.From)
+	if probe == nil || probe.peerProcess != process {
+		probe = &snapshotProbe{peerProcess: process}
+		k.peerProbes[m.From] = probe
+	}
+	probe.start(k.machine, k.applyQueue, k.loopTurn)
+	return !probe.finished
+}
+
 // answersFetch reports whether a peer's request for entries must be answered with a snapshot,
 // because the peer would apply them to a state other than the one with which the group began.
 func (k *firstSnapshot) answersFetch(m *paxos.Message) bool {
-	witness, _ := k.peers.Witness()
-	if k.machine == nil || m.Span.Lo != 1 || m.VBallot != 0 || m.From == witness {
+	if !k.startsFromNothing(m) {
 		return false
 	}
 	// A founder has its own copy of that state: in its database, or until its process ends.
 	if k.applyQueue.Disk != nil {
-		return !k.isFounder(m.From)
+		return !k.isFounder(m.From) && !k.peerProbes[m.From].empty
 	}
 	if k.isFounder(m.From) && k.founderProcesses[m.From] == k.peers.Process(m.From) {
 		return false

@@ -136,7 +136,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		storage: l.storage, roster: l.roster, proposals: l.proposals}
 	l.firstSnapshot = &firstSnapshot{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
 		storage: l.storage, peers: l.peers, hashChecker: l.hashChecker, proposals: l.proposals,
-		settled: make(chan struct{})}
+		loopTurn: c.Turn, settled: make(chan struct{})}
 	_, isUsers := m.(base.UserMachine)
 	l.storage.RequiresInitialState = isUsers &&
 		(l.applyQueue.Disk == nil || len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))

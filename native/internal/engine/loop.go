@@ -233,10 +233,11 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 // startBackgroundJobs lets each component start its background job.
 func (l *eventLoop) startBackgroundJobs() {
 	r := l.replica
-	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong()
+	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong() && !l.firstSnapshot.isInitialState()
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
-	l.storage.Snapshots.KeepLog = l.hashChecker.Replay.Refuses()
+	l.storage.Snapshots.KeepLog = l.hashChecker.ReplayDisputed()
+	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Suspect()
 	if l.storage.Work(); l.storage.Space.Changed() {
 		l.reportStatusAt = 0
 	}

@@ -155,6 +155,9 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 		l.peers.NoteHeartbeat(m.From, m.Chosen)
 	case paxos.Fetch:
 		l.catchUpSupplier.Confirm(m.From, m.Life, m.Span.Lo)
+		if l.firstSnapshot.postponesFetch(&m) {
+			return // the peer asks again
+		}
 		if l.firstSnapshot.answersFetch(&m) {
 			l.supply(&paxos.Supply{To: m.From, Life: m.Life, Span: m.Span, Snapshot: true})
 			return

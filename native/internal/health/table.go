@@ -314,8 +314,9 @@ var (
 			"nodes"})
 	ReplayRefused = define(Kind{Name: "replay_refused", Severity: Critical,
 		Fails: noService | Intact | Untroubled | Leads,
-		What:  "the results of old commands differ after a restart, so this node serves no clients",
-		Do:    rollBack})
+		What: "the results of old commands differ after a restart, and a majority contradicts " +
+			"them, so this node serves no clients",
+		Do: rollBack})
 	ReplayDiffers = define(Kind{Name: "replay_differs", Severity: Warning, Fails: Untroubled,
 		What: "the results of old commands differ after a restart",
 		Do:   rollBack})

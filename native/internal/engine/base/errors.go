@@ -17,8 +17,8 @@ var (
 		"cluster yet")
 	ErrAstray error = unavailableError("this node's state differs from the majority's: ask " +
 		"another node")
-	ErrReplayChanged error = unavailableError("this node's results differ after a restart: roll " +
-		"its code back, or ask another node")
+	ErrReplayChanged error = unavailableError("this node's results differ after a restart, and " +
+		"its peers have not confirmed them: roll its code back, or ask another node")
 	ErrRemoved error = unavailableError("this node was removed from the cluster and serves no " +
 		"clients: shut it down, or run `synod member add` against another node to let it rejoin")
 	ErrRival error = unavailableError("this node has stopped serving, because it has met another " +

@@ -87,6 +87,8 @@ type View struct {
 // An Image is the content of a snapshot file, after Codec.Load has read and checked it.
 type Image struct {
 	Level uint16
+	// WriterLevel is the highest level that the writer's code supported, or 0 if that is unknown.
+	WriterLevel uint16
 	// Checkpoint reports that the snapshot lacks the data of a DiskMachine, which must itself hold
 	// the slots up to DataSlot.
 	Checkpoint bool

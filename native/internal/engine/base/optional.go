@@ -62,9 +62,15 @@ type UserMachine interface {
 	// It is 0 if that is unknown. RememberOrigin sets it, and so does writing a view from
 	// FreezeFirst that precedes all commands. Any goroutine may call it.
 	Origin() uint64
+	// InitialUpTo returns the last slot after which the machine is known to have had the state with
+	// which this process began, or 0. Any goroutine may call it.
+	InitialUpTo() paxos.Slot
+	// Probe returns a view that writes nothing. Its WriteTo returns ErrEmptySnapshot if the user's
+	// snapshot has no bytes.
+	Probe(paxos.Slot) io.WriterTo
 }
 
-// ErrEmptySnapshot is the error of a view from FreezeFirst that may be only a stub's.
+// ErrEmptySnapshot is the error of a view from FreezeFirst or Probe that may be only a stub's.
 var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty " +
 	"or unchanged; call Group.Snapshot if that is correct")
 

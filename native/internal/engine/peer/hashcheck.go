@@ -101,7 +101,7 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
 		Hash: k.hashes[k.lastSlot%stateHashHistoryLen],
 		Same: k.matchingPeers, Other: k.differingPeers}
-	if k.Replay.Refuses() { // a faulty deploy to most nodes must not outvote the others
+	if k.Replay.Suspect() { // a faulty deploy to most nodes must not outvote the others
 		h = frame.StateReport{Process: h.Process, Record: h.Record}
 	}
 	era := k.replica.Era()
@@ -120,7 +120,9 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	// forget the results for disconnected peers
 	k.matchingPeers, k.differingPeers = k.matchingPeers&there, k.differingPeers&there
 	k.connected = there
-	if !k.Replay.Refuses() { // a verdict would outlast the rollback
+	if k.Replay.Suspect() {
+		k.checkSuspectReplay()
+	} else {
 		k.checkDivergence()
 	}
 	k.SendResults()
@@ -246,7 +248,7 @@ func (k *HashChecker) Wrong() paxos.NodeSet {
 // outvoted returns the nodes whose state differs from that of a majority that is connected now.
 func (k *HashChecker) outvoted() paxos.NodeSet {
 	most := k.agreeingMajority()
-	if k.differingPeers == 0 || most == 0 || k.Replay.Refuses() {
+	if k.differingPeers == 0 || most == 0 || k.Replay.Suspect() {
 		return 0
 	}
 	return (k.matchingPeers | k.differingPeers).With(k.cfg.Node) &^ most
@@ -265,7 +267,7 @@ func (k *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
 func (k *HashChecker) MayBeWrong() bool {
-	return k.Diverged() || k.Replay.Refuses() ||
+	return k.Diverged() || k.ReplayDisputed() ||
 		k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
 }
 
@@ -320,7 +322,7 @@ func (k *HashChecker) Conditions() health.Set {
 			"start all voters, so that they can be compared").About(self))
 	// Replacing a node would not help in these cases, because its peers withhold their snapshots
 	// for as long as they differ from each other.
-	case k.differingPeers != 0 && wrong == 0 && !k.Replay.Refuses():
+	case k.differingPeers != 0 && wrong == 0 && !k.Replay.Suspect():
 		set.Add(health.StatesDiffer.Saying("the state of node %d differs from that of node %s, "+
 			"and no majority shows which is right", self, base.NodesText(k.differingPeers)))
 	case k.matchingPeers|k.differingPeers == 0 && disputed != 0:

@@ -29,6 +29,9 @@ type savedResults struct {
 // Replay compares the results that a base.UserMachine computes from the log at startup with those
 // that it had computed before the restart. It needs no peer, and has its verdict before the first
 // client is served. The zero value does nothing.
+//
+// A difference is only a suspicion, because unchanged code may encode a result in another way. The
+// node therefore keeps serving, unless a majority contradicts it too.
 type Replay struct {
 	storage *storage.Storage
 	saved   savedResults
@@ -36,7 +39,10 @@ type Replay struct {
 	hashMatches, differs bool // the outcome of the replay so far
 	finished             bool
 	trusted              bool
-	refuses              atomic.Bool // any goroutine may read it
+
+	// The remaining fields are only used while the replay is suspect.
+	undisputed paxos.NodeSet // the peers that had no other state when they were last connected
+	refuses    atomic.Bool   // any goroutine may read it
 }
 
 func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
@@ -62,7 +68,12 @@ func (r *Replay) Trust() { r.trusted = true }
 // Matches reports whether the replay has reproduced saved results.
 func (r *Replay) Matches() bool { return r.hashMatches && !r.differs }
 
-// Refuses reports whether the node must serve no clients. Any goroutine may call it.
+// Suspect reports whether the replay has changed results that the state hash covers. The node then
+// keeps its hash to itself, so that a faulty deploy to most nodes cannot outvote the others.
+func (r *Replay) Suspect() bool { return r.differs && r.saved.Level > 0 }
+
+// Refuses reports whether a connected majority contradicts a suspect replay, so that the node must
+// serve no clients. Any goroutine may call it.
 func (r *Replay) Refuses() bool { return r.refuses.Load() }
 
 func (r *Replay) condition() health.Condition {
@@ -89,10 +100,37 @@ func (k *HashChecker) FinishReplay() {
 	r := &k.Replay
 	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
 	r.finished, r.differs = true, r.differs || r.saved.Changed && !r.hashMatches
-	r.refuses.Store(r.differs && r.saved.Level > 0)
 	if k.replayedSlot = k.lastSlot; r.differs {
 		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
 	}
+}
+
+// checkSuspectReplay takes the place of checkDivergence while the replay is suspect. It stores no
+// verdict, because that would outlast the rollback.
+func (k *HashChecker) checkSuspectReplay() {
+	r := &k.Replay
+	r.undisputed &^= k.connected
+	for id := k.connected.Next(0); id != paxos.NoNode; id = k.connected.Next(id + 1) {
+		// A peer sends no hash if its own replay is suspect, or if it has no state yet.
+		abstains := k.peerReports[id].Process != 0 && k.peerReports[id].Slot == 0
+		if abstains || k.matchingPeers.Has(id) && k.comparedAt[id] >= k.replayedSlot {
+			r.undisputed = r.undisputed.With(id)
+		}
+	}
+	majority := k.agreeingMajority()
+	r.refuses.Store(majority != 0 && !majority.Has(k.cfg.Node))
+}
+
+// ReplayDisputed reports whether the replay is suspect, and a peer may still have the earlier
+// state. That includes a voter that has not been compared yet, because it may be the only one that
+// a faulty deploy has not reached.
+func (k *HashChecker) ReplayDisputed() bool {
+	if !k.Replay.Suspect() || !k.replica.IsOpen() {
+		return false
+	}
+	members := k.replica.Era().Members
+	others := members.Voters().Without(k.cfg.Node) &^ members.Witnesses()
+	return k.differingPeers != 0 || others&^k.Replay.undisputed != 0
 }
 
 // SaveResults saves the digest for the next start, which must be certain to replay the given slot.
@@ -102,17 +140,17 @@ func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 	if s == nil || !r.finished {
 		return
 	}
-	// The earlier results were the wrong ones, and this code corrects them. A node that refuses
+	// The earlier results were the wrong ones, and this code corrects them. A suspect node
 	// sends no hash, so the nodes of a faulty deploy cannot vouch for each other.
-	if r.Refuses() && k.matchingPeers != 0 && k.isMajority(k.agreeingPeers().With(k.cfg.Node)) {
+	if r.Suspect() && k.matchingPeers != 0 && k.isMajority(k.agreeingPeers().With(k.cfg.Node)) {
 		r.differs = false
 		r.refuses.Store(false)
-		k.cfg.Logger.Warn("this node's new results match the majority's, so it serves clients")
+		k.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
 	}
 	newest := s.Files.Inventory().Newest
 	slot = min(slot, k.lastSlot)
 	switch hash := k.hashes[slot%stateHashHistoryLen]; {
-	case r.Refuses():
+	case r.Suspect():
 		// Otherwise the next replay finds the difference again. A needless mark would outlast a
 		// rollback to release 0.5, which ignores this file and writes later snapshots.
 		if s.Log.HasExternalState() || s.Repair.Found.Load() > 0 || newest >= r.saved.Slot {

@@ -30,8 +30,8 @@ func TestGoldenFilesOfSnapshotFormat2StayReadable(t *testing.T) {
 		bookmark: stored("bookmark-1", m.storedBookmark)}
 
 	restored, resumed := attach(t, diskTextMachine{}), attach(t, file)
-	require.NoError(t, restored.restoreSnapshot(2, bytes.NewReader(snapshot)))
-	require.NoError(t, resumed.restoreSnapshot(2, bytes.NewReader(checkpoint)))
+	require.NoError(t, restored.restoreSnapshot(2, 0, bytes.NewReader(snapshot)))
+	require.NoError(t, resumed.restoreSnapshot(2, 0, bytes.NewReader(checkpoint)))
 	for _, next := range []*Machine{restored, resumed} {
 		require.Equal(t, m.metadata, next.metadata)
 		run(next, 3, 2, "\x00hello") // a second copy has no effect

@@ -135,14 +135,17 @@ func (v firstView) WriteTo(w io.Writer) (n int64, err error) {
 	return n, err
 }
 
-// maxComparedBytes is enough for any encoding of a state without data.
-const maxComparedBytes = 4 << 10
+// InitialUpTo implements base.UserMachine.
+func (m *Machine) InitialUpTo() paxos.Slot { return paxos.Slot(m.initialUpTo.Load()) }
 
-// beginsAs reports whether the unused machine already has the state in a snapshot. It consumes
-// none of r.
-func (m *Machine) beginsAs(r *errorTrackingReader) (same bool) {
+// maxComparedBytes is enough for an initial state that consists of defaults.
+const maxComparedBytes = 1 << 20
+
+// beginsAs reports whether the unused machine already has the state in a snapshot. With
+// onlyIfEmpty, that snapshot must also have no bytes. It consumes none of r.
+func (m *Machine) beginsAs(r *errorTrackingReader, onlyIfEmpty bool) (same bool) {
 	limit := maxComparedBytes
-	if m.maxVersion > 0 { // Restore may have to set fields that the format lacks; see Origin
+	if onlyIfEmpty {
 		limit = 0
 	}
 	data, ok := r.peekAll(limit)

@@ -96,7 +96,8 @@ type Machine struct {
 	appliedCommandBytes int64
 	lastSnapshotSize    atomic.Pointer[snapshotSizeSample]
 
-	origin atomic.Uint64 // see Origin
+	origin      atomic.Uint64 // see Origin
+	initialUpTo atomic.Uint64 // see InitialUpTo
 }
 
 // replicatedMetadata is the replicated state that this package keeps in addition to the user's
@@ -163,6 +164,9 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 		}
 	}
 	m.appliedSlot, r.Level = slot, s.featureLevel
+	if s.applied.slot == 0 {
+		m.initialUpTo.Store(uint64(slot))
+	}
 	m.checkDataMatchesLog(slot, s.commandHash)
 	r.Hash, r.Unhashed = m.stateHash()
 	return r

@@ -55,14 +55,14 @@ func (m *Machine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if err != nil {
 		return err
 	}
-	if err = errors.Join(m.restoreSnapshot(slot, r), r.Close()); err != nil {
+	if err = errors.Join(m.restoreSnapshot(slot, image.WriterLevel, r), r.Close()); err != nil {
 		return fmt.Errorf("rsm: restoring the snapshot of slot %d: %w", slot, err)
 	}
 	m.lastSnapshotSize.Store(&snapshotSizeSample{image.State.(int64), m.appliedCommandBytes})
 	return nil
 }
 
-func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
+func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Reader) error {
 	s, err := readReplicatedMetadata(r)
 	if err = cmp.Or(err, m.Commit()); err != nil {
 		return err
@@ -92,9 +92,13 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, r io.Reader) error {
 		return err
 	}
 	checked := &errorTrackingReader{Reader: r}
-	// The user's Restore may never have met the initial state, which is often empty.
-	if !unused || !m.beginsAs(checked) {
+	// The user's Restore may never have met the initial state, which is often empty. Only newer
+	// code needs the call anyway, because it may have to set fields that the format lacks.
+	newerCode := m.maxVersion > s.featureLevel && m.maxVersion != writerVersion
+	if !unused || !m.beginsAs(checked, newerCode) {
 		err = m.userMachine.Restore(checked)
+	} else if s.applied.resultDigest == 0 {
+		m.initialUpTo.Store(uint64(slot))
 	}
 	if m.fatalErr = cmp.Or(checked.err, err); m.fatalErr != nil {
 		return m.fatalErr

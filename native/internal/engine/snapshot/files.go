@@ -296,7 +296,7 @@ func (f *Files) readAndVerify(r io.Reader, number uint64) (*State, error) {
 		if err := f.Owner().check(s); err != nil {
 			return nil, err
 		}
-		s.Image, err = f.cfg.Codec.Load(r)
+		err = s.loadImage(r, f.cfg.Codec.Load)
 	}
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {

@@ -33,6 +33,10 @@ type State struct {
 // Slot returns the last slot that the snapshot covers.
 func (s *State) Slot() paxos.Slot { return s.Record.Chosen }
 
+// SetWriterLevel records base.Image.WriterLevel. It is stored in the record's field Ballot, which
+// releases up to 0.6 leave at zero and never read.
+func (s *State) SetWriterLevel(level uint16) { s.Record.Ballot = paxos.Ballot(level) }
+
 // Encode writes the file's content, unless stopped is closed meanwhile.
 func (s *State) Encode(w io.Writer, stopped <-chan struct{}) error {
 	rec := paxos.AppendRecord(nil, &s.Record)
@@ -91,8 +95,14 @@ func Read(r io.Reader, load func(io.Reader) (base.Image, error)) (*State, error)
 	if err != nil {
 		return nil, err
 	}
+	return s, s.loadImage(r, load)
+}
+
+// loadImage reads the machine's state, which follows the header.
+func (s *State) loadImage(r io.Reader, load func(io.Reader) (base.Image, error)) (err error) {
 	s.Image, err = load(r)
-	return s, err
+	s.Image.WriterLevel = uint16(s.Record.Ballot)
+	return err
 }
 
 // readHeader reads the part of a snapshot that precedes the machine's state.

@@ -31,6 +31,7 @@ func (k *FirstSnapshot) startIfDue(all *Snapshots) {
 	}
 	all.writing = s.applyQueue.FreezeWith(k.Freeze, 0, func(state *snapshot.State) {
 		var err error
+		state.SetWriterLevel(s.cfg.Codec.Format().Level)
 		state.Frozen = originSavingView{state.Frozen, s, state.Slot()}
 		// The size of the state is unknown, so the log's space has to be protected.
 		state.Frozen = &spaceReservingWriter{source: state.Frozen, log: s.Log,

@@ -28,8 +28,12 @@ type Snapshots struct {
 	Written, Failures atomic.Uint64
 	// First writes a snapshot before the log needs one.
 	First FirstSnapshot
-	// KeepLog must be true while a rollback needs the log to compute the right state again.
+	// KeepLog must be true while a rollback needs the log to compute the right state again. A
+	// lack of space overrides it, because a full disk would stop the node.
 	KeepLog bool
+	// Postpone doubles the growth of the log after which a snapshot is due. That leaves time for a
+	// rollback, even if a snapshot was nearly due before the restart.
+	Postpone bool
 
 	storage     *Storage
 	nodeStopped <-chan struct{}
@@ -190,7 +194,7 @@ func (k *Snapshots) NoteConnections(connected paxos.NodeSet) {
 // instead of four, and startup would have twice as much log to read.
 func (k *Snapshots) isDue() bool {
 	s := k.storage
-	if k.writing || k.KeepLog || s.loopTurn.Now < k.pausedUntil {
+	if k.writing || k.KeepLog && !s.Space.Tight() || s.loopTurn.Now < k.pausedUntil {
 		return false
 	}
 	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
@@ -202,6 +206,9 @@ func (k *Snapshots) isDue() bool {
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
 		threshold := max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2)
+		if k.Postpone {
+			return s.Journal.bytesSinceSnapshot/2 >= threshold
+		}
 		return s.Journal.bytesSinceSnapshot >= threshold ||
 			kept.Size >= 2*k.expectedBytes+segment && k.expectedBytes > 0 && !state.Shrinking
 	}
