@@ -263,7 +263,7 @@ soak-tests: build systems wasm-core allocations
 	$(MAKE) page-tests
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
 	$(built) go test ./native/examples/boltkv ./native/examples/locks ./native/internal/engine/backup
-	go test -run Rollback ./native/rsm
+	go test -timeout 30m -parallel 8 -run 'Rollback|EveryStyle' ./native/rsm
 	.ci/setup mkfs
 	go test -run PowerCut ./native/internal/durability
 	go test -v -timeout 60m -run 'AllDamage|FixedSeeds' ./native/internal/sim/storesim

@@ -11,10 +11,10 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-// buildOpener builds testdata/opener with release 0.3.
-func buildOpener(t *testing.T) (program string) {
-	dir, commit := t.TempDir(), testenv.Releases(t, "0.3")[0].Commit
-	archive, program := filepath.Join(dir, "source.tar.gz"), filepath.Join(dir, "opener.exe")
+// buildWithRelease builds a program in testdata with an earlier release.
+func buildWithRelease(t *testing.T, release, name string) (program string) {
+	dir, commit := t.TempDir(), testenv.Releases(t, release)[0].Commit
+	archive, program := filepath.Join(dir, "source.tar.gz"), filepath.Join(dir, name+".exe")
 	out, err := exec.Command("git", "-C", "../..", "archive", "-o", archive, commit).
 		CombinedOutput()
 	if err != nil {
@@ -23,19 +23,21 @@ func buildOpener(t *testing.T) (program string) {
 	testenv.Unpack(t, archive, dir)
 	// The module may have had another path in that release.
 	module := strings.Fields(string(testenv.ReadFile(t, filepath.Join(dir, "go.mod"))))[1]
-	source := string(testenv.ReadFile(t, "testdata/opener/main.go"))
-	source = strings.ReplaceAll(source, "github.com/synodlab/synod", module)
-	testenv.WriteFile(t, filepath.Join(dir, "native/opener/main.go"), []byte(source))
-	out, err = exec.Command("go", "-C", dir, "build", "-o", program, "./native/opener").
-		CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	files, err := filepath.Glob(filepath.Join("testdata", name, "*.go"))
+	require.NoError(t, err)
+	for _, file := range files {
+		source := string(testenv.ReadFile(t, file))
+		source = strings.ReplaceAll(source, "github.com/synodlab/synod", module)
+		testenv.WriteFile(t, filepath.Join(dir, "native", file), []byte(source))
+	}
+	runProgram(t, "go", "-C", dir, "build", "-o", program, "./native/testdata/"+name)
 	return program
 }
 
 func TestReleaseRollbackIsRefusedOnlyAfterANewFeatureWasUsed(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()
-	opener, onDisk := buildOpener(t), newLedger(ledgerFile{})
+	opener, onDisk := buildWithRelease(t, "0.3", "opener"), newLedger(ledgerFile{})
 	versioned := func() Machine { return newVersionedMachine(1) }
 	for _, c := range []struct {
 		name          string

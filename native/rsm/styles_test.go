@@ -1,0 +1,53 @@
+package rsm
+
+import (
+	"fmt"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+func TestEveryStyleOfMachineSurvivesUpgradesRestartsAndGrowth(t *testing.T) {
+	testenv.Soak(t)
+	testenv.DisableCache()
+	t.Parallel()
+	current := filepath.Join(t.TempDir(), "styles.exe")
+	runProgram(t, "go", "build", "-o", current, "./testdata/styles")
+	founders := map[string]string{"today": current, "0.5": buildWithRelease(t, "0.5", "styles"),
+		"0.6": buildWithRelease(t, "0.6", "styles")}
+	for style := range strings.SplitSeq(runProgram(t, current), "\n") {
+		for _, c := range []struct {
+			release string
+			version int // at 2, the code is ahead of the version in effect
+		}{
+			{"today", 0}, {"today", 1}, {"today", 2},
+			{"0.5", 0}, {"0.5", 1}, {"0.6", 0}, {"0.6", 1},
+		} {
+			name := fmt.Sprintf("%s/version %d from %s", style, c.version, c.release)
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				dir, program := t.TempDir(), founders[c.release]
+				addresses := []string{freeAddress(t), freeAddress(t), freeAddress(t)}
+				// The group is founded, upgraded, restarted with a new node, and restarted again.
+				for start, size := range []int{2, 2, 3, 3} {
+					flags := []string{"-style", style, "-version", fmt.Sprint(c.version),
+						"-dir", dir, "-start", fmt.Sprint(start)}
+					runProgram(t, program, append(flags, addresses[:size]...)...)
+					program = current
+				}
+			})
+		}
+	}
+}
+
+func runProgram(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	out, err := exec.Command(program, args...).CombinedOutput()
+	require.NoError(t, err, "%q: %s", args, out)
+	return string(out)
+}
