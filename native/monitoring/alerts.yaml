@@ -19,8 +19,8 @@ groups:
           summary: "{{ $labels.instance }} is not responding"
           description: >-
             The cluster keeps working while a majority is up. Start the node. If its disk is lost,
-            follow the advice of "synod status". Never start it with an empty data directory without
-            --join, because it could create a second cluster.
+            follow the advice of "synod status". A node without a folder needs --join with an empty
+            data directory, or it could create a second cluster.
       - alert: SynodNoLeader
         expr: synod_leader == 0
         for: 30s

@@ -78,7 +78,7 @@ func (c *brokenCluster) followRemedies(problems health.Set) {
 		if p.Name == health.NodeDown || p.Name == health.Salvaging {
 			continue // the rest of these remedies is for data that is lost for good
 		}
-		if n := int(p.Node); strings.Contains(p.Do, "away, start it with --join") {
+		if n := int(p.Node); strings.Contains(p.Do, "start it again (with --join") {
 			c.kill(n)
 			require.NoError(c.t, os.RemoveAll(c.dataDir(n)))
 			c.start(n, "--join")

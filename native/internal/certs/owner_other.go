@@ -2,5 +2,5 @@
 
 package certs
 
-// copyOwner does nothing, because a new folder inherits its permissions on these systems.
-func copyOwner(_, _ string) {}
+// CopyOwner does nothing, because a new folder inherits its permissions on these systems.
+func CopyOwner(_, _ string) {}

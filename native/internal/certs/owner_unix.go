@@ -7,8 +7,8 @@ import (
 	"syscall"
 )
 
-// copyOwner gives a file the owner of another one, if this process is allowed to.
-func copyOwner(from, to string) {
+// CopyOwner gives a file the owner of another one, if this process is allowed to.
+func CopyOwner(from, to string) {
 	info, err := os.Stat(from)
 	if err != nil {
 		return

@@ -208,7 +208,7 @@ func (a *Authority) record(der []byte) error {
 	dir := filepath.Join(a.dir, renewedDirName)
 	if err := os.Mkdir(dir, 0o700); err == nil {
 		// Otherwise one renewal by root would lock the CA's owner out of this folder.
-		copyOwner(a.dir, dir)
+		CopyOwner(a.dir, dir)
 	} else if !errors.Is(err, os.ErrExist) {
 		return err
 	}

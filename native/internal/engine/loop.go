@@ -525,6 +525,7 @@ func (l *eventLoop) reportStatus() {
 	}
 	s := l.statusReporter.Report(all)
 	l.addressBook.Save(s.Members)
+	l.bootstrap.ReportMembership(s.Members)
 	l.traceEvents.Health(l.replica, all, s.Troubles)
 	queued, open, _ := l.proposals.Counts()
 	l.metrics.Copy(queued, open)

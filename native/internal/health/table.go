@@ -56,12 +56,12 @@ const (
 // These are parts of several remedies.
 const (
 	// Without --join, a node that once founded its cluster alone would found another.
-	rejoin = "move its directory away, start it with --join and with all nodes in --peers, and " +
-		"run `synod member replace NODE`"
+	startEmpty = "move its data directory away on its machine, start it again (with --join and " +
+		"all nodes in --peers, unless its folder has a record in state/)"
+	rejoin = startEmpty + ", and run `synod member replace NODE` on the administrator's machine"
 	// The usual list of endpoints would name nodes of both clusters.
 	saveWrites  = "save its writes with `synod backup FILE --allow-stale --endpoint ITS_ADDRESS`"
-	changeSides = saveWrites + ", stop it, move its " +
-		"directory away, and start it with --join and with all nodes in --peers. Then give it a " +
+	changeSides = saveWrites + ", stop it, " + startEmpty + ", and give it a " +
 		"vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
 		"membership cannot change without a leader"

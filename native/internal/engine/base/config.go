@@ -62,6 +62,14 @@ type Config struct {
 	OlderRules bool
 	// PeerListenAddr, if it is not nil, is where this node accepts its peers' connections.
 	PeerListenAddr net.Addr
+	// MissingData is set if the node is known to have belonged to a cluster, so that it must never
+	// bootstrap one. It is the advice to give if the directory holds none. Unlike Join, it allows a
+	// node without peers.
+	MissingData string
+	// OnMembership, if it is not nil, is called by the event loop as soon as the directory durably
+	// belongs to a cluster, and regularly after that. It gets the voters' peer addresses, or nil
+	// unless this disk is known to be a voter.
+	OnMembership func(voters map[paxos.NodeID]string)
 	// Auditor may be nil. AuditLog, if it is not nil, is where a key-value node's Auditor writes.
 	Auditor  Auditor
 	AuditLog io.Writer

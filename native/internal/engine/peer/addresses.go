@@ -151,11 +151,15 @@ func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 	return peers, a.Join
 }
 
-// CheckFounders returns an error if the node would bootstrap a single-node cluster although its
-// address file is unreadable. That file may have listed other initial members.
+// CheckFounders returns an error if the node would bootstrap a single-node cluster although it has
+// belonged to a cluster, or although its address file is unreadable. That file may have listed
+// other initial members.
 func CheckFounders(c *base.Config, log *disk.Log) error {
 	if len(c.Peers) > 1 {
 		return nil
+	}
+	if c.MissingData != "" {
+		return fmt.Errorf("node: %s holds no cluster; %s", c.Dir, c.MissingData)
 	}
 	b, err := log.ReadFile(AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -277,7 +281,7 @@ func (k *AddressBook) Save(members []Member) {
 		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
 	a := addressFileContent{Version: addressFileVersion, Disk: k.dataDir.ID().String(),
-		Join: !founded && k.cfg.Join, Succeeds: k.predecessor}
+		Join: !founded && (k.cfg.Join || k.cfg.MissingData != ""), Succeeds: k.predecessor}
 	for i := range members {
 		m := &members[i]
 		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||

@@ -54,7 +54,8 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 		return nil
 	}
 	// For a node with an empty directory, the initial members are exactly the configured peers.
-	if _, founder := f.cfg.Peers[paxos.NodeID(h.Node)]; !founder || f.cfg.Join {
+	_, founder := f.cfg.Peers[paxos.NodeID(h.Node)]
+	if !founder || f.cfg.Join || f.cfg.MissingData != "" {
 		f.AskGenesis()
 		return nil
 	}
@@ -135,6 +136,7 @@ func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 func (f *Bootstrap) Resume() {
 	f.clusterIDAnnounced, f.incarnation = true, f.replica.Life()
 	f.roster.setGenesis(f.genesis, f.incarnation)
+	f.ReportMembership(nil)
 }
 
 // Announce adds the cluster ID to this node's handshake once the cluster's initial configuration is
@@ -150,5 +152,24 @@ func (f *Bootstrap) Announce() (again bool) {
 	again = f.clusterIDAnnounced || f.connectedBeforeClusterID
 	f.clusterIDAnnounced, f.incarnation = true, life
 	f.roster.setGenesis(f.genesis, life)
+	f.ReportMembership(nil)
 	return again
+}
+
+// ReportMembership calls Config.OnMembership. members is nil if they are not known yet.
+func (f *Bootstrap) ReportMembership(members []Member) {
+	if f.cfg.OnMembership == nil || !f.clusterIDAnnounced {
+		return
+	}
+	var voters map[paxos.NodeID]string
+	// A learner may still be replaying the configurations of long ago.
+	if members != nil && f.replica.Votes() {
+		voters = map[paxos.NodeID]string{}
+		for _, m := range members {
+			if m.Life != 0 && !m.Witness && Dialable(m.PeerAddress) {
+				voters[m.Node] = m.PeerAddress
+			}
+		}
+	}
+	f.cfg.OnMembership(voters)
 }

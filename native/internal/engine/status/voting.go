@@ -18,6 +18,9 @@ func (r *Reporter) votingCondition() health.Condition {
 			r.peers.Duplicate())
 	case r.storage.Repair.Salvaging(), p.IsOpen() && p.Votes(): // a repair has its own condition
 		return health.Condition{}
+	case !p.IsOpen() && r.cfg.MissingData != "":
+		return health.NotJoined.New().Advising("start a node that has the data; %s",
+			r.cfg.MissingData)
 	case !p.IsOpen() && r.cfg.Join:
 		return health.NotJoined.New()
 	case !p.IsOpen():

@@ -42,10 +42,11 @@ func MemberCommand() *cobra.Command {
 		Short: "List and change the members of a running cluster",
 		Long: `List and change the members of a running cluster.
 
-To add a node, start it with 'synod serve --join'. It copies the data from the other nodes, and
-'add' makes it a voter once it has caught up. If a node has lost its disk, start it with --join and
-all nodes in --peers. It also copies the data, and 'replace' transfers the vote of the lost disk to
-the new one. 'remove' takes a node out of the cluster. You can then shut the node down; it serves
+To add a node, prepare it with 'synod init --add', or start it with 'synod serve --join'. It copies
+the data from the other nodes, and 'add' makes it a voter once it has caught up. If a node has lost
+its disk, start it with its folder, or else with --join and all nodes in --peers. It also copies the
+data, and 'replace' transfers the vote of the lost disk to the new one.
+'remove' takes a node out of the cluster. You can then shut the node down; it serves
 no clients until it is added again.
 
 A cluster of two nodes can use a witness as its third voter: see 'add --witness'. The witness is

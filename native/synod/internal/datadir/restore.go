@@ -49,8 +49,8 @@ starts again with its full TTL. The command prints any 'synod serve' flags that 
 Restore on one machine only. This differs from 'etcdutl snapshot restore', which you run on each
 machine with --initial-cluster. Every restore creates a separate cluster with a single voter, and
 nodes of different clusters reject each other even if the cluster names match. Start the other
-nodes with empty data directories, with --join and all nodes in --peers. They copy the data from the
-first node, and 'synod member add' makes them voters.
+nodes with empty data directories: with their folders, or else with --join and all nodes in --peers.
+They copy the data from the first node, and 'synod member add' makes them voters.
 
 With --survivor, the data comes from the directory of a stopped node. Use this when a cluster has
 lost a majority of its disks and cannot continue. Acknowledged writes that were only on the lost
@@ -344,9 +344,10 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 		also = "anything that --config lacks"
 	}
 	fmt.Fprintf(out, "\nStart the first node, adding your usual flags for %s:\n\n    %s\n\n"+
-		"Then start the other nodes with empty data directories (do not restore them),\n"+
-		"with --join and all nodes in --peers. Otherwise they may create an empty cluster.\n"+
-		"Make each a voter:\n\n", also, serve)
+		"Then start the other nodes with empty data directories (do not restore them).\n"+
+		"Unless a node's folder has a record in state/, start it\n"+
+		"with --join and all nodes in --peers. Otherwise it may create an empty cluster.\n"+
+		"On the administrator's machine, make each a voter:\n\n", also, serve)
 	others := 0
 	for _, id := range slices.Sorted(maps.Keys(f.peerAddresses)) {
 		if int(id) != f.nodeID {

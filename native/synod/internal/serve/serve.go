@@ -52,7 +52,8 @@ type serveFlags struct {
 
 	exitOnStdinEOF, inheritSockets bool
 
-	folder            string   // the folder that --config names, if any
+	folder            string // the folder that --config names, if any
+	record            *recordKeeper
 	defaultPeerListen bool     // nothing sets --peer-listen
 	warnings          []string // about settings, until there is a logger
 }
@@ -75,9 +76,9 @@ add, replace and remove nodes.
 
 A node that starts with --join, or that has lost its data directory, copies the data from the
 other nodes. Because it may have forgotten a promise, it does not vote until 'synod member add' or
-'synod member replace' admits its new disk, or --auto-replace does. If a cluster was bootstrapped
-by a single node and that node loses its directory, restart it with --join. Otherwise it bootstraps
-a new cluster.
+'synod member replace' admits its new disk, or --auto-replace does. A folder founds a cluster only
+once, and records that in its subdirectory state. Restart any other node that has lost its data with
+--join, or it may bootstrap a new cluster.
 
 To accept connections from other machines, enable TLS: --cert-file and --key-file are this node's
 certificate and key, and --trusted-ca-file is the CA that verifies clients and other nodes. See
@@ -252,6 +253,7 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 		return cli.BadInput(err)
 	}
 	defer plan.logs.flush()
+	defer plan.record.flush()
 	if err := plan.logs.openAuditLog(plan.log, plan.node.Dir); err != nil {
 		return cli.Failed(err)
 	}
@@ -304,6 +306,10 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 	if p.node, err = f.nodeConfig(); err != nil {
+		return nil, err
+	}
+	p.record = f.record
+	if err := p.record.prepareStart(&p.node, p.log); err != nil {
 		return nil, err
 	}
 	if f.defaultPeerListen {

@@ -52,6 +52,7 @@ type serverConfig struct {
 	tls                   serverTLS
 	log                   *slog.Logger
 	logs                  *serverLogs
+	record                *recordKeeper
 	diskID                disk.ID // zero until the node has started once
 	restarts              int     // after write errors
 }
@@ -115,6 +116,7 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
 	base.SetOverride(&p.node, func(c *base.Config) {
 		c.PeerListenAddr, c.AuditLog = peerAddress, p.logs.auditWriter()
+		p.record.configure(c)
 	})
 	if len(p.advertiseClientURLs) == 0 {
 		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)

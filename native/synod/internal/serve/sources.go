@@ -19,6 +19,7 @@ import (
 func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 	if config, _ := flags.GetString("config"); cli.IsFolder(config) {
 		f.folder = config
+		f.record = f.readRecord()
 	}
 	if cli.IsAdminFolder(f.folder) {
 		return fmt.Errorf("%s has the CA's key, so it is the administrator's folder; name a "+
@@ -38,6 +39,9 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 	if err := f.checkServiceDirectory(flags.Lookup("data-dir")); err != nil {
 		return err
 	}
+	if f.record != nil && f.record.exists {
+		return nil // the node cannot create a cluster, wherever its data was
+	}
 	return f.checkDataOfFolder(packageFolder, packageData)
 }
 
@@ -50,6 +54,7 @@ const (
 // checkDataOfFolder refuses an empty data directory if the node's folder has already run with
 // another one. A start by hand, the service and a container each have their own, so after a switch
 // between them the node could create an empty cluster that has the old addresses and certificates.
+// This protects folders that have no record, because they are read-only or come from release 0.6.
 func (f *serveFlags) checkDataOfFolder(serviceFolder, serviceData string) error {
 	// A node that joins never creates a cluster.
 	if f.folder == "" || f.join || !isMissing(f.dataDir, "DISK") {
@@ -91,6 +96,10 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 		case f.folder != "" && other == filepath.Join(f.folder, cli.FolderData) &&
 			isMissing(other, "DISK"):
 			// Every folder of `synod init` has this setting.
+		case isMissing(f.dataDir, "DISK") && !isMissing(other, "DISK"):
+			return fmt.Errorf("%s, which holds no data; stop the node, and move the data there as "+
+				"root on this machine: `mv %s/* %s/ && chown -R synod: %[3]s`", problem,
+				cli.ShellQuote(other), cli.ShellQuote(f.dataDir))
 		case isMissing(f.dataDir, "DISK"):
 			// The operator may have moved the data, and the node would start without it.
 			return fmt.Errorf("%s, which holds no data; mount the disk there or move the data "+

@@ -15,6 +15,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/folder"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -51,12 +52,12 @@ func (p *plan) write() (err error) {
 			err = errors.Join(err, os.RemoveAll(created[i]))
 		}
 	}()
-	for _, folder := range folders {
+	for _, dir := range folders {
 		// Mkdir fails if the folder exists, so only this run's own folders are ever removed.
-		if err := os.Mkdir(folder, 0o700); err != nil {
+		if err := os.Mkdir(dir, 0o700); err != nil {
 			return err
 		}
-		created = append(created, folder)
+		created = append(created, dir)
 	}
 	ca, err := p.authority()
 	if err != nil {
@@ -98,9 +99,12 @@ func (p *plan) writeNode(ca *certs.Authority, m member) error {
 		if err != nil {
 			return err
 		}
-		if err := writeFile(filepath.Join(p.Folder(m), name), data, mode); err != nil {
+		if err := folder.WriteFile(filepath.Join(p.Folder(m), name), data, mode); err != nil {
 			return err
 		}
+	}
+	if err := os.Mkdir(filepath.Join(p.Folder(m), folder.StateDir), 0o755); err != nil {
+		return err
 	}
 	return writeSettings(p.Folder(m), "node.yaml", struct {
 		*plan
@@ -108,12 +112,12 @@ func (p *plan) writeNode(ca *certs.Authority, m member) error {
 	}{p, m})
 }
 
-func writeSettings(folder, templateName string, values any) error {
+func writeSettings(dir, templateName string, values any) error {
 	var text bytes.Buffer
 	if err := templates().ExecuteTemplate(&text, templateName, values); err != nil {
 		return err
 	}
-	return writeFile(filepath.Join(folder, cli.FolderSettings), text.Bytes(), 0o600)
+	return folder.WriteFile(filepath.Join(dir, cli.FolderSettings), text.Bytes(), 0o600)
 }
 
 // extendAdminSettings adds the new nodes to the administrator's lists, and keeps the other settings
@@ -141,7 +145,7 @@ func (p *plan) extendAdminSettings() error {
 	if text, err = yaml.Marshal(&document); err != nil {
 		return err
 	}
-	return writeFile(file, text, 0o600)
+	return folder.WriteFile(file, text, 0o600)
 }
 
 // appendItem extends a list, which is a YAML sequence or has commas between its items.
@@ -152,17 +156,4 @@ func appendItem(list *yaml.Node, item string) {
 	} else {
 		list.SetString(strings.TrimPrefix(list.Value+","+item, ","))
 	}
-}
-
-// writeFile creates or replaces a file in one step.
-func writeFile(path string, data []byte, mode os.FileMode) error {
-	f, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, mode)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(data)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }

@@ -51,8 +51,8 @@ func TestNodeFolderHasOnlyItsOwnKey(t *testing.T) {
 	enterNewCluster(t)
 	names, err := fs.Glob(os.DirFS("node-2"), "*")
 	require.NoError(t, err)
-	require.Equal(t, []string{"ca.crt", "node-2.crt", "node-2.key", "revoked.crl", "synod.yaml"},
-		names)
+	require.Equal(t, []string{"ca.crt", "node-2.crt", "node-2.key", "revoked.crl", "state",
+		"synod.yaml"}, names)
 	for _, private := range []string{"admin", "node-2", "node-2/node-2.key"} {
 		info, err := os.Stat(private)
 		require.NoError(t, err)

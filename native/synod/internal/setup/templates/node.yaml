@@ -16,8 +16,6 @@ join: true
 {{- else -}}
 # These nodes create the cluster. Leave the list as it is when you add others.
 {{- end}}
-# Before you start this node with an empty directory again, as after a restore on another node,
-# list all current nodes here{{if not .Add}} and set `join` to true, or it may create an empty cluster{{end}}.
 peers:
 {{- range .All}}
   - "{{.Number}}={{.Peer}}"

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+)
+
+const serveFolder = "synod serve --segment-mib 8 --config node-1"
+
+// awaitInShell repeats a command in the operator's shell until it succeeds.
+func (r *manualRunner) awaitInShell(line string) string {
+	r.t.Helper()
+	return r.inShell("until " + line + "; do sleep 0.2; done")
+}
+
+func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, operatorHost)
+	start := func(volume string, numbers ...int) {
+		for _, n := range numbers {
+			if old := r.nodes[n]; old != nil {
+				old.stop()
+			}
+		}
+		for _, n := range numbers {
+			r.nodes[n] = r.start(operatorHost,
+				forNode(serveFolder+" --data-dir /"+volume+"/node-1", n))
+		}
+	}
+	r.inShell("synod init localhost")
+	single := r.start(operatorHost, serveFolder+" --data-dir /first/node-1")
+	r.awaitInShell("synod put greeting hello")
+	single.stop()
+	require.Regexp(t, "/first/node-1.*state/node-1.json", r.inShell("! "+serveFolder+" 2>&1"))
+	r.inShell("test ! -e node-1/data")
+	// A directory that has files but no cluster makes no difference.
+	r.start(operatorHost, "synod serve --segment-mib 8 --data-dir node-1/data "+
+		"--peers 1=localhost:2380,2=localhost:2480").stop()
+	require.Contains(t, r.inShell("! "+serveFolder+" 2>&1"), "/first/node-1")
+
+	// The founder's settings never learn of the nodes that it must get its data back from.
+	r.inShell("synod init --add localhost:2479 localhost:2579")
+	start("first", 1, 2, 3)
+	r.inShell("synod member add 2 --wait 1m; synod member add 3 --wait 1m")
+	r.awaitInShell("grep 3= node-1/state/node-1.json")
+	start("second", 1)
+	r.awaitInShell("synod member replace 1 --wait 1m")
+	r.awaitInShell("grep /second node-1/state/node-1.json")
+	require.Equal(t, "hello\n", r.inShell(getGreeting+" --endpoint localhost:2379"))
+
+	start("unmounted", 1, 2, 3)
+	require.Regexp(t, "(?s)not_joined.*/second/node-1", r.inShell("! synod status"))
+	r.inShell("rm node-?/state/*")
+	start("unmounted", 1)
+	require.Empty(t, r.awaitInShell(getGreeting+" --endpoint localhost:2379"))
+}
+
+func TestReadOnlyFolderRunsWithOneWarning(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, operatorHost)
+	r.inShell("synod init localhost; rmdir node-1/state; mount --bind -o ro node-1 node-1")
+	node := r.start(operatorHost, serveFolder+" --data-dir data")
+	r.awaitInShell("synod put greeting hello")
+	node.stop()
+	require.Equal(t, 1, strings.Count(node.log.String(), "cannot record"))
+}
