@@ -72,6 +72,11 @@ func runOnThreeHosts(s *podmanShell) {
 		return strings.ReplaceAll(script, "synod-1 synod-2 synod-3", "10.0.0.1 10.0.0.2 10.0.0.3")
 	})
 	require.Contains(s.t, c.awaitHealthy(), "https://10.0.0.3:2379")
+
+	// Without their volumes, the nodes wait instead of creating an empty cluster.
+	c.step("podman rm --all --force; podman volume rm --all; " +
+		"for n in 1 2 3; do start_node $n; done")
+	s.await("! "+strings.TrimSpace(c.statusScript), "last seen in /data")
 }
 
 func runAndRepair(s *podmanShell) {
@@ -125,7 +130,7 @@ func startContainers(s *podmanShell, adapt func(script string) string) *containe
 	config := &tls.Config{Certificates: []tls.Certificate{pair}, RootCAs: x509.NewCertPool()}
 	config.RootCAs.AppendCertsFromPEM(testenv.ReadFile(s.t, s.dir+"/admin/ca.crt"))
 	return &containerCluster{podmanShell: s, statusScript: adapt(steps[2]), tls: config,
-		functions: regexp.MustCompile(`(?ms)^\w+\(\) \{.*?^\}\n`).FindString(steps[1])}
+		functions: regexp.MustCompile(`(?ms)^\w+\(\) \{.*?^\}\n`).FindString(adapt(steps[1]))}
 }
 
 // step runs a script that may call the manual's functions.

@@ -154,7 +154,7 @@ groups:
           summary: "{{ $labels.instance }}: a certificate in the chain for {{ $labels.port }} expires within 14 days"
           description: >-
             Run "synod status" to see whether it is the node's or a CA's. For the node's, run "synod cert
-            renew FILE", and copy the result to the node. No restart is needed.
+            renew" on the administrator's machine, and copy the files that it names. No restart is needed.
       - alert: SynodStoreNearlyFull
         expr: synod_quota_used_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
         for: 5m

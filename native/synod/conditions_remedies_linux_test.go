@@ -17,18 +17,20 @@ import (
 
 // remediesTestedElsewhere names a file and a function for each remedy that brokenStates lacks.
 var remediesTestedElsewhere = map[health.Name]string{
-	health.WitnessUnusable:    "alerts_cluster_linux_test.go stopTheWitness",
-	health.SingleCopy:         "alerts_cluster_linux_test.go outrunTheWitness",
-	health.Overloaded:         "alerts_cluster_linux_test.go overloadANode",
-	health.PeerDiverged:       "alerts_storage_linux_test.go corruptMemory",
-	health.Rival:              "rival_test.go TestSeveralFoundersOnlyReportARival",
-	health.StoppedByRival:     "rival_test.go TestRestoreOnEveryNodeStopsAllUntilOneIsKept",
-	health.ReplayRefused:      "../rsm/replay_test.go TestFaultyDeployToAMajority",
-	health.ReplayDiffers:      "../rsm/replay_test.go TestChangedReplayIsReportedUntilTheRollback",
-	health.MachineStuck:       "../rsm/blocking_test.go TestApplyStuckOnAllNodes",
-	health.SnapshotFailed:     "../rsm/view_test.go TestFailedSnapshotIsReportedUntilOneSucceeds",
-	health.ResultsDiffer:      "../rsm/divergence_test.go TestRollbackOfAFaultyDeploy",
-	health.CertificateRefused: "mistakes_test.go TestRefusedTLSFileIsReportedUntilItIsPutBack",
+	health.WitnessUnusable:     "alerts_cluster_linux_test.go stopTheWitness",
+	health.SingleCopy:          "alerts_cluster_linux_test.go outrunTheWitness",
+	health.Overloaded:          "alerts_cluster_linux_test.go overloadANode",
+	health.PeerDiverged:        "alerts_storage_linux_test.go corruptMemory",
+	health.Rival:               "rival_test.go TestSeveralFoundersOnlyReportARival",
+	health.StoppedByRival:      "rival_test.go TestRestoreOnEveryNodeStopsAllUntilOneIsKept",
+	health.ReplayRefused:       "../rsm/replay_test.go TestFaultyDeployToAMajority",
+	health.ReplayDiffers:       "../rsm/replay_test.go TestChangedReplayIsReportedUntilTheRollback",
+	health.MachineStuck:        "../rsm/blocking_test.go TestApplyStuckOnAllNodes",
+	health.SnapshotFailed:      "../rsm/view_test.go TestFailedSnapshotIsReportedUntilOneSucceeds",
+	health.ResultsDiffer:       "../rsm/divergence_test.go TestRollbackOfAFaultyDeploy",
+	health.CertificateRefused:  "mistakes_test.go TestRefusedTLSFileIsReportedUntilItIsPutBack",
+	health.CertificateMismatch: "lifetime_test.go TestClusterLivesThroughTheManual",
+	health.RevocationsOutdated: "lifetime_test.go TestClusterLivesThroughTheManual",
 	health.InitialStatesDiffer: "../examples/boltkv/import_test.go " +
 		"TestExistingDatabaseIsImportedIntoThreeNodes",
 }

@@ -130,6 +130,43 @@ func TestDocumentedUpgradeAndRecoveryStepsWorkWithTheDebianPackage(t *testing.T)
 	expect("new")
 }
 
+func TestServiceWritesOnlyTheRecordInItsFolder(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	r := newManualRunner(t, 1, operatorHost)
+	old, current := buildPackages(t, "0.6")
+	r.bootDebian(1)
+	r.runInNamespaces(1, fmt.Sprintf("cp %s %s %s/home/operator", old, current, r.root(1)))
+	run := func(line string) string {
+		return r.run(1, "export SYNOD_CONFIG=admin; systemctl reset-failed; "+line)
+	}
+	const check = "; systemctl restart synod; until " + getGreeting + " | grep hello; do :; done"
+	run("dpkg -i 99.0.0.deb; test ! -e /etc/synod; dpkg --purge synod; dpkg -i 0.6.0.deb")
+	run(`synod init --cluster demo localhost; synod serve --config node-1 &
+		until synod put greeting hello; do :; done; kill $!; wait`)
+	for _, prefix := range []string{"mv -T node-1", "echo SYNOD_CONFIG", "mkdir -p /var/lib"} {
+		run(r.find("install", prefix))
+	}
+	run("rmdir /etc/synod/state" + check)
+
+	// The new program also runs in the old unit.
+	run("cp /usr/lib/systemd/system/synod.service /etc/systemd/system; dpkg -i 99.0.0.deb" + check)
+	run("until [ $(journalctl -u synod | grep -c 'cannot record') = 1 ]; do sleep 0.1; done")
+	run("rm /etc/systemd/system/synod.service; systemctl daemon-reload" + check)
+	run(`grep /var/lib/synod /etc/synod/state/node-1.json
+		! nsenter -m -t $(systemctl show -P MainPID synod) touch /etc/synod/synod.yaml`)
+
+	run("systemctl stop synod; mv /var/lib/synod /unmounted; ! systemctl start synod")
+	run("systemctl stop synod; mv -T /unmounted /var/lib/synod" + check)
+
+	run(strings.Join(shellLines(r.section("deploy", "Before production")), "\n"))
+	for _, prefix := range []string{"echo SYNOD_CONFIG", "synod ctl user add",
+		"synod ctl user grant-role", "systemctl start synod-backup"} {
+		run(r.find("backup", prefix))
+	}
+	run("test -s /var/lib/synod-backup/*.db; dpkg --force-confold -i 0.6.0.deb" + check)
+}
+
 func TestOnlyANewInstallationCompactsAndReplacesDisks(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -69,4 +70,47 @@ func TestReadOnlyFolderRunsWithOneWarning(t *testing.T) {
 	r.awaitInShell("synod put greeting hello")
 	node.stop()
 	require.Equal(t, 1, strings.Count(node.log.String(), "cannot record"))
+}
+
+func TestLockoutIsRefusedAndCanBeUndone(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, operatorHost)
+	const serve = "synod serve --segment-mib 8 --data-dir data"
+	node := r.start(operatorHost, serve)
+	r.retryCommand("synod put greeting hello")
+	r.run(operatorHost, "synod ctl user add root --no-password; ! synod ctl auth enable")
+	r.run(operatorHost, getGreeting+`; synod ctl user delete root; synod ctl user add root:forgotten
+		synod ctl auth enable; ! `+getGreeting)
+	node.stop()
+	for _, line := range shellLines(r.section("users", "If nobody can log in")) {
+		if line, is := strings.CutSuffix(line, "&"); is {
+			node = r.start(operatorHost, line)
+		} else {
+			r.retryCommand(line)
+		}
+	}
+	node.stop()
+	r.start(operatorHost, serve)
+	require.Equal(t, "hello\n", r.retryCommand(getGreeting))
+}
+
+func TestFoldersOfRelease06GetARecordAndCanReturn(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	old, r := buildReleased(t, "0.6"), newManualRunner(t, operatorHost)
+	r.inShell(old + " init localhost; cp node-1/synod.yaml original")
+	for i, program := range []string{old, "synod", old} {
+		node := r.start(operatorHost, strings.Replace(serveFolder, "synod", program, 1))
+		r.awaitInShell(fmt.Sprintf("%s put k%d v", program, i))
+		r.inShell("synod cert renew; synod cert revoke")
+		require.Equal(t, strings.Repeat("v\n", i+1),
+			r.inShell(program+" get k --prefix --print-value-only"))
+		r.awaitInShell("synod status && " + old + " status")
+		node.stop()
+	}
+	r.inShell("cmp original node-1/synod.yaml; test -s node-1/state/node-1.json")
+	r.inShell("synod init --add localhost:4000; synod init --rebuild 2; " +
+		"synod init --move 2 localhost:5000")
+	r.start(operatorHost, old+" serve --segment-mib 8 --config node-2")
 }

@@ -53,7 +53,7 @@ cluster. To get started:
 	configurable := cli.Configurable
 	addGroup(root, "Run nodes", configurable(cli.RunsNodes(play.Command())), setup.Command(),
 		configurable(cli.RunsNodes(serve.Command())),
-		configurable(cli.RunsNodes(witness.Command())), datadir.CertCommand())
+		configurable(cli.RunsNodes(witness.Command())), setup.CertCommand())
 	addGroup(root, "Read and write data", append(admin.KeyCommands(), admin.CtlCommand())...)
 	addGroup(root, "Inspect and change a cluster", configurable(admin.StatusCommand()),
 		configurable(admin.MemberCommand()), configurable(admin.LevelCommand()),

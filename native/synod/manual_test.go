@@ -119,8 +119,8 @@ func TestProceduresInTheManualWorkAsWritten(t *testing.T) {
 	require.Contains(t, r.runCommand("upgrade", "synod status --can-stop"), "you can stop")
 
 	// Renew a certificate.
-	for _, prefix := range []string{"synod cert show", "synod cert renew", "scp"} {
-		r.runCommand("tls", prefix)
+	for _, line := range shellLines(r.section("tls", "Renewing a certificate")) {
+		r.inShell(line)
 	}
 
 	// Free space in the store.
@@ -221,7 +221,7 @@ func (r *manualRunner) installTools() {
 			[ "$1" != -r ] || shift
 			for file in "${@:1:$#-1}"; do
 				tar -C "$(dirname "$file")" -cf - "${file##*/}" |
-					ssh "${to%%:*}" tar -C "${dir:-/home/operator}" -xf - || exit
+					ssh "${to%%:*}" tar -C /home/operator -C "${dir:-.}" -xf - || exit
 			done`,
 	} {
 		c := r.command(r.t.Context(), operatorHost, fmt.Sprintf(

@@ -28,3 +28,15 @@ func TestCAIsReplacedWithoutDowntimeAsTheManualSays(t *testing.T) {
 		d.stop()
 	}
 }
+
+func TestLostAdministratorsFolderIsReplacedWithoutARestart(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	r := newManualRunner(t, 1, 2, 3, operatorHost)
+	r.deploy()
+	r.follow("deploy", "Before production")
+	r.inShell("rm -r admin node-?; mkdir admin; ssh 10.0.0.1 cat /etc/synod/ca.crt >admin/ca.crt")
+	r.follow("tls", "Replacing the CA")
+	r.awaitInShell("synod status")
+	require.Equal(t, "app\nroot\n", r.inShell("synod ctl user list"))
+}

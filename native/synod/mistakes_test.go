@@ -78,6 +78,9 @@ func TestRefusedTLSFileIsReportedUntilItIsPutBack(t *testing.T) {
 		return code == 1 && strings.Contains(out, "certificate_refused") &&
 			strings.Contains(out, "node-1.crt")
 	})
+	require.Contains(t, requireExit(t, 1, "status", "--can-stop", "1", "--wait", "5s", "--endpoint",
+		c.addrs[0].client, "--cacert", c.file("ca.crt"), "--cert", c.file("client.crt"), "--key",
+		c.file("client.key")), "certificate_refused")
 	for _, probe := range []string{"/healthz", "/readyz", "/livez"} {
 		c.eventually(probe, func() bool { return strings.HasPrefix(c.httpGet(1, probe), "ok") })
 	}

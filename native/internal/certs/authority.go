@@ -139,13 +139,31 @@ func (a *Authority) Issue(file string, s Subject, lifetime time.Duration) error 
 		template.ExtKeyUsage = append(template.ExtKeyUsage, x509.ExtKeyUsageServerAuth)
 	}
 	for _, host := range s.Hosts {
-		if ip := net.ParseIP(host); ip != nil {
-			template.IPAddresses = append(template.IPAddresses, ip)
-		} else {
-			template.DNSNames = append(template.DNSNames, host)
-		}
+		addHost(template, host)
 	}
 	return a.createCertAndKey(file, template, lifetime)
+}
+
+func addHost(template *x509.Certificate, host string) {
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = append(template.IPAddresses, ip)
+	} else {
+		template.DNSNames = append(template.DNSNames, host)
+	}
+}
+
+func removeHost(template *x509.Certificate, host string) {
+	template.IPAddresses = slices.DeleteFunc(template.IPAddresses, net.ParseIP(host).Equal)
+	template.DNSNames = slices.DeleteFunc(template.DNSNames,
+		func(name string) bool { return strings.EqualFold(name, host) })
+}
+
+// Expires returns the end of the CA's own certificate.
+func (a *Authority) Expires() time.Time { return a.cert.NotAfter }
+
+// HasIssued reports whether a node's or client's certificate comes from this CA.
+func (a *Authority) HasIssued(cert *x509.Certificate) bool {
+	return !cert.IsCA && cert.CheckSignatureFrom(a.cert) == nil
 }
 
 // createCertAndKey generates a key, signs a certificate for it, and writes both to files.
@@ -213,6 +231,22 @@ func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 // Renew replaces a certificate issued by this CA with one that has the same public key and names
 // but a new validity period. Its private key is not needed. It refuses a key that is revoked.
 func (a *Authority) Renew(path string, lifetime time.Duration) error {
+	return a.reissue(path, lifetime, func(*x509.Certificate) {})
+}
+
+// Move is like Renew, and also replaces one host with another.
+func (a *Authority) Move(path, from, to string, lifetime time.Duration) error {
+	return a.reissue(path, lifetime, func(template *x509.Certificate) {
+		if !isLoopback(from) { // every machine has those addresses
+			removeHost(template, from)
+		}
+		removeHost(template, to)
+		addHost(template, to)
+	})
+}
+
+func (a *Authority) reissue(path string, lifetime time.Duration,
+	change func(template *x509.Certificate)) error {
 	unlock, err := a.lock()
 	// The CA may be on a read-only medium. Nodes refuse a revoked key even without a record.
 	readOnly := errors.Is(err, os.ErrPermission) || errors.Is(err, syscall.EROFS)
@@ -239,6 +273,7 @@ func (a *Authority) Renew(path string, lifetime time.Duration) error {
 		Subject: old[0].Subject, URIs: old[0].URIs, DNSNames: old[0].DNSNames,
 		IPAddresses: old[0].IPAddresses, KeyUsage: old[0].KeyUsage, ExtKeyUsage: old[0].ExtKeyUsage,
 	}
+	change(template)
 	cert, err := a.sign(template, old[0].PublicKey, nil, lifetime)
 	if err != nil {
 		return err

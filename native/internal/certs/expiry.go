@@ -67,8 +67,13 @@ func (e Expiry) Remedy() string {
 		return "put a renewed certificate of that CA into the file, or move to a new CA; " +
 			"renewing the node's own certificate does not help"
 	}
-	return fmt.Sprintf("run `synod cert renew %s` with the --dir of the CA, or have your own CA "+
-		"renew it; the node reads the new file without a restart", e.File)
+	return "on the administrator's machine, run `synod cert renew` and copy the new file to this " +
+		"node, or have your own CA renew it; the node needs no restart"
+}
+
+// ExpiryOf returns the expiry of the certificate in a file.
+func ExpiryOf(cert *x509.Certificate, file string) Expiry {
+	return Expiry{Begin: cert.NotBefore, End: cert.NotAfter, File: file}
 }
 
 // Expiry returns the earliest expiry in the chains in use. It never blocks.

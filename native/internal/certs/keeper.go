@@ -15,6 +15,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 )
@@ -112,6 +113,13 @@ func (k *Keeper) current() *credentials {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.credentials
+}
+
+// UnnamedHosts returns those of Use.Hosts for which the certificate is not valid.
+func (k *Keeper) UnnamedHosts() []string {
+	leaf := k.current().cert.Leaf
+	return slices.DeleteFunc(slices.Clone(k.use.Hosts),
+		func(host string) bool { return leaf.VerifyHostname(host) == nil })
 }
 
 // Server returns a TLS configuration for listeners. ask is the policy for client certificates, and

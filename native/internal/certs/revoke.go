@@ -47,7 +47,7 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if chain[0].IsCA || chain[0].CheckSignatureFrom(a.cert) != nil {
+		if !a.HasIssued(chain[0]) {
 			return "", fmt.Errorf("%s was not issued by the CA in %s", path, a.dir)
 		}
 		serials, _, err := a.serialsForKey(chain[0])
@@ -216,7 +216,8 @@ func (a *Authority) record(der []byte) error {
 	return replacePEMFile(filepath.Join(dir, name+certFileSuffix), certPEMType, der)
 }
 
-var errKeyRevoked = errors.New("its key has been revoked; delete the certificate and the key, " +
+// ErrKeyRevoked reports that a certificate cannot be renewed.
+var ErrKeyRevoked = errors.New("its key has been revoked; delete the certificate and the key, " +
 	"and issue new ones")
 
 // checkNotRevoked returns an error if any known certificate for the key of cert is revoked.
@@ -227,7 +228,7 @@ func (a *Authority) checkNotRevoked(cert *x509.Certificate) error {
 	}
 	serials, _, err := a.serialsForKey(cert)
 	if slices.ContainsFunc(serials, func(n *big.Int) bool { return isListed(list, n) }) {
-		return errKeyRevoked
+		return ErrKeyRevoked
 	}
 	return err
 }

@@ -53,7 +53,7 @@ func TestRevokingAnyCertificateOfAKeyRevokesAll(t *testing.T) {
 		for _, name := range append(copies, "a.crt") {
 			require.True(t, p.lists(name), name)
 			require.True(t, p.KnowsHistory(p.path(name)))
-			require.ErrorIs(t, p.Renew(p.path(name), time.Hour), errKeyRevoked)
+			require.ErrorIs(t, p.Renew(p.path(name), time.Hour), ErrKeyRevoked)
 		}
 		require.False(t, p.lists("namesake.crt"))
 	}
@@ -76,7 +76,7 @@ func TestRevocationCoversCertificatesWithoutARecord(t *testing.T) {
 	require.True(t, p.lists("known.crt"))
 	list := p.newNodeKeeper("node", nil).reload().revocationList
 	require.ErrorIs(t, list.check(p.readCert("lost.crt")), errRevoked)
-	require.ErrorIs(t, p.Renew(p.path("lost.crt"), time.Hour), errKeyRevoked)
+	require.ErrorIs(t, p.Renew(p.path("lost.crt"), time.Hour), ErrKeyRevoked)
 }
 
 func TestListedSerialNumberRevokesOnlyThatCertificate(t *testing.T) {

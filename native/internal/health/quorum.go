@@ -28,6 +28,10 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 	case own.Has(FileDamaged) && !own.Has(DiskUnwritable): // a failed write needs the restart
 		return fmt.Errorf("node %d has the condition %s, and a stop would lose the intact copy in "+
 			"its memory", id, FileDamaged)
+	case own.Has(CertificateRefused) && !own.Has(DiskUnwritable):
+		return fmt.Errorf("node %d has the condition %s, so it may not start again; correct the "+
+			"file first, or, if the change was intended, check that `synod status` reports "+
+			"nothing else", id, CertificateRefused)
 	case c.hasQuorum(c.dependable() & others):
 		return nil
 	case others.Len() < c.Quorum:

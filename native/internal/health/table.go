@@ -65,8 +65,9 @@ const (
 		"vote with `synod member add`, or with `synod member replace` if it is listed as a voter"
 	quorumFirst = "keep its directory, and first solve the other problems, because the " +
 		"membership cannot change without a leader"
-	renew     = "renew it, for example with `synod cert renew FILE`; the node needs no restart"
-	rescue    = "`synod restore --survivor DIR --data-dir NEW_DIR`"
+	renew = "on the administrator's machine, run `synod cert renew`, and copy the files that " +
+		"it names"
+	rescue    = "`synod restore --survivor DIR --data-dir NEW_DIR` (on that node's machine)"
 	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
 		"compact REVISION`, using the revision in `synod status`; if that is not enough, raise " +
 		"--quota-backend-bytes on all nodes, or delete keys in small steps and compact after each"
@@ -347,6 +348,30 @@ var (
 		What: "this node has refused a changed TLS file, and still uses the previous contents",
 		Do: "correct the file or put the previous one back; a restart uses the files as they " +
 			"are and may fail, so restart only if the change was intended"})
+	CertificateMismatch = define(Kind{Name: "certificate_mismatch", Severity: Warning,
+		Scope: OfAssessment,
+		What:  "its certificate is not valid for its address, so clients refuse it",
+		Do: "on the administrator's machine, run `synod init --move NODE HOST` with that " +
+			"address, and copy the certificate to the node; without folders, issue one that " +
+			"names the address, or correct --advertise-client"})
+	RevocationsOutdated = define(Kind{Name: "revocations_outdated", Severity: Warning,
+		Scope: OfAssessment,
+		What:  "it has an older revocation list, so it may accept revoked certificates",
+		Do: "copy the newest revoked.crl from the administrator's machine to that node's " +
+			"folder, or to its --client-crl-file; the node needs no restart"})
+	LocalRevocationsOutdated = define(Kind{Name: "local_revocations_outdated", Severity: Note,
+		Scope: OfAssessment,
+		What:  "a node has a newer revocation list than the administrator's folder",
+		Do: "copy that node's revoked.crl to the folder on this machine before you revoke or " +
+			"renew anything"})
+	LocalCertificateExpiring = define(Kind{Name: "local_certificate_expiring", Severity: Note,
+		Scope: OfAssessment,
+		What: "the command's own certificate, or one in the administrator's folder, expires " +
+			"soon or has expired",
+		Do: renew})
+	LocalKeyExposed = define(Kind{Name: "local_key_exposed", Severity: Note, Scope: OfAssessment,
+		What: "every user of this machine can read a key in the folder",
+		Do:   "run `chmod 700` on the folder, on this machine"})
 	ClocksDiffer = define(Kind{Name: "clocks_differ", Severity: Warning, Scope: OfPeer,
 		What: "the clocks of two nodes differ enough to end logins early",
 		Do:   "synchronize the clocks, for example with NTP"})
@@ -357,7 +382,8 @@ var (
 	NoAnswer = define(Kind{Name: "no_answer", Severity: Note, Scope: OfAssessment,
 		Fails: Dependable,
 		What:  "up, but unreachable from here",
-		Do:    "check its --advertise-client; until it answers, it counts as a failure"})
+		Do: "check the firewall and its --advertise-client; until it answers, it counts as a " +
+			"failure"})
 	NoDetails = define(Kind{Name: "no_details", Severity: Note, Scope: OfAssessment,
 		Fails: Dependable,
 		What:  "its health is unknown from here, so it counts as a failure",

@@ -86,5 +86,5 @@ func (n Engine) View() View {
 			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
 			Troubles: s.Troubles, Overload: s.Overload, NoStore: true,
 			Cluster: cluster, Health: s.Report(), PeerHealth: s.PeerReports,
-			ElectionMS: n.ElectionTimeout().Milliseconds()}}
+			ClusterName: n.ClusterName(), ElectionMS: n.ElectionTimeout().Milliseconds()}}
 }

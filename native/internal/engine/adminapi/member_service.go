@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/request"
@@ -86,6 +87,21 @@ type NodeState struct {
 	Cluster    string          `json:"cluster,omitempty"`
 	Health     *health.Report  `json:"health,omitempty"`
 	PeerHealth []health.Report `json:"peer_health,omitempty"`
+	// Releases up to 0.6 have none of the remaining fields.
+	ClusterName string `json:"cluster_name,omitempty"`
+	// TLS is nil if the node has no certificate for its clients.
+	TLS *TLSState `json:"tls,omitempty"`
+	// NoRootLogin is true if authentication is off, and enabling it would leave no way to log in
+	// to this node with the role root.
+	NoRootLogin bool `json:"no_root_login,omitempty"`
+}
+
+// TLSState describes the files that a node uses for its clients.
+type TLSState struct {
+	VerifiesClients bool                `json:"verifies_clients"`
+	Revocations     []certs.ListVersion `json:"revocations,omitempty"`
+	// UnnamedHosts are the advertised hosts for which its certificate is not valid.
+	UnnamedHosts []string `json:"unnamed_hosts,omitempty"`
 }
 
 // MemberLine describes one member in a MemberAnswer.

@@ -196,7 +196,8 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 		case ctx.Err() != nil:
 			return true, fmt.Errorf("%s: %w", b.endpoint, context.Cause(ctx))
 		}
-		fmt.Fprintf(log, "synod: %s: %s\n", b.endpoint, errorWithHint(err))
+		fmt.Fprintf(log, "synod: %s: %s\n", b.endpoint,
+			errorWithHint(cmp.Or(f.connection.explainRefusal(err), err)))
 		if out.file == nil && out.bytes > 0 {
 			return true, errors.New("the output is incomplete; discard it")
 		}

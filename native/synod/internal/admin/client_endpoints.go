@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -15,6 +17,8 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
 const (
@@ -91,8 +95,9 @@ type probeResult struct {
 }
 
 // findNode returns the first endpoint whose node serves clients, or else the one that got furthest.
-// It fails only if nothing answers at all. An endpoint has the time dial to accept the connection,
-// and the time total to answer. It also calls resolveLogin.
+// It fails only if nothing answers at all, or if the command's certificate is to blame. An endpoint
+// has the time dial to accept the connection, and the time total to answer. It also calls
+// resolveLogin.
 //
 // Commands choose their node before they send a change, because they could not safely repeat it at
 // a second one.
@@ -127,13 +132,29 @@ func (c *connectionFlags) findNode(ctx context.Context,
 			}
 		}
 	}
+	if best.reach == reachedPort && ctx.Err() == nil {
+		return best, c.explainRefusal(best.err)
+	}
 	if best.reach > reachedNothing || ctx.Err() != nil {
 		return best, context.Cause(ctx)
 	}
 	slices.Sort(reasons)
-	return best, fmt.Errorf("%w at %s (%s); start the cluster, or name it with --config or "+
-		"--endpoint", errNoNode, strings.Join(list, ", "),
-		strings.Join(slices.Compact(reasons), ", "))
+	return best, fmt.Errorf("%w at %s (%s); %s", errNoNode, strings.Join(list, ", "),
+		strings.Join(slices.Compact(reasons), ", "), adviceForSilence(list))
+}
+
+// adviceForSilence says what to do if none of the endpoints answers.
+func adviceForSilence(endpoints []string) string {
+	for _, text := range endpoints {
+		e, _ := cli.ParseEndpoint(text)
+		// gRPC chooses its proxy in the same way, even without TLS.
+		request := &http.Request{URL: &url.URL{Scheme: "https", Host: e.Address}}
+		if proxy, _ := http.ProxyFromEnvironment(request); proxy != nil && e.Network == "tcp" {
+			return "https_proxy sends the connection through " + proxy.Host + ", so check that " +
+				"proxy and the cluster, or add the nodes to no_proxy"
+		}
+	}
+	return "start the cluster, or name it with --config or --endpoint"
 }
 
 func (c *connectionFlags) probe(ctx context.Context, endpoint string,

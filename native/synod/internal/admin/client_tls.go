@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
@@ -113,6 +115,32 @@ func (c *connectionFlags) connectAndNotify(endpoint string,
 const connectionClosedHint = "the node closed the connection; " +
 	"if it was removed, its /healthz says so"
 
+const renewHint = "run `synod cert renew` on the administrator's machine, and copy the files " +
+	"that it names"
+
+// explainRefusal returns an error if a handshake has failed, and the command's own certificate is
+// known to be unusable. The node's alert does not say as much, and a reset may overtake it.
+func (c *connectionFlags) explainRefusal(cause error) error {
+	file, text := c.certFiles.Cert, errorWithHint(cause)
+	chain, err := certs.Read(file)
+	refused := strings.Contains(text, "remote error: tls") ||
+		strings.HasSuffix(text, connectionClosedHint)
+	if err != nil || !refused {
+		return nil
+	}
+	for _, beside := range []string{file, c.certFiles.CA} {
+		list := filepath.Join(filepath.Dir(beside), cli.FolderRevocations)
+		if certs.IsRevoked(chain[0], list) {
+			return fmt.Errorf("the certificate in %s has been revoked, according to %s; issue "+
+				"another with `synod cert client NAME` on the administrator's machine", file, list)
+		}
+	}
+	if e, now := certs.ExpiryOf(chain[0], file), time.Now(); now.After(e.End) {
+		return fmt.Errorf("%s; %s", e.Describe(now), renewHint)
+	}
+	return nil
+}
+
 // errorHints map parts of gRPC's error texts to advice about the flag that probably caused the
 // error. The first entry exists because a node with TLS answers a plaintext client in HTTP/1.
 var errorHints = []struct{ text, hint string }{
@@ -125,6 +153,15 @@ var errorHints = []struct{ text, hint string }{
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
+	{"tls: expired certificate", "the node finds that your certificate has expired; " + renewHint},
+	{"certificate has expired", "the node's certificate has expired, or a clock is wrong; " +
+		renewHint},
+	{"tls: bad certificate", "the node refuses your certificate, which may have been revoked; " +
+		"the node's log has the reason"},
+	{"tls: unknown certificate authority", "your certificate comes from a CA that the node does " +
+		"not trust"},
+	{"x509: certificate is valid for", "use an address that the certificate names, or, if the " +
+		"node has moved, run `synod init --move NODE HOST` on the administrator's machine"},
 	{"server preface", connectionClosedHint},
 	{"broken pipe", connectionClosedHint},
 	{"no application protocol", "this is not the node's client port"},

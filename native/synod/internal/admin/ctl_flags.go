@@ -142,6 +142,9 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 		return nil, &cli.Exit{Code: cobrautl.ExitBadConnection, Err: err}
 	case err != nil:
 		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: err}
+	case c.Parent().Name() == "auth" && c.Name() == "enable" &&
+		cluster.wouldLockOut(c.Context(), node.endpoint):
+		return nil, &cli.Exit{Code: cobrautl.ExitError, Err: errLockout}
 	case asksEach || c.Name() == "defrag":
 		return list, nil
 	case c.Parent().Name() == "snapshot": // it refuses a list

@@ -220,6 +220,9 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	if err != nil {
 		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err)))
 	}
+	if r.Op == "add" || r.Op == "replace" || r.Op == "promote" {
+		answer = f.awaitReconnection(ctx, answer, r.Node)
+	}
 	if f.json {
 		return cli.Failed(json.NewEncoder(out).Encode(answer))
 	}

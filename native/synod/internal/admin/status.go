@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -29,6 +30,7 @@ type statusFlags struct {
 	memberFlags
 	watch   bool
 	canStop uint8
+	config  string
 }
 
 // StatusCommand returns `synod status`.
@@ -42,7 +44,8 @@ func StatusCommand() *cobra.Command {
 The command prints the leader, how many more failures the cluster survives, which nodes are up, how
 many log slots each is behind and how large its store is. It then lists any problems and how to fix
 them. It gets the member list from any one node, and queries the others at their advertised client
-addresses.
+addresses. With the administrator's folder, it also warns of certificates there that expire soon,
+and compares the nodes' revocation lists with yours.
 
 The exit code is 0 if the cluster is healthy. It is 1 if there was no response or if a problem
 needs attention, even though clients may still be served. It is 2 if a flag is invalid.
@@ -61,6 +64,7 @@ does not answer counts as down. The command reserves nothing, so stop one node a
 			if err := f.validate(c.Flags().Changed); err != nil {
 				return cli.BadInput(err)
 			}
+			f.config, _ = c.Flags().GetString("config") // cli.Configurable has defined this flag
 			if f.canStop != 0 {
 				return f.runCanStop(ctx, c.OutOrStdout(), c.ErrOrStderr())
 			}
@@ -93,6 +97,10 @@ func (f *statusFlags) validate(isSet func(flag string) bool) error {
 func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 	for {
 		s, err := f.surveyCluster(ctx)
+		if err == nil {
+			f.checkFirstNodesAddress(ctx, s)
+			s.local = inspectLocalFiles(f.config, f.connection.certFiles.Cert, time.Now())
+		}
 		if !f.watch || ctx.Err() != nil {
 			if err != nil {
 				return cli.Failed(err)
@@ -142,6 +150,8 @@ type clusterStatus struct {
 	Nodes    []nodeStatus         `json:"nodes"`
 	Problems health.Set           `json:"problems"`
 	Notes    health.Set           `json:"notes"`
+	// ClusterName is empty if only nodes of release 0.6 or earlier have answered.
+	ClusterName string `json:"cluster_name,omitempty"`
 }
 
 // nodeStatus combines two views of a node: that of the leader (or of the node at --endpoint, if the
@@ -162,6 +172,14 @@ func (s *survey) status() *clusterStatus {
 		Members: found.Members, Problems: found.Problems, Notes: found.Notes,
 		Era: best.Era, Nodes: []nodeStatus{}}
 	status.Notes.Add(s.upgradeNotes()...)
+	for _, found := range s.tlsConditions() {
+		status.add(found)
+	}
+	for _, a := range s.answers {
+		if a.Self != nil && (a == best || sameCluster(best, a)) {
+			status.ClusterName = cmp.Or(status.ClusterName, a.Self.ClusterName)
+		}
+	}
 	for _, line := range best.Members {
 		n := nodeStatus{MemberLine: line,
 			running: line.Up && c.Running().Has(paxos.NodeID(line.Node))}
@@ -173,6 +191,20 @@ func (s *survey) status() *clusterStatus {
 		status.Nodes = append(status.Nodes, n)
 	}
 	return status
+}
+
+// add adds a condition that is not part of the assessment.
+func (s *clusterStatus) add(c health.Condition) {
+	if c.Severity == health.Note {
+		s.Notes.Add(c)
+		return
+	}
+	s.Healthy = false
+	s.Problems.Add(c)
+	// The cause is known now, so the general advice would mislead.
+	s.Notes = slices.DeleteFunc(s.Notes, func(note health.Condition) bool {
+		return note.Name == health.NoAnswer && note.Node == c.Node
+	})
 }
 
 func (s *clusterStatus) countVoters() (up, all int) {
@@ -239,6 +271,9 @@ func (s *clusterStatus) print(out io.Writer) {
 			store, quota, version, strings.Join(n.Clients, ","))
 	}
 	_ = w.Flush() // main reports write errors
+	if s.ClusterName != "" {
+		fmt.Fprintf(out, "\nthe cluster's name is %q\n", s.ClusterName)
+	}
 	for _, c := range slices.Concat(s.Problems, s.Notes) {
 		fmt.Fprintf(out, "\n%s%s [%s]\n", c.Sentence(), s.heaviestClient(c), c.Name)
 		if c.Do != "" {

@@ -24,6 +24,7 @@ type survey struct {
 	first   *adminapi.MemberAnswer // from the endpoint
 	answers map[uint8]*adminapi.MemberAnswer
 	errs    map[uint8]error
+	local   localFiles
 }
 
 // surveyCluster queries the node at the endpoint, and then every other member.
@@ -60,7 +61,8 @@ func (f *statusFlags) askMembers(ctx context.Context, limit time.Duration,
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", f.endpoint, errorWithHint(err))
 	}
-	s := &survey{first, map[uint8]*adminapi.MemberAnswer{}, map[uint8]error{}}
+	s := &survey{first: first, answers: map[uint8]*adminapi.MemberAnswer{},
+		errs: map[uint8]error{}}
 	maps.Copy(s.errs, failed)
 	var asked paxos.NodeSet
 	if first.Self != nil {
@@ -98,7 +100,7 @@ func (f *statusFlags) queryMember(ctx context.Context, m *adminapi.MemberLine,
 	for _, address := range m.Clients {
 		switch answer, err := f.queryNode(ctx, address, limit); {
 		case err != nil:
-			failure = errors.New(errorWithHint(err))
+			failure = explainMemberError(address, err)
 		// If the nodes advertise a load balancer or loopback, one would otherwise count for all.
 		case answer.Self != nil && answer.Self.Node != m.Node:
 			failure = fmt.Errorf("node %d answers at %s", answer.Self.Node, address)

@@ -17,6 +17,8 @@ const (
 	FolderSettings = "synod.yaml"
 	// FolderData is the data directory that `synod init` sets in a node's folder.
 	FolderData = "data"
+	// FolderRevocations is the name of the revocation list in every folder.
+	FolderRevocations = "revoked.crl"
 	// overriddenAnnotation holds the place and the value of a setting that had no effect on a flag.
 	overriddenAnnotation = "overridden"
 )

@@ -1,3 +1,2 @@
-// Package datadir implements the commands that prepare or inspect a node's files: disk, restore and
-// cert.
+// Package datadir implements the commands that prepare or inspect a node's files: disk and restore.
 package datadir

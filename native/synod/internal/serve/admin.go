@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc"
@@ -46,7 +47,10 @@ func adminHandler(name string) grpc.MethodHandler {
 }
 
 // adminBackend adapts a node to adminapi.Backend.
-type adminBackend struct{ *node.Node }
+type adminBackend struct {
+	*node.Node
+	tls *serverTLS
+}
 
 func (n adminBackend) View() adminapi.View {
 	s, view := n.Status(), adminapi.Engine{Node: engine.Of(n.Node)}.View()
@@ -61,7 +65,20 @@ func (n adminBackend) View() adminapi.View {
 	if s.Store.Alarms.Corrupt != 0 {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
+	if files := n.tls.clientCerts; files != nil {
+		self.TLS = &adminapi.TLSState{VerifiesClients: n.tls.requireClientCert,
+			Revocations: files.ListVersions(), UnnamedHosts: files.UnnamedHosts()}
+	}
+	self.NoRootLogin = !n.tls.requireClientCert && rootNeedsCertificate(n.Auth())
 	return view
+}
+
+// rootNeedsCertificate reports whether authentication could be enabled, although no administrator
+// has a password.
+func rootNeedsCertificate(a *kv.Auth) bool {
+	const root = "root"
+	canLogIn := func(u *kv.User) bool { return !u.NoPassword && (u.Name == root || u.Has(root)) }
+	return !a.Enabled() && a.User(root) != nil && !slices.ContainsFunc(a.Accounts().Users, canLogIn)
 }
 
 func (n adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {

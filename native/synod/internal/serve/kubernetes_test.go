@@ -21,7 +21,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/synod/internal/cli"
-	"github.com/synodlab/synod/native/synod/internal/datadir"
+	"github.com/synodlab/synod/native/synod/internal/setup"
 )
 
 func init() { testenv.DisableCache() }
@@ -114,7 +114,7 @@ func mountCertificates(t *testing.T, set *manifest) string {
 	require.NoError(t, err)
 	for args := range strings.Lines(string(expanded)) {
 		root := &cobra.Command{}
-		root.AddCommand(datadir.CertCommand())
+		root.AddCommand(setup.CertCommand())
 		root.SetOut(io.Discard)
 		root.SetArgs(append([]string{"cert", "--cluster", "demo", "--dir", certs},
 			strings.Fields(args)...))

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/health"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
 
@@ -163,6 +164,15 @@ func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
 		} else {
 			s.clientCerts = keepers[i]
 		}
+	}
+	if s.clientCerts != nil && len(s.clientCerts.UnnamedHosts()) > 0 {
+		p.log.Warn("the certificate is not valid for this node's address, so clients may refuse it",
+			"hosts", strings.Join(s.clientCerts.UnnamedHosts(), ","),
+			"remedy", health.CertificateMismatch.New().At(p.node.Node, true).Do)
+	}
+	if key := f.tls.clientFiles.Key; f.folder != "" && certs.IsExposed(key) {
+		p.log.Warn("every user of this machine can read the key; run `chmod 600` on it",
+			"file", key)
 	}
 	if f.insecure && len(uses) > 0 {
 		p.log.Warn("--insecure is set: accepting plaintext connections as well as TLS")

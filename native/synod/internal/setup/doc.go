@@ -1,3 +1,3 @@
-// Package setup implements `synod init`, which writes the folders that --config reads. They hold
-// only ordinary settings and the files of `synod cert`.
+// Package setup implements `synod init` and `synod cert`, which write the folders that --config
+// reads, and keep them current. The commands connect to no machine, and say what to copy where.
 package setup

@@ -4,15 +4,10 @@ import (
 	"bytes"
 	"embed"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"text/template"
 	"time"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/synodlab/synod/native/internal/certs"
 	"github.com/synodlab/synod/native/internal/folder"
@@ -69,7 +64,7 @@ func (p *plan) write() (err error) {
 		}
 	}
 	if p.Add {
-		return p.extendAdminSettings()
+		return cli.EditSettings(p.Admin, func(e cli.Editor) { appendMembers(e, p.New) })
 	}
 	return writeSettings(p.Admin, "admin.yaml", p)
 }
@@ -89,23 +84,39 @@ func (p *plan) authority() (*certs.Authority, error) {
 
 // writeNode fills a node's folder. The settings come last, so an incomplete folder cannot be used.
 func (p *plan) writeNode(ca *certs.Authority, m member) error {
-	subject := certs.Node(p.Cluster, uint8(m.Number), []string{m.Host})
-	if err := ca.Issue(m.Name(), subject, validity); err != nil {
+	if err := p.issue(ca, m); err != nil {
 		return err
 	}
-	for name, mode := range map[string]os.FileMode{"ca.crt": 0o644, "revoked.crl": 0o644,
-		m.Name() + ".crt": 0o644, m.Name() + ".key": 0o600} {
-		data, err := os.ReadFile(filepath.Join(p.Admin, name))
-		if err != nil {
-			return err
-		}
-		if err := folder.WriteFile(filepath.Join(p.Folder(m), name), data, mode); err != nil {
-			return err
-		}
+	if err := p.copyCredentials(m); err != nil {
+		return err
 	}
 	if err := os.Mkdir(filepath.Join(p.Folder(m), folder.StateDir), 0o755); err != nil {
 		return err
 	}
+	return p.writeNodeSettings(m)
+}
+
+func (p *plan) issue(ca *certs.Authority, m member) error {
+	subject := certs.Node(p.Cluster, uint8(m.Number), []string{m.Host})
+	return ca.Issue(m.Name(), subject, validityUnder(ca))
+}
+
+// validityUnder returns the lifetime of a new certificate, which is shorter in the CA's last year.
+func validityUnder(ca *certs.Authority) time.Duration {
+	return min(validity, max(time.Until(ca.Expires())-time.Minute, time.Minute))
+}
+
+func (p *plan) copyCredentials(m member) error {
+	for _, file := range []string{filepath.Join(p.Admin, "ca.crt"), listIn(p.Admin),
+		m.keyIn(p.Admin), m.CertIn(p.Admin)} {
+		if err := copyFile(file, p.Folder(m)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (p *plan) writeNodeSettings(m member) error {
 	return writeSettings(p.Folder(m), "node.yaml", struct {
 		*plan
 		member
@@ -118,42 +129,4 @@ func writeSettings(dir, templateName string, values any) error {
 		return err
 	}
 	return folder.WriteFile(filepath.Join(dir, cli.FolderSettings), text.Bytes(), 0o600)
-}
-
-// extendAdminSettings adds the new nodes to the administrator's lists, and keeps the other settings
-// and the comments.
-func (p *plan) extendAdminSettings() error {
-	file := filepath.Join(p.Admin, cli.FolderSettings)
-	text, err := os.ReadFile(file)
-	if err != nil {
-		return err
-	}
-	var document yaml.Node
-	if err := yaml.Unmarshal(text, &document); err != nil {
-		return fmt.Errorf("%s: %w", file, err)
-	}
-	for pair := range slices.Chunk(document.Content[0].Content, 2) {
-		for _, m := range p.New {
-			switch pair[0].Value {
-			case "endpoint":
-				appendItem(pair[1], m.Client())
-			case "peers":
-				appendItem(pair[1], fmt.Sprintf("%d=%s", m.Number, m.Peer()))
-			}
-		}
-	}
-	if text, err = yaml.Marshal(&document); err != nil {
-		return err
-	}
-	return folder.WriteFile(file, text, 0o600)
-}
-
-// appendItem extends a list, which is a YAML sequence or has commas between its items.
-func appendItem(list *yaml.Node, item string) {
-	if list.Kind == yaml.SequenceNode {
-		list.Content = append(list.Content,
-			&yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: item})
-	} else {
-		list.SetString(strings.TrimPrefix(list.Value+","+item, ","))
-	}
 }

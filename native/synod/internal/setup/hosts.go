@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -32,6 +33,11 @@ type member struct {
 // Name returns the name of the node's folder, and that of its certificate.
 func (m member) Name() string { return "node-" + strconv.Itoa(m.Number) }
 
+// CertIn returns the path of the node's certificate in a folder.
+func (m member) CertIn(dir string) string { return filepath.Join(dir, m.Name()+".crt") }
+
+func (m member) keyIn(dir string) string { return filepath.Join(dir, m.Name()+".key") }
+
 // Client returns the address for clients.
 func (m member) Client() string { return m.address(0) }
 
@@ -56,6 +62,11 @@ func (m member) collidesWith(other member) bool {
 	sameHost := m.Host == other.Host ||
 		m.Local() && other.Local() && (m.Host == "localhost" || other.Host == "localhost")
 	return sameHost && max(m.port-other.port, other.port-m.port) < portsPerNode
+}
+
+// indexOf returns the position of the node with a number, or -1.
+func indexOf(members []member, number int) int {
+	return slices.IndexFunc(members, func(m member) bool { return m.Number == number })
 }
 
 // parseHost parses HOST or HOST:PORT. Without a port, that of the result is 0.

@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"os"
 	"os/signal"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 
@@ -26,12 +23,13 @@ const adminFolder = "admin"
 
 // A plan describes one run of `synod init`. The templates use its exported names.
 type plan struct {
-	Cluster  string
-	Add      bool
-	Admin    string // the path of the administrator's folder
-	Old, New []member
-	dir      string
-	first    int // the number of the first new node
+	Cluster      string
+	Add, Restore bool
+	Admin        string   // the path of the administrator's folder
+	Old, New     []member // the nodes in that folder, and those that this run is about
+	dir          string
+	first        int // the number of the first new node
+	subject      int // the number of the node to move or rebuild
 }
 
 // Command returns `synod init`.
@@ -53,18 +51,31 @@ HOST:PORT, and uses the next two ports for its peers and its web page. Repeat a 
 several nodes on it, with the ports 2379, 2479, 2579 and so on.
 
 The nodes keep a day of history, and replace a lost disk after five minutes. To change that, edit
-synod.yaml in their folders. The certificates are valid for a year; see 'synod cert --help'.`,
+synod.yaml in their folders. The certificates are valid for a year; see 'synod cert --help'.
+
+Later, --add, --move, --rebuild and --restore take the CA, the revocation list and the addresses
+from the folder admin, and say what to copy where. In existing settings, they change only
+addresses, and they never touch data.`,
 		Example: `  synod init 10.0.0.1 10.0.0.2 10.0.0.3
   synod init localhost localhost localhost
   synod init --cluster prod db1.example:4000 db2.example:4000 '[2001:db8::3]:4000'
-  synod init --add 10.0.0.4`,
+  synod init --add 10.0.0.4
+  synod init --move 3 10.0.0.5
+  synod init --rebuild 3
+  synod init --restore 10.0.1.1 10.0.1.2 10.0.1.3`,
 		RunE: func(c *cobra.Command, hosts []string) error {
-			if err := p.prepare(hosts, c.Flags().Changed); err != nil {
-				return cli.BadInput(err)
-			}
 			// Writing takes only a moment, so finish it rather than leave incomplete folders.
 			_, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
+			switch out, isSet := c.OutOrStdout(), c.Flags().Changed; {
+			case isSet("move"):
+				return p.move(out, hosts, isSet)
+			case isSet("rebuild") || p.Restore:
+				return p.rebuild(out, hosts, isSet)
+			}
+			if err := p.prepare(hosts, c.Flags().Changed); err != nil {
+				return cli.BadInput(err)
+			}
 			if err := p.write(); err != nil {
 				return cli.Failed(err)
 			}
@@ -75,11 +86,19 @@ synod.yaml in their folders. The certificates are valid for a year; see 'synod c
 	flags.StringVar(&p.Cluster, "cluster", "synod", "permanent `NAME` of a new cluster")
 	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
 	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
+	flags.IntVar(&p.subject, "move", 0, "give `NODE`, which keeps its data, the address HOST; "+
+		"if --config names a node's folder, change only the addresses in its settings")
+	flags.IntVar(&p.subject, "rebuild", 0,
+		"write the folder of `NODE` again, for an empty machine at the same address or at HOST")
+	flags.BoolVar(&p.Restore, "restore", false,
+		"write folders for restoring a backup on the given hosts, which replace all nodes")
 	flags.StringVar(&p.Admin, "config", "",
-		"administrator's `FOLDER`, for --add (default: admin in --dir if you give that flag, or "+
-			"else SYNOD_CONFIG, or else admin)")
+		"administrator's `FOLDER`, for an existing cluster (default: admin in --dir if you give "+
+			"that flag, or else SYNOD_CONFIG, or else admin)")
 	flags.IntVar(&p.first, "node", 0,
 		"`NUMBER` of the first new node (default: one above the highest number so far)")
+	c.MarkFlagsMutuallyExclusive("add", "move", "rebuild", "restore")
+	c.MarkFlagsMutuallyExclusive("node", "move", "rebuild", "restore")
 	return c
 }
 
@@ -90,13 +109,14 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		return errors.New("name a host for each node, as in `synod init 10.0.0.1 10.0.0.2 " +
 			"10.0.0.3`, or `synod init localhost localhost localhost` for one machine")
 	case p.Admin != "" && !p.Add:
-		return errors.New("--config needs --add; choose the place of a new cluster with --dir")
+		return errors.New("--config needs --add, --move, --rebuild or --restore; choose the " +
+			"place of a new cluster with --dir")
 	case p.Add && !isSet("dir"):
 		p.Admin = cmp.Or(p.Admin, os.Getenv("SYNOD_CONFIG"))
 	}
 	p.Admin = cmp.Or(p.Admin, filepath.Join(p.dir, adminFolder))
 	if p.Add {
-		if err := p.readCluster(isSet("cluster")); err != nil {
+		if err := p.readAdmin(isSet); err != nil {
 			return err
 		}
 	} else if exists(p.Admin) {
@@ -123,7 +143,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		switch {
 		case p.isTaken(m.Number):
 			return fmt.Errorf("node %d already has a certificate or an address in %s; choose "+
-				"another --node", m.Number, p.Admin)
+				"another --node, or use --move or --rebuild for that node", m.Number, p.Admin)
 		case exists(p.Folder(m)):
 			return fmt.Errorf("%s already exists, so nothing was written; move it away, or "+
 				"choose another --dir", p.Folder(m))
@@ -132,49 +152,57 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	return nil
 }
 
-// readCluster reads the cluster's name and nodes from the administrator's folder.
-func (p *plan) readCluster(named bool) error {
+// readAdmin reads the cluster's name and nodes from the administrator's folder.
+func (p *plan) readAdmin(isSet func(flag string) bool) error {
 	if !cli.IsAdminFolder(p.Admin) {
-		return fmt.Errorf("--add needs the administrator's folder, but there is no %s; name the "+
-			"folder with --config", filepath.Join(p.Admin, "ca.key"))
+		return fmt.Errorf("this needs the administrator's folder, but there is no %s; run the "+
+			"command on the machine that has the folder, and name it with --config",
+			filepath.Join(p.Admin, "ca.key"))
 	}
-	settings, err := cli.ReadSettings(p.Admin)
-	if err != nil {
-		return err
-	}
-	file := filepath.Join(p.Admin, cli.FolderSettings)
-	peers, err := cli.ParseAddresses(file+": peers", settings["peers"])
+	settings, members, err := readCluster(p.Admin)
 	switch {
 	case err != nil:
 		return err
-	case len(peers) == 0 || settings["cluster"] == "":
-		return fmt.Errorf("%s must set cluster and peers, as for `synod serve`", file)
-	case named && p.Cluster != settings["cluster"]:
+	case isSet("cluster") && p.Cluster != settings["cluster"]:
 		return fmt.Errorf("--cluster %q: %s belongs to the cluster %q", p.Cluster, p.Admin,
 			settings["cluster"])
 	}
-	p.Cluster = settings["cluster"]
-	for _, id := range slices.Sorted(maps.Keys(peers)) {
-		host, port, _ := net.SplitHostPort(peers[id]) // ParseAddresses has checked both parts
-		peerPort, _ := strconv.Atoi(port)
-		p.Old = append(p.Old, member{Number: int(id), Host: host, port: peerPort - 1})
-	}
+	p.Cluster, p.Old = settings["cluster"], members
 	return nil
 }
 
 // isTaken reports whether a number is in use. A removed node's certificate keeps its number taken,
 // because its holder could pose as the new node.
 func (p *plan) isTaken(number int) bool {
-	files := filepath.Join(p.Admin, member{Number: number}.Name())
-	return exists(files+".crt") || exists(files+".key") ||
-		slices.ContainsFunc(p.Old, func(m member) bool { return m.Number == number })
+	m := member{Number: number}
+	return exists(m.CertIn(p.Admin)) || exists(m.keyIn(p.Admin)) || indexOf(p.Old, number) >= 0
 }
 
-// All returns the existing nodes and the new ones.
-func (p *plan) All() []member { return slices.Concat(p.Old, p.New) }
+// All returns the nodes that the cluster has after this run.
+func (p *plan) All() []member {
+	all := slices.Clone(p.New)
+	for _, m := range p.Old {
+		if !p.Restore && indexOf(all, m.Number) < 0 {
+			all = append(all, m)
+		}
+	}
+	slices.SortFunc(all, func(a, b member) int { return a.Number - b.Number })
+	return all
+}
+
+// Founds reports whether the new folders create their cluster.
+func (p *plan) Founds() bool { return len(p.Old) == 0 }
 
 // Folder returns the path of a node's folder.
 func (p *plan) Folder(m member) string { return filepath.Join(p.dir, m.Name()) }
+
+// OnMachine returns the path of a node's folder once it has been copied to its machine.
+func (p *plan) OnMachine(m member) string {
+	if m.Local() {
+		return p.Folder(m)
+	}
+	return m.Name()
+}
 
 func exists(path string) bool {
 	_, err := os.Lstat(path)

@@ -12,8 +12,8 @@ cacert: ca.crt
 cert: root.crt
 key: root.key
 
-# `synod init --add` gives these settings to new nodes, and extends both lists in this file.
-# When you remove or move a node, edit the lists yourself.
+# `synod init` gives these settings to later nodes, and updates both lists in this file.
+# When you remove a node, delete it from the lists yourself.
 cluster: {{printf "%q" .Cluster}}
 peers:
 {{- range .All}}

@@ -1,4 +1,4 @@
-# The settings of node {{.Number}}, which runs on {{.Host}}. Start it with `synod serve --config FOLDER`.
+# The settings of node {{.Number}}. Start it with `synod serve --config FOLDER`.
 # Each setting is a flag of `synod serve --help`. Relative paths start at this folder.
 # Flags and SYNOD_ variables take precedence over this file.
 
@@ -13,6 +13,8 @@ data-dir: data
 {{if .Add -}}
 # This node copies the data from these nodes, and votes after `synod member add {{.Number}}`.
 join: true
+{{- else if not .Founds -}}
+# The addresses of the nodes. Leave the list as it is when you add others.
 {{- else -}}
 # These nodes create the cluster. Leave the list as it is when you add others.
 {{- end}}

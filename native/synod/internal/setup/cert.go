@@ -1,4 +1,4 @@
-package datadir
+package setup
 
 import (
 	"cmp"
@@ -63,12 +63,14 @@ Clients also need three files:
 A node's certificate contains its cluster name and node number, and the other nodes check both.
 Keys are readable only by their owner. Existing keys and certificates are never overwritten,
 except by 'renew', which issues the same certificate with a new expiry date. A running node uses
-a renewed certificate as soon as you copy the file into place.`,
+a renewed certificate as soon as you copy the file into place. 'renew' and 'revoke' say what to copy
+where, and update the nodes' folders that are beside the administrator's.`,
 		Example: `  synod cert cluster --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
   synod cert node 4 10.0.0.4 node4.example
   synod cert client alice
   synod cert show certs/node-1.crt
-  synod cert renew certs/node-1.crt`,
+  synod cert renew
+  synod cert revoke certs/alice.crt`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {
 				return cli.BadInputf("unknown command %q; see `synod cert --help`",
@@ -100,8 +102,9 @@ a renewed certificate as soon as you copy the file into place.`,
 				"and IP addresses", cobra.MinimumNArgs(2), f.createNodeCert),
 		f.newSubcommand("client NAME", "Create a client certificate", cli.OneArg("a name"),
 			f.createClientCert),
-		f.newSubcommand("renew FILE...", "Extend the validity of certificates, keeping their keys",
-			cobra.MinimumNArgs(1), f.renew),
+		f.newSubcommand("renew [FILE...]",
+			"Extend the validity of certificates, by default of all in use, keeping their keys",
+			cobra.ArbitraryArgs, f.renew),
 		f.newSubcommand("revoke [FILE...]",
 			"Revoke certificates and all others for the same keys, or create an "+
 				"empty list", cobra.ArbitraryArgs, f.revoke),
@@ -133,7 +136,8 @@ func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 			case cli.IsAdminFolder(folder):
 				f.dir = folder
 			case f.config != "":
-				return cli.BadInputf("--config %s: must be the folder that has ca.key", folder)
+				return cli.BadInputf("--config %s: must be the folder that has ca.key, on the "+
+					"administrator's machine", folder)
 			}
 			return cli.BadInput(run(c.OutOrStdout(), given))
 		}}
@@ -202,6 +206,10 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 		f.clusterName = cmp.Or(a.Cluster(), f.clusterName)
 	}
 	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
+		if errors.Is(err, certs.ErrExists) && readSite(f.dir).hasMember(number) {
+			return fmt.Errorf("%w; to change the node's address instead, run `synod init --move "+
+				"%d HOST`", explainExisting(err), number)
+		}
 		return explainExisting(err)
 	}
 	fmt.Fprintf(out, "issued a certificate for node %d of cluster %q\n", number, f.clusterName)
@@ -245,22 +253,11 @@ func (f *certFlags) printPaths(out io.Writer, name string) error {
 func (f *certFlags) openCA() (*certs.Authority, error) {
 	a, err := certs.OpenAuthority(f.dir)
 	if err != nil {
-		return nil, fmt.Errorf("cannot open the CA in %s (`synod cert ca` creates one): %w",
-			f.dir, err)
+		return nil, fmt.Errorf("cannot open the CA in %s: %w; run this command on the "+
+			"administrator's machine with --config admin, or, if the cluster has no CA yet, "+
+			"create one with `synod cert ca`", f.dir, err)
 	}
 	return a, nil
-}
-
-func (f *certFlags) renew(_ io.Writer, args []string) error {
-	a, err := f.openCA()
-	if err != nil {
-		return err
-	}
-	// A revoked certificate among many must not keep the others from being renewed.
-	for _, path := range args {
-		err = errors.Join(err, a.Renew(path, f.validity()))
-	}
-	return err
 }
 
 func (f *certFlags) revoke(out io.Writer, args []string) error {
@@ -290,6 +287,9 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 		if !a.KnowsHistory(path) {
 			fmt.Fprintf(out, unknownHistoryWarning, f.dir, path)
 		}
+	}
+	if s := readSite(f.dir); len(s.members) > 0 {
+		return s.deliverList(out, a)
 	}
 	_, err = fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node, and to any "+
 		"--peer-crl-file.\n", list)

@@ -1,0 +1,29 @@
+package admin
+
+import (
+	"context"
+	"errors"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"github.com/synodlab/synod/native/internal/engine/adminapi"
+)
+
+var errLockout = errors.New("authentication was not enabled, because no administrator could log " +
+	"in afterwards: root has no password, and this node does not verify client certificates; " +
+	"run `synod ctl user delete root`, and then `synod ctl user add root` with a password")
+
+// wouldLockOut reports whether a node says that nobody could administer it with authentication.
+func (c *connectionFlags) wouldLockOut(ctx context.Context, endpoint string) bool {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
+	defer cancel()
+	conn, err := c.connect(endpoint)
+	if err != nil {
+		return false // the command itself reports that
+	}
+	defer conn.Close()
+	// A linearizable read makes the node apply the users that were just added through another.
+	_, _ = pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, CountOnly: true})
+	a, err := sendMemberRequest(ctx, c, endpoint, &adminapi.MemberRequest{Op: "list"})
+	return err == nil && a.Self != nil && a.Self.NoRootLogin
+}

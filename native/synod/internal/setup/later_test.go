@@ -1,0 +1,135 @@
+package setup
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/folder"
+)
+
+func runCert(t *testing.T, args string) string {
+	var out strings.Builder
+	c := CertCommand()
+	c.SetArgs(strings.Fields(args + " --config admin"))
+	c.SetOut(&out)
+	require.NoError(t, c.Execute())
+	return out.String()
+}
+
+// changedBy returns the files that an action has written, apart from the CA's record of renewals.
+func changedBy(t *testing.T, action func()) (changed []string) {
+	before := filesIn(t, ".")
+	action()
+	for path, text := range filesIn(t, ".") {
+		if text != before[path] && !strings.HasPrefix(path, "admin/renewed") {
+			changed = append(changed, path)
+		}
+	}
+	return changed
+}
+
+func TestRenewalCoversOnlyCertificatesInUse(t *testing.T) {
+	enterNewCluster(t)
+	for _, args := range []string{"client app", "client former", "client thief", "node 9 removed",
+		"revoke admin/thief.crt"} {
+		runCert(t, args)
+	}
+	ca, err := certs.OpenAuthority("admin")
+	require.NoError(t, err)
+	for _, name := range []string{"root", "node-1", "node-9", "former"} {
+		require.NoError(t, ca.Renew("admin/"+name+".crt", -time.Minute))
+	}
+	require.NoError(t, os.RemoveAll("node-3"))
+	require.ElementsMatch(t, strings.Fields(`admin/app.crt admin/root.crt admin/node-1.crt
+		admin/node-2.crt admin/node-3.crt node-1/node-1.crt node-2/node-2.crt`),
+		changedBy(t, func() {
+			require.Regexp(t, "skipped.*former.*\n.*node-9.*\n.*thief", runCert(t, "renew"))
+		}))
+	require.ElementsMatch(t, []string{"admin/node-1.crt", "node-1/node-1.crt"},
+		changedBy(t, func() { runCert(t, "renew admin/ca.crt node-1/node-1.crt") }))
+}
+
+func TestFolderOfAnotherClusterIsLeftAlone(t *testing.T) {
+	enterNewCluster(t)
+	require.NoError(t, runInit("--dir other --cluster null a"))
+	require.NoError(t, os.RemoveAll("node-1"))
+	require.NoError(t, os.Rename("other/node-1", "node-1"))
+	before := filesIn(t, "node-1")
+	runCert(t, "renew")
+	runCert(t, "revoke")
+	require.NoError(t, runInit("--move 1 z"))
+	require.Error(t, runInit("--rebuild 1"))
+	require.Equal(t, before, filesIn(t, "node-1"))
+}
+
+func TestOldCopyOfTheListUndoesNoRevocation(t *testing.T) {
+	enterNewCluster(t)
+	old := testenv.ReadFile(t, "admin/revoked.crl")
+	require.Len(t, changedBy(t, func() { runCert(t, "revoke admin/root.crt") }), 4)
+	testenv.WriteFile(t, "admin/revoked.crl", old)
+	require.Equal(t, []string{"admin/revoked.crl"}, changedBy(t, func() {
+		runCert(t, "revoke")
+		require.Error(t, runInit("--rebuild 1"))
+	}))
+}
+
+func TestMoveChangesOnlyAddresses(t *testing.T) {
+	enterNewCluster(t)
+	const file = "node-3/synod.yaml"
+	edited := strings.NewReplacer(`peer-listen: "c:`, `peer-listen: "0.0.0.0:`,
+		"24h", "720h # for the auditors").Replace(string(testenv.ReadFile(t, file)))
+	testenv.WriteFile(t, file, []byte(edited))
+	for range 2 {
+		require.NoError(t, runInit("--move 3 [fd00::3]:5000"))
+		require.Equal(t, strings.NewReplacer("c:400", "[fd00::3]:500", ":400", ":500").
+			Replace(edited), string(testenv.ReadFile(t, file)))
+	}
+	require.Equal(t, "a:2379,[fd00::2]:2379,[fd00::3]:5000", settingsOf(t, "admin")["endpoint"])
+	chain, err := certs.Read("node-3/node-3.crt")
+	require.NoError(t, err)
+	require.NoError(t, chain[0].VerifyHostname("fd00::3"))
+	require.Error(t, chain[0].VerifyHostname("c"))
+}
+
+func TestRestoredSingleNodeHasARecordInsteadOfJoin(t *testing.T) {
+	enterNewCluster(t)
+	const file = "node-1/synod.yaml"
+	testenv.WriteFile(t, file, append(testenv.ReadFile(t, file), "join: true\nelection: 3s\n"...))
+	for _, dir := range []string{".", "new"} {
+		require.NoError(t, runInit("--restore z --dir "+dir))
+		settings := settingsOf(t, dir+"/node-1")
+		require.Subset(t, settings, map[string]string{"peers": "1=z:2380", "peer-listen": "z:2380"})
+		require.NotContains(t, settings, "join")
+		require.FileExists(t, folder.RecordPath(dir+"/node-1", 1))
+	}
+	require.Equal(t, "3s", settingsOf(t, "node-1")["election"])
+	require.Equal(t, "z:2379", settingsOf(t, "admin")["endpoint"])
+}
+
+func TestRefusedLaterTaskChangesNothing(t *testing.T) {
+	enterNewCluster(t)
+	require.NoError(t, os.Mkdir("node-2/data", 0o700))
+	testenv.WriteFile(t, "node-2/data/DISK", nil)
+	for _, args := range []string{"--move 1", "--move 4 z", "--move 2 a", "--move 1 y z",
+		"--move 1 localhost", "--rebuild 0", "--rebuild 2", "--rebuild 1 --config node-1",
+		"--restore", "--restore y z", "--restore w x y z", "--restore --add z"} {
+		require.Empty(t, changedBy(t, func() { require.Error(t, runInit(args), args) }), args)
+	}
+}
+
+func FuzzMovedAddressStaysMoved(f *testing.F) {
+	for _, seed := range []string{"3=a:2380", "https://A:2379/", "[::]:2381", "unix:a", "a:9"} {
+		f.Add(seed, true)
+	}
+	from, to := member{3, "a", 2379}, member{3, "fd00::3", 5000}
+	f.Fuzz(func(t *testing.T, item string, isOwn bool) {
+		moved := moveAddress(item, from, to, isOwn)
+		require.Equal(t, moved, moveAddress(moved, from, to, isOwn))
+	})
+}

@@ -1,0 +1,137 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/synodlab/synod/native/internal/certs"
+	"github.com/synodlab/synod/native/internal/folder"
+	"github.com/synodlab/synod/native/synod/internal/cli"
+)
+
+// rebuild implements `synod init --rebuild` and `synod init --restore`. Each step can be repeated,
+// and the administrator's settings change last.
+func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bool) error {
+	p.locateAdmin(isSet)
+	if err := p.readAdmin(isSet); err != nil {
+		return cli.BadInput(err)
+	}
+	if err := p.placeReplacements(hosts); err != nil {
+		return cli.BadInput(err)
+	}
+	ca, err := certs.OpenAuthority(p.Admin)
+	if err != nil {
+		return cli.Failed(err)
+	}
+	for _, m := range p.New {
+		if why := p.obstacleToRebuild(ca, m); why != "" {
+			return cli.BadInputf("nothing was written, because %s is in the way: %s; move it "+
+				"away, or choose another --dir", p.Folder(m), why)
+		}
+	}
+	for _, m := range p.New {
+		if err := p.reissue(out, ca, m); err != nil {
+			return cli.Failed(err)
+		}
+		if err := p.rewriteNode(m); err != nil {
+			return cli.Failed(err)
+		}
+	}
+	if p.Restore {
+		err = cli.EditSettings(p.Admin, func(e cli.Editor) { replaceMembers(e, p.New) })
+	} else if len(hosts) > 0 {
+		err = moveInSettings(p.Admin, p.New[0])
+	}
+	if err != nil {
+		return cli.Failed(err)
+	}
+	return templates().ExecuteTemplate(out, "rebuild.txt", p)
+}
+
+func (p *plan) placeReplacements(hosts []string) (err error) {
+	if !p.Restore {
+		m, err := p.placeSubject(hosts)
+		p.New = []member{m}
+		return err
+	}
+	if len(hosts) == 0 || len(hosts) > len(p.Old) {
+		return fmt.Errorf("--restore needs a host for each node, and at most the %d that the "+
+			"cluster has had; add any others later with --add", len(p.Old))
+	}
+	p.New, err = placeMembers(nil, 1, hosts)
+	for i := range p.New {
+		p.New[i].Number = p.Old[i].Number // a gap in the numbers is a removed node
+	}
+	return err
+}
+
+// obstacleToRebuild says why an existing folder must stay as it is, or returns "".
+func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
+	dir := p.Folder(m)
+	// Copying such a folder to a machine would start a node from an old copy of its data.
+	if exists(filepath.Join(dir, cli.FolderData, "DISK")) {
+		return "it holds a node's data"
+	}
+	if exists(filepath.Join(dir, cli.FolderSettings)) {
+		if _, _, err := readCluster(dir); err != nil {
+			return err.Error()
+		}
+	} else if !exists(m.keyIn(dir)) {
+		return ""
+	}
+	return (&site{admin: p.Admin}).obstacleToList(ca, m, dir)
+}
+
+// reissue gives a node a current certificate for its host.
+func (p *plan) reissue(out io.Writer, ca *certs.Authority, m member) error {
+	cert, key := m.CertIn(p.Admin), m.keyIn(p.Admin)
+	if exists(cert) && exists(key) {
+		err := ca.Move(cert, p.previousHost(m), m.Host, validityUnder(ca))
+		if !errors.Is(err, certs.ErrKeyRevoked) {
+			return err
+		}
+	}
+	// The old certificate may still be needed in order to revoke it.
+	suffix := time.Now().UTC().Format(".20060102-150405.000")
+	for _, file := range []string{cert, key} {
+		if err := os.Rename(file, file+suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	fmt.Fprintf(out, "Node %d gets a new key, because the old one is revoked or missing.\n",
+		m.Number)
+	return p.issue(ca, m)
+}
+
+// rewriteNode creates a node's folder, or brings an existing one up to date.
+func (p *plan) rewriteNode(m member) error {
+	dir := p.Folder(m)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	// The record comes first, so that the folder is never able to found a cluster.
+	if record := folder.RecordPath(dir, m.Number); !exists(record) {
+		if err := (folder.Record{}).Write(record); err != nil {
+			return err
+		}
+	}
+	if err := p.copyCredentials(m); err != nil {
+		return err
+	}
+	if !exists(filepath.Join(dir, cli.FolderSettings)) {
+		return p.writeNodeSettings(m)
+	}
+	if err := moveInSettings(dir, m); err != nil {
+		return err
+	}
+	return cli.EditSettings(dir, func(e cli.Editor) {
+		replaceMembers(e, p.All())
+		if len(p.All()) == 1 {
+			e.Delete("join") // it would keep a single node from starting
+		}
+	})
+}
