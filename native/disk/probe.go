@@ -38,9 +38,9 @@ func (l *Log) Probe() error {
 }
 
 // probeWithoutMetadata tests whether the device accepts writes, in a way that cannot harm the file
-// system. ext4 and XFS survive a failed write of data, but shut down for all programs after a failed
-// commit of their journal. Syncing a new file forces such a commit, and so does the first write to
-// a preallocated block.
+// system. ext4 and XFS survive a failed write of data, but shut down for all programs after a
+// failed commit of their journal. Syncing a new file forces such a commit, and so does the first
+// write to a preallocated block.
 //
 // It rewrites a block of the summary, and tries the other copy too in case that block is bad.
 func (l *Log) probeWithoutMetadata() (err error) {

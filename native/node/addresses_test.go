@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // withClientURLs configures each node with client URLs.
@@ -21,7 +21,7 @@ func withClientURLs(c *Config) { c.ClientURLs = []string{clientURL(c.Node)} }
 func clientURL(id paxos.NodeID) string { return fmt.Sprintf("http://node%d:2379", id) }
 
 func (c *cluster) addressesFile(id paxos.NodeID) string {
-	return filepath.Join(c.dir(id), peer.AddressesFile)
+	return filepath.Join(c.dir(id), storage.AddressesFile)
 }
 
 // awaitSavedURLs waits until a node has saved the client URLs of exactly these members.

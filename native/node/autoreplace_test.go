@@ -12,7 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // The whole-node simulation tests the rules for replacing a disk. These tests cover the parts that
@@ -46,7 +46,7 @@ func (c *cluster) takeOutDisk() string {
 
 // startSecondMachine opens a directory as another node 3, which only dials the given nodes.
 func (c *cluster) startSecondMachine(dir string, dials ...paxos.NodeID) (stop func()) {
-	require.NoError(c.t, os.RemoveAll(filepath.Join(dir, peer.AddressesFile)))
+	require.NoError(c.t, os.RemoveAll(filepath.Join(dir, storage.AddressesFile)))
 	logs := maps.Clone(c.logs)
 	cfg := c.config(3)
 	c.logs, cfg.Dir, cfg.Join = logs, dir, true

@@ -4,13 +4,10 @@ import (
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 const (
-	// historyFileName is the sideFile that holds a list of revisionAge, oldest first. An age counts
-	// only the time for which this node has run, so it is a lower bound even if the file is out of
-	// date or the wall clock has jumped.
-	historyFileName = "HISTORY"
 	// maxSavedAges is the number of ages per retention period that the file holds.
 	maxSavedAges = 256
 	// The file is saved with each sample, within these bounds. A crash loses the time since then.
@@ -18,7 +15,9 @@ const (
 	maxAgeSaveInterval = paxos.Time(30 * time.Second)
 )
 
-// A revisionAge says that a revision has existed for at least some time.
+// A revisionAge says that a revision has existed for at least some time. storage.HistoryFile holds
+// a list of them. An age counts only the time for which this node has run, so it is a lower bound
+// even if the file is out of date or the wall clock has jumped.
 type revisionAge struct {
 	Revision int64 `json:"revision"`
 	Nanos    int64 `json:"age_ns"`
@@ -76,7 +75,8 @@ func (s *compactionSchedule) resume(now paxos.Time, ages []revisionAge, revision
 // loadHistoryAge reads the file. It must be called before the node runs.
 func (n *Node) loadHistoryAge() {
 	if s := &n.machine.compactor.schedule; s.keepPeriod > 0 {
-		s.resume(n.cfg.Now(), loadSideFile[[]revisionAge](n, historyFileName), n.Stats().Revision)
+		ages := loadSideFile[[]revisionAge](n, storage.HistoryFile)
+		s.resume(n.cfg.Now(), ages, n.Stats().Revision)
 	}
 }
 
@@ -90,6 +90,6 @@ func (n *Node) saveHistoryAge(now paxos.Time, stopping bool) {
 	defer n.machine.mu.Unlock()
 	if now >= s.nextSaveAt || stopping {
 		s.nextSaveAt = now + min(max(s.sampleInterval(), minAgeSaveInterval), maxAgeSaveInterval)
-		n.saveSideFile(historyFileName, s.ages(now))
+		n.saveSideFile(storage.HistoryFile, s.ages(now))
 	}
 }

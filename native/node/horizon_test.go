@@ -12,7 +12,8 @@ import (
 
 func TestHorizonCoversTheLeadersNextCompactionsButNotTheNewestRevision(t *testing.T) {
 	const second, cut = paxos.Time(time.Second), 10
-	for _, cfg := range []Config{{KeepFor: time.Minute}, {KeepFor: time.Hour}, {KeepRevisions: 100}} {
+	for _, cfg := range []Config{{KeepFor: time.Minute}, {KeepFor: time.Hour},
+		{KeepRevisions: 100}} {
 		leader, follower := newCompactionSchedule(&cfg, 0), newCompactionSchedule(&cfg, 0)
 		random, revision := rand.New(rand.NewPCG(1, 1)), int64(1)
 		var horizons []int64

@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/audit"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // Node is one running member of a cluster. Its methods may be called from many goroutines.
@@ -64,8 +65,8 @@ func Open(c Config) (*Node, error) {
 	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters(), Machine: m,
 		Health: n.engine}.Handle()
 	n.engine.AddConditions(n.addStoreConditions)
-	n.quota.countsOverhead.Store(n.engine.HasSideFile(quotaAccountingFileName))
-	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, alarmFileName)
+	n.quota.countsOverhead.Store(n.engine.HasSideFile(storage.QuotaFile))
+	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, storage.AlarmFile)
 	n.loadHistoryAge()
 	n.engine.Run()
 	return n, nil

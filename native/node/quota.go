@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // The memory that the store uses per version and per key, in addition to the keys and values.
@@ -12,15 +13,11 @@ const (
 	keyOverheadBytes     = 70
 )
 
-// quotaAccountingFileName marks a data directory whose quota counts the per-key and per-version
-// overhead. Earlier releases counted only keys and values. A store that they filled is counted in
-// the old way until it also fits with the overhead, because otherwise the upgrade alone could stop
-// all writes.
-const (
-	quotaAccountingFileName = "QUOTA"
-	quotaAccountingFileText = "synod quota 1\n" +
-		"The quota of this directory counts the overhead of each version.\n"
-)
+// quotaAccountingFileText is the content of storage.QuotaFile. Earlier releases counted only keys
+// and values. A store that they filled is counted in the old way until it also fits with the
+// overhead, because otherwise the upgrade alone could stop all writes.
+const quotaAccountingFileText = "synod quota 1\n" +
+	"The quota of this directory counts the overhead of each version.\n"
 
 // storeSizeQuota decides whether this node's store has space for a command. It is checked only
 // before a command is proposed, never when one is applied, so nodes may have different quotas.
@@ -71,7 +68,7 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 		// Count the overhead from now on, but only if the node has caught up. A new node's store
 		// may fit only because most of its data has not arrived yet.
 		if n.engine.CaughtUp() && !q.countsOverhead.Swap(true) {
-			n.engine.SaveSideFile(quotaAccountingFileName, []byte(quotaAccountingFileText))
+			n.engine.SaveSideFile(storage.QuotaFile, []byte(quotaAccountingFileText))
 		}
 		return q.hasRoomFor(s, added)
 	}

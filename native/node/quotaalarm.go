@@ -6,17 +6,13 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-const (
-	// alarmFileName is the sideFile that holds a slotRange, throughout which this node's NOSPACE
-	// alarm was one that it had raised for its quota. The log shows that too, but a snapshot does
-	// not.
-	alarmFileName = "ALARM"
-	// alarmClearingShare is the share of its quota below which a node clears that alarm.
-	alarmClearingShare = 0.8
-)
+// alarmClearingShare is the share of its quota below which a node clears its own NOSPACE alarm.
+const alarmClearingShare = 0.8
 
+// A slotRange is the content of storage.AlarmFile.
 type slotRange struct {
 	First paxos.Slot `json:"first"`
 	Last  paxos.Slot `json:"last"`
@@ -82,7 +78,7 @@ func (n *Node) quotaAlarmSince() paxos.Slot {
 // saveQuotaAlarm records the reason for the alarm in the snapshot that is being taken at slot.
 func (n *Node) saveQuotaAlarm(slot paxos.Slot) {
 	if first := n.quotaAlarmSince(); first != 0 {
-		n.saveSideFile(alarmFileName, slotRange{first, slot})
+		n.saveSideFile(storage.AlarmFile, slotRange{first, slot})
 	}
 }
 

@@ -28,7 +28,7 @@ func NewBuilder() *kv.Builder {
 func Restore(ctx context.Context, c Config, s *kv.Store) error {
 	files := map[string][]byte{storage.RestoredFile: nil}
 	if len(c.Peers) > 0 {
-		files[peer.AddressesFile] = peer.AddressesOf(c.Peers)
+		files[storage.AddressesFile] = peer.AddressesOf(c.Peers)
 	}
 	snapshot := storeSnapshotWriter{s.Clone(), func(int64) {}}
 	return storage.Create(ctx, c.engineConfig(), storage.RestoredSlot, snapshot, files)

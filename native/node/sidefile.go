@@ -6,14 +6,7 @@ import "github.com/synodlab/synod/native/internal/engine/storage"
 // A node works without these files, and their facts stay true while an earlier release uses the
 // directory.
 func loadSideFile[T any](n *Node, name string) (data T) {
-	b, err := n.engine.ReadSideFile(name)
-	if err != nil {
-		return data // package disk has logged any error other than a missing file
-	}
-	if data, err = storage.DecodeFacts[T](n.engine.Roster().OwnHello().Disk, b); err != nil {
-		n.cfg.Logger.Warn("ignoring a file of the data directory; the node works without it",
-			"file", name, "err", err)
-	}
+	data, _ = storage.LoadFacts[T](n.engine.SideFiles(), name)
 	return data
 }
 

@@ -2,6 +2,7 @@ package node
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -42,5 +43,27 @@ func FuzzHistoryFileNeverCompactsNewRevisions(f *testing.F) {
 		s := newCompactionSchedule(&Config{KeepFor: time.Second}, 0)
 		s.resume(0, append(ages, revisionAge{revision, age}), 50)
 		require.LessOrEqual(t, s.dueRevision(1, 100, true), int64(50))
+	})
+}
+
+func TestFailedChangeOfASmallFileIsRepeated(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2, nil)
+	path := func(name string) string { return filepath.Join(c.dir(1), name) }
+	// A folder that is not empty can be neither removed nor replaced.
+	block := func(name string) { require.NoError(t, os.MkdirAll(path(name+"/x"), 0o700)) }
+	block(storage.WritersFile)
+	c.start(1)
+	require.NoError(t, os.Remove(path(storage.IncompleteFile)))
+	block(storage.IncompleteFile)
+	c.start(2)
+	c.awaitLog(1, "file="+storage.IncompleteFile)
+
+	require.NoError(t, os.Remove(path(storage.IncompleteFile+"/x")))
+	require.NoError(t, os.RemoveAll(path(storage.WritersFile)))
+	c.eventually("both files to be right", func() bool {
+		_, err := os.Stat(path(storage.IncompleteFile))
+		writers, _ := os.ReadFile(path(storage.WritersFile))
+		return os.IsNotExist(err) && storage.CheckWriters(writers) == nil
 	})
 }

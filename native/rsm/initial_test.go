@@ -16,7 +16,6 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
@@ -106,7 +105,7 @@ func TestFirstSnapshotHasTheVersionOfTheFirstCommand(t *testing.T) {
 	r.mustOpen(1, w)
 	r.do(1, "0")
 	r.stop(1)
-	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.disks[1].Replace(storage.ResultsFile, nil)
 	r.run(wallet{version: 3}, 1)
 	require.Equal(t, "3", r.do(1, "0"))
 }
@@ -192,7 +191,7 @@ func TestFailedFirstSnapshotOnlyWarns(t *testing.T) {
 // makeOld stops a node, and removes the files that release 0.5 would not have written yet.
 func (r memCluster) makeOld(node int) {
 	r.stop(node)
-	for _, name := range slices.Concat(r.files(node, "snap-"), r.files(node, peer.ResultsFile),
+	for _, name := range slices.Concat(r.files(node, "snap-"), r.files(node, storage.ResultsFile),
 		r.files(node, storage.OriginFile)) {
 		r.disks[node].Replace(name, nil)
 	}
@@ -275,7 +274,7 @@ func TestNewNodeDoesNotTakeAConstantStubForItsState(t *testing.T) {
 	r.eventually(func() bool {
 		r.do(2, "0")
 		time.Sleep(time.Duration(base.StatusPeriod) / 3)
-		return slices.Contains(r.disks[2].Names(), peer.ResultsFile)
+		return slices.Contains(r.disks[2].Names(), storage.ResultsFile)
 	})
 	r.run(stub, 2)
 	require.Equal(t, "70", r.do(2, "0"))
@@ -418,12 +417,12 @@ func TestExistingGroupSavesAgreedResultsAndTakesNoSnapshot(t *testing.T) {
 			r.awaitTrouble(node, "and 3 differ in slot")
 		}
 		require.Never(t, func() bool {
-			return len(r.files(1, peer.ResultsFile))+len(r.files(2, peer.ResultsFile)) > 0
+			return len(r.files(1, storage.ResultsFile))+len(r.files(2, storage.ResultsFile)) > 0
 		}, 2*time.Second, 50*time.Millisecond)
 		r.run(right, 1, 2)
 		r.awaitServing(1, 2, 3)
 		for node := 1; node <= 3; node++ {
-			r.eventually(func() bool { return len(r.files(node, peer.ResultsFile)) > 0 })
+			r.eventually(func() bool { return len(r.files(node, storage.ResultsFile)) > 0 })
 		}
 		for node := 1; node <= 3; node++ {
 			r.run(right, node)

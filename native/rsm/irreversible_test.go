@@ -16,7 +16,6 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
@@ -162,8 +161,8 @@ func TestBackupFailsIfItsNodeIsFoundToBeWrongMeanwhile(t *testing.T) {
 	t.Parallel()
 	r, m := divergedCluster(t, "", "", ""), &heldView{stampingMachine: stampingMachine{stamp: "?"}}
 	r.stop(3)
-	r.stop(2)                                 // so that no majority can outvote node 3 yet
-	r.disks[3].Replace(peer.ResultsFile, nil) // and it cannot find out by itself
+	r.stop(2)                                    // so that no majority can outvote node 3 yet
+	r.disks[3].Replace(storage.ResultsFile, nil) // and it cannot find out by itself
 	r.mustOpen(3, &versionedMachine{Machine: m, version: 1})
 	began, resume := make(chan struct{}), make(chan struct{})
 	release := sync.OnceFunc(func() { close(resume) })

@@ -16,7 +16,6 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/backup"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
@@ -135,7 +134,7 @@ func TestLogBringsBackWhatALateFirstSnapshotHasDropped(t *testing.T) {
 
 	r.replaceSnapshots(nil, 1, 2)
 	for node := 1; node <= 2; node++ {
-		r.disks[node].Replace(peer.ResultsFile, nil)
+		r.disks[node].Replace(storage.ResultsFile, nil)
 	}
 	r.run(right, 1)
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))

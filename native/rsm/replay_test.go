@@ -13,7 +13,7 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
-	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -63,12 +63,12 @@ func TestRollbackToRelease05ClearsTheWarning(t *testing.T) {
 	r.stop(1)
 
 	// Release 0.5 leaves the file alone, while its snapshots pass the slot that the file names.
-	untouched := r.disks[1].Stored(peer.ResultsFile)
+	untouched := r.disks[1].Stored(storage.ResultsFile)
 	r.run(wallet{version: 1}, 1)
 	r.do(1, "1")
 	require.NoError(t, r.groups[1].Snapshot(t.Context()))
 	r.stop(1)
-	r.disks[1].Replace(peer.ResultsFile, untouched)
+	r.disks[1].Replace(storage.ResultsFile, untouched)
 
 	r.run(wallet{version: 1}, 1)
 	require.Equal(t, "71", r.do(1, "0"))
@@ -90,10 +90,10 @@ func TestWarningOutlastsARestartOnceTheChangedStateIsStored(t *testing.T) {
 		r.run(wallet{version: 1}, 1)
 		r.do(1, "70")
 		r.run(wallet{version: 1}, 1)
-		earlier := r.disks[1].Stored(peer.ResultsFile)
+		earlier := r.disks[1].Stored(storage.ResultsFile)
 		r.do(1, "1")
 		r.stop(1)
-		r.disks[1].Replace(peer.ResultsFile, earlier)
+		r.disks[1].Replace(storage.ResultsFile, earlier)
 		return r
 	}
 	t.Run("by a repair", func(t *testing.T) {
@@ -122,7 +122,7 @@ func TestChangedReplayIsFoundAfterACrash(t *testing.T) {
 	r.run(wallet{version: 1}, 1)
 	r.do(1, "70")
 	r.eventually(func() bool {
-		b, _ := r.disks[1].Copy().Mount().ReadFile(peer.ResultsFile)
+		b, _ := r.disks[1].Copy().Mount().ReadFile(storage.ResultsFile)
 		return bytes.Contains(b, fmt.Appendf(nil, `"slot":%d,`, r.groups[1].Status().Applied))
 	})
 	r.crash(1)
@@ -137,7 +137,7 @@ func TestNodeWithoutAUsableDigestServes(t *testing.T) {
 		r.run(wallet{version: 1}, 1)
 		r.do(1, "70")
 		r.stop(1)
-		r.disks[1].Replace(peer.ResultsFile, content)
+		r.disks[1].Replace(storage.ResultsFile, content)
 		r.run(wallet{version: 1, fee: 5}, 1)
 		require.Equal(t, "60", r.do(1, "0"))
 	}
@@ -227,7 +227,7 @@ func TestLogIsTrimmedIfNoPeerHasTheEarlierResults(t *testing.T) {
 
 	// Once one node has accepted the results, the others find a majority for theirs.
 	r.stop(1)
-	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.disks[1].Replace(storage.ResultsFile, nil)
 	r.run(wallet{version: 1, fee: 5}, 1)
 	for node := 1; node <= 3; node++ {
 		r.eventually(func() bool { return r.healthMessages(node) == "" })
@@ -277,7 +277,7 @@ func TestVersionRisesOnceAChangedReplayIsAccepted(t *testing.T) {
 	r.run(wallet{}, 1)
 	r.do(1, "70")
 	r.stop(1)
-	r.disks[1].Replace(peer.ResultsFile, nil)
+	r.disks[1].Replace(storage.ResultsFile, nil)
 	r.run(wallet{version: 1, fee: 5}, 1)
 	require.Equal(t, "65", r.do(1, "5"))
 }

@@ -26,10 +26,6 @@ import (
 // exclusion may be lifted later. A node that has missed that event may then need this disk to catch
 // up.
 
-// pendingRemovalsFile holds the removals that are not in the replicated state yet, as a
-// removalsFileContent in JSON.
-const pendingRemovalsFile = "REMOVALS"
-
 // followerRemovalDelay is how long a follower waits for the leader to record a removal before it
 // tries to record the removal itself.
 const followerRemovalDelay = 4 * base.StatusPeriod
@@ -63,6 +59,7 @@ type memberRemovalTracker struct {
 	selfExcluded atomic.Bool // this node has been removed; safe for any goroutine
 }
 
+// removalsFileContent is the content of storage.RemovalsFile, in JSON.
 type removalsFileContent struct {
 	Version int              `json:"version"`
 	Pending []member.Removal `json:"pending,omitempty"` // not in the log yet
@@ -88,13 +85,12 @@ func (k *memberRemovalTracker) removedNodes() (set paxos.NodeSet) {
 // onProposalDone notes that an attempt to record a removal has ended, whether or not it succeeded.
 func (k *memberRemovalTracker) onProposalDone() { k.proposing = false }
 
-// load reads pendingRemovalsFile at startup. It ignores a damaged file.
+// load reads storage.RemovalsFile at startup. It ignores a damaged file.
 func (k *memberRemovalTracker) load() {
-	b, err := k.storage.Log.ReadFile(pendingRemovalsFile)
+	b, err := k.storage.SideFiles.Load(storage.RemovalsFile)
 	if err != nil {
 		return
 	}
-	k.storage.SideFiles.SetInitial(pendingRemovalsFile, b)
 	var kept removalsFileContent
 	err = json.Unmarshal(b, &kept)
 	sum := kept.Sum
@@ -110,7 +106,7 @@ func (k *memberRemovalTracker) save() {
 		kept.Sum = storage.Checksum(kept)
 		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
 	}
-	k.storage.SideFiles.Set(pendingRemovalsFile, b)
+	k.storage.SideFiles.Set(storage.RemovalsFile, b)
 }
 
 // onNewConfiguration handles a new configuration, and remembers the voters that it removed.

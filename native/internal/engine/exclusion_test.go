@@ -10,6 +10,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
 // newMemberRemovals returns the component as it is after a start, and the removals that it has
@@ -98,10 +99,10 @@ func TestPendingMemberRemovalSurvivesARestartUnlessItsFileIsDamaged(t *testing.T
 	k, _ = f.newMemberRemovals()
 	require.Equal(t, []member.Removal{removalOf(4)}, k.Pending)
 
-	b, err := f.storage.Log.ReadFile(pendingRemovalsFile)
+	b, err := f.storage.Log.ReadFile(storage.RemovalsFile)
 	require.NoError(t, err)
 	b = bytes.Replace(b, []byte(`"node":4`), []byte(`"node":5`), 1)
-	require.NoError(t, f.storage.Log.WriteFile(pendingRemovalsFile, b))
+	require.NoError(t, f.storage.Log.WriteFile(storage.RemovalsFile, b))
 	k, _ = f.newMemberRemovals()
 	require.Empty(t, k.Pending)
 }

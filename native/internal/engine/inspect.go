@@ -108,21 +108,17 @@ func (n *Node) ReadFlightFile(name string) ([]byte, error) {
 // has used the directory since. It must be called before Run.
 func (n *Node) HasSideFile(name string) bool {
 	s := n.loop.storage
-	b, err := s.Log.ReadFile(name)
-	if err != nil {
+	if _, err := s.SideFiles.Load(name); err != nil {
 		return false
 	}
-	s.SideFiles.SetInitial(name, b)
 	if s.Upgraded {
 		s.SideFiles.Set(name, nil)
 	}
 	return !s.Upgraded
 }
 
-// ReadSideFile returns a file that SaveSideFile has written. It must be called before Run.
-func (n *Node) ReadSideFile(name string) ([]byte, error) {
-	return n.loop.storage.Log.ReadFile(name)
-}
+// SideFiles returns the owner of the small files, which the caller may use only before Run.
+func (n *Node) SideFiles() *storage.SideFiles { return n.loop.storage.SideFiles }
 
 // SaveSideFile writes a small file into the data directory in the background.
 func (n *Node) SaveSideFile(name string, b []byte) {

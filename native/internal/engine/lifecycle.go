@@ -291,6 +291,7 @@ func (l *eventLoop) failPendingRequests() {
 	l.peers.Flush(paxos.Never)
 	l.peers.CloseWitness()
 	l.addressBook.SaveFinal()
+	l.storage.SideFiles.Retry()
 	// Record on disk which slots are chosen, so that the next start executes everything that this
 	// process has executed.
 	if l.err == nil && l.replica.IsOpen() {

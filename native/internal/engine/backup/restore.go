@@ -82,7 +82,7 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 	return populateRestoreTarget(&c, func(t restoreTarget) error {
 		// An invalid manifest keeps out `synod serve` and release 0.3, which ignore the marker and
 		// would start with an empty state.
-		if err := t.writeFile("DISK", []byte("see "+restoreMarkerFile+"\n")); err != nil {
+		if err := t.writeFile("DISK", []byte("see "+storage.RestoringFile+"\n")); err != nil {
 			return err
 		}
 		if err := copyDirectory(ctx, s.files, copiedSurvivorFS{t}); err != nil {
@@ -97,10 +97,11 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 			return fmt.Errorf("reading the copy of the survivor: %w", err)
 		}
 		text, _ := json.Marshal(p) // it cannot fail for this type
-		if err := t.writeFile(survivorFilePrefix+restoreMarkerFile, text); err != nil {
+		if err := t.writeFile(survivorFilePrefix+storage.RestoringFile, text); err != nil {
 			return err
 		}
-		return errors.Join(t.Rename(survivorFilePrefix+restoreMarkerFile, restoreMarkerFile),
+		return errors.Join(
+			t.Rename(survivorFilePrefix+storage.RestoringFile, storage.RestoringFile),
 			t.SyncDir())
 	})
 }
@@ -151,7 +152,7 @@ var ErrMachineNotEmpty = errors.New("it was restored from a backup, which would 
 // state of m, which may be the only copy of the commands since the backup.
 func (t restoreTarget) checkStateSafeToOverwrite(m *plain.Machine) error {
 	// After a recovery, the snapshot was taken from this very machine.
-	if plan, err := t.ReadFile(restoreMarkerFile); err != nil || len(plan) > 0 || !m.OnDisk() {
+	if plan, err := t.ReadFile(storage.RestoringFile); err != nil || len(plan) > 0 || !m.OnDisk() {
 		return err
 	}
 	held, err := m.Attach(paxos.DiskID{})
@@ -163,9 +164,9 @@ func (t restoreTarget) checkStateSafeToOverwrite(m *plain.Machine) error {
 
 func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) error {
 	var p recoveryPlan
-	text, err := t.ReadFile(restoreMarkerFile)
+	text, err := t.ReadFile(storage.RestoringFile)
 	if err = errors.Join(err, json.Unmarshal(text, &p)); err != nil {
-		return fmt.Errorf("reading %s: %w", restoreMarkerFile, err)
+		return fmt.Errorf("reading %s: %w", storage.RestoringFile, err)
 	}
 	if p.Node != c.Node || p.Cluster != c.Cluster {
 		return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf("it belongs to node %d of "+

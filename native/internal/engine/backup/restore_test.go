@@ -19,6 +19,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/plain"
+	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
 )
 
@@ -149,7 +150,7 @@ func crashAtEachStep(t *testing.T, from *memfs.Disk, work func(disk.FS) error,
 }
 
 func requireNoLeftovers(t *testing.T, d *memfs.Disk) {
-	require.NotContains(t, d.Names(), restoreMarkerFile)
+	require.NotContains(t, d.Names(), storage.RestoringFile)
 	require.False(t, slices.ContainsFunc(d.Names(), survivorFilePattern.MatchString))
 }
 

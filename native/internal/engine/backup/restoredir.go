@@ -19,10 +19,6 @@ import (
 // may hold tokens from commands that the backup or the survivor lacks.
 const SlotGap = 1_000_000_000
 
-// restoreMarkerFile marks a directory until a node first opens it. It is empty, unless Recover has
-// copied all of a survivor and stored its plan there.
-const restoreMarkerFile = "RESTORING"
-
 // ErrNotEmpty reports that a restore would overwrite files.
 var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
 
@@ -67,12 +63,12 @@ func (t restoreTarget) detectRestoreStage() (restoreStage, error) {
 	switch {
 	case len(names) == 0:
 		return stageEmptyDir, err
-	case !slices.Contains(names, restoreMarkerFile):
+	case !slices.Contains(names, storage.RestoringFile):
 		return stageOccupiedDir, err
 	case slices.ContainsFunc(names, snapshotFilePattern.MatchString):
 		return stageBootstrapped, err
 	}
-	plan, readErr := t.ReadFile(restoreMarkerFile)
+	plan, readErr := t.ReadFile(storage.RestoringFile)
 	if len(plan) == 0 {
 		return stageRestoreInterrupted, errors.Join(err, readErr)
 	}
@@ -108,14 +104,15 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 		return err
 	}
 	if err = t.removeMatchingFiles(logFilePattern, survivorFilePattern); err == nil {
-		err = t.writeFile(restoreMarkerFile, nil)
+		err = t.writeFile(storage.RestoringFile, nil)
 	}
 	if err == nil {
 		err = write(t)
 	}
 	if err != nil {
 		return errors.Join(err, t.removeMatchingFiles(snapshotFilePattern, logFilePattern,
-			survivorFilePattern, regexpForFileName(restoreMarkerFile), regexpForFileName("LOCK")))
+			survivorFilePattern, regexpForFileName(storage.RestoringFile),
+			regexpForFileName("LOCK")))
 	}
 	return nil
 }
@@ -136,7 +133,7 @@ func (t restoreTarget) removeTemporaryFiles() error {
 	if err := t.SyncDir(); err != nil {
 		return err
 	}
-	return t.removeMatchingFiles(survivorFilePattern, regexpForFileName(restoreMarkerFile))
+	return t.removeMatchingFiles(survivorFilePattern, regexpForFileName(storage.RestoringFile))
 }
 
 func regexpForFileName(name string) *regexp.Regexp { return regexp.MustCompile("^" + name + "$") }

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
@@ -87,9 +86,9 @@ var filePurposes = map[string]string{
 	"snapshot.new":          "a snapshot that was being written",
 	"snapshot.part":         "a snapshot that was being fetched from another node",
 	"probe":                 "left over from a disk test; not needed",
-	peer.AddressesFile:      "the addresses of the cluster's nodes",
+	storage.AddressesFile:   "the addresses of the cluster's nodes",
 	storage.OriginFile:      "a digest of the state with which the group began",
-	peer.ResultsFile:        "a digest of the machine's results, to check the next replay",
+	storage.ResultsFile:     "a digest of the machine's results, to check the next replay",
 	storage.WritersFile:     "the processes that wrote the log",
 	storage.IncompleteFile:  "marks a disk that has never held the complete state",
 	storage.OverwritingFile: "marks that the machine's database is being restored",

@@ -224,8 +224,8 @@ func (x *dataDirCheck) loadSnapshots() error {
 // checkOptionalMetadataFiles validates the optional metadata files.
 func (x *dataDirCheck) checkOptionalMetadataFiles() {
 	for name, parse := range map[string]func([]byte) error{
-		peer.AddressesFile:  peer.CheckAddresses,
-		storage.WritersFile: storage.CheckWriters,
+		storage.AddressesFile: peer.CheckAddresses,
+		storage.WritersFile:   storage.CheckWriters,
 	} {
 		b, err := x.files.ReadFile(name)
 		if err == nil {

@@ -19,16 +19,13 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// AddressesFile is the file in which a node saves the addresses of the cluster's members. With it,
-// a node can find the members and list them to clients even if they are down when it starts. The
-// file does not say which nodes vote; only the log does. The addresses have no checksum. A wrong
-// address only costs a connection attempt, because the node that answers identifies itself.
-const AddressesFile = "ADDRESSES"
-
 // addressFileVersion is the version of the file's format. Adding a field does not change it.
 const addressFileVersion = 1
 
-// addressFileContent is the JSON content of AddressesFile. Unknown fields are ignored.
+// addressFileContent is the JSON content of storage.AddressesFile. Unknown fields are ignored.
+//
+// The file does not say which nodes vote; only the log does. The addresses have no checksum. A
+// wrong address only costs a connection attempt, because the node that answers identifies itself.
 type addressFileContent struct {
 	Version int `json:"version"`
 	// Disk is the ID of the directory that the file belongs to. Releases up to 0.4 leave it out.
@@ -104,7 +101,7 @@ func parseAddressFile(b []byte) (a addressFileContent, err error) {
 	return a, nil
 }
 
-// CheckAddresses returns an error if b is not valid content for AddressesFile.
+// CheckAddresses returns an error if b is not valid content for storage.AddressesFile.
 func CheckAddresses(b []byte) error {
 	_, err := parseAddressFile(b)
 	return err
@@ -119,7 +116,8 @@ func (a *addressFileContent) encode() []byte {
 	return append(b, '\n')
 }
 
-// AddressesOf returns the content of an AddressesFile that lists only the given peer addresses.
+// AddressesOf returns the content of an storage.AddressesFile that lists only the given peer
+// addresses.
 func AddressesOf(peers map[paxos.NodeID]string) []byte {
 	a := addressFileContent{Version: addressFileVersion}
 	for _, id := range slices.Sorted(maps.Keys(peers)) {
@@ -133,7 +131,7 @@ func AddressesOf(peers map[paxos.NodeID]string) []byte {
 // addresses if the directory is new, damaged or from an older version. Opening the node logs a
 // warning if the file is damaged.
 func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
-	b, err := os.ReadFile(filepath.Join(dir, AddressesFile))
+	b, err := os.ReadFile(filepath.Join(dir, storage.AddressesFile))
 	if err != nil {
 		return nil, false
 	}
@@ -161,7 +159,7 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 	if c.MissingData != "" {
 		return fmt.Errorf("node: %s holds no cluster; %s", c.Dir, c.MissingData)
 	}
-	b, err := log.ReadFile(AddressesFile)
+	b, err := log.ReadFile(storage.AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -170,14 +168,15 @@ func CheckFounders(c *base.Config, log *disk.Log) error {
 	}
 	if err != nil {
 		return fmt.Errorf("node: cannot read %s, so the peer list (--peers or Config.Peers) must "+
-			"name the cluster's initial members: %w", filepath.Join(c.Dir, AddressesFile), err)
+			"name the cluster's initial members: %w",
+			filepath.Join(c.Dir, storage.AddressesFile), err)
 	}
 	return nil
 }
 
 // KnowsOthers reports whether the address file names any node but this one.
 func KnowsOthers(c *base.Config, log *disk.Log) bool {
-	b, _ := log.ReadFile(AddressesFile) // an unreadable file names nobody
+	b, _ := log.ReadFile(storage.AddressesFile) // an unreadable file names nobody
 	a, _ := parseAddressFile(b)
 	return slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node != c.Node })
 }
@@ -186,7 +185,7 @@ func KnowsOthers(c *base.Config, log *disk.Log) bool {
 // reported. These numbers change constantly, and every write of the file costs a sync.
 const peerLogEndSaveInterval = 10 * paxos.Time(time.Second)
 
-// AddressBook loads and updates AddressesFile.
+// AddressBook loads and updates storage.AddressesFile.
 type AddressBook struct {
 	cfg       *base.Config
 	loopTurn  *base.Turn
@@ -213,7 +212,7 @@ func (k *AddressBook) UpdateRoster() { k.roster.recordAnnouncedAddresses(k.peers
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
 func (k *AddressBook) Load() {
-	b, err := k.dataDir.ReadFile(AddressesFile)
+	b, err := k.sideFiles.Load(storage.AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -227,10 +226,10 @@ func (k *AddressBook) Load() {
 	}
 	if err != nil {
 		k.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
-			"the configured peers", "file", filepath.Join(k.cfg.Dir, AddressesFile), "err", err)
+			"the configured peers", "file", filepath.Join(k.cfg.Dir, storage.AddressesFile),
+			"err", err)
 		return
 	}
-	k.sideFiles.SetInitial(AddressesFile, b)
 	k.predecessor = a.Succeeds
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
@@ -297,5 +296,5 @@ func (k *AddressBook) Save(members []Member) {
 		}
 		a.Nodes = append(a.Nodes, n)
 	}
-	k.sideFiles.Set(AddressesFile, a.encode())
+	k.sideFiles.Set(storage.AddressesFile, a.encode())
 }

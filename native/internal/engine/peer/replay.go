@@ -9,9 +9,6 @@ import (
 	"github.com/synodlab/synod/native/internal/health"
 )
 
-// ResultsFile holds a savedResults, in the form of storage.EncodeFacts.
-const ResultsFile = "RESULTS"
-
 // savedResults describes the results that a node had computed up to a slot.
 type savedResults struct {
 	Slot  paxos.Slot `json:"slot"`
@@ -50,15 +47,7 @@ func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
 		return
 	}
 	r.storage = s
-	b, err := s.Log.ReadFile(ResultsFile)
-	if err != nil {
-		return // package disk has logged any error other than a missing file
-	}
-	s.SideFiles.SetInitial(ResultsFile, b)
-	if r.saved, err = storage.DecodeFacts[savedResults](s.Log.ID(), b); err != nil {
-		cfg.Logger.Warn("the replay cannot be compared with earlier results", "file", ResultsFile,
-			"err", err)
-	}
+	r.saved, _ = storage.LoadFacts[savedResults](s.SideFiles, storage.ResultsFile)
 }
 
 // Trust lets the node save its results. A directory of an earlier release must wait until the peers
@@ -168,7 +157,7 @@ func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 			r.saved.First, r.saved.Digest = first, digest
 		}
 	}
-	s.SideFiles.Set(ResultsFile, storage.EncodeFacts(s.Log.ID(), r.saved))
+	s.SideFiles.Set(storage.ResultsFile, storage.EncodeFacts(s.Log.ID(), r.saved))
 }
 
 // checksToTrustHashes is the number of checks in which a peer can send all the digests that it has.
@@ -206,7 +195,7 @@ func (k *HashChecker) CheckRise() error {
 	case k.Replay.differs:
 		return base.VersionError("the version cannot rise, because this node's results differ " +
 			"after a restart: roll the code back, or stop the node and delete its file " +
-			ResultsFile + " to accept the new results")
+			storage.ResultsFile + " to accept the new results")
 	case k.MayBeWrong():
 		return base.VersionError("the version cannot rise, because the states of the nodes " +
 			"differ: run `synod status` to see how to repair them")

@@ -34,18 +34,17 @@ type verdict struct {
 // load reads the file at startup. A file that is unreadable or damaged still counts.
 func (v *verdict) load(s *storage.Storage) {
 	v.files = s.SideFiles
-	b, err := s.Log.ReadFile(storage.VerdictFile)
+	b, err := v.files.Load(storage.VerdictFile)
 	if disk.Missing(err) {
 		return
 	}
-	v.files.SetInitial(storage.VerdictFile, b)
 	if json.Unmarshal(b, &v.verdictFileContent) != nil {
 		v.verdictFileContent = verdictFileContent{}
 	}
 	v.inForce.Store(true)
 }
 
-// save makes the file agree with the verdict. Calling it again repeats a write that has failed.
+// save makes the file agree with the verdict.
 func (v *verdict) save() {
 	var b []byte
 	if v.inForce.Load() {

@@ -52,19 +52,18 @@ func (r *Readiness) Reached() <-chan struct{} { return r.ready }
 // disk as incomplete before the first record is written, so that a partial state cannot look
 // complete after a crash.
 func (r *Readiness) Load(isNew bool) error {
-	log, files := r.storage.Log, r.storage.SideFiles
-	if r.fresh = isNew; isNew {
-		files.SetInitial(storage.IncompleteFile, []byte(incompleteMarkerText))
-		return log.WriteFile(storage.IncompleteFile, []byte(incompleteMarkerText))
+	files := r.storage.SideFiles
+	r.fresh = isNew
+	if isNew {
+		return files.WriteNow(storage.IncompleteFile, []byte(incompleteMarkerText))
 	}
-	b, err := log.ReadFile(storage.IncompleteFile)
+	b, err := files.Load(storage.IncompleteFile)
 	if errors.Is(err, fs.ErrNotExist) { // complete, or written by a version without this file
 		close(r.ready)
 		return nil
 	}
 	// Even an unreadable file marks the disk as incomplete.
 	r.fresh = string(b) == incompleteMarkerText
-	files.SetInitial(storage.IncompleteFile, b)
 	return nil
 }
 

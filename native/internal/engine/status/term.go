@@ -9,10 +9,6 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/storage"
 )
 
-// raftTermFile stores the ballot round of a leader that this node has followed without making a
-// promise to it. The log has no record of such a round.
-const raftTermFile = "TERM"
-
 // emulatedRaftTerm is the number that etcd clients see as the Raft term. It is the ballot round of
 // the newest leader that this node has followed, or at startup the round of its last promise.
 // Clients treat a node whose term decreases as stale, so a round is reported only once it is
@@ -24,7 +20,7 @@ type emulatedRaftTerm struct {
 	durableRound uint64    // the round of a promise that is durable
 	pendingRound uint64    // the promised round at the last call of update
 	pendingLSN   paxos.LSN // the promise of pendingRound is durable once this log record is
-	savedRound   uint64    // the round last written, or being written, to raftTermFile
+	savedRound   uint64    // the round last written, or being written, to storage.TermFile
 }
 
 func encodeRaftTermFile(round uint64) []byte {
@@ -49,19 +45,18 @@ func (t *emulatedRaftTerm) update(r recording.State, leader uint64, s *storage.S
 		t.reportedRound = leader
 	case leader > t.savedRound && leader > r.Promised().Round():
 		t.savedRound = leader
-		s.SideFiles.Set(raftTermFile, encodeRaftTermFile(leader))
+		s.SideFiles.Set(storage.TermFile, encodeRaftTermFile(leader))
 		s.SideFiles.Work()
-	case leader == t.savedRound && s.SideFiles.IsDurable(raftTermFile):
+	case leader == t.savedRound && s.SideFiles.IsDurable(storage.TermFile):
 		t.reportedRound = leader
 	}
 }
 
 func loadRaftTerm(s *storage.Storage) (round uint64) {
-	b, _ := s.Log.ReadFile(raftTermFile) // without the file, the promise is all that is known
+	b, _ := s.SideFiles.Load(storage.TermFile) // without the file, the promise is all that is known
 	if _, err := fmt.Sscanf(string(b), "synod term 1\n%d", &round); err != nil ||
 		string(b) != string(encodeRaftTermFile(round)) {
 		return 0
 	}
-	s.SideFiles.SetInitial(raftTermFile, b)
 	return round
 }

@@ -9,10 +9,6 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-// OverwritingFile is an empty file that exists while the data of a machine on disk is being
-// replaced with a snapshot.
-const OverwritingFile = "OVERWRITING"
-
 // noteRestore creates or removes OverwritingFile. It blocks on the disk.
 func (s *Storage) noteRestore(running bool) error {
 	if running {

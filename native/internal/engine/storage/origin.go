@@ -8,10 +8,8 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/snapshot"
 )
 
-// OriginFile holds an origin, in the form of EncodeFacts, while the first snapshot is the only one.
-const OriginFile = "ORIGIN"
-
-// An origin says that the log leads from a certain state of the user's machine to a snapshot.
+// An origin says that the log leads from a certain state of the user's machine to a snapshot. It is
+// the content of OriginFile, in the form of EncodeFacts.
 type origin struct {
 	State    uint64     `json:"state"` // see base.UserMachine.Origin
 	Snapshot paxos.Slot `json:"snapshot"`

@@ -2,13 +2,17 @@ package storage
 
 import (
 	"bytes"
+	"errors"
 
+	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
-// SideFiles writes the small metadata files in the data directory. No vote depends on
-// them, so a write that fails is logged, and tried again at the next call of Set.
+// SideFiles owns the small files in the data directory, which sidenames.go lists. It knows what
+// each file holds and what it should hold, and writes it in the background until the two agree. No
+// vote depends on these files, so a failed write is only logged. While the device is failing,
+// package disk refuses each retry before it has changed anything.
 type SideFiles struct {
 	cfg      *base.Config
 	loopTurn *base.Turn
@@ -16,6 +20,7 @@ type SideFiles struct {
 	files    []*metadataFile
 
 	rewriteDue bool
+	retryAt    paxos.Time
 
 	writeJob     base.Job
 	activeWrites []metadataFileWrite // belongs to the job while it runs
@@ -26,8 +31,7 @@ type SideFiles struct {
 type metadataFile struct {
 	name                          string
 	writtenContent, wantedContent []byte
-	dirty                         bool // Set was called since the last write began
-	writeFailed                   bool // the last write failed, and that was logged
+	writeFailed                   bool // the last write failed, so the content is unknown
 }
 
 type metadataFileWrite struct {
@@ -54,9 +58,30 @@ func (k *SideFiles) findOrAddMetadataFile(name string) *metadataFile {
 	return f
 }
 
-// SetInitial records the content that a file had at startup.
-func (k *SideFiles) SetInitial(name string, b []byte) {
-	k.findOrAddMetadataFile(name).writtenContent = append([]byte{}, b...)
+// Load reads a file at startup. Even an unreadable file then stays as it is until Set is called.
+// Package disk logs any error other than a missing file.
+func (k *SideFiles) Load(name string) ([]byte, error) {
+	b, err := k.dataDir.ReadFile(name)
+	if !disk.Missing(err) {
+		f := k.findOrAddMetadataFile(name)
+		f.writtenContent = append([]byte{}, b...)
+		f.wantedContent = f.writtenContent
+	}
+	return b, err
+}
+
+// LoadFacts is like Load, for a file in the form of EncodeFacts. A damaged file exists but has no
+// data. One that was copied from another directory counts as missing.
+func LoadFacts[T any](k *SideFiles, name string) (data T, exists bool) {
+	b, err := k.Load(name)
+	if err != nil {
+		return data, !disk.Missing(err)
+	}
+	if data, err = DecodeFacts[T](k.dataDir.ID(), b); err != nil {
+		k.cfg.Logger.Warn("ignoring the content of a file in the data directory", "file", name,
+			"err", err)
+	}
+	return data, !errors.Is(err, errOtherDisk)
 }
 
 // rewriteAll makes Work write every file that should exist again.
@@ -64,9 +89,14 @@ func (k *SideFiles) rewriteAll() { k.rewriteDue = true }
 
 // Set sets the desired content of a file, which a later call of Work writes. Nil removes the file.
 // The caller must not modify b.
-func (k *SideFiles) Set(name string, b []byte) {
-	f := k.findOrAddMetadataFile(name)
-	f.wantedContent, f.dirty = b, true
+func (k *SideFiles) Set(name string, b []byte) { k.findOrAddMetadataFile(name).wantedContent = b }
+
+// WriteNow is like Set, but makes the first attempt at once. It blocks, so it is only for startup.
+func (k *SideFiles) WriteNow(name string, b []byte) error {
+	k.Set(name, b)
+	err := k.dataDir.WriteFile(name, b)
+	k.noteResult(metadataFileWrite{k.findOrAddMetadataFile(name), b, err})
+	return err
 }
 
 // IsDurable reports whether the content last passed to Set is durable.
@@ -75,9 +105,12 @@ func (k *SideFiles) IsDurable(name string) bool {
 }
 
 func (f *metadataFile) isWritten() bool {
-	return bytes.Equal(f.writtenContent, f.wantedContent) &&
+	return !f.writeFailed && bytes.Equal(f.writtenContent, f.wantedContent) &&
 		(f.writtenContent == nil) == (f.wantedContent == nil)
 }
+
+// Retry makes the next call of Work repeat failed writes without the usual pause.
+func (k *SideFiles) Retry() { k.retryAt = 0 }
 
 // Work starts writing in the background if any file differs from its desired content.
 func (k *SideFiles) Work() {
@@ -85,14 +118,12 @@ func (k *SideFiles) Work() {
 		return
 	}
 	for _, f := range k.files {
-		if f.dirty && !f.isWritten() {
+		due := !f.isWritten() || k.rewriteDue && len(f.wantedContent) > 0
+		pauses := f.writeFailed && k.loopTurn.Now < k.retryAt
+		if due && !pauses {
 			k.activeWrites = append(k.activeWrites,
 				metadataFileWrite{file: f, content: f.wantedContent})
-		} else if k.rewriteDue && len(f.writtenContent) > 0 {
-			k.activeWrites = append(k.activeWrites,
-				metadataFileWrite{file: f, content: f.writtenContent})
 		}
-		f.dirty = false
 	}
 	k.rewriteDue = false
 	if len(k.activeWrites) > 0 {
@@ -114,15 +145,23 @@ func (k *SideFiles) writeMetadataFiles() {
 
 func (k *SideFiles) onMetadataFilesWritten() error {
 	for _, w := range k.activeWrites {
-		f := w.file
-		if w.err == nil {
-			f.writtenContent = w.content
-		} else if !f.writeFailed {
-			k.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
-				"err", w.err)
-		}
-		f.writeFailed = w.err != nil
+		k.noteResult(w)
 	}
 	k.activeWrites = nil
 	return nil
+}
+
+func (k *SideFiles) noteResult(w metadataFileWrite) {
+	f := w.file
+	if w.err == nil {
+		f.writtenContent = w.content
+		f.writeFailed = false
+		return
+	}
+	if !f.writeFailed {
+		k.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
+			"err", w.err)
+	}
+	f.writeFailed = true
+	k.retryAt = k.loopTurn.Now + base.StatusPeriod
 }

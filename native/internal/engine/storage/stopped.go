@@ -17,11 +17,6 @@ import (
 // This file serves tools that run without an event loop. They read the directory of a stopped node,
 // or create a directory with an initial state.
 
-// IncompleteFile marks a data directory that has never held the complete state of its cluster. Such
-// a node must not serve local reads, because it could wrongly report a key as missing. Older
-// versions do not write this file.
-const IncompleteFile = "INCOMPLETE"
-
 // placeholderPeerAddress is the address of a node that has no peers.
 const placeholderPeerAddress = "127.0.0.1:0"
 

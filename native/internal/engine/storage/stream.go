@@ -43,8 +43,8 @@ func (s *catchUpStream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag,
 
 // confirm handles any request of the peer, including one that the replica answers by itself.
 func (s *catchUpStream) confirm(now paxos.Time, life paxos.Life, lacks paxos.Slot) {
-	// A peer that has become a voter drops the batches for its earlier incarnation. While the stream
-	// counted as active, the peer would get no entries from the replica either.
+	// A peer that has become a voter drops the batches for its earlier incarnation. While the
+	// stream counted as active, the peer would get no entries from the replica either.
 	if life != s.lastRequest.Life {
 		*s = catchUpStream{pacer: s.pacer}
 	}

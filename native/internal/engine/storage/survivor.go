@@ -12,9 +12,6 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
-// VerdictFile exists while a node's state is known to differ from the majority's.
-const VerdictFile = "DIVERGED"
-
 // A Survivor describes the state that ReadSurvivor has recovered from one data directory. Node,
 // Name, Cluster and Members are zero if the files that held them are lost.
 type Survivor struct {

@@ -17,10 +17,6 @@ import (
 	"github.com/synodlab/synod/native/wire"
 )
 
-// WritersFile lists the processes that wrote a disk's log. Peers use the list to detect a disk that
-// has lost records. If the file itself is lost, they admit the disk without that check.
-const WritersFile = "WRITERS"
-
 // logWritersFileVersion is the version of the file's format. Adding a field does not change it.
 const logWritersFileVersion = 1
 
@@ -153,14 +149,13 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed,
 		s.onlyWritersKnowRivals})
 	if err == nil {
-		err = log.WriteFile(WritersFile, append(b, '\n'))
+		err = s.SideFiles.WriteNow(WritersFile, append(b, '\n'))
 	}
 	if err != nil {
 		c.Logger.Warn("cannot write a file in the data directory; the other nodes will not "+
 			"notice if this disk loses data", "file", WritersFile, "err", err)
 		return announced
 	}
-	s.SideFiles.SetInitial(WritersFile, append(b, '\n'))
 	for i, w := range known {
 		announced[i] = wire.Writer{Incarnation: w.Process, After: w.After}
 	}
