@@ -297,9 +297,11 @@ func (w *World) trackRepairState(p *Process) {
 		return
 	}
 	m := p.machine
+	p.noteReadErrors()
 	switch p.repairingDisk = !p.repairingDisk; {
 	case !p.repairingDisk:
 		m.repairedAt = w.now
+	case p.stopping && p.metDiskError(): // a repair writes the last snapshot of a failed log
 	case !m.diskEverDamaged:
 		w.Fail("damage report", "node %d reports damage on a disk that should be intact", m.ID)
 	default:

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,6 +37,7 @@ type Plan struct {
 	Clients    int
 	ThinkTime  time.Duration // the maximum pause between a client's operations
 	ValueBytes int           // the maximum size of a value
+	QuotaBytes int64         // of a service that has a quota; 0 for its default
 
 	Duration   time.Duration // how long faults are injected
 	FaultPause time.Duration // the maximum time between two faults
@@ -110,6 +112,15 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	// Only a fixed, odd number of voters always has a majority for one of two states.
 	p.Diverges = seed%3 == 0 && p.Nodes >= 3 && p.Nodes%2 == 1 && len(p.Faults) > 0 &&
 		!groups[membershipFaultGroup]
+	// These two depend on the seed's number, so that they leave the runs of other services alone.
+	if !slices.Equal(p.Faults, []string{overloadFault}) {
+		if seed%5 < 2 {
+			p.Faults = append(p.Faults, writeErrorFault, readErrorFault)
+		}
+		if seed%7 == 3 {
+			p.QuotaBytes = int64(4000 + 12*p.ValueBytes)
+		}
+	}
 	if o.Calm {
 		p = Plan{Nodes: 3, Limits: p.Limits, SnapshotBytes: 64 << 10, Election: time.Second,
 			DiskTime: ms, LinkTime: ms, Clients: 3, ThinkTime: 600 * ms, ValueBytes: 300,
@@ -132,6 +143,9 @@ func (p Plan) String() string {
 	}
 	if p.AutoReplace > 0 {
 		nodes += fmt.Sprint(", lost disks are replaced after ", p.AutoReplace)
+	}
+	if p.QuotaBytes > 0 {
+		nodes += ", a small quota"
 	}
 	if p.Diverges {
 		nodes += ", one state diverges at the end"

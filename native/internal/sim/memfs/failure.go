@@ -14,18 +14,44 @@ var errFailedChange = fmt.Errorf("the simulated disk fails: %w", syscall.EIO)
 func (d *Disk) FailChanges(after, count int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.changesBeforeFault, d.failingChanges = after, count
+	d.changeFault = passingFault{after, count}
 }
 
-func (d *Disk) nextChangeFails() bool {
+// FailNextReads is like FailChanges, for reads. No stored byte changes.
+func (d *Disk) FailNextReads(after, count int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.readFault = passingFault{after, count}
+}
+
+// A passingFault lets some calls succeed, and then fails some.
+type passingFault struct{ after, count int }
+
+func (f *passingFault) hits() bool {
 	switch {
-	case d.changesBeforeFault > 0:
-		d.changesBeforeFault--
-	case d.failingChanges > 0:
-		d.failingChanges--
+	case f.after > 0:
+		f.after--
+	case f.count > 0:
+		f.count--
 		return true
 	}
 	return false
+}
+
+// Failures returns how many calls of this process FailNextReads and FailChanges have made fail.
+func (p *FS) Failures() (reads, changes int) {
+	p.disk.mu.Lock()
+	defer p.disk.mu.Unlock()
+	return p.failedReads, p.failedChanges
+}
+
+// readError returns the error of a read, if it fails. The caller holds the disk's mu.
+func (p *FS) readError(f *inode, at int64, n int) error {
+	if p.disk.readFault.hits() {
+		p.failedReads++
+		return syscall.EIO
+	}
+	return f.readError(at, n)
 }
 
 // abandonUnsyncedWrites leaves the unsynced writes only in the page cache.

@@ -29,8 +29,8 @@ type Disk struct {
 	// unsyncedDirStates holds the state of the directory before each change that is not durable
 	// yet, oldest first.
 	unsyncedDirStates []directory
-	// After changesBeforeFault more changes, the next failingChanges fail. See FailChanges.
-	changesBeforeFault, failingChanges int
+
+	changeFault, readFault passingFault
 }
 
 type directory map[string]*inode
@@ -180,6 +180,8 @@ type FS struct {
 	mutationCount  int // number of changes so far
 	killAtMutation int // number of the change at which the process dies
 	onKill         func()
+
+	failedReads, failedChanges int // see Failures
 }
 
 // Mount returns a view of the disk for a new simulated process.
@@ -221,7 +223,8 @@ func (p *FS) mutateDisk(f func(*Disk) error) error {
 	if p.processKilled {
 		return syscall.EIO
 	}
-	if d.nextChangeFails() {
+	if d.changeFault.hits() {
+		p.failedChanges++
 		return errFailedChange
 	}
 	return f(d)
@@ -247,7 +250,7 @@ func (p *FS) List() ([]string, error) { return p.disk.Names(), nil }
 func (p *FS) ReadFile(name string) (b []byte, err error) {
 	err = fs.ErrNotExist
 	p.disk.withFile(name, func(f *inode) {
-		if err = f.readError(0, len(f.data)); err == nil {
+		if err = p.readError(f, 0, len(f.data)); err == nil {
 			b = slices.Clone(f.data)
 		}
 	})
@@ -351,7 +354,7 @@ type fileHandle struct {
 func (f fileHandle) ReadAt(b []byte, at int64) (int, error) {
 	f.fileSystem.disk.mu.Lock()
 	defer f.fileSystem.disk.mu.Unlock()
-	if err := f.readError(at, len(b)); err != nil {
+	if err := f.fileSystem.readError(f.inode, at, len(b)); err != nil {
 		return 0, err
 	}
 	n := copy(b, f.data[min(at, int64(len(f.data))):])

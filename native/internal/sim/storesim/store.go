@@ -27,6 +27,11 @@ func Run(seed uint64, o sim.Options) *sim.Result {
 		if seed%3 != 0 {
 			s.initialLevel = node.DefaultInitialLevel
 		}
+		// The markers of a deletion stay until a later revision is compacted, so they must fit.
+		if w.Plan.QuotaBytes > 0 && s.sendsLargeRequests {
+			w.Plan.QuotaBytes += node.QuotaNeeded(
+				kv.Stats{Keys: churnKeys, Versions: churnKeys, Bytes: 4 * churnKeys})
+		}
 		return s
 	})
 }
@@ -67,7 +72,7 @@ func (s *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
 		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.historyRetention,
-		InitialLevel: s.initialLevel}
+		InitialLevel: s.initialLevel, QuotaBytes: s.world.Plan.QuotaBytes}
 	base.SetOverride(&config, adjust)
 	n, err := node.Open(config)
 	if err == nil {
@@ -79,6 +84,9 @@ func (s *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Conf
 
 // OffersAutoReplace implements sim.DiskReplacer.
 func (*kvWorkload) OffersAutoReplace() {}
+
+// RestartsAfterWriteErrors implements sim.SelfRestarter.
+func (*kvWorkload) RestartsAfterWriteErrors() {}
 
 // Reveals implements sim.Diverger.
 func (*kvWorkload) Reveals(ctx context.Context, p *sim.Process) string {
@@ -162,6 +170,7 @@ func (s *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
 			encodeRequest(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: s.randomKey()}}))
 	case choice < 95:
 		_, _ = n.Do(ctx, compaction(n))
+		s.freeQuota(ctx, p)
 	default:
 		s.grantLease(ctx, p)
 	}
@@ -212,7 +221,7 @@ func (s *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 	switch r := mustDecodeResponse(b); {
 	case r.Code == kv.SessionExpired || r.Code == kv.ReplyGone: // the outcome is unknown
 		return errors.New(r.Code.String())
-	case r.Code == kv.NoSpace && s.world.QuorumHasSpace():
+	case r.Code == kv.NoSpace && s.world.QuorumHasSpace() && s.world.Plan.QuotaBytes == 0:
 		s.world.Fail("full disk",
 			"a write was refused although a quorum of the disks had free space")
 		return nil
@@ -312,6 +321,7 @@ func (c *pendingWrite) Gone() bool { return c.workload.world.Now() >= c.deadline
 
 func (s *kvWorkload) Probe(ctx context.Context, p *sim.Process) error {
 	if err := s.put(ctx, p, 0); err != nil {
+		s.freeQuota(ctx, p)
 		return err
 	}
 	if err := s.get(ctx, p); err != nil {
