@@ -23,8 +23,13 @@
 //
 // The table of faults is in table.go, and -rows chooses from it. Each node has its own network
 // namespace, and a router between them drops packets with nftables. Clients always reach every
-// node. strace makes disks stall or fail, and a full disk is a small tmpfs. The programs take
-// turns, with a new cluster for each round. A round has these steps:
+// node. strace makes disks stall or fail, and a full disk is a small tmpfs. The rows device-*
+// fail a loop device under a real file system. They need real root, and a -dir that supports
+// chattr +i.
+//
+// The programs take turns, with a new cluster for each round. It begins with a compacted history,
+// and with an idle watch and a standby for a lock at each node. Unless their connection is lost,
+// Synod's must still work after the fault. A round has these steps:
 //
 //  1. It causes the fault under load, and waits for evidence of it, such as a dropped packet, a
 //     failed system call or a refused write.

@@ -24,7 +24,8 @@ type round struct {
 
 	leader  int
 	victims []int
-	details string // for the progress report
+	waiters []waiters // of each node
+	details string    // for the progress report
 
 	tokens      sync.Map     // the last login at each node
 	probes      atomic.Int32 // numbers the keys that probe writes
@@ -43,6 +44,9 @@ func (r *round) run(ctx context.Context, number int) error {
 	}
 	clients, closeClients := context.WithCancel(ctx)
 	defer closeClients()
+	if err := r.age(clients); err != nil {
+		return fmt.Errorf("aging the cluster: %w", err)
+	}
 	w, err := newWorkload(clients, r.cluster)
 	if err != nil {
 		return err
@@ -91,6 +95,9 @@ func (r *round) run(ctx context.Context, number int) error {
 	h, err := r.checkHistory(ctx, w, began, stopLoad(), renewals)
 	if err != nil || r.Name != "synod" {
 		return err
+	}
+	for i := range r.Size() {
+		reportErr = errors.Join(reportErr, r.checkWaiters(ctx, i))
 	}
 	closeClients()
 	if took > r.row.limit {

@@ -26,6 +26,8 @@ const (
 	withAutoReplace
 	withSmallDisks
 	withSmallQuota // and automatic compaction
+	withExt4       // on a loop device
+	withXFS        // likewise
 )
 
 // has reports whether s includes any of the options.
@@ -94,6 +96,9 @@ func (x *cluster) createHosts(s setup) (err error) {
 	for i, h := range x.network.Hosts {
 		x.Hosts = append(x.Hosts,
 			servers.Host{Name: h.Name, ClientIP: h.ClientIP, Prefix: h.Prefix()})
+		if s.has(withExt4 | withXFS) {
+			err = errors.Join(err, x.mountDevice(i, s))
+		}
 		if s.has(withSmallDisks) {
 			// etcd preallocates two log files of 64 MB.
 			err = errors.Join(err, h.Shell(
