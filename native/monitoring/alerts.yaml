@@ -154,9 +154,12 @@ groups:
           summary: "{{ $labels.instance }}: a certificate in the chain for {{ $labels.port }} expires within 14 days"
           description: >-
             Run "synod status" to see whether it is the node's or a CA's. For the node's, run "synod cert
-            renew" on the administrator's machine, and copy the files that it names. No restart is needed.
+            renew" on the administrator's machine, and copy the files that it names.
+            No restart is needed.
       - alert: SynodStoreNearlyFull
-        expr: synod_quota_used_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        expr: >-
+          synod_quota_used_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+          unless on (job, instance) synod_condition{name="history_gives_way"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -164,6 +167,7 @@ groups:
           description: >-
             Compact, or raise the quota, before writes are refused. If you delete keys, do so in small
             steps and compact after each, because a deletion takes space until it is compacted.
+            With --auto-compaction-minimum, old history gives way automatically.
       - alert: SynodDiskForgot
         expr: synod_peer_records_lost > 0 or synod_replica_total{what="contradictions"} > 0
         labels: {severity: critical}

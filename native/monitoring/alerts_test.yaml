@@ -151,3 +151,17 @@ tests:
             exp_annotations:
               summary: 2 has detected a disk that lost durable writes
               description: *replace
+
+  - name: a store whose history gives way is not nearly full
+    interval: 1m
+    input_series:
+      - {series: 'synod_quota_used_bytes{instance="1"}', values: 90x20}
+      - {series: 'etcd_server_quota_backend_bytes{instance="1"}', values: 100x20}
+      - {series: 'synod_condition{instance="1", name="history_gives_way"}', values: 1x10 0x9}
+    promql_expr_test:
+      - expr: &full count(ALERTS{alertname="SynodStoreNearlyFull", alertstate="firing"})
+        eval_time: 10m
+        exp_samples: []
+      - expr: *full
+        eval_time: 20m
+        exp_samples: [{value: 1}]

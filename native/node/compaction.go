@@ -114,11 +114,16 @@ type compactionSchedule struct {
 	samples    revisionSamples // they cover keepPeriod
 	nextSaveAt paxos.Time      // when to save them
 	resumed    bool            // some are from an earlier process, and this one has not led yet
+
+	// Early compaction has finer samples of its own, which cover keepAtLeast.
+	keepAtLeast  paxos.Time
+	recent       revisionSamples
+	nextRecentAt paxos.Time
 }
 
 func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
 	s := compactionSchedule{keepRevisions: c.KeepRevisions, keepPeriod: paxos.Time(c.KeepFor),
-		nextCheckAt: paxos.Never}
+		keepAtLeast: paxos.Time(c.KeepAtLeast), nextCheckAt: paxos.Never}
 	switch {
 	case s.keepPeriod > 0:
 		s.interval, s.nextCheckAt = min(s.keepPeriod, maxCompactionInterval), now
@@ -128,7 +133,7 @@ func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
 	return s
 }
 
-func (s *compactionSchedule) enabled() bool { return s.keepPeriod > 0 || s.keepRevisions > 0 }
+func (s *compactionSchedule) enabled() bool { return s.measuresAges() || s.keepRevisions > 0 }
 
 func (s *compactionSchedule) sampleInterval() paxos.Time {
 	return s.interval / revisionSamplesPerInterval

@@ -108,6 +108,11 @@ type Config struct {
 	// alarm that it has raised for QuotaBytes once it uses less than 80% of that.
 	KeepFor       time.Duration
 	KeepRevisions int64
+	// KeepAtLeast, if it is not 0, lets history give way before writes stop. Above 95% of
+	// QuotaBytes, or under its alarm for that, the node compacts the oldest history until it uses
+	// less than 80%, and clears the alarm. This spares the history of the last KeepAtLeast, and all
+	// history if live data alone takes 80%. It does not limit KeepFor or KeepRevisions.
+	KeepAtLeast time.Duration
 
 	// ClientURLs are the URLs at which this node serves clients. Every node reports them in its
 	// member list. The other nodes ignore all of them if there are more than 7, or if one is longer
@@ -180,6 +185,8 @@ func (c *Config) withDefaults() (*base.Config, error) {
 	case c.KeepFor != 0 && c.KeepFor < time.Second || c.KeepRevisions < 0:
 		return nil, errors.New("node: the history to keep must be at least one second, or a " +
 			"positive number of revisions")
+	case c.KeepAtLeast != 0 && c.KeepAtLeast < time.Second:
+		return nil, errors.New("node: the least history to keep must be one second or more")
 	case c.KeepFor != 0 && c.KeepRevisions != 0:
 		return nil, errors.New("node: history can be kept for a time or for a number of " +
 			"revisions, but not both")

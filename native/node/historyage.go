@@ -1,6 +1,8 @@
 package node
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/core/paxos"
@@ -13,6 +15,8 @@ const (
 	// The file is saved with each sample, within these bounds. A crash loses the time since then.
 	minAgeSaveInterval = paxos.Time(500 * time.Millisecond)
 	maxAgeSaveInterval = paxos.Time(30 * time.Second)
+	// recentSamples is the number of samples per Config.KeepAtLeast.
+	recentSamples = 60
 )
 
 // A revisionAge says that a revision has existed for at least some time. storage.HistoryFile holds
@@ -48,6 +52,33 @@ func (s *revisionSamples) advanceTo(at paxos.Time) (revision int64) {
 	return revision
 }
 
+// sampleRecent records the store's revision if a sample is due. It returns the newest revision that
+// is known to be as old as keepAtLeast, or 0.
+func (s *compactionSchedule) sampleRecent(now paxos.Time, revision int64) int64 {
+	if now >= s.nextRecentAt {
+		s.nextRecentAt = now + s.keepAtLeast/recentSamples
+		s.recent.add(revision, now)
+	}
+	return s.recent.advanceTo(now - s.keepAtLeast)
+}
+
+// HistoryAge returns a lower bound for the age of the oldest revision that can still be read. It is
+// 0 if the node measures no ages.
+func (m *runningStateMachine) HistoryAge() time.Duration {
+	return time.Duration(m.node.historyAge.Load())
+}
+
+// ageOf returns a lower bound for the age of a revision.
+func (s *compactionSchedule) ageOf(revision int64, now paxos.Time) (age paxos.Time) {
+	covers := func(r revisionSample) bool { return r.revision >= revision }
+	for _, samples := range [...]revisionSamples{s.samples, s.recent} {
+		if i := slices.IndexFunc(samples, covers); i >= 0 {
+			age = max(age, now-samples[i].at)
+		}
+	}
+	return age
+}
+
 // ages returns the samples in the form in which they are saved.
 func (s *compactionSchedule) ages(now paxos.Time) (ages []revisionAge) {
 	var next paxos.Time
@@ -60,6 +91,13 @@ func (s *compactionSchedule) ages(now paxos.Time) (ages []revisionAge) {
 			next = sample.at + s.keepPeriod/maxSavedAges
 		}
 	}
+	for _, sample := range s.recent {
+		age := min(now-sample.at, max(s.keepPeriod, s.keepAtLeast))
+		ages = append(ages, revisionAge{sample.revision, int64(age)})
+	}
+	slices.SortFunc(ages, func(a, b revisionAge) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(b.Nanos, a.Nanos))
+	})
 	return ages
 }
 
@@ -67,29 +105,40 @@ func (s *compactionSchedule) ages(now paxos.Time) (ages []revisionAge) {
 func (s *compactionSchedule) resume(now paxos.Time, ages []revisionAge, revision int64) {
 	for _, a := range ages {
 		// If the log has lost revisions, new writes may use their numbers again.
-		s.samples.add(min(a.Revision, revision), now-min(paxos.Time(max(a.Nanos, 0)), s.keepPeriod))
+		known, age := min(a.Revision, revision), paxos.Time(max(a.Nanos, 0))
+		if s.keepPeriod > 0 {
+			s.samples.add(known, now-min(age, s.keepPeriod))
+		}
+		if s.keepAtLeast > 0 {
+			s.recent.add(known, now-min(age, s.keepAtLeast))
+		}
 	}
-	s.resumed = len(ages) > 0
+	s.resumed = len(s.samples) > 0
 }
+
+func (s *compactionSchedule) measuresAges() bool { return s.keepPeriod > 0 || s.keepAtLeast > 0 }
 
 // loadHistoryAge reads the file. It must be called before the node runs.
 func (n *Node) loadHistoryAge() {
-	if s := &n.machine.compactor.schedule; s.keepPeriod > 0 {
+	if s := &n.machine.compactor.schedule; s.measuresAges() {
 		ages := loadSideFile[[]revisionAge](n, storage.HistoryFile)
 		s.resume(n.cfg.Now(), ages, n.Stats().Revision)
 	}
 }
 
-// saveHistoryAge writes the file if that is due, or if the node is stopping.
+// saveHistoryAge publishes the age. It writes the file if that is due, or if the node is stopping.
 func (n *Node) saveHistoryAge(now paxos.Time, stopping bool) {
 	s := &n.machine.compactor.schedule
-	if s.keepPeriod == 0 {
+	if !s.measuresAges() {
 		return
 	}
 	n.machine.mu.Lock()
 	defer n.machine.mu.Unlock()
+	n.historyAge.Store(int64(s.ageOf(n.Stats().CompactRevision, now)))
 	if now >= s.nextSaveAt || stopping {
-		s.nextSaveAt = now + min(max(s.sampleInterval(), minAgeSaveInterval), maxAgeSaveInterval)
+		interval := min(cmp.Or(s.sampleInterval(), paxos.Never),
+			cmp.Or(s.keepAtLeast/revisionSamplesPerInterval, paxos.Never))
+		s.nextSaveAt = now + min(max(interval, minAgeSaveInterval), maxAgeSaveInterval)
 		n.saveSideFile(storage.HistoryFile, s.ages(now))
 	}
 }

@@ -13,7 +13,13 @@ func (m *runningStateMachine) CompactionHorizon() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	stats := &m.latestSummary.Load().stats
-	return max(stats.CompactRevision, m.compactor.schedule.horizon(m.cfg.Now(), stats.Revision))
+	s, now := &m.compactor.schedule, m.cfg.Now()
+	horizon := max(stats.CompactRevision, s.horizon(now, stats.Revision))
+	// The others' stores may grow while this node is cut off, so half of the quota counts as close.
+	if s.keepAtLeast > 0 && m.node.quota.exceeds(stats, 0.5) {
+		return max(horizon, s.recent.horizon(s.keepAtLeast, now, stats.Revision))
+	}
+	return horizon
 }
 
 // horizon returns the revision up to which the leader may soon compact, given the store's current
@@ -21,16 +27,22 @@ func (m *runningStateMachine) CompactionHorizon() int64 {
 // separately, and goes on while this node is cut off.
 func (s *compactionSchedule) horizon(now paxos.Time, revision int64) int64 {
 	switch {
-	case !s.enabled():
-		return 0
-	case s.keepPeriod == 0:
+	case s.keepPeriod > 0:
+		return s.samples.horizon(s.keepPeriod, now, revision)
+	case s.keepRevisions > 0:
 		return revision - s.keepRevisions/2
+	}
+	return 0
+}
+
+// horizon returns the first revision of the younger half of a period.
+func (s *revisionSamples) horizon(period, now paxos.Time, revision int64) int64 {
 	// Even revisions that this node has never seen can expire before it notices that it is cut off.
-	case s.keepPeriod < paxos.Time(base.LeaderWait):
+	if period < paxos.Time(base.LeaderWait) {
 		return math.MaxInt64
 	}
-	for _, sample := range s.samples {
-		if sample.at >= now-s.keepPeriod/2 {
+	for _, sample := range *s {
+		if sample.at >= now-period/2 {
 			return sample.revision
 		}
 	}

@@ -24,10 +24,12 @@ type Node struct {
 	machine   *stateMachine
 	metrics   etcdMetrics
 	estimates *estimateTurns
+	early     earlyCompactor
 
 	renewalBatcher       clientLeaseRenewalBatcher // batches lease renewals
 	raisingAlarm         atomic.Bool               // onStoresDiverged is raising the alarm
 	reclaiming           atomic.Bool               // the work of reclaimSpace is running
+	historyAge           atomic.Int64              // see runningStateMachine.HistoryAge
 	refusedBytes         atomic.Int64              // the last write that did not fit at level 0
 	noSpaceLogLimiter    warningLimiter            // for the warning that the NOSPACE alarm failed
 	corruptionLogLimiter warningLimiter            // for the warning that the CORRUPT alarm failed

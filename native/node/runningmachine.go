@@ -38,6 +38,7 @@ func (m *runningStateMachine) Format() base.Format {
 // Tick implements base.Machine. It adds the upkeep that every node does, whether or not it leads.
 func (m *runningStateMachine) Tick(v base.View) (commands [][]byte, next paxos.Time) {
 	commands, next = m.stateMachine.Tick(v)
+	m.node.considerEarlyCompaction()
 	if v.Now >= m.nextUpkeepAt { // a busy node ticks after every batch
 		m.nextUpkeepAt = v.Now + base.StatusPeriod/2
 		m.node.saveHistoryAge(v.Now, false)

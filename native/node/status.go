@@ -99,8 +99,12 @@ func (n *Node) Status() Status {
 
 func (n *Node) addStoreConditions(set *health.Set) {
 	s := n.Stats()
-	set.Add(health.OfStore(quotaUsedBytes(&s), n.quota.effectiveBytes, s.Alarms.NoSpace != 0,
-		s.Alarms.Corrupt != 0)...)
+	found := health.OfStore(quotaUsedBytes(&s), n.quota.effectiveBytes, s.Alarms.NoSpace != 0,
+		s.Alarms.Corrupt != 0)
+	if n.machine.compactor.schedule.keepAtLeast > 0 {
+		found = health.WithEarlyCompaction(found, n.early.suffices.Load())
+	}
+	set.Add(found...)
 }
 
 // AppendJSON appends the JSON object that a status line of Config.Feed has under "status".

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/synod/internal/cli"
 )
@@ -68,4 +69,21 @@ func TestPipelinedPutsTakeEffectOnceThoughTheLeaderIsKilled(t *testing.T) {
 	r := stored()
 	require.EqualValues(t, 30000, r.Count)
 	require.EqualValues(t, 1+1+30000, r.Header.Revision)
+}
+
+func TestBenchStopsBeforeItFillsTheQuota(t *testing.T) {
+	testenv.Slow(t)
+	t.Parallel()
+	c := newProcessCluster(t)
+	c.start(1, c.listOnly(1), "--quota-backend-bytes", "2MiB")
+	client, page := c.addrs[0].client, c.addrs[0].http
+	bench := func(code int, args string) string {
+		return requireExit(t, code, strings.Fields("bench --for 1h --json --endpoint "+args)...)
+	}
+	require.Contains(t, bench(0, client), `"stopped_at_quota":true`)
+	requireExit(t, 0, "status", "--endpoint", client)
+	require.Contains(t, bench(0, page+" --keys 3"), `"stopped_at_quota":true`)
+	require.Contains(t, bench(1, client+" get"), "too close")
+	require.Contains(t, bench(1, client+" --value-bytes 1000000"), "too close")
+	put(t, c.client(1), "k", "v")
 }

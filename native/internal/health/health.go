@@ -207,3 +207,17 @@ func OfStore(used, quota int64, noSpace, corrupt bool) (s Set) {
 	}
 	return s
 }
+
+// WithEarlyCompaction adapts the result of OfStore to a node that has --auto-compaction-minimum.
+// suffices says that enough of its history is old enough to give way.
+func WithEarlyCompaction(ofStore Set, suffices bool) (s Set) {
+	for _, c := range ofStore {
+		// Under a steady load, such a store stays above the threshold of the warning for good.
+		if c.Name == StoreNearlyFull && suffices {
+			c = HistoryGivesWay.Saying("%s, and its oldest history gives way at 95 %%", c.What)
+		}
+		c.Do = strings.TrimSuffix(c.Do, setMinimum)
+		s.Add(c)
+	}
+	return s
+}

@@ -67,7 +67,9 @@ const (
 		"membership cannot change without a leader"
 	renew = "on the administrator's machine, run `synod cert renew`, and copy the files that " +
 		"it names"
-	rescue    = "`synod restore --survivor DIR --data-dir NEW_DIR` (on that node's machine)"
+	rescue     = "`synod restore --survivor DIR --data-dir NEW_DIR` (on that node's machine)"
+	setMinimum = ". To let old history give way automatically, set --auto-compaction-minimum to " +
+		"10m on all nodes, as in each machine's synod.yaml, once they run 0.7 or later"
 	freeStore = "see what uses the space with `synod du`, and drop the history with `synod ctl " +
 		"compact REVISION`, using the revision in `synod status`; if that is not enough, raise " +
 		"--quota-backend-bytes on all nodes, or delete keys in small steps and compact after each"
@@ -237,13 +239,16 @@ var (
 		Do:   "fix the cause of the error; the node keeps trying"})
 	StoreNearlyFull = define(Kind{Name: "store_nearly_full", Severity: Warning,
 		What: "the store uses over 80 % of its quota",
-		Do:   freeStore})
+		Do:   freeStore + setMinimum})
+	HistoryGivesWay = define(Kind{Name: "history_gives_way", Severity: Note,
+		What: "the store uses over 80 % of its quota, but has enough old history to discard",
+		Do:   "to keep more history, raise --quota-backend-bytes on all nodes"})
 	AlarmNoSpace = define(Kind{Name: "alarm_nospace", Severity: Critical, Scope: OfCluster,
 		Fails: NoAlarm,
 		What:  "alarm NOSPACE: writes are refused",
 		Do: freeStore +
 			"; then run `synod ctl alarm disarm`, unless automatic compaction has ended the " +
-			"alarm"})
+			"alarm" + setMinimum})
 )
 
 // Damaged or lost data.

@@ -89,6 +89,8 @@ type NodeState struct {
 	PeerHealth []health.Report `json:"peer_health,omitempty"`
 	// Releases up to 0.6 have none of the remaining fields.
 	ClusterName string `json:"cluster_name,omitempty"`
+	// HistorySeconds is a lower bound for the age of the oldest revision that can be read.
+	HistorySeconds int64 `json:"history_seconds,omitempty"`
 	// TLS is nil if the node has no certificate for its clients.
 	TLS *TLSState `json:"tls,omitempty"`
 	// NoRootLogin is true if authentication is off, and enabling it would leave no way to log in

@@ -45,7 +45,8 @@ the result so far. If an overloaded node refuses a request, the command retries 
 the number of refusals.
 
 The keys begin with synod-bench/ and a random name, and are deleted at the end. Their history
-counts against the cluster's quota until it is compacted.
+counts against the cluster's quota until it is compacted. The command therefore stops early
+below 80% of the quota or, in a store that is nearly that full already, halfway to 95%.
 
 The exit code is 0 if all requests succeeded, 1 if a request failed (which ends the measurement),
 and 2 if a flag is invalid.`,
@@ -61,7 +62,7 @@ and 2 if a flag is invalid.`,
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt)
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second interrupt ends the process
-			return f.run(ctx, operation, c.OutOrStdout())
+			return f.run(ctx, operation, c.OutOrStdout(), c.ErrOrStderr())
 		},
 	}
 	flags := c.Flags()
@@ -104,7 +105,7 @@ func (f *benchFlags) validate(args []string) (operation string, err error) {
 	return operation, err
 }
 
-func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) error {
+func (f *benchFlags) run(ctx context.Context, operation string, out, log io.Writer) error {
 	if err := f.connectionFlags.validate(); err != nil {
 		return cli.BadInput(err)
 	}
@@ -124,7 +125,14 @@ func (f *benchFlags) run(ctx context.Context, operation string, out io.Writer) e
 			errorWithHint(err)))
 	}
 	defer client.Close()
-	result, err := newLoadGenerator(f, client).runBenchmark(ctx, operation)
+	load := newLoadGenerator(f, client)
+	if err := load.watchQuota(ctx, node.endpoint); err != nil {
+		fmt.Fprintln(log, "synod: the quota is unknown, so this run may fill it:", err)
+	}
+	result, err := load.runBenchmark(ctx, operation)
+	if err == nil && result.StoppedAtQuota && result.Requests == 0 {
+		return cli.Failed(errNoSpaceToMeasure)
+	}
 	if result.Requests > 0 {
 		if f.json {
 			_ = json.NewEncoder(out).Encode(result) // main reports write errors

@@ -43,11 +43,12 @@ type loadGenerator struct {
 	client    pipeliningClient
 	keyPrefix string
 	nextKey   []byte // the key of the next request
+	budget    *putBudget
 }
 
 func newLoadGenerator(f *benchFlags, client pipeliningClient) *loadGenerator {
 	prefix := "synod-bench/" + rand.Text()[:6] + "/"
-	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000")}
+	return &loadGenerator{f, client, prefix, []byte(prefix + "00000000"), nil}
 }
 
 // runBenchmark prepares the keys, runs the measurement and deletes the keys. After an error, the
@@ -72,7 +73,7 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 	// leader.
 	_, err := l.sendRequests(ctx, prepared, pipeline.Put, put)
 	var result BenchResult
-	if err == nil {
+	if err == nil && !l.budget.isExhausted() {
 		if l.duration > 0 {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, l.duration)
@@ -82,6 +83,7 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 		result.Operation, result.Outstanding = operation, l.maxInFlight
 		result.ValueBytes = l.valueBytes
 	}
+	result.StoppedAtQuota = l.budget.isExhausted()
 	if !l.keepKeys {
 		_, left := l.sendRequests(context.Background(), 1, pipeline.DeleteRange,
 			&pb.DeleteRangeRequest{Key: []byte(l.keyPrefix),
@@ -114,6 +116,9 @@ func (l *loadGenerator) sendRequests(ctx context.Context, times int, method pipe
 		connErr = cmp.Or(connErr, l.client.Send(id, method, request))
 	}
 	start := func(id uint32, now time.Duration) {
+		if method == pipeline.Put && !l.budget.take() {
+			return
+		}
 		pending[id] = pendingRequest{key: started % l.keyCount, firstSent: now}
 		started++
 		send(id)

@@ -81,6 +81,8 @@ type BenchResult struct {
 	PerSecond   float64            `json:"per_second"`
 	Latency     latencyPercentiles `json:"latency_ms"`
 	Histogram   []histogramRow     `json:"histogram"`
+	// StoppedAtQuota is true if the run ended early, so as not to fill the store.
+	StoppedAtQuota bool `json:"stopped_at_quota,omitempty"`
 }
 
 type latencyPercentiles struct {
@@ -118,6 +120,9 @@ func (r *BenchResult) print(out io.Writer) {
 	l := &r.Latency
 	fmt.Fprintf(out, "\nlatency in ms: min %g, p50 %g, p90 %g, p99 %g, p99.9 %g, max %g\n", l.Min,
 		l.P50, l.P90, l.P99, l.P999, l.Max)
+	if r.StoppedAtQuota {
+		fmt.Fprintln(out, "stopped early, so as not to fill the store's quota")
+	}
 	if r.Refusals > 0 {
 		fmt.Fprintf(out, "attempts refused because of overload: %d (latencies include retries; "+
 			"try a lower --outstanding)\n", r.Refusals)

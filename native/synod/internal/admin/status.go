@@ -272,7 +272,7 @@ func (s *clusterStatus) print(out io.Writer) {
 	}
 	_ = w.Flush() // main reports write errors
 	if s.ClusterName != "" {
-		fmt.Fprintf(out, "\nthe cluster's name is %q\n", s.ClusterName)
+		fmt.Fprintf(out, "\nthe cluster's name is %q%s\n", s.ClusterName, s.describeHistory())
 	}
 	for _, c := range slices.Concat(s.Problems, s.Notes) {
 		fmt.Fprintf(out, "\n%s%s [%s]\n", c.Sentence(), s.heaviestClient(c), c.Name)
@@ -280,6 +280,30 @@ func (s *clusterStatus) print(out io.Writer) {
 			fmt.Fprintln(out, "  -> "+c.Do)
 		}
 	}
+}
+
+// describeHistory says how far back the history reaches, as the end of a sentence.
+func (s *clusterStatus) describeHistory() string {
+	var oldest, seconds int64
+	for _, n := range s.Nodes {
+		if n.Self == nil || n.Self.NoStore || !n.Self.Ready {
+			continue
+		}
+		// A node that lags has not applied the latest compaction, and a new one knows no ages.
+		if first := max(n.Self.Compacted, 1); first > oldest {
+			oldest, seconds = first, n.Self.HistorySeconds
+		} else if first == oldest {
+			seconds = max(seconds, n.Self.HistorySeconds)
+		}
+	}
+	switch {
+	case oldest == 0:
+		return ""
+	case seconds == 0:
+		return fmt.Sprintf(", and its history reaches back to revision %d", oldest)
+	}
+	return fmt.Sprintf(", and its history reaches back at least %v, to revision %d",
+		time.Duration(seconds)*time.Second, oldest)
 }
 
 // heaviestClient names the cause of an overload. The condition does not, because it is public.

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"time"
 	"unicode"
 
 	"github.com/spf13/cobra"
@@ -101,4 +102,12 @@ func describeUnexpandedShellSyntax(value string) string {
 		return "ends with a comment, which only a shell removes"
 	}
 	return ""
+}
+
+// CheckHistoryMinimum checks the value of --auto-compaction-minimum.
+func CheckHistoryMinimum(d time.Duration) error {
+	if d != 0 && d < time.Second || d > 8760*time.Hour {
+		return fmt.Errorf("--auto-compaction-minimum %v: must be 0, or from 1s to 8760h", d)
+	}
+	return nil
 }

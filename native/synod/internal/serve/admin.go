@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -14,6 +15,7 @@ import (
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine"
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
+	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/node"
 )
@@ -65,6 +67,8 @@ func (n adminBackend) View() adminapi.View {
 	if s.Store.Alarms.Corrupt != 0 {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
+	machine := base.LoadOf(n.Node).Machine.(interface{ HistoryAge() time.Duration })
+	self.HistorySeconds = int64(machine.HistoryAge().Seconds())
 	if files := n.tls.clientCerts; files != nil {
 		self.TLS = &adminapi.TLSState{VerifiesClients: n.tls.requireClientCert,
 			Revocations: files.ListVersions(), UnnamedHosts: files.UnnamedHosts()}

@@ -21,7 +21,7 @@ import (
 type storeLimitFlags struct {
 	quotaBytes, maxRequestBytes      cli.Size
 	maxTxnOps, initialLevel          int
-	maxWriteWork                     time.Duration
+	maxWriteWork, historyMinimum     time.Duration
 	compactionMode, historyRetention string
 }
 
@@ -44,7 +44,10 @@ func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 			"number of revisions")
 	flags.StringVar(&f.historyRetention, "auto-compaction-retention", "0",
 		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number "+
-			"of hours (of revisions in revision mode); 0 disables automatic compaction")
+			"of hours (of revisions in revision mode); 0 disables this regular compaction")
+	flags.DurationVar(&f.historyMinimum, "auto-compaction-minimum", 0,
+		"above 95% of the quota, compact the oldest history until the store is below 80%, but "+
+			"keep at least this `DURATION` of it; 0 turns this off, so writes stop instead")
 	flags.IntVar(&f.initialLevel, "initial-feature-level", node.DefaultInitialLevel,
 		"feature `LEVEL` at which a new or restored cluster begins; use 0 if nodes of release 0.1 "+
 			"or 0.2 must join later; it has no effect on an existing cluster")
@@ -74,6 +77,10 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 			kv.Level)
 	}
 	c.InitialLevel = cmp.Or(f.initialLevel, -1)
+	if err := cli.CheckHistoryMinimum(f.historyMinimum); err != nil {
+		return err
+	}
+	c.KeepAtLeast = f.historyMinimum
 	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
 	kept, notTime := time.ParseDuration(f.historyRetention)
 	switch f.compactionMode {

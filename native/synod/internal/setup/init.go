@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -21,15 +22,18 @@ import (
 // adminFolder is the name of the administrator's folder.
 const adminFolder = "admin"
 
+const minimumFlag = "auto-compaction-minimum"
+
 // A plan describes one run of `synod init`. The templates use its exported names.
 type plan struct {
-	Cluster      string
-	Add, Restore bool
-	Admin        string   // the path of the administrator's folder
-	Old, New     []member // the nodes in that folder, and those that this run is about
-	dir          string
-	first        int // the number of the first new node
-	subject      int // the number of the node to move or rebuild
+	HistoryMinimum string // the nodes' auto-compaction-minimum, or "" for none
+	Cluster        string
+	Add, Restore   bool
+	Admin          string   // the path of the administrator's folder
+	Old, New       []member // the nodes in that folder, and those that this run is about
+	dir            string
+	first          int // the number of the first new node
+	subject        int // the number of the node to move or rebuild
 }
 
 // Command returns `synod init`.
@@ -50,8 +54,9 @@ survive one failure, and five survive two. A node serves clients on port 2379, o
 HOST:PORT, and uses the next two ports for its peers and its web page. Repeat a host to run
 several nodes on it, with the ports 2379, 2479, 2579 and so on.
 
-The nodes keep a day of history, and replace a lost disk after five minutes. To change that, edit
-synod.yaml in their folders. The certificates are valid for a year; see 'synod cert --help'.
+The nodes keep a day of history, or as little as ten minutes if it would fill their quota. They
+replace a lost disk after five minutes. To change that, edit synod.yaml in their folders.
+The certificates are valid for a year; see 'synod cert --help'.
 
 Later, --add, --move, --rebuild and --restore take the CA, the revocation list and the addresses
 from the folder admin, and say what to copy where. In existing settings, they change only
@@ -84,6 +89,9 @@ addresses, and they never touch data.`,
 	}
 	flags := c.Flags()
 	flags.StringVar(&p.Cluster, "cluster", "synod", "permanent `NAME` of a new cluster")
+	flags.StringVar(&p.HistoryMinimum, minimumFlag, "10m",
+		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the "+
+			"whole day and refuses writes instead, and release 0.6 can read the folders")
 	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
 	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
 	flags.IntVar(&p.subject, "move", 0, "give `NODE`, which keeps its data, the address HOST; "+
@@ -122,6 +130,9 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	} else if exists(p.Admin) {
 		return fmt.Errorf("%s already exists, so nothing was written; add a node to that cluster "+
 			"with `synod init --add HOST`, or prepare another cluster with --dir", p.Admin)
+	}
+	if err := p.checkMinimum(); err != nil {
+		return err
 	}
 	// The name is permanent, so it must pass the check of `synod serve` now.
 	if err := cli.CheckDirectory(p.dir, 1, p.Cluster, node.DefaultLimits().Window); err != nil {
@@ -166,9 +177,25 @@ func (p *plan) readAdmin(isSet func(flag string) bool) error {
 	case isSet("cluster") && p.Cluster != settings["cluster"]:
 		return fmt.Errorf("--cluster %q: %s belongs to the cluster %q", p.Cluster, p.Admin,
 			settings["cluster"])
+	case isSet(minimumFlag):
+		return fmt.Errorf("--%s is only for a new cluster; later nodes get the value in %s",
+			minimumFlag, filepath.Join(p.Admin, cli.FolderSettings))
 	}
-	p.Cluster, p.Old = settings["cluster"], members
-	return nil
+	// Discarded history is gone for good, so a cluster without the setting never gets the default.
+	p.Cluster, p.Old, p.HistoryMinimum = settings["cluster"], members, settings[minimumFlag]
+	return p.checkMinimum()
+}
+
+// checkMinimum validates p.HistoryMinimum, and clears it if it turns the setting off.
+func (p *plan) checkMinimum() error {
+	d, err := time.ParseDuration(cmp.Or(p.HistoryMinimum, "0"))
+	if err != nil {
+		return fmt.Errorf("%s %q: must be a duration like 10m", minimumFlag, p.HistoryMinimum)
+	}
+	if d == 0 {
+		p.HistoryMinimum = ""
+	}
+	return cli.CheckHistoryMinimum(d)
 }
 
 // isTaken reports whether a number is in use. A removed node's certificate keeps its number taken,

@@ -133,3 +133,18 @@ func FuzzMovedAddressStaysMoved(f *testing.F) {
 		require.Equal(t, moved, moveAddress(moved, from, to, isOwn))
 	})
 }
+
+func TestLaterNodesGetOnlyTheMinimumOfTheirCluster(t *testing.T) {
+	t.Setenv("SYNOD_CONFIG", "")
+	for flag, want := range map[string]string{"": "10m", "--auto-compaction-minimum 0": "",
+		"--auto-compaction-minimum 1h": "1h"} {
+		t.Chdir(t.TempDir())
+		for _, args := range []string{"a " + flag, "--add b", "--rebuild 1 --dir rebuilt",
+			"--restore c --dir restored"} {
+			require.NoError(t, runInit(args))
+		}
+		for _, dir := range []string{"node-1", "node-2", "rebuilt/node-1", "restored/node-1"} {
+			require.Equal(t, want, settingsOf(t, dir)[minimumFlag], dir)
+		}
+	}
+}

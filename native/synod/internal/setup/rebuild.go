@@ -130,6 +130,9 @@ func (p *plan) rewriteNode(m member) error {
 	}
 	return cli.EditSettings(dir, func(e cli.Editor) {
 		replaceMembers(e, p.All())
+		if p.HistoryMinimum == "" {
+			e.Delete(minimumFlag) // a leftover copy must not turn it on again
+		}
 		if len(p.All()) == 1 {
 			e.Delete("join") // it would keep a single node from starting
 		}

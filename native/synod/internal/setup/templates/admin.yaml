@@ -15,6 +15,9 @@ key: root.key
 # `synod init` gives these settings to later nodes, and updates both lists in this file.
 # When you remove a node, delete it from the lists yourself.
 cluster: {{printf "%q" .Cluster}}
+{{- with .HistoryMinimum}}
+auto-compaction-minimum: {{.}}
+{{- end}}
 peers:
 {{- range .All}}
   - "{{.Number}}={{.Peer}}"

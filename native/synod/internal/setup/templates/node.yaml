@@ -49,6 +49,12 @@ key-file: {{.Name}}.key
 # change SYNOD_AUTO_COMPACTION_RETENTION and SYNOD_AUTO_REPLACE in /etc/default/synod too.
 auto-compaction-retention: 24h
 auto-replace: 5m
+{{- with .HistoryMinimum}}
+
+# Near the quota, discard the oldest history rather than refuse writes, but keep at least this much.
+# Use the same value on all nodes and in the folder admin. Release 0.6 does not know this setting.
+auto-compaction-minimum: {{.}}
+{{- end}}
 
 # These let `synod status`, `synod backup` and the other commands use this folder too.
 endpoint:
