@@ -16,6 +16,16 @@ func dropCache(f *os.File) {
 	})
 }
 
+// adviseReadAhead says whether the kernel should read ahead of this file handle's reads.
+func adviseReadAhead(f *os.File, on bool) {
+	advice := unix.FADV_RANDOM
+	if on {
+		advice = unix.FADV_NORMAL
+	}
+	// A failure affects only the cost of the reads.
+	_ = retryInterrupted(func() error { return unix.Fadvise(int(f.Fd()), 0, 0, advice) })
+}
+
 // openDirect opens a file so that a write bypasses the page cache and is durable on return.
 func openDirect(path string, flags int) (*os.File, error) {
 	return os.OpenFile(path, flags|os.O_RDWR|syscall.O_DIRECT|syscall.O_DSYNC, 0o600)

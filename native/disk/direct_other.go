@@ -10,6 +10,8 @@ import (
 // dropCache does nothing outside Linux, so checks may read the page cache.
 func dropCache(*os.File) {}
 
+func adviseReadAhead(*os.File, bool) {}
+
 // openDirect always fails outside Linux, so the log uses os.File.Sync instead. Other systems have
 // different flags for direct writes, and on some, such as Darwin, those flags do not guarantee
 // durability (`synod run B-08`).

@@ -327,6 +327,7 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	}
 	l.durableLSN, seg.writeHighWaterMark = b.lastLSN,
 		max(seg.writeHighWaterMark, b.fileOffset+int64(len(blocks)))
+	seg.durableEnd = b.fileOffset + int64(b.usedBytes)
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))
 	return nil

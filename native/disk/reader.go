@@ -38,10 +38,6 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if seg != r.segment {
-		r.readWindow.reset(reopeningReader{r.log.fs, seg.name}, seg.size)
-		r.segment = seg
-	}
 	for fresh := false; ; {
 		f, b, ok, err := r.readWindow.readRecord(seg, at.offset, at.lsn)
 		if err != nil {
@@ -66,7 +62,7 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 }
 
 // locateRecord returns the segment that holds a record, and a position at or before the record from
-// which to scan.
+// which to scan. It prepares the read window for that segment.
 func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 	l := r.log
 	l.mu.Lock()
@@ -88,5 +84,11 @@ func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 	if seg == r.segment && r.nextRecord.lsn <= lsn && r.nextRecord.lsn > at.lsn {
 		at = r.nextRecord
 	}
+	if seg != r.segment {
+		r.readWindow.reset(reopeningReader{l.fs, seg.name}, seg.size)
+		r.segment = seg
+	}
+	// A quiet node reads each new record back, and must not fetch a buffer of zeros every time.
+	r.readWindow.readAheadEnd = seg.durableEnd
 	return seg, at, nil
 }

@@ -34,6 +34,10 @@ type segment struct {
 
 	damaged bool // Open or a replay found damage, so the file is never written again
 
+	// durableEnd is the offset at which the durable records end. It is 0 until this process has
+	// written one, and is guarded by Log.mu.
+	durableEnd int64
+
 	writeHighWaterMark int64 // all blocks below it were written at least once; guarded by Log.ioMu
 	lastLargeBatchEnd  int64 // offset at which the last large batch ended; guarded by Log.ioMu
 }

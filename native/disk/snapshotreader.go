@@ -17,6 +17,7 @@ type SnapshotReader struct {
 	chunk        []byte // unread part of the current chunk
 	buf          []byte
 	atEOF        bool
+	readsAhead   bool
 
 	damagedFiles *damagedFiles
 }
@@ -34,10 +35,19 @@ func (s *Snapshots) open(name string, number uint64) (*SnapshotReader, error) {
 	}
 	evictPages(file)
 	r := &SnapshotReader{file: file, name: name, damagedFiles: s.damagedFiles}
+	// Headers are checked every minute, and the kernel would fetch up to a megabyte for each.
+	r.setReadAhead(false)
 	if err := r.readHeader(number); err != nil {
 		return nil, errors.Join(s.damagedFiles.addFromError(err), file.Close())
 	}
 	return r, nil
+}
+
+func (r *SnapshotReader) setReadAhead(on bool) {
+	r.readsAhead = on
+	if f, ok := r.file.(*osFile); ok {
+		adviseReadAhead(f.File, on)
+	}
 }
 
 // verify reads a snapshot's file to its end.
@@ -87,6 +97,9 @@ func (r *SnapshotReader) Read(b []byte) (int, error) {
 	for len(r.chunk) == 0 {
 		if r.atEOF {
 			return 0, io.EOF
+		}
+		if r.payloadBytes > 0 && !r.readsAhead { // the caller wants more than the first chunk
+			r.setReadAhead(true)
 		}
 		if err := r.readNextChunk(); err != nil {
 			return 0, r.damagedFiles.addFromError(err)

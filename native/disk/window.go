@@ -6,7 +6,7 @@ import (
 	"syscall"
 )
 
-// blockReaderBufferBytes is the minimum number of bytes that one read of a segment fetches.
+// blockReaderBufferBytes is the usual number of bytes that one read of a segment fetches.
 const blockReaderBufferBytes = 256 << 10
 
 // bufferedBlockReader reads a file through one reused buffer, in whole blocks. A block that the
@@ -18,6 +18,8 @@ type bufferedBlockReader struct {
 	buf        []byte // aligned buffer
 	bufOffset  int64  // file offset of buf[0]
 	validBytes int    // number of valid bytes in buf
+	// readAheadEnd, if it is not 0, is the offset from which blocks are read only on request.
+	readAheadEnd int64
 
 	unreadableRanges []unreadableByteRange // the parts of the file that were replaced with zeros
 }
@@ -70,6 +72,9 @@ func (w *bufferedBlockReader) loadRange(off, end int64) error {
 	}
 	w.bufOffset, w.validBytes = start, 0
 	b := w.buf[:min(int64(len(w.buf)), roundUpToBlock(w.fileSize)-start)]
+	if w.readAheadEnd > 0 {
+		b = b[:min(int64(len(b)), roundUpToBlock(max(end, w.readAheadEnd))-start)]
+	}
 	if err := w.readBlocks(b, start); err != nil {
 		return err
 	}
