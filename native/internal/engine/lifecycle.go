@@ -148,6 +148,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
 	l.storage.HasOnlyCopy = func() bool { return l.isOnlyVoter() && l.peers.Connected() == 0 }
+	l.storage.SingleCopies = func() paxos.Slot { return l.peers.SingleCopies() }
 	l.applyQueue.OnExecuted, l.applyQueue.OnAdopted = l.onExecuted, l.onSnapshotRestored
 	l.applyQueue.OnCommands = l.proposals.AddInternal
 	return l, nil

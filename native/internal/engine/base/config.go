@@ -89,7 +89,7 @@ type Config struct {
 	// It must not retain the line.
 	OnEvent func(line []byte)
 	// ScrubPause is the pause before each background scan of all files for damage. By default, it
-	// is ten seconds before the first scan, and then a minute.
+	// is ten seconds before the first scan, and then hours.
 	ScrubPause time.Duration
 	// AdoptLimits makes the node use the limits stored in the log instead of Limits. It is for
 	// tools that read the directory of a stopped node.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -151,8 +152,24 @@ func (f *Files) CheckNewest() error {
 	if v.Newest == 0 {
 		return nil
 	}
-	_, _, err := f.dir.Piece(uint64(v.Newest), v.Size, make([]byte, 1))
-	return cmp.Or(MissingAsDamage(v.Newest, err), f.checkNotReplaced(v.Newest))
+	return cmp.Or(f.checkEnds(v.Newest), f.checkNotReplaced(v.Newest))
+}
+
+// CheckEnds returns a *disk.CorruptError if a snapshot that is kept is missing or truncated, or has
+// a damaged header.
+func (f *Files) CheckEnds() (err error) {
+	f.addRemoveMu.Lock()
+	defer f.addRemoveMu.Unlock()
+	for _, slot := range f.Inventory().Slots() {
+		err = errors.Join(err, f.checkEnds(slot))
+	}
+	return err
+}
+
+func (f *Files) checkEnds(slot paxos.Slot) error {
+	// For a piece beyond the end of the file, only the header and the last chunk are read.
+	_, _, err := f.dir.Piece(uint64(slot), math.MaxInt64, nil)
+	return MissingAsDamage(slot, err)
 }
 
 // Written returns the current size of the snapshot that is being written.

@@ -19,60 +19,119 @@ const (
 	scrubStepInterval = base.StatusPeriod
 )
 
-// These are the pauses before the first pass and between two passes, unless Config.ScrubPause is
-// set. The first pass can wait, because startup has just read most of the files.
 const (
-	firstScrubPause = 10 * time.Second
-	scrubPause      = time.Minute
+	// scrubPause is the pause before the first pass, and the longest that a new snapshot waits for
+	// its check. The first pass can wait, because startup has just read most of the files.
+	scrubPause = 10 * time.Second
+	// headerCheckInterval is the time between two checks for missing files and damaged headers.
+	headerCheckInterval = time.Minute
+	// These are the rests between two full passes. Damage matters more if no peer could repair it.
+	scrubRest, onlyCopyScrubRest = 6 * time.Hour, time.Hour
 )
 
-// scrubber continuously rereads all files from the device, as a restart would. It aims to find
-// damage while the node still has all of the data in memory, and before a peer needs the file.
+// scrubber rereads files from the device, as a restart would. It aims to find damage while the node
+// still has all of the data in memory, and before a peer needs the file. Full passes are rare,
+// because they would otherwise be nearly all the I/O of a quiet node. In between, it checks only
+// the headers and each new snapshot.
 type scrubber struct {
-	storage    *Storage
-	nextStepAt paxos.Time // of the next step
-	readJob    base.Job
+	storage      *Storage
+	nextStepAt   paxos.Time
+	headersDueAt paxos.Time
+	restingSince paxos.Time // the end of the last pass, or 0 if one is due or running
+	readJob      base.Job
 
 	// The remaining fields belong to the background job while it runs.
-	logReader        *disk.Reader // nil between two passes
-	nextLSN, lastLSN uint64       // the next and the last record to read in this pass
-	snapshotsLeft    []paxos.Slot // the snapshots that are left to read in this pass
-	snapshotReader   *disk.SnapshotReader
-	damageErr        error
+	beginsPass, checksHeaders bool
+	logReader                 *disk.Reader        // nil between two passes
+	nextLSN, lastLSN          uint64              // the next and the last record to read in this pass
+	snapshotsLeft             []paxos.Slot        // the snapshots that are left to read
+	lastInventory             *snapshot.Inventory // its snapshots have been read, or are in snapshotsLeft
+	snapshotReader            *disk.SnapshotReader
+	damageErr                 error
 }
 
 func newScrubber(s *Storage) *scrubber {
-	k := &scrubber{storage: s, nextStepAt: paxos.Time(cmp.Or(s.cfg.ScrubPause, firstScrubPause))}
+	k := &scrubber{storage: s}
+	k.nextStepAt = k.pause(scrubPause)
 	k.readJob = base.Job{Kind: base.DiskJob, Work: k.verifyNextChunk, Done: k.onChunkVerified}
 	return k
 }
 
+// pause returns the usual length of a pause, unless the configuration overrides it.
+func (k *scrubber) pause(usual time.Duration) paxos.Time {
+	return paxos.Time(cmp.Or(k.storage.cfg.ScrubPause, usual))
+}
+
+func (k *scrubber) rest() paxos.Time {
+	s := k.storage
+	if s.HasOnlyCopy != nil && s.HasOnlyCopy() || s.SingleCopies != nil && s.SingleCopies() > 0 {
+		return k.pause(onlyCopyScrubRest)
+	}
+	return k.pause(scrubRest)
+}
+
 func (k *scrubber) startIfDue() {
-	switch {
+	switch now := k.storage.loopTurn.Now; {
 	case k.readJob.Running():
 	case k.storage.Repair.Active.Load():
-		k.endPass() // the repair replaces the files of this pass
-	case k.storage.loopTurn.Now >= k.nextStepAt:
+		k.endPass()        // the repair replaces the files of this pass
+		k.restingSince = 0 // the disk has shown damage, so check the new files too
+	case now >= k.nextStepAt:
+		if now >= k.restingSince+k.rest() {
+			k.restingSince = 0
+		}
+		k.beginsPass = k.restingSince == 0 && k.logReader == nil
+		k.checksHeaders = k.beginsPass || now >= k.headersDueAt
+		if k.checksHeaders {
+			k.headersDueAt = now + paxos.Time(headerCheckInterval)
+		}
 		k.storage.loopTurn.Start(&k.readJob)
 	}
 }
 
+// checkHeaders finds files that are missing, truncated or replaced, and reads little of each.
+func (k *scrubber) checkHeaders() error {
+	s := k.storage
+	// If a foreign file has replaced a snapshot, that snapshot is then reported as missing.
+	_, _ = s.Files.SetAsideForeign() // the next check or snapshot tries again
+	err := s.Log.CheckHeads()
+	if err != nil || k.beginsPass { // a pass begins by reading the whole snapshots
+		return err
+	}
+	return s.Files.CheckEnds()
+}
+
+// queueNewSnapshots adds the snapshots that were written or received since the last step.
+func (k *scrubber) queueNewSnapshots() {
+	current := k.storage.Files.Inventory()
+	for _, slot := range current.Slots() {
+		// The checkpoint of a machine on disk can replace the newest file under the same name.
+		replaced := slot == current.Newest && current != k.lastInventory && !current.Pruned()
+		if replaced || !k.lastInventory.Has(slot) {
+			k.snapshotsLeft = append(k.snapshotsLeft, slot)
+		}
+	}
+	k.lastInventory = current
+}
+
 func (k *scrubber) verifyNextChunk() {
 	s := k.storage
-	if k.logReader == nil {
-		// If a foreign file has replaced a snapshot, the pass then reports that as missing.
-		_, _ = s.Files.SetAsideForeign() // the next pass or snapshot tries again
-		k.logReader, k.snapshotsLeft = s.Log.NewReader(), s.Files.Inventory().Slots()
+	if k.beginsPass {
+		k.endPass() // a new snapshot may be open
+		k.logReader, k.lastInventory = s.Log.NewReader(), new(snapshot.Inventory)
 		k.nextLSN = s.Log.First()
 		k.lastLSN = s.Log.Status().Durable
-		k.damageErr = s.Log.CheckHeads()
 	}
+	if k.checksHeaders {
+		k.damageErr = k.checkHeaders()
+	}
+	k.queueNewSnapshots()
 	for left := scrubBytesPerStep; left > 0 && k.damageErr == nil; {
 		var n int
 		switch {
 		case len(k.snapshotsLeft) > 0:
 			n, k.damageErr = k.readSnapshot(left)
-		case k.nextLSN <= k.lastLSN:
+		case k.logReader != nil && k.nextLSN <= k.lastLSN:
 			n, k.damageErr = k.readRecord()
 		default:
 			k.endPass()
@@ -91,7 +150,8 @@ func (k *scrubber) readSnapshot(most int) (n int, err error) {
 	if k.snapshotReader == nil {
 		k.snapshotReader, err = k.storage.Log.Snapshots().Open(uint64(slot))
 	}
-	if err == nil {
+	// A snapshot that is no longer kept must not delay the check of its successor.
+	if err == nil && k.storage.Files.Inventory().Has(slot) {
 		var read int64
 		if read, err = io.CopyN(io.Discard, k.snapshotReader, int64(most)); err == nil {
 			return most, nil
@@ -124,15 +184,20 @@ func (k *scrubber) closeSnapshot() {
 
 func (k *scrubber) endPass() {
 	k.closeSnapshot()
-	k.logReader = nil
+	k.logReader, k.snapshotsLeft = nil, nil
 }
 
 func (k *scrubber) onChunkVerified() error {
 	k.storage.Repair.beginIfCorrupt(k.damageErr)
-	k.nextStepAt, k.damageErr = k.storage.loopTurn.Now+scrubStepInterval, nil
-	if k.logReader == nil {
-		pause := cmp.Or(k.storage.cfg.ScrubPause, scrubPause)
-		k.nextStepAt = k.storage.loopTurn.Now + paxos.Time(pause)
+	switch now := k.storage.loopTurn.Now; {
+	case k.damageErr != nil: // some files were not read, so repeat the pass without a rest
+		k.restingSince, k.damageErr = 0, nil
+		k.nextStepAt = now + k.pause(headerCheckInterval)
+	case k.logReader != nil || len(k.snapshotsLeft) > 0:
+		k.nextStepAt = now + scrubStepInterval
+	default:
+		k.restingSince = cmp.Or(k.restingSince, now)
+		k.nextStepAt = min(now+k.pause(scrubPause), k.headersDueAt)
 	}
 	return nil
 }

@@ -68,6 +68,8 @@ type Storage struct {
 	RequiresInitialState bool
 	// HasOnlyCopy, if it is not nil, reports whether it is certain that no peer holds the data.
 	HasOnlyCopy func() bool
+	// SingleCopies, if it is not nil, returns how many chosen slots may exist only on this disk.
+	SingleCopies func() paxos.Slot
 	// Duplicated is set, by any goroutine, once another process is known to use a copy of the disk.
 	Duplicated atomic.Bool
 
