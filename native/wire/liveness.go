@@ -14,8 +14,11 @@ const (
 	// return sooner than the next one. The kernel derives the pauses from the round-trip time, so a
 	// slow link gets more time. On a local network, they add up to about 1.5 s.
 	maxRetransmissions = 3
-	// retransmissionCheckInterval is how often the kernel is asked for that number.
+	// retransmissionCheckInterval is how often the kernel is asked for that number, once it is
+	// above zero. Until then quietCheckInterval is enough, because TCP needs longer than that from
+	// its first retransmission to its third.
 	retransmissionCheckInterval = 250 * time.Millisecond
+	quietCheckInterval          = time.Second
 	// minBlockedWriteTime is the duration from which a write must have waited for buffer space.
 	minBlockedWriteTime = 100 * time.Millisecond
 )
@@ -36,6 +39,8 @@ func (s *watchedSocket) watch(wasStalled bool) {
 	case !known: // the connection is closed, or only pings can tell on this system
 	case stalled && wasStalled:
 		s.abort(errUnacknowledged)
+	case count == 0:
+		time.AfterFunc(quietCheckInterval, func() { s.watch(false) })
 	default:
 		time.AfterFunc(retransmissionCheckInterval, func() { s.watch(stalled) })
 	}
