@@ -23,6 +23,9 @@ const (
 type monitoredNode interface {
 	impaired() bool      // something other than load would explain a read that gets no answer
 	refusesWrites() bool // it is a follower that cannot write its log
+	// nextUpdate returns a channel that is closed when impaired may have changed, or nil if the
+	// caller has to poll.
+	nextUpdate() <-chan struct{}
 	logger() *slog.Logger
 	Done() <-chan struct{}
 }
@@ -30,6 +33,13 @@ type monitoredNode interface {
 func (r nodeAdapter) logger() *slog.Logger { return base.LoadOf(r.Node).Config.Logger }
 
 func (r nodeAdapter) health() base.Health { return base.LoadOf(r.Node).Health }
+
+func (r nodeAdapter) nextUpdate() <-chan struct{} {
+	if time.Since(r.Node.Status().Updated) > probeInterval {
+		return nil // an event loop that is stuck cannot announce it
+	}
+	return r.health().NextUpdate()
+}
 
 func (r nodeAdapter) impaired() bool {
 	return r.health().Conditions().Fails(health.Unimpaired) || r.refusesWrites()
@@ -66,13 +76,21 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 		})
 		defer remove()
 	}
-	tick := time.NewTicker(monitorTick)
+	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
 	scale, result, reading := b.scaleByElectionTimeout, make(chan error, 1), false
-	// These times since the last successful read count ticks, so they omit a pause of the process.
+	// These times since the last successful read add up the waits, and omit a process's pauses.
 	// A node that has just started waits for an election timeout before it campaigns.
 	elapsed, impaired := time.Duration(0), -scale(time.Second)
-	for {
+	for lastCheck := time.Now(); ; {
+		wait, updated := monitorTick, node.nextUpdate()
+		// A healthy node needs no attention until its next read, unless its conditions change.
+		if updated != nil && !reading && impaired <= 0 && !node.impaired() {
+			wait = max(probeInterval-elapsed, monitorTick)
+		} else {
+			updated = nil
+		}
+		tick.Reset(wait - time.Since(lastCheck))
 		select {
 		case <-ctx.Done():
 			return
@@ -88,9 +106,12 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 				}
 			}
 			continue
+		case <-updated:
 		case <-tick.C:
 		}
-		if elapsed += monitorTick; node.impaired() {
+		elapsed += min(wait, time.Since(lastCheck))
+		lastCheck = time.Now()
+		if node.impaired() {
 			impaired += monitorTick
 		} else if s := b.briefStatus(); s.LeaderID == s.MemberID && !b.unavailable() {
 			elapsed, impaired = 0, 0 // the others depend on the leader, so none of them is better

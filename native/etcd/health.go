@@ -11,8 +11,8 @@ import (
 	"github.com/synodlab/synod/native/internal/health"
 )
 
-// healthPollInterval is how often Watch polls the node's status, and therefore the longest delay
-// before a client learns of a change.
+// healthPollInterval is how often the node's health is checked while clients watch it, and
+// therefore the longest delay before they learn of a change.
 const healthPollInterval = 500 * time.Millisecond
 
 // healthServer implements the gRPC health protocol, except for List. A member is SERVING if it
@@ -20,6 +20,22 @@ const healthPollInterval = 500 * time.Millisecond
 type healthServer struct {
 	healthpb.UnimplementedHealthServer
 	serviceBase
+	// changeFrom holds, for each status, the condition under which it no longer applies.
+	changeFrom map[healthpb.HealthCheckResponse_ServingStatus]*sharedCheck
+}
+
+func newHealthServer(e serviceBase) *healthServer {
+	s := &healthServer{serviceBase: e}
+	serving := func() bool { return s.servingStatus() == healthpb.HealthCheckResponse_SERVING }
+	check := func(holds func() bool) *sharedCheck {
+		return &sharedCheck{interval: healthPollInterval, holds: holds}
+	}
+	s.changeFrom = map[healthpb.HealthCheckResponse_ServingStatus]*sharedCheck{
+		healthpb.HealthCheckResponse_SERVING:         check(func() bool { return !serving() }),
+		healthpb.HealthCheckResponse_NOT_SERVING:     check(serving),
+		healthpb.HealthCheckResponse_SERVICE_UNKNOWN: check(func() bool { return false }),
+	}
+	return s
 }
 
 // Check reports the health of the whole member, which is the service with the empty name. As the
@@ -56,8 +72,6 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 	if s.node.lessor != nil {
 		stopped = s.node.lessor.Done()
 	}
-	tick := time.NewTicker(healthPollInterval)
-	defer tick.Stop()
 	for reported := healthpb.HealthCheckResponse_UNKNOWN; ; {
 		now := healthpb.HealthCheckResponse_SERVICE_UNKNOWN
 		if r.Service == "" {
@@ -69,12 +83,12 @@ func (s *healthServer) Watch(r *healthpb.HealthCheckRequest,
 			}
 			reported = now
 		}
-		select {
-		case <-stream.Context().Done():
+		err := s.changeFrom[reported].await(stream.Context(), stopped)
+		switch {
+		case stream.Context().Err() != nil:
 			return status.FromContextError(stream.Context().Err()).Err()
-		case <-stopped: // end the stream, because a graceful stop waits for it
-			return nodeErrorToGRPC(ErrStopped)
-		case <-tick.C:
+		case err != nil: // end the stream, because a graceful stop waits for it
+			return nodeErrorToGRPC(err)
 		}
 	}
 }

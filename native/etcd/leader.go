@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -11,7 +12,7 @@ import (
 )
 
 const (
-	// leaderCheckInterval is how often a stream that requires a leader checks that there is one.
+	// leaderCheckInterval is how often the server checks for a leader while streams require one.
 	leaderCheckInterval = 500 * time.Millisecond
 	// maxLeaderlessTime is how long a stream that requires a leader may continue without one. It is
 	// longer than an election takes.
@@ -55,18 +56,27 @@ func leaderUnaryInterceptor(node *nodeWithCapabilities) grpc.UnaryServerIntercep
 // handler's context is canceled, and the client receives the error regardless of the handler's
 // result.
 func leaderStreamInterceptor(node *nodeWithCapabilities) grpc.StreamServerInterceptor {
+	patience := node.scaleByElectionTimeout(maxLeaderlessTime)
+	leaderKnown := &sharedCheck{interval: leaderCheckInterval / 10,
+		holds: func() bool { return node.briefStatus().LeaderID != 0 }}
+	leaderLost := &sharedCheck{interval: leaderCheckInterval, minDuration: patience,
+		holds: func() bool { return !leaderKnown.holds() }}
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
 		if !requiresLeader(metadataLookupFunc(s.Context())) {
 			return next(service, s)
 		}
-		if err := awaitLeader(s.Context(), node); err != nil {
-			return err
+		opening, cancel := context.WithTimeoutCause(s.Context(), patience, rpctypes.ErrGRPCNoLeader)
+		err := leaderKnown.await(opening, nil)
+		cancel()
+		if err != nil {
+			return cmp.Or(s.Context().Err(), err)
 		}
 		ctx, end := context.WithCancelCause(s.Context())
 		defer end(nil)
-		go cancelOnLeaderLoss(ctx, node, end)
-		err := next(service, streamWithContext{s, ctx})
+		stop := leaderLost.afterFunc(func() { end(rpctypes.ErrGRPCNoLeader) })
+		defer stop()
+		err = next(service, streamWithContext{s, ctx})
 		if context.Cause(ctx) == rpctypes.ErrGRPCNoLeader {
 			return rpctypes.ErrGRPCNoLeader
 		}
@@ -82,39 +92,3 @@ type streamWithContext struct {
 
 // Context implements grpc.ServerStream.
 func (s streamWithContext) Context() context.Context { return s.ctx }
-
-// awaitLeader waits until a leader is known. It returns ErrGRPCNoLeader if that takes more than a
-// few seconds (see maxLeaderlessTime).
-func awaitLeader(ctx context.Context, node *nodeWithCapabilities) error {
-	for began := time.Now(); node.Status().LeaderID == 0; {
-		if time.Since(began) > node.scaleByElectionTimeout(maxLeaderlessTime) {
-			return rpctypes.ErrGRPCNoLeader
-		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(leaderCheckInterval / 10):
-		}
-	}
-	return nil
-}
-
-func cancelOnLeaderLoss(ctx context.Context, node *nodeWithCapabilities,
-	end context.CancelCauseFunc) {
-	tick := time.NewTicker(leaderCheckInterval)
-	defer tick.Stop()
-	seen := time.Now()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case now := <-tick.C:
-			if node.Status().LeaderID != 0 {
-				seen = now
-			} else if now.Sub(seen) > node.scaleByElectionTimeout(maxLeaderlessTime) {
-				end(rpctypes.ErrGRPCNoLeader)
-				return
-			}
-		}
-	}
-}

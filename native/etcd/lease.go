@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"io"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -26,7 +25,10 @@ type Lessor interface {
 }
 
 // leaseServer serves the Lease service.
-type leaseServer struct{ serviceBase }
+type leaseServer struct {
+	serviceBase
+	renewals *renewalBatcher
+}
 
 func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	*pb.LeaseGrantResponse, error) {
@@ -102,91 +104,4 @@ func (s *leaseServer) readLeases(ctx context.Context, r *kv.Request) (
 		return err
 	})
 	return response, err
-}
-
-// maxQueuedKeepAlives is how many renewal requests a stream reads ahead of its responses. It is
-// large because a client library uses one stream for all its leases.
-const maxQueuedKeepAlives = kv.MaxLeaseBatch
-
-// LeaseKeepAlive renews leases in batches, each made of the requests that arrived during the
-// previous renewal, and responds in request order. A client that closes its side of the stream
-// still receives all responses.
-func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
-	ctx := stream.Context()
-	asked, ended := make(chan int64, maxQueuedKeepAlives), make(chan error, 1)
-	go func() {
-		defer close(asked)
-		for {
-			r, err := stream.Recv()
-			if err == nil {
-				err = s.authorizeKeepAlive(ctx, r.ID)
-			}
-			if err != nil {
-				ended <- err
-				return
-			}
-			select {
-			case asked <- r.ID:
-			case <-ctx.Done():
-				ended <- ctx.Err()
-				return
-			}
-		}
-	}()
-	for {
-		select {
-		case id, open := <-asked:
-			if !open { // io.EOF only means that the client has finished sending
-				if err := <-ended; err != io.EOF {
-					return err
-				}
-				return nil
-			}
-			if err := s.keepAlive(stream, takeQueuedLeaseIDs(id, asked)); err != nil {
-				return err
-			}
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-s.node.lessor.Done(): // let the client move to another member, and this server stop
-			return nodeErrorToGRPC(ErrStopped)
-		}
-	}
-}
-
-// takeQueuedLeaseIDs returns id followed by the IDs that are already waiting in the queue.
-func takeQueuedLeaseIDs(id int64, queue <-chan int64) []int64 {
-	ids := []int64{id}
-	for len(ids) < maxQueuedKeepAlives {
-		select {
-		case id, open := <-queue:
-			if !open {
-				return ids
-			}
-			ids = append(ids, id)
-		default:
-			return ids
-		}
-	}
-	return ids
-}
-
-// keepAlive renews leases and sends a response for each. It reads the header's revision before
-// renewing, so that a client never sees a lease as alive at a revision at which its keys are
-// already deleted.
-func (s *leaseServer) keepAlive(stream pb.Lease_LeaseKeepAliveServer, ids []int64) error {
-	header := s.responseHeader(s.node.Status().Revision)
-	leases, err := s.node.lessor.KeepAlive(stream.Context(), ids)
-	switch {
-	case stream.Context().Err() != nil:
-		return stream.Context().Err()
-	case err != nil:
-		return nodeErrorToGRPC(err)
-	}
-	for i := range leases {
-		answer := &pb.LeaseKeepAliveResponse{Header: header, ID: leases[i].ID, TTL: leases[i].TTL}
-		if err := stream.Send(answer); err != nil {
-			return err
-		}
-	}
-	return nil
 }

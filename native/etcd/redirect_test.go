@@ -64,7 +64,7 @@ func TestWriteThatHasReachedTheNodeIsNeverRetried(t *testing.T) {
 		inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 			client := c.client(1, "")
 			c.nodes[0].writeErr = failure
-			c.nodes[0].why.Store(troubleNoLeader)
+			c.nodes[0].setTrouble(troubleNoLeader)
 			_, err := client.Put(c.within(time.Minute), "a", "1")
 			require.ErrorContains(t, err, failure.Error())
 			require.EqualValues(t, 1, c.attempts.Load())
@@ -98,7 +98,7 @@ func TestWatchesAndLeasesMoveWithoutLoss(t *testing.T) {
 				leases = append(leases, renewals)
 			}
 			time.Sleep(3 * time.Second) // the next renewal is almost due
-			c.nodes[0].why.Store(why)
+			c.nodes[0].setTrouble(why)
 			revision := c.write("a")
 			time.Sleep(goalTime)
 			for _, w := range watches {
@@ -129,7 +129,7 @@ func TestWatchOutlastsALoginThatANodeCannotRecord(t *testing.T) {
 			client := c.client(1, "root")
 			time.Sleep(2 * time.Minute) // so that the next login needs a new token
 			c.nodes[0].writeErr = failure
-			c.nodes[0].why.Store(troubleUnwritable)
+			c.nodes[0].setTrouble(troubleUnwritable)
 			time.AfterFunc(time.Second, c.heal)
 			watch := client.Watch(c.within(goalTime), "a")
 			time.Sleep(2 * time.Second)
@@ -173,7 +173,7 @@ func TestKeepAliveOnceEndsWithoutALeaderWhileAWatchWaits(t *testing.T) {
 	withEachClient(t, []int{1, 2, 3, 5}, func(t *testing.T, c *troubledCluster,
 		client *clientv3.Client) {
 		watch := client.Watch(t.Context(), "a")
-		c.nodes[0].why.Store(troubleNoLeader)
+		c.nodes[0].setTrouble(troubleNoLeader)
 		time.Sleep(time.Second) // nodes do not all notice an outage at the same time
 		c.setAll(troubleNoLeader)
 		limit := 11 * time.Second // the first call may wait both to log in and to renew
@@ -249,7 +249,7 @@ func TestRenewalsMoveAtTheFirstAttemptInSpiteOfOtherCalls(t *testing.T) {
 			time.Sleep(2 * time.Second) // the next renewal is due when the stream has ended
 			for _, n := range c.nodes {
 				if n.hasRenewed.Load() {
-					n.why.Store(troubleNoLeader)
+					n.setTrouble(troubleNoLeader)
 				}
 			}
 			time.Sleep(maxLeaderlessTime + 2*monitorTick)
@@ -266,7 +266,7 @@ func TestRenewalsMoveAtTheFirstAttemptInSpiteOfOtherCalls(t *testing.T) {
 func TestWatchThatIsBeingCreatedMoves(t *testing.T) {
 	inTroubledCluster(t, func(t *testing.T, c *troubledCluster) {
 		client, watches := c.client(3, ""), make(chan clientv3.WatchChan, 90)
-		c.nodes[0].why.Store(troubleNoLeader)
+		c.nodes[0].setTrouble(troubleNoLeader)
 		for range cap(watches) {
 			go func() { watches <- clientv3.NewWatcher(client).Watch(t.Context(), "a") }()
 		}
@@ -370,11 +370,11 @@ func TestAdmittedWatchLooksForAnotherNodeAgain(t *testing.T) {
 			watches = append(watches, clientv3.NewWatcher(client).Watch(t.Context(),
 				strconv.Itoa(i), clientv3.WithRange("z")))
 		}
-		c.nodes[1].why.Store(troubleNoLeader)
-		c.nodes[2].why.Store(troubleNoLeader)
+		c.nodes[1].setTrouble(troubleNoLeader)
+		c.nodes[2].setTrouble(troubleNoLeader)
 		c.fail(troubleNoLeader)
 		time.Sleep(goalTime)
-		c.nodes[2].why.Store(noTrouble)
+		c.nodes[2].setTrouble(noTrouble)
 		c.write("a")
 		time.Sleep(3 * time.Second)
 		for _, w := range watches {
@@ -409,7 +409,7 @@ func TestRecoveryEndsTheDelayOfNewConnections(t *testing.T) {
 		_, err := client.KeepAlive(t.Context(), 1)
 		require.NoError(t, err)
 		synctest.Wait()
-		c.nodes[0].why.Store(troubleNoLeader)
+		c.nodes[0].setTrouble(troubleNoLeader)
 		time.Sleep(maxLeaderlessTime + monitorTick)
 		c.heal()
 		_, err = client.Put(c.within(2*monitorTick), "a", "1")
@@ -459,7 +459,7 @@ func TestNodeIsUnavailableOnlyWhileItCannotServe(t *testing.T) {
 		n := c.nodes[0]
 		// during reports whether the node is unavailable at any time while it has a trouble.
 		during := func(why trouble, wait time.Duration) (ever bool) {
-			n.why.Store(why)
+			n.setTrouble(why)
 			for range wait / monitorTick {
 				time.Sleep(monitorTick)
 				ever = ever || n.unavailable()

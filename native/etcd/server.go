@@ -134,8 +134,8 @@ func registerServices(s grpc.ServiceRegistrar, e serviceBase, progress time.Dura
 	(&maintenanceServer{e}).register(s)
 	(&clusterServer{e}).register(s)
 	(&authServer{e}).register(s)
-	healthpb.RegisterHealthServer(s, &healthServer{serviceBase: e})
-	leases := &leaseServer{e}
+	healthpb.RegisterHealthServer(s, newHealthServer(e))
+	leases := &leaseServer{e, &renewalBatcher{node: e.node}}
 	if e.node.lessor != nil {
 		leases.register(s)
 	}

@@ -61,6 +61,8 @@ type troubledNode struct {
 	readDelay   atomic.Int64 // a time.Duration
 	writeErr    error        // the result of a write that has waited in vain
 	reads       atomic.Int64
+	statusCalls atomic.Int64
+	updated     atomic.Pointer[chan struct{}] // closed when why changes
 	unavailable func() bool
 	hasRenewed  atomic.Bool
 	done        chan struct{}
@@ -73,6 +75,15 @@ func (n *troubledNode) Done() <-chan struct{} { return n.done }
 func (n *troubledNode) MinLeaseTTL() int64    { return 1 }
 
 func (n *troubledNode) LeaseTimeLeft(kv.Lease) time.Duration { return 0 }
+
+func (n *troubledNode) setTrouble(why trouble) {
+	n.why.Store(why)
+	if last := n.updated.Swap(new(make(chan struct{}))); last != nil {
+		close(*last)
+	}
+}
+
+func (n *troubledNode) nextUpdate() <-chan struct{} { return *n.updated.Load() }
 
 func (n *troubledNode) has(all ...trouble) bool { return slices.Contains(all, n.trouble()) }
 
@@ -150,6 +161,7 @@ func (n *troubledNode) Follow(ctx context.Context, notify func(*kv.Store)) error
 }
 
 func (n *troubledNode) Status() Status {
+	n.statusCalls.Add(1)
 	s := n.memoryNode.Status()
 	if n.has(troubleNoLeader) {
 		s.LeaderID = 0
@@ -176,7 +188,7 @@ func inTroubledCluster(t *testing.T, test func(t *testing.T, c *troubledCluster)
 		for i := range c.nodes {
 			n := &troubledNode{memoryNode: store, writeErr: ErrNoLeader, done: make(chan struct{}),
 				listener: bufconn.Listen(1 << 20)}
-			n.why.Store(noTrouble)
+			n.setTrouble(noTrouble)
 			c.nodes[i] = n
 			server := NewFrontend(n, append(opts, Logins{BcryptCost: bcrypt.MinCost})...)
 			n.unavailable = server.methods[watchPath].server.(*watchServer).node.unavailable
@@ -230,13 +242,13 @@ func (c *troubledCluster) otherClient() *grpc.ClientConn {
 
 // fail puts the first node in trouble, and returns when it has become unavailable.
 func (c *troubledCluster) fail(why trouble) {
-	c.nodes[0].why.Store(why)
+	c.nodes[0].setTrouble(why)
 	time.Sleep(unavailableAfter + 2*monitorTick)
 }
 
 func (c *troubledCluster) setAll(why trouble) {
 	for _, n := range c.nodes {
-		n.why.Store(why)
+		n.setTrouble(why)
 	}
 }
 
@@ -254,7 +266,7 @@ func withEachClient(t *testing.T, endpoints []int,
 	}
 }
 
-func (c *troubledCluster) heal() { c.nodes[0].why.Store(noTrouble) }
+func (c *troubledCluster) heal() { c.nodes[0].setTrouble(noTrouble) }
 
 func (c *troubledCluster) within(limit time.Duration) context.Context {
 	ctx, cancel := context.WithTimeout(c.t.Context(), limit)

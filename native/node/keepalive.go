@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// renewalBatchDelay is how long a renewal waits for others to join its batch.
+	// renewalBatchDelay is the longest time that a batch waits for the previous one to finish. It
+	// is also the pause after ErrBusy.
 	renewalBatchDelay = 10 * time.Millisecond
 	// leaseIDBytes is the maximum encoded size of one lease in a renewal command.
 	leaseIDBytes = 10
@@ -23,6 +24,7 @@ const (
 type clientLeaseRenewalBatcher struct {
 	mu        sync.Mutex
 	openBatch *clientLeaseRenewalBatch // the batch that is still open, or nil
+	lastDone  <-chan struct{}          // the done channel of the latest batch, or nil
 }
 
 // clientLeaseRenewalBatch is a batch of leases that are renewed together.
@@ -33,9 +35,9 @@ type clientLeaseRenewalBatch struct {
 }
 
 // KeepAlive renews leases for their full TTL, and returns them in the order of ids. A lease that is
-// unknown or has expired is returned with a TTL of 0. Calls that arrive within a short time share
-// one command, so renewing many leases is cheap. The errors are those of Do, except that KeepAlive
-// retries after ErrUnknownOutcome and ErrBusy, because renewing twice is harmless.
+// unknown or has expired is returned with a TTL of 0. Concurrent calls share one command, so
+// renewing many leases is cheap. The errors are those of Do, except that KeepAlive retries after
+// ErrUnknownOutcome and ErrBusy, because renewing twice is harmless.
 func (n *Node) KeepAlive(ctx context.Context, ids []int64) ([]kv.Lease, error) {
 	r, first := n.addToLeaseRenewalBatch(ids)
 	if err := n.cfg.Env.Wait(ctx, r.done, nil, 0); err != nil {
@@ -55,8 +57,9 @@ func (n *Node) addToLeaseRenewalBatch(ids []int64) (r *clientLeaseRenewalBatch, 
 	defer g.mu.Unlock()
 	if r = g.openBatch; r == nil {
 		r = &clientLeaseRenewalBatch{done: make(chan struct{})}
-		g.openBatch = r
-		n.cfg.Env.Go(func() { n.runLeaseRenewalBatch(r) })
+		previous := g.lastDone
+		g.openBatch, g.lastDone = r, r.done
+		n.cfg.Env.Go(func() { n.runLeaseRenewalBatch(r, previous) })
 	}
 	first = len(r.leases)
 	for _, id := range ids {
@@ -65,10 +68,14 @@ func (n *Node) addToLeaseRenewalBatch(ids []int64) (r *clientLeaseRenewalBatch, 
 	return r, first
 }
 
-// runLeaseRenewalBatch waits briefly for more leases to join the batch, and then renews them all.
-func (n *Node) runLeaseRenewalBatch(r *clientLeaseRenewalBatch) {
+// runLeaseRenewalBatch lets more leases join the batch while the previous one is in flight, and
+// then renews them all.
+func (n *Node) runLeaseRenewalBatch(r *clientLeaseRenewalBatch, previous <-chan struct{}) {
 	defer close(r.done)
-	n.waitRenewalBatchDelay()
+	if previous != nil {
+		// The timeout keeps a slow or lost command from delaying the renewals of other leases.
+		_ = n.cfg.Env.Wait(context.Background(), previous, nil, renewalBatchDelay)
+	}
 	n.renewalBatcher.mu.Lock()
 	n.renewalBatcher.openBatch = nil
 	n.renewalBatcher.mu.Unlock()
@@ -78,10 +85,6 @@ func (n *Node) runLeaseRenewalBatch(r *clientLeaseRenewalBatch) {
 			return
 		}
 	}
-}
-
-func (n *Node) waitRenewalBatchDelay() {
-	_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalBatchDelay) // it always times out
 }
 
 // keepResendingLeaseRenewal resends a renewal periodically until ctx is done. A node that is behind
@@ -114,7 +117,7 @@ func (n *Node) renewLeases(leases []kv.Lease) error {
 		case errors.Is(err, ErrUnknownOutcome):
 			continue
 		case errors.Is(err, ErrBusy):
-			n.waitRenewalBatchDelay()
+			_ = n.cfg.Env.Wait(context.Background(), nil, nil, renewalBatchDelay) // it times out
 			continue
 		default:
 			return err

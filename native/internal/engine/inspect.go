@@ -24,6 +24,9 @@ func (n *Node) Health() *status.Status { return n.loop.statusReporter.Health(n.c
 // Conditions returns those conditions.
 func (n *Node) Conditions() health.Set { return n.Health().Conditions }
 
+// NextUpdate returns a channel that is closed when the conditions are next updated.
+func (n *Node) NextUpdate() <-chan struct{} { return n.loop.statusReporter.NextUpdate() }
+
 // AddConditions adds a source of conditions, until remove is called.
 func (n *Node) AddConditions(s status.Source) (remove func()) {
 	return n.loop.statusReporter.AddSource(s)

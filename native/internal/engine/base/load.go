@@ -19,6 +19,7 @@ type Load struct {
 // Health has the methods of engine.Node with which a server reads and adds conditions.
 type Health interface {
 	Conditions() health.Set
+	NextUpdate() <-chan struct{}
 	AddConditions(func(*health.Set)) (remove func())
 	SetClockTolerance(time.Duration)
 }

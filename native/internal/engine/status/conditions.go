@@ -37,6 +37,10 @@ func (r *Reporter) updateConditions() {
 	}
 	s.Conditions, s.Troubles = set, set.Failing(health.Untroubled).Lines()
 	r.leadership.barred = set.Fails(health.Leads)
+	if r.nextUpdate != nil {
+		close(r.nextUpdate)
+		r.nextUpdate = nil
+	}
 }
 
 func (r *Reporter) collectConditions(s *Status) (set health.Set) {

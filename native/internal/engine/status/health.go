@@ -45,6 +45,18 @@ func (r *Reporter) Health(now time.Time) *Status {
 	return &s
 }
 
+// NextUpdate returns a channel that is closed when the event loop next updates the conditions. It
+// does so after each urgent change, and otherwise twice a second. Waiting for that is quicker than
+// polling, and does not wake an idle process. Any goroutine may call it.
+func (r *Reporter) NextUpdate() <-chan struct{} {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.nextUpdate == nil {
+		r.nextUpdate = make(chan struct{})
+	}
+	return r.nextUpdate
+}
+
 // Report returns the node's own report.
 func (s *Status) Report() *health.Report {
 	return &health.Report{Node: s.Node, Conditions: s.Conditions, Links: s.Links}

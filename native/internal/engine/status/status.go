@@ -90,6 +90,7 @@ type Reporter struct {
 	mu         sync.Mutex // held only while these fields are copied or changed
 	lastStatus Status
 	leadership leadershipNotifier
+	nextUpdate chan struct{} // see NextUpdate; nil until somebody asks
 	sources    []*Source
 
 	urgentFacts      urgentFacts

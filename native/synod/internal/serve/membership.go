@@ -9,25 +9,24 @@ import (
 	"github.com/synodlab/synod/native/node"
 )
 
-const (
-	// statusPollInterval is how often the server checks its node's place in the cluster.
-	statusPollInterval = 50 * time.Millisecond
-	// removedNodeGracePeriod is how long a removed node may still answer its requests in flight.
-	// One of them may be the request for the removal.
-	removedNodeGracePeriod = request.ChangeGrace + time.Second
-)
+// removedNodeGracePeriod is how long a removed node may still answer its requests in flight. One of
+// them may be the request for the removal.
+const removedNodeGracePeriod = request.ChangeGrace + time.Second
 
 // awaitNodeStatus waits until the node's status meets a condition. It returns false if ctx ends
 // first.
 func (s *server) awaitNodeStatus(ctx context.Context, condition func(node.Status) bool) bool {
-	for !condition(s.node.Status()) {
+	for {
+		updated := base.LoadOf(s.node).Health.NextUpdate()
+		if condition(s.node.Status()) {
+			return true
+		}
 		select {
 		case <-ctx.Done():
 			return false
-		case <-time.After(statusPollInterval):
+		case <-updated:
 		}
 	}
-	return true
 }
 
 // refuseClientsWhileRemoved keeps clients away for as long as the node is removed from the cluster.
