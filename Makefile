@@ -36,6 +36,8 @@ core := go.mod go.sum $(call go_in,core) $(shell find core -name '*.synod')
 page := $(call all_in,playground/src playground/lessons) $(call go_in,playground/bundle) \
 	$(wildcard $(addprefix playground/*.,css html json png svg)) playground/docs/course-to-code.md
 
+### Everyday work
+
 ## build: build bin/synod, which embeds the page, and the edge worker
 build: bin/synod wasm/edge/build/app.wasm
 
@@ -68,6 +70,17 @@ test test-full:
 	  echo "These tests were skipped on this machine:"; sort -u "$$SKIPPED_TESTS" | sed 's/^/  /'; \
 	else echo "No test was skipped for lack of a program or a privilege."; fi
 	@echo '$(reminder)'
+
+## clean: remove build outputs, but keep the installed npm packages
+clean:
+	rm -rf bin wasm/edge/build wasm/witness/build
+
+## help: print this list
+help:
+	@awk 'sub(/^### /, "") { printf "%s%s\n", headings++ ? "\n" : "", $$0 } \
+	  sub(/^## /, "") { name = $$1; sub(/^[a-z-]+: /, ""); printf "  %-17s%s\n", name, $$0 }' Makefile
+
+### The manual, the packages and releases
 
 ## audit: check the Go modules and npm packages for known vulnerabilities (needs the internet)
 audit:
@@ -147,10 +160,6 @@ npm:
 	rm -f bin/package/synodlab-synod-*.tgz
 	go run ./wasm/npm -o bin/package
 
-## bench-npm: measure the npm package's size, CPU time and memory, and compare it with 0.3
-bench-npm:
-	go test -run '^$$' -bench . -benchtime 1x -timeout 30m ./wasm/npm
-
 ## windows: check that the command compiles for Windows
 windows:
 	GOOS=windows GOARCH=amd64 go build -o /dev/null ./native/synod
@@ -160,6 +169,8 @@ systems: bin/overlay.json
 	for system in windows-amd64 darwin-arm64 darwin-amd64; do \
 	  GOOS=$${system%-*} GOARCH=$${system#*-} $(compile) -o bin/systems/$$system/ ./native/synod; \
 	done
+
+### Benchmarks
 
 ## bench: compare the speed of the core with etcd raft
 bench:
@@ -218,6 +229,12 @@ bench-page: bin/page.zip
 ## bench-edge: measure the edge worker's size, and its CPU time and memory per request
 bench-edge: wasm/edge/build/app.wasm
 	$(built) go test -run '^$$' -bench Worker -benchtime 1x ./wasm/edge
+
+## bench-npm: measure the npm package's size, CPU time and memory, and compare it with 0.3
+bench-npm:
+	go test -run '^$$' -bench . -benchtime 1x -timeout 30m ./wasm/npm
+
+### The proof and the long tests
 
 ## prove: check the proof of the protocol with z3, which it installs
 prove:
@@ -318,15 +335,6 @@ soak-parsers:
 	    go test -run "^$$target\$$" "./$${file%/*}" </dev/null; \
 	done
 
-## clean: remove build outputs, but keep the installed npm packages
-clean:
-	rm -rf bin wasm/edge/build wasm/witness/build
-
-## help: print this list
-help:
-	@sed -n 's/^## //p' Makefile | awk '{ name = $$1 ~ /:$$/ ? $$1 : ""; sub(/^[a-z-]+: /, ""); \
-	  printf "%-16s%s\n", name, $$0 }'
-
 # The program for the browser tab. It records no commit, so that equal sources give equal bytes.
 bin/synod.wasm: $(core) $(call all_in,wasm/synod) $(call go_in,playground/lessons)
 	@mkdir -p bin
@@ -377,7 +385,7 @@ wasm/witness/build/witness.wasm: $(core) $(call go_in,wasm/witness)
 built := SYNOD_COMMAND='$(CURDIR)/bin/synod' SYNOD_EDGE='$(CURDIR)/wasm/edge/build' \
 	SYNOD_PAGE='$(CURDIR)/bin/page.zip' SYNOD_WASM='$(CURDIR)/bin/synod.wasm'
 
-# The parts of `make test` and `make test-full`.
+### Parts of `make test` and `make test-full`
 
 # The pattern ./... does not match these packages, because their folder begins with a dot.
 ci_tools := $(addprefix ./.ci/,coverage mutants package profiles prove simulate testenv)
