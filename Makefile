@@ -1,7 +1,7 @@
 # Synod. `make` builds it, and `make help` lists the other targets.
 
-SHELL := /bin/bash
-.SHELLFLAGS := -euo pipefail -c
+# The flags are part of SHELL, because make 3.81, which macOS has, ignores .SHELLFLAGS.
+SHELL := /bin/bash -euo pipefail
 MAKEFLAGS += --no-builtin-rules --no-print-directory
 .DELETE_ON_ERROR:
 .DEFAULT_GOAL := build

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -38,13 +39,21 @@ func (p *listedPackage) Import(path string) (*types.Package, error) {
 func TestEveryPackageTypeChecksOnMacOSAndWindows(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
-	checkTypes(t, "darwin", "arm64")
-	checkTypes(t, "windows", "amd64")
+	// `make test` is meant to work on macOS, so its tests and tools count too.
+	tools, err := filepath.Glob(filepath.Join(repoRoot, ".ci/*/main.go"))
+	require.NoError(t, err)
+	forMacOS := []string{"-test", "./...", "./.ci/testenv"}
+	for _, tool := range tools {
+		forMacOS = append(forMacOS, "./.ci/"+filepath.Base(filepath.Dir(tool)))
+	}
+	checkTypes(t, "darwin", "arm64", forMacOS...)
+	checkTypes(t, "windows", "amd64", "./...")
 }
 
-func checkTypes(t *testing.T, system, processor string) {
+func checkTypes(t *testing.T, system, processor string, listArgs ...string) {
 	list := exec.CommandContext(t.Context(), "go", "list", "-deps",
-		"-json=ImportPath,Dir,GoFiles,ImportMap", "./...")
+		"-json=ImportPath,Dir,GoFiles,ImportMap")
+	list.Args = append(list.Args, listArgs...)
 	list.Dir, list.Stderr = repoRoot, os.Stderr
 	list.Env = append(list.Environ(), "GOOS="+system, "GOARCH="+processor, "CGO_ENABLED=0")
 	out, err := list.Output()
@@ -53,7 +62,8 @@ func checkTypes(t *testing.T, system, processor string) {
 	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); { // dependencies come first
 		p := listedPackage{checked: checked}
 		require.NoError(t, d.Decode(&p))
-		if p.ImportPath == "unsafe" {
+		// The main package of a test is generated.
+		if p.ImportPath == "unsafe" || strings.HasSuffix(p.ImportPath, ".test") {
 			continue
 		}
 		var parsed []*ast.File
@@ -63,10 +73,10 @@ func checkTypes(t *testing.T, system, processor string) {
 			require.NoError(t, err)
 			parsed = append(parsed, f)
 		}
-		c := types.Config{Importer: &p, Sizes: types.SizesFor("gc", processor),
+		c := types.Config{Error: func(err error) { t.Errorf("%s: %v", system, err) },
+			Importer: &p, Sizes: types.SizesFor("gc", processor),
 			IgnoreFuncBodies: !isOutsideStdlib(p.ImportPath)} // the standard library always builds
-		checked[p.ImportPath], err = c.Check(p.ImportPath, set, parsed, nil)
-		require.NoError(t, err, system)
+		checked[p.ImportPath], _ = c.Check(p.ImportPath, set, parsed, nil) // see c.Error
 	}
 	require.NotNil(t, checked[modulePath+"native/synod"])
 }

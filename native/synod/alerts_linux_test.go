@@ -145,22 +145,6 @@ func startScraped(s *scraper, c *processCluster) *processCluster {
 }
 
 // awaitHealthy waits until all nodes report that they are well.
-func (c *processCluster) awaitHealthy() {
-	c.t.Helper()
-	for n := 1; n <= clusterSize; n++ {
-		c.awaitReady(n)
-	}
-}
-
-// awaitReady waits until a node votes, and passes its health check without a warning.
-func (c *processCluster) awaitReady(n int) {
-	c.t.Helper()
-	c.eventually(fmt.Sprint("node ", n, " to be healthy"), func() bool {
-		health := strings.TrimSpace(c.httpGet(n, "/healthz"))
-		return strings.HasPrefix(health, "ok") && !strings.Contains(health, "\n") &&
-			strings.HasPrefix(c.httpGet(n, "/readyz"), "ok")
-	})
-}
 
 // awaitHealthText waits until a node's health check mentions a problem.
 func (c *processCluster) awaitHealthText(n int, text string) {

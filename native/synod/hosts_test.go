@@ -34,6 +34,9 @@ const switchHost = 0
 // Linux as root.
 func newHosts(t *testing.T, numbers ...int) *hosts {
 	h := &hosts{t: t, dir: t.TempDir(), namespacePIDs: map[int]int{}, systemdPIDs: map[int]int{}}
+	if inNewNamespaces == nil {
+		testenv.Missing(t, "only Linux has network namespaces")
+	}
 	if os.Getuid() != 0 {
 		testenv.Missing(t, "only root may create network namespaces")
 	}
@@ -64,7 +67,7 @@ func (h *hosts) root(n int) string { return filepath.Join(h.dir, fmt.Sprint(n), 
 // when the test ends.
 func (h *hosts) createNamespaces(n int) {
 	c := exec.Command("cat")
-	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}
+	c.SysProcAttr = inNewNamespaces
 	input, err := c.StdinPipe()
 	require.NoError(h.t, err)
 	if err := c.Start(); err != nil {

@@ -324,6 +324,23 @@ func getWithTLS(secure *tls.Config, address, path string) string {
 	return r.Body
 }
 
+func (c *processCluster) awaitHealthy() {
+	c.t.Helper()
+	for n := 1; n <= clusterSize; n++ {
+		c.awaitReady(n)
+	}
+}
+
+// awaitReady waits until a node votes, and passes its health check without a warning.
+func (c *processCluster) awaitReady(n int) {
+	c.t.Helper()
+	c.eventually(fmt.Sprint("node ", n, " to be healthy"), func() bool {
+		health := strings.TrimSpace(c.httpGet(n, "/healthz"))
+		return strings.HasPrefix(health, "ok") && !strings.Contains(health, "\n") &&
+			strings.HasPrefix(c.httpGet(n, "/readyz"), "ok")
+	})
+}
+
 func (c *processCluster) eventually(what string, is func() bool) {
 	c.t.Helper()
 	for end := time.Now().Add(waitLimit); time.Now().Before(end); time.Sleep(pollInterval) {
