@@ -70,6 +70,10 @@ func shellLines(text string) (all []string) {
 func synodCommandsIn(text string) (all []string) {
 	rest := lineContinuation.ReplaceAllString(shellBlock.ReplaceAllString(text, ""), " ")
 	quoted := func(line string) string {
+		// A row of the reference's table of subcommands has placeholders instead of arguments.
+		if strings.HasPrefix(line, "| `synod ctl ") && strings.ContainsAny(line, "<[") {
+			return ""
+		}
 		return strings.Join(codeSpan.FindAllString(line, -1), "\n")
 	}
 	code := append(shellLines(text), proseLine.ReplaceAllStringFunc(rest, quoted))

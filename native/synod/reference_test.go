@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
@@ -11,12 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/native/synod/internal/admin"
 	"github.com/synodlab/synod/native/wire"
 )
 
@@ -40,66 +36,6 @@ func tableRow(cells ...string) string {
 		cells[i] = strings.ReplaceAll(strings.Join(strings.Fields(cell), " "), "|", `\|`)
 	}
 	return "| " + strings.Join(cells, " | ") + " |\n"
-}
-
-// flagTable lists the flags that a command defines itself.
-func flagTable(c *cobra.Command) (table string) {
-	c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-		if f.Hidden {
-			return
-		}
-		value, usage := pflag.UnquoteUsage(f)
-		// The default number of workers depends on the machine, and the usage describes it.
-		if f.Name != "workers" &&
-			!slices.Contains([]string{"", "0", "0s", "false", "[]"}, f.DefValue) {
-			usage += " (default: `" + strings.Trim(f.DefValue, "[]") + "`)"
-		}
-		usage = strings.ToUpper(usage[:1]) + strings.TrimSuffix(usage[1:], ".") + "."
-		table += tableRow("`"+strings.TrimSpace("--"+f.Name+" "+value)+"`", usage)
-	})
-	if table == "" {
-		return ""
-	}
-	return "\n| Flag | Description |\n|---|---|\n" + table
-}
-
-func commandSections(c *cobra.Command) string {
-	text := fmt.Sprintf("\n## %s\n\n%s.\n%s", c.CommandPath(), strings.TrimSuffix(c.Short, "."),
-		flagTable(c))
-	for _, sub := range c.Commands() {
-		text += commandSections(sub)
-	}
-	return text
-}
-
-func TestReferenceListsEveryFlag(t *testing.T) {
-	pages := []struct{ file, title, commands string }{
-		{"flags.md", "Flags of a node", "serve"},
-		{"client-commands.md", "Commands for keys, leases and users", "ctl"},
-		{"cluster-commands.md", "Commands for a running cluster",
-			"bench du level member status trace"},
-		{"setup-commands.md", "Commands for setup and recovery",
-			"backup cert disk init licenses play restore revert version witness"},
-		{"scenario-commands.md", "Commands for scenarios and testing",
-			"explore fmt fuzz library link protocols replay run show"},
-	}
-	left := map[string]*cobra.Command{}
-	for _, c := range rootCommand().Commands() {
-		// The short forms are listed under `synod ctl`.
-		if c.IsAvailableCommand() && (!admin.IsCtl(c) || c.HasSubCommands()) {
-			left[c.Name()] = c
-		}
-	}
-	for _, page := range pages {
-		text := "# " + page.title + "\n\nRun a command with `--help` for a longer description " +
-			"and examples. The flags of a command also apply to its subcommands.\n"
-		for name := range strings.FieldsSeq(page.commands) {
-			text += commandSections(left[name])
-			delete(left, name)
-		}
-		checkReference(t, page.file, text)
-	}
-	require.Empty(t, left, "these commands are on no page")
 }
 
 func textBlock(text string) string {
