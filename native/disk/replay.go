@@ -57,6 +57,9 @@ func (l *Log) replay(r logReplayer) error {
 			return err
 		}
 	}
+	if err := r.confirmLostTail(); err != nil {
+		return err
+	}
 	if err := l.markFailed(r.ensureLogTailDurable()); err != nil {
 		return err
 	}
@@ -272,7 +275,7 @@ func (r *logReplayer) eraseTornBatch(s *segment, end int64) error {
 	start := roundDownToBlock(r.offset)
 	for start < end {
 		n := min(roundUpToBlock(end)-start, blockReaderBufferBytes)
-		b, err := r.readWindow.bytesAt(start, int(n))
+		b, err := r.readForRewrite(s, start, n)
 		if err != nil {
 			return err
 		}
@@ -295,7 +298,7 @@ func (r *logReplayer) ensureLogTailDurable() error {
 	}
 	for start := roundDownToBlock(r.batchOffset); start < r.offset; {
 		n := min(roundUpToBlock(r.offset)-start, blockReaderBufferBytes)
-		b, err := r.readWindow.bytesAt(start, int(n))
+		b, err := r.readForRewrite(s, start, n)
 		if err != nil {
 			return err
 		}
@@ -305,7 +308,7 @@ func (r *logReplayer) ensureLogTailDurable() error {
 		start += n
 	}
 	lastBlock := roundDownToBlock(r.offset)
-	durable, err := r.readWindow.bytesAt(lastBlock, int(r.offset-lastBlock))
+	durable, err := r.readForRewrite(s, lastBlock, r.offset-lastBlock)
 	if err != nil {
 		return err
 	}
