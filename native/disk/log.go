@@ -95,6 +95,7 @@ type Log struct {
 	batchTrailer   Summary // follows each batch, if it has any data
 	hasBallastFile bool    // the small file that reserves space for a full disk exists
 
+	ballastWritten       atomic.Bool  // its first block is more than preallocated
 	hadWriteError        atomic.Bool  // see changeSmallFile
 	minFreeBytes         atomic.Int64 // bytes that must remain free after a new segment is created
 	snapshotBytesWritten atomic.Int64 // of the snapshot in progress; counts toward minFreeBytes

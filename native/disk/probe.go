@@ -42,19 +42,30 @@ func (l *Log) Probe() error {
 // failed commit of their journal. Syncing a new file forces such a commit, and so does the first
 // write to a preallocated block.
 //
-// It rewrites a block of the summary, and tries the other copy too in case that block is bad.
-func (l *Log) probeWithoutMetadata() (err error) {
+// It rewrites a block of the summary. That block may be bad, so it goes on to the other copy and to
+// the ballast.
+func (l *Log) probeWithoutMetadata() error {
 	k := &l.summaryFiles
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	for _, i := range k.writeOrder() {
-		result := rewriteBlock(l.fs, logSummaryFileNames[i], 0)
+	first := k.copyToWriteFirst
+	return l.rewriteAnyOf(logSummaryFileNames[first], logSummaryFileNames[1-first])
+}
+
+// rewriteAnyOf rewrites the first block of one of the files, or else that of the ballast. The
+// caller holds logSummaryCopies.mu.
+func (l *Log) rewriteAnyOf(names ...string) (err error) {
+	if l.ballastWritten.Load() {
+		names = append(names, ballastFileName)
+	}
+	for _, name := range names {
+		result := rewriteBlock(l.fs, name, 0)
 		if result == nil {
 			return nil
 		}
-		// A missing or truncated copy says nothing about the device.
+		// A missing or truncated file says nothing about the device.
 		if isDeviceError(result) {
-			err = result
+			err = cmp.Or(err, result)
 		}
 	}
 	return err

@@ -108,12 +108,10 @@ func TestProbePassesWithOneBadCopyOfTheSummary(t *testing.T) {
 	}
 }
 
-func TestTwoBadCopiesOfTheSummaryAreReplacedWhileTheLogGrows(t *testing.T) {
+func TestProbePassesWithTwoBadCopiesOfTheSummary(t *testing.T) {
 	_, files, l := newSummarizedLog(t)
 	files.bad = []string{"SUMMARY-1", "SUMMARY-2"}
-	require.Error(t, l.WriteSummary(probeSummary))
-	require.NoError(t, syncRecord(t, l))
-	require.NoError(t, l.WriteSummary(probeSummary))
+	require.NoError(t, l.Probe())
 	require.Empty(t, files.bad)
 }
 

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"syscall"
 )
 
@@ -48,17 +49,19 @@ func freeBytes(dir FS) (bytes int64, known bool) {
 	return bytes, err == nil
 }
 
-// reusableFileName matches the files whose space a node frees or reuses when it needs to: segments,
-// snapshots, their damaged or exported copies, and the files of the flight recorder.
-var reusableFileName = regexp.MustCompile(`^(damaged-|export-)?(log-\d{8,}|snap-\d{20}|` +
-	`snapshot\.(new|part)|next|spare|ballast|flight-\d{10,}\.(events|inputs))$`)
+// reusableFileName matches the files besides its segments whose space a node frees or reuses:
+// snapshots, damaged or exported copies, and the files of the flight recorder.
+var reusableFileName = regexp.MustCompile(`^(damaged-|export-)?(damaged-log-\d{8,}|` +
+	`snap-\d{20}|snapshot\.(new|part)|next|spare|ballast|flight-\d{10,}\.(events|inputs))$`)
 
 // Taken returns the total size in bytes of the files in the directory whose space the node can use
 // again. Other files, such as a backup, do not count.
 func (l *Log) Taken() (bytes int64) {
 	names, _ := l.fs.List()
+	segments := l.Segments()
 	for _, name := range names {
-		if !reusableFileName.MatchString(name) {
+		isSegment := slices.ContainsFunc(segments, func(s Segment) bool { return s.Name == name })
+		if !isSegment && !reusableFileName.MatchString(name) {
 			continue
 		}
 		file, err := l.fs.OpenBuffered(name)
@@ -137,6 +140,7 @@ func (l *Log) replaceSmallFile(name string, b []byte) error {
 	err := replaceFile(l.fs, name, b)
 	if Full(err) && l.fs.Remove(ballastFileName) == nil {
 		l.hasBallastFile = false
+		l.ballastWritten.Store(false)
 		// Some file systems free the blocks only once the removal is durable.
 		if err = l.fs.SyncDir(); err == nil {
 			err = replaceFile(l.fs, name, b)
@@ -152,11 +156,15 @@ func (l *Log) replaceSmallFile(name string, b []byte) error {
 // ensureBallastFile creates the ballast file, which reserves a few blocks for a full disk, if it is
 // missing. If the disk is too full for that, a later call tries again.
 func (l *Log) ensureBallastFile() {
-	if l.hasBallastFile {
-		return
+	if !l.hasBallastFile {
+		size := max(4*blockBytes, roundDownToBlock(l.opt.SegmentBytes/256))
+		if f, err := l.fs.Create(ballastFileName, size); err == nil {
+			l.hasBallastFile = f.Close() == nil
+		}
 	}
-	size := max(4*blockBytes, roundDownToBlock(l.opt.SegmentBytes/256))
-	if f, err := l.fs.Create(ballastFileName, size); err == nil {
-		l.hasBallastFile = f.Close() == nil
+	// probeWithoutMetadata needs a block that has been written before.
+	if l.hasBallastFile && l.opt.KeepSummary && !l.ballastWritten.Load() {
+		err := overwriteFile(l.fs, ballastFileName, alignedBuffer(blockBytes))
+		l.ballastWritten.Store(err == nil)
 	}
 }

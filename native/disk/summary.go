@@ -56,12 +56,6 @@ type logSummaryCopies struct {
 	latest           logSummaryFile
 	copyToWriteFirst int  // the copy to write first, because the other is known to be intact
 	bothWritten      bool // both copies were written, so a bad one is damage and not a torn write
-	// failedAtLSN is the last durable record when neither copy could be overwritten, or 0.
-	failedAtLSN uint64
-}
-
-func (k *logSummaryCopies) writeOrder() [2]int {
-	return [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst}
 }
 
 func (f *logSummaryFile) newestSegment() uint64 {
@@ -175,11 +169,13 @@ func (l *Log) writeSummaryFiles() error {
 	l.mu.Unlock()
 	b := f.encode()
 	k.bothWritten = false
-	for _, i := range k.writeOrder() {
+	for _, i := range [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst} {
 		// Overwriting needs no free space and changes no metadata. It fails if the file is missing
 		// or lies on bad blocks, and a new file solves both problems.
 		err := overwriteFile(l.fs, logSummaryFileNames[i], b)
-		if err != nil && (!isDeviceError(err) || l.failsOnlyAtSummary(i)) {
+		// If the whole device fails, a new file would do harm; see probeWithoutMetadata.
+		deviceFails := isDeviceError(err) && l.rewriteAnyOf(logSummaryFileNames[1-i]) != nil
+		if err != nil && !deviceFails {
 			err = replaceFile(l.fs, logSummaryFileNames[i], b)
 		}
 		if err != nil {
@@ -187,23 +183,8 @@ func (l *Log) writeSummaryFiles() error {
 			return wrapDiskFull(l.noteWriteError(err))
 		}
 	}
-	k.bothWritten, k.failedAtLSN = true, 0
+	k.bothWritten = true
 	return nil
-}
-
-// failsOnlyAtSummary reports whether the device accepts writes elsewhere than in the given copy of
-// the summary. If it does not, creating a file would do harm; see probeWithoutMetadata. The caller
-// holds logSummaryCopies.mu.
-func (l *Log) failsOnlyAtSummary(failed int) bool {
-	if !isDeviceError(rewriteBlock(l.fs, logSummaryFileNames[1-failed], 0)) {
-		return true
-	}
-	// Both copies may lie on bad blocks. The log then keeps growing.
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	before := l.summaryFiles.failedAtLSN
-	l.summaryFiles.failedAtLSN = l.durableLSN
-	return l.fatalErr == nil && before != 0 && l.durableLSN > before
 }
 
 func overwriteFile(dir FS, name string, b []byte) error {

@@ -15,7 +15,7 @@ func TestOnlyTheNodesOwnFilesCountAsReusableSpace(t *testing.T) {
 		snapshot: 1, "export-" + snapshot: 1, "damaged-log-00000009": 1, "snapshot.part": 1,
 		"flight-0000000001.events": 1,
 
-		"backup.db": 0, "snapshot.db": 0, "snap-2026": 0, snapshot + ".bak": 0, "log-old": 0,
+		"backup.db": 0, "snapshot.db": 0, "snap-2026": 0, snapshot + ".bak": 0, "log-20261231": 0,
 		"export-users.json": 0, "foreign-" + snapshot: 0,
 	} {
 		before := l.Taken()
