@@ -330,3 +330,21 @@ func TestCleanStopRewritesAMissingOrTruncatedSnapshot(t *testing.T) {
 		require.EqualValues(t, 200, c.nodes[1].Status().Store.Keys)
 	}
 }
+
+func TestRepairWritesItsSnapshotDuringThePauseBeforeARestart(t *testing.T) {
+	t.Parallel()
+	d := memfs.New(64 << 20)
+	c := newCluster(t, 1, func(c *Config) {
+		base.SetOverride(c, func(c *base.Config) { c.Files, c.ScrubPause = d.Mount(), time.Second })
+	})
+	c.start(1)
+	go c.nodes[1].engine.AwaitRestartable(t.Context(), time.Hour)
+	c.fill(1, 0, 10)
+	d.FailChanges(0, 1_000_000)
+	_, err := c.nodes[1].Do(t.Context(), put("lost", "v"))
+	require.Error(t, err)
+	d.Replace("log-00000001", nil)
+	d.FailChanges(0, 0)
+	c.eventually("a snapshot", func() bool { return len(filesOf(d, "snap-")) > 0 })
+	c.stopUnwritable(1)
+}

@@ -57,13 +57,13 @@ func newRestartCheck(s *Storage) *restartCheck {
 }
 
 // WhenRestartable calls restart once the log has failed, the disk works again, and a check has just
-// found all acknowledged data on it. The node must then be closed promptly. No check begins during
-// the given pause.
+// found all acknowledged data on it. The node must then be closed promptly. The call does not come
+// before the given pause has passed.
 func (s *Storage) WhenRestartable(pause time.Duration, restart func()) {
 	k := s.restartCheck
 	k.restart, k.pausedUntil = restart, s.loopTurn.Now+paxos.Time(pause)
 	if pause > time.Second {
-		k.advice = fmt.Sprintf(pauseAdvice, pause)
+		k.advice = pauseAdvice
 	}
 }
 
@@ -78,8 +78,10 @@ func (k *restartCheck) holdsFiles() bool { return k.job.Running() || k.restartin
 
 func (k *restartCheck) startIfDue() {
 	s := k.storage
-	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= max(k.nextAt, k.pausedUntil)
-	if due && !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil {
+	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= k.nextAt
+	// The snapshot of a repair must not wait for the end of the pause, and it needs a check first.
+	pauses := s.loopTurn.Now < k.pausedUntil && (k.diskWorks || !s.Repair.Active.Load())
+	if due && !pauses && !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil {
 		s.loopTurn.Start(&k.job)
 	}
 }
@@ -139,8 +141,8 @@ func (k *restartCheck) finish() error {
 		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
 	case k.err != nil:
 		advice = fmt.Sprintf("a test of the disk has failed too (%v); %s", k.err, waitAdvice)
-	case now < k.pausedUntil: // the check began before the pause was set
-		advice = k.advice
+	case now < k.pausedUntil:
+		advice = pauseAdvice
 	case k.restart != nil && s.shutdown == nil:
 		k.restart()
 		k.restart, k.restarting = nil, true

@@ -20,8 +20,8 @@ const (
 	waitAdvice     = "check the disk. Once it works, the node needs a restart, which " +
 		"`synod serve` does by itself. If the file system is read-only or has shut down, stop " +
 		"the node and mount it again. " + backupAdvice
-	pauseAdvice = "the error keeps returning, so replace the disk. The node now stays up for %v " +
-		"before it restarts. " + backupAdvice
+	pauseAdvice = "the error keeps returning, so replace the disk. The node now waits for up " +
+		"to five minutes before each restart. " + backupAdvice
 	damageAdvice = "a file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
 	duplicateAdvice = "do not restart it, because another process uses a copy of its directory"

@@ -110,7 +110,8 @@ func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 	defer p.logs.sharedSpace.Store(nil) // it would keep the stopped node in memory
 	restarted := p.isRestart()
 	if restarted {
-		p.log.Warn("the node has restarted after a write error; check the disk")
+		p.log.Warn("the node has restarted after a write error; check the disk",
+			"restarts", p.restarts, "stays_up_for", minRunTime)
 	} else {
 		raiseTimerSlack()
 		fmt.Fprintln(out, s.startupLine())
