@@ -2,9 +2,9 @@ package node
 
 import (
 	"math"
+	"time"
 
 	"github.com/synodlab/synod/core/paxos"
-	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // CompactionHorizon returns the revision below which the history is compacted, or may soon be.
@@ -23,26 +23,29 @@ func (m *runningStateMachine) CompactionHorizon() int64 {
 }
 
 // horizon returns the revision up to which the leader may soon compact, given the store's current
-// revision. It counts the older half of the retained history, because the leader measures the ages
-// separately, and goes on while this node is cut off.
+// revision. It counts the oldest tenth of the retained history, because the leader measures the
+// ages separately, and goes on while this node is cut off.
 func (s *compactionSchedule) horizon(now paxos.Time, revision int64) int64 {
 	switch {
 	case s.keepPeriod > 0:
 		return s.samples.horizon(s.keepPeriod, now, revision)
 	case s.keepRevisions > 0:
-		return revision - s.keepRevisions/2
+		return revision - s.keepRevisions + s.keepRevisions/10
 	}
 	return 0
 }
 
-// horizon returns the first revision of the younger half of a period.
+// timeToNoticeACut is roughly how long a node that is cut off takes to send its watches away.
+const timeToNoticeACut = paxos.Time(3 * time.Second)
+
+// horizon returns the first revision that is not about to be older than the given period.
 func (s *revisionSamples) horizon(period, now paxos.Time, revision int64) int64 {
 	// Even revisions that this node has never seen can expire before it notices that it is cut off.
-	if period < paxos.Time(base.LeaderWait) {
+	if period < timeToNoticeACut {
 		return math.MaxInt64
 	}
 	for _, sample := range *s {
-		if sample.at >= now-period/2 {
+		if sample.at >= now-period+max(period/10, timeToNoticeACut) {
 			return sample.revision
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func TestHorizonCoversTheLeadersNextCompactionsButNotTheNewestRevision(t *testing.T) {
-	const second, cut = paxos.Time(time.Second), 10
+	const second, cut = paxos.Time(time.Second), 3
 	for _, cfg := range []Config{{KeepFor: time.Minute}, {KeepFor: time.Hour},
 		{KeepRevisions: 100}} {
 		leader, follower := newCompactionSchedule(&cfg, 0), newCompactionSchedule(&cfg, 0)
