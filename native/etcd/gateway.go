@@ -82,12 +82,6 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	return err
 }
 
-// isGatewayCall reports whether a call's context comes from serveJSON.
-func isGatewayCall(ctx context.Context) bool {
-	_, annotated := gateway.RPCMethod(ctx)
-	return annotated
-}
-
 // isFromBrowser reports whether a POST request comes from a browser. Browsers add an Origin header
 // to every POST, and scripts cannot remove it. This port serves no page, so even an origin equal to
 // the host is foreign, and indicates DNS rebinding. No list of allowed host names is therefore

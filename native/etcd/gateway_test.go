@@ -10,9 +10,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/rpc/budget"
 )
 
 // testGateway is the JSON gateway of a single-node cluster.
@@ -165,4 +168,16 @@ func TestGatewaySendsEachMessageOfAStreamInOneChunk(t *testing.T) {
 		require.Greater(t, len(nextChunk()), size)
 	}
 	requireAllMemoryReleased(t, g.responses)
+}
+
+func TestGatewayChunksLeaveHalfOfTheBudgetFree(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		memory, whole := budget.New(minResponseBudgetBytes), 0
+		c := gatewayCall{account: memory.Open(func() {})}
+		for c.reserveChunk(new(budget.Reservation), 1<<20) {
+			whole++
+		}
+		require.Equal(t, minResponseBudgetBytes/2, whole<<20)
+		require.True(t, c.reserveChunk(new(budget.Reservation), 40_000))
+	})
 }

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/protoadapt"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/synodlab/synod/native/internal/rpc"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
@@ -102,31 +101,40 @@ func (c *gatewayCall) SendMsg(v any) error {
 	}
 	// This covers the buffers, and a response that is too small to have a reservation. It also
 	// tells the budget that the call is waiting for its client.
-	memory := 1 + min(jsonMemoryFactor*size, largeResponseBytes)
+	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, largeResponseBytes))
 	if jsonMemoryFactor*size <= maxBufferedJSONBytes {
-		c.account.Hold(&own, memory)
 		return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 	}
-	message := toProtobufAPIV2(v).ProtoReflect()
-	chunk := c.chunkBytes(message, size)
-	c.account.Hold(&own, max(memory, chunk))
+	message, chunk := toProtobufAPIV2(v).ProtoReflect(), maxBufferedJSONBytes
+	// Some clients take each HTTP chunk of a stream for one message, because etcd sends them so.
+	if c.serverStreams && size <= maxChunkBytes {
+		var whole byteCounter
+		_ = streamJSON(&whole, message, true, 4<<10) // counting cannot fail
+		if whole <= maxChunkBytes && c.reserveChunk(&own, int(whole)) {
+			chunk = int(whole)
+		}
+	}
 	return c.writeBody(http.StatusOK, func(w io.Writer) error {
 		return streamJSON(w, message, c.serverStreams, chunk)
 	})
 }
 
-// chunkBytes returns how much JSON to write at a time, for a message of the given protobuf size.
-// Some clients take each HTTP chunk of a stream for one message, because etcd sends them that way.
-func (c *gatewayCall) chunkBytes(message protoreflect.Message, size int) int {
-	if !c.serverStreams || size > maxChunkBytes {
-		return maxBufferedJSONBytes
+// reserveChunk grows r to the size of a message's JSON, and reports whether that was possible. It
+// takes only spare memory. A single write shows no progress, so a shortage would make the budget
+// close clients that are reading steadily.
+func (c *gatewayCall) reserveChunk(r *budget.Reservation, bytes int) bool {
+	const pause, patience = 10 * time.Millisecond, time.Second
+	if bytes <= largeResponseBytes {
+		c.account.Hold(r, bytes)
+		return true
 	}
-	var whole byteCounter
-	_ = streamJSON(&whole, message, true, 4<<10) // counting cannot fail
-	if whole > maxChunkBytes || !c.account.HasRoom(int(whole)) {
-		return maxBufferedJSONBytes
+	for range patience / pause {
+		if c.account.HoldIfSpare(r, bytes) {
+			return true
+		}
+		time.Sleep(pause)
 	}
-	return int(whole)
+	return false
 }
 
 // abort interrupts a write that is waiting for the client.

@@ -67,12 +67,7 @@ func (p *watchPacer) reserveToEncode(m *pb.WatchResponse) error {
 		}
 	}
 	needed := size.memory()
-	switch bytes := size.copied + size.shared; {
-	// The gateway builds the whole message, in base64. It cannot wait for that memory itself,
-	// because the stream may already hold some.
-	case bytes <= maxChunkBytes && isGatewayCall(p.ctx):
-		needed += size.shared + bytes/3
-	case bytes < largeResponseBytes:
+	if size.copied+size.shared < largeResponseBytes {
 		needed += size.shared // the codec copies the values of a moderate message
 	}
 	if needed < minZeroCopyResponseBytes || needed <= int64(p.memory.Bytes()) ||

@@ -168,6 +168,19 @@ func (a *Account) Hold(r *Reservation, bytes int) {
 	b.admitWaiters()
 }
 
+// HoldIfSpare is like Hold, but does nothing unless half of the budget would remain free. It
+// reports whether it has changed r.
+func (a *Account) HoldIfSpare(r *Reservation, bytes int) bool {
+	b := a.budget
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.used+bytes > b.limit/2 {
+		return false
+	}
+	b.set(r, Reservation{a, bytes, r.kind, true})
+	return true
+}
+
 // Unsent returns the memory of the responses that wait for the client.
 func (a *Account) Unsent() int { return int(a.unsent.Load()) }
 
