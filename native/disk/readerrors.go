@@ -17,7 +17,8 @@ func passingReadError(name string) error {
 // place of an unreadable block would destroy the records in it.
 func (r *logReplayer) readForRewrite(s *segment, start, n int64) ([]byte, error) {
 	b, err := r.readWindow.bytesAt(start, int(n))
-	if err == nil && start < r.offset && r.readWindow.checkReadable(s.name, start, r.offset) != nil {
+	holdsRecords := start < r.offset
+	if err == nil && holdsRecords && r.readWindow.checkReadable(s.name, start, r.offset) != nil {
 		err = passingReadError(s.name)
 	}
 	return b, err
