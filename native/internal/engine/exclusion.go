@@ -94,7 +94,8 @@ func (k *memberRemovalTracker) load() {
 	var kept removalsFileContent
 	err = json.Unmarshal(b, &kept)
 	sum := kept.Sum
-	if kept.Sum = 0; err == nil && kept.Version == 1 && sum == storage.Checksum(kept) {
+	kept.Sum = 0
+	if err == nil && kept.Version == 1 && sum == storage.Checksum(kept) {
 		k.removalsFileContent = kept
 	}
 }
@@ -193,7 +194,8 @@ func (k *memberRemovalTracker) proposeNextRemoval() {
 		k.applyQueue.Applied+1 < k.replica.Era().From {
 		return
 	}
-	if k.retryAt = k.loopTurn.Now + base.StatusPeriod/2; k.canCommitRemoval(k.Pending[0].Node) {
+	k.retryAt = k.loopTurn.Now + base.StatusPeriod/2
+	if k.canCommitRemoval(k.Pending[0].Node) {
 		k.proposing = true
 		k.propose(k.Pending[0])
 	}
@@ -230,7 +232,8 @@ func (k *memberRemovalTracker) onRemovalNotice(slot paxos.Slot, disk paxos.DiskI
 // the cluster.
 func (k *memberRemovalTracker) chosenEntriesAllowedFor(to paxos.NodeID, first paxos.Slot,
 	entries []paxos.Entry) []paxos.Entry {
-	if k.refreshMemberPlans(); k.peers.Excluded().Has(to) {
+	k.refreshMemberPlans()
+	if k.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a

@@ -61,7 +61,8 @@ func (k *firstSnapshot) begin() {
 		k.hashChecker.Replay.Trust()
 		k.settle()
 	}
-	if k.founded = k.storage.Log.Status().Created && k.isFounder(k.cfg.Node); k.founded {
+	k.founded = k.storage.Log.Status().Created && k.isFounder(k.cfg.Node)
+	if k.founded {
 		for id := range paxos.NodeID(paxos.MaxNodes) {
 			k.founderProcesses[id] = k.peers.Process(id)
 		}

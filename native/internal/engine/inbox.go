@@ -306,7 +306,8 @@ func (in *inbox) tryRunEventLoopOnce() loopTurnResult {
 func (in *inbox) runJobAsync(j *base.Job) {
 	if j.Run == nil {
 		j.Run = func() {
-			if in.runJobAndQueueCompletion(j); in.env.Inline() {
+			in.runJobAndQueueCompletion(j)
+			if in.env.Inline() {
 				in.runEventLoopOnCaller(true)
 			} else {
 				in.wakeLoop()

@@ -238,7 +238,8 @@ func (l *eventLoop) startBackgroundJobs() {
 	l.startRecordingWrite()
 	l.storage.Snapshots.KeepLog = l.hashChecker.ReplayDisputed()
 	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Suspect()
-	if l.storage.Work(); l.storage.Space.Changed() {
+	l.storage.Work()
+	if l.storage.Space.Changed() {
 		l.reportStatusAt = 0
 	}
 	if r.IsOpen() {
@@ -429,7 +430,8 @@ func (l *eventLoop) installSnapshot(s *snapshot.State) error {
 	}
 	// The replica accepts a snapshot only right after its output has been processed. That output
 	// may include more chosen slots, so compare the slots afterwards.
-	if l.drainReplicaOutput(); s.Slot() <= l.replica.Prefix() {
+	l.drainReplicaOutput()
+	if s.Slot() <= l.replica.Prefix() {
 		return nil
 	}
 	if err := l.replica.Installed(&s.Record); err != nil {

@@ -52,7 +52,8 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 					"then pass the new quorum sizes to `synod member add`")
 			}
 		}
-		if p.Node = nodesUsingAddresses(all, s, addresses).Next(0); p.Node != paxos.NoNode {
+		p.Node = nodesUsingAddresses(all, s, addresses).Next(0)
+		if p.Node != paxos.NoNode {
 			if voters.Has(p.Node) || all[p.Node].Node != 0 {
 				return p, ErrAddressInUse
 			}

@@ -347,7 +347,8 @@ func (q *Queue) runTasks() {
 		}
 		// Consecutive tasks with entries form one batch, which ends before any other work.
 		if s.run == nil {
-			if q.err = q.applyEntries(s); q.err != nil {
+			q.err = q.applyEntries(s)
+			if q.err != nil {
 				q.err = cmp.Or(q.commitStateMachineWrites(q.runningTasks[:i+1]), q.err)
 			}
 		} else if q.err = q.commitStateMachineWrites(q.runningTasks[:i]); q.err == nil {
@@ -356,7 +357,8 @@ func (q *Queue) runTasks() {
 		if q.err != nil {
 			return
 		}
-		if s.finished = true; s.takesSnapshot {
+		s.finished = true
+		if s.takesSnapshot {
 			return
 		}
 		if q.responseBytes >= maxResponseBytesPerJob {
@@ -385,7 +387,8 @@ func (q *Queue) applyEntries(s *applyTask) error {
 			return q.cfg.CheckLevel(r.Level, "the log")
 		}
 		s.results = append(s.results, r)
-		if q.responseBytes += responseBytes(&r); q.responseBytes >= maxResponseBytesPerJob {
+		q.responseBytes += responseBytes(&r)
+		if q.responseBytes >= maxResponseBytesPerJob {
 			break
 		}
 	}

@@ -45,7 +45,8 @@ func (s *Speed) beginApplyJob(now paxos.Time, commands int) {
 // endApplyJob records that the job has finished. It may have left some commands for the next job.
 func (s *Speed) endApplyJob(now paxos.Time, commands int) {
 	took, count := now-s.jobStartedAt, float64(commands)
-	if s.runningCommands = 0; count == 0 || took == 0 { // the clock stands still during a replay
+	s.runningCommands = 0
+	if count == 0 || took == 0 { // the clock stands still during a replay
 		return
 	}
 	each := float64(took) / count

@@ -21,7 +21,8 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 			return m, func(s *examine.State) { facts, s.Compacted = m.Facts(), -1 }
 		},
 		Snapshot: func(image *base.Image, f *examine.File) (uint64, error) {
-			if f.Holds = "a snapshot of the machine"; image.Checkpoint {
+			f.Holds = "a snapshot of the machine"
+			if image.Checkpoint {
 				f.Holds = "a checkpoint without the machine's data"
 			}
 			return plain.InspectedHash(image)

@@ -165,10 +165,12 @@ func (r *Reader) nextChunk() ([]byte, error) {
 func (r *Reader) readField(n int) ([]byte, error) {
 	from := r.offset
 	got, err := io.ReadFull(r.src, r.buf[:n+4])
-	if r.offset += int64(got); err != nil {
+	r.offset += int64(got)
+	if err != nil {
 		return nil, r.classifyError(err)
 	}
-	if r.crc = crc32.Update(r.crc, castagnoli, r.buf[:n]); r.crc != littleEndian.Uint32(r.buf[n:]) {
+	r.crc = crc32.Update(r.crc, castagnoli, r.buf[:n])
+	if r.crc != littleEndian.Uint32(r.buf[n:]) {
 		return nil, fmt.Errorf("%w: bytes %d to %d do not match their checksum", ErrDamaged, from,
 			r.offset-1)
 	}

@@ -41,7 +41,8 @@ type Survivor struct {
 // and Logger from c. If Files is nil, the directory is not modified.
 func ReadSurvivor(c base.Config) (s *Survivor, err error) {
 	if c.Files == nil {
-		if c.Files, err = storage.SurvivorFiles(c.Dir); err != nil {
+		c.Files, err = storage.SurvivorFiles(c.Dir)
+		if err != nil {
 			return nil, err
 		}
 	}

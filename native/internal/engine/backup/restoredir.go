@@ -35,7 +35,8 @@ var (
 type restoreTarget struct{ disk.FS }
 
 func openRestoreTarget(c *base.Config) (t restoreTarget, err error) {
-	if t.FS = c.Files; t.FS == nil {
+	t.FS = c.Files
+	if t.FS == nil {
 		t.FS, err = disk.ReadWrite(c.Dir)
 	}
 	return t, err

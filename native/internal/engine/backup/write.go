@@ -50,7 +50,8 @@ func writeApplied(ctx context.Context, n *engine.Node, c *base.Config, w io.Writ
 	})
 	return n.Export(ctx, func(slot paxos.Slot, file io.Reader) error {
 		_, err := snapshot.Read(file, func(state io.Reader) (_ base.Image, err error) {
-			if h.Slot, state, err = plain.Detach(slot, state); err == nil {
+			h.Slot, state, err = plain.Detach(slot, state)
+			if err == nil {
 				err = encodeBackup(out, h, state)
 			}
 			return base.Image{}, err

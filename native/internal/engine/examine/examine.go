@@ -189,10 +189,12 @@ func (f *File) setLogEnd(record uint64, slot paxos.Slot) {
 	if f == nil {
 		return
 	}
-	if f.LastRecord = record; record < f.FirstRecord {
+	f.LastRecord = record
+	if record < f.FirstRecord {
 		f.FirstRecord, f.LastRecord = 0, 0
 	}
-	if f.LastSlot = slot; slot < f.FirstSlot {
+	f.LastSlot = slot
+	if slot < f.FirstSlot {
 		f.FirstSlot, f.LastSlot = 0, 0
 	}
 }
@@ -369,7 +371,8 @@ func (f *readProgressFS) OpenBuffered(name string) (disk.File, error) {
 }
 
 func (f *readProgressFS) addBytesRead(n int) {
-	if f.bytesRead += int64(n); f.onProgress == nil || f.totalBytes == 0 {
+	f.bytesRead += int64(n)
+	if f.onProgress == nil || f.totalBytes == 0 {
 		return
 	}
 	if percent := min(100*f.bytesRead/f.totalBytes, 100); percent != f.percent {

@@ -167,7 +167,8 @@ func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
 	if slot < k.firstSlot || k.lastSlot-slot >= stateHashHistoryLen {
 		return
 	}
-	if k.comparedAt[id] = slot; k.hashes[slot%stateHashHistoryLen] == hash {
+	k.comparedAt[id] = slot
+	if k.hashes[slot%stateHashHistoryLen] == hash {
 		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
 		k.Results.peerComparisons[id].hashChecks++
 		return
@@ -278,7 +279,8 @@ func (k *HashChecker) MayBeWrong() bool {
 func (k *HashChecker) checkDivergence() {
 	k.updateVerdict()
 	wrong, all := k.outvoted(), (k.matchingPeers | k.differingPeers).With(k.cfg.Node)
-	if k.outvotedPeers &^= k.matchingPeers; !wrong.Has(k.cfg.Node) {
+	k.outvotedPeers &^= k.matchingPeers
+	if !wrong.Has(k.cfg.Node) {
 		k.outvotedPeers |= wrong
 	}
 	if r := k.replica; k.Diverged() && r.Role() == paxos.Leader {

@@ -101,7 +101,8 @@ func (p *Peers) Connect() {
 
 // Reconnect makes all connections repeat their handshakes, and does not wait for them.
 func (p *Peers) Reconnect() {
-	if p.reconnectDue = p.reconnectJob.Running(); !p.reconnectDue {
+	p.reconnectDue = p.reconnectJob.Running()
+	if !p.reconnectDue {
 		p.loopTurn.Start(&p.reconnectJob)
 	}
 }
@@ -186,13 +187,16 @@ func (p *Peers) NoteHello(h *wire.Hello) {
 	p.processIDs[h.Node] = h.Incarnation
 	id := paxos.NodeID(h.Node)
 	p.peerInfo.OnHello(id, paxos.DiskID(h.Disk), p.loopTurn.Now)
-	if p.supportsRevision1 = p.supportsRevision1.Without(id); h.Messages >= 1 {
+	p.supportsRevision1 = p.supportsRevision1.Without(id)
+	if h.Messages >= 1 {
 		p.supportsRevision1 = p.supportsRevision1.With(id)
 	}
-	if p.supportsRevision2 = p.supportsRevision2.Without(id); h.Messages >= 2 {
+	p.supportsRevision2 = p.supportsRevision2.Without(id)
+	if h.Messages >= 2 {
 		p.supportsRevision2 = p.supportsRevision2.With(id)
 	}
-	if p.supportsRevision3 = p.supportsRevision3.Without(id); h.Messages >= 3 {
+	p.supportsRevision3 = p.supportsRevision3.Without(id)
+	if h.Messages >= 3 {
 		p.supportsRevision3 = p.supportsRevision3.With(id)
 	}
 	if Dialable(h.Address) {

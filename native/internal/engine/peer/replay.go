@@ -89,7 +89,8 @@ func (k *HashChecker) FinishReplay() {
 	r := &k.Replay
 	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
 	r.finished, r.differs = true, r.differs || r.saved.Changed && !r.hashMatches
-	if k.replayedSlot = k.lastSlot; r.differs {
+	k.replayedSlot = k.lastSlot
+	if r.differs {
 		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
 	}
 }

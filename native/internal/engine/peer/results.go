@@ -160,7 +160,8 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	b := note[digestHeaderBytes:]
 	for ; len(b) >= 4 && s < k.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
 		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
-		switch c.comparedUpTo = s; {
+		c.comparedUpTo = s
+		switch {
 		case s < k.firstDigestSlot || own == 0 || other == 0:
 		case own == other:
 			c.anyMatched = true

@@ -112,11 +112,13 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 		p.dialWitness(w, g, receive)
 	}
 	disk, err := w.link.Status()
-	if w.diskID = disk; w.diskID.IsWitness() {
+	w.diskID = disk
+	if w.diskID.IsWitness() {
 		p.peerInfo.OnHello(id, disk, p.loopTurn.Now)
 	}
 	was := w.condition.Name
-	if w.condition = p.diagnoseWitness(w, err); w.condition.Name != "" && was == "" {
+	w.condition = p.diagnoseWitness(w, err)
+	if w.condition.Name != "" && was == "" {
 		p.cfg.Logger.Warn(w.condition.String())
 	}
 }
@@ -174,7 +176,8 @@ func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) 
 			if err != nil {
 				return
 			}
-			if b, m.Life = b[n:], voter.Life; m.Kind == paxos.Beat {
+			b, m.Life = b[n:], voter.Life
+			if m.Kind == paxos.Beat {
 				w.firstKeptSlot.Store(uint64(m.Span.Lo))
 			}
 			received++

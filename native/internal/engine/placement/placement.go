@@ -124,7 +124,8 @@ func (p *Policy) OnFitness(now paxos.Time, from paxos.NodeID, f frame.Fitness) {
 	n := &p.peers[from]
 	p.checkReport(now, from) // this report may be late
 	// The next report may replace this one before Decide or ObserveDisks runs.
-	if n.fitness, n.reportedAt = f, now; !f.Willing {
+	n.fitness, n.reportedAt = f, now
+	if !f.Willing {
 		n.lastUnreadyAt, p.readySince[from] = now, now
 	}
 	p.checkReport(now, from)
@@ -170,7 +171,8 @@ func (p *Policy) Leave(now paxos.Time) {
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
 // call it at least once per base.StatusPeriod.
 func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
-	if p.observeClusterState(v); v.Leader != p.node {
+	p.observeClusterState(v)
+	if v.Leader != p.node {
 		return paxos.NoNode, ""
 	}
 	var among paxos.NodeSet

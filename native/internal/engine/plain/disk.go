@@ -173,7 +173,8 @@ func (m *Machine) ExpectVotesAfter(chosen paxos.Slot) { m.knownChosenUpTo = chos
 func (m *Machine) checkDataMatchesLog(slot paxos.Slot, hash uint64) {
 	at := m.metadata.applied
 	if m.diskMachine != nil && m.fatalErr == nil && slot == at.slot && hash != at.commandHash {
-		if m.votesSuperseded = slot > m.knownChosenUpTo; m.votesSuperseded {
+		m.votesSuperseded = slot > m.knownChosenUpTo
+		if m.votesSuperseded {
 			return
 		}
 		m.fatalErr = fmt.Errorf("rsm: the machine has applied other commands up to slot %d than "+

@@ -45,7 +45,8 @@ type unorderedDigest struct {
 }
 
 func (d *unorderedDigest) Write(b []byte) (int, error) {
-	if d.size += len(b); d.size > maxDigestedBytes {
+	d.size += len(b)
+	if d.size > maxDigestedBytes {
 		return 0, errViewNotNeeded
 	}
 	for _, c := range b {
@@ -166,7 +167,8 @@ type comparingWriter struct {
 
 func (w *comparingWriter) Write(b []byte) (int, error) {
 	rest, same := bytes.CutPrefix(w.expected, b)
-	if w.differs = w.differs || !same; w.differs {
+	w.differs = w.differs || !same
+	if w.differs {
 		return 0, errViewNotNeeded
 	}
 	w.expected = rest

@@ -124,7 +124,8 @@ func New(user UserMachine) *Machine {
 		noteRestore: func(bool) error { return nil }}
 	m.lastSnapshotSize.Store(new(snapshotSizeSample))
 	m.diskMachine, _ = user.(onDiskStateMachine)
-	if m.versionedMachine, _ = user.(versionedStateMachine); m.versionedMachine != nil {
+	m.versionedMachine, _ = user.(versionedStateMachine)
+	if m.versionedMachine != nil {
 		m.maxVersion = uint16(m.versionedMachine.Version())
 	} else if user == nil {
 		m.maxVersion = math.MaxUint16

@@ -27,7 +27,8 @@ func (m *Machine) Freeze(slot paxos.Slot) io.WriterTo {
 	if m.uncommitted.commands > 0 || m.storedBookmark == nil {
 		m.commitBatch(m.metadata.applied)
 	}
-	if m.syncToDisk(); m.fatalErr != nil {
+	m.syncToDisk()
+	if m.fatalErr != nil {
 		return failedSnapshot{m.fatalErr}
 	}
 	head := m.metadata
@@ -81,10 +82,12 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	unused := m.diskMachine == nil && m.appliedSlot == 0
 	s.omitsUserData = false
 	m.metadata, m.appliedSlot = s, slot
-	if m.activateMachineVersion(); holds || m.userMachine == nil {
+	m.activateMachineVersion()
+	if holds || m.userMachine == nil {
 		return m.fatalErr
 	}
-	if m.fatalErr = cmp.Or(m.fatalErr, m.noteRestore(true)); m.fatalErr != nil {
+	m.fatalErr = cmp.Or(m.fatalErr, m.noteRestore(true))
+	if m.fatalErr != nil {
 		return m.fatalErr
 	}
 	// The old bookmark must not outlive the data that it describes.
@@ -100,7 +103,8 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	} else if s.applied.resultDigest == 0 {
 		m.initialUpTo.Store(uint64(slot))
 	}
-	if m.fatalErr = cmp.Or(checked.err, err); m.fatalErr != nil {
+	m.fatalErr = cmp.Or(checked.err, err)
+	if m.fatalErr != nil {
 		return m.fatalErr
 	}
 	// Nor may the new bookmark reach the disk before the new data.

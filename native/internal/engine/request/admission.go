@@ -70,7 +70,8 @@ func (k *Proposals) Add(all []*Proposal) {
 		if left, known := k.clientTimeLeft(p); known {
 			p.dueAt, p.hasDeadline = now+paxos.Time(left), true
 		}
-		switch p.urgent = k.cfg.Codec.IsUrgent(p.command); {
+		p.urgent = k.cfg.Codec.IsUrgent(p.command)
+		switch {
 		case p.urgent && k.queue.urgent.bytes > maxQueuedUrgentBytes:
 			k.refuse(p, base.RefusedForMemory)
 		case p.urgent || p.waiter == nil:

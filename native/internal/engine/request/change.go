@@ -396,7 +396,8 @@ func (k *Changes) proposeReconfig(now paxos.Time, c *Change) {
 		c.state, c.cancelsPlannedJoin = reconfigCancelingJoin, true
 		return
 	}
-	if c.state = reconfigWaiting; c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
+	c.state = reconfigWaiting
+	if c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
 		k.finishReconfig(c, reconfigResult{newConfig: newest})
 		return
 	}
@@ -413,7 +414,8 @@ func (k *Changes) proposeReconfig(now paxos.Time, c *Change) {
 		k.refuseReconfig(c, err.Error())
 		return
 	}
-	if c.waitReason = waits; waits != "" {
+	c.waitReason = waits
+	if waits != "" {
 		if c.Op == member.Promote { // Promote is an Add that does not wait
 			k.refuseReconfig(c, waits)
 		}

@@ -180,7 +180,8 @@ func (c *Clients) ReleaseRead() { c.Reads.Add(-1) }
 // expectCallerToResume counts a blocked caller that is about to be answered. The next batch of
 // commands waits for that caller to wake up, because it will probably send another command.
 func (c *Clients) expectCallerToResume(call *Call) {
-	if c.numWakingCallers.Add(1); !call.notifyOnResume.CompareAndSwap(nil, c) {
+	c.numWakingCallers.Add(1)
+	if !call.notifyOnResume.CompareAndSwap(nil, c) {
 		c.numWakingCallers.Add(-1)
 	}
 }

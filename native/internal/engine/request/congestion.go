@@ -167,7 +167,8 @@ func (w *congestionWindow) noteCommandDropped(number uint64, bytes int) {
 		later.priorBytes = max(later.priorBytes-bytes, 0)
 	}
 	b := &w.inFlight[i]
-	if b.bytes, b.commands = b.bytes-bytes, b.commands-1; b.commands == 0 {
+	b.bytes, b.commands = b.bytes-bytes, b.commands-1
+	if b.commands == 0 {
 		w.inFlightBytes -= b.bytes
 		w.inFlight = slices.Delete(w.inFlight, i, i+1)
 	}

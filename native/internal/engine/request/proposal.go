@@ -273,7 +273,8 @@ func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 		p.state, p.ballot = proposalForwarded, k.replica.Ballot()
 		p.leader, p.deadline = p.ballot.Node(), now+2*k.noLeaderTimeout
 		// The window tracks commands in order, so it cannot count one that has been overtaken.
-		if k.forward(now, p); !p.urgent && p.id.Seq > k.lastExecuted.commandSeq {
+		k.forward(now, p)
+		if !p.urgent && p.id.Seq > k.lastExecuted.commandSeq {
 			k.window.noteCommandSent(now, p.id.Seq, len(p.command))
 		}
 	}

@@ -56,7 +56,8 @@ type line struct {
 }
 
 func (l *line) push(p *Proposal) {
-	if p.line, p.prev, p.next = l, l.last, nil; l.last == nil {
+	p.line, p.prev, p.next = l, l.last, nil
+	if l.last == nil {
 		l.first = p
 	} else {
 		l.last.next = p
@@ -196,7 +197,8 @@ func (q *fairQueue) remove(p *Proposal) {
 		}
 		return
 	}
-	if q.clientBytes -= p.memory(); l.first != nil {
+	q.clientBytes -= p.memory()
+	if l.first != nil {
 		heap.Fix(&q.turns, l.heapIndex)
 		return
 	}

@@ -80,7 +80,8 @@ func (r *Readiness) Check() (reached bool) {
 		}
 	case r.catchUpRead != nil && r.catchUpRead.ended:
 		r.caughtUp.Store(r.catchUpRead.err == nil)
-		if r.catchUpRead = nil; r.caughtUp.Load() && !base.Closed(r.ready) {
+		r.catchUpRead = nil
+		if r.caughtUp.Load() && !base.Closed(r.ready) {
 			// A crash would lose the records that are not durable yet, so keep IncompleteFile until
 			// they are.
 			r.catchUpLSN = r.replica.Written()

@@ -47,7 +47,8 @@ func (k *Salvage) requestEntries() {
 		return
 	}
 	if !k.gotNewEntries {
-		if k.sourcePeer = up.Next(k.sourcePeer + 1); k.sourcePeer == paxos.NoNode {
+		k.sourcePeer = up.Next(k.sourcePeer + 1)
+		if k.sourcePeer == paxos.NoNode {
 			k.sourcePeer = up.Next(0)
 		}
 	}

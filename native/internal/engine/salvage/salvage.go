@@ -190,7 +190,8 @@ func (k *Salvage) writeFinalSnapshot() error {
 	}
 	err := k.replayer.writeSnapshot(k.replayer.applyQueue.Freeze, k.node.Storage.Files,
 		k.node.Stopped)
-	if k.finished = err == nil; !disk.Full(err) {
+	k.finished = err == nil
+	if !disk.Full(err) {
 		return err
 	}
 	if k.snapshotRetryAt == 0 {

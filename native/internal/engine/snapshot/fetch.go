@@ -173,7 +173,8 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 	}
 	f.startedAt = f.now
 	part, err := f.files.dir.Receive(uint64(p.slot))
-	if f.lacksSpace = false; err != nil {
+	f.lacksSpace = false
+	if err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
 	}

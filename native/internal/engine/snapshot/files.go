@@ -207,7 +207,8 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) err
 		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, olderSnapshotSlot: v.Newest,
 			prunedToSlot: v.prunedToSlot, Redundant: redundant}
 	}
-	if f.inventory.Store(v); f.holdsExports {
+	f.inventory.Store(v)
+	if f.holdsExports {
 		return nil
 	}
 	keep := []uint64{uint64(v.Newest), uint64(v.olderSnapshotSlot)}
@@ -252,7 +253,8 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			// same unsupported feature level.
 			return nil, old.error
 		}
-		if f.foundUnreadable = f.foundUnreadable || err != nil; err == nil {
+		f.foundUnreadable = f.foundUnreadable || err != nil
+		if err == nil {
 			err = f.checkCheckpointDataExists(s)
 		}
 		if err != nil {

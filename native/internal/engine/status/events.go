@@ -111,7 +111,8 @@ func (v *Events) adaptSampleRateToLoad(wanted uint64) {
 	for ; wanted > eventBudgetPerPeriod && v.sampleStride < maxSampleStride; wanted /= 2 {
 		v.sampleStride, v.quietPeriods = 2*v.sampleStride, 0
 	}
-	if v.quietPeriods++; wanted > eventBudgetPerPeriod/2 {
+	v.quietPeriods++
+	if wanted > eventBudgetPerPeriod/2 {
 		v.quietPeriods = 0
 	}
 	if v.quietPeriods >= quietPeriodsToSampleMore && v.sampleStride > 1 {
@@ -213,7 +214,8 @@ func (v *Events) finishLine() {
 }
 
 func (v *Events) publishLineToFeed() {
-	if v.nextEventNumber++; v.cfg.Feed != nil {
+	v.nextEventNumber++
+	if v.cfg.Feed != nil {
 		_ = v.cfg.Feed.Publish(v.lineBuf) // a line is never empty or too long
 	}
 }

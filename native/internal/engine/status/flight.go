@@ -173,7 +173,8 @@ func (f *Flight) queueEventLines() {
 func (f *Flight) beginReplicaInputsFile() {
 	f.replica.BeginExcerpt(&f.replicaInputs, f.cfg.Epoch.UnixMicro())
 	image := f.replicaInputs.Take()
-	if f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes(); f.stateTooLargeToRecord {
+	f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes()
+	if f.stateTooLargeToRecord {
 		f.cfg.Logger.Warn("the flight recorder is too small for this window, so it records events "+
 			"but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)

@@ -71,7 +71,8 @@ func (s *Status) Observed() *health.Cluster {
 	for i := range s.Members {
 		line := &s.Members[i]
 		m := c.Add(line.Node, line.Life != 0, line.Witness)
-		if m.Report = health.ReportOf(m.Node, s.PeerReports); m.Node == s.Node {
+		m.Report = health.ReportOf(m.Node, s.PeerReports)
+		if m.Node == s.Node {
 			m.Report, m.Answered = s.Report(), true
 		}
 	}

@@ -53,7 +53,8 @@ func (r *Reporter) LogVoterStatus() {
 	if c.What == r.noVoteReason {
 		return
 	}
-	if r.noVoteReason = c.What; c.What == "" {
+	r.noVoteReason = c.What
+	if c.What == "" {
 		notice.Log(r.cfg.Logger, "this node is a voter now")
 		return
 	}

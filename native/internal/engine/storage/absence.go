@@ -48,9 +48,10 @@ func (a *absentVoters) logToKeep(s *Storage, stopped <-chan struct{}) paxos.Slot
 	// The state may have grown since it was measured.
 	if a.measuredAt != kept.Newest {
 		a.measuredAt = kept.Newest
-		if a.measuring = s.applyQueue.Export(0, func(view *snapshot.State) {
+		a.measuring = s.applyQueue.Export(0, func(view *snapshot.State) {
 			a.measure(s, view, stopped)
-		}); a.measuring {
+		})
+		if a.measuring {
 			return after
 		}
 	}

@@ -131,7 +131,8 @@ func (k *Exports) serveAndPruneSnapshots() {
 	k.trackNewSnapshotFile()
 	k.serveRequests()
 	before := len(k.snapshots)
-	if k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable); len(k.snapshots) < before {
+	k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable)
+	if len(k.snapshots) < before {
 		k.removeUnlistedFiles()
 	} else if k.peerNeedsNewerSnapshot || len(k.requests) > 0 {
 		k.minPendingSlot = k.storage.applyQueue.Applied
@@ -195,7 +196,8 @@ func (k *Exports) startWrite(state *snapshot.State) {
 }
 
 func (k *Exports) onSnapshotWritten(began paxos.Time, err error) {
-	if k.writingFile, k.lastErr = false, err; err == nil || base.Closed(k.nodeStopped) {
+	k.writingFile, k.lastErr = false, err
+	if err == nil || base.Closed(k.nodeStopped) {
 		k.backoff = 0
 		return
 	}
@@ -226,7 +228,8 @@ func (s *spaceReservingWriter) WriteTo(w io.Writer) (int64, error) {
 }
 
 func (s *spaceReservingWriter) Write(b []byte) (int, error) {
-	if s.bytesUntilCheck -= int64(len(b)); s.bytesUntilCheck < 0 {
+	s.bytesUntilCheck -= int64(len(b))
+	if s.bytesUntilCheck < 0 {
 		step := s.reservedBytes / 16
 		if free, known := s.log.Free(); known && free < s.reservedBytes+step+int64(len(b)) {
 			return 0, disk.ErrNoRoom

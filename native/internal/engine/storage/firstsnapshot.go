@@ -95,7 +95,8 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	// A single node rebuilds a lost database from its log. Its peers may not have joined yet.
 	id, err := parseDiskIdentity(s.Survey.identityRecord)
 	var alone [paxos.MaxNodes]paxos.DiskID
-	if alone[s.cfg.Node] = paxos.DiskID(s.Log.ID()); err != nil ||
+	alone[s.cfg.Node] = paxos.DiskID(s.Log.ID())
+	if err != nil ||
 		s.applyQueue.Disk != nil && id.genesis.Founders == alone && !s.Survey.Reconfigured {
 		return nil
 	}

@@ -222,7 +222,8 @@ func (j *Journal) Work() {
 	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.replica.IsOpen()
 	writes := j.startingSegment || j.unwrittenBytes > 0 && !j.diskFull ||
 		j.diskFull && now >= j.retryAt
-	if j.damageMarkToWrite = j.hasDamageMark; now >= j.retryAt {
+	j.damageMarkToWrite = j.hasDamageMark
+	if now >= j.retryAt {
 		j.damageMarkToWrite = j.needsDamageMark
 	}
 	if !writes && j.truncatingUpTo == 0 && j.damageMarkToWrite == j.hasDamageMark {
@@ -347,7 +348,8 @@ func (j *Journal) onBatchWritten() error {
 	} else if j.startingSegment {
 		j.retryAt = now + diskRetryInterval
 	}
-	if j.diskFull = errors.Is(r.err, disk.ErrNoRoom); j.diskFull {
+	j.diskFull = errors.Is(r.err, disk.ErrNoRoom)
+	if j.diskFull {
 		j.retryAt = now + diskRetryInterval
 		return nil
 	}

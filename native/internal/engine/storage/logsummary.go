@@ -56,7 +56,8 @@ func (f *logSummary) addRecord(rec *paxos.Record) {
 	if !f.ballots.addRecord(rec) {
 		return
 	}
-	if f.maxSlot = max(f.maxSlot, rec.Span.Hi-1); rec.Kind == paxos.Chosen {
+	f.maxSlot = max(f.maxSlot, rec.Span.Hi-1)
+	if rec.Kind == paxos.Chosen {
 		f.chosenUpTo = max(f.chosenUpTo, rec.Span.Hi-1)
 	}
 }

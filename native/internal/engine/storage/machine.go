@@ -76,7 +76,8 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if h.Unusable != nil {
 		return nil, s.foreignDataError(h.Unusable)
 	}
-	if s.LostData = s.lostInitialState(state, h.Empty); s.LostData != nil {
+	s.LostData = s.lostInitialState(state, h.Empty)
+	if s.LostData != nil {
 		return s.Files.Recover(0)
 	}
 	return state, nil

@@ -59,7 +59,8 @@ func (k *Repair) AfterReplay(failure error) error {
 	if err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
-	if k.votesLostUpTo = 0; s.LostVotes != nil {
+	k.votesLostUpTo = 0
+	if s.LostVotes != nil {
 		k.votesLostUpTo = j.maxSlot
 	}
 	if failure == nil && damage != nil && !k.Active.Load() {

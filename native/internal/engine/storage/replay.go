@@ -21,7 +21,8 @@ import (
 // error: Replay reports it to the replica, and sets LostVotes.
 func (s *Storage) Replay(most paxos.Slot) (err error) {
 	s.LostVotes = nil
-	if s.Survey, err = s.surveyLogForDamage(); err != nil {
+	s.Survey, err = s.surveyLogForDamage()
+	if err != nil {
 		return err
 	}
 	found, err := s.setAsideForeignSnapshots(s.Survey)

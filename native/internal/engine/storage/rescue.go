@@ -98,7 +98,8 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 		c.Files = views[i]
 		d, err = OpenStopped(c, m)
 		found := (*disk.CorruptError)(nil)
-		if errors.As(err, &found); i == 0 {
+		errors.As(err, &found)
+		if i == 0 {
 			damage = found
 		}
 		if found == nil {

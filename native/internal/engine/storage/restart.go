@@ -92,7 +92,8 @@ func (k *restartCheck) run() {
 	// Reading may take long, so probe again in case the fault has returned or a file has gone.
 	probe := k.storage.Log.Probe
 	for _, step := range [...]func() error{probe, k.readLog, k.readSnapshot, probe} {
-		if k.err = step(); k.err != nil {
+		k.err = step()
+		if k.err != nil {
 			return
 		}
 	}

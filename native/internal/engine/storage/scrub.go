@@ -169,7 +169,8 @@ func (k *scrubber) readSnapshot(most int) (n int, err error) {
 
 func (k *scrubber) readRecord() (n int, err error) {
 	b, err := k.logReader.Read(k.nextLSN)
-	if k.nextLSN++; errors.Is(err, disk.ErrReleased) {
+	k.nextLSN++
+	if errors.Is(err, disk.ErrReleased) {
 		k.nextLSN, err = k.storage.Log.First(), nil
 	}
 	return len(b) + entryOverheadBytes, err

@@ -47,7 +47,8 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 	directory := s.newDirectoryCheck(true)
 	k.checkStarted, k.damageCheckJob = true, base.Job{Kind: base.DiskJob,
 		Work: func() {
-			if directory.run(); !directory.present {
+			directory.run()
+			if !directory.present {
 				return
 			}
 			// A harmless error from one check must not hide the damage that another has found.

@@ -292,7 +292,8 @@ func (k *Snapshots) recordWriteResult(err error) {
 		return
 	}
 	k.Failures.Add(1)
-	if k.retryDelay = snapshotRetryDelay; isDiskFault(err) {
+	k.retryDelay = snapshotRetryDelay
+	if isDiskFault(err) {
 		// The fault may end at any moment, so spend up to a tenth of the time on finding out.
 		k.retryDelay = min(10*(k.storage.loopTurn.Now-k.startedAt), snapshotRetryDelay)
 	}

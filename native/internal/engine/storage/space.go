@@ -189,7 +189,8 @@ func (k *Space) checkDiskHealth() {
 // measureFreeDiskSpace runs in the background, and measures the free space.
 func (k *Space) measureFreeDiskSpace() {
 	log, files := k.storage.Log, k.storage.Files
-	if k.directoryCheck.run(); !k.directoryCheck.present {
+	k.directoryCheck.run()
+	if !k.directoryCheck.present {
 		return
 	}
 	if k.needsEarlyCleanup.Load() {
@@ -200,7 +201,8 @@ func (k *Space) measureFreeDiskSpace() {
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
 	m.valid = files.Written() == m.partialSnapshotBytes
-	if m.freeBytes = free; !known {
+	m.freeBytes = free
+	if !known {
 		m.freeBytes = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
 	}
 	if m.freeBytes < k.minCapacityBytes {
@@ -213,7 +215,8 @@ func (k *Space) measureFreeDiskSpace() {
 // flags, and tells the log how much space to leave free.
 func (k *Space) onFreeDiskSpaceMeasured() error {
 	m, s := &k.measurement, k.storage
-	if k.directoryCheck.finish(); !k.directoryCheck.present {
+	k.directoryCheck.finish()
+	if !k.directoryCheck.present {
 		return nil
 	}
 	if !m.valid {

@@ -60,7 +60,8 @@ func (k *Summarizer) writeInitialLogSummary(v *Survey, process uint64) {
 // queueUnsyncedRecord queues a record that was handed to the journal. encoded is its encoding.
 func (k *Summarizer) queueUnsyncedRecord(rec *paxos.Record, encoded []byte) {
 	w := unsyncedRecord{Record: *rec}
-	if w.Entries = nil; rec.Kind == paxos.Format {
+	w.Entries = nil
+	if rec.Kind == paxos.Format {
 		w.encodedIdentity = bytes.Clone(encoded)
 	}
 	k.unsyncedRecords = append(k.unsyncedRecords, w)
