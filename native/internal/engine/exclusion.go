@@ -188,10 +188,13 @@ func (k *memberRemovalTracker) proposeNextRemoval() {
 	if len(k.Pending) != before {
 		k.save()
 	}
+	awaitsLeader := k.loopTurn.Now < k.proposeAt && k.replica.Role() != paxos.Leader
+	awaitsAttempt := k.proposing || k.loopTurn.Now < k.retryAt
+	if len(k.Pending) == 0 || awaitsAttempt || awaitsLeader {
+		return
+	}
 	// Do not exclude a disk until the configuration without it has taken effect.
-	if len(k.Pending) == 0 || k.proposing || k.loopTurn.Now < k.retryAt ||
-		k.loopTurn.Now < k.proposeAt && k.replica.Role() != paxos.Leader ||
-		k.applyQueue.Applied+1 < k.replica.Era().From {
+	if k.applyQueue.Applied+1 < k.replica.Era().From {
 		return
 	}
 	k.retryAt = k.loopTurn.Now + base.StatusPeriod/2

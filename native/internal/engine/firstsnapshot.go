@@ -84,8 +84,8 @@ func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 	switch {
 	case k.applyQueue.Applied == 0 && !k.isFounder(k.cfg.Node):
 		// The group may not have used any slot yet, and a snapshot needs one.
-		if k.replica.LiveLeader() != paxos.NoNode && k.peers.LongestPrefix() == 0 &&
-			now >= k.proposeAt && k.proposals.InternalIdle() {
+		mayPropose := now >= k.proposeAt && k.proposals.InternalIdle()
+		if k.replica.LiveLeader() != paxos.NoNode && k.peers.LongestPrefix() == 0 && mayPropose {
 			k.proposeAt = now + base.StatusPeriod
 			k.proposals.AddNoops(1)
 		}

@@ -226,7 +226,8 @@ func (in *inbox) wakeLoop() {
 // wakeLoopLocked is like wakeLoop, but the caller must hold mu. It does nothing while the event
 // loop is running, because tryRunEventLoopOnce calls it again afterwards.
 func (in *inbox) wakeLoopLocked() {
-	if in.inputPending && !in.loopRunning && !in.wakeScheduled && in.runLoopOnce != nil {
+	loopSleeps := !in.loopRunning && !in.wakeScheduled
+	if in.inputPending && loopSleeps && in.runLoopOnce != nil {
 		in.wakeScheduled = true
 		in.env.Run(base.NoWait, in.onWake)
 	}

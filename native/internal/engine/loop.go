@@ -283,7 +283,9 @@ func (l *eventLoop) setTimer(g *batchingDelayFlags) {
 	if l.replica.IsOpen() {
 		at = min(at, l.applyQueue.DueAt())
 	}
-	if l.proposals.Busy() || l.reads.Busy() || l.memberChanges.Busy() || l.leaderTransfers.Busy() {
+	hasRequests := l.proposals.Busy() || l.reads.Busy() || l.memberChanges.Busy() ||
+		l.leaderTransfers.Busy()
+	if hasRequests {
 		at = min(at, l.checkTimeoutsAt)
 	}
 	if now := l.currentTurn.Now; at != l.timerAt || at <= now {
@@ -345,8 +347,8 @@ func (l *eventLoop) send(m *paxos.Message) {
 		return
 	}
 	lane := wire.Bulk
-	if m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack ||
-		m.Kind == paxos.Fetch {
+	affectsElection := m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack
+	if affectsElection || m.Kind == paxos.Fetch {
 		lane = wire.Urgent
 	}
 	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)

@@ -78,8 +78,9 @@ func (d *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.
 		seenAt := d.peers.Info(m.Node).SeenAt
+		gone := !m.Up && (seenAt == 0 || d.loopTurn.Now-seenAt > reconnect)
 		switch {
-		case m.Life == 0 || !m.Up && (seenAt == 0 || d.loopTurn.Now-seenAt > reconnect):
+		case m.Life == 0 || gone:
 		case d.lowPeers.Has(m.Node) || m.Node == d.cfg.Node && d.localSpace.Low():
 			lacking = lacking.With(m.Node)
 		default:

@@ -25,8 +25,9 @@ const maxNoopsPerBatch = 1024
 func (l *eventLoop) beginLogSalvage(failure error) (err error) {
 	// Without an open replica, the identity or the promise is lost, which no peer can supply. Also
 	// give up if the same error recurs after data was fetched, because retrying would loop forever.
-	if !errors.As(failure, new(*disk.CorruptError)) || !l.replica.IsOpen() || l.hasNoPeers() ||
-		l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
+	peersCanHelp := errors.As(failure, new(*disk.CorruptError)) && l.replica.IsOpen() &&
+		!l.hasNoPeers()
+	if !peersCanHelp || l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
 		return failure
 	}
 	l.salvage, err = salvage.New(salvage.Node{Context: l.sharedDependencies(), Storage: l.storage,

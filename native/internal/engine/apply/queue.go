@@ -351,8 +351,11 @@ func (q *Queue) runTasks() {
 			if q.err != nil {
 				q.err = cmp.Or(q.commitStateMachineWrites(q.runningTasks[:i+1]), q.err)
 			}
-		} else if q.err = q.commitStateMachineWrites(q.runningTasks[:i]); q.err == nil {
-			q.err = s.run()
+		} else {
+			q.err = q.commitStateMachineWrites(q.runningTasks[:i])
+			if q.err == nil {
+				q.err = s.run()
+			}
 		}
 		if q.err != nil {
 			return

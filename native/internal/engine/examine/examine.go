@@ -313,7 +313,9 @@ func (x *dataDirCheck) noteDamage(err error) error {
 	if err == nil {
 		return nil
 	}
-	if errors.As(err, new(*disk.VersionError)) || errors.As(err, new(*base.LevelError)) ||
+	needsNewerProgram := errors.As(err, new(*disk.VersionError)) ||
+		errors.As(err, new(*base.LevelError))
+	if needsNewerProgram ||
 		errors.Is(err, fs.ErrPermission) || errors.Is(err, storage.ErrOtherMachine) {
 		return err
 	}

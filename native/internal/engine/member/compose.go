@@ -77,12 +77,13 @@ func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID,
 	}
 	era := c.Replica.Era()
 	named := era.Members.Disk(change.Node)
+	hasNoOtherDisk := known == named || known == paxos.DiskID{}
 	switch {
 	case change.Op == Replace && !votes:
 		err = fmt.Errorf("node %d is not a voter: add it instead", change.Node)
 	case change.Op == Replace && (disk == named || change.Node == c.Replica.Node()):
 		err = fmt.Errorf("node %d has no new disk: its connected disk already votes", change.Node)
-	case change.Op != Replace && votes && (known == named || known == paxos.DiskID{}):
+	case change.Op != Replace && votes && hasNoOtherDisk:
 		err = fmt.Errorf("node %d is already a voter", change.Node)
 	case change.Op != Replace && votes:
 		err = fmt.Errorf("node %d is a voter with a different disk: replace it instead",

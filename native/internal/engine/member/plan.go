@@ -62,9 +62,9 @@ func (all *Plans) List() []Plan {
 // text, in case it contains the secret.
 func CheckWitnessURL(text string) error {
 	u, err := url.Parse(text)
+	isWebSocket := err == nil && (u.Scheme == "wss" || u.Scheme == "ws")
 	switch {
-	case err != nil || len(text) > 255 || u.Hostname() == "" || len(u.Path) < 2 ||
-		u.Scheme != "wss" && u.Scheme != "ws":
+	case !isWebSocket || len(text) > 255 || u.Hostname() == "" || len(u.Path) < 2:
 		return errors.New("the URL must have the form wss://HOST/NAME")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
 		return errors.New("the URL appears in member lists, so it must have no user and no " +

@@ -283,7 +283,8 @@ func (k *AddressBook) Save(members []Member) {
 		Join: !founded && (k.cfg.Join || k.cfg.MissingData != ""), Succeeds: k.predecessor}
 	for i := range members {
 		m := &members[i]
-		if m.Witness || m.Life == 0 && m.Node != k.cfg.Node && founded ||
+		isOtherLearner := m.Life == 0 && m.Node != k.cfg.Node && founded
+		if m.Witness || isOtherLearner ||
 			slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node == m.Node }) {
 			continue
 		}

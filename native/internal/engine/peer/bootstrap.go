@@ -123,8 +123,8 @@ func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 	}
 	g := new(paxos.Genesis)
 	n, err := paxos.DecodeGenesis(in.Body, g)
-	if err != nil || n != len(in.Body) || in.Tag != frame.TagOf(g.ID()) ||
-		g.Name != f.cfg.Cluster || g.Limits != f.cfg.Limits {
+	malformed := err != nil || n != len(in.Body) || in.Tag != frame.TagOf(g.ID())
+	if malformed || g.Name != f.cfg.Cluster || g.Limits != f.cfg.Limits {
 		f.counters.Drop(base.DropGarbage)
 		return nil
 	}

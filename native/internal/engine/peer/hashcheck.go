@@ -289,7 +289,8 @@ func (k *HashChecker) checkDivergence() {
 			next = next.Without(next.Next(0))
 		}
 	}
-	if k.differingPeers == 0 || wrong != 0 || k.voters&^all != 0 || k.majorityMayHaveSameState() {
+	hearsAllVoters := k.voters&^all == 0
+	if k.differingPeers == 0 || wrong != 0 || !hearsAllVoters || k.majorityMayHaveSameState() {
 		k.checksWithoutMajority = 0
 		return
 	}

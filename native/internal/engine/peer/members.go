@@ -80,7 +80,8 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 		m := p.describeMember(id, &era, all)
 		m.Up = m.Up && !p.excludedPeers.Has(id)
 		_, configured := p.cfg.Peers[id]
-		if m.Life != 0 || m.Witness || m.Up && founded || configured && !founded {
+		mayJoin := m.Up && founded || configured && !founded
+		if m.Life != 0 || m.Witness || mayJoin {
 			out = append(out, m)
 		}
 		if connected := disk.ID(p.DiskOf(id)); m.Life != 0 && m.Up && connected != m.Disk {
@@ -138,7 +139,8 @@ func (p *Peers) Announce(all []wire.PeerStatus, members []Member) {
 	})
 	for i := range members {
 		m := &members[i]
-		if m.Node == p.cfg.Node || m.Life != 0 && !m.Up && m.Name != "" {
+		isNamedAbsentVoter := m.Life != 0 && !m.Up && m.Name != ""
+		if m.Node == p.cfg.Node || isNamedAbsentVoter {
 			p.sendAll(current, wire.Urgent,
 				frame.AppendName(p.buf[:0], p.clusterTag, m.Node, m.Name))
 		}

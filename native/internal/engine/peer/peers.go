@@ -226,8 +226,8 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 	}
 	peer, era := &p.peerInfo.Nodes[id], p.replica.Era()
 	named := era.Members.Disk(id)
-	if named == (paxos.DiskID{}) || peer.Disk == (paxos.DiskID{}) || named == peer.Disk ||
-		peer.WarnedDisk == peer.Disk {
+	diskUnknown := named == (paxos.DiskID{}) || peer.Disk == (paxos.DiskID{})
+	if diskUnknown || named == peer.Disk || peer.WarnedDisk == peer.Disk {
 		return
 	}
 	peer.WarnedDisk = peer.Disk
@@ -276,7 +276,8 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 // have both moved can find each other only in this way.
 func (p *Peers) DialRelayed(addresses []byte) {
 	for id, address := range frame.EachAddress(addresses) {
-		if id == p.cfg.Node || id == 0 || id >= paxos.MaxNodes || !Dialable(address) {
+		isPeer := id != p.cfg.Node && id != 0 && id < paxos.MaxNodes
+		if !isPeer || !Dialable(address) {
 			continue
 		}
 		if !p.dialed.Has(id) {

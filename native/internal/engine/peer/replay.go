@@ -171,8 +171,9 @@ func (k *HashChecker) agreeingPeers() (out paxos.NodeSet) {
 		// A peer that has started from a snapshot has no digests for those slots. Its hash has to
 		// do, which says nothing about results at version 0.
 		hashSuffices := k.level > 0 && c.hashChecks >= checksToTrustHashes
+		digestsCoverReplay := c.anyMatched && c.comparedUpTo >= k.replayedSlot
 		if c.firstMismatchSlot() == 0 && k.comparedAt[id] >= k.replayedSlot &&
-			(c.anyMatched && c.comparedUpTo >= k.replayedSlot || hashSuffices) {
+			(digestsCoverReplay || hashSuffices) {
 			out = out.With(id)
 		}
 	}

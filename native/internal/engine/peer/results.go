@@ -99,7 +99,8 @@ func (k *Results) firstResultAfter(slot paxos.Slot) paxos.Slot {
 
 // digestOf combines the digests of the slots from first to last, if this process has all of them.
 func (k *Results) digestOf(first, last paxos.Slot) (digest uint64, known bool) {
-	if k.None() || first < k.firstDigestSlot || first > last || last >= k.nextDigestSlot {
+	outOfRange := first < k.firstDigestSlot || first > last || last >= k.nextDigestSlot
+	if k.None() || outOfRange {
 		return 0, false
 	}
 	for s := first; s <= last; s++ {
@@ -146,8 +147,10 @@ func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 // OnNote compares a peer's digests with this node's. It ignores a note of another format.
 func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	le, c := binary.LittleEndian, &k.peerComparisons[from]
-	if len(note) == 1+4 && note[0] == initialStateNoteFormat && k.InitialDigest != 0 &&
-		le.Uint32(note[1:]) != k.InitialDigest && !c.initialStatesDiffer {
+	isInitialNote := len(note) == 1+4 && note[0] == initialStateNoteFormat
+	beganDifferently := isInitialNote && k.InitialDigest != 0 &&
+		le.Uint32(note[1:]) != k.InitialDigest
+	if beganDifferently && !c.initialStatesDiffer {
 		c.initialStatesDiffer = true
 		k.logger.Warn(k.initialStateWarning(from).String())
 	}

@@ -114,8 +114,8 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 	// Two disks with the same incarnation number would act as one voter, and each could break
 	// promises that only the other remembers (B-11).
 	m := r.members.Member(id)
-	if r.bootstrapped && h.Life != 0 && m.Life == paxos.Life(h.Life) &&
-		m.Disk != paxos.DiskID(h.Disk) {
+	claimsVote := r.bootstrapped && h.Life != 0 && m.Life == paxos.Life(h.Life)
+	if claimsVote && m.Disk != paxos.DiskID(h.Disk) {
 		return fmt.Errorf("disk %s of node %d claims incarnation %d, which belongs to disk %s",
 			shortDiskID(h.Disk), h.Node, h.Life, shortDiskID(m.Disk))
 	}

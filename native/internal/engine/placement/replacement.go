@@ -44,8 +44,8 @@ type diskObserver struct {
 func (p *Policy) ObserveDisks(v *View, d Disks) {
 	// A node that was paused has missed whatever happened meanwhile. A new leader starts over too,
 	// because it may have been cut off before. A new voter's earlier reports were not checked.
-	if v.Leader == paxos.NoNode || v.Leader != p.observedLeader || d.Voters != p.disks.Voters ||
-		v.Now-p.observedAt > p.maxReportDelay {
+	leaderChanged := v.Leader == paxos.NoNode || v.Leader != p.observedLeader
+	if leaderChanged || d.Voters != p.disks.Voters || v.Now-p.observedAt > p.maxReportDelay {
 		p.restartAbsence(v.Now, ^paxos.NodeSet(0))
 	}
 	p.disks, p.observedAt, p.observedLeader = d, v.Now, v.Leader

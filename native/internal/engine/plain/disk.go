@@ -172,7 +172,8 @@ func (m *Machine) ExpectVotesAfter(chosen paxos.Slot) { m.knownChosenUpTo = chos
 // commands than those that the hash covers.
 func (m *Machine) checkDataMatchesLog(slot paxos.Slot, hash uint64) {
 	at := m.metadata.applied
-	if m.diskMachine != nil && m.fatalErr == nil && slot == at.slot && hash != at.commandHash {
+	contradictsBookmark := slot == at.slot && hash != at.commandHash
+	if m.diskMachine != nil && m.fatalErr == nil && contradictsBookmark {
 		m.votesSuperseded = slot > m.knownChosenUpTo
 		if m.votesSuperseded {
 			return

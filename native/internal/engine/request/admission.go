@@ -264,8 +264,8 @@ func (k *Proposals) endIfHopeless(now paxos.Time, p *Proposal, needs paxos.Time)
 // whether it did.
 func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	if p.boundToBallot {
-		if k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot &&
-			(!p.fromPeer() || now < p.dueAt) {
+		stillLeads := k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot
+		if stillLeads && (!p.fromPeer() || now < p.dueAt) {
 			return false
 		}
 		k.fail(p, base.ErrNoLeader)
@@ -282,7 +282,8 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	if k.clientWaits(now, p, deadline+wait-k.noLeaderTimeout) {
 		return false
 	}
-	if why == base.ErrBusy && !p.inDoubt && p.waiter != nil && !p.clientGone() {
+	refusedAsBusy := why == base.ErrBusy && !p.inDoubt
+	if refusedAsBusy && p.waiter != nil && !p.clientGone() {
 		k.counters.Refusals.Add(now, base.RefusedForDeadline, p.sender(), p.cost())
 	}
 	k.fail(p, fmt.Errorf("%w: not proposed within %v", why,
@@ -342,8 +343,8 @@ func (k *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 func (k *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	// A command that has waited for no other is always tried, because only a measurement can show
 	// that an overload has ended.
-	if p.arrivedAt > k.blockedAt || k.replica.LiveLeader() == paxos.NoNode || p.urgent ||
-		p.inDoubt || p.waiter == nil && !p.fromPeer() {
+	exempt := p.urgent || p.inDoubt || p.waiter == nil && !p.fromPeer()
+	if p.arrivedAt > k.blockedAt || k.replica.LiveLeader() == paxos.NoNode || exempt {
 		return false
 	}
 	if p.fromPeer() {

@@ -17,8 +17,8 @@ const maxUnconfirmed = 4 * base.PendingCommands
 // audit reports a command that is about to be answered, unless it is known to have had no effect.
 func (k *Proposals) audit(p *Proposal, r *base.Result) {
 	a := k.cfg.Auditor
-	if a == nil || !a.Wants(p.command) ||
-		r.Err != nil && !errors.Is(r.Err, base.ErrUnknownOutcome) {
+	refused := r.Err != nil && !errors.Is(r.Err, base.ErrUnknownOutcome)
+	if a == nil || !a.Wants(p.command) || refused {
 		return
 	}
 	sender := p.sender()

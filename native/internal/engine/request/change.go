@@ -442,8 +442,8 @@ func (k *Changes) OnOutcomes(outcomes []paxos.Fate) {
 		for _, c := range slices.Clone(k.pending) {
 			// A configuration entry has no client. Its Client field holds the ballot at which it
 			// was proposed instead.
-			if f.Kind == paxos.Configure && c.state == reconfigProposed && c.slot == f.Slot &&
-				uint64(c.ballot) == f.Client {
+			sameProposal := c.slot == f.Slot && uint64(c.ballot) == f.Client
+			if f.Kind == paxos.Configure && c.state == reconfigProposed && sameProposal {
 				k.onProposalOutcome(c, f.Outcome)
 			}
 		}
@@ -480,7 +480,8 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 			restarted = restarted || why == notLeaderReason(c.leader) ||
 				k.replica.Ballot() != c.ballot
 		}
-		if why != "" && c.resent && c.Op != member.Lead && restarted {
+		resentAfterRestart := c.resent && restarted
+		if why != "" && resentAfterRestart && c.Op != member.Lead {
 			return
 		}
 		if why == notLeaderReason(c.leader) {

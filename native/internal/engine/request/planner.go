@@ -36,7 +36,8 @@ func (k *membershipReconciler) advance(now paxos.Time) {
 	}
 	k.nextCheckAt = now + base.StatusPeriod
 	r, memo := k.replica, k.applyQueue.Summary.Memo
-	if memo == "" || !r.IsOpen() || r.Role() != paxos.Leader || !k.idle() {
+	leads := r.IsOpen() && r.Role() == paxos.Leader
+	if memo == "" || !leads || !k.idle() {
 		return
 	}
 	all, era := member.ParsePlans(memo), r.Era()

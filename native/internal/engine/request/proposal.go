@@ -293,7 +293,8 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 		k.auditLateResult(e, result)
 	}
 	abandoned := p == nil && id.Client == k.clientID
-	if p != nil && !p.urgent || abandoned && !k.cfg.Codec.IsUrgent(e.Data) {
+	ordinary := p != nil && !p.urgent || abandoned && !k.cfg.Codec.IsUrgent(e.Data)
+	if ordinary {
 		k.lastExecuted = executionProgress{max(k.lastExecuted.commandSeq, id.Seq), k.loopTurn.Now}
 		k.work.noteCommandFinished(id.Seq)
 	}

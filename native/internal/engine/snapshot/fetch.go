@@ -146,9 +146,9 @@ func (f *Fetcher) Close() { f.abort() }
 // onSnapshotOffer starts fetching an offered snapshot, unless a transfer is in progress. A node
 // that is behind receives offers several times a second.
 func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
+	useless := p.fileSize <= 0 || p.slot <= max(f.files.Inventory().Newest, f.appliedSlot)
 	switch o := &f.acceptedOffer; {
-	case p.fileSize <= 0 || p.slot <= max(f.files.Inventory().Newest, f.appliedSlot) ||
-		f.now < f.retryAt || p.slot == f.foreignOffers[p.from]:
+	case useless || f.now < f.retryAt || p.slot == f.foreignOffers[p.from]:
 		return
 	case f.partialFile == nil:
 	case p.from == o.from && p.slot > o.slot && f.now-f.receivedAt > f.pieceTimeout:
@@ -202,9 +202,10 @@ func (f *Fetcher) requestPieces() {
 // onSnapshotPiece writes the next piece to the file. Pieces on one connection arrive in order, so
 // any other piece is ignored and requested again later.
 func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
-	if f.partialFile == nil || p.from != f.acceptedOffer.from || p.slot != f.acceptedOffer.slot ||
-		p.fileSize != f.acceptedOffer.fileSize || p.offset > f.receivedBytes ||
-		int64(len(p.data)) > p.fileSize-p.offset {
+	otherFile := p.from != f.acceptedOffer.from || p.slot != f.acceptedOffer.slot ||
+		p.fileSize != f.acceptedOffer.fileSize
+	misplaced := p.offset > f.receivedBytes || int64(len(p.data)) > p.fileSize-p.offset
+	if f.partialFile == nil || otherFile || misplaced {
 		return
 	}
 	if p.offset < f.receivedBytes {

@@ -121,8 +121,9 @@ func readHeader(r io.Reader) (*State, error) {
 	}
 	s := &State{MaxClientID: littleEndian.Uint64(b[n:])}
 	used, err := paxos.DecodeRecord(b[:n], &s.Record, make([]paxos.Entry, 1))
-	if err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot ||
-		len(s.Record.Entries) != 1 || len(s.Record.Entries[0].Data) < diskTableBytes) {
+	malformed := err == nil && (used != int(n) || s.Record.Kind != paxos.Snapshot ||
+		len(s.Record.Entries) != 1 || len(s.Record.Entries[0].Data) < diskTableBytes)
+	if malformed {
 		err = errors.New("node: snapshot: it does not begin with a snapshot record")
 	}
 	if err != nil {

@@ -26,7 +26,8 @@ func (k *FirstSnapshot) Failed() bool { return k.err != nil }
 
 func (k *FirstSnapshot) startIfDue(all *Snapshots) {
 	s := all.storage
-	if k.Freeze == nil || all.writing || s.loopTurn.Now < k.retryAt || s.restartCheck.holdsFiles() {
+	filesInUse := all.writing || s.restartCheck.holdsFiles()
+	if k.Freeze == nil || filesInUse || s.loopTurn.Now < k.retryAt {
 		return
 	}
 	all.writing = s.applyQueue.FreezeWith(k.Freeze, 0, func(state *snapshot.State) {
@@ -79,7 +80,8 @@ func (s *Storage) SkippedInitialState() bool {
 // is the snapshot that the replay would use, and empty is true if the machine holds no data of this
 // directory.
 func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
-	if !s.RequiresInitialState || !empty || start != nil && !start.Image.Checkpoint {
+	hasWholeSnapshot := start != nil && !start.Image.Checkpoint
+	if !s.RequiresInitialState || !empty || hasWholeSnapshot {
 		return nil
 	}
 	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)

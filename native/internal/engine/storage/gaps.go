@@ -25,8 +25,9 @@ type logGap struct {
 func (v *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) error {
 	status := log.Status()
 	// A trailer that follows the gap says where the log ended, unless an earlier release went on.
-	if n := len(v.lostRanges); n > 0 && v.lostRanges[n-1].Next > status.Durable &&
-		!v.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
+	n := len(v.lostRanges)
+	endsInGap := n > 0 && v.lostRanges[n-1].Next > status.Durable
+	if endsInGap && !v.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
 		return v.lostRanges[n-1].Err
 	}
 	if n := len(history.Writers); n > 0 && history.Writers[n-1].After > status.Durable {

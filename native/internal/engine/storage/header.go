@@ -104,8 +104,9 @@ func parseDiskIdentity(b []byte) (id diskIdentity, err error) {
 	// followed by the cluster's initial configuration.
 	const before = 1 + 2 + 16
 	rec := &id.record
-	if _, err := paxos.DecodeRecord(b, rec, make([]paxos.Entry, 1)); err != nil ||
-		rec.Kind != paxos.Format || len(rec.Entries) != 1 || len(rec.Entries[0].Data) < before {
+	_, err = paxos.DecodeRecord(b, rec, make([]paxos.Entry, 1))
+	isIdentity := err == nil && rec.Kind == paxos.Format && len(rec.Entries) == 1
+	if !isIdentity || len(rec.Entries[0].Data) < before {
 		return diskIdentity{}, errors.New("its log does not begin with a genesis")
 	}
 	data := rec.Entries[0].Data

@@ -67,8 +67,9 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	newest := slices.Max(append([]paxos.Slot{s.Files.Inventory().Newest}, s.Files.Skipped()...))
 	missing := s.Survey.snapshotCoveringSlot(newest + 1)
 	lost := s.Files.Unreadable() || missing != 0
-	if h.Restoring || h.Unusable != nil && lost ||
-		h.Empty && (interrupted || lost && s.Log.HasExternalState()) {
+	unusableAfterLoss := h.Unusable != nil && lost
+	emptyAfterRestore := h.Empty && (interrupted || lost && s.Log.HasExternalState())
+	if h.Restoring || unusableAfterLoss || emptyAfterRestore {
 		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
 			What: "a snapshot is lost, and the machine may have restored only a part of it"}
 		return s.Files.Recover(0) // no checkpoint describes such data

@@ -179,8 +179,8 @@ func (k *Repair) Condition() health.Condition {
 // that slot by itself.
 func (k *Repair) AwaitedSlot() paxos.Slot {
 	s, j := k.storage, k.storage.Journal
-	if !k.Active.Load() || k.salvaging || !k.snapshotStarted || j.newSegmentDue ||
-		s.loopTurn.Now < k.nextStepAt+diskRetryInterval ||
+	replacesFiles := k.Active.Load() && !k.salvaging && k.snapshotStarted && !j.newSegmentDue
+	if !replacesFiles || s.loopTurn.Now < k.nextStepAt+diskRetryInterval ||
 		s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot {
 		return 0
 	}

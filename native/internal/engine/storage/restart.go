@@ -81,7 +81,8 @@ func (k *restartCheck) startIfDue() {
 	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= k.nextAt
 	// The snapshot of a repair must not wait for the end of the pause, and it needs a check first.
 	pauses := s.loopTurn.Now < k.pausedUntil && (k.diskWorks || !s.Repair.Active.Load())
-	if due && !pauses && !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil {
+	filesIdle := !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil
+	if due && !pauses && filesIdle {
 		s.loopTurn.Start(&k.job)
 	}
 }

@@ -30,8 +30,9 @@ func (all *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
 	// Renew the pin only if the peer is making progress. Ignore requests for entries that the
 	// pinned snapshot covers, which the peer keeps sending until it has installed that snapshot.
 	// Also ignore a repeated request, because the peer may be unable to store the entries.
-	if p := &all[want.To]; !want.Snapshot && want.Span.Lo > p.snapshotSlot &&
-		(want.Span.Lo-1 != p.keepLogAfter || p.expiresAt == 0) {
+	p := &all[want.To]
+	progresses := want.Span.Lo-1 != p.keepLogAfter || p.expiresAt == 0
+	if !want.Snapshot && want.Span.Lo > p.snapshotSlot && progresses {
 		*p = peerRetention{keepLogAfter: want.Span.Lo - 1, expiresAt: now + peerRetentionPeriod}
 	}
 }

@@ -116,8 +116,9 @@ func (k *Snapshots) startIfDue() {
 	}
 	k.advanceLogRewrites()
 	// Replace a restored snapshot at once, so that the next start need not read it.
-	if kept := s.Files.Inventory(); kept.Redundant && s.applyQueue.Applied >= kept.Newest &&
-		!k.writing && s.loopTurn.Now >= k.pausedUntil {
+	mayWrite := !k.writing && s.loopTurn.Now >= k.pausedUntil
+	kept := s.Files.Inventory()
+	if mayWrite && kept.Redundant && s.applyQueue.Applied >= kept.Newest {
 		k.writing = s.applyQueue.Freeze(kept.Newest-1, k.startWriteJob)
 	}
 	k.First.startIfDue(k)
@@ -194,7 +195,8 @@ func (k *Snapshots) NoteConnections(connected paxos.NodeSet) {
 // instead of four, and startup would have twice as much log to read.
 func (k *Snapshots) isDue() bool {
 	s := k.storage
-	if k.writing || k.KeepLog && !s.Space.Tight() || s.loopTurn.Now < k.pausedUntil {
+	keepsLog := k.KeepLog && !s.Space.Tight()
+	if k.writing || keepsLog || s.loopTurn.Now < k.pausedUntil {
 		return false
 	}
 	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
@@ -241,8 +243,8 @@ func (k *Snapshots) startWriteJob(state *snapshot.State) {
 // pruneIfLowOnSpace removes the older snapshot, and with it the older log, if space is short.
 func (k *Snapshots) pruneIfLowOnSpace() {
 	kept, now := k.storage.Files.Inventory(), k.storage.loopTurn.Now
-	if k.storage.Space.Tight() && !k.writing && !kept.Pruned() &&
-		(kept.Newest != k.slotAtLastPrune || now >= k.pruneAt) {
+	attemptDue := kept.Newest != k.slotAtLastPrune || now >= k.pruneAt
+	if k.storage.Space.Tight() && !k.writing && !kept.Pruned() && attemptDue {
 		k.slotAtLastPrune, k.pruneAt = kept.Newest, now+snapshotPruneInterval
 		k.startWriteJob(nil)
 	}
@@ -269,7 +271,8 @@ func (k *Snapshots) onFileWritten() error {
 	full := disk.Full(k.err)
 	// A full or failing disk causes repeated attempts, so log only the first failure.
 	repeated := full && k.diskWasFull || isDiskFault(k.err) && k.lastWriteFailed
-	if k.err != nil && k.stateToWrite != nil && !base.Closed(k.nodeStopped) && !repeated {
+	writeFailed := k.err != nil && k.stateToWrite != nil
+	if writeFailed && !base.Closed(k.nodeStopped) && !repeated {
 		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),
 			"err", k.err)
 	}

@@ -170,8 +170,9 @@ func (k *Space) checkDiskHealth() {
 		k.measureAt = 0
 	}
 	k.updateDiskFullFlag()
-	if k.measureJob.Running() || k.storage.shutdown.checksDirectory() ||
-		now < k.measureAt && j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16 {
+	recent := now < k.measureAt &&
+		j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16
+	if k.measureJob.Running() || k.storage.shutdown.checksDirectory() || recent {
 		return
 	}
 	k.measureAt, k.logBytesAtLastCheck = now+spaceCheckInterval, j.appendedBytes

@@ -33,8 +33,9 @@ func (s *catchUpStream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag,
 	s.acknowledge(now, lacks)
 	// Restart the stream if nothing is in flight, if the peer has restarted, or if a message was
 	// lost. Older releases do not buffer entries, so each of their requests gets a single reply.
-	if len(s.unackedBatches) == 0 || lacks < had || want.Life != s.lastRequest.Life ||
-		!link.Streams || now-s.lastProgressAt > link.ResendTimeout {
+	peerRestarted := lacks < had || want.Life != s.lastRequest.Life
+	messageLost := now-s.lastProgressAt > link.ResendTimeout
+	if len(s.unackedBatches) == 0 || peerRestarted || !link.Streams || messageLost {
 		s.nextSlot, s.unackedBatches, s.inFlightBytes, s.lastProgressAt = lacks, nil, 0, now
 	}
 	s.lastRequest, s.clusterTag, s.link = *want, t, link

@@ -94,8 +94,8 @@ func (k *Summarizer) Chosen() paxos.Slot { return k.summary.chosenUpTo }
 
 // DueAt returns when the summary must be written next.
 func (k *Summarizer) DueAt() paxos.Time {
-	if k.writeJob.Running() || k.summary.lastLSN == k.Recorded && !k.lastWriteFailed ||
-		k.storage.directoryVanished.Load() {
+	upToDate := k.summary.lastLSN == k.Recorded && !k.lastWriteFailed
+	if k.writeJob.Running() || upToDate || k.storage.directoryVanished.Load() {
 		return paxos.Never
 	}
 	return k.nextWriteAt

@@ -64,8 +64,9 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 		return nil, err
 	}
 	// Only a directory that has never joined a cluster may lack its identity.
-	if v.identityRecord == nil && (v.readableLog.lastLSN > 0 || len(v.lostRanges) > 0 ||
-		v.maxRemovedSlot > 0 || len(installs.snapshotSlots) > 0) {
+	hasJoined := v.readableLog.lastLSN > 0 || len(v.lostRanges) > 0 ||
+		v.maxRemovedSlot > 0 || len(installs.snapshotSlots) > 0
+	if v.identityRecord == nil && hasJoined {
 		err := s.tolerateInRescue(cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
 			File: s.Log.Segments()[0].Name,
 			What: "the first record, which identifies the node, is lost"}))

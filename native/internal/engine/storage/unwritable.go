@@ -85,7 +85,8 @@ func (s *Storage) newDirectoryCheck(stopping bool) directoryCheck {
 func (c *directoryCheck) run() {
 	log, deleted := c.storage.Log, false
 	c.present, deleted = log.CheckDirectory()
-	if !c.present && (c.recreateIfMoved || deleted && c.recreateIfDeleted) {
+	mayRecreate := c.recreateIfMoved || deleted && c.recreateIfDeleted
+	if !c.present && mayRecreate {
 		c.err = log.RecreateDirectory()
 		c.present, c.recreated = c.err == nil, c.err == nil
 	}
