@@ -141,7 +141,7 @@ func TestCtlUsesTLSWhereOtherCommandsDo(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
 	dir, address, peers := t.TempDir(), c.addrs[0].client, "1="+c.addrs[0].peer
-	runLine(t, 0, "cert cluster --cluster test --dir "+dir+" --peers "+peers)
+	runLine(t, 0, "cert cluster --cluster test --dir "+dir+" --peers 1="+address)
 	sockets := fmt.Sprintf("unixs:%s/localhost,unix:%[1]s/p", dir)
 	own := configFile(t, fmt.Sprintf("trusted-ca-file: %s/ca.crt\ncert-file: %[1]s/node-1.crt\n"+
 		"key-file: %[1]s/node-1.key\nclient-listen: %s", dir, sockets))

@@ -113,7 +113,8 @@ func TestAdminCommandsConnectOverUnixSocketsWithOrWithoutTLS(t *testing.T) {
 	defer os.RemoveAll(dir)
 	in := func(name string) string { return filepath.Join(dir, name) }
 	peers := "1=" + c.addrs[0].peer
-	_, log, code := run(t, "cert", "cluster", "--cluster", "test", "--peers", peers, "--dir", dir)
+	_, log, code := run(t, "cert", "cluster", "--cluster", "test", "--dir", dir,
+		"--peers", "1="+c.addrs[0].client)
 	require.Zero(t, code, log)
 	plain, secure := "unix:"+in("plain"), "unixs://"+in("secure")
 	c.start(1, "--peers", peers, "--client-listen", plain+","+secure, "--client-cert-auth=false",

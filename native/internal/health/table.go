@@ -356,7 +356,7 @@ var (
 	CertificateMismatch = define(Kind{Name: "certificate_mismatch", Severity: Warning,
 		Scope: OfAssessment,
 		What:  "its certificate is not valid for its address, so clients refuse it",
-		Do: "on the administrator's machine, run `synod init --move NODE HOST` with that " +
+		Do: "on the administrator's machine, run `synod init` with `--move NODE HOST` for that " +
 			"address, and copy the certificate to the node; without folders, issue one that " +
 			"names the address, or correct --advertise-client"})
 	RevocationsOutdated = define(Kind{Name: "revocations_outdated", Severity: Warning,
