@@ -104,11 +104,12 @@ page:
 	$(MAKE) bin/page.zip
 	cp bin/page.zip playground/released/page.zip
 
-## picture: record the README's clip, the site's preview picture and the manual's screenshots
+## picture: record the README's clip, the site's preview pictures and the manual's screenshots
 # One screenshot shows a measured failover, so run this on an idle machine.
 picture: bin/synod
 	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \
 	  SYNOD_PREVIEW='$(CURDIR)/playground/preview.png' SYNOD_SCREENSHOTS='$(CURDIR)/playground/docs' \
+	  SYNOD_ARTICLE_PREVIEW='$(CURDIR)/playground/paxos.png' \
 	  go test -count=1 -parallel 1 -run 'RecordingOfPlay|PreviewPicture|ItsScreenshot' ./playground/tests
 
 ## reference: regenerate the manual's reference pages, such as the list of flags, and its chart

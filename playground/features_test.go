@@ -24,6 +24,7 @@ var quickTests = map[string]string{
 	"Play's menu":       "TestServerMenuCanShowStateForceATimeoutAndSendAWrite",
 
 	"lessons":         "TestEveryLessonCanBeCompletedByClickingHighlightedElements",
+	"article":         "TestTouchedFigureRunsInPlaceAndCanBeChangedAndShared",
 	"ballot exercise": "TestBallotExerciseCountsAsPassedOnlyWithoutMistakes",
 	"lesson puzzles":  "TestPuzzleIsSolvedOnlyByTheRightNode",
 	"lesson contents": "TestContentsLeadToThePagesOfTheCourseAndToTheOptionalPaths",

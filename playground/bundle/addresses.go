@@ -63,26 +63,31 @@ func (a siteAddresses) validate() error {
 
 // metaElements returns the elements that pass the addresses to the page, and its preview tags.
 func (a siteAddresses) metaElements() string {
-	var head strings.Builder
-	meta := func(attribute, name, content string) {
-		fmt.Fprintf(&head, "<meta %s=\"%s\" content=\"%s\">\n", attribute, name,
-			html.EscapeString(content))
-	}
+	head := ""
 	for _, n := range a.given() {
-		meta("name", n.name, n.url)
+		head += meta("name", n.name, n.url)
 	}
-	meta("property", "og:type", "website")
-	meta("property", "og:site_name", "Synod")
-	meta("property", "og:title", previewTitle)
-	meta("property", "og:description", previewDescription)
-	if a.public != "" {
-		meta("property", "og:url", a.public)
+	return head + meta("property", "og:type", "website") +
+		meta("property", "og:title", previewTitle) +
+		meta("property", "og:description", previewDescription) +
+		a.previewElements(a.public, previewFile, previewAltText)
+}
+
+// previewElements returns the tags for a page's address, which may be empty, and for its picture.
+func (a siteAddresses) previewElements(address, picture, altText string) string {
+	head := meta("property", "og:site_name", "Synod")
+	if address != "" {
+		head += meta("property", "og:url", address)
 	}
-	meta("property", "og:image", a.fileURL(previewFile))
-	meta("property", "og:image:alt", previewAltText)
-	// Readers of this card take its text and picture from the Open Graph tags.
-	meta("name", "twitter:card", "summary_large_image")
-	return head.String()
+	// Readers of the card take its text and picture from the Open Graph tags.
+	return head + meta("property", "og:image", a.fileURL(picture)) +
+		meta("property", "og:image:alt", altText) +
+		meta("name", "twitter:card", "summary_large_image")
+}
+
+func meta(attribute, name, content string) string {
+	return fmt.Sprintf("<meta %s=\"%s\" content=\"%s\">\n", attribute, name,
+		html.EscapeString(content))
 }
 
 // fileURL returns the URL of one of the site's files. It is relative if the site's own address is

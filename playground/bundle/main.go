@@ -128,6 +128,9 @@ func buildSite(source, wasm, library, out string) error {
 	if err := writeLessons(source, out); err != nil {
 		return err
 	}
+	if err := writeArticle(source, out); err != nil {
+		return err
+	}
 	if err := splitScenarioLibrary(library, out); err != nil {
 		return err
 	}
@@ -156,7 +159,7 @@ var criticalStyleSheets = []string{"src/ui/palette.css", "style.css", "panels.cs
 var deferredStyleSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
-	"src/shell/reading.css"}
+	"src/learn/lesson-figure.css", "src/shell/reading.css"}
 
 // joinStyleSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinStyleSheets(to, dir string, names []string) error {
@@ -186,18 +189,18 @@ func makeEmptyDir(out string) error {
 	return os.MkdirAll(out, 0o755)
 }
 
-// bundleScripts builds main.js and its lazily loaded chunks as ES modules, and the two workers as
-// classic scripts, which every browser supports. It returns the directories of the bundled npm
-// packages.
+// bundleScripts builds main.js and its lazily loaded chunks as ES modules, and the two workers and
+// the article's script as classic scripts, which every browser supports. It returns the directories
+// of the bundled npm packages.
 func bundleScripts(source, out string) ([]string, error) {
 	page := esbuildOptions(source, out, "start.ts")
 	page.EntryNames = "main"
 	page.Format, page.Splitting = api.FormatESModule, true
 	page.ChunkNames = "chunk-[name]-[hash]"
 	page.Plugins = []api.Plugin{{Name: "shrink", Setup: setUpEsbuildShrink}}
-	workers := esbuildOptions(source, out, "engine/worker.ts", "offline.ts")
-	workers.Format = api.FormatIIFE
-	metafiles, err := runEsbuild(page, workers)
+	classic := esbuildOptions(source, out, "engine/worker.ts", "offline.ts", "article/article.ts")
+	classic.Format = api.FormatIIFE
+	metafiles, err := runEsbuild(page, classic)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -78,6 +79,9 @@ func prepareStaticHosting(out, source string, urls siteAddresses) error {
 	if err := writeJSON(filepath.Join(out, manifestFile), webAppManifest); err != nil {
 		return err
 	}
+	if err := addAddressesToArticle(out, urls); err != nil {
+		return err
+	}
 	version, err := addVersionToIndexHTML(out, head)
 	if err != nil {
 		return err
@@ -88,13 +92,18 @@ func prepareStaticHosting(out, source string, urls siteAddresses) error {
 	if err := writePrecacheList(out, version); err != nil {
 		return err
 	}
-	// The picture comes last, because only other sites show it and no visitor needs it offline.
-	return copyFile(filepath.Join(out, previewFile), filepath.Join(source, previewFile))
+	// The pictures come last, because only other sites show them, and nobody needs them offline.
+	for _, name := range []string{previewFile, articlePreviewFile} {
+		if err := copyFile(filepath.Join(out, name), filepath.Join(source, name)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
-// versionedURLPattern matches the URLs in index.html to which the page's version is appended, as in
-// ?v=1a2b.
-var versionedURLPattern = regexp.MustCompile(`"(main\.js|style\.css)(\?v=[0-9a-f]+)?"`)
+// versionedURLPattern matches the URLs to which the page's version is appended, as in ?v=1a2b.
+var versionedURLPattern = regexp.MustCompile(
+	`"(main\.js|style\.css|article\.js|article\.css)(\?v=[0-9a-f]+)?"`)
 
 // staticImportPattern matches the chunks that main.js imports statically.
 var staticImportPattern = regexp.MustCompile(`from"\./(chunk-[\w-]+\.js)"`)
@@ -113,18 +122,12 @@ func preloadLinks(out string) (head string, err error) {
 // requests its other files with the same version, so a browser never uses a cached file of another
 // version.
 func addVersionToIndexHTML(out, head string) (version string, err error) {
-	path := filepath.Join(out, indexFile)
-	text, err := os.ReadFile(path)
-	if err != nil {
+	addHead := func(text []byte) []byte { return appendToHead(text, head) }
+	if err := editFile(filepath.Join(out, indexFile), addHead); err != nil {
 		return "", err
 	}
-	// The changes below make an existing compressed copy stale.
-	if err := os.RemoveAll(path + ".br"); err != nil {
-		return "", err
-	}
-	text = bytes.Replace(text, []byte("</head>"), []byte(head+"</head>"), 1)
-	unversioned := versionedURLPattern.ReplaceAll(text, []byte(`"$1"`))
-	if err := os.WriteFile(path, unversioned, 0o644); err != nil {
+	// An earlier version must not become part of the hash.
+	if err := setVersionQuery(out, ""); err != nil {
 		return "", err
 	}
 	sums, err := hashFiles(out)
@@ -136,8 +139,28 @@ func addVersionToIndexHTML(out, head string) (version string, err error) {
 		return "", err
 	}
 	version = fmt.Sprintf("%x", sha256.Sum256(all))[:12]
-	text = versionedURLPattern.ReplaceAll(text, []byte(`"$1?v=`+version+`"`))
-	return version, os.WriteFile(path, text, 0o644)
+	return version, setVersionQuery(out, "?v="+version)
+}
+
+// setVersionQuery replaces the query of the versioned URLs in index.html and in the article.
+func setVersionQuery(out, query string) error {
+	edit := func(text []byte) []byte {
+		return versionedURLPattern.ReplaceAll(text, []byte(`"${1}`+query+`"`))
+	}
+	return errors.Join(editFile(filepath.Join(out, indexFile), edit), editArticle(out, edit))
+}
+
+func appendToHead(page []byte, elements string) []byte {
+	return bytes.Replace(page, []byte("</head>"), []byte(elements+"</head>"), 1)
+}
+
+// editFile rewrites a file, and removes its compressed copy, which would be stale.
+func editFile(path string, edit func([]byte) []byte) error {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(os.RemoveAll(path+".br"), os.WriteFile(path, edit(text), 0o644))
 }
 
 // writePrecacheList prepends the site's version and list of files to the service worker's script.

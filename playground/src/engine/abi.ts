@@ -39,6 +39,16 @@ export interface Describe {
   title: string;
   about: string[];
   protocol: string;
+  /** Says which code runs, and how it is set up. It is absent for a live cluster or trace file. */
+  code?: {
+    label: "production core" | "teaching model";
+    explanation: string;
+    /** The protocol's name in words. */
+    title: string;
+    /** The options that differ from their defaults, with any variables replaced. */
+    options: Record<string, string>;
+  };
+  schedule?: "timed" | "by-hand";
   seed: number;
   words: string;
   openAt: number;

@@ -8,6 +8,7 @@ import type { Cores } from "../engine/cores";
 import { Attempt, MAX_BALLOT, type Step } from "./ballot-attempt";
 import { simulator } from "./ballot-observe";
 import { generate, ownerOf, VALUES } from "./ballot-situation";
+import { isFigure } from "./figure-frame";
 
 type Decision = () => void | Promise<void>;
 
@@ -137,7 +138,8 @@ export class BallotExercise {
       const box = document.querySelector(".exercise");
       if (!box?.contains(document.activeElement))
         box?.querySelector<HTMLElement>(".question")?.focus({ preventScroll: true });
-      box?.scrollIntoView({ block: "nearest" });
+      // In a figure, this would also scroll the article.
+      if (!isFigure()) box?.scrollIntoView({ block: "nearest" });
     });
   }
 }

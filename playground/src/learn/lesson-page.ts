@@ -8,6 +8,7 @@ import type { App } from "../app";
 import { type Answer, inCourse, type Page, type Place } from "../state/course";
 import { icon } from "../ui/icons";
 import { contents, showOtherPaths } from "./contents";
+import { isFigure } from "./figure-frame";
 import { marked, paragraphs } from "./markup";
 
 export function lessonPage(app: App, here: Place): TemplateResult {
@@ -89,7 +90,7 @@ export function move(app: App, page: Page): TemplateResult | typeof nothing {
     return detour(
       "That move leads to a different run. Explore it if you like, and then",
       "try again",
-      () => lessons.restart(),
+      () => startOver(app, page),
     );
   if (lessons.shownMistake && lessons.done)
     return detour("The picture shows another run.", "Return to the lesson", () => lessons.show());
@@ -100,6 +101,12 @@ export function move(app: App, page: Page): TemplateResult | typeof nothing {
       ${icon("hand")}<span>${marked(page.do)}</span>
     </p>
     <button class="skip" @click=${() => app.deferred?.openMessageList()}>Choose a message</button>`;
+}
+
+export function startOver({ lessons }: App, page: Page): void {
+  // A figure leaves the question to the article, and goes straight to the move.
+  if (isFigure() && page.deed) lessons.awaitMove();
+  else lessons.restart();
 }
 
 export function conclusion(page: Page): TemplateResult {
@@ -151,10 +158,17 @@ function turns(app: App, here: Place): TemplateResult {
       ${begun ? aid("Start over", () => lessons.restart()) : nothing}
       ${page.deed && !lessons.concluded ? aid("Show me", () => lessons.show()) : nothing}
       ${app.store.state.writing ? nothing : workbenchButton(app)}
+      ${inCourse(here) ? articleLink(app, here) : nothing}
       ${last && path === lessons.paths[0] ? aid("Find the rules in the code", showCode) : nothing}
     </p>
     ${alone ? nothing : contents(app, here)}
     ${app.store.state.writing ? nothing : forTeachers(here)}`;
+}
+
+function articleLink({ lessons }: App, { path, page, number }: Place): TemplateResult {
+  // The article has only the main course, and a new reader should see its introduction.
+  const section = path === lessons.paths[0] && number > 0 ? `#${page.name}` : "";
+  return html`<a class="jump" href="paxos.html${section}">Read the course as one article</a>`;
 }
 
 function forTeachers(here: Place): TemplateResult {

@@ -6,6 +6,8 @@ import { keyed } from "lit-html/directives/keyed.js";
 import { ref } from "lit-html/directives/ref.js";
 import type { App } from "../app";
 import type { Page, Place } from "../state/course";
+import { isFigure } from "./figure-frame";
+import { lessonFigure } from "./lesson-figure";
 import { conclusion, heading, move, question } from "./lesson-page";
 import { type Step, stepLesson, stepOf } from "./lesson-steps";
 import { paragraphs } from "./markup";
@@ -22,6 +24,7 @@ const TITLES: Record<Step, string> = {
 
 export function lessonSlide(app: App, here: Place): TemplateResult {
   const { page, path, number } = here;
+  if (isFigure()) return lessonFigure(app, page);
   const step = stepOf(app);
   const steps = stepsOf(app, page);
   const atStart = number === 0 && step === steps[0];

@@ -2,6 +2,8 @@
 // lesson's state, so the presenter can also use the mouse at any time.
 
 import type { App } from "../app";
+import { move } from "../model/navigation";
+import { isFigure } from "./figure-frame";
 
 export type Step = "question" | "move" | "event" | "conclusion";
 
@@ -13,10 +15,12 @@ export function stepOf({ lessons }: App): Step {
 }
 
 export function stepLesson(app: App, by: 1 | -1): void {
-  const { pending, running } = app.run.state;
+  const { pending, running, trace, position } = app.run.state;
   // The run of the previous step has not arrived yet.
   if (pending || running) return;
-  if (app.lessons.exercise) turn(app, by);
+  // A figure has no slides, so its buttons step through the run.
+  if (isFigure()) app.go(move(trace, position, by, "event", -1, app.run.steps));
+  else if (app.lessons.exercise) turn(app, by);
   else if (by > 0) forward(app);
   else back(app);
   app.store.changed();

@@ -5,6 +5,7 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Path } from "../state/course";
 import type { Entry } from "../state/store";
+import { isFigure } from "./figure-frame";
 
 /**
  * Shows the open scenario's position among the library scenarios from the same paper or lecture,
@@ -41,6 +42,8 @@ function seriesOf(app: App): { list: Entry[]; at: number } {
  * scenario from the same paper or lecture.
  */
 export function turn(app: App, by: 1 | -1): void {
+  // A figure must keep matching the text around it.
+  if (isFigure()) return;
   if (app.lessons.here) return app.lessons.turn(by);
   const { list, at } = seriesOf(app);
   const next = at < 0 ? undefined : list[at + by];
