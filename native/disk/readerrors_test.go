@@ -1,6 +1,7 @@
 package disk_test
 
 import (
+	"bytes"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -11,9 +12,8 @@ import (
 
 func TestPassingReadErrorsDuringAReplayLoseNoRecord(t *testing.T) {
 	open := func(d *memfs.Disk) *disk.Log {
-		// The segment is larger than the read buffer, so its last records are read twice.
 		l, err := disk.Open("d", disk.Options{FS: d.Mount(), KeepSummary: true,
-			SegmentBytes: 512 << 10, BatchBytes: 64 << 10,
+			SegmentBytes: 1 << 20, BatchBytes: 384 << 10,
 			Header: func(b []byte) []byte { return append(b, 'h') }})
 		require.NoError(t, err)
 		return l
@@ -29,19 +29,24 @@ func TestPassingReadErrorsDuringAReplayLoseNoRecord(t *testing.T) {
 	require.NoError(t, l.Replay(nil, nil))
 	require.NoError(t, syncRecord(t, l))
 	require.NoError(t, l.WriteSummary(probeSummary))
+	// The last batch is larger than the read buffer, so it is read again before it is rewritten.
+	for range 3 {
+		_, err := l.Append(bytes.Repeat([]byte("x"), 100<<10))
+		require.NoError(t, err)
+	}
 	require.NoError(t, syncRecord(t, l))
-	for after := range 8 {
+	for after := range 12 {
 		for _, count := range []int{1, 2, 5, 1000} {
 			d := written.Copy()
 			l := open(d)
 			d.FailNextReads(after, count)
 			if records, err := replay(l); err == nil {
-				require.Equal(t, 2, records, "%d errors after %d reads", count, after)
+				require.Equal(t, 5, records, "%d errors after %d reads", count, after)
 			}
 			d.FailNextReads(0, 0)
 			records, err := replay(open(d))
 			require.NoError(t, err)
-			require.Equal(t, 2, records, "the start after %d errors after %d reads", count, after)
+			require.Equal(t, 5, records, "the start after %d errors after %d reads", count, after)
 		}
 	}
 }
