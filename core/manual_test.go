@@ -31,10 +31,11 @@ func markdownFiles(t *testing.T) map[string]string {
 	return all
 }
 
-// goGuides names, for each document, the section with a Go program that steps_test.go follows in an
-// empty folder.
+// goGuides names, for each document, the section with a Go program that a test follows in an empty
+// folder.
 var goGuides = map[string]string{
 	"native/docs/embedding.md": "Try it",
+	"native/docs/store.md":     "A complete client",
 	"wasm/docs/edge.md":        "Building your own Worker",
 }
 
