@@ -178,6 +178,25 @@ func TestDocsThatTheCodeNamesExist(t *testing.T) {
 	require.NoError(t, fs.WalkDir(os.DirFS(repoRoot), ".", walk))
 }
 
+// releasedAddresses are named by files that users already have: the alert rules, the manifests,
+// and the npm package's types and guides. Those copies cannot be updated when a page moves.
+var releasedAddresses = []string{
+	"native/README.md",
+	"native/docs/benchmarks.md#webassembly",
+	"native/docs/containers.md",
+	"native/docs/monitoring.md",
+	"native/docs/reference/metrics.md",
+	"wasm/README.md",
+	"wasm/docs/replica.md",
+	"wasm/npm/REPLICATED-operations.md",
+	"wasm/npm/REPLICATED-tutorial.md",
+	"wasm/npm/REPLICATED.md",
+}
+
+func TestDocsKeepTheAddressesThatReleasesName(t *testing.T) {
+	require.Empty(t, brokenMentions(strings.Join(releasedAddresses, " "), markdownFiles(t)))
+}
+
 func TestDocsCheckFindsMissingPagesAndHeadings(t *testing.T) {
 	pages := map[string]string{
 		"a/docs/b.md": "# Full disk\n```sh\n# A comment\n```\n## Full disk\n"}

@@ -48,7 +48,7 @@ func TestImageRunsInPodmanAsTheManualSays(t *testing.T) {
 }
 
 func runOneNode(s *podmanShell) {
-	s.run(scriptsIn(s.t, "install.md", "Containers", 1)[0])
+	s.run(scriptsIn(s.t, "reference/without-folders.md", "A single container", 1)[0])
 	s.await("synod status", "healthy: node 1 leads")
 	require.Equal(s.t, "0\n", s.run("podman wait $(podman stop --all --time 60)"),
 		"as process 1, the node must still shut down on SIGTERM")

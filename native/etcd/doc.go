@@ -43,8 +43,14 @@
 // larger responses.
 //
 // Leases are served if the Node is also a [Lessor]. A lease's remaining time is measured with the
-// clock of the node that receives the request. A renewal waits a few milliseconds for other
-// renewals from any client, so that one command can renew them all.
+// clock of the node that receives the request. A periodic renewal waits briefly for other renewals
+// from any client, so that one command can renew them all.
+//
+// These renewals never wait:
+//
+//   - A lease's first renewal on a stream, and so every KeepAliveOnce.
+//   - Those of a lease with a TTL under 10 s, or with less than 5 s or a quarter of its TTL left.
+//   - Those of a client that renews leases in quick succession, or 16 or more on one stream.
 //
 // # Watches
 //
@@ -75,6 +81,10 @@
 // password always goes through bcrypt, and makes the server forget the connection's last successful
 // login (see authpassword.go).
 //
+// Logins go ahead of waiting writes, and use at most half of the processors. A connection can
+// repeat a login within 5 minutes without the cost of bcrypt, because the server keeps a keyed
+// digest of the password in memory.
+//
 // # Nodes that cannot serve
 //
 // A server checks the result of [FromNode] with a linearizable read, once a second unless it leads.
@@ -98,6 +108,37 @@
 // after GOAWAY. Refusing connections would also end serializable reads and diagnosis. A fixed delay
 // before each refusal either slows down clients with several endpoints, or lets those with one use
 // up their 100 attempts.
+//
+// # What etcd's Go client sees
+//
+// Clients leave after about 2.5 s if the node hears no leader, has not caught up since it started,
+// cannot write its log, or has a wrong store. They leave after 5 s if it hears the leader but
+// cannot send to it, and after 8 s if anything else keeps a read waiting for 7 s. A read that is
+// refused because of overload does not count, and a leader never turns clients away for being slow.
+//
+// KeepAlive moves within about 5 s. If a watch has no start revision and has received nothing, it
+// may get the event from just before its creation when it moves. If no endpoint can serve, calls
+// behave as follows:
+//
+//   - A linearizable read waits until its timeout, or until the client's 100 attempts are used up.
+//   - A write waits likewise, but may fail with ErrNoLeader in the last 5 s of its timeout.
+//   - A watch stays open, and KeepAlive keeps trying for the lease's TTL.
+//   - KeepAliveOnce fails with ErrNoLeader after 4 to 10 s.
+//
+// These limits remain:
+//
+//   - A node cannot foresee a compaction that a client requests. If one passes a watch's revision
+//     between the cut and the move, that watch ends with ErrCompacted.
+//   - RangeStream, Snapshot, and waiting Lock or Campaign calls do not move. The concurrency
+//     package does not use them.
+//   - Keep the defaults of MaxUnaryRetries and BackoffWaitBetween, or a call may fail sooner. A
+//     request that you repeat several times a second without a new timeout looks like one call, and
+//     may wait too.
+//   - The client uses its endpoints in turn, and logs in before it opens a stream if it has a
+//     password. With two endpoints, the login may therefore keep reaching the healthy node, and the
+//     stream the other one. A watch can then take 15 s to move, and KeepAliveOnce fails as it does
+//     with etcd.
+//   - With an expired token and no timeout, KeepAliveOnce waits until a node can serve.
 //
 // # Errors
 //

@@ -1,5 +1,5 @@
 # Prometheus alerting rules for Synod. List this file under rule_files.
-# The label "job" must name one cluster. ../docs/monitoring.md covers the setup and lists the alerts.
+# The label "job" must name one cluster. ../docs/monitoring.md covers the setup.
 #
 # `make soak` causes each condition on real nodes, scrapes them, and evaluates the rules with promtool
 # on a stretched clock. It also checks that the right action ends each alert. Only the leader that

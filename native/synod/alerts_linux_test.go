@@ -52,7 +52,7 @@ var alertCases = map[string]func(*scraper){
 
 func TestEveryAlertHasACaseAndIsInTheManual(t *testing.T) {
 	var names []string
-	guide := readDocument(t, manualDir+"monitoring.md")
+	guide := readDocument(t, manualDir+"reference/alerts.md")
 	for _, rule := range alertRules(t) {
 		names = append(names, rule.Alert)
 		require.Contains(t, guide, "| `"+rule.Alert+"` |")

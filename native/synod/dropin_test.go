@@ -31,7 +31,7 @@ func TestEveryEtcdFlagIsSupportedOrExplained(t *testing.T) {
 	t.Parallel()
 	serve, _, err := rootCommand().Find([]string{"serve"})
 	require.NoError(t, err)
-	manual := readDocument(t, manualDir+"etcd-migration.md")
+	manual := readDocument(t, manualDir+"reference/etcd-flags.md")
 	for _, name := range strings.Fields(readDocument(t, "testdata/etcd-flags.txt")) {
 		listed := strings.TrimPrefix(name, "experimental-")
 		for _, family := range []string{"discovery-", "distributed-tracing-", "grpc-keepalive-"} {

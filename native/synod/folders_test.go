@@ -83,7 +83,8 @@ func TestLockoutIsRefusedAndCanBeUndone(t *testing.T) {
 	r.run(operatorHost, getGreeting+`; synod ctl user delete root; synod ctl user add root:forgotten
 		synod ctl auth enable; ! `+getGreeting)
 	node.stop()
-	for _, line := range shellLines(r.section("users", "If nobody can log in")) {
+	rescue := r.section("reference/without-folders", "If nobody can log in")
+	for _, line := range shellLines(rescue) {
 		if line, is := strings.CutSuffix(line, "&"); is {
 			node = r.start(operatorHost, line)
 		} else {

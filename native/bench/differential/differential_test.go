@@ -21,7 +21,7 @@ import (
 
 func init() { testenv.DisableCache() }
 
-const differencesPage = "../../docs/etcd-api.md"
+const differencesPage = "../../docs/reference/etcd-differences.md"
 
 var replay = flag.Uint64("seed", 0, "send only the random requests of this seed")
 

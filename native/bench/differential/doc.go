@@ -4,7 +4,7 @@
 //	make differential
 //	make differential SEED=123   # replay one seed
 //
-// The table "Differences in responses" in native/docs/etcd-api.md is the list of accepted
+// The table "Differences in responses" in etcd-differences.md is the list of accepted
 // differences, and allowances_test.go has the rule that recognizes each row. The test fails if the
 // answers differ in any other way, or if a listed difference no longer occurs.
 //

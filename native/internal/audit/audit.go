@@ -3,7 +3,39 @@
 // whether its client is still waiting.
 //
 // Changes of users, roles and alarms go to the node's log, without any key. The optional audit log
-// has those and all writes, as lines of JSON that native/docs/users.md describes.
+// has those and all writes, as lines of JSON.
+//
+// # Administrative changes
+//
+// In the node's log, the field op has these values. Further fields follow each colon.
+//
+//   - auth-enable, auth-disable
+//   - user-add, user-delete, user-passwd, user-grant-role, user-revoke-role: account, role
+//   - role-add, role-delete, role-grant-permission, role-revoke-permission: role, access
+//   - alarm-raise, alarm-disarm: alarm, member
+//   - member-add, member-add-witness, member-promote, member-replace, member-update, member-remove,
+//     member-lead, member-keep: member
+//   - level-raise: to
+//   - backup, when a download begins: revision
+//
+// # Fields of the audit log
+//
+//   - v: The version of the format. Later releases may add fields and operations to it.
+//   - op: put, delete, compact, lease-grant, lease-revoke, lease-expire, or a change from the list
+//     above
+//   - key, range_end: The key or range of a write or a permission. A key or name that is not valid
+//     UTF-8 is in a field such as key_base64 instead.
+//   - lease: The lease's ID in hexadecimal
+//   - compact_revision: The revision at which the history was compacted
+//   - keys: The number of keys that were written or deleted
+//   - revision: The store's revision afterwards. If keys is 0, another operation created it.
+//   - unconfirmed: The client or the node stopped waiting, so the outcome is unknown. If the node
+//     executes the write later, a second line has the result.
+//
+// A transaction gets one line for each write that ran, or for each write of both branches if it is
+// unconfirmed. An unconfirmed line has a revision only if the write's result was too large to keep,
+// and it then took effect at or before that revision. Locks and elections appear as puts and
+// deletions. The leader records expiries and automatic compactions.
 package audit
 
 import (

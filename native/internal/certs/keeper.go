@@ -7,6 +7,22 @@
 // Anyone who has the key of a trusted CA can impersonate any node or client. A certificate is
 // checked when a connection is established. The connection stays open if the certificate expires or
 // its CA is removed, but [Keeper.Watch] closes it if the certificate is revoked.
+//
+// # Refused files
+//
+// A running node refuses a changed file that has one of these faults, unless the previous file has
+// it too:
+//
+//   - Any file: It is missing or cannot be parsed.
+//   - Certificate: It does not match the key, is outside its validity period, or is revoked. It
+//     belongs to another node, lacks an advertised host or all previous names, or is not valid for
+//     servers.
+//   - Certificate for peers: In addition, the CA file does not verify it, its name is not allowed,
+//     or it is not valid for clients.
+//   - CA: It has no valid CA certificate. For peers, it does not verify the node's own certificate.
+//
+// If peers have their own files, the certificate for clients may come from any CA, but moving it to
+// a CA of `synod cert` that the node does not trust needs a restart.
 package certs
 
 import (

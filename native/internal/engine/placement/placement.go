@@ -4,6 +4,31 @@
 //
 // Elections ignore all of this, so that a cluster without a leader gets one as soon as it can. No
 // decision here affects safety. The package does no I/O and reads no clock.
+//
+// # Hand-overs
+//
+// A leader hands over to a voter with a higher priority once that has been healthy for ten election
+// timeouts, and at least 5 s. This wait doubles each time that the voter takes over, up to about 11
+// minutes by default. To count as healthy, its disk writes and round trips must take at most half
+// an election timeout.
+//
+// Regardless of priorities, a leader also hands over in these cases:
+//
+//   - It is stopping.
+//   - Its disk has stalled or is nearly full, and the others can continue without it.
+//   - It has left committed commands unapplied for 3 s, and another voter is faster.
+//
+// # Replacing a lost disk
+//
+// The leader replaces one disk at a time, after its own value of --auto-replace, and logs
+// "replacing a lost disk automatically". Every other voter must confirm that the old disk is
+// absent. The new disk must have been healthy and current for ten election timeouts, and no other
+// membership change may be pending. The wait starts again in these cases:
+//
+//   - The old disk tries to connect, or a voter's connection to the node is rejected, as it is for
+//     an expired certificate.
+//   - A second new disk uses the node's number.
+//   - The leader or the set of voters changes, or a voter restarts or is silent for about 2 s.
 package placement
 
 import (

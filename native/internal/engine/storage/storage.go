@@ -22,6 +22,24 @@
 // Only the event loop may use this package's types. Each component makes its system calls in a job
 // of its own, so a slow or stalled disk delays only the requests that need it. Open, Replay and
 // Close block on the disk, and are called while the loop is not running.
+//
+// # Restarts after write errors
+//
+// A node that cannot write tests the disk several times a second at first, and up to two minutes
+// apart after a long fault. The test begins by rewriting one block of a summary, and creates no
+// file until that works, because a failed change of metadata disables the whole file system. Once
+// the test passes, the node reads its log and its newest snapshot back from the device. If they are
+// intact, `synod serve` restarts it within the same process, so it needs no supervisor. A node that
+// has withdrawn because it runs on a copy of a directory never restarts.
+//
+// If the error keeps returning, only the first three restarts are quick. The node then stays up for
+// 20 s, and twice as long after each further restart, up to five minutes, so that you can save its
+// data. Ten minutes without a restart reset that count.
+//
+// A restart that fails is repeated, with pauses that grow to 2 s. Meanwhile, the node answers on
+// none of its ports, and accepts only the directory that it had before. No start relies on a failed
+// sync: the node drops the log from the page cache on Linux, and writes the last batch of records
+// again.
 package storage
 
 import (

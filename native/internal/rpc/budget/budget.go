@@ -11,6 +11,15 @@
 // A response counts as at most a quarter of the budget, so that a read of any size fits beside
 // the share of any one connection. The rest of a larger response is its excess, which has a limit
 // of its own. That limit applies to reads and to writes separately, and never to a lone response.
+//
+// # Limits in a node
+//
+// The limit on the excess is a third of the memory, or 1 GiB if memory is unlimited. Only responses
+// above 1 KiB are dropped for being unread.
+//
+// A client that reads slowly delays its own reads and watches, and several such clients can delay
+// large lists. When memory is short, the node closes heavy connections that read less than 64 KiB a
+// second for 2 s.
 package budget
 
 import (

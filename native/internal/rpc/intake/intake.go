@@ -10,6 +10,14 @@
 //
 // A complete request may be executing, and can no longer be refused. If such requests of a heavy
 // connection fill the budget, much lighter connections may exceed it by a quarter.
+//
+// # Limits in a node
+//
+// gRPC, the JSON gateway and /kv share one budget, which always holds the largest legal request.
+// Requests of up to 64 KiB do not count toward it, unless they exceed 1 KiB and their connection
+// already has 256 KiB of partial requests. Once it is half full, uploads over HTTP/1 take turns,
+// for up to 2 s each. When it is full, the node first drops uploads that have sent less than 4 KiB
+// in 3 s.
 package intake
 
 import (

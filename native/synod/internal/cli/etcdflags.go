@@ -8,7 +8,7 @@ import (
 
 // unsupportedEtcdFlags gives advice for each flag and configuration key of etcd 3.4 to 3.7 that
 // `synod serve` does not have. Names are listed without the prefix "experimental-". The same table
-// is in native/docs/etcd-migration.md.
+// is in native/docs/reference/etcd-flags.md.
 var unsupportedEtcdFlags = []struct{ names, advice string }{
 	{"listen-client-urls listen-client-http-urls", "use --client-listen"},
 	{"advertise-client-urls", "use --advertise-client"},

@@ -1,4 +1,29 @@
 // Package play implements `synod play`, which runs a cluster of child processes and a page that
 // controls them. On a temporary cluster, the page can also run steps, each of which injects a fault
 // and measures its effect on a client.
+//
+// # Steps
+//
+// The steps "kill" and "freeze" send SIGKILL and SIGSTOP to the leader. The step "damage"
+// overwrites a confirmed write in a follower's log, and "wipe" deletes its directory. A step needs
+// a healthy cluster of at least three nodes, and never runs with --data-dir.
+//
+// During a step, a client writes keys under play/ through a node that stays up, one at a time and
+// at most every 3 ms. The reported pause is the longest time between two confirmed writes, so a
+// busy machine lengthens it. It is measured until another leader confirms writes, or until the
+// follower has repaired itself or got its vote back through --auto-replace 5s.
+//
+// # Endpoints
+//
+// `synod play` accepts connections only from the local machine, but from any user there. It
+// forwards a node's endpoints to node 1, and serves these itself:
+//
+//   - /cluster.json lists the nodes, with the fields name, trace, kv, client, control and pid. The
+//     UI can kill and restart only a node that has control, which holds the path nodes/N. health,
+//     space and observer are those of the leader, or else of another running node. tour holds the
+//     progress and the results of the steps.
+//   - /nodes/N/trace and /nodes/N/kv are the WebSockets of node N.
+//   - POST /nodes/N/stop, POST /nodes/N/restart, POST /steps/STEP and POST /reset require the UI's
+//     own Origin header. They return 204, or 409 with the reason for a failure. A step runs in the
+//     background, and any of the other three requests ends it without a result.
 package play

@@ -8,7 +8,7 @@ import (
 )
 
 // etcdCompatibilityWarnings returns a warning for each setting that would surprise someone who has
-// copied it from an etcd configuration. native/docs/etcd-migration.md lists them.
+// copied it from an etcd configuration. native/docs/reference/etcd-flags.md lists them.
 func (f *serveFlags) etcdCompatibilityWarnings(ports []listenPort) (warnings []string) {
 	warn := func(text string) { warnings = append(warnings, text) }
 	if _, err := os.Stat(filepath.Join(f.dataDir, "member", "snap", "db")); err == nil {
