@@ -142,7 +142,7 @@ func TestServiceWritesOnlyTheRecordInItsFolder(t *testing.T) {
 	}
 	const check = "; systemctl restart synod; until " + getGreeting + " | grep hello; do :; done"
 	run("dpkg -i 99.0.0.deb; test ! -e /etc/synod; dpkg --purge synod; dpkg -i 0.6.0.deb")
-	run(`synod init --cluster demo localhost; synod serve --config node-1 &
+	run(`synod init --cluster demo 10.0.0.1; synod serve --config node-1 &
 		until synod put greeting hello; do :; done; kill $!; wait`)
 	for _, prefix := range []string{"mv -T node-1", "echo SYNOD_CONFIG", "mkdir -p /var/lib"} {
 		run(r.find("install", prefix))

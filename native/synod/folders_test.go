@@ -38,7 +38,8 @@ func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
 	r.awaitInShell("synod put greeting hello")
 	single.stop()
 	require.Regexp(t, "/first/node-1.*state/node-1.json", r.inShell("! "+serveFolder+" 2>&1"))
-	r.inShell("test ! -e node-1/data")
+	// An empty mount point stays empty too, so that a restore can fill it.
+	r.inShell("mkdir node-1/data; ! " + serveFolder + " && rmdir node-1/data")
 	// A directory that has files but no cluster makes no difference.
 	r.start(operatorHost, "synod serve --segment-mib 8 --data-dir node-1/data "+
 		"--peers 1=localhost:2380,2=localhost:2480").stop()
@@ -49,6 +50,7 @@ func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
 	start("first", 1, 2, 3)
 	r.inShell("synod member add 2 --wait 1m; synod member add 3 --wait 1m")
 	r.awaitInShell("grep 3= node-1/state/node-1.json")
+	r.inShell("mkdir -p /second/node-1")
 	start("second", 1)
 	r.awaitInShell("synod member replace 1 --wait 1m")
 	r.awaitInShell("grep /second node-1/state/node-1.json")

@@ -2,9 +2,11 @@ package serve
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -80,15 +82,8 @@ func mayHoldCluster(dir string) bool {
 	if _, joining := node.KeptPeers(dir); joining {
 		return false
 	}
-	if !isMissing(dir, "DISK") {
-		return true
-	}
-	files, err := disk.ReadOnly(dir)
-	if err != nil {
-		return !isMissing(dir)
-	}
-	id, _ := disk.HeaderIn(files)
-	return id != disk.ID{}
+	_, err := disk.ReadOnly(dir)
+	return !errors.Is(err, os.ErrNotExist)
 }
 
 // advice says what to do about a data directory that holds no cluster.
