@@ -3,6 +3,7 @@ package node
 import (
 	"bytes"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"testing"
@@ -82,6 +83,39 @@ func TestNodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	c.stop(1)
 	c.start(3)
 	require.Equal(t, kv.OK, c.execute(3, put("k", "needs the vote of node 3")).Code)
+}
+
+// A snapshotRemover is a log that removes a directory's snapshots as soon as a salvage ends.
+type snapshotRemover struct{ dir string }
+
+func (r snapshotRemover) Write(line []byte) (int, error) {
+	if bytes.Contains(line, []byte("has been salvaged")) {
+		names, _ := filepath.Glob(filepath.Join(r.dir, "snap-*"))
+		for _, name := range names {
+			_ = os.Remove(name)
+		}
+	}
+	return len(line), nil
+}
+
+func TestNodeThatLosesItsSalvagedSnapshotExecutesNothingTwice(t *testing.T) {
+	t.Parallel()
+	c := stoppedWithVotes(t)
+	c.zeroLogBytes(3, 10, 512)
+	c.start(1, 2)
+	c.adjustConfig = func(cfg *Config) {
+		cfg.Logger = slog.New(slog.NewTextHandler(snapshotRemover{cfg.Dir}, nil))
+	}
+	c.start(3)
+	select {
+	case <-c.nodes[3].Done():
+	case <-time.After(timeout):
+	}
+	require.ErrorContains(t, c.nodes[3].Close(), "was just written, but cannot be read")
+	c.stopUnwritable(3)
+	c.adjustConfig = nil
+	c.start(3)
+	c.requireAllKeys(3)
 }
 
 func TestClusterWithDifferentDamageOnEveryNodeRecovers(t *testing.T) {

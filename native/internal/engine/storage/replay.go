@@ -36,9 +36,16 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	v := s.Survey
 	s.Journal.resumeAtLogEnd(v)
 	defer func() { err = cmp.Or(s.applyQueue.Commit(), err) }()
+	salvagedSlot := min(most, s.Files.Inventory().Newest) // 0 in a process's first replay
 	state, err := s.recoverSnapshot(most)
 	if err != nil || v.identityRecord == nil {
 		return err
+	}
+	// After a salvage, the machine is no longer new. Without the snapshot that the salvage wrote,
+	// it would execute some commands a second time.
+	if s.LostData == nil && s.Files.Inventory().Newest < salvagedSlot {
+		return fmt.Errorf("node: %s was just written, but cannot be read; check the disk, and "+
+			"start again", disk.SnapshotName(uint64(salvagedSlot)))
 	}
 	format, err := s.openReplicaWithIdentity(v.identityRecord)
 	if err != nil {
