@@ -2,6 +2,7 @@ package rsm
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -172,6 +173,10 @@ func TestFaultyDeployToAMajorityLeavesTheRightNodeInService(t *testing.T) {
 		r.awaitTrouble(3, fmt.Sprint("nodes ", node, " and 3 differ"))
 		require.Equal(t, "70", r.do(3, "0"))
 		require.ErrorIs(t, r.groups[node].Snapshot(t.Context()), base.ErrReplayChanged)
+		r.eventually(func() bool {
+			return errors.Is(r.groups[node].Backup(t.Context(), io.Discard), base.ErrReplayChanged)
+		})
+		require.NoError(t, r.groups[3].Backup(t.Context(), io.Discard))
 		require.NotContains(t, r.healthMessages(node), "empty its data directory")
 		r.run(wallet{version: 1}, node)
 		require.NoError(t, r.groups[node].ReadStale(t.Context(), nil))

@@ -150,8 +150,8 @@ func (g *Group) ReadStale(ctx context.Context, read func()) error {
 // up from those files starts over. For a [DiskMachine], it calls Sync and writes no copy of the
 // state. Nodes write snapshots by themselves, so you rarely have to call it.
 //
-// If this node's results differ after a restart, and a peer may still have the earlier ones, it
-// fails with [ErrNoLeader], because a rollback needs the log.
+// If this node's results differ after a restart, it fails with [ErrNoLeader] for as long as a
+// rollback may need those files.
 func (g *Group) Snapshot(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err

@@ -83,6 +83,7 @@ func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 	first.Freeze = nil
 	switch {
 	case k.applyQueue.Applied == 0 && !k.isFounder(k.cfg.Node):
+		k.hashChecker.Replay.NoteJoining()
 		// The group may not have used any slot yet, and a snapshot needs one.
 		mayPropose := now >= k.proposeAt && k.proposals.InternalIdle()
 		if k.replica.LiveLeader() != paxos.NoNode && k.peers.LongestPrefix() == 0 && mayPropose {

@@ -237,7 +237,10 @@ func (l *eventLoop) startBackgroundJobs() {
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
 	l.storage.Snapshots.KeepLog = l.hashChecker.ReplayDisputed()
-	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Suspect()
+	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Unconfirmed()
+	if l.hashChecker.ReplayContradicted() {
+		l.storage.Snapshots.ForgetGrowth()
+	}
 	l.storage.Work()
 	if l.storage.Space.Changed() {
 		l.reportStatusAt = 0

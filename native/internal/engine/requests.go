@@ -236,7 +236,7 @@ func (n *Node) Trim() {
 // Rewrite replaces all snapshots and all closed log segments with one new snapshot.
 func (n *Node) Rewrite(ctx context.Context) error {
 	return n.callInLoop(ctx, func(c *request.Call) {
-		if n.loop.hashChecker.ReplayDisputed() { // a rollback needs the log
+		if n.loop.hashChecker.RollbackNeedsLog() {
 			c.Answer(nil, base.ErrReplayChanged)
 			return
 		}

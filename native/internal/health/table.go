@@ -310,8 +310,8 @@ var (
 	ResultsDiffer = define(Kind{Name: "results_differ", Severity: Critical, Scope: OfPeer,
 		Fails: Untroubled,
 		What:  "two nodes of package rsm got different results for one command",
-		Do: "deploy correct code to all nodes, and then replace the disks of those whose data is " +
-			"wrong"})
+		Do: "roll back a faulty deploy, or deploy correct code to all nodes. Replace a node's " +
+			"disk only if its data is still wrong after that"})
 	InitialStatesDiffer = define(Kind{Name: "initial_states_differ", Severity: Critical,
 		Scope: OfPeer, Fails: Untroubled,
 		What: "two nodes of package rsm started with different states",
@@ -328,7 +328,9 @@ var (
 		Do:   rollBack})
 )
 
-const rollBack = "roll back the code of your machine for package rsm, or make it deterministic. " +
+const rollBack = "roll back the code of your machine for package rsm soon, because snapshots " +
+	"will make its state permanent. If the code is unchanged, make it deterministic. If you have " +
+	"rolled back already, see \"If the warning remains after a rollback\" in the manual. " +
 	"To accept the new results instead, stop the node and delete its file RESULTS"
 
 // Clients, certificates and clocks.

@@ -15,6 +15,13 @@ type StateReport struct {
 	Same, Other paxos.NodeSet
 }
 
+// SuspectHash is the Hash, at Slot 0, of a node whose results differ after a restart. Releases up
+// to 0.6 ignore any hash at that slot.
+const SuspectHash = 1
+
+// Suspect reports whether the sender's results differ after a restart.
+func (h StateReport) Suspect() bool { return h.Slot == 0 && h.Hash == SuspectHash }
+
 // AppendStateReport appends a frame of kind State.
 func AppendStateReport(dst []byte, t Tag, h *StateReport) []byte {
 	dst = le.AppendUint64(le.AppendUint64(appendHeader(dst, State, t), h.Process), h.Record)

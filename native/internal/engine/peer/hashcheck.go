@@ -101,8 +101,9 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
 		Hash: k.hashes[k.lastSlot%stateHashHistoryLen],
 		Same: k.matchingPeers, Other: k.differingPeers}
+	k.inheritSuspicion()
 	if k.Replay.Suspect() { // a faulty deploy to most nodes must not outvote the others
-		h = frame.StateReport{Process: h.Process, Record: h.Record}
+		h = frame.StateReport{Process: h.Process, Record: h.Record, Hash: frame.SuspectHash}
 	}
 	era := k.replica.Era()
 	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
@@ -113,7 +114,11 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 			there = there.With(id)
 		}
 		if all[i].Up && all[i].Hello.Version >= minStateReportVersion {
-			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.clusterTag, &h))
+			report := h
+			if k.Replay.joining && k.peerReports[id].Process == 0 { // the peer may be suspect
+				report.Slot, report.Hash = 0, 0
+			}
+			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.clusterTag, &report))
 		}
 		k.compareWithPeer(id)
 	}

@@ -1,10 +1,12 @@
 package peer
 
 import (
+	"slices"
 	"sync/atomic"
 
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/engine/frame"
 	"github.com/synodlab/synod/native/internal/engine/storage"
 	"github.com/synodlab/synod/native/internal/health"
 )
@@ -19,7 +21,8 @@ type savedResults struct {
 	First  paxos.Slot `json:"first"`
 	Digest uint64     `json:"digest"`
 	// Changed is true if a replay has contradicted these results, and its state may have been
-	// stored, so that the next replay may begin after Slot.
+	// stored, so that the next replay may begin after Slot. If Slot is 0, the node has no earlier
+	// results, and has inherited the suspicion from a peer.
 	Changed bool `json:"changed"`
 }
 
@@ -36,6 +39,7 @@ type Replay struct {
 	hashMatches, differs bool // the outcome of the replay so far
 	finished             bool
 	trusted              bool
+	joining              bool // the node began without a state, and has met no agreeing majority
 
 	// The remaining fields are only used while the replay is suspect.
 	undisputed paxos.NodeSet // the peers that had no other state when they were last connected
@@ -54,6 +58,14 @@ func (r *Replay) load(cfg *base.Config, s *storage.Storage) {
 // have confirmed them, or the results of a faulty deploy would be held against its rollback.
 func (r *Replay) Trust() { r.trusted = true }
 
+// NoteJoining records that this node gets its state from its peers.
+func (r *Replay) NoteJoining() { r.joining = !r.differs }
+
+// Unconfirmed reports whether the results are suspect, or may yet inherit a peer's suspicion.
+func (r *Replay) Unconfirmed() bool { return r.Suspect() || r.joining }
+
+func (r *Replay) inherited() bool { return r.differs && r.saved.Slot == 0 }
+
 // Matches reports whether the replay has reproduced saved results.
 func (r *Replay) Matches() bool { return r.hashMatches && !r.differs }
 
@@ -69,6 +81,9 @@ func (r *Replay) condition() health.Condition {
 	switch {
 	case r.Refuses():
 		return health.ReplayRefused.New()
+	case r.inherited():
+		return health.ReplayDiffers.Saying("this node's data may be wrong, because it joined " +
+			"peers whose results differ after a restart")
 	case r.differs:
 		return health.ReplayDiffers.New()
 	}
@@ -92,6 +107,21 @@ func (k *HashChecker) FinishReplay() {
 	k.replayedSlot = k.lastSlot
 	if r.differs {
 		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
+	}
+}
+
+// inheritSuspicion makes a joining node suspect if one of its peers is. It probably runs the same
+// code, and has no earlier results that could reveal a fault, so it must not vouch for that peer.
+func (k *HashChecker) inheritSuspicion() {
+	r := &k.Replay
+	switch {
+	case !r.joining:
+	case slices.ContainsFunc(k.peerReports[:], frame.StateReport.Suspect):
+		r.joining, r.differs = false, true
+		r.saved = savedResults{Level: 1, Changed: true} // the peer's version is at least 1
+		k.cfg.Logger.Warn(r.condition().String())
+	case k.agreeingMajority() != 0:
+		r.joining = false
 	}
 }
 
@@ -121,6 +151,22 @@ func (k *HashChecker) ReplayDisputed() bool {
 	members := k.replica.Era().Members
 	others := members.Voters().Without(k.cfg.Node) &^ members.Witnesses()
 	return k.differingPeers != 0 || others&^k.Replay.undisputed != 0
+}
+
+// ReplayContradicted reports whether the replay is suspect, and a connected peer has another state.
+func (k *HashChecker) ReplayContradicted() bool {
+	return k.Replay.Suspect() && k.differingPeers != 0
+}
+
+// RollbackNeedsLog reports whether removing the older snapshots and the log could keep a rollback
+// from restoring the earlier results.
+func (k *HashChecker) RollbackNeedsLog() bool {
+	r := &k.Replay
+	if !r.Suspect() {
+		return false
+	}
+	canReplay := r.storage.Files.Inventory().Covered() <= r.saved.Slot
+	return canReplay || r.inherited() || k.ReplayDisputed()
 }
 
 // SaveResults saves the digest for the next start, which must be certain to replay the given slot.

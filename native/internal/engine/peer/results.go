@@ -192,7 +192,7 @@ func (k *Results) Conditions() (out health.Set) {
 
 func (k *Results) resultMismatchWarning(id paxos.NodeID) health.Condition {
 	return health.ResultsDiffer.Saying("the results of nodes %d and %d differ in slot %d: Apply "+
-		"is not deterministic, or it was changed without a new version",
+		"is not deterministic, or the machine was changed without a new version",
 		min(id, k.selfID), max(id, k.selfID), k.peerComparisons[id].firstMismatchSlot())
 }
 

@@ -29,7 +29,8 @@ type Snapshots struct {
 	// First writes a snapshot before the log needs one.
 	First FirstSnapshot
 	// KeepLog must be true while a rollback needs the log to compute the right state again. A
-	// lack of space overrides it, because a full disk would stop the node.
+	// lack of space overrides it, because a full disk would stop the node. The log's growth
+	// meanwhile does not count toward the next snapshot, which would otherwise be due at once.
 	KeepLog bool
 	// Postpone doubles the growth of the log after which a snapshot is due. That leaves time for a
 	// rollback, even if a snapshot was nearly due before the restart.
@@ -52,6 +53,7 @@ type Snapshots struct {
 	extraSegmentNumber uint64     // that segment's number, counted from the start of the process
 	slotAtLastPrune    paxos.Slot // the newest snapshot at the last call of Files.Prune
 	pruneAt            paxos.Time // when Prune is retried for that snapshot
+	appendedBytes      int64      // Journal.appendedBytes at the last call of discountKeptLog
 	rewriteRequests    []*logRewriteRequest
 	retention          peerRetentions
 	restoringPeers     restoringPeers
@@ -114,6 +116,7 @@ func (k *Snapshots) startIfDue() {
 		s.replica.Snapshotted(to)
 		s.Journal.obsoleteUpTo = to
 	}
+	k.discountKeptLog()
 	k.advanceLogRewrites()
 	// Replace a restored snapshot at once, so that the next start need not read it.
 	mayWrite := !k.writing && s.loopTurn.Now >= k.pausedUntil
@@ -129,6 +132,20 @@ func (k *Snapshots) startIfDue() {
 		k.pruneIfLowOnSpace()
 	}
 }
+
+// discountKeptLog leaves out of the log's growth whatever was appended while KeepLog was true. It
+// does not start from zero, because KeepLog is briefly true after every start of a suspect node,
+// and frequent restarts would then prevent all snapshots.
+func (k *Snapshots) discountKeptLog() {
+	j := k.storage.Journal
+	if k.KeepLog {
+		j.bytesSinceSnapshot = max(0, j.bytesSinceSnapshot-(j.appendedBytes-k.appendedBytes))
+	}
+	k.appendedBytes = j.appendedBytes
+}
+
+// ForgetGrowth makes the next snapshot wait as long as if one had just been written.
+func (k *Snapshots) ForgetGrowth() { k.storage.Journal.bytesSinceSnapshot = 0 }
 
 // minCatchUpLogBytes is how large the log may always grow for the sake of a peer that is catching
 // up, even if snapshots are small.
