@@ -82,7 +82,7 @@ func LinkCommand() *cobra.Command {
 	var publicURL, edgeURL string
 	c := &cobra.Command{
 		Use:   "link FILE|LINK|ID|-",
-		Short: "Print a shareable link to a scenario",
+		Short: "Print the fragment of a link to a scenario, or a full link with --public-url",
 		Long: `Print a link that contains the text of a scenario.
 
 The text is in the fragment after the #, which browsers never send to a server. The link ends in
