@@ -152,6 +152,23 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	ask("disk inspect", c.dataDir(3)) // while the node is still running
 	ask("status", endpoint)
 	ask("member list", endpoint)
+	// A node is fresh only just after its start, which a slow machine may have missed.
+	askUntilFresh := func(report, command string, args ...string) {
+		field := command + " --json:" + report + ".links.fresh bool"
+		end := time.Now().Add(waitLimit)
+		for wanted[field] && !f[field] && time.Now().Before(end) {
+			require.NoError(t, c.stop(3))
+			c.start(3)
+			ask(command, args...)
+		}
+	}
+	restarted := "--endpoint=" + c.addrs[2].client
+	askUntilFresh(".self.health", "member lead", "2", restarted)
+	askUntilFresh(".self.peer_health[]", "member lead", "2", endpoint)
+	askUntilFresh(".self.health", "member list", restarted)
+	askUntilFresh(".self.peer_health[]", "member list", endpoint)
+	askUntilFresh(".nodes[].self.health", "status", endpoint)
+	askUntilFresh(".nodes[].self.peer_health[]", "status", endpoint)
 	// A peer's conditions appear only while it has some.
 	require.NoError(t, os.Rename(c.dataDir(3), c.dataDir(3)+".moved"))
 	c.eventually("a peer's condition", func() bool {
