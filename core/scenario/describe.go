@@ -20,11 +20,7 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.String("title", h.Title)
 	w.Strings("about", h.About)
 	w.String("protocol", r.Protocol.Name)
-	label, explanation := r.Protocol.Code(r.protocolOptions)
-	w.Open("code", '{')
-	w.String("label", label)
-	w.String("explanation", explanation)
-	w.Close('}')
+	r.writeCodeJSON(w)
 	w.Uint("seed", h.Seed)
 	w.String("words", h.Words)
 	w.Int("openAt", int64(r.firstDisplayedEvent()))
@@ -62,6 +58,23 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.Strings("shapes", syntax.Shapes)
 	w.Close('}')
 	return w.Buf
+}
+
+// writeCodeJSON writes which code runs, and the options that differ from their defaults.
+func (r *Run) writeCodeJSON(w *trace.JSONWriter) {
+	label, explanation := r.Protocol.Code(r.protocolOptions)
+	w.Open("code", '{')
+	w.String("label", label)
+	w.String("explanation", explanation)
+	w.String("title", r.Protocol.Title)
+	w.Open("options", '{')
+	for _, o := range r.Protocol.Options {
+		if value := strings.Join(r.protocolOptions[o.Name], ","); value != o.Values[0] {
+			w.String(o.Name, value)
+		}
+	}
+	w.Close('}')
+	w.Close('}')
 }
 
 // Nodes returns how many nodes the run has.

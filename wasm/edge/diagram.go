@@ -95,10 +95,14 @@ func diagramFromScenario(l link.Link, words string) (*traceDiagram, error) {
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
+	isVariation := links.CorrectHeading(&r.Scenario.Header, l.Text, l.View.HasControl)
 	p := &traceDiagram{events: r.Log, svgOptions: *r.Picture(""), firstShownEvent: r.OpenAt,
 		layoutOptions: diagram.Options{Words: r.Words(words), Beats: r.Beats()}}
 	p.svgOptions.Title = cmp.Or(p.svgOptions.Title, "A run of "+r.Protocol.Name)
 	p.svgOptions.About = cmp.Or(p.svgOptions.About, p.summary())
+	if isVariation {
+		p.svgOptions.About += " It has " + p.summary()
+	}
 	if r.Searching() {
 		p.svgOptions.About += " Open the playground to run its search."
 	}

@@ -223,3 +223,17 @@ func TestPostingAScenarioOrItsLinkGivesIdenticalDiagrams(t *testing.T) {
 	}
 	require.Equal(t, http.StatusUnprocessableEntity, post(strings.Repeat("{}\n", 1<<16)).Code)
 }
+
+func TestPreviewOfAChangedScenarioOmitsTheOriginalsText(t *testing.T) {
+	entry, _ := library.Find("B-14")
+	changed := fragmentOf(strings.Replace(entry.Text, "try deliver", "lose", 1))
+	for _, fragment := range []string{changed, "B-14&control=0"} {
+		p, err := diagramFromURLFragment(fragment, "")
+		require.NoError(t, err)
+		page := string(p.previewPage("", fragment))
+		for _, shown := range []string{page, string(p.renderSVG())} {
+			require.Contains(t, shown, "A variation of B-14")
+			require.NotContains(t, shown, "has seen no prepare")
+		}
+	}
+}

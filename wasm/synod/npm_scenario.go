@@ -106,6 +106,15 @@ func advanceScenarioFile() uint32 {
 	return uint32(p)
 }
 
+// correctRunHeading applies links.CorrectHeading to the open run, whose scenario is the input.
+//
+//go:wasmexport correctHeading
+func correctRunHeading(n uint32, isControl bool) {
+	if r := session.simulation; r != nil {
+		links.CorrectHeading(&r.Scenario.Header, inputText(n), isControl)
+	}
+}
+
 // runAndRenderSVG renders the open run or external trace as SVG. It first executes a run to its
 // end, skipping any searches. The input is an optional vocabulary (the author whose names the
 // labels use), a zero byte, and the link to embed in the image.

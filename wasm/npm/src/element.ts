@@ -41,9 +41,15 @@ function part(tag: string, name: string, ...children: (Node | string)[]): HTMLEl
   return element;
 }
 
-function result({ verdict, link }: Picture): HTMLElement {
+function result({ verdict, link, describe }: Picture): HTMLElement {
   const broken = verdict.checks.filter((c) => c.status === "breaks");
   const summary = part("p", "summary", `${verdict.protocol} · ${verdict.events} events`);
+  if (describe.code) {
+    const label = document.createElement("span");
+    label.textContent = describe.code.label;
+    label.title = describe.code.explanation;
+    summary.append(" · ", label);
+  }
   if (!broken.length) summary.append(" · no violation in this run");
   if (verdict.explorations.length) summary.append(" · the search was not run here");
   if (!link.startsWith("#")) {

@@ -40,8 +40,10 @@ async function prepare(
   const { case: index = 0, run = 0, control = -1 } = view;
   return {
     link: await linkTo(scenario, view, options.publicUrl),
-    begin: (core) =>
-      callOrThrow(core, "openControl", core.input(scenario.text), index, run, control),
+    begin: (core) => {
+      callOrThrow(core, "openControl", core.input(scenario.text), index, run, control);
+      core.call("correctHeading", core.input(scenario.text), Number(control >= 0));
+    },
   };
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // runFlags are the flags of `synod run`.
@@ -130,7 +131,9 @@ func (f *runFlags) printEventsOrSVG(w io.Writer, file *scenario.File,
 	}
 	var d diagram.Diagram
 	options := diagram.Options{Words: r.Words("")}
-	picture := r.Picture(f.publicURL + link.Link{Text: scenario.Format(file)}.String())
+	text := scenario.Format(file)
+	links.CorrectHeading(&r.Scenario.Header, text, choice.Protocol != nil)
+	picture := r.Picture(f.publicURL + link.Link{Text: text}.String())
 	out.Write(diagram.AppendSVG(nil, &d, r.Log, &options, picture))
 	return nil
 }
