@@ -72,3 +72,9 @@ func TestProductionWebUICannotStopNodesOrShowStoredValues(t *testing.T) {
 	require.Regexp(t, `"value":"[0-9a-f]{16}/\d+"`, trace)
 	require.NotContains(t, trace, "greeting")
 }
+
+func TestPlayGivesItsPageThePublicURL(t *testing.T) {
+	t.Parallel()
+	p := startPlay(t, "--nodes=1", "--public-url=https://example.org/synod/")
+	require.Contains(t, fetch(t, p.pageURL), `"public-url" content="https://example.org/synod/"`)
+}

@@ -151,7 +151,7 @@ func TestInheritedFileDescriptorsMustBeSockets(t *testing.T) {
 func TestDemoClusterRejectsInvalidFlagsBeforeStarting(t *testing.T) {
 	t.Parallel()
 	for _, args := range []string{"--log-level loud", "--for -1s", "extra", "--nodes 0",
-		"--nodes 8", "--nodes many", "--base-port -1", "--base-port 65400"} {
+		"--nodes 8", "--nodes many", "--base-port -1", "--base-port 65400", "--public-url x"} {
 		_, log, code := run(t, append([]string{"play"}, strings.Fields(args)...)...)
 		require.Equal(t, cli.ExitBad, code, log)
 		require.NotContains(t, log, "node ")

@@ -122,3 +122,12 @@ func TestFormattingAScenarioFileLosesNoContent(t *testing.T) {
 		require.Equal(t, text, string(left))
 	}
 }
+
+func TestLinkWithoutASiteComesWithAdviceOnStandardError(t *testing.T) {
+	t.Parallel()
+	out, log, _ := run(t, "link", "B-14")
+	require.Regexp(t, `^#s=\S+\n$`, out)
+	require.Contains(t, log, "synod play")
+	_, log, _ = run(t, "link", "B-14", "--public-url=https://example.org/")
+	require.Empty(t, log)
+}

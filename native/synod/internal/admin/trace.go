@@ -61,7 +61,7 @@ directory is invalid.`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(c *cobra.Command, dirs []string) error {
 			asks := len(dirs) == 0 || c.Flags().Changed("endpoint")
-			return f.run(c.Context(), c.OutOrStdout(), dirs, asks)
+			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), dirs, asks)
 		},
 	}
 	f.register(c.Flags())
@@ -80,7 +80,7 @@ type recordingSource struct {
 	err       error
 }
 
-func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks bool) error {
+func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string, asks bool) error {
 	var err error
 	if asks { // directories need no connection
 		err = f.connection.validateSyntax()
@@ -133,6 +133,9 @@ func (f *traceFlags) run(ctx context.Context, out io.Writer, dirs []string, asks
 	}
 	if !f.json {
 		report.Print(out)
+		if report.Link != "" {
+			cli.AdviseOnLinks(log, f.publicURL)
+		}
 	} else if err := json.NewEncoder(out).Encode(&report); err != nil {
 		return cli.Failed(err)
 	}

@@ -235,6 +235,9 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 		}
 	} else {
 		f.printReport(out, report, failures)
+		if len(failures) > 0 {
+			cli.AdviseOnLinks(log, f.publicURL)
+		}
 	}
 	if len(failures) > 0 || report.Slow() {
 		return &cli.Exit{Code: cli.ExitUnmet}

@@ -86,6 +86,9 @@ func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log
 	}
 	if !f.json {
 		r.print(out, formatEventRate(total, elapsed))
+		if !r.Passed {
+			cli.AdviseOnLinks(log, f.publicURL)
+		}
 	} else if err := json.NewEncoder(out).Encode(&r); err != nil {
 		return err
 	}

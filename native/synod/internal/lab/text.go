@@ -107,6 +107,7 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 					edge,
 					fragment[1:])
 			}
+			cli.AdviseOnLinks(c.ErrOrStderr(), cmp.Or(publicURL, edgeURL))
 			return nil
 		},
 	}

@@ -16,7 +16,7 @@ import (
 // working whichever nodes are stopped, and `synod serve` has no way to stop or start a process.
 func webUIHandler(c *localCluster) http.Handler {
 	mux, t := http.NewServeMux(), &tour{cluster: c}
-	mux.Handle("/", playground.Handler(playground.Options{}))
+	mux.Handle("/", playground.Handler(playground.Options{PublicURL: c.flags.publicURL}))
 	mux.HandleFunc("GET /cluster.json", t.serveClusterJSON)
 	mux.Handle("POST /reset", nodeControlHandler(t.reset))
 	for name := range faults {

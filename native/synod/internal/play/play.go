@@ -40,6 +40,7 @@ const (
 // playFlags are the flags of `synod play`.
 type playFlags struct {
 	dataDir, recordingDir, logLevel string
+	publicURL                       string
 	duration                        time.Duration
 	showValuesInTrace               bool
 	nodeCount, basePort             int
@@ -98,6 +99,8 @@ Ctrl-C stops all nodes. Their data is then deleted, unless you set --data-dir.`,
 		"show keys and values in the page and in traces; =false shows digests instead")
 	flags.StringVar(&f.logLevel, "log-level", "error",
 		"lowest `LEVEL` that the nodes log: debug, info, warn or error")
+	flags.StringVar(&f.publicURL, "public-url", "",
+		"`URL` of a playground, to prefix the links that the page copies, so others can open them")
 	return c
 }
 
@@ -107,6 +110,9 @@ func (f *playFlags) validate() error {
 		return fmt.Errorf("--for %v: the duration must not be negative", f.duration)
 	}
 	if _, err := cli.ParseLogLevel(f.logLevel); err != nil {
+		return err
+	}
+	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return err
 	}
 	if f.nodeCount < 1 || f.nodeCount > maxNodeCount {
@@ -234,6 +240,7 @@ func (f *playFlags) run(ctx context.Context, out, log io.Writer) (err error) {
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(page) }()
 	fmt.Fprint(out, startupMessage(cluster, page.Addr()))
+	cli.AdviseOnLinks(log, f.publicURL)
 	var timeUp <-chan time.Time
 	if f.duration > 0 {
 		timeUp = time.After(f.duration)
