@@ -54,6 +54,8 @@ var quickTests = map[string]string{
 	"Why?":                "TestViolationExplanationListsAnEarlierVoteAndTheWholeQuorum",
 
 	"shared links":    "TestSharedScenarioOpensAsAPageToReadAndLeadsToTheWorkbench",
+	"changing a run":  "TestRecipientOfAPreventedBugIsToldWhatChanged",
+	"New run":         "TestNewRunNeedsAtMostEightClicksForABallotAndItsLink",
 	"browser history": "TestBackButtonReturnsToThePreviousRun",
 	"My runs":         "TestSavedRunsListKeepsAnEditedRunAcrossVisits",
 	"copying a link":  "TestSharedLinkUsesThePublicURL",

@@ -8,6 +8,7 @@ import type { Core } from "./engine/core";
 import type { View } from "./engine/link";
 import type { Place } from "./state/course";
 import type { Lessons } from "./state/lessons";
+import type { Heading } from "./state/origin";
 import type { Player } from "./state/player";
 import type { Run } from "./state/run";
 import type { Screen } from "./state/screens";
@@ -49,6 +50,16 @@ export interface Deferred {
   origin(): TemplateResult | undefined;
   /** The text of a shared scenario. */
   readingPage(): TemplateResult;
+  /** Says in plain text how the run differs from its original and from Paxos. */
+  briefAccount(): string;
+  /** The same text on the stage, after the label of the code that runs. */
+  stageAccount(): TemplateResult;
+  codeLabel(): TemplateResult | typeof nothing;
+  correctHeading(written: Heading): Heading;
+  /** Says why a value was chosen or adopted in the step of an event, or returns "". */
+  reason(event: number): string;
+  /** Whether the visitor began this run with "New run". */
+  isNewRun(): boolean;
   /** Says which messages the pictures fade. */
   fading(): Scene["fading"];
 }
@@ -59,6 +70,8 @@ export interface App {
   store: Store;
   /** The run that the panels show. */
   run: Run;
+  /** The run's title and explanation. Never show those of the scenario, which may be false. */
+  heading: Heading;
   /** Whether a lesson, the game or a shared scenario is shown without the Workbench's panels. */
   calm: boolean;
   /** The screen that the navigation marks as the current one. */

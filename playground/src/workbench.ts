@@ -15,6 +15,7 @@ import { errorBoard, hasOnlyErrors } from "./panels/placeholder";
 import { isSearchAlone } from "./panels/search-results";
 import type { LoadedApp } from "./shell/deferred";
 import { header, narrow, pickers } from "./shell/header";
+import { headingOf } from "./shell/heading";
 import { transport } from "./shell/playback";
 import { isLecture, listenStage, sentence, stageButtons } from "./shell/stage";
 import { now, story } from "./shell/summary";
@@ -62,6 +63,9 @@ const app: App = {
   store,
   get run() {
     return store.run;
+  },
+  get heading() {
+    return headingOf(app);
   },
   get calm() {
     if (store.state.reading) return true;
@@ -144,6 +148,7 @@ diagram.drawsPartition = () => store.state.drawsPartition;
 diagram.shownChecks = () => lessons.shownChecks;
 diagram.fading = () => app.deferred?.fading();
 diagram.compact = () => app.calm && !store.state.reading;
+diagram.reading = () => store.state.reading;
 diagram.onPaint = (scene) => render(loaded?.views.legend(app, scene), element("legend"));
 second.compact = () => true;
 diagram.staged = () => store.state.staged;
@@ -321,14 +326,17 @@ function panel(tab: Tab): TemplateResult | undefined {
 /** Whether the open scenario has a page of its own, or errors that only the Workbench can show. */
 function isUnreadable(): boolean {
   const { pending, errors, broken } = store.run.state;
-  return Boolean(lessons.here || app.deferred?.isGame() || broken || (!pending && errors.length));
+  // An action that has caused an error is about to be undone.
+  const hasErrors = !pending && errors.length && !loaded?.views.isActing();
+  return Boolean(lessons.here || app.deferred?.isGame() || broken || hasErrors);
 }
 
 /** Draws every panel from the state; the diagram draws itself in the next frame. */
 function draw(): void {
   if (store.state.reading && isUnreadable()) store.set({ reading: false });
   const { drawer, staged } = store.state;
-  const { describe, playing } = store.run.state;
+  const { playing } = store.run.state;
+  const { title } = app.heading;
   document.body.classList.toggle("drawer", drawer);
   document.body.classList.toggle("calm", app.calm);
   document.body.classList.toggle("reading", store.state.reading && !staged);
@@ -337,7 +345,7 @@ function draw(): void {
   document.body.classList.toggle("lecture", isLecture(app));
   document.body.classList.toggle("nodes", app.picture === "cluster");
   document.body.classList.toggle("real", store.run.state.source === "cluster");
-  document.title = describe?.title ? `${describe.title} · Synod` : "Synod";
+  document.title = title ? `${title} · Synod` : "Synod";
   const overview = loaded?.app.cluster.showsOverview ?? false;
   keepFocus(() => {
     document.body.classList.toggle("playing", overview);
@@ -442,7 +450,8 @@ function pick(hit: Hit | undefined, x: number, y: number): void {
   if (!hit) return store.run.set({ selection: undefined });
   const { trace } = store.run.state;
   if (hit.is === "event") app.go(hit.event + 1);
-  if (hit.is === "arrow" && loaded?.app.game.deliver(trace.message(hit.send))) return;
+  if (hit.is === "arrow" && loaded?.views.deliverOnClick(loaded.app, trace.message(hit.send)))
+    return;
   if (hit.is === "arrow")
     store.run.set({ selection: { is: "message", message: trace.message(hit.send) } });
   if (hit.is === "node") store.run.set({ selection: { is: "node", node: hit.node } });

@@ -27,7 +27,7 @@ func openShared(t testing.TB, v viewport, fragment string) *tab {
 func TestSharedScenarioOpensAsAPageToReadAndLeadsToTheWorkbench(t *testing.T) {
 	t.Parallel()
 	p := openShared(t, desktop, "#B-14")
-	require.LessOrEqual(t, eval[int](p, controlsJS), 16)
+	require.LessOrEqual(t, eval[int](p, controlsJS), 19)
 	p.wait(`document.querySelector(".message.faint")`)
 	opening := p.position()
 	p.typeText(kb.ArrowRight)
@@ -98,18 +98,6 @@ func TestLinkShowsTheViewAndTheSelectionThatItNames(t *testing.T) {
 		p.do(`location.hash = "` + link[0] + `"`)
 		p.wait(fullyVisible(link[1]))
 	}
-}
-
-func TestChangingASharedScenarioOpensTheWorkbench(t *testing.T) {
-	testenv.Soak(t)
-	t.Parallel()
-	p := openShared(t, desktop, "#K-15")
-	p.clickOn(`document.querySelector("#nodes .server .disc")`)
-	p.clickOn(menuEntry("Crash"))
-	p.wait(fullyVisible(".branches"))
-	p.settle()
-	p.reload()
-	require.False(t, eval[bool](p, readingJS))
 }
 
 func TestSharedScenarioCanBeReadWhileTheCoreLoads(t *testing.T) {

@@ -51,7 +51,7 @@ func TestCopyingAShareLinkTellsTheUserWhoCanOpenIt(t *testing.T) {
 	p := open(t, desktop, "#L-08")
 	p.keepToasts()
 	p.clickOn(copyButton)
-	p.awaitToast("It opens L-08 from the library. Others cannot open it")
+	p.awaitToast("It opens L-08 from the library. This page is only on your computer")
 	require.Equal(t, address+"/#L-08", p.clipboardText())
 	p.clickOn(toastButton("Copy the full link"))
 	p.awaitToast("It holds the whole run in")

@@ -236,7 +236,8 @@ func diagramDimension(i uint32) uint32 {
 }
 
 // exportDiagramSVG draws the open run or external trace as SVG, with the labels and the level of
-// detail of the current layout. The input is the link to embed in the image.
+// detail of the current layout. The input has three lines: the link to embed in the image, and the
+// title and explanation of a run. The page supplies those, because only it has the library.
 //
 //go:wasmexport svg
 func exportDiagramSVG(n uint32) uint32 {
@@ -249,9 +250,10 @@ func exportDiagramSVG(n uint32) uint32 {
 	if options.Words == nil {
 		options.Words = messageLabels("")
 	}
-	picture := &diagram.SVG{Link: inputText(n)}
+	link, heading, _ := strings.Cut(inputText(n), "\n")
+	picture := &diagram.SVG{Link: link}
 	if session.simulation != nil {
-		picture = session.simulation.Picture(inputText(n))
+		picture.Title, picture.About, _ = strings.Cut(heading, "\n")
 	}
 	session.out = diagram.AppendSVG(session.out[:0], &d, displayedTrace(), &options, picture)
 	return 1

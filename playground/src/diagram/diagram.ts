@@ -68,6 +68,8 @@ export class Diagram {
   drawsPartition: () => boolean = () => false;
   /** Whether the diagram shares the window with a lesson's text. */
   compact: () => boolean = () => false;
+  /** Whether the diagram fills its box on the page to read. */
+  reading: () => boolean = () => false;
   /** Whether the picture fills the screen. */
   staged: () => boolean = () => false;
   /** How many events this run shares with the run it is compared to; undefined if there is none. */
@@ -99,8 +101,14 @@ export class Diagram {
    * panels.
    */
   private get fillsWorkbench(): boolean {
-    const landscape = !this.vertical && innerWidth > innerHeight;
+    const landscape = !this.vertical && (this.reading() || innerWidth > innerHeight);
     return landscape && !this.staged() && !this.compact() && this.commonEvents() === undefined;
+  }
+
+  private get availableHeight(): number {
+    return this.reading()
+      ? this.canvas.parentElement!.clientHeight
+      : innerHeight - WORKBENCH_CHROME;
   }
 
   /**
@@ -108,9 +116,10 @@ export class Diagram {
    * from the back of a room.
    */
   get scale(): number {
-    if (this.fillsWorkbench) {
+    // On the page to read, showing more of the run matters more than larger type.
+    if (this.fillsWorkbench && !this.reading()) {
       const needed = this.header() + this.gaps() * ROW + FOOTER;
-      const hasSpace = innerHeight - WORKBENCH_CHROME >= needed * WORKBENCH_SCALE;
+      const hasSpace = this.availableHeight >= needed * WORKBENCH_SCALE;
       return hasSpace ? WORKBENCH_SCALE : 1;
     }
     if (!this.staged()) return 1;
@@ -203,6 +212,7 @@ export class Diagram {
       highlighted,
       captioned: this.run().state.playing || this.compact() ? -1 : position - 1,
       shownChecks: this.shownChecks(),
+      namesChecks: !this.reading(),
       fading: this.fading(),
       selectedSend: sent,
       selectedNode: selection?.is === "node" ? selection.node : -1,
@@ -251,7 +261,10 @@ export class Diagram {
       return Math.max(STAGE_ROWS[0], Math.min(STAGE_ROWS[1], Math.floor(space / gaps)));
     }
     const [space, most] = this.fillsWorkbench
-      ? [(innerHeight - WORKBENCH_CHROME) / scale - this.header() - FOOTER, WIDE_ROW]
+      ? [
+          this.availableHeight / scale - this.header() - FOOTER,
+          this.reading() ? Infinity : WIDE_ROW,
+        ]
       : [COMPACT_ROWS, this.commonEvents() === undefined ? ROW : HALF_ROW];
     return Math.max(MIN_ROW, Math.min(most, Math.floor(space / gaps)));
   }

@@ -406,7 +406,8 @@ function mark(c: Context, s: PaintState, m: MarkItem): void {
   const over = s.hover?.is === "event" && s.hover.event === m.event;
   c.globalAlpha = done ? 1 : FUTURE_ALPHA;
   const hit: Hit = { is: "event", event: m.event };
-  if (inHeader(m.lane)) return headline(c, s, m, hit);
+  const unnamed = m.kind === Mark.Violation && !s.namesChecks;
+  if (inHeader(m.lane) && !unnamed) return headline(c, s, m, hit);
   if (m.row === NO_ROW) return;
   const [x, y] = point(s.view, m.x, m.row);
   s.targets.push({ hit, path: [[x, y]], radius: MARK_RADIUS });
@@ -418,7 +419,7 @@ function mark(c: Context, s: PaintState, m: MarkItem): void {
   if (lit) halo(c, s, x, y);
   drawMark(c, m.kind, x, y, hue, inks);
   if (done) s.marked.push([x, y]);
-  if (m.labelX < 0 || s.view.zoom < 0.8 || !m.label || !done) return;
+  if (unnamed || m.labelX < 0 || s.view.zoom < 0.8 || !m.label || !done) return;
   const rise = m.lane === Lane.After ? 16 : -8;
   caption(c, s, m.label, point(s.view, m.labelX, m.row), rise, hit, lit);
 }

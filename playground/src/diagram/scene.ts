@@ -37,6 +37,8 @@ export interface Scene {
   captioned: number;
   /** The properties whose violations are drawn; undefined means all. */
   shownChecks: string[] | undefined;
+  /** Whether a violation is labeled with the name of its property, or only marked. */
+  namesChecks: boolean;
   fading: Fading | undefined;
   /** The event that sent the selected message, or -1. */
   selectedSend: number;

@@ -197,8 +197,8 @@ export class Core {
   reference(): Promise<Chapter[]> {
     return this.ask("reference");
   }
-  svg(link: string): Promise<string> {
-    return this.ask("svg", link);
+  svg(link: string, title: string, about: string): Promise<string> {
+    return this.ask("svg", link, title, about);
   }
 
   /** Calls an operation on a live run, which advances with the page's clock. See live.ts. */

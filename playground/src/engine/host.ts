@@ -422,8 +422,8 @@ export class Host {
       core.call("reference");
       return core.json();
     },
-    svg(core, link: string) {
-      core.call("svg", core.input(link));
+    svg(core, link: string, title: string, about: string) {
+      core.call("svg", core.input([link, title, about].join("\n")));
       return core.out();
     },
   };

@@ -66,7 +66,7 @@ function attempt(app: App, act: (app: App) => Promise<void>): void {
 }
 
 function titleOf(app: App): string {
-  return app.run.state.describe?.title ?? "";
+  return app.heading.title;
 }
 
 /**
@@ -146,7 +146,11 @@ async function saveGoTest(app: App): Promise<void> {
 
 function saveSVG(app: App): void {
   attempt(app, async () => {
-    const drawn = await app.core.svg(await linkInPicture(app));
+    const link = await linkInPicture(app);
+    const { title, about, original } = app.heading;
+    const isOriginal = app.run.state.open && !original;
+    const account = isOriginal ? about : `${about} ${app.deferred!.briefAccount()}`;
+    const drawn = await app.core.svg(link, title, account.trim());
     save(new Blob([drawn], { type: "image/svg+xml" }), `${nameOf(titleOf(app))}.svg`);
   });
 }
@@ -154,7 +158,12 @@ function saveSVG(app: App): void {
 async function saveScreen(app: App, shown: Shown): Promise<void> {
   const sentence = shown.sentence();
   const picture = app.picture === "cluster" ? await clusterOnScreen() : stacked(shown.diagrams());
-  await savePNG(picture, { sentence }, titleOf(app), await linkInPicture(app));
+  await savePNG(
+    picture,
+    { sentence, detail: app.deferred!.briefAccount() },
+    titleOf(app),
+    await linkInPicture(app),
+  );
 }
 
 /** Shows the link as a QR code that is large enough to scan from across a room. */

@@ -2,6 +2,7 @@
 
 import { html, type TemplateResult } from "lit-html";
 import type { App } from "../app";
+import { linesOf, originOf } from "../state/origin";
 import type { Entry } from "../state/store";
 import { entryButton } from "./related";
 
@@ -14,8 +15,6 @@ export interface Changed {
 
 /** The most added or removed lines that the description quotes. */
 const MAX_QUOTED_LINES = 3;
-/** A text counts as an edit of a scenario only if they share more than this fraction of lines. */
-const MIN_SIMILARITY = 0.6;
 
 let known: { text: string; library: Entry[]; changed: Changed | undefined } | undefined;
 
@@ -23,40 +22,14 @@ let known: { text: string; library: Entry[]; changed: Changed | undefined } | un
 export function changedFrom(library: Entry[], text: string): Changed | undefined {
   if (known?.text !== text || known.library !== library) {
     const lines = linesOf(text);
-    const from = originOf(library, lines);
+    const from = originOf(library, text);
     known = {
       text,
       library,
-      changed: from && { from, summary: summarize(linesOf(from.text), lines) },
+      changed: from?.text ? { from, summary: summarize(linesOf(from.text), lines) } : undefined,
     };
   }
   return known.changed;
-}
-
-/** Returns the non-blank lines of a text, with normalized whitespace. */
-function linesOf(text: string): string[] {
-  return text
-    .split("\n")
-    .map((line) => line.trim().replace(/\s+/g, " "))
-    .filter((line) => line);
-}
-
-/** Returns the scenario with the same title, or else the one that shares the most lines. */
-function originOf(library: Entry[], lines: string[]): Entry | undefined {
-  const title = lines.find((line) => line.startsWith("title "))?.slice("title ".length);
-  const all = library.filter((e) => e.text);
-  const same = all.find((e) => e.title === title);
-  if (same) return same;
-  const own = new Set(lines);
-  let best: Entry | undefined;
-  let most = MIN_SIMILARITY;
-  for (const e of all) {
-    const theirs = new Set(linesOf(e.text));
-    const shared = [...theirs].filter((line) => own.has(line)).length;
-    const share = shared / Math.max(own.size, theirs.size);
-    if (share > most) [best, most] = [e, share];
-  }
-  return best;
 }
 
 /**
@@ -89,7 +62,10 @@ function quoteLines(lines: string[]): Changed["summary"] {
 }
 
 /** Returns the added and removed lines, using the longest common subsequence of the two texts. */
-function compare(before: string[], after: string[]): { added: string[]; removed: string[] } {
+export function compare(
+  before: string[],
+  after: string[],
+): { added: string[]; removed: string[] } {
   let start = 0;
   while (start < before.length && before[start] === after[start]) start++;
   let end = 0;

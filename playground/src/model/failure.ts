@@ -7,6 +7,11 @@ import type { Trace } from "./trace";
 /** The title of the run that "Watch it go wrong" opens. */
 export const FAILURE_TITLE = "How Paxos goes wrong with these settings";
 
+/** Whether a search wrote this title and explanation. */
+export function isFromSearch(title: string, about: string): boolean {
+  return title === FAILURE_TITLE || about.startsWith("Found by the search");
+}
+
 /** Whether every promise quorum shares an acceptor with every accept quorum. */
 export function quorumsOverlap({ acceptors, promises, votes }: Sizes): boolean {
   return promises + votes > acceptors;

@@ -7,6 +7,8 @@ export interface Fading {
   undelivered: boolean;
   /** If more messages than this are in flight, only those that arrive next stay as they are. */
   crowd: number;
+  /** Whether a message stays as it is in any case, given the event that sent it. */
+  keeps?(send: number): boolean;
 }
 
 /** In a crowd, this fraction of its limit stands out. */
@@ -25,5 +27,10 @@ export function faintMessages(
   const undelivered = flying.filter((a) => a.end < 0).sort((a, b) => b.send - a.send);
   const wanted = fading.undelivered ? arriving.length : flying.length;
   const kept = wanted > fading.crowd ? Math.round(fading.crowd * FOREGROUND) : wanted;
-  return new Set([...arriving, ...undelivered].slice(kept).map((a) => a.send));
+  return new Set(
+    [...arriving, ...undelivered]
+      .slice(kept)
+      .map((a) => a.send)
+      .filter((send) => !fading.keeps?.(send)),
+  );
 }

@@ -66,6 +66,34 @@ export function lineAt(trace: Trace, position: number): number {
   return 0;
 }
 
+/** Whether event i belongs to the same step as the event before it. */
+function continuesStep(trace: Trace, i: number): boolean {
+  if (i <= 0 || i >= trace.count) return false;
+  if (trace.kind(i) === Kind.Violation) return true;
+  let before = i - 1;
+  while (before > 0 && trace.kind(before) === Kind.Violation) before--;
+  if (trace.at(i) !== trace.at(before) || trace.line(i) !== trace.line(before)) return false;
+  if (trace.line(i)) return true;
+  // The protocol caused both events, so they belong together if they react to the same input.
+  const cause = trace.cause(i);
+  return cause >= 0 && !arrives(trace, i) && [before, trace.cause(before)].includes(cause);
+}
+
+/**
+ * Returns the first event of the step that contains event i. A step is everything that happens at
+ * once because of one line of the scenario, or one input of a node.
+ */
+export function startOfStep(trace: Trace, i: number): number {
+  while (continuesStep(trace, i)) i--;
+  return i;
+}
+
+/** Returns the last event of the step that contains event i. */
+export function endOfStep(trace: Trace, i: number): number {
+  while (continuesStep(trace, i + 1)) i++;
+  return i;
+}
+
 const byMessage = new EventIndex((trace, i) => trace.message(i) || undefined);
 
 /**

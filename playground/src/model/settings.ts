@@ -43,17 +43,21 @@ export function readSettings(shown: Shown): Settings {
   const [, protocol = "", ...words] = wordsOf(lines[protocolLine(lines, shown)]);
   const options: Options = Object.fromEntries(words.map((word) => word.split("=")));
   const names = [...new Set(VOTERS.flatMap((role) => declared(lines, shown.case, role)))];
-  const size = (value: string | undefined, otherwise: number): number =>
-    value === undefined || value === "majority" ? otherwise : Number(value);
-  const votes = size(options.quorum, majority(names.length));
-  const promises = size(options["prepare-quorum"], votes);
+  const sizes = sizesOf(options, names.length);
   const known =
     optionOwner(protocol) === BREAKABLE &&
     names.length > 0 &&
     !names.join().includes("$") &&
-    Number.isInteger(promises + votes);
-  const sizes = known ? { acceptors: names.length, promises, votes } : undefined;
-  return { protocol, options, sizes };
+    Number.isInteger(sizes.promises + sizes.votes);
+  return { protocol, options, sizes: known ? sizes : undefined };
+}
+
+/** Returns the quorums that the options of single-value Paxos select. */
+export function sizesOf(options: Options, acceptors: number): Sizes {
+  const size = (value: string | undefined, otherwise: number): number =>
+    value === undefined || value === "majority" ? otherwise : Number(value);
+  const votes = size(options.quorum, majority(acceptors));
+  return { acceptors, promises: size(options["prepare-quorum"], votes), votes };
 }
 
 function majority(acceptors: number): number {
@@ -146,11 +150,12 @@ export function acceptorsOf(shown: Shown): string[] {
 
 /**
  * Removes the lines of `original` that describe its own run, and which other settings would make
- * false. It replaces the title for the same reason.
+ * false. It replaces the title for the same reason. The `cites` line stays, because it tells a
+ * recipient where the run came from.
  */
 export function withoutDescription(text: string, original: string): string {
   const theirs = new Set(original.split("\n"));
-  const describes = /^(about|cites|note|expect|open here)\b/;
+  const describes = /^(about|note|expect|open here)\b/;
   return text
     .split("\n")
     .filter((line) => !(theirs.has(line) && describes.test(line)))

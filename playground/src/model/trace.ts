@@ -97,6 +97,10 @@ export class Trace {
   value(i: number): string {
     return this.text(this.records.value(i));
   }
+  /** Identifies the event's value. Two commands with the same text have different numbers. */
+  valueId(i: number): number {
+    return this.records.value(i);
+  }
   vValue(i: number): string {
     return this.text(this.records.vValue(i));
   }

@@ -46,7 +46,15 @@ export function successes(app: App): TemplateResult {
 }
 
 function hasUnmetExpectation(app: App): boolean {
-  return app.run.state.verdict?.expectations.some((e) => !e.met && !isAboutManyRuns(e)) ?? false;
+  return ownExpectations(app).some((e) => !e.met && !isAboutManyRuns(e));
+}
+
+/** Leaves out what a library scenario expects of its own run, once that run has been changed. */
+function ownExpectations(app: App): Expectation[] {
+  const { verdict, text, open } = app.run.state;
+  const inherited = new Set(open ? [] : app.heading.original?.text.split("\n"));
+  const lines = text.split("\n");
+  return verdict?.expectations.filter((e) => !inherited.has(lines[e.line - 1]!)) ?? [];
 }
 
 function otherChips(app: App): TemplateResult {
@@ -121,7 +129,7 @@ function visit(app: App, check: Check): void {
 
 /** Lists the scenario's expectations, and whether each is met. */
 function expectations(app: App): TemplateResult | typeof nothing {
-  const all = app.run.state.verdict?.expectations ?? [];
+  const all = ownExpectations(app);
   if (!all.length) return nothing;
   const list = all.filter((e) => !isAboutManyRuns(e));
   const many = all.filter(isAboutManyRuns);

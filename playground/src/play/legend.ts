@@ -6,6 +6,7 @@ import { Dialog } from "../ui/dialog";
 const box = (kind: string, label: string) => html`<span class="sample ${kind}">${label}</span>`;
 
 const TERMS: [term: TemplateResult | string, meaning: string][] = [
+  ["Servers", "They run the production core: the same Go replica as a real Synod node."],
   ["You, App", "Two clients. One sends your writes and reads, and the other writes on its own."],
   ["Slot", "A numbered place in the log. The boxes beside a server are its newest slots."],
   [box("", "x=1"), "The server has voted for this write, but does not know the outcome."],

@@ -16,6 +16,8 @@ import { origin } from "../learn/scenario-diff";
 import { type DiagramsApp, RunBeside } from "../learn/two-diagrams";
 import { Cluster, type ClusterApp } from "../live/cluster";
 import { traceHeader } from "../live/trace-header";
+import { messageEvents } from "../model/navigation";
+import { reasonInStep } from "../model/reasons";
 import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { partitionButton } from "../panels/faults";
@@ -27,9 +29,12 @@ import { type SettingsApp, settingsForm } from "../panels/settings-form";
 import { Experiment } from "../state/experiment";
 import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
+import { briefAccount, correctHeading, oncePerRun } from "./account";
 import { pictureChoice } from "./cluster-picture";
+import { codeLabel } from "./code-label";
 import { listenKeys, openHelp } from "./keyboard";
 import { openMenu, openMessageList } from "./menu";
+import { deliver, isBuilding, isNewRun } from "./moves";
 import type { MyRunsApp } from "./my-runs";
 import { fading, readingPage } from "./reading";
 import { share } from "./share";
@@ -50,6 +55,7 @@ export { inspector } from "./inspector";
 export { helpSheet } from "./keyboard";
 export { library } from "./library";
 export { menu } from "./menu";
+export { isActing } from "./moves";
 export { copyText, saveLastMinute } from "./share";
 
 export const strip = new Strip();
@@ -63,6 +69,15 @@ export interface LoadedApp
     GameApp,
     MyRunsApp,
     SettingsApp {}
+
+/** Delivers a clicked message in the game or in a run being built, and returns whether it did. */
+export function deliverOnClick(app: LoadedApp, message: number): boolean {
+  // The diagram also shows the messages that have already arrived.
+  if (!isBuilding(app) || messageEvents(app.run.state.trace, message).ended >= 0)
+    return app.game.deliver(message);
+  deliver(app, [message]);
+  return true;
+}
 
 /** Renders the search results that replace the diagram, or the notice about hidden nodes. */
 export function board(app: LoadedApp): TemplateResult {
@@ -118,7 +133,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     experiment: new Experiment(store, session, cores, base.player),
     editor: new TextEditor(store, session),
     game: new Game(store, session),
-    myRuns: new MyRuns(store, session, () => base.calm),
+    myRuns: new MyRuns(store, session, () => base.calm && !store.state.reading),
   });
   app.deferred = {
     openMenu: (hit, x, y) => openMenu(app, hit, x, y),
@@ -138,6 +153,12 @@ export function load(base: App, cores: Cores): LoadedApp {
     whyButton: (event) => whyButton(app, event),
     origin: () => origin(app),
     readingPage: () => readingPage(app),
+    briefAccount: () => briefAccount(app),
+    stageAccount: () => html`${codeLabel(app)} ${oncePerRun(app, briefAccount)}`,
+    codeLabel: () => codeLabel(app),
+    correctHeading: (written) => correctHeading(app, written),
+    reason: (event) => reasonInStep(app.run.narrator!, event),
+    isNewRun: () => isNewRun(app),
     fading: () => fading(app),
   };
   listenKeys(app);

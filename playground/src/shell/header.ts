@@ -16,7 +16,7 @@ export function header(app: App): TemplateResult {
   // A file can be too large for a link, and a live cluster shares its last minute instead.
   const hasLink = source === "text" || (source === "file" && app.store.state.link);
   return pageHeader({
-    screen: app.store.state.reading ? undefined : app.screen,
+    screen: app.store.state.reading ? (app.deferred?.isNewRun() ? "new" : undefined) : app.screen,
     left: html`${libraryButton(app)}${narrow.matches ? nothing : pickers(app)}`,
     right: html`${iconButton("stage", "Present", () => enterStage(app), "P")}
       ${iconButton("help", "Keyboard and mouse", () => app.deferred?.openHelp(), "?")}`,
@@ -53,10 +53,16 @@ export function pickers(app: App): TemplateResult {
 export function cases(app: App): TemplateResult | typeof nothing {
   const { parsed, case: chosen } = app.run.state;
   if (!parsed?.cases || parsed.cases.length < 2) return nothing;
+  // The library's titles of the cases say how their runs end, which a change can make false.
+  const inherited = app.heading.original?.text;
+  const isTrusted = (title: string) => title && inherited !== "" && !inherited?.includes(title);
   return select(
     "Case",
     String(chosen),
-    parsed.cases.map((c, i) => [String(i), c.title ? `${c.name} · ${c.title}` : c.name]),
+    parsed.cases.map((c, i) => [
+      String(i),
+      isTrusted(c.title) ? `${c.name} · ${c.title}` : c.name,
+    ]),
     (value) => void app.session.choose({ case: Number(value) }),
   );
 }

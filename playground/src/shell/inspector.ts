@@ -14,6 +14,8 @@ import { failures, successes } from "../panels/properties";
 import { searches } from "../panels/search-results";
 import { asksAboutSettings, type SettingsApp } from "../panels/settings-form";
 import { nodeStates } from "../panels/state-tables";
+import { actOnMessage } from "./moves";
+import { requestVerb } from "./run-forms";
 
 export function inspector(app: SettingsApp): TemplateResult {
   const narrator = app.run.narrator;
@@ -168,7 +170,7 @@ function message(app: App, narrator: Narrator, m: number, chosen: boolean): Temp
 function messageActions(app: App, sent: number, ended: number, m: number): TemplateResult {
   const { position } = app.run.state;
   const when = eventForAction(sent, ended, position);
-  const act = (deed: Deed) => void app.session.act(deed, when, m);
+  const act = (deed: Deed) => actOnMessage(app, deed, m);
   return html`${
     when === position - 1
       ? nothing
@@ -248,8 +250,8 @@ function nodeActions(app: App, n: number, how: string): TemplateResult {
 /** The form that makes a client send a command, or a proposer propose a value. */
 function command(app: App, n: number): TemplateResult | typeof nothing {
   const { describe, position } = app.run.state;
-  const { name, roles } = describe!.nodes[n]!;
-  const verb = roles.includes("client") ? "sends" : roles.includes("proposer") ? "proposes" : "";
+  const { name } = describe!.nodes[n]!;
+  const verb = requestVerb(describe!, n);
   if (!verb) return nothing;
   const send = (e: SubmitEvent): void => {
     e.preventDefault();

@@ -4,10 +4,16 @@ import { nothing, type TemplateResult } from "lit-html";
 import type { App } from "../app";
 import type { Hit } from "../diagram/scene";
 import { Deed } from "../engine/core.gen";
+import type { Arrow } from "../engine/layout";
 import { condition, eventForAction, messageEvents } from "../model/navigation";
 import { isolationItems, linkItems } from "../panels/faults";
 import type { Menu } from "../state/store";
 import { menuView } from "../ui/menu";
+import { actOnMessage, actOnNode, delayBy } from "./moves";
+import { askForValue, requestVerb } from "./run-forms";
+
+/** How much later a delayed message arrives in a timed run. */
+const DELAY_MS = 50;
 
 type Offer = Pick<Menu, "title" | "items">;
 
@@ -17,7 +23,7 @@ export function openMenu(app: App, hit: Hit, x: number, y: number): void {
 }
 
 /** The most messages that openMessageList lists. Stepping forward brings in later ones. */
-const LISTED = 12;
+const LISTED = 40;
 
 /** Lists the undelivered messages, for keyboard users. Choosing one opens its context menu. */
 export function openMessageList(app: App): void {
@@ -26,14 +32,25 @@ export function openMessageList(app: App): void {
   if (!layout || !narrator) return;
   const box = document.querySelector("#picture")!.getBoundingClientRect();
   const [x, y] = [box.left + 16, box.top + 16];
-  const items: Menu["items"] = [];
-  for (let i = 0; i < layout.arrowCount && items.length < LISTED; i++) {
-    const { send, end, from, to } = layout.arrow(i);
-    if (end >= 0 && end < position) continue;
-    if (send >= position && app.picture === "cluster") continue; // it is not in the picture yet
-    const name = `${narrator.node(from)} → ${narrator.node(to)}: ${narrator.label(send)}`;
-    items.push([name, () => openMenu(app, { is: "arrow", send, end }, x, y)]);
+  const arrows: Arrow[] = [];
+  for (let i = 0; i < layout.arrowCount; i++) {
+    const arrow = layout.arrow(i);
+    if (arrow.end >= 0 && arrow.end < position) continue;
+    // The cluster view does not show a message before it is sent.
+    if (arrow.send >= position && (app.picture === "cluster" || arrows.length >= LISTED)) break;
+    arrows.push(arrow);
   }
+  // Many runs open at their end. An action on an earlier message takes effect when that is sent.
+  if (!arrows.length && app.store.state.reading)
+    for (let i = 0; i < Math.min(layout.arrowCount, LISTED); i++) arrows.push(layout.arrow(i));
+  // The page to read fades the messages that never arrive, so they come last here too.
+  if (app.store.state.reading) arrows.sort((a, b) => Number(a.end < 0) - Number(b.end < 0));
+  const items = arrows
+    .slice(0, LISTED)
+    .map(({ send, end, from, to }): Menu["items"][0] => [
+      `${narrator.node(from)} → ${narrator.node(to)}: ${narrator.label(send)}`,
+      () => openMenu(app, { is: "arrow", send, end }, x, y),
+    ]);
   if (!items.length) return app.session.toast("There is no message to choose at this point.");
   const title = (): string => "Which message?";
   app.store.set({ menu: { x, y, title, items, from: document.activeElement } });
@@ -67,14 +84,19 @@ function offerFor(app: App, hit: Hit): Offer | undefined {
     };
   const { sent, ended } = messageEvents(trace, message);
   const when = eventForAction(sent, ended, app.run.state.position);
-  const act = (deed: Deed) => () => void app.session.act(deed, when, message);
+  const act = (deed: Deed) => () => actOnMessage(app, deed, message);
+  const { reading } = app.store.state;
+  const delays: Menu["items"] = [[reading ? "Delay until I deliver it" : "Hold", act(Deed.Hold)]];
+  if (reading && narrator.describe.schedule === "timed")
+    delays.unshift([`Delay by ${DELAY_MS} ms`, () => delayBy(app, message, DELAY_MS)]);
+  const ends = ` from ${narrator.node(trace.from(event))} to ${narrator.node(trace.to(event))}`;
   return {
-    title: () => narrator.label(event),
+    title: () => narrator.label(event) + (reading ? ends : ""),
     items: [
       ...(app.picture === "diagram" ? [here] : []),
       ["Drop", act(Deed.Lose)],
       ["Duplicate", act(Deed.Duplicate)],
-      ["Hold", act(Deed.Hold)],
+      ...delays,
       ["Deliver now", act(Deed.Deliver)],
       ...(app.calm ? [] : linkItems(app, sent, when)),
     ],
@@ -88,11 +110,12 @@ function nodeItems(app: App, node: number): Offer | undefined {
   const moves = app.deferred?.nodeMoves(describe.nodes[node].name);
   if (moves)
     return moves.length ? { title: () => narrator.title(node), items: moves } : undefined;
-  const act = (deed: Deed) => () => void app.session.act(deed, position - 1, node);
+  const act = (deed: Deed) => () => actOnNode(app, deed, node);
   const how = condition(trace, position, node);
-  const lead: [string, () => void][] = describe.nodes[node].leads
-    ? [["Make this node lead", act(Deed.Lead)]]
-    : [];
+  const verb = app.store.state.reading && how === "up" && requestVerb(describe, node);
+  // A proposer leads by proposing.
+  const lead: [string, () => void][] =
+    describe.nodes[node].leads && !verb ? [["Make this node lead", act(Deed.Lead)]] : [];
   const items: [string, () => void][] =
     how === "down"
       ? [["Restart", act(Deed.Restart)]]
@@ -102,6 +125,11 @@ function nodeItems(app: App, node: number): Offer | undefined {
           how === "paused" ? ["Resume", act(Deed.Resume)] : ["Pause", act(Deed.Pause)],
           ...lead,
         ];
+  if (verb)
+    items.unshift([
+      verb === "sends" ? "Send a command…" : "Propose a value…",
+      () => askForValue(app, node),
+    ]);
   items.push(...isolationItems(app, node));
   return { title: () => narrator.title(node), items };
 }

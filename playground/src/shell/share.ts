@@ -48,7 +48,7 @@ function footage(app: App): Footage {
   if (!layout || !describe) throw new Error("there is no run");
   const end = layout.playhead(last);
   return {
-    title: describe.title,
+    title: app.heading.title,
     removed: missingFrom({ title: describe.title })?.name,
     protocol: protocolOf(app),
     length: (end - layout.playhead(0)) / PIXELS_PER_MS,

@@ -9,6 +9,7 @@ import { move } from "../model/navigation";
 import { framed } from "../state/screens";
 import { icon } from "../ui/icons";
 import { button, slider } from "./playback";
+import { explained } from "./summary";
 
 /** How long the presentation buttons stay visible after the pointer has moved. */
 const BUTTONS_MS = 2500;
@@ -89,13 +90,13 @@ export function listenStage(app: App): void {
 export function sentence(app: App): TemplateResult {
   if (isLecture(app))
     return html`${app.deferred?.lessonSlide(app.lessons.here!)}${framed ? outward(app) : nothing}`;
-  const { describe, parsed, trace, position, playing, broken, errors } = app.run.state;
+  const { trace, position, playing, broken, errors } = app.run.state;
   const { narrator } = app.run;
   const i = position - 1;
   const happens = narrator !== undefined && i >= 0 && i < trace.count;
   const wrong = broken || errors[0]?.text;
   return html`<h1 class=${happens || wrong ? "hidden" : ""}>
-      ${describe?.title || parsed?.title || "Synod"}
+      ${app.heading.title || "Synod"}
     </h1>
     ${
       wrong
@@ -103,11 +104,12 @@ export function sentence(app: App): TemplateResult {
         : happens
           ? html`<p aria-live=${playing ? "off" : "polite"}>
               <span class="when">${time(trace.at(i))}</span
-              ><span>${withFullStop(narrator.sentence(i))}</span>
+              ><span>${explained(app, i)}</span>
             </p>`
           : nothing
     }
-    ${framed ? outward(app) : nothing}`;
+    ${framed ? outward(app) : nothing}
+    <small class="account">${app.deferred?.stageAccount()}</small>`;
 }
 
 /** The link that opens an embedded run in the full page, in a new tab. */

@@ -11,17 +11,16 @@ import { hasSearch, searchLine } from "../panels/search-results";
 
 /** Continues the placeholder in index.html. A shared scenario can be read while the core loads. */
 function welcome(app: App): TemplateResult {
-  const text = app.store.state.reading ? app.run.state.text : "";
-  const lines = (word: string) => text.match(new RegExp(`(?<=^${word} ).*`, "gm"))?.join(" ");
+  const heading = app.store.state.reading ? app.heading : undefined;
   return html`<div class="welcome">
-    <h1>${lines("title") ?? "Synod"}</h1>
-    <p class="about">${lines("about") ?? "Paxos that you can see, share and run."}</p>
+    <h1>${heading?.title || "Synod"}</h1>
+    <p class="about">${heading?.about || "Paxos that you can see, share and run."}</p>
     <p role="status">Loading…</p>
   </div>`;
 }
 
 export function story(app: App): TemplateResult {
-  const { describe, parsed, broken, errors, pending } = app.run.state;
+  const { describe, broken, errors, pending } = app.run.state;
   const { tab, libraryDocument } = app.store.state;
   if (app.run.state.source !== "text") return html`${app.deferred?.traceHeader()}${now(app)}`;
   if (!describe && !broken && !errors.length) return welcome(app);
@@ -29,8 +28,8 @@ export function story(app: App): TemplateResult {
   if (app.store.state.reading) return app.deferred?.readingPage() ?? welcome(app);
   const title = hasOnlyErrors(app)
     ? "This text cannot run"
-    : describe?.title || parsed?.title || (describe ? "Untitled run" : "");
-  const about = (describe?.about ?? parsed?.about ?? []).join(" ");
+    : app.heading.title || (describe ? "Untitled run" : "");
+  const about = hasOnlyErrors(app) ? "" : app.heading.about;
   const lesson = app.lessons.here;
   const level = lesson ? undefined : app.deferred?.game();
   // A position in a paper or lecture means something only to a reader who has chosen that source.
@@ -42,10 +41,11 @@ export function story(app: App): TemplateResult {
     lesson
       ? app.deferred?.lessonPage(lesson)
       : (level ??
-        html`<h1>${title}</h1>
+        html`${app.deferred?.codeLabel()}<h1>${title}</h1>
           ${about ? html`<p class="about">${about}</p>` : nothing}
           ${pending ? noChange : html`${shelf}${relatedLinks(app)}`}`)
   }
+    ${lesson || level ? html`<p class="lesson-code">${app.deferred?.codeLabel()}</p>` : nothing}
     ${level ? nothing : searchLine(app)}
     ${
       broken
@@ -72,6 +72,9 @@ const isTaught = (app: App) => app.calm && !app.store.state.reading;
 /** Returns the event that the caption at a position describes, or -1. */
 function captioned(app: App, position: number): number {
   let i = position - 1;
+  // A run that the visitor can continue does not end, so describe its last visible event.
+  const continues = app.store.state.reading && app.run.state.describe?.schedule === "by-hand";
+  if (continues && i > 0 && app.run.narrator!.isHiddenEnd(i)) i = app.run.steps.snap(i) - 1;
   // A lesson explains a violation in its own text, so describe the event before it instead.
   while (isTaught(app) && i >= 0 && app.run.state.trace.kind(i) === Kind.Violation) i--;
   return i;
@@ -85,9 +88,20 @@ export function captionAt(app: App, position: number): string {
   if (isTaught(app) && narrator.withholds(i))
     return "This is not the run that the lesson describes.";
   const { trace } = narrator;
-  if (trace.kind(i) !== Kind.Violation) return withFullStop(narrator.sentence(i));
+  if (trace.kind(i) !== Kind.Violation) return explained(app, i);
   const needsNoName = app.store.state.reading || trace.note(i) === "chosen-once";
   return withFullStop(needsNoName ? narrator.violation(i) : narrator.sentence(i));
+}
+
+/** Describes event i, and adds the reason if its step has chosen or adopted a value. */
+export function explained(app: App, i: number): string {
+  const sentence = withFullStop(app.run.narrator!.sentence(i));
+  // A lesson asks the learner for these reasons.
+  const reason = isTaught(app) ? "" : app.deferred?.reason(i);
+  if (!reason) return sentence;
+  // Only the Workbench has room for both, and its users examine single events.
+  const { reading, staged } = app.store.state;
+  return reading || staged ? reason : `${sentence} ${reason}`;
 }
 
 /** The sentence about the current event. A lesson shows it below the picture. */

@@ -3,7 +3,7 @@
 
 import type { Exploration, Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
-import { FAILURE_TITLE, worstViolation } from "../model/failure";
+import { isFromSearch, worstViolation } from "../model/failure";
 import {
   acceptorsOf,
   isSearchScenario,
@@ -203,8 +203,7 @@ export class Experiment {
   /** Removes the description that the library or a search wrote. The user's own lines stay. */
   private async undescribed(text: string): Promise<string> {
     const { title, about } = this.session.run.state.parsed!;
-    if (title === FAILURE_TITLE || about[0]?.startsWith("Found by the search"))
-      return withoutDescription(text, text);
+    if (isFromSearch(title, about.join(" "))) return withoutDescription(text, text);
     const entry = this.store.state.library.find((e) => e.title === title);
     return entry ? withoutDescription(text, await textOf(this.store, entry)) : text;
   }

@@ -1,7 +1,7 @@
 // The URL decides which screen the page shows. Learn and Workbench share their state. Play shares
 // none with them, so the page reloads when it enters or leaves Play.
 
-export type Screen = "play" | "learn" | "workbench" | "cluster";
+export type Screen = "play" | "learn" | "new" | "workbench" | "cluster";
 
 export const PLAY = "play";
 
@@ -23,7 +23,7 @@ export function opensPlay(hasCluster: boolean): boolean {
   return showsPlay;
 }
 
-/** Whether real nodes serve the page. They add a fourth screen, which shows them. */
+/** Whether real nodes serve the page. They add another screen, which shows them. */
 export function hasClusterScreen(): boolean {
   return servedByCluster;
 }

@@ -3,30 +3,19 @@
 
 import type { Describe, Fault, LayoutOptions, Parsed, Stream } from "../engine/abi";
 import type { Core } from "../engine/core";
-import { type Deed, Kind, LayoutFlag } from "../engine/core.gen";
+import { type Deed, LayoutFlag } from "../engine/core.gen";
 import type { Cores } from "../engine/cores";
 import { ALL_WORDS, Layout, words as wordFlag } from "../engine/layout";
 import type { View } from "../engine/link";
-import { endOfChange } from "../model/links";
 import { Trace } from "../model/trace";
 import { type Branch, grow, RecentRuns, root } from "./branches";
 import { entryOf } from "./catalog";
 import { detailFlag } from "./detail";
+import { type Landing, landingPosition } from "./landing";
 import { notationFor } from "./notation";
 import { isRedundant } from "./redundant";
 import type { Run } from "./run";
 import type { Entry, Offer, Store } from "./store";
-
-/**
- * Where to put the playhead once the run arrives. The choices are a fixed position, the position at
- * which the run opens by default, the end, or the first event that a scenario line causes. In the
- * last case, the first `after` events are skipped.
- */
-type Landing =
-  | { at: number }
-  | { at: "open" }
-  | { at: "end"; from: number }
-  | { at: "line"; line: string; after: number };
 
 /** An edited scenario runs once the user has stopped typing for this long. */
 const TYPING_MS = 300;
@@ -130,10 +119,15 @@ export class Session {
     if (this.typed !== undefined) await this.edit(this.typed);
   }
 
-  /** Runs an edited text, and keeps the playhead at its position if possible. */
+  /** Runs an edited text, and moves the playhead as far as needed to show its effect. */
   private async edit(text: string): Promise<void> {
     this.replaceText(text);
-    await this.rerun(text, this.currentLanding());
+    const landing = this.currentLanding();
+    const before = this.run.state.trace;
+    await this.rerun(
+      text,
+      typeof landing.at === "number" ? { at: "edit", from: landing.at, before } : landing,
+    );
   }
 
   /** Makes an edited text the one that is shown. */
@@ -193,9 +187,13 @@ export class Session {
       this.refuse("This action is not possible at this point of the run.");
   }
 
-  /** Adds a statement to the scenario, to run after `event`, and reruns the scenario. */
-  async write(statement: string, event: number): Promise<void> {
-    const { text, case: chosen } = this.run.state;
+  /**
+   * Adds a statement to the scenario, or to a changed `text`, and runs the result. The statement
+   * runs after an event, or becomes the last step if that is -1 or the run has no events.
+   */
+  async write(statement: string, after: number, text = this.run.state.text): Promise<void> {
+    const { case: chosen, trace } = this.run.state;
+    const event = trace.count ? after : -1;
     if (isRedundant(this.run.state, statement, event)) {
       this.toast("That is already the case, so the scenario is unchanged.");
       // On a double click, the second click may have canceled the run that the first one started.
@@ -211,21 +209,32 @@ export class Session {
       return this.refuse(
         answer.errors?.[0]?.text ?? "This action cannot be added to the scenario.",
       );
-    this.branchOff(answer.text, statement, event + 1);
+    const from = event < 0 ? trace.count : event + 1;
+    this.branchOff(answer.text, statement, from);
     this.offerUndo(`Added to the scenario: ${statement}`);
-    // Move the playhead to where the new line takes effect, so that the user sees the result.
     const line = `at event ${event} ${statement}`;
-    await this.rerun(answer.text, { at: "line", line, after: event + 1 }, true);
+    await this.rerun(
+      answer.text,
+      event < 0 ? { at: "end", from } : { at: "line", line, from },
+      true,
+    );
   }
 
   /** Runs a changed text as a branch called `name`, and announces the change with `message`. */
-  async rewrite(text: string, name: string, message: string): Promise<void> {
+  async rewrite(
+    text: string,
+    name: string,
+    message: string,
+    landing: Landing = { at: "open" },
+  ): Promise<void> {
     this.branchOff(text, name, this.run.state.position);
     this.offerUndo(message);
-    await this.rerun(text, { at: "open" }, true);
+    await this.rerun(text, landing, true);
   }
 
   private offerUndo(message: string): void {
+    // The page to read lists its changes, and has an Undo button of its own.
+    if (this.store.state.reading) return this.store.set({ toast: "", offers: [] });
     this.toast(message, UNDO_MS, [["Undo", () => void this.undo()]]);
   }
 
@@ -238,7 +247,6 @@ export class Session {
     const kept = this.currentBranches();
     const tree = kept.length ? { branches: kept, branch } : root(old, from);
     this.run.set({ ...grow(tree, text, said, position), open: this.entryOf(text) });
-    this.store.set({ reading: false }); // only the Workbench shows and saves a changed scenario
     this.onEdit(old, text);
   }
 
@@ -280,10 +288,21 @@ export class Session {
     if (!this.canUndo) return this.toast("There is nothing to undo.");
     const { branches, branch } = this.run.state;
     const { parent, said } = branches[branch]!;
-    const marked = branches.map((b) => (b.id === parent ? { ...b, next: branch } : b));
-    this.run.set({ branches: marked });
-    this.toast(`Undone: ${said}`);
+    this.markForRedo(parent);
+    if (!this.store.state.reading) this.toast(`Undone: ${said}`);
     await this.revertTo(parent);
+  }
+
+  /** Undoes all changes at once. Redo brings them back, and so does their entry in My runs. */
+  async undoAll(): Promise<void> {
+    this.markForRedo(0);
+    await this.visit(0);
+  }
+
+  /** Makes Redo lead from the branch `id` to the one that is shown. */
+  private markForRedo(id: number): void {
+    const { branches, branch } = this.run.state;
+    this.run.set({ branches: branches.map((b) => (b.id === id ? { ...b, next: branch } : b)) });
   }
 
   async redo(): Promise<void> {
@@ -514,9 +533,12 @@ export class Session {
       ...next,
       words,
       verdict: undefined,
-      // While waiting for the end of the new run, show the initial events that it shares with the
+      // While waiting for the rest of the new run, show the initial events that it shares with the
       // previous run.
-      position: this.landing?.at === "end" ? Math.min(this.landing.from, next.trace.count) : 0,
+      position:
+        this.landing && "from" in this.landing
+          ? Math.min(this.landing.from, next.trace.count)
+          : 0,
       moved: false,
       selection: undefined,
       running: true,
@@ -532,56 +554,15 @@ export class Session {
    */
   private land(ended: boolean): void {
     const { trace, moved } = this.run.state;
-    const at = this.landingPosition(ended);
+    const at = this.landing ? landingPosition(this.run.state, this.landing, ended) : -1;
     if (moved || at < 0 || (trace.count < at && !ended)) return this.run.set({});
     this.landing = undefined;
     this.run.set({ position: Math.min(at, trace.count) });
   }
 
-  /** Returns the position that `landing` refers to, or -1 if it is not known yet. */
-  private landingPosition(ended: boolean): number {
-    const { landing } = this;
-    if (!landing) return -1;
-    if (landing.at === "open") return this.openingPosition(ended);
-    if (landing.at === "end") return ended ? this.run.state.trace.count : -1;
-    if (landing.at !== "line") return landing.at;
-    const { trace, text } = this.run.state;
-    const line = text.split("\n").lastIndexOf(landing.line) + 1;
-    for (let i = landing.after; i < trace.count; i++)
-      if (trace.line(i) === line) return endOfChange(trace, i) + 1;
-    return ended ? landing.after : -1;
-  }
-
   /** The position at which the run opens by default, or -1 if it is not known yet. */
   get opening(): number {
-    return this.openingPosition(this.run.state.verdict !== undefined);
-  }
-
-  /**
-   * Returns the position at which the run opens, or -1 if it is not known yet. That is the
-   * scenario's `open here` line if it has one, or else the first violation, or else the end.
-   */
-  private openingPosition(ended: boolean): number {
-    const { trace, describe, searching } = this.run.state;
-    const opens = describe?.openAt ?? -1;
-    if (!ended && !searching) return -1;
-    const event = opens >= 0 ? opens : this.firstViolation();
-    return event >= 0 ? event + 1 : trace.count;
-  }
-
-  /** Returns the first event at which a property is violated, or -1. */
-  private firstViolation(): number {
-    const { verdict, trace } = this.run.state;
-    if (!verdict) {
-      let i = 0;
-      while (i < trace.count && trace.kind(i) !== Kind.Violation) i++;
-      return i < trace.count ? trace.cause(i) : -1;
-    }
-    const checks = verdict.checks;
-    const events = checks
-      .filter((c) => c.status === "breaks" && c.event >= 0)
-      .map((c) => c.event);
-    return events.length ? Math.min(...events) : -1;
+    return landingPosition(this.run.state, { at: "open" }, this.run.state.verdict !== undefined);
   }
 
   private toasts = 0;

@@ -11,7 +11,7 @@ import {
   type View,
   withChecksum,
 } from "../engine/link";
-import { entryOf, loadLibrary, textOf } from "./catalog";
+import { entryOf, loadLibrary, loadTexts, textOf } from "./catalog";
 import { inCourse, type ParsedLesson, type Place, place } from "./course";
 import { formatDisplayOptions, parseDisplayOptions } from "./detail";
 import type { Lessons } from "./lessons";
@@ -30,6 +30,8 @@ const STAGE = "stage";
 const NODES = "nodes";
 /** The value of `view` if the user has chosen the diagram, and no other tab than the first. */
 const DIAGRAM = "diagram";
+/** Stands for the tab in a copied link, which opens the page to read whichever tab is open. */
+const NO_TAB = "inspect";
 /**
  * Marks the entries of the browser's history that show the Workbench. It is not in the URL, so that
  * a reload returns to the Workbench, while someone who is sent the URL gets the page to read.
@@ -41,7 +43,7 @@ const WRITE = "#write";
 /** The start of a link that holds a teacher's lesson. Mail software may have escaped it. */
 const LESSON = /^#l(?==|%3D)/i;
 /** The start of a full or short link to a scenario. */
-const SCENARIO = /^#(s=|[a-z]{1,2}-?\d)/i;
+const SCENARIO = /^#(new$|s=|[a-z]{1,2}-?\d)/i;
 const QUIET_MS = 200;
 /**
  * Safari rejects more than 100 URL changes in 30 seconds. Changes are therefore at least
@@ -54,6 +56,14 @@ const PROBLEM_TOAST_MS = 15_000;
 const FIRST_SCENARIO = "T-08";
 /** How many digits of the trace hash a link holds. */
 const DIGITS = 8;
+
+const NEW = "#new";
+/** The run that "New run" opens. Nothing happens in it until the visitor acts. */
+export const EMPTY_RUN = `protocol paxos
+proposers P1 P2
+acceptors A1 A2 A3
+schedule by-hand
+`;
 
 const WELCOME = `title Two proposers: the later one adopts what was chosen
 protocol paxos
@@ -124,7 +134,10 @@ export class Address {
     const asked = location.hash;
     const unwritten = takeUnwritten(asked);
     const writing = asked.split(".")[0] === WRITE;
-    const wasEditing = history.state === EDITING;
+    const wasEditing = history.state === EDITING && asked !== NEW;
+    // From the page to read, the navigation leads to the same run in the Workbench.
+    if (asked === "#workbench" && this.store.state.reading)
+      return this.store.set({ reading: false });
     this.store.set({ writing });
     // Between two shared scenarios, the Workbench must not flash up.
     if (!SCENARIO.test(asked)) this.store.set({ reading: false });
@@ -152,6 +165,9 @@ export class Address {
         this.openedLink = link;
         this.lessons.custom = undefined;
         const known = entryOf(this.store.state.library, link.text);
+        // Only the original's text shows what was changed. Without it, the page says less.
+        if (!known && /^cites /m.test(link.text))
+          void loadTexts(this.store).catch(() => undefined);
         return await this.session.begin(link.text, link, known, words);
       } catch (error) {
         if (visit !== this.visits) return;
@@ -250,6 +266,7 @@ export class Address {
 
   /** Decodes a fragment that names a library scenario or contains a whole scenario. */
   private async read(fragment: string): Promise<Link> {
+    if (fragment === NEW) return { text: EMPTY_RUN };
     const named = readShortLink(fragment);
     if (!named) return decode(await this.repaired(fragment));
     const { library } = this.store.state;
@@ -374,7 +391,7 @@ export class Address {
     const { open, position } = this.session.run.state;
     if (!open) return "";
     const at = position === this.session.opening ? "" : `&at=${position - 1}`;
-    return `#${open}${at}${this.choices()}`;
+    return `#${open}${at}${this.choices(NO_TAB)}`;
   }
 
   /**
@@ -401,7 +418,7 @@ export class Address {
     // While a requested run has not arrived yet, the text and the picture belong to different runs.
     if (!text || pending || (!describe && !errors.length)) return this.writing;
     const canonical = parsed?.ok && parsed.canonical ? parsed.canonical : text;
-    const view = this.view(position);
+    const [view, sharedView] = [this.view(position), this.view(position, NO_TAB)];
     const lesson = this.lessons.addressOf(canonical);
     const named = lesson ?? this.short();
     const { lastState, visits } = this;
@@ -412,14 +429,16 @@ export class Address {
       .then(() => Promise.all([this.pack(canonical), ...customLinks]))
       .then(([link, custom, customHere]) => {
         if (visits !== this.visits) return;
-        const whole = withChecksum(link + view);
+        const whole = withChecksum(link + sharedView);
         const { state } = this.store;
         const short = writing && state.unshareable ? "" : custom || named;
         if (whole !== state.link || short !== state.short) this.store.set({ link: whole, short });
         if (text !== this.held?.text) this.held = { text, before: this.held ? this.written : "" };
-        // Presentation mode goes only into the address bar. It survives a reload, but is not part
-        // of a copied link.
-        const here = staged ? withChecksum(link + this.view(position, STAGE)) : (lesson ?? whole);
+        // The tab and presentation mode go only into the address bar. They survive a reload, but
+        // are not part of a copied link.
+        const here = staged
+          ? withChecksum(link + this.view(position, STAGE))
+          : (lesson ?? withChecksum(link + view));
         this.putFragment(writing ? WRITE : customHere || here);
         if (lastState === this.lastState) document.body.dataset.address = "current";
       });

@@ -17,8 +17,9 @@ export async function openAbout(): Promise<void> {
 function about(): TemplateResult {
   const [source, manual] = [siteSetting("source-url"), siteSetting("manual-url")];
   return html`<p class="lead">
-      Synod uses Paxos to keep several servers in agreement, even when some of them fail. The
-      simulated clusters on this page run the same Go core as its real nodes.
+      Synod uses Paxos to keep several servers in agreement, even when some of them fail. Play, and
+      every run that is labeled “production core”, use the same Go core as its real nodes. The other
+      runs use teaching models, many of which are wrong on purpose.
     </p>
     <h3>Run real nodes</h3>
     <p>

@@ -59,7 +59,10 @@ function fullLinkNotice(length: number): string {
 /** Returns a sentence on who can open links that begin with `base`, or "" if none is needed. */
 export function audienceNotice(base: string): string {
   if (isLoopback(base))
-    return "Others cannot open it, because this page is served only to your computer.";
+    return (
+      "This page is only on your computer, so a recipient must run “synod play” " +
+      "and paste the link into its page."
+    );
   return isLoopback(location.href) ? `Others can open it at ${base}` : "";
 }
 

@@ -34,7 +34,8 @@ export class Dialog {
       html`<form method="dialog">
         <h2>
           ${this.title}
-          <button class="ghost square right" aria-label="Close">${icon("close")}</button>
+          <button type="button" class="ghost square right" aria-label="Close"
+            @click=${() => this.element.close()}>${icon("close")}</button>
         </h2>
         ${content}
       </form>`,

@@ -4,10 +4,11 @@ import { html, nothing, type TemplateResult } from "lit-html";
 import { hasClusterScreen, type Screen } from "../state/screens";
 import { type Icon, icon } from "./icons";
 
-const SCREENS: [Screen, string][] = [
+const SCREENS: [Screen, string | TemplateResult][] = [
   ["cluster", "Your cluster"],
   ["play", "Play"],
   ["learn", "Learn"],
+  ["new", html`New<span class="wide-only">&nbsp;run</span>`],
   ["workbench", "Workbench"],
 ];
 

@@ -1,0 +1,101 @@
+// Says how a run ends, and which moments led there, for someone who has not watched it.
+
+import type { Verdict } from "../engine/abi";
+import { Kind, NO_NODE, Note } from "../engine/core.gen";
+import { worstViolation } from "./failure";
+import { changesLink, endOfChange } from "./links";
+import { type Narrator, withFullStop } from "./narration";
+import { condition } from "./navigation";
+import { isChoice, isSingleValue, listOf, reasonAt } from "./reasons";
+
+export interface Outcome {
+  violated: boolean;
+  text: string;
+  /** The position at which the outcome can be seen. */
+  position: number;
+}
+
+export function outcomeOf(narrator: Narrator, verdict: Verdict): Outcome {
+  const { trace, describe } = narrator;
+  const broken = verdict.checks.find((check) => check.status === "breaks");
+  if (broken) {
+    // Some properties are checked only at the end, and have no event.
+    const event = worstViolation(trace);
+    const text = withFullStop(event < 0 ? broken.detail : narrator.violation(event));
+    return { violated: true, text, position: event + 1 || trace.count };
+  }
+  const result = isSingleValue(describe) ? chosenValue(narrator) : answers(narrator);
+  const sentences = [result, stoppedNodes(narrator), "No safety check fails in this run."];
+  return { violated: false, text: sentences.filter(Boolean).join(" "), position: trace.count };
+}
+
+function chosenValue(narrator: Narrator): string {
+  for (let i = 0; i < narrator.trace.count; i++)
+    if (isChoice(narrator, i)) return `Only ${narrator.trace.value(i)} is chosen.`;
+  return "No value is chosen.";
+}
+
+/** Counts the commands that were answered, or says how a transaction was decided. */
+function answers(narrator: Narrator): string {
+  const { trace, describe } = narrator;
+  const [sent, answered] = [new Set<number>(), new Set<number>()];
+  const decisions = new Set<string>();
+  for (let i = 0; i < trace.count; i++) {
+    const note = trace.kind(i) === Kind.Note && trace.node(i) !== NO_NODE ? trace.note(i) : "";
+    if (note === Note.Commits || note === Note.Aborts) decisions.add(narrator.sentence(i));
+    if (!describe.nodes[trace.node(i)]?.roles.includes("client")) continue;
+    if (note === Note.Proposes) sent.add(trace.valueId(i));
+    if (trace.kind(i) === Kind.Reply) answered.add(trace.valueId(i));
+  }
+  if (decisions.size) return `${listOf(decisions)}.`;
+  const count = [...sent].filter((command) => answered.has(command)).length;
+  if (sent.size === 1) return `The client's command gets ${count ? "a" : "no"} reply.`;
+  return sent.size ? `The clients get replies to ${count} of their ${sent.size} commands.` : "";
+}
+
+function stoppedNodes(narrator: Narrator): string {
+  const { trace, describe } = narrator;
+  const down = [...describe.nodes.keys()].filter(
+    (n) => condition(trace, trace.count, n) === "down",
+  );
+  const names = listOf(down.map((n) => narrator.node(n)));
+  return names && `At the end, ${names} ${down.length > 1 ? "are" : "is"} down.`;
+}
+
+/** A moment that matters for the outcome. */
+export interface Moment {
+  event: number;
+  text: string;
+}
+
+/** Returns the first proposals, faults and reasons of a run, up to `limit` of them. */
+export function keyMoments(narrator: Narrator, limit: number): Moment[] {
+  const moments: Moment[] = [];
+  for (let event = 0; event < narrator.trace.count && moments.length < limit; event++) {
+    const text = isNotable(narrator, event)
+      ? withFullStop(narrator.sentence(event))
+      : reasonAt(narrator, event);
+    if (text) moments.push({ event, text });
+  }
+  return moments;
+}
+
+function isNotable({ trace, describe }: Narrator, i: number): boolean {
+  switch (trace.kind(i)) {
+    case Kind.Crash:
+    case Kind.Restart:
+      return true;
+    case Kind.Lose:
+    case Kind.Duplicate:
+      return trace.line(i) > 0; // random losses would crowd out everything else
+    case Kind.Lead:
+      return !isSingleValue(describe);
+    case Kind.Note:
+      if (changesLink(trace, i)) return endOfChange(trace, i) === i;
+      if (trace.node(i) === NO_NODE) return false;
+      if (trace.note(i) === Note.Proposes) return isSingleValue(describe);
+      return /^(holds|pauses|wiped|disk .*|clock .*)$/.test(trace.note(i));
+    default:
+      return false;
+  }
+}

@@ -1,0 +1,119 @@
+// Explains the two moments of single-value Paxos that are not events of their own: a value becomes
+// chosen, and a proposer takes another value than its own. The sentences rest only on what the
+// trace shows, so they also hold with other quorums and with rules turned off.
+
+import type { Describe } from "../engine/abi";
+import { Kind, Note } from "../engine/core.gen";
+import { EventIndex } from "./event-index";
+import { type Narrator, number } from "./narration";
+import { endOfStep, startOfStep } from "./navigation";
+
+export const listOf = (items: Iterable<string>): string =>
+  new Intl.ListFormat("en-GB").format(items);
+
+/** Whether proposers in this run try to get a single value chosen. */
+export function isSingleValue({ protocol, code }: Describe): boolean {
+  return code !== undefined && ["paxos", "textbook", "vote"].includes(protocol);
+}
+
+const votes = new EventIndex((t, i) => (t.kind(i) === Kind.Accept ? t.value(i) : undefined));
+
+/** Whether event i is the vote that gets a value chosen. The checker marks those votes. */
+export function isChoice({ trace }: Narrator, i: number): boolean {
+  return trace.kind(i) === Kind.Accept && trace.note(i) === "chosen";
+}
+
+/** Explains event i in full sentences, or returns "" if there is nothing certain to add. */
+export function reasonAt(narrator: Narrator, i: number): string {
+  if (!isSingleValue(narrator.describe)) return "";
+  if (isChoice(narrator, i)) return choice(narrator, i);
+  return isMessage(narrator, i, Kind.Send, "accept") ? adoption(narrator, i) : "";
+}
+
+/** Like `reasonAt`, but the last event of a step, where an action lands, repeats its reason. */
+export function reasonInStep(narrator: Narrator, i: number): string {
+  if (endOfStep(narrator.trace, i) > i) return reasonAt(narrator, i);
+  for (let event = i, first = startOfStep(narrator.trace, i); event >= first; event--) {
+    const reason = reasonAt(narrator, event);
+    if (reason) return reason;
+  }
+  return "";
+}
+
+function isMessage({ trace, describe }: Narrator, i: number, kind: Kind, name: string): boolean {
+  return trace.kind(i) === kind && describe.kinds?.[trace.type(i)]?.name === name;
+}
+
+function choice(narrator: Narrator, i: number): string {
+  const { trace } = narrator;
+  const same = votes
+    .find(trace, trace.value(i), i + 1)
+    .filter((v) => trace.ballot(v) === trace.ballot(i));
+  const voters = listOf(new Set(same.map((v) => narrator.node(trace.node(v)))));
+  const ballot = number(trace.ballot(i));
+  const because = `a quorum (${voters}) has accepted it${ballot && ` in ballot ${ballot}`}`;
+  return `Now ${trace.value(i)} is chosen, because ${because}.`;
+}
+
+/** Explains the value of the accept that event i sends, if it is the first of its ballot. */
+function adoption(narrator: Narrator, i: number): string {
+  const { trace, describe } = narrator;
+  const reports = reportsBefore(narrator, i);
+  if (!reports.length) return "";
+  const [proposer, value, own] = [
+    narrator.title(trace.node(i)),
+    trace.value(i),
+    ownValue(narrator, i),
+  ];
+  const rule = describe.code!.options.adopt;
+  const reported = (r: number, what: string): string =>
+    `${narrator.node(trace.from(r))} reported accepting ${what} in ballot ${number(trace.vBallot(r))}`;
+  const latest = reports[0]!;
+  const source = reports.find((r) => trace.vValue(r) === value);
+  if (rule === "none" && !source)
+    return `${proposer} keeps its own value ${value}, although ${reported(latest, trace.vValue(latest))}.`;
+  if (rule === "none" || !source || own === value) return "";
+  const adopts = `${proposer} adopts ${value}${own && ` instead of its own ${own}`}`;
+  const sentence = `${adopts}, because ${reported(source, "it")}`;
+  if (trace.vBallot(source) < trace.vBallot(latest))
+    return `${sentence}, although ${reported(latest, trace.vValue(latest))}.`;
+  return rule ? `${sentence}.` : `${sentence}, and the latest reported value must be kept.`;
+}
+
+/**
+ * Returns the promises with a value that led to the accept at event i, the highest ballot first.
+ * It returns none if the proposer has already sent an accept in this ballot.
+ */
+function reportsBefore(narrator: Narrator, i: number): number[] {
+  const { trace, describe } = narrator;
+  const countsStale = describe.code!.options.stale === "counted";
+  const reports: number[] = [];
+  for (let e = i - 1; e >= 0; e--) {
+    if (trace.node(e) !== trace.node(i)) continue;
+    if (isMessage(narrator, e, Kind.Send, "accept")) return [];
+    if (trace.kind(e) === Kind.Note && trace.note(e) === Note.Round) break;
+    const counts = countsStale || trace.ballot(e) === trace.ballot(i);
+    if (counts && isMessage(narrator, e, Kind.Deliver, "promise") && trace.vValue(e))
+      reports.unshift(e);
+  }
+  // After a restart with a reused ballot, the trace does not show which promises were counted.
+  if (rounds.find(trace, `${trace.node(i)} ${trace.ballot(i)}`, i).length > 1) return [];
+  return reports.sort((a, b) => trace.vBallot(b) - trace.vBallot(a));
+}
+
+const rounds = new EventIndex((t, i) =>
+  t.kind(i) === Kind.Note && t.note(i) === Note.Round ? `${t.node(i)} ${t.ballot(i)}` : undefined,
+);
+
+/** Returns the value that the node of event i wanted to propose, or "" if that is not certain. */
+function ownValue(narrator: Narrator, i: number): string {
+  const { trace } = narrator;
+  for (let e = i - 1; e >= 0; e--) {
+    if (trace.node(e) !== trace.node(i)) continue;
+    if (trace.kind(e) === Kind.Note && trace.note(e) === Note.Proposes) return trace.value(e);
+    // A crash erases the value, and a command may or may not replace it.
+    const isCommand = ["request", "forward"].some((m) => isMessage(narrator, e, Kind.Deliver, m));
+    if (isCommand || trace.kind(e) === Kind.Crash) break;
+  }
+  return "";
+}

@@ -1,0 +1,45 @@
+// Changes to a scenario's text that a visitor makes without the editor.
+
+import { linesOfCase } from "./add-node";
+
+/** Joins statements such as `deliver accept #1 P1 -> A1` that share their sender or receiver. */
+export function joinDeliveries(statements: string[]): string[] {
+  const joined: { verb: string; from: string; to: string }[] = [];
+  for (const statement of statements) {
+    const [, verb = "", from = "", to = ""] = /^(.*) (\S+) -> (\S+)$/.exec(statement) ?? [];
+    const last = joined.at(-1);
+    if (last?.verb === verb && last.from === from && !last.to.split(" ").includes(to))
+      last.to += ` ${to}`;
+    else if (last?.verb === verb && last.to === to && !last.from.split(" ").includes(from))
+      last.from += ` ${from}`;
+    else joined.push({ verb, from, to });
+  }
+  return joined.map(({ verb, from, to }) => `${verb} ${from} -> ${to}`);
+}
+
+/** Turns any text into one line, without the characters that the scenario language forbids. */
+function oneLine(text: string): string {
+  return text.replace(/[\s\p{Cc}\p{Bidi_Control}]+/gu, " ").trim();
+}
+
+/** Writes a value as one word of the scenario language. */
+export function valueWord(text: string): string {
+  const value = oneLine(text);
+  if (/^[\p{L}\d_]+$/u.test(value) && value !== "with") return value;
+  return `"${value}"`;
+}
+
+/** Replaces the title and the explanation of the `case` section with the index `chosen`. */
+export function withHeading(text: string, chosen: number, title: string, about: string): string {
+  const lines = text.split("\n");
+  const old = ["title", "about"].flatMap((keyword) => linesOfCase(lines, chosen, keyword));
+  const heading = Object.entries({ title: oneLine(title), about: oneLine(about) })
+    .filter(([, words]) => words)
+    // Unless a digit follows, a number sign would begin a comment. A sharp looks the same.
+    .map(([keyword, words]) => `${keyword} ${words.replace(/#(?!\d)/g, "♯")}`);
+  const rest = lines.filter((_, i) => !old.includes(i));
+  // The line with the language's version must stay first.
+  return rest
+    .toSpliced(rest.findIndex((line) => line.startsWith("synod ")) + 1, 0, ...heading)
+    .join("\n");
+}

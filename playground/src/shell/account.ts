@@ -1,0 +1,108 @@
+// The account that a recipient gets of a run: what was changed, which rules differ from those of
+// Paxos, what happens, and how it ends. All of it is derived from the run itself.
+
+import { html, nothing, type TemplateResult } from "lit-html";
+import { guard } from "lit-html/directives/guard.js";
+import type { App } from "../app";
+import { deviations, rulesTitle } from "../model/deviations";
+import { isFromSearch } from "../model/failure";
+import { keyMoments, outcomeOf } from "../model/outcome";
+import { proseOf } from "../model/prose";
+import { withCodeSpans } from "../panels/placeholder";
+import { type Heading, trustedHeading } from "../state/origin";
+import { changesFrom } from "./changes";
+import { isNewRun } from "./moves";
+
+/** The longest time that playing up to the outcome takes. */
+const PLAYED_SECONDS = 10;
+const MAX_MOMENTS = 10;
+
+type Part = TemplateResult | typeof nothing;
+
+/** Renders a part once for each run, because reading the whole trace in every frame is too slow. */
+export function oncePerRun(app: App, part: (app: App) => unknown): unknown {
+  const { trace, verdict, layout } = app.run.state;
+  return guard([trace, verdict, layout, app.store.state.library], () => part(app));
+}
+
+/** Removes from a heading whatever the library or a search wrote about a different run. */
+export function correctHeading(app: App, written: Heading): Heading {
+  const { text, control, verdict } = app.run.state;
+  // A search writes its finding as an expectation, so an unmet one shows that the run was changed.
+  if (isFromSearch(written.title, written.about) && verdict?.expectations.some((e) => !e.met))
+    return { title: "A variation of a run that the search found", about: "" };
+  return trustedHeading(written, app.store.state.library, text, control >= 0);
+}
+
+export function changes(app: App): Part {
+  const { original } = app.heading;
+  const all = original?.text ? changesFrom(original.text, app.run) : [];
+  if (!all.length) return nothing;
+  return html`<p class="changes"><b>Changed from ${original!.id}:</b> ${withCodeSpans(all.join(" "))}</p>`;
+}
+
+export function rules(app: App): Part {
+  const all = deviations(app.run.state.describe!);
+  if (!all.length) return nothing;
+  return html`<p class="deviations"><b>${rulesTitle(app.run.state.describe!)}:</b> ${all.join(" ")}</p>`;
+}
+
+export function ending(app: App): Part {
+  const { trace, verdict } = app.run.state;
+  if (!verdict || !trace.count) return nothing;
+  const { violated, text, position } = outcomeOf(app.run.narrator!, verdict);
+  const watch = (): void => {
+    app.go(0); // the cause may lie before the moment at which the link opens
+    app.player.playTo(position, PLAYED_SECONDS);
+    document.querySelector("#picture")!.scrollIntoView({ block: "nearest" });
+  };
+  const title = violated ? "What goes wrong" : isNewRun(app) ? "So far" : "How it ends";
+  return html`<p class="ending ${violated ? "alarm" : ""}">
+    <b>${title}:</b> ${text}
+    <button class="jump" @click=${watch}>Watch it happen</button>
+  </p>`;
+}
+
+/** Lists the moments that matter. A library scenario has an explanation instead. */
+export function moments(app: App): Part {
+  const isOriginal = app.run.state.open && !app.heading.original;
+  const all = isOriginal ? [] : keyMoments(app.run.narrator!, MAX_MOMENTS + 1);
+  if (!all.length) return nothing;
+  return html`<section class="key-moments">
+    <h2>${all.length > MAX_MOMENTS ? "How it begins" : "What happens"}</h2>
+    <ol>
+      ${all.slice(0, MAX_MOMENTS).map(
+        ({ event, text }) => html`<li><button title="Go to this moment"
+        @click=${() => app.go(event + 1)}>${text}</button></li>`,
+      )}
+    </ol>
+  </section>`;
+}
+
+/** Quotes the original's text on request, clearly apart from this run. */
+export function aboutOriginal(app: App): Part {
+  const { original } = app.heading;
+  if (!original?.text) return nothing;
+  return html`<details class="original">
+    <summary>What happens in the original, ${original.id}?</summary>
+    <p><b>${original.title}.</b> ${proseOf(original.text.split("\ncase ")[0]!, "about")}</p>
+  </details>`;
+}
+
+/** The same account in plain text, for an embedded run or an exported picture. */
+export function briefAccount(app: App): string {
+  const { describe, verdict, trace } = app.run.state;
+  if (!describe?.code || app.lessons.here) return "";
+  const { original } = app.heading;
+  const changed = original?.text ? changesFrom(original.text, app.run) : [];
+  const differing = deviations(describe);
+  const parts = [
+    changed.length && `Changed from ${original!.id}: ${changed.join(" ").replaceAll("`", '"')}`,
+    differing.length && `${rulesTitle(describe)}: ${differing.join(" ")}`,
+    original &&
+      verdict &&
+      trace.count &&
+      `How it ends: ${outcomeOf(app.run.narrator!, verdict).text}`,
+  ];
+  return parts.filter(Boolean).join(" ");
+}

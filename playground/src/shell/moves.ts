@@ -1,0 +1,147 @@
+// Carries out the visitor's actions on the page to read. They run one at a time, so that quick
+// clicks all count, and an action that turns out to be impossible is undone with an explanation.
+
+import type { App } from "../app";
+import { Deed } from "../engine/core.gen";
+import { eventForAction, messageEvents, startOfStep } from "../model/navigation";
+import { joinDeliveries } from "../model/script-edits";
+import { firstEventOf } from "../state/landing";
+import { EMPTY_RUN } from "../state/url-state";
+import { withoutDelivery } from "./postpone";
+
+/** Whether the displayed events are complete, and belong to the current text. */
+export function isSettled({ run: { state } }: App): boolean {
+  return !state.pending && (!state.running || state.searching !== undefined);
+}
+
+/** Whether the visitor began this run with "New run". */
+export function isNewRun({ run: { state } }: App): boolean {
+  return (state.branches[0]?.text ?? state.text) === EMPTY_RUN;
+}
+
+/** Whether the run is a plain list of steps that claims nothing, so that anyone may continue it. */
+export function isOpenEnded(app: App): boolean {
+  const { describe, text } = app.run.state;
+  const claims = /^(expect|explore|case|control|each|cites) /m.test(text);
+  return app.store.state.reading && describe?.schedule === "by-hand" && !claims;
+}
+
+/** Whether the visitor is at the end of such a run. As in the game, a click then delivers. */
+export function isBuilding(app: App): boolean {
+  const { position, trace } = app.run.state;
+  return isOpenEnded(app) && (position >= trace.count || !isSettled(app));
+}
+
+let queue = Promise.resolve();
+let unfinished = 0;
+
+export const isActing = (): boolean => unfinished > 0;
+
+/** Runs an action once the earlier ones have finished. */
+export function enqueue(app: App, action: () => Promise<void>): void {
+  const original = () => app.run.state.branches[0]?.text ?? app.run.state.text;
+  const meant = original();
+  unfinished++;
+  app.store.changed();
+  queue = queue
+    .then(async () => {
+      await settled(app);
+      if (original() === meant) await action(); // otherwise another run has been opened
+    })
+    .catch((error: Error) => app.session.toast(`The action failed: ${error.message}.`))
+    .finally(() => {
+      unfinished--;
+      app.store.changed();
+    });
+}
+
+async function settled(app: App): Promise<void> {
+  while (!isSettled(app)) await new Promise(requestAnimationFrame);
+}
+
+/** Adds a step after an event or, in a run that the visitor is building, at the end. */
+async function add(app: App, step: string, event: number, text?: string): Promise<void> {
+  const { session } = app;
+  const { state } = session.run;
+  if (!step) return session.toast("This action is not possible at this point of the run.");
+  const [before, last] = [state.branch, isBuilding(app) && event >= state.trace.count - 1];
+  // Event -1 would mean the end of the run, so an action at the start comes after event 0.
+  const after = Math.max(event, 0);
+  await session.write(step, last ? -1 : after, text);
+  await settled(app);
+  if (state.branch === before || !app.store.state.reading) return;
+  const line = `at event ${after} ${step}`;
+  const skipped = state.text.includes(`${line}\n`) && firstEventOf(state, line, 0) < 0;
+  const error = state.errors[0]?.text.replaceAll("`", "");
+  if (!error && !skipped) return;
+  await session.undo();
+  session.toast(
+    `That is not possible at this point of the run${error ? `: ${error}` : ""}.`,
+    8000,
+  );
+}
+
+/** Adds a step at the current moment. */
+export function addStep(app: App, step: string): void {
+  enqueue(app, () => add(app, step, app.run.state.position - 1));
+}
+
+export function actOnNode(app: App, deed: Deed, node: number): void {
+  if (!app.store.state.reading)
+    return void app.session.act(deed, app.run.state.position - 1, node);
+  enqueue(app, async () => {
+    const event = app.run.state.position - 1;
+    await add(app, await app.core.statement(deed, Math.max(event, 0), node), event);
+  });
+}
+
+/** Returns the event after which an action on a message must run. */
+function momentFor(app: App, message: number): number {
+  const { trace, position } = app.run.state;
+  const { sent, ended } = messageEvents(trace, message);
+  const event = eventForAction(sent, ended, position);
+  // Nothing can interrupt a step, so the action must precede the one that delivers the message.
+  return ended < 0 ? event : Math.max(sent, Math.min(event, startOfStep(trace, ended) - 1));
+}
+
+export function actOnMessage(app: App, deed: Deed, message: number): void {
+  // A lesson recognizes its run by the text, so its steps must stay as they are.
+  const postpones = deed === Deed.Hold && !app.lessons.here && !app.session.isTyping;
+  if (!app.store.state.reading && !postpones)
+    return void app.session.act(deed, momentFor(app, message), message);
+  enqueue(app, async () => {
+    const event = momentFor(app, message);
+    const text = postpones ? await withoutDelivery(app.run.state, app.core, message) : undefined;
+    await add(app, await app.core.statement(deed, event, message), event, text);
+  });
+}
+
+/** Makes a message of a timed run arrive later. As in Play, it is held, so the picture shows it. */
+export function delayBy(app: App, message: number, ms: number): void {
+  enqueue(app, async () => {
+    const { trace } = app.run.state;
+    const event = momentFor(app, message);
+    const due = trace.at(Math.max(event, messageEvents(trace, message).ended));
+    const hold = await app.core.statement(Deed.Hold, event, message);
+    const step = hold.replace(
+      /^hold (.*)/,
+      `hold every $1 until ${Math.ceil(due / 1000) + ms}ms`,
+    );
+    await add(app, step, event, await withoutDelivery(app.run.state, app.core, message));
+  });
+}
+
+/** Delivers messages at the end of a run that the visitor is building, as one action. */
+export function deliver(app: App, messages: number[]): void {
+  enqueue(app, async () => {
+    const { trace, text } = app.run.state;
+    const event = trace.count - 1;
+    const statements = await Promise.all(
+      messages.map((m) => app.core.statement(Deed.Deliver, event, m)),
+    );
+    // The second half of a double click finds its message already delivered.
+    const steps = joinDeliveries(statements.filter(Boolean));
+    const last = steps.pop();
+    if (last) await add(app, last, event, text + steps.map((step) => `${step}\n`).join(""));
+  });
+}

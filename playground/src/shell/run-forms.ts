@@ -1,0 +1,84 @@
+// The dialogs in which a visitor types a value to propose, or a title for the run.
+
+import { html, type TemplateResult } from "lit-html";
+import type { App } from "../app";
+import type { Describe } from "../engine/abi";
+import { Kind, Note } from "../engine/core.gen";
+import { isSingleValue } from "../model/reasons";
+import { valueWord, withHeading } from "../model/script-edits";
+import { Dialog } from "../ui/dialog";
+import { addStep, enqueue } from "./moves";
+
+/** These are not names of colors, which would clash with the colors of the proposers. */
+const VALUES = ["tea", "milk", "juice", "water", "cocoa"];
+
+/** Returns the verb with which a node starts something in the scenario language, or "". */
+export function requestVerb(describe: Describe, node: number): "proposes" | "sends" | "" {
+  const { roles } = describe.nodes[node]!;
+  if (roles.includes("client")) return "sends";
+  const proposes =
+    roles.includes("proposer") || (roles.includes("server") && isSingleValue(describe));
+  return proposes ? "proposes" : "";
+}
+
+/** Returns the value that a node proposed last, or else one that differs from its neighbors'. */
+export function suggestedValue(app: App, node: number): string {
+  const { trace } = app.run.state;
+  for (let i = trace.count - 1; i >= 0; i--) {
+    const proposes = trace.kind(i) === Kind.Note && trace.note(i) === Note.Proposes;
+    if (proposes && trace.node(i) === node) return trace.value(i);
+  }
+  return VALUES[node % VALUES.length]!;
+}
+
+export function askForValue(app: App, node: number): void {
+  const describe = app.run.state.describe!;
+  const verb = requestVerb(describe, node);
+  const start = `${describe.nodes[node]!.name} ${verb}`;
+  const isCommand = verb === "sends";
+  const field = html`<label>${start}
+    <input required autofocus autocomplete="off" autocapitalize="off" maxlength="60"
+      pattern=${isCommand ? ".*" : '[^"$]+'} title="A value cannot contain quotation marks or $."
+      .value=${isCommand ? "m9" : suggestedValue(app, node).replaceAll('"', "")}></label>`;
+  ask(
+    isCommand ? "Send a command" : "Propose a value",
+    field,
+    isCommand ? "Send" : "Propose",
+    ([value = ""]) => addStep(app, `${start} ${isCommand ? value.trim() : valueWord(value)}`),
+  );
+}
+
+export function askForHeading(app: App): void {
+  const fields = html`<label>Title
+      <input autofocus autocomplete="off" maxlength="120" .value=${app.heading.title}></label>
+    <label>What should a reader notice?
+      <textarea rows="3" maxlength="1000" .value=${app.heading.about}></textarea></label>`;
+  ask("Describe this run", fields, "Save", ([title = "", about = ""]) =>
+    enqueue(app, async () => {
+      const { text, case: chosen, position } = app.run.state;
+      await app.session.rewrite(withHeading(text, chosen, title, about), "title", "", {
+        at: position,
+      });
+    }),
+  );
+}
+
+/** Opens a form, and passes the texts of its fields to `use` unless the visitor cancels. */
+function ask(
+  title: string,
+  fields: TemplateResult,
+  verb: string,
+  use: (texts: string[]) => void,
+): void {
+  const submit = (e: Event): void => {
+    const form = (e.target as HTMLButtonElement).form!;
+    const inputs = form.querySelectorAll<HTMLInputElement>("input, textarea");
+    if (form.checkValidity()) use([...inputs].map((input) => input.value));
+  };
+  new Dialog(
+    title,
+    html`${fields}<button class="act" @click=${submit}>${verb}</button>`,
+    "run-form",
+  );
+  document.querySelector<HTMLInputElement>(".run-form input")!.select();
+}

@@ -1,0 +1,257 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import type { OptionTable } from "../../src/engine/abi";
+import { Deed, Kind } from "../../src/engine/core.gen";
+import { readVerdict } from "../../src/engine/verdict";
+import { deviations } from "../../src/model/deviations";
+import { Narrator } from "../../src/model/narration";
+import { keyMoments, outcomeOf } from "../../src/model/outcome";
+import { proseOf } from "../../src/model/prose";
+import { isSingleValue, reasonAt } from "../../src/model/reasons";
+import { joinDeliveries, valueWord, withHeading } from "../../src/model/script-edits";
+import { sizesOf, withoutDescription } from "../../src/model/settings";
+import { landingPosition } from "../../src/state/landing";
+import { originOf, trustedHeading } from "../../src/state/origin";
+import type { RunState } from "../../src/state/run";
+import { core, library, runText } from "./library";
+
+function narrate(text: string): Narrator {
+  const { trace, describe } = runText(text);
+  return new Narrator(trace, describe, undefined, "", () => "");
+}
+
+function headingOf(text: string, isControl = false) {
+  const written = { title: proseOf(text, "title"), about: proseOf(text, "about") };
+  return trustedHeading(written, library, text, isControl);
+}
+
+const twoBallots = (options: string) => `protocol textbook ${options}
+proposers P1 P2
+acceptors A1 A2 A3
+schedule by-hand
+P1 proposes tea
+deliver prepare P1 -> A1 A2 A3
+deliver promise A1 A2 A3 -> P1
+deliver accept P1 -> A1 A2
+P2 proposes milk
+deliver prepare P2 -> A1 A2 A3
+deliver promise A3 A2 A1 -> P2
+`;
+
+function record(text: string, line: string, event: number): string {
+  assert.equal(core.call("record", core.input(`${line}\n${text}`), 0, event), 1, core.out());
+  return (core.json() as { text: string }).text;
+}
+
+/** Applies a random action to a scenario. It may turn out to be impossible, and change nothing. */
+function changeAtRandom(text: string, random: (below: number) => number): string {
+  const { trace } = runText(text);
+  const sends = [...Array(trace.count).keys()].filter((i) => trace.kind(i) === Kind.Send);
+  const event = sends[random(sends.length)];
+  if (event === undefined) return text;
+  const deeds = [
+    Deed.Lose,
+    Deed.Lose,
+    Deed.Hold,
+    Deed.Deliver,
+    Deed.Duplicate,
+    Deed.Crash,
+    Deed.Wipe,
+  ];
+  const deed = deeds[random(deeds.length)]!;
+  const onNode = deed === Deed.Crash || deed === Deed.Wipe;
+  core.call("statement", deed, event, onNode ? trace.to(event) : trace.message(event));
+  return core.out() ? record(text, core.out(), event) : text;
+}
+
+/** Asks the checker whether claims hold at the end of a scenario's first run. */
+function confirm(text: string, claims: string[]): void {
+  const lines = text.split("\n");
+  const secondCase = lines.flatMap((line, i) => (line.startsWith("case ") ? [i] : []))[1];
+  const first = lines
+    .slice(0, secondCase)
+    .join("\n")
+    .replace(/^control .*?(?=^case |(?!.))/gms, "");
+  const asked = `${first}\n${claims.map((claim) => `expect ${claim}\n`).join("")}`;
+  const answers = runText(asked).verdict.expectations.filter(
+    (e) => e.line > first.split("\n").length,
+  );
+  assert.deepEqual(
+    answers.map((e) => e.met),
+    claims.map(() => true),
+    asked,
+  );
+}
+
+/** Translates the sentences about a safe run into claims of the scenario language. */
+function claimsIn(sentences: string): string[] {
+  const chosen = /^Only (.*?) is chosen/.exec(sentences)?.[1];
+  const down = /At the end, (.*) (is|are) down/.exec(sentences)?.[1]?.split(/, | and /) ?? [];
+  return [
+    ...(chosen ? [`chosen ${chosen}`, "chosen-once"] : []),
+    ...(sentences.startsWith("No value") ? ["nothing chosen"] : []),
+    ...down.map((name) => `${name.replace("node ", "")} is down`),
+  ];
+}
+
+/** Checks the captions of a run against its quorums and its votes, and returns their number. */
+function checkReasons(narrator: Narrator, text: string): number {
+  const { trace, describe } = narrator;
+  const acceptors = describe.nodes.filter((n) => /acceptor|server/.test(n.roles.join())).length;
+  const votes = new Set<string>();
+  let count = 0;
+  for (let i = 0; i < trace.count; i++) {
+    if (trace.kind(i) === Kind.Accept)
+      votes.add(`${narrator.node(trace.node(i))} ${trace.value(i)}`);
+    const reason = reasonAt(narrator, i);
+    const quorum = /a quorum \((.*?)\)/.exec(reason)?.[1]?.split(/, | and /);
+    if (quorum)
+      assert.equal(quorum.length, sizesOf(describe.code!.options, acceptors).votes, text);
+    const [, value, reporter] =
+      /adopts (\S+?)(?: instead .*?)?, because (.*?) reported/.exec(reason) ?? [];
+    if (value && !text.includes("forge "))
+      assert.ok(votes.has(`${reporter} ${value}`), reason + text);
+    if (reason) count++;
+  }
+  return count;
+}
+
+test("the checker confirms what recipients read about randomly changed scenarios", (t) => {
+  let seed = 1;
+  const random = (below: number): number => {
+    seed = (seed * 48271) % 0x7fffffff;
+    return seed % below;
+  };
+  const seen = { violated: 0, safe: 0, claims: 0, reasons: 0 };
+  for (const entry of library) {
+    if (runText(entry.text).trace.count > 3000) continue;
+    let { text } = entry;
+    for (let changes = 0; changes < 3; changes++) {
+      text = changeAtRandom(text, random);
+      if (text === entry.text) continue;
+      const { title, about } = headingOf(text);
+      assert.deepEqual([title, about], [`A variation of ${entry.id}`, ""]);
+      const narrator = narrate(text);
+      const verdict = readVerdict(core);
+      const outcome = outcomeOf(narrator, verdict);
+      const broken = verdict.checks.filter((check) => check.status === "breaks");
+      assert.equal(outcome.text.includes("No safety check fails"), !broken.length, text);
+      const said = outcome.text.toLowerCase();
+      if (broken.length)
+        assert.ok(
+          broken.some((c) => said.startsWith(c.detail.toLowerCase())),
+          said + text,
+        );
+      const claims = outcome.violated ? [] : claimsIn(outcome.text);
+      if (claims.length) confirm(text, claims);
+      seen[outcome.violated ? "violated" : "safe"]++;
+      seen.claims += claims.length;
+      if (isSingleValue(narrator.describe)) seen.reasons += checkReasons(narrator, text);
+    }
+  }
+  t.diagnostic(JSON.stringify(seen));
+  assert.ok(Math.min(...Object.values(seen)) > 50, JSON.stringify(seen));
+});
+
+test("the outcome counts the commands that got a reply", () => {
+  const text =
+    "protocol single-server\nservers S1\nclients C1\nC1 sends m1\nat 1s crash S1\nC1 sends m2\n";
+  assert.match(
+    outcomeOf(narrate(text), readVerdict(core)).text,
+    /replies to 1 of their 2 commands/,
+  );
+});
+
+test("captions follow the quorums and the rules of the run", () => {
+  const story = (options: string) =>
+    keyMoments(narrate(twoBallots(options)), 9)
+      .map((m) => m.text)
+      .join(" ");
+  assert.match(
+    story(""),
+    /tea is chosen.*\(A1 and A2\).*adopts tea instead of its own milk, because A2/,
+  );
+  assert.match(story("quorum=1"), /tea is chosen.*\(A1\)/);
+  assert.doesNotMatch(story("quorum=1"), /adopts/);
+  assert.doesNotMatch(story("quorum=3"), /chosen/);
+  assert.doesNotMatch(story("report=no"), /adopts|reported/);
+  assert.doesNotMatch(story("adopt=lowest"), /latest/);
+  assert.match(story("adopt=none"), /keeps its own value milk, although A2/);
+});
+
+test("every option that changes a rule has a sentence", () => {
+  core.call("options");
+  const table = core.json() as OptionTable;
+  const correct = /^(joiner=|reads=(round|lease|anywhere)|taken=snapshot)/;
+  const named = (protocol: string) =>
+    deviations(runText(`protocol ${protocol}\nservers S1..S3\n`).describe);
+  for (const protocol of ["textbook", "textbook-log"]) {
+    assert.deepEqual(named(protocol), []);
+    for (const { name, values } of table[protocol]!) {
+      const shared = table.paxos!.find((o) => o.name === name)?.values ?? [];
+      for (const value of values.slice(1).filter((v) => !shared.includes(v))) {
+        const option = `${name}=${value.replace("N", "1")}`;
+        assert.equal(named(`${protocol} ${option}`).length, correct.test(option) ? 0 : 1, option);
+      }
+    }
+  }
+  assert.match(named("textbook quorum=1 prepare-quorum=3").join(), /still overlap/);
+  assert.deepEqual(named("textbook quorum=2"), []);
+});
+
+test("a changed scenario keeps only its author's text, as in previews", () => {
+  const cases = JSON.parse(readFileSync("links/testdata/headings.json", "utf8")) as {
+    edits: [string, string][];
+    control?: boolean;
+    title: string;
+    own?: string;
+  }[];
+  for (const { edits, control, title, own } of cases) {
+    let { text } = library.find((e) => e.id === "B-14")!;
+    for (const [old, replacement] of edits) text = text.replace(old, replacement);
+    const heading = headingOf(text, control);
+    assert.deepEqual([heading.title, heading.about], [title, own ?? proseOf(text, "about")]);
+  }
+});
+
+test("a scenario's origin is known without its descriptions", () => {
+  for (const { id, text } of library)
+    assert.equal(originOf(library, withoutDescription(text, text))?.id, id);
+  assert.equal(originOf(library, `cites M-20\n${twoBallots("")}`), undefined);
+});
+
+test("a typed title or value stays text", () => {
+  const text = withHeading(twoBallots(""), 0, 'C# is #1 "$x', "a\ncrash A1\u202e");
+  const { title, about } = runText(text).describe;
+  assert.deepEqual([title, about], ['C♯ is #1 "$x', ["a crash A1"]]);
+  for (const value of ["with", "a with 3", "x # y", "é", "12", "<b>"]) {
+    const { trace } = runText(`protocol paxos\nservers S1\nS1 proposes ${valueWord(value)}\n`);
+    assert.equal(trace.value(0).replaceAll('"', ""), value);
+  }
+});
+
+test("deliveries are joined only if the line selects the same messages", () => {
+  const lines = (...parts: string[]) => parts.map((part) => `deliver accept ${part}`);
+  assert.deepEqual(
+    joinDeliveries(lines("#1 P -> A", "#1 P -> B", "#1 Q -> B", "#1 R -> B", "#2 S -> B")),
+    lines("#1 P -> A B", "#1 Q R -> B", "#2 S -> B"),
+  );
+});
+
+test("after an edit, the playhead shows its effect", () => {
+  const text = twoBallots("");
+  const before = runText(text).trace;
+  const land = (edited: string): [number, Kind] => {
+    const { trace } = runText(edited);
+    const position = landingPosition(
+      { trace } as RunState,
+      { at: "edit", from: 2, before },
+      true,
+    );
+    return [position, trace.kind(position - 1)];
+  };
+  assert.equal(land(`title New\n${text}`)[0], 2);
+  assert.equal(land(`${text}crash A1\n`)[1], Kind.Crash);
+  assert.equal(land(text.replace("P2 proposes", "crash P1\nP2 proposes"))[1], Kind.Crash);
+});
