@@ -178,3 +178,25 @@ func TestReadingDiagramFillsItsBoxAndHasALegend(t *testing.T) {
 	p.wait(`labels.includes("S1")`)
 	require.NotContains(t, eval[string](p, "labels"), "breaks")
 }
+
+func TestDelayedMessageOfATimedRunStillArrives(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const text = "protocol paxos\nproposers P1\nacceptors A1\nP1 proposes tea\n"
+	p := openShared(t, desktop, linkOf(t, []byte(text)))
+	p.change(desktop, namedButton("List the messages"), menuEntry("P1 → A1: prepare(1)"),
+		menuEntry("Delay by 50 ms"))
+	p.wait(pillJS("delayed"))
+	require.Contains(t, p.text(".ending"), "Only tea is chosen")
+}
+
+func TestImpossibleActionIsUndoneWithItsReason(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	p := openShared(t, desktop, "#new")
+	p.change(desktop, discJS("A1"), menuEntry("Pause"), namedButton("P1 proposes tea"),
+		firstDeliveryJS, pillJS("prepare"))
+	p.awaitToast("That is not possible")
+	require.True(t, eval[bool](p, readingJS))
+	p.wait(pillJS("prepare"))
+}
