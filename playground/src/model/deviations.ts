@@ -101,13 +101,17 @@ function forgotten(disk = "all"): string {
   const kept = disk.split(",");
   const lost = STORED.filter(([field]) => !kept.includes(field)).map(([, meaning]) => meaning);
   if (kept.includes("all") || !lost.length) return "";
-  return `In a restart, a node forgets ${lost.length === STORED.length ? "everything" : listOf(lost)}.`;
+  const what = lost.length === STORED.length ? "everything" : listOf(lost);
+  return `In a restart, a node forgets ${what}.`;
 }
 
 function quorums({ code, nodes }: Describe): string {
   const { options } = code!;
   if (options["accept-quorum"])
-    return `The accept quorum is ${options["accept-quorum"]}, and the promise quorum is large enough to overlap it.`;
+    return (
+      `The accept quorum is ${options["accept-quorum"]}, ` +
+      "and the promise quorum is large enough to overlap it."
+    );
   const voters = nodes.filter(
     ({ roles }) => roles.includes("acceptor") || roles.includes("server"),
   );

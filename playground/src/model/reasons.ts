@@ -67,16 +67,16 @@ function adoption(narrator: Narrator, i: number): string {
   ];
   const rule = describe.code!.options.adopt;
   const reported = (r: number, what: string): string =>
-    `${narrator.node(trace.from(r))} reported accepting ${what} in ballot ${number(trace.vBallot(r))}`;
+    `${narrator.node(trace.from(r))} reported accepting ${what} ` +
+    `in ballot ${number(trace.vBallot(r))}`;
   const latest = reports[0]!;
+  const although = `although ${reported(latest, trace.vValue(latest))}`;
   const source = reports.find((r) => trace.vValue(r) === value);
-  if (rule === "none" && !source)
-    return `${proposer} keeps its own value ${value}, although ${reported(latest, trace.vValue(latest))}.`;
+  if (rule === "none" && !source) return `${proposer} keeps its own value ${value}, ${although}.`;
   if (rule === "none" || !source || own === value) return "";
   const adopts = `${proposer} adopts ${value}${own && ` instead of its own ${own}`}`;
   const sentence = `${adopts}, because ${reported(source, "it")}`;
-  if (trace.vBallot(source) < trace.vBallot(latest))
-    return `${sentence}, although ${reported(latest, trace.vValue(latest))}.`;
+  if (trace.vBallot(source) < trace.vBallot(latest)) return `${sentence}, ${although}.`;
   return rule ? `${sentence}.` : `${sentence}, and the latest reported value must be kept.`;
 }
 

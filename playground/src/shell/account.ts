@@ -38,13 +38,15 @@ export function changes(app: App): Part {
   const { original } = app.heading;
   const all = original?.text ? changesFrom(original.text, app.run) : [];
   if (!all.length) return nothing;
-  return html`<p class="changes"><b>Changed from ${original!.id}:</b> ${withCodeSpans(all.join(" "))}</p>`;
+  return html`<p class="changes"><b>Changed from ${original!.id}:</b>
+    ${withCodeSpans(all.join(" "))}</p>`;
 }
 
 export function rules(app: App): Part {
   const all = deviations(app.run.state.describe!);
   if (!all.length) return nothing;
-  return html`<p class="deviations"><b>${rulesTitle(app.run.state.describe!)}:</b> ${all.join(" ")}</p>`;
+  return html`<p class="deviations"><b>${rulesTitle(app.run.state.describe!)}:</b>
+    ${all.join(" ")}</p>`;
 }
 
 export function ending(app: App): Part {

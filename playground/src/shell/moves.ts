@@ -67,11 +67,15 @@ async function add(app: App, step: string, event: number, text?: string): Promis
   const [before, last] = [state.branch, isBuilding(app) && event >= state.trace.count - 1];
   // Event -1 would mean the end of the run, so an action at the start comes after event 0.
   const after = Math.max(event, 0);
+  const events = state.trace.count;
   await session.write(step, last ? -1 : after, text);
   await settled(app);
   if (state.branch === before || !app.store.state.reading) return;
   const line = `at event ${after} ${step}`;
-  const skipped = state.text.includes(`${line}\n`) && firstEventOf(state, line, 0) < 0;
+  // A step can also do nothing without an error, such as a delivery to a paused node.
+  const skipped = last
+    ? state.trace.count === events
+    : state.text.includes(`${line}\n`) && firstEventOf(state, line, 0) < 0;
   const error = state.errors[0]?.text.replaceAll("`", "");
   if (!error && !skipped) return;
   await session.undo();

@@ -17,11 +17,13 @@ const MAX_BROADCASTS = 4;
 export function nextMoves(app: App): TemplateResult {
   const { trace } = app.run.state;
   const list = (name: string) =>
-    html`<button class="jump" aria-haspopup="menu" @click=${() => openMessageList(app)}>${name}</button>`;
+    html`<button class="jump" aria-haspopup="menu"
+      @click=${() => openMessageList(app)}>${name}</button>`;
   const hint = (content: unknown) =>
     html`<p class="invitation">${icon("hand")}<span>${content}</span></p>`;
   if (!isBuilding(app)) {
-    const resume = html`<button class="jump" @click=${() => app.go(trace.count)}>Continue from the end</button>`;
+    const resume = html`<button class="jump"
+      @click=${() => app.go(trace.count)}>Continue from the end</button>`;
     return hint(html`Click a message to drop or delay it, or a node to crash it.
       ${list("List the messages")} ${isOpenEnded(app) ? resume : nothing}`);
   }

@@ -30,7 +30,8 @@ export function readingPage(app: App): TemplateResult {
   const describe = html`<button class="jump" @click=${() => askForHeading(app)}>
     ${title ? "Change the title" : "Add a title"}</button>`;
   // On a phone, the invitation below the picture is not on the first screen.
-  const change = html`<button class="jump" @click=${() => openMessageList(app)}>Change this run</button>`;
+  const change = html`<button class="jump"
+    @click=${() => openMessageList(app)}>Change this run</button>`;
   return html`<div class="introduction">
       <p class="trail">
         ${open ? `Scenario ${open}` : isOwn ? "Your run" : "A shared run"}
@@ -58,15 +59,17 @@ function history(app: App): TemplateResult | typeof nothing {
   const { original } = app.heading;
   if (!branches.length && !original && !isNewRun(app)) return nothing;
   const button = (name: unknown, possible: boolean, action: () => Promise<void>) =>
-    html`<button class="act" ?disabled=${!possible} @click=${() => enqueue(app, action)}>${name}</button>`;
+    html`<button class="act" ?disabled=${!possible}
+      @click=${() => enqueue(app, action)}>${name}</button>`;
   // A recipient first returns to the run that was sent, and from there to the library's.
   const goBack = async () =>
     branch > 0
       ? session.undoAll()
       : original && location.assign(`#${original.id}${chosen ? `&case=${chosen}` : ""}`);
+  const undo = button("Undo", session.canUndo, () => session.undo());
   const back = isNewRun(app) ? "Start again" : "Back to the original";
   return html`<div class="run-history" role="group" aria-label="Changes">
-    ${branches.length || isNewRun(app) ? button("Undo", session.canUndo, () => session.undo()) : nothing}
+    ${branches.length || isNewRun(app) ? undo : nothing}
     ${session.canRedo ? button("Redo", true, () => session.redo()) : nothing}
     ${button(back, branch > 0 || original !== undefined, goBack)}
     <button class="act copy" @click=${app.copyLink}>${icon("link")}Copy link</button>
