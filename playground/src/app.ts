@@ -56,8 +56,8 @@ export interface Deferred {
   stageAccount(): TemplateResult;
   codeLabel(): TemplateResult | typeof nothing;
   correctHeading(written: Heading): Heading;
-  /** Says why a value was chosen or adopted in the step of an event, or returns "". */
-  reason(event: number): string;
+  /** Adds to an event's sentence why its step has chosen or adopted a value, if it has. */
+  withReason(sentence: string, event: number): string;
   /** Whether the visitor began this run with "New run". */
   isNewRun(): boolean;
   /** Says which messages the pictures fade. */

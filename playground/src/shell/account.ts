@@ -8,6 +8,7 @@ import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
 import { keyMoments, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
+import { reasonInStep } from "../model/reasons";
 import { withCodeSpans } from "../panels/placeholder";
 import { type Heading, trustedHeading } from "../state/origin";
 import { changesFrom } from "./changes";
@@ -32,6 +33,14 @@ export function correctHeading(app: App, written: Heading): Heading {
   if (isFromSearch(written.title, written.about) && verdict?.expectations.some((e) => !e.met))
     return { title: "A variation of a run that the search found", about: "" };
   return trustedHeading(written, app.store.state.library, text, control >= 0);
+}
+
+export function withReason(app: App, sentence: string, event: number): string {
+  const reason = reasonInStep(app.run.narrator!, event);
+  if (!reason) return sentence;
+  // Only the Workbench has room for both, and its users examine single events.
+  const { reading, staged } = app.store.state;
+  return reading || staged ? reason : `${sentence} ${reason}`;
 }
 
 export function changes(app: App): Part {

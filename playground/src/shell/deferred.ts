@@ -17,7 +17,6 @@ import { type DiagramsApp, RunBeside } from "../learn/two-diagrams";
 import { Cluster, type ClusterApp } from "../live/cluster";
 import { traceHeader } from "../live/trace-header";
 import { messageEvents } from "../model/navigation";
-import { reasonInStep } from "../model/reasons";
 import { whyButton } from "../panels/causes";
 import { type CompareApp, Comparison, compareButton } from "../panels/compare";
 import { partitionButton } from "../panels/faults";
@@ -26,10 +25,11 @@ import { nodesButton } from "../panels/nodes";
 import { searchBoard } from "../panels/search-board";
 import { settingsAnswer } from "../panels/settings-answer";
 import { type SettingsApp, settingsForm } from "../panels/settings-form";
+import { loadTexts } from "../state/catalog";
 import { Experiment } from "../state/experiment";
 import { MyRuns } from "../state/my-runs";
 import { Question } from "../state/question";
-import { briefAccount, correctHeading, oncePerRun } from "./account";
+import { briefAccount, correctHeading, oncePerRun, withReason } from "./account";
 import { pictureChoice } from "./cluster-picture";
 import { codeLabel } from "./code-label";
 import { listenKeys, openHelp } from "./keyboard";
@@ -154,13 +154,17 @@ export function load(base: App, cores: Cores): LoadedApp {
     origin: () => origin(app),
     readingPage: () => readingPage(app),
     briefAccount: () => briefAccount(app),
-    stageAccount: () => html`${codeLabel(app)} ${oncePerRun(app, briefAccount)}`,
+    stageAccount: () =>
+      html`<small class="account">${codeLabel(app)} ${oncePerRun(app, briefAccount)}</small>`,
     codeLabel: () => codeLabel(app),
     correctHeading: (written) => correctHeading(app, written),
-    reason: (event) => reasonInStep(app.run.narrator!, event),
+    withReason: (sentence, event) => withReason(app, sentence, event),
     isNewRun: () => isNewRun(app),
     fading: () => fading(app),
   };
+  // Only the original's text shows how a shared run was changed. Without it, the page says less.
+  if (store.state.reading && /^cites /m.test(session.text))
+    void loadTexts(store).catch(() => undefined);
   listenKeys(app);
   listenDrops(app);
   return app;

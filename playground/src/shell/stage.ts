@@ -109,7 +109,7 @@ export function sentence(app: App): TemplateResult {
           : nothing
     }
     ${framed ? outward(app) : nothing}
-    <small class="account">${app.deferred?.stageAccount()}</small>`;
+    ${app.deferred?.stageAccount()}`;
 }
 
 /** The link that opens an embedded run in the full page, in a new tab. */

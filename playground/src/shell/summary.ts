@@ -97,11 +97,7 @@ export function captionAt(app: App, position: number): string {
 export function explained(app: App, i: number): string {
   const sentence = withFullStop(app.run.narrator!.sentence(i));
   // A lesson asks the learner for these reasons.
-  const reason = isTaught(app) ? "" : app.deferred?.reason(i);
-  if (!reason) return sentence;
-  // Only the Workbench has room for both, and its users examine single events.
-  const { reading, staged } = app.store.state;
-  return reading || staged ? reason : `${sentence} ${reason}`;
+  return (!isTaught(app) && app.deferred?.withReason(sentence, i)) || sentence;
 }
 
 /** The sentence about the current event. A lesson shows it below the picture. */

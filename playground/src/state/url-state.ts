@@ -11,7 +11,7 @@ import {
   type View,
   withChecksum,
 } from "../engine/link";
-import { entryOf, loadLibrary, loadTexts, textOf } from "./catalog";
+import { entryOf, loadLibrary, textOf } from "./catalog";
 import { inCourse, type ParsedLesson, type Place, place } from "./course";
 import { formatDisplayOptions, parseDisplayOptions } from "./detail";
 import type { Lessons } from "./lessons";
@@ -165,9 +165,6 @@ export class Address {
         this.openedLink = link;
         this.lessons.custom = undefined;
         const known = entryOf(this.store.state.library, link.text);
-        // Only the original's text shows what was changed. Without it, the page says less.
-        if (!known && /^cites /m.test(link.text))
-          void loadTexts(this.store).catch(() => undefined);
         return await this.session.begin(link.text, link, known, words);
       } catch (error) {
         if (visit !== this.visits) return;
