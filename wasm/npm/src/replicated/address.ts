@@ -1,5 +1,6 @@
 // Sends requests to the Durable Objects of a group.
 
+import { type Doubt, UNSENT } from "./doubt";
 import { newerPackage } from "./entry";
 import { objectName, Places, parsePaths } from "./places";
 import type { Namespace } from "./runtime";
@@ -27,13 +28,26 @@ export class Address {
   }
 
   /** Sends a request to a replica, and follows the replica if it has moved. */
-  async ask(to: number, path: string, fields: Fields, init: RequestInit): Promise<Response> {
+  async ask(
+    to: number,
+    path: string,
+    fields: Fields,
+    init: RequestInit,
+    doubt: Doubt = { attempts: 0 },
+  ): Promise<Response> {
+    let unsent = true;
+    doubt.attempts++;
     for (;;) {
       const moves = this.places.paths[to]!.length;
       const response = await this.send(to, path, fields, init);
       const paths = parsePaths(response.headers.get("Paths"));
       this.places.learn(paths);
-      if (paths[to]!.length <= moves) return response;
+      // An object may have passed a command on just before its replica moved away.
+      unsent &&= Boolean(response.headers.get(UNSENT));
+      if (paths[to]!.length <= moves) {
+        if (unsent) doubt.attempts--;
+        return response;
+      }
       await response.text();
     }
   }

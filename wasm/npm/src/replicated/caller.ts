@@ -3,6 +3,7 @@
 import { type Address, ATTEMPT_MS, type Fields, randomId } from "./address";
 import type { Proposal } from "./admission";
 import { call } from "./call";
+import type { Doubt } from "./doubt";
 import { checkSize, type Id } from "./entry";
 import { bodyOf, GroupError, Retry } from "./errors";
 import { type Parcel, resultOf, wrap } from "./outcome";
@@ -68,7 +69,11 @@ export class Caller {
   }
 
   /** Sends a command with the same ID to each replica that it asks, so that it runs only once. */
-  async propose(command: unknown, options: Pick<Proposal, "key" | "action" | "needs">) {
+  async propose(
+    command: unknown,
+    options: Pick<Proposal, "key" | "action" | "needs">,
+    doubt?: Doubt,
+  ) {
     const [{ route }, value] = [this, prepare(command, "command")];
     const id: Id = [randomId(), randomId()];
     const proposal: Proposal = { ...options, id, at: Date.now() + route.clockOffset, value };
@@ -82,7 +87,8 @@ export class Caller {
       const exact = plain && isJson(value) ? undefined : JSON.stringify(proposal);
       inDoubt++;
       try {
-        return await this.ask(node, "propose", { exact, json }, attempts++ ? {} : { first: "" });
+        const fields: Fields = attempts++ ? {} : { first: "" };
+        return await this.ask(node, "propose", { exact, json }, fields, doubt);
       } catch (error) {
         const { time, needs = 0 } = error instanceof Retry ? error.advice : {};
         proposal.needs = Math.max(proposal.needs ?? 0, needs);
@@ -145,6 +151,7 @@ export class Caller {
     op: string,
     bodies: Bodies,
     fields: Fields = {},
+    doubt?: Doubt,
   ): Promise<string> {
     const { exact, json } = bodies;
     const [path, body] = exact === undefined ? [op, json!] : ["identity", exact];
@@ -153,6 +160,7 @@ export class Caller {
       path,
       { ...fields, op },
       { method: "POST", body },
+      doubt,
     );
     const text = await bodyOf(response).catch((error: unknown) => {
       if (error instanceof Retry && error.advice.misplaced) this.route.places.paths = UNMOVED;

@@ -5,6 +5,7 @@ import { check, checkOptions, integer, PUBLIC_URL, type Rule, STRING } from "../
 import { Address } from "./address";
 import { readBackup } from "./backup";
 import { Caller } from "./caller";
+import { trackDoubt } from "./doubt";
 import { REMEMBER_MS } from "./entry";
 import { status, trace } from "./inspect";
 import { destroy, importBackup, move } from "./operations";
@@ -51,7 +52,8 @@ export const group: typeof api.group = (namespace, name, options = {}) => {
     async propose<Result>(command: unknown, options: { key?: string | undefined } = {}) {
       // `commands.map(group.propose)` passes an index here, and package 0.3 allowed that.
       if (typeof options !== "number") checkOptions(options, { key: KEY });
-      return (await caller().propose(command, { key: options.key })) as Result;
+      const { key } = options;
+      return (await trackDoubt((doubt) => caller().propose(command, { key }, doubt))) as Result;
     },
     async read<Result>(query: unknown) {
       return (await caller().read(query)) as Result;

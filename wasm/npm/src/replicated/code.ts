@@ -5,6 +5,7 @@ import { reason } from "../error";
 import { decode, encode, isPlainJson } from "./codec";
 import { difference, dropped } from "./digest";
 import { GroupError } from "./errors";
+import { GUEST, type Guest, Halt } from "./guest";
 import { failure, type Outcome, success, unwrapJson, wrap } from "./outcome";
 
 const MAX_WARNINGS = 20;
@@ -76,6 +77,10 @@ export class Code {
     this.warn("static version is ignored, because it is not a positive integer");
   }
 
+  get guest(): Guest | undefined {
+    return Reflect.get(this.user, GUEST);
+  }
+
   /** Whether the class says which version each command needs. */
   get hasVersionOf(): boolean {
     return this.version > 0 && this.statics.versionOf !== undefined;
@@ -117,7 +122,8 @@ export class Code {
     return this.outcome("apply", version, () => this.user.apply(command, time, version));
   }
 
-  query(query: unknown, time: number): Outcome {
+  query(query: unknown, time: number, inEffect: number): Outcome {
+    if (this.guest) this.guest.queryVersion = inEffect;
     return this.outcome("query", this.version, () => this.user.query(query, time));
   }
 
@@ -166,12 +172,14 @@ export class Code {
       if (risky && (version || saved === undefined || isPlainJson(saved))) return text;
       const spare = this.keptSpare ?? this.spare();
       this.keptSpare = undefined;
+      if (spare.guest) spare.guest.testsOnly = true;
       spare.restore(text && fromText(text, version), version);
       const restored = spare.save(version);
       const changed = difference(saved, restored, ["state"]);
       // A method toJSON hides a lost number from `difference`.
       const lost = version ? changed : !isPlainJson(saved) && dropped(saved, restored, ["state"]);
-      if (lost) throw new Error(`${lost} is different after save and restore`);
+      const advice = this.guest ? `; ${this.guest.roundTripAdvice}` : "";
+      if (lost) throw new Error(`${lost} is different after save and restore${advice}`);
       if (changed) {
         this.jsonWarning = `${changed} is different after save and restore, and so after a restart`;
         this.warn(this.jsonWarning);
@@ -200,6 +208,7 @@ export class Code {
     try {
       result = synchronous(method, work());
     } catch (error) {
+      if (error instanceof Halt) throw error;
       return failure(error);
     }
     try {

@@ -41,7 +41,8 @@ export class Requests {
     return this.waiting.size;
   }
 
-  async propose(proposal: Proposal): Promise<Outcome> {
+  /** Calls `onSend` whenever the command goes to the leader. */
+  async propose(proposal: Proposal, onSend: () => void): Promise<Outcome> {
     const [{ id }, { code, machine }] = [proposal, this.state];
     let outcome: Outcome | undefined;
     const done = () => {
@@ -53,6 +54,7 @@ export class Requests {
     if (mayRise && versionNeeded(proposal, this.state) > machine.version) await this.catchUp(0);
     await this.until(done, () => {
       const entry = admit(proposal, this.state, this.peers);
+      if (entry) onSend();
       return entry && [{ kind: "forward", id }, entry];
     });
     return outcome!;

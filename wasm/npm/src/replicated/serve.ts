@@ -7,6 +7,7 @@
 import { loadPool } from "../pool";
 import { checkTime, type Proposal } from "./admission";
 import type { Identity } from "./bootstrap";
+import { UNSENT } from "./doubt";
 import { GroupError, Retry, toResponse } from "./errors";
 import type { Machine } from "./machine";
 import {
@@ -75,7 +76,12 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
   const op = query.get("op") ?? pathname.slice(1);
   const body = await request.text();
   let site: Site | undefined;
+  let unsent = op === "propose";
+  const onSend = () => {
+    unsent = false;
+  };
   const headers = () => ({
+    ...(unsent && { [UNSENT]: "true" }),
     Paths: site ? JSON.stringify(site.places.paths) : "",
     Leader: String(site?.awake?.preferred ?? query.get("to")),
   });
@@ -85,7 +91,7 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
     if (site.erased && op !== "erase") site.ctx.abort("the group was destroyed");
     site.noteHints(query.getAll("location"));
     if (op === "peer") return await acceptPeer(site, query);
-    return new Response(await answer(site, op, query, body), { headers: headers() });
+    return new Response(await answer(site, op, query, body, onSend), { headers: headers() });
   } catch (error) {
     if (error instanceof GroupError || error instanceof Retry)
       return toResponse(error, headers());
@@ -95,12 +101,18 @@ export async function serve(request: Request, open: (query: URLSearchParams) => 
   }
 }
 
-async function answer(site: Site, op: string, query: URLSearchParams, body: string) {
+async function answer(
+  site: Site,
+  op: string,
+  query: URLSearchParams,
+  body: string,
+  onSend: () => void,
+) {
   const hint = parsePaths(query.get("paths"));
   if (op === "propose" || op === "read") {
     const outcome = await (op === "read"
       ? read(site, hint, JSON.parse(body))
-      : propose(site, hint, JSON.parse(body), query.has("first")));
+      : propose(site, hint, JSON.parse(body), query.has("first"), onSend));
     return query.has("op") ? outcome : asJson(outcome);
   }
   if (op === "export") {
@@ -125,11 +137,12 @@ async function propose(
   hint: Paths,
   proposal: Proposal & { command?: unknown },
   first: boolean,
+  onSend: () => void,
 ): Promise<Outcome> {
   const { requests, state } = await site.wake(hint);
   proposal.value ??= wrap(proposal.command, "command");
   if (!state.machine.outcomeOf(proposal.id)) checkTime(proposal, first, state);
-  return requests.propose(proposal).catch((error: unknown) => {
+  return requests.propose(proposal, onSend).catch((error: unknown) => {
     if (error instanceof GroupError || error instanceof Retry) throw error;
     return failure(error); // the command is invalid, or versionOf has thrown
   });
@@ -146,7 +159,9 @@ async function read(site: Site, hint: Paths, body: { query?: unknown; value?: Pa
   } catch (error) {
     return failure(error);
   }
-  return code.query(query, Math.max(now, machine.time));
+  const outcome = code.query(query, Math.max(now, machine.time), machine.version);
+  if (code.guest?.needsReload) site.reload();
+  return outcome;
 }
 
 async function acceptPeer(site: Site, query: URLSearchParams): Promise<Response> {

@@ -123,6 +123,13 @@ export class Site implements Home {
     return this.awake;
   }
 
+  /** Gives up the storage, so that the next request loads it into a new instance of the class. */
+  reload(): void {
+    if (this.superseded) return;
+    this.awake?.stop();
+    Reflect.set(this.ctx.storage, OWNER, {});
+  }
+
   afterTurn(): void {
     const { machine, runsTimers, halted, logFullError } = this.state!;
     this.alarm.follow(runsTimers ? machine.nextTimer : NEVER);
