@@ -9,6 +9,8 @@ export {
   GroupError,
   GroupOptions,
   GroupStatus,
+  goMachine,
+  goWorker,
   group,
   ReplicaStatus,
   UnavailableError,

@@ -1,6 +1,7 @@
 // The public API of the package, against which the TypeScript compiler checks the implementation.
 // This file declares the functions for scenarios.
 
+export { goMachine, goWorker } from "./go.js";
 export * from "./group.js";
 export * from "./replica.js";
 

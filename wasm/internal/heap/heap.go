@@ -29,9 +29,12 @@ func allocatedBytes() uint64 {
 // Poll occasionally checks the heap's size, and collects garbage if it has grown enough.
 func Poll() {
 	if pollCount++; pollCount%pollsPerHeapSizeCheck == 0 {
-		Exceeds(1 << 32)
+		Check()
 	}
 }
+
+// Check collects garbage if the heap has grown enough.
+func Check() { Exceeds(1 << 32) }
 
 // Exceeds reports whether more than limit bytes are in use. It collects garbage if that could
 // change the answer, or if the heap has grown enough since the last collection.

@@ -21,6 +21,8 @@
 // - `destroy` deletes an object's storage: every object has answered, and still has the disk ID
 //   that it gave. None is erased until all have stopped, and know of no further move.
 
+export { goMachine } from "../go/machine";
+export { goWorker } from "../go/worker";
 export { group } from "./client";
 export { GroupError, UnavailableError } from "./errors";
 export { Replicated } from "./object";
