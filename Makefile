@@ -280,7 +280,8 @@ soak-tests: build systems wasm-core allocations
 	.ci/setup firefox
 	$(MAKE) page-tests
 	$(built) go test -timeout 30m ./core/... ./native/fuzz
-	$(built) go test ./native/examples/boltkv ./native/examples/locks ./native/internal/engine/backup
+	$(built) go test ./native/examples/boltkv ./native/examples/locks/... \
+	  ./native/internal/engine/backup
 	go test -timeout 30m -parallel 8 -run 'Rollback|EveryStyle' ./native/rsm
 	.ci/setup mkfs
 	go test -run PowerCut ./native/internal/durability
@@ -393,7 +394,7 @@ ci_tools := $(addprefix ./.ci/,coverage mutants package profiles prove simulate 
 
 # The tests of these packages run simulations in one thread, where the race detector finds nothing.
 simulated := $(addprefix github.com/synodlab/synod/native/, \
-	fuzz internal/sim/storesim internal/sim rsm/rsmtest examples/locks)
+	fuzz internal/sim/storesim internal/sim rsm/rsmtest examples/locks/internal/locks)
 
 ## lint: check the formatting and the types, and run go vet, staticcheck, revive and Biome
 lint: playground/node_modules/.package-lock.json wasm/edge/node_modules/.package-lock.json
@@ -413,9 +414,9 @@ lint: playground/node_modules/.package-lock.json wasm/edge/node_modules/.package
 ## check: run `make lint`, lint the WebAssembly builds and the benchmarks, and test the CI tools
 # `make lint` leaves these out, because they compile or analyze many libraries once more.
 check: lint
-	GOOS=js GOARCH=wasm go vet ./wasm/edge
+	GOOS=js GOARCH=wasm go vet ./wasm/edge ./wasm/durable
 	GOOS=wasip1 GOARCH=wasm go vet -tags npm ./wasm/synod ./wasm/witness ./wasm/internal/... \
-	  ./wasm/npm/replica
+	  ./wasm/npm/replica ./wasm/durable
 	go -C native/bench vet ./...
 	cd native/bench && $(staticcheck) ./...
 	go test $(ci_tools)

@@ -37,6 +37,7 @@ var goGuides = map[string]string{
 	"native/docs/embedding.md": "Try it",
 	"native/docs/store.md":     "A complete client",
 	"wasm/docs/edge.md":        "Building your own Worker",
+	"wasm/docs/go.md":          "Building a lock service",
 }
 
 func goGuideIn(t *testing.T, name string) string {
@@ -74,6 +75,18 @@ func TestGoCodeInDocsComesFromTestedExamples(t *testing.T) {
 		}
 	}
 	require.NotZero(t, shown)
+}
+
+func TestGoWorkerTutorialShowsTheLockExample(t *testing.T) {
+	const example = "native/examples/locks/"
+	guide := goGuideIn(t, "wasm/docs/go.md")
+	for _, name := range []string{"internal/locks/locks.go", "worker/machine/main.go",
+		"worker/handler/main.go"} {
+		_, code, _ := strings.Cut(strings.Join(readLines(t, example+name), "\n"), "\npackage ")
+		code = strings.ReplaceAll(code, modulePath+example+"internal", "myservice")
+		assert.True(t, strings.Contains(guide, "\npackage "+code+"\n```"),
+			"the tutorial differs from %s", example+name)
+	}
 }
 
 func TestScenariosInDocsPass(t *testing.T) {

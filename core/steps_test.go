@@ -43,10 +43,17 @@ func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
 	runGuide(t, "", goGuideIn(t, "native/docs/embedding.md"))
 }
 
+const offlineWrangler = "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true " +
+	"CLOUDFLARE_CF_FETCH_ENABLED=false\n"
+
+func TestGoWorkerTutorialWorksAsWritten(t *testing.T) {
+	testenv.Soak(t) // npm downloads wrangler for it.
+	runGuide(t, offlineWrangler, goGuideIn(t, "wasm/docs/go.md"))
+}
+
 func TestCloudflareWorkerGuideWorksAsWritten(t *testing.T) {
-	testenv.Soak(t) // npm downloads 400 MB for it.
-	runGuide(t, "export WRANGLER_SEND_METRICS=false WRANGLER_HIDE_BANNER=true "+
-		"CLOUDFLARE_CF_FETCH_ENABLED=false\n", goGuideIn(t, "wasm/docs/edge.md"))
+	testenv.Soak(t) // npm downloads wrangler for it.
+	runGuide(t, offlineWrangler, goGuideIn(t, "wasm/docs/edge.md"))
 }
 
 // guidePrelude runs before a guide's commands. Modules come from the module cache or else the
@@ -58,7 +65,7 @@ trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 `
 
 var (
-	fileNamePattern  = regexp.MustCompile(`^(?://|#) (\w+\.\w+)\n`)
+	fileNamePattern  = regexp.MustCompile(`^(?://|#) ([\w/]+\.\w+)\n`)
 	codeBlockPattern = regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```$")
 	loopbackPattern  = regexp.MustCompile(`127\.0\.0\.1:(\d+)`)
 )

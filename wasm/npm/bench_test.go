@@ -58,16 +58,31 @@ func (all contenders) printRow(title string, value func(*durableHost) float64) {
 	fmt.Println()
 }
 
-// totalCosts returns the totals so far. The CPU time is that of the thread that runs the Worker.
+// totalCosts returns the totals so far.
 func totalCosts(d *durableHost) map[string]float64 {
 	used := mustCall[map[string]float64](d, "/used")
+	used["ms of CPU"] = cpuMilliseconds(d)
+	return used
+}
+
+// cpuMilliseconds returns the CPU time of the thread that runs the Worker.
+func cpuMilliseconds(d *durableHost) float64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/schedstat", d.cmd.Process.Pid))
 	require.NoError(d.t, err)
 	var ns float64
 	_, err = fmt.Sscan(string(text), &ns)
 	require.NoError(d.t, err)
-	used["ms of CPU"] = ns / 1e6
-	return used
+	return ns / 1e6
+}
+
+// upload returns the contents of all the Worker's modules.
+func upload(d *durableHost) (modules []byte) {
+	programs, err := filepath.Glob(filepath.Join(d.dir, "*.wasm"))
+	require.NoError(d.t, err)
+	for _, name := range append(programs, filepath.Join(d.dir, "main.js")) {
+		modules = append(modules, testenv.ReadFile(d.t, name)...)
+	}
+	return modules
 }
 
 // compare prints the median costs per call of work, which makes that many calls. The contenders
@@ -184,7 +199,7 @@ func BenchmarkReplicatedRows(b *testing.B) {
 func BenchmarkReplicatedMemory(b *testing.B) {
 	all := newContenders(b)
 	all.printRow("MB to upload", func(d *durableHost) float64 {
-		return float64(fileSize(b, d.dir, "program.wasm")+fileSize(b, d.dir, "main.js")) / 1e6
+		return float64(len(upload(d))) / 1e6
 	})
 	// Package 0.3 frees a replica's memory some time after workerd has evicted its object.
 	for wave := range 3 {

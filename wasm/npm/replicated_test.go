@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math/rand/v2"
 	"net/http"
 	"os"
@@ -28,11 +29,11 @@ const durableConfig = `using Workerd = import "/workerd/workerd.capnp";
 const config :Workerd.Config = (
   services = [(name = "storage", disk = (path = "storage", writable = true)),
     (name = "main", worker = (compatibilityDate = "2026-04-01",
-      modules = [(name = "main.js", esModule = embed "main.js"),
-        (name = "program.wasm", wasm = embed "program.wasm")],
+      modules = [(name = "main.js", esModule = embed "main.js")%s],
       bindings = [(name = "%s", durableObjectNamespace = "Locks")],
       durableObjectNamespaces = [(className = "Locks", uniqueKey = "locks", enableSql = true)],
       durableObjectStorage = (localDisk = "storage")))],
+  v8Flags = %q,
   sockets = [(name = "http", address = "127.0.0.1:0", http = (), service = "main")]);`
 
 // durableHost is a workerd process that runs a script with Durable Objects.
@@ -40,12 +41,13 @@ type durableHost struct {
 	t       testing.TB
 	dir     string
 	binding string
+	v8Flags []string
 	cmd     *exec.Cmd
 	port    atomic.Int64
 }
 
-func newDurableHost(t testing.TB, script, binding string) *durableHost {
-	d := &durableHost{t: t, dir: t.TempDir(), binding: binding}
+func newDurableHost(t testing.TB, script, binding string, v8Flags ...string) *durableHost {
+	d := &durableHost{t: t, dir: t.TempDir(), binding: binding, v8Flags: v8Flags}
 	require.NoError(t, os.Mkdir(filepath.Join(d.dir, "storage"), 0o700))
 	d.deploy(script)
 	t.Cleanup(d.kill)
@@ -56,8 +58,14 @@ func newDurableHost(t testing.TB, script, binding string) *durableHost {
 func (d *durableHost) deploy(script string) {
 	require.NoError(d.t, runEsbuild(api.BuildOptions{EntryPoints: []string{script},
 		Outfile: filepath.Join(d.dir, "main.js"), Conditions: []string{"workerd"},
-		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "program"}))
-	write(d.t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, d.binding))
+		Loader: map[string]api.Loader{".wasm": api.LoaderCopy}, AssetNames: "[name]"}))
+	programs, err := fs.Glob(os.DirFS(d.dir), "*.wasm")
+	require.NoError(d.t, err)
+	var modules string
+	for _, name := range programs {
+		modules += fmt.Sprintf(", (name = %q, wasm = embed %[1]q)", name)
+	}
+	write(d.t, d.dir, "config.capnp", fmt.Sprintf(durableConfig, modules, d.binding, d.v8Flags))
 	d.start()
 }
 

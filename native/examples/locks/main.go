@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/synodlab/synod/native/examples/locks/internal/locks"
 	"github.com/synodlab/synod/native/rsm"
 )
 
@@ -26,7 +27,7 @@ func main() {
 		config.Peers[i+1] = peer
 	}
 
-	table := newLockTable()
+	table := locks.New()
 	group, err := rsm.Open(config, table)
 	if err != nil {
 		log.Fatal(err)
@@ -38,12 +39,13 @@ func main() {
 			http.NotFound(w, r)
 			return
 		}
-		state, err := group.Do(r.Context(), fmt.Appendf(nil, "%s %q %q", verb, name, owner))
-		writeResponse(w, string(state), err)
+		state, err := group.Do(r.Context(), locks.Command(verb, name, owner))
+		writeResponse(w, state, err)
 	})
 	http.HandleFunc("GET /lock/{name}", func(w http.ResponseWriter, r *http.Request) {
-		var state string
-		err := group.Read(r.Context(), func() { state = table.describeLock(r.PathValue("name")) })
+		var state []byte
+		name := []byte(r.PathValue("name"))
+		err := group.Read(r.Context(), func() { state = table.Describe(name) })
 		writeResponse(w, state, err)
 	})
 	go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
@@ -52,11 +54,11 @@ func main() {
 	log.Fatal(group.Close())
 }
 
-func writeResponse(w http.ResponseWriter, state string, err error) {
+func writeResponse(w http.ResponseWriter, state []byte, err error) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	fmt.Fprintln(w, state)
+	fmt.Fprintf(w, "%s\n", state)
 }

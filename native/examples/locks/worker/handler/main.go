@@ -1,0 +1,43 @@
+// Handler is the program that answers the Worker's HTTP requests.
+package main
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/synodlab/synod/wasm/durable"
+	"github.com/syumai/workers"
+
+	"github.com/synodlab/synod/native/examples/locks/internal/locks"
+)
+
+func main() {
+	group := durable.Group{Name: "main"}
+	http.HandleFunc("POST /{verb}/{name}/{owner}", func(w http.ResponseWriter, r *http.Request) {
+		verb, name, owner := r.PathValue("verb"), r.PathValue("name"), r.PathValue("owner")
+		if verb != "lock" && verb != "unlock" {
+			http.NotFound(w, r)
+			return
+		}
+		state, err := group.Do(r.Context(), locks.Command(verb, name, owner))
+		respond(w, state, err)
+	})
+	http.HandleFunc("GET /lock/{name}", func(w http.ResponseWriter, r *http.Request) {
+		state, err := group.Read(r.Context(), []byte(r.PathValue("name")))
+		respond(w, state, err)
+	})
+	workers.Serve(nil)
+}
+
+func respond(w http.ResponseWriter, state []byte, err error) {
+	switch {
+	case errors.Is(err, durable.ErrUnknownOutcome): // The command may have taken effect.
+		http.Error(w, err.Error(), http.StatusGatewayTimeout)
+	case err != nil: // It has not, and never will.
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+	default:
+		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
+		fmt.Fprintf(w, "%s\n", state)
+	}
+}

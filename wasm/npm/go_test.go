@@ -1,0 +1,225 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/wasm/durable"
+)
+
+func TestGoMachineWorksOnSimulatedDurableObjects(t *testing.T) {
+	t.Parallel()
+	dir := newProject(t)
+	for _, variant := range []string{"plain", "versioned", "crashing", "unsorted", "unrestorable",
+		"misreading", "unregistered"} {
+		run(t, ".", "env", "GOOS=wasip1", "GOARCH=wasm", "go", "build", "-buildmode=c-shared",
+			"-buildvcs=false", "-ldflags=-X main.variant="+variant,
+			"-o", filepath.Join(dir, variant+".wasm"), "./testdata/journal")
+	}
+	runScript(t, dir, "go")
+}
+
+// newGoTutorial returns a project with the files of the tutorial for Go, after running the commands
+// that set it up. Package core has the test that runs all the commands, with wrangler.
+func newGoTutorial(t testing.TB) (dir string) {
+	dir = newProject(t)
+	manual := string(testenv.ReadFile(t, "../docs/go.md"))
+	clone, err := filepath.Abs(root)
+	require.NoError(t, err)
+	runCommands := func(pattern string) {
+		script := `export GOWORK=off GOSUMDB=off
+			export GOPROXY="file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"`
+		commands := regexp.MustCompile(`(?m)^\$ ((` + pattern + `) .*)`)
+		for _, m := range commands.FindAllStringSubmatch(manual, -1) {
+			script += "\n" + m[1]
+		}
+		run(t, dir, "env", "SYNOD="+clone, "bash", "-ec", script)
+	}
+	runCommands("mkdir|go mod|go get")
+	files := regexp.MustCompile("(?s)```\\w+\n(?://|#) (\\S+)\n(.*?)```")
+	for _, m := range files.FindAllStringSubmatch(manual, -1) {
+		write(t, dir, m[1], m[2])
+	}
+	runCommands("cp|sed")
+	bundleScript(t, dir, "go-probe", packageName+"/replicated")
+	return dir
+}
+
+// buildGoTutorial builds the tutorial's Worker with the routes of tests/go-probe.ts, and returns
+// its entry point. The language is that of the state machine.
+func buildGoTutorial(t testing.TB, dir, language string) (entry string) {
+	run(t, dir, "sh", "build.sh")
+	write(t, dir, "entry.js", fmt.Sprintf(`import { probe } from "./go-probe.js";
+		import * as tutorial from "./worker.js";
+		const { Locks, worker } = probe(tutorial, %q);
+		export { Locks, worker as default };`, language))
+	return filepath.Join(dir, "entry.js")
+}
+
+// lockClients take new locks through the Go handler, and check their tokens.
+type lockClients struct {
+	host    *durableHost
+	stopped atomic.Bool
+	running sync.WaitGroup
+	pause   sync.RWMutex // Each request holds it for reading.
+
+	mu      sync.Mutex
+	names   map[int]string // the acknowledged locks, by token
+	highest int
+}
+
+func (c *lockClients) progress() (count, highest int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.names), c.highest
+}
+
+func (c *lockClients) take(verb, name string) bool {
+	c.pause.RLock()
+	defer c.pause.RUnlock()
+	_, floor := c.progress()
+	answer, err := c.host.request("POST", "/"+verb+"/"+name+"/alice", "")
+	if err != nil {
+		return false
+	}
+	var token int
+	_, err = fmt.Sscanf(answer, "held by alice with token %d\n", &token)
+	assert.NoError(c.host.t, err, answer)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	assert.Greater(c.host.t, token, floor)
+	assert.Empty(c.host.t, c.names[token], "token %d was repeated", token)
+	c.names[token], c.highest = name, max(c.highest, token)
+	return true
+}
+
+func (c *lockClients) start() {
+	for client := range 4 {
+		c.running.Go(func() {
+			for i := 0; !c.stopped.Load(); i++ {
+				if !c.take("lock", fmt.Sprint(client, "-", i, strings.Repeat("x", i%4*100))) {
+					time.Sleep(20 * time.Millisecond)
+				}
+			}
+		})
+	}
+}
+
+func (c *lockClients) stop() {
+	c.stopped.Store(true)
+	c.running.Wait()
+}
+
+func TestGoTutorialLosesNoLockAndRepeatsNoToken(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	dir := newGoTutorial(t)
+	d := newDurableHost(t, buildGoTutorial(t, dir, "Go"), "LOCKS")
+	clients := &lockClients{host: d, names: map[int]string{}}
+	clients.start()
+	defer clients.stop()
+	awaitHealth := func(version int) {
+		// A status saves the whole state within a time limit, so it must not compete for the CPU.
+		clients.pause.Lock()
+		defer clients.pause.Unlock()
+		d.waitUntil(fmt.Sprint("a healthy group at version ", version), func() bool {
+			status := mustCall[struct {
+				Version  int
+				Problems []string
+			}](d, "/probe/status/main")
+			t.Logf("status: %+v", status)
+			require.NotRegexp(t, "differ|halted|cannot be saved", fmt.Sprint(status.Problems))
+			return len(status.Problems) == 0 && status.Version == version+1
+		})
+	}
+	awaitLocks := func(more int) {
+		before, _ := clients.progress()
+		d.waitUntil("more locks", func() bool {
+			count, _ := clients.progress()
+			return count >= before+more
+		})
+	}
+	for _, step := range []string{"evict/main/0", "kill", "evict/main/1", "wipe/main/2", "new.txt",
+		"evict/main/2", "old.txt", "kill", "new.txt", "steal", "wipe/main/0", "kill"} {
+		awaitLocks(30)
+		t.Log(step)
+		switch step {
+		case "kill":
+			d.kill()
+			d.start()
+		case "new.txt", "old.txt":
+			awaitHealth(0)
+			awaitLocks(5)
+			d.kill()
+			run(t, dir, "cp", step, "machine/main.go")
+			d.deploy(buildGoTutorial(t, dir, "Go"))
+		case "steal":
+			d.waitUntil(step, func() bool { return clients.take("steal", "printer") })
+			awaitHealth(1)
+		default:
+			mustCall[any](d, "/probe/"+step)
+		}
+	}
+	clients.stop()
+	awaitHealth(1)
+	for _, path := range numberedPaths("/probe/snapshot/main/", 3) {
+		require.Greater(t, mustCall[struct{ Slot int }](d, path).Slot, 100)
+	}
+
+	type backup struct {
+		State struct{ Snapshot struct{ V []byte } }
+	}
+	table := string(mustCall[backup](d, "/probe/export/main").State.Snapshot.V)
+	for token, name := range clients.names {
+		require.True(t, strings.Contains(table, fmt.Sprintf("\n%q\t\"alice\"\t%d\n", name, token)),
+			"the lock with token %d is lost", token)
+	}
+	answer, err := d.request("GET", "/lock/"+clients.names[clients.highest], "")
+	require.NoError(t, err)
+	require.Equal(t, fmt.Sprintln("held by alice with token", clients.highest), answer)
+}
+
+func TestGoWorkerReportsOutcomesAndFreesEvictedInstances(t *testing.T) {
+	t.Parallel()
+	dir := newGoTutorial(t)
+	write(t, dir, "handler/calls.go", string(testenv.ReadFile(t, "testdata/go-calls.go")))
+	require.NoError(t, os.Rename(dir+"/new.txt", dir+"/machine/main.go"))
+	d := newDurableHost(t, buildGoTutorial(t, dir, "Go"), "LOCKS", "--expose-gc")
+	mustCall[any](d, "/probe/lock/main/first")
+	answer, err := d.request("POST", "/do/main", `lock "a" "\x00\xff"`)
+	require.NoError(t, err)
+	require.Equal(t, "held by \x00\xff with token 2\n", answer)
+
+	unknown := durable.ErrUnknownOutcome.Error()
+	for path, cause := range map[string]string{
+		"/do/main":                        "does not know this command",
+		"/do/" + strings.Repeat("g", 300): "at most 256 characters",
+	} {
+		_, err = d.request("POST", path, "pick")
+		require.ErrorContains(t, err, cause)
+		require.NotContains(t, err.Error(), unknown)
+	}
+	_, err = d.request("POST", "/do/main?cancel", `lock "b" "bob"`)
+	require.ErrorContains(t, err, unknown)
+
+	instances := func() int { return mustCall[map[string]int](d, "/probe/memory")["instances"] }
+	mustCall[any](d, "/probe/lock/aborted/a")
+	require.Greater(t, instances(), 1)
+	// One group is aborted while it is awake, and workerd evicts the other when it is idle.
+	callRepeatedly(d, 1, numberedPaths("/probe/evict/aborted/", 3)...)
+	d.waitUntil("only the spare instance to remain", func() bool {
+		time.Sleep(time.Second) // Each measurement collects the garbage.
+		return instances() == 1
+	})
+}

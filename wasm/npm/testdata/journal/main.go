@@ -1,0 +1,118 @@
+// Journal is the machine for tests/go.ts. It records each command with its slot and version.
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodlab/synod/wasm/durable"
+)
+
+// variant selects a version or a fault. The linker sets it.
+var variant string
+
+type journal struct {
+	text    []byte
+	version int
+}
+
+func (j *journal) Apply(slot uint64, command []byte) []byte {
+	j.text = fmt.Appendf(j.text, "%d/%d/", slot, j.version)
+	if variant == "crashing" {
+		crash(command)
+	}
+	if string(command) == "sleep" {
+		time.Sleep(time.Hour)
+	}
+	j.text = append(append(j.text, command...), ';')
+	return command
+}
+
+func crash(how []byte) {
+	switch string(how) {
+	case "panic":
+		panic("out of ink")
+	case "exit":
+		os.Exit(3)
+	case "block":
+		select {}
+	case "recurse":
+		crash(how)
+	}
+}
+
+func (j *journal) query(query []byte) []byte {
+	if string(query) == "version" {
+		return fmt.Append(nil, j.version)
+	}
+	text := j.text
+	j.text = nil // A crash leaves the state changed.
+	crash(query)
+	j.text = text
+	return text
+}
+
+func (j *journal) Snapshot() io.WriterTo {
+	if variant == "crashing" && bytes.Contains(j.text, []byte("unsavable")) {
+		j.text = nil
+		panic("out of paper")
+	}
+	b := bytes.NewBuffer([]byte{byte(j.version)})
+	if variant != "unsorted" {
+		b.Write(j.text)
+		return b
+	}
+	entries := map[string]bool{}
+	for entry := range strings.SplitAfterSeq(string(j.text), ";") {
+		entries[entry] = true
+	}
+	for entry := range entries {
+		b.WriteString(entry)
+	}
+	return b
+}
+
+func (j *journal) Restore(r io.Reader) error {
+	b, err := io.ReadAll(r)
+	if int(b[0]) != j.version {
+		return fmt.Errorf("format %d at version %d", b[0], j.version)
+	}
+	j.text = b[1:]
+	switch variant {
+	case "unrestorable":
+		return errors.New("illegible")
+	case "misreading":
+		j.text = nil
+	}
+	return err
+}
+
+type versionedJournal struct{ journal }
+
+func (j *versionedJournal) Version() int           { return 1 }
+func (j *versionedJournal) UseVersion(version int) { j.version = version }
+
+func (j *versionedJournal) VersionOf(command []byte) (version int, known bool) {
+	crash(command)
+	version = slices.Index([]string{"old", "new"}, string(command))
+	return version, version >= 0
+}
+
+func init() {
+	switch variant {
+	case "unregistered":
+	case "versioned", "misreading":
+		durable.Register(func() *versionedJournal { return new(versionedJournal) },
+			(*versionedJournal).query)
+	default:
+		durable.Register(func() *journal { return new(journal) }, (*journal).query)
+	}
+}
+
+func main() {}

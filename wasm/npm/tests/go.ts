@@ -1,0 +1,216 @@
+// Tests the adapter for Go on the model of the platform. The working directory has each variant of
+// testdata/journal.
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { test } from "node:test";
+import { type Group, goMachine, goWorker } from "@synodlab/synod";
+import { simulate } from "@synodlab/synod/testing";
+import type { Binding, Reply } from "../src/go/worker";
+import { duration, NODES, QUIET_MS, type Rig, run, SOAK, scenario } from "./replicated/fixtures";
+
+const load = (variant: string) =>
+  goMachine(new WebAssembly.Module(readFileSync(`${variant}.wasm`)));
+const [Plain, Versioned, Crashing] = [load("plain"), load("versioned"), load("crashing")];
+
+const bytes = (text: string) => new Uint8Array(Buffer.from(text, "latin1"));
+
+/** Makes a call as a Go handler does, and describes the reply. */
+async function call(client: Group, method: "propose" | "read", input: string): Promise<string> {
+  const fetch = (_: unknown, env: Record<string, Binding>) =>
+    new Promise<Reply>((resolve) => env["synod:1"]!("g", method, bytes(input), resolve));
+  const reply = await goWorker({ fetch }, () => client).fetch(null, {});
+  if ("result" in reply) return Buffer.from(reply.result).toString("latin1");
+  return `${reply.refused ? "refused" : "unknown"}: ${reply.error}`;
+}
+
+const propose = (rig: Rig, command: string) => call(rig.group, "propose", command);
+const read = (rig: Rig, query = "") => call(rig.group, "read", query);
+
+async function expectJournal(rig: Rig, text: string): Promise<void> {
+  for (const node of NODES) assert.equal(await call(rig.via(node), "read", ""), text);
+  assert.equal(await rig.problems(), "");
+}
+
+async function saveOneCommand(rig: Rig): Promise<void> {
+  await propose(rig, "old");
+  await rig.platform.sleep(QUIET_MS);
+  assert.ok(rig.snapshotSlots().every(Boolean));
+}
+
+scenario("commands, results and snapshots are arbitrary bytes", Plain, async (rig, platform) => {
+  const largest = String.fromCharCode(...Array.from({ length: 48_000 }, (_, i) => i % 256));
+  for (const command of [largest, "", "sleep"])
+    assert.equal(await propose(rig, command), command);
+  await platform.sleep(QUIET_MS);
+  await expectJournal(rig, `1/0/${largest};2/0/;3/0/sleep;`);
+  await assert.rejects(rig.group.propose("text"), /must be a Uint8Array/);
+});
+
+scenario("the slot survives a recovery and a move", Plain, async (rig) => {
+  await saveOneCommand(rig);
+  await propose(rig, "b");
+  await rig.problems();
+  rig.object(0).wipe();
+  rig.object(1).wipe();
+  await rig.group.recover(2);
+  await propose(rig, "c");
+  await rig.group.move(0, "oc");
+  await propose(rig, "d");
+  await expectJournal(rig, "1/0/old;2/0/b;3/0/c;4/0/d;");
+});
+
+scenario(
+  "an import continues at the backup's slot and the code's version",
+  Plain,
+  async (rig) => {
+    await propose(rig, "a");
+    const backup = await rig.group.export();
+    await propose(rig, "b");
+    await rig.group.destroy();
+    rig.deploy(Versioned);
+    await rig.group.import(backup);
+    assert.equal(await read(rig, "version"), "1");
+    await propose(rig, "old");
+    await expectJournal(rig, "1/0/a;2/1/old;");
+  },
+);
+
+scenario("a rollback works until a command raises the version", Plain, async (rig, platform) => {
+  await saveOneCommand(rig);
+  rig.deploy(Versioned);
+  await saveOneCommand(rig);
+  assert.match(await propose(rig, "other"), /^refused: .*does not know this command/);
+  assert.match(await propose(rig, "panic"), /^refused: .*out of ink/);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/old;2/0/old;");
+  rig.deploy(Versioned);
+  await propose(rig, "new");
+  await platform.sleep(QUIET_MS);
+  rig.deploy(Plain);
+  assert.match(await propose(rig, "old"), /^refused: version 2 .*plus one/);
+  rig.deploy(Versioned);
+  await expectJournal(rig, "1/0/old;2/0/old;3/1/new;");
+});
+
+scenario(
+  "code that misreads a snapshot cannot raise the version",
+  Plain,
+  async (rig, platform) => {
+    await saveOneCommand(rig);
+    rig.deploy(load("misreading"));
+    assert.match(await propose(rig, "new"), /^refused: the version cannot rise/);
+    await platform.sleep(QUIET_MS);
+    rig.deploy(Plain);
+    await expectJournal(rig, "1/0/old;");
+  },
+);
+
+const CRASHES = { panic: "out of ink", exit: "code 3", block: "deadlock", recurse: "stack" };
+
+for (const [how, cause] of Object.entries(CRASHES)) {
+  scenario(`Apply halts until it is corrected: ${how}`, Crashing, async (rig, platform) => {
+    await saveOneCommand(rig);
+    const [slots, error] = [rig.snapshotSlots(), `Apply failed at slot 2: .*${cause}`];
+    assert.match(await propose(rig, how), RegExp(`^unknown: ${error}`));
+    assert.match(await propose(rig, "later"), RegExp(`^refused: ${error}`));
+    assert.match(await rig.problems(), RegExp(error));
+    await assert.rejects(rig.group.export(), RegExp(error));
+    await assert.rejects(rig.group.recover(0), RegExp(error));
+    await platform.sleep(QUIET_MS);
+    assert.match(await read(rig), RegExp(error));
+    assert.deepEqual(rig.snapshotSlots(), slots);
+    rig.deploy(Plain);
+    await expectJournal(rig, `1/0/old;2/0/${how};`);
+  });
+
+  scenario(`a query that crashes fails alone: ${how}`, Plain, async (rig) => {
+    await saveOneCommand(rig);
+    await propose(rig, "b");
+    const [bad, ...good] = await Promise.all([read(rig, how), read(rig), read(rig), read(rig)]);
+    assert.match(bad, RegExp(`the query failed: .*${cause}`));
+    for (const answer of good) assert.equal(answer, "1/0/old;2/0/b;");
+    assert.ok((await duration(propose(rig, "c"))) < 2500);
+    await expectJournal(rig, "1/0/old;2/0/b;3/0/c;");
+  });
+}
+
+scenario("a panic in Snapshot halts until it is corrected", Crashing, async (rig, platform) => {
+  await saveOneCommand(rig);
+  await propose(rig, "unsavable");
+  assert.match(await rig.problems(), /Snapshot failed: panic: out of paper/);
+  assert.match(await read(rig), /out of paper/);
+  assert.match(platform.logs.join(), /journal\/main\.go:\d+/);
+  await platform.sleep(QUIET_MS);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/old;2/0/unsavable;");
+});
+
+scenario("a failed Restore halts only the replicas that run it", Plain, async (rig, platform) => {
+  const Unrestorable = load("unrestorable");
+  await saveOneCommand(rig);
+  rig.deploy(Unrestorable, [0]);
+  assert.equal(await propose(rig, "b"), "b");
+  rig.deploy(Unrestorable);
+  assert.match(await read(rig), /restore failed: illegible/);
+  assert.match(await propose(rig, "c"), /^refused: .*illegible/);
+  await platform.sleep(QUIET_MS);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/old;2/0/b;");
+});
+
+scenario("an unsorted snapshot is reported, and loses nothing", load("unsorted"), async (rig) => {
+  for (const command of "abc") await propose(rig, command);
+  await rig.platform.sleep(QUIET_MS);
+  assert.match(rig.platform.logs.join(), /equal states must give equal bytes/);
+  assert.match(await rig.problems(), /equal states must give equal bytes/);
+  rig.deploy(Plain);
+  await expectJournal(rig, "1/0/a;2/0/b;3/0/c;");
+});
+
+scenario("a refusal after a lost answer is an unknown outcome", Versioned, async (rig) => {
+  let lost = false;
+  await propose(rig, "new");
+  const client = rig.through(async (send) => {
+    if (lost) return send();
+    await send();
+    lost = true;
+    rig.deploy(Plain);
+    throw new Error("the answer was lost");
+  });
+  assert.match(await call(client, "propose", "old"), /^unknown: version 2/);
+  rig.deploy(Versioned);
+  await expectJournal(rig, "1/1/new;2/1/old;");
+});
+
+scenario("a wrong setup is refused with its cause", load("unregistered"), async (rig) => {
+  assert.match(await propose(rig, "a"), /^refused: .*durable.Register from an init function/);
+  assert.match(await call(undefined as never, "propose", "a"), /^refused: .*return a group/);
+  const empty = new WebAssembly.Module(bytes("\0asm\x01\0\0\0"));
+  assert.throws(() => goMachine(empty), /-buildmode=c-shared/);
+  assert.throws(() => goWorker({}, () => rig.group), /worker\.mjs/);
+});
+
+void test("each object has one instance, and all share one spare", async (t) => {
+  const Class = load("plain");
+  const made = t.mock.method(WebAssembly, "Instance");
+  await run(Class, async (rig) => {
+    for (const command of "abc") {
+      await propose(rig, command);
+      await rig.problems();
+    }
+  });
+  const machines = made.mock.calls.filter(({ result }) => result!.exports.synodApply);
+  assert.equal(machines.length, NODES.length + 1);
+});
+
+void test("a Go machine survives the test kit's faults and deploys", async () => {
+  const query = () => bytes("");
+  await simulate({
+    class: Plain,
+    command: () => bytes("old"),
+    query,
+    deploy: { class: Versioned, command: (random) => bytes(random.pick(["old", "new"])), query },
+    runs: SOAK ? 10 : 1,
+  });
+});
