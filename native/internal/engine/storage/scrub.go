@@ -41,13 +41,14 @@ type scrubber struct {
 	readJob      base.Job
 
 	// The remaining fields belong to the background job while it runs.
-	beginsPass, checksHeaders bool
-	logReader                 *disk.Reader        // nil between two passes
-	nextLSN, lastLSN          uint64              // the next and the last record to read in this pass
-	snapshotsLeft             []paxos.Slot        // the snapshots that are left to read
-	lastInventory             *snapshot.Inventory // its snapshots have been read, or are in snapshotsLeft
-	snapshotReader            *disk.SnapshotReader
-	damageErr                 error
+	beginsPass       bool
+	checksHeaders    bool
+	logReader        *disk.Reader        // nil between two passes
+	nextLSN, lastLSN uint64              // the next and the last record to read in this pass
+	snapshotsLeft    []paxos.Slot        // the snapshots that are left to read
+	lastInventory    *snapshot.Inventory // its snapshots have been read, or are in snapshotsLeft
+	snapshotReader   *disk.SnapshotReader
+	damageErr        error
 }
 
 func newScrubber(s *Storage) *scrubber {
