@@ -194,10 +194,10 @@ allocations: files = $(shell grep -rl --include='*_test.go' --exclude-dir=bench 
 allocations:
 	go test -pgo=native/synod/default.pgo $(addprefix ./,$(sort $(dir $(files))))
 
-## bench-node: compare a cluster of three nodes with etcd 3.7 (takes twenty minutes)
-bench-node: bin/synod
+## bench-node: compare three nodes with etcd 3.7 and the last release (takes two hours)
+bench-node: bin/synod bin/synod-previous
 	.ci/setup faults
-	go -C native/bench run ./node
+	go -C native/bench run ./node -baseline ../../bin/synod-previous
 
 ## bench-links: compare failover time on slow links with etcd
 bench-links: bin/synod

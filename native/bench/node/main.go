@@ -9,6 +9,7 @@
 //	regions     puts and reads at a follower, with 80 ms between the nodes
 //	large       the cost of a store with many keys
 //	memory      the memory for 1 GiB of values, during and after updates and compactions
+//	quiet       the CPU time and the disk traffic of a cluster that mostly waits
 //
 // Run all of them, or choose some and add another build of Synod:
 //
@@ -50,11 +51,19 @@
 // because of Go's size classes, and the history takes another 0.11 times before each compaction.
 // Snapshots in progress and uncollected garbage keep compacted values for longer.
 //
+// The group quiet takes about an hour and a half. Its rows are idle, files (idle with 1 GiB of
+// files), trickle (one put a second), sessions, connections and renewal. In each round, new
+// clusters of all contenders run at the same time, and /proc gives their CPU time and their bytes
+// for two minutes, times -scale. The sessions are spread over all three nodes. For the connections,
+// the contenders take turns. Those go to the leader, where etcd's renewals are cheapest, and only
+// that node is measured. A round fails if a lease expires. No run lasts as long as the scrubber's
+// rest, so the row files adds four passes a day over 1 GiB to the bytes that it has observed.
+//
 // # Goals
 //
 // The command prints MISSED for a figure that misses its goal. Most goals are the ratios of release
-// 0.4 with an allowance for noise, and loads.go, large.go and memory.go define them. On other
-// hardware, compare with -baseline instead.
+// 0.4 with an allowance for noise, and loads.go, large.go, memory.go and quiet.go define them. On
+// other hardware, compare with -baseline instead.
 package main
 
 import (
@@ -85,7 +94,7 @@ type bench struct {
 	profiler                                profiler
 }
 
-const workloadGroupNames = "plain,tls,kubernetes,values,disk,regions,large,memory"
+const workloadGroupNames = "plain,tls,kubernetes,values,disk,regions,large,memory,quiet"
 
 func main() {
 	var b bench
@@ -97,7 +106,8 @@ func main() {
 		"factor for the number of requests in each load, and so for its duration")
 	flag.IntVar(&b.largeStoreKeys, "keys", 1_000_000,
 		"number of keys in the large store; 0 skips that test")
-	flag.IntVar(&b.memoryDataMiB, "mib", 1024, "size of the data in the group memory, in MiB")
+	flag.IntVar(&b.memoryDataMiB, "mib", 1024,
+		"size of the data in the group memory, and of the files in the group quiet, in MiB")
 	flag.IntVar(&b.basePort, "port", 25900, "first of 36 loopback ports")
 	flag.StringVar(&b.dataDir, "dir", "../../bin", "parent directory of the data directories")
 	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "path of the synod binary")
@@ -171,6 +181,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 	}
 	if b.isGroupSelected("memory") && ctx.Err() == nil {
 		err = errors.Join(err, b.compareMemory(ctx))
+	}
+	if b.isGroupSelected("quiet") && b.rounds > 0 && ctx.Err() == nil {
+		err = errors.Join(err, b.compareQuiet(ctx))
 	}
 	if b.profiler.enabled() && err == nil {
 		return b.profiler.merge(ctx)

@@ -22,6 +22,10 @@ const (
 	metricCPU                           // microseconds per request, of all three servers together
 	metricAllocs                        // per request, of all three servers together
 	metricP50                           // latency in milliseconds
+	metricCoreShare                     // percent of a core, for one node
+	metricWritten                       // GB a day, for one node
+	metricRead                          // GB a day, for one node
+	metricToPut                         // median latency, divided by that of a put
 	numMetrics
 )
 

@@ -11,7 +11,9 @@ import (
 
 var metricHeadings = [numMetrics]string{metricThroughput: "Requests per second",
 	metricP50: "Median latency (ms)",
-	metricP99: "p99 latency (ms)", metricCPU: "CPU time (µs)", metricAllocs: "Allocations"}
+	metricP99: "p99 latency (ms)", metricCPU: "CPU time (µs)", metricAllocs: "Allocations",
+	metricCoreShare: "CPU time (% of a core)", metricToPut: "Latency relative to a put",
+	metricWritten: "Written (GB a day)", metricRead: "Read (GB a day)"}
 
 // printGroupResults prints one table for each contender beside Synod, and the goals that were
 // missed.
