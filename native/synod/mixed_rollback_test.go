@@ -93,6 +93,36 @@ func holdLease(t *testing.T, client *clientv3.Client) (check func()) {
 	}
 }
 
+// startStandby takes a lock, and lets a second client wait for it beside an idle watch. The
+// returned function releases the lock, and checks that both notice.
+func startStandby(t *testing.T, c *processCluster) (handOver func()) {
+	newLock := func() *concurrency.Mutex {
+		session, err := concurrency.NewSession(c.client())
+		require.NoError(t, err)
+		return concurrency.NewMutex(session, "lock")
+	}
+	holder, standby, observer := newLock(), newLock(), c.client()
+	require.NoError(t, holder.Lock(t.Context()))
+	ctx, cancel := context.WithCancel(t.Context())
+	locked := make(chan error, 1)
+	go func() { locked <- standby.Lock(ctx) }()
+	c.eventually("the standby to wait", func() bool {
+		contenders, err := observer.Get(ctx, "lock/", clientv3.WithPrefix())
+		return err == nil && contenders.Count == 2
+	})
+	idle := observer.Watch(ctx, holder.Key())
+	return func() {
+		defer time.AfterFunc(waitLimit, cancel).Stop()
+		require.Empty(t, locked, "the standby has stopped waiting")
+		require.NoError(t, holder.Unlock(ctx))
+		require.NoError(t, <-locked)
+		response := <-idle
+		require.NoError(t, response.Err())
+		require.Len(t, response.Events, 1)
+		require.Equal(t, clientv3.EventTypeDelete, response.Events[0].Type)
+	}
+}
+
 // switchProgramAndReturn follows the steps of upgrade.md to move a cluster from its founder to
 // another program, and back. "" stands for the command under test.
 func switchProgramAndReturn(t *testing.T, founder, other string) {
@@ -109,8 +139,9 @@ func switchProgramAndReturn(t *testing.T, founder, other string) {
 	}
 	awaitHealth()
 	checkLease := holdLease(t, c.client())
+	handOver := startStandby(t, c)
 	// The client receives and buffers the events while the load runs.
-	const firstRevision = 3
+	const firstRevision = 5
 	watch := c.client().Watch(t.Context(), "load/", clientv3.WithPrefix(),
 		clientv3.WithRev(firstRevision))
 	load := &strictLoad{t: t}
@@ -142,6 +173,7 @@ func switchProgramAndReturn(t *testing.T, founder, other string) {
 	}
 	stop()
 	writers.Wait()
+	handOver()
 
 	total := load.count.Load()
 	for next := int64(firstRevision); next < firstRevision+total; {
