@@ -59,9 +59,6 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 	return d, nil
 }
 
-// Bytes returns the size of the database according to its meta page.
-func (d *DB) Bytes() int64 { return int64(d.meta.pageCount) * int64(d.meta.pageBytes) }
-
 // page is a page in memory, including its overflow pages.
 type page struct {
 	number       uint64
