@@ -104,7 +104,7 @@ page:
 	$(MAKE) bin/page.zip
 	cp bin/page.zip playground/released/page.zip
 
-## picture: record the README's clip, the site's preview pictures and the manual's screenshots
+## picture: record the tutorial's clip, the site's preview pictures and the manual's screenshots
 # One screenshot shows a measured failover, so run this on an idle machine.
 picture: bin/synod
 	SYNOD_SOAK=1 SYNOD_PICTURE='$(CURDIR)/playground/page.gif' $(built) \

@@ -100,7 +100,7 @@ func (r *screenRecording) encode() []byte {
 	return file.Bytes()
 }
 
-// TestRecordingOfPlayShowsALeaderReplacedAndADiskRepaired records the README's clip. If
+// TestRecordingOfPlayShowsALeaderReplacedAndADiskRepaired records the tutorial's clip. If
 // SYNOD_PICTURE is set, it saves the clip to that file.
 func TestRecordingOfPlayShowsALeaderReplacedAndADiskRepaired(t *testing.T) {
 	testenv.Soak(t)
