@@ -27,7 +27,7 @@ func TestRunExplainsAScenarioAndNamesItsControls(t *testing.T) {
 		"control textbook accept=equal", "control textbook accept=literal keep=highest"} {
 		require.Contains(t, out, part)
 	}
-	require.NotContains(t, out, "changed copy")
+	require.NotContains(t, out, "variation")
 }
 
 func TestRunDoesNotPresentTheExplanationOfAnotherRunAsFact(t *testing.T) {
@@ -38,7 +38,9 @@ func TestRunDoesNotPresentTheExplanationOfAnotherRunAsFact(t *testing.T) {
 	require.NotContains(t, out, "violates")
 
 	changed := strings.Replace(outputOf(t, "", "show", "B-14"), "try deliver", "lose", 1)
-	require.Contains(t, proseOf(t, changed, "run", "-"), "changed copy of B-14")
+	out = proseOf(t, changed, "run", "-")
+	require.Contains(t, out, "A variation of B-14")
+	require.NotContains(t, out, "Acceptor a3")
 }
 
 func TestRunMarksStoppedNodesAndUnansweredCommands(t *testing.T) {

@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario"
-	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/native/synod/internal/cli"
+	"github.com/synodlab/synod/playground/links"
 )
 
 // proseColumns is the width of a paragraph, unless the terminal is narrower.
@@ -20,11 +19,14 @@ const proseColumns = 100
 // printIntroduction prints the prose above the expectations: the scenario's explanation, the code
 // that ran, and the story of the first run.
 func (r *report) printIntroduction(w io.Writer) {
-	if r.verdict.Title != "" {
-		fmt.Fprintf(w, "%s\n\n", r.verdict.Title)
+	header := r.cases[0].Header
+	links.CorrectHeading(&header, scenario.Format(r.file), r.otherProtocol != nil)
+	if header.Title != "" {
+		fmt.Fprintf(w, "%s\n\n", header.Title)
 	}
-	if text := r.explanation(); text != "" {
-		printParagraph(w, "", text)
+	// With --protocol, even an author's own explanation describes a different run.
+	if len(header.About) > 0 && r.otherProtocol == nil {
+		printParagraph(w, "", strings.Join(header.About, " "))
 		fmt.Fprintln(w)
 	}
 	protocol := r.protocolOf(r.cases[0])
@@ -49,29 +51,6 @@ func (r *report) printIntroduction(w io.Writer) {
 		printParagraph(w, "  ", sentence)
 	}
 	fmt.Fprintln(w)
-}
-
-// explanation returns the scenario's `about` text, unless that was written for a different run.
-func (r *report) explanation() string {
-	about := r.cases[0].Header.About
-	if len(about) == 0 || r.otherProtocol != nil {
-		return ""
-	}
-	for _, e := range library.All() {
-		// Searching the text first avoids parsing the whole library.
-		if !strings.Contains(e.Text, about[0]) {
-			continue
-		}
-		original, err := scenario.Parse(e.ID, e.Text, scenario.Known())
-		if err != nil || scenario.Format(original) == scenario.Format(r.file) {
-			break
-		}
-		if s, err := original.Expand(0, 0); err == nil && slices.Equal(s.Header.About, about) {
-			return "This is a changed copy of " + e.ID + ", so the original's explanation may " +
-				"no longer apply: " + strings.Join(about, " ")
-		}
-	}
-	return strings.Join(about, " ")
 }
 
 // protocolOf returns the protocol on which s ran.
