@@ -107,6 +107,15 @@ func TestMarkdownListItemsParseAsSeparateParagraphs(t *testing.T) {
 	}
 }
 
+// As in any Markdown, a wrapped line that begins with "1." or a hyphen starts a list.
+func TestNoListOfTheCourseBeginsInMidSentence(t *testing.T) {
+	for address, page := range pagesByAddress(t) {
+		for _, prose := range []string{page.Say, page.So} {
+			require.NotRegexp(t, `[^.:?]\n\n(1\.|[-*]) `, prose, address)
+		}
+	}
+}
+
 func TestListInAQuizAnswerDoesNotLeakIntoThePageIntroduction(t *testing.T) {
 	path, err := Parse(strings.Replace(templatePage(t), "Because:", "Because:\n- secret\n-", 1))
 	require.NoError(t, err)

@@ -81,7 +81,8 @@ func TestArticleHasTheWholeCourseButFoldsAnswersUntilItIsPrinted(t *testing.T) {
 		text := visible(page)
 		require.Contains(t, text, asRead(page.Say))
 		asks := page.Question != nil || slices.Contains(page.Show, "puzzle")
-		require.Equal(t, !asks, strings.Contains(text, asRead(page.So)), page.Name)
+		concludes := !asks && !slices.Contains(page.Show, "exercise")
+		require.Equal(t, concludes, strings.Contains(text, asRead(page.So)), page.Name)
 		alternative := eval[string](p, element("#"+page.Name+" .still")+".ariaLabel")
 		for _, node := range page.Hidden {
 			require.Contains(t, alternative, node+": unknown.")
@@ -92,11 +93,23 @@ func TestArticleHasTheWholeCourseButFoldsAnswersUntilItIsPrinted(t *testing.T) {
 		emulation.SetEmulatedMediaParams{Media: "print"})
 	require.NoError(t, err)
 	for _, page := range articlePages(t) {
-		require.Contains(t, visible(page), asRead(page.So))
+		require.Equal(t, !slices.Contains(page.Show, "exercise"),
+			strings.Contains(visible(page), asRead(page.So)), page.Name)
 		require.NotRegexp(t, `(?i)\b(click|press|(this|next) pages?)\b`, visible(page))
 	}
 	require.Empty(t, eval[[]string](p, `[...document.querySelectorAll("a[href^='#']")]
 		.map((a) => a.hash).filter((id) => document.querySelectorAll(id).length !== 1)`))
+}
+
+func TestArticleSaysWhenAFigureIsLaterThanItsMove(t *testing.T) {
+	t.Parallel()
+	p := openArticle(t, desktop)
+	for name, isLater := range map[string]bool{
+		"leader": true, "split-brain": true, "promises": false, "chosen": false,
+	} {
+		move := eval[string](p, element("#"+name+" .move")+".textContent")
+		require.Equal(t, isLater, strings.Contains(move, "A little later"), name)
+	}
 }
 
 func TestTouchedFigureRunsInPlaceAndCanBeChangedAndShared(t *testing.T) {

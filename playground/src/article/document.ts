@@ -53,14 +53,15 @@ function body(course: Path, sections: Section[]): TemplateResult {
     <main>
       <h1>${course.title}</h1>
       <p class="lead">${course.about}</p>
-      <p>Every figure is a moment of a simulated run. Circles are servers, boxes are clients, and
-        the labels between them are messages in flight. A crown marks a leader, a red cross a lost
-        message, and yellow a recent change. Once servers vote, rings mark the first majority that
-        chose a value.
+      <p>Each section starts a new simulated run, and its figures are moments of that run. Circles
+        are servers, boxes are clients, and the labels between them are messages in flight. A crown
+        with a halo marks a leader, a red cross a lost message, and yellow a recent change. Where
+        servers vote on a single value, rings mark the first majority that chose it.
         <span class="with-script">Touch a figure to run it,
         change it, and share the result.</span></p>
-      <p>A figure that is marked <i>production core</i> runs the same Paxos code as real Synod
-        servers. A <i>teaching model</i> is separate code, whose rules we can break.</p>
+      <p>The runs come from Synod, a Paxos library with a simulator and a replicated key-value
+        store. A figure that is marked <i>production core</i> runs the same Paxos code as that
+        store's servers. A <i>teaching model</i> is separate code, whose rules we can break.</p>
       <p class="with-script">Questions keep their answers folded, so that you can think first.
         <label><input type="checkbox" id="unfold" autocomplete="off"> Show all answers</label></p>
       <nav aria-labelledby="contents">

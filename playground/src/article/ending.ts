@@ -29,8 +29,8 @@ function algorithm(course: Path): TemplateResult {
 
 function code(): TemplateResult {
   // The bundler replaces the comment if it knows where the source and the manual are published.
-  return html`<p>Synod is also a replicated key-value store that you can run. In its source, each
-      rule has its functions in <code>core/paxos</code>, the Go package that real nodes run.</p>
+  return html`<p>Synod's source is the Go module <code>github.com/synodlab/synod</code>. Each
+      rule has its functions in <code>core/paxos</code>, the package that real nodes run.</p>
     <div class="in-code">${rulesInCode()}</div>
     <p>To start three real nodes on your computer, run <code>make play</code> in a copy of the
       source.</p>

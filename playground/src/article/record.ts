@@ -29,7 +29,7 @@ export interface Recording {
   page: Page;
   /** The moment at which the lesson opens, without anything that the lesson conceals. */
   opening: Still;
-  /** The page's move in one sentence, or "" if it has none. */
+  /** The page's move in words, or "" if it has none. */
   move: string;
   result: Still;
 }
@@ -60,6 +60,9 @@ export class Recorder {
       // A candidate stores its ballot before it starts it, which is not the point of that move.
       while ([Kind.Write, Kind.Sync].some((kind) => state.trace.kind(event) === kind)) event++;
       move = withFullStop(this.run.narrator!.sentence(event));
+      // Without this, a reader would take the next figure for the moment of the move.
+      if (deliversBetween(state.trace, event, decisivePosition(state.trace, state.describe!)))
+        move += " A little later:";
     }
     const unmet = state.verdict!.expectations.find((e) => !e.met);
     if (unmet) throw new Error(`${page.title}: the run does not meet "${unmet.text}"`);
@@ -121,6 +124,13 @@ export class Recorder {
       code: describe!.code,
     };
   }
+}
+
+/** Reports whether a message arrives after the event `start` and before the event `end`. */
+function deliversBetween(trace: Trace, start: number, end: number): boolean {
+  for (let event = start + 1; event < end; event++)
+    if (trace.kind(event) === Kind.Deliver) return true;
+  return false;
 }
 
 /** Returns a core that runs in this thread instead of a worker. Ask it one thing at a time. */

@@ -14,17 +14,23 @@ export interface Section {
 }
 
 export function lessonSection(path: Path, recording: Recording): Section {
-  const { name, title, say } = recording.page;
-  const body = html`${paragraphs(say)} ${story(recording, `./#${path.name}.${name}`)}`;
+  const { name, title, say, show } = recording.page;
+  const lesson = `./#${path.name}.${name}`;
+  const body = show?.includes("exercise")
+    ? exercise(recording, lesson)
+    : html`${paragraphs(say)} ${story(recording, lesson)}`;
   return { name, title, body };
 }
 
+/** An exercise has neither a result nor a conclusion until the reader has done it. */
+function exercise({ page, opening }: Recording, lesson: string): TemplateResult {
+  return html`<p>This section is <a href=${lesson}>an interactive exercise</a>, which checks each of
+      your decisions. If you only want to read, skip to
+      <a href="#algorithm">the whole algorithm</a>.</p>
+    ${paragraphs(page.say)} ${figure(opening, lesson, "exercise")}`;
+}
+
 function story({ page, opening, move, result }: Recording, lesson: string): TemplateResult {
-  // An exercise has no result until the reader has made one.
-  if (page.show?.includes("exercise"))
-    return html`<p>This is <a href=${lesson}>an interactive exercise</a>, which checks each of your
-      decisions.</p>
-      ${figure(opening, lesson, "exercise")} ${paragraphs(page.so)}`;
   const before = figure(opening, lesson, "opening");
   const after = html`${move ? html`<p class="move">Now ${move}</p>` : nothing}
     ${figure(result, lesson, "result")}
