@@ -69,6 +69,7 @@ func preventAndSend(t *testing.T, v viewport, action, change string) {
 	for _, page := range []*tab{p, recipient} {
 		page.awaitText(".changes", "accept(0, v0) from P0 to a3 "+change)
 		require.Contains(t, page.text(".ending"), "Only v1 is chosen")
+		require.Contains(t, page.text(".origin"), "two values are chosen")
 		require.Contains(t, page.text(".deviations"), "Only a prepare raises")
 		require.Equal(t, "teaching model", page.text(".code-label"))
 		require.Equal(t, "A variation of B-14 · Synod", eval[string](page, "document.title"))

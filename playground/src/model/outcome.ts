@@ -29,6 +29,15 @@ export function outcomeOf(narrator: Narrator, verdict: Verdict): Outcome {
   return { violated: false, text: sentences.filter(Boolean).join(" "), position: trace.count };
 }
 
+/** Says what goes wrong in a library scenario, going by its expectations, or returns "". */
+export function expectedFailure(text: string): string {
+  // Cases and controls can each end differently, so only the lines before them count.
+  const common = text.split(/^(?:case|control) /m)[0]!;
+  if (/^expect breaks chosen-once$/m.test(common)) return "two values are chosen";
+  // The property all-execute is about progress, not safety.
+  return /^expect breaks (?!all-execute)/m.test(common) ? "a safety check fails" : "";
+}
+
 function chosenValue(narrator: Narrator): string {
   for (let i = 0; i < narrator.trace.count; i++)
     if (isChoice(narrator, i)) return `Only ${narrator.trace.value(i)} is chosen.`;

@@ -66,18 +66,18 @@ function adoption(narrator: Narrator, i: number): string {
     ownValue(narrator, i),
   ];
   const rule = describe.code!.options.adopt;
-  const reported = (r: number, what: string): string =>
-    `${narrator.node(trace.from(r))} reported accepting ${what} ` +
+  const reported = (r: number): string =>
+    `${narrator.node(trace.from(r))} reported accepting ${trace.vValue(r)} ` +
     `in ballot ${number(trace.vBallot(r))}`;
   const latest = reports[0]!;
-  const although = `although ${reported(latest, trace.vValue(latest))}`;
+  const although = `although ${reported(latest)}`;
   const source = reports.find((r) => trace.vValue(r) === value);
   if (rule === "none" && !source) return `${proposer} keeps its own value ${value}, ${although}.`;
   if (rule === "none" || !source || own === value) return "";
   const adopts = `${proposer} adopts ${value}${own && ` instead of its own ${own}`}`;
-  const sentence = `${adopts}, because ${reported(source, "it")}`;
+  const sentence = `${adopts}, because ${reported(source)}`;
   if (trace.vBallot(source) < trace.vBallot(latest)) return `${sentence}, ${although}.`;
-  return rule ? `${sentence}.` : `${sentence}, and the latest reported value must be kept.`;
+  return rule ? `${sentence}.` : `${sentence}, the highest ballot reported.`;
 }
 
 /**

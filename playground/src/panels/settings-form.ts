@@ -25,7 +25,7 @@ const SIZES: [keyof Sizes, label: string, meaning: string][] = [
 const MAIN_RULES: [option: string, removed: string, rule: string][] = [
   ["accept", "any", "An acceptor rejects a ballot below its promise"],
   ["report", "no", "A promise reports the value that was accepted"],
-  ["adopt", "none", "A proposer adopts the latest reported value"],
+  ["adopt", "none", "A proposer adopts the highest ballot's value"],
   ["tally", "messages", "A quorum counts each acceptor only once"],
   ["disk", "none", "A node remembers its state after a restart"],
 ];

@@ -4,9 +4,10 @@
 import { html, nothing, type TemplateResult } from "lit-html";
 import { guard } from "lit-html/directives/guard.js";
 import type { App } from "../app";
+import { broadcastAt } from "../model/broadcast";
 import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
-import { keyMoments, outcomeOf } from "../model/outcome";
+import { expectedFailure, keyMoments, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
 import { reasonInStep } from "../model/reasons";
 import { withCodeSpans } from "../panels/placeholder";
@@ -37,9 +38,10 @@ export function correctHeading(app: App, written: Heading): Heading {
 
 export function withReason(app: App, sentence: string, event: number): string {
   const reason = reasonInStep(app.run.narrator!, event);
-  if (!reason) return sentence;
-  // Only the Workbench has room for both, and its users examine single events.
   const { reading, staged } = app.store.state;
+  // On the page to read, one click sends a whole broadcast.
+  if (!reason) return (reading && broadcastAt(app.run.narrator!, event)) || sentence;
+  // Only the Workbench has room for both, and its users examine single events.
   return reading || staged ? reason : `${sentence} ${reason}`;
 }
 
@@ -47,7 +49,13 @@ export function changes(app: App): Part {
   const { original } = app.heading;
   const all = original?.text ? changesFrom(original.text, app.run) : [];
   if (!all.length) return nothing;
-  return html`<p class="changes"><b>Changed from ${original!.id}:</b>
+  const { id, title, text } = original!;
+  const failure = expectedFailure(text);
+  const origin = failure
+    ? `In the original, “${title}”, ${failure}.`
+    : `The original is called “${title}”.`;
+  return html`<p class="origin">${origin}</p>
+    <p class="changes"><b>Changed from ${id}:</b>
     ${withCodeSpans(all.join(" "))}</p>`;
 }
 
@@ -70,7 +78,7 @@ export function ending(app: App): Part {
   const title = violated ? "What goes wrong" : isNewRun(app) ? "So far" : "How it ends";
   return html`<p class="ending ${violated ? "alarm" : ""}">
     <b>${title}:</b> ${text}
-    <button class="jump" @click=${watch}>Watch it happen</button>
+    <button class="jump" @click=${watch}>${violated ? "Watch it happen" : "Replay the run"}</button>
   </p>`;
 }
 

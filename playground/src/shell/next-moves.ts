@@ -24,7 +24,7 @@ export function nextMoves(app: App): TemplateResult {
   if (!isBuilding(app)) {
     const resume = html`<button class="jump"
       @click=${() => app.go(trace.count)}>Continue from the end</button>`;
-    return hint(html`Click a message to drop or delay it, or a node to crash it.
+    return hint(html`Click a message to deliver, delay or drop it, or a node to crash it.
       ${list("List the messages")} ${isOpenEnded(app) ? resume : nothing}`);
   }
   const groups = broadcasts(app);

@@ -47,6 +47,7 @@ export function readingPage(app: App): TemplateResult {
       ${searchLine(app)} ${cases(app)} ${derived(rules)} ${derived(moments)}
       ${derived(aboutOriginal)} ${isNew ? nothing : moves}
       <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
+      <p class="quiet about-rings">Green rings mark the first quorum that chose the value.</p>
       <p class="quiet about-dots">Faint dots are messages that arrive later, or never.</p>
     </div>
     ${history(app)}`;

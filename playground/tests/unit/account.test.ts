@@ -4,9 +4,10 @@ import { test } from "node:test";
 import type { OptionTable } from "../../src/engine/abi";
 import { Deed, Kind } from "../../src/engine/core.gen";
 import { readVerdict } from "../../src/engine/verdict";
+import { broadcastAt } from "../../src/model/broadcast";
 import { deviations } from "../../src/model/deviations";
 import { Narrator } from "../../src/model/narration";
-import { keyMoments, outcomeOf } from "../../src/model/outcome";
+import { expectedFailure, keyMoments, outcomeOf } from "../../src/model/outcome";
 import { proseOf } from "../../src/model/prose";
 import { isSingleValue, reasonAt } from "../../src/model/reasons";
 import { joinDeliveries, valueWord, withHeading } from "../../src/model/script-edits";
@@ -176,8 +177,36 @@ test("captions follow the quorums and the rules of the run", () => {
   assert.doesNotMatch(story("quorum=1"), /adopts/);
   assert.doesNotMatch(story("quorum=3"), /chosen/);
   assert.doesNotMatch(story("report=no"), /adopts|reported/);
-  assert.doesNotMatch(story("adopt=lowest"), /latest/);
+  assert.doesNotMatch(story("adopt=lowest"), /highest/);
   assert.match(story("adopt=none"), /keeps its own value milk, although A2/);
+});
+
+test("a caption names all recipients of a broadcast, and all senders of its replies", () => {
+  const narrator = narrate(twoBallots(""));
+  const captions = Array.from({ length: narrator.trace.count }, (_, i) =>
+    broadcastAt(narrator, i),
+  );
+  assert.deepEqual(captions.filter(Boolean).slice(0, 8), [
+    "P1 sends prepare to A1 and A2.",
+    "P1 sends prepare to A1, A2 and A3.",
+    "A1 and A2 receive prepare from P1.",
+    "A1 and A2 send promise to P1.",
+    "A1, A2 and A3 receive prepare from P1.",
+    "A1, A2 and A3 send promise to P1.",
+    "P1 receives promise from A1 and A2.",
+    "P1 sends accept to A1 and A2.",
+  ]);
+});
+
+test("the checker confirms the failure that a variation attributes to its original", () => {
+  const failing = library.filter((entry) => expectedFailure(entry.text));
+  assert.ok(failing.length > 20);
+  for (const { id, text } of failing) {
+    runText(text);
+    const broken = readVerdict(core).checks.filter((check) => check.status === "breaks");
+    const wanted = expectedFailure(text).startsWith("two values") ? /two values/ : /./;
+    assert.match(broken.map((check) => check.detail).join(), wanted, id);
+  }
 });
 
 test("every option that changes a rule has a sentence", () => {
