@@ -3,9 +3,10 @@ package node
 import (
 	"bytes"
 	"fmt"
-	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/core/paxos"
 	"github.com/synodlab/synod/native/disk"
+	"github.com/synodlab/synod/native/internal/engine/base"
 )
 
 // requireSalvaging checks that a node with damaged files starts, but neither votes nor serves
@@ -85,17 +87,14 @@ func TestNodeFetchesRecordsThatItCannotReadAndVotesAgain(t *testing.T) {
 	require.Equal(t, kv.OK, c.execute(3, put("k", "needs the vote of node 3")).Code)
 }
 
-// A snapshotRemover is a log that removes a directory's snapshots as soon as a salvage ends.
-type snapshotRemover struct{ dir string }
+// unreadableSnapshotsFS can write snapshots, but cannot read them.
+type unreadableSnapshotsFS struct{ disk.FS }
 
-func (r snapshotRemover) Write(line []byte) (int, error) {
-	if bytes.Contains(line, []byte("has been salvaged")) {
-		names, _ := filepath.Glob(filepath.Join(r.dir, "snap-*"))
-		for _, name := range names {
-			_ = os.Remove(name)
-		}
+func (f unreadableSnapshotsFS) OpenBuffered(name string) (disk.File, error) {
+	if strings.HasPrefix(name, "snap-") {
+		return nil, syscall.EIO
 	}
-	return len(line), nil
+	return f.FS.OpenBuffered(name)
 }
 
 func TestNodeThatLosesItsSalvagedSnapshotExecutesNothingTwice(t *testing.T) {
@@ -104,14 +103,17 @@ func TestNodeThatLosesItsSalvagedSnapshotExecutesNothingTwice(t *testing.T) {
 	c.zeroLogBytes(3, 10, 512)
 	c.start(1, 2)
 	c.adjustConfig = func(cfg *Config) {
-		cfg.Logger = slog.New(slog.NewTextHandler(snapshotRemover{cfg.Dir}, nil))
+		files, err := disk.ReadWrite(cfg.Dir)
+		require.NoError(t, err)
+		base.SetOverride(cfg, func(c *base.Config) { c.Files = unreadableSnapshotsFS{files} })
 	}
 	c.start(3)
 	select {
 	case <-c.nodes[3].Done():
 	case <-time.After(timeout):
 	}
-	require.ErrorContains(t, c.nodes[3].Close(), "was just written, but cannot be read")
+	require.ErrorContains(t, c.nodes[3].Close(), "was just written, but cannot be read",
+		c.logs[3].String())
 	c.stopUnwritable(3)
 	c.adjustConfig = nil
 	c.start(3)

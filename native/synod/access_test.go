@@ -258,7 +258,8 @@ func registeredRoutes(t *testing.T) (patterns []string) {
 		require.NoError(t, err)
 		for _, file := range files {
 			for _, m := range handle.FindAllStringSubmatch(readDocument(t, file), -1) {
-				if !strings.HasSuffix(file, "_test.go") {
+				// A log handler also has a method Handle, which takes a context.
+				if !strings.HasSuffix(file, "_test.go") && m[1] != "ctx" {
 					patterns = append(patterns, strings.NewReplacer(`"`, "", "+", "").Replace(m[1]))
 				}
 			}

@@ -69,7 +69,7 @@ func TestFuzzFailureIsPrintedAsAReproducingScenario(t *testing.T) {
 	require.Contains(t, out.String(), "expect no-progress")
 	require.Contains(t, out.String(), "\n#s=1.")
 	require.Contains(t, out.String(), "repeat: synod fuzz --seed 1 --nodes 3\n")
-	require.Empty(t, log.String())
+	require.Regexp(t, `^Without --public-url, .*\n$`, log.String())
 }
 
 func TestFuzzProgressBarTracksTheNearerOfTheTimeAndSeedLimits(t *testing.T) {
