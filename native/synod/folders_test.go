@@ -58,6 +58,7 @@ func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
 
 	start("unmounted", 1, 2, 3)
 	require.Regexp(t, "(?s)not_joined.*/second/node-1", r.inShell("! synod status"))
+	require.Regexp(t, "set aside .* in /unmounted/node-1", r.inShell("! synod status"))
 	r.inShell("rm node-?/state/*")
 	start("unmounted", 1)
 	require.Empty(t, r.awaitInShell(getGreeting+" --endpoint localhost:2379"))

@@ -216,6 +216,11 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 	return x509.CreateCertificate(rand.Reader, template, parent, key, signer)
 }
 
+// Lifetime returns the lifetime with which an Authority has issued a certificate.
+func Lifetime(cert *x509.Certificate) time.Duration {
+	return cert.NotAfter.Sub(cert.NotBefore) - clockSkewAllowance
+}
+
 // createPEMFile writes a PEM file, and fails if the file already exists.
 func createPEMFile(path, kind string, data []byte, mode os.FileMode) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)

@@ -18,6 +18,22 @@ type ListVersion struct {
 	Number uint64 `json:"number"` // 0 if the list has none, or if it is too large
 	// Entries is a digest of the revoked serial numbers, or "" if there are none.
 	Entries string `json:"entries,omitempty"`
+	// Serials has a digest of each revoked serial number, unless there are more than maxSerials.
+	Serials []string `json:"serials,omitempty"`
+}
+
+// maxSerials bounds the size of a node's status.
+const maxSerials = 4096
+
+// Covers reports whether v is known to revoke everything that other does. The lists' numbers cannot
+// show that, because a CA that was restored from a copy uses them again.
+func (v ListVersion) Covers(other ListVersion) bool {
+	if other.Entries == "" || v.Entries == other.Entries {
+		return true
+	}
+	isMissing := func(serial string) bool { return !slices.Contains(v.Serials, serial) }
+	return v.CA == other.CA && len(other.Serials) > 0 &&
+		!slices.ContainsFunc(other.Serials, isMissing)
 }
 
 // OlderThan reports whether other is a later list of the same CA, with other entries.
@@ -84,6 +100,11 @@ func (r *revocationList) versions() (all []ListVersion) {
 		}
 		slices.Sort(serials)
 		v.CA, v.Entries = digest(issuer), digest(serials)
+		if len(serials) <= maxSerials {
+			for _, serial := range serials {
+				v.Serials = append(v.Serials, digest([]string{serial}))
+			}
+		}
 		all = append(all, v)
 	}
 	return slices.DeleteFunc(slices.Clone(all),

@@ -30,8 +30,9 @@ const (
 )
 
 // Revoke adds all certificates for the keys of the given certificate files to the CA's revocation
-// list, which it creates if necessary. It returns the path of the list.
-func (a *Authority) Revoke(paths []string) (string, error) {
+// list, which it creates if necessary. It also adds the entries of any other copies of the list. It
+// returns the path of the list.
+func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (string, error) {
 	unlock, err := a.lock()
 	if err != nil {
 		return "", err
@@ -40,6 +41,16 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	list, err := a.readCRL()
 	if err != nil {
 		return "", err
+	}
+	for _, other := range copies {
+		for _, entry := range other.RevokedCertificateEntries {
+			if !isListed(list, entry.SerialNumber) {
+				list.RevokedCertificateEntries = append(list.RevokedCertificateEntries, entry)
+			}
+		}
+		if other.Number != nil && other.Number.Cmp(list.Number) > 0 {
+			list.Number = other.Number
+		}
 	}
 	now := time.Now()
 	for _, path := range paths {
@@ -72,6 +83,20 @@ func (a *Authority) Revoke(paths []string) (string, error) {
 	}
 	file := filepath.Join(a.dir, crlFileName)
 	return file, replacePEMFile(file, crlPEMType, der)
+}
+
+// ListsIn returns the revocation lists in a PEM file that this CA has signed. An unusable file has
+// none.
+func (a *Authority) ListsIn(path string) (lists []*x509.RevocationList) {
+	text, _ := os.ReadFile(path)
+	text = normalizePEM(text)
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		list, err := x509.ParseRevocationList(block.Bytes)
+		if err == nil && list.CheckSignatureFrom(a.cert) == nil {
+			lists = append(lists, list)
+		}
+	}
+	return lists
 }
 
 // A Successor is the CA's copy of the current certificate for the key of another file.

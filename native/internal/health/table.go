@@ -368,9 +368,14 @@ var (
 			"folder, or to its --client-crl-file; the node needs no restart"})
 	LocalRevocationsOutdated = define(Kind{Name: "local_revocations_outdated", Severity: Note,
 		Scope: OfAssessment,
-		What:  "a node has a newer revocation list than the administrator's folder",
-		Do: "copy that node's revoked.crl to the folder on this machine before you revoke or " +
-			"renew anything"})
+		What:  "a node has revocations that the administrator's folder lacks",
+		Do: "fetch that node's revoked.crl to this machine as node.crl, and merge it with " +
+			"`synod cert revoke node.crl` before you copy a list to any node"})
+	RevocationsUnknown = define(Kind{Name: "revocations_unknown", Severity: Note,
+		Scope: OfAssessment,
+		What:  "it does not report its revocation list, so it may accept revoked certificates",
+		Do: "upgrade it, or fetch its revoked.crl to this machine as node.crl, run " +
+			"`synod cert revoke node.crl`, and copy the merged list to every node"})
 	LocalCertificateExpiring = define(Kind{Name: "local_certificate_expiring", Severity: Note,
 		Scope: OfAssessment,
 		What: "the command's own certificate, or one in the administrator's folder, expires " +

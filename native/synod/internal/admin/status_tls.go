@@ -22,6 +22,7 @@ import (
 
 // localFiles is what the command has found on its own machine.
 type localFiles struct {
+	isAdmin     bool
 	revocations []certs.ListVersion // those of the administrator's folder
 	notes       health.Set
 }
@@ -30,6 +31,7 @@ type localFiles struct {
 func inspectLocalFiles(config, ownCert string, now time.Time) (l localFiles) {
 	var all []certs.Issued
 	if cli.IsAdminFolder(config) {
+		l.isAdmin = true
 		l.revocations = certs.ReadListVersions(filepath.Join(config, cli.FolderRevocations))
 		if ca, err := certs.OpenAuthority(config); err == nil {
 			all, _ = ca.Inventory() // the status does not depend on a readable CA
@@ -77,23 +79,66 @@ func (s *survey) tlsConditions() (set health.Set) {
 			set.Add(found.About(paxos.NodeID(id)).At(0, true))
 		}
 	}
+	return slices.Concat(set, s.revocationConditions(), s.local.notes)
+}
+
+// revocationConditions compares the nodes' lists with each other, and with the administrator's.
+func (s *survey) revocationConditions() (set health.Set) {
 	lists := map[paxos.NodeID][]certs.ListVersion{}
-	for id, a := range s.answers {
-		if a.Self != nil && a.Self.TLS != nil && a.Self.TLS.VerifiesClients {
-			lists[paxos.NodeID(id)] = a.Self.TLS.Revocations
+	var notes health.Set
+	for _, id := range slices.Sorted(maps.Keys(s.answers)) {
+		switch self := s.answers[id].Self; {
+		case self == nil || self.TLS == nil:
+			if lacksEntries(nil, s.local.revocations) { // otherwise it has nothing to miss
+				notes.Add(health.RevocationsUnknown.New().About(paxos.NodeID(id)))
+			}
+		case self.TLS.VerifiesClients:
+			lists[paxos.NodeID(id)] = self.TLS.Revocations
 		}
 	}
 	all := slices.Concat(slices.Collect(maps.Values(lists))...)
 	for _, id := range slices.Sorted(maps.Keys(lists)) {
-		switch {
-		case hasOlderList(lists[id], all) || lacksList(lists[id], s.local.revocations):
-			set.Add(health.RevocationsOutdated.New().About(id))
-		case hasOlderList(s.local.revocations, lists[id]):
-			set.Add(health.LocalRevocationsOutdated.Saying("it has a newer revocation list than " +
-				"the administrator's folder").About(id))
+		set.Add(s.local.compareList(lists[id], all).About(id))
+		if s.local.isAdmin && lacksEntries(s.local.revocations, s.local.ofOwnCA(lists[id])) {
+			set.Add(health.LocalRevocationsOutdated.Saying("it has revocations that the " +
+				"administrator's folder lacks").About(id))
 		}
 	}
-	return append(set, s.local.notes...)
+	return append(set, notes...)
+}
+
+// compareList returns a condition if a node lacks revocations. It advises a plain copy only if that
+// is known to undo none.
+func (l localFiles) compareList(own, all []certs.ListVersion) health.Condition {
+	isBehind := hasOlderList(own, all)
+	if len(l.revocations) > 0 {
+		isBehind = lacksEntries(own, slices.Concat(l.revocations, l.ofOwnCA(all)))
+	}
+	switch {
+	case !isBehind:
+		return health.Condition{}
+	case !l.isAdmin:
+		return health.RevocationsOutdated.New().Advising("run `synod status` with the " +
+			"administrator's folder, which says what to copy; without folders, put a list with " +
+			"the revocations of all nodes in that node's --client-crl-file")
+	case lacksEntries(l.revocations, l.ofOwnCA(all)):
+		return health.RevocationsOutdated.Saying("the revocation lists have diverged, so it may " +
+			"accept revoked certificates").Advising("fetch each node's revoked.crl to this " +
+			"machine as node.crl, and merge it with `synod cert revoke node.crl`; only then copy " +
+			"the administrator's list to the nodes")
+	case lacksEntries(l.revocations, own):
+		return health.RevocationsOutdated.New().Advising("append the administrator's " +
+			"revoked.crl to that node's, which also has the revocations of another CA")
+	}
+	return health.RevocationsOutdated.New()
+}
+
+// ofOwnCA leaves out the lists that are known to come from another CA than the administrator's.
+func (l localFiles) ofOwnCA(lists []certs.ListVersion) []certs.ListVersion {
+	return slices.DeleteFunc(slices.Clone(lists), func(v certs.ListVersion) bool {
+		return len(l.revocations) > 0 && !slices.ContainsFunc(l.revocations,
+			func(own certs.ListVersion) bool { return own.CA == v.CA })
+	})
 }
 
 func hasOlderList(own, others []certs.ListVersion) bool {
@@ -101,11 +146,11 @@ func hasOlderList(own, others []certs.ListVersion) bool {
 		func(v certs.ListVersion) bool { return slices.ContainsFunc(others, v.OlderThan) })
 }
 
-// lacksList reports whether own has neither the entries of some wanted list nor a later edition.
-func lacksList(own, wanted []certs.ListVersion) bool {
+// lacksEntries reports whether some wanted list may revoke a certificate that own does not.
+func lacksEntries(own, wanted []certs.ListVersion) bool {
 	return slices.ContainsFunc(wanted, func(w certs.ListVersion) bool {
 		return w.Entries != "" && !slices.ContainsFunc(own,
-			func(v certs.ListVersion) bool { return v.Entries == w.Entries || w.OlderThan(v) })
+			func(v certs.ListVersion) bool { return v.Covers(w) })
 	})
 }
 

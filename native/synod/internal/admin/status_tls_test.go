@@ -3,6 +3,7 @@ package admin
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,26 +18,34 @@ import (
 func TestStatusComparesRevocationLists(t *testing.T) {
 	type lists = []certs.ListVersion
 	list := func(ca string, number uint64, entries string) lists {
-		return lists{{CA: ca, Number: number, Entries: entries}}
+		return lists{{CA: ca, Number: number, Entries: entries, Serials: strings.Fields(entries)}}
 	}
 	current := list("a", 3, "x")
 	for name, c := range map[string]struct {
 		admin, node3 lists
 		want         health.Name
+		advice       string
 	}{
-		"equal":           {current, current, ""},
-		"only reissued":   {list("a", 4, "x"), list("a", 2, "x"), ""},
-		"another CA":      {nil, list("b", 1, ""), ""},
-		"behind its peer": {nil, list("a", 1, ""), health.RevocationsOutdated},
-		"no list":         {current, nil, health.RevocationsOutdated},
-		"forked":          {current, list("a", 3, "y"), health.RevocationsOutdated},
-		"old folder":      {list("a", 2, "y"), current, health.LocalRevocationsOutdated},
+		"equal":           {current, current, health.RevocationsUnknown, "upgrade"},
+		"only reissued":   {list("a", 4, "x"), list("a", 2, "x"), health.RevocationsUnknown, ""},
+		"another CA":      {nil, list("b", 1, ""), "", ""},
+		"behind its peer": {nil, list("a", 1, ""), health.RevocationsOutdated, "synod status"},
+		"no list":         {current, nil, health.RevocationsOutdated, "copy the newest"},
+		"older":           {list("a", 4, "x y"), current, health.RevocationsOutdated, "newest"},
+		"forked":          {current, list("a", 3, "y"), health.RevocationsOutdated, "merge"},
+		"forked earlier":  {list("a", 9, "y"), current, health.RevocationsOutdated, "merge"},
+		"two CAs":         {current, list("b", 1, "y"), health.RevocationsOutdated, "append"},
+		"old folder":      {list("a", 2, ""), current, health.LocalRevocationsOutdated, "merge"},
+		"lost list":       {lists{}, current, health.LocalRevocationsOutdated, "merge"},
 	} {
 		s := healthySurvey() // node 1 reports no lists, like an older release
+		s.local.isAdmin = c.admin != nil
 		s.local.revocations = c.admin
 		s.answers[2].Self.TLS = &adminapi.TLSState{VerifiesClients: true, Revocations: current}
 		s.answers[3].Self.TLS = &adminapi.TLSState{VerifiesClients: true, Revocations: c.node3}
-		require.Equal(t, c.want, append(s.tlsConditions(), health.Condition{})[0].Name, name)
+		first := append(s.tlsConditions(), health.Condition{})[0]
+		require.Equal(t, c.want, first.Name, name)
+		require.Contains(t, first.Do, c.advice, name)
 		require.Equal(t, c.want != health.RevocationsOutdated, s.status().Healthy, name)
 		require.NoError(t, s.cluster(0).CanStop(1), name)
 	}

@@ -95,10 +95,11 @@ func (k *recordKeeper) advice() string {
 	} else if k.last.DataDir != "" {
 		text += ", and its data was last seen in " + k.last.DataDir
 	}
-	return text + ". If the data still exists, stop the node, and mount or move it into place. " +
-		"If no node has it, run `synod restore` on one node's machine. To start afresh with an " +
-		"empty cluster, stop all nodes, and delete " + k.path + " and its counterparts on the " +
-		"other machines"
+	return text + ". Unless another node can supply the data, stop this one, and set aside any " +
+		"files that it has created in " + k.current.DataDir + ". Then, if the data still exists, " +
+		"mount or move it into place. If no node has it, run `synod restore` on one node's " +
+		"machine. To start afresh with an empty cluster, stop all nodes, and delete " + k.path +
+		" and its counterparts on the other machines"
 }
 
 // configure connects the record to a node that is being opened.

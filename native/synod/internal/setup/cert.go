@@ -64,7 +64,11 @@ A node's certificate contains its cluster name and node number, and the other no
 Keys are readable only by their owner. Existing keys and certificates are never overwritten,
 except by 'renew', which issues the same certificate with a new expiry date. A running node uses
 a renewed certificate as soon as you copy the file into place. 'renew' and 'revoke' say what to copy
-where, and update the nodes' folders that are beside the administrator's.`,
+where, and update the nodes' folders that are beside the administrator's.
+
+Without --days, 'renew' keeps each certificate's lifetime, but gives at least 365 days to the nodes,
+to root and to files that you name. 'revoke' also accepts a node's copy of revoked.crl, and merges
+it into the CA's list.`,
 		Example: `  synod cert cluster --peers 1=10.0.0.1:2380,2=10.0.0.2:2380,3=10.0.0.3:2380
   synod cert node 4 10.0.0.4 node4.example
   synod cert client alice
@@ -260,10 +264,29 @@ func (f *certFlags) openCA() (*certs.Authority, error) {
 	return a, nil
 }
 
-func (f *certFlags) revoke(out io.Writer, args []string) error {
+func (f *certFlags) revoke(out io.Writer, files []string) error {
 	a, err := f.openCA()
 	if err != nil {
 		return err
+	}
+	folders := readSite(f.dir)
+	var args []string
+	var copies []*x509.RevocationList
+	for _, path := range files {
+		lists := a.ListsIn(path)
+		if _, err := certs.Read(path); err != nil && len(lists) > 0 {
+			copies = append(copies, lists...)
+		} else if err != nil && len(certs.ReadListVersions(path)) > 0 {
+			return fmt.Errorf("%s has no PEM list from the CA in %s; nothing was revoked", path,
+				f.dir)
+		} else {
+			args = append(args, path)
+		}
+	}
+	// The CA's directory may be a saved copy, which lacks the later revocations.
+	ahead := folders.listsAhead(a)
+	for _, path := range ahead {
+		copies = append(copies, a.ListsIn(path)...)
 	}
 	successors, err := a.Successors(args)
 	for _, s := range successors {
@@ -276,9 +299,12 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was revoked", err)
 	}
-	list, err := a.Revoke(args)
+	list, err := a.Revoke(args, copies...)
 	if err != nil {
 		return err
+	}
+	for _, path := range ahead {
+		fmt.Fprintf(out, "merged this CA's revocations from %s into %s\n", path, list)
 	}
 	for _, s := range successors {
 		fmt.Fprintf(out, "%s is revoked too, because it has the same key as %s.\n", s.Path, s.Of)
@@ -288,8 +314,9 @@ func (f *certFlags) revoke(out io.Writer, args []string) error {
 			fmt.Fprintf(out, unknownHistoryWarning, f.dir, path)
 		}
 	}
-	if s := readSite(f.dir); len(s.members) > 0 {
-		return s.deliverList(out, a)
+	if len(folders.members) > 0 {
+		folders.deliverList(out, a)
+		return nil
 	}
 	_, err = fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node, and to any "+
 		"--peer-crl-file.\n", list)

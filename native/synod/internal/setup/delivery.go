@@ -2,7 +2,6 @@ package setup
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -57,7 +56,7 @@ func (s *site) originalOf(path string) string {
 }
 
 // deliverCertificates updates the nodes' folders after a renewal, and says what else to copy.
-func (s *site) deliverCertificates(out io.Writer, renewed []string) error {
+func (s *site) deliverCertificates(out io.Writer, renewed []string) {
 	var d delivery
 	var others []string
 	for _, path := range renewed {
@@ -72,7 +71,6 @@ func (s *site) deliverCertificates(out io.Writer, renewed []string) error {
 		fmt.Fprintf(out, "\nCopy each of these to its holder, whose key stays the same. A client "+
 			"may need a restart.\n\n  %s\n", strings.Join(others, "\n  "))
 	}
-	return d.err
 }
 
 // obstacleToCertificate says why a node's folder must keep its certificate, or returns "".
@@ -84,19 +82,45 @@ func (s *site) obstacleToCertificate(m member) string {
 }
 
 // deliverList updates the nodes' folders after a revocation, and says what else to copy.
-func (s *site) deliverList(out io.Writer, ca *certs.Authority) error {
+func (s *site) deliverList(out io.Writer, ca *certs.Authority) {
 	var d delivery
 	for _, m := range s.members {
-		d.add(out, listIn(s.admin), m, s.folderOf(m), s.obstacleToList(ca, m, s.folderOf(m)))
+		dir := s.folderOf(m)
+		obstacle := s.obstacleToList(ca, m, dir)
+		if obstacle != "" && belongsTo(ca, m, dir) {
+			fmt.Fprintf(out, "Warning: did not update %s: %s. Append %s to the list of node %d, "+
+				"because replacing it could undo a revocation.\n", dir, obstacle, listIn(s.admin),
+				m.Number)
+			continue
+		}
+		d.add(out, listIn(s.admin), m, dir, obstacle)
 	}
+	fmt.Fprintln(out, "\nBefore you copy the list, run `synod status`, and merge any lists that "+
+		"it tells you to.")
 	d.print(out)
 	fmt.Fprintln(out, "\nThen run `synod status`, which reports any node that has an older list.")
-	return d.err
+}
+
+// listsAhead returns the CA's lists in the nodes' folders that its own may not cover.
+func (s *site) listsAhead(ca *certs.Authority) (paths []string) {
+	for _, m := range s.members {
+		path := listIn(s.folderOf(m))
+		if len(ca.ListsIn(path)) > 0 && !certs.KeepsRevocations(listIn(s.admin), path) {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// belongsTo reports whether the certificate in a node's folder comes from the given CA.
+func belongsTo(ca *certs.Authority, m member, dir string) bool {
+	chain, err := certs.Read(m.CertIn(dir))
+	return err == nil && ca.HasIssued(chain[0])
 }
 
 // obstacleToList says why a node's folder must keep its revocation list, or returns "".
 func (s *site) obstacleToList(ca *certs.Authority, m member, dir string) string {
-	if chain, err := certs.Read(m.CertIn(dir)); err != nil || !ca.HasIssued(chain[0]) {
+	if !belongsTo(ca, m, dir) {
 		return "its certificate is unreadable, or comes from another CA"
 	}
 	if !certs.KeepsRevocations(listIn(s.admin), listIn(dir)) {
@@ -110,28 +134,29 @@ func listIn(dir string) string { return filepath.Join(dir, cli.FolderRevocations
 // A delivery collects the copies that are left to the operator.
 type delivery struct {
 	commands []string
-	err      error
 }
 
 // add copies a file to a node's folder on this machine, unless there is an obstacle.
 func (d *delivery) add(out io.Writer, file string, m member, dir, obstacle string) {
+	command := fmt.Sprintf("# copy %s to the folder that node %d runs from", file, m.Number)
 	switch {
 	case !exists(dir):
 	case obstacle != "":
-		fmt.Fprintf(out, "did not update %s: %s\n", dir, obstacle)
+		fmt.Fprintf(out, "Warning: did not update %s: %s\n", dir, obstacle)
 	default:
-		err := copyFile(file, dir)
-		if d.err = errors.Join(d.err, err); err == nil {
-			fmt.Fprintln(out, "updated", filepath.Join(dir, filepath.Base(file)))
+		// The CA's own file is written, so a script must go on to deliver it.
+		if err := copyFile(file, dir); err != nil {
+			fmt.Fprintf(out, "Warning: did not update %s: %v\n", dir, err)
+			break
 		}
+		fmt.Fprintln(out, "updated", filepath.Join(dir, filepath.Base(file)))
+		command = fmt.Sprintf("# unless node %d runs from %s, copy %s to its folder", m.Number,
+			dir, file)
 	}
 	if !m.Local() {
-		d.commands = append(d.commands,
-			"scp "+cli.ShellQuote(file)+" "+cli.ShellQuote(m.Remote()+m.Name()+"/"))
-	} else {
-		d.commands = append(d.commands, fmt.Sprintf("# unless node %d runs from %s, copy %s to "+
-			"its folder", m.Number, dir, file))
+		command = "scp " + cli.ShellQuote(file) + " " + cli.ShellQuote(m.Remote()+m.Name()+"/")
 	}
+	d.commands = append(d.commands, command)
 }
 
 func (d *delivery) print(out io.Writer) {

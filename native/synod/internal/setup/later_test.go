@@ -1,7 +1,10 @@
 package setup
 
 import (
+	"crypto/x509"
+	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -73,10 +76,81 @@ func TestOldCopyOfTheListUndoesNoRevocation(t *testing.T) {
 	old := testenv.ReadFile(t, "admin/revoked.crl")
 	require.Len(t, changedBy(t, func() { runCert(t, "revoke admin/root.crt") }), 4)
 	testenv.WriteFile(t, "admin/revoked.crl", old)
-	require.Equal(t, []string{"admin/revoked.crl"}, changedBy(t, func() {
-		runCert(t, "revoke")
-		require.Error(t, runInit("--rebuild 1"))
+	require.Error(t, runInit("--rebuild 1"))
+	require.Regexp(t, "(?s)Warning.*skipped admin.root.crt", runCert(t, "renew"))
+	runCert(t, "revoke admin/node-3.crt")
+	requireBothRevoked := func(list string) {
+		require.True(t, certs.IsRevoked(certOf(t, "root"), list))
+		require.True(t, certs.IsRevoked(certOf(t, "node-3"), list))
+	}
+	requireBothRevoked("admin/revoked.crl")
+	requireBothRevoked("node-1/revoked.crl")
+
+	// Without the nodes' folders, the operator fetches a list.
+	require.NoError(t, os.Rename("node-1/revoked.crl", "node.crl"))
+	for _, path := range []string{"node-1", "node-2", "node-3", "admin/revoked.crl"} {
+		require.NoError(t, os.RemoveAll(path))
+	}
+	require.ErrorContains(t, (&certFlags{dir: "admin"}).renew(io.Discard, nil), "nothing was")
+	require.Contains(t, runCert(t, "renew admin/node-1.crt"), "unknown which")
+	runCert(t, "revoke node.crl")
+	requireBothRevoked("admin/revoked.crl")
+}
+
+func certOf(t *testing.T, name string) *x509.Certificate {
+	chain, err := certs.Read("admin/" + name + ".crt")
+	require.NoError(t, err)
+	return chain[0]
+}
+
+func TestRenewalKeepsLifetimes(t *testing.T) {
+	enterNewCluster(t)
+	runCert(t, "client long --days 3000")
+	runCert(t, "client temp --days 1")
+	requireDays := func(args string, long, temp time.Duration) {
+		runCert(t, args)
+		require.Equal(t, long*day, certs.Lifetime(certOf(t, "long")), args)
+		require.Equal(t, temp*day, certs.Lifetime(certOf(t, "temp")), args)
+	}
+	requireDays("renew", 3000, 1)
+	requireDays("renew admin/long.crt admin/temp.crt", 3000, 365)
+	requireDays("renew --days 7", 7, 7)
+}
+
+func TestFailedCopyIsLeftToTheOperator(t *testing.T) {
+	enterNewCluster(t)
+	// A directory in the way stops even root, unlike a file's mode.
+	require.NoError(t, os.MkdirAll("blocked/revoked.crl", 0o700))
+	var d delivery
+	var out strings.Builder
+	d.add(&out, "admin/revoked.crl", member{1, "localhost", defaultPort}, "blocked", "")
+	d.print(&out)
+	require.Regexp(t, "(?s)Warning: did not update blocked.*# copy admin", out.String())
+}
+
+func TestRestoreSparesAFolderWhoseDataIsElsewhere(t *testing.T) {
+	enterNewCluster(t)
+	data := t.TempDir()
+	testenv.WriteFile(t, filepath.Join(data, "DISK"), nil)
+	record := folder.RecordPath("node-1", 1)
+	require.NoError(t, folder.Record{DataDir: data}.Write(record))
+	require.Empty(t, changedBy(t, func() {
+		require.ErrorContains(t, runInit("--restore z"), data)
 	}))
+
+	// Release 0.6 leaves no record, so there must be a way back.
+	require.NoError(t, os.Remove(record))
+	before := filesIn(t, ".")
+	require.NoError(t, runInit("--restore z"))
+	require.NoError(t, runInit("--restore z"))
+	for _, file := range []string{"admin/synod.yaml", "node-1/synod.yaml"} {
+		saved, _ := filepath.Glob(file + ".*")
+		require.Len(t, saved, 1)
+		require.NoError(t, os.Rename(saved[0], file))
+		require.Equal(t, before[file], string(testenv.ReadFile(t, file)))
+	}
+	require.NoError(t, runInit("--move 1 a"))
+	require.NoError(t, certOf(t, "node-1").VerifyHostname("a"))
 }
 
 func TestMoveChangesOnlyAddresses(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/synodlab/synod/native/internal/certs"
@@ -33,6 +34,10 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 				"away, or choose another --dir", p.Folder(m), why)
 		}
 	}
+	readSite(p.Admin).warnOfMissingRevocations(out, ca)
+	if err := p.saveSettings(out); err != nil {
+		return cli.Failed(err)
+	}
 	for _, m := range p.New {
 		if err := p.reissue(out, ca, m); err != nil {
 			return cli.Failed(err)
@@ -51,6 +56,45 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 	}
 	return templates().ExecuteTemplate(out, "rebuild.txt", p)
 }
+
+// ChangesAddresses reports whether a rebuild or a restore moves or drops any node.
+func (p *plan) ChangesAddresses() bool {
+	if p.Restore {
+		return !slices.Equal(p.Old, p.New)
+	}
+	return !slices.Contains(p.Old, p.New[0])
+}
+
+// saveSettings keeps a copy of the settings whose addresses are about to change. A node of release
+// 0.6 leaves no record, so it may be using a folder that looks unused.
+func (p *plan) saveSettings(out io.Writer) error {
+	if !p.ChangesAddresses() {
+		return nil
+	}
+	dirs, suffix := []string{p.Admin}, backupSuffix()
+	for _, m := range p.New {
+		dirs = append(dirs, p.Folder(m))
+	}
+	for _, dir := range dirs {
+		file := filepath.Join(dir, cli.FolderSettings)
+		text, err := os.ReadFile(file)
+		if errors.Is(err, os.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := folder.WriteFile(file+suffix, text, 0o600); err != nil {
+			return err
+		}
+		fmt.Fprintln(out, "saved the previous settings as", file+suffix)
+	}
+	fmt.Fprint(out, "If an old node is still in use, go back: copy these over each synod.yaml, "+
+		"and run\n`synod init --move NODE OLD_HOST` for each node's certificate.\n\n")
+	return nil
+}
+
+func backupSuffix() string { return time.Now().UTC().Format(".20060102-150405.000") }
 
 func (p *plan) placeReplacements(hosts []string) (err error) {
 	if !p.Restore {
@@ -76,6 +120,17 @@ func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 	if exists(filepath.Join(dir, cli.FolderData, "DISK")) {
 		return "it holds a node's data"
 	}
+	record, _, err := folder.ReadRecord(folder.RecordPath(dir, m.Number))
+	if err != nil {
+		return fmt.Sprintf("its record cannot be read, so a node may be using it (%v)", err)
+	}
+	if record.DataDir != "" {
+		// A directory that only the node's user can read may hold data too.
+		_, err := os.Stat(filepath.Join(record.DataDir, "DISK"))
+		if !errors.Is(err, os.ErrNotExist) {
+			return "a node uses it with the data directory " + record.DataDir
+		}
+	}
 	if exists(filepath.Join(dir, cli.FolderSettings)) {
 		if _, _, err := readCluster(dir); err != nil {
 			return err.Error()
@@ -96,7 +151,7 @@ func (p *plan) reissue(out io.Writer, ca *certs.Authority, m member) error {
 		}
 	}
 	// The old certificate may still be needed in order to revoke it.
-	suffix := time.Now().UTC().Format(".20060102-150405.000")
+	suffix := backupSuffix()
 	for _, file := range []string{cert, key} {
 		if err := os.Rename(file, file+suffix); err != nil && !errors.Is(err, os.ErrNotExist) {
 			return err
