@@ -106,6 +106,25 @@ scenario(
   },
 );
 
+for (const variant of ["omitting", "misreading"]) {
+  scenario(`faulty code cannot recover or back up: ${variant}`, Plain, async (rig, platform) => {
+    await saveOneCommand(rig);
+    rig.deploy(load(variant));
+    await assert.rejects(rig.group.export(), /a backup could lack data/);
+    assert.match(await rig.problems(), /differs after a restart.*cannot be undone/);
+    for (const node of NODES) await assert.rejects(rig.group.recover(node), /could erase data/);
+    assert.ok(await rig.group.export({ from: 0 }));
+    assert.equal(await propose(rig, "old"), "old");
+    await platform.sleep(QUIET_MS);
+    rig.object(0).wipe();
+    rig.object(1).wipe();
+    await assert.rejects(rig.group.recover(2), /could erase data/);
+    rig.deploy(Plain);
+    await rig.group.recover(2);
+    await expectJournal(rig, "1/0/old;2/0/old;");
+  });
+}
+
 const CRASHES = { panic: "out of ink", exit: "code 3", block: "deadlock", recurse: "stack" };
 
 for (const [how, cause] of Object.entries(CRASHES)) {

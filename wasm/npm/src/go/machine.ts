@@ -62,6 +62,9 @@ class Program {
 class Machine implements Guest {
   readonly roundTripAdvice =
     "Restore must replace the whole state, and equal states must give equal bytes";
+  readonly differenceAdvice =
+    "Apply, Snapshot or Restore changed without a new version, Apply is not deterministic, " +
+    "or a query changed the state";
   queryVersion = 0;
   testsOnly = false;
   needsReload = false;

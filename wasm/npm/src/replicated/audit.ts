@@ -10,7 +10,9 @@ import type { Check, Store } from "./store";
 
 const MAX_DIGESTS = 16;
 const CAUSES = "apply is not deterministic, or the class changed without a new version";
-const REMEDY = "deploy the correct class, and call recover() if this report remains";
+const REMEDY =
+  "roll back or deploy the correct class; if this report remains, check " +
+  "export({ from: node }) before you call recover(node), which cannot be undone";
 const ADDED_FIELD =
   'if the class has a new field, see "Adding a field" in REPLICATED-operations.md';
 
@@ -62,7 +64,7 @@ export class Audit {
   get problems(): string[] {
     const problems = Object.entries(this.disputes).map(
       ([node, { slot }]) =>
-        `the state differs from replica ${node}'s at slot ${slot}: ${CAUSES}; ${ADDED_FIELD}`,
+        `the state differs from replica ${node}'s at slot ${slot}: ${this.likelyCauses}`,
     );
     const { replayProblem } = this;
     return replayProblem ? [...problems, `${replayProblem}; ${REMEDY}`] : problems;
@@ -141,6 +143,10 @@ export class Audit {
     this.compare(node, slot);
   }
 
+  private get likelyCauses(): string {
+    return this.code.guest?.differenceAdvice ?? `${CAUSES}; ${ADDED_FIELD}`;
+  }
+
   private get replayProblem(): string | undefined {
     const { stored, repeated } = this;
     if (this.failuresProblem) return this.failuresProblem;
@@ -149,14 +155,14 @@ export class Audit {
     if (stored.failures !== repeated.failures)
       return failuresDiffer(stored.slot, stored.failures, repeated.failures);
     if (!repeated.digest || stored.digest === repeated.digest) return undefined;
-    if (stored.classVersion === repeated.classVersion)
-      return `${start}: ${CAUSES}; ${ADDED_FIELD}`;
+    if (stored.classVersion === repeated.classVersion) return `${start}: ${this.likelyCauses}`;
     // This replica has missed a rise, after which a class need not save the old form any more.
     // Without a snapshot, it may instead have replayed the log on other field initializers.
     if (this.machine.version > stored.version && this.store.get("snapshot")) return undefined;
+    const advice = this.code.guest ? "" : `; ${ADDED_FIELD}`;
     return (
       `${start}: versions ${stored.classVersion} and ${repeated.classVersion} of the class must ` +
-      `apply and save alike while the group is at version ${stored.version}; ${ADDED_FIELD}`
+      `apply and save alike while the group is at version ${stored.version}${advice}`
     );
   }
 

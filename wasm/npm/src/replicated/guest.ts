@@ -9,6 +9,8 @@ export const GUEST = Symbol("guest");
 export interface Guest {
   /** Says what to correct if a state is different after `save` and `restore`. */
   readonly roundTripAdvice: string;
+  /** Lists the mistakes that make states differ. */
+  readonly differenceAdvice: string;
   /** A query has destroyed the state, so the driver must rebuild it from storage. */
   readonly needsReload: boolean;
   /** The driver sets this to the version in effect before each query. */

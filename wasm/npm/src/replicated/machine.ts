@@ -236,6 +236,14 @@ export class Machine {
     return toBytes(state ? `${head.slice(0, -1)},"state":${state}}` : head);
   }
 
+  /** Restores a snapshot, and reports whether the class then saves the same state. */
+  reproduces(bytes: Uint8Array): boolean {
+    this.restore(bytes);
+    const { state }: Saved = JSON.parse(toText(bytes));
+    const text = this.capture(this.version);
+    return digest(state) === digest(text && JSON.parse(text));
+  }
+
   restore(bytes: Uint8Array): void {
     const text = toText(bytes);
     const saved: Saved = JSON.parse(text);

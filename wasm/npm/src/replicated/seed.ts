@@ -4,6 +4,7 @@
 import { openShared, type SharedReplica } from "../pool";
 import type { Code } from "./code";
 import { checkEntry, readEntry } from "./entry";
+import { GroupError } from "./errors";
 import { CORE_CONFIG, ELECTION_MS } from "./log";
 import { isFormat1, Machine } from "./machine";
 import { fromBase64, pack, unpack } from "./parts";
@@ -37,6 +38,24 @@ export function salvage(store: Store, code: Code, votes: string[], last = Infini
   for (const [slot, command] of [...commands].sort(([a], [b]) => a - b))
     if (command && slot <= last) machine.apply(readEntry(command.data));
   return machine;
+}
+
+/**
+ * Throws if a guest would change the stored snapshot merely by restoring and saving it. A recovery
+ * would then replace the last good copy. A guest's own round trip cannot show this, because a
+ * snapshot that omits data omits it both times.
+ */
+export function checkKeepsSnapshot(store: Store, code: Code): void {
+  // For a class in JavaScript, a recovery is the documented way to accept a new form of the state.
+  const snapshot = code.guest && store.snapshot();
+  if (!snapshot) return;
+  const [, saved] = unpack(snapshot.bytes);
+  if (new Machine(code.spare()).reproduces(saved!)) return;
+  throw new GroupError(
+    "refused",
+    "the deployed Restore and Snapshot do not reproduce the stored snapshot, so a recovery " +
+      "could erase data; roll back, or import export({ from: node }) into a new group",
+  );
 }
 
 /**

@@ -22,7 +22,7 @@ import {
 import { fromBase64, pack, toBase64 } from "./parts";
 import { type Paths, parsePaths } from "./places";
 import { report } from "./report";
-import { makeSeed, salvage } from "./seed";
+import { checkKeepsSnapshot, makeSeed, salvage } from "./seed";
 import type { Site } from "./site";
 import { slotsOf } from "./wire";
 
@@ -50,6 +50,7 @@ export const OPERATIONS = {
   salvage: (site: Site, votes: string[] | null) => rebuild(site, votes).export(site.locations),
   /** Tests a recovery. Returns each replica's number of finished moves, and any new version. */
   rehearse(site: Site, votes: string[]) {
+    checkKeepsSnapshot(site.store, site.code);
     const machine = rebuild(site, votes);
     machine.save();
     const { ledger, savesAs, version } = machine;
@@ -62,6 +63,7 @@ export const OPERATIONS = {
     const [founders, votes] = [input.slice(0, 3), input.slice(3)];
     await loadPool();
     site.checkFrozen(founders);
+    checkKeepsSnapshot(site.store, site.code); // A deploy may have followed the rehearsal.
     return toBase64(makeSeed(founders, salvage(site.store, site.code, votes)));
   },
   refound: (site: Site, [founders, seed, replaced = []]: [string[], string, string[]?]) =>
@@ -118,6 +120,9 @@ async function answer(
   if (op === "export") {
     const { requests, state } = await site.wake(hint);
     await requests.catchUp(Date.now());
+    // A guest's backup is opaque, so its owner would not see that data is missing.
+    const [problem] = state.code.guest ? state.audit.problems : [];
+    if (problem) throw new GroupError("state", `a backup could lack data, because ${problem}`);
     return state.machine.export(site.locations);
   }
   if (op === "identity") {

@@ -64,6 +64,9 @@ func (j *journal) Snapshot() io.WriterTo {
 		panic("out of paper")
 	}
 	b := bytes.NewBuffer([]byte{byte(j.version)})
+	if variant == "omitting" {
+		return b
+	}
 	if variant != "unsorted" {
 		b.Write(j.text)
 		return b
