@@ -104,7 +104,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
 2 for invalid input.`,
 		Example: `  synod explore M-50
   synod explore --actors my.synod
-  synod explore --from 30 K-26
+  synod explore --from 50 B-14
   synod explore --json my.synod | jq '.explorations[].counterexample'`,
 		Args: cli.OneArg("a file, a link, a library ID, or -"),
 		RunE: func(c *cobra.Command, args []string) error {
