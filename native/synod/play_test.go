@@ -36,7 +36,13 @@ func startPlay(t *testing.T, args ...string) *playProcess {
 	t.Helper()
 	p := &playProcess{process: &process{log: new(syncBuffer), exited: make(chan error, 1)}}
 	p.cmd = synod(context.Background(), append([]string{"play", "--base-port=0"}, args...)...)
-	p.cmd.Env = append(p.cmd.Env, "TMPDIR="+t.TempDir())
+	dir := t.TempDir()
+	// The nodes of a killed command still write their last files while they stop.
+	t.Cleanup(func() {
+		require.Eventually(t, func() bool { return os.RemoveAll(dir) == nil }, waitLimit,
+			pollInterval)
+	})
+	p.cmd.Env = append(p.cmd.Env, "TMPDIR="+dir)
 	p.cmd.Stderr = p.log
 	out, err := p.cmd.StdoutPipe()
 	require.NoError(t, err)

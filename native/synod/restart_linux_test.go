@@ -42,7 +42,7 @@ func TestAllNodesReturnByThemselvesAfterAWriteError(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, 1, got.Count)
 		require.Positive(t,
-			numberAfter(t, `\nsynod_write_error_restarts_total`, c.httpGet(n, "/metrics")))
+			numberAfter(t, "synod_write_error_restarts_total", c.httpGet(n, "/metrics")))
 	}
 	require.NoError(t, c.stop(1))
 }
