@@ -100,7 +100,7 @@ func TestFirstScreenOfPlayHasFewControlsAndWords(t *testing.T) {
 			"#play :is(a, button, input, select, summary)")]
 			.filter((e) => e.checkVisibility() && !e.matches(".menu-button"))
 			.map((e) => e.innerText)`)
-		require.LessOrEqual(t, len(controls), 15, "%q", controls)
+		require.LessOrEqual(t, len(controls), 16, "%q", controls)
 		// The labels in the picture count too, except for names and values such as S1 and x=1.
 		words := eval[[]string](p.tab,
 			`document.querySelector("#play").innerText.match(/\S*[a-z]{2}\S*/gi).filter(

@@ -1,6 +1,7 @@
 package tests
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -78,8 +79,15 @@ func (p *tab) missesBeforeHit(v viewport, element string) (misses int) {
 			continue
 		}
 		p.touch(v, middle)
-		// If the click followed a link to another page, window.aim is undefined.
-		if !eval[bool](p, `window.aim?.done.abort(), !!window.aim?.missed`) {
+		// If the click followed a link, the page is being replaced, or window.aim is undefined.
+		ctx, stop := context.WithTimeout(p.ctx, waitLimit)
+		missed, err := chromedp.Run(ctx,
+			chromedp.Evaluate[bool](`window.aim?.done.abort(), !!window.aim?.missed`))
+		stop()
+		if err != nil {
+			require.ErrorContains(p.t, err, "navigated")
+		}
+		if !missed {
 			break
 		}
 	}
