@@ -279,6 +279,8 @@ func (c *brokenCluster) wipeTwoNodes() {
 	c.startHealthy()
 	c.startEmpty(2)
 	c.startEmpty(3)
+	// Until node 1 notices that it has no quorum, the report only advises waiting.
+	c.eventually("the leader to step down", func() bool { return c.assess().Leader == 0 })
 }
 
 // swapDisks restarts nodes with their other directories, as if volumes were mounted or unmounted.
