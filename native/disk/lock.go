@@ -171,6 +171,7 @@ func (k *directoryLock) Close() (err error) {
 	}
 	// Release the directory last, so that a process that gets its lock finds LOCK free as well.
 	for _, f := range slices.Backward(k.held) {
+		unlockFile(f)
 		err = errors.Join(err, f.Close())
 	}
 	return err

@@ -155,3 +155,18 @@ func TestRestoringTheLockLeaksNoDescriptors(t *testing.T) {
 		require.Len(t, l.dirLock.(*directoryLock).held, 2)
 	})
 }
+
+func TestClosedLockIsFreeAlthoughAChildProcessSharesItsFiles(t *testing.T) {
+	dir := t.TempDir()
+	lock, err := lockDirectory(dir, true)
+	require.NoError(t, err)
+	for _, f := range lock.(*directoryLock).held {
+		inherited, err := syscall.Dup(int(f.Fd())) // as fork does
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = syscall.Close(inherited) })
+	}
+	require.NoError(t, lock.Close())
+	lock, err = lockDirectory(dir, true)
+	require.NoError(t, err)
+	require.NoError(t, lock.Close())
+}

@@ -38,6 +38,10 @@ func lockFile(f *os.File, exclusive bool) error {
 	return retryInterrupted(func() error { return syscall.Flock(int(f.Fd()), how|syscall.LOCK_NB) })
 }
 
+// unlockFile releases a lock before its file is closed. Closing is not enough, because a child
+// process shares the lock between fork and exec. After an error, the lock ends with that exec.
+func unlockFile(f *os.File) { _ = syscall.Flock(int(f.Fd()), syscall.LOCK_UN) }
+
 // isUnlinked reports whether an open file is known to have no name left.
 func isUnlinked(f *os.File) bool {
 	info, err := f.Stat()

@@ -63,6 +63,9 @@ func lockFile(f *os.File, exclusive bool) error {
 		&windows.Overlapped{Offset: 1 << 30})
 }
 
+// unlockFile does nothing, because no child process shares the lock, and closing releases it.
+func unlockFile(*os.File) {}
+
 // isUnlinked returns false, because Windows does not remove a file that os.OpenFile has opened.
 func isUnlinked(*os.File) bool { return false }
 
