@@ -13,7 +13,9 @@ import (
 // age compacts the history past everything that a watcher of another key has heard.
 func (c *troubledCluster) age(client *clientv3.Client) {
 	c.write("other")
-	_, err := client.Compact(c.t.Context(), c.write("other"))
+	revision := c.write("other")
+	synctest.Wait() // a compaction cancels a watch for which the server has not read the writes yet
+	_, err := client.Compact(c.t.Context(), revision)
 	require.NoError(c.t, err)
 	synctest.Wait()
 }
