@@ -79,7 +79,7 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
 	scale, result, reading := b.scaleByElectionTimeout, make(chan error, 1), false
-	// These times since the last successful read add up the waits, and omit a process's pauses.
+	// Both durations count from the last successful read, and exclude pauses of the process.
 	// A node that has just started waits for an election timeout before it campaigns.
 	elapsed, impaired := time.Duration(0), -scale(time.Second)
 	for lastCheck := time.Now(); ; {

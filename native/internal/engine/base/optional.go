@@ -70,7 +70,8 @@ type UserMachine interface {
 	Probe(paxos.Slot) io.WriterTo
 }
 
-// ErrEmptySnapshot is the error of a view from FreezeFirst or Probe that may be only a stub's.
+// ErrEmptySnapshot is returned by a view from FreezeFirst or Probe if the machine's Snapshot
+// method appears to be a stub.
 var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty " +
 	"or unchanged; call Group.Snapshot if that is correct")
 
