@@ -98,12 +98,12 @@ func (p *plan) writeNode(ca *certs.Authority, m member) error {
 
 func (p *plan) issue(ca *certs.Authority, m member) error {
 	subject := certs.Node(p.Cluster, uint8(m.Number), []string{m.Host})
-	return ca.Issue(m.Name(), subject, validityUnder(ca))
+	return ca.Issue(m.Name(), subject, lifetimeUnder(ca, validity))
 }
 
-// validityUnder returns the lifetime of a new certificate, which is shorter in the CA's last year.
-func validityUnder(ca *certs.Authority) time.Duration {
-	return min(validity, max(time.Until(ca.Expires())-time.Minute, time.Minute))
+// lifetimeUnder shortens the lifetime of a new certificate that would outlast its CA.
+func lifetimeUnder(ca *certs.Authority, wanted time.Duration) time.Duration {
+	return min(wanted, max(time.Until(ca.Expires())-time.Minute, time.Minute))
 }
 
 func (p *plan) copyCredentials(m member) error {

@@ -117,6 +117,15 @@ func TestRenewalKeepsLifetimes(t *testing.T) {
 	requireDays("renew --days 7", 7, 7)
 }
 
+func TestLaterTasksKeepALongLifetime(t *testing.T) {
+	enterNewCluster(t)
+	runCert(t, "renew --days 3000")
+	for _, args := range []string{"--move 1 y", "--rebuild 1", "--restore z"} {
+		require.NoError(t, runInit(args))
+		require.Equal(t, 3000*day, certs.Lifetime(certOf(t, "node-1")), args)
+	}
+}
+
 func TestFailedCopyIsLeftToTheOperator(t *testing.T) {
 	enterNewCluster(t)
 	// A directory in the way stops even root, unlike a file's mode.

@@ -47,8 +47,16 @@ func (p *plan) placeSubject(hosts []string) (member, error) {
 	return m, err
 }
 
-// previousHost returns the host that a node had before this run.
-func (p *plan) previousHost(m member) string { return p.Old[indexOf(p.Old, m.Number)].Host }
+// moveCertificate renews a node's certificate for its new host.
+func (p *plan) moveCertificate(ca *certs.Authority, m member) error {
+	path, lifetime := m.CertIn(p.Admin), validity
+	// An operator who has chosen a longer lifetime does not expect to renew within a year.
+	if chain, err := certs.Read(path); err == nil {
+		lifetime = max(lifetime, certs.Lifetime(chain[0]))
+	}
+	previous := p.Old[indexOf(p.Old, m.Number)]
+	return ca.Move(path, previous.Host, m.Host, lifetimeUnder(ca, lifetime))
+}
 
 // move implements `synod init --move`.
 func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool) error {
@@ -71,7 +79,7 @@ func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool)
 	if err != nil {
 		return cli.Failed(err)
 	}
-	if err := ca.Move(m.CertIn(p.Admin), p.previousHost(m), m.Host, validityUnder(ca)); err != nil {
+	if err := p.moveCertificate(ca, m); err != nil {
 		return cli.Failed(err)
 	}
 	updated := []string{p.Admin}

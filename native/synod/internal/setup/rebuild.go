@@ -145,7 +145,7 @@ func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 func (p *plan) reissue(out io.Writer, ca *certs.Authority, m member) error {
 	cert, key := m.CertIn(p.Admin), m.keyIn(p.Admin)
 	if exists(cert) && exists(key) {
-		err := ca.Move(cert, p.previousHost(m), m.Host, validityUnder(ca))
+		err := p.moveCertificate(ca, m)
 		if !errors.Is(err, certs.ErrKeyRevoked) {
 			return err
 		}

@@ -55,7 +55,7 @@ func (s *site) nextLifetime(ca *certs.Authority, path string, isNamed bool) time
 	if own < validity && !isNamed && !certs.NamesNodes(chain[0]) && !s.isRoots(path) {
 		return own // a routine renewal must not turn temporary access into a year's
 	}
-	return max(validity, min(own, time.Until(ca.Expires())-time.Minute))
+	return max(validity, lifetimeUnder(ca, own))
 }
 
 func (s *site) warnOfMissingRevocations(out io.Writer, ca *certs.Authority) {
