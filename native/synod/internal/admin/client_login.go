@@ -47,6 +47,9 @@ func (c *connectionFlags) resolveLogin(ctx context.Context) {
 	}
 }
 
+const certificateLoginHint = "to log in with the certificate instead, leave out --user and " +
+	"--password, and unset SYNOD_USER and SYNOD_PASSWORD"
+
 // promptForPassword asks for the password if the flags give only a name, as etcdctl does.
 func (c *connectionFlags) promptForPassword() error {
 	name, password := c.userAndPassword()
@@ -61,7 +64,8 @@ func (c *connectionFlags) promptForPassword() error {
 		c.user, c.password = name, password
 	}
 	if c.user+c.password != "" && (name == "" || password == "") {
-		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and --password")
+		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and " +
+			"--password; " + certificateLoginHint)
 	}
 	return nil
 }

@@ -153,6 +153,10 @@ var errorHints = []struct{ text, hint string }{
 	{"signed by unknown authority", "--cacert must name the CA that signed the node's certificate"},
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
+	{"no password user", certificateLoginHint},
+	{"a backup requires the root role", "as an administrator, run `synod ctl user add NAME " +
+		"--no-password` if the user is new, and `synod ctl user grant-role NAME root`; without " +
+		"--user, NAME is the name in the certificate, which `synod cert show FILE` prints"},
 	{"tls: expired certificate", "the node finds that your certificate has expired; " + renewHint},
 	{"certificate has expired", "the node's certificate has expired, or a clock is wrong; " +
 		renewHint},
