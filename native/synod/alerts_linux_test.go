@@ -144,8 +144,6 @@ func startScraped(s *scraper, c *processCluster) *processCluster {
 	return c
 }
 
-// awaitHealthy waits until all nodes report that they are well.
-
 // awaitHealthText waits until a node's health check mentions a problem.
 func (c *processCluster) awaitHealthText(n int, text string) {
 	c.t.Helper()

@@ -76,12 +76,17 @@ func TestBenchStopsBeforeItFillsTheQuota(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
 	c.start(1, c.listOnly(1), "--quota-backend-bytes", "2MiB")
+	c.awaitReady(1)
 	client, page := c.addrs[0].client, c.addrs[0].http
 	bench := func(code int, args string) string {
 		return requireExit(t, code, strings.Fields("bench --for 1h --json --endpoint "+args)...)
 	}
 	require.Contains(t, bench(0, client), `"stopped_at_quota":true`)
-	requireExit(t, 0, "status", "--endpoint", client)
+	// A warning about the load passes, but one about the quota would stay.
+	c.eventually("the node to be healthy", func() bool {
+		_, _, code := run(t, "status", "--endpoint", client)
+		return code == 0
+	})
 	require.Contains(t, bench(0, page+" --keys 3"), `"stopped_at_quota":true`)
 	require.Contains(t, bench(1, client+" get"), "too close")
 	require.Contains(t, bench(1, client+" --value-bytes 1000000"), "too close")

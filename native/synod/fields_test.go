@@ -178,6 +178,7 @@ func (f fieldSet) addCluster(t *testing.T, wanted fieldSet) {
 	ask("member list", endpoint)
 	ask("status", endpoint)
 	require.NoError(t, os.Rename(c.dataDir(3)+".moved", c.dataDir(3)))
+	c.awaitReady(3) // a node that still misses its directory exits with 1
 	require.NoError(t, c.stop(3))
 	ask("disk inspect", c.dataDir(3))
 	ask("disk verify", c.dataDir(3))

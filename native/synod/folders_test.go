@@ -18,6 +18,13 @@ func (r *manualRunner) awaitInShell(line string) string {
 	return r.inShell("until " + line + "; do sleep 0.2; done")
 }
 
+// awaitProblem waits until `synod status` fails and reports a condition, and returns that report.
+func (r *manualRunner) awaitProblem(condition string, flags ...string) string {
+	r.t.Helper()
+	return r.awaitInShell(fmt.Sprintf("! synod status %s >out && grep -qF '[%s]' out && cat out",
+		strings.Join(flags, " "), condition))
+}
+
 func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
 	testenv.Slow(t)
 	t.Parallel()
@@ -54,11 +61,13 @@ func TestFolderFoundsAClusterOnlyOnce(t *testing.T) {
 	start("second", 1)
 	r.awaitInShell("synod member replace 1 --wait 1m")
 	r.awaitInShell("grep /second node-1/state/node-1.json")
-	require.Equal(t, "hello\n", r.inShell(getGreeting+" --endpoint localhost:2379"))
+	require.Equal(t, "hello\n", r.awaitInShell(getGreeting+" --endpoint localhost:2379"))
 
 	start("unmounted", 1, 2, 3)
-	require.Regexp(t, "(?s)not_joined.*/second/node-1", r.inShell("! synod status"))
-	require.Regexp(t, "set aside .* in /unmounted/node-1", r.inShell("! synod status"))
+	// Without a member list, the report may cover only the node that answers first.
+	report := r.awaitProblem("not_joined", "--endpoint localhost:2379")
+	require.Regexp(t, "(?s)not_joined.*/second/node-1", report)
+	require.Regexp(t, "set aside .* in /unmounted/node-1", report)
 	r.inShell("rm node-?/state/*")
 	start("unmounted", 1)
 	require.Empty(t, r.awaitInShell(getGreeting+" --endpoint localhost:2379"))

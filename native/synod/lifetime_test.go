@@ -26,7 +26,7 @@ func TestClusterLivesThroughTheManual(t *testing.T) {
 		l.rehearse, l.restoreElsewhere} {
 		stage()
 		l.awaitInShell("synod status")
-		require.Equal(t, "hello\n", l.inShell("synod get /app/greeting --print-value-only "+
+		require.Equal(t, "hello\n", l.awaitInShell("synod get /app/greeting --print-value-only "+
 			"--cacert app/ca.crt --cert app/app.crt --key app/app.key"))
 	}
 	l.requireBobRevoked()
@@ -78,16 +78,17 @@ func (l clusterLife) begin() {
 func (l clusterLife) renew() {
 	l.shorten(20*time.Minute, "root", "app", "node-1", "node-2", "node-3")
 	require.Regexp(l.t, `(?s)"demo".*app.crt.*local_certificate_expiring`,
-		l.inShell("synod status && synod status --can-stop 1"))
+		l.awaitInShell("synod status"))
+	l.inShell("synod status --can-stop 1")
 	l.inShell("for n in 1 2 3; do scp admin/node-$n.crt 10.0.0.$n:node-$n/; done")
-	require.Contains(l.t, l.inShell("! synod status"), "[certificate_expiring]")
+	l.awaitProblem("certificate_expiring")
 	l.shorten(-time.Minute, "root")
 	for _, command := range []string{"status", "get greeting", "backup backup.db"} {
 		require.Contains(l.t, l.inShell("! synod "+command+" 2>&1"), "root.crt expired")
 	}
 	l.inShell(strings.Join(l.printed(l.runCommand("tls", "synod cert renew"), "scp"), "\n"))
 	l.inShell("cp admin/app.crt app")
-	require.NotContains(l.t, l.inShell("synod status"), "expir")
+	require.NotContains(l.t, l.awaitInShell("synod status >out && cat out"), "expir")
 }
 
 func (l clusterLife) switchLayout() {
@@ -135,16 +136,25 @@ func (l clusterLife) moveNode() {
 	steps := shellLines(l.section("membership", "Changing a node's address"))
 	require.Contains(l.t, l.run(5, steps[2]), "Warning")
 	l.serve(3, 5)
-	l.awaitInShell("! synod status >out && grep certificate_mismatch out")
+	l.awaitProblem("certificate_mismatch")
 	l.retryCommand("curl -fsk https://10.0.0.5:2381/readyz")
 	l.inShell(steps[0] + "\n" + steps[1])
 	l.awaitInShell(getGreeting + " --endpoint 10.0.0.5:2379")
 }
 
 func (l clusterLife) rehearse() {
+	// The timer's file suggests a password, which root lacks. Each error leads to the next step.
+	const backup = " synod backup backup.db --config /etc/synod 2>&1"
+	for variables, advice := range map[string]string{
+		"SYNOD_USER=root":                  "unset SYNOD_USER",
+		"SYNOD_USER=root SYNOD_PASSWORD=x": "unset SYNOD_USER",
+		"":                                 "synod ctl user grant-role",
+	} {
+		require.Contains(l.t, l.run(1, "! "+variables+backup), advice)
+	}
 	l.runCommand("backup", "synod ctl user add")
 	l.runCommand("backup", "synod ctl user grant-role")
-	l.run(1, "synod backup backup.db --config /etc/synod") // as the timer does
+	l.run(1, backup) // as the timer does
 	l.move(1, operatorHost, "/home/operator/backup.db")
 	require.Equal(l.t, "greeting\nhello\n", l.follow("backup", "Rehearsing a restore"))
 }

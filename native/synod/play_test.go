@@ -54,10 +54,20 @@ func startPlay(t *testing.T, args ...string) *playProcess {
 		require.NoError(t, err, "%s%s", output.String(), p.log)
 		output.WriteString(line)
 	}
+	ended := make(chan struct{})
 	go func() {
+		defer close(ended)
 		_, _ = io.Copy(io.Discard, out)
 		p.exited <- p.cmd.Wait()
 	}()
+	// Let the command stop its nodes, because a single node would recreate a deleted directory.
+	t.Cleanup(func() {
+		_ = p.cmd.Process.Signal(os.Interrupt)
+		select {
+		case <-ended:
+		case <-time.After(waitLimit):
+		}
+	})
 	find := func(pattern string) string {
 		found := regexp.MustCompile(pattern).FindStringSubmatch(output.String())
 		require.Len(t, found, 2, output.String())

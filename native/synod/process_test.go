@@ -324,6 +324,7 @@ func getWithTLS(secure *tls.Config, address, path string) string {
 	return r.Body
 }
 
+// awaitHealthy waits until all nodes report that they are well.
 func (c *processCluster) awaitHealthy() {
 	c.t.Helper()
 	for n := 1; n <= clusterSize; n++ {

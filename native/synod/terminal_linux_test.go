@@ -96,6 +96,7 @@ func TestClusterCommandsRedrawOnATerminal(t *testing.T) {
 	t.Parallel()
 	c := newProcessCluster(t)
 	c.startAll()
+	c.awaitHealthy() // a put that had to be repeated could take effect twice
 	client := c.client(1)
 	put(t, client, "key", "old")
 	put(t, client, "key", "new")
