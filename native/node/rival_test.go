@@ -101,6 +101,28 @@ func TestRivalStopsOnlyANodeOnProbation(t *testing.T) {
 	}
 }
 
+// After a crash, the latest write is in the log, but is executed only once the node leads again.
+func TestEmptyRivalSparesANodeThatHasYetToExecuteItsOnlyWrite(t *testing.T) {
+	t.Parallel()
+	c := newFounder(t)
+	crashed := t.TempDir()
+	c.eventually("a copy during which no file vanished", func() bool {
+		return os.RemoveAll(crashed) == nil && os.CopyFS(crashed, os.DirFS(c.root)) == nil
+	})
+	c.stop(1)
+	c.root = crashed
+	c.start(1)
+
+	rival := wire.Hello{Node: 9, ClusterID: [32]byte{9}, Yields: true}
+	c.nodes[1].engine.Roster().NoteRival(rival)
+	c.eventually("an answer to a read", func() bool {
+		_, err := c.nodes[1].Do(t.Context(), get("k"))
+		return err == nil || errors.Is(err, base.ErrRival)
+	})
+	c.stop(1)
+	require.NoFileExists(t, filepath.Join(c.dir(1), storage.RivalFile))
+}
+
 func TestStopForARivalOutlastsDamageToItsFile(t *testing.T) {
 	t.Parallel()
 	c := newFounder(t)

@@ -173,7 +173,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	}
 	if l.replica.IsOpen() {
 		l.driveReplica(now)
-		if l.rivals.Work() {
+		if l.rivals.Work(l.readiness.CaughtUp()) {
 			l.reportStatusAt = 0
 		}
 	}

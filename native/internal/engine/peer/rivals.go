@@ -61,6 +61,7 @@ type Rivals struct {
 	roster   *Roster
 	storage  *storage.Storage
 
+	caughtUp  bool                         // this process has executed all earlier commands
 	met       [paxos.MaxNodes]rivalContact // the latest for each node number
 	probation storage.Probation
 	updatedAt paxos.Time
@@ -87,7 +88,8 @@ func (k *Rivals) Load() {
 	k.roster.yieldsToRivals.Store(k.yields())
 }
 
-// yields reports whether this node is certain to hold no data, and any rival would stop it.
+// yields reports whether this node holds no data so far, and a rival with data would stop it. If it
+// executes a write a moment later, its next handshake corrects the claim.
 func (k *Rivals) yields() bool {
 	if !k.probation.Active {
 		return false
@@ -99,8 +101,11 @@ func (k *Rivals) yields() bool {
 
 // firstThreat returns the first rival that is a reason to stop, or paxos.NoNode.
 func (k *Rivals) firstThreat() paxos.NodeID {
+	// After a crash, acknowledged writes at the end of the log are executed only once the node
+	// leads again. Until then, an empty store does not prove that the node has no data.
+	knownEmpty := k.caughtUp && k.yields()
 	for id, contact := range k.met {
-		if contact.cluster != "" && (!contact.yields || k.yields()) {
+		if contact.cluster != "" && (!contact.yields || knownEmpty) {
 			return paxos.NodeID(id)
 		}
 	}
@@ -123,7 +128,8 @@ func (k *Rivals) EndProbation() (done bool) {
 
 // Work is called in each turn while the replica is open. It reports whether the node has just
 // stopped or resumed serving.
-func (k *Rivals) Work() (changed bool) {
+func (k *Rivals) Work(caughtUp bool) (changed bool) {
+	k.caughtUp = caughtUp
 	if k.roster.hasNewRivals.Load() || k.loopTurn.Now-k.updatedAt >= base.StatusPeriod/2 {
 		k.updateContacts()
 		k.updateProbation()
