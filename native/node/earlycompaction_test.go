@@ -71,10 +71,9 @@ func TestMinimumHoldsAcrossRestarts(t *testing.T) {
 }
 
 // rewriteUntilFull rewrites one key until the store uses a share of the quota, or refuses.
-func rewriteUntilFull(t *testing.T, n *Node, share float64) {
+func (c *cluster) rewriteUntilFull(n *Node, share float64) {
 	for s := n.Stats(); !n.quota.exceeds(&s, share) && s.Alarms.NoSpace == 0; s = n.Stats() {
-		_, err := n.Do(t.Context(), put("k", strings.Repeat("v", 200)))
-		require.NoError(t, err)
+		c.execute(n.cfg.Node, put("k", strings.Repeat("v", 200)))
 	}
 }
 
@@ -101,7 +100,7 @@ func TestOldHistoryGivesWayAtTheSmallestQuota(t *testing.T) {
 		return s.Alarms.NoSpace == 0 && !n.quota.exceeds(&s, alarmClearingShare)
 	}
 
-	rewriteUntilFull(t, n, 2)
+	c.rewriteUntilFull(n, 2)
 	require.NotZero(t, n.Stats().Alarms.NoSpace)
 	require.Negative(t, n.Stats().CompactRevision, "all history is too young")
 	ageHistory(n)
@@ -110,7 +109,7 @@ func TestOldHistoryGivesWayAtTheSmallestQuota(t *testing.T) {
 	c.awaitLog(3, "oldest history early")
 
 	first := n.Stats().CompactRevision
-	rewriteUntilFull(t, n, 0.9)
+	c.rewriteUntilFull(n, 0.9)
 	require.True(t, n.engine.Conditions().Has(health.HistoryGivesWay))
 	require.Equal(t, first, n.Stats().CompactRevision)
 	predicted := horizon()

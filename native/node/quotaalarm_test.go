@@ -74,6 +74,7 @@ func TestRemovalOfANodeClearsOnlyItsOwnQuotaAlarm(t *testing.T) {
 		by := c.nodes[3]
 		if dead {
 			c.stop(3)
+			c.leader() // a change that goes to a stopped leader waits for its timeout
 			by = c.nodes[1]
 		}
 		c.eventually("the removal", func() bool {
