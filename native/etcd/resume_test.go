@@ -14,7 +14,7 @@ import (
 func (c *troubledCluster) age(client *clientv3.Client) {
 	c.write("other")
 	revision := c.write("other")
-	synctest.Wait() // a compaction cancels a watch for which the server has not read the writes yet
+	synctest.Wait() // see memoryNode.Follow
 	_, err := client.Compact(c.t.Context(), revision)
 	require.NoError(c.t, err)
 	synctest.Wait()

@@ -21,7 +21,8 @@ import (
 	"github.com/synodlab/synod/core/kv"
 )
 
-// Follow implements Follower.
+// Follow implements Follower. Unlike a real node, it keeps no copy from before a compaction, so a
+// test must let its watches catch up before it compacts.
 func (n *memoryNode) Follow(ctx context.Context, notify func(*kv.Store)) error {
 	for {
 		n.mu.Lock()

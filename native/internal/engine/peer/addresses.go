@@ -116,7 +116,7 @@ func (a *addressFileContent) encode() []byte {
 	return append(b, '\n')
 }
 
-// AddressesOf returns the content of an storage.AddressesFile that lists only the given peer
+// AddressesOf returns the content of a storage.AddressesFile that lists only the given peer
 // addresses.
 func AddressesOf(peers map[paxos.NodeID]string) []byte {
 	a := addressFileContent{Version: addressFileVersion}
