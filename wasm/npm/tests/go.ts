@@ -53,6 +53,7 @@ scenario("the slot survives a recovery and a move", Plain, async (rig) => {
   await rig.problems();
   rig.object(0).wipe();
   rig.object(1).wipe();
+  assert.match(await rig.problems(), /storage is new; .*call recover\(node\)/);
   await rig.group.recover(2);
   await propose(rig, "c");
   await rig.group.move(0, "oc");
@@ -89,6 +90,7 @@ scenario("a rollback works until a command raises the version", Plain, async (ri
   await platform.sleep(QUIET_MS);
   rig.deploy(Plain);
   assert.match(await propose(rig, "old"), /^refused: version 2 .*plus one/);
+  assert.match(await rig.problems(), /deploy version 2 .*plus one/);
   rig.deploy(Versioned);
   await expectJournal(rig, "1/0/old;2/0/old;3/1/new;");
 });
@@ -99,7 +101,7 @@ scenario(
   async (rig, platform) => {
     await saveOneCommand(rig);
     rig.deploy(load("misreading"));
-    assert.match(await propose(rig, "new"), /^refused: the version cannot rise/);
+    assert.match(await propose(rig, "new"), /^refused: the version cannot rise.*plus one/);
     await platform.sleep(QUIET_MS);
     rig.deploy(Plain);
     await expectJournal(rig, "1/0/old;");
@@ -171,7 +173,7 @@ scenario("a failed Restore halts only the replicas that run it", Plain, async (r
   rig.deploy(Unrestorable, [0]);
   assert.equal(await propose(rig, "b"), "b");
   rig.deploy(Unrestorable);
-  assert.match(await read(rig), /restore failed: illegible/);
+  assert.match(await read(rig), /: Restore failed: illegible/);
   assert.match(await propose(rig, "c"), /^refused: .*illegible/);
   await platform.sleep(QUIET_MS);
   rig.deploy(Plain);
@@ -185,6 +187,11 @@ scenario("an unsorted snapshot is reported, and loses nothing", load("unsorted")
   assert.match(await rig.problems(), /equal states must give equal bytes/);
   rig.deploy(Plain);
   await expectJournal(rig, "1/0/a;2/0/b;3/0/c;");
+});
+
+scenario("a lossy Restore is reported in Go's terms", load("misreading"), async (rig) => {
+  await propose(rig, "old");
+  assert.match(await rig.problems(), /cannot be saved: the snapshot is different after Restore/);
 });
 
 scenario("a refusal after a lost answer is an unknown outcome", Versioned, async (rig) => {

@@ -60,7 +60,8 @@ class Program {
 
 /** The machine of one object. Only that object refers to it, so an eviction frees its instance. */
 class Machine implements Guest {
-  readonly roundTripAdvice =
+  readonly roundTripProblem =
+    "the snapshot is different after Restore; " +
     "Restore must replace the whole state, and equal states must give equal bytes";
   readonly differenceAdvice =
     "Apply, Snapshot or Restore changed without a new version, Apply is not deterministic, " +

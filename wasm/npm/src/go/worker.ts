@@ -5,6 +5,7 @@ import type * as api from "@synodlab/synod";
 import { check } from "../argument";
 import { reason } from "../error";
 import { wasRefused } from "../replicated/doubt";
+import { explainVersions } from "../replicated/guest";
 import { requireBytes } from "./machine";
 
 /** The name contains the version of the interface. */
@@ -23,13 +24,6 @@ export type Binding = (
   onReply: (reply: Reply) => void,
 ) => () => void;
 
-function describe(error: unknown): string {
-  const text = reason(error);
-  return /\bversions? (\d|cannot rise)/.test(text)
-    ? `${text} (the class's version is the Go machine's plus one)`
-    : text;
-}
-
 async function call(open: () => api.Group, method: Method, input: Uint8Array): Promise<Reply> {
   let client: api.Group | undefined;
   try {
@@ -38,7 +32,7 @@ async function call(open: () => api.Group, method: Method, input: Uint8Array): P
     // A client also encodes each value as JSON, which would list every byte of a Uint8Array.
     return { result: requireBytes(await client[method](input.buffer), "result") };
   } catch (error) {
-    return { error: describe(error), refused: !client || wasRefused(error) };
+    return { error: explainVersions(reason(error)), refused: !client || wasRefused(error) };
   }
 }
 

@@ -135,7 +135,8 @@ export class Code {
     try {
       synchronous("restore", this.user.restore(saved, version));
     } catch (error) {
-      throw new GroupError("state", `${this.statics.name}.restore failed: ${reason(error)}`);
+      const method = this.guest ? "Restore" : `${this.statics.name}.restore`;
+      throw new GroupError("state", `${method} failed: ${reason(error)}`);
     }
   }
 
@@ -178,8 +179,8 @@ export class Code {
       const changed = difference(saved, restored, ["state"]);
       // A method toJSON hides a lost number from `difference`.
       const lost = version ? changed : !isPlainJson(saved) && dropped(saved, restored, ["state"]);
-      const advice = this.guest ? `; ${this.guest.roundTripAdvice}` : "";
-      if (lost) throw new Error(`${lost} is different after save and restore${advice}`);
+      if (lost && this.guest) throw new Error(this.guest.roundTripProblem);
+      if (lost) throw new Error(`${lost} is different after save and restore`);
       if (changed) {
         this.jsonWarning = `${changed} is different after save and restore, and so after a restart`;
         this.warn(this.jsonWarning);

@@ -7,8 +7,8 @@ import { GroupError } from "./errors";
 export const GUEST = Symbol("guest");
 
 export interface Guest {
-  /** Says what to correct if a state is different after `save` and `restore`. */
-  readonly roundTripAdvice: string;
+  /** Says, in the guest's terms, that a state is different after `save` and `restore`. */
+  readonly roundTripProblem: string;
   /** Lists the mistakes that make states differ. */
   readonly differenceAdvice: string;
   /** A query has destroyed the state, so the driver must rebuild it from storage. */
@@ -24,4 +24,11 @@ export class Halt extends GroupError {
   constructor(message: string) {
     super("state", message);
   }
+}
+
+/** Adds a note to a message that names a version, because a guest numbers its own from 0. */
+export function explainVersions(message: string): string {
+  return /\bversions? (\d|cannot rise)/.test(message)
+    ? `${message} (the class's version is the Go machine's plus one)`
+    : message;
 }

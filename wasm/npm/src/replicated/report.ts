@@ -3,9 +3,14 @@
 import type * as api from "@synodlab/synod";
 import { reason } from "../error";
 import { checkMessage } from "./chores";
+import { explainVersions } from "./guest";
 import type { Member } from "./member";
 import type { Paths } from "./places";
 import type { Site } from "./site";
+
+const NEW_STORAGE = "the replica does not vote yet, because its storage is new";
+const RECOVERY_ADVICE =
+  "if two replicas keep reporting this, call recover(node) with the number of the third";
 
 export interface Report extends Omit<api.ReplicaStatus, "node" | "object" | "reachable"> {
   /** The newest configuration includes this replica, and no longer depends on earlier voters. */
@@ -33,7 +38,10 @@ async function examine({ requests, state, peers }: Member): Promise<void> {
 export async function report(site: Site, hint: Paths): Promise<Report> {
   const classVersion = site.code.version;
   const problems = new Set<string>();
-  const note = (error: unknown) => void problems.add(reason(error));
+  const note = (error: unknown) => {
+    const text = reason(error);
+    problems.add(site.code.guest ? explainVersions(text) : text);
+  };
   const member = await site.wake(hint).catch(note);
   if (!member) return { classVersion, problems: [...problems] };
   const current = await examine(member).then(() => true, note);
@@ -42,7 +50,8 @@ export async function report(site: Site, hint: Paths): Promise<Report> {
   const { version, moving } = state.machine.ledger;
   state.problems.forEach(note);
   if (state.logFullError) note(state.logFullError);
-  if (!votes) note("the replica does not vote yet, because its storage is new");
+  // A replica that reaches a majority gets its vote without help.
+  if (!votes) note(current ? NEW_STORAGE : `${NEW_STORAGE}; ${RECOVERY_ADVICE}`);
   if (moving === site.node) note("the replica's move has not finished; call move() to finish it");
   return {
     ...{ role, votes, chosen: state.seen, applied: state.applied, version, classVersion },
