@@ -4,8 +4,9 @@ import "github.com/synodlab/synod/native/internal/engine/base"
 
 // A DiskMachine is a [Machine] that keeps its state in files of its own, such as a database. A
 // restart applies only the commands that the machine lacks, and Snapshot is called only when a peer
-// or a backup needs the whole state, or the node needs its size. If that snapshot has no bytes, a
-// new node receives the log instead, for as long as the log is complete.
+// or a backup needs the whole state, or the node needs its size. To find out whether a snapshot is
+// empty, the node fails its first write, so WriteTo must return a writer's error. A new node
+// receives the log in place of an empty snapshot, for as long as the log is complete.
 //
 // Commands arrive in batches. A batch is a series of calls to Apply that ends with Commit, so it
 // fits into one transaction. Apply must see the changes of the earlier commands in its batch. No
