@@ -1,6 +1,7 @@
 package rsm
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -47,8 +48,8 @@ func TestNewDiskIsClearedByAnUnaffectedPeer(t *testing.T) {
 	t.Parallel()
 	r := newMemCluster(t, 3)
 	r.foundWallets()
+	r.stop(3) // first, so that only the new disk can help to contradict node 1
 	r.run(faultyWallet, 1)
-	r.stop(3)
 	r.disks[3] = memfs.New(1 << 30)
 	r.run(wallet{version: 1}, 3)
 	r.eventually(func() bool { return r.groups[2].Replace(t.Context(), 3) == nil })
@@ -72,7 +73,8 @@ func TestKeptLogDoesNotUseUpTheTimeForARollback(t *testing.T) {
 				r.run(wallet{version: 1}, 3)
 				r.awaitServing(1, 3)
 				r.eventually(func() bool {
-					return r.groups[1].Backup(t.Context(), io.Discard) != nil
+					err := r.groups[1].Backup(t.Context(), io.Discard)
+					return errors.Is(err, base.ErrReplayChanged)
 				})
 				r.stop(3)
 			}

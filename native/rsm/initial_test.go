@@ -416,9 +416,9 @@ func TestExistingGroupSavesAgreedResultsAndTakesNoSnapshot(t *testing.T) {
 			r.run(faulty, node)
 			r.awaitTrouble(node, "and 3 differ in slot")
 		}
-		require.Never(t, func() bool {
-			return len(r.files(1, storage.ResultsFile))+len(r.files(2, storage.ResultsFile)) > 0
-		}, 2*time.Second, 50*time.Millisecond)
+		require.Never(t, func() bool { return len(r.files(1, storage.ResultsFile)) > 0 },
+			2*time.Second, 50*time.Millisecond)
+		r.makeOld(2) // it may have agreed with node 1 before it was connected to node 3
 		r.run(right, 1, 2)
 		r.awaitServing(1, 2, 3)
 		for node := 1; node <= 3; node++ {

@@ -8,7 +8,9 @@ import (
 	"net/http"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
@@ -23,13 +25,16 @@ const changedReplay = "differ after a restart"
 func (r memCluster) requireRefusedReplay(node int) {
 	r.awaitTrouble(node, "serves no clients")
 	g, ctx := r.groups[node], r.t.Context()
-	_, err := g.Do(ctx, []byte("0"))
-	for _, err := range []error{err, g.Read(ctx, nil), g.ReadStale(ctx, nil), g.Snapshot(ctx),
-		g.Backup(ctx, io.Discard)} {
-		require.ErrorIs(r.t, err, base.ErrReplayChanged)
-	}
-	status, _ := r.health(node)
-	require.Equal(r.t, http.StatusServiceUnavailable, status)
+	// The refusal can lapse until the peers have reported that they match each other.
+	require.EventuallyWithT(r.t, func(t *assert.CollectT) {
+		_, err := g.Do(ctx, []byte("0"))
+		for _, err := range []error{err, g.Read(ctx, nil), g.ReadStale(ctx, nil), g.Snapshot(ctx),
+			g.Backup(ctx, io.Discard)} {
+			require.ErrorIs(t, err, base.ErrReplayChanged)
+		}
+		status, _ := r.health(node)
+		require.Equal(t, http.StatusServiceUnavailable, status)
+	}, timeout, 100*time.Millisecond)
 }
 
 func (r memCluster) requireServingWithWarning(nodes ...int) {

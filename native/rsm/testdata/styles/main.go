@@ -29,7 +29,8 @@ var (
 )
 
 func main() {
-	if flag.Parse(); flag.NArg() == 0 {
+	flag.Parse()
+	if flag.NArg() == 0 {
 		fmt.Print(strings.Join(slices.Sorted(maps.Keys(styles)), "\n"))
 		return
 	}
@@ -89,7 +90,8 @@ func openNodes() (groups []*rsm.Group, stores []*store) {
 // retry repeats a call until it succeeds. Adding a row twice does no harm.
 func retry(ctx context.Context, call func() error) {
 	for err := call(); err != nil; err = call() {
-		if time.Sleep(20 * time.Millisecond); ctx.Err() != nil {
+		time.Sleep(20 * time.Millisecond)
+		if ctx.Err() != nil {
 			panic(err)
 		}
 	}
