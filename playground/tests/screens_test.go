@@ -3,6 +3,7 @@ package tests
 import (
 	"fmt"
 	"math"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -53,7 +54,10 @@ func TestFirstScreensAreNotCutOff(t *testing.T) {
 		require.True(t, eval[bool](p, "!!"+fullyVisible(last)), screen)
 	}
 
-	p := open(t, viewport{width: 1366, height: 768}, "#workbench")
+	p := navigate(t, phone, serveFakeCluster(t, new(atomic.Int32)), "#learn")
+	p.wait(`document.querySelector('.screens [href="#cluster"]') && ` + linksFit)
+
+	p = open(t, viewport{width: 1366, height: 768}, "#workbench")
 	require.True(t, eval[bool](p, "!!"+fullyVisible("#legend .key")))
 	require.True(t, eval[bool](p, `((time) => time.getBoundingClientRect().right <=
 		time.nextElementSibling.getBoundingClientRect().left)(document.querySelector(".when"))`),
