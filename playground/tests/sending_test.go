@@ -166,6 +166,21 @@ func TestEmbedAndPictureOfAChangedRunOmitTheOriginalsText(t *testing.T) {
 	}
 }
 
+func TestChangedRunMarksItsCurrentMomentAndTheLineOfItsLostMessage(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const current = ".key-moments [aria-current]"
+	entry, _ := library.Find("B-14")
+	link := linkOf(t, []byte(strings.Replace(entry.Text, "try deliver", "lose", 1)))
+	p := openShared(t, desktop, link)
+	p.tap(desktop, namedButton("P1 proposes v1."))
+	p.awaitText(current, "P1 proposes")
+	p.tap(desktop, namedButton("accept(0, v0) from P0 to a3 is lost."))
+	p.awaitText(current, "is lost")
+	p.wait(`document.querySelector(".cluster-view .loss") &&
+		getComputedStyle(document.querySelector(".cluster-view .trail")).visibility === "visible"`)
+}
+
 func TestReadingDiagramFillsItsBoxAndHasALegend(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

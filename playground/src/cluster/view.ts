@@ -267,10 +267,12 @@ function nodeView(
 function trail(g: Geometry, m: FrameMessage, point: Point): SVGTemplateResult {
   const [start, end] = [along(g, m.from, m.to, 0), along(g, m.from, m.to, 1)];
   const turn = (Math.atan2(end.y - start.y, end.x - start.x) * 180) / Math.PI;
-  return svg`<g class=${colourOf(m.owner)} visibility=${m.lost ? "hidden" : nothing}>
+  // A lost message keeps its line, because its cross may lie where several links meet.
+  return svg`<g class=${colourOf(m.owner)}>
     <path class="trail" d=${line(start, point)} />
     <path class="ahead" d=${line(point, end)} />
-    <path class="tip" d="M-8 -4.5L0 0L-8 4.5" transform="${at(end)} rotate(${turn})" />
+    <path class="tip" d="M-8 -4.5L0 0L-8 4.5" visibility=${m.lost ? "hidden" : nothing}
+      transform="${at(end)} rotate(${turn})" />
   </g>`;
 }
 

@@ -7,7 +7,7 @@ import type { App } from "../app";
 import { broadcastAt } from "../model/broadcast";
 import { deviations, rulesTitle } from "../model/deviations";
 import { isFromSearch } from "../model/failure";
-import { expectedFailure, keyMoments, outcomeOf } from "../model/outcome";
+import { expectedFailure, keyMoments, type Moment, outcomeOf } from "../model/outcome";
 import { proseOf } from "../model/prose";
 import { reasonInStep } from "../model/reasons";
 import { withCodeSpans } from "../panels/placeholder";
@@ -23,8 +23,13 @@ type Part = TemplateResult | typeof nothing;
 
 /** Renders a part once for each run, because reading the whole trace in every frame is too slow. */
 export function oncePerRun(app: App, part: (app: App) => unknown): unknown {
+  return guard(inputsOf(app), () => part(app));
+}
+
+/** Returns the values from which the account is derived. */
+function inputsOf(app: App): unknown[] {
   const { trace, verdict, layout } = app.run.state;
-  return guard([trace, verdict, layout, app.store.state.library], () => part(app));
+  return [trace, verdict, layout, app.store.state.library];
 }
 
 /** Removes from a heading whatever the library or a search wrote about a different run. */
@@ -82,16 +87,28 @@ export function ending(app: App): Part {
   </p>`;
 }
 
+let latest: { inputs: unknown[]; moments: Moment[] } | undefined;
+
+/** Finds the key moments once for each run, although their list is rendered in every frame. */
+function momentsOf(app: App): Moment[] {
+  const inputs = inputsOf(app);
+  if (!latest?.inputs.every((input, i) => input === inputs[i]))
+    latest = { inputs, moments: keyMoments(app.run.narrator!, MAX_MOMENTS + 1) };
+  return latest.moments;
+}
+
 /** Lists the moments that matter. A library scenario has an explanation instead. */
 export function moments(app: App): Part {
   const isOriginal = app.run.state.open && !app.heading.original;
-  const all = isOriginal ? [] : keyMoments(app.run.narrator!, MAX_MOMENTS + 1);
+  const all = isOriginal ? [] : momentsOf(app);
   if (!all.length) return nothing;
+  const current = all.filter(({ event }) => event < app.run.state.position).at(-1);
   return html`<section class="key-moments">
     <h2>${all.length > MAX_MOMENTS ? "How it begins" : "What happens"}</h2>
     <ol>
       ${all.slice(0, MAX_MOMENTS).map(
         ({ event, text }) => html`<li><button title="Go to this moment"
+        aria-current=${event === current?.event ? "step" : nothing}
         @click=${() => app.go(event + 1)}>${text}</button></li>`,
       )}
     </ol>

@@ -44,7 +44,7 @@ export function readingPage(app: App): TemplateResult {
     <div class="afterword" aria-busy=${isActing()}>
       ${isNew ? moves : nothing}
       <div role="status">${derived(ending)}</div>
-      ${searchLine(app)} ${cases(app)} ${derived(rules)} ${derived(moments)}
+      ${searchLine(app)} ${cases(app)} ${derived(rules)} ${settled(moments)}
       ${derived(aboutOriginal)} ${isNew ? nothing : moves}
       <button class="act" @click=${() => openWorkbench(app)}>Open in the workbench</button>
       <p class="quiet about-rings">Green rings mark the first quorum that chose the value.</p>
