@@ -54,8 +54,9 @@ func TestFirstScreensAreNotCutOff(t *testing.T) {
 		require.True(t, eval[bool](p, "!!"+fullyVisible(last)), screen)
 	}
 
-	p := navigate(t, phone, serveFakeCluster(t, new(atomic.Int32)), "#learn")
-	p.wait(`document.querySelector('.screens [href="#cluster"]') && ` + linksFit)
+	p := openAt(t, phone, serveFakeCluster(t, new(atomic.Int32)), "#learn")
+	p.wait(`document.querySelector('.screens [href="#cluster"]')`)
+	require.True(t, eval[bool](p, linksFit), "with a link to the cluster")
 
 	p = open(t, viewport{width: 1366, height: 768}, "#workbench")
 	require.True(t, eval[bool](p, "!!"+fullyVisible("#legend .key")))

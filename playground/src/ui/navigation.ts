@@ -5,7 +5,7 @@ import { hasClusterScreen, type Screen } from "../state/screens";
 import { type Icon, icon } from "./icons";
 
 const SCREENS: [Screen, string | TemplateResult][] = [
-  ["cluster", "Your cluster"],
+  ["cluster", html`<span class="wide-only">Your&nbsp;</span>cluster`],
   ["play", "Play"],
   ["learn", "Learn"],
   ["new", html`New<span class="wide-only">&nbsp;run</span>`],
