@@ -271,7 +271,7 @@ function trail(g: Geometry, m: FrameMessage, point: Point): SVGTemplateResult {
   return svg`<g class=${colourOf(m.owner)}>
     <path class="trail" d=${line(start, point)} />
     <path class="ahead" d=${line(point, end)} />
-    <path class="tip" d="M-8 -4.5L0 0L-8 4.5" visibility=${m.lost ? "hidden" : nothing}
+    <path class="tip" d="M-8 -4.5L0 0L-8 4.5" visibility=${m.lost ? "hidden" : "inherit"}
       transform="${at(end)} rotate(${turn})" />
   </g>`;
 }
