@@ -126,8 +126,11 @@ func (s *Storage) replayVotes() error {
 			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
 		if v.isLatestRecordReadable(slot) {
 			e, err := v.Entry(slot)
+			// Do not wrap the *disk.CorruptError, which would mean that a chosen entry is lost. A
+			// salvage would then tell the peers that this undecided vote is chosen.
 			if err != nil {
-				return err
+				return fmt.Errorf("node: the vote for slot %d was readable a moment ago (%v); "+
+					"check the disk, and start again", slot, err)
 			}
 			rec.Kind, rec.Entries = paxos.Accepted, []paxos.Entry{e}
 		} else if s.LostVotes == nil {

@@ -210,6 +210,10 @@ func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
 // ChosenVote returns the ballot at which this node accepted the chosen entry of slot s, or
 // paxos.Certain if it did not accept that entry or the ballot is unknown.
 func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
+	// A peer takes the ballot as proof that its own vote is chosen.
+	if s > v.expectedLog.chosenUpTo {
+		return paxos.Certain
+	}
 	if b := v.expectedLog.ballots.at(s); b != 0 && b != installedSnapshotBallot {
 		return b
 	}

@@ -112,6 +112,24 @@ func TestLostLogRecordsOfUnknownContentAreAssumedToHaveHeldVotes(t *testing.T) {
 	}
 }
 
+func TestUndecidedVoteThatBecomesUnreadableIsNotTakenForAChosenEntry(t *testing.T) {
+	h := newLogBuilder(t)
+	h.addVote(1, 1, 0)
+	g := h.Genesis
+	require.NoError(t, h.Log.Close())
+	h.open()
+	var err error
+	h.Survey, err = h.surveyLogForDamage()
+	require.NoError(t, err)
+	require.NoError(t, h.OpenReplica(g))
+
+	h.disk.Edit("log-00000001", func(b []byte) { b[bytes.Index(b, []byte("record 2."))]++ })
+	err = h.replayVotes()
+	require.Error(t, err)
+	require.NotErrorAs(t, err, new(*disk.CorruptError), "that error would start a salvage")
+	require.Equal(t, paxos.Certain, h.Survey.ChosenVote(1))
+}
+
 func TestSizeOfASingleLostRecordLimitsWhichVotesItMayHaveHeld(t *testing.T) {
 	h := newLogBuilder(t)
 	h.saveWriters(false, logWriterJSON{Process: 1})
