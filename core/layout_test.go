@@ -391,3 +391,18 @@ func TestNoTestSkipsSilently(t *testing.T) {
 		}
 	}
 }
+
+// Package rsmtest is not covered by this rule, because a user's machine may depend on GOMAXPROCS.
+func TestNoTestStartsASynctestBubbleDirectly(t *testing.T) {
+	call := regexp.MustCompile(`\bsynctest\.Test\(`)
+	for _, name := range sourceFiles(t, ".go") {
+		if !strings.HasSuffix(name, "_test.go") {
+			continue
+		}
+		for i, line := range readLines(t, name) {
+			if call.MatchString(line) {
+				t.Errorf("%s:%d: call virtualtime.Test, or the race detector may crash", name, i+1)
+			}
+		}
+	}
+}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func smallLogOptions() Options {
@@ -62,7 +64,7 @@ var lockFileMistakes = map[string]func(path string) error{
 func TestLostLockFileAdmitsNoSecondProcess(t *testing.T) {
 	for name, lose := range lockFileMistakes {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				dir := t.TempDir()
 				l := openSmallLog(t, dir, smallLogOptions())
 				require.NoError(t, lose(filepath.Join(dir, lockFileName)))
@@ -80,7 +82,7 @@ func TestLostLockFileAdmitsNoSecondProcess(t *testing.T) {
 }
 
 func TestLogStopsWritingIfAnEarlierReleaseTookItsLostLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		l := openSmallLog(t, dir, smallLogOptions())
 		require.NoError(t, os.Remove(filepath.Join(dir, lockFileName)))
@@ -145,7 +147,7 @@ func TestMovedDirectoryStaysLocked(t *testing.T) {
 }
 
 func TestRestoringTheLockLeaksNoDescriptors(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		l := openSmallLog(t, dir, smallLogOptions())
 		for range 3 {

@@ -11,10 +11,11 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/notice"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestFailedLoginsAreLoggedAtALimitedRate(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var failures failedLogins
 		var log strings.Builder
 		client := notice.Actor{Logger: slog.New(slog.NewTextHandler(&log, nil))}

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -17,6 +16,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func userWithPassword(t *testing.T, password string) *kv.User {
@@ -26,7 +26,7 @@ func userWithPassword(t *testing.T, password string) *kv.User {
 }
 
 func TestOnlyTheSamePasswordOnTheSameConnectionSkipsBcrypt(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c, ann := newPasswordChecker(), userWithPassword(t, "pw")
 		connection, changed := newConnection(t.Context(), 1), userWithPassword(t, "new")
 		needsBcrypt := func(ctx context.Context, u *kv.User, password string) bool {
@@ -124,7 +124,7 @@ func (n *slowAuthNode) Do(ctx context.Context, command []byte) ([]byte, error) {
 }
 
 func TestLoginFloodHasFewCommandsInFlightAndLetsOthersLogIn(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		n := &slowAuthNode{memoryNode: newMemoryNode()}
 		for _, c := range []kv.AuthChange{
 			{Action: kv.AddUser, User: kv.Root, Password: userWithPassword(t, "pw").Password},

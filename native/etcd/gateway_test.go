@@ -10,12 +10,12 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // testGateway is the JSON gateway of a single-node cluster.
@@ -171,7 +171,7 @@ func TestGatewaySendsEachMessageOfAStreamInOneChunk(t *testing.T) {
 }
 
 func TestGatewayChunksLeaveHalfOfTheBudgetFree(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		memory, whole := budget.New(minResponseBudgetBytes), 0
 		c := gatewayCall{account: memory.Open(func() {})}
 		for c.reserveChunk(new(budget.Reservation), 1<<20) {

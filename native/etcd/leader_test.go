@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +13,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // setLeader sets the leader's ID; 0 means no leader.
@@ -47,7 +48,7 @@ type quietStream struct {
 func (s quietStream) Context() context.Context { return s.ctx }
 
 func TestStreamThatRequiresALeaderWaitsBrieflyThenFailsWithoutOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		node := newMemoryNode()
 		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs(
 			rpctypes.MetadataRequireLeaderKey,

@@ -17,6 +17,7 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestSilentStreamsShareTheirChecksOfTheNode(t *testing.T) {
@@ -130,7 +131,7 @@ func (r *renewer) renew(ids ...int64) time.Duration {
 }
 
 func withRenewers(t *testing.T, test func(t *testing.T, l *countingLessor, open func() *renewer)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		l := new(countingLessor)
 		e := newServiceBase(struct {
 			Node

@@ -24,6 +24,7 @@ import (
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/rpc/budget"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // listRequest and listOp list the keys of a filledNode.
@@ -111,7 +112,7 @@ func TestManyPagesCostOnlyTheKeysThatExist(t *testing.T) {
 }
 
 func TestReadThatTimesOutWaitingForMemoryIsReported(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		reported := 0
 		limits := newResponseLimits(new(nodeWithCapabilities),
 			func(context.Context, func(string) string, base.RefusalReason, int64) { reported++ })
@@ -129,7 +130,7 @@ func TestReadThatTimesOutWaitingForMemoryIsReported(t *testing.T) {
 }
 
 func TestLongReadsDelayOnlySimilarReadsOfOtherConnections(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		const huge = 400_000_000
 		limits := newResponseLimits(new(nodeWithCapabilities), nil)
 		flood, stop := context.WithCancel(t.Context())

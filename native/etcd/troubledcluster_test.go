@@ -23,6 +23,7 @@ import (
 
 	"github.com/synodlab/synod/core/kv"
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // Every watch of etcd's client waits for this global channel, which is never closed. That would
@@ -181,7 +182,7 @@ const goalTime = 5 * time.Second
 
 func inTroubledCluster(t *testing.T, test func(t *testing.T, c *troubledCluster),
 	opts ...grpc.ServerOption) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		c, store := &troubledCluster{t: t}, newMemoryNode()
 		store.setLeader(0xb2)
 		t.Cleanup(func() { time.Sleep(time.Minute) }) // lets the clients' goroutines end

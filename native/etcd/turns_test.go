@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/peer"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // newConnection returns the context of a new connection from the host 10.0.0.host.
@@ -42,7 +44,7 @@ func TestOccasionalClientGetsATurnDuringAFlood(t *testing.T) {
 		"new connections, other host": {500, 1, true, 2, "ann"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			virtualtime.Test(t, func(t *testing.T) {
 				q := newTurnQueue(1)
 				flood, stop := context.WithCancel(t.Context())
 				for range c.connections {
@@ -76,7 +78,7 @@ func TestOccasionalClientGetsATurnDuringAFlood(t *testing.T) {
 }
 
 func TestNewConnectionsDoNotStarveOldOnesOfTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		q := newTurnQueue(1)
 		ctx, stop := context.WithCancel(t.Context())
 		served := make([]int, 10)

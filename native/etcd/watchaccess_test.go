@@ -3,7 +3,6 @@ package etcd
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -13,6 +12,8 @@ import (
 	"go.uber.org/zap"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // watch opens a stream with the credentials in ctx, and waits until it watches each of keys.
@@ -129,7 +130,7 @@ func TestNodeFarBehindRefusesAWatchWithoutAStartRevision(t *testing.T) {
 }
 
 func TestWatchesCreatedInQuickSuccessionShareOneReadBarrier(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		node, stream := newMemoryNode(), new(watchStream)
 		node.failWith(func(context.Context, []byte) error {
 			time.Sleep(4 * time.Second)

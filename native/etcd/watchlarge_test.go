@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 	"weak"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/kv"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // largeRevisionKeys is the number of keys in a largeRevisionFixture.
@@ -190,9 +190,8 @@ func TestSentLargeRevisionRetainsNoCopyOfTheStore(t *testing.T) {
 }
 
 func TestPausedClientDelaysTheCompactionOfALargeRevisionOnlyBriefly(t *testing.T) {
-	t.Parallel()
 	for _, compacted := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			f, r := newLargeRevisionFixture(t), &pb.WatchCreateRequest{Key: numberedKey(1)}
 			f.watch(r)
 			from := f.deleteAll()

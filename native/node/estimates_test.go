@@ -10,10 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/native/internal/engine/base"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestOneConnectionsEstimatesDoNotDelayAnother(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		cfg := new(base.Config)
 		require.Error(t, cfg.Fill()) // it fails for lack of a directory, but sets Env
 		defer cfg.Env.Close()

@@ -18,6 +18,7 @@ import (
 	"github.com/synodlab/synod/native/disk"
 	"github.com/synodlab/synod/native/internal/engine/base"
 	"github.com/synodlab/synod/native/internal/sim/memfs"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // meteredFS counts the bytes that are read from open files.
@@ -60,7 +61,7 @@ type quietNode struct {
 }
 
 func withQuietNode(t *testing.T, test func(t *testing.T, n *quietNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		n := &quietNode{t: t, disk: memfs.New(64 << 20)}
 		n.FS = n.disk.Mount()
 		c := Config{Dir: "unused", Cluster: "test", Node: 1, FlightBytes: -1,

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -15,6 +14,7 @@ import (
 	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 	"github.com/synodlab/synod/native/internal/engine/request"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // awaitMesh waits until every running node is connected to all others, at the addresses in c.peers.
@@ -107,7 +107,7 @@ func TestReturnedErrorsWrapTheExportedSentinelErrors(t *testing.T) {
 }
 
 func TestMembershipChangeIsRetriedUntilTheCallersDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		timeToFail := func(ctx context.Context) float64 {
 			start := time.Now()
 			require.ErrorIs(t,

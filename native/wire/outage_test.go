@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestOnlyUnexpectedOutagesAreLogged(t *testing.T) {
@@ -121,7 +123,7 @@ func TestOutageAndRecoveryAreLoggedAtTheSameLevel(t *testing.T) {
 			"WARN msg=\"peer is up\""},
 		"one that goes at once": {peerOutage{warningLogged: true}, time.Second, ""},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var log bytes.Buffer
 			l := outboundLink{outage: c.outage, peer: &peer{ctx: t.Context(),
 				manager: &Peers{cfg: Config{

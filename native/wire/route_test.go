@@ -10,18 +10,18 @@ import (
 	"net/http/httptest"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestHangingDialNoticesTheEndOfACut(t *testing.T) {
 	stale, moved := route{url: "stale"}, route{url: "moved"}
 	for _, first := range []route{stale, moved} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			end := time.Now().Add(3100 * time.Millisecond)
 			_, chosen, err := connectAny(t.Context(), first,
 				func() []route { return []route{stale, moved} },
@@ -39,7 +39,7 @@ func TestHangingDialNoticesTheEndOfACut(t *testing.T) {
 }
 
 func TestDialWaitsForADistantPeer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		_, _, err := connectAny(t.Context(), route{}, func() []route { return []route{{}} },
 			func(_ route, ctx context.Context) (net.Conn, error) {
 				select {

@@ -2,10 +2,11 @@ package wire
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 // simulateWrites records writes that each take the given time.
@@ -21,7 +22,7 @@ func TestBacklogOfAPauseIsExpectedToDrainQuickly(t *testing.T) {
 	// No pause lasts longer than a missed ping, which ends the connection.
 	longest := DefaultPingEvery + DefaultTimeout
 	for _, pause := range []time.Duration{time.Second, 3 * time.Second, longest} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var m throughputMeter
 			for range 10 * writesPerSecond {
 				time.Sleep(time.Second / writesPerSecond)
@@ -35,7 +36,7 @@ func TestBacklogOfAPauseIsExpectedToDrainQuickly(t *testing.T) {
 }
 
 func TestBusyCPUDoesNotMakeAnIdleLinkLookSlow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		var m throughputMeter
 		simulateWrites(&m, 10, 50, 20*time.Microsecond)
 		before := m.bytesPerSecond()
@@ -46,7 +47,7 @@ func TestBusyCPUDoesNotMakeAnIdleLinkLookSlow(t *testing.T) {
 
 func TestSlowLinksAreMeasured(t *testing.T) {
 	for _, rate := range []time.Duration{8_000, 60_000, 125_000, 5_000_000} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			var m throughputMeter
 			simulateWrites(&m, 3, fragmentBytes, fragmentBytes*time.Second/rate)
 			require.InEpsilon(t, float64(rate), m.bytesPerSecond(), 0.05)

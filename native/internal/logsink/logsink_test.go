@@ -6,17 +6,17 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 func TestStuckDestinationDelaysNobodyAndEveryLineIsWrittenOrCounted(t *testing.T) {
 	for _, batched := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			r, w := io.Pipe()
 			var reported uint64
 			q := &Queue{Out: w, Batched: batched, OnLoss: func(n uint64, _ error) { reported = n }}

@@ -24,6 +24,9 @@
 // bugs. Set it if your machine passes channels to goroutines that it does not own, which package
 // testing/synctest forbids. A machine that starts goroutines and has no Close method always gets
 // this weaker check.
+//
+// Under testing/synctest, the race detector of Go 1.26 can crash if several goroutines fire timers
+// at once (https://go.dev/issue/78156). If your machine's goroutines do that, test with -cpu 1.
 package rsmtest
 
 import (

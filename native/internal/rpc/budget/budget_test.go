@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"google.golang.org/grpc/peer"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 const (
@@ -35,7 +37,7 @@ type testServer struct {
 }
 
 func run(t *testing.T, test func(*testing.T, *testServer)) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		s := &testServer{Budget: New(limit), ctx: ctx}
 		defer func() {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 const mib = 1 << 20
@@ -26,7 +28,7 @@ func arrive(t *testing.T, a *Account, count int) (all []*Request) {
 }
 
 func TestHeaviestConnectionLosesItsNewestRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := New(8 * mib)
 		heavy, light := arrive(t, b.Open(), 8), arrive(t, b.Open(), 2)
 		for i, r := range append(light, heavy...) {
@@ -39,7 +41,7 @@ func TestHeaviestConnectionLosesItsNewestRequests(t *testing.T) {
 }
 
 func TestNearlyCompleteRequestOutlastsNewOnesOfItsSize(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := New(2 * mib)
 		oldest := arrive(t, b.Open(), 1)[0]
 		for range 100 {
@@ -51,7 +53,7 @@ func TestNearlyCompleteRequestOutlastsNewOnesOfItsSize(t *testing.T) {
 }
 
 func TestOnlyLightConnectionsExceedABudgetOfCompleteRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b := New(8 * mib)
 		heavy := b.Open()
 		for _, r := range arrive(t, heavy, 8) {
@@ -77,7 +79,7 @@ func TestSmallRequestsAreExemptUnlessManyAreIncomplete(t *testing.T) {
 }
 
 func TestStalledUploadIsDroppedOnlyUnderPressure(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		b, dropped := New(4*mib), make(chan bool, 1)
 		require.True(t, b.Open().Begin(func(stalled bool) { dropped <- stalled }).Resize(mib, mib))
 		time.Sleep(time.Hour)
@@ -92,7 +94,7 @@ func TestStalledUploadIsDroppedOnlyUnderPressure(t *testing.T) {
 
 func TestBodiesWaitForMemoryButNotForLong(t *testing.T) {
 	for _, serving := range []time.Duration{10 * time.Millisecond, time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			b, body, began := New(32*mib), make([]byte, mib), time.Now()
 			var running sync.WaitGroup
 			for range 48 {

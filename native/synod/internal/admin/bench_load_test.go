@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +13,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/status"
 
+	"github.com/synodlab/synod/native/internal/virtualtime"
 	"github.com/synodlab/synod/native/pipeline"
 )
 
@@ -63,7 +63,7 @@ func putFiveKeys(ctx context.Context, err error, fails func(attempt int) bool) (
 }
 
 func TestBenchRetriesRefusedPutsAndWritesEachKeyOnce(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		for refused := range 1 << 10 {
 			node, result, err := putFiveKeys(t.Context(), rpctypes.ErrGRPCRequestTooManyRequests,
 				func(attempt int) bool { return refused>>(attempt-1)&1 == 1 })
@@ -76,7 +76,7 @@ func TestBenchRetriesRefusedPutsAndWritesEachKeyOnce(t *testing.T) {
 }
 
 func TestBenchReportIncludesRefusalsAndTheirDelay(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	virtualtime.Test(t, func(t *testing.T) {
 		_, result, err := putFiveKeys(t.Context(), rpctypes.ErrGRPCRequestTooManyRequests,
 			func(attempt int) bool { return attempt <= 4 })
 		require.NoError(t, err)
@@ -89,7 +89,7 @@ func TestBenchReportIncludesRefusalsAndTheirDelay(t *testing.T) {
 
 func TestBenchFailsIfEveryAttemptIsRefused(t *testing.T) {
 	for _, limit := range []time.Duration{time.Second, time.Hour} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), limit)
 			defer cancel()
 			_, result, err := putFiveKeys(ctx, rpctypes.ErrGRPCRequestTooManyRequests,

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/synodlab/synod/native/internal/engine/adminapi"
 	"github.com/synodlab/synod/native/internal/engine/peer"
+	"github.com/synodlab/synod/native/internal/virtualtime"
 )
 
 type answer = adminapi.MemberAnswer
@@ -134,7 +134,7 @@ func TestCanStopWaitsForAnAnswerThatHolds(t *testing.T) {
 			atAll(func(a *answer) { a.Members[2].Witness = true })(s)
 		}, 0, never, witnessConfirmationTime},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		virtualtime.Test(t, func(t *testing.T) {
 			began := time.Now()
 			ask := func(context.Context) (*survey, error) {
 				s := healthySurvey()
