@@ -17,6 +17,7 @@ func TestSummaryNamesEveryKindOfFailure(t *testing.T) {
 		"panic: test timed out after 10m0s", "\trunning tests:", "\t\tTestB (10m0s)", "",
 		"\t\tother", "FAIL\tm/b\t600s",
 		"FAIL\tm/c [build failed]",
+		"SIGSEGV: segmentation violation", "fatal error: a consequence", "FAIL\tm/d\t48s",
 		"    not ok 3 - a link opens", "✖ a run ends (1.5ms)", "✖ failing tests:",
 		"✖ a run ends (1.5ms)",
 		"make[2]: *** [Makefile:330: lint] Error 1", "make[1]: *** Waiting for unfinished jobs....",
@@ -27,6 +28,7 @@ func TestSummaryNamesEveryKindOfFailure(t *testing.T) {
   m/a: TestA/case
   m/b: TestB (timed out)
   m/c [build failed]
+  m/d: SIGSEGV: segmentation violation
   a link opens
   a run ends
   make lint
