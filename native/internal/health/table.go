@@ -260,9 +260,9 @@ var (
 	Salvaging = define(Kind{Name: "fetching_lost_data", Severity: Critical, Fails: noVote,
 		What: "a file is damaged, and this node does not vote until it has fetched the lost data " +
 			"from its peers",
-		Do: "start all nodes. If this persists although a majority of the other nodes is up, " +
-			rejoin +
-			". If no peer has the data, stop the cluster and run " + rescue})
+		Do: "start all nodes. If that does not help, restart this one, because its files may be " +
+			"readable again. If this persists although a majority of the other nodes is up, " +
+			rejoin + ". If no peer has the data, stop the cluster and run " + rescue})
 	LostVotes = define(Kind{Name: "lost_votes", Severity: Critical,
 		Fails: Untroubled | Dependable,
 		What: "a file is damaged, and this node has lost recent votes, which its peers will make " +
