@@ -50,6 +50,10 @@ type digestComparison struct {
 	ownMismatchSlot, peerMismatchSlot paxos.Slot // the first that each side has seen, or 0
 	initialStatesDiffer               bool
 
+	// quietSends counts the calls of Send without a new digest since the last handshake, and
+	// repeatedAt is its value at the last repetition.
+	quietSends, repeatedAt int
+
 	comparedUpTo paxos.Slot // the last slot of the peer's notes that this node had executed
 	anyMatched   bool       // both nodes have had the same result in some slot
 	hashChecks   int        // how often the state hashes have matched
@@ -60,6 +64,17 @@ func (c *digestComparison) firstMismatchSlot() paxos.Slot {
 		return c.peerMismatchSlot
 	}
 	return c.ownMismatchSlot
+}
+
+// repeatIfDue is called when there is no new digest to send. It starts again from the oldest one,
+// after ever longer pauses. Notes are not acknowledged, and one may be lost, overtake the
+// handshake, or find its receiver behind. A quiet group would then never finish the comparison.
+func (c *digestComparison) repeatIfDue() {
+	c.quietSends++
+	if c.quietSends > 4*c.repeatedAt+1 {
+		c.repeatedAt = c.quietSends
+		c.firstUnsentSlot = 0
+	}
 }
 
 // NewResults returns the Results of a node.
@@ -111,15 +126,17 @@ func (k *Results) digestOf(first, last paxos.Slot) (digest uint64, known bool) {
 
 // OnHello notes the process that a peer runs. A new process may have computed new results.
 func (k *Results) OnHello(id paxos.NodeID, process uint64) {
-	if k.peerComparisons[id].processID != process {
-		k.peerComparisons[id] = digestComparison{processID: process}
+	c := &k.peerComparisons[id]
+	if c.processID != process {
+		*c = digestComparison{processID: process}
 	}
+	c.quietSends, c.repeatedAt = 0, 0 // the previous connection may have lost a note
 }
 
 // Due reports whether a full note is waiting, so that Send should be called ahead of its period.
 func (k *Results) Due() bool { return k.nextDigestSlot >= k.digestsSentUpTo+digestsPerMessage }
 
-// Send sends the given peers the digests that they have not been sent yet.
+// Send sends the given peers the digests that they have not been sent yet, or may have missed.
 func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
 	k.digestsSentUpTo = k.nextDigestSlot
 	le := binary.LittleEndian
@@ -128,6 +145,10 @@ func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 	}
 	for id := up.Next(0); id != paxos.NoNode && k.digests != nil; id = up.Next(id + 1) {
 		c := &k.peerComparisons[id]
+		// A known difference ends the comparison, and is itself repeated in every note.
+		if c.firstUnsentSlot == k.nextDigestSlot && c.firstMismatchSlot() == 0 {
+			c.repeatIfDue()
+		}
 		lo := min(max(c.firstUnsentSlot, k.firstDigestSlot), k.nextDigestSlot)
 		// A peer that was away catches up gradually.
 		c.firstUnsentSlot = min(k.nextDigestSlot, lo+2*digestsPerMessage)
@@ -163,7 +184,7 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	b := note[digestHeaderBytes:]
 	for ; len(b) >= 4 && s < k.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
 		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
-		c.comparedUpTo = s
+		c.comparedUpTo = max(c.comparedUpTo, s)
 		switch {
 		case s < k.firstDigestSlot || own == 0 || other == 0:
 		case own == other:

@@ -19,6 +19,14 @@ func sendDigests(from, to *Results) {
 	})
 }
 
+// discardDigests calls Send for node 2 several times, and returns the size of the notes.
+func discardDigests(from *Results, times int) (size int) {
+	for range times {
+		from.Send(paxos.NodeSet(0).With(2), func(_ paxos.NodeID, note []byte) { size += len(note) })
+	}
+	return size
+}
+
 func TestDivergedNodesBothFindTheFirstSlotWhereResultsDiffer(t *testing.T) {
 	const wrongFrom, lag = 2*digestHistorySlots + 5, digestHistorySlots / 2
 	a, b := newTestResults(1), newTestResults(2)
@@ -41,6 +49,52 @@ func TestDivergedNodesBothFindTheFirstSlotWhereResultsDiffer(t *testing.T) {
 	require.Equal(t, a.Conditions().Lines(), b.Conditions().Lines())
 	a.OnHello(2, 99)
 	require.Empty(t, a.Conditions().Lines())
+}
+
+func TestQuietNodesCompareResultsAlthoughTheFirstNoteWasWasted(t *testing.T) {
+	for name, waste := range map[string]func(a, b *Results){
+		"lost": func(a, _ *Results) { discardDigests(a, 1) },
+		"lost until a late reconnection": func(a, _ *Results) {
+			discardDigests(a, 1000)
+			a.OnHello(2, 0)
+		},
+		"ahead of the handshake": func(a, b *Results) {
+			b.Executed(1, 7)
+			sendDigests(a, b)
+			b.OnHello(1, 99)
+		},
+		"ahead of the receiver": sendDigests,
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, b := newTestResults(1), newTestResults(2)
+			a.Executed(1, 7)
+			a.Executed(2, 8)
+			waste(a, b)
+			b.Executed(1, 7)
+			b.Executed(2, 9)
+			for range 3 {
+				sendDigests(a, b)
+			}
+			require.True(t, b.peerComparisons[1].anyMatched)
+			require.EqualValues(t, 2, b.peerComparisons[1].firstMismatchSlot())
+		})
+	}
+}
+
+func TestRepeatedDigestsAreRareAndUndoNoComparison(t *testing.T) {
+	a, b := newTestResults(1), newTestResults(2)
+	for s := paxos.Slot(1); s <= digestHistorySlots; s++ {
+		a.Executed(s, 7)
+		b.Executed(s, 7)
+	}
+	for n := range 50 {
+		sendDigests(a, b)
+		if n >= checksToTrustHashes {
+			require.EqualValues(t, digestHistorySlots, b.peerComparisons[1].comparedUpTo)
+		}
+	}
+	const sendsPerDay = 2 * 24 * 3600
+	require.Less(t, discardDigests(a, sendsPerDay), 2<<20)
 }
 
 func FuzzResultsFindOnlySlotsThatWereExecuted(f *testing.F) {
