@@ -157,7 +157,7 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 func (n *Node) networkConfig() wire.Config {
 	l, in := n.loop, n.inbox
 	return wire.Config{
-		Hello: l.roster.OwnHello, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
+		Hello: l.roster.BeginHandshake, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
 		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
 		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame, OnStopped: in.onPeerStopped,
 		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,

@@ -21,8 +21,6 @@ type Bootstrap struct {
 	genesis             *paxos.Genesis // the cluster's initial configuration; nil until known
 	initialMemberHellos [paxos.MaxNodes]wire.Hello
 	initialMembersSeen  paxos.NodeSet // the initial members in initialMemberHellos
-	// connectedBeforeClusterID is true if a peer connected before handshakes had the cluster ID.
-	connectedBeforeClusterID bool
 	// clusterIDAnnounced is true if genesis is durable, and handshakes include the cluster ID.
 	clusterIDAnnounced bool
 	incarnation        paxos.Life // this disk's incarnation number, as sent in handshakes
@@ -47,9 +45,6 @@ func (f *Bootstrap) Announced() bool { return f.clusterIDAnnounced }
 // Otherwise it returns nil, and requests that configuration from any peers that already belong to a
 // cluster.
 func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
-	if paxos.NodeID(h.Node) != f.cfg.Node {
-		f.connectedBeforeClusterID = true
-	}
 	if f.replica.IsOpen() {
 		return nil
 	}
@@ -149,11 +144,12 @@ func (f *Bootstrap) Announce() (again bool) {
 	if f.replica.Durable() == 0 || f.clusterIDAnnounced && life == f.incarnation {
 		return false
 	}
-	again = f.clusterIDAnnounced || f.connectedBeforeClusterID
 	f.clusterIDAnnounced, f.incarnation = true, life
 	f.roster.setGenesis(f.genesis, life)
 	f.ReportMembership(nil)
-	return again
+	// A handshake that is still in flight has the old content too, and its peer would never ask for
+	// the genesis. This check must follow setGenesis, so that no handshake slips in between.
+	return f.roster.handshakeBegun.Load()
 }
 
 // ReportMembership calls Config.OnMembership. members is nil if they are not known yet.

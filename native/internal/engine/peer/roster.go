@@ -34,6 +34,8 @@ type Roster struct {
 	claimedNumbers       paxos.NodeSet                 // see TakeClaims
 	lastClaimants        [paxos.MaxNodes]paxos.DiskID  // admitted or not
 
+	handshakeBegun atomic.Bool // a peer may have received ownHello
+
 	rivalClusters  [paxos.MaxNodes]rivalContact // see NoteRival
 	hasNewRivals   atomic.Bool                  // rivalClusters is not empty
 	stoppedByRival atomic.Bool
@@ -62,6 +64,12 @@ func (r *Roster) OwnHello() wire.Hello {
 	h := r.ownHello
 	h.Yields = r.yieldsToRivals.Load()
 	return h
+}
+
+// BeginHandshake is like OwnHello, for a connection that is about to send the result.
+func (r *Roster) BeginHandshake() wire.Hello {
+	r.handshakeBegun.Store(true)
+	return r.OwnHello()
 }
 
 // SetWriters sets the list of processes that have written this node's log. Handshakes carry the

@@ -1,0 +1,27 @@
+package engine
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodlab/synod/native/internal/engine/peer"
+)
+
+func TestBootstrapRepeatsAHandshakeThatIsStillInFlight(t *testing.T) {
+	for _, inFlight := range []bool{false, true} {
+		f := newFixture(t)
+		roster := peer.NewRoster(f.Config, f.storage.Log.ID(), 1)
+		bootstrap := peer.NewBootstrap(f.Context, f.peers, roster)
+		bootstrap.Begin(f.genesis(1, 2, 3))
+		if inFlight {
+			require.Zero(t, roster.BeginHandshake().ClusterID)
+		}
+		require.False(t, bootstrap.Announce(), "the genesis is not durable yet")
+
+		f.Replica.Persisted(f.Replica.Written())
+		require.Equal(t, inFlight, bootstrap.Announce())
+		require.NotZero(t, roster.BeginHandshake().ClusterID)
+		require.False(t, bootstrap.Announce())
+	}
+}
