@@ -182,6 +182,17 @@ func (p *Peers) Connected() (up paxos.NodeSet) {
 	return up
 }
 
+// connectedWithKnownDisk is like Connected, but leaves out a new disk whose handshake has not
+// reached NoteHello yet. It would be mistaken for its predecessor.
+func (p *Peers) connectedWithKnownDisk() (up paxos.NodeSet) {
+	for _, peer := range p.network.Status() {
+		if peer.Up && paxos.DiskID(peer.Hello.Disk) == p.peerInfo.Nodes[peer.Node].Disk {
+			up = up.With(paxos.NodeID(peer.Node))
+		}
+	}
+	return up
+}
+
 // NoteHello records a node's handshake, and begins to dial the address that the node announced.
 func (p *Peers) NoteHello(h *wire.Hello) {
 	p.processIDs[h.Node] = h.Incarnation

@@ -219,7 +219,7 @@ func (w *witnessConn) fillMemberInfo(m *Member) {
 // Compose calls member.Cluster.Compose with this node's view of the cluster.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
 	cluster := member.Cluster{Replica: p.replica, Peers: p.peerInfo,
-		Connected: p.Connected() &^ p.excludedPeers,
+		Connected: p.connectedWithKnownDisk() &^ p.excludedPeers,
 		Election:  paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
 	if w := p.witness; w.diskID.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)

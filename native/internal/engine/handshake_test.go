@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/native/internal/engine/member"
 	"github.com/synodlab/synod/native/internal/engine/peer"
 )
 
@@ -24,4 +25,16 @@ func TestBootstrapRepeatsAHandshakeThatIsStillInFlight(t *testing.T) {
 		require.NotZero(t, roster.BeginHandshake().ClusterID)
 		require.False(t, bootstrap.Announce())
 	}
+}
+
+func TestReplacementWaitsForTheHandshakeOfTheNewDisk(t *testing.T) {
+	f := newFixture(t)
+	replace := &member.Change{Op: member.Replace, Node: 3}
+	_, _, err := f.peers.Compose(f.Turn.Now, replace)
+	require.Error(t, err, "the old disk is connected")
+
+	f.network.peers[3].Hello.Disk = diskOf(9) // the event loop has not seen this handshake
+	_, waits, err := f.peers.Compose(f.Turn.Now, replace)
+	require.NoError(t, err)
+	require.True(t, member.Lags(waits), waits)
 }
