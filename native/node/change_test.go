@@ -109,6 +109,11 @@ func TestWipedInitialMemberRejoinsThroughMemberReplacement(t *testing.T) {
 	c.eventually("it to say so", func() bool {
 		return strings.Contains(c.healthMessages(wiped), "wiped or replaced")
 	})
+	for id := range c.nodes {
+		if id != wiped {
+			c.awaitLog(id, "a voter connected with a wiped or replaced disk")
+		}
+	}
 	_, err := c.nodes[leader].Change(t.Context(), Change{Op: Add, Node: wiped})
 	require.ErrorContains(t, err, "replace it")
 	g := c.changeMembers(wiped, Change{Op: Replace, Node: wiped})

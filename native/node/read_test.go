@@ -34,6 +34,7 @@ func TestReadOnAnyNodeSeesAcknowledgedWritesAndUsesNoSlot(t *testing.T) {
 		do(t, writer, put(key, "v"))
 		require.Len(t, read(t, reader, get(key)).KVs, 1)
 	}
+	c.awaitSameState() // a follower may learn of the last write before the leader reports it
 	before := c.nodes[leader].Status()
 	for _, n := range c.nodes {
 		for range 20 {
