@@ -48,6 +48,7 @@ type Change struct {
 	priorConfig        paxos.Governed // the newest configuration when it was forwarded
 	leaderProcessID    uint64         // the ID of the leader's process at that time
 	resent             bool           // it was forwarded more than once
+	transferRepeated   bool           // the leadership transfer is in its second attempt
 	cancelsPlannedJoin bool           // the node to remove had been announced
 }
 
@@ -201,6 +202,11 @@ func (k *Changes) Work(now paxos.Time) {
 			k.finishReconfig(c, reconfigResult{err: context.Canceled})
 		case c.state == reconfigWaiting:
 			k.tryStartReconfig(now, c)
+		// The order to campaign is a single message, which may be lost. Try only once more, because
+		// each attempt leaves the cluster without a leader, and the node may be unable to lead.
+		case k.transferMissedTarget(c) && !c.transferRepeated:
+			c.transferRepeated = true
+			c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
 		case c.state == reconfigForwarded && k.succeededDespiteLeaderChange(c):
 			c.state, c.newConfig = reconfigDecided, k.replica.Era()
 		case c.state == reconfigForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
@@ -364,13 +370,26 @@ func (k *Changes) transferLeadership(c *Change) {
 		k.refuseReconfig(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
 		return
 	}
-	if k.replica.Transfer(c.Node) != paxos.Taken {
+	// Hearing from the node is not enough, because the order travels on another connection.
+	reachable := k.peers.Connected().With(k.cfg.Node).Has(c.Node)
+	c.ballot = k.replica.Ballot()
+	if !reachable || k.replica.Transfer(c.Node) != paxos.Taken {
 		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
 	c.state = reconfigTransferringLeader
 	k.OnTransfer(c.Node)
 	k.finishIfTargetIsLeader(c)
+}
+
+// transferMissedTarget reports whether a node other than the target has been elected since a client
+// of this node began a leadership transfer.
+func (k *Changes) transferMissedTarget(c *Change) bool {
+	if c.Op != member.Lead || c.fromPeer() || k.replica.Ballot() == c.ballot {
+		return false
+	}
+	leader := k.replica.LiveLeader()
+	return leader != paxos.NoNode && leader != c.Node
 }
 
 // finishIfTargetIsLeader ends a transfer when the other node leads.
