@@ -98,3 +98,17 @@ func TestThroughputEstimateCountsOnlyTimeSpentWriting(t *testing.T) {
 	}
 	require.InDelta(t, 100_000, p.bytesPerSecond(), 1000)
 }
+
+func TestPeerIsNotUpBeforeItsLanesAcceptMessages(t *testing.T) {
+	p := newPeer(newNode(t, 0, nil).Peers, 1, "ws://unused")
+	p.queue.mu.Lock() // the lanes cannot open meanwhile
+	defer p.queue.mu.Unlock()
+	go p.onConnected(Hello{Node: 1, Purpose: ForUrgent})
+	require.Never(t, func() bool {
+		if !p.mu.TryLock() {
+			return false
+		}
+		defer p.mu.Unlock()
+		return p.connected && !p.queue.lanes[Urgent].acceptsMessages
+	}, 100*time.Millisecond, time.Millisecond)
+}

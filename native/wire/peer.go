@@ -27,7 +27,7 @@ type peer struct {
 
 	dataWriter atomic.Pointer[frameWriter] // nil without a separate data connection
 
-	mu                    sync.Mutex
+	mu                    sync.Mutex // taken before queue.mu
 	urls                  []string   // candidate addresses; the first is in use or is dialed next
 	ip                    netip.Addr // completes the first address to a route
 	connected             bool
@@ -86,11 +86,11 @@ func (p *peer) requestDataConn() {
 }
 
 func (p *peer) status() PeerStatus {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	p.queue.mu.Lock()
 	stats := p.stats
 	p.queue.mu.Unlock()
-	p.mu.Lock()
-	defer p.mu.Unlock()
 	s := PeerStatus{Node: p.node, URL: p.urls[0], Up: p.connected, Hello: p.hello, RTT: p.rtt,
 		Why: p.downReason, Refused: !p.connected && p.lastDialRefused, Stats: stats,
 		Data: p.connected && (p.dataConnected || p.hello.Purpose == ForAll)}
@@ -189,21 +189,21 @@ func (p *peer) shouldDialDataConn() bool {
 // heartbeat connection is up, so that they are queued rather than dropped while the data connection
 // is dialed.
 func (p *peer) onConnected(hello Hello) {
+	// The lanes change under the same lock as the status, or a message to a peer that is reported
+	// as up could be dropped.
 	p.mu.Lock()
-	if hello.Purpose == ForBulk {
-		p.dataConnected = true
-	} else {
-		p.connected, p.hello = true, hello
-	}
-	p.mu.Unlock()
 	p.queue.startAcceptingMessages(Bulk)
 	if hello.Purpose == ForBulk {
+		p.dataConnected = true
+		p.mu.Unlock()
 		return
 	}
 	p.queue.startAcceptingMessages(Urgent)
+	p.connected, p.hello = true, hello
 	p.queue.mu.Lock()
 	p.stats.Connects++
 	p.queue.mu.Unlock()
+	p.mu.Unlock()
 	if hello.Purpose == ForUrgent {
 		p.requestDataConn()
 	}
@@ -216,19 +216,17 @@ func (p *peer) onConnected(hello Hello) {
 // messages that no remaining connection can carry.
 func (p *peer) onDisconnected(data bool, why error) {
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if data {
 		p.dataConnected, p.dataConnDownReason = false, why.Error()
 	} else {
 		p.connected, p.hello, p.downReason = false, Hello{}, why.Error()
 		var refused *refusedError
 		p.lastDialRefused = errors.As(why, &refused)
-	}
-	closeBulk := !p.dataConnected && !(p.connected && p.hello.Purpose == ForAll)
-	p.mu.Unlock()
-	if !data {
 		p.queue.stopAcceptingAndDiscard(Urgent)
 	}
-	if closeBulk {
+	carriesData := p.dataConnected || p.connected && p.hello.Purpose == ForAll
+	if !carriesData {
 		p.queue.stopAcceptingAndDiscard(Bulk)
 	}
 }
