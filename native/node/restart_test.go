@@ -168,7 +168,9 @@ func TestNodeIsRestartableOnceItsLogFileCanBeReadAndWritten(t *testing.T) {
 	t.Parallel()
 	var reads, writes atomic.Bool
 	d := memfs.New(64 << 20)
-	c := startSingleNodeOn(t, func() disk.FS { return failingLogFS{d.Mount(), &reads, &writes} })
+	// Without the scrubber, the node would read its log only if its summary happened to be due.
+	c := startScrubbingNodeOn(t, 50*time.Millisecond,
+		func() disk.FS { return failingLogFS{d.Mount(), &reads, &writes} })
 	c.fill(1, 0, 10)
 	d.FailChanges(0, math.MaxInt)
 	reads.Store(true)
