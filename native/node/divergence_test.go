@@ -30,9 +30,13 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	for id := range c.peers {
 		c.awaitHealthMessage(id, 3, ": its state differs from that of nodes 1, 2, which agree")
 	}
-	require.Contains(t, c.logs[1].String(), divergenceMessage)
-	require.Equal(t, paxos.NodeSet(0).With(1).With(2), c.nodes[3].Status().OtherStores)
-	require.Equal(t, paxos.NodeSet(0).With(3), c.nodes[1].Status().WrongStores)
+	c.awaitLog(1, divergenceMessage)
+	// These fields are updated twice a second, whereas a warning may appear in between.
+	c.eventually("nodes 1 and 3 to compare the stores", func() bool {
+		return c.nodes[3].Status().OtherStores == paxos.NodeSet(0).With(1).With(2) &&
+			c.nodes[1].Status().WrongStores == paxos.NodeSet(0).With(3) &&
+			c.nodes[3].Status().WrongStores == paxos.NodeSet(0).With(3)
+	})
 
 	// The cluster continues, but this node serves no clients.
 	_, err := c.nodes[3].ReadLocal(get("a"))

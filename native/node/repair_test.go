@@ -210,7 +210,7 @@ func TestDamagedSnapshotIsDetectedByItsSender(t *testing.T) {
 	c.start(3)
 	require.EqualValues(t, 1, c.execute(3, get("4")).Count)
 	require.NotContains(t, c.logs[3].String(), "cannot use a peer's snapshot")
-	require.Contains(t, c.logs[1].String(), "a snapshot cannot be read")
+	c.awaitLog(1, "a snapshot cannot be read")
 }
 
 func TestDivergedNodesSupplyNoSnapshot(t *testing.T) {

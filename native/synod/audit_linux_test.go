@@ -113,31 +113,34 @@ func TestEveryWayOfChangingTheClusterIsRecordedWithoutSecrets(t *testing.T) {
 
 	post("lease/grant", `{"ID":1,"TTL":600}`)
 	post("lease/grant", `{"ID":2,"TTL":600}`)
+	post("lease/grant", `{"ID":3,"TTL":600}`)
 	locks, name := v3lockpb.NewLockClient(root.ActiveConnection()), []byte("key")
 	ok(locks.Lock(ctx, &v3lockpb.LockRequest{Name: name, Lease: 1}))
 	wrote("root", "put", "key/1", 1)
-	for _, wait := range []func(context.Context){func(ctx context.Context) {
-		_, _ = locks.Lock(ctx, &v3lockpb.LockRequest{Name: name, Lease: 2})
-	}, func(ctx context.Context) {
-		_, _ = v3electionpb.NewElectionClient(root.ActiveConnection()).Campaign(ctx,
-			&v3electionpb.CampaignRequest{Name: name, Lease: 2, Value: []byte("s3cret")})
-	}} {
-		watchers := func(n float64) func() bool {
-			return func() bool {
-				return numberAfter(t, "etcd_debugging_mvcc_watcher_total",
-					c.httpGet(1, "/metrics")) == n
-			}
-		}
-		waiting, giveUp := context.WithCancel(ctx)
-		go wait(waiting)
-		wrote("root", "put", "key/2", 1)
-		c.eventually("the call to wait", watchers(1))
-		giveUp()
-		wrote("root", "delete", "key/2", 1)
-		c.eventually("its watch to end", watchers(0))
+	// Both calls wait before either gives up, because the number of watches need not fall again:
+	// etcd's client leaves a watch open until its next event if it is canceled during its creation.
+	awaitWatches := func(n float64) {
+		c.eventually(fmt.Sprint(n, " watches"), func() bool {
+			metrics := c.httpGet(1, "/metrics")
+			return numberAfter(t, "etcd_debugging_mvcc_watcher_total", metrics) == n
+		})
 	}
+	locking, stopLocking := context.WithCancel(ctx)
+	go locks.Lock(locking, &v3lockpb.LockRequest{Name: name, Lease: 2})
+	wrote("root", "put", "key/2", 1)
+	awaitWatches(1)
+	campaigning, stopCampaigning := context.WithCancel(ctx)
+	go v3electionpb.NewElectionClient(root.ActiveConnection()).Campaign(campaigning,
+		&v3electionpb.CampaignRequest{Name: name, Lease: 3, Value: []byte("s3cret")})
+	wrote("root", "put", "key/3", 1)
+	awaitWatches(2)
+	stopCampaigning()
+	wrote("root", "delete", "key/3", 1)
+	stopLocking()
+	wrote("root", "delete", "key/2", 1)
 	ok(root.Revoke(ctx, 1))
 	wrote("root", "lease-revoke", "", 1)
+	awaitWatches(0)
 	ok(root.Grant(ctx, 2))
 	c.awaitAudit(path, auditLine{Op: "lease-expire", Revision: revision})
 
