@@ -45,7 +45,7 @@ func isOrderToCampaign(b []byte) bool {
 // clusterLosingOrders starts a cluster whose node 3 uses env, and never campaigns by itself.
 func clusterLosingOrders(t *testing.T, env *orderLosingEnv) *cluster {
 	c := newCluster(t, 3, func(cfg *Config) {
-		cfg.Beat, cfg.Election = 50*time.Millisecond, time.Second
+		cfg.Beat, cfg.Election = 50*time.Millisecond, 6*time.Second
 		if cfg.Node == 3 {
 			cfg.Election = timeout
 			base.SetOverride(cfg, func(c *base.Config) {
@@ -83,7 +83,7 @@ func TestHopelessLeadershipTransferCausesAtMostTwoElections(t *testing.T) {
 	env := &orderLosingEnv{drops: 100}
 	c := clusterLosingOrders(t, env)
 	_, err := c.nodes[c.leader()].Change(t.Context(),
-		Change{Op: Lead, Node: 3, Wait: 6 * time.Second})
+		Change{Op: Lead, Node: 3, Wait: 8 * time.Second})
 	require.Error(t, err)
 	require.LessOrEqual(t, env.orders.Load(), int64(2))
 }

@@ -189,8 +189,8 @@ func (p *peer) shouldDialDataConn() bool {
 // heartbeat connection is up, so that they are queued rather than dropped while the data connection
 // is dialed.
 func (p *peer) onConnected(hello Hello) {
-	// The lanes change under the same lock as the status, or a message to a peer that is reported
-	// as up could be dropped.
+	// The lanes change under the same lock as the status, so that they are open by the time the
+	// peer is reported as up.
 	p.mu.Lock()
 	p.queue.startAcceptingMessages(Bulk)
 	if hello.Purpose == ForBulk {

@@ -44,8 +44,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			return m, "", err
 		}
 		if disk == (paxos.DiskID{}) {
-			return m, fmt.Sprintf("node %d is not connected to node %d, which leads", change.Node,
-				c.Replica.Node()), nil
+			return m, NotConnected(change.Node, c.Replica.Node()), nil
 		}
 		if !disk.IsWitness() { // a witness has no log to catch up on
 			waits = c.whyNotCaughtUp(now, change.Node)
@@ -66,6 +65,11 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 // DoesNotVote returns the reason for refusing to remove a node that is not a voter. Leaders of all
 // versions send exactly this text, and followers compare it, so it must not change.
 func DoesNotVote(id paxos.NodeID) string { return fmt.Sprintf("node %d does not vote", id) }
+
+// NotConnected returns the reason to wait for a node that the leader has no connection to.
+func NotConnected(id, leader paxos.NodeID) string {
+	return fmt.Sprintf("node %d is not connected to node %d, which leads", id, leader)
+}
 
 // newVoterDiskID returns the disk that would become a voter, or the zero ID if it is not connected.
 func (c *Cluster) newVoterDiskID(change *Change, votes bool) (disk paxos.DiskID, err error) {

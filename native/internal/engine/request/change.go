@@ -27,7 +27,7 @@ const (
 	maxPendingReconfigs = 64
 )
 
-// A ChangeError reports that a change was refused. The configuration and the leader are unchanged.
+// A ChangeError reports that a change was refused. The configuration is unchanged.
 type ChangeError struct{ Why string }
 
 func (e *ChangeError) Error() string { return e.Why }
@@ -48,7 +48,7 @@ type Change struct {
 	priorConfig        paxos.Governed // the newest configuration when it was forwarded
 	leaderProcessID    uint64         // the ID of the leader's process at that time
 	resent             bool           // it was forwarded more than once
-	transferRepeated   bool           // the leadership transfer is in its second attempt
+	sawElection        bool           // a leader has been elected since the transfer began
 	cancelsPlannedJoin bool           // the node to remove had been announced
 }
 
@@ -202,11 +202,8 @@ func (k *Changes) Work(now paxos.Time) {
 			k.finishReconfig(c, reconfigResult{err: context.Canceled})
 		case c.state == reconfigWaiting:
 			k.tryStartReconfig(now, c)
-		// The order to campaign is a single message, which may be lost. Try only once more, because
-		// each attempt leaves the cluster without a leader, and the node may be unable to lead.
-		case k.transferMissedTarget(c) && !c.transferRepeated:
-			c.transferRepeated = true
-			c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
+		case k.firstElectionHasEnded(c):
+			k.repeatTransferIfMissed(now, c)
 		case c.state == reconfigForwarded && k.succeededDespiteLeaderChange(c):
 			c.state, c.newConfig = reconfigDecided, k.replica.Era()
 		case c.state == reconfigForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
@@ -347,7 +344,7 @@ func (k *Changes) succeededDespiteLeaderChange(c *Change) bool {
 	return life != c.priorConfig.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
 }
 
-// forwardToLeader sends a change to the leader. Retries go to the same node even if the leader has
+// forwardToLeader sends a change to the leader. Copies go to the same node even if the leader has
 // changed, because otherwise two leaders could both make the change.
 func (k *Changes) forwardToLeader(now paxos.Time, c *Change) {
 	c.markSent(now)
@@ -371,9 +368,12 @@ func (k *Changes) transferLeadership(c *Change) {
 		return
 	}
 	// Hearing from the node is not enough, because the order travels on another connection.
-	reachable := k.peers.Connected().With(k.cfg.Node).Has(c.Node)
+	if c.Node != k.cfg.Node && !k.peers.Connected().Has(c.Node) {
+		c.waitReason = member.NotConnected(c.Node, k.cfg.Node)
+		return
+	}
 	c.ballot = k.replica.Ballot()
-	if !reachable || k.replica.Transfer(c.Node) != paxos.Taken {
+	if k.replica.Transfer(c.Node) != paxos.Taken {
 		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
@@ -382,14 +382,28 @@ func (k *Changes) transferLeadership(c *Change) {
 	k.finishIfTargetIsLeader(c)
 }
 
-// transferMissedTarget reports whether a node other than the target has been elected since a client
-// of this node began a leadership transfer.
-func (k *Changes) transferMissedTarget(c *Change) bool {
-	if c.Op != member.Lead || c.fromPeer() || k.replica.Ballot() == c.ballot {
+// firstElectionHasEnded reports whether a client of this node has begun a leadership transfer, and
+// the first election since then has just produced a leader.
+func (k *Changes) firstElectionHasEnded(c *Change) bool {
+	if c.Op != member.Lead || c.fromPeer() || c.sawElection {
 		return false
 	}
-	leader := k.replica.LiveLeader()
-	return leader != paxos.NoNode && leader != c.Node
+	return k.replica.Ballot() != c.ballot && k.replica.LiveLeader() != paxos.NoNode
+}
+
+// repeatTransferIfMissed starts over if another node has won, because the order to campaign is a
+// single message, which may be lost. It does so only once: each attempt leaves the cluster without
+// a leader, and the target may be unable to lead.
+func (k *Changes) repeatTransferIfMissed(now paxos.Time, c *Change) {
+	c.sawElection = true
+	winner := k.replica.LiveLeader()
+	hasTime := now+paxos.Time(2*k.cfg.Beat) < c.deadline
+	if winner != c.Node && hasTime {
+		c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
+		c.waitReason = fmt.Sprintf("node %d won the election", winner)
+	} else if c.state == reconfigTransferringLeader {
+		k.finishIfTargetIsLeader(c)
+	}
 }
 
 // finishIfTargetIsLeader ends a transfer when the other node leads.
