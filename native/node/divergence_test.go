@@ -20,6 +20,7 @@ func TestDivergedStoreIsIdentifiedByEveryNode(t *testing.T) {
 	c.leader()
 	do(t, c.nodes[1], put("a", "1"))
 	c.awaitSameState()
+	c.eventually("node 3 to be ready", func() bool { return c.nodes[3].Status().Ready })
 	followed := make(chan error, 1)
 	go func() { followed <- c.nodes[3].Follow(t.Context(), func(*kv.Store) {}) }()
 	m := c.nodes[3].machine
