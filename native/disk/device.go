@@ -71,19 +71,11 @@ func withAdvice(err error) error {
 // unless it is known not to be damage.
 func wrapUnreadableBlockError(name string, offset int64, err error) error {
 	if damage, _ := isDamage(err); damage && !errors.As(err, new(*CorruptError)) {
-		return unreadableError{newCorruptError(name, offset, "the device cannot read it: %v", err),
-			err}
+		return &CorruptError{File: name, Offset: offset, cause: err,
+			What: fmt.Sprintf("the device cannot read it: %v", err)}
 	}
 	return withAdvice(err)
 }
-
-// An unreadableError is a *CorruptError that also wraps the error of a failed call. Unlike a wrong
-// checksum, that does not prove that any byte is lost.
-type unreadableError struct{ damage, cause error }
-
-func (e unreadableError) Error() string { return e.damage.Error() }
-
-func (e unreadableError) Unwrap() []error { return []error{e.damage, e.cause} }
 
 // wrapDirectoryError adds advice to an error that keeps a process from using the directory at all.
 // No repair can help then, so the result is never a *CorruptError.

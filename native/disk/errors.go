@@ -42,6 +42,10 @@ type CorruptError struct {
 	File   string // file name, relative to the directory
 	Offset int64  // byte offset in the file
 	What   string // description of the damage
+
+	// cause is the error of a failed call, if any. Unlike a wrong checksum, such an error does not
+	// prove that any byte is lost.
+	cause error
 }
 
 func (e *CorruptError) Error() string {
@@ -51,6 +55,9 @@ func (e *CorruptError) Error() string {
 		"Config.Join), and run `synod member replace NODE`. Only if they cannot elect one, " +
 		"restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR`"
 }
+
+// Unwrap returns the underlying error of the device, or nil if none was recorded.
+func (e *CorruptError) Unwrap() error { return e.cause }
 
 // Finding describes the damage without the recovery advice that Error adds. It is meant for a node
 // that can continue without the file.

@@ -37,8 +37,9 @@ func (r *logReplayer) confirmLostTail() error {
 	offsets := slices.Sorted(maps.Keys(failed))
 	if len(failed) > 1 && !r.summaryCoversLastBatch() {
 		cause := failed[offsets[0]]
-		return unreadableError{newCorruptError(s.name, offsets[0], "the device cannot read %d "+
-			"blocks (%v), so the end of the log is unknown", len(failed), cause), cause}
+		return &CorruptError{File: s.name, Offset: offsets[0], cause: cause, What: fmt.Sprintf(
+			"the device cannot read %d blocks (%v), so the end of the log is unknown",
+			len(failed), cause)}
 	}
 	block := alignedBuffer(blockBytes)
 	for _, offset := range offsets {

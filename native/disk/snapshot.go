@@ -220,12 +220,12 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 // would otherwise lose both good copies.
 func (s *Snapshots) setAsideIfCorrupt(number uint64) error {
 	name := SnapshotName(number)
-	err := s.verify(name, number)
-	if !errors.As(err, new(*CorruptError)) || errors.As(err, new(unreadableError)) {
+	damage, isDamaged := errors.AsType[*CorruptError](s.verify(name, number))
+	if !isDamaged || damage.cause != nil {
 		s.damagedFiles.forget(name)
 		return nil
 	}
-	_, err = s.damagedFiles.quarantine(s.fs, name)
+	_, err := s.damagedFiles.quarantine(s.fs, name)
 	return err
 }
 
