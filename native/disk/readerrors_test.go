@@ -2,6 +2,8 @@ package disk_test
 
 import (
 	"bytes"
+	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -81,7 +83,7 @@ func TestBadBlocksAtTheEndFailAReplayOnlyIfTheEndIsUnknown(t *testing.T) {
 			require.NoError(t, err, name)
 			continue
 		}
-		require.ErrorAs(t, err, new(*disk.CorruptError), name)
+		require.IsType(t, &disk.CorruptError{}, err, name)
 		_, err = l.Append([]byte("x"))
 		require.ErrorIs(t, err, disk.ErrNotReplayed, name)
 		_, err = l.NewReader().Read(1)
@@ -90,24 +92,89 @@ func TestBadBlocksAtTheEndFailAReplayOnlyIfTheEndIsUnknown(t *testing.T) {
 }
 
 func TestUnreadableManifestDoesNotMakeReleasedSegmentsCountAsLost(t *testing.T) {
+	// The process dies before each step of the release in turn, and finally not at all.
+	for step, died := 1, true; died; step++ {
+		d := memfs.New(4 << 20)
+		process := d.Mount()
+		l, err := openLogIn(process)
+		require.NoError(t, err)
+		first := fillTwoSegments(t, l)
+		died = false
+		process.KillAt(step, func() { died = true })
+		err = l.Release(first)
+		require.True(t, died || err == nil, err)
+		process.Kill()
+
+		d = d.Copy()
+		d.FailCalls(func(c memfs.Call) bool { return c.File == "DISK" })
+		l = openOnDisk(t, d)
+		require.Contains(t, d.Names(), l.Segments()[0].Name, "step %d", step)
+	}
+}
+
+func TestUnreadableSegmentThatNothingListsDoesNotCountAsEmpty(t *testing.T) {
 	d := memfs.New(4 << 20)
 	l := openOnDisk(t, d)
+	fillTwoSegments(t, l)
+	before := d.Copy()
+	_, err := l.Roll()
+	require.NoError(t, err)
+	require.NoError(t, syncRecord(t, l))
+	require.NoError(t, l.Close())
+	// This is the result if a full disk refuses the updates of the manifest and the summary.
+	for _, name := range before.Names() {
+		if !strings.HasPrefix(name, "log-") {
+			d.Replace(name, before.Stored(name))
+		}
+	}
+
+	d.FailCalls(func(c memfs.Call) bool { return c.File == "log-00000003" && c.Method == "ReadAt" })
+	_, err = openLogIn(d.Mount())
+	require.ErrorAs(t, err, new(*disk.CorruptError))
+}
+
+func TestUnreadableSnapshotKeepsItsNameUntilItIsReplaced(t *testing.T) {
+	d := memfs.New(4 << 20)
+	l := openOnDisk(t, d)
+	write := func() error {
+		w, err := l.Snapshots().Create(7)
+		require.NoError(t, err)
+		return w.Commit()
+	}
+	require.NoError(t, write())
+	d.FailCalls(func(c memfs.Call) bool {
+		if c.File == disk.SnapshotName(7) {
+			return c.Method == "ReadAt"
+		}
+		return c.File == "snapshot.new" && c.Method == "Rename"
+	})
+	_, err := l.Snapshots().Open(7)
+	require.ErrorAs(t, err, new(*disk.CorruptError))
+	l.NoteDamage(err)
+
+	require.ErrorIs(t, write(), syscall.EIO)
+	require.Contains(t, d.Names(), disk.SnapshotName(7))
+}
+
+// fillTwoSegments writes one record to each of two segments, and returns the second one's LSN.
+func fillTwoSegments(t *testing.T, l *disk.Log) uint64 {
 	require.NoError(t, l.Replay(nil, nil))
 	require.NoError(t, syncRecord(t, l))
 	require.NoError(t, l.WriteSummary(probeSummary))
-	first, err := l.Roll()
+	second, err := l.Roll()
 	require.NoError(t, err)
-	require.NoError(t, l.Release(first))
-	require.NoError(t, l.Close())
-
-	d.FailCalls(func(c memfs.Call) bool { return c.File == "DISK" })
-	require.Equal(t, first, openOnDisk(t, d).First())
+	require.NoError(t, syncRecord(t, l))
+	return second
 }
 
 func openOnDisk(t *testing.T, d *memfs.Disk) *disk.Log {
-	l, err := disk.Open("d", disk.Options{FS: d.Mount(), KeepSummary: true,
-		SegmentBytes: 1 << 20, BatchBytes: 384 << 10,
-		Header: func(b []byte) []byte { return append(b, 'h') }})
+	l, err := openLogIn(d.Mount())
 	require.NoError(t, err)
 	return l
+}
+
+func openLogIn(dir disk.FS) (*disk.Log, error) {
+	return disk.Open("d", disk.Options{FS: dir, KeepSummary: true,
+		SegmentBytes: 1 << 20, BatchBytes: 384 << 10,
+		Header: func(b []byte) []byte { return append(b, 'h') }})
 }

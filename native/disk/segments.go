@@ -197,13 +197,8 @@ func (l *Log) Release(below uint64) error {
 	} else if err != nil {
 		return l.markFailed(err)
 	}
-	if err := l.dropSegments(n); err != nil {
+	if err := l.dropSegments(n); err != nil || l.damageSkippedByOpen == nil {
 		return l.markFailed(err)
-	}
-	// A start that cannot read the manifest relies on the summary, and would miss these segments.
-	l.refreshSummaryFiles()
-	if l.damageSkippedByOpen == nil {
-		return nil
 	}
 	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segments
 	if err == nil {
@@ -212,22 +207,30 @@ func (l *Log) Release(below uint64) error {
 	return l.markFailed(err)
 }
 
-// dropSegments removes the first n segments from l.segments and from the directory. The caller
-// holds ioMu.
-func (l *Log) dropSegments(n int) error {
+// closeSegments removes the first n segments from l.segments, closes their files and returns them.
+func (l *Log) closeSegments(n int) (gone []*segment, err error) {
 	l.filesMu.Lock()
 	defer l.filesMu.Unlock()
 	l.mu.Lock()
-	gone := slices.Clone(l.segments[:n])
+	gone = slices.Clone(l.segments[:n])
 	l.segments = slices.Delete(l.segments, 0, n)
 	l.mu.Unlock()
-	var err error
-	for _, s := range gone { // first, so that an error below leaves no file open
+	for _, s := range gone {
 		err = errors.Join(err, s.file.Close())
 	}
+	return gone, err
+}
+
+// dropSegments removes the first n segments from l.segments and from the directory. The caller
+// holds ioMu.
+func (l *Log) dropSegments(n int) error {
+	gone, err := l.closeSegments(n)
 	if err != nil {
 		return err
 	}
+	// A start that cannot read the manifest relies on the summary, so that must not list a removed
+	// file either.
+	l.refreshSummaryFiles()
 	for _, s := range gone {
 		aside, err := l.setAsideIfForeign(s.seq)
 		if !aside {

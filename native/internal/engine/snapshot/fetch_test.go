@@ -1,7 +1,6 @@
 package snapshot
 
 import (
-	"bytes"
 	"io"
 	"log/slog"
 	"testing"
@@ -42,10 +41,7 @@ func interruptedTransfer(t *testing.T, perPiece time.Duration) int {
 	cfg := &base.Config{Logger: slog.New(slog.DiscardHandler), Codec: testCodec{}}
 	newFiles := func() *Files { return NewFiles(cfg, disk.SnapshotsIn(memfs.New(4*size).Mount())) }
 	source := newFiles()
-	require.NoError(t, source.Write(&State{Frozen: bytes.NewReader(make([]byte, size)),
-		Record: paxos.Record{Kind: paxos.Snapshot, Span: paxos.Span{Lo: 1, Hi: slot + 1},
-			Chosen: slot, Entries: []paxos.Entry{
-				{Kind: paxos.Configure, Data: make([]byte, diskTableBytes)}}}}, nil))
+	writeSnapshot(t, source, slot, size)
 
 	var asked []int64
 	var fetched *State
