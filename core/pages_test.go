@@ -47,7 +47,8 @@ func headingAnchors(text string) (all []string) {
 		fencePattern.ReplaceAllString(text, ""), -1) {
 		anchor := nonWordPattern.ReplaceAllString(strings.ToLower(h[1]), "")
 		anchor = strings.ReplaceAll(anchor, " ", "-")
-		if seen[anchor]++; seen[anchor] > 1 {
+		seen[anchor]++
+		if seen[anchor] > 1 {
 			anchor += "-" + strconv.Itoa(seen[anchor]-1)
 		}
 		all = append(all, anchor)

@@ -72,7 +72,8 @@ func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
 	for _, b := range blocks {
 		switch {
 		case slices.ContainsFunc(exemptions(), b.isExemptedBy):
-			if exempt += b.statements; b.reached {
+			exempt += b.statements
+			if b.reached {
 				exemptReached += b.statements
 			} else {
 				needless = slices.DeleteFunc(needless, b.isExemptedBy)

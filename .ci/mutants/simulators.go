@@ -71,7 +71,8 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 			faults = append(faults, fmt.Errorf("%s: the simulators did not kill it", m.name))
 		}
 		if class != simResultMustKill {
-			if counted++; found != "" {
+			counted++
+			if found != "" {
 				killed++
 			}
 		}
@@ -98,7 +99,8 @@ func simulateMutant(program string, mutant int) (found string, err error) {
 	if ctx.Err() != nil {
 		return "the simulation timed out", nil
 	}
-	if found, _, _ = strings.Cut(string(out), "\n"); found == "" {
+	found, _, _ = strings.Cut(string(out), "\n")
+	if found == "" {
 		return "", fmt.Errorf("the simulation of mutant %d failed with no output: %w", mutant, err)
 	}
 	return found, nil

@@ -222,7 +222,8 @@ func (p *parser) parseAssignment() (a assignment) {
 		a.condition = p.parseExprOfSort(boolSort)
 		p.expect(":")
 	}
-	if a.target = p.parseOperand(); a.target.symbol == nil || !a.target.symbol.isMutable() {
+	a.target = p.parseOperand()
+	if a.target.symbol == nil || !a.target.symbol.isMutable() {
 		p.fail("only a state or ghost variable can be assigned")
 	}
 	p.expect(":=")

@@ -28,7 +28,8 @@ func chosenRequests(t *testing.T, dirs []string) []model.EtcdRequest {
 	votes, chosen := map[vote]int{}, map[paxos.Slot]paxos.Entry{}
 	for _, dir := range dirs {
 		for v, e := range readLog(t, dir) {
-			if votes[v]++; votes[v] > len(dirs)/2 {
+			votes[v]++
+			if votes[v] > len(dirs)/2 {
 				chosen[v.slot] = e
 			}
 		}

@@ -54,7 +54,8 @@ func EachRelease(t *testing.T, since string, test func(t *testing.T, commit stri
 // a checkout of the release and runs them there, so the data comes from the released code.
 func Pinning(t testing.TB) (commit string) {
 	t.Helper()
-	if commit = os.Getenv("SYNOD_PIN"); commit == "" {
+	commit = os.Getenv("SYNOD_PIN")
+	if commit == "" {
 		t.Skip("this test runs in `make pin`")
 	}
 	return commit

@@ -39,7 +39,8 @@ func (j *Judge) AppendMemory(dst []byte) []byte {
 	dst = j.encodeOrderSensitiveVotes(dst)
 	for rest := j.votes.readmittedNodes; rest != 0; rest &= rest - 1 {
 		m := &j.promisedBallots[rest.lowestNode()]
-		if dst = append(dst, 1); m.valid {
+		dst = append(dst, 1)
+		if m.valid {
 			dst = binary.AppendVarint(append(dst, 1), m.number)
 		}
 	}

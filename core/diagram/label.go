@@ -88,7 +88,8 @@ func (w *Words) appendMessageFields(
 		start := len(dst)
 		dst = appendFieldSeparator(dst, n)
 		open := len(dst)
-		if dst = appendMessageField(dst, log, r, f); len(dst) == open {
+		dst = appendMessageField(dst, log, r, f)
+		if len(dst) == open {
 			// The field is empty. Omit it, unless it is a promise's accepted number or value. Those
 			// get a placeholder, because it matters that the acceptor has accepted nothing.
 			if f != AcceptedNumber && f != AcceptedValue {
@@ -124,7 +125,8 @@ func appendAllMessageFields(dst []byte, log *trace.Log, r *trace.Record) []byte 
 		start := len(dst)
 		dst = appendFieldSeparator(dst, n)
 		open := len(dst)
-		if dst = appendMessageField(dst, log, r, f); len(dst) == open {
+		dst = appendMessageField(dst, log, r, f)
+		if len(dst) == open {
 			dst = dst[:start]
 			continue
 		}

@@ -153,7 +153,8 @@ func (d *Diagram) eventMarkLabel(log *trace.Log, r *trace.Record, kind MarkKind)
 	case Reply:
 		t = appendReplyLabel(t, log, r)
 	case Note: // the label is the note's text, followed by the value if there is one
-		if t = append(t, log.Names.Bytes(r.Note)...); r.Value != 0 {
+		t = append(t, log.Names.Bytes(r.Note)...)
+		if r.Value != 0 {
 			t = append(append(t, ' '), log.Names.Bytes(r.Value)...)
 		}
 	case Timer, Configure, Alarm, Waits:

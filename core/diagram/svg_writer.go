@@ -30,11 +30,14 @@ func (p *svgWriter) writeFixedPointDecimal(n int32) {
 		n = -n
 	}
 	p.out = strconv.AppendInt(p.out, int64(n/1000), 10)
-	if n %= 1000; n != 0 {
+	n %= 1000
+	if n != 0 {
 		p.out = append(p.out, '.', byte('0'+n/100))
-		if n %= 100; n != 0 {
+		n %= 100
+		if n != 0 {
 			p.out = append(p.out, byte('0'+n/10))
-			if n %= 10; n != 0 {
+			n %= 10
+			if n != 0 {
 				p.out = append(p.out, byte('0'+n))
 			}
 		}

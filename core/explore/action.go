@@ -32,7 +32,8 @@ func (k *stateExpander) emitDeliveryTransitions(
 ) {
 	a, l := k.actors[i], int32(k.localStates[i].get(state))
 	for w, word := range k.messageSet(state) {
-		if word &= a.inboundMessageMask[w]; word == 0 {
+		word &= a.inboundMessageMask[w]
+		if word == 0 {
 			continue
 		}
 		r := a.messageDeliveryEffects(k, l, w, word)

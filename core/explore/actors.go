@@ -35,7 +35,8 @@ func NewActors(s *Scene) *Actors {
 	}
 	m.addNodeActors(all)
 	m.initLayout(m.assignBallotOwners())
-	if m.roundOwners = m.ballotOwners; s.Attempts > 0 {
+	m.roundOwners = m.ballotOwners
+	if s.Attempts > 0 {
 		m.roundOwners = m.proposers
 	}
 	m.successor = make([]uint64, m.Words())
@@ -89,7 +90,8 @@ func (m *Actors) Start(emit func([]uint64)) { m.emitInitialState(emit) }
 
 // Grow implements Grower.
 func (m *Actors) Grow() (move func(out, state []uint64)) {
-	if move = m.modelBase.growStateLayout(); move != nil {
+	move = m.modelBase.growStateLayout()
+	if move != nil {
 		m.successor = make([]uint64, m.Words())
 	}
 	return move

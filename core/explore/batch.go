@@ -148,7 +148,8 @@ func (s *Search) addInitialStates() {
 // the search if no states are left.
 func (s *Search) startStateExpansion() (tasks int) {
 	s.phase = phaseExpandStates
-	if s.selectNextStateBatch(); s.toExpand.usedBlocks == 0 && s.drained() {
+	s.selectNextStateBatch()
+	if s.toExpand.usedBlocks == 0 && s.drained() {
 		return s.finishExploration()
 	}
 	if s.toMerge.usedBlocks == 0 {

@@ -45,7 +45,8 @@ func newGoalConditions(all []Condition) (c goalConditions) {
 		var set uint64
 		for _, p := range parts {
 			bit := uint64(1) << len(c.predicates)
-			if set |= bit; p.Not {
+			set |= bit
+			if p.Not {
 				c.negatedMask |= bit
 			}
 			if p.Judged != nil {

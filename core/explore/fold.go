@@ -156,7 +156,8 @@ func (f *Fold) Start(emit func([]uint64)) {
 
 // Grow implements Grower.
 func (f *Fold) Grow() (move func(out, state []uint64)) {
-	if move = f.Soup.Grow(); move != nil {
+	move = f.Soup.Grow()
+	if move != nil {
 		f.symmetryCheckedCount = 0
 		f.verifySymmetry()
 	}
@@ -241,7 +242,8 @@ func (x *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []u
 	// to be built.
 	for j, i := range m.sourceActor {
 		a, b := m.localStates[i][f.localStates[i].get(state)], int32(f.localStates[j].get(best))
-		if order = int(a) - int(b); order != 0 {
+		order = int(a) - int(b)
+		if order != 0 {
 			break
 		}
 	}

@@ -50,7 +50,8 @@ func (s *stateShard) prefetch(b *frontierBlock, some []int32) {
 	known := s.lookupCandidates[:0]
 	for j, i := range some {
 		at, place := s.probe(b.successorHashes[i], near[j])
-		if near[j] = at; place >= 0 {
+		near[j] = at
+		if place >= 0 {
 			known = append(known, place)
 		}
 	}

@@ -127,7 +127,8 @@ func (l *stateLayout) spreadUnusedBitsOverFields() {
 	}
 	// A field may not span two words, so the wider fields may need an extra word. In that case,
 	// keep the narrow layout.
-	if l.packFields(); l.headerWords > head {
+	l.packFields()
+	if l.headerWords > head {
 		*l = narrow
 	}
 }

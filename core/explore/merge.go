@@ -52,7 +52,8 @@ func (s *Search) assignNumbersToNewStates(b *frontierBlock, answers []uint32, fr
 		place := int(answers[i] - 1)
 		s.assignStateNumber(number, place)
 		s.parentTree.addChild()
-		if s.recordViolations(b.successorViolationCode(i)); s.wantedViolations == 0 {
+		s.recordViolations(b.successorViolationCode(i))
+		if s.wantedViolations == 0 {
 			return false
 		}
 	}
@@ -66,7 +67,8 @@ func (s *Search) recordViolations(violation uint32) {
 	if fresh == 0 {
 		return
 	}
-	if s.wantedViolations &^= fresh; !s.findAllViolations {
+	s.wantedViolations &^= fresh
+	if !s.findAllViolations {
 		s.wantedViolations = 0
 	}
 	r := &s.result

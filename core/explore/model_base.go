@@ -363,7 +363,8 @@ const maxReplayedEvents = 50_000_000
 // countReplayedEvents counts replayed events, and stops the search once they exceed
 // maxReplayedEvents.
 func (s *modelBase) countReplayedEvents(events int) {
-	if s.replayedEventCount += events; s.replayedEventCount > maxReplayedEvents {
+	s.replayedEventCount += events
+	if s.replayedEventCount > maxReplayedEvents {
 		s.stopReason = "events to replay in order to restore the states of the nodes"
 	}
 }

@@ -153,7 +153,8 @@ func (m *wideningModel) read(state []uint64) (a, b uint64) {
 
 func (m *wideningModel) write(out []uint64, a, b uint64) {
 	m.maxWritten = max(m.maxWritten, a, b)
-	if out[0] = a; len(out) == 2 {
+	out[0] = a
+	if len(out) == 2 {
 		out[1] = b
 	} else {
 		out[0] = a&(1<<m.width-1) | b<<m.width

@@ -189,8 +189,9 @@ func (s *stateShard) reinsert(place int) {
 // is 3/4.
 func (s *stateShard) resize(k uint) {
 	old, strays := s.hashTable, s.overflowSlots
+	s.tableBits = k
 	// Grow in place if the Memory provided spare capacity.
-	if s.tableBits = k; cap(old) >= 1<<k {
+	if cap(old) >= 1<<k {
 		s.hashTable = old[:1<<k]
 	} else {
 		s.hashTable = s.allocator.Table(1 << k)

@@ -92,7 +92,8 @@ func (k *stateExpander) noteIfSkipsChangeState(state, asleep []uint64) {
 			if k.sleepSetSkips.Changes {
 				return
 			}
-			if word &= a.inboundMessageMask[w] & asleep[w]; word == 0 {
+			word &= a.inboundMessageMask[w] & asleep[w]
+			if word == 0 {
 				continue
 			}
 			r := a.messageDeliveryEffects(k, l, w, word)

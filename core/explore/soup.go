@@ -67,7 +67,8 @@ func NewSoup(s *Scene) *Soup {
 // Grow implements Grower.
 func (m *Soup) Grow() (move func(out, state []uint64)) {
 	words := m.messageWords
-	if move = m.modelBase.growStateLayout(); move == nil {
+	move = m.modelBase.growStateLayout()
+	if move == nil {
 		return nil
 	}
 	m.successor = make([]uint64, m.Words())

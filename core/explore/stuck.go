@@ -135,7 +135,8 @@ func (s *Search) successorReachesDecision(number, place int) bool {
 	t := &s.stuckFinder
 	t.expansionCount++
 	t.reachesDecision = false
-	if s.model.Next(s.shards[number].stateAt(place), t.visitSuccessor); t.reachesDecision {
+	s.model.Next(s.shards[number].stateAt(place), t.visitSuccessor)
+	if t.reachesDecision {
 		s.markStateNotStuck(number, place)
 	}
 	return t.reachesDecision

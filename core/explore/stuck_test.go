@@ -89,7 +89,8 @@ func TestSearchCountsExactlyTheStatesThatCannotReachAGoal(t *testing.T) {
 			stuck, at := 0, -1
 			s.Each(func(i int, state []uint64) {
 				if !leads[state[0]] {
-					if stuck++; at < 0 {
+					stuck++
+					if at < 0 {
 						at = i
 					}
 				}

@@ -110,7 +110,8 @@ func (w *searchWorker) expandDeferredStates(b *frontierBlock) {
 	w.currentBlock = b
 	from := 0
 	for i, p := range old.expansions {
-		if w.expansion = p; p.deferredByCacheMiss {
+		w.expansion = p
+		if p.deferredByCacheMiss {
 			w.parentState, w.expansion = b.parentState(i, w.wordsPerState), stateExpansion{}
 			w.expandState(i)
 		}

@@ -87,7 +87,8 @@ func entryDigest(e *paxos.Entry) uint64 {
 
 func newProposal(b paxos.Ballot, e *paxos.Entry) proposal {
 	p := proposal{ballot: b, entry: *e, digest: entryDigest(e)}
-	if p.entry.Data = nil; e.Kind == paxos.Configure {
+	p.entry.Data = nil
+	if e.Kind == paxos.Configure {
 		p.entry.Data = bytes.Clone(e.Data)
 	}
 	return p

@@ -56,7 +56,8 @@ func TestWatchMatchesTheReferenceModel(t *testing.T) {
 			}
 			require.Equal(t, OK, code)
 			checkWatchBatch(t, &w, at, next, events, maxBytes)
-			if all, at = append(all, events...), next; next.Revision > m.revision() {
+			all, at = append(all, events...), next
+			if next.Revision > m.revision() {
 				break
 			}
 		}

@@ -77,7 +77,8 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 	case GrantPermission, RevokePermission:
 		code = next.changePermissions(c)
 	case AddToken, RenewToken:
-		if code = next.storeToken(c); code == OK {
+		code = next.storeToken(c)
+		if code == OK {
 			return &next, OK
 		}
 	}
@@ -122,7 +123,8 @@ func (a *Auth) addUser(c *AuthChange) Code {
 }
 
 func (a *Auth) setPassword(u *User, hash []byte) {
-	if u.Epoch = a.accounts.Revision + 1; !u.NoPassword {
+	u.Epoch = a.accounts.Revision + 1
+	if !u.NoPassword {
 		u.Password = bytes.Clone(hash)
 	}
 }

@@ -178,7 +178,8 @@ func (l *Loader) readAuth(end *decoder) {
 	if l.store.featureLevel < authFeatureLevel {
 		c.fail("feature level 2 or higher")
 	}
-	if l.store.auth = c.auth(); c.finish() != nil {
+	l.store.auth = c.auth()
+	if c.finish() != nil {
 		end.fail("valid users and roles: " + c.err.Want)
 	}
 }

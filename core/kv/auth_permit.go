@@ -36,7 +36,8 @@ func (a *Auth) resolveCaller(c Caller) (u *User, root bool, code Code) {
 	case c.User == "":
 		return nil, false, UserEmpty
 	}
-	if u = a.User(c.User); c.Epoch != 0 && (u == nil || u.Epoch != c.Epoch) {
+	u = a.User(c.User)
+	if c.Epoch != 0 && (u == nil || u.Epoch != c.Epoch) {
 		return nil, false, InvalidToken
 	}
 	return u, u.Has(Root), OK
@@ -140,7 +141,8 @@ func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 			if v.lease != id {
 				return false
 			}
-			if steps++; permitted == nil || bytes.Compare(v.key(), permitted.to) >= 0 {
+			steps++
+			if permitted == nil || bytes.Compare(v.key(), permitted.to) >= 0 {
 				permitted, steps = s.auth.rangeContaining(u, access, v.key()), 0
 				all = permitted != nil
 			}

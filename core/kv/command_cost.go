@@ -20,7 +20,8 @@ func Quick(command []byte) bool {
 	}
 	for range compares {
 		var p Compare
-		if c.txnCompare(&p); len(p.End) > 0 {
+		c.txnCompare(&p)
+		if len(p.End) > 0 {
 			return false
 		}
 	}
@@ -78,7 +79,8 @@ func WorkOf(command []byte, large LargeValues) (work int64, known bool) {
 func (c *decoder) skipFlatTxn(large LargeValues) (ops uint64, flat bool) {
 	for n := c.uvarint(""); n > 0 && c.err == nil; n, ops = n-1, ops+1 {
 		var p Compare
-		if c.txnCompare(&p); len(p.End) > 0 {
+		c.txnCompare(&p)
+		if len(p.End) > 0 {
 			return ops, false
 		}
 	}
@@ -108,12 +110,14 @@ func (c *decoder) skipAndCountValuesRead(op Op, large LargeValues) int {
 		}
 	case OpRange:
 		var q Range
-		if c.decodeRangeOp(&q); len(q.End) == 0 && !large.mayHave(q.Key) {
+		c.decodeRangeOp(&q)
+		if len(q.End) == 0 && !large.mayHave(q.Key) {
 			return 1
 		}
 	case OpDelete:
 		var d Delete
-		if c.decodeDeleteOp(&d); len(d.End) == 0 && !(d.PrevKV && large.mayHave(d.Key)) {
+		c.decodeDeleteOp(&d)
+		if len(d.End) == 0 && !(d.PrevKV && large.mayHave(d.Key)) {
 			return 1
 		}
 	}

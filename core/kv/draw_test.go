@@ -103,10 +103,12 @@ func drawRequest(t *rapid.T, now int64, depth int) Request {
 	switch op {
 	case OpPut:
 		p := Put{Key: drawKey(t), PrevKV: rapid.Bool().Draw(t, "prev")}
-		if p.IgnoreLease = rapid.IntRange(0, 7).Draw(t, "ignore lease") == 0; !p.IgnoreLease {
+		p.IgnoreLease = rapid.IntRange(0, 7).Draw(t, "ignore lease") == 0
+		if !p.IgnoreLease {
 			p.Lease = rapid.SampledFrom([]int64{0, 0, 0, 1, 2, 3}).Draw(t, "lease")
 		}
-		if p.IgnoreValue = rapid.IntRange(0, 5).Draw(t, "ignore") == 0; !p.IgnoreValue {
+		p.IgnoreValue = rapid.IntRange(0, 5).Draw(t, "ignore") == 0
+		if !p.IgnoreValue {
 			p.Value = []byte(rapid.SampledFrom([]string{"0", "1", "2"}).Draw(t, "value"))
 		}
 		return Request{Op: OpPut, Put: p}

@@ -45,7 +45,8 @@ func BenchmarkGrowthOfHistory(b *testing.B) {
 		s := numberedStore(b, keys)
 		from := Position{Revision: s.revision + 1}
 		for i := range n {
-			if do(b, s, put(fmt.Sprint("other", i%5000), "value")); i%(n/100) == 0 {
+			do(b, s, put(fmt.Sprint("other", i%5000), "value"))
+			if i%(n/100) == 0 {
 				do(b, s, put(fmt.Sprintf("k%06d", i/(n/keys)), "value"))
 			}
 		}

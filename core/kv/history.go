@@ -88,12 +88,14 @@ func (b *Builder) Revision() int64 { return max(b.store.revision, b.store.compac
 func (b *Builder) Add(s *Store) (code Code) {
 	b.Compact(s.compactRevision)
 	for l := range s.LeasesRenewedAfter(0) {
-		if code = b.Lease(l); code != OK {
+		code = b.Lease(l)
+		if code != OK {
 			return code
 		}
 	}
 	for v := range s.visibleVersions() {
-		if code = b.addKeyVersion(v); code != OK {
+		code = b.addKeyVersion(v)
+		if code != OK {
 			return code
 		}
 	}

@@ -218,12 +218,14 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 			i, n.versionChains[0] = 0, newSeparatorKey(key)
 			n.cacheComparisonKeyAt(0)
 		}
-		if child = mutableNode(n.cowOwner, &n.children[i]).insert(c); child == nil {
+		child = mutableNode(n.cowOwner, &n.children[i]).insert(c)
+		if child == nil {
 			return nil
 		}
 		c = newSeparatorKey(child.key(0))
 	}
-	if i++; n.count < btreeFanout {
+	i++
+	if n.count < btreeFanout {
 		n.insertAt(i, c, child)
 		return nil
 	}
@@ -254,7 +256,8 @@ func (n *btreeNode) delete(key []byte) {
 		return
 	}
 	child := mutableNode(n.cowOwner, &n.children[i])
-	if child.delete(key); child.count == 0 {
+	child.delete(key)
+	if child.count == 0 {
 		n.removeAt(i)
 		return
 	}

@@ -195,7 +195,8 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 		s.alarms, s.compactionCursor = c.alarms(), c.int64("a sub-revision")
 	}
 	if s.featureLevel >= metadataFeatureLevel && c.offset < len(c.data) {
-		if s.setClusterMetadata(c.clusterMetadata()); s.clusterMetadata == "" {
+		s.setClusterMetadata(c.clusterMetadata())
+		if s.clusterMetadata == "" {
 			c.fail("a memo that is not empty")
 		}
 	}
@@ -299,7 +300,8 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 		return
 	}
 	v := newKeyVersion(key, value)
-	if v.modRevision, v.subRevision, v.tombstone = mod, int32(sub), dead; !dead {
+	v.modRevision, v.subRevision, v.tombstone = mod, int32(sub), dead
+	if !dead {
 		v.createRevision = c.int64("a revision")
 		v.putCount = c.int64("a version")
 		v.lease = c.int64("a lease")
@@ -315,7 +317,8 @@ func (l *Loader) addKeyVersion(c *decoder, v *keyVersion, sameKey bool) {
 		if v.modRevision <= l.currentKeyVersions.head.modRevision {
 			c.fail("the revisions of a key in ascending order")
 		}
-		if l.currentKeyVersions.push(v); l.verifyOnly {
+		l.currentKeyVersions.push(v)
+		if l.verifyOnly {
 			l.currentKeyVersions = versionChain{head: v}
 		}
 	} else {

@@ -263,7 +263,8 @@ func (m *naiveStore) run(r *Request, now, before map[string]KeyValue, wrote *[]s
 	case OpDelete:
 		gone := m.inRange(now, r.Delete.Key, r.Delete.End)
 		m.remove(gone, now, wrote)
-		if out.Count = int64(len(gone)); r.Delete.PrevKV {
+		out.Count = int64(len(gone))
+		if r.Delete.PrevKV {
 			out.KVs = gone
 		}
 	case OpTxn:
@@ -281,7 +282,8 @@ func (m *naiveStore) run(r *Request, now, before map[string]KeyValue, wrote *[]s
 	default:
 		m.runLeaseOp(r, now, wrote, &out)
 	}
-	if out.Revision = m.revision(); len(*wrote) > 0 {
+	out.Revision = m.revision()
+	if len(*wrote) > 0 {
 		out.Revision++
 	}
 	return out

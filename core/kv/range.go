@@ -69,14 +69,16 @@ func (s *Store) runRange(q *Range, out *Response) {
 	rev := s.readRevisionFor(q)
 	if len(q.End) == 0 {
 		if v := s.keys.find(q.Key).atRevision(rev); v != nil {
-			if out.Count = 1; !q.CountOnly && q.passesFilters(v) {
+			out.Count = 1
+			if !q.CountOnly && q.passesFilters(v) {
 				out.KVs = append(out.KVs, q.pairOf(v))
 			}
 		}
 		return
 	}
 	// As in etcd, Count covers the whole range regardless of the limit and the filters.
-	if out.Count = s.countKeys(q, rev); !q.CountOnly {
+	out.Count = s.countKeys(q, rev)
+	if !q.CountOnly {
 		s.listPairs(q, out)
 	}
 }
@@ -121,7 +123,8 @@ func (s *Store) eachRangeResult(
 		if !q.passesFilters(v) {
 			return true
 		}
-		if more = q.Limit > 0 && visited == q.Limit; !more {
+		more = q.Limit > 0 && visited == q.Limit
+		if !more {
 			visited++
 			visit(v)
 		}
@@ -141,7 +144,8 @@ func (s *Store) eachSortedResult(
 		keep := int(min(max(batch, 1), left))
 		var bound *keyVersion // the first pair that is known not to be in this batch
 		sortAndCut := func() {
-			if slices.SortFunc(best, q.compareVersions); len(best) > keep {
+			slices.SortFunc(best, q.compareVersions)
+			if len(best) > keep {
 				best, bound = best[:keep], best[keep]
 			}
 		}
@@ -149,7 +153,8 @@ func (s *Store) eachSortedResult(
 		s.scanRange(q, at, func(v *keyVersion) bool {
 			if q.passesFilters(v) && (previous == nil || q.compareVersions(previous, v) < 0) &&
 				(bound == nil || q.compareVersions(v, bound) < 0) {
-				if best = append(best, v); len(best)/2 == keep {
+				best = append(best, v)
+				if len(best)/2 == keep {
 					sortAndCut()
 				}
 			}
@@ -180,7 +185,8 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 		return out
 	}
 	rev := s.readRevisionFor(q)
-	if out.Op, out.Count = OpRange, s.countKeys(q, rev); q.CountOnly {
+	out.Op, out.Count = OpRange, s.countKeys(q, rev)
+	if q.CountOnly {
 		return out
 	}
 	var pairs keyValueSlab

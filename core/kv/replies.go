@@ -86,7 +86,8 @@ func (k *clientSession) dropReplies(last uint64) (sum uint64) {
 		p := k.mutableReplyCachePage(0)
 		sum += p.replies[0].digestWithClient(k.client)
 		p.replies[0].response = nil
-		if p.replies = p.replies[1:]; len(p.replies) == 0 {
+		p.replies = p.replies[1:]
+		if len(p.replies) == 0 {
 			k.replyPages[0] = nil
 			k.replyPages = k.replyPages[1:]
 		}

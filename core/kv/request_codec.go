@@ -195,7 +195,8 @@ func (c *decoder) operation(r *Request, depth int, total *int) {
 			c.fail("fewer nested transactions")
 			return
 		}
-		if r.Txn, c.scratchTxn = c.scratchTxn, nil; r.Txn == nil {
+		r.Txn, c.scratchTxn = c.scratchTxn, nil
+		if r.Txn == nil {
 			r.Txn = new(Txn)
 		}
 		c.txn(r.Txn, depth+1, total)
@@ -299,7 +300,8 @@ func (c *decoder) operations(ops []Request, depth int, total *int) []Request {
 // txnListLen reads the length of one list of a transaction and counts it towards MaxTotalOps.
 func (c *decoder) txnListLen(size int, total *int, want string) int {
 	n := c.listLen(c.limits.txnOps, size, want)
-	if *total += n; *total > c.limits.totalOps {
+	*total += n
+	if *total > c.limits.totalOps {
 		c.fail("fewer compares and operations in all")
 		return 0
 	}

@@ -27,7 +27,8 @@ func (s *Store) streamResponse(emit func(piece []byte)) *responseStream {
 		w.piece = make([]byte, 0, streamPieceBytes)
 	}
 	w.write([]byte{formatVersion, byte(OK)})
-	if w.writeResult(&s.scratchResponse); len(w.piece) > 0 {
+	w.writeResult(&s.scratchResponse)
+	if len(w.piece) > 0 {
 		emit(w.piece)
 	}
 	return w
@@ -37,7 +38,8 @@ func (w *responseStream) write(b []byte) {
 	w.size += int64(len(b))
 	for w.emit != nil && len(b) > 0 {
 		n := min(len(b), streamPieceBytes-len(w.piece))
-		if w.piece, b = append(w.piece, b[:n]...), b[n:]; len(w.piece) == streamPieceBytes {
+		w.piece, b = append(w.piece, b[:n]...), b[n:]
+		if len(w.piece) == streamPieceBytes {
 			w.emit(w.piece)
 			w.piece = w.piece[:0]
 		}
@@ -100,7 +102,8 @@ func (w *responseStream) writeHeldResult(r *Response) {
 // writeHead writes a result up to the first element of its last list, which has n elements.
 func (w *responseStream) writeHead(r *Response, n int) {
 	head := *r
-	if head.KVs, head.Responses, head.Keys = nil, nil, nil; r.Op == OpLeases {
+	head.KVs, head.Responses, head.Keys = nil, nil, nil
+	if r.Op == OpLeases {
 		head.Leases = nil
 	}
 	b := appendOpResult(appendInt64(w.scratch, r.Revision), &head)

@@ -131,7 +131,8 @@ func runLongListWorkload(limits Limits, each func(seq uint64, command, response 
 	requests := []Request{setLevel(LargeLevel), grant(1, 60), grant(2, 60)}
 	var all digest
 	for seq := uint64(1); seq <= 200; seq++ {
-		if w.revision = s.revision; len(requests) == 0 {
+		w.revision = s.revision
+		if len(requests) == 0 {
 			requests = w.next()
 		}
 		command := AppendRequest(nil, &requests[0])

@@ -124,7 +124,8 @@ func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 			p.commandParts = p.commandParts[1:]
 			return appendBytes(append(dst, chunkKindCommandPart), p.chunkBody), true
 		}
-		if kind = p.nextChunkKind; p.fillChunk() {
+		kind = p.nextChunkKind
+		if p.fillChunk() {
 			p.nextChunkKind++
 		}
 	}
@@ -195,7 +196,8 @@ func (p *Snapshot) appendLeases() (last bool) {
 		if l == written {
 			return true
 		}
-		if last = !p.chunkFull(); last {
+		last = !p.chunkFull()
+		if last {
 			p.chunkBody = appendLease(p.chunkBody, l)
 			p.lastWrittenLease = l
 		}
@@ -272,7 +274,8 @@ func (p *Snapshot) appendSessions() (last bool) {
 		if known.client == written { // no client is 0
 			return true
 		}
-		if last = !p.chunkFull(); last {
+		last = !p.chunkFull()
+		if last {
 			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.client)
 			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.highestSeq)
 			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.lastUsed)
@@ -296,7 +299,8 @@ func (p *Snapshot) appendReplies() (last bool) {
 				if page.replies[i].seq <= written.seq {
 					continue
 				}
-				if last = !p.chunkFull(); !last {
+				last = !p.chunkFull()
+				if !last {
 					return false
 				}
 				p.appendReply(k.client, &page.replies[i])

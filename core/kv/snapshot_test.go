@@ -83,7 +83,8 @@ func TestLargeSnapshotSplitsEachSectionIntoChunks(t *testing.T) {
 	for more := true; more; {
 		var chunk []byte
 		first := len(kinds) == 0
-		if chunk, more = p.Append(nil); first {
+		chunk, more = p.Append(nil)
+		if first {
 			chunk = chunk[1:] // skip the format version
 		}
 		kinds[chunk[0]]++

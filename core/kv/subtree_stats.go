@@ -162,12 +162,14 @@ func (w *keyRangeWalker) run(n *btreeNode, from, end []byte) bool {
 func (n *btreeNode) entryRange(from, end []byte) (first, last int) {
 	last, found := n.count-1, false
 	if from != nil {
-		if first, found = n.search(from); first < 0 || !found && n.children == nil {
+		first, found = n.search(from)
+		if first < 0 || !found && n.children == nil {
 			first++
 		}
 	}
 	if end != nil {
-		if last, found = n.search(end); found {
+		last, found = n.search(end)
+		if found {
 			last--
 		}
 	}

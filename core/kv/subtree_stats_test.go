@@ -47,7 +47,8 @@ func naiveRange(s *Store, q *Range) Response {
 	out := Response{Op: OpRange, Revision: s.revision}
 	s.keys.ascend(nil, func(c *versionChain) bool {
 		if v := c.atRevision(s.readRevisionFor(q)); v != nil && keyInRange(v.key(), q.Key, q.End) {
-			if out.Count++; q.passesFilters(v) && !q.CountOnly {
+			out.Count++
+			if q.passesFilters(v) && !q.CountOnly {
 				out.KVs = append(out.KVs, v.keyValue())
 			}
 		}
@@ -62,7 +63,8 @@ func naiveRange(s *Store, q *Range) Response {
 		}
 		return int(a.Version - b.Version)
 	})
-	if out.More = q.Limit > 0 && len(out.KVs) > int(q.Limit); out.More {
+	out.More = q.Limit > 0 && len(out.KVs) > int(q.Limit)
+	if out.More {
 		out.KVs = out.KVs[:q.Limit]
 	}
 	for i := 0; q.KeysOnly && i < len(out.KVs); i++ {

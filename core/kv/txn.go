@@ -22,7 +22,8 @@ func (s *Store) evalCompares(r *Request, path []bool) []bool {
 	}
 	holds := true
 	for i := range r.Txn.Compare {
-		if holds = s.compareHolds(&r.Txn.Compare[i]); !holds {
+		holds = s.compareHolds(&r.Txn.Compare[i])
+		if !holds {
 			break
 		}
 	}

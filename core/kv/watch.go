@@ -156,7 +156,8 @@ func (s *Store) findChangesViaKeyIndex(
 			for i := range chains {
 				c := &chains[i]
 				first := c.countUpToRevision(from.Revision - 1)
-				if budget -= 1 + stepsPerChange*(c.len()-first); budget < 0 {
+				budget -= 1 + stepsPerChange*(c.len()-first)
+				if budget < 0 {
 					return false
 				}
 				for j := first; j < c.len(); j++ {

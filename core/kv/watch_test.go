@@ -137,7 +137,8 @@ func watchBatches(t require.TestingT, s *Store, w Watch, from int64, maxBytes in
 		events, next, code := s.Watch(&w, at, maxBytes, nil)
 		require.Equal(t, OK, code)
 		require.True(t, at.Before(next), "from %v to %v", at, next)
-		if at = next; len(events) > 0 {
+		at = next
+		if len(events) > 0 {
 			all = append(all, formatEvents(events))
 		}
 	}

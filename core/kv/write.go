@@ -60,7 +60,8 @@ func (s *Store) runDelete(d *Delete, out *Response) {
 	for more := true; more; {
 		var batch deleteBatch
 		s.scanRange(&q, endOfRevision(s.visibleRevision()), batch.add)
-		if more = s.deleteKeys(&batch, out); more {
+		more = s.deleteKeys(&batch, out)
+		if more {
 			q.Key = batch.versions[batch.len-1].key()
 		}
 	}

@@ -160,7 +160,8 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 		if c == nil || n > 0 && c.ballot != b {
 			break
 		}
-		if bytes += a.log.payloadSize(s); n > 0 && bytes > a.log.limits.BatchBytes {
+		bytes += a.log.payloadSize(s)
+		if n > 0 && bytes > a.log.limits.BatchBytes {
 			break
 		}
 		b = c.ballot

@@ -237,7 +237,8 @@ func (r *Replica) answerFetches() {
 			if r.maxInflightBytes != 0 || span.Lo >= span.Hi { // a slow link gets only one batch
 				break
 			}
-			if entries = r.cachedEntries(span); entries == nil {
+			entries = r.cachedEntries(span)
+			if entries == nil {
 				break
 			}
 		}
@@ -253,7 +254,8 @@ func (r *Replica) cachedEntries(span Span) []Entry {
 		if r.log.headerForSlot(hi) == nil {
 			break
 		}
-		if bytes += r.log.payloadSize(hi); hi > span.Lo && bytes > r.log.limits.BatchBytes {
+		bytes += r.log.payloadSize(hi)
+		if hi > span.Lo && bytes > r.log.limits.BatchBytes {
 			break
 		}
 		hi++

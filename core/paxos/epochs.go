@@ -239,7 +239,8 @@ func (e *membershipHistory) decode(b []byte, s Slot) error {
 		}
 		g.From, g.Era = Slot(byteOrder.Uint64(b)), Era(byteOrder.Uint32(b[8:]))
 		m, n, err := decodeMembers(b[12:])
-		if b = b[min(12+n, len(b)):]; err != nil || len(b) < incarnationTableBytes {
+		b = b[min(12+n, len(b)):]
+		if err != nil || len(b) < incarnationTableBytes {
 			return errBadSnapshotConfigs
 		}
 		g.Members = m

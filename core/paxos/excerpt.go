@@ -98,7 +98,8 @@ func appendEncodedEntryHeaders(dst []byte, entries []Entry) []byte {
 
 func appendEncodedEntryHeader(dst []byte, e, last *Entry) []byte {
 	size := uint64(len(e.Data)) << 1
-	if last.Seq++; e.Kind == Value && e.Client == last.Client && e.Seq == last.Seq {
+	last.Seq++
+	if e.Kind == Value && e.Client == last.Client && e.Seq == last.Seq {
 		return binary.AppendUvarint(dst, size)
 	}
 	last.Client, last.Seq = e.Client, e.Seq
@@ -163,7 +164,8 @@ func (p *Player) resumeFromStateDump(b []byte) error {
 	p.outputComparison.Epoch = int64(byteOrder.Uint64(b[8:]))
 	p.zeroPayload = reuseSlice(p.zeroPayload, p.replica.log.limits.maxPayload()+1)
 	m := stateCodec{buf: b[end:], decodingPlayer: p, beforeVersion6: kind != eventOpenV6}
-	if m.visitReplica(p.replica); m.invalid || len(m.buf) > 0 {
+	m.visitReplica(p.replica)
+	if m.invalid || len(m.buf) > 0 {
 		return errCorruptStateDump
 	}
 	p.now = p.replica.now
@@ -185,7 +187,8 @@ func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
 
 func (p *Player) playProposeFromHeaders(b []byte) error {
 	for m := (stateCodec{buf: b, decodingPlayer: p}); len(m.buf) > 0; {
-		if m.decodeEntryHeader(&p.entryBuffer[0]); m.invalid {
+		m.decodeEntryHeader(&p.entryBuffer[0])
+		if m.invalid {
 			return errMalformedEvent
 		}
 		p.replica.Propose(&p.entryBuffer[0])
@@ -214,7 +217,8 @@ func (p *Player) compareOutputDigests(played, recorded uint64) {
 	c := &p.outputComparison
 	c.Decisions++
 	if played != recorded {
-		if c.Different++; c.First == 0 {
+		c.Different++
+		if c.First == 0 {
 			c.First = p.eventsPlayed + 1
 		}
 		if p.fromOtherVersion {

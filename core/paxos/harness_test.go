@@ -396,7 +396,8 @@ func (w *network) step(end Time) bool {
 func (w *network) handleEvent(e simEvent) {
 	w.now = max(w.now, e.at)
 	nd := w.nodes[e.to]
-	if e.at = nd.pausedUntil; e.at > w.now {
+	e.at = nd.pausedUntil
+	if e.at > w.now {
 		w.pushEvent(e)
 		return
 	}

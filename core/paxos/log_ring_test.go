@@ -50,7 +50,8 @@ func TestLogRingBufferKeepsEveryUnreleasedSlot(t *testing.T) {
 					continue
 				}
 				var e Entry
-				if e = *g.entry(s); !bytes.Equal(want, e.Data) {
+				e = *g.entry(s)
+				if !bytes.Equal(want, e.Data) {
 					t.Fatalf("seed %d: slot %d was changed", seed, s)
 				}
 				live += len(want)

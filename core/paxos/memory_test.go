@@ -48,7 +48,8 @@ func (l *syncCluster) reconfigure(m *Members) {
 	l.stepped[0] = true
 	l.runUntilIdle()
 	for range 20 {
-		if l.tick(); l.nodes[0].log.chosenPrefix >= l.nodes[0].Era().From {
+		l.tick()
+		if l.nodes[0].log.chosenPrefix >= l.nodes[0].Era().From {
 			break
 		}
 		l.commit(16)

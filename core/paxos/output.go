@@ -393,7 +393,8 @@ func (r *Replica) broadcast(nodes NodeSet, m *Message) {
 	for nodes != 0 {
 		m.To = nodes.first()
 		r.queueMessage()
-		if nodes = nodes.withoutFirst(); nodes == 0 {
+		nodes = nodes.withoutFirst()
+		if nodes == 0 {
 			return
 		}
 		if next := r.out.bufferForNextMessage(); next != m { // next == m if the output is full

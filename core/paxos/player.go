@@ -128,7 +128,8 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 	// panic into an error.
 	defer func() {
 		if p.outputComparison.Images > 0 && recover() != nil {
-			if err = errCorruptStateDump; kind != eventStateDump {
+			err = errCorruptStateDump
+			if kind != eventStateDump {
 				err = p.ignoreCrossVersionError(err)
 			}
 		}
@@ -154,7 +155,8 @@ func (p *Player) ignoreCrossVersionError(err error) error {
 	if err == nil || !p.fromOtherVersion {
 		return err
 	}
-	if p.skipEventsUntilRestart = true; p.otherVersionStats.Abandoned == 0 {
+	p.skipEventsUntilRestart = true
+	if p.otherVersionStats.Abandoned == 0 {
 		p.otherVersionStats.Abandoned = p.eventsPlayed + 1
 	}
 	return nil

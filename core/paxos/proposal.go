@@ -66,7 +66,8 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 	bytes := 0
 	for n < len(entries) {
 		e := &entries[n]
-		if ref, counter = r.checkCommand(e); ref != Taken {
+		ref, counter = r.checkCommand(e)
+		if ref != Taken {
 			break
 		}
 		bytes += len(e.Data)

@@ -29,7 +29,8 @@ func randomCommands(rng *rand.Rand, seq *uint64) (all []Entry) {
 // proposeEach is a reference implementation of ProposeAll that calls Propose for each command.
 func proposeEach(r *Replica, all []Entry) (taken int, ref Refusal) {
 	for ; taken < len(all); taken++ {
-		if _, ref = r.Propose(&all[taken]); ref != Taken {
+		_, ref = r.Propose(&all[taken])
+		if ref != Taken {
 			break
 		}
 	}

@@ -483,7 +483,8 @@ func FuzzStep(f *testing.F) {
 		s := newSolo(t, 3, 0)
 		arena := make([]Entry, 8)
 		for i := 0; len(b) > 0 && i < 32; i++ {
-			if s.now += 30 * millisecond; i == int(when%8) {
+			s.now += 30 * millisecond
+			if i == int(when%8) {
 				s.now += 300 * millisecond
 			}
 			s.r.Tick(s.now)

@@ -40,7 +40,8 @@ func (z memWitnessStore) Next(s Slot) (at Slot, row []byte) {
 }
 
 func (z memWitnessStore) Put(s Slot, row []byte) {
-	if delete(z, s); row != nil {
+	delete(z, s)
+	if row != nil {
 		z[s] = append([]byte(nil), row...)
 	}
 }

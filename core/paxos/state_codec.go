@@ -160,7 +160,8 @@ func (m *stateCodec) visitLogRing(g *logRing) {
 		c.slot = before.slot ^ Slot(m.visitUvarint(uint64(c.slot^before.slot)))
 		c.ballot = before.ballot ^ Ballot(m.visitUvarint(uint64(c.ballot^before.ballot)))
 		c.lsn = before.lsn ^ LSN(m.visitUvarint(uint64(c.lsn^before.lsn)))
-		if before = *c; c.slot == 0 {
+		before = *c
+		if c.slot == 0 {
 			continue
 		}
 		if m.decodingPlayer == nil {
@@ -168,8 +169,8 @@ func (m *stateCodec) visitLogRing(g *logRing) {
 			continue
 		}
 		m.decodeEntryHeader(e)
-		if m.markInvalidUnless(c.slot&g.slotMask == Slot(i) &&
-			g.activeBufferHasSpace(len(e.Data))); m.invalid {
+		m.markInvalidUnless(c.slot&g.slotMask == Slot(i) && g.activeBufferHasSpace(len(e.Data)))
+		if m.invalid {
 			return
 		}
 		g.copyPayload(e, e.Data)
@@ -325,15 +326,16 @@ func (m *stateCodec) visitOutbox(b *Outbox) {
 
 func (m *stateCodec) visitPendingCommands(f *pendingCommands) {
 	for i, c := range f.bySlot {
-		if visitVarints(m, &c.slot); c.slot == 0 {
+		visitVarints(m, &c.slot)
+		if c.slot == 0 {
 			continue
 		}
 		visitVarints(m, &c.client, &c.seq)
 		visitVarints(m, &c.kind)
+		m.markInvalidUnless(c.slot&f.slotMask == Slot(i))
 		// Rebuild the hash table instead of decoding it, because a lookup in a corrupt table might
 		// never terminate.
-		if m.markInvalidUnless(c.slot&f.slotMask == Slot(i)); m.decodingPlayer != nil &&
-			!m.invalid {
+		if m.decodingPlayer != nil && !m.invalid {
 			f.track(c.slot, &Entry{Kind: c.kind, Client: c.client, Seq: c.seq})
 		}
 	}

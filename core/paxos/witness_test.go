@@ -161,7 +161,8 @@ func TestCandidateBacksOffPreparesToAWitness(t *testing.T) {
 	for end := s.now + 4*s.r.config.Election; s.now < end; s.now += s.r.config.Beat {
 		s.heartbeats(0)
 		s.r.Tick(s.now)
-		if s.drain(); len(s.sent(Prepare, 2)) > 0 {
+		s.drain()
+		if len(s.sent(Prepare, 2)) > 0 {
 			askedAt = append(askedAt, s.now)
 		}
 	}

@@ -77,7 +77,8 @@ func (s *atomicCommitSite) setPhase(v sim.Value, p transactionPhase) *transactio
 		s.transactions = append(s.transactions, transaction{id: v})
 		t = &s.transactions[len(s.transactions)-1]
 	}
-	if t.phase = p; p == txnPhaseCommitted {
+	t.phase = p
+	if p == txnPhaseCommitted {
 		s.accountBalance += s.balanceChange(v)
 	}
 	return t

@@ -134,7 +134,8 @@ func (c *perCommandProposer) onPromise(m *sim.Message, out *sim.Out) {
 		if !c.promisedBy.hasAtLeast(len(c.servers)/2 + 1) {
 			return
 		}
-		if c.proposedCommand = c.commandQueue[0]; c.adoptedCommand != 0 {
+		c.proposedCommand = c.commandQueue[0]
+		if c.adoptedCommand != 0 {
 			c.proposedCommand = c.adoptedCommand
 		}
 	}

@@ -142,12 +142,14 @@ type commandArgs [4]string
 // every command on every server.
 func (a *commandArgs) split(command string) (name string, args []string) {
 	name, rest, found := strings.Cut(command, "(")
-	if rest = strings.TrimSuffix(rest, ")"); !found || rest == "" {
+	rest = strings.TrimSuffix(rest, ")")
+	if !found || rest == "" {
 		return name, nil
 	}
 	n := 0
 	for more := true; more; n++ {
-		if a[n], rest, more = strings.Cut(rest, ","); n == len(a)-1 {
+		a[n], rest, more = strings.Cut(rest, ",")
+		if n == len(a)-1 {
 			return name, a[:]
 		}
 	}

@@ -99,13 +99,15 @@ func (l *damagedLog) addRecord(rec *paxos.Record, damaged bool) {
 	}
 	for i, e := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
-		if delete(l.earlierVotes, s); damaged {
+		delete(l.earlierVotes, s)
+		if damaged {
 			if old := l.slots[s]; old.entry.Kind != 0 && len(old.entry.Data) <= len(e.Data) {
 				l.earlierVotes[s] = old // a larger entry might not fit beside the later votes
 			}
 			e = paxos.Entry{}
 		}
-		if l.slots[s] = (loggedSlot{rec.Ballot, e}); rec.Kind == paxos.Chosen {
+		l.slots[s] = (loggedSlot{rec.Ballot, e})
+		if rec.Kind == paxos.Chosen {
 			l.chosenPrefix = max(l.chosenPrefix, s)
 		}
 	}
@@ -187,7 +189,8 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 			votes[s] = l.slots[s]
 		case m.hidesLostVotes: // the slot then looks empty (B-61)
 		default:
-			if lost = append(lost, s); l.earlierVotes[s].ballot != 0 {
+			lost = append(lost, s)
+			if l.earlierVotes[s].ballot != 0 {
 				votes[s] = l.earlierVotes[s]
 			}
 		}

@@ -132,7 +132,8 @@ func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) 
 			m.diskIDs[msg.From] = paxos.DiskID(s.Body[n:])
 			if m.witnesses.Has(msg.From) {
 				m.unreportedWitnessSteps.reportDurableToObserver(m.observer)
-				if msg.Life = m.incarnationOfWitness(msg.From); msg.Life == 0 {
+				msg.Life = m.incarnationOfWitness(msg.From)
+				if msg.Life == 0 {
 					return
 				}
 			}
@@ -231,7 +232,8 @@ func (m *multiPaxosServer) proposeQueuedCommands(out *sim.Out) {
 				return
 			}
 		default:
-			if done = m.proposeBatch(); done == 0 {
+			done = m.proposeBatch()
+			if done == 0 {
 				return
 			}
 		}
@@ -366,7 +368,8 @@ func (m *multiPaxosServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 	all = all[:min(span.Len(), uint64(l.BatchEntries), uint64(len(all)))]
 	bytes := 0
 	for i := range all {
-		if bytes += len(all[i].Data); bytes > l.BatchBytes {
+		bytes += len(all[i].Data)
+		if bytes > l.BatchBytes {
 			return all[:i]
 		}
 	}

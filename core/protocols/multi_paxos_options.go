@@ -137,15 +137,18 @@ func (e *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
 		e.extraTicks = tickBeforeInput | tickBeforeDrain | tickAtRandom
 	}
 	if o.Word("older") != "none" {
-		if e.olderServers = serversListedInOption(p, o, "older"); e.olderServers == 0 {
+		e.olderServers = serversListedInOption(p, o, "older")
+		if e.olderServers == 0 {
 			return Error("older must name a server of this run")
 		}
 	}
 	if text := o.Word("delay"); text != "none" {
-		if e.electionDelay = paxos.Time(parseMicros(text)) * 1000; e.electionDelay > 3600e9 {
+		e.electionDelay = paxos.Time(parseMicros(text)) * 1000
+		if e.electionDelay > 3600e9 {
 			return Error("delay must be at most an hour")
 		}
-		if e.delayedServers = serversListedInOption(p, o, "delayed"); e.delayedServers == 0 {
+		e.delayedServers = serversListedInOption(p, o, "delayed")
+		if e.delayedServers == 0 {
 			return Error("delayed must name a server of this run")
 		}
 	}

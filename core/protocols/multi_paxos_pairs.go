@@ -16,7 +16,8 @@ func (e *multiPaxosCluster) parseQuorumPairsOption(p *sim.Place, o Options) erro
 	if o.Word("pairs") == "none" {
 		return nil
 	}
-	if e.pairedServers = serversListedInOption(p, o, "pairs"); e.pairedServers == 0 {
+	e.pairedServers = serversListedInOption(p, o, "pairs")
+	if e.pairedServers == 0 {
 		return Error("pairs must name a server of this run")
 	}
 	return nil

@@ -23,7 +23,8 @@ func (e *multiPaxosCluster) parseSlowServerOptions(p *sim.Place, o Options) erro
 		return nil
 	}
 	e.slowApplyDelay = parseMicros(text)
-	if e.slowServers = serversListedInOption(p, o, "slow"); e.slowServers == 0 {
+	e.slowServers = serversListedInOption(p, o, "slow")
+	if e.slowServers == 0 {
 		return Error("slow must name a server of this run")
 	}
 	return nil

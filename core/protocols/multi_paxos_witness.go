@@ -56,7 +56,8 @@ type witnessServer struct {
 func (w *witnessServer) findSlotRecord(s paxos.Slot) (lo, hi int, at paxos.Slot) {
 	for ; lo < len(w.storedRecords); lo = hi {
 		hi = lo + 8 + int(binary.LittleEndian.Uint32(w.storedRecords[lo+4:]))
-		if at = paxos.Slot(binary.LittleEndian.Uint32(w.storedRecords[lo:])); at >= s {
+		at = paxos.Slot(binary.LittleEndian.Uint32(w.storedRecords[lo:]))
+		if at >= s {
 			break
 		}
 	}

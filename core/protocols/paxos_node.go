@@ -42,25 +42,29 @@ func (a *paxosNode) createRoles() {
 	limits := paxos.OneSlot(maxValueBytes)
 	self, role := paxos.NodeID(a.self), a.runConfig.Roles[a.self]
 	old := a.recycledNode
-	if a.recycledNode = nil; old == nil {
+	a.recycledNode = nil
+	if old == nil {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
-		if a.acceptor = old.acceptor; a.acceptor == nil {
+		a.acceptor = old.acceptor
+		if a.acceptor == nil {
 			a.acceptor = must(paxos.NewAcceptor(self, firstIncarnation, limits))
 		} else {
 			mustSucceed(a.acceptor.Renew(self, firstIncarnation, limits))
 		}
 	}
 	if role&sim.Proposer != 0 {
-		if a.proposer = old.proposer; a.proposer == nil {
+		a.proposer = old.proposer
+		if a.proposer == nil {
 			a.proposer = must(paxos.NewProposer(self, firstIncarnation, *a.members, limits))
 		} else {
 			mustSucceed(a.proposer.Renew(self, firstIncarnation, *a.members, limits))
 		}
 	}
 	messages := 4 * len(a.runConfig.Nodes)
-	if a.learner, a.outbox, a.encodeBuf = old.learner, old.outbox, old.encodeBuf; a.learner == nil {
+	a.learner, a.outbox, a.encodeBuf = old.learner, old.outbox, old.encodeBuf
+	if a.learner == nil {
 		a.learner = must(paxos.NewLearner(*a.members, limits))
 		a.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
 		return
@@ -73,7 +77,8 @@ func (a *paxosNode) createRoles() {
 // learner. If old never created them, it reuses the memory that old had inherited.
 func (a *paxosNode) Inherit(old sim.Process) {
 	if x, ok := old.(*paxosNode); ok {
-		if a.recycledNode = x; x.learner == nil {
+		a.recycledNode = x
+		if x.learner == nil {
 			a.recycledNode = x.recycledNode
 		}
 	}

@@ -274,7 +274,8 @@ func (e Error) Error() string { return string(e) }
 func (p *Protocol) Given(name func(option string) []string) Options {
 	o := Options{}
 	for _, x := range p.Options {
-		if o[x.Name] = name(x.Name); len(o[x.Name]) == 0 {
+		o[x.Name] = name(x.Name)
+		if len(o[x.Name]) == 0 {
 			o[x.Name] = x.Values[:1]
 		}
 	}

@@ -280,7 +280,8 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 func (s *numberedRoundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 	l := s.slotState(seq)
 	again := l.acceptedRound == n && l.acceptedValue == v
-	if l.acceptedRound, l.acceptedValue = n, v; !again {
+	l.acceptedRound, l.acceptedValue = n, v
+	if !again {
 		out.Accept(n, seq, v)
 	}
 	s.countAcceptorVote(seq, n, v, s.self)
@@ -375,7 +376,8 @@ func (s *numberedRoundsServer) Rows(cells []sim.Cell) {
 	cells[roundDisplayRowAccepted], cells[roundDisplayRowAcceptedValue] = sim.Empty, sim.Empty
 	for i := range s.log {
 		l := &s.log[i]
-		if log[i] = l.chosenValue; l.chosenValue == 0 {
+		log[i] = l.chosenValue
+		if l.chosenValue == 0 {
 			log[i] = l.acceptedValue
 		}
 		if l.acceptedRound != 0 {

@@ -43,7 +43,8 @@ func (s *primaryBackupReplicator) setPrimary(n sim.Node, view int64, out *sim.Ou
 	}
 	s.resign(out)
 	s.primary, s.outOfOrderOps = n, nil
-	if s.isPrimary = n == s.self; s.isPrimary {
+	s.isPrimary = n == s.self
+	if s.isPrimary {
 		out.Lead(view)
 	}
 }

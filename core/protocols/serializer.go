@@ -78,7 +78,8 @@ func (s *serializerServer) deliver(m *sim.Message, out *sim.Out) {
 	case m.Kind == msgSerializerAck && m.Seq == s.inFlightCommandSeq && len(s.commandQueue) > 0:
 		// The sequence number matches, so this is not a delayed acknowledgment of an earlier
 		// command.
-		if s.serversYetToAck = withoutNode(s.serversYetToAck, m.From); len(s.serversYetToAck) == 0 {
+		s.serversYetToAck = withoutNode(s.serversYetToAck, m.From)
+		if len(s.serversYetToAck) == 0 {
 			s.completeCommand(out)
 		}
 	}

@@ -65,7 +65,8 @@ func (f forgedScenarios) run(fields string, text func(fields string) string) {
 		list = slices.DeleteFunc(list, func(s string) bool {
 			return strings.HasPrefix(s, missing[1]+"=")
 		})
-		if fields = ""; len(list) > 0 {
+		fields = ""
+		if len(list) > 0 {
 			fields = "(" + strings.Join(list, ",") + ")"
 		}
 	}

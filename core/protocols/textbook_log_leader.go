@@ -55,7 +55,8 @@ func (s *textbookLogServer) campaign(n int64, out *sim.Out) string {
 // updateHighestSeenBallot remembers the highest number. A leader that sees a higher one than its
 // own steps down.
 func (s *textbookLogServer) updateHighestSeenBallot(n int64, out *sim.Out) {
-	if s.highestSeenBallot = max(s.highestSeenBallot, n); s.highestSeenBallot > s.ballot {
+	s.highestSeenBallot = max(s.highestSeenBallot, n)
+	if s.highestSeenBallot > s.ballot {
 		s.stepDown(out)
 	}
 }

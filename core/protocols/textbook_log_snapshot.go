@@ -38,7 +38,8 @@ func (s *textbookLogServer) onSnapshot(m *sim.Message, out *sim.Out) {
 	for slot, b := int64(1), m.Body; len(b) > 0; slot++ {
 		text, rest, _ := bytes.Cut(b, []byte{0})
 		v := s.runConfig.Log.Names.OfBytes(text)
-		switch b = rest; {
+		b = rest
+		switch {
 		case ahead:
 			s.learn(slot, v, out)
 		case s.catchUpRule == "any-snapshot" && s.isStateMachineCommand(v):

@@ -266,7 +266,8 @@ func (s *viewChangeServer) onPromise(m *sim.Message, out *sim.Out) {
 	if !s.isMajorityOfVoters(s.promises) {
 		return
 	}
-	if s.proposedView = s.adoptedValue; s.proposedView == 0 {
+	s.proposedView = s.adoptedValue
+	if s.proposedView == 0 {
 		view := formatView(s.runConfig, s.nextView, s.unsuspectedServers())
 		s.proposedView = s.runConfig.Log.Names.Of(view)
 		out.Note(sim.Proposes, s.proposedView)

@@ -333,7 +333,8 @@ func (r *Run) changeMembers(a *Members) string {
 	reason := "no node is running"
 	for i := range r.cluster.Nodes {
 		in := sim.Input{Kind: sim.Members, Peers: r.nodesByName(a.Nodes)}
-		if reason = r.deliverInputToNode(sim.Node(i), in); reason == "" {
+		reason = r.deliverInputToNode(sim.Node(i), in)
+		if reason == "" {
 			return ""
 		}
 	}

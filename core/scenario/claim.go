@@ -21,7 +21,8 @@ func (r *Run) evalCondition(o *Outcome, c *Holds) (met bool, detail string, err 
 		}
 	}
 	w := o.firstCondition
-	if met = r.conditionHolds(w) != c.Not; met || r.evaluatingClaimEarly {
+	met = r.conditionHolds(w) != c.Not
+	if met || r.evaluatingClaimEarly {
 		return met, "", nil
 	}
 	return false, r.explainUnmetCondition(w), nil
@@ -101,7 +102,8 @@ func (r *Run) historyMatchesCommands(h sim.History, commands []string) bool {
 	// A history is a linked list that starts at its last command.
 	for i := len(commands) - 1; i >= 0; i-- {
 		var v sim.Value
-		if v, h = r.Log.Histories.Last(h); !r.isNameOfValue(commands[i], v) {
+		v, h = r.Log.Histories.Last(h)
+		if !r.isNameOfValue(commands[i], v) {
 			return false
 		}
 	}
@@ -138,7 +140,8 @@ func (r *Run) evalClientRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail s
 			!r.replyMatchesCommands(rec, c.States[x.count])
 		x.count++
 	}
-	if met = !x.sawUnexpectedReply && x.count == len(c.States); r.evaluatingClaimEarly {
+	met = !x.sawUnexpectedReply && x.count == len(c.States)
+	if r.evaluatingClaimEarly {
 		return met, ""
 	}
 	return met, r.repliesText(n)

@@ -172,7 +172,8 @@ func (r *Run) maxCommandSize() int {
 // setCommandSize records the declared size of command v. It returns a refusal if the total exceeds
 // maxTotalCommandBytes.
 func (r *Run) setCommandSize(v sim.Value, bytes int) (refusal string) {
-	if r.totalCommandBytes += bytes; r.totalCommandBytes > maxTotalCommandBytes {
+	r.totalCommandBytes += bytes
+	if r.totalCommandBytes > maxTotalCommandBytes {
 		return "the commands exceed " + strconv.Itoa(maxTotalCommandBytes>>20) + "MiB in total"
 	}
 	r.findCommand(v).sizeBytes = bytes

@@ -49,7 +49,8 @@ func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
 			w.matcher.to = 1 << w.node
 		}
 	case RowIs:
-		if w.stateVar = r.stateVarIndex(c.Row); w.stateVar < 0 {
+		w.stateVar = r.stateVarIndex(c.Row)
+		if w.stateVar < 0 {
 			return w, r.unknownStateVarError(c.Pos, c.Row)
 		}
 	}
@@ -193,7 +194,8 @@ func (r *Run) replyIncludesCommand(w *conditionTracker, rec *trace.Record) bool 
 // describes. With #n, only the n-th matching message ever sent counts.
 func (r *Run) messageMeetsCondition(w *conditionTracker, rec *trace.Record) bool {
 	if r.isMatchingEvent(&w.matcher, trace.Send, rec) {
-		if w.sendCounter.count++; w.sendCounter.count == w.matcher.ordinal {
+		w.sendCounter.count++
+		if w.sendCounter.count == w.matcher.ordinal {
 			w.sendCounter.nthMessageID = rec.Message
 		}
 	}

@@ -276,7 +276,8 @@ func (t *counterexampleWriter) deliver(m int32) {
 	f := t.inFlightIndex(m)
 	if f < 0 {
 		t.forgeMessage(m)
-		if f = t.inFlightIndex(m); f < 0 {
+		f = t.inFlightIndex(m)
+		if f < 0 {
 			return
 		}
 	}

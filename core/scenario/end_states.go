@@ -45,7 +45,8 @@ const replayCostInSearchStates = 512
 // prepareEndStateClaims prepares to evaluate the claims about end states.
 func (s *Search) prepareEndStateClaims() {
 	// An incomplete search may have missed end states, so the claims cannot be evaluated.
-	if s.endStates.done = !s.exploredAll() || s.Result.Bounded != ""; s.endStates.done {
+	s.endStates.done = !s.exploredAll() || s.Result.Bounded != ""
+	if s.endStates.done {
 		return
 	}
 	for _, o := range s.expectationOutcomes() {

@@ -67,7 +67,8 @@ func (r *Run) applyDiskFault(n sim.Node, a *Wear) (refusal string) {
 func (r *Run) applyTopology(a *Topology) {
 	nodes := r.nodesByName(a.Nodes)
 	if !a.HasNodes {
-		if nodes = r.cluster.With(sim.Server); len(nodes) == 0 {
+		nodes = r.cluster.With(sim.Server)
+		if len(nodes) == 0 {
 			nodes = r.cluster.With(allServerRoles | sim.Coordinator | sim.Participant)
 		}
 	}
@@ -156,7 +157,8 @@ func (r *Run) selectRecordsByKind(which []bool, kinds []string, k *Pick) bool {
 		if !r.matchesRecordKind(k.Kind, kind) {
 			continue
 		}
-		if nth++; k.N == 0 || nth == k.N {
+		nth++
+		if k.N == 0 || nth == k.N {
 			which[i], found = true, true
 		}
 	}
@@ -228,7 +230,8 @@ func (r *Run) crashOutcomeForDiskWrite(n sim.Node, field uint8, record []byte) s
 			!r.matchesRecordKind(x.recordSelector.Kind, r.World.RecordKind(field, record)) {
 			continue
 		}
-		if x.matchCount++; x.matchCount < x.recordSelector.N {
+		x.matchCount++
+		if x.matchCount < x.recordSelector.N {
 			continue
 		}
 		x.fired = true

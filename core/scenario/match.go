@@ -226,7 +226,8 @@ func (r *Run) countSentMessages(c *sendCounter, s *messageMatcher) uint64 {
 	for ; c.traceCursor < len(r.Log.Records); c.traceCursor++ {
 		rec := &r.Log.Records[c.traceCursor]
 		if s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
-			if c.count++; c.count == s.ordinal {
+			c.count++
+			if c.count == s.ordinal {
 				c.nthMessageID = rec.Message
 			}
 		}
@@ -241,7 +242,8 @@ func (r *Run) nthMessageID(s *messageMatcher) uint32 {
 	r.evalCost += costPerPolledStatement * len(r.Log.Records)
 	for i := range r.Log.Records {
 		if rec := &r.Log.Records[i]; s.hasKind(rec) && r.isMatchingEvent(s, trace.Send, rec) {
-			if n++; n == s.ordinal {
+			n++
+			if n == s.ordinal {
 				return rec.Message
 			}
 		}
@@ -254,7 +256,8 @@ func (r *Run) nthMessageID(s *messageMatcher) uint32 {
 func (r *Run) oldestInFlight(s *messageMatcher, want func(*sim.Flight) bool) int {
 	id := uint32(0)
 	if s.ordinal > 0 {
-		if id = r.nthMessageID(s); id == 0 {
+		id = r.nthMessageID(s)
+		if id == 0 {
 			return -1
 		}
 	}

@@ -150,7 +150,8 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 	}
 	only := uint32(0)
 	if m.ordinal > 0 {
-		if only = r.nthMessageID(m); only == 0 {
+		only = r.nthMessageID(m)
+		if only == 0 {
 			return nil
 		}
 	}

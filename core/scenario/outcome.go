@@ -85,7 +85,8 @@ func (r *Run) evalOverdueClaims(next sim.Micros) {
 		// an unanswered command.
 		r.Judge.End(int64(o.Expect.By), r.World.Quiet())
 		r.runChecks()
-		if r.evalExpectation(o); !o.Met && o.Detail != "" {
+		r.evalExpectation(o)
+		if !o.Met && o.Detail != "" {
 			o.Detail = "not by the deadline; " + o.Detail
 		}
 	}

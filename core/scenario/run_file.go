@@ -31,7 +31,8 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 	v := &Verdict{File: f.Name, Passed: true, Warnings: slices.Clip(f.Warnings)}
 	only := -1
 	if c.Case != "" {
-		if only = f.CaseIndex(c.Case); only < 0 {
+		only = f.CaseIndex(c.Case)
+		if only < 0 {
 			return nil, unknownCaseError(f, c.Case)
 		}
 	}
@@ -214,7 +215,8 @@ func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	if len(r.searches) == 0 {
 		a.recycledRun = r
 	}
-	if a.totalEvents += len(r.Log.Records); a.totalEvents > MaxFileEvents {
+	a.totalEvents += len(r.Log.Records)
+	if a.totalEvents > MaxFileEvents {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
 			"fewer runs, or shorter ones")
 	}
@@ -226,7 +228,8 @@ func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 				"smaller bounds, or fewer searches")
 		}
 	}
-	if a.totalEvalCost += int64(r.evalCost); a.totalEvalCost > maxFileEvalCost {
+	a.totalEvalCost += int64(r.evalCost)
+	if a.totalEvalCost > maxFileEvalCost {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1},
 			"these runs have too many pending steps to check after every event",
 			"fewer pending steps, or fewer runs")
@@ -379,7 +382,8 @@ func holdsInEnoughRuns(x *Runs, met, vacuous, runs int) bool {
 func First(f *File, c Choice) (*Run, error) {
 	index := 0
 	if c.Case != "" {
-		if index = f.CaseIndex(c.Case); index < 0 {
+		index = f.CaseIndex(c.Case)
+		if index < 0 {
 			return nil, unknownCaseError(f, c.Case)
 		}
 	}

@@ -223,7 +223,8 @@ func (r *Run) updateScriptIdleUntil(step sim.Micros, steps bool) {
 			return
 		}
 	}
-	if s.idleUntil = until; steps {
+	s.idleUntil = until
+	if steps {
 		s.idleUntil = min(until, step)
 	}
 }

@@ -167,7 +167,8 @@ func (r *Run) startStepSequence(c *stepSequence) {
 			c.dueAt = sim.Micros(x.At)
 		}
 	case *Step:
-		if c.awaitsTrigger = syntax.IsRest(x) && !r.isManuallyScheduled(); c.awaitsTrigger {
+		c.awaitsTrigger = syntax.IsRest(x) && !r.isManuallyScheduled()
+		if c.awaitsTrigger {
 			return
 		}
 		switch x.When.Kind {

@@ -201,7 +201,8 @@ func (s *Search) whyNoProposal(value sim.Value) (refusal string) {
 			continue
 		}
 		in := sim.Input{Kind: sim.Propose, N: sim.NoNumber, Value: value}
-		if refusal = sub.World.Do(n, in); refusal == "" {
+		refusal = sub.World.Do(n, in)
+		if refusal == "" {
 			return ""
 		}
 		refusal = s.run.cluster.Nodes[n] + ": " + refusal
@@ -345,7 +346,8 @@ func (r *Run) StopSearches() {
 // stop ends the search.
 func (s *Search) stop() {
 	// A search that has found all states counts as complete, even if it was still analyzing them.
-	if s.skippedAnalysis, _, _ = s.Judging(); s.skippedAnalysis == "" {
+	s.skippedAnalysis, _, _ = s.Judging()
+	if s.skippedAnalysis == "" {
 		s.Full = stopReasonUser
 	}
 	s.Over = true
@@ -376,8 +378,11 @@ func (s *Search) advance(states int) {
 	var done bool
 	if drive := s.run.searchBounds.Drive; drive == nil {
 		done = s.stateGraph.Run(states)
-	} else if done = drive(s, s.stateGraph); !done {
-		s.Full, s.Over = stopReasonUser, true
+	} else {
+		done = drive(s, s.stateGraph)
+		if !done {
+			s.Full, s.Over = stopReasonUser, true
+		}
 	}
 	s.Result = s.stateGraph.Result()
 	s.addFindings()
@@ -418,7 +423,8 @@ func (s *Search) reduceSymmetry(fold func(*explore.Soup) Folded) {
 		s.Differs = "an expectation about end states names specific nodes or values"
 	default:
 		folded := fold(soup)
-		if s.Alike = folded.Names(); s.Alike == "" {
+		s.Alike = folded.Names()
+		if s.Alike == "" {
 			s.Differs = "no nodes or values are interchangeable"
 		}
 		s.model = folded

@@ -144,7 +144,8 @@ func TestSearchesAgreeWhetherOrNotProposerStateIsAbstracted(t *testing.T) {
 		why := strconv.Itoa(seed) + "\n" + text + x.Outcome() + "\n" + y.Outcome()
 		require.Equal(t, broken, found, why)
 		require.Equal(t, met, otherMet, why)
-		if compared++; y.Actors {
+		compared++
+		if y.Actors {
 			require.Equal(t, x.Result, y.Result, why)
 		} else {
 			reduced++

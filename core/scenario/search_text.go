@@ -288,7 +288,8 @@ func (s *Search) unownedBallotsText() (text string) {
 func (s *Search) Bounds() string {
 	x := s.Explore
 	text := strings.TrimPrefix(x.Text, "explore")
-	if text = strings.TrimSpace(text); text == "" {
+	text = strings.TrimSpace(text)
+	if text == "" {
 		text = "the work started by the steps above"
 	}
 	text += " (no other fault"

@@ -37,7 +37,8 @@ func (s *Search) addFindings() {
 		for i, name := range s.model.Broken(f.Violation) {
 			s.hasSpuriousViolation = s.hasSpuriousViolation || shown == nil ||
 				!s.Actors && !shown.violatesCheck(name)
-			if b.Check = name; i == 0 || s.Named {
+			b.Check = name
+			if i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)
 			}
 		}

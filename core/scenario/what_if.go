@@ -104,7 +104,8 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 		if err != nil {
 			return "", "", err
 		}
-		if x.extraProposals = len(numbers); x.extraProposals > 0 {
+		x.extraProposals = len(numbers)
+		if x.extraProposals > 0 {
 			x.bounds += " numbers " + formatNumber(numbers[0]) + ".." +
 				formatNumber(numbers[len(numbers)-1]) +
 				" values " + strings.Join(r.valuesToPropose(), " ")

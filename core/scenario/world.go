@@ -138,7 +138,8 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
 	}
 	r.cluster.Reborn = r.wipedNodeMayRejoin()
-	if r.cluster.Largest = r.maxCommandSize(); r.cluster.Largest > 0 {
+	r.cluster.Largest = r.maxCommandSize()
+	if r.cluster.Largest > 0 {
 		r.cluster.Bytes = r.commandSize
 	}
 	r.setUpStateMachine(h)

@@ -10,7 +10,8 @@ const Ping = "ping"
 // applySuspicionInput passes a Suspect or Trust input to n and, unless n refuses it, updates the
 // set of peers that n suspects.
 func (w *World) applySuspicionInput(n Node, in *Input) (refusal string) {
-	if refusal = w.runEvent(n, *in, w.causingEvent); refusal == "" {
+	refusal = w.runEvent(n, *in, w.causingEvent)
+	if refusal == "" {
 		w.updateSuspects(n, in)
 	}
 	return refusal
@@ -37,7 +38,8 @@ func (w *World) suspectOrTrustPeers(n Node, in *Input) (refusal string) {
 	for _, p := range in.Peers {
 		w.traceSuspicion(n, in.Kind, p)
 	}
-	if refusal = w.applySuspicionInput(n, in); refusal != "" {
+	refusal = w.applySuspicionInput(n, in)
+	if refusal != "" {
 		w.Log.Records = w.Log.Records[:before]
 	}
 	return refusal

@@ -164,7 +164,8 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 	before := nd.disk.durableLSN
 	// Trace votes only up to the first lost record. A vote is not released until all earlier writes
 	// are durable.
-	if nd.disk.persistSelectedWrites(kept); nd.disk.durableLSN > before {
+	nd.disk.persistSelectedWrites(kept)
+	if nd.disk.durableLSN > before {
 		w.traceDurableVotes(n, nd.disk.durableLSN)
 	}
 	w.annotateTraceWithText(

@@ -163,7 +163,8 @@ func TestWriteHookCanCrashANodeBeforeDuringOrAfterAWrite(t *testing.T) {
 		asked := 0
 		w.Hooks.Writes = func(n Node, field uint8, record []byte) Tear {
 			require.EqualValues(t, asked+1, getUint64(record))
-			if asked++; asked == 2 {
+			asked++
+			if asked == 2 {
 				return tear
 			}
 			return NoTear

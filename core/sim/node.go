@@ -121,7 +121,8 @@ func (w *World) runEvent(n Node, in Input, cause uint32) (refusal string) {
 	w.causingEvent = cause
 	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
 	w.trackStateTableChanges(n, in.Kind == Boot)
-	if refusal = w.stepProcess(n, in); refusal == "" {
+	refusal = w.stepProcess(n, in)
+	if refusal == "" {
 		w.finishEvent(n)
 	}
 	w.causingEvent = was
@@ -166,7 +167,8 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	w.stepOutput.reset(nd.disk.lastLSN)
 	w.stepInput = in
 	w.stepInput.Now, w.stepInput.Conveyed = nd.clock.localTime(w.Now), w.hasInjectedMessages
-	if refusal = nd.process.Step(&w.stepInput, &w.stepOutput); refusal != "" {
+	refusal = nd.process.Step(&w.stepInput, &w.stepOutput)
+	if refusal != "" {
 		return refusal
 	}
 	if in.Kind == Boot { // show the state loaded from disk before any record the node emits

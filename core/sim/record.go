@@ -69,7 +69,8 @@ func (w *World) addMessageTraceRecord(kind trace.Kind, at Node, m *Message, caus
 	if m.Max != NoNumber {
 		r.VBallot = m.Max
 	}
-	if r.Cause = cause; cause == 0 {
+	r.Cause = cause
+	if cause == 0 {
 		r.Cause = w.causingEvent
 	}
 	return n

@@ -340,7 +340,8 @@ type repeatSender struct{ selfIgnoringPingPong }
 
 func (c *repeatSender) Step(in *Input, out *Out) string {
 	if in.Kind == Propose {
-		if c.count++; c.count == 1 {
+		c.count++
+		if c.count == 1 {
 			out.Write(0, nil)
 		}
 		m := NewMessage(0)

@@ -253,7 +253,8 @@ func (r *Reader) Merge(lag int64) {
 		if lag > 0 && x.At > until {
 			return
 		}
-		if q.nextIndex++; q.nextIndex == len(q.pending) {
+		q.nextIndex++
+		if q.nextIndex == len(q.pending) {
 			q.pending, q.nextIndex = q.pending[:0], 0
 		}
 		r.appendMergedRecord(x)
@@ -343,7 +344,8 @@ func (r *Reader) appendMergedRecord(x Record) {
 			r.messageCount++
 			x.Message, s.idInLog = r.messageCount, r.messageCount
 			s.sendRecord = uint32(r.appendRecord(x)) + 1
-			if r.seenMessages[id] = s; gone && !s.bothEndsSeen {
+			r.seenMessages[id] = s
+			if gone && !s.bothEndsSeen {
 				x.Kind, x.Node, x.Cause = Lose, x.To, s.sendRecord
 				r.appendRecord(x)
 			}

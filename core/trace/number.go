@@ -14,7 +14,8 @@ func toPlainInteger(text []byte) (plain []byte, whole bool) {
 	}
 	exponent := int64(0)
 	if rest := text[end:]; len(rest) > 1 && rest[0]|0x20 == 'e' && end > 0 {
-		if rest = rest[1:]; rest[0] == '+' {
+		rest = rest[1:]
+		if rest[0] == '+' {
 			rest = rest[1:]
 		}
 		exponent = max(parseInteger(rest, maxInt64Digits+1), -maxInt64Digits)

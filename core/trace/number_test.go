@@ -12,7 +12,8 @@ func TestReaderAcceptsFloatNotationAndCountsInvalidNumbers(t *testing.T) {
 	read := func(fields string) string {
 		r := NewReader()
 		r.Take([]byte(`{"event":0,"node":"A1","kind":"promise",` + fields + "}\n"))
-		if r.Finish(); r.Skipped > 0 {
+		r.Finish()
+		if r.Skipped > 0 {
 			return "skipped"
 		}
 		return string(r.Log.AppendJSON(nil, 0))

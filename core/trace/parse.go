@@ -53,8 +53,8 @@ func (l *jsonEvent) setField(key string, value []byte) bool {
 		"every":
 		var whole bool
 		// A fraction of a microsecond in "at" is dropped, because it would not change the diagram.
-		if value, whole = toPlainInteger(value); value == nil && !whole ||
-			!whole && key != "at" {
+		value, whole = toPlainInteger(value)
+		if value == nil && !whole || !whole && key != "at" {
 			return false
 		}
 	}
@@ -266,7 +266,8 @@ func (p *jsonScanner) scanEscape(out []byte) []byte {
 func (p *jsonScanner) scanHexRune() rune {
 	if p.offset+4 <= len(p.text) {
 		n, err := strconv.ParseUint(string(p.text[p.offset:p.offset+4]), 16, 16)
-		if p.offset += 4; err == nil {
+		p.offset += 4
+		if err == nil {
 			return rune(n)
 		}
 	}

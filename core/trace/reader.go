@@ -79,7 +79,8 @@ func (r *Reader) Take(text []byte) {
 	if r.skippingLine {
 		return
 	}
-	if r.partialLine = append(r.partialLine, text[start:]...); len(r.partialLine) > maxLineBytes {
+	r.partialLine = append(r.partialLine, text[start:]...)
+	if len(r.partialLine) > maxLineBytes {
 		r.partialLine, r.skippingLine = r.partialLine[:0], true
 		r.Skipped++
 	}

@@ -77,7 +77,8 @@ func (o *Object) Step(now paxos.Time, b []byte) error {
 		return err
 	}
 	head := o.identityRecord[:replyHeaderBytes]
-	if b = b[9+n:]; len(b) == 0 {
+	b = b[9+n:]
+	if len(b) == 0 {
 		// A request without messages is a health probe. It writes a row, because a witness that
 		// cannot write cannot vote either.
 		o.storage.Put(0, o.identityRecord)

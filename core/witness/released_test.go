@@ -30,7 +30,8 @@ func sendToWitness(t *testing.T, rows memTable, m paxos.Message) (kind paxos.Kin
 		var answer paxos.Message
 		_, err := paxos.DecodeMessage(b[replyHeaderBytes:], &answer, make([]paxos.Entry, 8))
 		require.NoError(t, err)
-		if kind = answer.Kind; kind != paxos.Promise {
+		kind = answer.Kind
+		if kind != paxos.Promise {
 			return
 		}
 		for _, e := range answer.Entries {

@@ -19,14 +19,16 @@ type periodicSyncFile struct {
 
 func (f *periodicSyncFile) WriteAt(b []byte, at int64) (int, error) {
 	n, err := f.File.WriteAt(b, at)
-	if f.unsyncedBytes += n; err == nil && f.unsyncedBytes >= snapshotBytesPerSync {
+	f.unsyncedBytes += n
+	if err == nil && f.unsyncedBytes >= snapshotBytesPerSync {
 		err = f.Sync()
 	}
 	return n, err
 }
 
 func (f *periodicSyncFile) Sync() error {
-	if f.unsyncedBytes = 0; f.err == nil {
+	f.unsyncedBytes = 0
+	if f.err == nil {
 		f.err = f.File.Sync()
 	}
 	return f.err
@@ -62,7 +64,8 @@ func (a *fileAppender) append(b []byte) error {
 	}
 	for len(b) > 0 {
 		n := min(len(b), cap(a.buf)-len(a.buf))
-		if a.buf, b = append(a.buf, b[:n]...), b[n:]; len(a.buf) == cap(a.buf) {
+		a.buf, b = append(a.buf, b[:n]...), b[n:]
+		if len(a.buf) == cap(a.buf) {
 			if err := a.write(a.directIOFile, a.buf); err != nil {
 				return err
 			}

@@ -42,7 +42,8 @@ type failFirstSyncFile struct {
 func (f *failFirstSyncFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
 func (f *failFirstSyncFile) Sync() error {
-	if f.syncs++; f.syncs == 1 {
+	f.syncs++
+	if f.syncs == 1 {
 		return syscall.EIO
 	}
 	return nil

@@ -112,7 +112,7 @@
 // with the caller's description of the records. A position is stored only after it is durable, so
 // a power failure never looks like damage.
 //
-// The summary files are overwritten in place, one after the other, whenever the caller asks, after
+// The summary files are overwritten in place, one after the other, whenever the caller asks, in
 // [Log.Release], and before the first record of each new segment. They also repeat what is needed
 // to read a segment whose header is lost.
 //

@@ -330,7 +330,8 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mustRetryFlush = full; full {
+	l.mustRetryFlush = full
+	if full {
 		return wrapDiskFull(err)
 	}
 	l.durableLSN, seg.writeHighWaterMark = b.lastLSN,

@@ -33,7 +33,8 @@ func (l *Log) openFiles() error {
 	}
 	l.id = l.manifest.id
 	// Power may have failed after a new segment was renamed but before the manifest listed it.
-	if l.manifestStale = slices.Contains(present, l.manifest.newestSegment+1); l.manifestStale {
+	l.manifestStale = slices.Contains(present, l.manifest.newestSegment+1)
+	if l.manifestStale {
 		l.manifest.newestSegment++
 	}
 	if err := l.openSegments(summary); err != nil {
@@ -104,7 +105,8 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	default:
 		return nil, false, damage
 	}
-	if l.manifest = m; l.opt.KeepSummary {
+	l.manifest = m
+	if l.opt.KeepSummary {
 		damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
 	}
 	l.recordSkippedDamage(damage)

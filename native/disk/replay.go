@@ -178,7 +178,8 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	}
 	// Reading resumes only where no record can be missing for another reason. After a break in a
 	// batch that may be incomplete, the rest of that batch is a torn write.
-	if resumed = len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn <= end; resumed {
+	resumed = len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn <= end
+	if resumed {
 		f := r.recordsPastDamage[0]
 		g.Next, g.Bytes = f.lsn, max(f.offset-r.offset-int64(f.lsn-r.nextLSN)*frameHeaderBytes, -1)
 		r.resumePastDamage(s)
@@ -186,7 +187,8 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	if !resumed && i+1 == len(r.log.segments) {
 		r.lostTailErr = r.readWindow.checkReadable(s.name, r.offset, s.size)
 	}
-	if r.nextLSN = g.Next; g.Next == g.First { // a misdirected write only moved the record
+	r.nextLSN = g.Next
+	if g.Next == g.First { // a misdirected write only moved the record
 		return true, nil
 	}
 	return resumed, r.onLostRecords(g)

@@ -69,7 +69,8 @@ func cycleSnapshots(t *testing.T, fs *crashFS, seed, from, committed uint64, m *
 			}
 		}
 		to, err := l.Sync()
-		if m.acked = max(m.acked, to); err != nil {
+		m.acked = max(m.acked, to)
+		if err != nil {
 			return committed
 		}
 		if writeSnapshot(s, n) != nil {

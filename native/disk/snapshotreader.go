@@ -129,7 +129,8 @@ func (r *SnapshotReader) readNextChunk() error {
 	if err != nil {
 		return err
 	}
-	if r.crc = crc32.Update(r.crc, crc32cTable, b); r.crc != want {
+	r.crc = crc32.Update(r.crc, crc32cTable, b)
+	if r.crc != want {
 		return newCorruptError(r.name, r.offset, "CRC-32C mismatch in a chunk")
 	}
 	r.offset += int64(chunkHeaderBytes + size)

@@ -33,7 +33,8 @@ func (e serviceBase) actor(ctx context.Context) (a notice.Actor) {
 		a.Logger = base.LoadOf(n.Node).Config.Logger
 	}
 	s := e.authorizedSender(ctx)
-	if a.User = cmp.Or(s.User, s.Certificate); s.Address != nil {
+	a.User = cmp.Or(s.User, s.Certificate)
+	if s.Address != nil {
 		a.Address = s.Address.String()
 	}
 	return a
@@ -74,7 +75,8 @@ func (f *failedLogins) record(client notice.Actor, u *kv.User) {
 func (f *failedLogins) add(log *slog.Logger) int {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.count++; f.count == 1 {
+	f.count++
+	if f.count == 1 {
 		time.AfterFunc(failurePeriod, func() {
 			f.mu.Lock()
 			omitted := f.count - maxLoggedFailures

@@ -60,7 +60,8 @@ func tokenID(token string) string {
 // findToken returns a token that may have expired, or nil. local is true unless it is in the store.
 func (l *loginManager) findToken(a *kv.Auth, token string) (t *kv.Token, local bool) {
 	id := tokenID(token)
-	if t = a.Token(id); t != nil {
+	t = a.Token(id)
+	if t != nil {
 		return t, false
 	}
 	found, _ := l.localTokens.Load(id)

@@ -108,9 +108,11 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 			return
 		case err := <-result:
 			answered := err == nil || errors.Is(err, ErrBusy) && !node.impaired()
+			reading = false
 			// A node without a working disk can still read, but only its peers can serve writes.
-			if reading = false; answered && !node.refusesWrites() {
-				if elapsed, impaired = 0, 0; b.unavailable() {
+			if answered && !node.refusesWrites() {
+				elapsed, impaired = 0, 0
+				if b.unavailable() {
 					b.beginPeriod(false)
 					node.logger().Info("this node serves all clients again")
 				}

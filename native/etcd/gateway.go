@@ -29,7 +29,8 @@ func (f *Frontend) Gateway() http.Handler {
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			// A request that came over the frontend's own HTTP/2 shares its connection's account.
-			if c.account = f.responses.FromContext(ctx); c.account == nil {
+			c.account = f.responses.FromContext(ctx)
+			if c.account == nil {
 				c.account = f.responses.Open(func() { cancel(); c.abort() })
 			}
 			c.ctx = c.account.NewContext(ctx)

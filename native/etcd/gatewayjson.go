@@ -64,7 +64,8 @@ func (w *jsonWriter) message(m protoreflect.Message) {
 		w.text(separator)
 		w.text(f.TextName())
 		w.text(`":`)
-		if separator = `,"`; f.IsList() {
+		separator = `,"`
+		if f.IsList() {
 			w.list(f, m.Get(f).List())
 		} else {
 			w.value(f, m.Get(f))

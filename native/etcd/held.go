@@ -132,7 +132,8 @@ func (c *kvCall[In, Out]) run(ctx context.Context, request any) (any, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.memory.Release()
-	if c.memory = memory; c.finished {
+	c.memory = memory
+	if c.finished {
 		c.memory.Release()
 	}
 	return answer, err
@@ -141,8 +142,9 @@ func (c *kvCall[In, Out]) run(ctx context.Context, request any) (any, error) {
 func (c *kvCall[In, Out]) finish(answer any, err error, transport transportKind) (any, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	c.finished = true
 	// A Frontend counts a plain response itself, and does so more cheaply.
-	if c.finished = true; err != nil || transport == foreignTransport ||
+	if err != nil || transport == foreignTransport ||
 		transport == ownTransport && c.memory.size.isPlain() {
 		c.memory.Release()
 		return answer, err

@@ -126,7 +126,8 @@ func (p *webSocketConn) writeLoop() {
 			record.Free()
 			a.largeRecords[i] = nil
 		}
-		if a.free(); !sent {
+		a.free()
+		if !sent {
 			return
 		}
 		for range a.count {

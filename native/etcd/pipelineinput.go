@@ -35,7 +35,8 @@ func (p *webSocketConn) readLoop() {
 		default:
 			buf, err = message, p.dispatchRequests(message)
 		}
-		if p.submitStartedCalls(); err != nil {
+		p.submitStartedCalls()
+		if err != nil {
 			p.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
 			return
 		}

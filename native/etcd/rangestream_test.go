@@ -30,7 +30,8 @@ func streamRange(t *testing.T, c *clientv3.Client, r *pb.RangeRequest, begun fun
 		require.True(t, merged.Header == nil && merged.Count == 0 && !merged.More,
 			"only the last chunk has these")
 		require.NoError(t, merged.Unmarshal(chunk.Value))
-		if sizes = append(sizes, len(chunk.Value)); len(sizes) == 1 && begun != nil {
+		sizes = append(sizes, len(chunk.Value))
+		if len(sizes) == 1 && begun != nil {
 			begun()
 		}
 	}

@@ -79,13 +79,15 @@ func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
 	counted, _ := e.node.query(&kv.Request{Op: kv.OpRange, Caller: e.caller, Large: e.large,
 		Range: kv.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true}})
 	c := readCost{counted.Count, counted.Count}
-	if e.sawFilter = e.sawFilter || filtered; filtered && e.storeCopy != nil && c.pairs > 0 {
+	e.sawFilter = e.sawFilter || filtered
+	if filtered && e.storeCopy != nil && c.pairs > 0 {
 		all := *q
 		all.Target, all.Order, all.Limit, c.pairs = kv.SortByKey, kv.SortAscend, 0, 0
 		e.storeCopy.Range(&all, func(*kv.KeyValue) { c.pairs++ })
 	}
 	if q.Limit > 0 && q.Limit < c.pairs {
-		if c.pairs = q.Limit; sorted {
+		c.pairs = q.Limit
+		if sorted {
 			c.pairs = min(2*q.Limit, c.examined) // the store sorts whenever it has twice the limit
 		} else if !filtered {
 			c.examined = q.Limit

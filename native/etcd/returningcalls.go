@@ -58,7 +58,8 @@ func (t *returningCalls) note(ctx context.Context, method string, request any) (
 		t.refusals = map[callIdentity]refusalCount{} // nearly all of these calls have ended
 	}
 	for _, near := range [...]int64{id.deadline - 1, id.deadline + 1, id.deadline} {
-		if id.deadline = near; t.refusals[id].count > 0 {
+		id.deadline = near
+		if t.refusals[id].count > 0 {
 			break
 		}
 	}

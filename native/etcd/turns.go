@@ -78,7 +78,8 @@ func (q *turnQueue) enter(ctx context.Context, user string) error {
 // client finds the client of a call among those that wait, or adds it.
 func (q *turnQueue) client(ctx context.Context, user string) *turnClient {
 	key := turnKey{user: user}
-	if key.connection, _ = peer.FromContext(ctx); key.connection != nil {
+	key.connection, _ = peer.FromContext(ctx)
+	if key.connection != nil {
 		if address, ok := key.connection.Addr.(*net.TCPAddr); ok {
 			key.host = string(address.IP)
 		}
@@ -129,7 +130,8 @@ func (q *turnQueue) remove(c *turnClient, call *list.Element) {
 	for _, last := range c.lastTurn {
 		*last = q.clock
 	}
-	if c.calls.Remove(call); c.calls.Len() == 0 {
+	c.calls.Remove(call)
+	if c.calls.Len() == 0 {
 		delete(q.waiting, c.key)
 		i := slices.Index(q.rotation, c)
 		q.rotation = slices.Delete(q.rotation, i, i+1)
@@ -194,7 +196,8 @@ func (q *longTurnQueue) addCalls(connection *peer.Peer, calls int) *connectionTu
 		own = &connectionTurns{turnQueue: newTurnQueue(q.perConnection)}
 		q.connections[connection] = own
 	}
-	if own.calls += calls; own.calls == 0 {
+	own.calls += calls
+	if own.calls == 0 {
 		delete(q.connections, connection)
 	}
 	return own

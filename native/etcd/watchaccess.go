@@ -67,7 +67,8 @@ func (s *watchStream) readBarrierBeforeWatch(ctx context.Context, e serviceBase)
 	// As in etcd, a member without a leader still accepts watches, at its own revision. A member
 	// that has just started never gets here, because its streams wait in the access check until it
 	// has caught up.
-	if s.noLeader = errors.Is(err, rpctypes.ErrGRPCNoLeader); s.noLeader {
+	s.noLeader = errors.Is(err, rpctypes.ErrGRPCNoLeader)
+	if s.noLeader {
 		return nil
 	}
 	if err != nil {

@@ -116,7 +116,8 @@ func (x *watchIndex) setRangeGroups(keys adt.Interval, groups []*watchGroup) {
 	} else if len(*list) == 0 {
 		x.unusedRangeCount--
 	}
-	if *list = groups; len(groups) == 0 {
+	*list = groups
+	if len(groups) == 0 {
 		x.unusedRangeCount++
 	}
 	if 2*x.unusedRangeCount > len(x.groupsByRange) {

@@ -156,7 +156,8 @@ func (r *largeRevisionReader) sendEvents(send func(events []*mvccpb.Event, more 
 	}
 	events := make([]*mvccpb.Event, 0, count)
 	return r.eachBatch(pacer.readInTurn, func(batch []kv.Event, more bool) error {
-		if events = appendEventsAsProto(events, batch, r.watcher.PrevKV); more {
+		events = appendEventsAsProto(events, batch, r.watcher.PrevKV)
+		if more {
 			return nil
 		}
 		return send(events, false)

@@ -148,7 +148,8 @@ func TestLargeRevisionReachesEveryWatcherOnceAndInOrder(t *testing.T) {
 			r.WatchId, r.StartRevision = int64(i+1), max(r.StartRevision, from)
 			f.watch(r)
 		}
-		if f.dispatch(); !lagging {
+		f.dispatch()
+		if !lagging {
 			f.compact()
 		}
 		require.NoError(t, f.drain())

@@ -51,7 +51,8 @@ func (p *watchPacer) readHistory(user string, read eventReader) ([]kv.Event, err
 func (s *responseSize) addEvents(events []kv.Event) {
 	for i := range events {
 		e := &events[i]
-		if s.addPair(e.KV.Key, e.KV.Value); e.Prev != nil {
+		s.addPair(e.KV.Key, e.KV.Value)
+		if e.Prev != nil {
 			s.addPair(e.Prev.Key, e.Prev.Value)
 		}
 	}
@@ -62,7 +63,8 @@ func (s *responseSize) addEvents(events []kv.Event) {
 func (p *watchPacer) reserveToEncode(m *pb.WatchResponse) error {
 	var size responseSize
 	for _, e := range m.Events {
-		if size.addPair(e.Kv.Key, e.Kv.Value); e.PrevKv != nil {
+		size.addPair(e.Kv.Key, e.Kv.Value)
+		if e.PrevKv != nil {
 			size.addPair(e.PrevKv.Key, e.PrevKv.Value)
 		}
 	}

@@ -277,7 +277,8 @@ func eventsInNextFragment(events []*mvccpb.Event) int {
 	remaining := watchFragmentBytes - watchResponseOverhead
 	for i, e := range events {
 		const tagBytes = 6 // upper bound on the protobuf tag and length before each event
-		if remaining -= e.Size() + tagBytes; remaining < 0 && i > 0 {
+		remaining -= e.Size() + tagBytes
+		if remaining < 0 && i > 0 {
 			return i
 		}
 	}

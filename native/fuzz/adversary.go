@@ -149,7 +149,8 @@ func (a *adversary) executeScenarioLine(line string) {
 	if err == nil {
 		err = a.simulation.Do(step)
 	}
-	if a.failure = a.runner.checker.checkNewRecords(); err != nil {
+	a.failure = a.runner.checker.checkNewRecords()
+	if err != nil {
 		a.failure = a.runner.checker.newFailure(Script, err.Error())
 	}
 }

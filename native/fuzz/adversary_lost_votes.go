@@ -81,7 +81,8 @@ func (a *adversary) scatterVotesOf(n int) {
 	for range a.between(1, min(a.maxSlotsInFlight(), 4)) {
 		a.sendPuts(n, 1, "")
 		set := pick(&a.prng, a.pickQuorum(n, acceptPhase, 0), a.randomSubset(a.allServers()))
-		if a.deliverRequests(n, set.with(n), "accept"); !a.oneIn(6) {
+		a.deliverRequests(n, set.with(n), "accept")
+		if !a.oneIn(6) {
 			a.takeStep("lose all accept", from, "-> *")
 		}
 	}
@@ -261,7 +262,8 @@ func (a *adversary) campaignWithFewPeers(n int, avoid nodeSet) {
 	peers := slices.Collect((set &^ (1 << n)).all)
 	shuffle(&a.prng, peers)
 	for _, x := range peers {
-		if a.deliverRequests(n, 1<<x, "prepare"); a.oneIn(5) {
+		a.deliverRequests(n, 1<<x, "prepare")
+		if a.oneIn(5) {
 			a.takeStep("lose promise", serverNameByIndex(x), "->", serverNameByIndex(n))
 		}
 		a.exchangeMessagesWith(n, 1<<x, pick(&a.prng, 1, 1, 3, 5), "accept", "read", "beat")
@@ -383,7 +385,8 @@ func (a *adversary) outliveReplacement() {
 	}
 	a.heldMessageKinds = nil
 	a.reconnectAll()
-	if a.completeReconfig(n, a.allServers()); a.oneIn(4) {
+	a.completeReconfig(n, a.allServers())
+	if a.oneIn(4) {
 		a.runRivalLeaders()
 	} else {
 		a.numTacticsToRun = 0 // stop here, before a restart makes a server forget the old disk

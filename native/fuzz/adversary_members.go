@@ -183,7 +183,8 @@ func (a *adversary) electLeadersInTwoConfigs() {
 // reconnectLeader lets a leader that was cut off reach the servers in set. Its held requests arrive
 // one kind at a time. It then writes, or hands over to a server that does.
 func (a *adversary) reconnectLeader(n int, set nodeSet) {
-	if set &^= 1 << n; set == 0 {
+	set &^= 1 << n
+	if set == 0 {
 		return
 	}
 	if a.oneIn(4) {

@@ -198,7 +198,8 @@ func (a *adversary) delayMessagesOnRandomLinks() {
 // partition holds back the messages between side and the other servers.
 func (a *adversary) partition(side nodeSet) {
 	for n := range a.heldLinks {
-		if a.heldLinks[n] = side; side.has(n) {
+		a.heldLinks[n] = side
+		if side.has(n) {
 			a.heldLinks[n] = ^side
 		}
 	}

@@ -34,7 +34,8 @@ func (a *adversary) electAfterLeaseExpiry() {
 	for waited := Millis(0); waited <= adversaryLease; waited += step {
 		a.tick(n)
 		a.takeStep(serverNameByIndex(n), "leads")
-		if a.exchangeMessagesWith(n, set, 4, "beat"); a.observedNodeState(n).role == Leader {
+		a.exchangeMessagesWith(n, set, 4, "beat")
+		if a.observedNodeState(n).role == Leader {
 			break
 		}
 		a.advanceClocks(set, step)

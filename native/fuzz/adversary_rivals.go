@@ -181,7 +181,8 @@ func (a *adversary) heartbeatFromRandomLeader() {
 // reachable.
 func (a *adversary) sendHeartbeatsTo(n int, set nodeSet) {
 	leaders, _ := a.leaders()
-	if set &^= leaders.with(n); set == 0 {
+	set &^= leaders.with(n)
+	if set == 0 {
 		return
 	}
 	for x := range set.all {

@@ -48,7 +48,8 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 		p.Servers = shape.Servers
 	}
 	s.singleDecree = !witness && r.oneIn(24)
-	if s.maxCommandBytes = defaultMaxCommandBytes; s.singleDecree || r.oneIn(2) {
+	s.maxCommandBytes = defaultMaxCommandBytes
+	if s.singleDecree || r.oneIn(2) {
 		s.tactics = s.pickTactics(networkTactics)
 	} else {
 		s.pickRareStateTactics(p, witness)
@@ -124,10 +125,12 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
 	p.Protocol += " reads=index"
-	if s.usesLeases = r.oneIn(10) || s.hasTrait(traitLeases); s.usesLeases {
+	s.usesLeases = r.oneIn(10) || s.hasTrait(traitLeases)
+	if s.usesLeases {
 		p.Protocol += " lease=" + adversaryLease.String()
 	}
-	if s.batchPercent = pick(r, 0, 30, 80); s.hasTrait(traitBatchedInputs) {
+	s.batchPercent = pick(r, 0, 30, 80)
+	if s.hasTrait(traitBatchedInputs) {
 		s.batchPercent = max(s.batchPercent, 30)
 	}
 	if s.batchPercent > 0 {
@@ -143,7 +146,8 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	case r.oneIn(5):
 		option("accept-quorum", r.between(1, p.Servers))
 	}
-	if s.damagePercent = pick(r, 0, 2, 10); r.oneIn(6) {
+	s.damagePercent = pick(r, 0, 2, 10)
+	if r.oneIn(6) {
 		s.clusterTraits, s.damagePercent = s.clusterTraits|traitLostVotes, pick(r, 3, 10, 25)
 	}
 	if s.hasTrait(traitLostVotes) {

@@ -182,7 +182,8 @@ func (a *adversary) advanceClocks(set nodeSet, d Millis) {
 // drifts at most once per run, so that the total stays within that limit even if shrinking removes
 // the time between steps.
 func (a *adversary) driftClocks(set nodeSet) {
-	if set &^= a.driftedClocks; set != 0 {
+	set &^= a.driftedClocks
+	if set != 0 {
 		a.driftedClocks |= set
 		a.takeStep("clock", set.String(), "jumps", adversaryClockDrift.String())
 	}
@@ -266,7 +267,8 @@ func (a *adversary) proposeToFollowerSubsets() {
 	a.exchangeHeartbeats(a.allServers(), 4)
 	first := nodeSet(a.next()) & a.allServers()
 	for _, some := range []nodeSet{first, a.allServers() &^ first} {
-		if some &^= 1 << n; some == 0 {
+		some &^= 1 << n
+		if some == 0 {
 			continue
 		}
 		a.sendPuts(n, min(capacity, 6), commandSizeClause(a.maxCommandBytes))

@@ -132,7 +132,8 @@ func (a *adversary) electDuringLease() {
 func (a *adversary) replaceDiskAfterPromise() {
 	side := a.electInPartition(4)
 	_, n := a.leaders()
-	if side &^= 1 << n; side == 0 || a.hasWipedDisk {
+	side &^= 1 << n
+	if side == 0 || a.hasWipedDisk {
 		return
 	}
 	x := a.pickServer(side)

@@ -172,7 +172,8 @@ func (w *simulationChecker) checkDivergence() *Failure {
 		if name[0] != 'S' || !w.run.World.Up(sim.Node(n)) {
 			continue
 		}
-		if other, has = w.run.World.AppendMachine(other[:0], sim.Node(n)); !has {
+		other, has = w.run.World.AppendMachine(other[:0], sim.Node(n))
+		if !has {
 			continue
 		}
 		if who == trace.NoNode {

@@ -71,7 +71,8 @@ func (w *planGenerator) crashServer(at Millis, n int) {
 	if w.oneIn(3) {
 		back = at + Millis(w.intN(3)) // at once
 	}
-	if w.serverDown[n] = back >= w.faultsEnd; !w.serverDown[n] {
+	w.serverDown[n] = back >= w.faultsEnd
+	if !w.serverDown[n] {
 		w.addStep(back, "restart "+serverName(n))
 	}
 }

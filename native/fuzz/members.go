@@ -27,7 +27,8 @@ func (w *planGenerator) addMemberChange(at Millis) {
 func (w *planGenerator) addWitness() {
 	w.hasWitness = true
 	w.plan.Protocol += " witness=S3"
-	if w.witnessDropsVotes = w.oneIn(2); w.witnessDropsVotes {
+	w.witnessDropsVotes = w.oneIn(2)
+	if w.witnessDropsVotes {
 		w.plan.Protocol += " keep=" + pick(&w.prng, "1", "300", "2000")
 	} else {
 		w.plan.Protocol += " keep=" + unlimitedWitnessBytes

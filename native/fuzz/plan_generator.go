@@ -63,7 +63,8 @@ func Draw(seed uint64, shape Shape) *Plan {
 	if p.Protocol == "" {
 		p.Protocol = Shipping
 	}
-	if p.Servers = shape.Servers; p.Servers == 0 {
+	p.Servers = shape.Servers
+	if p.Servers == 0 {
 		p.Servers = pick(&w.prng, 3, 3, 3, 4, 5, 5, 5, 6, 7)
 	}
 	if shape.Witness {
@@ -115,7 +116,8 @@ func (w *planGenerator) pickProtocolLimits() {
 	if w.oneIn(2) {
 		p.Protocol += " snapshot=" + strconv.Itoa(pick(&w.prng, 1, 5, 20, 50))
 	}
-	if w.changesMembers = w.oneIn(3); w.changesMembers {
+	w.changesMembers = w.oneIn(3)
+	if w.changesMembers {
 		p.Spares = w.intN(3)
 	}
 	// Use a separate generator, so that the rest of the plan does not depend on this choice.

@@ -15,7 +15,8 @@ func (w *planGenerator) pickProductionOptions() {
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
-	if w.usesReadIndex = own.oneIn(2); w.usesReadIndex {
+	w.usesReadIndex = own.oneIn(2)
+	if w.usesReadIndex {
 		p.Protocol += " reads=index"
 		w.hasLease = own.oneIn(3)
 	}

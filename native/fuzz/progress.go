@@ -72,7 +72,8 @@ func (a *adversary) everyEnding() (all []ending) {
 func (r *Runner) runEveryEnding(p *Plan, whole bool, moves func(*adversary)) (*Plan, *Outcome) {
 	var endings []ending
 	o := r.runManualSchedule(p, whole, func(a *adversary) {
-		if moves(a); a.servesClients() {
+		moves(a)
+		if a.servesClients() {
 			endings = a.everyEnding()
 			p.ending = endings[0]
 		}

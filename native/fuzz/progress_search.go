@@ -55,7 +55,8 @@ func (a *adversary) possibleMoves() (all []searchMove) {
 		if links[n] != 0 {
 			add(moveLoseMessages, 0)
 		}
-		if add(moveRestart, 0); a.countRecords(n, "accepted") > 0 {
+		add(moveRestart, 0)
+		if a.countRecords(n, "accepted") > 0 {
 			add(moveLoseVotes, 0)
 		}
 	}

@@ -36,7 +36,8 @@ func startWithKeys(t *testing.T, size int, change func(*Config)) *cluster {
 func TestCostLimitAppliesOnlyWhereACommandIsProposed(t *testing.T) {
 	t.Parallel()
 	c := startWithKeys(t, 3, func(c *Config) {
-		if c.MaxWriteWork = time.Millisecond; c.Node == 2 {
+		c.MaxWriteWork = time.Millisecond
+		if c.Node == 2 {
 			c.MaxWriteWork = -1
 		}
 	})

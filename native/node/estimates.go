@@ -53,7 +53,8 @@ func (t *estimateTurns) count(connection any, bytes int64) (*estimatingConnectio
 		c = &estimatingConnection{free: newSemaphore(1)}
 		t.connections[connection] = c
 	}
-	if c.bytes += bytes; c.bytes == 0 {
+	c.bytes += bytes
+	if c.bytes == 0 {
 		delete(t.connections, connection)
 	}
 	return c, c.bytes

@@ -46,7 +46,8 @@ func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most i
 				break
 			}
 			at := end(l)
-			if g.earliestExpiry = min(g.earliestExpiry, at); at <= now && len(due) < most {
+			g.earliestExpiry = min(g.earliestExpiry, at)
+			if at <= now && len(due) < most {
 				due = append(due, l)
 			}
 		}
@@ -86,7 +87,8 @@ func (x *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lea
 		}
 		g.lastRenewalSeq, x.lastQueuedRenewalSeq = l.Renewal, l.Renewal
 		g.earliestExpiry = min(g.earliestExpiry, end(l))
-		if size = (size + 1) % maxLeasesPerExpiryGroup; size == 0 {
+		size = (size + 1) % maxLeasesPerExpiryGroup
+		if size == 0 {
 			x.groups.Set(g)
 		}
 	}

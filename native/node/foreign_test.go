@@ -66,7 +66,8 @@ func foreignSnapshot(t *testing.T, old bool, replaced ...paxos.NodeID) (string, 
 	}
 	c.fill(1, 1000, 600)
 	c.defragment(1)
-	if c.stop(1); old {
+	c.stop(1)
+	if old {
 		removeClusterIDs(t, c.dir(1))
 	}
 	path := c.snapshotFiles(1)[0]
@@ -222,7 +223,8 @@ func TestMixedDirectoryNeverYieldsForeignData(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, test.refusal)
-			if _, err = Open(c.config(1)); test.removed == nil {
+			_, err = Open(c.config(1))
+			if test.removed == nil {
 				require.ErrorContains(t, err, test.refusal)
 				each(c.dir(1), test.copied, remove)
 				c.start(1)

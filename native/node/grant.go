@@ -49,7 +49,8 @@ func decodeGrantWithoutID(command []byte) *kv.Request {
 func (n *Node) grantWithRandomID(ctx context.Context, r *kv.Request, draw func() uint64) (
 	[]byte, error) {
 	for {
-		if r.Lease.ID = int64(draw() >> 1); r.Lease.ID == 0 {
+		r.Lease.ID = int64(draw() >> 1)
+		if r.Lease.ID == 0 {
 			continue // zero would leave the choice to the store
 		}
 		answer, err := n.engine.Do(ctx, kv.AppendRequest(nil, r))

@@ -47,7 +47,8 @@ func TestNewClusterBeginsAtTheLowestLevelOfItsFounders(t *testing.T) {
 		0:                   atLevelZero,
 	} {
 		c := newCluster(t, 3, func(c *Config) {
-			if c.maxFeatureLevel = kv.Level + 1; c.Node == 3 {
+			c.maxFeatureLevel = kv.Level + 1
+			if c.Node == 3 {
 				third(c)
 			}
 		})

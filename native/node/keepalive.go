@@ -55,7 +55,8 @@ func (n *Node) addToLeaseRenewalBatch(ids []int64) (r *clientLeaseRenewalBatch, 
 	g := &n.renewalBatcher
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if r = g.openBatch; r == nil {
+	r = g.openBatch
+	if r == nil {
 		r = &clientLeaseRenewalBatch{done: make(chan struct{})}
 		previous := g.lastDone
 		g.openBatch, g.lastDone = r, r.done

@@ -80,7 +80,8 @@ func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	if k.clock.takeEarlierExpiryFlag() {
 		k.nextCheckAt = 0
 	}
-	if k.clock.publishRenewalTimes(now, v.Downtime); stats.Leases == 0 {
+	k.clock.publishRenewalTimes(now, v.Downtime)
+	if stats.Leases == 0 {
 		return nil, paxos.Never
 	}
 	// While the CORRUPT alarm is active, every expiry would be refused, so propose none.

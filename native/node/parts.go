@@ -65,7 +65,8 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) (
 		s := &senders[i]
 		// Wait unconditionally, because the senders still read command. They stop when ctx is done.
 		_ = n.cfg.Env.Wait(context.Background(), s.done, nil, 0)
-		if err = cmp.Or(err, s.err); s.refusal != nil {
+		err = cmp.Or(err, s.err)
+		if s.refusal != nil {
 			refusal = s.refusal
 		}
 	}
@@ -120,7 +121,8 @@ func (u *multipartCommandTracker) discardAbandoned(
 		if p.receivedBytes != held[id] {
 			p = multipartCommandProgress{held[id], v.Now}
 		}
-		if (*u)[id] = p; v.Leads && v.Idle && v.Now-p.changedAt >= multipartCommandTimeout {
+		(*u)[id] = p
+		if v.Leads && v.Idle && v.Now-p.changedAt >= multipartCommandTimeout {
 			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
 				Part: &kv.Part{Command: id}}))
 		}

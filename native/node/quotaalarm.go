@@ -55,7 +55,8 @@ func (a *quotaAlarm) onCommand(id paxos.NodeID, slot paxos.Slot, command []byte,
 // onSnapshot is called when a snapshot has replaced the store.
 func (a *quotaAlarm) onSnapshot(id paxos.NodeID, slot paxos.Slot, on kv.Alarms) {
 	a.raisedAt, a.loadedAt = 0, 0
-	if a.active = on.NoSpace&noSpaceOf(id).NoSpace != 0; a.active {
+	a.active = on.NoSpace&noSpaceOf(id).NoSpace != 0
+	if a.active {
 		a.loadedAt = slot
 	}
 }

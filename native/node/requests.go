@@ -106,7 +106,8 @@ func (n *Node) lockStore() error {
 	if err := n.engine.CheckServing(); err != nil {
 		return err
 	}
-	if n.machine.mu.Lock(); n.machine.storeDropped {
+	n.machine.mu.Lock()
+	if n.machine.storeDropped {
 		n.machine.mu.Unlock()
 		return ErrNotReady
 	}

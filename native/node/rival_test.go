@@ -21,7 +21,8 @@ import (
 // newFounder starts node 1 as the only voter. Node 2 joins it if a test starts that node.
 func newFounder(t *testing.T) *cluster {
 	c := newCluster(t, 2, func(cfg *Config) {
-		if cfg.Join = cfg.Node != 1; !cfg.Join {
+		cfg.Join = cfg.Node != 1
+		if !cfg.Join {
 			delete(cfg.Peers, 2)
 		}
 	})
@@ -46,7 +47,8 @@ func (c *cluster) stoppedByRival() bool {
 // restartWith restarts node 1 with other content in one file. Nil deletes the file.
 func (c *cluster) restartWith(name string, b []byte) {
 	c.stop(1)
-	if name = filepath.Join(c.dir(1), name); b == nil {
+	name = filepath.Join(c.dir(1), name)
+	if b == nil {
 		require.NoError(c.t, os.Remove(name))
 	} else {
 		require.NoError(c.t, os.WriteFile(name, b, 0o600))

@@ -58,7 +58,8 @@ func (f storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 	for more := true; more; {
 		chunk, more = chunks.Append(chunk[:0])
 		n, err := w.Write(chunk)
-		if size += int64(n); err != nil {
+		size += int64(n)
+		if err != nil {
 			return size, err
 		}
 		if n > 0 && chunk[0] == replyCacheChunkTag {

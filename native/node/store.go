@@ -69,7 +69,8 @@ func newStateMachine(cfg *base.Config) *stateMachine {
 
 // BeginBatch implements base.Machine.
 func (m *stateMachine) BeginBatch() {
-	if m.mu.Lock(); m.onBatchApplied != nil {
+	m.mu.Lock()
+	if m.onBatchApplied != nil {
 		m.batchStartedAt = m.cfg.Now()
 	}
 }

@@ -96,7 +96,8 @@ func (c *cluster) start(nodes ...int) {
 		c.adjustConfig(&config)
 		cfg, err := config.engineConfig()
 		require.NoError(c.t, err)
-		if cfg.SegmentBytes = 8 << 20; c.disks[node] != nil {
+		cfg.SegmentBytes = 8 << 20
+		if c.disks[node] != nil {
 			cfg.Files = c.disks[node].Mount()
 		}
 		c.lists[node] = &listMachine{beforeApply: c.beforeApply}

@@ -135,7 +135,8 @@ func TestNewNodeGetsTheFoundersData(t *testing.T) {
 				both := r.peers
 				r.peers = map[int]string{1: both[1]}
 				r.mustOpen(1, wrap(own))
-				if r.fill(1, 3, last); name == "on disk" {
+				r.fill(1, 3, last)
+				if name == "on disk" {
 					require.Zero(t, own.snapshots.Load(), "nobody needs a copy yet")
 				}
 				r.peers = both
@@ -152,7 +153,8 @@ func TestNewNodeGetsTheFoundersData(t *testing.T) {
 				// The founder's log alone cannot bring its data back.
 				r.awaitSnapshot(1)
 				r.stop(1)
-				if own = newLedger(ledgerFile{}); name == "in memory" {
+				own = newLedger(ledgerFile{})
+				if name == "in memory" {
 					for _, file := range r.files(1, "snap-") {
 						r.disks[1].Replace(file, []byte("damaged"))
 					}
@@ -203,7 +205,8 @@ func TestStubThatWritesNothingLosesNoState(t *testing.T) {
 	stub := wallet{view: func() io.WriterTo { return strings.NewReader("") }}
 	for n := 1; n <= 4; n++ {
 		r.run(stub, 1)
-		if require.Equal(t, fmt.Sprint(n), r.do(1, "1")); n == 2 {
+		require.Equal(t, fmt.Sprint(n), r.do(1, "1"))
+		if n == 2 {
 			r.makeOld(1)
 		}
 	}

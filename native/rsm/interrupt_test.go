@@ -52,7 +52,8 @@ func TestRestoreIsInterruptedByCloseAndRepeatedByOpen(t *testing.T) {
 	interrupted := r.disks[2]
 	for _, damaged := range []bool{false, true} {
 		for _, bookmark := range [][]byte{m.file.Bookmark, nil, []byte("half of one")} {
-			if r.disks[2] = interrupted.Copy(); damaged {
+			r.disks[2] = interrupted.Copy()
+			if damaged {
 				r.disks[2].Truncate(r.files(2, "snap-")[0], 30)
 			}
 			l := newLedger(ledgerFile{[]string{"partial"}, bookmark})

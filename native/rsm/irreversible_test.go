@@ -147,7 +147,8 @@ type heldView struct {
 
 func (m *heldView) Snapshot() io.WriterTo {
 	view, hold := m.stampingMachine.Snapshot(), m.hold
-	if m.hold = nil; hold == nil {
+	m.hold = nil
+	if hold == nil {
 		return view
 	}
 	return writerToFunc(func(w io.Writer) (int64, error) { hold(); return view.WriteTo(w) })

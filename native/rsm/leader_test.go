@@ -58,7 +58,8 @@ func TestLeaderTaskRestartsAfterAnError(t *testing.T) {
 	defer cancel()
 	calls := 0
 	require.ErrorIs(t, c.groups[1].WhileLeader(ctx, func(context.Context) error {
-		if calls++; calls == 2 {
+		calls++
+		if calls == 2 {
 			cancel()
 		}
 		return errors.New("failed")

@@ -50,7 +50,8 @@ func (l *ledger) Apply(_ uint64, command []byte) []byte {
 
 func (l *ledger) write(f ledgerFile) error {
 	err := l.beforeIO()
-	if l.batch = nil; err == nil {
+	l.batch = nil
+	if err == nil {
 		l.file = f
 	}
 	return err

@@ -40,7 +40,8 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 		}
 	}
 	if accept != nil {
-		if cfg.PeerTLS, cfg.PlainPeers = dial, c.Insecure; !c.Insecure {
+		cfg.PeerTLS, cfg.PlainPeers = dial, c.Insecure
+		if !c.Insecure {
 			scheme = "https://"
 		}
 		l = certs.Listen(l, certs.ListenOptions{TLS: accept, Plain: c.Insecure, Name: "peers",

@@ -33,7 +33,8 @@ func (m *lockingMachine) Apply(uint64, []byte) []byte {
 }
 
 func (m *lockingMachine) Snapshot() io.WriterTo {
-	if m.mu.Lock(); m.afterSnapshot != nil {
+	m.mu.Lock()
+	if m.afterSnapshot != nil {
 		m.afterSnapshot()
 	}
 	return m

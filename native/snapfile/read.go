@@ -106,7 +106,8 @@ func (c *progressReader) ReadAt(b []byte, at int64) (int, error) {
 	n, err := c.source.ReadAt(b, at)
 	const step = 4 << 20
 	before := c.bytesRead
-	if c.bytesRead += int64(n); c.onProgress != nil && before/step != c.bytesRead/step {
+	c.bytesRead += int64(n)
+	if c.onProgress != nil && before/step != c.bytesRead/step {
 		c.onProgress(min(1, float64(c.bytesRead)/float64(c.totalBytes)))
 	}
 	return n, err

@@ -91,7 +91,8 @@ func parseLease(b []byte) (l kv.Lease, err error) {
 			return l, protowire.ParseError(n)
 		}
 		b = b[n:]
-		if n = protowire.ConsumeFieldValue(field, kind, b); n < 0 {
+		n = protowire.ConsumeFieldValue(field, kind, b)
+		if n < 0 {
 			return l, protowire.ParseError(n)
 		}
 		if kind == protowire.VarintType {

@@ -236,7 +236,8 @@ func (c *accessClient) overGRPC(ctx context.Context, method string, request prot
 		return s.RecvMsg(new(emptypb.Empty))
 	}
 	var answer pb.WatchResponse
-	if err = s.RecvMsg(&answer); answer.Canceled {
+	err = s.RecvMsg(&answer)
+	if answer.Canceled {
 		err = errors.New(answer.CancelReason)
 	}
 	return err

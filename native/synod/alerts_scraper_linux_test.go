@@ -109,7 +109,8 @@ func (n *scrapeTarget) convertTime(unix float64, now time.Duration) float64 {
 // wait scrapes until d has passed on the stretched clock.
 func (s *scraper) wait(d time.Duration) {
 	for range (d + s.interval - 1) / s.interval {
-		if time.Sleep(scrapePause); s.beforeScrape != nil {
+		time.Sleep(scrapePause)
+		if s.beforeScrape != nil {
 			s.beforeScrape()
 		}
 		s.scrape()

@@ -303,7 +303,8 @@ func returnDisks(nodes ...int) func(*brokenCluster) {
 			c.member(1, "replace", strconv.Itoa(n), "--wait", "50s")
 			c.awaitHealthy()
 		}
-		if c.swapDisks(nodes...); len(nodes) > 1 {
+		c.swapDisks(nodes...)
+		if len(nodes) > 1 {
 			c.undo = func() { c.swapDisks(nodes...) }
 		}
 	}

@@ -179,7 +179,8 @@ func TestMessagesQuotedInTheManualExistInTheSource(t *testing.T) {
 		for _, table := range messageTable.FindAllStringSubmatch(readDocument(t, name), -1) {
 			for row := range strings.Lines(table[1]) {
 				for _, part := range placeholder.Split(strings.Split(row, "|")[1], -1) {
-					if part = strings.TrimSpace(part); !strings.Contains(joined, part) {
+					part = strings.TrimSpace(part)
+					if !strings.Contains(joined, part) {
 						t.Errorf("%s quotes %q, which no message contains", name, part)
 					}
 				}

@@ -24,7 +24,8 @@ func listedIDs(t *testing.T, flags ...string) (ids []string) {
 func TestLibraryCommandListsOneScenarioPerLineInOrderWhenPiped(t *testing.T) {
 	var all, karp []string
 	for _, e := range library.All() {
-		if all = append(all, e.ID); e.Document == "karp" {
+		all = append(all, e.ID)
+		if e.Document == "karp" {
 			karp = append(karp, e.ID)
 		}
 	}

@@ -182,7 +182,8 @@ func (c *processCluster) start(number int, more ...string) {
 	c.t.Helper()
 	p := &process{log: new(syncBuffer), exited: make(chan error, 1)}
 	args := append(c.arguments(number), more...)
-	if p.cmd = synod(context.Background(), args...); c.programs[number-1] != "" {
+	p.cmd = synod(context.Background(), args...)
+	if c.programs[number-1] != "" {
 		p.cmd = exec.Command(c.programs[number-1], args...)
 		p.cmd.Env = cli.WithoutSettings(os.Environ())
 	}

@@ -118,7 +118,8 @@ func (g *coalescingConn) writeBuffered() error {
 	}
 	begin := time.Now()
 	n, err := g.Conn.Write(g.buf)
-	if g.buf = g.buf[:0]; err != nil {
+	g.buf = g.buf[:0]
+	if err != nil {
 		return err
 	}
 	took := time.Since(begin)

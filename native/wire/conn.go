@@ -185,7 +185,8 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 		return nil, fmt.Errorf("wire: accepting %s: %w", r.RemoteAddr, err)
 	}
 	c := newConn(ws, opt.ReadLimit)
-	if c.rawReader = upgrade.reader; c.rawReader != nil {
+	c.rawReader = upgrade.reader
+	if c.rawReader != nil {
 		// Cancellation only interrupts the library's own reads, so close the socket to interrupt
 		// direct reads too.
 		context.AfterFunc(c.ctx, func() { _ = c.rawReader.Close() })

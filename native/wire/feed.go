@@ -169,7 +169,8 @@ func (f *Feed) serveSubscriber(s *subscriber) error {
 		}
 		for {
 			var missed uint64
-			if buf, missed = f.nextMessage(s, buf[:0]); missed > 0 {
+			buf, missed = f.nextMessage(s, buf[:0])
+			if missed > 0 {
 				f.droppedSubscribers.Add(1)
 				reason := fmt.Sprintf("too slow: %d events were missed", missed)
 				s.conn.Close(CodeTryLater, reason)

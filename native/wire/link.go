@@ -229,7 +229,8 @@ func (l *outboundLink) dial(first route, extra func() []route) (*Conn, route, er
 func (l *outboundLink) dialAndServe(first route, extra func() []route) (connected bool, err error) {
 	p, t := l.peer, l.peer.manager
 	c, chosen, err := l.dial(first, extra)
-	if l.route = chosen; err != nil {
+	l.route = chosen
+	if err != nil {
 		return false, err
 	}
 	if !t.trackConn(c) {

@@ -55,7 +55,8 @@ func (t *Peers) takeLocations(h *Hello, remote string, inbound bool) {
 			t.locations[node] = location{t.locations[node].direct, ip}
 		}
 	}
-	if h.locations = ""; inbound {
+	h.locations = ""
+	if inbound {
 		t.locations[h.Node] = location{direct: own}
 	}
 }

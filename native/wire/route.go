@@ -111,8 +111,9 @@ func dialRoutes(ctx context.Context, first route, extra func() []route, opt Dial
 	}
 	var socket *watchedSocket
 	d := dialer{opt: opt, connect: func(ctx context.Context) (c net.Conn, err error) {
+		c = tcp
 		// The dialer needs a second connection only if it falls back to plaintext.
-		if c = tcp; socket != nil {
+		if socket != nil {
 			if c, err = chosen.connect(ctx); err != nil {
 				return nil, err
 			}

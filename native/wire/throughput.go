@@ -34,7 +34,8 @@ type throughputMeter struct {
 // recordWrite is like record, but leaves out the time that the link's speed does not explain.
 func (p *throughputMeter) recordWrite(bytes int, took time.Duration) {
 	if took > time.Millisecond {
-		if took = p.timeSpentOnLink(bytes, took); took == 0 {
+		took = p.timeSpentOnLink(bytes, took)
+		if took == 0 {
 			return
 		}
 	}

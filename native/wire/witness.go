@@ -157,7 +157,8 @@ func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
 		c, disk, err := w.connect(ctx)
 		if began := time.Now(); err == nil {
 			w.setStatus(lane, disk, nil)
-			if err = w.serveConn(ctx, lane, c); time.Since(began) > maxDialBackoff {
+			err = w.serveConn(ctx, lane, c)
+			if time.Since(began) > maxDialBackoff {
 				pause, workedAt = minDialBackoff, time.Now()
 			}
 		}

@@ -189,7 +189,8 @@ func (w *typeScriptWriter) writeKeywordSet(v keywordSet) error {
 	slices.Sort(words)
 	column := maxLineLength
 	for _, word := range slices.Compact(words) {
-		if column += len(word) + 2; column > maxLineLength {
+		column += len(word) + 2
+		if column > maxLineLength {
 			w.WriteString("\n ")
 			column = len(word) + 3
 		}

@@ -55,7 +55,8 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
 	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, isOpenHereLine)]
-	if p.mainScript, p.Run = d.assembleScenario(head, p.mainScript); p.Run == "" {
+	p.mainScript, p.Run = d.assembleScenario(head, p.mainScript)
+	if p.Run == "" {
 		return
 	}
 	for i, watch := range p.answerScripts {

@@ -44,7 +44,8 @@ func (p playTab) followHints() (clicks int) {
 		at := eval[int](p.tab, playheadJS)
 		if eval[bool](p.tab, "!!"+suggestionJS) {
 			p.tap(suggestionJS)
-			if clicks++; strings.Contains(p.text(".instruction h2"), "Drop") {
+			clicks++
+			if strings.Contains(p.text(".instruction h2"), "Drop") {
 				p.tap(playControl("Drop"))
 				p.wait(`document.querySelector(".loss")`)
 				p.awaitText(".next-step", "You dropped it.")

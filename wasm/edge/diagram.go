@@ -129,7 +129,8 @@ func startScenario(l link.Link) (*scenario.Run, error) {
 	}
 	var setup scenario.Setup
 	if l.View.HasControl {
-		if setup.Control = l.View.Control + 1; setup.Control > len(s.Controls) {
+		setup.Control = l.View.Control + 1
+		if setup.Control > len(s.Controls) {
 			return nil, errors.New("link: the scenario has no such control")
 		}
 	}

@@ -83,7 +83,8 @@ func scenarioFromRequest(r *http.Request) (text string, status int, wrong string
 	if err != nil {
 		return "", http.StatusBadRequest, "cannot read the request body: " + err.Error()
 	}
-	if text = decodeBody(body); len(text) > maxBodyBytes {
+	text = decodeBody(body)
+	if len(text) > maxBodyBytes {
 		return "", http.StatusRequestEntityTooLarge,
 			"the body is longer than " + strconv.Itoa(maxBodyBytes) + " bytes"
 	}

@@ -139,7 +139,8 @@ func (in wasmInstance) runInSlices(t *testing.T, text string, slice uint64) [2]s
 	require.Equal(t, uint64(1), in.call(t, "open", uint64(len(text)), 0, 0))
 	state := uint64(0)
 	for range maxAdvanceCalls {
-		if state = in.call(t, "advance", slice); state != 0 {
+		state = in.call(t, "advance", slice)
+		if state != 0 {
 			break
 		}
 	}

@@ -129,7 +129,8 @@ func recordCommandOutputs() (suiteTask, error) {
 	}
 	ask := func(args ...string) (out []byte) {
 		if failed == nil {
-			if out, failed = exec.Command(synod, args...).Output(); failed != nil {
+			out, failed = exec.Command(synod, args...).Output()
+			if failed != nil {
 				failed = fmt.Errorf("synod %v: %w", args, failed)
 			}
 		}

@@ -295,7 +295,8 @@ func runVerdictJSON() uint32 {
 	if session.externalTrace != nil {
 		v := scenario.Verdict{}
 		l := session.externalTrace.Log
-		if v.First.Events = len(l.Records); v.First.Events > 0 {
+		v.First.Events = len(l.Records)
+		if v.First.Events > 0 {
 			v.First.Virtual = scenario.Micros(l.Records[v.First.Events-1].At)
 		}
 		v.First.TraceHash = l.Hash()
@@ -319,7 +320,8 @@ func runVerdictJSON() uint32 {
 //go:wasmexport runfile
 func runScenarioFile(n uint32) uint32 {
 	var ran bool
-	if session.out, ran = scenario.RunJSON(session.out[:0], "", inputText(n)); ran {
+	session.out, ran = scenario.RunJSON(session.out[:0], "", inputText(n))
+	if ran {
 		return 1
 	}
 	return 0

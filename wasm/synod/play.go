@@ -116,9 +116,10 @@ func animationFrameJSON(at, from, to uint32) uint32 {
 	}
 	session.out = session.liveTimeline.AppendFrame(session.out[:0], int64(at)*1000,
 		int64(from)*1000, int64(to)*1000)
+	framesDrawn++
 	// Collect garbage explicitly. The collector counts the reserved log as live memory, so by
 	// default it would wait until the garbage was as large as that log.
-	if framesDrawn++; framesDrawn%framesPerGC == 0 {
+	if framesDrawn%framesPerGC == 0 {
 		runtime.GC()
 	}
 	return 1

@@ -158,8 +158,8 @@ func (r *recordingConverter) addNodeEvent(kind trace.Kind, at int64) {
 // shouldDrawCommand reports whether to draw another command event. The argument i is the command's
 // index in its batch.
 func (r *recordingConverter) shouldDrawCommand(i int) bool {
-	if r.eventsThisSecond++; r.incarnationStart != 0 &&
-		(i > 0 || r.eventsThisSecond > maxDrawnEventsPerSecond) {
+	r.eventsThisSecond++
+	if r.incarnationStart != 0 && (i > 0 || r.eventsThisSecond > maxDrawnEventsPerSecond) {
 		r.hasOmittedEvents = true
 		return false
 	}

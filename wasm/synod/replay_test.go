@@ -34,7 +34,8 @@ const waitLimit = 5 * time.Minute
 // builds the file by running the go command with args followed by the output path.
 func findOrBuild(t *testing.T, variable string, args ...string) (file string) {
 	t.Helper()
-	if file = os.Getenv(variable); file != "" {
+	file = os.Getenv(variable)
+	if file != "" {
 		require.FileExists(t, file) // also makes go test rerun this test when the file changes
 		return file
 	}

@@ -64,7 +64,8 @@ var (
 //
 //go:wasmexport reserve
 func allocRequestBuffer(size int32) *byte {
-	if bytesSinceGC += int(size); bytesSinceGC > requestBytesPerGC {
+	bytesSinceGC += int(size)
+	if bytesSinceGC > requestBytesPerGC {
 		bytesSinceGC = 0
 		runtime.GC()
 	}

@@ -193,7 +193,8 @@ func (r *Register) internServerState(s serverState) uint64 {
 func (r *Register) internMessage(m message) int {
 	n, ok := r.messageIDs[m]
 	if !ok {
-		if n = len(r.messages); n == maxRegisterMessages {
+		n = len(r.messages)
+		if n == maxRegisterMessages {
 			panic("models: a Register has more distinct messages than its state can hold")
 		}
 		r.messages, r.messageIDs[m] = append(r.messages, m), n

@@ -238,8 +238,8 @@ func isSpaceOrInvisible(r rune) bool {
 // that point.
 func fieldsBeforePayload(text string) []string {
 	_, fragment, found := strings.Cut(text, "#")
-	if fragment = strings.TrimSuffix(fragment, "&"); !found || fragment == "" ||
-		!strings.HasSuffix(text, "&") {
+	fragment = strings.TrimSuffix(fragment, "&")
+	if !found || fragment == "" || !strings.HasSuffix(text, "&") {
 		return nil
 	}
 	return strings.Split(fragment, "&")

@@ -49,7 +49,8 @@ var teachingTopics = []struct{ title, ids string }{
 func topicOfScenario(id string) (title string, rank int) {
 	for _, t := range teachingTopics {
 		for listed := range strings.FieldsSeq(t.ids) {
-			if rank++; listed == id {
+			rank++
+			if listed == id {
 				return t.title, rank
 			}
 		}

@@ -91,8 +91,9 @@ func decompressScenario(a *address.Address) (string, error) {
 	}
 	length := 0
 	for _, piece := range a.Packed {
+		length += len(piece)
 		// Each base64 character holds 6 bits. The stream must end exactly at the end of a piece.
-		if length += len(piece); length == (used*8+5)/6 {
+		if length == (used*8+5)/6 {
 			text, _, err := inflate(packed[:length], true)
 			return text, err
 		}

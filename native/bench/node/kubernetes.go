@@ -186,7 +186,8 @@ func (k *apiServerLoad) watchPods(
 				return err
 			}
 			for _, e := range r.Events {
-				if revision++; e.Kv.ModRevision != revision || e.PrevKv == nil {
+				revision++
+				if e.Kv.ModRevision != revision || e.PrevKv == nil {
 					return fmt.Errorf("node %d sent a wrong event at revision %d", node+1, revision)
 				}
 			}

@@ -73,7 +73,8 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 			return nil, fmt.Errorf("write %d returned %v, which the store contradicts", n, code)
 		}
 		if has && time.Duration(n)*interval >= overloadWarmup {
-			if executed++; code != codes.OK {
+			executed++
+			if code != codes.OK {
 				unanswered++
 			}
 		}

@@ -63,7 +63,8 @@ func serveHostRPC(ctx context.Context, conn io.ReadWriteCloser) error {
 	if err := server.Register(h); err != nil {
 		return err
 	}
-	if server.ServeConn(conn); h.node == nil {
+	server.ServeConn(conn)
+	if h.node == nil {
 		return nil
 	}
 	return h.node.close()

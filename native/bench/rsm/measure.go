@@ -101,7 +101,8 @@ func (h *Host) Summarize(_ None, s *Sample) error {
 		latencies = append(latencies, c.latencies...)
 		s.Failures.add(c.failures)
 	}
-	if s.Commands = len(latencies); s.Commands == 0 {
+	s.Commands = len(latencies)
+	if s.Commands == 0 {
 		return fmt.Errorf("all %d commands failed: %s", s.Failures.Count, s.Failures.Example)
 	}
 	slices.Sort(latencies)

@@ -80,7 +80,8 @@ func printRow(w io.Writer, r libraryAndLoad, samples, divisors []Sample) {
 	for _, figure := range figures {
 		values := make([]float64, len(samples))
 		for i, s := range samples {
-			if values[i] = figure(s); divisors != nil {
+			values[i] = figure(s)
+			if divisors != nil {
 				values[i] /= figure(divisors[i])
 			}
 		}

@@ -46,7 +46,8 @@ type cluster struct {
 
 func newCluster(t testing.TB, size int) *cluster {
 	c := &cluster{t: t, dir: t.TempDir(), timeout: time.Minute, running: map[int]*exec.Cmd{}}
-	if c.synodPath = os.Getenv("SYNOD_COMMAND"); c.synodPath == "" {
+	c.synodPath = os.Getenv("SYNOD_COMMAND")
+	if c.synodPath == "" {
 		c.synodPath = filepath.Join(c.dir, "synod")
 		out, err := exec.Command("go", "build", "-o", c.synodPath, "../../synod").CombinedOutput()
 		require.NoError(t, err, "%s", out)

@@ -77,7 +77,8 @@ func Outline(command []byte) []byte {
 }
 
 func dropValues(r *kv.Request) {
-	if r.Put.Value = nil; r.Txn != nil {
+	r.Put.Value = nil
+	if r.Txn != nil {
 		r.Txn.Compare = nil
 		for _, branch := range [...][]kv.Request{r.Txn.Success, r.Txn.Failure} {
 			for i := range branch {
@@ -222,7 +223,8 @@ func (a *Recorder) recordChange(op string, p kv.Permission, attrs ...slog.Attr) 
 	w := &a.lines
 	actor := notice.Actor{Logger: a.logger, User: w.user,
 		Address: string(appendAddress(nil, w.address))}
-	if actor.Record(op, w.confirmed, attrs...); w.out == nil {
+	actor.Record(op, w.confirmed, attrs...)
+	if w.out == nil {
 		return
 	}
 	w.begin(op)

@@ -175,7 +175,8 @@ func (w *treeWalker) walkLeaf(p *page) error {
 	end := 0
 	for i := range p.elementCount {
 		flags, key, value, to := p.keyValueAt(i, end)
-		if end = to; key == nil {
+		end = to
+		if key == nil {
 			return w.db.damageError(p.number, "a key-value pair is out of bounds")
 		}
 		if w.lastKey != nil && bytes.Compare(key, w.lastKey) <= 0 {

@@ -104,7 +104,8 @@ func (a *Authority) Cluster() string {
 			names = append(names, clustersInCert(chain[0])...)
 		}
 	}
-	if names = slices.Compact(names); len(names) == 1 {
+	names = slices.Compact(names)
+	if len(names) == 1 {
 		return names[0]
 	}
 	if name, ok := strings.CutPrefix(a.cert.Subject.CommonName, AuthorityName("")); ok {
@@ -307,7 +308,8 @@ func Read(path string) (all []*x509.Certificate, err error) {
 	}
 	for text = normalizePEM(text); ; {
 		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
+		block, text = pem.Decode(text)
+		if block == nil {
 			break
 		}
 		if block.Type != certPEMType {

@@ -94,7 +94,8 @@ func (k *Keeper) warnOfExpiry(now time.Time) {
 		if !e.Near(now) {
 			continue
 		}
-		if k.expiryWarnedAt = now; now.After(e.End) {
+		k.expiryWarnedAt = now
+		if now.After(e.End) {
 			k.log.Error("a certificate has expired; peers and clients may refuse it",
 				"what", e.Describe(now), "remedy", e.Remedy())
 		} else {
@@ -116,7 +117,8 @@ func (m *credentials) findExpiry(files *Files) *Expiry {
 	e := &Expiry{Begin: first.NotBefore, End: first.NotAfter, File: files.Cert,
 		Issuer: first != m.cert.Leaf, subject: first.Subject.CommonName,
 		leafBegin: m.cert.Leaf.NotBefore, leafEnd: m.cert.Leaf.NotAfter, leafFile: files.Cert}
-	if e.InCAFile = slices.Contains(m.caCerts, first); e.InCAFile {
+	e.InCAFile = slices.Contains(m.caCerts, first)
+	if e.InCAFile {
 		e.File = files.CA
 	}
 	return e

@@ -186,7 +186,8 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 		if err != nil {
 			return err
 		}
-		if m.revocationList = list; old != nil {
+		m.revocationList = list
+		if old != nil {
 			list.succeed(old, slices.Concat(m.caCerts, k.credentials.caCerts, parseChain(m.cert)),
 				k.log.With("file", f.CRL))
 		}

@@ -42,7 +42,8 @@ func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
 }
 
 func (p *Policy) applyToTLSConfig(c *tls.Config) *tls.Config {
-	if c.MinVersion = tls.VersionTLS12; p != nil {
+	c.MinVersion = tls.VersionTLS12
+	if p != nil {
 		c.MinVersion, c.CipherSuites = p.minTLSVersion, p.cipherSuites
 	}
 	return c

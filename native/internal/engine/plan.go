@@ -244,7 +244,8 @@ func nodesUsingAddresses(all *member.Plans, s *status.Status,
 // votersAndMembers returns the set of voters and the set of all members, including learners.
 func votersAndMembers(s *status.Status) (voters, listed paxos.NodeSet) {
 	for _, m := range s.Members {
-		if listed = listed.With(m.Node); m.Life != 0 {
+		listed = listed.With(m.Node)
+		if m.Life != 0 {
 			voters = voters.With(m.Node)
 		}
 	}

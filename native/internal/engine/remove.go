@@ -63,7 +63,8 @@ func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) 
 		var governs bool
 		err := n.callInLoop(ctx, func(c *request.Call) {
 			r := n.loop.replica
-			if newest = r.Era(); logged != newest.Era && r.Prefix()+1 >= newest.From {
+			newest = r.Era()
+			if logged != newest.Era && r.Prefix()+1 >= newest.From {
 				logged, lsn = newest.Era, r.WritePrefix()
 			}
 			governs = logged == newest.Era && r.Durable() >= lsn

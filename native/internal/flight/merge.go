@@ -116,7 +116,8 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 		if span > 0 && h.At < heads[len(heads)-1].At-span.Microseconds() {
 			continue
 		}
-		if s.To, s.Every = time.UnixMicro(h.At), max(s.Every, h.Every); s.From.IsZero() {
+		s.To, s.Every = time.UnixMicro(h.At), max(s.Every, h.Every)
+		if s.From.IsZero() {
 			s.From = s.To
 		}
 		n := len(s.samplingPeriods)
@@ -203,7 +204,8 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 			// Drop a command if some node did not record it because of sampling. It would seem to
 			// be chosen without a quorum.
 			every := t.samplingInterval(x.At, down)
-			if leftOut = x.Slot%every != 0; !leftOut && every != reported && x.At >= since {
+			leftOut = x.Slot%every != 0
+			if !leftOut && every != reported && x.At >= since {
 				reported, kept = every, append(kept, t.newRemarkRecord(x.At, trace.PartText(every)))
 			}
 		case x.Kind == trace.Deliver && x.Cause == 0:
@@ -217,7 +219,8 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 		}
 		x.Cause = moved[x.Cause]
 		kept = append(kept, x)
-		if moved[i+1] = uint32(len(kept)); lost {
+		moved[i+1] = uint32(len(kept))
+		if lost {
 			x.Kind, x.Node, x.Cause = trace.Lose, x.To, moved[i+1]
 			kept = append(kept, x)
 		}

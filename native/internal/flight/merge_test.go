@@ -27,7 +27,8 @@ func (p *recordingPair) addEvent(node int, kind, more string) {
 func (p *recordingPair) addMessage(from int, kind string, arrives bool) {
 	more := fmt.Sprintf(`,"id":%d,"from":"%d","to":"%d","message":%q,"slot":8`, p.now+1, from,
 		3-from, kind)
-	if p.addEvent(from, "send", more); arrives {
+	p.addEvent(from, "send", more)
+	if arrives {
 		p.addEvent(3-from, "deliver", more)
 	}
 }

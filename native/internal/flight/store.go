@@ -172,7 +172,8 @@ func (s *Store) evictOldFiles(files []*recordingFile, more int) []*recordingFile
 	for len(files) > 1 {
 		all, notable := more, 0
 		for _, f := range files {
-			if all += f.size; f.evictLast {
+			all += f.size
+			if f.evictLast {
 				notable += f.size
 			}
 		}
@@ -201,7 +202,8 @@ func (s *Store) appendToRecordingFile(f *recordingFile, b []byte) {
 	if f.unreadable {
 		return
 	}
-	if f.size += len(b); f.inMemory {
+	f.size += len(b)
+	if f.inMemory {
 		f.bufferedData = append(f.bufferedData, b...)
 	}
 }

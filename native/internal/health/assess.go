@@ -44,7 +44,8 @@ func (c *Cluster) Assess() Assessment {
 		a.Members = append(a.Members, MemberState{m.Node, m.Voter && !m.OtherDisk, m.Witness,
 			running.Has(m.Node), running.Has(m.Node) && (m.Report != nil || m.Witness)})
 		for _, found := range c.conditionsOf(m, running.Has(m.Node)) {
-			if found = found.At(m.Node, c.Leader != 0); found.Name.kind().Scope != OfCluster {
+			found = found.At(m.Node, c.Leader != 0)
+			if found.Name.kind().Scope != OfCluster {
 				found.Node = found.subject(m.Node)
 			}
 			all.Add(found)

@@ -112,8 +112,9 @@ func (q *Queue) nextBatch(spare []byte) (batch []byte) {
 	defer q.mu.Unlock()
 	if len(q.queued) == 0 {
 		close(q.drained)
+		q.queued, q.drained = spare[:0], nil
 		// Keep a moderate buffer, because growing one for each burst costs more than its lines do.
-		if q.queued, q.drained = spare[:0], nil; cap(spare) > maxQueuedBytes/8 {
+		if cap(spare) > maxQueuedBytes/8 {
 			q.queued = nil
 		}
 		return nil

@@ -47,7 +47,8 @@ func Runtime(out Sink) {
 		"go_threads":                  "/sched/threads/total:threads",
 	} {
 		s := []metrics.Sample{{Name: source}}
-		if metrics.Read(s); s[0].Value.Kind() == metrics.KindUint64 {
+		metrics.Read(s)
+		if s[0].Value.Kind() == metrics.KindUint64 {
 			out.emitUnlabeledMetric(name, "See "+source+" in runtime/metrics.",
 				float64(s[0].Value.Uint64()))
 		}

@@ -83,7 +83,8 @@ func (p *Plan) nextBatch(entries []*entry, limit int) (batch []*entry) {
 		if !p.status(e).pending() {
 			continue
 		}
-		if size += 2 * len(e.key); e.old != nil {
+		size += 2 * len(e.key)
+		if e.old != nil {
 			size += len(e.old.Value)
 		}
 		if len(batch) == limit || len(batch) > 0 && size > maxBatchBytes {
@@ -168,8 +169,9 @@ func (p *Plan) observeOwn(events []kv.Event) {
 	p.own[revision] = p.streak
 	for _, event := range events {
 		e := p.entries[string(event.KV.Key)]
+		e.set(pairAfter(event))
 		// The condition held despite a conflict, so the key was written and deleted again.
-		if e.set(pairAfter(event)); p.conflicts(e) && !event.Delete {
+		if p.conflicts(e) && !event.Delete {
 			e.outcome = WrittenSince
 			p.raced = append(p.raced, write{key: e.key, ifMod: revision})
 		}

@@ -88,7 +88,8 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 	var differs []byte
 	var pairs int64
 	compare := func(pair *kv.KeyValue) {
-		if pairs++; pair.Create > saved {
+		pairs++
+		if pair.Create > saved {
 			return
 		}
 		b, unchanged := pairIn(backup, pair.Key), pair.Mod <= saved

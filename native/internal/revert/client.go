@@ -53,7 +53,8 @@ type backoff struct {
 
 // Close closes the connection. The next call opens a new one, and logs in again.
 func (c *Client) Close() {
-	if c.closeStream(); c.conn != nil {
+	c.closeStream()
+	if c.conn != nil {
 		_ = c.conn.Close()
 		c.conn = nil
 	}
@@ -67,7 +68,8 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 			return err
 		}
 	}
-	if err = call(); ctx.Err() != nil {
+	err = call()
+	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	s, fromNode := status.FromError(err)
@@ -81,7 +83,8 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 		*b = backoff{}
 		return err
 	}
-	if b.failures++; b.failures == 1 {
+	b.failures++
+	if b.failures == 1 {
 		b.since = time.Now()
 	}
 	// If no endpoint has ever answered, a flag is probably wrong.

@@ -101,7 +101,8 @@ func (c *Client) receive(ctx context.Context) error {
 		}
 		done := s.limitWait(ctx)
 		r, err := s.Recv()
-		if done(); err == io.EOF {
+		done()
+		if err == io.EOF {
 			return status.Error(codes.Unavailable, "the node ended the watch")
 		} else if err != nil {
 			return err
@@ -116,7 +117,8 @@ func (c *Client) receive(ctx context.Context) error {
 			return status.Error(codes.FailedPrecondition, r.CancelReason)
 		case r.Created:
 		case len(r.Events) == 0:
-			if s.asked = false; r.Header.Revision > before {
+			s.asked = false
+			if r.Header.Revision > before {
 				s.complete = r.Header.Revision
 			} else if time.Since(start) > callTimeout {
 				return status.Error(codes.Unavailable, "the node does not catch up")

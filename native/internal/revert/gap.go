@@ -63,7 +63,8 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 			visit(gapKey{key: pair.Key})
 		}
 	}
-	if p.seen, p.streak = end, 0; hidden.first <= hidden.last {
+	p.seen, p.streak = end, 0
+	if hidden.first <= hidden.last {
 		p.gap = hidden
 	}
 	return nil
@@ -124,7 +125,8 @@ func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
 		// The mistake may never have written this key. If it is absent, another client may have
 		// deleted it on purpose, before or after the mistake.
 		e.uncertain = !hitAtCreation || stale
-		if e.set(nil); k.revision != 0 {
+		e.set(nil)
+		if k.revision != 0 {
 			e.setLater(k.pair, k.revision)
 		}
 		return

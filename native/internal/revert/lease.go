@@ -46,7 +46,8 @@ func (p *Plan) checkLeases(ctx context.Context, entries []*entry,
 			continue
 		}
 		id := e.old.Lease
-		if done[id] = true; p.leases[id] == nil {
+		done[id] = true
+		if p.leases[id] == nil {
 			p.leases[id] = new(leaseState)
 		}
 		if l := p.leases[id]; due(l) {

@@ -80,7 +80,8 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 			from = events[0].KV.Mod + 1
 			return l.add(events)
 		})
-		if l.endSeries(); !errors.As(err, &compacted) {
+		l.endSeries()
+		if !errors.As(err, &compacted) {
 			return l, err
 		}
 		l.compacted = int64(compacted)
@@ -108,7 +109,8 @@ func (l *Listing) add(events []kv.Event) error {
 			c.created++
 		}
 	}
-	if l.total.add(c, 1); l.complete {
+	l.total.add(c, 1)
+	if l.complete {
 		l.all = append(l.all, c)
 		return nil
 	}

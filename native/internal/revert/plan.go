@@ -67,7 +67,8 @@ type entry struct {
 
 // set records the key's current pair, which is nil if there is none.
 func (e *entry) set(pair *kv.KeyValue) {
-	if e.mod, e.isOld = 0, sameContent(pair, e.old); pair != nil {
+	e.mod, e.isOld = 0, sameContent(pair, e.old)
+	if pair != nil {
 		e.mod = pair.Mod
 	}
 }
@@ -75,7 +76,8 @@ func (e *entry) set(pair *kv.KeyValue) {
 // setLater is like set, for a write that is not part of the mistake. A write that brings back the
 // old pair is no conflict, and this is how a plan recognizes the work of an earlier run.
 func (e *entry) setLater(pair *kv.KeyValue, revision int64) {
-	if e.set(pair); !e.isOld {
+	e.set(pair)
+	if !e.isOld {
 		e.writtenAt = revision
 	}
 }

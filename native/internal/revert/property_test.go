@@ -62,7 +62,8 @@ func (r *trial) makeHistory() {
 	act := func(by actor, times int) {
 		for range times {
 			r.act(by)
-			if steps++; steps == backupAt {
+			steps++
+			if steps == backupAt {
 				r.logf("backup")
 				r.options.Backup, r.options.BackupCluster = r.store.Clone(), testCluster
 			}
@@ -72,7 +73,8 @@ func (r *trial) makeHistory() {
 	var spans []span
 	for len(spans) == 0 || r.oneIn(3) {
 		before := r.revision()
-		if act(byMistake, 1); r.revision() > before {
+		act(byMistake, 1)
+		if r.revision() > before {
 			spans = append(spans, span{before + 1, r.revision()})
 		}
 		act(byClient, r.IntN(3)/2)
@@ -109,7 +111,8 @@ func (r *trial) run() {
 	start := r.revision()
 	for finished := false; !finished; {
 		start = r.revision()
-		if p, finished = r.revert(r.oneIn(3)); p == nil {
+		p, finished = r.revert(r.oneIn(3))
+		if p == nil {
 			return
 		}
 	}
@@ -129,7 +132,8 @@ func (r *trial) run() {
 	if again == nil {
 		return
 	}
-	if r.checkResult(again); wasBusy || p.usedBackup != again.usedBackup || again.gap != p.gap {
+	r.checkResult(again)
+	if wasBusy || p.usedBackup != again.usedBackup || again.gap != p.gap {
 		return
 	}
 	r.reached["second run"]++
@@ -315,7 +319,8 @@ func TestBackupOfAnotherClusterIsRefused(t *testing.T) {
 	contradicted := 0
 	for seed := range uint64(1000) {
 		r := &trial{world: newWorld(seed), t: t, seed: seed}
-		if r.makeHistory(); r.options.Backup == nil {
+		r.makeHistory()
+		if r.options.Backup == nil {
 			continue
 		}
 		r.execute(byClient, r.randomPut([]byte("/later")))
@@ -324,7 +329,8 @@ func TestBackupOfAnotherClusterIsRefused(t *testing.T) {
 		other := kv.NewBuilder(kv.Limits{})
 		for at, e := range r.options.Backup.History() {
 			if pair := *e.KV; !e.Delete {
-				if pair.Lease = 0; r.oneIn(2) {
+				pair.Lease = 0
+				if r.oneIn(2) {
 					pair.Value = []byte("other")
 				}
 				e.KV = &pair
@@ -365,7 +371,8 @@ func TestRevertThatFitsTheQuotaIsNeverRefused(t *testing.T) {
 		require.NoError(t, applied.Apply(t.Context(), func(float64) {}))
 		r.quota = node.QuotaNeeded(twin.store.Stats())
 		r.check(p.CheckSpace(t.Context()) == nil, "refused")
-		if r.quota /= 8; errors.Is(p.CheckSpace(t.Context()), ErrNoSpace) {
+		r.quota /= 8
+		if errors.Is(p.CheckSpace(t.Context()), ErrNoSpace) {
 			foreseen++
 		}
 	}

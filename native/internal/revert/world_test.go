@@ -115,7 +115,8 @@ func (w *world) act(by actor) {
 		id := w.leases[i]
 		w.leases = slices.Delete(w.leases, i, i+1)
 		w.logf("lease %d ends", id)
-		if w.execute(by, kv.Request{Op: kv.OpLeaseRevoke, Lease: kv.Lease{ID: id}}); id == 7 {
+		w.execute(by, kv.Request{Op: kv.OpLeaseRevoke, Lease: kv.Lease{ID: id}})
+		if id == 7 {
 			w.grant(7)
 		}
 	}
@@ -187,13 +188,15 @@ func (w *world) lease(_ context.Context, id int64, withKeys bool) (bool, [][]byt
 }
 
 func (w *world) commit(_ context.Context, writes []write) (int64, error) {
-	if w.commits++; w.commits > 1e4 {
+	w.commits++
+	if w.commits > 1e4 {
 		panic("the revert does not end")
 	}
 	// The documented exception: an ID that is granted again between the check and the write.
 	reusable := func(x write) bool { return x.pair != nil && x.pair.Lease == 7 }
 	if !slices.ContainsFunc(writes, reusable) {
-		if w.meanwhile(); w.busy && w.oneIn(5) {
+		w.meanwhile()
+		if w.busy && w.oneIn(5) {
 			w.putAndDelete(byClient, writes[w.IntN(len(writes))].key)
 		}
 		for _, late := range w.delayed {

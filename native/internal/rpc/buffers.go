@@ -60,7 +60,8 @@ func (in *connReader) fill() {
 // growBuffer moves the output to a borrowed buffer, if n more bytes would make its own too large to
 // keep.
 func (o *frameWriter) growBuffer(n int) {
-	if n += len(o.buf); n > max(cap(o.buf), maxIdleBufferBytes/2) && n <= largeBufferBytes {
+	n += len(o.buf)
+	if n > max(cap(o.buf), maxIdleBufferBytes/2) && n <= largeBufferBytes {
 		large := largeBufferPool.Get().(*[largeBufferBytes]byte)
 		o.buf, o.unpooledBuf = append(large[:0], o.buf...), o.buf[:0]
 	}

@@ -81,7 +81,8 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 		h.onPseudoField(f)
 		return
 	}
-	switch h.sawRegularField = true; f.Name {
+	h.sawRegularField = true
+	switch f.Name {
 	case "te":
 		h.malformed = h.malformed || !strings.EqualFold(f.Value, "trailers")
 	case "content-length":
@@ -238,7 +239,8 @@ func (o *frameWriter) addMetadataFields(md metadata.MD) {
 
 // addResponseHeaders adds the response headers to the current header block.
 func (o *frameWriter) addResponseHeaders(call *Call) {
-	if call.headersSent = true; call.httpResponse != nil {
+	call.headersSent = true
+	if call.httpResponse != nil {
 		o.addHTTPHeaders(call.httpResponse)
 		return
 	}

@@ -150,7 +150,8 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	unaryRequest, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pendingWindowUpdate += length; c.pendingWindowUpdate >= connRecvWindow/4 {
+	c.pendingWindowUpdate += length
+	if c.pendingWindowUpdate >= connRecvWindow/4 {
 		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.pendingWindowUpdate))
 		c.pendingWindowUpdate = 0
 	}
@@ -228,10 +229,12 @@ func (c *conn) streamWasReset(id uint32) bool {
 
 // consumeBody discards request bytes that the handler has read. The caller holds mu.
 func (c *conn) consumeBody(call *Call, bytes int) {
-	if call.unreadBody = call.unreadBody[bytes:]; len(call.unreadBody) == 0 {
+	call.unreadBody = call.unreadBody[bytes:]
+	if len(call.unreadBody) == 0 {
 		call.unreadBody = nil // an idle stream holds no memory
 	}
-	if c.countRequestBytes(call, -bytes); call.requestMemory != nil {
+	c.countRequestBytes(call, -bytes)
+	if call.requestMemory != nil {
 		call.requestMemory.Resize(call.requestBytes, 0) // shrinking causes no refusal
 	}
 	c.replenishWindow(call, bytes)
@@ -253,11 +256,13 @@ func (c *conn) onWindowUpdate(f *http2.WindowUpdateFrame) error {
 	case c.isIdle(f.StreamID):
 		return errProtocol
 	case f.StreamID == 0:
-		if c.sendWindow += int64(f.Increment); c.sendWindow > math.MaxInt32 {
+		c.sendWindow += int64(f.Increment)
+		if c.sendWindow > math.MaxInt32 {
 			return errFlowControl
 		}
 	case call != nil:
-		if call.sendWindow += int64(f.Increment); call.sendWindow > math.MaxInt32 {
+		call.sendWindow += int64(f.Increment)
+		if call.sendWindow > math.MaxInt32 {
 			return http2.StreamError{StreamID: call.streamID, Code: http2.ErrCodeFlowControl}
 		}
 		c.markCallReadyToSend(call)
@@ -286,7 +291,8 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	c.queueFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
 	if c.initialStreamWindow != was {
 		for _, call := range c.calls {
-			if call.sendWindow += c.initialStreamWindow - was; call.sendWindow > math.MaxInt32 {
+			call.sendWindow += c.initialStreamWindow - was
+			if call.sendWindow > math.MaxInt32 {
 				return errFlowControl
 			}
 			c.markCallReadyToSend(call)

@@ -30,7 +30,8 @@ func splitFirstMessage(b []byte, most int) (m grpcMessage, rest []byte, err erro
 		return m, nil, nil
 	}
 	format, n := b[0], binary.BigEndian.Uint32(b[1:])
-	switch b = b[messagePrefixBytes:]; {
+	b = b[messagePrefixBytes:]
+	switch {
 	case format > 1:
 		return m, nil, status.Errorf(codes.Internal, "grpc: unexpected payload format %d", format)
 	case n > uint32(most):

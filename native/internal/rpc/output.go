@@ -143,7 +143,8 @@ func (c *conn) queueDataFrame(call *Call) {
 	if call.outgoingMessage.unsentBytes > 0 {
 		return
 	}
-	if call.responseMemory.Release(); call.finished {
+	call.responseMemory.Release()
+	if call.finished {
 		c.sendTrailers(call)
 	} else if call.stream != nil {
 		signalNonBlocking(call.stream.writable)

@@ -90,7 +90,8 @@ func newEchoServer() *echoServer {
 	}, Streams: []grpc.StreamDesc{{StreamName: "Stream", Handler: echoStream}}}, nil)
 	e.RegisterStarter("/t/Held", func(c *Call, _ []byte) bool { e.heldCalls <- c; return true })
 	e.RegisterStarter("/t/Echo", func(c *Call, b []byte) bool {
-		if b = bytes.Clone(b); len(b)%2 == 1 && !c.TryAnswer((*sizedBytes)(&b)) {
+		b = bytes.Clone(b)
+		if len(b)%2 == 1 && !c.TryAnswer((*sizedBytes)(&b)) {
 			c.Answer(&b, nil)
 		}
 		return len(b)%2 == 1

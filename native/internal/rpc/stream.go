@@ -153,7 +153,8 @@ func (s *serverStream) addHeader(md metadata.MD, send bool) error {
 	if s.call.headersSent || s.call.removedFromConn.Load() {
 		return status.Error(codes.Internal, "grpc: headers were already sent or the call has ended")
 	}
-	if s.header = metadata.Join(s.header, md); send {
+	s.header = metadata.Join(s.header, md)
+	if send {
 		c.queueHeaders(s.call)
 		c.flushSoon()
 	}

@@ -123,7 +123,8 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 			r := c.runOnDataDirFixture(Options{}, newWriter, func(s *scriptRunner) {
 				seen := map[string]bool{"": true}
 				for _, c.Damage = range c.damageToEnumerate(s) {
-					if all = append(all, c); !slices.Contains(interruptedRepairScenarios, sc) {
+					all = append(all, c)
+					if !slices.Contains(interruptedRepairScenarios, sc) {
 						continue
 					}
 					if class := s.classifyDamage(c.Damage); !seen[class] {

@@ -38,7 +38,8 @@ func (w *World) damageDiskIfRecoverable(m *Machine, d Damage,
 	m.unrepairedDamage = l
 	ok := l.firstUndetectableLSN == 0 && wanted(d, l) &&
 		w.shouldRecoverWithoutOperator(w.nonRetiredMachines())
-	if m.unrepairedDamage = nil; ok {
+	m.unrepairedDamage = nil
+	if ok {
 		w.inflictDamage(m, l, d)
 		w.extendFaultPhase(w.Plan.Duration)
 	}

@@ -179,7 +179,8 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 	fromMemory := c.damagesRunningNode() && c.Crash == ""
 	required := fromMemory || s.shouldRecoverWithoutOperator(all)
 	victim.onStart = func(p *Process) {
-		if victim.onStart = nil; c.Crash == victimKilled {
+		victim.onStart = nil
+		if c.Crash == victimKilled {
 			s.crashBeforeDiskMutation(p, c.Step, s.crash, 0)
 		} else if c.Crash == victimLosesPower {
 			s.crashBeforeDiskMutation(p, c.Step, s.cutPower, 0)
@@ -197,7 +198,8 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 			present[1] = s.peersOfDamageTarget()[1]
 		}
 		must := fromMemory || s.shouldRecoverWithoutOperator(present)
-		if s.startMachines(present...); must {
+		s.startMachines(present...)
+		if must {
 			s.require(s.allNodesPassProbe(availabilityTimeout, present...), "availability",
 				"two nodes that have all the data do not serve")
 		} else if !s.allNodesPassProbe(optionalRecoveryWait, present...) {

@@ -36,7 +36,8 @@ func (l *loadTest) keepInFlight(c *loadClient, to paxos.NodeID, count int, until
 func (l *loadTest) served(c *loadClient) (acknowledged, sent int) {
 	for _, p := range l.puts {
 		if p.client == c {
-			if sent++; p.answeredAt != 0 && p.err == nil {
+			sent++
+			if p.answeredAt != 0 && p.err == nil {
 				acknowledged++
 			}
 		}

@@ -93,7 +93,8 @@ func changeLeaderUnderLoad(s *scriptRunner) {
 func crashLoopPreferredLeader(s *scriptRunner) {
 	m, terms := s.setUpPreferredLeader(), 0
 	for range 6 {
-		if s.sleep(15 * time.Second); s.leaderIs(3)() {
+		s.sleep(15 * time.Second)
+		if s.leaderIs(3)() {
 			terms++
 		}
 		s.crash(m.process, 2*time.Second)

@@ -205,7 +205,8 @@ func (l *loadTest) measure(from, to time.Duration) loadStats {
 	for _, c := range l.puts {
 		ok := c.answeredAt != 0 && c.err == nil
 		if from <= c.executedAt && c.executedAt < to {
-			if executed++; ok {
+			executed++
+			if ok {
 				good++
 			}
 		}

@@ -89,7 +89,8 @@ func (w *World) addNode(ctx context.Context, p *Process, r adminapi.MemberReques
 // it then cuts the power everywhere: always if a disk is stalled, and otherwise half of the time.
 func (w *World) retireMachine(m *Machine, down time.Duration) {
 	w.logEvent(m.ID, "is switched off permanently")
-	if m.retired = true; m.process != nil {
+	m.retired = true
+	if m.process != nil {
 		w.kill(m.process, 0)
 	}
 	stalled := func(m *Machine) bool { return m.diskStalledUntil > w.now }

@@ -99,7 +99,8 @@ func (n *simTransport) redial(c *outboundPeer) {
 
 func (n *simTransport) localHello() wire.Hello {
 	h := n.cfg.Hello()
-	if h.Version = wire.Version; n.process.world.Plan.Older && h.Node == 1 {
+	h.Version = wire.Version
+	if n.process.world.Plan.Older && h.Node == 1 {
 		h.Messages = 0
 	} else if n.process.world.Plan.unpaired {
 		h.Messages = 1
@@ -175,8 +176,8 @@ func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	}
 	leaves, purpose := w.now, wire.ForUrgent
 	if lane == wire.Bulk {
-		if purpose = wire.ForBulk; n.Backlog(uint8(c.id)).Bytes >
-			max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
+		purpose = wire.ForBulk
+		if n.Backlog(uint8(c.id)).Bytes > max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
 			return
 		}
 		if rate := w.Plan.Bandwidth; rate > 0 {

@@ -233,7 +233,8 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine,
 			continue
 		}
 		for _, n := range m.unrepairedDamage.lostEntries {
-			if lostBy[n.slot]++; n.slot > decided && 2*(len(machines)-lostBy[n.slot]) < voters {
+			lostBy[n.slot]++
+			if n.slot > decided && 2*(len(machines)-lostBy[n.slot]) < voters {
 				return false
 			}
 		}
@@ -255,7 +256,8 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 	known := map[paxos.Slot]paxos.Ballot{}
 	for _, rec := range replayed {
 		for s := max(rec.Span.Lo, r.Prefix()+1); s < rec.Span.Hi; s++ {
-			if known[s] = max(known[s], rec.Ballot); rec.Kind == paxos.Chosen {
+			known[s] = max(known[s], rec.Ballot)
+			if rec.Kind == paxos.Chosen {
 				known[s] = paxos.Certain
 			}
 		}
@@ -298,7 +300,8 @@ func (w *World) trackRepairState(p *Process) {
 	}
 	m := p.machine
 	p.noteReadErrors()
-	switch p.repairingDisk = !p.repairingDisk; {
+	p.repairingDisk = !p.repairingDisk
+	switch {
 	case !p.repairingDisk:
 		m.repairedAt = w.now
 	case p.stopping && p.metDiskError(): // a repair writes the last snapshot of a failed log

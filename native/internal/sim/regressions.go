@@ -81,7 +81,8 @@ func Regressions() []Regression {
 func (r Regression) Run(seed uint64, o Options, newWriter func(*World) Writer) *Result {
 	w := newWorld(seed, o)
 	w.Plan = faultFreePlan(r.nodeCount)
-	if w.Plan.Older = r.hasOlderReleaseNode; r.adjustPlan != nil {
+	w.Plan.Older = r.hasOlderReleaseNode
+	if r.adjustPlan != nil {
 		r.adjustPlan(&w.Plan)
 	}
 	return w.runScript(newWriter(w), func(s *scriptRunner) {

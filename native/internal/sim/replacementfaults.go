@@ -74,7 +74,8 @@ func (w *World) replaceDiskUnderFault() {
 	w.replaceDisk(m)
 	m.nextStartAt = w.now + Pick(w.Random, 0, w.Between(0, wait))
 	trial := Pick(w.Random, refusedDiskTrial, returningDiskTrial, rivalDiskTrial)
-	switch w.result.Faults[trial]++; {
+	w.result.Faults[trial]++
+	switch {
 	case trial == returningDiskTrial: // before or after it has been replaced
 		w.After(lasts, func() { w.swapDisk(m, &old) })
 		lasts += wait + w.Plan.probation()

@@ -72,7 +72,8 @@ func (w *World) runScriptOnEmptyDisks(writer Writer, steps func(*scriptRunner)) 
 func (s *scriptRunner) runUntil(limit time.Duration, done func() bool) bool {
 	deadline := s.now + limit
 	s.After(limit, func() {})
-	if s.runEvents(func() bool { return s.now >= deadline || done() }); s.runEnded {
+	s.runEvents(func() bool { return s.now >= deadline || done() })
+	if s.runEnded {
 		panic(scriptEndedPanic{})
 	}
 	return done()
@@ -102,7 +103,8 @@ func (s *scriptRunner) retryOnNode(id paxos.NodeID, limit time.Duration,
 			s.operator.lastErr = call(ctx, p)
 			ok = s.operator.lastErr == nil
 		}, func() { returned = true })
-		if s.runUntil(scriptStepTimeout, func() bool { return returned }); ok {
+		s.runUntil(scriptStepTimeout, func() bool { return returned })
+		if ok {
 			return true
 		}
 	}
@@ -208,7 +210,8 @@ func (s *scriptRunner) crashWithUnsentVotes(m *Machine, idle time.Duration) {
 // startMachines starts the machines that are down.
 func (s *scriptRunner) startMachines(machines ...*Machine) {
 	for _, m := range machines {
-		if m.nextStartAt = s.now; m.process == nil {
+		m.nextStartAt = s.now
+		if m.process == nil {
 			s.startProcess(m)
 		}
 	}

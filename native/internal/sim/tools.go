@@ -61,7 +61,8 @@ func (p *Process) readFlightRecorder(ctx context.Context) error {
 // requests.
 func (p *Process) checkHealth() {
 	s, answer := p.Engine.Health(), httptest.NewRecorder()
-	if s.WriteHealth(answer); answer.Code != http.StatusOK {
+	s.WriteHealth(answer)
+	if answer.Code != http.StatusOK {
 		return
 	}
 	if p.Engine.CheckServing() != nil {

@@ -37,7 +37,8 @@ func (x *inMemoryWitness) Next(s paxos.Slot) (paxos.Slot, []byte) {
 
 func (x *inMemoryWitness) Put(s paxos.Slot, row []byte) {
 	i, found := slices.BinarySearch(x.sortedSlots, s)
-	switch x.recordsBySlot[s] = bytes.Clone(row); {
+	x.recordsBySlot[s] = bytes.Clone(row)
+	switch {
 	case row != nil && !found:
 		x.sortedSlots = slices.Insert(x.sortedSlots, i, s)
 	case row == nil && found:

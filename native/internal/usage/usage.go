@@ -68,7 +68,8 @@ func (r *Row) Bytes() int64 { return r.LiveBytes + r.HistoryBytes }
 
 func (r *Row) formatPrefix() {
 	quoted := strconv.Quote(string(r.raw[:min(len(r.raw), maxShownBytes)]))
-	if r.Prefix = quoted[1 : len(quoted)-1]; len(r.raw) > maxShownBytes {
+	r.Prefix = quoted[1 : len(quoted)-1]
+	if len(r.raw) > maxShownBytes {
 		r.Prefix += "..."
 	}
 	r.raw = nil
@@ -122,7 +123,8 @@ func Measure(ctx context.Context, s *kv.Store, r Request) (*Report, error) {
 	s.KeyStats(r.Prefix, func(key []byte, live, history kv.Stats) bool {
 		w.visit(Row{raw: key, Keys: live.Keys, LiveBytes: node.QuotaNeeded(live),
 			HistoryBytes: node.QuotaNeeded(history), OldVersions: history.Versions})
-		if keys++; keys%keysPerTurn != 0 {
+		keys++
+		if keys%keysPerTurn != 0 {
 			return true
 		}
 		runtime.Gosched() // with one core, a write would otherwise wait for a whole time slice
@@ -174,13 +176,15 @@ func (w *walker) closeRow() {
 	done := w.innermost()
 	w.open = w.open[:len(w.open)-1]
 	parent := w.innermost()
-	if parent.add(&done.Row); done.OldVersions > parent.mostOld {
+	parent.add(&done.Row)
+	if done.OldVersions > parent.mostOld {
 		parent.mostOld, parent.mostRewritten = done.OldVersions, done.Row
 		if 2*done.mostOld > done.OldVersions {
 			parent.mostRewritten = done.mostRewritten
 		}
 	}
-	if w.report.Rows = append(w.report.Rows, done.Row); len(w.report.Rows) >= 2*w.Rows {
+	w.report.Rows = append(w.report.Rows, done.Row)
+	if len(w.report.Rows) >= 2*w.Rows {
 		w.keepLargest()
 	}
 }

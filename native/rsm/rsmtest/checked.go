@@ -64,7 +64,8 @@ func (m *checkedMachine) VersionOf(entry []byte) (version int, known bool) {
 
 func (m *checkedMachine) Apply(slot uint64, entry []byte) []byte {
 	s, tag := m.sim, commandIDOfEntry(entry)
-	if m.appliedCount++; m.appliedCount > uint64(len(s.appliedCommands)) {
+	m.appliedCount++
+	if m.appliedCount > uint64(len(s.appliedCommands)) {
 		s.linearizabilityChecker.Executed(tag, m.appliedCount)
 		s.applyToReferenceMachine(appliedCommand{slot: slot, id: tag, machineVersion: m.version})
 	}

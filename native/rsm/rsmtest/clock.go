@@ -77,7 +77,8 @@ func (s *simulation) diffReplayAfterRealDelay(want any) (difference string) {
 	s.replayDelayOnce.Do(func() { time.Sleep(time.Until(s.lastAppliedAt.Add(time.Second))) })
 	m := s.openMachine(s.openNewVersion, nil)
 	defer m.close()
-	if difference = s.diffReplayFromReference(m, want); difference != "" {
+	difference = s.diffReplayFromReference(m, want)
+	if difference != "" {
 		return "a moment later, " + difference
 	}
 	return ""

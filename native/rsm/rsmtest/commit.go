@@ -33,7 +33,8 @@ func (s *simulation) checkCommits() {
 			m.UseVersion(c.machineVersion)
 		}
 		m.apply(c.slot, s.commandsByID[c.id])
-		if m.appliedCount++; i%8 == 0 {
+		m.appliedCount++
+		if i%8 == 0 {
 			m.captureCrashImage()
 			betweenCalls = append(betweenCalls, m.crashImage)
 		}

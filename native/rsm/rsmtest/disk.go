@@ -37,7 +37,8 @@ func readDirContents(dir fs.FS) (dirContents, error) {
 			if err != nil {
 				return err
 			}
-			if next[path] = (&fstest.MapFile{Mode: d.Type()}); !d.IsDir() {
+			next[path] = (&fstest.MapFile{Mode: d.Type()})
+			if !d.IsDir() {
 				next[path].Data, err = fs.ReadFile(dir, path)
 			}
 			return err
@@ -72,7 +73,8 @@ func (m *checkedMachine) captureCrashImage() {
 // checkStateAfterCrash checks that a machine that has just been opened holds the state that its
 // bookmark names, and has lost nothing that it had synced.
 func (m *checkedMachine) checkStateAfterCrash() {
-	if m.hasUnsyncedRestore = m.crashImage.hasUnsyncedRestore; m.hasUnsyncedRestore {
+	m.hasUnsyncedRestore = m.crashImage.hasUnsyncedRestore
+	if m.hasUnsyncedRestore {
 		return // the node must repeat the Restore
 	}
 	bookmark := m.sync()

@@ -37,7 +37,8 @@ func diskTallyWithBug(bug string) func(string) (*diskTally, error) {
 		if errors.Is(err, fs.ErrNotExist) {
 			return m, nil
 		}
-		if err = errors.Join(err, json.Unmarshal(b, m)); bug == "field is not loaded" {
+		err = errors.Join(err, json.Unmarshal(b, m))
+		if bug == "field is not loaded" {
 			m.Total = 0
 		}
 		return m, err

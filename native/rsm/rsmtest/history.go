@@ -68,7 +68,8 @@ func (s *simulation) replayIsDeterministic() bool {
 	for range 30 {
 		m := s.openMachine(s.openNewVersion, nil)
 		difference := s.diffReplayFromReference(m, s.referenceMachine.comparableState())
-		if m.close(); difference != "" {
+		m.close()
+		if difference != "" {
 			return false
 		}
 	}

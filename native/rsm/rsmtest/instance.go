@@ -131,7 +131,8 @@ func (m *machineInstance) versionRequiredByCommand(command []byte) (version int,
 func (m *machineInstance) snapshot(prefix []byte) *snapshotView {
 	v := &snapshotView{sim: m.sim, data: bytes.NewBuffer(prefix)}
 	m.callMethodUnderTest("Snapshot", func() error {
-		if v.userSnapshot = m.userMachine.Snapshot(); v.userSnapshot == nil {
+		v.userSnapshot = m.userMachine.Snapshot()
+		if v.userSnapshot == nil {
 			return errors.New("it returned nil")
 		}
 		m.pendingSnapshots = append(m.pendingSnapshots, v)
@@ -182,7 +183,8 @@ func writeSnapshotsToBuffers(views []*snapshotView) {
 
 // WriteTo implements io.WriterTo.
 func (v *snapshotView) WriteTo(w io.Writer) (int64, error) {
-	if v.sim.callUserCode("WriteTo", v.writeToBuffer); v.sim.failed() {
+	v.sim.callUserCode("WriteTo", v.writeToBuffer)
+	if v.sim.failed() {
 		return 0, errTestFailed
 	}
 	return v.data.WriteTo(w)

@@ -37,7 +37,8 @@ func (m *tally) Apply(_ uint64, command []byte) []byte {
 	defer m.mu.Unlock()
 	defer m.onChange()
 	word := string(command[1:])
-	if m.Total++; command[0] == '-' {
+	m.Total++
+	if command[0] == '-' {
 		delete(m.Counts, word)
 	} else {
 		m.Counts[word]++

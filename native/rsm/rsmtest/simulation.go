@@ -80,7 +80,8 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 			s.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 		}
 		if _, onDisk := s.referenceMachine.userMachine.(rsm.DiskMachine); onDisk && !s.failed() {
-			if s.checkTransfer(); !s.failed() {
+			s.checkTransfer()
+			if !s.failed() {
 				s.checkCommits()
 			}
 		} else if !s.failed() && s.referenceMachine.Version() == 0 {
@@ -126,7 +127,8 @@ func (s *simulation) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Co
 		if n.storesStateOnDisk && s.world.Chance(2) {
 			n.captureCrashImage()
 		}
-		if n.close(); n.disk == p.Disk() {
+		n.close()
+		if n.disk == p.Disk() {
 			last, image = n.checkedMachine, n.crashImage
 		}
 	}

@@ -29,7 +29,8 @@ func (m *upgradedTally) Apply(slot uint64, command []byte) []byte {
 	if command[0] != '!' || m.version == 0 && m.bug != "version is ignored" {
 		return m.tally.Apply(slot, command)
 	}
-	if clear(m.Counts); m.bug == "new command panics" {
+	clear(m.Counts)
+	if m.bug == "new command panics" {
 		panic("new command")
 	}
 	return nil

@@ -28,7 +28,8 @@ func allocatedBytes() uint64 {
 
 // Poll occasionally checks the heap's size, and collects garbage if it has grown enough.
 func Poll() {
-	if pollCount++; pollCount%pollsPerHeapSizeCheck == 0 {
+	pollCount++
+	if pollCount%pollsPerHeapSizeCheck == 0 {
 		Check()
 	}
 }

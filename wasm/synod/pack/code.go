@@ -110,7 +110,8 @@ func rewriteFunctions(rewrite func([]instruction) []instruction) func(*wasmModul
 			if !ok {
 				continue
 			}
-			if code = rewrite(code); code != nil {
+			code = rewrite(code)
+			if code != nil {
 				m.funcBodies[i] = bytes.Clone(variables)
 				for _, in := range code {
 					m.funcBodies[i] = append(m.funcBodies[i], in.encoded...)

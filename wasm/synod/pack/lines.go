@@ -123,7 +123,8 @@ type stringPool struct {
 func (p *stringPool) add(text []byte) int {
 	at, known := p.offsets[string(text)]
 	if !known {
-		if at = len(p.data); p.offsets == nil {
+		at = len(p.data)
+		if p.offsets == nil {
 			p.offsets = map[string]int{}
 		}
 		p.offsets[string(text)] = at

@@ -48,7 +48,8 @@ func decodeModule(b []byte) (*wasmModule, error) {
 	m.sections[0] = nil
 	code := wasmReader{unread: m.sections[codeSectionID]}
 	for range code.readLEB128() {
-		if m.funcBodies = append(m.funcBodies, code.readBytes(code.readLEB128())); code.malformed {
+		m.funcBodies = append(m.funcBodies, code.readBytes(code.readLEB128()))
+		if code.malformed {
 			return nil, errBadModule
 		}
 	}

@@ -59,11 +59,13 @@ func accessThatTakesAddress(code []instruction) int {
 		switch op := in.op; {
 		case op == opLocalGet || op == opGlobalGet || op >= opI32Const && op <= opF64Const:
 		case op >= opFirstLoad && op < opFirstStore:
-			if operands = 1; above == 0 {
+			operands = 1
+			if above == 0 {
 				return i
 			}
 		case op >= opFirstStore && op <= opLastStore:
-			if operands, results = 2, 0; above == 1 {
+			operands, results = 2, 0
+			if above == 1 {
 				return i
 			}
 		case op == opLocalTee || op == opI32Eqz || op == opI64Eqz ||

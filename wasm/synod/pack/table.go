@@ -56,7 +56,8 @@ func (m *wasmModule) findFuncTable() (funcTable, error) {
 		return funcTable{}, errUnknownFuncTableLayout
 	}
 	t := funcTable{data: m.initialMemory[at:]}
-	if t.funcCount = t.headerWord(1); t.funcCount != len(m.funcBodies) {
+	t.funcCount = t.headerWord(1)
+	if t.funcCount != len(m.funcBodies) {
 		return t, errUnknownFuncTableLayout
 	}
 	return t, nil

@@ -88,7 +88,8 @@ func fromUTF16(text string, order byte) (string, *Error) {
 		}
 		r := rune(text[i+low]) | rune(text[i+high])<<8
 		if utf16.IsSurrogate(r) {
-			if i += 2; i+1 >= len(text) {
+			i += 2
+			if i+1 >= len(text) {
 				return "", truncatedUTF16Error(plain)
 			}
 			r = utf16.DecodeRune(r, rune(text[i+low])|rune(text[i+high])<<8)

@@ -160,7 +160,8 @@ func (m *typographyNormalizer) consumeQuoted(open rune, size int) {
 	if escape := m.input[m.offset : m.offset+size]; escape[0] == '&' {
 		end = strings.Index(rest, escape)
 	} else if !strings.ContainsRune(m.unclosedQuotes, open) {
-		if end = strings.IndexAny(rest, closingQuotes(open)); end < 0 {
+		end = strings.IndexAny(rest, closingQuotes(open))
+		if end < 0 {
 			m.unclosedQuotes += string(open)
 		}
 	}

@@ -244,7 +244,8 @@ func (p *lineParser) parseRepliesClaim() Claim {
 // follows it, which ends the list of commands for one reply.
 func (p *lineParser) parseCommandListedInReply() (word string, ends bool) {
 	const wanted = "the commands of a state, or `nothing`"
-	if word, ends = strings.CutSuffix(p.peekWord(), ","); ends {
+	word, ends = strings.CutSuffix(p.peekWord(), ",")
+	if ends {
 		p.cursor++
 		return stripSpaces(word), true
 	}

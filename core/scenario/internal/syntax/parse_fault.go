@@ -104,7 +104,8 @@ func (p *lineParser) parseClockFault() Action {
 		return a
 	}
 	back := p.consume("back")
-	if a.By = p.parseTime(); p.err == nil && a.By == 0 {
+	a.By = p.parseTime()
+	if p.err == nil && a.By == 0 {
 		p.failAt(p.lastPos(), "the clock must jump by a positive duration",
 			"a duration like `50ms`")
 	}

@@ -129,7 +129,8 @@ func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 		// `every` is a keyword only after the `to` clause. Before that, it is an ordinary command
 		// name.
 		if a.HasTo && p.consume("every") {
-			if a.Every = p.parseTime(); p.err == nil && a.Every == 0 {
+			a.Every = p.parseTime()
+			if p.err == nil && a.Every == 0 {
 				p.failAt(p.lastPos(), "the pause must be positive", "a time like `5s`")
 			}
 		}

@@ -27,7 +27,8 @@ func findVariableRef(w string) (at int, size int, found bool) {
 			return 0, 0, false
 		}
 		at += next
-		if size = variableRefLen(w[at:]); size > 0 {
+		size = variableRefLen(w[at:])
+		if size > 0 {
 			return at, size, true
 		}
 	}
@@ -84,7 +85,8 @@ func (r *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 			return nil, err
 		}
 	}
-	if r.outputBytes += bytes; r.outputBytes > maxExpandedScenarioBytes {
+	r.outputBytes += bytes
+	if r.outputBytes > maxExpandedScenarioBytes {
 		return nil, &Error{Pos: l.Pos,
 			Problem: "the scenario is too long once its variables are replaced",
 			Wanted:  "at most 1 MiB of text"}
@@ -132,7 +134,8 @@ func (r *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 		default:
 			b.WriteString(strings.Join(values, " "))
 		}
-		if w = w[at+size:]; b.Len() > maxLineBytes {
+		w = w[at+size:]
+		if b.Len() > maxLineBytes {
 			return nil, &Error{Problem: "the word is too long once its variables are replaced",
 				Wanted: "shorter values"}
 		}

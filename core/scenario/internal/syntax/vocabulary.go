@@ -146,7 +146,8 @@ func (o *OptionWords) allowsValue(value string) bool {
 	for _, form := range o.Values {
 		v := value
 		if factor, rest, found := strings.Cut(form, "*"); found {
-			if v, found = strings.CutPrefix(value, factor+"*"); !found {
+			v, found = strings.CutPrefix(value, factor+"*")
+			if !found {
 				continue
 			}
 			form = rest

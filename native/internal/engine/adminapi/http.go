@@ -86,7 +86,8 @@ func decodeMessage(b []byte) ([]byte, error) {
 		binary.BigEndian.Uint32(b[1:]) != uint32(len(b)-grpcPrefixBytes) {
 		return nil, errors.New("the request must be one uncompressed message")
 	}
-	if b = b[grpcPrefixBytes:]; len(b) == 0 {
+	b = b[grpcPrefixBytes:]
+	if len(b) == 0 {
 		return nil, nil
 	}
 	size, n := binary.Uvarint(b[1:])

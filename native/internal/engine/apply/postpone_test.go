@@ -37,7 +37,8 @@ func TestLargeResponsesAreDeliveredBeforeMoreCommandsRun(t *testing.T) {
 	}
 	q.OnExecuted = func(first paxos.Slot, entries []paxos.Entry, _ []base.Result) {
 		require.EqualValues(t, entries[0].Data[0], first)
-		if m.log = append(m.log, '|'); first == 'c' {
+		m.log = append(m.log, '|')
+		if first == 'c' {
 			add("ijklm") // this reuses the first task, whose last entry is still waiting
 		}
 	}

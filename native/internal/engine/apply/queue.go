@@ -125,7 +125,8 @@ func (q *Queue) Drain() (o *paxos.Output, more bool) {
 		s := q.copyEntries(o.First, o.Chosen)
 		// If the entries must wait for a log record, the replica emits that record in its next
 		// output, so ask the caller to drain again.
-		if held = q.durabilityGate.holdUntilDurable(s); !held {
+		held = q.durabilityGate.holdUntilDurable(s)
+		if !held {
 			q.readyTasks = append(q.readyTasks, s)
 		}
 		q.replica.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)

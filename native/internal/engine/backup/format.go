@@ -60,7 +60,8 @@ func encodeBackup(w io.Writer, h Header, state io.Reader) error {
 	add(append(append(head, byte(len(h.Name))), h.Name...)[:headerBytes])
 	for ended := false; !ended; out = out[:0] {
 		n, err := state.Read(buf)
-		if ended = err == io.EOF; err != nil && !ended {
+		ended = err == io.EOF
+		if err != nil && !ended {
 			return err
 		}
 		if n > 0 {

@@ -181,7 +181,8 @@ func (x *dataDirCheck) identifyNodeAndFiles() error {
 		// The replay reports a bad header.
 		h, _ := storage.ParseHeader(s.Head, x.machineKind.Codec.Format().Magic)
 		last.setLogEnd(s.First-1, h.Top)
-		if last = x.fileNamed(s.Name); last != nil {
+		last = x.fileNamed(s.Name)
+		if last != nil {
 			last.Holds = "the log"
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
 		}

@@ -385,7 +385,8 @@ func (f *Frame) decodeEndpoints(b []byte) error {
 		if n > MaxTextBytes || !utf8.ValidString(text) {
 			return errInvalidText
 		}
-		if b = b[2+n:]; i == 0 {
+		b = b[2+n:]
+		if i == 0 {
 			f.HTTPAddress = text
 		} else {
 			f.ClientURLs = append(f.ClientURLs, text)

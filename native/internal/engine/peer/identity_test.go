@@ -33,7 +33,8 @@ func TestPeerIdentityMustMatchItsCertificate(t *testing.T) {
 		{true, false, 3, hosted, ""},
 		{true, false, 2, hosted, "the address of node 2 is unknown"},
 	} {
-		if c.PeerTLS, c.PlainPeers = nil, s.plain; s.tls {
+		c.PeerTLS, c.PlainPeers = nil, s.plain
+		if s.tls {
 			c.PeerTLS = &tls.Config{}
 		}
 		// The address that a node claims in its handshake is not used to check its certificate.

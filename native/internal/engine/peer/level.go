@@ -86,7 +86,8 @@ func (r *Roster) raiseFeatureLevel(level uint16) (olderAdmitted bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.featureLevel = level
-	if olderAdmitted = r.lowestAdmittedLevel < level; olderAdmitted {
+	olderAdmitted = r.lowestAdmittedLevel < level
+	if olderAdmitted {
 		r.lowestAdmittedLevel = level
 	}
 	return olderAdmitted
@@ -108,7 +109,8 @@ func (r *Roster) InitialLevel(founders paxos.NodeSet) (level uint16, known bool)
 			known = known && !founders.Has(id)
 			continue
 		}
-		if level = min(level, h.Level); founders.Has(id) && h.InitialLevelBelow != 0 {
+		level = min(level, h.Level)
+		if founders.Has(id) && h.InitialLevelBelow != 0 {
 			level = min(level, h.InitialLevelBelow-1)
 		}
 	}

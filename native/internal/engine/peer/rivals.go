@@ -135,7 +135,8 @@ func (k *Rivals) Work(caughtUp bool) (changed bool) {
 		k.updateProbation()
 	}
 	k.roster.yieldsToRivals.Store(k.yields())
-	if changed = k.enforce(); changed {
+	changed = k.enforce()
+	if changed {
 		k.peers.Reconnect()
 	}
 	return changed

@@ -167,7 +167,8 @@ func TestFollowerObjectsForLongerThanAReportMayBeMissing(t *testing.T) {
 	for leaderReachesDisk, want := range map[bool]paxos.Time{
 		false: 4 * paxos.Time(time.Second), true: 0} {
 		c := newWipedCluster()
-		if c.view.Leader = 2; leaderReachesDisk {
+		c.view.Leader = 2
+		if leaderReachesDisk {
 			c.reports[2].Reaches |= nodes(3)
 		}
 		c.disks.Seen = nodes(3)

@@ -124,7 +124,8 @@ func (v firstView) WriteTo(w io.Writer) (n int64, err error) {
 	}()
 	data := &hashedView{view: v.whole.userData}
 	v.whole.userData = data
-	switch n, err = v.whole.WriteTo(w); {
+	n, err = v.whole.WriteTo(w)
+	switch {
 	case err != nil:
 	case !v.afterCommands:
 		if n <= maxDigestedBytes { // otherwise RememberOrigin would read the state in vain

@@ -276,8 +276,11 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
 		why, wait = base.ErrBusy, 2*k.noLeaderTimeout
-	} else if deadline = max(deadline, k.leaderSeen+wait); p.inDoubt {
-		wait = 2 * k.noLeaderTimeout // an early "unknown outcome" would not help the client
+	} else {
+		deadline = max(deadline, k.leaderSeen+wait)
+		if p.inDoubt {
+			wait = 2 * k.noLeaderTimeout // an early "unknown outcome" would not help the client
+		}
 	}
 	if k.clientWaits(now, p, deadline+wait-k.noLeaderTimeout) {
 		return false

@@ -30,7 +30,8 @@ type peerCatchUpState struct {
 // only until the next call.
 func (k *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
 	v := k.logSurvey
-	if e, known = k.fetchedEntries[s]; known || !v.HasChosen(s) && !v.HasVote(s, chosenVote) {
+	e, known = k.fetchedEntries[s]
+	if known || !v.HasChosen(s) && !v.HasVote(s, chosenVote) {
 		return e, known
 	}
 	e, err := v.Entry(s)
@@ -116,7 +117,8 @@ func (k *Salvage) serveCatchUpRequest(ask *paxos.Message) {
 	var entries []paxos.Entry
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
 		e, known := k.chosenEntry(s, ask.VBallot)
-		if size += len(e.Data); !known || s > lo && size > limits.BatchBytes {
+		size += len(e.Data)
+		if !known || s > lo && size > limits.BatchBytes {
 			break
 		}
 		e.Data = bytes.Clone(e.Data)

@@ -172,7 +172,8 @@ func rescueSnapshot(c base.Config, m base.Machine, damage *disk.CorruptError) (*
 	files := snapshot.NewFiles(&c, disk.SnapshotsIn(c.Files))
 	newest, err := newestSnapshotOfOneCluster(&c, files)
 	machine, onDisk := m.(base.DiskMachine)
-	if onDisk = onDisk && machine.OnDisk(); onDisk && newest != nil {
+	onDisk = onDisk && machine.OnDisk()
+	if onDisk && newest != nil {
 		err = attachToAnyMember(&c, machine, files, newest)
 	}
 	if err != nil {

@@ -177,7 +177,8 @@ func (k *Snapshots) retainFilesForPeers() paxos.Slot {
 	}
 	snapshots, after := k.retention.slotsToKeep(now, s.Space.votersLowOnSpace)
 	s.Files.Pin(snapshots)
-	if after = min(after, exported, restoring); after == paxos.Forever {
+	after = min(after, exported, restoring)
+	if after == paxos.Forever {
 		k.logBytesForRestore = 0
 	}
 	return min(after, absent)

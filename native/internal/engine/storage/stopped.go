@@ -151,7 +151,8 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 		r.Persisted(r.Written())
 		if r.Role() == paxos.Leader && !proposed {
 			slot, refusal := r.Propose(&paxos.Entry{Kind: paxos.Value, Client: 1, Seq: 1})
-			if proposed = true; slot != 1 {
+			proposed = true
+			if slot != 1 {
 				return rec, fmt.Errorf("node: creating the initial state: got slot %d, refusal %v",
 					slot, refusal)
 			}

@@ -128,7 +128,8 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	}
 	// A node would start without a bad last block, but that block may hold acknowledged writes.
 	lostEnd, _ := errors.AsType[*disk.CorruptError](s.Log.Status().LostEnd)
-	if damage = cmp.Or(damage, s.toleratedDamage, lostEnd); damage != nil {
+	damage = cmp.Or(damage, s.toleratedDamage, lostEnd)
+	if damage != nil {
 		v.Damage = damage.Finding()
 		if s.SkippedInitialState() {
 			v.Damage += "; any state with which the group began is lost too, unless you open the " +

@@ -131,7 +131,8 @@ func (b *Budget) track(a *Account) {
 		}
 		return
 	}
-	if b.active[a] = struct{}{}; a.close == nil {
+	b.active[a] = struct{}{}
+	if a.close == nil {
 		b.byPeer[a.peer] = a
 	}
 }
@@ -198,7 +199,8 @@ func (b *Budget) set(r *Reservation, to Reservation) {
 	a := to.account
 	b.add(a, r, -1)
 	b.add(a, &to, 1)
-	if *r = to; to.bytes == 0 {
+	*r = to
+	if to.bytes == 0 {
 		*r = Reservation{}
 	}
 	if a.unsent.Load() == 0 {

@@ -51,7 +51,8 @@ func (b *Budget) TryReserve(ctx context.Context, r *Reservation, bytes int) bool
 // Reserve releases a reservation, and waits until it can have the given size. The error is
 // ErrTooManyWaiters or that of ctx.
 func (b *Budget) Reserve(ctx context.Context, r *Reservation, bytes int) error {
-	if r.Release(); b.TryReserve(ctx, r, bytes) {
+	r.Release()
+	if b.TryReserve(ctx, r, bytes) {
 		return nil
 	}
 	b.mu.Lock()
@@ -73,7 +74,8 @@ func (b *Budget) Reserve(ctx context.Context, r *Reservation, bytes int) error {
 	case <-ctx.Done():
 	}
 	b.mu.Lock()
-	if *r = w.reservation; r.bytes > 0 {
+	*r = w.reservation
+	if r.bytes > 0 {
 		return nil
 	}
 	b.removeWaiter(a, place)
@@ -135,7 +137,8 @@ func (b *Budget) admitWaiters() {
 
 func (b *Budget) removeWaiter(a *Account, place *list.Element) {
 	b.waiters--
-	if a.waiters.Remove(place); a.waiters.Len() == 0 {
+	a.waiters.Remove(place)
+	if a.waiters.Len() == 0 {
 		i := slices.Index(b.rotation, a)
 		b.rotation = slices.Delete(b.rotation, i, i+1)
 	}

@@ -101,7 +101,8 @@ func (r *Request) wait(limit time.Duration) time.Duration {
 	case <-time.After(limit):
 	}
 	b.mu.Lock()
-	if r.hasPass = passed; r.ended {
+	r.hasPass = passed
+	if r.ended {
 		r.end() // it was refused meanwhile, and must not keep the pass
 	}
 	r.noteProgress()

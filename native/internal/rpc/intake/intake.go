@@ -143,15 +143,19 @@ func (r *Request) Resize(bytes, expected int) bool {
 		r.number, r.inAccount, r.inBudget = b.arrivals, a.arriving.PushBack(r),
 			b.byProgress.PushBack(r)
 		r.noteProgress()
-	} else if r.sinceProgress += max(growth, -growth); r.sinceProgress >= progressBytes {
-		r.noteProgress()
+	} else {
+		r.sinceProgress += max(growth, -growth)
+		if r.sinceProgress >= progressBytes {
+			r.noteProgress()
+		}
 	}
 	for growth > 0 && !r.ended && b.used > b.limit {
 		victim, stalled := b.nextVictim()
 		if victim == nil {
 			break
 		}
-		if victim.end(); victim != r && victim.onRefusal != nil {
+		victim.end()
+		if victim != r && victim.onRefusal != nil {
 			go victim.onRefusal(stalled) // the caller may hold a lock that it needs
 		}
 	}
@@ -186,7 +190,8 @@ func (b *Budget) nextVictim() (victim *Request, stalled bool) {
 	}
 	heaviest := 0
 	for a := range b.active {
-		if heaviest = max(heaviest, a.weight); a.arriving.Len() == 0 {
+		heaviest = max(heaviest, a.weight)
+		if a.arriving.Len() == 0 {
 			continue
 		}
 		r := a.arriving.Back().Value.(*Request)
@@ -207,7 +212,8 @@ func (r *Request) setShare(s share) {
 	b.used += s.charged - r.charged
 	a.weight += s.weight - r.weight
 	a.exempt += s.exempt - r.exempt
-	if r.share = s; a.weight == 0 {
+	r.share = s
+	if a.weight == 0 {
 		delete(b.active, a)
 	} else if !wasActive {
 		b.active[a] = struct{}{}

@@ -61,7 +61,8 @@ func (m *Monitor) Replayed(id paxos.DiskID, rec *paxos.Record) {
 	if d == nil {
 		return
 	}
-	if d.replaying = true; rec.Kind == paxos.Unreadable {
+	d.replaying = true
+	if rec.Kind == paxos.Unreadable {
 		d.unreadableVotes = append(d.unreadableVotes, *rec)
 	}
 }

@@ -154,7 +154,8 @@ func (d *Disk) Replace(name string, contents []byte) {
 		if files[name] != old {
 			continue
 		}
-		if files[name] = f; contents == nil {
+		files[name] = f
+		if contents == nil {
 			delete(files, name)
 		}
 	}

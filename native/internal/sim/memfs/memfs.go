@@ -217,7 +217,8 @@ func (p *FS) mutateDisk(c Call, f func(*Disk) error) error {
 	defer d.writeStallMu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p.mutationCount++; p.mutationCount == p.killAtMutation && !p.processKilled {
+	p.mutationCount++
+	if p.mutationCount == p.killAtMutation && !p.processKilled {
 		p.processKilled = true
 		p.onKill()
 	}
@@ -308,7 +309,8 @@ func (p *FS) Create(name string, bytes int64) (disk.File, error) {
 	f := newInode(nil)
 	err := p.mutateDisk(Call{Method: "Create", File: name}, func(d *Disk) error {
 		d.saveDirForRollback()
-		if delete(d.files, name); bytes > 0 && d.usedBytes()+bytes > d.capacityBytes {
+		delete(d.files, name)
+		if bytes > 0 && d.usedBytes()+bytes > d.capacityBytes {
 			return syscall.ENOSPC
 		}
 		f.data, d.files[name] = make([]byte, bytes), f

@@ -25,7 +25,8 @@ func (s *churningService) Operate(_ context.Context, p *sim.Process) {
 	for range 2 * s.world.Plan.Limits.Window {
 		p.Go(func() {
 			for left > 0 {
-				if left--; left%8 == 0 {
+				left--
+				if left%8 == 0 {
 					_, _ = n.Do(context.Background(), compaction(n))
 				}
 				s.churn(context.Background(), p)

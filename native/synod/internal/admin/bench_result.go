@@ -39,7 +39,8 @@ func bucketUpperBoundMillis(index int) float64 {
 func (l *latencyHistogram) quantile(perMille int) float64 {
 	left := max((l.totalCount*perMille+999)/1000, 1)
 	for i, n := range l.counts[:] {
-		if left -= n; left <= 0 {
+		left -= n
+		if left <= 0 {
 			return bucketUpperBoundMillis(i)
 		}
 	}

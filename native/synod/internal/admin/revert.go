@@ -147,13 +147,15 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	bar := cli.NewBar(log, "reading the history")
 	if f.revision == "" {
 		listing, err := revert.List(ctx, client, f.options, f.listAll)
-		if bar.End(); err == nil {
+		bar.End()
+		if err == nil {
 			listing.Print(out)
 		}
 		return err
 	}
 	plan, err := revert.NewPlan(ctx, client, f.options)
-	if bar.End(); err != nil {
+	bar.End()
+	if err != nil {
 		return err
 	}
 	second := &revert.Client{Endpoints: client.Endpoints, Connect: client.Connect,
@@ -281,7 +283,8 @@ func applyRevert(ctx context.Context, log io.Writer, plan *revert.Plan) error {
 	defer bar.End()
 	tenths := 0
 	err := plan.Apply(ctx, func(share float64) {
-		if bar.Show(share); int(10*share) > tenths && share < 1 && !cli.IsTerminal(log) {
+		bar.Show(share)
+		if int(10*share) > tenths && share < 1 && !cli.IsTerminal(log) {
 			tenths = int(10 * share)
 			fmt.Fprintf(log, "reverting: %d%%\n", 10*tenths)
 		}

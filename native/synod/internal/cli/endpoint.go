@@ -24,7 +24,8 @@ func ParseEndpoint(text string) (Endpoint, error) {
 		e.Scheme, e.Address = scheme, strings.TrimPrefix(rest, "//")
 	}
 	if strings.HasPrefix(e.Scheme, "unix") {
-		if e.Network = "unix"; e.Address == "" {
+		e.Network = "unix"
+		if e.Address == "" {
 			return e, errors.New("the socket path is missing")
 		}
 		return e, nil

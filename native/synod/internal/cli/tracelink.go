@@ -23,7 +23,8 @@ func TraceLink(t *flight.Trace, publicURL string) (url string, events, lacks int
 	lines, lacks := t.Abridge(func(lines []byte) bool {
 		return len(lines) <= link.MaxTextBytes && len(encode(lines)) <= TraceLinkBytes
 	})
-	if events = bytes.Count(lines, []byte("\n")); events > 0 {
+	events = bytes.Count(lines, []byte("\n"))
+	if events > 0 {
 		url = publicURL + encode(lines)
 	}
 	return url, events, lacks

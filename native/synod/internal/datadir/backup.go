@@ -45,12 +45,14 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 	r := backupReport{Path: name}
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+name)
 	err := r.read(bar.Show)
+	bar.End()
 	// A missing permission or a full temporary directory says nothing about the backup.
-	if bar.End(); errors.As(err, new(*fs.PathError)) {
+	if errors.As(err, new(*fs.PathError)) {
 		return cli.BadInputf("%s cannot be checked: %w", name, err)
 	}
 	verdict := "is an intact backup of"
-	if r.Intact = err == nil; !r.Intact {
+	r.Intact = err == nil
+	if !r.Intact {
 		verdict, r.Summary = "is not a usable backup:", err.Error()
 		code := cli.ExitUnmet
 		if !r.recognized { // a wrong argument is not damage

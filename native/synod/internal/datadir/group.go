@@ -52,7 +52,8 @@ func (f *restoreFlags) restoreRSMFromSurvivor(c *cobra.Command, log *slog.Logger
 	}
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivingNodeDir)
 	s, err := backup.ReadSurvivor(base.Config{Dir: f.survivingNodeDir, Logger: log})
-	if bar.End(); err != nil {
+	bar.End()
+	if err != nil {
 		return cli.BadInput(err)
 	}
 	held := describeStateMachine(s.Slot(), &s.Facts)
@@ -85,7 +86,8 @@ func (f *restoreFlags) createRSMDataDir(c *cobra.Command, held string,
 	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
 	err := write(ctx, base.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
 		SegmentBytes: disk.SegmentBytesFor(f.dir), Codec: plain.Codec{}, Logger: warningLogger(c)})
-	if bar.End(); err != nil && errors.Is(before, fs.ErrNotExist) {
+	bar.End()
+	if err != nil && errors.Is(before, fs.ErrNotExist) {
 		_ = os.Remove(f.dir) // it stays if another process has put files there
 	}
 	if errors.Is(err, backup.ErrInvalid) || errors.Is(err, backup.ErrNotEmpty) {

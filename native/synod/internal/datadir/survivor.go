@@ -52,7 +52,8 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		// The data exceeds this program's limits.
 		return cli.BadInputf("%s: %v", f.survivingNodeDir, code)
 	}
-	if revision += f.snapshotOptions.BumpRevision; f.snapshotOptions.MarkCompacted {
+	revision += f.snapshotOptions.BumpRevision
+	if f.snapshotOptions.MarkCompacted {
 		b.Compact(revision)
 	}
 	state, _ := b.Store(revision)

@@ -82,7 +82,8 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 func (f *exploreFlags) runScenarioSteps(file *scenario.File) (*scenario.Run, error) {
 	at := 0
 	if f.caseName != "" {
-		if at = file.CaseIndex(f.caseName); at < 0 {
+		at = file.CaseIndex(f.caseName)
+		if at < 0 {
 			return nil, fmt.Errorf("%s has no case %q", file.Name, f.caseName)
 		}
 	}

@@ -111,7 +111,8 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 			return nil, err
 		}
 		played, bad := p.Play(b)
-		if at += played; bad != nil {
+		at += played
+		if bad != nil {
 			if f := p.Foreign(); f.Parts > 0 {
 				bad = fmt.Errorf("%w; the file was %s", bad, recordedByOtherVersionText(f))
 			}

@@ -102,7 +102,8 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 					"16 KB; leave out --edge-url", len(fragment))
 			}
 			out, edge := c.OutOrStdout(), strings.TrimSuffix(edgeURL, "/")
-			if fmt.Fprintln(out, publicURL+fragment); edge != "" {
+			fmt.Fprintln(out, publicURL+fragment)
+			if edge != "" {
 				fmt.Fprintf(out, "%s/r/%s\n[![A Synod run](%[1]s/d/%[2]s.svg)](%[1]s/r/%[2]s)\n",
 					edge,
 					fragment[1:])

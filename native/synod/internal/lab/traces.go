@@ -35,7 +35,8 @@ func decodeIfUTF16(b []byte) string {
 func (s *scenarioInput) parseTrace() (*trace.Reader, error) {
 	r := trace.NewReader()
 	r.Take([]byte(s.text))
-	if r.Finish(); len(r.Log.Records) == 0 {
+	r.Finish()
+	if len(r.Log.Records) == 0 {
 		return nil, cli.BadInputf("%s has no events; expected one JSON object per line", s.name)
 	}
 	if r.Skipped > 0 {
@@ -53,7 +54,8 @@ func (s *scenarioInput) traceURLFragment() (string, error) {
 	}
 	var lines []byte
 	for i := range r.Log.Records {
-		if lines = r.Log.AppendJSON(lines, i); len(lines) > link.MaxTextBytes {
+		lines = r.Log.AppendJSON(lines, i)
+		if len(lines) > link.MaxTextBytes {
 			return "", cli.BadInputf("%s is too large for a link, which holds 256 KiB of events; "+
 				"send the file instead", s.name)
 		}

@@ -89,7 +89,8 @@ func (c *localCluster) lostMajority(v nodeView) string {
 	var disks, running int
 	for _, n := range c.nodes {
 		if !v.lacksVote(paxos.NodeID(n.id)) {
-			if disks++; c.nodePID(n) != 0 {
+			disks++
+			if c.nodePID(n) != 0 {
 				running++
 			}
 		}

@@ -67,7 +67,8 @@ func (c *Flags) parseEndpoint(text string) (cli.Endpoint, error) {
 func (c *Flags) AddressAndTLSConfig(endpoint string) (address string, config *tls.Config,
 	err error) {
 	e, err := c.parseEndpoint(endpoint)
-	if address = e.Address; e.Network == "unix" {
+	address = e.Address
+	if e.Network == "unix" {
 		address = "unix://" + address
 	}
 	if err != nil || !e.Secure(c.CertFiles != certs.Files{}) {

@@ -125,10 +125,12 @@ func (c *Flags) FindNode(ctx context.Context,
 		case <-giveUp:
 			return best, nil
 		case r := <-results:
-			if ended++; r.Reach == ReachedNothing {
+			ended++
+			if r.Reach == ReachedNothing {
 				reasons = append(reasons, r.Err.Error())
 			} else if r.Reach > best.Reach {
-				if best = r; r.Reach == ReachedNode {
+				best = r
+				if r.Reach == ReachedNode {
 					giveUp = time.After(probeGrace)
 				}
 			}

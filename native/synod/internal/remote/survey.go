@@ -62,7 +62,8 @@ func (c *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 				answer, err := QueryMember(query, &m, limit)
 				mu.Lock()
 				defer mu.Unlock()
-				if s.Errs[m.Node] = err; err == nil {
+				s.Errs[m.Node] = err
+				if err == nil {
 					s.Answers[m.Node] = answer
 					delete(s.Errs, m.Node)
 				}

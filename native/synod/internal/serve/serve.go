@@ -287,8 +287,8 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 	for _, url := range f.advertiseClientURLs {
-		if url = strings.TrimSpace(url); !strings.HasPrefix(url, "unix:") &&
-			!strings.HasPrefix(url, "unixs:") {
+		url = strings.TrimSpace(url)
+		if !strings.HasPrefix(url, "unix:") && !strings.HasPrefix(url, "unixs:") {
 			err = errors.Join(err, cli.CheckURL("--advertise-client", url))
 		}
 		p.advertiseClientURLs = append(p.advertiseClientURLs, url)

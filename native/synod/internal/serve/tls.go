@@ -248,7 +248,8 @@ func (s *serverTLS) wrapListener(p *listenPort, onInvalid func(*x509.Certificate
 	case p.role == peerListener:
 		name, files, ask, speak = "peers", s.peerCerts, tls.RequireAndVerifyClientCert, speak[1:]
 	case p.role == clientListener:
-		if name = "clients"; s.requireClientCert {
+		name = "clients"
+		if s.requireClientCert {
 			ask = tls.RequireAndVerifyClientCert
 		}
 	// Monitoring tools have no certificate, so make it optional here. The HTTP handler decides

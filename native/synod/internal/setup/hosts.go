@@ -90,7 +90,8 @@ func parseHost(text string) (m member, err error) {
 	}
 	m.Host = strings.ToLower(m.Host)
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
-		if ip = ip.Unmap(); ip.IsUnspecified() || ip.IsMulticast() {
+		ip = ip.Unmap()
+		if ip.IsUnspecified() || ip.IsMulticast() {
 			return m, errors.New("must be the address at which the other nodes reach this one")
 		}
 		m.Host = ip.String()

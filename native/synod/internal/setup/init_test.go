@@ -33,7 +33,8 @@ func enterNewCluster(t *testing.T) {
 func filesIn(t *testing.T, dir string) map[string]string {
 	files := map[string]string{}
 	require.NoError(t, filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if files[path] = ""; err == nil && !d.IsDir() {
+		files[path] = ""
+		if err == nil && !d.IsDir() {
 			files[path] = string(testenv.ReadFile(t, path))
 		}
 		return err

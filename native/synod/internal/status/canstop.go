@@ -74,7 +74,8 @@ func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration
 			if errors.Is(err, health.ErrNoSpareVoter) || !time.Now().Before(deadline) {
 				return err
 			}
-			if since = (time.Time{}); err.Error() != logged {
+			since = (time.Time{})
+			if err.Error() != logged {
 				logged = err.Error()
 				fmt.Fprintln(log, "waiting:", logged)
 			}

@@ -27,8 +27,10 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 		Quorum: max(best.Prepare, best.Accept)}
 	for _, line := range best.Members {
 		m, a := c.Add(paxos.NodeID(line.Node), line.Life != 0, line.Witness), s.Answers[line.Node]
-		if m.Answered = a != nil; a == nil {
-			if m.Report = s.relayedReport(m.Node); s.Errs[line.Node] != nil {
+		m.Answered = a != nil
+		if a == nil {
+			m.Report = s.relayedReport(m.Node)
+			if s.Errs[line.Node] != nil {
 				m.Error = s.Errs[line.Node].Error()
 			} else {
 				m.Doubt = "was not asked"
@@ -38,7 +40,8 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 		if a.Self == nil {
 			continue
 		}
-		if m.Report = a.Self.Health; m.Report == nil {
+		m.Report = a.Self.Health
+		if m.Report == nil {
 			m.Report = olderReport(a, line.Behind)
 		}
 		m.Quota = a.Self.Quota

@@ -223,7 +223,8 @@ func (s *clusterStatus) add(c health.Condition) {
 func (s *clusterStatus) countVoters() (up, all int) {
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Role == "voter" {
-			if all++; n.running {
+			all++
+			if n.running {
 				up++
 			}
 		}

@@ -26,7 +26,8 @@ func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string
 	}
 	isNews := isRecent(s.caption.recordIndex)
 	if isNews {
-		if sentence, detail = t.describeDamageEvent(s); sentence != "" {
+		sentence, detail = t.describeDamageEvent(s)
+		if sentence != "" {
 			return sentence, detail
 		}
 	}
@@ -37,7 +38,8 @@ func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string
 		return t.describeEvent(s, &t.trace.Records[s.caption.recordIndex])
 	}
 	for id := range s.nodes {
-		if sentence, detail = t.describeDamage(s, trace.Node(id)); sentence != "" {
+		sentence, detail = t.describeDamage(s, trace.Node(id))
+		if sentence != "" {
 			return sentence, detail
 		}
 	}
@@ -293,7 +295,8 @@ func (t *Timeline) joinNodeNames(set check.Set) (text string) {
 			continue
 		}
 		text += name
-		if left--; left > 1 {
+		left--
+		if left > 1 {
 			text += ", "
 		} else if left == 1 {
 			text += " and "

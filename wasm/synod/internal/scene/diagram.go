@@ -110,7 +110,8 @@ func (t *Timeline) writeEventMarkerJSON(w *jsonWriter, r *trace.Record) {
 	owner := r.Node
 	if r.Kind == trace.Chosen {
 		c := t.entryWithChosenBallot(&t.newestState, logEntryFromRecord(r))
-		if owner = c.proposer; t.kindOfEntry(c) != entryKindNoOp {
+		owner = c.proposer
+		if t.kindOfEntry(c) != entryKindNoOp {
 			w.String("label", t.entryLabel(c))
 		}
 	}

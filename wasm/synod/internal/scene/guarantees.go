@@ -51,7 +51,8 @@ func (t *Timeline) checkGuarantees(s *clusterState, r *trace.Record) {
 
 func (t *Timeline) fail(s *clusterState, guarantee int, f finding) {
 	f.recordIndex = s.nextRecord - 1
-	if t.failures[guarantee] = &f; t.firstFailure == nil {
+	t.failures[guarantee] = &f
+	if t.firstFailure == nil {
 		t.firstFailure = &f
 	}
 }

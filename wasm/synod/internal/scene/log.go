@@ -113,7 +113,8 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 			entry: now, replacedEntry: *old}
 	}
 	wasFetching := old.lost == lostChosenEntry
-	if *old = c; wasFetching && n.firstLost(lostChosenEntry) == 0 {
+	*old = c
+	if wasFetching && n.firstLost(lostChosenEntry) == 0 {
 		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionRepairedLog, entry: c}
 	}
 }
@@ -146,7 +147,8 @@ func (t *Timeline) recoverLog(s *clusterState, n *nodeState) {
 		c.proposer = t.ballotOwner(c.ballot)
 		t.storeEntry(s, n, c)
 	}
-	if n.hiddenSlot = 0; n.diskDamaged && !n.lostWrites && n.logEnd < oldEnd {
+	n.hiddenSlot = 0
+	if n.diskDamaged && !n.lostWrites && n.logEnd < oldEnd {
 		n.hiddenSlot = oldEnd - 1
 	}
 }

@@ -169,7 +169,8 @@ func (o *oracle) logOf(name string) (log map[int64]trace.Value, lost []int64) {
 	}
 	if server, ok := o.processes[name].(replicatedLogServer); ok {
 		server.Entries(func(slot, _ int64, v trace.Value, _ bool) {
-			if log[slot] = v; v == 0 {
+			log[slot] = v
+			if v == 0 {
 				lost = append(lost, slot)
 			}
 		})

@@ -102,7 +102,8 @@ func (t *Timeline) stateCorrectedByReports(s *clusterState, reports []Report) *c
 	c := s.clone()
 	for id, report := range reports {
 		n := &c.nodes[id]
-		if n.down = report.Down; n.down {
+		n.down = report.Down
+		if n.down {
 			n.role = roleFollower
 		} else if report.Leads {
 			c.setLeader(trace.Node(id))

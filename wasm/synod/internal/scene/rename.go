@@ -41,7 +41,8 @@ func (t *Timeline) Renamed() *trace.Log {
 	noOp := names.Of(noOpText)
 	nameOf := func(c logEntry) string {
 		c.value = noOp
-		if c = t.entryWithChosenBallot(&t.newestState, c); t.membersInEntry(c) == 0 {
+		c = t.entryWithChosenBallot(&t.newestState, c)
+		if t.membersInEntry(c) == 0 {
 			return noOpText
 		}
 		if label := t.reconfigLabels[reconfigLogEntry{c.slot, t.membersInEntry(c)}]; label != "" {

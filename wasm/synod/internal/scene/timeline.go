@@ -121,7 +121,8 @@ func (t *Timeline) seekRecord(end int) *clusterState {
 	for t.playheadState.nextRecord < end {
 		t.applyNextRecord(&t.playheadState)
 	}
-	if t.playheadState.now = 0; end > 0 {
+	t.playheadState.now = 0
+	if end > 0 {
 		t.playheadState.now = t.trace.Records[end-1].At
 	}
 	return &t.playheadState
