@@ -241,7 +241,7 @@ func TestOnlyPackageWireImportsTheWebSocketLibrary(t *testing.T) {
 func TestPlaygroundAndWasmImportNoNativePackage(t *testing.T) {
 	for _, s := range goFiles(t) {
 		if s.isTest() ||
-			!(s.inDir("wasm") || s.inDir("playground") && !s.inDir("playground/tests")) {
+			!(s.inDir("wasm") || (s.inDir("playground") && !s.inDir("playground/tests"))) {
 			continue
 		}
 		for _, imported := range s.imports {

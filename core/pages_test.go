@@ -142,8 +142,8 @@ func brokenMentions(text string, pages map[string]string) (broken []string) {
 		}
 		found := false
 		for page, content := range pages {
-			found = found || strings.HasSuffix("/"+page, path.Join("/", name)) &&
-				(m[2] == "" || slices.Contains(headingAnchors(content), m[2]))
+			found = found || (strings.HasSuffix("/"+page, path.Join("/", name)) &&
+				(m[2] == "" || slices.Contains(headingAnchors(content), m[2])))
 		}
 		if !found {
 			broken = append(broken, m[0])

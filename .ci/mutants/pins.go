@@ -53,7 +53,7 @@ func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 				return m.killingPackage == path.Dir(name) && m.testPattern == f.Name.Name &&
 					m.whyEquivalent == ""
 			})
-			if seeds := findFixedSeedLiterals(decl); len(seeds) > 1 || len(seeds) == 1 && !tied {
+			if seeds := findFixedSeedLiterals(decl); len(seeds) > 1 || (len(seeds) == 1 && !tied) {
 				faults = append(faults, fmt.Errorf("%s pins the seeds %v; store a scenario or a "+
 					"script instead, or give each seed a test that a mutant's `tests:` line names",
 					name, seeds))

@@ -90,7 +90,7 @@ func (o *proofObligation) assertViolation(s *smtScript) (witnesses []shownTerm) 
 func (o *proofObligation) stateTerms(s *smtScript) []shownTerm {
 	var before, after []shownTerm
 	for _, f := range s.model.symbols {
-		if f.definition != nil || !o.mentions(f) || o.action == nil && f.isMutable() {
+		if f.definition != nil || !o.mentions(f) || (o.action == nil && f.isMutable()) {
 			continue
 		}
 		unset := map[string]string{boolSort: "false", timeSort: "0.0"}[f.resultSort]

@@ -74,7 +74,7 @@ type expr struct {
 // usesSymbol reports whether e mentions a matching symbol, directly or through a definition.
 func (e *expr) usesSymbol(matches func(*symbol) bool) bool {
 	if s := e.symbol; s != nil &&
-		(matches(s) || s.definition != nil && s.definition.usesSymbol(matches)) {
+		(matches(s) || (s.definition != nil && s.definition.usesSymbol(matches))) {
 		return true
 	}
 	return slices.ContainsFunc(e.args, func(arg *expr) bool { return arg.usesSymbol(matches) })

@@ -40,7 +40,7 @@ func (t *hashTable) findBucket(a, b int64) *hashBucket {
 	mask := uint64(len(t.buckets) - 1)
 	for i := hashPair(a, b) & mask; ; i = (i + 1) & mask {
 		c := &t.buckets[i]
-		if c.value == 0 || c.key1 == a && c.key2 == b {
+		if c.value == 0 || (c.key1 == a && c.key2 == b) {
 			return c
 		}
 	}

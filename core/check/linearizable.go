@@ -61,5 +61,5 @@ func (j *Judge) checkNoDuplicateEffects(i int) {
 // trace hash.
 func (j *Judge) needsLinearizabilityCheck() bool {
 	return j.markApplicable(propLinearizable) ||
-		j.sawStaleRead && j.verdicts[propLinearizable].violations == 1
+		(j.sawStaleRead && j.verdicts[propLinearizable].violations == 1)
 }

@@ -23,7 +23,7 @@ func (j *Judge) checkMutualExclusion(i int, r *trace.Record, c *issuedCommand) {
 	case "released":
 		j.lockHolders.clients = j.lockHolders.clients.Without(r.Node)
 	case "granted":
-		if c != nil && c.lockGranted || r.Node >= trace.MaxNodes {
+		if (c != nil && c.lockGranted) || r.Node >= trace.MaxNodes {
 			// This is a duplicate reply, and the client may have released the lock since the first.
 			return
 		}

@@ -59,7 +59,7 @@ func (s *longestCommandSequence) extend(
 // hasPrefix reports whether h is a prefix of the history.
 func (s *longestCommandSequence) hasPrefix(t *trace.Histories, h trace.History) bool {
 	n := int(t.Len(h))
-	return n == 0 || n <= len(s.prefixes) && s.prefixes[n-1] == h
+	return n == 0 || (n <= len(s.prefixes) && s.prefixes[n-1] == h)
 }
 
 // positionOf returns the first position of command v in the history, from 1, or 0 if v is not in

@@ -114,7 +114,7 @@ func (v *voteTally) less(o *voteTally) bool {
 	if v.slot != o.slot {
 		return v.slot < o.slot
 	}
-	return v.ballot < o.ballot || v.ballot == o.ballot && v.value < o.value
+	return v.ballot < o.ballot || (v.ballot == o.ballot && v.value < o.value)
 }
 
 func boolToInt(is bool) int64 {

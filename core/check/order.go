@@ -9,7 +9,7 @@ import "github.com/synodlab/synod/core/trace"
 // A server that contradicts only itself violates the property "stable" instead. Both its longest
 // and its current sequence are then compared with those of the other servers.
 func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state trace.History) {
-	if !j.markApplicable(propExecutionOrder) || straight && !j.orderDiverged {
+	if !j.markApplicable(propExecutionOrder) || (straight && !j.orderDiverged) {
 		return
 	}
 	first := !j.orderDiverged

@@ -42,7 +42,7 @@ func (j *Judge) checkPrefixConsistency(i int, r *trace.Record, straight bool) {
 	}
 	seen := j.markApplicable(propReplyDurable)
 	if j.replies.diverged &&
-		(judged && j.verdicts[propPrefixConsistency].violations < maxReportedConflicts || seen) {
+		((judged && j.verdicts[propPrefixConsistency].violations < maxReportedConflicts) || seen) {
 		j.reportConflictingReplies(i, &a)
 	}
 	j.replies.all = append(j.replies.all, a)

@@ -33,7 +33,7 @@ func (s *blockedNodeTracker) beginWait(i int, r *trace.Record) {
 func (s *blockedNodeTracker) endWait(r *trace.Record) {
 	kept := s.waiters[:0]
 	for _, w := range s.waiters {
-		if w.node != r.Node || r.Value != 0 && w.txnOrLock != 0 && w.txnOrLock != r.Value {
+		if w.node != r.Node || (r.Value != 0 && w.txnOrLock != 0 && w.txnOrLock != r.Value) {
 			kept = append(kept, w)
 		}
 	}

@@ -118,7 +118,8 @@ func (d *Diagram) Reset() {
 func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 	filled := opt.withDefaults()
 	old := len(d.X)
-	if filled != d.opt || len(log.Records) < old || filled.Detail != All && len(log.Records) > old {
+	if filled != d.opt || len(log.Records) < old ||
+		(filled.Detail != All && len(log.Records) > old) {
 		d.Reset()
 		d.opt = filled
 	}

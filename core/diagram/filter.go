@@ -77,7 +77,7 @@ func (s *recordFilter) omitBackgroundRecords(detail Detail) {
 		}
 		if c := int(r.Cause) - 1; c >= 0 && c < i && !s.omittedByRecord[i] {
 			// r concerns a message, so its cause is that message's Send
-			about := beat || r.Kind == trace.Note && r.Message != 0
+			about := beat || (r.Kind == trace.Note && r.Message != 0)
 			hasEffect[c] = hasEffect[c] || about == s.isHeartbeat(&records[c])
 		}
 	}

@@ -63,7 +63,7 @@ func markKindOf(k trace.Kind) MarkKind {
 // time axis. Messages and trace.Note records are handled elsewhere.
 func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
 	kind := markKindOf(r.Kind)
-	if kind == NoMark || !d.hasLifeline(r.Node) && kind != Violation {
+	if kind == NoMark || (!d.hasLifeline(r.Node) && kind != Violation) {
 		return d.timeColumn.startX
 	}
 	x := d.addEventMark(log, i, r, kind)

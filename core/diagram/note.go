@@ -101,7 +101,7 @@ func (d *Diagram) addTraceNote(log *trace.Log, i int, r *trace.Record) int32 {
 		return d.addPauseOrResumeEvent(r, w, i)
 	}
 	kind := eventMarkKindByNoteKind[w]
-	if kind == NoMark || kind != Note && kind != Alarm && !d.hasLifeline(r.Node) {
+	if kind == NoMark || (kind != Note && kind != Alarm && !d.hasLifeline(r.Node)) {
 		return d.timeColumn.startX
 	}
 	return d.addEventMark(log, i, r, kind)

@@ -46,7 +46,7 @@ func (p *svgRenderer) drawSelfArrow(a *Arrow) {
 	x1, y1 := p.toSVGPoint(a.X1, p.rowOffset(a.From))
 	x2, y2 := p.toSVGPoint(a.X2, p.rowOffset(a.From))
 	side := int32(1)
-	if a.Flags&Below != 0 || p.layout.opt.Vertical && int(a.From) == p.layout.rowCount-1 {
+	if a.Flags&Below != 0 || (p.layout.opt.Vertical && int(a.From) == p.layout.rowCount-1) {
 		side = -1
 	}
 	p.beginArrowPath(a)

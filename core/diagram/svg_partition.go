@@ -121,7 +121,7 @@ func (p *svgRenderer) labelForCutLinks(set *cutLinkSet) string {
 	for a := range p.layout.rowCount {
 		for b := range p.layout.rowCount {
 			there, back := set[a]&(1<<b) != 0, set[b]&(1<<a) != 0
-			if !there || back && b < a {
+			if !there || (back && b < a) {
 				continue
 			}
 			arrow := " → "

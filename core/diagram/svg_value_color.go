@@ -40,7 +40,7 @@ func hueNamedIn(label string) (hue uint8, found bool) {
 
 // isWordByte includes "=", because a command such as "x=red" is not the value "red".
 func isWordByte(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || '0' <= c && c <= '9' ||
+	return ('a' <= c && c <= 'z') || ('A' <= c && c <= 'Z') || ('0' <= c && c <= '9') ||
 		c == '_' || c == '-' || c == '='
 }
 

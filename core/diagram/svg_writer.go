@@ -70,8 +70,8 @@ func (p *svgWriter) writeEscaped(s string) {
 }
 
 func isUnsafeXMLRune(r rune) bool {
-	return r < 0x20 || r >= 0x7f && r < 0xa0 || r == 0xfffe || r == 0xffff ||
-		r >= 0x202a && r <= 0x202e || r >= 0x2066 && r <= 0x2069 || r == 0x200e || r == 0x200f
+	return r < 0x20 || (r >= 0x7f && r < 0xa0) || r == 0xfffe || r == 0xffff ||
+		(r >= 0x202a && r <= 0x202e) || (r >= 0x2066 && r <= 0x2069) || r == 0x200e || r == 0x200f
 }
 
 // ellipsize returns s, shortened with an ellipsis if it is wider than px.

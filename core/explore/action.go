@@ -144,7 +144,7 @@ func (k *stateExpander) emitNodeLocalTransitions(
 		try(MoveCrash, eventCrash, keep, crashBudget)
 	}
 	switch {
-	case !l.nodeUp && (again || !named && k.scene.Crashes > 0):
+	case !l.nodeUp && (again || (!named && k.scene.Crashes > 0)):
 		try(MoveRestart, eventRestart, 0, restartBudget)
 	case l.nodeUp && k.mayRestart(state):
 		for keep := 0; keep <= l.pendingWrites; keep++ {

@@ -200,7 +200,7 @@ func (s *Search) selectNextStateBatch() {
 func (s *Search) shouldStop() bool {
 	// Reaching the depth limit does not stop the search at once, because Result promises that the
 	// successors of every state within that limit have been generated.
-	return s.wantedViolations == 0 || s.result.Bounded != "" && s.result.Bounded != BoundedDepth
+	return s.wantedViolations == 0 || (s.result.Bounded != "" && s.result.Bounded != BoundedDepth)
 }
 
 // startStateInsertion starts the phase that stores new states, and returns the number of its tasks.

@@ -239,8 +239,8 @@ func (g *traceHistoryTable) internRecord(f *trace.Record) uint32 {
 // propertyCheckerNeedsRecord reports whether the checker needs to observe r.
 func (g *traceHistoryTable) propertyCheckerNeedsRecord(r *trace.Record) bool {
 	// Of all Send records, only those from clients affect the checker's order-dependent state.
-	return g.shouldStoreTraceRecord(r) || g.orderSensitiveKinds>>r.Kind&1 == 1 &&
-		(r.Kind != trace.Send || g.checkerConfig.Clients.Has(r.Node))
+	return g.shouldStoreTraceRecord(r) || (g.orderSensitiveKinds>>r.Kind&1 == 1 &&
+		(r.Kind != trace.Send || g.checkerConfig.Clients.Has(r.Node)))
 }
 
 // shouldStoreTraceRecord reports whether histories store trace record r in their sets of records.

@@ -86,7 +86,7 @@ func (l *lockstep) run() {
 func (l *lockstep) stepBoth(
 	a *[]transition, atA string, b *[]transition, atB string,
 ) (nextA, nextB string) {
-	if len(*b) == 0 || len(*a) > 0 && (*a)[0].label < (*b)[0].label {
+	if len(*b) == 0 || (len(*a) > 0 && (*a)[0].label < (*b)[0].label) {
 		nextB, nextA = l.stepBoth(b, atB, a, atA)
 		return nextA, nextB
 	}

@@ -91,7 +91,7 @@ func (s *intSetInterner) add(set, x uint32, many bool) uint32 {
 	}
 	c := s.cells[set-1]
 	switch {
-	case x > c.head || x == c.head && many:
+	case x > c.head || (x == c.head && many):
 		return s.internCell(set, x)
 	case x == c.head:
 		return set

@@ -206,9 +206,9 @@ func (k *stateExpander) emitRoundStart(
 	m *Soup, i int, state []uint64, emit func(Action, []uint64),
 ) {
 	r, set := &m.rounds[i], k.messageSet(state)
-	if k.scene.Attempts == 0 || !m.hasRoundStarted(i, set) &&
+	if k.scene.Attempts == 0 || (!m.hasRoundStarted(i, set) &&
 		(r.previousAttempt < 0 || m.isProposersCurrentAttempt(r.previousAttempt, set)) &&
-		(r.attemptBeforeRestart < 0 || m.hasProposerRestarted(r.attemptBeforeRestart, set)) {
+		(r.attemptBeforeRestart < 0 || m.hasProposerRestarted(r.attemptBeforeRestart, set))) {
 		k.emitPrepares(r, i, state, emit)
 	}
 	if r.attemptAfterRestart >= 0 && m.isProposersCurrentAttempt(i, set) && k.mayRestart(state) {

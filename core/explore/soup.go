@@ -22,7 +22,7 @@ type Soup struct {
 // can be delivered repeatedly, and no timeouts or suspicions.
 func Pure(s *Scene) bool {
 	if s.Kinds == nil || s.Whole || s.Once || s.Timeouts+s.Suspicions > 0 || len(s.Values) == 0 ||
-		len(s.Numbers) == 0 && s.Attempts == 0 {
+		(len(s.Numbers) == 0 && s.Attempts == 0) {
 		return false
 	}
 	return hasOneRolePerNode(s)

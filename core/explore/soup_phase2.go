@@ -14,8 +14,8 @@ func (k *stateExpander) emitAccepts(
 	if restarted && m.rounds[i].skipsSomeAcceptors && k.scene.Attempts == 0 {
 		k.emitLateAccepts(m, i, set, state, emit)
 	}
-	if restarted && (k.scene.Attempts > 0 || !k.mayRestart(state)) ||
-		k.scene.Attempts > 0 && !m.isProposersCurrentAttempt(i, set) {
+	if (restarted && (k.scene.Attempts > 0 || !k.mayRestart(state))) ||
+		(k.scene.Attempts > 0 && !m.isProposersCurrentAttempt(i, set)) {
 		return
 	}
 	for _, g := range m.phase1QuorumIDs(k, i, set, restarted) {

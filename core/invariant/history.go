@@ -173,7 +173,7 @@ func (h *voteHistory) markChosen(p proposal) {
 	h.chosen = append(h.chosen, p)
 	data, s, n := p.entry.Data, h.chosenPrefix(), len(h.memberships)
 	if len(data) < 4 || int(binary.LittleEndian.Uint32(data)) != n ||
-		n > maxPendingConfigs && h.memberships[n-maxPendingConfigs].firstSlot > s {
+		(n > maxPendingConfigs && h.memberships[n-maxPendingConfigs].firstSlot > s) {
 		return
 	}
 	if m, err := paxos.DecodeMembers(data[4:]); err == nil {

@@ -131,7 +131,7 @@ func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
 // next Drain.
 func (c *Checker) Believe(id paxos.DiskID, m *paxos.Message) {
 	// An Accepted reply without slots stands for no vote, and so for no promise either.
-	binds := m.Kind == paxos.Promise || m.Kind == paxos.Accepted && m.Span.Len() > 0
+	binds := m.Kind == paxos.Promise || (m.Kind == paxos.Accepted && m.Span.Len() > 0)
 	if d := c.replicaUnlessStopped(id); d != nil && binds {
 		c.noteRecordDurable(d, &pendingLogRecord{kind: m.Kind, ballot: m.Ballot, span: m.Span})
 	}

@@ -116,7 +116,7 @@ func (c *Checker) checkReadQuorums(d *replicaState, r *pendingRead, index paxos.
 	for i := range c.memberships {
 		e := &c.memberships[i]
 		if e.firstSlot > index+c.configActivationDelay ||
-			e.firstSlot <= index && e != c.membershipAt(index+1) {
+			(e.firstSlot <= index && e != c.membershipAt(index+1)) {
 			continue
 		}
 		if countDisksInSet(b.promisersOf(d, max(e.firstSlot, index+1))&e.voters) <

@@ -75,7 +75,7 @@ func checkWatchBatch(t *rapid.T, w *Watch, at, next Position, events []Event, ma
 	for i := range events {
 		bytes += events[i].Bytes()
 		mod := events[i].KV.Mod
-		require.True(t, mod < next.Revision || next.Sub > 0 && mod == next.Revision)
+		require.True(t, mod < next.Revision || (next.Sub > 0 && mod == next.Revision))
 		require.GreaterOrEqual(t, mod, at.Revision)
 	}
 	if len(events) > 1 && (w.Fragment || events[0].KV.Mod != events[len(events)-1].KV.Mod) {

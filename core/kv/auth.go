@@ -214,7 +214,7 @@ func (r *Role) rangeContaining(access Access, key []byte) *keyRange {
 	if !found {
 		i--
 	}
-	if i < 0 || all[i].to != nil && bytes.Compare(key, all[i].to) >= 0 {
+	if i < 0 || (all[i].to != nil && bytes.Compare(key, all[i].to) >= 0) {
 		return nil
 	}
 	return &all[i]

@@ -135,7 +135,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 	case old == nil:
 		return UserNotFound
 	case a.Enabled() && c.User == Root &&
-		(c.Action == DeleteUser || c.Action == RevokeRole && c.Role == Root):
+		(c.Action == DeleteUser || (c.Action == RevokeRole && c.Role == Root)):
 		return InvalidAuthChange // otherwise no administrator might remain
 	}
 	u := *old
@@ -221,7 +221,7 @@ func (a *Auth) storeToken(c *AuthChange) Code {
 		return AuthNotEnabled
 	// The server verified the password before it proposed this command, but the password may have
 	// changed since. In that case the user's Epoch differs from the token's.
-	case u == nil || u.Epoch != t.Epoch || t.ID == "" || old == nil && c.Action == RenewToken:
+	case u == nil || u.Epoch != t.Epoch || t.ID == "" || (old == nil && c.Action == RenewToken):
 		return InvalidToken
 	case old != nil:
 		t.Expires = max(t.Expires, old.Expires)

@@ -135,7 +135,7 @@ func (c *decoder) auth() *Auth {
 		a.tokens, a.tokensDigest = append(a.tokens, &t), a.tokensDigest+t.digest()
 		return t.ID
 	})
-	if all.Revision > maxRevision || all.Enabled && !a.User(Root).Has(Root) {
+	if all.Revision > maxRevision || (all.Enabled && !a.User(Root).Has(Root)) {
 		c.fail("an auth revision of at most 2^62, and a root user if authentication is enabled")
 	}
 	a.accountsDigest = authDigest(appendAccounts(nil, all))

@@ -177,7 +177,7 @@ func (a *Auth) permitsRange(u *User, access Access, key, end []byte) bool {
 		if s == nil {
 			return false
 		}
-		if s.to == nil || !isUnboundedRangeEnd(end) && s.endsAtOrAfter(end) {
+		if s.to == nil || (!isUnboundedRangeEnd(end) && s.endsAtOrAfter(end)) {
 			return true
 		}
 		key = s.to // another role may cover the rest of the range

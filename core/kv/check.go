@@ -36,7 +36,7 @@ func (r *Request) Check() Code {
 		return code
 	}
 	if r.Op != OpTxn || r.ReadOnly() ||
-		isTriviallyOverlapFree(r.Txn.Success) && isTriviallyOverlapFree(r.Txn.Failure) {
+		(isTriviallyOverlapFree(r.Txn.Success) && isTriviallyOverlapFree(r.Txn.Failure)) {
 		return OK
 	}
 	if _, ok := r.Txn.appendWrites(nil); !ok {

@@ -85,7 +85,7 @@ func (c *decoder) uvarint(want string) uint64 {
 		return 0
 	}
 	u, n := binary.Uvarint(c.data[c.offset:])
-	if n <= 0 || n > 1 && c.data[c.offset+n-1] == 0 {
+	if n <= 0 || (n > 1 && c.data[c.offset+n-1] == 0) {
 		c.fail(want)
 		return 0
 	}

@@ -164,8 +164,8 @@ func (n *btreeNode) child(i int) *btreeNode {
 
 // sharesCommonPrefix reports whether key begins with the node's prefix.
 func (n *btreeNode) sharesCommonPrefix(key []byte) bool {
-	return n.commonPrefix == "" || len(key) >= len(n.commonPrefix) &&
-		string(key[:len(n.commonPrefix)]) == n.commonPrefix
+	return n.commonPrefix == "" || (len(key) >= len(n.commonPrefix) &&
+		string(key[:len(n.commonPrefix)]) == n.commonPrefix)
 }
 
 // search returns the index of the last entry whose key is <= key, or -1 if there is none, and
@@ -275,12 +275,12 @@ func (n *btreeNode) delete(key []byte) {
 
 func (n *btreeNode) ascend(from []byte, visit func(*versionChain) bool) bool {
 	i, found := n.search(from)
-	if i < 0 || !found && n.children == nil {
+	if i < 0 || (!found && n.children == nil) {
 		i++
 	}
 	for ; i < n.count; i++ {
-		if n.children == nil && !visit(&n.versionChains[i]) ||
-			n.children != nil && !n.children[i].ascend(from, visit) {
+		if (n.children == nil && !visit(&n.versionChains[i])) ||
+			(n.children != nil && !n.children[i].ascend(from, visit)) {
 			return false
 		}
 		from = nil

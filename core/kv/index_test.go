@@ -43,7 +43,8 @@ func TestKeyIndexAndItsClonesBehaveLikeAMap(t *testing.T) {
 		for range 8000 {
 			key := edgeCaseKey(r, 8000)
 			c := x.find(toBytes(key))
-			require.True(t, c == nil && want[key] == nil || c != nil && c.head == want[key], key)
+			require.True(t, (c == nil && want[key] == nil) || (c != nil && c.head == want[key]),
+				key)
 			switch v, insert := newKeyVersion(toBytes(key), nil), r.IntN(100) < inserts; {
 			case insert && c == nil:
 				x.insert(o, versionChain{head: v})

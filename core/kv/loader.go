@@ -104,12 +104,12 @@ func (l *Loader) readChunk(data []byte) int {
 	size, n := binary.Uvarint(data[1:])
 	switch {
 	case c.err != nil:
-	case l.sawEndChunk || kind < max(l.lastChunkKind, chunkKindHeader) && kind != chunkKindEnd ||
-		kind > chunkKindHeader && l.store == nil || kind == l.lastChunkKind && !l.lastChunkFull:
+	case l.sawEndChunk || (kind < max(l.lastChunkKind, chunkKindHeader) && kind != chunkKindEnd) ||
+		(kind > chunkKindHeader && l.store == nil) || (kind == l.lastChunkKind && !l.lastChunkFull):
 		c.offset--
 		c.fail("chunks in the correct order")
 	case n < 0 || size > uint64(snapshotChunkBytes+l.commandLimits().commandBytes) ||
-		size == 0 && n > 0 || n > 1 && data[n] == 0:
+		(size == 0 && n > 0) || (n > 1 && data[n] == 0):
 		c.fail("a valid chunk length")
 	case n == 0 || size > uint64(len(data)-1-n):
 		return 0
@@ -212,7 +212,7 @@ func (l *Loader) readLease(c *decoder) {
 	switch {
 	case c.err != nil:
 		return
-	case next.ID <= l.lastLease.ID && l.store.leases.Len() > 0 || next.ID == 0:
+	case (next.ID <= l.lastLease.ID && l.store.leases.Len() > 0) || next.ID == 0:
 		c.fail("nonzero lease ids in ascending order")
 	case next.TTL < MinLeaseTTL || next.TTL > MaxLeaseTTL:
 		c.fail("a lease TTL within its bounds")
@@ -268,7 +268,7 @@ func (l *Loader) readCachedReply(c *decoder) {
 	case known == nil || next.seq > known.highestSeq ||
 		next.seq <= l.store.lastForgottenRequestSeq(known.highestSeq) ||
 		len(next.response) > l.store.limits.ReplyBytes || client < before.client ||
-		client == before.client && next.seq <= before.seq:
+		(client == before.client && next.seq <= before.seq):
 		c.fail("replies in ascending order, each within the limits of a known session")
 	default:
 		known.addReply(next)
@@ -285,7 +285,7 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 	if flags&1 == 0 || start {
 		next := c.bytes("a key")
 		key, order = next, bytes.Compare(next, key)
-		if order < 0 || order == 0 && !start || order > 0 && flags&1 != 0 {
+		if order < 0 || (order == 0 && !start) || (order > 0 && flags&1 != 0) {
 			c.fail("keys in ascending order")
 		}
 	}
@@ -393,8 +393,8 @@ func (l *Loader) buildChangeLog(c *decoder) {
 func (l *Loader) readSnapshotTrailer(c *decoder) {
 	l.addLastReadKeyToIndex(c)
 	l.buildChangeLog(c)
-	if v, _ := l.store.changeLog.Min(); v != nil && v.changeLogPosition() != l.changeLogStart ||
-		v == nil && l.changeLogStart != (Position{}) {
+	if v, _ := l.store.changeLog.Min(); (v != nil && v.changeLogPosition() != l.changeLogStart) ||
+		(v == nil && l.changeLogStart != (Position{})) {
 		c.fail("a first unswept change that matches the header")
 	}
 	if c.uvarint("a hash") != l.store.Hash() || c.offset != len(c.data) {

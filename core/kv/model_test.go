@@ -103,8 +103,8 @@ func (m *naiveStore) validate(r *Request, now map[string]KeyValue, inTxn bool) C
 // overlaps reports whether one of the two writes puts a key that the other also writes. It is a
 // simple reference implementation of the check in overlap.go.
 func (w *txnWrite) overlaps(x *txnWrite) bool {
-	return w.isPut && keyInRange(w.key, x.key, x.rangeEnd) ||
-		x.isPut && keyInRange(x.key, w.key, w.rangeEnd)
+	return (w.isPut && keyInRange(w.key, x.key, x.rangeEnd)) ||
+		(x.isPut && keyInRange(x.key, w.key, w.rangeEnd))
 }
 
 // hasOverlappingWrites says whether r could put a key that it also writes elsewhere.

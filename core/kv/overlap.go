@@ -63,8 +63,8 @@ func writesOverlap(ws []txnWrite) bool {
 		w := &ws[i]
 		switch {
 		case w.isPut:
-			if i > 0 && ws[i-1].isPut && ws[i-1].opIndex != w.opIndex &&
-				bytes.Equal(ws[i-1].key, w.key) ||
+			if (i > 0 && ws[i-1].isPut && ws[i-1].opIndex != w.opIndex &&
+				bytes.Equal(ws[i-1].key, w.key)) ||
 				first.conflictsWithPut(w) || second.conflictsWithPut(w) {
 				return true
 			}
@@ -93,7 +93,7 @@ func (w *txnWrite) keyRangeEndsAfter(other *txnWrite) bool {
 	}
 	order := bytes.Compare(w.keyRangeUpperBound(), other.keyRangeUpperBound())
 	// a single key is inclusive, a range end is not
-	return order > 0 || order == 0 && len(w.rangeEnd) == 0
+	return order > 0 || (order == 0 && len(w.rangeEnd) == 0)
 }
 
 func (w *txnWrite) keyRangeUpperBound() []byte {

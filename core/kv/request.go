@@ -228,7 +228,7 @@ func (r *Request) ReadOnly() bool {
 	case OpRange, OpHash, OpLeaseTimeToLive, OpLeases:
 		return true
 	case OpTxn:
-		return r.Txn == nil || allReadOnly(r.Txn.Success) && allReadOnly(r.Txn.Failure)
+		return r.Txn == nil || (allReadOnly(r.Txn.Success) && allReadOnly(r.Txn.Failure))
 	case OpAlarm:
 		return r.Raise == Alarms{} && r.Clear == Alarms{}
 	}

@@ -48,7 +48,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	switch {
 	case client == 0 || seq == 0:
 		return s.appendErrorResponse(dst, Malformed)
-	case k == nil && client <= s.maxEvictedClient || seq <= s.lastForgottenRequestSeq(high):
+	case (k == nil && client <= s.maxEvictedClient) || seq <= s.lastForgottenRequestSeq(high):
 		return s.appendErrorResponse(dst, SessionExpired)
 	case inOrder && seq-1 > high:
 		return s.appendErrorResponse(dst, OutOfOrder)

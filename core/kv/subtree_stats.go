@@ -163,7 +163,7 @@ func (n *btreeNode) entryRange(from, end []byte) (first, last int) {
 	last, found := n.count-1, false
 	if from != nil {
 		first, found = n.search(from)
-		if first < 0 || !found && n.children == nil {
+		if first < 0 || (!found && n.children == nil) {
 			first++
 		}
 	}
@@ -188,7 +188,7 @@ func (x *keyIndex) countLiveKeys(from, end []byte, rev int64, budget int) (n int
 				n += live
 			}
 			budget--
-			return whole && known || budget < 0
+			return (whole && known) || budget < 0
 		},
 		visit: func(chains []versionChain) bool {
 			for i := range chains {

@@ -80,7 +80,7 @@ func (v *keyVersion) changeLogPosition() Position {
 // Store.changeLog.
 func lessByRevision(a, b *keyVersion) bool {
 	return a.modRevision < b.modRevision ||
-		a.modRevision == b.modRevision && a.subRevision < b.subRevision
+		(a.modRevision == b.modRevision && a.subRevision < b.subRevision)
 }
 
 // compareByRevision is the same order as lessByRevision, for sorting.

@@ -50,7 +50,7 @@ type Position struct{ Revision, Sub int64 }
 
 // Before reports whether p is earlier than q.
 func (p Position) Before(q Position) bool {
-	return p.Revision < q.Revision || p.Revision == q.Revision && p.Sub < q.Sub
+	return p.Revision < q.Revision || (p.Revision == q.Revision && p.Sub < q.Sub)
 }
 
 // Wants reports whether w selects e. A server with many up-to-date watches can read the new events
@@ -58,7 +58,7 @@ func (p Position) Before(q Position) bool {
 func (w *Watch) Wants(e *Event) bool { return w.matches(e.KV.Key, e.Delete) }
 
 func (w *Watch) matches(key []byte, deleted bool) bool {
-	if deleted && w.NoDelete || !deleted && w.NoPut {
+	if (deleted && w.NoDelete) || (!deleted && w.NoPut) {
 		return false
 	}
 	return keyInRange(key, w.Key, w.End)

@@ -157,7 +157,7 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 	var b Ballot
 	for ; s < end && n < len(a.promiseEntries); s++ {
 		c := a.log.headerForSlot(s)
-		if c == nil || n > 0 && c.ballot != b {
+		if c == nil || (n > 0 && c.ballot != b) {
 			break
 		}
 		bytes += a.log.payloadSize(s)
@@ -176,8 +176,8 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 // is a new ballot, s is below the range, or the whole range is already chosen and s does not
 // directly follow it.
 func (a *Acceptor) addSlotToVotedSpan(b Ballot, s Slot) {
-	if b != a.votedBallot || s < a.votedSpan.Lo ||
-		a.votedSpan.Hi < s && a.votedSpan.Hi <= a.log.chosenPrefix {
+	gapAfterChosenSpan := a.votedSpan.Hi < s && a.votedSpan.Hi <= a.log.chosenPrefix
+	if b != a.votedBallot || s < a.votedSpan.Lo || gapAfterChosenSpan {
 		a.votedBallot = b
 		a.votedSpan = Span{s, s}
 		a.durableVotesEnd = s

@@ -184,7 +184,9 @@ func (r *Replica) campaignIfDue() {
 		r.mayWinElection() {
 		r.campaign()
 		// The other followers are waiting to see whether the first successor campaigns.
-		e.heartbeatPending = e.heartbeatPending || first && r.role == Candidate
+		if first && r.role == Candidate {
+			e.heartbeatPending = true
+		}
 	}
 }
 

@@ -3,7 +3,7 @@ package paxos
 // checkpoint makes a node take a snapshot and delete the records that the snapshot covers.
 func (w *network) checkpoint(nd *simNode) {
 	var rec Record
-	if !nd.r.Checkpoint(&rec) || nd.snap != nil && nd.snap.Chosen >= rec.Chosen {
+	if !nd.r.Checkpoint(&rec) || (nd.snap != nil && nd.snap.Chosen >= rec.Chosen) {
 		return
 	}
 	w.snapshot(nd, &rec)

@@ -405,7 +405,7 @@ func (w *network) handleEvent(e simEvent) {
 		w.installSnapshot(nd, e.snap)
 		return
 	}
-	if !nd.up || e.snap != nil || e.msg == nil && e.restarts != nd.restarts {
+	if !nd.up || e.snap != nil || (e.msg == nil && e.restarts != nd.restarts) {
 		return
 	}
 	if e.msg == nil && w.stalledDisks.Has(nd.id) {

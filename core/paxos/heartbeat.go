@@ -95,11 +95,12 @@ func (r *Replica) formsQuorumsWith(hears NodeSet, accept bool) bool {
 			p := &r.elector.peers[v]
 			mutual := hears.Has(v) && m.Names(v, p.incarnation) &&
 				p.status.nodesHeardBySender().Has(r.config.Node)
-			if mutual || v == r.config.Node && m.Names(v, r.incarnation) {
+			self := v == r.config.Node && m.Names(v, r.incarnation)
+			if mutual || self {
 				n++
 			}
 		}
-		if n < m.Prepare() || accept && n < m.Accept() {
+		if n < m.Prepare() || (accept && n < m.Accept()) {
 			return false
 		}
 	}
@@ -113,7 +114,8 @@ func (r *Replica) heartbeatStatus() peerStatus {
 	if r.journal.durableLSN < r.journal.submittedLSN {
 		p |= statusDiskBusy
 	}
-	if r.role == Leader || e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL() {
+	hearsLeader := e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL()
+	if r.role == Leader || hearsLeader {
 		return p | statusHasLeader | statusLeaderExpected
 	}
 	if r.anyPeerHasStatus(statusHasLeader) || r.madeRecentPhase1Progress() || r.promiseInFlight() {

@@ -107,7 +107,9 @@ func TestNodeHasALeaderOnlyWhileItOrAPeerHearsFromOne(t *testing.T) {
 	ends := w.otherNodes(lead)
 	near, far := ends[0], ends[1]
 	w.commit(3)
-	w.cut = func(a, b NodeID) bool { return a == far && b == lead.id || a == lead.id && b == far }
+	w.cut = func(a, b NodeID) bool {
+		return (a == far && b == lead.id) || (a == lead.id && b == far)
+	}
 	w.run(3000 * millisecond)
 	require.True(t, w.nodes[far].r.Led(), "it hears a follower of the leader")
 	w.cut = func(a, b NodeID) bool { return a == far || b == far }
@@ -212,8 +214,8 @@ func TestOneWayLinkCountsAsDown(t *testing.T) {
 			w.run(300 * millisecond)
 			require.LessOrEqual(t, w.highestRound(), round+2, name)
 			next := w.requireStableLeader()
-			require.Equal(t, name[:3] == "the" && name[11:] == "hears nobody" ||
-				name[:3] == "nob" && name[13:] == "the leader", next != lead, name)
+			require.Equal(t, (name[:3] == "the" && name[11:] == "hears nobody") ||
+				(name[:3] == "nob" && name[13:] == "the leader"), next != lead, name)
 			w.heal()
 		}
 	}

@@ -61,7 +61,8 @@ func (l *Learner) Prefix() Slot { return l.log.chosenPrefix }
 // below the prefix.
 func (l *Learner) Chosen(s Slot, e *Entry) bool {
 	c := l.log.headerForSlot(s)
-	if c == nil || s > l.log.chosenPrefix && l.chosenSlots[s&l.log.slotMask] != s {
+	undecided := s > l.log.chosenPrefix && l.chosenSlots[s&l.log.slotMask] != s
+	if c == nil || undecided {
 		return false
 	}
 	*e = *l.log.entry(s)

@@ -92,7 +92,7 @@ func TestPartitionedLeaderIsReplacedQuickly(t *testing.T) {
 			w := newNetwork(t, 3, smallLimits(), seed)
 			old := w.awaitLeader()
 			w.run(100*millisecond + w.randomDelay(20*millisecond))
-			w.cut = func(from, to NodeID) bool { return to == old.id || from == old.id && !heard }
+			w.cut = func(from, to NodeID) bool { return to == old.id || (from == old.id && !heard) }
 			began := w.now
 			for !slices.ContainsFunc(w.nodes, func(nd *simNode) bool {
 				return nd != old && nd.r.Role() == Leader

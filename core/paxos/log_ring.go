@@ -183,7 +183,9 @@ func (g *logRing) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int) 
 	}
 	for ; n < len(entries); n++ {
 		at := s + Slot(n)
-		if c := g.headerForSlot(at); c != nil && c.ballot >= b || !g.put(at, b, lsn, &entries[n]) {
+		c := g.headerForSlot(at)
+		alreadyVoted := c != nil && c.ballot >= b
+		if alreadyVoted || !g.put(at, b, lsn, &entries[n]) {
 			break
 		}
 	}
@@ -347,7 +349,7 @@ func (g *logRing) copyCacheToActiveBuffer() {
 		if c.slot > g.lastReleasedSlot {
 			continue
 		}
-		full = full || c.slot != 0 && g.usedBytes+g.payloadSize(c.slot) > limit
+		full = full || (c.slot != 0 && g.usedBytes+g.payloadSize(c.slot) > limit)
 		if full || c.slot != s {
 			*c = slotHeader{}
 			continue

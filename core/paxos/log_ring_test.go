@@ -89,7 +89,7 @@ func TestLogBatchInsertEqualsInsertingOneByOne(t *testing.T) {
 		n := 0
 		for n < len(run) {
 			at := s + Slot(n)
-			if c := apart.headerForSlot(at); c != nil && c.ballot >= b ||
+			if c := apart.headerForSlot(at); (c != nil && c.ballot >= b) ||
 				!apart.put(at, b, 7, &run[n]) {
 				break
 			}

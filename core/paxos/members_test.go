@@ -45,9 +45,9 @@ func TestQuorumSizesAreValidExactlyWhenTheyOverlap(t *testing.T) {
 func quorumsIntersect(n, prepare, accept int) bool {
 	found := [2]bool{}
 	for p := range NodeSet(1 << n) {
-		found[0] = found[0] || p.Len() == prepare && p != 0
+		found[0] = found[0] || (p.Len() == prepare && p != 0)
 		for a := range NodeSet(1 << n) {
-			found[1] = found[1] || a.Len() == accept && a != 0
+			found[1] = found[1] || (a.Len() == accept && a != 0)
 			if p.Len() == prepare && a.Len() == accept && p&a == 0 {
 				return false
 			}
@@ -282,7 +282,7 @@ func TestNewMemberFollowsANewLeaderWithALowerBallot(t *testing.T) {
 	w.allow = func(m *Message) bool {
 		takesOver := m.Kind == Beat && peerStatus(m.Round)&statusCampaignNow != 0
 		return m.From != 0 && m.To != 0 &&
-			(m.To != 3 || m.Kind != Prepare && m.Kind != Accept && !takesOver)
+			(m.To != 3 || (m.Kind != Prepare && m.Kind != Accept && !takesOver))
 	}
 	w.reconfigure(2, 0, 3)
 	w.run(100)

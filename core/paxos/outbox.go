@@ -52,7 +52,7 @@ func (b *Outbox) Renew(messages, entries, bytes int) error {
 func (b *Outbox) init(messages, entries, bytes int) {
 	same := len(b.queue) == messages && b.maxEntries == entries && b.maxBytes == bytes
 	*b = Outbox{queue: reuseSlice(b.queue, messages), maxEntries: entries, maxBytes: bytes}
-	if same || entries == 0 && bytes == 0 {
+	if same || (entries == 0 && bytes == 0) {
 		return
 	}
 	all, data := make([]Entry, messages*entries), make([]byte, messages*bytes)

@@ -203,7 +203,8 @@ func (r *Replica) sendControlAndRetryMessages() {
 			// index may have been chosen, so check them even though no new reply has arrived.
 			r.confirmReads()
 		}
-		if d.sendPending || d.numPending > 0 && e.heartbeatPending {
+		retryDue := d.numPending > 0 && e.heartbeatPending
+		if d.sendPending || retryDue {
 			r.sendReadRound()
 		}
 	}

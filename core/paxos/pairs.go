@@ -76,7 +76,7 @@ func (r *Replica) announceLeaderAccepts() {
 func (r *Replica) onLeaderAcceptsAnnounced(m *Message) {
 	r.onChosen(m)
 	p := &r.leaderVotes
-	if m.Ballot > p.ballot || m.Ballot == p.ballot && m.Span.Hi > p.votedSpan.Hi {
+	if m.Ballot > p.ballot || (m.Ballot == p.ballot && m.Span.Hi > p.votedSpan.Hi) {
 		p.ballot, p.votedSpan = m.Ballot, m.Span
 	}
 }

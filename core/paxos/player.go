@@ -109,9 +109,9 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 			return errMalformedEvent
 		}
 		program := string(b[8:])
-		p.noteRecorderVersion(program,
-			byteOrder.Uint64(b) != replayCompatibilityHash ||
-				p.Program != "" && p.Program != program)
+		otherRules := byteOrder.Uint64(b) != replayCompatibilityHash
+		otherProgram := p.Program != "" && p.Program != program
+		p.noteRecorderVersion(program, otherRules || otherProgram)
 		p.sawVersionEvent = true
 		return nil
 	case eventOpenV1, eventOpenV2, eventOpenV6, eventStateDump:

@@ -71,11 +71,11 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 			break
 		}
 		bytes += len(e.Data)
+		batchTooLarge := r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes
 		// The entries reserved in this loop are not stored yet, so pass their total size to
 		// exceedsInflightLimit.
 		if r.proposer.nextSlot >= end || !r.proposals.canTrackSlot(r.proposer.nextSlot) ||
-			r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes ||
-			r.exceedsInflightLimit(bytes) {
+			batchTooLarge || r.exceedsInflightLimit(bytes) {
 			return n, Full, RefusedFull
 		}
 		r.proposals.track(r.proposer.nextSlot, e)

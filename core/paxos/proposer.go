@@ -263,7 +263,7 @@ func (p *Proposer) validPromise(m *Message) bool {
 	if n == 0 {
 		return true
 	}
-	if m.VBallot == 0 || m.VBallot >= p.ballot && m.VBallot != Certain {
+	if m.VBallot == 0 || (m.VBallot >= p.ballot && m.VBallot != Certain) {
 		return false
 	}
 	return m.Span.Lo+n <= p.adoptedEntries.windowEnd() &&
@@ -277,7 +277,8 @@ func (p *Proposer) adoptReportedVotes(m *Message) {
 		s := m.Span.Lo + Slot(i)
 		// Skip slots that are chosen or already have a proposal at this ballot. That proposal was
 		// based on a full quorum of promises, and a ballot must not propose two values in one slot.
-		if s <= p.chosenPrefix || p.phase1Done && s < p.nextSlot {
+		proposed := p.phase1Done && s < p.nextSlot
+		if s <= p.chosenPrefix || proposed {
 			continue
 		}
 		p.lastReportedSlot = max(p.lastReportedSlot, s)
@@ -360,8 +361,8 @@ func (p *Proposer) Accepted(m *Message) (chosen Span) {
 func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 	prev := p.firstUnchosen
 	n %= MaxNodes
-	if run.Lo == 0 || life != p.incarnations[n] && !p.checkIncarnation(n, life) ||
-		run.Hi <= p.ackedSlotsEnd[n] {
+	valid := run.Lo != 0 && (life == p.incarnations[n] || p.checkIncarnation(n, life))
+	if !valid || run.Hi <= p.ackedSlotsEnd[n] {
 		return Span{prev, prev}
 	}
 	// p.ackedSlotsEnd[n] claims that node n has voted in every undecided slot below it. Advancing

@@ -106,8 +106,9 @@ func (r *Replica) updateVoters() {
 		r.witnessStandby.witnesses |= m.Witnesses()
 		// The disk ID must match too. Otherwise a new disk that was started with an old incarnation
 		// number could vote in place of the disk that it replaced (B-11).
-		r.isVoter = r.isVoter || m.Names(r.config.Node, r.incarnation) &&
-			m.Disk(r.config.Node) == r.config.Disk
+		if m.Names(r.config.Node, r.incarnation) && m.Disk(r.config.Node) == r.config.Disk {
+			r.isVoter = true
+		}
 	}
 	if r.witnessStandby.witnesses == 0 {
 		r.witnessStandby = witnessActivationState{}

@@ -252,8 +252,8 @@ func (r *Replica) step(m *Message) {
 // senderOwnsBallot reports whether the request m uses a ballot that its sender owns. Heartbeats are
 // exempt, because a follower's heartbeat carries the ballot of its leader.
 func (m *Message) senderOwnsBallot() bool {
-	return m.Echo == 0 &&
-		(m.Kind == Beat || m.Ballot.Node() == m.From && m.Ballot.Life() == m.Life)
+	owns := m.Ballot.Node() == m.From && m.Ballot.Life() == m.Life
+	return m.Echo == 0 && (m.Kind == Beat || owns)
 }
 
 // stepSlowPath dispatches the messages that are not part of phase 2.
@@ -381,9 +381,12 @@ func (r *Replica) Leader() NodeID { return r.elector.leader }
 // heard from its leader or from a follower of a leader within Config.Election. If not, there is no
 // node to forward a command to. Like Leader, it is only a hint.
 func (r *Replica) Led() bool {
+	if r.role == Leader {
+		return true
+	}
 	e := &r.elector
-	return r.role == Leader || e.leader != NoNode &&
-		(r.now-e.leaderHeardAt <= r.config.Election || r.anyPeerHasStatus(statusHasLeader))
+	hearsLeader := r.now-e.leaderHeardAt <= r.config.Election
+	return e.leader != NoNode && (hearsLeader || r.anyPeerHasStatus(statusHasLeader))
 }
 
 // Ballot returns the ballot of the most recent leader or candidate that this node knows of, which

@@ -41,5 +41,6 @@ func (r *Replica) shouldTrustSuspiciousRound(from NodeID, round uint64) bool {
 			n++
 		}
 	}
-	return n >= m.Prepare() || !r.Led() && r.now-c.firstSeenAt > r.config.Election
+	waitedWithoutLeader := !r.Led() && r.now-c.firstSeenAt > r.config.Election
+	return n >= m.Prepare() || waitedWithoutLeader
 }

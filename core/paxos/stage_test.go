@@ -164,5 +164,5 @@ func (w *scriptedCluster) reconfigure(i int, ids ...NodeID) {
 }
 
 func isBetween(m *Message, a, b NodeID) bool {
-	return m.From == a && m.To == b || m.From == b && m.To == a
+	return (m.From == a && m.To == b) || (m.From == b && m.To == a)
 }

@@ -52,9 +52,10 @@ func (r *Replica) allReplicasStoredBelow(s Slot) bool {
 func (r *Replica) needsWitnesses() bool {
 	patience := max(r.config.Election/2, r.config.Beat/2*3)
 	late, d := r.now-patience, &r.readRounds
-	return r.witnessStandby.replicationTargetSetAt < late ||
-		d.numPending > 0 && d.startedAt[d.pendingHead] < late ||
-		r.role == Candidate && r.elector.campaignStart < late ||
+	replicationIsLate := r.witnessStandby.replicationTargetSetAt < late
+	readIsLate := d.numPending > 0 && d.startedAt[d.pendingHead] < late
+	campaignIsLate := r.role == Candidate && r.elector.campaignStart < late
+	return replicationIsLate || readIsLate || campaignIsLate ||
 		!r.formsQuorumsWith(r.peersHeardWithin(patience)&^r.witnessStandby.witnesses, true)
 }
 

@@ -239,9 +239,11 @@ func (m *stateCodec) visitWitnessActivation(s *witnessActivationState, all *memb
 // peer can hold, or if lost votes follow. Dumps from older releases never have them.
 func (m *stateCodec) visitEntryBufferOverflow(r *Replica) {
 	horizon, fullPeers := &r.proposer.firstDroppedVoteSlot, &r.elector.windowFullPeers
-	if m.decodingPlayer == nil &&
-		(*horizon != Forever || *fullPeers != 0 || r.acceptor.unreadableVotes != nil) ||
-		m.decodingPlayer != nil && len(m.buf) > 0 {
+	present := *horizon != Forever || *fullPeers != 0 || r.acceptor.unreadableVotes != nil
+	if m.decodingPlayer != nil {
+		present = len(m.buf) > 0
+	}
+	if present {
 		visitVarints(m, horizon)
 		visitVarints(m, fullPeers)
 	}

@@ -58,7 +58,7 @@ func (r *Replica) isFirstSuccessor() bool {
 		n := rivals.first()
 		p := &r.elector.peers[n]
 		theirs := p.heartbeatChosenPrefix
-		ahead := theirs > own || theirs == own && n < r.config.Node
+		ahead := theirs > own || (theirs == own && n < r.config.Node)
 		if ahead && p.status.nodesHeardBySender().Has(r.config.Node) {
 			return false
 		}

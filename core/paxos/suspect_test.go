@@ -62,8 +62,8 @@ func TestSuspicionNeverDeposesALeaderThatAQuorumHears(t *testing.T) {
 		}
 		if seed%4 < 2 {
 			w.cut = func(from, to NodeID) bool {
-				return from == leader.id && doubters.Has(to) ||
-					to == leader.id && doubters.Has(from)
+				return (from == leader.id && doubters.Has(to)) ||
+					(to == leader.id && doubters.Has(from))
 			}
 		}
 		for range 100 {

@@ -32,7 +32,7 @@ func (m *Members) Witnesses() (set NodeSet) {
 // replica, and a replica can catch up from the witness alone.
 func (m *Members) validWitnesses() bool {
 	n := m.Witnesses().Len()
-	return n == 0 || n == 1 && m.prepareQuorum == 2 && m.acceptQuorum == 2
+	return n == 0 || (n == 1 && m.prepareQuorum == 2 && m.acceptQuorum == 2)
 }
 
 // WitnessStorage is the ordered table in which a witness keeps its state. Row s holds the Accepted

@@ -23,5 +23,5 @@ func (a Acts) Has(some Acts) bool { return a&some == some }
 
 // Executed reports whether record r says that a node executed a command.
 func (a Acts) Executed(r *trace.Record) bool {
-	return r.Kind == trace.Execute || r.Kind == trace.Chosen && !a.Has(Executes)
+	return r.Kind == trace.Execute || (r.Kind == trace.Chosen && !a.Has(Executes))
 }

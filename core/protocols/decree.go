@@ -65,6 +65,6 @@ func (d *singleDecreeSettings) nodeConstructor(
 // proposers may send prepares and accepts, because a proposal number is unique only if no node but
 // its owner uses it (E-38).
 func (d *singleDecreeSettings) senderRoleAllows(m *sim.Message) bool {
-	return m.Kind != msgPrepare && m.Kind != msgAccept ||
+	return (m.Kind != msgPrepare && m.Kind != msgAccept) ||
 		d.runConfig.Roles[m.From]&sim.Proposer != 0
 }

@@ -146,7 +146,7 @@ func (s *failoverServer) proposeNext(out *sim.Out) {
 
 func (s *failoverServer) awaitsFollowerAck() bool {
 	return s.executedCount < len(s.log) ||
-		s.executesBeforeAck && slices.ContainsFunc(s.servers, s.isFollowerBehind)
+		(s.executesBeforeAck && slices.ContainsFunc(s.servers, s.isFollowerBehind))
 }
 
 // isFollowerBehind reports whether server n has not yet acknowledged the whole log.
@@ -181,7 +181,7 @@ func (s *failoverServer) retransmit(out *sim.Out) {
 // command too.
 func (s *failoverServer) onAccept(m *sim.Message, out *sim.Out) {
 	// Discard a command that arrives early, because the leader will resend it (M-08).
-	if s.sendsLeaderID && !s.isFromLeader(m) || m.V == 0 || m.Seq < 1 ||
+	if (s.sendsLeaderID && !s.isFromLeader(m)) || m.V == 0 || m.Seq < 1 ||
 		m.Seq > int64(s.executedCount)+1 {
 		return
 	}

@@ -118,7 +118,7 @@ func (m *multiPaxosServer) entriesOfDamagedLog(
 		case x.entry.Kind != 0:
 			yield(int64(s), m.ballotNumbering.toNumber(x.ballot), m.entryValue(&x.entry),
 				s <= l.chosenPrefix)
-		case s <= l.chosenPrefix || logged && !m.hidesLostVotes:
+		case s <= l.chosenPrefix || (logged && !m.hidesLostVotes):
 			yield(int64(s), sim.NoNumber, 0, s <= l.chosenPrefix)
 		}
 	}

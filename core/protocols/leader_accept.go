@@ -138,7 +138,7 @@ func (s *fixedLeaderServer) onAccept(m *sim.Message, out *sim.Out) {
 	}
 	// Drop a command that was already executed. Drop an early one too, unless it can be buffered:
 	// executing it now would change the order (M-07).
-	if seq < next || seq > next && s.outOfOrderPolicy != "buffer" || seq > maxLogSlots {
+	if seq < next || (seq > next && s.outOfOrderPolicy != "buffer") || seq > maxLogSlots {
 		return
 	}
 	for int64(len(s.log)) < seq {

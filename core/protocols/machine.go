@@ -120,13 +120,13 @@ func CheckCommand(m *sim.Machine, command string) string {
 		}
 		return "a lock accepts acquire and release"
 	case "bank":
-		if name == "deposit" && n == 2 && isNumber(args[1]) ||
-			name == "transfer" && n == 3 && isNumber(args[2]) {
+		if (name == "deposit" && n == 2 && isNumber(args[1])) ||
+			(name == "transfer" && n == 3 && isNumber(args[2])) {
 			return ""
 		}
 		return "a bank accepts deposit(A,5) and transfer(A,B,5)"
 	case "kv":
-		if name == "put" && n == 2 || (name == "get" || name == "delete") && n == 1 {
+		if (name == "put" && n == 2) || ((name == "get" || name == "delete") && n == 1) {
 			return ""
 		}
 		return "kv accepts put(k,v), get(k) and delete(k)"

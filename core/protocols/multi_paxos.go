@@ -356,12 +356,12 @@ func isKeepaliveMessage(kind uint8) bool {
 func (m *multiPaxosServer) scheduleOutputDrain(in *sim.Input, out *sim.Out) {
 	// Heartbeats and their timers never stop. If the batch holds nothing else, use an idle timer,
 	// which does not keep the run from counting as finished (see World.Quiet).
-	idle := in.Kind == sim.Deliver && isKeepaliveMessage(in.Message.Kind) ||
-		in.Kind == sim.Fired && in.Timer != timerSlowApply && len(m.unansweredCommands) == 0
+	idle := (in.Kind == sim.Deliver && isKeepaliveMessage(in.Message.Kind)) ||
+		(in.Kind == sim.Fired && in.Timer != timerSlowApply && len(m.unansweredCommands) == 0)
 	switch {
 	case !m.outputDrainScheduled && idle:
 		out.SetIdle(timerBatchFlush, sim.Range{Hi: m.maxBatchDelay})
-	case !m.outputDrainScheduled || !idle && !m.hasNonKeepaliveInput:
+	case !m.outputDrainScheduled || (!idle && !m.hasNonKeepaliveInput):
 		out.Set(timerBatchFlush, sim.Range{Hi: m.maxBatchDelay})
 	}
 	m.outputDrainScheduled, m.hasNonKeepaliveInput = true, m.hasNonKeepaliveInput || !idle

@@ -95,8 +95,8 @@ func (m *multiPaxosServer) memberChangeDone() bool {
 	case sim.Leave:
 		return !now.Voters().Has(self)
 	}
-	return now.Voters() == m.pendingMemberChange.members &&
-		m.replica.Era().Era > m.pendingMemberChange.baseConfigNumber ||
+	return (now.Voters() == m.pendingMemberChange.members &&
+		m.replica.Era().Era > m.pendingMemberChange.baseConfigNumber) ||
 		m.membershipEquals(m.pendingMemberChange.members)
 }
 

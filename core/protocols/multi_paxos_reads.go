@@ -96,8 +96,8 @@ func (m *multiPaxosServer) answerReads(out *sim.Out) {
 		}
 		// A new leader may never fill the slot of an index that was not chosen.
 		return ready ||
-			r.followerConfirmedBallot != 0 && r.followerConfirmedBallot != m.replica.Ballot() &&
-				r.readIndex > m.replica.Prefix()
+			(r.followerConfirmedBallot != 0 && r.followerConfirmedBallot != m.replica.Ballot() &&
+				r.readIndex > m.replica.Prefix())
 	})
 }
 

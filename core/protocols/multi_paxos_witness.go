@@ -111,7 +111,8 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		}
 	case sim.Deliver:
 		k := in.Message.Kind
-		if k >= msgReplicaHeartbeat && k <= msgReplicaFetchEntries || k == msgReplicaConfirmLeader {
+		if (k >= msgReplicaHeartbeat && k <= msgReplicaFetchEntries) ||
+			k == msgReplicaConfirmLeader {
 			w.deliver(in, out)
 		}
 	case sim.Durable:

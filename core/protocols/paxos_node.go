@@ -321,8 +321,8 @@ func (a *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
 	for i := range a.runConfig.Nodes {
 		n := sim.Node(i)
 		role := a.runConfig.Roles[n]
-		hears := n == owner || a.learnRule == "acceptors" && role&sim.Learner != 0 ||
-			a.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
+		hears := n == owner || (a.learnRule == "acceptors" && role&sim.Learner != 0) ||
+			(a.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0)
 		if hears {
 			m.To = paxos.NodeID(n)
 			a.send(out, n, m)

@@ -19,7 +19,7 @@ func (a *paxosNode) roundInProgress() bool {
 
 func (a *paxosNode) hasProposedOrVoted() bool {
 	var e paxos.Entry
-	return a.highestUsedBallot != 0 || a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0
+	return a.highestUsedBallot != 0 || (a.acceptor != nil && a.acceptor.Accepted(1, &e) != 0)
 }
 
 func (a *paxosNode) hasUsedBallotAtLeast(n int64) bool {

@@ -168,7 +168,7 @@ func (s *textbookLogServer) proposeNext(out *sim.Out) {
 		// cluster long ago, in which case they will never promise.
 		known := slot <= int64(len(s.log)) && s.slotState(slot).chosen
 		v, any := s.nextProposal(slot)
-		if !any || v != 0 && !may && !known {
+		if !any || (v != 0 && !may && !known) {
 			return
 		}
 		if slot > int64(len(s.reportedVotes)) {

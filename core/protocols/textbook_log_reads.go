@@ -107,7 +107,8 @@ func (s *textbookLogServer) onLeadershipCheck(m *sim.Message, out *sim.Out) {
 // onLeadershipCheckAck handles a server's confirmation of the leadership. It counts toward every
 // waiting read that arrived before its confirmation round started.
 func (s *textbookLogServer) onLeadershipCheckAck(m *sim.Message, out *sim.Out) {
-	if m.N == sim.NoNumber || m.N != s.highestSeenBallot || !s.leading && !s.followersServeReads() {
+	if m.N == sim.NoNumber || m.N != s.highestSeenBallot ||
+		(!s.leading && !s.followersServeReads()) {
 		return
 	}
 	for i := range s.waitingReads {

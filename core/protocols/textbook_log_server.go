@@ -131,7 +131,7 @@ func (s *textbookLogServer) onPrepare(m *sim.Message, out *sim.Out) {
 	// Reject a higher number during a granted lease, because the old leader answers reads on its
 	// own and would miss a new leader's writes (B-43).
 	if m.N == sim.NoNumber || m.N < s.promisedBallot ||
-		m.N > s.promisedBallot && s.now < s.leaseGrantedUntil {
+		(m.N > s.promisedBallot && s.now < s.leaseGrantedUntil) {
 		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}

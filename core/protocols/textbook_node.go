@@ -163,8 +163,8 @@ func (t *textbookPaxosNode) sendMessagesOnceDurable(out *sim.Out) {
 func (t *textbookPaxosNode) sendAccepted(out *sim.Out, h *outboxMessage) {
 	for i, role := range t.runConfig.Roles {
 		n := sim.Node(i)
-		hears := n == h.to || t.learnRule == "acceptors" && role&sim.Learner != 0 ||
-			t.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0
+		hears := n == h.to || (t.learnRule == "acceptors" && role&sim.Learner != 0) ||
+			(t.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0)
 		if hears {
 			t.send(out, n, h.message, h.incarnation)
 		}

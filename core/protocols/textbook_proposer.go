@@ -22,7 +22,7 @@ func (t *textbookPaxosNode) roundInProgress() bool {
 }
 
 func (t *textbookPaxosNode) hasProposedOrVoted() bool {
-	return t.highestUsedBallot != sim.NoNumber || t.isAcceptor && t.acceptedBallot != sim.NoNumber
+	return t.highestUsedBallot != sim.NoNumber || (t.isAcceptor && t.acceptedBallot != sim.NoNumber)
 }
 
 func (t *textbookPaxosNode) hasUsedBallotAtLeast(n int64) bool { return n <= t.highestUsedBallot }
@@ -95,7 +95,7 @@ func (t *textbookPaxosNode) isReplyToCurrentRound(m *sim.Message, anyNumber bool
 // onPromise counts a promise, and sends the accepts once a quorum has promised (phase 2a).
 func (t *textbookPaxosNode) onPromise(m *sim.Message, out *sim.Out) {
 	if !t.isReplyToCurrentRound(m, t.countsStalePromises) ||
-		t.ignoresLatePromises && m.NA >= t.ballot {
+		(t.ignoresLatePromises && m.NA >= t.ballot) {
 		return
 	}
 	if t.learnsFromPromises {

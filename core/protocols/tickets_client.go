@@ -98,7 +98,7 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 		c.sendStoreCommand(m.From, out)
 		return
 	case m.VA != 0 &&
-		(c.reportedCommand == 0 || c.commandAdoptionRule == "largest" && m.NA > c.reportedTicket):
+		(c.reportedCommand == 0 || (c.commandAdoptionRule == "largest" && m.NA > c.reportedTicket)):
 		c.reportedCommand, c.reportedTicket = m.VA, m.NA
 	}
 	if !c.ticketIssuers.hasAtLeast(len(c.servers)/2 + 1) {

@@ -166,7 +166,7 @@ func (s *viewChangeServer) send(kind uint8, to uint64, out *sim.Out) {
 
 // onPaxosMessage handles a Paxos message about the next view.
 func (s *viewChangeServer) onPaxosMessage(m *sim.Message, out *sim.Out) {
-	if m.Seq <= s.view && m.Kind != msgPrepare || validBallotOrNone(m.N) < 0 {
+	if (m.Seq <= s.view && m.Kind != msgPrepare) || validBallotOrNone(m.N) < 0 {
 		return
 	}
 	if m.Seq <= s.view {

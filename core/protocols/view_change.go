@@ -149,8 +149,8 @@ func (s *viewChangeServer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Suspect, sim.Trust:
 		s.onFailureDetector(in, out)
 	case sim.Fired:
-		if in.Timer == timerPhaseTimeout && !s.viewDecided ||
-			in.Timer == timerStartViewChange && s.viewOutdated() {
+		if (in.Timer == timerPhaseTimeout && !s.viewDecided) ||
+			(in.Timer == timerStartViewChange && s.viewOutdated()) {
 			s.beginRound(sim.NoNumber, out)
 		}
 	case sim.Deliver:

@@ -217,7 +217,7 @@ func (t *majorityVoteNode) findOrAddTally(m *sim.Message) *voteTally {
 
 // ballotLess reports whether the ballot of x comes before that of m: by number, then by value.
 func (t *majorityVoteNode) ballotLess(x *voteTally, m *sim.Message) bool {
-	return x.ballot < m.N || x.ballot == m.N && t.valueText(x.value) < t.valueText(m.V)
+	return x.ballot < m.N || (x.ballot == m.N && t.valueText(x.value) < t.valueText(m.V))
 }
 
 func (t *majorityVoteNode) valueText(v sim.Value) string { return t.runConfig.Log.Names.Text(v) }

@@ -174,7 +174,7 @@ func (r *Run) forEachLink(s *Step, from, to []string, both bool, do func(a, b si
 		i := int(a)*len(r.cluster.Nodes) + int(b)
 		// Skip the link from a node to itself when the node is in both lists, as in `cut S1 S2 ->
 		// S2 S3`. An explicit `cut S1 -> S1` is passed on, and do refuses it.
-		if done[i] || a == b && len(from)+len(to) > 2 {
+		if done[i] || (a == b && len(from)+len(to) > 2) {
 			return
 		}
 		done[i] = true

@@ -92,8 +92,8 @@ func (s *Search) inconclusive() bool {
 	// ignores late promises. That simplification is valid only if the protocol follows the rules of
 	// Paxos.
 	b := &s.modelConfig.Bounds
-	return !s.Actors && (s.hasSpuriousViolation || b.Attempts > 0 && s.exploredAll() &&
-		(!s.run.protocolOptions.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0))
+	return !s.Actors && (s.hasSpuriousViolation || (b.Attempts > 0 && s.exploredAll() &&
+		(!s.run.protocolOptions.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0)))
 }
 
 // violatesCheck reports whether the run violates the named check.

@@ -124,7 +124,7 @@ func (t *counterexampleWriter) transitionDependsOn(i, j int) bool {
 	}
 	proposes := func(x *searchTransition) bool {
 		return x.Kind == explore.MoveStart || x.Kind == explore.MoveGather ||
-			x.Kind == explore.MoveRestart && x.N != sim.NoNumber
+			(x.Kind == explore.MoveRestart && x.N != sim.NoNumber)
 	}
 	// Two transitions of an acceptor keep their order, because the second may depend on the state
 	// that the first changed.

@@ -79,7 +79,7 @@ func (r *Run) messageText(m *messageFields) string {
 // because users often expect `*` to mean every node.
 func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
 	sel := &a.Message
-	if !sel.Ends || !sel.AnyFrom && !sel.AnyTo || m.ordinal > 0 ||
+	if !sel.Ends || (!sel.AnyFrom && !sel.AnyTo) || m.ordinal > 0 ||
 		len(r.warnings) == syntax.MaxErrors {
 		return
 	}

@@ -155,12 +155,12 @@ func (r *Run) messageFieldEquals(name string, m *messageFields, text string) boo
 	case "max":
 		return numberMatchesText(m.maxBallot, text)
 	case "v":
-		return m.value == 0 && isNilLiteral(text) || r.isNameOfValue(text, m.value)
+		return (m.value == 0 && isNilLiteral(text)) || r.isNameOfValue(text, m.value)
 	case "v_a":
-		return m.acceptedValue == 0 && isNilLiteral(text) ||
+		return (m.acceptedValue == 0 && isNilLiteral(text)) ||
 			r.isNameOfValue(text, m.acceptedValue)
 	case "state": // matches the state in a reply, or the command that it answers
-		return m.history == 0 && isNilLiteral(text) || r.isNameOfValue(text, m.value) ||
+		return (m.history == 0 && isNilLiteral(text)) || r.isNameOfValue(text, m.value) ||
 			r.historyMatchesText(text, m.history)
 	}
 	return false
@@ -197,7 +197,7 @@ func isNilLiteral(text string) bool { return text == "nil" || text == "⊥" || t
 // node's messages to itself count only if the selector asks for exactly those, because a claim such
 // as `sent accept = 2` is normally about network traffic.
 func (r *Run) isMatchingEvent(s *messageMatcher, kind trace.Kind, rec *trace.Record) bool {
-	if rec.Kind != kind || rec.From == rec.To && !s.matchesOnlyLoopbackMessages() {
+	if rec.Kind != kind || (rec.From == rec.To && !s.matchesOnlyLoopbackMessages()) {
 		return false
 	}
 	m := fieldsOfTraceRecord(rec)

@@ -68,7 +68,7 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 // node.
 func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
 	sel := &a.Message
-	if !sel.Ends || sel.AnyFrom && sel.AnyTo {
+	if !sel.Ends || (sel.AnyFrom && sel.AnyTo) {
 		return []messageMatcher{m}
 	}
 	froms, tos := []uint64{allNodesMask}, []uint64{allNodesMask}
@@ -117,7 +117,7 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 	// Fail now, with a helpful message, if no matching message can appear later. That is the case
 	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
 	// the message selected by #n has already been sent.
-	if r.isManuallyScheduled() || a.Verb == Release || m.ordinal > 0 && r.nthMessageID(&m) != 0 {
+	if r.isManuallyScheduled() || a.Verb == Release || (m.ordinal > 0 && r.nthMessageID(&m) != 0) {
 		reason := r.endpointsErrorPrefix(s, &m) + "no such message is in flight"
 		if !s.Try && !r.maySkipStep(s) {
 			reason += "; " + r.noMatchingMessageHint(&m, a.Verb)
@@ -307,7 +307,7 @@ func (r *Run) applyRecurringMessageRules(flight int, id uint32, copied bool) {
 		// `duplicate every` applies only to messages that a node sent, not to random duplicates.
 		// `lose` rules were already applied by shouldDropMessage.
 		skip := x.oneShot || x.action == Lose || x.action == Release ||
-			x.action == Hold && i < released || x.action == Duplicate && copied
+			(x.action == Hold && i < released) || (x.action == Duplicate && copied)
 		if !skip && r.World.InFlight(flight, id) && r.ruleApplies(x, r.World.Message(flight)) {
 			r.applyMessageRule(x, flight, id)
 		}
@@ -362,7 +362,7 @@ func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
 		// A proposer that is an acceptor too also sends to itself. `crash P1 after sending accept`
 		// means a message to another node.
 		if x.expired || x.crashAfterSend != sent ||
-			m.From == m.To && !x.matcher.matchesOnlyLoopbackMessages() {
+			(m.From == m.To && !x.matcher.matchesOnlyLoopbackMessages()) {
 			continue
 		}
 		if msg := fieldsOfMessage(m); !r.matchesMessage(&x.matcher, &msg) {
@@ -393,8 +393,8 @@ func (r *Run) expireMessageRules() {
 		if x.oneShot || x.expired {
 			continue
 		}
-		if x.expiryKind == UntilTime && r.World.Now >= x.expiresAt ||
-			x.expiryCondition != nil && r.conditionHolds(x.expiryCondition) {
+		if (x.expiryKind == UntilTime && r.World.Now >= x.expiresAt) ||
+			(x.expiryCondition != nil && r.conditionHolds(x.expiryCondition)) {
 			x.expired = true
 			over = append(over, x)
 		}

@@ -41,7 +41,7 @@ func (r *Run) staleNoteEvents() (events []int) {
 			continue
 		}
 		step := notes[int(e.Line)]
-		if step != nil && (i > trusted || replaced && !r.controlBlockSteps[step]) {
+		if step != nil && (i > trusted || (replaced && !r.controlBlockSteps[step])) {
 			events = append(events, i)
 		}
 	}

@@ -27,7 +27,7 @@ func (r *Run) newOutcome(x *Expect) *Outcome {
 		o.firstCondition, _ = r.trackCondition(&c.First) // evalHappensBefore reports any error
 		o.secondCondition, _ = r.trackCondition(&c.Second)
 		for _, w := range [...]*conditionTracker{o.firstCondition, o.secondCondition} {
-			if w.cond.Kind == RowIs && w.stateVar >= 0 || w.cond.Kind == Quiet {
+			if (w.cond.Kind == RowIs && w.stateVar >= 0) || w.cond.Kind == Quiet {
 				r.polledConditions = append(r.polledConditions, w)
 			}
 		}

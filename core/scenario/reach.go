@@ -82,8 +82,8 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Judged = func(j *check.Judge) bool {
 			return slices.ContainsFunc(j.Chosen(), func(x check.Choice) bool {
-				return c.Kind == NothingChosen || r.isNameOfValue(c.Value, x.Value) &&
-					(!c.HasSlot || x.Slot == int64(c.Slot))
+				return c.Kind == NothingChosen || (r.isNameOfValue(c.Value, x.Value) &&
+					(!c.HasSlot || x.Slot == int64(c.Slot)))
 			})
 		}
 	case Leads:
@@ -97,7 +97,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.matcher, kind, rec) }
 	}
-	if err == nil && (p.Local == nil && p.Fact == nil && p.Judged == nil || c.Message.N > 0) {
+	if err == nil && ((p.Local == nil && p.Fact == nil && p.Judged == nil) || c.Message.N > 0) {
 		err = r.errorAt(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
 			"a state variable, like `S1.n = 2`, a chosen value, or something that a node did")
 	}

@@ -48,7 +48,7 @@ func (r *Run) sendRepeatedCommand(c *stepSequence) {
 	x, step := c.repeatingSend, c.statements[0].(*Step)
 	send := step.Action.(*Send)
 	c.dueAt = r.World.Now + x.delayAfterReply
-	if step.NamesLeader && !r.findLeader() || !r.World.Up(r.nodeByName(send.Clients[0])) {
+	if (step.NamesLeader && !r.findLeader()) || !r.World.Up(r.nodeByName(send.Clients[0])) {
 		return
 	}
 	send.Commands = x.commands[x.numSent%len(x.commands):][:1]

@@ -60,7 +60,7 @@ func (r *Run) buildStepSequences(common, own int) {
 	var main *stepSequence
 	barriers, part := 0, 0
 	for i, s := range r.statements {
-		if !byHand && (part == 0 && i >= common || part < 2 && i >= own) {
+		if !byHand && ((part == 0 && i >= common) || (part < 2 && i >= own)) {
 			main, part = nil, part+1
 			if i >= own {
 				part = 2
@@ -116,7 +116,7 @@ func (r *Run) registerStatement(s Statement) bool {
 		if x.HasBy {
 			r.deadlineClaims = append(r.deadlineClaims, o)
 		}
-		return x.HasAt || x.Here && !x.HasBy && !Searches(x.Claim)
+		return x.HasAt || (x.Here && !x.HasBy && !Searches(x.Claim))
 	}
 	return false
 }
@@ -209,7 +209,7 @@ func (r *Run) dueStepSequence() *stepSequence {
 // is another `run` or `step`.
 func (r *Run) isBlockedByActiveWaitStep(c *stepSequence) bool {
 	g := r.scheduler.activeWait
-	return g != nil && (g.sequence == c || !c.finished() && isWaitStep(c.statements[c.nextIndex]))
+	return g != nil && (g.sequence == c || (!c.finished() && isWaitStep(c.statements[c.nextIndex])))
 }
 
 // countFinishedWaitStep records that c has finished a `run` or `step`, for which later statements

@@ -49,7 +49,7 @@ func (s *Search) provedSafe(checks []string) bool {
 // must not satisfy that expectation, so violatesProperty then returns true unless the search proved
 // the property.
 func (s *Search) violatesProperty(check string, denied bool) bool {
-	return s.findViolation(check) != nil || denied && !s.provedSafe([]string{check})
+	return s.findViolation(check) != nil || (denied && !s.provedSafe([]string{check}))
 }
 
 // expectedViolationName returns the property that x, an expectation such as `shortest 17`, refers

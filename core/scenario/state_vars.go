@@ -90,8 +90,8 @@ func (r *Run) stateValueEquals(c sim.Cell, row int, name, text string) bool {
 		return true
 	}
 	last := len(text) - 1
-	return last > 1 && (text[0] == '"' && text[last] == '"' ||
-		text[0] == '{' && text[last] == '}') &&
+	return last > 1 && ((text[0] == '"' && text[last] == '"') ||
+		(text[0] == '{' && text[last] == '}')) &&
 		r.stateValueEqualsUnquoted(c, row, name, text[1:last])
 }
 
@@ -104,7 +104,7 @@ func (r *Run) stateValueEqualsUnquoted(c sim.Cell, row int, name, text string) b
 	}
 	if v, ok := c.Value(); ok {
 		return r.isNameOfValue(text, v) ||
-			canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v)
+			(canonicalBool(text) != "" && canonicalBool(text) == r.Log.Names.Text(v))
 	}
 	if h, ok := c.History(); ok {
 		return r.historyMatchesText(text, h)

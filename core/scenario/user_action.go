@@ -70,7 +70,7 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 		return fault[0] + name + fault[1]
 	}
 	up, paused := r.nodeStatusAfterEvent(event, trace.Node(subject))
-	if up == (d == DeedRestart) || d == DeedPause && paused || d == DeedResume && !paused {
+	if up == (d == DeedRestart) || (d == DeedPause && paused) || (d == DeedResume && !paused) {
 		return ""
 	}
 	switch d {
@@ -170,7 +170,7 @@ func (r *Run) nodeStatusAfterEvent(event int, n trace.Node) (up, paused bool) {
 			case trace.Note:
 				note := r.Log.Names.Bytes(rec.Note)
 				paused = string(note) == trace.Pauses ||
-					paused && string(note) != trace.Resumes
+					(paused && string(note) != trace.Resumes)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func (s *Search) addFindings() {
 		b.Path = way
 		for i, name := range s.model.Broken(f.Violation) {
 			s.hasSpuriousViolation = s.hasSpuriousViolation || shown == nil ||
-				!s.Actors && !shown.violatesCheck(name)
+				(!s.Actors && !shown.violatesCheck(name))
 			b.Check = name
 			if i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)

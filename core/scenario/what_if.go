@@ -127,7 +127,7 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 	for a := range sim.Node(len(r.cluster.Nodes)) {
 		down, paused = down || !w.Up(a), paused || w.Paused(a)
 		for b := range sim.Node(len(r.cluster.Nodes)) {
-			cut = cut || a != b && !w.Linked(a, b)
+			cut = cut || (a != b && !w.Linked(a, b))
 		}
 	}
 	w.Flights(func(_ int, f *sim.Flight) bool {

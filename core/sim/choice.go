@@ -54,7 +54,7 @@ func (w *World) appendChoicesForMessage(dst []Choice, i int) []Choice {
 	f := &w.inFlight[i]
 	m := &f.Message
 	// List only the oldest copy of a message. The others would lead to the same next state.
-	if f.deliveryHeld || f.isDuplicate && w.hasOlderDuplicate(i) {
+	if f.deliveryHeld || (f.isDuplicate && w.hasOlderDuplicate(i)) {
 		return dst
 	}
 	c := Choice{Node: m.To, Flight: i, ID: m.ID}

@@ -89,9 +89,9 @@ func (w *World) isLostOnSend(l *networkLink, m *Message, nth uint64) bool {
 	if m.From == m.To {
 		return false
 	}
-	return l.isDown() || w.Hooks.Loses != nil && w.Hooks.Loses(m) ||
-		l.lossRate > 0 &&
-			l.lossRate.bernoulliTrial(w.randomForMessage(randomKeyMessageLoss, m, nth)) ||
+	return l.isDown() || (w.Hooks.Loses != nil && w.Hooks.Loses(m)) ||
+		(l.lossRate > 0 &&
+			l.lossRate.bernoulliTrial(w.randomForMessage(randomKeyMessageLoss, m, nth))) ||
 		w.sendQueueFull(l, m)
 }
 
@@ -335,7 +335,7 @@ func (w *World) InFlight(flight int, id uint32) bool {
 	// A message queued at a paused node still holds its index, but is no longer in the list.
 	return f.inUse && f.Message.ID == id &&
 		(w.oldestInFlight == int32(flight) ||
-			f.prevInFlight >= 0 && w.inFlight[f.prevInFlight].nextInFlight == int32(flight))
+			(f.prevInFlight >= 0 && w.inFlight[f.prevInFlight].nextInFlight == int32(flight)))
 }
 
 // Message returns the message with the given flight index. The pointer is valid until the

@@ -29,7 +29,7 @@ type scheduledEvent struct {
 }
 
 func (x *scheduledEvent) before(y *scheduledEvent) bool {
-	return x.dueTime < y.dueTime || x.dueTime == y.dueTime && x.insertionOrder < y.insertionOrder
+	return x.dueTime < y.dueTime || (x.dueTime == y.dueTime && x.insertionOrder < y.insertionOrder)
 }
 
 // nextInsertionOrder returns the next insertion order number.

@@ -22,7 +22,7 @@ func (s Shape) connectsNodes(i, j, n int) bool {
 		return i-j == 1 || j-i == 1
 	case Ring:
 		// The last term connects the first and the last node, in both directions.
-		return i-j == 1 || j-i == 1 || i+j == n-1 && i*j == 0
+		return i-j == 1 || j-i == 1 || (i+j == n-1 && i*j == 0)
 	case Constrained:
 		return (i == 0 || j == 0) && i != n-1 && j != n-1
 	case Deaf:

@@ -375,7 +375,7 @@ func (r *Reader) Forget(span int64) int {
 		first--
 	}
 	for id, s := range r.seenMessages {
-		if s.timestamp < since || 0 < s.sendRecord && s.sendRecord <= uint32(first) {
+		if s.timestamp < since || (0 < s.sendRecord && s.sendRecord <= uint32(first)) {
 			delete(r.seenMessages, id)
 		} else if s.sendRecord > 0 {
 			s.sendRecord -= uint32(first)
@@ -413,7 +413,7 @@ func (r *Reader) reinternRecord(old *Log, x *Record) {
 // 8f1c2b3a4d5e6f70/12, instead of its contents. It returns any other text unchanged.
 func shortDigest(text []byte) []byte {
 	i := 0
-	for i < len(text) && (isDigit(text[i]) || 'a' <= text[i] && text[i] <= 'f') {
+	for i < len(text) && (isDigit(text[i]) || ('a' <= text[i] && text[i] <= 'f')) {
 		i++
 	}
 	if i <= shortDigestDigits || i == len(text) || text[i] != '/' ||

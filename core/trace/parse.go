@@ -54,7 +54,7 @@ func (l *jsonEvent) setField(key string, value []byte) bool {
 		var whole bool
 		// A fraction of a microsecond in "at" is dropped, because it would not change the diagram.
 		value, whole = toPlainInteger(value)
-		if value == nil && !whole || !whole && key != "at" {
+		if (value == nil && !whole) || (!whole && key != "at") {
 			return false
 		}
 	}

@@ -57,8 +57,9 @@ func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
 	if !l.opt.KeepSummary {
 		return false, nil
 	}
-	if id := l.segmentOwner(seq); id == l.id ||
-		id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq)) {
+	id := l.segmentOwner(seq)
+	ownerUnknown := id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq))
+	if id == l.id || ownerUnknown {
 		return false, nil
 	}
 	l.opt.Logger.Error("setting aside a log file of another disk", "dir", l.dir,

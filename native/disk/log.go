@@ -295,7 +295,7 @@ func (l *Log) Sync() (to uint64, err error) {
 func (l *Log) flush() error {
 	for {
 		l.mu.Lock()
-		if err := l.checkWritable(); err != nil || l.activeBatch.empty() && !l.mustRetryFlush {
+		if err := l.checkWritable(); err != nil || (l.activeBatch.empty() && !l.mustRetryFlush) {
 			l.mu.Unlock()
 			return err
 		}

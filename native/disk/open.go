@@ -88,18 +88,19 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 		}
 	}
 	if damage == nil && !found {
-		if isNew, err = l.isUninitialized(present); err != nil || isNew && summary == nil {
+		if isNew, err = l.isUninitialized(present); err != nil || (isNew && summary == nil) {
 			return nil, isNew, cmp.Or(err, l.damageSkippedByOpen)
 		}
 		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
 			len(present))
 	}
+	mayInferRange := l.opt.KeepSummary || (l.opt.SkipDamagedHeads && found)
 	switch {
 	case damage == nil:
 	case summary != nil:
 		m = manifest{id: summary.diskID, oldestSegment: summary.oldestSegment,
 			newestSegment: summary.newestSegment()}
-	case len(present) > 0 && (l.opt.KeepSummary || l.opt.SkipDamagedHeads && found):
+	case len(present) > 0 && mayInferRange:
 		// If the newest segment was lost too, only the node's peers can detect that.
 		m.oldestSegment, m.newestSegment = present[0], present[len(present)-1]
 	default:
@@ -157,7 +158,7 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 			l.manifest.newestSegment, l.manifestStale, l.emptySegmentErr = seq-1, false, damage
 			l.segments = l.segments[:len(l.segments)-1]
 			_ = s.file.Close() // nothing was written to it
-		case newest || !l.opt.KeepSummary && !l.opt.SkipDamagedHeads:
+		case newest || (!l.opt.KeepSummary && !l.opt.SkipDamagedHeads):
 			return damage // for the newest segment, nothing shows where the log ended
 		case !l.opt.KeepSummary:
 			for _, s := range l.segments {

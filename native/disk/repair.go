@@ -30,7 +30,7 @@ func (l *Log) checkHeads() error {
 	if err := l.checkOwnManifest(); err != nil {
 		return err
 	}
-	if m.id != l.id || m != l.manifest && !l.manifestStale {
+	if m.id != l.id || (m != l.manifest && !l.manifestStale) {
 		return newCorruptError(manifestName, 0,
 			"the file is missing, or has changed since it was written")
 	}

@@ -237,7 +237,7 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	}
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
 	// frame with the expected LSN therefore indicates a torn write.
-	torn := end != 0 || len(b) == frameHeaderBytes && decodeFrameHeader(b).lsn == r.nextLSN
+	torn := end != 0 || (len(b) == frameHeaderBytes && decodeFrameHeader(b).lsn == r.nextLSN)
 	// Unreadable bytes matter only if they may hide a record. A read error can be temporary, so the
 	// file is then kept.
 	to := r.offset + frameHeaderBytes

@@ -53,7 +53,8 @@ func (s *segment) zeroFillLength(b *recordBatch, trailer int) int {
 		s.lastLargeBatchEnd = end
 	}
 	// Shortly after a large batch, write no zeros: more large batches would overwrite them at once.
-	if end <= s.writeHighWaterMark || s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead {
+	followsLargeBatch := s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead
+	if end <= s.writeHighWaterMark || followsLargeBatch {
 		return 0
 	}
 	return int(min(ahead, s.size-end))

@@ -46,7 +46,7 @@ func (l *Log) RemoveFile(name string) error {
 			l.knownFiles.Delete(name)
 		}
 		// If the file is missing, an earlier call may have failed to make its removal durable.
-		if err == nil || Missing(err) && l.hadWriteError.Load() {
+		if err == nil || (Missing(err) && l.hadWriteError.Load()) {
 			err = cmp.Or(l.fs.SyncDir(), err)
 		}
 		return err

@@ -85,12 +85,13 @@ func (w *bufferedBlockReader) loadRange(off, end int64) error {
 // readBlocks reads whole blocks into b, and zeroes those that are lost.
 func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 	n, err := w.file.ReadAt(b, off)
+	// A direct read that continues at the unaligned end of a file may fail instead of reporting
+	// that end.
+	atUnalignedEnd := n%blockBytes != 0 && errors.Is(err, syscall.EINVAL)
 	switch damage, _ := isDamage(err); {
 	case n == len(b):
 		return nil
-	// A direct read that continues at the unaligned end of a file may fail instead of reporting
-	// that end.
-	case errors.Is(err, io.EOF) || n%blockBytes != 0 && errors.Is(err, syscall.EINVAL):
+	case errors.Is(err, io.EOF) || atUnalignedEnd:
 		clear(b[n:])
 		w.unreadableRanges = append(w.unreadableRanges,
 			unreadableByteRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})

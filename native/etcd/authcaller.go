@@ -120,7 +120,7 @@ func (e serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 		}
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
-		if caughtUp || code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0 {
+		if caughtUp || (code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0) {
 			return anonymousCaller, storeCodeToGRPC(code)
 		}
 		// At a node that a rival has stopped, an operator must learn that a login is missing.

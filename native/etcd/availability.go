@@ -107,7 +107,7 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 		case <-node.Done():
 			return
 		case err := <-result:
-			answered := err == nil || errors.Is(err, ErrBusy) && !node.impaired()
+			answered := err == nil || (errors.Is(err, ErrBusy) && !node.impaired())
 			reading = false
 			// A node without a working disk can still read, but only its peers can serve writes.
 			if answered && !node.refusesWrites() {

@@ -79,7 +79,7 @@ func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	w.kvFastPathHandler, w.call, w.startedAt = s, c, time.Now()
 	local, ok := w.decode(message, &r)
 	if !ok || lacksRequiredLeader(s.node, c.Header) ||
-		s.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header)) ||
+		(s.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
 		s.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}

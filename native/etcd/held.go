@@ -145,7 +145,7 @@ func (c *kvCall[In, Out]) finish(answer any, err error, transport transportKind)
 	c.finished = true
 	// A Frontend counts a plain response itself, and does so more cheaply.
 	if err != nil || transport == foreignTransport ||
-		transport == ownTransport && c.memory.size.isPlain() {
+		(transport == ownTransport && c.memory.size.isPlain()) {
 		c.memory.Release()
 		return answer, err
 	}

@@ -76,7 +76,7 @@ func (r nodeAdapter) Status() Status {
 	s := r.Node.Status()
 	out := briefStatusFromNode(&s)
 	for _, m := range s.Members {
-		if m.Witness || m.Node == s.Node && s.Removed {
+		if m.Witness || (m.Node == s.Node && s.Removed) {
 			continue // tools expect every listed member to serve a store
 		}
 		out.Members = append(out.Members, Member{

@@ -82,7 +82,7 @@ func (r nodeAdapter) announcedMember(p *node.Plan) Member {
 func peerAddresses(urls []string) (addresses []string) {
 	for _, text := range urls {
 		u, err := url.Parse(text)
-		if err != nil || text != "http://"+u.Host && text != "https://"+u.Host {
+		if err != nil || (text != "http://"+u.Host && text != "https://"+u.Host) {
 			return nil
 		}
 		if _, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || u.Hostname() == "" {

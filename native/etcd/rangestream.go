@@ -76,7 +76,7 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 	case s.node.storeCopier == nil:
 		return nil, 0, unsupportedError("KV.RangeStream", "use Range with a limit to read in pages")
 	// etcd accepts any sort target without an order. The store then sorts as it does for Range.
-	case q.Order == kv.SortDescend || q.Order == kv.SortAscend && q.Target != kv.SortByKey:
+	case q.Order == kv.SortDescend || (q.Order == kv.SortAscend && q.Target != kv.SortByKey):
 		return nil, 0, status.Error(codes.Unimplemented,
 			"RangeStream does not support custom sort orders")
 	case q.MinMod != 0 || q.MaxMod != 0 || q.MinCreate != 0 || q.MaxCreate != 0:

@@ -104,7 +104,7 @@ func (e serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 		}
 		// If no time is left to wait again, the program must still learn why the call failed.
 		wait := e.node.scaleByElectionTimeout(base.LeaderWait + time.Second)
-		if isLogin || limited && time.Until(deadline) < wait {
+		if isLogin || (limited && time.Until(deadline) < wait) {
 			return nil, err
 		}
 		if _, read := r.(*pb.RangeRequest); !limited && !read {
@@ -142,7 +142,7 @@ func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	header := metadataLookupFunc(ctx)
 	goClient, required := isGoClient(header), requiresLeader(header)
 	if !(goClient || required) ||
-		method != watchPath && method != keepAlivePath && !(method == observePath && required) {
+		(method != watchPath && method != keepAlivePath && !(method == observePath && required)) {
 		return next(service, s)
 	}
 	// ErrGRPCNoLeader is final for a Go program, so it must not come sooner than in leader.go.

@@ -60,7 +60,7 @@ func (s *watchStream) authorizeWatch(ctx context.Context, e serviceBase,
 func (s *watchStream) readBarrierBeforeWatch(ctx context.Context, e serviceBase) error {
 	// A stream waits for an election once, not once for each of its watches.
 	if time.Since(s.lastReadBarrierAt) < readBarrierReuseTime ||
-		s.noLeader && e.node.briefStatus().LeaderID == 0 {
+		(s.noLeader && e.node.briefStatus().LeaderID == 0) {
 		return nil
 	}
 	err := e.readBarrier(ctx)

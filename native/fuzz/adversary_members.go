@@ -169,7 +169,7 @@ func (a *adversary) electLeadersInTwoConfigs() {
 		a.sendGet(n)
 		a.exchangeMessagesWith(n, a.pickQuorum(n, acceptPhase, insiders), 2)
 	}
-	if a.oneIn(3) || !a.usesLeases && a.oneIn(2) {
+	if a.oneIn(3) || (!a.usesLeases && a.oneIn(2)) {
 		a.sendPuts(n, a.between(1, 3), a.randomCommandSizeClause())
 		a.exchangeMessagesWith(n, a.pickQuorum(n, acceptPhase, insiders), a.between(1, 2))
 	}

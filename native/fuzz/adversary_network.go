@@ -35,8 +35,8 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 		}
 		x := &all[*at-1]
 		x.receivers, x.count = x.receivers.with(int(m.To)), x.count+1
-		if a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m) ||
-			a.ballotHiddenFrom.has(int(m.To)) && m.N >= a.hiddenBallot ||
+		if (a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m)) ||
+			(a.ballotHiddenFrom.has(int(m.To)) && m.N >= a.hiddenBallot) ||
 			slices.Contains(a.heldMessageKinds, x.kind) {
 			x.withheldFrom = x.withheldFrom.with(int(m.To))
 		}
@@ -52,7 +52,7 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 func (a *adversary) messageWouldDeposeLeader(kind string, m *sim.Message) bool {
 	to := a.observedNodeState(int(m.To))
 	return to.role == Leader && (kind == "nack" ||
-		m.N > to.ballot && (kind != "beat" || m.N <= a.observedNodeState(int(m.From)).ballot))
+		(m.N > to.ballot && (kind != "beat" || m.N <= a.observedNodeState(int(m.From)).ballot)))
 }
 
 // reachableReceivers returns the receivers to which the messages of f may be delivered now.

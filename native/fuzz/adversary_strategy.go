@@ -41,7 +41,7 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
 	s.numTacticsToRun = pick(r, 3, 3, 10, 40, 100, 200)
-	witness := shape.Witness || shape.Servers == 0 && r.oneIn(6)
+	witness := shape.Witness || (shape.Servers == 0 && r.oneIn(6))
 	if witness {
 		p.Servers = 3
 	} else if shape.Servers != 0 {

@@ -112,7 +112,7 @@ func (w *planGenerator) addLostVotes() {
 	w.mayLoseEveryCopy = w.oneIn(3)
 	for range w.between(1, 5) {
 		n, at := w.pickFaultTarget(), Millis(w.intN(int(w.faultsEnd)))
-		if w.hasWitness && n == p.Servers || !w.mayLoseEveryCopy && !w.canLeaveServerDown(n) {
+		if (w.hasWitness && n == p.Servers) || (!w.mayLoseEveryCopy && !w.canLeaveServerDown(n)) {
 			continue
 		}
 		w.serverMayStayDown[n] = true

@@ -37,7 +37,7 @@ func (a *adversary) outlook(running nodeSet) conform.Outlook {
 func (a *adversary) pickEnding() (e ending) {
 	// Some faults do their harm only at the next election, however long the cluster runs first.
 	hasLatentFault := a.hasTrait(traitLostVotes) || a.runner.checker.hasRevivedDisk
-	if a.oneIn(8) || hasLatentFault && a.oneIn(3) {
+	if a.oneIn(8) || (hasLatentFault && a.oneIn(3)) {
 		return ending{down: pick[nodeSet](&a.prng, 0, 0, 0, 1<<a.randomServer()), afterQuiet: true}
 	}
 	order := slices.Collect(a.allServers().all)
@@ -209,8 +209,8 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 // progress, and some server has earlier ones. A damaged server has restarted, so it is not older.
 func (a *adversary) needsNewerRules() bool {
 	c, earlier := &a.runner.checker, a.plan.numericOption("rules") < 2
-	return c.faultCounts[Alarms] > 0 && earlier ||
-		c.hasRevivedDisk && (earlier || a.plan.protocolOption("older") != "")
+	return (c.faultCounts[Alarms] > 0 && earlier) ||
+		(c.hasRevivedDisk && (earlier || a.plan.protocolOption("older") != ""))
 }
 
 // randomDriverOptions returns protocol options that vary the timing settings, and the order in
@@ -229,7 +229,7 @@ func randomDriverOptions(r *prng, servers int, election Millis) (options string)
 // randomBeatOption returns the option for the heartbeat interval of a manually scheduled run.
 func randomBeatOption(r *prng, usesLeases bool) string {
 	beat := pick[Millis](r, 0, 0, 0, 100, 200, 330, 490)
-	if beat == 0 || usesLeases && 2*beat >= adversaryLease-adversaryClockDrift {
+	if beat == 0 || (usesLeases && 2*beat >= adversaryLease-adversaryClockDrift) {
 		return ""
 	}
 	return " beat=" + beat.String()

@@ -69,7 +69,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		if f := r.checker.checkNewRecords(); o.Failure == nil {
 			o.Failure = f
 		}
-		over = over || !whole && (o.Failure != nil || r.checker.isQuiescent())
+		over = over || (!whole && (o.Failure != nil || r.checker.isQuiescent()))
 	}
 	if o.Failure == nil {
 		o.Failure = r.checker.checkFinished(run.Err())

@@ -135,7 +135,7 @@ type neverIdleServer struct{ productionServer }
 
 func (u neverIdleServer) Step(in *sim.Input, out *sim.Out) string {
 	const unused = 0 // a timer that only clients use
-	if in.Kind == sim.Boot || in.Kind == sim.Fired && in.Timer == unused {
+	if in.Kind == sim.Boot || (in.Kind == sim.Fired && in.Timer == unused) {
 		out.Set(unused, sim.Range{Lo: 50_000, Hi: 50_000})
 	}
 	return u.productionServer.Step(in, out)

@@ -94,8 +94,8 @@ func (p *Plan) isRecoveryPossible() bool {
 
 // budgetSpent reports whether the limit on runs or the deadline has been reached.
 func (s *shrinker) budgetSpent() bool {
-	return s.maxTries > 0 && s.tries >= s.maxTries ||
-		!s.deadline.IsZero() && !time.Now().Before(s.deadline)
+	return (s.maxTries > 0 && s.tries >= s.maxTries) ||
+		(!s.deadline.IsZero() && !time.Now().Before(s.deadline))
 }
 
 // tryChange applies change to a copy of the best plan, and keeps the copy if it fails in the same

@@ -16,7 +16,7 @@ const maxScriptedMessageFaults = 200
 func (s *shrinker) scriptRandomMessageFaults() bool {
 	words := randomFaultClauseRegexp.FindAllString(
 		strings.Join(s.smallestPlan.worldHeaderLines(), "\n"), -1)
-	if len(words) == 0 || len(words) == 1 && words[0] == " reorder" {
+	if len(words) == 0 || (len(words) == 1 && words[0] == " reorder") {
 		return false
 	}
 	o := s.runner.Run(s.smallestPlan, false)

@@ -162,7 +162,7 @@ func (c *cluster) leader() (leader paxos.NodeID) {
 		leader = paxos.NoNode
 		for _, n := range c.nodes {
 			s := n.Status()
-			if s.Leader == paxos.NoNode || leader != paxos.NoNode && s.Leader != leader {
+			if s.Leader == paxos.NoNode || (leader != paxos.NoNode && s.Leader != leader) {
 				return false
 			}
 			leader = s.Leader

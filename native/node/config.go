@@ -182,7 +182,7 @@ func (c *Config) withDefaults() (*base.Config, error) {
 	case c.InitialLevel > kv.Level:
 		return nil, fmt.Errorf("node: the initial feature level is %d, but must be at most %d",
 			c.InitialLevel, kv.Level)
-	case c.KeepFor != 0 && c.KeepFor < time.Second || c.KeepRevisions < 0:
+	case (c.KeepFor != 0 && c.KeepFor < time.Second) || c.KeepRevisions < 0:
 		return nil, errors.New("node: the history to keep must be at least one second, or a " +
 			"positive number of revisions")
 	case c.KeepAtLeast != 0 && c.KeepAtLeast < time.Second:

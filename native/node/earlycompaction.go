@@ -76,7 +76,7 @@ func (n *Node) considerEarlyCompaction() {
 		pause = max(urgentPlanPause*e.planTook, minUrgentPlanPause)
 	}
 	becameUrgent := in.urgent && !e.planned.urgent
-	if state.compactionInProgress || in == e.planned || now < e.plannedAt+pause && !becameUrgent {
+	if state.compactionInProgress || in == e.planned || (now < e.plannedAt+pause && !becameUrgent) {
 		return
 	}
 	e.planned = in

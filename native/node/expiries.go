@@ -28,7 +28,7 @@ type leaseExpiryQueue struct {
 
 func leaseGroupExpiresBefore(a, b leaseExpiryGroup) bool {
 	return a.earliestExpiry < b.earliestExpiry ||
-		a.earliestExpiry == b.earliestExpiry && a.lastRenewalSeq < b.lastRenewalSeq
+		(a.earliestExpiry == b.earliestExpiry && a.lastRenewalSeq < b.lastRenewalSeq)
 }
 
 // expiredLeases returns up to most leases that have expired by now, according to end. No lease

@@ -143,7 +143,7 @@ func TestNodesWithConflictingBootstrapsNeverVoteTogether(t *testing.T) {
 	c.eventually("one cluster, or two that refuse each other", func() bool {
 		one, two := c.nodes[1].Status(), c.nodes[2].Status()
 		split = one.Founded() && two.Founded() && one.Cluster != two.Cluster
-		return one.Founded() && one.Cluster == two.Cluster || split && refused(1) && refused(2)
+		return (one.Founded() && one.Cluster == two.Cluster) || (split && refused(1) && refused(2))
 	})
 	if !split {
 		do(t, c.nodes[1], put("a", "1"))

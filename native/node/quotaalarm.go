@@ -47,7 +47,7 @@ func (a *quotaAlarm) onCommand(id paxos.NodeID, slot paxos.Slot, command []byte,
 		if !wasActive { // otherwise the alarm keeps its earlier reason
 			a.raisedAt = slot
 		}
-	case !a.active || kv.DecodeRequest(command, &r) == nil && r.Raise.NoSpace&own != 0:
+	case !a.active || (kv.DecodeRequest(command, &r) == nil && r.Raise.NoSpace&own != 0):
 		a.raisedAt, a.loadedAt = 0, 0
 	}
 }

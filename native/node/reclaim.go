@@ -109,7 +109,7 @@ func (n *Node) awaitReclaimedSpace(ctx context.Context, added int64) {
 	n.reclaimSpace()
 	for waited := time.Duration(0); waited < n.cfg.Election; waited += pause {
 		busy, state := n.reclaiming.Load(), n.machine.latestSummary.Load()
-		if !busy && !state.compactionInProgress && n.machine.stuckCompaction() == 0 ||
+		if (!busy && !state.compactionInProgress && n.machine.stuckCompaction() == 0) ||
 			n.engine.Wait(ctx, nil, pause) != base.ErrTimeout {
 			return
 		}

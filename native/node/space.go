@@ -100,7 +100,7 @@ func (n *Node) refuseCommandIfItAddsData(command []byte) []byte {
 func commandAddsData(command []byte) bool {
 	var r kv.Request
 	return kv.DecodeRequest(command, &r) == nil && (r.Op == kv.OpLeaseGrant || r.PutBytes() > 0 ||
-		r.Op == kv.OpPart && len(r.Part.Data) > 0)
+		(r.Op == kv.OpPart && len(r.Part.Data) > 0))
 }
 
 // hasSpace reports whether any command that puts at most putBytes can be proposed without further

@@ -87,7 +87,7 @@ func (s *nodeServer) withAuthorization(next http.Handler) http.Handler {
 	const why = "certificate required"
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
-		case !s.requireClientCert || r.TLS != nil && len(r.TLS.VerifiedChains) > 0:
+		case !s.requireClientCert || (r.TLS != nil && len(r.TLS.VerifiedChains) > 0):
 			client := notice.Actor{Logger: s.logger, User: notice.CommonName(r.TLS),
 				Address: r.RemoteAddr}
 			next.ServeHTTP(w, r.WithContext(client.NewContext(r.Context())))

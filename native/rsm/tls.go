@@ -48,7 +48,7 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 		if err := isOwn(t.Certificates[0].Leaf); err != nil {
 			return nil, nil, err
 		}
-	case t.GetClientCertificate == nil || t.GetCertificate == nil && t.GetConfigForClient == nil:
+	case t.GetClientCertificate == nil || (t.GetCertificate == nil && t.GetConfigForClient == nil):
 		return nil, nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and " +
 			"GetClientCertificate")
 	}

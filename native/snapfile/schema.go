@@ -62,7 +62,7 @@ const maxRevision = 1 << 61
 // parseRevisionKey decodes a key that appendRevisionKey has encoded.
 func parseRevisionKey(b []byte) (at kv.Position, deleted bool, err error) {
 	deleted = len(b) == revisionKeyBytes+1 && b[revisionKeyBytes] == tombstoneMark
-	if len(b) != revisionKeyBytes && !deleted || b[8] != '_' {
+	if (len(b) != revisionKeyBytes && !deleted) || b[8] != '_' {
 		return at, false, errInvalidRevisionKey
 	}
 	main, sub := binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[9:])

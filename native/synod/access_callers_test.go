@@ -278,7 +278,7 @@ func (c *accessClient) overWebSocket(method pipeline.Method, request pipeline.Me
 
 // accessOutcome returns the word with which the tables describe a result.
 func accessOutcome(err error, okError string) string {
-	if err == nil || okError != "" && strings.Contains(err.Error(), okError) {
+	if err == nil || (okError != "" && strings.Contains(err.Error(), okError)) {
 		return "ok"
 	}
 	for text, outcome := range map[string]string{"tls: ": "TLS", "user name is empty": "noname",

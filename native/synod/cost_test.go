@@ -278,7 +278,7 @@ func (c *fullCluster) checkShapes(t *testing.T, shapes ...[]costlyShape) {
 		if errors.Is(err, rpctypes.ErrTooManyRequests) {
 			code = codes.ResourceExhausted // etcd's client replaces this status with its own error
 		}
-		if !shape.mayRefuse || code != codes.InvalidArgument && code != codes.ResourceExhausted {
+		if !shape.mayRefuse || (code != codes.InvalidArgument && code != codes.ResourceExhausted) {
 			require.NoError(t, err, shape.name)
 		}
 		c.awaitEqualHashes(t)

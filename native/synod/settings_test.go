@@ -133,7 +133,7 @@ func TestEveryPathInAFolderIsRelativeToIt(t *testing.T) {
 	for _, c := range root.Commands() {
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
 			kind, _ := pflag.UnquoteUsage(f)
-			if kind != "FILE" && kind != "DIR" || !slices.Contains(known, f.Name) {
+			if (kind != "FILE" && kind != "DIR") || !slices.Contains(known, f.Name) {
 				return
 			}
 			file := filepath.Join(folder, cli.FolderSettings)

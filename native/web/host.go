@@ -27,7 +27,7 @@ func (h allowedHosts) has(host string) bool {
 	name := hostName(host)
 	return name == "localhost" || strings.HasSuffix(name, ".localhost") ||
 		net.ParseIP(name) != nil ||
-		name != "" && slices.Contains(h, name)
+		(name != "" && slices.Contains(h, name))
 }
 
 // hostName returns the normalized host name in a Host header or address, without the port.

@@ -207,7 +207,7 @@ func (o *Options) healthChecksHandler(path string, all []healthCheck) http.Handl
 		var text strings.Builder
 		failed, known := false, only == ""
 		for _, c := range all {
-			if only != "" && c.name != only || only == "" && slices.Contains(excluded, c.name) {
+			if (only != "" && c.name != only) || (only == "" && slices.Contains(excluded, c.name)) {
 				continue
 			}
 			known = true

@@ -121,7 +121,7 @@ func Names(address string) []string {
 		return []string{address}
 	}
 	names := []string{address}
-	if ip := net.ParseIP(host); ip != nil && ip.IsLoopback() || host == "localhost" {
+	if ip := net.ParseIP(host); (ip != nil && ip.IsLoopback()) || host == "localhost" {
 		for _, h := range []string{"localhost", "127.0.0.1", "::1"} {
 			names = append(names, net.JoinHostPort(h, port))
 		}

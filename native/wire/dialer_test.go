@@ -74,7 +74,8 @@ func TestPlaintextPeerIsDialedOnlyIfAllowed(t *testing.T) {
 		require.NoError(t, b.Connect(1, url))
 		waitUntil(t, "an outcome", func() bool {
 			s := b.Status()[0]
-			return may && s.Up || !may && s.Refused && strings.HasSuffix(s.Why, "does not use TLS")
+			return (may && s.Up) ||
+				(!may && s.Refused && strings.HasSuffix(s.Why, "does not use TLS"))
 		})
 		b.stop()
 	}

@@ -47,7 +47,7 @@ const (
 // carriesLane reports whether the messages in the send queue l go over a connection of this
 // purpose.
 func (p Purpose) carriesLane(l Lane) bool {
-	return p == ForAll || p == ForUrgent && l == Urgent || p == ForBulk && l == Bulk
+	return p == ForAll || (p == ForUrgent && l == Urgent) || (p == ForBulk && l == Bulk)
 }
 
 // Hello is the handshake message. It identifies the sender and its cluster.
@@ -198,7 +198,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		Cluster:   string(b[helloFixedBytes:texts]),
 		Address:   string(b[texts:fields]),
 	}
-	if version == minHelloVersion && len(b) > fields || !h.decodeFields(b[fields:]) {
+	if (version == minHelloVersion && len(b) > fields) || !h.decodeFields(b[fields:]) {
 		return Hello{}, fmt.Errorf("%w: wrong length %d", errInvalidHello, len(b))
 	}
 	return h, nil

@@ -143,7 +143,7 @@ func (l *outboundLink) reportIfStopped(err error) {
 	const refusedOnWindows = syscall.Errno(10061) // WSAECONNREFUSED
 	t := l.peer.manager
 	if t.cfg.OnStopped == nil ||
-		!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, refusedOnWindows) {
+		(!errors.Is(err, syscall.ECONNREFUSED) && !errors.Is(err, refusedOnWindows)) {
 		return
 	}
 	// While another connection lasts, the address may just be wrong, or messages may still arrive.

@@ -40,7 +40,7 @@ func (o *peerOutage) shouldWarn(now time.Time, lasted time.Duration, why error) 
 	closeErr := (*ClosedError)(nil)
 	announced := errors.As(why, &closeErr) && closeErr.Code == CodeAway
 	if o.warningLogged ||
-		now.Sub(o.startedAt) < outageWarnAfter && (announced || lasted < minStableConnTime) {
+		(now.Sub(o.startedAt) < outageWarnAfter && (announced || lasted < minStableConnTime)) {
 		return false
 	}
 	o.warningLogged = true

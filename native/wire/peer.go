@@ -182,7 +182,7 @@ func (p *peer) shouldDialDataConn() bool {
 	defer p.mu.Unlock()
 	expected := p.mayDialDataConnFirst
 	p.mayDialDataConnFirst = false
-	return expected || p.connected && p.hello.Purpose == ForUrgent
+	return expected || (p.connected && p.hello.Purpose == ForUrgent)
 }
 
 // onConnected records a successful handshake. The queue for data messages opens as soon as the
@@ -225,7 +225,7 @@ func (p *peer) onDisconnected(data bool, why error) {
 		p.lastDialRefused = errors.As(why, &refused)
 		p.queue.stopAcceptingAndDiscard(Urgent)
 	}
-	carriesData := p.dataConnected || p.connected && p.hello.Purpose == ForAll
+	carriesData := p.dataConnected || (p.connected && p.hello.Purpose == ForAll)
 	if !carriesData {
 		p.queue.stopAcceptingAndDiscard(Bulk)
 	}

@@ -130,7 +130,7 @@ func (w *typeScriptWriter) enumMembers(e enumBinding) ([]*types.Const, error) {
 	for _, name := range p.Scope().Names() {
 		c, is := p.Scope().Lookup(name).(*types.Const)
 		switch {
-		case !is || !c.Exported() && e.goPackage != wasmPackage:
+		case !is || (!c.Exported() && e.goPackage != wasmPackage):
 		case wanted != nil && types.Identical(c.Type(), wanted),
 			e.allStringConsts && c.Val().Kind() == constant.String,
 			slices.Contains(e.goNames, name):

@@ -159,8 +159,8 @@ func paragraphLength(lines []sourceLine) int {
 	return 1 + lineIndexOrLen(lines[1:], func(l sourceLine) bool {
 		marker := listMarker(l)
 		// A wrapped sentence can end with a number, so only the number 1 begins a list.
-		isItem := marker == "-" || marker == "1." || marker != "" && listMarker(first) != ""
-		return endsParagraph(l) || isProse && isItem
+		isItem := marker == "-" || marker == "1." || (marker != "" && listMarker(first) != "")
+		return endsParagraph(l) || (isProse && isItem)
 	})
 }
 
@@ -179,7 +179,7 @@ func listMarker(l sourceLine) string {
 
 func endsParagraph(l sourceLine) bool {
 	label, _, found := strings.Cut(l.text, ":")
-	return l.text == "" || isCodeFence(l) || found && slices.Contains(paragraphLabels, label)
+	return l.text == "" || isCodeFence(l) || (found && slices.Contains(paragraphLabels, label))
 }
 
 // validatePage reports the parts that a page lacks.

@@ -20,7 +20,7 @@ const minTellingLine = 50
 // CorrectHeading reports whether the run is such a variation.
 func CorrectHeading(h *scenario.Header, text string, otherProtocol bool) bool {
 	original, found := describedScenario(h)
-	if !found || !otherProtocol && slices.Equal(stepsOf(text), stepsOf(original.Text)) {
+	if !found || (!otherProtocol && slices.Equal(stepsOf(text), stepsOf(original.Text))) {
 		return false
 	}
 	if h.Title == "" || h.Title == proseOf(original.Text, "title ") {

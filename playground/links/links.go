@@ -61,7 +61,7 @@ func (t Target) String() string {
 // as L-08 does not count, although Read accepts it.
 func Holds(text string) bool {
 	plain, _ := normalizeLink(text)
-	return address.Holds(plain) || strings.Contains(plain, "#") && scenarioOrLessonID(plain) != ""
+	return address.Holds(plain) || (strings.Contains(plain, "#") && scenarioOrLessonID(plain) != "")
 }
 
 // IsTrace reports whether a text is the content of a trace file.

@@ -64,7 +64,7 @@ func (p playTab) awaitAgreement(t *testing.T, n *realNode, problem string,
 	t.Helper()
 	for end := time.Now().Add(waitLimit); ; time.Sleep(500 * time.Millisecond) {
 		status, shown := statusAt(t, n), eval[healthFacts](p.tab, shownHealthJS)
-		reached := problem == "" && status.Healthy && status.Survives == 1 ||
+		reached := (problem == "" && status.Healthy && status.Survives == 1) ||
 			slices.ContainsFunc(status.Problems,
 				func(found healthProblem) bool { return found.Name == problem })
 		for _, remove := range ignore {

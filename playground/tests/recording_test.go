@@ -76,7 +76,7 @@ func (r *screenRecording) encode() []byte {
 	palette := color.Palette{color.Transparent}
 	for _, c := range slices.SortedFunc(maps.Keys(counts),
 		func(a, b color.Color) int { return cmp.Compare(counts[b], counts[a]) }) {
-		if len(palette) < 24 || len(palette) < 128 && !similarColors(c, palette[1:].Convert(c)) {
+		if len(palette) < 24 || (len(palette) < 128 && !similarColors(c, palette[1:].Convert(c))) {
 			palette = append(palette, c)
 		}
 	}

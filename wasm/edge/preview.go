@@ -30,8 +30,8 @@ func (v previewServer) playgroundLinkHandler(
 	serve func(http.ResponseWriter, *http.Request, string),
 ) http.HandlerFunc {
 	u, err := url.Parse(v.playgroundBase)
-	valid := v.playgroundBase == "" || err == nil && u.Host != "" &&
-		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playgroundBase, "#")
+	valid := v.playgroundBase == "" || (err == nil && u.Host != "" &&
+		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playgroundBase, "#"))
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !valid {
 			writeError(w, http.StatusInternalServerError,

@@ -163,7 +163,7 @@ func (p *Paxos) acceptorSend(state []uint64, a, promise, ballot, value, bit int)
 // Paxos.tla).
 func (p *Paxos) promise(state []uint64, a, b int) {
 	promise, ballot, value := decodeAcceptorState(state[1+a])
-	if b < promise || b == promise && p.Defect != PrepareAgain {
+	if b < promise || (b == promise && p.Defect != PrepareAgain) {
 		return
 	}
 	report := p.encodeVote(ballot, value)

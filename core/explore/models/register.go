@@ -32,7 +32,7 @@ const (
 type ballot struct{ round, server uint8 }
 
 func (b ballot) less(c ballot) bool {
-	return b.round < c.round || b.round == c.round && b.server < c.server
+	return b.round < c.round || (b.round == c.round && b.server < c.server)
 }
 
 // clientRequest is a client's request. The zero value means no request.

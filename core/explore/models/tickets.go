@@ -131,7 +131,7 @@ func (p *Tickets) requestTicket(state []uint64, u int) {
 // (ticket) t.
 func (p *Tickets) hasRequestedTicket(state []uint64, u, t int) bool {
 	now, _, _ := p.decodeClientState(state, u)
-	return t <= now || state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t)
+	return t <= now || (state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t))
 }
 
 func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
@@ -142,7 +142,7 @@ func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
 // u.
 func (p *Tickets) emitPromise(state []uint64, u, t, s int) {
 	highest, stored, command := decodeServerState(state, s)
-	fits := t > highest || t == highest && p.Defect == EqualIsGranted
+	fits := t > highest || (t == highest && p.Defect == EqualIsGranted)
 	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseBitOffset(u, t, s)&7 != 0 {
 		return
 	}
@@ -217,7 +217,7 @@ func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
 	for c := 1; c <= 2; c++ {
 		reached := false
 		for n, pair := range majorityMasks {
-			reached = reached || pair>>s&1 != 0 && hasBit(state[2], phase2MessageBit(u, t, c, n))
+			reached = reached || (pair>>s&1 != 0 && hasBit(state[2], phase2MessageBit(u, t, c, n)))
 		}
 		if !reached || hasBit(state[3], phase2MessageBit(u, t, c, s)) {
 			continue

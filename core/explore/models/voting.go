@@ -83,7 +83,7 @@ func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
 	}
 	for q := range 1 << p.Acceptors {
 		size := bits.OnesCount(uint(q))
-		if size == p.Acceptors/2+1 || p.Recursive && size > p.Acceptors/2 {
+		if size == p.Acceptors/2+1 || (p.Recursive && size > p.Acceptors/2) {
 			if p.quorumShowsSafeAt(state, q, b, v) {
 				return true
 			}

@@ -98,7 +98,7 @@ func Read(text string) (Address, error) {
 		sum, _, _ = strings.Cut(sum, "&")
 		clear = sum == checksum(covered)
 	}
-	if sealed && !clear || !sealed && strings.HasPrefix(fragment, "s=1."+Announced) {
+	if (sealed && !clear) || (!sealed && strings.HasPrefix(fragment, "s=1."+Announced)) {
 		return Address{}, ErrDamaged
 	}
 	if !clear {
@@ -139,8 +139,8 @@ func Holds(text string) bool {
 		case "title", "about", "case", "note", "#":
 			continue
 		}
-		linked = linked || len(line) > len("s=1.") && scenarioFieldIndex(unescape(line)) >= 0 &&
-			(first[0] != '#' || strings.HasPrefix(unescape(first), "#s="))
+		linked = linked || (len(line) > len("s=1.") && scenarioFieldIndex(unescape(line)) >= 0 &&
+			(first[0] != '#' || strings.HasPrefix(unescape(first), "#s=")))
 	}
 	return linked
 }
@@ -156,7 +156,7 @@ func scenarioFieldIndex(text string) int {
 		}
 		i += from
 		if strings.TrimSpace(text[:i]) == "" || text[i-1] == '#' ||
-			text[i-1] == '&' && 0 <= hash && hash < i {
+			(text[i-1] == '&' && 0 <= hash && hash < i) {
 			return i
 		}
 		from = i + len("s=")

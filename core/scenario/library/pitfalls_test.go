@@ -97,7 +97,7 @@ func TestPitfallsPageListsEveryCitedPitfall(t *testing.T) {
 	cited := 0
 	count := func(path string, d os.DirEntry, err error) error {
 		if err != nil || d.IsDir() ||
-			filepath.Ext(path) != ".go" && filepath.Base(path) != "table.txt" {
+			(filepath.Ext(path) != ".go" && filepath.Base(path) != "table.txt") {
 			return err
 		}
 		text, err := os.ReadFile(path)

@@ -132,7 +132,7 @@ func (h *history) countEvents(t *tally, fault time.Time) {
 			if ack, ok := acks[e.change]; ok {
 				delay := e.arrival.Sub(ack)
 				t.longestEventDelay = max(t.longestEventDelay, delay)
-				silent = silent || delay > maxEventDelay && e.arrival.Sub(fault) > settleTime
+				silent = silent || (delay > maxEventDelay && e.arrival.Sub(fault) > settleTime)
 			}
 		}
 		for c := range executed {

@@ -49,7 +49,7 @@ type benchmarkResult struct {
 // formatRatio formats ours divided by theirs, as a bound if one of them is a bound.
 func formatRatio(ours, theirs metric) string {
 	if theirs.value == 0 || ours.exactness == notMeasured ||
-		ours.exactness != exactValue && theirs.exactness != exactValue {
+		(ours.exactness != exactValue && theirs.exactness != exactValue) {
 		return "-"
 	}
 	return fmt.Sprintf("%v%.2f", ours.exactness-theirs.exactness, ours.value/theirs.value)

@@ -171,7 +171,7 @@ func (r *round) checkProbes(ctx context.Context, i int) error {
 	mustPass := readErr == nil && !slices.Contains(r.victims, i) && r.probe(requests, i) == nil
 	for _, path := range []string{"/healthz", "/readyz"} {
 		code, body := httpGet(ctx, r.Health(i), path)
-		if passes := code == http.StatusOK; passes && readErr != nil || !passes && mustPass {
+		if passes := code == http.StatusOK; (passes && readErr != nil) || (!passes && mustPass) {
 			return fmt.Errorf("a read at node %d returns %v, but %s returns %d %q", i+1, readErr,
 				path, code, body)
 		}

@@ -69,7 +69,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 	}
 	for n, code := range outcomes {
 		has := stored[string(numberedKey(n))]
-		if code == codes.OK && !has || code == codes.ResourceExhausted && has {
+		if (code == codes.OK && !has) || (code == codes.ResourceExhausted && has) {
 			return nil, fmt.Errorf("write %d returned %v, which the store contradicts", n, code)
 		}
 		if has && time.Duration(n)*interval >= overloadWarmup {

@@ -63,7 +63,7 @@ func New(logger *slog.Logger, auditLog io.Writer) *Recorder {
 // Wants implements base.Auditor.
 func (a *Recorder) Wants(command []byte) bool {
 	op := kv.OpOf(command)
-	return op == kv.OpAuth || op == kv.OpAlarm || a.lines.out != nil && op != kv.OpLeaseKeepAlive
+	return op == kv.OpAuth || op == kv.OpAlarm || (a.lines.out != nil && op != kv.OpLeaseKeepAlive)
 }
 
 // Outline returns a copy of a write without its values and comparisons, for base.Sender.Outline.
@@ -154,7 +154,7 @@ func (a *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
 		w.begin("lease-revoke")
 		w.lease(r.Lease.ID)
 	case kv.OpLeaseExpire:
-		if len(r.Leases) == 0 || response != nil && len(response.Leases) == 0 {
+		if len(r.Leases) == 0 || (response != nil && len(response.Leases) == 0) {
 			return // the lease was renewed in time
 		}
 		w.begin("lease-expire")

@@ -128,8 +128,8 @@ func (m *credentials) findExpiry(files *Files) *Expiry {
 // candidates. An old CA that remains in a bundle beside its successor thus causes no warning.
 func firstToExpire(cert *x509.Certificate, candidates []*x509.Certificate,
 	depth int) *x509.Certificate {
-	if depth == 0 || bytes.Equal(cert.RawIssuer, cert.RawSubject) &&
-		cert.CheckSignatureFrom(cert) == nil {
+	if depth == 0 || (bytes.Equal(cert.RawIssuer, cert.RawSubject) &&
+		cert.CheckSignatureFrom(cert) == nil) {
 		return cert
 	}
 	var ends []*x509.Certificate

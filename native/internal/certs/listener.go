@@ -192,7 +192,7 @@ func (b *peekedConn) Read(p []byte) (int, error) {
 // is open, and clients abandon a connection once they have another.
 func isDisconnect(err error) bool {
 	var op *net.OpError
-	return errors.Is(err, io.EOF) || errors.As(err, &op) && ExplainError(err) == ""
+	return errors.Is(err, io.EOF) || (errors.As(err, &op) && ExplainError(err) == "")
 }
 
 // refusedHandshake identifies a refused host and the reason.

@@ -255,7 +255,7 @@ func parseChain(cert *tls.Certificate) (chain []*x509.Certificate) {
 
 func sameChain(a, b *tls.Certificate) bool {
 	return a == b ||
-		a != nil && b != nil && slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal)
+		(a != nil && b != nil && slices.EqualFunc(a.Certificate, b.Certificate, bytes.Equal))
 }
 
 // normalizePEM repairs changes by editors and `cat` that would hide a block from the PEM decoder,

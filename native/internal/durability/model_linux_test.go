@@ -144,7 +144,7 @@ func allPaths(a, b map[string]*file) []string {
 // hasDurableName reports whether a power cut would leave a path, and its parents, as they are.
 func (m *model) hasDurableName(path string) bool {
 	return !strings.HasPrefix(path, m.root+"/") ||
-		m.names[path] == m.durableNames[path] && m.hasDurableName(filepath.Dir(path))
+		(m.names[path] == m.durableNames[path] && m.hasDurableName(filepath.Dir(path)))
 }
 
 func (f *file) isSynced() bool { return f == nil || f.synced == len(f.writes) }

@@ -144,7 +144,7 @@ func witnessRefusalReason(c *member.Change, all *member.Plans, s *status.Status)
 	case voters.Len() != 2:
 		return fmt.Sprintf("a witness requires exactly two voters, but this cluster has %d",
 			voters.Len())
-	case slices.ContainsFunc(s.Members, taken) || c.Node != old && all[c.Node].Node != 0:
+	case slices.ContainsFunc(s.Members, taken) || (c.Node != old && all[c.Node].Node != 0):
 		return fmt.Sprintf("another node has the number %d", c.Node)
 	}
 	return ""

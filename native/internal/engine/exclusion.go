@@ -182,8 +182,9 @@ func (k *memberRemovalTracker) proposeNextRemoval() {
 	}
 	before := len(k.Pending)
 	k.Pending = slices.DeleteFunc(k.Pending, func(r member.Removal) bool {
-		return r.In(k.committed) || k.members.Voters().Has(r.Node) ||
-			k.plannedChanges.Admits(r.Node) && k.loopTurn.Now >= k.proposeAt+followerRemovalDelay
+		readmitted := k.plannedChanges.Admits(r.Node) &&
+			k.loopTurn.Now >= k.proposeAt+followerRemovalDelay
+		return r.In(k.committed) || k.members.Voters().Has(r.Node) || readmitted
 	})
 	if len(k.Pending) != before {
 		k.save()

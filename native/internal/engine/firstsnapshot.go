@@ -199,8 +199,8 @@ func (k *firstSnapshot) answersFetch(m *paxos.Message) bool {
 	}
 	// If no snapshot is in sight, the log is all that this node can offer.
 	first := &k.storage.Snapshots.First
-	return k.storage.Files.Inventory().Newest != 0 || !base.Closed(k.settled) ||
-		first.Freeze != nil && !first.Failed()
+	expected := first.Freeze != nil && !first.Failed()
+	return k.storage.Files.Inventory().Newest != 0 || !base.Closed(k.settled) || expected
 }
 
 // RecordInitialState must be called before each command of a base.UserMachine. In a new group, it

@@ -47,7 +47,8 @@ func (k *initialLevel) begin(now paxos.Time, fresh bool) {
 	}
 	k.mayBeNew = fresh
 	// Some earlier releases use a restored directory without removing the marker.
-	if log.Status().Created || k.storage.Restored && k.replica.Prefix() <= storage.RestoredSlot {
+	justRestored := k.storage.Restored && k.replica.Prefix() <= storage.RestoredSlot
+	if log.Status().Created || justRestored {
 		k.newUntil = now + newClusterPeriod
 	} else {
 		k.storage.ClearRestored()

@@ -218,7 +218,7 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		delivered := l.replica.AppliedTo()
 		l.drainReplicaOutput()
 		queued, _, _ := l.proposals.Counts()
-		again = l.replica.AppliedTo() != delivered && queued > 0 || l.reads.Released()
+		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released()
 	}
 	if l.bootstrap.Announce() {
 		l.peers.Reconnect()

@@ -81,7 +81,7 @@ func (d *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
 		gone := !m.Up && (seenAt == 0 || d.loopTurn.Now-seenAt > reconnect)
 		switch {
 		case m.Life == 0 || gone:
-		case d.lowPeers.Has(m.Node) || m.Node == d.cfg.Node && d.localSpace.Low():
+		case d.lowPeers.Has(m.Node) || (m.Node == d.cfg.Node && d.localSpace.Low()):
 			lacking = lacking.With(m.Node)
 		default:
 			able++

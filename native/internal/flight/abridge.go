@@ -24,7 +24,7 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 			taken[i] = true
 		}
 		for i := range records {
-			if x := &records[i]; taken[i] || x.Cause != 0 && taken[x.Cause-1] {
+			if x := &records[i]; taken[i] || (x.Cause != 0 && taken[x.Cause-1]) {
 				lines = t.Log.AppendJSON(lines, i)
 			} else if t.isElectionOrFault(x) {
 				missing++

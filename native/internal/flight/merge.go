@@ -198,7 +198,7 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 		case x.Kind == trace.Send && !arrived[i+1]:
 			covered := t.nodeWasRecordingAt(x.To, x.At)
 			lost = down[x.To] ||
-				covered && (t.isElectionOrFault(&x) || deaf[[2]trace.Node{x.To, x.From}])
+				(covered && (t.isElectionOrFault(&x) || deaf[[2]trace.Node{x.To, x.From}]))
 			leftOut = covered && !lost
 		case x.Kind == trace.Accept, x.Kind == trace.Chosen, x.Kind == trace.Execute:
 			// Drop a command if some node did not record it because of sampling. It would seem to

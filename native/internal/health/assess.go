@@ -139,24 +139,25 @@ func (c Condition) followsFrom(cause Condition) bool {
 	touches := is(LinkBroken, PeerRefused) && (c.From == cause.Node || c.To == cause.Node)
 	switch cause.Name {
 	case NoLeader:
-		return waits && same || cause.Node == 0 && (waits || is(NoLeader) && !same)
+		return (waits && same) || (cause.Node == 0 && (waits || (is(NoLeader) && !same)))
 	case LeaderUnreachable, DiskStalled, DiskUnwritable, DiskFull:
 		return waits && same
 	case NotBootstrapped, NotJoined, Salvaging:
 		return same && (waits || is(NoLeader))
 	case LostRecords, Duplicate, WrongCluster:
-		return touches || same && is(NoLeader, NodeDown)
+		return touches || (same && is(NoLeader, NodeDown))
 	case MajorityLostRecords:
 		return touches || is(LostRecords, NoLeader)
 	case StoppedByRival:
-		return waits && same || is(Rival)
+		return (waits && same) || is(Rival)
 	case Rival: // To is set if the rival answers at that member's address
 		return is(NodeDown) && c.Node == cause.To
 	case Diverged:
 		return same && is(PeerDiverged)
 	case PeerRefused: // a node that takes part in a handshake is running
-		return is(NodeDown) && c.Node == cause.To || is(NoLeader) && same || is(LinkBroken) &&
-			(c.From == cause.From && c.To == cause.To || c.From == cause.To && c.To == cause.From)
+		return (is(NodeDown) && c.Node == cause.To) || (is(NoLeader) && same) || (is(LinkBroken) &&
+			((c.From == cause.From && c.To == cause.To) ||
+				(c.From == cause.To && c.To == cause.From)))
 	}
 	return false
 }

@@ -113,7 +113,7 @@ func (c *Cluster) BrokenLinks() (broken Set) {
 	for _, from := range c.Members {
 		for _, to := range c.Members {
 			if from.Node == to.Node || !settled.Has(from.Node) || !settled.Has(to.Node) ||
-				!from.Voter && !to.Voter { // learners do not need each other
+				(!from.Voter && !to.Voter) { // learners do not need each other
 				continue
 			}
 			if from.report().Links.Unreached.Has(to.Node) ||

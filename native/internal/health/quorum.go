@@ -88,7 +88,7 @@ func (c *Cluster) hasQuorum(nodes paxos.NodeSet) bool {
 	for i := range c.Members {
 		leader := &c.Members[i]
 		if nodes.Has(leader.Node) && !leader.Witness && (nodes&c.nodes(func(m *Member) bool {
-			return m == leader || reaches(leader, m) && reaches(m, leader)
+			return m == leader || (reaches(leader, m) && reaches(m, leader))
 		})).Len() >= c.Quorum {
 			return true
 		}

@@ -87,7 +87,7 @@ func (p *Plan) nextBatch(entries []*entry, limit int) (batch []*entry) {
 		if e.old != nil {
 			size += len(e.old.Value)
 		}
-		if len(batch) == limit || len(batch) > 0 && size > maxBatchBytes {
+		if len(batch) == limit || (len(batch) > 0 && size > maxBatchBytes) {
 			break
 		}
 		batch = append(batch, e)

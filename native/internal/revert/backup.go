@@ -94,7 +94,7 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 		}
 		b, unchanged := pairIn(backup, pair.Key), pair.Mod <= saved
 		if b == nil || b.Create != pair.Create ||
-			unchanged && (b.Mod != pair.Mod || !bytes.Equal(b.Value, pair.Value)) {
+			(unchanged && (b.Mod != pair.Mod || !bytes.Equal(b.Value, pair.Value))) {
 			differs = pair.Key
 		}
 	}

@@ -88,7 +88,7 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 		b.since = time.Now()
 	}
 	// If no endpoint has ever answered, a flag is probably wrong.
-	if c.clusterID == 0 && b.failures >= len(c.Endpoints) || time.Since(b.since) > patience {
+	if (c.clusterID == 0 && b.failures >= len(c.Endpoints)) || time.Since(b.since) > patience {
 		return fmt.Errorf("%w; %w", err, errGaveUp)
 	}
 	if b.failures == 1 {

@@ -101,7 +101,7 @@ func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
 		created = k.pair.Create
 	}
 	writtenOnce := k.revision == hidden.first ||
-		saved != nil && created == saved.Create && k.pair.Version == saved.Version+1
+		(saved != nil && created == saved.Create && k.pair.Version == saved.Version+1)
 	mayBeHit := !writtenOnce && p.Mistake.hasAny(hidden.first, until)
 	if len(p.Mistake) == 0 { // any write since the backup may have been the mistake
 		mayBeHit = k.revision == 0 || k.revision >= hidden.first
@@ -119,7 +119,7 @@ func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
 	case saved == nil && !hitAtCreation:
 		e.outcome = NoOldValue
 	default:
-		stale = !hitLast || !writtenOnce && first > hidden.first
+		stale = !hitLast || (!writtenOnce && first > hidden.first)
 	}
 	if !hitLast {
 		// The mistake may never have written this key. If it is absent, another client may have
@@ -133,6 +133,6 @@ func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
 	}
 	e.set(k.pair)
 	othersMayHaveWritten := !writtenOnce && !p.Mistake.hasAll(max(first, hidden.first), k.revision)
-	existedBefore := k.revision == first || k.pair != nil && created < first
-	e.uncertain = othersMayHaveWritten || stale && e.old != nil && !existedBefore
+	existedBefore := k.revision == first || (k.pair != nil && created < first)
+	e.uncertain = othersMayHaveWritten || (stale && e.old != nil && !existedBefore)
 }

@@ -115,7 +115,7 @@ func (l *Listing) add(events []kv.Event) error {
 		return nil
 	}
 	single := len(events) == 1 && c.deleted == 1
-	if n := len(l.series); !single || n > 0 && c.first > l.series[n-1].last+maxSeriesStep {
+	if n := len(l.series); !single || (n > 0 && c.first > l.series[n-1].last+maxSeriesStep) {
 		l.endSeries()
 	}
 	if single {

@@ -151,8 +151,8 @@ func (r *trial) revert(interrupt bool) (p *Plan, finished bool) {
 	start := r.revision()
 	p, err := NewPlan(r.t.Context(), r.world, r.options)
 	if err != nil {
-		r.check(r.compacting && errors.Is(err, errReadCompacted) || r.options.Backup == nil &&
-			r.store.Stats().CompactRevision >= r.options.Mistake.bounds().first, "%v", err)
+		r.check((r.compacting && errors.Is(err, errReadCompacted)) || (r.options.Backup == nil &&
+			r.store.Stats().CompactRevision >= r.options.Mistake.bounds().first), "%v", err)
 		return nil, false
 	}
 	planned, gap := p.seen, p.gap
@@ -219,7 +219,7 @@ func (r *trial) checkWrite(p *Plan, key string, i int, planned int64, gapDuringR
 	}
 	// No flag may lose a write that the operator has not seen in the preview.
 	r.check(replaced.pair == nil || replaced.by != byClient ||
-		p.Overwrite && replaced.revision <= planned, "the write of %q was lost", key)
+		(p.Overwrite && replaced.revision <= planned), "the write of %q was lost", key)
 
 	old, writtenAt, hit := r.history(key, v.revision)
 	guessed := p.IncludeUncertain && e.uncertain
@@ -236,7 +236,7 @@ func (r *trial) checkWrite(p *Plan, key string, i int, planned int64, gapDuringR
 		return
 	}
 	r.check(hit, "the mistake did not write %q", key)
-	if writtenAt == 0 || p.Overwrite && writtenAt <= planned {
+	if writtenAt == 0 || (p.Overwrite && writtenAt <= planned) {
 		return
 	}
 	// Only a race may lead here. It must be corrected, unless a compaction hid it.
@@ -306,8 +306,8 @@ func (r *trial) checkUndo(p *Plan, start int64, hadFaults bool) {
 			want = versions[i-1]
 			r.check(undo.entries[key] != nil, "the undo lacks %q", key)
 			if s := undo.status(undo.entries[key]); s == LeaseEnded || s == LeaseUnproven ||
-				s == WrittenSince && slices.ContainsFunc(versions[i:],
-					func(v version) bool { return v.by == byClient }) {
+				(s == WrittenSince && slices.ContainsFunc(versions[i:],
+					func(v version) bool { return v.by == byClient })) {
 				continue
 			}
 		}

@@ -14,7 +14,7 @@ import (
 // is a lower bound, and Apply may still reach the quota.
 func (p *Plan) CheckSpace(ctx context.Context) error {
 	size, quota, err := p.cluster.space(ctx)
-	if errors.Is(err, errDenied) || err == nil && quota <= 0 {
+	if errors.Is(err, errDenied) || (err == nil && quota <= 0) {
 		return nil
 	} else if err != nil {
 		return err

@@ -87,8 +87,8 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 		h.malformed = h.malformed || !strings.EqualFold(f.Value, "trailers")
 	case "content-length":
 		n, err := strconv.ParseUint(f.Value, 10, 63)
-		h.malformed = h.malformed || err != nil || h.contentLength >= 0 &&
-			h.contentLength != int64(n)
+		h.malformed = h.malformed || err != nil || (h.contentLength >= 0 &&
+			h.contentLength != int64(n))
 		h.contentLength = int64(n)
 	case "content-type":
 		h.contentType = f.Value
@@ -118,7 +118,7 @@ func (h *headerReader) onPseudoField(f hpack.HeaderField) {
 		value = &h.path
 	}
 	if value == nil || *value != "" || h.sawRegularField || h.isTrailers ||
-		f.Value == "" && value != &h.authority {
+		(f.Value == "" && value != &h.authority) {
 		h.malformed = true
 		return
 	}
@@ -168,7 +168,7 @@ func validHeaderValue(v string) bool {
 func (r *requestHeaders) validate() (httpStatus int, err error) {
 	subtype, isRPC := strings.CutPrefix(r.contentType, grpcContentType)
 	switch {
-	case !isRPC || subtype != "" && subtype[0] != '+' && subtype[0] != ';':
+	case !isRPC || (subtype != "" && subtype[0] != '+' && subtype[0] != ';'):
 		return http.StatusUnsupportedMediaType, status.Errorf(codes.InvalidArgument,
 			"grpc: the content-type is %q: only gRPC is served here",
 			r.contentType)
@@ -289,7 +289,7 @@ func Status(err error) *status.Status {
 func percentEncode(text string) string {
 	var b []byte
 	for i, c := range []byte(text) {
-		if c < ' ' || c > '~' || c == '%' || c == ' ' && (i == 0 || i == len(text)-1) {
+		if c < ' ' || c > '~' || c == '%' || (c == ' ' && (i == 0 || i == len(text)-1)) {
 			b = fmt.Appendf(b, "%%%02X", c)
 		} else {
 			b = append(b, c)

@@ -169,13 +169,13 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	case len(call.unreadBody)+call.pendingWindowUpdate+length > c.streamRecvWindow():
 		return fail(http2.ErrCodeFlowControl)
 	case call.bodyBytesLeft >= 0 &&
-		(size > call.bodyBytesLeft || last && size < call.bodyBytesLeft):
+		(size > call.bodyBytesLeft || (last && size < call.bodyBytesLeft)):
 		return fail(http2.ErrCodeProtocol)
 	case call.bodyBytesLeft >= 0:
 		call.bodyBytesLeft -= size
 	}
 	call.requestDone = last
-	if call.httpResponse != nil && call.httpResponse.bodyRefused ||
+	if (call.httpResponse != nil && call.httpResponse.bodyRefused) ||
 		!c.admitRequestBytes(call, len(body), call.declaredBytes(body)) {
 		return unaryRequest{}, nil
 	}
@@ -192,7 +192,7 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 		body = call.unreadBody
 	}
 	m, rest, err := splitFirstMessage(body, c.server.opt.MaxMessageBytes)
-	if err == nil && (len(rest) > 0 || m.data == nil && last) {
+	if err == nil && (len(rest) > 0 || (m.data == nil && last)) {
 		err = errNoMessage
 	}
 	if err != nil {
@@ -207,7 +207,9 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 
 // isIdle reports whether a stream has not been opened yet. Even IDs belong to the server, which
 // opens none.
-func (c *conn) isIdle(id uint32) bool { return id > c.highestOpenedStream || id != 0 && id%2 == 0 }
+func (c *conn) isIdle(id uint32) bool {
+	return id > c.highestOpenedStream || (id != 0 && id%2 == 0)
+}
 
 // declaredBytes returns the size of the message that next begins or continues, or 0 if it is
 // unknown. The caller holds mu.

@@ -73,7 +73,7 @@ func (c *conn) admitRequestBytes(call *Call, bytes, declared int) bool {
 	}
 	if call.requestMemory == nil {
 		// Most requests are small and arrive at once, and need not lock the budget.
-		if size <= intake.TinyBytes || call.requestDone && size <= intake.SmallBytes {
+		if size <= intake.TinyBytes || (call.requestDone && size <= intake.SmallBytes) {
 			return true
 		}
 		call.requestMemory = c.requests.Begin(func(bool) {
@@ -95,7 +95,8 @@ func (c *conn) admitRequestBytes(call *Call, bytes, declared int) bool {
 func (c *conn) completeRequest(call *Call, m grpcMessage, content []byte) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if call.removedFromConn.Load() || m.compressed && !c.admitRequestBytes(call, len(content), 0) {
+	if call.removedFromConn.Load() ||
+		(m.compressed && !c.admitRequestBytes(call, len(content), 0)) {
 		return false
 	}
 	if call.requestMemory != nil && !call.requestMemory.Complete() {
@@ -141,7 +142,7 @@ func OwnBytes(parts mem.BufferSlice) (bytes int) {
 // armDeadlineTimer arranges for expireCalls to run shortly after deadline. All calls on the
 // connection share one timer.
 func (c *conn) armDeadlineTimer(deadline time.Time) {
-	if deadline.IsZero() || !c.nextDeadline.IsZero() && !deadline.Before(c.nextDeadline) {
+	if deadline.IsZero() || (!c.nextDeadline.IsZero() && !deadline.Before(c.nextDeadline)) {
 		return
 	}
 	c.nextDeadline = deadline

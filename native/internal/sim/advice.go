@@ -80,7 +80,7 @@ func (l *damageAssessment) readablePrefix() paxos.Slot {
 	for ; s < l.chosenPrefix && s >= l.peerSnapshotSlot; s++ {
 		// A segment's salt is stored only in its header and in the summaries.
 		r := l.lastRecordBySlot[s+1]
-		if r == nil || r.lost || l.mayReplaceDisk && l.lostHeaders[r.file] {
+		if r == nil || r.lost || (l.mayReplaceDisk && l.lostHeaders[r.file]) {
 			break
 		}
 	}

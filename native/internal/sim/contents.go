@@ -178,6 +178,6 @@ func (c *dataDirContents) canSupplyEntry(n lostEntry) bool {
 		return c.intactSnapshotSlot != 0
 	}
 	r := c.lastRecordBySlot[n.slot]
-	return n.slot <= c.intactSnapshotSlot || r != nil && !r.lost && n.slot > c.peerSnapshotSlot &&
-		(n.slot <= c.chosenPrefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot)
+	return n.slot <= c.intactSnapshotSlot || (r != nil && !r.lost && n.slot > c.peerSnapshotSlot &&
+		(n.slot <= c.chosenPrefix || r.Kind == paxos.Chosen || r.Ballot == n.ballot))
 }

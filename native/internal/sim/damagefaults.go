@@ -26,7 +26,7 @@ func (w *World) mayDamageDisk(m *Machine) bool {
 	return w.operator.bootstrapped && !w.faultsEnded && m.unrepairedDamage == nil &&
 		m.disk.Synced() && len(m.diskWrites.writes) > 0 &&
 		!slices.ContainsFunc(w.nonRetiredMachines(), func(x *Machine) bool {
-			return x.diskWiped || x.unrepairedDamage != nil && x.unrepairedDamage.mayReplaceDisk
+			return x.diskWiped || (x.unrepairedDamage != nil && x.unrepairedDamage.mayReplaceDisk)
 		})
 }
 
@@ -76,7 +76,7 @@ func (w *World) damageOneNode(p *Process, down time.Duration) {
 			// A running node would go on writing to its newest file. The oracle cannot assess the
 			// loss of those records in advance.
 			return (l.damaged || !harm) && (m.process == nil || !d.affectsWholeFile() ||
-				d.File != newestFile(m.disk, isLogFile) && d.File != "next")
+				(d.File != newestFile(m.disk, isLogFile) && d.File != "next"))
 		})
 		if m.process == nil || w.Chance(3) {
 			m.disk.DropCache()
@@ -161,7 +161,7 @@ func (w *World) updateDiskDamageState(p *Process) {
 	case w.now < lostRecordDetectableAge+
 		max(p.startedAt, m.repairedAt, m.diskWrites.diskWritableSince):
 	case m.repairedAt > m.unrepairedDamage.damagedAt ||
-		!m.unrepairedDamage.damaged && p.startedAt > m.unrepairedDamage.damagedAt:
+		(!m.unrepairedDamage.damaged && p.startedAt > m.unrepairedDamage.damagedAt):
 		m.unrepairedDamage = nil
 	}
 }
@@ -209,8 +209,8 @@ func (w *World) destroyAllPromiseCopies(_ *Process, down time.Duration) {
 	check = func() {
 		switch p := w.runningProcess(m.ID); {
 		case m.unrepairedDamage != l:
-		case p == nil && m.refusedToRunErr != nil ||
-			p != nil && w.now > w.Plan.Duration+scriptStepTimeout:
+		case (p == nil && m.refusedToRunErr != nil) ||
+			(p != nil && w.now > w.Plan.Duration+scriptStepTimeout):
 			w.checkUnrepairableNode(m)
 			w.replaceDisk(m)
 		default:

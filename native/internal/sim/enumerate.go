@@ -264,8 +264,8 @@ func (s *scriptRunner) repairsDone(machines []*Machine, since time.Duration) boo
 	return !slices.ContainsFunc(machines, func(m *Machine) bool {
 		p := s.runningProcess(m.ID)
 		return p == nil || p.repairingDisk ||
-			m.diskEverDamaged && m.repairedAt == 0 &&
-				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+maxScrubDuration
+			(m.diskEverDamaged && m.repairedAt == 0 &&
+				s.now < max(since, p.startedAt)+s.Plan.ScrubPause+maxScrubDuration)
 	})
 }
 

@@ -167,7 +167,7 @@ func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	w, from, s, size := n.process.world, n.process.ID(), c.session, 0
 	l := &w.links[from][c.id]
 	if s == nil || n.process.dead || l.isCut ||
-		!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss) {
+		(!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss)) {
 		return
 	}
 	for _, m := range messages {
@@ -282,7 +282,7 @@ func (w *World) roundTripTime(a, b paxos.NodeID) time.Duration {
 func (w *World) refusesDial(from, to paxos.NodeID) bool {
 	m := w.machines[to]
 	return w.now < w.links[from][to].refusesUntil ||
-		m != nil && m.process == nil && !m.poweredOff && !w.partitioned(from, to)
+		(m != nil && m.process == nil && !m.poweredOff && !w.partitioned(from, to))
 }
 
 // partitioned reports whether the link is cut in either direction, so that no connection can be

@@ -197,7 +197,7 @@ func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 		}
 	}
 	if len(needs) == 0 ||
-		!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.nonRetiredMachines()) {
+		(!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.nonRetiredMachines())) {
 		return true
 	}
 	for _, m := range machines {

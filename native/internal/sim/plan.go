@@ -91,7 +91,7 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 		p.FaultPause, p.ScrubPause = min(p.FaultPause, 1500*ms), Pick(r, p.ScrubPause, time.Second)
 	}
 	for _, f := range faultKinds {
-		if f.group == "" && r.IntN(3) == 0 || groups[f.group] {
+		if (f.group == "" && r.IntN(3) == 0) || groups[f.group] {
 			p.Faults = append(p.Faults, f.name)
 		}
 	}
@@ -106,7 +106,7 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 			p.Priorities[id] = r.IntN(3)
 		}
 	}
-	if r.IntN(3) == 0 || groups[diskLossFaultGroup] && r.IntN(2) == 0 {
+	if r.IntN(3) == 0 || (groups[diskLossFaultGroup] && r.IntN(2) == 0) {
 		p.AutoReplace = Pick(r, time.Second, 8*time.Second, 14*time.Second)
 	}
 	// Only a fixed, odd number of voters always has a majority for one of two states.

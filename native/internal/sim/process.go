@@ -265,7 +265,7 @@ func (p *Process) Sleep(d time.Duration) { _ = p.Wait(context.Background(), nil,
 func (t *coroutine) canResume(now time.Duration) bool {
 	// Check the length first, because Closed would receive a buffered value before Wait can.
 	return len(t.wakeSignal) > 0 || base.Closed(t.wakeSignal) || base.Closed(t.nodeStopped) ||
-		base.Closed(t.ctxDone) || t.wakeAt != 0 && now >= t.wakeAt
+		base.Closed(t.ctxDone) || (t.wakeAt != 0 && now >= t.wakeAt)
 }
 
 // resumeCoroutines runs the runnable tasks until all remaining tasks are blocked.

@@ -75,7 +75,7 @@ func (w *World) checkReplacements(p *Process, r *paxos.Replica, out *paxos.Outpu
 			}
 		}
 	}
-	if len(out.Chosen) == 0 && o.newest.Era != 0 || r.Era().Era <= o.newest.Era {
+	if (len(out.Chosen) == 0 && o.newest.Era != 0) || r.Era().Era <= o.newest.Era {
 		return
 	}
 	o.newest = r.Era()

@@ -65,7 +65,7 @@ type eventQueue []scheduledEvent
 func (q eventQueue) Len() int      { return len(q) }
 func (q eventQueue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
 func (q eventQueue) Less(i, j int) bool {
-	return q[i].dueAt < q[j].dueAt || q[i].dueAt == q[j].dueAt && q[i].seq < q[j].seq
+	return q[i].dueAt < q[j].dueAt || (q[i].dueAt == q[j].dueAt && q[i].seq < q[j].seq)
 }
 
 // Push and Pop pass no values, which avoids allocating an interface for each event. Callers append

@@ -116,7 +116,7 @@ type snapshotReader struct {
 
 func (r *snapshotReader) Read(b []byte) (int, error) {
 	n, err := r.Reader.Read(b)
-	r.failed = r.failed || err != nil && err != io.EOF
+	r.failed = r.failed || (err != nil && err != io.EOF)
 	return n, err
 }
 

@@ -21,7 +21,7 @@ func (s *simulation) findClockDependence() (difference string) {
 	want := s.referenceMachine.comparableState()
 	_, closes := s.referenceMachine.userMachine.(io.Closer)
 	concurrent := s.machineStartsGoroutines()
-	if concurrent && !closes || os.Getenv("RSMTEST_CLOCK") == "real" {
+	if (concurrent && !closes) || os.Getenv("RSMTEST_CLOCK") == "real" {
 		return s.diffReplayAfterRealDelay(want)
 	}
 	for _, year := range [...]int{2000, 2200} {

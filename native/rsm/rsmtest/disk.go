@@ -43,7 +43,7 @@ func readDirContents(dir fs.FS) (dirContents, error) {
 			}
 			return err
 		})
-		if err != nil && !errors.Is(err, fs.ErrNotExist) || last.equal(next) {
+		if (err != nil && !errors.Is(err, fs.ErrNotExist)) || last.equal(next) {
 			return next, err
 		}
 		last = next

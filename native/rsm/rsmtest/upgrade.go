@@ -39,7 +39,7 @@ func (s *simulation) chooseWhetherToRunOldCode(p *sim.Process, last *checkedMach
 	s.world.Redeploy(p, s.world.Between(0, s.world.Plan.Duration/4))
 	// A node whose state has moved to disk cannot go back to a machine in memory.
 	return last == nil ||
-		!last.runsOldCode && (s.preUpgradeMachine.storesStateOnDisk || !last.storesStateOnDisk)
+		(!last.runsOldCode && (s.preUpgradeMachine.storesStateOnDisk || !last.storesStateOnDisk))
 }
 
 // commandPreventsDowngrade reports whether a command has to wait for the second phase.

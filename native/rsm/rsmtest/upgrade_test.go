@@ -26,7 +26,7 @@ func (m *upgradedTally) VersionOf(command []byte) (int, bool) {
 }
 
 func (m *upgradedTally) Apply(slot uint64, command []byte) []byte {
-	if command[0] != '!' || m.version == 0 && m.bug != "version is ignored" {
+	if command[0] != '!' || (m.version == 0 && m.bug != "version is ignored") {
 		return m.tally.Apply(slot, command)
 	}
 	clear(m.Counts)

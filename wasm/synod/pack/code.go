@@ -66,10 +66,11 @@ func (r *wasmReader) readInstruction() instruction {
 		for n := r.readLEB128(); n >= 0 && !r.malformed; n-- {
 			r.readLEB128()
 		}
-	case op == opCallIndirect || op >= opFirstLoad && op <= opLastStore:
+	case op == opCallIndirect || (op >= opFirstLoad && op <= opLastStore):
 		in.operand = r.readLEB128()
 		r.readLEB128()
-	case op == opBranch || op == opBranchIf || op == opCall || op >= opLocalGet && op <= opI64Const:
+	case op == opBranch || op == opBranchIf || op == opCall ||
+		(op >= opLocalGet && op <= opI64Const):
 		in.operand = r.readLEB128()
 	case op == opF32Const:
 		r.readBytes(4)

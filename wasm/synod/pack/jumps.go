@@ -53,8 +53,8 @@ func bypassDispatchTable(code []instruction) []instruction {
 // ignore a read of the variable as a temporary, in the sequence local.set 0, i32.const, local.get
 // 0.
 func isDispatchOrScratchPCRead(code []instruction, i int) bool {
-	return i+1 < len(code) && code[i+1].op == opBranchTable ||
-		i > 1 && code[i-2].hasOpAndOperand(opLocalSet, 0) && code[i-1].op == opI32Const
+	return (i+1 < len(code) && code[i+1].op == opBranchTable) ||
+		(i > 1 && code[i-2].hasOpAndOperand(opLocalSet, 0) && code[i-1].op == opI32Const)
 }
 
 // dispatchTable describes a function's table of jump targets, and the loop that starts with that

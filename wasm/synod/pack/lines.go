@@ -107,7 +107,7 @@ var typeArgumentsPattern = regexp.MustCompile(`\[.*\]`)
 func shortenFuncName(name []byte) []byte {
 	own, found := bytes.CutPrefix(name, []byte("runtime."))
 	own = bytes.TrimPrefix(own, []byte("(*"))
-	if !found || own[0] >= 'A' && own[0] <= 'Z' || string(own) == "gopanic\x00" {
+	if !found || (own[0] >= 'A' && own[0] <= 'Z') || string(own) == "gopanic\x00" {
 		return typeArgumentsPattern.ReplaceAll(bytes.TrimPrefix(name, []byte(modulePrefix)),
 			[]byte("[...]"))
 	}

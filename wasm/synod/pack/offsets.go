@@ -57,7 +57,7 @@ func accessThatTakesAddress(code []instruction) int {
 	for i, in := range code {
 		operands, results := 0, 1
 		switch op := in.op; {
-		case op == opLocalGet || op == opGlobalGet || op >= opI32Const && op <= opF64Const:
+		case op == opLocalGet || op == opGlobalGet || (op >= opI32Const && op <= opF64Const):
 		case op >= opFirstLoad && op < opFirstStore:
 			operands = 1
 			if above == 0 {
@@ -69,9 +69,9 @@ func accessThatTakesAddress(code []instruction) int {
 				return i
 			}
 		case op == opLocalTee || op == opI32Eqz || op == opI64Eqz ||
-			op >= opI32Wrap && op <= opLastSignExtend:
+			(op >= opI32Wrap && op <= opLastSignExtend):
 			operands = 1
-		case op > opI32Eqz && op <= opLastComparison || op >= opI64Add && op <= opI64RotateRight:
+		case op > opI32Eqz && op <= opLastComparison, op >= opI64Add && op <= opI64RotateRight:
 			operands = 2
 		default:
 			return -1

@@ -63,7 +63,7 @@ func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool
 		offers = append(offers, o.Offer)
 	}
 	return offers, len(c.precedingWords) == 0 ||
-		c.classifyWord("") != wordClassInvalid && !c.lineIncomplete
+		(c.classifyWord("") != wordClassInvalid && !c.lineIncomplete)
 }
 
 // cutLast splits s after the last occurrence of any character in set.
@@ -177,7 +177,7 @@ func (c *completer) collectMentionedValues(lines []Line) {
 func (c *completer) onError(e *Error) {
 	c.lineIncomplete = c.lineIncomplete || e.Pos.Line == c.lineNumber
 	c.candidateRejected = c.candidateRejected ||
-		e.Pos.Line == c.lineNumber && e.Pos.Col <= c.wordColumn
+		(e.Pos.Line == c.lineNumber && e.Pos.Col <= c.wordColumn)
 }
 
 // wordClass classifies how the parser treats a candidate word.
@@ -434,7 +434,7 @@ func (c *completer) suggestKeywords() {
 func (c *completer) verbMismatchesNodeRole(node, verb string) bool {
 	client := false
 	for _, r := range c.builder.header.Roles {
-		client = client || r.Name == "clients" && slices.Contains(r.Nodes, node)
+		client = client || (r.Name == "clients" && slices.Contains(r.Nodes, node))
 	}
 	return slices.Contains(nodeActionVerbs, verb) && client != strings.HasSuffix(verb, "sends")
 }

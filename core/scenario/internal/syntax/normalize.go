@@ -300,21 +300,21 @@ func decodeHTMLEntity(text string) (sign rune, length int) {
 }
 
 func isBlankRune(r rune) bool {
-	return r == ' ' || r == '\t' || r >= utf8.RuneSelf && unicode.IsSpace(r)
+	return r == ' ' || r == '\t' || (r >= utf8.RuneSelf && unicode.IsSpace(r))
 }
 
 // isInvisibleRune reports whether r is invisible: a soft hyphen, a zero-width space, a joiner, a
 // direction mark or a variation selector.
 func isInvisibleRune(r rune) bool {
-	return r == '\u00ad' || r == '\u061c' || '\u200b' <= r && r <= '\u200f' ||
-		'\u2060' <= r && r <= '\u2064' || '\ufe00' <= r && r <= '\ufe0f' || r == '\ufeff'
+	return r == '\u00ad' || r == '\u061c' || ('\u200b' <= r && r <= '\u200f') ||
+		('\u2060' <= r && r <= '\u2064') || ('\ufe00' <= r && r <= '\ufe0f') || r == '\ufeff'
 }
 
 func isQuote(r rune) bool {
-	return r == '"' || '\u201c' <= r && r <= '\u201f' || r == '«' || r == '»' || r == '＂'
+	return r == '"' || ('\u201c' <= r && r <= '\u201f') || r == '«' || r == '»' || r == '＂'
 }
 
-func isDash(r rune) bool { return r == '-' || '\u2010' <= r && r <= '\u2015' || r == '−' }
+func isDash(r rune) bool { return r == '-' || ('\u2010' <= r && r <= '\u2015') || r == '−' }
 
 // asciiFor returns the ASCII replacement for a typographic character, or "" if there is none.
 func asciiFor(r rune) string {

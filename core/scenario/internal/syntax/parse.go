@@ -266,7 +266,7 @@ func (r *fileParser) classifyLine(l *Line) lineKind {
 // a node name follows, the line is a step.
 func (r *fileParser) isDiskHeaderLine(words []Word) bool {
 	return len(words) == 0 || strings.EqualFold(words[0].Text, "sync") ||
-		r.looksLikeDuration(words[0].Text) || len(words) > 1 && r.looksLikeDuration(words[1].Text)
+		r.looksLikeDuration(words[0].Text) || (len(words) > 1 && r.looksLikeDuration(words[1].Text))
 }
 
 // looksLikeDuration reports whether w is meant as a time. This distinguishes the header line
@@ -282,7 +282,7 @@ func (r *fileParser) looksLikeDuration(w string) bool {
 		w = w[:at] + firstLoopValue(lines, variableName(w[at:at+size])) + w[at+size:]
 	}
 	_, ok := parseTimeRange(w)
-	return ok || !isNameOrRange(w) && w != "" && '0' <= w[0] && w[0] <= '9' // or a malformed time
+	return ok || (!isNameOrRange(w) && w != "" && '0' <= w[0] && w[0] <= '9') // or a malformed time
 }
 
 // firstLoopValue returns the first value that an `each` line assigns to the named variable, or "1"

@@ -135,7 +135,7 @@ func (p *lineParser) hasKeywordAhead(word string) bool {
 // parseConditionClaim parses `CONDITION`, or `CONDITION before CONDITION`.
 func (p *lineParser) parseConditionClaim(not bool) Claim {
 	if not && (p.nextIs("breaks") ||
-		findIgnoringCase(propertyNames, p.peekWord()) != "" && p.peekAhead(1) == "") {
+		(findIgnoringCase(propertyNames, p.peekWord()) != "" && p.peekAhead(1) == "")) {
 		p.fail("`not` applies to conditions, not to properties",
 			"`breaks PROPERTY`, or `in no run …`")
 		return nil

@@ -109,7 +109,7 @@ func (p *lineParser) parseStateVar(every bool) (node, row string) {
 	case found && strings.Contains(row, "."):
 		p.fail("`"+w+"` names more than one node",
 			"`NODE.VARIABLE`, or `*.VARIABLE` for all nodes")
-	case !found || !isValidName(row) || node != "*" && !isValidName(node):
+	case !found || !isValidName(row) || (node != "*" && !isValidName(node)):
 		p.fail("`"+w+"` is not a state variable", "`NODE.VARIABLE`, like `S1.n_h`")
 	case node == "*" && !every:
 		p.fail("a condition applies to a single node", "`NODE.VARIABLE`, like `S1.n_h`")

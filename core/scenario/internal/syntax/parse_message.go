@@ -109,7 +109,7 @@ func (p *lineParser) hasArrowAhead() bool {
 		switch {
 		case w == "->" || w == "<->":
 			return true
-		case w == "*" || isNameOrRange(w) && !isReserved(w):
+		case w == "*" || (isNameOrRange(w) && !isReserved(w)):
 		default:
 			// Also accept nodes without an arrow, so that the error reports the missing arrow.
 			return n > 0 && (w == "" || isOperator(w))

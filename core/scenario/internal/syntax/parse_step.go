@@ -394,7 +394,7 @@ func (p *lineParser) parseMessageAction(verb string) Action {
 	if a.Reach != Every || !p.consume("until") {
 		return a
 	}
-	if _, ok := parseTime(p.peekWord()); ok || isDigits(p.peekWord()) && p.peekAhead(1) == "" {
+	if _, ok := parseTime(p.peekWord()); ok || (isDigits(p.peekWord()) && p.peekAhead(1) == "") {
 		a.Until, a.UntilTime = UntilTime, p.parseTime()
 		return a
 	}

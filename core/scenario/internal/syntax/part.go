@@ -81,8 +81,8 @@ func (p *Part) moveHeadersAfterTheirLoops() {
 	lateRoles := false
 	for _, l := range p.Settings {
 		isRole := slices.Contains(roleKeywords, l.Words[0].Text)
-		late := !l.hasNoVariables() || isRole && lateRoles
-		lateRoles = lateRoles || late && isRole
+		late := !l.hasNoVariables() || (isRole && lateRoles)
+		lateRoles = lateRoles || (late && isRole)
 		if late {
 			p.Late = append(p.Late, l)
 		} else {

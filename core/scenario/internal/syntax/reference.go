@@ -364,7 +364,7 @@ func bestExampleForWord(line []string, word string) (best referenceExample, numb
 			at := slices.Index(words, word)
 			// Conditions have examples of their own, which explain them better than `when` and `run
 			// until` do.
-			if at > 0 && words[0] == "when" || at > 1 && words[0] == "run" {
+			if (at > 0 && words[0] == "when") || (at > 1 && words[0] == "run") {
 				continue
 			}
 			score := 0

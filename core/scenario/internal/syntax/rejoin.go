@@ -110,7 +110,7 @@ func (w *wrappedLineJoiner) unquotedLine(i int) string {
 func (w *wrappedLineJoiner) addErrorHints() {
 	for i, e := range w.errs {
 		n := e.Pos.Line
-		if i > 0 && w.errs[i-1].Pos.Line == n || n > len(w.lines) {
+		if (i > 0 && w.errs[i-1].Pos.Line == n) || n > len(w.lines) {
 			continue
 		}
 		if n > 1 && !w.hasError(n-1) && e.Suggest == "" && runeLen(w.lines[n-2]) >= minWrapWidth {

@@ -111,7 +111,7 @@ func (s *scanner) atWordEnd(start int) bool {
 	case isBlank(c) || c == '#' || c == '|':
 		return true
 	// A hyphen belongs to a name, like `by-hand`, unless an arrow begins here.
-	case c == '-' || c == '<' && strings.HasPrefix(s.text[s.offset:], "<->"):
+	case c == '-' || (c == '<' && strings.HasPrefix(s.text[s.offset:], "<->")):
 		return s.operatorLen(s.offset) > 0
 	case c == '=' || c == '!' || c == '<' || c == '>': // `S1.n_h=11` is three words, `x=0` is one
 		return s.offset-start <= maxStateVarNameBytes && isStateVarRef(s.text[start:s.offset])
@@ -298,7 +298,7 @@ func withoutCommas(words []Word) []Word {
 	joined := false // whether this word continues an option value, as in `disk=n_h, n_a`
 	for _, w := range words {
 		text, comma := strings.CutSuffix(w.Text, ",")
-		option := joined || strings.Contains(text, "=") && keywordTakesOptions(words[0].Text)
+		option := joined || (strings.Contains(text, "=") && keywordTakesOptions(words[0].Text))
 		switch {
 		case !comma || text == "":
 			text = w.Text

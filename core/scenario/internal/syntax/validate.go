@@ -114,7 +114,7 @@ func (e *scenarioBuilder) isStateMachineVar(row string) bool {
 	case "dice":
 		return row == "dice"
 	}
-	return row == "x" && m.Name == "register" ||
+	return (row == "x" && m.Name == "register") ||
 		slices.ContainsFunc(m.Start, func(o Option) bool { return o.Key == row })
 }
 
@@ -180,7 +180,7 @@ func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
 		}
 		if IsRest(s) {
 			e.manuallyScheduled = true
-			if s.When.Kind != Next && s.When.Kind != AtEvent || s.Try {
+			if (s.When.Kind != Next && s.When.Kind != AtEvent) || s.Try {
 				e.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
 					Problem: "`rest` cannot have this prefix"})
 			}

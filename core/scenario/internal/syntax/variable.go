@@ -12,7 +12,7 @@ func isVariableName(w string) bool { return w != "" && variableNameLen(w) == len
 // variableNameLen returns the length of the variable's name at the beginning of w.
 func variableNameLen(w string) int {
 	for i, r := range w {
-		if !unicode.IsLetter(r) && (i == 0 || !unicode.IsDigit(r) && r != '_') {
+		if !unicode.IsLetter(r) && (i == 0 || (!unicode.IsDigit(r) && r != '_')) {
 			return i
 		}
 	}

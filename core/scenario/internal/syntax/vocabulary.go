@@ -82,7 +82,7 @@ func (v *Vocabulary) describeOtherOwners(w *ProtocolWords, o *Option) string {
 	var owners []string
 	for i := range v.Protocols {
 		p := &v.Protocols[i]
-		if p.validateOption(o) == nil || !isValueError && slices.ContainsFunc(p.Options, named) {
+		if p.validateOption(o) == nil || (!isValueError && slices.ContainsFunc(p.Options, named)) {
 			owners = append(owners, p.Name)
 		}
 	}

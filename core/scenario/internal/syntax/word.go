@@ -110,7 +110,7 @@ func expandRange(w string) (words []string, ok bool) {
 	other, hi := cutTrailingDigits(b)
 	x, xOK := parseCount(lo)
 	y, yOK := parseCount(hi)
-	if !found || prefix != other || lo == "" || hi == "" || prefix != "" && !isValidName(prefix) {
+	if !found || prefix != other || lo == "" || hi == "" || (prefix != "" && !isValidName(prefix)) {
 		return []string{w}, true
 	}
 	if !xOK || !yOK { // a number is too large to parse
@@ -146,7 +146,8 @@ func suggestedRange(w string) string {
 	if other == "" && prefix != "" && hi != "" {
 		b, other = prefix+hi, prefix
 	}
-	if !found || prefix != other || !xOK || !yOK || x >= y || prefix != "" && !isValidName(prefix) {
+	if !found || prefix != other || !xOK || !yOK || x >= y ||
+		(prefix != "" && !isValidName(prefix)) {
 		return ""
 	}
 	return a + ".." + b

@@ -200,7 +200,7 @@ func (c *Config) validate() error {
 	case c.Limits.MessageBytes()+frame.MessageHead > wire.DefaultMaxMessageBytes,
 		int64(c.Limits.RecordBytes()) > min(disk.DefaultBatchBytes, c.SegmentBytes/2)-1024:
 		return errLimitsTooLarge
-	case c.FlightBytes > 0 && c.FlightBytes < 1<<20 || c.FlightBytes > MaxFlightBytes:
+	case (c.FlightBytes > 0 && c.FlightBytes < 1<<20) || c.FlightBytes > MaxFlightBytes:
 		return errors.New("node: the size of the flight recorder must be from 1 to 256 MiB")
 	}
 	if err := c.validatePeers(); err != nil {

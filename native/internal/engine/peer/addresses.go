@@ -137,7 +137,7 @@ func SavedPeers(dir string) (peers map[paxos.NodeID]string, join bool) {
 	}
 	a, err := parseAddressFile(b)
 	manifest, _ := os.ReadFile(filepath.Join(dir, "DISK"))
-	if err != nil || a.Disk != "" && storage.NamesOtherDisk(manifest, a.Disk) {
+	if err != nil || (a.Disk != "" && storage.NamesOtherDisk(manifest, a.Disk)) {
 		return nil, false
 	}
 	peers = map[paxos.NodeID]string{}

@@ -150,9 +150,10 @@ func (f *Bootstrap) Resume() {
 // number. It reports whether the existing connections must repeat their handshakes.
 func (f *Bootstrap) Announce() (again bool) {
 	life := f.replica.Life()
+	announced := f.clusterIDAnnounced && life == f.incarnation
 	// Until the first log record is durable, a crash would make this node forget its cluster. It
 	// could then bootstrap a different cluster, so it must not act as a member of this one yet.
-	if f.replica.Durable() == 0 || f.clusterIDAnnounced && life == f.incarnation {
+	if f.replica.Durable() == 0 || announced {
 		return false
 	}
 	f.clusterIDAnnounced, f.incarnation = true, life

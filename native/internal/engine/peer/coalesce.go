@@ -35,7 +35,9 @@ func (t *Coalescer) Delays(now paxos.Time, m *paxos.Message) bool {
 	if !t.leaderBusy || t.peersWithClients.Has(m.To) {
 		return false
 	}
-	return asks && t.peersOutsideQuorum.Has(m.To) || m.Kind == paxos.Chosen && len(m.Entries) == 0
+	asksSparePeer := asks && t.peersOutsideQuorum.Has(m.To)
+	onlyAnnounces := m.Kind == paxos.Chosen && len(m.Entries) == 0
+	return asksSparePeer || onlyAnnounces
 }
 
 // NoteAnswer records whether a peer's reply was still needed for a quorum.

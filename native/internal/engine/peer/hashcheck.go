@@ -301,8 +301,8 @@ func (k *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
 func (k *HashChecker) MayBeWrong() bool {
-	return k.Diverged() || k.ReplayDisputed() ||
-		k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
+	differsWithoutMajority := k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
+	return k.Diverged() || k.ReplayDisputed() || differsWithoutMajority
 }
 
 // checkDivergence acts on the comparisons. If this node's state differs from the majority's, the

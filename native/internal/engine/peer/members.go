@@ -63,7 +63,7 @@ func (p *Peers) NoteAboutAbsent(f *frame.Frame) {
 // NoteName handles a Name frame. The name that a node announces for itself takes precedence over a
 // relayed one.
 func (p *Peers) NoteName(from paxos.NodeID, f *frame.Frame) {
-	if id := f.Absent; id == from || id != p.cfg.Node && p.nodeNames[id] == "" {
+	if id := f.Absent; id == from || (id != p.cfg.Node && p.nodeNames[id] == "") {
 		p.nodeNames[id] = string(f.Body)
 	}
 }
@@ -80,7 +80,7 @@ func (p *Peers) Members(all []wire.PeerStatus) []Member {
 		m := p.describeMember(id, &era, all)
 		m.Up = m.Up && !p.excludedPeers.Has(id)
 		_, configured := p.cfg.Peers[id]
-		mayJoin := m.Up && founded || configured && !founded
+		mayJoin := (m.Up && founded) || (configured && !founded)
 		if m.Life != 0 || m.Witness || mayJoin {
 			out = append(out, m)
 		}

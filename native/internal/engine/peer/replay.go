@@ -96,14 +96,17 @@ func (r *Replay) compare(slot paxos.Slot, hash uint64, results *Results) {
 	}
 	digest, known := results.digestOf(r.saved.First, slot)
 	r.hashMatches = hash == r.saved.Hash
-	r.differs = !r.hashMatches || known && digest != r.saved.Digest
+	r.differs = !r.hashMatches || (known && digest != r.saved.Digest)
 }
 
 // FinishReplay reaches the verdict, once the log has been replayed.
 func (k *HashChecker) FinishReplay() {
 	r := &k.Replay
 	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
-	r.finished, r.differs = true, r.differs || r.saved.Changed && !r.hashMatches
+	if r.saved.Changed && !r.hashMatches {
+		r.differs = true
+	}
+	r.finished = true
 	k.replayedSlot = k.lastSlot
 	if r.differs {
 		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
@@ -133,7 +136,8 @@ func (k *HashChecker) checkSuspectReplay() {
 	for id := k.connected.Next(0); id != paxos.NoNode; id = k.connected.Next(id + 1) {
 		// A peer sends no hash if its own replay is suspect, or if it has no state yet.
 		abstains := k.peerReports[id].Process != 0 && k.peerReports[id].Slot == 0
-		if abstains || k.matchingPeers.Has(id) && k.comparedAt[id] >= k.replayedSlot {
+		confirms := k.matchingPeers.Has(id) && k.comparedAt[id] >= k.replayedSlot
+		if abstains || confirms {
 			r.undisputed = r.undisputed.With(id)
 		}
 	}

@@ -60,7 +60,8 @@ type digestComparison struct {
 }
 
 func (c *digestComparison) firstMismatchSlot() paxos.Slot {
-	if c.ownMismatchSlot == 0 || c.peerMismatchSlot != 0 && c.peerMismatchSlot < c.ownMismatchSlot {
+	peerFoundEarlier := c.peerMismatchSlot != 0 && c.peerMismatchSlot < c.ownMismatchSlot
+	if c.ownMismatchSlot == 0 || peerFoundEarlier {
 		return c.peerMismatchSlot
 	}
 	return c.ownMismatchSlot

@@ -287,7 +287,8 @@ func (p *Policy) isPeerReadyToLead(v *View, id paxos.NodeID) bool {
 	// A link may work in only one direction, so consult both of its ends.
 	return filterNodes(v.Reaches.With(p.node).Without(id), func(other paxos.NodeID) bool {
 		o := &p.peers[other]
-		return !n.fitness.Reaches.Has(other) || o.reportedAt != 0 && !o.fitness.Reaches.Has(id)
+		otherReportsCut := o.reportedAt != 0 && !o.fitness.Reaches.Has(id)
+		return !n.fitness.Reaches.Has(other) || otherReportsCut
 	}) == 0
 }
 

@@ -38,8 +38,9 @@ func (Codec) MemoWasSet(response []byte) (bool, error) { return len(response) > 
 // MustHold implements base.Codec. A rise of the version is held so that older code refuses the
 // directory from the moment at which the new version is used.
 func (Codec) MustHold(entry []byte) bool {
-	return len(entry) > 0 && entry[0] == entrySetMembershipMemo ||
-		len(entry) == 3 && entry[0] == entryRaiseVersion && le.Uint16(entry[1:]) > 0
+	setsMemo := len(entry) > 0 && entry[0] == entrySetMembershipMemo
+	raisesVersion := len(entry) == 3 && entry[0] == entryRaiseVersion && le.Uint16(entry[1:]) > 0
+	return setsMemo || raisesVersion
 }
 
 // IsUrgent implements base.Codec.

@@ -199,7 +199,7 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 		return s, err
 	}
 	s.omitsUserData, s.applied = b[0] == 0, decodeAppliedPosition(b[1:])
-	invalidSlot := !s.omitsUserData && s.applied.slot == 0 ||
+	invalidSlot := (!s.omitsUserData && s.applied.slot == 0) ||
 		s.applied.slot == restoreInProgressSlot
 	if b[0] > 1 || invalidSlot {
 		return s, errors.New("the position of its data is not valid")

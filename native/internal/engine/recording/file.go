@@ -101,8 +101,8 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 	if len(f.transcript) > maxUnwrittenBytes {
 		f.stopOnError(errors.New("its disk is too slow"))
 	}
-	if busy || !f.enabled() ||
-		len(f.transcript) < flushThresholdBytes && now < f.flushedAt+flushPeriod {
+	due := len(f.transcript) >= flushThresholdBytes || now >= f.flushedAt+flushPeriod
+	if busy || !f.enabled() || !due {
 		return nil
 	}
 	file, b := f.file, []byte(f.transcript)

@@ -298,10 +298,11 @@ func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
 // limit. A client with a later deadline outlasts that limit, but only while there is a leader.
 func (k *Proposals) clientWaits(now paxos.Time, p *Proposal, limit paxos.Time) bool {
 	stalled := now - max(p.arrivedAt, k.lastExecuted.executedAt)
-	if p.patience != 0 && stalled >= p.patience || p.clientGone() {
+	if (p.patience != 0 && stalled >= p.patience) || p.clientGone() {
 		return false
 	}
-	return now < limit || p.hasDeadline && now < p.dueAt && k.replica.LiveLeader() != paxos.NoNode
+	hasTimeLeft := p.hasDeadline && now < p.dueAt
+	return now < limit || (hasTimeLeft && k.replica.LiveLeader() != paxos.NoNode)
 }
 
 // strandedByDisk reports whether no command of this node can get an answer, because the node cannot
@@ -346,7 +347,7 @@ func (k *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 func (k *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	// A command that has waited for no other is always tried, because only a measurement can show
 	// that an overload has ended.
-	exempt := p.urgent || p.inDoubt || p.waiter == nil && !p.fromPeer()
+	exempt := p.urgent || p.inDoubt || (p.waiter == nil && !p.fromPeer())
 	if p.arrivedAt > k.blockedAt || k.replica.LiveLeader() == paxos.NoNode || exempt {
 		return false
 	}

@@ -55,7 +55,9 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 // been lost with the old one, and the timeout of a large command can outlast its client.
 func (k *Proposals) OnReconnect(peer paxos.NodeID) {
 	for _, p := range k.inFlight {
-		p.mayBeLost = p.mayBeLost || p.state == proposalForwarded && p.leader == peer
+		if p.state == proposalForwarded && p.leader == peer {
+			p.mayBeLost = true
+		}
 	}
 }
 

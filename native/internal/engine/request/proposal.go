@@ -239,8 +239,8 @@ func (k *Proposals) batchInFlight() bool {
 		return k.clients.numWakingCallers.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
-	return p.state == proposalForwarded ||
-		p.state == proposalProposed && (blocks || p.slot > k.replica.Prefix())
+	pendingHere := p.state == proposalProposed && (blocks || p.slot > k.replica.Prefix())
+	return p.state == proposalForwarded || pendingHere
 }
 
 // dispatchOne proposes or forwards the next command of the queue. It reports false if the replica
@@ -293,7 +293,7 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 		k.auditLateResult(e, result)
 	}
 	abandoned := p == nil && id.Client == k.clientID
-	ordinary := p != nil && !p.urgent || abandoned && !k.cfg.Codec.IsUrgent(e.Data)
+	ordinary := (p != nil && !p.urgent) || (abandoned && !k.cfg.Codec.IsUrgent(e.Data))
 	if ordinary {
 		k.lastExecuted = executionProgress{max(k.lastExecuted.commandSeq, id.Seq), k.loopTurn.Now}
 		k.work.noteCommandFinished(id.Seq)

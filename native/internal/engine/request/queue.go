@@ -248,7 +248,7 @@ func (h lineHeap) Len() int { return len(h) }
 
 func (h lineHeap) Less(i, j int) bool {
 	a, b := h[i].served+h[i].first.cost(), h[j].served+h[j].first.cost()
-	return a < b || a == b && h[i].first.number < h[j].first.number
+	return a < b || (a == b && h[i].first.number < h[j].first.number)
 }
 
 func (h lineHeap) Swap(i, j int) {

@@ -17,7 +17,7 @@ func (k *Proposals) CheckTimeouts(now paxos.Time) {
 	orphaned, awaited, stranded := false, false, k.strandedByDisk()
 	var silent []*Proposal
 	for _, p := range k.inFlight {
-		awaited = awaited || p.state == proposalForwarded && !p.urgent
+		awaited = awaited || (p.state == proposalForwarded && !p.urgent)
 		switch {
 		case p.state == proposalQueued: // scanQueue handles queued commands
 		case stranded || !k.clientWaits(now, p, p.deadline):

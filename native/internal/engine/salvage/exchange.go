@@ -31,7 +31,7 @@ type peerCatchUpState struct {
 func (k *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
 	v := k.logSurvey
 	e, known = k.fetchedEntries[s]
-	if known || !v.HasChosen(s) && !v.HasVote(s, chosenVote) {
+	if known || (!v.HasChosen(s) && !v.HasVote(s, chosenVote)) {
 		return e, known
 	}
 	e, err := v.Entry(s)
@@ -44,7 +44,7 @@ func (k *Salvage) requestEntries() {
 	v, up := k.logSurvey, k.peers.Up
 	silent := k.requestedAt == 0 ||
 		k.nestedLoopTurn.Now-k.requestedAt >= paxos.Time(k.node.Config.Election)/4
-	if up == 0 || !k.gotNewEntries && !silent {
+	if up == 0 || (!k.gotNewEntries && !silent) {
 		return
 	}
 	if !k.gotNewEntries {
@@ -118,7 +118,7 @@ func (k *Salvage) serveCatchUpRequest(ask *paxos.Message) {
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
 		e, known := k.chosenEntry(s, ask.VBallot)
 		size += len(e.Data)
-		if !known || s > lo && size > limits.BatchBytes {
+		if !known || (s > lo && size > limits.BatchBytes) {
 			break
 		}
 		e.Data = bytes.Clone(e.Data)

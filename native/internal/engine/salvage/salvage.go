@@ -104,7 +104,9 @@ func (k *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 	const overhead = 256
 	wanted := f.Kind == frame.Message || f.Kind == frame.FetchSnapshot ||
 		f.Kind == frame.SnapshotPiece
-	k.restores = k.restores || f.Kind == frame.SnapshotPiece && len(f.Body) > 0
+	if f.Kind == frame.SnapshotPiece && len(f.Body) > 0 {
+		k.restores = true
+	}
 	if wanted && k.queuedBytes < maxQueuedBytes {
 		f.Body = bytes.Clone(f.Body)
 		k.queuedFrames, k.queuedBytes = append(k.queuedFrames, receivedFrame{from, f}),
@@ -118,7 +120,8 @@ func (k *Salvage) Restores() bool { return k.restores }
 // Work starts the background job if frames have arrived, or if the job has not run for a Period.
 func (k *Salvage) Work(peers Peers) {
 	turn := k.node.Turn
-	if k.recoveryJob.Running() || len(k.queuedFrames) == 0 && turn.Now < k.nextRunAt {
+	due := len(k.queuedFrames) > 0 || turn.Now >= k.nextRunAt
+	if k.recoveryJob.Running() || !due {
 		return
 	}
 	k.framesBeingHandled, k.queuedFrames, k.queuedBytes = k.queuedFrames, nil, 0
@@ -135,7 +138,9 @@ func (k *Salvage) runRecoveryStep() error {
 		k.spaceCheckAt = k.nestedLoopTurn.Now + paxos.Time(time.Second)
 		// The files that earlier repairs have set aside must not take the space for the snapshot.
 		log := k.node.Storage.Log
-		if free, known := log.Free(); known && free < log.Taken() || k.snapshotRetryAt != 0 {
+		free, known := log.Free()
+		lowOnSpace := known && free < log.Taken()
+		if lowOnSpace || k.snapshotRetryAt != 0 {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}
 	}

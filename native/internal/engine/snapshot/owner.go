@@ -91,8 +91,11 @@ func (o *Owner) WithDisk(m paxos.Member) *Owner {
 
 // Recognizes reports whether a snapshot certainly belongs to the cluster.
 func (o *Owner) Recognizes(s *State) bool {
-	return s.Cluster() == o.cluster || s.Cluster() == paxos.ClusterID{} &&
-		slices.ContainsFunc(o.disks, func(m paxos.Member) bool { return s.latestDisk(m.Node) == m })
+	if s.Cluster() == o.cluster {
+		return true
+	}
+	isListed := func(m paxos.Member) bool { return s.latestDisk(m.Node) == m }
+	return s.Cluster() == paxos.ClusterID{} && slices.ContainsFunc(o.disks, isListed)
 }
 
 // check returns a *ForeignError if a snapshot certainly belongs to another cluster. A nil Owner

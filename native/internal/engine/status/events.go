@@ -296,8 +296,13 @@ func (v *Events) Durable(to paxos.LSN) {
 	n := 0
 	for ; n < len(v.awaitingSync) && v.awaitingSync[n].lsn <= to; n++ {
 		h := &v.awaitingSync[n]
-		if h.slot == 0 && v.scheduleFlightRecorderFlush() ||
-			h.slot > 0 && v.passesSamplingAndRateLimit(uint64(h.slot), 1) {
+		var wanted bool
+		if h.slot == 0 {
+			wanted = v.scheduleFlightRecorderFlush()
+		} else {
+			wanted = v.passesSamplingAndRateLimit(uint64(h.slot), 1)
+		}
+		if wanted {
 			v.emitSlotEvent(h.kind, h.ballot, h.slot, h.value)
 		}
 	}

@@ -31,8 +31,10 @@ func (g *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed b
 	case own >= g.targetSlot:
 		// The threshold for recovering is stricter than the one for staying healthy, so that the
 		// status does not flap.
-		g.caughtUp = g.caughtUp || confirmed && (own >= longest || g.targetConfirmed &&
-			took <= g.scaleByElectionTimeout(base.StatusPeriod))
+		reachedQuickly := g.targetConfirmed && took <= g.scaleByElectionTimeout(base.StatusPeriod)
+		if confirmed && (own >= longest || reachedQuickly) {
+			g.caughtUp = true
+		}
 		g.targetSlot, g.targetSetAt, g.targetConfirmed = longest, now, confirmed
 	case took > g.scaleByElectionTimeout(maxHealthyLag):
 		g.caughtUp = false

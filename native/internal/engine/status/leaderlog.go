@@ -49,7 +49,8 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 		l.lastSeen = leader
 		l.unloggedChanges++
 	}
-	if leader == l.lastLogged && !l.warnedLeaderless || now < l.nextLogAt {
+	alreadyLogged := leader == l.lastLogged && !l.warnedLeaderless
+	if alreadyLogged || now < l.nextLogAt {
 		return
 	}
 	if now-l.nextLogAt > paxos.Time(maxLeaderLogPause) {

@@ -39,9 +39,10 @@ func (t *emulatedRaftTerm) update(r recording.State, leader uint64, s *storage.S
 		t.pendingRound = r.Promised().Round()
 		t.pendingLSN = r.Written()
 	}
+	durablyPromised := r.Durable() >= r.Written() && leader <= r.Promised().Round()
 	switch {
 	case leader <= t.reportedRound:
-	case leader <= t.durableRound || r.Durable() >= r.Written() && leader <= r.Promised().Round():
+	case leader <= t.durableRound || durablyPromised:
 		t.reportedRound = leader
 	case leader > t.savedRound && leader > r.Promised().Round():
 		t.savedRound = leader

@@ -63,7 +63,8 @@ func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error))
 
 // Condition describes a recent failure, if there was one.
 func (k *Exports) Condition() health.Condition {
-	if k.lastErr == nil || !k.writingFile && k.storage.loopTurn.Now > k.retryAt+transferIdleTime {
+	recent := k.writingFile || k.storage.loopTurn.Now <= k.retryAt+transferIdleTime
+	if k.lastErr == nil || !recent {
 		return health.Condition{}
 	}
 	return health.SnapshotFailed.Saying("a snapshot for a peer or a backup could not be "+
@@ -144,7 +145,7 @@ func (k *Exports) serveAndPruneSnapshots() {
 // trackNewSnapshotFile lists a file that this component or package salvage has written.
 func (k *Exports) trackNewSnapshotFile() {
 	slot, n, now := k.Files.Inventory().Newest, len(k.snapshots), k.storage.loopTurn.Now
-	if slot == 0 || n > 0 && k.snapshots[n-1].slot >= slot {
+	if slot == 0 || (n > 0 && k.snapshots[n-1].slot >= slot) {
 		return
 	}
 	e := &exportedSnapshot{slot: slot, fetchedAt: now}
@@ -170,8 +171,9 @@ func (k *Exports) serveRequests() {
 func (k *Exports) isRemovable(e *exportedSnapshot) bool {
 	now := k.storage.loopTurn.Now
 	crowded := k.peerNeedsNewerSnapshot || len(k.requests) > 0 || k.storage.Space.Tight()
-	return e.refs == 0 &&
-		(e.damaged || now >= e.keepUntil || crowded && now >= e.fetchedAt+transferIdleTime)
+	idle := now >= e.fetchedAt+transferIdleTime
+	expired := now >= e.keepUntil || (crowded && idle)
+	return e.refs == 0 && (e.damaged || expired)
 }
 
 func (k *Exports) removeUnlistedFiles() {

@@ -94,12 +94,14 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	if len(slots) == 0 || s.isAtOriginOf(slots[0]) {
 		return nil
 	}
-	// A single node rebuilds a lost database from its log. Its peers may not have joined yet.
 	id, err := parseDiskIdentity(s.Survey.identityRecord)
+	if err != nil {
+		return nil
+	}
+	// A single node rebuilds a lost database from its log. Its peers may not have joined yet.
 	var alone [paxos.MaxNodes]paxos.DiskID
 	alone[s.cfg.Node] = paxos.DiskID(s.Log.ID())
-	if err != nil ||
-		s.applyQueue.Disk != nil && id.genesis.Founders == alone && !s.Survey.Reconfigured {
+	if s.applyQueue.Disk != nil && id.genesis.Founders == alone && !s.Survey.Reconfigured {
 		return nil
 	}
 	return &disk.CorruptError{File: disk.SnapshotName(uint64(slots[0])), What: "this snapshot " +

@@ -228,8 +228,9 @@ func (j *Journal) Work() {
 	}
 	// A new segment's header comes from the replica, so none can be started before bootstrap.
 	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.replica.IsOpen()
-	writes := j.startingSegment || j.unwrittenBytes > 0 && !j.diskFull ||
-		j.diskFull && now >= j.retryAt
+	flushDue := j.unwrittenBytes > 0 && !j.diskFull
+	retryDue := j.diskFull && now >= j.retryAt
+	writes := j.startingSegment || flushDue || retryDue
 	j.damageMarkToWrite = j.hasDamageMark
 	if now >= j.retryAt {
 		j.damageMarkToWrite = j.needsDamageMark

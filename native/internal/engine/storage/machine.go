@@ -68,7 +68,7 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	missing := s.Survey.snapshotCoveringSlot(newest + 1)
 	lost := s.Files.Unreadable() || missing != 0
 	unusableAfterLoss := h.Unusable != nil && lost
-	emptyAfterRestore := h.Empty && (interrupted || lost && s.Log.HasExternalState())
+	emptyAfterRestore := h.Empty && (interrupted || (lost && s.Log.HasExternalState()))
 	if h.Restoring || unusableAfterLoss || emptyAfterRestore {
 		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
 			What: "a snapshot is lost, and the machine may have restored only a part of it"}

@@ -126,12 +126,16 @@ func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
 // safeToRestart reports whether a restart would find every chosen entry, or no snapshot can be
 // written.
 func (k *Repair) safeToRestart() bool {
+	if !k.Active.Load() {
+		return true
+	}
 	s, j := k.storage, k.storage.Journal
 	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
-	return !k.Active.Load() || k.snapshotStarted && !s.Snapshots.writing &&
-		(s.Snapshots.diskWasFull || j.failure.Load() != nil ||
-			!s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
-				s.Files.Inventory().Newest >= covered)
+	attempted := k.snapshotStarted && !s.Snapshots.writing
+	impossible := s.Snapshots.diskWasFull || j.failure.Load() != nil
+	succeeded := !s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
+		s.Files.Inventory().Newest >= covered
+	return attempted && (impossible || succeeded)
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.

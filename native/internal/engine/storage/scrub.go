@@ -65,7 +65,8 @@ func (k *scrubber) pause(usual time.Duration) paxos.Time {
 
 func (k *scrubber) rest() paxos.Time {
 	s := k.storage
-	if s.HasOnlyCopy != nil && s.HasOnlyCopy() || s.SingleCopies != nil && s.SingleCopies() > 0 {
+	hasOnlyCopy := s.HasOnlyCopy != nil && s.HasOnlyCopy()
+	if hasOnlyCopy || (s.SingleCopies != nil && s.SingleCopies() > 0) {
 		return k.pause(onlyCopyScrubRest)
 	}
 	return k.pause(scrubRest)

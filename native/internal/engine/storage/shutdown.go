@@ -95,7 +95,7 @@ func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	case k.checksDirectory():
 		limit = shutdownCheckTimeout
 		// A slow check proves nothing, so wait for it if the data may depend on its result.
-		if s.Repair.Active.Load() || s.HasOnlyCopy != nil && s.HasOnlyCopy() {
+		if s.Repair.Active.Load() || (s.HasOnlyCopy != nil && s.HasOnlyCopy()) {
 			limit = shutdownSnapshotTimeout
 		}
 	case !s.lacksDirectory() && !s.restartCheck.restarting && !s.Repair.safeToRestart():

@@ -118,7 +118,7 @@ func (k *SideFiles) Work() {
 		return
 	}
 	for _, f := range k.files {
-		due := !f.isWritten() || k.rewriteDue && len(f.wantedContent) > 0
+		due := !f.isWritten() || (k.rewriteDue && len(f.wantedContent) > 0)
 		pauses := f.writeFailed && k.loopTurn.Now < k.retryAt
 		if due && !pauses {
 			k.activeWrites = append(k.activeWrites,

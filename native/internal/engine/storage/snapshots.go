@@ -229,18 +229,20 @@ func (k *Snapshots) isDue() bool {
 		if k.Postpone {
 			return s.Journal.bytesSinceSnapshot/2 >= threshold
 		}
-		return s.Journal.bytesSinceSnapshot >= threshold ||
-			kept.Size >= 2*k.expectedBytes+segment && k.expectedBytes > 0 && !state.Shrinking
+		hasShrunk := kept.Size >= 2*k.expectedBytes+segment && k.expectedBytes > 0 &&
+			!state.Shrinking
+		return s.Journal.bytesSinceSnapshot >= threshold || hasShrunk
 	}
-	// remove the older snapshot first, to free space
-	if !k.mayFitOnDisk || !k.surelyFitsOnDisk && !kept.Pruned() {
+	// If the new snapshot might not fit, wait until the older one has been removed.
+	if !k.mayFitOnDisk || (!k.surelyFitsOnDisk && !kept.Pruned()) {
 		return false
 	}
 	// Space is tight. A snapshot frees space, because afterwards only that snapshot and the current
 	// log segment are kept. A blocked log can then use the space that was reserved for the
 	// snapshot.
 	gain := kept.Total + s.Journal.Bytes() - segment - k.expectedBytes
-	return s.Journal.diskFull || gain >= max(segment/4, k.expectedBytes/8) && !state.Shrinking
+	worthwhile := gain >= max(segment/4, k.expectedBytes/8) && !state.Shrinking
+	return s.Journal.diskFull || worthwhile
 }
 
 // freezeAndWrite begins a snapshot. It reports false if nothing has been executed since the newest
@@ -274,7 +276,7 @@ func (k *Snapshots) writeFile() {
 	if k.stateToWrite != nil {
 		k.err = k.storage.Files.Write(k.stateToWrite, k.nodeStopped)
 	}
-	if k.stateToWrite == nil || k.err == nil && k.storage.Space.Tight() {
+	if k.stateToWrite == nil || (k.err == nil && k.storage.Space.Tight()) {
 		k.storage.Files.Prune()
 	}
 	// A program that asks for a snapshot may rely on its old commands not being replayed.
@@ -288,7 +290,7 @@ func (k *Snapshots) writeFile() {
 func (k *Snapshots) onFileWritten() error {
 	full := disk.Full(k.err)
 	// A full or failing disk causes repeated attempts, so log only the first failure.
-	repeated := full && k.diskWasFull || isDiskFault(k.err) && k.lastWriteFailed
+	repeated := (full && k.diskWasFull) || (isDiskFault(k.err) && k.lastWriteFailed)
 	writeFailed := k.err != nil && k.stateToWrite != nil
 	if writeFailed && !base.Closed(k.nodeStopped) && !repeated {
 		k.storage.cfg.Logger.Error("a snapshot could not be written", "slot", k.stateToWrite.Slot(),

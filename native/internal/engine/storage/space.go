@@ -233,7 +233,7 @@ func (k *Space) onFreeDiskSpaceMeasured() error {
 	// measurements that find too little space.
 	lacked := k.wasLow
 	k.wasLow = k.shortfallBytes > 0
-	k.setLowDiskSpaceFlag(lacked && k.wasLow || k.diskFull.Load())
+	k.setLowDiskSpaceFlag((lacked && k.wasLow) || k.diskFull.Load())
 
 	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
 	next := free
@@ -256,8 +256,8 @@ func (k *Space) updateDiskFullFlag() {
 	case k.fullSince == 0:
 		k.fullSince = now
 	}
-	long := s.Journal.diskFull &&
-		(k.diskFull.Load() || !s.Snapshots.writing && now >= k.fullSince+diskRetryInterval)
+	noReliefInSight := !s.Snapshots.writing && now >= k.fullSince+diskRetryInterval
+	long := s.Journal.diskFull && (k.diskFull.Load() || noReliefInSight)
 	if k.diskFull.Load() == long {
 		return
 	}

@@ -91,7 +91,7 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 		v.clampLogSummaryLSN(f, history.lastKeptLSNOfWriter(f.writerProcess))
 	}
 	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
-	if header == nil || len(history.Writers) > 0 && !history.Summarized {
+	if header == nil || (len(history.Writers) > 0 && !history.Summarized) {
 		if err := s.tolerateInRescue(v.checkForLostLogTail(s.Log, &history)); err != nil {
 			return nil, err
 		}
@@ -146,8 +146,9 @@ func (v *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) err
 		v.slotIndex.Add(rec)
 		v.readableBallots.addRecord(rec)
 		for i := range rec.Entries {
-			v.Reconfigured = v.Reconfigured ||
-				rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure
+			if rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure {
+				v.Reconfigured = true
+			}
 		}
 		// A record never holds a slot that is more than a window above the chosen prefix.
 		for ; bounded < len(v.lostRanges) && v.windowSlots != 0; bounded++ {

@@ -112,7 +112,7 @@ func parseLogWritersFile(b []byte) ([]logWriterJSON, error) {
 	}
 	// Handshakes reject a list with a zero process or with writers out of order.
 	for i, w := range all.Writers {
-		if w.Process == 0 || i > 0 && w.After < all.Writers[i-1].After {
+		if w.Process == 0 || (i > 0 && w.After < all.Writers[i-1].After) {
 			return nil, fmt.Errorf("writer %d in the list is invalid", i+1)
 		}
 	}

@@ -31,7 +31,7 @@ func (a *Account) Sent(bytes int) { a.sent.Add(int64(bytes)) }
 // scheduleCheck watches the clients' progress for as long as memory may be short. The caller holds
 // mu.
 func (b *Budget) scheduleCheck() {
-	if b.checking || b.waiters == 0 && b.used <= b.limit {
+	if b.checking || (b.waiters == 0 && b.used <= b.limit) {
 		return
 	}
 	for a := range b.active {

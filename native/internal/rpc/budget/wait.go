@@ -88,8 +88,8 @@ func share(free int) int { return free * 2 / 3 }
 
 // admits reports whether a connection may grow to held bytes, if it first releases replaced bytes.
 func (b *Budget) admits(held, replaced int) bool {
-	return held <= guaranteedBytes || held <= share(b.limit-b.used+replaced) &&
-		(b.makingRoomFor == 0 || held <= b.makingRoomFor/8)
+	return held <= guaranteedBytes || (held <= share(b.limit-b.used+replaced) &&
+		(b.makingRoomFor == 0 || held <= b.makingRoomFor/8))
 }
 
 // admitsNew reports whether a read that is not waiting may replace r with the given size.
@@ -122,10 +122,11 @@ func (b *Budget) admitWaiters() {
 		}
 		// Only a connection that holds as much as this read counts can have any excess.
 		if a.stalledChecks == 0 &&
-			(bytes > share(b.limit-b.used+a.held) || !excessFits && a.held < bytes) {
+			(bytes > share(b.limit-b.used+a.held) || (!excessFits && a.held < bytes)) {
 			b.contended = true
 			// Holding back other reads would only make them wait for the slow clients too.
-			behindSlow := bytes > share(b.limit-b.slowBytes) || !excessFits && b.slowBytes >= bytes
+			behindSlow := bytes > share(b.limit-b.slowBytes) ||
+				(!excessFits && b.slowBytes >= bytes)
 			if b.makingRoomFor == 0 && !behindSlow {
 				b.makingRoomFor = bytes
 			}

@@ -132,7 +132,7 @@ func (r *Request) Resize(bytes, expected int) bool {
 		return false
 	}
 	weight, growth := max(bytes, expected), bytes-r.charged
-	if bytes <= TinyBytes || weight <= SmallBytes && a.exempt-r.exempt+bytes <= maxExemptBytes {
+	if bytes <= TinyBytes || (weight <= SmallBytes && a.exempt-r.exempt+bytes <= maxExemptBytes) {
 		r.unlist()
 		r.setShare(share{exempt: bytes})
 		return true
@@ -196,7 +196,7 @@ func (b *Budget) nextVictim() (victim *Request, stalled bool) {
 		}
 		r := a.arriving.Back().Value.(*Request)
 		if victim == nil || a.weight > victim.account.weight ||
-			a.weight == victim.account.weight && r.number > victim.number {
+			(a.weight == victim.account.weight && r.number > victim.number) {
 			victim = r
 		}
 	}

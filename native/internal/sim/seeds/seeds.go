@@ -73,9 +73,9 @@ func (r *Range) Totals() Totals {
 func (r *Range) nextSeed() (seed uint64, ok bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.Count != 0 && r.startedRuns == r.Count ||
-		r.Events != 0 && r.runTotals.Events >= r.Events ||
-		!r.KeepGoing && r.runTotals.Failed > 0 {
+	if (r.Count != 0 && r.startedRuns == r.Count) ||
+		(r.Events != 0 && r.runTotals.Events >= r.Events) ||
+		(!r.KeepGoing && r.runTotals.Failed > 0) {
 		return 0, false
 	}
 	r.startedRuns++

@@ -225,7 +225,7 @@ func (s *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 		s.world.Fail("full disk",
 			"a write was refused although a quorum of the disks had free space")
 		return nil
-	case r.Code != kv.OK || r.Op == kv.OpTxn && !r.Succeeded:
+	case r.Code != kv.OK || (r.Op == kv.OpTxn && !r.Succeeded):
 		s.linearizabilityChecker.Failed(tag, nil)
 		return errors.New(r.Code.String())
 	default:
@@ -283,7 +283,7 @@ func (s *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
 	end(uint64(r.Revision))
 	want := s.valueAtRevision(key, r.Revision)
 	if r.Code != kv.OK || (want == nil) != (len(r.KVs) == 0) ||
-		want != nil && !bytes.Equal(want.Value, r.KVs[0].Value) {
+		(want != nil && !bytes.Equal(want.Value, r.KVs[0].Value)) {
 		s.world.Fail("linearizability",
 			"node %d returned the wrong value for key %s at revision %d", p.ID(), key, r.Revision)
 	}

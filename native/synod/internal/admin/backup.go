@@ -60,7 +60,7 @@ and 2 if a flag or FILE is invalid.`,
   synod backup --dir /mnt/backups --keep 24 --endpoint 127.0.0.1:2379
   synod backup - --endpoint 127.0.0.1:7001 | gzip > jobs.backup.gz`,
 		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 || len(args) == 1 && args[0] == "" {
+			if len(args) > 1 || (len(args) == 1 && args[0] == "") {
 				return cli.BadInputf("synod backup takes one argument: the file to write")
 			}
 			// So far, only the command line has set flags.

@@ -85,7 +85,7 @@ and 2 if a flag is invalid.`,
 func (f *benchFlags) validate(args []string) (operation string, err error) {
 	operation = append(args, "put")[0]
 	switch {
-	case len(args) > 1 || operation != "put" && operation != "get":
+	case len(args) > 1 || (operation != "put" && operation != "get"):
 		err = fmt.Errorf("the operation must be put or get, not %q", args)
 	case f.maxInFlight < 1 || f.maxInFlight > pipeline.MaxOutstanding:
 		err = fmt.Errorf("--outstanding %d: must be from 1 to %d", f.maxInFlight,

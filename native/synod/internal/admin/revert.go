@@ -330,7 +330,7 @@ func (f *revertFlags) printUndo(c *cobra.Command, undo revert.Revisions, stopped
 		_, err = fmt.Fprintln(c.ErrOrStderr(), text)
 	}
 	// Standard error may be such a pipe too, and Ctrl-C also ends its reader.
-	if (err != nil || stopped && !cli.IsTerminal(c.ErrOrStderr())) && list[0] != '@' {
+	if (err != nil || (stopped && !cli.IsTerminal(c.ErrOrStderr()))) && list[0] != '@' {
 		saveRevisions(list)
 	}
 }

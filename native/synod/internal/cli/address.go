@@ -41,7 +41,8 @@ func ParseAddresses(flag, list string) (map[paxos.NodeID]string, error) {
 // CheckURL checks that the value of a flag is either empty or an http or https URL with a host.
 func CheckURL(flag, address string) error {
 	u, err := url.Parse(address)
-	if address == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" {
+	isHTTP := err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
+	if address == "" || isHTTP {
 		return nil
 	}
 	return fmt.Errorf("%s %q: must be a URL like http://127.0.0.1:2379", flag, address)
@@ -57,7 +58,7 @@ func Dialable(address string) bool {
 // IsLoopback reports whether host is localhost or a loopback IP address.
 func IsLoopback(host string) bool {
 	ip := net.ParseIP(host)
-	return host == "localhost" || ip != nil && ip.IsLoopback()
+	return host == "localhost" || (ip != nil && ip.IsLoopback())
 }
 
 // HostOf returns the host in host:port or in a URL, or "" if there is none.

@@ -106,7 +106,7 @@ func describeUnexpandedShellSyntax(value string) string {
 
 // CheckHistoryMinimum checks the value of --auto-compaction-minimum.
 func CheckHistoryMinimum(d time.Duration) error {
-	if d != 0 && d < time.Second || d > 8760*time.Hour {
+	if (d != 0 && d < time.Second) || d > 8760*time.Hour {
 		return fmt.Errorf("--auto-compaction-minimum %v: must be 0, or from 1s to 8760h", d)
 	}
 	return nil

@@ -43,5 +43,5 @@ func ParseEndpoint(text string) (Endpoint, error) {
 
 // Secure reports whether the endpoint uses TLS. Without a scheme, it returns byDefault.
 func (e Endpoint) Secure(byDefault bool) bool {
-	return strings.HasSuffix(e.Scheme, "s") || e.Scheme == "" && byDefault
+	return strings.HasSuffix(e.Scheme, "s") || (e.Scheme == "" && byDefault)
 }

@@ -104,7 +104,7 @@ func etcdEnvWarnings(environment, known []string) (warnings []string) {
 		advice := adviceForEtcdFlag(flag)
 		switch {
 		case !isEtcd || value == "" ||
-			advice == "" && kubernetesServiceEnvPattern.MatchString(name):
+			(advice == "" && kubernetesServiceEnvPattern.MatchString(name)):
 			continue
 		case slices.Contains(known, flag):
 			advice = "set " + envVarName(flag) + " instead"

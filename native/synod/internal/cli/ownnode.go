@@ -28,7 +28,7 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 		return value
 	}
 	endpoint, hasCert := flags.Lookup("endpoint"), setting("cert-file") != ""
-	if endpoint == nil || endpoint.Changed || setting("client-listen") == "" && !hasCert {
+	if endpoint == nil || endpoint.Changed || (setting("client-listen") == "" && !hasCert) {
 		return nil
 	}
 	e, ok := chooseListener(cmp.Or(setting("client-listen"), DefaultEndpoint))

@@ -111,8 +111,8 @@ func (f *ctlFlags) applyEtcdctlVariables(flags *pflag.FlagSet) (err error) {
 	for _, name := range names {
 		variable := etcdflags.FlagToEnv("ETCDCTL", name)
 		value := os.Getenv(variable)
-		if value == "" || flags.Changed(name) || hasPassword && name == "password" ||
-			hasCluster && (name == "endpoints" || name == "discovery-srv") {
+		if value == "" || flags.Changed(name) || (hasPassword && name == "password") ||
+			(hasCluster && (name == "endpoints" || name == "discovery-srv")) {
 			continue
 		}
 		if err := flags.Set(name, value); err != nil {
@@ -173,7 +173,7 @@ func (f *ctlFlags) awaitNode(c *cobra.Command, cluster *remote.Flags) (remote.Pr
 		// A proxy accepts connections for a node that has not started yet, and closes them.
 		closed := node.Err != nil &&
 			strings.HasSuffix(remote.ErrorWithHint(node.Err), remote.ConnectionClosedHint)
-		if !closed && !errors.Is(err, remote.ErrNoNode) || time.Now().After(end) {
+		if (!closed && !errors.Is(err, remote.ErrNoNode)) || time.Now().After(end) {
 			return node, err
 		}
 	}

@@ -94,7 +94,7 @@ func (r *report) printCase(w io.Writer, index int) {
 	c, s := &r.verdict.Cases[index], r.cases[index]
 	indent := "  "
 	switch {
-	case len(r.cases) > 1 || c.Name != "" && c.Runs > 1:
+	case len(r.cases) > 1 || (c.Name != "" && c.Runs > 1):
 		fmt.Fprintf(w, "case %s", c.Name)
 		if c.Title != "" {
 			fmt.Fprintf(w, " %s", c.Title)

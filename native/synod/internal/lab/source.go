@@ -39,7 +39,7 @@ func loadScenarioInput(arg string) (scenarioInput, error) {
 	case err == nil:
 		defer file.Close()
 		return readScenarioInput(arg, file)
-	case links.Holds(arg) && !filepath.IsAbs(arg) || strings.Contains(arg, "://") ||
+	case (links.Holds(arg) && !filepath.IsAbs(arg)) || strings.Contains(arg, "://") ||
 		strings.Contains(arg, "#s="):
 		return scenarioInputFromLink(arg)
 	case !errors.Is(err, os.ErrNotExist):

@@ -99,7 +99,7 @@ func nodeControlHandler(action func() error) http.HandlerFunc {
 		// Only old browsers omit Sec-Fetch-Site. A page on another port of this machine also counts
 		// as another site.
 		site := r.Header.Get("Sec-Fetch-Site")
-		if r.Header.Get("Origin") != "http://"+r.Host || site != "" && site != "same-origin" {
+		if r.Header.Get("Origin") != "http://"+r.Host || (site != "" && site != "same-origin") {
 			http.Error(w, "only the page of `synod play` may control its nodes",
 				http.StatusForbidden)
 			return

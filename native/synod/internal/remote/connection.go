@@ -52,7 +52,7 @@ func (c *Flags) Register(flags *pflag.FlagSet) {
 func (c *Flags) parseEndpoint(text string) (cli.Endpoint, error) {
 	e, err := cli.ParseEndpoint(text)
 	switch {
-	case err != nil || e.Network == "tcp" && !cli.Dialable(e.Address):
+	case err != nil || (e.Network == "tcp" && !cli.Dialable(e.Address)):
 		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or "+
 			"unix:PATH", text)
 	case (c.CertFiles.Cert == "") != (c.CertFiles.Key == ""):

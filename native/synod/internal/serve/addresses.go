@@ -24,7 +24,7 @@ const (
 func addressScopeOf(host string) addressScope {
 	ip := net.ParseIP(host)
 	switch {
-	case host == "" || ip != nil && ip.IsUnspecified():
+	case host == "" || (ip != nil && ip.IsUnspecified()):
 		return scopeUnspecified
 	case cli.IsLoopback(host):
 		return scopeLoopback
@@ -94,7 +94,7 @@ func (p *serverConfig) logStoredPeerAddresses() {
 func warnOfUnreachableAddresses(log *slog.Logger, c *node.Config, peerListen, advertised string) {
 	own, beyond := c.Peers[c.Node], false
 	for id, address := range c.Peers {
-		beyond = beyond || id != c.Node && addressScopeOf(cli.HostOf(address)) == scopeRoutable
+		beyond = beyond || (id != c.Node && addressScopeOf(cli.HostOf(address)) == scopeRoutable)
 	}
 	if addressScopeOf(cli.HostOf(peerListen)) == scopeLoopback &&
 		addressScopeOf(cli.HostOf(own)) == scopeRoutable {

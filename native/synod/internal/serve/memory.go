@@ -158,7 +158,7 @@ func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
 	}
 	m.consecutiveIdleChecks++
 	if m.consecutiveIdleChecks < idleChecksBeforeGC || now.Before(m.earliestReleaseAt) ||
-		!m.wasBusy && u.reclaimableBytes < maxIdleGarbageBytes {
+		(!m.wasBusy && u.reclaimableBytes < maxIdleGarbageBytes) {
 		return
 	}
 	m.wasBusy, m.consecutiveIdleChecks = false, 0

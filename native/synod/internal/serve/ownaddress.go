@@ -20,7 +20,7 @@ func (f *serveFlags) listenAtOwnAddress(ports []listenPort, c *node.Config) []li
 	at := slices.IndexFunc(ports, func(p listenPort) bool { return p.role == peerListener })
 	own := ports[at]
 	own.address = c.Peers[c.Node]
-	if len(c.Peers) < 2 || own == ports[at] || own.exposedWithoutTLS() && !f.insecure {
+	if len(c.Peers) < 2 || own == ports[at] || (own.exposedWithoutTLS() && !f.insecure) {
 		return ports
 	}
 	// Such a node has been reached through a tunnel, which may start later than the node. Taking

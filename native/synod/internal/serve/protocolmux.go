@@ -63,7 +63,7 @@ func (p *protocolMux) routeConn(conn net.Conn) {
 		// If TLS negotiated HTTP/2, the HTTP/2 server handles the connection and reports any
 		// errors, whatever the client sends.
 		if secure, ok := conn.(*tls.Conn); string(first) == http2Preface ||
-			ok && secure.ConnectionState().NegotiatedProtocol == "h2" {
+			(ok && secure.ConnectionState().NegotiatedProtocol == "h2") {
 			p.serveHTTP2(conn, first)
 			return
 		}

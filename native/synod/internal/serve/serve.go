@@ -392,7 +392,7 @@ func (f *serveFlags) validateRanges() error {
 		return fmt.Errorf("--auto-replace %v: must be from 0 to 8760h", f.autoReplace)
 	case f.leaderPriority < 0 || f.leaderPriority > 255:
 		return fmt.Errorf("--priority %d: must be from 0 to 255", f.leaderPriority)
-	case f.heartbeatInterval != 0 && f.heartbeatInterval < time.Millisecond ||
+	case (f.heartbeatInterval != 0 && f.heartbeatInterval < time.Millisecond) ||
 		f.heartbeatInterval >= f.electionTimeout:
 		return fmt.Errorf("--beat %v: must be 1ms or more, and less than --election",
 			f.heartbeatInterval)

@@ -95,7 +95,7 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 		if err == nil && count <= most {
 			kept, notTime = time.Duration(count)*time.Hour, nil
 		}
-		if notTime != nil || kept != 0 && kept < time.Second || kept > most*time.Hour {
+		if notTime != nil || (kept != 0 && kept < time.Second) || kept > most*time.Hour {
 			return fmt.Errorf("--auto-compaction-retention %q: must be a number of hours, or a "+
 				"duration like 72h of one second or more", f.historyRetention)
 		}

@@ -60,7 +60,7 @@ func (m member) address(offset int) string {
 // collidesWith reports whether two nodes would need the same port on one host.
 func (m member) collidesWith(other member) bool {
 	sameHost := m.Host == other.Host ||
-		m.Local() && other.Local() && (m.Host == "localhost" || other.Host == "localhost")
+		(m.Local() && other.Local() && (m.Host == "localhost" || other.Host == "localhost"))
 	return sameHost && max(m.port-other.port, other.port-m.port) < portsPerNode
 }
 

@@ -45,7 +45,7 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 			m.Report = olderReport(a, line.Behind)
 		}
 		m.Quota = a.Self.Quota
-		m.OtherDisk = m.OtherDisk || line.Life != 0 && remote.DiskOf(a) != line.Disk
+		m.OtherDisk = m.OtherDisk || (line.Life != 0 && remote.DiskOf(a) != line.Disk)
 		switch {
 		case a.Era != 0 && !remote.SameCluster(best, a):
 			// Its report is about that other cluster.

@@ -289,7 +289,7 @@ var factClaims = map[*regexp.Regexp]func(o *oracle, r *trace.Record, m []string)
 	factForm("@ (?:starts|is damaged)"): isEventOfSubject(trace.Restart),
 	factForm("@ leads"):                 isEventOfSubject(trace.Lead),
 	factForm("@ recovers"): func(o *oracle, _ *trace.Record, m []string) bool {
-		return o.damaged[m[1]] && !o.isFetching(m[1]) || o.recently(trace.Restart, m[1])
+		return (o.damaged[m[1]] && !o.isFetching(m[1])) || o.recently(trace.Restart, m[1])
 	},
 	factForm("@ is added"): func(o *oracle, r *trace.Record, m []string) bool {
 		return r.Kind == trace.Configure && strings.Contains(o.text(r.Value), m[1])

@@ -49,7 +49,7 @@ func (t *Timeline) leaseTimeLeft(s *clusterState, id trace.Node) (holder trace.N
 // writeClockJSON writes a server's clock and lease, if the run depends on clocks.
 func (t *Timeline) writeClockJSON(w *jsonWriter, s *clusterState, id trace.Node) {
 	n := &s.nodes[id]
-	if n.down || !t.hasClockFaults && t.leaseDuration == 0 {
+	if n.down || (!t.hasClockFaults && t.leaseDuration == 0) {
 		return
 	}
 	w.Open("clock", '{')

@@ -47,7 +47,7 @@ func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
 		slot, _ := strconv.ParseInt(number, 10, 64)
 		t.markChosenUpTo(s, n, min(slot, maxSlot))
 	}
-	n.diskDamaged = n.diskDamaged && note != "has repaired its disk" ||
+	n.diskDamaged = (n.diskDamaged && note != "has repaired its disk") ||
 		strings.HasPrefix(note, "disk corrupts ")
 	if number, ok := strings.CutPrefix(note, "has lost its vote in slot "); ok {
 		slot, _ := strconv.ParseInt(number, 10, 64)

@@ -47,7 +47,7 @@ func (t *Timeline) isReconfigSuperseded(p proposalKey) bool {
 				return won(earlier)
 			}
 			// An unchosen entry means what its leader meant, whatever later ballots have chosen.
-			return earlier.ballot == p.ballot || earlier.ballot < p.ballot && won(earlier)
+			return earlier.ballot == p.ballot || (earlier.ballot < p.ballot && won(earlier))
 		})
 }
 

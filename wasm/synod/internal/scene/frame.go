@@ -64,7 +64,7 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 	w.writeBoolIfTrue("upper", t.isNonVoter(id) || t.Clients.Has(id))
 	w.writeBoolIfTrue("waiting", n.pendingCommands > 0)
 	w.writeNodeSet("cut", n.cutLinks)
-	if t.isNonVoter(id) || t.Clients.Has(id) && !t.playsInRealTime {
+	if t.isNonVoter(id) || (t.Clients.Has(id) && !t.playsInRealTime) {
 		w.writeNodeIDIfPresent("owner", id)
 	} else {
 		w.writeNodeIDIfPresent("owner", n.ballotOwner)

@@ -180,10 +180,10 @@ func (t *Timeline) nodeStatusAt(s *clusterState, n trace.Node) *nodeStatus {
 	i := sort.Search(len(all), func(i int) bool {
 		// An event may leave no record, so the position alone does not say whether it is past.
 		return all[i].recordIndex > s.nextRecord || all[i].time > s.now ||
-			t.playsInRealTime && all[i].time == s.now
+			(t.playsInRealTime && all[i].time == s.now)
 	})
 	// A stopped node cannot report that its disk has been replaced.
-	if i == 0 || s.nodes[n].down && s.nodes[n].diskBlank {
+	if i == 0 || (s.nodes[n].down && s.nodes[n].diskBlank) {
 		return &emptyNodeStatus
 	}
 	return &all[i-1].nodeStatus

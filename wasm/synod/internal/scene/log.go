@@ -49,7 +49,7 @@ func (n *nodeState) firstShownSlot() int64 { return max(n.logEnd-shownLogSlots, 
 func (n *nodeState) gaps() (bits uint16) {
 	for i := range n.recentEntries {
 		if c := &n.recentEntries[i]; c.slot < n.firstShownSlot() ||
-			!c.chosen && (c.value == 0 || c.ballot != n.ballot) {
+			(!c.chosen && (c.value == 0 || c.ballot != n.ballot)) {
 			bits |= 1 << i
 		}
 	}

@@ -64,7 +64,7 @@ func (t *Timeline) hasLostMessageFaded(s *clusterState, f *inFlightMessage, at i
 func (t *Timeline) isMessageDrawn(s *clusterState, r *trace.Record) bool {
 	return r.From != r.To &&
 		(!t.playsInRealTime ||
-			s.isNodeVisible(r.To) && (!t.isHeartbeat(r) || s.nodes[r.From].role == roleLeader))
+			(s.isNodeVisible(r.To) && (!t.isHeartbeat(r) || s.nodes[r.From].role == roleLeader)))
 }
 
 // findInFlightMessage returns the message in flight that a record is about, or nil if that message

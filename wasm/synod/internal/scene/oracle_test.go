@@ -132,7 +132,7 @@ func (o *oracle) isUp(name string) bool { return o.run.World.Up(o.node(name)) }
 
 func (o *oracle) isLinked(a, b string) bool {
 	w := o.run.World
-	return a == b || w.Linked(o.node(a), o.node(b)) && w.Linked(o.node(b), o.node(a))
+	return a == b || (w.Linked(o.node(a), o.node(b)) && w.Linked(o.node(b), o.node(a)))
 }
 
 func (o *oracle) countMembers(is func(name string) bool) (count int) {
@@ -236,7 +236,7 @@ func (o *oracle) staleRead() (answer string, found bool) {
 		}
 		isFresh := newest == 0
 		for slot := range o.chosen {
-			isFresh = isFresh || slot >= newest && o.wasChosen(slot, key+"="+o.text(read.VValue))
+			isFresh = isFresh || (slot >= newest && o.wasChosen(slot, key+"="+o.text(read.VValue)))
 		}
 		if !isFresh {
 			return o.answerText(read), true

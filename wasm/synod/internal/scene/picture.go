@@ -62,8 +62,8 @@ func (t *Timeline) writeChosenValuesJSON(w *jsonWriter, s *clusterState) {
 // one.
 func (t *Timeline) writeMembershipsJSON(w *jsonWriter, s *clusterState) {
 	if t.realCluster ||
-		len(t.memberships) == 0 &&
-			(t.logServers == 0 || t.spareServers|t.crashedNodes&t.Members == 0) {
+		(len(t.memberships) == 0 &&
+			(t.logServers == 0 || t.spareServers|t.crashedNodes&t.Members == 0)) {
 		return
 	}
 	w.Open("eras", '[')

@@ -176,8 +176,8 @@ func (a *audit) checkCard(card shownFinding) {
 		text, isTrue := fact.Headline+": "+fact.Text, false
 		for form, matches := range factClaims {
 			m := form.FindStringSubmatch(text)
-			isTrue = isTrue || m != nil && a.happened(fact.At*1000, fact.At*1000+999,
-				func(r *trace.Record) bool { return matches(a.oracle, r, m) })
+			isTrue = isTrue || (m != nil && a.happened(fact.At*1000, fact.At*1000+999,
+				func(r *trace.Record) bool { return matches(a.oracle, r, m) }))
 		}
 		a.require(isTrue && !jargon.MatchString(text), "false or unknown fact: %s", text)
 	}

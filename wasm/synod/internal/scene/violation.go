@@ -135,7 +135,7 @@ func fitsPlaceholder(placeholder byte, part string) bool {
 		return isNumber(strings.TrimPrefix(part, "-"))
 	case '?':
 		slot, ok := strings.CutPrefix(part, " in slot ")
-		return part == "" || ok && isNumber(slot)
+		return part == "" || (ok && isNumber(slot))
 	}
 	return part != ""
 }
