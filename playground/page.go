@@ -104,7 +104,7 @@ func indexHTMLWithOptions(index []byte, o Options) []byte {
 
 // ServeHTTP serves one file. Clients must revalidate cached files, because file names stay the same
 // across versions.
-func (p *siteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (s *siteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
 		w.Header().Set("Allow", "GET, HEAD")
 		http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
@@ -114,18 +114,18 @@ func (p *siteHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if name == "" {
 		name = indexFile
 	}
-	f := p.files[name]
+	f := s.files[name]
 	if f == nil {
 		http.NotFound(w, r)
 		return
 	}
-	p.setHeaders(w.Header(), f)
+	s.setHeaders(w.Header(), f)
 	f.serve(w, r)
 }
 
-func (p *siteHandler) setHeaders(h http.Header, f *staticFile) {
+func (s *siteHandler) setHeaders(h http.Header, f *staticFile) {
 	h.Set("Content-Type", f.contentType)
-	h.Set("Content-Security-Policy", p.securityPolicy)
+	h.Set("Content-Security-Policy", s.securityPolicy)
 	h.Set("X-Content-Type-Options", "nosniff")
 	h.Set("Referrer-Policy", "no-referrer")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")

@@ -84,22 +84,22 @@ type ociLayout struct {
 }
 
 // addBlob adds data to the layout as a file named after its digest, and returns its descriptor.
-func (i *ociLayout) addBlob(kind string, data []byte) ociDescriptor {
+func (l *ociLayout) addBlob(kind string, data []byte) ociDescriptor {
 	d := ociDescriptor{MediaType: kind, Digest: sha256Digest(data), Size: len(data)}
-	i.files.addFile(blobPath(d), 0o644, data)
+	l.files.addFile(blobPath(d), 0o644, data)
 	return d
 }
 
 func blobPath(d ociDescriptor) string { return "blobs/" + strings.Replace(d.Digest, ":", "/", 1) }
 
-func (i *ociLayout) addJSONBlob(kind string, v any) (ociDescriptor, error) {
+func (l *ociLayout) addJSONBlob(kind string, v any) (ociDescriptor, error) {
 	data, err := json.Marshal(v)
-	return i.addBlob(kind, data), err
+	return l.addBlob(kind, data), err
 }
 
 // addImage adds the image for one architecture. It contains the synod binary, /data for the node's
 // data, /tmp for the temporary files of `synod play`, and the public CAs.
-func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
+func (l *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	var files tarball
 	files.addFile("synod", 0o755, synod)
 	files.addDir("data", 0o700, containerUID)
@@ -116,7 +116,7 @@ func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	if err != nil {
 		return err
 	}
-	layer := i.addBlob(layerMediaType, packed)
+	layer := l.addBlob(layerMediaType, packed)
 	c := ociImageConfig{ociPlatform: ociPlatform{processor, "linux"}, Created: r.commitTime}
 	c.Config.User = "65532:65532"
 	c.Config.ExposedPorts = map[string]struct{}{"2379/tcp": {}, "2380/tcp": {}, "2381/tcp": {}}
@@ -125,18 +125,18 @@ func (i *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	c.Config.Volumes = map[string]struct{}{"/data": {}}
 	c.Config.Labels = r.imageLabels()
 	c.RootFS.Type, c.RootFS.DiffIDs = "layers", []string{sha256Digest(plain)}
-	about, err := i.addJSONBlob(configMediaType, c)
+	about, err := l.addJSONBlob(configMediaType, c)
 	if err != nil {
 		return err
 	}
-	m, err := i.addJSONBlob(manifestMediaType,
+	m, err := l.addJSONBlob(manifestMediaType,
 		ociManifest{2, manifestMediaType, about, []ociDescriptor{layer}})
 	if err != nil {
 		return err
 	}
 	m.Platform = &c.ociPlatform
-	i.manifests = append(i.manifests, m)
-	i.dockerManifests = append(i.dockerManifests, dockerManifest{blobPath(about),
+	l.manifests = append(l.manifests, m)
+	l.dockerManifests = append(l.dockerManifests, dockerManifest{blobPath(about),
 		[]string{"synod:" + r.imageTag() + "-" + processor},
 		[]string{blobPath(layer)}})
 	return nil
@@ -166,8 +166,8 @@ func (r *release) imageLabels() map[string]string {
 func (r *release) imageTag() string { return strings.ReplaceAll(r.version, "+", "-") }
 
 // writeArchive writes the images for all architectures as one tar archive.
-func (i *ociLayout) writeArchive(r *release) error {
-	all, err := i.addJSONBlob(indexMediaType, ociIndex{2, indexMediaType, i.manifests})
+func (l *ociLayout) writeArchive(r *release) error {
+	all, err := l.addJSONBlob(indexMediaType, ociIndex{2, indexMediaType, l.manifests})
 	if err != nil {
 		return err
 	}
@@ -179,15 +179,15 @@ func (i *ociLayout) writeArchive(r *release) error {
 	}{
 		{"oci-layout", map[string]string{"imageLayoutVersion": "1.0.0"}},
 		{"index.json", ociIndex{2, indexMediaType, []ociDescriptor{all}}},
-		{"manifest.json", i.dockerManifests},
+		{"manifest.json", l.dockerManifests},
 	} {
 		data, err := json.Marshal(file.v)
 		if err != nil {
 			return err
 		}
-		i.files.addFile(file.name, 0o644, data)
+		l.files.addFile(file.name, 0o644, data)
 	}
-	data, err := i.files.bytes(r.commitTime)
+	data, err := l.files.bytes(r.commitTime)
 	if err != nil {
 		return err
 	}

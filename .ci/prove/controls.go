@@ -91,30 +91,31 @@ var modelMutations = []modelMutation{
 }
 
 // counterexampleGoal makes the mistake in the text of the model, and asks for a counterexample.
-func (c modelMutation) counterexampleGoal(text string) (proofGoal, error) {
-	head := "\naction " + c.actionName + "("
-	if c.brokenInvariant == "" {
-		head = "\nlemma " + c.actionName + "("
+func (mm modelMutation) counterexampleGoal(text string) (proofGoal, error) {
+	head := "\naction " + mm.actionName + "("
+	if mm.brokenInvariant == "" {
+		head = "\nlemma " + mm.actionName + "("
 	}
 	before, rest, _ := strings.Cut(text, head)
-	if body, _, _ := strings.Cut(rest, "}"); strings.Count(body, c.oldText) != 1 {
-		return proofGoal{}, fmt.Errorf("%q must occur exactly once in %s", c.oldText, c.actionName)
+	if body, _, _ := strings.Cut(rest, "}"); strings.Count(body, mm.oldText) != 1 {
+		return proofGoal{}, fmt.Errorf("%q must occur exactly once in %s", mm.oldText,
+			mm.actionName)
 	}
-	m, err := parseModel(before + head + strings.Replace(rest, c.oldText, c.newText, 1))
+	m, err := parseModel(before + head + strings.Replace(rest, mm.oldText, mm.newText, 1))
 	if err != nil {
 		return proofGoal{}, err
 	}
 	all := slices.Concat(m.actions, m.lemmas)
-	a := all[slices.IndexFunc(all, func(a *modelAction) bool { return a.name == c.actionName })]
+	a := all[slices.IndexFunc(all, func(a *modelAction) bool { return a.name == mm.actionName })]
 	broken := a.lemmaConclusion
 	for _, invariant := range m.invariants {
-		if invariant.name == c.brokenInvariant {
+		if invariant.name == mm.brokenInvariant {
 			broken = invariant.formula
 		}
 	}
 	if broken == nil {
-		return proofGoal{}, fmt.Errorf("the model has no invariant %s", c.brokenInvariant)
+		return proofGoal{}, fmt.Errorf("the model has no invariant %s", mm.brokenInvariant)
 	}
-	return proofGoal{c.description + " breaks the proof",
+	return proofGoal{mm.description + " breaks the proof",
 		assertNegation(inductionStepScript(m, a, fourElementSorts), broken), "sat", nil}, nil
 }

@@ -13,10 +13,10 @@ type txnOutcome struct {
 	firstNodes  [2]trace.Node
 }
 
-func (s *txnOutcomeTable) reset() { *s = txnOutcomeTable{byTxn: s.byTxn[:0]} }
+func (t *txnOutcomeTable) reset() { *t = txnOutcomeTable{byTxn: t.byTxn[:0]} }
 
-func (s *txnOutcomeTable) copyFrom(o *txnOutcomeTable) {
-	s.byTxn, s.nonEmpty = cloneSliceInto(s.byTxn, o.byTxn), o.nonEmpty
+func (t *txnOutcomeTable) copyFrom(o *txnOutcomeTable) {
+	t.byTxn, t.nonEmpty = cloneSliceInto(t.byTxn, o.byTxn), o.nonEmpty
 }
 
 // checkAtomicCommit checks the property "atomic": no site commits a transaction that any site

@@ -25,39 +25,39 @@ type commandTable struct {
 
 // get returns the command v, or nil if no node issued it. The pointer is valid until the next call
 // of issue.
-func (s *commandTable) get(v trace.Value) *issuedCommand {
-	if int(v) >= len(s.byValue) || s.byValue[v] == 0 {
+func (t *commandTable) get(v trace.Value) *issuedCommand {
+	if int(v) >= len(t.byValue) || t.byValue[v] == 0 {
 		return nil
 	}
-	return &s.list[s.byValue[v]-1]
+	return &t.list[t.byValue[v]-1]
 }
 
 // recordIssued records that node r.Node issues the command r.Value. floor is the length of the
 // longest sequence of executed commands that any reply has shown to a client so far.
-func (s *commandTable) recordIssued(i int, r *trace.Record, floor int) {
+func (t *commandTable) recordIssued(i int, r *trace.Record, floor int) {
 	if r.Value == 0 {
 		return
 	}
-	if c := s.get(r.Value); c != nil {
+	if c := t.get(r.Value); c != nil {
 		c.issuers = c.issuers.With(r.Node)
 		return
 	}
-	s.list = append(s.list, issuedCommand{value: r.Value, issuers: SetOf(r.Node),
+	t.list = append(t.list, issuedCommand{value: r.Value, issuers: SetOf(r.Node),
 		issueEvent: int32(i), issuedAt: r.At, minHistoryLen: int32(floor)})
-	*growToIndex(&s.byValue, int(r.Value)) = int32(len(s.list))
+	*growToIndex(&t.byValue, int(r.Value)) = int32(len(t.list))
 }
 
 // noteChosen records the time at which v was first chosen or learned.
-func (s *commandTable) noteChosen(v trace.Value, at int64) {
-	if c := s.get(v); c != nil && !c.chosen {
+func (t *commandTable) noteChosen(v trace.Value, at int64) {
+	if c := t.get(v); c != nil && !c.chosen {
 		c.chosen, c.chosenAt = true, at
 	}
 }
 
-func (s *commandTable) reset() { s.list, s.byValue = s.list[:0], s.byValue[:0] }
+func (t *commandTable) reset() { t.list, t.byValue = t.list[:0], t.byValue[:0] }
 
-func (s *commandTable) copyFrom(o *commandTable) {
-	s.list, s.byValue = cloneSliceInto(s.list, o.list), cloneSliceInto(s.byValue, o.byValue)
+func (t *commandTable) copyFrom(o *commandTable) {
+	t.list, t.byValue = cloneSliceInto(t.list, o.list), cloneSliceInto(t.byValue, o.byValue)
 }
 
 // recordFirstReplyToCommand records the time at which a client first receives a reply to c.

@@ -13,10 +13,10 @@ type executedCommand struct {
 	firstEvent int32 // the first execution
 }
 
-func (s *executedCommandTable) reset() { *s = executedCommandTable{byCommand: s.byCommand[:0]} }
+func (t *executedCommandTable) reset() { *t = executedCommandTable{byCommand: t.byCommand[:0]} }
 
-func (s *executedCommandTable) copyFrom(o *executedCommandTable) {
-	s.byCommand, s.nonEmpty = cloneSliceInto(s.byCommand, o.byCommand), o.nonEmpty
+func (t *executedCommandTable) copyFrom(o *executedCommandTable) {
+	t.byCommand, t.nonEmpty = cloneSliceInto(t.byCommand, o.byCommand), o.nonEmpty
 }
 
 // noteExecution records that node r.Node has executed the command r.Value.

@@ -29,24 +29,24 @@ type instanceTable struct {
 
 // getOrCreate returns the instance with the given number, and creates it if necessary. key is
 // keyedBySlot or keyedByView. The pointer is valid until another instance is added.
-func (s *instanceTable) getOrCreate(number, key int64) *consensusInstance {
-	at := s.index.get(number, key)
+func (t *instanceTable) getOrCreate(number, key int64) *consensusInstance {
+	at := t.index.get(number, key)
 	if at < 0 {
-		at = len(s.list)
-		s.list = append(s.list, consensusInstance{})
-		s.index.set(number, key, at)
+		at = len(t.list)
+		t.list = append(t.list, consensusInstance{})
+		t.index.set(number, key, at)
 	}
-	return &s.list[at]
+	return &t.list[at]
 }
 
-func (s *instanceTable) reset() {
-	s.list = s.list[:0]
-	s.index.reset()
+func (t *instanceTable) reset() {
+	t.list = t.list[:0]
+	t.index.reset()
 }
 
-func (s *instanceTable) copyFrom(o *instanceTable) {
-	s.list = cloneSliceInto(s.list, o.list)
-	s.index.copyFrom(&o.index)
+func (t *instanceTable) copyFrom(o *instanceTable) {
+	t.list = cloneSliceInto(t.list, o.list)
+	t.index.copyFrom(&o.index)
 }
 
 // intPairMap maps a pair of integers, such as a slot and a node, to an integer, such as the value
@@ -63,25 +63,25 @@ type intPairMapEntry struct {
 
 // get returns the entry for (a, b), or nil if there is none. The pointer is valid until the next
 // add.
-func (s *intPairMap) get(a, b int64) *intPairMapEntry {
-	if at := s.index.get(a, b); at >= 0 {
-		return &s.list[at]
+func (m *intPairMap) get(a, b int64) *intPairMapEntry {
+	if at := m.index.get(a, b); at >= 0 {
+		return &m.list[at]
 	}
 	return nil
 }
 
 // add stores l for (a, b), which must not have an entry yet.
-func (s *intPairMap) add(a, b int64, l intPairMapEntry) {
-	s.index.set(a, b, len(s.list))
-	s.list = append(s.list, l)
+func (m *intPairMap) add(a, b int64, l intPairMapEntry) {
+	m.index.set(a, b, len(m.list))
+	m.list = append(m.list, l)
 }
 
-func (s *intPairMap) reset() {
-	s.list = s.list[:0]
-	s.index.reset()
+func (m *intPairMap) reset() {
+	m.list = m.list[:0]
+	m.index.reset()
 }
 
-func (s *intPairMap) copyFrom(o *intPairMap) {
-	s.list = cloneSliceInto(s.list, o.list)
-	s.index.copyFrom(&o.index)
+func (m *intPairMap) copyFrom(o *intPairMap) {
+	m.list = cloneSliceInto(m.list, o.list)
+	m.index.copyFrom(&o.index)
 }

@@ -125,9 +125,9 @@ func boolToInt(is bool) int64 {
 }
 
 // hasConflictingChoice reports whether another value was chosen under v's number.
-func (s *voteTable) hasConflictingChoice(v *voteTally) bool {
-	for at := s.index.get(v.slot, v.ballot); at >= 0; at = int(s.tallies[at].prevSameBallot) - 1 {
-		if o := &s.tallies[at]; o.chosen && o.value != v.value {
+func (t *voteTable) hasConflictingChoice(v *voteTally) bool {
+	for at := t.index.get(v.slot, v.ballot); at >= 0; at = int(t.tallies[at].prevSameBallot) - 1 {
+		if o := &t.tallies[at]; o.chosen && o.value != v.value {
 			return true
 		}
 	}

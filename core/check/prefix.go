@@ -19,14 +19,14 @@ type clientReply struct {
 	client     trace.Node
 }
 
-func (s *replyLog) reset() {
-	*s = replyLog{all: s.all[:0], countByHistory: s.countByHistory[:0]}
+func (l *replyLog) reset() {
+	*l = replyLog{all: l.all[:0], countByHistory: l.countByHistory[:0]}
 }
 
-func (s *replyLog) copyFrom(o *replyLog) {
-	s.all = cloneSliceInto(s.all, o.all)
-	s.countByHistory = cloneSliceInto(s.countByHistory, o.countByHistory)
-	s.diverged = o.diverged
+func (l *replyLog) copyFrom(o *replyLog) {
+	l.all = cloneSliceInto(l.all, o.all)
+	l.countByHistory = cloneSliceInto(l.countByHistory, o.countByHistory)
+	l.diverged = o.diverged
 }
 
 // checkPrefixConsistency checks the property "prefix". A reply may show a state, which is the
@@ -68,10 +68,10 @@ func (j *Judge) reportConflictingReplies(i int, a *clientReply) {
 	}
 }
 
-func (s *replyLog) findConflicting(t *trace.Histories, a *clientReply) *clientReply {
+func (l *replyLog) findConflicting(t *trace.Histories, a *clientReply) *clientReply {
 	var found *clientReply
-	for k := range s.all {
-		was := &s.all[k]
+	for k := range l.all {
+		was := &l.all[k]
 		if (found == nil || was.client == a.client) && !t.Comparable(was.history, a.history) {
 			found = was
 		}

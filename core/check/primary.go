@@ -9,14 +9,14 @@ type leaderTracker struct {
 	leaderByTerm   intPairMap // by view or ballot: its first leader, and the record that shows it
 }
 
-func (s *leaderTracker) reset() {
-	s.current = 0
-	s.leaderByTerm.reset()
+func (t *leaderTracker) reset() {
+	t.current = 0
+	t.leaderByTerm.reset()
 }
 
-func (s *leaderTracker) copyFrom(o *leaderTracker) {
-	s.current, s.electionEvents = o.current, o.electionEvents
-	s.leaderByTerm.copyFrom(&o.leaderByTerm)
+func (t *leaderTracker) copyFrom(o *leaderTracker) {
+	t.current, t.electionEvents = o.current, o.electionEvents
+	t.leaderByTerm.copyFrom(&o.leaderByTerm)
 }
 
 // onBecomeLeader checks the property "one-primary": no two nodes act as primary of the same view

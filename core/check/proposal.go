@@ -19,22 +19,22 @@ type proposal struct {
 
 // find returns the first proposal with the same slot and proposal number as r. known reports
 // whether r's value has already been proposed with that slot and number.
-func (s *proposalTable) find(r *trace.Record) (first *proposal, known bool) {
-	for at := s.index.get(r.Slot, r.Ballot); at >= 0; at = int(s.list[at].prevSameBallot) - 1 {
-		first = &s.list[at]
+func (t *proposalTable) find(r *trace.Record) (first *proposal, known bool) {
+	for at := t.index.get(r.Slot, r.Ballot); at >= 0; at = int(t.list[at].prevSameBallot) - 1 {
+		first = &t.list[at]
 		known = known || first.value == r.Value
 	}
 	return first, known
 }
 
-func (s *proposalTable) reset() {
-	s.list = s.list[:0]
-	s.index.reset()
+func (t *proposalTable) reset() {
+	t.list = t.list[:0]
+	t.index.reset()
 }
 
-func (s *proposalTable) copyFrom(o *proposalTable) {
-	s.list = cloneSliceInto(s.list, o.list)
-	s.index.copyFrom(&o.index)
+func (t *proposalTable) copyFrom(o *proposalTable) {
+	t.list = cloneSliceInto(t.list, o.list)
+	t.index.copyFrom(&o.index)
 }
 
 // onPropose runs the checks for the sending of an accept message.

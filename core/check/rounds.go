@@ -23,59 +23,59 @@ type proposerRound struct {
 }
 
 // begin records that node r.Node starts a round with proposal number r.Ballot.
-func (s *proposerRoundTracker) begin(i int, r *trace.Record, decisions int) {
-	s.index.set(r.Ballot, int64(r.Node), len(s.all))
-	s.all = append(s.all, proposerRound{startEvent: int32(i), faultsAtStart: s.numFaults,
+func (t *proposerRoundTracker) begin(i int, r *trace.Record, decisions int) {
+	t.index.set(r.Ballot, int64(r.Node), len(t.all))
+	t.all = append(t.all, proposerRound{startEvent: int32(i), faultsAtStart: t.numFaults,
 		decisionsAtStart:  decisions,
-		noFaultOrDecision: s.numCutLinks == 0 && s.downNodes == 0})
+		noFaultOrDecision: t.numCutLinks == 0 && t.downNodes == 0})
 }
 
 // markPreempted marks a round as preempted: acceptor r.Node has refused or ignored the number
 // r.Ballot of proposer r.To, because it has promised a higher number.
-func (s *proposerRoundTracker) markPreempted(r *trace.Record, decisions int) {
-	at := s.index.get(r.Ballot, int64(r.To))
-	if at < 0 || s.all[at].preempted {
+func (t *proposerRoundTracker) markPreempted(r *trace.Record, decisions int) {
+	at := t.index.get(r.Ballot, int64(r.To))
+	if at < 0 || t.all[at].preempted {
 		return
 	}
-	n := &s.all[at]
+	n := &t.all[at]
 	n.preempted = true
-	n.noFaultOrDecision = n.noFaultOrDecision && n.faultsAtStart == s.numFaults &&
+	n.noFaultOrDecision = n.noFaultOrDecision && n.faultsAtStart == t.numFaults &&
 		n.decisionsAtStart == decisions
-	s.numPreempted++
+	t.numPreempted++
 }
 
 // countInterferingFault counts a failure: a crash, a restart, a lost or damaged message, a cut
 // link, a pause.
-func (s *proposerRoundTracker) countInterferingFault() { s.numFaults++ }
+func (t *proposerRoundTracker) countInterferingFault() { t.numFaults++ }
 
 // setLinkCut records that the link r.From -> r.To is cut, or works again.
-func (s *proposerRoundTracker) setLinkCut(r *trace.Record, cut bool) {
-	s.countInterferingFault()
+func (t *proposerRoundTracker) setLinkCut(r *trace.Record, cut bool) {
+	t.countInterferingFault()
 	if r.From >= trace.MaxNodes {
 		return
 	}
-	to := &s.cutLinks[r.From]
-	s.numCutLinks -= to.Len()
+	to := &t.cutLinks[r.From]
+	t.numCutLinks -= to.Len()
 	if cut {
 		*to = to.With(r.To)
 	} else {
 		*to = to.Without(r.To)
 	}
-	s.numCutLinks += to.Len()
+	t.numCutLinks += to.Len()
 }
 
-func (s *proposerRoundTracker) reset() {
-	list := s.all[:0]
-	index := s.index
+func (t *proposerRoundTracker) reset() {
+	list := t.all[:0]
+	index := t.index
 	index.reset()
-	*s = proposerRoundTracker{all: list, index: index}
+	*t = proposerRoundTracker{all: list, index: index}
 }
 
-func (s *proposerRoundTracker) copyFrom(o *proposerRoundTracker) {
-	list, index := cloneSliceInto(s.all, o.all), s.index
+func (t *proposerRoundTracker) copyFrom(o *proposerRoundTracker) {
+	list, index := cloneSliceInto(t.all, o.all), t.index
 	index.copyFrom(&o.index)
-	*s = *o
-	s.all, s.index = list, index
+	*t = *o
+	t.all, t.index = list, index
 }
 
 // Rounds returns how many rounds were started.

@@ -43,11 +43,11 @@ type memberConfig struct {
 
 // add counts the accept r. If r completes a quorum, add returns the vote, and fresh reports whether
 // this is the first time that the value is chosen in its slot.
-func (s *voteTable) add(
+func (t *voteTable) add(
 	acceptors Set, quorum int, i int, r *trace.Record,
 ) (done *voteTally, fresh bool) {
-	s.highestSlot = max(s.highestSlot, r.Slot)
-	for _, e := range s.configs {
+	t.highestSlot = max(t.highestSlot, r.Slot)
+	for _, e := range t.configs {
 		if e.firstSlot <= r.Slot {
 			acceptors, quorum = e.members, e.quorum
 		}
@@ -56,64 +56,64 @@ func (s *voteTable) add(
 	if !acceptors.Has(r.Node) {
 		return nil, false
 	}
-	v := s.getOrCreate(r)
+	v := t.getOrCreate(r)
 	v.acceptors = v.acceptors.With(r.Node)
 	if v.chosen || (v.acceptors&acceptors).Len() < quorum {
 		return nil, false
 	}
 	v.chosen = true
 	// A later leader may get the same value chosen again under its own number.
-	if _, already := s.findChosen(r.Value, r.Slot); already {
+	if _, already := t.findChosen(r.Value, r.Slot); already {
 		return v, false
 	}
-	s.chosenIndex.set(r.Slot, int64(r.Value), len(s.chosenValues))
-	s.chosenValues = append(s.chosenValues,
+	t.chosenIndex.set(r.Slot, int64(r.Value), len(t.chosenValues))
+	t.chosenValues = append(t.chosenValues,
 		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
-	if f := growToIndex(&s.firstChosenByValue, int(r.Value)); *f == 0 {
-		*f = int32(len(s.chosenValues))
+	if f := growToIndex(&t.firstChosenByValue, int(r.Value)); *f == 0 {
+		*f = int32(len(t.chosenValues))
 	}
 	return v, true
 }
 
 // getOrCreate returns the entry for r's slot, proposal number and value, and creates it if
 // necessary.
-func (s *voteTable) getOrCreate(r *trace.Record) *voteTally {
-	head := s.index.get(r.Slot, r.Ballot)
-	for at := head; at >= 0; at = int(s.tallies[at].prevSameBallot) - 1 {
-		if s.tallies[at].value == r.Value {
-			return &s.tallies[at]
+func (t *voteTable) getOrCreate(r *trace.Record) *voteTally {
+	head := t.index.get(r.Slot, r.Ballot)
+	for at := head; at >= 0; at = int(t.tallies[at].prevSameBallot) - 1 {
+		if t.tallies[at].value == r.Value {
+			return &t.tallies[at]
 		}
 	}
-	s.tallies = append(s.tallies, voteTally{slot: r.Slot, ballot: r.Ballot, value: r.Value,
+	t.tallies = append(t.tallies, voteTally{slot: r.Slot, ballot: r.Ballot, value: r.Value,
 		prevSameBallot: int32(head) + 1})
-	s.index.set(r.Slot, r.Ballot, len(s.tallies)-1)
-	return &s.tallies[len(s.tallies)-1]
+	t.index.set(r.Slot, r.Ballot, len(t.tallies)-1)
+	return &t.tallies[len(t.tallies)-1]
 }
 
 // findChosen returns the index of the choice of v in slot.
-func (s *voteTable) findChosen(v trace.Value, slot int64) (choice int, ok bool) {
-	choice = s.chosenIndex.get(slot, int64(v))
+func (t *voteTable) findChosen(v trace.Value, slot int64) (choice int, ok bool) {
+	choice = t.chosenIndex.get(slot, int64(v))
 	return choice, choice >= 0
 }
 
-func (s *voteTable) reset() {
-	s.tallies, s.chosenValues = s.tallies[:0], s.chosenValues[:0]
-	s.firstChosenByValue, s.configs = s.firstChosenByValue[:0], s.configs[:0]
-	s.wipedNodes, s.readmittedNodes = 0, 0
-	s.highestSlot, s.configArrivedLate = trace.NoNumber, false
-	s.index.reset()
-	s.chosenIndex.reset()
+func (t *voteTable) reset() {
+	t.tallies, t.chosenValues = t.tallies[:0], t.chosenValues[:0]
+	t.firstChosenByValue, t.configs = t.firstChosenByValue[:0], t.configs[:0]
+	t.wipedNodes, t.readmittedNodes = 0, 0
+	t.highestSlot, t.configArrivedLate = trace.NoNumber, false
+	t.index.reset()
+	t.chosenIndex.reset()
 }
 
-func (s *voteTable) copyFrom(o *voteTable) {
-	s.tallies = cloneSliceInto(s.tallies, o.tallies)
-	s.chosenValues = cloneSliceInto(s.chosenValues, o.chosenValues)
-	s.firstChosenByValue = cloneSliceInto(s.firstChosenByValue, o.firstChosenByValue)
-	s.configs, s.wipedNodes = cloneSliceInto(s.configs, o.configs), o.wipedNodes
-	s.readmittedNodes, s.highestSlot = o.readmittedNodes, o.highestSlot
-	s.configArrivedLate = o.configArrivedLate
-	s.index.copyFrom(&o.index)
-	s.chosenIndex.copyFrom(&o.chosenIndex)
+func (t *voteTable) copyFrom(o *voteTable) {
+	t.tallies = cloneSliceInto(t.tallies, o.tallies)
+	t.chosenValues = cloneSliceInto(t.chosenValues, o.chosenValues)
+	t.firstChosenByValue = cloneSliceInto(t.firstChosenByValue, o.firstChosenByValue)
+	t.configs, t.wipedNodes = cloneSliceInto(t.configs, o.configs), o.wipedNodes
+	t.readmittedNodes, t.highestSlot = o.readmittedNodes, o.highestSlot
+	t.configArrivedLate = o.configArrivedLate
+	t.index.copyFrom(&o.index)
+	t.chosenIndex.copyFrom(&o.chosenIndex)
 }
 
 // Chosen returns the chosen values in the order in which they were chosen, each once per slot. The

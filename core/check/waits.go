@@ -18,41 +18,41 @@ type blockedNode struct {
 }
 
 // beginWait records that r.Node starts waiting. r.Value is the transaction or lock concerned, or 0.
-func (s *blockedNodeTracker) beginWait(i int, r *trace.Record) {
-	s.everWaited = true
-	for k := range s.waiters {
-		if s.waiters[k].node == r.Node && s.waiters[k].txnOrLock == r.Value {
+func (t *blockedNodeTracker) beginWait(i int, r *trace.Record) {
+	t.everWaited = true
+	for k := range t.waiters {
+		if t.waiters[k].node == r.Node && t.waiters[k].txnOrLock == r.Value {
 			return
 		}
 	}
-	s.waiters = append(s.waiters,
+	t.waiters = append(t.waiters,
 		blockedNode{txnOrLock: r.Value, since: r.At, startEvent: int32(i), node: r.Node})
 }
 
 // endWait records that r.Node has stopped waiting for r.Value, or for everything if r.Value is 0.
-func (s *blockedNodeTracker) endWait(r *trace.Record) {
-	kept := s.waiters[:0]
-	for _, w := range s.waiters {
+func (t *blockedNodeTracker) endWait(r *trace.Record) {
+	kept := t.waiters[:0]
+	for _, w := range t.waiters {
 		if w.node != r.Node || (r.Value != 0 && w.txnOrLock != 0 && w.txnOrLock != r.Value) {
 			kept = append(kept, w)
 		}
 	}
-	s.waiters = kept
+	t.waiters = kept
 }
 
 // dropNode removes the waits of node n, which crashed or restarted. A crashed node does not count
 // as blocked.
-func (s *blockedNodeTracker) dropNode(n trace.Node) {
+func (t *blockedNodeTracker) dropNode(n trace.Node) {
 	r := trace.New(trace.Note, n)
-	s.endWait(&r)
+	t.endWait(&r)
 }
 
-func (s *blockedNodeTracker) reset() { *s = blockedNodeTracker{waiters: s.waiters[:0]} }
+func (t *blockedNodeTracker) reset() { *t = blockedNodeTracker{waiters: t.waiters[:0]} }
 
-func (s *blockedNodeTracker) copyFrom(o *blockedNodeTracker) {
-	list := cloneSliceInto(s.waiters, o.waiters)
-	*s = *o
-	s.waiters = list
+func (t *blockedNodeTracker) copyFrom(o *blockedNodeTracker) {
+	list := cloneSliceInto(t.waiters, o.waiters)
+	*t = *o
+	t.waiters = list
 }
 
 // Blocked reports whether a running node has been waiting for other nodes, while undecided or

@@ -24,14 +24,14 @@ type ballotNodePair struct {
 }
 
 // observeRecord records the owners of the ballot and the command of r, if they are new.
-func (o *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *noteIDsByKind) {
-	o.nodeCount = min(len(log.Nodes), trace.MaxNodes)
+func (a *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *noteIDsByKind) {
+	a.nodeCount = min(len(log.Nodes), trace.MaxNodes)
 	at := r.Node
 	// The ballot of an arriving or lost message came from its sender.
 	if r.Kind == trace.Deliver || r.Kind == trace.Lose {
 		at = r.From
 	}
-	if int(at) >= o.nodeCount {
+	if int(at) >= a.nodeCount {
 		return
 	}
 	w := unrecognizedNote
@@ -39,43 +39,43 @@ func (o *colorAssigner) observeRecord(log *trace.Log, r *trace.Record, words *no
 		w = words.kindOf(r.Note)
 	}
 	if r.Ballot != trace.NoNumber {
-		o.observeBallot(log, r.Ballot, at, w == ballotStartedNote || r.Kind == trace.Lead)
+		a.observeBallot(log, r.Ballot, at, w == ballotStartedNote || r.Kind == trace.Lead)
 	}
 	// The value of a violation is its explanation, not a command.
-	if _, known := o.commandIssuers[r.Value]; r.Value != 0 && !known && r.Kind != trace.Violation {
-		if o.commandIssuers == nil {
-			o.commandIssuers = make(map[trace.Value]trace.Node)
+	if _, known := a.commandIssuers[r.Value]; r.Value != 0 && !known && r.Kind != trace.Violation {
+		if a.commandIssuers == nil {
+			a.commandIssuers = make(map[trace.Value]trace.Node)
 		}
-		o.commandIssuers[r.Value] = at
+		a.commandIssuers[r.Value] = at
 	}
 }
 
 // observeBallot records that ballot appears at node n. claims is true if n starts a round or leads
 // with that ballot.
-func (o *colorAssigner) observeBallot(log *trace.Log, ballot int64, n trace.Node, claims bool) {
-	if _, known := o.firstNodeByBallot[ballot]; !known {
-		if o.firstNodeByBallot == nil {
-			o.firstNodeByBallot = make(map[int64]trace.Node)
-			o.ballotProposers = make(map[ballotNodePair]struct{})
+func (a *colorAssigner) observeBallot(log *trace.Log, ballot int64, n trace.Node, claims bool) {
+	if _, known := a.firstNodeByBallot[ballot]; !known {
+		if a.firstNodeByBallot == nil {
+			a.firstNodeByBallot = make(map[int64]trace.Node)
+			a.ballotProposers = make(map[ballotNodePair]struct{})
 		}
-		n = o.nodeEncodedInBallot(log, ballot, n)
-		o.firstNodeByBallot[ballot] = n
+		n = a.nodeEncodedInBallot(log, ballot, n)
+		a.firstNodeByBallot[ballot] = n
 		claims = true
 	}
 	if claims {
-		o.ballotProposers[ballotNodePair{ballot, n}] = struct{}{}
+		a.ballotProposers[ballotNodePair{ballot, n}] = struct{}{}
 	}
 }
 
 // nodeEncodedInBallot returns the node whose number is encoded in ballot. It returns n if the
 // ballot encodes no node number, or if the log has no such node.
-func (o *colorAssigner) nodeEncodedInBallot(log *trace.Log, ballot int64, n trace.Node) trace.Node {
+func (a *colorAssigner) nodeEncodedInBallot(log *trace.Log, ballot int64, n trace.Node) trace.Node {
 	owner, parts := trace.OwnerOf(ballot)
 	if !parts {
 		return n
 	}
 	name := strconv.Itoa(int(owner))
-	for k := range o.nodeCount {
+	for k := range a.nodeCount {
 		if log.Nodes[k] == name {
 			return trace.Node(k)
 		}
@@ -84,14 +84,14 @@ func (o *colorAssigner) nodeEncodedInBallot(log *trace.Log, ballot int64, n trac
 }
 
 // ownerAndHue returns the owner of the ballot or command of r, and the owner's hue.
-func (o *colorAssigner) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue uint8) {
-	n, known := o.ballotOwner(r)
+func (a *colorAssigner) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue uint8) {
+	n, known := a.ballotOwner(r)
 	if !known && r.Ballot == trace.NoNumber {
 		command := r.Value
 		if command == 0 {
 			command, _ = log.Histories.Last(r.State)
 		}
-		n, known = o.commandIssuers[command]
+		n, known = a.commandIssuers[command]
 	}
 	if !known {
 		return uint8(trace.NoNode), 0
@@ -104,12 +104,12 @@ func (o *colorAssigner) ownerAndHue(log *trace.Log, r *trace.Record) (owner, hue
 	return uint8(n), 1 + uint8(n)%numHues
 }
 
-func (o *colorAssigner) ballotOwner(r *trace.Record) (trace.Node, bool) {
+func (a *colorAssigner) ballotOwner(r *trace.Record) (trace.Node, bool) {
 	for _, n := range [...]trace.Node{r.From, r.To, r.Node} {
-		if _, mine := o.ballotProposers[ballotNodePair{r.Ballot, n}]; mine {
+		if _, mine := a.ballotProposers[ballotNodePair{r.Ballot, n}]; mine {
 			return n, true
 		}
 	}
-	n, known := o.firstNodeByBallot[r.Ballot]
+	n, known := a.firstNodeByBallot[r.Ballot]
 	return n, known
 }

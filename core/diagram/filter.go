@@ -47,38 +47,38 @@ func (d *Diagram) markOmittedRecords(log *trace.Log) {
 	}
 }
 
-func (s *recordFilter) isHeartbeat(r *trace.Record) bool {
-	return r.Type != 0 && r.Kind <= trace.Duplicate && s.heartbeatKinds>>(r.Type-1)&1 != 0
+func (f *recordFilter) isHeartbeat(r *trace.Record) bool {
+	return r.Type != 0 && r.Kind <= trace.Duplicate && f.heartbeatKinds>>(r.Type-1)&1 != 0
 }
 
 // omitBackgroundRecords marks the unimportant records as omitted: disk syncs, writes that are not
 // lost in a crash, and timers and heartbeats that have no visible effect. A cause always precedes
 // its effects, so one backward pass is enough.
-func (s *recordFilter) omitBackgroundRecords(detail Detail) {
-	records := s.log.Records
+func (f *recordFilter) omitBackgroundRecords(detail Detail) {
+	records := f.log.Records
 	hasEffect := make([]bool, len(records))
 	late := slices.ContainsFunc(records, func(r trace.Record) bool { return r.Kind == trace.Sync })
 	var crashed uint64 // nodes that crash before their next sync
 	for i := len(records) - 1; i >= 0; i-- {
 		r := &records[i]
-		beat, node := s.isHeartbeat(r), uint64(1)<<(r.Node%trace.MaxNodes)
+		beat, node := f.isHeartbeat(r), uint64(1)<<(r.Node%trace.MaxNodes)
 		switch {
 		case r.Kind == trace.Crash:
 			crashed |= node
 		case r.Kind == trace.Sync:
 			crashed &^= node
-			s.omittedByRecord[i] = true
+			f.omittedByRecord[i] = true
 		case r.Kind == trace.Write:
-			s.omittedByRecord[i] = !late || crashed&node == 0
+			f.omittedByRecord[i] = !late || crashed&node == 0
 		case r.Kind == trace.Timer:
-			s.omittedByRecord[i] = !hasEffect[i]
+			f.omittedByRecord[i] = !hasEffect[i]
 		case beat && detail == Story:
-			s.omittedByRecord[i] = !hasEffect[i] && (r.Line == 0 || r.Kind == trace.Send)
+			f.omittedByRecord[i] = !hasEffect[i] && (r.Line == 0 || r.Kind == trace.Send)
 		}
-		if c := int(r.Cause) - 1; c >= 0 && c < i && !s.omittedByRecord[i] {
+		if c := int(r.Cause) - 1; c >= 0 && c < i && !f.omittedByRecord[i] {
 			// r concerns a message, so its cause is that message's Send
 			about := beat || (r.Kind == trace.Note && r.Message != 0)
-			hasEffect[c] = hasEffect[c] || about == s.isHeartbeat(&records[c])
+			hasEffect[c] = hasEffect[c] || about == f.isHeartbeat(&records[c])
 		}
 	}
 }
@@ -86,41 +86,41 @@ func (s *recordFilter) omitBackgroundRecords(detail Detail) {
 // keepRelevantLostHeartbeats reveals the lost heartbeats that explain an election or a suspicion.
 // When a node suspects a peer or acts on a timeout, the first heartbeat that failed to reach it is
 // made visible.
-func (s *recordFilter) keepRelevantLostHeartbeats(words *noteIDsByKind) {
-	for i := range s.log.Records {
-		r := &s.log.Records[i]
+func (f *recordFilter) keepRelevantLostHeartbeats(words *noteIDsByKind) {
+	for i := range f.log.Records {
+		r := &f.log.Records[i]
 		way := networkLink{r.From, r.To}
 		switch {
-		case s.isHeartbeat(r) && r.Kind == trace.Send:
-			u := s.missedByLink[way]
+		case f.isHeartbeat(r) && r.Kind == trace.Send:
+			u := f.missedByLink[way]
 			if u.count == 0 {
 				u.firstRecord = uint32(i)
 			}
 			u.count++
-			s.missedByLink[way] = u
-		case s.isHeartbeat(r) && r.Kind == trace.Deliver:
-			delete(s.missedByLink, way)
+			f.missedByLink[way] = u
+		case f.isHeartbeat(r) && r.Kind == trace.Deliver:
+			delete(f.missedByLink, way)
 		case r.Kind == trace.Note && words.kindOf(r.Note) == peerSuspectedNote:
-			s.keepFirstLostHeartbeat(networkLink{r.To, r.Node})
-		case r.Kind == trace.Timer && !s.omittedByRecord[i]:
-			for n := range s.log.Nodes {
-				s.keepFirstLostHeartbeat(networkLink{trace.Node(n), r.Node})
+			f.keepFirstLostHeartbeat(networkLink{r.To, r.Node})
+		case r.Kind == trace.Timer && !f.omittedByRecord[i]:
+			for n := range f.log.Nodes {
+				f.keepFirstLostHeartbeat(networkLink{trace.Node(n), r.Node})
 			}
 		}
 	}
-	for i := range s.log.Records {
-		r := &s.log.Records[i]
-		if c := int(r.Cause) - 1; c >= 0 && c < i && s.isHeartbeat(r) && r.Kind != trace.Send {
-			s.omittedByRecord[i] = s.omittedByRecord[i] && s.omittedByRecord[c]
+	for i := range f.log.Records {
+		r := &f.log.Records[i]
+		if c := int(r.Cause) - 1; c >= 0 && c < i && f.isHeartbeat(r) && r.Kind != trace.Send {
+			f.omittedByRecord[i] = f.omittedByRecord[i] && f.omittedByRecord[c]
 		}
 	}
 }
 
 // keepFirstLostHeartbeat makes the first undelivered heartbeat on a link visible. It does so
 // only if at least two are undelivered, because a single one may still be in flight.
-func (s *recordFilter) keepFirstLostHeartbeat(way networkLink) {
-	if u := s.missedByLink[way]; u.count > 1 {
-		s.omittedByRecord[u.firstRecord] = false
+func (f *recordFilter) keepFirstLostHeartbeat(way networkLink) {
+	if u := f.missedByLink[way]; u.count > 1 {
+		f.omittedByRecord[u.firstRecord] = false
 	}
 }
 

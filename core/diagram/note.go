@@ -45,18 +45,18 @@ var textByNoteKind = [numNoteKinds]string{
 // Annotations can then be compared as integers instead of strings.
 type noteIDsByKind [numNoteKinds]trace.Value
 
-func (w *noteIDsByKind) loadFromTrace(log *trace.Log) {
+func (n *noteIDsByKind) loadFromTrace(log *trace.Log) {
 	for k := valueProposedNote; k < numNoteKinds; k++ {
-		w[k], _ = log.Names.Find(textByNoteKind[k])
+		n[k], _ = log.Names.Find(textByNoteKind[k])
 	}
 }
 
-func (w *noteIDsByKind) kindOf(v trace.Value) traceNoteKind {
+func (n *noteIDsByKind) kindOf(v trace.Value) traceNoteKind {
 	if v == 0 {
 		return unrecognizedNote
 	}
 	for k := valueProposedNote; k < numNoteKinds; k++ {
-		if w[k] == v {
+		if n[k] == v {
 			return k
 		}
 	}

@@ -71,64 +71,64 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 }
 
 // writeHeader writes everything before the diagram. Screen readers read title and desc.
-func (p *svgRenderer) writeHeader() {
-	p.writeRaw(`<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-labelledby="synod-title ` +
+func (sr *svgRenderer) writeHeader() {
+	sr.writeRaw(`<svg xmlns="http://www.w3.org/2000/svg" role="img" aria-labelledby="synod-title ` +
 		`synod-desc" `)
-	p.printf(`viewBox="0 0 % %" width="%" height="%">`, p.width, p.height, p.width, p.height)
-	p.writeRaw("\n<title id=\"synod-title\">")
-	p.writeEscaped(p.title())
-	p.writeRaw("</title>\n<desc id=\"synod-desc\">")
-	p.writeAltText()
-	p.writeRaw("</desc>\n")
-	if p.options.Link != "" {
-		p.writeRaw("<metadata>")
-		p.writeEscaped(p.options.Link)
-		p.writeRaw("</metadata>\n")
+	sr.printf(`viewBox="0 0 % %" width="%" height="%">`, sr.width, sr.height, sr.width, sr.height)
+	sr.writeRaw("\n<title id=\"synod-title\">")
+	sr.writeEscaped(sr.title())
+	sr.writeRaw("</title>\n<desc id=\"synod-desc\">")
+	sr.writeAltText()
+	sr.writeRaw("</desc>\n")
+	if sr.options.Link != "" {
+		sr.writeRaw("<metadata>")
+		sr.writeEscaped(sr.options.Link)
+		sr.writeRaw("</metadata>\n")
 	}
-	p.writeStyleSheet()
-	p.writeShapeDefs()
-	p.printf(`<rect class="paper" width="%" height="%"/>`, p.width, p.height)
-	p.drawHeading()
+	sr.writeStyleSheet()
+	sr.writeShapeDefs()
+	sr.printf(`<rect class="paper" width="%" height="%"/>`, sr.width, sr.height)
+	sr.drawHeading()
 }
 
-func (p *svgRenderer) title() string {
-	if p.options.Title == "" {
+func (sr *svgRenderer) title() string {
+	if sr.options.Title == "" {
 		return "A run of Synod"
 	}
-	return p.options.Title
+	return sr.options.Title
 }
 
 // drawHeading writes the title, the sentence below it, and a footnote if only part of the run is
 // drawn.
-func (p *svgRenderer) drawHeading() {
-	linked := isSafeURL(p.options.Link)
+func (sr *svgRenderer) drawHeading() {
+	linked := isSafeURL(sr.options.Link)
 	if linked {
-		p.writeRaw(`<a href="`)
-		p.writeEscaped(p.options.Link)
-		p.writeRaw(`" target="_top">`)
+		sr.writeRaw(`<a href="`)
+		sr.writeEscaped(sr.options.Link)
+		sr.writeRaw(`" target="_top">`)
 	}
-	if p.options.Title != "" {
-		p.printf(`<text class="title" x="%" y="30">`, imageMargin)
-		p.writeEscaped(ellipsize(p.options.Title, (p.width-2*imageMargin)*10/14))
-		p.writeRaw("</text>")
+	if sr.options.Title != "" {
+		sr.printf(`<text class="title" x="%" y="30">`, imageMargin)
+		sr.writeEscaped(ellipsize(sr.options.Title, (sr.width-2*imageMargin)*10/14))
+		sr.writeRaw("</text>")
 	}
 	if linked {
-		p.writeRaw("</a>")
+		sr.writeRaw("</a>")
 	}
-	if p.options.About != "" {
-		for i, line := range p.subtitleLines {
-			y := p.headingHeight() - 22 + int32(i)*headerLineHeight
-			p.printf(`<text class="about" x="%" y="%">`, imageMargin, y)
-			p.writeEscaped(ellipsize(line, p.subtitleWidth()))
-			p.writeRaw("</text>")
+	if sr.options.About != "" {
+		for i, line := range sr.subtitleLines {
+			y := sr.headingHeight() - 22 + int32(i)*headerLineHeight
+			sr.printf(`<text class="about" x="%" y="%">`, imageMargin, y)
+			sr.writeEscaped(ellipsize(line, sr.subtitleWidth()))
+			sr.writeRaw("</text>")
 		}
 	}
-	if p.firstRecord > 0 || p.endRecord < len(p.traceLog.Records) {
-		p.printf(`<text class="tick" x="%" y="%">`, imageMargin, p.height-12)
-		p.printf("Events % to % of %; the others are left out.</text>", int32(p.firstRecord),
-			int32(p.endRecord-1), int32(len(p.traceLog.Records)))
+	if sr.firstRecord > 0 || sr.endRecord < len(sr.traceLog.Records) {
+		sr.printf(`<text class="tick" x="%" y="%">`, imageMargin, sr.height-12)
+		sr.printf("Events % to % of %; the others are left out.</text>", int32(sr.firstRecord),
+			int32(sr.endRecord-1), int32(len(sr.traceLog.Records)))
 	}
-	p.writeRaw("\n")
+	sr.writeRaw("\n")
 }
 
 // isSafeURL reports whether a click on link can only open a page. Other schemes may run code.
@@ -138,26 +138,26 @@ func isSafeURL(link string) bool {
 }
 
 // writeAltText writes a short description of the picture for screen readers.
-func (p *svgRenderer) writeAltText() {
-	if p.options.About != "" {
-		p.writeEscaped(p.options.About)
-		p.writeRaw(" ")
+func (sr *svgRenderer) writeAltText() {
+	if sr.options.About != "" {
+		sr.writeEscaped(sr.options.About)
+		sr.writeRaw(" ")
 	}
-	p.printf("Space-time diagram of % nodes and % events. ", int32(p.layout.rowCount),
-		int32(p.endRecord-p.firstRecord))
+	sr.printf("Space-time diagram of % nodes and % events. ", int32(sr.layout.rowCount),
+		int32(sr.endRecord-sr.firstRecord))
 	sent, lost := int32(0), int32(0)
-	for k := range p.visibleArrows() {
+	for k := range sr.visibleArrows() {
 		sent++
-		if p.layout.Arrows[k].Flags&Lost != 0 {
+		if sr.layout.Arrows[k].Flags&Lost != 0 {
 			lost++
 		}
 	}
-	p.printf("% messages, % of them lost.", sent, lost)
-	for k := range p.visibleEventMarks() {
-		if m := &p.layout.Marks[k]; m.Kind == Violation {
-			p.printf(" Event % ", int32(m.Event))
-			p.writeEscaped(p.layout.Labels.Text(trace.Value(m.Label)))
-			p.writeRaw(".")
+	sr.printf("% messages, % of them lost.", sent, lost)
+	for k := range sr.visibleEventMarks() {
+		if m := &sr.layout.Marks[k]; m.Kind == Violation {
+			sr.printf(" Event % ", int32(m.Event))
+			sr.writeEscaped(sr.layout.Labels.Text(trace.Value(m.Label)))
+			sr.writeRaw(".")
 		}
 	}
 }

@@ -7,58 +7,58 @@ import (
 )
 
 // drawArrows draws the messages.
-func (p *svgRenderer) drawArrows() {
-	for k := range p.visibleArrows() {
-		a := &p.layout.Arrows[k]
+func (sr *svgRenderer) drawArrows() {
+	for k := range sr.visibleArrows() {
+		a := &sr.layout.Arrows[k]
 		if a.Flags&Self != 0 {
-			p.drawSelfArrow(a)
+			sr.drawSelfArrow(a)
 		} else {
-			p.drawArrow(a)
+			sr.drawArrow(a)
 		}
 	}
-	p.writeRaw("\n")
+	sr.writeRaw("\n")
 }
 
 // drawArrow draws a message between two lifelines.
-func (p *svgRenderer) drawArrow(a *Arrow) {
-	from := p.rowOffset(a.From)
-	x1, y1 := p.toSVGPoint(a.X1, from)
-	x2, y2 := p.toSVGPoint(a.X2, from+(p.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
+func (sr *svgRenderer) drawArrow(a *Arrow) {
+	from := sr.rowOffset(a.From)
+	x1, y1 := sr.toSVGPoint(a.X1, from)
+	x2, y2 := sr.toSVGPoint(a.X2, from+(sr.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
 	c, s := unitVector(x2-x1, y2-y1)
 	arrived := a.End >= 0 && a.Flags&Lost == 0
 	tx, ty := x2, y2
 	if arrived && a.Style>>4 != Angle {
 		tx, ty = x2-c*6/1000, y2-s*6/1000
 	}
-	p.beginArrowPath(a)
-	p.printf(`M% %L% %"/>`, x1, y1, tx, ty)
-	p.drawArrowhead(a, x2, y2, c, s)
+	sr.beginArrowPath(a)
+	sr.printf(`M% %L% %"/>`, x1, y1, tx, ty)
+	sr.drawArrowhead(a, x2, y2, c, s)
 	if a.Flags&(Held|Corrupt) != 0 {
-		p.drawMessageFaultIcon(a, (x1+x2)/2, (y1+y2)/2)
+		sr.drawMessageFaultIcon(a, (x1+x2)/2, (y1+y2)/2)
 	}
 	if a.Flags&Copy != 0 {
-		p.drawShape("copy", p.arrowHue(a), x1, y1)
+		sr.drawShape("copy", sr.arrowHue(a), x1, y1)
 	}
 }
 
 // drawSelfArrow draws a message of a node to itself.
-func (p *svgRenderer) drawSelfArrow(a *Arrow) {
-	x1, y1 := p.toSVGPoint(a.X1, p.rowOffset(a.From))
-	x2, y2 := p.toSVGPoint(a.X2, p.rowOffset(a.From))
+func (sr *svgRenderer) drawSelfArrow(a *Arrow) {
+	x1, y1 := sr.toSVGPoint(a.X1, sr.rowOffset(a.From))
+	x2, y2 := sr.toSVGPoint(a.X2, sr.rowOffset(a.From))
 	side := int32(1)
-	if a.Flags&Below != 0 || (p.layout.opt.Vertical && int(a.From) == p.layout.rowCount-1) {
+	if a.Flags&Below != 0 || (sr.layout.opt.Vertical && int(a.From) == sr.layout.rowCount-1) {
 		side = -1
 	}
-	p.beginArrowPath(a)
-	if p.layout.opt.Vertical {
+	sr.beginArrowPath(a)
+	if sr.layout.opt.Vertical {
 		bulge := x1 + side*selfArrowDepthPx
-		p.printf(`M% %C% % % % % %"/>`, x1, y1, bulge, y1, bulge, y2, x2+side*4, y2)
-		p.drawArrowhead(a, x2, y2, -1000*side, 0)
+		sr.printf(`M% %C% % % % % %"/>`, x1, y1, bulge, y1, bulge, y2, x2+side*4, y2)
+		sr.drawArrowhead(a, x2, y2, -1000*side, 0)
 		return
 	}
 	bulge := y1 + side*selfArrowDepthPx
-	p.printf(`M% %C% % % % % %"/>`, x1, y1, x1, bulge, x2, bulge, x2, y2+side*4)
-	p.drawArrowhead(a, x2, y2, 0, -1000*side)
+	sr.printf(`M% %C% % % % % %"/>`, x1, y1, x1, bulge, x2, bulge, x2, y2+side*4)
+	sr.drawArrowhead(a, x2, y2, 0, -1000*side)
 }
 
 // selfArrowDepthPx is the distance of a loop's control points from its lifeline. The curve itself
@@ -67,18 +67,18 @@ const selfArrowDepthPx = 19
 
 // beginArrowPath writes the start of an arrow's path element, up to the opening quote of its d
 // attribute.
-func (p *svgRenderer) beginArrowPath(a *Arrow) {
-	p.printf(`<path class="m d% o%`, int32(a.Style&15), int32(p.arrowHue(a)))
+func (sr *svgRenderer) beginArrowPath(a *Arrow) {
+	sr.printf(`<path class="m d% o%`, int32(a.Style&15), int32(sr.arrowHue(a)))
 	if a.Flags&Lost != 0 {
-		p.writeRaw(" lost")
+		sr.writeRaw(" lost")
 	}
-	p.writeRaw(`" d="`)
+	sr.writeRaw(`" d="`)
 }
 
 // drawArrowhead draws the head of arrow a at (x, y). A message that is still in flight gets a
 // special head. (c, s) is the arrow's direction, as a unit vector in thousandths. A lost message
 // gets no head. Its cross is drawn later, so that no label hides it.
-func (p *svgRenderer) drawArrowhead(a *Arrow, x, y, c, s int32) {
+func (sr *svgRenderer) drawArrowhead(a *Arrow, x, y, c, s int32) {
 	if a.Flags&Lost != 0 {
 		return
 	}
@@ -86,102 +86,102 @@ func (p *svgRenderer) drawArrowhead(a *Arrow, x, y, c, s int32) {
 	if a.End < 0 {
 		head = inFlightArrowhead
 	}
-	p.printf(`<use href="#synod-h%" class="o%" transform="matrix(`, head, int32(p.arrowHue(a)))
+	sr.printf(`<use href="#synod-h%" class="o%" transform="matrix(`, head, int32(sr.arrowHue(a)))
 	for _, n := range [...]int32{c, s, -s, c} {
-		p.writeFixedPointDecimal(n)
-		p.writeRaw(" ")
+		sr.writeFixedPointDecimal(n)
+		sr.writeRaw(" ")
 	}
-	p.printf(`% %)"/>`, x, y)
+	sr.printf(`% %)"/>`, x, y)
 }
 
 // drawLossCrosses draws a cross where each lost message ended.
-func (p *svgRenderer) drawLossCrosses() {
-	for k := range p.visibleArrows() {
-		a := &p.layout.Arrows[k]
+func (sr *svgRenderer) drawLossCrosses() {
+	for k := range sr.visibleArrows() {
+		a := &sr.layout.Arrows[k]
 		if a.Flags&Lost == 0 {
 			continue
 		}
-		from := p.rowOffset(a.From)
-		x, y := p.toSVGPoint(a.X2, from+(p.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
-		p.drawShape("cross", p.arrowHue(a), x, y)
+		from := sr.rowOffset(a.From)
+		x, y := sr.toSVGPoint(a.X2, from+(sr.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
+		sr.drawShape("cross", sr.arrowHue(a), x, y)
 	}
 }
 
-func (p *svgRenderer) drawMessageFaultIcon(a *Arrow, x, y int32) {
+func (sr *svgRenderer) drawMessageFaultIcon(a *Arrow, x, y int32) {
 	if a.Flags&Corrupt != 0 {
-		p.drawShape("corrupt", p.arrowHue(a), x, y)
+		sr.drawShape("corrupt", sr.arrowHue(a), x, y)
 		return
 	}
-	p.drawShape("held", p.arrowHue(a), x, y)
+	sr.drawShape("held", sr.arrowHue(a), x, y)
 }
 
-func (p *svgRenderer) drawShape(glyph string, hue uint8, x, y int32) {
-	p.writeRaw(`<use href="#synod-` + glyph)
-	p.printf(`" class="o%" x="%" y="%"/>`, int32(hue), x, y)
+func (sr *svgRenderer) drawShape(glyph string, hue uint8, x, y int32) {
+	sr.writeRaw(`<use href="#synod-` + glyph)
+	sr.printf(`" class="o%" x="%" y="%"/>`, int32(hue), x, y)
 }
 
 // drawLabels draws the labels of all arrows and event symbols.
-func (p *svgRenderer) drawLabels() {
-	for k := range p.visibleArrows() {
-		a := &p.layout.Arrows[k]
-		if a.LabelX == NoPlace || int(a.Send) < p.firstRecord {
+func (sr *svgRenderer) drawLabels() {
+	for k := range sr.visibleArrows() {
+		a := &sr.layout.Arrows[k]
+		if a.LabelX == NoPlace || int(a.Send) < sr.firstRecord {
 			continue
 		}
 		lane := Before
 		if a.Flags&Below != 0 {
 			lane = After
 		}
-		p.drawLabel("t", p.arrowHue(a), trace.Value(a.Label), a.LabelX, a.From, lane)
+		sr.drawLabel("t", sr.arrowHue(a), trace.Value(a.Label), a.LabelX, a.From, lane)
 	}
-	for k := range p.visibleEventMarks() {
-		if m := &p.layout.Marks[k]; m.LabelX != NoPlace {
-			p.drawLabel(eventLabelCSSClass(m.Kind), p.markHue(m), trace.Value(m.Label), m.LabelX,
+	for k := range sr.visibleEventMarks() {
+		if m := &sr.layout.Marks[k]; m.LabelX != NoPlace {
+			sr.drawLabel(eventLabelCSSClass(m.Kind), sr.markHue(m), trace.Value(m.Label), m.LabelX,
 				m.Row, m.Lane)
 		}
 	}
-	p.writeRaw("\n")
+	sr.writeRaw("\n")
 }
 
 // drawLabel draws label v at position along on the time axis. row selects the lifeline, and lane
 // says whether the label goes above it, below it or in the header.
-func (p *svgRenderer) drawLabel(
+func (sr *svgRenderer) drawLabel(
 	class string, hue uint8, v trace.Value, along int32, row, lane uint8,
 ) {
-	text := p.layout.Labels.Text(v)
-	x, y := p.toSVGPoint(along, 0)
+	text := sr.layout.Labels.Text(v)
+	x, y := sr.toSVGPoint(along, 0)
 	anchor := ""
 	switch {
-	case p.layout.opt.Vertical:
-		x, y, anchor, text = p.layoutVerticalLabel(text, along, row, lane)
+	case sr.layout.opt.Vertical:
+		x, y, anchor, text = sr.layoutVerticalLabel(text, along, row, lane)
 	case lane >= FirstHeader:
-		x, y = x+5, p.originY-rowMargin-int32(lane-FirstHeader)*headerLineHeight-2
-		if p.showsCutLinks {
+		x, y = x+5, sr.originY-rowMargin-int32(lane-FirstHeader)*headerLineHeight-2
+		if sr.showsCutLinks {
 			y -= partitionLabelHeight
 		}
 	case lane == After:
-		y += p.rowOffset(row) + 17
+		y += sr.rowOffset(row) + 17
 	default:
-		y += p.rowOffset(row) - 9
+		y += sr.rowOffset(row) - 9
 	}
-	p.writeRaw(`<text class="` + class)
-	p.printf(` o%"`, int32(hue))
-	p.writeRaw(anchor)
-	p.printf(` x="%" y="%">`, x, y)
-	p.writeEscaped(text)
-	p.writeRaw("</text>")
+	sr.writeRaw(`<text class="` + class)
+	sr.printf(` o%"`, int32(hue))
+	sr.writeRaw(anchor)
+	sr.printf(` x="%" y="%">`, x, y)
+	sr.writeEscaped(text)
+	sr.writeRaw("</text>")
 }
 
 // layoutVerticalLabel returns the coordinates of a label in a vertical picture, and its text
 // shortened to fit.
-func (p *svgRenderer) layoutVerticalLabel(text string, along int32, row, lane uint8) (
+func (sr *svgRenderer) layoutVerticalLabel(text string, along int32, row, lane uint8) (
 	x, y int32, anchor, fitting string,
 ) {
 	if lane >= FirstHeader {
-		x, y = p.toSVGPoint(along, -p.layout.opt.RowHeight/2)
-		return x + 6, y - 4, "", ellipsize(text, p.width-x-imageMargin)
+		x, y = sr.toSVGPoint(along, -sr.layout.opt.RowHeight/2)
+		return x + 6, y - 4, "", ellipsize(text, sr.width-x-imageMargin)
 	}
-	x, y = p.toSVGPoint(along, p.rowOffset(row))
-	text = p.fitBetweenLifelines(text)
+	x, y = sr.toSVGPoint(along, sr.rowOffset(row))
+	text = sr.fitBetweenLifelines(text)
 	if lane == Before {
 		return x - 7, y - 3, ` text-anchor="end"`, text
 	}
@@ -190,8 +190,8 @@ func (p *svgRenderer) layoutVerticalLabel(text string, along int32, row, lane ui
 
 // fitBetweenLifelines shortens a label to fit between two lifelines. It returns the whole label if
 // that fits, and otherwise the word before its parenthesis, truncated if necessary.
-func (p *svgRenderer) fitBetweenLifelines(text string) string {
-	space := (p.layout.opt.RowHeight - verticalLabelMargin) * 11 / 10 // the font is 10 px here
+func (sr *svgRenderer) fitBetweenLifelines(text string) string {
+	space := (sr.layout.opt.RowHeight - verticalLabelMargin) * 11 / 10 // the font is 10 px here
 	if textWidth([]byte(text)) <= space {
 		return text
 	}

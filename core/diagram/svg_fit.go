@@ -10,37 +10,37 @@ import (
 const maxSubtitleLines = 5
 
 // growsToFitText reports whether the image grows to fit its texts instead of truncating them.
-func (p *svgRenderer) growsToFitText() bool { return p.options.Uncut && !p.layout.opt.Vertical }
+func (sr *svgRenderer) growsToFitText() bool { return sr.options.Uncut && !sr.layout.opt.Vertical }
 
 // growToFitText widens the image to the end of the last label, and wraps SVG.About.
-func (p *svgRenderer) growToFitText() {
+func (sr *svgRenderer) growToFitText() {
 	reach := func(x int32, label trace.Value) {
 		if x != NoPlace {
-			labelWidth := textWidth([]byte(p.layout.Labels.Text(label)))
-			p.width = max(p.width, p.originX+x-p.axisStart+labelWidth+imageMargin)
+			labelWidth := textWidth([]byte(sr.layout.Labels.Text(label)))
+			sr.width = max(sr.width, sr.originX+x-sr.axisStart+labelWidth+imageMargin)
 		}
 	}
-	for k := range p.visibleArrows() {
-		reach(p.layout.Arrows[k].LabelX, trace.Value(p.layout.Arrows[k].Label))
+	for k := range sr.visibleArrows() {
+		reach(sr.layout.Arrows[k].LabelX, trace.Value(sr.layout.Arrows[k].Label))
 	}
-	for k := range p.visibleEventMarks() {
-		reach(p.layout.Marks[k].LabelX, trace.Value(p.layout.Marks[k].Label))
+	for k := range sr.visibleEventMarks() {
+		reach(sr.layout.Marks[k].LabelX, trace.Value(sr.layout.Marks[k].Label))
 	}
-	p.width = max(p.width,
-		min(textWidth([]byte(p.options.Title))*14/10+3*imageMargin, 2*minImageWidth))
-	for len(p.subtitleLines) < maxSubtitleLines {
-		last := len(p.subtitleLines) - 1
-		rest := p.subtitleLines[last]
-		fits := ellipsize(rest, p.subtitleWidth())
+	sr.width = max(sr.width,
+		min(textWidth([]byte(sr.options.Title))*14/10+3*imageMargin, 2*minImageWidth))
+	for len(sr.subtitleLines) < maxSubtitleLines {
+		last := len(sr.subtitleLines) - 1
+		rest := sr.subtitleLines[last]
+		fits := ellipsize(rest, sr.subtitleWidth())
 		blank := strings.LastIndexByte(fits, ' ')
 		if fits == rest || blank < 0 {
 			return
 		}
-		p.subtitleLines = append(p.subtitleLines[:last], rest[:blank], rest[blank+1:])
-		p.originY += headerLineHeight
+		sr.subtitleLines = append(sr.subtitleLines[:last], rest[:blank], rest[blank+1:])
+		sr.originY += headerLineHeight
 	}
 }
 
 // subtitleWidth returns the width available for one line of the subtitle, SVG.About. It is scaled
 // down because text widths are estimated for the label font, which is smaller than the subtitle's.
-func (p *svgRenderer) subtitleWidth() int32 { return (p.width - 2*imageMargin) * 10 / 11 }
+func (sr *svgRenderer) subtitleWidth() int32 { return (sr.width - 2*imageMargin) * 10 / 11 }

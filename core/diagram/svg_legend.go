@@ -13,29 +13,29 @@ type legendContents struct {
 	hasInFlightMessage bool
 }
 
-func (p *svgRenderer) collectLegendContents() (u legendContents) {
-	for k := range p.visibleArrows() {
-		a := &p.layout.Arrows[k]
+func (sr *svgRenderer) collectLegendContents() (u legendContents) {
+	for k := range sr.visibleArrows() {
+		a := &sr.layout.Arrows[k]
 		u.messageKinds[a.Type], u.arrowStyles[a.Type] = true, a.Style
 		u.hasLostMessage = u.hasLostMessage || a.Flags&Lost != 0
 		u.hasInFlightMessage = u.hasInFlightMessage || a.End < 0
-		u.addNodeColor(p, a.Owner, a.Hue, int(a.Send))
+		u.addNodeColor(sr, a.Owner, a.Hue, int(a.Send))
 	}
-	for k := range p.visibleEventMarks() {
-		m := &p.layout.Marks[k]
+	for k := range sr.visibleEventMarks() {
+		m := &sr.layout.Marks[k]
 		u.markKinds[m.Kind] = true
-		u.addNodeColor(p, m.Owner, m.Hue, int(m.Event))
+		u.addNodeColor(sr, m.Owner, m.Hue, int(m.Event))
 	}
 	return u
 }
 
-func (u *legendContents) addNodeColor(p *svgRenderer, owner, hue uint8, record int) {
+func (c *legendContents) addNodeColor(p *svgRenderer, owner, hue uint8, record int) {
 	if p.colorsValues || int(owner) >= p.layout.rowCount {
 		return
 	}
-	u.hueByNode[owner] = hue
+	c.hueByNode[owner] = hue
 	if p.traceLog.Records[record].Ballot != trace.NoNumber {
-		u.nodeOwnsBallot[owner] = true
+		c.nodeOwnsBallot[owner] = true
 	}
 }
 
@@ -60,25 +60,25 @@ const (
 	legendEntryGap    = 18
 )
 
-func (k *legendEntry) width() int32 {
+func (e *legendEntry) width() int32 {
 	sample := int32(legendSampleWidth)
-	if k.kind >= legendKindMark {
+	if e.kind >= legendKindMark {
 		sample = legendGlyphWidth
 	}
-	return sample + textWidth([]byte(k.text)) + legendEntryGap
+	return sample + textWidth([]byte(e.text)) + legendEntryGap
 }
 
-func (p *svgRenderer) legendEntries() (keys []legendEntry) {
-	u := &p.legendContents
+func (sr *svgRenderer) legendEntries() (keys []legendEntry) {
+	u := &sr.legendContents
 	for n, hue := range u.hueByNode {
 		if hue != 0 {
-			keys = append(keys, legendEntry{legendKindNodeColor, 0, hue, p.colorLegendText(n)})
+			keys = append(keys, legendEntry{legendKindNodeColor, 0, hue, sr.colorLegendText(n)})
 		}
 	}
 	for typ, there := range u.messageKinds {
 		if there {
 			keys = append(keys,
-				legendEntry{legendKindArrow, int32(u.arrowStyles[typ]), 0, p.messageKindText(typ)})
+				legendEntry{legendKindArrow, int32(u.arrowStyles[typ]), 0, sr.messageKindText(typ)})
 		}
 	}
 	if u.hasLostMessage {
@@ -95,32 +95,32 @@ func (p *svgRenderer) legendEntries() (keys []legendEntry) {
 	return keys
 }
 
-func (p *svgRenderer) colorLegendText(n int) string {
-	name := ellipsize(p.traceLog.Nodes[n], maxNodeNameWidth)
-	if p.legendContents.nodeOwnsBallot[n] {
+func (sr *svgRenderer) colorLegendText(n int) string {
+	name := ellipsize(sr.traceLog.Nodes[n], maxNodeNameWidth)
+	if sr.legendContents.nodeOwnsBallot[n] {
 		return "ballot of " + name
 	}
 	return "command of " + name
 }
 
-func (p *svgRenderer) messageKindText(typ int) string {
-	w := p.layout.opt.Words
+func (sr *svgRenderer) messageKindText(typ int) string {
+	w := sr.layout.opt.Words
 	if w != nil && typ > 0 && typ <= len(w.Kinds) && w.Kinds[typ-1].Word != "" {
 		return ellipsize(w.Kinds[typ-1].Word, maxNodeNameWidth)
 	}
-	if typ > 0 && typ <= len(p.traceLog.Kinds) {
-		return ellipsize(p.traceLog.Kinds[typ-1], maxNodeNameWidth)
+	if typ > 0 && typ <= len(sr.traceLog.Kinds) {
+		return ellipsize(sr.traceLog.Kinds[typ-1], maxNodeNameWidth)
 	}
 	return "message"
 }
 
 // layoutLegend calls place with each entry and its position, and returns the height of the legend.
-func (p *svgRenderer) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
-	x, y := int32(imageMargin), p.legendTop+legendLineHeight
-	keys := p.legendEntries()
+func (sr *svgRenderer) layoutLegend(place func(k *legendEntry, x, y int32)) int32 {
+	x, y := int32(imageMargin), sr.legendTop+legendLineHeight
+	keys := sr.legendEntries()
 	for i := range keys {
 		width := keys[i].width()
-		if x+width-legendEntryGap > p.width-imageMargin && x > imageMargin {
+		if x+width-legendEntryGap > sr.width-imageMargin && x > imageMargin {
 			x, y = imageMargin, y+legendLineHeight
 		}
 		place(&keys[i], x, y)
@@ -129,11 +129,11 @@ func (p *svgRenderer) layoutLegend(place func(k *legendEntry, x, y int32)) int32
 	if len(keys) == 0 {
 		return 0
 	}
-	return y - p.legendTop + 8
+	return y - sr.legendTop + 8
 }
 
-func (p *svgRenderer) legendHeight() int32 {
-	return p.layoutLegend(func(*legendEntry, int32, int32) {})
+func (sr *svgRenderer) legendHeight() int32 {
+	return sr.layoutLegend(func(*legendEntry, int32, int32) {})
 }
 
 // arrowheadTipOffset returns the x offset of an arrowhead's tip in the legend's sample arrow.
@@ -145,26 +145,26 @@ func arrowheadTipOffset(head int32) int32 {
 }
 
 // drawLegend explains the colors, dash patterns, arrowheads and event symbols of this picture.
-func (p *svgRenderer) drawLegend() {
-	p.layoutLegend(func(k *legendEntry, x, y int32) {
+func (sr *svgRenderer) drawLegend() {
+	sr.layoutLegend(func(k *legendEntry, x, y int32) {
 		text := x + legendSampleWidth
 		switch k.kind {
 		case legendKindNodeColor:
-			p.printf(`<path class="m swatch o%" d="M% %h22"/>`, int32(k.hue), x, y)
+			sr.printf(`<path class="m swatch o%" d="M% %h22"/>`, int32(k.hue), x, y)
 		case legendKindArrow:
 			tip := arrowheadTipOffset(k.styleOrGlyph >> 4)
-			p.printf(`<path class="m o0 d%" d="M% %h%"/>`, k.styleOrGlyph&15, x, y, tip-6)
-			p.printf(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.styleOrGlyph>>4, x+tip, y)
+			sr.printf(`<path class="m o0 d%" d="M% %h%"/>`, k.styleOrGlyph&15, x, y, tip-6)
+			sr.printf(`<use href="#synod-h%" class="o0" x="%" y="%"/>`, k.styleOrGlyph>>4, x+tip, y)
 		case legendKindMark:
-			p.drawShape(eventGlyphs[k.styleOrGlyph].name, 0, x+4, y)
+			sr.drawShape(eventGlyphs[k.styleOrGlyph].name, 0, x+4, y)
 			text = x + legendGlyphWidth
 		default:
-			p.drawShape("cross", 0, x+4, y)
+			sr.drawShape("cross", 0, x+4, y)
 			text = x + legendGlyphWidth
 		}
-		p.printf(`<text class="key" x="%" y="%">`, text, y+4)
-		p.writeEscaped(k.text)
-		p.writeRaw("</text>")
+		sr.printf(`<text class="key" x="%" y="%">`, text, y+4)
+		sr.writeEscaped(k.text)
+		sr.writeRaw("</text>")
 	})
-	p.writeRaw("\n")
+	sr.writeRaw("\n")
 }

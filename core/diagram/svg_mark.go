@@ -54,57 +54,58 @@ var arrowShapes = [...]struct{ name, shape string }{
 const inFlightArrowhead = 5
 
 // writeShapeDefs defines the shapes that this picture uses.
-func (p *svgRenderer) writeShapeDefs() {
-	ax, ay := p.toSVGPoint(p.axisStart, 0)
-	p.writeRaw(`<defs><clipPath id="synod-window">`)
-	if p.layout.opt.Vertical {
-		p.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowMargin, p.width,
-			p.axisEnd-p.axisStart+2*rowMargin)
+func (sr *svgRenderer) writeShapeDefs() {
+	ax, ay := sr.toSVGPoint(sr.axisStart, 0)
+	sr.writeRaw(`<defs><clipPath id="synod-window">`)
+	if sr.layout.opt.Vertical {
+		sr.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowMargin, sr.width,
+			sr.axisEnd-sr.axisStart+2*rowMargin)
 	} else {
-		p.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, p.axisEnd-p.axisStart+20,
-			p.legendTop)
+		sr.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, sr.axisEnd-sr.axisStart+20,
+			sr.legendTop)
 	}
-	p.writeRaw("</clipPath>")
+	sr.writeRaw("</clipPath>")
 	for _, g := range arrowShapes {
-		p.defineShape(g.name, g.shape)
+		sr.defineShape(g.name, g.shape)
 	}
 	for kind, g := range eventGlyphs {
-		if p.legendContents.markKinds[kind] {
-			p.defineShape(g.name, g.shape)
+		if sr.legendContents.markKinds[kind] {
+			sr.defineShape(g.name, g.shape)
 		}
 	}
-	p.writeRaw("</defs>\n")
+	sr.writeRaw("</defs>\n")
 }
 
-func (p *svgRenderer) defineShape(name, shape string) {
-	p.writeRaw(`<g id="synod-` + name + `">` + shape + "</g>")
+func (sr *svgRenderer) defineShape(name, shape string) {
+	sr.writeRaw(`<g id="synod-` + name + `">` + shape + "</g>")
 }
 
 // drawCalloutLines draws a thin line from each label above the diagram to the event that it
 // describes. For a violation, the line crosses all lifelines.
-func (p *svgRenderer) drawCalloutLines() {
-	last := p.rowOffset(uint8(max(p.layout.rowCount-1, 0)))
-	for k := range p.visibleEventMarks() {
-		m := &p.layout.Marks[k]
+func (sr *svgRenderer) drawCalloutLines() {
+	last := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0)))
+	for k := range sr.visibleEventMarks() {
+		m := &sr.layout.Marks[k]
 		if m.Lane < FirstHeader || m.Lane == NoLane {
 			continue
 		}
 		to := last + rowMargin - 6
 		if m.Row != NoRow && m.Kind != Violation {
-			to = p.rowOffset(m.Row) - 4
+			to = sr.rowOffset(m.Row) - 4
 		}
-		x, y := p.toSVGPoint(m.X, 0)
-		if p.layout.opt.Vertical {
-			p.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
-			p.printf(`" d="M% %h%"/>`, x-p.layout.opt.RowHeight/2, y, last+p.layout.opt.RowHeight)
+		x, y := sr.toSVGPoint(m.X, 0)
+		if sr.layout.opt.Vertical {
+			sr.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
+			sr.printf(`" d="M% %h%"/>`, x-sr.layout.opt.RowHeight/2, y,
+				last+sr.layout.opt.RowHeight)
 			continue
 		}
-		top := p.originY - rowMargin - int32(m.Lane-FirstHeader)*headerLineHeight - 10
-		if p.showsCutLinks {
+		top := sr.originY - rowMargin - int32(m.Lane-FirstHeader)*headerLineHeight - 10
+		if sr.showsCutLinks {
 			top -= partitionLabelHeight
 		}
-		p.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
-		p.printf(`" d="M% %V%"/>`, x, top, y+to)
+		sr.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
+		sr.printf(`" d="M% %V%"/>`, x, top, y+to)
 	}
 }
 
@@ -129,14 +130,14 @@ func eventLabelCSSClass(k MarkKind) string {
 
 // drawEventMarks draws the symbol of each event at a node. An event that has no node gets only a
 // label.
-func (p *svgRenderer) drawEventMarks() {
-	for k := range p.visibleEventMarks() {
-		m := &p.layout.Marks[k]
+func (sr *svgRenderer) drawEventMarks() {
+	for k := range sr.visibleEventMarks() {
+		m := &sr.layout.Marks[k]
 		if m.Row == NoRow {
 			continue
 		}
-		x, y := p.toSVGPoint(m.X, p.rowOffset(m.Row))
-		p.drawShape(eventGlyphs[m.Kind].name, p.markHue(m), x, y)
+		x, y := sr.toSVGPoint(m.X, sr.rowOffset(m.Row))
+		sr.drawShape(eventGlyphs[m.Kind].name, sr.markHue(m), x, y)
 	}
-	p.writeRaw("\n")
+	sr.writeRaw("\n")
 }

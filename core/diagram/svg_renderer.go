@@ -42,78 +42,78 @@ const (
 	minVerticalImageWidth = 320
 )
 
-func (p *svgRenderer) computeDimensions() {
-	p.selectRecordRange()
-	p.legendContents, p.showsCutLinks = p.collectLegendContents(), p.hasCutLinks()
-	d := p.layout
-	along, across := p.axisEnd-p.axisStart, d.opt.RowHeight*int32(max(d.rowCount-1, 0))
-	p.originY = p.headingHeight() + rowMargin
+func (sr *svgRenderer) computeDimensions() {
+	sr.selectRecordRange()
+	sr.legendContents, sr.showsCutLinks = sr.collectLegendContents(), sr.hasCutLinks()
+	d := sr.layout
+	along, across := sr.axisEnd-sr.axisStart, d.opt.RowHeight*int32(max(d.rowCount-1, 0))
+	sr.originY = sr.headingHeight() + rowMargin
 	if d.opt.Vertical {
-		p.originX = timeAxisWidth + d.opt.RowHeight/2
-		p.width = max(p.originX+across+d.opt.RowHeight/2+imageMargin, minVerticalImageWidth)
-		p.legendTop = p.originY + along + 8
+		sr.originX = timeAxisWidth + d.opt.RowHeight/2
+		sr.width = max(sr.originX+across+d.opt.RowHeight/2+imageMargin, minVerticalImageWidth)
+		sr.legendTop = sr.originY + along + 8
 	} else {
-		p.originX = imageMargin + p.nodeNameWidth() + 16
-		p.originY += d.Lanes * headerLineHeight
-		if p.showsCutLinks {
-			p.originY += partitionLabelHeight
+		sr.originX = imageMargin + sr.nodeNameWidth() + 16
+		sr.originY += d.Lanes * headerLineHeight
+		if sr.showsCutLinks {
+			sr.originY += partitionLabelHeight
 		}
-		p.width = max(p.originX+along+imageMargin, minImageWidth)
-		if p.growsToFitText() {
-			p.growToFitText()
+		sr.width = max(sr.originX+along+imageMargin, minImageWidth)
+		if sr.growsToFitText() {
+			sr.growToFitText()
 		}
-		p.legendTop = p.originY + across + rowMargin + axisHeight
+		sr.legendTop = sr.originY + across + rowMargin + axisHeight
 		if len(d.Folds) > 0 {
-			p.legendTop += idleLabelHeight
+			sr.legendTop += idleLabelHeight
 			if d.opt.Detail != All {
-				p.legendTop += idleLabelHeight
+				sr.legendTop += idleLabelHeight
 			}
 		}
 	}
-	p.height = p.legendTop + p.legendHeight() + 14
-	if p.firstRecord > 0 || p.endRecord < len(p.traceLog.Records) {
-		p.height += legendLineHeight
+	sr.height = sr.legendTop + sr.legendHeight() + 14
+	if sr.firstRecord > 0 || sr.endRecord < len(sr.traceLog.Records) {
+		sr.height += legendLineHeight
 	}
 }
 
 // selectRecordRange sets the range of records to draw, and the part of the time axis that they
 // cover.
-func (p *svgRenderer) selectRecordRange() {
-	n := len(p.traceLog.Records)
-	most := p.options.Max
+func (sr *svgRenderer) selectRecordRange() {
+	n := len(sr.traceLog.Records)
+	most := sr.options.Max
 	if most <= 0 {
 		most = defaultMaxRecords
 	}
-	p.endRecord = p.options.To
-	if p.endRecord <= 0 || p.endRecord > n {
-		p.endRecord = n
+	sr.endRecord = sr.options.To
+	if sr.endRecord <= 0 || sr.endRecord > n {
+		sr.endRecord = n
 	}
-	p.firstRecord = max(0, min(p.options.From, p.endRecord))
-	p.endRecord = min(p.endRecord, p.firstRecord+most)
-	p.axisStart, p.axisEnd = 0, p.layout.Width
-	if p.firstRecord > 0 && p.firstRecord < n {
-		p.axisStart = max(0, p.layout.X[p.firstRecord]-2*minTimeStepPx)
+	sr.firstRecord = max(0, min(sr.options.From, sr.endRecord))
+	sr.endRecord = min(sr.endRecord, sr.firstRecord+most)
+	sr.axisStart, sr.axisEnd = 0, sr.layout.Width
+	if sr.firstRecord > 0 && sr.firstRecord < n {
+		sr.axisStart = max(0, sr.layout.X[sr.firstRecord]-2*minTimeStepPx)
 	}
-	if p.endRecord < n && p.endRecord > 0 {
-		p.axisEnd = p.layout.Head[p.endRecord-1] + marginAfterLastEvent/2
+	if sr.endRecord < n && sr.endRecord > 0 {
+		sr.axisEnd = sr.layout.Head[sr.endRecord-1] + marginAfterLastEvent/2
 	}
-	p.axisEnd = max(p.axisEnd, p.axisStart+marginAfterLastEvent)
+	sr.axisEnd = max(sr.axisEnd, sr.axisStart+marginAfterLastEvent)
 }
 
-func (p *svgRenderer) headingHeight() int32 {
+func (sr *svgRenderer) headingHeight() int32 {
 	h := int32(16)
-	if p.options.Title != "" {
+	if sr.options.Title != "" {
 		h += titleHeight
 	}
-	if p.options.About != "" {
+	if sr.options.About != "" {
 		h += subtitleHeight
 	}
 	return h
 }
 
-func (p *svgRenderer) nodeNameWidth() int32 {
+func (sr *svgRenderer) nodeNameWidth() int32 {
 	width := int32(16)
-	for _, name := range p.traceLog.Nodes[:p.layout.rowCount] {
+	for _, name := range sr.traceLog.Nodes[:sr.layout.rowCount] {
 		width = max(width, textWidth([]byte(ellipsize(name, maxNodeNameWidth)))*12/11)
 	}
 	return width
@@ -124,21 +124,21 @@ const maxNodeNameWidth = 120
 
 // toSVGPoint converts a position in the diagram to SVG coordinates. along is the position on the
 // time axis, and across is the distance from the first lifeline, both in px.
-func (p *svgRenderer) toSVGPoint(along, across int32) (x, y int32) {
-	if p.layout.opt.Vertical {
-		return p.originX + across, p.originY + along - p.axisStart
+func (sr *svgRenderer) toSVGPoint(along, across int32) (x, y int32) {
+	if sr.layout.opt.Vertical {
+		return sr.originX + across, sr.originY + along - sr.axisStart
 	}
-	return p.originX + along - p.axisStart, p.originY + across
+	return sr.originX + along - sr.axisStart, sr.originY + across
 }
 
-func (p *svgRenderer) rowOffset(r uint8) int32 { return int32(r) * p.layout.opt.RowHeight }
+func (sr *svgRenderer) rowOffset(r uint8) int32 { return int32(r) * sr.layout.opt.RowHeight }
 
 // visibleArrows yields the indexes of the arrows that overlap the drawn part of the time axis.
-func (p *svgRenderer) visibleArrows() iter.Seq[int] {
+func (sr *svgRenderer) visibleArrows() iter.Seq[int] {
 	return func(yield func(int) bool) {
-		for k := range p.layout.Arrows {
-			a := &p.layout.Arrows[k]
-			if int(a.Send) >= p.endRecord || a.X2 < p.axisStart || a.X1 > p.axisEnd {
+		for k := range sr.layout.Arrows {
+			a := &sr.layout.Arrows[k]
+			if int(a.Send) >= sr.endRecord || a.X2 < sr.axisStart || a.X1 > sr.axisEnd {
 				continue
 			}
 			if !yield(k) {
@@ -149,11 +149,11 @@ func (p *svgRenderer) visibleArrows() iter.Seq[int] {
 }
 
 // visibleEventMarks yields the indexes of the event symbols whose records are in the drawn range.
-func (p *svgRenderer) visibleEventMarks() iter.Seq[int] {
+func (sr *svgRenderer) visibleEventMarks() iter.Seq[int] {
 	return func(yield func(int) bool) {
-		for k := range p.layout.Marks {
-			e := int(p.layout.Marks[k].Event)
-			if e >= p.firstRecord && e < p.endRecord && !yield(k) {
+		for k := range sr.layout.Marks {
+			e := int(sr.layout.Marks[k].Event)
+			if e >= sr.firstRecord && e < sr.endRecord && !yield(k) {
 				return
 			}
 		}
@@ -162,6 +162,6 @@ func (p *svgRenderer) visibleEventMarks() iter.Seq[int] {
 
 // clipToTimeRange limits the interval from x1 to x2 to the drawn part of the time axis, and reports
 // whether the two overlap.
-func (p *svgRenderer) clipToTimeRange(x1, x2 int32) (int32, int32, bool) {
-	return max(x1, p.axisStart), min(x2, p.axisEnd), x1 <= p.axisEnd && x2 >= p.axisStart
+func (sr *svgRenderer) clipToTimeRange(x1, x2 int32) (int32, int32, bool) {
+	return max(x1, sr.axisStart), min(x2, sr.axisEnd), x1 <= sr.axisEnd && x2 >= sr.axisStart
 }

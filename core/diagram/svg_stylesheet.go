@@ -34,27 +34,27 @@ const shapeCSS = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-
 // writeStyleSheet writes the style sheet: first the rules common to all themes, then the colors of
 // each theme. It uses no CSS variables, because many programs that rasterize SVG do not support
 // them.
-func (p *svgRenderer) writeStyleSheet() {
-	p.writeRaw("<style>" + shapeCSS)
-	switch p.options.Theme {
+func (sr *svgRenderer) writeStyleSheet() {
+	sr.writeRaw("<style>" + shapeCSS)
+	switch sr.options.Theme {
 	case ThemeDark:
-		p.writeColors(&darkColors, true)
+		sr.writeColors(&darkColors, true)
 	case ThemeLight:
-		p.writeColors(&lightColors, false)
+		sr.writeColors(&lightColors, false)
 	default:
-		p.writeColors(&lightColors, false)
-		p.writeRaw("@media (prefers-color-scheme:dark){")
-		p.writeColors(&darkColors, true)
-		p.writeRaw("}")
+		sr.writeColors(&lightColors, false)
+		sr.writeRaw("@media (prefers-color-scheme:dark){")
+		sr.writeColors(&darkColors, true)
+		sr.writeRaw("}")
 	}
-	if p.layout.opt.Vertical {
-		p.writeRaw(".t{font-size:10px}")
+	if sr.layout.opt.Vertical {
+		sr.writeRaw(".t{font-size:10px}")
 	}
-	p.writeRaw("</style>\n")
+	sr.writeRaw("</style>\n")
 }
 
-func (p *svgRenderer) writeColors(k *themeColors, dark bool) {
-	p.writeRaw(".paper,.p,.fold{fill:" + k.background + "}.t,.e,.i{stroke:" + k.background + "}" +
+func (sr *svgRenderer) writeColors(k *themeColors, dark bool) {
+	sr.writeRaw(".paper,.p,.fold{fill:" + k.background + "}.t,.e,.i{stroke:" + k.background + "}" +
 		"text{fill:" + k.text + "}.about,.tick,.skip,.key{fill:" + k.mutedText + "}" +
 		".life,.still{stroke:" + k.lifeline + "}.gone,.axis,.cut{stroke:" + k.faintLine + "}" +
 		".hair,.q{stroke:" + k.mutedText + "}.g{fill:" + k.mutedText + "}.band{fill:" +
@@ -62,11 +62,11 @@ func (p *svgRenderer) writeColors(k *themeColors, dark bool) {
 		".v{fill:" + k.failure + "}.hair.bad{stroke:" + k.failure + "}.t.bad{fill:" + k.failure +
 		"}" + ".t.said{fill:" + k.text + "}")
 	for hue, colour := range Palette(dark) {
-		p.printf(".o%{color:", int32(hue))
-		p.writeRaw(colour + "}")
+		sr.printf(".o%{color:", int32(hue))
+		sr.writeRaw(colour + "}")
 	}
-	if p.colorsValues {
-		p.printf(".o%{color:", redHue)
-		p.writeRaw(k.failure + "}")
+	if sr.colorsValues {
+		sr.printf(".o%{color:", redHue)
+		sr.writeRaw(k.failure + "}")
 	}
 }

@@ -52,14 +52,14 @@ func (d *Diagram) hasColorValues() bool {
 	})
 }
 
-func (p *svgRenderer) arrowHue(a *Arrow) uint8 { return p.hue(trace.Value(a.Label), a.Hue) }
+func (sr *svgRenderer) arrowHue(a *Arrow) uint8 { return sr.hue(trace.Value(a.Label), a.Hue) }
 
-func (p *svgRenderer) markHue(m *Mark) uint8 { return p.hue(trace.Value(m.Label), m.Hue) }
+func (sr *svgRenderer) markHue(m *Mark) uint8 { return sr.hue(trace.Value(m.Label), m.Hue) }
 
-func (p *svgRenderer) hue(label trace.Value, ownerHue uint8) uint8 {
-	if !p.colorsValues {
+func (sr *svgRenderer) hue(label trace.Value, ownerHue uint8) uint8 {
+	if !sr.colorsValues {
 		return ownerHue
 	}
-	hue, _ := hueNamedIn(p.layout.Labels.Text(label))
+	hue, _ := hueNamedIn(sr.layout.Labels.Text(label))
 	return hue
 }

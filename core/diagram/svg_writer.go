@@ -9,36 +9,36 @@ import (
 // methods must be a constant of this package.
 type svgWriter struct{ out []byte }
 
-func (p *svgWriter) writeRaw(s string) { p.out = append(p.out, s...) }
+func (w *svgWriter) writeRaw(s string) { w.out = append(w.out, s...) }
 
 // printf writes format, with each '%' replaced by the next of n.
-func (p *svgWriter) printf(format string, n ...int32) {
+func (w *svgWriter) printf(format string, n ...int32) {
 	for i := 0; i < len(format); i++ {
 		if format[i] != '%' || len(n) == 0 {
-			p.out = append(p.out, format[i])
+			w.out = append(w.out, format[i])
 			continue
 		}
-		p.out = strconv.AppendInt(p.out, int64(n[0]), 10)
+		w.out = strconv.AppendInt(w.out, int64(n[0]), 10)
 		n = n[1:]
 	}
 }
 
 // writeFixedPointDecimal writes n thousandths as a decimal number.
-func (p *svgWriter) writeFixedPointDecimal(n int32) {
+func (w *svgWriter) writeFixedPointDecimal(n int32) {
 	if n < 0 {
-		p.out = append(p.out, '-')
+		w.out = append(w.out, '-')
 		n = -n
 	}
-	p.out = strconv.AppendInt(p.out, int64(n/1000), 10)
+	w.out = strconv.AppendInt(w.out, int64(n/1000), 10)
 	n %= 1000
 	if n != 0 {
-		p.out = append(p.out, '.', byte('0'+n/100))
+		w.out = append(w.out, '.', byte('0'+n/100))
 		n %= 100
 		if n != 0 {
-			p.out = append(p.out, byte('0'+n/10))
+			w.out = append(w.out, byte('0'+n/10))
 			n %= 10
 			if n != 0 {
-				p.out = append(p.out, byte('0'+n))
+				w.out = append(w.out, byte('0'+n))
 			}
 		}
 	}
@@ -46,25 +46,25 @@ func (p *svgWriter) writeFixedPointDecimal(n int32) {
 
 // writeEscaped writes s, escaped for use as character data or an attribute value. s is untrusted,
 // so characters that XML forbids and bidirectional control characters are replaced with U+FFFD.
-func (p *svgWriter) writeEscaped(s string) {
+func (w *svgWriter) writeEscaped(s string) {
 	for _, r := range s {
 		switch {
 		case r == '&':
-			p.writeRaw("&amp;")
+			w.writeRaw("&amp;")
 		case r == '<':
-			p.writeRaw("&lt;")
+			w.writeRaw("&lt;")
 		case r == '>':
-			p.writeRaw("&gt;")
+			w.writeRaw("&gt;")
 		case r == '"':
-			p.writeRaw("&quot;")
+			w.writeRaw("&quot;")
 		case r == '\'':
-			p.writeRaw("&#39;")
+			w.writeRaw("&#39;")
 		case r == '\t' || r == '\n' || r == '\r':
-			p.out = append(p.out, ' ')
+			w.out = append(w.out, ' ')
 		case isUnsafeXMLRune(r):
-			p.out = utf8.AppendRune(p.out, utf8.RuneError)
+			w.out = utf8.AppendRune(w.out, utf8.RuneError)
 		default:
-			p.out = utf8.AppendRune(p.out, r)
+			w.out = utf8.AppendRune(w.out, r)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func ellipsize(s string, px int32) string {
 }
 
 // writeDuration writes a duration in a readable unit, such as 340 µs, 12.5 ms or 1.25 s.
-func (p *svgWriter) writeDuration(us int64) {
+func (w *svgWriter) writeDuration(us int64) {
 	unit, scale := " µs", int64(1)
 	switch size := max(us, -us); {
 	case us == 0:
@@ -102,13 +102,13 @@ func (p *svgWriter) writeDuration(us int64) {
 	case size >= 1_000:
 		unit, scale = " ms", 1_000
 	}
-	p.out = strconv.AppendInt(p.out, us/scale, 10)
+	w.out = strconv.AppendInt(w.out, us/scale, 10)
 	if rest := max(us%scale, -(us%scale)) * 1000 / scale; rest != 0 && scale > 1 {
-		p.out = append(p.out, '.')
+		w.out = append(w.out, '.')
 		for unit10 := int64(100); rest != 0; unit10 /= 10 {
-			p.out = append(p.out, byte('0'+rest/unit10))
+			w.out = append(w.out, byte('0'+rest/unit10))
 			rest %= unit10
 		}
 	}
-	p.writeRaw(unit)
+	w.writeRaw(unit)
 }

@@ -27,59 +27,59 @@ func (a Action) unpack() (kind MoveKind, actor, what int) {
 // emitDeliveryTransitions emits the transitions that deliver a message to node i. In the [Soup]
 // model, a duplicate prepare that changes nothing is not a transition, because Lamport's
 // specification (Paxos.tla) has none for it.
-func (k *stateExpander) emitDeliveryTransitions(
+func (se *stateExpander) emitDeliveryTransitions(
 	i int, state []uint64, emit func(Action, []uint64),
 ) {
-	a, l := k.actors[i], int32(k.localStates[i].get(state))
-	for w, word := range k.messageSet(state) {
+	a, l := se.actors[i], int32(se.localStates[i].get(state))
+	for w, word := range se.messageSet(state) {
 		word &= a.inboundMessageMask[w]
 		if word == 0 {
 			continue
 		}
-		r := a.messageDeliveryEffects(k, l, w, word)
+		r := a.messageDeliveryEffects(se, l, w, word)
 		live := word & r.hasEffectMask
-		if k.sleepSet != nil && live&k.sleepSet[w] != 0 {
-			live &^= k.skipSleepingDeliveries(a, w, live, r, state)
+		if se.sleepSet != nil && live&se.sleepSet[w] != 0 {
+			live &^= se.skipSleepingDeliveries(a, w, live, r, state)
 		}
 		for ; live != 0; live &= live - 1 {
 			m := w*64 + bits.TrailingZeros64(live)
 			e := &a.eventEffects[a.deliveryEffectIDs[r.effectIndexOfLowestBit(live)]]
-			k.emitDeliveryTransition(i, m, e, l, state, emit)
+			se.emitDeliveryTransition(i, m, e, l, state, emit)
 		}
 	}
 }
 
-func (k *stateExpander) emitDeliveryTransition(
+func (se *stateExpander) emitDeliveryTransition(
 	i, m int, e *eventEffect, l int32, state []uint64, emit func(Action, []uint64),
 ) {
-	if k.isNoOpEffect(i, e, l, state) {
+	if se.isNoOpEffect(i, e, l, state) {
 		switch {
-		case k.sleepSet != nil:
+		case se.sleepSet != nil:
 			// The delivery will have no effect until its receiver's state changes, so add it to the
 			// set of deliveries that successor states may skip.
-			k.sleepSet[m/64] |= 1 << (m % 64)
-			k.sleepSetSkips.Count++
-		case !k.omitsNoOpDelivery(m):
+			se.sleepSet[m/64] |= 1 << (m % 64)
+			se.sleepSetSkips.Count++
+		case !se.omitsNoOpDelivery(m):
 			emit(packAction(MoveDeliver, i, m), state)
 		}
 		return
 	}
-	copyState(k.successor, state)
-	if k.scene.Once {
-		k.removeMessage(m)
+	copyState(se.successor, state)
+	if se.scene.Once {
+		se.removeMessage(m)
 	}
-	k.applyEffect(i, e)
-	if k.scene.Once && k.omitsNoOpDelivery(m) && equalWords(k.successor, state) {
+	se.applyEffect(i, e)
+	if se.scene.Once && se.omitsNoOpDelivery(m) && equalWords(se.successor, state) {
 		return
 	}
-	emit(packAction(MoveDeliver, i, m), k.successor)
+	emit(packAction(MoveDeliver, i, m), se.successor)
 }
 
 // omitsNoOpDelivery reports whether a delivery of m that changes nothing should be omitted rather
 // than counted as a transition.
-func (k *stateExpander) omitsNoOpDelivery(m int) bool {
-	return k.skippedNoOpMessageKind != 0 &&
-		(k.scene.Attempts > 0 || k.messageIDs.messages[m].Kind+1 == k.skippedNoOpMessageKind)
+func (se *stateExpander) omitsNoOpDelivery(m int) bool {
+	return se.skippedNoOpMessageKind != 0 &&
+		(se.scene.Attempts > 0 || se.messageIDs.messages[m].Kind+1 == se.skippedNoOpMessageKind)
 }
 
 func equalWords(a, b []uint64) bool {
@@ -93,60 +93,60 @@ func equalWords(a, b []uint64) bool {
 
 // emitNodeLocalTransitions emits the transitions of actor i that involve no delivery: completed
 // writes, timers, suspicions, crashes and restarts.
-func (k *stateExpander) emitNodeLocalTransitions(
+func (se *stateExpander) emitNodeLocalTransitions(
 	i int, state []uint64, emit func(Action, []uint64),
 ) {
 	// Fast path: most single-value searches have no faults and no pending writes.
-	if k.noFaults && !k.hasPendingWrites {
+	if se.noFaults && !se.hasPendingWrites {
 		return
 	}
-	a := k.actors[i]
-	n := int32(k.localStates[i].get(state))
+	a := se.actors[i]
+	n := int32(se.localStates[i].get(state))
 	l := &a.localStates[n]
-	if k.noFaults && l.pendingWrites == 0 {
+	if se.noFaults && l.pendingWrites == 0 {
 		return
 	}
 	try := func(kind MoveKind, c nodeEvent, what int, budgets ...int) {
-		if e := a.lookUpOrComputeEffect(k, n, c|nodeEvent(what)); e != nil {
-			copyState(k.successor, state)
-			k.applyEffect(i, e)
+		if e := a.lookUpOrComputeEffect(se, n, c|nodeEvent(what)); e != nil {
+			copyState(se.successor, state)
+			se.applyEffect(i, e)
 			if kind == MoveRestart {
-				k.releaseUnsavedBallots(i, e.nextState)
+				se.releaseUnsavedBallots(i, e.nextState)
 			}
 			for _, b := range budgets {
-				k.spendFaultBudget(b)
+				se.spendFaultBudget(b)
 			}
-			emit(packAction(kind, i, what), k.successor)
+			emit(packAction(kind, i, what), se.successor)
 		}
 	}
 	if l.nodeUp && l.pendingWrites > 0 {
 		try(MoveSync, eventSyncDisk, 0)
 	}
-	if k.noFaults {
+	if se.noFaults {
 		return
 	}
-	if l.runningTimers != 0 && k.hasFaultBudget(state, timeoutBudget) {
+	if l.runningTimers != 0 && se.hasFaultBudget(state, timeoutBudget) {
 		for rest := l.runningTimers; rest != 0; rest &= rest - 1 {
 			try(MoveFire, eventFireTimer, bits.TrailingZeros32(rest), timeoutBudget)
 		}
 	}
-	if l.nodeUp && k.hasFaultBudget(state, suspicionBudget) {
-		for peer, role := range k.scene.Place.Roles {
+	if l.nodeUp && se.hasFaultBudget(state, suspicionBudget) {
+		for peer, role := range se.scene.Place.Roles {
 			if sim.Node(peer) != a.node && role&sim.Server != 0 {
 				try(MoveSuspect, eventSuspectPeer, peer, suspicionBudget)
 			}
 		}
 	}
-	crash, again := k.hasFaultBudget(state, crashBudget), k.hasFaultBudget(state, restartBudget)
+	crash, again := se.hasFaultBudget(state, crashBudget), se.hasFaultBudget(state, restartBudget)
 	// If Bounds.Restarts is 0, every crash may be followed by a restart, unless Stay is set.
-	named := k.scene.Restarts > 0 || k.scene.Stay
+	named := se.scene.Restarts > 0 || se.scene.Stay
 	for keep := 0; l.nodeUp && crash && keep <= l.pendingWrites; keep++ {
 		try(MoveCrash, eventCrash, keep, crashBudget)
 	}
 	switch {
-	case !l.nodeUp && (again || (!named && k.scene.Crashes > 0)):
+	case !l.nodeUp && (again || (!named && se.scene.Crashes > 0)):
 		try(MoveRestart, eventRestart, 0, restartBudget)
-	case l.nodeUp && k.mayRestart(state):
+	case l.nodeUp && se.mayRestart(state):
 		for keep := 0; keep <= l.pendingWrites; keep++ {
 			try(MoveRestart, eventRestart, keep, crashBudget, restartBudget)
 		}
@@ -154,14 +154,14 @@ func (k *stateExpander) emitNodeLocalTransitions(
 }
 
 // describeAction describes an actor's action a, taken in the given state.
-func (s *modelBase) describeAction(a Action, state []uint64) Move {
+func (b *modelBase) describeAction(a Action, state []uint64) Move {
 	kind, i, what := a.unpack()
-	m := Move{Kind: kind, Node: s.actors[i].node, N: sim.NoNumber}
+	m := Move{Kind: kind, Node: b.actors[i].node, N: sim.NoNumber}
 	switch kind {
 	case MoveDeliver, MoveLose, MoveCopy:
 		m.Messages = []int32{int32(what)}
 		// The action of a loss or duplication has no actor, so use the message's recipient.
-		m.Node = s.messageIDs.messages[what].To
+		m.Node = b.messageIDs.messages[what].To
 	case MoveFire:
 		m.Timer = uint8(what)
 	case MoveSuspect:
@@ -170,9 +170,9 @@ func (s *modelBase) describeAction(a Action, state []uint64) Move {
 		m.Keep = what
 	case MoveRestart:
 		m.Keep = what
-		m.Up = s.actors[i].localStates[s.localStates[i].get(state)].nodeUp
+		m.Up = b.actors[i].localStates[b.localStates[i].get(state)].nodeUp
 	case MoveStart:
-		m.N, m.Value = s.roundStarts[what].ballot, s.roundStarts[what].value
+		m.N, m.Value = b.roundStarts[what].ballot, b.roundStarts[what].value
 	}
 	return m
 }

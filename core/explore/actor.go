@@ -80,8 +80,8 @@ const (
 
 const eventKindShift = 26
 
-func (c nodeEvent) kind() nodeEvent { return c >> eventKindShift << eventKindShift }
-func (c nodeEvent) operand() int    { return int(c & (1<<eventKindShift - 1)) }
+func (e nodeEvent) kind() nodeEvent { return e >> eventKindShift << eventKindShift }
+func (e nodeEvent) operand() int    { return int(e & (1<<eventKindShift - 1)) }
 
 func newNodeActor(st *modelBase, n sim.Node) *nodeActor {
 	a := &nodeActor{model: st, node: n, localStateIDs: map[string]int32{},

@@ -107,10 +107,10 @@ func (c *goalConditions) met(so uint64) (set uint32) {
 }
 
 // goalConditionsMet returns the conditions that hold in a state.
-func (s *modelBase) goalConditionsMet(state []uint64) uint32 {
-	so := s.histories.byID[s.historyID.get(state)].truePredicates
-	for i, a := range s.actors {
-		so |= a.localStates[s.localStates[i].get(state)].truePredicates
+func (b *modelBase) goalConditionsMet(state []uint64) uint32 {
+	so := b.histories.byID[b.historyID.get(state)].truePredicates
+	for i, a := range b.actors {
+		so |= a.localStates[b.localStates[i].get(state)].truePredicates
 	}
-	return s.histories.goalConditions.met(so)
+	return b.histories.goalConditions.met(so)
 }

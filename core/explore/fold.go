@@ -221,22 +221,22 @@ type canonicalizer struct{ smallestState, candidateState []uint64 }
 // canonicalize replaces state with the smallest state that results from renaming its acceptors and
 // values. States are compared by the IDs of their local states, messages and history, so the result
 // does not depend on the bit layout.
-func (x *canonicalizer) canonicalize(f *Fold, state []uint64) {
+func (c *canonicalizer) canonicalize(f *Fold, state []uint64) {
 	if f.stopReason != "" {
 		return // the search has stopped, and the renamings may be incomplete
 	}
-	x.smallestState = append(x.smallestState[:0], state...)
+	c.smallestState = append(c.smallestState[:0], state...)
 	for i := range f.symmetries {
-		if x.comparePermuted(f, &f.symmetries[i], state, x.smallestState) < 0 {
-			x.smallestState, x.candidateState = x.candidateState, x.smallestState
+		if c.comparePermuted(f, &f.symmetries[i], state, c.smallestState) < 0 {
+			c.smallestState, c.candidateState = c.candidateState, c.smallestState
 		}
 	}
-	copy(state, x.smallestState)
+	copy(state, c.smallestState)
 }
 
 // comparePermuted applies renaming m to state and compares the result with best. If the result is
-// smaller, it returns a negative number and leaves the result in x.candidateState.
-func (x *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []uint64) int {
+// smaller, it returns a negative number and leaves the result in c.candidateState.
+func (c *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []uint64) int {
 	order := 0
 	// Compare the local states first. They decide most comparisons, so the renamed state rarely has
 	// to be built.
@@ -250,13 +250,13 @@ func (x *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []u
 	if order > 0 {
 		return order
 	}
-	x.candidateState = append(x.candidateState[:0], state...)
-	f.permuteState(m, x.candidateState, state)
+	c.candidateState = append(c.candidateState[:0], state...)
+	f.permuteState(m, c.candidateState, state)
 	if order == 0 {
-		order = slices.Compare(f.messageSet(x.candidateState), f.messageSet(best))
+		order = slices.Compare(f.messageSet(c.candidateState), f.messageSet(best))
 	}
 	if order == 0 {
-		order = int(f.historyID.get(x.candidateState)) - int(f.historyID.get(best))
+		order = int(f.historyID.get(c.candidateState)) - int(f.historyID.get(best))
 	}
 	return order
 }

@@ -146,44 +146,44 @@ func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
 	return g
 }
 
-// addRequiredRecordKinds makes g track the trace records that one check must see. For some checks
-// of a replicated service, listed below, setting wide makes g track every kind of record that a
+// addRequiredRecordKinds makes t track the trace records that one check must see. For some checks
+// of a replicated service, listed below, setting wide makes t track every kind of record that a
 // service produces.
-func (g *traceHistoryTable) addRequiredRecordKinds(n *requiredRecords, wide bool) {
-	g.storedRecordKinds |= n.storedRecordKinds
-	g.orderSensitiveKinds |= n.observedRecordKinds
+func (t *traceHistoryTable) addRequiredRecordKinds(n *requiredRecords, wide bool) {
+	t.storedRecordKinds |= n.storedRecordKinds
+	t.orderSensitiveKinds |= n.observedRecordKinds
 	for _, note := range n.annotations {
-		g.storedAnnotations = append(g.storedAnnotations, g.traceLog.Names.Of(note))
+		t.storedAnnotations = append(t.storedAnnotations, t.traceLog.Names.Of(note))
 	}
 	switch n.checkName {
 	case "stable":
-		g.distinguishesLearners = true
+		t.distinguishesLearners = true
 	case "reply-durable", "lock", "one-primary", "atomic", "linearizable":
 		if wide {
-			g.storedRecordKinds |= serviceRecordKinds
+			t.storedRecordKinds |= serviceRecordKinds
 		}
 	}
 }
 
 // storeVerdicts stores the checker's current verdicts in history x. It returns an ID that
 // distinguishes x from other histories with the same set of trace records.
-func (g *traceHistoryTable) storeVerdicts(x *traceHistoryEntry) (part uint32) {
-	x.failedChecks |= g.newlyFailedChecks()
-	x.valueDecided = x.valueDecided || len(g.checker.Chosen()) > 0
-	x.truePredicates = g.goalConditions.evalOnCheckerState(x.truePredicates, g.checker)
+func (t *traceHistoryTable) storeVerdicts(x *traceHistoryEntry) (part uint32) {
+	x.failedChecks |= t.newlyFailedChecks()
+	x.valueDecided = x.valueDecided || len(t.checker.Chosen()) > 0
+	x.truePredicates = t.goalConditions.evalOnCheckerState(x.truePredicates, t.checker)
 	// Compute the ID before calling End, which evaluates the checks as if the run ended here. The
 	// search continues, so end-of-run failures must not distinguish two states.
-	part = g.checkerStateID(x)
-	g.checker.End(0, false)
-	x.failedChecksAtEnd = x.failedChecks | g.newlyFailedChecks()
-	g.updateUnexercisedChecks()
+	part = t.checkerStateID(x)
+	t.checker.End(0, false)
+	x.failedChecksAtEnd = x.failedChecks | t.newlyFailedChecks()
+	t.updateUnexercisedChecks()
 	return part
 }
 
 // newlyFailedChecks returns the set of checks that have failed since the previous call.
-func (g *traceHistoryTable) newlyFailedChecks() (set uint32) {
-	for _, v := range g.checker.Violations() {
-		for i, name := range g.checkNames {
+func (t *traceHistoryTable) newlyFailedChecks() (set uint32) {
+	for _, v := range t.checker.Violations() {
+		for i, name := range t.checkNames {
 			if name == v.Name {
 				set |= 1 << i
 			}
@@ -192,80 +192,80 @@ func (g *traceHistoryTable) newlyFailedChecks() (set uint32) {
 	return set
 }
 
-// updateUnexercisedChecks updates g.unexercisedChecks, the set of requested checks that have had
+// updateUnexercisedChecks updates t.unexercisedChecks, the set of requested checks that have had
 // nothing to check so far. It removes those that have become applicable.
-func (g *traceHistoryTable) updateUnexercisedChecks() {
-	for rest := g.unexercisedChecks; rest != 0; rest &= rest - 1 {
+func (t *traceHistoryTable) updateUnexercisedChecks() {
+	for rest := t.unexercisedChecks; rest != 0; rest &= rest - 1 {
 		i := bits.TrailingZeros32(rest)
-		if g.checker.Result(g.checkNames[i]).Status != check.NotApplicable {
-			g.unexercisedChecks &^= 1 << i
+		if t.checker.Result(t.checkNames[i]).Status != check.NotApplicable {
+			t.unexercisedChecks &^= 1 << i
 		}
 	}
 }
 
 // internRecords selects the trace records of the given node that the checks need, and returns an ID
 // for that list. All the records come from a single event.
-func (g *traceHistoryTable) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
+func (t *traceHistoryTable) internRecords(records []trace.Record, node trace.Node) (chain uint32) {
 	for i := range records {
 		r := &records[i]
-		if r.Node != node || !g.propertyCheckerNeedsRecord(r) {
+		if r.Node != node || !t.propertyCheckerNeedsRecord(r) {
 			continue
 		}
 		f := *r
 		f.At, f.Message, f.Line, f.Cause = 0, 0, 0, 0
 		// Unless a check depends on which node learned a value, keeping the node only multiplies
 		// states.
-		if f.Kind == trace.Chosen && !g.distinguishesLearners &&
-			g.goalConditions.evalOnRecord(r) == 0 {
+		if f.Kind == trace.Chosen && !t.distinguishesLearners &&
+			t.goalConditions.evalOnRecord(r) == 0 {
 			f.Node = trace.NoNode
 		}
-		chain = g.recordLists.internCell(chain, g.internRecord(&f))
+		chain = t.recordLists.internCell(chain, t.internRecord(&f))
 	}
 	return chain
 }
 
 // internRecord returns the ID of trace record f, whose timestamp must have been cleared. It assigns
 // an ID if f is new.
-func (g *traceHistoryTable) internRecord(f *trace.Record) uint32 {
-	n, ok := g.recordIDs[*f]
+func (t *traceHistoryTable) internRecord(f *trace.Record) uint32 {
+	n, ok := t.recordIDs[*f]
 	if !ok {
-		n = uint32(len(g.traceRecords))
-		g.recordIDs[*f] = n
-		g.traceRecords = append(g.traceRecords, *f)
+		n = uint32(len(t.traceRecords))
+		t.recordIDs[*f] = n
+		t.traceRecords = append(t.traceRecords, *f)
 	}
 	return n
 }
 
 // propertyCheckerNeedsRecord reports whether the checker needs to observe r.
-func (g *traceHistoryTable) propertyCheckerNeedsRecord(r *trace.Record) bool {
+func (t *traceHistoryTable) propertyCheckerNeedsRecord(r *trace.Record) bool {
 	// Of all Send records, only those from clients affect the checker's order-dependent state.
-	return g.shouldStoreTraceRecord(r) || (g.orderSensitiveKinds>>r.Kind&1 == 1 &&
-		(r.Kind != trace.Send || g.checkerConfig.Clients.Has(r.Node)))
+	return t.shouldStoreTraceRecord(r) || (t.orderSensitiveKinds>>r.Kind&1 == 1 &&
+		(r.Kind != trace.Send || t.checkerConfig.Clients.Has(r.Node)))
 }
 
 // shouldStoreTraceRecord reports whether histories store trace record r in their sets of records.
-func (g *traceHistoryTable) shouldStoreTraceRecord(r *trace.Record) bool {
-	if g.goalConditions.evalOnRecord(r) != 0 {
+func (t *traceHistoryTable) shouldStoreTraceRecord(r *trace.Record) bool {
+	if t.goalConditions.evalOnRecord(r) != 0 {
 		return true
 	}
 	switch r.Kind {
 	case trace.Send:
-		return g.storedRecordKinds>>trace.Send&1 == 1 && r.Type != 0 &&
-			r.Type == g.checkerConfig.AcceptKind
+		return t.storedRecordKinds>>trace.Send&1 == 1 && r.Type != 0 &&
+			r.Type == t.checkerConfig.AcceptKind
 	case trace.Note:
-		return g.storedRecordKinds>>trace.Note&1 == 1 ||
-			slices.Contains(g.storedAnnotations, r.Note)
+		return t.storedRecordKinds>>trace.Note&1 == 1 ||
+			slices.Contains(t.storedAnnotations, r.Note)
 	}
-	return g.storedRecordKinds>>r.Kind&1 == 1
+	return t.storedRecordKinds>>r.Kind&1 == 1
 }
 
 // recordsIrrelevantToChecks reports whether the list of trace records with the given ID can be
 // ignored. That is the case if histories store none of the records, and none of them learns or
 // executes a value.
-func (g *traceHistoryTable) recordsIrrelevantToChecks(chain uint32) bool {
-	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
-		f := &g.traceRecords[g.recordLists.cells[c-1].head]
-		if g.shouldStoreTraceRecord(f) || decisionRecordKinds>>f.Kind&1 == 1 {
+func (t *traceHistoryTable) recordsIrrelevantToChecks(chain uint32) bool {
+	for c := chain; c != 0; c = t.recordLists.cells[c-1].tail {
+		f := &t.traceRecords[t.recordLists.cells[c-1].head]
+		if t.shouldStoreTraceRecord(f) || decisionRecordKinds>>f.Kind&1 == 1 {
 			return false
 		}
 	}
@@ -274,76 +274,76 @@ func (g *traceHistoryTable) recordsIrrelevantToChecks(chain uint32) bool {
 
 // extendWithRecords appends a list of trace records to a history, and returns the ID of the
 // resulting history. at is the ID of the history, and chain is the ID of the list.
-func (g *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
-	if next, ok := g.nextHistoryCache.get(at, chain); ok {
+func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
+	if next, ok := t.nextHistoryCache.get(at, chain); ok {
 		return next
 	}
-	g.passRecordsToChecker(chain, g.replayIntoChecker(at))
+	t.passRecordsToChecker(chain, t.replayIntoChecker(at))
 	x := traceHistoryEntry{parent: at, addedRecordListID: chain,
-		traceRecordSetID: g.byID[at].traceRecordSetID,
-		failedChecks:     g.byID[at].failedChecks,
-		truePredicates:   g.byID[at].truePredicates, valueDecided: g.byID[at].valueDecided}
-	for c := chain; c != 0; c = g.recordLists.cells[c-1].tail {
-		top := g.recordLists.cells[c-1].head
-		if g.shouldStoreTraceRecord(&g.traceRecords[top]) {
-			x.traceRecordSetID = g.recordSets.add(x.traceRecordSetID, top, false)
-			x.truePredicates |= g.goalConditions.evalOnRecord(&g.traceRecords[top])
+		traceRecordSetID: t.byID[at].traceRecordSetID,
+		failedChecks:     t.byID[at].failedChecks,
+		truePredicates:   t.byID[at].truePredicates, valueDecided: t.byID[at].valueDecided}
+	for c := chain; c != 0; c = t.recordLists.cells[c-1].tail {
+		top := t.recordLists.cells[c-1].head
+		if t.shouldStoreTraceRecord(&t.traceRecords[top]) {
+			x.traceRecordSetID = t.recordSets.add(x.traceRecordSetID, top, false)
+			x.truePredicates |= t.goalConditions.evalOnRecord(&t.traceRecords[top])
 		}
-		x.valueDecided = x.valueDecided || decisionRecordKinds>>g.traceRecords[top].Kind&1 == 1
+		x.valueDecided = x.valueDecided || decisionRecordKinds>>t.traceRecords[top].Kind&1 == 1
 	}
-	part := g.storeVerdicts(&x)
+	part := t.storeVerdicts(&x)
 	// Reuse an existing history if another order of events led to the same records and the same
 	// checker state.
-	next, ok := g.bySetAndCheckerKey.get(x.traceRecordSetID, part)
+	next, ok := t.bySetAndCheckerKey.get(x.traceRecordSetID, part)
 	if !ok {
-		next = uint32(len(g.byID))
-		g.bySetAndCheckerKey.put(x.traceRecordSetID, part, next)
-		x.sharesRecordSet = g.markIfRecordSetShared(x.traceRecordSetID, next)
-		g.byID = append(g.byID, x)
+		next = uint32(len(t.byID))
+		t.bySetAndCheckerKey.put(x.traceRecordSetID, part, next)
+		x.sharesRecordSet = t.markIfRecordSetShared(x.traceRecordSetID, next)
+		t.byID = append(t.byID, x)
 	}
 	// Cache the result even if the history already existed, so that the checker never runs twice
 	// for the same arguments.
-	g.nextHistoryCache.put(at, chain, next)
+	t.nextHistoryCache.put(at, chain, next)
 	// uniqueExtensionMask has bits only for the first 64 record lists. The others are looked up
 	// each time.
-	if chain < 64 && !g.byID[next].sharesRecordSet {
-		g.byID[at].uniqueExtensionMask |= 1 << chain
+	if chain < 64 && !t.byID[next].sharesRecordSet {
+		t.byID[at].uniqueExtensionMask |= 1 << chain
 	}
 	return next
 }
 
 // markIfRecordSetShared reports whether an earlier history has the same set of trace records as the
 // new history n. If so, it sets the shared flag of that earlier history.
-func (g *traceHistoryTable) markIfRecordSetShared(set, n uint32) bool {
-	first, ok := g.firstByRecordSet.get(set, 0)
+func (t *traceHistoryTable) markIfRecordSetShared(set, n uint32) bool {
+	first, ok := t.firstByRecordSet.get(set, 0)
 	if !ok {
-		g.firstByRecordSet.put(set, 0, n)
+		t.firstByRecordSet.put(set, 0, n)
 		return false
 	}
-	if g.byID[first].sharesRecordSet {
+	if t.byID[first].sharesRecordSet {
 		return true
 	}
-	g.byID[first].sharesRecordSet = true
+	t.byID[first].sharesRecordSet = true
 	// The first history is no longer unique, so the cached uniqueExtensionMask bits may be wrong.
-	for i := range g.byID {
-		g.byID[i].uniqueExtensionMask = 0
+	for i := range t.byID {
+		t.byID[i].uniqueExtensionMask = 0
 	}
 	return true
 }
 
 // replayIntoChecker restores the checker to the state that it has after the given history, and
 // returns the index of the next record.
-func (g *traceHistoryTable) replayIntoChecker(at uint32) int {
+func (t *traceHistoryTable) replayIntoChecker(at uint32) int {
 	// Replay from the start, because storing a checker for each history would take far more memory.
-	g.checker.CopyFrom(g.initialChecker)
-	g.replayPath = g.replayPath[:0]
-	for p := at; p != 0; p = g.byID[p].parent {
-		g.replayPath = append(g.replayPath, p)
+	t.checker.CopyFrom(t.initialChecker)
+	t.replayPath = t.replayPath[:0]
+	for p := at; p != 0; p = t.byID[p].parent {
+		t.replayPath = append(t.replayPath, p)
 	}
 	// Start above the index of any record that the checker observed before the search.
 	n := 1 << 20
-	for i := len(g.replayPath) - 1; i >= 0; i-- {
-		n = g.passRecordsToChecker(g.byID[g.replayPath[i]].addedRecordListID, n)
+	for i := len(t.replayPath) - 1; i >= 0; i-- {
+		n = t.passRecordsToChecker(t.byID[t.replayPath[i]].addedRecordListID, n)
 	}
 	return n
 }
@@ -351,37 +351,37 @@ func (g *traceHistoryTable) replayIntoChecker(at uint32) int {
 // checkerStateID returns an ID that distinguishes histories with the same set of trace records. The
 // ID covers the failed checks and the checker's order-dependent state. It also covers whether a
 // value has been decided, unless the stored records already show that.
-func (g *traceHistoryTable) checkerStateID(x *traceHistoryEntry) uint32 {
-	g.checkerStateBuf = g.checker.AppendMemory(g.checkerStateBuf[:0])
-	if x.valueDecided && g.storedRecordKinds&decisionRecordKinds != decisionRecordKinds {
-		g.checkerStateBuf = append(g.checkerStateBuf, 1)
+func (t *traceHistoryTable) checkerStateID(x *traceHistoryEntry) uint32 {
+	t.checkerStateBuf = t.checker.AppendMemory(t.checkerStateBuf[:0])
+	if x.valueDecided && t.storedRecordKinds&decisionRecordKinds != decisionRecordKinds {
+		t.checkerStateBuf = append(t.checkerStateBuf, 1)
 	}
-	at, ok := g.checkerStateIDs[string(g.checkerStateBuf)]
+	at, ok := t.checkerStateIDs[string(t.checkerStateBuf)]
 	if !ok {
-		at = uint32(len(g.checkerStateIDs))
-		g.checkerStateIDs[string(g.checkerStateBuf)] = at
+		at = uint32(len(t.checkerStateIDs))
+		t.checkerStateIDs[string(t.checkerStateBuf)] = at
 	}
-	part, ok := g.checkerKeys.get(x.failedChecks, at)
+	part, ok := t.checkerKeys.get(x.failedChecks, at)
 	if !ok {
-		part = uint32(g.checkerKeys.usedCells)
-		g.checkerKeys.put(x.failedChecks, at, part)
+		part = uint32(t.checkerKeys.usedCells)
+		t.checkerKeys.put(x.failedChecks, at, part)
 	}
 	return part
 }
 
 // passRecordsToChecker passes the list of trace records with the given ID to the checker. It
 // numbers the records in order, starting at n, and returns the next number.
-func (g *traceHistoryTable) passRecordsToChecker(chain uint32, n int) int {
+func (t *traceHistoryTable) passRecordsToChecker(chain uint32, n int) int {
 	if chain == 0 {
 		return n
 	}
-	c := g.recordLists.cells[chain-1]
-	n = g.passRecordsToChecker(c.tail, n)
-	g.checker.Observe(n, &g.traceRecords[c.head])
+	c := t.recordLists.cells[chain-1]
+	n = t.passRecordsToChecker(c.tail, n)
+	t.checker.Observe(n, &t.traceRecords[c.head])
 	return n + 1
 }
 
 // violatedChecks returns the bit set of the checks in Scene.Goals that fail in the given history.
-func (g *traceHistoryTable) violatedChecks(at uint32) uint32 {
-	return g.byID[at].failedChecksAtEnd & g.requestedChecks
+func (t *traceHistoryTable) violatedChecks(at uint32) uint32 {
+	return t.byID[at].failedChecksAtEnd & t.requestedChecks
 }

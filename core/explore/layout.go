@@ -35,15 +35,15 @@ type bitField struct {
 	width uint // in bits; a field of width 0 is always 0
 }
 
-func (p *bitField) get(state []uint64) uint32 {
-	return uint32(state[p.word] >> p.shift & (1<<p.width - 1))
+func (f *bitField) get(state []uint64) uint32 {
+	return uint32(state[f.word] >> f.shift & (1<<f.width - 1))
 }
 
 // put stores x in the bit field. It truncates a value that does not fit, which is safe because the
 // search then widens the encoding before it stores any state.
-func (p *bitField) put(state []uint64, x uint32) {
-	mask := uint64(1)<<p.width - 1
-	state[p.word] = state[p.word]&^(mask<<p.shift) | uint64(x)&mask<<p.shift
+func (f *bitField) put(state []uint64, x uint32) {
+	mask := uint64(1)<<f.width - 1
+	state[f.word] = state[f.word]&^(mask<<f.shift) | uint64(x)&mask<<f.shift
 }
 
 // init initializes the layout with narrow fields.
@@ -72,14 +72,14 @@ func (l *stateLayout) init(s *Scene, actors int, begun []uint) {
 
 // isTooNarrowForValues reports whether the field is too narrow for the given number of distinct
 // values.
-func (p *bitField) isTooNarrowForValues(numbers int) bool {
-	return p.width != 0 && numbers > 1<<p.width
+func (f *bitField) isTooNarrowForValues(numbers int) bool {
+	return f.width != 0 && numbers > 1<<f.width
 }
 
 // widenToFitValues makes the field wide enough for twice the given number of distinct values.
-func (p *bitField) widenToFitValues(numbers int) {
-	if p.width != 0 {
-		p.width = uint(bits.Len(uint(numbers-1))) + 1
+func (f *bitField) widenToFitValues(numbers int) {
+	if f.width != 0 {
+		f.width = uint(bits.Len(uint(numbers-1))) + 1
 	}
 }
 

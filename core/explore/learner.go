@@ -15,28 +15,28 @@ type learner struct {
 
 // learnChosen adds to the next state's history a trace record for each value that a learner can
 // learn in that state.
-func (k *stateExpander) learnChosen() {
-	for i, h := range k.learners {
-		there := k.maskOfMessagesInSet(h.inbox, k.messageSet(k.successor))
+func (se *stateExpander) learnChosen() {
+	for i, h := range se.learners {
+		there := se.maskOfMessagesInSet(h.inbox, se.messageSet(se.successor))
 		if there == 0 {
 			continue
 		}
-		if _, known := h.learnedValueCache.get(there, 0); !known && !k.fillsCaches {
-			k.cacheMiss = true
+		if _, known := h.learnedValueCache.get(there, 0); !known && !se.fillsCaches {
+			se.cacheMiss = true
 			return
 		}
 		// Record the value as learned right away. Messages are never removed, so it could also be
 		// learned in every later state.
-		k.extendSuccessorTraceHistory(k.cachedLearnerTraceRecords(i, there))
+		se.extendSuccessorTraceHistory(se.cachedLearnerTraceRecords(i, there))
 	}
 }
 
 // cachedLearnerTraceRecords is like computeLearnerTraceRecords, but caches the result.
-func (k *stateExpander) cachedLearnerTraceRecords(i int, there uint32) (chain uint32) {
-	h := k.learners[i]
+func (se *stateExpander) cachedLearnerTraceRecords(i int, there uint32) (chain uint32) {
+	h := se.learners[i]
 	chain, known := h.learnedValueCache.get(there, 0)
 	if !known {
-		chain = k.computeLearnerTraceRecords(i, there)
+		chain = se.computeLearnerTraceRecords(i, there)
 		h.learnedValueCache.put(there, 0, chain)
 		h.effectLog = append(h.effectLog, effectForSymmetryCheck{0, nodeEvent(there), chain})
 	}
@@ -45,10 +45,10 @@ func (k *stateExpander) cachedLearnerTraceRecords(i int, there uint32) (chain ui
 
 // computeLearnerTraceRecords returns the ID of a list of trace records, one for each value that the
 // i-th learner learns from a subset of its messages. The bit mask "there" selects that subset.
-func (k *stateExpander) computeLearnerTraceRecords(i int, there uint32) (chain uint32) {
-	for _, l := range k.learnerQuorums(i, there) {
-		if k.isValueAssignedToLearner(i, l) {
-			chain = k.histories.recordLists.internCell(chain, l.traceRecordID)
+func (se *stateExpander) computeLearnerTraceRecords(i int, there uint32) (chain uint32) {
+	for _, l := range se.learnerQuorums(i, there) {
+		if se.isValueAssignedToLearner(i, l) {
+			chain = se.histories.recordLists.internCell(chain, l.traceRecordID)
 		}
 	}
 	return chain
@@ -56,10 +56,10 @@ func (k *stateExpander) computeLearnerTraceRecords(i int, there uint32) (chain u
 
 // isValueAssignedToLearner reports whether the i-th learner is the one that learns the value of l.
 // Values are assigned to the learners round-robin.
-func (k *stateExpander) isValueAssignedToLearner(i int, l learnerQuorum) bool {
+func (se *stateExpander) isValueAssignedToLearner(i int, l learnerQuorum) bool {
 	// A value that is not in Scene.Values is assigned to the first learner.
-	v := max(slices.Index(k.scene.Values, k.histories.traceRecords[l.traceRecordID].Value), 0)
-	return v%len(k.learners) == i
+	v := max(slices.Index(se.scene.Values, se.histories.traceRecords[l.traceRecordID].Value), 0)
+	return v%len(se.learners) == i
 }
 
 // learnerQuorum describes how a learner learns one value: the ID of the trace record that reports
@@ -73,8 +73,8 @@ type learnerQuorum struct {
 // it learns it. The result is sorted by trace record ID. The bit mask "there" selects which of the
 // learner's messages are available. It tries all delivery sequences that are no longer than a
 // quorum.
-func (k *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuorum) {
-	h, heard := k.learners[i], []int32(nil)
+func (se *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuorum) {
+	h, heard := se.learners[i], []int32(nil)
 	for j, m := range h.inbox {
 		if there>>j&1 == 1 {
 			heard = append(heard, m)
@@ -84,15 +84,15 @@ func (k *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuorum
 	var study func(l int32)
 	study = func(l int32) {
 		for _, m := range heard {
-			e := h.actor.lookUpOrComputeEffect(k, l, eventDeliver|nodeEvent(m))
+			e := h.actor.lookUpOrComputeEffect(se, l, eventDeliver|nodeEvent(m))
 			if e == nil || e.nextState == l {
 				continue
 			}
 			path = append(path, m)
 			if e.traceRecords != 0 {
-				record := k.histories.recordLists.cells[e.traceRecords-1].head
+				record := se.histories.recordLists.cells[e.traceRecords-1].head
 				all = addLearnerQuorum(all, record, path)
-			} else if len(path) < k.scene.Judge.Quorum {
+			} else if len(path) < se.scene.Judge.Quorum {
 				study(e.nextState)
 			}
 			path = path[:len(path)-1]

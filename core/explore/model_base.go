@@ -35,15 +35,15 @@ type modelBase struct {
 const historyEntryBytes, pairMapCellBytes, consCellBytes = 40, 16, 8
 
 // Kept implements Keeper. It counts mainly the tables of histories, which are by far the largest.
-func (s *modelBase) Kept() int {
-	g := s.histories
+func (b *modelBase) Kept() int {
+	g := b.histories
 	bytes := historyEntryBytes*cap(g.byID) + cap(g.checkerStateBuf)
 	for _, p := range [...]*uint32PairMap{&g.bySetAndCheckerKey, &g.firstByRecordSet,
 		&g.checkerKeys, &g.nextHistoryCache, &g.recordLists.index, &g.recordSets.index,
-		&s.duplicateMessageSets.index} {
+		&b.duplicateMessageSets.index} {
 		bytes += pairMapCellBytes * cap(p.cells)
 	}
-	lists := cap(g.recordLists.cells) + cap(g.recordSets.cells) + cap(s.duplicateMessageSets.cells)
+	lists := cap(g.recordLists.cells) + cap(g.recordSets.cells) + cap(b.duplicateMessageSets.cells)
 	return bytes + consCellBytes*lists
 }
 
@@ -54,8 +54,8 @@ type proposalParams struct {
 	value  sim.Value
 }
 
-func (s *proposalParams) toSimInput() sim.Input {
-	return sim.Input{Kind: sim.Propose, N: s.ballot, Value: s.value}
+func (p *proposalParams) toSimInput() sim.Input {
+	return sim.Input{Kind: sim.Propose, N: p.ballot, Value: p.value}
 }
 
 // stateExpander is one goroutine's handle on the model's shared tables. Only the model's own
@@ -80,100 +80,100 @@ func newModelBase(s *Scene) *modelBase {
 }
 
 // addNodeActors creates an actor for each of the given nodes.
-func (s *modelBase) addNodeActors(nodes []sim.Node) {
+func (b *modelBase) addNodeActors(nodes []sim.Node) {
 	for _, n := range nodes {
-		s.actors = append(s.actors, newNodeActor(s, n))
+		b.actors = append(b.actors, newNodeActor(b, n))
 	}
 }
 
 // initLayout initializes the state layout. The argument begun gives the widths of the fields that
 // track started rounds.
-func (s *modelBase) initLayout(begun []uint) {
-	s.stateLayout.init(s.scene, len(s.actors), begun)
-	s.growMessageBitSets()
+func (b *modelBase) initLayout(begun []uint) {
+	b.stateLayout.init(b.scene, len(b.actors), begun)
+	b.growMessageBitSets()
 }
 
 // isSearchStopped reports whether the search has to stop, in which case no more transitions are
 // emitted.
-func (s *modelBase) isSearchStopped() bool { return s.stopReason != "" }
+func (b *modelBase) isSearchStopped() bool { return b.stopReason != "" }
 
 // Narrow implements Grower. It reports whether any ID no longer fits in its field of a state.
-func (s *modelBase) Narrow() bool {
-	for i, a := range s.actors {
-		if s.localStates[i].isTooNarrowForValues(len(a.localStates)) {
+func (b *modelBase) Narrow() bool {
+	for i, a := range b.actors {
+		if b.localStates[i].isTooNarrowForValues(len(a.localStates)) {
 			return true
 		}
 	}
-	return s.historyID.isTooNarrowForValues(len(s.histories.byID)) ||
-		s.duplicateMessages.isTooNarrowForValues(len(s.duplicateMessageSets.cells)+1) ||
-		len(s.messageIDs.messages) > 64*s.messageWords
+	return b.historyID.isTooNarrowForValues(len(b.histories.byID)) ||
+		b.duplicateMessages.isTooNarrowForValues(len(b.duplicateMessageSets.cells)+1) ||
+		len(b.messageIDs.messages) > 64*b.messageWords
 }
 
 // growStateLayout widens the state layout if it is too narrow. See Grower.Grow.
-func (s *modelBase) growStateLayout() (move func(out, state []uint64)) {
-	if !s.Narrow() {
+func (b *modelBase) growStateLayout() (move func(out, state []uint64)) {
+	if !b.Narrow() {
 		return nil
 	}
-	old := s.stateLayout.clone()
-	s.historyID.widenToFitValues(len(s.histories.byID))
-	s.duplicateMessages.widenToFitValues(len(s.duplicateMessageSets.cells) + 1)
-	for i, a := range s.actors {
-		s.localStates[i].widenToFitValues(len(a.localStates))
+	old := b.stateLayout.clone()
+	b.historyID.widenToFitValues(len(b.histories.byID))
+	b.duplicateMessages.widenToFitValues(len(b.duplicateMessageSets.cells) + 1)
+	for i, a := range b.actors {
+		b.localStates[i].widenToFitValues(len(a.localStates))
 	}
 	// The layout can grow before any message has been sent. The set must not shrink then.
-	s.messageWords = max(s.messageWords, (len(s.messageIDs.messages)+63)/64)
-	s.spreadUnusedBitsOverFields()
-	if s.messageWords != old.messageWords {
-		s.growMessageBitSets()
+	b.messageWords = max(b.messageWords, (len(b.messageIDs.messages)+63)/64)
+	b.spreadUnusedBitsOverFields()
+	if b.messageWords != old.messageWords {
+		b.growMessageBitSets()
 	}
-	return s.stateConverterFrom(&old)
+	return b.stateConverterFrom(&old)
 }
 
-func (s *modelBase) growMessageBitSets() {
-	for _, a := range s.actors {
-		a.growMessageBitSets(s.messageWords)
+func (b *modelBase) growMessageBitSets() {
+	for _, a := range b.actors {
+		a.growMessageBitSets(b.messageWords)
 	}
-	s.routedMessageCount = 0
-	s.fillInboxes()
+	b.routedMessageCount = 0
+	b.fillInboxes()
 }
 
 // fillInboxes adds new messages to the inboxes of their receivers.
-func (s *modelBase) fillInboxes() {
-	end := min(len(s.messageIDs.messages), 64*s.messageWords)
-	for ; s.routedMessageCount < end; s.routedMessageCount++ {
-		for _, a := range s.actors {
-			m := &s.messageIDs.messages[s.routedMessageCount]
+func (b *modelBase) fillInboxes() {
+	end := min(len(b.messageIDs.messages), 64*b.messageWords)
+	for ; b.routedMessageCount < end; b.routedMessageCount++ {
+		for _, a := range b.actors {
+			m := &b.messageIDs.messages[b.routedMessageCount]
 			if a.node == m.To && len(a.inboundMessageMask) > 0 &&
-				s.neverDeliveredKinds>>m.Kind&1 == 0 {
-				a.addToInbox(s.routedMessageCount)
+				b.neverDeliveredKinds>>m.Kind&1 == 0 {
+				a.addToInbox(b.routedMessageCount)
 			}
 		}
 	}
 }
 
 // Full implements Real.
-func (s *modelBase) Full() string { return s.stopReason }
+func (b *modelBase) Full() string { return b.stopReason }
 
 // Goals implements Real. If Scene.Conditions is not empty, the result has one bit for each
 // condition instead of one for each check.
-func (s *modelBase) Goals() uint32 {
-	if n := len(s.scene.Conditions); n > 0 {
+func (b *modelBase) Goals() uint32 {
+	if n := len(b.scene.Conditions); n > 0 {
 		return 1<<n - 1
 	}
-	return s.histories.requestedChecks
+	return b.histories.requestedChecks
 }
 
 // Moot returns the bits of the requested checks that have had nothing to check in any state so far.
-func (s *modelBase) Moot() uint32 { return s.histories.unexercisedChecks }
+func (b *modelBase) Moot() uint32 { return b.histories.unexercisedChecks }
 
 // Unowned returns the proposal numbers that no proposer may use.
-func (s *modelBase) Unowned() []int64 { return s.unownedBallots }
+func (b *modelBase) Unowned() []int64 { return b.unownedBallots }
 
 // Broken returns the names of the checks in a violation code.
 //
 //go:noinline
-func (s *modelBase) Broken(violation uint32) (names []string) {
-	for i, name := range s.histories.checkNames {
+func (b *modelBase) Broken(violation uint32) (names []string) {
+	for i, name := range b.histories.checkNames {
 		if violation>>i&1 == 1 {
 			names = append(names, name)
 		}
@@ -182,12 +182,12 @@ func (s *modelBase) Broken(violation uint32) (names []string) {
 }
 
 // Message returns the message with ID n.
-func (s *modelBase) Message(n int32) *sim.Message { return &s.messageIDs.messages[n] }
+func (b *modelBase) Message(n int32) *sim.Message { return &b.messageIDs.messages[n] }
 
 // Sent returns the IDs of the messages that are in state after but not in state before.
-func (s *modelBase) Sent(before, after []uint64) (fresh []int32) {
-	old := s.messageSet(before)
-	for w, word := range s.messageSet(after) {
+func (b *modelBase) Sent(before, after []uint64) (fresh []int32) {
+	old := b.messageSet(before)
+	for w, word := range b.messageSet(after) {
 		for word &^= old[w]; word != 0; word &= word - 1 {
 			fresh = append(fresh, int32(w*64+bits.TrailingZeros64(word)))
 		}
@@ -196,132 +196,133 @@ func (s *modelBase) Sent(before, after []uint64) (fresh []int32) {
 }
 
 // Judge implements Model.
-func (s *modelBase) Judge(state []uint64) uint32 {
-	if len(s.scene.Conditions) > 0 {
-		return s.goalConditionsMet(state)
+func (b *modelBase) Judge(state []uint64) uint32 {
+	if len(b.scene.Conditions) > 0 {
+		return b.goalConditionsMet(state)
 	}
-	return s.histories.violatedChecks(s.historyID.get(state))
+	return b.histories.violatedChecks(b.historyID.get(state))
 }
 
 // Decided reports whether a value has been chosen or executed in the given state.
-func (s *modelBase) Decided(state []uint64) bool {
-	return s.histories.byID[s.historyID.get(state)].valueDecided
+func (b *modelBase) Decided(state []uint64) bool {
+	return b.histories.byID[b.historyID.get(state)].valueDecided
 }
 
 // Chosen returns the values that are chosen in the given state.
-func (s *modelBase) Chosen(state []uint64) []check.Choice {
-	s.histories.replayIntoChecker(s.historyID.get(state))
-	return s.histories.checker.Chosen()
+func (b *modelBase) Chosen(state []uint64) []check.Choice {
+	b.histories.replayIntoChecker(b.historyID.get(state))
+	return b.histories.checker.Chosen()
 }
 
 // emitInitialState emits the initial state. Its set of messages holds those that are in flight when
 // the simulation starts.
-func (s *modelBase) emitInitialState(emit func([]uint64)) {
-	k := stateExpander{modelBase: s, fillsCaches: true}
-	w := s.scene.Begin(nil)
+func (b *modelBase) emitInitialState(emit func([]uint64)) {
+	k := stateExpander{modelBase: b, fillsCaches: true}
+	w := b.scene.Begin(nil)
 	var there []int32
 	w.Flights(func(i int, f *sim.Flight) bool {
 		// Skip messages that the scenario is holding, because a search never releases them.
 		if !f.Held() {
-			there = append(there, s.messageIDs.intern(w.Message(i)))
+			there = append(there, b.messageIDs.intern(w.Message(i)))
 		}
 		return true
 	})
-	s.fillInboxes()
-	k.successor = make([]uint64, s.Words())
+	b.fillInboxes()
+	k.successor = make([]uint64, b.Words())
 	k.addMessages(there)
 	emit(k.successor)
 }
 
 // addMessages adds messages to the next state.
-func (k *stateExpander) addMessages(messages []int32) {
-	set := k.messageSet(k.successor)
+func (se *stateExpander) addMessages(messages []int32) {
+	set := se.messageSet(se.successor)
 	for _, m := range messages {
-		if int(m) >= 64*k.messageWords {
+		if int(m) >= 64*se.messageWords {
 			return // this state will be discarded, and the layout widened
 		}
-		if k.scene.Once && set[m/64]>>(m%64)&1 == 1 {
-			k.adjustMessageCopies(uint32(m), 1)
+		if se.scene.Once && set[m/64]>>(m%64)&1 == 1 {
+			se.adjustMessageCopies(uint32(m), 1)
 		}
 		set[m/64] |= 1 << (m % 64)
 	}
 }
 
 // removeMessage removes one copy of message m from the next state.
-func (k *stateExpander) removeMessage(m int) {
-	if k.duplicateMessageSets.has(k.duplicateMessages.get(k.successor), uint32(m)) {
-		k.adjustMessageCopies(uint32(m), -1)
+func (se *stateExpander) removeMessage(m int) {
+	if se.duplicateMessageSets.has(se.duplicateMessages.get(se.successor), uint32(m)) {
+		se.adjustMessageCopies(uint32(m), -1)
 		return
 	}
-	k.messageSet(k.successor)[m/64] &^= 1 << (m % 64)
+	se.messageSet(se.successor)[m/64] &^= 1 << (m % 64)
 }
 
 // adjustMessageCopies adds an extra copy of message m to the next state if by is positive, and
 // removes one otherwise.
-func (k *stateExpander) adjustMessageCopies(m uint32, by int) {
+func (se *stateExpander) adjustMessageCopies(m uint32, by int) {
 	// This may add to the shared table of sets, which only the model's own expander may modify.
-	if !k.fillsCaches {
-		k.cacheMiss = true
+	if !se.fillsCaches {
+		se.cacheMiss = true
 		return
 	}
-	set := k.duplicateMessages.get(k.successor)
+	set := se.duplicateMessages.get(se.successor)
 	if by > 0 {
-		set = k.duplicateMessageSets.add(set, m, true)
+		set = se.duplicateMessageSets.add(set, m, true)
 	} else {
-		set = k.duplicateMessageSets.remove(set, m)
+		set = se.duplicateMessageSets.remove(set, m)
 	}
-	k.duplicateMessages.put(k.successor, set)
+	se.duplicateMessages.put(se.successor, set)
 }
 
 // extendSuccessorTraceHistory appends the list of trace records with the given ID to the history of
 // the next state.
-func (k *stateExpander) extendSuccessorTraceHistory(chain uint32) {
+func (se *stateExpander) extendSuccessorTraceHistory(chain uint32) {
 	if chain != 0 {
-		k.historyID.put(k.successor, k.historyIDAfterRecords(k.historyID.get(k.successor), chain))
+		before := se.historyID.get(se.successor)
+		se.historyID.put(se.successor, se.historyIDAfterRecords(before, chain))
 	}
 }
 
 // historyIDAfterRecords appends a list of trace records to a history, and returns the ID of the
 // resulting history. at is the ID of the history, and chain is the ID of the list. If the result is
-// not cached and k is read-only, it sets k.cacheMiss instead.
-func (k *stateExpander) historyIDAfterRecords(at, chain uint32) uint32 {
-	next, known := k.histories.nextHistoryCache.get(at, chain)
+// not cached and se is read-only, it sets se.cacheMiss instead.
+func (se *stateExpander) historyIDAfterRecords(at, chain uint32) uint32 {
+	next, known := se.histories.nextHistoryCache.get(at, chain)
 	if known {
 		return next
 	}
-	if !k.fillsCaches {
-		k.cacheMiss = true
+	if !se.fillsCaches {
+		se.cacheMiss = true
 		return at
 	}
-	return k.histories.extendWithRecords(at, chain)
+	return se.histories.extendWithRecords(at, chain)
 }
 
 // applyEffect applies an effect of actor i to the next state.
-func (k *stateExpander) applyEffect(i int, e *eventEffect) {
-	k.sleepSetSkips.Changes = true
-	k.localStates[i].put(k.successor, uint32(e.nextState))
-	if k.scene.Once {
-		k.addMessages(e.sentMessages)
+func (se *stateExpander) applyEffect(i int, e *eventEffect) {
+	se.sleepSetSkips.Changes = true
+	se.localStates[i].put(se.successor, uint32(e.nextState))
+	if se.scene.Once {
+		se.addMessages(e.sentMessages)
 	} else {
-		set := k.messageSet(k.successor)
-		for w, word := range k.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
+		set := se.messageSet(se.successor)
+		for w, word := range se.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
 			set[w] |= word
 		}
 	}
-	k.extendSuccessorTraceHistory(e.traceRecords)
+	se.extendSuccessorTraceHistory(e.traceRecords)
 	// This must come last, because learners may use the messages that were just added.
-	k.learnChosen()
+	se.learnChosen()
 }
 
 // isNoOpEffect reports whether effect e of actor i, in local state l, leaves the global state
 // unchanged.
-func (k *stateExpander) isNoOpEffect(i int, e *eventEffect, l int32, state []uint64) bool {
+func (se *stateExpander) isNoOpEffect(i int, e *eventEffect, l int32, state []uint64) bool {
 	// With Bounds.Once, a delivery always changes the state, because it removes the message.
-	if e.nextState != l || k.scene.Once {
+	if e.nextState != l || se.scene.Once {
 		return false
 	}
-	set := k.messageSet(state)
-	for w, word := range k.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
+	set := se.messageSet(state)
+	for w, word := range se.actors[i].sentMessageMasks[e.messageMaskOffset:][:len(set)] {
 		if word&^set[w] != 0 {
 			return false
 		}
@@ -329,8 +330,8 @@ func (k *stateExpander) isNoOpEffect(i int, e *eventEffect, l int32, state []uin
 	if e.traceRecords == 0 {
 		return true
 	}
-	at := k.historyID.get(state)
-	return k.historyIDAfterRecords(at, e.traceRecords) == at
+	at := se.historyID.get(state)
+	return se.historyIDAfterRecords(at, e.traceRecords) == at
 }
 
 // The indexes of the fault budgets in stateLayout.faultCounts.
@@ -344,16 +345,16 @@ const (
 )
 
 // hasFaultBudget reports whether the given fault budget is not yet used up in state.
-func (k *stateExpander) hasFaultBudget(state []uint64, which int) bool {
-	b := &k.faultCounts[which]
-	return b.width != 0 && int(b.get(state)) < k.faultLimits[which]
+func (se *stateExpander) hasFaultBudget(state []uint64, which int) bool {
+	b := &se.faultCounts[which]
+	return b.width != 0 && int(b.get(state)) < se.faultLimits[which]
 }
 
 // spendFaultBudget uses one unit of a fault budget in the next state, if the bounds set that
 // budget.
-func (k *stateExpander) spendFaultBudget(which int) {
-	if b := &k.faultCounts[which]; b.width != 0 {
-		b.put(k.successor, b.get(k.successor)+1)
+func (se *stateExpander) spendFaultBudget(which int) {
+	if b := &se.faultCounts[which]; b.width != 0 {
+		b.put(se.successor, b.get(se.successor)+1)
 	}
 }
 
@@ -362,10 +363,10 @@ const maxReplayedEvents = 50_000_000
 
 // countReplayedEvents counts replayed events, and stops the search once they exceed
 // maxReplayedEvents.
-func (s *modelBase) countReplayedEvents(events int) {
-	s.replayedEventCount += events
-	if s.replayedEventCount > maxReplayedEvents {
-		s.stopReason = "events to replay in order to restore the states of the nodes"
+func (b *modelBase) countReplayedEvents(events int) {
+	b.replayedEventCount += events
+	if b.replayedEventCount > maxReplayedEvents {
+		b.stopReason = "events to replay in order to restore the states of the nodes"
 	}
 }
 
@@ -379,10 +380,10 @@ func messageBit(set []uint64, m int32) uint64 {
 }
 
 // maskOfMessagesInSet returns a bit mask in which bit j is set if messages[j] is in set.
-func (s *modelBase) maskOfMessagesInSet(messages []int32, set []uint64) (there uint32) {
+func (b *modelBase) maskOfMessagesInSet(messages []int32, set []uint64) (there uint32) {
 	for j, p := range messages {
 		if j == maxRepliesPerPaxosRound {
-			s.stopReason = "different replies to one proposal number: more than 32"
+			b.stopReason = "different replies to one proposal number: more than 32"
 			break
 		}
 		there |= uint32(messageBit(set, p)) << j

@@ -45,15 +45,15 @@ func (t *stateParentTree) iterator(states int) parentIterator {
 }
 
 // parent advances to the previous state and returns its parent, or -1 for an initial state.
-func (c *parentIterator) parent() int {
+func (p *parentIterator) parent() int {
 	for {
-		last := c.bitsLeft - 1
-		word := c.tree.bitVector[last>>6] << (63 - last&63)
+		last := p.bitsLeft - 1
+		word := p.tree.bitVector[last>>6] << (63 - last&63)
 		if zeros := bits.LeadingZeros64(word); word != 0 {
-			c.bitsLeft, c.zeroBitsLeft = last-zeros, c.zeroBitsLeft-zeros
-			return c.zeroBitsLeft - 1
+			p.bitsLeft, p.zeroBitsLeft = last-zeros, p.zeroBitsLeft-zeros
+			return p.zeroBitsLeft - 1
 		}
-		c.bitsLeft, c.zeroBitsLeft = last&^63, c.zeroBitsLeft-last&63-1
+		p.bitsLeft, p.zeroBitsLeft = last&^63, p.zeroBitsLeft-last&63-1
 	}
 }
 

@@ -45,17 +45,17 @@ type pathFinder struct {
 	found             bool
 }
 
-func (w *pathFinder) visitSuccessor(a Action, next []uint64) {
+func (f *pathFinder) visitSuccessor(a Action, next []uint64) {
 	// Several transitions may lead to the goal. Use the first.
-	if w.found {
+	if f.found {
 		return
 	}
-	copy(w.canonicalBuf, next)
-	if rename := w.search.serialWorker.canonicalize; rename != nil {
-		rename(w.canonicalBuf)
+	copy(f.canonicalBuf, next)
+	if rename := f.search.serialWorker.canonicalize; rename != nil {
+		rename(f.canonicalBuf)
 	}
-	if sameState(w.targetState, w.canonicalBuf) {
-		w.found, w.action = true, a
-		copy(w.matchingSuccessor, next)
+	if sameState(f.targetState, f.canonicalBuf) {
+		f.found, f.action = true, a
+		copy(f.matchingSuccessor, next)
 	}
 }

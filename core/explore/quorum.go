@@ -27,10 +27,10 @@ const maxRepliesPerPaxosRound = 32
 
 // findMinimalPhase1Quorums returns the minimal sets of promises that let round i send its accepts.
 // The bit mask "there" selects which of the round's promises are available.
-func (m *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []int32 {
-	r := &m.rounds[i]
-	t := quorumSearch{Soup: m, round: i, afterRestart: restarted,
-		wantedMessageKind: m.scene.Kinds.Accept}
+func (sp *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []int32 {
+	r := &sp.rounds[i]
+	t := quorumSearch{Soup: sp, round: i, afterRestart: restarted,
+		wantedMessageKind: sp.scene.Kinds.Accept}
 	for j, p := range r.promises {
 		if there>>j&1 == 1 {
 			t.availableReplies = append(t.availableReplies, p)
@@ -38,10 +38,10 @@ func (m *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []i
 	}
 	from := r.statesAfterStart
 	if restarted {
-		from = m.proposerStatesOnBallotReuse(r)
+		from = sp.proposerStatesOnBallotReuse(r)
 	}
 	for v, l := range from {
-		t.proposedValue = m.roundStarts[r.startIndexByValue[v]].value
+		t.proposedValue = sp.roundStarts[r.startIndexByValue[v]].value
 		t.tryDeliveryOrders(l)
 	}
 	return t.storeMinimalQuorums()
@@ -50,26 +50,26 @@ func (m *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []i
 // proposerStatesOnBallotReuse returns, for each value, the local state of the proposer after it has
 // restarted and started round r again with the same number. It returns none if the proposer does
 // not reuse the number.
-func (m *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
+func (sp *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
 	if r.statesAfterRestart != nil {
 		return r.statesAfterRestart
 	}
 	// Store an empty slice, so that a negative result is cached too.
 	r.statesAfterRestart = []int32{}
-	e := r.proposer.lookUpOrComputeEffect(m.stateExpander, r.statesAfterStart[0], eventRestart)
+	e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, r.statesAfterStart[0], eventRestart)
 	if e == nil {
 		return nil
 	}
 	restarted := e.nextState
 	for _, c := range r.startIndexByValue {
-		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, restarted,
+		e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, restarted,
 			eventStartRound|nodeEvent(c))
 		if e == nil {
 			return nil
 		}
-		next, sends := m.syncProposerWrites(r.proposer, e)
+		next, sends := sp.syncProposerWrites(r.proposer, e)
 		// A proposer that stored its number on disk picks a higher one, which is a different round.
-		if len(sends) == 0 || m.messageIDs.messages[sends[0]].N != r.ballot {
+		if len(sends) == 0 || sp.messageIDs.messages[sends[0]].N != r.ballot {
 			return nil
 		}
 		again = append(again, next)
@@ -81,9 +81,9 @@ func (m *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
 // findMinimalPhase2Quorums returns the minimal sets of votes that let round i announce a chosen
 // value. The bit mask "there" selects which of the round's votes are available, and ready is the
 // proposer's local state after it has sent its accepts.
-func (m *Soup) findMinimalPhase2Quorums(i int, there uint32, ready int32) []int32 {
-	t := quorumSearch{Soup: m, round: i, wantedMessageKind: m.scene.Kinds.Chosen}
-	for j, p := range m.rounds[i].votes {
+func (sp *Soup) findMinimalPhase2Quorums(i int, there uint32, ready int32) []int32 {
+	t := quorumSearch{Soup: sp, round: i, wantedMessageKind: sp.scene.Kinds.Chosen}
+	for j, p := range sp.rounds[i].votes {
 		if there>>j&1 == 1 {
 			t.availableReplies = append(t.availableReplies, p)
 		}
@@ -94,17 +94,17 @@ func (m *Soup) findMinimalPhase2Quorums(i int, there uint32, ready int32) []int3
 
 // findPromisesAfterQuorum finds the promises that make round i send one more accept if they arrive
 // after its first accepts were sent.
-func (m *Soup) findPromisesAfterQuorum(i int, there uint32, ready int32) []int32 {
-	r := &m.rounds[i]
-	t := quorumSearch{Soup: m, round: i, acceptsAlreadySent: true,
-		wantedMessageKind: m.scene.Kinds.Accept}
+func (sp *Soup) findPromisesAfterQuorum(i int, there uint32, ready int32) []int32 {
+	r := &sp.rounds[i]
+	t := quorumSearch{Soup: sp, round: i, acceptsAlreadySent: true,
+		wantedMessageKind: sp.scene.Kinds.Accept}
 	for j, p := range r.promises {
 		if there>>j&1 == 0 {
 			continue
 		}
 		// The accept for one late promise does not depend on other late promises, so try each
 		// alone.
-		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, ready, eventDeliver|nodeEvent(p))
+		e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, ready, eventDeliver|nodeEvent(p))
 		if e != nil && t.effectSendsTargetKind(e) {
 			t.deliveredReplies = []int32{p}
 			t.addQuorum(e)
@@ -128,101 +128,101 @@ type quorumSearch struct {
 }
 
 // storeMinimalQuorums adds the minimal quorums that were found to the Soup, and returns their IDs.
-func (t *quorumSearch) storeMinimalQuorums() (list []int32) {
-	t.keepMinimalQuorums()
-	for _, g := range t.foundQuorums {
-		list = append(list, int32(len(t.quorums)))
+func (s *quorumSearch) storeMinimalQuorums() (list []int32) {
+	s.keepMinimalQuorums()
+	for _, g := range s.foundQuorums {
+		list = append(list, int32(len(s.quorums)))
 		// The round's own list holds only the quorums of promises that make it send its first
 		// accepts, so skip votes and late promises.
-		r := &t.rounds[t.round]
-		if g.isAcceptPhase == 0 && !t.acceptsAlreadySent && !t.isRedundantQuorum(&g) {
-			r.promiseQuorums = append(r.promiseQuorums, int32(len(t.quorums)))
-			r.skipsSomeAcceptors = r.skipsSomeAcceptors || len(g.triggeredMessages) < len(t.actors)
+		r := &s.rounds[s.round]
+		if g.isAcceptPhase == 0 && !s.acceptsAlreadySent && !s.isRedundantQuorum(&g) {
+			r.promiseQuorums = append(r.promiseQuorums, int32(len(s.quorums)))
+			r.skipsSomeAcceptors = r.skipsSomeAcceptors || len(g.triggeredMessages) < len(s.actors)
 		}
-		t.quorums = append(t.quorums, g)
+		s.quorums = append(s.quorums, g)
 	}
 	return list
 }
 
 // isRedundantQuorum reports whether an earlier quorum of the round leads to the same accepts as g.
-func (t *quorumSearch) isRedundantQuorum(g *replyQuorum) bool {
-	return slices.ContainsFunc(t.rounds[t.round].promiseQuorums, func(h int32) bool {
-		x := &t.quorums[h]
+func (s *quorumSearch) isRedundantQuorum(g *replyQuorum) bool {
+	return slices.ContainsFunc(s.rounds[s.round].promiseQuorums, func(h int32) bool {
+		x := &s.quorums[h]
 		return x.afterRestart == g.afterRestart &&
 			slices.Equal(x.triggeredMessages, g.triggeredMessages)
 	})
 }
 
-func (t *quorumSearch) tryDeliveryOrders(l int32) {
-	a := t.rounds[t.round].proposer
-	for _, p := range t.availableReplies {
-		e := a.lookUpOrComputeEffect(t.stateExpander, l, eventDeliver|nodeEvent(p))
+func (s *quorumSearch) tryDeliveryOrders(l int32) {
+	a := s.rounds[s.round].proposer
+	for _, p := range s.availableReplies {
+		e := a.lookUpOrComputeEffect(s.stateExpander, l, eventDeliver|nodeEvent(p))
 		// A reply that changes nothing cannot be part of a minimal set.
 		if e == nil || e.nextState == l {
 			continue
 		}
-		t.deliveredReplies = append(t.deliveredReplies, p)
+		s.deliveredReplies = append(s.deliveredReplies, p)
 		// Limit the depth, or a proposer that never proceeds would be given all replies in every
 		// order. No quorum needs more than two replies from each acceptor.
-		if t.effectSendsTargetKind(e) {
-			t.addQuorum(e)
-		} else if len(t.deliveredReplies) < 2*len(t.actors) {
-			t.tryDeliveryOrders(e.nextState)
+		if s.effectSendsTargetKind(e) {
+			s.addQuorum(e)
+		} else if len(s.deliveredReplies) < 2*len(s.actors) {
+			s.tryDeliveryOrders(e.nextState)
 		}
-		t.deliveredReplies = t.deliveredReplies[:len(t.deliveredReplies)-1]
+		s.deliveredReplies = s.deliveredReplies[:len(s.deliveredReplies)-1]
 	}
 }
 
 // effectSendsTargetKind reports whether effect e sends a message of the wanted kind.
-func (t *quorumSearch) effectSendsTargetKind(e *eventEffect) bool {
+func (s *quorumSearch) effectSendsTargetKind(e *eventEffect) bool {
 	return slices.ContainsFunc(e.sentMessages, func(m int32) bool {
-		return t.messageIDs.messages[m].Kind == t.wantedMessageKind
+		return s.messageIDs.messages[m].Kind == s.wantedMessageKind
 	})
 }
 
 // addQuorum records the current path as a quorum with effect e, unless the same set of replies with
 // the same outgoing messages is already recorded.
-func (t *quorumSearch) addQuorum(e *eventEffect) {
-	g := replyQuorum{round: t.round, afterRestart: t.afterRestart, proposedValue: t.proposedValue,
+func (s *quorumSearch) addQuorum(e *eventEffect) {
+	g := replyQuorum{round: s.round, afterRestart: s.afterRestart, proposedValue: s.proposedValue,
 		proposerState: e.nextState, traceRecords: e.traceRecords,
-		triggeredMessages: slices.Clone(e.sentMessages), replies: slices.Clone(t.deliveredReplies)}
-	if t.wantedMessageKind == t.scene.Kinds.Chosen {
+		triggeredMessages: slices.Clone(e.sentMessages), replies: slices.Clone(s.deliveredReplies)}
+	if s.wantedMessageKind == s.scene.Kinds.Chosen {
 		g.isAcceptPhase = 1
 	}
-	if g.isAcceptPhase == 1 && t.scene.Attempts > 0 {
-		executed := sim.Message{Kind: t.wantedMessageKind,
-			V: t.messageIDs.messages[g.triggeredMessages[0]].V}
+	if g.isAcceptPhase == 1 && s.scene.Attempts > 0 {
+		executed := sim.Message{Kind: s.wantedMessageKind,
+			V: s.messageIDs.messages[g.triggeredMessages[0]].V}
 		executed.From, executed.To = sim.NoNode, sim.NoNode
-		g.triggeredMessages = []int32{t.messageIDs.intern(&executed)}
+		g.triggeredMessages = []int32{s.messageIDs.intern(&executed)}
 	}
 	g.sortedReplies = slices.Clone(g.replies)
 	slices.Sort(g.sortedReplies)
-	for i := range t.foundQuorums {
-		if f := &t.foundQuorums[i]; slices.Equal(f.sortedReplies, g.sortedReplies) &&
+	for i := range s.foundQuorums {
+		if f := &s.foundQuorums[i]; slices.Equal(f.sortedReplies, g.sortedReplies) &&
 			slices.Equal(f.triggeredMessages, g.triggeredMessages) {
 			return
 		}
 	}
 	highest := sim.NoNumber
 	for _, p := range g.sortedReplies {
-		highest = max(highest, t.messageIDs.messages[p].NA)
+		highest = max(highest, s.messageIDs.messages[p].NA)
 	}
 	for _, p := range g.sortedReplies {
 		// The TLC model checker counts one transition for each promise that reports the highest
 		// accepted number. Do the same, so that the counts match the published ones.
-		if t.scene.Attempts == 0 && highest != sim.NoNumber &&
-			t.messageIDs.messages[p].NA == highest {
+		if s.scene.Attempts == 0 && highest != sim.NoNumber &&
+			s.messageIDs.messages[p].NA == highest {
 			g.transitionCount++
 		}
 	}
 	g.transitionCount = max(g.transitionCount, 1)
-	t.foundQuorums = append(t.foundQuorums, g)
+	s.foundQuorums = append(s.foundQuorums, g)
 }
 
 // keepMinimalQuorums drops each quorum that has a proper subset that leads to the same messages.
-func (t *quorumSearch) keepMinimalQuorums() {
-	all := slices.Clone(t.foundQuorums)
-	t.foundQuorums = slices.DeleteFunc(t.foundQuorums, func(g replyQuorum) bool {
+func (s *quorumSearch) keepMinimalQuorums() {
+	all := slices.Clone(s.foundQuorums)
+	s.foundQuorums = slices.DeleteFunc(s.foundQuorums, func(g replyQuorum) bool {
 		return slices.ContainsFunc(all, func(f replyQuorum) bool {
 			return len(f.sortedReplies) < len(g.sortedReplies) &&
 				slices.Equal(f.triggeredMessages, g.triggeredMessages) &&

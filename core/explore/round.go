@@ -30,29 +30,29 @@ type paxosRound struct {
 }
 
 // addRoundsForFixedBallots creates one round for each proposal number in Scene.Numbers.
-func (m *Soup) addRoundsForFixedBallots(proposers []sim.Node) {
-	s := m.scene
+func (sp *Soup) addRoundsForFixedBallots(proposers []sim.Node) {
+	s := sp.scene
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
-			m.roundStarts = append(m.roundStarts, proposalParams{n, v})
+			sp.roundStarts = append(sp.roundStarts, proposalParams{n, v})
 		}
-		rounds := len(m.rounds)
+		rounds := len(sp.rounds)
 		// Assign the numbers round-robin. If one proposer owned them all, proposers would never
 		// compete.
 		for j := range proposers {
-			a := newNodeActor(m.modelBase, proposers[(i+j)%len(proposers)])
+			a := newNodeActor(sp.modelBase, proposers[(i+j)%len(proposers)])
 			r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1,
 				attemptAfterRestart: -1, attemptBeforeRestart: -1}
 			for v := range s.Values {
 				r.startIndexByValue = append(r.startIndexByValue, i*len(s.Values)+v)
 			}
-			if m.startPaxosRound(&r, make([]int32, len(s.Values))) {
-				m.rounds = append(m.rounds, r)
+			if sp.startPaxosRound(&r, make([]int32, len(s.Values))) {
+				sp.rounds = append(sp.rounds, r)
 				break
 			}
 		}
-		if len(m.rounds) == rounds {
-			m.unownedBallots = append(m.unownedBallots, n)
+		if len(sp.rounds) == rounds {
+			sp.unownedBallots = append(sp.unownedBallots, n)
 		}
 	}
 }
@@ -60,12 +60,12 @@ func (m *Soup) addRoundsForFixedBallots(proposers []sim.Node) {
 // addRoundsForProposerAttempts creates one round for each attempt of each proposer, with the number
 // that the proposer picks if it has seen no other proposer's number. Values are assigned to the
 // proposers round-robin.
-func (m *Soup) addRoundsForProposerAttempts(proposers []sim.Node) {
-	for _, v := range m.scene.Values {
-		m.roundStarts = append(m.roundStarts, proposalParams{sim.NoNumber, v})
+func (sp *Soup) addRoundsForProposerAttempts(proposers []sim.Node) {
+	for _, v := range sp.scene.Values {
+		sp.roundStarts = append(sp.roundStarts, proposalParams{sim.NoNumber, v})
 	}
 	for j, p := range proposers {
-		m.addRoundsBetweenRestarts(newNodeActor(m.modelBase, p), j, 0, 0)
+		sp.addRoundsBetweenRestarts(newNodeActor(sp.modelBase, p), j, 0, 0)
 	}
 }
 
@@ -74,39 +74,41 @@ func (m *Soup) addRoundsForProposerAttempts(proposers []sim.Node) {
 // life counts the restarts so far. After a restart, a proposer remembers only its disk, and
 // proposes the next of Scene.Values. addRoundsBetweenRestarts returns the index of the first round
 // that it created.
-func (m *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32, life int) (first int) {
-	first = len(m.rounds)
-	for i := range m.scene.Attempts {
+func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
+	life int) (first int) {
+	first = len(sp.rounds)
+	for i := range sp.scene.Attempts {
 		r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1, attemptAfterRestart: -1,
-			attemptBeforeRestart: -1, startIndexByValue: []int{value % len(m.scene.Values)}}
-		if !m.startPaxosRound(&r, []int32{from}) {
+			attemptBeforeRestart: -1, startIndexByValue: []int{value % len(sp.scene.Values)}}
+		if !sp.startPaxosRound(&r, []int32{from}) {
 			break
 		}
-		at := len(m.rounds)
+		at := len(sp.rounds)
 		// After a restart, a proposer may send the same prepares as before, so add a pseudo-message
 		// that distinguishes the two rounds.
 		if life > 0 {
 			r.prepares = append(slices.Clone(r.prepares),
-				m.restartMarkerMessage(m.scene.Kinds.Prepare, at))
+				sp.restartMarkerMessage(sp.scene.Kinds.Prepare, at))
 		}
 		if i > 0 {
-			m.rounds[at-1].nextAttempt, r.previousAttempt = at, at-1
+			sp.rounds[at-1].nextAttempt, r.previousAttempt = at, at-1
 		}
-		m.rounds = append(m.rounds, r)
+		sp.rounds = append(sp.rounds, r)
 		from = r.statesAfterStart[0]
 	}
-	if life == m.scene.maxRestarts() {
+	if life == sp.scene.maxRestarts() {
 		return first
 	}
-	for i := first; i < first+m.scene.Attempts && i < len(m.rounds); i++ {
-		e := a.lookUpOrComputeEffect(m.stateExpander, m.rounds[i].statesAfterStart[0], eventRestart)
+	for i := first; i < first+sp.scene.Attempts && i < len(sp.rounds); i++ {
+		e := a.lookUpOrComputeEffect(sp.stateExpander, sp.rounds[i].statesAfterStart[0],
+			eventRestart)
 		if e == nil {
 			continue
 		}
-		child := m.addRoundsBetweenRestarts(a, value+1, e.nextState, life+1)
-		if child < len(m.rounds) {
-			m.rounds[i].attemptAfterRestart, m.rounds[child].attemptBeforeRestart = child, i
-			m.rounds[i].restartPseudoMessage = m.restartMarkerMessage(m.scene.Kinds.Promise, i)
+		child := sp.addRoundsBetweenRestarts(a, value+1, e.nextState, life+1)
+		if child < len(sp.rounds) {
+			sp.rounds[i].attemptAfterRestart, sp.rounds[child].attemptBeforeRestart = child, i
+			sp.rounds[i].restartPseudoMessage = sp.restartMarkerMessage(sp.scene.Kinds.Promise, i)
 		}
 	}
 	return first
@@ -114,28 +116,28 @@ func (m *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32, lif
 
 // restartMarkerMessage returns a pseudo-message without a recipient. Its presence in the message
 // set records that a round was started after a restart, or was ended by one.
-func (m *Soup) restartMarkerMessage(kind uint8, round int) int32 {
+func (sp *Soup) restartMarkerMessage(kind uint8, round int) int32 {
 	x := sim.NewMessage(kind)
 	x.From, x.To, x.Seq = sim.NoNode, sim.NoNode, int64(round)
-	return m.messageIDs.intern(&x)
+	return sp.messageIDs.intern(&x)
 }
 
 // startPaxosRound runs the start of round r for each value v, from the proposer's local state
 // from[v]. It returns false if the proposer refuses to start.
-func (m *Soup) startPaxosRound(r *paxosRound, from []int32) bool {
+func (sp *Soup) startPaxosRound(r *paxosRound, from []int32) bool {
 	for v, c := range r.startIndexByValue {
-		e := r.proposer.lookUpOrComputeEffect(m.stateExpander, from[v],
+		e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, from[v],
 			eventStartRound|nodeEvent(c))
 		if e == nil {
 			return false
 		}
-		next, sends := m.syncProposerWrites(r.proposer, e)
+		next, sends := sp.syncProposerWrites(r.proposer, e)
 		r.statesAfterStart = append(r.statesAfterStart, next)
 		if v == 0 {
 			r.prepares = sends
 			// The proposer picks the number of an attempt itself, so read it from the prepares.
 			for _, ask := range sends {
-				r.ballot = m.messageIDs.messages[ask].N
+				r.ballot = sp.messageIDs.messages[ask].N
 			}
 		}
 	}
@@ -145,10 +147,10 @@ func (m *Soup) startPaxosRound(r *paxosRound, from []int32) bool {
 // syncProposerWrites completes the disk writes that effect e leaves pending, because this model
 // treats a proposer's disk as instantaneous. It returns the resulting local state and all messages
 // sent.
-func (m *Soup) syncProposerWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
+func (sp *Soup) syncProposerWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
 	next, sends = e.nextState, e.sentMessages
 	for a.localStates[next].pendingWrites > 0 {
-		synced := a.lookUpOrComputeEffect(m.stateExpander, next, eventSyncDisk)
+		synced := a.lookUpOrComputeEffect(sp.stateExpander, next, eventSyncDisk)
 		if synced == nil {
 			break
 		}
@@ -157,28 +159,28 @@ func (m *Soup) syncProposerWrites(a *nodeActor, e *eventEffect) (next int32, sen
 	return next, sends
 }
 
-func (m *Soup) growRoundMessageBitSets() {
-	m.successor = make([]uint64, m.Words())
-	for i := range m.rounds {
-		r := &m.rounds[i]
-		r.accepts = make([]uint64, m.messageWords)
+func (sp *Soup) growRoundMessageBitSets() {
+	sp.successor = make([]uint64, sp.Words())
+	for i := range sp.rounds {
+		r := &sp.rounds[i]
+		r.accepts = make([]uint64, sp.messageWords)
 	}
-	m.indexNewMessages(0)
+	sp.indexNewMessages(0)
 }
 
 // indexNewMessages assigns each message whose ID is at least from to the rounds and learners that
 // it concerns.
-func (m *Soup) indexNewMessages(from int) {
-	for i := from; i < min(len(m.messageIDs.messages), 64*m.messageWords); i++ {
-		x := &m.messageIDs.messages[i]
-		for _, h := range m.learners {
+func (sp *Soup) indexNewMessages(from int) {
+	for i := from; i < min(len(sp.messageIDs.messages), 64*sp.messageWords); i++ {
+		x := &sp.messageIDs.messages[i]
+		for _, h := range sp.learners {
 			if h.actor.node == x.To && !slices.Contains(h.inbox, int32(i)) {
 				h.inbox = append(h.inbox, int32(i))
 			}
 		}
-		for j := range m.rounds {
-			if r := &m.rounds[j]; r.ballot == x.N {
-				r.indexMessageByKind(m.scene.Kinds, x, i)
+		for j := range sp.rounds {
+			if r := &sp.rounds[j]; r.ballot == x.N {
+				r.indexMessageByKind(sp.scene.Kinds, x, i)
 			}
 		}
 	}
@@ -202,38 +204,38 @@ func (r *paxosRound) indexMessageByKind(kinds *Kinds, x *sim.Message, i int) {
 // start at any time, even repeatedly. If proposers pick their own numbers (Bounds.Attempts), a
 // round starts only once, after the proposer's previous round. emitRoundStart then also emits the
 // proposer's restart.
-func (k *stateExpander) emitRoundStart(
+func (se *stateExpander) emitRoundStart(
 	m *Soup, i int, state []uint64, emit func(Action, []uint64),
 ) {
-	r, set := &m.rounds[i], k.messageSet(state)
-	if k.scene.Attempts == 0 || (!m.hasRoundStarted(i, set) &&
+	r, set := &m.rounds[i], se.messageSet(state)
+	if se.scene.Attempts == 0 || (!m.hasRoundStarted(i, set) &&
 		(r.previousAttempt < 0 || m.isProposersCurrentAttempt(r.previousAttempt, set)) &&
 		(r.attemptBeforeRestart < 0 || m.hasProposerRestarted(r.attemptBeforeRestart, set))) {
-		k.emitPrepares(r, i, state, emit)
+		se.emitPrepares(r, i, state, emit)
 	}
-	if r.attemptAfterRestart >= 0 && m.isProposersCurrentAttempt(i, set) && k.mayRestart(state) {
-		copyState(k.successor, state)
-		k.addMessages([]int32{r.restartPseudoMessage})
-		k.spendFaultBudget(crashBudget)
-		k.spendFaultBudget(restartBudget)
-		emit(packAction(MoveRestart, noActor, i), k.successor)
+	if r.attemptAfterRestart >= 0 && m.isProposersCurrentAttempt(i, set) && se.mayRestart(state) {
+		copyState(se.successor, state)
+		se.addMessages([]int32{r.restartPseudoMessage})
+		se.spendFaultBudget(crashBudget)
+		se.spendFaultBudget(restartBudget)
+		emit(packAction(MoveRestart, noActor, i), se.successor)
 	}
 }
 
 // emitPrepares emits the transition that sends the prepares of round r.
-func (k *stateExpander) emitPrepares(
+func (se *stateExpander) emitPrepares(
 	r *paxosRound, i int, state []uint64, emit func(Action, []uint64),
 ) {
 	// The TLC model checker, whose counts this model matches, counts a start that changes nothing
 	// as a transition. Emitting the original slice lets the worker see that nothing changed without
 	// comparing the states.
-	if k.hasAllMessages(k.messageSet(state), r.prepares) {
+	if se.hasAllMessages(se.messageSet(state), r.prepares) {
 		emit(packAction(MoveStart, 0, i), state)
 		return
 	}
-	copyState(k.successor, state)
-	k.addMessages(r.prepares)
-	emit(packAction(MoveStart, 0, i), k.successor)
+	copyState(se.successor, state)
+	se.addMessages(r.prepares)
+	emit(packAction(MoveStart, 0, i), se.successor)
 }
 
 // noActor is the node index in an Action that restarts a proposer. The [Soup] model keeps no local
@@ -241,33 +243,33 @@ func (k *stateExpander) emitPrepares(
 const noActor = 0xff
 
 // mayRestart reports whether the bounds allow another restart in this state.
-func (k *stateExpander) mayRestart(state []uint64) bool {
-	b := &k.scene.Bounds
-	return b.maxRestarts() > 0 && (b.Crashes == 0 || k.hasFaultBudget(state, crashBudget)) &&
-		(b.Restarts == 0 || k.hasFaultBudget(state, restartBudget))
+func (se *stateExpander) mayRestart(state []uint64) bool {
+	b := &se.scene.Bounds
+	return b.maxRestarts() > 0 && (b.Crashes == 0 || se.hasFaultBudget(state, crashBudget)) &&
+		(b.Restarts == 0 || se.hasFaultBudget(state, restartBudget))
 }
 
 // isProposersCurrentAttempt reports whether attempt i is its proposer's current attempt.
-func (m *Soup) isProposersCurrentAttempt(i int, set []uint64) bool {
-	r := &m.rounds[i]
-	return m.hasRoundStarted(i, set) &&
-		(r.nextAttempt < 0 || !m.hasRoundStarted(r.nextAttempt, set)) &&
-		!m.hasProposerRestarted(i, set)
+func (sp *Soup) isProposersCurrentAttempt(i int, set []uint64) bool {
+	r := &sp.rounds[i]
+	return sp.hasRoundStarted(i, set) &&
+		(r.nextAttempt < 0 || !sp.hasRoundStarted(r.nextAttempt, set)) &&
+		!sp.hasProposerRestarted(i, set)
 }
 
 // hasProposerRestarted reports whether a proposer restarted during its attempt i.
-func (m *Soup) hasProposerRestarted(i int, set []uint64) bool {
-	r := &m.rounds[i]
+func (sp *Soup) hasProposerRestarted(i int, set []uint64) bool {
+	r := &sp.rounds[i]
 	return r.attemptAfterRestart >= 0 && messageBit(set, r.restartPseudoMessage) == 1
 }
 
 // hasRoundSentAccepts reports whether round i has sent its accepts.
-func (m *Soup) hasRoundSentAccepts(i int, set []uint64) bool {
-	if m.scene.Attempts == 0 {
-		return bitSetsIntersect(m.rounds[i].accepts, set)
+func (sp *Soup) hasRoundSentAccepts(i int, set []uint64) bool {
+	if sp.scene.Attempts == 0 {
+		return bitSetsIntersect(sp.rounds[i].accepts, set)
 	}
-	for _, g := range m.rounds[i].promiseQuorums {
-		if m.hasAllMessages(set, m.quorums[g].triggeredMessages) {
+	for _, g := range sp.rounds[i].promiseQuorums {
+		if sp.hasAllMessages(set, sp.quorums[g].triggeredMessages) {
 			return true
 		}
 	}
@@ -275,12 +277,12 @@ func (m *Soup) hasRoundSentAccepts(i int, set []uint64) bool {
 }
 
 // hasRoundStarted reports whether a round was started.
-func (m *Soup) hasRoundStarted(i int, set []uint64) bool {
-	return m.hasAllMessages(set, m.rounds[i].prepares)
+func (sp *Soup) hasRoundStarted(i int, set []uint64) bool {
+	return sp.hasAllMessages(set, sp.rounds[i].prepares)
 }
 
 // hasAllMessages reports whether all of messages are in set.
-func (s *modelBase) hasAllMessages(set []uint64, messages []int32) bool {
+func (b *modelBase) hasAllMessages(set []uint64, messages []int32) bool {
 	for _, x := range messages {
 		if messageBit(set, x) == 0 {
 			return false

@@ -17,36 +17,36 @@ type sleepSets struct {
 
 // resize resizes the stored sets of skippable steps to the size that worker w uses. The arguments
 // now and next are the numbers of states in the current and the next level of the search.
-func (z *sleepSets) resize(w *searchWorker, now, next int) {
+func (s *sleepSets) resize(w *searchWorker, now, next int) {
 	// If the size has changed, start with empty sets. That costs time but loses no state, because
 	// no step is skipped.
-	if w.sleepSetWords != z.wordsPerSet {
-		z.currentLevel = make([]uint64, w.sleepSetWords*now)
-		z.upcomingLevel = make([]uint64, w.sleepSetWords*next)
+	if w.sleepSetWords != s.wordsPerSet {
+		s.currentLevel = make([]uint64, w.sleepSetWords*now)
+		s.upcomingLevel = make([]uint64, w.sleepSetWords*next)
 	}
-	z.wordsPerSet = w.sleepSetWords
+	s.wordsPerSet = w.sleepSetWords
 }
 
 // advanceBFSLevel advances to the next level of the breadth-first search.
-func (z *sleepSets) advanceBFSLevel() {
-	z.currentLevel, z.upcomingLevel = z.upcomingLevel, z.currentLevel[:0]
+func (s *sleepSets) advanceBFSLevel() {
+	s.currentLevel, s.upcomingLevel = s.upcomingLevel, s.currentLevel[:0]
 }
 
 // setsForStateRange returns the sleep sets (the skippable steps) of the states with indexes in
 // [from, to) in the current level of the search.
-func (z *sleepSets) setsForStateRange(from, to int) []uint64 {
-	return z.currentLevel[from*z.wordsPerSet : to*z.wordsPerSet]
+func (s *sleepSets) setsForStateRange(from, to int) []uint64 {
+	return s.currentLevel[from*s.wordsPerSet : to*s.wordsPerSet]
 }
 
-func (z *sleepSets) memoryBytes() int { return 8 * (cap(z.currentLevel) + cap(z.upcomingLevel)) }
+func (s *sleepSets) memoryBytes() int { return 8 * (cap(s.currentLevel) + cap(s.upcomingLevel)) }
 
 // store stores the sleep sets (the skippable steps) of a block's new states.
-func (z *sleepSets) store(b *frontierBlock) {
-	if cap(z.upcomingLevel)-len(z.upcomingLevel) < len(b.inheritedSleepSets) {
-		z.upcomingLevel = slices.Grow(z.upcomingLevel,
-			max(len(z.upcomingLevel), len(b.inheritedSleepSets)))
+func (s *sleepSets) store(b *frontierBlock) {
+	if cap(s.upcomingLevel)-len(s.upcomingLevel) < len(b.inheritedSleepSets) {
+		s.upcomingLevel = slices.Grow(s.upcomingLevel,
+			max(len(s.upcomingLevel), len(b.inheritedSleepSets)))
 	}
-	z.upcomingLevel = append(z.upcomingLevel, b.inheritedSleepSets...)
+	s.upcomingLevel = append(s.upcomingLevel, b.inheritedSleepSets...)
 }
 
 // inheritSleepSets computes the steps that each new state can skip (its sleep set), for the n-th

@@ -65,33 +65,33 @@ func NewSoup(s *Scene) *Soup {
 }
 
 // Grow implements Grower.
-func (m *Soup) Grow() (move func(out, state []uint64)) {
-	words := m.messageWords
-	move = m.modelBase.growStateLayout()
+func (sp *Soup) Grow() (move func(out, state []uint64)) {
+	words := sp.messageWords
+	move = sp.modelBase.growStateLayout()
 	if move == nil {
 		return nil
 	}
-	m.successor = make([]uint64, m.Words())
-	if m.messageWords != words {
-		m.growRoundMessageBitSets()
+	sp.successor = make([]uint64, sp.Words())
+	if sp.messageWords != words {
+		sp.growRoundMessageBitSets()
 	}
 	return move
 }
 
 // Start implements Model.
-func (m *Soup) Start(emit func([]uint64)) { m.emitInitialState(emit) }
+func (sp *Soup) Start(emit func([]uint64)) { sp.emitInitialState(emit) }
 
 // Next implements Model. It also assigns any new messages to their rounds and learners.
-func (m *Soup) Next(state []uint64, emit func(Action, []uint64)) {
-	known := len(m.messageIDs.messages)
-	m.stateExpander.expandSoupState(m, state, emit)
-	m.indexNewMessages(known)
+func (sp *Soup) Next(state []uint64, emit func(Action, []uint64)) {
+	known := len(sp.messageIDs.messages)
+	sp.stateExpander.expandSoupState(sp, state, emit)
+	sp.indexNewMessages(known)
 }
 
 // Fork implements Forker.
-func (m *Soup) Fork() Reader {
-	expander := &stateExpander{modelBase: m.modelBase, successor: makeCachePaddedWords(m.Words())}
-	return &soupModelReader{m, expander}
+func (sp *Soup) Fork() Reader {
+	expander := &stateExpander{modelBase: sp.modelBase, successor: makeCachePaddedWords(sp.Words())}
+	return &soupModelReader{sp, expander}
 }
 
 type soupModelReader struct {
@@ -106,31 +106,32 @@ func (r *soupModelReader) Peek(state []uint64, emit func(Action, []uint64)) bool
 	return !r.expander.cacheMiss
 }
 
-func (k *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Action, []uint64)) {
-	if k.isSearchStopped() {
+func (se *stateExpander) expandSoupState(m *Soup, state []uint64, emit func(Action, []uint64)) {
+	if se.isSearchStopped() {
 		return
 	}
-	set := k.messageSet(state)
+	set := se.messageSet(state)
 	for i := range m.rounds {
-		k.emitRoundStart(m, i, state, emit)
+		se.emitRoundStart(m, i, state, emit)
 	}
-	for i := range k.actors {
-		k.emitDeliveryTransitions(i, state, emit)
-		k.emitNodeLocalTransitions(i, state, emit)
+	for i := range se.actors {
+		se.emitDeliveryTransitions(i, state, emit)
+		se.emitNodeLocalTransitions(i, state, emit)
 	}
 	for i := range m.rounds {
-		k.emitAccepts(m, i, set, state, emit)
+		se.emitAccepts(m, i, set, state, emit)
 		if m.announcesChosen {
-			k.emitDecisions(m, i, set, state, emit)
+			se.emitDecisions(m, i, set, state, emit)
 		}
 	}
 }
 
 // Learnt returns the deliveries through which the learners learn their values in the given state.
-func (m *Soup) Learnt(state []uint64) (all []Move) {
-	for i, h := range m.learners {
-		for _, l := range m.learnerQuorums(i, m.maskOfMessagesInSet(h.inbox, m.messageSet(state))) {
-			if !m.isValueAssignedToLearner(i, l) {
+func (sp *Soup) Learnt(state []uint64) (all []Move) {
+	for i, h := range sp.learners {
+		inInbox := sp.maskOfMessagesInSet(h.inbox, sp.messageSet(state))
+		for _, l := range sp.learnerQuorums(i, inInbox) {
+			if !sp.isValueAssignedToLearner(i, l) {
 				continue
 			}
 			for _, x := range l.requiredMessages {
@@ -143,20 +144,21 @@ func (m *Soup) Learnt(state []uint64) (all []Move) {
 }
 
 // Move describes action a, taken in the given state.
-func (m *Soup) Move(a Action, state []uint64) Move {
+func (sp *Soup) Move(a Action, state []uint64) Move {
 	kind, actor, what := a.unpack()
 	switch {
 	case kind == MoveRestart && actor == noActor:
-		r := &m.rounds[what]
+		r := &sp.rounds[what]
 		return Move{Kind: kind, Node: r.proposer.node, N: r.ballot, Up: true, Round: what}
 	case kind == MoveStart:
-		r := &m.rounds[what]
-		x := m.roundStarts[r.startIndexByValue[0]]
+		r := &sp.rounds[what]
+		x := sp.roundStarts[r.startIndexByValue[0]]
 		return Move{Kind: kind, Node: r.proposer.node, N: r.ballot, Value: x.value, Round: what}
 	case kind == MoveGather:
-		g := &m.quorums[what]
-		return Move{Kind: kind, Node: m.rounds[g.round].proposer.node, N: m.rounds[g.round].ballot,
-			Value: g.proposedValue, Anew: g.afterRestart, Messages: g.replies, Round: g.round}
+		g := &sp.quorums[what]
+		return Move{Kind: kind, Node: sp.rounds[g.round].proposer.node,
+			N: sp.rounds[g.round].ballot, Value: g.proposedValue, Anew: g.afterRestart,
+			Messages: g.replies, Round: g.round}
 	}
-	return m.describeAction(a, state)
+	return sp.describeAction(a, state)
 }

@@ -155,23 +155,23 @@ func (s *Search) markStateNotStuck(number, place int) {
 	}
 }
 
-// visitSuccessor sets t.reachesDecision if next, a successor of the state being examined, is known
+// visitSuccessor sets f.reachesDecision if next, a successor of the state being examined, is known
 // to reach a decision.
-func (t *stuckStateFinder) visitSuccessor(_ Action, next []uint64) {
+func (f *stuckStateFinder) visitSuccessor(_ Action, next []uint64) {
 	// Model.Next cannot be interrupted, so ignore the remaining successors.
-	if t.reachesDecision {
+	if f.reachesDecision {
 		return
 	}
-	s := t.search
-	copy(t.stateBuf, next)
+	s := f.search
+	copy(f.stateBuf, next)
 	if s.serialWorker.canonicalize != nil {
-		s.serialWorker.canonicalize(t.stateBuf)
+		s.serialWorker.canonicalize(f.stateBuf)
 	}
-	h := hashState(t.stateBuf)
+	h := hashState(f.stateBuf)
 	number := int(h & uint64(len(s.shards)-1))
 	shard := &s.shards[number]
-	_, place := shard.find(h, t.stateBuf, shard.homeSlot(h))
-	t.reachesDecision = s.canReachDecision(number, place)
+	_, place := shard.find(h, f.stateBuf, shard.homeSlot(h))
+	f.reachesDecision = s.canReachDecision(number, place)
 }
 
 // locateState returns the index of the shard that holds state i, and the state's index in that

@@ -61,9 +61,9 @@ func (b *ballotState) promisersOf(d *replicaState, s paxos.Slot) (from diskBitSe
 	return from & b.promisedBy
 }
 
-// prepareQuorumSize returns how many voters of e must have reported a slot to the leader on disk d.
-func (d *replicaState) prepareQuorumSize(e *membershipEpoch) int {
-	if d.hasLostVotes { // such a leader needs only enough of them to overlap every accept quorum
+// prepareQuorumSize returns how many voters of e must have reported a slot to the leader on disk s.
+func (s *replicaState) prepareQuorumSize(e *membershipEpoch) int {
+	if s.hasLostVotes { // such a leader needs only enough of them to overlap every accept quorum
 		return countDisksInSet(e.voters) - e.members.Accept() + 1
 	}
 	return e.members.Prepare()

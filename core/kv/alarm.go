@@ -55,6 +55,6 @@ func appendAlarms(dst []byte, a Alarms) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(dst, a.NoSpace), a.Corrupt)
 }
 
-func (c *decoder) alarms() Alarms {
-	return Alarms{NoSpace: c.uvarint("members"), Corrupt: c.uvarint("members")}
+func (dec *decoder) alarms() Alarms {
+	return Alarms{NoSpace: dec.uvarint("members"), Corrupt: dec.uvarint("members")}
 }

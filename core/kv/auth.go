@@ -196,9 +196,9 @@ func mergeRange(all []keyRange, next keyRange) []keyRange {
 	return all
 }
 
-// endsAtOrAfter reports whether s ends at key or later.
-func (s *keyRange) endsAtOrAfter(key []byte) bool {
-	return s.to == nil || bytes.Compare(s.to, key) >= 0
+// endsAtOrAfter reports whether r ends at key or later.
+func (r *keyRange) endsAtOrAfter(key []byte) bool {
+	return r.to == nil || bytes.Compare(r.to, key) >= 0
 }
 
 // rangeContaining returns the key range that contains key and to which r has the given access, or

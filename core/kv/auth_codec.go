@@ -24,21 +24,21 @@ func appendString(dst []byte, text string) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(text))), text...)
 }
 
-func (c *decoder) string(want string) string { return string(c.bytes(want)) }
+func (dec *decoder) string(want string) string { return string(dec.bytes(want)) }
 
 func appendCaller(dst []byte, c *Caller) []byte {
 	return binary.AppendUvarint(appendString(appendBool(dst, c.Trusted), c.User), c.Epoch)
 }
 
-func (c *decoder) callerIdentity(r *Request) {
-	trusted, user := c.bool("trusted, 0 or 1"), c.bytes("a user")
+func (dec *decoder) callerIdentity(r *Request) {
+	trusted, user := dec.bool("trusted, 0 or 1"), dec.bytes("a user")
 	// The name points into the command, as keys do. Copying it would cost an allocation per
 	// command.
 	r.Caller = Caller{Trusted: trusted, User: unsafe.String(unsafe.SliceData(user), len(user)),
-		Epoch: c.uvarint("an epoch")}
+		Epoch: dec.uvarint("an epoch")}
 	// OpLevel may not have a caller, because RaisesLevel recognizes it by its first two bytes.
 	if r.Caller == (Caller{}) || r.Op == OpLevel {
-		c.fail("a non-empty caller, on an operation other than OpLevel")
+		dec.fail("a non-empty caller, on an operation other than OpLevel")
 	}
 }
 
@@ -51,12 +51,12 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 	return appendInt64(appendAuthToken(appendPermission(dst, &c.Permission), &c.Token), c.Now)
 }
 
-func (c *decoder) authChange() *AuthChange {
+func (dec *decoder) authChange() *AuthChange {
 	return &AuthChange{
-		Action: AuthAction(c.byte(byte(numAuthActions-1), "an action")),
-		User:   c.string("a user"), Role: c.string("a role"),
-		Password: c.bytes("a password"), NoPassword: c.bool("no password, 0 or 1"),
-		Permission: c.permission(), Token: c.authToken(), Now: c.int64("a time"),
+		Action: AuthAction(dec.byte(byte(numAuthActions-1), "an action")),
+		User:   dec.string("a user"), Role: dec.string("a role"),
+		Password: dec.bytes("a password"), NoPassword: dec.bool("no password, 0 or 1"),
+		Permission: dec.permission(), Token: dec.authToken(), Now: dec.int64("a time"),
 	}
 }
 
@@ -64,9 +64,9 @@ func appendPermission(dst []byte, p *Permission) []byte {
 	return appendBytes(appendBytes(append(dst, byte(p.Access)), p.Key), p.End)
 }
 
-func (c *decoder) permission() Permission {
-	return Permission{Access: Access(c.byte(byte(MayReadWrite), "a kind of access")),
-		Key: c.bytes("a key"), End: c.bytes("a range end")}
+func (dec *decoder) permission() Permission {
+	return Permission{Access: Access(dec.byte(byte(MayReadWrite), "a kind of access")),
+		Key: dec.bytes("a key"), End: dec.bytes("a range end")}
 }
 
 func appendAuthToken(dst []byte, t *Token) []byte {
@@ -74,9 +74,9 @@ func appendAuthToken(dst []byte, t *Token) []byte {
 	return appendInt64(binary.AppendUvarint(dst, t.Epoch), t.Expires)
 }
 
-func (c *decoder) authToken() Token {
-	return Token{ID: c.string("a token"), User: c.string("a user"), Epoch: c.uvarint("an epoch"),
-		Expires: c.int64("a time")}
+func (dec *decoder) authToken() Token {
+	return Token{ID: dec.string("a token"), User: dec.string("a user"),
+		Epoch: dec.uvarint("an epoch"), Expires: dec.int64("a time")}
 }
 
 func appendAccounts(dst []byte, a *Accounts) []byte {
@@ -112,44 +112,44 @@ func appendAuth(dst []byte, a *Auth) []byte {
 }
 
 // auth decodes the output of appendAuth. The result points into the decoder's data.
-func (c *decoder) auth() *Auth {
+func (dec *decoder) auth() *Auth {
 	a := new(Auth)
 	all := &a.accounts
-	all.Enabled, all.Revision = c.bool("enabled, 0 or 1"), c.uvarint("a revision")
-	c.sortedList(MaxAccountsBytes, func() string {
-		u := c.user(all.Revision)
+	all.Enabled, all.Revision = dec.bool("enabled, 0 or 1"), dec.uvarint("a revision")
+	dec.sortedList(MaxAccountsBytes, func() string {
+		u := dec.user(all.Revision)
 		all.Users = append(all.Users, u)
 		return u.Name
 	})
-	c.sortedList(MaxAccountsBytes, func() string {
-		name := c.string("a role")
-		permissions := make([]Permission, c.listLen(MaxAccountsBytes, 3, "permissions"))
+	dec.sortedList(MaxAccountsBytes, func() string {
+		name := dec.string("a role")
+		permissions := make([]Permission, dec.listLen(MaxAccountsBytes, 3, "permissions"))
 		for i := range permissions {
-			permissions[i] = c.permission()
+			permissions[i] = dec.permission()
 		}
 		all.Roles = append(all.Roles, newRole(name, permissions))
 		return name
 	})
-	c.sortedList(MaxTokens, func() string {
-		t := c.authToken()
+	dec.sortedList(MaxTokens, func() string {
+		t := dec.authToken()
 		a.tokens, a.tokensDigest = append(a.tokens, &t), a.tokensDigest+t.digest()
 		return t.ID
 	})
 	if all.Revision > maxRevision || (all.Enabled && !a.User(Root).Has(Root)) {
-		c.fail("an auth revision of at most 2^62, and a root user if authentication is enabled")
+		dec.fail("an auth revision of at most 2^62, and a root user if authentication is enabled")
 	}
 	a.accountsDigest = authDigest(appendAccounts(nil, all))
 	return a
 }
 
-func (c *decoder) user(revision uint64) *User {
-	u := &User{Name: c.string("a user"), Password: c.bytes("a password"),
-		NoPassword: c.bool("no password, 0 or 1"), Epoch: c.uvarint("an epoch")}
+func (dec *decoder) user(revision uint64) *User {
+	u := &User{Name: dec.string("a user"), Password: dec.bytes("a password"),
+		NoPassword: dec.bool("no password, 0 or 1"), Epoch: dec.uvarint("an epoch")}
 	if u.Epoch == 0 || u.Epoch > revision {
-		c.fail("a password epoch from 1 to the auth revision")
+		dec.fail("a password epoch from 1 to the auth revision")
 	}
-	c.sortedList(MaxAccountsBytes, func() string {
-		u.Roles = append(u.Roles, c.string("a role"))
+	dec.sortedList(MaxAccountsBytes, func() string {
+		u.Roles = append(u.Roles, dec.string("a role"))
 		return u.Roles[len(u.Roles)-1]
 	})
 	return u
@@ -157,12 +157,12 @@ func (c *decoder) user(revision uint64) *User {
 
 // sortedList decodes a list and checks that its names are in strictly ascending order. The function
 // read decodes one element and returns its name.
-func (c *decoder) sortedList(most int, read func() string) {
+func (dec *decoder) sortedList(most int, read func() string) {
 	last := ""
-	for n := c.listLen(most, 2, "a number of names"); n > 0 && c.err == nil; n-- {
+	for n := dec.listLen(most, 2, "a number of names"); n > 0 && dec.err == nil; n-- {
 		name := read()
 		if name <= last {
-			c.fail("names in ascending order")
+			dec.fail("names in ascending order")
 		}
 		last = name
 	}

@@ -86,19 +86,19 @@ func (r *Request) checkOp(b *commandLimits, opsLeft, depth int, total *int) Code
 }
 
 // checkKeyRange validates a key and the end of its range.
-func (b *commandLimits) checkKeyRange(key, end []byte) Code {
+func (l *commandLimits) checkKeyRange(key, end []byte) Code {
 	switch {
 	case len(key) == 0:
 		return EmptyKey
-	case len(key) > b.keyBytes || len(end) > b.keyBytes:
+	case len(key) > l.keyBytes || len(end) > l.keyBytes:
 		return TooLarge
 	}
 	return OK
 }
 
-func (q *Range) validateArgs(b *commandLimits) Code {
-	code := b.checkKeyRange(q.Key, q.End)
-	if code == OK && (q.Order > SortDescend || q.Target > SortByValue) {
+func (r *Range) validateArgs(b *commandLimits) Code {
+	code := b.checkKeyRange(r.Key, r.End)
+	if code == OK && (r.Order > SortDescend || r.Target > SortByValue) {
 		return InvalidSort
 	}
 	return code

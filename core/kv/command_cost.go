@@ -29,10 +29,10 @@ func Quick(command []byte) bool {
 	return success && c.skipSmallSingleKeyBranch()
 }
 
-func (c *decoder) skipSmallSingleKeyBranch() bool {
-	n := c.uvarint("")
+func (dec *decoder) skipSmallSingleKeyBranch() bool {
+	n := dec.uvarint("")
 	for range min(n, maxCheapTxnOps) {
-		if !c.skipSingleKeyOp(Op(c.byte(byte(numOpKinds), ""))) {
+		if !dec.skipSingleKeyOp(Op(dec.byte(byte(numOpKinds), ""))) {
 			return false
 		}
 	}
@@ -40,18 +40,18 @@ func (c *decoder) skipSmallSingleKeyBranch() bool {
 }
 
 // skipSingleKeyOp reads the arguments of an operation, and reports whether it touches only one key.
-func (c *decoder) skipSingleKeyOp(op Op) bool {
+func (dec *decoder) skipSingleKeyOp(op Op) bool {
 	switch op {
 	case OpPut:
-		c.decodePutOp(new(Put))
+		dec.decodePutOp(new(Put))
 		return true
 	case OpRange:
 		var q Range
-		c.decodeRangeOp(&q)
+		dec.decodeRangeOp(&q)
 		return len(q.End) == 0
 	case OpDelete:
 		var d Delete
-		c.decodeDeleteOp(&d)
+		dec.decodeDeleteOp(&d)
 		return len(d.End) == 0
 	}
 	return false
@@ -76,18 +76,18 @@ func WorkOf(command []byte, large LargeValues) (work int64, known bool) {
 
 // skipFlatTxn reads a transaction, and returns the number of its compares and operations. It
 // reports false as soon as it finds that the cost depends on the store.
-func (c *decoder) skipFlatTxn(large LargeValues) (ops uint64, flat bool) {
-	for n := c.uvarint(""); n > 0 && c.err == nil; n, ops = n-1, ops+1 {
+func (dec *decoder) skipFlatTxn(large LargeValues) (ops uint64, flat bool) {
+	for n := dec.uvarint(""); n > 0 && dec.err == nil; n, ops = n-1, ops+1 {
 		var p Compare
-		c.txnCompare(&p)
+		dec.txnCompare(&p)
 		if len(p.End) > 0 {
 			return ops, false
 		}
 	}
 	for range 2 {
 		values := 0
-		for n := c.uvarint(""); n > 0; n, ops = n-1, ops+1 {
-			values += c.skipAndCountValuesRead(Op(c.byte(byte(numOpKinds), "")), large)
+		for n := dec.uvarint(""); n > 0; n, ops = n-1, ops+1 {
+			values += dec.skipAndCountValuesRead(Op(dec.byte(byte(numOpKinds), "")), large)
 			if values > maxCheapTxnOps {
 				return ops, false
 			}
@@ -99,24 +99,24 @@ func (c *decoder) skipFlatTxn(large LargeValues) (ops uint64, flat bool) {
 // skipAndCountValuesRead reads the arguments of an operation, and returns how many stored values it
 // reads. The result exceeds maxCheapTxnOps if there is no bound, if it may return a large value, or
 // if it also stores a value that is not in the command.
-func (c *decoder) skipAndCountValuesRead(op Op, large LargeValues) int {
+func (dec *decoder) skipAndCountValuesRead(op Op, large LargeValues) int {
 	const many = maxCheapTxnOps + 1
 	switch op {
 	case OpPut:
 		var p Put
-		c.decodePutOp(&p)
+		dec.decodePutOp(&p)
 		if !p.IgnoreValue && !(p.PrevKV && large.mayHave(p.Key)) {
 			return int(bitOrZero(p.PrevKV, 1))
 		}
 	case OpRange:
 		var q Range
-		c.decodeRangeOp(&q)
+		dec.decodeRangeOp(&q)
 		if len(q.End) == 0 && !large.mayHave(q.Key) {
 			return 1
 		}
 	case OpDelete:
 		var d Delete
-		c.decodeDeleteOp(&d)
+		dec.decodeDeleteOp(&d)
 		if len(d.End) == 0 && !(d.PrevKV && large.mayHave(d.Key)) {
 			return 1
 		}

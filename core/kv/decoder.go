@@ -34,92 +34,92 @@ type decoder struct {
 	limits     *commandLimits
 }
 
-func (c *decoder) fail(want string) {
-	if c.err == nil {
-		c.err = &FormatError{What: c.inputName, Offset: c.baseOffset + c.offset, Want: want}
+func (dec *decoder) fail(want string) {
+	if dec.err == nil {
+		dec.err = &FormatError{What: dec.inputName, Offset: dec.baseOffset + dec.offset, Want: want}
 	}
 }
 
 // finish returns the first decoding error. Unread trailing bytes are also an error.
-func (c *decoder) finish() error {
-	if c.offset != len(c.data) {
-		c.fail("the end")
+func (dec *decoder) finish() error {
+	if dec.offset != len(dec.data) {
+		dec.fail("the end")
 	}
-	return c.firstError()
+	return dec.firstError()
 }
 
 // firstError returns the first decoding error, or nil.
-func (c *decoder) firstError() error {
-	if c.err != nil {
-		return c.err
+func (dec *decoder) firstError() error {
+	if dec.err != nil {
+		return dec.err
 	}
 	return nil
 }
 
 // byte reads one byte, whose value must not exceed most.
-func (c *decoder) byte(most uint8, want string) uint8 {
-	if c.err != nil || c.offset >= len(c.data) || c.data[c.offset] > most {
-		c.fail(want)
+func (dec *decoder) byte(most uint8, want string) uint8 {
+	if dec.err != nil || dec.offset >= len(dec.data) || dec.data[dec.offset] > most {
+		dec.fail(want)
 		return 0
 	}
-	b := c.data[c.offset]
-	c.offset++
+	b := dec.data[dec.offset]
+	dec.offset++
 	return b
 }
 
 // expectByte reads one byte, which must equal value.
-func (c *decoder) expectByte(value uint8, want string) {
-	if c.err == nil && (c.offset >= len(c.data) || c.data[c.offset] != value) {
-		c.fail(want)
+func (dec *decoder) expectByte(value uint8, want string) {
+	if dec.err == nil && (dec.offset >= len(dec.data) || dec.data[dec.offset] != value) {
+		dec.fail(want)
 		return
 	}
-	c.offset++
+	dec.offset++
 }
 
-func (c *decoder) bool(want string) bool { return c.byte(1, want) == 1 }
+func (dec *decoder) bool(want string) bool { return dec.byte(1, want) == 1 }
 
 // uvarint reads a varint. It accepts only the shortest form, so that each command has exactly one
 // encoding.
-func (c *decoder) uvarint(want string) uint64 {
-	if c.err != nil {
+func (dec *decoder) uvarint(want string) uint64 {
+	if dec.err != nil {
 		return 0
 	}
-	u, n := binary.Uvarint(c.data[c.offset:])
-	if n <= 0 || (n > 1 && c.data[c.offset+n-1] == 0) {
-		c.fail(want)
+	u, n := binary.Uvarint(dec.data[dec.offset:])
+	if n <= 0 || (n > 1 && dec.data[dec.offset+n-1] == 0) {
+		dec.fail(want)
 		return 0
 	}
-	c.offset += n
+	dec.offset += n
 	return u
 }
 
-func (c *decoder) int64(want string) int64 { return int64(c.uvarint(want)) }
+func (dec *decoder) int64(want string) int64 { return int64(dec.uvarint(want)) }
 
 // listLen reads the length of a list whose elements take at least size bytes each. It fails if the
 // length exceeds most or if the elements cannot fit in the remaining data, so the size of the input
 // bounds the caller's allocation.
-func (c *decoder) listLen(most, size int, want string) int {
-	start := c.offset
-	n := c.uvarint(want)
-	if c.err != nil {
+func (dec *decoder) listLen(most, size int, want string) int {
+	start := dec.offset
+	n := dec.uvarint(want)
+	if dec.err != nil {
 		return 0
 	}
-	if n > uint64(most) || n > uint64((len(c.data)-c.offset)/size) {
-		c.offset = start
-		c.fail(want)
+	if n > uint64(most) || n > uint64((len(dec.data)-dec.offset)/size) {
+		dec.offset = start
+		dec.fail(want)
 		return 0
 	}
 	return int(n)
 }
 
 // bytes reads a length-prefixed byte string without copying it. It returns nil for an empty string.
-func (c *decoder) bytes(want string) []byte {
-	n := c.listLen(len(c.data), 1, want)
+func (dec *decoder) bytes(want string) []byte {
+	n := dec.listLen(len(dec.data), 1, want)
 	if n == 0 {
 		return nil
 	}
-	b := c.data[c.offset : c.offset+n : c.offset+n]
-	c.offset += n
+	b := dec.data[dec.offset : dec.offset+n : dec.offset+n]
+	dec.offset += n
 	return b
 }
 

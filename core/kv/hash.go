@@ -24,32 +24,32 @@ const hashMultiplier = 0x9E3779B97F4A7C15 // 2^64 divided by the golden ratio
 
 // addUint64 adds w to the hash: it XORs w in, multiplies by an odd constant, and folds the upper
 // half onto the lower half.
-func (h digest) addUint64(w uint64) digest {
-	h = (h ^ digest(w)) * hashMultiplier
-	return h ^ h>>32
+func (d digest) addUint64(w uint64) digest {
+	d = (d ^ digest(w)) * hashMultiplier
+	return d ^ d>>32
 }
 
 // addBytes adds the length of b and then its contents, as little-endian 8-byte words. The last word
 // is padded with zeros.
-func (h digest) addBytes(b []byte) digest {
+func (d digest) addBytes(b []byte) digest {
 	// Without the length, trailing zero bytes would not change the hash.
-	return h.addUint64(uint64(len(b))).addWords(b)
+	return d.addUint64(uint64(len(b))).addWords(b)
 }
 
 // addWords adds the contents of b, without its length.
-func (h digest) addWords(b []byte) digest {
+func (d digest) addWords(b []byte) digest {
 	for len(b) >= 8 {
-		h = h.addUint64(binary.LittleEndian.Uint64(b))
+		d = d.addUint64(binary.LittleEndian.Uint64(b))
 		b = b[8:]
 	}
 	if len(b) == 0 {
-		return h
+		return d
 	}
 	last := uint64(0)
 	for i, c := range b {
 		last |= uint64(c) << (8 * i)
 	}
-	return h.addUint64(last)
+	return d.addUint64(last)
 }
 
 // mixHashBits is a bijection that spreads each bit of u over all 64 bits of the result.
@@ -74,8 +74,8 @@ func (l *Lease) digest() uint64 {
 	return mixHashBits(uint64(h.addUint64(l.Renewal)))
 }
 
-func (k *clientSession) digest() uint64 {
-	h := digest(chunkKindSession).addUint64(k.client).addUint64(k.highestSeq).addUint64(k.lastUsed)
+func (s *clientSession) digest() uint64 {
+	h := digest(chunkKindSession).addUint64(s.client).addUint64(s.highestSeq).addUint64(s.lastUsed)
 	return mixHashBits(uint64(h))
 }
 

@@ -42,8 +42,8 @@ func keyPrefixAsUint64(b []byte) (h uint64) {
 }
 
 // find returns the chain of a key, or nil if there is none. The caller must not modify the chain.
-func (x *keyIndex) find(key []byte) *versionChain {
-	for n := x.root; n != nil; {
+func (idx *keyIndex) find(key []byte) *versionChain {
+	for n := idx.root; n != nil; {
 		i, found := n.search(key)
 		if found && n.children == nil {
 			return &n.versionChains[i]
@@ -56,11 +56,11 @@ func (x *keyIndex) find(key []byte) *versionChain {
 // findChainCopyOnWrite is like find, but copies shared nodes on the way so that o may modify the
 // chain. rev is the revision of the version that the caller is about to add, or 0 if it only
 // removes old versions.
-func (x *keyIndex) findChainCopyOnWrite(o copyOnWriteOwner, key []byte, rev int64) *versionChain {
-	if x.root == nil {
+func (idx *keyIndex) findChainCopyOnWrite(o copyOnWriteOwner, key []byte, rev int64) *versionChain {
+	if idx.root == nil {
 		return nil
 	}
-	for n := mutableNode(o, &x.root); ; {
+	for n := mutableNode(o, &idx.root); ; {
 		n.maxModRevision = max(n.maxModRevision, rev)
 		i, found := n.search(key)
 		switch {
@@ -75,36 +75,36 @@ func (x *keyIndex) findChainCopyOnWrite(o copyOnWriteOwner, key []byte, rev int6
 }
 
 // insert adds a chain. Its key must not be in the index.
-func (x *keyIndex) insert(o copyOnWriteOwner, c versionChain) {
-	if x.root == nil {
-		x.root = &btreeNode{cowOwner: o}
+func (idx *keyIndex) insert(o copyOnWriteOwner, c versionChain) {
+	if idx.root == nil {
+		idx.root = &btreeNode{cowOwner: o}
 	}
-	left := mutableNode(o, &x.root)
+	left := mutableNode(o, &idx.root)
 	if right := left.insert(c); right != nil {
-		x.root = &btreeNode{cowOwner: o, children: new([btreeFanout]*btreeNode)}
-		x.root.insertAt(0, newSeparatorKey(left.key(0)), left)
-		x.root.insertAt(1, newSeparatorKey(right.key(0)), right)
-		x.root.add(left.subtreeStats)
-		x.root.add(right.subtreeStats)
+		idx.root = &btreeNode{cowOwner: o, children: new([btreeFanout]*btreeNode)}
+		idx.root.insertAt(0, newSeparatorKey(left.key(0)), left)
+		idx.root.insertAt(1, newSeparatorKey(right.key(0)), right)
+		idx.root.add(left.subtreeStats)
+		idx.root.add(right.subtreeStats)
 	}
 }
 
 // delete removes the chain of a key, which must be in the index. Its newest version must be a
 // compacted deletion, so that the stats remain valid.
-func (x *keyIndex) delete(o copyOnWriteOwner, key []byte) {
-	mutableNode(o, &x.root).delete(key)
-	for x.root.count == 1 && x.root.children != nil {
-		x.root = x.root.children[0]
+func (idx *keyIndex) delete(o copyOnWriteOwner, key []byte) {
+	mutableNode(o, &idx.root).delete(key)
+	for idx.root.count == 1 && idx.root.children != nil {
+		idx.root = idx.root.children[0]
 	}
-	if x.root.count == 0 {
-		x.root = nil
+	if idx.root.count == 0 {
+		idx.root = nil
 	}
 }
 
 // dropLeavesBefore removes the leaves that hold only keys below key. Afterwards the index may only
 // be read with ascend, because its stats are out of date.
-func (x *keyIndex) dropLeavesBefore(o copyOnWriteOwner, key []byte) {
-	for place := &x.root; *place != nil && (*place).children != nil; {
+func (idx *keyIndex) dropLeavesBefore(o copyOnWriteOwner, key []byte) {
+	for place := &idx.root; *place != nil && (*place).children != nil; {
 		n := mutableNode(o, place)
 		for i, _ := n.search(key); i > 0; i-- {
 			n.removeAt(0)
@@ -115,9 +115,9 @@ func (x *keyIndex) dropLeavesBefore(o copyOnWriteOwner, key []byte) {
 
 // ascend calls visit for each chain whose key is at least from, in key order, until visit returns
 // false.
-func (x *keyIndex) ascend(from []byte, visit func(*versionChain) bool) {
-	if x.root != nil {
-		x.root.ascend(from, visit)
+func (idx *keyIndex) ascend(from []byte, visit func(*versionChain) bool) {
+	if idx.root != nil {
+		idx.root.ascend(from, visit)
 	}
 }
 

@@ -25,33 +25,33 @@ func appendLeaseOp(dst []byte, r *Request) []byte {
 	return dst
 }
 
-func (c *decoder) decodeLeaseOp(r *Request) {
+func (dec *decoder) decodeLeaseOp(r *Request) {
 	switch r.Op {
 	case OpLeaseGrant:
-		r.Lease.ID = c.int64("a lease")
-		r.Lease.TTL = c.int64("seconds to live")
+		r.Lease.ID = dec.int64("a lease")
+		r.Lease.TTL = dec.int64("seconds to live")
 	case OpLeaseRevoke:
-		r.Lease.ID = c.int64("a lease")
+		r.Lease.ID = dec.int64("a lease")
 	case OpLeaseTimeToLive:
-		r.Keys = c.bool("keys, 0 or 1")
-		r.Lease.ID = c.int64("a lease")
+		r.Keys = dec.bool("keys, 0 or 1")
+		r.Lease.ID = dec.int64("a lease")
 	case OpLeaseKeepAlive:
-		r.Leases = c.allocLeases(MaxLeaseBatch, 1, "at most 1024 leases")
+		r.Leases = dec.allocLeases(MaxLeaseBatch, 1, "at most 1024 leases")
 		for i := range r.Leases {
-			r.Leases[i].ID = c.int64("a lease")
+			r.Leases[i].ID = dec.int64("a lease")
 		}
 	case OpLeaseExpire:
-		r.Leases = c.allocLeases(MaxLeaseBatch, 2, "at most 1024 leases")
+		r.Leases = dec.allocLeases(MaxLeaseBatch, 2, "at most 1024 leases")
 		for i := range r.Leases {
-			r.Leases[i] = Lease{ID: c.int64("a lease"), Renewal: c.uvarint("a renewal")}
+			r.Leases[i] = Lease{ID: dec.int64("a lease"), Renewal: dec.uvarint("a renewal")}
 		}
 	}
 }
 
 // allocLeases reads the length of a list of leases, each of at least size bytes, and allocates the
 // list.
-func (c *decoder) allocLeases(most, size int, want string) []Lease {
-	if n := c.listLen(most, size, want); n > 0 {
+func (dec *decoder) allocLeases(most, size int, want string) []Lease {
+	if n := dec.listLen(most, size, want); n > 0 {
 		return make([]Lease, n)
 	}
 	return nil
@@ -75,22 +75,22 @@ func appendLeaseResult(dst []byte, r *Response) []byte {
 	return dst
 }
 
-func (c *decoder) leaseResult(r *Response) {
+func (dec *decoder) leaseResult(r *Response) {
 	switch r.Op {
 	case OpLeaseRevoke:
-		r.Count = c.int64("a count")
+		r.Count = dec.int64("a count")
 	case OpLeaseExpire:
-		r.Count = c.int64("a count")
-		r.Leases = c.leases()
+		r.Count = dec.int64("a count")
+		r.Leases = dec.leases()
 	case OpLeaseGrant, OpLeaseKeepAlive, OpLeases:
-		r.Leases = c.leases()
+		r.Leases = dec.leases()
 	case OpLeaseTimeToLive:
-		r.Leases = c.leases()
-		if n := c.listLen(len(c.data), 1, "a number of keys"); n > 0 {
+		r.Leases = dec.leases()
+		if n := dec.listLen(len(dec.data), 1, "a number of keys"); n > 0 {
 			r.Keys = make([][]byte, n)
 		}
 		for i := range r.Keys {
-			r.Keys[i] = c.bytes("a key")
+			r.Keys[i] = dec.bytes("a key")
 		}
 	}
 }
@@ -111,16 +111,17 @@ func appendLeases(dst []byte, leases []Lease) []byte {
 	return dst
 }
 
-func (c *decoder) lease() Lease {
+func (dec *decoder) lease() Lease {
 	return Lease{
-		ID: c.int64("a lease"), TTL: c.int64("seconds to live"), Renewal: c.uvarint("a renewal"),
+		ID: dec.int64("a lease"), TTL: dec.int64("seconds to live"),
+		Renewal: dec.uvarint("a renewal"),
 	}
 }
 
-func (c *decoder) leases() []Lease {
-	leases := c.allocLeases(len(c.data), minEncodedLeaseBytes, "a number of leases")
+func (dec *decoder) leases() []Lease {
+	leases := dec.allocLeases(len(dec.data), minEncodedLeaseBytes, "a number of leases")
 	for i := range leases {
-		leases[i] = c.lease()
+		leases[i] = dec.lease()
 	}
 	return leases
 }

@@ -403,10 +403,10 @@ func (l *Loader) readSnapshotTrailer(c *decoder) {
 	l.sawEndChunk = true
 }
 
-func (c *decoder) positiveInt(want string) int {
-	n := c.uvarint(want)
+func (dec *decoder) positiveInt(want string) int {
+	n := dec.uvarint(want)
 	if n == 0 || n > math.MaxInt32 {
-		c.fail("a positive number for " + want)
+		dec.fail("a positive number for " + want)
 	}
 	return int(n & math.MaxInt32)
 }

@@ -32,10 +32,10 @@ func (s *Store) setClusterMetadata(memo []byte) {
 	s.metadataDigest = uint64(digest(chunkKindHeader).addBytes(memo))
 }
 
-func (c *decoder) clusterMetadata() []byte {
-	b := c.bytes("a memo")
+func (dec *decoder) clusterMetadata() []byte {
+	b := dec.bytes("a memo")
 	if len(b) > MaxMemoBytes {
-		c.fail("a memo of at most 32768 bytes")
+		dec.fail("a memo of at most 32768 bytes")
 	}
 	return b
 }

@@ -142,13 +142,13 @@ func appendCommandPart(dst []byte, p *Part) []byte {
 	return appendBytes(binary.AppendUvarint(dst, uint64(p.Offset)), p.Data)
 }
 
-func (c *decoder) commandPart() *Part {
-	p := &Part{Last: c.bool("last, 0 or 1"), Command: c.uvarint("a command")}
-	offset := c.uvarint("an offset")
+func (dec *decoder) commandPart() *Part {
+	p := &Part{Last: dec.bool("last, 0 or 1"), Command: dec.uvarint("a command")}
+	offset := dec.uvarint("an offset")
 	if offset > MaxLargeBytes {
-		c.fail("an offset of at most 128 MiB")
+		dec.fail("an offset of at most 128 MiB")
 	}
-	p.Offset, p.Data = int(min(offset, MaxLargeBytes)), c.bytes("a part")
+	p.Offset, p.Data = int(min(offset, MaxLargeBytes)), dec.bytes("a part")
 	return p
 }
 

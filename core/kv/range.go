@@ -59,9 +59,9 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 	})
 }
 
-// skipsSubtree reports whether a scan for q can leave out the subtree with these stats.
-func (q *Range) skipsSubtree(t *subtreeStats, at Position) bool {
-	return t.hasNoKeysBefore(at) || t.maxModRevision < q.MinMod
+// skipsSubtree reports whether a scan for r can leave out the subtree with these stats.
+func (r *Range) skipsSubtree(t *subtreeStats, at Position) bool {
+	return t.hasNoKeysBefore(at) || t.maxModRevision < r.MinMod
 }
 
 // runRange executes q.
@@ -200,40 +200,40 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	return out
 }
 
-// pairOf returns v as q asks for it.
-func (q *Range) pairOf(v *keyVersion) KeyValue {
+// pairOf returns v as r asks for it.
+func (r *Range) pairOf(v *keyVersion) KeyValue {
 	pair := v.keyValue()
-	if q.KeysOnly {
+	if r.KeysOnly {
 		pair.Value = nil
 	}
 	return pair
 }
 
-func (q *Range) isDescendingByKey() bool { return q.Target == SortByKey && q.Order == SortDescend }
+func (r *Range) isDescendingByKey() bool { return r.Target == SortByKey && r.Order == SortDescend }
 
-// passesFilters reports whether v passes q's filters on the create and mod revisions.
-func (q *Range) passesFilters(v *keyVersion) bool {
-	return (q.MinMod == 0 || v.modRevision >= q.MinMod) &&
-		(q.MaxMod == 0 || v.modRevision <= q.MaxMod) &&
-		(q.MinCreate == 0 || v.createRevision >= q.MinCreate) &&
-		(q.MaxCreate == 0 || v.createRevision <= q.MaxCreate)
+// passesFilters reports whether v passes r's filters on the create and mod revisions.
+func (r *Range) passesFilters(v *keyVersion) bool {
+	return (r.MinMod == 0 || v.modRevision >= r.MinMod) &&
+		(r.MaxMod == 0 || v.modRevision <= r.MaxMod) &&
+		(r.MinCreate == 0 || v.createRevision >= r.MinCreate) &&
+		(r.MaxCreate == 0 || v.createRevision <= r.MaxCreate)
 }
 
-// hasFilters reports whether q has a filter on the create or mod revision.
-func (q *Range) hasFilters() bool { return q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0 }
+// hasFilters reports whether r has a filter on the create or mod revision.
+func (r *Range) hasFilters() bool { return r.MinMod|r.MaxMod|r.MinCreate|r.MaxCreate != 0 }
 
-// clampToLimit returns how many of n pairs fit within the limit of q.
-func (q *Range) clampToLimit(n int64) int64 {
-	if q.Limit > 0 {
-		return min(n, q.Limit)
+// clampToLimit returns how many of n pairs fit within the limit of r.
+func (r *Range) clampToLimit(n int64) int64 {
+	if r.Limit > 0 {
+		return min(n, r.Limit)
 	}
 	return n
 }
 
-// compareVersions orders two pairs as q asks for, if that is not by key. etcd does not specify the
+// compareVersions orders two pairs as r asks for, if that is not by key. etcd does not specify the
 // order of pairs that compare equal, but all replicas must agree, so they go by ascending key.
-func (q *Range) compareVersions(a, b *keyVersion) (order int) {
-	switch q.Target {
+func (r *Range) compareVersions(a, b *keyVersion) (order int) {
+	switch r.Target {
 	case SortByVersion:
 		order = cmp.Compare(a.putCount, b.putCount)
 	case SortByCreate:
@@ -246,7 +246,7 @@ func (q *Range) compareVersions(a, b *keyVersion) (order int) {
 	switch {
 	case order == 0:
 		return bytes.Compare(a.key(), b.key())
-	case q.Order == SortDescend:
+	case r.Order == SortDescend:
 		return -order
 	}
 	return order

@@ -21,10 +21,10 @@ func (p *replyCachePage) pageNumber() uint64 { return p.replies[0].seq / replies
 
 // findReplyCachePage returns the index of the page for seq and whether that page exists. If it does
 // not, the index is the position at which it would be inserted.
-func (k *clientSession) findReplyCachePage(seq uint64) (i int, found bool) {
-	number, lo, hi := seq/repliesPerPage, 0, len(k.replyPages)
+func (s *clientSession) findReplyCachePage(seq uint64) (i int, found bool) {
+	number, lo, hi := seq/repliesPerPage, 0, len(s.replyPages)
 	for mid := hi - 1; lo < hi; mid = (lo + hi) / 2 { // try the last page first
-		switch at := k.replyPages[mid].pageNumber(); {
+		switch at := s.replyPages[mid].pageNumber(); {
 		case at == number:
 			return mid, true
 		case at < number:
@@ -38,9 +38,9 @@ func (k *clientSession) findReplyCachePage(seq uint64) (i int, found bool) {
 
 // firstReplyFromSeq returns the first reply whose sequence number is seq or higher, nil if there is
 // none.
-func (k *clientSession) firstReplyFromSeq(seq uint64) *cachedReply {
-	i, _ := k.findReplyCachePage(seq)
-	for _, p := range k.replyPages[i:] {
+func (s *clientSession) firstReplyFromSeq(seq uint64) *cachedReply {
+	i, _ := s.findReplyCachePage(seq)
+	for _, p := range s.replyPages[i:] {
 		for j := range p.replies {
 			if p.replies[j].seq >= seq {
 				return &p.replies[j]
@@ -52,28 +52,28 @@ func (k *clientSession) firstReplyFromSeq(seq uint64) *cachedReply {
 
 // mutableReplyCachePage returns page i of the session's replies for writing. It first copies the
 // page if it may be shared with a clone of the store.
-func (k *clientSession) mutableReplyCachePage(i int) *replyCachePage {
-	if p := k.replyPages[i]; p.cowOwner != k.cowOwner {
+func (s *clientSession) mutableReplyCachePage(i int) *replyCachePage {
+	if p := s.replyPages[i]; p.cowOwner != s.cowOwner {
 		replies := append(make([]cachedReply, 0, len(p.replies)+1), p.replies...)
-		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner, replies: replies}
+		s.replyPages[i] = &replyCachePage{cowOwner: s.cowOwner, replies: replies}
 	}
-	return k.replyPages[i]
+	return s.replyPages[i]
 }
 
 // addReply stores r. The session must not already have a reply with its sequence number.
-func (k *clientSession) addReply(r cachedReply) {
-	i, found := k.findReplyCachePage(r.seq)
+func (s *clientSession) addReply(r cachedReply) {
+	i, found := s.findReplyCachePage(r.seq)
 	if !found {
 		capacity := 1 // size the page like the previous one, since a client may skip numbers
 		if i > 0 {
-			capacity = len(k.replyPages[i-1].replies)
+			capacity = len(s.replyPages[i-1].replies)
 		}
-		k.replyPages = append(k.replyPages, nil)
-		copy(k.replyPages[i+1:], k.replyPages[i:])
-		k.replyPages[i] = &replyCachePage{cowOwner: k.cowOwner,
+		s.replyPages = append(s.replyPages, nil)
+		copy(s.replyPages[i+1:], s.replyPages[i:])
+		s.replyPages[i] = &replyCachePage{cowOwner: s.cowOwner,
 			replies: make([]cachedReply, 0, capacity)}
 	}
-	p := k.mutableReplyCachePage(i)
+	p := s.mutableReplyCachePage(i)
 	p.replies = append(p.replies, r)
 	for j := len(p.replies) - 1; j > 0 && p.replies[j-1].seq > r.seq; j-- {
 		p.replies[j-1], p.replies[j] = r, p.replies[j-1]
@@ -81,15 +81,15 @@ func (k *clientSession) addReply(r cachedReply) {
 }
 
 // dropReplies drops the replies up to sequence number last, and returns the sum of their digests.
-func (k *clientSession) dropReplies(last uint64) (sum uint64) {
-	for len(k.replyPages) > 0 && k.replyPages[0].replies[0].seq <= last {
-		p := k.mutableReplyCachePage(0)
-		sum += p.replies[0].digestWithClient(k.client)
+func (s *clientSession) dropReplies(last uint64) (sum uint64) {
+	for len(s.replyPages) > 0 && s.replyPages[0].replies[0].seq <= last {
+		p := s.mutableReplyCachePage(0)
+		sum += p.replies[0].digestWithClient(s.client)
 		p.replies[0].response = nil
 		p.replies = p.replies[1:]
 		if len(p.replies) == 0 {
-			k.replyPages[0] = nil
-			k.replyPages = k.replyPages[1:]
+			s.replyPages[0] = nil
+			s.replyPages = s.replyPages[1:]
 		}
 	}
 	return sum
@@ -101,14 +101,14 @@ const maxReplySizeForSlab = 32
 
 // allocReply returns memory for a reply. Replies are forgotten in roughly the order of their
 // arrival, so those that share an allocation do not keep it alive for long.
-func (k *clientSession) allocReply(bytes int) []byte {
+func (s *clientSession) allocReply(bytes int) []byte {
 	if bytes > maxReplySizeForSlab {
 		return make([]byte, bytes)
 	}
-	if bytes > len(k.replyBuffer) {
-		k.replyBuffer = make([]byte, bytes*int(min(k.highestSeq, repliesPerPage)))
+	if bytes > len(s.replyBuffer) {
+		s.replyBuffer = make([]byte, bytes*int(min(s.highestSeq, repliesPerPage)))
 	}
-	b := k.replyBuffer[:bytes:bytes]
-	k.replyBuffer = k.replyBuffer[bytes:]
+	b := s.replyBuffer[:bytes:bytes]
+	s.replyBuffer = s.replyBuffer[bytes:]
 	return b
 }

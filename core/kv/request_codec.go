@@ -181,80 +181,80 @@ func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 	return c.finish()
 }
 
-func (c *decoder) operation(r *Request, depth int, total *int) {
-	r.Op = Op(c.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
+func (dec *decoder) operation(r *Request, depth int, total *int) {
+	r.Op = Op(dec.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
-		c.decodeRangeOp(&r.Range)
+		dec.decodeRangeOp(&r.Range)
 	case OpPut:
-		c.decodePutOp(&r.Put)
+		dec.decodePutOp(&r.Put)
 	case OpDelete:
-		c.decodeDeleteOp(&r.Delete)
+		dec.decodeDeleteOp(&r.Delete)
 	case OpTxn:
-		if depth == c.limits.txnDepth {
-			c.fail("fewer nested transactions")
+		if depth == dec.limits.txnDepth {
+			dec.fail("fewer nested transactions")
 			return
 		}
-		r.Txn, c.scratchTxn = c.scratchTxn, nil
+		r.Txn, dec.scratchTxn = dec.scratchTxn, nil
 		if r.Txn == nil {
 			r.Txn = new(Txn)
 		}
-		c.txn(r.Txn, depth+1, total)
+		dec.txn(r.Txn, depth+1, total)
 	case OpCompact, OpHash:
-		r.Revision = c.int64("a revision")
+		r.Revision = dec.int64("a revision")
 	case OpLevel:
-		r.Level = uint16(c.byte(255, "a level")) | uint16(c.byte(255, "a level"))<<8
+		r.Level = uint16(dec.byte(255, "a level")) | uint16(dec.byte(255, "a level"))<<8
 	case OpAlarm, OpAuth, OpMemo, OpPart:
 		// These operations are not allowed inside a transaction. Fail during decoding, so that the
 		// transaction is refused as Malformed even if it also has another error. Older releases,
 		// which cannot decode these operations, respond in the same way.
 		if depth > 0 {
-			c.fail("an operation that a transaction may hold")
+			dec.fail("an operation that a transaction may hold")
 		}
 		switch r.Op {
 		case OpAuth:
-			r.Auth = c.authChange()
+			r.Auth = dec.authChange()
 		case OpPart:
-			r.Part = c.commandPart()
+			r.Part = dec.commandPart()
 		case OpMemo:
-			r.Memo = &MemoChange{Old: c.clusterMetadata(), New: c.clusterMetadata()}
+			r.Memo = &MemoChange{Old: dec.clusterMetadata(), New: dec.clusterMetadata()}
 		default:
-			r.Raise, r.Clear = c.alarms(), c.alarms()
+			r.Raise, r.Clear = dec.alarms(), dec.alarms()
 		}
 	case 0:
-		c.fail("an operation from 1 to 17")
+		dec.fail("an operation from 1 to 17")
 	default:
-		c.decodeLeaseOp(r)
+		dec.decodeLeaseOp(r)
 	}
 }
 
-func (c *decoder) decodeRangeOp(q *Range) {
-	flags := c.byte(1|2, "range flags")
+func (dec *decoder) decodeRangeOp(q *Range) {
+	flags := dec.byte(1|2, "range flags")
 	q.KeysOnly, q.CountOnly = flags&1 != 0, flags&2 != 0
-	q.Order = SortOrder(c.byte(byte(SortDescend), "a sort order"))
-	q.Target = SortTarget(c.byte(byte(SortByValue), "a sort target"))
-	q.Key = c.bytes("a key")
-	q.End = c.bytes("a range end")
-	q.Limit = c.int64("a limit")
-	q.Revision = c.int64("a revision")
-	q.MinMod = c.int64("a revision")
-	q.MaxMod = c.int64("a revision")
-	q.MinCreate = c.int64("a revision")
-	q.MaxCreate = c.int64("a revision")
+	q.Order = SortOrder(dec.byte(byte(SortDescend), "a sort order"))
+	q.Target = SortTarget(dec.byte(byte(SortByValue), "a sort target"))
+	q.Key = dec.bytes("a key")
+	q.End = dec.bytes("a range end")
+	q.Limit = dec.int64("a limit")
+	q.Revision = dec.int64("a revision")
+	q.MinMod = dec.int64("a revision")
+	q.MaxMod = dec.int64("a revision")
+	q.MinCreate = dec.int64("a revision")
+	q.MaxCreate = dec.int64("a revision")
 }
 
-func (c *decoder) decodePutOp(p *Put) {
-	flags := c.byte(1|2|4, "put flags")
+func (dec *decoder) decodePutOp(p *Put) {
+	flags := dec.byte(1|2|4, "put flags")
 	p.PrevKV, p.IgnoreValue, p.IgnoreLease = flags&1 != 0, flags&2 != 0, flags&4 != 0
-	p.Lease = c.int64("a lease")
-	p.Key = c.bytes("a key")
-	p.Value = c.bytes("a value")
+	p.Lease = dec.int64("a lease")
+	p.Key = dec.bytes("a key")
+	p.Value = dec.bytes("a value")
 }
 
-func (c *decoder) decodeDeleteOp(d *Delete) {
-	d.PrevKV = c.bool("delete flags")
-	d.Key = c.bytes("a key")
-	d.End = c.bytes("a range end")
+func (dec *decoder) decodeDeleteOp(d *Delete) {
+	d.PrevKV = dec.bool("delete flags")
+	d.Key = dec.bytes("a key")
+	d.End = dec.bytes("a range end")
 }
 
 // The minimum encoded sizes of list elements. They bound an allocation by the size of the input.
@@ -263,17 +263,17 @@ const (
 	minOpBytes      = 1 // OpLeases, which has no arguments
 )
 
-func (c *decoder) txn(t *Txn, depth int, total *int) {
-	n := c.txnListLen(minCompareBytes, total, "fewer compares")
+func (dec *decoder) txn(t *Txn, depth int, total *int) {
+	n := dec.txnListLen(minCompareBytes, total, "fewer compares")
 	if n > cap(t.Compare) {
 		t.Compare = make([]Compare, n)
 	}
 	t.Compare = t.Compare[:n]
 	for i := range t.Compare {
-		c.txnCompare(&t.Compare[i])
+		dec.txnCompare(&t.Compare[i])
 	}
-	t.Success = c.operations(t.Success, depth, total)
-	t.Failure = c.operations(t.Failure, depth, total)
+	t.Success = dec.operations(t.Success, depth, total)
+	t.Failure = dec.operations(t.Failure, depth, total)
 }
 
 // reset empties t, but keeps the memory of its lists.
@@ -285,37 +285,37 @@ func (t *Txn) reset() {
 }
 
 // operations reads a list of operations, into ops if they fit.
-func (c *decoder) operations(ops []Request, depth int, total *int) []Request {
-	n := c.txnListLen(minOpBytes, total, "fewer operations")
+func (dec *decoder) operations(ops []Request, depth int, total *int) []Request {
+	n := dec.txnListLen(minOpBytes, total, "fewer operations")
 	if n > cap(ops) {
 		ops = make([]Request, n)
 	}
 	ops = ops[:n]
 	for i := range ops {
-		c.operation(&ops[i], depth, total)
+		dec.operation(&ops[i], depth, total)
 	}
 	return ops
 }
 
 // txnListLen reads the length of one list of a transaction and counts it towards MaxTotalOps.
-func (c *decoder) txnListLen(size int, total *int, want string) int {
-	n := c.listLen(c.limits.txnOps, size, want)
+func (dec *decoder) txnListLen(size int, total *int, want string) int {
+	n := dec.listLen(dec.limits.txnOps, size, want)
 	*total += n
-	if *total > c.limits.totalOps {
-		c.fail("fewer compares and operations in all")
+	if *total > dec.limits.totalOps {
+		dec.fail("fewer compares and operations in all")
 		return 0
 	}
 	return n
 }
 
-func (c *decoder) txnCompare(p *Compare) {
-	p.Target = CompareTarget(c.byte(byte(CompareLease), "a compare target"))
-	p.Result = CompareResult(c.byte(byte(NotEqual), "a compare result"))
-	p.Key = c.bytes("a key")
-	p.End = c.bytes("a range end")
+func (dec *decoder) txnCompare(p *Compare) {
+	p.Target = CompareTarget(dec.byte(byte(CompareLease), "a compare target"))
+	p.Result = CompareResult(dec.byte(byte(NotEqual), "a compare result"))
+	p.Key = dec.bytes("a key")
+	p.End = dec.bytes("a range end")
 	if p.Target == CompareValue {
-		p.Value = c.bytes("a value")
+		p.Value = dec.bytes("a value")
 	} else {
-		p.Number = c.int64("a number")
+		p.Number = dec.int64("a number")
 	}
 }

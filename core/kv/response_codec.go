@@ -117,69 +117,69 @@ const (
 	minResultBytes   = 2
 )
 
-func (c *decoder) opResult(r *Response, depth int) {
-	r.Op = Op(c.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
+func (dec *decoder) opResult(r *Response, depth int) {
+	r.Op = Op(dec.byte(byte(numOpKinds-1), "an operation from 1 to 17"))
 	switch r.Op {
 	case OpRange:
-		r.More = c.bool("more, 0 or 1")
-		r.Count = c.int64("a count")
-		r.KVs = c.keyValues(math.MaxInt32)
+		r.More = dec.bool("more, 0 or 1")
+		r.Count = dec.int64("a count")
+		r.KVs = dec.keyValues(math.MaxInt32)
 	case OpPut:
-		r.KVs = c.keyValues(1)
+		r.KVs = dec.keyValues(1)
 	case OpDelete:
-		r.Count = c.int64("a count")
-		r.KVs = c.keyValues(math.MaxInt32)
+		r.Count = dec.int64("a count")
+		r.KVs = dec.keyValues(math.MaxInt32)
 	case OpTxn:
-		c.txnResult(r, depth+1)
+		dec.txnResult(r, depth+1)
 	case OpCompact:
 	case OpHash:
-		r.Hash = c.uvarint("a hash")
-		r.CompactRevision = c.int64("a revision")
+		r.Hash = dec.uvarint("a hash")
+		r.CompactRevision = dec.int64("a revision")
 	case OpMemo:
-		r.Succeeded = c.bool("succeeded, 0 or 1")
+		r.Succeeded = dec.bool("succeeded, 0 or 1")
 	case OpAlarm:
-		r.Alarms = c.alarms()
+		r.Alarms = dec.alarms()
 	case 0:
-		c.fail("an operation from 1 to 17")
+		dec.fail("an operation from 1 to 17")
 	default:
-		c.leaseResult(r)
+		dec.leaseResult(r)
 	}
 }
 
-func (c *decoder) txnResult(r *Response, depth int) {
+func (dec *decoder) txnResult(r *Response, depth int) {
 	if depth > MaxLargeDepth {
-		c.fail("a transaction at most 128 deep")
+		dec.fail("a transaction at most 128 deep")
 		return
 	}
-	r.Succeeded = c.bool("succeeded, 0 or 1")
-	n := c.listLen(MaxLargeOps, minResultBytes, "a number of answers")
+	r.Succeeded = dec.bool("succeeded, 0 or 1")
+	n := dec.listLen(MaxLargeOps, minResultBytes, "a number of answers")
 	if n == 0 {
 		return
 	}
 	r.Responses = make([]Response, n)
 	for i := range r.Responses {
-		r.Responses[i].Revision = c.int64("a revision")
-		c.opResult(&r.Responses[i], depth)
+		r.Responses[i].Revision = dec.int64("a revision")
+		dec.opResult(&r.Responses[i], depth)
 	}
 }
 
-func (c *decoder) keyValues(most int) []KeyValue {
-	n := c.listLen(most, minKeyValueBytes, "a number of pairs")
+func (dec *decoder) keyValues(most int) []KeyValue {
+	n := dec.listLen(most, minKeyValueBytes, "a number of pairs")
 	if n == 0 {
 		return nil
 	}
 	kvs := make([]KeyValue, n)
 	for i := range kvs {
-		c.keyValue(&kvs[i])
+		dec.keyValue(&kvs[i])
 	}
 	return kvs
 }
 
-func (c *decoder) keyValue(kv *KeyValue) {
-	kv.Key = c.bytes("a key")
-	kv.Value = c.bytes("a value")
-	kv.Create = c.int64("a revision")
-	kv.Mod = c.int64("a revision")
-	kv.Version = c.int64("a version")
-	kv.Lease = c.int64("a lease")
+func (dec *decoder) keyValue(kv *KeyValue) {
+	kv.Key = dec.bytes("a key")
+	kv.Value = dec.bytes("a value")
+	kv.Create = dec.int64("a revision")
+	kv.Mod = dec.int64("a revision")
+	kv.Version = dec.int64("a version")
+	kv.Lease = dec.int64("a lease")
 }

@@ -34,122 +34,122 @@ func (s *Store) streamResponse(emit func(piece []byte)) *responseStream {
 	return w
 }
 
-func (w *responseStream) write(b []byte) {
-	w.size += int64(len(b))
-	for w.emit != nil && len(b) > 0 {
-		n := min(len(b), streamPieceBytes-len(w.piece))
-		w.piece, b = append(w.piece, b[:n]...), b[n:]
-		if len(w.piece) == streamPieceBytes {
-			w.emit(w.piece)
-			w.piece = w.piece[:0]
+func (rs *responseStream) write(b []byte) {
+	rs.size += int64(len(b))
+	for rs.emit != nil && len(b) > 0 {
+		n := min(len(b), streamPieceBytes-len(rs.piece))
+		rs.piece, b = append(rs.piece, b[:n]...), b[n:]
+		if len(rs.piece) == streamPieceBytes {
+			rs.emit(rs.piece)
+			rs.piece = rs.piece[:0]
 		}
 	}
 }
 
-// writeScratch writes b, which was appended to w.scratch.
-func (w *responseStream) writeScratch(b []byte) {
-	w.write(b)
-	w.scratch = b[:0]
+// writeScratch writes b, which was appended to rs.scratch.
+func (rs *responseStream) writeScratch(b []byte) {
+	rs.write(b)
+	rs.scratch = b[:0]
 }
 
 // writeResult writes the revision and the answer of one operation.
-func (w *responseStream) writeResult(r *Response) {
-	if len(w.omitted) == 0 || w.omitted[0].of != r {
-		w.writeHeldResult(r)
+func (rs *responseStream) writeResult(r *Response) {
+	if len(rs.omitted) == 0 || rs.omitted[0].of != r {
+		rs.writeHeldResult(r)
 		return
 	}
-	l := &w.omitted[0]
-	w.omitted = w.omitted[1:]
-	if w.emit != nil {
-		w.writeHead(r, l.len)
-		w.writeOmittedList(l)
+	l := &rs.omitted[0]
+	rs.omitted = rs.omitted[1:]
+	if rs.emit != nil {
+		rs.writeHead(r, l.len)
+		rs.writeOmittedList(l)
 		return
 	}
 	// The head holds the length of the list, so it has to be measured afterwards.
-	before := w.elements
-	w.writeOmittedList(l)
-	l.len = int(w.elements - before)
-	w.writeHead(r, l.len)
+	before := rs.elements
+	rs.writeOmittedList(l)
+	l.len = int(rs.elements - before)
+	rs.writeHead(r, l.len)
 }
 
-func (w *responseStream) writeHeldResult(r *Response) {
+func (rs *responseStream) writeHeldResult(r *Response) {
 	switch r.Op {
 	case OpTxn:
-		w.writeHead(r, len(r.Responses))
+		rs.writeHead(r, len(r.Responses))
 		for i := range r.Responses {
-			w.writeResult(&r.Responses[i])
+			rs.writeResult(&r.Responses[i])
 		}
 	case OpRange, OpPut, OpDelete:
-		w.writeHead(r, len(r.KVs))
+		rs.writeHead(r, len(r.KVs))
 		for i := range r.KVs {
-			w.writePair(&r.KVs[i])
+			rs.writePair(&r.KVs[i])
 		}
 	case OpLeaseTimeToLive:
-		w.writeHead(r, len(r.Keys))
+		rs.writeHead(r, len(r.Keys))
 		for _, key := range r.Keys {
-			w.writeKey(key)
+			rs.writeKey(key)
 		}
 	case OpLeases:
-		w.writeHead(r, len(r.Leases))
+		rs.writeHead(r, len(r.Leases))
 		for i := range r.Leases {
-			w.writeLease(&r.Leases[i])
+			rs.writeLease(&r.Leases[i])
 		}
 	default:
-		w.writeScratch(appendOpResult(appendInt64(w.scratch, r.Revision), r))
+		rs.writeScratch(appendOpResult(appendInt64(rs.scratch, r.Revision), r))
 	}
 }
 
 // writeHead writes a result up to the first element of its last list, which has n elements.
-func (w *responseStream) writeHead(r *Response, n int) {
+func (rs *responseStream) writeHead(r *Response, n int) {
 	head := *r
 	head.KVs, head.Responses, head.Keys = nil, nil, nil
 	if r.Op == OpLeases {
 		head.Leases = nil
 	}
-	b := appendOpResult(appendInt64(w.scratch, r.Revision), &head)
-	w.writeScratch(binary.AppendUvarint(b[:len(b)-1], uint64(n))) // replaces the length 0
+	b := appendOpResult(appendInt64(rs.scratch, r.Revision), &head)
+	rs.writeScratch(binary.AppendUvarint(b[:len(b)-1], uint64(n))) // replaces the length 0
 }
 
-func (w *responseStream) writeOmittedList(l *omittedList) {
-	switch s, q := w.store, l.query; l.of.Op {
+func (rs *responseStream) writeOmittedList(l *omittedList) {
+	switch s, q := rs.store, l.query; l.of.Op {
 	case OpLeaseTimeToLive:
 		s.eachLeasedKey(l.of.Leases[0].ID, func(v *keyVersion) bool {
-			w.writeKey(v.key())
+			rs.writeKey(v.key())
 			return true
 		})
 	case OpLeases:
 		s.leases.Scan(func(lease *Lease) bool {
-			w.writeLease(lease)
+			rs.writeLease(lease)
 			return true
 		})
 	default:
-		if w.emit == nil && q.Limit <= 0 {
+		if rs.emit == nil && q.Limit <= 0 {
 			q.Target = SortByKey // the order does not affect the size of a whole list
 		}
 		l.of.More = s.eachRangeResult(&q, l.at, s.bound.sortBatch, func(v *keyVersion) {
 			pair := q.pairOf(v)
-			w.writePair(&pair)
+			rs.writePair(&pair)
 		})
 	}
 }
 
-func (w *responseStream) writePair(p *KeyValue) {
-	w.writeKey(p.Key)
-	w.writeBytes(p.Value)
-	w.writeScratch(appendKeyValueNumbers(w.scratch, p))
+func (rs *responseStream) writePair(p *KeyValue) {
+	rs.writeKey(p.Key)
+	rs.writeBytes(p.Value)
+	rs.writeScratch(appendKeyValueNumbers(rs.scratch, p))
 }
 
-func (w *responseStream) writeKey(key []byte) {
-	w.elements++
-	w.writeBytes(key)
+func (rs *responseStream) writeKey(key []byte) {
+	rs.elements++
+	rs.writeBytes(key)
 }
 
-func (w *responseStream) writeLease(l *Lease) {
-	w.elements++
-	w.writeScratch(appendLease(w.scratch, l))
+func (rs *responseStream) writeLease(l *Lease) {
+	rs.elements++
+	rs.writeScratch(appendLease(rs.scratch, l))
 }
 
-func (w *responseStream) writeBytes(b []byte) {
-	w.writeScratch(binary.AppendUvarint(w.scratch, uint64(len(b))))
-	w.write(b)
+func (rs *responseStream) writeBytes(b []byte) {
+	rs.writeScratch(binary.AppendUvarint(rs.scratch, uint64(len(b))))
+	rs.write(b)
 }

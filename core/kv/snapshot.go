@@ -99,70 +99,70 @@ func (s *Store) AppendState(dst []byte) []byte {
 
 // Append appends the next chunk to dst, and reports whether another chunk follows. A chunk is
 // usually about 64 KiB; see MaxChunkBytes for the limit.
-func (p *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
-	if p.nextChunkKind == 0 {
+func (s *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
+	if s.nextChunkKind == 0 {
 		version := byte(snapshotFormatV2)
-		if p.store.featureLevel != 0 {
+		if s.store.featureLevel != 0 {
 			version = snapshotFormatV3
 		}
 		dst = append(dst, version)
-		p.nextChunkKind = chunkKindHeader
-		p.unwrittenAuth = appendAuth(nil, p.store.auth)
-		p.commandParts = p.store.commandParts
+		s.nextChunkKind = chunkKindHeader
+		s.unwrittenAuth = appendAuth(nil, s.store.auth)
+		s.commandParts = s.store.commandParts
 	}
-	p.chunkBody = p.chunkBody[:0]
-	kind := p.nextChunkKind
-	for len(p.chunkBody) == 0 {
-		n := min(len(p.unwrittenAuth), snapshotChunkBytes)
-		if n > 0 && p.nextChunkKind == chunkKindEnd {
-			dst = appendBytes(append(dst, chunkKindAuth), p.unwrittenAuth[:n])
-			p.unwrittenAuth = p.unwrittenAuth[n:]
+	s.chunkBody = s.chunkBody[:0]
+	kind := s.nextChunkKind
+	for len(s.chunkBody) == 0 {
+		n := min(len(s.unwrittenAuth), snapshotChunkBytes)
+		if n > 0 && s.nextChunkKind == chunkKindEnd {
+			dst = appendBytes(append(dst, chunkKindAuth), s.unwrittenAuth[:n])
+			s.unwrittenAuth = s.unwrittenAuth[n:]
 			return dst, true
 		}
-		if len(p.commandParts) > 0 && p.nextChunkKind == chunkKindEnd {
-			p.chunkBody = appendCommandPart(p.chunkBody, &p.commandParts[0].Part)
-			p.commandParts = p.commandParts[1:]
-			return appendBytes(append(dst, chunkKindCommandPart), p.chunkBody), true
+		if len(s.commandParts) > 0 && s.nextChunkKind == chunkKindEnd {
+			s.chunkBody = appendCommandPart(s.chunkBody, &s.commandParts[0].Part)
+			s.commandParts = s.commandParts[1:]
+			return appendBytes(append(dst, chunkKindCommandPart), s.chunkBody), true
 		}
-		kind = p.nextChunkKind
-		if p.fillChunk() {
-			p.nextChunkKind++
+		kind = s.nextChunkKind
+		if s.fillChunk() {
+			s.nextChunkKind++
 		}
 	}
-	return appendBytes(append(dst, kind), p.chunkBody), p.nextChunkKind <= chunkKindEnd
+	return appendBytes(append(dst, kind), s.chunkBody), s.nextChunkKind <= chunkKindEnd
 }
 
 // fillChunk appends elements of the current kind to the body until it is full, and reports whether
 // all elements of that kind have been written.
-func (p *Snapshot) fillChunk() (last bool) {
-	switch p.nextChunkKind {
+func (s *Snapshot) fillChunk() (last bool) {
+	switch s.nextChunkKind {
 	case chunkKindHeader:
-		for _, n := range p.headerFields {
-			p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
+		for _, n := range s.headerFields {
+			s.chunkBody = binary.AppendUvarint(s.chunkBody, n)
 		}
-		if p.store.featureLevel != 0 {
-			for _, n := range p.store.extraSnapshotHeaderFields() {
-				p.chunkBody = binary.AppendUvarint(p.chunkBody, n)
+		if s.store.featureLevel != 0 {
+			for _, n := range s.store.extraSnapshotHeaderFields() {
+				s.chunkBody = binary.AppendUvarint(s.chunkBody, n)
 			}
 		}
-		if p.store.clusterMetadata != "" {
-			p.chunkBody = appendBytes(p.chunkBody, []byte(p.store.clusterMetadata))
+		if s.store.clusterMetadata != "" {
+			s.chunkBody = appendBytes(s.chunkBody, []byte(s.store.clusterMetadata))
 		}
 	case chunkKindLease:
-		return p.appendLeases()
+		return s.appendLeases()
 	case chunkKindKeyVersion:
-		return p.appendVersions()
+		return s.appendVersions()
 	case chunkKindSession:
-		return p.appendSessions()
+		return s.appendSessions()
 	case chunkKindReply:
-		return p.appendReplies()
+		return s.appendReplies()
 	case chunkKindEnd:
-		p.chunkBody = binary.AppendUvarint(p.chunkBody, p.hash)
+		s.chunkBody = binary.AppendUvarint(s.chunkBody, s.hash)
 	}
 	return true
 }
 
-func (p *Snapshot) chunkFull() bool { return len(p.chunkBody) >= snapshotChunkBytes }
+func (s *Snapshot) chunkFull() bool { return len(s.chunkBody) >= snapshotChunkBytes }
 
 // snapshotHeader returns the limits and counters that form a snapshot's header. They include the
 // position of the oldest change that compaction has not cleaned up, or {0, 0} if there is none. A
@@ -188,44 +188,44 @@ func (s *Store) extraSnapshotHeaderFields() [4]uint64 {
 	}
 }
 
-func (p *Snapshot) appendLeases() (last bool) {
-	written := p.lastWrittenLease
+func (s *Snapshot) appendLeases() (last bool) {
+	written := s.lastWrittenLease
 	last = true
-	p.store.leases.Ascend(written, func(l *Lease) bool {
+	s.store.leases.Ascend(written, func(l *Lease) bool {
 		// The search begins at the last element written, which is not written again.
 		if l == written {
 			return true
 		}
-		last = !p.chunkFull()
+		last = !s.chunkFull()
 		if last {
-			p.chunkBody = appendLease(p.chunkBody, l)
-			p.lastWrittenLease = l
+			s.chunkBody = appendLease(s.chunkBody, l)
+			s.lastWrittenLease = l
 		}
 		return last
 	})
 	return last
 }
 
-func (p *Snapshot) appendVersions() (last bool) {
+func (s *Snapshot) appendVersions() (last bool) {
 	for {
-		if len(p.readAheadVersions) == 0 {
-			p.readAhead()
+		if len(s.readAheadVersions) == 0 {
+			s.readAhead()
 		}
-		if len(p.readAheadVersions) == 0 || p.chunkFull() {
-			return len(p.readAheadVersions) == 0
+		if len(s.readAheadVersions) == 0 || s.chunkFull() {
+			return len(s.readAheadVersions) == 0
 		}
-		p.appendVersion(p.readAheadVersions[0])
-		p.readAheadVersions = p.readAheadVersions[1:]
+		s.appendVersion(s.readAheadVersions[0])
+		s.readAheadVersions = s.readAheadVersions[1:]
 	}
 }
 
 // readAhead finds the versions that follow the last one written.
-func (p *Snapshot) readAhead() {
-	written, ahead := p.lastWrittenVersion, p.readAheadBuffer[:0]
-	if p.freesWrittenKeys {
-		p.store.keys.dropLeavesBefore(p.store.cowOwner, written.key())
+func (s *Snapshot) readAhead() {
+	written, ahead := s.lastWrittenVersion, s.readAheadBuffer[:0]
+	if s.freesWrittenKeys {
+		s.store.keys.dropLeavesBefore(s.store.cowOwner, written.key())
 	}
-	p.store.keys.ascend(written.key(), func(c *versionChain) bool {
+	s.store.keys.ascend(written.key(), func(c *versionChain) bool {
 		i := 0
 		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {
 			i = c.countUpToRevision(written.modRevision)
@@ -248,48 +248,48 @@ func (p *Snapshot) readAhead() {
 			sum += value[i]
 		}
 	}
-	p.readAheadVersions, p.prefetchSink = ahead, sum
+	s.readAheadVersions, s.prefetchSink = ahead, sum
 }
 
-func (p *Snapshot) appendVersion(v *keyVersion) {
-	same := len(p.chunkBody) > 0 && bytes.Equal(p.lastWrittenVersion.key(), v.key())
-	p.chunkBody = append(p.chunkBody, bitOrZero(same, 1)|bitOrZero(v.tombstone, 2))
+func (s *Snapshot) appendVersion(v *keyVersion) {
+	same := len(s.chunkBody) > 0 && bytes.Equal(s.lastWrittenVersion.key(), v.key())
+	s.chunkBody = append(s.chunkBody, bitOrZero(same, 1)|bitOrZero(v.tombstone, 2))
 	if !same {
-		p.chunkBody = appendBytes(p.chunkBody, v.key())
+		s.chunkBody = appendBytes(s.chunkBody, v.key())
 	}
-	p.chunkBody = appendInt64(appendInt64(p.chunkBody, v.modRevision), int64(v.subRevision))
+	s.chunkBody = appendInt64(appendInt64(s.chunkBody, v.modRevision), int64(v.subRevision))
 	if !v.tombstone {
-		p.chunkBody = appendBytes(p.chunkBody, v.value())
-		p.chunkBody = appendInt64(p.chunkBody, v.createRevision)
-		p.chunkBody = appendInt64(p.chunkBody, v.putCount)
-		p.chunkBody = appendInt64(p.chunkBody, v.lease)
+		s.chunkBody = appendBytes(s.chunkBody, v.value())
+		s.chunkBody = appendInt64(s.chunkBody, v.createRevision)
+		s.chunkBody = appendInt64(s.chunkBody, v.putCount)
+		s.chunkBody = appendInt64(s.chunkBody, v.lease)
 	}
-	p.lastWrittenVersion = v
+	s.lastWrittenVersion = v
 }
 
-func (p *Snapshot) appendSessions() (last bool) {
-	written := p.lastWrittenClient
+func (s *Snapshot) appendSessions() (last bool) {
+	written := s.lastWrittenClient
 	last = true
-	p.store.sessions.Ascend(&clientSession{client: written}, func(known *clientSession) bool {
+	s.store.sessions.Ascend(&clientSession{client: written}, func(known *clientSession) bool {
 		if known.client == written { // no client is 0
 			return true
 		}
-		last = !p.chunkFull()
+		last = !s.chunkFull()
 		if last {
-			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.client)
-			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.highestSeq)
-			p.chunkBody = binary.AppendUvarint(p.chunkBody, known.lastUsed)
-			p.lastWrittenClient = known.client
+			s.chunkBody = binary.AppendUvarint(s.chunkBody, known.client)
+			s.chunkBody = binary.AppendUvarint(s.chunkBody, known.highestSeq)
+			s.chunkBody = binary.AppendUvarint(s.chunkBody, known.lastUsed)
+			s.lastWrittenClient = known.client
 		}
 		return last
 	})
 	return last
 }
 
-func (p *Snapshot) appendReplies() (last bool) {
-	written := p.lastWrittenReply
+func (s *Snapshot) appendReplies() (last bool) {
+	written := s.lastWrittenReply
 	last = true
-	p.store.sessions.Ascend(&clientSession{client: written.client}, func(k *clientSession) bool {
+	s.store.sessions.Ascend(&clientSession{client: written.client}, func(k *clientSession) bool {
 		if k.client != written.client {
 			written.seq = 0
 		}
@@ -299,11 +299,11 @@ func (p *Snapshot) appendReplies() (last bool) {
 				if page.replies[i].seq <= written.seq {
 					continue
 				}
-				last = !p.chunkFull()
+				last = !s.chunkFull()
 				if !last {
 					return false
 				}
-				p.appendReply(k.client, &page.replies[i])
+				s.appendReply(k.client, &page.replies[i])
 			}
 		}
 		return true
@@ -311,14 +311,14 @@ func (p *Snapshot) appendReplies() (last bool) {
 	return last
 }
 
-func (p *Snapshot) appendReply(client uint64, r *cachedReply) {
-	p.chunkBody = binary.AppendUvarint(p.chunkBody, client)
-	p.chunkBody = binary.AppendUvarint(p.chunkBody, r.seq)
-	p.chunkBody = appendBool(p.chunkBody, r.response != nil)
+func (s *Snapshot) appendReply(client uint64, r *cachedReply) {
+	s.chunkBody = binary.AppendUvarint(s.chunkBody, client)
+	s.chunkBody = binary.AppendUvarint(s.chunkBody, r.seq)
+	s.chunkBody = appendBool(s.chunkBody, r.response != nil)
 	if r.response != nil {
-		p.chunkBody = appendBytes(p.chunkBody, r.response)
+		s.chunkBody = appendBytes(s.chunkBody, r.response)
 	} else {
-		p.chunkBody = binary.AppendUvarint(p.chunkBody, r.responseDigest)
+		s.chunkBody = binary.AppendUvarint(s.chunkBody, r.responseDigest)
 	}
-	p.lastWrittenReply = commandID{client, r.seq}
+	s.lastWrittenReply = commandID{client, r.seq}
 }

@@ -22,54 +22,54 @@ func (v *keyVersion) asSubtreeStats() subtreeStats {
 	return t
 }
 
-func (t *subtreeStats) add(other subtreeStats) {
-	t.liveKeys += other.liveKeys
-	t.maxModRevision = max(t.maxModRevision, other.maxModRevision)
-	t.keyCountTrackedSince = max(t.keyCountTrackedSince, other.keyCountStableSince())
+func (s *subtreeStats) add(other subtreeStats) {
+	s.liveKeys += other.liveKeys
+	s.maxModRevision = max(s.maxModRevision, other.maxModRevision)
+	s.keyCountTrackedSince = max(s.keyCountTrackedSince, other.keyCountStableSince())
 }
 
 // noteCreateOrDelete notes that v has created or deleted a key.
-func (t *subtreeStats) noteCreateOrDelete(v *keyVersion) {
-	t.maxModRevision = max(t.maxModRevision, v.modRevision)
-	t.keyCountTrackedSince = max(t.keyCountTrackedSince,
-		t.keyCountChanges[0], -t.keyCountChanges[0])
+func (s *subtreeStats) noteCreateOrDelete(v *keyVersion) {
+	s.maxModRevision = max(s.maxModRevision, v.modRevision)
+	s.keyCountTrackedSince = max(s.keyCountTrackedSince,
+		s.keyCountChanges[0], -s.keyCountChanges[0])
 	sign := int64(1)
 	if v.tombstone {
 		sign = -1
 	}
-	t.liveKeys += sign
-	t.keyCountChanges = [...]int64{t.keyCountChanges[1], t.keyCountChanges[2], t.keyCountChanges[3],
+	s.liveKeys += sign
+	s.keyCountChanges = [...]int64{s.keyCountChanges[1], s.keyCountChanges[2], s.keyCountChanges[3],
 		sign * v.modRevision}
 }
 
 // keyCountStableSince returns a revision after which no key was created or deleted.
-func (t *subtreeStats) keyCountStableSince() int64 {
-	last := t.keyCountTrackedSince
-	for _, r := range t.keyCountChanges {
+func (s *subtreeStats) keyCountStableSince() int64 {
+	last := s.keyCountTrackedSince
+	for _, r := range s.keyCountChanges {
 		last = max(last, r, -r)
 	}
 	return last
 }
 
 // liveKeysAt returns the number of keys that had a value at revision rev, if the stats can tell.
-func (t *subtreeStats) liveKeysAt(rev int64) (n int64, known bool) {
-	n = t.liveKeys
-	for _, r := range t.keyCountChanges {
+func (s *subtreeStats) liveKeysAt(rev int64) (n int64, known bool) {
+	n = s.liveKeys
+	for _, r := range s.keyCountChanges {
 		if r > rev {
 			n--
 		} else if -r > rev {
 			n++
 		}
 	}
-	return n, t.keyCountTrackedSince <= rev
+	return n, s.keyCountTrackedSince <= rev
 }
 
 // hasNoKeysBefore reports whether the stats show that no key had a value just before a position.
 // Only a position in the store's newest revision may have a Sub.
-func (t *subtreeStats) hasNoKeysBefore(at Position) bool {
+func (s *subtreeStats) hasNoKeysBefore(at Position) bool {
 	// A revision writes each key only once, so a key that it has put still has a value.
-	live, known := t.liveKeysAt(at.Revision - 1)
-	return known && live == 0 && (at.Sub == 0 || t.liveKeys == 0)
+	live, known := s.liveKeysAt(at.Revision - 1)
+	return known && live == 0 && (at.Sub == 0 || s.liveKeys == 0)
 }
 
 // recomputeStats computes the stats of n from its entries, after a split. The newest version of a
@@ -89,9 +89,9 @@ func (n *btreeNode) recomputeStats(settled int64) {
 
 // pushVersion makes v the newest version in c, which must come from a call of findChainCopyOnWrite
 // with v's revision.
-func (x *keyIndex) pushVersion(c *versionChain, v *keyVersion) {
+func (idx *keyIndex) pushVersion(c *versionChain, v *keyVersion) {
 	if c.head.tombstone != v.tombstone {
-		for n := x.root; n != nil; {
+		for n := idx.root; n != nil; {
 			n.noteCreateOrDelete(v)
 			i, _ := n.search(v.key())
 			n = n.child(i)
@@ -115,11 +115,11 @@ type keyRangeWalker struct {
 
 // walk runs w over the keys in [from, end), where end is not empty and is interpreted as in Range.
 // It reports whether the walk reached the end of the range.
-func (x *keyIndex) walk(from, end []byte, w *keyRangeWalker) bool {
+func (idx *keyIndex) walk(from, end []byte, w *keyRangeWalker) bool {
 	if isUnboundedRangeEnd(end) {
 		end = nil
 	}
-	return x.root == nil || w.run(x.root, from, end)
+	return idx.root == nil || w.run(idx.root, from, end)
 }
 
 // run walks the subtree at n. A nil bound is open.
@@ -180,8 +180,8 @@ func (n *btreeNode) entryRange(from, end []byte) (first, last int) {
 // examines only the leaves at both ends of the range, and those that have gained or lost many keys
 // since rev. It subtracts the nodes and keys that it examines from budget, and gives up if the rest
 // is negative.
-func (x *keyIndex) countLiveKeys(from, end []byte, rev int64, budget int) (n int64, rest int) {
-	x.walk(from, end, &keyRangeWalker{
+func (idx *keyIndex) countLiveKeys(from, end []byte, rev int64, budget int) (n int64, rest int) {
+	idx.walk(from, end, &keyRangeWalker{
 		skipSubtree: func(t *subtreeStats, whole bool) bool {
 			live, known := t.liveKeysAt(rev)
 			if whole && known {

@@ -103,10 +103,10 @@ func lessByLeaseThenKey(a, b *keyVersion) bool {
 // them.
 type keyValueSlab []KeyValue
 
-func (p *keyValueSlab) alloc(v *keyVersion) *KeyValue {
-	if len(*p) == cap(*p) {
-		*p = make(keyValueSlab, 0, min(2*cap(*p)+1, 64))
+func (s *keyValueSlab) alloc(v *keyVersion) *KeyValue {
+	if len(*s) == cap(*s) {
+		*s = make(keyValueSlab, 0, min(2*cap(*s)+1, 64))
 	}
-	*p = append(*p, v.keyValue())
-	return &(*p)[len(*p)-1]
+	*s = append(*s, v.keyValue())
+	return &(*s)[len(*s)-1]
 }

@@ -61,44 +61,44 @@ func newMembershipHistory(m *Members, alpha Slot) membershipHistory {
 }
 
 // indexForSlot returns the position of the configuration that governs slot s.
-func (e *membershipHistory) indexForSlot(s Slot) int {
-	i := e.count - 1
-	for i > 0 && e.list[i].From > s {
+func (h *membershipHistory) indexForSlot(s Slot) int {
+	i := h.count - 1
+	for i > 0 && h.list[i].From > s {
 		i--
 	}
 	return i
 }
 
 // forSlot returns the configuration that governs slot s.
-func (e *membershipHistory) forSlot(s Slot) *membershipEpoch { return &e.list[e.indexForSlot(s)] }
+func (h *membershipHistory) forSlot(s Slot) *membershipEpoch { return &h.list[h.indexForSlot(s)] }
 
 // fromSlot returns the configurations that govern slot s or a later one.
-func (e *membershipHistory) fromSlot(s Slot) []membershipEpoch {
-	return e.list[e.indexForSlot(s):e.count]
+func (h *membershipHistory) fromSlot(s Slot) []membershipEpoch {
+	return h.list[h.indexForSlot(s):h.count]
 }
 
 // newest returns the most recently chosen configuration, which may not be in effect yet.
-func (e *membershipHistory) newest() *membershipEpoch { return &e.list[e.count-1] }
+func (h *membershipHistory) newest() *membershipEpoch { return &h.list[h.count-1] }
 
 // firstSlotAfterConfig returns the first slot after those that the configuration at position i
 // governs.
-func (e *membershipHistory) firstSlotAfterConfig(i int) Slot {
-	if i+1 < e.count {
-		return e.list[i+1].From
+func (h *membershipHistory) firstSlotAfterConfig(i int) Slot {
+	if i+1 < h.count {
+		return h.list[i+1].From
 	}
 	return Forever
 }
 
 // configStartsAt reports whether a new configuration takes effect at slot s.
-func (e *membershipHistory) configStartsAt(s Slot) bool {
-	return e.count > 1 && e.forSlot(s).From == s
+func (h *membershipHistory) configStartsAt(s Slot) bool {
+	return h.count > 1 && h.forSlot(s).From == s
 }
 
 // hasVoter reports whether the given incarnation of node n is a voter in the configuration of slot
 // s or in a later one.
-func (e *membershipHistory) hasVoter(n NodeID, life Life, s Slot) bool {
-	for i := e.count - 1; ; i-- {
-		if g := &e.list[i]; g.Members.Names(n, life) {
+func (h *membershipHistory) hasVoter(n NodeID, life Life, s Slot) bool {
+	for i := h.count - 1; ; i-- {
+		if g := &h.list[i]; g.Members.Names(n, life) {
 			return true
 		} else if i == 0 || g.From <= s {
 			return false
@@ -108,9 +108,9 @@ func (e *membershipHistory) hasVoter(n NodeID, life Life, s Slot) bool {
 
 // incarnationOf returns the incarnation of node n in the newest configuration that includes it, or
 // 0.
-func (e *membershipHistory) incarnationOf(n NodeID) Life {
-	for i := e.count - 1; i >= 0; i-- {
-		if life := e.list[i].Members.Life(n); life != 0 {
+func (h *membershipHistory) incarnationOf(n NodeID) Life {
+	for i := h.count - 1; i >= 0; i-- {
+		if life := h.list[i].Members.Life(n); life != 0 {
 			return life
 		}
 	}
@@ -119,8 +119,8 @@ func (e *membershipHistory) incarnationOf(n NodeID) Life {
 
 // firstVotingSlot returns the first slot at or after s in which the given incarnation of node n is
 // a voter, or Forever if there is none.
-func (e *membershipHistory) firstVotingSlot(n NodeID, life Life, s Slot) Slot {
-	list := e.fromSlot(s)
+func (h *membershipHistory) firstVotingSlot(n NodeID, life Life, s Slot) Slot {
+	list := h.fromSlot(s)
 	for i := range list {
 		if list[i].Members.Names(n, life) {
 			return max(list[i].From, s)
@@ -130,8 +130,8 @@ func (e *membershipHistory) firstVotingSlot(n NodeID, life Life, s Slot) Slot {
 }
 
 // voters returns all nodes that are voters in slot s or a later slot.
-func (e *membershipHistory) voters(s Slot) (all NodeSet) {
-	list := e.fromSlot(s)
+func (h *membershipHistory) voters(s Slot) (all NodeSet) {
+	list := h.fromSlot(s)
 	for i := range list {
 		all |= list[i].Members.voters
 	}
@@ -142,8 +142,8 @@ func (e *membershipHistory) voters(s Slot) (all NodeSet) {
 // must either keep both its previous disk and incarnation, or have a different disk and a higher
 // incarnation. An incarnation thus belongs to one disk forever, and a wiped disk can never be
 // mistaken for the disk that cast the earlier votes (B-11, B-47).
-func (e *membershipHistory) validSuccessor(m *Members) bool {
-	base := e.newest()
+func (h *membershipHistory) validSuccessor(m *Members) bool {
+	base := h.newest()
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
 		same := m.diskIDs[n] == base.diskIDs[n]
 		switch {
@@ -157,9 +157,9 @@ func (e *membershipHistory) validSuccessor(m *Members) bool {
 
 // tooManyPendingConfigs reports whether a configuration chosen in slot s would exceed
 // maxPendingConfigs.
-func (e *membershipHistory) tooManyPendingConfigs(s Slot) bool {
+func (h *membershipHistory) tooManyPendingConfigs(s Slot) bool {
 	pending := 0
-	for i := e.count - 1; i >= 0 && e.list[i].From > s; i-- {
+	for i := h.count - 1; i >= 0 && h.list[i].From > s; i-- {
 		pending++
 	}
 	return pending >= maxPendingConfigs
@@ -168,7 +168,7 @@ func (e *membershipHistory) tooManyPendingConfigs(s Slot) bool {
 // applyChange processes the membership change chosen in slot s, and reports whether it takes
 // effect. It works like compare-and-set: the entry names the configuration that it replaces, and is
 // a no-op unless that is still the newest one. The result is the same on every node.
-func (e *membershipHistory) applyChange(s Slot, data []byte) bool {
+func (h *membershipHistory) applyChange(s Slot, data []byte) bool {
 	if len(data) < 4 {
 		return false
 	}
@@ -176,42 +176,42 @@ func (e *membershipHistory) applyChange(s Slot, data []byte) bool {
 	m, err := DecodeMembers(data[4:])
 	// A change based on an outdated configuration would silently undo the change that came in
 	// between (B-44).
-	if err != nil || base != e.newest().Era || e.tooManyPendingConfigs(s) || !e.validSuccessor(&m) {
+	if err != nil || base != h.newest().Era || h.tooManyPendingConfigs(s) || !h.validSuccessor(&m) {
 		return false
 	}
-	// The configuration takes effect only e.activationDelay slots later. A leader may already have
+	// The configuration takes effect only h.activationDelay slots later. A leader may already have
 	// proposed in the slots before that, and counted their votes under the old configuration
 	// (B-45).
-	next := membershipEpoch{Governed{s + e.activationDelay, base + 1, m},
-		e.newest().incarnations, e.newest().diskIDs}
+	next := membershipEpoch{Governed{s + h.activationDelay, base + 1, m},
+		h.newest().incarnations, h.newest().diskIDs}
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
 		next.incarnations[n], next.diskIDs[n] = m.incarnations[n], m.diskIDs[n]
 	}
-	e.list[e.count] = next
-	e.count++
+	h.list[h.count] = next
+	h.count++
 	return true
 }
 
 // discardThrough discards the configurations that govern only slots up to s.
-func (e *membershipHistory) discardThrough(s Slot) {
-	drop := e.indexForSlot(s + 1)
+func (h *membershipHistory) discardThrough(s Slot) {
+	drop := h.indexForSlot(s + 1)
 	if drop == 0 {
 		return
 	}
-	copy(e.list[:], e.list[drop:e.count])
-	e.count -= drop
+	copy(h.list[:], h.list[drop:h.count])
+	h.count -= drop
 }
 
 // appendTo encodes the configurations for a snapshot of slot s: those that were chosen by slot s
 // and govern a later slot. It writes a one-byte count, and for each configuration From (8 bytes),
 // Era (4), the members, and the latest incarnations (16 × 2) and disks (16 × 16).
-func (e *membershipHistory) appendTo(dst []byte, s Slot) []byte {
+func (h *membershipHistory) appendTo(dst []byte, s Slot) []byte {
 	// Include the pending configurations, or a node that starts from the snapshot would use the
 	// wrong voters once they take effect (B-44).
-	first, last := e.indexForSlot(s+1), e.indexForSlot(s+e.activationDelay)
+	first, last := h.indexForSlot(s+1), h.indexForSlot(s+h.activationDelay)
 	dst = append(dst, byte(last-first+1))
 	for i := first; i <= last; i++ {
-		g := &e.list[i]
+		g := &h.list[i]
 		dst = byteOrder.AppendUint64(dst, uint64(g.From))
 		dst = byteOrder.AppendUint32(dst, uint32(g.Era))
 		dst = g.Members.AppendTo(dst)
@@ -225,15 +225,15 @@ func (e *membershipHistory) appendTo(dst []byte, s Slot) []byte {
 	return dst
 }
 
-// decode parses the output of appendTo for slot s into e. It rejects trailing bytes.
-func (e *membershipHistory) decode(b []byte, s Slot) error {
+// decode parses the output of appendTo for slot s into h. It rejects trailing bytes.
+func (h *membershipHistory) decode(b []byte, s Slot) error {
 	if len(b) == 0 || b[0] == 0 || int(b[0]) > maxRetainedConfigs {
 		return errBadSnapshotConfigs
 	}
-	e.count = int(b[0])
+	h.count = int(b[0])
 	b = b[1:]
-	for i := range e.count {
-		g := &e.list[i]
+	for i := range h.count {
+		g := &h.list[i]
 		if len(b) < 12 {
 			return errBadSnapshotConfigs
 		}
@@ -254,21 +254,21 @@ func (e *membershipHistory) decode(b []byte, s Slot) error {
 		}
 		b = b[incarnationTableBytes:]
 	}
-	if len(b) != 0 || !e.valid(s) {
+	if len(b) != 0 || !h.valid(s) {
 		return errBadSnapshotConfigs
 	}
 	return nil
 }
 
-// valid reports whether e is consistent with a snapshot of slot s. The first configuration must
+// valid reports whether h is consistent with a snapshot of slot s. The first configuration must
 // govern slot s+1, and the others must have been chosen at or before s.
-func (e *membershipHistory) valid(s Slot) bool {
-	if g := &e.list[0]; g.From > s+1 || g.From == 0 || g.Era == 0 {
+func (h *membershipHistory) valid(s Slot) bool {
+	if g := &h.list[0]; g.From > s+1 || g.From == 0 || g.Era == 0 {
 		return false
 	}
-	for i := 1; i < e.count; i++ {
-		prev, cur := &e.list[i-1], &e.list[i]
-		if cur.From <= prev.From || cur.From <= s+1 || cur.From > s+e.activationDelay ||
+	for i := 1; i < h.count; i++ {
+		prev, cur := &h.list[i-1], &h.list[i]
+		if cur.From <= prev.From || cur.From <= s+1 || cur.From > s+h.activationDelay ||
 			cur.Era != prev.Era+1 {
 			return false
 		}

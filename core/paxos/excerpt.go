@@ -35,58 +35,58 @@ type Excerpt struct {
 
 // Take returns the bytes recorded since the previous call. They are valid until the next event is
 // recorded.
-func (x *Excerpt) Take() []byte {
-	b := x.Transcript
-	x.Transcript, x.proposeEventEnd = b[:0], 0
+func (ex *Excerpt) Take() []byte {
+	b := ex.Transcript
+	ex.Transcript, ex.proposeEventEnd = b[:0], 0
 	return b
 }
 
 // Resume records the current state of r, which must have been started. Call it before recording any
 // input. epoch is the wall-clock time of the replica's time 0, in microseconds since 1970.
-func (x *Excerpt) Resume(r *Replica, epoch int64) {
-	at := x.beginEvent(eventStateDump)
-	x.Transcript = appendUint64s(x.Transcript, 0, uint64(epoch))
-	x.Open(&r.config)
-	m := stateCodec{buf: x.Transcript}
+func (ex *Excerpt) Resume(r *Replica, epoch int64) {
+	at := ex.beginEvent(eventStateDump)
+	ex.Transcript = appendUint64s(ex.Transcript, 0, uint64(epoch))
+	ex.Open(&r.config)
+	m := stateCodec{buf: ex.Transcript}
 	m.visitReplica(r)
-	x.Transcript = m.buf
+	ex.Transcript = m.buf
 	byteOrder.PutUint64(m.buf[at:], digestBytes(m.buf[at+8:]))
-	x.endEvent(at)
+	ex.endEvent(at)
 }
 
 // Step records a received message.
-func (x *Excerpt) Step(now Time, m *Message) {
-	at, head := x.beginEvent(eventStepNoPayload), *m
+func (ex *Excerpt) Step(now Time, m *Message) {
+	at, head := ex.beginEvent(eventStepNoPayload), *m
 	head.Entries = nil
-	b := AppendMessage(byteOrder.AppendUint64(x.Transcript, uint64(now)), &head)
-	x.Transcript = appendEncodedEntryHeaders(b, m.Entries)
-	x.endEvent(at)
+	b := AppendMessage(byteOrder.AppendUint64(ex.Transcript, uint64(now)), &head)
+	ex.Transcript = appendEncodedEntryHeaders(b, m.Entries)
+	ex.endEvent(at)
 }
 
 // Propose records a call to Propose, whether or not the command was taken.
-func (x *Excerpt) Propose(e *Entry) {
-	if x.proposeEventEnd == 0 || x.proposeEventEnd != len(x.Transcript) {
-		x.proposeEventStart, x.lastProposedEntry = x.beginEvent(eventProposeNoPayload), Entry{}
+func (ex *Excerpt) Propose(e *Entry) {
+	if ex.proposeEventEnd == 0 || ex.proposeEventEnd != len(ex.Transcript) {
+		ex.proposeEventStart, ex.lastProposedEntry = ex.beginEvent(eventProposeNoPayload), Entry{}
 	}
-	x.Transcript = appendEncodedEntryHeader(x.Transcript, e, &x.lastProposedEntry)
-	x.proposeEventEnd = len(x.Transcript)
-	x.endEvent(x.proposeEventStart)
+	ex.Transcript = appendEncodedEntryHeader(ex.Transcript, e, &ex.lastProposedEntry)
+	ex.proposeEventEnd = len(ex.Transcript)
+	ex.endEvent(ex.proposeEventStart)
 }
 
 // Supplied records a call to [Replica.Supplied]: the entries that were read from disk for a peer,
 // and the message that the replica built from them. made is nil if it built no message.
-func (x *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
-	at, digest := x.beginEvent(eventCatchupNoPayload), uint64(0)
+func (ex *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
+	at, digest := ex.beginEvent(eventCatchupNoPayload), uint64(0)
 	if made != nil {
 		digest = made.digest(0)
 	}
-	x.Transcript = appendEncodedEntryHeaders(
-		s.appendEncoded(byteOrder.AppendUint64(x.Transcript, digest)), entries)
-	x.endEvent(at)
+	ex.Transcript = appendEncodedEntryHeaders(
+		s.appendEncoded(byteOrder.AppendUint64(ex.Transcript, digest)), entries)
+	ex.endEvent(at)
 }
 
 // Drain records a digest of the output of a Drain.
-func (x *Excerpt) Drain(o *Output) { x.appendScalarEvent(eventOutputDigest, o.digest()) }
+func (ex *Excerpt) Drain(o *Output) { ex.appendScalarEvent(eventOutputDigest, o.digest()) }
 
 func appendEncodedEntryHeaders(dst []byte, entries []Entry) []byte {
 	var last Entry
@@ -114,21 +114,21 @@ func appendEncodedEntryHeader(dst []byte, e, last *Entry) []byte {
 
 // decodeEntryHeader decodes an entry that appendEncodedEntryHeader encoded without its payload. It
 // gives a command a payload of the original length, filled with zeros.
-func (m *stateCodec) decodeEntryHeader(e *Entry) {
-	p, head := m.decodingPlayer, m.visitUvarint(0)
-	*e = Entry{Kind: Value, Client: m.lastEntry.Client, Seq: m.lastEntry.Seq + 1}
+func (sc *stateCodec) decodeEntryHeader(e *Entry) {
+	p, head := sc.decodingPlayer, sc.visitUvarint(0)
+	*e = Entry{Kind: Value, Client: sc.lastEntry.Client, Seq: sc.lastEntry.Seq + 1}
 	if head&1 != 0 {
-		visitVarints(m, &e.Kind)
-		visitVarints(m, &e.Client, &e.Seq)
+		visitVarints(sc, &e.Kind)
+		visitVarints(sc, &e.Client, &e.Seq)
 	}
-	m.lastEntry = *e
+	sc.lastEntry = *e
 	switch size := head >> 1; {
 	case e.Kind != Configure:
 		e.Data = p.zeroPayload[:min(size, uint64(len(p.zeroPayload)))] // oversized stays oversized
-	case size <= uint64(len(m.buf)):
-		e.Data, m.buf = m.buf[:size], m.buf[size:]
+	case size <= uint64(len(sc.buf)):
+		e.Data, sc.buf = sc.buf[:size], sc.buf[size:]
 	default:
-		m.invalid = true
+		sc.invalid = true
 	}
 }
 

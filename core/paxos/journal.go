@@ -22,21 +22,21 @@ type walBuffer struct {
 // maxBufferedWALRecords returns the maximum number of records that can wait for a Drain.
 func maxBufferedWALRecords(l *Limits) int { return 2*(l.Window/l.BatchEntries) + 32 }
 
-// init resets j to the journal of an empty log.
-func (j *walBuffer) init(c *Config, all *membershipHistory) {
-	*j = walBuffer{
-		pending:               reuseSlice(j.pending, maxBufferedWALRecords(&c.Genesis.Limits))[:0],
-		identityRecordBuffers: j.identityRecordBuffers,
+// init resets w to the journal of an empty log.
+func (w *walBuffer) init(c *Config, all *membershipHistory) {
+	*w = walBuffer{
+		pending:               reuseSlice(w.pending, maxBufferedWALRecords(&c.Genesis.Limits))[:0],
+		identityRecordBuffers: w.identityRecordBuffers,
 		limits:                c.Genesis.Limits,
 		memberships:           all,
 	}
-	for i := range j.identityRecordBuffers {
-		e := reuseSlice(j.identityRecordBuffers[i], 1)
+	for i := range w.identityRecordBuffers {
+		e := reuseSlice(w.identityRecordBuffers[i], 1)
 		e[0] = Entry{
 			Kind: Configure,
 			Data: c.appendNodeIdentity(reuseSlice(e[0].Data, maxNodeIdentityBytes)[:0]),
 		}
-		j.identityRecordBuffers[i] = e
+		w.identityRecordBuffers[i] = e
 	}
 }
 
@@ -46,103 +46,103 @@ const incarnationFieldOffset = 1
 
 // diskIdentityAsEntries returns the single entry of a Format record, which holds this disk's
 // identity.
-func (j *walBuffer) diskIdentityAsEntries() []Entry {
-	return j.identityRecordBuffers[j.activeIdentityBuffer]
+func (w *walBuffer) diskIdentityAsEntries() []Entry {
+	return w.identityRecordBuffers[w.activeIdentityBuffer]
 }
 
 // setIncarnation sets the incarnation that future Format records contain.
-func (j *walBuffer) setIncarnation(life Life) {
-	from := j.diskIdentityAsEntries()[0].Data
-	to := j.identityRecordBuffers[1-j.activeIdentityBuffer][0].Data
+func (w *walBuffer) setIncarnation(life Life) {
+	from := w.diskIdentityAsEntries()[0].Data
+	to := w.identityRecordBuffers[1-w.activeIdentityBuffer][0].Data
 	copy(to, from)
 	byteOrder.PutUint16(to[incarnationFieldOffset:], uint16(life))
-	j.activeIdentityBuffer = 1 - j.activeIdentityBuffer
+	w.activeIdentityBuffer = 1 - w.activeIdentityBuffer
 }
 
-func (j *walBuffer) full() bool { return len(j.pending) == cap(j.pending) }
+func (w *walBuffer) full() bool { return len(w.pending) == cap(w.pending) }
 
 // writeIdentityRecord adds a Format record with this disk's identity. It is the first record of
 // every log, and is written again when the disk is assigned an incarnation. Later promises and
 // votes follow it in the log, so they are not acknowledged until it is durable.
-func (j *walBuffer) writeIdentityRecord() {
-	j.hasIdentityRecord = true
-	j.lsn++
-	j.addRecord(Format, j.lsn)
+func (w *walBuffer) writeIdentityRecord() {
+	w.hasIdentityRecord = true
+	w.lsn++
+	w.addRecord(Format, w.lsn)
 }
 
 // writePromise adds a Promised record. The caller has checked that there is space.
-func (j *walBuffer) writePromise(b Ballot) {
-	j.lsn++
-	j.addRecord(Promised, j.lsn).Ballot = b
+func (w *walBuffer) writePromise(b Ballot) {
+	w.lsn++
+	w.addRecord(Promised, w.lsn).Ballot = b
 }
 
 // lsnForVote returns the LSN of the record that will hold a vote for slot s at ballot b, or 0 if
 // there is no space.
-func (j *walBuffer) lsnForVote(b Ballot, s Slot, bytes int) LSN {
-	if len(j.pending) == 0 && s <= j.loggedChosenPrefix+Slot(j.limits.Window) {
-		return j.lsn + 1 // fast path: this is the first record since the last Drain
+func (w *walBuffer) lsnForVote(b Ballot, s Slot, bytes int) LSN {
+	if len(w.pending) == 0 && s <= w.loggedChosenPrefix+Slot(w.limits.Window) {
+		return w.lsn + 1 // fast path: this is the first record since the last Drain
 	}
-	return j.lsnForSlot(Accepted, b, s, bytes)
+	return w.lsnForSlot(Accepted, b, s, bytes)
 }
 
 // lsnForSlot returns the LSN of the record that will hold slot s. That is the last waiting record
 // if s continues it, and otherwise a new record. It returns 0 if there is no space. A record of
 // votes never spans two configurations.
-func (j *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
+func (w *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
 	// Slot s takes the place of slot s - Window in the ring buffer. If no record says yet that the
 	// older slot is chosen, reserve an extra record that says so. Otherwise Replay would have no
 	// space for s.
-	if s > j.loggedChosenPrefix+Slot(j.limits.Window) {
-		if len(j.pending)+2 > cap(j.pending) {
+	if s > w.loggedChosenPrefix+Slot(w.limits.Window) {
+		if len(w.pending)+2 > cap(w.pending) {
 			return 0
 		}
-		return j.lsn + 2
+		return w.lsn + 2
 	}
-	if n := len(j.pending); n > 0 {
-		p := &j.pending[n-1]
+	if n := len(w.pending); n > 0 {
+		p := &w.pending[n-1]
 		// Never extend a record that covers no slots. Such a record only states the chosen prefix
 		// or that a snapshot was installed (see Record.Mark), and adding entries would erase that
 		// meaning.
-		if p.Kind == k && (k == Chosen || !j.memberships.configStartsAt(s)) && p.Ballot == b &&
+		if p.Kind == k && (k == Chosen || !w.memberships.configStartsAt(s)) && p.Ballot == b &&
 			p.Span.Hi == s && p.Span.Lo < s &&
-			p.Span.Len() < uint64(j.limits.BatchEntries) &&
-			j.lastRecordBytes+bytes <= j.limits.BatchBytes {
+			p.Span.Len() < uint64(w.limits.BatchEntries) &&
+			w.lastRecordBytes+bytes <= w.limits.BatchBytes {
 			return p.LSN
 		}
 	}
-	if j.full() {
+	if w.full() {
 		return 0
 	}
-	return j.lsn + 1
+	return w.lsn + 1
 }
 
 // addSlotToRecord adds slot s to the record with the given LSN, which must come from lsnForVote or
 // lsnForSlot.
-func (j *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN) {
-	if lsn == j.lsn {
-		j.extendLastRecord(1, bytes)
+func (w *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN) {
+	if lsn == w.lsn {
+		w.extendLastRecord(1, bytes)
 		return
 	}
-	if lsn == j.lsn+2 {
-		j.loggedChosenPrefix = j.deliveredSlot
-		j.addRecord(Chosen, j.lsn+1)
+	if lsn == w.lsn+2 {
+		w.loggedChosenPrefix = w.deliveredSlot
+		w.addRecord(Chosen, w.lsn+1)
 	}
-	j.lsn = lsn
-	p := j.addRecord(k, lsn)
-	p.Ballot, p.Span, j.lastRecordBytes = b, Span{s, s + 1}, bytes
+	w.lsn = lsn
+	p := w.addRecord(k, lsn)
+	p.Ballot, p.Span, w.lastRecordBytes = b, Span{s, s + 1}, bytes
 }
 
 // entriesFittingLastRecord returns the leading entries that still fit in the last waiting record,
 // and their total size. The entries are for the slots starting at s, which must directly follow
 // that record and belong to the same configuration.
-func (j *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []Entry, bytes int) {
-	p := &j.pending[len(j.pending)-1]
-	slotsLeft := min(j.limits.BatchEntries-int(p.Span.Len()),
-		int(j.loggedChosenPrefix+Slot(j.limits.Window)+1-s))
+func (w *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []Entry, bytes int) {
+	p := &w.pending[len(w.pending)-1]
+	slotsLeft := min(w.limits.BatchEntries-int(p.Span.Len()),
+		int(w.loggedChosenPrefix+Slot(w.limits.Window)+1-s))
 	if len(entries) > slotsLeft {
 		entries = entries[:slotsLeft]
 	}
-	spaceLeft := j.limits.BatchBytes - j.lastRecordBytes
+	spaceLeft := w.limits.BatchBytes - w.lastRecordBytes
 	for i := range entries {
 		more := bytes + len(entries[i].Data)
 		if more > spaceLeft {
@@ -155,16 +155,16 @@ func (j *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []E
 
 // extendLastRecord adds the next n slots, with the given total payload size, to the last waiting
 // record.
-func (j *walBuffer) extendLastRecord(n, bytes int) {
-	j.pending[len(j.pending)-1].Span.Hi += Slot(n)
-	j.lastRecordBytes += bytes
+func (w *walBuffer) extendLastRecord(n, bytes int) {
+	w.pending[len(w.pending)-1].Span.Hi += Slot(n)
+	w.lastRecordBytes += bytes
 }
 
 // addRecord appends a record that covers no slots yet. The caller has checked that there is space.
-func (j *walBuffer) addRecord(k Kind, lsn LSN) *Record {
-	n := len(j.pending)
-	j.pending = j.pending[:n+1]
-	p := &j.pending[n]
+func (w *walBuffer) addRecord(k Kind, lsn LSN) *Record {
+	n := len(w.pending)
+	w.pending = w.pending[:n+1]
+	p := &w.pending[n]
 	p.Kind, p.LSN, p.Ballot, p.Span = k, lsn, 0, Span{}
 	return p
 }

@@ -24,8 +24,8 @@ type unreadableVote struct {
 }
 
 // forSlot returns the state of the undecided slot s.
-func (l *unreadableVotes) forSlot(s Slot) *unreadableVote {
-	c := &l.slots[s%Slot(len(l.slots))]
+func (v *unreadableVotes) forSlot(s Slot) *unreadableVote {
+	c := &v.slots[s%Slot(len(v.slots))]
 	if c.slot != s {
 		*c = unreadableVote{slot: s}
 	}

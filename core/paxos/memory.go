@@ -19,19 +19,19 @@ const outboxCapacity = 4 * MaxNodes
 
 // init resets the memory for a replica with configuration c, allocating only the buffers that are
 // missing or too small.
-func (m *replicaBuffers) init(c *Config, all *membershipHistory) {
+func (b *replicaBuffers) init(c *Config, all *membershipHistory) {
 	l := &c.Genesis.Limits
-	m.log.init(l)
-	m.acceptor.init(c.Node, c.Life, &m.log)
-	m.proposer.init(c.Node, c.Life, all, l)
-	m.outbox.init(outboxCapacity, 0, 0)
-	m.proposals.init(l.Window)
-	m.journal.init(c, all)
-	m.acceptor.journal = &m.journal
-	m.out.init(l)
-	m.configBuffer = reuseSlice(m.configBuffer, maxConfigBytes)[:0]
-	data := reuseSlice(m.snapshotEntry[0].Data, maxConfigHistoryBytes)[:0]
-	m.snapshotEntry[0] = Entry{Kind: Configure, Data: data}
+	b.log.init(l)
+	b.acceptor.init(c.Node, c.Life, &b.log)
+	b.proposer.init(c.Node, c.Life, all, l)
+	b.outbox.init(outboxCapacity, 0, 0)
+	b.proposals.init(l.Window)
+	b.journal.init(c, all)
+	b.acceptor.journal = &b.journal
+	b.out.init(l)
+	b.configBuffer = reuseSlice(b.configBuffer, maxConfigBytes)[:0]
+	data := reuseSlice(b.snapshotEntry[0].Data, maxConfigHistoryBytes)[:0]
+	b.snapshotEntry[0] = Entry{Kind: Configure, Data: data}
 }
 
 // reuseSlice returns a slice of length n, using the memory of old if it is large enough. The

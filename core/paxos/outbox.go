@@ -38,45 +38,45 @@ func NewOutbox(messages, entries, bytes int) (*Outbox, error) {
 	return b, nil
 }
 
-// Renew resets b to the state that NewOutbox returns, reusing its memory. If Renew returns an
-// error, b is unchanged.
-func (b *Outbox) Renew(messages, entries, bytes int) error {
+// Renew resets o to the state that NewOutbox returns, reusing its memory. If Renew returns an
+// error, o is unchanged.
+func (o *Outbox) Renew(messages, entries, bytes int) error {
 	if messages < 1 || entries < 0 || bytes < 0 {
 		return errInvalidOutboxSize
 	}
-	b.init(messages, entries, bytes)
+	o.init(messages, entries, bytes)
 	return nil
 }
 
 // init empties the outbox and sets its capacity.
-func (b *Outbox) init(messages, entries, bytes int) {
-	same := len(b.queue) == messages && b.maxEntries == entries && b.maxBytes == bytes
-	*b = Outbox{queue: reuseSlice(b.queue, messages), maxEntries: entries, maxBytes: bytes}
+func (o *Outbox) init(messages, entries, bytes int) {
+	same := len(o.queue) == messages && o.maxEntries == entries && o.maxBytes == bytes
+	*o = Outbox{queue: reuseSlice(o.queue, messages), maxEntries: entries, maxBytes: bytes}
 	if same || (entries == 0 && bytes == 0) {
 		return
 	}
 	all, data := make([]Entry, messages*entries), make([]byte, messages*bytes)
-	for i := range b.queue {
-		b.queue[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
-		b.queue[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
+	for i := range o.queue {
+		o.queue[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
+		o.queue[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
 	}
 }
 
 // Hold stores a copy of m, including its entries and payloads, until the record with the given LSN
 // is durable. The LSN may be durable already. Hold returns false and stores nothing if there is no
 // space, which is harmless because the peer repeats its request.
-func (b *Outbox) Hold(m *Message, lsn LSN) bool {
-	if b.count == len(b.queue) || len(m.Entries) > b.maxEntries {
+func (o *Outbox) Hold(m *Message, lsn LSN) bool {
+	if o.count == len(o.queue) || len(m.Entries) > o.maxEntries {
 		return false
 	}
 	bytes := 0
 	for i := range m.Entries {
 		bytes += len(m.Entries[i].Data)
 	}
-	if bytes > b.maxBytes {
+	if bytes > o.maxBytes {
 		return false
 	}
-	h := &b.queue[(b.head+b.count)%len(b.queue)]
+	h := &o.queue[(o.head+o.count)%len(o.queue)]
 	h.lsn, h.message = lsn, *m
 	if len(m.Entries) > 0 {
 		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
@@ -88,29 +88,29 @@ func (b *Outbox) Hold(m *Message, lsn LSN) bool {
 		e.Data = h.data[at:end:end]
 		at = end
 	}
-	b.count++
+	o.count++
 	return true
 }
 
 // Persisted tells the outbox that all records up to and including lsn are durable. A lower LSN than
 // before has no effect.
-func (b *Outbox) Persisted(lsn LSN) { b.durableLSN = max(b.durableLSN, lsn) }
+func (o *Outbox) Persisted(lsn LSN) { o.durableLSN = max(o.durableLSN, lsn) }
 
 // Next removes the oldest held message and stores it in out, provided that its record is durable.
 // It reports whether it did. The message's entries are valid until the next call to Hold.
-func (b *Outbox) Next(out *Message) bool {
-	if b.count == 0 || b.queue[b.head].lsn > b.durableLSN {
+func (o *Outbox) Next(out *Message) bool {
+	if o.count == 0 || o.queue[o.head].lsn > o.durableLSN {
 		return false
 	}
-	*out = b.queue[b.head].message
-	b.head = (b.head + 1) % len(b.queue)
-	b.count--
+	*out = o.queue[o.head].message
+	o.head = (o.head + 1) % len(o.queue)
+	o.count--
 	return true
 }
 
 // At returns the i-th held message, where 0 is the oldest. The message is valid until the next call
 // to Hold, and must not be modified.
-func (b *Outbox) At(i int) *Message { return &b.queue[(b.head+i)%len(b.queue)].message }
+func (o *Outbox) At(i int) *Message { return &o.queue[(o.head+i)%len(o.queue)].message }
 
 // Len returns the number of held messages.
-func (b *Outbox) Len() int { return b.count }
+func (o *Outbox) Len() int { return o.count }

@@ -21,9 +21,9 @@ var refusalNames = [...]string{
 }
 
 // String returns a short description of the refusal.
-func (f Refusal) String() string {
-	if int(f) < len(refusalNames) {
-		return refusalNames[f]
+func (r Refusal) String() string {
+	if int(r) < len(refusalNames) {
+		return refusalNames[r]
 	}
 	return "?"
 }
@@ -67,31 +67,31 @@ type pendingCommand struct {
 	kind        Kind
 }
 
-// init empties f and sizes it for the given maximum number of commands in flight.
-func (f *pendingCommands) init(window int) {
-	*f = pendingCommands{
-		bySlot: reuseSlice(f.bySlot, window), slotMask: Slot(window - 1),
-		hashTable:        reuseSlice(f.hashTable, 2*window),
-		outcomes:         reuseSlice(f.outcomes, window)[:0],
-		returnedOutcomes: reuseSlice(f.returnedOutcomes, window)[:0],
+// init empties pc and sizes it for the given maximum number of commands in flight.
+func (pc *pendingCommands) init(window int) {
+	*pc = pendingCommands{
+		bySlot: reuseSlice(pc.bySlot, window), slotMask: Slot(window - 1),
+		hashTable:        reuseSlice(pc.hashTable, 2*window),
+		outcomes:         reuseSlice(pc.outcomes, window)[:0],
+		returnedOutcomes: reuseSlice(pc.returnedOutcomes, window)[:0],
 	}
-	clear(f.bySlot)
-	clear(f.hashTable)
+	clear(pc.bySlot)
+	clear(pc.hashTable)
 }
 
 // hashBucket returns the position in the hash table where probing starts for a command.
-func (f *pendingCommands) hashBucket(client, seq uint64) uint32 {
+func (pc *pendingCommands) hashBucket(client, seq uint64) uint32 {
 	h := (client*0x9e3779b97f4a7c15 ^ seq) * 0xbf58476d1ce4e5b9
-	return uint32(h^h>>32) & f.hashMask()
+	return uint32(h^h>>32) & pc.hashMask()
 }
 
 // hashMask returns the bit mask that wraps a position in the hash table.
-func (f *pendingCommands) hashMask() uint32 { return uint32(len(f.hashTable) - 1) }
+func (pc *pendingCommands) hashMask() uint32 { return uint32(len(pc.hashTable) - 1) }
 
 // has reports whether a command with the same identity as e is in flight.
-func (f *pendingCommands) has(e *Entry) bool {
-	for i := f.hashBucket(e.Client, e.Seq); f.hashTable[i] != 0; i = (i + 1) & f.hashMask() {
-		m := &f.bySlot[f.hashTable[i]-1]
+func (pc *pendingCommands) has(e *Entry) bool {
+	for i := pc.hashBucket(e.Client, e.Seq); pc.hashTable[i] != 0; i = (i + 1) & pc.hashMask() {
+		m := &pc.bySlot[pc.hashTable[i]-1]
 		if m.client == e.Client && m.seq == e.Seq && m.kind == e.Kind {
 			return true
 		}
@@ -100,25 +100,25 @@ func (f *pendingCommands) has(e *Entry) bool {
 }
 
 // canTrackSlot reports whether there is space to track a command in slot s.
-func (f *pendingCommands) canTrackSlot(s Slot) bool { return f.bySlot[s&f.slotMask].slot == 0 }
+func (pc *pendingCommands) canTrackSlot(s Slot) bool { return pc.bySlot[s&pc.slotMask].slot == 0 }
 
 // track starts tracking e, which was assigned the free slot s.
-func (f *pendingCommands) track(s Slot, e *Entry) {
-	m := &f.bySlot[s&f.slotMask]
-	i := f.hashBucket(e.Client, e.Seq)
+func (pc *pendingCommands) track(s Slot, e *Entry) {
+	m := &pc.bySlot[s&pc.slotMask]
+	i := pc.hashBucket(e.Client, e.Seq)
 	m.slot, m.client, m.seq, m.hashBucket, m.kind = s, e.Client, e.Seq, i, e.Kind
-	for f.hashTable[i] != 0 {
-		i = (i + 1) & f.hashMask()
+	for pc.hashTable[i] != 0 {
+		i = (i + 1) & pc.hashMask()
 	}
-	f.hashTable[i] = 1 + uint32(s&f.slotMask)
-	f.count++
+	pc.hashTable[i] = 1 + uint32(s&pc.slotMask)
+	pc.count++
 }
 
 // finishChosenSlot records the outcome of this node's command in slot s, if there is one, now that
 // entry e is chosen there. If e is a membership change, took says whether it was valid and will
 // take effect.
-func (f *pendingCommands) finishChosenSlot(s Slot, e *Entry, took bool) {
-	m := &f.bySlot[s&f.slotMask]
+func (pc *pendingCommands) finishChosenSlot(s Slot, e *Entry, took bool) {
+	m := &pc.bySlot[s&pc.slotMask]
 	if m.slot != s {
 		return
 	}
@@ -126,67 +126,67 @@ func (f *pendingCommands) finishChosenSlot(s Slot, e *Entry, took bool) {
 	// Another leader may have filled the slot with its own entry. Without this comparison, the
 	// client would be told that a lost command had succeeded (B-22).
 	case e.Kind != m.kind || e.Client != m.client || e.Seq != m.seq:
-		f.finish(m, Lost)
+		pc.finish(m, Lost)
 	case m.kind == Configure && !took:
-		f.finish(m, Superseded)
+		pc.finish(m, Superseded)
 	default:
-		f.finish(m, Decided)
+		pc.finish(m, Decided)
 	}
 }
 
 // markOutcomesUnknownThrough gives the outcome Unknown to the commands in slots up to s, because a
 // snapshot has replaced those slots.
-func (f *pendingCommands) markOutcomesUnknownThrough(s Slot) {
-	for i := range f.bySlot {
-		if m := &f.bySlot[i]; m.slot != 0 && m.slot <= s {
-			f.finish(m, Unknown)
+func (pc *pendingCommands) markOutcomesUnknownThrough(s Slot) {
+	for i := range pc.bySlot {
+		if m := &pc.bySlot[i]; m.slot != 0 && m.slot <= s {
+			pc.finish(m, Unknown)
 		}
 	}
 }
 
-// finish records the outcome of m and stops tracking it. f.outcomes cannot overflow, because at
+// finish records the outcome of m and stops tracking it. pc.outcomes cannot overflow, because at
 // most Limits.Window commands can end between two calls to Drain, and each ends only once.
-func (f *pendingCommands) finish(m *pendingCommand, o Outcome) {
-	n := len(f.outcomes)
-	f.outcomes = f.outcomes[:n+1]
-	fate := &f.outcomes[n]
+func (pc *pendingCommands) finish(m *pendingCommand, o Outcome) {
+	n := len(pc.outcomes)
+	pc.outcomes = pc.outcomes[:n+1]
+	fate := &pc.outcomes[n]
 	fate.Kind, fate.Client, fate.Seq = m.kind, m.client, m.seq
 	fate.Slot, fate.Outcome = m.slot, o
-	f.untrack(m)
+	pc.untrack(m)
 }
 
 // cancel stops tracking the command in slot s without reporting an outcome. It is used when a
 // reserved slot could not be filled.
-func (f *pendingCommands) cancel(s Slot) { f.untrack(&f.bySlot[s&f.slotMask]) }
+func (pc *pendingCommands) cancel(s Slot) { pc.untrack(&pc.bySlot[s&pc.slotMask]) }
 
 // untrack stops tracking m.
-func (f *pendingCommands) untrack(m *pendingCommand) {
+func (pc *pendingCommands) untrack(m *pendingCommand) {
 	s := m.slot
 	m.slot = 0
-	f.count--
-	f.removeFromHashTable(s, m.hashBucket)
+	pc.count--
+	pc.removeFromHashTable(s, m.hashBucket)
 }
 
 // takeOutcomes returns the outcomes recorded since the previous call. The result is valid until the
 // next call.
-func (f *pendingCommands) takeOutcomes() []Fate {
-	if len(f.outcomes) == 0 {
+func (pc *pendingCommands) takeOutcomes() []Fate {
+	if len(pc.outcomes) == 0 {
 		return nil // no buffer is returned, so there is no need to swap them
 	}
-	f.outcomes, f.returnedOutcomes = f.returnedOutcomes[:0], f.outcomes
-	return f.returnedOutcomes
+	pc.outcomes, pc.returnedOutcomes = pc.returnedOutcomes[:0], pc.outcomes
+	return pc.returnedOutcomes
 }
 
 // removeFromHashTable deletes slot s from the hash table, starting the search at bucket. It shifts
 // later elements back so that the probe sequence has no gap.
-func (f *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
-	index, mask := f.hashTable, f.hashMask()
-	p, gap := 1+uint32(s&f.slotMask), bucket
+func (pc *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
+	index, mask := pc.hashTable, pc.hashMask()
+	p, gap := 1+uint32(s&pc.slotMask), bucket
 	for index[gap] != p {
 		gap = (gap + 1) & mask
 	}
 	for i := (gap + 1) & mask; index[i] != 0; i = (i + 1) & mask {
-		o := &f.bySlot[index[i]-1]
+		o := &pc.bySlot[index[i]-1]
 		if (i-o.hashBucket)&mask >= (i-gap)&mask {
 			index[gap] = index[i]
 			gap = i

@@ -49,7 +49,7 @@ func (r *Replica) writeSnapshotInstallRecord() {
 // writeChosenPrefix adds a Chosen record without entries. If snapshot is not 0, the record says
 // that the log can be replayed further only with a snapshot that covers that slot. The caller has
 // checked that there is space.
-func (j *walBuffer) writeChosenPrefix(snapshot Slot) {
-	j.lsn++
-	j.addRecord(Chosen, j.lsn).Span = Span{snapshot + 1, snapshot + 1}
+func (w *walBuffer) writeChosenPrefix(snapshot Slot) {
+	w.lsn++
+	w.addRecord(Chosen, w.lsn).Span = Span{snapshot + 1, snapshot + 1}
 }

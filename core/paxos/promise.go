@@ -135,40 +135,40 @@ const flagPromiseIncomplete = 1
 // shouldAnswerPrepare reports whether the valid Prepare m should get a reply. It should if it is a
 // new request, if it asks about slots that have not been reported yet, or if the earlier replies
 // appear to be lost.
-func (g *promiseSendProgress) shouldAnswerPrepare(r *Replica, m *Message) bool {
+func (p *promiseSendProgress) shouldAnswerPrepare(r *Replica, m *Message) bool {
 	switch {
-	case g.ballot != m.Ballot || g.peerIncarnation != m.Life:
+	case p.ballot != m.Ballot || p.peerIncarnation != m.Life:
 		return true
-	case g.waitsForDisk:
+	case p.waitsForDisk:
 		return false
 	case m.Round == flagPromiseIncomplete:
 		return true
 	case r.peersAwaitingPromise.Has(m.From):
 		return false
 	}
-	return m.Span.Lo > g.nextSlot || r.startResendIfDue(&g.retry, m.From, 0)
+	return m.Span.Lo > p.nextSlot || r.startResendIfDue(&p.retry, m.From, 0)
 }
 
 // schedulePrepareReply records that m will get a reply as soon as the promise is durable.
-func (g *promiseSendProgress) schedulePrepareReply(now Time, m *Message) {
-	if g.ballot != m.Ballot || g.peerIncarnation != m.Life {
-		*g = promiseSendProgress{ballot: m.Ballot, peerIncarnation: m.Life, updatedAt: now}
+func (p *promiseSendProgress) schedulePrepareReply(now Time, m *Message) {
+	if p.ballot != m.Ballot || p.peerIncarnation != m.Life {
+		*p = promiseSendProgress{ballot: m.Ballot, peerIncarnation: m.Life, updatedAt: now}
 	}
-	g.waitsForDisk = true
+	p.waitsForDisk = true
 }
 
 // noteSent records that the promise has been sent for the slots below to. bytes is the size of the
 // messages just sent. It returns true if there is nothing more to send, either because the promise
 // is complete or because the candidate must first fetch chosen entries.
-func (g *promiseSendProgress) noteSent(r *Replica, to Slot, bytes int) bool {
-	all := to == Forever || to == g.nextSlot
-	if to != g.nextSlot {
-		g.nextSlot, g.updatedAt = to, r.now
-		g.sendQueueBytes = r.links[g.ballot.Node()%MaxNodes].queuedBytes + bytes
+func (p *promiseSendProgress) noteSent(r *Replica, to Slot, bytes int) bool {
+	all := to == Forever || to == p.nextSlot
+	if to != p.nextSlot {
+		p.nextSlot, p.updatedAt = to, r.now
+		p.sendQueueBytes = r.links[p.ballot.Node()%MaxNodes].queuedBytes + bytes
 	}
 	if all {
-		g.retry.backoff = max(g.retry.backoff, r.config.Election/2)
-		g.retry.schedule(r, g.ballot.Node()%MaxNodes, bytes)
+		p.retry.backoff = max(p.retry.backoff, r.config.Election/2)
+		p.retry.schedule(r, p.ballot.Node()%MaxNodes, bytes)
 	}
 	return all
 }

@@ -227,22 +227,22 @@ func (r *Replica) failReads() {
 }
 
 // finish records the result of a round, which also applies to all earlier rounds.
-func (d *readIndexRounds) finish(c Confirmed) {
-	if d.numResults == maxReadResults { // the buffer is full, and failing reads is always safe
-		d.numResults--
+func (rr *readIndexRounds) finish(c Confirmed) {
+	if rr.numResults == maxReadResults { // the buffer is full, and failing reads is always safe
+		rr.numResults--
 		c.Refusal = NotLeader
 	}
-	d.results[d.activeResultBuffer][d.numResults] = c
-	d.numResults++
+	rr.results[rr.activeResultBuffer][rr.numResults] = c
+	rr.numResults++
 }
 
 // takeFinished returns the results recorded since the previous call. They are valid until the next
 // call.
-func (d *readIndexRounds) takeFinished() []Confirmed {
-	if d.numResults == 0 {
+func (rr *readIndexRounds) takeFinished() []Confirmed {
+	if rr.numResults == 0 {
 		return nil
 	}
-	ended := d.results[d.activeResultBuffer][:d.numResults]
-	d.activeResultBuffer, d.numResults = 1-d.activeResultBuffer, 0
+	ended := rr.results[rr.activeResultBuffer][:rr.numResults]
+	rr.activeResultBuffer, rr.numResults = 1-rr.activeResultBuffer, 0
 	return ended
 }

@@ -45,10 +45,10 @@ func (l *Learner) AppendState(dst []byte) []byte {
 
 // AppendState appends a canonical encoding of the held messages. Each is encoded with the LSN that
 // it waits for, relative to the durable LSN.
-func (b *Outbox) AppendState(dst []byte) []byte {
-	for i := range b.count {
-		h := &b.queue[(b.head+i)%len(b.queue)]
-		dst = appendUint64s(dst, uint64(h.lsn-min(h.lsn, b.durableLSN)))
+func (o *Outbox) AppendState(dst []byte) []byte {
+	for i := range o.count {
+		h := &o.queue[(o.head+i)%len(o.queue)]
+		dst = appendUint64s(dst, uint64(h.lsn-min(h.lsn, o.durableLSN)))
 		dst = AppendMessage(dst, &h.message)
 	}
 	return dst
@@ -56,14 +56,14 @@ func (b *Outbox) AppendState(dst []byte) []byte {
 
 // appendEncodedState appends the chosen prefix (the commit index) and the entries that the ring
 // buffer must keep. It leaves out the older entries, which are only cached.
-func (g *logRing) appendEncodedState(dst []byte) []byte {
-	dst = appendUint64s(dst, uint64(g.lastReleasedSlot), uint64(g.chosenPrefix))
-	for s := g.lastReleasedSlot + 1; s < g.windowEnd(); s++ {
-		c := g.headerForSlot(s)
+func (lr *logRing) appendEncodedState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(lr.lastReleasedSlot), uint64(lr.chosenPrefix))
+	for s := lr.lastReleasedSlot + 1; s < lr.windowEnd(); s++ {
+		c := lr.headerForSlot(s)
 		if c == nil {
 			continue
 		}
-		e := g.entry(s)
+		e := lr.entry(s)
 		dst = appendUint64s(dst, uint64(s), uint64(c.ballot), uint64(e.Kind), e.Client, e.Seq,
 			uint64(len(e.Data)))
 		dst = append(dst, e.Data...)

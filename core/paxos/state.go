@@ -179,35 +179,35 @@ func appendEncodedAcks(dst []byte, set NodeSet, acks *[MaxNodes]ackProgress) []b
 	return append(dst, 255)
 }
 
-func (f *pendingCommands) appendEncodedState(dst []byte) []byte {
-	dst = appendUint64s(dst, uint64(f.count), uint64(len(f.outcomes)))
-	for i := range f.bySlot {
-		if m := &f.bySlot[i]; m.slot != 0 {
+func (pc *pendingCommands) appendEncodedState(dst []byte) []byte {
+	dst = appendUint64s(dst, uint64(pc.count), uint64(len(pc.outcomes)))
+	for i := range pc.bySlot {
+		if m := &pc.bySlot[i]; m.slot != 0 {
 			dst = appendUint64s(dst, uint64(m.slot), m.client, m.seq, uint64(m.kind))
 		}
 	}
-	for _, e := range f.outcomes {
+	for _, e := range pc.outcomes {
 		dst = appendUint64s(dst, uint64(e.Kind), e.Client, e.Seq, uint64(e.Slot), uint64(e.Outcome))
 	}
 	return dst
 }
 
-func (d *readIndexRounds) appendEncodedState(dst []byte) []byte {
-	dst = appendBool(appendBool(dst, d.readsWaiting), d.sendPending)
-	dst = appendUint64s(dst, d.lastRound, uint64(d.numPending))
-	for i := range d.numPending {
-		c := &d.pending[(d.pendingHead+i)%maxReadRounds]
+func (rr *readIndexRounds) appendEncodedState(dst []byte) []byte {
+	dst = appendBool(appendBool(dst, rr.readsWaiting), rr.sendPending)
+	dst = appendUint64s(dst, rr.lastRound, uint64(rr.numPending))
+	for i := range rr.numPending {
+		c := &rr.pending[(rr.pendingHead+i)%maxReadRounds]
 		dst = appendUint64s(dst, c.Round, uint64(c.Index),
-			uint64(d.startedAt[(d.pendingHead+i)%maxReadRounds]))
+			uint64(rr.startedAt[(rr.pendingHead+i)%maxReadRounds]))
 	}
-	for i := range d.ackedRounds {
-		if d.ackedRounds[i] != 0 {
-			dst = appendUint64s(append(dst, byte(i)), uint64(d.ackedRounds[i]),
-				uint64(d.incarnations[i]))
+	for i := range rr.ackedRounds {
+		if rr.ackedRounds[i] != 0 {
+			dst = appendUint64s(append(dst, byte(i)), uint64(rr.ackedRounds[i]),
+				uint64(rr.incarnations[i]))
 		}
 	}
-	dst = append(dst, 255, byte(d.numResults))
-	for _, c := range d.results[d.activeResultBuffer][:d.numResults] {
+	dst = append(dst, 255, byte(rr.numResults))
+	for _, c := range rr.results[rr.activeResultBuffer][:rr.numResults] {
 		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
 	}
 	return dst

@@ -48,29 +48,29 @@ func newBallotNumbering(p *sim.Place, scheme string) (*ballotNumbering, error) {
 
 // toBallot converts node's proposal number n to a ballot. It adds 1 to the round, because
 // core/paxos reserves ballot 0 to mean "no ballot".
-func (s *ballotNumbering) toBallot(n int64, node sim.Node) paxos.Ballot {
+func (bn *ballotNumbering) toBallot(n int64, node sim.Node) paxos.Ballot {
 	round := n
-	switch s.scheme {
+	switch bn.scheme {
 	case "karp":
 		round = n / 10
 	case "modular":
-		round = (n - 1) / int64(len(s.proposers))
+		round = (n - 1) / int64(len(bn.proposers))
 	}
 	return paxos.NewBallot(uint64(round)+1, firstIncarnation, paxos.NodeID(node))
 }
 
 // toNumber converts ballot b to a proposal number.
-func (s *ballotNumbering) toNumber(b paxos.Ballot) int64 {
+func (bn *ballotNumbering) toNumber(b paxos.Ballot) int64 {
 	if b == 0 {
 		return sim.NoNumber
 	}
 	round := int64(b.Round()) - 1
-	switch s.scheme {
+	switch bn.scheme {
 	case "karp":
 		return round*10 + int64(b.Node())
 	case "modular":
 		incarnation := int64(min(b.Life(), maxIncarnationsPerRound)) - 1
-		return s.roundRobinNumber(round, incarnation, int64(s.proposerIndex(sim.Node(b.Node()))))
+		return bn.roundRobinNumber(round, incarnation, int64(bn.proposerIndex(sim.Node(b.Node()))))
 	}
 	return round
 }
@@ -81,32 +81,32 @@ func (s *ballotNumbering) toNumber(b paxos.Ballot) int64 {
 // Two incarnations of a node must not share a number. So once a second incarnation of any node
 // appears, each incarnation gets its own numbers, starting with the highest round so far. The
 // numbers of earlier rounds do not change.
-func (s *ballotNumbering) roundRobinNumber(round, incarnation, index int64) int64 {
-	s.highestRound = max(s.highestRound, round)
-	if incarnation > 0 && s.firstPerIncarnationRound < 0 {
-		s.firstPerIncarnationRound = s.highestRound
+func (bn *ballotNumbering) roundRobinNumber(round, incarnation, index int64) int64 {
+	bn.highestRound = max(bn.highestRound, round)
+	if incarnation > 0 && bn.firstPerIncarnationRound < 0 {
+		bn.firstPerIncarnationRound = bn.highestRound
 	}
-	n := int64(len(s.proposers))
-	if s.firstPerIncarnationRound < 0 || round < s.firstPerIncarnationRound {
+	n := int64(len(bn.proposers))
+	if bn.firstPerIncarnationRound < 0 || round < bn.firstPerIncarnationRound {
 		return round*n + index + 1
 	}
-	return s.firstPerIncarnationRound*n +
-		(round-s.firstPerIncarnationRound)*maxIncarnationsPerRound*n + incarnation*n + index + 1
+	return bn.firstPerIncarnationRound*n +
+		(round-bn.firstPerIncarnationRound)*maxIncarnationsPerRound*n + incarnation*n + index + 1
 }
 
-func (s *ballotNumbering) proposerIndex(node sim.Node) int {
-	return slices.Index(s.proposers, node)
+func (bn *ballotNumbering) proposerIndex(node sim.Node) int {
+	return slices.Index(bn.proposers, node)
 }
 
 // nextFreeProposalNumber returns node's lowest number that is higher than ballot b and that no
 // other node has claimed.
-func (s *ballotNumbering) nextFreeProposalNumber(b paxos.Ballot, node sim.Node) int64 {
-	n := s.lowestProposalNumberAbove(b, node)
+func (bn *ballotNumbering) nextFreeProposalNumber(b paxos.Ballot, node sim.Node) int64 {
+	n := bn.lowestProposalNumberAbove(b, node)
 	// A scenario may have assigned the number to another node. If two proposers shared a number,
 	// two values could be chosen under it (B-18).
-	if s.scheme == "plain" {
-		for s.reserveProposalNumber(n, node) != "" {
-			n += int64(len(s.proposers))
+	if bn.scheme == "plain" {
+		for bn.reserveProposalNumber(n, node) != "" {
+			n += int64(len(bn.proposers))
 		}
 	}
 	return n
@@ -114,14 +114,14 @@ func (s *ballotNumbering) nextFreeProposalNumber(b paxos.Ballot, node sim.Node) 
 
 // owner returns the node that owns proposal number n. If n does not identify an owner, it returns
 // the argument node.
-func (s *ballotNumbering) owner(n int64, node sim.Node) sim.Node {
+func (bn *ballotNumbering) owner(n int64, node sim.Node) sim.Node {
 	switch {
-	case s.scheme == "karp" && n%10 < int64(len(s.runConfig.Nodes)):
+	case bn.scheme == "karp" && n%10 < int64(len(bn.runConfig.Nodes)):
 		return sim.Node(n % 10)
-	case s.scheme == "modular" && n > 0:
-		return s.proposers[(n-1)%int64(len(s.proposers))]
-	case s.scheme == "plain":
-		if first, ok := s.ownerByNumber[n]; ok {
+	case bn.scheme == "modular" && n > 0:
+		return bn.proposers[(n-1)%int64(len(bn.proposers))]
+	case bn.scheme == "plain":
+		if first, ok := bn.ownerByNumber[n]; ok {
 			return first
 		}
 	}
@@ -129,14 +129,14 @@ func (s *ballotNumbering) owner(n int64, node sim.Node) sim.Node {
 }
 
 // lowestProposalNumberAbove returns node's lowest number that is higher than ballot b.
-func (s *ballotNumbering) lowestProposalNumberAbove(b paxos.Ballot, node sim.Node) int64 {
-	seen := s.toNumber(b)
-	switch s.scheme {
+func (bn *ballotNumbering) lowestProposalNumberAbove(b paxos.Ballot, node sim.Node) int64 {
+	seen := bn.toNumber(b)
+	switch bn.scheme {
 	case "karp":
 		return max(seen/10+1, 1)*10 + int64(node)
 	default:
-		n := int64(s.proposerIndex(node)) + 1
-		step := int64(len(s.proposers))
+		n := int64(bn.proposerIndex(node)) + 1
+		step := int64(len(bn.proposers))
 		if seen >= n {
 			n += (seen-n)/step*step + step
 		}
@@ -145,22 +145,22 @@ func (s *ballotNumbering) lowestProposalNumberAbove(b paxos.Ballot, node sim.Nod
 }
 
 // checkNumberUsable returns the reason why node may not use number n, or "" if it may.
-func (s *ballotNumbering) checkNumberUsable(n int64, node sim.Node) string {
+func (bn *ballotNumbering) checkNumberUsable(n int64, node sim.Node) string {
 	text := strconv.FormatInt(n, 10)
 	switch {
 	case n < 0 || n > maxBallotNumber:
 		return "the number " + text + " is not between 0 and " +
 			strconv.FormatInt(maxBallotNumber, 10)
-	case s.scheme == "karp" && n%10 != int64(node):
-		return text + " does not end in the digit of node " + s.runConfig.Nodes[node] +
+	case bn.scheme == "karp" && n%10 != int64(node):
+		return text + " does not end in the digit of node " + bn.runConfig.Nodes[node] +
 			", which is " + strconv.Itoa(int(node))
-	case s.scheme == "modular" &&
-		(n < 1 || (n-1)%int64(len(s.proposers)) != int64(s.proposerIndex(node))):
-		return text + " is not one of the numbers of " + s.runConfig.Nodes[node] + ": " +
-			strconv.FormatInt(int64(s.proposerIndex(node))+1, 10) + " plus any multiple of " +
-			strconv.Itoa(len(s.proposers))
-	case s.scheme == "plain":
-		return s.reserveProposalNumber(n, node)
+	case bn.scheme == "modular" &&
+		(n < 1 || (n-1)%int64(len(bn.proposers)) != int64(bn.proposerIndex(node))):
+		return text + " is not one of the numbers of " + bn.runConfig.Nodes[node] + ": " +
+			strconv.FormatInt(int64(bn.proposerIndex(node))+1, 10) + " plus any multiple of " +
+			strconv.Itoa(len(bn.proposers))
+	case bn.scheme == "plain":
+		return bn.reserveProposalNumber(n, node)
 	}
 	return ""
 }
@@ -168,13 +168,13 @@ func (s *ballotNumbering) checkNumberUsable(n int64, node sim.Node) string {
 // reserveProposalNumber assigns a number of the plain scheme to the first node that uses it. For
 // any other node it returns an error message, because two proposers with the same number could have
 // two values chosen (B-18).
-func (s *ballotNumbering) reserveProposalNumber(n int64, node sim.Node) string {
-	first, ok := s.ownerByNumber[n]
+func (bn *ballotNumbering) reserveProposalNumber(n int64, node sim.Node) string {
+	first, ok := bn.ownerByNumber[n]
 	if !ok {
-		s.ownerByNumber[n] = node
+		bn.ownerByNumber[n] = node
 	} else if first != node {
 		return "the number " + strconv.FormatInt(n, 10) + " is already used by " +
-			s.runConfig.Nodes[first] + ": numbers must be unique"
+			bn.runConfig.Nodes[first] + ": numbers must be unique"
 	}
 	return ""
 }

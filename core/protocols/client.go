@@ -232,15 +232,15 @@ func (c *client) AppendState(dst []byte) []byte {
 	return dst
 }
 
-// encode appends the encoding of answer h to dst. An answer includes the list of commands that the
+// encode appends the encoding of answer r to dst. An answer includes the list of commands that the
 // server had executed. If seen is not nil, that list is encoded as an extension of a list in seen.
-func (h receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
-	dst = append(append(dst, log.Names.Bytes(h.command)...), '=')
-	dst = append(append(dst, log.Names.Bytes(h.result)...), ':')
+func (r receivedReply) encode(dst []byte, log *sim.Log, seen map[sim.History]int) []byte {
+	dst = append(append(dst, log.Names.Bytes(r.command)...), '=')
+	dst = append(append(dst, log.Names.Bytes(r.result)...), ':')
 	if seen == nil {
-		return encodeCommandHistory(dst, log, h.executedHistory)
+		return encodeCommandHistory(dst, log, r.executedHistory)
 	}
-	return encodeCommandHistoryDelta(dst, log, h.executedHistory, seen)
+	return encodeCommandHistoryDelta(dst, log, r.executedHistory, seen)
 }
 
 // replyDeltaEncodingThreshold is the largest number of answers for which AppendState encodes each

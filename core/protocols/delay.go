@@ -33,11 +33,11 @@ func parseDelay(text string) delayOption {
 
 // forNode returns the delay of node n. Different delays keep nodes from starting rounds at the same
 // moment.
-func (w delayOption) forNode(n sim.Node) sim.Range {
-	if w.scalesWithNodeIndex {
-		return sim.Range{Lo: w.timeRange.Lo * sim.Micros(n), Hi: w.timeRange.Hi * sim.Micros(n)}
+func (o delayOption) forNode(n sim.Node) sim.Range {
+	if o.scalesWithNodeIndex {
+		return sim.Range{Lo: o.timeRange.Lo * sim.Micros(n), Hi: o.timeRange.Hi * sim.Micros(n)}
 	}
-	return w.timeRange
+	return o.timeRange
 }
 
 func parseMicros(text string) sim.Micros {

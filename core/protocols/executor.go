@@ -42,84 +42,84 @@ func stepReactiveServer(
 }
 
 // hasExecuted reports whether this server has executed command v.
-func (s *commandExecutor) hasExecuted(v sim.Value) bool {
-	_, ok := s.resultByCommand[v]
+func (e *commandExecutor) hasExecuted(v sim.Value) bool {
+	_, ok := e.resultByCommand[v]
 	return ok
 }
 
 // execute executes v, which is chosen in slot, unless this server has executed it before.
-func (s *commandExecutor) execute(out *sim.Out, v sim.Value, slot int64) {
-	if s.hasExecuted(v) && !s.executesDuplicates {
+func (e *commandExecutor) execute(out *sim.Out, v sim.Value, slot int64) {
+	if e.hasExecuted(v) && !e.executesDuplicates {
 		return
 	}
-	text := s.executeUntraced(v, slot)
-	out.Execute(slot, v, s.history, text)
+	text := e.executeUntraced(v, slot)
+	out.Execute(slot, v, e.history, text)
 }
 
 // executeUntraced runs v on the machine, remembers the answer, and returns it. It writes nothing to
 // the trace.
-func (s *commandExecutor) executeUntraced(v sim.Value, slot int64) sim.Value {
-	client, _ := s.runConfig.Command(v)
-	s.history = s.runConfig.Log.Histories.Then(s.history, v)
-	text := s.runConfig.Log.Names.Of(s.runCommand(s.runConfig.Word(v), s.nodeName(client)))
-	s.resultByCommand[v] = commandResult{executedHistory: s.history, text: text, slot: slot}
+func (e *commandExecutor) executeUntraced(v sim.Value, slot int64) sim.Value {
+	client, _ := e.runConfig.Command(v)
+	e.history = e.runConfig.Log.Histories.Then(e.history, v)
+	text := e.runConfig.Log.Names.Of(e.runCommand(e.runConfig.Word(v), e.nodeName(client)))
+	e.resultByCommand[v] = commandResult{executedHistory: e.history, text: text, slot: slot}
 	return text
 }
 
 // runCommand runs a command on the state machine. An invalid command can only come from a forged
 // message. It leaves the state unchanged, so that all servers stay consistent.
-func (s *commandExecutor) runCommand(command, client string) (answer string) {
-	if CheckCommand(&s.runConfig.Machine, command) != "" {
+func (e *commandExecutor) runCommand(command, client string) (answer string) {
+	if CheckCommand(&e.runConfig.Machine, command) != "" {
 		return "no command"
 	}
-	return s.machine.execute(command, client)
+	return e.machine.execute(command, client)
 }
 
-func (s *commandExecutor) nodeName(n sim.Node) string {
-	if int(n) >= len(s.runConfig.Nodes) {
+func (e *commandExecutor) nodeName(n sim.Node) string {
+	if int(n) >= len(e.runConfig.Nodes) {
 		return ""
 	}
-	return s.runConfig.Nodes[n]
+	return e.runConfig.Nodes[n]
 }
 
 // reply sends the answer of v to the client that issued it.
-func (s *commandExecutor) reply(out *sim.Out, v sim.Value) {
-	client, _ := s.runConfig.Command(v)
+func (e *commandExecutor) reply(out *sim.Out, v sim.Value) {
+	client, _ := e.runConfig.Command(v)
 	// No client is waiting if a server proposed the value itself or if it came from a forged
 	// message.
 	if client == sim.NoNode {
 		return
 	}
 	m := sim.NewMessage(msgReply)
-	m.V, m.H, m.VA = v, s.resultByCommand[v].executedHistory, s.resultByCommand[v].text
+	m.V, m.H, m.VA = v, e.resultByCommand[v].executedHistory, e.resultByCommand[v].text
 	out.Send(client, m)
 }
 
 // replyToRead answers a read from the state of this server. The reply reveals the state shown.
-func (s *commandExecutor) replyToRead(v sim.Value, shown sim.History, out *sim.Out) {
-	client, _ := s.runConfig.Command(v)
+func (e *commandExecutor) replyToRead(v sim.Value, shown sim.History, out *sim.Out) {
+	client, _ := e.runConfig.Command(v)
 	if client == sim.NoNode {
 		return // the read came from a forged message
 	}
 	m := sim.NewMessage(msgReply)
 	m.V, m.H = v, shown
-	m.VA = s.runConfig.Log.Names.Of(s.runCommand(s.runConfig.Word(v), s.nodeName(client)))
+	m.VA = e.runConfig.Log.Names.Of(e.runCommand(e.runConfig.Word(v), e.nodeName(client)))
 	out.Send(client, m)
 }
 
 // encodeState appends the executed commands and the state of the machine.
-func (s *commandExecutor) encodeState(dst []byte) []byte {
-	dst = encodeCommandHistory(dst, s.runConfig.Log, s.history)
-	return s.machine.encodeState(append(dst, '|'))
+func (e *commandExecutor) encodeState(dst []byte) []byte {
+	dst = encodeCommandHistory(dst, e.runConfig.Log, e.history)
+	return e.machine.encodeState(append(dst, '|'))
 }
 
 // AppendMachine appends the canonical encoding of the state machine, without any protocol state.
 // For a noOpStateMachine, that is the list of executed commands.
-func (s *commandExecutor) AppendMachine(dst []byte) []byte {
-	if _, isLog := s.machine.(noOpStateMachine); isLog {
-		return encodeCommandHistory(dst, s.runConfig.Log, s.history)
+func (e *commandExecutor) AppendMachine(dst []byte) []byte {
+	if _, isLog := e.machine.(noOpStateMachine); isLog {
+		return encodeCommandHistory(dst, e.runConfig.Log, e.history)
 	}
-	return s.machine.encodeState(dst)
+	return e.machine.encodeState(dst)
 }
 
 func encodeCommandHistory(dst []byte, log *sim.Log, h sim.History) []byte {

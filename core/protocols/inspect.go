@@ -39,7 +39,7 @@ type acceptedMemberChange struct {
 }
 
 // noteMemberChangeVote remembers an accepted entry if it is a change of members.
-func (o *replicaDisplayState) noteMemberChangeVote(
+func (s *replicaDisplayState) noteMemberChangeVote(
 	slot paxos.Slot, b paxos.Ballot, e *paxos.Entry,
 ) {
 	const eraBytes = 4 // the entry begins with the number of the configuration that it replaces
@@ -47,7 +47,7 @@ func (o *replicaDisplayState) noteMemberChangeVote(
 		return
 	}
 	if m, err := paxos.DecodeMembers(e.Data[eraBytes:]); err == nil {
-		o.acceptedMemberChanges = append(o.acceptedMemberChanges,
+		s.acceptedMemberChanges = append(s.acceptedMemberChanges,
 			acceptedMemberChange{slot, b, binary.LittleEndian.Uint32(e.Data), m.Voters()})
 	}
 }
@@ -195,15 +195,15 @@ func (t *textbookPaxosNode) Stored(d *sim.Disk) (used, promised, accepted int64,
 	return used, a.promisedBallot, a.acceptedBallot, a.acceptedValue
 }
 
-func (a *paxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
+func (p *paxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.Value) {
 	var last paxos.Ballot
 	if b := d.Field(diskFieldUsedBallot); b != nil {
 		last = paxos.Ballot(getUint64(b))
 	}
-	promise, vote := a.readDiskRecord(d, diskFieldPromised), a.readDiskRecord(d, diskFieldAccepted)
+	promise, vote := p.readDiskRecord(d, diskFieldPromised), p.readDiskRecord(d, diskFieldAccepted)
 	if len(vote.Entries) > 0 {
-		v = a.runConfig.Log.Names.OfBytes(vote.Entries[0].Data)
+		v = p.runConfig.Log.Names.OfBytes(vote.Entries[0].Data)
 	}
-	number := a.ballotNumbering.toNumber
+	number := p.ballotNumbering.toNumber
 	return number(last), number(max(promise.Ballot, vote.Ballot)), number(vote.Ballot), v
 }

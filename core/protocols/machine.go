@@ -305,16 +305,16 @@ type nondeterministicMachine struct {
 	packedDiceRolls int64 // base-6 number whose digits are the rolls so far
 }
 
-func (d *nondeterministicMachine) execute(string, string) string {
-	d.diceRollCount++
-	d.packedDiceRolls = d.packedDiceRolls*6 +
-		int64(sim.Own(d.runConfig.Seed, d.self, 0, d.diceRollCount)%6)
-	return strconv.FormatInt(d.packedDiceRolls, 10)
+func (m *nondeterministicMachine) execute(string, string) string {
+	m.diceRollCount++
+	m.packedDiceRolls = m.packedDiceRolls*6 +
+		int64(sim.Own(m.runConfig.Seed, m.self, 0, m.diceRollCount)%6)
+	return strconv.FormatInt(m.packedDiceRolls, 10)
 }
 
-func (d *nondeterministicMachine) encodeState(dst []byte) []byte {
-	return strconv.AppendInt(dst, d.packedDiceRolls, 10)
+func (m *nondeterministicMachine) encodeState(dst []byte) []byte {
+	return strconv.AppendInt(dst, m.packedDiceRolls, 10)
 }
-func (d *nondeterministicMachine) fillDisplayRows(cells []sim.Cell) {
-	cells[0] = sim.NumberCell(d.packedDiceRolls)
+func (m *nondeterministicMachine) fillDisplayRows(cells []sim.Cell) {
+	cells[0] = sim.NumberCell(m.packedDiceRolls)
 }

@@ -17,8 +17,8 @@ type memberChange struct {
 	retryAt          paxos.Time    // when to ask the leader again
 }
 
-func (w *memberChange) encodeState(dst []byte) []byte {
-	return append(dst, byte(w.kind), byte(w.members), byte(w.members>>8))
+func (c *memberChange) encodeState(dst []byte) []byte {
+	return append(dst, byte(c.kind), byte(c.members), byte(c.members>>8))
 }
 
 // onMemberChange handles the scenario's request to change the membership.

@@ -105,18 +105,18 @@ func parseReplicaLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
 }
 
 // parseTimingOptions reads the heartbeat interval and the lease.
-func (e *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
-	e.electionTimeout = paxos.Time(p.Timeout.Lo) * 1000
-	e.heartbeatInterval = e.electionTimeout / 4
+func (c *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
+	c.electionTimeout = paxos.Time(p.Timeout.Lo) * 1000
+	c.heartbeatInterval = c.electionTimeout / 4
 	if text := o.Word("beat"); text != "TIME" {
-		e.heartbeatInterval = paxos.Time(parseMicros(text)) * 1000
-		if e.heartbeatInterval <= 0 || e.heartbeatInterval >= e.electionTimeout {
+		c.heartbeatInterval = paxos.Time(parseMicros(text)) * 1000
+		if c.heartbeatInterval <= 0 || c.heartbeatInterval >= c.electionTimeout {
 			return Error("beat must be positive, and shorter than the shortest timeout")
 		}
 	}
 	if text := o.Word("lease"); text != "none" {
-		e.leaseDuration = paxos.Time(parseMicros(text)) * 1000
-		if e.leaseDuration-e.maxClockDrift() <= 2*e.heartbeatInterval || e.leaseDuration > 3600e9 {
+		c.leaseDuration = paxos.Time(parseMicros(text)) * 1000
+		if c.leaseDuration-c.maxClockDrift() <= 2*c.heartbeatInterval || c.leaseDuration > 3600e9 {
 			return Error("seven eighths of the lease must be longer than two heartbeat " +
 				"intervals, and the lease at most an hour")
 		}
@@ -125,30 +125,30 @@ func (e *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 }
 
 // parseDriverOptions reads the options that vary how a server drives its replica.
-func (e *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
-	e.startsDespiteDamage, e.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
-	e.repairsDisk = o.Word("repair") == "disk"
+func (c *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
+	c.startsDespiteDamage, c.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
+	c.repairsDisk = o.Word("repair") == "disk"
 	switch o.Word("tick") {
 	case "before-input":
-		e.extraTicks = tickBeforeInput
+		c.extraTicks = tickBeforeInput
 	case "before-drain":
-		e.extraTicks = tickBeforeDrain
+		c.extraTicks = tickBeforeDrain
 	case "random":
-		e.extraTicks = tickBeforeInput | tickBeforeDrain | tickAtRandom
+		c.extraTicks = tickBeforeInput | tickBeforeDrain | tickAtRandom
 	}
 	if o.Word("older") != "none" {
-		e.olderServers = serversListedInOption(p, o, "older")
-		if e.olderServers == 0 {
+		c.olderServers = serversListedInOption(p, o, "older")
+		if c.olderServers == 0 {
 			return Error("older must name a server of this run")
 		}
 	}
 	if text := o.Word("delay"); text != "none" {
-		e.electionDelay = paxos.Time(parseMicros(text)) * 1000
-		if e.electionDelay > 3600e9 {
+		c.electionDelay = paxos.Time(parseMicros(text)) * 1000
+		if c.electionDelay > 3600e9 {
 			return Error("delay must be at most an hour")
 		}
-		e.delayedServers = serversListedInOption(p, o, "delayed")
-		if e.delayedServers == 0 {
+		c.delayedServers = serversListedInOption(p, o, "delayed")
+		if c.delayedServers == 0 {
 			return Error("delayed must name a server of this run")
 		}
 	}
@@ -156,29 +156,29 @@ func (e *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
 }
 
 // maxClockDrift returns the maximum amount by which two clocks may diverge during a lease.
-func (e *multiPaxosCluster) maxClockDrift() paxos.Time { return e.leaseDuration / 8 }
+func (c *multiPaxosCluster) maxClockDrift() paxos.Time { return c.leaseDuration / 8 }
 
 // parseQuorumOption reads the size of the accept quorum.
-func (e *multiPaxosCluster) parseQuorumOption(o Options) error {
+func (c *multiPaxosCluster) parseQuorumOption(o Options) error {
 	if o.Word("accept-quorum") == "majority" {
 		return nil
 	}
-	e.acceptQuorum = intOptionOrDefault(o, "accept-quorum", 0)
+	c.acceptQuorum = intOptionOrDefault(o, "accept-quorum", 0)
 	switch {
-	case e.witnesses != 0:
+	case c.witnesses != 0:
 		return Error("a cluster with a witness has quorums of two; leave out accept-quorum")
-	case e.acceptQuorum < 1 || e.acceptQuorum > len(e.servers):
+	case c.acceptQuorum < 1 || c.acceptQuorum > len(c.servers):
 		return Error("accept-quorum must be between 1 and the number of servers")
 	}
-	e.genesisConfig.Prepare, e.genesisConfig.Accept = e.quorumSizes(len(e.servers))
+	c.genesisConfig.Prepare, c.genesisConfig.Accept = c.quorumSizes(len(c.servers))
 	return nil
 }
 
 // quorumSizes returns the quorum sizes for a configuration with the given number of voters.
-func (e *multiPaxosCluster) quorumSizes(voters int) (prepare, accept int) {
-	if e.acceptQuorum == 0 {
+func (c *multiPaxosCluster) quorumSizes(voters int) (prepare, accept int) {
+	if c.acceptQuorum == 0 {
 		return voters/2 + 1, voters/2 + 1
 	}
-	accept = min(e.acceptQuorum, voters)
+	accept = min(c.acceptQuorum, voters)
 	return voters + 1 - accept, accept
 }

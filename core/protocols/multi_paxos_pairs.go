@@ -12,12 +12,12 @@ import (
 // round trip. The servers that the option leaves out behave like nodes of an earlier release.
 
 // parseQuorumPairsOption reads which servers act as pairs.
-func (e *multiPaxosCluster) parseQuorumPairsOption(p *sim.Place, o Options) error {
+func (c *multiPaxosCluster) parseQuorumPairsOption(p *sim.Place, o Options) error {
 	if o.Word("pairs") == "none" {
 		return nil
 	}
-	e.pairedServers = serversListedInOption(p, o, "pairs")
-	if e.pairedServers == 0 {
+	c.pairedServers = serversListedInOption(p, o, "pairs")
+	if c.pairedServers == 0 {
 		return Error("pairs must name a server of this run")
 	}
 	return nil

@@ -17,14 +17,14 @@ type unappliedSlot struct {
 }
 
 // parseSlowServerOptions reads which servers are slow, and how slow.
-func (e *multiPaxosCluster) parseSlowServerOptions(p *sim.Place, o Options) error {
+func (c *multiPaxosCluster) parseSlowServerOptions(p *sim.Place, o Options) error {
 	text := o.Word("apply")
 	if text == "at-once" {
 		return nil
 	}
-	e.slowApplyDelay = parseMicros(text)
-	e.slowServers = serversListedInOption(p, o, "slow")
-	if e.slowServers == 0 {
+	c.slowApplyDelay = parseMicros(text)
+	c.slowServers = serversListedInOption(p, o, "slow")
+	if c.slowServers == 0 {
 		return Error("slow must name a server of this run")
 	}
 	return nil

@@ -9,20 +9,20 @@ import (
 )
 
 // parseWitnessOptions reads the options that select the witness and the size of its storage.
-func (e *multiPaxosCluster) parseWitnessOptions(p *sim.Place, o Options) error {
+func (c *multiPaxosCluster) parseWitnessOptions(p *sim.Place, o Options) error {
 	name := o.Word("witness")
 	if name == "none" {
 		return nil
 	}
 	n := slices.Index(p.Nodes, name)
-	if len(e.servers) != 3 || n != int(e.servers[2]) {
+	if len(c.servers) != 3 || n != int(c.servers[2]) {
 		return Error("witness must name the last of three servers")
 	}
-	e.witnesses = e.witnesses.With(paxos.NodeID(n))
-	e.genesisConfig.Founders[n] = paxos.WitnessDisk(0)
-	e.witnessCapacityBytes = 4 * e.genesisConfig.Limits.WindowBytes
+	c.witnesses = c.witnesses.With(paxos.NodeID(n))
+	c.genesisConfig.Founders[n] = paxos.WitnessDisk(0)
+	c.witnessCapacityBytes = 4 * c.genesisConfig.Limits.WindowBytes
 	if text := o.Word("keep"); text != "N" {
-		e.witnessCapacityBytes = int(parseNumber(text))
+		c.witnessCapacityBytes = int(parseNumber(text))
 	}
 	return nil
 }

@@ -35,51 +35,51 @@ const placeholderClientID = 1
 // createRoles creates the proposer, acceptor and learner if they do not exist yet. They are
 // created lazily because an exhaustive search builds many simulated clusters, in which most nodes
 // never use them.
-func (a *paxosNode) createRoles() {
-	if a.learner != nil {
+func (p *paxosNode) createRoles() {
+	if p.learner != nil {
 		return
 	}
 	limits := paxos.OneSlot(maxValueBytes)
-	self, role := paxos.NodeID(a.self), a.runConfig.Roles[a.self]
-	old := a.recycledNode
-	a.recycledNode = nil
+	self, role := paxos.NodeID(p.self), p.runConfig.Roles[p.self]
+	old := p.recycledNode
+	p.recycledNode = nil
 	if old == nil {
 		old = &paxosNode{}
 	}
 	if role&sim.Acceptor != 0 {
-		a.acceptor = old.acceptor
-		if a.acceptor == nil {
-			a.acceptor = must(paxos.NewAcceptor(self, firstIncarnation, limits))
+		p.acceptor = old.acceptor
+		if p.acceptor == nil {
+			p.acceptor = must(paxos.NewAcceptor(self, firstIncarnation, limits))
 		} else {
-			mustSucceed(a.acceptor.Renew(self, firstIncarnation, limits))
+			mustSucceed(p.acceptor.Renew(self, firstIncarnation, limits))
 		}
 	}
 	if role&sim.Proposer != 0 {
-		a.proposer = old.proposer
-		if a.proposer == nil {
-			a.proposer = must(paxos.NewProposer(self, firstIncarnation, *a.members, limits))
+		p.proposer = old.proposer
+		if p.proposer == nil {
+			p.proposer = must(paxos.NewProposer(self, firstIncarnation, *p.members, limits))
 		} else {
-			mustSucceed(a.proposer.Renew(self, firstIncarnation, *a.members, limits))
+			mustSucceed(p.proposer.Renew(self, firstIncarnation, *p.members, limits))
 		}
 	}
-	messages := 4 * len(a.runConfig.Nodes)
-	a.learner, a.outbox, a.encodeBuf = old.learner, old.outbox, old.encodeBuf
-	if a.learner == nil {
-		a.learner = must(paxos.NewLearner(*a.members, limits))
-		a.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
+	messages := 4 * len(p.runConfig.Nodes)
+	p.learner, p.outbox, p.encodeBuf = old.learner, old.outbox, old.encodeBuf
+	if p.learner == nil {
+		p.learner = must(paxos.NewLearner(*p.members, limits))
+		p.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
 		return
 	}
-	mustSucceed(a.learner.Renew(*a.members, limits))
-	mustSucceed(a.outbox.Renew(messages, 1, maxValueBytes))
+	mustSucceed(p.learner.Renew(*p.members, limits))
+	mustSucceed(p.outbox.Renew(messages, 1, maxValueBytes))
 }
 
 // Inherit implements sim.Heir. This node will reuse the memory of old's proposer, acceptor and
 // learner. If old never created them, it reuses the memory that old had inherited.
-func (a *paxosNode) Inherit(old sim.Process) {
+func (p *paxosNode) Inherit(old sim.Process) {
 	if x, ok := old.(*paxosNode); ok {
-		a.recycledNode = x
+		p.recycledNode = x
 		if x.learner == nil {
-			a.recycledNode = x.recycledNode
+			p.recycledNode = x.recycledNode
 		}
 	}
 }
@@ -96,59 +96,59 @@ func must[T any](x T, err error) T {
 func mustSucceed(err error) { must(0, err) }
 
 // Step implements sim.Process.
-func (a *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
+func (p *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	out.Free()
 	if in.Kind == sim.Boot && in.Disk.Last() == 0 && in.Disk.Wipes() == 0 {
 		// The disk is empty, so there is nothing to restore. The proposer, acceptor and learner are
 		// created later, when they are first needed.
 		return ""
 	}
-	a.createRoles()
+	p.createRoles()
 	switch in.Kind {
 	case sim.Boot:
-		a.boot(in.Disk)
+		p.boot(in.Disk)
 	case sim.Deliver:
-		a.deliver(in.Message, out)
+		p.deliver(in.Message, out)
 	case sim.Fired:
-		a.onTimer(in.Timer, out)
+		p.onTimer(in.Timer, out)
 	case sim.Durable:
-		a.outbox.Persisted(paxos.LSN(in.LSN))
+		p.outbox.Persisted(paxos.LSN(in.LSN))
 	case sim.Propose, sim.Lead:
-		refusal = a.tryToLeadOnDemand(in, out)
+		refusal = p.tryToLeadOnDemand(in, out)
 	case sim.Suspect, sim.Trust:
-		a.onFailureDetector(in, out)
+		p.onFailureDetector(in, out)
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
-	a.sendMessagesOnceDurable(out)
+	p.sendMessagesOnceDurable(out)
 	return refusal
 }
 
 // boot restores the node's state from disk.
-func (a *paxosNode) boot(d *sim.Disk) {
+func (p *paxosNode) boot(d *sim.Disk) {
 	if d.Wipes() > 0 {
 		// The node's promises were lost with its disk. It may still learn, but must never vote or
 		// lead again (B-11).
-		a.acceptor, a.proposer = nil, nil
+		p.acceptor, p.proposer = nil, nil
 	}
-	a.acceptorStateLSN = d.Last()
-	a.outbox.Persisted(paxos.LSN(a.acceptorStateLSN))
-	if a.acceptor != nil {
-		a.restoreAcceptor(d)
-		a.highestSeenBallot = a.acceptor.Promised()
+	p.acceptorStateLSN = d.Last()
+	p.outbox.Persisted(paxos.LSN(p.acceptorStateLSN))
+	if p.acceptor != nil {
+		p.restoreAcceptor(d)
+		p.highestSeenBallot = p.acceptor.Promised()
 	}
 	if b := d.Field(diskFieldUsedBallot); b != nil {
-		a.highestUsedBallot = paxos.Ballot(getUint64(b))
-		a.highestSeenBallot = max(a.highestSeenBallot, a.highestUsedBallot)
+		p.highestUsedBallot = paxos.Ballot(getUint64(b))
+		p.highestSeenBallot = max(p.highestSeenBallot, p.highestUsedBallot)
 	}
-	a.chosenValue = a.runConfig.Log.Names.OfBytes(d.Field(diskFieldChosenValue))
+	p.chosenValue = p.runConfig.Log.Names.OfBytes(d.Field(diskFieldChosenValue))
 }
 
 // restoreAcceptor replays the acceptor's last promise and last accept in ballot order, which is the
 // order in which they were written.
-func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
-	promised := a.readDiskRecord(d, diskFieldPromised)
-	accepted := a.readDiskRecord(d, diskFieldAccepted)
+func (p *paxosNode) restoreAcceptor(d *sim.Disk) {
+	promised := p.readDiskRecord(d, diskFieldPromised)
+	accepted := p.readDiskRecord(d, diskFieldAccepted)
 	records := [2]*paxos.Record{&promised, &accepted}
 	if accepted.Ballot < promised.Ballot {
 		records[0], records[1] = &accepted, &promised
@@ -157,16 +157,16 @@ func (a *paxosNode) restoreAcceptor(d *sim.Disk) {
 		if rec.Ballot == 0 {
 			continue // this record was never written
 		}
-		if err := a.acceptor.Restore(rec); err != nil {
+		if err := p.acceptor.Restore(rec); err != nil {
 			panic("protocols: cannot restore a record that the acceptor wrote: " + err.Error())
 		}
 	}
 }
 
 // readDiskRecord returns the record in a field of the disk, or a zero record if there is none.
-func (a *paxosNode) readDiskRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
+func (p *paxosNode) readDiskRecord(d *sim.Disk, field uint8) (rec paxos.Record) {
 	if b := d.Field(field); b != nil {
-		if _, err := paxos.DecodeRecord(b, &rec, a.decodedEntries[:]); err != nil {
+		if _, err := paxos.DecodeRecord(b, &rec, p.decodedEntries[:]); err != nil {
 			panic("protocols: cannot decode a record that this run wrote: " + err.Error())
 		}
 	}
@@ -174,190 +174,190 @@ func (a *paxosNode) readDiskRecord(d *sim.Disk, field uint8) (rec paxos.Record) 
 }
 
 // deliver handles one message.
-func (a *paxosNode) deliver(m *sim.Message, out *sim.Out) {
+func (p *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 	switch m.Kind {
 	case msgRequest:
-		a.onRequest(m.V, out)
+		p.onRequest(m.V, out)
 		return
 	case msgForward:
-		a.onForwardedValue(m.V, out)
+		p.onForwardedValue(m.V, out)
 		return
 	}
 	var msg paxos.Message
-	if !a.senderRoleAllows(m) || !a.decodeMessage(m, &msg) {
+	if !p.senderRoleAllows(m) || !p.decodeMessage(m, &msg) {
 		return
 	}
-	a.updateHighestSeenBallot(&msg, out)
+	p.updateHighestSeenBallot(&msg, out)
 	switch msg.Kind {
 	case paxos.Prepare:
-		a.onPrepare(&msg, out)
+		p.onPrepare(&msg, out)
 	case paxos.Promise:
-		a.onPromise(&msg, out)
+		p.onPromise(&msg, out)
 	case paxos.Accept:
-		a.onAccept(&msg, out)
+		p.onAccept(&msg, out)
 	case paxos.Accepted:
-		a.onAccepted(&msg, out)
+		p.onAccepted(&msg, out)
 	case paxos.Chosen:
-		a.passToLearner(&msg, out)
+		p.passToLearner(&msg, out)
 	case paxos.Nack:
-		a.onNack(&msg, out)
+		p.onNack(&msg, out)
 	}
 }
 
 // updateHighestSeenBallot remembers the highest ballot. A leader that sees a higher one than its
 // own steps down.
-func (a *paxosNode) updateHighestSeenBallot(m *paxos.Message, out *sim.Out) {
-	a.highestSeenBallot = max(a.highestSeenBallot, m.Ballot)
+func (p *paxosNode) updateHighestSeenBallot(m *paxos.Message, out *sim.Out) {
+	p.highestSeenBallot = max(p.highestSeenBallot, m.Ballot)
 	if m.VBallot != paxos.Certain {
-		a.highestSeenBallot = max(a.highestSeenBallot, m.VBallot)
+		p.highestSeenBallot = max(p.highestSeenBallot, m.VBallot)
 	}
-	if a.leading && a.highestSeenBallot > a.proposer.Ballot() {
-		a.leading = false
-		out.StepDown(a.ballotNumbering.toNumber(a.proposer.Ballot()))
+	if p.leading && p.highestSeenBallot > p.proposer.Ballot() {
+		p.leading = false
+		out.StepDown(p.ballotNumbering.toNumber(p.proposer.Ballot()))
 	}
 }
 
 // onPrepare answers a prepare with a promise, or rejects it (phase 1b).
-func (a *paxosNode) onPrepare(m *paxos.Message, out *sim.Out) {
-	if a.acceptor == nil {
+func (p *paxosNode) onPrepare(m *paxos.Message, out *sim.Out) {
+	if p.acceptor == nil {
 		return
 	}
-	before := a.acceptor.Promised()
+	before := p.acceptor.Promised()
 	var answer paxos.Message
-	if !a.acceptor.Prepare(m, &answer) {
-		a.rejectBallot(m, out)
+	if !p.acceptor.Prepare(m, &answer) {
+		p.rejectBallot(m, out)
 		return
 	}
-	if a.acceptor.Promised() != before {
-		a.writeRecord(out, diskFieldPromised, &paxos.Record{Kind: paxos.Promised, Ballot: m.Ballot})
+	if p.acceptor.Promised() != before {
+		p.writeRecord(out, diskFieldPromised, &paxos.Record{Kind: paxos.Promised, Ballot: m.Ballot})
 	}
-	a.replyWhenDurable(&answer, out)
-	a.startRoundTimer(out)
+	p.replyWhenDurable(&answer, out)
+	p.startRoundTimer(out)
 }
 
 // onAccept accepts or rejects a proposal (phase 2b). The reply includes the value, so that learners
 // can count the vote too.
-func (a *paxosNode) onAccept(m *paxos.Message, out *sim.Out) {
-	if a.acceptor == nil {
+func (p *paxosNode) onAccept(m *paxos.Message, out *sim.Out) {
+	if p.acceptor == nil {
 		return
 	}
 	var entry paxos.Entry
-	before := a.acceptor.Accepted(1, &entry)
+	before := p.acceptor.Accepted(1, &entry)
 	var answer paxos.Message
-	if !a.acceptor.Accept(m, &answer) {
-		a.rejectBallot(m, out)
+	if !p.acceptor.Accept(m, &answer) {
+		p.rejectBallot(m, out)
 		return
 	}
 	// A duplicate accept is already on disk. Answer it again, in case the first reply was lost.
 	if before != m.Ballot {
-		a.writeRecord(out, diskFieldAccepted, &paxos.Record{Kind: paxos.Accepted, Ballot: m.Ballot,
+		p.writeRecord(out, diskFieldAccepted, &paxos.Record{Kind: paxos.Accepted, Ballot: m.Ballot,
 			Span: m.Span, Entries: m.Entries})
 	}
 	answer.Entries = m.Entries
-	a.replyWhenDurable(&answer, out)
-	a.startRoundTimer(out)
+	p.replyWhenDurable(&answer, out)
+	p.startRoundTimer(out)
 }
 
-func (a *paxosNode) rejectBallot(m *paxos.Message, out *sim.Out) {
-	promised := a.acceptor.Promised()
-	out.Refuse(sim.Node(m.Ballot.Node()), a.ballotNumbering.toNumber(m.Ballot),
-		a.ballotNumbering.toNumber(promised))
-	if a.sendsNacks {
+func (p *paxosNode) rejectBallot(m *paxos.Message, out *sim.Out) {
+	promised := p.acceptor.Promised()
+	out.Refuse(sim.Node(m.Ballot.Node()), p.ballotNumbering.toNumber(m.Ballot),
+		p.ballotNumbering.toNumber(promised))
+	if p.sendsNacks {
 		var answer paxos.Message
-		a.acceptor.Nack(m, &answer)
-		a.replyWhenDurable(&answer, out)
+		p.acceptor.Nack(m, &answer)
+		p.replyWhenDurable(&answer, out)
 	}
 }
 
 // replyWhenDurable queues an acceptor's reply until the record that it depends on is durable
 // (B-01).
-func (a *paxosNode) replyWhenDurable(m *paxos.Message, out *sim.Out) {
-	if !out.Kept() || !a.isInOutbox(m) {
-		a.outbox.Hold(m, paxos.LSN(a.acceptorStateLSN))
+func (p *paxosNode) replyWhenDurable(m *paxos.Message, out *sim.Out) {
+	if !out.Kept() || !p.isInOutbox(m) {
+		p.outbox.Hold(m, paxos.LSN(p.acceptorStateLSN))
 	}
 }
 
 // isInOutbox reports whether an equal message waits in the outbox.
-func (a *paxosNode) isInOutbox(m *paxos.Message) bool {
-	a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:0], m)
-	n := len(a.encodeBuf)
-	for i := range a.outbox.Len() {
-		a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:n], a.outbox.At(i))
-		if string(a.encodeBuf[:n]) == string(a.encodeBuf[n:]) {
+func (p *paxosNode) isInOutbox(m *paxos.Message) bool {
+	p.encodeBuf = paxos.AppendMessage(p.encodeBuf[:0], m)
+	n := len(p.encodeBuf)
+	for i := range p.outbox.Len() {
+		p.encodeBuf = paxos.AppendMessage(p.encodeBuf[:n], p.outbox.At(i))
+		if string(p.encodeBuf[:n]) == string(p.encodeBuf[n:]) {
 			return true
 		}
 	}
 	return false
 }
 
-func (a *paxosNode) writeRecord(out *sim.Out, field uint8, rec *paxos.Record) {
-	a.encodeBuf = paxos.AppendRecord(a.encodeBuf[:0], rec)
-	a.acceptorStateLSN = out.Write(field, a.encodeBuf)
+func (p *paxosNode) writeRecord(out *sim.Out, field uint8, rec *paxos.Record) {
+	p.encodeBuf = paxos.AppendRecord(p.encodeBuf[:0], rec)
+	p.acceptorStateLSN = out.Write(field, p.encodeBuf)
 }
 
 // sendMessagesOnceDurable sends the queued messages whose records are durable. Promises and accepts
 // are added to the trace only now, because until now a crash could have undone them.
-func (a *paxosNode) sendMessagesOnceDurable(out *sim.Out) {
+func (p *paxosNode) sendMessagesOnceDurable(out *sim.Out) {
 	var m paxos.Message
-	for a.outbox.Next(&m) {
-		n := a.ballotNumbering.toNumber(m.Ballot)
+	for p.outbox.Next(&m) {
+		n := p.ballotNumbering.toNumber(m.Ballot)
 		switch m.Kind {
 		case paxos.Promise:
 			out.Promise(n, sim.NoNumber)
-			a.send(out, sim.Node(m.To), &m)
+			p.send(out, sim.Node(m.To), &m)
 		case paxos.Accepted:
-			out.Accept(n, sim.NoNumber, a.runConfig.Log.Names.OfBytes(m.Entries[0].Data))
-			a.sendAccepted(out, &m)
+			out.Accept(n, sim.NoNumber, p.runConfig.Log.Names.OfBytes(m.Entries[0].Data))
+			p.sendAccepted(out, &m)
 		default:
-			a.send(out, sim.Node(m.To), &m)
+			p.send(out, sim.Node(m.To), &m)
 		}
 	}
 }
 
 // sendAccepted sends an Accepted to its proposer and, depending on the learn option, to the
 // learners or to every node.
-func (a *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
+func (p *paxosNode) sendAccepted(out *sim.Out, m *paxos.Message) {
 	owner := sim.Node(m.To)
-	for i := range a.runConfig.Nodes {
+	for i := range p.runConfig.Nodes {
 		n := sim.Node(i)
-		role := a.runConfig.Roles[n]
-		hears := n == owner || (a.learnRule == "acceptors" && role&sim.Learner != 0) ||
-			(a.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0)
+		role := p.runConfig.Roles[n]
+		hears := n == owner || (p.learnRule == "acceptors" && role&sim.Learner != 0) ||
+			(p.learnRule == "all" && role&(sim.Proposer|sim.Acceptor|sim.Learner) != 0)
 		if hears {
 			m.To = paxos.NodeID(n)
-			a.send(out, n, m)
+			p.send(out, n, m)
 		}
 	}
 }
 
 // send sends m as a simulator message. The body holds the encoded m, and the other fields repeat
 // parts of it for diagrams and for scenarios that select messages.
-func (a *paxosNode) send(out *sim.Out, to sim.Node, m *paxos.Message) {
+func (p *paxosNode) send(out *sim.Out, to sim.Node, m *paxos.Message) {
 	s := sim.NewMessage(msgPrepare + uint8(m.Kind-paxos.Prepare))
-	s.N = a.ballotNumbering.toNumber(m.Ballot)
-	names := &a.runConfig.Log.Names
+	s.N = p.ballotNumbering.toNumber(m.Ballot)
+	names := &p.runConfig.Log.Names
 	switch m.Kind {
 	case paxos.Promise:
 		if len(m.Entries) > 0 {
-			s.NA, s.VA = a.ballotNumbering.toNumber(m.VBallot), names.OfBytes(m.Entries[0].Data)
+			s.NA, s.VA = p.ballotNumbering.toNumber(m.VBallot), names.OfBytes(m.Entries[0].Data)
 		}
 	case paxos.Nack:
-		s.Kind, s.Max = msgNack, a.ballotNumbering.toNumber(m.VBallot)
+		s.Kind, s.Max = msgNack, p.ballotNumbering.toNumber(m.VBallot)
 	case paxos.Accept, paxos.Accepted:
 		s.V = names.OfBytes(m.Entries[0].Data)
 	case paxos.Chosen:
 		s.Kind, s.V = msgChosen, names.OfBytes(m.Entries[0].Data)
 	}
-	a.encodeBuf = paxos.AppendMessage(a.encodeBuf[:0], m)
-	s.Body = a.encodeBuf
+	p.encodeBuf = paxos.AppendMessage(p.encodeBuf[:0], m)
+	s.Body = p.encodeBuf
 	out.Send(to, s)
 }
 
 // decodeMessage extracts the core/paxos message from simulator message s. A message that a scenario
 // forged has no body, so it is built from the fields of s.
-func (a *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
+func (p *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	if len(s.Body) > 0 {
-		_, err := paxos.DecodeMessage(s.Body, m, a.decodedEntries[:])
+		_, err := paxos.DecodeMessage(s.Body, m, p.decodedEntries[:])
 		return err == nil
 	}
 	owner := s.From
@@ -366,14 +366,14 @@ func (a *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	}
 	*m = paxos.Message{From: paxos.NodeID(s.From), To: paxos.NodeID(s.To), Life: firstIncarnation,
 		Echo:   firstIncarnation,
-		Ballot: a.ballotFromNumber(s.N, owner), Span: paxos.Span{Lo: 1, Hi: 2}}
+		Ballot: p.ballotFromNumber(s.N, owner), Span: paxos.Span{Lo: 1, Hi: 2}}
 	value := s.V
 	switch s.Kind {
 	case msgPrepare:
 		m.Kind, m.Span.Hi, m.Echo = paxos.Prepare, paxos.Forever, 0
 	case msgPromise:
 		m.Kind, m.Span.Hi, value = paxos.Promise, paxos.Forever, s.VA
-		m.VBallot = a.ballotFromNumber(s.NA, s.From)
+		m.VBallot = p.ballotFromNumber(s.NA, s.From)
 	case msgAccept:
 		m.Kind, m.Echo = paxos.Accept, 0
 	case msgAccepted:
@@ -381,19 +381,19 @@ func (a *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	case msgChosen:
 		m.Kind, m.Echo = paxos.Chosen, 0
 	case msgNack:
-		m.Kind, m.VBallot = paxos.Nack, a.ballotFromNumber(s.Max, s.From)
+		m.Kind, m.VBallot = paxos.Nack, p.ballotFromNumber(s.Max, s.From)
 	}
 	if value != 0 {
-		a.decodedEntries[0] = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
-			Data: a.runConfig.Log.Names.Bytes(value)}
-		m.Entries = a.decodedEntries[:1]
+		p.decodedEntries[0] = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
+			Data: p.runConfig.Log.Names.Bytes(value)}
+		m.Entries = p.decodedEntries[:1]
 	}
 	return m.Kind != 0
 }
 
-func (a *paxosNode) ballotFromNumber(n int64, owner sim.Node) paxos.Ballot {
+func (p *paxosNode) ballotFromNumber(n int64, owner sim.Node) paxos.Ballot {
 	if n < 0 || n > maxBallotNumber {
 		return 0
 	}
-	return a.ballotNumbering.toBallot(n, a.ballotNumbering.owner(n, owner))
+	return p.ballotNumbering.toBallot(n, p.ballotNumbering.owner(n, owner))
 }

@@ -23,26 +23,26 @@ const (
 // Rows implements sim.Process. It fills this node's column of the state table. Row v shows the
 // value that the node proposes. The rows for the accepted value (v_a) and its number (n_a) are
 // either both set or both empty (K-15).
-func (a *paxosNode) Rows(cells []sim.Cell) {
-	a.createRoles()
-	names := &a.runConfig.Log.Names
-	if a.acceptor != nil {
+func (p *paxosNode) Rows(cells []sim.Cell) {
+	p.createRoles()
+	names := &p.runConfig.Log.Names
+	if p.acceptor != nil {
 		var e paxos.Entry
-		b := a.acceptor.Accepted(1, &e)
-		promised := a.ballotNumbering.toNumber(a.acceptor.Promised())
+		b := p.acceptor.Accepted(1, &e)
+		promised := p.ballotNumbering.toNumber(p.acceptor.Promised())
 		cells[paxosDisplayRowPromised] = sim.NumberCell(promised)
-		cells[paxosDisplayRowAccepted] = sim.NumberCell(a.ballotNumbering.toNumber(b))
+		cells[paxosDisplayRowAccepted] = sim.NumberCell(p.ballotNumbering.toNumber(b))
 		cells[paxosDisplayRowAcceptedValue] = sim.Empty
 		if b != 0 {
 			cells[paxosDisplayRowAcceptedValue] = sim.ValueCell(names.OfBytes(e.Data))
 		}
 	}
-	if a.proposer != nil {
-		own := a.ballotNumbering.toNumber(a.proposer.Ballot())
+	if p.proposer != nil {
+		own := p.ballotNumbering.toNumber(p.proposer.Ballot())
 		cells[paxosDisplayRowBallot] = sim.NumberCell(own)
-		cells[paxosDisplayRowProposed] = sim.ValueCell(a.proposedValue)
+		cells[paxosDisplayRowProposed] = sim.ValueCell(p.proposedValue)
 	}
-	displayChosenValue(cells, names, a.chosenValue)
+	displayChosenValue(cells, names, p.chosenValue)
 }
 
 // displayChosenValue fills the state table's rows for the learned value. If that value is a view (a
@@ -61,26 +61,26 @@ func displayChosenValue(cells []sim.Cell, names *trace.Names, learnt sim.Value) 
 }
 
 // AppendState implements sim.Process.
-func (a *paxosNode) AppendState(dst []byte) []byte {
-	a.createRoles()
-	names := &a.runConfig.Log.Names
-	if a.acceptor != nil {
-		dst = a.acceptor.AppendState(dst)
+func (p *paxosNode) AppendState(dst []byte) []byte {
+	p.createRoles()
+	names := &p.runConfig.Log.Names
+	if p.acceptor != nil {
+		dst = p.acceptor.AppendState(dst)
 	}
-	if a.proposer != nil {
-		dst = a.proposer.AppendState(dst)
+	if p.proposer != nil {
+		dst = p.proposer.AppendState(dst)
 	}
-	dst = a.learner.AppendState(dst)
-	dst = a.outbox.AppendState(dst)
-	for _, x := range [...]uint64{uint64(a.highestSeenBallot), uint64(a.highestUsedBallot),
-		uint64(a.acceptSentTo), a.suspectedNodes} {
+	dst = p.learner.AppendState(dst)
+	dst = p.outbox.AppendState(dst)
+	for _, x := range [...]uint64{uint64(p.highestSeenBallot), uint64(p.highestUsedBallot),
+		uint64(p.acceptSentTo), p.suspectedNodes} {
 		dst = appendUint64(dst, x)
 	}
-	for _, v := range append([]sim.Value{a.ownValue, a.proposedValue, a.chosenValue},
-		a.waitingCommands...) {
+	for _, v := range append([]sim.Value{p.ownValue, p.proposedValue, p.chosenValue},
+		p.waitingCommands...) {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}
-	if a.leading {
+	if p.leading {
 		dst = append(dst, 1)
 	}
 	return dst

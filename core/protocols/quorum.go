@@ -12,32 +12,32 @@ type responderSet struct {
 	replyCount int    // number of answers, duplicates included
 }
 
-func (q *responderSet) add(from sim.Node) {
-	q.nodes, q.replyCount = q.nodes|1<<from, q.replyCount+1
+func (s *responderSet) add(from sim.Node) {
+	s.nodes, s.replyCount = s.nodes|1<<from, s.replyCount+1
 }
 
 // hasAtLeast reports whether at least needed distinct nodes have answered.
-func (q *responderSet) hasAtLeast(needed int) bool { return q.size() >= needed }
+func (s *responderSet) hasAtLeast(needed int) bool { return s.size() >= needed }
 
 // hasQuorum is like hasAtLeast, but if byMessage is set it counts messages instead of nodes. That
 // rule is deliberately wrong: one node's answer and its duplicate can then form a majority (B-17).
-func (q *responderSet) hasQuorum(needed int, byMessage bool) bool {
+func (s *responderSet) hasQuorum(needed int, byMessage bool) bool {
 	if byMessage {
-		return q.replyCount >= needed
+		return s.replyCount >= needed
 	}
-	return q.hasAtLeast(needed)
+	return s.hasAtLeast(needed)
 }
 
 // hasMajorityOf reports whether more than half of members have answered.
-func (q *responderSet) hasMajorityOf(members uint64) bool {
-	among := responderSet{nodes: q.nodes & members}
+func (s *responderSet) hasMajorityOf(members uint64) bool {
+	among := responderSet{nodes: s.nodes & members}
 	all := responderSet{nodes: members}
 	return members != 0 && among.size()*2 > all.size()
 }
 
 // size returns how many nodes have answered.
-func (q *responderSet) size() (n int) {
-	for rest := q.nodes; rest != 0; rest &= rest - 1 {
+func (s *responderSet) size() (n int) {
+	for rest := s.nodes; rest != 0; rest &= rest - 1 {
 		n++
 	}
 	return n

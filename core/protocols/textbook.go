@@ -72,11 +72,11 @@ func openTextbookProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, 
 
 // nextNumberAbove returns the lowest number of node self that is higher than seen, or its first
 // number if seen is sim.NoNumber.
-func (s *ballotNumbering) nextNumberAbove(seen int64, self sim.Node) int64 {
+func (bn *ballotNumbering) nextNumberAbove(seen int64, self sim.Node) int64 {
 	if seen == sim.NoNumber {
-		return s.nextFreeProposalNumber(0, self)
+		return bn.nextFreeProposalNumber(0, self)
 	}
-	return s.nextFreeProposalNumber(s.toBallot(seen, s.owner(seen, self)), self)
+	return bn.nextFreeProposalNumber(bn.toBallot(seen, bn.owner(seen, self)), self)
 }
 
 // validBallotOrNone returns n if it is a possible proposal number, and sim.NoNumber otherwise.

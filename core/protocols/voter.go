@@ -28,14 +28,14 @@ type majorityVoteNode struct {
 }
 
 // Step implements sim.Process.
-func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
+func (vn *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
-		t.boot(in.Disk)
+		vn.boot(in.Disk)
 	case sim.Deliver:
-		t.deliver(in.Message, out)
+		vn.deliver(in.Message, out)
 	case sim.Propose, sim.Lead:
-		return t.tryToLeadOnDemand(in, out)
+		return vn.tryToLeadOnDemand(in, out)
 	case sim.Durable, sim.Suspect, sim.Trust:
 	default:
 		return "nodes in this protocol can only propose and vote"
@@ -45,151 +45,153 @@ func (t *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 
 // boot restores the node's state from disk. A node whose disk was wiped does not vote, because it
 // may have voted already (B-11).
-func (t *majorityVoteNode) boot(d *sim.Disk) {
-	t.isAcceptor = t.runConfig.Roles[t.self]&sim.Acceptor != 0 && d.Wipes() == 0
-	t.acceptedBallot, t.ownBallot = noNumberedValue, noNumberedValue
-	t.adoptedBallot, t.proposedBallot = noNumberedValue, noNumberedValue
+func (vn *majorityVoteNode) boot(d *sim.Disk) {
+	vn.isAcceptor = vn.runConfig.Roles[vn.self]&sim.Acceptor != 0 && d.Wipes() == 0
+	vn.acceptedBallot, vn.ownBallot = noNumberedValue, noNumberedValue
+	vn.adoptedBallot, vn.proposedBallot = noNumberedValue, noNumberedValue
 	if b := d.Field(voterDiskFieldAccepted); b != nil {
-		t.acceptedBallot = numberedValue{int64(getUint64(b)), t.runConfig.Log.Names.OfBytes(b[8:])}
+		vn.acceptedBallot = numberedValue{int64(getUint64(b)),
+			vn.runConfig.Log.Names.OfBytes(b[8:])}
 	}
-	t.highestSeenBallot = t.acceptedBallot.number
+	vn.highestSeenBallot = vn.acceptedBallot.number
 	if b := d.Field(voterDiskFieldBallot); b != nil {
-		t.ownBallot.number = int64(getUint64(b))
-		t.highestSeenBallot = max(t.highestSeenBallot, t.ownBallot.number)
+		vn.ownBallot.number = int64(getUint64(b))
+		vn.highestSeenBallot = max(vn.highestSeenBallot, vn.ownBallot.number)
 	}
-	t.chosenValue = t.runConfig.Log.Names.OfBytes(d.Field(voterDiskFieldChosen))
+	vn.chosenValue = vn.runConfig.Log.Names.OfBytes(d.Field(voterDiskFieldChosen))
 }
 
 // tryToLeadOnDemand starts an attempt at the scenario's request.
-func (t *majorityVoteNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
-	if t.runConfig.Roles[t.self]&sim.Proposer == 0 {
+func (vn *majorityVoteNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string {
+	if vn.runConfig.Roles[vn.self]&sim.Proposer == 0 {
 		return "the node is not a proposer"
 	}
-	if in.Value == 0 && t.ownBallot.value == 0 {
+	if in.Value == 0 && vn.ownBallot.value == 0 {
 		return "the node has no value to propose"
 	}
 	n := in.N
 	if n == sim.NoNumber {
-		n = t.ballotNumbering.nextNumberAbove(max(t.highestSeenBallot, t.ownBallot.number), t.self)
-	} else if n <= t.ownBallot.number {
+		n = vn.ballotNumbering.nextNumberAbove(max(vn.highestSeenBallot, vn.ownBallot.number),
+			vn.self)
+	} else if n <= vn.ownBallot.number {
 		return "the node has already used a number at least this high; every attempt needs a " +
 			"higher one"
-	} else if why := t.ballotNumbering.checkNumberUsable(n, t.self); why != "" {
+	} else if why := vn.ballotNumbering.checkNumberUsable(n, vn.self); why != "" {
 		return why
 	}
 	if in.Value != 0 {
 		out.Note(sim.Proposes, in.Value)
-		t.ownBallot.value = in.Value
+		vn.ownBallot.value = in.Value
 	}
-	t.beginAttempt(n, out)
+	vn.beginAttempt(n, out)
 	return ""
 }
 
 // beginAttempt proposes immediately or, with mode=adopt, first asks the acceptors how they have
 // voted.
-func (t *majorityVoteNode) beginAttempt(n int64, out *sim.Out) {
-	t.ownBallot.number, t.highestSeenBallot = n, max(t.highestSeenBallot, n)
-	t.prepareResponders, t.adoptedBallot, t.proposedBallot =
+func (vn *majorityVoteNode) beginAttempt(n int64, out *sim.Out) {
+	vn.ownBallot.number, vn.highestSeenBallot = n, max(vn.highestSeenBallot, n)
+	vn.prepareResponders, vn.adoptedBallot, vn.proposedBallot =
 		responderSet{}, noNumberedValue, noNumberedValue
 	out.Write(voterDiskFieldBallot, appendUint64(nil, uint64(n)))
 	out.Round(n)
-	if t.votingRule != "adopt" {
-		t.propose(out)
+	if vn.votingRule != "adopt" {
+		vn.propose(out)
 		return
 	}
 	m := sim.NewMessage(msgVotePrepare)
 	m.N = n
-	out.Broadcast(t.acceptors, m)
+	out.Broadcast(vn.acceptors, m)
 }
 
 // propose asks every acceptor to accept this node's own value or, if it has adopted a vote, that
 // vote's value under its original number.
-func (t *majorityVoteNode) propose(out *sim.Out) {
-	t.proposedBallot = t.ownBallot
-	if t.adoptedBallot.value != 0 {
-		t.proposedBallot = t.adoptedBallot
+func (vn *majorityVoteNode) propose(out *sim.Out) {
+	vn.proposedBallot = vn.ownBallot
+	if vn.adoptedBallot.value != 0 {
+		vn.proposedBallot = vn.adoptedBallot
 	}
 	m := sim.NewMessage(msgVoteAccept)
-	m.N, m.V = t.proposedBallot.number, t.proposedBallot.value
-	out.Broadcast(t.acceptors, m)
+	m.N, m.V = vn.proposedBallot.number, vn.proposedBallot.value
+	out.Broadcast(vn.acceptors, m)
 }
 
 // deliver handles one message.
-func (t *majorityVoteNode) deliver(m *sim.Message, out *sim.Out) {
+func (vn *majorityVoteNode) deliver(m *sim.Message, out *sim.Out) {
 	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
-	t.highestSeenBallot = max(t.highestSeenBallot, m.N, m.NA)
+	vn.highestSeenBallot = max(vn.highestSeenBallot, m.N, m.NA)
 	known := m.N != sim.NoNumber
-	fromAcceptor := t.runConfig.Roles[m.From]&sim.Acceptor != 0
+	fromAcceptor := vn.runConfig.Roles[m.From]&sim.Acceptor != 0
 	switch {
-	case m.Kind == msgVotePrepare && t.isAcceptor && known:
-		t.onPrepare(m, out)
+	case m.Kind == msgVotePrepare && vn.isAcceptor && known:
+		vn.onPrepare(m, out)
 	case m.Kind == msgVotePromise && fromAcceptor && known:
-		t.onPromise(m, out)
-	case m.Kind == msgVoteAccept && t.isAcceptor && known && m.V != 0:
-		t.onAccept(m, out)
+		vn.onPromise(m, out)
+	case m.Kind == msgVoteAccept && vn.isAcceptor && known && m.V != 0:
+		vn.onAccept(m, out)
 	case m.Kind == msgVoteAccepted && fromAcceptor && known && m.V != 0:
-		t.countVote(m, out)
+		vn.countVote(m, out)
 	}
 }
 
 // onPrepare reports this acceptor's vote. It makes no promise, so the acceptor may vote right after
 // it has answered. That is the flaw of this protocol (L-05).
-func (t *majorityVoteNode) onPrepare(m *sim.Message, out *sim.Out) {
+func (vn *majorityVoteNode) onPrepare(m *sim.Message, out *sim.Out) {
 	answer := sim.NewMessage(msgVotePromise)
-	answer.N, answer.NA, answer.VA = m.N, t.acceptedBallot.number, t.acceptedBallot.value
+	answer.N, answer.NA, answer.VA = m.N, vn.acceptedBallot.number, vn.acceptedBallot.value
 	out.Send(m.From, answer)
 }
 
 // onPromise waits for a majority, since a minority may not know the chosen value (L-15). It adopts
 // the vote with the largest number (L-04).
-func (t *majorityVoteNode) onPromise(m *sim.Message, out *sim.Out) {
-	if m.N != t.ownBallot.number || t.votingRule != "adopt" || t.proposedBallot.value != 0 ||
-		t.ownBallot.value == 0 {
+func (vn *majorityVoteNode) onPromise(m *sim.Message, out *sim.Out) {
+	if m.N != vn.ownBallot.number || vn.votingRule != "adopt" || vn.proposedBallot.value != 0 ||
+		vn.ownBallot.value == 0 {
 		return
 	}
 	// If proposers adopted an arbitrary vote instead of the highest-numbered one, they would rarely
 	// converge on the same value (L-06).
-	if m.NA > t.adoptedBallot.number && m.VA != 0 {
-		t.adoptedBallot = numberedValue{m.NA, m.VA}
+	if m.NA > vn.adoptedBallot.number && m.VA != 0 {
+		vn.adoptedBallot = numberedValue{m.NA, m.VA}
 	}
-	t.prepareResponders.add(m.From)
-	if t.prepareResponders.hasAtLeast(len(t.acceptors)/2 + 1) {
-		t.propose(out)
+	vn.prepareResponders.add(m.From)
+	if vn.prepareResponders.hasAtLeast(len(vn.acceptors)/2 + 1) {
+		vn.propose(out)
 	}
 }
 
 // onAccept votes for a proposal. Unless mode=many is set, an acceptor that has already voted
 // ignores any different proposal.
-func (t *majorityVoteNode) onAccept(m *sim.Message, out *sim.Out) {
+func (vn *majorityVoteNode) onAccept(m *sim.Message, out *sim.Out) {
 	asked := numberedValue{m.N, m.V}
-	if t.votingRule != "many" && t.acceptedBallot.value != 0 && t.acceptedBallot != asked {
-		out.Note("sticks to", t.acceptedBallot.value)
+	if vn.votingRule != "many" && vn.acceptedBallot.value != 0 && vn.acceptedBallot != asked {
+		out.Note("sticks to", vn.acceptedBallot.value)
 		return
 	}
-	if t.acceptedBallot != asked {
-		t.acceptedBallot = asked
+	if vn.acceptedBallot != asked {
+		vn.acceptedBallot = asked
 		record := appendUint64(nil, uint64(m.N))
-		out.Write(voterDiskFieldAccepted, append(record, t.runConfig.Log.Names.Bytes(m.V)...))
+		out.Write(voterDiskFieldAccepted, append(record, vn.runConfig.Log.Names.Bytes(m.V)...))
 	}
 	out.Accept(m.N, sim.NoNumber, m.V)
 	answer := sim.NewMessage(msgVoteAccepted)
 	answer.N, answer.V = m.N, m.V
-	out.Broadcast(t.voteRecipients, answer)
+	out.Broadcast(vn.voteRecipients, answer)
 }
 
 // maxTalliedBallots bounds the ballots whose votes a learner counts. It ignores votes for others.
 const maxTalliedBallots = 256
 
 // countVote counts a vote. A learner keeps the first value for which it sees a majority.
-func (t *majorityVoteNode) countVote(m *sim.Message, out *sim.Out) {
-	x := t.findOrAddTally(m)
+func (vn *majorityVoteNode) countVote(m *sim.Message, out *sim.Out) {
+	x := vn.findOrAddTally(m)
 	if x == nil {
 		return
 	}
 	x.votes.add(m.From)
-	if t.chosenValue == 0 && x.votes.hasAtLeast(len(t.acceptors)/2+1) {
-		t.chosenValue = m.V
-		out.Write(voterDiskFieldChosen, t.runConfig.Log.Names.Bytes(m.V))
+	if vn.chosenValue == 0 && x.votes.hasAtLeast(len(vn.acceptors)/2+1) {
+		vn.chosenValue = m.V
+		out.Write(voterDiskFieldChosen, vn.runConfig.Log.Names.Bytes(m.V))
 		out.Chosen(sim.NoNumber, m.V)
 	}
 }
@@ -197,44 +199,44 @@ func (t *majorityVoteNode) countVote(m *sim.Message, out *sim.Out) {
 // findOrAddTally returns the tally for m's ballot, or nil if there are too many ballots. The
 // tallies are kept sorted, so that a learner's state does not depend on the order in which votes
 // arrive.
-func (t *majorityVoteNode) findOrAddTally(m *sim.Message) *voteTally {
+func (vn *majorityVoteNode) findOrAddTally(m *sim.Message) *voteTally {
 	at := 0
-	for at < len(t.voteTallies) && t.ballotLess(&t.voteTallies[at], m) {
+	for at < len(vn.voteTallies) && vn.ballotLess(&vn.voteTallies[at], m) {
 		at++
 	}
-	if at < len(t.voteTallies) && t.voteTallies[at].ballot == m.N &&
-		t.voteTallies[at].value == m.V {
-		return &t.voteTallies[at]
+	if at < len(vn.voteTallies) && vn.voteTallies[at].ballot == m.N &&
+		vn.voteTallies[at].value == m.V {
+		return &vn.voteTallies[at]
 	}
-	if len(t.voteTallies) == maxTalliedBallots {
+	if len(vn.voteTallies) == maxTalliedBallots {
 		return nil
 	}
-	t.voteTallies = append(t.voteTallies, voteTally{})
-	copy(t.voteTallies[at+1:], t.voteTallies[at:])
-	t.voteTallies[at] = voteTally{ballot: m.N, value: m.V}
-	return &t.voteTallies[at]
+	vn.voteTallies = append(vn.voteTallies, voteTally{})
+	copy(vn.voteTallies[at+1:], vn.voteTallies[at:])
+	vn.voteTallies[at] = voteTally{ballot: m.N, value: m.V}
+	return &vn.voteTallies[at]
 }
 
 // ballotLess reports whether the ballot of x comes before that of m: by number, then by value.
-func (t *majorityVoteNode) ballotLess(x *voteTally, m *sim.Message) bool {
-	return x.ballot < m.N || (x.ballot == m.N && t.valueText(x.value) < t.valueText(m.V))
+func (vn *majorityVoteNode) ballotLess(x *voteTally, m *sim.Message) bool {
+	return x.ballot < m.N || (x.ballot == m.N && vn.valueText(x.value) < vn.valueText(m.V))
 }
 
-func (t *majorityVoteNode) valueText(v sim.Value) string { return t.runConfig.Log.Names.Text(v) }
+func (vn *majorityVoteNode) valueText(v sim.Value) string { return vn.runConfig.Log.Names.Text(v) }
 
 // AppendState implements sim.Process.
-func (t *majorityVoteNode) AppendState(dst []byte) []byte {
-	for _, b := range [...]numberedValue{t.acceptedBallot, t.ownBallot,
-		t.adoptedBallot, t.proposedBallot, {t.highestSeenBallot, t.chosenValue}} {
-		dst = append(append(appendUint64(dst, uint64(b.number)), t.valueText(b.value)...), 0)
+func (vn *majorityVoteNode) AppendState(dst []byte) []byte {
+	for _, b := range [...]numberedValue{vn.acceptedBallot, vn.ownBallot,
+		vn.adoptedBallot, vn.proposedBallot, {vn.highestSeenBallot, vn.chosenValue}} {
+		dst = append(append(appendUint64(dst, uint64(b.number)), vn.valueText(b.value)...), 0)
 	}
-	dst = appendUint64(dst, t.prepareResponders.nodes)
-	for i := range t.voteTallies {
-		x := &t.voteTallies[i]
-		dst = append(appendUint64(dst, uint64(x.ballot)), t.valueText(x.value)...)
+	dst = appendUint64(dst, vn.prepareResponders.nodes)
+	for i := range vn.voteTallies {
+		x := &vn.voteTallies[i]
+		dst = append(appendUint64(dst, uint64(x.ballot)), vn.valueText(x.value)...)
 		dst = appendUint64(append(dst, 0), x.votes.nodes)
 	}
-	if t.isAcceptor {
+	if vn.isAcceptor {
 		dst = append(dst, 1)
 	}
 	return dst
@@ -250,14 +252,14 @@ const (
 )
 
 // Rows implements sim.Process.
-func (t *majorityVoteNode) Rows(cells []sim.Cell) {
-	if t.isAcceptor {
-		cells[voteDisplayRowAccepted] = sim.NumberCell(t.acceptedBallot.number)
-		cells[voteDisplayRowAcceptedValue] = sim.ValueCell(t.acceptedBallot.value)
+func (vn *majorityVoteNode) Rows(cells []sim.Cell) {
+	if vn.isAcceptor {
+		cells[voteDisplayRowAccepted] = sim.NumberCell(vn.acceptedBallot.number)
+		cells[voteDisplayRowAcceptedValue] = sim.ValueCell(vn.acceptedBallot.value)
 	}
-	if t.runConfig.Roles[t.self]&sim.Proposer != 0 {
-		cells[voteDisplayRowBallot] = sim.NumberCell(t.ownBallot.number)
-		cells[voteDisplayRowProposed] = sim.ValueCell(t.proposedBallot.value)
+	if vn.runConfig.Roles[vn.self]&sim.Proposer != 0 {
+		cells[voteDisplayRowBallot] = sim.NumberCell(vn.ownBallot.number)
+		cells[voteDisplayRowProposed] = sim.ValueCell(vn.proposedBallot.value)
 	}
-	cells[voteDisplayRowChosen] = sim.ValueCell(t.chosenValue)
+	cells[voteDisplayRowChosen] = sim.ValueCell(vn.chosenValue)
 }

@@ -70,51 +70,51 @@ type counterexampleWriter struct {
 // reorderTransitions reorders the transitions so that real proposers can perform them. A real
 // proposer works on one ballot at a time, whereas the search may interleave a proposer's ballots
 // freely. The order of transitions at each acceptor is preserved.
-func (t *counterexampleWriter) reorderTransitions() {
-	if t.search.Actors {
+func (cw *counterexampleWriter) reorderTransitions() {
+	if cw.search.Actors {
 		return
 	}
-	for i := range t.steps {
-		p := &t.steps[i]
-		for j := range t.steps {
-			if j != i && t.transitionDependsOn(i, j) {
+	for i := range cw.steps {
+		p := &cw.steps[i]
+		for j := range cw.steps {
+			if j != i && cw.transitionDependsOn(i, j) {
 				p.dependencies = append(p.dependencies, j)
 			}
 		}
 	}
 	var sorted []searchTransition
-	for len(sorted) < len(t.steps) {
-		i := slices.IndexFunc(t.steps, func(p searchTransition) bool {
-			return !p.placedInOutput && t.allPredecessorsPlaced(&p)
+	for len(sorted) < len(cw.steps) {
+		i := slices.IndexFunc(cw.steps, func(p searchTransition) bool {
+			return !p.placedInOutput && cw.allPredecessorsPlaced(&p)
 		})
 		if i < 0 {
 			// The remaining transitions depend on each other in a cycle. Take the first one anyway.
 			// If it is a proposer's reaction to a quorum, the real proposer cannot perform it yet,
 			// so its messages must be injected with `forge`.
-			i = slices.IndexFunc(t.steps, func(p searchTransition) bool {
+			i = slices.IndexFunc(cw.steps, func(p searchTransition) bool {
 				return !p.placedInOutput
 			})
 			if i < 0 {
 				break
 			}
-			t.steps[i].needsForgedMessages = t.steps[i].Kind == explore.MoveGather
+			cw.steps[i].needsForgedMessages = cw.steps[i].Kind == explore.MoveGather
 		}
-		t.steps[i].placedInOutput = true
-		sorted = append(sorted, t.steps[i])
+		cw.steps[i].placedInOutput = true
+		sorted = append(sorted, cw.steps[i])
 	}
-	t.steps = sorted
+	cw.steps = sorted
 }
 
 // allPredecessorsPlaced reports whether all transitions that must precede p have been placed.
-func (t *counterexampleWriter) allPredecessorsPlaced(p *searchTransition) bool {
+func (cw *counterexampleWriter) allPredecessorsPlaced(p *searchTransition) bool {
 	return !slices.ContainsFunc(p.dependencies, func(j int) bool {
-		return !t.steps[j].placedInOutput
+		return !cw.steps[j].placedInOutput
 	})
 }
 
 // transitionDependsOn reports whether transition i must come after transition j.
-func (t *counterexampleWriter) transitionDependsOn(i, j int) bool {
-	p, q := &t.steps[i], &t.steps[j]
+func (cw *counterexampleWriter) transitionDependsOn(i, j int) bool {
+	p, q := &cw.steps[i], &cw.steps[j]
 	sentByQ := func(m int32) bool { return slices.Contains(q.sentMessages, m) }
 	if slices.ContainsFunc(p.Messages, sentByQ) {
 		return true
@@ -141,67 +141,68 @@ func (t *counterexampleWriter) transitionDependsOn(i, j int) bool {
 }
 
 // writeTransition executes one transition and appends its lines.
-func (t *counterexampleWriter) writeTransition(p *searchTransition) {
-	w, name := t.simulation, t.search.run.cluster.Nodes[p.Node]
+func (cw *counterexampleWriter) writeTransition(p *searchTransition) {
+	w, name := cw.simulation, cw.search.run.cluster.Nodes[p.Node]
 	switch p.Kind {
 	case explore.MoveStart:
-		t.startBallot(p, t.valueToPropose(p))
+		cw.startBallot(p, cw.valueToPropose(p))
 	case explore.MoveDeliver:
-		t.deliver(p.Messages[0])
+		cw.deliver(p.Messages[0])
 	case explore.MoveGather:
-		t.deliverQuorumOfReplies(p)
+		cw.deliverQuorumOfReplies(p)
 	case explore.MoveLose, explore.MoveCopy:
 		kind := sim.ChooseLose
 		if p.Kind == explore.MoveCopy {
 			kind = sim.ChooseCopy
 		}
-		if f := t.inFlightIndex(p.Messages[0]); f >= 0 {
-			t.performSimAction(sim.Choice{Kind: kind, Node: p.Node, Flight: f, ID: w.Message(f).ID})
+		if f := cw.inFlightIndex(p.Messages[0]); f >= 0 {
+			cw.performSimAction(sim.Choice{Kind: kind, Node: p.Node, Flight: f,
+				ID: w.Message(f).ID})
 		}
 	case explore.MoveFire:
-		t.performSimAction(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
+		cw.performSimAction(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
 	case explore.MoveSuspect:
-		t.lines = append(t.lines, name+" suspects "+t.search.run.cluster.Nodes[p.Peer])
+		cw.lines = append(cw.lines, name+" suspects "+cw.search.run.cluster.Nodes[p.Peer])
 		w.Do(p.Node, sim.Input{Kind: sim.Suspect, Peers: []sim.Node{p.Peer}})
 	case explore.MoveSync:
-		t.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+		cw.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	case explore.MoveCrash:
-		t.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+		cw.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 	case explore.MoveRestart:
 		if p.Up && p.Keep > 0 {
-			t.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
+			cw.performSimAction(sim.Choice{Kind: sim.ChooseCrash, Node: p.Node, Keep: p.Keep})
 		}
-		t.restartNode(p.Node, name)
+		cw.restartNode(p.Node, name)
 	}
 }
 
 // performSimAction performs one simulator action, such as a delivery, and appends the corresponding
 // scenario line.
-func (t *counterexampleWriter) performSimAction(c sim.Choice) {
-	t.lines = append(t.lines, string(t.simulation.AppendChoice(nil, c)))
-	t.simulation.Take(c)
+func (cw *counterexampleWriter) performSimAction(c sim.Choice) {
+	cw.lines = append(cw.lines, string(cw.simulation.AppendChoice(nil, c)))
+	cw.simulation.Take(c)
 }
 
-func (t *counterexampleWriter) restartNode(n sim.Node, name string) {
+func (cw *counterexampleWriter) restartNode(n sim.Node, name string) {
 	text := "restart " + name
-	for i, f := range t.search.modelConfig.Losing {
+	for i, f := range cw.search.modelConfig.Losing {
 		if i == 0 {
 			text += " losing"
 		}
-		text += " " + t.search.run.Protocol.Fields[f]
+		text += " " + cw.search.run.Protocol.Fields[f]
 	}
-	t.lines = append(t.lines, text)
-	t.simulation.Restart(n, t.search.modelConfig.Losing)
+	cw.lines = append(cw.lines, text)
+	cw.simulation.Restart(n, cw.search.modelConfig.Losing)
 }
 
 // valueToPropose returns the value to propose when transition p starts a round. The search may pick
 // the value only in phase 2, in which case it is taken from that later transition.
-func (t *counterexampleWriter) valueToPropose(p *searchTransition) sim.Value {
-	if t.search.Actors || t.search.modelConfig.Attempts > 0 {
+func (cw *counterexampleWriter) valueToPropose(p *searchTransition) sim.Value {
+	if cw.search.Actors || cw.search.modelConfig.Attempts > 0 {
 		return p.Value
 	}
-	for i := range t.steps {
-		g := &t.steps[i]
+	for i := range cw.steps {
+		g := &cw.steps[i]
 		if g.Kind == explore.MoveGather && g.Node == p.Node && g.N == p.N && !g.Anew &&
 			g.Value != 0 {
 			return g.Value
@@ -210,91 +211,91 @@ func (t *counterexampleWriter) valueToPropose(p *searchTransition) sim.Value {
 	return p.Value
 }
 
-func (t *counterexampleWriter) startBallot(p *searchTransition, v sim.Value) {
-	text := t.search.run.cluster.Nodes[p.Node] + " proposes " + t.simulation.Log.Names.Text(v)
+func (cw *counterexampleWriter) startBallot(p *searchTransition, v sim.Value) {
+	text := cw.search.run.cluster.Nodes[p.Node] + " proposes " + cw.simulation.Log.Names.Text(v)
 	in := sim.Input{Kind: sim.Propose, N: p.N, Value: v}
 	if p.N != sim.NoNumber {
 		text += " with " + strconv.FormatInt(p.N, 10)
 	}
-	t.lines = append(t.lines, text)
-	t.simulation.Do(p.Node, in)
+	cw.lines = append(cw.lines, text)
+	cw.simulation.Do(p.Node, in)
 	// In the search's simplified model, a prepare is sent at once. A real proposer may have to sync
 	// its ballot to disk first.
-	if !t.search.Actors && t.simulation.Writing(p.Node) {
-		t.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
+	if !cw.search.Actors && cw.simulation.Writing(p.Node) {
+		cw.performSimAction(sim.Choice{Kind: sim.ChooseSync, Node: p.Node})
 	}
 }
 
 // deliverQuorumOfReplies delivers the quorum of replies that a proposer needs to send its next
 // message.
-func (t *counterexampleWriter) deliverQuorumOfReplies(p *searchTransition) {
+func (cw *counterexampleWriter) deliverQuorumOfReplies(p *searchTransition) {
 	if p.needsForgedMessages {
 		for _, m := range p.sentMessages {
-			t.forgeMessage(m)
+			cw.forgeMessage(m)
 		}
 		return
 	}
 	// The proposer restarts and uses the same ballot again.
 	if p.Anew {
-		t.restartNode(p.Node, t.search.run.cluster.Nodes[p.Node])
-		t.startBallot(p, p.Value)
+		cw.restartNode(p.Node, cw.search.run.cluster.Nodes[p.Node])
+		cw.startBallot(p, p.Value)
 	}
 	for _, m := range p.Messages {
-		t.deliver(m)
+		cw.deliver(m)
 	}
 	for _, m := range p.sentMessages {
-		if x := t.search.model.Message(m); x.To == sim.NoNode && !t.anyNodeLearnt(x.V) {
-			t.deliverChosenAnnouncements(x)
+		if x := cw.search.model.Message(m); x.To == sim.NoNode && !cw.anyNodeLearnt(x.V) {
+			cw.deliverChosenAnnouncements(x)
 		}
 	}
 }
 
 // anyNodeLearnt reports whether any node has learned v.
-func (t *counterexampleWriter) anyNodeLearnt(v sim.Value) bool {
-	return slices.ContainsFunc(t.simulation.Log.Records, func(r trace.Record) bool {
+func (cw *counterexampleWriter) anyNodeLearnt(v sim.Value) bool {
+	return slices.ContainsFunc(cw.simulation.Log.Records, func(r trace.Record) bool {
 		return r.Kind == trace.Chosen && r.Value == v
 	})
 }
 
 // deliverChosenAnnouncements delivers the messages in flight that announce the chosen value. This
 // is needed if the proposer has already learned another value, because a node learns only one.
-func (t *counterexampleWriter) deliverChosenAnnouncements(executed *sim.Message) {
+func (cw *counterexampleWriter) deliverChosenAnnouncements(executed *sim.Message) {
 	var announcements []sim.Choice
-	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
-		if m := t.simulation.Message(i); m.Kind == executed.Kind && m.V == executed.V {
+	cw.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if m := cw.simulation.Message(i); m.Kind == executed.Kind && m.V == executed.V {
 			announcements = append(announcements, sim.Choice{Node: m.To, Flight: i, ID: m.ID})
 		}
 		return true
 	})
 	for _, c := range announcements {
-		t.performSimAction(c)
+		cw.performSimAction(c)
 	}
 }
 
 // deliver delivers message m. If the path needs m again, it duplicates the message first.
-func (t *counterexampleWriter) deliver(m int32) {
-	f := t.inFlightIndex(m)
+func (cw *counterexampleWriter) deliver(m int32) {
+	f := cw.inFlightIndex(m)
 	if f < 0 {
-		t.forgeMessage(m)
-		f = t.inFlightIndex(m)
+		cw.forgeMessage(m)
+		f = cw.inFlightIndex(m)
 		if f < 0 {
 			return
 		}
 	}
-	c := sim.Choice{Node: t.simulation.Message(f).To, Flight: f, ID: t.simulation.Message(f).ID}
-	if !t.search.modelConfig.Once && t.isDeliveredMoreThanOnce(m) && t.countInFlight(m) < 2 {
+	c := sim.Choice{Node: cw.simulation.Message(f).To, Flight: f, ID: cw.simulation.Message(f).ID}
+	if !cw.search.modelConfig.Once && cw.isDeliveredMoreThanOnce(m) && cw.countInFlight(m) < 2 {
 		c.Kind = sim.ChooseCopy
-		t.performSimAction(c)
+		cw.performSimAction(c)
 		c.Kind = sim.ChooseDeliver
 	}
-	t.performSimAction(c)
+	cw.performSimAction(c)
 }
 
 // isDeliveredMoreThanOnce reports whether a message arrives more than once on the path.
-func (t *counterexampleWriter) isDeliveredMoreThanOnce(m int32) bool {
+func (cw *counterexampleWriter) isDeliveredMoreThanOnce(m int32) bool {
 	n := 0
-	for i := range t.steps {
-		for _, x := range t.steps[i].Messages {
+	for i := range cw.steps {
+		for _, x := range cw.steps[i].Messages {
 			if x == m {
 				n++
 			}
@@ -305,10 +306,10 @@ func (t *counterexampleWriter) isDeliveredMoreThanOnce(m int32) bool {
 
 // inFlightIndex returns the index of message m among the messages in flight, or -1 if it is not in
 // flight.
-func (t *counterexampleWriter) inFlightIndex(m int32) int {
+func (cw *counterexampleWriter) inFlightIndex(m int32) int {
 	at := -1
-	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
-		if t.inFlightMessageEquals(i, m) {
+	cw.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if cw.inFlightMessageEquals(i, m) {
 			at = i
 		}
 		return at < 0
@@ -317,9 +318,9 @@ func (t *counterexampleWriter) inFlightIndex(m int32) int {
 }
 
 // countInFlight returns how many copies of message m are in flight.
-func (t *counterexampleWriter) countInFlight(m int32) (n int) {
-	t.simulation.Flights(func(i int, _ *sim.Flight) bool {
-		if t.inFlightMessageEquals(i, m) {
+func (cw *counterexampleWriter) countInFlight(m int32) (n int) {
+	cw.simulation.Flights(func(i int, _ *sim.Flight) bool {
+		if cw.inFlightMessageEquals(i, m) {
 			n++
 		}
 		return true
@@ -329,34 +330,34 @@ func (t *counterexampleWriter) countInFlight(m int32) (n int) {
 
 // inFlightMessageEquals reports whether the message in flight at index i has the same content as m.
 // Their IDs may differ.
-func (t *counterexampleWriter) inFlightMessageEquals(i int, m int32) bool {
-	a, b := t.simulation.Message(i), t.search.model.Message(m)
+func (cw *counterexampleWriter) inFlightMessageEquals(i int, m int32) bool {
+	a, b := cw.simulation.Message(i), cw.search.model.Message(m)
 	return a.Kind == b.Kind && a.From == b.From && a.To == b.To && a.N == b.N && a.NA == b.NA &&
 		a.Seq == b.Seq && a.Max == b.Max && a.V == b.V && a.VA == b.VA && a.H == b.H &&
 		slices.Equal(a.Body, b.Body)
 }
 
 // forgeMessage injects message m, which its sender cannot send on this path.
-func (t *counterexampleWriter) forgeMessage(m int32) {
-	x := *t.search.model.Message(m)
+func (cw *counterexampleWriter) forgeMessage(m int32) {
+	x := *cw.search.model.Message(m)
 	if x.To == sim.NoNode {
 		return
 	}
-	r := t.search.run
+	r := cw.search.run
 	kind := &r.Protocol.Kinds[x.Kind]
 	var fields []string
 	for _, f := range kind.Fields {
 		text := map[string]string{"n": formatNumber(x.N), "n_a": formatNumber(x.NA),
 			"seq": formatNumber(x.Seq), "max": formatNumber(x.Max),
-			"v":   t.simulation.Log.Names.Text(x.V),
-			"v_a": t.simulation.Log.Names.Text(x.VA)}[f]
+			"v":   cw.simulation.Log.Names.Text(x.V),
+			"v_a": cw.simulation.Log.Names.Text(x.VA)}[f]
 		if text != "" {
 			fields = append(fields, f+"="+text)
 		}
 	}
-	t.lines = append(t.lines, "forge "+kind.Name+"("+strings.Join(fields, " ")+") "+
+	cw.lines = append(cw.lines, "forge "+kind.Name+"("+strings.Join(fields, " ")+") "+
 		r.cluster.Nodes[x.From]+" -> "+r.cluster.Nodes[x.To])
-	t.simulation.Convey(x)
+	cw.simulation.Convey(x)
 }
 
 func formatNumber(n int64) string {

@@ -110,12 +110,12 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	w.Close('}')
 }
 
-func (x *Reached) writeJSON(w *trace.JSONWriter) {
+func (r *Reached) writeJSON(w *trace.JSONWriter) {
 	w.Open("", '{')
-	w.String("text", x.Claim.Text())
-	w.Int("shortest", int64(x.Shortest))
-	w.Int("states", int64(x.Then.Distinct))
-	w.String("way", x.Way())
+	w.String("text", r.Claim.Text())
+	w.Int("shortest", int64(r.Shortest))
+	w.Int("states", int64(r.Then.Distinct))
+	w.String("way", r.Way())
 	w.Close('}')
 }
 

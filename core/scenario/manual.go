@@ -9,11 +9,11 @@ import "github.com/synodlab/synod/core/scenario/internal/syntax"
 // a step says so.
 func (r *Run) isManuallyScheduled() bool { return r.Scenario.Header.ByHand || r.switchedToManual }
 
-// isPendingManualScheduling reports whether c is a `rest` step (a switch to manual scheduling) that
+// isPendingManualScheduling reports whether s is a `rest` step (a switch to manual scheduling) that
 // is waiting for the steps above it to finish.
-func (c *stepSequence) isPendingManualScheduling() bool {
-	return syntax.IsRest(c.statements[0]) && c.awaitsTrigger &&
-		!startsManualSchedulingAtEvent(c.statements[0])
+func (s *stepSequence) isPendingManualScheduling() bool {
+	return syntax.IsRest(s.statements[0]) && s.awaitsTrigger &&
+		!startsManualSchedulingAtEvent(s.statements[0])
 }
 
 // startsManualSchedulingAtEvent reports whether s switches to manual scheduling after a given

@@ -204,14 +204,14 @@ func (r *Run) isMatchingEvent(s *messageMatcher, kind trace.Kind, rec *trace.Rec
 	return r.matchesMessage(s, &m)
 }
 
-// hasKind reports whether rec concerns a message type that s selects. It is small enough to be
+// hasKind reports whether rec concerns a message type that mm selects. It is small enough to be
 // inlined, so scans of the whole trace call it before the more expensive Run.isMatchingEvent.
-func (s *messageMatcher) hasKind(rec *trace.Record) bool { return s.kinds>>(rec.Type-1)&1 == 1 }
+func (mm *messageMatcher) hasKind(rec *trace.Record) bool { return mm.kinds>>(rec.Type-1)&1 == 1 }
 
-// matchesOnlyLoopbackMessages reports whether s selects the messages of one node to itself, and no
+// matchesOnlyLoopbackMessages reports whether mm selects the messages of one node to itself, and no
 // others.
-func (s *messageMatcher) matchesOnlyLoopbackMessages() bool {
-	return s.from == s.to && bits.OnesCount64(s.from) == 1
+func (mm *messageMatcher) matchesOnlyLoopbackMessages() bool {
+	return mm.from == mm.to && bits.OnesCount64(mm.from) == 1
 }
 
 // sendCounter counts the matching messages sent so far, reading each trace record once.

@@ -231,10 +231,10 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 	r.messageRules = append(r.messageRules, x)
 }
 
-// isSupersetOf reports whether every message that matches m certainly matches s too.
-func (s *messageMatcher) isSupersetOf(m *messageMatcher) bool {
-	return m.kinds&^s.kinds == 0 && m.from&^s.from == 0 && m.to&^s.to == 0 && s.ordinal == 0 &&
-		len(s.fields) == 0
+// isSupersetOf reports whether every message that matches m certainly matches mm too.
+func (mm *messageMatcher) isSupersetOf(m *messageMatcher) bool {
+	return m.kinds&^mm.kinds == 0 && m.from&^mm.from == 0 && m.to&^mm.to == 0 && mm.ordinal == 0 &&
+		len(mm.fields) == 0
 }
 
 // shouldDropMessage implements sim.Hooks.Loses. It reports whether a `lose every` rule drops m as

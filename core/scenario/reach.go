@@ -166,23 +166,23 @@ func (s *Search) describeUnreachedGoals() string {
 }
 
 // Outcome says which conditions were reached, and after how many transitions.
-func (x *Reached) Outcome() string {
-	return x.Claim.Text() + " is reached after " + strconv.Itoa(x.Shortest) +
+func (r *Reached) Outcome() string {
+	return r.Claim.Text() + " is reached after " + strconv.Itoa(r.Shortest) +
 		" actions, and no sooner"
 }
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
-func (x *Reached) Text() string {
-	return x.Outcome() + "; " + x.parentSearch.stateCountText(&x.Then) + " by then"
+func (r *Reached) Text() string {
+	return r.Outcome() + "; " + r.parentSearch.stateCountText(&r.Then) + " by then"
 }
 
 // Way returns the text of a manually scheduled scenario that ends in the state.
-func (x *Reached) Way() string {
-	text := x.parentSearch.scenarioReachingState(x.Claim.Text(), x.Shortest, x.Path)
-	for i := range x.Claim.Parts {
-		text += "expect " + x.Claim.Parts[i].Text + "\n"
+func (r *Reached) Way() string {
+	text := r.parentSearch.scenarioReachingState(r.Claim.Text(), r.Shortest, r.Path)
+	for i := range r.Claim.Parts {
+		text += "expect " + r.Claim.Parts[i].Text + "\n"
 	}
-	for _, name := range x.violatedChecks {
+	for _, name := range r.violatedChecks {
 		text += "expect breaks " + name + "\n"
 	}
 	return text

@@ -55,18 +55,18 @@ func RunFile(f *File, c Choice) (*Verdict, error) {
 
 // runCaseBlocksBefore executes the first run of each `case` block before the one with index c. The
 // expectations in block c may refer to the final states of those runs.
-func (a *fileRunner) runCaseBlocksBefore(c int) error {
+func (fr *fileRunner) runCaseBlocksBefore(c int) error {
 	for i := range c {
-		s, err := a.file.Expand(i, 0)
+		s, err := fr.file.Expand(i, 0)
 		if err != nil {
 			return err
 		}
-		r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.options.Protocol,
-			Finals: &a.finalStates})
+		r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Protocol: fr.options.Protocol,
+			Finals: &fr.finalStates})
 		if err != nil {
 			return err
 		}
-		a.finalStates.Keep(r)
+		fr.finalStates.Keep(r)
 	}
 	return nil
 }
@@ -103,65 +103,65 @@ type caseBlockResults struct {
 	neverRunSteps      []Outcome // the steps that never ran in some run, without duplicates
 }
 
-func (a *fileRunner) runCase(c int) error {
-	fam := &caseBlockResults{verdict: &CaseVerdict{Name: a.file.CaseName(c), Runs: a.file.RunsOf(c),
-		Passed: true}}
+func (fr *fileRunner) runCase(c int) error {
+	fam := &caseBlockResults{verdict: &CaseVerdict{Name: fr.file.CaseName(c),
+		Runs: fr.file.RunsOf(c), Passed: true}}
 	for run := range fam.verdict.Runs {
-		s, err := a.file.Expand(c, run)
+		s, err := fr.file.Expand(c, run)
 		if err != nil {
 			return err
 		}
 		fam.verdict.Title = s.CaseTitle
-		if err := a.runScenario(fam, s); err != nil {
+		if err := fr.runScenario(fam, s); err != nil {
 			return err
 		}
 	}
 	fam.finishVerdict()
-	a.verdict.Cases = append(a.verdict.Cases, *fam.verdict)
-	a.verdict.Passed = a.verdict.Passed && fam.verdict.Passed
+	fr.verdict.Cases = append(fr.verdict.Cases, *fam.verdict)
+	fr.verdict.Passed = fr.verdict.Passed && fam.verdict.Passed
 	return nil
 }
 
 // runScenario executes one run, and repeats it with the protocol of each `control` block.
-func (a *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
-	r, err := a.runToEnd(s, Setup{File: a.file.Name, Protocol: a.options.Protocol,
-		Finals: &a.finalStates, Search: a.options.Search})
+func (fr *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
+	r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Protocol: fr.options.Protocol,
+		Finals: &fr.finalStates, Search: fr.options.Search})
 	if err != nil {
 		return err
 	}
-	if !a.firstRunDone && a.options.First != nil {
-		a.options.First(r)
+	if !fr.firstRunDone && fr.options.First != nil {
+		fr.options.First(r)
 	}
-	v := a.verdictOf(r, !a.firstRunDone)
+	v := fr.verdictOf(r, !fr.firstRunDone)
 	// The expectations were written for another protocol, so only the checks decide the verdict.
-	if a.options.Protocol != nil {
+	if fr.options.Protocol != nil {
 		v.Expectations, v.Passed = nil, !v.Unclaimed
 		r.claimOutcomes, r.neverRunSteps = nil, nil
 	}
-	if s.Run == 0 && a.options.Protocol == nil {
-		a.verdict.Warnings = append(a.verdict.Warnings, r.warnings...)
+	if s.Run == 0 && fr.options.Protocol == nil {
+		fr.verdict.Warnings = append(fr.verdict.Warnings, r.warnings...)
 	}
-	if s.Run == 0 && a.file.CaseCount() > 1 {
-		a.finalStates.Keep(r)
+	if s.Run == 0 && fr.file.CaseCount() > 1 {
+		fr.finalStates.Keep(r)
 	}
 	fam.addRun(r, &v)
-	first := !a.firstRunDone
+	first := !fr.firstRunDone
 	if first {
-		a.firstRunDone = true
-		a.verdict.Title, a.verdict.First = s.Header.Title, v
+		fr.firstRunDone = true
+		fr.verdict.Title, fr.verdict.First = s.Header.Title, v
 	}
-	if a.options.Protocol != nil {
+	if fr.options.Protocol != nil {
 		if s.Run == 0 {
 			fam.verdict.Skipped = v.Skipped
 		}
 		return nil
 	}
-	return a.runControlBlocks(fam, s, first)
+	return fr.runControlBlocks(fam, s, first)
 }
 
-func (a *fileRunner) runControlBlocks(fam *caseBlockResults, s *Scenario, first bool) error {
+func (fr *fileRunner) runControlBlocks(fam *caseBlockResults, s *Scenario, first bool) error {
 	for i := range s.Controls {
-		v, err := a.runControlBlock(s, i)
+		v, err := fr.runControlBlock(s, i)
 		if err != nil {
 			return err
 		}
@@ -172,25 +172,25 @@ func (a *fileRunner) runControlBlocks(fam *caseBlockResults, s *Scenario, first 
 			fam.verdict.Controls[i] = v
 		}
 		if first {
-			a.verdict.Controls = append(a.verdict.Controls, v)
+			fr.verdict.Controls = append(fr.verdict.Controls, v)
 		}
 	}
 	return nil
 }
 
 // runControlBlock runs the steps of s with the protocol of its i-th `control` block.
-func (a *fileRunner) runControlBlock(s *Scenario, i int) (RunVerdict, error) {
-	r, err := a.runToEnd(s, Setup{File: a.file.Name, Control: i + 1, Finals: &a.finalStates,
-		Search: a.options.Search})
+func (fr *fileRunner) runControlBlock(s *Scenario, i int) (RunVerdict, error) {
+	r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Control: i + 1, Finals: &fr.finalStates,
+		Search: fr.options.Search})
 	if err != nil {
 		return RunVerdict{}, err
 	}
-	return a.verdictOf(r, s.Run == 0), nil
+	return fr.verdictOf(r, s.Run == 0), nil
 }
 
 // verdictOf returns the verdict of a run. The hashes and the state table are expensive, so they are
 // computed only if shown is set or the run failed.
-func (a *fileRunner) verdictOf(r *Run, shown bool) RunVerdict {
+func (fr *fileRunner) verdictOf(r *Run, shown bool) RunVerdict {
 	v := r.briefVerdict()
 	if shown || !v.Passed {
 		v.addHashesAndFinalState(r)
@@ -199,37 +199,37 @@ func (a *fileRunner) verdictOf(r *Run, shown bool) RunVerdict {
 }
 
 // runToEnd runs a scenario, and counts what it cost against the limits of the file.
-func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
-	setup.Spare, a.recycledRun = a.recycledRun, nil
+func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
+	setup.Spare, fr.recycledRun = fr.recycledRun, nil
 	r, err := Begin(s, setup)
 	if err != nil {
 		return nil, err
 	}
-	if a.options.Advance != nil {
-		a.options.Advance(r)
+	if fr.options.Advance != nil {
+		fr.options.Advance(r)
 	}
 	if err := r.Finish(); err != nil {
 		return nil, err
 	}
 	// a run with searches cannot be reused, because their findings refer to it
 	if len(r.searches) == 0 {
-		a.recycledRun = r
+		fr.recycledRun = r
 	}
-	a.totalEvents += len(r.Log.Records)
-	if a.totalEvents > MaxFileEvents {
+	fr.totalEvents += len(r.Log.Records)
+	if fr.totalEvents > MaxFileEvents {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
 			"fewer runs, or shorter ones")
 	}
 	for _, s := range r.searches {
-		a.totalSearchStates += s.Result.Distinct
-		if a.totalSearchStates > maxSearchStatesPerFile && a.options.Search.Drive == nil {
+		fr.totalSearchStates += s.Result.Distinct
+		if fr.totalSearchStates > maxSearchStatesPerFile && fr.options.Search.Drive == nil {
 			return nil, r.errorAt(s.Explore.Pos, "the searches of the file have more than "+
 				formatThousands(maxSearchStatesPerFile)+" states",
 				"smaller bounds, or fewer searches")
 		}
 	}
-	a.totalEvalCost += int64(r.evalCost)
-	if a.totalEvalCost > maxFileEvalCost {
+	fr.totalEvalCost += int64(r.evalCost)
+	if fr.totalEvalCost > maxFileEvalCost {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1},
 			"these runs have too many pending steps to check after every event",
 			"fewer pending steps, or fewer runs")
@@ -238,121 +238,121 @@ func (a *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 }
 
 // addRun adds the results of one run.
-func (fam *caseBlockResults) addRun(r *Run, v *RunVerdict) {
-	if fam.verdict.Searches == nil {
-		fam.verdict.Searches = v.Searches
+func (br *caseBlockResults) addRun(r *Run, v *RunVerdict) {
+	if br.verdict.Searches == nil {
+		br.verdict.Searches = v.Searches
 	}
-	if fam.passingRunsByClaim == nil {
-		fam.passingRunsByClaim = make([]int, len(r.claimOutcomes))
-		fam.vacuousRunsByClaim = make([]int, len(r.claimOutcomes))
+	if br.passingRunsByClaim == nil {
+		br.passingRunsByClaim = make([]int, len(r.claimOutcomes))
+		br.vacuousRunsByClaim = make([]int, len(r.claimOutcomes))
 		for _, o := range r.claimOutcomes {
-			fam.verdict.Expectations = append(fam.verdict.Expectations, *o)
+			br.verdict.Expectations = append(br.verdict.Expectations, *o)
 		}
 	}
 	for i, o := range r.claimOutcomes {
-		keep := &fam.verdict.Expectations[i]
+		keep := &br.verdict.Expectations[i]
 		if o.Met {
-			fam.passingRunsByClaim[i]++
+			br.passingRunsByClaim[i]++
 		} else if keep.Met {
 			*keep = *o
 		}
 		if o.Moot {
-			fam.vacuousRunsByClaim[i]++
+			br.vacuousRunsByClaim[i]++
 		}
-		fam.expectsViolation = fam.expectsViolation || expectsViolation(o.Expect)
+		br.expectsViolation = br.expectsViolation || expectsViolation(o.Expect)
 	}
 	for _, c := range v.Checks {
 		if c.Status == check.Breaks {
-			fam.addViolation(c, v.Seed)
+			br.addViolation(c, v.Seed)
 		}
 	}
 	for _, s := range r.searches {
 		if len(s.Breaks) > 0 && len(s.expectationOutcomes()) == 0 {
 			found := check.Result{Name: s.Breaks[0].Check, Status: check.Breaks, Detail: s.Text()}
-			fam.addViolation(found, v.Seed)
+			br.addViolation(found, v.Seed)
 		}
 	}
 	for _, o := range r.neverRunSteps {
-		fam.addUnexecutedStep(o, v.Seed)
+		br.addUnexecutedStep(o, v.Seed)
 	}
-	fam.sampleMetrics(r)
+	br.sampleMetrics(r)
 }
 
 // addUnexecutedStep records a step that never ran, unless an earlier run already missed the same
 // step.
-func (fam *caseBlockResults) addUnexecutedStep(o Outcome, seed uint64) {
-	for i := range fam.neverRunSteps {
-		if fam.neverRunSteps[i].Expect.Pos == o.Expect.Pos {
+func (br *caseBlockResults) addUnexecutedStep(o Outcome, seed uint64) {
+	for i := range br.neverRunSteps {
+		if br.neverRunSteps[i].Expect.Pos == o.Expect.Pos {
 			return
 		}
 	}
-	if fam.verdict.Runs > 1 {
+	if br.verdict.Runs > 1 {
 		o.Detail += " (seed " + strconv.FormatUint(seed, 10) + ")"
 	}
-	fam.neverRunSteps = append(fam.neverRunSteps, o)
+	br.neverRunSteps = append(br.neverRunSteps, o)
 }
 
 // addViolation records a violated check, unless an earlier run already violated it.
-func (fam *caseBlockResults) addViolation(c check.Result, seed uint64) {
-	for _, old := range fam.verdict.Checks {
+func (br *caseBlockResults) addViolation(c check.Result, seed uint64) {
+	for _, old := range br.verdict.Checks {
 		if old.Name == c.Name {
 			return
 		}
 	}
-	if fam.verdict.Runs > 1 {
+	if br.verdict.Runs > 1 {
 		c.Detail += " (seed " + strconv.FormatUint(seed, 10) + ")"
 	}
-	fam.verdict.Checks = append(fam.verdict.Checks, c)
+	br.verdict.Checks = append(br.verdict.Checks, c)
 }
 
-func (fam *caseBlockResults) sampleMetrics(r *Run) {
+func (br *caseBlockResults) sampleMetrics(r *Run) {
 	i := 0
 	for _, s := range r.Scenario.Body {
 		m, ok := s.(*Measure)
 		if !ok {
 			continue
 		}
-		if i == len(fam.metricSamples) {
-			fam.metricSamples = append(fam.metricSamples,
+		if i == len(br.metricSamples) {
+			br.metricSamples = append(br.metricSamples,
 				metricSamples{label: m.Raw, isDuration: isDurationMetric(&m.Figure)})
 		}
 		if n, known, err := r.metricValue(&messageCounter{}, &m.Figure); known && err == nil {
-			fam.metricSamples[i].values = append(fam.metricSamples[i].values, n)
+			br.metricSamples[i].values = append(br.metricSamples[i].values, n)
 		}
 		i++
 	}
 }
 
 // finishVerdict computes the combined verdict after the last run has been added.
-func (fam *caseBlockResults) finishVerdict() {
-	v := fam.verdict
+func (br *caseBlockResults) finishVerdict() {
+	v := br.verdict
 	for i := range v.Expectations {
 		o := &v.Expectations[i]
-		o.Met = holdsInEnoughRuns(&o.Expect.Runs, fam.passingRunsByClaim[i],
-			fam.vacuousRunsByClaim[i], v.Runs)
+		o.Met = holdsInEnoughRuns(&o.Expect.Runs, br.passingRunsByClaim[i],
+			br.vacuousRunsByClaim[i], v.Runs)
 		if v.Runs > 1 {
-			o.Detail = fam.summarizeExpectation(i, o)
+			o.Detail = br.summarizeExpectation(i, o)
 		}
 		v.Passed = v.Passed && o.Met
 	}
-	v.Expectations = append(v.Expectations, fam.neverRunSteps...)
-	v.Passed = v.Passed && len(fam.neverRunSteps) == 0
+	v.Expectations = append(v.Expectations, br.neverRunSteps...)
+	v.Passed = v.Passed && len(br.neverRunSteps) == 0
 	// If the scenario expects a violation, violated checks do not fail it. Only its expectations
 	// count.
-	if fam.expectsViolation {
+	if br.expectsViolation {
 		v.Checks = nil
 	}
 	v.Passed = v.Passed && len(v.Checks) == 0
-	for i := range fam.metricSamples {
-		v.Measures = append(v.Measures, fam.metricSamples[i].summarize())
+	for i := range br.metricSamples {
+		v.Measures = append(v.Measures, br.metricSamples[i].summarize())
 	}
 }
 
 // summarizeExpectation says how many runs met expectation i. If the expectation fails, it adds the
 // detail from one run.
-func (fam *caseBlockResults) summarizeExpectation(i int, o *Outcome) string {
-	text := "met in " + strconv.Itoa(fam.passingRunsByClaim[i]) + " of " +
-		strconv.Itoa(fam.verdict.Runs) + " runs"
+func (br *caseBlockResults) summarizeExpectation(i int, o *Outcome) string {
+	text := "met in " + strconv.Itoa(br.passingRunsByClaim[i]) + " of " +
+		strconv.Itoa(br.verdict.Runs) + " runs"
 	if !o.Met && o.Detail != "" {
 		text += "; " + o.Detail
 	}

@@ -190,7 +190,7 @@ func (r *Run) startStepSequence(c *stepSequence) {
 }
 
 // finished reports whether no statement of the sequence is left.
-func (c *stepSequence) finished() bool { return c.nextIndex >= len(c.statements) }
+func (s *stepSequence) finished() bool { return s.nextIndex >= len(s.statements) }
 
 // dueStepSequence returns the first sequence of statements whose next statement is due, or nil if
 // there is none.

@@ -117,11 +117,11 @@ func (r *Run) recordUnexecutedStep(s *Step, why string) {
 
 // reportUntriggeredSteps records that the steps after a `whenever` were skipped because its
 // condition never became true. This does not fail the run.
-func (c *stepSequence) reportUntriggeredSteps(r *Run) {
-	if !c.repeats || c.triggered || len(c.statements) < 2 {
+func (s *stepSequence) reportUntriggeredSteps(r *Run) {
+	if !s.repeats || s.triggered || len(s.statements) < 2 {
 		return
 	}
-	if x, ok := c.statements[1].(*Step); ok {
+	if x, ok := s.statements[1].(*Step); ok {
 		r.skippedSteps = append(r.skippedSteps, Skip{Line: x.Pos.Line, Text: x.Text,
 			Reason: "it follows a `whenever` that never became true"})
 	}

@@ -28,8 +28,8 @@ type scheduledEvent struct {
 	kind           eventKind
 }
 
-func (x *scheduledEvent) before(y *scheduledEvent) bool {
-	return x.dueTime < y.dueTime || (x.dueTime == y.dueTime && x.insertionOrder < y.insertionOrder)
+func (e *scheduledEvent) before(y *scheduledEvent) bool {
+	return e.dueTime < y.dueTime || (e.dueTime == y.dueTime && e.insertionOrder < y.insertionOrder)
 }
 
 // nextInsertionOrder returns the next insertion order number.

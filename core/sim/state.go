@@ -209,42 +209,42 @@ func (w *World) countInFlightSentBefore(flight int32) int {
 	return n
 }
 
-func (x *stateEncoder) writeInt(n int64) { x.dst = appendUint64(x.dst, uint64(n)) }
+func (e *stateEncoder) writeInt(n int64) { e.dst = appendUint64(e.dst, uint64(n)) }
 
-func (x *stateEncoder) writeText(v Value) {
-	x.dst = appendLengthPrefixed(x.dst, x.internedNames.Bytes(v))
+func (e *stateEncoder) writeText(v Value) {
+	e.dst = appendLengthPrefixed(e.dst, e.internedNames.Bytes(v))
 }
 
 // writeCommandHistory appends the commands of h, last to first.
-func (x *stateEncoder) writeCommandHistory(h History) {
-	x.writeInt(int64(x.commandHistories.Len(h)))
+func (e *stateEncoder) writeCommandHistory(h History) {
+	e.writeInt(int64(e.commandHistories.Len(h)))
 	for h != 0 {
 		var v Value
-		v, h = x.commandHistories.Last(h)
-		x.writeText(v)
+		v, h = e.commandHistories.Last(h)
+		e.writeText(v)
 	}
 }
 
 // writeMessage appends every field of m except its ID.
-func (x *stateEncoder) writeMessage(m *Message, body []byte) {
-	x.dst = append(x.dst, m.Kind, byte(m.From), byte(m.To))
+func (e *stateEncoder) writeMessage(m *Message, body []byte) {
+	e.dst = append(e.dst, m.Kind, byte(m.From), byte(m.To))
 	for _, n := range [4]int64{m.N, m.NA, m.Seq, m.Max} {
-		x.writeInt(n)
+		e.writeInt(n)
 	}
-	x.writeText(m.V)
-	x.writeText(m.VA)
-	x.writeCommandHistory(m.H)
-	x.dst = appendLengthPrefixed(x.dst, body)
+	e.writeText(m.V)
+	e.writeText(m.VA)
+	e.writeCommandHistory(m.H)
+	e.dst = appendLengthPrefixed(e.dst, body)
 }
 
 // writeTraceRecord appends the fields of r that a process can set.
-func (x *stateEncoder) writeTraceRecord(r *Record) {
-	x.dst = append(x.dst, 'r', byte(r.Kind), byte(r.To))
+func (e *stateEncoder) writeTraceRecord(r *Record) {
+	e.dst = append(e.dst, 'r', byte(r.Kind), byte(r.To))
 	for _, n := range [3]int64{r.Ballot, r.VBallot, r.Slot} {
-		x.writeInt(n)
+		e.writeInt(n)
 	}
 	for _, v := range [3]Value{r.Value, r.VValue, r.Note} {
-		x.writeText(v)
+		e.writeText(v)
 	}
-	x.writeCommandHistory(r.State)
+	e.writeCommandHistory(r.State)
 }

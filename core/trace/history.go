@@ -19,59 +19,59 @@ type historyTrieNode struct {
 }
 
 // Then returns h followed by command v.
-func (t *Histories) Then(h History, v Value) History {
+func (hs *Histories) Then(h History, v Value) History {
 	key := uint64(h)<<32 | uint64(v)
-	if next, ok := t.childIndex[key]; ok {
+	if next, ok := hs.childIndex[key]; ok {
 		return next
 	}
-	if t.childIndex == nil {
-		t.childIndex = make(map[uint64]History)
+	if hs.childIndex == nil {
+		hs.childIndex = make(map[uint64]History)
 	}
-	t.trieNodes = append(t.trieNodes,
-		historyTrieNode{parent: h, lastCommand: v, depth: t.Len(h) + 1})
-	next := History(len(t.trieNodes))
-	t.childIndex[key] = next
+	hs.trieNodes = append(hs.trieNodes,
+		historyTrieNode{parent: h, lastCommand: v, depth: hs.Len(h) + 1})
+	next := History(len(hs.trieNodes))
+	hs.childIndex[key] = next
 	return next
 }
 
 // reset forgets all sequences and keeps the memory.
-func (t *Histories) reset() {
-	t.trieNodes = t.trieNodes[:0]
-	clear(t.childIndex)
+func (hs *Histories) reset() {
+	hs.trieNodes = hs.trieNodes[:0]
+	clear(hs.childIndex)
 }
 
 // Len returns how many commands h has.
-func (t *Histories) Len(h History) uint32 {
+func (hs *Histories) Len(h History) uint32 {
 	if h == 0 {
 		return 0
 	}
-	return t.trieNodes[h-1].depth
+	return hs.trieNodes[h-1].depth
 }
 
 // Last returns the last command of h and the sequence before it. Both are 0 if h is empty.
-func (t *Histories) Last(h History) (Value, History) {
+func (hs *Histories) Last(h History) (Value, History) {
 	if h == 0 {
 		return 0, 0
 	}
-	return t.trieNodes[h-1].lastCommand, t.trieNodes[h-1].parent
+	return hs.trieNodes[h-1].lastCommand, hs.trieNodes[h-1].parent
 }
 
 // Prefix reports whether a is a prefix of b, or equal to it.
-func (t *Histories) Prefix(a, b History) bool {
-	for n := t.Len(a); t.Len(b) > n; {
-		b = t.trieNodes[b-1].parent
+func (hs *Histories) Prefix(a, b History) bool {
+	for n := hs.Len(a); hs.Len(b) > n; {
+		b = hs.trieNodes[b-1].parent
 	}
 	return a == b
 }
 
 // Comparable reports whether one of a and b is a prefix of the other, which means that the two
 // agree on the order of their commands.
-func (t *Histories) Comparable(a, b History) bool { return t.Prefix(a, b) || t.Prefix(b, a) }
+func (hs *Histories) Comparable(a, b History) bool { return hs.Prefix(a, b) || hs.Prefix(b, a) }
 
 // Has reports whether command v is in h.
-func (t *Histories) Has(h History, v Value) bool {
-	for ; h != 0; h = t.trieNodes[h-1].parent {
-		if t.trieNodes[h-1].lastCommand == v {
+func (hs *Histories) Has(h History, v Value) bool {
+	for ; h != 0; h = hs.trieNodes[h-1].parent {
+		if hs.trieNodes[h-1].lastCommand == v {
 			return true
 		}
 	}
@@ -79,14 +79,14 @@ func (t *Histories) Has(h History, v Value) bool {
 }
 
 // Append appends the commands of h, first to last, to dst.
-func (t *Histories) Append(dst []Value, h History) []Value {
-	n := int(t.Len(h))
+func (hs *Histories) Append(dst []Value, h History) []Value {
+	n := int(hs.Len(h))
 	start := len(dst)
 	for range n {
 		dst = append(dst, 0)
 	}
 	for i := n - 1; i >= 0; i-- {
-		dst[start+i], h = t.Last(h)
+		dst[start+i], h = hs.Last(h)
 	}
 	return dst
 }

@@ -483,27 +483,27 @@ func isCommandEvent(l *jsonEvent) bool {
 	return false
 }
 
-func (t *eventSampler) countEventAndAdaptInterval(now int64, n Node, most int) {
-	c := &t.rates[n]
+func (s *eventSampler) countEventAndAdaptInterval(now int64, n Node, most int) {
+	c := &s.rates[n]
 	if now != c.currentSecond {
 		c.currentSecond, c.previousCount, c.currentCount = now, c.currentCount, 0
 	}
 	c.currentCount++
-	if now <= t.adjustedAt {
+	if now <= s.adjustedAt {
 		return
 	}
-	t.adjustedAt = now
+	s.adjustedAt = now
 	all := 0
-	for i := range t.rates {
-		if c := &t.rates[i]; c.currentSecond >= now-1 {
+	for i := range s.rates {
+		if c := &s.rates[i]; c.currentSecond >= now-1 {
 			all += c.previousCount
 		}
 	}
-	for t.interval = max(t.interval, 1); all > most; all /= 2 {
-		t.interval *= 2
+	for s.interval = max(s.interval, 1); all > most; all /= 2 {
+		s.interval *= 2
 	}
-	if t.interval > 1 && all*4 < most {
-		t.interval /= 2
+	if s.interval > 1 && all*4 < most {
+		s.interval /= 2
 	}
 }
 

@@ -22,8 +22,8 @@ type jsonEvent struct {
 
 // parse parses one line, ignoring unknown fields. It reports whether the line is a valid JSON
 // object whose kind, if it has one, is known.
-func (l *jsonEvent) parse(text []byte) bool {
-	*l = jsonEvent{seq: NoNumber, ballot: NoNumber, acceptedBallot: NoNumber, slot: NoNumber,
+func (e *jsonEvent) parse(text []byte) bool {
+	*e = jsonEvent{seq: NoNumber, ballot: NoNumber, acceptedBallot: NoNumber, slot: NoNumber,
 		round: NoNumber, causeSeq: -1, slotCount: 1}
 	p := jsonScanner{text: text}
 	if !p.consume('{') {
@@ -38,7 +38,7 @@ func (l *jsonEvent) parse(text []byte) bool {
 			return false
 		}
 		value := p.scanValue()
-		if p.failed || !l.setField(string(key), value) {
+		if p.failed || !e.setField(string(key), value) {
 			return false
 		}
 	}
@@ -47,7 +47,7 @@ func (l *jsonEvent) parse(text []byte) bool {
 
 // setField stores one field. It returns false for an unknown kind of event, and for a number that
 // is too large or has a fraction where an integer is required.
-func (l *jsonEvent) setField(key string, value []byte) bool {
+func (e *jsonEvent) setField(key string, value []byte) bool {
 	switch key {
 	case "event", "at", "id", "cause", "line", "ballot", "vballot", "slot", "round", "slots",
 		"every":
@@ -60,46 +60,46 @@ func (l *jsonEvent) setField(key string, value []byte) bool {
 	}
 	switch key {
 	case "event":
-		l.seq = parseInteger(value, NoNumber)
+		e.seq = parseInteger(value, NoNumber)
 	case "at":
-		l.timeMicros = parseInteger(value, 0)
+		e.timeMicros = parseInteger(value, 0)
 	case "kind":
-		l.kind = parseEventKind(string(value))
-		return l.kind != None
+		e.kind = parseEventKind(string(value))
+		return e.kind != None
 	case "node":
-		l.node = value
+		e.node = value
 	case "from":
-		l.from = value
+		e.from = value
 	case "to":
-		l.to = value
+		e.to = value
 	case "message":
-		l.messageKind = value
+		e.messageKind = value
 	case "value":
-		l.value = value
+		e.value = value
 	case "vvalue":
-		l.acceptedValue = value
+		e.acceptedValue = value
 	case "state":
-		l.history = value
+		e.history = value
 	case "note":
-		l.note = value
+		e.note = value
 	case "id":
-		l.messageID = parseInteger(value, 0)
+		e.messageID = parseInteger(value, 0)
 	case "cause":
-		l.causeSeq = parseInteger(value, -1)
+		e.causeSeq = parseInteger(value, -1)
 	case "line":
-		l.sourceLine = parseInteger(value, 0)
+		e.sourceLine = parseInteger(value, 0)
 	case "ballot":
-		l.ballot = parseBallot(value)
+		e.ballot = parseBallot(value)
 	case "vballot":
-		l.acceptedBallot = parseBallot(value)
+		e.acceptedBallot = parseBallot(value)
 	case "slot":
-		l.slot = parseInteger(value, NoNumber)
+		e.slot = parseInteger(value, NoNumber)
 	case "round":
-		l.round = parseInteger(value, NoNumber)
+		e.round = parseInteger(value, NoNumber)
 	case "slots":
-		l.slotCount = max(parseInteger(value, 1), 1)
+		e.slotCount = max(parseInteger(value, 1), 1)
 	case "every":
-		l.samplingInterval = parseInteger(value, 0)
+		e.samplingInterval = parseInteger(value, 0)
 	}
 	return true
 }
@@ -146,9 +146,9 @@ type jsonScanner struct {
 }
 
 // peek skips white space and returns the next byte without consuming it. It returns 0 at the end.
-func (p *jsonScanner) peek() byte {
-	for ; p.offset < len(p.text); p.offset++ {
-		switch c := p.text[p.offset]; c {
+func (s *jsonScanner) peek() byte {
+	for ; s.offset < len(s.text); s.offset++ {
+		switch c := s.text[s.offset]; c {
 		case ' ', '\t', '\r', '\n', 0:
 		default:
 			return c
@@ -157,35 +157,35 @@ func (p *jsonScanner) peek() byte {
 	return 0
 }
 
-func (p *jsonScanner) consume(c byte) bool {
-	if p.peek() != c {
+func (s *jsonScanner) consume(c byte) bool {
+	if s.peek() != c {
 		return false
 	}
-	p.offset++
+	s.offset++
 	return true
 }
 
 // scanValue reads a JSON value. It returns the contents of a string or the text of a number or
 // boolean, and nil for null, an object or an array.
-func (p *jsonScanner) scanValue() []byte {
+func (s *jsonScanner) scanValue() []byte {
 	for depth := 0; ; {
-		switch c := p.peek(); c {
+		switch c := s.peek(); c {
 		case '"':
-			if text := p.scanString(); depth == 0 {
+			if text := s.scanString(); depth == 0 {
 				return text
 			}
 		case '{', '[':
 			depth++
-			p.offset++
+			s.offset++
 		case '}', ']':
 			depth--
-			p.offset++
+			s.offset++
 		case ',', ':':
-			p.offset++
-			p.failed = p.failed || depth == 0
+			s.offset++
+			s.failed = s.failed || depth == 0
 		default:
-			word := p.scanLiteral()
-			p.failed = p.failed || len(word) == 0
+			word := s.scanLiteral()
+			s.failed = s.failed || len(word) == 0
 			if depth == 0 {
 				if string(word) == "null" {
 					return nil
@@ -193,84 +193,84 @@ func (p *jsonScanner) scanValue() []byte {
 				return word
 			}
 		}
-		if p.failed || depth <= 0 {
-			p.failed = p.failed || depth < 0
+		if s.failed || depth <= 0 {
+			s.failed = s.failed || depth < 0
 			return nil
 		}
 	}
 }
 
 // scanLiteral reads an unquoted token: a number, true, false or null.
-func (p *jsonScanner) scanLiteral() []byte {
-	start := p.offset
-	for ; p.offset < len(p.text); p.offset++ {
-		c := p.text[p.offset]
+func (s *jsonScanner) scanLiteral() []byte {
+	start := s.offset
+	for ; s.offset < len(s.text); s.offset++ {
+		c := s.text[s.offset]
 		if !isDigit(c) && c != '-' && c != '+' && c != '.' && (c|0x20 < 'a' || c|0x20 > 'z') {
 			break
 		}
 	}
-	return p.text[start:p.offset]
+	return s.text[start:s.offset]
 }
 
 // scanString reads a JSON string. The result points into the line, unless the string has escapes.
-func (p *jsonScanner) scanString() []byte {
-	if !p.consume('"') {
-		p.failed = true
+func (s *jsonScanner) scanString() []byte {
+	if !s.consume('"') {
+		s.failed = true
 		return nil
 	}
 	var out []byte
-	start := p.offset
-	for p.offset < len(p.text) {
-		c := p.text[p.offset]
-		p.offset++
+	start := s.offset
+	for s.offset < len(s.text) {
+		c := s.text[s.offset]
+		s.offset++
 		switch c {
 		case '"':
 			if out == nil {
-				return p.text[start : p.offset-1]
+				return s.text[start : s.offset-1]
 			}
-			return append(out, p.text[start:p.offset-1]...)
+			return append(out, s.text[start:s.offset-1]...)
 		case '\\':
-			out = p.scanEscape(append(out, p.text[start:p.offset-1]...))
-			start = p.offset
+			out = s.scanEscape(append(out, s.text[start:s.offset-1]...))
+			start = s.offset
 		}
 	}
-	p.failed = true
+	s.failed = true
 	return nil
 }
 
 // scanEscape decodes the escape sequence after a backslash and appends it to out.
-func (p *jsonScanner) scanEscape(out []byte) []byte {
+func (s *jsonScanner) scanEscape(out []byte) []byte {
 	const letters, signs = `"\/bfnrt`, "\"\\/\b\f\n\r\t"
-	if p.offset < len(p.text) {
-		c := p.text[p.offset]
-		p.offset++
+	if s.offset < len(s.text) {
+		c := s.text[s.offset]
+		s.offset++
 		for i := range letters {
 			if letters[i] == c {
 				return append(out, signs[i])
 			}
 		}
 		if c == 'u' {
-			r := p.scanHexRune()
-			if r>>10 == 0xd800>>10 && p.offset+1 < len(p.text) && p.text[p.offset] == '\\' {
-				p.offset += 2 // skip the \u of the second half of a surrogate pair
-				r = 0x10000 + (r-0xd800)<<10 + p.scanHexRune() - 0xdc00
+			r := s.scanHexRune()
+			if r>>10 == 0xd800>>10 && s.offset+1 < len(s.text) && s.text[s.offset] == '\\' {
+				s.offset += 2 // skip the \u of the second half of a surrogate pair
+				r = 0x10000 + (r-0xd800)<<10 + s.scanHexRune() - 0xdc00
 			}
 			return utf8.AppendRune(out, r)
 		}
 	}
-	p.failed = true
+	s.failed = true
 	return out
 }
 
 // scanHexRune reads four hexadecimal digits.
-func (p *jsonScanner) scanHexRune() rune {
-	if p.offset+4 <= len(p.text) {
-		n, err := strconv.ParseUint(string(p.text[p.offset:p.offset+4]), 16, 16)
-		p.offset += 4
+func (s *jsonScanner) scanHexRune() rune {
+	if s.offset+4 <= len(s.text) {
+		n, err := strconv.ParseUint(string(s.text[s.offset:s.offset+4]), 16, 16)
+		s.offset += 4
 		if err == nil {
 			return rune(n)
 		}
 	}
-	p.failed = true
+	s.failed = true
 	return utf8.RuneError
 }

@@ -110,8 +110,8 @@ type reopeningReader struct {
 	name string
 }
 
-func (n reopeningReader) ReadAt(b []byte, at int64) (int, error) {
-	f, err := n.fs.Open(n.name)
+func (r reopeningReader) ReadAt(b []byte, at int64) (int, error) {
+	f, err := r.fs.Open(r.name)
 	if Missing(err) {
 		return 0, io.EOF
 	}

@@ -15,8 +15,8 @@ func (l *Log) Exports() *Snapshots {
 // exportedSnapshotFS adds exportFilePrefix to the names in the operations that Snapshots uses.
 type exportedSnapshotFS struct{ FS }
 
-func (d exportedSnapshotFS) List() (names []string, err error) {
-	all, err := d.FS.List()
+func (fsys exportedSnapshotFS) List() (names []string, err error) {
+	all, err := fsys.FS.List()
 	for _, name := range all {
 		if rest, found := strings.CutPrefix(name, exportFilePrefix); found {
 			names = append(names, rest)
@@ -25,22 +25,22 @@ func (d exportedSnapshotFS) List() (names []string, err error) {
 	return names, err
 }
 
-func (d exportedSnapshotFS) Open(name string) (File, error) {
-	return d.FS.Open(exportFilePrefix + name)
+func (fsys exportedSnapshotFS) Open(name string) (File, error) {
+	return fsys.FS.Open(exportFilePrefix + name)
 }
 
-func (d exportedSnapshotFS) OpenBuffered(name string) (File, error) {
-	return d.FS.OpenBuffered(exportFilePrefix + name)
+func (fsys exportedSnapshotFS) OpenBuffered(name string) (File, error) {
+	return fsys.FS.OpenBuffered(exportFilePrefix + name)
 }
 
-func (d exportedSnapshotFS) Create(name string, bytes int64) (File, error) {
-	return d.FS.Create(exportFilePrefix+name, bytes)
+func (fsys exportedSnapshotFS) Create(name string, bytes int64) (File, error) {
+	return fsys.FS.Create(exportFilePrefix+name, bytes)
 }
 
-func (d exportedSnapshotFS) Rename(old, new string) error {
-	return d.FS.Rename(exportFilePrefix+old, exportFilePrefix+new)
+func (fsys exportedSnapshotFS) Rename(old, new string) error {
+	return fsys.FS.Rename(exportFilePrefix+old, exportFilePrefix+new)
 }
 
-func (d exportedSnapshotFS) Remove(name string) error {
-	return d.FS.Remove(exportFilePrefix + name)
+func (fsys exportedSnapshotFS) Remove(name string) error {
+	return fsys.FS.Remove(exportFilePrefix + name)
 }

@@ -44,42 +44,42 @@ func lockDirectory(dir string, exclusive bool) (io.Closer, error) {
 
 // acquire locks the directory and the file that now have the two names, unless it already holds
 // their locks.
-func (k *directoryLock) acquire() error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (l *directoryLock) acquire() error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	select {
-	case <-k.closed:
+	case <-l.closed:
 		return nil
 	default:
 	}
 	// Lock the directory first, so that a process that is refused does not create LOCK.
-	err := k.lockDir()
+	err := l.lockDir()
 	if err == nil {
-		err = k.lockLockFile()
+		err = l.lockLockFile()
 	}
 	switch {
 	case errors.Is(err, errLockHeld):
-		return &LockedError{Dir: k.dir, PID: k.holderPID()}
+		return &LockedError{Dir: l.dir, PID: l.holderPID()}
 	case err != nil:
-		return fmt.Errorf("disk: locking %s: %w", k.dir, wrapDirectoryError(err))
+		return fmt.Errorf("disk: locking %s: %w", l.dir, wrapDirectoryError(err))
 	}
 	return nil
 }
 
-func (k *directoryLock) lockDir() error {
-	dir, err := k.openUnlessHeld(k.dir, os.O_RDONLY)
+func (l *directoryLock) lockDir() error {
+	dir, err := l.openUnlessHeld(l.dir, os.O_RDONLY)
 	if dir == nil {
 		return err
 	}
-	if err := k.lock(dir, true); errors.Is(err, errLockHeld) {
+	if err := l.lock(dir, true); errors.Is(err, errLockHeld) {
 		return err
 	}
 	return nil // any other failure means that this file system cannot lock a directory
 }
 
-func (k *directoryLock) lockLockFile() error {
-	path := filepath.Join(k.dir, lockFileName)
-	if !k.exclusive {
+func (l *directoryLock) lockLockFile() error {
+	path := filepath.Join(l.dir, lockFileName)
+	if !l.exclusive {
 		file, err := os.Open(path)
 		// A copy of a data directory may lack the file, and its damage must not prevent a rescue.
 		if damage, _ := isDamage(err); damage || Missing(err) {
@@ -89,13 +89,13 @@ func (k *directoryLock) lockLockFile() error {
 			return err
 		}
 		// NFS refuses an exclusive lock on a file that is open only for reading.
-		return k.lock(file, false)
+		return l.lock(file, false)
 	}
-	file, err := k.openUnlessHeld(path, os.O_RDWR|os.O_CREATE)
+	file, err := l.openUnlessHeld(path, os.O_RDWR|os.O_CREATE)
 	if file == nil {
 		return err
 	}
-	if err := k.lock(file, true); err != nil {
+	if err := l.lock(file, true); err != nil {
 		return err
 	}
 	if err = file.Truncate(0); err == nil {
@@ -107,28 +107,28 @@ func (k *directoryLock) lockLockFile() error {
 	return err
 }
 
-// openUnlessHeld opens a file, or returns nil if k has locked it. A second lock on the same file
+// openUnlessHeld opens a file, or returns nil if l has locked it. A second lock on the same file
 // would fail as if another process held the first.
-func (k *directoryLock) openUnlessHeld(path string, flags int) (*os.File, error) {
-	if held, _ := k.holds(os.Stat(path)); held { // after an error, the check below decides
+func (l *directoryLock) openUnlessHeld(path string, flags int) (*os.File, error) {
+	if held, _ := l.holds(os.Stat(path)); held { // after an error, the check below decides
 		return nil, nil
 	}
 	file, err := os.OpenFile(path, flags, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	if held, err := k.holds(file.Stat()); held || err != nil {
+	if held, err := l.holds(file.Stat()); held || err != nil {
 		file.Close()
 		return nil, err
 	}
 	return file, nil
 }
 
-// holds reports whether k has locked the file that a call of Stat has described.
-func (k *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
-	for i := 0; i < len(k.held) && err == nil; i++ {
+// holds reports whether l has locked the file that a call of Stat has described.
+func (l *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
+	for i := 0; i < len(l.held) && err == nil; i++ {
 		var locked os.FileInfo
-		if locked, err = k.held[i].Stat(); err == nil && os.SameFile(locked, info) {
+		if locked, err = l.held[i].Stat(); err == nil && os.SameFile(locked, info) {
 			return true, nil
 		}
 	}
@@ -137,12 +137,12 @@ func (k *directoryLock) holds(info os.FileInfo, err error) (bool, error) {
 
 // lock locks a file and keeps it open, in place of any deleted file of the same name. If that
 // fails, it closes the file.
-func (k *directoryLock) lock(f *os.File, exclusive bool) error {
+func (l *directoryLock) lock(f *os.File, exclusive bool) error {
 	if err := lockFile(f, exclusive); err != nil {
 		f.Close()
 		return err
 	}
-	k.held = append(slices.DeleteFunc(k.held, func(old *os.File) bool {
+	l.held = append(slices.DeleteFunc(l.held, func(old *os.File) bool {
 		deleted := old.Name() == f.Name() && isUnlinked(old)
 		if deleted {
 			old.Close()
@@ -153,24 +153,24 @@ func (k *directoryLock) lock(f *os.File, exclusive bool) error {
 }
 
 // holderPID returns the process ID in the file LOCK, or 0.
-func (k *directoryLock) holderPID() int {
-	text, _ := os.ReadFile(filepath.Join(k.dir, lockFileName))
+func (l *directoryLock) holderPID() int {
+	text, _ := os.ReadFile(filepath.Join(l.dir, lockFileName))
 	pid, _ := strconv.Atoi(strings.TrimSpace(string(text)))
 	return pid
 }
 
 // Close releases the locks.
-func (k *directoryLock) Close() (err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (l *directoryLock) Close() (err error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	select {
-	case <-k.closed:
+	case <-l.closed:
 		return os.ErrClosed
 	default:
-		close(k.closed)
+		close(l.closed)
 	}
 	// Release the directory last, so that a process that gets its lock finds LOCK free as well.
-	for _, f := range slices.Backward(k.held) {
+	for _, f := range slices.Backward(l.held) {
 		unlockFile(f)
 		err = errors.Join(err, f.Close())
 	}

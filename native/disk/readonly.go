@@ -96,17 +96,17 @@ func (f *readOnlyFS) Lock() (io.Closer, error) { return lockDirectory(f.dir, fal
 // Create.
 type writeDiscardingFile struct{ File }
 
-func (u writeDiscardingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
+func (f writeDiscardingFile) WriteAt(b []byte, _ int64) (int, error) { return len(b), nil }
 
-func (u writeDiscardingFile) Sync() error { return nil }
+func (f writeDiscardingFile) Sync() error { return nil }
 
-func (u writeDiscardingFile) Durable() bool { return true }
+func (f writeDiscardingFile) Durable() bool { return true }
 
-func (u writeDiscardingFile) Evict() { evictPages(u.File) }
+func (f writeDiscardingFile) Evict() { evictPages(f.File) }
 
-func (u writeDiscardingFile) Close() error {
-	if u.File == nil {
+func (f writeDiscardingFile) Close() error {
+	if f.File == nil {
 		return nil
 	}
-	return u.File.Close()
+	return f.File.Close()
 }

@@ -18,7 +18,7 @@ type possibleRecord struct {
 	expectedCRC uint32
 }
 
-func (l possibleRecord) endOffset() int64 { return l.offset + frameHeaderBytes + int64(l.length) }
+func (r possibleRecord) endOffset() int64 { return r.offset + frameHeaderBytes + int64(r.length) }
 
 // intactRecordsPastDamage returns the intact records of s that come after the first unreadable
 // record, in file order.

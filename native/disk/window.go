@@ -30,15 +30,15 @@ type unreadableByteRange struct {
 	err      error
 }
 
-// reset makes w read from another file, and discards the buffered data.
-func (w *bufferedBlockReader) reset(f io.ReaderAt, size int64) {
-	*w = bufferedBlockReader{file: f, fileSize: size, buf: w.buf}
+// reset makes r read from another file, and discards the buffered data.
+func (r *bufferedBlockReader) reset(f io.ReaderAt, size int64) {
+	*r = bufferedBlockReader{file: f, fileSize: size, buf: r.buf}
 }
 
 // checkReadable returns a *CorruptError if any byte of the named file between the offsets from and
 // to could not be read.
-func (w *bufferedBlockReader) checkReadable(name string, from, to int64) error {
-	for _, l := range w.unreadableRanges {
+func (r *bufferedBlockReader) checkReadable(name string, from, to int64) error {
+	for _, l := range r.unreadableRanges {
 		if l.from < to && from < l.to {
 			return newCorruptError(name, l.from, "it cannot be read: %v", l.err)
 		}
@@ -48,43 +48,43 @@ func (w *bufferedBlockReader) checkReadable(name string, from, to int64) error {
 
 // bytesAt returns n bytes of the file starting at off, or fewer at the end of the file. The result
 // is valid only until the next call.
-func (w *bufferedBlockReader) bytesAt(off int64, n int) ([]byte, error) {
-	if off >= w.fileSize {
+func (r *bufferedBlockReader) bytesAt(off int64, n int) ([]byte, error) {
+	if off >= r.fileSize {
 		return nil, nil
 	}
-	end := min(off+int64(n), w.fileSize)
-	if off < w.bufOffset || end > w.bufOffset+int64(w.validBytes) {
-		if err := w.loadRange(off, end); err != nil {
+	end := min(off+int64(n), r.fileSize)
+	if off < r.bufOffset || end > r.bufOffset+int64(r.validBytes) {
+		if err := r.loadRange(off, end); err != nil {
 			return nil, err
 		}
 	}
-	return w.buf[off-w.bufOffset : end-w.bufOffset], nil
+	return r.buf[off-r.bufOffset : end-r.bufOffset], nil
 }
 
 // loadRange reads the blocks that cover [off, end), and as many following blocks as fit in the
 // buffer.
-func (w *bufferedBlockReader) loadRange(off, end int64) error {
+func (r *bufferedBlockReader) loadRange(off, end int64) error {
 	start := roundDownToBlock(off)
 	need := int(roundUpToBlock(end) - start)
-	if need > len(w.buf) {
-		w.buf = alignedBuffer(max(need,
-			int(min(blockReaderBufferBytes, roundUpToBlock(w.fileSize)))))
+	if need > len(r.buf) {
+		r.buf = alignedBuffer(max(need,
+			int(min(blockReaderBufferBytes, roundUpToBlock(r.fileSize)))))
 	}
-	w.bufOffset, w.validBytes = start, 0
-	b := w.buf[:min(int64(len(w.buf)), roundUpToBlock(w.fileSize)-start)]
-	if w.readAheadEnd > 0 {
-		b = b[:min(int64(len(b)), roundUpToBlock(max(end, w.readAheadEnd))-start)]
+	r.bufOffset, r.validBytes = start, 0
+	b := r.buf[:min(int64(len(r.buf)), roundUpToBlock(r.fileSize)-start)]
+	if r.readAheadEnd > 0 {
+		b = b[:min(int64(len(b)), roundUpToBlock(max(end, r.readAheadEnd))-start)]
 	}
-	if err := w.readBlocks(b, start); err != nil {
+	if err := r.readBlocks(b, start); err != nil {
 		return err
 	}
-	w.validBytes = len(b)
+	r.validBytes = len(b)
 	return nil
 }
 
 // readBlocks reads whole blocks into b, and zeroes those that are lost.
-func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
-	n, err := w.file.ReadAt(b, off)
+func (r *bufferedBlockReader) readBlocks(b []byte, off int64) error {
+	n, err := r.file.ReadAt(b, off)
 	// A direct read that continues at the unaligned end of a file may fail instead of reporting
 	// that end.
 	atUnalignedEnd := n%blockBytes != 0 && errors.Is(err, syscall.EINVAL)
@@ -93,19 +93,19 @@ func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 		return nil
 	case errors.Is(err, io.EOF) || atUnalignedEnd:
 		clear(b[n:])
-		w.unreadableRanges = append(w.unreadableRanges,
-			unreadableByteRange{off + int64(n), w.fileSize, io.ErrUnexpectedEOF})
+		r.unreadableRanges = append(r.unreadableRanges,
+			unreadableByteRange{off + int64(n), r.fileSize, io.ErrUnexpectedEOF})
 		return nil
 	case !damage:
 		return withAdvice(err)
 	case len(b) == blockBytes:
 		clear(b)
-		w.unreadableRanges = append(w.unreadableRanges,
+		r.unreadableRanges = append(r.unreadableRanges,
 			unreadableByteRange{off, off + blockBytes, err})
 		return nil
 	}
 	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad
-		if err := w.readBlocks(b[at:at+blockBytes], off+int64(at)); err != nil {
+		if err := r.readBlocks(b[at:at+blockBytes], off+int64(at)); err != nil {
 			return err
 		}
 	}
@@ -114,9 +114,9 @@ func (w *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 
 // readRecord reads the record at offset off of a segment, and reports whether it is intact and has
 // the given LSN. The returned bytes include the frame, and are valid only until the next call.
-func (w *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
+func (r *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
 	frameHeader, []byte, bool, error) {
-	b, err := w.bytesAt(off, frameHeaderBytes)
+	b, err := r.bytesAt(off, frameHeaderBytes)
 	if err != nil || len(b) < frameHeaderBytes {
 		return frameHeader{}, nil, false, err
 	}
@@ -124,7 +124,7 @@ func (w *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
 	if f.lsn != lsn || !f.isPlausible(s, off) {
 		return f, nil, false, nil
 	}
-	b, err = w.bytesAt(off, frameHeaderBytes+f.length)
+	b, err = r.bytesAt(off, frameHeaderBytes+f.length)
 	if err != nil || len(b) < frameHeaderBytes+f.length || !frameCRCValid(b, s.crcSalt) {
 		return f, nil, false, err
 	}

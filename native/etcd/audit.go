@@ -22,17 +22,17 @@ const (
 )
 
 // authorizedSender is like senderOf, for a call whose user checkAccess has identified.
-func (e serviceBase) authorizedSender(ctx context.Context) base.Sender {
+func (b serviceBase) authorizedSender(ctx context.Context) base.Sender {
 	caller, _ := ctx.Value(callerContextKey{}).(kv.Caller)
-	return e.senderOf(ctx, caller.User)
+	return b.senderOf(ctx, caller.User)
 }
 
 // actor returns the client of a call. Only a node of this module has a log for its actions.
-func (e serviceBase) actor(ctx context.Context) (a notice.Actor) {
-	if n := e.node.synodNode; n != nil {
+func (b serviceBase) actor(ctx context.Context) (a notice.Actor) {
+	if n := b.node.synodNode; n != nil {
 		a.Logger = base.LoadOf(n.Node).Config.Logger
 	}
-	s := e.authorizedSender(ctx)
+	s := b.authorizedSender(ctx)
 	a.User = cmp.Or(s.User, s.Certificate)
 	if s.Address != nil {
 		a.Address = s.Address.String()
@@ -42,9 +42,9 @@ func (e serviceBase) actor(ctx context.Context) (a notice.Actor) {
 
 // recordMemberChange logs a request to change a member, and returns its error. Even a failed
 // request is logged, because the leader may still complete it.
-func (e serviceBase) recordMemberChange(ctx context.Context, op string, id uint64,
+func (b serviceBase) recordMemberChange(ctx context.Context, op string, id uint64,
 	err error) error {
-	e.actor(ctx).Record(op, err == nil, slog.Uint64("member", id))
+	b.actor(ctx).Record(op, err == nil, slog.Uint64("member", id))
 	return err
 }
 

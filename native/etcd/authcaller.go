@@ -32,11 +32,11 @@ var (
 )
 
 // usersAndRoles returns this node's users and roles, or nil if the node does not support them.
-func (e serviceBase) usersAndRoles() *kv.Auth {
-	if e.logins == nil {
+func (b serviceBase) usersAndRoles() *kv.Auth {
+	if b.logins == nil {
 		return nil
 	}
-	return e.logins.authProvider.Auth()
+	return b.logins.authProvider.Auth()
 }
 
 // callerContextKey is the key under which a context holds a kv.Caller.
@@ -63,14 +63,14 @@ func metadataLookupFunc(ctx context.Context) func(name string) string {
 // identifyCaller identifies the caller from the users and tokens in a, without blocking. While
 // authentication is disabled it returns the zero Caller, anonymousCaller. Commands then carry no
 // caller, so older nodes can execute them too.
-func (e serviceBase) identifyCaller(ctx context.Context, a *kv.Auth, header func(string) string) (
+func (b serviceBase) identifyCaller(ctx context.Context, a *kv.Auth, header func(string) string) (
 	c kv.Caller, code kv.Code) {
 	if !a.Enabled() {
 		return anonymousCaller, kv.OK
 	}
 	token := cmp.Or(header(rpctypes.TokenFieldNameGRPC), header(rpctypes.TokenFieldNameSwagger))
 	if token != "" {
-		c = e.resolveToken(a, strings.TrimPrefix(token, "Bearer "))
+		c = b.resolveToken(a, strings.TrimPrefix(token, "Bearer "))
 	} else {
 		c.User = certCommonName(ctx)
 	}
@@ -97,9 +97,9 @@ func certCommonName(ctx context.Context) string {
 // authorize identifies the caller and checks it against rule. A nil rule allows any known user.
 // This node may lag behind the node that issued a token or granted a role, so authorize catches up
 // and checks again before it refuses.
-func (e serviceBase) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
+func (b serviceBase) authorize(ctx context.Context, rule func(*kv.Auth, kv.Caller) kv.Code) (
 	kv.Caller, error) {
-	return e.authorizeCall(ctx, metadataLookupFunc(ctx), rule, serviceBase.readBarrier)
+	return b.authorizeCall(ctx, metadataLookupFunc(ctx), rule, serviceBase.readBarrier)
 }
 
 // A readBarrierFunc brings the node up to date with its cluster, or returns an error if it cannot.
@@ -107,11 +107,11 @@ type readBarrierFunc func(serviceBase, context.Context) error
 
 // authorizeCall is like authorize, but takes the call's headers and the catch-up function as
 // arguments.
-func (e serviceBase) authorizeCall(ctx context.Context, header func(string) string,
+func (b serviceBase) authorizeCall(ctx context.Context, header func(string) string,
 	rule func(*kv.Auth, kv.Caller) kv.Code, catchUp readBarrierFunc) (kv.Caller, error) {
 	for caughtUp := false; ; caughtUp = true {
-		a := e.usersAndRoles()
-		c, code := e.identifyCaller(ctx, a, header)
+		a := b.usersAndRoles()
+		c, code := b.identifyCaller(ctx, a, header)
 		if code == kv.OK && rule != nil && a.Enabled() {
 			code = rule(a, c)
 		}
@@ -120,11 +120,11 @@ func (e serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 		}
 		// If no leader is known, refuse without trying to catch up. The exception is an unknown
 		// token: waiting for an election is better then, because some clients cannot log in again.
-		if caughtUp || (code != kv.InvalidToken && e.node.briefStatus().LeaderID == 0) {
+		if caughtUp || (code != kv.InvalidToken && b.node.briefStatus().LeaderID == 0) {
 			return anonymousCaller, storeCodeToGRPC(code)
 		}
 		// At a node that a rival has stopped, an operator must learn that a login is missing.
-		err := catchUp(e, ctx)
+		err := catchUp(b, ctx)
 		if err != nil && (code == kv.InvalidToken || !errors.Is(err, errStoppedByRival)) {
 			return anonymousCaller, err
 		}
@@ -134,10 +134,10 @@ func (e serviceBase) authorizeCall(ctx context.Context, header func(string) stri
 // checkPermission checks the caller's permission for r against this node's state, and sets
 // r.Caller. The store checks every command from a client, so checkPermission is needed only for
 // operations that do not become such a command, like watches and lease renewals.
-func (e serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
-	_, err := e.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
+func (b serviceBase) checkPermission(ctx context.Context, r *kv.Request) error {
+	_, err := b.authorize(ctx, func(_ *kv.Auth, c kv.Caller) kv.Code {
 		r.Caller = c
-		return e.logins.authProvider.Permits(r)
+		return b.logins.authProvider.Permits(r)
 	})
 	return err
 }
@@ -148,40 +148,40 @@ func watchAsReadRequest(key, end []byte) *kv.Request {
 	return &kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key, End: end}}
 }
 
-func (e serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
-	if !e.usersAndRoles().Enabled() {
+func (b serviceBase) authorizeKeepAlive(ctx context.Context, id int64) error {
+	if !b.usersAndRoles().Enabled() {
 		return nil
 	}
-	return e.checkPermission(ctx,
+	return b.checkPermission(ctx,
 		&kv.Request{Op: kv.OpLeaseKeepAlive, Leases: []kv.Lease{{ID: id}}})
 }
 
 // authenticate authenticates a client's request and sets r.Caller. Every request of the KV service
 // passes through authenticate, including those on the fast path. local means that the client
 // accepts a stale result.
-func (e serviceBase) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
+func (b serviceBase) authenticate(ctx context.Context, header func(string) string, r *kv.Request,
 	local bool, catchUp readBarrierFunc) (err error) {
 	// The store checks the user of a command, but not the token. The token may have been revoked
 	// while this node was down, so catch up before checking it here.
-	if !local && e.usersAndRoles().Enabled() && !e.hasCaughtUpOnce() {
-		if err := catchUp(e, ctx); err != nil {
+	if !local && b.usersAndRoles().Enabled() && !b.hasCaughtUpOnce() {
+		if err := catchUp(b, ctx); err != nil {
 			return err
 		}
 	}
-	r.Caller, err = e.authorizeCall(ctx, header, nil, catchUp)
+	r.Caller, err = b.authorizeCall(ctx, header, nil, catchUp)
 	return err
 }
 
 // runAsCaller admits r and calls run. It retries once if authentication was enabled in the
 // meantime.
-func (e serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
+func (b serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 	run func() error) (err error) {
 	for range 2 {
-		err = e.authenticate(ctx, metadataLookupFunc(ctx), r, local, serviceBase.readBarrier)
+		err = b.authenticate(ctx, metadataLookupFunc(ctx), r, local, serviceBase.readBarrier)
 		if err != nil {
 			return err
 		}
-		if err = run(); !e.authJustEnabled(r.Caller != anonymousCaller, err) {
+		if err = run(); !b.authJustEnabled(r.Caller != anonymousCaller, err) {
 			break
 		}
 	}
@@ -191,24 +191,24 @@ func (e serviceBase) runAsCaller(ctx context.Context, r *kv.Request, local bool,
 // authJustEnabled reports whether err refused a command that was built before this node learned
 // that authentication is enabled. Such a command names no caller, and should be retried. named says
 // whether the command named one.
-func (e serviceBase) authJustEnabled(named bool, err error) bool {
-	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && e.usersAndRoles().Enabled()
+func (b serviceBase) authJustEnabled(named bool, err error) bool {
+	return !named && errors.Is(err, rpctypes.ErrGRPCUserEmpty) && b.usersAndRoles().Enabled()
 }
 
 // retryInBlockingHandler retries a fast-path call through the regular, blocking path.
-func (w *kvFastPathCall) retryInBlockingHandler() {
+func (c *kvFastPathCall) retryInBlockingHandler() {
 	md := metadata.MD{}
 	for _, name := range [...]string{rpctypes.TokenFieldNameGRPC, rpctypes.TokenFieldNameSwagger} {
-		md.Set(name, w.call.Header(name))
+		md.Set(name, c.call.Header(name))
 	}
-	ctx := metadata.NewIncomingContext(w.call.Connection(), md)
+	ctx := metadata.NewIncomingContext(c.call.Connection(), md)
 	var r kv.Request
-	_ = kv.DecodeRequest(w.command, &r) // cannot fail, because this process encoded the command
-	message, memory, err := w.executeKVRequest(ctx, &r, false)
+	_ = kv.DecodeRequest(c.command, &r) // cannot fail, because this process encoded the command
+	message, memory, err := c.executeKVRequest(ctx, &r, false)
 	if err == nil {
 		message = memory.attach(message)
 	}
-	w.metrics.endUnary(w.startedAt, err)
-	w.call.Answer(message, err)
-	w.Flush()
+	c.metrics.endUnary(c.startedAt, err)
+	c.call.Answer(message, err)
+	c.Flush()
 }

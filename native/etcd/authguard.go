@@ -109,16 +109,16 @@ func accessRuleFor(method string, request any) (_ accessRule, wait time.Duration
 
 // checkAccess applies the method's access rule. If the call is allowed, it returns the call's
 // context, with the caller attached if the rule required identifying one.
-func (e serviceBase) checkAccess(ctx context.Context, method string,
+func (b serviceBase) checkAccess(ctx context.Context, method string,
 	request any) (context.Context, error) {
 	rule, wait := accessRuleFor(method, request)
 	needs := (*kv.Auth).IsRoot
 	switch {
 	case rule == allowAnyone || rule == authorizePerCommand:
 		return ctx, nil
-	case e.logins == nil:
-		return ctx, e.refuseIfAuthEnabled(ctx)
-	case rule == allowAnyUser && e.logins.publicMembersAndAlarms &&
+	case b.logins == nil:
+		return ctx, b.refuseIfAuthEnabled(ctx)
+	case rule == allowAnyUser && b.logins.publicMembersAndAlarms &&
 		(method == "/etcdserverpb.Cluster/MemberList" ||
 			method == "/etcdserverpb.Maintenance/Alarm"):
 		return ctx, nil
@@ -128,23 +128,23 @@ func (e serviceBase) checkAccess(ctx context.Context, method string,
 		// These calls are long-lived, and keep the caller's identity from this check until they
 		// end. A node that has just started may have loaded outdated users and tokens from its
 		// disk, so catch up first.
-		if err := e.awaitStartupCatchUp(ctx); err != nil {
+		if err := b.awaitStartupCatchUp(ctx); err != nil {
 			return ctx, makeCatchUpErrorRetryable(err)
 		}
 		needs = nil
 	case rule == allowRootAfterCatchUp:
-		if err := e.readBarrierWithRetry(ctx, wait); err != nil {
+		if err := b.readBarrierWithRetry(ctx, wait); err != nil {
 			return ctx, err
 		}
 	// Synod's own gRPC methods expose data that has passed through the node. Refuse them until the
 	// node is ready, because it does not know before then whether authentication is enabled.
-	case strings.HasPrefix(method, "/synod.") && e.node.briefStatus().NotReady && !e.hasDiverged():
+	case strings.HasPrefix(method, "/synod.") && b.node.briefStatus().NotReady && !b.hasDiverged():
 		return ctx, nodeErrorToGRPC(ErrNotReady)
 	// Users may have been added while the node was down.
-	case e.usersAndRoles() != nil || !e.hasCaughtUpOnce():
-		e.bestEffortReadBarrier(ctx)
+	case b.usersAndRoles() != nil || !b.hasCaughtUpOnce():
+		b.bestEffortReadBarrier(ctx)
 	}
-	c, err := e.authorize(ctx, needs)
+	c, err := b.authorize(ctx, needs)
 	if rule == authorizePerMessage {
 		err = nil // clients expect each message to be refused, not the whole stream
 	}
@@ -167,8 +167,8 @@ var errAuthUnsupported = unsupportedError("users and roles here",
 
 // refuseIfAuthEnabled returns an error if the store has authentication enabled. Otherwise a client
 // could bypass authentication by connecting to a server that cannot identify callers.
-func (e serviceBase) refuseIfAuthEnabled(ctx context.Context) error {
-	_, err := e.executeRequest(ctx, noopReadRequest(anonymousCaller), true)
+func (b serviceBase) refuseIfAuthEnabled(ctx context.Context) error {
+	_, err := b.executeRequest(ctx, noopReadRequest(anonymousCaller), true)
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
 		return errAuthUnsupported
 	}
@@ -177,24 +177,24 @@ func (e serviceBase) refuseIfAuthEnabled(ctx context.Context) error {
 
 // hasDiverged reports whether this node's store has diverged from the others. Such a node follows
 // the log but serves no reads.
-func (e serviceBase) hasDiverged() bool {
-	s := e.node.briefStatus()
+func (b serviceBase) hasDiverged() bool {
+	s := b.node.briefStatus()
 	return s.Astray>>s.MemberID&1 != 0
 }
 
 // readBarrierWithRetry waits until the node has applied all acknowledged writes, like readBarrier.
 // If wait is not 0, it keeps retrying for that long while no leader is available.
-func (e serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duration) error {
+func (b serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duration) error {
 	const pause = 50 * time.Millisecond
 	// Allow at least a second, so that an existing leader has time to answer.
-	limit := max(cmp.Or(wait, e.node.scaleByElectionTimeout(requestTimeout)),
-		e.node.scaleByElectionTimeout(time.Second))
+	limit := max(cmp.Or(wait, b.node.scaleByElectionTimeout(requestTimeout)),
+		b.node.scaleByElectionTimeout(time.Second))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
-	for !e.hasDiverged() {
-		caughtUp := e.hasCaughtUpOnce()
-		err := e.readBarrier(bounded)
+	for !b.hasDiverged() {
+		caughtUp := b.hasCaughtUpOnce()
+		err := b.readBarrier(bounded)
 		// A node that a rival has stopped is its cluster's only voter, so it knows all users. It
 		// must serve the request that ends the stop, and refuses any other change by itself.
 		if caughtUp && errors.Is(err, errStoppedByRival) {
@@ -214,29 +214,29 @@ func (e serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 
 // bestEffortReadBarrier tries to apply all acknowledged writes, and ignores failure. It is for
 // calls that must also work without a leader.
-func (e serviceBase) bestEffortReadBarrier(ctx context.Context) {
-	if e.node.briefStatus().LeaderID != 0 {
-		ctx, cancel := context.WithTimeout(ctx, e.node.scaleByElectionTimeout(time.Second))
+func (b serviceBase) bestEffortReadBarrier(ctx context.Context) {
+	if b.node.briefStatus().LeaderID != 0 {
+		ctx, cancel := context.WithTimeout(ctx, b.node.scaleByElectionTimeout(time.Second))
 		defer cancel()
-		_ = e.readBarrier(ctx) // on failure, use the state that this node has
+		_ = b.readBarrier(ctx) // on failure, use the state that this node has
 	}
 }
 
-func (e serviceBase) checkUnaryAccess(ctx context.Context, r any, info *grpc.UnaryServerInfo,
+func (b serviceBase) checkUnaryAccess(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	ctx, err := e.checkAccess(ctx, info.FullMethod, r)
+	ctx, err := b.checkAccess(ctx, info.FullMethod, r)
 	if err != nil {
 		return nil, err
 	}
 	if info.FullMethod == membersRPCPath { // its handler is in another package
-		ctx = e.actor(ctx).NewContext(ctx)
+		ctx = b.actor(ctx).NewContext(ctx)
 	}
 	return next(ctx, r)
 }
 
-func (e serviceBase) checkStreamAccess(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+func (b serviceBase) checkStreamAccess(server any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) error {
-	ctx, err := e.checkAccess(s.Context(), info.FullMethod, nil)
+	ctx, err := b.checkAccess(s.Context(), info.FullMethod, nil)
 	if err != nil {
 		return err
 	}
@@ -251,13 +251,13 @@ type accessCheckingRegistrar struct {
 }
 
 // RegisterService implements grpc.ServiceRegistrar.
-func (g accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+func (r accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	d := *desc
 	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
 	for i, m := range d.Methods {
 		d.Methods[i].Handler = func(service any, ctx context.Context, decode func(any) error,
 			theirs grpc.UnaryServerInterceptor) (any, error) {
-			all := []grpc.UnaryServerInterceptor{theirs, g.checkUnaryAccess}
+			all := []grpc.UnaryServerInterceptor{theirs, r.checkUnaryAccess}
 			if theirs == nil {
 				all = all[1:]
 			}
@@ -267,8 +267,8 @@ func (g accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service
 	for i, m := range d.Streams {
 		info := &grpc.StreamServerInfo{FullMethod: "/" + d.ServiceName + "/" + m.StreamName}
 		d.Streams[i].Handler = func(service any, s grpc.ServerStream) error {
-			return g.checkStreamAccess(service, s, info, m.Handler)
+			return r.checkStreamAccess(service, s, info, m.Handler)
 		}
 	}
-	g.server.RegisterService(&d, service)
+	r.server.RegisterService(&d, service)
 }

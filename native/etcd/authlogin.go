@@ -112,12 +112,12 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 
 // passwordHash returns the bcrypt hash to store for a password. If the client sent a precomputed
 // hash instead, passwordHash validates and returns that.
-func (e serviceBase) passwordHash(password, hashed string) ([]byte, error) {
-	if e.logins == nil {
+func (b serviceBase) passwordHash(password, hashed string) ([]byte, error) {
+	if b.logins == nil {
 		return nil, errAuthUnsupported
 	}
 	if password != "" || hashed == "" {
-		return bcrypt.GenerateFromPassword([]byte(password), e.logins.bcryptCost)
+		return bcrypt.GenerateFromPassword([]byte(password), b.logins.bcryptCost)
 	}
 	hash, err := base64.StdEncoding.DecodeString(hashed)
 	if cost, noHash := bcrypt.Cost(hash); err != nil || noHash != nil || cost > MaxBcryptCost {

@@ -70,8 +70,8 @@ func (l *loginManager) findToken(a *kv.Auth, token string) (t *kv.Token, local b
 }
 
 // issueToken returns a token for a user whose password has been checked.
-func (e serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (string, error) {
-	l, owner := e.logins, tokenOwner{kv.Caller{User: u.Name, Epoch: u.Epoch}, local}
+func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (string, error) {
+	l, owner := b.logins, tokenOwner{kv.Caller{User: u.Name, Epoch: u.Epoch}, local}
 	// A local login needs no command, and must work while commands are stuck without a leader.
 	if !local {
 		if err := l.tokenCommands.enter(ctx, u.Name); err != nil {
@@ -82,13 +82,13 @@ func (e serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 	now, ttl := l.now().UnixMilli(), l.tokenTTL.Milliseconds()
 	if issued := l.issued.to(owner); issued.count >= maxNewTokensPerUser {
 		// The client may count on a full TTL.
-		if t, _ := l.findToken(e.usersAndRoles(), issued.latest); t != nil && t.Expires >= now+ttl {
+		if t, _ := l.findToken(b.usersAndRoles(), issued.latest); t != nil && t.Expires >= now+ttl {
 			return issued.latest, nil
 		}
 	}
 	token := rand.Text()
 	// The command stays in flight even if the client gives up, so it must keep its turn.
-	err := e.storeToken(context.WithoutCancel(ctx), kv.AddToken,
+	err := b.storeToken(context.WithoutCancel(ctx), kv.AddToken,
 		kv.Token{ID: tokenID(token), User: u.Name, Epoch: u.Epoch}, local)
 	if err != nil {
 		return "", err
@@ -99,8 +99,8 @@ func (e serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 
 // resolveToken returns the token's owner, or anonymousCaller if the token is unknown or has
 // expired. It renews the token in the background if less than a full TTL remains.
-func (e serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
-	l := e.logins
+func (b serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
+	l := b.logins
 	t, local := l.findToken(a, token)
 	now := l.now().UnixMilli()
 	if t == nil || t.Expires < now {
@@ -109,31 +109,31 @@ func (e serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
 	c := kv.Caller{User: t.User, Epoch: t.Epoch}
 	if t.Expires < now+l.tokenTTL.Milliseconds() && a.Knows(c) == kv.OK {
 		if _, busy := l.renewingTokens.LoadOrStore(t.ID, nil); !busy {
-			go e.renewToken(t, local)
+			go b.renewToken(t, local)
 		}
 	}
 	return c
 }
 
-func (e serviceBase) renewToken(t *kv.Token, local bool) {
-	l, ctx := e.logins, context.Background()
+func (b serviceBase) renewToken(t *kv.Token, local bool) {
+	l, ctx := b.logins, context.Background()
 	defer l.renewingTokens.Delete(t.ID)
 	if !local {
 		_ = l.tokenCommands.enter(ctx, t.User) // cannot fail, because ctx never ends
 		defer l.tokenCommands.leave()
 	}
-	_ = e.storeToken(ctx, kv.RenewToken, *t, local) // the next use tries again
+	_ = b.storeToken(ctx, kv.RenewToken, *t, local) // the next use tries again
 }
 
 // storeToken stores a token with an expiry of 1.25 times the TTL from now. The extra quarter means
 // that a busy client causes only four renewal commands per TTL.
-func (e serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
+func (b serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.Token,
 	local bool) error {
-	l := e.logins
+	l := b.logins
 	now := l.now().UnixMilli()
 	t.Expires = now + l.tokenTTL.Milliseconds()*5/4
 	if !local {
-		_, err := e.executeRequest(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
+		_, err := b.executeRequest(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
 			Auth: &kv.AuthChange{Action: action, Token: t, Now: now}}, false)
 		return err
 	}

@@ -30,24 +30,24 @@ type monitoredNode interface {
 	Done() <-chan struct{}
 }
 
-func (r nodeAdapter) logger() *slog.Logger { return base.LoadOf(r.Node).Config.Logger }
+func (n nodeAdapter) logger() *slog.Logger { return base.LoadOf(n.Node).Config.Logger }
 
-func (r nodeAdapter) health() base.Health { return base.LoadOf(r.Node).Health }
+func (n nodeAdapter) health() base.Health { return base.LoadOf(n.Node).Health }
 
-func (r nodeAdapter) nextUpdate() <-chan struct{} {
-	if time.Since(r.Node.Status().Updated) > probeInterval {
+func (n nodeAdapter) nextUpdate() <-chan struct{} {
+	if time.Since(n.Node.Status().Updated) > probeInterval {
 		return nil // an event loop that is stuck cannot announce it
 	}
-	return r.health().NextUpdate()
+	return n.health().NextUpdate()
 }
 
-func (r nodeAdapter) impaired() bool {
-	return r.health().Conditions().Fails(health.Unimpaired) || r.refusesWrites()
+func (n nodeAdapter) impaired() bool {
+	return n.health().Conditions().Fails(health.Unimpaired) || n.refusesWrites()
 }
 
-func (r nodeAdapter) refusesWrites() bool {
-	s := r.Node.Status()
-	return r.health().Conditions().Fails(health.Writes) && s.Leader != s.Node
+func (n nodeAdapter) refusesWrites() bool {
+	s := n.Node.Status()
+	return n.health().Conditions().Fails(health.Writes) && s.Leader != s.Node
 }
 
 // strandedReporter is a Node that knows whether it has fallen behind while it cannot write its log.
@@ -55,8 +55,8 @@ type strandedReporter interface {
 	stranded() bool
 }
 
-func (r nodeAdapter) stranded() bool {
-	s := r.Node.Status()
+func (n nodeAdapter) stranded() bool {
+	s := n.Node.Status()
 	return s.Full && s.Behind
 }
 
@@ -68,27 +68,28 @@ type period struct {
 	returning   returningCalls
 }
 
-func (b *nodeWithCapabilities) unavailable() bool { return b.period.Load().unavailable }
+func (nc *nodeWithCapabilities) unavailable() bool { return nc.period.Load().unavailable }
 
-func (b *nodeWithCapabilities) beginPeriod(unavailable bool) {
+func (nc *nodeWithCapabilities) beginPeriod(unavailable bool) {
 	next := &period{unavailable: unavailable, began: time.Now(), ended: make(chan struct{})}
-	if last := b.period.Swap(next); last != nil {
+	if last := nc.period.Swap(next); last != nil {
 		close(last.ended)
 	}
 }
 
-// monitorAvailability keeps b.period up to date until ctx is done or the node stops.
-func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node monitoredNode) {
-	if b.synodNode != nil {
-		remove := b.synodNode.health().AddConditions(func(set *health.Set) {
+// monitorAvailability keeps nc.period up to date until ctx is done or the node stops.
+func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node monitoredNode) {
+	if nc.synodNode != nil {
+		remove := nc.synodNode.health().AddConditions(func(set *health.Set) {
 			// The other conditions name the cause, so this one is for an unexplained failure.
-			set.AddIf(b.unavailable() && !set.Fails(health.Reads|health.CaughtUp), health.ReadsFail)
+			set.AddIf(nc.unavailable() && !set.Fails(health.Reads|health.CaughtUp),
+				health.ReadsFail)
 		})
 		defer remove()
 	}
 	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
-	scale, result, reading := b.scaleByElectionTimeout, make(chan error, 1), false
+	scale, result, reading := nc.scaleByElectionTimeout, make(chan error, 1), false
 	// Both durations count from the last successful read, and exclude pauses of the process.
 	// A node that has just started waits for an election timeout before it campaigns.
 	elapsed, impaired := time.Duration(0), -scale(time.Second)
@@ -112,8 +113,8 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 			// A node without a working disk can still read, but only its peers can serve writes.
 			if answered && !node.refusesWrites() {
 				elapsed, impaired = 0, 0
-				if b.unavailable() {
-					b.beginPeriod(false)
+				if nc.unavailable() {
+					nc.beginPeriod(false)
 					node.logger().Info("this node serves all clients again")
 				}
 			}
@@ -125,19 +126,19 @@ func (b *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mon
 		lastCheck = time.Now()
 		if node.impaired() {
 			impaired += monitorTick
-		} else if s := b.briefStatus(); s.LeaderID == s.MemberID && !b.unavailable() {
+		} else if s := nc.briefStatus(); s.LeaderID == s.MemberID && !nc.unavailable() {
 			elapsed, impaired = 0, 0 // the others depend on the leader, so none of them is better
 		}
 		if !reading && (impaired > 0 || elapsed >= probeInterval) {
 			reading = true
 			go func() {
-				_, err := b.Read(ctx, kv.AppendRequest(nil, noopReadRequest(trustedCaller)))
+				_, err := nc.Read(ctx, kv.AppendRequest(nil, noopReadRequest(trustedCaller)))
 				result <- err
 			}()
 		}
-		if !b.unavailable() && (impaired >= scale(unavailableAfter) ||
+		if !nc.unavailable() && (impaired >= scale(unavailableAfter) ||
 			elapsed >= probeInterval+scale(requestTimeout)) {
-			b.beginPeriod(true)
+			nc.beginPeriod(true)
 			node.logger().Info("this node sends clients to other nodes",
 				"because", "its linearizable reads fail, or it cannot write its log")
 		}

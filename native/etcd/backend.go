@@ -60,31 +60,31 @@ func newNodeWithCapabilities(n Node) *nodeWithCapabilities {
 
 // briefStatus returns the node's status, but may omit Members. It is cheap enough to call for the
 // header of every response.
-func (b *nodeWithCapabilities) briefStatus() Status {
-	if b.synodNode == nil {
-		return b.Status()
+func (nc *nodeWithCapabilities) briefStatus() Status {
+	if nc.synodNode == nil {
+		return nc.Status()
 	}
-	s := b.synodNode.Node.Status()
+	s := nc.synodNode.Node.Status()
 	return briefStatusFromNode(&s)
 }
 
 // scaleByElectionTimeout adapts a wait for other members to the node's election timeout; see
 // base.ScaleTimeout.
-func (b *nodeWithCapabilities) scaleByElectionTimeout(wait time.Duration) time.Duration {
-	if b.synodNode == nil {
+func (nc *nodeWithCapabilities) scaleByElectionTimeout(wait time.Duration) time.Duration {
+	if nc.synodNode == nil {
 		return wait
 	}
-	return b.synodNode.scaleByElectionTimeout(wait)
+	return nc.synodNode.scaleByElectionTimeout(wait)
 }
 
 // compactionHorizon returns the revision below which the history is compacted, or may soon be.
-func (b *nodeWithCapabilities) compactionHorizon() int64 {
+func (nc *nodeWithCapabilities) compactionHorizon() int64 {
 	switch {
-	case b.synodNode != nil:
-		machine := base.LoadOf(b.synodNode.Node).Machine
+	case nc.synodNode != nil:
+		machine := base.LoadOf(nc.synodNode.Node).Machine
 		return machine.(interface{ CompactionHorizon() int64 }).CompactionHorizon()
-	case b.watchSource != nil:
-		return b.watchSource.Stats().CompactRevision
+	case nc.watchSource != nil:
+		return nc.watchSource.Stats().CompactRevision
 	}
 	return 0
 }

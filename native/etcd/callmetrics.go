@@ -84,25 +84,25 @@ func (m *callMetrics) forMethod(kind, path string) *methodMetrics {
 	return c
 }
 
-func (c *methodMetrics) recordCompletion(began time.Time, err error) {
-	c.latency.Observe(time.Since(began).Seconds())
+func (m *methodMetrics) recordCompletion(began time.Time, err error) {
+	m.latency.Observe(time.Since(began).Seconds())
 	if err == nil {
-		c.handledOK.Inc()
+		m.handledOK.Inc()
 	} else {
-		c.handled.WithLabelValues(rpc.Status(err).Code().String()).Inc()
+		m.handled.WithLabelValues(rpc.Status(err).Code().String()).Inc()
 	}
 }
 
-func (c *methodMetrics) beginUnary() {
-	c.started.Inc()
-	c.msgsReceived.Inc()
+func (m *methodMetrics) beginUnary() {
+	m.started.Inc()
+	m.msgsReceived.Inc()
 }
 
-func (c *methodMetrics) endUnary(began time.Time, err error) {
+func (m *methodMetrics) endUnary(began time.Time, err error) {
 	if err == nil {
-		c.msgsSent.Inc()
+		m.msgsSent.Inc()
 	}
-	c.recordCompletion(began, err)
+	m.recordCompletion(began, err)
 }
 
 func (m *callMetrics) interceptUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,

@@ -58,13 +58,13 @@ func newKVFastPath(e serviceBase, counts *callMetrics) kvFastPath {
 
 // decode decodes a request, and reports whether it qualifies for the fast path. Range reads and
 // read-only transactions do not, because they may take long or have to wait for memory.
-func (w *kvFastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
-	if local, ok = w.decoder.decode(w.op, message, r); !ok {
-		local, ok = unmarshalRequest(w.op, message, &w.limits, r)
+func (c *kvFastPathCall) decode(message []byte, r *kv.Request) (local, ok bool) {
+	if local, ok = c.decoder.decode(c.op, message, r); !ok {
+		local, ok = unmarshalRequest(c.op, message, &c.limits, r)
 	} else if t := r.Txn; t != nil {
-		ok = max(len(t.Compare), len(t.Success), len(t.Failure)) <= w.limits.maxTxnOps()
+		ok = max(len(t.Compare), len(t.Success), len(t.Failure)) <= c.limits.maxTxnOps()
 	}
-	return local, ok && len(r.Range.End) == 0 && (w.op != kv.OpTxn || !r.ReadOnly())
+	return local, ok && len(r.Range.End) == 0 && (c.op != kv.OpTxn || !r.ReadOnly())
 }
 
 // alwaysFailReadBarrier replaces the function that catches up with the leader, for the fast path,
@@ -73,20 +73,20 @@ func alwaysFailReadBarrier(serviceBase, context.Context) error { return ErrBehin
 
 // tryStartCall tries to serve a call on the fast path, and reports whether it took the call. See
 // rpc.Starter.
-func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
+func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	var r kv.Request
 	w := kvFastPathCallPool.Get().(*kvFastPathCall)
-	w.kvFastPathHandler, w.call, w.startedAt = s, c, time.Now()
+	w.kvFastPathHandler, w.call, w.startedAt = h, c, time.Now()
 	local, ok := w.decode(message, &r)
-	if !ok || lacksRequiredLeader(s.node, c.Header) ||
-		(s.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
-		s.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
+	if !ok || lacksRequiredLeader(h.node, c.Header) ||
+		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
+		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}
 	if n := len(message) + commandOverheadBytes; n > bufpool.MinBytes {
 		w.command = bufpool.Get(n)
 	}
-	command, err := s.encodeCommand(w.command[:0], &r)
+	command, err := h.encodeCommand(w.command[:0], &r)
 	if err != nil || r.Large {
 		return false
 	}
@@ -96,13 +96,13 @@ func (s *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	switch {
 	case local:
 		w.Answer(nil, nil)
-	case s.op == kv.OpRange:
-		ok = s.synodNode.Confirm(w)
+	case h.op == kv.OpRange:
+		ok = h.synodNode.Confirm(w)
 	default:
-		ok = s.synodNode.Start(command, w)
+		ok = h.synodNode.Start(command, w)
 	}
 	if ok {
-		s.metrics.beginUnary()
+		h.metrics.beginUnary()
 	}
 	return ok
 }
@@ -134,101 +134,101 @@ const maxUnsentCopyBytes = 2 << 20
 
 var _ node.Waiter = (*kvFastPathCall)(nil)
 
-// Flush implements node.Waiter. It is the node's last call on w, so w can then be reused.
-func (w *kvFastPathCall) Flush() {
-	w.call.Flush()
-	if w.hasOwnGoroutine {
+// Flush implements node.Waiter. It is the node's last call on c, so c can then be reused.
+func (c *kvFastPathCall) Flush() {
+	c.call.Flush()
+	if c.hasOwnGoroutine {
 		return
 	}
-	if cap(w.command) >= bufpool.MinBytes {
-		bufpool.Put(w.command)
-		w.command = nil
+	if cap(c.command) >= bufpool.MinBytes {
+		bufpool.Put(c.command)
+		c.command = nil
 	}
-	w.kvFastPathHandler, w.call = nil, nil
-	w.messages.release()
-	kvFastPathCallPool.Put(w)
+	c.kvFastPathHandler, c.call = nil, nil
+	c.messages.release()
+	kvFastPathCallPool.Put(c)
 }
 
 // Answer implements node.Waiter.
-func (w *kvFastPathCall) Answer(answer []byte, err error) {
-	if err == nil && w.op == kv.OpRange {
-		w.serveRead()
+func (c *kvFastPathCall) Answer(answer []byte, err error) {
+	if err == nil && c.op == kv.OpRange {
+		c.serveRead()
 		return
 	}
-	w.finish(answer, err)
+	c.finish(answer, err)
 }
 
-func (w *kvFastPathCall) finish(answer []byte, err error) {
+func (c *kvFastPathCall) finish(answer []byte, err error) {
 	var message any
 	var response kv.Response
 	if err != nil {
-		err = callErrorToGRPC(err, w.call.Err(), w.op == kv.OpRange)
-	} else if err = decodeResponse(answer, w.op, &response); err == nil {
-		message = w.toProto(&response)
+		err = callErrorToGRPC(err, c.call.Err(), c.op == kv.OpRange)
+	} else if err = decodeResponse(answer, c.op, &response); err == nil {
+		message = c.toProto(&response)
 	}
-	w.reply(message, err)
+	c.reply(message, err)
 }
 
 // serveRead answers a single-key read from the store's current state.
-func (w *kvFastPathCall) serveRead() {
-	if response, ok := w.synodNode.TryQuery(w.command); ok {
-		w.replyToRead(response)
+func (c *kvFastPathCall) serveRead() {
+	if response, ok := c.synodNode.TryQuery(c.command); ok {
+		c.replyToRead(response)
 		return
 	}
 	// The store is busy, possibly with a slow command. Wait on a new goroutine, because other calls
 	// need this one.
-	w.hasOwnGoroutine = true
+	c.hasOwnGoroutine = true
 	go func() {
-		response, err := w.synodNode.Query(w.command)
+		response, err := c.synodNode.Query(c.command)
 		if err != nil {
-			w.finish(nil, err)
+			c.finish(nil, err)
 		} else {
-			w.replyToRead(response)
+			c.replyToRead(response)
 		}
-		w.Flush()
+		c.Flush()
 	}()
 }
 
-func (w *kvFastPathCall) replyToRead(r kv.Response) {
+func (c *kvFastPathCall) replyToRead(r kv.Response) {
 	if r.Code != kv.OK {
-		w.reply(nil, storeCodeToGRPC(r.Code))
+		c.reply(nil, storeCodeToGRPC(r.Code))
 		return
 	}
-	answer := w.toProto(&r)
-	if len(r.KVs) > 0 && w.shouldShare(r.KVs[0].Value) {
+	answer := c.toProto(&r)
+	if len(r.KVs) > 0 && c.shouldShare(r.KVs[0].Value) {
 		answer = zeroCopyRangeResponse{answer.(*pb.RangeResponse)}
 	}
-	w.reply(answer, nil)
+	c.reply(answer, nil)
 }
 
 // shouldShare reports whether to send a value directly from the store's memory. A moderate value is
 // cheaper to copy, unless such copies are piling up because the client does not read them.
-func (w *kvFastPathCall) shouldShare(value []byte) bool {
+func (c *kvFastPathCall) shouldShare(value []byte) bool {
 	if len(value) < minZeroCopyValueBytes || len(value) >= minZeroCopyResponseBytes {
 		return len(value) >= minZeroCopyResponseBytes
 	}
-	account := w.responses.memory.FromContext(w.call.Connection())
+	account := c.responses.memory.FromContext(c.call.Connection())
 	return account != nil && account.Unsent() > maxUnsentCopyBytes
 }
 
-func (w *kvFastPathCall) reply(message any, err error) {
-	if err != nil && w.authJustEnabled(w.commandNamesCaller, err) {
-		w.hasOwnGoroutine = true
-		go w.retryInBlockingHandler()
+func (c *kvFastPathCall) reply(message any, err error) {
+	if err != nil && c.authJustEnabled(c.commandNamesCaller, err) {
+		c.hasOwnGoroutine = true
+		go c.retryInBlockingHandler()
 		return
 	}
-	w.metrics.endUnary(w.startedAt, err)
+	c.metrics.endUnary(c.startedAt, err)
 	_, held := message.(*heldResponse) // only the codec releases its memory
-	if call, ok := w.call.(*rpc.Call); !ok || err != nil || held ||
+	if call, ok := c.call.(*rpc.Call); !ok || err != nil || held ||
 		!call.TryAnswer(message.(rpc.Sized)) {
-		w.call.Answer(message, err)
+		c.call.Answer(message, err)
 	}
 }
 
 // toProto converts a response to etcd's message, which is valid until Flush.
-func (w *kvFastPathCall) toProto(r *kv.Response) any {
-	status := w.node.briefStatus()
-	return w.messages.toProto(r, headerFromStatus(&status, r.Revision))
+func (c *kvFastPathCall) toProto(r *kv.Response) any {
+	status := c.node.briefStatus()
+	return c.messages.toProto(r, headerFromStatus(&status, r.Revision))
 }
 
 // responseToProto converts the result of a range, put, delete or transaction to etcd's response

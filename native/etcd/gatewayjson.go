@@ -31,8 +31,8 @@ func streamJSON(to io.Writer, m protoreflect.Message, inStream bool, bufferBytes
 // byteCounter is an io.Writer that only counts.
 type byteCounter int
 
-func (n *byteCounter) Write(b []byte) (int, error) {
-	*n += byteCounter(len(b))
+func (c *byteCounter) Write(b []byte) (int, error) {
+	*c += byteCounter(len(b))
 	return len(b), nil
 }
 

@@ -55,11 +55,11 @@ func (s *healthServer) servingStatus() healthpb.HealthCheckResponse_ServingStatu
 	return healthpb.HealthCheckResponse_SERVING
 }
 
-func (b *nodeWithCapabilities) failsHealthCheck() bool {
-	if b.synodNode != nil {
-		return b.synodNode.health().Conditions().Fails(health.GRPC)
+func (nc *nodeWithCapabilities) failsHealthCheck() bool {
+	if nc.synodNode != nil {
+		return nc.synodNode.health().Conditions().Fails(health.GRPC)
 	}
-	s := b.Status() // another implementation of Node has no conditions
+	s := nc.Status() // another implementation of Node has no conditions
 	return s.LeaderID == 0 || s.Learner || s.NotReady
 }
 

@@ -81,26 +81,26 @@ func typed[Message any](answer any, memory responseMemory, err error) (
 }
 
 // executeKVRequest passes a request to the node as a command, and returns etcd's message.
-func (e serviceBase) executeKVRequest(ctx context.Context, r *kv.Request, local bool) (
+func (b serviceBase) executeKVRequest(ctx context.Context, r *kv.Request, local bool) (
 	answer any, memory responseMemory, err error) {
 	var result *commandResult
-	err = e.runAsCaller(ctx, r, local, func() (err error) {
-		result, err = e.execute(ctx, r, local)
+	err = b.runAsCaller(ctx, r, local, func() (err error) {
+		result, err = b.execute(ctx, r, local)
 		return err
 	})
 	// As in etcd, an invalid request is reported first, because logging in would not help.
 	if errors.Is(err, rpctypes.ErrGRPCUserEmpty) ||
 		errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
-		err = cmp.Or(e.validateRequest(r), err)
+		err = cmp.Or(b.validateRequest(r), err)
 	}
 	if err != nil {
 		return nil, memory, err
 	}
 	size := sizeOfResponse(&result.Response, result.fromStore)
-	if memory, err = e.responses.charge(ctx, size, !r.ReadOnly()); err != nil {
+	if memory, err = b.responses.charge(ctx, size, !r.ReadOnly()); err != nil {
 		return nil, memory, err
 	}
-	return e.writeResponseToProto(ctx, &result.Response, &memory, r.Caller.User), memory, nil
+	return b.writeResponseToProto(ctx, &result.Response, &memory, r.Caller.User), memory, nil
 }
 
 // Compact takes effect for readers immediately, on every replica, but the memory is freed
@@ -121,11 +121,11 @@ func (s *kvServer) Compact(ctx context.Context, r *pb.CompactionRequest) (
 }
 
 // awaitCompaction waits until this member has freed the compacted history. It returns gRPC errors.
-func (e serviceBase) awaitCompaction(ctx context.Context) error {
-	if e.node.compactor == nil {
+func (b serviceBase) awaitCompaction(ctx context.Context) error {
+	if b.node.compactor == nil {
 		return nil
 	}
-	if err := e.node.compactor.AwaitCompaction(ctx); err != nil {
+	if err := b.node.compactor.AwaitCompaction(ctx); err != nil {
 		return callErrorToGRPC(err, ctx.Err(), true)
 	}
 	return nil

@@ -17,28 +17,28 @@ func decodeShared(r base.SharedResponse) *kv.Response {
 
 // AnswerShared implements request.SharedWaiter. The response counts toward the budget at once, but
 // is converted on a new goroutine, so as not to block the node.
-func (w *kvFastPathCall) AnswerShared(shared base.SharedResponse) {
-	response, ctx := decodeShared(shared), w.call.Connection()
-	memory, err := w.responses.charge(ctx, sizeOfResponse(response, true), true)
+func (c *kvFastPathCall) AnswerShared(shared base.SharedResponse) {
+	response, ctx := decodeShared(shared), c.call.Connection()
+	memory, err := c.responses.charge(ctx, sizeOfResponse(response, true), true)
 	if err != nil {
-		w.reply(nil, err)
+		c.reply(nil, err)
 		return
 	}
-	w.hasOwnGoroutine = true
+	c.hasOwnGoroutine = true
 	go func() {
-		w.reply(memory.attach(w.writeResponseToProto(ctx, response, &memory, w.user)), nil)
-		w.Flush()
+		c.reply(memory.attach(c.writeResponseToProto(ctx, response, &memory, c.user)), nil)
+		c.Flush()
 	}()
 }
 
 // writeResponseToProto converts the response to a write, in the client's turn if it is long.
-func (e serviceBase) writeResponseToProto(ctx context.Context, r *kv.Response,
+func (b serviceBase) writeResponseToProto(ctx context.Context, r *kv.Response,
 	memory *responseMemory, user string) any {
 	if pairs := memory.size.pairs; pairs > maxShortReadKeys {
 		// The write has taken effect, so only the transport may give up on its response.
-		if leave, err := e.responses.takeTurn(ctx, user, pairs); err == nil {
+		if leave, err := b.responses.takeTurn(ctx, user, pairs); err == nil {
 			defer leave()
 		}
 	}
-	return responseToProto(r, e.responseHeader(r.Revision))
+	return responseToProto(r, b.responseHeader(r.Revision))
 }

@@ -57,9 +57,9 @@ func (l *Limits) maxWebSocketBytes() int {
 
 // requestBudgetBytes returns the size of the budget for requests. It is a small share of the node's
 // memory, because a request is copied as it is decoded, but the largest one fits even as JSON.
-func (e serviceBase) requestBudgetBytes() int {
-	memory := cmp.Or(e.responses.nodeMemoryBytes, sysmem.Total(), math.MaxInt64)
-	return max(int(min(memory/6, math.MaxInt/2)), 2*e.limits.maxMessageBytes()+maxJSONRequestBytes)
+func (b serviceBase) requestBudgetBytes() int {
+	memory := cmp.Or(b.responses.nodeMemoryBytes, sysmem.Total(), math.MaxInt64)
+	return max(int(min(memory/6, math.MaxInt/2)), 2*b.limits.maxMessageBytes()+maxJSONRequestBytes)
 }
 
 // checkTxn checks the number of operations in a transaction. It runs before the conversion, which
@@ -94,9 +94,9 @@ func txnFitsOpLimit(r *pb.TxnRequest, remaining int, total *int) bool {
 // validateRequest returns a gRPC error for a request that the store would refuse as invalid. If the
 // request exceeds the store's usual size limits, it sets r.Large, which selects higher limits,
 // and checks it again.
-func (e serviceBase) validateRequest(r *kv.Request) error {
+func (b serviceBase) validateRequest(r *kv.Request) error {
 	code := r.Check()
-	if (code == kv.TooLarge || code == kv.TooManyOps) && e.tryRaiseRequestSizeLimits(r) {
+	if (code == kv.TooLarge || code == kv.TooManyOps) && b.tryRaiseRequestSizeLimits(r) {
 		code = r.Check()
 	}
 	// etcd does not limit key sizes, so it has no error for this case.
@@ -112,8 +112,8 @@ func (e serviceBase) validateRequest(r *kv.Request) error {
 // tryRaiseRequestSizeLimits sets r.Large, which makes the store apply higher size limits to r. It
 // reports false if the flag is already set, or if the node or the operation does not support large
 // requests.
-func (e serviceBase) tryRaiseRequestSizeLimits(r *kv.Request) bool {
-	if e.node.synodNode == nil || r.Large || r.Op > kv.OpTxn {
+func (b serviceBase) tryRaiseRequestSizeLimits(r *kv.Request) bool {
+	if b.node.synodNode == nil || r.Large || r.Op > kv.OpTxn {
 		return false
 	}
 	r.Large = true
@@ -126,16 +126,16 @@ func keyTooLargeMessage(bytes int) string {
 }
 
 // encodeCommand checks r and appends its encoding to buf. It returns gRPC errors.
-func (e serviceBase) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
-	if err := e.validateRequest(r); err != nil {
+func (b serviceBase) encodeCommand(buf []byte, r *kv.Request) ([]byte, error) {
+	if err := b.validateRequest(r); err != nil {
 		return nil, err
 	}
 	command := kv.AppendRequest(buf, r)
 	switch {
-	case len(command) > e.limits.maxRequestBytes():
+	case len(command) > b.limits.maxRequestBytes():
 	case len(command) <= kv.MaxCommandBytes || r.Large:
 		return command, nil
-	case e.tryRaiseRequestSizeLimits(r):
+	case b.tryRaiseRequestSizeLimits(r):
 		return kv.AppendRequest(command[:0], r), nil
 	}
 	return nil, nodeErrorToGRPC(ErrTooLarge)

@@ -23,28 +23,28 @@ func FromNode(n *node.Node) Node { return nodeAdapter{n} }
 type nodeAdapter struct{ *node.Node }
 
 // Promote implements Node.
-func (r nodeAdapter) Promote(ctx context.Context, id uint64) error {
-	return r.changeMembers(ctx, node.Promote, id)
+func (n nodeAdapter) Promote(ctx context.Context, id uint64) error {
+	return n.changeMembers(ctx, node.Promote, id)
 }
 
 // Remove implements Node.
-func (r nodeAdapter) Remove(ctx context.Context, id uint64) error {
-	return r.changeMembers(ctx, node.Remove, id)
+func (n nodeAdapter) Remove(ctx context.Context, id uint64) error {
+	return n.changeMembers(ctx, node.Remove, id)
 }
 
 // Lead implements Node.
-func (r nodeAdapter) Lead(ctx context.Context, id uint64) error {
-	return r.changeMembers(ctx, node.Lead, id)
+func (n nodeAdapter) Lead(ctx context.Context, id uint64) error {
+	return n.changeMembers(ctx, node.Lead, id)
 }
 
-func (r nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) error {
+func (n nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) error {
 	// Clients may send any 64-bit ID. Truncated to a node number, 257 would remove node 1.
 	if id == 0 || id >= paxos.MaxNodes {
 		return ErrNoMember
 	}
-	_, err := r.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(id)})
+	_, err := n.Change(ctx, node.Change{Op: op, Node: paxos.NodeID(id)})
 	if refused := (*node.ChangeError)(nil); errors.As(err, &refused) {
-		if !slices.ContainsFunc(r.members(), func(m Member) bool { return m.ID == id }) {
+		if !slices.ContainsFunc(n.members(), func(m Member) bool { return m.ID == id }) {
 			return ErrNoMember // a tool that removes a member twice expects this
 		}
 		return fmt.Errorf("%w: %w", ErrRefused, refused)
@@ -52,8 +52,8 @@ func (r nodeAdapter) changeMembers(ctx context.Context, op node.Op, id uint64) e
 	return err
 }
 
-func (r nodeAdapter) scaleByElectionTimeout(wait time.Duration) time.Duration {
-	return base.ScaleTimeout(wait, r.ElectionTimeout())
+func (n nodeAdapter) scaleByElectionTimeout(wait time.Duration) time.Duration {
+	return base.ScaleTimeout(wait, n.ElectionTimeout())
 }
 
 func briefStatusFromNode(s *node.Status) Status {
@@ -72,8 +72,8 @@ func briefStatusFromNode(s *node.Status) Status {
 }
 
 // Status implements Node.
-func (r nodeAdapter) Status() Status {
-	s := r.Node.Status()
+func (n nodeAdapter) Status() Status {
+	s := n.Node.Status()
 	out := briefStatusFromNode(&s)
 	for _, m := range s.Members {
 		if m.Witness || (m.Node == s.Node && s.Removed) {

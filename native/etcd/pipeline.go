@@ -103,26 +103,26 @@ func (q *webSocketResponseQueue) free() {
 	q.memory.Release()
 }
 
-func (p *webSocketConn) writeLoop() {
+func (c *webSocketConn) writeLoop() {
 	var a webSocketResponseQueue
-	for stopped := p.frontend.stopped.Done(); stopped != nil || len(p.inFlight) > 0; {
+	for stopped := c.frontend.stopped.Done(); stopped != nil || len(c.inFlight) > 0; {
 		select {
-		case <-p.ctx.Done():
+		case <-c.ctx.Done():
 			return
 		case <-stopped:
 			stopped = nil
-		case <-p.wakeWriter:
+		case <-c.wakeWriter:
 		}
 		if cap(a.smallRecords) > largeResponseBytes {
 			a.smallRecords = nil
 		}
-		p.mu.Lock()
+		c.mu.Lock()
 		emptied := webSocketResponseQueue{smallRecords: a.smallRecords[:0]}
-		a, p.unsentResponses = p.unsentResponses, emptied
-		p.mu.Unlock()
-		sent := len(a.smallRecords) == 0 || p.send(a.smallRecords)
+		a, c.unsentResponses = c.unsentResponses, emptied
+		c.mu.Unlock()
+		sent := len(a.smallRecords) == 0 || c.send(a.smallRecords)
 		for i, record := range a.largeRecords {
-			sent = sent && p.sendParts(record)
+			sent = sent && c.sendParts(record)
 			record.Free()
 			a.largeRecords[i] = nil
 		}
@@ -131,38 +131,38 @@ func (p *webSocketConn) writeLoop() {
 			return
 		}
 		for range a.count {
-			<-p.inFlight
+			<-c.inFlight
 		}
 	}
-	p.conn.Close(wire.CodeAway, "the node is stopping")
+	c.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
 // discardResponses frees the responses that can no longer be sent, and any later ones.
-func (p *webSocketConn) discardResponses() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.closed = true
-	p.unsentResponses.free()
+func (c *webSocketConn) discardResponses() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	c.unsentResponses.free()
 }
 
-func (p *webSocketConn) send(message []byte) bool {
+func (c *webSocketConn) send(message []byte) bool {
 	if len(message) > largeResponseBytes {
-		return p.sendParts(mem.BufferSlice{mem.SliceBuffer(message)})
+		return c.sendParts(mem.BufferSlice{mem.SliceBuffer(message)})
 	}
-	defer time.AfterFunc(webSocketWriteTimeout, p.conn.Cut).Stop()
-	defer p.account.Sent(len(message))
-	return p.conn.Write(message, false) == nil
+	defer time.AfterFunc(webSocketWriteTimeout, c.conn.Cut).Stop()
+	defer c.account.Sent(len(message))
+	return c.conn.Write(message, false) == nil
 }
 
 // sendParts sends a message without making a copy of it, unless it is short.
-func (p *webSocketConn) sendParts(parts mem.BufferSlice) bool {
+func (c *webSocketConn) sendParts(parts mem.BufferSlice) bool {
 	if parts.Len() <= largeResponseBytes {
-		return p.send(parts.Materialize())
+		return c.send(parts.Materialize())
 	}
-	defer time.AfterFunc(webSocketWriteTimeout, p.conn.Cut).Stop()
+	defer time.AfterFunc(webSocketWriteTimeout, c.conn.Cut).Stop()
 	r := parts.Reader()
 	defer r.Close()
-	return p.conn.WriteFrom(progressReader{r, p.account}) == nil
+	return c.conn.WriteFrom(progressReader{r, c.account}) == nil
 }
 
 // progressReader reads a response on behalf of a client, and reports the progress to its account.
@@ -179,15 +179,15 @@ func (r progressReader) Read(b []byte) (int, error) {
 }
 
 // Connection implements unaryCall.
-func (p *webSocketConn) Connection() context.Context { return p.ctx }
+func (c *webSocketConn) Connection() context.Context { return c.ctx }
 
 // Err implements unaryCall.
-func (p *webSocketConn) Err() error { return p.ctx.Err() }
+func (c *webSocketConn) Err() error { return c.ctx.Err() }
 
 // Flush implements unaryCall.
-func (p *webSocketConn) Flush() {
+func (c *webSocketConn) Flush() {
 	select {
-	case p.wakeWriter <- struct{}{}:
+	case c.wakeWriter <- struct{}{}:
 	default:
 	}
 }

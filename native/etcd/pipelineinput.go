@@ -21,47 +21,47 @@ import (
 // recordHeaderBytes is the size of a record's header; see package pipeline.
 const recordHeaderBytes = 9
 
-func (p *webSocketConn) readLoop() {
+func (c *webSocketConn) readLoop() {
 	var buf []byte
 	for {
-		message, long, text, err := p.conn.ReadOrStream(buf, intake.SmallBytes)
+		message, long, text, err := c.conn.ReadOrStream(buf, intake.SmallBytes)
 		switch {
 		case err != nil:
 			return
 		case text:
 			err = pipeline.ErrRecord
 		case long != nil:
-			err = p.dispatchLongMessage(long)
+			err = c.dispatchLongMessage(long)
 		default:
-			buf, err = message, p.dispatchRequests(message)
+			buf, err = message, c.dispatchRequests(message)
 		}
-		p.submitStartedCalls()
+		c.submitStartedCalls()
 		if err != nil {
-			p.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
+			c.conn.Close(wire.CodeGarbage, "messages must be binary and hold whole records")
 			return
 		}
 	}
 }
 
 // submitStartedCalls must be called before the reading goroutine blocks.
-func (p *webSocketConn) submitStartedCalls() {
-	if p.hasStartedCalls {
-		p.hasStartedCalls = false
-		p.frontend.fastPath.flushStartedCalls()
-		p.Flush()
+func (c *webSocketConn) submitStartedCalls() {
+	if c.hasStartedCalls {
+		c.hasStartedCalls = false
+		c.frontend.fastPath.flushStartedCalls()
+		c.Flush()
 	}
 }
 
 // dispatchRequests starts the requests in a series of small records.
-func (p *webSocketConn) dispatchRequests(records []byte) (err error) {
+func (c *webSocketConn) dispatchRequests(records []byte) (err error) {
 	for len(records) > 0 {
 		var r pipeline.Record
 		if r, records, err = pipeline.Cut(records); err != nil {
 			return err
 		}
-		call := p.newCall(r.ID)
+		call := c.newCall(r.ID)
 		if call == nil {
-			return p.ctx.Err()
+			return c.ctx.Err()
 		}
 		call.start(r.Kind, r.Body)
 	}
@@ -86,12 +86,12 @@ func (m *longMessage) Read(b []byte) (n int, _ error) {
 
 // dispatchLongMessage starts each request of a message as it arrives, so that a large one can be
 // refused without affecting the others.
-func (p *webSocketConn) dispatchLongMessage(message io.Reader) error {
-	if p.records == nil {
-		p.records = bufio.NewReaderSize(nil, intake.SmallBytes)
+func (c *webSocketConn) dispatchLongMessage(message io.Reader) error {
+	if c.records == nil {
+		c.records = bufio.NewReaderSize(nil, intake.SmallBytes)
 	}
-	in := p.records
-	in.Reset(&longMessage{conn: p, source: message})
+	in := c.records
+	in.Reset(&longMessage{conn: c, source: message})
 	for {
 		header, err := in.Peek(recordHeaderBytes)
 		if err == io.EOF && len(header) == 0 {
@@ -103,10 +103,10 @@ func (p *webSocketConn) dispatchLongMessage(message io.Reader) error {
 		size := int64(binary.LittleEndian.Uint32(header[5:]))
 		if recordHeaderBytes+size > intake.SmallBytes {
 			_, _ = in.Discard(recordHeaderBytes) // it is in the buffer
-			err = p.dispatchLargeRequest(id, kind, &io.LimitedReader{R: in, N: size})
+			err = c.dispatchLargeRequest(id, kind, &io.LimitedReader{R: in, N: size})
 		} else {
 			record, _ := in.Peek(recordHeaderBytes + int(size)) // a partial record fails below
-			err = p.dispatchRequests(record)
+			err = c.dispatchRequests(record)
 			_, _ = in.Discard(len(record))
 		}
 		if err != nil {
@@ -115,9 +115,9 @@ func (p *webSocketConn) dispatchLongMessage(message io.Reader) error {
 	}
 }
 
-func (p *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.LimitedReader) error {
-	size := min(body.N, int64(p.frontend.limits.maxWebSocketBytes()))
-	memory := p.requests.Begin(nil)
+func (c *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.LimitedReader) error {
+	size := min(body.N, int64(c.frontend.limits.maxWebSocketBytes()))
+	memory := c.requests.Begin(nil)
 	request, err := memory.ReadAll(body, int(size), false)
 	defer bufpool.Put(request)
 	refused := err == intake.ErrRefused
@@ -128,12 +128,12 @@ func (p *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.Lim
 		memory.Release()
 		return pipeline.ErrRecord
 	}
-	switch call := p.newCall(id); {
+	switch call := c.newCall(id); {
 	case call == nil:
 		memory.Release()
-		return p.ctx.Err()
+		return c.ctx.Err()
 	case refused:
-		p.frontend.reportRefusal(p.ctx, call.Header, base.RefusedForMemory, size)
+		c.frontend.reportRefusal(c.ctx, call.Header, base.RefusedForMemory, size)
 		call.Answer(nil, intake.ErrRefused)
 	default:
 		call.requestMemory = memory
@@ -143,19 +143,19 @@ func (p *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.Lim
 }
 
 // newCall waits until another request may be in flight. It returns nil if the connection ends.
-func (p *webSocketConn) newCall(id uint32) *webSocketCall {
+func (c *webSocketConn) newCall(id uint32) *webSocketCall {
 	select {
-	case p.inFlight <- struct{}{}:
+	case c.inFlight <- struct{}{}:
 	default:
-		p.submitStartedCalls() // the earlier requests must run to free a slot
+		c.submitStartedCalls() // the earlier requests must run to free a slot
 		select {
-		case p.inFlight <- struct{}{}:
-		case <-p.ctx.Done():
+		case c.inFlight <- struct{}{}:
+		case <-c.ctx.Done():
 			return nil
 		}
 	}
-	p.hasStartedCalls = true
-	return &webSocketCall{webSocketConn: p, id: id, authToken: p.latestAuthToken.Load()}
+	c.hasStartedCalls = true
+	return &webSocketCall{webSocketConn: c, id: id, authToken: c.latestAuthToken.Load()}
 }
 
 // start begins to serve the call. It does not retain request.

@@ -25,28 +25,28 @@ type pendingMemberAnnouncer interface {
 	members() []Member
 }
 
-func (r nodeAdapter) announceMember(ctx context.Context, urls []string, learner bool) (
+func (n nodeAdapter) announceMember(ctx context.Context, urls []string, learner bool) (
 	Member, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.scaleByElectionTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.scaleByElectionTimeout(requestTimeout))
 	defer cancel()
-	p, err := r.PlanMember(ctx, peerAddresses(urls), learner)
-	return r.announcedMember(&p), memberChangeErrorToGRPC(err)
+	p, err := n.PlanMember(ctx, peerAddresses(urls), learner)
+	return n.announcedMember(&p), memberChangeErrorToGRPC(err)
 }
 
-func (r nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []string) error {
+func (n nodeAdapter) announcePeerURLs(ctx context.Context, id uint64, urls []string) error {
 	if id >= paxos.MaxNodes {
 		return rpctypes.ErrGRPCMemberNotFound
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.scaleByElectionTimeout(requestTimeout))
+	ctx, cancel := context.WithTimeout(ctx, n.scaleByElectionTimeout(requestTimeout))
 	defer cancel()
-	return memberChangeErrorToGRPC(r.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
+	return memberChangeErrorToGRPC(n.PlanAddress(ctx, paxos.NodeID(id), peerAddresses(urls)))
 }
 
-func (r nodeAdapter) members() []Member {
-	plans := r.Plans() // read before Status, so that a member that starts meanwhile is not missed
-	all := r.Status().Members
+func (n nodeAdapter) members() []Member {
+	plans := n.Plans() // read before Status, so that a member that starts meanwhile is not missed
+	all := n.Status().Members
 	for _, p := range plans {
-		m := r.announcedMember(&p)
+		m := n.announcedMember(&p)
 		switch i := slices.IndexFunc(all, func(o Member) bool { return o.ID == m.ID }); {
 		case p.Kind == node.Witness:
 		case i < 0 && p.Kind == node.NewAddress: // the member has been removed
@@ -66,8 +66,8 @@ func (r nodeAdapter) members() []Member {
 
 // announcedMember returns the member that an announcement describes. Until the node has started,
 // the member has no name, which makes etcd's tools show it as unstarted.
-func (r nodeAdapter) announcedMember(p *node.Plan) Member {
-	s := r.Node.Status()
+func (n nodeAdapter) announcedMember(p *node.Plan) Member {
+	s := n.Node.Status()
 	m := Member{ID: uint64(p.Node), Learner: p.Kind == node.NewLearner}
 	if p.Started {
 		m.Name = memberName(p.Node)

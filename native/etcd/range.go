@@ -9,27 +9,27 @@ import (
 
 // readAsCaller checks that a request is valid, names its caller in it, and calls read. Unless local
 // is set, the node has by then applied every write acknowledged before the call.
-func (e serviceBase) readAsCaller(ctx context.Context, request *kv.Request, local bool,
+func (b serviceBase) readAsCaller(ctx context.Context, request *kv.Request, local bool,
 	read func() error) error {
-	if err := e.validateRequest(request); err != nil {
+	if err := b.validateRequest(request); err != nil {
 		return err
 	}
 	if !local {
-		if err := e.readBarrier(ctx); err != nil {
+		if err := b.readBarrier(ctx); err != nil {
 			return err
 		}
 	}
-	return e.runAsCaller(ctx, request, local, read)
+	return b.runAsCaller(ctx, request, local, read)
 }
 
 // query executes a read-only request. The response shares its keys and values with the store.
-func (b *nodeWithCapabilities) query(request *kv.Request) (kv.Response, error) {
+func (nc *nodeWithCapabilities) query(request *kv.Request) (kv.Response, error) {
 	// A node of this module copies its store only for a long read.
-	if b.synodNode != nil && !request.Large {
+	if nc.synodNode != nil && !request.Large {
 		const usual = 128 // large enough for most commands
-		return b.synodNode.Query(kv.AppendRequest(make([]byte, 0, usual), request))
+		return nc.synodNode.Query(kv.AppendRequest(make([]byte, 0, usual), request))
 	}
-	store, _, err := b.storeCopier.State()
+	store, _, err := nc.storeCopier.State()
 	if err != nil {
 		return kv.Response{}, err
 	}

@@ -42,7 +42,7 @@ func isGoClient(header func(string) string) bool {
 }
 
 // needsCluster reports whether a unary call needs more than this node's own state.
-func (e serviceBase) needsCluster(ctx context.Context, method string, request any) bool {
+func (b serviceBase) needsCluster(ctx context.Context, method string, request any) bool {
 	header := metadataLookupFunc(ctx)
 	local := false
 	switch r := request.(type) {
@@ -62,28 +62,28 @@ func (e serviceBase) needsCluster(ctx context.Context, method string, request an
 			func(service string) bool { return strings.HasPrefix(method, service) })
 	}
 	// This node does not know a token that another node has issued in the meantime.
-	_, code := e.identifyCaller(ctx, e.usersAndRoles(), header)
+	_, code := b.identifyCaller(ctx, b.usersAndRoles(), header)
 	return !local || code == kv.InvalidToken
 }
 
 // redirectUnary is the interceptor that turns unary calls away from an unavailable node. Except for
 // a login, it invites a retry only instead of calling the handler, so no write runs twice.
-func (e serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
+func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	header, p := metadataLookupFunc(ctx), e.node.period.Load()
+	header, p := metadataLookupFunc(ctx), b.node.period.Load()
 	login, isLogin := r.(*pb.AuthenticateRequest)
 	deadline, limited := ctx.Deadline()
 	mayBeForWatch := isLogin && !limited && isGoClient(header) && !requiresLeader(header)
 	switch {
-	case !p.unavailable || !e.needsCluster(ctx, info.FullMethod, r):
+	case !p.unavailable || !b.needsCluster(ctx, info.FullMethod, r):
 		answer, err := next(ctx, r)
 		switch {
 		case !mayBeForWatch || status.Code(err) != codes.Unavailable:
 		// The error would end the watch for good, although this node or another may serve it soon.
-		case e.node.unavailable() || errors.Is(err, rpctypes.ErrGRPCStopped):
+		case b.node.unavailable() || errors.Is(err, rpctypes.ErrGRPCStopped):
 			return nil, errRetryLogin
 		case header(rpctypes.TokenFieldNameGRPC) != "":
-			return (&authServer{e}).repeatLogin(ctx, login)
+			return (&authServer{b}).repeatLogin(ctx, login)
 		}
 		return answer, err
 	case requiresLeader(header):
@@ -95,15 +95,15 @@ func (e serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 	err := rpctypes.ErrGRPCNoLeader
 	switch {
 	case mayBeForWatch && returning:
-		return (&authServer{e}).repeatLogin(ctx, login)
+		return (&authServer{b}).repeatLogin(ctx, login)
 	case mayBeForWatch:
 		return nil, errRetryLogin
 	case returning: // the client has no better endpoint, so let the call wait here
-		if err = e.readBarrier(ctx); err == nil {
+		if err = b.readBarrier(ctx); err == nil {
 			return next(ctx, r)
 		}
 		// If no time is left to wait again, the program must still learn why the call failed.
-		wait := e.node.scaleByElectionTimeout(base.LeaderWait + time.Second)
+		wait := b.node.scaleByElectionTimeout(base.LeaderWait + time.Second)
 		if isLogin || (limited && time.Until(deadline) < wait) {
 			return nil, err
 		}
@@ -136,9 +136,9 @@ func (s *authServer) repeatLogin(ctx context.Context, r *pb.AuthenticateRequest)
 }
 
 // redirectStream is the interceptor that ends long-lived streams at an unavailable node.
-func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc.StreamServerInfo,
+func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) (err error) {
-	ctx, method, scale := s.Context(), info.FullMethod, e.node.scaleByElectionTimeout
+	ctx, method, scale := s.Context(), info.FullMethod, b.node.scaleByElectionTimeout
 	header := metadataLookupFunc(ctx)
 	goClient, required := isGoClient(header), requiresLeader(header)
 	if !(goClient || required) ||
@@ -151,7 +151,7 @@ func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	renewals := goClient && required && method == keepAlivePath
 	defer func() {
 		// A login or another call may take the turn of the healthy endpoint before each attempt.
-		p := e.node.period.Load()
+		p := b.node.period.Load()
 		watchStays := errors.Is(err, errStreamMoved) && method == watchPath &&
 			header(rpctypes.TokenFieldNameGRPC) != "" && time.Since(p.began) >= grace
 		if p.unavailable && ctx.Err() == nil && (renewals || watchStays) {
@@ -160,7 +160,7 @@ func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	}()
 	// The minimum age paces clients that open their next stream without a pause.
 	end := streamEnd{err: rpctypes.ErrGRPCNoLeader, minAge: 250 * time.Millisecond}
-	switch p := e.node.period.Load(); {
+	switch p := b.node.period.Load(); {
 	case !goClient:
 	case renewals:
 		end.grace = grace
@@ -199,7 +199,7 @@ func (e serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 	}
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go func() { cancel(end.await(bounded, e.node)) }()
+	go func() { cancel(end.await(bounded, b.node)) }()
 	if err = next(service, streamWithContext{s, bounded}); context.Cause(bounded) == end.err {
 		return end.err
 	}

@@ -86,9 +86,9 @@ func (r *renewalBatcher) renew(b *renewalBatch) {
 // renewLeases renews leases, and also returns the revision for the responses. It reads that
 // revision first, so that a client never sees a lease as alive at a revision at which its keys are
 // already deleted.
-func (b *nodeWithCapabilities) renewLeases(ctx context.Context, ids []int64) (
+func (nc *nodeWithCapabilities) renewLeases(ctx context.Context, ids []int64) (
 	revision int64, leases []kv.Lease, err error) {
-	revision = b.briefStatus().Revision
-	leases, err = b.lessor.KeepAlive(ctx, ids)
+	revision = nc.briefStatus().Revision
+	leases, err = nc.lessor.KeepAlive(ctx, ids)
 	return revision, leases, err
 }

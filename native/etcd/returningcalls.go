@@ -43,7 +43,7 @@ type refusalCount struct {
 
 // note counts an attempt of a call, and reports whether it has been refused maxRefusals times.
 // That stays true until the caller calls forget.
-func (t *returningCalls) note(ctx context.Context, method string, request any) (
+func (r *returningCalls) note(ctx context.Context, method string, request any) (
 	returning bool, forget func()) {
 	deadline, _ := ctx.Deadline()
 	id := callIdentity{method: method, deadline: deadline.UnixMilli() / deadlineStep.Milliseconds()}
@@ -52,28 +52,28 @@ func (t *returningCalls) note(ctx context.Context, method string, request any) (
 		encoded, _ := m.Marshal() // the request has just been decoded, so it can be encoded
 		id.request = crc32.ChecksumIEEE(encoded)
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.refusals == nil || len(t.refusals) >= maxReturningCalls {
-		t.refusals = map[callIdentity]refusalCount{} // nearly all of these calls have ended
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.refusals == nil || len(r.refusals) >= maxReturningCalls {
+		r.refusals = map[callIdentity]refusalCount{} // nearly all of these calls have ended
 	}
 	for _, near := range [...]int64{id.deadline - 1, id.deadline + 1, id.deadline} {
 		id.deadline = near
-		if t.refusals[id].count > 0 {
+		if r.refusals[id].count > 0 {
 			break
 		}
 	}
-	c := t.refusals[id]
+	c := r.refusals[id]
 	switch gap := time.Since(c.lastAt); {
 	case c.count == maxRefusals:
 	case gap > maxRetryGap:
-		t.refusals[id] = refusalCount{1, time.Now()}
+		r.refusals[id] = refusalCount{1, time.Now()}
 	case gap >= minRetryGap:
-		t.refusals[id] = refusalCount{c.count + 1, time.Now()}
+		r.refusals[id] = refusalCount{c.count + 1, time.Now()}
 	}
 	return c.count == maxRefusals, func() {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		delete(t.refusals, id)
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		delete(r.refusals, id)
 	}
 }

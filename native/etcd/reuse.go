@@ -23,31 +23,31 @@ type reusableResponses struct {
 	rangePairs    [1]*mvccpb.KeyValue
 }
 
-// toProto is like responseToProto, but the result is valid only until u is used again.
-func (u *reusableResponses) toProto(r *kv.Response, header *pb.ResponseHeader) any {
-	u.header = *header
+// toProto is like responseToProto, but the result is valid only until rr is used again.
+func (rr *reusableResponses) toProto(r *kv.Response, header *pb.ResponseHeader) any {
+	rr.header = *header
 	switch {
 	case isPutWithoutPrevKV(r):
-		u.put.Header = &u.header
-		return &u.put
+		rr.put.Header = &rr.header
+		return &rr.put
 	case r.Op == kv.OpTxn && len(r.Responses) == 1 && isPutWithoutPrevKV(&r.Responses[0]):
-		u.txnOpHeader.Revision = r.Responses[0].Revision
-		u.put.Header = &u.txnOpHeader
-		u.txnOpPut.ResponsePut = &u.put
-		u.txnOp.Response = &u.txnOpPut
-		u.txnOps[0] = &u.txnOp
-		u.txn = pb.TxnResponse{Header: &u.header, Succeeded: r.Succeeded, Responses: u.txnOps[:]}
-		return &u.txn
+		rr.txnOpHeader.Revision = r.Responses[0].Revision
+		rr.put.Header = &rr.txnOpHeader
+		rr.txnOpPut.ResponsePut = &rr.put
+		rr.txnOp.Response = &rr.txnOpPut
+		rr.txnOps[0] = &rr.txnOp
+		rr.txn = pb.TxnResponse{Header: &rr.header, Succeeded: r.Succeeded, Responses: rr.txnOps[:]}
+		return &rr.txn
 	case r.Op == kv.OpRange && len(r.KVs) == 1:
-		u.rangePair, u.rangePairs[0] = keyValueToProto(&r.KVs[0]), &u.rangePair
-		u.rangeResponse = pb.RangeResponse{Header: &u.header, Kvs: u.rangePairs[:],
+		rr.rangePair, rr.rangePairs[0] = keyValueToProto(&r.KVs[0]), &rr.rangePair
+		rr.rangeResponse = pb.RangeResponse{Header: &rr.header, Kvs: rr.rangePairs[:],
 			More: r.More, Count: r.Count}
-		return &u.rangeResponse
+		return &rr.rangeResponse
 	}
-	return responseToProto(r, &u.header)
+	return responseToProto(r, &rr.header)
 }
 
 // release drops the references to the store's memory.
-func (u *reusableResponses) release() { u.rangePair = mvccpb.KeyValue{} }
+func (rr *reusableResponses) release() { rr.rangePair = mvccpb.KeyValue{} }
 
 func isPutWithoutPrevKV(r *kv.Response) bool { return r.Op == kv.OpPut && len(r.KVs) == 0 }

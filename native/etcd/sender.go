@@ -20,8 +20,8 @@ const defaultWriteTimeout = 10 * time.Second
 
 // senderOf describes the client of a call to the node. Every call on a connection has the same
 // *peer.Peer, which therefore identifies the connection.
-func (e serviceBase) senderOf(ctx context.Context, user string) base.Sender {
-	s := base.Sender{User: user, Patience: e.node.scaleByElectionTimeout(requestTimeout)}
+func (b serviceBase) senderOf(ctx context.Context, user string) base.Sender {
+	s := base.Sender{User: user, Patience: b.node.scaleByElectionTimeout(requestTimeout)}
 	if p, ok := peer.FromContext(ctx); ok {
 		s.Connection, s.Address = p, p.Addr
 		if user == "" && p.AuthInfo != nil {
@@ -39,30 +39,30 @@ type refusalReporter func(ctx context.Context, header func(string) string, why b
 	bytes int64)
 
 // reportRefusal is a refusalReporter.
-func (e serviceBase) reportRefusal(ctx context.Context, header func(string) string,
+func (b serviceBase) reportRefusal(ctx context.Context, header func(string) string,
 	why base.RefusalReason, bytes int64) {
-	if n := e.node.synodNode; n != nil {
-		caller, _ := e.identifyCaller(ctx, e.usersAndRoles(), header)
+	if n := b.node.synodNode; n != nil {
+		caller, _ := b.identifyCaller(ctx, b.usersAndRoles(), header)
 		load := base.LoadOf(n.Node)
-		load.Counters.Refusals.Add(load.Config.Now(), why, e.senderOf(ctx, caller.User), bytes)
+		load.Counters.Refusals.Add(load.Config.Now(), why, b.senderOf(ctx, caller.User), bytes)
 	}
 }
 
 // reportRefusedCall implements rpc.Options.Refused.
-func (e serviceBase) reportRefusedCall(c *rpc.Call, response bool, bytes int) {
+func (b serviceBase) reportRefusedCall(c *rpc.Call, response bool, bytes int) {
 	why := base.RefusedForMemory
 	if response {
 		why = base.RefusedRead
 	}
-	e.reportRefusal(c.Connection(), c.Header, why, int64(bytes))
+	b.reportRefusal(c.Connection(), c.Header, why, int64(bytes))
 }
 
 // timeoutFor returns how long a command of the given size may take, unless ctx ends first.
-func (e serviceBase) timeoutFor(ctx context.Context, bytes int, read bool) time.Duration {
+func (b serviceBase) timeoutFor(ctx context.Context, bytes int, read bool) time.Duration {
 	limit := requestTimeout
 	// A node of this module ends a write by itself if it makes no progress, so the write may wait
 	// its turn for as long as the client does.
-	if !read && e.node.synodNode != nil {
+	if !read && b.node.synodNode != nil {
 		if _, known := ctx.Deadline(); known {
 			return math.MaxInt64
 		}
@@ -72,32 +72,32 @@ func (e serviceBase) timeoutFor(ctx context.Context, bytes int, read bool) time.
 	if bytes > kv.MaxCommandBytes {
 		limit += time.Duration(bytes>>20) * time.Second
 	}
-	return e.node.scaleByElectionTimeout(limit)
+	return b.node.scaleByElectionTimeout(limit)
 }
 
 // Sender implements request.SenderWaiter.
-func (w *kvFastPathCall) Sender() base.Sender { return w.senderOf(w.call.Connection(), w.user) }
+func (c *kvFastPathCall) Sender() base.Sender { return c.senderOf(c.call.Connection(), c.user) }
 
 // Deadline implements request.DeadlineWaiter.
-func (w *kvFastPathCall) Deadline() (time.Time, bool) {
+func (c *kvFastPathCall) Deadline() (time.Time, bool) {
 	var at time.Time
-	if call, ok := w.call.(*rpc.Call); ok {
+	if call, ok := c.call.(*rpc.Call); ok {
 		at, _ = call.Deadline()
 	}
-	if w.op == kv.OpRange {
+	if c.op == kv.OpRange {
 		// A read waits in no queue, so a long wait means that the client should try another node.
-		latest := w.startedAt.Add(w.node.scaleByElectionTimeout(requestTimeout))
+		latest := c.startedAt.Add(c.node.scaleByElectionTimeout(requestTimeout))
 		if at.IsZero() || latest.Before(at) {
 			at = latest
 		}
 	} else if at.IsZero() {
-		at = w.startedAt.Add(w.node.scaleByElectionTimeout(defaultWriteTimeout))
+		at = c.startedAt.Add(c.node.scaleByElectionTimeout(defaultWriteTimeout))
 	}
 	return at, true
 }
 
 // Gone implements node.Waiter.
-func (w *kvFastPathCall) Gone() bool {
-	at, _ := w.Deadline()
-	return w.call.Err() != nil || time.Until(at) < 0
+func (c *kvFastPathCall) Gone() bool {
+	at, _ := c.Deadline()
+	return c.call.Err() != nil || time.Until(at) < 0
 }

@@ -158,8 +158,8 @@ type serviceBase struct {
 }
 
 // responseHeader returns the header for a response at the given revision.
-func (e serviceBase) responseHeader(revision int64) *pb.ResponseHeader {
-	status := e.node.briefStatus()
+func (b serviceBase) responseHeader(revision int64) *pb.ResponseHeader {
+	status := b.node.briefStatus()
 	return headerFromStatus(&status, revision)
 }
 
@@ -171,19 +171,19 @@ func headerFromStatus(status *Status, revision int64) *pb.ResponseHeader {
 }
 
 // executeAsCaller is like executeRequest, but executes r as the authenticated caller.
-func (e serviceBase) executeAsCaller(ctx context.Context, r *kv.Request, local bool) (
+func (b serviceBase) executeAsCaller(ctx context.Context, r *kv.Request, local bool) (
 	response *kv.Response, err error) {
-	err = e.runAsCaller(ctx, r, local, func() error {
-		response, err = e.executeRequest(ctx, r, local)
+	err = b.runAsCaller(ctx, r, local, func() error {
+		response, err = b.executeRequest(ctx, r, local)
 		return err
 	})
 	return response, err
 }
 
 // executeRequest checks, encodes and executes r, and decodes the response. It returns gRPC errors.
-func (e serviceBase) executeRequest(ctx context.Context, r *kv.Request, local bool) (
+func (b serviceBase) executeRequest(ctx context.Context, r *kv.Request, local bool) (
 	*kv.Response, error) {
-	result, err := e.execute(ctx, r, local)
+	result, err := b.execute(ctx, r, local)
 	if err != nil {
 		return nil, err
 	}
@@ -201,21 +201,21 @@ func (c *commandResult) setShared(r base.SharedResponse) {
 }
 
 // execute implements executeRequest.
-func (e serviceBase) execute(ctx context.Context, r *kv.Request, local bool) (
+func (b serviceBase) execute(ctx context.Context, r *kv.Request, local bool) (
 	*commandResult, error) {
-	command, err := e.encodeCommand(nil, r)
+	command, err := b.encodeCommand(nil, r)
 	if err != nil {
 		return nil, err
 	}
 	result := new(commandResult)
 	if !r.ReadOnly() {
-		sender := e.senderOf(ctx, r.Caller.User)
+		sender := b.senderOf(ctx, r.Caller.User)
 		if r.Op == kv.OpTxn || r.Put.PrevKV || r.Delete.PrevKV { // no other write returns pairs
 			sender.OnShared = result.setShared
 		}
 		ctx = base.WithSender(ctx, sender)
 	}
-	answer, err := e.submitCommand(ctx, command, r.ReadOnly(), local)
+	answer, err := b.submitCommand(ctx, command, r.ReadOnly(), local)
 	if err != nil {
 		return nil, callErrorToGRPC(err, ctx.Err(), r.ReadOnly())
 	}
@@ -242,22 +242,22 @@ func decodeResponse(answer []byte, op kv.Op, response *kv.Response) error {
 // submitCommand passes a command to the node, and waits for the result with a timeout. If that
 // timeout expires, the error is ErrUnknownOutcome for a write and ErrNoLeader or ErrBehind for a
 // read. If the caller's own deadline expires first, it is reported unchanged.
-func (e serviceBase) submitCommand(ctx context.Context, command []byte, read, local bool) (
+func (b serviceBase) submitCommand(ctx context.Context, command []byte, read, local bool) (
 	[]byte, error) {
 	if local {
-		return e.node.ReadLocal(command)
+		return b.node.ReadLocal(command)
 	}
-	limit := e.timeoutFor(ctx, len(command), read)
+	limit := b.timeoutFor(ctx, len(command), read)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	do, late := e.node.Do, ErrUnknownOutcome
+	do, late := b.node.Do, ErrUnknownOutcome
 	if read {
-		do, late = e.node.Read, ErrNoLeader
+		do, late = b.node.Read, ErrNoLeader
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		// A node of this module waits this long only if it has a leader, but cannot keep up.
-		if e.node.synodNode != nil && read && e.node.briefStatus().LeaderID != 0 {
+		if b.node.synodNode != nil && read && b.node.briefStatus().LeaderID != 0 {
 			late = ErrBehind
 		}
 		err = base.TimeoutError{Err: fmt.Errorf("%w: no answer within %v", late, limit)}

@@ -29,24 +29,24 @@ type storeCopier interface {
 
 // readBarrier waits until the node has applied every write that any member acknowledged before the
 // call.
-func (e serviceBase) readBarrier(ctx context.Context) error {
-	_, err := e.executeRequest(ctx, noopReadRequest(trustedCaller), false)
+func (b serviceBase) readBarrier(ctx context.Context) error {
+	_, err := b.executeRequest(ctx, noopReadRequest(trustedCaller), false)
 	return err
 }
 
 // hasCaughtUpOnce reports whether the node has caught up at least once since it started. A Node
 // without a CaughtUp method is assumed to have done so.
-func (e serviceBase) hasCaughtUpOnce() bool {
-	return e.node.catchUpReporter == nil || e.node.catchUpReporter.CaughtUp()
+func (b serviceBase) hasCaughtUpOnce() bool {
+	return b.node.catchUpReporter == nil || b.node.catchUpReporter.CaughtUp()
 }
 
 // awaitStartupCatchUp calls readBarrier if the node has not caught up since it started, and
 // otherwise returns at once.
-func (e serviceBase) awaitStartupCatchUp(ctx context.Context) error {
-	if e.hasCaughtUpOnce() {
+func (b serviceBase) awaitStartupCatchUp(ctx context.Context) error {
+	if b.hasCaughtUpOnce() {
 		return nil
 	}
-	return e.readBarrier(ctx)
+	return b.readBarrier(ctx)
 }
 
 func noopReadRequest(c kv.Caller) *kv.Request {

@@ -66,10 +66,10 @@ func (b rangeBound) Compare(c adt.Comparable) int {
 type intervalSearchKey struct{ key []byte }
 
 // Compare implements adt.Comparable. c must be a rangeBound.
-func (p *intervalSearchKey) Compare(c adt.Comparable) int { return p.compare(c.(rangeBound)) }
+func (k *intervalSearchKey) Compare(c adt.Comparable) int { return k.compare(c.(rangeBound)) }
 
-func (p *intervalSearchKey) compare(b rangeBound) int {
-	if b == "" || string(p.key) < string(b) {
+func (k *intervalSearchKey) compare(b rangeBound) int {
+	if b == "" || string(k.key) < string(b) {
 		return -1
 	}
 	return 1
@@ -86,64 +86,64 @@ func watchKeyInterval(w *kv.Watch) adt.Interval {
 
 // watchGroupsForRange returns the groups that watch the same key or range as w, regardless of their
 // filters.
-func (x *watchIndex) watchGroupsForRange(w *kv.Watch) []*watchGroup {
+func (idx *watchIndex) watchGroupsForRange(w *kv.Watch) []*watchGroup {
 	if len(w.End) == 0 {
-		return x.groupsByKey[string(w.Key)]
+		return idx.groupsByKey[string(w.Key)]
 	}
-	if list := x.groupsByRange[watchKeyInterval(w)]; list != nil {
+	if list := idx.groupsByRange[watchKeyInterval(w)]; list != nil {
 		return *list
 	}
 	return nil
 }
 
 // setWatchGroupsForRange sets the list of groups that watch the same key or range as w.
-func (x *watchIndex) setWatchGroupsForRange(w *kv.Watch, groups []*watchGroup) {
+func (idx *watchIndex) setWatchGroupsForRange(w *kv.Watch, groups []*watchGroup) {
 	switch {
 	case len(w.End) > 0:
-		x.setRangeGroups(watchKeyInterval(w), groups)
+		idx.setRangeGroups(watchKeyInterval(w), groups)
 	case len(groups) > 0:
-		x.groupsByKey[string(w.Key)] = groups
+		idx.groupsByKey[string(w.Key)] = groups
 	default:
-		delete(x.groupsByKey, string(w.Key))
+		delete(idx.groupsByKey, string(w.Key))
 	}
 }
 
-func (x *watchIndex) setRangeGroups(keys adt.Interval, groups []*watchGroup) {
-	list := x.groupsByRange[keys]
+func (idx *watchIndex) setRangeGroups(keys adt.Interval, groups []*watchGroup) {
+	list := idx.groupsByRange[keys]
 	if list == nil {
 		list = new([]*watchGroup)
-		x.insertRange(keys, list)
+		idx.insertRange(keys, list)
 	} else if len(*list) == 0 {
-		x.unusedRangeCount--
+		idx.unusedRangeCount--
 	}
 	*list = groups
 	if len(groups) == 0 {
-		x.unusedRangeCount++
+		idx.unusedRangeCount++
 	}
-	if 2*x.unusedRangeCount > len(x.groupsByRange) {
-		x.dropUnusedRanges()
+	if 2*idx.unusedRangeCount > len(idx.groupsByRange) {
+		idx.dropUnusedRanges()
 	}
 }
 
-func (x *watchIndex) insertRange(keys adt.Interval, list *[]*watchGroup) {
-	x.groupsByRange[keys] = list
-	x.rangeTree.Insert(keys, list)
+func (idx *watchIndex) insertRange(keys adt.Interval, list *[]*watchGroup) {
+	idx.groupsByRange[keys] = list
+	idx.rangeTree.Insert(keys, list)
 }
 
 // dropUnusedRanges rebuilds the tree from the ranges that are still watched.
-func (x *watchIndex) dropUnusedRanges() {
-	old := x.groupsByRange
-	x.rangeTree = adt.NewIntervalTree()
-	x.groupsByRange, x.unusedRangeCount = map[adt.Interval]*[]*watchGroup{}, 0
+func (idx *watchIndex) dropUnusedRanges() {
+	old := idx.groupsByRange
+	idx.rangeTree = adt.NewIntervalTree()
+	idx.groupsByRange, idx.unusedRangeCount = map[adt.Interval]*[]*watchGroup{}, 0
 	for keys, list := range old {
 		if len(*list) > 0 {
-			x.insertRange(keys, list)
+			idx.insertRange(keys, list)
 		}
 	}
 }
 
-func (x *watchIndex) add(w *watcher) {
-	groups := x.watchGroupsForRange(&w.Watch)
+func (idx *watchIndex) add(w *watcher) {
+	groups := idx.watchGroupsForRange(&w.Watch)
 	for _, g := range groups {
 		if g.NoPut == w.NoPut && g.NoDelete == w.NoDelete && g.PrevKV == w.PrevKV {
 			w.joinGroup(g)
@@ -152,10 +152,10 @@ func (x *watchIndex) add(w *watcher) {
 	}
 	g := &watchGroup{Watch: w.Watch}
 	w.joinGroup(g)
-	x.setWatchGroupsForRange(&w.Watch, append(groups, g))
+	idx.setWatchGroupsForRange(&w.Watch, append(groups, g))
 }
 
-func (x *watchIndex) remove(w *watcher) {
+func (idx *watchIndex) remove(w *watcher) {
 	g := w.group
 	last := len(g.watchers) - 1
 	moved := g.watchers[last]
@@ -166,40 +166,41 @@ func (x *watchIndex) remove(w *watcher) {
 		return
 	}
 	var rest []*watchGroup
-	for _, other := range x.watchGroupsForRange(&w.Watch) {
+	for _, other := range idx.watchGroupsForRange(&w.Watch) {
 		if other != g {
 			rest = append(rest, other)
 		}
 	}
-	x.setWatchGroupsForRange(&w.Watch, rest)
+	idx.setWatchGroupsForRange(&w.Watch, rest)
 }
 
 // allGroups returns a new list of all groups.
-func (x *watchIndex) allGroups() (all []*watchGroup) {
-	for _, groups := range x.groupsByKey {
+func (idx *watchIndex) allGroups() (all []*watchGroup) {
+	for _, groups := range idx.groupsByKey {
 		all = append(all, groups...)
 	}
-	for _, groups := range x.groupsByRange {
+	for _, groups := range idx.groupsByRange {
 		all = append(all, *groups...)
 	}
 	return all
 }
 
 // visitGroupsForKey calls f with each group that watches a key.
-func (x *watchIndex) visitGroupsForKey(key []byte, f func(*watchGroup)) {
-	for _, g := range x.groupsByKey[string(key)] {
+func (idx *watchIndex) visitGroupsForKey(key []byte, f func(*watchGroup)) {
+	for _, g := range idx.groupsByKey[string(key)] {
 		f(g)
 	}
-	if x.rangeTree.Len() == 0 {
+	if idx.rangeTree.Len() == 0 {
 		return
 	}
-	x.searchKey.key = key
-	x.rangeTree.Visit(adt.Interval{Begin: &x.searchKey, End: &x.searchKey}, x.collectMatches)
-	for _, g := range x.matchedGroups {
+	idx.searchKey.key = key
+	idx.rangeTree.Visit(adt.Interval{Begin: &idx.searchKey, End: &idx.searchKey},
+		idx.collectMatches)
+	for _, g := range idx.matchedGroups {
 		f(g)
 	}
-	clear(x.matchedGroups)
-	x.searchKey.key, x.matchedGroups = nil, x.matchedGroups[:0]
+	clear(idx.matchedGroups)
+	idx.searchKey.key, idx.matchedGroups = nil, idx.matchedGroups[:0]
 }
 
 // joinGroup puts w into a group.

@@ -123,7 +123,7 @@ var rivalLeaderTactics = []adversaryTactic{
 // A tacticPool holds the tactics of one seed. Each occurs as many times as its weight says.
 type tacticPool []func(*adversary)
 
-func (r tacticPool) pick(c *prng) func(*adversary) { return pick(c, r...) }
+func (p tacticPool) pick(c *prng) func(*adversary) { return pick(c, p...) }
 
 // pickTactics picks a weight for each tactic, and records the traits of those that are in use.
 func (s *adversaryStrategy) pickTactics(tactics []adversaryTactic) (r tacticPool) {

@@ -18,17 +18,17 @@ type voterConfig struct {
 }
 
 // onConfigure records a configuration when the first server learns of it.
-func (c *traceObserver) onConfigure(r *trace.Record) {
-	if n := len(c.chosenConfigs); n > 0 && c.chosenConfigs[n-1].firstSlot >= r.Slot {
+func (o *traceObserver) onConfigure(r *trace.Record) {
+	if n := len(o.chosenConfigs); n > 0 && o.chosenConfigs[n-1].firstSlot >= r.Slot {
 		return
 	}
 	next := voterConfig{firstSlot: r.Slot}
-	for name := range strings.FieldsSeq(c.log.Names.Text(r.Value)) {
-		if n := slices.Index(c.log.Nodes, name); n >= 0 {
+	for name := range strings.FieldsSeq(o.log.Names.Text(r.Value)) {
+		if n := slices.Index(o.log.Nodes, name); n >= 0 {
 			next.voters = next.voters.with(n)
 		}
 	}
-	c.chosenConfigs = append(c.chosenConfigs, next)
+	o.chosenConfigs = append(o.chosenConfigs, next)
 }
 
 func (a *adversary) maxSlotsInFlight() int { return a.plan.numericOption("window") }

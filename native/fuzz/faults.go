@@ -34,56 +34,56 @@ var faultGenerators = []faultGenerator{
 }
 
 // addFaults picks the kinds of faults for this seed, and schedules them at random intervals.
-func (w *planGenerator) addFaults() {
+func (pg *planGenerator) addFaults() {
 	mine := slices.Clone(faultGenerators)
-	shuffle(&w.prng, mine)
-	mine = mine[:w.between(1, 6)]
-	if w.changesMembers {
+	shuffle(&pg.prng, mine)
+	mine = mine[:pg.between(1, 6)]
+	if pg.changesMembers {
 		mine = append(mine, (*planGenerator).addMemberChange, (*planGenerator).addMemberChange)
 	}
-	gap := int(w.electionTimeout) * pick(&w.prng, 1, 2, 4) / 2
-	for at := Millis(w.intN(2 * gap)); at < w.faultsEnd; at += Millis(w.between(1, 2*gap)) {
-		mine[w.intN(len(mine))](w, at)
+	gap := int(pg.electionTimeout) * pick(&pg.prng, 1, 2, 4) / 2
+	for at := Millis(pg.intN(2 * gap)); at < pg.faultsEnd; at += Millis(pg.between(1, 2*gap)) {
+		mine[pg.intN(len(mine))](pg, at)
 	}
 }
 
 // faultDuration picks the duration of a fault: usually up to three election timeouts, sometimes
 // much longer.
-func (w *planGenerator) faultDuration() Millis {
-	if w.oneIn(8) {
-		return w.electionTimeout * Millis(w.between(4, 12))
+func (pg *planGenerator) faultDuration() Millis {
+	if pg.oneIn(8) {
+		return pg.electionTimeout * Millis(pg.between(4, 12))
 	}
-	return 1 + Millis(w.intN(3*int(w.electionTimeout)))
+	return 1 + Millis(pg.intN(3*int(pg.electionTimeout)))
 }
 
 // pickFaultTarget picks the server for a fault. It often reuses the previous victim, so that faults
 // overlap.
-func (w *planGenerator) pickFaultTarget() int {
-	if w.oneIn(3) {
-		w.lastFaultTarget = w.randomServer()
+func (pg *planGenerator) pickFaultTarget() int {
+	if pg.oneIn(3) {
+		pg.lastFaultTarget = pg.randomServer()
 	}
-	return w.lastFaultTarget
+	return pg.lastFaultTarget
 }
 
-func (w *planGenerator) crashServer(at Millis, n int) {
-	w.addOptionalStep(at, "crash "+serverName(n))
-	back := at + w.faultDuration()
-	if w.oneIn(3) {
-		back = at + Millis(w.intN(3)) // at once
+func (pg *planGenerator) crashServer(at Millis, n int) {
+	pg.addOptionalStep(at, "crash "+serverName(n))
+	back := at + pg.faultDuration()
+	if pg.oneIn(3) {
+		back = at + Millis(pg.intN(3)) // at once
 	}
-	w.serverDown[n] = back >= w.faultsEnd
-	if !w.serverDown[n] {
-		w.addStep(back, "restart "+serverName(n))
+	pg.serverDown[n] = back >= pg.faultsEnd
+	if !pg.serverDown[n] {
+		pg.addStep(back, "restart "+serverName(n))
 	}
 }
 
-func (w *planGenerator) addCrash(at Millis) { w.crashServer(at, w.pickFaultTarget()) }
+func (pg *planGenerator) addCrash(at Millis) { pg.crashServer(at, pg.pickFaultTarget()) }
 
 // addPowerCut crashes several servers at once, perhaps all of them.
-func (w *planGenerator) addPowerCut(at Millis) {
-	for n := 1; n <= w.plan.serverCount(); n++ {
-		if !w.oneIn(3) {
-			w.crashServer(at, n)
+func (pg *planGenerator) addPowerCut(at Millis) {
+	for n := 1; n <= pg.plan.serverCount(); n++ {
+		if !pg.oneIn(3) {
+			pg.crashServer(at, n)
 		}
 	}
 }
@@ -94,52 +94,52 @@ var messageKinds = []string{"prepare", "promise", "accept", "accepted", "chosen"
 // canLeaveServerDown reports whether a fault may leave server n permanently down or unable to vote.
 // That is allowed for only a minority of servers. It is not allowed at all if the membership
 // changes, if clients always retry at the same server, or if the witness forgets votes.
-func (w *planGenerator) canLeaveServerDown(n int) bool {
+func (pg *planGenerator) canLeaveServerDown(n int) bool {
 	others := 0
-	for i, down := range w.serverMayStayDown {
+	for i, down := range pg.serverMayStayDown {
 		if down && i != n {
 			others++
 		}
 	}
-	return !w.stickyClients && !w.changesMembers && !w.witnessDropsVotes && n <= w.plan.Servers &&
-		others < w.plan.faultTolerance()
+	return !pg.stickyClients && !pg.changesMembers && !pg.witnessDropsVotes &&
+		n <= pg.plan.Servers && others < pg.plan.faultTolerance()
 }
 
 // addTriggeredCrash schedules a crash that waits for the given moment, such as " before sending
 // accept". The moment may come after all other faults have ended, or never.
-func (w *planGenerator) addTriggeredCrash(at Millis, moment string) {
-	n := w.pickFaultTarget()
-	if !w.canLeaveServerDown(n) {
-		w.crashServer(at, n)
+func (pg *planGenerator) addTriggeredCrash(at Millis, moment string) {
+	n := pg.pickFaultTarget()
+	if !pg.canLeaveServerDown(n) {
+		pg.crashServer(at, n)
 		return
 	}
-	w.serverMayStayDown[n] = true
-	w.addOptionalStep(at, "crash "+serverName(n)+moment)
-	w.addStep(at+w.faultDuration(), "restart "+serverName(n))
+	pg.serverMayStayDown[n] = true
+	pg.addOptionalStep(at, "crash "+serverName(n)+moment)
+	pg.addStep(at+pg.faultDuration(), "restart "+serverName(n))
 }
 
 // addCrashAroundSend crashes a server just before or after it sends a message of some kind.
-func (w *planGenerator) addCrashAroundSend(at Millis) {
-	moment := pick(&w.prng, " before", " after") + " sending "
-	w.addTriggeredCrash(at, moment+messageKinds[w.intN(len(messageKinds))])
+func (pg *planGenerator) addCrashAroundSend(at Millis) {
+	moment := pick(&pg.prng, " before", " after") + " sending "
+	pg.addTriggeredCrash(at, moment+messageKinds[pg.intN(len(messageKinds))])
 }
 
-func (w *planGenerator) addPause(at Millis) {
-	n := serverName(w.pickFaultTarget())
-	w.addOptionalStep(at, "pause "+n)
-	w.addOptionalStep(at+w.faultDuration(), "resume "+n)
+func (pg *planGenerator) addPause(at Millis) {
+	n := serverName(pg.pickFaultTarget())
+	pg.addOptionalStep(at, "pause "+n)
+	pg.addOptionalStep(at+pg.faultDuration(), "resume "+n)
 }
 
 // addPartition partitions the servers, and sometimes the clients, into two or three groups.
-func (w *planGenerator) addPartition(at Millis) {
-	groups := make([][]string, pick(&w.prng, 2, 2, 2, 3))
-	for n := 1; n <= w.plan.serverCount(); n++ {
-		g := w.intN(len(groups))
+func (pg *planGenerator) addPartition(at Millis) {
+	groups := make([][]string, pick(&pg.prng, 2, 2, 2, 3))
+	for n := 1; n <= pg.plan.serverCount(); n++ {
+		g := pg.intN(len(groups))
 		groups[g] = append(groups[g], serverName(n))
 	}
-	if w.oneIn(2) {
-		for _, c := range w.plan.Clients {
-			g := w.intN(len(groups))
+	if pg.oneIn(2) {
+		for _, c := range pg.plan.Clients {
+			g := pg.intN(len(groups))
 			groups[g] = append(groups[g], clientName(c))
 		}
 	}
@@ -151,39 +151,39 @@ func (w *planGenerator) addPartition(at Millis) {
 	for _, g := range groups {
 		sides = append(sides, strings.Join(g, " "))
 	}
-	w.addStep(at, "partition "+strings.Join(sides, " | "))
-	if !w.oneIn(4) {
-		w.addStep(at+w.faultDuration(), "heal")
+	pg.addStep(at, "partition "+strings.Join(sides, " | "))
+	if !pg.oneIn(4) {
+		pg.addStep(at+pg.faultDuration(), "heal")
 	}
 }
 
 // addIsolation cuts one server off from all others, either in both directions or in only one
 // (B-52).
-func (w *planGenerator) addIsolation(at Millis) {
-	n := w.pickFaultTarget()
-	others := w.otherServers(n)
+func (pg *planGenerator) addIsolation(at Millis) {
+	n := pg.pickFaultTarget()
+	others := pg.otherServers(n)
 	me := serverName(n)
-	back := at + w.faultDuration()
+	back := at + pg.faultDuration()
 	hears, heard := true, true
-	switch w.intN(3) {
+	switch pg.intN(3) {
 	case 0:
 		hears = false
 	case 1:
 		heard = false
 	}
 	if hears {
-		w.addOptionalStep(at, "cut "+others+" -> "+me)
-		w.addOptionalStep(back, "mend "+others+" -> "+me)
+		pg.addOptionalStep(at, "cut "+others+" -> "+me)
+		pg.addOptionalStep(back, "mend "+others+" -> "+me)
 	}
 	if heard {
-		w.addOptionalStep(at, "cut "+me+" -> "+others)
-		w.addOptionalStep(back, "mend "+me+" -> "+others)
+		pg.addOptionalStep(at, "cut "+me+" -> "+others)
+		pg.addOptionalStep(back, "mend "+me+" -> "+others)
 	}
 }
 
-func (w *planGenerator) otherServers(n int) string {
+func (pg *planGenerator) otherServers(n int) string {
 	var others []string
-	for i := 1; i <= w.plan.serverCount(); i++ {
+	for i := 1; i <= pg.plan.serverCount(); i++ {
 		if i != n {
 			others = append(others, serverName(i))
 		}
@@ -191,57 +191,57 @@ func (w *planGenerator) otherServers(n int) string {
 	return strings.Join(others, " ")
 }
 
-func (w *planGenerator) addOneWayCut(at Millis) {
-	a, b := w.randomServer(), w.randomServer()
+func (pg *planGenerator) addOneWayCut(at Millis) {
+	a, b := pg.randomServer(), pg.randomServer()
 	if a == b {
 		return
 	}
 	link := serverName(a) + " -> " + serverName(b)
-	w.addOptionalStep(at, "cut "+link)
-	w.addOptionalStep(at+w.faultDuration(), "mend "+link)
+	pg.addOptionalStep(at, "cut "+link)
+	pg.addOptionalStep(at+pg.faultDuration(), "mend "+link)
 }
 
 // addPartialConnectivity gives the network a shape in which not every server reaches every other
 // one (B-51, B-52).
-func (w *planGenerator) addPartialConnectivity(at Millis) {
-	order := make([]string, w.plan.serverCount())
+func (pg *planGenerator) addPartialConnectivity(at Millis) {
+	order := make([]string, pg.plan.serverCount())
 	for i := range order {
 		order[i] = serverName(i + 1)
 	}
-	shuffle(&w.prng, order)
-	w.addStep(at,
-		"topology "+pick(&w.prng, "chained", "hub", "constrained", "ring", "deaf", "mute")+
+	shuffle(&pg.prng, order)
+	pg.addStep(at,
+		"topology "+pick(&pg.prng, "chained", "hub", "constrained", "ring", "deaf", "mute")+
 			" "+strings.Join(order, " "))
-	w.addStep(at+w.faultDuration(), "heal")
+	pg.addStep(at+pg.faultDuration(), "heal")
 }
 
 // addElection makes a server start an election, even if another server is the leader.
-func (w *planGenerator) addElection(at Millis) {
-	w.addOptionalStep(at, serverName(w.pickFaultTarget())+" leads")
+func (pg *planGenerator) addElection(at Millis) {
+	pg.addOptionalStep(at, serverName(pg.pickFaultTarget())+" leads")
 }
 
 // messageSelector generates a message selector: a kind, a sender and a receiver.
-func (w *planGenerator) messageSelector() string {
-	return messageKinds[w.intN(len(messageKinds))] + " " + serverName(w.pickFaultTarget()) +
-		" -> " + pick(&w.prng, "*", serverName(w.randomServer()))
+func (pg *planGenerator) messageSelector() string {
+	return messageKinds[pg.intN(len(messageKinds))] + " " + serverName(pg.pickFaultTarget()) +
+		" -> " + pick(&pg.prng, "*", serverName(pg.randomServer()))
 }
 
-func (w *planGenerator) addMessageLoss(at Millis) {
-	w.addOptionalStep(at,
-		"lose every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
+func (pg *planGenerator) addMessageLoss(at Millis) {
+	pg.addOptionalStep(at,
+		"lose every "+pg.messageSelector()+" until "+(at+pg.faultDuration()).String())
 }
 
 // addMessageHold holds back messages of one kind, so that they arrive after newer messages or after
 // restarts.
-func (w *planGenerator) addMessageHold(at Millis) {
-	w.addOptionalStep(at,
-		"hold every "+w.messageSelector()+" until "+(at+w.faultDuration()).String())
+func (pg *planGenerator) addMessageHold(at Millis) {
+	pg.addOptionalStep(at,
+		"hold every "+pg.messageSelector()+" until "+(at+pg.faultDuration()).String())
 }
 
-func (w *planGenerator) addMessageDelay(at Millis) {
-	w.addOptionalStep(at, "delay "+w.messageSelector()+" by "+w.faultDuration().String())
+func (pg *planGenerator) addMessageDelay(at Millis) {
+	pg.addOptionalStep(at, "delay "+pg.messageSelector()+" by "+pg.faultDuration().String())
 }
 
-func (w *planGenerator) addMessageCorruption(at Millis) {
-	w.addOptionalStep(at, "corrupt "+w.messageSelector())
+func (pg *planGenerator) addMessageCorruption(at Millis) {
+	pg.addOptionalStep(at, "corrupt "+pg.messageSelector())
 }

@@ -102,23 +102,23 @@ func Draw(seed uint64, shape Shape) *Plan {
 
 // pickProtocolLimits picks the limit on slots in flight, the snapshot interval, whether membership
 // changes, and whether one server executes slowly.
-func (w *planGenerator) pickProtocolLimits() {
-	p := w.plan
-	w.maxCommandBurst, w.maxCommands = 100, 300
+func (pg *planGenerator) pickProtocolLimits() {
+	p := pg.plan
+	pg.maxCommandBurst, pg.maxCommands = 100, 300
 	if p.Protocol != Shipping {
 		return
 	}
-	if w.oneIn(2) {
-		window := pick(&w.prng, 1, 2, 4, 8, 16)
+	if pg.oneIn(2) {
+		window := pick(&pg.prng, 1, 2, 4, 8, 16)
 		p.Protocol += " window=" + strconv.Itoa(window)
-		w.maxCommandBurst, w.maxCommands = 2*window+2, min(300, 20*window)
+		pg.maxCommandBurst, pg.maxCommands = 2*window+2, min(300, 20*window)
 	}
-	if w.oneIn(2) {
-		p.Protocol += " snapshot=" + strconv.Itoa(pick(&w.prng, 1, 5, 20, 50))
+	if pg.oneIn(2) {
+		p.Protocol += " snapshot=" + strconv.Itoa(pick(&pg.prng, 1, 5, 20, 50))
 	}
-	w.changesMembers = w.oneIn(3)
-	if w.changesMembers {
-		p.Spares = w.intN(3)
+	pg.changesMembers = pg.oneIn(3)
+	if pg.changesMembers {
+		p.Spares = pg.intN(3)
 	}
 	// Use a separate generator, so that the rest of the plan does not depend on this choice.
 	if own := (&prng{state: ^p.Seed}); own.oneIn(6) {
@@ -128,73 +128,74 @@ func (w *planGenerator) pickProtocolLimits() {
 }
 
 // randomServer returns the number of a random server, which need not be a member.
-func (w *planGenerator) randomServer() int { return w.between(1, w.plan.serverCount()) }
+func (pg *planGenerator) randomServer() int { return pg.between(1, pg.plan.serverCount()) }
 
-func (w *planGenerator) addStep(at Millis, text string) {
-	w.plan.Steps = append(w.plan.Steps, Step{At: at, Text: text})
+func (pg *planGenerator) addStep(at Millis, text string) {
+	pg.plan.Steps = append(pg.plan.Steps, Step{At: at, Text: text})
 }
 
-func (w *planGenerator) addOptionalStep(at Millis, text string) {
-	w.plan.Steps = append(w.plan.Steps, Step{At: at, Text: text, Try: true})
+func (pg *planGenerator) addOptionalStep(at Millis, text string) {
+	pg.plan.Steps = append(pg.plan.Steps, Step{At: at, Text: text, Try: true})
 }
 
 // pickTimingNetworkAndDisks picks the timeouts and the behavior of the network and the disks.
 // Delays stay well below the election timeout, because otherwise no leader could last.
-func (w *planGenerator) pickTimingNetworkAndDisks() {
-	w.electionTimeout = pick[Millis](&w.prng, 20, 50, 100, 100, 200)
-	w.addHeaderLine("timeout "+w.electionTimeout.String()+".."+(2*w.electionTimeout).String(),
+func (pg *planGenerator) pickTimingNetworkAndDisks() {
+	pg.electionTimeout = pick[Millis](&pg.prng, 20, 50, 100, 100, 200)
+	pg.addHeaderLine("timeout "+pg.electionTimeout.String()+".."+(2*pg.electionTimeout).String(),
 		"timeout 100ms..200ms")
-	w.faultsEnd = w.electionTimeout * Millis(w.between(8, 40))
-	most := max(1, int(w.electionTimeout)/10)
-	lo := w.intN(most)
-	w.addHeaderLine("network delay "+Millis(lo).String()+".."+Millis(w.between(lo, most)).String()+
-		w.pickNetworkFaults(), "network delay 1ms")
-	if w.oneIn(2) {
-		w.diskSyncTime = Millis(w.between(1, max(1, int(w.electionTimeout)/20)))
-		w.addHeaderLine("disk sync " + w.diskSyncTime.String())
+	pg.faultsEnd = pg.electionTimeout * Millis(pg.between(8, 40))
+	most := max(1, int(pg.electionTimeout)/10)
+	lo := pg.intN(most)
+	pg.addHeaderLine("network delay "+Millis(lo).String()+".."+
+		Millis(pg.between(lo, most)).String()+pg.pickNetworkFaults(), "network delay 1ms")
+	if pg.oneIn(2) {
+		pg.diskSyncTime = Millis(pg.between(1, max(1, int(pg.electionTimeout)/20)))
+		pg.addHeaderLine("disk sync " + pg.diskSyncTime.String())
 	}
-	w.retryTimeout, w.maxNetworkDelay = w.electionTimeout*Millis(w.between(2, 6)), Millis(2*most)
-	whom := pick(&w.prng, "next", "next", "all", "same")
-	if w.hasWitness && whom == "same" {
+	pg.retryTimeout = pg.electionTimeout * Millis(pg.between(2, 6))
+	pg.maxNetworkDelay = Millis(2 * most)
+	whom := pick(&pg.prng, "next", "next", "all", "same")
+	if pg.hasWitness && whom == "same" {
 		whom = "next" // a witness never answers clients
 	}
-	w.plan.World = append(w.plan.World,
-		Option{Line: "retry " + w.retryTimeout.String() + " " + whom,
+	pg.plan.World = append(pg.plan.World,
+		Option{Line: "retry " + pg.retryTimeout.String() + " " + whom,
 			// Without a retry, a lost command is never answered.
 			Simpler: []string{"retry 200ms next"}})
-	w.stickyClients = whom == "same"
-	if w.oneIn(3) {
-		w.addSlowLinks(most)
+	pg.stickyClients = whom == "same"
+	if pg.oneIn(3) {
+		pg.addSlowLinks(most)
 	}
 }
 
 // addHeaderLine adds a header line, which shrinking may remove or replace with one of simpler.
-func (w *planGenerator) addHeaderLine(line string, simpler ...string) {
-	w.plan.World = append(w.plan.World, Option{Line: line, Simpler: append([]string{""},
+func (pg *planGenerator) addHeaderLine(line string, simpler ...string) {
+	pg.plan.World = append(pg.plan.World, Option{Line: line, Simpler: append([]string{""},
 		simpler...)})
 }
 
 // pickNetworkFaults picks the rates of random loss and duplication, and whether messages are
 // reordered.
-func (w *planGenerator) pickNetworkFaults() string {
+func (pg *planGenerator) pickNetworkFaults() string {
 	text := ""
-	if w.oneIn(2) {
-		text += " loss " + strconv.Itoa(w.between(1, 10)) + "%"
+	if pg.oneIn(2) {
+		text += " loss " + strconv.Itoa(pg.between(1, 10)) + "%"
 	}
-	if w.oneIn(2) {
-		text += " duplicate " + strconv.Itoa(w.between(1, 20)) + "%"
+	if pg.oneIn(2) {
+		text += " duplicate " + strconv.Itoa(pg.between(1, 20)) + "%"
 	}
-	if w.oneIn(2) {
+	if pg.oneIn(2) {
 		text += " reorder"
 	}
 	return text
 }
 
 // addSlowLinks makes a few links slower than the others, in one direction.
-func (w *planGenerator) addSlowLinks(most int) {
-	for range w.between(1, 3) {
-		if from, to := w.randomServer(), w.randomServer(); from != to {
-			w.addHeaderLine("link " + serverName(from) + " -> " + serverName(to) + " delay " +
+func (pg *planGenerator) addSlowLinks(most int) {
+	for range pg.between(1, 3) {
+		if from, to := pg.randomServer(), pg.randomServer(); from != to {
+			pg.addHeaderLine("link " + serverName(from) + " -> " + serverName(to) + " delay " +
 				Millis(most).String() + ".." + Millis(2*most).String())
 		}
 	}
@@ -204,63 +205,63 @@ func (w *planGenerator) addSlowLinks(most int) {
 const stopNetworkFaultsDirective = "calm"
 
 // healAllFaults ends all faults, and makes each client send a new command.
-func (w *planGenerator) healAllFaults() {
-	p := w.plan
-	p.Recovers, p.Rest = true, 20*w.electionTimeout
-	w.addStep(w.faultsEnd, "heal")
+func (pg *planGenerator) healAllFaults() {
+	p := pg.plan
+	p.Recovers, p.Rest = true, 20*pg.electionTimeout
+	pg.addStep(pg.faultsEnd, "heal")
 	if p.hasRandomFaults() {
-		w.addStep(w.faultsEnd, stopNetworkFaultsDirective)
+		pg.addStep(pg.faultsEnd, stopNetworkFaultsDirective)
 	}
 	for n := 1; n <= p.serverCount(); n++ {
-		w.addOptionalStep(w.faultsEnd, "resume "+serverName(n))
+		pg.addOptionalStep(pg.faultsEnd, "resume "+serverName(n))
 	}
-	w.repairDisksAndClocks()
-	all := w.oneIn(4)
+	pg.repairDisksAndClocks()
+	all := pg.oneIn(4)
 	for n := 1; n <= p.serverCount(); n++ {
-		if all || w.serverDown[n] || w.serverMayStayDown[n] {
-			w.addStep(w.faultsEnd, "restart "+serverName(n))
+		if all || pg.serverDown[n] || pg.serverMayStayDown[n] {
+			pg.addStep(pg.faultsEnd, "restart "+serverName(n))
 		}
 	}
 	for _, c := range p.Clients {
-		w.addStep(w.faultsEnd, clientName(c)+" sends "+w.randomCommand())
+		pg.addStep(pg.faultsEnd, clientName(c)+" sends "+pg.randomCommand())
 	}
 }
 
 // broadcastCommand sends a command to every server, so that whichever server leads has something
 // to decide.
-func (w *planGenerator) broadcastCommand(at Millis) {
-	command := w.randomCommand()
+func (pg *planGenerator) broadcastCommand(at Millis) {
+	command := pg.randomCommand()
 	// Avoid a get that is served through the read index, because it needs no decision.
-	for w.usesReadIndex && strings.HasPrefix(command, "get(") {
-		command = w.randomCommand()
+	for pg.usesReadIndex && strings.HasPrefix(command, "get(") {
+		command = pg.randomCommand()
 	}
-	text := clientName(w.plan.Clients[0]) + " sends " + command + " to"
-	for n := 1; n <= w.plan.serverCount(); n++ {
+	text := clientName(pg.plan.Clients[0]) + " sends " + command + " to"
+	for n := 1; n <= pg.plan.serverCount(); n++ {
 		text += " " + serverName(n)
 	}
-	w.addStep(at, text)
-	w.plan.Measured = true
+	pg.addStep(at, text)
+	pg.plan.Measured = true
 }
 
 // setClientResponseDeadline sets how long a client may wait for an answer after all faults have
 // ended. It starts from the recovery deadline (see faultRecoveryMonitor) under the worst possible
 // disk and network delays. It then adds one retry timeout for each server, because the client may
 // try them all before it finds one that can answer.
-func (w *planGenerator) setClientResponseDeadline() {
-	p := w.plan
-	r := 4*w.diskSyncTime + 4*w.maxNetworkDelay + maxLargeCommands*w.largeCommandSendTime
-	p.Patience = maxRecoveryTimeouts*w.electionTimeout + maxHardwareDelayFactor*r +
-		Millis(p.serverCount()+1)*w.retryTimeout
+func (pg *planGenerator) setClientResponseDeadline() {
+	p := pg.plan
+	r := 4*pg.diskSyncTime + 4*pg.maxNetworkDelay + maxLargeCommands*pg.largeCommandSendTime
+	p.Patience = maxRecoveryTimeouts*pg.electionTimeout + maxHardwareDelayFactor*r +
+		Millis(p.serverCount()+1)*pg.retryTimeout
 	// Generous for slow links; a quiet run ends earlier.
 	p.Until = p.lastFaultEndTime() + 10*p.Patience
 }
 
 // repairDisksAndClocks ends all disk and clock faults.
-func (w *planGenerator) repairDisksAndClocks() {
-	for n := 1; n <= w.plan.serverCount(); n++ {
-		if w.hasDiskOrClockFault[n] {
-			w.addOptionalStep(w.faultsEnd, "disk "+serverName(n)+" behaves")
-			w.addOptionalStep(w.faultsEnd, "clock "+serverName(n)+" rate 100%")
+func (pg *planGenerator) repairDisksAndClocks() {
+	for n := 1; n <= pg.plan.serverCount(); n++ {
+		if pg.hasDiskOrClockFault[n] {
+			pg.addOptionalStep(pg.faultsEnd, "disk "+serverName(n)+" behaves")
+			pg.addOptionalStep(pg.faultsEnd, "clock "+serverName(n)+" rate 100%")
 		}
 	}
 }

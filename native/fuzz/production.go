@@ -10,17 +10,17 @@ import (
 // generators, so that the rest of a plan does not depend on it.
 
 // pickProductionOptions picks the protocol options for reads, quorum sizes and the set of rules.
-func (w *planGenerator) pickProductionOptions() {
-	p, own := w.plan, &prng{state: splitMix64(^w.plan.Seed)}
+func (pg *planGenerator) pickProductionOptions() {
+	p, own := pg.plan, &prng{state: splitMix64(^pg.plan.Seed)}
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
-	w.usesReadIndex = own.oneIn(2)
-	if w.usesReadIndex {
+	pg.usesReadIndex = own.oneIn(2)
+	if pg.usesReadIndex {
 		p.Protocol += " reads=index"
-		w.hasLease = own.oneIn(3)
+		pg.hasLease = own.oneIn(3)
 	}
-	if !w.hasWitness && own.oneIn(6) {
+	if !pg.hasWitness && own.oneIn(6) {
 		p.Protocol += " accept-quorum=" + strconv.Itoa(own.between(1, p.Servers))
 	}
 	if !own.oneIn(3) && p.protocolOption("rules") == "" {
@@ -33,94 +33,94 @@ func (w *planGenerator) pickProductionOptions() {
 
 // addProductionOptionsAndSteps picks the options that depend on the election timeout, and adds
 // steps that exercise them.
-func (w *planGenerator) addProductionOptionsAndSteps() {
-	p := w.plan
+func (pg *planGenerator) addProductionOptionsAndSteps() {
+	p := pg.plan
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
-	defer func(shared prng) { w.prng = shared }(w.prng)
-	w.prng = prng{state: splitMix64(p.Seed + 1<<63)}
-	if w.hasLease {
-		p.Protocol += " lease=" + (w.electionTimeout * 3 / 4).String()
+	defer func(shared prng) { pg.prng = shared }(pg.prng)
+	pg.prng = prng{state: splitMix64(p.Seed + 1<<63)}
+	if pg.hasLease {
+		p.Protocol += " lease=" + (pg.electionTimeout * 3 / 4).String()
 	}
-	if w.oneIn(4) {
-		p.Protocol += " beat=" + (w.electionTimeout / 10).String() // as on a native node
-		w.needsFastLinks = true
+	if pg.oneIn(4) {
+		p.Protocol += " beat=" + (pg.electionTimeout / 10).String() // as on a native node
+		pg.needsFastLinks = true
 	}
-	if w.oneIn(4) {
-		w.saturateInFlightBytes()
+	if pg.oneIn(4) {
+		pg.saturateInFlightBytes()
 	}
-	if w.oneIn(2) {
-		for range w.between(1, 6) {
-			w.addLeaderFault(Millis(w.intN(int(w.faultsEnd))))
+	if pg.oneIn(2) {
+		for range pg.between(1, 6) {
+			pg.addLeaderFault(Millis(pg.intN(int(pg.faultsEnd))))
 		}
 	}
-	if w.oneIn(4) {
-		w.restartServersWhenIdle()
+	if pg.oneIn(4) {
+		pg.restartServersWhenIdle()
 	}
-	w.addSuspicions()
+	pg.addSuspicions()
 }
 
 // saturateInFlightBytes limits the bytes in flight to the size of a few commands, and sends bursts
 // that reach the limit.
-func (w *planGenerator) saturateInFlightBytes() {
-	capacity := pick(&w.prng, 2, 4, 8)
-	w.plan.Protocol += " capacity=" + strconv.Itoa(capacity)
-	w.needsFastLinks = true
+func (pg *planGenerator) saturateInFlightBytes() {
+	capacity := pick(&pg.prng, 2, 4, 8)
+	pg.plan.Protocol += " capacity=" + strconv.Itoa(capacity)
+	pg.needsFastLinks = true
 	size := "1KiB"
-	if capacity == 4 && w.oneIn(4) {
+	if capacity == 4 && pg.oneIn(4) {
 		// With commands this large, a replica allocates their buffer in several chunks.
 		size = "300KiB"
 	}
-	for range w.between(1, 4) {
-		text := clientName(w.plan.Clients[0]) + " sends"
-		for range w.between(capacity, 2*capacity) {
-			text += " " + w.randomCommand()
+	for range pg.between(1, 4) {
+		text := clientName(pg.plan.Clients[0]) + " sends"
+		for range pg.between(capacity, 2*capacity) {
+			text += " " + pg.randomCommand()
 		}
-		w.addStep(Millis(w.intN(int(w.faultsEnd))), text+" of "+size+" to leader")
-		w.plan.Steps[len(w.plan.Steps)-1].Try = true
+		pg.addStep(Millis(pg.intN(int(pg.faultsEnd))), text+" of "+size+" to leader")
+		pg.plan.Steps[len(pg.plan.Steps)-1].Try = true
 	}
 }
 
 // addLeaderFault aims a fault at whichever server leads at that time.
-func (w *planGenerator) addLeaderFault(at Millis) {
-	all, back := w.otherServers(0), min(at+w.faultDuration(), w.faultsEnd)
-	switch w.intN(6) {
+func (pg *planGenerator) addLeaderFault(at Millis) {
+	all, back := pg.otherServers(0), min(at+pg.faultDuration(), pg.faultsEnd)
+	switch pg.intN(6) {
 	case 0, 1:
-		w.addOptionalStep(at, "transfer leader to "+serverName(w.randomServer()))
+		pg.addOptionalStep(at, "transfer leader to "+serverName(pg.randomServer()))
 	case 2:
-		w.addOptionalStep(at, "restart leader")
+		pg.addOptionalStep(at, "restart leader")
 	case 3:
 		// When the leader resumes, it may have been deposed and be far enough behind to need a
 		// snapshot.
-		w.addOptionalStep(at, "pause leader")
-		w.addOptionalStep(back, "resume "+all)
+		pg.addOptionalStep(at, "pause leader")
+		pg.addOptionalStep(back, "resume "+all)
 	case 4:
-		w.addOptionalStep(at, "cut leader "+pick(&w.prng, "->", "<->")+" "+all)
-		w.addStep(back, "heal")
+		pg.addOptionalStep(at, "cut leader "+pick(&pg.prng, "->", "<->")+" "+all)
+		pg.addStep(back, "heal")
 	default:
 		// Keep the leader unaware of the election, while it learns from its peers what its
 		// successor has chosen.
-		w.addOptionalStep(at, "hold every nack * -> leader until "+back.String())
-		w.addOptionalStep(at, "hold every prepare * -> leader until "+back.String())
-		w.addOptionalStep(at, serverName(w.randomServer())+" leads")
+		pg.addOptionalStep(at, "hold every nack * -> leader until "+back.String())
+		pg.addOptionalStep(at, "hold every prepare * -> leader until "+back.String())
+		pg.addOptionalStep(at, serverName(pg.randomServer())+" leads")
 	}
 }
 
 // restartServersWhenIdle adds a last operation, lets the cluster go idle, and restarts some
 // servers, which then lose any state that they had only in memory.
-func (w *planGenerator) restartServersWhenIdle() {
-	last := w.faultsEnd + w.electionTimeout
-	w.addStep(w.faultsEnd, "heal")
-	if w.changesMembers && w.oneIn(2) {
-		w.addMemberChange(last)
+func (pg *planGenerator) restartServersWhenIdle() {
+	last := pg.faultsEnd + pg.electionTimeout
+	pg.addStep(pg.faultsEnd, "heal")
+	if pg.changesMembers && pg.oneIn(2) {
+		pg.addMemberChange(last)
 	} else {
-		w.issueCommands(last, 1, 1)
+		pg.issueCommands(last, 1, 1)
 	}
-	w.faultsEnd = last + w.electionTimeout*Millis(w.between(1, 8))
-	for n := 1; n <= w.plan.serverCount(); n++ {
-		if w.oneIn(2) {
-			w.addStep(w.faultsEnd, "restart "+serverName(n))
+	pg.faultsEnd = last + pg.electionTimeout*Millis(pg.between(1, 8))
+	for n := 1; n <= pg.plan.serverCount(); n++ {
+		if pg.oneIn(2) {
+			pg.addStep(pg.faultsEnd, "restart "+serverName(n))
 		}
 	}
 }

@@ -4,9 +4,9 @@ package fuzz
 // a change to Go's would change the plan of every seed.
 type prng struct{ state uint64 }
 
-func (c *prng) next() uint64 {
-	c.state += 0x9e3779b97f4a7c15
-	return splitMix64(c.state)
+func (p *prng) next() uint64 {
+	p.state += 0x9e3779b97f4a7c15
+	return splitMix64(p.state)
 }
 
 // splitMix64 is the output function of SplitMix64.
@@ -17,13 +17,13 @@ func splitMix64(z uint64) uint64 {
 }
 
 // intN returns a number in [0, n). n must be positive.
-func (c *prng) intN(n int) int { return int(c.next() % uint64(n)) }
+func (p *prng) intN(n int) int { return int(p.next() % uint64(n)) }
 
 // between returns a number in [lo, hi].
-func (c *prng) between(lo, hi int) int { return lo + c.intN(hi-lo+1) }
+func (p *prng) between(lo, hi int) int { return lo + p.intN(hi-lo+1) }
 
 // oneIn returns true with probability 1/n.
-func (c *prng) oneIn(n int) bool { return c.intN(n) == 0 }
+func (p *prng) oneIn(n int) bool { return p.intN(n) == 0 }
 
 // pick returns one of the choices.
 func pick[T any](c *prng, choices ...T) T { return choices[c.intN(len(choices))] }

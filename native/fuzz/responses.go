@@ -24,30 +24,30 @@ type keyVersion struct {
 	value        string
 }
 
-func (a *responseChecker) resetForRun() {
-	a.versionsByKey, a.expected = map[string][]keyVersion{}, map[trace.History]string{}
-	a.executedCommands = 0
+func (c *responseChecker) resetForRun() {
+	c.versionsByKey, c.expected = map[string][]keyVersion{}, map[trace.History]string{}
+	c.executedCommands = 0
 }
 
 // describeMismatch checks the response in r, which is an execution or a reply, and describes the
 // mismatch. It returns "" if the response is correct, or if r does not say which commands were
 // executed before it.
-func (a *responseChecker) describeMismatch(log *trace.Log, r *trace.Record) string {
+func (c *responseChecker) describeMismatch(log *trace.Log, r *trace.Record) string {
 	if r.State == 0 {
 		return ""
 	}
-	right, known := a.expected[r.State]
+	right, known := c.expected[r.State]
 	last, before := log.Histories.Last(r.State)
 	commands := int(log.Histories.Len(r.State))
 	if known && last != r.Value { // a read through the read index, which does not enter the log
-		right = a.applyToReference(log.Names.Text(r.Value), commands)
+		right = c.applyToReference(log.Names.Text(r.Value), commands)
 	}
 	if !known {
-		if before != a.executedCommands {
+		if before != c.executedCommands {
 			return "" // the servers executed different commands, which other checks report
 		}
-		right = a.applyToReference(log.Names.Text(last), commands)
-		a.expected[r.State], a.executedCommands = right, r.State
+		right = c.applyToReference(log.Names.Text(last), commands)
+		c.expected[r.State], c.executedCommands = right, r.State
 	}
 	if given := log.Names.Bytes(r.VValue); string(given) != right {
 		return "the answer to " + log.Names.Text(r.Value) + " was " + string(given) +
@@ -59,7 +59,7 @@ func (a *responseChecker) describeMismatch(log *trace.Log, r *trace.Record) stri
 // applyToReference applies one command to the map and returns the correct response. value is the
 // command's name in the trace, which may have a client prefix and a numeric suffix to make it
 // unique. commands is its position in the order of execution.
-func (a *responseChecker) applyToReference(value string, commands int) string {
+func (c *responseChecker) applyToReference(value string, commands int) string {
 	if _, word, found := strings.Cut(value, ":"); found {
 		value = word
 	}
@@ -68,11 +68,11 @@ func (a *responseChecker) applyToReference(value string, commands int) string {
 	key, arg, _ := strings.Cut(strings.TrimSuffix(rest, ")"), ",")
 	switch name {
 	case "put":
-		a.versionsByKey[key] = append(a.versionsByKey[key], keyVersion{commands, arg})
+		c.versionsByKey[key] = append(c.versionsByKey[key], keyVersion{commands, arg})
 	case "delete":
-		a.versionsByKey[key] = append(a.versionsByKey[key], keyVersion{commands, "nothing"})
+		c.versionsByKey[key] = append(c.versionsByKey[key], keyVersion{commands, "nothing"})
 	case "get":
-		for _, w := range slices.Backward(a.versionsByKey[key]) {
+		for _, w := range slices.Backward(c.versionsByKey[key]) {
 			if w.commandIndex <= commands {
 				return w.value
 			}

@@ -192,15 +192,15 @@ func (s *shrinker) dropStepKinds() {
 
 // kind returns the verb of a step, without node names. For steps on disks and clocks, it includes
 // the action, as in "disk sync".
-func (x *Step) kind() string {
+func (s *Step) kind() string {
 	var words []string
-	for _, word := range strings.Fields(x.Text) {
+	for _, word := range strings.Fields(s.Text) {
 		if !nodeNameRegexp.MatchString(word) {
 			words = append(words, word)
 		}
 	}
 	switch {
-	case strings.HasSuffix(x.Text, " rate 100%"):
+	case strings.HasSuffix(s.Text, " rate 100%"):
 		return "clock steady"
 	case len(words) > 1 && (words[0] == "disk" || words[0] == "clock"):
 		return words[0] + " " + words[1]
@@ -265,24 +265,24 @@ var faultKindsEndedByStepKind = map[string][]string{
 	"clock steady": {"clock rate"}}
 
 // endsFault reports whether a step ends faults.
-func (x *Step) endsFault() bool { return faultKindsEndedByStepKind[x.kind()] != nil }
+func (s *Step) endsFault() bool { return faultKindsEndedByStepKind[s.kind()] != nil }
 
-// isNeededToEndFaultIn reports whether x must stay in the plan, because it ends a fault that one of
+// isNeededToEndFaultIn reports whether s must stay in the plan, because it ends a fault that one of
 // the given steps causes. A step that restores links is not needed if a later `heal` restores them
 // anyway.
-func (x *Step) isNeededToEndFaultIn(steps []Step) bool {
-	link := x.kind() == "heal" || x.kind() == "mend"
+func (s *Step) isNeededToEndFaultIn(steps []Step) bool {
+	link := s.kind() == "heal" || s.kind() == "mend"
 	if link && slices.ContainsFunc(steps, func(y Step) bool {
-		return y.kind() == "heal" && y.At >= x.At
+		return y.kind() == "heal" && y.At >= s.At
 	}) {
 		return false
 	}
 	for i := range steps {
-		if !slices.Contains(faultKindsEndedByStepKind[x.kind()], steps[i].kind()) {
+		if !slices.Contains(faultKindsEndedByStepKind[s.kind()], steps[i].kind()) {
 			continue
 		}
 		if link || mentionsNode(steps[i].Text, "leader") ||
-			mentionsNode(steps[i].Text, nodeNameRegexp.FindString(x.Text)) {
+			mentionsNode(steps[i].Text, nodeNameRegexp.FindString(s.Text)) {
 			return true
 		}
 	}
@@ -345,12 +345,12 @@ func mentionsNode(line, name string) bool { return slices.Contains(strings.Field
 
 // survivesNodeRemoval reports whether the step still makes sense after the named node is removed
 // from it.
-func (x *Step) survivesNodeRemoval(name string) bool {
-	if !mentionsNode(x.Text, name) {
+func (s *Step) survivesNodeRemoval(name string) bool {
+	if !mentionsNode(s.Text, name) {
 		return true
 	}
-	rest := removeNodeFromLine(x.Text, name)
-	switch verb, _, _ := strings.Cut(x.Text, " "); verb {
+	rest := removeNodeFromLine(s.Text, name)
+	switch verb, _, _ := strings.Cut(s.Text, " "); verb {
 	case "partition":
 		return strings.Contains(rest, "|")
 	case "members":

@@ -11,23 +11,24 @@ import (
 // maybeUseSlowHardware may make the simulated hardware slow relative to the election timeout:
 // saturated links, disk writes that take several timeouts, and nodes that batch many inputs. It
 // uses a separate random number generator, so that the rest of the plan does not depend on it.
-func (w *planGenerator) maybeUseSlowHardware() {
-	p, own := w.plan, &prng{state: splitMix64(w.plan.Seed)}
+func (pg *planGenerator) maybeUseSlowHardware() {
+	p, own := pg.plan, &prng{state: splitMix64(pg.plan.Seed)}
 	if own.oneIn(2) && strings.HasPrefix(p.Protocol, Shipping) {
-		p.Protocol += " batch=" + Millis(own.between(1, max(1, int(w.electionTimeout)/10))).String()
+		delay := own.between(1, max(1, int(pg.electionTimeout)/10))
+		p.Protocol += " batch=" + Millis(delay).String()
 	}
-	if own.oneIn(2) && !w.needsFastLinks {
-		w.limitBandwidth(own)
+	if own.oneIn(2) && !pg.needsFastLinks {
+		pg.limitBandwidth(own)
 	}
 	if own.oneIn(3) {
-		w.diskSyncTime = Millis(own.between(1, 4*int(w.electionTimeout)))
-		if w.hasWitness {
+		pg.diskSyncTime = Millis(own.between(1, 4*int(pg.electionTimeout)))
+		if pg.hasWitness {
 			// A witness sends a heartbeat only after a write to its storage, so a write must take
 			// less than an election timeout.
-			w.diskSyncTime = 1 + w.diskSyncTime/8
+			pg.diskSyncTime = 1 + pg.diskSyncTime/8
 		}
-		w.addHeaderLine("disk sync " + w.diskSyncTime.String())
-		p.Rest += 10 * w.diskSyncTime
+		pg.addHeaderLine("disk sync " + pg.diskSyncTime.String())
+		p.Rest += 10 * pg.diskSyncTime
 	}
 }
 
@@ -39,20 +40,20 @@ const bitsPerReadMessage = 8 * (paxos.MessageHeaderBytes + len(paxos.DiskID{}))
 
 // limitBandwidth makes some commands large, and limits the bandwidth so that sending one takes up
 // to an election timeout.
-func (w *planGenerator) limitBandwidth(own *prng) {
+func (pg *planGenerator) limitBandwidth(own *prng) {
 	kib := pick(own, 1, 4, 16)
-	w.largeCommandSendTime = Millis(max(1, int(w.electionTimeout)/pick(own, 1, 2, 4, 10, 20)))
-	kbit := max(1, kib*8192/int(w.largeCommandSendTime))
-	if w.hasLease {
+	pg.largeCommandSendTime = Millis(max(1, int(pg.electionTimeout)/pick(own, 1, 2, 4, 10, 20)))
+	kbit := max(1, kib*8192/int(pg.largeCommandSendTime))
+	if pg.hasLease {
 		// A renewal accompanies each of the four heartbeats in a timeout. On the slowest links, the
 		// two together would leave too little for the commands.
-		kbit += 1 + 4*bitsPerReadMessage/int(w.electionTimeout)
+		kbit += 1 + 4*bitsPerReadMessage/int(pg.electionTimeout)
 	}
-	w.addHeaderLine("network bandwidth " + strconv.Itoa(kbit) + "kbit")
+	pg.addHeaderLine("network bandwidth " + strconv.Itoa(kbit) + "kbit")
 	size := " of " + strconv.Itoa(kib) + "KiB"
 	left := own.between(4, maxLargeCommands)
-	for i := range w.plan.Steps {
-		x := &w.plan.Steps[i]
+	for i := range pg.plan.Steps {
+		x := &pg.plan.Steps[i]
 		commands := strings.Count(x.Text, "(")
 		if !strings.Contains(x.Text, " sends ") || commands > left || !own.oneIn(2) {
 			continue

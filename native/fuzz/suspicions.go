@@ -21,19 +21,19 @@ func (a *adversary) maybeSuspect() {
 }
 
 // addSuspicions lets the servers notice crashes, and adds false suspicions of the leader.
-func (w *planGenerator) addSuspicions() {
-	if !w.plan.allowsSuspicions() {
+func (pg *planGenerator) addSuspicions() {
+	if !pg.plan.allowsSuspicions() {
 		return
 	}
-	if w.oneIn(2) {
-		w.plan.World = append(w.plan.World,
+	if pg.oneIn(2) {
+		pg.plan.World = append(pg.plan.World,
 			Option{Line: "detector accurate 1ms", Simpler: []string{""}})
 	}
-	for range w.intN(4) {
-		at, suspect := Millis(w.intN(int(w.faultsEnd))), w.randomServer()
-		for n := 1; n <= w.plan.serverCount(); n++ {
-			if n != suspect && !w.oneIn(4) {
-				w.addOptionalStep(at, serverName(n)+" suspects "+serverName(suspect))
+	for range pg.intN(4) {
+		at, suspect := Millis(pg.intN(int(pg.faultsEnd))), pg.randomServer()
+		for n := 1; n <= pg.plan.serverCount(); n++ {
+			if n != suspect && !pg.oneIn(4) {
+				pg.addOptionalStep(at, serverName(n)+" suspects "+serverName(suspect))
 			}
 		}
 	}

@@ -127,80 +127,80 @@ func classifyTraceNote(text string) traceNoteKind {
 	return traceNoteKindsByText[text]
 }
 
-func (c *traceObserver) resetForRun(log *trace.Log, m *Matrix) {
-	links := slices.Grow(c.links[:0], len(log.Nodes)*len(log.Nodes))
+func (o *traceObserver) resetForRun(log *trace.Log, m *Matrix) {
+	links := slices.Grow(o.links[:0], len(log.Nodes)*len(log.Nodes))
 	links = links[:len(log.Nodes)*len(log.Nodes)]
 	clear(links)
-	*c = traceObserver{log: log, messageCoverage: m, noteKindCache: map[trace.Value]traceNoteKind{},
-		links: links, messages: append(c.messages[:0], inFlightMessageState{}),
-		commands: c.commands[:0], randomFaults: c.randomFaults[:0]}
+	*o = traceObserver{log: log, messageCoverage: m, noteKindCache: map[trace.Value]traceNoteKind{},
+		links: links, messages: append(o.messages[:0], inFlightMessageState{}),
+		commands: o.commands[:0], randomFaults: o.randomFaults[:0]}
 	if m != nil {
 		m.Kinds = log.Kinds[:len(log.Kinds)-1] // omit the last kind, the failure detector's ping
 	}
 }
 
 // observe processes one trace record.
-func (c *traceObserver) observe(r *trace.Record) {
+func (o *traceObserver) observe(r *trace.Record) {
 	switch r.Kind {
 	case trace.Send:
-		c.onSend(r)
+		o.onSend(r)
 	case trace.Deliver:
-		c.onDeliver(r)
+		o.onDeliver(r)
 	case trace.Lose:
-		c.onMessageLost(r)
+		o.onMessageLost(r)
 	case trace.Duplicate:
-		c.onDuplicate(r)
+		o.onDuplicate(r)
 	case trace.Write:
-		c.nodes[r.Node].unsyncedWrites++
+		o.nodes[r.Node].unsyncedWrites++
 	case trace.Sync:
-		c.nodes[r.Node].unsyncedWrites = max(0, c.nodes[r.Node].unsyncedWrites-1)
+		o.nodes[r.Node].unsyncedWrites = max(0, o.nodes[r.Node].unsyncedWrites-1)
 	case trace.Crash:
-		c.onCrash(r.Node)
+		o.onCrash(r.Node)
 	case trace.Restart:
-		c.faultCounts[Restarts]++
-		n := &c.nodes[r.Node]
+		o.faultCounts[Restarts]++
+		n := &o.nodes[r.Node]
 		n.down, n.role = false, Follower
 	case trace.Reply:
-		c.commandState(r.Value).answered = true
-		c.lastReplyTime[r.Node] = r.At
+		o.commandState(r.Value).answered = true
+		o.lastReplyTime[r.Node] = r.At
 	case trace.Chosen:
-		c.nodes[r.Node].chosenPrefix = max(c.nodes[r.Node].chosenPrefix, r.Slot)
+		o.nodes[r.Node].chosenPrefix = max(o.nodes[r.Node].chosenPrefix, r.Slot)
 	case trace.Configure:
-		c.onConfigure(r)
+		o.onConfigure(r)
 	case trace.Lead:
-		c.nodes[r.Node].role = Leader
+		o.nodes[r.Node].role = Leader
 	case trace.StepDown:
-		c.nodes[r.Node].role = Follower
+		o.nodes[r.Node].role = Follower
 	case trace.Promise, trace.Accept:
-		if n := &c.nodes[r.Node]; n.role == Candidate && r.Ballot > n.ballot {
+		if n := &o.nodes[r.Node]; n.role == Candidate && r.Ballot > n.ballot {
 			n.role = Follower
 		}
 	case trace.Note:
-		c.onAnnotation(r)
+		o.onAnnotation(r)
 	}
 }
 
-func (c *traceObserver) linkState(from, to trace.Node) *linkState {
-	return &c.links[int(from)*len(c.log.Nodes)+int(to)]
+func (o *traceObserver) linkState(from, to trace.Node) *linkState {
+	return &o.links[int(from)*len(o.log.Nodes)+int(to)]
 }
 
-func (c *traceObserver) onSend(r *trace.Record) {
-	c.lastSend = *r
-	l := c.linkState(r.From, r.To)
+func (o *traceObserver) onSend(r *trace.Record) {
+	o.lastSend = *r
+	l := o.linkState(r.From, r.To)
 	l.sentCountByKind[r.Type&31]++
-	c.messages = append(c.messages, inFlightMessageState{senderCrashes: c.nodes[r.From].crashCount,
-		receiverCrashes: c.nodes[r.To].crashCount, ordinalOnLink: l.sentCountByKind[r.Type&31]})
+	o.messages = append(o.messages, inFlightMessageState{senderCrashes: o.nodes[r.From].crashCount,
+		receiverCrashes: o.nodes[r.To].crashCount, ordinalOnLink: l.sentCountByKind[r.Type&31]})
 }
 
-func (c *traceObserver) onDeliver(r *trace.Record) {
-	n, m, l := &c.nodes[r.Node], c.messageState(r.Message), c.linkState(r.From, r.To)
+func (o *traceObserver) onDeliver(r *trace.Record) {
+	n, m, l := &o.nodes[r.Node], o.messageState(r.Message), o.linkState(r.From, r.To)
 	met := Plain
 	switch {
 	case n.resumedAt == r.At+1:
 		met = Paused
 	case m.receiverCrashes != n.crashCount:
 		met = Reborn
-	case m.senderCrashes != c.nodes[r.From].crashCount:
+	case m.senderCrashes != o.nodes[r.From].crashCount:
 		met = Orphan
 	case m.duplicated && r.Message <= l.lastArrivedID:
 		met = Copied
@@ -211,85 +211,85 @@ func (c *traceObserver) onDeliver(r *trace.Record) {
 	}
 	l.lastArrivedID = max(l.lastArrivedID, r.Message)
 	if met == Overtaken || met == Copied {
-		c.faultCounts[Reordered]++
+		o.faultCounts[Reordered]++
 	}
-	c.countMessageOutcome(r, met)
+	o.countMessageOutcome(r, met)
 }
 
 // messageState returns the state of a message, or a placeholder if the message was sent
 // before the trace began.
-func (c *traceObserver) messageState(id uint32) *inFlightMessageState {
-	if int(id) >= len(c.messages) {
-		return &c.messages[0]
+func (o *traceObserver) messageState(id uint32) *inFlightMessageState {
+	if int(id) >= len(o.messages) {
+		return &o.messages[0]
 	}
-	return &c.messages[id]
+	return &o.messages[id]
 }
 
-func (c *traceObserver) onMessageLost(r *trace.Record) {
-	switch n := &c.nodes[r.To]; {
-	case c.linkState(r.From, r.To).cut:
-		c.faultCounts[Severed]++
-		c.countMessageOutcome(r, Cut)
+func (o *traceObserver) onMessageLost(r *trace.Record) {
+	switch n := &o.nodes[r.To]; {
+	case o.linkState(r.From, r.To).cut:
+		o.faultCounts[Severed]++
+		o.countMessageOutcome(r, Cut)
 	case n.down && r.Node == r.To:
-		c.countMessageOutcome(r, Down)
+		o.countMessageOutcome(r, Down)
 	default:
-		c.faultCounts[Lost]++
-		c.countMessageOutcome(r, Gone)
-		c.recordRandomFault(r, false)
+		o.faultCounts[Lost]++
+		o.countMessageOutcome(r, Gone)
+		o.recordRandomFault(r, false)
 	}
 }
 
-func (c *traceObserver) onDuplicate(r *trace.Record) {
-	c.faultCounts[Duplicated]++
-	c.messageState(r.Message).duplicated = true
-	c.recordRandomFault(r, true)
+func (o *traceObserver) onDuplicate(r *trace.Record) {
+	o.faultCounts[Duplicated]++
+	o.messageState(r.Message).duplicated = true
+	o.recordRandomFault(r, true)
 }
 
 // recordRandomFault records a random loss or duplication, so that shrinking can replace it with an
 // explicit step. A fault counts as random if it affects the message that was just sent, and no step
 // of the scenario caused it.
-func (c *traceObserver) recordRandomFault(r *trace.Record, copied bool) {
-	if r.Message == c.lastSend.Message && r.Line == c.lastSend.Line && r.Node == r.From &&
+func (o *traceObserver) recordRandomFault(r *trace.Record, copied bool) {
+	if r.Message == o.lastSend.Message && r.Line == o.lastSend.Line && r.Node == r.From &&
 		r.Type > 0 {
-		c.randomFaults = append(c.randomFaults,
+		o.randomFaults = append(o.randomFaults,
 			randomMessageFault{from: r.From, to: r.To, messageKind: r.Type - 1,
-				ordinalOnLink: c.messageState(r.Message).ordinalOnLink, duplicated: copied})
+				ordinalOnLink: o.messageState(r.Message).ordinalOnLink, duplicated: copied})
 	}
 }
 
-func (c *traceObserver) countMessageOutcome(r *trace.Record, met Met) {
-	if c.messageCoverage != nil {
-		c.messageCoverage.countMessage(r.Type, c.roleOf(r.To), met)
+func (o *traceObserver) countMessageOutcome(r *trace.Record, met Met) {
+	if o.messageCoverage != nil {
+		o.messageCoverage.countMessage(r.Type, o.roleOf(r.To), met)
 	}
 }
 
-func (c *traceObserver) roleOf(n trace.Node) Role {
-	if c.log.Nodes[n][0] == 'C' {
+func (o *traceObserver) roleOf(n trace.Node) Role {
+	if o.log.Nodes[n][0] == 'C' {
 		return Client
 	}
-	return c.nodes[n].role
+	return o.nodes[n].role
 }
 
-func (c *traceObserver) onCrash(node trace.Node) {
-	n := &c.nodes[node]
-	c.faultCounts[Crashes]++
+func (o *traceObserver) onCrash(node trace.Node) {
+	n := &o.nodes[node]
+	o.faultCounts[Crashes]++
 	if n.unsyncedWrites > 0 {
-		c.faultCounts[Unsaved]++
+		o.faultCounts[Unsaved]++
 	}
 	*n = nodeState{crashCount: n.crashCount + 1, down: true, role: n.role}
 }
 
-func (c *traceObserver) commandState(v trace.Value) *commandState {
-	for int(v) >= len(c.commands) {
-		c.commands = append(c.commands, commandState{})
+func (o *traceObserver) commandState(v trace.Value) *commandState {
+	for int(v) >= len(o.commands) {
+		o.commands = append(o.commands, commandState{})
 	}
-	return &c.commands[v]
+	return &o.commands[v]
 }
 
 // answeredCount returns the number of commands that have been answered.
-func (c *traceObserver) answeredCount() (n int) {
-	for i := range c.commands {
-		if c.commands[i].answered {
+func (o *traceObserver) answeredCount() (n int) {
+	for i := range o.commands {
+		if o.commands[i].answered {
 			n++
 		}
 	}
@@ -298,48 +298,48 @@ func (c *traceObserver) answeredCount() (n int) {
 
 // onAnnotation processes a free-text annotation in the trace. It counts the fault, or records the
 // change of state, that the annotation reports.
-func (c *traceObserver) onAnnotation(r *trace.Record) {
-	what, known := c.noteKindCache[r.Note]
+func (o *traceObserver) onAnnotation(r *trace.Record) {
+	what, known := o.noteKindCache[r.Note]
 	if !known {
-		what = classifyTraceNote(c.log.Names.Text(r.Note))
-		c.noteKindCache[r.Note] = what
+		what = classifyTraceNote(o.log.Names.Text(r.Note))
+		o.noteKindCache[r.Note] = what
 	}
 	switch what {
 	case linkCutNote:
-		c.faultCounts[Cuts]++
-		c.linkState(r.From, r.To).cut = true
+		o.faultCounts[Cuts]++
+		o.linkState(r.From, r.To).cut = true
 	case linkRestoredNote:
-		c.linkState(r.From, r.To).cut = false
+		o.linkState(r.From, r.To).cut = false
 	case messageHeldNote:
-		c.faultCounts[Holds]++
-		c.messageState(r.Message).held = true
+		o.faultCounts[Holds]++
+		o.messageState(r.Message).held = true
 	case messageCorruptedNote:
-		c.faultCounts[Corrupted]++
+		o.faultCounts[Corrupted]++
 	case nodePausedNote:
-		c.faultCounts[Pauses]++
+		o.faultCounts[Pauses]++
 	case nodeResumedNote:
-		c.nodes[r.Node].resumedAt = r.At + 1
+		o.nodes[r.Node].resumedAt = r.At + 1
 	case diskWipedNote:
-		c.faultCounts[Wipes]++
+		o.faultCounts[Wipes]++
 	case commandIssuedNote:
-		x := c.commandState(r.Value)
+		x := o.commandState(r.Value)
 		x.issuedAt, x.client, x.issued = r.At, r.Node, true
 	case ballotStartedNote:
-		c.faultCounts[Rounds]++
-		c.nodes[r.Node].role, c.nodes[r.Node].ballot = Candidate, r.Ballot
+		o.faultCounts[Rounds]++
+		o.nodes[r.Node].role, o.nodes[r.Node].ballot = Candidate, r.Ballot
 	case recoveryDeadlineNote:
-		c.pastRecoveryDeadline = true
+		o.pastRecoveryDeadline = true
 	case unsyncedWritesKeptNote:
-		c.faultCounts[Kept]++
+		o.faultCounts[Kept]++
 	case tornWriteNote:
-		c.faultCounts[Torn]++
+		o.faultCounts[Torn]++
 	case diskSlowedNote:
-		c.faultCounts[SlowDisks]++
+		o.faultCounts[SlowDisks]++
 	case clockChangedNote:
-		c.faultCounts[Drifts]++
+		o.faultCounts[Drifts]++
 	case diskRevivedNote:
-		c.hasRevivedDisk = true
+		o.hasRevivedDisk = true
 	case diskAlarmNote:
-		c.faultCounts[Alarms]++
+		o.faultCounts[Alarms]++
 	}
 }

@@ -51,35 +51,35 @@ type compactor struct {
 
 // tick returns the compaction commands that the leader should propose now, and the time at which to
 // call tick again. owed is the result of kv.Store.SweepsOwed.
-func (k *compactor) tick(
+func (c *compactor) tick(
 	v *base.View, state *storeSummary, owed int,
 ) (commands [][]byte, next paxos.Time) {
 	now, stats := v.Now, &state.stats
-	k.releaseMemory(stats.Versions, state.compactionInProgress)
-	if k.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
+	c.releaseMemory(stats.Versions, state.compactionInProgress)
+	if c.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
 		go runtime.GC()
 	}
-	rev := k.schedule.dueRevision(now, stats.Revision, v.Leads)
+	rev := c.schedule.dueRevision(now, stats.Revision, v.Leads)
 	if rev > max(stats.CompactRevision, 0) {
 		// If this compaction fails, the next one covers it.
-		return [][]byte{compactCommand(rev)}, k.schedule.nextCheckAt
+		return [][]byte{compactCommand(rev)}, c.schedule.nextCheckAt
 	}
-	if k.sweepPending && v.Idle {
-		k.sweepPending, k.nextSweepAt = false, now+(now-k.lastSweepAt)
+	if c.sweepPending && v.Idle {
+		c.sweepPending, c.nextSweepAt = false, now+(now-c.lastSweepAt)
 	}
 	if !v.Leads || !v.Idle || !state.compactionInProgress {
-		return nil, k.schedule.nextCheckAt
+		return nil, c.schedule.nextCheckAt
 	}
 	// Do not pause while clients create changes faster than their own commands sweep them.
-	if now < k.nextSweepAt && owed == 0 {
-		return nil, min(k.schedule.nextCheckAt, k.nextSweepAt)
+	if now < c.nextSweepAt && owed == 0 {
+		return nil, min(c.schedule.nextCheckAt, c.nextSweepAt)
 	}
-	k.sweepPending, k.lastSweepAt = true, now
+	c.sweepPending, c.lastSweepAt = true, now
 	// Propose commands that free compacted versions. Every command frees some as a side effect, so
 	// repeat the last compaction, which has no other effect.
 	sweep := compactCommand(stats.CompactRevision)
 	count := compactionSweepsPerBatch + max(min(owed, maxOwedSweepsAtOnce), owed/4)
-	return slices.Repeat([][]byte{sweep}, count), k.schedule.nextCheckAt
+	return slices.Repeat([][]byte{sweep}, count), c.schedule.nextCheckAt
 }
 
 func compactCommand(rev int64) []byte {
@@ -88,15 +88,15 @@ func compactCommand(rev int64) []byte {
 
 // releaseMemory returns memory to the operating system after a compaction has freed many versions.
 // Otherwise the garbage collector would run only after the heap has doubled, or after two minutes.
-func (k *compactor) releaseMemory(versions int64, sweeping bool) {
+func (c *compactor) releaseMemory(versions int64, sweeping bool) {
 	switch {
 	case sweeping:
-		k.versionsBeforeSweep = max(k.versionsBeforeSweep, versions)
-	case k.versionsBeforeSweep > 0:
-		if k.versionsBeforeSweep-versions >= minFreedVersionsForGC {
+		c.versionsBeforeSweep = max(c.versionsBeforeSweep, versions)
+	case c.versionsBeforeSweep > 0:
+		if c.versionsBeforeSweep-versions >= minFreedVersionsForGC {
 			go debug.FreeOSMemory()
 		}
-		k.versionsBeforeSweep = 0
+		c.versionsBeforeSweep = 0
 	}
 }
 

@@ -61,8 +61,8 @@ func (l *writeCostLimits) responseBytes(s *kv.Stats) int64 {
 }
 
 // isCheap reports whether a command is known to need little work, without a look at the store.
-func (p *storeSummary) isCheap(command []byte) bool {
-	work, known := kv.WorkOf(command, p.largeValues)
+func (s *storeSummary) isCheap(command []byte) bool {
+	work, known := kv.WorkOf(command, s.largeValues)
 	return known && time.Duration(work) <= maxUndeclaredWork
 }
 

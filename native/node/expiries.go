@@ -34,12 +34,12 @@ func leaseGroupExpiresBefore(a, b leaseExpiryGroup) bool {
 // expiredLeases returns up to most leases that have expired by now, according to end. No lease
 // expires before next. A lease is returned again until it has left the store, because its expiry
 // may be refused.
-func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most int,
+func (q *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most int,
 	end func(kv.Lease) paxos.Time) (due []kv.Lease, next paxos.Time) {
-	x.enqueueRenewedLeases(store, end)
+	q.enqueueRenewedLeases(store, end)
 	var examined []leaseExpiryGroup
-	for len(due) < most && x.earliestExpiry() <= now {
-		g, _ := x.groups.PopMin()
+	for len(due) < most && q.earliestExpiry() <= now {
+		g, _ := q.groups.PopMin()
 		g.earliestExpiry = paxos.Never
 		for l := range store.LeasesRenewedAfter(g.afterRenewalSeq) {
 			if l.Renewal > g.lastRenewalSeq {
@@ -56,13 +56,13 @@ func (x *leaseExpiryQueue) expiredLeases(now paxos.Time, store *kv.Store, most i
 		}
 	}
 	for _, g := range examined {
-		x.groups.Set(g)
+		q.groups.Set(g)
 	}
-	return due, x.earliestExpiry()
+	return due, q.earliestExpiry()
 }
 
-func (x *leaseExpiryQueue) earliestExpiry() paxos.Time {
-	if g, ok := x.groups.Min(); ok {
+func (q *leaseExpiryQueue) earliestExpiry() paxos.Time {
+	if g, ok := q.groups.Min(); ok {
 		return g.earliestExpiry
 	}
 	return paxos.Never
@@ -70,29 +70,29 @@ func (x *leaseExpiryQueue) earliestExpiry() paxos.Time {
 
 // enqueueRenewedLeases puts the leases that were granted or renewed since the last call into
 // groups.
-func (x *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lease) paxos.Time) {
+func (q *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lease) paxos.Time) {
 	// Long leases that are renewed often leave empty groups behind. Start again when there are more
 	// groups than leases, which costs less than it did to create those groups.
-	if x.groups == nil || x.groups.Len() > store.Stats().Leases {
+	if q.groups == nil || q.groups.Len() > store.Stats().Leases {
 		groups := btree.NewBTreeGOptions(leaseGroupExpiresBefore, btree.Options{NoLocks: true})
-		*x = leaseExpiryQueue{groups: groups}
+		*q = leaseExpiryQueue{groups: groups}
 	}
 	var g leaseExpiryGroup
 	size := 0
-	for l := range store.LeasesRenewedAfter(x.lastQueuedRenewalSeq) {
+	for l := range store.LeasesRenewedAfter(q.lastQueuedRenewalSeq) {
 		if size == 0 {
 			g = leaseExpiryGroup{
-				afterRenewalSeq: x.lastQueuedRenewalSeq, earliestExpiry: paxos.Never,
+				afterRenewalSeq: q.lastQueuedRenewalSeq, earliestExpiry: paxos.Never,
 			}
 		}
-		g.lastRenewalSeq, x.lastQueuedRenewalSeq = l.Renewal, l.Renewal
+		g.lastRenewalSeq, q.lastQueuedRenewalSeq = l.Renewal, l.Renewal
 		g.earliestExpiry = min(g.earliestExpiry, end(l))
 		size = (size + 1) % maxLeasesPerExpiryGroup
 		if size == 0 {
-			x.groups.Set(g)
+			q.groups.Set(g)
 		}
 	}
 	if size > 0 {
-		x.groups.Set(g)
+		q.groups.Set(g)
 	}
 }

@@ -121,11 +121,11 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 }
 
 // reachableByEventsFrom reports whether events alone bring a subscriber from an earlier state,
-// which may be nil, to p.
-func (p *storeSummary) reachableByEventsFrom(earlier *storeSummary) bool {
-	return earlier != nil && p.auth == earlier.auth &&
-		p.stats.CompactRevision == earlier.stats.CompactRevision &&
-		p.stats.Revision >= earlier.stats.Revision
+// which may be nil, to s.
+func (s *storeSummary) reachableByEventsFrom(earlier *storeSummary) bool {
+	return earlier != nil && s.auth == earlier.auth &&
+		s.stats.CompactRevision == earlier.stats.CompactRevision &&
+		s.stats.Revision >= earlier.stats.Revision
 }
 
 // awaitCatchUp returns nil once the node has caught up since it was opened. Its errors are those of

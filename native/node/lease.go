@@ -68,19 +68,19 @@ type leaseExpirer struct {
 // tick returns the commands that expire leases, and the time at which to call it again. It
 // timestamps new renewals with clock instead of v.Now, because they may have been executed after
 // v.Now.
-func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
+func (e *leaseExpirer) tick(v *base.View, store *kv.Store,
 	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
 	now, stats := clock(), store.Stats()
-	if outage := k.clientDowntimeSinceLastTick(v); outage > 0 {
-		k.clock.extendForOutage(now, outage)
+	if outage := e.clientDowntimeSinceLastTick(v); outage > 0 {
+		e.clock.extendForOutage(now, outage)
 	}
 	if stats.Leases > 0 {
-		k.nextCheckAt = min(k.nextCheckAt, k.clock.recordRenewals(now, store))
+		e.nextCheckAt = min(e.nextCheckAt, e.clock.recordRenewals(now, store))
 	}
-	if k.clock.takeEarlierExpiryFlag() {
-		k.nextCheckAt = 0
+	if e.clock.takeEarlierExpiryFlag() {
+		e.nextCheckAt = 0
 	}
-	k.clock.publishRenewalTimes(now, v.Downtime)
+	e.clock.publishRenewalTimes(now, v.Downtime)
 	if stats.Leases == 0 {
 		return nil, paxos.Never
 	}
@@ -90,30 +90,30 @@ func (k *leaseExpirer) tick(v *base.View, store *kv.Store,
 	}
 	// Use v.Now, not the clock. The process may have been frozen since v.Now, and the leases have
 	// not been extended for that outage yet.
-	if v.Now >= k.nextCheckAt {
-		commands = k.expireDue(v.Now, store)
+	if v.Now >= e.nextCheckAt {
+		commands = e.expireDue(v.Now, store)
 	}
-	return commands, k.nextCheckAt
+	return commands, e.nextCheckAt
 }
 
 // clientDowntimeSinceLastTick returns how long clients may have been unable to renew since the last
 // call. A frozen process shows up both in v.Downtime and in the gap between calls, so it takes the
 // larger of the two and not their sum.
-func (k *leaseExpirer) clientDowntimeSinceLastTick(v *base.View) paxos.Time {
-	outage := v.Downtime - k.downtimeAtLastTick
-	if pause := v.Now - k.lastTickAt; pause >= minOutageDuration {
+func (e *leaseExpirer) clientDowntimeSinceLastTick(v *base.View) paxos.Time {
+	outage := v.Downtime - e.downtimeAtLastTick
+	if pause := v.Now - e.lastTickAt; pause >= minOutageDuration {
 		outage = max(outage, pause)
 	}
-	k.downtimeAtLastTick, k.lastTickAt = v.Downtime, v.Now
+	e.downtimeAtLastTick, e.lastTickAt = v.Downtime, v.Now
 	return outage
 }
 
 // expireDue returns the commands that expire the leases that are due. Each lease gets a separate
 // command. Its keys are then deleted in a separate revision, as in etcd, and other commands can run
 // in between.
-func (k *leaseExpirer) expireDue(now paxos.Time, store *kv.Store) (commands [][]byte) {
+func (e *leaseExpirer) expireDue(now paxos.Time, store *kv.Store) (commands [][]byte) {
 	var due []kv.Lease
-	due, k.nextCheckAt = k.clock.expiredLeases(now, store, maxLeaseExpiryBatch)
+	due, e.nextCheckAt = e.clock.expiredLeases(now, store, maxLeaseExpiryBatch)
 	for i := range due {
 		r := kv.Request{Op: kv.OpLeaseExpire, Leases: due[i : i+1]}
 		commands = append(commands, kv.AppendRequest(nil, &r))

@@ -54,56 +54,56 @@ const (
 
 // recordRenewals records the time of the renewals executed since the last call, and returns the
 // earliest expiry time among those leases.
-func (t *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxos.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	first, before := paxos.Never, t.lastRenewalSeq
-	for l := range store.LeasesRenewedAfter(t.lastRenewalSeq) {
-		first, t.lastRenewalSeq = min(first, now+leaseDuration(&l)), l.Renewal
+func (c *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxos.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	first, before := paxos.Never, c.lastRenewalSeq
+	for l := range store.LeasesRenewedAfter(c.lastRenewalSeq) {
+		first, c.lastRenewalSeq = min(first, now+leaseDuration(&l)), l.Renewal
 	}
-	if t.lastRenewalSeq != before {
-		t.addRenewalTime(leaseRenewalTimestamp{t.lastRenewalSeq, roundUpToLeaseResolution(now)})
+	if c.lastRenewalSeq != before {
+		c.addRenewalTime(leaseRenewalTimestamp{c.lastRenewalSeq, roundUpToLeaseResolution(now)})
 	}
 	return first
 }
 
-func (t *leaseClock) addRenewalTime(m leaseRenewalTimestamp) {
-	n := len(t.renewalTimes)
-	if n > 0 && t.renewalTimes[n-1].appliedAt == m.appliedAt {
-		t.renewalTimes[n-1].sequence = m.sequence
+func (c *leaseClock) addRenewalTime(m leaseRenewalTimestamp) {
+	n := len(c.renewalTimes)
+	if n > 0 && c.renewalTimes[n-1].appliedAt == m.appliedAt {
+		c.renewalTimes[n-1].sequence = m.sequence
 		return
 	}
 	if n >= maxRenewalTimes {
 		// Shorten the list: drop a recorded time if the next one is not much later and can replace
 		// it. The older a renewal is, the less precise its time needs to be.
-		kept := t.renewalTimes[:1]
+		kept := c.renewalTimes[:1]
 		for i := 1; i < n-1; i++ {
-			gap := t.renewalTimes[i+1].appliedAt - kept[len(kept)-1].appliedAt
-			if gap > (m.appliedAt-t.renewalTimes[i].appliedAt)/renewalAgeErrorDivisor {
-				kept = append(kept, t.renewalTimes[i])
+			gap := c.renewalTimes[i+1].appliedAt - kept[len(kept)-1].appliedAt
+			if gap > (m.appliedAt-c.renewalTimes[i].appliedAt)/renewalAgeErrorDivisor {
+				kept = append(kept, c.renewalTimes[i])
 			}
 		}
-		t.renewalTimes = append(kept, t.renewalTimes[n-1])
+		c.renewalTimes = append(kept, c.renewalTimes[n-1])
 	}
-	t.renewalTimes = append(t.renewalTimes, m)
+	c.renewalTimes = append(c.renewalTimes, m)
 }
 
 // extendForOutage extends all leases by an outage that has just ended, because no client could
 // renew them meanwhile.
-func (t *leaseClock) extendForOutage(now, outage paxos.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.outageEndedAt, t.publishRenewalsAt, t.expiries = now, 0, leaseExpiryQueue{}
-	for i := range t.renewalTimes {
-		r := &t.renewalTimes[i]
+func (c *leaseClock) extendForOutage(now, outage paxos.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.outageEndedAt, c.publishRenewalsAt, c.expiries = now, 0, leaseExpiryQueue{}
+	for i := range c.renewalTimes {
+		r := &c.renewalTimes[i]
 		r.appliedAt = min(r.appliedAt+outage, roundUpToLeaseResolution(now))
 	}
 }
 
 // scaleWaitForSlowNetwork lengthens a wait for clients if the election timeout indicates a slow
 // network.
-func (t *leaseClock) scaleWaitForSlowNetwork(wait paxos.Time) paxos.Time {
-	return paxos.Time(base.ScaleTimeout(time.Duration(wait), t.electionTimeout))
+func (c *leaseClock) scaleWaitForSlowNetwork(wait paxos.Time) paxos.Time {
+	return paxos.Time(base.ScaleTimeout(time.Duration(wait), c.electionTimeout))
 }
 
 func roundUpToLeaseResolution(at paxos.Time) paxos.Time {
@@ -111,34 +111,34 @@ func roundUpToLeaseResolution(at paxos.Time) paxos.Time {
 }
 
 // expiry returns the time at which a lease expires.
-func (t *leaseClock) expiry(now paxos.Time, l *kv.Lease) paxos.Time {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mergePeerRenewalTimes()
-	return t.expiryLocked(now, l)
+func (c *leaseClock) expiry(now paxos.Time, l *kv.Lease) paxos.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mergePeerRenewalTimes()
+	return c.expiryLocked(now, l)
 }
 
-func (t *leaseClock) expiryLocked(now paxos.Time, l *kv.Lease) paxos.Time {
-	i := sort.Search(len(t.renewalTimes), func(i int) bool {
-		return t.renewalTimes[i].sequence >= l.Renewal
+func (c *leaseClock) expiryLocked(now paxos.Time, l *kv.Lease) paxos.Time {
+	i := sort.Search(len(c.renewalTimes), func(i int) bool {
+		return c.renewalTimes[i].sequence >= l.Renewal
 	})
 	renewed := now // a renewal without a recorded time has only just been executed
-	if i < len(t.renewalTimes) {
-		renewed = t.renewalTimes[i].appliedAt
+	if i < len(c.renewalTimes) {
+		renewed = c.renewalTimes[i].appliedAt
 	}
 	return max(renewed+leaseDuration(l),
-		t.outageEndedAt+min(leaseDuration(l), t.scaleWaitForSlowNetwork(leaseGraceAfterOutage)))
+		c.outageEndedAt+min(leaseDuration(l), c.scaleWaitForSlowNetwork(leaseGraceAfterOutage)))
 }
 
 // expiredLeases returns the leases that have expired, and the time at which to check again. The
 // argument most limits their number.
-func (t *leaseClock) expiredLeases(
+func (c *leaseClock) expiredLeases(
 	now paxos.Time, store *kv.Store, most int,
 ) (due []kv.Lease, next paxos.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	due, next = t.expiries.expiredLeases(now, store, most, func(l kv.Lease) paxos.Time {
-		return t.expiryLocked(now, &l) + t.scaleWaitForSlowNetwork(leaseTTLMargin)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	due, next = c.expiries.expiredLeases(now, store, most, func(l kv.Lease) paxos.Time {
+		return c.expiryLocked(now, &l) + c.scaleWaitForSlowNetwork(leaseTTLMargin)
 	})
 	if len(due) == most {
 		return due, now

@@ -33,18 +33,18 @@ type publishedRenewalTimes struct {
 
 // publishRenewalTimes periodically refreshes the copy of the renewal times that is sent to peers.
 // The argument downtime is the total time without a leader, from the latest base.View.
-func (t *leaseClock) publishRenewalTimes(now, downtime paxos.Time) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if now >= t.publishRenewalsAt {
-		t.publishRenewalsAt = now + base.StatusPeriod
-		t.renewalTimesForPeers.Store(&publishedRenewalTimes{slices.Clone(t.renewalTimes), downtime})
+func (c *leaseClock) publishRenewalTimes(now, downtime paxos.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if now >= c.publishRenewalsAt {
+		c.publishRenewalsAt = now + base.StatusPeriod
+		c.renewalTimesForPeers.Store(&publishedRenewalTimes{slices.Clone(c.renewalTimes), downtime})
 	}
 }
 
 // encodeRenewalAges encodes the ages of lease renewals for a peer.
-func (t *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
-	s := t.renewalTimesForPeers.Load()
+func (c *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
+	s := c.renewalTimesForPeers.Load()
 	if s == nil || s.leaderlessTime != downtime {
 		return nil
 	}
@@ -59,7 +59,7 @@ func (t *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
 
 // receivePeerRenewalAges decodes the ages of lease renewals that a peer has sent, and ignores
 // malformed data.
-func (t *leaseClock) receivePeerRenewalAges(now paxos.Time, note []byte) {
+func (c *leaseClock) receivePeerRenewalAges(now paxos.Time, note []byte) {
 	const maxAge = 1 << 42 // milliseconds, which is over a century and fits a Time
 	var marks []leaseRenewalTimestamp
 	for last := uint64(0); len(note) > 0; {
@@ -72,20 +72,20 @@ func (t *leaseClock) receivePeerRenewalAges(now paxos.Time, note []byte) {
 		marks = append(marks, leaseRenewalTimestamp{last,
 			now + encodedRenewalAgeOffset - paxos.Time(age)*millisecond})
 	}
-	t.renewalTimesFromPeer.Store(&marks)
+	c.renewalTimesFromPeer.Store(&marks)
 }
 
 // mergePeerRenewalTimes merges the renewal times received from a peer with this node's. Each time
 // is an upper bound for all renewals up to its number, so the earliest time for a renewal is the
 // most accurate. The caller must hold mu.
-func (t *leaseClock) mergePeerRenewalTimes() {
-	heard := t.renewalTimesFromPeer.Swap(nil)
+func (c *leaseClock) mergePeerRenewalTimes() {
+	heard := c.renewalTimesFromPeer.Swap(nil)
 	if heard == nil {
 		return
 	}
-	all := t.renewalTimes
+	all := c.renewalTimes
 	for _, m := range *heard {
-		all = append(all, leaseRenewalTimestamp{min(m.sequence, t.lastRenewalSeq), m.appliedAt})
+		all = append(all, leaseRenewalTimestamp{min(m.sequence, c.lastRenewalSeq), m.appliedAt})
 	}
 	// Going from the highest renewal number down, keep an element only if its time is earlier than
 	// that of all elements kept so far.
@@ -99,15 +99,15 @@ func (t *leaseClock) mergePeerRenewalTimes() {
 		}
 	}
 	slices.Reverse(kept)
-	t.renewalTimes, t.hasMergedPeerRenewals = kept, true
-	t.publishRenewalsAt, t.expiries = 0, leaseExpiryQueue{}
+	c.renewalTimes, c.hasMergedPeerRenewals = kept, true
+	c.publishRenewalsAt, c.expiries = 0, leaseExpiryQueue{}
 }
 
 // takeEarlierExpiryFlag reports whether any lease may end sooner than at the last call.
-func (t *leaseClock) takeEarlierExpiryFlag() (moved bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.mergePeerRenewalTimes()
-	moved, t.hasMergedPeerRenewals = t.hasMergedPeerRenewals, false
+func (c *leaseClock) takeEarlierExpiryFlag() (moved bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.mergePeerRenewalTimes()
+	moved, c.hasMergedPeerRenewals = c.hasMergedPeerRenewals, false
 	return moved
 }

@@ -106,22 +106,22 @@ type multipartCommandProgress struct {
 
 // discardAbandoned returns commands that discard the parts of each large command that has made no
 // progress for multipartCommandTimeout.
-func (u *multipartCommandTracker) discardAbandoned(
+func (t *multipartCommandTracker) discardAbandoned(
 	v *base.View, store *kv.Store,
 ) (commands [][]byte) {
 	held := store.Unfinished()
 	if held == nil {
-		*u = nil
+		*t = nil
 		return nil
 	}
-	known := *u
-	*u = multipartCommandTracker{}
+	known := *t
+	*t = multipartCommandTracker{}
 	for _, id := range slices.Sorted(maps.Keys(held)) {
 		p := known[id]
 		if p.receivedBytes != held[id] {
 			p = multipartCommandProgress{held[id], v.Now}
 		}
-		(*u)[id] = p
+		(*t)[id] = p
 		if v.Leads && v.Idle && v.Now-p.changedAt >= multipartCommandTimeout {
 			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
 				Part: &kv.Part{Command: id}}))
@@ -132,8 +132,8 @@ func (u *multipartCommandTracker) discardAbandoned(
 
 // totalBytes returns the total size of the incomplete large commands, as of the last call of
 // discardAbandoned.
-func (u multipartCommandTracker) totalBytes() (sum int64) {
-	for _, p := range u {
+func (t multipartCommandTracker) totalBytes() (sum int64) {
+	for _, p := range t {
 		sum += int64(p.receivedBytes)
 	}
 	return sum

@@ -52,9 +52,9 @@ type storeSnapshotWriter struct {
 }
 
 // WriteTo implements io.WriterTo.
-func (f storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
+func (s storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 	var chunk []byte
-	chunks, replies := f.store.IntoSnapshot(), int64(0)
+	chunks, replies := s.store.IntoSnapshot(), int64(0)
 	for more := true; more; {
 		chunk, more = chunks.Append(chunk[:0])
 		n, err := w.Write(chunk)
@@ -66,7 +66,7 @@ func (f storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 			replies += int64(n)
 		}
 	}
-	f.reportReplyCacheBytes(replies)
+	s.reportReplyCacheBytes(replies)
 	return size, nil
 }
 

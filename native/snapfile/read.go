@@ -102,13 +102,13 @@ type progressReader struct {
 	onProgress            func(float64)
 }
 
-func (c *progressReader) ReadAt(b []byte, at int64) (int, error) {
-	n, err := c.source.ReadAt(b, at)
+func (r *progressReader) ReadAt(b []byte, at int64) (int, error) {
+	n, err := r.source.ReadAt(b, at)
 	const step = 4 << 20
-	before := c.bytesRead
-	c.bytesRead += int64(n)
-	if c.onProgress != nil && before/step != c.bytesRead/step {
-		c.onProgress(min(1, float64(c.bytesRead)/float64(c.totalBytes)))
+	before := r.bytesRead
+	r.bytesRead += int64(n)
+	if r.onProgress != nil && before/step != r.bytesRead/step {
+		r.onProgress(min(1, float64(r.bytesRead)/float64(r.totalBytes)))
 	}
 	return n, err
 }

@@ -65,9 +65,9 @@ type storeBuckets struct {
 	compactRevision int64
 }
 
-func (c *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err error) {
+func (b *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err error) {
 	var place, value []byte
-	for at, e := range c.history {
+	for at, e := range b.history {
 		pair := mvccpb.KeyValue{Key: e.KV.Key}
 		if !e.Delete {
 			pair = mvccpb.KeyValue{Key: e.KV.Key, Value: e.KV.Value, Lease: e.KV.Lease,
@@ -85,9 +85,9 @@ func (c *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err er
 	return nil
 }
 
-func (c *storeBuckets) putLeases(put func(key, value []byte) error) error {
-	for i := range c.leases {
-		l := &c.leases[i]
+func (b *storeBuckets) putLeases(put func(key, value []byte) error) error {
+	for i := range b.leases {
+		l := &b.leases[i]
 		id := binary.BigEndian.AppendUint64(nil, uint64(l.ID))
 		if err := put(id, appendLease(nil, l)); err != nil {
 			return err
@@ -96,9 +96,9 @@ func (c *storeBuckets) putLeases(put func(key, value []byte) error) error {
 	return nil
 }
 
-func (c *storeBuckets) putMeta(put func(key, value []byte) error) error {
-	if c.compactRevision >= 0 {
-		rev := appendRevisionKey(nil, kv.Position{Revision: c.compactRevision}, false)
+func (b *storeBuckets) putMeta(put func(key, value []byte) error) error {
+	if b.compactRevision >= 0 {
+		rev := appendRevisionKey(nil, kv.Position{Revision: b.compactRevision}, false)
 		for _, key := range [...]string{finishedCompactRevKey, scheduledCompactRevKey} {
 			if err := put([]byte(key), rev); err != nil {
 				return err

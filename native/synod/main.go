@@ -93,16 +93,16 @@ type errorRecordingWriter struct {
 	err error
 }
 
-func (o *errorRecordingWriter) Write(p []byte) (int, error) {
-	n, err := o.out.Write(p)
-	if o.err == nil {
-		o.err = err
+func (w *errorRecordingWriter) Write(p []byte) (int, error) {
+	n, err := w.out.Write(p)
+	if w.err == nil {
+		w.err = err
 	}
 	return n, err
 }
 
 // Unwrap lets cli.IsTerminal see standard output.
-func (o *errorRecordingWriter) Unwrap() io.Writer { return o.out }
+func (w *errorRecordingWriter) Unwrap() io.Writer { return w.out }
 
 // rejectUnicodeDashFlags rejects an argument that begins with a long dash. Word processors replace
 // two hyphens with a long dash, and the flag would then be mistaken for a file name.

@@ -19,115 +19,115 @@ type coalescingConn struct {
 }
 
 // Read implements net.Conn. Unlike Conn.Read, it also sees the other end's pings.
-func (g *coalescingConn) Read(b []byte) (int, error) {
-	n, err := g.Conn.Read(b)
+func (c *coalescingConn) Read(b []byte) (int, error) {
+	n, err := c.Conn.Read(b)
 	if n > 0 {
-		g.contact.note()
+		c.contact.note()
 	}
 	return n, err
 }
 
 // Write implements net.Conn. The library passes each control frame in one call.
-func (g *coalescingConn) Write(b []byte) (int, error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if len(g.buf) == 0 {
-		return g.Conn.Write(b)
+func (c *coalescingConn) Write(b []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.buf) == 0 {
+		return c.Conn.Write(b)
 	}
 	// tryWriteRawFrame wrote only part of a frame, and the rest must be sent first.
-	g.buf = append(g.buf, b...)
-	return len(b), g.writeBuffered()
+	c.buf = append(c.buf, b...)
+	return len(b), c.writeBuffered()
 }
 
 // flush writes the rest of a frame that tryWriteRawFrame has begun.
-func (g *coalescingConn) flush() error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	return g.writeBuffered()
+func (c *coalescingConn) flush() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.writeBuffered()
 }
 
 // setThroughputMeter records the throughput of all later writes in t.
-func (g *coalescingConn) setThroughputMeter(t *throughputMeter) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.throughput = t
+func (c *coalescingConn) setThroughputMeter(t *throughputMeter) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.throughput = t
 }
 
 // maxUnfragmentedBytes returns the size of the largest message that is written without being
 // fragmented.
-func (g *coalescingConn) maxUnfragmentedBytes() int {
-	if g.throughput != nil && g.throughput.bytesPerSecond() >= fastLinkBytesPerSecond {
+func (c *coalescingConn) maxUnfragmentedBytes() int {
+	if c.throughput != nil && c.throughput.bytesPerSecond() >= fastLinkBytesPerSecond {
 		return maxRawFrameBytes
 	}
 	return fragmentBytes
 }
 
 // writeRawFrame writes a message as one frame.
-func (g *coalescingConn) writeRawFrame(opcode byte, msg []byte) error {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.buf = appendWebSocketFrame(g.buf, finalFrameBit|opcode, msg)
-	return g.writeBuffered()
+func (c *coalescingConn) writeRawFrame(opcode byte, msg []byte) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.buf = appendWebSocketFrame(c.buf, finalFrameBit|opcode, msg)
+	return c.writeBuffered()
 }
 
 // writeFragments writes the next fragments of a message with one system call, and returns the rest
 // of the message. opcode is that of the first of these fragments.
-func (g *coalescingConn) writeFragments(opcode byte, msg []byte) (rest []byte, err error) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	count := min(g.maxUnfragmentedBytes()/fragmentBytes, maxFragmentsPerWrite)
+func (c *coalescingConn) writeFragments(opcode byte, msg []byte) (rest []byte, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	count := min(c.maxUnfragmentedBytes()/fragmentBytes, maxFragmentsPerWrite)
 	for ; count > 0 && len(msg) > 0; count-- {
 		n := min(len(msg), fragmentBytes)
 		if n == len(msg) {
 			opcode |= finalFrameBit
 		}
-		g.buf = appendWebSocketFrame(g.buf, opcode, msg[:n])
+		c.buf = appendWebSocketFrame(c.buf, opcode, msg[:n])
 		opcode, msg = opcodeContinuation, msg[n:]
 	}
-	return msg, g.writeBuffered()
+	return msg, c.writeBuffered()
 }
 
 // tryWriteRawFrame is a non-blocking writeRawFrame. If the connection is free, it calls next to get
 // a message and writes as much as the kernel accepts. It reports whether a whole message was
 // written; if not, the caller must arrange for a flush.
-func (g *coalescingConn) tryWriteRawFrame(next func() []byte) bool {
-	w, can := g.Conn.(socket.TryWriter)
-	if !can || !g.mu.TryLock() {
+func (c *coalescingConn) tryWriteRawFrame(next func() []byte) bool {
+	w, can := c.Conn.(socket.TryWriter)
+	if !can || !c.mu.TryLock() {
 		return false
 	}
-	defer g.mu.Unlock()
-	if len(g.buf) > 0 {
+	defer c.mu.Unlock()
+	if len(c.buf) > 0 {
 		return false
 	}
 	msg := next()
 	if msg == nil {
 		return false
 	}
-	g.buf = appendWebSocketFrame(g.buf, finalBinaryFrame, msg)
+	c.buf = appendWebSocketFrame(c.buf, finalBinaryFrame, msg)
 	begin := time.Now()
-	n := w.TryWrite(g.buf)
-	g.throughput.recordWrite(n, time.Since(begin))
-	g.buf = g.buf[:copy(g.buf, g.buf[n:])]
-	return len(g.buf) == 0
+	n := w.TryWrite(c.buf)
+	c.throughput.recordWrite(n, time.Since(begin))
+	c.buf = c.buf[:copy(c.buf, c.buf[n:])]
+	return len(c.buf) == 0
 }
 
 // writeBuffered writes all of buf. The caller holds mu.
-func (g *coalescingConn) writeBuffered() error {
-	if len(g.buf) == 0 {
+func (c *coalescingConn) writeBuffered() error {
+	if len(c.buf) == 0 {
 		return nil
 	}
 	begin := time.Now()
-	n, err := g.Conn.Write(g.buf)
-	g.buf = g.buf[:0]
+	n, err := c.Conn.Write(c.buf)
+	c.buf = c.buf[:0]
 	if err != nil {
 		return err
 	}
 	took := time.Since(begin)
 	if took >= minBlockedWriteTime {
-		g.contact.note()
+		c.contact.note()
 	}
-	if g.throughput != nil {
-		g.throughput.recordWrite(n, took)
+	if c.throughput != nil {
+		c.throughput.recordWrite(n, took)
 	}
 	return nil
 }

@@ -17,15 +17,15 @@ import (
 var questionClusterID = [32]byte{0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff}
 
 // confirmGuess returns nil if the node at the other end belongs to this cluster. It ends c.
-func (t *Peers) confirmGuess(c *Conn) error {
-	if !t.trackConn(c) {
+func (ps *Peers) confirmGuess(c *Conn) error {
+	if !ps.trackConn(c) {
 		c.Cut()
 		return ErrClosed
 	}
-	defer t.untrackConn(c)
-	late := time.AfterFunc(t.cfg.Timeout, c.Cut)
+	defer ps.untrackConn(c)
+	late := time.AfterFunc(ps.cfg.Timeout, c.Cut)
 	defer late.Stop()
-	mine := t.cfg.Hello()
+	mine := ps.cfg.Hello()
 	question := Hello{Cluster: mine.Cluster, ClusterID: questionClusterID}
 	err := c.Write(question.AppendTo(nil), false)
 	if err == nil {

@@ -260,20 +260,20 @@ func (h *Hello) decodeIncarnationHistory(b []byte) bool {
 // Check returns an error if the two nodes cannot work together, because they belong to different
 // clusters, have different limits, or have the same node number. A cluster ID that is still zero
 // matches any other.
-func (mine *Hello) Check(theirs *Hello) error {
+func (h *Hello) Check(theirs *Hello) error {
 	var none [32]byte
 	switch {
-	case theirs.Cluster != mine.Cluster:
-		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, mine.Cluster)
-	case theirs.ClusterID != mine.ClusterID && theirs.ClusterID != none && mine.ClusterID != none:
-		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(mine.ClusterID[:]),
-			mine.Yields}
-	case theirs.Alpha != mine.Alpha:
-		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, mine.Alpha)
-	case theirs.Limits != mine.Limits:
-		return fmt.Errorf("limits %016x, expected %016x", theirs.Limits, mine.Limits)
-	case theirs.Node == mine.Node:
-		return fmt.Errorf("duplicate node: both ends claim to be node %d", mine.Node)
+	case theirs.Cluster != h.Cluster:
+		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, h.Cluster)
+	case theirs.ClusterID != h.ClusterID && theirs.ClusterID != none && h.ClusterID != none:
+		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(h.ClusterID[:]),
+			h.Yields}
+	case theirs.Alpha != h.Alpha:
+		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, h.Alpha)
+	case theirs.Limits != h.Limits:
+		return fmt.Errorf("limits %016x, expected %016x", theirs.Limits, h.Limits)
+	case theirs.Node == h.Node:
+		return fmt.Errorf("duplicate node: both ends claim to be node %d", h.Node)
 	}
 	return nil
 }

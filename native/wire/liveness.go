@@ -80,8 +80,8 @@ func (l *lastContact) age() time.Duration {
 // pingLoop pings the peer periodically until the connection ends, or until a ping times out and the
 // peer has been silent for the given time. That time is positive for a data connection, where the
 // ping may be queued behind a large message.
-func (t *Peers) pingLoop(c *Conn, silence time.Duration, measured func(time.Duration)) error {
-	every := time.NewTicker(t.cfg.PingEvery)
+func (ps *Peers) pingLoop(c *Conn, silence time.Duration, measured func(time.Duration)) error {
+	every := time.NewTicker(ps.cfg.PingEvery)
 	defer every.Stop()
 	for {
 		select {
@@ -90,7 +90,7 @@ func (t *Peers) pingLoop(c *Conn, silence time.Duration, measured func(time.Dura
 		case <-every.C:
 		}
 		begin := time.Now()
-		err := c.pingAndWait(t.cfg.Timeout)
+		err := c.pingAndWait(ps.cfg.Timeout)
 		switch {
 		case err == nil:
 			measured(time.Since(begin))

@@ -17,7 +17,7 @@ type location struct {
 
 // encodeLocations lists the IP addresses of this node and of its connected peers, for a Hello. Two
 // nodes that have both moved can find each other only through a third.
-func (t *Peers) encodeLocations(self uint8) string {
+func (ps *Peers) encodeLocations(self uint8) string {
 	var b []byte
 	add := func(node uint8, ip netip.Addr) {
 		if bytes := ip.As16(); ip.IsValid() && !ip.Unmap().IsUnspecified() {
@@ -25,26 +25,26 @@ func (t *Peers) encodeLocations(self uint8) string {
 		}
 	}
 	// The source address of this node's connections may not be the one at which it listens.
-	if listener, ok := t.cfg.ListenAddr.(*net.TCPAddr); ok {
+	if listener, ok := ps.cfg.ListenAddr.(*net.TCPAddr); ok {
 		add(self, listener.AddrPort().Addr())
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for node, l := range t.locations {
-		if len(t.nodeIDOwners[node].conns) > 0 {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for node, l := range ps.locations {
+		if len(ps.nodeIDOwners[node].conns) > 0 {
 			add(node, l.direct)
 		}
 	}
 	return string(b)
 }
 
-// takeLocations moves the IP addresses from an admitted peer's Hello to t.locations. remote is the
+// takeLocations moves the IP addresses from an admitted peer's Hello to ps.locations. remote is the
 // other end of the connection.
-func (t *Peers) takeLocations(h *Hello, remote string, inbound bool) {
+func (ps *Peers) takeLocations(h *Hello, remote string, inbound bool) {
 	end, _ := netip.ParseAddrPort(remote) // it stays invalid if the listener does not use IP
 	own := end.Addr().Unmap()
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
 	for b := []byte(h.locations); len(b) > 0; b = b[locationBytes:] {
 		switch node, ip := b[0], netip.AddrFrom16([16]byte(b[1:])).Unmap(); {
 		// Such an address would mean something else on this machine.
@@ -52,20 +52,20 @@ func (t *Peers) takeLocations(h *Hello, remote string, inbound bool) {
 		case node == h.Node:
 			own = ip
 		default:
-			t.locations[node] = location{t.locations[node].direct, ip}
+			ps.locations[node] = location{ps.locations[node].direct, ip}
 		}
 	}
 	h.locations = ""
 	if inbound {
-		t.locations[h.Node] = location{direct: own}
+		ps.locations[h.Node] = location{direct: own}
 	}
 }
 
 // knownIPs returns the distinct IP addresses at which a node was last seen.
-func (t *Peers) knownIPs(node uint8) (ips []netip.Addr) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	l := t.locations[node]
+func (ps *Peers) knownIPs(node uint8) (ips []netip.Addr) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	l := ps.locations[node]
 	if l.direct.IsValid() {
 		ips = append(ips, l.direct)
 	}
@@ -76,15 +76,15 @@ func (t *Peers) knownIPs(node uint8) (ips []netip.Addr) {
 }
 
 // forgetIP removes an IP address from a node's location.
-func (t *Peers) forgetIP(node uint8, ip netip.Addr) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	l := t.locations[node]
+func (ps *Peers) forgetIP(node uint8, ip netip.Addr) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	l := ps.locations[node]
 	if l.direct == ip {
 		l.direct = netip.Addr{}
 	}
 	if l.relayed == ip {
 		l.relayed = netip.Addr{}
 	}
-	t.locations[node] = l
+	ps.locations[node] = l
 }

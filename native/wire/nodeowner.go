@@ -40,27 +40,27 @@ func (e *duplicateNodeError) Error() string {
 //   - A different process with the same disk is either the restarted node or a second node running
 //     on a copy of the data directory, in which case two processes would share one vote. If the
 //     earlier process still answers pings, the new one is a copy and is refused.
-func (t *Peers) claimNodeID(c *Conn, h *Hello, dialed bool) error {
+func (ps *Peers) claimNodeID(c *Conn, h *Hello, dialed bool) error {
 	for {
-		older, err := t.tryBindNodeID(c, h, dialed)
-		if err == nil && len(older.conns) == 0 && t.cfg.Admit != nil {
-			if err = t.cfg.Admit(*h); err != nil {
-				t.releaseNodeID(h.Node, c)
+		older, err := ps.tryBindNodeID(c, h, dialed)
+		if err == nil && len(older.conns) == 0 && ps.cfg.Admit != nil {
+			if err = ps.cfg.Admit(*h); err != nil {
+				ps.releaseNodeID(h.Node, c)
 			}
 		}
 		if err != nil || len(older.conns) == 0 {
 			return err
 		}
-		if older.answersPing(duplicateNodePingTimeout + 2*t.roundTripTime(h.Node)) {
+		if older.answersPing(duplicateNodePingTimeout + 2*ps.roundTripTime(h.Node)) {
 			return &duplicateNodeError{h.Node, older.address}
 		}
-		t.dropConns(h.Node, older.conns)
+		ps.dropConns(h.Node, older.conns)
 	}
 }
 
 // roundTripTime returns the round-trip time of the last ping to a node, or 0.
-func (t *Peers) roundTripTime(node uint8) time.Duration {
-	p := t.byNodeID[node].Load()
+func (ps *Peers) roundTripTime(node uint8) time.Duration {
+	p := ps.byNodeID[node].Load()
 	if p == nil {
 		return 0
 	}
@@ -72,23 +72,23 @@ func (t *Peers) roundTripTime(node uint8) time.Duration {
 // tryBindNodeID adds c to the connections of the process that uses h's node number. If another
 // process already uses that number, tryBindNodeID instead returns that process's connections,
 // which must be closed first.
-func (t *Peers) tryBindNodeID(c *Conn, h *Hello,
+func (ps *Peers) tryBindNodeID(c *Conn, h *Hello,
 	dialed bool) (older processUsingNodeID, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	has := t.nodeIDOwners[h.Node]
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	has := ps.nodeIDOwners[h.Node]
 	if len(has.conns) > 0 && has.diskID != h.Disk {
-		if t.cfg.Prefers == nil || !t.cfg.Prefers(*h) {
+		if ps.cfg.Prefers == nil || !ps.cfg.Prefers(*h) {
 			return older, fmt.Errorf("duplicate node: node %d is connected from another disk",
 				h.Node)
 		}
 		for other := range has.conns {
-			t.markReplaced(other, h.Node, ForAll)
+			ps.markReplaced(other, h.Node, ForAll)
 			go other.Close(CodeAway, "another disk is the rightful owner of this node number")
 		}
 		has.conns = nil
 	}
-	if others := t.connsOfConflictingProcess(has, h, dialed); len(others) > 0 {
+	if others := ps.connsOfConflictingProcess(has, h, dialed); len(others) > 0 {
 		has.conns = others
 		return has, nil
 	}
@@ -96,22 +96,22 @@ func (t *Peers) tryBindNodeID(c *Conn, h *Hello,
 		has = processUsingNodeID{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
 	}
 	has.conns[c] = h.Purpose
-	t.nodeIDOwners[h.Node] = has
+	ps.nodeIDOwners[h.Node] = has
 	return older, nil
 }
 
 // connsOfConflictingProcess returns the connections in has that belong to a process other than the
 // sender of h. Peers with handshake version 2 do not identify their process. However, each of them
 // dials only one connection, so an existing inbound connection is treated as another process's.
-func (t *Peers) connsOfConflictingProcess(has processUsingNodeID, h *Hello,
+func (ps *Peers) connsOfConflictingProcess(has processUsingNodeID, h *Hello,
 	dialed bool) map[*Conn]Purpose {
 	out := map[*Conn]Purpose{}
 	if has.incarnation != h.Incarnation {
 		for c, purpose := range has.conns {
 			out[c] = purpose
 		}
-	} else if c := t.inboundConns[inboundConnKey{h.Node, ForAll}]; c != nil && h.Incarnation == 0 &&
-		!dialed {
+	} else if c := ps.inboundConns[inboundConnKey{h.Node, ForAll}]; c != nil &&
+		h.Incarnation == 0 && !dialed {
 		out[c] = ForAll
 	}
 	return out
@@ -119,12 +119,12 @@ func (t *Peers) connsOfConflictingProcess(has processUsingNodeID, h *Hello,
 
 // answersPing reports whether the process that uses the node number answers a ping on any of its
 // connections.
-func (a *processUsingNodeID) answersPing(wait time.Duration) bool {
-	answers := make(chan bool, len(a.conns))
-	for c := range a.conns {
+func (p *processUsingNodeID) answersPing(wait time.Duration) bool {
+	answers := make(chan bool, len(p.conns))
+	for c := range p.conns {
 		go func() { answers <- c.pingAndWait(wait) == nil }()
 	}
-	for range a.conns {
+	for range p.conns {
 		if <-answers {
 			return true
 		}
@@ -133,25 +133,25 @@ func (a *processUsingNodeID) answersPing(wait time.Duration) bool {
 }
 
 // dropConns closes the connections of a process that has stopped answering.
-func (t *Peers) dropConns(node uint8, conns map[*Conn]Purpose) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+func (ps *Peers) dropConns(node uint8, conns map[*Conn]Purpose) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
 	for c, purpose := range conns {
-		delete(t.nodeIDOwners[node].conns, c)
-		if t.inboundConns[inboundConnKey{node, purpose}] == c {
-			delete(t.inboundConns, inboundConnKey{node, purpose})
+		delete(ps.nodeIDOwners[node].conns, c)
+		if ps.inboundConns[inboundConnKey{node, purpose}] == c {
+			delete(ps.inboundConns, inboundConnKey{node, purpose})
 		}
-		t.markReplaced(c, node, ForAll)
+		ps.markReplaced(c, node, ForAll)
 		c.cancel()
 	}
 }
 
 // dropProcessIfSilent closes all connections of a node whose machine has stopped answering, unless
 // one of them still carries its messages. They would otherwise delay the process that succeeds it.
-func (t *Peers) dropProcessIfSilent(node uint8, why error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	conns := t.nodeIDOwners[node].conns
+func (ps *Peers) dropProcessIfSilent(node uint8, why error) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	conns := ps.nodeIDOwners[node].conns
 	for c := range conns {
 		if c.contact.age() < duplicateNodePingTimeout {
 			return
@@ -162,39 +162,39 @@ func (t *Peers) dropProcessIfSilent(node uint8, why error) {
 	}
 }
 
-func (t *Peers) releaseNodeID(node uint8, c *Conn) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.nodeIDOwners[node].conns, c)
+func (ps *Peers) releaseNodeID(node uint8, c *Conn) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	delete(ps.nodeIDOwners[node].conns, c)
 }
 
 // withdrawIfReportedDuplicate withdraws this process from the cluster if a peer reports that
 // another process uses the same disk. Two such processes would promise and accept as one acceptor,
 // and could undo acknowledged writes. The withdrawal is permanent, because the other process may
 // have made promises that exist only on its own copy of the disk.
-func (t *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
+func (ps *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
 	if closeErr.Code != CodeDuplicate {
 		return
 	}
-	t.mu.Lock()
-	first := t.withdrawReason == ""
+	ps.mu.Lock()
+	first := ps.withdrawReason == ""
 	if first {
-		t.withdrawReason = closeErr.Reason
+		ps.withdrawReason = closeErr.Reason
 	}
-	t.mu.Unlock()
+	ps.mu.Unlock()
 	if !first {
 		return
 	}
-	for i := range t.byNodeID {
-		if p := t.byNodeID[i].Load(); p != nil {
+	for i := range ps.byNodeID {
+		if p := ps.byNodeID[i].Load(); p != nil {
 			p.stop()
 		}
 	}
-	for _, c := range t.openConns() {
+	for _, c := range ps.openConns() {
 		c.cancel()
 	}
-	t.cfg.Logger.Error("this node has stopped taking part in the cluster", "why", closeErr.Reason)
-	if t.cfg.OnDuplicate != nil {
-		t.cfg.OnDuplicate(closeErr.Reason)
+	ps.cfg.Logger.Error("this node has stopped taking part in the cluster", "why", closeErr.Reason)
+	if ps.cfg.OnDuplicate != nil {
+		ps.cfg.OnDuplicate(closeErr.Reason)
 	}
 }

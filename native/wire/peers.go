@@ -193,16 +193,16 @@ func (c *Config) setDefaults() {
 // Connect dials a node at a ws:// or wss:// URL, which must include the path, and keeps it
 // connected until Disconnect or Close. If the node is already being dialed, url replaces its
 // addresses.
-func (t *Peers) Connect(node uint8, url string) error {
-	t.mu.Lock()
-	if t.closing || t.withdrawReason != "" {
-		t.mu.Unlock()
+func (ps *Peers) Connect(node uint8, url string) error {
+	ps.mu.Lock()
+	if ps.closing || ps.withdrawReason != "" {
+		ps.mu.Unlock()
 		return ErrClosed
 	}
-	p := newPeer(t, node, url)
-	old := t.byNodeID[node].Swap(p)
-	t.goroutines.Go(p.run)
-	t.mu.Unlock()
+	p := newPeer(ps, node, url)
+	old := ps.byNodeID[node].Swap(p)
+	ps.goroutines.Go(p.run)
+	ps.mu.Unlock()
 	if old != nil {
 		old.stop()
 	}
@@ -211,26 +211,26 @@ func (t *Peers) Connect(node uint8, url string) error {
 
 // Offer is like Connect, except that for a node that is already being dialed, it adds url as
 // another candidate address. The addresses are tried in turn whenever the connection is down.
-func (t *Peers) Offer(node uint8, url string) error {
-	if p := t.byNodeID[node].Load(); p != nil {
+func (ps *Peers) Offer(node uint8, url string) error {
+	if p := ps.byNodeID[node].Load(); p != nil {
 		p.addAddress(url)
 		return nil
 	}
-	return t.Connect(node, url)
+	return ps.Connect(node, url)
 }
 
 // Disconnect stops dialing a node, and drops the messages queued for it.
-func (t *Peers) Disconnect(node uint8) {
-	if p := t.byNodeID[node].Swap(nil); p != nil {
+func (ps *Peers) Disconnect(node uint8) {
+	if p := ps.byNodeID[node].Swap(nil); p != nil {
 		p.stop()
 	}
 }
 
 // Send queues a copy of a message for a node. It never blocks. A nil result does not mean that the
 // message will arrive; the only errors are ErrNoPeer and ErrMessageSize.
-func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
-	p := t.byNodeID[to].Load()
-	err := t.enqueue(p, to, lane, msg)
+func (ps *Peers) Send(to uint8, lane Lane, msg []byte) error {
+	p := ps.byNodeID[to].Load()
+	err := ps.enqueue(p, to, lane, msg)
 	if err == nil {
 		p.queue.wakeWriter(lane)
 	}
@@ -239,14 +239,14 @@ func (t *Peers) Send(to uint8, lane Lane, msg []byte) error {
 
 // Queue is like Send for a data message (Bulk), except that the message may wait until the next
 // Flush.
-func (t *Peers) Queue(to uint8, msg []byte) error {
-	return t.enqueue(t.byNodeID[to].Load(), to, Bulk, msg)
+func (ps *Peers) Queue(to uint8, msg []byte) error {
+	return ps.enqueue(ps.byNodeID[to].Load(), to, Bulk, msg)
 }
 
 // Flush sends the messages queued for a node. It never blocks: it writes as much as the kernel
 // accepts immediately on the calling goroutine, and leaves the rest to the background writer.
-func (t *Peers) Flush(to uint8) {
-	p := t.byNodeID[to].Load()
+func (ps *Peers) Flush(to uint8) {
+	p := ps.byNodeID[to].Load()
 	if p == nil {
 		return
 	}
@@ -255,11 +255,11 @@ func (t *Peers) Flush(to uint8) {
 	}
 }
 
-func (t *Peers) enqueue(p *peer, to uint8, lane Lane, msg []byte) error {
+func (ps *Peers) enqueue(p *peer, to uint8, lane Lane, msg []byte) error {
 	if p == nil {
 		return fmt.Errorf("%w: node %d", ErrNoPeer, to)
 	}
-	room := min(len(p.queue.lanes[lane].buf)-lengthPrefixBytes, t.cfg.MaxMessageBytes)
+	room := min(len(p.queue.lanes[lane].buf)-lengthPrefixBytes, ps.cfg.MaxMessageBytes)
 	if len(msg) == 0 || len(msg) > room {
 		return fmt.Errorf("%w: %d bytes, must be between 1 and %d", ErrMessageSize, len(msg), room)
 	}
@@ -269,36 +269,36 @@ func (t *Peers) enqueue(p *peer, to uint8, lane Lane, msg []byte) error {
 
 // Refresh closes all connections, so that they are reestablished with the current Hello. Call it
 // after bootstrap, once the cluster ID is known.
-func (t *Peers) Refresh() {
+func (ps *Peers) Refresh() {
 	var done sync.WaitGroup
-	for _, c := range t.openConns() {
+	for _, c := range ps.openConns() {
 		done.Go(func() { c.Close(CodeAway, "repeating the handshake") })
 	}
 	done.Wait()
 }
 
 // Close closes all connections, and returns once no Config callback is running.
-func (t *Peers) Close() {
-	t.mu.Lock()
-	t.closing = true
-	t.mu.Unlock()
-	t.cancel()
+func (ps *Peers) Close() {
+	ps.mu.Lock()
+	ps.closing = true
+	ps.mu.Unlock()
+	ps.cancel()
 	var done sync.WaitGroup
-	for _, c := range t.openConns() {
+	for _, c := range ps.openConns() {
 		done.Go(func() { c.Close(CodeAway, "the node is stopping") })
 	}
 	done.Wait()
-	t.goroutines.Wait()
+	ps.goroutines.Wait()
 }
 
 // Status returns the state of each peer that is dialed, in the order of their numbers.
-func (t *Peers) Status() []PeerStatus {
-	t.mu.Lock()
-	withdrawn := t.withdrawReason
-	t.mu.Unlock()
+func (ps *Peers) Status() []PeerStatus {
+	ps.mu.Lock()
+	withdrawn := ps.withdrawReason
+	ps.mu.Unlock()
 	var out []PeerStatus
-	for i := range t.byNodeID {
-		if p := t.byNodeID[i].Load(); p != nil {
+	for i := range ps.byNodeID {
+		if p := ps.byNodeID[i].Load(); p != nil {
 			s := p.status()
 			if withdrawn != "" {
 				s.Up, s.Data, s.Refused, s.Why = false, false, false, withdrawn
@@ -311,8 +311,8 @@ func (t *Peers) Status() []PeerStatus {
 
 // Backlog returns how many bytes are waiting to be sent to a node, and the link's recent
 // throughput. It is cheap to call.
-func (t *Peers) Backlog(to uint8) Backlog {
-	p := t.byNodeID[to].Load()
+func (ps *Peers) Backlog(to uint8) Backlog {
+	p := ps.byNodeID[to].Load()
 	if p == nil {
 		return Backlog{}
 	}
@@ -321,14 +321,14 @@ func (t *Peers) Backlog(to uint8) Backlog {
 }
 
 // Stats returns counters that cover all connections.
-func (t *Peers) Stats() Stats { return t.counters.stats() }
+func (ps *Peers) Stats() Stats { return ps.counters.stats() }
 
 // openConns returns all open connections.
-func (t *Peers) openConns() []*Conn {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	out := make([]*Conn, 0, len(t.conns))
-	for c := range t.conns {
+func (ps *Peers) openConns() []*Conn {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	out := make([]*Conn, 0, len(ps.conns))
+	for c := range ps.conns {
 		out = append(out, c)
 	}
 	return out
@@ -336,21 +336,21 @@ func (t *Peers) openConns() []*Conn {
 
 // trackConn registers a connection so that Close can close it. It reports false if Peers has
 // already been closed or has withdrawn from the cluster.
-func (t *Peers) trackConn(c *Conn) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.closing || t.withdrawReason != "" {
+func (ps *Peers) trackConn(c *Conn) bool {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	if ps.closing || ps.withdrawReason != "" {
 		return false
 	}
-	t.conns[c] = struct{}{}
+	ps.conns[c] = struct{}{}
 	return true
 }
 
 // untrackConn cuts a connection and unregisters it.
-func (t *Peers) untrackConn(c *Conn) {
+func (ps *Peers) untrackConn(c *Conn) {
 	c.Cut()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	delete(t.conns, c)
-	delete(t.replacedConns, c)
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	delete(ps.conns, c)
+	delete(ps.replacedConns, c)
 }

@@ -80,8 +80,8 @@ type rawFrameReader struct {
 
 // peekHeader waits for the next frame's header, and returns the header and the payload length
 // without consuming them.
-func (d *rawFrameReader) peekHeader() (header []byte, length uint64, err error) {
-	if header, err = d.buffered.Peek(2); err != nil {
+func (r *rawFrameReader) peekHeader() (header []byte, length uint64, err error) {
+	if header, err = r.buffered.Peek(2); err != nil {
 		return nil, 0, err
 	}
 	length, more, key := uint64(header[1]&^frameMaskBit), 0, 0
@@ -94,7 +94,7 @@ func (d *rawFrameReader) peekHeader() (header []byte, length uint64, err error) 
 	if header[1]&frameMaskBit != 0 {
 		key = maskKeyBytes
 	}
-	if header, err = d.buffered.Peek(2 + more + key); err != nil {
+	if header, err = r.buffered.Peek(2 + more + key); err != nil {
 		return nil, 0, err
 	}
 	for _, b := range header[2 : 2+more] {
@@ -104,39 +104,39 @@ func (d *rawFrameReader) peekHeader() (header []byte, length uint64, err error) 
 }
 
 // Read implements net.Conn.
-func (d *rawFrameReader) Read(b []byte) (int, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.frameBytesLeft == 0 {
-		header, length, err := d.peekHeader()
+func (r *rawFrameReader) Read(b []byte) (int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.frameBytesLeft == 0 {
+		header, length, err := r.peekHeader()
 		if err != nil {
 			return 0, err
 		}
-		d.frameBytesLeft = uint64(len(header)) + length
+		r.frameBytesLeft = uint64(len(header)) + length
 	}
-	n, err := d.buffered.Read(b[:min(uint64(len(b)), d.frameBytesLeft)])
-	d.frameBytesLeft -= uint64(n)
+	n, err := r.buffered.Read(b[:min(uint64(len(b)), r.frameBytesLeft)])
+	r.frameBytesLeft -= uint64(n)
 	return n, err
 }
 
 // readMessage waits for the next frame. If it is an unfragmented binary message within limit, it
 // consumes it and returns the message in buf or a larger buffer. It leaves all other frames to the
 // library.
-func (d *rawFrameReader) readMessage(buf []byte, limit int) (msg []byte, taken bool, err error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.frameBytesLeft > 0 {
+func (r *rawFrameReader) readMessage(buf []byte, limit int) (msg []byte, taken bool, err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.frameBytesLeft > 0 {
 		return nil, false, nil
 	}
-	header, length, err := d.peekHeader()
+	header, length, err := r.peekHeader()
 	if err != nil || header[0] != finalBinaryFrame || header[1]&frameMaskBit == 0 ||
 		length > uint64(min(limit, maxRawFrameBytes)) {
 		return nil, false, nil // on an error, the library will hit and report the same one
 	}
 	key := binary.LittleEndian.Uint32(header[len(header)-maskKeyBytes:])
-	_, _ = d.buffered.Discard(len(header)) // cannot fail, because the header is already buffered
+	_, _ = r.buffered.Discard(len(header)) // cannot fail, because the header is already buffered
 	msg = slices.Grow(buf[:0], int(length))[:length]
-	if _, err := io.ReadFull(d.buffered, msg); err != nil {
+	if _, err := io.ReadFull(r.buffered, msg); err != nil {
 		return msg[:0], true, err
 	}
 	applyWebSocketMask(msg, msg, key)
@@ -151,12 +151,12 @@ type rawFrameHijacker struct {
 }
 
 // Hijack implements http.Hijacker.
-func (u *rawFrameHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
-	c, rw, err := http.NewResponseController(u.ResponseWriter).Hijack()
+func (h *rawFrameHijacker) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	c, rw, err := http.NewResponseController(h.ResponseWriter).Hijack()
 	// Do not wrap the connection if the client has already sent frames, which are buffered in rw.
 	if err != nil || rw.Reader.Buffered() > 0 {
 		return c, rw, err
 	}
-	u.reader = &rawFrameReader{Conn: c, buffered: bufio.NewReaderSize(c, fragmentBytes)}
-	return u.reader, rw, nil
+	h.reader = &rawFrameReader{Conn: c, buffered: bufio.NewReaderSize(c, fragmentBytes)}
+	return h.reader, rw, nil
 }

@@ -10,23 +10,23 @@ var errReplaced = errors.New("wire: a newer connection has replaced this one")
 
 // markReplaced stops c from beginning another delivery. Its successors are the node's inbound
 // connections with the given purpose, or all of the node's connections if that is ForAll. The
-// caller must hold t.mu, and close c.
-func (t *Peers) markReplaced(c *Conn, node uint8, successors Purpose) {
+// caller must hold ps.mu, and close c.
+func (ps *Peers) markReplaced(c *Conn, node uint8, successors Purpose) {
 	c.replaced.Store(true)
-	_, open := t.conns[c]
-	_, marked := t.replacedConns[c]
+	_, open := ps.conns[c]
+	_, marked := ps.replacedConns[c]
 	// A second call may add successors, but must not take any away.
 	if open && (!marked || successors == ForAll) {
-		t.replacedConns[c] = inboundConnKey{node, successors}
+		ps.replacedConns[c] = inboundConnKey{node, successors}
 	}
 }
 
 // predecessors returns the replaced connections that a handshake must wait for. It leaves out the
 // same process's other connections, so that a backlog of data does not hold up the heartbeats.
-func (t *Peers) predecessors(h *Hello, dialed bool) (all []*Conn) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for c, successors := range t.replacedConns {
+func (ps *Peers) predecessors(h *Hello, dialed bool) (all []*Conn) {
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+	for c, successors := range ps.replacedConns {
 		sameLink := !dialed && successors.purpose == h.Purpose
 		if successors.node == h.Node && (sameLink || successors.purpose == ForAll) {
 			all = append(all, c)
@@ -37,8 +37,8 @@ func (t *Peers) predecessors(h *Hello, dialed bool) (all []*Conn) {
 
 // completeHandshake waits for the deliveries that c's predecessors have begun, and then calls
 // report. It fails if c ends first, so that handshakes do not pile up behind a blocked receiver.
-func (t *Peers) completeHandshake(c *Conn, h *Hello, dialed bool, report func()) error {
-	for _, old := range t.predecessors(h, dialed) {
+func (ps *Peers) completeHandshake(c *Conn, h *Hello, dialed bool, report func()) error {
+	for _, old := range ps.predecessors(h, dialed) {
 		select {
 		case old.delivering <- struct{}{}:
 			<-old.delivering

@@ -43,19 +43,19 @@ func parseOtherCluster(reason string) *otherClusterError {
 }
 
 // reportIfRival calls Config.OnRival if err shows that the peer belongs to another cluster.
-func (t *Peers) reportIfRival(peer *Hello, err error) {
-	if _, rival := errors.AsType[*otherClusterError](err); rival && t.cfg.OnRival != nil {
-		t.cfg.OnRival(*peer)
+func (ps *Peers) reportIfRival(peer *Hello, err error) {
+	if _, rival := errors.AsType[*otherClusterError](err); rival && ps.cfg.OnRival != nil {
+		ps.cfg.OnRival(*peer)
 	}
 }
 
 // onRefused handles a node's refusal of the Hello mine, and returns the error of the dial.
-func (t *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) error {
+func (ps *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) error {
 	if e := parseOtherCluster(reason); e != nil && e.got == [8]byte(mine.ClusterID[:]) {
 		peer := Hello{Cluster: mine.Cluster, Node: node, Certificate: c.peerCertificate,
 			Yields: e.yields}
 		copy(peer.ClusterID[:], e.expected[:])
-		t.reportIfRival(&peer, e)
+		ps.reportIfRival(&peer, e)
 		reason = e.Error() // releases up to 0.5 send a text that does not fit
 	}
 	return &refusedError{refusedBy: fmt.Sprintf("node %d", node), reason: reason}

@@ -32,61 +32,61 @@ type throughputMeter struct {
 }
 
 // recordWrite is like record, but leaves out the time that the link's speed does not explain.
-func (p *throughputMeter) recordWrite(bytes int, took time.Duration) {
+func (m *throughputMeter) recordWrite(bytes int, took time.Duration) {
 	if took > time.Millisecond {
-		took = p.timeSpentOnLink(bytes, took)
+		took = m.timeSpentOnLink(bytes, took)
 		if took == 0 {
 			return
 		}
 	}
-	p.record(bytes, took)
+	m.record(bytes, took)
 }
 
 // timeSpentOnLink returns how much of a slow write, which has just ended, counts toward the rate.
-func (p *throughputMeter) timeSpentOnLink(bytes int, took time.Duration) time.Duration {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (m *throughputMeter) timeSpentOnLink(bytes int, took time.Duration) time.Duration {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	now := time.Now()
 	// A cut or a frozen peer holds up one write, whereas a slow link does so again and again.
-	knownSlow := now.Sub(p.blockedAt) <= slowLinkMemory
-	if !knownSlow && p.bytes+float64(bytes) < minBufferedBytes {
+	knownSlow := now.Sub(m.blockedAt) <= slowLinkMemory
+	if !knownSlow && m.bytes+float64(bytes) < minBufferedBytes {
 		return 0 // this process was not running
 	}
 	if took >= minBlockedWriteTime {
-		p.blockedAt = now
+		m.blockedAt = now
 	}
 	if knownSlow || took <= maxFirstWaitTime {
 		return took
 	}
-	p.updatedAt = now.Add(-maxFirstWaitTime) // earlier writes do not age during a pause
+	m.updatedAt = now.Add(-maxFirstWaitTime) // earlier writes do not age during a pause
 	return maxFirstWaitTime
 }
 
 // record records that writing the given number of bytes took the time busy.
-func (p *throughputMeter) record(bytes int, busy time.Duration) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
+func (m *throughputMeter) record(bytes int, busy time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	now := time.Now()
 	// The factor is 0 the first time.
-	fade := math.Exp2(-float64(now.Sub(p.updatedAt)) / float64(throughputHalfLife))
-	p.bytes = p.bytes*fade + float64(bytes)
-	p.busyTime = time.Duration(float64(p.busyTime)*fade) + max(busy, 1)
-	p.updatedAt = now
+	fade := math.Exp2(-float64(now.Sub(m.updatedAt)) / float64(throughputHalfLife))
+	m.bytes = m.bytes*fade + float64(bytes)
+	m.busyTime = time.Duration(float64(m.busyTime)*fade) + max(busy, 1)
+	m.updatedAt = now
 }
 
 // reset forgets the measurements of a connection that has ended.
-func (p *throughputMeter) reset() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.bytes, p.busyTime, p.blockedAt = 0, 0, time.Time{}
+func (m *throughputMeter) reset() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.bytes, m.busyTime, m.blockedAt = 0, 0, time.Time{}
 }
 
 // bytesPerSecond returns the bytes per second, 0 if nothing was measured yet.
-func (p *throughputMeter) bytesPerSecond() float64 {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.busyTime == 0 {
+func (m *throughputMeter) bytesPerSecond() float64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.busyTime == 0 {
 		return 0
 	}
-	return p.bytes / p.busyTime.Seconds()
+	return m.bytes / m.busyTime.Seconds()
 }

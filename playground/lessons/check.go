@@ -33,100 +33,100 @@ type finishedRun struct {
 
 // checkPages runs every page of a document that has no errors so far, and reports the pages that do
 // not behave as their text says.
-func (d *parsedLesson) checkPages() {
-	if len(d.errors) > 0 {
+func (pl *parsedLesson) checkPages() {
+	if len(pl.errors) > 0 {
 		return
 	}
-	for _, p := range d.pages {
-		d.checkPage(p)
+	for _, p := range pl.pages {
+		pl.checkPage(p)
 	}
 }
 
-func (d *parsedLesson) checkPage(p *pageSource) {
-	plain := d.simulateOrReportError(p.mainScript)
+func (pl *parsedLesson) checkPage(p *pageSource) {
+	plain := pl.simulateOrReportError(p.mainScript)
 	if plain == nil {
 		return
 	}
-	d.checkNodeAndVarNames(p, plain)
+	pl.checkNodeAndVarNames(p, plain)
 	if p.isExercise() {
 		return
 	}
 	if p.Goal == "" {
-		d.addError(p.headingLine, "the page needs a `Goal:` that says what has happened")
+		pl.addError(p.headingLine, "the page needs a `Goal:` that says what has happened")
 	}
 	if plain.firstShownEvent < 0 {
-		d.addError(p.lineByField["run"], missingOpenHereMessage+", after at least one event")
+		pl.addError(p.lineByField["run"], missingOpenHereMessage+", after at least one event")
 		return
 	}
 	if p.Deed == "" {
-		d.checkRunOutcome(plain, p.lineByField["run"], "this does not hold")
+		pl.checkRunOutcome(plain, p.lineByField["run"], "this does not hold")
 	} else {
-		d.checkExerciseSolution(p, plain)
+		pl.checkExerciseSolution(p, plain)
 	}
 	for _, watch := range p.answerScripts {
 		if len(watch) == 0 {
 			continue
 		}
-		if watched := d.simulateOrReportError(watch); watched != nil {
-			d.checkRunOutcome(watched, watch[len(watch)-1].number, "this does not hold")
+		if watched := pl.simulateOrReportError(watch); watched != nil {
+			pl.checkRunOutcome(watched, watch[len(watch)-1].number, "this does not hold")
 		}
 	}
 }
 
-func (d *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun) {
+func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun) {
 	move := sourceLine{p.lineByField["move"], p.Deed}
 	if len(plain.unmetExpectations()) == 0 {
-		d.addError(move.number,
+		pl.addError(move.number,
 			"the goal is met without this move; add an `expect` line that needs it")
 		return
 	}
 	s, err := p.mainScript.withStudentAction(move, plain.firstShownEvent)
 	if err != nil {
-		d.reportScriptErrors(scenarioScript{move}, err)
+		pl.reportScriptErrors(scenarioScript{move}, err)
 		return
 	}
-	moved := d.simulateOrReportError(s)
+	moved := pl.simulateOrReportError(s)
 	if moved == nil {
 		return
 	}
 	for _, skipped := range moved.Verdict().Skipped {
 		if s.lessonLineOf(scenario.Pos{Line: skipped.Line}) == move.number {
-			d.addError(move.number, "this move is impossible at `open here`: "+skipped.Reason)
+			pl.addError(move.number, "this move is impossible at `open here`: "+skipped.Reason)
 			return
 		}
 	}
-	d.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
+	pl.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
 	if len(moved.unmetExpectations()) == 0 {
-		d.checkAlternativeSolutions(p, plain, moved)
+		pl.checkAlternativeSolutions(p, plain, moved)
 	}
 }
 
 // checkRunOutcome checks that a run reaches a conclusion which its expectations support.
-func (d *parsedLesson) checkRunOutcome(r *finishedRun, block int, failure string) {
+func (pl *parsedLesson) checkRunOutcome(r *finishedRun, block int, failure string) {
 	unmet := r.unmetExpectations()
 	for _, o := range unmet {
-		d.addError(r.script.lessonLineOf(o.Expect.Pos),
+		pl.addError(r.script.lessonLineOf(o.Expect.Pos),
 			strings.TrimSuffix(failure+": "+o.Detail, ": "))
 	}
 	if len(r.expectationOutcomes()) == 0 {
-		d.addError(block, "this block needs an `expect` line that confirms its conclusion")
+		pl.addError(block, "this block needs an `expect` line that confirms its conclusion")
 	}
 	if len(unmet) == 0 && !slices.ContainsFunc(r.Log.Records[r.firstShownEvent+1:], isAuthorNote) {
-		d.addError(block, "this block must reach a later `note`, at which playback stops")
+		pl.addError(block, "this block must reach a later `note`, at which playback stops")
 	}
 }
 
-func (d *parsedLesson) checkNodeAndVarNames(p *pageSource, r *finishedRun) {
+func (pl *parsedLesson) checkNodeAndVarNames(p *pageSource, r *finishedRun) {
 	known := r.Variables()
 	for _, name := range p.shownVariables() {
 		if !slices.Contains(known, name) {
-			d.addError(p.lineByField["Rows"], "unknown variable `"+name+"`; this run has "+
+			pl.addError(p.lineByField["Rows"], "unknown variable `"+name+"`; this run has "+
 				strings.Join(known, ", "))
 		}
 	}
 	for _, name := range p.Hidden {
 		if !slices.Contains(r.Log.Nodes, name) {
-			d.addError(p.lineByField["Hidden"], "the run has no node `"+name+"`")
+			pl.addError(p.lineByField["Hidden"], "the run has no node `"+name+"`")
 		}
 	}
 }
@@ -146,16 +146,16 @@ func (p Page) shownVariables() (names []string) {
 }
 
 // simulateOrReportError is like simulate, but reports the error and returns nil.
-func (d *parsedLesson) simulateOrReportError(s scenarioScript) *finishedRun {
-	r, err := d.simulate(s)
+func (pl *parsedLesson) simulateOrReportError(s scenarioScript) *finishedRun {
+	r, err := pl.simulate(s)
 	if err != nil {
-		d.reportScriptErrors(s, err)
+		pl.reportScriptErrors(s, err)
 	}
 	return r
 }
 
-func (d *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
-	if d.simStepsUsed > maxSimStepsPerLesson {
+func (pl *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
+	if pl.simStepsUsed > maxSimStepsPerLesson {
 		return nil, errLessonTooLong
 	}
 	f, err := scenario.Parse("", s.text(), scenario.Known())
@@ -171,7 +171,7 @@ func (d *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
 		return nil, err
 	}
 	over := run.Advance(maxSimStepsPerRun)
-	d.simStepsUsed += len(s) + max(len(run.Log.Records), run.World.Events)
+	pl.simStepsUsed += len(s) + max(len(run.Log.Records), run.World.Events)
 	if !over {
 		return nil, errRunTooLong
 	}

@@ -17,23 +17,23 @@ var (
 
 // checkAlternativeSolutions tries every move that a learner can make in place of the page's own.
 // Any move that meets the expectations shows the conclusion, so it should end in the same picture.
-func (d *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended *finishedRun) {
+func (pl *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended *finishedRun) {
 	wanted := intended.finalState(p.Page)
 	for _, move := range plain.possibleStudentActions() {
 		// Leave enough steps for the checks that every page has to pass.
-		if d.simStepsUsed > maxSimStepsPerLesson/2 {
-			d.addWarning(p.lineByField["move"],
+		if pl.simStepsUsed > maxSimStepsPerLesson/2 {
+			pl.addWarning(p.lineByField["move"],
 				"the lesson is too long to try every other move on this page")
 			return
 		}
-		other, err := d.simulateStudentAction(plain, move)
+		other, err := pl.simulateStudentAction(plain, move)
 		if err != nil || len(other.unmetExpectations()) > 0 {
 			continue
 		}
 		found := other.finalState(p.Page)
 		for _, fact := range wanted {
 			if !slices.Contains(found, fact) {
-				d.addWarning(p.lineByField["move"],
+				pl.addWarning(p.lineByField["move"],
 					"`"+move+"` also shows the conclusion, although it does "+
 						"not end with `"+fact+"`; add an `expect` line to rule it out")
 				return
@@ -42,13 +42,13 @@ func (d *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended 
 	}
 }
 
-func (d *parsedLesson) simulateStudentAction(plain *finishedRun,
+func (pl *parsedLesson) simulateStudentAction(plain *finishedRun,
 	move string) (*finishedRun, error) {
 	s, err := plain.script.withStudentAction(sourceLine{text: move}, plain.firstShownEvent)
 	if err != nil {
 		return nil, err
 	}
-	return d.simulate(s)
+	return pl.simulate(s)
 }
 
 // possibleStudentActions returns the statement for each action that is possible when the page

@@ -49,12 +49,12 @@ type pageSource struct {
 	answerScripts [maxAnswers]scenarioScript // by answer
 }
 
-func (d *parsedLesson) addError(number int, problem string) {
-	d.errors = addDiagnostic(d.errors, number, problem)
+func (pl *parsedLesson) addError(number int, problem string) {
+	pl.errors = addDiagnostic(pl.errors, number, problem)
 }
 
-func (d *parsedLesson) addWarning(number int, problem string) {
-	d.warnings = addDiagnostic(d.warnings, number, problem)
+func (pl *parsedLesson) addWarning(number int, problem string) {
+	pl.warnings = addDiagnostic(pl.warnings, number, problem)
 }
 
 func addDiagnostic(all scenario.Errors, number int, problem string) scenario.Errors {
@@ -107,11 +107,11 @@ func splitAtPageHeadings(text string) [][]sourceLine {
 	return sections
 }
 
-func (d *parsedLesson) parsePage(lines []sourceLine) {
+func (pl *parsedLesson) parsePage(lines []sourceLine) {
 	p := &pageSource{headingLine: lines[0].number, lineByField: map[string]int{}}
 	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "## "))
-	p.Name = cmp.Or(slugFromTitle(p.Title), "page-"+strconv.Itoa(len(d.pages)+1))
-	earlier := len(d.errors)
+	p.Name = cmp.Or(slugFromTitle(p.Title), "page-"+strconv.Itoa(len(pl.pages)+1))
+	earlier := len(pl.errors)
 	for rest := lines[1:]; len(rest) > 0; {
 		switch {
 		case rest[0].text == "":
@@ -119,25 +119,25 @@ func (d *parsedLesson) parsePage(lines []sourceLine) {
 		case isCodeFence(rest[0]):
 			end := 1 + lineIndexOrLen(rest[1:], isCodeFence)
 			if end == len(rest) || strings.TrimSpace(rest[end].text) != codeFence {
-				d.addError(rest[0].number, "this block must end with a line of three backticks")
+				pl.addError(rest[0].number, "this block must end with a line of three backticks")
 				return
 			}
-			d.readFencedBlock(p, rest[0], rest[1:end])
+			pl.readFencedBlock(p, rest[0], rest[1:end])
 			rest = rest[end+1:]
 		default:
 			end := paragraphLength(rest)
-			d.readParagraph(p, rest[0].number, joinLines(scenarioScript(rest[:end]).text()))
+			pl.readParagraph(p, rest[0].number, joinLines(scenarioScript(rest[:end]).text()))
 			rest = rest[end:]
 		}
 	}
 	// A part that could not be read would be reported again as missing.
-	if len(d.errors) == earlier {
-		d.validatePage(p)
+	if len(pl.errors) == earlier {
+		pl.validatePage(p)
 	}
-	if len(d.errors) == earlier {
-		d.assemblePageScenarios(p)
+	if len(pl.errors) == earlier {
+		pl.assemblePageScenarios(p)
 	}
-	d.pages = append(d.pages, p)
+	pl.pages = append(pl.pages, p)
 }
 
 func lineIndexOrLen(lines []sourceLine, is func(sourceLine) bool) int {
@@ -183,43 +183,43 @@ func endsParagraph(l sourceLine) bool {
 }
 
 // validatePage reports the parts that a page lacks.
-func (d *parsedLesson) validatePage(p *pageSource) {
+func (pl *parsedLesson) validatePage(p *pageSource) {
 	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isInvalidSlugRune) {
-		d.addError(p.lineByField["Name"],
+		pl.addError(p.lineByField["Name"],
 			"a name begins with a letter, and has only small letters, "+
 				"digits and hyphens")
 	}
 	if len(p.mainScript) == 0 {
-		d.addError(p.headingLine, "the page needs a `run` block")
+		pl.addError(p.headingLine, "the page needs a `run` block")
 	}
 	if (p.Do == "") != (p.Deed == "") {
-		d.addError(cmp.Or(p.lineByField["Do"], p.lineByField["move"]),
+		pl.addError(cmp.Or(p.lineByField["Do"], p.lineByField["move"]),
 			"`Do:` and the `move` block must be used together")
 	} else if p.Question == nil && p.Deed == "" && !p.isExercise() {
-		d.addError(p.headingLine, "the page needs a question or a move")
+		pl.addError(p.headingLine, "the page needs a question or a move")
 	}
 	isRight := func(a Answer) bool { return a.Right }
 	if p.Question != nil && !slices.ContainsFunc(p.Question.Answers, isRight) {
-		d.addError(p.lineByField["question"], "the question has no `Right:` answer")
+		pl.addError(p.lineByField["question"], "the question has no `Right:` answer")
 	}
-	for _, earlier := range d.pages {
+	for _, earlier := range pl.pages {
 		if earlier.Title == p.Title {
-			d.addError(p.headingLine, "an earlier page has the same title")
-		} else if earlier.Name == p.Name && d.isBuiltIn {
+			pl.addError(p.headingLine, "an earlier page has the same title")
+		} else if earlier.Name == p.Name && pl.isBuiltIn {
 			// Only the course uses names in its addresses.
-			d.addError(p.headingLine, "an earlier page is also named `"+p.Name+"`")
+			pl.addError(p.headingLine, "an earlier page is also named `"+p.Name+"`")
 		}
 	}
 }
 
 // toLearningPath returns the parsed path, or the document's errors.
-func (d *parsedLesson) toLearningPath(name string) (Path, error) {
-	if len(d.errors) > 0 {
-		return Path{}, d.errors
+func (pl *parsedLesson) toLearningPath(name string) (Path, error) {
+	if len(pl.errors) > 0 {
+		return Path{}, pl.errors
 	}
-	path := Path{Name: name, Title: d.title, About: d.description}
-	numbered := slices.ContainsFunc(d.pages, func(p *pageSource) bool { return p.Numbers != nil })
-	for i, p := range d.pages {
+	path := Path{Name: name, Title: pl.title, About: pl.description}
+	numbered := slices.ContainsFunc(pl.pages, func(p *pageSource) bool { return p.Numbers != nil })
+	for i, p := range pl.pages {
 		path.Pages = append(path.Pages, p.Page)
 		// If the text gives no page a number, the pages are numbered in order.
 		if !numbered {

@@ -14,77 +14,77 @@ var paragraphLabels = []string{"Name", "Numbers", "Predict", "Choose", "Right", 
 var showOptions = []string{"ballots", "algorithm", "exercise", "puzzle", "diagrams"}
 
 // recordUniqueFieldLine records the line of a part that a page can have only once.
-func (d *parsedLesson) recordUniqueFieldLine(p *pageSource, part string, number int) {
+func (pl *parsedLesson) recordUniqueFieldLine(p *pageSource, part string, number int) {
 	if first, taken := p.lineByField[part]; taken {
-		d.addError(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
+		pl.addError(number, "the page already has its `"+part+"` in line "+strconv.Itoa(first))
 	}
 	p.lineByField[part] = number
 }
 
-func (d *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
+func (pl *parsedLesson) readFencedBlock(p *pageSource, opening sourceLine, body scenarioScript) {
 	switch kind := strings.Trim(opening.text, "` \t"); kind {
 	case "run":
-		d.recordUniqueFieldLine(p, "run", opening.number)
+		pl.recordUniqueFieldLine(p, "run", opening.number)
 		p.mainScript = body
 	case "move", "deed":
-		d.recordUniqueFieldLine(p, "move", opening.number+1)
+		pl.recordUniqueFieldLine(p, "move", opening.number+1)
 		p.Deed = strings.TrimSpace(body.text())
 		if p.Deed == "" || strings.Contains(p.Deed, "\n") {
-			d.addError(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
+			pl.addError(opening.number, "a `move` block holds one statement, such as `crash Oslo`")
 		}
 	case "watch":
 		if p.Question == nil || len(p.Question.Answers) == 0 {
-			d.addError(opening.number, "a `watch` block must follow an answer")
+			pl.addError(opening.number, "a `watch` block must follow an answer")
 			return
 		}
 		watch := &p.answerScripts[len(p.Question.Answers)-1]
 		if len(*watch) > 0 {
-			d.addError(opening.number, "the answer above already has a `watch` block")
+			pl.addError(opening.number, "the answer above already has a `watch` block")
 		}
 		*watch = body
 	case "algorithm":
 		for _, l := range body {
-			d.readNumberedPaxosRule(p, l)
+			pl.readNumberedPaxosRule(p, l)
 		}
 	case "":
-		d.addError(opening.number, "write run, move, watch or algorithm after the three backticks")
+		pl.addError(opening.number, "write run, move, watch or algorithm after the three backticks")
 	default:
-		d.addError(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
+		pl.addError(opening.number, "unknown block `"+kind+"`; use run, move, watch or algorithm")
 	}
 }
 
-func (d *parsedLesson) readNumberedPaxosRule(p *pageSource, l sourceLine) {
+func (pl *parsedLesson) readNumberedPaxosRule(p *pageSource, l sourceLine) {
 	digits, rest, _ := strings.Cut(strings.TrimSpace(l.text), ". ")
 	number, err := strconv.ParseUint(digits, 10, 16)
 	rest, closed := strings.CutSuffix(rest, "]")
 	bracket := strings.LastIndex(rest, " [")
 	if err != nil || !closed || bracket < 1 {
-		d.addError(l.number, "a rule must look like `1. Text [send prepare]`")
+		pl.addError(l.number, "a rule must look like `1. Text [send prepare]`")
 		return
 	}
 	p.Rules = append(p.Rules, Rule{int(number), rest[:bracket], splitCommaList(rest[bracket+2:])})
 }
 
-func (d *parsedLesson) readParagraph(p *pageSource, number int, paragraph string) {
+func (pl *parsedLesson) readParagraph(p *pageSource, number int, paragraph string) {
 	label, text, found := strings.Cut(paragraph, ":")
 	text = strings.TrimSpace(text)
 	switch {
 	case !found || !slices.Contains(paragraphLabels, label):
-		d.readProse(p, number, paragraph)
+		pl.readProse(p, number, paragraph)
 	case text == "":
-		d.addError(number, "`"+label+":` must be followed by text")
+		pl.addError(number, "`"+label+":` must be followed by text")
 	case label == "Right" || label == "Wrong":
-		d.readQuizAnswer(p, number, text, label == "Right")
+		pl.readQuizAnswer(p, number, text, label == "Right")
 	case label == "Predict" || label == "Choose":
-		d.recordUniqueFieldLine(p, "question", number)
+		pl.recordUniqueFieldLine(p, "question", number)
 		p.Question = &Question{Text: text, Prediction: label == "Predict"}
 	default:
-		d.recordUniqueFieldLine(p, label, number)
-		d.readPageField(p, label, text)
+		pl.recordUniqueFieldLine(p, label, number)
+		pl.readPageField(p, label, text)
 	}
 }
 
-func (d *parsedLesson) readPageField(p *pageSource, label, text string) {
+func (pl *parsedLesson) readPageField(p *pageSource, label, text string) {
 	switch label {
 	case "Name":
 		p.Name = text
@@ -92,7 +92,7 @@ func (d *parsedLesson) readPageField(p *pageSource, label, text string) {
 		for _, item := range splitCommaList(text) {
 			number, err := strconv.Atoi(item)
 			if err != nil || number < 1 {
-				d.addError(p.lineByField[label], "`"+item+"` is not a page number")
+				pl.addError(p.lineByField[label], "`"+item+"` is not a page number")
 			}
 			p.Numbers = append(p.Numbers, number)
 		}
@@ -110,22 +110,22 @@ func (d *parsedLesson) readPageField(p *pageSource, label, text string) {
 		p.Show = splitCommaList(text)
 		for _, panel := range p.Show {
 			if !slices.Contains(showOptions, panel) {
-				d.addError(p.lineByField[label],
+				pl.addError(p.lineByField[label],
 					"unknown panel `"+panel+"`; use ballots or algorithm")
 			}
 		}
 	}
 }
 
-func (d *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, right bool) {
+func (pl *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, right bool) {
 	answer, because, explained := strings.Cut(text, " Because: ")
 	switch {
 	case p.Question == nil:
-		d.addError(number, "an answer must follow `Predict:` or `Choose:`")
+		pl.addError(number, "an answer must follow `Predict:` or `Choose:`")
 	case !explained:
-		d.addError(number, "an answer must have a `Because:` in the same paragraph")
+		pl.addError(number, "an answer must have a `Because:` in the same paragraph")
 	case len(p.Question.Answers) == maxAnswers:
-		d.addError(number, "a question can have at most 8 answers")
+		pl.addError(number, "a question can have at most 8 answers")
 	default:
 		p.Question.Answers = append(p.Question.Answers,
 			Answer{Text: answer, Right: right, Because: because})
@@ -134,20 +134,20 @@ func (d *parsedLesson) readQuizAnswer(p *pageSource, number int, text string, ri
 
 // readProse adds a paragraph without a label to the conclusion if that has begun, and otherwise to
 // the introduction.
-func (d *parsedLesson) readProse(p *pageSource, number int, paragraph string) {
+func (pl *parsedLesson) readProse(p *pageSource, number int, paragraph string) {
 	word, _, found := strings.Cut(paragraph, ":")
 	meant := slices.IndexFunc(paragraphLabels, func(label string) bool {
 		return isMisspelling(strings.Trim(word, "* "), label)
 	})
 	switch {
 	case found && meant >= 0:
-		d.addWarning(number,
+		pl.addWarning(number,
 			"this is shown as plain text; did you mean `"+paragraphLabels[meant]+":`?")
 	case p.Question != nil && p.So == "":
 		// The second paragraph of an explanation would give the answer away.
-		d.addWarning(number, "this paragraph has no label, so it is shown above the question")
+		pl.addWarning(number, "this paragraph has no label, so it is shown above the question")
 	case strings.HasPrefix(paragraph, "#") || strings.Contains(paragraph, "]("):
-		d.addWarning(number, "subheadings, links and images are shown as plain text")
+		pl.addWarning(number, "subheadings, links and images are shown as plain text")
 	}
 	if p.So != "" {
 		p.So += "\n\n" + paragraph

@@ -44,9 +44,9 @@ func (s scenarioScript) withStudentAction(move sourceLine, event int) (scenarioS
 
 // assemblePageScenarios turns the page's blocks into complete scenarios. Each one begins with a
 // `title` and an `about` line, from which the playground can tell which page it belongs to.
-func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
+func (pl *parsedLesson) assemblePageScenarios(p *pageSource) {
 	about := customLessonNotice
-	if d.isBuiltIn {
+	if pl.isBuiltIn {
 		about, _, _ = strings.Cut(p.Say, "\n")
 		about = strings.ReplaceAll(strings.ReplaceAll(about, "*", ""), "`", "")
 	}
@@ -55,7 +55,7 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
 	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, isOpenHereLine)]
-	p.mainScript, p.Run = d.assembleScenario(head, p.mainScript)
+	p.mainScript, p.Run = pl.assembleScenario(head, p.mainScript)
 	if p.Run == "" {
 		return
 	}
@@ -64,14 +64,14 @@ func (d *parsedLesson) assemblePageScenarios(p *pageSource) {
 			continue
 		}
 		if len(past) == 0 {
-			d.addError(p.lineByField["run"], missingOpenHereMessage)
+			pl.addError(p.lineByField["run"], missingOpenHereMessage)
 			return
 		}
 		start := slices.Concat(head, past)
 		if slices.ContainsFunc(watch, isOpenHereLine) { // the answer needs a different past
 			start = head
 		}
-		p.answerScripts[i], p.Question.Answers[i].Run = d.assembleScenario(start, watch)
+		p.answerScripts[i], p.Question.Answers[i].Run = pl.assembleScenario(start, watch)
 	}
 }
 
@@ -82,30 +82,30 @@ func isOpenHereLine(l sourceLine) bool {
 
 // assembleScenario appends a block to the start of a scenario. It also returns the canonical text
 // of the result, which is empty if the block has errors.
-func (d *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
+func (pl *parsedLesson) assembleScenario(start, block scenarioScript) (scenarioScript, string) {
 	s := slices.Concat(start, block)
 	for _, l := range block {
 		switch word, _, _ := strings.Cut(strings.ToLower(joinLines(l.text)), " "); word {
 		case "title", "about", "synod":
-			d.addError(l.number, "leave out the `"+word+"` line, which the page supplies")
+			pl.addError(l.number, "leave out the `"+word+"` line, which the page supplies")
 			return s, ""
 		case "case", "each", "control", "explore":
-			d.addError(l.number, "a page shows a single run, so it cannot use `"+word+"`")
+			pl.addError(l.number, "a page shows a single run, so it cannot use `"+word+"`")
 			return s, ""
 		}
 	}
 	f, err := scenario.Parse("", s.text(), scenario.Known())
 	if err != nil {
-		d.reportScriptErrors(s, err)
+		pl.reportScriptErrors(s, err)
 		return s, ""
 	}
 	return s, scenario.Format(f)
 }
 
 // reportScriptErrors reports the errors of a script at their lines in the lesson.
-func (d *parsedLesson) reportScriptErrors(s scenarioScript, err error) {
+func (pl *parsedLesson) reportScriptErrors(s scenarioScript, err error) {
 	for _, e := range asScenarioErrors(err) {
-		d.addError(s.lessonLineOf(e.Pos), e.Message())
+		pl.addError(s.lessonLineOf(e.Pos), e.Message())
 	}
 }
 

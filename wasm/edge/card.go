@@ -27,17 +27,17 @@ const (
 
 // renderLinkPreviewSVG returns the SVG from which the Worker renders a PNG preview. It shows the
 // events just before the position that the link selects.
-func (p *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
+func (t *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 	var d diagram.Diagram
-	d.Layout(p.events, &p.layoutOptions)
-	sheet := p.svgOptions
+	d.Layout(t.events, &t.layoutOptions)
+	sheet := t.svgOptions
 	sheet.Theme, sheet.Link = diagram.ThemeLight, ""
 	sheet.Title, sheet.About = truncateForPreview(sheet.Title), truncateForPreview(sheet.About)
 	if sheet.To == 0 {
 		// The link selects no position. End the image at the first violation or, if there is none,
 		// at the scenario's `open here` line. Include later events too if they fit.
 		filled, _ := slices.BinarySearch(d.Head, previewTimeAxisPx)
-		sheet.To = max(filled, cmp.Or(p.firstViolation()+1, p.firstShownEvent+1))
+		sheet.To = max(filled, cmp.Or(t.firstViolation()+1, t.firstShownEvent+1))
 	}
 	if sheet.To > 0 {
 		end := d.Head[sheet.To-1]
@@ -48,7 +48,7 @@ func (p *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 		if sheet.To > 0 {
 			d.Arrows = clipMessageArrows(d.Arrows, d.X[sheet.From], d.Head[sheet.To-1])
 		}
-		svg := diagram.AppendSVG(nil, &d, p.events, &p.layoutOptions, &sheet)
+		svg := diagram.AppendSVG(nil, &d, t.events, &t.layoutOptions, &sheet)
 		if len(svg) <= maxPreviewSVGBytes {
 			return resizeForPreview(svg), nil
 		}

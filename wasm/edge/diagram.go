@@ -151,12 +151,12 @@ func diagramFromTrace(l link.Link, words string) (*traceDiagram, error) {
 }
 
 // summary returns a one-sentence description for a run that has no `about` line.
-func (p *traceDiagram) summary() string {
-	text := pluralize(len(p.events.Records), "event") + " at " +
-		pluralize(len(p.events.Nodes), "node")
-	if i := p.firstViolation(); i >= 0 {
+func (t *traceDiagram) summary() string {
+	text := pluralize(len(t.events.Records), "event") + " at " +
+		pluralize(len(t.events.Nodes), "node")
+	if i := t.firstViolation(); i >= 0 {
 		text += fmt.Sprintf("; %s is violated at event %d",
-			p.events.Names.Text(p.events.Records[i].Note), i)
+			t.events.Names.Text(t.events.Records[i].Note), i)
 	}
 	return text + "."
 }
@@ -170,11 +170,11 @@ func pluralize(n int, thing string) string {
 
 // firstViolation returns the index of the first event that violates a check, or -1 if there is
 // none.
-func (p *traceDiagram) firstViolation() int {
-	return slices.IndexFunc(p.events.Records,
+func (t *traceDiagram) firstViolation() int {
+	return slices.IndexFunc(t.events.Records,
 		func(r trace.Record) bool { return r.Kind == trace.Violation })
 }
 
-func (p *traceDiagram) renderSVG() []byte {
-	return diagram.AppendSVG(nil, &diagram.Diagram{}, p.events, &p.layoutOptions, &p.svgOptions)
+func (t *traceDiagram) renderSVG() []byte {
+	return diagram.AppendSVG(nil, &diagram.Diagram{}, t.events, &t.layoutOptions, &t.svgOptions)
 }

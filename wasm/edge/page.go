@@ -75,15 +75,15 @@ func replaceControlChars(r rune) rune {
 
 // previewPage returns the preview page of a link. The path argument is the link, escaped for use in
 // a URL path.
-func (p *traceDiagram) previewPage(origin, path string) trustedHTML {
-	title, about := p.svgOptions.Title, p.svgOptions.About
+func (t *traceDiagram) previewPage(origin, path string) trustedHTML {
+	title, about := t.svgOptions.Title, t.svgOptions.About
 	tags := formatHTML(openGraphTemplate, truncateForPreview(title), truncateForPreview(about),
 		origin, path, previewWidthPx, previewHeightPx)
 	figure := formatHTML(
 		`<figure tabindex="0"><img src="/d/%s.svg" alt="Space-time diagram"></figure>`,
 		path)
 	return formatHTML(pageTemplate, title, about, tags,
-		playgroundLink(p.svgOptions.Link, path)+figure)
+		playgroundLink(t.svgOptions.Link, path)+figure)
 }
 
 // errorPage returns a page that explains why a link cannot be drawn. The page still links to the

@@ -26,12 +26,12 @@ type previewServer struct {
 
 // playgroundLinkHandler returns a handler that calls serve with the link in the request's path. If
 // the configured playground URL is invalid, the handler responds with status 500 instead.
-func (v previewServer) playgroundLinkHandler(
+func (s previewServer) playgroundLinkHandler(
 	serve func(http.ResponseWriter, *http.Request, string),
 ) http.HandlerFunc {
-	u, err := url.Parse(v.playgroundBase)
-	valid := v.playgroundBase == "" || (err == nil && u.Host != "" &&
-		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(v.playgroundBase, "#"))
+	u, err := url.Parse(s.playgroundBase)
+	valid := s.playgroundBase == "" || (err == nil && u.Host != "" &&
+		(u.Scheme == "https" || u.Scheme == "http") && !strings.Contains(s.playgroundBase, "#"))
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !valid {
 			writeError(w, http.StatusInternalServerError,
@@ -46,14 +46,14 @@ func (v previewServer) playgroundLinkHandler(
 
 // playgroundURL returns the URL that opens a link in the playground, or "" if no playground is
 // configured.
-func (v previewServer) playgroundURL(fragment string) string {
-	if v.playgroundBase == "" {
+func (s previewServer) playgroundURL(fragment string) string {
+	if s.playgroundBase == "" {
 		return ""
 	}
-	return v.playgroundBase + "#" + url.PathEscape(fragment)
+	return s.playgroundBase + "#" + url.PathEscape(fragment)
 }
 
-func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
+func (s previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
 	fragment, found := strings.CutSuffix(name, ".svg")
 	if !found {
 		writeError(w, http.StatusNotFound, "the path must be /d/LINK.svg or, in a Worker, "+
@@ -61,7 +61,7 @@ func (v previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name
 		return
 	}
 	var svg []byte
-	p, err := diagramFromURLFragment(fragment, v.playgroundURL(fragment))
+	p, err := diagramFromURLFragment(fragment, s.playgroundURL(fragment))
 	switch {
 	case err != nil:
 	case r.URL.RawQuery == "card": // sent only by src/front.ts, which drops the client's query
@@ -99,11 +99,11 @@ func serveDiagramFromBody(w http.ResponseWriter, r *http.Request) {
 	writeResponse(w, http.StatusOK, "image/svg+xml", p.renderSVG())
 }
 
-func (v previewServer) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
+func (s previewServer) servePage(w http.ResponseWriter, r *http.Request, fragment string) {
 	const htmlType = "text/html; charset=utf-8"
 	// Drop trailing punctuation, which chat apps often mistake for part of the link.
 	fragment = strings.TrimRight(fragment, ".,;:!)>]")
-	target, path := v.playgroundURL(fragment), url.PathEscape(fragment)
+	target, path := s.playgroundURL(fragment), url.PathEscape(fragment)
 	p, err := diagramFromURLFragment(fragment, target)
 	if err != nil {
 		writeResponse(w, httpStatusOf(err), htmlType, []byte(errorPage(err, target, path)))

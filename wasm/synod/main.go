@@ -179,7 +179,7 @@ func finalStatesToCompareWith(f *scenario.File, c int) (*scenario.Finals, error)
 
 type notFoundError string
 
-func (m notFoundError) Error() string { return string(m) }
+func (e notFoundError) Error() string { return string(e) }
 
 // runStatus is the status of a run after a call to advanceSimulation.
 type runStatus uint32

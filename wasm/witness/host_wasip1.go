@@ -34,16 +34,16 @@ func hostRandom() uint64
 // hostStorage implements paxos.WitnessStorage with the Durable Object's SQLite table.
 type hostStorage struct{ rowBuffer []byte }
 
-func (t *hostStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
+func (h *hostStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
 	n := int(hostSeekStorageRow(float64(s)))
 	if n == 0 {
 		return 0, nil
 	}
-	t.rowBuffer = slices.Grow(t.rowBuffer[:0], n)[:n]
-	return paxos.Slot(hostCopyStorageRow(&t.rowBuffer[0])), t.rowBuffer
+	h.rowBuffer = slices.Grow(h.rowBuffer[:0], n)[:n]
+	return paxos.Slot(hostCopyStorageRow(&h.rowBuffer[0])), h.rowBuffer
 }
 
-func (t *hostStorage) Put(s paxos.Slot, row []byte) {
+func (h *hostStorage) Put(s paxos.Slot, row []byte) {
 	hostPutStorageRow(float64(s), unsafe.SliceData(row), int32(len(row)))
 }
 

@@ -99,13 +99,13 @@ func (p *TwoPhase) Canonical(state []uint64) {
 type TCommit struct{ Managers int }
 
 // Words implements explore.Model.
-func (p TCommit) Words() int { return p.Managers }
+func (c TCommit) Words() int { return c.Managers }
 
 // Start emits the initial state, in which all managers are working.
-func (p TCommit) Start(emit func([]uint64)) { emit(make([]uint64, p.Managers)) }
+func (c TCommit) Start(emit func([]uint64)) { emit(make([]uint64, c.Managers)) }
 
 // Next emits the transitions in which a manager prepares, commits or aborts.
-func (p TCommit) Next(state []uint64, emit func(explore.Action, []uint64)) {
+func (c TCommit) Next(state []uint64, emit func(explore.Action, []uint64)) {
 	seen := 0
 	for _, manager := range state {
 		seen |= 1 << manager
@@ -129,4 +129,4 @@ func (p TCommit) Next(state []uint64, emit func(explore.Action, []uint64)) {
 }
 
 // Judge returns 1 if one resource manager has committed and another has aborted.
-func (p TCommit) Judge(state []uint64) uint32 { return checkCommitAgreement(state) }
+func (c TCommit) Judge(state []uint64) uint32 { return checkCommitAgreement(state) }

@@ -51,25 +51,25 @@ type canonicalizer struct {
 // canonicalize replaces state with the smallest state that differs from it only by a renaming of
 // values or nodes. state[from:] must hold one element for each node. The function rename must write
 // to out a copy of state with its values permuted.
-func (o *canonicalizer) canonicalize(state []uint64, from int,
+func (c *canonicalizer) canonicalize(state []uint64, from int,
 	rename func(out, state []uint64, order []int)) {
-	o.smallestState = append(o.smallestState[:0], state...)
-	o.sortNodeStatesIfEnabled(o.smallestState[from:])
-	if len(o.permutations) > 1 {
-		o.candidateState = append(o.candidateState[:0], state...)
-		for _, order := range o.permutations[1:] {
-			rename(o.candidateState, state, order)
-			o.sortNodeStatesIfEnabled(o.candidateState[from:])
-			if slices.Compare(o.candidateState, o.smallestState) < 0 {
-				o.candidateState, o.smallestState = o.smallestState, o.candidateState
+	c.smallestState = append(c.smallestState[:0], state...)
+	c.sortNodeStatesIfEnabled(c.smallestState[from:])
+	if len(c.permutations) > 1 {
+		c.candidateState = append(c.candidateState[:0], state...)
+		for _, order := range c.permutations[1:] {
+			rename(c.candidateState, state, order)
+			c.sortNodeStatesIfEnabled(c.candidateState[from:])
+			if slices.Compare(c.candidateState, c.smallestState) < 0 {
+				c.candidateState, c.smallestState = c.smallestState, c.candidateState
 			}
 		}
 	}
-	copy(state, o.smallestState)
+	copy(state, c.smallestState)
 }
 
-func (o *canonicalizer) sortNodeStatesIfEnabled(members []uint64) {
-	if o.sortsNodes {
+func (c *canonicalizer) sortNodeStatesIfEnabled(members []uint64) {
+	if c.sortsNodes {
 		slices.Sort(members)
 	}
 }

@@ -50,13 +50,13 @@ const numTicketServers = 3
 var majorityMasks = [3]int{0b011, 0b101, 0b110}
 
 // Words implements explore.Model.
-func (p *Tickets) Words() int { return 4 }
+func (ts *Tickets) Words() int { return 4 }
 
 // Start emits the initial state, in which no server stores a command and client u wants command
 // u+1.
-func (p *Tickets) Start(emit func([]uint64)) {
-	p.nextStateBuf = []uint64{1<<(24+3) | 2<<(30+3) | uint64(p.Restarts)<<60, 0, 0, 0}
-	emit(p.nextStateBuf)
+func (ts *Tickets) Start(emit func([]uint64)) {
+	ts.nextStateBuf = []uint64{1<<(24+3) | 2<<(30+3) | uint64(ts.Restarts)<<60, 0, 0, 0}
+	emit(ts.nextStateBuf)
 }
 
 func promiseBitOffset(u, t, s int) int { return 3 * ((u*3+t-1)*3 + s) }
@@ -70,7 +70,7 @@ func clientBitOffset(u int) int { return 24 + 6*u }
 // once command c has been executed.
 const executedFlagsOffset = 36
 
-func (p *Tickets) decodeClientState(state []uint64, u int) (t, c int, proposed bool) {
+func (ts *Tickets) decodeClientState(state []uint64, u int) (t, c int, proposed bool) {
 	field := int(state[0] >> clientBitOffset(u))
 	return field & 7, field >> 3 & 3, field>>5&1 != 0
 }
@@ -81,104 +81,104 @@ func decodeServerState(state []uint64, s int) (highest, stored, command int) {
 }
 
 // Next emits the transitions of both clients and all servers.
-func (p *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	p.emitSuccessor = emit
+func (ts *Tickets) Next(state []uint64, emit func(explore.Action, []uint64)) {
+	ts.emitSuccessor = emit
 	for u := range 2 {
-		p.requestTicket(state, u)
-		p.propose(state, u)
-		for t := 1; t <= p.Attempts; t++ {
-			p.executeCommand(state, u, t)
+		ts.requestTicket(state, u)
+		ts.propose(state, u)
+		for t := 1; t <= ts.Attempts; t++ {
+			ts.executeCommand(state, u, t)
 			for s := range numTicketServers {
-				p.emitPromise(state, u, t, s)
-				p.acceptProposal(state, u, t, s)
+				ts.emitPromise(state, u, t, s)
+				ts.acceptProposal(state, u, t, s)
 			}
 		}
 	}
 }
 
 // copyToNextState initializes the next state as a copy of state.
-func (p *Tickets) copyToNextState(state []uint64) { copy(p.nextStateBuf, state) }
+func (ts *Tickets) copyToNextState(state []uint64) { copy(ts.nextStateBuf, state) }
 
-func (p *Tickets) emitStep(kind, u, t, more int) {
-	p.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), p.nextStateBuf)
+func (ts *Tickets) emitStep(kind, u, t, more int) {
+	ts.emitSuccessor(explore.Action(kind<<12|u<<10|t<<6|more), ts.nextStateBuf)
 }
 
 // setClientState sets the state of client u: its proposal number (ticket) t, its command c, and
 // whether it has proposed.
-func (p *Tickets) setClientState(u, t, c, proposed int) {
+func (ts *Tickets) setClientState(u, t, c, proposed int) {
 	at := clientBitOffset(u)
-	p.nextStateBuf[0] = p.nextStateBuf[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
+	ts.nextStateBuf[0] = ts.nextStateBuf[0]&^(0x3F<<at) | uint64(t|c<<3|proposed<<5)<<at
 }
 
 // requestTicket emits the transitions in which client u starts a new attempt, or restarts and
 // forgets its proposal number (ticket).
-func (p *Tickets) requestTicket(state []uint64, u int) {
-	t, c, _ := p.decodeClientState(state, u)
-	if t < p.Attempts {
-		p.copyToNextState(state)
-		p.setClientState(u, t+1, c, 0)
-		p.emitStep(1, u, t+1, 0)
+func (ts *Tickets) requestTicket(state []uint64, u int) {
+	t, c, _ := ts.decodeClientState(state, u)
+	if t < ts.Attempts {
+		ts.copyToNextState(state)
+		ts.setClientState(u, t+1, c, 0)
+		ts.emitStep(1, u, t+1, 0)
 	}
 	if state[0]>>60 != 0 && t > 0 {
-		p.copyToNextState(state)
-		p.nextStateBuf[0] -= 1 << 60
-		p.setClientState(u, 0, 2-u, 0)
-		p.emitStep(2, u, 0, 0)
+		ts.copyToNextState(state)
+		ts.nextStateBuf[0] -= 1 << 60
+		ts.setClientState(u, 0, 2-u, 0)
+		ts.emitStep(2, u, 0, 0)
 	}
 }
 
 // hasRequestedTicket reports whether client u has ever requested a promise for proposal number
 // (ticket) t.
-func (p *Tickets) hasRequestedTicket(state []uint64, u, t int) bool {
-	now, _, _ := p.decodeClientState(state, u)
-	return t <= now || (state[0]>>60 < uint64(p.Restarts) && p.hasPromise(state, u, t))
+func (ts *Tickets) hasRequestedTicket(state []uint64, u, t int) bool {
+	now, _, _ := ts.decodeClientState(state, u)
+	return t <= now || (state[0]>>60 < uint64(ts.Restarts) && ts.hasPromise(state, u, t))
 }
 
-func (p *Tickets) hasPromise(state []uint64, u, t int) bool {
+func (ts *Tickets) hasPromise(state []uint64, u, t int) bool {
 	return state[1]>>promiseBitOffset(u, t, 0)&0o777 != 0
 }
 
 // emitPromise emits the transition in which server s promises proposal number (ticket) t to client
 // u.
-func (p *Tickets) emitPromise(state []uint64, u, t, s int) {
+func (ts *Tickets) emitPromise(state []uint64, u, t, s int) {
 	highest, stored, command := decodeServerState(state, s)
-	fits := t > highest || (t == highest && p.Defect == EqualIsGranted)
-	if !p.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseBitOffset(u, t, s)&7 != 0 {
+	fits := t > highest || (t == highest && ts.Defect == EqualIsGranted)
+	if !ts.hasRequestedTicket(state, u, t) || !fits || state[1]>>promiseBitOffset(u, t, s)&7 != 0 {
 		return
 	}
-	p.copyToNextState(state)
-	p.nextStateBuf[0] = p.nextStateBuf[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
+	ts.copyToNextState(state)
+	ts.nextStateBuf[0] = ts.nextStateBuf[0]&^(7<<(8*s)) | uint64(t)<<(8*s)
 	says := 1
 	if stored != 0 {
 		says = 2 + command - 1 + 2*(stored-1)
 	}
-	p.nextStateBuf[1] |= uint64(says) << promiseBitOffset(u, t, s)
-	p.emitStep(3, u, t, s)
+	ts.nextStateBuf[1] |= uint64(says) << promiseBitOffset(u, t, s)
+	ts.emitStep(3, u, t, s)
 }
 
 // propose emits the transitions in which client u sends a proposal to two servers that have
 // promised its current proposal number.
-func (p *Tickets) propose(state []uint64, u int) {
-	t, own, proposed := p.decodeClientState(state, u)
+func (ts *Tickets) propose(state []uint64, u int) {
+	t, own, proposed := ts.decodeClientState(state, u)
 	if t == 0 || proposed {
 		return
 	}
 	for n, pair := range majorityMasks {
-		complete, newest, of := p.reportedVotes(state, u, t, pair)
+		complete, newest, of := ts.reportedVotes(state, u, t, pair)
 		if !complete {
 			continue
 		}
 		for c := 1; c <= 2; c++ {
 			free := newest == 0 && c == own
 			forced := newest != 0 && of[newest]>>c&1 != 0
-			if p.Defect == AnySupported && newest != 0 {
+			if ts.Defect == AnySupported && newest != 0 {
 				forced = (of[1]|of[2]|of[3])>>c&1 != 0
 			}
 			if free || forced {
-				p.copyToNextState(state)
-				p.setClientState(u, t, c, 1)
-				p.nextStateBuf[2] |= 1 << phase2MessageBit(u, t, c, n)
-				p.emitStep(4, u, t, n<<2|c)
+				ts.copyToNextState(state)
+				ts.setClientState(u, t, c, 1)
+				ts.nextStateBuf[2] |= 1 << phase2MessageBit(u, t, c, n)
+				ts.emitStep(4, u, t, n<<2|c)
 			}
 		}
 	}
@@ -187,7 +187,7 @@ func (p *Tickets) propose(state []uint64, u int) {
 // reportedVotes summarizes the promises (ok messages) from a pair of servers. It returns whether
 // both have answered, the highest accepted proposal number that they report, and for each number
 // the set of reported commands.
-func (p *Tickets) reportedVotes(
+func (ts *Tickets) reportedVotes(
 	state []uint64, u, t, pair int,
 ) (complete bool, newest int, of [4]int) {
 	for s := range numTicketServers {
@@ -209,9 +209,9 @@ func (p *Tickets) reportedVotes(
 
 // acceptProposal emits the transitions in which server s stores a proposal and replies with
 // success.
-func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
+func (ts *Tickets) acceptProposal(state []uint64, u, t, s int) {
 	highest, _, _ := decodeServerState(state, s)
-	if t != highest && p.Defect != TicketIgnored {
+	if t != highest && ts.Defect != TicketIgnored {
 		return
 	}
 	for c := 1; c <= 2; c++ {
@@ -222,16 +222,16 @@ func (p *Tickets) acceptProposal(state []uint64, u, t, s int) {
 		if !reached || hasBit(state[3], phase2MessageBit(u, t, c, s)) {
 			continue
 		}
-		p.copyToNextState(state)
-		p.nextStateBuf[0] = p.nextStateBuf[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
-		p.nextStateBuf[3] |= 1 << phase2MessageBit(u, t, c, s)
-		p.emitStep(5, u, t, s<<2|c)
+		ts.copyToNextState(state)
+		ts.nextStateBuf[0] = ts.nextStateBuf[0]&^(0xF8<<(8*s)) | uint64(t<<3|c<<6)<<(8*s)
+		ts.nextStateBuf[3] |= 1 << phase2MessageBit(u, t, c, s)
+		ts.emitStep(5, u, t, s<<2|c)
 	}
 }
 
 // executeCommand emits the transitions in which client u executes a command after two servers have
 // accepted its proposal with number t. It may do so repeatedly.
-func (p *Tickets) executeCommand(state []uint64, u, t int) {
+func (ts *Tickets) executeCommand(state []uint64, u, t int) {
 	successes := int(state[3]>>phase2MessageBit(u, t, 1, 0)|
 		state[3]>>phase2MessageBit(u, t, 2, 0)) & 7
 	if bits.OnesCount(uint(successes)) < 2 {
@@ -239,15 +239,15 @@ func (p *Tickets) executeCommand(state []uint64, u, t int) {
 	}
 	for c := 1; c <= 2; c++ {
 		if state[2]>>phase2MessageBit(u, t, c, 0)&7 != 0 {
-			p.copyToNextState(state)
-			p.nextStateBuf[0] |= 1 << (executedFlagsOffset + c)
-			p.emitStep(6, u, t, c)
+			ts.copyToNextState(state)
+			ts.nextStateBuf[0] |= 1 << (executedFlagsOffset + c)
+			ts.emitStep(6, u, t, c)
 		}
 	}
 }
 
 // Judge returns 1 if both commands have been executed.
-func (p *Tickets) Judge(state []uint64) uint32 {
+func (ts *Tickets) Judge(state []uint64) uint32 {
 	executed := state[0] >> executedFlagsOffset
 	return uint32((executed >> 1) & (executed >> 2) & 1)
 }

@@ -24,67 +24,67 @@ type Voting struct {
 }
 
 // Words implements explore.Model.
-func (p *Voting) Words() int { return p.Acceptors }
+func (vt *Voting) Words() int { return vt.Acceptors }
 
 // Start emits the initial state, in which no acceptor has voted.
-func (p *Voting) Start(emit func([]uint64)) {
-	p.nextStateBuf = make([]uint64, p.Words())
-	p.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: p.Sorted}
-	if p.Sorted {
-		p.canonicalizer.permutations = permutations(p.Values)
+func (vt *Voting) Start(emit func([]uint64)) {
+	vt.nextStateBuf = make([]uint64, vt.Words())
+	vt.canonicalizer = canonicalizer{permutations: permutations(1), sortsNodes: vt.Sorted}
+	if vt.Sorted {
+		vt.canonicalizer.permutations = permutations(vt.Values)
 	}
-	emit(p.nextStateBuf)
+	emit(vt.nextStateBuf)
 }
 
 func voteInBallot(state []uint64, a, b int) int { return int(state[a] >> (4 * b) & 15) }
 
 // Next emits the transitions in which an acceptor raises its ballot or votes for a value.
 // Voting.tla calls them IncreaseMaxBal and VoteFor.
-func (p *Voting) Next(state []uint64, emit func(explore.Action, []uint64)) {
-	for a := range p.Acceptors {
-		for b := 1; b <= p.Ballots; b++ {
+func (vt *Voting) Next(state []uint64, emit func(explore.Action, []uint64)) {
+	for a := range vt.Acceptors {
+		for b := 1; b <= vt.Ballots; b++ {
 			if b > int(state[a]&15) {
-				p.emitAcceptorStep(state, a, b, 0, emit)
+				vt.emitAcceptorStep(state, a, b, 0, emit)
 			}
-			for v := 1; v <= p.Values; v++ {
-				if p.mayVote(state, a, b, v) {
-					p.emitAcceptorStep(state, a, b, v, emit)
+			for v := 1; v <= vt.Values; v++ {
+				if vt.mayVote(state, a, b, v) {
+					vt.emitAcceptorStep(state, a, b, v, emit)
 				}
 			}
 		}
 	}
 }
 
-func (p *Voting) emitAcceptorStep(
+func (vt *Voting) emitAcceptorStep(
 	state []uint64, a, b, v int, emit func(explore.Action, []uint64),
 ) {
-	copy(p.nextStateBuf, state)
-	p.nextStateBuf[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
-	emit(explore.Action(a<<8|b<<4|v), p.nextStateBuf)
+	copy(vt.nextStateBuf, state)
+	vt.nextStateBuf[a] = state[a]&^15 | uint64(b) | uint64(v)<<(4*b)
+	emit(explore.Action(a<<8|b<<4|v), vt.nextStateBuf)
 }
 
-func (p *Voting) mayVote(state []uint64, a, b, v int) bool {
+func (vt *Voting) mayVote(state []uint64, a, b, v int) bool {
 	if int(state[a]&15) > b || voteInBallot(state, a, b) != 0 {
 		return false
 	}
-	for other := range p.Acceptors {
+	for other := range vt.Acceptors {
 		if w := voteInBallot(state, other, b); w != 0 && w != v {
 			return false
 		}
 	}
-	return p.isValueSafe(state, b, v)
+	return vt.isValueSafe(state, b, v)
 }
 
 // isValueSafe reports whether some quorum shows that no value but v can be chosen in a ballot below
 // b.
-func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
-	if b == 1 && p.Recursive {
+func (vt *Voting) isValueSafe(state []uint64, b, v int) bool {
+	if b == 1 && vt.Recursive {
 		return true
 	}
-	for q := range 1 << p.Acceptors {
+	for q := range 1 << vt.Acceptors {
 		size := bits.OnesCount(uint(q))
-		if size == p.Acceptors/2+1 || (p.Recursive && size > p.Acceptors/2) {
-			if p.quorumShowsSafeAt(state, q, b, v) {
+		if size == vt.Acceptors/2+1 || (vt.Recursive && size > vt.Acceptors/2) {
+			if vt.quorumShowsSafeAt(state, q, b, v) {
 				return true
 			}
 		}
@@ -94,15 +94,15 @@ func (p *Voting) isValueSafe(state []uint64, b, v int) bool {
 
 // quorumShowsSafeAt reports whether quorum q proves that value v is safe to vote for in ballot b.
 // All members of q must have reached b, and their latest vote below b, if any, must be for v.
-func (p *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
-	for a := range p.Acceptors {
+func (vt *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
+	for a := range vt.Acceptors {
 		if q>>a&1 != 0 && int(state[a]&15) < b {
 			return false
 		}
 	}
 	for c := b - 1; c >= 1; c-- {
 		mine, others := 0, 0
-		for a := range p.Acceptors {
+		for a := range vt.Acceptors {
 			switch w := voteInBallot(state, a, c); {
 			case q>>a&1 == 0 || w == 0:
 			case w == v:
@@ -112,9 +112,9 @@ func (p *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 			}
 		}
 		switch {
-		case p.Recursive && others == 0 && p.isValueSafe(state, c, v):
+		case vt.Recursive && others == 0 && vt.isValueSafe(state, c, v):
 			return true
-		case !p.Recursive && mine > 0:
+		case !vt.Recursive && mine > 0:
 			return true
 		case mine+others > 0:
 			return false
@@ -124,17 +124,17 @@ func (p *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 }
 
 // Judge returns a nonzero value if two values are chosen.
-func (p *Voting) Judge(state []uint64) uint32 {
+func (vt *Voting) Judge(state []uint64) uint32 {
 	chosen := 0
-	for b := 1; b <= p.Ballots; b++ {
-		for v := 1; v <= p.Values; v++ {
+	for b := 1; b <= vt.Ballots; b++ {
+		for v := 1; v <= vt.Values; v++ {
 			votes := 0
-			for a := range p.Acceptors {
+			for a := range vt.Acceptors {
 				if voteInBallot(state, a, b) == v {
 					votes++
 				}
 			}
-			if votes > p.Acceptors/2 {
+			if votes > vt.Acceptors/2 {
 				chosen |= 1 << v
 			}
 		}
@@ -143,16 +143,16 @@ func (p *Voting) Judge(state []uint64) uint32 {
 }
 
 // Canonical implements explore.Symmetric. It has no effect unless Sorted is set.
-func (p *Voting) Canonical(state []uint64) {
-	if p.Sorted {
-		p.canonicalizer.canonicalize(state, 0, p.permuteValues)
+func (vt *Voting) Canonical(state []uint64) {
+	if vt.Sorted {
+		vt.canonicalizer.canonicalize(state, 0, vt.permuteValues)
 	}
 }
 
-func (p *Voting) permuteValues(out, state []uint64, order []int) {
+func (vt *Voting) permuteValues(out, state []uint64, order []int) {
 	for a := range state {
 		out[a] = state[a] & 15
-		for b := 1; b <= p.Ballots; b++ {
+		for b := 1; b <= vt.Ballots; b++ {
 			out[a] |= uint64(order[voteInBallot(state, a, b)]) << (4 * b)
 		}
 	}

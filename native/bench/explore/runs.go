@@ -29,11 +29,11 @@ type searchStats struct {
 }
 
 // statesPerCPUSecond returns the number of states per second of CPU time.
-func (r searchStats) statesPerCPUSecond() float64 {
-	return float64(r.stateCount) / r.cpuTime.Seconds()
+func (s searchStats) statesPerCPUSecond() float64 {
+	return float64(s.stateCount) / s.cpuTime.Seconds()
 }
 
-func (r searchStats) bytesPerState() float64 { return float64(r.peakRSS) / float64(r.stateCount) }
+func (s searchStats) bytesPerState() float64 { return float64(s.peakRSS) / float64(s.stateCount) }
 
 // runSynodSearch runs Synod's search in this process. It prints the state count in Spin's format,
 // so that measureSearch can parse the output of both programs.

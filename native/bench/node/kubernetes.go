@@ -88,25 +88,25 @@ func (*bench) prepareKubernetesLoad(
 
 // findOrCreatePods reads the keys and revisions of the pods. In a new cluster, it first creates
 // them.
-func (k *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client) error {
+func (l *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client) error {
 	r, err := c.Get(ctx, podKeyPrefix, clientv3.WithPrefix(), clientv3.WithKeysOnly())
 	if err != nil {
 		return err
 	}
 	if len(r.Kvs) == podCount {
 		for i, pair := range r.Kvs {
-			k.pods[i] = pod{pair.Key, pair.ModRevision}
+			l.pods[i] = pod{pair.Key, pair.ModRevision}
 		}
 		return nil
 	}
 	const perNamespace = 100
 	for namespace := range podCount / perNamespace {
-		pods := k.pods[namespace*perNamespace:][:perNamespace]
+		pods := l.pods[namespace*perNamespace:][:perNamespace]
 		var puts []clientv3.Op
 		for i := range pods {
 			pods[i].key = fmt.Appendf(nil, "%steam-%02d/web-7d9c6b5f4-%05d", podKeyPrefix,
 				namespace, i)
-			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(k.podValue)))
+			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(l.podValue)))
 		}
 		r, err := c.Txn(ctx).Then(puts...).Commit()
 		if err != nil {
@@ -121,34 +121,34 @@ func (k *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client
 
 // sendUpdates sends the updates. The time runs until the readers have received every event and
 // page.
-func (k *apiServerLoad) sendUpdates(ctx context.Context, readers []func(context.Context) error) (
+func (l *apiServerLoad) sendUpdates(ctx context.Context, readers []func(context.Context) error) (
 	s metricSample, err error) {
 	began := time.Now()
 	err = runParallel(ctx, len(readers)+1, func(ctx context.Context, i int) (err error) {
 		if i < len(readers) {
 			return readers[i](ctx)
 		}
-		s, err = timeRequests(ctx, k.workload, k.updatePod)
-		for _, due := range k.listPageTokens {
+		s, err = timeRequests(ctx, l.workload, l.updatePod)
+		for _, due := range l.listPageTokens {
 			close(due)
 		}
 		return err
 	})
-	s[metricThroughput] = float64(k.requests) / time.Since(began).Seconds()
+	s[metricThroughput] = float64(l.requests) / time.Since(began).Seconds()
 	return s, err
 }
 
 // updatePod replaces a pod if it is unchanged, and otherwise reads it, as an API server does.
-func (k *apiServerLoad) updatePod(ctx context.Context, client, number int) error {
+func (l *apiServerLoad) updatePod(ctx context.Context, client, number int) error {
 	if number%updatesPerListPage == 0 {
-		k.listPageTokens[number/updatesPerListPage%servers.Nodes] <- struct{}{}
+		l.listPageTokens[number/updatesPerListPage%servers.Nodes] <- struct{}{}
 	}
-	p := &k.pods[number%(podCount/k.clients)*k.clients+client]
-	r, err := pb.NewKVClient(k.conns[client%servers.Nodes]).Txn(ctx, &pb.TxnRequest{
+	p := &l.pods[number%(podCount/l.clients)*l.clients+client]
+	r, err := pb.NewKVClient(l.conns[client%servers.Nodes]).Txn(ctx, &pb.TxnRequest{
 		Compare: []*pb.Compare{{Key: p.key, Target: pb.Compare_MOD,
 			TargetUnion: &pb.Compare_ModRevision{ModRevision: p.revision}}},
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{
-			RequestPut: &pb.PutRequest{Key: p.key, Value: k.podValue}}}},
+			RequestPut: &pb.PutRequest{Key: p.key, Value: l.podValue}}}},
 		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{
 			RequestRange: &pb.RangeRequest{Key: p.key}}}},
 	})
@@ -164,10 +164,10 @@ func (k *apiServerLoad) updatePod(ctx context.Context, client, number int) error
 
 // watchPods watches all pods at one node, and returns a function that receives and checks one event
 // for each update.
-func (k *apiServerLoad) watchPods(
+func (l *apiServerLoad) watchPods(
 	ctx context.Context, node int,
 ) (func(context.Context) error, error) {
-	stream, err := pb.NewWatchClient(k.conns[node]).Watch(ctx)
+	stream, err := pb.NewWatchClient(l.conns[node]).Watch(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -178,9 +178,9 @@ func (k *apiServerLoad) watchPods(
 	}
 	created, err := stream.Recv()
 	return func(ctx context.Context) error {
-		defer context.AfterFunc(ctx, func() { k.conns[node].Close() })()
+		defer context.AfterFunc(ctx, func() { l.conns[node].Close() })()
 		revision := created.Header.Revision
-		for last := revision + int64(k.requests); revision < last; {
+		for last := revision + int64(l.requests); revision < last; {
 			r, err := stream.Recv()
 			if err != nil {
 				return err
@@ -198,12 +198,12 @@ func (k *apiServerLoad) watchPods(
 
 // listPods lists all pods at one node again and again, one page for each token. As in Kubernetes,
 // all pages of a list are read at the revision of the first.
-func (k *apiServerLoad) listPods(ctx context.Context, node int) error {
+func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
 	first := pb.RangeRequest{Key: []byte(podKeyPrefix), RangeEnd: []byte(podKeyRangeEnd),
 		Limit: podsPerListPage}
 	next, left := first, int64(podCount)
-	for range k.listPageTokens[node] {
-		r, err := pb.NewKVClient(k.conns[node]).Range(ctx, &next)
+	for range l.listPageTokens[node] {
+		r, err := pb.NewKVClient(l.conns[node]).Range(ctx, &next)
 		if err != nil {
 			return err
 		}

@@ -17,11 +17,11 @@ type workload struct {
 	targets           synodToEtcdRatioGoals
 }
 
-func (l workload) String() string { return fmt.Sprintf("%s/%d", l.kind, l.clients) }
+func (w workload) String() string { return fmt.Sprintf("%s/%d", w.kind, w.clients) }
 
 // valueBytes returns the size of the values that a load of puts writes.
-func (l workload) valueBytes() int {
-	switch l.kind {
+func (w workload) valueBytes() int {
+	switch w.kind {
 	case put100kBLoad:
 		return 100_000
 	case put1MBLoad:

@@ -117,29 +117,29 @@ func writeKeys(ctx context.Context, x *cluster, written *ackedWrites, node, keys
 
 // nodeResponds reports whether a node responds to HTTP, with any status. It uses the peer port for
 // etcd, because etcd serves no clients until it has caught up.
-func (x *cluster) nodeResponds(ctx context.Context, i int) bool {
-	address, path := x.HTTP(i), "/healthz"
-	if x.Name == "etcd" {
-		address, path = x.Peer(i), "/version"
+func (cl *cluster) nodeResponds(ctx context.Context, i int) bool {
+	address, path := cl.HTTP(i), "/healthz"
+	if cl.Name == "etcd" {
+		address, path = cl.Peer(i), "/version"
 	}
 	status, _ := httpGet(ctx, address, path)
 	return status != 0
 }
 
 // nodeRevision returns the revision of a node's own copy of the data.
-func (x *cluster) nodeRevision(ctx context.Context, i int) (int64, error) {
+func (cl *cluster) nodeRevision(ctx context.Context, i int) (int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
-	status, err := pb.NewMaintenanceClient(x.conns[i]).Status(ctx, &pb.StatusRequest{})
+	status, err := pb.NewMaintenanceClient(cl.conns[i]).Status(ctx, &pb.StatusRequest{})
 	return status.GetHeader().GetRevision(), err
 }
 
 // receivedSnapshot reports whether a peer has sent a snapshot to a node.
-func (x *cluster) receivedSnapshot(ctx context.Context, i int) bool {
-	if x.Name == "etcd" {
-		_, metrics := httpGet(ctx, x.Endpoint(i), "/metrics")
+func (cl *cluster) receivedSnapshot(ctx context.Context, i int) bool {
+	if cl.Name == "etcd" {
+		_, metrics := httpGet(ctx, cl.Endpoint(i), "/metrics")
 		return strings.Contains(metrics, "etcd_network_snapshot_receive_success{")
 	}
-	log, _ := os.ReadFile(x.LogFile(i))
+	log, _ := os.ReadFile(cl.LogFile(i))
 	return strings.Contains(string(log), "a snapshot was installed")
 }

@@ -46,11 +46,11 @@ type cluster struct {
 }
 
 // start starts the nodes. Call stop afterwards, even if start fails.
-func (x *cluster) start(ctx context.Context) error {
+func (cl *cluster) start(ctx context.Context) error {
 	const retry = 20 * time.Millisecond
 	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeWaitTimeout,
 		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
-	secure, err := x.ClientTLS()
+	secure, err := cl.ClientTLS()
 	if err != nil {
 		return err
 	}
@@ -58,21 +58,22 @@ func (x *cluster) start(ctx context.Context) error {
 	if secure != nil {
 		transport = credentials.NewTLS(secure)
 	}
-	for i := range x.Size() {
-		if err := x.startForwarder(ctx, i); err != nil {
+	for i := range cl.Size() {
+		if err := cl.startForwarder(ctx, i); err != nil {
 			return err
 		}
-		c, err := grpc.NewClient(x.Endpoint(i), reconnect, grpc.WithTransportCredentials(transport))
+		c, err := grpc.NewClient(cl.Endpoint(i), reconnect,
+			grpc.WithTransportCredentials(transport))
 		if err != nil {
 			return err
 		}
-		x.conns = append(x.conns, c)
+		cl.conns = append(cl.conns, c)
 	}
-	if err := x.Start(ctx); err != nil {
+	if err := cl.Start(ctx); err != nil {
 		return err
 	}
-	for i := range x.Size() {
-		if err := x.awaitHealthy(ctx, i); err != nil {
+	for i := range cl.Size() {
+		if err := cl.awaitHealthy(ctx, i); err != nil {
 			return err
 		}
 	}
@@ -80,13 +81,13 @@ func (x *cluster) start(ctx context.Context) error {
 }
 
 // startForwarder relays the connections from its peers to node i, if the topology needs that.
-func (x *cluster) startForwarder(ctx context.Context, i int) error {
-	if x.topology == ownHosts {
+func (cl *cluster) startForwarder(ctx context.Context, i int) error {
+	if cl.topology == ownHosts {
 		return nil
 	}
-	x.Links = append(x.Links, servers.Address(x.Port+3*servers.Nodes+i))
-	return forward.Listen(ctx, x.Links[i], x.Peer(i), func(c net.Conn) (in, out *forward.Wire) {
-		if x.topology == slowConnections {
+	cl.Links = append(cl.Links, servers.Address(cl.Port+3*servers.Nodes+i))
+	return forward.Listen(ctx, cl.Links[i], cl.Peer(i), func(c net.Conn) (in, out *forward.Wire) {
+		if cl.topology == slowConnections {
 			in, out = new(forward.Wire), new(forward.Wire)
 			in.Set(failoverLinkMbit, failoverRoundTrip/2)
 			out.Set(failoverLinkMbit, failoverRoundTrip/2)
@@ -94,36 +95,36 @@ func (x *cluster) startForwarder(ctx context.Context, i int) error {
 		}
 		// Both programs may send data over a connection that the receiver opened. Therefore the
 		// reverse direction counts as traffic into the node that dialed.
-		dialer, ok := x.Dialer(c)
+		dialer, ok := cl.Dialer(c)
 		if !ok {
 			return nil, nil
 		}
-		return &x.inboundLinks[i], &x.inboundLinks[dialer]
+		return &cl.inboundLinks[i], &cl.inboundLinks[dialer]
 	})
 }
 
-func (x *cluster) stop() {
-	for _, c := range x.conns {
+func (cl *cluster) stop() {
+	for _, c := range cl.conns {
 		c.Close()
 	}
-	x.Stop()
-	if x.network != nil {
-		x.network.Close()
+	cl.Stop()
+	if cl.network != nil {
+		cl.network.Close()
 	}
 }
 
 // nodes returns the indexes of all nodes, without a witness.
-func (x *cluster) nodes() (all []int) {
-	for i := range x.Size() {
+func (cl *cluster) nodes() (all []int) {
+	for i := range cl.Size() {
 		all = append(all, i)
 	}
 	return all
 }
 
 // throttleLinks sets the rate into each node, in Mbit/s or 0 for no limit, and the round-trip time.
-func (x *cluster) throttleLinks(mbit int, roundTrip time.Duration) {
-	for i := range x.inboundLinks {
-		x.inboundLinks[i].Set(mbit, roundTrip/2)
+func (cl *cluster) throttleLinks(mbit int, roundTrip time.Duration) {
+	for i := range cl.inboundLinks {
+		cl.inboundLinks[i].Set(mbit, roundTrip/2)
 	}
 }
 
@@ -133,8 +134,8 @@ func followers(leader int) [2]int {
 }
 
 // terminateNode sends SIGTERM to a node and waits until it has exited.
-func (x *cluster) terminateNode(i int) error {
-	p := x.Processes[i]
+func (cl *cluster) terminateNode(i int) error {
+	p := cl.Processes[i]
 	if err := p.Process.Signal(syscall.SIGTERM); err != nil {
 		return err
 	}
@@ -146,12 +147,12 @@ func (x *cluster) terminateNode(i int) error {
 	return nil
 }
 
-func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
-	address, path := x.HTTP(i), "/healthz"
-	if x.topology == ownHosts {
-		address, path = x.Health(i), "/readyz"
-	} else if x.Name == "etcd" {
-		address, path = x.Endpoint(i), "/health"
+func (cl *cluster) awaitHealthy(ctx context.Context, i int) error {
+	address, path := cl.HTTP(i), "/healthz"
+	if cl.topology == ownHosts {
+		address, path = cl.Health(i), "/readyz"
+	} else if cl.Name == "etcd" {
+		address, path = cl.Endpoint(i), "/health"
 	}
 	return pollUntil(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
 		status, _ := httpGet(ctx, address, path)
@@ -160,10 +161,10 @@ func (x *cluster) awaitHealthy(ctx context.Context, i int) error {
 }
 
 // saveLogs copies the log of each node to a file whose name begins with prefix.
-func (x *cluster) saveLogs(prefix string) {
+func (cl *cluster) saveLogs(prefix string) {
 	_ = os.MkdirAll(filepath.Dir(prefix), 0o755) // WriteFile reports a missing directory.
-	for i := range max(x.Size(), len(x.Hosts)) {
-		log, err := os.ReadFile(x.LogFile(i))
+	for i := range max(cl.Size(), len(cl.Hosts)) {
+		log, err := os.ReadFile(cl.LogFile(i))
 		if err == nil {
 			err = os.WriteFile(fmt.Sprintf("%s-%d.log", prefix, i+1), log, 0o644)
 		}

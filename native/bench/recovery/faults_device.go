@@ -9,18 +9,18 @@ import (
 )
 
 // deviceImage returns the file behind the loop device of node i.
-func (x *cluster) deviceImage(i int) string { return x.DataDir(i) + ".image" }
+func (cl *cluster) deviceImage(i int) string { return cl.DataDir(i) + ".image" }
 
 // mountDevice gives node i a file system on a loop device, which ends with the node's host.
-func (x *cluster) mountDevice(i int, s setup) error {
+func (cl *cluster) mountDevice(i int, s setup) error {
 	// A periodic commit that fell into the fault would disable ext4, whatever the node does.
 	mkfs, options := "mkfs.ext4 -E lazy_itable_init=0,lazy_journal_init=0", "loop,commit=600"
 	if s.has(withXFS) {
 		mkfs, options = "mkfs.xfs", "loop"
 	}
-	return x.network.Hosts[i].Shell(`PATH=$PATH:/usr/sbin; truncate -s 512M "$1"; $3 -q "$1"
+	return cl.network.Hosts[i].Shell(`PATH=$PATH:/usr/sbin; truncate -s 512M "$1"; $3 -q "$1"
 		mkdir "$2"; mount -o $4 "$1" "$2"; chmod 700 "$2"`,
-		x.deviceImage(i), x.DataDir(i), mkfs, options)
+		cl.deviceImage(i), cl.DataDir(i), mkfs, options)
 }
 
 // failDevices makes the victims' block devices fail every write, below the file system.

@@ -73,7 +73,7 @@ func medianWait(name string, times []time.Duration) metric {
 	return metric{name: name, value: patience.Seconds(), exactness: lowerBoundOnly}
 }
 
-func (m *impact) metrics(t *tally) []metric {
+func (im *impact) metrics(t *tally) []metric {
 	count := func(name string, n int) metric { return metric{name: name, value: float64(n)} }
 	ms := func(name string, d time.Duration) metric {
 		return metric{name: name + ", ms", value: 1000 * d.Seconds()}
@@ -85,7 +85,7 @@ func (m *impact) metrics(t *tally) []metric {
 	}
 	all = append(all, count("requests", t.requests), count("failed requests", t.failed),
 		count("  that were not at the faulty node", t.failedElsewhere))
-	if !m.alone { // The load of such a round ends earlier.
+	if !im.alone { // The load of such a round ends earlier.
 		all = append(all, count("  that started over 5 s after the fault", t.failedLate))
 	}
 	return append(all,
@@ -97,19 +97,19 @@ func (m *impact) metrics(t *tally) []metric {
 }
 
 // result reports the impact of one fault on the programs that have completed all rounds.
-func (m *impact) result(name string, tallies map[string]*tally, rounds int) benchmarkResult {
+func (im *impact) result(name string, tallies map[string]*tally, rounds int) benchmarkResult {
 	result := benchmarkResult{title: "Clients during " + name, metrics: map[string][]metric{}}
 	for system, t := range tallies {
 		if len(t.pauses) == rounds {
-			result.metrics[system] = m.metrics(t)
+			result.metrics[system] = im.metrics(t)
 		}
 	}
-	if result.metrics["synod"] != nil && (result.metrics["etcd"] != nil || !m.goalCompares) {
+	if result.metrics["synod"] != nil && (result.metrics["etcd"] != nil || !im.goalCompares) {
 		verdict := "goal missed"
-		if m.goalMet(tallies["synod"], tallies["etcd"]) {
+		if im.goalMet(tallies["synod"], tallies["etcd"]) {
 			verdict = "goal met"
 		}
-		result.notes = []string{fmt.Sprintf("%s: %s (%s)", name, verdict, m.goal)}
+		result.notes = []string{fmt.Sprintf("%s: %s (%s)", name, verdict, im.goal)}
 	}
 	return result
 }

@@ -21,7 +21,7 @@ func numberedKey(n int) []byte { return fmt.Appendf(nil, "key/%06d", n) }
 
 // putAndRecord writes key number n through one node, and records it if the write succeeds. The
 // value is random, so that it cannot be compressed.
-func (l *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, size int,
+func (w *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, size int,
 	timeout time.Duration,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -31,15 +31,15 @@ func (l *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, siz
 	if _, err := pb.NewKVClient(x.conns[node]).Put(ctx, request); err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.keys, l.ackTimes = append(l.keys, string(request.Key)), append(l.ackTimes, time.Now())
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.keys, w.ackTimes = append(w.keys, string(request.Key)), append(w.ackTimes, time.Now())
 	return nil
 }
 
 // verifyStored checks that a node has every acknowledged key. Unless linearizable is set, it reads
 // the node's local copy, so the node must already have caught up.
-func (l *ackedWrites) verifyStored(
+func (w *ackedWrites) verifyStored(
 	ctx context.Context, x *cluster, node int, linearizable bool,
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
@@ -53,7 +53,7 @@ func (l *ackedWrites) verifyStored(
 	for _, kv := range response.Kvs {
 		present[string(kv.Key)] = true
 	}
-	for _, key := range l.keys {
+	for _, key := range w.keys {
 		if !present[key] {
 			return fmt.Errorf("node %d lacks the acknowledged key %s", node+1, key)
 		}

@@ -94,8 +94,8 @@ func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
 }
 
 // peakRSS returns the peak resident memory of node i, in GiB.
-func (x *cluster) peakRSS(i int) float64 {
-	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", x.Processes[i].Process.Pid))
+func (cl *cluster) peakRSS(i int) float64 {
+	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", cl.Processes[i].Process.Pid))
 	_, line, _ := strings.Cut(string(status), "VmHWM:")
 	var kib float64
 	_, _ = fmt.Sscan(line, &kib) // without the line, the figure is 0

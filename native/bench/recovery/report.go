@@ -29,14 +29,14 @@ func (b metricBoundKind) String() string {
 	return map[metricBoundKind]string{upperBoundOnly: "< ", lowerBoundOnly: "> "}[b]
 }
 
-func (f metric) String() string {
-	if f.exactness == notMeasured {
+func (m metric) String() string {
+	if m.exactness == notMeasured {
 		return "-"
 	}
-	if f.exactness != exactValue {
-		return fmt.Sprintf("%v%.0f", f.exactness, f.value)
+	if m.exactness != exactValue {
+		return fmt.Sprintf("%v%.0f", m.exactness, m.value)
 	}
-	return fmt.Sprintf("%.*f", f.decimals, f.value)
+	return fmt.Sprintf("%.*f", m.decimals, m.value)
 }
 
 // A benchmarkResult holds the figures of one measurement, in the same order for both programs.

@@ -49,60 +49,60 @@ func (s setup) flags(system string) (flags []string) {
 
 // startOnHosts starts the cluster with each node in its own network namespace. The program synod
 // issues the certificates. Call stop afterwards, even if startOnHosts fails.
-func (x *cluster) startOnHosts(ctx context.Context, s setup, synod string) error {
-	x.topology, x.Flags = ownHosts, s.flags(x.Name)
-	if err := x.createHosts(s); err != nil {
+func (cl *cluster) startOnHosts(ctx context.Context, s setup, synod string) error {
+	cl.topology, cl.Flags = ownHosts, s.flags(cl.Name)
+	if err := cl.createHosts(s); err != nil {
 		return err
 	}
 	if s.has(withTLS) {
-		if err := x.issueCertificates(ctx, synod); err != nil {
+		if err := cl.issueCertificates(ctx, synod); err != nil {
 			return err
 		}
 	}
 	if s.has(withWitness) {
-		x.WitnessSecret = filepath.Join(x.Dir, "secret")
+		cl.WitnessSecret = filepath.Join(cl.Dir, "secret")
 		secret := []byte(rand.Text() + rand.Text())
-		if err := os.WriteFile(x.WitnessSecret, secret, 0o600); err != nil {
+		if err := os.WriteFile(cl.WitnessSecret, secret, 0o600); err != nil {
 			return err
 		}
 	}
-	if err := x.start(ctx); err != nil {
+	if err := cl.start(ctx); err != nil {
 		return err
 	}
 	if s.has(withWitness) {
-		err := runCommand(ctx, synod, append(x.ClientFlags(), "member", "add", "3", "--wait", "1m",
-			"--witness", "wss://"+x.Link(2)+"/faults", "--endpoint", x.Endpoint(0))...)
+		err := runCommand(ctx, synod, append(cl.ClientFlags(), "member", "add", "3", "--wait", "1m",
+			"--witness", "wss://"+cl.Link(2)+"/faults", "--endpoint", cl.Endpoint(0))...)
 		if err != nil {
 			return err
 		}
 	}
 	if s.has(withPasswords) {
-		return x.enablePasswords(ctx)
+		return cl.enablePasswords(ctx)
 	}
 	return nil
 }
 
-func (x *cluster) createHosts(s setup) (err error) {
+func (cl *cluster) createHosts(s setup) (err error) {
 	size := servers.Nodes
 	if s.has(withFiveNodes) {
 		size = 5
 	}
-	if err := os.MkdirAll(x.Dir, 0o700); err != nil {
+	if err := os.MkdirAll(cl.Dir, 0o700); err != nil {
 		return err
 	}
-	if x.network, err = netns.New(x.Dir, size); err != nil {
+	if cl.network, err = netns.New(cl.Dir, size); err != nil {
 		return err
 	}
-	for i, h := range x.network.Hosts {
-		x.Hosts = append(x.Hosts,
+	for i, h := range cl.network.Hosts {
+		cl.Hosts = append(cl.Hosts,
 			servers.Host{Name: h.Name, ClientIP: h.ClientIP, Prefix: h.Prefix()})
 		if s.has(withExt4 | withXFS) {
-			err = errors.Join(err, x.mountDevice(i, s))
+			err = errors.Join(err, cl.mountDevice(i, s))
 		}
 		if s.has(withSmallDisks) {
 			// etcd preallocates two log files of 64 MB.
 			err = errors.Join(err, h.Shell(
-				`mkdir "$1"; mount -t tmpfs -o size=192m,mode=700 tmpfs "$1"`, x.DataDir(i)))
+				`mkdir "$1"; mount -t tmpfs -o size=192m,mode=700 tmpfs "$1"`, cl.DataDir(i)))
 		}
 	}
 	return err
@@ -110,33 +110,33 @@ func (x *cluster) createHosts(s setup) (err error) {
 
 // issueCertificates issues certificates that name each host, but not its peer address, as in
 // Kubernetes.
-func (x *cluster) issueCertificates(ctx context.Context, synod string) error {
-	x.Certs = filepath.Join(x.Dir, "certs")
+func (cl *cluster) issueCertificates(ctx context.Context, synod string) error {
+	cl.Certs = filepath.Join(cl.Dir, "certs")
 	commands := [][]string{{"cert", "ca"}, {"cert", "client", "client"}}
-	for i, h := range x.Hosts {
+	for i, h := range cl.Hosts {
 		commands = append(commands,
 			[]string{"cert", "node", strconv.Itoa(i + 1), h.Name, h.ClientIP})
 	}
 	for _, args := range commands {
-		if err := runCommand(ctx, synod, append(args, "--dir", x.Certs)...); err != nil {
+		if err := runCommand(ctx, synod, append(args, "--dir", cl.Certs)...); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *cluster) enablePasswords(ctx context.Context) error {
+func (cl *cluster) enablePasswords(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
-	x.Password = rand.Text()
-	_, addErr := x.Clients[0].UserAdd(ctx, "root", x.Password)
-	_, grantErr := x.Clients[0].UserGrantRole(ctx, "root", "root")
-	_, enableErr := x.Clients[0].AuthEnable(ctx)
+	cl.Password = rand.Text()
+	_, addErr := cl.Clients[0].UserAdd(ctx, "root", cl.Password)
+	_, grantErr := cl.Clients[0].UserGrantRole(ctx, "root", "root")
+	_, enableErr := cl.Clients[0].AuthEnable(ctx)
 	if err := errors.Join(addErr, grantErr, enableErr); err != nil {
 		return fmt.Errorf("enabling authentication: %w", err)
 	}
-	for i := range x.Size() {
-		if err := x.Connect(i); err != nil {
+	for i := range cl.Size() {
+		if err := cl.Connect(i); err != nil {
 			return err
 		}
 	}

@@ -83,7 +83,7 @@ type latencyRecorder struct {
 func watchedKey(i int) []byte { return fmt.Appendf(nil, "watched/%06d", i) }
 
 // openWatches opens all watches, and returns once the server has confirmed them.
-func (o *latencyRecorder) openWatches(ctx context.Context, at string, l *watchLoad) error {
+func (lr *latencyRecorder) openWatches(ctx context.Context, at string, l *watchLoad) error {
 	connection, err := grpc.NewClient(at,
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)))
@@ -96,7 +96,7 @@ func (o *latencyRecorder) openWatches(ctx context.Context, at string, l *watchLo
 	for s := range l.streams {
 		room <- struct{}{}
 		go func() {
-			failed <- o.openWatchStream(ctx, connection, s, l)
+			failed <- lr.openWatchStream(ctx, connection, s, l)
 			<-room
 		}()
 	}
@@ -107,7 +107,7 @@ func (o *latencyRecorder) openWatches(ctx context.Context, at string, l *watchLo
 }
 
 // openWatchStream opens stream s with its share of the watches.
-func (o *latencyRecorder) openWatchStream(
+func (lr *latencyRecorder) openWatchStream(
 	ctx context.Context, at *grpc.ClientConn, s int, l *watchLoad,
 ) error {
 	stream, err := pb.NewWatchClient(at).Watch(ctx)
@@ -131,29 +131,29 @@ func (o *latencyRecorder) openWatchStream(
 			return err
 		}
 	}
-	go o.receiveEvents(stream)
+	go lr.receiveEvents(stream)
 	return nil
 }
 
-func (o *latencyRecorder) receiveEvents(stream pb.Watch_WatchClient) {
+func (lr *latencyRecorder) receiveEvents(stream pb.Watch_WatchClient) {
 	for {
 		r, err := stream.Recv()
 		if err != nil {
 			return
 		}
 		now := time.Now()
-		o.mu.Lock()
+		lr.mu.Lock()
 		for _, e := range r.Events {
 			written, _ := strconv.ParseInt(string(e.Kv.Value), 10, 64)
-			o.latencies = append(o.latencies, now.Sub(o.writeStartTimes[written]))
+			lr.latencies = append(lr.latencies, now.Sub(lr.writeStartTimes[written]))
 		}
-		o.mu.Unlock()
+		lr.mu.Unlock()
 	}
 }
 
 // sendWrites issues writes at the rate of l without waiting for responses, and then waits until all
 // events have arrived.
-func (o *latencyRecorder) sendWrites(
+func (lr *latencyRecorder) sendWrites(
 	ctx context.Context, client *clientv3.Client, l *watchLoad,
 ) error {
 	var writes sync.WaitGroup
@@ -162,9 +162,9 @@ func (o *latencyRecorder) sendWrites(
 	for i := range count {
 		due := begin.Add(time.Duration(i) * time.Second / time.Duration(l.writesPerSecond))
 		time.Sleep(time.Until(due))
-		o.mu.Lock()
-		o.writeStartTimes[int64(i)] = time.Now()
-		o.mu.Unlock()
+		lr.mu.Lock()
+		lr.writeStartTimes[int64(i)] = time.Now()
+		lr.mu.Unlock()
 		writes.Go(func() {
 			const stride = 7919 // a prime, to spread the writes over all streams
 			_, err := client.Put(ctx, string(watchedKey(i*stride%l.watchers)), strconv.Itoa(i))
@@ -182,9 +182,9 @@ func (o *latencyRecorder) sendWrites(
 		want *= l.watchers
 	}
 	for until := time.Now().Add(time.Minute); time.Now().Before(until); {
-		o.mu.Lock()
-		arrived := len(o.latencies)
-		o.mu.Unlock()
+		lr.mu.Lock()
+		arrived := len(lr.latencies)
+		lr.mu.Unlock()
 		if arrived == want {
 			return nil
 		}
@@ -194,11 +194,11 @@ func (o *latencyRecorder) sendWrites(
 		case <-time.After(10 * time.Millisecond):
 		}
 	}
-	return fmt.Errorf("%d of %d events arrived", len(o.latencies), want)
+	return fmt.Errorf("%d of %d events arrived", len(lr.latencies), want)
 }
 
-func (o *latencyRecorder) percentiles() *watchCost {
-	slices.Sort(o.latencies)
-	return &watchCost{p50Latency: o.latencies[len(o.latencies)/2],
-		p99Latency: o.latencies[len(o.latencies)*99/100]}
+func (lr *latencyRecorder) percentiles() *watchCost {
+	slices.Sort(lr.latencies)
+	return &watchCost{p50Latency: lr.latencies[len(lr.latencies)/2],
+		p99Latency: lr.latencies[len(lr.latencies)*99/100]}
 }

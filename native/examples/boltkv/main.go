@@ -28,84 +28,84 @@ type boltMachine struct {
 	batchErr         error         // a local failure in this batch
 }
 
-func (s *boltMachine) open(path string) (err error) {
+func (m *boltMachine) open(path string) (err error) {
 	// Growing the memory map would make Commit wait for a snapshot, so start with a large one.
-	if s.db, err = bbolt.Open(path, 0o600, &bbolt.Options{InitialMmapSize: 64 << 30}); err != nil {
+	if m.db, err = bbolt.Open(path, 0o600, &bbolt.Options{InitialMmapSize: 64 << 30}); err != nil {
 		return err
 	}
 	dir, err := os.Open(filepath.Dir(path)) // bbolt does not make the file's name durable
-	return cmp.Or(err, dir.Sync(), dir.Close(), s.beginBatch())
+	return cmp.Or(err, dir.Sync(), dir.Close(), m.beginBatch())
 }
 
-func (s *boltMachine) beginBatch() error {
-	tx, err := s.db.Begin(true)
+func (m *boltMachine) beginBatch() error {
+	tx, err := m.db.Begin(true)
 	if err == nil {
-		s.batchBucket, err = tx.CreateBucketIfNotExists([]byte("kv"))
+		m.batchBucket, err = tx.CreateBucketIfNotExists([]byte("kv"))
 	}
 	return err
 }
 
-func (s *boltMachine) get(key string) []byte { return bytes.Clone(s.batchBucket.Get([]byte(key))) }
+func (m *boltMachine) get(key string) []byte { return bytes.Clone(m.batchBucket.Get([]byte(key))) }
 
-func (s *boltMachine) Apply(_ uint64, command []byte) []byte {
+func (m *boltMachine) Apply(_ uint64, command []byte) []byte {
 	method, rest, _ := bytes.Cut(command, []byte(" "))
 	key, data, _ := bytes.Cut(rest, []byte(" "))
-	switch value := slices.Concat(s.batchBucket.Get(key), data); {
+	switch value := slices.Concat(m.batchBucket.Get(key), data); {
 	case string(method) == "DELETE":
-		s.batchErr = cmp.Or(s.batchErr, s.batchBucket.Delete(key))
+		m.batchErr = cmp.Or(m.batchErr, m.batchBucket.Delete(key))
 	case len(key) > bbolt.MaxKeySize || len(value) > 1<<20:
 		return []byte("too large\n") // a bad command must not stop the nodes
 	default:
-		s.batchErr = cmp.Or(s.batchErr, s.batchBucket.Put(key, value))
+		m.batchErr = cmp.Or(m.batchErr, m.batchBucket.Put(key, value))
 	}
 	return []byte("ok\n")
 }
 
-func (s *boltMachine) Commit(bookmark []byte) error {
-	if err := cmp.Or(s.batchErr, s.batchBucket.Put([]byte("bookmark"), bookmark)); err != nil {
+func (m *boltMachine) Commit(bookmark []byte) error {
+	if err := cmp.Or(m.batchErr, m.batchBucket.Put([]byte("bookmark"), bookmark)); err != nil {
 		return err
 	}
-	return cmp.Or(s.batchBucket.Tx().Commit(), s.beginBatch())
+	return cmp.Or(m.batchBucket.Tx().Commit(), m.beginBatch())
 }
 
 // Sync has nothing to flush, because bbolt syncs each commit.
-func (s *boltMachine) Sync() ([]byte, error) { return s.get("bookmark"), nil }
+func (m *boltMachine) Sync() ([]byte, error) { return m.get("bookmark"), nil }
 
-func (s *boltMachine) Version() int   { return s.supportedVersion }
-func (s *boltMachine) UseVersion(int) {} // version 2 only adds a command
+func (m *boltMachine) Version() int   { return m.supportedVersion }
+func (m *boltMachine) UseVersion(int) {} // version 2 only adds a command
 
-func (s *boltMachine) VersionOf(command []byte) (int, bool) {
+func (m *boltMachine) VersionOf(command []byte) (int, bool) {
 	method, _, _ := bytes.Cut(command, []byte(" /"))
 	version, known := map[string]int{"POST": 1, "DELETE": 2}[string(method)]
-	return version, known && version <= s.supportedVersion
+	return version, known && version <= m.supportedVersion
 }
 
 // A snapshotTx is a read transaction. The node always calls its WriteTo once, which ends it.
 type snapshotTx struct{ *bbolt.Tx }
 
-func (v snapshotTx) WriteTo(w io.Writer) (int64, error) {
-	n, err := v.Tx.WriteTo(w)
-	return n, cmp.Or(err, v.Rollback())
+func (t snapshotTx) WriteTo(w io.Writer) (int64, error) {
+	n, err := t.Tx.WriteTo(w)
+	return n, cmp.Or(err, t.Rollback())
 }
 
-func (s *boltMachine) Snapshot() io.WriterTo {
-	if tx, err := s.db.Begin(false); err == nil {
+func (m *boltMachine) Snapshot() io.WriterTo {
+	if tx, err := m.db.Begin(false); err == nil {
 		return snapshotTx{tx}
 	}
 	return nil // the snapshot fails
 }
 
-func (s *boltMachine) Restore(r io.Reader) error {
-	path := s.db.Path()
+func (m *boltMachine) Restore(r io.Reader) error {
+	path := m.db.Path()
 	f, err := os.Create(path + ".new")
 	if err == nil {
 		_, err = io.Copy(f, r)
 	}
-	err = cmp.Or(err, f.Sync(), f.Close(), s.batchBucket.Tx().Rollback(), s.db.Close())
+	err = cmp.Or(err, f.Sync(), f.Close(), m.batchBucket.Tx().Rollback(), m.db.Close())
 	if err != nil {
 		return err
 	}
-	return cmp.Or(os.Rename(f.Name(), path), s.open(path))
+	return cmp.Or(os.Rename(f.Name(), path), m.open(path))
 }
 
 func main() {

@@ -61,9 +61,10 @@ func New(logger *slog.Logger, auditLog io.Writer) *Recorder {
 }
 
 // Wants implements base.Auditor.
-func (a *Recorder) Wants(command []byte) bool {
+func (rec *Recorder) Wants(command []byte) bool {
 	op := kv.OpOf(command)
-	return op == kv.OpAuth || op == kv.OpAlarm || (a.lines.out != nil && op != kv.OpLeaseKeepAlive)
+	return op == kv.OpAuth || op == kv.OpAlarm ||
+		(rec.lines.out != nil && op != kv.OpLeaseKeepAlive)
 }
 
 // Outline returns a copy of a write without its values and comparisons, for base.Sender.Outline.
@@ -89,7 +90,7 @@ func dropValues(r *kv.Request) {
 }
 
 // Record implements base.Auditor.
-func (a *Recorder) Record(now time.Time, from base.Sender, command []byte, result base.Result) {
+func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, result base.Result) {
 	if from.Outline != nil {
 		command = from.Outline
 	}
@@ -114,24 +115,24 @@ func (a *Recorder) Record(now time.Time, from base.Sender, command []byte, resul
 	default:
 		return
 	}
-	a.lines.setCommand(now, &from, revision, response != nil)
+	rec.lines.setCommand(now, &from, revision, response != nil)
 	switch r.Op {
 	case kv.OpAuth:
-		a.recordAuth(r.Auth)
+		rec.recordAuth(r.Auth)
 	case kv.OpAlarm:
 		// The store clears before it raises, so an alarm that is in both sets ends up raised.
-		a.recordAlarms("alarm-disarm", "NOSPACE", r.Clear.NoSpace&^r.Raise.NoSpace)
-		a.recordAlarms("alarm-disarm", "CORRUPT", r.Clear.Corrupt&^r.Raise.Corrupt)
-		a.recordAlarms("alarm-raise", "NOSPACE", r.Raise.NoSpace)
-		a.recordAlarms("alarm-raise", "CORRUPT", r.Raise.Corrupt)
+		rec.recordAlarms("alarm-disarm", "NOSPACE", r.Clear.NoSpace&^r.Raise.NoSpace)
+		rec.recordAlarms("alarm-disarm", "CORRUPT", r.Clear.Corrupt&^r.Raise.Corrupt)
+		rec.recordAlarms("alarm-raise", "NOSPACE", r.Raise.NoSpace)
+		rec.recordAlarms("alarm-raise", "CORRUPT", r.Raise.Corrupt)
 	default:
-		a.recordWrite(&r, response)
+		rec.recordWrite(&r, response)
 	}
 }
 
 // recordWrite writes a line for each operation that changes the store. response may be nil.
-func (a *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
-	w, keys := &a.lines, int64(0)
+func (rec *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
+	w, keys := &rec.lines, int64(0)
 	if response != nil {
 		keys = response.Count
 	}
@@ -160,7 +161,7 @@ func (a *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
 		w.begin("lease-expire")
 		w.lease(r.Leases[0].ID) // a leader expires each lease with a command of its own
 	case kv.OpTxn:
-		a.recordTxn(r.Txn, response)
+		rec.recordTxn(r.Txn, response)
 		return
 	default:
 		return
@@ -169,13 +170,13 @@ func (a *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
 }
 
 // recordTxn records the branch that ran, or both if that is unknown.
-func (a *Recorder) recordTxn(t *kv.Txn, response *kv.Response) {
+func (rec *Recorder) recordTxn(t *kv.Txn, response *kv.Response) {
 	for side, branch := range [...][]kv.Request{t.Success, t.Failure} {
 		for i := range branch {
 			if response == nil {
-				a.recordWrite(&branch[i], nil)
+				rec.recordWrite(&branch[i], nil)
 			} else if response.Succeeded == (side == 0) {
-				a.recordWrite(&branch[i], &response.Responses[i])
+				rec.recordWrite(&branch[i], &response.Responses[i])
 			}
 		}
 	}
@@ -193,7 +194,7 @@ var authOps = map[kv.AuthAction]string{
 var accessNames = map[kv.Access]string{kv.MayRead: "read", kv.MayWrite: "write",
 	kv.MayReadWrite: "readwrite"}
 
-func (a *Recorder) recordAuth(c *kv.AuthChange) {
+func (rec *Recorder) recordAuth(c *kv.AuthChange) {
 	op, known := authOps[c.Action]
 	if !known {
 		return
@@ -208,20 +209,20 @@ func (a *Recorder) recordAuth(c *kv.AuthChange) {
 	if c.Action == kv.GrantPermission {
 		attrs = append(attrs, slog.String("access", accessNames[c.Permission.Access]))
 	}
-	a.recordChange(op, c.Permission, attrs...)
+	rec.recordChange(op, c.Permission, attrs...)
 }
 
-func (a *Recorder) recordAlarms(op, alarm string, members uint64) {
+func (rec *Recorder) recordAlarms(op, alarm string, members uint64) {
 	for ; members != 0; members &= members - 1 {
-		a.recordChange(op, kv.Permission{}, slog.String("alarm", alarm),
+		rec.recordChange(op, kv.Permission{}, slog.String("alarm", alarm),
 			slog.Int("member", bits.TrailingZeros64(members)))
 	}
 }
 
 // recordChange writes to both logs. Only the audit log gets the keys of a permission.
-func (a *Recorder) recordChange(op string, p kv.Permission, attrs ...slog.Attr) {
-	w := &a.lines
-	actor := notice.Actor{Logger: a.logger, User: w.user,
+func (rec *Recorder) recordChange(op string, p kv.Permission, attrs ...slog.Attr) {
+	w := &rec.lines
+	actor := notice.Actor{Logger: rec.logger, User: w.user,
 		Address: string(appendAddress(nil, w.address))}
 	actor.Record(op, w.confirmed, attrs...)
 	if w.out == nil {

@@ -168,8 +168,8 @@ type peekedTLSConn struct {
 }
 
 // ConnectionState returns the TLS state, which http.Server uses to set Request.TLS.
-func (b *peekedTLSConn) ConnectionState() tls.ConnectionState {
-	return b.tlsConn.ConnectionState()
+func (c *peekedTLSConn) ConnectionState() tls.ConnectionState {
+	return c.tlsConn.ConnectionState()
 }
 
 type peekedConn struct {
@@ -178,12 +178,12 @@ type peekedConn struct {
 }
 
 // Read implements net.Conn.
-func (b *peekedConn) Read(p []byte) (int, error) {
-	if len(b.peekedBytes) == 0 {
-		return b.Conn.Read(p)
+func (c *peekedConn) Read(p []byte) (int, error) {
+	if len(c.peekedBytes) == 0 {
+		return c.Conn.Read(p)
 	}
-	n := copy(p, b.peekedBytes)
-	b.peekedBytes = b.peekedBytes[n:]
+	n := copy(p, c.peekedBytes)
+	c.peekedBytes = c.peekedBytes[n:]
 	return n, nil
 }
 

@@ -70,24 +70,24 @@ type removalsFileContent struct {
 }
 
 // selfRemoved reports whether this node has been removed. Any goroutine may call it.
-func (k *memberRemovalTracker) selfRemoved() bool { return k.selfExcluded.Load() }
+func (t *memberRemovalTracker) selfRemoved() bool { return t.selfExcluded.Load() }
 
 // removedNodes returns the numbers of removed nodes that no other disk has taken since.
-func (k *memberRemovalTracker) removedNodes() (set paxos.NodeSet) {
-	for _, r := range slices.Concat(k.committed, k.Pending) {
-		if disk := k.peers.DiskOf(r.Node); disk == (paxos.DiskID{}) || r.Is(r.Node, disk) {
+func (t *memberRemovalTracker) removedNodes() (set paxos.NodeSet) {
+	for _, r := range slices.Concat(t.committed, t.Pending) {
+		if disk := t.peers.DiskOf(r.Node); disk == (paxos.DiskID{}) || r.Is(r.Node, disk) {
 			set = set.With(r.Node)
 		}
 	}
-	return set &^ k.members.Voters()
+	return set &^ t.members.Voters()
 }
 
 // onProposalDone notes that an attempt to record a removal has ended, whether or not it succeeded.
-func (k *memberRemovalTracker) onProposalDone() { k.proposing = false }
+func (t *memberRemovalTracker) onProposalDone() { t.proposing = false }
 
 // load reads storage.RemovalsFile at startup. It ignores a damaged file.
-func (k *memberRemovalTracker) load() {
-	b, err := k.storage.SideFiles.Load(storage.RemovalsFile)
+func (t *memberRemovalTracker) load() {
+	b, err := t.storage.SideFiles.Load(storage.RemovalsFile)
 	if err != nil {
 		return
 	}
@@ -96,154 +96,154 @@ func (k *memberRemovalTracker) load() {
 	sum := kept.Sum
 	kept.Sum = 0
 	if err == nil && kept.Version == 1 && sum == storage.Checksum(kept) {
-		k.removalsFileContent = kept
+		t.removalsFileContent = kept
 	}
 }
 
-func (k *memberRemovalTracker) save() {
+func (t *memberRemovalTracker) save() {
 	var b []byte
-	if kept := k.removalsFileContent; len(kept.Pending) > 0 || kept.OutAt != 0 {
+	if kept := t.removalsFileContent; len(kept.Pending) > 0 || kept.OutAt != 0 {
 		kept.Version = 1
 		kept.Sum = storage.Checksum(kept)
 		b, _ = json.Marshal(kept) // numbers and strings can always be encoded
 	}
-	k.storage.SideFiles.Set(storage.RemovalsFile, b)
+	t.storage.SideFiles.Set(storage.RemovalsFile, b)
 }
 
 // onNewConfiguration handles a new configuration, and remembers the voters that it removed.
-func (k *memberRemovalTracker) onNewConfiguration(next paxos.Members, caughtUp bool) {
-	gone := k.members.Voters() &^ k.members.Witnesses() &^ next.Voters()
+func (t *memberRemovalTracker) onNewConfiguration(next paxos.Members, caughtUp bool) {
+	gone := t.members.Voters() &^ t.members.Witnesses() &^ next.Voters()
 	// Ignore removals seen during catch-up. They are old, and may have been made by an earlier
 	// version that did not exclude disks.
 	for id := gone.Next(0); id != paxos.NoNode && caughtUp; id = gone.Next(id + 1) {
-		address := cmp.Or(k.peers.Info(id).Address, k.cfg.Peers[id])
-		k.addPending(member.NewRemoval(id, k.members.Disk(id), address), followerRemovalDelay)
+		address := cmp.Or(t.peers.Info(id).Address, t.cfg.Peers[id])
+		t.addPending(member.NewRemoval(id, t.members.Disk(id), address), followerRemovalDelay)
 	}
-	k.members = next
-	k.updateClusterExclusions()
+	t.members = next
+	t.updateClusterExclusions()
 }
 
-func (k *memberRemovalTracker) addPending(r member.Removal, delay paxos.Time) {
-	if !r.In(k.Pending) && !r.In(k.committed) {
-		k.Pending, k.proposeAt = append(k.Pending, r), k.loopTurn.Now+delay
-		if k.replica.Role() == paxos.Leader {
-			k.proposeAt = 0
+func (t *memberRemovalTracker) addPending(r member.Removal, delay paxos.Time) {
+	if !r.In(t.Pending) && !r.In(t.committed) {
+		t.Pending, t.proposeAt = append(t.Pending, r), t.loopTurn.Now+delay
+		if t.replica.Role() == paxos.Leader {
+			t.proposeAt = 0
 		}
-		k.save()
+		t.save()
 	}
 }
 
 // refreshMemberPlans parses the pending membership changes and the removed disks from the
 // replicated state (Summary.Memo), if that has changed.
-func (k *memberRemovalTracker) refreshMemberPlans() {
-	if memo := k.applyQueue.Summary.Memo; memo != k.encodedPlans {
-		k.encodedPlans = memo
-		k.committed = member.ParseRemovals(memo)
-		k.plannedChanges = member.ParsePlans(memo)
-		k.roster.NotePlans(&k.plannedChanges)
-		k.updateClusterExclusions()
+func (t *memberRemovalTracker) refreshMemberPlans() {
+	if memo := t.applyQueue.Summary.Memo; memo != t.encodedPlans {
+		t.encodedPlans = memo
+		t.committed = member.ParseRemovals(memo)
+		t.plannedChanges = member.ParsePlans(memo)
+		t.roster.NotePlans(&t.plannedChanges)
+		t.updateClusterExclusions()
 	}
 }
 
 // updateClusterExclusions works out which peers have been removed from the cluster and must get no
 // more data. It also checks whether this node has been removed.
-func (k *memberRemovalTracker) updateClusterExclusions() {
+func (t *memberRemovalTracker) updateClusterExclusions() {
 	excluded := func(id paxos.NodeID, disk paxos.DiskID) bool {
-		return k.members.Disk(id) != disk &&
-			slices.ContainsFunc(k.committed, func(r member.Removal) bool { return r.Is(id, disk) })
+		return t.members.Disk(id) != disk &&
+			slices.ContainsFunc(t.committed, func(r member.Removal) bool { return r.Is(id, disk) })
 	}
 	var set paxos.NodeSet
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if excluded(id, k.peers.Info(id).Disk) {
+		if excluded(id, t.peers.Info(id).Disk) {
 			set = set.With(id)
 		}
 	}
-	out := excluded(k.cfg.Node, k.peers.DiskOf(k.cfg.Node)) || k.applyQueue.Applied < k.OutAt
-	if was := k.selfExcluded.Swap(out); out != was || set != k.peers.Excluded() {
-		k.peers.SetExcluded(set, out)
-		k.onChange()
+	out := excluded(t.cfg.Node, t.peers.DiskOf(t.cfg.Node)) || t.applyQueue.Applied < t.OutAt
+	if was := t.selfExcluded.Swap(out); out != was || set != t.peers.Excluded() {
+		t.peers.SetExcluded(set, out)
+		t.onChange()
 		if out && !was {
-			k.cfg.Logger.Warn(base.ErrRemoved.Error())
+			t.cfg.Logger.Warn(base.ErrRemoved.Error())
 		}
 	}
 }
 
 // proposeNextRemoval drops the pending removals that have been recorded or are obsolete, and starts
 // recording the next one in the log.
-func (k *memberRemovalTracker) proposeNextRemoval() {
-	k.refreshMemberPlans()
-	if k.OutAt != 0 && k.applyQueue.Applied >= k.OutAt {
-		k.OutAt = 0
-		k.save()
-		k.updateClusterExclusions()
+func (t *memberRemovalTracker) proposeNextRemoval() {
+	t.refreshMemberPlans()
+	if t.OutAt != 0 && t.applyQueue.Applied >= t.OutAt {
+		t.OutAt = 0
+		t.save()
+		t.updateClusterExclusions()
 	}
-	if len(k.Pending) == 0 {
+	if len(t.Pending) == 0 {
 		return
 	}
-	before := len(k.Pending)
-	k.Pending = slices.DeleteFunc(k.Pending, func(r member.Removal) bool {
-		readmitted := k.plannedChanges.Admits(r.Node) &&
-			k.loopTurn.Now >= k.proposeAt+followerRemovalDelay
-		return r.In(k.committed) || k.members.Voters().Has(r.Node) || readmitted
+	before := len(t.Pending)
+	t.Pending = slices.DeleteFunc(t.Pending, func(r member.Removal) bool {
+		readmitted := t.plannedChanges.Admits(r.Node) &&
+			t.loopTurn.Now >= t.proposeAt+followerRemovalDelay
+		return r.In(t.committed) || t.members.Voters().Has(r.Node) || readmitted
 	})
-	if len(k.Pending) != before {
-		k.save()
+	if len(t.Pending) != before {
+		t.save()
 	}
-	awaitsLeader := k.loopTurn.Now < k.proposeAt && k.replica.Role() != paxos.Leader
-	awaitsAttempt := k.proposing || k.loopTurn.Now < k.retryAt
-	if len(k.Pending) == 0 || awaitsAttempt || awaitsLeader {
+	awaitsLeader := t.loopTurn.Now < t.proposeAt && t.replica.Role() != paxos.Leader
+	awaitsAttempt := t.proposing || t.loopTurn.Now < t.retryAt
+	if len(t.Pending) == 0 || awaitsAttempt || awaitsLeader {
 		return
 	}
 	// Do not exclude a disk until the configuration without it has taken effect.
-	if k.applyQueue.Applied+1 < k.replica.Era().From {
+	if t.applyQueue.Applied+1 < t.replica.Era().From {
 		return
 	}
-	k.retryAt = k.loopTurn.Now + base.StatusPeriod/2
-	if k.canCommitRemoval(k.Pending[0].Node) {
-		k.proposing = true
-		k.propose(k.Pending[0])
+	t.retryAt = t.loopTurn.Now + base.StatusPeriod/2
+	if t.canCommitRemoval(t.Pending[0].Node) {
+		t.proposing = true
+		t.propose(t.Pending[0])
 	}
 }
 
 // canCommitRemoval reports whether a node's removal is still waiting to be recorded in the
 // replicated state, and nothing prevents recording it now.
-func (k *memberRemovalTracker) canCommitRemoval(id paxos.NodeID) bool {
-	return slices.ContainsFunc(k.Pending, func(r member.Removal) bool { return r.Node == id }) &&
-		!k.selfExcluded.Load() &&
-		k.featureLevel.CheckUsable(k.cfg.Codec.Format().RemovalLevel) == nil
+func (t *memberRemovalTracker) canCommitRemoval(id paxos.NodeID) bool {
+	return slices.ContainsFunc(t.Pending, func(r member.Removal) bool { return r.Node == id }) &&
+		!t.selfExcluded.Load() &&
+		t.featureLevel.CheckUsable(t.cfg.Codec.Format().RemovalLevel) == nil
 }
 
 // sendRemovalNotices notifies the excluded nodes that they have been removed.
-func (k *memberRemovalTracker) sendRemovalNotices() {
-	all := k.peers.Excluded() & k.peers.Current()
+func (t *memberRemovalTracker) sendRemovalNotices() {
+	all := t.peers.Excluded() & t.peers.Current()
 	for id := all.Next(0); id != paxos.NoNode; id = all.Next(id + 1) {
-		k.peers.Send(id, wire.Urgent, frame.AppendRemoved(k.peers.Buffer(), k.peers.Tag(),
-			k.applyQueue.Applied, k.peers.Info(id).Disk))
+		t.peers.Send(id, wire.Urgent, frame.AppendRemoved(t.peers.Buffer(), t.peers.Tag(),
+			t.applyQueue.Applied, t.peers.Info(id).Disk))
 	}
 }
 
 // onRemovalNotice handles a peer's report that a disk is excluded after the given slot.
-func (k *memberRemovalTracker) onRemovalNotice(slot paxos.Slot, disk paxos.DiskID) {
-	if disk == k.peers.DiskOf(k.cfg.Node) && slot > k.applyQueue.Applied && !k.selfExcluded.Load() {
-		k.OutAt = slot
-		k.save()
-		k.updateClusterExclusions()
+func (t *memberRemovalTracker) onRemovalNotice(slot paxos.Slot, disk paxos.DiskID) {
+	if disk == t.peers.DiskOf(t.cfg.Node) && slot > t.applyQueue.Applied && !t.selfExcluded.Load() {
+		t.OutAt = slot
+		t.save()
+		t.updateClusterExclusions()
 	}
 }
 
 // chosenEntriesAllowedFor returns the leading entries that a peer may see, of the chosen entries
 // from slot first on. It withholds entries from a peer that has been or may have been removed from
 // the cluster.
-func (k *memberRemovalTracker) chosenEntriesAllowedFor(to paxos.NodeID, first paxos.Slot,
+func (t *memberRemovalTracker) chosenEntriesAllowedFor(to paxos.NodeID, first paxos.Slot,
 	entries []paxos.Entry) []paxos.Entry {
-	k.refreshMemberPlans()
-	if k.peers.Excluded().Has(to) {
+	t.refreshMemberPlans()
+	if t.peers.Excluded().Has(to) {
 		return nil
 	}
 	// An entry that has not been executed yet may exclude the recipient from the cluster. Send a
 	// learner nothing after the first entry that could do so.
-	last := k.applyQueue.FirstHeld()
-	if last >= first+paxos.Slot(len(entries)) || k.members.Voters().Has(to) {
+	last := t.applyQueue.FirstHeld()
+	if last >= first+paxos.Slot(len(entries)) || t.members.Voters().Has(to) {
 		return entries
 	}
 	return entries[:max(last+1, first)-first]

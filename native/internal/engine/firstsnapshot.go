@@ -55,152 +55,152 @@ type firstSnapshot struct {
 }
 
 // begin is called when the replica starts.
-func (k *firstSnapshot) begin() {
-	k.machine, _ = k.cfg.Codec.(base.UserMachine)
-	if k.applyQueue.Disk != nil { // its own files record the state
-		k.hashChecker.Replay.Trust()
-		k.settle()
+func (s *firstSnapshot) begin() {
+	s.machine, _ = s.cfg.Codec.(base.UserMachine)
+	if s.applyQueue.Disk != nil { // its own files record the state
+		s.hashChecker.Replay.Trust()
+		s.settle()
 	}
-	k.founded = k.storage.Log.Status().Created && k.isFounder(k.cfg.Node)
-	if k.founded {
+	s.founded = s.storage.Log.Status().Created && s.isFounder(s.cfg.Node)
+	if s.founded {
 		for id := range paxos.NodeID(paxos.MaxNodes) {
-			k.founderProcesses[id] = k.peers.Process(id)
+			s.founderProcesses[id] = s.peers.Process(id)
 		}
 	}
 }
 
-func (k *firstSnapshot) isFounder(id paxos.NodeID) bool {
-	return k.storage.Genesis.Founders[id] == k.peers.DiskOf(id)
+func (s *firstSnapshot) isFounder(id paxos.NodeID) bool {
+	return s.storage.Genesis.Founders[id] == s.peers.DiskOf(id)
 }
 
 // advance asks for the snapshot if it is due. It reports whether this node has joined the group,
 // and has yet to receive its state.
-func (k *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
-	if k.machine == nil {
+func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
+	if s.machine == nil {
 		return false
 	}
-	first := &k.storage.Snapshots.First
+	first := &s.storage.Snapshots.First
 	first.Freeze = nil
 	switch {
-	case k.applyQueue.Applied == 0 && !k.isFounder(k.cfg.Node):
-		k.hashChecker.Replay.NoteJoining()
+	case s.applyQueue.Applied == 0 && !s.isFounder(s.cfg.Node):
+		s.hashChecker.Replay.NoteJoining()
 		// The group may not have used any slot yet, and a snapshot needs one.
-		mayPropose := now >= k.proposeAt && k.proposals.InternalIdle()
-		if k.replica.LiveLeader() != paxos.NoNode && k.peers.LongestPrefix() == 0 && mayPropose {
-			k.proposeAt = now + base.StatusPeriod
-			k.proposals.AddNoops(1)
+		mayPropose := now >= s.proposeAt && s.proposals.InternalIdle()
+		if s.replica.LiveLeader() != paxos.NoNode && s.peers.LongestPrefix() == 0 && mayPropose {
+			s.proposeAt = now + base.StatusPeriod
+			s.proposals.AddNoops(1)
 		}
 		return true
-	case k.replica.Prefix() == 0:
-	case k.storage.Files.Inventory().Newest != 0:
-		k.hashChecker.Replay.Trust()
-		if now >= k.awaitPeersUntil || k.foundersHaveBegun() {
-			k.settle()
+	case s.replica.Prefix() == 0:
+	case s.storage.Files.Inventory().Newest != 0:
+		s.hashChecker.Replay.Trust()
+		if now >= s.awaitPeersUntil || s.foundersHaveBegun() {
+			s.settle()
 		}
-	case k.applyQueue.Disk != nil:
+	case s.applyQueue.Disk != nil:
 		// A checkpoint copies nothing. It lets the node notice that its database is lost, and ask
 		// a peer for the data instead of applying the log to an empty one. That is of no
 		// use if the peer's snapshot has no bytes.
-		if members := k.replica.Era().Members; members.Voters().Len() > 1 {
-			k.checkpointProbe.start(k.machine, k.applyQueue, k.loopTurn)
+		if members := s.replica.Era().Members; members.Voters().Len() > 1 {
+			s.checkpointProbe.start(s.machine, s.applyQueue, s.loopTurn)
 		}
-		if k.checkpointProbe.finished && !k.checkpointProbe.empty {
-			first.Freeze = k.machine.FreezeFirst
+		if s.checkpointProbe.finished && !s.checkpointProbe.empty {
+			first.Freeze = s.machine.FreezeFirst
 		}
-	case k.founded, k.requested && k.replayIsConfirmed(),
-		k.hashChecker.Results.None() && k.applyQueue.Applied == k.replica.Prefix():
-		k.hashChecker.Replay.Trust()
-		first.Freeze = k.machine.FreezeFirst
-		if k.founded && k.awaitPeersUntil == 0 {
-			k.awaitPeersUntil = now + base.StatusPeriod
+	case s.founded, s.requested && s.replayIsConfirmed(),
+		s.hashChecker.Results.None() && s.applyQueue.Applied == s.replica.Prefix():
+		s.hashChecker.Replay.Trust()
+		first.Freeze = s.machine.FreezeFirst
+		if s.founded && s.awaitPeersUntil == 0 {
+			s.awaitPeersUntil = now + base.StatusPeriod
 		}
-		if written := k.storage.Files.Written(); k.giveUpAt == 0 || written != k.writtenBytes {
-			k.giveUpAt, k.writtenBytes = now+firstSnapshotPatience, written
+		if written := s.storage.Files.Written(); s.giveUpAt == 0 || written != s.writtenBytes {
+			s.giveUpAt, s.writtenBytes = now+firstSnapshotPatience, written
 		}
-		if first.Failed() || now >= k.giveUpAt {
-			k.settle()
+		if first.Failed() || now >= s.giveUpAt {
+			s.settle()
 		}
-	case !k.hashChecker.Results.None():
-		if k.replayIsConfirmed() {
-			k.hashChecker.Replay.Trust()
+	case !s.hashChecker.Results.None():
+		if s.replayIsConfirmed() {
+			s.hashChecker.Replay.Trust()
 		}
-		k.settle()
+		s.settle()
 	}
 	return false
 }
 
 // replayIsConfirmed reports whether this node's earlier results or a quorum vouch for its code. A
 // quorum alone would not do, because a peer that has lost its state cannot agree with anything.
-func (k *firstSnapshot) replayIsConfirmed() bool {
-	return k.hashChecker.Replay.Matches() || k.hashChecker.QuorumAgrees()
+func (s *firstSnapshot) replayIsConfirmed() bool {
+	return s.hashChecker.Replay.Matches() || s.hashChecker.QuorumAgrees()
 }
 
 // isInitialState reports whether the snapshot that peers would receive precedes all commands. It
 // then cannot spread their results.
-func (k *firstSnapshot) isInitialState() bool {
-	newest := k.storage.Files.Inventory().Newest
-	return k.machine != nil && k.applyQueue.Disk == nil && newest != 0 &&
-		newest <= k.machine.InitialUpTo()
+func (s *firstSnapshot) isInitialState() bool {
+	newest := s.storage.Files.Inventory().Newest
+	return s.machine != nil && s.applyQueue.Disk == nil && newest != 0 &&
+		newest <= s.machine.InitialUpTo()
 }
 
 // foundersHaveBegun reports whether the other founders know of a chosen slot. Their first snapshots
 // then precede the first command too, so corrected code can still compute all their results again.
-func (k *firstSnapshot) foundersHaveBegun() bool {
-	members := k.replica.Members()
-	others := members.Voters().Without(k.cfg.Node)
+func (s *firstSnapshot) foundersHaveBegun() bool {
+	members := s.replica.Members()
+	others := members.Voters().Without(s.cfg.Node)
 	for id := others.Next(0); id != paxos.NoNode; id = others.Next(id + 1) {
-		if chosen, _ := k.replica.Heard(id); chosen == 0 {
+		if chosen, _ := s.replica.Heard(id); chosen == 0 {
 			return false
 		}
 	}
 	return true
 }
 
-func (k *firstSnapshot) settle() {
-	if !base.Closed(k.settled) {
-		close(k.settled)
+func (s *firstSnapshot) settle() {
+	if !base.Closed(s.settled) {
+		close(s.settled)
 	}
 }
 
 // startsFromNothing reports whether a request for entries comes from a user's machine that has
 // applied none.
-func (k *firstSnapshot) startsFromNothing(m *paxos.Message) bool {
-	witness, _ := k.peers.Witness()
-	return k.machine != nil && m.Span.Lo == 1 && m.VBallot == 0 && m.From != witness
+func (s *firstSnapshot) startsFromNothing(m *paxos.Message) bool {
+	witness, _ := s.peers.Witness()
+	return s.machine != nil && m.Span.Lo == 1 && m.VBallot == 0 && m.From != witness
 }
 
 // postponesFetch reports whether a peer's request for entries must wait for a snapshotProbe, which
 // it starts. It must be called before answersFetch.
-func (k *firstSnapshot) postponesFetch(m *paxos.Message) bool {
-	if k.applyQueue.Disk == nil || !k.startsFromNothing(m) || k.isFounder(m.From) {
+func (s *firstSnapshot) postponesFetch(m *paxos.Message) bool {
+	if s.applyQueue.Disk == nil || !s.startsFromNothing(m) || s.isFounder(m.From) {
 		return false
 	}
-	probe, process := k.peerProbes[m.From], k.peers.Process(m.From)
+	probe, process := s.peerProbes[m.From], s.peers.Process(m.From)
 	if probe == nil || probe.peerProcess != process {
 		probe = &snapshotProbe{peerProcess: process}
-		k.peerProbes[m.From] = probe
+		s.peerProbes[m.From] = probe
 	}
-	probe.start(k.machine, k.applyQueue, k.loopTurn)
+	probe.start(s.machine, s.applyQueue, s.loopTurn)
 	return !probe.finished
 }
 
 // answersFetch reports whether a peer's request for entries must be answered with a snapshot,
 // because the peer would apply them to a state other than the one with which the group began.
-func (k *firstSnapshot) answersFetch(m *paxos.Message) bool {
-	if !k.startsFromNothing(m) {
+func (s *firstSnapshot) answersFetch(m *paxos.Message) bool {
+	if !s.startsFromNothing(m) {
 		return false
 	}
 	// A founder has its own copy of that state: in its database, or until its process ends.
-	if k.applyQueue.Disk != nil {
-		return !k.isFounder(m.From) && !k.peerProbes[m.From].empty
+	if s.applyQueue.Disk != nil {
+		return !s.isFounder(m.From) && !s.peerProbes[m.From].empty
 	}
-	if k.isFounder(m.From) && k.founderProcesses[m.From] == k.peers.Process(m.From) {
+	if s.isFounder(m.From) && s.founderProcesses[m.From] == s.peers.Process(m.From) {
 		return false
 	}
 	// If no snapshot is in sight, the log is all that this node can offer.
-	first := &k.storage.Snapshots.First
+	first := &s.storage.Snapshots.First
 	expected := first.Freeze != nil && !first.Failed()
-	return k.storage.Files.Inventory().Newest != 0 || !base.Closed(k.settled) || expected
+	return s.storage.Files.Inventory().Newest != 0 || !base.Closed(s.settled) || expected
 }
 
 // RecordInitialState must be called before each command of a base.UserMachine. In a new group, it

@@ -39,55 +39,55 @@ type initialLevel struct {
 }
 
 // begin is called when the replica starts. fresh is the result of Readiness.Fresh.
-func (k *initialLevel) begin(now paxos.Time, fresh bool) {
-	log := k.storage.Log
-	if _, ok := k.cfg.Codec.(base.InitialLeveler); !ok ||
-		k.storage.Genesis.Founders[k.cfg.Node] != paxos.DiskID(log.ID()) {
+func (l *initialLevel) begin(now paxos.Time, fresh bool) {
+	log := l.storage.Log
+	if _, ok := l.cfg.Codec.(base.InitialLeveler); !ok ||
+		l.storage.Genesis.Founders[l.cfg.Node] != paxos.DiskID(log.ID()) {
 		return
 	}
-	k.mayBeNew = fresh
+	l.mayBeNew = fresh
 	// Some earlier releases use a restored directory without removing the marker.
-	justRestored := k.storage.Restored && k.replica.Prefix() <= storage.RestoredSlot
+	justRestored := l.storage.Restored && l.replica.Prefix() <= storage.RestoredSlot
 	if log.Status().Created || justRestored {
-		k.newUntil = now + newClusterPeriod
+		l.newUntil = now + newClusterPeriod
 	} else {
-		k.storage.ClearRestored()
+		l.storage.ClearRestored()
 	}
 }
 
 // onReady is called when the disk has caught up for the first time.
-func (k *initialLevel) onReady(now paxos.Time) {
-	if state := &k.applyQueue.Summary; k.mayBeNew && state.Revision <= 1 && state.Level == 0 {
-		k.newUntil = now + newClusterPeriod
+func (l *initialLevel) onReady(now paxos.Time) {
+	if state := &l.applyQueue.Summary; l.mayBeNew && state.Revision <= 1 && state.Level == 0 {
+		l.newUntil = now + newClusterPeriod
 	}
-	k.mayBeNew = false
+	l.mayBeNew = false
 }
 
 // advance proposes the level if that is due. It reports whether the level is about to rise.
-func (k *initialLevel) advance(now paxos.Time) (rising bool) {
-	if now >= k.newUntil {
+func (l *initialLevel) advance(now paxos.Time) (rising bool) {
+	if now >= l.newUntil {
 		return false
 	}
 	// A founder that has stopped since its handshake does not delay the level.
-	era := k.replica.Era()
-	level, known := k.roster.InitialLevel(era.Members.Voters())
-	if era.Era != 1 || k.applyQueue.Summary.Level >= level {
-		k.mayBeNew, k.newUntil = false, 0
-		k.storage.ClearRestored()
+	era := l.replica.Era()
+	level, known := l.roster.InitialLevel(era.Members.Voters())
+	if era.Era != 1 || l.applyQueue.Summary.Level >= level {
+		l.mayBeNew, l.newUntil = false, 0
+		l.storage.ClearRestored()
 		return false
 	}
-	if !known || k.replica.LiveLeader() == paxos.NoNode {
+	if !known || l.replica.LiveLeader() == paxos.NoNode {
 		return known
 	}
 	// One command is enough, so a follower waits for the leader's. It cannot rely on that command,
 	// because the leader may run an earlier release.
-	pause := 2 * paxos.Time(k.cfg.Beat)
-	if k.proposeAt == 0 && k.replica.Role() != paxos.Leader {
-		k.proposeAt = now + pause
+	pause := 2 * paxos.Time(l.cfg.Beat)
+	if l.proposeAt == 0 && l.replica.Role() != paxos.Leader {
+		l.proposeAt = now + pause
 	}
-	if now >= k.proposeAt && k.proposals.InternalIdle() {
-		k.proposeAt = now + pause
-		k.proposals.AddForAnyLeader(k.cfg.Codec.LevelCommand(level))
+	if now >= l.proposeAt && l.proposals.InternalIdle() {
+		l.proposeAt = now + pause
+		l.proposals.AddForAnyLeader(l.cfg.Codec.LevelCommand(level))
 	}
 	return true
 }

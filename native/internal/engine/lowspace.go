@@ -39,54 +39,54 @@ func newLowSpaceTracker(c base.Context, p *peer.Peers, space spaceMonitor) *lowS
 // broadcastSpaceStatus tells the peers whether this node lacks disk space, in a frame that also
 // carries the given flags. It then decides, from the reports of all nodes, whether to refuse
 // writes.
-func (d *lowSpaceTracker) broadcastSpaceStatus(all []wire.PeerStatus, flags frame.Flags) {
-	d.sendCondition(flags)
-	d.lowPeers &= d.peers.Current()
-	d.updateWriteRefusal(all)
+func (t *lowSpaceTracker) broadcastSpaceStatus(all []wire.PeerStatus, flags frame.Flags) {
+	t.sendCondition(flags)
+	t.lowPeers &= t.peers.Current()
+	t.updateWriteRefusal(all)
 }
 
-func (d *lowSpaceTracker) sendCondition(flags frame.Flags) {
-	if d.localSpace.Low() {
+func (t *lowSpaceTracker) sendCondition(flags frame.Flags) {
+	if t.localSpace.Low() {
 		flags |= frame.LacksSpace
 	}
-	to, report := d.peers.Connected()&d.peers.Current(), d.ownHealth()
+	to, report := t.peers.Connected()&t.peers.Current(), t.ownHealth()
 	for id := to.Next(0); id != paxos.NoNode; id = to.Next(id + 1) {
-		if buf, tag := d.peers.Buffer(), d.peers.Tag(); d.peers.SharingHealth().Has(id) {
-			d.peers.Send(id, wire.Urgent, frame.AppendHealth(buf, tag, flags, report))
+		if buf, tag := t.peers.Buffer(), t.peers.Tag(); t.peers.SharingHealth().Has(id) {
+			t.peers.Send(id, wire.Urgent, frame.AppendHealth(buf, tag, flags, report))
 		} else {
-			d.peers.Send(id, wire.Urgent, frame.AppendCondition(buf, tag, flags))
+			t.peers.Send(id, wire.Urgent, frame.AppendCondition(buf, tag, flags))
 		}
 	}
 }
 
 // onPeerReport records a peer's condition, and reports whether it has changed.
-func (d *lowSpaceTracker) onPeerReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
-	if lacks := flags&frame.LacksSpace != 0; lacks == d.lowPeers.Has(from) {
+func (t *lowSpaceTracker) onPeerReport(from paxos.NodeID, flags frame.Flags) (changed bool) {
+	if lacks := flags&frame.LacksSpace != 0; lacks == t.lowPeers.Has(from) {
 		return false
 	}
-	d.lowPeers ^= paxos.NodeSet(0).With(from)
+	t.lowPeers ^= paxos.NodeSet(0).With(from)
 	return true
 }
 
 // updateWriteRefusal makes this node refuse writes if no quorum can be formed without a voter that
 // lacks disk space. Voters that are down do not count toward that quorum; otherwise writes would
 // use up the reserved space of the remaining voters.
-func (d *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
+func (t *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
-	able, reconnect := 0, paxos.Time(d.cfg.ScaleTimeout(2*time.Second))
-	for _, m := range d.peers.Members(all) {
+	able, reconnect := 0, paxos.Time(t.cfg.ScaleTimeout(2*time.Second))
+	for _, m := range t.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.
-		seenAt := d.peers.Info(m.Node).SeenAt
-		gone := !m.Up && (seenAt == 0 || d.loopTurn.Now-seenAt > reconnect)
+		seenAt := t.peers.Info(m.Node).SeenAt
+		gone := !m.Up && (seenAt == 0 || t.loopTurn.Now-seenAt > reconnect)
 		switch {
 		case m.Life == 0 || gone:
-		case d.lowPeers.Has(m.Node) || (m.Node == d.cfg.Node && d.localSpace.Low()):
+		case t.lowPeers.Has(m.Node) || (m.Node == t.cfg.Node && t.localSpace.Low()):
 			lacking = lacking.With(m.Node)
 		default:
 			able++
 		}
 	}
-	era := d.replica.Era()
-	d.localSpace.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
+	era := t.replica.Era()
+	t.localSpace.NoteCluster(lacking, lacking != 0 && able < era.Members.Accept())
 }

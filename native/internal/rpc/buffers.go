@@ -31,48 +31,48 @@ type connReader struct {
 }
 
 // Read implements io.Reader.
-func (in *connReader) Read(b []byte) (int, error) {
-	if len(in.unread) == 0 && in.err == nil {
-		in.fill()
+func (r *connReader) Read(b []byte) (int, error) {
+	if len(r.unread) == 0 && r.err == nil {
+		r.fill()
 	}
-	if len(in.unread) == 0 {
-		return 0, in.err
+	if len(r.unread) == 0 {
+		return 0, r.err
 	}
-	n := copy(b, in.unread)
-	in.unread = in.unread[n:]
+	n := copy(b, r.unread)
+	r.unread = r.unread[n:]
 	return n, nil
 }
 
-func (in *connReader) fill() {
-	if in.pooledBuf != nil {
-		largeBufferPool.Put(in.pooledBuf)
-		in.pooledBuf, in.unread = nil, nil
+func (r *connReader) fill() {
+	if r.pooledBuf != nil {
+		largeBufferPool.Put(r.pooledBuf)
+		r.pooledBuf, r.unread = nil, nil
 	}
-	buf := in.unpooledBuf
-	if in.lastReadFilledBuf {
-		in.pooledBuf = largeBufferPool.Get().(*[largeBufferBytes]byte)
-		buf = in.pooledBuf[:]
+	buf := r.unpooledBuf
+	if r.lastReadFilledBuf {
+		r.pooledBuf = largeBufferPool.Get().(*[largeBufferBytes]byte)
+		buf = r.pooledBuf[:]
 	}
-	n, err := in.source.Read(buf)
-	in.unread, in.err, in.lastReadFilledBuf = buf[:n], err, n == len(buf)
+	n, err := r.source.Read(buf)
+	r.unread, r.err, r.lastReadFilledBuf = buf[:n], err, n == len(buf)
 }
 
 // growBuffer moves the output to a borrowed buffer, if n more bytes would make its own too large to
 // keep.
-func (o *frameWriter) growBuffer(n int) {
-	n += len(o.buf)
-	if n > max(cap(o.buf), maxIdleBufferBytes/2) && n <= largeBufferBytes {
+func (fw *frameWriter) growBuffer(n int) {
+	n += len(fw.buf)
+	if n > max(cap(fw.buf), maxIdleBufferBytes/2) && n <= largeBufferBytes {
 		large := largeBufferPool.Get().(*[largeBufferBytes]byte)
-		o.buf, o.unpooledBuf = append(large[:0], o.buf...), o.buf[:0]
+		fw.buf, fw.unpooledBuf = append(large[:0], fw.buf...), fw.buf[:0]
 	}
 }
 
 // releaseLargeBuffer gives up an output buffer if it is too large to keep, and returns the buffer
 // to use in its place. No write may be in progress.
-func (o *frameWriter) releaseLargeBuffer(b []byte) []byte {
+func (fw *frameWriter) releaseLargeBuffer(b []byte) []byte {
 	if cap(b) == largeBufferBytes {
 		largeBufferPool.Put((*[largeBufferBytes]byte)(b[:largeBufferBytes]))
-		b, o.unpooledBuf = o.unpooledBuf, nil
+		b, fw.unpooledBuf = fw.unpooledBuf, nil
 	}
 	if cap(b) > maxIdleBufferBytes {
 		return nil

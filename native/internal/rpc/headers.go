@@ -221,58 +221,58 @@ func toMetadata(fields []hpack.HeaderField) metadata.MD {
 }
 
 // addHeaderField adds a field to the current header block.
-func (o *frameWriter) addHeaderField(name, value string) {
+func (fw *frameWriter) addHeaderField(name, value string) {
 	if strings.HasSuffix(name, binaryHeaderSuffix) {
 		value = base64.RawStdEncoding.EncodeToString([]byte(value))
 	}
 	// The encoder writes to memory, and cannot fail.
-	_ = o.hpackEncoder.WriteField(hpack.HeaderField{Name: name, Value: value})
+	_ = fw.hpackEncoder.WriteField(hpack.HeaderField{Name: name, Value: value})
 }
 
-func (o *frameWriter) addMetadataFields(md metadata.MD) {
+func (fw *frameWriter) addMetadataFields(md metadata.MD) {
 	for name, values := range md {
 		for _, v := range values {
-			o.addHeaderField(name, v)
+			fw.addHeaderField(name, v)
 		}
 	}
 }
 
 // addResponseHeaders adds the response headers to the current header block.
-func (o *frameWriter) addResponseHeaders(call *Call) {
+func (fw *frameWriter) addResponseHeaders(call *Call) {
 	call.headersSent = true
 	if call.httpResponse != nil {
-		o.addHTTPHeaders(call.httpResponse)
+		fw.addHTTPHeaders(call.httpResponse)
 		return
 	}
 	if call.httpStatus == 0 {
-		o.addHeaderField(":status", "200")
+		fw.addHeaderField(":status", "200")
 	} else {
-		o.addHeaderField(":status", strconv.Itoa(call.httpStatus))
+		fw.addHeaderField(":status", strconv.Itoa(call.httpStatus))
 	}
-	o.addHeaderField("content-type", grpcContentType)
+	fw.addHeaderField("content-type", grpcContentType)
 	if call.err != nil && Status(call.err).Code() == codes.Unimplemented {
-		o.addHeaderField("grpc-accept-encoding", "gzip")
+		fw.addHeaderField("grpc-accept-encoding", "gzip")
 	}
 	if call.stream != nil {
-		o.addMetadataFields(call.stream.header)
+		fw.addMetadataFields(call.stream.header)
 	}
 }
 
 // addResponseTrailers adds the response trailers, which carry the call's status, to the current
 // header block.
-func (o *frameWriter) addResponseTrailers(call *Call) {
+func (fw *frameWriter) addResponseTrailers(call *Call) {
 	s := Status(call.err)
-	o.addHeaderField("grpc-status", strconv.Itoa(int(s.Code())))
+	fw.addHeaderField("grpc-status", strconv.Itoa(int(s.Code())))
 	if call.err != nil {
-		o.addHeaderField("grpc-message", percentEncode(s.Message()))
+		fw.addHeaderField("grpc-message", percentEncode(s.Message()))
 		if p := s.Proto(); len(p.GetDetails()) > 0 {
 			if b, err := proto.Marshal(p); err == nil {
-				o.addHeaderField("grpc-status-details-bin", string(b))
+				fw.addHeaderField("grpc-status-details-bin", string(b))
 			}
 		}
 	}
 	if call.stream != nil {
-		o.addMetadataFields(call.stream.trailer)
+		fw.addMetadataFields(call.stream.trailer)
 	}
 }
 

@@ -161,13 +161,13 @@ func (w *httpResponseWriter) FlushError() error {
 }
 
 // addHTTPHeaders adds the response headers of a plain request to the current header block.
-func (o *frameWriter) addHTTPHeaders(w *httpResponseWriter) {
-	o.addHeaderField(":status", strconv.Itoa(cmp.Or(w.status, http.StatusOK)))
+func (fw *frameWriter) addHTTPHeaders(w *httpResponseWriter) {
+	fw.addHeaderField(":status", strconv.Itoa(cmp.Or(w.status, http.StatusOK)))
 	for _, name := range slices.Sorted(maps.Keys(w.sentHeader)) {
 		for _, value := range w.sentHeader[name] {
 			f := hpack.HeaderField{Name: strings.ToLower(name), Value: value}
 			if validHeaderFields([]hpack.HeaderField{f}) { // skip HTTP/1 headers such as Connection
-				_ = o.hpackEncoder.WriteField(f) // writes to memory, and cannot fail
+				_ = fw.hpackEncoder.WriteField(f) // writes to memory, and cannot fail
 			}
 		}
 	}

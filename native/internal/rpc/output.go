@@ -38,48 +38,49 @@ type frameWriter struct {
 	headerBlock  bytes.Buffer // receives the encoder's output
 }
 
-func (o *frameWriter) init(mu *sync.Mutex) {
-	o.spaceFreed.L, o.sendWindow, o.initialStreamWindow = mu, initialWindow, initialWindow
-	o.hpackEncoder = hpack.NewEncoder(&o.headerBlock)
+func (fw *frameWriter) init(mu *sync.Mutex) {
+	fw.spaceFreed.L, fw.sendWindow, fw.initialStreamWindow = mu, initialWindow, initialWindow
+	fw.hpackEncoder = hpack.NewEncoder(&fw.headerBlock)
 }
 
-func (o *frameWriter) queueFrameHeader(kind http2.FrameType, flags http2.Flags, id uint32,
+func (fw *frameWriter) queueFrameHeader(kind http2.FrameType, flags http2.Flags, id uint32,
 	length int) {
-	o.growBuffer(frameHeaderBytes + length)
-	o.buf = append(o.buf, byte(length>>16), byte(length>>8), byte(length), byte(kind), byte(flags))
-	o.buf = binary.BigEndian.AppendUint32(o.buf, id)
+	fw.growBuffer(frameHeaderBytes + length)
+	fw.buf = append(fw.buf, byte(length>>16), byte(length>>8), byte(length))
+	fw.buf = append(fw.buf, byte(kind), byte(flags))
+	fw.buf = binary.BigEndian.AppendUint32(fw.buf, id)
 }
 
-func (o *frameWriter) queueFrame(kind http2.FrameType, flags http2.Flags, id uint32,
+func (fw *frameWriter) queueFrame(kind http2.FrameType, flags http2.Flags, id uint32,
 	payload []byte) {
-	o.queueFrameHeader(kind, flags, id, len(payload))
-	o.buf = append(o.buf, payload...)
+	fw.queueFrameHeader(kind, flags, id, len(payload))
+	fw.buf = append(fw.buf, payload...)
 }
 
 // queueUint32Frame queues a frame whose payload is a list of 32-bit numbers.
-func (o *frameWriter) queueUint32Frame(kind http2.FrameType, id uint32, numbers ...uint32) {
-	o.queueFrameHeader(kind, 0, id, 4*len(numbers))
+func (fw *frameWriter) queueUint32Frame(kind http2.FrameType, id uint32, numbers ...uint32) {
+	fw.queueFrameHeader(kind, 0, id, 4*len(numbers))
 	for _, n := range numbers {
-		o.buf = binary.BigEndian.AppendUint32(o.buf, n)
+		fw.buf = binary.BigEndian.AppendUint32(fw.buf, n)
 	}
 }
 
 // queueHeaderBlock queues the current header block as one or more frames.
-func (o *frameWriter) queueHeaderBlock(id uint32, flags http2.Flags) {
+func (fw *frameWriter) queueHeaderBlock(id uint32, flags http2.Flags) {
 	kind := http2.FrameHeaders
-	for o.headerBlock.Len() > maxFrameBytes {
-		o.queueFrame(kind, flags, id, o.headerBlock.Next(maxFrameBytes))
+	for fw.headerBlock.Len() > maxFrameBytes {
+		fw.queueFrame(kind, flags, id, fw.headerBlock.Next(maxFrameBytes))
 		kind, flags = http2.FrameContinuation, 0
 	}
-	o.queueFrame(kind, flags|http2.FlagHeadersEndHeaders, id, o.headerBlock.Bytes())
-	o.headerBlock.Reset()
+	fw.queueFrame(kind, flags|http2.FlagHeadersEndHeaders, id, fw.headerBlock.Bytes())
+	fw.headerBlock.Reset()
 }
 
 // queueHeaders queues the response headers, unless they have already been queued.
-func (o *frameWriter) queueHeaders(call *Call) {
+func (fw *frameWriter) queueHeaders(call *Call) {
 	if !call.headersSent {
-		o.addResponseHeaders(call)
-		o.queueHeaderBlock(call.streamID, 0)
+		fw.addResponseHeaders(call)
+		fw.queueHeaderBlock(call.streamID, 0)
 	}
 }
 
@@ -97,17 +98,20 @@ func (c *conn) sendMessage(call *Call, ownBytes int) {
 	}
 }
 
-func (o *frameWriter) hasSpace() bool { return o.sendWindow > 0 && len(o.buf) < writeBufferBytes }
+func (fw *frameWriter) hasSpace() bool {
+	return fw.sendWindow > 0 && len(fw.buf) < writeBufferBytes
+}
 
 // markCallReadyToSend adds a call to the ready list if it has data to send and flow control allows
 // sending.
-func (o *frameWriter) markCallReadyToSend(call *Call) {
+func (fw *frameWriter) markCallReadyToSend(call *Call) {
 	if call.outgoingMessage.unsentBytes > 0 && call.sendWindow > 0 && !call.inSendQueue {
 		call.inSendQueue = true
-		o.readyCalls = append(o.readyCalls, call)
+		fw.readyCalls = append(fw.readyCalls, call)
 	}
-	if len(o.readyCalls) > 2*maxStreams { // ended calls pile up if a client cancels but never reads
-		o.readyCalls = slices.DeleteFunc(o.readyCalls, func(call *Call) bool {
+	if len(fw.readyCalls) > 2*maxStreams {
+		// Ended calls pile up if a client cancels but never reads.
+		fw.readyCalls = slices.DeleteFunc(fw.readyCalls, func(call *Call) bool {
 			return call.removedFromConn.Load()
 		})
 	}

@@ -57,9 +57,9 @@ type connMemoryAndDeadlines struct {
 }
 
 // countRequestBytes adds bytes, which may be negative, to the memory of a call's request.
-func (u *connMemoryAndDeadlines) countRequestBytes(call *Call, bytes int) {
+func (d *connMemoryAndDeadlines) countRequestBytes(call *Call, bytes int) {
 	call.requestBytes += bytes
-	u.requestBytes += bytes
+	d.requestBytes += bytes
 }
 
 // admitRequestBytes charges bytes that have arrived for a call, whose current message has the

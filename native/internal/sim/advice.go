@@ -75,12 +75,12 @@ func (r *rescuedEntries) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Res
 
 // readablePrefix returns the last slot that can be reached from the newest intact snapshot through
 // records that are readable, and whose entries are known to be chosen.
-func (l *damageAssessment) readablePrefix() paxos.Slot {
-	s := l.intactSnapshotSlot
-	for ; s < l.chosenPrefix && s >= l.peerSnapshotSlot; s++ {
+func (a *damageAssessment) readablePrefix() paxos.Slot {
+	s := a.intactSnapshotSlot
+	for ; s < a.chosenPrefix && s >= a.peerSnapshotSlot; s++ {
 		// A segment's salt is stored only in its header and in the summaries.
-		r := l.lastRecordBySlot[s+1]
-		if r == nil || r.lost || (l.mayReplaceDisk && l.lostHeaders[r.file]) {
+		r := a.lastRecordBySlot[s+1]
+		if r == nil || r.lost || (a.mayReplaceDisk && a.lostHeaders[r.file]) {
 			break
 		}
 	}

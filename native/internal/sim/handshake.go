@@ -25,22 +25,22 @@ type handshake struct {
 }
 
 // dial takes the first step.
-func (n *simTransport) dial(c *outboundPeer) {
-	w, from := n.process.world, n.process.ID()
+func (t *simTransport) dial(c *outboundPeer) {
+	w, from := t.process.world, t.process.ID()
 	other := w.runningProcess(c.id)
 	if other == nil || other.network.closed || w.partitioned(from, c.id) {
 		if w.refusesDial(from, c.id) {
-			n.cfg.OnStopped(uint8(c.id))
+			t.cfg.OnStopped(uint8(c.id))
 		}
 		c.refusalReason = ""
-		n.redial(c)
+		t.redial(c)
 		return
 	}
-	h := &handshake{peer: c, refreshes: n.refreshes + other.network.refreshes,
-		peerSession: &peerSession{dialer: n, listener: other.network, localHello: n.localHello()}}
+	h := &handshake{peer: c, refreshes: t.refreshes + other.network.refreshes,
+		peerSession: &peerSession{dialer: t, listener: other.network, localHello: t.localHello()}}
 	w.After(w.messageDelay(from, c.id)+w.handshakeDelay(), func() {
 		answered, refusal := h.accept()
-		w.schedule(n.process, w.messageDelay(c.id, from)+w.handshakeDelay(),
+		w.schedule(t.process, w.messageDelay(c.id, from)+w.handshakeDelay(),
 			func() { h.finish(answered, refusal) })
 	})
 }
@@ -107,13 +107,13 @@ func (h *handshake) finish(answered bool, refusal error) {
 }
 
 // dropEarlierProcess ends the sessions with the predecessor of a process that has been admitted.
-func (n *simTransport) dropEarlierProcess(current *simTransport) {
+func (t *simTransport) dropEarlierProcess(current *simTransport) {
 	id := current.process.ID()
-	if s := n.inboundSessions[id]; s != nil && s.dialer != current {
-		n.inboundSessions[id] = nil
+	if s := t.inboundSessions[id]; s != nil && s.dialer != current {
+		t.inboundSessions[id] = nil
 	}
-	if c := n.peers[id]; c != nil && c.session != nil && c.session.listener != current {
-		n.redial(c)
+	if c := t.peers[id]; c != nil && c.session != nil && c.session.listener != current {
+		t.redial(c)
 	}
 }
 

@@ -30,8 +30,8 @@ type voterID struct {
 
 // recordVoterDiskID records the disk ID in a handshake under the sender's node number and
 // incarnation number.
-func (h *chosenLogChecker) recordVoterDiskID(hello *wire.Hello) {
-	h.diskByVoter[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
+func (c *chosenLogChecker) recordVoterDiskID(hello *wire.Hello) {
+	c.diskByVoter[voterID{paxos.NodeID(hello.Node), paxos.Life(hello.Life)}] = hello.Disk
 }
 
 // replicaObserver implements recording.Observer for one process.

@@ -70,83 +70,83 @@ func (p *Process) NewNetwork(c wire.Config) (base.Network, error) {
 }
 
 // Connect ignores the address, because a simulated machine never changes its address.
-func (n *simTransport) Connect(node uint8, _ string) error {
-	if n.peers[node] == nil {
+func (t *simTransport) Connect(node uint8, _ string) error {
+	if t.peers[node] == nil {
 		c := &outboundPeer{id: paxos.NodeID(node)}
-		n.peers[node] = c
-		n.redial(c)
+		t.peers[node] = c
+		t.redial(c)
 	}
 	return nil
 }
 
-func (n *simTransport) Offer(node uint8, url string) error { return n.Connect(node, url) }
+func (t *simTransport) Offer(node uint8, url string) error { return t.Connect(node, url) }
 
-func (n *simTransport) Disconnect(node uint8) { n.peers[node] = nil }
+func (t *simTransport) Disconnect(node uint8) { t.peers[node] = nil }
 
 // redial drops the current session and dials again, with the longest backoff that package wire
 // uses.
-func (n *simTransport) redial(c *outboundPeer) {
-	w := n.process.world
-	pause := w.Between(c.redialBackoff/2, c.redialBackoff) + w.messageDelay(n.process.ID(), c.id)
+func (t *simTransport) redial(c *outboundPeer) {
+	w := t.process.world
+	pause := w.Between(c.redialBackoff/2, c.redialBackoff) + w.messageDelay(t.process.ID(), c.id)
 	c.session, c.queuedMessages = nil, nil
 	c.redialBackoff = min(max(2*c.redialBackoff, 50*time.Millisecond), maxRedialBackoff)
-	w.schedule(n.process, pause, func() {
-		if n.peers[c.id] == c && !n.closed {
-			n.dial(c)
+	w.schedule(t.process, pause, func() {
+		if t.peers[c.id] == c && !t.closed {
+			t.dial(c)
 		}
 	})
 }
 
-func (n *simTransport) localHello() wire.Hello {
-	h := n.cfg.Hello()
+func (t *simTransport) localHello() wire.Hello {
+	h := t.cfg.Hello()
 	h.Version = wire.Version
-	if n.process.world.Plan.Older && h.Node == 1 {
+	if t.process.world.Plan.Older && h.Node == 1 {
 		h.Messages = 0
-	} else if n.process.world.Plan.unpaired {
+	} else if t.process.world.Plan.unpaired {
 		h.Messages = 1
 	}
 	return h
 }
 
-func (n *simTransport) admitPeer(mine, theirs *wire.Hello) error {
-	n.process.world.noteContact(n.process, theirs)
-	if err := errors.Join(mine.Check(theirs), n.cfg.Judge(*theirs)); err != nil {
+func (t *simTransport) admitPeer(mine, theirs *wire.Hello) error {
+	t.process.world.noteContact(t.process, theirs)
+	if err := errors.Join(mine.Check(theirs), t.cfg.Judge(*theirs)); err != nil {
 		return err
 	}
 	// Admit refuses a peer whose disk has lost acknowledged records. That is a bug unless the peer
 	// could not detect the loss itself.
-	if err := n.cfg.Admit(*theirs); err != nil {
-		w := n.process.world
+	if err := t.cfg.Admit(*theirs); err != nil {
+		w := t.process.world
 		if m := w.machines[theirs.Node]; m.diskRolledBack {
 			m.refusedToRunErr = err
 		} else if !w.endRunIfDataLossUndetectable(m, math.MaxUint64) {
 			w.Fail("refused", "node %d refused a peer whose disk needs no replacement: %v",
-				n.process.ID(), err)
+				t.process.ID(), err)
 		}
 		return err
 	}
 	return nil
 }
 
-func (n *simTransport) Send(to uint8, lane wire.Lane, msg []byte) error {
+func (t *simTransport) Send(to uint8, lane wire.Lane, msg []byte) error {
 	if lane == wire.Bulk {
-		defer n.Flush(to)
-		return n.Queue(to, msg)
+		defer t.Flush(to)
+		return t.Queue(to, msg)
 	}
-	if n.peers[to] == nil {
+	if t.peers[to] == nil {
 		return wire.ErrNoPeer
 	}
-	n.sendFrame(n.peers[to], lane, [][]byte{bytes.Clone(msg)})
+	t.sendFrame(t.peers[to], lane, [][]byte{bytes.Clone(msg)})
 	return nil
 }
 
-func (n *simTransport) Queue(to uint8, msg []byte) error {
-	c := n.peers[to]
+func (t *simTransport) Queue(to uint8, msg []byte) error {
+	c := t.peers[to]
 	if c == nil {
 		return wire.ErrNoPeer
 	}
-	if w := n.process.world; frame.Kind(msg[0]) == frame.SnapshotPiece && !n.process.dead {
-		w.checkSnapshotSender(n.process)
+	if w := t.process.world; frame.Kind(msg[0]) == frame.SnapshotPiece && !t.process.dead {
+		w.checkSnapshotSender(t.process)
 		if f, _ := frame.Decode(msg); len(f.Body) > 0 {
 			w.machines[to].newestSnapshotSent = max(w.machines[to].newestSnapshotSent, f.Snapshot)
 		}
@@ -155,18 +155,18 @@ func (n *simTransport) Queue(to uint8, msg []byte) error {
 	return nil
 }
 
-func (n *simTransport) Flush(to uint8) {
-	if c := n.peers[to]; c != nil && len(c.queuedMessages) > 0 {
-		n.sendFrame(c, wire.Bulk, c.queuedMessages)
+func (t *simTransport) Flush(to uint8) {
+	if c := t.peers[to]; c != nil && len(c.queuedMessages) > 0 {
+		t.sendFrame(c, wire.Bulk, c.queuedMessages)
 		c.queuedMessages = nil
 	}
 }
 
 // sendFrame sends messages as one frame.
-func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]byte) {
-	w, from, s, size := n.process.world, n.process.ID(), c.session, 0
+func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]byte) {
+	w, from, s, size := t.process.world, t.process.ID(), c.session, 0
 	l := &w.links[from][c.id]
-	if s == nil || n.process.dead || l.isCut ||
+	if s == nil || t.process.dead || l.isCut ||
 		(!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss)) {
 		return
 	}
@@ -177,7 +177,7 @@ func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	leaves, purpose := w.now, wire.ForUrgent
 	if lane == wire.Bulk {
 		purpose = wire.ForBulk
-		if n.Backlog(uint8(c.id)).Bytes > max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
+		if t.Backlog(uint8(c.id)).Bytes > max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
 			return
 		}
 		if rate := w.Plan.Bandwidth; rate > 0 {
@@ -198,42 +198,42 @@ func (n *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 	})
 }
 
-func (n *simTransport) Backlog(to uint8) wire.Backlog {
-	w := n.process.world
-	rate, busy := w.Plan.Bandwidth, w.links[n.process.ID()][to].busyUntil-w.now
-	if rate == 0 || n.peers[to] == nil {
+func (t *simTransport) Backlog(to uint8) wire.Backlog {
+	w := t.process.world
+	rate, busy := w.Plan.Bandwidth, w.links[t.process.ID()][to].busyUntil-w.now
+	if rate == 0 || t.peers[to] == nil {
 		return wire.Backlog{}
 	}
 	return wire.Backlog{Bytes: int(max(busy, 0) * time.Duration(rate) / time.Second),
 		PerSecond: float64(rate)}
 }
 
-func (n *simTransport) Status() (all []wire.PeerStatus) {
-	for id, c := range n.peers {
+func (t *simTransport) Status() (all []wire.PeerStatus) {
+	for id, c := range t.peers {
 		if c == nil {
 			continue
 		}
 		s := wire.PeerStatus{Node: uint8(id), Refused: c.refusalReason != "", Why: c.refusalReason}
 		if c.session != nil {
 			s.Up, s.Data, s.Hello = true, true, c.session.remoteHello
-			s.RTT = n.process.world.roundTripTime(n.process.ID(), c.id)
+			s.RTT = t.process.world.roundTripTime(t.process.ID(), c.id)
 		}
 		all = append(all, s)
 	}
 	return all
 }
 
-func (n *simTransport) Stats() wire.Stats { return wire.Stats{} }
+func (t *simTransport) Stats() wire.Stats { return wire.Stats{} }
 
 // Refresh ends all sessions of this process, both outbound and inbound.
-func (n *simTransport) Refresh() {
-	n.refreshes++
-	for id, c := range n.peers {
+func (t *simTransport) Refresh() {
+	t.refreshes++
+	for id, c := range t.peers {
 		if c != nil && c.session != nil {
-			n.redial(c)
+			t.redial(c)
 		}
-		if s := n.inboundSessions[id]; s != nil {
-			delay := n.process.world.messageDelay(n.process.ID(), paxos.NodeID(id))
+		if s := t.inboundSessions[id]; s != nil {
+			delay := t.process.world.messageDelay(t.process.ID(), paxos.NodeID(id))
 			s.disconnectAfter(delay, func() bool {
 				return true
 			})
@@ -241,9 +241,9 @@ func (n *simTransport) Refresh() {
 	}
 }
 
-func (n *simTransport) Close() {
-	n.closed = true
-	n.Refresh()
+func (t *simTransport) Close() {
+	t.closed = true
+	t.Refresh()
 }
 
 // disconnectAfter waits for d and then, if broken returns true, makes the dialer drop the session
@@ -259,8 +259,8 @@ func (s *peerSession) disconnectAfter(d time.Duration, broken func() bool) {
 
 // simulatePingTimeout simulates the ping timeout. When the timeout expires, it breaks each incoming
 // connection whose dialer still cannot hear this process.
-func (n *simTransport) simulatePingTimeout(silent func(dialer paxos.NodeID) bool) {
-	for id, s := range n.inboundSessions {
+func (t *simTransport) simulatePingTimeout(silent func(dialer paxos.NodeID) bool) {
+	for id, s := range t.inboundSessions {
 		if s != nil {
 			s.disconnectAfter(wire.DefaultTimeout, func() bool { return silent(paxos.NodeID(id)) })
 		}

@@ -32,31 +32,31 @@ type writtenRecord struct {
 	durableAt time.Duration // when it became durable
 }
 
-func (j *diskWriteHistory) add(records []paxos.Record) {
+func (h *diskWriteHistory) add(records []paxos.Record) {
 	for _, r := range records {
 		r.Entries = nil
-		j.writes = append(j.writes, writtenRecord{Record: r})
+		h.writes = append(h.writes, writtenRecord{Record: r})
 	}
 }
 
-func (j *diskWriteHistory) markDurable(lsn paxos.LSN, now time.Duration) {
-	for ; j.durableCount < len(j.writes) && j.writes[j.durableCount].LSN <= lsn; j.durableCount++ {
-		j.writes[j.durableCount].durableAt = now
+func (h *diskWriteHistory) markDurable(lsn paxos.LSN, now time.Duration) {
+	for ; h.durableCount < len(h.writes) && h.writes[h.durableCount].LSN <= lsn; h.durableCount++ {
+		h.writes[h.durableCount].durableAt = now
 	}
 }
 
 // advanceLossDetectableCount notes that the node is still running.
-func (j *diskWriteHistory) advanceLossDetectableCount(now time.Duration) {
-	for j.lossDetectableCount < j.durableCount &&
+func (h *diskWriteHistory) advanceLossDetectableCount(now time.Duration) {
+	for h.lossDetectableCount < h.durableCount &&
 		now >= lostRecordDetectableAge+
-			max(j.writes[j.lossDetectableCount].durableAt, j.diskWritableSince) {
-		j.lossDetectableCount++
+			max(h.writes[h.lossDetectableCount].durableAt, h.diskWritableSince) {
+		h.lossDetectableCount++
 	}
 }
 
 // deferLossDetectionUntil notes that the node cannot write to its disk until the given time.
-func (j *diskWriteHistory) deferLossDetectionUntil(until time.Duration) {
-	j.diskWritableSince = max(j.diskWritableSince, until)
+func (h *diskWriteHistory) deferLossDetectionUntil(until time.Duration) {
+	h.diskWritableSince = max(h.diskWritableSince, until)
 }
 
 // A damageAssessment is the oracle's verdict on the damage to one disk.
@@ -138,9 +138,9 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 
 // hidesLogEnd reports whether an unreadable block covers the place at which the next record would
 // begin. No record is lost then, but without a summary the node cannot know that.
-func (l *damageAssessment) hidesLogEnd(damage []Damage) bool {
-	file, end := newestFile(l.damagedDisk, isLogFile), diskBlockBytes
-	for _, r := range l.logRecords {
+func (a *damageAssessment) hidesLogEnd(damage []Damage) bool {
+	file, end := newestFile(a.damagedDisk, isLogFile), diskBlockBytes
+	for _, r := range a.logRecords {
 		if r.file == file {
 			end = r.endOffset
 		}

@@ -262,10 +262,10 @@ func (p *Process) Wait(ctx context.Context, ready, stopped <-chan struct{},
 // Sleep blocks the current task for d of virtual time.
 func (p *Process) Sleep(d time.Duration) { _ = p.Wait(context.Background(), nil, nil, d) }
 
-func (t *coroutine) canResume(now time.Duration) bool {
+func (c *coroutine) canResume(now time.Duration) bool {
 	// Check the length first, because Closed would receive a buffered value before Wait can.
-	return len(t.wakeSignal) > 0 || base.Closed(t.wakeSignal) || base.Closed(t.nodeStopped) ||
-		base.Closed(t.ctxDone) || (t.wakeAt != 0 && now >= t.wakeAt)
+	return len(c.wakeSignal) > 0 || base.Closed(c.wakeSignal) || base.Closed(c.nodeStopped) ||
+		base.Closed(c.ctxDone) || (c.wakeAt != 0 && now >= c.wakeAt)
 }
 
 // resumeCoroutines runs the runnable tasks until all remaining tasks are blocked.

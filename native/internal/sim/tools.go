@@ -97,8 +97,8 @@ type logReplayChecker struct {
 	process *Process
 }
 
-func (x logReplayChecker) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
-	x.process.world.recordChosen(x.process, slot, e)
+func (c logReplayChecker) Apply(slot paxos.Slot, e *paxos.Entry, _ bool) base.Result {
+	c.process.world.recordChosen(c.process, slot, e)
 	return base.Result{}
 }
 

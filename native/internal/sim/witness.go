@@ -28,24 +28,24 @@ type inMemoryWitness struct {
 	recordsBySlot map[paxos.Slot][]byte
 }
 
-func (x *inMemoryWitness) Next(s paxos.Slot) (paxos.Slot, []byte) {
-	if i, _ := slices.BinarySearch(x.sortedSlots, s); i < len(x.sortedSlots) {
-		return x.sortedSlots[i], x.recordsBySlot[x.sortedSlots[i]]
+func (w *inMemoryWitness) Next(s paxos.Slot) (paxos.Slot, []byte) {
+	if i, _ := slices.BinarySearch(w.sortedSlots, s); i < len(w.sortedSlots) {
+		return w.sortedSlots[i], w.recordsBySlot[w.sortedSlots[i]]
 	}
 	return 0, nil
 }
 
-func (x *inMemoryWitness) Put(s paxos.Slot, row []byte) {
-	i, found := slices.BinarySearch(x.sortedSlots, s)
-	x.recordsBySlot[s] = bytes.Clone(row)
+func (w *inMemoryWitness) Put(s paxos.Slot, row []byte) {
+	i, found := slices.BinarySearch(w.sortedSlots, s)
+	w.recordsBySlot[s] = bytes.Clone(row)
 	switch {
 	case row != nil && !found:
-		x.sortedSlots = slices.Insert(x.sortedSlots, i, s)
+		w.sortedSlots = slices.Insert(w.sortedSlots, i, s)
 	case row == nil && found:
-		x.sortedSlots = slices.Delete(x.sortedSlots, i, i+1)
+		w.sortedSlots = slices.Delete(w.sortedSlots, i, i+1)
 	}
 	if s != 0 && row != nil {
-		x.votesAwaitingModelCheck = append(x.votesAwaitingModelCheck, x.recordsBySlot[s])
+		w.votesAwaitingModelCheck = append(w.votesAwaitingModelCheck, w.recordsBySlot[s])
 	}
 }
 

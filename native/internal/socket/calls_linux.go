@@ -25,18 +25,18 @@ type syscallArgsAndResults struct {
 	err              error
 }
 
-func (c *rawIO) init(raw syscall.RawConn) {
-	c.rawConn = raw
-	c.readState.rawConnCallback = func(fd uintptr) bool {
+func (r *rawIO) init(raw syscall.RawConn) {
+	r.rawConn = raw
+	r.readState.rawConnCallback = func(fd uintptr) bool {
 		for {
-			c.readState.bytesTransferred, c.readState.err = sysRead(fd, c.readState.buf)
-			if c.readState.err != syscall.EINTR {
-				return c.readState.err != syscall.EAGAIN
+			r.readState.bytesTransferred, r.readState.err = sysRead(fd, r.readState.buf)
+			if r.readState.err != syscall.EINTR {
+				return r.readState.err != syscall.EAGAIN
 			}
 		}
 	}
-	c.writeState.rawConnCallback = func(fd uintptr) bool {
-		c.writeState.bytesTransferred, c.writeState.err = sysWrite(fd, c.writeState.buf)
+	r.writeState.rawConnCallback = func(fd uintptr) bool {
+		r.writeState.bytesTransferred, r.writeState.err = sysWrite(fd, r.writeState.buf)
 		return true
 	}
 }

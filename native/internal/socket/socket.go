@@ -65,23 +65,23 @@ func NewLimiter(most int, reached func()) *Limiter {
 }
 
 // Count returns the number of open connections, and the limit.
-func (m *Limiter) Count() (open, most int) { return len(m.semaphore), cap(m.semaphore) }
+func (lim *Limiter) Count() (open, most int) { return len(lim.semaphore), cap(lim.semaphore) }
 
 // Refuse sets whether new connections are closed as soon as they arrive.
-func (m *Limiter) Refuse(on bool) { m.refusesNewConns.Store(on) }
+func (lim *Limiter) Refuse(on bool) { lim.refusesNewConns.Store(on) }
 
 // CloseAll closes the open connections. Each counts toward the limit until its user closes it too.
-func (m *Limiter) CloseAll() {
-	for c := range m.openConns.Range {
+func (lim *Limiter) CloseAll() {
+	for c := range lim.openConns.Range {
 		_ = c.(net.Conn).Close() // its user may have just closed it
 	}
 }
 
-// Limit returns a listener whose connections count toward m's limit, and are wrapped as by Wrap. At
-// the limit, Accept waits until another connection closes.
-func (m *Limiter) Limit(l net.Listener) net.Listener {
+// Limit returns a listener whose connections count toward lim's limit, and are wrapped as by Wrap.
+// At the limit, Accept waits until another connection closes.
+func (lim *Limiter) Limit(l net.Listener) net.Listener {
 	done := make(chan struct{})
-	return &limitedListener{Listener: l, Limiter: m, closed: done,
+	return &limitedListener{Listener: l, Limiter: lim, closed: done,
 		signalClosed: sync.OnceFunc(func() { close(done) })}
 }
 

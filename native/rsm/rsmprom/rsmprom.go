@@ -75,27 +75,27 @@ func (*nodeCollector) Describe(out chan<- *prometheus.Desc) {
 // Collect implements prometheus.Collector.
 func (*nodeCollector) Collect(chan<- prometheus.Metric) {}
 
-func (s *nodeCollector) nodeIsRunning() bool {
-	return s.collect != nil && !base.Closed(s.nodeStopped)
+func (c *nodeCollector) nodeIsRunning() bool {
+	return c.collect != nil && !base.Closed(c.nodeStopped)
 }
 
-func (s *nodeCollector) attachNode(collect func(metric.Sink), done <-chan struct{}) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.nodeIsRunning() {
+func (c *nodeCollector) attachNode(collect func(metric.Sink), done <-chan struct{}) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.nodeIsRunning() {
 		return errors.New("it is already registered: give each group its own Config.Cluster")
 	}
-	s.collect, s.nodeStopped = collect, done
+	c.collect, c.nodeStopped = collect, done
 	return nil
 }
 
-func (s *nodeCollector) reportMetrics(out metric.Sink) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if !s.nodeIsRunning() {
-		s.collect = nil // let the node's memory be collected
+func (c *nodeCollector) reportMetrics(out metric.Sink) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !c.nodeIsRunning() {
+		c.collect = nil // let the node's memory be collected
 		return
 	}
-	s.collect(out)
+	c.collect(out)
 	version.Get().Collect(out)
 }

@@ -15,15 +15,15 @@ const failureLostCommit = "the machine's files do not survive a crash"
 type dirContents fstest.MapFS
 
 // writeToTempDir copies the files into a new temporary directory.
-func (f dirContents) writeToTempDir() (dir string, err error) {
+func (c dirContents) writeToTempDir() (dir string, err error) {
 	if dir, err = os.MkdirTemp("", "rsmtest"); err != nil {
 		return "", err
 	}
-	return dir, os.CopyFS(dir, fstest.MapFS(f))
+	return dir, os.CopyFS(dir, fstest.MapFS(c))
 }
 
-func (f dirContents) equal(other dirContents) bool {
-	return maps.EqualFunc(f, other, func(a, b *fstest.MapFile) bool {
+func (c dirContents) equal(other dirContents) bool {
+	return maps.EqualFunc(c, other, func(a, b *fstest.MapFile) bool {
 		return bytes.Equal(a.Data, b.Data)
 	})
 }

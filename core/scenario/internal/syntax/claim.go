@@ -138,10 +138,10 @@ type Asked struct {
 }
 
 // Text returns the conditions, joined by "and".
-func (c *Reachable) Text() string {
-	texts := make([]string, len(c.Parts))
+func (r *Reachable) Text() string {
+	texts := make([]string, len(r.Parts))
 	for i := range texts {
-		texts[i] = c.Parts[i].Text
+		texts[i] = r.Parts[i].Text
 	}
 	return strings.Join(texts, " and ")
 }

@@ -258,9 +258,9 @@ func (c *completer) classifyWord(word string) wordClass {
 }
 
 // validateProtocolIfNamed validates the protocol of a line, unless its name is still missing.
-func (e *scenarioBuilder) validateProtocolIfNamed(p *Protocol) {
+func (b *scenarioBuilder) validateProtocolIfNamed(p *Protocol) {
 	if p.Name != "" {
-		e.addErrorIfAny(ValidateProtocol(e.vocabulary, p))
+		b.addErrorIfAny(ValidateProtocol(b.vocabulary, p))
 	}
 }
 

@@ -39,47 +39,47 @@ type scenarioBuilder struct {
 }
 
 // build builds the given run of the `case` block with index c.
-func (e *scenarioBuilder) build(c, run int) *Scenario {
-	e.caseIndex = c
-	s := &Scenario{Run: run, Values: e.substituter.bindings}
-	if len(e.file.Cases) > 0 {
-		s.Case = e.file.Cases[c].Name
-		s.CaseTitle = e.expandCaseTitle(&e.file.Cases[c])
+func (b *scenarioBuilder) build(c, run int) *Scenario {
+	b.caseIndex = c
+	s := &Scenario{Run: run, Values: b.substituter.bindings}
+	if len(b.file.Cases) > 0 {
+		s.Case = b.file.Cases[c].Name
+		s.CaseTitle = b.expandCaseTitle(&b.file.Cases[c])
 	}
-	parts := e.file.sharedAndCaseBlocks(c)
-	e.buildHeader(parts)
-	s.headerLines, e.manuallyScheduled = e.headerLines, e.header.ByHand
-	own := e.vocabulary.findProtocol(e.header.Protocol.Name)
+	parts := b.file.sharedAndCaseBlocks(c)
+	b.buildHeader(parts)
+	s.headerLines, b.manuallyScheduled = b.headerLines, b.header.ByHand
+	own := b.vocabulary.findProtocol(b.header.Protocol.Name)
 	search := false
 	for _, part := range parts {
-		s.Body = append(s.Body, e.parseBody(part.Body, own, &search)...)
+		s.Body = append(s.Body, b.parseBody(part.Body, own, &search)...)
 		if part == parts[0] {
 			s.Common = len(s.Body)
 		}
 	}
 	for _, part := range parts {
 		for i := range part.Controls {
-			s.Controls = append(s.Controls, e.parseControlBlock(&part.Controls[i], search))
+			s.Controls = append(s.Controls, b.parseControlBlock(&part.Controls[i], search))
 		}
 	}
-	if e.header.Protocol.Name == "" && len(s.Body) > 0 && !e.headerInvalid {
-		e.addError(&Error{Pos: s.Body[0].Source().Pos,
+	if b.header.Protocol.Name == "" && len(s.Body) > 0 && !b.headerInvalid {
+		b.addError(&Error{Pos: s.Body[0].Source().Pos,
 			Problem: "no protocol is declared above this line",
 			Wanted:  "a line like `protocol paxos`"})
 	}
-	s.Header = e.header
+	s.Header = b.header
 	return s
 }
 
 // expandCaseTitle returns the title of a `case` block with its variables substituted.
-func (e *scenarioBuilder) expandCaseTitle(c *Case) string {
+func (b *scenarioBuilder) expandCaseTitle(c *Case) string {
 	if c.Title == "" {
 		return ""
 	}
-	words, err := e.substituter.expandWord(c.Title, true)
+	words, err := b.substituter.expandWord(c.Title, true)
 	if err != nil {
 		err.Pos = c.Line.Pos
-		e.addError(err)
+		b.addError(err)
 		return c.Title
 	}
 	return words[0]
@@ -87,53 +87,53 @@ func (e *scenarioBuilder) expandCaseTitle(c *Case) string {
 
 // buildHeader parses the setup lines, such as `protocol` and `servers`. A line in a `case` block
 // overrides the same kind of line in the shared lines above the first block.
-func (e *scenarioBuilder) buildHeader(parts []*Part) {
-	e.header = defaultHeader()
+func (b *scenarioBuilder) buildHeader(parts []*Part) {
+	b.header = defaultHeader()
 	for _, part := range parts {
 		// The `about` lines of one block accumulate, but those of a `case` block replace the shared
 		// ones.
-		before := e.header.About
-		e.header.About = nil
-		part.eachHeaderLine(e.parseHeaderLine)
-		if e.header.About == nil {
-			e.header.About = before
+		before := b.header.About
+		b.header.About = nil
+		part.eachHeaderLine(b.parseHeaderLine)
+		if b.header.About == nil {
+			b.header.About = before
 		}
 	}
-	e.setSeedFromLoopVariable()
-	for _, role := range e.header.Roles {
+	b.setSeedFromLoopVariable()
+	for _, role := range b.header.Roles {
 		for _, n := range role.Nodes {
-			if !e.header.Has(n) {
-				e.header.Nodes = append(e.header.Nodes, n)
+			if !b.header.Has(n) {
+				b.header.Nodes = append(b.header.Nodes, n)
 			}
 		}
 	}
-	for i := range e.header.Links {
-		l := &e.header.Links[i]
+	for i := range b.header.Links {
+		l := &b.header.Links[i]
 		for _, n := range slices.Concat(l.From, l.To) {
-			e.validateNode(nameRef{refToNode, n, l.Pos})
+			b.validateNode(nameRef{refToNode, n, l.Pos})
 		}
 	}
-	e.validateHeader()
+	b.validateHeader()
 }
 
-// parseHeaderLine parses one header line into e.header.
-func (e *scenarioBuilder) parseHeaderLine(l *Line) {
-	p := e.newLineParser(l)
+// parseHeaderLine parses one header line into b.header.
+func (b *scenarioBuilder) parseHeaderLine(l *Line) {
+	p := b.newLineParser(l)
 	if p == nil {
-		e.headerInvalid = true
+		b.headerInvalid = true
 		return
 	}
-	p.parseHeaderLine(&e.header)
-	e.headerLines = append(e.headerLines, joinWords(p.words))
+	p.parseHeaderLine(&b.header)
+	b.headerLines = append(b.headerLines, joinWords(p.words))
 	if p.err != nil {
-		e.addError(p.err)
-		e.headerInvalid = true
+		b.addError(p.err)
+		b.headerInvalid = true
 	}
 }
 
 // setSeedFromLoopVariable sets the seed to the value of an `each seed` line.
-func (e *scenarioBuilder) setSeedFromLoopVariable() {
-	for _, v := range e.substituter.bindings {
+func (b *scenarioBuilder) setSeedFromLoopVariable() {
+	for _, v := range b.substituter.bindings {
 		if v.Name != "seed" {
 			continue
 		}
@@ -141,16 +141,16 @@ func (e *scenarioBuilder) setSeedFromLoopVariable() {
 		text := strings.Join(v.Words, " ")
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			e.addError(&Error{Pos: e.seedPos(), Problem: "`" + text + "` is not a valid seed",
+			b.addError(&Error{Pos: b.seedPos(), Problem: "`" + text + "` is not a valid seed",
 				Wanted: "a whole number below 2^64"})
 		}
-		e.header.Seed = seed
+		b.header.Seed = seed
 	}
 }
 
 // seedPos returns the position of the `each seed` line.
-func (e *scenarioBuilder) seedPos() Pos {
-	for _, part := range e.file.sharedAndCaseBlocks(e.caseIndex) {
+func (b *scenarioBuilder) seedPos() Pos {
+	for _, part := range b.file.sharedAndCaseBlocks(b.caseIndex) {
 		for _, l := range part.Each {
 			if slices.ContainsFunc(l.Words, func(w Word) bool { return w.Text == "seed" }) {
 				return l.Pos
@@ -162,61 +162,61 @@ func (e *scenarioBuilder) seedPos() Pos {
 
 // newLineParser substitutes the variables of l and returns a parser for the result. If substitution
 // fails, it reports the error and returns nil.
-func (e *scenarioBuilder) newLineParser(l *Line) *lineParser {
-	e.linesParsed++
-	words, err := e.substituter.expandLine(l)
+func (b *scenarioBuilder) newLineParser(l *Line) *lineParser {
+	b.linesParsed++
+	words, err := b.substituter.expandLine(l)
 	if err != nil {
-		e.addError(err)
+		b.addError(err)
 		return nil
 	}
-	return &lineParser{line: l, words: words, canonicalizeKeywords: e.isFirstPass,
-		header: &e.header, warn: e.warn}
+	return &lineParser{line: l, words: words, canonicalizeKeywords: b.isFirstPass,
+		header: &b.header, warn: b.warn}
 }
 
 // parseControlBlock parses a `control` block, which repeats the scenario's steps with another
 // protocol.
-func (e *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
+func (b *scenarioBuilder) parseControlBlock(c *Control, search bool) Variant {
 	v := Variant{Origin: Origin{Pos: c.Line.Pos}}
-	if p := e.newLineParser(&c.Line); p != nil {
+	if p := b.newLineParser(&c.Line); p != nil {
 		p.requireKeyword("control")
 		v.Protocol = p.parseProtocol()
 		v.Origin = p.sourceLocation()
 		if p.err != nil {
-			e.addError(p.err)
+			b.addError(p.err)
 		} else {
-			e.addErrorIfAny(ValidateProtocol(e.vocabulary, &v.Protocol))
-			e.validateNodeCount(&v.Protocol)
+			b.addErrorIfAny(ValidateProtocol(b.vocabulary, &v.Protocol))
+			b.validateNodeCount(&v.Protocol)
 		}
 	}
 	// search is a copy of the caller's variable, so an `explore` line in this `control` block does
 	// not affect the next block.
-	v.Body = e.parseBody(c.Body, e.vocabulary.findProtocol(v.Protocol.Name), &search)
+	v.Body = b.parseBody(c.Body, b.vocabulary.findProtocol(v.Protocol.Name), &search)
 	return v
 }
 
 // addErrorIfAny adds an error, unless it is nil.
-func (e *scenarioBuilder) addErrorIfAny(err *Error) {
+func (b *scenarioBuilder) addErrorIfAny(err *Error) {
 	if err != nil {
-		e.addError(err)
+		b.addError(err)
 	}
 }
 
 // parseBody parses lines into statements, and validates their names against the protocol's words.
 // *search says whether an `explore` line came earlier; parseBody sets it when it parses one.
-func (e *scenarioBuilder) parseBody(lines []Line, words *ProtocolWords, search *bool) []Statement {
+func (b *scenarioBuilder) parseBody(lines []Line, words *ProtocolWords, search *bool) []Statement {
 	statements := make([]Statement, 0, len(lines))
 	for i := range lines {
-		if e.overListLimit {
+		if b.overListLimit {
 			break
 		}
-		s, uses := e.parseStatement(&lines[i])
+		s, uses := b.parseStatement(&lines[i])
 		if s == nil {
 			continue
 		}
 		for _, u := range uses {
-			e.validateNameRef(u, words)
+			b.validateNameRef(u, words)
 		}
-		e.validateStatement(s, search)
+		b.validateStatement(s, search)
 		statements = append(statements, s)
 	}
 	return statements
@@ -224,35 +224,35 @@ func (e *scenarioBuilder) parseBody(lines []Line, words *ProtocolWords, search *
 
 // parseStatement parses one line, and returns the statement and the names that still need
 // validation. It returns nil after an error.
-func (e *scenarioBuilder) parseStatement(l *Line) (Statement, []nameRef) {
+func (b *scenarioBuilder) parseStatement(l *Line) (Statement, []nameRef) {
 	if l.cachedStatement != nil {
-		return l.cachedStatement, e.countListItems(l, l.nameRefs, l.listItemCount)
+		return l.cachedStatement, b.countListItems(l, l.nameRefs, l.listItemCount)
 	}
-	p := e.newLineParser(l)
+	p := b.newLineParser(l)
 	if p == nil {
 		return nil, nil
 	}
 	s := p.parseStatement(l)
 	if p.err != nil {
-		e.addError(p.err)
+		b.addError(p.err)
 		return nil, nil
 	}
 	// Cache the result only during Parse. Afterwards, several goroutines may expand the file at
 	// once.
-	if e.isFirstPass && l.hasNoVariables() {
+	if b.isFirstPass && l.hasNoVariables() {
 		l.cachedStatement, l.nameRefs, l.listItemCount = s, p.nameRefs, p.listItemCount
-		e.file.listItemCount += p.listItemCount
+		b.file.listItemCount += p.listItemCount
 	}
-	return s, e.countListItems(l, p.nameRefs, p.listItemCount)
+	return s, b.countListItems(l, p.nameRefs, p.listItemCount)
 }
 
 // countListItems adds cost, the number of words in a line's lists, to the total and reports an
 // error if that exceeds the limit. It returns uses unchanged.
-func (e *scenarioBuilder) countListItems(l *Line, uses []nameRef, cost int) []nameRef {
-	e.listItemCount += cost
-	if e.listItemCount > maxTotalListItems || e.file.listItemCount > maxTotalListItems {
-		e.overListLimit = true
-		e.addError(&Error{Pos: l.Pos, Problem: "the lists are too long",
+func (b *scenarioBuilder) countListItems(l *Line, uses []nameRef, cost int) []nameRef {
+	b.listItemCount += cost
+	if b.listItemCount > maxTotalListItems || b.file.listItemCount > maxTotalListItems {
+		b.overListLimit = true
+		b.addError(&Error{Pos: l.Pos, Problem: "the lists are too long",
 			Wanted: "at most " + strconv.Itoa(maxTotalListItems) +
 				" words in the lists of all lines"})
 	}

@@ -35,45 +35,45 @@ func (f *File) Omitted() error {
 
 type fileFormatter struct{ buf strings.Builder }
 
-func (w *fileFormatter) writeBlock(p *Part) {
-	w.writeLines(p.Settings)
-	w.writeLines(p.Each)
-	w.writeLines(p.Late)
+func (f *fileFormatter) writeBlock(p *Part) {
+	f.writeLines(p.Settings)
+	f.writeLines(p.Each)
+	f.writeLines(p.Late)
 	steps := p.indexAfterLastStep()
-	w.writeLines(p.Body[:steps])
+	f.writeLines(p.Body[:steps])
 	if p.Until != nil {
-		w.writeLine(p.Until)
+		f.writeLine(p.Until)
 	}
-	w.writeLines(p.Body[steps:])
+	f.writeLines(p.Body[steps:])
 	for i := range p.Controls {
-		w.writeLine(&p.Controls[i].Line)
-		w.writeLines(p.Controls[i].Body)
+		f.writeLine(&p.Controls[i].Line)
+		f.writeLines(p.Controls[i].Body)
 	}
 }
 
-func (w *fileFormatter) writeLines(lines []Line) {
+func (f *fileFormatter) writeLines(lines []Line) {
 	for i := range lines {
-		w.writeLine(&lines[i])
+		f.writeLine(&lines[i])
 	}
 }
 
-func (w *fileFormatter) writeLine(l *Line) {
-	w.writeComments(l.Above)
-	w.buf.WriteString(l.Text())
+func (f *fileFormatter) writeLine(l *Line) {
+	f.writeComments(l.Above)
+	f.buf.WriteString(l.Text())
 	if l.Beside != "" {
-		w.buf.WriteString(" # ")
-		w.buf.WriteString(l.Beside)
+		f.buf.WriteString(" # ")
+		f.buf.WriteString(l.Beside)
 	}
-	w.buf.WriteByte('\n')
+	f.buf.WriteByte('\n')
 }
 
-func (w *fileFormatter) writeComments(texts []string) {
+func (f *fileFormatter) writeComments(texts []string) {
 	for _, text := range texts {
-		w.buf.WriteByte('#')
+		f.buf.WriteByte('#')
 		if text != "" {
-			w.buf.WriteByte(' ')
-			w.buf.WriteString(text)
+			f.buf.WriteByte(' ')
+			f.buf.WriteString(text)
 		}
-		w.buf.WriteByte('\n')
+		f.buf.WriteByte('\n')
 	}
 }

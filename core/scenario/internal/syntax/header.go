@@ -15,15 +15,15 @@ const (
 	Second             = 1000 * Millisecond
 )
 
-// String returns t as the language writes it: a whole number of the largest unit that fits.
-func (t Micros) String() string {
+// String returns m as the language writes it: a whole number of the largest unit that fits.
+func (m Micros) String() string {
 	switch {
-	case t%Millisecond != 0:
-		return strconv.FormatInt(int64(t), 10) + "us"
-	case t == 0 || t%Second != 0:
-		return strconv.FormatInt(int64(t/Millisecond), 10) + "ms"
+	case m%Millisecond != 0:
+		return strconv.FormatInt(int64(m), 10) + "us"
+	case m == 0 || m%Second != 0:
+		return strconv.FormatInt(int64(m/Millisecond), 10) + "ms"
 	}
-	return strconv.FormatInt(int64(t/Second), 10) + "s"
+	return strconv.FormatInt(int64(m/Second), 10) + "s"
 }
 
 // Span is an inclusive range of times; a single time has Lo == Hi.

@@ -54,47 +54,47 @@ type loopExpander struct {
 
 // expand returns every combination of values for the variables of the given `each` lines. Each
 // combination becomes one run.
-func (m *loopExpander) expand(lines []*Line) [][]Binding {
-	m.loopLines, m.bindings = lines, nil
+func (e *loopExpander) expand(lines []*Line) [][]Binding {
+	e.loopLines, e.bindings = lines, nil
 	if len(lines) > maxNestedLoops {
-		m.err = &Error{Pos: lines[maxNestedLoops].Pos,
+		e.err = &Error{Pos: lines[maxNestedLoops].Pos,
 			Problem: "too many `each` lines apply to one run",
 			Wanted:  "at most " + strconv.Itoa(maxNestedLoops)}
 		return nil
 	}
-	m.appendCombinations(0, nil)
-	if m.err == nil && len(m.bindings) == 0 {
-		m.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
+	e.appendCombinations(0, nil)
+	if e.err == nil && len(e.bindings) == 0 {
+		e.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
 			Wanted: "at least one value"}
 	}
-	m.totalRuns += len(m.bindings)
-	return m.bindings
+	e.totalRuns += len(e.bindings)
+	return e.bindings
 }
 
 // appendCombinations recursively generates the combinations of variable values, and appends them to
-// m.bindings. bound holds the values already picked for the `each` lines before index i.
-func (m *loopExpander) appendCombinations(i int, bound []Binding) {
-	if i == len(m.loopLines) {
-		m.bindings = append(m.bindings, bound)
-		m.failIfTooManyRuns(i, m.totalRuns+len(m.bindings) > MaxRuns)
+// e.bindings. bound holds the values already picked for the `each` lines before index i.
+func (e *loopExpander) appendCombinations(i int, bound []Binding) {
+	if i == len(e.loopLines) {
+		e.bindings = append(e.bindings, bound)
+		e.failIfTooManyRuns(i, e.totalRuns+len(e.bindings) > MaxRuns)
 		return
 	}
-	for _, value := range m.parseLoopValues(m.loopLines[i], bound) {
+	for _, value := range e.parseLoopValues(e.loopLines[i], bound) {
 		for _, b := range value {
-			m.totalWords += len(b.Words) + 1
+			e.totalWords += len(b.Words) + 1
 		}
-		m.totalWords += len(bound)
-		m.failIfTooManyRuns(i, m.totalWords > maxLoopValueWords)
-		if m.err != nil {
+		e.totalWords += len(bound)
+		e.failIfTooManyRuns(i, e.totalWords > maxLoopValueWords)
+		if e.err != nil {
 			return
 		}
-		m.appendCombinations(i+1, append(slices.Clip(bound), value...))
+		e.appendCombinations(i+1, append(slices.Clip(bound), value...))
 	}
 }
 
-func (m *loopExpander) failIfTooManyRuns(i int, over bool) {
-	if m.err == nil && over {
-		m.err = &Error{Pos: m.loopLines[max(0, min(i, len(m.loopLines)-1))].Pos,
+func (e *loopExpander) failIfTooManyRuns(i int, over bool) {
+	if e.err == nil && over {
+		e.err = &Error{Pos: e.loopLines[max(0, min(i, len(e.loopLines)-1))].Pos,
 			Problem: "the file has too many runs",
 			Wanted:  "at most " + strconv.Itoa(MaxRuns) + " over all cases"}
 	}
@@ -102,17 +102,17 @@ func (m *loopExpander) failIfTooManyRuns(i int, over bool) {
 
 // parseLoopValues returns the alternatives of one `each` line. Each alternative binds all variables
 // of the line.
-func (m *loopExpander) parseLoopValues(l *Line, bound []Binding) [][]Binding {
+func (e *loopExpander) parseLoopValues(l *Line, bound []Binding) [][]Binding {
 	r := variableSubstituter{bindings: bound}
 	words, err := r.expandLine(l)
 	if err != nil {
-		m.err = err
+		e.err = err
 		return nil
 	}
-	p := &lineParser{line: l, words: words, canonicalizeKeywords: m.canonicalizeKeywords}
-	values := p.parseLoop(bound, maxLoopValueWords-m.totalWords)
+	p := &lineParser{line: l, words: words, canonicalizeKeywords: e.canonicalizeKeywords}
+	values := p.parseLoop(bound, maxLoopValueWords-e.totalWords)
 	if p.err != nil {
-		m.err = p.err
+		e.err = p.err
 		return nil
 	}
 	return values
@@ -268,54 +268,54 @@ type combinationGenerator struct {
 }
 
 // addCombination appends a value if the budget allows it, and reports whether it did.
-func (l *combinationGenerator) addCombination(words []string) bool {
-	l.wordBudget -= len(words) + 1
-	if l.wordBudget >= 0 && len(l.results) < MaxRuns {
-		l.results = append(l.results, words)
+func (cg *combinationGenerator) addCombination(words []string) bool {
+	cg.wordBudget -= len(words) + 1
+	if cg.wordBudget >= 0 && len(cg.results) < MaxRuns {
+		cg.results = append(cg.results, words)
 		return true
 	}
 	// A negative budget makes lineParser.parseLoop report that the line has too many values.
-	l.wordBudget = -1
+	cg.wordBudget = -1
 	return false
 }
 
-func (l *combinationGenerator) subsets(lo, hi int) {
-	for size := lo; size <= min(hi, len(l.items)); size++ {
-		if !l.extendSubset(nil, 0, size) {
+func (cg *combinationGenerator) subsets(lo, hi int) {
+	for size := lo; size <= min(hi, len(cg.items)); size++ {
+		if !cg.extendSubset(nil, 0, size) {
 			return
 		}
 	}
 }
 
 // extendSubset generates every set that extends chosen by size more words, picked from
-// l.items[from:].
-func (l *combinationGenerator) extendSubset(chosen []string, from, size int) bool {
+// cg.items[from:].
+func (cg *combinationGenerator) extendSubset(chosen []string, from, size int) bool {
 	if size == 0 {
-		return l.addCombination(slices.Clone(chosen))
+		return cg.addCombination(slices.Clone(chosen))
 	}
-	for i := from; i+size <= len(l.items); i++ {
-		if !l.extendSubset(append(slices.Clip(chosen), l.items[i]), i+1, size-1) {
+	for i := from; i+size <= len(cg.items); i++ {
+		if !cg.extendSubset(append(slices.Clip(chosen), cg.items[i]), i+1, size-1) {
 			return false
 		}
 	}
 	return true
 }
 
-func (l *combinationGenerator) partitions(lo, hi int) {
-	for groups := max(lo, 1); groups <= min(hi, len(l.items)); groups++ {
-		if !l.extendPartition(make([]int, 0, len(l.items)), 0, groups) {
+func (cg *combinationGenerator) partitions(lo, hi int) {
+	for groups := max(lo, 1); groups <= min(hi, len(cg.items)); groups++ {
+		if !cg.extendPartition(make([]int, 0, len(cg.items)), 0, groups) {
 			return
 		}
 	}
 }
 
-// extendPartition generates all partitions of l.items into the given number of groups. group holds
+// extendPartition generates all partitions of cg.items into the given number of groups. group holds
 // the group index of each word assigned so far, and used is the number of groups that those words
 // occupy.
-func (l *combinationGenerator) extendPartition(group []int, used, groups int) bool {
-	left := len(l.items) - len(group)
+func (cg *combinationGenerator) extendPartition(group []int, used, groups int) bool {
+	left := len(cg.items) - len(group)
 	if left == 0 {
-		return l.addCombination(l.formatPartition(group, groups))
+		return cg.addCombination(cg.formatPartition(group, groups))
 	}
 	for g := 0; g <= min(used, groups-1); g++ {
 		now := max(used, g+1)
@@ -323,7 +323,7 @@ func (l *combinationGenerator) extendPartition(group []int, used, groups int) bo
 		if groups-now > left-1 {
 			continue
 		}
-		if !l.extendPartition(append(group, g), now, groups) {
+		if !cg.extendPartition(append(group, g), now, groups) {
 			return false
 		}
 	}
@@ -331,13 +331,13 @@ func (l *combinationGenerator) extendPartition(group []int, used, groups int) bo
 }
 
 // formatPartition formats a split as the arguments of `partition`, with bars between the groups.
-func (l *combinationGenerator) formatPartition(group []int, groups int) []string {
+func (cg *combinationGenerator) formatPartition(group []int, groups int) []string {
 	var words []string
 	for g := range groups {
 		if g > 0 {
 			words = append(words, "|")
 		}
-		for i, w := range l.items {
+		for i, w := range cg.items {
 			if group[i] == g {
 				words = append(words, w)
 			}
@@ -346,19 +346,19 @@ func (l *combinationGenerator) formatPartition(group []int, groups int) []string
 	return words
 }
 
-func (l *combinationGenerator) permutations() {
-	if len(l.items) > 0 {
-		l.permute(nil)
+func (cg *combinationGenerator) permutations() {
+	if len(cg.items) > 0 {
+		cg.permute(nil)
 	}
 }
 
 // permute generates every permutation of the list that starts with the given prefix.
-func (l *combinationGenerator) permute(order []string) bool {
-	if len(order) == len(l.items) {
-		return l.addCombination(slices.Clone(order))
+func (cg *combinationGenerator) permute(order []string) bool {
+	if len(order) == len(cg.items) {
+		return cg.addCombination(slices.Clone(order))
 	}
-	for _, w := range l.items {
-		if !slices.Contains(order, w) && !l.permute(append(slices.Clip(order), w)) {
+	for _, w := range cg.items {
+		if !slices.Contains(order, w) && !cg.permute(append(slices.Clip(order), w)) {
 			return false
 		}
 	}

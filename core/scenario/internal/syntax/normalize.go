@@ -59,125 +59,127 @@ type typographyNormalizer struct {
 }
 
 // replace consumes the next n bytes of input, and outputs signs in their place.
-func (m *typographyNormalizer) replace(signs string, n int) {
+func (tn *typographyNormalizer) replace(signs string, n int) {
 	for range len(signs) {
-		m.sourceColumns = append(m.sourceColumns, int32(m.col))
+		tn.sourceColumns = append(tn.sourceColumns, int32(tn.col))
 	}
-	m.output = append(m.output, signs...)
-	m.skip(n)
+	tn.output = append(tn.output, signs...)
+	tn.skip(n)
 }
 
-func (m *typographyNormalizer) skip(n int) {
-	m.col += utf8.RuneCountInString(m.input[m.offset : m.offset+n])
-	m.offset += n
+func (tn *typographyNormalizer) skip(n int) {
+	tn.col += utf8.RuneCountInString(tn.input[tn.offset : tn.offset+n])
+	tn.offset += n
 }
 
 // copyProse copies the next n bytes, which are free text. It only replaces no-break spaces and
 // removes zero-width characters, because those were inserted by a program and not by the author.
-func (m *typographyNormalizer) copyProse(n int) {
-	for end := m.offset + n; m.offset < end; {
-		r, size := utf8.DecodeRuneInString(m.input[m.offset:])
+func (tn *typographyNormalizer) copyProse(n int) {
+	for end := tn.offset + n; tn.offset < end; {
+		r, size := utf8.DecodeRuneInString(tn.input[tn.offset:])
 		switch {
 		case r == '\u00ad' || r == '\u200b' || r == '\u2060' || r == '\ufeff':
-			m.skip(size)
+			tn.skip(size)
 		case r >= utf8.RuneSelf && isBlankRune(r):
-			m.replace(" ", size)
+			tn.replace(" ", size)
 		default:
-			m.replace(m.input[m.offset:m.offset+size], size)
+			tn.replace(tn.input[tn.offset:tn.offset+size], size)
 		}
 	}
 }
 
 // normalizeNext normalizes the next character, or the next unit such as an arrow or a quoted text.
-func (m *typographyNormalizer) normalizeNext() {
-	rest := m.input[m.offset:]
+func (tn *typographyNormalizer) normalizeNext() {
+	rest := tn.input[tn.offset:]
 	r, size := utf8.DecodeRuneInString(rest)
 	if sign, length := decodeHTMLEntity(rest); length > 0 {
 		r, size = sign, length
 	}
 	switch {
 	case isBlankRune(r):
-		m.consumeSpace(size)
+		tn.consumeSpace(size)
 	case isInvisibleRune(r):
-		m.skip(size)
+		tn.skip(size)
 	case isQuote(r):
-		m.consumeQuoted(r, size)
-	case r == '#' && m.openBrackets == 0 && (m.atFirstWord() || !startsWithDigit(rest[size:])):
-		m.replace("#", size)
-		m.copyProse(len(m.input) - m.offset)
+		tn.consumeQuoted(r, size)
+	case r == '#' && tn.openBrackets == 0 && (tn.atFirstWord() || !startsWithDigit(rest[size:])):
+		tn.replace("#", size)
+		tn.copyProse(len(tn.input) - tn.offset)
 	case isDash(r):
-		m.consumeDashes()
+		tn.consumeDashes()
 	case r == '.' || r == '…':
-		m.consumeDots()
-	case r == '=' && strings.HasPrefix(rest, "==") && m.comparisonMayFollow():
-		m.replace("=", 2)
+		tn.consumeDots()
+	case r == '=' && strings.HasPrefix(rest, "==") && tn.comparisonMayFollow():
+		tn.replace("=", 2)
 	case r < utf8.RuneSelf:
-		m.trackBracketDepth(r)
-		m.replace(string(r), size)
+		tn.trackBracketDepth(r)
+		tn.replace(string(r), size)
 	default:
 		sign := asciiFor(r)
 		if sign == "" {
 			sign = rest[:size]
 		} else {
-			m.trackBracketDepth(rune(sign[0]))
+			tn.trackBracketDepth(rune(sign[0]))
 		}
-		m.replace(sign, size)
+		tn.replace(sign, size)
 	}
 }
 
 // atFirstWord reports whether the normalizer is at the start of the line's first word.
-func (m *typographyNormalizer) atFirstWord() bool { return m.wordCount == 0 && m.lastWord() == "" }
+func (tn *typographyNormalizer) atFirstWord() bool {
+	return tn.wordCount == 0 && tn.lastWord() == ""
+}
 
-func (m *typographyNormalizer) trackBracketDepth(r rune) {
+func (tn *typographyNormalizer) trackBracketDepth(r rune) {
 	switch r {
 	case '(', '{':
-		m.openBrackets++
+		tn.openBrackets++
 	case ')', '}':
-		m.openBrackets--
+		tn.openBrackets--
 	}
 }
 
 // consumeSpace consumes a space. After `title`, `about` and `case NAME`, it copies the rest of the
 // line as free text.
-func (m *typographyNormalizer) consumeSpace(size int) {
-	ended := len(m.output) > 0 && m.output[len(m.output)-1] != ' '
-	m.replace(" ", size)
-	if !ended || m.wordCount > 1 {
+func (tn *typographyNormalizer) consumeSpace(size int) {
+	ended := len(tn.output) > 0 && tn.output[len(tn.output)-1] != ' '
+	tn.replace(" ", size)
+	if !ended || tn.wordCount > 1 {
 		return
 	}
-	m.wordCount++
-	first, more, _ := strings.Cut(strings.ToLower(strings.TrimLeft(string(m.output), " ")), " ")
+	tn.wordCount++
+	first, more, _ := strings.Cut(strings.ToLower(strings.TrimLeft(string(tn.output), " ")), " ")
 	if first != "title" && first != "about" && (first != "case" || strings.Trim(more, " ") == "") {
 		return
 	}
-	m.copyProse(len(m.input) - m.offset)
+	tn.copyProse(len(tn.input) - tn.offset)
 }
 
 // consumeQuoted consumes a quoted text, and replaces its quotation marks by straight ones.
-func (m *typographyNormalizer) consumeQuoted(open rune, size int) {
-	rest := m.input[m.offset+size:]
+func (tn *typographyNormalizer) consumeQuoted(open rune, size int) {
+	rest := tn.input[tn.offset+size:]
 	end := -1
-	if escape := m.input[m.offset : m.offset+size]; escape[0] == '&' {
+	if escape := tn.input[tn.offset : tn.offset+size]; escape[0] == '&' {
 		end = strings.Index(rest, escape)
-	} else if !strings.ContainsRune(m.unclosedQuotes, open) {
+	} else if !strings.ContainsRune(tn.unclosedQuotes, open) {
 		end = strings.IndexAny(rest, closingQuotes(open))
 		if end < 0 {
-			m.unclosedQuotes += string(open)
+			tn.unclosedQuotes += string(open)
 		}
 	}
 	if end < 0 { // perhaps a program replaced only one of the two quotation marks
 		end = strings.IndexFunc(rest, isQuote)
 	}
-	m.replace(`"`, size)
+	tn.replace(`"`, size)
 	if end < 0 {
-		m.copyProse(len(m.input) - m.offset)
+		tn.copyProse(len(tn.input) - tn.offset)
 		return
 	}
-	m.copyProse(end)
-	if m.input[m.offset] != '&' {
-		_, size = utf8.DecodeRuneInString(m.input[m.offset:])
+	tn.copyProse(end)
+	if tn.input[tn.offset] != '&' {
+		_, size = utf8.DecodeRuneInString(tn.input[tn.offset:])
 	}
-	m.replace(`"`, size)
+	tn.replace(`"`, size)
 }
 
 // closingQuotes returns the quotation marks that can close the opening mark open.
@@ -197,50 +199,50 @@ func closingQuotes(open rune) string {
 
 // consumeDashes consumes a run of dashes. Any number of dashes followed by `>` is an arrow. A long
 // dash is a range between two numbered words, as in `S1–S3`, and a hyphen between other words.
-func (m *typographyNormalizer) consumeDashes() {
-	rest := m.input[m.offset:]
+func (tn *typographyNormalizer) consumeDashes() {
+	rest := tn.input[tn.offset:]
 	behind := strings.TrimLeftFunc(rest, isDash)
 	n := len(rest) - len(behind)
 	_, first := utf8.DecodeRuneInString(rest)
 	if sign, length := decodeHTMLEntity(behind); sign == '>' && length > 0 {
-		m.replace("->", n+length)
+		tn.replace("->", n+length)
 		return
 	}
 	if strings.HasPrefix(behind, ">") {
-		m.replace("->", n+1)
+		tn.replace("->", n+1)
 		return
 	}
 	if n != first || first == 1 { // several dashes, or an ASCII hyphen
-		m.copyProse(n)
+		tn.copyProse(n)
 		return
 	}
 	r, _ := utf8.DecodeRuneInString(rest)
-	left, right := m.lastWord(), leadingWord(behind)
+	left, right := tn.lastWord(), leadingWord(behind)
 	switch {
 	case r < '‒' || r > '―': // a Unicode hyphen or a minus sign
-		m.replace("-", n)
+		tn.replace("-", n)
 	case areRangeEndpoints(left, right):
-		m.replace("..", n)
+		tn.replace("..", n)
 	case right != "" && (indexOfNumber(left) < 0 || indexOfNumber(right) < 0):
-		m.replace("-", n)
+		tn.replace("-", n)
 	default: // the meaning is ambiguous
-		m.copyProse(n)
+		tn.copyProse(n)
 	}
 }
 
 // consumeDots consumes a dot or an ellipsis. An ellipsis between numbered words, as in `S1...S3`,
 // is a range.
-func (m *typographyNormalizer) consumeDots() {
-	rest := m.input[m.offset:]
+func (tn *typographyNormalizer) consumeDots() {
+	rest := tn.input[tn.offset:]
 	for _, dots := range [...]string{"...", "…"} {
 		behind, found := strings.CutPrefix(rest, dots)
-		if found && areRangeEndpoints(m.lastWord(), leadingWord(behind)) {
-			m.replace("..", len(dots))
+		if found && areRangeEndpoints(tn.lastWord(), leadingWord(behind)) {
+			tn.replace("..", len(dots))
 			return
 		}
 	}
 	_, size := utf8.DecodeRuneInString(rest)
-	m.copyProse(size)
+	tn.copyProse(size)
 }
 
 // maxRangeWordBytes limits how many bytes of a word are examined to decide whether it starts or
@@ -248,8 +250,8 @@ func (m *typographyNormalizer) consumeDots() {
 const maxRangeWordBytes = 64
 
 // lastWord returns the last, possibly empty, word of the output so far.
-func (m *typographyNormalizer) lastWord() string {
-	text := string(m.output[max(0, len(m.output)-maxRangeWordBytes):])
+func (tn *typographyNormalizer) lastWord() string {
+	text := string(tn.output[max(0, len(tn.output)-maxRangeWordBytes):])
 	return text[strings.LastIndexFunc(text, isWordDelimiter)+1:]
 }
 
@@ -265,8 +267,8 @@ func isWordDelimiter(r rune) bool { return isBlankRune(r) || strings.ContainsRun
 
 // comparisonMayFollow reports whether a comparison operator may appear at this position. If so, the
 // caller accepts `==` as another spelling of `=`.
-func (m *typographyNormalizer) comparisonMayFollow() bool {
-	w := m.lastWord()
+func (tn *typographyNormalizer) comparisonMayFollow() bool {
+	w := tn.lastWord()
 	return w == "" || isStateVarRef(w)
 }
 

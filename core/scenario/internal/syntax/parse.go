@@ -60,110 +60,110 @@ type fileParser struct {
 
 // addError records an error. It keeps only the first error at each position, because a second one
 // is usually a consequence of the first.
-func (r *fileParser) addError(err *Error) {
-	if err == nil || len(r.errs) >= maxKeptErrors {
+func (p *fileParser) addError(err *Error) {
+	if err == nil || len(p.errs) >= maxKeptErrors {
 		return
 	}
-	err.File = r.file.Name
+	err.File = p.file.Name
 	same := func(e *Error) bool { return e.Pos == err.Pos }
-	if !slices.ContainsFunc(r.errs, same) {
-		r.errs = append(r.errs, err)
+	if !slices.ContainsFunc(p.errs, same) {
+		p.errs = append(p.errs, err)
 	}
 }
 
 // warn records a warning, for a text that is valid but may not mean what its author intended.
-func (r *fileParser) warn(w *Error) {
-	w.File = r.file.Name
+func (p *fileParser) warn(w *Error) {
+	w.File = p.file.Name
 	same := func(e *Error) bool { return e.Pos == w.Pos }
-	if len(r.file.Warnings) < MaxErrors && !slices.ContainsFunc(r.file.Warnings, same) {
-		r.file.Warnings = append(r.file.Warnings, w)
+	if len(p.file.Warnings) < MaxErrors && !slices.ContainsFunc(p.file.Warnings, same) {
+		p.file.Warnings = append(p.file.Warnings, w)
 	}
 }
 
 // sortedErrors returns the first MaxErrors errors, ordered by position.
-func (r *fileParser) sortedErrors() Errors {
-	slices.SortStableFunc(r.errs, func(a, b *Error) int {
+func (p *fileParser) sortedErrors() Errors {
+	slices.SortStableFunc(p.errs, func(a, b *Error) int {
 		if a.Pos.Line != b.Pos.Line {
 			return a.Pos.Line - b.Pos.Line
 		}
 		return a.Pos.Col - b.Pos.Col
 	})
-	return r.errs[:min(len(r.errs), MaxErrors)]
+	return p.errs[:min(len(p.errs), MaxErrors)]
 }
 
 // read splits the text into lines and adds each one to the file.
-func (r *fileParser) read(text string) {
+func (p *fileParser) read(text string) {
 	text, err := decodeToUTF8(text)
 	lines := strings.Count(strings.TrimSuffix(text, "\n"), "\n") + 1
 	switch {
 	case err != nil:
-		r.sawBadLine = true
-		r.addError(err)
+		p.sawBadLine = true
+		p.addError(err)
 	case len(text) > MaxTextBytes:
-		r.sawBadLine = true
-		r.addError(textTooLongError(len(text)))
+		p.sawBadLine = true
+		p.addError(textTooLongError(len(text)))
 	case lines > MaxLines:
-		r.sawBadLine = true
-		r.addError(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
+		p.sawBadLine = true
+		p.addError(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
 			Wanted: "at most " + strconv.Itoa(MaxLines)})
 	default:
-		r.readLines(findPastedScenario(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
-		r.file.Tail = r.pendingComments
-		r.finish()
+		p.readLines(findPastedScenario(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
+		p.file.Tail = p.pendingComments
+		p.finish()
 	}
 }
 
 // readLines reads the lines that belong to the scenario.
-func (r *fileParser) readLines(e *pastedScenario) {
+func (p *fileParser) readLines(e *pastedScenario) {
 	if e.secondCodeBlockLine >= 0 {
-		r.sawBadLine = true
-		r.addError(&Error{Pos: Pos{e.secondCodeBlockLine + 1, 1},
+		p.sawBadLine = true
+		p.addError(&Error{Pos: Pos{e.secondCodeBlockLine + 1, 1},
 			Problem: "a second code block starts here",
 			Wanted:  "only one scenario"})
 		return
 	}
 	if i := e.firstProseLine(); i >= 0 {
-		r.file.firstProseLine = i + 1
-		r.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
+		p.file.firstProseLine = i + 1
+		p.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
 			Problem: "text outside the scenario is ignored"})
 	}
 	for i := e.startLine; i < e.endLine; i++ {
-		r.quotePrefixWidth = 0
+		p.quotePrefixWidth = 0
 		if e.quotePrefixWidths != nil {
-			r.quotePrefixWidth = e.quotePrefixWidths[i]
+			p.quotePrefixWidth = e.quotePrefixWidths[i]
 		}
-		r.readLine(i+1, e.lines[i])
+		p.readLine(i+1, e.lines[i])
 	}
 }
 
 // readLine reads line n.
-func (r *fileParser) readLine(n int, text string) {
+func (p *fileParser) readLine(n int, text string) {
 	if at := indexOfForbiddenRune(text); at >= 0 {
-		r.sawBadLine = true
-		r.addError(&Error{Pos: Pos{n, r.quotePrefixWidth + runeLen(text[:at]) + 1},
+		p.sawBadLine = true
+		p.addError(&Error{Pos: Pos{n, p.quotePrefixWidth + runeLen(text[:at]) + 1},
 			Problem: "the line contains an invisible character", Wanted: "words and spaces"})
 		return
 	}
-	words, comment, commented, err := splitLine(normalizeTypography(text, r.keepTypography))
+	words, comment, commented, err := splitLine(normalizeTypography(text, p.keepTypography))
 	for i := range words {
-		words[i].Col += r.quotePrefixWidth
+		words[i].Col += p.quotePrefixWidth
 	}
 	switch {
 	case err != nil:
 		err.Pos.Line = n
-		err.Pos.Col += r.quotePrefixWidth
-		r.sawBadLine = true
-		r.addError(err)
+		err.Pos.Col += p.quotePrefixWidth
+		p.sawBadLine = true
+		p.addError(err)
 	case len(words) > 0:
-		l := Line{Pos: Pos{n, words[0].Col}, Words: words, Above: r.pendingComments}
+		l := Line{Pos: Pos{n, words[0].Col}, Words: words, Above: p.pendingComments}
 		if commented {
 			l.Beside = comment
 		}
-		r.pendingComments = nil
-		r.addLine(l)
-		r.sawStatement = true
+		p.pendingComments = nil
+		p.addLine(l)
+		p.sawStatement = true
 	case commented:
-		r.pendingComments = append(r.pendingComments, comment)
+		p.pendingComments = append(p.pendingComments, comment)
 	}
 }
 
@@ -188,38 +188,38 @@ func splitLine(l normalizedLine) (words []Word, comment string, commented bool, 
 
 // currentBlock returns the `case` block that is being read. Before the first `case` line, it
 // returns the block of shared lines.
-func (r *fileParser) currentBlock() *Part {
-	if n := len(r.file.Cases); n > 0 {
-		return &r.file.Cases[n-1].Part
+func (p *fileParser) currentBlock() *Part {
+	if n := len(p.file.Cases); n > 0 {
+		return &p.file.Cases[n-1].Part
 	}
-	return &r.file.Common
+	return &p.file.Common
 }
 
 // addLine adds a line to the current block, or starts a new `case` or `control` block.
-func (r *fileParser) addLine(l Line) {
-	l.kind = r.classifyLine(&l)
-	part := r.currentBlock()
+func (p *fileParser) addLine(l Line) {
+	l.kind = p.classifyLine(&l)
+	part := p.currentBlock()
 	switch l.kind {
 	case lineKindHeader:
-		if strings.EqualFold(l.Words[0].Text, "synod") && r.sawStatement {
-			r.addError(&Error{Pos: l.Pos, Problem: "the version must come first",
+		if strings.EqualFold(l.Words[0].Text, "synod") && p.sawStatement {
+			p.addError(&Error{Pos: l.Pos, Problem: "the version must come first",
 				Wanted: "`synod 1` as the first line"})
 		}
 		replaced := part.setHeaderLine(l)
-		if replaced.Line > 0 && r.file.overriddenHeaderPos.Line == 0 {
-			r.file.overriddenHeaderPos = replaced
+		if replaced.Line > 0 && p.file.overriddenHeaderPos.Line == 0 {
+			p.file.overriddenHeaderPos = replaced
 		}
 	case lineKindLoop:
 		part.Each = append(part.Each, l)
 	case lineKindCase:
-		r.openControlBlock = nil
-		r.beginCaseBlock(l)
+		p.openControlBlock = nil
+		p.beginCaseBlock(l)
 	case lineKindControl:
 		part.Controls = append(part.Controls, Control{Line: l})
-		r.openControlBlock = &part.Controls[len(part.Controls)-1]
+		p.openControlBlock = &part.Controls[len(part.Controls)-1]
 	default:
-		if r.openControlBlock != nil {
-			r.openControlBlock.Body = append(r.openControlBlock.Body, l)
+		if p.openControlBlock != nil {
+			p.openControlBlock.Body = append(p.openControlBlock.Body, l)
 		} else {
 			part.Body = append(part.Body, l)
 		}
@@ -227,7 +227,7 @@ func (r *fileParser) addLine(l Line) {
 }
 
 // classifyLine classifies a line by its first words.
-func (r *fileParser) classifyLine(l *Line) lineKind {
+func (p *fileParser) classifyLine(l *Line) lineKind {
 	first := strings.ToLower(l.Words[0].Text)
 	switch first {
 	case "case":
@@ -248,11 +248,11 @@ func (r *fileParser) classifyLine(l *Line) lineKind {
 			return lineKindExpect
 		}
 	case "disk": // `disk sync 2ms` is a header line
-		if !r.isDiskHeaderLine(l.Words[1:]) {
+		if !p.isDiskHeaderLine(l.Words[1:]) {
 			return lineKindStep
 		}
 	case "timeout":
-		if len(l.Words) > 1 && !r.looksLikeDuration(l.Words[1].Text) {
+		if len(l.Words) > 1 && !p.looksLikeDuration(l.Words[1].Text) {
 			return lineKindStep
 		}
 	}
@@ -264,16 +264,16 @@ func (r *fileParser) classifyLine(l *Line) lineKind {
 
 // isDiskHeaderLine reports whether a `disk` line is a header line, given the words after `disk`. If
 // a node name follows, the line is a step.
-func (r *fileParser) isDiskHeaderLine(words []Word) bool {
+func (p *fileParser) isDiskHeaderLine(words []Word) bool {
 	return len(words) == 0 || strings.EqualFold(words[0].Text, "sync") ||
-		r.looksLikeDuration(words[0].Text) || (len(words) > 1 && r.looksLikeDuration(words[1].Text))
+		p.looksLikeDuration(words[0].Text) || (len(words) > 1 && p.looksLikeDuration(words[1].Text))
 }
 
 // looksLikeDuration reports whether w is meant as a time. This distinguishes the header line
 // `timeout 100ms` from the step `timeout S1`. A variable is replaced by the first value of its
 // `each` line.
-func (r *fileParser) looksLikeDuration(w string) bool {
-	lines := slices.Concat(r.file.Common.Each, r.currentBlock().Each)
+func (p *fileParser) looksLikeDuration(w string) bool {
+	lines := slices.Concat(p.file.Common.Each, p.currentBlock().Each)
 	for range maxNestedLoops {
 		at, size, found := findVariableRef(w)
 		if !found {
@@ -308,7 +308,7 @@ func firstLoopValue(lines []Line, name string) string {
 }
 
 // beginCaseBlock starts a new block at the `case` line l, and validates the block's name.
-func (r *fileParser) beginCaseBlock(l Line) {
+func (p *fileParser) beginCaseBlock(l Line) {
 	l.Words[0].Text = "case"
 	c := Case{Line: l}
 	if len(l.Words) > 1 {
@@ -319,46 +319,46 @@ func (r *fileParser) beginCaseBlock(l Line) {
 	}
 	switch {
 	case c.Name == "":
-		r.addError(&Error{Pos: l.Pos, Problem: "the case has no name",
+		p.addError(&Error{Pos: l.Pos, Problem: "the case has no name",
 			Wanted: "`case NAME [title]`"})
 	case !isValidLabel(c.Name):
-		r.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
+		p.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "`" + c.Name + "` is not a valid case name",
 			Wanted:  "letters, digits, `_ - '`"})
-	case r.file.CaseIndex(c.Name) >= 0:
-		r.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
+	case p.file.CaseIndex(c.Name) >= 0:
+		p.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "case `" + c.Name + "` is already defined", Wanted: "another name"})
 	}
-	r.file.Cases = append(r.file.Cases, c)
+	p.file.Cases = append(p.file.Cases, c)
 }
 
 // finish sorts the setup lines of each block into canonical order.
-func (r *fileParser) finish() {
-	r.file.Common.canonicalize()
-	for i := range r.file.Cases {
-		r.file.Cases[i].Part.canonicalize()
+func (p *fileParser) finish() {
+	p.file.Common.canonicalize()
+	for i := range p.file.Cases {
+		p.file.Cases[i].Part.canonicalize()
 	}
 }
 
 // expandLoops computes, for each `case` block, all combinations of values of its `each` lines.
 // Each combination becomes one run.
-func (r *fileParser) expandLoops() {
+func (p *fileParser) expandLoops() {
 	m := &loopExpander{canonicalizeKeywords: true}
-	for c := range r.file.CaseCount() {
+	for c := range p.file.CaseCount() {
 		var lines []*Line
-		for _, part := range r.file.sharedAndCaseBlocks(c) {
+		for _, part := range p.file.sharedAndCaseBlocks(c) {
 			for i := range part.Each {
 				lines = append(lines, &part.Each[i])
 			}
 		}
-		r.file.runBindingsByCase = append(r.file.runBindingsByCase, m.expand(lines))
+		p.file.runBindingsByCase = append(p.file.runBindingsByCase, m.expand(lines))
 		if m.err != nil {
-			r.addError(m.err)
+			p.addError(m.err)
 			m.err = nil
 		}
 		// Stop, because every later case would report the same error.
 		if m.totalRuns > MaxRuns || m.totalWords > maxLoopValueWords {
-			r.sawBadLine = true
+			p.sawBadLine = true
 			return
 		}
 	}
@@ -366,15 +366,15 @@ func (r *fileParser) expandLoops() {
 
 // validate expands the first and the last run of each `case` block, and records their errors.
 // Expanding all runs could take minutes, and they differ only in the values of their variables.
-func (r *fileParser) validate(v *Vocabulary) {
+func (p *fileParser) validate(v *Vocabulary) {
 	work := 0
-	for c, family := range r.file.runBindingsByCase {
+	for c, family := range p.file.runBindingsByCase {
 		for _, run := range []int{0, len(family) - 1} {
-			if len(family) == 0 || work > maxValidatedLines || len(r.errs) >= MaxErrors {
+			if len(family) == 0 || work > maxValidatedLines || len(p.errs) >= MaxErrors {
 				continue
 			}
-			e := &scenarioBuilder{file: r.file, vocabulary: v, isFirstPass: true,
-				addError: r.addError, warn: r.warn, headerInvalid: r.sawBadLine}
+			e := &scenarioBuilder{file: p.file, vocabulary: v, isFirstPass: true,
+				addError: p.addError, warn: p.warn, headerInvalid: p.sawBadLine}
 			e.substituter.bindings = family[run]
 			e.build(c, run)
 			work += e.linesParsed

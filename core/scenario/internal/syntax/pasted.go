@@ -28,52 +28,52 @@ func findPastedScenario(lines []string) *pastedScenario {
 // stripEmailQuoting removes the `>` from quoted lines. An unquoted line between two quoted ones, or
 // directly after the last, counts as quoted too, because mail programs produce such lines when they
 // wrap text.
-func (e *pastedScenario) stripEmailQuoting() {
-	written := e.lines
-	e.lines, e.quotePrefixWidths = slices.Clone(written), make([]int, len(written))
-	e.startLine, e.endLine = -1, 0
+func (s *pastedScenario) stripEmailQuoting() {
+	written := s.lines
+	s.lines, s.quotePrefixWidths = slices.Clone(written), make([]int, len(written))
+	s.startLine, s.endLine = -1, 0
 	for i, line := range written {
 		n := blockquoteMarkerLen(line)
-		e.lines[i], e.quotePrefixWidths[i] = line[n:], runeLen(line[:n])
+		s.lines[i], s.quotePrefixWidths[i] = line[n:], runeLen(line[:n])
 		if n > 0 {
-			e.endLine = i + 1
-			if e.startLine < 0 {
-				e.startLine = i
+			s.endLine = i + 1
+			if s.startLine < 0 {
+				s.startLine = i
 			}
-		} else if e.endLine == i && !isBlankLine(line) {
-			e.endLine = i + 1
+		} else if s.endLine == i && !isBlankLine(line) {
+			s.endLine = i + 1
 		}
 	}
 }
 
 // stripCodeFences narrows the scenario to the first fenced code block, if there is one.
-func (e *pastedScenario) stripCodeFences() {
+func (s *pastedScenario) stripCodeFences() {
 	opens := -1
-	for i := e.startLine; i < e.endLine; i++ {
-		if !isCodeFence(e.lines[i]) {
+	for i := s.startLine; i < s.endLine; i++ {
+		if !isCodeFence(s.lines[i]) {
 			continue
 		}
 		if opens < 0 {
 			opens = i
 			continue
 		}
-		for j := i + 1; j < e.endLine && e.secondCodeBlockLine < 0; j++ {
-			if isCodeFence(e.lines[j]) {
-				e.secondCodeBlockLine = j
+		for j := i + 1; j < s.endLine && s.secondCodeBlockLine < 0; j++ {
+			if isCodeFence(s.lines[j]) {
+				s.secondCodeBlockLine = j
 			}
 		}
-		e.endLine = i
+		s.endLine = i
 	}
 	if opens >= 0 {
-		e.startLine = opens + 1
+		s.startLine = opens + 1
 	}
 }
 
 // firstProseLine returns the index of the first line of prose outside the scenario, or -1 if there
 // is none.
-func (e *pastedScenario) firstProseLine() int {
-	for i, line := range e.lines {
-		if (i < e.startLine || i >= e.endLine) && !isBlankLine(line) && !isCodeFence(line) {
+func (s *pastedScenario) firstProseLine() int {
+	for i, line := range s.lines {
+		if (i < s.startLine || i >= s.endLine) && !isBlankLine(line) && !isCodeFence(line) {
 			return i
 		}
 	}

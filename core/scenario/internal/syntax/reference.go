@@ -324,9 +324,9 @@ func allKeywords() []string {
 
 // keywordsInExplanation returns the keywords that appear in backquotes in the example's
 // explanation.
-func (x *referenceExample) keywordsInExplanation() []string {
+func (e *referenceExample) keywordsInExplanation() []string {
 	var words []string
-	for i, said := range strings.Split(x.explanation, "`") {
+	for i, said := range strings.Split(e.explanation, "`") {
 		if i%2 == 1 {
 			words = append(words, strings.Fields(said)...)
 		}
@@ -393,15 +393,15 @@ func bestExampleForWord(line []string, word string) (best referenceExample, numb
 // explanationColumn is the column at which the explanation of an example starts.
 const explanationColumn = 36
 
-func (s *referenceExample) write(b *strings.Builder) {
-	head := "  " + s.line
+func (e *referenceExample) write(b *strings.Builder) {
+	head := "  " + e.line
 	// A long example gets a line of its own, so that the explanations stay aligned.
 	if utf8.RuneCountInString(head)+2 > explanationColumn {
 		b.WriteString(head + "\n")
 		head = ""
 	}
 	head += strings.Repeat(" ", explanationColumn-utf8.RuneCountInString(head))
-	writeWrapped(b, head, strings.Fields(s.explanation))
+	writeWrapped(b, head, strings.Fields(e.explanation))
 }
 
 // writeWrapped writes head followed by words, wrapped at 100 columns and indented by the width of

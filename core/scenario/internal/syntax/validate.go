@@ -9,25 +9,25 @@ import (
 )
 
 // validateHeader checks the header as a whole.
-func (e *scenarioBuilder) validateHeader() {
-	h := &e.header
-	if e.headerInvalid {
+func (b *scenarioBuilder) validateHeader() {
+	h := &b.header
+	if b.headerInvalid {
 		return
 	}
 	if h.Protocol.Name != "" {
-		e.addErrorIfAny(ValidateProtocol(e.vocabulary, &h.Protocol))
+		b.addErrorIfAny(ValidateProtocol(b.vocabulary, &h.Protocol))
 	}
-	e.validateNodeCount(&h.Protocol)
+	b.validateNodeCount(&h.Protocol)
 }
 
 // validateNodeCount checks that the header declares no more nodes than the protocol supports.
-func (e *scenarioBuilder) validateNodeCount(p *Protocol) {
+func (b *scenarioBuilder) validateNodeCount(p *Protocol) {
 	most := MaxNodes
-	if words := e.vocabulary.findProtocol(p.Name); words != nil && words.MaxNodes > 0 {
+	if words := b.vocabulary.findProtocol(p.Name); words != nil && words.MaxNodes > 0 {
 		most = words.MaxNodes
 	}
-	if n := len(e.header.Nodes); n > most && !e.headerInvalid {
-		e.addError(&Error{Pos: p.errorPos(),
+	if n := len(b.header.Nodes); n > most && !b.headerInvalid {
+		b.addError(&Error{Pos: p.errorPos(),
 			Problem: "the scenario declares " + strconv.Itoa(n) + " nodes",
 			Wanted:  "at most " + strconv.Itoa(most)})
 	}
@@ -43,13 +43,13 @@ func (p *Protocol) errorPos() Pos {
 
 // validateNameRef checks one name that a statement uses. words is nil if the protocol's vocabulary
 // is unknown.
-func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
+func (b *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	switch u.category {
 	case refToNode:
-		e.validateNode(u)
+		b.validateNode(u)
 		return
 	case refToCase:
-		e.validateCaseBlockRef(u)
+		b.validateCaseBlockRef(u)
 		return
 	}
 	if words == nil {
@@ -59,53 +59,53 @@ func (e *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 	case refToMessageKind:
 		// Handle `ping` first, because the failure detector can send it in any protocol.
 		if strings.EqualFold(u.text, sim.Ping) && !slices.Contains(words.Kinds, sim.Ping) {
-			e.requirePingDetector(u, words)
+			b.requirePingDetector(u, words)
 			return
 		}
 		same := func(k string) bool { return SameKind(k, u.text) }
 		if !slices.ContainsFunc(words.Kinds, same) {
-			e.requireKnownName(u, words, words.Kinds, "message type")
+			b.requireKnownName(u, words, words.Kinds, "message type")
 		}
 	case refToMessageField:
-		e.requireKnownName(u, words, words.Fields, "message field")
+		b.requireKnownName(u, words, words.Fields, "message field")
 	case refToTimer:
-		e.requireKnownName(u, words, words.Timers, "timer")
+		b.requireKnownName(u, words, words.Timers, "timer")
 	case refToStateVar:
-		if !e.isStateMachineVar(u.text) {
-			e.requireKnownName(u, words, words.Rows, "state variable")
+		if !b.isStateMachineVar(u.text) {
+			b.requireKnownName(u, words, words.Rows, "state variable")
 		}
 	case refToDurableField:
-		e.requireKnownName(u, words, words.Disk, "durable field")
+		b.requireKnownName(u, words, words.Disk, "durable field")
 	case refToDiskRecord:
-		e.requireKnownName(u, words, slices.Concat(words.Disk, logRecordKinds), "record")
+		b.requireKnownName(u, words, slices.Concat(words.Disk, logRecordKinds), "record")
 	}
 }
 
 // requirePingDetector checks a use of `ping` in a protocol that has no such message. It is valid
 // only if the failure detector sends pings.
-func (e *scenarioBuilder) requirePingDetector(u nameRef, words *ProtocolWords) {
-	if e.header.Detector.Kind != DetectorPings {
-		e.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
+func (b *scenarioBuilder) requirePingDetector(u nameRef, words *ProtocolWords) {
+	if b.header.Detector.Kind != DetectorPings {
+		b.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
 			Wanted: "a detector that sends pings: `detector pings 10ms`"})
 	}
 }
 
 // requireKnownName checks that the name u is in list, unless list is empty. what describes the kind
 // of name in the error.
-func (e *scenarioBuilder) requireKnownName(
+func (b *scenarioBuilder) requireKnownName(
 	u nameRef, words *ProtocolWords, list []string, what string,
 ) {
 	if len(list) == 0 || slices.Contains(list, u.text) {
 		return
 	}
-	e.addError(&Error{Pos: u.pos,
+	b.addError(&Error{Pos: u.pos,
 		Problem: "`" + words.Name + "` has no " + what + " `" + u.text + "`",
 		Wanted:  QuoteAll(list), Suggest: Nearest(u.text, list)})
 }
 
 // isStateMachineVar reports whether the state machine can have a state variable with that name.
-func (e *scenarioBuilder) isStateMachineVar(row string) bool {
-	m := &e.header.Machine
+func (b *scenarioBuilder) isStateMachineVar(row string) bool {
+	m := &b.header.Machine
 	switch m.Name {
 	case "bank", "kv":
 		return true
@@ -119,69 +119,69 @@ func (e *scenarioBuilder) isStateMachineVar(row string) bool {
 }
 
 // validateNode checks that a role line declares the node u.
-func (e *scenarioBuilder) validateNode(u nameRef) {
-	if e.headerInvalid || e.header.Has(u.text) {
+func (b *scenarioBuilder) validateNode(u nameRef) {
+	if b.headerInvalid || b.header.Has(u.text) {
 		return
 	}
 	wanted := "a role line, like `servers S1 S2 S3`"
-	if len(e.header.Nodes) > 0 {
-		wanted = QuoteAll(e.header.Nodes)
+	if len(b.header.Nodes) > 0 {
+		wanted = QuoteAll(b.header.Nodes)
 	}
 	problem := "unknown node `" + u.text + "`"
 	// `acceptors A1-A3` declares a single node. If u is A2, the real mistake is in that
 	// declaration, so the error explains it.
-	for _, n := range e.header.Nodes {
+	for _, n := range b.header.Nodes {
 		meant := suggestedRange(n)
 		if words, _ := expandRange(meant); meant != "" && slices.Contains(words, u.text) {
-			e.addError(&Error{Pos: u.pos, Problem: problem + ": `" + n +
+			b.addError(&Error{Pos: u.pos, Problem: problem + ": `" + n +
 				"` is read as a single node name",
 				Wanted: "`" + meant + "` instead"})
 			return
 		}
 	}
-	e.addError(&Error{Pos: u.pos, Problem: problem, Wanted: wanted,
-		Suggest: Nearest(u.text, e.header.Nodes)})
+	b.addError(&Error{Pos: u.pos, Problem: problem, Wanted: wanted,
+		Suggest: Nearest(u.text, b.header.Nodes)})
 }
 
 // validateCaseBlockRef checks the name in an expectation such as `same-chosen with case a`. It must
 // name an earlier `case` block, because later blocks have not run yet.
-func (e *scenarioBuilder) validateCaseBlockRef(u nameRef) {
-	if i := e.file.CaseIndex(u.text); i >= 0 && i < e.caseIndex {
+func (b *scenarioBuilder) validateCaseBlockRef(u nameRef) {
+	if i := b.file.CaseIndex(u.text); i >= 0 && i < b.caseIndex {
 		return
 	}
-	names := make([]string, 0, e.caseIndex)
-	for i := range min(e.caseIndex, len(e.file.Cases)) {
-		names = append(names, e.file.Cases[i].Name)
+	names := make([]string, 0, b.caseIndex)
+	for i := range min(b.caseIndex, len(b.file.Cases)) {
+		names = append(names, b.file.Cases[i].Name)
 	}
 	wanted := "a case above this one"
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	e.addError(&Error{Pos: u.pos, Problem: "no earlier case is named `" + u.text + "`",
+	b.addError(&Error{Pos: u.pos, Problem: "no earlier case is named `" + u.text + "`",
 		Wanted: wanted, Suggest: Nearest(u.text, names)})
 }
 
 // validateStatement checks that a statement is allowed after the statements above it.
-func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
+func (b *scenarioBuilder) validateStatement(s Statement, search *bool) {
 	switch s := s.(type) {
 	case *Explore:
 		*search = true
 	case *Expect:
 		if Searches(s.Claim) && !*search {
-			e.addError(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
+			b.addError(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
 				Problem: "this expectation needs a search above it"})
 		}
-		if s.HasAt && e.manuallyScheduled {
-			e.rejectTimedTrigger(s.Pos, "at")
+		if s.HasAt && b.manuallyScheduled {
+			b.rejectTimedTrigger(s.Pos, "at")
 		}
 	case *Step:
-		if name, timed := timedTriggerKeywords[s.When.Kind]; timed && e.manuallyScheduled {
-			e.rejectTimedTrigger(s.Pos, name)
+		if name, timed := timedTriggerKeywords[s.When.Kind]; timed && b.manuallyScheduled {
+			b.rejectTimedTrigger(s.Pos, name)
 		}
 		if IsRest(s) {
-			e.manuallyScheduled = true
+			b.manuallyScheduled = true
 			if (s.When.Kind != Next && s.When.Kind != AtEvent) || s.Try {
-				e.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
+				b.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
 					Problem: "`rest` cannot have this prefix"})
 			}
 		}
@@ -192,9 +192,9 @@ func (e *scenarioBuilder) validateStatement(s Statement, search *bool) {
 var timedTriggerKeywords = map[WhenKind]string{At: "at", After: "after", Once: "when"}
 
 // rejectTimedTrigger reports the error for a timed prefix in a run that is scheduled by hand.
-func (e *scenarioBuilder) rejectTimedTrigger(pos Pos, word string) {
-	if !e.headerInvalid {
-		e.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
+func (b *scenarioBuilder) rejectTimedTrigger(pos Pos, word string) {
+	if !b.headerInvalid {
+		b.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
 			Wanted: "no prefix under `schedule by-hand`, or `schedule timed`"})
 	}
 }

@@ -61,7 +61,7 @@ type variableSubstituter struct {
 
 // expandLine returns the words of l with their variables substituted. In free text, a `$` that does
 // not start a defined variable is kept literally.
-func (r *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
+func (s *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 	words := make([]substitutedWord, 0, len(l.Words))
 	bytes := 0
 	for i, w := range l.Words {
@@ -70,7 +70,7 @@ func (r *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 		if strings.IndexByte(w.Text, '$') < 0 {
 			words = append(words, substitutedWord{w.Text, w.Col, i})
 			bytes += len(w.Text) + 1
-		} else if made, err = r.expandWord(w.Text, l.isFreeText(i)); err == nil {
+		} else if made, err = s.expandWord(w.Text, l.isFreeText(i)); err == nil {
 			for _, text := range made {
 				words = append(words, substitutedWord{text, w.Col, i})
 				bytes += len(text) + 1
@@ -85,8 +85,8 @@ func (r *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 			return nil, err
 		}
 	}
-	r.outputBytes += bytes
-	if r.outputBytes > maxExpandedScenarioBytes {
+	s.outputBytes += bytes
+	if s.outputBytes > maxExpandedScenarioBytes {
 		return nil, &Error{Pos: l.Pos,
 			Problem: "the scenario is too long once its variables are replaced",
 			Wanted:  "at most 1 MiB of text"}
@@ -107,9 +107,9 @@ func (l *Line) isFreeText(i int) bool {
 
 // expandWord substitutes the variables in w. If w consists of a single variable, the result may
 // have any number of words. Otherwise it has one.
-func (r *variableSubstituter) expandWord(w string, free bool) ([]string, *Error) {
+func (s *variableSubstituter) expandWord(w string, free bool) ([]string, *Error) {
 	if at, size, found := findVariableRef(w); found && !free && at == 0 && size == len(w) {
-		return r.lookup(variableName(w))
+		return s.lookup(variableName(w))
 	}
 	text := free || w[0] == '"' // in free or quoted text, a value may contain spaces
 	var b strings.Builder
@@ -119,7 +119,7 @@ func (r *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 			b.WriteString(w)
 			return []string{b.String()}, nil
 		}
-		values, err := r.lookup(variableName(w[at : at+size]))
+		values, err := s.lookup(variableName(w[at : at+size]))
 		b.WriteString(w[:at])
 		switch {
 		case err != nil && free:
@@ -143,9 +143,9 @@ func (r *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 }
 
 // lookup returns the value of a variable.
-func (r *variableSubstituter) lookup(name string) ([]string, *Error) {
-	names := make([]string, len(r.bindings))
-	for i, v := range r.bindings {
+func (s *variableSubstituter) lookup(name string) ([]string, *Error) {
+	names := make([]string, len(s.bindings))
+	for i, v := range s.bindings {
 		if v.Name == name {
 			return v.Words, nil
 		}

@@ -16,8 +16,8 @@ type Cost struct {
 
 // Cost returns the cost of node i. Unlike Usage, which counts clock ticks, it is precise enough for
 // a process that mostly sleeps. It omits threads that have ended, which are rare in a Go program.
-func (x *Cluster) Cost(i int) (c Cost, err error) {
-	dir := fmt.Sprint("/proc/", x.Processes[i].Process.Pid)
+func (cl *Cluster) Cost(i int) (c Cost, err error) {
+	dir := fmt.Sprint("/proc/", cl.Processes[i].Process.Pid)
 	counters, err := os.ReadFile(dir + "/io")
 	if err != nil {
 		return c, err

@@ -10,14 +10,14 @@ import (
 
 // Dialer returns the index of the node that opened an accepted loopback connection. It reports
 // false if no running node has the other end. It needs Linux.
-func (x *Cluster) Dialer(c net.Conn) (int, bool) {
+func (cl *Cluster) Dialer(c net.Conn) (int, bool) {
 	socket := peerSocketProcName(c)
 	if socket == "" {
 		return 0, false
 	}
-	x.processesMu.Lock()
-	processes := x.Processes
-	x.processesMu.Unlock()
+	cl.processesMu.Lock()
+	processes := cl.Processes
+	cl.processesMu.Unlock()
 	for i, p := range processes {
 		if p == nil {
 			continue

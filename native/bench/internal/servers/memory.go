@@ -18,8 +18,8 @@ func (m Memory) Max(other Memory) Memory {
 }
 
 // Memory returns the most memory of each kind that one of the nodes uses.
-func (x *Cluster) Memory() (most Memory, err error) {
-	for _, p := range x.Processes[:x.Size()] {
+func (cl *Cluster) Memory() (most Memory, err error) {
+	for _, p := range cl.Processes[:cl.Size()] {
 		path := fmt.Sprintf("/proc/%d/status", p.Process.Pid)
 		status, err := os.ReadFile(path)
 		if err != nil {

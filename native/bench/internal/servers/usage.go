@@ -26,8 +26,8 @@ func Usage(pid int) (time.Duration, int, error) {
 }
 
 // Usage returns the CPU time of all nodes together, and the resident bytes of the largest.
-func (x *Cluster) Usage() (cpu time.Duration, bytes int, err error) {
-	for _, p := range x.Processes[:x.Size()] {
+func (cl *Cluster) Usage() (cpu time.Duration, bytes int, err error) {
+	for _, p := range cl.Processes[:cl.Size()] {
 		c, b, err := Usage(p.Process.Pid)
 		if err != nil {
 			return 0, 0, err

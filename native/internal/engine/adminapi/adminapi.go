@@ -76,8 +76,8 @@ func CodeOf(err error) Code {
 type Engine struct{ *engine.Node }
 
 // View implements Backend.
-func (n Engine) View() View {
-	s, cluster := n.Health(), ""
+func (e Engine) View() View {
+	s, cluster := e.Health(), ""
 	if s.Founded() {
 		cluster = hex.EncodeToString(s.Cluster[:])
 	}
@@ -86,5 +86,5 @@ func (n Engine) View() View {
 			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
 			Troubles: s.Troubles, Overload: s.Overload, NoStore: true,
 			Cluster: cluster, Health: s.Report(), PeerHealth: s.PeerReports,
-			ClusterName: n.ClusterName(), ElectionMS: n.ElectionTimeout().Milliseconds()}}
+			ClusterName: e.ClusterName(), ElectionMS: e.ElectionTimeout().Milliseconds()}}
 }

@@ -27,9 +27,9 @@ type logSyncWaitQueue struct {
 // saveSnapshotMeta saves the replica's snapshot metadata (its checkpoint) before the replica
 // outputs more chosen entries. If their execution is delayed, a snapshot of the earlier state can
 // still be taken.
-func (h *logSyncWaitQueue) saveSnapshotMeta() {
-	if len(h.heldTasks) == 0 && h.replica.Prefix() > h.replica.AppliedTo() {
-		h.replica.Checkpoint(&h.savedSnapshotMeta)
+func (q *logSyncWaitQueue) saveSnapshotMeta() {
+	if len(q.heldTasks) == 0 && q.replica.Prefix() > q.replica.AppliedTo() {
+		q.replica.Checkpoint(&q.savedSnapshotMeta)
 	}
 }
 
@@ -37,40 +37,40 @@ func (h *logSyncWaitQueue) saveSnapshotMeta() {
 // snapshot ends just before the first entry whose execution is delayed. Such entries must not
 // prevent snapshots: they wait for a log write, and on a full disk only a snapshot can free the
 // space for that write.
-func (h *logSyncWaitQueue) fillSnapshotMeta(rec *paxos.Record) bool {
-	if len(h.heldTasks) == 0 {
-		return h.replica.Checkpoint(rec)
+func (q *logSyncWaitQueue) fillSnapshotMeta(rec *paxos.Record) bool {
+	if len(q.heldTasks) == 0 {
+		return q.replica.Checkpoint(rec)
 	}
-	*rec = h.savedSnapshotMeta // still valid: the replica has not made another checkpoint since
-	return rec.Chosen != 0 && rec.Chosen == h.heldTasks[0].firstSlot-1
+	*rec = q.savedSnapshotMeta // still valid: the replica has not made another checkpoint since
+	return rec.Chosen != 0 && rec.Chosen == q.heldTasks[0].firstSlot-1
 }
 
 // holdUntilDurable holds back a batch of chosen entries if it has to wait for a log write, and
 // reports whether it did.
-func (h *logSyncWaitQueue) holdUntilDurable(s *applyTask) bool {
-	if i := slices.IndexFunc(s.entries, h.entryNeedsSync); i >= 0 {
-		h.heldCommandSlots = append(h.heldCommandSlots, s.firstSlot+paxos.Slot(i))
-		s.requiredLSN = h.replica.WritePrefix()
+func (q *logSyncWaitQueue) holdUntilDurable(s *applyTask) bool {
+	if i := slices.IndexFunc(s.entries, q.entryNeedsSync); i >= 0 {
+		q.heldCommandSlots = append(q.heldCommandSlots, s.firstSlot+paxos.Slot(i))
+		s.requiredLSN = q.replica.WritePrefix()
 	}
-	if len(h.heldTasks) == 0 && s.requiredLSN <= h.replica.Durable() {
+	if len(q.heldTasks) == 0 && s.requiredLSN <= q.replica.Durable() {
 		return false
 	}
-	h.heldTasks = append(h.heldTasks, s)
+	q.heldTasks = append(q.heldTasks, s)
 	return true
 }
 
-func (h *logSyncWaitQueue) entryNeedsSync(e paxos.Entry) bool {
-	return e.Kind == paxos.Value && h.commandNeedsSync(e.Data)
+func (q *logSyncWaitQueue) entryNeedsSync(e paxos.Entry) bool {
+	return e.Kind == paxos.Value && q.commandNeedsSync(e.Data)
 }
 
 // releaseTasksUpToLSN appends to ready the delayed batches that need the log to be durable only up
 // to lsn, and stops delaying them.
-func (h *logSyncWaitQueue) releaseTasksUpToLSN(ready []*applyTask, lsn paxos.LSN) []*applyTask {
+func (q *logSyncWaitQueue) releaseTasksUpToLSN(ready []*applyTask, lsn paxos.LSN) []*applyTask {
 	n := 0
-	for n < len(h.heldTasks) && h.heldTasks[n].requiredLSN <= lsn {
+	for n < len(q.heldTasks) && q.heldTasks[n].requiredLSN <= lsn {
 		n++
 	}
-	ready = append(ready, h.heldTasks[:n]...)
-	h.heldTasks = slices.Delete(h.heldTasks, 0, n)
+	ready = append(ready, q.heldTasks[:n]...)
+	q.heldTasks = slices.Delete(q.heldTasks, 0, n)
 	return ready
 }

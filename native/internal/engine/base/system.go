@@ -36,25 +36,25 @@ func (*osBackedEnv) Random() uint64 {
 	return binary.LittleEndian.Uint64(b[:])
 }
 
-func (s *osBackedEnv) Run(_ JobKind, f func()) {
+func (e *osBackedEnv) Run(_ JobKind, f func()) {
 	select {
-	case s.tasks <- f:
+	case e.tasks <- f:
 	default:
-		go s.runWorker(f)
+		go e.runWorker(f)
 	}
 }
 
-func (s *osBackedEnv) runWorker(f func()) {
+func (e *osBackedEnv) runWorker(f func()) {
 	for f != nil {
 		f()
 		f = nil
-		if s.idleWorkers.Add(1) <= maxIdleWorkers {
+		if e.idleWorkers.Add(1) <= maxIdleWorkers {
 			select {
-			case f = <-s.tasks:
-			case <-s.closed:
+			case f = <-e.tasks:
+			case <-e.closed:
 			}
 		}
-		s.idleWorkers.Add(-1)
+		e.idleWorkers.Add(-1)
 	}
 }
 
@@ -105,7 +105,7 @@ func (*osBackedEnv) NewWitness(c wire.WitnessConfig) WitnessLink {
 	return remoteWitnessLink{wire.NewWitness(c)}
 }
 
-func (s *osBackedEnv) Close() { s.closeOnce.Do(func() { close(s.closed) }) }
+func (e *osBackedEnv) Close() { e.closeOnce.Do(func() { close(e.closed) }) }
 
 type remoteWitnessLink struct{ *wire.Witness }
 

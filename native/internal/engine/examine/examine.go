@@ -85,57 +85,57 @@ type dataDirCheck struct {
 	snapshotHashes   map[paxos.Slot]uint64 // the state's hash in each intact snapshot
 }
 
-func (x *dataDirCheck) run(verify bool) error {
+func (dc *dataDirCheck) run(verify bool) error {
 	// Add up the bytes to read, for progress reports. The newest snapshot, which sorts last by
 	// name, counts twice because it is read twice.
-	for i, f := range x.Files {
+	for i, f := range dc.Files {
 		if isLogOrSnapshot(f) {
-			x.files.totalBytes += f.Size
+			dc.files.totalBytes += f.Size
 		}
-		if isSnapshot(f) && (i+1 == len(x.Files) || !isSnapshot(x.Files[i+1])) {
-			x.files.totalBytes += f.Size
+		if isSnapshot(f) && (i+1 == len(dc.Files) || !isSnapshot(dc.Files[i+1])) {
+			dc.files.totalBytes += f.Size
 		}
 	}
-	if err := x.noteDamage(x.identifyNodeAndFiles()); err != nil {
+	if err := dc.noteDamage(dc.identifyNodeAndFiles()); err != nil {
 		return err
 	}
-	if err := x.loadSnapshots(); err != nil {
+	if err := dc.loadSnapshots(); err != nil {
 		return err
 	}
-	x.checkOptionalMetadataFiles()
-	if !x.logOpened {
+	dc.checkOptionalMetadataFiles()
+	if !dc.logOpened {
 		return nil
 	}
 	newest := paxos.Slot(0)
-	for slot := range x.snapshotHashes {
+	for slot := range dc.snapshotHashes {
 		newest = max(newest, slot)
 	}
-	for _, from := range x.replayStartingPoints(verify, newest) {
-		err := x.replayLog(from)
+	for _, from := range dc.replayStartingPoints(verify, newest) {
+		err := dc.replayLog(from)
 		if errors.As(err, new(*disk.CorruptError)) && !errors.Is(err, paxos.ErrSnapshotNeeded) {
-			_ = x.noteDamage(err) // report the damage, even if a node could start without the file
+			_ = dc.noteDamage(err) // report the damage, even if a node could start without the file
 			break
 		}
-		if err == nil && x.State != nil && x.State.Chosen >= newest {
+		if err == nil && dc.State != nil && dc.State.Chosen >= newest {
 			return nil
 		}
 		// Try again from the next snapshot. The log may lack slots that came in a peer's snapshot.
 	}
-	return x.noteDamage(x.replayLog(paxos.Forever))
+	return dc.noteDamage(dc.replayLog(paxos.Forever))
 }
 
 // replayStartingPoints returns the slots from which a verification may start to replay the log,
 // oldest first. They are the slots of snapshots older than the newest one, and 0 for the initial
 // state.
-func (x *dataDirCheck) replayStartingPoints(verify bool, newest paxos.Slot) (all []paxos.Slot) {
+func (dc *dataDirCheck) replayStartingPoints(verify bool, newest paxos.Slot) (all []paxos.Slot) {
 	if !verify || newest == 0 {
 		return nil
 	}
-	if x.logTruncatedUpTo == 0 {
+	if dc.logTruncatedUpTo == 0 {
 		all = append(all, 0)
 	}
-	for slot := range x.snapshotHashes {
-		if x.logTruncatedUpTo <= slot && slot < newest {
+	for slot := range dc.snapshotHashes {
+		if dc.logTruncatedUpTo <= slot && slot < newest {
 			all = append(all, slot)
 		}
 	}
@@ -145,49 +145,49 @@ func (x *dataDirCheck) replayStartingPoints(verify bool, newest paxos.Slot) (all
 
 // identifyNodeAndFiles reads the directory's node, cluster and disk ID, and describes its log and
 // snapshot files.
-func (x *dataDirCheck) identifyNodeAndFiles() error {
-	numbers, err := disk.SnapshotsIn(x.files).List()
+func (dc *dataDirCheck) identifyNodeAndFiles() error {
+	numbers, err := disk.SnapshotsIn(dc.files).List()
 	if err != nil {
 		return err
 	}
 	for _, n := range numbers {
-		if f := x.fileNamed(disk.SnapshotName(n)); f != nil {
+		if f := dc.fileNamed(disk.SnapshotName(n)); f != nil {
 			f.Slot = paxos.Slot(n)
 		}
 	}
-	log, err := disk.Open(x.Path, disk.Options{FS: x.files, KeepSummary: true,
+	log, err := disk.Open(dc.Path, disk.Options{FS: dc.files, KeepSummary: true,
 		Header: func(b []byte) []byte { return b }})
 	if err != nil {
-		if id, head := disk.HeaderIn(x.files); head != nil {
-			h, wrong := storage.ParseHeader(head, x.machineKind.Codec.Format().Magic)
+		if id, head := disk.HeaderIn(dc.files); head != nil {
+			h, wrong := storage.ParseHeader(head, dc.machineKind.Codec.Format().Magic)
 			if errors.Is(wrong, storage.ErrOtherMachine) {
 				return wrong
 			}
 			if wrong == nil {
-				x.Disk, x.Node, x.Cluster = id.String(), h.Node, h.Name
+				dc.Disk, dc.Node, dc.Cluster = id.String(), h.Node, h.Name
 			}
 		}
 		return err
 	}
 	defer log.Close()
-	x.Disk = log.ID().String()
-	h, err := storage.HeaderOf(log, x.machineKind.Codec.Format().Magic)
+	dc.Disk = log.ID().String()
+	h, err := storage.HeaderOf(log, dc.machineKind.Codec.Format().Magic)
 	if err != nil {
 		return err
 	}
-	x.Node, x.Cluster, x.logTruncatedUpTo = h.Node, h.Name, h.Top
+	dc.Node, dc.Cluster, dc.logTruncatedUpTo = h.Node, h.Name, h.Top
 	var last *File
 	for _, s := range log.Segments() {
 		// The replay reports a bad header.
-		h, _ := storage.ParseHeader(s.Head, x.machineKind.Codec.Format().Magic)
+		h, _ := storage.ParseHeader(s.Head, dc.machineKind.Codec.Format().Magic)
 		last.setLogEnd(s.First-1, h.Top)
-		last = x.fileNamed(s.Name)
+		last = dc.fileNamed(s.Name)
 		if last != nil {
 			last.Holds = "the log"
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
 		}
 	}
-	x.logOpened = true
+	dc.logOpened = true
 	return nil
 }
 
@@ -207,59 +207,60 @@ func (f *File) setLogEnd(record uint64, slot paxos.Slot) {
 }
 
 // loadSnapshots reads every snapshot to its end.
-func (x *dataDirCheck) loadSnapshots() error {
-	c := base.Config{Dir: x.Path, Codec: x.machineKind.Codec, Logger: slog.New(slog.DiscardHandler)}
-	files := snapshot.NewFiles(&c, disk.SnapshotsIn(x.files))
-	for i := range x.Files {
-		f := &x.Files[i]
+func (dc *dataDirCheck) loadSnapshots() error {
+	c := base.Config{Dir: dc.Path, Codec: dc.machineKind.Codec,
+		Logger: slog.New(slog.DiscardHandler)}
+	files := snapshot.NewFiles(&c, disk.SnapshotsIn(dc.files))
+	for i := range dc.Files {
+		f := &dc.Files[i]
 		if f.Slot == 0 {
 			continue
 		}
 		var hash uint64
 		s, err := files.Load(f.Slot)
 		if err == nil {
-			hash, err = x.machineKind.Snapshot(&s.Image, f)
+			hash, err = dc.machineKind.Snapshot(&s.Image, f)
 		}
-		if err := x.noteDamage(err); err != nil {
+		if err := dc.noteDamage(err); err != nil {
 			return err
 		}
 		if err == nil {
-			x.snapshotHashes[f.Slot] = hash
+			dc.snapshotHashes[f.Slot] = hash
 		}
 	}
 	return nil
 }
 
 // checkOptionalMetadataFiles validates the optional metadata files.
-func (x *dataDirCheck) checkOptionalMetadataFiles() {
+func (dc *dataDirCheck) checkOptionalMetadataFiles() {
 	for name, parse := range map[string]func([]byte) error{
 		storage.AddressesFile: peer.CheckAddresses,
 		storage.WritersFile:   storage.CheckWriters,
 	} {
-		b, err := x.files.ReadFile(name)
+		b, err := dc.files.ReadFile(name)
 		if err == nil {
 			err = parse(b)
 		}
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			x.addFault(Fault{File: name, What: err.Error()})
+			dc.addFault(Fault{File: name, What: err.Error()})
 		}
 	}
 }
 
-// replayLog replays the log as a starting node does, and stores the resulting state in x.State. It
+// replayLog replays the log as a starting node does, and stores the resulting state in dc.State. It
 // ignores snapshots whose slot is greater than the argument most.
-func (x *dataDirCheck) replayLog(most paxos.Slot) error {
-	m, describe := x.machineKind.NewMachine()
-	c := base.Config{Dir: x.Path, Files: x.files}
+func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
+	m, describe := dc.machineKind.NewMachine()
+	c := base.Config{Dir: dc.Path, Files: dc.files}
 	d, err := storage.OpenStopped(c, m)
 	if err != nil {
 		return err
 	}
 	defer d.Log.Close()
 	d.OnHash = func(s paxos.Slot, hash uint64) {
-		if held, known := x.snapshotHashes[s]; known && held != hash && !d.IsForeign(s) {
-			x.Differs = true
-			x.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
+		if held, known := dc.snapshotHashes[s]; known && held != hash && !d.IsForeign(s) {
+			dc.Differs = true
+			dc.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
 				"its state has the hash %016x, but replaying the log gives %016x", held, hash)})
 		}
 	}
@@ -268,32 +269,32 @@ func (x *dataDirCheck) replayLog(most paxos.Slot) error {
 	}
 	for _, foreign := range d.Foreign {
 		name := disk.SnapshotName(uint64(foreign.Slot))
-		x.fileNamed(name).Holds = "a snapshot of another cluster"
-		x.addFault(Fault{File: name, What: foreign.Error() + "; the next start sets it aside"})
+		dc.fileNamed(name).Holds = "a snapshot of another cluster"
+		dc.addFault(Fault{File: name, What: foreign.Error() + "; the next start sets it aside"})
 	}
 	// a skipped segment is always damage, so noteDamage returns nil
-	_ = x.noteDamage(d.Log.Skipped())
+	_ = dc.noteDamage(d.Log.Skipped())
 	log := d.Log.Status()
-	if log.LostEnd != nil && x.reads.FirstError() != nil {
-		x.logEnd = EndUnreadable
+	if log.LostEnd != nil && dc.reads.FirstError() != nil {
+		dc.logEnd = EndUnreadable
 		if errors.Is(err, log.LostEnd) {
-			x.logEnd = EndUnknown
+			dc.logEnd = EndUnknown
 		}
 	}
 	// A record that ends in unreadable bytes looks torn, but may have been acknowledged.
 	if cut := log.Cut; cut.File != "" && log.LostEnd == nil {
-		x.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
+		dc.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
 	// This replay may have skipped an intact snapshot, which a starting node would use.
-	x.Starts = err == nil && (len(x.snapshotHashes) > 0 || !d.SkippedInitialState())
+	dc.Starts = err == nil && (len(dc.snapshotHashes) > 0 || !d.SkippedInitialState())
 	if err == nil {
-		x.fileNamed(d.Log.Segments()[log.Files-1].Name).setLogEnd(log.Durable,
+		dc.fileNamed(d.Log.Segments()[log.Files-1].Name).setLogEnd(log.Durable,
 			d.Journal.MaxSlot())
 	}
 	if d.Replica.IsOpen() {
-		x.State = stateAfterReplay(d)
-		x.State.Level = m.Summary().Level
-		describe(x.State)
+		dc.State = stateAfterReplay(d)
+		dc.State.Level = m.Summary().Level
+		describe(dc.State)
 	}
 	return err
 }
@@ -323,7 +324,7 @@ func stateAfterReplay(d *storage.Stopped) *State {
 // noteDamage records err as damage and returns nil. If err does not indicate damage, noteDamage
 // returns it instead. That is the case if another version or another kind of state machine wrote
 // the directory, or if permission is denied.
-func (x *dataDirCheck) noteDamage(err error) error {
+func (dc *dataDirCheck) noteDamage(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -335,18 +336,18 @@ func (x *dataDirCheck) noteDamage(err error) error {
 	}
 	places := collectCorruptErrors(err)
 	for _, c := range places {
-		x.addFault(Fault{c.File, c.Offset, c.What})
+		dc.addFault(Fault{c.File, c.Offset, c.What})
 	}
 	if len(places) == 0 {
-		x.addFault(Fault{What: err.Error()})
+		dc.addFault(Fault{What: err.Error()})
 	}
 	return nil
 }
 
 // addFault records a fault, unless it is already listed.
-func (x *dataDirCheck) addFault(f Fault) {
-	if !slices.Contains(x.Damage, f) {
-		x.Damage = append(x.Damage, f)
+func (dc *dataDirCheck) addFault(f Fault) {
+	if !slices.Contains(dc.Damage, f) {
+		dc.Damage = append(dc.Damage, f)
 	}
 }
 

@@ -20,7 +20,7 @@ type StateReport struct {
 const SuspectHash = 1
 
 // Suspect reports whether the sender's results differ after a restart.
-func (h StateReport) Suspect() bool { return h.Slot == 0 && h.Hash == SuspectHash }
+func (r StateReport) Suspect() bool { return r.Slot == 0 && r.Hash == SuspectHash }
 
 // AppendStateReport appends a frame of kind State.
 func AppendStateReport(dst []byte, t Tag, h *StateReport) []byte {

@@ -54,8 +54,8 @@ func ParsePlans(memo string) (all Plans) {
 }
 
 // List returns the non-empty plans, ordered by node number.
-func (all *Plans) List() []Plan {
-	return slices.DeleteFunc(slices.Clone(all[:]), func(p Plan) bool { return p.Node == 0 })
+func (ps *Plans) List() []Plan {
+	return slices.DeleteFunc(slices.Clone(ps[:]), func(p Plan) bool { return p.Node == 0 })
 }
 
 // CheckWitnessURL returns an error if text is not a valid witness URL. The error does not quote the
@@ -77,9 +77,9 @@ func CheckWitnessURL(text string) error {
 }
 
 // Witness returns the node number and the URL of the witness, or 0 and "" if there is none.
-func (all *Plans) Witness() (paxos.NodeID, string) {
-	for i := range all {
-		p := &all[i]
+func (ps *Plans) Witness() (paxos.NodeID, string) {
+	for i := range ps {
+		p := &ps[i]
 		if p.Kind == Witness && len(p.Addresses) == 1 && CheckWitnessURL(p.Addresses[0]) == nil {
 			return p.Node, p.Addresses[0]
 		}
@@ -90,13 +90,13 @@ func (all *Plans) Witness() (paxos.NodeID, string) {
 // Memo encodes the announced membership changes and the removed disks as a string for the
 // replicated state. If a new node is announced under a node number, Memo omits the removals for
 // that number.
-func (all *Plans) Memo(removals []Removal) (memo []byte) {
+func (ps *Plans) Memo(removals []Removal) (memo []byte) {
 	var list []any
-	for _, p := range all.List() {
+	for _, p := range ps.List() {
 		list = append(list, p)
 	}
 	for _, r := range removals[max(len(removals)-maxStoredRemovals, 0):] {
-		if !all.Admits(r.Node) {
+		if !ps.Admits(r.Node) {
 			list = append(list, r)
 		}
 	}
@@ -108,13 +108,13 @@ func (all *Plans) Memo(removals []Removal) (memo []byte) {
 
 // ChangesVoters reports whether a voter is about to be added or to move. A learner's plan does not
 // count, because it lasts for as long as the node stays a learner.
-func (all *Plans) ChangesVoters() bool {
-	return slices.ContainsFunc(all[:], func(p Plan) bool {
+func (ps *Plans) ChangesVoters() bool {
+	return slices.ContainsFunc(ps[:], func(p Plan) bool {
 		return p.Kind == NewVoter || p.Kind == NewAddress
 	})
 }
 
 // Admits reports whether a new node has been announced under the given node number.
-func (all *Plans) Admits(id paxos.NodeID) bool {
-	return all[id].Node != 0 && all[id].Kind != NewAddress
+func (ps *Plans) Admits(id paxos.NodeID) bool {
+	return ps[id].Node != 0 && ps[id].Kind != NewAddress
 }

@@ -66,16 +66,16 @@ func newSavedLogEnd(end *durableLogEnd) *savedLogEnd {
 	return k
 }
 
-// parse converts k to a durableLogEnd. It returns the zero value if k is damaged.
-func (k savedLogEnd) parse() (end durableLogEnd) {
-	sum := k.Sum
-	k.Sum = 0
-	disk, err := hex.DecodeString(k.Disk)
-	if err != nil || len(disk) != len(end.diskID) || sum != storage.Checksum(k) {
+// parse converts e to a durableLogEnd. It returns the zero value if e is damaged.
+func (e savedLogEnd) parse() (end durableLogEnd) {
+	sum := e.Sum
+	e.Sum = 0
+	disk, err := hex.DecodeString(e.Disk)
+	if err != nil || len(disk) != len(end.diskID) || sum != storage.Checksum(e) {
 		return durableLogEnd{}
 	}
-	return durableLogEnd{diskID: paxos.DiskID(disk), writerProcess: k.Writer,
-		lsn: k.Record}
+	return durableLogEnd{diskID: paxos.DiskID(disk), writerProcess: e.Writer,
+		lsn: e.Record}
 }
 
 func parseAddressFile(b []byte) (a addressFileContent, err error) {
@@ -208,11 +208,11 @@ func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Ad
 }
 
 // UpdateRoster passes the addresses that the peers have announced to the roster.
-func (k *AddressBook) UpdateRoster() { k.roster.recordAnnouncedAddresses(k.peers.peerInfo) }
+func (ab *AddressBook) UpdateRoster() { ab.roster.recordAnnouncedAddresses(ab.peers.peerInfo) }
 
 // Load reads the saved addresses. Addresses in the configuration are tried first.
-func (k *AddressBook) Load() {
-	b, err := k.sideFiles.Load(storage.AddressesFile)
+func (ab *AddressBook) Load() {
+	b, err := ab.sideFiles.Load(storage.AddressesFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
@@ -221,39 +221,39 @@ func (k *AddressBook) Load() {
 		a, err = parseAddressFile(b)
 	}
 	// A node that dialed another cluster's new machines could draw them into its own.
-	if err == nil && a.Disk != "" && a.Disk != k.dataDir.ID().String() {
+	if err == nil && a.Disk != "" && a.Disk != ab.dataDir.ID().String() {
 		err = errors.New("it was copied from another data directory")
 	}
 	if err != nil {
-		k.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
-			"the configured peers", "file", filepath.Join(k.cfg.Dir, storage.AddressesFile),
+		ab.cfg.Logger.Warn("the address file is unreadable and will be rewritten; dialing only "+
+			"the configured peers", "file", filepath.Join(ab.cfg.Dir, storage.AddressesFile),
 			"err", err)
 		return
 	}
-	k.predecessor = a.Succeeds
+	ab.predecessor = a.Succeeds
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
-		if n.Node == k.cfg.Node {
+		if n.Node == ab.cfg.Node {
 			continue
 		}
-		k.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
-		k.peers.nodeNames[n.Node] = n.Name
+		ab.peers.NoteAbout(n.Node, n.HTTP, n.Clients)
+		ab.peers.nodeNames[n.Node] = n.Name
 		if n.Log != nil {
-			k.roster.restorePeerLogEnd(n.Node, n.Log.parse())
+			ab.roster.restorePeerLogEnd(n.Node, n.Log.parse())
 		}
-		k.restoreAddress(n)
+		ab.restoreAddress(n)
 	}
 }
 
-func (k *AddressBook) restoreAddress(n *nodeAddresses) {
-	p := &k.peers.peerInfo.Nodes[n.Node]
-	switch configured := k.cfg.Peers[n.Node]; {
+func (ab *AddressBook) restoreAddress(n *nodeAddresses) {
+	p := &ab.peers.peerInfo.Nodes[n.Node]
+	switch configured := ab.cfg.Peers[n.Node]; {
 	case n.Peer == "":
 	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
-		if k.replica.IsOpen() {
-			p.Address, p.SeenAt = n.Peer, k.loopTurn.Now
-			k.peers.dial(n.Node, n.Peer)
+		if ab.replica.IsOpen() {
+			p.Address, p.SeenAt = n.Peer, ab.loopTurn.Now
+			ab.peers.dial(n.Node, n.Peer)
 		}
 	case n.Configured == configured || n.Configured == "":
 		// The peer may have moved, so Peers.Connect dials both addresses. An entry that the
@@ -265,37 +265,37 @@ func (k *AddressBook) restoreAddress(n *nodeAddresses) {
 
 // SaveFinal saves the latest addresses, and the last durable log record of each peer. It is called
 // when the node stops.
-func (k *AddressBook) SaveFinal() {
-	if len(k.savedMembers) > 0 {
-		k.refreshLogEndsAt = 0
-		k.Save(k.savedMembers)
+func (ab *AddressBook) SaveFinal() {
+	if len(ab.savedMembers) > 0 {
+		ab.refreshLogEndsAt = 0
+		ab.Save(ab.savedMembers)
 	}
 }
 
 // Save saves the addresses of the voters and of this node. Removed members drop out of the file.
-func (k *AddressBook) Save(members []Member) {
-	k.savedMembers = members
-	founded := k.replica.IsOpen()
-	if now := k.loopTurn.Now; now >= k.refreshLogEndsAt {
-		k.peerLogEnds, k.refreshLogEndsAt = k.roster.logEndsByPeer(), now+peerLogEndSaveInterval
+func (ab *AddressBook) Save(members []Member) {
+	ab.savedMembers = members
+	founded := ab.replica.IsOpen()
+	if now := ab.loopTurn.Now; now >= ab.refreshLogEndsAt {
+		ab.peerLogEnds, ab.refreshLogEndsAt = ab.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
-	a := addressFileContent{Version: addressFileVersion, Disk: k.dataDir.ID().String(),
-		Join: !founded && (k.cfg.Join || k.cfg.MissingData != ""), Succeeds: k.predecessor}
+	a := addressFileContent{Version: addressFileVersion, Disk: ab.dataDir.ID().String(),
+		Join: !founded && (ab.cfg.Join || ab.cfg.MissingData != ""), Succeeds: ab.predecessor}
 	for i := range members {
 		m := &members[i]
-		isOtherLearner := m.Life == 0 && m.Node != k.cfg.Node && founded
+		isOtherLearner := m.Life == 0 && m.Node != ab.cfg.Node && founded
 		if m.Witness || isOtherLearner ||
 			slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node == m.Node }) {
 			continue
 		}
 		n := nodeAddresses{Node: m.Node, Name: m.Name, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
 		if Dialable(m.PeerAddress) {
-			n.Peer, n.Configured = m.PeerAddress, k.cfg.Peers[m.Node]
+			n.Peer, n.Configured = m.PeerAddress, ab.cfg.Peers[m.Node]
 		}
-		if end := &k.peerLogEnds[m.Node]; end.lsn != 0 {
+		if end := &ab.peerLogEnds[m.Node]; end.lsn != 0 {
 			n.Log = newSavedLogEnd(end)
 		}
 		a.Nodes = append(a.Nodes, n)
 	}
-	k.sideFiles.Set(storage.AddressesFile, a.encode())
+	ab.sideFiles.Set(storage.AddressesFile, a.encode())
 }

@@ -34,33 +34,33 @@ func NewBootstrap(c base.Context, p *Peers, r *Roster) *Bootstrap {
 }
 
 // Begin records the cluster's initial configuration, once the replica has been opened with it.
-func (f *Bootstrap) Begin(g *paxos.Genesis) {
-	f.genesis, f.peers.clusterTag = g, frame.TagOf(g.ID())
+func (b *Bootstrap) Begin(g *paxos.Genesis) {
+	b.genesis, b.peers.clusterTag = g, frame.TagOf(g.ID())
 }
 
 // Announced reports whether the cluster's initial configuration is durable on this node, so that
 // its handshakes include the cluster ID.
-func (f *Bootstrap) Announced() bool { return f.clusterIDAnnounced }
+func (b *Bootstrap) Announced() bool { return b.clusterIDAnnounced }
 
 // OnHello handles a handshake, and records the disk ID if the sender is an initial member. If this
 // node can now bootstrap the cluster, OnHello returns the cluster's initial configuration.
 // Otherwise it returns nil, and requests that configuration from any peers that already belong to a
 // cluster.
-func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
-	if f.replica.IsOpen() {
+func (b *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
+	if b.replica.IsOpen() {
 		return nil
 	}
 	// For a node with an empty directory, the initial members are exactly the configured peers.
-	_, founder := f.cfg.Peers[paxos.NodeID(h.Node)]
-	if !founder || f.cfg.Join || f.cfg.MissingData != "" {
-		f.AskGenesis()
+	_, founder := b.cfg.Peers[paxos.NodeID(h.Node)]
+	if !founder || b.cfg.Join || b.cfg.MissingData != "" {
+		b.AskGenesis()
 		return nil
 	}
-	f.initialMemberHellos[h.Node] = *h
-	f.initialMembersSeen = f.initialMembersSeen.With(paxos.NodeID(h.Node))
-	g := f.createInitialClusterConfig()
+	b.initialMemberHellos[h.Node] = *h
+	b.initialMembersSeen = b.initialMembersSeen.With(paxos.NodeID(h.Node))
+	g := b.createInitialClusterConfig()
 	if g == nil {
-		f.AskGenesis()
+		b.AskGenesis()
 	}
 	return g
 }
@@ -68,18 +68,18 @@ func (f *Bootstrap) OnHello(h *wire.Hello) *paxos.Genesis {
 // createInitialClusterConfig returns the cluster's initial configuration, once this node knows the
 // disk IDs of all initial members. It returns nil if one of them already belongs to a cluster that
 // was bootstrapped with other disks. This node can then join that cluster as a learner.
-func (f *Bootstrap) createInitialClusterConfig() *paxos.Genesis {
-	g := f.cfg.Genesis()
-	for id := range f.cfg.Peers {
-		if !f.initialMembersSeen.Has(id) {
+func (b *Bootstrap) createInitialClusterConfig() *paxos.Genesis {
+	g := b.cfg.Genesis()
+	for id := range b.cfg.Peers {
+		if !b.initialMembersSeen.Has(id) {
 			return nil
 		}
-		g.Founders[id] = paxos.DiskID(f.initialMemberHellos[id].Disk)
+		g.Founders[id] = paxos.DiskID(b.initialMemberHellos[id].Disk)
 	}
 	id := g.ID()
-	for n := range f.cfg.Peers {
+	for n := range b.cfg.Peers {
 		var none [32]byte
-		theirs := f.initialMemberHellos[n].ClusterID
+		theirs := b.initialMemberHellos[n].ClusterID
 		if theirs != none && paxos.ClusterID(theirs[:16]) != id {
 			return nil
 		}
@@ -89,24 +89,24 @@ func (f *Bootstrap) createInitialClusterConfig() *paxos.Genesis {
 
 // AskGenesis requests the cluster's initial configuration from each connected node that belongs to
 // a cluster. It is called repeatedly until that configuration is known.
-func (f *Bootstrap) AskGenesis() {
-	if f.peers.network == nil {
+func (b *Bootstrap) AskGenesis() {
+	if b.peers.network == nil {
 		return
 	}
 	var none [32]byte
-	for _, p := range f.peers.network.Status() {
+	for _, p := range b.peers.network.Status() {
 		if p.Up && p.Hello.ClusterID != none {
-			f.peers.Send(paxos.NodeID(p.Node), wire.Bulk, frame.AppendAskGenesis(f.peers.buf[:0]))
+			b.peers.Send(paxos.NodeID(p.Node), wire.Bulk, frame.AppendAskGenesis(b.peers.buf[:0]))
 		}
 	}
 }
 
 // OnAskGenesis sends the cluster's initial configuration to a node that has asked for it. It sends
 // nothing until that configuration is durable here.
-func (f *Bootstrap) OnAskGenesis(from paxos.NodeID) {
-	if f.clusterIDAnnounced {
-		f.peers.Send(from, wire.Bulk,
-			frame.AppendGenesis(f.peers.buf[:0], f.peers.clusterTag, f.genesis))
+func (b *Bootstrap) OnAskGenesis(from paxos.NodeID) {
+	if b.clusterIDAnnounced {
+		b.peers.Send(from, wire.Bulk,
+			frame.AppendGenesis(b.peers.buf[:0], b.peers.clusterTag, b.genesis))
 	}
 }
 
@@ -114,23 +114,23 @@ func (f *Bootstrap) OnAskGenesis(from paxos.NodeID) {
 // should start with it. If it lists this node's disk, this node is an initial member that missed
 // the bootstrap. Otherwise this node joins as a learner. The choice is permanent: if peers belong
 // to different clusters, an operator has to resolve the conflict.
-func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
-	if f.replica.IsOpen() {
+func (b *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
+	if b.replica.IsOpen() {
 		return nil
 	}
 	g := new(paxos.Genesis)
 	n, err := paxos.DecodeGenesis(in.Body, g)
 	malformed := err != nil || n != len(in.Body) || in.Tag != frame.TagOf(g.ID())
-	if malformed || g.Name != f.cfg.Cluster || g.Limits != f.cfg.Limits {
-		f.counters.Drop(base.DropGarbage)
+	if malformed || g.Name != b.cfg.Cluster || g.Limits != b.cfg.Limits {
+		b.counters.Drop(base.DropGarbage)
 		return nil
 	}
 	// This disk is empty, so a cluster that names it as a founder is not the one that the node has
 	// belonged to. Its vote could give that empty cluster a quorum.
-	if f.cfg.MissingData != "" && g.Founders[f.cfg.Node] == f.peers.ownDiskID {
-		if !f.refusalLogged {
-			f.refusalLogged = true
-			f.cfg.Logger.Warn(health.RefusedBootstrap(f.cfg.MissingData).String())
+	if b.cfg.MissingData != "" && g.Founders[b.cfg.Node] == b.peers.ownDiskID {
+		if !b.refusalLogged {
+			b.refusalLogged = true
+			b.cfg.Logger.Warn(health.RefusedBootstrap(b.cfg.MissingData).String())
 		}
 		return nil
 	}
@@ -139,39 +139,39 @@ func (f *Bootstrap) OnGenesis(in *frame.Frame) *paxos.Genesis {
 
 // Resume adds the cluster ID to future handshakes. It is for a restarted node, which has read the
 // cluster's initial configuration from its log.
-func (f *Bootstrap) Resume() {
-	f.clusterIDAnnounced, f.incarnation = true, f.replica.Life()
-	f.roster.setGenesis(f.genesis, f.incarnation)
-	f.ReportMembership(nil)
+func (b *Bootstrap) Resume() {
+	b.clusterIDAnnounced, b.incarnation = true, b.replica.Life()
+	b.roster.setGenesis(b.genesis, b.incarnation)
+	b.ReportMembership(nil)
 }
 
 // Announce adds the cluster ID to this node's handshake once the cluster's initial configuration is
 // durable. It updates the handshake again when the disk becomes a voter and gets an incarnation
 // number. It reports whether the existing connections must repeat their handshakes.
-func (f *Bootstrap) Announce() (again bool) {
-	life := f.replica.Life()
-	announced := f.clusterIDAnnounced && life == f.incarnation
+func (b *Bootstrap) Announce() (again bool) {
+	life := b.replica.Life()
+	announced := b.clusterIDAnnounced && life == b.incarnation
 	// Until the first log record is durable, a crash would make this node forget its cluster. It
 	// could then bootstrap a different cluster, so it must not act as a member of this one yet.
-	if f.replica.Durable() == 0 || announced {
+	if b.replica.Durable() == 0 || announced {
 		return false
 	}
-	f.clusterIDAnnounced, f.incarnation = true, life
-	f.roster.setGenesis(f.genesis, life)
-	f.ReportMembership(nil)
+	b.clusterIDAnnounced, b.incarnation = true, life
+	b.roster.setGenesis(b.genesis, life)
+	b.ReportMembership(nil)
 	// A handshake that is still in flight has the old content too, and its peer would never ask for
 	// the genesis. This check must follow setGenesis, so that no handshake slips in between.
-	return f.roster.handshakeBegun.Load()
+	return b.roster.handshakeBegun.Load()
 }
 
 // ReportMembership calls Config.OnMembership. members is nil if they are not known yet.
-func (f *Bootstrap) ReportMembership(members []Member) {
-	if f.cfg.OnMembership == nil || !f.clusterIDAnnounced {
+func (b *Bootstrap) ReportMembership(members []Member) {
+	if b.cfg.OnMembership == nil || !b.clusterIDAnnounced {
 		return
 	}
 	var voters map[paxos.NodeID]string
 	// A learner may still be replaying the configurations of long ago.
-	if members != nil && f.replica.Votes() {
+	if members != nil && b.replica.Votes() {
 		voters = map[paxos.NodeID]string{}
 		for _, m := range members {
 			if m.Life != 0 && !m.Witness && Dialable(m.PeerAddress) {
@@ -179,5 +179,5 @@ func (f *Bootstrap) ReportMembership(members []Member) {
 			}
 		}
 	}
-	f.cfg.OnMembership(voters)
+	b.cfg.OnMembership(voters)
 }

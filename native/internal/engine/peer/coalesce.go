@@ -27,34 +27,34 @@ type Coalescer struct {
 }
 
 // Delays reports whether a message that is about to be sent may be delayed.
-func (t *Coalescer) Delays(now paxos.Time, m *paxos.Message) bool {
+func (c *Coalescer) Delays(now paxos.Time, m *paxos.Message) bool {
 	asks := m.Kind == paxos.Accept || m.Kind == paxos.Read
-	if asks && now != t.lastRequestAt {
-		t.lastRequestAt, t.leaderBusy = now, now-t.lastRequestAt < maxCoalesceDelay
+	if asks && now != c.lastRequestAt {
+		c.lastRequestAt, c.leaderBusy = now, now-c.lastRequestAt < maxCoalesceDelay
 	}
-	if !t.leaderBusy || t.peersWithClients.Has(m.To) {
+	if !c.leaderBusy || c.peersWithClients.Has(m.To) {
 		return false
 	}
-	asksSparePeer := asks && t.peersOutsideQuorum.Has(m.To)
+	asksSparePeer := asks && c.peersOutsideQuorum.Has(m.To)
 	onlyAnnounces := m.Kind == paxos.Chosen && len(m.Entries) == 0
 	return asksSparePeer || onlyAnnounces
 }
 
 // NoteAnswer records whether a peer's reply was still needed for a quorum.
-func (t *Coalescer) NoteAnswer(from paxos.NodeID, needed bool) {
+func (c *Coalescer) NoteAnswer(from paxos.NodeID, needed bool) {
 	if needed {
-		t.peersOutsideQuorum, t.lastQuorumPeer = t.peersOutsideQuorum.Without(from), from
-	} else if from != t.lastQuorumPeer { // a duplicate reply must not mark the fast peer as slow
-		t.peersOutsideQuorum = t.peersOutsideQuorum.With(from)
+		c.peersOutsideQuorum, c.lastQuorumPeer = c.peersOutsideQuorum.Without(from), from
+	} else if from != c.lastQuorumPeer { // a duplicate reply must not mark the fast peer as slow
+		c.peersOutsideQuorum = c.peersOutsideQuorum.With(from)
 	}
 }
 
 // Reset clears the record of which peers are slow and which have waiting clients. Without this, a
 // peer whose requests are delayed could never become the fastest again.
-func (t *Coalescer) Reset() { t.peersOutsideQuorum, t.peersWithClients = 0, 0 }
+func (c *Coalescer) Reset() { c.peersOutsideQuorum, c.peersWithClients = 0, 0 }
 
 // NoteServing records that a peer has clients waiting for this leader, so that messages to it are
 // not delayed.
-func (t *Coalescer) NoteServing(peer paxos.NodeID) {
-	t.peersWithClients = t.peersWithClients.With(peer)
+func (c *Coalescer) NoteServing(peer paxos.NodeID) {
+	c.peersWithClients = c.peersWithClients.With(peer)
 }

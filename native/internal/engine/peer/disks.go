@@ -79,16 +79,16 @@ func (p *Peers) SurveyDisks(all []wire.PeerStatus) (present, fresh paxos.NodeSet
 // A disk may succeed only the voter that it found when it first caught up. Having no incarnation
 // number is not enough, because a replaced disk may have been copied before it got one, or may have
 // stopped before it learned of it.
-func (k *AddressBook) IsSuccessor(caughtUp bool) bool {
-	if k.replica.Life() != 0 {
+func (ab *AddressBook) IsSuccessor(caughtUp bool) bool {
+	if ab.replica.Life() != 0 {
 		return false
 	}
-	members := k.replica.Era().Members
-	voter := members.Life(k.cfg.Node)
-	if caughtUp && k.predecessor == nil {
-		k.predecessor = new(voter)
+	members := ab.replica.Era().Members
+	voter := members.Life(ab.cfg.Node)
+	if caughtUp && ab.predecessor == nil {
+		ab.predecessor = new(voter)
 	}
-	return voter != 0 && (!caughtUp || voter == *k.predecessor)
+	return voter != 0 && (!caughtUp || voter == *ab.predecessor)
 }
 
 // OutlookPrefix begins every Outlook. Release 0.5 has no other name for that condition, so the text

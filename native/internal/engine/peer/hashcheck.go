@@ -72,43 +72,43 @@ func NewHashChecker(c base.Context, p *Peers, s *storage.Storage, process uint64
 
 // Diverged reports whether this node's state has differed from the majority's, and has not matched
 // a majority's since. Any goroutine may call it.
-func (k *HashChecker) Diverged() bool { return k.verdict.inForce.Load() }
+func (hc *HashChecker) Diverged() bool { return hc.verdict.inForce.Load() }
 
 // Differing returns the nodes whose states differ from this node's.
-func (k *HashChecker) Differing() paxos.NodeSet { return k.differingPeers }
+func (hc *HashChecker) Differing() paxos.NodeSet { return hc.differingPeers }
 
 // Matching returns the connected nodes whose states matched this node's at the last comparison,
 // unless that was for a slot before a known difference.
-func (k *HashChecker) Matching() paxos.NodeSet { return k.matchingPeers }
+func (hc *HashChecker) Matching() paxos.NodeSet { return hc.matchingPeers }
 
 // Executed records the state hash after a slot.
-func (k *HashChecker) Executed(s paxos.Slot, hash uint64) {
-	if s != k.lastSlot+1 {
-		k.firstSlot = s // a snapshot skipped the slots in between
+func (hc *HashChecker) Executed(s paxos.Slot, hash uint64) {
+	if s != hc.lastSlot+1 {
+		hc.firstSlot = s // a snapshot skipped the slots in between
 	}
-	k.lastSlot = s
-	k.hashes[s%stateHashHistoryLen] = hash
-	k.Replay.compare(s, hash, &k.Results)
+	hc.lastSlot = s
+	hc.hashes[s%stateHashHistoryLen] = hash
+	hc.Replay.compare(s, hash, &hc.Results)
 }
 
 // SendHash sends this node's state hash to its peers, and checks the hashes that they have sent for
 // slots that this node has now executed. It also tells them the last record that the summary of the
 // log describes. The node notices by itself if the log loses that record, so they refuse its disk
 // only if the summary has gone back too.
-func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
-	p := k.peers
-	if !k.replica.IsOpen() {
+func (hc *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
+	p := hc.peers
+	if !hc.replica.IsOpen() {
 		return
 	}
-	h := frame.StateReport{Process: k.processID, Record: uint64(recorded), Slot: k.lastSlot,
-		Hash: k.hashes[k.lastSlot%stateHashHistoryLen],
-		Same: k.matchingPeers, Other: k.differingPeers}
-	k.inheritSuspicion()
-	if k.Replay.Suspect() { // a faulty deploy to most nodes must not outvote the others
+	h := frame.StateReport{Process: hc.processID, Record: uint64(recorded), Slot: hc.lastSlot,
+		Hash: hc.hashes[hc.lastSlot%stateHashHistoryLen],
+		Same: hc.matchingPeers, Other: hc.differingPeers}
+	hc.inheritSuspicion()
+	if hc.Replay.Suspect() { // a faulty deploy to most nodes must not outvote the others
 		h = frame.StateReport{Process: h.Process, Record: h.Record, Hash: frame.SuspectHash}
 	}
-	era := k.replica.Era()
-	k.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
+	era := hc.replica.Era()
+	hc.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
@@ -117,106 +117,108 @@ func (k *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 		}
 		if all[i].Up && all[i].Hello.Version >= minStateReportVersion {
 			report := h
-			if k.Replay.joining && k.peerReports[id].Process == 0 { // the peer may be suspect
+			if hc.Replay.joining && hc.peerReports[id].Process == 0 { // the peer may be suspect
 				report.Slot, report.Hash = 0, 0
 			}
 			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.clusterTag, &report))
 		}
-		k.compareWithPeer(id)
+		hc.compareWithPeer(id)
 	}
 	// forget the results for disconnected peers
-	k.matchingPeers, k.differingPeers = k.matchingPeers&there, k.differingPeers&there
-	k.connected = there
-	if k.Replay.Suspect() {
-		k.checkSuspectReplay()
+	hc.matchingPeers, hc.differingPeers = hc.matchingPeers&there, hc.differingPeers&there
+	hc.connected = there
+	if hc.Replay.Suspect() {
+		hc.checkSuspectReplay()
 	} else {
-		k.checkDivergence()
+		hc.checkDivergence()
 	}
-	k.SendResults()
+	hc.SendResults()
 }
 
 // SendResults sends the digests of recent results to the peers.
-func (k *HashChecker) SendResults() {
-	p := k.peers
-	if k.Results.digests == nil && k.Results.InitialDigest == 0 {
+func (hc *HashChecker) SendResults() {
+	p := hc.peers
+	if hc.Results.digests == nil && hc.Results.InitialDigest == 0 {
 		return
 	}
 	recipients := p.Connected() & p.supportsRevision1 &^ p.excludedPeers
-	k.Results.Send(recipients, func(to paxos.NodeID, note []byte) {
+	hc.Results.Send(recipients, func(to paxos.NodeID, note []byte) {
 		p.Send(to, wire.Bulk, frame.AppendNote(p.buf[:0], p.clusterTag, note))
 	})
 }
 
 // OnStateReport handles a peer's report of its state hash. It reports whether a difference with a
 // connected peer has begun or ended.
-func (k *HashChecker) OnStateReport(from paxos.NodeID, h *frame.StateReport) (changed bool) {
-	differed := k.differingPeers.Has(from)
-	if k.peerReports[from].Process != h.Process {
+func (hc *HashChecker) OnStateReport(from paxos.NodeID, h *frame.StateReport) (changed bool) {
+	differed := hc.differingPeers.Has(from)
+	if hc.peerReports[from].Process != h.Process {
 		// The peer has restarted and rebuilt its state, so earlier results no longer apply.
-		k.pendingReports[from] = frame.StateReport{}
-		k.matchingPeers = k.matchingPeers.Without(from)
-		k.differingPeers = k.differingPeers.Without(from)
+		hc.pendingReports[from] = frame.StateReport{}
+		hc.matchingPeers = hc.matchingPeers.Without(from)
+		hc.differingPeers = hc.differingPeers.Without(from)
 	}
-	k.peerReports[from] = *h
-	if k.pendingReports[from].Slot == 0 {
-		k.pendingReports[from] = *h
+	hc.peerReports[from] = *h
+	if hc.pendingReports[from].Slot == 0 {
+		hc.pendingReports[from] = *h
 	}
-	k.compareWithPeer(from)
-	return k.connected.Has(from) && k.differingPeers.Has(from) != differed
+	hc.compareWithPeer(from)
+	return hc.connected.Has(from) && hc.differingPeers.Has(from) != differed
 }
 
 // compareWithPeer compares a peer's state hash with this node's hash after the same slot, if both
 // are known.
-func (k *HashChecker) compareWithPeer(id paxos.NodeID) {
-	h := &k.pendingReports[id]
-	if h.Slot == 0 || h.Slot > k.lastSlot {
+func (hc *HashChecker) compareWithPeer(id paxos.NodeID) {
+	h := &hc.pendingReports[id]
+	if h.Slot == 0 || h.Slot > hc.lastSlot {
 		return
 	}
 	slot, hash := h.Slot, h.Hash
 	h.Slot = 0
-	if slot < k.firstSlot || k.lastSlot-slot >= stateHashHistoryLen {
+	if slot < hc.firstSlot || hc.lastSlot-slot >= stateHashHistoryLen {
 		return
 	}
-	k.comparedAt[id] = slot
+	hc.comparedAt[id] = slot
 	switch {
-	case k.hashes[slot%stateHashHistoryLen] == hash:
-		k.matchingPeers, k.differingPeers = k.matchingPeers.With(id), k.differingPeers.Without(id)
-		k.Results.peerComparisons[id].hashChecks++
-	case !k.differingPeers.Has(id):
-		k.matchingPeers, k.differingPeers = k.matchingPeers.Without(id), k.differingPeers.With(id)
-		k.differsSince[id] = slot
-		k.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
+	case hc.hashes[slot%stateHashHistoryLen] == hash:
+		hc.matchingPeers = hc.matchingPeers.With(id)
+		hc.differingPeers = hc.differingPeers.Without(id)
+		hc.Results.peerComparisons[id].hashChecks++
+	case !hc.differingPeers.Has(id):
+		hc.matchingPeers = hc.matchingPeers.Without(id)
+		hc.differingPeers = hc.differingPeers.With(id)
+		hc.differsSince[id] = slot
+		hc.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
 			"correctly", "other", id, "slot", slot)
 	}
-	k.forgetEarlyMatches()
+	hc.forgetEarlyMatches()
 }
 
 // forgetEarlyMatches drops the matches from before a known difference. A peer that lags may match
 // both sides, each of which would then take itself for the majority.
-func (k *HashChecker) forgetEarlyMatches() {
+func (hc *HashChecker) forgetEarlyMatches() {
 	var since paxos.Slot
-	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
-		since = max(since, k.differsSince[id])
+	for id := hc.differingPeers.Next(0); id != paxos.NoNode; id = hc.differingPeers.Next(id + 1) {
+		since = max(since, hc.differsSince[id])
 	}
-	for id := k.matchingPeers.Next(0); id != paxos.NoNode; id = k.matchingPeers.Next(id + 1) {
-		if k.comparedAt[id] < since {
-			k.matchingPeers = k.matchingPeers.Without(id)
+	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
+		if hc.comparedAt[id] < since {
+			hc.matchingPeers = hc.matchingPeers.Without(id)
 		}
 	}
 }
 
 // agreeingMajority returns the nodes that share the state of a majority of voters. It returns the
 // empty set if the comparisons so far show no such state.
-func (k *HashChecker) agreeingMajority() paxos.NodeSet {
-	own := k.matchingPeers.With(k.cfg.Node)
-	if k.isMajority(own) {
+func (hc *HashChecker) agreeingMajority() paxos.NodeSet {
+	own := hc.matchingPeers.With(hc.cfg.Node)
+	if hc.isMajority(own) {
 		return own
 	}
-	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
+	for id := hc.differingPeers.Next(0); id != paxos.NoNode; id = hc.differingPeers.Next(id + 1) {
 		// Peer id's report of the nodes that match it may be out of date. Count such a node only if
 		// it is also known to differ from this node, as the peer does.
-		same, _ := k.partitionByAgreementWith(id)
-		if group := same & k.differingPeers; k.isMajority(group) {
+		same, _ := hc.partitionByAgreementWith(id)
+		if group := same & hc.differingPeers; hc.isMajority(group) {
 			return group
 		}
 	}
@@ -227,14 +229,14 @@ func (k *HashChecker) agreeingMajority() paxos.NodeSet {
 // itself, and the nodes whose state differs. It combines the peers' own reports with a direct
 // comparison of hashes that they sent for the same slot, because the peers may be unable to reach
 // each other.
-func (k *HashChecker) partitionByAgreementWith(id paxos.NodeID) (same, other paxos.NodeSet) {
-	h := &k.peerReports[id]
+func (hc *HashChecker) partitionByAgreementWith(id paxos.NodeID) (same, other paxos.NodeSet) {
+	h := &hc.peerReports[id]
 	same, other = h.Same.With(id), h.Other
-	if h.Same.Has(k.cfg.Node) && k.differingPeers.Has(id) {
+	if h.Same.Has(hc.cfg.Node) && hc.differingPeers.Has(id) {
 		same = paxos.NodeSet(0).With(id) // the peer has not seen the difference yet
 	}
-	for n := range k.peerReports {
-		at := &k.peerReports[n]
+	for n := range hc.peerReports {
+		at := &hc.peerReports[n]
 		if at.Other.Has(id) {
 			other = other.With(paxos.NodeID(n))
 		}
@@ -252,9 +254,9 @@ func (k *HashChecker) partitionByAgreementWith(id paxos.NodeID) (same, other pax
 // majorityMayHaveSameState reports whether a majority of voters might still turn out to have the
 // same state. That is possible while some of the peers that differ from this node have not been
 // compared with each other.
-func (k *HashChecker) majorityMayHaveSameState() bool {
-	for id := k.differingPeers.Next(0); id != paxos.NoNode; id = k.differingPeers.Next(id + 1) {
-		if _, other := k.partitionByAgreementWith(id); k.isMajority(k.differingPeers &^ other) {
+func (hc *HashChecker) majorityMayHaveSameState() bool {
+	for id := hc.differingPeers.Next(0); id != paxos.NoNode; id = hc.differingPeers.Next(id + 1) {
+		if _, other := hc.partitionByAgreementWith(id); hc.isMajority(hc.differingPeers &^ other) {
 			return true
 		}
 	}
@@ -262,107 +264,107 @@ func (k *HashChecker) majorityMayHaveSameState() bool {
 }
 
 // isMajority reports whether group contains a majority of the voters.
-func (k *HashChecker) isMajority(group paxos.NodeSet) bool {
-	return 2*(group&k.voters).Len() > k.voters.Len()
+func (hc *HashChecker) isMajority(group paxos.NodeSet) bool {
+	return 2*(group&hc.voters).Len() > hc.voters.Len()
 }
 
 // Wrong returns the nodes whose state is known to differ from the majority's.
-func (k *HashChecker) Wrong() paxos.NodeSet {
-	if k.Diverged() {
-		return k.outvoted().With(k.cfg.Node)
+func (hc *HashChecker) Wrong() paxos.NodeSet {
+	if hc.Diverged() {
+		return hc.outvoted().With(hc.cfg.Node)
 	}
-	return k.outvoted()
+	return hc.outvoted()
 }
 
 // outvoted returns the nodes whose state differs from that of a majority that is connected now.
-func (k *HashChecker) outvoted() paxos.NodeSet {
-	most := k.agreeingMajority()
-	if k.differingPeers == 0 || most == 0 || k.Replay.Suspect() {
+func (hc *HashChecker) outvoted() paxos.NodeSet {
+	most := hc.agreeingMajority()
+	if hc.differingPeers == 0 || most == 0 || hc.Replay.Suspect() {
 		return 0
 	}
-	if most.Has(k.cfg.Node) {
-		return k.differingPeers
+	if most.Has(hc.cfg.Node) {
+		return hc.differingPeers
 	}
 	// This node is wrong, so a peer that differs from it may well be right.
-	_, other := k.partitionByAgreementWith(most.Next(0))
-	return (k.matchingPeers | k.differingPeers&other).With(k.cfg.Node) &^ most
+	_, other := hc.partitionByAgreementWith(most.Next(0))
+	return (hc.matchingPeers | hc.differingPeers&other).With(hc.cfg.Node) &^ most
 }
 
 // RemovalFavorsWrongState reports whether removing a voter would give the majority to nodes that
 // have been outvoted. Their state would then count as the right one.
-func (k *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
-	wrong, rest := k.outvotedPeers, k.voters.Without(id)
-	if k.Diverged() {
-		wrong = k.matchingPeers.With(k.cfg.Node)
+func (hc *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
+	wrong, rest := hc.outvotedPeers, hc.voters.Without(id)
+	if hc.Diverged() {
+		wrong = hc.matchingPeers.With(hc.cfg.Node)
 	}
-	return k.voters.Has(id) && !wrong.Has(id) && 2*(wrong&rest).Len() > rest.Len()
+	return hc.voters.Has(id) && !wrong.Has(id) && 2*(wrong&rest).Len() > rest.Len()
 }
 
 // MayBeWrong reports whether this node's state differs from another's, and no majority is known to
 // share it.
-func (k *HashChecker) MayBeWrong() bool {
-	differsWithoutMajority := k.differingPeers != 0 && !k.agreeingMajority().Has(k.cfg.Node)
-	return k.Diverged() || k.ReplayDisputed() || differsWithoutMajority
+func (hc *HashChecker) MayBeWrong() bool {
+	differsWithoutMajority := hc.differingPeers != 0 && !hc.agreeingMajority().Has(hc.cfg.Node)
+	return hc.Diverged() || hc.ReplayDisputed() || differsWithoutMajority
 }
 
 // checkDivergence acts on the comparisons. If this node's state differs from the majority's, the
 // node stops serving clients and gives up leadership. If all voters have been compared and no
 // majority agrees, no node's answers can be trusted. It then notifies the machine. The key-value
 // store raises an alarm that stops all writes until an operator intervenes.
-func (k *HashChecker) checkDivergence() {
-	k.updateVerdict()
-	wrong, all := k.outvoted(), (k.matchingPeers | k.differingPeers).With(k.cfg.Node)
-	k.outvotedPeers &^= k.matchingPeers
-	if !wrong.Has(k.cfg.Node) {
-		k.outvotedPeers |= wrong
+func (hc *HashChecker) checkDivergence() {
+	hc.updateVerdict()
+	wrong, all := hc.outvoted(), (hc.matchingPeers | hc.differingPeers).With(hc.cfg.Node)
+	hc.outvotedPeers &^= hc.matchingPeers
+	if !wrong.Has(hc.cfg.Node) {
+		hc.outvotedPeers |= wrong
 	}
-	if r := k.replica; k.Diverged() && r.Role() == paxos.Leader {
-		next := cmp.Or(k.agreeingMajority(), k.verdict.Majority) & k.voters & k.differingPeers
+	if r := hc.replica; hc.Diverged() && r.Role() == paxos.Leader {
+		next := cmp.Or(hc.agreeingMajority(), hc.verdict.Majority) & hc.voters & hc.differingPeers
 		for next != 0 && r.Transfer(next.Next(0)) != paxos.Taken {
 			next = next.Without(next.Next(0))
 		}
 	}
-	hearsAllVoters := k.voters&^all == 0
-	if k.differingPeers == 0 || wrong != 0 || !hearsAllVoters || k.majorityMayHaveSameState() {
-		k.checksWithoutMajority = 0
+	hearsAllVoters := hc.voters&^all == 0
+	if hc.differingPeers == 0 || wrong != 0 || !hearsAllVoters || hc.majorityMayHaveSameState() {
+		hc.checksWithoutMajority = 0
 		return
 	}
-	k.checksWithoutMajority++
-	m, ok := k.cfg.Codec.(base.DivergenceHandler)
-	if ok && k.checksWithoutMajority > maxHashChecksWithoutMajority {
-		m.OnDiverged(k.differingPeers.With(k.cfg.Node))
+	hc.checksWithoutMajority++
+	m, ok := hc.cfg.Codec.(base.DivergenceHandler)
+	if ok && hc.checksWithoutMajority > maxHashChecksWithoutMajority {
+		m.OnDiverged(hc.differingPeers.With(hc.cfg.Node))
 	}
 }
 
 // Conditions says which states differ and what to do.
-func (k *HashChecker) Conditions() health.Set {
-	set, wrong, self := k.Results.Conditions(), k.outvoted(), k.cfg.Node
-	set.Add(k.Replay.condition())
+func (hc *HashChecker) Conditions() health.Set {
+	set, wrong, self := hc.Results.Conditions(), hc.outvoted(), hc.cfg.Node
+	set.Add(hc.Replay.condition())
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		name := health.PeerDiverged
 		if id == self {
 			name = health.Diverged
 		}
 		set.Add(name.Saying("its state differs from that of nodes %s, which agree, so it serves "+
-			"no clients", base.NodesText(k.agreeingMajority())).About(id))
+			"no clients", base.NodesText(hc.agreeingMajority())).About(id))
 	}
 	const differed = "its state has differed from the majority's, so it serves no clients"
-	switch disputed := k.peersWithoutMajority(); {
-	case k.Diverged() && k.voters == paxos.NodeSet(0).With(self):
+	switch disputed := hc.peersWithoutMajority(); {
+	case hc.Diverged() && hc.voters == paxos.NodeSet(0).With(self):
 		set.Add(health.Diverged.Saying(differed+", and no other voter is left").Advising(
 			"restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR` on a "+
 				"removed node's directory. If you trust this node, stop it, delete its file %s, "+
 				"and start it again",
 			storage.VerdictFile).About(self))
-	case k.Diverged() && !wrong.Has(self):
+	case hc.Diverged() && !wrong.Has(self):
 		set.Add(health.Diverged.Saying(differed + " until it matches a majority's again").Advising(
 			"start all voters, so that they can be compared").About(self))
 	// Replacing a node would not help in these cases, because its peers withhold their snapshots
 	// for as long as they differ from each other.
-	case k.differingPeers != 0 && wrong == 0 && !k.Replay.Suspect():
+	case hc.differingPeers != 0 && wrong == 0 && !hc.Replay.Suspect():
 		set.Add(health.StatesDiffer.Saying("the state of node %d differs from that of node %s, "+
-			"and no majority shows which is right", self, base.NodesText(k.differingPeers)))
-	case k.differingPeers == 0 && disputed != 0:
+			"and no majority shows which is right", self, base.NodesText(hc.differingPeers)))
+	case hc.differingPeers == 0 && disputed != 0:
 		set.Add(health.StatesDiffer.Saying("the states of nodes %s differ, and no majority shows "+
 			"which is right, so they send this node no snapshot", base.NodesText(disputed)))
 	}
@@ -371,13 +373,13 @@ func (k *HashChecker) Conditions() health.Set {
 
 // peersWithoutMajority returns the connected peers that report differences among each other, unless
 // one of them reports a majority. A node that is too far behind to compare has no other evidence.
-func (k *HashChecker) peersWithoutMajority() (disputed paxos.NodeSet) {
-	for id := k.connected.Next(0); id != paxos.NoNode; id = k.connected.Next(id + 1) {
-		h := &k.peerReports[id]
-		if k.isMajority(h.Same.With(id)) {
+func (hc *HashChecker) peersWithoutMajority() (disputed paxos.NodeSet) {
+	for id := hc.connected.Next(0); id != paxos.NoNode; id = hc.connected.Next(id + 1) {
+		h := &hc.peerReports[id]
+		if hc.isMajority(h.Same.With(id)) {
 			return 0
 		}
-		if others := h.Other.Without(k.cfg.Node); others != 0 {
+		if others := h.Other.Without(hc.cfg.Node); others != 0 {
 			disputed |= others.With(id)
 		}
 	}

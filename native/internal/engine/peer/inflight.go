@@ -18,18 +18,18 @@ type inFlightProposals struct {
 
 // isDuplicate reports whether m only repeats proposals that may not have arrived yet. Otherwise it
 // assumes that m is sent.
-func (t *inFlightProposals) isDuplicate(now paxos.Time, l *linkTraffic, m *paxos.Message) bool {
+func (p *inFlightProposals) isDuplicate(now paxos.Time, l *linkTraffic, m *paxos.Message) bool {
 	if l.queuedBytes > 0 {
-		t.linkBusyAt = now
+		p.linkBusyAt = now
 	}
 	switch {
 	case m.Kind != paxos.Accept:
-	case m.Ballot != t.ballot || m.Span.Lo < t.slots.Lo || m.Span.Lo > t.slots.Hi:
-		t.ballot, t.slots = m.Ballot, m.Span
-	case m.Span.Hi > t.slots.Hi:
-		t.slots.Hi = m.Span.Hi
+	case m.Ballot != p.ballot || m.Span.Lo < p.slots.Lo || m.Span.Lo > p.slots.Hi:
+		p.ballot, p.slots = m.Ballot, m.Span
+	case m.Span.Hi > p.slots.Hi:
+		p.slots.Hi = m.Span.Hi
 	default:
-		return t.linkBusyAt != 0 && now-t.linkBusyAt <= paxos.Time(l.sendTime(networkBufferBytes))
+		return p.linkBusyAt != 0 && now-p.linkBusyAt <= paxos.Time(l.sendTime(networkBufferBytes))
 	}
 	return false
 }

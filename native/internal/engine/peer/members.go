@@ -41,11 +41,11 @@ type clientEndpoints struct {
 	clientURLs  []string
 }
 
-func (a *clientEndpoints) asStrings() []string {
-	return append([]string{a.httpAddress}, a.clientURLs...)
+func (e *clientEndpoints) asStrings() []string {
+	return append([]string{e.httpAddress}, e.clientURLs...)
 }
 
-func (a *clientEndpoints) empty() bool { return a.httpAddress == "" && len(a.clientURLs) == 0 }
+func (e *clientEndpoints) empty() bool { return e.httpAddress == "" && len(e.clientURLs) == 0 }
 
 // NoteAbout records the HTTP address and client URLs that a member has announced.
 func (p *Peers) NoteAbout(from paxos.NodeID, address string, clients []string) {

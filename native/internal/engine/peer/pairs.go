@@ -42,36 +42,36 @@ func NewPairs(c base.Context, p *Peers, repairing func() bool) *Pairs {
 }
 
 // Allows reports whether this node may act as a pair with node n now.
-func (k *Pairs) Allows(n paxos.NodeID) bool {
-	return k.peers.supportsRevision2.Has(n) && !k.isRepairingDisk()
+func (p *Pairs) Allows(n paxos.NodeID) bool {
+	return p.peers.supportsRevision2.Has(n) && !p.isRepairingDisk()
 }
 
 // NoteRequest records that node n has sent a command or a read for its clients.
-func (k *Pairs) NoteRequest(n paxos.NodeID) {
-	k.peerHasClientsUntil[n] = k.loopTurn.Now + peerObservationTTL
+func (p *Pairs) NoteRequest(n paxos.NodeID) {
+	p.peerHasClientsUntil[n] = p.loopTurn.Now + peerObservationTTL
 }
 
 // NotePings records which peers are near. A peer that has answered no ping yet counts as distant.
-func (k *Pairs) NotePings(all []wire.PeerStatus) {
+func (p *Pairs) NotePings(all []wire.PeerStatus) {
 	for i := range all {
 		if s := &all[i]; s.RTT > 0 && s.RTT < maxNearbyRoundTrip {
-			k.peerIsNearbyUntil[s.Node] = k.loopTurn.Now + peerObservationTTL
+			p.peerIsNearbyUntil[s.Node] = p.loopTurn.Now + peerObservationTTL
 		}
 	}
 }
 
 // Share tells the replica with which followers to share its votes, if they have changed.
-func (k *Pairs) Share() {
-	if set := k.followersToShareVotesWith(); set != k.sharingVotesWith {
-		k.sharingVotesWith = set
-		k.replica.ShareVotes(set)
+func (p *Pairs) Share() {
+	if set := p.followersToShareVotesWith(); set != p.sharingVotesWith {
+		p.sharingVotesWith = set
+		p.replica.ShareVotes(set)
 	}
 }
 
-func (k *Pairs) followersToShareVotesWith() (set paxos.NodeSet) {
-	now := k.loopTurn.Now
+func (p *Pairs) followersToShareVotesWith() (set paxos.NodeSet) {
+	now := p.loopTurn.Now
 	for n := range paxos.NodeID(paxos.MaxNodes) {
-		if now < k.peerHasClientsUntil[n] && now >= k.peerIsNearbyUntil[n] && k.Allows(n) {
+		if now < p.peerHasClientsUntil[n] && now >= p.peerIsNearbyUntil[n] && p.Allows(n) {
 			set = set.With(n)
 		}
 	}

@@ -100,96 +100,96 @@ func (r *Replay) compare(slot paxos.Slot, hash uint64, results *Results) {
 }
 
 // FinishReplay reaches the verdict, once the log has been replayed.
-func (k *HashChecker) FinishReplay() {
-	r := &k.Replay
+func (hc *HashChecker) FinishReplay() {
+	r := &hc.Replay
 	// A repair may have stored the changed state in a snapshot, which leaves nothing to compare.
 	if r.saved.Changed && !r.hashMatches {
 		r.differs = true
 	}
 	r.finished = true
-	k.replayedSlot = k.lastSlot
+	hc.replayedSlot = hc.lastSlot
 	if r.differs {
-		k.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
+		hc.cfg.Logger.Warn(r.condition().String(), "slot", r.saved.Slot)
 	}
 }
 
 // inheritSuspicion makes a joining node suspect if one of its peers is. It probably runs the same
 // code, and has no earlier results that could reveal a fault, so it must not vouch for that peer.
-func (k *HashChecker) inheritSuspicion() {
-	r := &k.Replay
+func (hc *HashChecker) inheritSuspicion() {
+	r := &hc.Replay
 	switch {
 	case !r.joining:
-	case slices.ContainsFunc(k.peerReports[:], frame.StateReport.Suspect):
+	case slices.ContainsFunc(hc.peerReports[:], frame.StateReport.Suspect):
 		r.joining, r.differs = false, true
 		r.saved = savedResults{Level: 1, Changed: true} // the peer's version is at least 1
-		k.cfg.Logger.Warn(r.condition().String())
-	case k.agreeingMajority() != 0:
+		hc.cfg.Logger.Warn(r.condition().String())
+	case hc.agreeingMajority() != 0:
 		r.joining = false
 	}
 }
 
 // checkSuspectReplay takes the place of checkDivergence while the replay is suspect. It stores no
 // verdict, because that would outlast the rollback.
-func (k *HashChecker) checkSuspectReplay() {
-	r := &k.Replay
-	r.undisputed &^= k.connected
-	for id := k.connected.Next(0); id != paxos.NoNode; id = k.connected.Next(id + 1) {
+func (hc *HashChecker) checkSuspectReplay() {
+	r := &hc.Replay
+	r.undisputed &^= hc.connected
+	for id := hc.connected.Next(0); id != paxos.NoNode; id = hc.connected.Next(id + 1) {
 		// A peer sends no hash if its own replay is suspect, or if it has no state yet.
-		abstains := k.peerReports[id].Process != 0 && k.peerReports[id].Slot == 0
-		confirms := k.matchingPeers.Has(id) && k.comparedAt[id] >= k.replayedSlot
+		abstains := hc.peerReports[id].Process != 0 && hc.peerReports[id].Slot == 0
+		confirms := hc.matchingPeers.Has(id) && hc.comparedAt[id] >= hc.replayedSlot
 		if abstains || confirms {
 			r.undisputed = r.undisputed.With(id)
 		}
 	}
-	majority := k.agreeingMajority()
-	r.refuses.Store(majority != 0 && !majority.Has(k.cfg.Node))
+	majority := hc.agreeingMajority()
+	r.refuses.Store(majority != 0 && !majority.Has(hc.cfg.Node))
 }
 
 // ReplayDisputed reports whether the replay is suspect, and a peer may still have the earlier
 // state. That includes a voter that has not been compared yet, because it may be the only one that
 // a faulty deploy has not reached.
-func (k *HashChecker) ReplayDisputed() bool {
-	if !k.Replay.Suspect() || !k.replica.IsOpen() {
+func (hc *HashChecker) ReplayDisputed() bool {
+	if !hc.Replay.Suspect() || !hc.replica.IsOpen() {
 		return false
 	}
-	members := k.replica.Era().Members
-	others := members.Voters().Without(k.cfg.Node) &^ members.Witnesses()
-	return k.differingPeers != 0 || others&^k.Replay.undisputed != 0
+	members := hc.replica.Era().Members
+	others := members.Voters().Without(hc.cfg.Node) &^ members.Witnesses()
+	return hc.differingPeers != 0 || others&^hc.Replay.undisputed != 0
 }
 
 // ReplayContradicted reports whether the replay is suspect, and a connected peer has another state.
-func (k *HashChecker) ReplayContradicted() bool {
-	return k.Replay.Suspect() && k.differingPeers != 0
+func (hc *HashChecker) ReplayContradicted() bool {
+	return hc.Replay.Suspect() && hc.differingPeers != 0
 }
 
 // RollbackNeedsLog reports whether removing the older snapshots and the log could keep a rollback
 // from restoring the earlier results.
-func (k *HashChecker) RollbackNeedsLog() bool {
-	r := &k.Replay
+func (hc *HashChecker) RollbackNeedsLog() bool {
+	r := &hc.Replay
 	if !r.Suspect() {
 		return false
 	}
 	canReplay := r.storage.Files.Inventory().Covered() <= r.saved.Slot
-	return canReplay || r.inherited() || k.ReplayDisputed()
+	return canReplay || r.inherited() || hc.ReplayDisputed()
 }
 
 // SaveResults saves the digest for the next start, which must be certain to replay the given slot.
-func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
-	k.level = level
-	r, s := &k.Replay, k.Replay.storage
+func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
+	hc.level = level
+	r, s := &hc.Replay, hc.Replay.storage
 	if s == nil || !r.finished {
 		return
 	}
 	// The earlier results were the wrong ones, and this code corrects them. A suspect node
 	// sends no hash, so the nodes of a faulty deploy cannot vouch for each other.
-	if r.Suspect() && k.matchingPeers != 0 && k.isMajority(k.agreeingPeers().With(k.cfg.Node)) {
+	if r.Suspect() && hc.matchingPeers != 0 && hc.isMajority(hc.agreeingPeers().With(hc.cfg.Node)) {
 		r.differs = false
 		r.refuses.Store(false)
-		k.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
+		hc.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
 	}
 	newest := s.Files.Inventory().Newest
-	slot = min(slot, k.lastSlot)
-	switch hash := k.hashes[slot%stateHashHistoryLen]; {
+	slot = min(slot, hc.lastSlot)
+	switch hash := hc.hashes[slot%stateHashHistoryLen]; {
 	case r.Suspect():
 		// Otherwise the next replay finds the difference again. A needless mark would outlast a
 		// rollback to release 0.5, which ignores this file and writes later snapshots.
@@ -199,12 +199,12 @@ func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 	// Keep the earlier results for as long as a rollback can bring them back.
 	case r.differs && level == 0 && newest < r.saved.First:
 		return
-	case !r.trusted || slot < max(k.firstSlot, 1) || k.lastSlot-slot >= stateHashHistoryLen:
+	case !r.trusted || slot < max(hc.firstSlot, 1) || hc.lastSlot-slot >= stateHashHistoryLen:
 		return
 	case slot != r.saved.Slot || hash != r.saved.Hash || r.saved.Changed:
 		r.saved = savedResults{Slot: slot, Level: level, Hash: hash}
-		first := k.Results.firstResultAfter(newest)
-		if digest, known := k.Results.digestOf(first, slot); known {
+		first := hc.Results.firstResultAfter(newest)
+		if digest, known := hc.Results.digestOf(first, slot); known {
 			r.saved.First, r.saved.Digest = first, digest
 		}
 	}
@@ -215,14 +215,14 @@ func (k *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 const checksToTrustHashes = digestHistorySlots/(2*digestsPerMessage) + 2
 
 // agreeingPeers returns the peers whose results are known to equal those of this node's replay.
-func (k *HashChecker) agreeingPeers() (out paxos.NodeSet) {
-	for id := k.matchingPeers.Next(0); id != paxos.NoNode; id = k.matchingPeers.Next(id + 1) {
-		c := &k.Results.peerComparisons[id]
+func (hc *HashChecker) agreeingPeers() (out paxos.NodeSet) {
+	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
+		c := &hc.Results.peerComparisons[id]
 		// A peer that has started from a snapshot has no digests for those slots. Its hash has to
 		// do, which says nothing about results at version 0.
-		hashSuffices := k.level > 0 && c.hashChecks >= checksToTrustHashes
-		digestsCoverReplay := c.anyMatched && c.comparedUpTo >= k.replayedSlot
-		if c.firstMismatchSlot() == 0 && k.comparedAt[id] >= k.replayedSlot &&
+		hashSuffices := hc.level > 0 && c.hashChecks >= checksToTrustHashes
+		digestsCoverReplay := c.anyMatched && c.comparedUpTo >= hc.replayedSlot
+		if c.firstMismatchSlot() == 0 && hc.comparedAt[id] >= hc.replayedSlot &&
 			(digestsCoverReplay || hashSuffices) {
 			out = out.With(id)
 		}
@@ -232,23 +232,23 @@ func (k *HashChecker) agreeingPeers() (out paxos.NodeSet) {
 
 // QuorumAgrees reports whether a majority, including every connected voter, has this node's
 // results. Two nodes of a faulty deploy agree with each other, but not with the third.
-func (k *HashChecker) QuorumAgrees() bool {
-	members, same := k.replica.Era().Members, k.agreeingPeers().With(k.cfg.Node)
+func (hc *HashChecker) QuorumAgrees() bool {
+	members, same := hc.replica.Era().Members, hc.agreeingPeers().With(hc.cfg.Node)
 	voters := members.Voters() &^ members.Witnesses()
-	return !k.Replay.differs && !k.Diverged() && 2*(same&voters).Len() > voters.Len() &&
-		k.connected&voters&^same == 0
+	return !hc.Replay.differs && !hc.Diverged() && 2*(same&voters).Len() > voters.Len() &&
+		hc.connected&voters&^same == 0
 }
 
 // CheckRise returns an error if the version of a base.UserMachine must not rise, because its state
 // may be wrong. A rise would rule out the rollback that can still correct that state.
-func (k *HashChecker) CheckRise() error {
+func (hc *HashChecker) CheckRise() error {
 	switch {
-	case k.Replay.storage == nil: // the key-value store may need a rise for its alarm CORRUPT
-	case k.Replay.differs:
+	case hc.Replay.storage == nil: // the key-value store may need a rise for its alarm CORRUPT
+	case hc.Replay.differs:
 		return base.VersionError("the version cannot rise, because this node's results differ " +
 			"after a restart: roll the code back, and put the change behind a new version. " +
 			`If the code is unchanged, see "When a restart changes results" in the manual`)
-	case k.MayBeWrong():
+	case hc.MayBeWrong():
 		return base.VersionError("the version cannot rise, because the states of the nodes " +
 			"differ: run `synod status` to see how to repair them")
 	}

@@ -84,50 +84,50 @@ func NewResults(node paxos.NodeID, logger *slog.Logger) *Results {
 }
 
 // Executed records the digest of a slot's result.
-func (k *Results) Executed(slot paxos.Slot, digest uint32) {
-	if k.digests == nil {
+func (r *Results) Executed(slot paxos.Slot, digest uint32) {
+	if r.digests == nil {
 		if digest == 0 {
 			return
 		}
-		k.digests = make([]uint32, digestHistorySlots)
+		r.digests = make([]uint32, digestHistorySlots)
 	}
-	if slot != k.nextDigestSlot {
-		k.firstDigestSlot = slot // a snapshot skipped the slots in between
+	if slot != r.nextDigestSlot {
+		r.firstDigestSlot = slot // a snapshot skipped the slots in between
 	}
-	k.digests[slot%digestHistorySlots], k.nextDigestSlot = digest, slot+1
-	if k.nextDigestSlot-k.firstDigestSlot > digestHistorySlots {
-		k.firstDigestSlot++
+	r.digests[slot%digestHistorySlots], r.nextDigestSlot = digest, slot+1
+	if r.nextDigestSlot-r.firstDigestSlot > digestHistorySlots {
+		r.firstDigestSlot++
 	}
 }
 
 // None reports whether this process has computed no result yet.
-func (k *Results) None() bool { return k.digests == nil }
+func (r *Results) None() bool { return r.digests == nil }
 
 // firstResultAfter returns the first later slot whose digest is known. A process that starts from a
 // snapshot of the given slot has the digests from there on.
-func (k *Results) firstResultAfter(slot paxos.Slot) paxos.Slot {
-	s := max(slot+1, k.firstDigestSlot)
-	for s < k.nextDigestSlot && k.digests[s%digestHistorySlots] == 0 {
+func (r *Results) firstResultAfter(slot paxos.Slot) paxos.Slot {
+	s := max(slot+1, r.firstDigestSlot)
+	for s < r.nextDigestSlot && r.digests[s%digestHistorySlots] == 0 {
 		s++
 	}
 	return s
 }
 
 // digestOf combines the digests of the slots from first to last, if this process has all of them.
-func (k *Results) digestOf(first, last paxos.Slot) (digest uint64, known bool) {
-	outOfRange := first < k.firstDigestSlot || first > last || last >= k.nextDigestSlot
-	if k.None() || outOfRange {
+func (r *Results) digestOf(first, last paxos.Slot) (digest uint64, known bool) {
+	outOfRange := first < r.firstDigestSlot || first > last || last >= r.nextDigestSlot
+	if r.None() || outOfRange {
 		return 0, false
 	}
 	for s := first; s <= last; s++ {
-		digest = (digest ^ uint64(k.digests[s%digestHistorySlots])) * 0x100000001b3 // as in FNV
+		digest = (digest ^ uint64(r.digests[s%digestHistorySlots])) * 0x100000001b3 // as in FNV
 	}
 	return digest, true
 }
 
 // OnHello notes the process that a peer runs. A new process may have computed new results.
-func (k *Results) OnHello(id paxos.NodeID, process uint64) {
-	c := &k.peerComparisons[id]
+func (r *Results) OnHello(id paxos.NodeID, process uint64) {
+	c := &r.peerComparisons[id]
 	if c.processID != process {
 		*c = digestComparison{processID: process}
 	}
@@ -135,24 +135,24 @@ func (k *Results) OnHello(id paxos.NodeID, process uint64) {
 }
 
 // Due reports whether a full note is waiting, so that Send should be called ahead of its period.
-func (k *Results) Due() bool { return k.nextDigestSlot >= k.digestsSentUpTo+digestsPerMessage }
+func (r *Results) Due() bool { return r.nextDigestSlot >= r.digestsSentUpTo+digestsPerMessage }
 
 // Send sends the given peers the digests that they have not been sent yet, or may have missed.
-func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
-	k.digestsSentUpTo = k.nextDigestSlot
+func (r *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)) {
+	r.digestsSentUpTo = r.nextDigestSlot
 	le := binary.LittleEndian
-	for id := up.Next(0); id != paxos.NoNode && k.InitialDigest != 0; id = up.Next(id + 1) {
-		send(id, le.AppendUint32([]byte{initialStateNoteFormat}, k.InitialDigest))
+	for id := up.Next(0); id != paxos.NoNode && r.InitialDigest != 0; id = up.Next(id + 1) {
+		send(id, le.AppendUint32([]byte{initialStateNoteFormat}, r.InitialDigest))
 	}
-	for id := up.Next(0); id != paxos.NoNode && k.digests != nil; id = up.Next(id + 1) {
-		c := &k.peerComparisons[id]
+	for id := up.Next(0); id != paxos.NoNode && r.digests != nil; id = up.Next(id + 1) {
+		c := &r.peerComparisons[id]
 		// A known difference ends the comparison, and is itself repeated in every note.
-		if c.firstUnsentSlot == k.nextDigestSlot && c.firstMismatchSlot() == 0 {
+		if c.firstUnsentSlot == r.nextDigestSlot && c.firstMismatchSlot() == 0 {
 			c.repeatIfDue()
 		}
-		lo := min(max(c.firstUnsentSlot, k.firstDigestSlot), k.nextDigestSlot)
+		lo := min(max(c.firstUnsentSlot, r.firstDigestSlot), r.nextDigestSlot)
 		// A peer that was away catches up gradually.
-		c.firstUnsentSlot = min(k.nextDigestSlot, lo+2*digestsPerMessage)
+		c.firstUnsentSlot = min(r.nextDigestSlot, lo+2*digestsPerMessage)
 		if lo == c.firstUnsentSlot && c.ownMismatchSlot == 0 {
 			continue
 		}
@@ -160,21 +160,21 @@ func (k *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 			digestMessageVersion)
 		note = le.AppendUint64(le.AppendUint64(note, uint64(c.ownMismatchSlot)), uint64(lo))
 		for s := lo; s < c.firstUnsentSlot; s++ {
-			note = le.AppendUint32(note, k.digests[s%digestHistorySlots])
+			note = le.AppendUint32(note, r.digests[s%digestHistorySlots])
 		}
 		send(id, note)
 	}
 }
 
 // OnNote compares a peer's digests with this node's. It ignores a note of another format.
-func (k *Results) OnNote(from paxos.NodeID, note []byte) {
-	le, c := binary.LittleEndian, &k.peerComparisons[from]
+func (r *Results) OnNote(from paxos.NodeID, note []byte) {
+	le, c := binary.LittleEndian, &r.peerComparisons[from]
 	isInitialNote := len(note) == 1+4 && note[0] == initialStateNoteFormat
-	beganDifferently := isInitialNote && k.InitialDigest != 0 &&
-		le.Uint32(note[1:]) != k.InitialDigest
+	beganDifferently := isInitialNote && r.InitialDigest != 0 &&
+		le.Uint32(note[1:]) != r.InitialDigest
 	if beganDifferently && !c.initialStatesDiffer {
 		c.initialStatesDiffer = true
-		k.logger.Warn(k.initialStateWarning(from).String())
+		r.logger.Warn(r.initialStateWarning(from).String())
 	}
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
@@ -183,11 +183,11 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 	c.peerMismatchSlot = paxos.Slot(le.Uint64(note[1:]))
 	s := paxos.Slot(le.Uint64(note[9:]))
 	b := note[digestHeaderBytes:]
-	for ; len(b) >= 4 && s < k.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
-		own, other := k.digests[s%digestHistorySlots], le.Uint32(b)
+	for ; len(b) >= 4 && s < r.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
+		own, other := r.digests[s%digestHistorySlots], le.Uint32(b)
 		c.comparedUpTo = max(c.comparedUpTo, s)
 		switch {
-		case s < k.firstDigestSlot || own == 0 || other == 0:
+		case s < r.firstDigestSlot || own == 0 || other == 0:
 		case own == other:
 			c.anyMatched = true
 		default:
@@ -195,31 +195,31 @@ func (k *Results) OnNote(from paxos.NodeID, note []byte) {
 		}
 	}
 	if c.firstMismatchSlot() != known && c.firstMismatchSlot() != 0 {
-		k.logger.Warn(k.resultMismatchWarning(from).String())
+		r.logger.Warn(r.resultMismatchWarning(from).String())
 	}
 }
 
 // Conditions returns a condition for each peer whose initial state or results have differed.
-func (k *Results) Conditions() (out health.Set) {
+func (r *Results) Conditions() (out health.Set) {
 	for id := range paxos.NodeID(paxos.MaxNodes) {
-		if k.peerComparisons[id].initialStatesDiffer {
-			out = append(out, k.initialStateWarning(id))
+		if r.peerComparisons[id].initialStatesDiffer {
+			out = append(out, r.initialStateWarning(id))
 		}
-		if k.peerComparisons[id].firstMismatchSlot() != 0 {
-			out = append(out, k.resultMismatchWarning(id))
+		if r.peerComparisons[id].firstMismatchSlot() != 0 {
+			out = append(out, r.resultMismatchWarning(id))
 		}
 	}
 	return out
 }
 
-func (k *Results) resultMismatchWarning(id paxos.NodeID) health.Condition {
+func (r *Results) resultMismatchWarning(id paxos.NodeID) health.Condition {
 	return health.ResultsDiffer.Saying("the results of nodes %d and %d differ in slot %d: Apply "+
 		"is not deterministic, or the machine was changed without a new version",
-		min(id, k.selfID), max(id, k.selfID), k.peerComparisons[id].firstMismatchSlot())
+		min(id, r.selfID), max(id, r.selfID), r.peerComparisons[id].firstMismatchSlot())
 }
 
-func (k *Results) initialStateWarning(id paxos.NodeID) health.Condition {
+func (r *Results) initialStateWarning(id paxos.NodeID) health.Condition {
 	return health.InitialStatesDiffer.Saying("nodes %d and %d started with different states, "+
 		"according to their snapshots, and the log carries only later changes",
-		min(id, k.selfID), max(id, k.selfID))
+		min(id, r.selfID), max(id, r.selfID))
 }

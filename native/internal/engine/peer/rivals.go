@@ -81,30 +81,30 @@ func NewRivals(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Rivals 
 }
 
 // Load resumes any probation and any stop, when the replica starts.
-func (k *Rivals) Load() {
-	k.probation, k.updatedAt = k.storage.LoadProbation(), k.loopTurn.Now
-	k.updateProbation()
-	k.enforce()
-	k.roster.yieldsToRivals.Store(k.yields())
+func (rs *Rivals) Load() {
+	rs.probation, rs.updatedAt = rs.storage.LoadProbation(), rs.loopTurn.Now
+	rs.updateProbation()
+	rs.enforce()
+	rs.roster.yieldsToRivals.Store(rs.yields())
 }
 
 // yields reports whether this node holds no data so far, and a rival with data would stop it. If it
 // executes a write a moment later, its next handshake corrects the claim.
-func (k *Rivals) yields() bool {
-	if !k.probation.Active {
+func (rs *Rivals) yields() bool {
+	if !rs.probation.Active {
 		return false
 	}
-	m, ok := k.cfg.Codec.(base.EmptinessReporter)
+	m, ok := rs.cfg.Codec.(base.EmptinessReporter)
 	// A restored node begins with a snapshot, and counts as holding data even if that is empty.
-	return ok && m.IsEmpty() && k.storage.Files.Inventory().Newest == 0
+	return ok && m.IsEmpty() && rs.storage.Files.Inventory().Newest == 0
 }
 
 // firstThreat returns the first rival that is a reason to stop, or paxos.NoNode.
-func (k *Rivals) firstThreat() paxos.NodeID {
+func (rs *Rivals) firstThreat() paxos.NodeID {
 	// After a crash, acknowledged writes at the end of the log are executed only once the node
 	// leads again. Until then, an empty store does not prove that the node has no data.
-	knownEmpty := k.caughtUp && k.yields()
-	for id, contact := range k.met {
+	knownEmpty := rs.caughtUp && rs.yields()
+	for id, contact := range rs.met {
 		if contact.cluster != "" && (!contact.yields || knownEmpty) {
 			return paxos.NodeID(id)
 		}
@@ -113,88 +113,88 @@ func (k *Rivals) firstThreat() paxos.NodeID {
 }
 
 // Stopped reports whether this node has stopped serving. Any goroutine may call it.
-func (k *Rivals) Stopped() bool { return k.roster.stoppedByRival.Load() }
+func (rs *Rivals) Stopped() bool { return rs.roster.stoppedByRival.Load() }
 
 // OnHello forgets the rival with the number of an admitted peer, which has most likely rejoined.
-func (k *Rivals) OnHello(id paxos.NodeID) { k.met[id] = rivalContact{} }
+func (rs *Rivals) OnHello(id paxos.NodeID) { rs.met[id] = rivalContact{} }
 
 // EndProbation makes this node serve regardless of rivals, as soon as that decision is durable. It
 // reports whether that has happened.
-func (k *Rivals) EndProbation() (done bool) {
-	k.probation = storage.Probation{}
-	k.storage.SaveProbation(k.probation)
-	return k.storage.SideFiles.IsDurable(storage.ProbationFile) && !k.Stopped()
+func (rs *Rivals) EndProbation() (done bool) {
+	rs.probation = storage.Probation{}
+	rs.storage.SaveProbation(rs.probation)
+	return rs.storage.SideFiles.IsDurable(storage.ProbationFile) && !rs.Stopped()
 }
 
 // Work is called in each turn while the replica is open. It reports whether the node has just
 // stopped or resumed serving.
-func (k *Rivals) Work(caughtUp bool) (changed bool) {
-	k.caughtUp = caughtUp
-	if k.roster.hasNewRivals.Load() || k.loopTurn.Now-k.updatedAt >= base.StatusPeriod/2 {
-		k.updateContacts()
-		k.updateProbation()
+func (rs *Rivals) Work(caughtUp bool) (changed bool) {
+	rs.caughtUp = caughtUp
+	if rs.roster.hasNewRivals.Load() || rs.loopTurn.Now-rs.updatedAt >= base.StatusPeriod/2 {
+		rs.updateContacts()
+		rs.updateProbation()
 	}
-	k.roster.yieldsToRivals.Store(k.yields())
-	changed = k.enforce()
+	rs.roster.yieldsToRivals.Store(rs.yields())
+	changed = rs.enforce()
 	if changed {
-		k.peers.Reconnect()
+		rs.peers.Reconnect()
 	}
 	return changed
 }
 
-func (k *Rivals) updateContacts() {
-	now := k.loopTurn.Now
-	for id, contact := range k.roster.takeRivals() {
+func (rs *Rivals) updateContacts() {
+	now := rs.loopTurn.Now
+	for id, contact := range rs.roster.takeRivals() {
 		if contact.cluster != "" {
 			contact.at = now
-			k.met[id] = contact
-		} else if now-k.met[id].at > 2*paxos.Time(k.cfg.LinkTimeout()) {
-			k.met[id] = rivalContact{} // refused dials are repeated much sooner than that
+			rs.met[id] = contact
+		} else if now-rs.met[id].at > 2*paxos.Time(rs.cfg.LinkTimeout()) {
+			rs.met[id] = rivalContact{} // refused dials are repeated much sooner than that
 		}
 	}
 }
 
-func (k *Rivals) updateProbation() {
-	p, now, era := &k.probation, k.loopTurn.Now, k.replica.Era()
+func (rs *Rivals) updateProbation() {
+	p, now, era := &rs.probation, rs.loopTurn.Now, rs.replica.Era()
 	// The first change of a cluster with one voter can only add a second.
 	alwaysAlone := era.Era == 1 && era.Members.Voters().Len() == 1 &&
-		era.Members.Disk(k.cfg.Node) == k.peers.ownDiskID
-	switch first := k.firstThreat(); {
+		era.Members.Disk(rs.cfg.Node) == rs.peers.ownDiskID
+	switch first := rs.firstThreat(); {
 	case !p.Active || !alwaysAlone || p.Served >= probationPeriod:
 		*p = storage.Probation{}
 	case p.StoppedBy != nil: // the rival's absence does not show which side has the right data
 	case first != paxos.NoNode:
-		p.StoppedBy = &storage.Rival{Node: first, Cluster: k.met[first].cluster}
-		k.stopAt = now + base.StatusPeriod
+		p.StoppedBy = &storage.Rival{Node: first, Cluster: rs.met[first].cluster}
+		rs.stopAt = now + base.StatusPeriod
 	default:
-		p.Served += time.Duration(now - k.updatedAt)
+		p.Served += time.Duration(now - rs.updatedAt)
 	}
-	k.updatedAt = now
-	k.storage.SaveProbation(*p)
+	rs.updatedAt = now
+	rs.storage.SaveProbation(*p)
 }
 
 // enforce stops or resumes the service once the files agree, so that a crash does not undo a change
 // that somebody has seen. A failing disk delays a stop only briefly.
-func (k *Rivals) enforce() (changed bool) {
-	stop, files := k.probation.StoppedBy != nil, k.storage.SideFiles
+func (rs *Rivals) enforce() (changed bool) {
+	stop, files := rs.probation.StoppedBy != nil, rs.storage.SideFiles
 	switch {
-	case stop == k.Stopped():
+	case stop == rs.Stopped():
 		return false
-	case stop && (files.IsDurable(storage.RivalFile) || k.loopTurn.Now >= k.stopAt):
-		k.cfg.Logger.Error(k.stopCondition().At(k.cfg.Node, true).String())
+	case stop && (files.IsDurable(storage.RivalFile) || rs.loopTurn.Now >= rs.stopAt):
+		rs.cfg.Logger.Error(rs.stopCondition().At(rs.cfg.Node, true).String())
 	case !stop && files.IsDurable(storage.ProbationFile):
-		k.cfg.Logger.Warn("this node serves clients again, and no rival will stop it")
+		rs.cfg.Logger.Warn("this node serves clients again, and no rival will stop it")
 	default:
 		return false
 	}
-	k.roster.stoppedByRival.Store(stop)
+	rs.roster.stoppedByRival.Store(stop)
 	return true
 }
 
 // Nodes returns the numbers of the rivals that this node has met recently.
-func (k *Rivals) Nodes() (set paxos.NodeSet) {
-	for id := range k.met {
-		if k.met[id].cluster != "" {
+func (rs *Rivals) Nodes() (set paxos.NodeSet) {
+	for id := range rs.met {
+		if rs.met[id].cluster != "" {
 			set = set.With(paxos.NodeID(id))
 		}
 	}
@@ -202,42 +202,43 @@ func (k *Rivals) Nodes() (set paxos.NodeSet) {
 }
 
 // Conditions reports any stop, and each rival. connections is the state of this node's dials.
-func (k *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
-	if k.Stopped() {
+func (rs *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
+	if rs.Stopped() {
 		// A report of the stop hides those of the rivals, so it must name them all.
-		stop, first := k.stopCondition(), k.probation.StoppedBy
-		for id, contact := range k.met {
+		stop, first := rs.stopCondition(), rs.probation.StoppedBy
+		for id, contact := range rs.met {
 			if contact.cluster != "" && (first == nil || int(first.Node) != id) {
 				stop.What += fmt.Sprintf("; rival node %d has cluster ID %s", id, contact.cluster)
 			}
 		}
 		set.Add(stop)
 	}
-	for id, contact := range k.met {
+	for id, contact := range rs.met {
 		if contact.cluster == "" {
 			continue
 		}
-		c := k.naming(health.Rival, storage.Rival{Node: paxos.NodeID(id), Cluster: contact.cluster})
+		c := rs.naming(health.Rival,
+			storage.Rival{Node: paxos.NodeID(id), Cluster: contact.cluster})
 		if slices.ContainsFunc(connections, func(p wire.PeerStatus) bool {
 			return int(p.Node) == id && p.Refused
 		}) {
-			c.From, c.To = k.cfg.Node, paxos.NodeID(id)
+			c.From, c.To = rs.cfg.Node, paxos.NodeID(id)
 		}
 		set.Add(c)
 	}
 	return set
 }
 
-func (k *Rivals) stopCondition() health.Condition {
-	if r := k.probation.StoppedBy; r != nil && r.Node != 0 {
-		return k.naming(health.StoppedByRival, *r)
+func (rs *Rivals) stopCondition() health.Condition {
+	if r := rs.probation.StoppedBy; r != nil && r.Node != 0 {
+		return rs.naming(health.StoppedByRival, *r)
 	}
 	return health.StoppedByRival.New()
 }
 
 // naming returns a condition whose sentence identifies both clusters.
-func (k *Rivals) naming(name health.Name, r storage.Rival) health.Condition {
-	own := k.replica.Cluster()
+func (rs *Rivals) naming(name health.Name, r storage.Rival) health.Condition {
+	own := rs.replica.Cluster()
 	return name.Saying("%s (rival node %d has cluster ID %s instead of %x)", name.New().What,
 		r.Node, r.Cluster, own[:8])
 }

@@ -56,16 +56,16 @@ func (v *verdict) save() {
 // updateVerdict takes this node out of service if a majority differs from it, and puts it back once
 // a majority matches it. The earlier majority may itself have been wrong, as after a faulty deploy
 // to most nodes, so a node that is out of service still counts in the comparisons.
-func (k *HashChecker) updateVerdict() {
-	v := &k.verdict
+func (hc *HashChecker) updateVerdict() {
+	v := &hc.verdict
 	switch {
-	case k.outvoted().Has(k.cfg.Node):
-		k.recordVerdict(k.agreeingMajority())
-	case !k.Diverged():
-	case k.matchesMajoritySince(v.Slot):
+	case hc.outvoted().Has(hc.cfg.Node):
+		hc.recordVerdict(hc.agreeingMajority())
+	case !hc.Diverged():
+	case hc.matchesMajoritySince(v.Slot):
 		v.inForce.Store(false)
-		k.cfg.Logger.Warn("this node's state matches the majority's again, so it serves clients")
-	case !v.Confirmed && k.differFromEachOther(v.Majority):
+		hc.cfg.Logger.Warn("this node's state matches the majority's again, so it serves clients")
+	case !v.Confirmed && hc.differFromEachOther(v.Majority):
 		// If all nodes diverge in one slot, each of them first sees two peers that still report a
 		// match. Keeping those verdicts would take every node out of service for good.
 		v.inForce.Store(false)
@@ -74,13 +74,13 @@ func (k *HashChecker) updateVerdict() {
 }
 
 // recordVerdict notes that a majority differs from this node.
-func (k *HashChecker) recordVerdict(majority paxos.NodeSet) {
-	v := &k.verdict
-	first := &k.peerReports[majority.Next(0)]
+func (hc *HashChecker) recordVerdict(majority paxos.NodeSet) {
+	v := &hc.verdict
+	first := &hc.peerReports[majority.Next(0)]
 	slot, sameHashes := paxos.Slot(0), true
 	for id := majority.Next(0); id != paxos.NoNode; id = majority.Next(id + 1) {
-		slot = max(slot, k.comparedAt[id])
-		h := &k.peerReports[id]
+		slot = max(slot, hc.comparedAt[id])
+		h := &hc.peerReports[id]
 		sameHashes = sameHashes && h.Slot == first.Slot && h.Hash == first.Hash
 	}
 	if !v.inForce.Swap(true) {
@@ -94,20 +94,20 @@ func (k *HashChecker) recordVerdict(majority paxos.NodeSet) {
 // matchesMajoritySince reports whether a majority has matched this node after the given slot or a
 // later one. An earlier match proves nothing about a difference that came afterwards. The only
 // voter is a majority by itself, but it needs a match too.
-func (k *HashChecker) matchesMajoritySince(slot paxos.Slot) bool {
-	same := paxos.NodeSet(0).With(k.cfg.Node)
-	for id := k.matchingPeers.Next(0); id != paxos.NoNode; id = k.matchingPeers.Next(id + 1) {
-		if k.comparedAt[id] >= slot {
+func (hc *HashChecker) matchesMajoritySince(slot paxos.Slot) bool {
+	same := paxos.NodeSet(0).With(hc.cfg.Node)
+	for id := hc.matchingPeers.Next(0); id != paxos.NoNode; id = hc.matchingPeers.Next(id + 1) {
+		if hc.comparedAt[id] >= slot {
 			same = same.With(id)
 		}
 	}
-	return k.isMajority(same) && same.Len() > 1
+	return hc.isMajority(same) && same.Len() > 1
 }
 
 // differFromEachOther reports whether two of the given peers are known to have different states.
-func (k *HashChecker) differFromEachOther(peers paxos.NodeSet) bool {
+func (hc *HashChecker) differFromEachOther(peers paxos.NodeSet) bool {
 	for id := peers.Next(0); id != paxos.NoNode; id = peers.Next(id + 1) {
-		if _, other := k.partitionByAgreementWith(id); other&peers != 0 {
+		if _, other := hc.partitionByAgreementWith(id); other&peers != 0 {
 			return true
 		}
 	}

@@ -117,9 +117,9 @@ type slotLagTimer struct {
 	targetSetAt paxos.Time // when front reached targetSlot, which back has yet to reach
 }
 
-func (c *slotLagTimer) update(now paxos.Time, back, front paxos.Slot) {
-	if back >= c.targetSlot {
-		*c = slotLagTimer{front, now}
+func (t *slotLagTimer) update(now paxos.Time, back, front paxos.Slot) {
+	if back >= t.targetSlot {
+		*t = slotLagTimer{front, now}
 	}
 }
 

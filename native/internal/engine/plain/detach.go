@@ -28,17 +28,17 @@ func (m *Machine) Detached() (last paxos.Slot, initial io.WriterTo) {
 
 // encodeVersionOnly keeps only the version. The sessions and the plans for members name processes
 // and disks of the old group.
-func (s *replicatedMetadata) encodeVersionOnly() []byte {
-	return (&replicatedMetadata{featureLevel: s.effectiveMachineVersion()}).appendTo(nil)
+func (m *replicatedMetadata) encodeVersionOnly() []byte {
+	return (&replicatedMetadata{featureLevel: m.effectiveMachineVersion()}).appendTo(nil)
 }
 
 // snapshotForNewGroup takes its view only when it is written, so that no view is left unreleased.
 type snapshotForNewGroup struct{ machine *Machine }
 
-func (d snapshotForNewGroup) WriteTo(w io.Writer) (int64, error) {
-	if err := d.machine.Commit(); err != nil {
+func (sn snapshotForNewGroup) WriteTo(w io.Writer) (int64, error) {
+	if err := sn.machine.Commit(); err != nil {
 		return 0, err
 	}
-	return sizeReportingSnapshot{d.machine.metadata.encodeVersionOnly(),
-		d.machine.userMachine.Snapshot(), func(int64) {}}.WriteTo(w)
+	return sizeReportingSnapshot{sn.machine.metadata.encodeVersionOnly(),
+		sn.machine.userMachine.Snapshot(), func(int64) {}}.WriteTo(w)
 }

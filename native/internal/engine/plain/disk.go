@@ -58,9 +58,9 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-func (k appliedBookmark) encode() []byte {
+func (a appliedBookmark) encode() []byte {
 	b := append(make([]byte, 0, encodedBookmarkBytes), bookmarkFormatVersion)
-	b = k.applied.appendTo(append(b, k.ownerDiskID[:]...))
+	b = a.applied.appendTo(append(b, a.ownerDiskID[:]...))
 	return le.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 

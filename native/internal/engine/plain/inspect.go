@@ -25,25 +25,25 @@ type Facts struct {
 func NewInspector() *Inspector { return &Inspector{Machine: New(nil)} }
 
 // Facts returns what the replay has shown so far.
-func (x *Inspector) Facts() Facts {
-	return Facts{x.metadata.effectiveMachineVersion(), x.snapshotLacksData}
+func (ins *Inspector) Facts() Facts {
+	return Facts{ins.metadata.effectiveMachineVersion(), ins.snapshotLacksData}
 }
 
 // Apply implements base.Machine.
-func (x *Inspector) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) base.Result {
-	level := x.Machine.Apply(slot, e, wanted).Level
-	return base.Result{Hash: x.metadata.commandHash, Level: level}
+func (ins *Inspector) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) base.Result {
+	level := ins.Machine.Apply(slot, e, wanted).Level
+	return base.Result{Hash: ins.metadata.commandHash, Level: level}
 }
 
 // Adopt implements base.Machine.
-func (x *Inspector) Adopt(slot paxos.Slot, image *base.Image) error {
-	x.snapshotLacksData = image.Checkpoint
-	return x.Machine.Adopt(slot, image)
+func (ins *Inspector) Adopt(slot paxos.Slot, image *base.Image) error {
+	ins.snapshotLacksData = image.Checkpoint
+	return ins.Machine.Adopt(slot, image)
 }
 
 // Summary implements base.Machine.
-func (x *Inspector) Summary() base.Summary {
-	return base.Summary{Hash: x.metadata.commandHash, Level: x.metadata.featureLevel}
+func (ins *Inspector) Summary() base.Summary {
+	return base.Summary{Hash: ins.metadata.commandHash, Level: ins.metadata.featureLevel}
 }
 
 // InspectedHash returns the hash that an Inspector must have at the slot of a snapshot.

@@ -140,15 +140,15 @@ func (r *errorTrackingReader) peekAll(limit int) (rest []byte, ok bool) {
 }
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
-func (s *replicatedMetadata) appendTo(b []byte) []byte {
-	t, format := &s.sessions, byte(snapshotFormatV1)
-	if s.omitsUserData || s.applied != (appliedPosition{}) {
+func (m *replicatedMetadata) appendTo(b []byte) []byte {
+	t, format := &m.sessions, byte(snapshotFormatV1)
+	if m.omitsUserData || m.applied != (appliedPosition{}) {
 		format = snapshotFormatV2
 	}
-	b = le.AppendUint64(le.AppendUint16(append(b, format), s.featureLevel), s.commandHash)
+	b = le.AppendUint64(le.AppendUint16(append(b, format), m.featureLevel), m.commandHash)
 	b = le.AppendUint64(le.AppendUint64(b, t.maxEvictedClient), t.lruClock)
-	b = le.AppendUint16(le.AppendUint32(b, uint32(len(s.membershipMemo))), uint16(len(t.list)))
-	b = append(b, s.membershipMemo...)
+	b = le.AppendUint16(le.AppendUint32(b, uint32(len(m.membershipMemo))), uint16(len(t.list)))
+	b = append(b, m.membershipMemo...)
 	for _, k := range t.list {
 		b = le.AppendUint64(le.AppendUint64(le.AppendUint64(b, k.client), k.maxSeq), k.lastUse)
 		b = append(b, k.executedBitmap[:]...)
@@ -156,10 +156,10 @@ func (s *replicatedMetadata) appendTo(b []byte) []byte {
 	switch {
 	case format == snapshotFormatV1:
 		return b
-	case s.omitsUserData:
-		return s.applied.appendTo(append(b, 0))
+	case m.omitsUserData:
+		return m.applied.appendTo(append(b, 0))
 	}
-	return s.applied.appendTo(append(b, 1))
+	return m.applied.appendTo(append(b, 1))
 }
 
 // readReplicatedMetadata decodes the output of appendTo. If it fails after reading the feature
@@ -222,7 +222,7 @@ func (Codec) Load(r io.Reader) (base.Image, error) {
 // failedSnapshot is the view of a machine that has failed.
 type failedSnapshot struct{ err error }
 
-func (v failedSnapshot) WriteTo(io.Writer) (int64, error) { return 0, v.err }
+func (s failedSnapshot) WriteTo(io.Writer) (int64, error) { return 0, s.err }
 
 // sizeReportingSnapshot writes a snapshot, and then calls onWritten with the size of the user's
 // part.
@@ -233,19 +233,19 @@ type sizeReportingSnapshot struct {
 }
 
 // WriteTo implements io.WriterTo.
-func (f sizeReportingSnapshot) WriteTo(w io.Writer) (int64, error) {
-	if f.userData == nil {
+func (s sizeReportingSnapshot) WriteTo(w io.Writer) (int64, error) {
+	if s.userData == nil {
 		return 0, errors.New("the machine's Snapshot returned nil")
 	}
 	// The bytes are counted here, because WriteTo methods often return a wrong count.
 	counted := &countingWriter{Writer: w}
 	// Call the view even after an error, because that call releases whatever the view holds.
-	_, counted.err = w.Write(f.header)
-	_, err := f.userData.WriteTo(counted)
+	_, counted.err = w.Write(s.header)
+	_, err := s.userData.WriteTo(counted)
 	if err = cmp.Or(counted.err, err); err == nil {
-		f.onWritten(counted.size)
+		s.onWritten(counted.size)
 	}
-	return int64(len(f.header)) + counted.size, err
+	return int64(len(s.header)) + counted.size, err
 }
 
 // countingWriter counts the bytes written. It also remembers the first error, so that an incomplete

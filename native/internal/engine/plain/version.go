@@ -44,8 +44,8 @@ func (Codec) TooOld(used, supported uint16, where string) error {
 }
 
 // effectiveMachineVersion returns the version of the user's data, which may be ahead of the log.
-func (s *replicatedMetadata) effectiveMachineVersion() uint16 {
-	return max(s.featureLevel, s.applied.machineVersion)
+func (m *replicatedMetadata) effectiveMachineVersion() uint16 {
+	return max(m.featureLevel, m.applied.machineVersion)
 }
 
 // activateMachineVersion passes the version in effect to the user's machine. If that version is too

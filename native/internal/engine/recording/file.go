@@ -32,7 +32,7 @@ type transcriptWriter struct {
 
 // open starts recording to the named file, or to the next unused name if that file has content. An
 // empty name records nothing.
-func (f *transcriptWriter) open(name string) error {
+func (w *transcriptWriter) open(name string) error {
 	if name == "" {
 		return nil
 	}
@@ -41,10 +41,10 @@ func (f *transcriptWriter) open(name string) error {
 		return fmt.Errorf("node: recording: %w", err)
 	}
 	if file.Name() != name {
-		f.logger.Warn("the recording file already has content; recording to a new file",
+		w.logger.Warn("the recording file already has content; recording to a new file",
 			"file", name, "recording", file.Name())
 	}
-	f.file = file
+	w.file = file
 	return nil
 }
 
@@ -68,28 +68,28 @@ func openFirstUnusedFile(name string) (*os.File, error) {
 	}
 }
 
-func (f *transcriptWriter) enabled() bool { return f.file != nil && f.err == nil }
+func (w *transcriptWriter) enabled() bool { return w.file != nil && w.err == nil }
 
 // flush writes the buffered recording on the caller's goroutine.
-func (f *transcriptWriter) flush() {
-	if f.enabled() {
-		_, err := f.file.Write(f.transcript)
-		f.transcript = f.transcript[:0]
-		f.stopOnError(err)
+func (w *transcriptWriter) flush() {
+	if w.enabled() {
+		_, err := w.file.Write(w.transcript)
+		w.transcript = w.transcript[:0]
+		w.stopOnError(err)
 	}
 }
 
 // stopOnError ends the recording if err is not nil.
-func (f *transcriptWriter) stopOnError(err error) {
-	if err != nil && f.err == nil {
-		f.logger.Error("the recording has ended", "err", err)
-		f.err, f.transcript = err, nil
+func (w *transcriptWriter) stopOnError(err error) {
+	if err != nil && w.err == nil {
+		w.logger.Error("the recording has ended", "err", err)
+		w.err, w.transcript = err, nil
 	}
 }
 
-func (f *transcriptWriter) flushIfLarge() {
-	if len(f.transcript) >= flushThresholdBytes {
-		f.flush()
+func (w *transcriptWriter) flushIfLarge() {
+	if len(w.transcript) >= flushThresholdBytes {
+		w.flush()
 	}
 }
 
@@ -117,14 +117,14 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 // replica.
 func (r *Replica) Wrote(err error) { r.recorder.stopOnError(err) }
 
-func (f *transcriptWriter) close() error {
-	f.flush()
-	if f.file != nil {
-		f.err = errors.Join(f.err, f.file.Close())
-		f.file = nil
+func (w *transcriptWriter) close() error {
+	w.flush()
+	if w.file != nil {
+		w.err = errors.Join(w.err, w.file.Close())
+		w.file = nil
 	}
-	if f.err != nil {
-		return fmt.Errorf("node: recording: %w", f.err)
+	if w.err != nil {
+		return fmt.Errorf("node: recording: %w", w.err)
 	}
 	return nil
 }

@@ -53,12 +53,12 @@ type admissionState struct {
 }
 
 // Add queues new commands of this node's clients.
-func (k *Proposals) Add(all []*Proposal) {
-	now := k.loopTurn.Now
+func (ps *Proposals) Add(all []*Proposal) {
+	now := ps.loopTurn.Now
 	for _, p := range all {
-		k.arrivals++
+		ps.arrivals++
 		sender := p.sender()
-		p.number, p.arrivedAt, p.deadline = k.arrivals, now, now+k.noLeaderTimeout
+		p.number, p.arrivedAt, p.deadline = ps.arrivals, now, now+ps.noLeaderTimeout
 		p.work = paxos.Time(sender.Work)
 		if _, blocks := p.waiter.(*Call); blocks && sender.Connection != nil {
 			p.callerBytes = base.BlockedCallBytes(len(p.command))
@@ -66,45 +66,45 @@ func (k *Proposals) Add(all []*Proposal) {
 		if sender.Patience != 0 {
 			p.patience = paxos.Time(sender.Patience) + 2*p.work
 		}
-		p.dueAt = now + 2*k.noLeaderTimeout
-		if left, known := k.clientTimeLeft(p); known {
+		p.dueAt = now + 2*ps.noLeaderTimeout
+		if left, known := ps.clientTimeLeft(p); known {
 			p.dueAt, p.hasDeadline = now+paxos.Time(left), true
 		}
-		p.urgent = k.cfg.Codec.IsUrgent(p.command)
+		p.urgent = ps.cfg.Codec.IsUrgent(p.command)
 		switch {
-		case p.urgent && k.queue.urgent.bytes > maxQueuedUrgentBytes:
-			k.refuse(p, base.RefusedForMemory)
+		case p.urgent && ps.queue.urgent.bytes > maxQueuedUrgentBytes:
+			ps.refuse(p, base.RefusedForMemory)
 		case p.urgent || p.waiter == nil:
-			k.queue.addAhead(p)
+			ps.queue.addAhead(p)
 		default:
-			k.noteTimeout(p)
-			k.queue.addFromClient(p, sender.Connection)
+			ps.noteTimeout(p)
+			ps.queue.addFromClient(p, sender.Connection)
 		}
 	}
-	k.refuseHeaviestClients()
+	ps.refuseHeaviestClients()
 }
 
 // refuseHeaviestClients refuses the newest commands of the connections that have the most bytes
 // waiting, until the queue is within its limit. A single command may have any size.
-func (k *Proposals) refuseHeaviestClients() {
-	limit := int(min(cmp.Or(k.clients.MemoryBytes/4, maxQueuedClientBytes), maxQueuedClientBytes))
-	for q := &k.queue; q.clientBytes > limit && q.count > 1; {
+func (ps *Proposals) refuseHeaviestClients() {
+	limit := int(min(cmp.Or(ps.clients.MemoryBytes/4, maxQueuedClientBytes), maxQueuedClientBytes))
+	for q := &ps.queue; q.clientBytes > limit && q.count > 1; {
 		// Finding the heaviest client takes time, so stay with it for several commands.
 		l := q.heaviestClient()
 		for until := l.bytes * 7 / 8; l.bytes > until && q.clientBytes > limit && q.count > 1; {
-			k.refuse(l.last, base.RefusedForMemory)
+			ps.refuse(l.last, base.RefusedForMemory)
 		}
 	}
 }
 
 // admitFromPeer queues a forwarded command. It reports false if the peer has too many waiting.
-func (k *Proposals) admitFromPeer(p *Proposal) bool {
+func (ps *Proposals) admitFromPeer(p *Proposal) bool {
 	switch {
-	case p.urgent && k.queue.urgentWithID.bytes <= maxQueuedUrgentBytes:
-		k.queue.addAhead(p)
-	case !p.urgent && k.queue.peers[p.from].bytes <= maxQueuedPeerBytes:
-		k.noteTimeout(p)
-		k.queue.addFromPeer(p)
+	case p.urgent && ps.queue.urgentWithID.bytes <= maxQueuedUrgentBytes:
+		ps.queue.addAhead(p)
+	case !p.urgent && ps.queue.peers[p.from].bytes <= maxQueuedPeerBytes:
+		ps.noteTimeout(p)
+		ps.queue.addFromPeer(p)
 	default:
 		return false
 	}
@@ -112,56 +112,56 @@ func (k *Proposals) admitFromPeer(p *Proposal) bool {
 }
 
 // Dispatch proposes or forwards as many queued commands as the cluster can finish soon.
-func (k *Proposals) Dispatch(now paxos.Time) {
-	if k.batcher.shouldWait(now, k.queue.count, k.batchInFlight()) || !k.replica.IsOpen() {
+func (ps *Proposals) Dispatch(now paxos.Time) {
+	if ps.batcher.shouldWait(now, ps.queue.count, ps.batchInFlight()) || !ps.replica.IsOpen() {
 		return
 	}
-	leader := k.observeLeader(now)
-	if k.queue.count == 0 || leader == paxos.NoNode {
+	leader := ps.observeLeader(now)
+	if ps.queue.count == 0 || leader == paxos.NoNode {
 		return
 	}
-	needs := k.requiredTime(now)
-	backlog := k.machineBacklog(now, leader)
+	needs := ps.requiredTime(now)
+	backlog := ps.machineBacklog(now, leader)
 	// These limits apply to each node separately, so they must not hold up the commands of peers.
 	ready := func(p *Proposal) bool {
-		return k.hasSequenceNumberFor(p) && (!p.line.isClient || k.work.allows(now, p.work))
+		return ps.hasSequenceNumberFor(p) && (!p.line.isClient || ps.work.allows(now, p.work))
 	}
-	for p := k.queue.next(ready); p != nil; p = k.queue.next(ready) {
-		if !k.endIfHopeless(now, p, needs) &&
-			!(k.hasRoomFor(now, p, leader, backlog) && k.dispatchOne(now, p)) {
+	for p := ps.queue.next(ready); p != nil; p = ps.queue.next(ready) {
+		if !ps.endIfHopeless(now, p, needs) &&
+			!(ps.hasRoomFor(now, p, leader, backlog) && ps.dispatchOne(now, p)) {
 			break
 		}
 	}
-	if k.queue.count > 0 {
-		k.blockedAt = now
+	if ps.queue.count > 0 {
+		ps.blockedAt = now
 	}
 }
 
 // observeLeader takes note of finished commands and of a change of leader. It returns the node
 // that can be given commands, or paxos.NoNode.
-func (k *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
-	ballot, leader := k.replica.Ballot(), k.replica.LiveLeader()
-	finished := k.lastExecuted.commandSeq
-	if k.replica.Role() == paxos.Leader {
-		leader, finished = k.cfg.Node, uint64(k.replica.Prefix())
-	} else if leader == k.cfg.Node {
+func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
+	ballot, leader := ps.replica.Ballot(), ps.replica.LiveLeader()
+	finished := ps.lastExecuted.commandSeq
+	if ps.replica.Role() == paxos.Leader {
+		leader, finished = ps.cfg.Node, uint64(ps.replica.Prefix())
+	} else if leader == ps.cfg.Node {
 		leader = paxos.NoNode
 	}
 	// Commands of an older ballot may never finish.
-	if k.ballot != ballot {
-		k.window = congestionWindow{target: k.window.target}
-		k.work, k.lastProposedSlot = workLimit{}, 0
+	if ps.ballot != ballot {
+		ps.window = congestionWindow{target: ps.window.target}
+		ps.work, ps.lastProposedSlot = workLimit{}, 0
 	}
 	// A wait for a leader says nothing about the load.
-	if k.ballot != ballot || leader == paxos.NoNode {
-		k.ballot, k.leaderSince, k.latency = ballot, now, latencyEstimator{}
+	if ps.ballot != ballot || leader == paxos.NoNode {
+		ps.ballot, ps.leaderSince, ps.latency = ballot, now, latencyEstimator{}
 	}
 	if leader != paxos.NoNode {
-		k.leaderSeen = now
-		sentAt, ok := k.window.noteCommandsFinished(now, finished, k.peers.LongestRoundTrip())
+		ps.leaderSeen = now
+		sentAt, ok := ps.window.noteCommandsFinished(now, finished, ps.peers.LongestRoundTrip())
 		// If every command is too late, only the abandoned ones show how long a follower needs.
-		if ok && leader != k.cfg.Node && sentAt >= k.leaderSince {
-			k.latency.observe(now, sentAt, now-sentAt)
+		if ok && leader != ps.cfg.Node && sentAt >= ps.leaderSince {
+			ps.latency.observe(now, sentAt, now-sentAt)
 		}
 	}
 	return leader
@@ -170,13 +170,13 @@ func (k *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 // hasSequenceNumberFor reports whether a command has or can get a sequence number. The session
 // table remembers only a process's most recent commands, so no command may get a number too far
 // ahead of one that might still be sent again.
-func (k *Proposals) hasSequenceNumberFor(p *Proposal) bool {
+func (ps *Proposals) hasSequenceNumberFor(p *Proposal) bool {
 	window := uint64(base.PendingCommands)
 	if !p.urgent {
 		window -= urgentSequenceNumbers
 	}
-	for ; p.id.Client == 0 && k.lastSeq-k.answeredSeq >= window; k.answeredSeq++ {
-		if k.inFlight[k.answeredSeq+1] != nil {
+	for ; p.id.Client == 0 && ps.lastSeq-ps.answeredSeq >= window; ps.answeredSeq++ {
+		if ps.inFlight[ps.answeredSeq+1] != nil {
 			return false
 		}
 	}
@@ -186,53 +186,54 @@ func (k *Proposals) hasSequenceNumberFor(p *Proposal) bool {
 // hasRoomFor reports whether the links, the disks and the state machine are ready for a command.
 // Until then it stays in the queue, where it can still be overtaken or refused. The machine can
 // keep up with backlog unexecuted commands.
-func (k *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID, backlog int) bool {
-	leads, w := leader == k.cfg.Node, &k.window
+func (ps *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID,
+	backlog int) bool {
+	leads, w := leader == ps.cfg.Node, &ps.window
 	switch {
-	case leads && (k.applyQueue.Full() || k.storage.Journal.Overloaded()):
+	case leads && (ps.applyQueue.Full() || ps.storage.Journal.Overloaded()):
 		return false
 	case p.urgent:
 		return true
-	case leads && k.lastProposedSlot >= k.applyQueue.Applied+paxos.Slot(backlog),
+	case leads && ps.lastProposedSlot >= ps.applyQueue.Applied+paxos.Slot(backlog),
 		!leads && (w.inFlightCommands >= backlog || w.inFlightBytes >= maxForwardedBytes ||
-			k.peers.Congested(leader)):
+			ps.peers.Congested(leader)):
 		return false
 	}
-	return w.hasRoomFor(now, len(p.command), k.peers.LongestRoundTrip())
+	return w.hasRoomFor(now, len(p.command), ps.peers.LongestRoundTrip())
 }
 
 // machineBacklog returns how many unexecuted commands keep the state machine busy.
-func (k *Proposals) machineBacklog(now paxos.Time, leader paxos.NodeID) int {
-	choosing := k.window.baseLatency
-	if leader != k.cfg.Node {
+func (ps *Proposals) machineBacklog(now paxos.Time, leader paxos.NodeID) int {
+	choosing := ps.window.baseLatency
+	if leader != ps.cfg.Node {
 		// A follower's own measurements would grow with the backlog that they allow.
-		choosing = 2*k.peers.LongestRoundTrip() + k.window.target/3
+		choosing = 2*ps.peers.LongestRoundTrip() + ps.window.target/3
 	} else if choosing == 0 {
-		choosing = k.peers.LongestRoundTrip()
+		choosing = ps.peers.LongestRoundTrip()
 	}
-	return k.applyQueue.Speed.Backlog(now, choosing)
+	return ps.applyQueue.Speed.Backlog(now, choosing)
 }
 
 // noteTimeout keeps the window so short that a new command can pass it well within its timeout.
-func (k *Proposals) noteTimeout(p *Proposal) {
-	target := min(paxos.Time(k.cfg.Election)/3, max((p.dueAt-p.arrivedAt)/6, shortLatency))
-	if k.replica.LiveLeader() != k.cfg.Node {
+func (ps *Proposals) noteTimeout(p *Proposal) {
+	target := min(paxos.Time(ps.cfg.Election)/3, max((p.dueAt-p.arrivedAt)/6, shortLatency))
+	if ps.replica.LiveLeader() != ps.cfg.Node {
 		// The command passes through the leader's window as well. With a shorter target, this node
 		// would have no command waiting at the leader when its turn comes.
 		target *= 2
 	}
-	k.window.noteTarget(p.arrivedAt, target)
+	ps.window.noteTarget(p.arrivedAt, target)
 }
 
 // requiredTime returns the time that a command must have left when it leaves the queue, or 0 if
 // that is unknown.
-func (k *Proposals) requiredTime(now paxos.Time) paxos.Time {
-	takes, slowest := k.latency.estimate(now)
+func (ps *Proposals) requiredTime(now paxos.Time) paxos.Time {
+	takes, slowest := ps.latency.estimate(now)
 	switch {
-	case takes != 0 && now < k.shedUntil:
+	case takes != 0 && now < ps.shedUntil:
 		// Other commands will use the capacity, so take no chances.
 		return slowest + slowest/2 + base.TimeoutPeriod
-	case takes == 0 || k.queue.count <= k.latency.commandsPerRoundTrip():
+	case takes == 0 || ps.queue.count <= ps.latency.commandsPerRoundTrip():
 		return takes / 3 // at the end of a burst, no other command would gain from a refusal
 	}
 	return takes + takes/4 + base.TimeoutPeriod
@@ -240,150 +241,150 @@ func (k *Proposals) requiredTime(now paxos.Time) paxos.Time {
 
 // scanQueue ends the queued commands that cannot succeed, without waiting for their turns. A
 // refusal is useful only if it arrives before the deadline.
-func (k *Proposals) scanQueue(now paxos.Time) {
-	k.queue.resume()
-	if k.queue.count == 0 || now < k.nextScanAt {
+func (ps *Proposals) scanQueue(now paxos.Time) {
+	ps.queue.resume()
+	if ps.queue.count == 0 || now < ps.nextScanAt {
 		return
 	}
-	pause := paxos.Time(k.queue.count) * scanTimePerCommand
-	k.nextScanAt = now + pause
-	needs := k.requiredTime(now)
-	for p := range k.queue.all() {
+	pause := paxos.Time(ps.queue.count) * scanTimePerCommand
+	ps.nextScanAt = now + pause
+	needs := ps.requiredTime(now)
+	for p := range ps.queue.all() {
 		notice := min(pause+2*base.TimeoutPeriod, (p.dueAt-p.arrivedAt)/4)
-		k.endIfHopeless(now, p, max(needs, notice))
+		ps.endIfHopeless(now, p, max(needs, notice))
 	}
 }
 
 // endIfHopeless ends a queued command that cannot succeed, and reports whether it did. The
 // argument needs is the time that the command must have left.
-func (k *Proposals) endIfHopeless(now paxos.Time, p *Proposal, needs paxos.Time) bool {
-	return k.expire(now, p) || k.refuseIfLowOnSpace(p) || k.refuseIfTooLate(now, p, needs)
+func (ps *Proposals) endIfHopeless(now paxos.Time, p *Proposal, needs paxos.Time) bool {
+	return ps.expire(now, p) || ps.refuseIfLowOnSpace(p) || ps.refuseIfTooLate(now, p, needs)
 }
 
 // expire fails a command that has been queued for too long or whose client is gone, and reports
 // whether it did.
-func (k *Proposals) expire(now paxos.Time, p *Proposal) bool {
+func (ps *Proposals) expire(now paxos.Time, p *Proposal) bool {
 	if p.boundToBallot {
-		stillLeads := k.replica.Role() == paxos.Leader && k.replica.Ballot() == p.ballot
+		stillLeads := ps.replica.Role() == paxos.Leader && ps.replica.Ballot() == p.ballot
 		if stillLeads && (!p.fromPeer() || now < p.dueAt) {
 			return false
 		}
-		k.fail(p, base.ErrNoLeader)
+		ps.fail(p, base.ErrNoLeader)
 		return true
 	}
-	why, wait, deadline := base.ErrNoLeader, k.noLeaderTimeout, p.deadline
-	if k.replica.LiveLeader() != paxos.NoNode {
+	why, wait, deadline := base.ErrNoLeader, ps.noLeaderTimeout, p.deadline
+	if ps.replica.LiveLeader() != paxos.NoNode {
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
-		why, wait = base.ErrBusy, 2*k.noLeaderTimeout
+		why, wait = base.ErrBusy, 2*ps.noLeaderTimeout
 	} else {
-		deadline = max(deadline, k.leaderSeen+wait)
+		deadline = max(deadline, ps.leaderSeen+wait)
 		if p.inDoubt {
-			wait = 2 * k.noLeaderTimeout // an early "unknown outcome" would not help the client
+			wait = 2 * ps.noLeaderTimeout // an early "unknown outcome" would not help the client
 		}
 	}
-	if k.clientWaits(now, p, deadline+wait-k.noLeaderTimeout) {
+	if ps.clientWaits(now, p, deadline+wait-ps.noLeaderTimeout) {
 		return false
 	}
 	refusedAsBusy := why == base.ErrBusy && !p.inDoubt
 	if refusedAsBusy && p.waiter != nil && !p.clientGone() {
-		k.counters.Refusals.Add(now, base.RefusedForDeadline, p.sender(), p.cost())
+		ps.counters.Refusals.Add(now, base.RefusedForDeadline, p.sender(), p.cost())
 	}
-	k.fail(p, fmt.Errorf("%w: not proposed within %v", why,
+	ps.fail(p, fmt.Errorf("%w: not proposed within %v", why,
 		time.Duration(now-p.arrivedAt).Round(time.Millisecond)))
 	return true
 }
 
 // clientWaits reports whether a command's client should keep waiting, given the node's own time
 // limit. A client with a later deadline outlasts that limit, but only while there is a leader.
-func (k *Proposals) clientWaits(now paxos.Time, p *Proposal, limit paxos.Time) bool {
-	stalled := now - max(p.arrivedAt, k.lastExecuted.executedAt)
+func (ps *Proposals) clientWaits(now paxos.Time, p *Proposal, limit paxos.Time) bool {
+	stalled := now - max(p.arrivedAt, ps.lastExecuted.executedAt)
 	if (p.patience != 0 && stalled >= p.patience) || p.clientGone() {
 		return false
 	}
 	hasTimeLeft := p.hasDeadline && now < p.dueAt
-	return now < limit || (hasTimeLeft && k.replica.LiveLeader() != paxos.NoNode)
+	return now < limit || (hasTimeLeft && ps.replica.LiveLeader() != paxos.NoNode)
 }
 
 // strandedByDisk reports whether no command of this node can get an answer, because the node cannot
 // write its log. A leader with peers goes on, because their progress is what makes it hand over.
-func (k *Proposals) strandedByDisk() bool {
-	return k.storage.Unwritable() != nil &&
-		(!k.replica.IsOpen() || k.replica.Role() != paxos.Leader || k.storage.HasOnlyCopy())
+func (ps *Proposals) strandedByDisk() bool {
+	return ps.storage.Unwritable() != nil &&
+		(!ps.replica.IsOpen() || ps.replica.Role() != paxos.Leader || ps.storage.HasOnlyCopy())
 }
 
 // refuseIfLowOnSpace fails a queued command for lack of disk space, and reports whether it did. It
 // never fails a command that an earlier leader may have received, because that command may still
 // take effect.
-func (k *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
-	space := k.storage.Space
+func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
+	space := ps.storage.Space
 	switch {
 	case p.inDoubt:
 		return false
-	case k.strandedByDisk():
-		k.fail(p, base.ErrUnwritable)
+	case ps.strandedByDisk():
+		ps.fail(p, base.ErrUnwritable)
 		return true
-	case space.Full() && !space.RefusesWrites() && k.replica.Role() != paxos.Leader:
+	case space.Full() && !space.RefusesWrites() && ps.replica.Role() != paxos.Leader:
 		// The other nodes would choose the command, but this node could not store and execute it to
 		// get the result.
-		k.fail(p, base.ErrDiskFull)
+		ps.fail(p, base.ErrDiskFull)
 		return true
 	case !space.RefusesWrites():
 		return false
 	}
-	limiter, ok := k.cfg.Codec.(base.SpaceLimiter)
+	limiter, ok := ps.cfg.Codec.(base.SpaceLimiter)
 	if !ok {
 		return false
 	}
 	response := limiter.RefuseForSpace(p.command)
 	if response != nil {
-		k.finish(p, response, nil)
+		ps.finish(p, response, nil)
 	}
 	return response != nil
 }
 
 // refuseIfTooLate refuses a queued command that has less than the time needs left, and reports
 // whether it did. Connections take turns, so this happens to the heaviest ones first.
-func (k *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Time) bool {
+func (ps *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Time) bool {
 	// A command that has waited for no other is always tried, because only a measurement can show
 	// that an overload has ended.
 	exempt := p.urgent || p.inDoubt || (p.waiter == nil && !p.fromPeer())
-	if p.arrivedAt > k.blockedAt || k.replica.LiveLeader() == paxos.NoNode || exempt {
+	if p.arrivedAt > ps.blockedAt || ps.replica.LiveLeader() == paxos.NoNode || exempt {
 		return false
 	}
 	if p.fromPeer() {
-		needs += k.window.baseLatency // the round trip between the follower and this node
+		needs += ps.window.baseLatency // the round trip between the follower and this node
 	}
 	if now+needs < p.dueAt {
 		return false
 	}
-	k.shedUntil = max(k.shedUntil, now+min(needs, p.dueAt-p.arrivedAt))
+	ps.shedUntil = max(ps.shedUntil, now+min(needs, p.dueAt-p.arrivedAt))
 	switch {
 	case !p.fromPeer():
-		k.refuse(p, base.RefusedForDeadline)
-	case k.peers.Latest().Has(p.from):
-		k.sendOutcome(p.from, p.id, frame.Busy)
-		k.untrackPeerCommand(p)
+		ps.refuse(p, base.RefusedForDeadline)
+	case ps.peers.Latest().Has(p.from):
+		ps.sendOutcome(p.from, p.id, frame.Busy)
+		ps.untrackPeerCommand(p)
 	default:
 		// An older follower would send a refused command again at once, so let it time out.
-		k.untrackPeerCommand(p)
+		ps.untrackPeerCommand(p)
 	}
 	return true
 }
 
 // refuse answers a command of this node's client with ErrBusy, and records that for the operator.
-func (k *Proposals) refuse(p *Proposal, why base.RefusalReason) {
-	k.counters.Refusals.Add(k.loopTurn.Now, why, p.sender(), p.cost())
+func (ps *Proposals) refuse(p *Proposal, why base.RefusalReason) {
+	ps.counters.Refusals.Add(ps.loopTurn.Now, why, p.sender(), p.cost())
 	if why == base.RefusedForMemory {
-		k.finish(p, nil, errQueueFull)
+		ps.finish(p, nil, errQueueFull)
 	} else {
-		k.finish(p, nil, errTooLate)
+		ps.finish(p, nil, errTooLate)
 	}
 }
 
 // noteLatency records that a command takes at least until the given time, from its dispatch.
-func (k *Proposals) noteLatency(p *Proposal, until paxos.Time) {
-	if !p.urgent && p.dispatchedAt >= k.leaderSince {
-		k.latency.observe(k.loopTurn.Now, p.dispatchedAt, until-p.dispatchedAt)
+func (ps *Proposals) noteLatency(p *Proposal, until paxos.Time) {
+	if !p.urgent && p.dispatchedAt >= ps.leaderSince {
+		ps.latency.observe(ps.loopTurn.Now, p.dispatchedAt, until-p.dispatchedAt)
 	}
 }

@@ -15,30 +15,30 @@ import (
 const maxUnconfirmed = 4 * base.PendingCommands
 
 // audit reports a command that is about to be answered, unless it is known to have had no effect.
-func (k *Proposals) audit(p *Proposal, r *base.Result) {
-	a := k.cfg.Auditor
+func (ps *Proposals) audit(p *Proposal, r *base.Result) {
+	a := ps.cfg.Auditor
 	refused := r.Err != nil && !errors.Is(r.Err, base.ErrUnknownOutcome)
 	if a == nil || !a.Wants(p.command) || refused {
 		return
 	}
 	sender := p.sender()
-	a.Record(k.loopTurn.Wall, sender, p.command, *r)
-	if r.Err != nil && len(k.unconfirmed) < maxUnconfirmed {
+	a.Record(ps.loopTurn.Wall, sender, p.command, *r)
+	if r.Err != nil && len(ps.unconfirmed) < maxUnconfirmed {
 		sender.OnShared = nil // it would keep the call in memory
-		k.unconfirmed[p.id] = sender
+		ps.unconfirmed[p.id] = sender
 	}
 }
 
 // auditLateResult reports an executed command if it was answered with an unknown outcome before.
-func (k *Proposals) auditLateResult(e *paxos.Entry, r *base.Result) {
+func (ps *Proposals) auditLateResult(e *paxos.Entry, r *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
-	if sender, found := k.unconfirmed[id]; found && !r.Forgotten {
-		delete(k.unconfirmed, id)
-		k.cfg.Auditor.Record(k.loopTurn.Wall, sender, e.Data, *r)
+	if sender, found := ps.unconfirmed[id]; found && !r.Forgotten {
+		delete(ps.unconfirmed, id)
+		ps.cfg.Auditor.Record(ps.loopTurn.Wall, sender, e.Data, *r)
 	}
 	// Now and then, forget the commands that the session table would no longer execute.
-	if id.Client == k.clientID && id.Seq%(base.PendingCommands/4) == 0 {
-		maps.DeleteFunc(k.unconfirmed, func(old frame.ID, _ base.Sender) bool {
+	if id.Client == ps.clientID && id.Seq%(base.PendingCommands/4) == 0 {
+		maps.DeleteFunc(ps.unconfirmed, func(old frame.ID, _ base.Sender) bool {
 			return old.Seq+2*base.PendingCommands < id.Seq
 		})
 	}

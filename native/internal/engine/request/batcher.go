@@ -24,15 +24,15 @@ type batcher struct {
 
 // shouldWait reports whether the given number of queued requests should keep waiting. The argument
 // inFlight says whether the previous batch is still in flight.
-func (g *batcher) shouldWait(now paxos.Time, requests int, inFlight bool) bool {
-	g.holding = inFlight && 0 < requests && requests < MaxBatch && now < g.lastSentAt+maxBatchDelay
-	return g.holding
+func (b *batcher) shouldWait(now paxos.Time, requests int, inFlight bool) bool {
+	b.holding = inFlight && 0 < requests && requests < MaxBatch && now < b.lastSentAt+maxBatchDelay
+	return b.holding
 }
 
 // dueAt returns the time at which the waiting requests must be sent.
-func (g *batcher) dueAt() paxos.Time {
-	if !g.holding {
+func (b *batcher) dueAt() paxos.Time {
+	if !b.holding {
 		return paxos.Never
 	}
-	return g.lastSentAt + maxBatchDelay
+	return b.lastSentAt + maxBatchDelay
 }

@@ -142,49 +142,49 @@ func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Cl
 }
 
 // Busy reports whether any change has no answer yet.
-func (k *Changes) Busy() bool { return len(k.pending) > 0 }
+func (cs *Changes) Busy() bool { return len(cs.pending) > 0 }
 
 // Add starts a change for a client of this node.
-func (k *Changes) Add(c *Change) {
-	c.id = k.nextRequestID()
-	c.Wait = min(cmp.Or(max(c.Wait, 0), k.cfg.ScaleTimeout(defaultReconfigWait)), maxReconfigWait)
-	c.deadline = k.loopTurn.Now + paxos.Time(c.Wait)
-	k.admitReconfig(c)
+func (cs *Changes) Add(c *Change) {
+	c.id = cs.nextRequestID()
+	c.Wait = min(cmp.Or(max(c.Wait, 0), cs.cfg.ScaleTimeout(defaultReconfigWait)), maxReconfigWait)
+	c.deadline = cs.loopTurn.Now + paxos.Time(c.Wait)
+	cs.admitReconfig(c)
 }
 
-func (k *Changes) nextRequestID() frame.ID {
-	k.lastSeq++
-	return frame.ID{Client: k.processID, Seq: k.lastSeq}
+func (cs *Changes) nextRequestID() frame.ID {
+	cs.lastSeq++
+	return frame.ID{Client: cs.processID, Seq: cs.lastSeq}
 }
 
-func (k *Changes) admitReconfig(c *Change) {
-	k.pending = append(k.pending, c) // add it even if it will be refused, or end would ignore it
-	if len(k.pending) > maxPendingReconfigs {
-		k.refuseReconfig(c, "too many changes are pending")
+func (cs *Changes) admitReconfig(c *Change) {
+	cs.pending = append(cs.pending, c) // add it even if it will be refused, or end would ignore it
+	if len(cs.pending) > maxPendingReconfigs {
+		cs.refuseReconfig(c, "too many changes are pending")
 	}
 }
 
 // OnChange handles a change that a peer has forwarded.
-func (k *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
-	for _, c := range k.pending {
+func (cs *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
+	for _, c := range cs.pending {
 		if c.id == f.ID {
 			return // a duplicate of a change in progress
 		}
 	}
-	if k.RepeatAnswer(from, f.ID) {
+	if cs.RepeatAnswer(from, f.ID) {
 		return
 	}
 	c := &Change{Change: f.Change}
 	c.id, c.from = f.ID, from
 	c.deadline = now + paxos.Time(min(f.Change.Wait, maxReconfigWait))
-	k.admitReconfig(c)
+	cs.admitReconfig(c)
 }
 
 // RepeatAnswer sends a peer the answer to a change again. It reports false if it has no answer.
-func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
-	for i := range k.recentAnswers {
-		if p := &k.recentAnswers[i]; p.id == id {
-			k.sendReconfigResult(to, id, &p.answer)
+func (cs *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
+	for i := range cs.recentAnswers {
+		if p := &cs.recentAnswers[i]; p.id == id {
+			cs.sendReconfigResult(to, id, &p.answer)
 			return true
 		}
 	}
@@ -193,38 +193,38 @@ func (k *Changes) RepeatAnswer(to paxos.NodeID, id frame.ID) bool {
 
 // Work advances each open change as far as possible. The leader can change at any step, so every
 // state needs a way to continue under another leader.
-func (k *Changes) Work(now paxos.Time) {
-	k.planExecutor.advance(now)
-	for _, c := range slices.Clone(k.pending) { // a change that ends leaves k.pending
+func (cs *Changes) Work(now paxos.Time) {
+	cs.planExecutor.advance(now)
+	for _, c := range slices.Clone(cs.pending) { // a change that ends leaves cs.pending
 		switch {
 		case c.clientGone() && c.state != reconfigProposed:
-			k.finishReconfig(c, reconfigResult{err: context.Canceled})
+			cs.finishReconfig(c, reconfigResult{err: context.Canceled})
 		case c.state == reconfigWaiting:
-			k.tryStartReconfig(now, c)
-		case k.firstElectionHasEnded(c):
-			k.repeatTransferIfMissed(now, c)
-		case c.state == reconfigForwarded && k.succeededDespiteLeaderChange(c):
-			c.state, c.newConfig = reconfigDecided, k.replica.Era()
+			cs.tryStartReconfig(now, c)
+		case cs.firstElectionHasEnded(c):
+			cs.repeatTransferIfMissed(now, c)
+		case c.state == reconfigForwarded && cs.succeededDespiteLeaderChange(c):
+			c.state, c.newConfig = reconfigDecided, cs.replica.Era()
 		case c.state == reconfigForwarded && c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 			c.resent = true
-			k.forwardToLeader(now, c)
-		case c.state == reconfigCancelingJoin && k.replica.Role() == paxos.Leader:
-			k.proposeReconfig(now, c)
+			cs.forwardToLeader(now, c)
+		case c.state == reconfigCancelingJoin && cs.replica.Role() == paxos.Leader:
+			cs.proposeReconfig(now, c)
 		case c.state == reconfigCancelingJoin:
-			k.resumeJoinCancellation(c)
+			cs.resumeJoinCancellation(c)
 		case c.state == reconfigTransferringLeader:
-			k.finishIfTargetIsLeader(c)
-		case c.state == reconfigDecided && k.isConfigDurable(&c.newConfig):
-			k.finishReconfig(c, reconfigResult{newConfig: c.newConfig})
+			cs.finishIfTargetIsLeader(c)
+		case c.state == reconfigDecided && cs.isConfigDurable(&c.newConfig):
+			cs.finishReconfig(c, reconfigResult{newConfig: c.newConfig})
 		}
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
-		if k.peers.Removed() && c.state != reconfigWaiting &&
+		if cs.peers.Removed() && c.state != reconfigWaiting &&
 			c.state != reconfigTransferringLeader {
 			c.deadline = min(c.deadline, now)
 		}
 		if now >= c.deadline {
-			k.expireReconfig(now, c)
+			cs.expireReconfig(now, c)
 		}
 	}
 }
@@ -232,8 +232,8 @@ func (k *Changes) Work(now paxos.Time) {
 // resumeJoinCancellation continues a removal after this node has lost the leadership while it was
 // withdrawing the node's announcement. It first waits for the outcome of that command, which may
 // have completed the removal.
-func (k *Changes) resumeJoinCancellation(c *Change) {
-	p, newest := k.planExecutor, k.replica.Era()
+func (cs *Changes) resumeJoinCancellation(c *Change) {
+	p, newest := cs.planExecutor, cs.replica.Era()
 	switch {
 	case !p.idle():
 	case p.applyQueue.Applied < p.lastUpdateSlot: // the event loop requests no-ops for it
@@ -247,37 +247,37 @@ func (k *Changes) resumeJoinCancellation(c *Change) {
 }
 
 // OnSettled takes [paxos.Output.Settled], which completes the changes up to that configuration.
-func (k *Changes) OnSettled(era paxos.Era) { k.durableConfigNumber = era }
+func (cs *Changes) OnSettled(era paxos.Era) { cs.durableConfigNumber = era }
 
 // isConfigDurable reports whether configuration g would still be in effect after a power failure,
 // and this node has executed the slots before it.
-func (k *Changes) isConfigDurable(g *paxos.Governed) bool {
-	return k.durableConfigNumber >= g.Era && k.applyQueue.Applied+1 >= g.From
+func (cs *Changes) isConfigDurable(g *paxos.Governed) bool {
+	return cs.durableConfigNumber >= g.Era && cs.applyQueue.Applied+1 >= g.From
 }
 
 // expireReconfig ends a change whose time is up.
-func (k *Changes) expireReconfig(now paxos.Time, c *Change) {
+func (cs *Changes) expireReconfig(now paxos.Time, c *Change) {
 	switch c.state {
 	case reconfigWaiting:
-		k.refuseReconfig(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
+		cs.refuseReconfig(c, fmt.Sprintf("not done within %v: %s", c.Wait, c.waitReason))
 	case reconfigTransferringLeader:
-		k.refuseReconfig(c,
+		cs.refuseReconfig(c,
 			fmt.Sprintf("node %d did not become the leader within %v", c.Node, c.Wait))
 	default:
 		// The change may already have been made. The leader has the same deadline, so wait a little
 		// longer for its answer before reporting an unknown outcome.
-		if now >= c.deadline+paxos.Time(k.cfg.ScaleTimeout(ChangeGrace)) {
-			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, k.unknownOutcomeReason(c))
+		if now >= c.deadline+paxos.Time(cs.cfg.ScaleTimeout(ChangeGrace)) {
+			err := fmt.Errorf("%w: %s", base.ErrUnknownOutcome, cs.unknownOutcomeReason(c))
 			err = base.TimeoutError{Err: err}
-			k.finishReconfig(c, reconfigResult{err: err})
+			cs.finishReconfig(c, reconfigResult{err: err})
 		}
 	}
 }
 
 // unknownOutcomeReason explains why a change has timed out without an outcome.
-func (k *Changes) unknownOutcomeReason(c *Change) string {
+func (cs *Changes) unknownOutcomeReason(c *Change) string {
 	switch {
-	case k.peers.Removed():
+	case cs.peers.Removed():
 		return "this node has been removed from the cluster; ask another node for the members"
 	case c.state == reconfigDecided:
 		// The change is chosen but not yet durable on a quorum. Do not report success, because the
@@ -289,27 +289,27 @@ func (k *Changes) unknownOutcomeReason(c *Change) string {
 }
 
 // tryStartReconfig starts a change, or records the reason why it has to wait.
-func (k *Changes) tryStartReconfig(now paxos.Time, c *Change) {
-	r := k.replica
+func (cs *Changes) tryStartReconfig(now paxos.Time, c *Change) {
+	r := cs.replica
 	switch {
 	case !r.IsOpen():
 		c.waitReason = "the cluster is not bootstrapped yet"
 	case r.Role() == paxos.Leader && c.Op == member.Lead:
-		k.transferLeadership(c)
+		cs.transferLeadership(c)
 	case r.Role() == paxos.Leader:
-		k.proposeReconfig(now, c)
+		cs.proposeReconfig(now, c)
 	case c.fromPeer(): // a change is forwarded only once; the peer must find the leader
-		k.refuseReconfig(c, notLeaderReason(k.cfg.Node))
-	case k.replica.LiveLeader() == paxos.NoNode:
+		cs.refuseReconfig(c, notLeaderReason(cs.cfg.Node))
+	case cs.replica.LiveLeader() == paxos.NoNode:
 		c.waitReason = "no leader is known"
-	case k.replica.LiveLeader() == c.leader && !c.unansweredFor(now, paxos.Time(base.ResendAfter)):
+	case cs.replica.LiveLeader() == c.leader && !c.unansweredFor(now, paxos.Time(base.ResendAfter)):
 		// That node has just refused the change, and its successor is not known here yet.
 		c.waitReason = notLeaderReason(c.leader)
 	default:
 		c.state = reconfigForwarded
-		c.leader, c.ballot, c.priorConfig = k.replica.LiveLeader(), r.Ballot(), r.Era()
-		c.leaderProcessID = k.peers.Process(c.leader)
-		k.forwardToLeader(now, c)
+		c.leader, c.ballot, c.priorConfig = cs.replica.LiveLeader(), r.Ballot(), r.Era()
+		c.leaderProcessID = cs.peers.Process(c.leader)
+		cs.forwardToLeader(now, c)
 	}
 }
 
@@ -321,183 +321,183 @@ func notLeaderReason(id paxos.NodeID) string {
 
 // succeededDespiteLeaderChange reports whether a forwarded change has taken effect even though the
 // leader that received it has been replaced. That leader will never send an answer.
-func (k *Changes) succeededDespiteLeaderChange(c *Change) bool {
-	if k.replica.Ballot() == c.ballot || c.Op == member.Lead {
+func (cs *Changes) succeededDespiteLeaderChange(c *Change) bool {
+	if cs.replica.Ballot() == c.ballot || c.Op == member.Lead {
 		return false
 	}
-	era := k.replica.Era()
+	era := cs.replica.Era()
 	life := era.Members.Life(c.Node)
 	return life != c.priorConfig.Members.Life(c.Node) && (life == 0) == (c.Op == member.Remove)
 }
 
 // forwardToLeader sends a change to the leader. Copies go to the same node even if the leader has
 // changed, because otherwise two leaders could both make the change.
-func (k *Changes) forwardToLeader(now paxos.Time, c *Change) {
+func (cs *Changes) forwardToLeader(now paxos.Time, c *Change) {
 	c.markSent(now)
 	// Deduct the seconds that have passed, so that the leader answers before this node gives up.
 	change := c.Change
 	elapsed := c.Wait - time.Duration(c.deadline-now)
 	change.Wait = max(c.Wait-elapsed.Truncate(time.Second), 0)
-	f := frame.AppendChange(k.peers.Buffer(), k.peers.Tag(), c.id, &change)
-	k.peers.Send(c.leader, wire.Bulk, f)
+	f := frame.AppendChange(cs.peers.Buffer(), cs.peers.Tag(), c.id, &change)
+	cs.peers.Send(c.leader, wire.Bulk, f)
 }
 
 // transferLeadership starts transferring leadership to c.Node.
-func (k *Changes) transferLeadership(c *Change) {
-	governing := k.replica.Members()
+func (cs *Changes) transferLeadership(c *Change) {
+	governing := cs.replica.Members()
 	if !governing.Voters().Has(c.Node) {
-		k.refuseReconfig(c, fmt.Sprintf("node %d does not vote", c.Node))
+		cs.refuseReconfig(c, fmt.Sprintf("node %d does not vote", c.Node))
 		return
 	}
 	if governing.Witnesses().Has(c.Node) {
-		k.refuseReconfig(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
+		cs.refuseReconfig(c, fmt.Sprintf("node %d is a witness, which never leads", c.Node))
 		return
 	}
 	// Hearing from the node is not enough, because the order travels on another connection.
-	if c.Node != k.cfg.Node && !k.peers.Connected().Has(c.Node) {
-		c.waitReason = member.NotConnected(c.Node, k.cfg.Node)
+	if c.Node != cs.cfg.Node && !cs.peers.Connected().Has(c.Node) {
+		c.waitReason = member.NotConnected(c.Node, cs.cfg.Node)
 		return
 	}
-	c.ballot = k.replica.Ballot()
-	if k.replica.Transfer(c.Node) != paxos.Taken {
+	c.ballot = cs.replica.Ballot()
+	if cs.replica.Transfer(c.Node) != paxos.Taken {
 		c.waitReason = fmt.Sprintf("node %d was not heard of late", c.Node)
 		return
 	}
 	c.state = reconfigTransferringLeader
-	k.OnTransfer(c.Node)
-	k.finishIfTargetIsLeader(c)
+	cs.OnTransfer(c.Node)
+	cs.finishIfTargetIsLeader(c)
 }
 
 // firstElectionHasEnded reports whether a client of this node has begun a leadership transfer, and
 // the first election since then has just produced a leader.
-func (k *Changes) firstElectionHasEnded(c *Change) bool {
+func (cs *Changes) firstElectionHasEnded(c *Change) bool {
 	if c.Op != member.Lead || c.fromPeer() || c.sawElection {
 		return false
 	}
-	return k.replica.Ballot() != c.ballot && k.replica.LiveLeader() != paxos.NoNode
+	return cs.replica.Ballot() != c.ballot && cs.replica.LiveLeader() != paxos.NoNode
 }
 
 // repeatTransferIfMissed starts over if another node has won, because the order to campaign is a
 // single message, which may be lost. It does so only once: each attempt leaves the cluster without
 // a leader, and the target may be unable to lead.
-func (k *Changes) repeatTransferIfMissed(now paxos.Time, c *Change) {
+func (cs *Changes) repeatTransferIfMissed(now paxos.Time, c *Change) {
 	c.sawElection = true
-	winner := k.replica.LiveLeader()
-	hasTime := now+paxos.Time(2*k.cfg.Beat) < c.deadline
+	winner := cs.replica.LiveLeader()
+	hasTime := now+paxos.Time(2*cs.cfg.Beat) < c.deadline
 	if winner != c.Node && hasTime {
-		c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
+		c.id, c.state, c.resent = cs.nextRequestID(), reconfigWaiting, false
 		c.waitReason = fmt.Sprintf("node %d won the election", winner)
 	} else if c.state == reconfigTransferringLeader {
-		k.finishIfTargetIsLeader(c)
+		cs.finishIfTargetIsLeader(c)
 	}
 }
 
 // finishIfTargetIsLeader ends a transfer when the other node leads.
-func (k *Changes) finishIfTargetIsLeader(c *Change) {
-	if k.replica.Leader() == c.Node {
-		k.finishReconfig(c, reconfigResult{newConfig: k.replica.Era()})
+func (cs *Changes) finishIfTargetIsLeader(c *Change) {
+	if cs.replica.Leader() == c.Node {
+		cs.finishReconfig(c, reconfigResult{newConfig: cs.replica.Era()})
 	}
 }
 
 // proposeReconfig proposes the configuration that the change leads to.
-func (k *Changes) proposeReconfig(now paxos.Time, c *Change) {
-	newest := k.replica.Era()
+func (cs *Changes) proposeReconfig(now paxos.Time, c *Change) {
+	newest := cs.replica.Era()
 	// The client based the change on configuration number c.Base. If that is no longer the newest,
 	// the change could produce a membership that the client did not intend (B-44).
 	if c.Base != 0 && c.Base != newest.Era {
-		k.refuseReconfig(c,
+		cs.refuseReconfig(c,
 			fmt.Sprintf("the newest configuration is era %d, not era %d", newest.Era, c.Base))
 		return
 	}
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
 	// leader would make the node a voter again.
-	if c.Op == member.Remove && k.planExecutor.cancelJoin(c.Node) {
+	if c.Op == member.Remove && cs.planExecutor.cancelJoin(c.Node) {
 		c.state, c.cancelsPlannedJoin = reconfigCancelingJoin, true
 		return
 	}
 	c.state = reconfigWaiting
 	if c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
-		k.finishReconfig(c, reconfigResult{newConfig: newest})
+		cs.finishReconfig(c, reconfigResult{newConfig: newest})
 		return
 	}
 	// Wait if this node is still connected to a previous witness. The connection is updated only
 	// twice a second.
-	all := member.ParsePlans(k.applyQueue.Summary.Memo)
+	all := member.ParsePlans(cs.applyQueue.Summary.Memo)
 	id, url := all.Witness()
-	if dialed, at := k.peers.Witness(); id != dialed || url != at {
+	if dialed, at := cs.peers.Witness(); id != dialed || url != at {
 		c.waitReason = "the witness is being dialed"
 		return
 	}
-	m, waits, err := k.peers.Compose(now, &c.Change)
+	m, waits, err := cs.peers.Compose(now, &c.Change)
 	if err != nil {
-		k.refuseReconfig(c, err.Error())
+		cs.refuseReconfig(c, err.Error())
 		return
 	}
 	c.waitReason = waits
 	if waits != "" {
 		if c.Op == member.Promote { // Promote is an Add that does not wait
-			k.refuseReconfig(c, waits)
+			cs.refuseReconfig(c, waits)
 		}
 		return
 	}
-	slot, refusal := k.replica.Reconfigure(newest.Era, &m)
+	slot, refusal := cs.replica.Reconfigure(newest.Era, &m)
 	switch refusal {
 	case paxos.Taken:
-		c.state, c.slot, c.ballot = reconfigProposed, slot, k.replica.Ballot()
+		c.state, c.slot, c.ballot = reconfigProposed, slot, cs.replica.Ballot()
 	case paxos.Full, paxos.Electing, paxos.NotLeader: // only these refusals are temporary
 		c.waitReason = "the leader refused: " + refusal.String()
 	default:
-		k.refuseReconfig(c, "the leader refused: "+refusal.String())
+		cs.refuseReconfig(c, "the leader refused: "+refusal.String())
 	}
 }
 
 // OnOutcomes handles the outcomes of the changes that were proposed to the local replica.
-func (k *Changes) OnOutcomes(outcomes []paxos.Fate) {
-	if len(k.pending) == 0 {
+func (cs *Changes) OnOutcomes(outcomes []paxos.Fate) {
+	if len(cs.pending) == 0 {
 		return
 	}
 	for i := range outcomes {
 		f := &outcomes[i]
-		for _, c := range slices.Clone(k.pending) {
+		for _, c := range slices.Clone(cs.pending) {
 			// A configuration entry has no client. Its Client field holds the ballot at which it
 			// was proposed instead.
 			sameProposal := c.slot == f.Slot && uint64(c.ballot) == f.Client
 			if f.Kind == paxos.Configure && c.state == reconfigProposed && sameProposal {
-				k.onProposalOutcome(c, f.Outcome)
+				cs.onProposalOutcome(c, f.Outcome)
 			}
 		}
 	}
 }
 
-func (k *Changes) onProposalOutcome(c *Change, o paxos.Outcome) {
-	era := k.replica.Era()
+func (cs *Changes) onProposalOutcome(c *Change, o paxos.Outcome) {
+	era := cs.replica.Era()
 	switch o {
 	case paxos.Decided:
 		c.state, c.newConfig = reconfigDecided, era
 	case paxos.Superseded:
-		k.refuseReconfig(c, fmt.Sprintf("another change came first: era %d", era.Era))
+		cs.refuseReconfig(c, fmt.Sprintf("another change came first: era %d", era.Era))
 	case paxos.Lost: // nothing was changed, so start over, perhaps with another leader
 		c.state = reconfigWaiting
 	default:
 		err := fmt.Errorf("%w: this node cannot determine the result", base.ErrUnknownOutcome)
-		k.finishReconfig(c, reconfigResult{err: err})
+		cs.finishReconfig(c, reconfigResult{err: err})
 	}
 }
 
 // OnChangeResult handles the leader's answer to a forwarded change.
-func (k *Changes) OnChangeResult(f *frame.Frame) {
-	for _, c := range k.pending {
+func (cs *Changes) OnChangeResult(f *frame.Frame) {
+	for _, c := range cs.pending {
 		if c.id != f.ID || c.state != reconfigForwarded {
 			continue
 		}
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
 		// change when it got the first copy, so only the log can show the outcome. A leader that
 		// has merely stepped down remembers the first copy, and repeats its answer.
-		why, restarted := f.ChangeResult.Refused, k.peers.Process(c.leader) != c.leaderProcessID
+		why, restarted := f.ChangeResult.Refused, cs.peers.Process(c.leader) != c.leaderProcessID
 		// Release 0.1 sends no process ID, so stepping down may mean a restart.
 		if c.leaderProcessID == 0 {
 			restarted = restarted || why == notLeaderReason(c.leader) ||
-				k.replica.Ballot() != c.ballot
+				cs.replica.Ballot() != c.ballot
 		}
 		resentAfterRestart := c.resent && restarted
 		if why != "" && resentAfterRestart && c.Op != member.Lead {
@@ -506,47 +506,47 @@ func (k *Changes) OnChangeResult(f *frame.Frame) {
 		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.
-			c.id, c.state, c.resent = k.nextRequestID(), reconfigWaiting, false
+			c.id, c.state, c.resent = cs.nextRequestID(), reconfigWaiting, false
 			return
 		}
-		k.finishReconfig(c, reconfigResultFromFrame(&f.ChangeResult))
+		cs.finishReconfig(c, reconfigResultFromFrame(&f.ChangeResult))
 		return
 	}
 }
 
-func (k *Changes) refuseReconfig(c *Change, why string) {
-	k.finishReconfig(c, reconfigResult{err: &ChangeError{why}})
+func (cs *Changes) refuseReconfig(c *Change, why string) {
+	cs.finishReconfig(c, reconfigResult{err: &ChangeError{why}})
 }
 
 // finishReconfig answers a change and forgets it.
-func (k *Changes) finishReconfig(c *Change, r reconfigResult) {
-	i := slices.Index(k.pending, c)
+func (cs *Changes) finishReconfig(c *Change, r reconfigResult) {
+	i := slices.Index(cs.pending, c)
 	if i < 0 {
 		return // it has ended before
 	}
-	k.pending = slices.Delete(k.pending, i, i+1)
+	cs.pending = slices.Delete(cs.pending, i, i+1)
 	if !c.fromPeer() {
 		c.newConfig = r.newConfig
-		k.clients.queueAnswer(c.waiter, nil, r.err)
+		cs.clients.queueAnswer(c.waiter, nil, r.err)
 		return
 	}
-	k.recentAnswers[k.numAnswers%len(k.recentAnswers)] = cachedReconfigAnswer{c.id, r}
-	k.numAnswers++
-	k.sendReconfigResult(c.from, c.id, &r)
+	cs.recentAnswers[cs.numAnswers%len(cs.recentAnswers)] = cachedReconfigAnswer{c.id, r}
+	cs.numAnswers++
+	cs.sendReconfigResult(c.from, c.id, &r)
 }
 
-func (k *Changes) sendReconfigResult(to paxos.NodeID, id frame.ID, r *reconfigResult) {
-	f := frame.AppendChangeResult(k.peers.Buffer(), k.peers.Tag(), id, r.toFrame())
-	k.peers.Send(to, wire.Bulk, f)
+func (cs *Changes) sendReconfigResult(to paxos.NodeID, id frame.ID, r *reconfigResult) {
+	f := frame.AppendChangeResult(cs.peers.Buffer(), cs.peers.Tag(), id, r.toFrame())
+	cs.peers.Send(to, wire.Bulk, f)
 }
 
 // Stop ends all changes when the node stops.
-func (k *Changes) Stop() {
-	for _, c := range slices.Clone(k.pending) {
+func (cs *Changes) Stop() {
+	for _, c := range slices.Clone(cs.pending) {
 		err := base.ErrStopped
 		if c.state != reconfigWaiting {
 			err = fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome)
 		}
-		k.finishReconfig(c, reconfigResult{err: err})
+		cs.finishReconfig(c, reconfigResult{err: err})
 	}
 }

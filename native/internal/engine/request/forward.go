@@ -16,36 +16,36 @@ import (
 const maxForwardedTimeout = 30 * 24 * time.Hour
 
 // forward sends a command to the node that is the leader at the command's ballot.
-func (k *Proposals) forward(now paxos.Time, p *Proposal) {
+func (ps *Proposals) forward(now paxos.Time, p *Proposal) {
 	p.markSent(now)
 	p.mayBeLost = false
 	var f []byte
-	if buf, tag := k.peers.Buffer(), k.peers.Tag(); k.peers.Current().Has(p.leader) {
-		f = frame.AppendTimedForward(buf, tag, k.timeLeft(p), p.ballot, p.id, p.command)
+	if buf, tag := ps.peers.Buffer(), ps.peers.Tag(); ps.peers.Current().Has(p.leader) {
+		f = frame.AppendTimedForward(buf, tag, ps.timeLeft(p), p.ballot, p.id, p.command)
 	} else {
 		f = frame.AppendForward(buf, tag, p.ballot, p.id, p.command)
 	}
 	if p.urgent {
-		k.peers.Send(p.leader, wire.Bulk, f)
+		ps.peers.Send(p.leader, wire.Bulk, f)
 	} else {
-		k.peers.SendInOrder(p.leader, f)
+		ps.peers.SendInOrder(p.leader, f)
 	}
 }
 
 // timeLeft returns the remaining timeout of a forwarded command.
-func (k *Proposals) timeLeft(p *Proposal) time.Duration {
-	left := time.Duration(p.deadline - k.loopTurn.Now)
+func (ps *Proposals) timeLeft(p *Proposal) time.Duration {
+	left := time.Duration(p.deadline - ps.loopTurn.Now)
 	if p.hasDeadline {
-		left = time.Duration(p.dueAt - k.loopTurn.Now)
+		left = time.Duration(p.dueAt - ps.loopTurn.Now)
 	}
 	return max(left, time.Millisecond) // a timeout of 0 would cancel the command
 }
 
 // clientTimeLeft returns the time until the deadline of a command's client, if it has one.
-func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool) {
+func (ps *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool) {
 	if w, ok := p.waiter.(DeadlineWaiter); ok {
 		if at, known := w.Deadline(); known {
-			return min(max(at.Sub(k.loopTurn.Wall), 0), maxForwardedTimeout), true
+			return min(max(at.Sub(ps.loopTurn.Wall), 0), maxForwardedTimeout), true
 		}
 	}
 	return 0, false
@@ -53,8 +53,8 @@ func (k *Proposals) clientTimeLeft(p *Proposal) (left time.Duration, known bool)
 
 // OnReconnect notes a new connection with a peer. The commands that were forwarded to it may have
 // been lost with the old one, and the timeout of a large command can outlast its client.
-func (k *Proposals) OnReconnect(peer paxos.NodeID) {
-	for _, p := range k.inFlight {
+func (ps *Proposals) OnReconnect(peer paxos.NodeID) {
+	for _, p := range ps.inFlight {
 		if p.state == proposalForwarded && p.leader == peer {
 			p.mayBeLost = true
 		}
@@ -64,15 +64,15 @@ func (k *Proposals) OnReconnect(peer paxos.NodeID) {
 // shouldResendToLeader reports whether a forwarded command should be sent again. As long as earlier
 // commands keep finishing, it is only waiting behind them. A second copy would then add to the
 // load, and turn a later refusal into an unknown outcome.
-func (k *Proposals) shouldResendToLeader(now paxos.Time, p *Proposal) bool {
+func (ps *Proposals) shouldResendToLeader(now paxos.Time, p *Proposal) bool {
 	if p.mayBeLost {
 		return true
 	}
-	timeout := k.peers.ResendTimeout(p.leader, len(p.command))
-	if k.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
+	timeout := ps.peers.ResendTimeout(p.leader, len(p.command))
+	if ps.applyQueue.Speed.BusyFor(now) >= timeout/2 && !p.urgent {
 		return false // the command may be waiting for this node's own state machine
 	}
-	last := &k.lastExecuted
+	last := &ps.lastExecuted
 	return p.unansweredFor(now, timeout) &&
 		(p.urgent || p.id.Seq < last.commandSeq || now-last.executedAt >= timeout)
 }
@@ -86,10 +86,10 @@ type executionProgress struct {
 
 // cancelForwarded notifies the leader that a forwarded command is no longer wanted, for example
 // because its client has disconnected. The leader may have proposed it already.
-func (k *Proposals) cancelForwarded(p *Proposal) {
-	if p.state == proposalForwarded && k.peers.Current().Has(p.leader) {
-		k.peers.SendInOrder(p.leader,
-			frame.AppendTimedForward(k.peers.Buffer(), k.peers.Tag(), 0, p.ballot, p.id, nil))
+func (ps *Proposals) cancelForwarded(p *Proposal) {
+	if p.state == proposalForwarded && ps.peers.Current().Has(p.leader) {
+		ps.peers.SendInOrder(p.leader,
+			frame.AppendTimedForward(ps.peers.Buffer(), ps.peers.Tag(), 0, p.ballot, p.id, nil))
 	}
 }
 
@@ -97,92 +97,93 @@ func (k *Proposals) cancelForwarded(p *Proposal) {
 // f.Ballot. The command is proposed at that ballot or not at all, so that no two leaders propose
 // it. Duplicates are detected before the ballot is checked: the first copy may still be chosen, so
 // a duplicate must not be refused.
-func (k *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
-	left, urgent := f.TimeLeft, k.cfg.Codec.IsUrgent(f.Body)
+func (ps *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
+	left, urgent := f.TimeLeft, ps.cfg.Codec.IsUrgent(f.Body)
 	if f.Kind == frame.Forward {
-		left = 2 * k.cfg.LeaderWait() // no node waits longer
+		left = 2 * ps.cfg.LeaderWait() // no node waits longer
 	}
 	switch {
 	// A peer's command with this process's client ID would be mistaken for a local one.
-	case f.ID.Client == 0 || f.ID.Client == k.clientID || len(f.Body) > k.cfg.Limits.EntryBytes:
-		k.counters.Drop(base.DropGarbage)
+	case f.ID.Client == 0 || f.ID.Client == ps.clientID || len(f.Body) > ps.cfg.Limits.EntryBytes:
+		ps.counters.Drop(base.DropGarbage)
 		return
 	case left == 0:
-		if p := k.fromPeers[f.ID]; p != nil && p.from == from && p.state == proposalQueued {
-			k.untrackPeerCommand(p)
+		if p := ps.fromPeers[f.ID]; p != nil && p.from == from && p.state == proposalQueued {
+			ps.untrackPeerCommand(p)
 		}
 		return
-	case k.fromPeers[f.ID] != nil:
+	case ps.fromPeers[f.ID] != nil:
 		return // a duplicate; the peer will learn the outcome of the first copy
-	case k.replica.Role() != paxos.Leader || k.replica.Ballot() != f.Ballot:
-		k.sendOutcome(from, f.ID, frame.Refused)
+	case ps.replica.Role() != paxos.Leader || ps.replica.Ballot() != f.Ballot:
+		ps.sendOutcome(from, f.ID, frame.Refused)
 		return
 	}
 	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, boundToBallot: true,
 		urgent: urgent}
 	p.id, p.from = f.ID, from
-	p.arrivedAt, p.dueAt = k.loopTurn.Now, k.loopTurn.Now+paxos.Time(left)
-	if k.admitFromPeer(p) {
-		k.fromPeers[f.ID] = p
+	p.arrivedAt, p.dueAt = ps.loopTurn.Now, ps.loopTurn.Now+paxos.Time(left)
+	if ps.admitFromPeer(p) {
+		ps.fromPeers[f.ID] = p
 	} else {
-		k.sendOutcome(from, f.ID, frame.Refused)
+		ps.sendOutcome(from, f.ID, frame.Refused)
 	}
 }
 
 // finishPeerCommand finishes a forwarded command, and notifies the peer if it was lost or its
 // outcome is unknown. The peer learns of a chosen command by executing it.
-func (k *Proposals) finishPeerCommand(p *Proposal, o paxos.Outcome) {
+func (ps *Proposals) finishPeerCommand(p *Proposal, o paxos.Outcome) {
 	switch o {
 	case paxos.Decided:
 		// The peer answers only at the end of a job, which also executes later commands.
-		waits := k.applyQueue.Speed.TimeFor(int(p.slot - min(p.slot, k.applyQueue.Applied)))
-		k.noteLatency(p, k.loopTurn.Now+waits*3/2)
+		waits := ps.applyQueue.Speed.TimeFor(int(p.slot - min(p.slot, ps.applyQueue.Applied)))
+		ps.noteLatency(p, ps.loopTurn.Now+waits*3/2)
 	case paxos.Lost:
-		k.sendOutcome(p.from, p.id, frame.Lost)
+		ps.sendOutcome(p.from, p.id, frame.Lost)
 	case paxos.Unknown:
-		k.sendOutcome(p.from, p.id, frame.Unknown)
+		ps.sendOutcome(p.from, p.id, frame.Unknown)
 	}
-	k.untrackPeerCommand(p)
+	ps.untrackPeerCommand(p)
 }
 
 // refusePeerCommand notifies the peer that its command was not proposed.
-func (k *Proposals) refusePeerCommand(p *Proposal) {
-	k.sendOutcome(p.from, p.id, frame.Refused)
-	k.untrackPeerCommand(p)
+func (ps *Proposals) refusePeerCommand(p *Proposal) {
+	ps.sendOutcome(p.from, p.id, frame.Refused)
+	ps.untrackPeerCommand(p)
 }
 
 // untrackPeerCommand stops tracking a forwarded command.
-func (k *Proposals) untrackPeerCommand(p *Proposal) {
-	k.queue.remove(p)
+func (ps *Proposals) untrackPeerCommand(p *Proposal) {
+	ps.queue.remove(p)
 	p.state = proposalAnswered
-	delete(k.fromPeers, p.id)
+	delete(ps.fromPeers, p.id)
 }
 
-func (k *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
-	k.peers.Send(to, wire.Bulk, frame.AppendForwardResult(k.peers.Buffer(), k.peers.Tag(), id, f))
+func (ps *Proposals) sendOutcome(to paxos.NodeID, id frame.ID, f frame.Outcome) {
+	ps.peers.Send(to, wire.Bulk,
+		frame.AppendForwardResult(ps.peers.Buffer(), ps.peers.Tag(), id, f))
 }
 
 // OnForwardResult handles the leader's report that a forwarded command failed, and queues the
 // command for another attempt. The report is conclusive only if the command was sent once. If it
 // was resent, an earlier copy may have been chosen (B-22).
-func (k *Proposals) OnForwardResult(from paxos.NodeID, f *frame.Frame) {
-	p := k.findInFlight(f.ID)
+func (ps *Proposals) OnForwardResult(from paxos.NodeID, f *frame.Frame) {
+	p := ps.findInFlight(f.ID)
 	if p == nil || p.state != proposalForwarded || p.leader != from {
 		return
 	}
 	if !p.urgent {
-		k.window.noteCommandDropped(p.id.Seq, len(p.command))
+		ps.window.noteCommandDropped(p.id.Seq, len(p.command))
 	}
-	k.work.noteCommandFinished(p.id.Seq)
+	ps.work.noteCommandFinished(p.id.Seq)
 	if f.Outcome == frame.Busy {
-		k.noteLatency(p, p.dueAt)
+		ps.noteLatency(p, p.dueAt)
 		// If the command was resent, the first copy may still succeed.
 		if !p.inDoubt {
-			k.refuse(p, base.RefusedForDeadline)
+			ps.refuse(p, base.RefusedForDeadline)
 		}
 		return
 	}
 	p.inDoubt = p.inDoubt || f.Outcome == frame.Unknown
-	k.requeue(p)
-	k.queue.delay(p)
+	ps.requeue(p)
+	ps.queue.delay(p)
 }

@@ -12,29 +12,29 @@ type latencyEstimator struct {
 }
 
 // observe records a command that was sent at the given time, and that takes the given time in all.
-func (t *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
-	if s := &t.slowestByRound; sentAt >= t.roundStartedAt {
-		if sentAt-t.roundStartedAt > 2*s[0]+shortLatency {
+func (e *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
+	if s := &e.slowestByRound; sentAt >= e.roundStartedAt {
+		if sentAt-e.roundStartedAt > 2*s[0]+shortLatency {
 			*s = [3]paxos.Time{} // the node has been idle
 		}
-		t.roundStartedAt, *s = now, [3]paxos.Time{0, s[0], s[1]}
-		t.commandsByRound = [2]int{0, t.commandsByRound[0]}
+		e.roundStartedAt, *s = now, [3]paxos.Time{0, s[0], s[1]}
+		e.commandsByRound = [2]int{0, e.commandsByRound[0]}
 	} else if takes > 2*s[0] {
-		t.roundStartedAt = now // the commands that are still in flight have met the same stall
+		e.roundStartedAt = now // the commands that are still in flight have met the same stall
 	}
-	t.commandsByRound[0]++
-	t.slowestByRound[0] = max(t.slowestByRound[0], takes)
+	e.commandsByRound[0]++
+	e.slowestByRound[0] = max(e.slowestByRound[0], takes)
 }
 
 // commandsPerRoundTrip returns how many commands finish in one round.
-func (t *latencyEstimator) commandsPerRoundTrip() int {
-	return max(t.commandsByRound[0], t.commandsByRound[1])
+func (e *latencyEstimator) commandsPerRoundTrip() int {
+	return max(e.commandsByRound[0], e.commandsByRound[1])
 }
 
 // estimate returns the median and the maximum of the last three rounds, or 0 if they were long ago.
-func (t *latencyEstimator) estimate(now paxos.Time) (median, slowest paxos.Time) {
-	a, b, c := t.slowestByRound[0], t.slowestByRound[1], t.slowestByRound[2]
-	if now-t.roundStartedAt > 3*max(a, b, c) {
+func (e *latencyEstimator) estimate(now paxos.Time) (median, slowest paxos.Time) {
+	a, b, c := e.slowestByRound[0], e.slowestByRound[1], e.slowestByRound[2]
+	if now-e.roundStartedAt > 3*max(a, b, c) {
 		return 0, 0
 	}
 	return max(min(a, b), min(max(a, b), c)), max(a, b, c)

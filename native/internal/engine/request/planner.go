@@ -30,30 +30,30 @@ type membershipReconciler struct {
 }
 
 // advance checks the announced membership changes twice a second, and takes the next step for each.
-func (k *membershipReconciler) advance(now paxos.Time) {
-	if now < k.nextCheckAt {
+func (mr *membershipReconciler) advance(now paxos.Time) {
+	if now < mr.nextCheckAt {
 		return
 	}
-	k.nextCheckAt = now + base.StatusPeriod
-	r, memo := k.replica, k.applyQueue.Summary.Memo
+	mr.nextCheckAt = now + base.StatusPeriod
+	r, memo := mr.replica, mr.applyQueue.Summary.Memo
 	leads := r.IsOpen() && r.Role() == paxos.Leader
-	if memo == "" || !leads || !k.idle() {
+	if memo == "" || !leads || !mr.idle() {
 		return
 	}
 	all, era := member.ParsePlans(memo), r.Era()
 	// A new leader may still have to execute a command that cancels an announced node. So it first
 	// proposes a command that rewrites the announcements, and promotes no node until that command
 	// has been executed.
-	write := k.executedBallot != r.Ballot()
+	write := mr.executedBallot != r.Ballot()
 	for _, p := range all.List() {
-		votes, address := era.Members.Voters().Has(p.Node), k.addressIfConnected(p.Node)
+		votes, address := era.Members.Voters().Has(p.Node), mr.addressIfConnected(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
 		switch {
 		case p.Kind == member.Witness:
 			// Keep the witness's address until the last slot in which it votes is chosen.
 			if votes && !p.Started {
 				all[p.Node].Started, write = true, true
-			} else if p.Started && k.peers.WitnessVoter(p.Node).Life == 0 {
+			} else if p.Started && mr.peers.WitnessVoter(p.Node).Life == 0 {
 				all[p.Node], write = member.Plan{}, true
 			}
 		case p.Kind == member.NewAddress && (arrived || !votes),
@@ -63,70 +63,70 @@ func (k *membershipReconciler) advance(now paxos.Time) {
 			all[p.Node].Started, write = true, true
 		case p.Kind != member.NewVoter || address == "":
 		case arrived && !write:
-			k.promote(now, p.Node)
-		case !arrived && k.warnedAddresses[p.Node] != address:
-			k.warnedAddresses[p.Node] = address
-			k.cfg.Logger.Warn("a node connected with a different address than it was "+
+			mr.promote(now, p.Node)
+		case !arrived && mr.warnedAddresses[p.Node] != address:
+			mr.warnedAddresses[p.Node] = address
+			mr.cfg.Logger.Warn("a node connected with a different address than it was "+
 				"added with, and will not become a voter: correct its peer list (--peers or "+
 				"Config.Peers), or run `synod ctl member update`",
 				"node", p.Node, "address", address, "expected", p.Addresses)
 		}
 	}
 	if write {
-		k.proposeMembershipPlans(&all, memo)
+		mr.proposeMembershipPlans(&all, memo)
 	}
 }
 
 // addressIfConnected returns the address that a node has announced, or "" if it is not connected.
-func (k *membershipReconciler) addressIfConnected(id paxos.NodeID) string {
+func (mr *membershipReconciler) addressIfConnected(id paxos.NodeID) string {
 	switch {
-	case id == k.cfg.Node:
-		return k.cfg.Peers[id]
-	case k.peers.Connected().Has(id):
-		return k.peers.Info(id).Address
+	case id == mr.cfg.Node:
+		return mr.cfg.Peers[id]
+	case mr.peers.Connected().Has(id):
+		return mr.peers.Info(id).Address
 	}
 	return ""
 }
 
 // promote proposes to make a connected node a voter, if it has caught up. Repeating the proposal
 // is harmless, because only the first change based on a given configuration has any effect.
-func (k *membershipReconciler) promote(now paxos.Time, id paxos.NodeID) {
-	m, waits, err := k.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
-	if r := k.replica; err == nil && waits == "" {
+func (mr *membershipReconciler) promote(now paxos.Time, id paxos.NodeID) {
+	m, waits, err := mr.peers.Compose(now, &member.Change{Op: member.Promote, Node: id})
+	if r := mr.replica; err == nil && waits == "" {
 		r.Reconfigure(r.Era().Era, &m)
 	}
 }
 
 // cancelJoin starts deleting the announcement of a new node. It reports true as long as the
 // announcement still exists.
-func (k *membershipReconciler) cancelJoin(id paxos.NodeID) bool {
-	memo := k.applyQueue.Summary.Memo
+func (mr *membershipReconciler) cancelJoin(id paxos.NodeID) bool {
+	memo := mr.applyQueue.Summary.Memo
 	all := member.ParsePlans(memo)
 	if all[id].Node == 0 || all[id].Kind == member.NewAddress ||
-		k.peers.WitnessVoter(id).Life != 0 {
+		mr.peers.WitnessVoter(id).Life != 0 {
 		return false
 	}
-	if k.idle() {
+	if mr.idle() {
 		all[id] = member.Plan{}
-		k.proposeMembershipPlans(&all, memo)
+		mr.proposeMembershipPlans(&all, memo)
 	}
 	return true
 }
 
-func (k *membershipReconciler) proposeMembershipPlans(all *member.Plans, old string) {
-	command := k.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
-	k.pendingUpdate, k.updateBallot =
-		k.proposals.enqueueAtCurrentBallot(command), k.replica.Ballot()
+func (mr *membershipReconciler) proposeMembershipPlans(all *member.Plans, old string) {
+	command := mr.cfg.Codec.MemoCommand([]byte(old), all.Memo(member.ParseRemovals(old)))
+	mr.pendingUpdate, mr.updateBallot =
+		mr.proposals.enqueueAtCurrentBallot(command), mr.replica.Ballot()
 }
 
 // idle reports whether no command that changes the announced members is in flight. While one is,
 // the planner must not promote a node, because that command may cancel the node's announcement.
-func (k *membershipReconciler) idle() bool {
-	if k.pendingUpdate != nil && k.pendingUpdate.ended() {
-		if k.pendingUpdate.err == nil {
-			k.executedBallot = k.updateBallot
+func (mr *membershipReconciler) idle() bool {
+	if mr.pendingUpdate != nil && mr.pendingUpdate.ended() {
+		if mr.pendingUpdate.err == nil {
+			mr.executedBallot = mr.updateBallot
 		}
-		k.lastUpdateSlot, k.pendingUpdate = max(k.lastUpdateSlot, k.pendingUpdate.slot), nil
+		mr.lastUpdateSlot, mr.pendingUpdate = max(mr.lastUpdateSlot, mr.pendingUpdate.slot), nil
 	}
-	return k.pendingUpdate == nil
+	return mr.pendingUpdate == nil
 }

@@ -137,9 +137,9 @@ func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, mac
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
 // table has evicted the old ID.
-func (k *Proposals) NewClient() {
-	k.clientID = newClientID(k.loopTurn, k.applyQueue.MaxClientID, k.cfg.Node)
-	k.applyQueue.NoteOwnClient(k.clientID)
+func (ps *Proposals) NewClient() {
+	ps.clientID = newClientID(ps.loopTurn, ps.applyQueue.MaxClientID, ps.cfg.Node)
+	ps.applyQueue.NoteOwnClient(ps.clientID)
 }
 
 // newClientID generates a client ID. A session table refuses IDs below one that it has evicted
@@ -153,76 +153,76 @@ func newClientID(t *base.Turn, highest uint64, node paxos.NodeID) uint64 {
 }
 
 // Busy reports whether any command of this node has no answer yet.
-func (k *Proposals) Busy() bool { return len(k.inFlight) > 0 || k.queue.count > 0 }
+func (ps *Proposals) Busy() bool { return len(ps.inFlight) > 0 || ps.queue.count > 0 }
 
 // Counts returns the numbers of queued commands, of local commands that have been given to a
 // leader, and of unfinished commands forwarded by peers.
-func (k *Proposals) Counts() (queued, open, forwarded int) {
-	return k.queue.count, len(k.inFlight), len(k.fromPeers)
+func (ps *Proposals) Counts() (queued, open, forwarded int) {
+	return ps.queue.count, len(ps.inFlight), len(ps.fromPeers)
 }
 
 // Batching reports whether commands are held back to form a batch, and until when.
-func (k *Proposals) Batching() (bool, paxos.Time) { return k.batcher.holding, k.batcher.dueAt() }
+func (ps *Proposals) Batching() (bool, paxos.Time) { return ps.batcher.holding, ps.batcher.dueAt() }
 
 // AddInternal queues commands that the state machine itself wants to propose, such as lease
 // expiries. They are proposed at the given ballot or not at all.
-func (k *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
+func (ps *Proposals) AddInternal(ballot paxos.Ballot, commands [][]byte) {
 	for _, command := range commands {
-		p := k.enqueueAtCurrentBallot(command)
+		p := ps.enqueueAtCurrentBallot(command)
 		p.ballot = ballot
-		k.internalCommands = append(k.internalCommands, p)
+		ps.internalCommands = append(ps.internalCommands, p)
 	}
 }
 
 // AddNoops calls AddForAnyLeader with no-op commands, whose only purpose is to use up slots.
-func (k *Proposals) AddNoops(count int) {
+func (ps *Proposals) AddNoops(count int) {
 	for range count {
-		k.AddForAnyLeader(k.cfg.Codec.NoopCommand())
+		ps.AddForAnyLeader(ps.cfg.Codec.NoopCommand())
 	}
 }
 
 // AddForAnyLeader queues a command of the engine itself. It may be forwarded to any leader, and
 // InternalIdle reports false until it has ended.
-func (k *Proposals) AddForAnyLeader(command []byte) {
-	k.clients.Commands.Add(1)
+func (ps *Proposals) AddForAnyLeader(command []byte) {
+	ps.clients.Commands.Add(1)
 	p := &Proposal{command: command}
-	k.Add([]*Proposal{p})
-	k.internalCommands = append(k.internalCommands, p)
+	ps.Add([]*Proposal{p})
+	ps.internalCommands = append(ps.internalCommands, p)
 }
 
 // InternalIdle reports whether the state machine may propose more commands of its own. Its earlier
 // commands must have finished.
-func (k *Proposals) InternalIdle() bool {
-	k.internalCommands = slices.DeleteFunc(k.internalCommands, (*Proposal).ended)
-	return len(k.internalCommands) == 0
+func (ps *Proposals) InternalIdle() bool {
+	ps.internalCommands = slices.DeleteFunc(ps.internalCommands, (*Proposal).ended)
+	return len(ps.internalCommands) == 0
 }
 
 func (p *Proposal) ended() bool { return p.state == proposalAnswered }
 
 // enqueueAtCurrentBallot queues an internal command of the leader. The command is proposed at the
 // current ballot or not at all.
-func (k *Proposals) enqueueAtCurrentBallot(command []byte) *Proposal {
-	k.clients.Commands.Add(1)
-	p := &Proposal{command: command, ballot: k.replica.Ballot(), boundToBallot: true,
-		urgent: k.cfg.Codec.IsUrgent(command)}
-	k.queue.addAhead(p)
+func (ps *Proposals) enqueueAtCurrentBallot(command []byte) *Proposal {
+	ps.clients.Commands.Add(1)
+	p := &Proposal{command: command, ballot: ps.replica.Ballot(), boundToBallot: true,
+		urgent: ps.cfg.Codec.IsUrgent(command)}
+	ps.queue.addAhead(p)
 	return p
 }
 
 // assignID assigns a command its ID when it is first given to a leader. Retries keep the ID. The
 // state machine executes each ID only once, so it is safe to propose a command several times
 // (B-31).
-func (k *Proposals) assignID(p *Proposal) {
+func (ps *Proposals) assignID(p *Proposal) {
 	if p.id.Client == 0 {
-		k.lastSeq++
-		p.id = frame.ID{Client: k.clientID, Seq: k.lastSeq}
-		k.inFlight[p.id.Seq] = p
+		ps.lastSeq++
+		p.id = frame.ID{Client: ps.clientID, Seq: ps.lastSeq}
+		ps.inFlight[p.id.Seq] = p
 	}
 }
 
 // findInFlight returns the unanswered command of this node with the given ID, or nil.
-func (k *Proposals) findInFlight(id frame.ID) *Proposal {
-	if p := k.inFlight[id.Seq]; p != nil && p.id == id {
+func (ps *Proposals) findInFlight(id frame.ID) *Proposal {
+	if p := ps.inFlight[id.Seq]; p != nil && p.id == id {
 		return p
 	}
 	return nil
@@ -232,93 +232,94 @@ func (k *Proposals) findInFlight(id frame.ID) *Proposal {
 // blocked on the batch, it counts as in flight until they have resumed, because they usually send
 // their next command at once. If the next batch did not wait for them, the callers would split into
 // two alternating groups that never share a disk sync.
-func (k *Proposals) batchInFlight() bool {
-	p := k.lastDispatched
+func (ps *Proposals) batchInFlight() bool {
+	p := ps.lastDispatched
 	if p == nil || p.state == proposalAnswered {
-		k.lastDispatched = nil // its command may be large, so let it be collected
-		return k.clients.numWakingCallers.Load() > 0
+		ps.lastDispatched = nil // its command may be large, so let it be collected
+		return ps.clients.numWakingCallers.Load() > 0
 	}
 	_, blocks := p.waiter.(*Call)
-	pendingHere := p.state == proposalProposed && (blocks || p.slot > k.replica.Prefix())
+	pendingHere := p.state == proposalProposed && (blocks || p.slot > ps.replica.Prefix())
 	return p.state == proposalForwarded || pendingHere
 }
 
 // dispatchOne proposes or forwards the next command of the queue. It reports false if the replica
 // can take no command now.
-func (k *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
-	k.assignID(p)
-	if k.replica.Role() == paxos.Leader {
+func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
+	ps.assignID(p)
+	if ps.replica.Role() == paxos.Leader {
 		e := paxos.Entry{Kind: paxos.Value, Client: p.id.Client, Seq: p.id.Seq, Data: p.command}
-		slot, refusal := k.replica.Propose(&e)
+		slot, refusal := ps.replica.Propose(&e)
 		switch refusal {
 		case paxos.Taken:
 		case paxos.TooLarge, paxos.Malformed:
-			k.fail(p, fmt.Errorf("%w: the leader refused it as %q", base.ErrTooLarge, refusal))
+			ps.fail(p, fmt.Errorf("%w: the leader refused it as %q", base.ErrTooLarge, refusal))
 			return true
 		case paxos.Duplicate: // an earlier copy is still undecided
-			k.queue.delay(p)
+			ps.queue.delay(p)
 			return true
 		default:
 			// The command has its sequence number, so no other may overtake it any more.
 			if p.line.isClient {
-				k.queue.serve(p)
-				k.queue.addAhead(p)
+				ps.queue.serve(p)
+				ps.queue.addAhead(p)
 			}
 			return false
 		}
-		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, k.replica.Ballot(), now
-		p.deadline, k.lastProposedSlot = now+2*k.noLeaderTimeout, slot
-		k.window.noteCommandSent(now, uint64(slot), len(p.command))
+		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.replica.Ballot(), now
+		p.deadline, ps.lastProposedSlot = now+2*ps.noLeaderTimeout, slot
+		ps.window.noteCommandSent(now, uint64(slot), len(p.command))
 	} else {
-		p.state, p.ballot = proposalForwarded, k.replica.Ballot()
-		p.leader, p.deadline = p.ballot.Node(), now+2*k.noLeaderTimeout
+		p.state, p.ballot = proposalForwarded, ps.replica.Ballot()
+		p.leader, p.deadline = p.ballot.Node(), now+2*ps.noLeaderTimeout
 		// The window tracks commands in order, so it cannot count one that has been overtaken.
-		k.forward(now, p)
-		if !p.urgent && p.id.Seq > k.lastExecuted.commandSeq {
-			k.window.noteCommandSent(now, p.id.Seq, len(p.command))
+		ps.forward(now, p)
+		if !p.urgent && p.id.Seq > ps.lastExecuted.commandSeq {
+			ps.window.noteCommandSent(now, p.id.Seq, len(p.command))
 		}
 	}
-	k.queue.serve(p)
-	k.work.noteCommandSent(now, p.id.Seq, p.work)
-	k.lastDispatched, k.batcher.lastSentAt, p.dispatchedAt = p, now, now
+	ps.queue.serve(p)
+	ps.work.noteCommandSent(now, p.id.Seq, p.work)
+	ps.lastDispatched, ps.batcher.lastSentAt, p.dispatchedAt = p, now, now
 	return true
 }
 
 // OnExecuted answers a command that was executed here, if it is one of this node's and has no
 // answer yet.
-func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
+func (ps *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	id := frame.ID{Client: e.Client, Seq: e.Seq}
-	p := k.findInFlight(id)
-	if len(k.unconfirmed) > 0 {
-		k.auditLateResult(e, result)
+	p := ps.findInFlight(id)
+	if len(ps.unconfirmed) > 0 {
+		ps.auditLateResult(e, result)
 	}
-	abandoned := p == nil && id.Client == k.clientID
-	ordinary := (p != nil && !p.urgent) || (abandoned && !k.cfg.Codec.IsUrgent(e.Data))
+	abandoned := p == nil && id.Client == ps.clientID
+	ordinary := (p != nil && !p.urgent) || (abandoned && !ps.cfg.Codec.IsUrgent(e.Data))
 	if ordinary {
-		k.lastExecuted = executionProgress{max(k.lastExecuted.commandSeq, id.Seq), k.loopTurn.Now}
-		k.work.noteCommandFinished(id.Seq)
+		ps.lastExecuted = executionProgress{max(ps.lastExecuted.commandSeq, id.Seq),
+			ps.loopTurn.Now}
+		ps.work.noteCommandFinished(id.Seq)
 	}
 	if p == nil {
 		return
 	}
-	k.noteLatency(p, k.loopTurn.Now)
+	ps.noteLatency(p, ps.loopTurn.Now)
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
 		// command with this ID.
-		if id.Client == k.clientID {
-			k.NewClient()
+		if id.Client == ps.clientID {
+			ps.NewClient()
 		}
 		// If the command was sent only once, it was never executed, so retry it with a new ID.
 		if !p.inDoubt && p.state != proposalQueued {
-			delete(k.inFlight, id.Seq)
+			delete(ps.inFlight, id.Seq)
 			p.id = frame.ID{}
-			k.requeue(p)
+			ps.requeue(p)
 			return
 		}
 	}
-	// Do not reuse a proposal that k.lastDispatched still refers to.
-	free := p.waiter != nil && p != k.lastDispatched
-	k.finishWith(p, result)
+	// Do not reuse a proposal that ps.lastDispatched still refers to.
+	free := p.waiter != nil && p != ps.lastDispatched
+	ps.finishWith(p, result)
 	if free {
 		p.command, p.waiter = nil, nil
 		proposalPool.Put(p)
@@ -327,7 +328,7 @@ func (k *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 
 // fail ends a command that will not be retried. If an earlier copy may still take effect, the error
 // becomes ErrUnknownOutcome (B-22).
-func (k *Proposals) fail(p *Proposal, why error) {
+func (ps *Proposals) fail(p *Proposal, why error) {
 	if p.inDoubt {
 		expired := errors.Is(why, base.ErrNoLeader) || errors.Is(why, base.ErrBusy)
 		why = fmt.Errorf("%w: it was sent to a former leader, and the retry failed: %v",
@@ -336,25 +337,25 @@ func (k *Proposals) fail(p *Proposal, why error) {
 			why = base.TimeoutError{Err: why}
 		}
 	}
-	k.finish(p, nil, why)
+	ps.finish(p, nil, why)
 }
 
 // finish answers a command and forgets it.
-func (k *Proposals) finish(p *Proposal, data []byte, err error) {
-	k.finishWith(p, &base.Result{Response: data, Err: err})
+func (ps *Proposals) finish(p *Proposal, data []byte, err error) {
+	ps.finishWith(p, &base.Result{Response: data, Err: err})
 }
 
 // finishWith is like finish, for a result that may have a shared response.
-func (k *Proposals) finishWith(p *Proposal, r *base.Result) {
+func (ps *Proposals) finishWith(p *Proposal, r *base.Result) {
 	if p.fromPeer() {
-		k.refusePeerCommand(p)
+		ps.refusePeerCommand(p)
 		return
 	}
-	k.audit(p, r)
-	delete(k.inFlight, p.id.Seq)
-	k.queue.remove(p)
+	ps.audit(p, r)
+	delete(ps.inFlight, p.id.Seq)
+	ps.queue.remove(p)
 	p.state = proposalAnswered
-	k.clients.Commands.Add(-1)
+	ps.clients.Commands.Add(-1)
 	if p.waiter == nil {
 		p.err = r.Err
 		return
@@ -362,52 +363,52 @@ func (k *Proposals) finishWith(p *Proposal, r *base.Result) {
 	// Count the failure only for asynchronous requests. A blocking caller counts its own failures,
 	// including those that happen before the command is queued.
 	if call, blocks := p.waiter.(*Call); blocks {
-		k.clients.expectCallerToResume(call)
+		ps.clients.expectCallerToResume(call)
 	} else if r.Err != nil {
-		k.counters.Failed.Add(1)
+		ps.counters.Failed.Add(1)
 	}
-	k.clients.queueResult(p.waiter, r)
+	ps.clients.queueResult(p.waiter, r)
 }
 
 // OnOutcomes handles the outcomes of the commands proposed to the local replica. A chosen command
 // is answered later, when it is executed.
-func (k *Proposals) OnOutcomes(outcomes []paxos.Fate) {
+func (ps *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 	for i := range outcomes {
 		f := &outcomes[i]
 		if f.Kind != paxos.Value {
 			continue
 		}
 		id := frame.ID{Client: f.Client, Seq: f.Seq}
-		if p := k.fromPeers[id]; p != nil {
-			k.finishPeerCommand(p, f.Outcome)
+		if p := ps.fromPeers[id]; p != nil {
+			ps.finishPeerCommand(p, f.Outcome)
 			continue
 		}
-		p := k.findInFlight(id)
+		p := ps.findInFlight(id)
 		if p == nil || p.state != proposalProposed || p.slot != f.Slot {
 			continue // the outcome is for an earlier copy in another slot
 		}
 		if f.Outcome != paxos.Decided {
 			p.inDoubt = p.inDoubt || f.Outcome == paxos.Unknown // a snapshot skipped its slot
-			k.requeue(p)
+			ps.requeue(p)
 		}
 	}
 }
 
 // requeue queues a command for another attempt. Unless the command is in doubt, the previous
 // attempt is known to have had no effect.
-func (k *Proposals) requeue(p *Proposal) {
-	p.state, p.deadline = proposalQueued, k.loopTurn.Now+k.noLeaderTimeout
-	k.queue.addAhead(p)
+func (ps *Proposals) requeue(p *Proposal) {
+	p.state, p.deadline = proposalQueued, ps.loopTurn.Now+ps.noLeaderTimeout
+	ps.queue.addAhead(p)
 }
 
 // Stop answers all commands when the node stops.
-func (k *Proposals) Stop() {
-	for p := range k.queue.all() {
+func (ps *Proposals) Stop() {
+	for p := range ps.queue.all() {
 		if !p.fromPeer() && !p.inDoubt {
-			k.finish(p, nil, base.ErrStopped)
+			ps.finish(p, nil, base.ErrStopped)
 		}
 	}
-	for _, p := range slices.SortedFunc(maps.Values(k.inFlight), bySeq) {
-		k.finish(p, nil, fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome))
+	for _, p := range slices.SortedFunc(maps.Values(ps.inFlight), bySeq) {
+		ps.finish(p, nil, fmt.Errorf("%w: the node is stopping", base.ErrUnknownOutcome))
 	}
 }

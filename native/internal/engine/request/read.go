@@ -81,15 +81,15 @@ func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients
 }
 
 // Busy reports whether any read of this node has no answer yet.
-func (k *Reads) Busy() bool {
-	all := len(k.queued) + len(k.awaitingQuorum) + len(k.awaitingLeader) + len(k.awaitingApply)
-	return all > k.numFromPeers
+func (rs *Reads) Busy() bool {
+	all := len(rs.queued) + len(rs.awaitingQuorum) + len(rs.awaitingLeader) + len(rs.awaitingApply)
+	return all > rs.numFromPeers
 }
 
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
 // caller has none, it waits as long as a command does.
-func (k *Reads) Add(all []*Read) {
-	turn, wait := k.loopTurn, paxos.Time(k.cfg.LeaderWait())
+func (rs *Reads) Add(all []*Read) {
+	turn, wait := rs.loopTurn, paxos.Time(rs.cfg.LeaderWait())
 	for _, r := range all {
 		r.noLeaderDeadline, r.deadline = turn.Now+wait, turn.Now+2*wait
 		if w, ok := r.waiter.(DeadlineWaiter); ok {
@@ -98,114 +98,115 @@ func (k *Reads) Add(all []*Read) {
 			}
 		}
 	}
-	k.queued = append(k.queued, all...)
+	rs.queued = append(rs.queued, all...)
 }
 
 // enqueueWithoutDeadline queues an internal read, which has no deadline.
-func (k *Reads) enqueueWithoutDeadline() *Read {
+func (rs *Reads) enqueueWithoutDeadline() *Read {
 	r := &Read{request: request{deadline: paxos.Never}, noLeaderDeadline: paxos.Never}
-	k.queued = append(k.queued, r)
+	rs.queued = append(rs.queued, r)
 	return r
 }
 
 // Batching reports whether reads are held back to form a batch, and until when.
-func (k *Reads) Batching() (bool, paxos.Time) { return k.batcher.holding, k.batcher.dueAt() }
+func (rs *Reads) Batching() (bool, paxos.Time) { return rs.batcher.holding, rs.batcher.dueAt() }
 
 // Released reports whether reads that were held back for batching can now be sent, because the
 // previous batch has finished.
-func (k *Reads) Released() bool { return k.batcher.holding && !k.inFlight() }
+func (rs *Reads) Released() bool { return rs.batcher.holding && !rs.inFlight() }
 
 // Dispatch asks for one leadership confirmation that covers all waiting reads. A leader starts a
 // confirmation round in its replica, and a follower asks the leader for the read index.
-func (k *Reads) Dispatch(now paxos.Time) {
-	r := k.replica
+func (rs *Reads) Dispatch(now paxos.Time) {
+	r := rs.replica
 	// A former leader may never answer, so ask its successor without waiting for a timeout.
-	if len(k.awaitingLeader) > 0 && r.Ballot() != k.askedBallot {
-		k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, k.lastRequestSeq, 0, false)
+	if len(rs.awaitingLeader) > 0 && r.Ballot() != rs.askedBallot {
+		rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, rs.lastRequestSeq, 0, false)
 	}
 	switch {
-	case k.batcher.shouldWait(now, len(k.queued), k.inFlight()):
-	case len(k.queued) == 0 || !r.IsOpen():
+	case rs.batcher.shouldWait(now, len(rs.queued), rs.inFlight()):
+	case len(rs.queued) == 0 || !r.IsOpen():
 	case r.Role() == paxos.Leader:
 		if round, refusal := r.Read(now); refusal == paxos.Taken {
-			k.awaitingQuorum = k.batchQueuedInto(k.awaitingQuorum, now, round)
+			rs.awaitingQuorum = rs.batchQueuedInto(rs.awaitingQuorum, now, round)
 		}
-	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= k.pausedUntil:
-		k.requestIndex(now, r.Leader())
+	case r.Leader() != paxos.NoNode && r.Leader() != r.Node() && now >= rs.pausedUntil:
+		rs.requestIndex(now, r.Leader())
 	}
 }
 
 // OnReconnect notes a new connection with a peer. If that is the leader, Dispatch asks it again,
 // because a request or its reply may have been lost with the old connection.
-func (k *Reads) OnReconnect(peer paxos.NodeID) {
-	if peer == k.askedBallot.Node() {
-		k.askedBallot = 0
+func (rs *Reads) OnReconnect(peer paxos.NodeID) {
+	if peer == rs.askedBallot.Node() {
+		rs.askedBallot = 0
 	}
 	// The leader answers on the connection that it dials, and finishes that handshake last.
-	if k.replica.LiveLeader() == peer {
-		k.unreliableUntil = k.loopTurn.Now + base.TimeoutPeriod
+	if rs.replica.LiveLeader() == peer {
+		rs.unreliableUntil = rs.loopTurn.Now + base.TimeoutPeriod
 	}
 }
 
 // requestIndex sends the leader one request for the read index of all waiting reads.
-func (k *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
-	k.lastRequestSeq++
-	k.askedBallot = k.replica.Ballot()
-	p, id, vouched := k.peers, frame.ID{Client: k.processID, Seq: k.lastRequestSeq}, paxos.Ballot(0)
-	if k.quorumPairs.Allows(leader) {
-		vouched = k.replica.Vouch()
+func (rs *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
+	rs.lastRequestSeq++
+	rs.askedBallot = rs.replica.Ballot()
+	p, vouched := rs.peers, paxos.Ballot(0)
+	id := frame.ID{Client: rs.processID, Seq: rs.lastRequestSeq}
+	if rs.quorumPairs.Allows(leader) {
+		vouched = rs.replica.Vouch()
 	}
 	if vouched == 0 {
 		p.Send(leader, wire.Bulk, frame.AppendReadIndex(p.Buffer(), p.Tag(), id))
 	} else {
 		p.Send(leader, wire.Bulk, frame.AppendVouchedRead(p.Buffer(), p.Tag(), id, vouched))
 	}
-	for _, r := range k.queued {
-		r.firstIndexRequestSeq = cmp.Or(r.firstIndexRequestSeq, k.lastRequestSeq)
+	for _, r := range rs.queued {
+		r.firstIndexRequestSeq = cmp.Or(r.firstIndexRequestSeq, rs.lastRequestSeq)
 		r.vouchedBallot = cmp.Or(r.vouchedBallot, vouched)
 	}
-	k.awaitingLeader = k.batchQueuedInto(k.awaitingLeader, now, k.lastRequestSeq)
+	rs.awaitingLeader = rs.batchQueuedInto(rs.awaitingLeader, now, rs.lastRequestSeq)
 }
 
 // inFlight reports whether any read is waiting for the leader's confirmation.
-func (k *Reads) inFlight() bool { return len(k.awaitingQuorum)+len(k.awaitingLeader) > 0 }
+func (rs *Reads) inFlight() bool { return len(rs.awaitingQuorum)+len(rs.awaitingLeader) > 0 }
 
 // WaitsFor reports whether any read is waiting for the given confirmation round.
-func (k *Reads) WaitsFor(round uint64) bool {
-	return len(k.awaitingQuorum) > 0 && k.awaitingQuorum[0].batchNumber <= round
+func (rs *Reads) WaitsFor(round uint64) bool {
+	return len(rs.awaitingQuorum) > 0 && rs.awaitingQuorum[0].batchNumber <= round
 }
 
 // complete completes a local read. If err is nil, the client may now read the state.
-func (k *Reads) complete(r *Read, err error) {
+func (rs *Reads) complete(r *Read, err error) {
 	r.ended, r.err = true, err
 	switch {
 	case r.waiter == nil:
 	case r.callback != nil && err == nil:
 		// The read counts as pending while it is queued, which bounds the queue.
-		k.applyQueue.Call(r.callback, k.applyQueue.Quick(), k.clients.ReleaseRead)
+		rs.applyQueue.Call(r.callback, rs.applyQueue.Quick(), rs.clients.ReleaseRead)
 	default:
-		k.clients.ReleaseRead()
-		k.clients.queueAnswer(r.waiter, nil, err)
+		rs.clients.ReleaseRead()
+		rs.clients.queueAnswer(r.waiter, nil, err)
 	}
 }
 
 // batchQueuedInto assigns a round or request number to the waiting reads, and moves them to list.
-func (k *Reads) batchQueuedInto(list []*Read, now paxos.Time, number uint64) []*Read {
-	for _, r := range k.queued {
+func (rs *Reads) batchQueuedInto(list []*Read, now paxos.Time, number uint64) []*Read {
+	for _, r := range rs.queued {
 		r.batchNumber = number
 		r.markSent(now)
 	}
-	list = append(list, k.queued...)
-	clear(k.queued)
-	k.queued, k.batcher.lastSentAt = k.queued[:0], now
+	list = append(list, rs.queued...)
+	clear(rs.queued)
+	rs.queued, rs.batcher.lastSentAt = rs.queued[:0], now
 	return list
 }
 
 // OnRounds handles the confirmation rounds that have ended.
-func (k *Reads) OnRounds(ended []paxos.Confirmed) {
+func (rs *Reads) OnRounds(ended []paxos.Confirmed) {
 	for i := range ended {
 		c := &ended[i] // ignore c.Until, because leader leases are never enabled
-		k.awaitingQuorum = k.resolveBatchesUpTo(k.awaitingQuorum, c.Round, c.Index,
+		rs.awaitingQuorum = rs.resolveBatchesUpTo(rs.awaitingQuorum, c.Round, c.Index,
 			c.Refusal == paxos.Taken)
 	}
 }
@@ -213,20 +214,20 @@ func (k *Reads) OnRounds(ended []paxos.Confirmed) {
 // resolveBatchesUpTo removes from list the reads whose number is at most to. A confirmation also
 // covers all earlier reads. If taken is true, the reads are confirmed, and next wait for slot index
 // to be executed. Otherwise they are retried.
-func (k *Reads) resolveBatchesUpTo(list []*Read, to uint64, index paxos.Slot,
+func (rs *Reads) resolveBatchesUpTo(list []*Read, to uint64, index paxos.Slot,
 	taken bool) []*Read {
 	return slices.DeleteFunc(list, func(r *Read) bool {
 		switch {
 		case r.batchNumber > to:
 			return false
 		case r.fromPeer():
-			k.numFromPeers--
-			k.sendReadIndexResult(r.from, r.id, index, taken)
+			rs.numFromPeers--
+			rs.sendReadIndexResult(r.from, r.id, index, taken)
 		case taken:
 			r.index = index
-			k.awaitingApply = append(k.awaitingApply, r)
+			rs.awaitingApply = append(rs.awaitingApply, r)
 		default:
-			k.queued = append(k.queued, r)
+			rs.queued = append(rs.queued, r)
 		}
 		return true
 	})
@@ -239,16 +240,16 @@ func (k *Reads) resolveBatchesUpTo(list []*Read, to uint64, index paxos.Slot,
 // does not keep the closure, and allocate one on every iteration (https://go.dev/issue/79592).
 //
 //go:noinline
-func (k *Reads) OnExecuted(to paxos.Slot) {
-	k.awaitingApply = slices.DeleteFunc(k.awaitingApply, func(r *Read) bool {
+func (rs *Reads) OnExecuted(to paxos.Slot) {
+	rs.awaitingApply = slices.DeleteFunc(rs.awaitingApply, func(r *Read) bool {
 		switch {
 		case r.index <= to:
-			k.complete(r, nil)
-		case r.vouchedBallot != 0 && r.vouchedBallot != k.replica.Ballot() &&
-			r.index > k.replica.Prefix():
+			rs.complete(r, nil)
+		case r.vouchedBallot != 0 && r.vouchedBallot != rs.replica.Ballot() &&
+			r.index > rs.replica.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
 			r.firstIndexRequestSeq, r.vouchedBallot = 0, 0
-			k.queued = append(k.queued, r)
+			rs.queued = append(rs.queued, r)
 		default:
 			return false
 		}
@@ -257,41 +258,41 @@ func (k *Reads) OnExecuted(to paxos.Slot) {
 }
 
 // OnReadIndex handles a peer's request for the read index.
-func (k *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
-	if f.Kind == frame.VouchedRead && k.quorumPairs.Allows(from) {
-		if index, ok := k.replica.ReadFor(from, life, f.Ballot); ok {
-			k.sendReadIndexResult(from, f.ID, index, true)
+func (rs *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life, f *frame.Frame) {
+	if f.Kind == frame.VouchedRead && rs.quorumPairs.Allows(from) {
+		if index, ok := rs.replica.ReadFor(from, life, f.Ballot); ok {
+			rs.sendReadIndexResult(from, f.ID, index, true)
 			return
 		}
 	}
-	if k.replica.Role() == paxos.Leader && k.numFromPeers < maxForwardedReads {
-		if round, refusal := k.replica.Read(now); refusal == paxos.Taken {
+	if rs.replica.Role() == paxos.Leader && rs.numFromPeers < maxForwardedReads {
+		if round, refusal := rs.replica.Read(now); refusal == paxos.Taken {
 			r := &Read{batchNumber: round, noLeaderDeadline: paxos.Never}
 			r.id, r.from = f.ID, from
 			r.deadline = paxos.Never // the replica ends each round, confirmed or not
-			k.awaitingQuorum = append(k.awaitingQuorum, r)
-			k.numFromPeers++
+			rs.awaitingQuorum = append(rs.awaitingQuorum, r)
+			rs.numFromPeers++
 			return
 		}
 	}
-	k.sendReadIndexResult(from, f.ID, 0, false)
+	rs.sendReadIndexResult(from, f.ID, 0, false)
 }
 
-func (k *Reads) sendReadIndexResult(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
-	f := frame.AppendReadIndexResult(k.peers.Buffer(), k.peers.Tag(), id, index, taken)
-	k.peers.Send(to, wire.Bulk, f)
+func (rs *Reads) sendReadIndexResult(to paxos.NodeID, id frame.ID, index paxos.Slot, taken bool) {
+	f := frame.AppendReadIndexResult(rs.peers.Buffer(), rs.peers.Tag(), id, index, taken)
+	rs.peers.Send(to, wire.Bulk, f)
 }
 
 // OnReadIndexResult handles a leader's reply to a read index request. A confirmed index stays valid
 // even if the sender is no longer the leader.
-func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
-	if f.ID.Client != k.processID || f.ID.Seq > k.lastRequestSeq {
-		k.counters.Drop(base.DropSender)
+func (rs *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
+	if f.ID.Client != rs.processID || f.ID.Seq > rs.lastRequestSeq {
+		rs.counters.Drop(base.DropSender)
 		return
 	}
 	if !f.Confirmed { // an immediate retry would be refused again
-		k.pausedUntil = now + base.TimeoutPeriod
-		k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, f.ID.Seq, 0, false)
+		rs.pausedUntil = now + base.TimeoutPeriod
+		rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, f.ID.Seq, 0, false)
 		return
 	}
 	confirm := func(r *Read) bool {
@@ -299,56 +300,56 @@ func (k *Reads) OnReadIndexResult(now paxos.Time, f *frame.Frame) {
 			return false // the leader's check may have begun before the read arrived
 		}
 		r.index = f.Index
-		k.awaitingApply = append(k.awaitingApply, r)
+		rs.awaitingApply = append(rs.awaitingApply, r)
 		return true
 	}
-	k.awaitingLeader = slices.DeleteFunc(k.awaitingLeader, confirm)
-	k.queued = slices.DeleteFunc(k.queued, confirm) // these were about to be sent again
+	rs.awaitingLeader = slices.DeleteFunc(rs.awaitingLeader, confirm)
+	rs.queued = slices.DeleteFunc(rs.queued, confirm) // these were about to be sent again
 }
 
 // CheckTimeouts retries reads whose request or reply was lost, and fails overdue reads. Like
 // OnExecuted, it would allocate its closures if it were inlined.
 //
 //go:noinline
-func (k *Reads) CheckTimeouts(now paxos.Time) {
+func (rs *Reads) CheckTimeouts(now paxos.Time) {
 	// The reads are in the order in which they were sent. If one has timed out, so have all earlier
 	// ones.
 	lost := uint64(0)
-	for _, r := range k.awaitingLeader {
-		mayBeLost := r.sentAt < k.unreliableUntil && now >= k.unreliableUntil
+	for _, r := range rs.awaitingLeader {
+		mayBeLost := r.sentAt < rs.unreliableUntil && now >= rs.unreliableUntil
 		if mayBeLost || r.unansweredFor(now, paxos.Time(base.ResendAfter)) {
 			lost = r.batchNumber
 		}
 	}
-	k.awaitingLeader = k.resolveBatchesUpTo(k.awaitingLeader, lost, 0, false)
-	leaderless := k.replica.LiveLeader() == paxos.NoNode
+	rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, lost, 0, false)
+	leaderless := rs.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
 		if !r.overdue(now) && (!leaderless || now < r.noLeaderDeadline) {
 			return false
 		}
-		k.complete(r, fmt.Errorf("%w within %v", base.ErrNoLeader, k.cfg.LeaderWait()))
+		rs.complete(r, fmt.Errorf("%w within %v", base.ErrNoLeader, rs.cfg.LeaderWait()))
 		return true
 	}
-	k.queued = slices.DeleteFunc(k.queued, unconfirmed)
-	k.awaitingQuorum = slices.DeleteFunc(k.awaitingQuorum, unconfirmed)
-	k.awaitingLeader = slices.DeleteFunc(k.awaitingLeader, unconfirmed)
-	k.awaitingApply = slices.DeleteFunc(k.awaitingApply, func(r *Read) bool {
+	rs.queued = slices.DeleteFunc(rs.queued, unconfirmed)
+	rs.awaitingQuorum = slices.DeleteFunc(rs.awaitingQuorum, unconfirmed)
+	rs.awaitingLeader = slices.DeleteFunc(rs.awaitingLeader, unconfirmed)
+	rs.awaitingApply = slices.DeleteFunc(rs.awaitingApply, func(r *Read) bool {
 		if !r.overdue(now) {
 			return false
 		}
-		k.complete(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
-			base.ErrBehind, k.applyQueue.Applied, r.index))
+		rs.complete(r, fmt.Errorf("%w: it has executed slot %d, but the read needs slot %d",
+			base.ErrBehind, rs.applyQueue.Applied, r.index))
 		return true
 	})
 }
 
 // Stop ends all reads when the node stops.
-func (k *Reads) Stop() {
-	lists := [...][]*Read{k.queued, k.awaitingQuorum, k.awaitingLeader, k.awaitingApply}
+func (rs *Reads) Stop() {
+	lists := [...][]*Read{rs.queued, rs.awaitingQuorum, rs.awaitingLeader, rs.awaitingApply}
 	for _, list := range lists {
 		for _, r := range list {
 			if !r.fromPeer() {
-				k.complete(r, base.ErrStopped)
+				rs.complete(r, base.ErrStopped)
 			}
 		}
 	}

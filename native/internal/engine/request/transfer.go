@@ -35,41 +35,43 @@ func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
 }
 
 // Busy reports whether a transfer is in progress.
-func (k *Transfers) Busy() bool { return len(k.pending) > 0 }
+func (ts *Transfers) Busy() bool { return len(ts.pending) > 0 }
 
 // Add begins a transfer.
-func (k *Transfers) Add(w Waiter) { k.pending = append(k.pending, &leadershipTransfer{waiter: w}) }
+func (ts *Transfers) Add(w Waiter) {
+	ts.pending = append(ts.pending, &leadershipTransfer{waiter: w})
+}
 
 // Work advances each transfer as far as possible.
-func (k *Transfers) Work(now paxos.Time) {
-	if len(k.pending) == 0 {
+func (ts *Transfers) Work(now paxos.Time) {
+	if len(ts.pending) == 0 {
 		return
 	}
-	connected := k.peers.Connected()
-	k.pending = slices.DeleteFunc(k.pending, func(t *leadershipTransfer) bool {
-		if k.advanceLeaderTransfer(now, t, connected) {
+	connected := ts.peers.Connected()
+	ts.pending = slices.DeleteFunc(ts.pending, func(t *leadershipTransfer) bool {
+		if ts.advanceLeaderTransfer(now, t, connected) {
 			return false
 		}
-		k.clients.queueAnswer(t.waiter, nil, nil)
+		ts.clients.queueAnswer(t.waiter, nil, nil)
 		return true
 	})
 }
 
 // advanceLeaderTransfer advances a transfer, and reports whether it is still in progress.
-func (k *Transfers) advanceLeaderTransfer(now paxos.Time, t *leadershipTransfer,
+func (ts *Transfers) advanceLeaderTransfer(now paxos.Time, t *leadershipTransfer,
 	connected paxos.NodeSet) bool {
-	r := k.replica
+	r := ts.replica
 	switch {
 	case !r.IsOpen():
 		return false
 	case t.completesAt != 0:
 		return now < t.completesAt
 	case r.Role() == paxos.Leader:
-		t.successor = k.pickSuccessor()
+		t.successor = ts.pickSuccessor()
 		if t.successor == paxos.NoNode {
 			return false
 		}
-		k.cfg.Logger.Info("transferring leadership", "successor", t.successor)
+		ts.cfg.Logger.Info("transferring leadership", "successor", t.successor)
 		return r.Transfer(t.successor) == paxos.Taken
 	case t.successor == 0:
 		return false // this node was not the leader
@@ -77,7 +79,7 @@ func (k *Transfers) advanceLeaderTransfer(now paxos.Time, t *leadershipTransfer,
 		// Nodes that do not know the new leader yet may still forward commands here. Stay up for
 		// a heartbeat interval and a round trip to refuse them, or their outcome would be unknown
 		// to their clients.
-		t.completesAt = now + paxos.Time(k.cfg.Beat) + k.peers.Info(r.Leader()).RoundTrip
+		t.completesAt = now + paxos.Time(ts.cfg.Beat) + ts.peers.Info(r.Leader()).RoundTrip
 		return true
 	}
 	return connected.Has(t.successor) // do not wait for a successor that has stopped too

@@ -28,9 +28,9 @@ type peerCatchUpState struct {
 // chosenEntry returns the chosen entry of a slot, if this node knows it. Unless chosenVote is 0, a
 // peer has said that the entry accepted at that ballot is the chosen one. The entry's data is valid
 // only until the next call.
-func (k *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
-	v := k.logSurvey
-	e, known = k.fetchedEntries[s]
+func (sv *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.Entry, known bool) {
+	v := sv.logSurvey
+	e, known = sv.fetchedEntries[s]
 	if known || (!v.HasChosen(s) && !v.HasVote(s, chosenVote)) {
 		return e, known
 	}
@@ -40,83 +40,83 @@ func (k *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.En
 
 // requestEntries requests the next lost entries from one peer, and tries another peer if that one
 // stays silent.
-func (k *Salvage) requestEntries() {
-	v, up := k.logSurvey, k.peers.Up
-	silent := k.requestedAt == 0 ||
-		k.nestedLoopTurn.Now-k.requestedAt >= paxos.Time(k.node.Config.Election)/4
-	if up == 0 || (!k.gotNewEntries && !silent) {
+func (sv *Salvage) requestEntries() {
+	v, up := sv.logSurvey, sv.peers.Up
+	silent := sv.requestedAt == 0 ||
+		sv.nestedLoopTurn.Now-sv.requestedAt >= paxos.Time(sv.node.Config.Election)/4
+	if up == 0 || (!sv.gotNewEntries && !silent) {
 		return
 	}
-	if !k.gotNewEntries {
-		k.sourcePeer = up.Next(k.sourcePeer + 1)
-		if k.sourcePeer == paxos.NoNode {
-			k.sourcePeer = up.Next(0)
+	if !sv.gotNewEntries {
+		sv.sourcePeer = up.Next(sv.sourcePeer + 1)
+		if sv.sourcePeer == paxos.NoNode {
+			sv.sourcePeer = up.Next(0)
 		}
 	}
-	k.gotNewEntries, k.requestedAt = false, k.nestedLoopTurn.Now
-	if k.needsSnapshot() {
-		k.node.Send(k.sourcePeer, frame.AppendFetchSnapshot(nil, k.clusterTag, snapshot.Any, 0))
+	sv.gotNewEntries, sv.requestedAt = false, sv.nestedLoopTurn.Now
+	if sv.needsSnapshot() {
+		sv.node.Send(sv.sourcePeer, frame.AppendFetchSnapshot(nil, sv.clusterTag, snapshot.Any, 0))
 		return
 	}
 	// Name the ballot of the entries, because a peer may have them without knowing that they are
 	// chosen.
-	first := k.replayer.appliedSlot() + 1
+	first := sv.replayer.appliedSlot() + 1
 	end, ballot := first+1, v.ChosenVote(first)
-	for end <= k.targetSlot && end < first+maxSlotsPerFetch && !v.HasChosen(end) &&
+	for end <= sv.targetSlot && end < first+maxSlotsPerFetch && !v.HasChosen(end) &&
 		v.ChosenVote(end) == ballot {
 		end++
 	}
-	m := k.replayer.replica.FetchMessage(k.sourcePeer, end, ballot)
-	k.sendMessage(&m)
+	m := sv.replayer.replica.FetchMessage(sv.sourcePeer, end, ballot)
+	sv.sendMessage(&m)
 }
 
-func (k *Salvage) sendMessage(m *paxos.Message) {
-	k.node.Send(m.To, frame.AppendMessage(nil, k.clusterTag, frame.MessageNumber(m.From, 0), m))
+func (sv *Salvage) sendMessage(m *paxos.Message) {
+	sv.node.Send(m.To, frame.AppendMessage(nil, sv.clusterTag, frame.MessageNumber(m.From, 0), m))
 }
 
-func (k *Salvage) handlePeerFrame(p *receivedFrame) {
+func (sv *Salvage) handlePeerFrame(p *receivedFrame) {
 	switch f := &p.frame; f.Kind {
 	case frame.FetchSnapshot:
-		if f.Snapshot == snapshot.Any && k.replayer.applyQueue.Disk != nil {
-			k.writeSnapshotForPeer(1)
+		if f.Snapshot == snapshot.Any && sv.replayer.applyQueue.Disk != nil {
+			sv.writeSnapshotForPeer(1)
 		}
 		// After an error, the peer will ask elsewhere.
-		_ = k.snapshotSupplier.Piece(p.from, k.clusterTag, f.Snapshot, f.Offset)
+		_ = sv.snapshotSupplier.Piece(p.from, sv.clusterTag, f.Snapshot, f.Offset)
 	case frame.SnapshotPiece:
-		if k.needsSnapshot() && len(f.Body) > 0 {
-			k.requestedAt = k.nestedLoopTurn.Now // do not make other peers export their state too
+		if sv.needsSnapshot() && len(f.Body) > 0 {
+			sv.requestedAt = sv.nestedLoopTurn.Now // do not make other peers export their state too
 		}
-		k.snapshotFetcher.Enqueue(p.from, f, k.peers.Current.Has(p.from))
+		sv.snapshotFetcher.Enqueue(p.from, f, sv.peers.Current.Has(p.from))
 	default:
 		var m paxos.Message
-		if _, err := paxos.DecodeMessage(f.Body, &m, k.entryBuf); err != nil || m.From != p.from {
+		if _, err := paxos.DecodeMessage(f.Body, &m, sv.entryBuf); err != nil || m.From != p.from {
 			return
 		}
 		if m.Kind == paxos.Fetch {
-			k.serveCatchUpRequest(&m)
+			sv.serveCatchUpRequest(&m)
 		} else if m.Kind == paxos.Chosen && m.Span.Len() == uint64(len(m.Entries)) {
-			k.storeEntries(&m)
+			sv.storeEntries(&m)
 		}
 	}
 }
 
 // storeEntries stores the chosen entries that a peer has sent.
-func (k *Salvage) storeEntries(m *paxos.Message) {
+func (sv *Salvage) storeEntries(m *paxos.Message) {
 	for i, e := range m.Entries {
 		s := m.Span.Lo + paxos.Slot(i)
-		if _, had := k.fetchedEntries[s]; s > k.replayer.appliedSlot() && !had {
-			k.fetchedEntries[s], k.sourcePeer, k.gotNewEntries = e, m.From, true
+		if _, had := sv.fetchedEntries[s]; s > sv.replayer.appliedSlot() && !had {
+			sv.fetchedEntries[s], sv.sourcePeer, sv.gotNewEntries = e, m.From, true
 		}
 	}
 }
 
 // serveCatchUpRequest answers a peer's request with one batch of entries, or with the offer of a
 // snapshot.
-func (k *Salvage) serveCatchUpRequest(ask *paxos.Message) {
-	limits, lo := &k.node.Config.Limits, ask.Span.Lo
+func (sv *Salvage) serveCatchUpRequest(ask *paxos.Message) {
+	limits, lo := &sv.node.Config.Limits, ask.Span.Lo
 	var entries []paxos.Entry
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
-		e, known := k.chosenEntry(s, ask.VBallot)
+		e, known := sv.chosenEntry(s, ask.VBallot)
 		size += len(e.Data)
 		if !known || (s > lo && size > limits.BatchBytes) {
 			break
@@ -126,24 +126,24 @@ func (k *Salvage) serveCatchUpRequest(ask *paxos.Message) {
 	}
 	var m paxos.Message
 	want := paxos.Supply{To: ask.From, Life: ask.Life, Span: ask.Span}
-	if k.replayer.replica.Supplied(&want, entries, &m) {
-		k.sendMessage(&m)
-	} else if lo <= k.node.Storage.Files.Inventory().Newest {
-		k.writeSnapshotForPeer(lo)
-		_ = k.snapshotSupplier.Offer(ask.From, k.clusterTag, 0, lo) // the peer will ask elsewhere
+	if sv.replayer.replica.Supplied(&want, entries, &m) {
+		sv.sendMessage(&m)
+	} else if lo <= sv.node.Storage.Files.Inventory().Newest {
+		sv.writeSnapshotForPeer(lo)
+		_ = sv.snapshotSupplier.Offer(ask.From, sv.clusterTag, 0, lo) // the peer will ask elsewhere
 	}
 }
 
 // writeSnapshotForPeer writes a whole snapshot for a peer that lacks a slot, if only a checkpoint
 // covers it.
-func (k *Salvage) writeSnapshotForPeer(lacks paxos.Slot) {
-	files := k.node.Storage.Offered()
-	if lacks <= files.Inventory().Newest || k.nestedLoopTurn.Now < k.exportRetryAt {
+func (sv *Salvage) writeSnapshotForPeer(lacks paxos.Slot) {
+	files := sv.node.Storage.Offered()
+	if lacks <= files.Inventory().Newest || sv.nestedLoopTurn.Now < sv.exportRetryAt {
 		return
 	}
-	err := k.replayer.writeSnapshot(k.replayer.applyQueue.Export, files, k.node.Stopped)
+	err := sv.replayer.writeSnapshot(sv.replayer.applyQueue.Export, files, sv.node.Stopped)
 	if err != nil {
-		k.exportRetryAt = k.node.Config.Now() + paxos.Time(snapshot.RetryPause)
-		k.node.Config.Logger.Error("a snapshot for a peer could not be written", "err", err)
+		sv.exportRetryAt = sv.node.Config.Now() + paxos.Time(snapshot.RetryPause)
+		sv.node.Config.Logger.Error("a snapshot for a peer could not be written", "err", err)
 	}
 }

@@ -37,30 +37,30 @@ func newEntryReplayer(cfg *base.Config, turn *base.Turn, core *paxos.Config,
 }
 
 // appliedSlot returns the last slot that the machine has executed.
-func (s *entryReplayer) appliedSlot() paxos.Slot { return s.replica.Prefix() }
+func (r *entryReplayer) appliedSlot() paxos.Slot { return r.replica.Prefix() }
 
 // execute executes the entry of the next slot.
-func (s *entryReplayer) execute(e paxos.Entry) error {
-	next := s.appliedSlot() + 1
-	return s.applyQueue.Replay(&paxos.Record{Kind: paxos.Chosen,
+func (r *entryReplayer) execute(e paxos.Entry) error {
+	next := r.appliedSlot() + 1
+	return r.applyQueue.Replay(&paxos.Record{Kind: paxos.Chosen,
 		Span: paxos.Span{Lo: next, Hi: next + 1}, Entries: []paxos.Entry{e}})
 }
 
 // restoreSnapshot replaces the machine's state with a peer's snapshot.
-func (s *entryReplayer) restoreSnapshot(fetched *snapshot.State) error {
-	if fetched.Slot() <= s.appliedSlot() {
+func (r *entryReplayer) restoreSnapshot(fetched *snapshot.State) error {
+	if fetched.Slot() <= r.appliedSlot() {
 		return nil
 	}
-	s.applyQueue.Adopt(fetched)
-	return s.applyQueue.Replay(&fetched.Record)
+	r.applyQueue.Adopt(fetched)
+	return r.applyQueue.Replay(&fetched.Record)
 }
 
 // writeSnapshot makes the state durable, unless the newest snapshot already holds it.
-func (s *entryReplayer) writeSnapshot(freeze func(paxos.Slot, func(*snapshot.State)) bool,
+func (r *entryReplayer) writeSnapshot(freeze func(paxos.Slot, func(*snapshot.State)) bool,
 	files *snapshot.Files, stopped <-chan struct{}) error {
 	var frozen *snapshot.State
 	freeze(files.Inventory().Newest, func(state *snapshot.State) { frozen = state })
-	if err := s.applyQueue.Flush(); err != nil || frozen == nil {
+	if err := r.applyQueue.Flush(); err != nil || frozen == nil {
 		return err
 	}
 	return files.Write(frozen, stopped)

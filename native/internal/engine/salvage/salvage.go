@@ -100,121 +100,122 @@ func New(n Node) (k *Salvage, err error) {
 }
 
 // Enqueue queues a frame from a peer for processing in the background.
-func (k *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
+func (sv *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 	const overhead = 256
 	wanted := f.Kind == frame.Message || f.Kind == frame.FetchSnapshot ||
 		f.Kind == frame.SnapshotPiece
 	if f.Kind == frame.SnapshotPiece && len(f.Body) > 0 {
-		k.restores = true
+		sv.restores = true
 	}
-	if wanted && k.queuedBytes < maxQueuedBytes {
+	if wanted && sv.queuedBytes < maxQueuedBytes {
 		f.Body = bytes.Clone(f.Body)
-		k.queuedFrames, k.queuedBytes = append(k.queuedFrames, receivedFrame{from, f}),
-			k.queuedBytes+overhead+len(f.Body)
+		sv.queuedFrames, sv.queuedBytes = append(sv.queuedFrames, receivedFrame{from, f}),
+			sv.queuedBytes+overhead+len(f.Body)
 	}
 }
 
 // Restores reports whether the data of a peer's snapshot has begun to arrive.
-func (k *Salvage) Restores() bool { return k.restores }
+func (sv *Salvage) Restores() bool { return sv.restores }
 
 // Work starts the background job if frames have arrived, or if the job has not run for a Period.
-func (k *Salvage) Work(peers Peers) {
-	turn := k.node.Turn
-	due := len(k.queuedFrames) > 0 || turn.Now >= k.nextRunAt
-	if k.recoveryJob.Running() || !due {
+func (sv *Salvage) Work(peers Peers) {
+	turn := sv.node.Turn
+	due := len(sv.queuedFrames) > 0 || turn.Now >= sv.nextRunAt
+	if sv.recoveryJob.Running() || !due {
 		return
 	}
-	k.framesBeingHandled, k.queuedFrames, k.queuedBytes = k.queuedFrames, nil, 0
-	k.peers, k.nextRunAt = peers, turn.Now+Period
-	k.nestedLoopTurn.Begin(turn.Wall)
-	turn.Start(&k.recoveryJob)
+	sv.framesBeingHandled, sv.queuedFrames, sv.queuedBytes = sv.queuedFrames, nil, 0
+	sv.peers, sv.nextRunAt = peers, turn.Now+Period
+	sv.nestedLoopTurn.Begin(turn.Wall)
+	turn.Start(&sv.recoveryJob)
 }
 
 // Close abandons the recovery. The background job must not be running.
-func (k *Salvage) Close() { k.snapshotFetcher.Close() }
+func (sv *Salvage) Close() { sv.snapshotFetcher.Close() }
 
-func (k *Salvage) runRecoveryStep() error {
-	if k.nestedLoopTurn.Now >= k.spaceCheckAt {
-		k.spaceCheckAt = k.nestedLoopTurn.Now + paxos.Time(time.Second)
+func (sv *Salvage) runRecoveryStep() error {
+	if sv.nestedLoopTurn.Now >= sv.spaceCheckAt {
+		sv.spaceCheckAt = sv.nestedLoopTurn.Now + paxos.Time(time.Second)
 		// The files that earlier repairs have set aside must not take the space for the snapshot.
-		log := k.node.Storage.Log
+		log := sv.node.Storage.Log
 		free, known := log.Free()
 		lowOnSpace := known && free < log.Taken()
-		if lowOnSpace || k.snapshotRetryAt != 0 {
+		if lowOnSpace || sv.snapshotRetryAt != 0 {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}
 	}
-	for i := range k.framesBeingHandled {
-		k.handlePeerFrame(&k.framesBeingHandled[i])
+	for i := range sv.framesBeingHandled {
+		sv.handlePeerFrame(&sv.framesBeingHandled[i])
 	}
-	k.snapshotFetcher.Work(k.replayer.appliedSlot())
-	if err := k.nestedLoopTurn.RunStarted(); err != nil {
+	sv.snapshotFetcher.Work(sv.replayer.appliedSlot())
+	if err := sv.nestedLoopTurn.RunStarted(); err != nil {
 		return err
 	}
-	for _, fetched := range k.fetchedSnapshots {
-		if err := k.replayer.restoreSnapshot(fetched); err != nil {
+	for _, fetched := range sv.fetchedSnapshots {
+		if err := sv.replayer.restoreSnapshot(fetched); err != nil {
 			return err
 		}
 	}
-	k.fetchedSnapshots = nil
-	if err := cmp.Or(k.executeAvailableEntries(), k.replayer.applyQueue.Commit()); err != nil {
+	sv.fetchedSnapshots = nil
+	if err := cmp.Or(sv.executeAvailableEntries(), sv.replayer.applyQueue.Commit()); err != nil {
 		return err
 	}
-	if k.replayer.appliedSlot() < k.targetSlot {
-		k.requestEntries()
+	if sv.replayer.appliedSlot() < sv.targetSlot {
+		sv.requestEntries()
 		return nil
 	}
-	return k.writeFinalSnapshot()
+	return sv.writeFinalSnapshot()
 }
 
 // executeAvailableEntries executes the entries that follow the machine's state, as far as they are
 // known.
-func (k *Salvage) executeAvailableEntries() error {
-	for s := k.replayer.appliedSlot() + 1; s <= k.targetSlot && !base.Closed(k.node.Stopped); s++ {
-		e, known := k.chosenEntry(s, 0)
-		if !known || k.needsSnapshot() {
+func (sv *Salvage) executeAvailableEntries() error {
+	first := sv.replayer.appliedSlot() + 1
+	for s := first; s <= sv.targetSlot && !base.Closed(sv.node.Stopped); s++ {
+		e, known := sv.chosenEntry(s, 0)
+		if !known || sv.needsSnapshot() {
 			break
 		}
-		if err := k.replayer.execute(e); err != nil {
+		if err := sv.replayer.execute(e); err != nil {
 			return err
 		}
-		delete(k.fetchedEntries, s)
+		delete(sv.fetchedEntries, s)
 	}
 	return nil
 }
 
 // needsSnapshot reports whether the machine's data must be replaced before it can take entries.
-func (k *Salvage) needsSnapshot() bool {
-	return k.node.Storage.LostData != nil && k.replayer.appliedSlot() == 0
+func (sv *Salvage) needsSnapshot() bool {
+	return sv.node.Storage.LostData != nil && sv.replayer.appliedSlot() == 0
 }
 
 // writeFinalSnapshot writes the snapshot that replaces the lost entries.
-func (k *Salvage) writeFinalSnapshot() error {
-	if k.nestedLoopTurn.Now < k.snapshotRetryAt {
+func (sv *Salvage) writeFinalSnapshot() error {
+	if sv.nestedLoopTurn.Now < sv.snapshotRetryAt {
 		return nil
 	}
-	err := k.replayer.writeSnapshot(k.replayer.applyQueue.Freeze, k.node.Storage.Files,
-		k.node.Stopped)
-	k.finished = err == nil
+	err := sv.replayer.writeSnapshot(sv.replayer.applyQueue.Freeze, sv.node.Storage.Files,
+		sv.node.Stopped)
+	sv.finished = err == nil
 	if !disk.Full(err) {
 		return err
 	}
-	if k.snapshotRetryAt == 0 {
-		k.node.Config.Logger.Error("the disk has no space for the salvaged data", "err", err)
+	if sv.snapshotRetryAt == 0 {
+		sv.node.Config.Logger.Error("the disk has no space for the salvaged data", "err", err)
 	}
-	k.snapshotRetryAt = k.nestedLoopTurn.Now + paxos.Time(time.Second)
+	sv.snapshotRetryAt = sv.nestedLoopTurn.Now + paxos.Time(time.Second)
 	return nil
 }
 
-func (k *Salvage) onRecoveryStepDone() error {
-	if base.Closed(k.node.Stopped) {
+func (sv *Salvage) onRecoveryStepDone() error {
+	if base.Closed(sv.node.Stopped) {
 		return nil
 	}
-	if k.err != nil || !k.finished {
-		return k.err
+	if sv.err != nil || !sv.finished {
+		return sv.err
 	}
-	k.Close()
-	k.node.Config.Logger.Warn("the lost data has been salvaged", "dir", k.node.Config.Dir,
-		"slot", k.replayer.appliedSlot())
-	return k.node.Done()
+	sv.Close()
+	sv.node.Config.Logger.Warn("the lost data has been salvaged", "dir", sv.node.Config.Dir,
+		"slot", sv.replayer.appliedSlot())
+	return sv.node.Done()
 }

@@ -59,23 +59,25 @@ type Inventory struct {
 
 // Pruned reports whether there is no snapshot, or whether Prune has verified the newest one and
 // removed all others.
-func (v *Inventory) Pruned() bool { return v.prunedToSlot == v.Newest || v.Newest == 0 }
+func (inv *Inventory) Pruned() bool { return inv.prunedToSlot == inv.Newest || inv.Newest == 0 }
 
 // Has reports whether the snapshot of a slot is kept.
-func (v *Inventory) Has(slot paxos.Slot) bool {
-	return slot == v.Newest || slot == v.olderSnapshotSlot
+func (inv *Inventory) Has(slot paxos.Slot) bool {
+	return slot == inv.Newest || slot == inv.olderSnapshotSlot
 }
 
 // Slots returns the slots of the snapshots that are kept, newest first.
-func (v *Inventory) Slots() []paxos.Slot {
-	all := []paxos.Slot{v.Newest, v.olderSnapshotSlot}
+func (inv *Inventory) Slots() []paxos.Slot {
+	all := []paxos.Slot{inv.Newest, inv.olderSnapshotSlot}
 	return slices.DeleteFunc(all, func(s paxos.Slot) bool { return s == 0 })
 }
 
 // Covered returns the slot up to which the log is no longer needed. That is normally the slot of
 // the older snapshot, which is the fallback if the newer one is damaged. With only one snapshot the
 // result is 0, unless Prune has verified that snapshot in order to free space.
-func (v *Inventory) Covered() paxos.Slot { return cmp.Or(v.olderSnapshotSlot, v.prunedToSlot) }
+func (inv *Inventory) Covered() paxos.Slot {
+	return cmp.Or(inv.olderSnapshotSlot, inv.prunedToSlot)
+}
 
 // NewFiles returns a Files that manages the given snapshot files.
 func NewFiles(cfg *base.Config, files *disk.Snapshots) *Files {

@@ -21,48 +21,48 @@ type reportedFaults struct {
 
 // recordFault writes an event to the flight recorder, regardless of the rate limit. If kind is
 // trace.Note, text is a verb phrase whose subject is the node, such as "starts".
-func (v *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
-	if v.flightRecorder == nil {
+func (ev *Events) recordFault(kind trace.Kind, text string, about paxos.NodeID) {
+	if ev.flightRecorder == nil {
 		return
 	}
-	v.beginJSONLine(kind)
+	ev.beginJSONLine(kind)
 	if about != paxos.NoNode {
-		v.addTextField(`,"to":`, strconv.Itoa(int(about)))
+		ev.addTextField(`,"to":`, strconv.Itoa(int(about)))
 	}
-	v.addTextField(`,"note":`, text)
-	v.finishLine()
-	v.passLineToRecorderAndHook()
-	v.flightRecorder.electionOrFaultBuffered = true
+	ev.addTextField(`,"note":`, text)
+	ev.finishLine()
+	ev.passLineToRecorderAndHook()
+	ev.flightRecorder.electionOrFaultBuffered = true
 }
 
-func (v *Events) recordNodeStart(again bool) {
+func (ev *Events) recordNodeStart(again bool) {
 	if again {
-		v.recordFault(trace.Restart, "", paxos.NoNode)
+		ev.recordFault(trace.Restart, "", paxos.NoNode)
 	} else {
-		v.recordFault(trace.Note, "starts", paxos.NoNode)
+		ev.recordFault(trace.Note, "starts", paxos.NoNode)
 	}
 }
 
 // Note writes a free-text event to the flight recorder. The text is a verb phrase whose subject is
 // the node, such as "installs a snapshot".
-func (v *Events) Note(text string) { v.recordFault(trace.Note, text, paxos.NoNode) }
+func (ev *Events) Note(text string) { ev.recordFault(trace.Note, text, paxos.NoNode) }
 
 // Stopped records the node's last events. The error is the reason for stopping, or nil after Close.
-func (v *Events) Stopped(err error) {
+func (ev *Events) Stopped(err error) {
 	text := "stops"
 	if err != nil {
 		text += ": " + err.Error()
 	}
-	v.recordFault(trace.Note, text, paxos.NoNode)
-	v.recordFault(trace.Crash, trace.Vanishes, paxos.NoNode)
+	ev.recordFault(trace.Note, text, paxos.NoNode)
+	ev.recordFault(trace.Crash, trace.Vanishes, paxos.NoNode)
 }
 
 // Health records which peers have fallen silent or have come back, and any new health messages.
-func (v *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []string) {
+func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []string) {
 	if !r.IsOpen() {
 		return
 	}
-	f, members := &v.reportedFaults, r.Members()
+	f, members := &ev.reportedFaults, r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
 		// A link that drops packets can stay connected for a long time, so between voters require
@@ -72,15 +72,15 @@ func (v *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles []
 		switch {
 		case heard && f.suspectedPeers.Has(id):
 			f.suspectedPeers = f.suspectedPeers.Without(id)
-			v.recordFault(trace.Note, trace.Trusts, id)
+			ev.recordFault(trace.Note, trace.Trusts, id)
 		case !heard && f.seenPeers.Has(id) && !f.suspectedPeers.Has(id):
 			f.suspectedPeers = f.suspectedPeers.With(id)
-			v.recordFault(trace.Note, trace.Suspects, id)
+			ev.recordFault(trace.Note, trace.Suspects, id)
 		}
 	}
 	for _, text := range troubles {
 		if !slices.Contains(f.healthWarnings, text) {
-			v.recordFault(trace.Note, "says: "+text, paxos.NoNode)
+			ev.recordFault(trace.Note, "says: "+text, paxos.NoNode)
 		}
 	}
 	f.healthWarnings = troubles

@@ -50,8 +50,8 @@ type flightRecorderBatch struct {
 
 // BeginFlight starts the flight recorder, or returns nil if it is disabled. Call it after the log
 // replay, which need not be recorded, and before the event loop runs.
-func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
-	c, dir := v.cfg, v.cfg.Dir
+func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
+	c, dir := ev.cfg, ev.cfg.Dir
 	if c.Files != nil {
 		dir = ""
 	}
@@ -61,15 +61,15 @@ func (v *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
 		}
 		return nil
 	}
-	f := &Flight{cfg: c, loopTurn: v.loopTurn, replica: r,
+	f := &Flight{cfg: c, loopTurn: ev.loopTurn, replica: r,
 		Store: flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger)}
 	if dir != "" {
 		f.Store.HoldsOtherDisk = s.MayHoldOtherDisk
 	}
 	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onRecordingWritten,
 		Work: func() { f.Store.Write(f.writingBatch.fileParts...) }}
-	v.flightRecorder = f
-	v.recordNodeStart(s.Log.Status().Durable > 0)
+	ev.flightRecorder = f
+	ev.recordNodeStart(s.Log.Status().Durable > 0)
 	return f
 }
 

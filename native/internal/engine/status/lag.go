@@ -26,24 +26,24 @@ type lagTracker struct {
 // update updates the lag. This node knows the log to be chosen up to slot own, and the most
 // advanced peer up to slot longest. After a start, a node counts as behind until a leader has
 // confirmed a read, because before that it may not have heard from any peer.
-func (g *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
-	switch took := now - g.targetSetAt; {
-	case own >= g.targetSlot:
+func (t *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed bool) {
+	switch took := now - t.targetSetAt; {
+	case own >= t.targetSlot:
 		// The threshold for recovering is stricter than the one for staying healthy, so that the
 		// status does not flap.
-		reachedQuickly := g.targetConfirmed && took <= g.scaleByElectionTimeout(base.StatusPeriod)
+		reachedQuickly := t.targetConfirmed && took <= t.scaleByElectionTimeout(base.StatusPeriod)
 		if confirmed && (own >= longest || reachedQuickly) {
-			g.caughtUp = true
+			t.caughtUp = true
 		}
-		g.targetSlot, g.targetSetAt, g.targetConfirmed = longest, now, confirmed
-	case took > g.scaleByElectionTimeout(maxHealthyLag):
-		g.caughtUp = false
+		t.targetSlot, t.targetSetAt, t.targetConfirmed = longest, now, confirmed
+	case took > t.scaleByElectionTimeout(maxHealthyLag):
+		t.caughtUp = false
 	}
-	if g.caughtUp {
-		g.caughtUpAt = now
+	if t.caughtUp {
+		t.caughtUpAt = now
 	}
 }
 
-func (g *lagTracker) scaleByElectionTimeout(limit paxos.Time) paxos.Time {
-	return paxos.Time(base.ScaleTimeout(time.Duration(limit), g.electionTimeout))
+func (t *lagTracker) scaleByElectionTimeout(limit paxos.Time) paxos.Time {
+	return paxos.Time(base.ScaleTimeout(time.Duration(limit), t.electionTimeout))
 }

@@ -67,7 +67,7 @@ func (a *absentVoters) measure(s *Storage, view *snapshot.State, stopped <-chan 
 
 type byteCounter int64
 
-func (n *byteCounter) Write(b []byte) (int, error) {
-	*n += byteCounter(len(b))
+func (c *byteCounter) Write(b []byte) (int, error) {
+	*c += byteCounter(len(b))
 	return len(b), nil
 }

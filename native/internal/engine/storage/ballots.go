@@ -19,40 +19,40 @@ type ballotSlotRange struct {
 }
 
 // indexOfRangeAfterSlot returns the index of the first run above slot s.
-func (m ballotsBySlot) indexOfRangeAfterSlot(s paxos.Slot) int {
-	return sort.Search(len(m), func(i int) bool { return m[i].firstSlot > s })
+func (bs ballotsBySlot) indexOfRangeAfterSlot(s paxos.Slot) int {
+	return sort.Search(len(bs), func(i int) bool { return bs[i].firstSlot > s })
 }
 
-func (m ballotsBySlot) at(s paxos.Slot) paxos.Ballot {
-	if i := m.indexOfRangeAfterSlot(s); i > 0 {
-		return m[i-1].ballot
+func (bs ballotsBySlot) at(s paxos.Slot) paxos.Ballot {
+	if i := bs.indexOfRangeAfterSlot(s); i > 0 {
+		return bs[i-1].ballot
 	}
 	return 0
 }
 
 // set gives the ballot b to all slots of a span, which must not be empty or include slot 0.
-func (m *ballotsBySlot) set(span paxos.Span, b paxos.Ballot) {
+func (bs *ballotsBySlot) set(span paxos.Span, b paxos.Ballot) {
 	runs := make([]ballotSlotRange, 0, 2)
-	if m.at(span.Lo-1) != b {
+	if bs.at(span.Lo-1) != b {
 		runs = append(runs, ballotSlotRange{span.Lo, b})
 	}
-	if next := m.at(span.Hi); next != b {
+	if next := bs.at(span.Hi); next != b {
 		runs = append(runs, ballotSlotRange{span.Hi, next})
 	}
-	*m = slices.Replace(*m, m.indexOfRangeAfterSlot(span.Lo-1),
-		m.indexOfRangeAfterSlot(span.Hi), runs...)
+	*bs = slices.Replace(*bs, bs.indexOfRangeAfterSlot(span.Lo-1),
+		bs.indexOfRangeAfterSlot(span.Hi), runs...)
 }
 
 // addRecord gives the slots of a record its ballot, or paxos.Certain if the entries arrived as
 // chosen. It reports whether the record has any slots.
-func (m *ballotsBySlot) addRecord(rec *paxos.Record) bool {
+func (bs *ballotsBySlot) addRecord(rec *paxos.Record) bool {
 	switch {
 	case rec.Span.Lo == 0 || rec.Span.Lo >= rec.Span.Hi:
 		return false
 	case rec.Kind == paxos.Chosen:
-		m.set(rec.Span, paxos.Certain)
+		bs.set(rec.Span, paxos.Certain)
 	default:
-		m.set(rec.Span, rec.Ballot)
+		bs.set(rec.Span, rec.Ballot)
 	}
 	return true
 }

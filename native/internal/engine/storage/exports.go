@@ -53,111 +53,114 @@ type exportRequest struct {
 
 // Acquire calls done with the slot of an exported snapshot that covers everything applied so far.
 // The file stays until the event loop calls release.
-func (k *Exports) Acquire(done func(slot paxos.Slot, release func(), err error)) {
-	if k.storage.applyQueue.Applied == 0 {
+func (es *Exports) Acquire(done func(slot paxos.Slot, release func(), err error)) {
+	if es.storage.applyQueue.Applied == 0 {
 		done(0, nil, errors.New("nothing has been applied yet"))
 		return
 	}
-	k.requests = append(k.requests, exportRequest{k.storage.applyQueue.Applied, done})
+	es.requests = append(es.requests, exportRequest{es.storage.applyQueue.Applied, done})
 }
 
 // Condition describes a recent failure, if there was one.
-func (k *Exports) Condition() health.Condition {
-	recent := k.writingFile || k.storage.loopTurn.Now <= k.retryAt+transferIdleTime
-	if k.lastErr == nil || !recent {
+func (es *Exports) Condition() health.Condition {
+	recent := es.writingFile || es.storage.loopTurn.Now <= es.retryAt+transferIdleTime
+	if es.lastErr == nil || !recent {
 		return health.Condition{}
 	}
 	return health.SnapshotFailed.Saying("a snapshot for a peer or a backup could not be "+
-		"written: %v", k.lastErr)
+		"written: %v", es.lastErr)
 }
 
 // newestSnapshotCoveringSlot returns the newest file if it is intact and covers the given slot, and
 // otherwise nil.
-func (k *Exports) newestSnapshotCoveringSlot(slot paxos.Slot) *exportedSnapshot {
-	if n := len(k.snapshots); n > 0 && k.snapshots[n-1].slot >= slot && !k.snapshots[n-1].damaged {
-		return k.snapshots[n-1]
+func (es *Exports) newestSnapshotCoveringSlot(slot paxos.Slot) *exportedSnapshot {
+	n := len(es.snapshots)
+	if n > 0 && es.snapshots[n-1].slot >= slot && !es.snapshots[n-1].damaged {
+		return es.snapshots[n-1]
 	}
 	return nil
 }
 
 // notePeerNeedsSlot records that a peer lacks a slot that the log cannot supply.
-func (k *Exports) notePeerNeedsSlot(lacks paxos.Slot) {
+func (es *Exports) notePeerNeedsSlot(lacks paxos.Slot) {
 	// A file is of little use once the log that follows it is gone, but a transfer may finish.
-	e, now := k.newestSnapshotCoveringSlot(lacks), k.storage.loopTurn.Now
+	e, now := es.newestSnapshotCoveringSlot(lacks), es.storage.loopTurn.Now
 	if e != nil &&
-		(e.slot >= k.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
+		(e.slot >= es.storage.Journal.obsoleteUpTo || now < e.fetchedAt+transferIdleTime) {
 		e.keepUntil = now + peerRetentionPeriod
-	} else if !k.writingFile && now >= k.retryAt && lacks <= k.storage.applyQueue.Applied {
-		k.peerNeedsNewerSnapshot = true
+	} else if !es.writingFile && now >= es.retryAt && lacks <= es.storage.applyQueue.Applied {
+		es.peerNeedsNewerSnapshot = true
 	}
 }
 
 // markSnapshotFetched records that a peer has asked for a piece of a file.
-func (k *Exports) markSnapshotFetched(slot paxos.Slot) {
-	for _, e := range k.snapshots {
+func (es *Exports) markSnapshotFetched(slot paxos.Slot) {
+	for _, e := range es.snapshots {
 		if e.slot == slot {
-			e.fetchedAt = k.storage.loopTurn.Now
-			e.keepUntil = k.storage.loopTurn.Now + peerRetentionPeriod
+			e.fetchedAt = es.storage.loopTurn.Now
+			e.keepUntil = es.storage.loopTurn.Now + peerRetentionPeriod
 		}
 	}
 }
 
 // markAllSnapshotsDamaged gives up the files after one of them could not be read. The peer's next
 // request causes a new one to be written.
-func (k *Exports) markAllSnapshotsDamaged() {
-	for _, e := range k.snapshots {
+func (es *Exports) markAllSnapshotsDamaged() {
+	for _, e := range es.snapshots {
 		e.damaged = true
 	}
 }
 
 // logRetentionSlot returns the slot after which a peer that is about to fetch a file will need the
 // log.
-func (k *Exports) logRetentionSlot() paxos.Slot {
-	if k.writingFile {
-		return k.minPendingSlot
+func (es *Exports) logRetentionSlot() paxos.Slot {
+	if es.writingFile {
+		return es.minPendingSlot
 	}
-	if e := k.newestSnapshotCoveringSlot(0); e != nil &&
-		k.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
+	if e := es.newestSnapshotCoveringSlot(0); e != nil &&
+		es.storage.loopTurn.Now < e.fetchedAt+transferIdleTime {
 		return e.slot
 	}
 	return paxos.Forever
 }
 
-func (k *Exports) snapshotBytes() int64 { return max(k.Files.Inventory().Size, k.Files.Written()) }
+func (es *Exports) snapshotBytes() int64 {
+	return max(es.Files.Inventory().Size, es.Files.Written())
+}
 
-func (k *Exports) serveAndPruneSnapshots() {
-	if k.writingFile || k.diskJob.Running() {
+func (es *Exports) serveAndPruneSnapshots() {
+	if es.writingFile || es.diskJob.Running() {
 		return
 	}
-	k.trackNewSnapshotFile()
-	k.serveRequests()
-	before := len(k.snapshots)
-	k.snapshots = slices.DeleteFunc(k.snapshots, k.isRemovable)
-	if len(k.snapshots) < before {
-		k.removeUnlistedFiles()
-	} else if k.peerNeedsNewerSnapshot || len(k.requests) > 0 {
-		k.minPendingSlot = k.storage.applyQueue.Applied
-		k.writingFile = k.storage.applyQueue.Export(k.Files.Inventory().Newest, k.startWrite)
-		k.peerNeedsNewerSnapshot = k.peerNeedsNewerSnapshot && k.writingFile
+	es.trackNewSnapshotFile()
+	es.serveRequests()
+	before := len(es.snapshots)
+	es.snapshots = slices.DeleteFunc(es.snapshots, es.isRemovable)
+	if len(es.snapshots) < before {
+		es.removeUnlistedFiles()
+	} else if es.peerNeedsNewerSnapshot || len(es.requests) > 0 {
+		es.minPendingSlot = es.storage.applyQueue.Applied
+		es.writingFile = es.storage.applyQueue.Export(es.Files.Inventory().Newest, es.startWrite)
+		es.peerNeedsNewerSnapshot = es.peerNeedsNewerSnapshot && es.writingFile
 	}
 }
 
 // trackNewSnapshotFile lists a file that this component or package salvage has written.
-func (k *Exports) trackNewSnapshotFile() {
-	slot, n, now := k.Files.Inventory().Newest, len(k.snapshots), k.storage.loopTurn.Now
-	if slot == 0 || (n > 0 && k.snapshots[n-1].slot >= slot) {
+func (es *Exports) trackNewSnapshotFile() {
+	slot, n, now := es.Files.Inventory().Newest, len(es.snapshots), es.storage.loopTurn.Now
+	if slot == 0 || (n > 0 && es.snapshots[n-1].slot >= slot) {
 		return
 	}
 	e := &exportedSnapshot{slot: slot, fetchedAt: now}
-	if k.peerNeedsNewerSnapshot {
+	if es.peerNeedsNewerSnapshot {
 		e.keepUntil = now + peerRetentionPeriod
 	}
-	k.snapshots, k.peerNeedsNewerSnapshot = append(k.snapshots, e), false
+	es.snapshots, es.peerNeedsNewerSnapshot = append(es.snapshots, e), false
 }
 
-func (k *Exports) serveRequests() {
-	k.requests = slices.DeleteFunc(k.requests, func(l exportRequest) bool {
-		e := k.newestSnapshotCoveringSlot(l.minSlot)
+func (es *Exports) serveRequests() {
+	es.requests = slices.DeleteFunc(es.requests, func(l exportRequest) bool {
+		e := es.newestSnapshotCoveringSlot(l.minSlot)
 		if e != nil {
 			e.refs++
 			l.done(e.slot, func() { e.refs-- }, nil)
@@ -168,49 +171,49 @@ func (k *Exports) serveRequests() {
 
 // isRemovable reports whether a file can be removed. An interrupted transfer loses its file early
 // if the space is needed.
-func (k *Exports) isRemovable(e *exportedSnapshot) bool {
-	now := k.storage.loopTurn.Now
-	crowded := k.peerNeedsNewerSnapshot || len(k.requests) > 0 || k.storage.Space.Tight()
+func (es *Exports) isRemovable(e *exportedSnapshot) bool {
+	now := es.storage.loopTurn.Now
+	crowded := es.peerNeedsNewerSnapshot || len(es.requests) > 0 || es.storage.Space.Tight()
 	idle := now >= e.fetchedAt+transferIdleTime
 	expired := now >= e.keepUntil || (crowded && idle)
 	return e.refs == 0 && (e.damaged || expired)
 }
 
-func (k *Exports) removeUnlistedFiles() {
+func (es *Exports) removeUnlistedFiles() {
 	var keep []uint64
-	for _, e := range k.snapshots {
+	for _, e := range es.snapshots {
 		keep = append(keep, uint64(e.slot))
 	}
-	k.diskJob = base.Job{Kind: base.DiskJob, Work: func() { k.Files.KeepOnly(keep) },
+	es.diskJob = base.Job{Kind: base.DiskJob, Work: func() { es.Files.KeepOnly(keep) },
 		Done: func() error { return nil }}
-	k.storage.loopTurn.Start(&k.diskJob)
+	es.storage.loopTurn.Start(&es.diskJob)
 }
 
-func (k *Exports) startWrite(state *snapshot.State) {
+func (es *Exports) startWrite(state *snapshot.State) {
 	var err error
-	began := k.storage.loopTurn.Now
-	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: k.storage.Log,
-		reservedBytes: k.storage.cfg.SegmentBytes}
-	k.diskJob = base.Job{Kind: base.DiskJob,
-		Work: func() { err = k.Files.Write(state, k.nodeStopped) },
-		Done: func() error { k.onSnapshotWritten(began, err); return nil }}
-	k.storage.loopTurn.Start(&k.diskJob)
+	began := es.storage.loopTurn.Now
+	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: es.storage.Log,
+		reservedBytes: es.storage.cfg.SegmentBytes}
+	es.diskJob = base.Job{Kind: base.DiskJob,
+		Work: func() { err = es.Files.Write(state, es.nodeStopped) },
+		Done: func() error { es.onSnapshotWritten(began, err); return nil }}
+	es.storage.loopTurn.Start(&es.diskJob)
 }
 
-func (k *Exports) onSnapshotWritten(began paxos.Time, err error) {
-	k.writingFile, k.lastErr = false, err
-	if err == nil || base.Closed(k.nodeStopped) {
-		k.backoff = 0
+func (es *Exports) onSnapshotWritten(began paxos.Time, err error) {
+	es.writingFile, es.lastErr = false, err
+	if err == nil || base.Closed(es.nodeStopped) {
+		es.backoff = 0
 		return
 	}
-	now := k.storage.loopTurn.Now
-	k.backoff = snapshot.NextRetryPause(k.backoff, time.Duration(now-began))
-	k.retryAt = now + paxos.Time(k.backoff)
-	k.storage.cfg.Logger.Error(k.Condition().String())
-	for _, l := range k.requests {
+	now := es.storage.loopTurn.Now
+	es.backoff = snapshot.NextRetryPause(es.backoff, time.Duration(now-began))
+	es.retryAt = now + paxos.Time(es.backoff)
+	es.storage.cfg.Logger.Error(es.Condition().String())
+	for _, l := range es.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}
-	k.requests, k.peerNeedsNewerSnapshot = nil, false
+	es.requests, es.peerNeedsNewerSnapshot = nil, false
 }
 
 // spaceReservingWriter writes a view, but fails before it takes the space that the log needs to

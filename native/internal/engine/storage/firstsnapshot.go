@@ -22,15 +22,15 @@ type FirstSnapshot struct {
 }
 
 // Failed reports whether the last attempt has failed.
-func (k *FirstSnapshot) Failed() bool { return k.err != nil }
+func (f *FirstSnapshot) Failed() bool { return f.err != nil }
 
-func (k *FirstSnapshot) startIfDue(all *Snapshots) {
+func (f *FirstSnapshot) startIfDue(all *Snapshots) {
 	s := all.storage
 	filesInUse := all.writing || s.restartCheck.holdsFiles()
-	if k.Freeze == nil || filesInUse || s.loopTurn.Now < k.retryAt {
+	if f.Freeze == nil || filesInUse || s.loopTurn.Now < f.retryAt {
 		return
 	}
-	all.writing = s.applyQueue.FreezeWith(k.Freeze, 0, func(state *snapshot.State) {
+	all.writing = s.applyQueue.FreezeWith(f.Freeze, 0, func(state *snapshot.State) {
 		var err error
 		state.SetWriterLevel(s.cfg.Codec.Format().Level)
 		state.Frozen = originSavingView{state.Frozen, s, state.Slot()}
@@ -39,18 +39,18 @@ func (k *FirstSnapshot) startIfDue(all *Snapshots) {
 			reservedBytes: s.cfg.SegmentBytes / 4}
 		s.loopTurn.Start(&base.Job{Kind: base.DiskJob,
 			Work: func() { err = s.Files.Write(state, all.nodeStopped) },
-			Done: func() error { k.onWritten(all, err); return nil }})
+			Done: func() error { f.onWritten(all, err); return nil }})
 	})
 }
 
-func (k *FirstSnapshot) onWritten(all *Snapshots, err error) {
+func (f *FirstSnapshot) onWritten(all *Snapshots, err error) {
 	s := all.storage
 	if err == nil {
 		s.cfg.Logger.Info("the first snapshot was written", "slot", s.Files.Inventory().Newest)
-	} else if k.err == nil && !base.Closed(all.nodeStopped) {
+	} else if f.err == nil && !base.Closed(all.nodeStopped) {
 		s.cfg.Logger.Warn(firstSnapshotWarning, "err", err)
 	}
-	all.writing, k.err, k.retryAt = false, err, s.loopTurn.Now+snapshotRetryDelay
+	all.writing, f.err, f.retryAt = false, err, s.loopTurn.Now+snapshotRetryDelay
 	s.Journal.Retry()
 }
 
@@ -58,12 +58,12 @@ const firstSnapshotWarning = "the first snapshot could not be written, so restar
 	"nodes must be given the state with which the group began"
 
 // Condition describes the failure of the last attempt, while the snapshot is still due.
-func (k *FirstSnapshot) Condition() health.Condition {
+func (f *FirstSnapshot) Condition() health.Condition {
 	// A machine whose state is empty is healthy.
-	if k.Freeze == nil || k.err == nil || errors.Is(k.err, base.ErrEmptySnapshot) {
+	if f.Freeze == nil || f.err == nil || errors.Is(f.err, base.ErrEmptySnapshot) {
 		return health.Condition{}
 	}
-	return health.SnapshotFailed.Saying("%s: %v", firstSnapshotWarning, k.err)
+	return health.SnapshotFailed.Saying("%s: %v", firstSnapshotWarning, f.err)
 }
 
 // SkippedInitialState reports whether Replay has skipped every snapshot of a user's machine in

@@ -22,13 +22,13 @@ type logGap struct {
 
 // checkForLostLogTail returns a *disk.CorruptError if anything shows that the end of the log is
 // lost. It is for a log without an up-to-date summary, in which case nothing says how much is lost.
-func (v *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) error {
+func (sv *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) error {
 	status := log.Status()
 	// A trailer that follows the gap says where the log ended, unless an earlier release went on.
-	n := len(v.lostRanges)
-	endsInGap := n > 0 && v.lostRanges[n-1].Next > status.Durable
-	if endsInGap && !v.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
-		return v.lostRanges[n-1].Err
+	n := len(sv.lostRanges)
+	endsInGap := n > 0 && sv.lostRanges[n-1].Next > status.Durable
+	if endsInGap && !sv.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
+		return sv.lostRanges[n-1].Err
 	}
 	if n := len(history.Writers); n > 0 && history.Writers[n-1].After > status.Durable {
 		return &disk.CorruptError{File: log.Segments()[status.Files-1].Name, What: fmt.Sprintf(
@@ -42,14 +42,14 @@ func (v *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) err
 // end. An earlier release ignores the facts, so it may have cut off a damaged end of the log and
 // reused the numbers of those records. The facts still say what was lost then, but not what the
 // numbers hold now.
-func (v *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
+func (sv *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
 	if end >= f.lastLSN {
 		return
 	}
 	// If the log has not grown back to its old length, the last gap is just the part that was cut.
-	if n := len(v.lostRanges); n > 0 && f.lastLSN == v.expectedLog.lastLSN &&
-		v.lostRanges[n-1].Next == uint64(f.lastLSN)+1 {
-		v.lostRanges = v.lostRanges[:n-1]
+	if n := len(sv.lostRanges); n > 0 && f.lastLSN == sv.expectedLog.lastLSN &&
+		sv.lostRanges[n-1].Next == uint64(f.lastLSN)+1 {
+		sv.lostRanges = sv.lostRanges[:n-1]
 	}
 	f.lastLSN = end
 }
@@ -57,10 +57,10 @@ func (v *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
 // assumeLogGapsHeldVotes adds to the known facts whatever the gaps may have held, for the slots of
 // which the sources say nothing. That is needed only if the summaries are missing or out of date,
 // as in a directory of an earlier release.
-func (v *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
-	k := &v.expectedLog
-	for i := range v.lostRanges {
-		g := &v.lostRanges[i]
+func (sv *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
+	k := &sv.expectedLog
+	for i := range sv.lostRanges {
+		g := &sv.lostRanges[i]
 		for _, f := range sources {
 			if f.includesLogGap(g) {
 				g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, f.maxSlot), true
@@ -70,19 +70,19 @@ func (v *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 			return g.Err
 		}
 		if g.maxSlot == paxos.Forever { // the gap held the first record, which gives the window
-			g.maxSlot = k.chosenUpTo + v.windowSlots
+			g.maxSlot = k.chosenUpTo + sv.windowSlots
 		}
 	}
-	for i := range v.lostRanges {
-		v.reduceMaxSlotOfLogGap(&v.lostRanges[i])
-		k.maxSlot = max(k.maxSlot, v.lostRanges[i].maxSlot)
+	for i := range sv.lostRanges {
+		sv.reduceMaxSlotOfLogGap(&sv.lostRanges[i])
+		k.maxSlot = max(k.maxSlot, sv.lostRanges[i].maxSlot)
 	}
-	k.chosenUpTo = max(k.chosenUpTo, k.maxSlot-min(k.maxSlot, v.windowSlots))
-	for i := range v.lostRanges {
-		g := &v.lostRanges[i]
+	k.chosenUpTo = max(k.chosenUpTo, k.maxSlot-min(k.maxSlot, sv.windowSlots))
+	for i := range sv.lostRanges {
+		g := &sv.lostRanges[i]
 		for s := max(g.priorChosenPrefix, k.truncatedUpTo) + 1; s <= g.maxSlot; s++ {
 			// A record after the gap replaces whatever was lost.
-			if uint64(v.slotIndex.Of(s)) >= g.Next || sources[0].includesLogGapForSlot(g, s) ||
+			if uint64(sv.slotIndex.Of(s)) >= g.Next || sources[0].includesLogGapForSlot(g, s) ||
 				sources[1].includesLogGapForSlot(g, s) {
 				continue
 			}
@@ -101,15 +101,15 @@ func (v *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 // reduceMaxSlotOfLogGap lowers the bound for a gap of a single record. A record holds consecutive
 // slots. If a chosen slot has no other record, it was in this one, whose size limits how many later
 // slots it held.
-func (v *Survey) reduceMaxSlotOfLogGap(g *logGap) {
+func (sv *Survey) reduceMaxSlotOfLogGap(g *logGap) {
 	most := (g.Bytes - paxos.RecordHeaderBytes) / paxos.EntryHeaderBytes
 	if g.Next != g.First+1 || most < 1 {
 		return
 	}
-	first := max(g.priorChosenPrefix, v.maxRemovedSlot, v.expectedLog.truncatedUpTo) + 1
-	for s := first; s <= min(g.maxSlot, v.expectedLog.chosenUpTo); s++ {
-		if v.expectedLog.ballots.at(s) == 0 &&
-			!slices.ContainsFunc(v.lostRanges, func(other logGap) bool {
+	first := max(g.priorChosenPrefix, sv.maxRemovedSlot, sv.expectedLog.truncatedUpTo) + 1
+	for s := first; s <= min(g.maxSlot, sv.expectedLog.chosenUpTo); s++ {
+		if sv.expectedLog.ballots.at(s) == 0 &&
+			!slices.ContainsFunc(sv.lostRanges, func(other logGap) bool {
 				// An installed snapshot, whose mark another gap may have held, also skips slots.
 				return other.First != g.First && other.priorChosenPrefix < s
 			}) {
@@ -120,12 +120,12 @@ func (v *Survey) reduceMaxSlotOfLogGap(g *logGap) {
 }
 
 // includesLogGap reports whether the facts include all records of a gap.
-func (f *logSummary) includesLogGap(g *logGap) bool {
-	return uint64(f.lastLSN) >= g.Next-1
+func (ls *logSummary) includesLogGap(g *logGap) bool {
+	return uint64(ls.lastLSN) >= g.Next-1
 }
 
 // includesLogGapForSlot reports whether the facts include anything that a gap held for slot s. No
 // record changes a slot after it is known to be chosen.
-func (f *logSummary) includesLogGapForSlot(g *logGap, s paxos.Slot) bool {
-	return s > f.ballotsOmittedUpTo && (f.includesLogGap(g) || s <= f.chosenUpTo)
+func (ls *logSummary) includesLogGapForSlot(g *logGap, s paxos.Slot) bool {
+	return s > ls.ballotsOmittedUpTo && (ls.includesLogGap(g) || s <= ls.chosenUpTo)
 }

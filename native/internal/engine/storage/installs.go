@@ -29,21 +29,21 @@ func (s *Storage) newLegacyInstallDetector(h *logWritersFile,
 
 // inferSnapshotInstall notes an installation in f if the record rec, which follows the records that
 // f describes, may declare slots chosen that came in a snapshot.
-func (c *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.Record) {
-	if from := c.writerHistory.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
+func (d *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.Record) {
+	if from := d.writerHistory.MarkedFrom; from != 0 && uint64(rec.LSN) >= from {
 		return
 	}
-	if slices.ContainsFunc(c.writerHistory.Writers, func(w logWriterJSON) bool {
+	if slices.ContainsFunc(d.writerHistory.Writers, func(w logWriterJSON) bool {
 		return w.After+1 == uint64(rec.LSN)
 	}) {
-		c.ballotAtRestart = f.promised
+		d.ballotAtRestart = f.promised
 	}
-	if _, isMark := rec.Mark(); isMark || rec.LSN <= c.summarizedLSN {
+	if _, isMark := rec.Mark(); isMark || rec.LSN <= d.summarizedLSN {
 		return
 	}
 	for s := f.chosenUpTo + 1; s <= rec.Chosen; s = max(s, f.chosenUpTo) + 1 {
 		b := f.ballots.at(s)
-		i, _ := slices.BinarySearch(c.snapshotSlots, uint64(s))
+		i, _ := slices.BinarySearch(d.snapshotSlots, uint64(s))
 		switch {
 		case rec.Span.Has(s), b == paxos.Certain:
 			// The entry is safe. Either it is in this record, which is newer than any snapshot
@@ -51,11 +51,11 @@ func (c *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.R
 		case rec.Kind == paxos.Accepted && b == rec.Ballot:
 			// The entry is safe, because the node still follows the leader that proposed it. Only a
 			// later leader could have chosen a different one.
-		case i < len(c.snapshotSlots):
+		case i < len(d.snapshotSlots):
 			// Any snapshot that covers the slot may have come from a peer, or replaced one that
 			// did.
-			f.noteSnapshotInstall(min(paxos.Slot(c.snapshotSlots[i]), rec.Chosen))
-		case b == 0, b.Node() == c.node && b <= c.ballotAtRestart:
+			f.noteSnapshotInstall(min(paxos.Slot(d.snapshotSlots[i]), rec.Chosen))
+		case b == 0, b.Node() == d.node && b <= d.ballotAtRestart:
 			// The log has no entry, or this node proposed the entry as leader and then restarted.
 			// It must have learned of the slot through a snapshot, which is now missing.
 			f.noteSnapshotInstall(rec.Chosen)

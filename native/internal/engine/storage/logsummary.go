@@ -48,60 +48,60 @@ const (
 )
 
 // addRecord adds the next record of the log, whose entries may have been left out.
-func (f *logSummary) addRecord(rec *paxos.Record) {
-	f.lastLSN, f.promised = rec.LSN, max(f.promised, rec.Ballot)
+func (ls *logSummary) addRecord(rec *paxos.Record) {
+	ls.lastLSN, ls.promised = rec.LSN, max(ls.promised, rec.Ballot)
 	installed, _ := rec.Mark()
-	f.noteSnapshotInstall(installed)
-	f.chosenUpTo = max(f.chosenUpTo, rec.Chosen)
-	if !f.ballots.addRecord(rec) {
+	ls.noteSnapshotInstall(installed)
+	ls.chosenUpTo = max(ls.chosenUpTo, rec.Chosen)
+	if !ls.ballots.addRecord(rec) {
 		return
 	}
-	f.maxSlot = max(f.maxSlot, rec.Span.Hi-1)
+	ls.maxSlot = max(ls.maxSlot, rec.Span.Hi-1)
 	if rec.Kind == paxos.Chosen {
-		f.chosenUpTo = max(f.chosenUpTo, rec.Span.Hi-1)
+		ls.chosenUpTo = max(ls.chosenUpTo, rec.Span.Hi-1)
 	}
 }
 
 // noteSnapshotInstall notes that a snapshot has supplied the undecided slots up to s.
-func (f *logSummary) noteSnapshotInstall(s paxos.Slot) {
-	if s > f.chosenUpTo {
-		f.ballots.set(paxos.Span{Lo: f.chosenUpTo + 1, Hi: s + 1}, installedSnapshotBallot)
-		f.chosenUpTo = s
+func (ls *logSummary) noteSnapshotInstall(s paxos.Slot) {
+	if s > ls.chosenUpTo {
+		ls.ballots.set(paxos.Span{Lo: ls.chosenUpTo + 1, Hi: s + 1}, installedSnapshotBallot)
+		ls.chosenUpTo = s
 	}
 }
 
 // noteSegmentsRemoved notes that segments have been removed, whose highest slot was top. The slots
 // more than a window below top were chosen before those segments ended, so no later record holds
 // them.
-func (f *logSummary) noteSegmentsRemoved(top, window paxos.Slot) {
-	f.truncateUpTo(top - min(top, window))
+func (ls *logSummary) noteSegmentsRemoved(top, window paxos.Slot) {
+	ls.truncateUpTo(top - min(top, window))
 }
 
-func (f *logSummary) truncateUpTo(s paxos.Slot) {
-	if s > f.truncatedUpTo {
-		f.truncatedUpTo, f.chosenUpTo = s, max(f.chosenUpTo, s)
-		f.ballots.set(paxos.Span{Lo: 1, Hi: s + 1}, 0)
+func (ls *logSummary) truncateUpTo(s paxos.Slot) {
+	if s > ls.truncatedUpTo {
+		ls.truncatedUpTo, ls.chosenUpTo = s, max(ls.chosenUpTo, s)
+		ls.ballots.set(paxos.Span{Lo: 1, Hi: s + 1}, 0)
 	}
 }
 
 // merge adds other facts about the same log. Each fact only grows as the log does, so it does not
 // matter which of the two are newer.
-func (f *logSummary) merge(other *logSummary) {
-	f.promised, f.maxSlot = max(f.promised, other.promised), max(f.maxSlot, other.maxSlot)
-	f.chosenUpTo = max(f.chosenUpTo, other.chosenUpTo)
-	f.ballots = maxBallotPerSlot(f.ballots, other.ballots)
-	f.truncateUpTo(other.truncatedUpTo)
+func (ls *logSummary) merge(other *logSummary) {
+	ls.promised, ls.maxSlot = max(ls.promised, other.promised), max(ls.maxSlot, other.maxSlot)
+	ls.chosenUpTo = max(ls.chosenUpTo, other.chosenUpTo)
+	ls.ballots = maxBallotPerSlot(ls.ballots, other.ballots)
+	ls.truncateUpTo(other.truncatedUpTo)
 }
 
 // appendTo encodes the facts with at most the given number of runs.
-func (f *logSummary) appendTo(dst []byte, maxRuns int) []byte {
-	runs, omitted := f.ballots, paxos.Slot(0)
+func (ls *logSummary) appendTo(dst []byte, maxRuns int) []byte {
+	runs, omitted := ls.ballots, paxos.Slot(0)
 	if len(runs) > maxRuns {
 		runs = runs[len(runs)-maxRuns:]
 		omitted = runs[0].firstSlot - 1
 	}
-	for _, n := range [...]uint64{logSummaryVersion, uint64(f.promised), uint64(f.maxSlot),
-		uint64(f.chosenUpTo), uint64(f.truncatedUpTo), uint64(omitted), f.writerProcess,
+	for _, n := range [...]uint64{logSummaryVersion, uint64(ls.promised), uint64(ls.maxSlot),
+		uint64(ls.chosenUpTo), uint64(ls.truncatedUpTo), uint64(omitted), ls.writerProcess,
 		uint64(len(runs))} {
 		dst = binary.AppendUvarint(dst, n)
 	}

@@ -40,8 +40,8 @@ type Repair struct {
 
 // AfterReplay marks the directory according to the result of Replay, and begins the repair of any
 // damage that Replay was able to work around. It blocks until the mark is written.
-func (k *Repair) AfterReplay(failure error) error {
-	s, j := k.storage, k.storage.Journal
+func (r *Repair) AfterReplay(failure error) error {
+	s, j := r.storage, r.storage.Journal
 	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
 		return nil
 	}
@@ -52,38 +52,38 @@ func (k *Repair) AfterReplay(failure error) error {
 		return nil
 	}
 	damage := cmp.Or(failure, s.Damage())
-	j.needsDamageMark = damage != nil || k.Active.Load()
+	j.needsDamageMark = damage != nil || r.Active.Load()
 	// If the disk is too full for the mark, the journal tries again.
 	err := s.Log.MarkDamaged(j.needsDamageMark)
 	j.hasDamageMark = j.needsDamageMark == (err == nil)
 	if err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
-	k.votesLostUpTo = 0
+	r.votesLostUpTo = 0
 	if s.LostVotes != nil {
-		k.votesLostUpTo = j.maxSlot
+		r.votesLostUpTo = j.maxSlot
 	}
-	if failure == nil && damage != nil && !k.Active.Load() {
-		k.begin(damage)
+	if failure == nil && damage != nil && !r.Active.Load() {
+		r.begin(damage)
 	}
 	return nil
 }
 
-func (k *Repair) begin(damage error) {
-	k.reportDamage(damage)
-	k.EndSalvage()
-	k.storage.SideFiles.rewriteAll() // whatever has cost one file may have cost these too
+func (r *Repair) begin(damage error) {
+	r.reportDamage(damage)
+	r.EndSalvage()
+	r.storage.SideFiles.rewriteAll() // whatever has cost one file may have cost these too
 }
 
 // beginAgain begins a repair even if one is in progress, because the damage may have hit the files
 // that it has already written. That includes a snapshot whose job has not reported back yet.
-func (k *Repair) beginAgain(damage error) {
-	if !k.Active.Load() {
-		k.begin(damage)
+func (r *Repair) beginAgain(damage error) {
+	if !r.Active.Load() {
+		r.begin(damage)
 		return
 	}
-	k.EndSalvage()
-	k.storage.SideFiles.rewriteAll()
+	r.EndSalvage()
+	r.storage.SideFiles.rewriteAll()
 }
 
 // needsRepair reports whether a read error of a running node calls for a repair. The node could
@@ -95,18 +95,18 @@ func needsRepair(err error) bool {
 
 // beginIfCorrupt begins a repair if err reports damage, unless one is in progress. Other errors,
 // such as a lack of file descriptors, say nothing about the files, so it only logs them.
-func (k *Repair) beginIfCorrupt(err error) {
-	s := k.storage
+func (r *Repair) beginIfCorrupt(err error) {
+	s := r.storage
 	switch {
 	case needsRepair(err):
-		if !k.Active.Load() {
-			k.begin(err)
+		if !r.Active.Load() {
+			r.begin(err)
 		}
 	case err == nil || errors.Is(err, disk.ErrReleased) || disk.Missing(err) ||
 		errors.Is(err, disk.ErrNotDurable):
 		// A peer may ask for data that this node has discarded.
-	case s.loopTurn.Now >= k.nextWarningAt:
-		k.nextWarningAt = s.loopTurn.Now + readWarningInterval
+	case s.loopTurn.Now >= r.nextWarningAt:
+		r.nextWarningAt = s.loopTurn.Now + readWarningInterval
 		s.cfg.Logger.Error("the data directory cannot be read, so a restart may fail",
 			"dir", s.cfg.Dir, "err", err)
 	}
@@ -114,24 +114,24 @@ func (k *Repair) beginIfCorrupt(err error) {
 
 // onLogRecordVerified handles the result of reading a record back. If the record is in the segment
 // that a repair has started, the repair starts over. Earlier segments are already being replaced.
-func (k *Repair) onLogRecordVerified(lsn uint64, err error) {
-	j := k.storage.Journal
+func (r *Repair) onLogRecordVerified(lsn uint64, err error) {
+	j := r.storage.Journal
 	if !needsRepair(err) {
-		k.beginIfCorrupt(err)
+		r.beginIfCorrupt(err)
 	} else if !j.newSegmentDue && lsn >= j.repairSegment.firstLSN {
-		k.begin(err)
+		r.begin(err)
 	}
 }
 
 // safeToRestart reports whether a restart would find every chosen entry, or no snapshot can be
 // written.
-func (k *Repair) safeToRestart() bool {
-	if !k.Active.Load() {
+func (r *Repair) safeToRestart() bool {
+	if !r.Active.Load() {
 		return true
 	}
-	s, j := k.storage, k.storage.Journal
+	s, j := r.storage, r.storage.Journal
 	covered := min(j.repairSegment.maxEarlierSlot, s.replica.Prefix())
-	attempted := k.snapshotStarted && !s.Snapshots.writing
+	attempted := r.snapshotStarted && !s.Snapshots.writing
 	impossible := s.Snapshots.diskWasFull || j.failure.Load() != nil
 	succeeded := !s.Snapshots.lastWriteFailed && !j.newSegmentDue &&
 		s.Files.Inventory().Newest >= covered
@@ -139,40 +139,40 @@ func (k *Repair) safeToRestart() bool {
 }
 
 // BeginSalvage notes that the node must fetch data from its peers before the repair can begin.
-func (k *Repair) BeginSalvage(damage error) {
-	k.salvaging = true
-	k.reportDamage(damage)
+func (r *Repair) BeginSalvage(damage error) {
+	r.salvaging = true
+	r.reportDamage(damage)
 }
 
 // Salvaging reports whether the node is fetching lost data from its peers.
-func (k *Repair) Salvaging() bool { return k.salvaging }
+func (r *Repair) Salvaging() bool { return r.salvaging }
 
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
-func (k *Repair) EndSalvage() {
-	k.salvaging, k.snapshotStarted, k.nextStepAt = false, false, 0
-	k.storage.Journal.newSegmentDue, k.storage.Journal.needsDamageMark = true, true
+func (r *Repair) EndSalvage() {
+	r.salvaging, r.snapshotStarted, r.nextStepAt = false, false, 0
+	r.storage.Journal.newSegmentDue, r.storage.Journal.needsDamageMark = true, true
 }
 
-func (k *Repair) reportDamage(damage error) {
-	k.storage.restartCheck.restarting = false
-	k.Found.Add(1)
-	k.Active.Store(true)
-	k.storage.cfg.Logger.Error(k.Condition().String(), "dir", k.storage.cfg.Dir,
+func (r *Repair) reportDamage(damage error) {
+	r.storage.restartCheck.restarting = false
+	r.Found.Add(1)
+	r.Active.Store(true)
+	r.storage.cfg.Logger.Error(r.Condition().String(), "dir", r.storage.cfg.Dir,
 		"err", snapshot.DescribeDamage(damage))
 }
 
 // Condition describes the repair in progress, if there is one.
-func (k *Repair) Condition() health.Condition {
+func (r *Repair) Condition() health.Condition {
 	switch {
-	case k.salvaging:
-		return health.Salvaging.New().At(k.storage.cfg.Node, false)
-	case k.Active.Load() && k.storage.applyQueue.Applied < k.votesLostUpTo:
+	case r.salvaging:
+		return health.Salvaging.New().At(r.storage.cfg.Node, false)
+	case r.Active.Load() && r.storage.applyQueue.Applied < r.votesLostUpTo:
 		return health.LostVotes.New()
-	case k.Active.Load() && k.storage.Journal.failure.Load() != nil:
+	case r.Active.Load() && r.storage.Journal.failure.Load() != nil:
 		return health.FileDamaged.Saying("a file may be damaged, and cannot be replaced before " +
 			"a restart").Advising("follow the advice about the failed write")
-	case k.Active.Load():
+	case r.Active.Load():
 		return health.FileDamaged.New()
 	}
 	return health.Condition{}
@@ -181,48 +181,48 @@ func (k *Repair) Condition() health.Condition {
 // AwaitedSlot returns the slot that must be chosen before the repair can end, or 0. An old segment
 // may hold a vote for a slot far beyond the last chosen one, and an idle cluster would never reach
 // that slot by itself.
-func (k *Repair) AwaitedSlot() paxos.Slot {
-	s, j := k.storage, k.storage.Journal
-	replacesFiles := k.Active.Load() && !k.salvaging && k.snapshotStarted && !j.newSegmentDue
-	if !replacesFiles || s.loopTurn.Now < k.nextStepAt+diskRetryInterval ||
+func (r *Repair) AwaitedSlot() paxos.Slot {
+	s, j := r.storage, r.storage.Journal
+	replacesFiles := r.Active.Load() && !r.salvaging && r.snapshotStarted && !j.newSegmentDue
+	if !replacesFiles || s.loopTurn.Now < r.nextStepAt+diskRetryInterval ||
 		s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot {
 		return 0
 	}
 	return j.repairSegment.maxEarlierSlot
 }
 
-func (k *Repair) advanceFileReplacement() {
-	s, j, snapshots := k.storage, k.storage.Journal, k.storage.Snapshots
+func (r *Repair) advanceFileReplacement() {
+	s, j, snapshots := r.storage, r.storage.Journal, r.storage.Snapshots
 	switch {
-	case !k.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing():
+	case !r.Active.Load() || s.restartCheck.holdsFiles() || s.diskMayBeFailing():
 	case !j.needsDamageMark: // the files have been replaced, and only the mark is left
 		if !j.hasDamageMark {
-			k.Active.Store(false)
+			r.Active.Store(false)
 			s.cfg.Logger.Warn("the damaged file has been replaced", "dir", s.cfg.Dir)
 		}
 	case snapshots.writing || len(snapshots.rewriteRequests) > 0:
-	case s.loopTurn.Now < max(k.nextStepAt, snapshots.pausedUntil):
-	case !k.snapshotStarted || snapshots.lastWriteFailed:
+	case s.loopTurn.Now < max(r.nextStepAt, snapshots.pausedUntil):
+	case !r.snapshotStarted || snapshots.lastWriteFailed:
 		// Write a snapshot even if one exists for the same slot, because that file may be the
 		// damaged one.
 		snapshots.writing = s.applyQueue.Freeze(0, snapshots.startWriteJob)
-		k.snapshotStarted = snapshots.writing || s.Files.Inventory().Newest == 0
-		k.nextStepAt = s.loopTurn.Now + diskRetryInterval/10
+		r.snapshotStarted = snapshots.writing || s.Files.Inventory().Newest == 0
+		r.nextStepAt = s.loopTurn.Now + diskRetryInterval/10
 	case j.newSegmentDue:
 	case j.firstLSN >= j.repairSegment.firstLSN && s.Files.Inventory().Pruned():
 		j.needsDamageMark = false
 	case s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot: // no old vote is undecided
 		// Truncate the log again, because the segment that the repair has closed may be removable
 		// too. Until now, the only snapshot that covered it may have been the damaged one.
-		k.nextStepAt, j.truncatedUpTo = s.loopTurn.Now+diskRetryInterval, 0
+		r.nextStepAt, j.truncatedUpTo = s.loopTurn.Now+diskRetryInterval, 0
 		snapshots.Rewrite(func(err error) {
 			// If the repair has started over in the meantime, this snapshot does not count.
-			k.snapshotStarted = k.snapshotStarted && err == nil
+			r.snapshotStarted = r.snapshotStarted && err == nil
 			// Skip the pause, so that the repair finishes at the next call of advance. It can
 			// finish only while there is a single snapshot, and the next regular snapshot would add
 			// a second one.
-			if k.snapshotStarted && j.firstLSN >= j.repairSegment.firstLSN {
-				k.nextStepAt = 0
+			if r.snapshotStarted && j.firstLSN >= j.repairSegment.firstLSN {
+				r.nextStepAt = 0
 			}
 		})
 	}

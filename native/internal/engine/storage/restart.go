@@ -74,46 +74,46 @@ func (s *Storage) diskMayBeFailing() bool {
 }
 
 // holdsFiles reports whether a repair must wait, because it would replace files that were checked.
-func (k *restartCheck) holdsFiles() bool { return k.job.Running() || k.restarting }
+func (c *restartCheck) holdsFiles() bool { return c.job.Running() || c.restarting }
 
-func (k *restartCheck) startIfDue() {
-	s := k.storage
-	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= k.nextAt
+func (c *restartCheck) startIfDue() {
+	s := c.storage
+	due := s.Journal.failure.Load() != nil && s.loopTurn.Now >= c.nextAt
 	// The snapshot of a repair must not wait for the end of the pause, and it needs a check first.
-	pauses := s.loopTurn.Now < k.pausedUntil && (k.diskWorks || !s.Repair.Active.Load())
-	filesIdle := !k.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil
+	pauses := s.loopTurn.Now < c.pausedUntil && (c.diskWorks || !s.Repair.Active.Load())
+	filesIdle := !c.holdsFiles() && !s.Snapshots.writing && s.shutdown == nil
 	if due && !pauses && filesIdle {
-		s.loopTurn.Start(&k.job)
+		s.loopTurn.Start(&c.job)
 	}
 }
 
 // run runs in the background.
-func (k *restartCheck) run() {
-	k.bytesRead = 0
+func (c *restartCheck) run() {
+	c.bytesRead = 0
 	// Reading may take long, so probe again in case the fault has returned or a file has gone.
-	probe := k.storage.Log.Probe
-	for _, step := range [...]func() error{probe, k.readLog, k.readSnapshot, probe} {
-		k.err = step()
-		if k.err != nil {
+	probe := c.storage.Log.Probe
+	for _, step := range [...]func() error{probe, c.readLog, c.readSnapshot, probe} {
+		c.err = step()
+		if c.err != nil {
 			return
 		}
 	}
 }
 
-func (k *restartCheck) readLog() error {
-	r, log := k.storage.Log.NewReader(), k.storage.Log.Status()
+func (c *restartCheck) readLog() error {
+	r, log := c.storage.Log.NewReader(), c.storage.Log.Status()
 	for lsn := log.First; lsn <= log.Durable; lsn++ {
 		b, err := r.Read(lsn)
 		if err != nil {
 			return err
 		}
-		k.bytesRead += int64(len(b))
+		c.bytesRead += int64(len(b))
 	}
 	return nil
 }
 
-func (k *restartCheck) readSnapshot() error {
-	s := k.storage
+func (c *restartCheck) readSnapshot() error {
+	s := c.storage
 	slot := s.Files.Inventory().Newest
 	if err := s.Files.CheckNewest(); err != nil || slot == 0 {
 		return err
@@ -124,33 +124,33 @@ func (k *restartCheck) readSnapshot() error {
 	}
 	defer r.Close()
 	n, err := io.Copy(io.Discard, r)
-	k.bytesRead += n
+	c.bytesRead += n
 	return err
 }
 
-func (k *restartCheck) finish() error {
-	s, advice := k.storage, restartAdvice
-	now, damaged := s.loopTurn.Now, errors.As(k.err, new(*disk.CorruptError))
-	k.firstAt = cmp.Or(k.firstAt, now)
-	pause := min(max((now-k.firstAt)/20, minRestartCheckPause), maxRestartCheckPause)
-	k.nextAt = now + pause + paxos.Time(k.bytesRead)*restartCheckPausePerByte
-	k.diskWorks = k.err == nil || damaged
+func (c *restartCheck) finish() error {
+	s, advice := c.storage, restartAdvice
+	now, damaged := s.loopTurn.Now, errors.As(c.err, new(*disk.CorruptError))
+	c.firstAt = cmp.Or(c.firstAt, now)
+	pause := min(max((now-c.firstAt)/20, minRestartCheckPause), maxRestartCheckPause)
+	c.nextAt = now + pause + paxos.Time(c.bytesRead)*restartCheckPausePerByte
+	c.diskWorks = c.err == nil || damaged
 	switch {
 	// A restart would forget that, and could then vote against the promises of the other copy.
 	case s.Duplicated.Load():
 		advice = duplicateAdvice
 	case damaged:
-		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(k.err))
-	case k.err != nil:
-		advice = fmt.Sprintf("a test of the disk has failed too (%v); %s", k.err, waitAdvice)
-	case now < k.pausedUntil:
+		advice = fmt.Sprintf(damageAdvice, snapshot.DescribeDamage(c.err))
+	case c.err != nil:
+		advice = fmt.Sprintf("a test of the disk has failed too (%v); %s", c.err, waitAdvice)
+	case now < c.pausedUntil:
 		advice = pauseAdvice
-	case k.restart != nil && s.shutdown == nil:
-		k.restart()
-		k.restart, k.restarting = nil, true
+	case c.restart != nil && s.shutdown == nil:
+		c.restart()
+		c.restart, c.restarting = nil, true
 	}
-	if advice != k.advice {
-		k.advice, s.Space.healthChanged = advice, true
+	if advice != c.advice {
+		c.advice, s.Space.healthChanged = advice, true
 		s.cfg.Logger.Warn("this node cannot write its log; "+advice, "dir", s.cfg.Dir)
 	}
 	return nil

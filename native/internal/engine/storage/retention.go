@@ -21,16 +21,16 @@ type peerRetention struct {
 
 type peerRetentions [paxos.MaxNodes]peerRetention
 
-func (all *peerRetentions) noteSnapshotFetch(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
-	all[from] = peerRetention{snapshotSlot: slot, keepLogAfter: slot,
+func (rs *peerRetentions) noteSnapshotFetch(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
+	rs[from] = peerRetention{snapshotSlot: slot, keepLogAfter: slot,
 		expiresAt: now + peerRetentionPeriod}
 }
 
-func (all *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
+func (rs *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
 	// Renew the pin only if the peer is making progress. Ignore requests for entries that the
 	// pinned snapshot covers, which the peer keeps sending until it has installed that snapshot.
 	// Also ignore a repeated request, because the peer may be unable to store the entries.
-	p := &all[want.To]
+	p := &rs[want.To]
 	progresses := want.Span.Lo-1 != p.keepLogAfter || p.expiresAt == 0
 	if !want.Snapshot && want.Span.Lo > p.snapshotSlot && progresses {
 		*p = peerRetention{keepLogAfter: want.Span.Lo - 1, expiresAt: now + peerRetentionPeriod}
@@ -40,11 +40,11 @@ func (all *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {
 // slotsToKeep returns the snapshots that must be kept, and the slot after which the log must be
 // kept. It keeps nothing for a peer that lacks disk space, because such a peer may be able to catch
 // up only from a newer, smaller snapshot.
-func (all *peerRetentions) slotsToKeep(now paxos.Time,
+func (rs *peerRetentions) slotsToKeep(now paxos.Time,
 	lacking paxos.NodeSet) (snapshots [paxos.MaxNodes]paxos.Slot, after paxos.Slot) {
 	after = paxos.Forever
-	for i := range all {
-		if p := &all[i]; now >= p.expiresAt || lacking.Has(paxos.NodeID(i)) {
+	for i := range rs {
+		if p := &rs[i]; now >= p.expiresAt || lacking.Has(paxos.NodeID(i)) {
 			p.snapshotSlot = 0
 		} else {
 			snapshots[i], after = p.snapshotSlot, min(after, p.keepLogAfter)
@@ -65,9 +65,9 @@ type restoringPeers [paxos.MaxNodes]struct {
 
 // noteReport takes the last slot that a peer has executed, and the last one that its log holds.
 // This node's log begins after the slot gone.
-func (all *restoringPeers) noteReport(now paxos.Time, from paxos.NodeID, applied, chosen,
+func (ps *restoringPeers) noteReport(now paxos.Time, from paxos.NodeID, applied, chosen,
 	gone paxos.Slot) {
-	p := &all[from]
+	p := &ps[from]
 	// Only a snapshot takes a peer past the start of this log. A peer that is stuck for another
 	// reason, such as a stalled disk, must not make the healthy nodes fill their disks.
 	switch {
@@ -82,11 +82,11 @@ func (all *restoringPeers) noteReport(now paxos.Time, from paxos.NodeID, applied
 }
 
 // logToKeep returns the slot after which these peers need the log.
-func (all *restoringPeers) logToKeep(now paxos.Time, lacking paxos.NodeSet) paxos.Slot {
+func (ps *restoringPeers) logToKeep(now paxos.Time, lacking paxos.NodeSet) paxos.Slot {
 	after := paxos.Forever
-	for i := range all {
-		if now < all[i].expiresAt && !lacking.Has(paxos.NodeID(i)) {
-			after = min(after, all[i].keepLogAfter)
+	for i := range ps {
+		if now < ps[i].expiresAt && !lacking.Has(paxos.NodeID(i)) {
+			after = min(after, ps[i].keepLogAfter)
 		}
 	}
 	return after

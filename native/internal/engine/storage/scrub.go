@@ -59,150 +59,150 @@ func newScrubber(s *Storage) *scrubber {
 }
 
 // pause returns the usual length of a pause, unless the configuration overrides it.
-func (k *scrubber) pause(usual time.Duration) paxos.Time {
-	return paxos.Time(cmp.Or(k.storage.cfg.ScrubPause, usual))
+func (sc *scrubber) pause(usual time.Duration) paxos.Time {
+	return paxos.Time(cmp.Or(sc.storage.cfg.ScrubPause, usual))
 }
 
-func (k *scrubber) rest() paxos.Time {
-	s := k.storage
+func (sc *scrubber) rest() paxos.Time {
+	s := sc.storage
 	hasOnlyCopy := s.HasOnlyCopy != nil && s.HasOnlyCopy()
 	if hasOnlyCopy || (s.SingleCopies != nil && s.SingleCopies() > 0) {
-		return k.pause(onlyCopyScrubRest)
+		return sc.pause(onlyCopyScrubRest)
 	}
-	return k.pause(scrubRest)
+	return sc.pause(scrubRest)
 }
 
-func (k *scrubber) startIfDue() {
-	switch now := k.storage.loopTurn.Now; {
-	case k.readJob.Running():
-	case k.storage.Repair.Active.Load():
-		k.endPass()        // the repair replaces the files of this pass
-		k.restingSince = 0 // the disk has shown damage, so check the new files too
-	case now >= k.nextStepAt:
-		if now >= k.restingSince+k.rest() {
-			k.restingSince = 0
+func (sc *scrubber) startIfDue() {
+	switch now := sc.storage.loopTurn.Now; {
+	case sc.readJob.Running():
+	case sc.storage.Repair.Active.Load():
+		sc.endPass()        // the repair replaces the files of this pass
+		sc.restingSince = 0 // the disk has shown damage, so check the new files too
+	case now >= sc.nextStepAt:
+		if now >= sc.restingSince+sc.rest() {
+			sc.restingSince = 0
 		}
-		k.beginsPass = k.restingSince == 0 && k.logReader == nil
-		k.checksHeaders = k.beginsPass || now >= k.headersDueAt
-		if k.checksHeaders {
-			k.headersDueAt = now + paxos.Time(headerCheckInterval)
+		sc.beginsPass = sc.restingSince == 0 && sc.logReader == nil
+		sc.checksHeaders = sc.beginsPass || now >= sc.headersDueAt
+		if sc.checksHeaders {
+			sc.headersDueAt = now + paxos.Time(headerCheckInterval)
 		}
-		k.storage.loopTurn.Start(&k.readJob)
+		sc.storage.loopTurn.Start(&sc.readJob)
 	}
 }
 
-func (k *scrubber) checkHeadersSoon() { k.nextStepAt, k.headersDueAt = 0, 0 }
+func (sc *scrubber) checkHeadersSoon() { sc.nextStepAt, sc.headersDueAt = 0, 0 }
 
 // checkHeaders finds files that are missing, truncated or replaced, and reads little of each.
-func (k *scrubber) checkHeaders() error {
-	s := k.storage
+func (sc *scrubber) checkHeaders() error {
+	s := sc.storage
 	// If a foreign file has replaced a snapshot, that snapshot is then reported as missing.
 	_, _ = s.Files.SetAsideForeign() // the next check or snapshot tries again
 	err := s.Log.CheckHeads()
-	if err != nil || k.beginsPass { // a pass begins by reading the whole snapshots
+	if err != nil || sc.beginsPass { // a pass begins by reading the whole snapshots
 		return err
 	}
 	return s.Files.CheckEnds()
 }
 
 // queueNewSnapshots adds the snapshots that were written or received since the last step.
-func (k *scrubber) queueNewSnapshots() {
-	current := k.storage.Files.Inventory()
+func (sc *scrubber) queueNewSnapshots() {
+	current := sc.storage.Files.Inventory()
 	for _, slot := range current.Slots() {
 		// The checkpoint of a machine on disk can replace the newest file under the same name.
-		replaced := slot == current.Newest && current != k.lastInventory && !current.Pruned()
-		if replaced || !k.lastInventory.Has(slot) {
-			k.snapshotsLeft = append(k.snapshotsLeft, slot)
+		replaced := slot == current.Newest && current != sc.lastInventory && !current.Pruned()
+		if replaced || !sc.lastInventory.Has(slot) {
+			sc.snapshotsLeft = append(sc.snapshotsLeft, slot)
 		}
 	}
-	k.lastInventory = current
+	sc.lastInventory = current
 }
 
-func (k *scrubber) verifyNextChunk() {
-	s := k.storage
-	if k.beginsPass {
-		k.endPass() // a new snapshot may be open
-		k.logReader, k.lastInventory = s.Log.NewReader(), new(snapshot.Inventory)
-		k.nextLSN = s.Log.First()
-		k.lastLSN = s.Log.Status().Durable
+func (sc *scrubber) verifyNextChunk() {
+	s := sc.storage
+	if sc.beginsPass {
+		sc.endPass() // a new snapshot may be open
+		sc.logReader, sc.lastInventory = s.Log.NewReader(), new(snapshot.Inventory)
+		sc.nextLSN = s.Log.First()
+		sc.lastLSN = s.Log.Status().Durable
 	}
-	if k.checksHeaders {
-		k.damageErr = k.checkHeaders()
+	if sc.checksHeaders {
+		sc.damageErr = sc.checkHeaders()
 	}
-	k.queueNewSnapshots()
-	for left := scrubBytesPerStep; left > 0 && k.damageErr == nil; {
+	sc.queueNewSnapshots()
+	for left := scrubBytesPerStep; left > 0 && sc.damageErr == nil; {
 		var n int
 		switch {
-		case len(k.snapshotsLeft) > 0:
-			n, k.damageErr = k.readSnapshot(left)
-		case k.logReader != nil && k.nextLSN <= k.lastLSN:
-			n, k.damageErr = k.readRecord()
+		case len(sc.snapshotsLeft) > 0:
+			n, sc.damageErr = sc.readSnapshot(left)
+		case sc.logReader != nil && sc.nextLSN <= sc.lastLSN:
+			n, sc.damageErr = sc.readRecord()
 		default:
-			k.endPass()
+			sc.endPass()
 			return
 		}
 		left -= n
 	}
-	if k.damageErr != nil {
-		s.Log.NoteDamage(k.damageErr)
-		k.endPass()
+	if sc.damageErr != nil {
+		s.Log.NoteDamage(sc.damageErr)
+		sc.endPass()
 	}
 }
 
-func (k *scrubber) readSnapshot(most int) (n int, err error) {
-	slot := k.snapshotsLeft[0]
-	if k.snapshotReader == nil {
-		k.snapshotReader, err = k.storage.Log.Snapshots().Open(uint64(slot))
+func (sc *scrubber) readSnapshot(most int) (n int, err error) {
+	slot := sc.snapshotsLeft[0]
+	if sc.snapshotReader == nil {
+		sc.snapshotReader, err = sc.storage.Log.Snapshots().Open(uint64(slot))
 	}
 	// A snapshot that is no longer kept must not delay the check of its successor.
-	if err == nil && k.storage.Files.Inventory().Has(slot) {
+	if err == nil && sc.storage.Files.Inventory().Has(slot) {
 		var read int64
-		if read, err = io.CopyN(io.Discard, k.snapshotReader, int64(most)); err == nil {
+		if read, err = io.CopyN(io.Discard, sc.snapshotReader, int64(most)); err == nil {
 			return most, nil
 		}
 		n = int(read)
 	}
-	k.closeSnapshot()
-	k.snapshotsLeft = k.snapshotsLeft[1:]
+	sc.closeSnapshot()
+	sc.snapshotsLeft = sc.snapshotsLeft[1:]
 	// A snapshot that is removed while it is read looks damaged.
-	if err == io.EOF || !k.storage.Files.Inventory().Has(slot) {
+	if err == io.EOF || !sc.storage.Files.Inventory().Has(slot) {
 		return n, nil
 	}
 	return n, snapshot.MissingAsDamage(slot, err)
 }
 
-func (k *scrubber) readRecord() (n int, err error) {
-	b, err := k.logReader.Read(k.nextLSN)
-	k.nextLSN++
+func (sc *scrubber) readRecord() (n int, err error) {
+	b, err := sc.logReader.Read(sc.nextLSN)
+	sc.nextLSN++
 	if errors.Is(err, disk.ErrReleased) {
-		k.nextLSN, err = k.storage.Log.First(), nil
+		sc.nextLSN, err = sc.storage.Log.First(), nil
 	}
 	return len(b) + entryOverheadBytes, err
 }
 
-func (k *scrubber) closeSnapshot() {
-	if k.snapshotReader != nil {
-		_ = k.snapshotReader.Close() // it was only read
-		k.snapshotReader = nil
+func (sc *scrubber) closeSnapshot() {
+	if sc.snapshotReader != nil {
+		_ = sc.snapshotReader.Close() // it was only read
+		sc.snapshotReader = nil
 	}
 }
 
-func (k *scrubber) endPass() {
-	k.closeSnapshot()
-	k.logReader, k.snapshotsLeft = nil, nil
+func (sc *scrubber) endPass() {
+	sc.closeSnapshot()
+	sc.logReader, sc.snapshotsLeft = nil, nil
 }
 
-func (k *scrubber) onChunkVerified() error {
-	k.storage.Repair.beginIfCorrupt(k.damageErr)
-	switch now := k.storage.loopTurn.Now; {
-	case k.damageErr != nil: // some files were not read, so repeat the pass without a rest
-		k.restingSince, k.damageErr = 0, nil
-		k.nextStepAt = now + k.pause(headerCheckInterval)
-	case k.logReader != nil || len(k.snapshotsLeft) > 0:
-		k.nextStepAt = now + scrubStepInterval
+func (sc *scrubber) onChunkVerified() error {
+	sc.storage.Repair.beginIfCorrupt(sc.damageErr)
+	switch now := sc.storage.loopTurn.Now; {
+	case sc.damageErr != nil: // some files were not read, so repeat the pass without a rest
+		sc.restingSince, sc.damageErr = 0, nil
+		sc.nextStepAt = now + sc.pause(headerCheckInterval)
+	case sc.logReader != nil || len(sc.snapshotsLeft) > 0:
+		sc.nextStepAt = now + scrubStepInterval
 	default:
-		k.restingSince = cmp.Or(k.restingSince, now)
-		k.nextStepAt = min(now+k.pause(scrubPause), k.headersDueAt)
+		sc.restingSince = cmp.Or(sc.restingSince, now)
+		sc.nextStepAt = min(now+sc.pause(scrubPause), sc.headersDueAt)
 	}
 	return nil
 }

@@ -23,9 +23,9 @@ type pendingShutdown struct {
 	damageCheckJob base.Job
 }
 
-// checksDirectory reports whether the last check is due or in progress. k may be nil.
-func (k *pendingShutdown) checksDirectory() bool {
-	return k != nil && (!k.checkStarted || k.damageCheckJob.Running())
+// checksDirectory reports whether the last check is due or in progress. p may be nil.
+func (p *pendingShutdown) checksDirectory() bool {
+	return p != nil && (!p.checkStarted || p.damageCheckJob.Running())
 }
 
 // BeforeStop checks the files once more, and then calls stop. If they are damaged, memory may hold
@@ -42,10 +42,10 @@ func (s *Storage) BeforeStop(stop func()) {
 }
 
 // startLastCheck checks that a restart would find the directory, the log and the newest snapshot.
-func (k *pendingShutdown) startLastCheck(s *Storage) {
+func (p *pendingShutdown) startLastCheck(s *Storage) {
 	var files error
 	directory := s.newDirectoryCheck(true)
-	k.checkStarted, k.damageCheckJob = true, base.Job{Kind: base.DiskJob,
+	p.checkStarted, p.damageCheckJob = true, base.Job{Kind: base.DiskJob,
 		Work: func() {
 			directory.run()
 			if directory.loss != nil {
@@ -67,7 +67,7 @@ func (k *pendingShutdown) startLastCheck(s *Storage) {
 			}
 			return nil
 		}}
-	s.loopTurn.Start(&k.damageCheckJob)
+	s.loopTurn.Start(&p.damageCheckJob)
 }
 
 // checkSegmentEnds reads the last record of each log file, which an outdated copy would lack.
@@ -83,16 +83,16 @@ func (s *Storage) checkSegmentEnds() error {
 }
 
 // stopNodeIfDoneWaiting stops the node if nothing is left to wait for.
-func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
+func (p *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	// Two checks of the directory must not overlap, or the older result could come last. Likewise,
 	// a segment that was started before the damage must not be taken for its replacement.
 	rolling := s.Journal.writeJob.Running() && s.Journal.startingSegment
-	if !k.checkStarted && !s.Space.measureJob.Running() && !rolling {
-		k.startLastCheck(s)
+	if !p.checkStarted && !s.Space.measureJob.Running() && !rolling {
+		p.startLastCheck(s)
 	}
 	var limit paxos.Time
 	switch {
-	case k.checksDirectory():
+	case p.checksDirectory():
 		limit = shutdownCheckTimeout
 		// A slow check proves nothing, so wait for it if the data may depend on its result.
 		if s.Repair.Active.Load() || (s.HasOnlyCopy != nil && s.HasOnlyCopy()) {
@@ -101,7 +101,7 @@ func (k *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	case !s.lacksDirectory() && !s.restartCheck.restarting && !s.Repair.safeToRestart():
 		limit = shutdownSnapshotTimeout
 	}
-	if s.loopTurn.Now >= k.requestedAt+limit {
-		k.stopNode()
+	if s.loopTurn.Now >= p.requestedAt+limit {
+		p.stopNode()
 	}
 }

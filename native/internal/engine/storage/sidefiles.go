@@ -47,23 +47,23 @@ func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
 	return k
 }
 
-func (k *SideFiles) findOrAddMetadataFile(name string) *metadataFile {
-	for _, f := range k.files {
+func (s *SideFiles) findOrAddMetadataFile(name string) *metadataFile {
+	for _, f := range s.files {
 		if f.name == name {
 			return f
 		}
 	}
 	f := &metadataFile{name: name}
-	k.files = append(k.files, f)
+	s.files = append(s.files, f)
 	return f
 }
 
 // Load reads a file at startup. Even an unreadable file then stays as it is until Set is called.
 // Package disk logs any error other than a missing file.
-func (k *SideFiles) Load(name string) ([]byte, error) {
-	b, err := k.dataDir.ReadFile(name)
+func (s *SideFiles) Load(name string) ([]byte, error) {
+	b, err := s.dataDir.ReadFile(name)
 	if !disk.Missing(err) {
-		f := k.findOrAddMetadataFile(name)
+		f := s.findOrAddMetadataFile(name)
 		f.writtenContent = append([]byte{}, b...)
 		f.wantedContent = f.writtenContent
 	}
@@ -85,23 +85,23 @@ func LoadFacts[T any](k *SideFiles, name string) (data T, exists bool) {
 }
 
 // rewriteAll makes Work write every file that should exist again.
-func (k *SideFiles) rewriteAll() { k.rewriteDue = true }
+func (s *SideFiles) rewriteAll() { s.rewriteDue = true }
 
 // Set sets the desired content of a file, which a later call of Work writes. Nil removes the file.
 // The caller must not modify b.
-func (k *SideFiles) Set(name string, b []byte) { k.findOrAddMetadataFile(name).wantedContent = b }
+func (s *SideFiles) Set(name string, b []byte) { s.findOrAddMetadataFile(name).wantedContent = b }
 
 // WriteNow is like Set, but makes the first attempt at once. It blocks, so it is only for startup.
-func (k *SideFiles) WriteNow(name string, b []byte) error {
-	k.Set(name, b)
-	err := k.dataDir.WriteFile(name, b)
-	k.noteResult(metadataFileWrite{k.findOrAddMetadataFile(name), b, err})
+func (s *SideFiles) WriteNow(name string, b []byte) error {
+	s.Set(name, b)
+	err := s.dataDir.WriteFile(name, b)
+	s.noteResult(metadataFileWrite{s.findOrAddMetadataFile(name), b, err})
 	return err
 }
 
 // IsDurable reports whether the content last passed to Set is durable.
-func (k *SideFiles) IsDurable(name string) bool {
-	return k.findOrAddMetadataFile(name).isWritten()
+func (s *SideFiles) IsDurable(name string) bool {
+	return s.findOrAddMetadataFile(name).isWritten()
 }
 
 func (f *metadataFile) isWritten() bool {
@@ -110,48 +110,48 @@ func (f *metadataFile) isWritten() bool {
 }
 
 // Retry makes the next call of Work repeat failed writes without the usual pause.
-func (k *SideFiles) Retry() { k.retryAt = 0 }
+func (s *SideFiles) Retry() { s.retryAt = 0 }
 
 // Work starts writing in the background if any file differs from its desired content.
-func (k *SideFiles) Work() {
-	if k.writeJob.Running() {
+func (s *SideFiles) Work() {
+	if s.writeJob.Running() {
 		return
 	}
-	for _, f := range k.files {
-		due := !f.isWritten() || (k.rewriteDue && len(f.wantedContent) > 0)
-		pauses := f.writeFailed && k.loopTurn.Now < k.retryAt
+	for _, f := range s.files {
+		due := !f.isWritten() || (s.rewriteDue && len(f.wantedContent) > 0)
+		pauses := f.writeFailed && s.loopTurn.Now < s.retryAt
 		if due && !pauses {
-			k.activeWrites = append(k.activeWrites,
+			s.activeWrites = append(s.activeWrites,
 				metadataFileWrite{file: f, content: f.wantedContent})
 		}
 	}
-	k.rewriteDue = false
-	if len(k.activeWrites) > 0 {
-		k.loopTurn.Start(&k.writeJob)
+	s.rewriteDue = false
+	if len(s.activeWrites) > 0 {
+		s.loopTurn.Start(&s.writeJob)
 	}
 }
 
-func (k *SideFiles) writeMetadataFiles() {
-	for i := range k.activeWrites {
-		if w := &k.activeWrites[i]; w.content == nil {
-			if err := k.dataDir.RemoveFile(w.file.name); !disk.Missing(err) {
+func (s *SideFiles) writeMetadataFiles() {
+	for i := range s.activeWrites {
+		if w := &s.activeWrites[i]; w.content == nil {
+			if err := s.dataDir.RemoveFile(w.file.name); !disk.Missing(err) {
 				w.err = err
 			}
 		} else {
-			w.err = k.dataDir.WriteFile(w.file.name, w.content)
+			w.err = s.dataDir.WriteFile(w.file.name, w.content)
 		}
 	}
 }
 
-func (k *SideFiles) onMetadataFilesWritten() error {
-	for _, w := range k.activeWrites {
-		k.noteResult(w)
+func (s *SideFiles) onMetadataFilesWritten() error {
+	for _, w := range s.activeWrites {
+		s.noteResult(w)
 	}
-	k.activeWrites = nil
+	s.activeWrites = nil
 	return nil
 }
 
-func (k *SideFiles) noteResult(w metadataFileWrite) {
+func (s *SideFiles) noteResult(w metadataFileWrite) {
 	f := w.file
 	if w.err == nil {
 		f.writtenContent = w.content
@@ -159,9 +159,9 @@ func (k *SideFiles) noteResult(w metadataFileWrite) {
 		return
 	}
 	if !f.writeFailed {
-		k.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
+		s.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
 			"err", w.err)
 	}
 	f.writeFailed = true
-	k.retryAt = k.loopTurn.Now + base.StatusPeriod
+	s.retryAt = s.loopTurn.Now + base.StatusPeriod
 }

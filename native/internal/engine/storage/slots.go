@@ -13,47 +13,47 @@ type Slots struct {
 const slotsPerIndexPage = 4096
 
 // Add adds the next log record to the index.
-func (x *Slots) Add(rec *paxos.Record) {
+func (ss *Slots) Add(rec *paxos.Record) {
 	if rec.Kind != paxos.Accepted && rec.Kind != paxos.Chosen {
 		return
 	}
 	var page *[slotsPerIndexPage]paxos.LSN
 	for i := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
-		x.maxSlot = max(x.maxSlot, s)
+		ss.maxSlot = max(ss.maxSlot, s)
 		if page == nil || s%slotsPerIndexPage == 0 {
-			page = x.lsnPageForSlot(s)
+			page = ss.lsnPageForSlot(s)
 		}
 		page[s%slotsPerIndexPage] = rec.LSN
 	}
 }
 
 // lsnPageForSlot returns the page for slot s, which it creates if necessary.
-func (x *Slots) lsnPageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
-	if x.lsnPages == nil {
-		x.lsnPages = map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN{}
+func (ss *Slots) lsnPageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
+	if ss.lsnPages == nil {
+		ss.lsnPages = map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN{}
 	}
-	page := x.lsnPages[s/slotsPerIndexPage]
+	page := ss.lsnPages[s/slotsPerIndexPage]
 	if page == nil {
 		page = new([slotsPerIndexPage]paxos.LSN)
-		x.lsnPages[s/slotsPerIndexPage] = page
+		ss.lsnPages[s/slotsPerIndexPage] = page
 	}
 	return page
 }
 
 // Of returns the LSN of the last record with an entry for s, or 0 if there is none.
-func (x *Slots) Of(s paxos.Slot) paxos.LSN {
-	if page := x.lsnPages[s/slotsPerIndexPage]; page != nil {
+func (ss *Slots) Of(s paxos.Slot) paxos.LSN {
+	if page := ss.lsnPages[s/slotsPerIndexPage]; page != nil {
 		return page[s%slotsPerIndexPage]
 	}
 	return 0
 }
 
 // dropLSNPagesUpTo forgets the pages that hold no slot above to.
-func (x *Slots) dropLSNPagesUpTo(to paxos.Slot) {
-	for i := range x.lsnPages {
+func (ss *Slots) dropLSNPagesUpTo(to paxos.Slot) {
+	for i := range ss.lsnPages {
 		if i < (to+1)/slotsPerIndexPage {
-			delete(x.lsnPages, i)
+			delete(ss.lsnPages, i)
 		}
 	}
 }

@@ -70,133 +70,133 @@ func newDiskSpaceMonitor(s *Storage) *Space {
 
 // RefusesWrites reports whether commands that add data should be refused. Any goroutine may call
 // it, and also AnyVoterLow, Low, Full, Tight and Metric.
-func (k *Space) RefusesWrites() bool { return k.refusesWrites.Load() }
+func (sp *Space) RefusesWrites() bool { return sp.refusesWrites.Load() }
 
 // AnyVoterLow reports whether any voter lacks space.
-func (k *Space) AnyVoterLow() bool { return k.anyVoterLow.Load() }
+func (sp *Space) AnyVoterLow() bool { return sp.anyVoterLow.Load() }
 
 // Low reports whether this disk has less free space than must be reserved for snapshots and
 // deletions.
-func (k *Space) Low() bool { return k.belowReserve.Load() }
+func (sp *Space) Low() bool { return sp.belowReserve.Load() }
 
 // Full reports whether writes to the log have been blocked for a while by a full disk, or are
 // impossible for another reason.
-func (k *Space) Full() bool { return k.diskFull.Load() || k.storage.Unwritable() != nil }
+func (sp *Space) Full() bool { return sp.diskFull.Load() || sp.storage.Unwritable() != nil }
 
 // Stalled reports whether a write of the log has been taking too long.
-func (k *Space) Stalled() bool { return k.diskStalled }
+func (sp *Space) Stalled() bool { return sp.diskStalled }
 
 // Tight reports whether the disk has no space to spare.
-func (k *Space) Tight() bool { return k.needsEarlyCleanup.Load() }
+func (sp *Space) Tight() bool { return sp.needsEarlyCleanup.Load() }
 
 // Scarce reports whether optional files should stop growing. That happens well before Low, so that
 // they do not cause writes to be refused. Any goroutine may call it.
-func (k *Space) Scarce() bool { return k.scarce.Load() }
+func (sp *Space) Scarce() bool { return sp.scarce.Load() }
 
 // Metric returns 1 if the disk lacks space, 2 if the log waits for space, and otherwise 0.
-func (k *Space) Metric() float64 {
+func (sp *Space) Metric() float64 {
 	switch {
-	case k.diskFull.Load():
+	case sp.diskFull.Load():
 		return 2
-	case k.belowReserve.Load():
+	case sp.belowReserve.Load():
 		return 1
 	}
 	return 0
 }
 
 // Changed reports whether Conditions has changed since the last call.
-func (k *Space) Changed() (changed bool) {
-	changed, k.healthChanged = k.healthChanged, false
+func (sp *Space) Changed() (changed bool) {
+	changed, sp.healthChanged = sp.healthChanged, false
 	return changed
 }
 
 // Conditions returns the problems of the disk.
-func (k *Space) Conditions() (set health.Set) {
-	switch loss, err := k.storage.directoryLoss.Load(), k.storage.Unwritable(); {
+func (sp *Space) Conditions() (set health.Set) {
+	switch loss, err := sp.storage.directoryLoss.Load(), sp.storage.Unwritable(); {
 	case loss != nil:
 		set.Add(loss.condition())
 	case err != nil:
-		set.Add(unwritableWarning(err, k.storage.restartCheck.advice))
-	case k.diskFull.Load():
+		set.Add(unwritableWarning(err, sp.storage.restartCheck.advice))
+	case sp.diskFull.Load():
 		set.Add(health.DiskFull.New())
-	case k.refusesWrites.Load() && k.hasSpaceLimiter():
-		set.Add(k.writesRefusedWarning())
-	case k.belowReserve.Load():
-		set.Add(k.lowDiskSpaceWarning())
+	case sp.refusesWrites.Load() && sp.hasSpaceLimiter():
+		set.Add(sp.writesRefusedWarning())
+	case sp.belowReserve.Load():
+		set.Add(sp.lowDiskSpaceWarning())
 	}
 	// If every node failed its probes, clients could reach none of them to delete keys.
-	if k.RefusesWrites() && set.Fails(health.Writes) {
+	if sp.RefusesWrites() && set.Fails(health.Writes) {
 		set[0].Name = health.NeededDiskFull
 	}
-	if k.diskStalled {
-		set.Add(k.writeStallWarning())
+	if sp.diskStalled {
+		set.Add(sp.writeStallWarning())
 	}
 	return set
 }
 
 // hasSpaceLimiter reports whether the state machine refuses any commands for lack of space.
-func (k *Space) hasSpaceLimiter() bool {
-	_, ok := k.storage.cfg.Codec.(base.SpaceLimiter)
+func (sp *Space) hasSpaceLimiter() bool {
+	_, ok := sp.storage.cfg.Codec.(base.SpaceLimiter)
 	return ok
 }
 
 // NoteCluster records which voters lack disk space. refuses is true if the remaining voters cannot
 // form a quorum, so that commands that add data must be refused.
-func (k *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
-	k.votersLowOnSpace = lacking
-	k.anyVoterLow.Store(lacking != 0)
-	if k.refusesWrites.Swap(refuses) == refuses || !k.hasSpaceLimiter() {
+func (sp *Space) NoteCluster(lacking paxos.NodeSet, refuses bool) {
+	sp.votersLowOnSpace = lacking
+	sp.anyVoterLow.Store(lacking != 0)
+	if sp.refusesWrites.Swap(refuses) == refuses || !sp.hasSpaceLimiter() {
 		return
 	}
 	if refuses {
-		k.storage.cfg.Logger.Warn(k.writesRefusedWarning().String())
+		sp.storage.cfg.Logger.Warn(sp.writesRefusedWarning().String())
 	} else {
-		k.storage.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
+		sp.storage.cfg.Logger.Warn("enough voters have disk space again, so writes are accepted")
 	}
 }
 
 // ShouldNotLead reports whether this node cannot write its log while the other voters keep choosing
 // slots. Another node should then take over as leader.
-func (k *Space) ShouldNotLead() bool {
-	return (k.Full() || k.diskStalled) && k.storage.replica.Prefix() > k.chosenSlotAtLastWrite
+func (sp *Space) ShouldNotLead() bool {
+	return (sp.Full() || sp.diskStalled) && sp.storage.replica.Prefix() > sp.chosenSlotAtLastWrite
 }
 
 // checkDiskHealth checks whether log writes are stalled or blocked, and starts measuring the free
 // space if that is due.
-func (k *Space) checkDiskHealth() {
-	j, now := k.storage.Journal, k.storage.loopTurn.Now
-	if k.storage.replica.IsOpen() {
-		k.updateWriteStallFlag()
+func (sp *Space) checkDiskHealth() {
+	j, now := sp.storage.Journal, sp.storage.loopTurn.Now
+	if sp.storage.replica.IsOpen() {
+		sp.updateWriteStallFlag()
 	}
-	if j.diskFull != (k.fullSince != 0) {
-		k.measureAt = 0
+	if j.diskFull != (sp.fullSince != 0) {
+		sp.measureAt = 0
 	}
-	k.updateDiskFullFlag()
-	recent := now < k.measureAt &&
-		j.appendedBytes-k.logBytesAtLastCheck < k.storage.cfg.SegmentBytes/16
-	if k.measureJob.Running() || k.storage.shutdown.checksDirectory() || recent {
+	sp.updateDiskFullFlag()
+	recent := now < sp.measureAt &&
+		j.appendedBytes-sp.logBytesAtLastCheck < sp.storage.cfg.SegmentBytes/16
+	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || recent {
 		return
 	}
-	k.measureAt, k.logBytesAtLastCheck = now+spaceCheckInterval, j.appendedBytes
+	sp.measureAt, sp.logBytesAtLastCheck = now+spaceCheckInterval, j.appendedBytes
 	// The disk must hold the last snapshot and the next one, plus three log segments: the current
 	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
 	// that are in flight when writes start to be refused, and for deleting all data.
-	segment, state := k.storage.cfg.SegmentBytes, &k.storage.applyQueue.Summary
-	k.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
-	k.minCapacityBytes = 2*k.nextSnapshotBytes + k.nextSnapshotBytes/4 + state.DeletionBytes +
+	segment, state := sp.storage.cfg.SegmentBytes, &sp.storage.applyQueue.Summary
+	sp.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
+	sp.minCapacityBytes = 2*sp.nextSnapshotBytes + sp.nextSnapshotBytes/4 + state.DeletionBytes +
 		3*segment + segment/4
-	k.directoryCheck = k.storage.newDirectoryCheck(false)
-	k.storage.loopTurn.Start(&k.measureJob)
+	sp.directoryCheck = sp.storage.newDirectoryCheck(false)
+	sp.storage.loopTurn.Start(&sp.measureJob)
 }
 
 // measureFreeDiskSpace runs in the background, and measures the free space.
-func (k *Space) measureFreeDiskSpace() {
-	log, files := k.storage.Log, k.storage.Files
-	k.directoryCheck.run()
-	if k.directoryCheck.loss != nil {
+func (sp *Space) measureFreeDiskSpace() {
+	log, files := sp.storage.Log, sp.storage.Files
+	sp.directoryCheck.run()
+	if sp.directoryCheck.loss != nil {
 		return
 	}
-	if k.needsEarlyCleanup.Load() {
+	if sp.needsEarlyCleanup.Load() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
 	}
@@ -208,61 +208,61 @@ func (k *Space) measureFreeDiskSpace() {
 	if !known {
 		m.freeBytes = math.MaxInt64 / 4 // assume plenty; a full disk will show up as a failed write
 	}
-	if m.freeBytes < k.minCapacityBytes {
+	if m.freeBytes < sp.minCapacityBytes {
 		m.usedBytes = log.Taken()
 	}
-	k.measurement = m
+	sp.measurement = m
 }
 
 // onFreeDiskSpaceMeasured acts on the latest measurement of free space. It updates the low-space
 // flags, and tells the log how much space to leave free.
-func (k *Space) onFreeDiskSpaceMeasured() error {
-	m, s := &k.measurement, k.storage
-	k.directoryCheck.finish()
+func (sp *Space) onFreeDiskSpaceMeasured() error {
+	m, s := &sp.measurement, sp.storage
+	sp.directoryCheck.finish()
 	// A node that waits to join, or for a salvage, does not know yet how much space it needs.
-	if k.directoryCheck.loss != nil || !s.replica.IsOpen() {
+	if sp.directoryCheck.loss != nil || !s.replica.IsOpen() {
 		return nil
 	}
 	if !m.valid {
-		k.measureAt = 0
+		sp.measureAt = 0
 		return nil
 	}
-	k.scarce.Store(m.freeBytes < k.minCapacityBytes+s.cfg.SegmentBytes)
-	k.shortfallBytes = max(k.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
+	sp.scarce.Store(m.freeBytes < sp.minCapacityBytes+s.cfg.SegmentBytes)
+	sp.shortfallBytes = max(sp.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
 	// measurements that find too little space.
-	lacked := k.wasLow
-	k.wasLow = k.shortfallBytes > 0
-	k.setLowDiskSpaceFlag((lacked && k.wasLow) || k.diskFull.Load())
+	lacked := sp.wasLow
+	sp.wasLow = sp.shortfallBytes > 0
+	sp.setLowDiskSpaceFlag((lacked && sp.wasLow) || sp.diskFull.Load())
 
 	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
 	next := free
 	if m.hasSpareSegment {
 		next += segment
 	}
-	k.needsEarlyCleanup.Store(s.Journal.diskFull || k.belowReserve.Load() ||
-		next < k.nextSnapshotBytes+segment)
-	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, k.nextSnapshotBytes))
+	sp.needsEarlyCleanup.Store(s.Journal.diskFull || sp.belowReserve.Load() ||
+		next < sp.nextSnapshotBytes+segment)
+	s.Log.KeepFree(s.Snapshots.bytesToReserve(free, sp.nextSnapshotBytes))
 	return nil
 }
 
 // updateDiskFullFlag updates the flag for a full disk. The log may wait briefly without setting it,
 // for example while a snapshot that will free space is being written.
-func (k *Space) updateDiskFullFlag() {
-	s, now := k.storage, k.storage.loopTurn.Now
+func (sp *Space) updateDiskFullFlag() {
+	s, now := sp.storage, sp.storage.loopTurn.Now
 	switch {
 	case !s.Journal.diskFull:
-		k.fullSince = 0
-	case k.fullSince == 0:
-		k.fullSince = now
+		sp.fullSince = 0
+	case sp.fullSince == 0:
+		sp.fullSince = now
 	}
-	noReliefInSight := !s.Snapshots.writing && now >= k.fullSince+diskRetryInterval
-	long := s.Journal.diskFull && (k.diskFull.Load() || noReliefInSight)
-	if k.diskFull.Load() == long {
+	noReliefInSight := !s.Snapshots.writing && now >= sp.fullSince+diskRetryInterval
+	long := s.Journal.diskFull && (sp.diskFull.Load() || noReliefInSight)
+	if sp.diskFull.Load() == long {
 		return
 	}
-	k.diskFull.Store(long)
-	k.healthChanged, k.measureAt = true, 0
+	sp.diskFull.Store(long)
+	sp.healthChanged, sp.measureAt = true, 0
 	if long {
 		s.cfg.Logger.Error(health.DiskFull.New().String(), "dir", s.cfg.Dir)
 	} else {
@@ -271,50 +271,50 @@ func (k *Space) updateDiskFullFlag() {
 }
 
 // writeStallTimeout is how long a write of the log may take before the disk counts as stalled.
-func (k *Space) writeStallTimeout() time.Duration {
-	return max(2*time.Second, 2*k.storage.cfg.Election)
+func (sp *Space) writeStallTimeout() time.Duration {
+	return max(2*time.Second, 2*sp.storage.cfg.Election)
 }
 
-func (k *Space) writeStallWarning() health.Condition {
+func (sp *Space) writeStallWarning() health.Condition {
 	return health.DiskStalled.Saying("the disk has stalled: a write to the log has taken more "+
-		"than %v, and this node cannot vote until it ends", k.writeStallTimeout())
+		"than %v, and this node cannot vote until it ends", sp.writeStallTimeout())
 }
 
-func (k *Space) updateWriteStallFlag() {
-	s, busy := k.storage, k.storage.Journal.BusyFor()
+func (sp *Space) updateWriteStallFlag() {
+	s, busy := sp.storage, sp.storage.Journal.BusyFor()
 	if busy == 0 && !s.Journal.diskFull && s.Unwritable() == nil {
-		k.chosenSlotAtLastWrite = s.replica.Prefix()
+		sp.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
-	stalled := busy > k.writeStallTimeout()
-	if stalled == k.diskStalled {
+	stalled := busy > sp.writeStallTimeout()
+	if stalled == sp.diskStalled {
 		return
 	}
-	k.diskStalled, k.healthChanged = stalled, true
+	sp.diskStalled, sp.healthChanged = stalled, true
 	if stalled {
-		s.cfg.Logger.Error(k.writeStallWarning().String(), "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(sp.writeStallWarning().String(), "dir", s.cfg.Dir)
 	} else {
 		s.cfg.Logger.Warn("the disk is responding again", "dir", s.cfg.Dir)
 	}
 }
 
-func (k *Space) setLowDiskSpaceFlag(lacks bool) {
-	if k.belowReserve.Swap(lacks) == lacks {
+func (sp *Space) setLowDiskSpaceFlag(lacks bool) {
+	if sp.belowReserve.Swap(lacks) == lacks {
 		return
 	}
-	k.healthChanged = true
-	if c := k.storage.cfg; lacks {
-		c.Logger.Warn(k.lowDiskSpaceWarning().String(), "dir", c.Dir)
+	sp.healthChanged = true
+	if c := sp.storage.cfg; lacks {
+		c.Logger.Warn(sp.lowDiskSpaceWarning().String(), "dir", c.Dir)
 	} else {
 		c.Logger.Warn("the disk has enough free space again", "dir", c.Dir)
 	}
 }
 
-func (k *Space) lowDiskSpaceWarning() health.Condition {
+func (sp *Space) lowDiskSpaceWarning() health.Condition {
 	return health.DiskNearlyFull.New().Advising("free %d MiB, or this node will soon be unable "+
-		"to vote", k.shortfallBytes>>20+1)
+		"to vote", sp.shortfallBytes>>20+1)
 }
 
-func (k *Space) writesRefusedWarning() health.Condition {
+func (sp *Space) writesRefusedWarning() health.Condition {
 	return health.ClusterOutOfSpace.New().Advising("free space on node %s, or delete keys and "+
-		"compact", base.NodesText(k.votersLowOnSpace))
+		"compact", base.NodesText(sp.votersLowOnSpace))
 }

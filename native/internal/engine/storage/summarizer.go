@@ -42,118 +42,118 @@ type unsyncedRecord struct {
 }
 
 // attachStorage connects the journal's summarizer to the rest of an open directory, and returns it.
-func (k *Summarizer) attachStorage(s *Storage) *Summarizer {
-	k.storage, k.logReader = s, s.Log.NewReader()
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeSummaryFile,
-		Done: k.onSummaryFileWritten}
-	return k
+func (sm *Summarizer) attachStorage(s *Storage) *Summarizer {
+	sm.storage, sm.logReader = s, s.Log.NewReader()
+	sm.writeJob = base.Job{Kind: base.DiskJob, Work: sm.writeSummaryFile,
+		Done: sm.onSummaryFileWritten}
+	return sm
 }
 
 // writeInitialLogSummary takes over the facts that the survey has established, and writes them.
 // That adds a summary to a directory of an earlier release. It blocks until the write has ended.
-func (k *Summarizer) writeInitialLogSummary(v *Survey, process uint64) {
-	k.summary, k.identityRecord, k.writingEnabled = v.expectedLog, v.identityRecord, true
-	k.summary.writerProcess = process
-	k.writeLogSummaryNow()
+func (sm *Summarizer) writeInitialLogSummary(v *Survey, process uint64) {
+	sm.summary, sm.identityRecord, sm.writingEnabled = v.expectedLog, v.identityRecord, true
+	sm.summary.writerProcess = process
+	sm.writeLogSummaryNow()
 }
 
 // queueUnsyncedRecord queues a record that was handed to the journal. encoded is its encoding.
-func (k *Summarizer) queueUnsyncedRecord(rec *paxos.Record, encoded []byte) {
+func (sm *Summarizer) queueUnsyncedRecord(rec *paxos.Record, encoded []byte) {
 	w := unsyncedRecord{Record: *rec}
 	w.Entries = nil
 	if rec.Kind == paxos.Format {
 		w.encodedIdentity = bytes.Clone(encoded)
 	}
-	k.unsyncedRecords = append(k.unsyncedRecords, w)
+	sm.unsyncedRecords = append(sm.unsyncedRecords, w)
 }
 
 // summarizeDurableRecords adds the records up to lsn to the facts.
-func (k *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
+func (sm *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 	n := 0
-	for ; n < len(k.unsyncedRecords) && k.unsyncedRecords[n].LSN <= lsn; n++ {
-		w := &k.unsyncedRecords[n]
+	for ; n < len(sm.unsyncedRecords) && sm.unsyncedRecords[n].LSN <= lsn; n++ {
+		w := &sm.unsyncedRecords[n]
 		// The promise and the identity change rarely, and get their second copies at once.
 		if w.encodedIdentity != nil {
-			k.identityRecord, k.nextWriteAt = w.encodedIdentity, 0
-		} else if w.Ballot > k.summary.promised {
-			k.nextWriteAt = 0
+			sm.identityRecord, sm.nextWriteAt = w.encodedIdentity, 0
+		} else if w.Ballot > sm.summary.promised {
+			sm.nextWriteAt = 0
 		}
-		k.summary.addRecord(&w.Record)
+		sm.summary.addRecord(&w.Record)
 	}
-	k.unsyncedRecords = k.unsyncedRecords[:copy(k.unsyncedRecords, k.unsyncedRecords[n:])]
+	sm.unsyncedRecords = sm.unsyncedRecords[:copy(sm.unsyncedRecords, sm.unsyncedRecords[n:])]
 }
 
 // encodeBatchTrailer encodes the facts into buf, for the trailer of the next batch.
-func (k *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
-	return disk.Summary{LSN: uint64(k.summary.lastLSN),
-		Data: k.summary.appendTo(buf[:0], maxTrailerBallotRuns)}
+func (sm *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
+	return disk.Summary{LSN: uint64(sm.summary.lastLSN),
+		Data: sm.summary.appendTo(buf[:0], maxTrailerBallotRuns)}
 }
 
 // Chosen returns the last slot that the durable records show to be chosen.
-func (k *Summarizer) Chosen() paxos.Slot { return k.summary.chosenUpTo }
+func (sm *Summarizer) Chosen() paxos.Slot { return sm.summary.chosenUpTo }
 
 // DueAt returns when the summary must be written next.
-func (k *Summarizer) DueAt() paxos.Time {
-	upToDate := k.summary.lastLSN == k.Recorded && !k.lastWriteFailed
-	if k.writeJob.Running() || upToDate || k.storage.lacksDirectory() {
+func (sm *Summarizer) DueAt() paxos.Time {
+	upToDate := sm.summary.lastLSN == sm.Recorded && !sm.lastWriteFailed
+	if sm.writeJob.Running() || upToDate || sm.storage.lacksDirectory() {
 		return paxos.Never
 	}
-	return k.nextWriteAt
+	return sm.nextWriteAt
 }
 
-func (k *Summarizer) startSummaryWriteIfDue() {
-	if k.storage.loopTurn.Now >= k.DueAt() {
-		k.prepareSummaryWrite()
-		k.storage.loopTurn.Start(&k.writeJob)
+func (sm *Summarizer) startSummaryWriteIfDue() {
+	if sm.storage.loopTurn.Now >= sm.DueAt() {
+		sm.prepareSummaryWrite()
+		sm.storage.loopTurn.Start(&sm.writeJob)
 	}
 }
 
-func (k *Summarizer) prepareSummaryWrite() {
-	k.nextWriteAt = k.storage.loopTurn.Now + logSummaryInterval
-	k.encodedSummary = k.encodeSummary(k.storage.cfg)
+func (sm *Summarizer) prepareSummaryWrite() {
+	sm.nextWriteAt = sm.storage.loopTurn.Now + logSummaryInterval
+	sm.encodedSummary = sm.encodeSummary(sm.storage.cfg)
 }
 
-func (k *Summarizer) encodeSummary(c *base.Config) disk.Summary {
-	return disk.Summary{LSN: uint64(k.summary.lastLSN),
-		Data: appendSegmentHeader(k.summary.appendTo(nil, math.MaxInt), c, 0, k.identityRecord)}
+func (sm *Summarizer) encodeSummary(c *base.Config) disk.Summary {
+	return disk.Summary{LSN: uint64(sm.summary.lastLSN),
+		Data: appendSegmentHeader(sm.summary.appendTo(nil, math.MaxInt), c, 0, sm.identityRecord)}
 }
 
 // writeSummaryFile runs in the background. It also reads the newest record back. A node whose log
 // file was removed or replaced would otherwise keep writing to a file that no restart can find.
-func (k *Summarizer) writeSummaryFile() {
-	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
-	_, k.readBackErr = k.logReader.Read(k.encodedSummary.LSN)
+func (sm *Summarizer) writeSummaryFile() {
+	sm.err = sm.storage.Log.WriteSummary(sm.encodedSummary)
+	_, sm.readBackErr = sm.logReader.Read(sm.encodedSummary.LSN)
 }
 
-func (k *Summarizer) onSummaryFileWritten() error {
-	k.storage.Repair.onLogRecordVerified(k.encodedSummary.LSN, k.readBackErr)
-	k.handleSummaryWriteResult()
+func (sm *Summarizer) onSummaryFileWritten() error {
+	sm.storage.Repair.onLogRecordVerified(sm.encodedSummary.LSN, sm.readBackErr)
+	sm.handleSummaryWriteResult()
 	return nil
 }
 
 // writeLogSummaryNow writes the summary on the caller's goroutine, while the event loop is not
 // running.
-func (k *Summarizer) writeLogSummaryNow() {
-	k.prepareSummaryWrite()
-	k.err = k.storage.Log.WriteSummary(k.encodedSummary)
-	k.handleSummaryWriteResult()
+func (sm *Summarizer) writeLogSummaryNow() {
+	sm.prepareSummaryWrite()
+	sm.err = sm.storage.Log.WriteSummary(sm.encodedSummary)
+	sm.handleSummaryWriteResult()
 }
 
 // handleSummaryWriteResult handles the result of a write. A failure does not stop the node, whose
 // log is intact.
-func (k *Summarizer) handleSummaryWriteResult() {
-	if k.err == nil {
-		k.Recorded = paxos.LSN(k.encodedSummary.LSN)
-	} else if !k.lastWriteFailed {
-		k.storage.cfg.Logger.Warn("the summary of the log cannot be written; until it is, damage "+
-			"to the newest records may go unnoticed", "dir", k.storage.cfg.Dir, "err", k.err)
+func (sm *Summarizer) handleSummaryWriteResult() {
+	if sm.err == nil {
+		sm.Recorded = paxos.LSN(sm.encodedSummary.LSN)
+	} else if !sm.lastWriteFailed {
+		sm.storage.cfg.Logger.Warn("the summary of the log cannot be written; until it is, damage "+
+			"to the newest records may go unnoticed", "dir", sm.storage.cfg.Dir, "err", sm.err)
 	}
-	k.lastWriteFailed = k.err != nil
+	sm.lastWriteFailed = sm.err != nil
 }
 
 // close writes the summary once more, so that any loss is detected after a clean stop.
-func (k *Summarizer) close() {
-	if k.writingEnabled && k.DueAt() != paxos.Never {
-		k.writeLogSummaryNow()
+func (sm *Summarizer) close() {
+	if sm.writingEnabled && sm.DueAt() != paxos.Never {
+		sm.writeLogSummaryNow()
 	}
 }

@@ -86,31 +86,31 @@ func (s *Storage) NewSupplier(send snapshot.Send,
 
 // Supply handles a peer's request for entries, which also acknowledges all earlier entries. Slots
 // that this node received in a snapshot can be supplied only as a snapshot.
-func (k *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
-	k.catchUpStreams[want.To].onFetch(k.storage.loopTurn.Now, want, t, link)
-	k.storage.Snapshots.retention.noteEntryFetch(k.storage.loopTurn.Now, want)
+func (sup *Supplier) Supply(want *paxos.Supply, t frame.Tag, link Link) {
+	sup.catchUpStreams[want.To].onFetch(sup.storage.loopTurn.Now, want, t, link)
+	sup.storage.Snapshots.retention.noteEntryFetch(sup.storage.loopTurn.Now, want)
 }
 
 // Confirm records that a peer has all entries before the slot lacks. It is called for every Fetch
 // message, including those that the replica does not pass on to Supply.
-func (k *Supplier) Confirm(from paxos.NodeID, life paxos.Life, lacks paxos.Slot) {
-	k.catchUpStreams[from].confirm(k.storage.loopTurn.Now, life, lacks)
+func (sup *Supplier) Confirm(from paxos.NodeID, life paxos.Life, lacks paxos.Slot) {
+	sup.catchUpStreams[from].confirm(sup.storage.loopTurn.Now, life, lacks)
 }
 
 // Streams reports whether old entries are currently being streamed to a peer.
-func (k *Supplier) Streams(to paxos.NodeID) bool {
-	return k.catchUpStreams[to].active(k.storage.loopTurn.Now)
+func (sup *Supplier) Streams(to paxos.NodeID) bool {
+	return sup.catchUpStreams[to].active(sup.storage.loopTurn.Now)
 }
 
 // OnFetchSnapshot handles a peer's request for a piece of a snapshot.
-func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
-	k.storage.Snapshots.retention.noteSnapshotFetch(k.storage.loopTurn.Now, from, f.Snapshot)
-	k.storage.Exports.markSnapshotFetched(f.Snapshot)
-	if f.Snapshot == snapshot.Any && k.storage.applyQueue.Disk != nil {
-		k.storage.Exports.notePeerNeedsSlot(1)
+func (sup *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
+	sup.storage.Snapshots.retention.noteSnapshotFetch(sup.storage.loopTurn.Now, from, f.Snapshot)
+	sup.storage.Exports.markSnapshotFetched(f.Snapshot)
+	if f.Snapshot == snapshot.Any && sup.storage.applyQueue.Disk != nil {
+		sup.storage.Exports.notePeerNeedsSlot(1)
 	}
-	if len(k.queuedRequests) < maxQueuedPieceRequests {
-		k.queuedRequests = append(k.queuedRequests,
+	if len(sup.queuedRequests) < maxQueuedPieceRequests {
+		sup.queuedRequests = append(sup.queuedRequests,
 			catchUpRequest{entryRequest: paxos.Supply{To: from}, clusterTag: f.Tag,
 				snapshotSlot: f.Snapshot, wantsSnapshotPiece: true, snapshotOffset: f.Offset})
 	}
@@ -118,26 +118,27 @@ func (k *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 
 // Work starts reading in the background if there is anything to send. It skips peers that are not
 // connected yet, because a peer's request may arrive before this node has dialed it.
-func (k *Supplier) Work(connected func() paxos.NodeSet) {
-	if k.readJob.Running() {
+func (sup *Supplier) Work(connected func() paxos.NodeSet) {
+	if sup.readJob.Running() {
 		return
 	}
-	for i := range k.catchUpStreams {
-		if s := &k.catchUpStreams[i]; s.readDue && connected().Has(paxos.NodeID(i)) {
-			k.queuedRequests = append(k.queuedRequests, k.nextCatchUpRequest(s))
+	for i := range sup.catchUpStreams {
+		if s := &sup.catchUpStreams[i]; s.readDue && connected().Has(paxos.NodeID(i)) {
+			sup.queuedRequests = append(sup.queuedRequests, sup.nextCatchUpRequest(s))
 		}
 	}
-	if len(k.queuedRequests) > 0 {
-		k.activeRequests, k.queuedRequests, k.stateDiverged = k.queuedRequests, nil, k.Diverged
-		k.storage.loopTurn.Start(&k.readJob)
+	if len(sup.queuedRequests) > 0 {
+		sup.activeRequests, sup.queuedRequests = sup.queuedRequests, nil
+		sup.stateDiverged = sup.Diverged
+		sup.storage.loopTurn.Start(&sup.readJob)
 	}
 }
 
-func (k *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
-	limits := &k.storage.cfg.Limits
+func (sup *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
+	limits := &sup.storage.cfg.Limits
 	w := catchUpRequest{entryRequest: s.lastRequest, clusterTag: s.clusterTag,
 		maxBytes:     s.remainingWindowBytes(),
-		snapshotSlot: k.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot}
+		snapshotSlot: sup.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot}
 	w.entryRequest.Span.Lo, s.readDue = s.nextSlot, false
 	count := maxBatchesPerRead * limits.BatchEntries
 	if !s.link.Streams {
@@ -145,61 +146,61 @@ func (k *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
 	}
 	if !s.lastRequest.Snapshot {
 		for i := range paxos.Slot(min(w.entryRequest.Span.Len(), uint64(count))) {
-			w.lsns = append(w.lsns, k.storage.Journal.slotIndex.Of(s.nextSlot+i))
+			w.lsns = append(w.lsns, sup.storage.Journal.slotIndex.Of(s.nextSlot+i))
 		}
 	}
 	return w
 }
 
-func (k *Supplier) readCatchUpData() {
-	for i := range k.activeRequests {
-		w := &k.activeRequests[i]
+func (sup *Supplier) readCatchUpData() {
+	for i := range sup.activeRequests {
+		w := &sup.activeRequests[i]
 		var err error
 		if !w.wantsSnapshotPiece {
-			w.entries, w.readErr = k.readEntries(w)
+			w.entries, w.readErr = sup.readEntries(w)
 		}
 		switch {
-		case k.stateDiverged:
+		case sup.stateDiverged:
 		case w.wantsSnapshotPiece:
-			err = k.snapshotSupplier.Piece(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
+			err = sup.snapshotSupplier.Piece(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
 				w.snapshotOffset)
 		case w.readErr != nil && len(w.entries) == 0:
 			w.snapshotOffered = true
-			err = k.snapshotSupplier.Offer(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
+			err = sup.snapshotSupplier.Offer(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
 				w.entryRequest.Span.Lo)
 		}
-		if err != nil && k.storage.applyQueue.Disk != nil {
-			k.reportCatchUpReadError(w.entryRequest.To, err)
+		if err != nil && sup.storage.applyQueue.Disk != nil {
+			sup.reportCatchUpReadError(w.entryRequest.To, err)
 			w.exportUnreadable = true
 		} else if err != nil {
-			k.storage.Log.NoteDamage(err)
-			k.reportCatchUpReadError(w.entryRequest.To, err)
+			sup.storage.Log.NoteDamage(err)
+			sup.reportCatchUpReadError(w.entryRequest.To, err)
 			w.readErr = errors.Join(w.readErr, err)
 		}
 	}
 }
 
-func (k *Supplier) onCatchUpDataRead() error {
-	for i := range k.activeRequests {
-		w := &k.activeRequests[i]
+func (sup *Supplier) onCatchUpDataRead() error {
+	for i := range sup.activeRequests {
+		w := &sup.activeRequests[i]
 		if len(w.entries) > 0 {
-			k.sendCatchUpEntries(w)
+			sup.sendCatchUpEntries(w)
 		}
 		if w.exportUnreadable {
-			k.storage.Exports.markAllSnapshotsDamaged()
-		} else if w.snapshotOffered && k.storage.applyQueue.Disk != nil {
-			k.storage.Exports.notePeerNeedsSlot(w.entryRequest.Span.Lo)
+			sup.storage.Exports.markAllSnapshotsDamaged()
+		} else if w.snapshotOffered && sup.storage.applyQueue.Disk != nil {
+			sup.storage.Exports.notePeerNeedsSlot(w.entryRequest.Span.Lo)
 		}
 		// A repair writes a new snapshot, which the peer can fetch instead of the damaged file.
-		k.storage.Repair.beginIfCorrupt(w.readErr)
+		sup.storage.Repair.beginIfCorrupt(w.readErr)
 	}
-	k.activeRequests = nil
+	sup.activeRequests = nil
 	return nil
 }
 
 // sendCatchUpEntries sends the entries that were read, in as many messages as they need.
-func (k *Supplier) sendCatchUpEntries(w *catchUpRequest) {
-	s, limits := &k.catchUpStreams[w.entryRequest.To], &k.storage.cfg.Limits
+func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
+	s, limits := &sup.catchUpStreams[w.entryRequest.To], &sup.storage.cfg.Limits
 	if s.nextSlot != w.entryRequest.Span.Lo || s.lastRequest.Life != w.entryRequest.Life {
 		return // the peer has asked for something else meanwhile
 	}
@@ -213,7 +214,7 @@ func (k *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 			size += len(entries[n].Data)
 		}
 		w.entryRequest.Span.Lo = s.nextSlot
-		k.onEntriesRead(&w.entryRequest, entries[:n])
+		sup.onEntriesRead(&w.entryRequest, entries[:n])
 		s.noteSent(n, size+n*entryOverheadBytes)
 		entries = entries[n:]
 	}
@@ -221,11 +222,11 @@ func (k *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 
 // reportCatchUpReadError logs a read error. It logs the same error at most once a minute, because
 // the peer keeps repeating its request.
-func (k *Supplier) reportCatchUpReadError(to paxos.NodeID, err error) {
-	text, now := err.Error(), k.storage.cfg.Now()
-	if text != k.lastLoggedError || now-k.errorLoggedAt >= paxos.Time(time.Minute) {
-		k.lastLoggedError, k.errorLoggedAt = text, now
-		k.storage.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err",
+func (sup *Supplier) reportCatchUpReadError(to paxos.NodeID, err error) {
+	text, now := err.Error(), sup.storage.cfg.Now()
+	if text != sup.lastLoggedError || now-sup.errorLoggedAt >= paxos.Time(time.Minute) {
+		sup.lastLoggedError, sup.errorLoggedAt = text, now
+		sup.storage.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err",
 			snapshot.DescribeDamage(err))
 	}
 }
@@ -236,22 +237,22 @@ const entryOverheadBytes = 24
 // readEntries copies the requested entries from the log until the budget is used up. It stops
 // without an error at a record that is not durable yet. It stops with disk.ErrReleased at a slot
 // whose record has been removed or never existed.
-func (k *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err error) {
+func (sup *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err error) {
 	if w.entryRequest.Snapshot {
 		return nil, disk.ErrReleased
 	}
-	k.lastRecord = paxos.Record{}
+	sup.lastRecord = paxos.Record{}
 	for i, budget := 0, w.maxBytes; i < len(w.lsns) && budget > 0; i++ {
 		if w.lsns[i] == 0 {
 			return entries, disk.ErrReleased
 		}
-		if err := k.loadLogRecord(w.lsns[i]); err != nil {
+		if err := sup.loadLogRecord(w.lsns[i]); err != nil {
 			if errors.Is(err, disk.ErrNotDurable) || errors.Is(err, disk.ErrClosed) {
 				err = nil // the peer asks again
 			}
 			return entries, err
 		}
-		e := k.lastRecord.Entries[w.entryRequest.Span.Lo+paxos.Slot(i)-k.lastRecord.Span.Lo]
+		e := sup.lastRecord.Entries[w.entryRequest.Span.Lo+paxos.Slot(i)-sup.lastRecord.Span.Lo]
 		e.Data = bytes.Clone(e.Data)
 		entries, budget = append(entries, e), budget-len(e.Data)-entryOverheadBytes
 	}
@@ -259,14 +260,14 @@ func (k *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err er
 }
 
 // loadLogRecord reads a record, unless it is the one that was read last.
-func (k *Supplier) loadLogRecord(lsn paxos.LSN) error {
-	if k.lastRecord.LSN == lsn {
+func (sup *Supplier) loadLogRecord(lsn paxos.LSN) error {
+	if sup.lastRecord.LSN == lsn {
 		return nil
 	}
-	b, err := k.logReader.Read(uint64(lsn))
+	b, err := sup.logReader.Read(uint64(lsn))
 	if err != nil {
 		return err
 	}
-	_, err = paxos.DecodeRecord(b, &k.lastRecord, k.entryBuf)
+	_, err = paxos.DecodeRecord(b, &sup.lastRecord, sup.entryBuf)
 	return err
 }

@@ -112,113 +112,113 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 }
 
 // scanLogRecords collects the facts about the readable records, and lists the gaps between them.
-func (v *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) error {
-	r, bounded := &v.readableLog, 0 // bounded counts the gaps that a record has followed
+func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) error {
+	r, bounded := &sv.readableLog, 0 // bounded counts the gaps that a record has followed
 	onHeader := func(at disk.Segment) error {
 		h, err := ParseHeader(at.Head, s.cfg.Codec.Format().Magic)
 		r.maxSlot = max(r.maxSlot, h.Top)
-		r.promised = max(r.promised, v.keepNewestDiskIdentity(h.Format))
+		r.promised = max(r.promised, sv.keepNewestDiskIdentity(h.Format))
 		if at.First == s.Log.First() {
-			v.maxRemovedSlot = max(v.maxRemovedSlot, h.Top)
-			r.noteSegmentsRemoved(h.Top, v.windowSlots)
+			sv.maxRemovedSlot = max(sv.maxRemovedSlot, h.Top)
+			r.noteSegmentsRemoved(h.Top, sv.windowSlots)
 		}
-		for i := range v.lostRanges {
-			g := &v.lostRanges[i]
+		for i := range sv.lostRanges {
+			g := &sv.lostRanges[i]
 			g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, h.Top), true
 		}
 		return err
 	}
 	onGap := func(g disk.Gap) error {
-		v.lostRanges = append(v.lostRanges,
+		sv.lostRanges = append(sv.lostRanges,
 			logGap{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
 		return nil
 	}
 	return s.Log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
-		rec, err := v.decodeLogRecord(lsn, b)
+		rec, err := sv.decodeLogRecord(lsn, b)
 		if err != nil {
 			return fmt.Errorf("node: record %d of %s: %w", lsn, s.cfg.Dir, err)
 		}
 		if rec.Kind == paxos.Format {
-			v.keepNewestDiskIdentity(b)
+			sv.keepNewestDiskIdentity(b)
 		}
 		installs.inferSnapshotInstall(r, rec)
 		r.addRecord(rec)
-		v.slotIndex.Add(rec)
-		v.readableBallots.addRecord(rec)
+		sv.slotIndex.Add(rec)
+		sv.readableBallots.addRecord(rec)
 		for i := range rec.Entries {
 			if rec.Kind != paxos.Format && rec.Entries[i].Kind == paxos.Configure {
-				v.Reconfigured = true
+				sv.Reconfigured = true
 			}
 		}
 		// A record never holds a slot that is more than a window above the chosen prefix.
-		for ; bounded < len(v.lostRanges) && v.windowSlots != 0; bounded++ {
-			v.lostRanges[bounded].maxSlot = min(v.lostRanges[bounded].maxSlot,
-				r.chosenUpTo+v.windowSlots)
+		for ; bounded < len(sv.lostRanges) && sv.windowSlots != 0; bounded++ {
+			sv.lostRanges[bounded].maxSlot = min(sv.lostRanges[bounded].maxSlot,
+				r.chosenUpTo+sv.windowSlots)
 		}
 		// Ballots never decrease in a log, so a later vote or promise implies a lost promise.
-		gaps := v.lostRanges
+		gaps := sv.lostRanges
 		for i := len(gaps) - 1; rec.Ballot != 0 && i >= 0 && !gaps[i].laterPromiseKnown; i-- {
 			gaps[i].laterPromiseKnown = true
 		}
-		v.lastRecord.LSN = 0 // its entries point into a buffer that is about to be reused
+		sv.lastRecord.LSN = 0 // its entries point into a buffer that is about to be reused
 		return nil
 	})
 }
 
-// decodeLogRecord decodes a record of the log into v.lastRecord.
-func (v *Survey) decodeLogRecord(lsn uint64, b []byte) (*paxos.Record, error) {
-	if most := len(b) / paxos.EntryHeaderBytes; len(v.entryBuf) < most {
-		v.entryBuf = make([]paxos.Entry, min(2*most, maxBatchEntries))
+// decodeLogRecord decodes a record of the log into sv.lastRecord.
+func (sv *Survey) decodeLogRecord(lsn uint64, b []byte) (*paxos.Record, error) {
+	if most := len(b) / paxos.EntryHeaderBytes; len(sv.entryBuf) < most {
+		sv.entryBuf = make([]paxos.Entry, min(2*most, maxBatchEntries))
 	}
-	n, err := paxos.DecodeRecord(b, &v.lastRecord, v.entryBuf)
-	if err == nil && (n != len(b) || uint64(v.lastRecord.LSN) != lsn) {
+	n, err := paxos.DecodeRecord(b, &sv.lastRecord, sv.entryBuf)
+	if err == nil && (n != len(b) || uint64(sv.lastRecord.LSN) != lsn) {
 		err = errors.New("its length or sequence number does not match its position in the log")
 	}
 	if err != nil {
-		v.lastRecord.LSN = 0
+		sv.lastRecord.LSN = 0
 	}
-	return &v.lastRecord, err
+	return &sv.lastRecord, err
 }
 
 // keepNewestDiskIdentity keeps an encoded Format record unless one with a higher incarnation is
 // known. It returns the promise that the record holds.
-func (v *Survey) keepNewestDiskIdentity(b []byte) paxos.Ballot {
+func (sv *Survey) keepNewestDiskIdentity(b []byte) paxos.Ballot {
 	id, err := parseDiskIdentity(b)
 	if err != nil {
 		return 0
 	}
-	if kept, _ := parseDiskIdentity(v.identityRecord); id.incarnation >= kept.incarnation {
-		v.identityRecord = append(v.identityRecord[:0], b...)
-		v.windowSlots = paxos.Slot(id.genesis.Limits.Window)
+	if kept, _ := parseDiskIdentity(sv.identityRecord); id.incarnation >= kept.incarnation {
+		sv.identityRecord = append(sv.identityRecord[:0], b...)
+		sv.windowSlots = paxos.Slot(id.genesis.Limits.Window)
 	}
 	return id.record.Ballot
 }
 
 // isLatestRecordReadable reports whether the last readable record for slot s is the last that the
 // log had for it.
-func (v *Survey) isLatestRecordReadable(s paxos.Slot) bool {
-	b := v.readableBallots.at(s)
-	return s > v.expectedLog.truncatedUpTo && b != 0 && b >= v.expectedLog.ballots.at(s)
+func (sv *Survey) isLatestRecordReadable(s paxos.Slot) bool {
+	b := sv.readableBallots.at(s)
+	return s > sv.expectedLog.truncatedUpTo && b != 0 && b >= sv.expectedLog.ballots.at(s)
 }
 
 // HasChosen reports whether the log holds the chosen entry of slot s.
-func (v *Survey) HasChosen(s paxos.Slot) bool {
-	return s <= v.expectedLog.chosenUpTo && v.isLatestRecordReadable(s)
+func (sv *Survey) HasChosen(s paxos.Slot) bool {
+	return s <= sv.expectedLog.chosenUpTo && sv.isLatestRecordReadable(s)
 }
 
 // HasVote reports whether the log holds the entry that was accepted in slot s at ballot b.
-func (v *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
-	return b != 0 && v.readableBallots.at(s) == b
+func (sv *Survey) HasVote(s paxos.Slot, b paxos.Ballot) bool {
+	return b != 0 && sv.readableBallots.at(s) == b
 }
 
 // ChosenVote returns the ballot at which this node accepted the chosen entry of slot s, or
 // paxos.Certain if it did not accept that entry or the ballot is unknown.
-func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
+func (sv *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 	// A peer takes the ballot as proof that its own vote is chosen.
-	if s > v.expectedLog.chosenUpTo {
+	if s > sv.expectedLog.chosenUpTo {
 		return paxos.Certain
 	}
-	if b := v.expectedLog.ballots.at(s); b != 0 && b != installedSnapshotBallot {
+	if b := sv.expectedLog.ballots.at(s); b != 0 && b != installedSnapshotBallot {
 		return b
 	}
 	return paxos.Certain
@@ -226,10 +226,10 @@ func (v *Survey) ChosenVote(s paxos.Slot) paxos.Ballot {
 
 // snapshotCoveringSlot returns the slot of the snapshot that holds slot s in place of the log, or 0
 // if the log should hold it.
-func (v *Survey) snapshotCoveringSlot(s paxos.Slot) paxos.Slot {
-	switch m := v.expectedLog.ballots; {
-	case s <= v.expectedLog.truncatedUpTo, s <= v.maxRemovedSlot && v.readableBallots.at(s) == 0:
-		return max(v.expectedLog.truncatedUpTo, v.maxRemovedSlot)
+func (sv *Survey) snapshotCoveringSlot(s paxos.Slot) paxos.Slot {
+	switch m := sv.expectedLog.ballots; {
+	case s <= sv.expectedLog.truncatedUpTo, s <= sv.maxRemovedSlot && sv.readableBallots.at(s) == 0:
+		return max(sv.expectedLog.truncatedUpTo, sv.maxRemovedSlot)
 	case m.at(s) == installedSnapshotBallot:
 		return m[m.indexOfRangeAfterSlot(s)].firstSlot - 1
 	}
@@ -237,9 +237,9 @@ func (v *Survey) snapshotCoveringSlot(s paxos.Slot) paxos.Slot {
 }
 
 // LastMissing returns the highest chosen slot whose entry the log does not hold, or 0.
-func (v *Survey) LastMissing() paxos.Slot {
-	s := v.expectedLog.chosenUpTo
-	for v.HasChosen(s) {
+func (sv *Survey) LastMissing() paxos.Slot {
+	s := sv.expectedLog.chosenUpTo
+	for sv.HasChosen(s) {
 		s--
 	}
 	return s
@@ -247,24 +247,24 @@ func (v *Survey) LastMissing() paxos.Slot {
 
 // Entry reads the last readable entry of slot s, which must have one. The entry's data is valid
 // until the next call. Entry fails if the record was damaged after the survey.
-func (v *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
-	if lsn := v.slotIndex.Of(s); v.lastRecord.LSN != lsn {
-		v.lastRecord.LSN = 0
-		b, err := v.logReader.Read(uint64(lsn))
+func (sv *Survey) Entry(s paxos.Slot) (paxos.Entry, error) {
+	if lsn := sv.slotIndex.Of(s); sv.lastRecord.LSN != lsn {
+		sv.lastRecord.LSN = 0
+		b, err := sv.logReader.Read(uint64(lsn))
 		if err == nil {
-			_, err = v.decodeLogRecord(uint64(lsn), b)
+			_, err = sv.decodeLogRecord(uint64(lsn), b)
 		}
 		if err != nil {
 			return paxos.Entry{}, err
 		}
 	}
-	return v.lastRecord.Entries[s-v.lastRecord.Span.Lo], nil
+	return sv.lastRecord.Entries[s-sv.lastRecord.Span.Lo], nil
 }
 
 // logDamageAtSlot returns the damage that has cost the entry of slot s, or nil if no gap can have
 // held it.
-func (v *Survey) logDamageAtSlot(s paxos.Slot) error {
-	for _, g := range slices.Backward(v.lostRanges) {
+func (sv *Survey) logDamageAtSlot(s paxos.Slot) error {
+	for _, g := range slices.Backward(sv.lostRanges) {
 		if g.priorChosenPrefix < s && s <= g.maxSlot {
 			return g.Err
 		}

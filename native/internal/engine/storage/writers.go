@@ -69,15 +69,15 @@ func UsedByRelease05(dir string) bool {
 }
 
 // indexOfWriter returns the position of a process in the list, or -1.
-func (h *logWritersFile) indexOfWriter(process uint64) int {
-	return slices.IndexFunc(h.Writers, func(w logWriterJSON) bool { return w.Process == process })
+func (f *logWritersFile) indexOfWriter(process uint64) int {
+	return slices.IndexFunc(f.Writers, func(w logWriterJSON) bool { return w.Process == process })
 }
 
 // lastKeptLSNOfWriter returns the last record of a process that the next process has kept. It
 // returns the highest possible LSN if no later process is known.
-func (h *logWritersFile) lastKeptLSNOfWriter(process uint64) paxos.LSN {
-	if i := h.indexOfWriter(process); i >= 0 && i+1 < len(h.Writers) {
-		return paxos.LSN(h.Writers[i+1].After)
+func (f *logWritersFile) lastKeptLSNOfWriter(process uint64) paxos.LSN {
+	if i := f.indexOfWriter(process); i >= 0 && i+1 < len(f.Writers) {
+		return paxos.LSN(f.Writers[i+1].After)
 	}
 	return math.MaxUint64
 }

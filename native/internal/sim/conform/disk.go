@@ -12,13 +12,13 @@ type pendingWrite struct {
 	value  value
 }
 
-func (d *nodeTracker) addPendingWrite(rec *paxos.Record) {
+func (t *nodeTracker) addPendingWrite(rec *paxos.Record) {
 	switch rec.Kind {
 	case paxos.Promised:
-		d.pendingWrites = append(d.pendingWrites, pendingWrite{lsn: rec.LSN, ballot: rec.Ballot})
+		t.pendingWrites = append(t.pendingWrites, pendingWrite{lsn: rec.LSN, ballot: rec.Ballot})
 	case paxos.Accepted:
 		for i := range rec.Entries {
-			d.pendingWrites = append(d.pendingWrites,
+			t.pendingWrites = append(t.pendingWrites,
 				pendingWrite{rec.LSN, rec.Ballot, rec.Span.Lo + slot(i),
 					hashEntry(&rec.Entries[i])})
 		}
@@ -119,9 +119,9 @@ func (m *Monitor) checkVotesAfterRestart(d *nodeTracker) {
 
 // acceptedEntryInMemory returns the entry that the replica has in memory for slot s, or zeros if it
 // has none.
-func (d *nodeTracker) acceptedEntryInMemory(s slot) (ballot, value) {
+func (t *nodeTracker) acceptedEntryInMemory(s slot) (ballot, value) {
 	var e paxos.Entry
-	if b := d.replica.Accepted(s, &e); b != 0 {
+	if b := t.replica.Accepted(s, &e); b != 0 {
 		return b, hashEntry(&e)
 	}
 	return 0, 0

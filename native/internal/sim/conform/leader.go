@@ -22,16 +22,16 @@ type promisedSlotRange struct {
 	slots    paxos.Span
 }
 
-func (in *ballotReplies) addPromisedSlotRange(from node, lo, hi slot) {
+func (r *ballotReplies) addPromisedSlotRange(from node, lo, hi slot) {
 	if p := (promisedSlotRange{from,
-		paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(in.promiseParts, p) {
-		in.promiseParts = append(in.promiseParts, p)
+		paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(r.promiseParts, p) {
+		r.promiseParts = append(r.promiseParts, p)
 	}
 }
 
 // promisersFor returns the nodes whose promises for slot s have arrived.
-func (in *ballotReplies) promisersFor(s slot) (q nodes) {
-	for _, p := range in.promiseParts {
+func (r *ballotReplies) promisersFor(s slot) (q nodes) {
+	for _, p := range r.promiseParts {
 		if p.slots.Has(s) {
 			q |= p.acceptor.asSet()
 		}
@@ -39,8 +39,8 @@ func (in *ballotReplies) promisersFor(s slot) (q nodes) {
 	return q
 }
 
-func (d *nodeTracker) leadsOrCampaignsAt(b ballot) bool {
-	return d.replica.Role() != paxos.Follower && d.replica.Ballot() == b
+func (t *nodeTracker) leadsOrCampaignsAt(b ballot) bool {
+	return t.replica.Role() != paxos.Follower && t.replica.Ballot() == b
 }
 
 // onCampaign translates a candidate's own promise, which never appears as a message.

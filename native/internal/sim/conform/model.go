@@ -28,13 +28,13 @@ const maxNodes = 64
 
 func (n node) asSet() nodes { return 1 << n }
 
-func (q nodes) String() string { return fmt.Sprintf("%#b", uint64(q)) }
-func (v value) String() string { return fmt.Sprintf("%#x", uint64(v)) }
+func (ns nodes) String() string { return fmt.Sprintf("%#b", uint64(ns)) }
+func (v value) String() string  { return fmt.Sprintf("%#x", uint64(v)) }
 
-// filter returns the members of q that pass a test.
-func (q nodes) filter(test func(node) bool) (subset nodes) {
-	for ; q != 0; q &= q - 1 {
-		if n := node(bits.TrailingZeros64(uint64(q))); test(n) {
+// filter returns the members of ns that pass a test.
+func (ns nodes) filter(test func(node) bool) (subset nodes) {
+	for ; ns != 0; ns &= ns - 1 {
+		if n := node(bits.TrailingZeros64(uint64(ns))); test(n) {
 			subset |= n.asSet()
 		}
 	}

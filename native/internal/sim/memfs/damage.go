@@ -36,19 +36,19 @@ func blockContents(data []byte, i int64) []byte {
 	return data[min(i*BlockBytes, size):min((i+1)*BlockBytes, size)]
 }
 
-func (f *inode) evictCachedPages() {
-	for i, b := range f.blocks {
+func (ino *inode) evictCachedPages() {
+	for i, b := range ino.blocks {
 		if b.corruptedData != nil {
-			copy(blockContents(f.data, i), b.corruptedData)
+			copy(blockContents(ino.data, i), b.corruptedData)
 			b.corruptedData = nil
-			f.blocks[i] = b
+			ino.blocks[i] = b
 		}
 	}
 }
 
-func (f *inode) readError(at int64, n int) error {
-	for i := range blocksInRange(at, min(n, len(f.data)-int(at))) {
-		if b := f.blocks[i]; b.unreadable && b.corruptedData == nil {
+func (ino *inode) readError(at int64, n int) error {
+	for i := range blocksInRange(at, min(n, len(ino.data)-int(at))) {
+		if b := ino.blocks[i]; b.unreadable && b.corruptedData == nil {
 			return syscall.EIO
 		}
 	}
@@ -56,24 +56,24 @@ func (f *inode) readError(at int64, n int) error {
 }
 
 // deviceContents returns a copy of the contents on the device.
-func (f *inode) deviceContents() []byte {
-	data := slices.Clone(f.data)
-	for i, b := range f.blocks {
+func (ino *inode) deviceContents() []byte {
+	data := slices.Clone(ino.data)
+	for i, b := range ino.blocks {
 		copy(blockContents(data, i), b.corruptedData)
 	}
 	return data
 }
 
 // corrupt changes bytes on the device. It skips dirty pages, which are about to be written again.
-func (f *inode) corrupt(at int64, with []byte, unreadable bool) {
-	data := f.deviceContents()
+func (ino *inode) corrupt(at int64, with []byte, unreadable bool) {
+	data := ino.deviceContents()
 	n := copy(data[min(at, int64(len(data))):], with)
 	for i := range blocksInRange(at, n) {
-		dirty := slices.ContainsFunc(f.unsyncedWrites, func(w undoRecord) bool {
+		dirty := slices.ContainsFunc(ino.unsyncedWrites, func(w undoRecord) bool {
 			return slices.Contains(slices.Collect(blocksInRange(w.offset, len(w.oldData))), i)
 		})
-		if b := f.blocks[i]; !dirty {
-			f.blocks[i] = fileBlockState{b.lastWrite, blockContents(data, i),
+		if b := ino.blocks[i]; !dirty {
+			ino.blocks[i] = fileBlockState{b.lastWrite, blockContents(data, i),
 				b.unreadable || unreadable}
 		}
 	}

@@ -87,39 +87,39 @@ func (d *Disk) failsCall(c Call) bool {
 
 // callError returns the error of a call that changes nothing, if FailCalls makes it fail. The
 // caller holds the disk's mu.
-func (p *FS) callError(c Call) error {
-	if !p.disk.failsCall(c) {
+func (fsys *FS) callError(c Call) error {
+	if !fsys.disk.failsCall(c) {
 		return nil
 	}
-	p.failedReads++
+	fsys.failedReads++
 	return syscall.EIO
 }
 
 // Failures returns how many calls of this process the methods in this file have made fail. Every
 // call that is not a change counts as a read.
-func (p *FS) Failures() (reads, changes int) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	return p.failedReads, p.failedChanges
+func (fsys *FS) Failures() (reads, changes int) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	return fsys.failedReads, fsys.failedChanges
 }
 
 // readError returns the error of a read, if it fails. The caller holds the disk's mu.
-func (p *FS) readError(f *inode, at int64, n int) error {
-	if p.disk.readFault.hits() {
-		p.failedReads++
+func (fsys *FS) readError(f *inode, at int64, n int) error {
+	if fsys.disk.readFault.hits() {
+		fsys.failedReads++
 		return syscall.EIO
 	}
 	return f.readError(at, n)
 }
 
 // abandonUnsyncedWrites leaves the unsynced writes only in the page cache.
-func (f *inode) abandonUnsyncedWrites() {
-	stored := f.deviceContents()
-	for _, w := range slices.Backward(f.unsyncedWrites) {
+func (ino *inode) abandonUnsyncedWrites() {
+	stored := ino.deviceContents()
+	for _, w := range slices.Backward(ino.unsyncedWrites) {
 		copy(stored[min(w.offset, int64(len(stored))):], w.oldData)
 		for i := range blocksInRange(w.offset, len(w.oldData)) {
-			f.blocks[i] = fileBlockState{corruptedData: blockContents(stored, i)}
+			ino.blocks[i] = fileBlockState{corruptedData: blockContents(stored, i)}
 		}
 	}
-	f.unsyncedWrites = nil
+	ino.unsyncedWrites = nil
 }

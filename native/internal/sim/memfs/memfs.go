@@ -137,11 +137,11 @@ func (d *Disk) Synced() bool {
 	return len(d.unsyncedDirStates) == 0
 }
 
-func (f *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
-	if w.offset >= int64(len(f.data)) {
+func (ino *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
+	if w.offset >= int64(len(ino.data)) {
 		return // undoing a later write has already truncated this one away
 	}
-	written := f.data[w.offset:min(int(w.offset)+len(w.oldData), len(f.data))]
+	written := ino.data[w.offset:min(int(w.offset)+len(w.oldData), len(ino.data))]
 	// Most of a write to the log is padding, so a tear is placed among the bytes that have changed.
 	lo, hi := 0, len(written)
 	for lo < hi && written[lo] == w.oldData[lo] {
@@ -154,7 +154,7 @@ func (f *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
 	case 0: // the whole write reached the disk
 	case 1: // none of the write reached the disk
 		copy(written, w.oldData)
-		f.data = f.data[:min(w.oldSize, len(f.data))]
+		ino.data = ino.data[:min(w.oldSize, len(ino.data))]
 	case 2: // only the start of the write reached the disk
 		from := lo + random.IntN(hi-lo+1)
 		copy(written[from:], w.oldData[from:])
@@ -189,44 +189,44 @@ type FS struct {
 func (d *Disk) Mount() *FS { return &FS{disk: d} }
 
 // Kill makes every later change fail without effect, as if the process had died.
-func (p *FS) Kill() {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	p.processKilled = true
+func (fsys *FS) Kill() {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	fsys.processKilled = true
 }
 
 // KillAt kills the process just before its nth change from now, and then calls died, which must not
 // use the disk. This lets a process die in the middle of an operation.
-func (p *FS) KillAt(n int, died func()) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	p.killAtMutation, p.onKill = p.mutationCount+n, died
+func (fsys *FS) KillAt(n int, died func()) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	fsys.killAtMutation, fsys.onKill = fsys.mutationCount+n, died
 }
 
 // Changes returns the number of changes that the process has attempted.
-func (p *FS) Changes() int {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	return p.mutationCount
+func (fsys *FS) Changes() int {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	return fsys.mutationCount
 }
 
 // mutateDisk runs f with the disk locked, unless the process is dead.
-func (p *FS) mutateDisk(c Call, f func(*Disk) error) error {
-	d := p.disk
+func (fsys *FS) mutateDisk(c Call, f func(*Disk) error) error {
+	d := fsys.disk
 	d.writeStallMu.RLock()
 	defer d.writeStallMu.RUnlock()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	p.mutationCount++
-	if p.mutationCount == p.killAtMutation && !p.processKilled {
-		p.processKilled = true
-		p.onKill()
+	fsys.mutationCount++
+	if fsys.mutationCount == fsys.killAtMutation && !fsys.processKilled {
+		fsys.processKilled = true
+		fsys.onKill()
 	}
-	if p.processKilled {
+	if fsys.processKilled {
 		return syscall.EIO
 	}
 	if d.changeFault.hits() || d.failsCall(c) {
-		p.failedChanges++
+		fsys.failedChanges++
 		return errFailedChange
 	}
 	return f(d)
@@ -239,34 +239,34 @@ func (d *Disk) saveDirForRollback() {
 }
 
 // Free returns the free space on the disk in bytes.
-func (p *FS) Free() (int64, error) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	if err := p.callError(Call{Method: "Free"}); err != nil {
+func (fsys *FS) Free() (int64, error) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	if err := fsys.callError(Call{Method: "Free"}); err != nil {
 		return 0, err
 	}
-	return max(p.disk.capacityBytes-p.disk.usedBytes(), 0), nil
+	return max(fsys.disk.capacityBytes-fsys.disk.usedBytes(), 0), nil
 }
 
 // List implements disk.FS.
-func (p *FS) List() ([]string, error) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	if err := p.callError(Call{Method: "List"}); err != nil {
+func (fsys *FS) List() ([]string, error) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	if err := fsys.callError(Call{Method: "List"}); err != nil {
 		return nil, err
 	}
-	return slices.Sorted(maps.Keys(p.disk.files)), nil
+	return slices.Sorted(maps.Keys(fsys.disk.files)), nil
 }
 
 // ReadFile implements disk.FS.
-func (p *FS) ReadFile(name string) ([]byte, error) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	f, err := p.lookUp(Call{Method: "ReadFile", File: name})
+func (fsys *FS) ReadFile(name string) ([]byte, error) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	f, err := fsys.lookUp(Call{Method: "ReadFile", File: name})
 	if err != nil {
 		return nil, err
 	}
-	if err := p.readError(f, 0, len(f.data)); err != nil {
+	if err := fsys.readError(f, 0, len(f.data)); err != nil {
 		return nil, err
 	}
 	return slices.Clone(f.data), nil
@@ -274,40 +274,40 @@ func (p *FS) ReadFile(name string) ([]byte, error) {
 
 // lookUp finds the file of a call. As on a real disk, the lookup can fail even if there is no such
 // file. The caller holds the disk's mu.
-func (p *FS) lookUp(c Call) (*inode, error) {
-	if err := p.callError(c); err != nil {
+func (fsys *FS) lookUp(c Call) (*inode, error) {
+	if err := fsys.callError(c); err != nil {
 		return nil, err
 	}
-	if f := p.disk.files[c.File]; f != nil {
+	if f := fsys.disk.files[c.File]; f != nil {
 		return f, nil
 	}
 	return nil, fs.ErrNotExist
 }
 
 // Open implements disk.FS.
-func (p *FS) Open(name string) (disk.File, error) {
-	return p.open(Call{Method: "Open", File: name})
+func (fsys *FS) Open(name string) (disk.File, error) {
+	return fsys.open(Call{Method: "Open", File: name})
 }
 
 // OpenBuffered implements disk.FS.
-func (p *FS) OpenBuffered(name string) (disk.File, error) {
-	return p.open(Call{Method: "OpenBuffered", File: name})
+func (fsys *FS) OpenBuffered(name string) (disk.File, error) {
+	return fsys.open(Call{Method: "OpenBuffered", File: name})
 }
 
-func (p *FS) open(c Call) (disk.File, error) {
-	p.disk.mu.Lock()
-	defer p.disk.mu.Unlock()
-	f, err := p.lookUp(c)
+func (fsys *FS) open(c Call) (disk.File, error) {
+	fsys.disk.mu.Lock()
+	defer fsys.disk.mu.Unlock()
+	f, err := fsys.lookUp(c)
 	if err != nil {
 		return nil, err
 	}
-	return fileHandle{p, f}, nil
+	return fileHandle{fsys, f}, nil
 }
 
 // Create implements disk.FS.
-func (p *FS) Create(name string, bytes int64) (disk.File, error) {
+func (fsys *FS) Create(name string, bytes int64) (disk.File, error) {
 	f := newInode(nil)
-	err := p.mutateDisk(Call{Method: "Create", File: name}, func(d *Disk) error {
+	err := fsys.mutateDisk(Call{Method: "Create", File: name}, func(d *Disk) error {
 		d.saveDirForRollback()
 		delete(d.files, name)
 		if bytes > 0 && d.usedBytes()+bytes > d.capacityBytes {
@@ -319,12 +319,12 @@ func (p *FS) Create(name string, bytes int64) (disk.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	return fileHandle{p, f}, nil
+	return fileHandle{fsys, f}, nil
 }
 
 // Rename implements disk.FS.
-func (p *FS) Rename(old, new string) error {
-	return p.mutateDisk(Call{Method: "Rename", File: old}, func(d *Disk) error {
+func (fsys *FS) Rename(old, new string) error {
+	return fsys.mutateDisk(Call{Method: "Rename", File: old}, func(d *Disk) error {
 		f := d.files[old]
 		if f == nil {
 			return fs.ErrNotExist
@@ -337,8 +337,8 @@ func (p *FS) Rename(old, new string) error {
 }
 
 // Remove implements disk.FS.
-func (p *FS) Remove(name string) error {
-	return p.mutateDisk(Call{Method: "Remove", File: name}, func(d *Disk) error {
+func (fsys *FS) Remove(name string) error {
+	return fsys.mutateDisk(Call{Method: "Remove", File: name}, func(d *Disk) error {
 		if d.files[name] == nil {
 			return fs.ErrNotExist
 		}
@@ -349,38 +349,38 @@ func (p *FS) Remove(name string) error {
 }
 
 // SyncDir implements disk.FS.
-func (p *FS) SyncDir() error {
-	return p.mutateDisk(Call{Method: "SyncDir"}, func(d *Disk) error {
+func (fsys *FS) SyncDir() error {
+	return fsys.mutateDisk(Call{Method: "SyncDir"}, func(d *Disk) error {
 		d.unsyncedDirStates = nil
 		return nil
 	})
 }
 
 // Lock implements disk.FS. The lock ends when the process is killed or the power is cut.
-func (p *FS) Lock() (io.Closer, error) {
-	d := p.disk
+func (fsys *FS) Lock() (io.Closer, error) {
+	d := fsys.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := p.callError(Call{Method: "Lock"}); err != nil {
+	if err := fsys.callError(Call{Method: "Lock"}); err != nil {
 		return nil, err
 	}
 	if d.lock != nil && !d.lock.holder.processKilled {
 		return nil, &disk.LockedError{Dir: "the simulated directory"}
 	}
-	d.lock = &directoryLock{p}
+	d.lock = &directoryLock{fsys}
 	return d.lock, nil
 }
 
 type directoryLock struct{ holder *FS }
 
-func (k *directoryLock) Close() error {
-	d := k.holder.disk
+func (l *directoryLock) Close() error {
+	d := l.holder.disk
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.lock == k {
+	if d.lock == l {
 		d.lock = nil
 	}
-	return k.holder.callError(Call{Method: "Close"})
+	return l.holder.callError(Call{Method: "Close"})
 }
 
 // fileHandle implements disk.File.

@@ -19,14 +19,14 @@ const churnPrefix = 'c'
 
 // churn sends a short command that changes many keys at once. Some of these commands also have a
 // response that is too large to encode, which the reference store encodes all the same.
-func (s *kvWorkload) churn(ctx context.Context, p *sim.Process) {
+func (w *kvWorkload) churn(ctx context.Context, p *sim.Process) {
 	from, end := []byte{churnPrefix}, []byte{churnPrefix + 1}
 	var ops []kv.Request
 	for i := range churnKeys {
 		ops = append(ops,
 			kv.Request{Op: kv.OpPut, Put: kv.Put{Key: fmt.Appendf(nil, "%c%d", churnPrefix, i)}})
 	}
-	switch s.world.Random.IntN(16) {
+	switch w.world.Random.IntN(16) {
 	case 0:
 		ops = []kv.Request{{Op: kv.OpDelete, Delete: kv.Delete{Key: from, End: end, PrevKV: true}}}
 	case 1:
@@ -40,17 +40,17 @@ func (s *kvWorkload) churn(ctx context.Context, p *sim.Process) {
 // checkStoreIsBounded checks that compaction keeps up with the writes. While the store is sweeping,
 // it must free versions at least as fast as it gains them. It therefore never holds much more than
 // the longest history that the clients have left uncompacted.
-func (s *kvWorkload) checkStoreIsBounded() {
-	stats, events := s.referenceStore.Stats(), s.expectedWatchEvents
+func (w *kvWorkload) checkStoreIsBounded() {
+	stats, events := w.referenceStore.Stats(), w.expectedWatchEvents
 	compacted := sort.Search(len(events), func(i int) bool {
 		return events[i].KV.Mod >= stats.CompactRevision
 	})
-	s.longestHistory = max(s.longestHistory, len(events)-compacted)
+	w.longestHistory = max(w.longestHistory, len(events)-compacted)
 	// The leader proposes sweeps only after it has executed the writes that need them, and by then
 	// further windows of writes may be ahead of the sweeps.
-	inFlight := 4 * s.world.Plan.Limits.Window * churnKeys
-	if most := len(s.eventsByKey) + 2*s.longestHistory + inFlight; stats.Versions > int64(most) {
-		s.world.Fail("bounded store", "the store holds %d versions, although at most %d changes "+
-			"were ever uncompacted", stats.Versions, s.longestHistory)
+	inFlight := 4 * w.world.Plan.Limits.Window * churnKeys
+	if most := len(w.eventsByKey) + 2*w.longestHistory + inFlight; stats.Versions > int64(most) {
+		w.world.Fail("bounded store", "the store holds %d versions, although at most %d changes "+
+			"were ever uncompacted", stats.Versions, w.longestHistory)
 	}
 }

@@ -9,8 +9,8 @@ import (
 
 // freeQuota follows the manual's steps for a full store, in a run with a small quota. It ignores
 // errors, because it is called again for as long as writes are refused.
-func (s *kvWorkload) freeQuota(ctx context.Context, p *sim.Process) {
-	if s.world.Plan.QuotaBytes == 0 {
+func (w *kvWorkload) freeQuota(ctx context.Context, p *sim.Process) {
+	if w.world.Plan.QuotaBytes == 0 {
 		return
 	}
 	n := kvNodeOfProcess(p)

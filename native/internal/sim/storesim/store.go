@@ -67,17 +67,17 @@ func newKVWorkload(w *sim.World) sim.Writer {
 		watchers: map[*sim.Process]*watcher{}}
 }
 
-func (s *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)) error {
+func (w *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)) error {
 	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
 		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
 		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: s.historyRetention,
-		InitialLevel: s.initialLevel, QuotaBytes: s.world.Plan.QuotaBytes}
+		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: w.historyRetention,
+		InitialLevel: w.initialLevel, QuotaBytes: w.world.Plan.QuotaBytes}
 	base.SetOverride(&config, adjust)
 	n, err := node.Open(config)
 	if err == nil {
 		p.Node, p.Engine = n, engine.Of(n)
-		p.Go(func() { s.watch(p) })
+		p.Go(func() { w.watch(p) })
 	}
 	return err
 }
@@ -107,27 +107,27 @@ func (*kvWorkload) Reveals(ctx context.Context, p *sim.Process) string {
 
 func kvNodeOfProcess(p *sim.Process) *node.Node { return p.Node.(*node.Node) }
 
-func (s *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bool) {
+func (w *kvWorkload) Chosen(_ paxos.Slot, e *paxos.Entry) (hash uint64, known bool) {
 	if e.Kind != paxos.Value {
-		return s.referenceStore.Hash(), true
+		return w.referenceStore.Hash(), true
 	}
-	response := s.referenceStore.ApplyOnce(e.Client, e.Seq, e.Data, nil)
-	s.recordExpiredLeases(mustDecodeResponse(response))
+	response := w.referenceStore.ApplyOnce(e.Client, e.Seq, e.Data, nil)
+	w.recordExpiredLeases(mustDecodeResponse(response))
 	var events []kv.Event
-	events, s.nextWatchPosition, _ = s.referenceStore.Watch(&allKeysWatch, s.nextWatchPosition,
+	events, w.nextWatchPosition, _ = w.referenceStore.Watch(&allKeysWatch, w.nextWatchPosition,
 		math.MaxInt, nil)
 	for _, e := range events {
-		s.expectedWatchEvents = append(s.expectedWatchEvents, e)
-		s.eventsByKey[string(e.KV.Key)] = append(s.eventsByKey[string(e.KV.Key)], e)
+		w.expectedWatchEvents = append(w.expectedWatchEvents, e)
+		w.eventsByKey[string(e.KV.Key)] = append(w.eventsByKey[string(e.KV.Key)], e)
 		// Only the key that a node writes to free a full store has no value.
 		if !e.Delete && e.KV.Key[0] != churnPrefix && len(e.KV.Value) > 0 {
 			digits, _, _ := bytes.Cut(e.KV.Value, []byte(" "))
 			tag, _ := strconv.Atoi(string(digits))
-			s.linearizabilityChecker.Executed(tag, uint64(e.KV.Mod))
+			w.linearizabilityChecker.Executed(tag, uint64(e.KV.Mod))
 		}
 	}
-	s.checkStoreIsBounded()
-	return s.referenceStore.Hash(), true
+	w.checkStoreIsBounded()
+	return w.referenceStore.Hash(), true
 }
 
 func encodeRequest(r kv.Request) []byte { return kv.AppendRequest(nil, &r) }
@@ -139,40 +139,40 @@ func mustDecodeResponse(b []byte) (r kv.Response) {
 	return r
 }
 
-func (s *kvWorkload) randomKey() []byte { return fmt.Appendf(nil, "k%d", s.world.Random.IntN(12)) }
+func (w *kvWorkload) randomKey() []byte { return fmt.Appendf(nil, "k%d", w.world.Random.IntN(12)) }
 
 // newPutRequest returns a put request and its tag, the number that identifies it in the
 // linearizability check. The value begins with the tag.
-func (s *kvWorkload) newPutRequest(lease int64) (tag int, r kv.Request) {
-	tag = s.linearizabilityChecker.Begin()
+func (w *kvWorkload) newPutRequest(lease int64) (tag int, r kv.Request) {
+	tag = w.linearizabilityChecker.Begin()
 	value := fmt.Appendf(nil, "%d %s", tag,
-		bytes.Repeat([]byte("v"), s.world.Random.IntN(s.world.Plan.ValueBytes)))
+		bytes.Repeat([]byte("v"), w.world.Random.IntN(w.world.Plan.ValueBytes)))
 	return tag, kv.Request{Op: kv.OpPut,
-		Put: kv.Put{Key: s.randomKey(), Value: value, Lease: lease}}
+		Put: kv.Put{Key: w.randomKey(), Value: value, Lease: lease}}
 }
 
-func (s *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
+func (w *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
 	// Deletes and compactions are not registered with sim.Ledger, so their outcomes are not
 	// checked.
-	switch n, choice := kvNodeOfProcess(p), s.world.Random.IntN(100); {
-	case choice < 1 && s.sendsLargeRequests:
-		s.churn(ctx, p)
-	case choice < 6 && s.sendsLargeRequests:
-		s.sendMultiEntryWrite(ctx, p)
+	switch n, choice := kvNodeOfProcess(p), w.world.Random.IntN(100); {
+	case choice < 1 && w.sendsLargeRequests:
+		w.churn(ctx, p)
+	case choice < 6 && w.sendsLargeRequests:
+		w.sendMultiEntryWrite(ctx, p)
 	case choice < 45:
-		_ = s.put(ctx, p, 0)
+		_ = w.put(ctx, p, 0)
 	case choice < 75:
-		_ = s.get(ctx, p)
+		_ = w.get(ctx, p)
 	case choice < 85:
-		s.compareAndSwap(ctx, p)
+		w.compareAndSwap(ctx, p)
 	case choice < 92:
 		_, _ = n.Do(ctx,
-			encodeRequest(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: s.randomKey()}}))
+			encodeRequest(kv.Request{Op: kv.OpDelete, Delete: kv.Delete{Key: w.randomKey()}}))
 	case choice < 95:
 		_, _ = n.Do(ctx, compaction(n))
-		s.freeQuota(ctx, p)
+		w.freeQuota(ctx, p)
 	default:
-		s.grantLease(ctx, p)
+		w.grantLease(ctx, p)
 	}
 }
 
@@ -181,26 +181,26 @@ func compaction(n *node.Node) []byte {
 	return encodeRequest(kv.Request{Op: kv.OpCompact, Revision: n.Stats().Revision})
 }
 
-func (s *kvWorkload) put(ctx context.Context, p *sim.Process, lease int64) error {
-	tag, put := s.newPutRequest(lease)
+func (w *kvWorkload) put(ctx context.Context, p *sim.Process, lease int64) error {
+	tag, put := w.newPutRequest(lease)
 	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(put))
-	return s.checkWriteResult(tag, b, err)
+	return w.checkWriteResult(tag, b, err)
 }
 
-func (s *kvWorkload) Write(ctx context.Context, p *sim.Process, size int) error {
-	tag, r := s.newPutRequest(0)
+func (w *kvWorkload) Write(ctx context.Context, p *sim.Process, size int) error {
+	tag, r := w.newPutRequest(0)
 	r.Put.Value = append(r.Put.Value, bytes.Repeat([]byte("v"), size)...)
-	r.Large = size > s.world.Plan.Limits.EntryBytes
+	r.Large = size > w.world.Plan.Limits.EntryBytes
 	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(r))
-	return s.checkWriteResult(tag, b, err)
+	return w.checkWriteResult(tag, b, err)
 }
 
 // sendMultiEntryWrite sends a request that must be split across log entries: a put with a long
 // value, or a transaction with many operations.
-func (s *kvWorkload) sendMultiEntryWrite(ctx context.Context, p *sim.Process) {
-	tag, r := s.newPutRequest(0)
-	if size := s.world.Plan.Limits.EntryBytes; s.world.Chance(2) {
-		r.Put.Value = append(r.Put.Value, make([]byte, size+s.world.Random.IntN(4*size))...)
+func (w *kvWorkload) sendMultiEntryWrite(ctx context.Context, p *sim.Process) {
+	tag, r := w.newPutRequest(0)
+	if size := w.world.Plan.Limits.EntryBytes; w.world.Chance(2) {
+		r.Put.Value = append(r.Put.Value, make([]byte, size+w.world.Random.IntN(4*size))...)
 	} else {
 		absent := kv.Request{Op: kv.OpDelete,
 			Delete: kv.Delete{Key: []byte("no key has this name")}}
@@ -209,49 +209,49 @@ func (s *kvWorkload) sendMultiEntryWrite(ctx context.Context, p *sim.Process) {
 	}
 	r.Large = true
 	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(r))
-	_ = s.checkWriteResult(tag, b, err) // any outcome is acceptable
+	_ = w.checkWriteResult(tag, b, err) // any outcome is acceptable
 }
 
 // checkWriteResult checks the outcome of a put, or of a transaction that puts if it succeeds.
-func (s *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
+func (w *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 	if err != nil {
-		s.linearizabilityChecker.Failed(tag, err)
+		w.linearizabilityChecker.Failed(tag, err)
 		return err
 	}
 	switch r := mustDecodeResponse(b); {
 	case r.Code == kv.SessionExpired || r.Code == kv.ReplyGone: // the outcome is unknown
 		return errors.New(r.Code.String())
-	case r.Code == kv.NoSpace && s.world.QuorumHasSpace() && s.world.Plan.QuotaBytes == 0:
-		s.world.Fail("full disk",
+	case r.Code == kv.NoSpace && w.world.QuorumHasSpace() && w.world.Plan.QuotaBytes == 0:
+		w.world.Fail("full disk",
 			"a write was refused although a quorum of the disks had free space")
 		return nil
 	case r.Code != kv.OK || (r.Op == kv.OpTxn && !r.Succeeded):
-		s.linearizabilityChecker.Failed(tag, nil)
+		w.linearizabilityChecker.Failed(tag, nil)
 		return errors.New(r.Code.String())
 	default:
-		if at := s.linearizabilityChecker.Succeeded(tag); at != uint64(r.Revision) {
-			s.world.Fail("linearizability", "put %d returned revision %d but was executed at "+
+		if at := w.linearizabilityChecker.Succeeded(tag); at != uint64(r.Revision) {
+			w.world.Fail("linearizability", "put %d returned revision %d but was executed at "+
 				"revision %d", tag, r.Revision, at)
 		}
 		return nil
 	}
 }
 
-func (s *kvWorkload) compareAndSwap(ctx context.Context, p *sim.Process) {
-	tag, put := s.newPutRequest(0)
+func (w *kvWorkload) compareAndSwap(ctx context.Context, p *sim.Process) {
+	tag, put := w.newPutRequest(0)
 	seen := kv.Compare{Key: put.Put.Key, Target: kv.CompareMod, Result: kv.Equal}
-	if pair := s.valueAtRevision(seen.Key, kvNodeOfProcess(p).Stats().Revision); pair != nil {
+	if pair := w.valueAtRevision(seen.Key, kvNodeOfProcess(p).Stats().Revision); pair != nil {
 		seen.Number = pair.Mod
 	}
 	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(kv.Request{Op: kv.OpTxn,
 		Txn: &kv.Txn{Compare: []kv.Compare{seen}, Success: []kv.Request{put}}}))
-	_ = s.checkWriteResult(tag, b, err) // any outcome is acceptable
+	_ = w.checkWriteResult(tag, b, err) // any outcome is acceptable
 }
 
 // valueAtRevision returns the key-value pair for key as of a revision, or nil if the key did not
 // exist.
-func (s *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
-	for _, e := range slices.Backward(s.eventsByKey[string(key)]) {
+func (w *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
+	for _, e := range slices.Backward(w.eventsByKey[string(key)]) {
 		if e.KV.Mod <= revision {
 			if e.Delete {
 				return nil
@@ -264,11 +264,11 @@ func (s *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
 
 // get reads a random key and checks the result. It uses either Read, or Confirm followed by Peek,
 // which is the fast path of the etcd API.
-func (s *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
-	n, key, end := kvNodeOfProcess(p), s.randomKey(), s.linearizabilityChecker.BeginRead()
+func (w *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
+	n, key, end := kvNodeOfProcess(p), w.randomKey(), w.linearizabilityChecker.BeginRead()
 	command := encodeRequest(kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key}})
 	var b []byte
-	if call := request.NewCall(); s.world.Chance(2) && n.Confirm(call) {
+	if call := request.NewCall(); w.world.Chance(2) && n.Confirm(call) {
 		n.Work()
 		if _, err = call.Wait(ctx, p, nil); err == nil {
 			b, err = n.Peek(command)
@@ -281,26 +281,26 @@ func (s *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
 	}
 	r := mustDecodeResponse(b)
 	end(uint64(r.Revision))
-	want := s.valueAtRevision(key, r.Revision)
+	want := w.valueAtRevision(key, r.Revision)
 	if r.Code != kv.OK || (want == nil) != (len(r.KVs) == 0) ||
 		(want != nil && !bytes.Equal(want.Value, r.KVs[0].Value)) {
-		s.world.Fail("linearizability",
+		w.world.Fail("linearizability",
 			"node %d returned the wrong value for key %s at revision %d", p.ID(), key, r.Revision)
 	}
 	return nil
 }
 
-func (s *kvWorkload) Overload(p *sim.Process, commands int, timeout time.Duration) {
-	if commands > s.world.Plan.Limits.Window { // add a lease that must survive the overload
+func (w *kvWorkload) Overload(p *sim.Process, commands int, timeout time.Duration) {
+	if commands > w.world.Plan.Limits.Window { // add a lease that must survive the overload
 		ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		s.grantLease(ctx, p)
+		w.grantLease(ctx, p)
 	}
-	n, leaves := kvNodeOfProcess(p), s.world.Now()+timeout
+	n, leaves := kvNodeOfProcess(p), w.world.Now()+timeout
 	for range commands {
-		tag, put := s.newPutRequest(0)
-		if !n.Start(encodeRequest(put), &pendingWrite{s, tag, leaves}) {
-			s.linearizabilityChecker.Failed(tag, nil)
+		tag, put := w.newPutRequest(0)
+		if !n.Start(encodeRequest(put), &pendingWrite{w, tag, leaves}) {
+			w.linearizabilityChecker.Failed(tag, nil)
 		}
 	}
 	n.Work()
@@ -313,25 +313,25 @@ type pendingWrite struct {
 	deadline  time.Duration
 }
 
-func (c *pendingWrite) Answer(b []byte, err error) {
-	_ = c.workload.checkWriteResult(c.commandID, b, err)
+func (w *pendingWrite) Answer(b []byte, err error) {
+	_ = w.workload.checkWriteResult(w.commandID, b, err)
 }
-func (c *pendingWrite) Flush()     {}
-func (c *pendingWrite) Gone() bool { return c.workload.world.Now() >= c.deadline }
+func (w *pendingWrite) Flush()     {}
+func (w *pendingWrite) Gone() bool { return w.workload.world.Now() >= w.deadline }
 
-func (s *kvWorkload) Probe(ctx context.Context, p *sim.Process) error {
-	if err := s.put(ctx, p, 0); err != nil {
-		s.freeQuota(ctx, p)
+func (w *kvWorkload) Probe(ctx context.Context, p *sim.Process) error {
+	if err := w.put(ctx, p, 0); err != nil {
+		w.freeQuota(ctx, p)
 		return err
 	}
-	if err := s.get(ctx, p); err != nil {
+	if err := w.get(ctx, p); err != nil {
 		return err
 	}
-	return s.awaitWatcherCatchUp(p)
+	return w.awaitWatcherCatchUp(p)
 }
 
-func (s *kvWorkload) Finish(p *sim.Process) {
+func (w *kvWorkload) Finish(p *sim.Process) {
 	if alarms := kvNodeOfProcess(p).Stats().Alarms; alarms.Corrupt != 0 {
-		s.world.Fail("equal states", "node %d has raised the CORRUPT alarm", p.ID())
+		w.world.Fail("equal states", "node %d has raised the CORRUPT alarm", p.ID())
 	}
 }

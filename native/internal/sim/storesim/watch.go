@@ -21,21 +21,21 @@ type watcher struct {
 
 // watch subscribes to a node's changes, as the watch service of the etcd API does, for as long as
 // the process runs.
-func (s *kvWorkload) watch(p *sim.Process) {
+func (w *kvWorkload) watch(p *sim.Process) {
 	c := new(watcher)
-	s.watchers[p] = c
-	defer delete(s.watchers, p)
+	w.watchers[p] = c
+	defer delete(w.watchers, p)
 	dawdle := func() {
-		if s.world.Chance(20) { // simulate a slow watcher, which compactions can overtake
-			p.Sleep(s.world.Between(time.Millisecond, 300*time.Millisecond))
+		if w.world.Chance(20) { // simulate a slow watcher, which compactions can overtake
+			p.Sleep(w.world.Between(time.Millisecond, 300*time.Millisecond))
 		}
 	}
 	for {
 		err := kvNodeOfProcess(p).FollowEvents(context.Background(), func(store *kv.Store) {
-			s.checkStoredWatchEvents(p, c, store)
+			w.checkStoredWatchEvents(p, c, store)
 			dawdle()
 		}, func(events []kv.Event) {
-			s.checkWatchEvents(p, c, events, events[len(events)-1].KV.Mod)
+			w.checkWatchEvents(p, c, events, events[len(events)-1].KV.Mod)
 			dawdle()
 		})
 		if errors.Is(err, node.ErrStopped) {
@@ -46,10 +46,10 @@ func (s *kvWorkload) watch(p *sim.Process) {
 }
 
 // checkStoredWatchEvents checks the events in a copy of the store that are new to the watcher.
-func (s *kvWorkload) checkStoredWatchEvents(p *sim.Process, c *watcher, store *kv.Store) {
+func (w *kvWorkload) checkStoredWatchEvents(p *sim.Process, c *watcher, store *kv.Store) {
 	stats := store.Stats()
 	if stats.Revision+1 < c.nextRevision {
-		s.world.Fail("watch order", "node %d went back from revision %d to %d", p.ID(),
+		w.world.Fail("watch order", "node %d went back from revision %d to %d", p.ID(),
 			c.nextRevision-1, stats.Revision)
 	}
 	// A node that has installed a snapshot may lack older events, and reports them as compacted.
@@ -57,25 +57,25 @@ func (s *kvWorkload) checkStoredWatchEvents(p *sim.Process, c *watcher, store *k
 	got, _, code := store.Watch(&allKeysWatch, kv.Position{Revision: c.nextRevision}, math.MaxInt,
 		nil)
 	if code != kv.OK {
-		s.world.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.nextRevision,
+		w.world.Fail("watch order", "node %d refused a watch from %d: %v", p.ID(), c.nextRevision,
 			code)
 	}
-	s.checkWatchEvents(p, c, got, stats.Revision)
+	w.checkWatchEvents(p, c, got, stats.Revision)
 }
 
 // checkWatchEvents checks that the watcher's next events, up to revision last, match the reference
 // history exactly, including their order.
-func (s *kvWorkload) checkWatchEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
+func (w *kvWorkload) checkWatchEvents(p *sim.Process, c *watcher, got []kv.Event, last int64) {
 	first := func(revision int64) int {
-		return sort.Search(len(s.expectedWatchEvents), func(i int) bool {
-			return s.expectedWatchEvents[i].KV.Mod >= revision
+		return sort.Search(len(w.expectedWatchEvents), func(i int) bool {
+			return w.expectedWatchEvents[i].KV.Mod >= revision
 		})
 	}
 	from := c.nextRevision
 	c.nextRevision = last + 1
-	want := s.expectedWatchEvents[first(from):first(max(c.nextRevision, from))]
+	want := w.expectedWatchEvents[first(from):first(max(c.nextRevision, from))]
 	if !slices.EqualFunc(got, want, watchEventsEqual) {
-		s.world.Fail("watch order",
+		w.world.Fail("watch order",
 			"node %d returned %d events for revisions %d to %d, which differ "+
 				"from the %d expected", p.ID(), len(got), from, last, len(want))
 	}
@@ -88,10 +88,10 @@ func watchEventsEqual(a, b kv.Event) bool {
 
 // awaitWatcherCatchUp waits until the watcher of p has received every revision that the node has
 // applied so far. It returns an error after half a second.
-func (s *kvWorkload) awaitWatcherCatchUp(p *sim.Process) error {
+func (w *kvWorkload) awaitWatcherCatchUp(p *sim.Process) error {
 	revision := kvNodeOfProcess(p).Stats().Revision
 	for range 10 {
-		if c := s.watchers[p]; c != nil && c.nextRevision > revision {
+		if c := w.watchers[p]; c != nil && c.nextRevision > revision {
 			return nil
 		}
 		p.Sleep(50 * time.Millisecond)

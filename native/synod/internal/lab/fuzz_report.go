@@ -163,12 +163,12 @@ func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailur
 	return json.NewEncoder(w).Encode(&o)
 }
 
-func (x *fuzzFailure) toJSON(address string) fuzzFailureJSON {
-	j := fuzzFailureJSON{Seed: x.Seed, Name: x.Failure.Name, Detail: x.Failure.Detail,
-		Event: x.Failure.Event, AtMillis: int(x.Failure.At), Link: address,
-		Command: x.reproduceCommand}
-	if x.shrunkScenario != nil {
-		j.Scenario = x.shrunkScenario.Text
+func (f *fuzzFailure) toJSON(address string) fuzzFailureJSON {
+	j := fuzzFailureJSON{Seed: f.Seed, Name: f.Failure.Name, Detail: f.Failure.Detail,
+		Event: f.Failure.Event, AtMillis: int(f.Failure.At), Link: address,
+		Command: f.reproduceCommand}
+	if f.shrunkScenario != nil {
+		j.Scenario = f.shrunkScenario.Text
 	}
 	return j
 }

@@ -28,53 +28,53 @@ type Flags struct {
 	User, password string
 }
 
-func (c *Flags) registerCertFlags(flags *pflag.FlagSet) {
-	flags.StringVar(&c.CertFiles.CA, "cacert", "",
+func (f *Flags) registerCertFlags(flags *pflag.FlagSet) {
+	flags.StringVar(&f.CertFiles.CA, "cacert", "",
 		"CA `FILE` that verifies the nodes' certificates (default: the system's CAs)")
-	flags.StringVar(&c.CertFiles.Cert, "cert", "", "client certificate `FILE`, for nodes with TLS")
-	flags.StringVar(&c.CertFiles.Key, "key", "", "private key `FILE` for --cert")
+	flags.StringVar(&f.CertFiles.Cert, "cert", "", "client certificate `FILE`, for nodes with TLS")
+	flags.StringVar(&f.CertFiles.Key, "key", "", "private key `FILE` for --cert")
 }
 
 // Register defines the flags.
-func (c *Flags) Register(flags *pflag.FlagSet) {
-	c.Endpoints.List = []string{cli.DefaultEndpoint}
-	flags.Var(&c.Endpoints, "endpoint", "client `ADDRESSES` of one or more nodes, separated by "+
+func (f *Flags) Register(flags *pflag.FlagSet) {
+	f.Endpoints.List = []string{cli.DefaultEndpoint}
+	flags.Var(&f.Endpoints, "endpoint", "client `ADDRESSES` of one or more nodes, separated by "+
 		"commas; each is HOST:PORT, or an http, https, unix or unixs URL")
-	c.registerCertFlags(flags)
-	flags.StringVar(&c.User, "user", "",
+	f.registerCertFlags(flags)
+	flags.StringVar(&f.User, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
-	flags.StringVar(&c.password, "password", "",
+	flags.StringVar(&f.password, "password", "",
 		"`PASSWORD` for --user; set SYNOD_PASSWORD instead to hide it from other local users "+
 			"(default: ask on the terminal)")
 }
 
 // parseEndpoint parses a client address as `synod serve` does, and validates the flags.
-func (c *Flags) parseEndpoint(text string) (cli.Endpoint, error) {
+func (f *Flags) parseEndpoint(text string) (cli.Endpoint, error) {
 	e, err := cli.ParseEndpoint(text)
 	switch {
 	case err != nil || (e.Network == "tcp" && !cli.Dialable(e.Address)):
 		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or "+
 			"unix:PATH", text)
-	case (c.CertFiles.Cert == "") != (c.CertFiles.Key == ""):
+	case (f.CertFiles.Cert == "") != (f.CertFiles.Key == ""):
 		return e, errors.New("--cert and --key must be given together")
 	}
-	return e, c.PromptForPassword()
+	return e, f.PromptForPassword()
 }
 
 // AddressAndTLSConfig returns the address of an endpoint, as HOST:PORT or unix://PATH, and its TLS
 // configuration, which is nil for a plaintext connection. Unless a scheme decides, TLS is used if
 // any certificate flag is set.
-func (c *Flags) AddressAndTLSConfig(endpoint string) (address string, config *tls.Config,
+func (f *Flags) AddressAndTLSConfig(endpoint string) (address string, config *tls.Config,
 	err error) {
-	e, err := c.parseEndpoint(endpoint)
+	e, err := f.parseEndpoint(endpoint)
 	address = e.Address
 	if e.Network == "unix" {
 		address = "unix://" + address
 	}
-	if err != nil || !e.Secure(c.CertFiles != certs.Files{}) {
+	if err != nil || !e.Secure(f.CertFiles != certs.Files{}) {
 		return address, nil, err
 	}
-	files, err := certs.Open(c.CertFiles, slog.New(slog.DiscardHandler), nil)
+	files, err := certs.Open(f.CertFiles, slog.New(slog.DiscardHandler), nil)
 	if err != nil {
 		return "", nil, err
 	}
@@ -82,20 +82,20 @@ func (c *Flags) AddressAndTLSConfig(endpoint string) (address string, config *tl
 }
 
 // UsesTLS reports whether a valid endpoint uses TLS.
-func (c *Flags) UsesTLS(endpoint string) bool {
+func (f *Flags) UsesTLS(endpoint string) bool {
 	e, _ := cli.ParseEndpoint(endpoint)
-	return e.Secure(c.CertFiles != certs.Files{})
+	return e.Secure(f.CertFiles != certs.Files{})
 }
 
 // Connect returns a gRPC connection to an endpoint.
-func (c *Flags) Connect(endpoint string) (*grpc.ClientConn, error) {
-	return c.connectAndNotify(endpoint, func() {})
+func (f *Flags) Connect(endpoint string) (*grpc.ClientConn, error) {
+	return f.connectAndNotify(endpoint, func() {})
 }
 
 // connectAndNotify is like Connect, and calls accepted before each handshake.
-func (c *Flags) connectAndNotify(endpoint string,
+func (f *Flags) connectAndNotify(endpoint string,
 	accepted func()) (*grpc.ClientConn, error) {
-	address, config, err := c.AddressAndTLSConfig(endpoint)
+	address, config, err := f.AddressAndTLSConfig(endpoint)
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +112,8 @@ func (c *Flags) connectAndNotify(endpoint string,
 				return new(net.Dialer).DialContext(ctx, "unix", path)
 			}))
 	}
-	if c.User != "" {
-		l := &loginInterceptor{credentials: c}
+	if f.User != "" {
+		l := &loginInterceptor{credentials: f}
 		opts = append(opts, grpc.WithUnaryInterceptor(l.interceptUnary),
 			grpc.WithStreamInterceptor(l.interceptStream))
 	}
@@ -129,15 +129,15 @@ const renewHint = "run `synod cert renew` on the administrator's machine, and co
 
 // ExplainRefusal returns an error if a handshake has failed, and the command's own certificate is
 // known to be unusable. The node's alert does not say as much, and a reset may overtake it.
-func (c *Flags) ExplainRefusal(cause error) error {
-	file, text := c.CertFiles.Cert, ErrorWithHint(cause)
+func (f *Flags) ExplainRefusal(cause error) error {
+	file, text := f.CertFiles.Cert, ErrorWithHint(cause)
 	chain, err := certs.Read(file)
 	refused := strings.Contains(text, "remote error: tls") ||
 		strings.HasSuffix(text, ConnectionClosedHint)
 	if err != nil || !refused {
 		return nil
 	}
-	for _, beside := range []string{file, c.CertFiles.CA} {
+	for _, beside := range []string{file, f.CertFiles.CA} {
 		list := filepath.Join(filepath.Dir(beside), cli.FolderRevocations)
 		if certs.IsRevoked(chain[0], list) {
 			return fmt.Errorf("the certificate in %s has been revoked, according to %s; issue "+

@@ -59,9 +59,9 @@ func (e *EndpointList) Set(text string) error {
 
 // ValidateSyntax checks the flags with every endpoint, because a mistake in the last one must not
 // stay hidden until the day that it is needed.
-func (c *Flags) ValidateSyntax() error {
-	for _, endpoint := range c.Endpoints.List {
-		if _, err := c.parseEndpoint(endpoint); err != nil {
+func (f *Flags) ValidateSyntax() error {
+	for _, endpoint := range f.Endpoints.List {
+		if _, err := f.parseEndpoint(endpoint); err != nil {
 			return err
 		}
 	}
@@ -69,9 +69,9 @@ func (c *Flags) ValidateSyntax() error {
 }
 
 // Validate is like ValidateSyntax, and also reads the certificate files.
-func (c *Flags) Validate() error {
-	for _, endpoint := range c.Endpoints.List {
-		if _, _, err := c.AddressAndTLSConfig(endpoint); err != nil {
+func (f *Flags) Validate() error {
+	for _, endpoint := range f.Endpoints.List {
+		if _, _, err := f.AddressAndTLSConfig(endpoint); err != nil {
 			return err
 		}
 	}
@@ -103,14 +103,14 @@ type ProbeResult struct {
 //
 // Commands choose their node before they send a change, because they could not safely repeat it at
 // a second one.
-func (c *Flags) FindNode(ctx context.Context,
+func (f *Flags) FindNode(ctx context.Context,
 	dial, total time.Duration) (best ProbeResult, err error) {
-	c.ResolveLogin(ctx)
+	f.ResolveLogin(ctx)
 	probing, cancel := context.WithCancel(ctx)
 	defer cancel()
-	list := c.Endpoints.List
+	list := f.Endpoints.List
 	results := make(chan ProbeResult, len(list))
-	anonymous := &Flags{CertFiles: c.CertFiles} // a health check needs no login
+	anonymous := &Flags{CertFiles: f.CertFiles} // a health check needs no login
 	var giveUp <-chan time.Time
 	var reasons []string
 	for started, ended := 0, 0; ended < len(list) && best.Reach < ReachedServingNode; {
@@ -137,7 +137,7 @@ func (c *Flags) FindNode(ctx context.Context,
 		}
 	}
 	if best.Reach == ReachedPort && ctx.Err() == nil {
-		return best, c.ExplainRefusal(best.Err)
+		return best, f.ExplainRefusal(best.Err)
 	}
 	if best.Reach > ReachedNothing || ctx.Err() != nil {
 		return best, context.Cause(ctx)
@@ -148,12 +148,12 @@ func (c *Flags) FindNode(ctx context.Context,
 }
 
 // ChooseEndpoint selects the node that a command talks to.
-func (c *Flags) ChooseEndpoint(ctx context.Context) (string, error) {
+func (f *Flags) ChooseEndpoint(ctx context.Context) (string, error) {
 	// For the exit code of the callers, an unreadable certificate is a failure to connect.
-	if err := c.Validate(); err != nil {
+	if err := f.Validate(); err != nil {
 		return "", err
 	}
-	node, err := c.FindNode(ctx, DialTimeout, RequestTimeout)
+	node, err := f.FindNode(ctx, DialTimeout, RequestTimeout)
 	return node.Endpoint, err
 }
 
@@ -171,7 +171,7 @@ func adviceForSilence(endpoints []string) string {
 	return "start the cluster, or name it with --config or --endpoint"
 }
 
-func (c *Flags) probe(ctx context.Context, endpoint string,
+func (f *Flags) probe(ctx context.Context, endpoint string,
 	dial, total time.Duration) ProbeResult {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -179,7 +179,7 @@ func (c *Flags) probe(ctx context.Context, endpoint string,
 	dialing := time.AfterFunc(dial, cancel)
 	defer dialing.Stop()
 	var accepted atomic.Bool
-	conn, err := c.connectAndNotify(endpoint, func() {
+	conn, err := f.connectAndNotify(endpoint, func() {
 		accepted.Store(true)
 		dialing.Stop()
 	})

@@ -19,31 +19,31 @@ import (
 
 // UserAndPassword returns the user name and password from the flags. As in etcdctl, the name may
 // contain a colon if the password is given with --password.
-func (c *Flags) UserAndPassword() (name, password string) {
-	if c.password != "" {
-		return c.User, c.password
+func (f *Flags) UserAndPassword() (name, password string) {
+	if f.password != "" {
+		return f.User, f.password
 	}
-	name, password, _ = strings.Cut(c.User, ":")
+	name, password, _ = strings.Cut(f.User, ":")
 	return name, password
 }
 
 // ResolveLogin decides what --user A:B means if a password is set too, as by SYNOD_PASSWORD. Only
 // the cluster knows whether A:B is a name. If it refuses that login, B is the password of A.
-func (c *Flags) ResolveLogin(ctx context.Context) {
-	if _, inline, _ := strings.Cut(c.User, ":"); inline == "" || c.password == "" {
+func (f *Flags) ResolveLogin(ctx context.Context) {
+	if _, inline, _ := strings.Cut(f.User, ":"); inline == "" || f.password == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, RequestTimeout)
 	defer cancel()
-	anonymous := Flags{Endpoints: c.Endpoints, CertFiles: c.CertFiles}
+	anonymous := Flags{Endpoints: f.Endpoints, CertFiles: f.CertFiles}
 	node, _ := anonymous.FindNode(ctx, DialTimeout, RequestTimeout)
 	conn, err := anonymous.Connect(node.Endpoint)
 	if err != nil {
 		return // the command itself reports that no node answers
 	}
 	defer conn.Close()
-	if _, err := c.fetchAuthToken(ctx, conn); errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
-		c.password = ""
+	if _, err := f.fetchAuthToken(ctx, conn); errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
+		f.password = ""
 	}
 }
 
@@ -51,8 +51,8 @@ const certificateLoginHint = "to log in with the certificate instead, leave out 
 	"--password, and unset SYNOD_USER and SYNOD_PASSWORD"
 
 // PromptForPassword asks for the password if the flags give only a name, as etcdctl does.
-func (c *Flags) PromptForPassword() error {
-	name, password := c.UserAndPassword()
+func (f *Flags) PromptForPassword() error {
+	name, password := f.UserAndPassword()
 	if in := int(os.Stdin.Fd()); name != "" && password == "" && term.IsTerminal(in) {
 		fmt.Fprint(os.Stderr, "Password: ")
 		typed, err := term.ReadPassword(in)
@@ -61,9 +61,9 @@ func (c *Flags) PromptForPassword() error {
 			return fmt.Errorf("reading the password: %w", err)
 		}
 		password = string(typed)
-		c.User, c.password = name, password
+		f.User, f.password = name, password
 	}
-	if c.User+c.password != "" && (name == "" || password == "") {
+	if f.User+f.password != "" && (name == "" || password == "") {
 		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and " +
 			"--password; " + certificateLoginHint)
 	}
@@ -73,9 +73,9 @@ func (c *Flags) PromptForPassword() error {
 // fetchAuthToken logs in and returns an auth token, or "" if authentication is disabled. It
 // requests a token that only the node at conn accepts, because that kind can be issued without a
 // leader.
-func (c *Flags) fetchAuthToken(ctx context.Context,
+func (f *Flags) fetchAuthToken(ctx context.Context,
 	conn *grpc.ClientConn) (string, error) {
-	name, password := c.UserAndPassword()
+	name, password := f.UserAndPassword()
 	ctx = metadata.AppendToOutgoingContext(ctx, etcd.LocalLogin, "true")
 	answer, err := pb.NewAuthClient(conn).Authenticate(ctx,
 		&pb.AuthenticateRequest{Name: name, Password: password})

@@ -33,9 +33,9 @@ func CheckWait(wait time.Duration) error {
 }
 
 // CallJSON calls one of Synod's own gRPC methods, whose messages hold JSON.
-func (c *Flags) CallJSON(ctx context.Context, endpoint, method string,
+func (f *Flags) CallJSON(ctx context.Context, endpoint, method string,
 	request, answer any) error {
-	conn, err := c.Connect(endpoint)
+	conn, err := f.Connect(endpoint)
 	if err != nil {
 		return err
 	}
@@ -62,11 +62,11 @@ func SendMemberRequest(ctx context.Context, t *Flags, endpoint string,
 }
 
 // QueryNode asks one node for its member list and its own state.
-func (c *Flags) QueryNode(ctx context.Context, address string,
+func (f *Flags) QueryNode(ctx context.Context, address string,
 	limit time.Duration) (*adminapi.MemberAnswer, error) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	return SendMemberRequest(ctx, c, address, &adminapi.MemberRequest{Op: "list"})
+	return SendMemberRequest(ctx, f, address, &adminapi.MemberRequest{Op: "list"})
 }
 
 // A QueryFunc asks the node at an address for its member list.
@@ -74,7 +74,7 @@ type QueryFunc func(address string, limit time.Duration) (*adminapi.MemberAnswer
 
 // QueryOnce returns a QueryFunc that asks each address only once. Most endpoints are also in the
 // member list, and a login is expensive.
-func (c *Flags) QueryOnce(ctx context.Context) QueryFunc {
+func (f *Flags) QueryOnce(ctx context.Context) QueryFunc {
 	type target struct {
 		address string
 		secure  bool
@@ -83,11 +83,11 @@ func (c *Flags) QueryOnce(ctx context.Context) QueryFunc {
 	queries := map[target]func() (*adminapi.MemberAnswer, error){}
 	return func(address string, limit time.Duration) (*adminapi.MemberAnswer, error) {
 		e, _ := cli.ParseEndpoint(address) // the query reports an invalid address
-		key := target{e.Address, c.UsesTLS(address)}
+		key := target{e.Address, f.UsesTLS(address)}
 		mu.Lock()
 		if queries[key] == nil {
 			queries[key] = sync.OnceValues(func() (*adminapi.MemberAnswer, error) {
-				return c.QueryNode(ctx, address, limit)
+				return f.QueryNode(ctx, address, limit)
 			})
 		}
 		query := queries[key]

@@ -29,9 +29,9 @@ type EndpointResult struct {
 
 // AskMembers asks each member and each endpoint once, except for those that have already failed to
 // answer. It begins with the node at start, and updates the endpoints in place.
-func (c *Flags) AskMembers(ctx context.Context, start string, limit time.Duration,
+func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duration,
 	failed map[uint8]error, endpoints []EndpointResult) (*Survey, error) {
-	query := c.QueryOnce(ctx)
+	query := f.QueryOnce(ctx)
 	first, err := query(start, RequestTimeout)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", start, ErrorWithHint(err))

@@ -75,16 +75,16 @@ func (f *serveFlags) applyAdvertisedPeerAddress(c *node.Config) error {
 
 // logStoredPeerAddresses logs the peer addresses that came from the data directory instead of
 // --peers.
-func (p *serverConfig) logStoredPeerAddresses() {
+func (sc *serverConfig) logStoredPeerAddresses() {
 	var others []string
-	for id, address := range p.node.Peers {
-		if id != p.node.Node {
+	for id, address := range sc.node.Peers {
+		if id != sc.node.Node {
 			others = append(others, fmt.Sprintf("%d=%s", id, address))
 		}
 	}
 	if len(others) > 0 {
 		slices.Sort(others)
-		p.log.Warn("--peers is not set; using the last known addresses of the other nodes",
+		sc.log.Warn("--peers is not set; using the last known addresses of the other nodes",
 			"peers", strings.Join(others, ","))
 	}
 }

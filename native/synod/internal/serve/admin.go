@@ -55,8 +55,8 @@ type adminBackend struct {
 	record *recordKeeper
 }
 
-func (n adminBackend) View() adminapi.View {
-	s, view := n.Status(), adminapi.Engine{Node: engine.Of(n.Node)}.View()
+func (b adminBackend) View() adminapi.View {
+	s, view := b.Status(), adminapi.Engine{Node: engine.Of(b.Node)}.View()
 	self := &view.Self
 	self.NoStore, self.Revision, self.Compacted = false, s.Store.Revision, s.Store.CompactRevision
 	self.Keys, self.Bytes = s.Store.Keys, s.Store.Bytes
@@ -68,14 +68,14 @@ func (n adminBackend) View() adminapi.View {
 	if s.Store.Alarms.Corrupt != 0 {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
-	machine := base.LoadOf(n.Node).Machine.(interface{ HistoryAge() time.Duration })
+	machine := base.LoadOf(b.Node).Machine.(interface{ HistoryAge() time.Duration })
 	self.HistorySeconds = int64(machine.HistoryAge().Seconds())
-	if files := n.tls.clientCerts; files != nil {
-		self.TLS = &adminapi.TLSState{VerifiesClients: n.tls.requireClientCert,
+	if files := b.tls.clientCerts; files != nil {
+		self.TLS = &adminapi.TLSState{VerifiesClients: b.tls.requireClientCert,
 			Revocations: files.ListVersions(), UnnamedHosts: files.UnnamedHosts()}
 	}
-	self.NoRootLogin = !n.tls.requireClientCert && rootNeedsCertificate(n.Auth())
-	self.MissingRecord = n.record.missingPath()
+	self.NoRootLogin = !b.tls.requireClientCert && rootNeedsCertificate(b.Auth())
+	self.MissingRecord = b.record.missingPath()
 	return view
 }
 
@@ -87,12 +87,12 @@ func rootNeedsCertificate(a *kv.Auth) bool {
 	return !a.Enabled() && a.User(root) != nil && !slices.ContainsFunc(a.Accounts().Users, canLogIn)
 }
 
-func (n adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {
-	return engine.Of(n.Node).Keep(ctx, id)
+func (b adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {
+	return engine.Of(b.Node).Keep(ctx, id)
 }
 
-func (n adminBackend) Change(ctx context.Context, c member.Change,
+func (b adminBackend) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
-	return n.Node.Change(ctx, node.Change{Op: node.Op(c.Op), Node: c.Node, Base: c.Base,
+	return b.Node.Change(ctx, node.Change{Op: node.Op(c.Op), Node: c.Node, Base: c.Base,
 		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Witness: witness, Address: c.Address})
 }

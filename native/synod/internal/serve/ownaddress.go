@@ -68,15 +68,15 @@ func resolvesToLoopback(host string) bool {
 }
 
 // explainListenError adds the likely cause to the error of a listener.
-func (p *serverConfig) explainListenError(port *listenPort, err error) error {
+func (sc *serverConfig) explainListenError(port *listenPort, err error) error {
 	switch {
 	case errors.Is(err, syscall.EADDRNOTAVAIL) || errors.As(err, new(*net.DNSError)):
 		return fmt.Errorf("these settings are for node %d on %s, which is not an address of this "+
 			"machine; use this machine's own folder or settings, or, behind NAT, listen on "+
-			"0.0.0.0 (%w)", p.node.Node, cli.HostOf(port.address), err)
+			"0.0.0.0 (%w)", sc.node.Node, cli.HostOf(port.address), err)
 	case errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("%w; node %d may be running already, or another program has its port",
-			err, p.node.Node)
+			err, sc.node.Node)
 	}
 	return err
 }

@@ -57,13 +57,13 @@ func (b *restartBackoff) noteRestart(ran time.Duration) {
 }
 
 // serveUntilStopped runs one server after another, until ctx is done or one has to stop for good.
-func (p *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) error {
+func (sc *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) error {
 	var backoff restartBackoff
 	var wait time.Duration
 	var lastFailure string
 	for {
 		began := time.Now()
-		started, err := p.serveOnce(ctx, out, backoff.uptime)
+		started, err := sc.serveOnce(ctx, out, backoff.uptime)
 		wait = min(max(2*wait, minRetryPause), maxRetryPause)
 		switch {
 		case err == errRestart:
@@ -72,14 +72,15 @@ func (p *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) err
 			// Only a node that has stopped by itself ends early, which counts as a failed start.
 			wait = min(backoff.uptime, maxRetryPause) - ran
 			backoff.noteRestart(ran)
-			p.restarts++
+			sc.restarts++
 			err, lastFailure = nil, ""
-		case started || !p.isRestart():
+		case started || !sc.isRestart():
 			return err
 		// No error of a restart is final, because a disk that fails again can look like any damage.
 		case err.Error() != lastFailure:
 			lastFailure = err.Error()
-			p.log.Error("the node cannot restart yet, and keeps trying; check the disk", "err", err)
+			sc.log.Error("the node cannot restart yet, and keeps trying; check the disk",
+				"err", err)
 		}
 		select {
 		case <-ctx.Done():
@@ -93,29 +94,29 @@ func (p *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) err
 
 // serveOnce starts a server, and returns when it has shut down. It does not shut it down for a
 // restart before minRunTime has passed.
-func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
+func (sc *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 	minRunTime time.Duration) (started bool, err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := p.checkSameDisk(); err != nil {
+	if err := sc.checkSameDisk(); err != nil {
 		return false, err
 	}
-	own := *p // the server adds references to itself, which must not outlive it
-	own.ports = slices.Clone(p.ports)
+	own := *sc // the server adds references to itself, which must not outlive it
+	own.ports = slices.Clone(sc.ports)
 	s, err := own.startServer(ctx)
 	if err != nil {
 		return false, err
 	}
-	p.logs.spareDisk(p.node.Dir, engine.Of(s.node).Space())
-	defer p.logs.sharedSpace.Store(nil) // it would keep the stopped node in memory
-	restarted := p.isRestart()
+	sc.logs.spareDisk(sc.node.Dir, engine.Of(s.node).Space())
+	defer sc.logs.sharedSpace.Store(nil) // it would keep the stopped node in memory
+	restarted := sc.isRestart()
 	if restarted {
-		p.log.Warn("the node has restarted after a write error; check the disk",
-			"restarts", p.restarts, "stays_up_for", minRunTime)
+		sc.log.Warn("the node has restarted after a write error; check the disk",
+			"restarts", sc.restarts, "stays_up_for", minRunTime)
 	} else {
 		raiseTimerSlack()
 		fmt.Fprintln(out, s.startupLine())
-		p.prepareForRestarts(s)
+		sc.prepareForRestarts(s)
 	}
 	go releaseMemoryLoop(ctx, s.node.Trim)
 	s.notifySystemd(daemon.SdNotifyReady + "\nSTATUS=" + s.startupLine())
@@ -129,7 +130,7 @@ func (p *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 	err = s.waitAndShutDown(ctx, restartable, restarted)
 	// The node may learn this while it shuts down. Exiting would let a supervisor restart it.
 	if err == errRestart && engine.Of(s.node).Duplicated() {
-		p.log.Error("the node does not restart, because another process uses a copy of its " +
+		sc.log.Error("the node does not restart, because another process uses a copy of its " +
 			"directory; stop this process")
 		<-ctx.Done()
 	}
@@ -146,38 +147,38 @@ func (s *server) closeForRestart() error {
 
 // prepareForRestarts makes later servers use the disk and the addresses of the first one, even if
 // the system or the parent process has chosen its ports.
-func (p *serverConfig) prepareForRestarts(first *server) {
-	p.diskID, p.inheritSockets = engine.Of(first.node).DiskID(), false
-	p.ports = slices.Clone(first.ports)
-	for i, port := range p.ports {
-		p.ports[i].address, p.ports[i].listener = port.listener.Addr().String(), nil
+func (sc *serverConfig) prepareForRestarts(first *server) {
+	sc.diskID, sc.inheritSockets = engine.Of(first.node).DiskID(), false
+	sc.ports = slices.Clone(first.ports)
+	for i, port := range sc.ports {
+		sc.ports[i].address, sc.ports[i].listener = port.listener.Addr().String(), nil
 	}
 }
 
 // restartsMetric returns the counter of restarts. The node's own metrics begin at zero after each.
-func (p *serverConfig) restartsMetric() prometheus.Collector {
+func (sc *serverConfig) restartsMetric() prometheus.Collector {
 	counter := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "synod_write_error_restarts_total",
 		Help: "Number of times that this process has restarted its node after a write error."})
-	counter.Add(float64(p.restarts))
+	counter.Add(float64(sc.restarts))
 	return counter
 }
 
-func (p *serverConfig) isRestart() bool { return p.diskID != disk.ID{} }
+func (sc *serverConfig) isRestart() bool { return sc.diskID != disk.ID{} }
 
 // checkSameDisk keeps a restart away from any other directory than the one that the node has left.
 // An operator may well unmount a failing disk, and the node would then start without its data.
-func (p *serverConfig) checkSameDisk() error {
-	if !p.isRestart() {
+func (sc *serverConfig) checkSameDisk() error {
+	if !sc.isRestart() {
 		return nil
 	}
-	files, err := disk.ReadOnly(p.node.Dir)
+	files, err := disk.ReadOnly(sc.node.Dir)
 	if err != nil {
 		return err
 	}
-	if id, _ := disk.HeaderIn(files); id != p.diskID {
+	if id, _ := disk.HeaderIn(files); id != sc.diskID {
 		return fmt.Errorf("%s has no readable log of disk %s; to use another disk, stop this "+
-			"process and start it again", p.node.Dir, p.diskID)
+			"process and start it again", sc.node.Dir, sc.diskID)
 	}
 	return nil
 }

@@ -87,10 +87,10 @@ const (
 
 // startServer opens the listeners and then the node. With this order, a busy address fails the
 // start before a data directory is created.
-func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
-	s := &server{listenErr: make(chan error, len(p.ports)), nodeID: p.node.Node, ports: p.ports,
-		clusterName: p.node.Cluster, webUIScheme: p.tls.urlScheme(), log: p.log,
-		connectionLimits: newConnectionLimits(openFileLimit(), p.log)}
+func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
+	s := &server{listenErr: make(chan error, len(sc.ports)), nodeID: sc.node.Node, ports: sc.ports,
+		clusterName: sc.node.Cluster, webUIScheme: sc.tls.urlScheme(), log: sc.log,
+		connectionLimits: newConnectionLimits(openFileLimit(), sc.log)}
 	var roster atomic.Pointer[peer.Roster] // nil until the node is open
 	onInvalidCertificate := func(cert *x509.Certificate) {
 		if r := roster.Load(); r != nil {
@@ -100,44 +100,44 @@ func (p *serverConfig) startServer(ctx context.Context) (*server, error) {
 	var peerAddress net.Addr
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connectionLimits
-		if err := at.listen(p.inheritSockets); err != nil && at.optional {
+		if err := at.listen(sc.inheritSockets); err != nil && at.optional {
 			continue
 		} else if err != nil {
-			return nil, errors.Join(p.explainListenError(at, err), s.closeListeners())
+			return nil, errors.Join(sc.explainListenError(at, err), s.closeListeners())
 		}
 		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
 			webUIListener: c.webUI, metricsListener: c.webUI}
 		at.listener = limiters[at.role].Limit(at.listener)
-		p.tls.wrapListener(at, onInvalidCertificate)
+		sc.tls.wrapListener(at, onInvalidCertificate)
 		if at.role == peerListener && !at.optional {
 			peerAddress = at.listener.Addr()
 		}
 	}
 	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
-	base.SetOverride(&p.node, func(c *base.Config) {
-		c.PeerListenAddr, c.AuditLog = peerAddress, p.logs.auditWriter()
-		p.record.configure(c)
+	base.SetOverride(&sc.node, func(c *base.Config) {
+		c.PeerListenAddr, c.AuditLog = peerAddress, sc.logs.auditWriter()
+		sc.record.configure(c)
 	})
-	if len(p.advertiseClientURLs) == 0 {
-		p.advertiseClientURLs = advertisedURLs(s.ports, p.tls.allowPlaintext)
+	if len(sc.advertiseClientURLs) == 0 {
+		sc.advertiseClientURLs = advertisedURLs(s.ports, sc.tls.allowPlaintext)
 	}
-	warnOfUnreachableAddresses(p.log, &p.node, s.listenAddresses(peerListener),
-		p.advertiseClientURLs[0])
-	p.node.ClientURLs = p.advertiseClientURLs
-	p.node.HTTPAddress = s.listenAddresses(webUIListener)
-	s.traceStream = p.newTraceStream()
-	p.node.Feed = s.traceStream
+	warnOfUnreachableAddresses(sc.log, &sc.node, s.listenAddresses(peerListener),
+		sc.advertiseClientURLs[0])
+	sc.node.ClientURLs = sc.advertiseClientURLs
+	sc.node.HTTPAddress = s.listenAddresses(webUIListener)
+	s.traceStream = sc.newTraceStream()
+	sc.node.Feed = s.traceStream
 	var err error
-	if s.node, err = s.openNode(ctx, p); err != nil {
+	if s.node, err = s.openNode(ctx, sc); err != nil {
 		s.traceStream.Close()
 		return nil, errors.Join(err, s.closeListeners())
 	}
 	roster.Store(engine.Of(s.node).Roster())
-	warnOfLoweredQuota(p.log, p.node.QuotaBytes, s.node.Status().Quota)
-	s.publishConditions(&p.tls)
-	s.serve(p)
+	warnOfLoweredQuota(sc.log, sc.node.QuotaBytes, s.node.Status().Quota)
+	s.publishConditions(&sc.tls)
+	s.serve(sc)
 	go s.refuseClientsWhileRemoved(ctx)
-	if files := cmp.Or(p.tls.clientCerts, p.tls.peerCerts); files != nil {
+	if files := cmp.Or(sc.tls.clientCerts, sc.tls.peerCerts); files != nil {
 		go files.Watch(s.node.Done())
 	}
 	return s, nil
@@ -190,27 +190,27 @@ func (s *server) closeListeners() (err error) {
 // newTraceStream returns the event feed for /trace. It accepts subscriptions from the pages of the
 // other nodes, under any of their host names. Package web checks the origin of this node's own
 // page.
-func (p *serverConfig) newTraceStream() *wire.Feed {
+func (sc *serverConfig) newTraceStream() *wire.Feed {
 	var accept wire.AcceptOptions
-	for _, other := range p.peerHTTPAddrs {
+	for _, other := range sc.peerHTTPAddrs {
 		accept.Origins = append(accept.Origins, web.Names(other)...)
 		_, port, _ := net.SplitHostPort(other)
-		for _, name := range p.allowedHTTPHosts {
+		for _, name := range sc.allowedHTTPHosts {
 			accept.Origins = append(accept.Origins, web.Names(net.JoinHostPort(name, port))...)
 		}
 	}
-	return wire.NewFeed(wire.FeedOptions{Accept: accept, Logger: p.log})
+	return wire.NewFeed(wire.FeedOptions{Accept: accept, Logger: sc.log})
 }
 
 // hostNames returns the host names under which browsers may open this node's page: the machine's
 // host name, and every host that the flags give for this node.
-func (p *serverConfig) hostNames() []string {
-	names := append([]string(nil), p.allowedHTTPHosts...)
+func (sc *serverConfig) hostNames() []string {
+	names := append([]string(nil), sc.allowedHTTPHosts...)
 	if name, err := os.Hostname(); err == nil {
 		names = append(names, name)
 	}
-	for _, address := range append([]string{p.httpListenAddr, p.peerHTTPAddrs[p.node.Node],
-		p.node.Peers[p.node.Node]}, p.advertiseClientURLs...) {
+	for _, address := range append([]string{sc.httpListenAddr, sc.peerHTTPAddrs[sc.node.Node],
+		sc.node.Peers[sc.node.Node]}, sc.advertiseClientURLs...) {
 		if host := cli.HostOf(address); host != "" {
 			names = append(names, host)
 		}

@@ -181,11 +181,11 @@ func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
 }
 
 // clientHosts returns the hosts that clients are told to connect to.
-func (p *serverConfig) clientHosts() (hosts []string) {
-	if len(p.advertiseClientURLs) > 0 {
-		return specificHosts(p.advertiseClientURLs...)
+func (sc *serverConfig) clientHosts() (hosts []string) {
+	if len(sc.advertiseClientURLs) > 0 {
+		return specificHosts(sc.advertiseClientURLs...)
 	}
-	for _, port := range p.ports {
+	for _, port := range sc.ports {
 		if port.role == clientListener && port.usesTLS {
 			hosts = append(hosts, specificHosts(port.address)...)
 		}

@@ -70,7 +70,7 @@ func openServer(dir, secretFile string, log *slog.Logger) (*server, error) {
 	return h, nil
 }
 
-func (h *server) close() error { return errors.Join(h.db.Close(), h.dirLock.Close()) }
+func (s *server) close() error { return errors.Join(s.db.Close(), s.dirLock.Close()) }
 
 func readSecret(file string) (string, error) {
 	text, err := os.ReadFile(file)
@@ -83,14 +83,14 @@ func readSecret(file string) (string, error) {
 
 // ServeHTTP serves the requests of one connection. It rereads the secret for each connection, so
 // that the secret can be changed without a restart.
-func (h *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	secret, err := readSecret(h.secretFile)
+func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	secret, err := readSecret(s.secretFile)
 	given := sha256.Sum256([]byte(r.Header.Get("Authorization")))
 	want := sha256.Sum256([]byte("Bearer " + secret))
 	name := strings.TrimPrefix(r.URL.Path, "/")
 	switch {
 	case err != nil:
-		h.log.Error("cannot read the secret", "err", err)
+		s.log.Error("cannot read the secret", "err", err)
 		http.Error(w, "the witness cannot read its secret", http.StatusServiceUnavailable)
 	case subtle.ConstantTimeCompare(given[:], want[:]) == 0:
 		http.Error(w, "the secret is missing or wrong", http.StatusUnauthorized)
@@ -99,17 +99,17 @@ func (h *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			http.StatusNotFound)
 	default:
 		if c, err := wire.Accept(w, r, wire.AcceptOptions{ReadLimit: maxRequestBytes}); err == nil {
-			h.serveConn(c, name)
+			s.serveConn(c, name)
 		}
 	}
 }
 
-func (h *server) serveConn(c *wire.Conn, name string) {
+func (s *server) serveConn(c *wire.Conn, name string) {
 	defer c.Cut()
 	for request, _, err := c.Read(nil); err == nil; request, _, err = c.Read(request) {
-		answers, err := h.handleRequest(name, request)
+		answers, err := s.handleRequest(name, request)
 		if err != nil {
-			h.log.Error("a request was refused", "witness", name, "err", err)
+			s.log.Error("a request was refused", "witness", name, "err", err)
 			c.Close(wire.CodeRefused, err.Error())
 			return
 		}
@@ -122,33 +122,33 @@ func (h *server) serveConn(c *wire.Conn, name string) {
 }
 
 // handleRequest processes a request, and returns its responses once all its writes are durable.
-func (h *server) handleRequest(name string, request []byte) ([][]byte, error) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	object := h.witnessesByName[name]
+func (s *server) handleRequest(name string, request []byte) ([][]byte, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	object := s.witnessesByName[name]
 	if object == nil {
-		object = witness.New(&h.storage, rand.Uint64, func(answer []byte) {
-			h.pendingResponses = append(h.pendingResponses, bytes.Clone(answer))
+		object = witness.New(&s.storage, rand.Uint64, func(answer []byte) {
+			s.pendingResponses = append(s.pendingResponses, bytes.Clone(answer))
 		})
 	}
 	// Remove the witness from the cache until the transaction commits. After a rollback, its state
 	// in memory would be ahead of the storage.
-	delete(h.witnessesByName, name)
-	h.pendingResponses = nil
-	err := h.db.Update(func(tx *bbolt.Tx) error {
+	delete(s.witnessesByName, name)
+	s.pendingResponses = nil
+	err := s.db.Update(func(tx *bbolt.Tx) error {
 		bucket, err := tx.CreateBucketIfNotExists([]byte(name))
 		if err != nil {
 			return err
 		}
-		h.storage = boltStorage{bucket: bucket}
+		s.storage = boltStorage{bucket: bucket}
 		err = object.Step(paxos.Time(time.Now().UnixNano()), request)
-		return cmp.Or(err, h.storage.err)
+		return cmp.Or(err, s.storage.err)
 	})
 	if err != nil {
 		return nil, err
 	}
-	h.witnessesByName[name] = object
-	return h.pendingResponses, nil
+	s.witnessesByName[name] = object
+	return s.pendingResponses, nil
 }
 
 // boltStorage adapts a bbolt bucket to paxos.WitnessStorage. Its keys are big-endian slot numbers.
@@ -160,8 +160,8 @@ type boltStorage struct {
 func slotKey(s paxos.Slot) []byte { return binary.BigEndian.AppendUint64(nil, uint64(s)) }
 
 // Next implements paxos.WitnessStorage.
-func (t *boltStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
-	key, row := t.bucket.Cursor().Seek(slotKey(s))
+func (b *boltStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
+	key, row := b.bucket.Cursor().Seek(slotKey(s))
 	if len(key) != 8 {
 		return 0, nil
 	}
@@ -169,10 +169,10 @@ func (t *boltStorage) Next(s paxos.Slot) (paxos.Slot, []byte) {
 }
 
 // Put implements paxos.WitnessStorage.
-func (t *boltStorage) Put(s paxos.Slot, row []byte) {
+func (b *boltStorage) Put(s paxos.Slot, row []byte) {
 	if row == nil {
-		t.err = cmp.Or(t.err, t.bucket.Delete(slotKey(s)))
+		b.err = cmp.Or(b.err, b.bucket.Delete(slotKey(s)))
 	} else {
-		t.err = cmp.Or(t.err, t.bucket.Put(slotKey(s), bytes.Clone(row)))
+		b.err = cmp.Or(b.err, b.bucket.Put(slotKey(s), bytes.Clone(row)))
 	}
 }

@@ -20,7 +20,7 @@ type logEntry struct {
 }
 
 // isShown reports whether there is anything to draw in a slot.
-func (c *logEntry) isShown() bool { return c.value != 0 || c.chosen || c.lost != 0 }
+func (e *logEntry) isShown() bool { return e.value != 0 || e.chosen || e.lost != 0 }
 
 // logEntryFromRecord returns the entry that a record is about.
 func logEntryFromRecord(r *trace.Record) logEntry {
