@@ -58,8 +58,8 @@ func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
 		return false, nil
 	}
 	id := l.segmentOwner(seq)
-	ownerUnknown := id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq))
-	if id == l.id || ownerUnknown {
+	mayBeOurs := id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq))
+	if id == l.id || mayBeOurs {
 		return false, nil
 	}
 	l.opt.Logger.Error("setting aside a log file of another disk", "dir", l.dir,
