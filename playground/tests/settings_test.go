@@ -139,6 +139,18 @@ func TestFailingRunIsNotAnimatedWithReducedMotion(t *testing.T) {
 	require.LessOrEqual(t, eval[int](p, `window.positions.size`), 2, "only the start and the end")
 }
 
+func TestActionKeepsTheLinesThatAUserAddedToAFailingRun(t *testing.T) {
+	testenv.Soak(t)
+	t.Parallel()
+	const text = "title How Paxos goes wrong with these settings\nabout My own note.\n" +
+		"protocol paxos\nproposers P1\nacceptors A1 A2 A3\nP1 proposes tea\n"
+	p := open(t, desktop, linkOf(t, []byte(text))+"&at=3")
+	p.crash("A1")
+	p.press(".tabs", "Scenario")
+	p.awaitText(".listing", "crash A1")
+	require.Contains(t, eval[string](p, listingJS), "about My own note.")
+}
+
 func TestEachMainRuleIsNeededForSafety(t *testing.T) {
 	testenv.Soak(t)
 	t.Parallel()

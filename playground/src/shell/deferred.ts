@@ -181,7 +181,8 @@ export function load(base: App, cores: Cores): LoadedApp {
     leaveButton: () => leaveButton(app),
     fading: () => fading(app),
   };
-  session.beforeAction = withoutFinding;
+  // In the workbench, the user may have typed those lines, and can delete them.
+  session.beforeAction = (text) => (store.state.reading ? withoutFinding(text) : text);
   app.address.sharedText = (text) => sharedText(app.lessons, text);
   // Only the original's text shows how a shared run was changed. Without it, the page says less.
   if (store.state.reading && /^cites /m.test(session.text))
