@@ -53,6 +53,8 @@ export class Session {
   private typed: string | undefined;
   private typingTimer: ReturnType<typeof setTimeout> | undefined;
   private recent: RecentRuns;
+  /** Whether the latest run repeats the searches of the one before. */
+  private repeats = false;
   /** Called when the user changes the text, before it runs. */
   onEdit: (before: string, after: string) => void = () => undefined;
   /** Prepares a text for the line of an action. */
@@ -457,6 +459,7 @@ export class Session {
     if (this.ownWords)
       this.shape = { ...this.shape, flags: this.shape.flags & ~wordFlag(ALL_WORDS) };
     this.otherOpen = true;
+    this.repeats = skipCache;
     const { errors } = await this.core.open(which, this.shape, skipCache);
     if (request === this.lastAnswered && errors?.length) this.showErrors(errors);
   }
@@ -533,7 +536,10 @@ export class Session {
     this.run.set({ layout });
     if (!next) return;
     this.shownBranch = this.run.state.branch;
-    const { words: read, describe } = this.run.state;
+    const { words: read, describe, verdict, trace } = this.run.state;
+    // A repeated search that fills the picture stays until its first report. Otherwise an empty
+    // diagram would flash up, and the search's button would lose the focus.
+    const explorations = this.repeats && !trace.count ? verdict?.explorations : undefined;
     // Keep the notation across runs only if the user or the link chose it.
     const chosen = this.ownWords ? this.linkWords : read === describe?.words ? undefined : read;
     const words = notationFor(next.describe, this.run.state.text, chosen);
@@ -551,7 +557,7 @@ export class Session {
       moved: false,
       selection: undefined,
       running: true,
-      searching: undefined,
+      searching: explorations && { explorations, rate: 0 },
       pending: this.pending,
     });
     this.land(false);
