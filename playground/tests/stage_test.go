@@ -102,7 +102,7 @@ func TestPresentationModeKeepsTheClusterViewAfterAReload(t *testing.T) {
 	p.pressKey("p")
 	p.wait(`document.body.matches(".staged") && location.hash.includes("view=stagenodes")`)
 	p.reload()
-	p.awaitText(detailsOf("A1"), "promised = ")
+	p.awaitText(detailsOf("A1"), "promised 1") // a presentation uses the lessons' wording
 	require.True(t, eval[bool](p, clusterFitsJS))
 	p.do(`document.body.classList.add("awake")`)
 	require.Empty(t, p.accessibilityViolations())
