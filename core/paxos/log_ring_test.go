@@ -49,8 +49,7 @@ func TestLogRingBufferKeepsEveryUnreleasedSlot(t *testing.T) {
 				if !have {
 					continue
 				}
-				var e Entry
-				e = *g.entry(s)
+				e := *g.entry(s)
 				if !bytes.Equal(want, e.Data) {
 					t.Fatalf("seed %d: slot %d was changed", seed, s)
 				}
