@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -36,8 +37,10 @@ func stoppedLedger(t *testing.T, commands int) (memCluster, *ledger) {
 // awaitTrimming proposes no-ops until a node has removed all of its present log files.
 func (r memCluster) awaitTrimming(node int) {
 	last := slices.Max(r.files(node, "log-"))
-	for n := 0; slices.Contains(r.files(node, "log-"), last); n++ {
-		require.Less(r.t, n, 100_000)
+	// If a peer has had to fetch an entry, the node keeps its log for another minute.
+	deadline := time.Now().Add(3 * time.Minute)
+	for slices.Contains(r.files(node, "log-"), last) {
+		require.Positive(r.t, time.Until(deadline), "node %d keeps %s", node, last)
 		_, _ = r.groups[node].engine.Do(r.t.Context(), plain.Codec{}.NoopCommand())
 	}
 }
