@@ -228,8 +228,8 @@ func (l *Log) dropSegments(n int) error {
 	if err != nil {
 		return err
 	}
-	// A start that cannot read the manifest relies on the summary, so that must not list a removed
-	// file either.
+	// Update the summary before removing any file, because Open relies on it if the manifest is
+	// unreadable.
 	l.refreshSummaryFiles()
 	for _, s := range gone {
 		aside, err := l.setAsideIfForeign(s.seq)

@@ -181,7 +181,7 @@ export function load(base: App, cores: Cores): LoadedApp {
     leaveButton: () => leaveButton(app),
     fading: () => fading(app),
   };
-  // In the workbench, the user may have typed those lines, and can delete them.
+  // Keep the text as it is in the Workbench, where the user may have added lines to it.
   session.beforeAction = (text) => (store.state.reading ? withoutFinding(text) : text);
   app.address.sharedText = (text) => sharedText(app.lessons, text);
   // Only the original's text shows how a shared run was changed. Without it, the page says less.
