@@ -13,6 +13,7 @@ import { proseOf } from "../../src/model/prose";
 import { hasBallots, isSingleValue, reasonAt } from "../../src/model/reasons";
 import { joinDeliveries, valueWord, withHeading } from "../../src/model/script-edits";
 import { sizesOf, withoutDescription } from "../../src/model/settings";
+import type { Trace } from "../../src/model/trace";
 import { landingPosition } from "../../src/state/landing";
 import { originOf, trustedHeading } from "../../src/state/origin";
 import type { RunState } from "../../src/state/run";
@@ -55,9 +56,8 @@ function record(text: string, line: string, event: number): string {
   return (core.json() as { text: string }).text;
 }
 
-/** Applies a random action to a scenario. It may turn out to be impossible, and change nothing. */
-function changeAtRandom(text: string, random: (below: number) => number): string {
-  const { trace } = runText(text);
+/** Applies a random action to the core's open run. It may be impossible, and change nothing. */
+function changeAtRandom(text: string, trace: Trace, random: (below: number) => number): string {
   const sends = [...Array(trace.count).keys()].filter((i) => trace.kind(i) === Kind.Send);
   const event = sends[random(sends.length)];
   if (event === undefined) return text;
@@ -132,14 +132,17 @@ test("the checker confirms what recipients read about randomly changed scenarios
   const random = seeded();
   const seen = { violated: 0, safe: 0, claims: 0, reasons: 0 };
   for (const entry of library) {
-    if (runText(entry.text).trace.count > 3000) continue;
     let { text } = entry;
+    let { trace } = runText(text);
+    if (trace.count > 3000) continue;
+    const claimed: [string, string[]][] = [];
     for (let changes = 0; changes < 3; changes++) {
-      text = changeAtRandom(text, random);
+      text = changeAtRandom(text, trace, random);
       if (text === entry.text) continue;
       const { title, about } = headingOf(text);
       assert.deepEqual([title, about], [`A variation of ${entry.id}`, ""]);
       const narrator = narrate(text);
+      trace = narrator.trace;
       const verdict = readVerdict(core);
       const outcome = outcomeOf(narrator, verdict);
       const broken = verdict.checks.filter((check) => check.status === "breaks");
@@ -151,12 +154,14 @@ test("the checker confirms what recipients read about randomly changed scenarios
           said + text,
         );
       const claims = outcome.violated ? [] : claimsIn(outcome.text);
-      if (claims.length) confirm(text, claims);
+      if (claims.length) claimed.push([text, claims]);
       seen[outcome.violated ? "violated" : "safe"]++;
       seen.claims += claims.length;
       if (isSingleValue(narrator.describe)) seen.reasons += checkReasons(narrator, text);
       if (hasBallots(narrator.describe)) checkMoments(narrator, text);
     }
+    // This comes last, because it opens other runs in the core.
+    for (const [variation, claims] of claimed) confirm(variation, claims);
   }
   t.diagnostic(JSON.stringify(seen));
   assert.ok(Math.min(...Object.values(seen)) > 50, JSON.stringify(seen));
