@@ -9,12 +9,34 @@ export const FAILURE_TITLE = "How Paxos goes wrong with these settings";
 
 export const VARIED_FAILURE_TITLE = "A variation of a run that the search found";
 
+/** Matches the core's description of a found run, or the end of `quorumFlaw` or `fatalEnd`. */
+const EXPLANATION =
+  /^about Found by the search|(that chose a value|different values chosen|so both can be chosen|a guarantee of Paxos[^.]*)\.$/;
+
+/**
+ * Returns the lines in which the search describes its run. A link does not record who wrote a line,
+ * so only their form tells them from those that a user has added.
+ */
+export function findingOf(text: string): string[] {
+  const lines = text.split("\n");
+  const about = lines.filter((line) => line.startsWith("about ") && EXPLANATION.test(line));
+  // A search for a violation expects nothing else, whereas a search for a state describes that state.
+  const foundState = /^title The shortest way to (?!break )(.*)/m.exec(text)?.[1] ?? "";
+  const isClaim = (line: string): boolean =>
+    /^(open here|expect breaks )/.test(line) ||
+    (line.startsWith("expect ") && foundState.includes(line.slice("expect ".length)));
+  return [...about.slice(0, 1), ...lines.filter(isClaim)];
+}
+
 /** Removes what the search claims about its run, which a change can make false. */
 export function withoutFinding(text: string): string {
   if (!text.startsWith(`title ${FAILURE_TITLE}\n`)) return text;
+  const finding = new Set(findingOf(text));
   return text
     .replace(FAILURE_TITLE, VARIED_FAILURE_TITLE)
-    .replace(/^(about|expect|open here)\b.*\n/gm, "");
+    .split("\n")
+    .filter((line) => !finding.has(line))
+    .join("\n");
 }
 
 /** Whether a search wrote this title and explanation. */

@@ -3,7 +3,7 @@
 
 import type { Fault, OptionTable } from "../engine/abi";
 import type { Cores } from "../engine/cores";
-import { isFromSearch } from "../model/failure";
+import { findingOf, isFromSearch } from "../model/failure";
 import { withActionsInPlace } from "../model/script-edits";
 import {
   acceptorsOf,
@@ -207,7 +207,8 @@ export class Experiment {
   /** Removes the description that the library or a search wrote. The user's own lines stay. */
   private async undescribed(text: string): Promise<string> {
     const { title, about } = this.session.run.state.parsed!;
-    if (isFromSearch(title, about.join(" "))) return withoutDescription(text, text);
+    if (isFromSearch(title, about.join(" ")))
+      return withoutDescription(text, findingOf(text).join("\n"));
     const entry = this.store.state.library.find((e) => e.title === title);
     return entry ? withoutDescription(text, await textOf(this.store, entry)) : text;
   }

@@ -1,6 +1,14 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { describedFailure, FAILURE_TITLE, fatalEnd, quorumFlaw } from "../../src/model/failure";
+import {
+  describedFailure,
+  FAILURE_TITLE,
+  fatalEnd,
+  findingOf,
+  quorumFlaw,
+  VARIED_FAILURE_TITLE,
+  withoutFinding,
+} from "../../src/model/failure";
 
 test("quorums are blamed only if they need not overlap", () => {
   assert.equal(quorumFlaw({ acceptors: 4, promises: 3, votes: 2 }), "");
@@ -21,5 +29,34 @@ test("a failing run keeps its steps and gets a plain description", () => {
   assert.equal(
     describedFailure("title The shortest way\nabout Found by\nprotocol paxos\n", "Because."),
     `title ${FAILURE_TITLE}\nabout Because.\nprotocol paxos\n`,
+  );
+});
+
+test("a change removes the search's claims, and keeps the user's lines", () => {
+  const found = "P1 proposes tea\nopen here\nexpect breaks chosen-once\n";
+  const own = "about My own note.\nexpect chosen tea\n";
+  for (const explanation of [
+    "",
+    quorumFlaw({ acceptors: 4, promises: 2, votes: 2 }),
+    fatalEnd("chosen-once", undefined),
+    fatalEnd("safe-proposal", undefined),
+    fatalEnd("agree", undefined),
+    fatalEnd("agree", "all learners learn the same value"),
+  ]) {
+    assert.equal(
+      withoutFinding(describedFailure(found, explanation) + own),
+      `title ${VARIED_FAILURE_TITLE}\nP1 proposes tea\n${own}`,
+    );
+    const extended = describedFailure(found, `${explanation} Look at A2.`);
+    assert.match(withoutFinding(extended), /Look at A2/);
+  }
+});
+
+test("the finding of a search for a state includes that state", () => {
+  const finding = ["about Found by the search: explore", "open here", "expect chosen tea"];
+  const title = "title The shortest way to chosen tea: 7 actions";
+  assert.deepEqual(
+    findingOf([title, ...finding, "expect valid", "note Mine."].join("\n")),
+    finding,
   );
 });

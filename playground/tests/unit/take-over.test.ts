@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { OptionTable } from "../../src/engine/abi";
 import { type Deed, Kind } from "../../src/engine/core.gen";
-import { describedFailure } from "../../src/model/failure";
+import { describedFailure, fatalEnd } from "../../src/model/failure";
 import { withActionsInPlace, withoutSteps } from "../../src/model/script-edits";
 import { onProductionCore, withProposer } from "../../src/model/settings";
 import type { Trace } from "../../src/model/trace";
@@ -31,7 +31,10 @@ function inputsOf(trace: Trace, count = trace.count): string[] {
 }
 
 test("a run can be cut off after any event, and loses the search's claims", async () => {
-  const text = describedFailure(`${RUN}run\nopen here\nexpect chosen tea\n`, "It fails.");
+  const text = describedFailure(
+    `${RUN}run\nopen here\nexpect breaks agree\n`,
+    fatalEnd("agree", "it fails"),
+  );
   for (let position = runText(text).trace.count; position >= 0; position--) {
     const { trace } = runText(text);
     const cut = await stepsSoFar({ text, trace, position, case: 0 } as RunState, { statement });
