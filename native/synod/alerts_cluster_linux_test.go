@@ -180,7 +180,7 @@ func missDeadlines(s *scraper) {
 	end2()
 	end3()
 	s.beforeScrape = func() { put(s.t, client, "k", "v") }
-	s.expectAfter(7 * time.Minute)
+	expectNoAlertOnceSyncsAreFast(s, c, 2, 3)
 }
 
 func overloadANode(s *scraper) {

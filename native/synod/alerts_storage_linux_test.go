@@ -135,7 +135,25 @@ func slowADisk(s *scraper) {
 	}
 	s.expectAfter(11*time.Minute, "SynodSlowDisk 3")
 	end()
-	s.expectAfter(7 * time.Minute)
+	expectNoAlertOnceSyncsAreFast(s, c, 3)
+}
+
+// expectNoAlertOnceSyncsAreFast expects no alert after seven minutes without a slow sync at the
+// given nodes. A window has so few syncs that one slow sync of a busy machine prolongs the alert.
+func expectNoAlertOnceSyncsAreFast(s *scraper, c *processCluster, nodes ...int) {
+	slowSyncs := func() (count float64) {
+		for _, n := range nodes {
+			count += c.metric(n, "synod_fsync_seconds_count") -
+				c.metric(n, `synod_fsync_seconds_bucket{le="0.1024"}`)
+		}
+		return count
+	}
+	c.eventually("seven minutes of fast syncs", func() bool {
+		before := slowSyncs()
+		s.wait(7 * time.Minute)
+		return slowSyncs() == before
+	})
+	s.expectAfter(0)
 }
 
 func moveADirectoryAway(s *scraper) {
