@@ -92,6 +92,8 @@ test test-full:
 	@.ci/setup
 	@rm -f "$$SKIPPED_TESTS"
 	@echo "== Building the page from its sources, and the command"
+# With an empty cache, the two jobs below would otherwise both compile the runtime.
+	@go build fmt
 	@$(MAKE) $(quiet) -j2 $(programs)
 	@$(MAKE) $(quiet) -j3 $(parts) 2>&1 | tee bin/test.log || \
 	  { echo; echo "These failed (see bin/test.log):"; .ci/failures bin/test.log; exit 1; }
