@@ -138,8 +138,9 @@ func slowADisk(s *scraper) {
 	expectNoAlertOnceSyncsAreFast(s, c, 3)
 }
 
-// expectNoAlertOnceSyncsAreFast expects no alert after seven minutes without a slow sync at the
-// given nodes. A window has so few syncs that one slow sync of a busy machine prolongs the alert.
+// expectNoAlertOnceSyncsAreFast waits until the nodes have had no slow sync for seven minutes, and
+// then expects no alert. These tests write so little that a single slow sync on a busy machine
+// keeps SynodSlowDisk firing.
 func expectNoAlertOnceSyncsAreFast(s *scraper, c *processCluster, nodes ...int) {
 	slowSyncs := func() (count float64) {
 		for _, n := range nodes {
