@@ -28,8 +28,20 @@ WebAssembly.Instance = new Proxy(WebAssembly.Instance, {
   },
 });
 
-function measureMemory(): Record<string, number> {
-  gc!();
+/**
+ * Frees all unreachable objects. With a plain `gc()`, V8 itself can keep one alive in an idle
+ * isolate: through a stale pointer on the native stack, which "async" ignores, or through a pending
+ * job of the optimizing compiler, which "last-resort" cancels.
+ */
+async function collectGarbage(): Promise<void> {
+  void gc!({ type: "major", execution: "async", flavor: "last-resort" });
+  // workerd collects before the next timer, but outside this request, which would hang if it
+  // awaited the collection itself.
+  await new Promise((resume) => setTimeout(resume));
+}
+
+async function measureMemory(): Promise<Record<string, number>> {
+  await collectGarbage();
   const sizes = machines.flatMap((memory) => memory.deref()?.buffer.byteLength ?? []);
   return {
     instances: sizes.length,
@@ -99,7 +111,7 @@ export function probe(tutorial: Tutorial, language: "Go" | "JavaScript") {
   async function fetch(request: Request, env: Env, ctx: object): Promise<Response> {
     const [, prefix, action, name = "", argument = ""] = new URL(request.url).pathname.split("/");
     if (prefix !== "probe") return tutorial.default.fetch(request, env, ctx);
-    if (action === "memory") return Response.json(measureMemory());
+    if (action === "memory") return Response.json(await measureMemory());
     const group = tutorial.open(env, name);
     if (action === "status") return Response.json(await group.status());
     if (action === "export") return new Response(await group.export());
