@@ -24,9 +24,13 @@ var encodingByExt = map[string]string{".br": "br", ".gz": "gzip"}
 // contentTypes maps extensions to content types. It overrides the operating system's table, which
 // may be wrong, because a browser refuses to run a script that is served as plain text.
 var contentTypes = map[string]string{
-	".css": "text/css; charset=utf-8", ".html": "text/html; charset=utf-8",
-	".js": "text/javascript; charset=utf-8", ".json": "application/json",
-	".png": "image/png", ".svg": "image/svg+xml", ".txt": "text/plain; charset=utf-8",
+	".css":  "text/css; charset=utf-8",
+	".html": "text/html; charset=utf-8",
+	".js":   "text/javascript; charset=utf-8",
+	".json": "application/json",
+	".png":  "image/png",
+	".svg":  "image/svg+xml",
+	".txt":  "text/plain; charset=utf-8",
 	".wasm": "application/wasm",
 }
 
@@ -45,22 +49,26 @@ func readEncodedFiles(folder fs.FS) map[string]*staticFile {
 	if err != nil {
 		return nil // every request then gets 404 Not Found
 	}
+
 	found := map[string]fileContentsByEncoding{}
 	for _, e := range entries {
 		data, err := fs.ReadFile(folder, e.Name())
 		if err != nil || e.IsDir() {
 			continue
 		}
+
 		encoding := encodingByExt[path.Ext(e.Name())]
 		name := e.Name()
 		if encoding != "" {
 			name = strings.TrimSuffix(name, path.Ext(name))
 		}
+
 		if found[name] == nil {
 			found[name] = fileContentsByEncoding{}
 		}
 		found[name][encoding] = data
 	}
+
 	files := map[string]*staticFile{}
 	for name, f := range found {
 		files[name] = newStaticFile(name, f)
@@ -73,8 +81,11 @@ func newStaticFile(name string, found fileContentsByEncoding) *staticFile {
 	for _, encoding := range []string{"", "br", "gzip"} {
 		hash.Write(found[encoding])
 	}
-	f := &staticFile{storedEncodings: found, contentType: contentTypes[path.Ext(name)],
-		etag: `"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`}
+	f := &staticFile{
+		storedEncodings: found,
+		contentType:     contentTypes[path.Ext(name)],
+		etag:            `"` + hex.EncodeToString(hash.Sum(nil)[:12]) + `"`,
+	}
 	if f.contentType == "" {
 		f.contentType = mime.TypeByExtension(path.Ext(name))
 	}

@@ -87,6 +87,7 @@ func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
 		}
 		all += b.statements
 	}
+
 	enough := all > 0 && reached*100 >= all*minCoveragePercent
 	if verbose || !enough {
 		fmt.Println(strings.Join(missed, "\n"))
@@ -95,6 +96,7 @@ func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
 		reached, all, coveredPackageDir, 100*float64(reached)/float64(all))
 	fmt.Printf("counting the %d exempt statements too, they reach %d of %d (%.1f%%)\n", exempt,
 		reached+exemptReached, all+exempt, 100*float64(reached+exemptReached)/float64(all+exempt))
+
 	if !enough {
 		return fmt.Errorf("coverage is below %d%%; extend native/fuzz to reach the lines above",
 			minCoveragePercent)
@@ -143,12 +145,15 @@ func simulateWithCoverage(dir string, situations []stateCoverageGoal) ([]coverag
 		situations); err != nil {
 		return nil, err
 	}
+
 	profile := filepath.Join(dir, "profile")
 	for _, args := range [][]string{
 		// The main package must be instrumented too, or the program writes no counters.
 		// With -trimpath, the build cache works although dir changes.
-		{"run", "-trimpath", "-cover", "-coverpkg=./" + coveredPackageDir + ",./.ci/simulate",
-			"./.ci/simulate"},
+		{
+			"run", "-trimpath", "-cover", "-coverpkg=./" + coveredPackageDir + ",./.ci/simulate",
+			"./.ci/simulate",
+		},
 		{"run", "cmd/covdata", "textfmt", "-i", dir, "-o", profile},
 	} {
 		cmd := exec.Command("go", args...)
@@ -158,6 +163,7 @@ func simulateWithCoverage(dir string, situations []stateCoverageGoal) ([]coverag
 			return nil, fmt.Errorf("go %s: %w", args[0], err)
 		}
 	}
+
 	text, err := os.ReadFile(profile)
 	if err != nil {
 		return nil, err
@@ -173,6 +179,7 @@ func parseProfile(dir, text string) (blocks []coverageBlock, err error) {
 			path.Base(name) == probeFileName {
 			continue
 		}
+
 		b := coverageBlock{file: path.Base(name)}
 		var column, last, count int
 		_, err := fmt.Sscanf(numbers, "%d.%d,%d.%d %d %d", &b.line, &column, &last, &column,
@@ -180,17 +187,20 @@ func parseProfile(dir, text string) (blocks []coverageBlock, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("parsing line %q of the coverage profile: %w", line, err)
 		}
+
 		if sources[b.file] == nil {
 			if sources[b.file], err = readSource(dir, b.file); err != nil {
 				return nil, err
 			}
 		}
+
 		s := sources[b.file]
 		b.function, b.reached = s.functionAt(b.line), count > 0
 		b.sourceText = strings.Join(s.lines[b.line-1:last], "\n")
 		b.statements -= strings.Count(s.lines[b.line-1], probeCallPrefix)
 		blocks = append(blocks, b)
 	}
+
 	return blocks, nil
 }
 

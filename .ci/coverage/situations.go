@@ -25,8 +25,11 @@ func parseStateCoverageGoals(text string) (all []stateCoverageGoal, err error) {
 		if !ok {
 			return nil, fmt.Errorf("situations.txt: %q needs a line `Type.method: condition`", name)
 		}
-		all = append(all, stateCoverageGoal{name, method,
-			strings.Join(strings.Fields(condition), " ")})
+		all = append(all, stateCoverageGoal{
+			name,
+			method,
+			strings.Join(strings.Fields(condition), " "),
+		})
 	}
 	return all, nil
 }

@@ -25,8 +25,10 @@ import (
 )
 
 // delayedPackages are those in which the goroutines of connections, clients and the loop meet.
-var delayedPackages = []string{"native/wire", "native/internal/engine",
-	"native/internal/engine/peer", "native/node", "native/rsm"}
+var delayedPackages = []string{
+	"native/wire", "native/internal/engine",
+	"native/internal/engine/peer", "native/node", "native/rsm",
+}
 
 // pauseSource is added to each package. Its pauses are far shorter than any timeout.
 const pauseSource = `package %s
@@ -106,6 +108,7 @@ func insertPauses(name string, source []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var places []token.Pos
 	for node := range ast.Preorder(file) {
 		var statements []ast.Stmt
@@ -121,12 +124,14 @@ func insertPauses(name string, source []byte) ([]byte, error) {
 				places = append(places, f.Body.Lbrace+1)
 			}
 		}
+
 		for _, s := range statements {
 			if synchronizes(s) {
 				places = append(places, s.Pos())
 			}
 		}
 	}
+
 	slices.Sort(places)
 	for _, at := range slices.Backward(places) {
 		source = slices.Insert(source, int(at-file.FileStart), []byte("randomPause(); ")...)

@@ -27,11 +27,14 @@ func NewTestConfig(testing.TB) *embed.Config { return embed.NewConfig() }
 func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 	t.Helper()
 	at := freeLoopbackAddresses(t)
-	flags := []string{"serve", "--data-dir", t.TempDir(), "--client-listen", at[0],
-		"--peer-listen", at[1], "--http-listen", at[2], "--election", "50ms", "--segment-mib", "8"}
+	flags := []string{
+		"serve", "--data-dir", t.TempDir(), "--client-listen", at[0],
+		"--peer-listen", at[1], "--http-listen", at[2], "--election", "50ms", "--segment-mib", "8",
+	}
 	if cfg != nil && cfg.WatchProgressNotifyInterval > 0 {
 		flags = append(flags, "--watch-progress", cfg.WatchProgressNotifyInterval.String())
 	}
+
 	server := exec.Command(os.Getenv("SYNOD"), flags...)
 	server.Stderr = os.Stderr
 	if err := server.Start(); err != nil {
@@ -43,12 +46,16 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 			t.Error("synod exited with an error: ", err)
 		}
 	})
+
 	client, err := kubernetes.New(clientv3.Config{
-		Endpoints: at[:1], DialTimeout: 10 * time.Second, Logger: zap.NewNop(),
+		Endpoints:   at[:1],
+		DialTimeout: 10 * time.Second,
+		Logger:      zap.NewNop(),
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for {
@@ -61,6 +68,7 @@ func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
 		}
 		time.Sleep(10 * time.Millisecond)
 	}
+
 	// The tests inspect the requests that the client has made, so record them.
 	recorder := storagetesting.NewKubernetesRecorder(client.Kubernetes)
 	client.KV = storagetesting.NewKVRecorder(client.KV, recorder)

@@ -40,6 +40,7 @@ func buildWithMutants(program string, mutants []mutant, of string, verb ...strin
 			}
 			files[m.file] = string(original)
 		}
+
 		header, call, broken, err := m.mutatedFunction(fmt.Sprint("Mutant", i+1))
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
@@ -47,10 +48,12 @@ func buildWithMutants(program string, mutants []mutant, of string, verb ...strin
 		branch := fmt.Sprintf("\nif selectedMutant == %d { %s }\n", i+1, call)
 		files[m.file] = strings.Replace(files[m.file], header, header+branch, 1) + "\n" + broken
 	}
+
 	overlay, err := writeBuildOverlay(filepath.Dir(program), files)
 	if err != nil {
 		return err
 	}
+
 	build := exec.Command("go", append(verb, "-overlay", overlay, "-o", program, of)...)
 	if out, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("the mutants do not compile:\n%s", out)
@@ -74,6 +77,7 @@ func (m *mutant) mutatedFunction(suffix string) (header, call, broken string, er
 	if err != nil {
 		return "", "", "", err
 	}
+
 	source := func(from, to token.Pos) string {
 		return text[from-file.FileStart : to-file.FileStart]
 	}

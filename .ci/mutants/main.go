@@ -74,6 +74,7 @@ func runMutationTests(only string, check, simulators bool) error {
 	if err != nil {
 		return err
 	}
+
 	all, err := parseMutantTable("table.txt", mutantTableText)
 	if err != nil {
 		return err
@@ -87,6 +88,7 @@ func runMutationTests(only string, check, simulators bool) error {
 		return err
 	}
 	all = slices.Concat(all, ofNodes, ofCalls)
+
 	if simulators {
 		return errors.Join(simulateCoreMutants(all, wanted), fuzzMutantsInNodeSim(all, wanted))
 	}
@@ -98,6 +100,7 @@ func runMutationTests(only string, check, simulators bool) error {
 		}
 		return errors.Join(faults...)
 	}
+
 	return errors.Join(testAllMutants(all, wanted), runRegressionScripts(all, wanted))
 }
 

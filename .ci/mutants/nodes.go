@@ -36,8 +36,10 @@ func runRegressionScripts(all []mutant, wanted *regexp.Regexp) error {
 		return m.regressionScript == "" || !wanted.MatchString(m.name)
 	})
 	return runMutantsInNodeSim(all, checkRegressionScriptFailed, func(m mutant) []string {
-		return []string{"-test.v",
-			"-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$"}
+		return []string{
+			"-test.v",
+			"-test.run=^TestRegressionScriptsPass$/^" + m.regressionScript + "$",
+		}
 	})
 }
 
@@ -83,22 +85,26 @@ func runMutantsInNodeSim(all []mutant, check func(out string) (string, error),
 	if len(all) == 0 {
 		return nil
 	}
+
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	tests := filepath.Join(dir, "tests")
 	err = buildWithMutants(tests, all, "./"+nodeSimPackage, "test", "-c", "-vet=off")
 	if err != nil {
 		return err
 	}
+
 	run := func(m mutant, number int) ([]byte, error) {
 		cmd := exec.Command(tests, append(flags(m), "-test.timeout", simulationTimeout.String())...)
 		cmd.Dir = nodeSimPackage
 		cmd.Env = append(os.Environ(), "SYNOD_SOAK=1", fmt.Sprint(selectedMutantEnv, "=", number))
 		return cmd.CombinedOutput()
 	}
+
 	var faults []error
 	for i, m := range all {
 		if i == 0 || !slices.Equal(flags(m), flags(all[i-1])) {
@@ -106,6 +112,7 @@ func runMutantsInNodeSim(all []mutant, check func(out string) (string, error),
 				return fmt.Errorf("the simulation fails without a mutant: %w:\n%s", err, out)
 			}
 		}
+
 		out, _ := run(m, i+1) // only a failed check counts, and not the exit status
 		if found, err := check(string(out)); err != nil {
 			fmt.Printf("SURVIVED   %s\n", m.name)
@@ -114,5 +121,6 @@ func runMutantsInNodeSim(all []mutant, check func(out string) (string, error),
 			fmt.Printf("killed     %-64s %s\n", m.name, found)
 		}
 	}
+
 	return errors.Join(faults...)
 }

@@ -39,6 +39,7 @@ func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 		if err != nil || !ours || !strings.HasSuffix(name, "_test.go") {
 			return err
 		}
+
 		text, err := fs.ReadFile(root, name)
 		if err != nil {
 			return err
@@ -47,6 +48,7 @@ func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 		if err != nil {
 			return err
 		}
+
 		for _, decl := range file.Decls {
 			f, _ := decl.(*ast.FuncDecl)
 			tied := f != nil && slices.ContainsFunc(all, func(m mutant) bool {
@@ -61,6 +63,7 @@ func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 		}
 		return nil
 	})
+
 	return errors.Join(append(faults, err)...)
 }
 
@@ -76,6 +79,7 @@ func findFixedSeedLiterals(decl ast.Decl) (seeds []string) {
 			seeds = append(seeds, types.ExprString(e))
 		}
 	}
+
 	ast.Inspect(decl, func(node ast.Node) bool {
 		switch n := node.(type) {
 		case *ast.BasicLit:
@@ -96,6 +100,7 @@ func findFixedSeedLiterals(decl ast.Decl) (seeds []string) {
 		}
 		return true
 	})
+
 	slices.Sort(seeds)
 	return slices.Compact(seeds)
 }

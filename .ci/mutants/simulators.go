@@ -42,11 +42,13 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	if len(all) == 0 {
 		return nil
 	}
+
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	program := filepath.Join(dir, "simulate")
 	if err := buildWithMutants(program, all, "./.ci/simulate", "build"); err != nil {
 		return err
@@ -54,6 +56,7 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	if found, err := simulateMutant(program, 0); err != nil || found != "" {
 		return errors.Join(err, fmt.Errorf("the simulators fail without a mutant: %s", found))
 	}
+
 	var faults []error
 	killed, counted := 0, 0
 	for i, m := range all {
@@ -70,6 +73,7 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 			fmt.Printf("SURVIVED   %s\n", m.name)
 			faults = append(faults, fmt.Errorf("%s: the simulators did not kill it", m.name))
 		}
+
 		if class != simResultMustKill {
 			counted++
 			if found != "" {
@@ -77,6 +81,7 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 			}
 		}
 	}
+
 	fmt.Printf("killed %d of %d mutants that break safety, not counting the required ones\n",
 		killed, counted)
 	if wanted.String() == "" && killed*100 < counted*minKillPercent {

@@ -42,11 +42,13 @@ func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 	if len(all) == 0 {
 		return nil
 	}
+
 	dir, err := os.MkdirTemp("", "mutant")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	b := &testBinaryBuilder{tempDir: dir, mutants: all, mutantsByPackage: map[string][]mutant{}}
 	slow := map[string]string{}
 	begin, killed, equivalent, survived := time.Now(), 0, 0, 0
@@ -58,6 +60,7 @@ func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 				return err
 			}
 		}
+
 		switch lives, err := m.survivesTests(b, slow[pkg]); {
 		case err != nil:
 			faults = append(faults, err)
@@ -69,6 +72,7 @@ func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 			survived++
 		}
 	}
+
 	fmt.Printf("%d killed, %d equivalent, %d survived, in %v\n",
 		killed, equivalent, survived, time.Since(begin).Round(time.Second))
 	if survived > 0 {
@@ -114,11 +118,13 @@ func (m *mutant) survivesTests(b *testBinaryBuilder, slowTests string) (lives bo
 	if err != nil {
 		return false, err
 	}
+
 	begin := time.Now()
 	by, err := m.firstFailingTest(tests, slowTests)
 	if err != nil {
 		return false, err
 	}
+
 	took := time.Since(begin).Round(100 * time.Millisecond)
 	switch {
 	case by != "" && m.whyEquivalent != "":

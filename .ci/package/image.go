@@ -108,6 +108,7 @@ func (l *ociLayout) addImage(r *release, processor string, synod []byte) error {
 		files.addDir(dir, 0o755, 0)
 	}
 	files.addFile("etc/ssl/certs/ca-certificates.crt", 0o644, publicCAs())
+
 	plain, err := files.bytes(r.commitTime)
 	if err != nil {
 		return err
@@ -117,6 +118,7 @@ func (l *ociLayout) addImage(r *release, processor string, synod []byte) error {
 		return err
 	}
 	layer := l.addBlob(layerMediaType, packed)
+
 	c := ociImageConfig{ociPlatform: ociPlatform{processor, "linux"}, Created: r.commitTime}
 	c.Config.User = "65532:65532"
 	c.Config.ExposedPorts = map[string]struct{}{"2379/tcp": {}, "2380/tcp": {}, "2381/tcp": {}}
@@ -125,20 +127,25 @@ func (l *ociLayout) addImage(r *release, processor string, synod []byte) error {
 	c.Config.Volumes = map[string]struct{}{"/data": {}}
 	c.Config.Labels = r.imageLabels()
 	c.RootFS.Type, c.RootFS.DiffIDs = "layers", []string{sha256Digest(plain)}
+
 	about, err := l.addJSONBlob(configMediaType, c)
 	if err != nil {
 		return err
 	}
+
 	m, err := l.addJSONBlob(manifestMediaType,
 		ociManifest{2, manifestMediaType, about, []ociDescriptor{layer}})
 	if err != nil {
 		return err
 	}
+
 	m.Platform = &c.ociPlatform
 	l.manifests = append(l.manifests, m)
-	l.dockerManifests = append(l.dockerManifests, dockerManifest{blobPath(about),
+	l.dockerManifests = append(l.dockerManifests, dockerManifest{
+		blobPath(about),
 		[]string{"synod:" + r.imageTag() + "-" + processor},
-		[]string{blobPath(layer)}})
+		[]string{blobPath(layer)},
+	})
 	return nil
 }
 
@@ -157,9 +164,13 @@ func publicCAs() (file []byte) {
 
 func (r *release) imageLabels() map[string]string {
 	const key = "org.opencontainers.image."
-	return map[string]string{key + "title": "Synod", key + "version": r.version,
-		key + "revision": r.commit, key + "source": "https://github.com/synodlab/synod",
-		key + "licenses": "Apache-2.0"}
+	return map[string]string{
+		key + "title":    "Synod",
+		key + "version":  r.version,
+		key + "revision": r.commit,
+		key + "source":   "https://github.com/synodlab/synod",
+		key + "licenses": "Apache-2.0",
+	}
 }
 
 // imageTag returns the version as an image tag, which must not contain "+".
@@ -171,8 +182,11 @@ func (l *ociLayout) writeArchive(r *release) error {
 	if err != nil {
 		return err
 	}
-	all.Annotations = map[string]string{"org.opencontainers.image.ref.name": r.imageTag(),
-		"io.containerd.image.name": "docker.io/library/synod:" + r.imageTag()}
+	all.Annotations = map[string]string{
+		"org.opencontainers.image.ref.name": r.imageTag(),
+		"io.containerd.image.name":          "docker.io/library/synod:" + r.imageTag(),
+	}
+
 	for _, file := range []struct {
 		name string
 		v    any
@@ -187,6 +201,7 @@ func (l *ociLayout) writeArchive(r *release) error {
 		}
 		l.files.addFile(file.name, 0o644, data)
 	}
+
 	data, err := l.files.bytes(r.commitTime)
 	if err != nil {
 		return err

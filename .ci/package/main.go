@@ -48,6 +48,7 @@ func (r *release) writeArtifacts() error {
 	if err := r.readCommit(); err != nil {
 		return err
 	}
+
 	var image ociLayout
 	for _, processor := range architectures {
 		dir := r.artifactName(processor)
@@ -58,12 +59,14 @@ func (r *release) writeArtifacts() error {
 		if err := r.addSupportFiles(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
+
 		if err := r.writeTarball(dir); err != nil {
 			return err
 		}
 		if err := r.writeDeb(dir, processor); err != nil {
 			return err
 		}
+
 		synod, err := os.ReadFile(filepath.Join(r.outDir, dir, "synod"))
 		if err != nil {
 			return err
@@ -71,10 +74,12 @@ func (r *release) writeArtifacts() error {
 		if err := image.addImage(r, processor, synod); err != nil {
 			return err
 		}
+
 		if err := os.RemoveAll(filepath.Join(r.outDir, dir)); err != nil {
 			return err
 		}
 	}
+
 	return image.writeArchive(r)
 }
 
@@ -106,9 +111,11 @@ func (r *release) readCommit() error {
 // licenses, shell completions and man pages.
 func (r *release) addSupportFiles(dir string) error {
 	const unit = ".ci/package/"
-	for _, from := range []string{unit + "synod.service", unit + "synod.default",
+	for _, from := range []string{
+		unit + "synod.service", unit + "synod.default",
 		unit + "synod-backup.service", unit + "synod-backup.timer", unit + "synod-backup.default",
-		"README.md"} {
+		"README.md",
+	} {
 		data, err := os.ReadFile(from)
 		if err != nil {
 			return err
@@ -117,12 +124,15 @@ func (r *release) addSupportFiles(dir string) error {
 			return err
 		}
 	}
+
 	if err := os.MkdirAll(filepath.Join(dir, "completion"), 0o755); err != nil {
 		return err
 	}
 	for to, arguments := range map[string]string{
-		"LICENSES": "licenses", "completion/synod.bash": "completion bash",
-		"completion/synod.zsh": "completion zsh", "completion/synod.fish": "completion fish",
+		"LICENSES":              "licenses",
+		"completion/synod.bash": "completion bash",
+		"completion/synod.zsh":  "completion zsh",
+		"completion/synod.fish": "completion fish",
 	} {
 		text, err := exec.Command(r.hostBinary, strings.Fields(arguments)...).Output()
 		if err != nil {
@@ -132,6 +142,7 @@ func (r *release) addSupportFiles(dir string) error {
 			return err
 		}
 	}
+
 	return runCommand(exec.Command(r.hostBinary, "man", filepath.Join(dir, "man", "man1")))
 }
 
@@ -142,6 +153,7 @@ func (r *release) writeTarball(dir string) error {
 		if err != nil || d.IsDir() {
 			return err
 		}
+
 		data, err := os.ReadFile(path)
 		if err != nil {
 			return err
@@ -150,6 +162,7 @@ func (r *release) writeTarball(dir string) error {
 		if err != nil {
 			return err
 		}
+
 		mode := int64(0o644)
 		if d.Name() == "synod" {
 			mode = 0o755
@@ -160,6 +173,7 @@ func (r *release) writeTarball(dir string) error {
 	if err != nil {
 		return err
 	}
+
 	plain, err := t.bytes(r.commitTime)
 	if err != nil {
 		return err

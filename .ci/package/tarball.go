@@ -21,8 +21,13 @@ func (t *tarball) addFile(name string, mode int64, data []byte) {
 }
 
 func (t *tarball) addDir(name string, mode int64, owner int) {
-	t.headers = append(t.headers, tar.Header{Typeflag: tar.TypeDir, Name: name + "/", Mode: mode,
-		Uid: owner, Gid: owner})
+	t.headers = append(t.headers, tar.Header{
+		Typeflag: tar.TypeDir,
+		Name:     name + "/",
+		Mode:     mode,
+		Uid:      owner,
+		Gid:      owner,
+	})
 	t.bodies = append(t.bodies, nil)
 }
 

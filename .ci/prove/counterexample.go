@@ -18,8 +18,12 @@ type proofObligation struct {
 }
 
 func (o *proofObligation) goal(description string) proofGoal {
-	return proofGoal{description: description, expectedAnswer: "unsat", obligation: o,
-		smtText: assertNegation(o.script(unboundedSorts), o.claim)}
+	return proofGoal{
+		description:    description,
+		expectedAnswer: "unsat",
+		obligation:     o,
+		smtText:        assertNegation(o.script(unboundedSorts), o.claim),
+	}
 }
 
 // A shownTerm is a term whose value a counterexample may show.
@@ -35,11 +39,17 @@ func (o *proofObligation) counterexample(solver string, limit time.Duration) str
 	var terms []shownTerm
 	if o.action != nil {
 		for _, v := range o.action.params {
-			terms = append(terms, shownTerm{"parameters of " + o.action.name, v.name, v.sort,
-				v.name, ""})
+			terms = append(terms, shownTerm{
+				"parameters of " + o.action.name,
+				v.name,
+				v.sort,
+				v.name,
+				"",
+			})
 		}
 	}
 	terms = slices.Concat(terms, o.assertViolation(s), o.stateTerms(s))
+
 	s.printf("(check-sat)")
 	for _, t := range terms {
 		hidden := "false"
@@ -48,11 +58,13 @@ func (o *proofObligation) counterexample(solver string, limit time.Duration) str
 		}
 		s.printf("(eval %s :completion true) (eval %s :completion true)", hidden, t.smtText)
 	}
+
 	out, _ := runSolver(solver, s.String(), limit)
 	lines := strings.Split(out, "\n")
 	if lines[0] != "sat" || len(lines) != 1+2*len(terms) {
 		return "  z3 found no counterexample with four elements in each sort"
 	}
+
 	text := "  counterexample (element 0 is none, and unlisted values are false or none):"
 	section := ""
 	for i, t := range terms {
@@ -93,10 +105,12 @@ func (o *proofObligation) stateTerms(s *smtScript) []shownTerm {
 		if f.definition != nil || !o.mentions(f) || (o.action == nil && f.isMutable()) {
 			continue
 		}
+
 		unset := map[string]string{boolSort: "false", timeSort: "0.0"}[f.resultSort]
 		if unset == "" {
 			unset = f.resultSort + ".none"
 		}
+
 		for _, args := range everyArgumentList(f.params) {
 			name, old := f.name, smtCall(f.name+".0", args...)
 			if len(args) > 0 {
@@ -106,11 +120,18 @@ func (o *proofObligation) stateTerms(s *smtScript) []shownTerm {
 				}
 				name += "(" + strings.Join(names, ", ") + ")"
 			}
+
 			before = append(before, shownTerm{"before the step", name, f.resultSort, old, unset})
-			after = append(after, shownTerm{"changed by the step", name, f.resultSort,
-				smtCall(s.versionedName(f), args...), old})
+			after = append(after, shownTerm{
+				"changed by the step",
+				name,
+				f.resultSort,
+				smtCall(s.versionedName(f), args...),
+				old,
+			})
 		}
 	}
+
 	return append(before, after...)
 }
 

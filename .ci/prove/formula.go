@@ -58,6 +58,7 @@ func (p *parser) parseBinaryExpr(least int) *expr {
 			p.fail("the sort %s is not ordered", operands)
 		}
 	}
+
 	return left
 }
 
@@ -74,8 +75,11 @@ func (p *parser) parseOperand() *expr {
 	case "none":
 		return &expr{op: word}
 	case "not":
-		return &expr{op: word, sort: boolSort,
-			args: []*expr{p.checkSort(boolSort, p.parseOperand())}}
+		return &expr{
+			op:   word,
+			sort: boolSort,
+			args: []*expr{p.checkSort(boolSort, p.parseOperand())},
+		}
 	case "forall", "exists":
 		bound := p.parseVariables(":")
 		body := p.parseExprOfSort(boolSort)

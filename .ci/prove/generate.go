@@ -114,6 +114,7 @@ func formatGoExpr(e *expr) string {
 	case "and":
 		return "(" + args[0] + " &&\n" + args[1] + ")"
 	}
+
 	return "(" + args[0] + " " + e.op + " " + args[1] + ")"
 }
 

@@ -57,6 +57,7 @@ func proveModelOrGenerateGo() error {
 	if err != nil {
 		return fmt.Errorf("%s: %w", modelFile, err)
 	}
+
 	if *generateGoFlag {
 		code, err := generateGo(m)
 		if err != nil {
@@ -64,6 +65,7 @@ func proveModelOrGenerateGo() error {
 		}
 		return os.WriteFile(generatedFile, code, 0o644)
 	}
+
 	all := proofGoals(m)
 	for _, c := range modelMutations {
 		g, err := c.counterexampleGoal(string(text))
@@ -86,6 +88,7 @@ func checkGoals(all []proofGoal) error {
 	if len(all) == 0 {
 		return fmt.Errorf("no goal matches %q", *goalFilter)
 	}
+
 	var failures []error
 	answers := map[string]int{}
 	for _, g := range all {
@@ -93,6 +96,7 @@ func checkGoals(all []proofGoal) error {
 			fmt.Printf("; %s\n(reset)\n%s(check-sat)\n", g.description, g.smtText)
 			continue
 		}
+
 		began := time.Now()
 		failures = append(failures, g.check(*solverPath, *solverTimeout))
 		answers[g.expectedAnswer]++
@@ -100,6 +104,7 @@ func checkGoals(all []proofGoal) error {
 			fmt.Printf("%6.2f s  %s\n", time.Since(began).Seconds(), g.description)
 		}
 	}
+
 	if err := errors.Join(failures...); err != nil || *printGoalsOnly {
 		return err
 	}

@@ -120,8 +120,13 @@ func (p *parser) parseDeclaration() {
 	case "sort":
 		p.sorts = append(p.sorts, smtSort{p.parseUndeclaredName(), false})
 	case "given", "state", "ghost", "define":
-		s := &symbol{kind: keyword, name: p.parseUndeclaredName(), params: p.parseParameters(),
-			resultSort: boolSort}
+		s := &symbol{
+			kind:       keyword,
+			name:       p.parseUndeclaredName(),
+			params:     p.parseParameters(),
+			resultSort: boolSort,
+		}
+
 		if keyword == "define" {
 			p.expect("=")
 			s.definition = p.parseExprOfSort(boolSort)

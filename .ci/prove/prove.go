@@ -27,30 +27,49 @@ func proofGoals(m *model) (all []proofGoal) {
 		s.setInitialState()
 		return s
 	}
+
 	for _, c := range m.invariants {
 		o := &proofObligation{script: start, claim: c.formula}
 		all = append(all, o.goal(c.name+" holds at the start"))
 	}
+
 	for _, a := range m.actions {
 		// An impossible action would preserve anything.
-		all = append(all, proofGoal{a.name + " is possible",
-			inductionStepScript(m, a, fourElementSorts).String(), "sat", nil})
+		all = append(all, proofGoal{
+			a.name + " is possible",
+			inductionStepScript(m, a, fourElementSorts).String(),
+			"sat",
+			nil,
+		})
+
 		for i, c := range m.invariants {
 			if c.formula.usesSymbol(a.assignsSymbol) {
-				o := &proofObligation{action: a, claim: c.formula,
+				o := &proofObligation{
+					action: a,
+					claim:  c.formula,
 					script: func(size smtDomainSize) *smtScript {
 						return preservationScript(m, a, i, size)
-					}}
+					},
+				}
 				all = append(all, o.goal(a.name+" preserves "+c.name))
 			}
 		}
 	}
+
 	for _, a := range m.lemmas {
-		o := &proofObligation{action: a, claim: a.lemmaConclusion,
-			script: func(size smtDomainSize) *smtScript { return inductionStepScript(m, a, size) }}
-		all = append(all, proofGoal{a.name + " is possible",
-			o.script(fourElementSorts).String(), "sat", nil}, o.goal(a.name+" holds"))
+		o := &proofObligation{
+			action: a,
+			claim:  a.lemmaConclusion,
+			script: func(size smtDomainSize) *smtScript { return inductionStepScript(m, a, size) },
+		}
+		all = append(all, proofGoal{
+			a.name + " is possible",
+			o.script(fourElementSorts).String(),
+			"sat",
+			nil,
+		}, o.goal(a.name+" holds"))
 	}
+
 	return all
 }
 

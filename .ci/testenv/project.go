@@ -11,8 +11,10 @@ import (
 )
 
 // TopLevel lists the entries of the repository's root that hold its sources.
-var TopLevel = []string{".ci", ".github", "LICENSE", "Makefile", "README.md", "core", "go.mod",
-	"go.sum", "native", "playground", "wasm"}
+var TopLevel = []string{
+	".ci", ".github", "LICENSE", "Makefile", "README.md", "core", "go.mod",
+	"go.sum", "native", "playground", "wasm",
+}
 
 // generatedDirs are the names of the directories that builds and npm create.
 var generatedDirs = []string{"bin", "build", "dist", "node_modules"}
@@ -38,10 +40,12 @@ func ProjectFiles(t testing.TB, root string) (names []string) {
 	t.Helper()
 	tracked, err := TrackedFiles(root)
 	isClone := err == nil
+
 	visit := func(name string, d fs.DirEntry, err error) error {
 		if err != nil || name == "." {
 			return err
 		}
+
 		excluded := strings.HasPrefix(d.Name(), ".") || slices.Contains(generatedDirs, d.Name())
 		if path.Dir(name) == "." {
 			excluded = !slices.Contains(TopLevel, name)
@@ -49,12 +53,14 @@ func ProjectFiles(t testing.TB, root string) (names []string) {
 		if excluded && d.IsDir() {
 			return fs.SkipDir
 		}
+
 		ours := !isClone || tracked[name] || path.Ext(name) == ".go"
 		if ours && !excluded && d.Type().IsRegular() {
 			names = append(names, name)
 		}
 		return nil
 	}
+
 	if err := fs.WalkDir(os.DirFS(root), ".", visit); err != nil {
 		t.Fatal(err)
 	}

@@ -89,10 +89,12 @@ const (
 	lastSafetyProperty = propInvariants
 )
 
-var propertyNames = [numProperties]string{"agree", "chosen-once", "valid", "learn", "stable",
+var propertyNames = [numProperties]string{
+	"agree", "chosen-once", "valid", "learn", "stable",
 	"promise", "unique", "safe-proposal", "order", "prefix", "once", "reply-durable", "lock",
 	"one-primary", "atomic", "linearizable", "invariants", "decides", "no-progress", "livelock",
-	"blocked", "all-execute"}
+	"blocked", "all-execute",
+}
 
 // Names returns the names of all properties, in a fixed order, the safety properties first. The
 // caller may keep it.

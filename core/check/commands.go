@@ -42,8 +42,13 @@ func (t *commandTable) recordIssued(i int, r *trace.Record, floor int) {
 		c.issuers = c.issuers.With(r.Node)
 		return
 	}
-	t.list = append(t.list, issuedCommand{value: r.Value, issuers: SetOf(r.Node),
-		issueEvent: int32(i), issuedAt: r.At, minHistoryLen: int32(floor)})
+	t.list = append(t.list, issuedCommand{
+		value:         r.Value,
+		issuers:       SetOf(r.Node),
+		issueEvent:    int32(i),
+		issuedAt:      r.At,
+		minHistoryLen: int32(floor),
+	})
 	*growToIndex(&t.byValue, int(r.Value)) = int32(len(t.list))
 }
 

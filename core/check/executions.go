@@ -40,6 +40,7 @@ func (j *Judge) checkAllServersExecutedAll() Result {
 	if !j.executions.nonEmpty {
 		return r
 	}
+
 	r.Status = Holds
 	up := j.upServers()
 	for v := range j.executions.byCommand {
@@ -47,6 +48,7 @@ func (j *Judge) checkAllServersExecutedAll() Result {
 		if c.servers == 0 {
 			continue
 		}
+
 		for missing := up &^ c.servers; missing != 0; missing &= missing - 1 {
 			n := missing.lowestNode()
 			if j.sequenceHasCommand(j.servers[n].history, trace.Value(v)) {
@@ -58,6 +60,7 @@ func (j *Judge) checkAllServersExecutedAll() Result {
 			return r
 		}
 	}
+
 	return r
 }
 

@@ -94,6 +94,7 @@ func (j *Judge) Reset(c Config) {
 	if c.Acceptors == 0 {
 		j.cfg.Acceptors = ^Set(0)
 	}
+
 	for _, name := range c.Checks {
 		if p := findProperty(name); p < numProperties {
 			j.enabledProperties |= 1 << p
@@ -175,6 +176,7 @@ func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
 		(j.cfg.Witnesses & j.votes.wipedNodes).Has(r.Node) {
 		return false
 	}
+
 	switch r.Kind {
 	case trace.Send:
 		j.onSend(i, r)
@@ -248,14 +250,17 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 	if r.Node >= trace.MaxNodes {
 		return
 	}
+
 	s := &j.servers[r.Node]
 	state := r.State
 	// If the record has no state, derive it from the server's previous state.
 	if state == 0 {
 		state = j.traceLog.Histories.Then(s.history, r.Value)
 	}
+
 	straight := j.executedHistory.extend(&j.traceLog.Histories, state, i, r.Node)
 	j.executionsDiverged = j.executionsDiverged || !straight
+
 	j.checkValidity(i, r)
 	if r.Slot != trace.NoNumber {
 		j.checkAgreement(i, r, keyedBySlot)
@@ -266,6 +271,7 @@ func (j *Judge) onExecute(i int, r *trace.Record) {
 	j.checkExecutionAppendOnly(i, r, s, state)
 	j.checkAtMostOnce(i, r, s, straight, state)
 	j.checkReplyDurable(i, r, state)
+
 	// Update the server last, because the checks compare state with its previous state.
 	s.setExecutedCommands(i, state)
 	j.noteExecution(i, r)

@@ -17,6 +17,7 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 	if !j.needsLinearizabilityCheck() {
 		return
 	}
+
 	t := &j.traceLog.Histories
 	if !straight {
 		other, by := j.repliedHistory.findDivergence(t, r.State)
@@ -24,11 +25,13 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 			"no order explains what ", by, " and ", r.Node, " were shown")
 		return
 	}
+
 	// Only a reply that extended the sequence can have added a duplicate command to it.
 	if r.State == j.repliedHistory.fullSequence() &&
 		int(j.repliedHistory.addedByEvent[j.repliedHistory.len()-1]) == i {
 		j.checkNoDuplicateEffects(i)
 	}
+
 	if c == nil || !j.needsLinearizabilityCheck() {
 		return
 	}

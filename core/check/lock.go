@@ -34,6 +34,7 @@ func (j *Judge) checkMutualExclusion(i int, r *trace.Record, c *issuedCommand) {
 				return
 			}
 		}
+
 		others := j.lockHolders.clients.Without(r.Node)
 		j.lockHolders.clients = j.lockHolders.clients.With(r.Node)
 		j.lockHolders.grantEvents[r.Node] = int32(i)

@@ -32,6 +32,7 @@ func (s *longestCommandSequence) extend(
 	if n <= had {
 		return s.hasPrefix(t, h)
 	}
+
 	for len(s.prefixes) < n {
 		s.prefixes, s.addedByEvent = append(s.prefixes, 0), append(s.addedByEvent, int32(event))
 		s.addedByNode = append(s.addedByNode, by)
@@ -41,12 +42,14 @@ func (s *longestCommandSequence) extend(
 		s.prefixes[d] = rest
 		_, rest = t.Last(rest)
 	}
+
 	// h is longer than the history but does not continue it, so undo the extension.
 	if had > 0 && rest != s.prefixes[had-1] {
 		s.prefixes = s.prefixes[:had]
 		s.addedByEvent, s.addedByNode = s.addedByEvent[:had], s.addedByNode[:had]
 		return false
 	}
+
 	for d := had; d < n; d++ {
 		v, _ := t.Last(s.prefixes[d])
 		if p := growToIndex(&s.commandPositions, int(v)); *p == 0 {

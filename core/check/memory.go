@@ -92,17 +92,21 @@ func (j *Judge) encodeOrderSensitiveVotes(dst []byte) []byte {
 		if !j.votes.configArrivedLate && (!v.chosen || !j.votes.hasConflictingChoice(v)) {
 			continue
 		}
+
 		at := len(odd)
 		for odd = append(odd, *v); at > 0 && v.less(&odd[at-1]); at-- {
 			odd[at] = odd[at-1]
 		}
 		odd[at] = *v
 	}
+
 	for i := range odd {
 		v, in := &odd[i], j.instances.getOrCreate(odd[i].slot, keyedBySlot)
 		first := in.lowestChosenEvent != 0 && in.lowestChosenValue == v.value
-		for _, x := range [...]int64{v.slot, v.ballot, int64(v.value), int64(v.acceptors),
-			boolToInt(v.chosen), boolToInt(first)} {
+		for _, x := range [...]int64{
+			v.slot, v.ballot, int64(v.value), int64(v.acceptors),
+			boolToInt(v.chosen), boolToInt(first),
+		} {
 			dst = binary.AppendVarint(dst, x)
 		}
 	}

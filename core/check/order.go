@@ -12,6 +12,7 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 	if !j.markApplicable(propExecutionOrder) || (straight && !j.orderDiverged) {
 		return
 	}
+
 	first := !j.orderDiverged
 	j.orderDiverged = true
 	for n := range trace.Node(trace.MaxNodes) {
@@ -23,11 +24,13 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 		if n == r.Node || j.arePrefixConsistent(theirs, state) {
 			continue
 		}
+
 		// If this is the run's first divergence, j.executedHistory knows the conflicting record.
 		event, by := j.executedHistory.findDivergence(&j.traceLog.Histories, state)
 		if first && by != r.Node {
 			n, since = by, event
 		}
+
 		place, was, is := j.firstDifferingCommands(theirs, state)
 		j.addViolation(propExecutionOrder, i, since,
 			"command ", place, " of ", n, " is ", was, ", of ", r.Node, " ", is)

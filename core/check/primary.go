@@ -27,12 +27,14 @@ func (j *Judge) onBecomeLeader(i int, r *trace.Record) {
 	if r.Node >= trace.MaxNodes {
 		return
 	}
+
 	others := j.leaders.current.Without(r.Node)
 	j.leaders.current = j.leaders.current.With(r.Node)
 	j.leaders.electionEvents[r.Node] = int32(i)
 	if !j.markApplicable(propOnePrimary) {
 		return
 	}
+
 	if r.Ballot == trace.NoNumber {
 		if others != 0 {
 			n := others.lowestNode()
@@ -41,6 +43,7 @@ func (j *Judge) onBecomeLeader(i int, r *trace.Record) {
 		}
 		return
 	}
+
 	term := j.leaders.leaderByTerm.get(r.Ballot, 0)
 	if term == nil {
 		j.leaders.leaderByTerm.add(r.Ballot, 0,

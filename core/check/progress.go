@@ -45,8 +45,10 @@ func (j *Judge) decisionCount() int { return j.progress.decisionCount }
 // was started. Event is the deciding record.
 func (j *Judge) Decides(n int) Result {
 	r := Result{
-		Name: propertyNames[propTermination], Status: Breaks,
-		Event: int(j.progress.firstDecisionEvent) - 1, Other: -1,
+		Name:   propertyNames[propTermination],
+		Status: Breaks,
+		Event:  int(j.progress.firstDecisionEvent) - 1,
+		Other:  -1,
 	}
 	rounds := int64(j.progress.roundsToFirstDecision)
 	switch {
@@ -79,12 +81,14 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 	if len(j.commands.list) == 0 {
 		return r
 	}
+
 	r.Status = Breaks
 	waiting := j.oldestUnanswered(nodes)
 	if waiting == nil {
 		r.Detail = "every request has been answered"
 		return r
 	}
+
 	since := max(j.lastProgressAt(nodes), waiting.issuedAt)
 	r.Event = int(waiting.issueEvent)
 	switch {

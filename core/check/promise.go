@@ -76,8 +76,11 @@ func (j *Judge) highestPromise(r *trace.Record) (number int64, event int) {
 // notePromise records the promise that r makes for slot, or for all slots if slot is NoNumber.
 func (j *Judge) notePromise(i int, r *trace.Record, slot int64) {
 	if slot == trace.NoNumber {
-		j.promisedBallots[r.Node] = promisedBallot{number: r.Ballot, eventIndex: int32(i),
-			valid: true}
+		j.promisedBallots[r.Node] = promisedBallot{
+			number:     r.Ballot,
+			eventIndex: int32(i),
+			valid:      true,
+		}
 		return
 	}
 	if l := j.slotPromises.get(slot, int64(r.Node)); l != nil {

@@ -52,9 +52,13 @@ func (j *Judge) onPropose(i int, r *trace.Record) {
 	}
 	in := j.instances.getOrCreate(r.Slot, keyedBySlot)
 	s := &j.proposals
-	s.list = append(s.list, proposal{ballot: r.Ballot, value: r.Value, sendEvent: int32(i),
+	s.list = append(s.list, proposal{
+		ballot:         r.Ballot,
+		value:          r.Value,
+		sendEvent:      int32(i),
 		prevSameBallot: int32(s.index.get(r.Slot, r.Ballot)) + 1,
-		prevSameSlot:   in.lastProposal})
+		prevSameSlot:   in.lastProposal,
+	})
 	s.index.set(r.Slot, r.Ballot, len(s.list)-1)
 	in.lastProposal = int32(len(s.list))
 	j.checkSafeProposal(i, r, in)

@@ -25,9 +25,12 @@ type proposerRound struct {
 // begin records that node r.Node starts a round with proposal number r.Ballot.
 func (t *proposerRoundTracker) begin(i int, r *trace.Record, decisions int) {
 	t.index.set(r.Ballot, int64(r.Node), len(t.all))
-	t.all = append(t.all, proposerRound{startEvent: int32(i), faultsAtStart: t.numFaults,
+	t.all = append(t.all, proposerRound{
+		startEvent:        int32(i),
+		faultsAtStart:     t.numFaults,
 		decisionsAtStart:  decisions,
-		noFaultOrDecision: t.numCutLinks == 0 && t.downNodes == 0})
+		noFaultOrDecision: t.numCutLinks == 0 && t.downNodes == 0,
+	})
 }
 
 // markPreempted marks a round as preempted: acceptor r.Node has refused or ignored the number
@@ -94,6 +97,7 @@ func (j *Judge) Livelock(n int) Result {
 	if len(j.rounds.all) == 0 {
 		return r
 	}
+
 	r.Status = Breaks
 	length, first, longest := 0, 0, 0
 	for at := range j.rounds.all {
@@ -103,12 +107,14 @@ func (j *Judge) Livelock(n int) Result {
 			length = 0
 			continue
 		}
+
 		if length == 0 || k.faultsAtStart != before.faultsAtStart ||
 			k.decisionsAtStart != before.decisionsAtStart {
 			length, first = 0, at
 		}
 		length++
 		longest = max(longest, length)
+
 		if length >= n {
 			r.Status = Holds
 			r.Event, r.Other = int(k.startEvent), int(j.rounds.all[first].startEvent)
@@ -116,6 +122,7 @@ func (j *Judge) Livelock(n int) Result {
 			return r
 		}
 	}
+
 	r.Detail = j.formatResultDetail("at most ", int64(longest),
 		" consecutive rounds were preempted")
 	return r

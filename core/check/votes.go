@@ -52,20 +52,24 @@ func (t *voteTable) add(
 			acceptors, quorum = e.members, e.quorum
 		}
 	}
+
 	// Ignore an accept from a node that is not a member of the slot's configuration (B-47).
 	if !acceptors.Has(r.Node) {
 		return nil, false
 	}
+
 	v := t.getOrCreate(r)
 	v.acceptors = v.acceptors.With(r.Node)
 	if v.chosen || (v.acceptors&acceptors).Len() < quorum {
 		return nil, false
 	}
 	v.chosen = true
+
 	// A later leader may get the same value chosen again under its own number.
 	if _, already := t.findChosen(r.Value, r.Slot); already {
 		return v, false
 	}
+
 	t.chosenIndex.set(r.Slot, int64(r.Value), len(t.chosenValues))
 	t.chosenValues = append(t.chosenValues,
 		Choice{Slot: r.Slot, Ballot: r.Ballot, Value: r.Value, Event: i})
@@ -84,8 +88,12 @@ func (t *voteTable) getOrCreate(r *trace.Record) *voteTally {
 			return &t.tallies[at]
 		}
 	}
-	t.tallies = append(t.tallies, voteTally{slot: r.Slot, ballot: r.Ballot, value: r.Value,
-		prevSameBallot: int32(head) + 1})
+	t.tallies = append(t.tallies, voteTally{
+		slot:           r.Slot,
+		ballot:         r.Ballot,
+		value:          r.Value,
+		prevSameBallot: int32(head) + 1,
+	})
 	t.index.set(r.Slot, r.Ballot, len(t.tallies)-1)
 	return &t.tallies[len(t.tallies)-1]
 }
@@ -148,6 +156,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	if r.Slot == trace.NoNumber {
 		return
 	}
+
 	e := memberConfig{firstSlot: r.Slot}
 	named := 0
 	e.members, named = j.parseNodeNames(j.traceLog.Names.Bytes(r.Value))
@@ -155,6 +164,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 	if r.VBallot != trace.NoNumber {
 		e.quorum = int(r.VBallot)
 	}
+
 	at := len(j.votes.configs)
 	for ; at > 0 && j.votes.configs[at-1].firstSlot >= e.firstSlot; at-- {
 		if j.votes.configs[at-1].firstSlot == e.firstSlot {
@@ -162,6 +172,7 @@ func (j *Judge) onConfigure(i int, r *trace.Record) {
 			return
 		}
 	}
+
 	j.votes.configArrivedLate = j.votes.configArrivedLate || j.votes.highestSlot >= e.firstSlot
 	j.votes.configs = append(j.votes.configs, memberConfig{})
 	copy(j.votes.configs[at+1:], j.votes.configs[at:])

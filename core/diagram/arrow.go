@@ -52,19 +52,30 @@ func (d *Diagram) addArrow(log *trace.Log, i int, r *trace.Record) int32 {
 	if !d.hasLifeline(r.From) || !d.hasLifeline(r.To) {
 		return d.timeColumn.startX
 	}
-	a := Arrow{Send: uint32(i), End: -1, LabelX: NoPlace, From: uint8(r.From), To: uint8(r.To),
-		Type: r.Type, Style: d.arrowStyleOf(r.Type), Reach: arrowReachInFlight}
+
+	a := Arrow{
+		Send:   uint32(i),
+		End:    -1,
+		LabelX: NoPlace,
+		From:   uint8(r.From),
+		To:     uint8(r.To),
+		Type:   r.Type,
+		Style:  d.arrowStyleOf(r.Type),
+		Reach:  arrowReachInFlight,
+	}
 	a.Owner, a.Hue = d.colorAssigner.ownerAndHue(log, r)
 	if r.From == r.To {
 		a.Flags |= Self
 	}
 	a.Label = uint32(d.messageLabel(log, i))
+
 	if r.Kind == trace.Duplicate {
 		d.placeDuplicateArrow(log, r, i, &a)
 	} else {
 		d.placeArrowStart(&a)
 	}
 	a.X2 = a.X1 + minArrowLength(a.From, a.To)*arrowReachInFlight/arrowReachFull
+
 	d.insertArrow(a)
 	return a.X1
 }
@@ -88,8 +99,13 @@ func (d *Diagram) placeArrowStart(a *Arrow) {
 	a.X1 = d.earliestEventX(trace.Node(a.From), true)
 	d.labelArrow(a)
 	d.setLastEventX(trace.Node(a.From), a.X1)
-	*f = broadcastArrows{canAddArrows: true, messageType: a.Type, label: trace.Value(a.Label),
-		startX: a.X1, firstSendRecord: a.Send}
+	*f = broadcastArrows{
+		canAddArrows:    true,
+		messageType:     a.Type,
+		label:           trace.Value(a.Label),
+		startX:          a.X1,
+		firstSendRecord: a.Send,
+	}
 }
 
 // labelArrow places the label of a on the side of the lifeline that the arrow does not cross.

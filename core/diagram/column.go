@@ -79,8 +79,11 @@ func (d *Diagram) advanceTimeAxis(dt uint64, i int) {
 	}
 	c.startX = edge + collapsedIdleWidth
 	d.Folds = append(d.Folds,
-		Fold{Micros: int64(min(dt, math.MaxInt64)), X: edge + collapsedIdleWidth/2,
-			Event: uint32(i)})
+		Fold{
+			Micros: int64(min(dt, math.MaxInt64)),
+			X:      edge + collapsedIdleWidth/2,
+			Event:  uint32(i),
+		})
 	d.FoldBeats = append(d.FoldBeats, beats)
 }
 

@@ -103,11 +103,21 @@ type Diagram struct {
 
 // Reset clears the layout, but keeps its memory for reuse.
 func (d *Diagram) Reset() {
-	*d = Diagram{X: d.X[:0], Head: d.Head[:0], Arrows: d.Arrows[:0], Marks: d.Marks[:0],
-		Gaps: d.Gaps[:0], Folds: d.Folds[:0], Ticks: d.Ticks[:0],
-		Left: d.Left[:0], FoldBeats: d.FoldBeats[:0],
-		arrowByRecord: d.arrowByRecord[:0], duplicateByRecord: d.duplicateByRecord[:0],
-		labelWidths: d.labelWidths[:0], labelBuf: d.labelBuf[:0]}
+	*d = Diagram{
+		X:                 d.X[:0],
+		Head:              d.Head[:0],
+		Arrows:            d.Arrows[:0],
+		Marks:             d.Marks[:0],
+		Gaps:              d.Gaps[:0],
+		Folds:             d.Folds[:0],
+		Ticks:             d.Ticks[:0],
+		Left:              d.Left[:0],
+		FoldBeats:         d.FoldBeats[:0],
+		arrowByRecord:     d.arrowByRecord[:0],
+		duplicateByRecord: d.duplicateByRecord[:0],
+		labelWidths:       d.labelWidths[:0],
+		labelBuf:          d.labelBuf[:0],
+	}
 }
 
 // Layout lays out the records that were added to log since the last call. It starts over if the
@@ -123,6 +133,7 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 		d.Reset()
 		d.opt = filled
 	}
+
 	d.rowCount = min(len(log.Nodes), trace.MaxNodes)
 	d.annotationIDs.loadFromTrace(log)
 	if len(d.arrowStyles) != len(log.Kinds) {
@@ -131,6 +142,7 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 	if d.opt.Detail != All && len(d.X) == 0 {
 		d.markOmittedRecords(log)
 	}
+
 	for i := len(d.X); i < len(log.Records); i++ {
 		if i < len(d.Left) && d.Left[i] {
 			d.assignOmittedRecordPosition(log, i)
@@ -138,6 +150,7 @@ func (d *Diagram) Layout(log *trace.Log, opt *Options) {
 			d.addRecord(log, i)
 		}
 	}
+
 	d.extendAxisToLastRecord(log)
 	d.Width = max(d.lastX()+marginAfterLastEvent, d.textEndX+labelGapPx)
 }

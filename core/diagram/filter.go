@@ -36,9 +36,12 @@ type missedHeartbeats struct {
 
 // markOmittedRecords sets d.Left[i] for each record i that the level of detail omits.
 func (d *Diagram) markOmittedRecords(log *trace.Log) {
-	s := recordFilter{log: log, heartbeatKinds: d.opt.Beats,
+	s := recordFilter{
+		log:             log,
+		heartbeatKinds:  d.opt.Beats,
 		missedByLink:    map[networkLink]missedHeartbeats{},
-		omittedByRecord: slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)]}
+		omittedByRecord: slices.Grow(d.Left[:0], len(log.Records))[:len(log.Records)],
+	}
 	clear(s.omittedByRecord)
 	d.Left = s.omittedByRecord
 	s.omitBackgroundRecords(d.opt.Detail)
@@ -75,6 +78,7 @@ func (f *recordFilter) omitBackgroundRecords(detail Detail) {
 		case beat && detail == Story:
 			f.omittedByRecord[i] = !hasEffect[i] && (r.Line == 0 || r.Kind == trace.Send)
 		}
+
 		if c := int(r.Cause) - 1; c >= 0 && c < i && !f.omittedByRecord[i] {
 			// r concerns a message, so its cause is that message's Send
 			about := beat || (r.Kind == trace.Note && r.Message != 0)
@@ -108,6 +112,7 @@ func (f *recordFilter) keepRelevantLostHeartbeats(words *noteIDsByKind) {
 			}
 		}
 	}
+
 	for i := range f.log.Records {
 		r := &f.log.Records[i]
 		if c := int(r.Cause) - 1; c >= 0 && c < i && f.isHeartbeat(r) && r.Kind != trace.Send {

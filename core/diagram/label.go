@@ -38,8 +38,10 @@ const (
 	State                           // state: the machine's reply, or else its executed commands
 )
 
-var messageFieldNames = [...]string{Number: "n", Value: "v", AcceptedNumber: "n_a",
-	AcceptedValue: "v_a", Seq: "seq", Max: "max", State: "state"}
+var messageFieldNames = [...]string{
+	Number: "n", Value: "v", AcceptedNumber: "n_a",
+	AcceptedValue: "v_a", Seq: "seq", Max: "max", State: "state",
+}
 
 // FieldOf returns the field of that name, and whether there is one.
 func FieldOf(name string) (Field, bool) {

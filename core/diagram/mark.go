@@ -55,8 +55,10 @@ func markKindOf(k trace.Kind) MarkKind {
 	if k < trace.Timer || k > trace.Violation || k == trace.Note {
 		return NoMark
 	}
-	return [...]MarkKind{Timer, Write, Sync, Crash, Restart, Promise, Accept, Chosen, Execute,
-		Reply, Lead, StepDown, Configure, Note, Violation}[k-trace.Timer]
+	return [...]MarkKind{
+		Timer, Write, Sync, Crash, Restart, Promise, Accept, Chosen, Execute,
+		Reply, Lead, StepDown, Configure, Note, Violation,
+	}[k-trace.Timer]
 }
 
 // addEvent adds the symbol for an event at a node, such as a crash, and returns its position on the
@@ -80,11 +82,18 @@ func (d *Diagram) addEvent(log *trace.Log, i int, r *trace.Record) int32 {
 // addEventMark places the symbol and the label of an event, and returns its position on the time
 // axis.
 func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind MarkKind) int32 {
-	m := Mark{X: d.timeColumn.startX, Event: uint32(i), LabelX: NoPlace, Row: NoRow, Kind: kind,
-		Lane: NoLane}
+	m := Mark{
+		X:      d.timeColumn.startX,
+		Event:  uint32(i),
+		LabelX: NoPlace,
+		Row:    NoRow,
+		Kind:   kind,
+		Lane:   NoLane,
+	}
 	m.Owner, m.Hue = d.colorAssigner.ownerAndHue(log, r)
 	label := d.eventMarkLabel(log, r, kind)
 	m.Label = uint32(label)
+
 	if d.hasLifeline(r.Node) {
 		m.Row = uint8(r.Node)
 		m.X = d.earliestEventX(r.Node, kind != Timer)
@@ -95,6 +104,7 @@ func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind Mark
 	if label != 0 && !d.opt.NoLabels {
 		d.placeMarkLabel(r, &m, label)
 	}
+
 	if m.Row != NoRow {
 		d.setLastEventX(r.Node, m.X)
 		d.lifelines[r.Node].lastLabel = label

@@ -39,7 +39,8 @@ var textByNoteKind = [numNoteKinds]string{
 	"", trace.Proposes, trace.Resends, trace.Round, trace.Refuses,
 	trace.Suspects, trace.Trusts, trace.Waits, trace.Settled, trace.Commits, trace.Aborts,
 	trace.Alarm, trace.Pauses, trace.Resumes, trace.Wiped, trace.Cuts, trace.Mends, trace.Holds,
-	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet}
+	trace.Releases, trace.Corrupts, trace.Hopeless, trace.NotQuiet,
+}
 
 // noteIDsByKind maps each standard annotation, such as "suspects", to its ID in one trace.
 // Annotations can then be compared as integers instead of strings.

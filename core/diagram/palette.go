@@ -6,10 +6,14 @@ const numHues = 7
 // The palette of Okabe and Ito, which people with any kind of color vision can distinguish. Three
 // colors are adjusted for contrast with the background. Index 0 is for events without an owner.
 var (
-	lightHues = [1 + numHues]string{"#3f444d", "#0072b2", "#bd4b00", "#007a56", "#a84a84",
-		"#ad5c00", "#1f78ad", "#756b00"}
-	darkHues = [1 + numHues]string{"#b6bcc8", "#4aa8e8", "#ff8a4a", "#2fc493", "#e295bf", "#f0a732",
-		"#9fd8f7", "#e6da5a"}
+	lightHues = [1 + numHues]string{
+		"#3f444d", "#0072b2", "#bd4b00", "#007a56", "#a84a84",
+		"#ad5c00", "#1f78ad", "#756b00",
+	}
+	darkHues = [1 + numHues]string{
+		"#b6bcc8", "#4aa8e8", "#ff8a4a", "#2fc493", "#e295bf", "#f0a732",
+		"#9fd8f7", "#e6da5a",
+	}
 )
 
 // Palette returns the colors of strokes and labels, indexed by hue, for a light or a dark

@@ -39,20 +39,24 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	if svg == nil {
 		svg = &SVG{}
 	}
+
 	p := svgRenderer{
 		svgWriter: svgWriter{out: dst}, layout: d, traceLog: log, options: svg,
 		subtitleLines: []string{svg.About}, colorsValues: d.hasColorValues(),
 	}
+
 	p.computeDimensions()
 	p.writeHeader()
 	p.drawPartitionBands()
 	p.drawAxis()
 	p.drawLifelines()
 	p.drawCollapsedIntervals()
+
 	const clipped = `<g clip-path="url(#synod-window)">`
 	p.writeRaw(clipped)
 	p.drawCalloutLines()
 	p.drawArrows()
+
 	// Draw labels over the lines, and crosses and marks over the labels, so that a label never
 	// hides an event.
 	if p.growsToFitText() {
@@ -65,6 +69,7 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	p.drawLossCrosses()
 	p.drawEventMarks()
 	p.writeRaw("</g>\n")
+
 	p.drawLegend()
 	p.writeRaw("</svg>\n")
 	return p.out
@@ -123,6 +128,7 @@ func (sr *svgRenderer) drawHeading() {
 			sr.writeRaw("</text>")
 		}
 	}
+
 	if sr.firstRecord > 0 || sr.endRecord < len(sr.traceLog.Records) {
 		sr.printf(`<text class="tick" x="%" y="%">`, imageMargin, sr.height-12)
 		sr.printf("Events % to % of %; the others are left out.</text>", int32(sr.firstRecord),

@@ -23,6 +23,7 @@ func (sr *svgRenderer) growToFitText() {
 	for k := range sr.visibleArrows() {
 		reach(sr.layout.Arrows[k].LabelX, trace.Value(sr.layout.Arrows[k].Label))
 	}
+
 	for k := range sr.visibleEventMarks() {
 		reach(sr.layout.Marks[k].LabelX, trace.Value(sr.layout.Marks[k].Label))
 	}

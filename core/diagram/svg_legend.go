@@ -75,6 +75,7 @@ func (sr *svgRenderer) legendEntries() (keys []legendEntry) {
 			keys = append(keys, legendEntry{legendKindNodeColor, 0, hue, sr.colorLegendText(n)})
 		}
 	}
+
 	for typ, there := range u.messageKinds {
 		if there {
 			keys = append(keys,
@@ -87,6 +88,7 @@ func (sr *svgRenderer) legendEntries() (keys []legendEntry) {
 	if u.hasInFlightMessage {
 		keys = append(keys, legendEntry{legendKindArrow, inFlightArrowhead << 4, 0, "in flight"})
 	}
+
 	for kind, there := range u.markKinds {
 		if there && MarkKind(kind) != Note {
 			keys = append(keys, legendEntry{legendKindMark, int32(kind), 0, eventGlyphs[kind].name})

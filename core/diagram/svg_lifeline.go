@@ -9,6 +9,7 @@ func (sr *svgRenderer) drawLifelines() {
 	for r := range sr.layout.rowCount {
 		up[r] = sr.axisStart
 	}
+
 	for k := range sr.layout.Gaps {
 		g := &sr.layout.Gaps[k]
 		x1, x2, in := sr.clipToTimeRange(g.X1, g.X2)
@@ -24,6 +25,7 @@ func (sr *svgRenderer) drawLifelines() {
 			sr.drawLifelineSegment("still", x1, x2, g.Row)
 		}
 	}
+
 	for r := range sr.layout.rowCount {
 		sr.drawLifelineSegment("life", up[r], sr.axisEnd, uint8(r))
 		sr.drawNodeName(uint8(r))
@@ -63,11 +65,13 @@ func (sr *svgRenderer) drawAxis() {
 	ax, ay := sr.toSVGPoint(sr.axisStart, across)
 	bx, by := sr.toSVGPoint(sr.axisEnd, across)
 	sr.printf(`<path class="axis" d="M% %L% %"/>`, ax, ay, bx, by)
+
 	for k := range sr.layout.Ticks {
 		t := &sr.layout.Ticks[k]
 		if t.X < sr.axisStart || t.X > sr.axisEnd || int(t.Event) >= sr.endRecord {
 			continue
 		}
+
 		x, y := sr.toSVGPoint(t.X, across)
 		if sr.layout.opt.Vertical {
 			sr.printf(`<path class="axis" d="M% %h-5"/>`, x, y)
@@ -91,6 +95,7 @@ func (sr *svgRenderer) drawCollapsedIntervals() {
 		if f.X < sr.axisStart || f.X > sr.axisEnd || int(f.Event) >= sr.endRecord {
 			continue
 		}
+
 		if sr.layout.opt.Vertical {
 			x, y := sr.toSVGPoint(f.X, -sr.layout.opt.RowHeight/2)
 			wide := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0))) + sr.layout.opt.RowHeight
@@ -104,6 +109,7 @@ func (sr *svgRenderer) drawCollapsedIntervals() {
 			sr.printf(`<path class="cut" d="M% %v%m8 0v-%"/>`, x-4, y, tall, tall)
 			sr.printf(`<text class="skip" text-anchor="middle" x="%" y="%">`, x, y+tall+31)
 		}
+
 		sr.writeDuration(f.Micros)
 		sr.writeRaw("</text>")
 		if beats := sr.layout.FoldBeats[k]; beats > 0 {

@@ -105,6 +105,7 @@ func (sr *svgRenderer) partitionGroups(
 			group[r] = len(firsts)
 		}
 	}
+
 	for a := range sr.layout.rowCount {
 		for b := range sr.layout.rowCount {
 			apart := group[a] != 0 && group[b] != 0 && group[a] != group[b]

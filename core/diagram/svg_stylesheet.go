@@ -7,10 +7,24 @@ type themeColors struct {
 }
 
 var (
-	lightColors = themeColors{background: "#ffffff", text: "#1d2026", mutedText: "#5d6470",
-		faintLine: "#c3c8d0", lifeline: "#9aa1ac", partitionFill: "#f8f7f3", failure: "#c4122f"}
-	darkColors = themeColors{background: "#14161b", text: "#eceef2", mutedText: "#a3aab6",
-		faintLine: "#3d434e", lifeline: "#6d7582", partitionFill: "#20232b", failure: "#ff6b7d"}
+	lightColors = themeColors{
+		background:    "#ffffff",
+		text:          "#1d2026",
+		mutedText:     "#5d6470",
+		faintLine:     "#c3c8d0",
+		lifeline:      "#9aa1ac",
+		partitionFill: "#f8f7f3",
+		failure:       "#c4122f",
+	}
+	darkColors = themeColors{
+		background:    "#14161b",
+		text:          "#eceef2",
+		mutedText:     "#a3aab6",
+		faintLine:     "#3d434e",
+		lifeline:      "#6d7582",
+		partitionFill: "#20232b",
+		failure:       "#ff6b7d",
+	}
 )
 
 const shapeCSS = `text{font:11px system-ui,-apple-system,"Segoe UI",Roboto,sans-serif;` +

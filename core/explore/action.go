@@ -106,6 +106,7 @@ func (se *stateExpander) emitNodeLocalTransitions(
 	if se.noFaults && l.pendingWrites == 0 {
 		return
 	}
+
 	try := func(kind MoveKind, c nodeEvent, what int, budgets ...int) {
 		if e := a.lookUpOrComputeEffect(se, n, c|nodeEvent(what)); e != nil {
 			copyState(se.successor, state)
@@ -119,12 +120,14 @@ func (se *stateExpander) emitNodeLocalTransitions(
 			emit(packAction(kind, i, what), se.successor)
 		}
 	}
+
 	if l.nodeUp && l.pendingWrites > 0 {
 		try(MoveSync, eventSyncDisk, 0)
 	}
 	if se.noFaults {
 		return
 	}
+
 	if l.runningTimers != 0 && se.hasFaultBudget(state, timeoutBudget) {
 		for rest := l.runningTimers; rest != 0; rest &= rest - 1 {
 			try(MoveFire, eventFireTimer, bits.TrailingZeros32(rest), timeoutBudget)

@@ -84,8 +84,12 @@ func (e nodeEvent) kind() nodeEvent { return e >> eventKindShift << eventKindShi
 func (e nodeEvent) operand() int    { return int(e & (1<<eventKindShift - 1)) }
 
 func newNodeActor(st *modelBase, n sim.Node) *nodeActor {
-	a := &nodeActor{model: st, node: n, localStateIDs: map[string]int32{},
-		eventEffects: make([]eventEffect, 1)}
+	a := &nodeActor{
+		model:         st,
+		node:          n,
+		localStateIDs: map[string]int32{},
+		eventEffects:  make([]eventEffect, 1),
+	}
 	a.resetSimulation()
 	a.internLocalState(0, 0)
 	return a
@@ -121,6 +125,7 @@ func (a *nodeActor) internLocalState(parent int32, c nodeEvent) int32 {
 	if n, ok := a.localStateIDs[string(a.stateBuf)]; ok {
 		return n
 	}
+
 	n := int32(len(a.localStates))
 	a.localStateIDs[string(a.stateBuf)] = n
 	l := localState{parent: parent, causingEvent: c, nodeUp: a.simulation.Up(a.node),
@@ -138,6 +143,7 @@ func (a *nodeActor) internLocalState(parent int32, c nodeEvent) int32 {
 			l.pendingWrites = max(l.pendingWrites, x.Keep)
 		}
 	}
+
 	a.model.hasPendingWrites = a.model.hasPendingWrites || l.pendingWrites > 0
 	a.localStates = append(a.localStates, l)
 	if n > maxLocalStateID {
@@ -197,20 +203,24 @@ func (a *nodeActor) computeEffect(l int32, c nodeEvent) uint32 {
 	if a.model.stopReason != "" {
 		return 0
 	}
+
 	a.replayTo(l)
 	log := a.model.traceLog
 	log.Records = log.Records[:0]
 	a.sentMessages = a.sentMessages[:0]
+
 	// A refused event changes nothing, so the node is still in state l and a.currentStateID remains
 	// valid.
 	if a.runEvent(c) != "" {
 		return 0
 	}
+
 	chain := a.model.histories.internRecords(log.Records, a.node)
 	e := eventEffect{nextState: a.internLocalState(l, c), traceRecords: chain,
 		sentMessages: slices.Clone(a.sentMessages)}
 	a.model.fillInboxes()
 	a.currentStateID = e.nextState
+
 	if e.nextState == l && len(e.sentMessages) == 0 &&
 		a.model.histories.recordsIrrelevantToChecks(e.traceRecords) {
 		return 0
@@ -315,6 +325,7 @@ func (a *nodeActor) computeDeliveryEffects(k *stateExpander, l int32, w int,
 	for len(a.deliveryCache) <= at {
 		a.deliveryCache = append(a.deliveryCache, deliveryEffects{})
 	}
+
 	r := a.deliveryCache[at]
 	for unmet := word &^ r.computedMask; unmet != 0; unmet &= unmet - 1 {
 		bit := unmet & -unmet
@@ -324,6 +335,7 @@ func (a *nodeActor) computeDeliveryEffects(k *stateExpander, l int32, w int,
 			r.hasEffectMask |= bit
 		}
 	}
+
 	r.firstEffectIndex = uint32(len(a.deliveryEffectIDs))
 	for live := r.hasEffectMask; live != 0; live &= live - 1 {
 		n, _ := a.effectIndex.get(uint32(l),
@@ -336,6 +348,7 @@ func (a *nodeActor) computeDeliveryEffects(k *stateExpander, l int32, w int,
 			r.emitsRecordsMask |= live & -live
 		}
 	}
+
 	a.deliveryCache[at] = r
 	return &a.deliveryCache[at]
 }

@@ -57,6 +57,7 @@ func (ac *Actors) assignBallotOwners() (begun []uint) {
 		}
 		return begun
 	}
+
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
 			ac.roundStarts = append(ac.roundStarts, proposalParams{n, v})
@@ -105,8 +106,10 @@ func (ac *Actors) Next(state []uint64, emit func(Action, []uint64)) {
 // Fork implements Forker.
 func (ac *Actors) Fork() Reader {
 	reader := *ac
-	reader.stateExpander = &stateExpander{modelBase: ac.modelBase,
-		successor: makeCachePaddedWords(ac.Words())}
+	reader.stateExpander = &stateExpander{
+		modelBase: ac.modelBase,
+		successor: makeCachePaddedWords(ac.Words()),
+	}
 	return &reader
 }
 

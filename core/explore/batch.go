@@ -178,6 +178,7 @@ func (s *Search) selectNextStateBatch() {
 		(len(s.workers) == 1 || s.needsWiderStates || s.firstUnscheduledState == s.levelEnd) {
 		return
 	}
+
 	if s.needsWiderStates {
 		s.needsWiderStates = !s.growStateEncodingIfNeeded()
 	}
@@ -186,6 +187,7 @@ func (s *Search) selectNextStateBatch() {
 		s.levelStart, s.levelEnd = s.levelEnd, s.result.Distinct
 		s.sleepSets.advanceBFSLevel()
 	}
+
 	b := s.toExpand
 	for ; s.firstUnscheduledState < s.levelEnd && b.usedBlocks < len(b.blocks); b.usedBlocks++ {
 		from, to := s.firstUnscheduledState, min(s.firstUnscheduledState+statesPerBlock, s.levelEnd)

@@ -70,6 +70,7 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 	if !values {
 		f.permutedValues = 1
 	}
+
 	for i, p := range permutations(f.permutedAcceptors) {
 		for j, q := range permutations(f.permutedValues) {
 			if i+j > 0 {
@@ -77,6 +78,7 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 			}
 		}
 	}
+
 	f.enableSymmetryCheckLog()
 	for i := range f.symmetries {
 		for j := range m.rounds {
@@ -90,6 +92,7 @@ func NewFold(m *Soup, acceptors, values bool) *Fold {
 			}
 		}
 	}
+
 	f.verifySymmetry()
 	return f
 }
@@ -200,8 +203,11 @@ func (f *Fold) Orbit(state []uint64) int {
 // Fork implements Forker.
 func (f *Fold) Fork() Reader {
 	own := canonicalizer{makeCachePaddedWords(f.Words()), makeCachePaddedWords(f.Words())}
-	return &symmetryReducingModelReader{soupModelReader: f.Soup.Fork().(*soupModelReader), model: f,
-		canonicalizer: own}
+	return &symmetryReducingModelReader{
+		soupModelReader: f.Soup.Fork().(*soupModelReader),
+		model:           f,
+		canonicalizer:   own,
+	}
 }
 
 type symmetryReducingModelReader struct {

@@ -106,13 +106,20 @@ var requiredRecordsByCheck = [...]requiredRecords{
 }
 
 func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
-	g := &traceHistoryTable{traceLog: log, checkNames: check.Names(),
-		recordIDs: map[trace.Record]uint32{},
-		byID:      make([]traceHistoryEntry, 1), checkerStateIDs: map[string]uint32{},
-		checkerConfig: &s.Judge, goalConditions: newGoalConditions(s.Conditions),
+	g := &traceHistoryTable{
+		traceLog:            log,
+		checkNames:          check.Names(),
+		recordIDs:           map[trace.Record]uint32{},
+		byID:                make([]traceHistoryEntry, 1),
+		checkerStateIDs:     map[string]uint32{},
+		checkerConfig:       &s.Judge,
+		goalConditions:      newGoalConditions(s.Conditions),
 		storedRecordKinds:   1<<trace.Accept | 1<<trace.Configure,
 		orderSensitiveKinds: decisionRecordKinds,
-		initialChecker:      check.New(s.Judge), checker: check.New(s.Judge)}
+		initialChecker:      check.New(s.Judge),
+		checker:             check.New(s.Judge),
+	}
+
 	if g.goalConditions.checkerPredicates != 0 {
 		g.orderSensitiveKinds |= leaderRecordKinds
 	}
@@ -121,6 +128,7 @@ func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
 			g.addRequiredRecordKinds(&requiredRecordsByCheck[i], s.Wide)
 		}
 	}
+
 	for i, name := range g.checkNames {
 		for _, goal := range s.Goals {
 			if goal == name {
@@ -128,6 +136,7 @@ func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
 			}
 		}
 	}
+
 	n := 0
 	for _, facts := range [][]trace.Record{log.Records, s.proposalTraceRecords(log)} {
 		for i := range facts {
@@ -138,6 +147,7 @@ func newTraceHistoryTable(s *Scene, log *trace.Log) *traceHistoryTable {
 			n++
 		}
 	}
+
 	g.unexercisedChecks = g.requestedChecks
 	g.checker.CopyFrom(g.initialChecker)
 	part := g.storeVerdicts(&g.byID[0])
@@ -278,11 +288,17 @@ func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 	if next, ok := t.nextHistoryCache.get(at, chain); ok {
 		return next
 	}
+
 	t.passRecordsToChecker(chain, t.replayIntoChecker(at))
-	x := traceHistoryEntry{parent: at, addedRecordListID: chain,
-		traceRecordSetID: t.byID[at].traceRecordSetID,
-		failedChecks:     t.byID[at].failedChecks,
-		truePredicates:   t.byID[at].truePredicates, valueDecided: t.byID[at].valueDecided}
+	x := traceHistoryEntry{
+		parent:            at,
+		addedRecordListID: chain,
+		traceRecordSetID:  t.byID[at].traceRecordSetID,
+		failedChecks:      t.byID[at].failedChecks,
+		truePredicates:    t.byID[at].truePredicates,
+		valueDecided:      t.byID[at].valueDecided,
+	}
+
 	for c := chain; c != 0; c = t.recordLists.cells[c-1].tail {
 		top := t.recordLists.cells[c-1].head
 		if t.shouldStoreTraceRecord(&t.traceRecords[top]) {
@@ -292,6 +308,7 @@ func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 		x.valueDecided = x.valueDecided || decisionRecordKinds>>t.traceRecords[top].Kind&1 == 1
 	}
 	part := t.storeVerdicts(&x)
+
 	// Reuse an existing history if another order of events led to the same records and the same
 	// checker state.
 	next, ok := t.bySetAndCheckerKey.get(x.traceRecordSetID, part)
@@ -301,9 +318,11 @@ func (t *traceHistoryTable) extendWithRecords(at, chain uint32) uint32 {
 		x.sharesRecordSet = t.markIfRecordSetShared(x.traceRecordSetID, next)
 		t.byID = append(t.byID, x)
 	}
+
 	// Cache the result even if the history already existed, so that the checker never runs twice
 	// for the same arguments.
 	t.nextHistoryCache.put(at, chain, next)
+
 	// uniqueExtensionMask has bits only for the first 64 record lists. The others are looked up
 	// each time.
 	if chain < 64 && !t.byID[next].sharesRecordSet {

@@ -178,6 +178,8 @@ func (b *Bounds) maxRestarts() int {
 }
 
 func (b *Bounds) faultLimits() [6]int {
-	return [...]int{b.Crashes, b.Restarts, b.Losses, b.Duplicates, b.Timeouts,
-		b.Suspicions}
+	return [...]int{
+		b.Crashes, b.Restarts, b.Losses, b.Duplicates, b.Timeouts,
+		b.Suspicions,
+	}
 }

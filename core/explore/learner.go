@@ -80,6 +80,7 @@ func (se *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuoru
 			heard = append(heard, m)
 		}
 	}
+
 	var path []int32
 	var study func(l int32)
 	study = func(l int32) {
@@ -88,6 +89,7 @@ func (se *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuoru
 			if e == nil || e.nextState == l {
 				continue
 			}
+
 			path = append(path, m)
 			if e.traceRecords != 0 {
 				record := se.histories.recordLists.cells[e.traceRecords-1].head
@@ -98,6 +100,7 @@ func (se *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuoru
 			path = path[:len(path)-1]
 		}
 	}
+
 	study(0)
 	return all
 }

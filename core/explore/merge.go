@@ -15,6 +15,7 @@ func (s *Search) mergeBatch(w *searchWorker) {
 					s.result.Terminal++
 				}
 			}
+
 			// Call s.saveResultInNewFindings even if the search is about to stop, so that the last
 			// violation found also gets a snapshot of the Result.
 			s.saveResultInNewFindings()
@@ -24,6 +25,7 @@ func (s *Search) mergeBatch(w *searchWorker) {
 			s.parentTree.advanceToNextParent()
 		}
 	}
+
 	if s.limits.Bytes > 0 && s.Bytes()+s.modelMemoryBytes() > s.limits.Bytes {
 		s.result.Bounded = BoundedMemory
 	}
@@ -38,6 +40,7 @@ func (s *Search) assignNumbersToNewStates(b *frontierBlock, answers []uint32, fr
 		if answers[i] == 0 || answers[i] == stateAlreadyStored {
 			continue
 		}
+
 		// Check the depth limit before the state limit. A state beyond the depth limit is never
 		// counted, so it must not trigger the state limit.
 		if s.atDepthLimit() {
@@ -48,6 +51,7 @@ func (s *Search) assignNumbersToNewStates(b *frontierBlock, answers []uint32, fr
 			r.Bounded = BoundedStates
 			return false
 		}
+
 		number := int(b.successorHashes[i] & uint64(len(s.shards)-1))
 		place := int(answers[i] - 1)
 		s.assignStateNumber(number, place)

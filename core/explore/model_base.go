@@ -38,9 +38,11 @@ const historyEntryBytes, pairMapCellBytes, consCellBytes = 40, 16, 8
 func (b *modelBase) Kept() int {
 	g := b.histories
 	bytes := historyEntryBytes*cap(g.byID) + cap(g.checkerStateBuf)
-	for _, p := range [...]*uint32PairMap{&g.bySetAndCheckerKey, &g.firstByRecordSet,
+	for _, p := range [...]*uint32PairMap{
+		&g.bySetAndCheckerKey, &g.firstByRecordSet,
 		&g.checkerKeys, &g.nextHistoryCache, &g.recordLists.index, &g.recordSets.index,
-		&b.duplicateMessageSets.index} {
+		&b.duplicateMessageSets.index,
+	} {
 		bytes += pairMapCellBytes * cap(p.cells)
 	}
 	lists := cap(g.recordLists.cells) + cap(g.recordSets.cells) + cap(b.duplicateMessageSets.cells)

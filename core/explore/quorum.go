@@ -29,8 +29,12 @@ const maxRepliesPerPaxosRound = 32
 // The bit mask "there" selects which of the round's promises are available.
 func (sp *Soup) findMinimalPhase1Quorums(i int, there uint32, restarted bool) []int32 {
 	r := &sp.rounds[i]
-	t := quorumSearch{Soup: sp, round: i, afterRestart: restarted,
-		wantedMessageKind: sp.scene.Kinds.Accept}
+	t := quorumSearch{
+		Soup:              sp,
+		round:             i,
+		afterRestart:      restarted,
+		wantedMessageKind: sp.scene.Kinds.Accept,
+	}
 	for j, p := range r.promises {
 		if there>>j&1 == 1 {
 			t.availableReplies = append(t.availableReplies, p)
@@ -54,12 +58,14 @@ func (sp *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
 	if r.statesAfterRestart != nil {
 		return r.statesAfterRestart
 	}
+
 	// Store an empty slice, so that a negative result is cached too.
 	r.statesAfterRestart = []int32{}
 	e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, r.statesAfterStart[0], eventRestart)
 	if e == nil {
 		return nil
 	}
+
 	restarted := e.nextState
 	for _, c := range r.startIndexByValue {
 		e := r.proposer.lookUpOrComputeEffect(sp.stateExpander, restarted,
@@ -74,6 +80,7 @@ func (sp *Soup) proposerStatesOnBallotReuse(r *paxosRound) (again []int32) {
 		}
 		again = append(again, next)
 	}
+
 	r.statesAfterRestart = again
 	return again
 }
@@ -96,8 +103,12 @@ func (sp *Soup) findMinimalPhase2Quorums(i int, there uint32, ready int32) []int
 // after its first accepts were sent.
 func (sp *Soup) findPromisesAfterQuorum(i int, there uint32, ready int32) []int32 {
 	r := &sp.rounds[i]
-	t := quorumSearch{Soup: sp, round: i, acceptsAlreadySent: true,
-		wantedMessageKind: sp.scene.Kinds.Accept}
+	t := quorumSearch{
+		Soup:               sp,
+		round:              i,
+		acceptsAlreadySent: true,
+		wantedMessageKind:  sp.scene.Kinds.Accept,
+	}
 	for j, p := range r.promises {
 		if there>>j&1 == 0 {
 			continue
@@ -183,18 +194,27 @@ func (s *quorumSearch) effectSendsTargetKind(e *eventEffect) bool {
 // addQuorum records the current path as a quorum with effect e, unless the same set of replies with
 // the same outgoing messages is already recorded.
 func (s *quorumSearch) addQuorum(e *eventEffect) {
-	g := replyQuorum{round: s.round, afterRestart: s.afterRestart, proposedValue: s.proposedValue,
-		proposerState: e.nextState, traceRecords: e.traceRecords,
-		triggeredMessages: slices.Clone(e.sentMessages), replies: slices.Clone(s.deliveredReplies)}
+	g := replyQuorum{
+		round:             s.round,
+		afterRestart:      s.afterRestart,
+		proposedValue:     s.proposedValue,
+		proposerState:     e.nextState,
+		traceRecords:      e.traceRecords,
+		triggeredMessages: slices.Clone(e.sentMessages),
+		replies:           slices.Clone(s.deliveredReplies),
+	}
 	if s.wantedMessageKind == s.scene.Kinds.Chosen {
 		g.isAcceptPhase = 1
 	}
 	if g.isAcceptPhase == 1 && s.scene.Attempts > 0 {
-		executed := sim.Message{Kind: s.wantedMessageKind,
-			V: s.messageIDs.messages[g.triggeredMessages[0]].V}
+		executed := sim.Message{
+			Kind: s.wantedMessageKind,
+			V:    s.messageIDs.messages[g.triggeredMessages[0]].V,
+		}
 		executed.From, executed.To = sim.NoNode, sim.NoNode
 		g.triggeredMessages = []int32{s.messageIDs.intern(&executed)}
 	}
+
 	g.sortedReplies = slices.Clone(g.replies)
 	slices.Sort(g.sortedReplies)
 	for i := range s.foundQuorums {
@@ -203,6 +223,7 @@ func (s *quorumSearch) addQuorum(e *eventEffect) {
 			return
 		}
 	}
+
 	highest := sim.NoNumber
 	for _, p := range g.sortedReplies {
 		highest = max(highest, s.messageIDs.messages[p].NA)
@@ -216,6 +237,7 @@ func (s *quorumSearch) addQuorum(e *eventEffect) {
 		}
 	}
 	g.transitionCount = max(g.transitionCount, 1)
+
 	s.foundQuorums = append(s.foundQuorums, g)
 }
 

@@ -36,13 +36,19 @@ func (sp *Soup) addRoundsForFixedBallots(proposers []sim.Node) {
 		for _, v := range s.Values {
 			sp.roundStarts = append(sp.roundStarts, proposalParams{n, v})
 		}
+
 		rounds := len(sp.rounds)
 		// Assign the numbers round-robin. If one proposer owned them all, proposers would never
 		// compete.
 		for j := range proposers {
 			a := newNodeActor(sp.modelBase, proposers[(i+j)%len(proposers)])
-			r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1,
-				attemptAfterRestart: -1, attemptBeforeRestart: -1}
+			r := paxosRound{
+				proposer:             a,
+				nextAttempt:          -1,
+				previousAttempt:      -1,
+				attemptAfterRestart:  -1,
+				attemptBeforeRestart: -1,
+			}
 			for v := range s.Values {
 				r.startIndexByValue = append(r.startIndexByValue, i*len(s.Values)+v)
 			}
@@ -78,11 +84,18 @@ func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
 	life int) (first int) {
 	first = len(sp.rounds)
 	for i := range sp.scene.Attempts {
-		r := paxosRound{proposer: a, nextAttempt: -1, previousAttempt: -1, attemptAfterRestart: -1,
-			attemptBeforeRestart: -1, startIndexByValue: []int{value % len(sp.scene.Values)}}
+		r := paxosRound{
+			proposer:             a,
+			nextAttempt:          -1,
+			previousAttempt:      -1,
+			attemptAfterRestart:  -1,
+			attemptBeforeRestart: -1,
+			startIndexByValue:    []int{value % len(sp.scene.Values)},
+		}
 		if !sp.startPaxosRound(&r, []int32{from}) {
 			break
 		}
+
 		at := len(sp.rounds)
 		// After a restart, a proposer may send the same prepares as before, so add a pseudo-message
 		// that distinguishes the two rounds.
@@ -96,9 +109,11 @@ func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
 		sp.rounds = append(sp.rounds, r)
 		from = r.statesAfterStart[0]
 	}
+
 	if life == sp.scene.maxRestarts() {
 		return first
 	}
+
 	for i := first; i < first+sp.scene.Attempts && i < len(sp.rounds); i++ {
 		e := a.lookUpOrComputeEffect(sp.stateExpander, sp.rounds[i].statesAfterStart[0],
 			eventRestart)

@@ -102,6 +102,7 @@ func (s *Search) growStateEncodingIfNeeded() bool {
 	if move == nil {
 		return false
 	}
+
 	if canonical := s.serialWorker.canonicalize; canonical != nil {
 		bare := move
 		move = func(out, state []uint64) {
@@ -109,6 +110,7 @@ func (s *Search) growStateEncodingIfNeeded() bool {
 			canonical(out)
 		}
 	}
+
 	state := make([]uint64, s.model.Words())
 	// Convert in place if the number of words is unchanged and there is only one shard. With
 	// several shards, a state's new hash may move it to another shard.
@@ -116,11 +118,13 @@ func (s *Search) growStateEncodingIfNeeded() bool {
 		s.shards[0].reencodeStates(state, move)
 		return true
 	}
+
 	old := *s
 	s.shards = make([]stateShard, len(old.shards))
 	s.initWorkers()
 	s.result.Distinct = 0
 	s.growStateToShardIndex(old.result.Distinct)
+
 	decided := s.valueDecidedPredicate()
 	for i := range old.result.Distinct {
 		clear(state)

@@ -211,6 +211,7 @@ func (s *stateShard) splitBuckets(half int, strays []uint64) {
 		copy(entries[:], s.hashTable[bucket:])
 		two := s.hashTable[2*bucket : 2*bucket+2<<hashBucketBits]
 		clear(two)
+
 		stray := strays[bucket>>6] >> (bucket & 63)
 		var used [2]int
 		for i, entry := range entries {
@@ -225,6 +226,7 @@ func (s *stateShard) splitBuckets(half int, strays []uint64) {
 			}
 		}
 	}
+
 	for _, place := range displaced {
 		s.reinsert(int(place))
 	}

@@ -135,8 +135,11 @@ func (sp *Soup) Learnt(state []uint64) (all []Move) {
 				continue
 			}
 			for _, x := range l.requiredMessages {
-				all = append(all, Move{Kind: MoveDeliver, Node: h.actor.node,
-					Messages: []int32{x}})
+				all = append(all, Move{
+					Kind:     MoveDeliver,
+					Node:     h.actor.node,
+					Messages: []int32{x},
+				})
 			}
 		}
 	}
@@ -156,9 +159,15 @@ func (sp *Soup) Move(a Action, state []uint64) Move {
 		return Move{Kind: kind, Node: r.proposer.node, N: r.ballot, Value: x.value, Round: what}
 	case kind == MoveGather:
 		g := &sp.quorums[what]
-		return Move{Kind: kind, Node: sp.rounds[g.round].proposer.node,
-			N: sp.rounds[g.round].ballot, Value: g.proposedValue, Anew: g.afterRestart,
-			Messages: g.replies, Round: g.round}
+		return Move{
+			Kind:     kind,
+			Node:     sp.rounds[g.round].proposer.node,
+			N:        sp.rounds[g.round].ballot,
+			Value:    g.proposedValue,
+			Anew:     g.afterRestart,
+			Messages: g.replies,
+			Round:    g.round,
+		}
 	}
 	return sp.describeAction(a, state)
 }

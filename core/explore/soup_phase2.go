@@ -131,6 +131,7 @@ func (sp *Soup) findMinimalQuorums(k *stateExpander, i int, there, how uint32) (
 		k.cacheMiss = true
 		return nil
 	}
+
 	switch {
 	case how < phase2ReplyKindBase:
 		list = sp.findMinimalPhase1Quorums(i, there, how == 1)
@@ -141,6 +142,7 @@ func (sp *Soup) findMinimalQuorums(k *stateExpander, i int, there, how uint32) (
 		list = sp.findPromisesAfterQuorum(i, there,
 			sp.quorums[(how-phase2ReplyKindBase)/2].proposerState)
 	}
+
 	r.quorumCache.put(there, how, uint32(len(r.cachedQuorumLists)))
 	r.cachedQuorumLists = append(r.cachedQuorumLists, list)
 	if sp.logsQuorumQueries {

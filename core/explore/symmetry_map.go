@@ -42,8 +42,11 @@ type quorumQuery struct {
 
 // newSymmetryMap returns the renaming that permutes the actors by p and the values by q.
 func (f *Fold) newSymmetryMap(p, q []int) symmetryMap {
-	m := symmetryMap{histories: []uint32{0}, checkedActorEffects: make([]int, len(f.actors)),
-		checkedLearnerEffects: make([]int, len(f.learners))}
+	m := symmetryMap{
+		histories:             []uint32{0},
+		checkedActorEffects:   make([]int, len(f.actors)),
+		checkedLearnerEffects: make([]int, len(f.learners)),
+	}
 	for n := range f.scene.Place.Nodes {
 		m.nodes = append(m.nodes, sim.Node(n))
 	}
@@ -101,6 +104,7 @@ func (f *Fold) areMessagesSymmetric(m *symmetryMap, a, b []int32) bool {
 			}
 			continue
 		}
+
 		// Two messages must not be renamed to the same message, even if their visible fields are
 		// equal.
 		at := slices.IndexFunc(b, func(y int32) bool {
@@ -112,11 +116,13 @@ func (f *Fold) areMessagesSymmetric(m *symmetryMap, a, b []int32) bool {
 		if at < 0 {
 			return false
 		}
+
 		for len(m.messages) <= int(n) {
 			m.messages = append(m.messages, -1)
 		}
 		m.messages[n] = b[at]
 	}
+
 	return len(a) == len(b)
 }
 
@@ -205,6 +211,7 @@ func (f *Fold) verifyAndExtendSymmetry(m *symmetryMap) {
 			f.stopSearchUnlessSymmetric(f.isEventEffectSymmetric(m, i, a.effectLog[*n]))
 		}
 	}
+
 	for i, h := range f.learners {
 		for m.checkedLearnerEffects[i] < len(h.effectLog) &&
 			f.checkLearnerSymmetry(m, i, h.effectLog[m.checkedLearnerEffects[i]]) {
@@ -215,6 +222,7 @@ func (f *Fold) verifyAndExtendSymmetry(m *symmetryMap) {
 		f.checkQuorumSymmetry(m, f.quorumQueryLog[m.checkedQuorumQueries]) {
 		m.checkedQuorumQueries++
 	}
+
 	for g := len(m.histories); g < len(f.histories.byID); g++ {
 		x := f.histories.byID[g]
 		n := f.histories.extendWithRecords(m.histories[x.parent],

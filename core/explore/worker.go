@@ -44,6 +44,7 @@ func (w *searchWorker) addSuccessor(a Action, next []uint64) {
 		return
 	}
 	w.expansion.changesState = true
+
 	b := w.currentBlock
 	from := len(b.successors)
 	b.successors = slices.Grow(b.successors, w.wordsPerState)[:from+w.wordsPerState]
@@ -53,11 +54,13 @@ func (w *searchWorker) addSuccessor(a Action, next []uint64) {
 		w.canonicalize(kept)
 	}
 	b.successorHashes = append(b.successorHashes, hashState(kept))
+
 	// Check the state now, although it may be a duplicate, because this phase runs in parallel and
 	// the insertion then does not need the model.
 	if violation := w.violationsOf(kept); violation != 0 {
 		b.violations = append(b.violations, violatingState{len(b.successorHashes) - 1, violation})
 	}
+
 	if w.isDecided != nil {
 		b.successorDecided = append(b.successorDecided, w.isDecided(kept))
 	}

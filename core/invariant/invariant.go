@@ -170,6 +170,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	if d == nil {
 		return
 	}
+
 	c.checkExecutedAreChosen(o.First, o.Chosen)
 	if len(o.Chosen) > 0 && c.enabled {
 		c.checkMembers(r)
@@ -177,6 +178,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	if !d.replaying {
 		c.checkDeliveredOnce(d, o)
 	}
+
 	for i := range o.Write {
 		c.checkLogRecord(d, &o.Write[i])
 		c.checkMayVote(d, r, &o.Write[i])
@@ -186,6 +188,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 			c.fail("snapshot", s.Span.Lo, "asks its log for an entry that came with a snapshot")
 		}
 	}
+
 	for i := range o.Send {
 		c.Sent(id, &o.Send[i])
 	}
@@ -195,6 +198,7 @@ func (c *Checker) Drained(id paxos.DiskID, r *paxos.Replica, o *paxos.Output) {
 	for i := range o.Reads {
 		c.checkReads(d, &o.Reads[i])
 	}
+
 	if r.Counter(paxos.Contradictions) > 0 {
 		c.fail("alarm", 0, "claims that a disk has lost data, though none has")
 	}

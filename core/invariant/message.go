@@ -13,6 +13,7 @@ func (c *Checker) Sent(id paxos.DiskID, m *paxos.Message) {
 		c.fail("chosen", c.chosenPrefix()+1, "announces a chosen prefix, though nothing is chosen")
 		return
 	}
+
 	switch m.Kind {
 	case paxos.Prepare:
 		c.checkPromiseDurable(d, m)

@@ -82,9 +82,11 @@ func (c *Checker) checkSafeProposal(d *replicaState, s paxos.Slot, p *proposal) 
 		countDisksInSet(quorum) < d.prepareQuorumSize(e) {
 		c.fail("prepared", s, "proposes without the promises of a quorum")
 	}
+
 	if c.singleReplica {
 		return // the proposals of other nodes are unknown
 	}
+
 	var last paxos.Ballot
 	for _, q := range c.proposalsBySlot[s-1] {
 		if q.ballot < p.ballot && q.digest == p.digest {

@@ -54,10 +54,12 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 	if max(len(c.User), len(c.Role)) > MaxKeyBytes { // names are keys in a backup
 		return a, TooLarge
 	}
+
 	next := Auth{accounts: a.Accounts()}
 	if a != nil {
 		next = *a
 	}
+
 	code := Malformed
 	switch c.Action {
 	case EnableAuth, DisableAuth:
@@ -85,6 +87,7 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 	if code != OK {
 		return a, code
 	}
+
 	if c.Action != EnableAuth { // etcd does not increment the revision for EnableAuth
 		next.accounts.Revision++
 	}
@@ -138,6 +141,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 		(c.Action == DeleteUser || (c.Action == RevokeRole && c.Role == Root)):
 		return InvalidAuthChange // otherwise no administrator might remain
 	}
+
 	u := *old
 	switch c.Action {
 	case DeleteUser:
@@ -157,6 +161,7 @@ func (a *Auth) changeUser(c *AuthChange) Code {
 		}
 		u = *old.withoutRole(c.Role)
 	}
+
 	a.accounts.Users = withAuthEntryReplaced(a.accounts.Users, u.Name, &u)
 	return OK
 }
@@ -227,12 +232,14 @@ func (a *Auth) storeToken(c *AuthChange) Code {
 		t.Expires = max(t.Expires, old.Expires)
 		a.tokensDigest -= old.digest()
 	}
+
 	var evicted *Token
 	if old == nil && len(a.tokens) == MaxTokens {
 		evicted = slices.MinFunc(a.tokens, func(a, b *Token) int {
 			return cmp.Compare(a.Expires, b.Expires)
 		})
 	}
+
 	a.tokensDigest += t.digest()
 	a.tokens = slices.DeleteFunc(withAuthEntryReplaced(a.tokens, t.ID, &t), func(t *Token) bool {
 		ends := t == evicted || t.Expires < c.Now

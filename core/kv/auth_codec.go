@@ -34,8 +34,11 @@ func (dec *decoder) callerIdentity(r *Request) {
 	trusted, user := dec.bool("trusted, 0 or 1"), dec.bytes("a user")
 	// The name points into the command, as keys do. Copying it would cost an allocation per
 	// command.
-	r.Caller = Caller{Trusted: trusted, User: unsafe.String(unsafe.SliceData(user), len(user)),
-		Epoch: dec.uvarint("an epoch")}
+	r.Caller = Caller{
+		Trusted: trusted,
+		User:    unsafe.String(unsafe.SliceData(user), len(user)),
+		Epoch:   dec.uvarint("an epoch"),
+	}
 	// OpLevel may not have a caller, because RaisesLevel recognizes it by its first two bytes.
 	if r.Caller == (Caller{}) || r.Op == OpLevel {
 		dec.fail("a non-empty caller, on an operation other than OpLevel")
@@ -53,10 +56,14 @@ func appendAuthChange(dst []byte, c *AuthChange) []byte {
 
 func (dec *decoder) authChange() *AuthChange {
 	return &AuthChange{
-		Action: AuthAction(dec.byte(byte(numAuthActions-1), "an action")),
-		User:   dec.string("a user"), Role: dec.string("a role"),
-		Password: dec.bytes("a password"), NoPassword: dec.bool("no password, 0 or 1"),
-		Permission: dec.permission(), Token: dec.authToken(), Now: dec.int64("a time"),
+		Action:     AuthAction(dec.byte(byte(numAuthActions-1), "an action")),
+		User:       dec.string("a user"),
+		Role:       dec.string("a role"),
+		Password:   dec.bytes("a password"),
+		NoPassword: dec.bool("no password, 0 or 1"),
+		Permission: dec.permission(),
+		Token:      dec.authToken(),
+		Now:        dec.int64("a time"),
 	}
 }
 
@@ -65,8 +72,11 @@ func appendPermission(dst []byte, p *Permission) []byte {
 }
 
 func (dec *decoder) permission() Permission {
-	return Permission{Access: Access(dec.byte(byte(MayReadWrite), "a kind of access")),
-		Key: dec.bytes("a key"), End: dec.bytes("a range end")}
+	return Permission{
+		Access: Access(dec.byte(byte(MayReadWrite), "a kind of access")),
+		Key:    dec.bytes("a key"),
+		End:    dec.bytes("a range end"),
+	}
 }
 
 func appendAuthToken(dst []byte, t *Token) []byte {
@@ -75,8 +85,12 @@ func appendAuthToken(dst []byte, t *Token) []byte {
 }
 
 func (dec *decoder) authToken() Token {
-	return Token{ID: dec.string("a token"), User: dec.string("a user"),
-		Epoch: dec.uvarint("an epoch"), Expires: dec.int64("a time")}
+	return Token{
+		ID:      dec.string("a token"),
+		User:    dec.string("a user"),
+		Epoch:   dec.uvarint("an epoch"),
+		Expires: dec.int64("a time"),
+	}
 }
 
 func appendAccounts(dst []byte, a *Accounts) []byte {
@@ -121,6 +135,7 @@ func (dec *decoder) auth() *Auth {
 		all.Users = append(all.Users, u)
 		return u.Name
 	})
+
 	dec.sortedList(MaxAccountsBytes, func() string {
 		name := dec.string("a role")
 		permissions := make([]Permission, dec.listLen(MaxAccountsBytes, 3, "permissions"))
@@ -130,11 +145,13 @@ func (dec *decoder) auth() *Auth {
 		all.Roles = append(all.Roles, newRole(name, permissions))
 		return name
 	})
+
 	dec.sortedList(MaxTokens, func() string {
 		t := dec.authToken()
 		a.tokens, a.tokensDigest = append(a.tokens, &t), a.tokensDigest+t.digest()
 		return t.ID
 	})
+
 	if all.Revision > maxRevision || (all.Enabled && !a.User(Root).Has(Root)) {
 		dec.fail("an auth revision of at most 2^62, and a root user if authentication is enabled")
 	}
@@ -143,8 +160,12 @@ func (dec *decoder) auth() *Auth {
 }
 
 func (dec *decoder) user(revision uint64) *User {
-	u := &User{Name: dec.string("a user"), Password: dec.bytes("a password"),
-		NoPassword: dec.bool("no password, 0 or 1"), Epoch: dec.uvarint("an epoch")}
+	u := &User{
+		Name:       dec.string("a user"),
+		Password:   dec.bytes("a password"),
+		NoPassword: dec.bool("no password, 0 or 1"),
+		Epoch:      dec.uvarint("an epoch"),
+	}
 	if u.Epoch == 0 || u.Epoch > revision {
 		dec.fail("a password epoch from 1 to the auth revision")
 	}

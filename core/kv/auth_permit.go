@@ -105,6 +105,7 @@ func (s *Store) userMayExecute(u *User, r *Request) (all bool) {
 	case OpAlarm:
 		return r.ReadOnly()
 	}
+
 	return all
 }
 
@@ -133,6 +134,7 @@ func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 	if id == 0 {
 		return true
 	}
+
 	s.versionSearchKey.lease = id // with an empty key, the search begins at the lease's first key
 	for from := &s.versionSearchKey; ; {
 		var permitted *keyRange
@@ -148,6 +150,7 @@ func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 			}
 			return all && permitted.to != nil && steps < maxSteps
 		})
+
 		if steps < maxSteps {
 			return all
 		}

@@ -35,6 +35,7 @@ func (r *Request) Check() Code {
 	if code := r.checkOp(b, b.txnOps, 0, &total); code != OK {
 		return code
 	}
+
 	if r.Op != OpTxn || r.ReadOnly() ||
 		(isTriviallyOverlapFree(r.Txn.Success) && isTriviallyOverlapFree(r.Txn.Failure)) {
 		return OK

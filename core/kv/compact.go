@@ -69,6 +69,7 @@ func (s *Store) nextVersionToSweep() *keyVersion {
 	if s.compactRevision == noCompactRevision || s.compactRevision == s.lastSweptRevision {
 		return nil
 	}
+
 	v, ok := s.changeLog.Min()
 	switch {
 	case !ok || v.modRevision > s.compactRevision:
@@ -78,6 +79,7 @@ func (s *Store) nextVersionToSweep() *keyVersion {
 	case s.featureLevel == 0:
 		return nil
 	}
+
 	s.versionSearchKey.modRevision = s.compactRevision
 	s.versionSearchKey.subRevision = clampSubRevision(s.compactionCursor)
 	v = nil
@@ -87,6 +89,7 @@ func (s *Store) nextVersionToSweep() *keyVersion {
 		}
 		return false
 	})
+
 	if v == nil {
 		s.lastSweptRevision = s.compactRevision
 	}

@@ -15,7 +15,9 @@ const authFeatureLevel = 2
 // operation is Malformed, just as it is for older releases that do not know it, so all replicas
 // give the same response whichever release they run.
 var featureLevelByOp = [numOpKinds]uint16{
-	OpAlarm: 1, OpAuth: authFeatureLevel, OpMemo: metadataFeatureLevel,
+	OpAlarm: 1,
+	OpAuth:  authFeatureLevel,
+	OpMemo:  metadataFeatureLevel,
 }
 
 // Level returns the feature level set by the commands applied so far. If it exceeds the constant

@@ -177,6 +177,7 @@ func (n *btreeNode) search(key []byte) (i int, found bool) {
 		}
 		return n.count - 1, false
 	}
+
 	// A linear scan beats binary search here, thanks to prefetching and branch prediction.
 	h, hints, lo := keyPrefixAsUint64(key[len(n.commonPrefix):]), n.abbreviatedKeys[:n.count], 0
 	for lo+4 <= len(hints) && hints[lo+3] < h {
@@ -189,6 +190,7 @@ func (n *btreeNode) search(key []byte) (i int, found bool) {
 	for hi < len(hints) && hints[hi] == h {
 		hi++
 	}
+
 	for lo < hi {
 		mid := (lo + hi) / 2
 		switch order := bytes.Compare(n.key(mid), key); {
@@ -210,6 +212,7 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 	} else { // the chain comes from a snapshot or a backup
 		n.add(c.head.asSubtreeStats())
 	}
+
 	key := c.head.key()
 	i, _ := n.search(key)
 	var child *btreeNode
@@ -224,11 +227,13 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 		}
 		c = newSeparatorKey(child.key(0))
 	}
+
 	i++
 	if n.count < btreeFanout {
 		n.insertAt(i, c, child)
 		return nil
 	}
+
 	// Split near the insertion point. Keys often arrive in ascending order, and even splits would
 	// then leave every node half empty.
 	keep := min(max(i, btreeFanout/2), btreeFanout-btreeFanout/8)
@@ -238,11 +243,13 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 	}
 	right.moveEntriesFrom(n, keep)
 	n.cacheAllComparisonKeys()
+
 	if i <= keep {
 		n.insertAt(i, c, child)
 	} else {
 		right.insertAt(i-keep, c, child)
 	}
+
 	right.recomputeStats(n.keyCountStableSince())
 	n.recomputeStats(n.keyCountStableSince())
 	return right

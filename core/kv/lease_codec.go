@@ -113,7 +113,8 @@ func appendLeases(dst []byte, leases []Lease) []byte {
 
 func (dec *decoder) lease() Lease {
 	return Lease{
-		ID: dec.int64("a lease"), TTL: dec.int64("seconds to live"),
+		ID:      dec.int64("a lease"),
+		TTL:     dec.int64("seconds to live"),
 		Renewal: dec.uvarint("a renewal"),
 	}
 }

@@ -78,8 +78,11 @@ func (l *Loader) Write(p []byte) (n int, err error) {
 // is a *FormatError.
 func (l *Loader) Store() (*Store, error) {
 	if l.err == nil && (!l.sawEndChunk || len(l.buf) > 0) {
-		l.err = &FormatError{What: "state", Offset: l.bytesConsumed + len(l.buf),
-			Want: "more bytes"}
+		l.err = &FormatError{
+			What:   "state",
+			Offset: l.bytesConsumed + len(l.buf),
+			Want:   "more bytes",
+		}
 	}
 	if l.err != nil {
 		return nil, l.err
@@ -100,6 +103,7 @@ func (l *Loader) readChunk(data []byte) int {
 		l.err = c.firstError()
 		return c.offset
 	}
+
 	kind := c.byte(chunkKindCommandPart, "a chunk kind")
 	size, n := binary.Uvarint(data[1:])
 	switch {
@@ -118,6 +122,7 @@ func (l *Loader) readChunk(data []byte) int {
 		l.readChunkBody(data[1+n:1+n+int(size)], l.bytesConsumed+1+n)
 		return 1 + n + int(size)
 	}
+
 	l.err = c.firstError()
 	return 0
 }
@@ -169,14 +174,17 @@ const maxRevision = 1 << 62
 
 func (l *Loader) readSnapshotHeader(c *decoder) {
 	limits := Limits{
-		Sessions: c.positiveInt("the session limit"), Window: c.positiveInt("the session window"),
-		ReplyBytes: c.positiveInt("the reply size limit"), Leases: c.positiveInt("the lease limit"),
-		Bytes: c.int64("the size limit"),
+		Sessions:   c.positiveInt("the session limit"),
+		Window:     c.positiveInt("the session window"),
+		ReplyBytes: c.positiveInt("the reply size limit"),
+		Leases:     c.positiveInt("the lease limit"),
+		Bytes:      c.int64("the size limit"),
 	}
 	s := New(limits)
 	if s.limits != limits {
 		c.fail("limits within their bounds")
 	}
+
 	s.revision, s.compactRevision = c.int64("a revision"), c.int64("a revision")
 	if s.revision < firstRevision || s.revision > maxRevision ||
 		s.compactRevision < noCompactRevision || s.compactRevision > s.revision {
@@ -186,6 +194,7 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 	s.leaseRenewalCounter = c.uvarint("a renewal number")
 	s.leaseIDCounter = c.uvarint("a number of leases")
 	s.maxEvictedClient, s.sessionLRUClock = c.uvarint("a client"), c.uvarint("a command count")
+
 	if l.hasFeatureLevel {
 		level := c.uvarint("a feature level")
 		s.featureLevel = uint16(level & math.MaxUint16)
@@ -194,12 +203,14 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 		}
 		s.alarms, s.compactionCursor = c.alarms(), c.int64("a sub-revision")
 	}
+
 	if s.featureLevel >= metadataFeatureLevel && c.offset < len(c.data) {
 		s.setClusterMetadata(c.clusterMetadata())
 		if s.clusterMetadata == "" {
 			c.fail("a memo that is not empty")
 		}
 	}
+
 	if c.offset != len(c.data) {
 		c.fail("the end of the header")
 	}
@@ -234,7 +245,8 @@ func (l *Loader) readLease(c *decoder) {
 func (l *Loader) readSession(c *decoder) {
 	client := c.uvarint("a client")
 	known := &clientSession{
-		highestSeq: c.uvarint("a sequence number"), lastUsed: c.uvarint("a command count"),
+		highestSeq: c.uvarint("a sequence number"),
+		lastUsed:   c.uvarint("a command count"),
 	}
 	switch {
 	case c.err != nil:
@@ -299,6 +311,7 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 		c.fail("a key, value and sub-revision within their bounds")
 		return
 	}
+
 	v := newKeyVersion(key, value)
 	v.modRevision, v.subRevision, v.tombstone = mod, int32(sub), dead
 	if !dead {
@@ -306,6 +319,7 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 		v.putCount = c.int64("a version")
 		v.lease = c.int64("a lease")
 	}
+
 	if c.err == nil {
 		l.addKeyVersion(c, v, order == 0)
 	}
@@ -325,6 +339,7 @@ func (l *Loader) addKeyVersion(c *decoder, v *keyVersion, sameKey bool) {
 		l.addLastReadKeyToIndex(c)
 		l.currentKeyVersions = versionChain{head: v}
 	}
+
 	swept := l.changeLogStart == Position{} || v.changeLogPosition().Before(l.changeLogStart)
 	switch {
 	case v.modRevision <= 0 || v.modRevision > l.store.revision || v.subRevision < 0:
@@ -338,6 +353,7 @@ func (l *Loader) addKeyVersion(c *decoder, v *keyVersion, sameKey bool) {
 		}
 		l.unsortedChanges = append(l.unsortedChanges, changeLogEntry{v.changeLogPosition(), v})
 	}
+
 	l.store.accountForNewVersion(v)
 }
 

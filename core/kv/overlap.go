@@ -55,6 +55,7 @@ func writesOverlap(ws []txnWrite) bool {
 		return cmp.Or(bytes.Compare(a.key, b.key),
 			int(bitOrZero(a.isPut, 1))-int(bitOrZero(b.isPut, 1)))
 	})
+
 	// Of the range deletions seen so far, first has the highest end, and second has the highest end
 	// among those from other operations. Two are needed because a deletion does not conflict with a
 	// put from the same operation (a nested transaction).

@@ -41,6 +41,7 @@ func (s *Store) scanRange(q *Range, at Position, visit func(*keyVersion) bool) {
 		}
 		return
 	}
+
 	descending := q.isDescendingByKey()
 	s.keys.walk(q.Key, q.End, &keyRangeWalker{
 		descending:  descending,
@@ -149,6 +150,7 @@ func (s *Store) eachSortedResult(
 				best, bound = best[:keep], best[keep]
 			}
 		}
+
 		best = best[:0]
 		s.scanRange(q, at, func(v *keyVersion) bool {
 			if q.passesFilters(v) && (previous == nil || q.compareVersions(previous, v) < 0) &&
@@ -161,6 +163,7 @@ func (s *Store) eachSortedResult(
 			return true
 		})
 		sortAndCut()
+
 		for _, previous = range best {
 			visit(previous)
 		}
@@ -184,11 +187,13 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	if code != OK {
 		return out
 	}
+
 	rev := s.readRevisionFor(q)
 	out.Op, out.Count = OpRange, s.countKeys(q, rev)
 	if q.CountOnly {
 		return out
 	}
+
 	var pairs keyValueSlab
 	out.More = s.eachRangeResult(q, endOfRevision(rev), out.Count, func(v *keyVersion) {
 		pair := pairs.alloc(v)

@@ -70,8 +70,10 @@ func (s *clientSession) addReply(r cachedReply) {
 		}
 		s.replyPages = append(s.replyPages, nil)
 		copy(s.replyPages[i+1:], s.replyPages[i:])
-		s.replyPages[i] = &replyCachePage{cowOwner: s.cowOwner,
-			replies: make([]cachedReply, 0, capacity)}
+		s.replyPages[i] = &replyCachePage{
+			cowOwner: s.cowOwner,
+			replies:  make([]cachedReply, 0, capacity),
+		}
 	}
 	p := s.mutableReplyCachePage(i)
 	p.replies = append(p.replies, r)

@@ -38,10 +38,18 @@ type commandLimits struct{ commandBytes, keyBytes, txnOps, totalOps, txnDepth in
 
 var (
 	defaultCommandLimits = commandLimits{
-		MaxCommandBytes, MaxKeyBytes, MaxTxnOps, MaxTotalOps, MaxTxnDepth,
+		MaxCommandBytes,
+		MaxKeyBytes,
+		MaxTxnOps,
+		MaxTotalOps,
+		MaxTxnDepth,
 	}
 	largeCommandLimits = commandLimits{
-		MaxLargeBytes, MaxLargeBytes, MaxLargeOps, MaxLargeOps, MaxLargeDepth,
+		MaxLargeBytes,
+		MaxLargeBytes,
+		MaxLargeOps,
+		MaxLargeOps,
+		MaxLargeDepth,
 	}
 )
 

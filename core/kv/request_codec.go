@@ -83,6 +83,7 @@ func appendOp(dst []byte, r *Request) []byte {
 	case OpPart:
 		return appendCommandPart(dst, r.Part)
 	}
+
 	return appendLeaseOp(dst, r)
 }
 
@@ -160,12 +161,16 @@ func DecodeRequest(command []byte, r *Request) error { return decodeRequest(comm
 func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 	*r = Request{Large: isLargeCommand(command)}
 	c := decoder{
-		inputName: "request", data: command, scratchTxn: scratch, limits: commandLimitsFor(r.Large),
+		inputName:  "request",
+		data:       command,
+		scratchTxn: scratch,
+		limits:     commandLimitsFor(r.Large),
 	}
 	if len(command) > c.limits.commandBytes {
 		c.fail("at most 1572864 bytes, or 128 MiB of a large command")
 		return c.err
 	}
+
 	large := bitOrZero(r.Large, largeCommandFormatIncrement)
 	hasCaller := len(command) > 0 && command[0] == authRequestFormatVersion+large
 	if hasCaller {
@@ -173,6 +178,7 @@ func decodeRequest(command []byte, r *Request, scratch *Txn) error {
 	} else {
 		c.expectByte(formatVersion+large, "a format version from 1 to 4")
 	}
+
 	total := 0
 	c.operation(r, 0, &total)
 	if hasCaller {
@@ -211,6 +217,7 @@ func (dec *decoder) operation(r *Request, depth int, total *int) {
 		if depth > 0 {
 			dec.fail("an operation that a transaction may hold")
 		}
+
 		switch r.Op {
 		case OpAuth:
 			r.Auth = dec.authChange()

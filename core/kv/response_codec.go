@@ -63,6 +63,7 @@ func appendOpResult(dst []byte, r *Response) []byte {
 	case OpAlarm:
 		return appendAlarms(dst, r.Alarms)
 	}
+
 	return appendLeaseResult(dst, r)
 }
 

@@ -43,6 +43,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	if k != nil {
 		high = k.highestSeq
 	}
+
 	// Check for SessionExpired before OutOfOrder. The store has forgotten an evicted client's
 	// sequence number, so that client would otherwise get OutOfOrder forever.
 	switch {
@@ -53,6 +54,7 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	case inOrder && seq-1 > high:
 		return s.appendErrorResponse(dst, OutOfOrder)
 	}
+
 	// From here on, the command marks its session as recently used, even if it is then refused.
 	s.sessionLRUClock++
 	if k == nil {
@@ -65,11 +67,13 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	s.lastSession = k
 	k.highestSeq, k.lastUsed = max(high, seq), s.sessionLRUClock
 	s.contentDigest += k.digest()
+
 	if seq <= high {
 		if old := k.firstReplyFromSeq(seq); old != nil && old.seq == seq {
 			return s.appendCachedReply(old, command, dst)
 		}
 	}
+
 	start := len(dst)
 	dst = s.Apply(command, dst)
 	s.cacheReply(k, seq, dst[start:])

@@ -107,12 +107,14 @@ func (s *Store) appendLongResponse(dst []byte) []byte {
 		s.streamResponse(func(piece []byte) { dst = append(dst, piece...) })
 		return dst
 	}
+
 	h := digest(chunkKindReply).addUint64(uint64(measured.size))
 	s.streamResponse(func(piece []byte) { h = h.addWords(piece) })
 	b.streamed, b.digest = true, mixHashBits(uint64(h))
 	if measured.size+elementBytes*measured.elements > b.sharedBytes {
 		return s.appendErrorResponse(dst, ReplyGone)
 	}
+
 	// Filters can make a list much shorter than its range, so an omitted list may fit after all.
 	for i := range b.omitted {
 		l := &b.omitted[i]
@@ -121,6 +123,7 @@ func (s *Store) appendLongResponse(dst []byte) []byte {
 			l.of.KVs = append(l.of.KVs, l.query.pairOf(v))
 		})
 	}
+
 	b.shared = new(*out)
 	*out = Response{} // its lists now belong to the caller
 	return dst

@@ -73,8 +73,11 @@ type commandID struct{ client, seq uint64 }
 // Snapshot returns an encoder for the current state of s.
 func (s *Store) Snapshot() *Snapshot {
 	return &Snapshot{
-		store: s, lastWrittenLease: &Lease{ID: math.MinInt64}, lastWrittenVersion: &keyVersion{},
-		hash: s.Hash(), headerFields: s.snapshotHeader(),
+		store:              s,
+		lastWrittenLease:   &Lease{ID: math.MinInt64},
+		lastWrittenVersion: &keyVersion{},
+		hash:               s.Hash(),
+		headerFields:       s.snapshotHeader(),
 	}
 }
 
@@ -110,6 +113,7 @@ func (s *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 		s.unwrittenAuth = appendAuth(nil, s.store.auth)
 		s.commandParts = s.store.commandParts
 	}
+
 	s.chunkBody = s.chunkBody[:0]
 	kind := s.nextChunkKind
 	for len(s.chunkBody) == 0 {
@@ -124,11 +128,13 @@ func (s *Snapshot) Append(dst []byte) (chunk []byte, more bool) {
 			s.commandParts = s.commandParts[1:]
 			return appendBytes(append(dst, chunkKindCommandPart), s.chunkBody), true
 		}
+
 		kind = s.nextChunkKind
 		if s.fillChunk() {
 			s.nextChunkKind++
 		}
 	}
+
 	return appendBytes(append(dst, kind), s.chunkBody), s.nextChunkKind <= chunkKindEnd
 }
 
@@ -225,6 +231,7 @@ func (s *Snapshot) readAhead() {
 	if s.freesWrittenKeys {
 		s.store.keys.dropLeavesBefore(s.store.cowOwner, written.key())
 	}
+
 	s.store.keys.ascend(written.key(), func(c *versionChain) bool {
 		i := 0
 		if len(ahead) == 0 && bytes.Equal(c.head.key(), written.key()) {
@@ -235,6 +242,7 @@ func (s *Snapshot) readAhead() {
 		}
 		return len(ahead) < cap(ahead)
 	})
+
 	// Prefetch the versions, which are scattered in memory. In these short loops the processor
 	// overlaps many cache misses, whereas the encoder would wait for each in turn.
 	const line, most = 64, 512

@@ -287,9 +287,11 @@ func (s *Store) checkAndRunRequest() Code {
 	if code != OK {
 		return code
 	}
+
 	*out = Response{KVs: out.KVs[:0]}
 	s.compareResultIndex = 0
 	s.runOp(r, out)
+
 	// As in etcd, all writes of a command share one revision, and a command without writes creates
 	// none.
 	if s.nextSubRevision > 0 {

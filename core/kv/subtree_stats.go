@@ -38,8 +38,12 @@ func (s *subtreeStats) noteCreateOrDelete(v *keyVersion) {
 		sign = -1
 	}
 	s.liveKeys += sign
-	s.keyCountChanges = [...]int64{s.keyCountChanges[1], s.keyCountChanges[2], s.keyCountChanges[3],
-		sign * v.modRevision}
+	s.keyCountChanges = [...]int64{
+		s.keyCountChanges[1],
+		s.keyCountChanges[2],
+		s.keyCountChanges[3],
+		sign * v.modRevision,
+	}
 }
 
 // keyCountStableSince returns a revision after which no key was created or deleted.
@@ -131,17 +135,20 @@ func (w *keyRangeWalker) run(n *btreeNode, from, end []byte) bool {
 	if n.children == nil {
 		return first > last || w.visit(n.versionChains[first:last+1])
 	}
+
 	// Prefetch the children's stats, which span two cache lines. In this short loop the processor
 	// overlaps the cache misses, whereas the next one would wait for each in turn.
 	for i := first; i <= last; i++ {
 		t := &n.children[i].subtreeStats
 		w.prefetchSink += t.liveKeys + t.keyCountChanges[len(t.keyCountChanges)-1]
 	}
+
 	for step := range last + 1 - first {
 		i := first + step
 		if w.descending {
 			i = last - step
 		}
+
 		// Only the outermost children can hold keys outside the range.
 		var low, high []byte
 		if i == first {
@@ -201,6 +208,7 @@ func (idx *keyIndex) countLiveKeys(from, end []byte, rev int64, budget int) (n i
 					n++
 				}
 			}
+
 			budget -= len(chains)
 			return budget >= 0
 		},

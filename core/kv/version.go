@@ -54,8 +54,14 @@ func (v *keyVersion) inlineData(offset, n int) []byte {
 
 // keyValue converts v to a KeyValue, which shares the memory of v's key and value.
 func (v *keyVersion) keyValue() KeyValue {
-	return KeyValue{Key: v.key(), Value: v.value(), Create: v.createRevision, Mod: v.modRevision,
-		Version: v.putCount, Lease: v.lease}
+	return KeyValue{
+		Key:     v.key(),
+		Value:   v.value(),
+		Create:  v.createRevision,
+		Mod:     v.modRevision,
+		Version: v.putCount,
+		Lease:   v.lease,
+	}
 }
 
 // size returns the combined size of the version's key and value.

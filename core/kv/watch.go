@@ -172,6 +172,7 @@ func (s *Store) findChangesViaKeyIndex(
 	if !ok {
 		return nil, false
 	}
+
 	slices.SortFunc(found, compareByRevision)
 	return found, true
 }
@@ -224,16 +225,19 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 			return false
 		}
 	}
+
 	b.numChangesScanned++
 	if !w.matches(v.key(), v.tombstone) {
 		return true
 	}
+
 	e := Event{Delete: v.tombstone, KV: b.keyValues.alloc(v)}
 	if w.PrevKV {
 		if prev := s.previousVersion(v); prev != nil {
 			e.Prev = b.keyValues.alloc(prev)
 		}
 	}
+
 	b.bytesLeft -= e.Bytes()
 	switch {
 	// The first event is taken whatever its size: otherwise the watch would never get past it.
@@ -246,6 +250,7 @@ func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 		b.resumePosition = Position{Revision: v.modRevision}
 		return false
 	}
+
 	b.events = append(b.events, e)
 	return true
 }

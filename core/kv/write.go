@@ -7,6 +7,7 @@ func (s *Store) checkPutPreconditions(p *Put) Code {
 	if unknown && len(s.compareResults) == 0 {
 		return LeaseNotFound
 	}
+
 	grown := int64(len(p.Key) + len(p.Value))
 	if p.IgnoreValue || p.IgnoreLease {
 		old := s.keys.find(p.Key).atRevision(s.revision)
@@ -20,6 +21,7 @@ func (s *Store) checkPutPreconditions(p *Put) Code {
 	if unknown {
 		return LeaseNotFound
 	}
+
 	// Limits.Bytes applies only at feature level 0. At higher levels, each node checks its own
 	// quota, and the store refuses puts only while the NoSpace alarm is active.
 	s.pendingPutBytes += grown

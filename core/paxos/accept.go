@@ -48,6 +48,7 @@ func (a *Acceptor) Accept(m, out *Message) bool {
 	if to, _ := a.accept(m); to == m.Span.Lo {
 		return false
 	}
+
 	m.initReply(Accepted, a.incarnation, out)
 	out.From = a.node
 	out.Chosen = a.log.chosenPrefix
@@ -69,6 +70,7 @@ func (a *Acceptor) accept(m *Message) (to Slot, again bool) {
 			again = true
 			continue
 		}
+
 		if !a.vote(m.Ballot, s, &m.Entries[i]) {
 			return s, again
 		}
@@ -90,6 +92,7 @@ func (a *Acceptor) skipSlotIfAccepted(s Slot, b Ballot) bool {
 	if s <= a.log.chosenPrefix {
 		return true
 	}
+
 	c := a.log.headerForSlot(s)
 	if c == nil || c.ballot < b {
 		return false
@@ -125,6 +128,7 @@ func (a *Acceptor) vote(b Ballot, s Slot, e *Entry) bool {
 	if a.journal == nil {
 		return a.storeVote(b, s, e, 0)
 	}
+
 	lsn := a.journal.lsnForVote(b, s, len(e.Data))
 	if lsn == 0 || !a.storeVote(b, s, e, lsn) {
 		return false
@@ -139,6 +143,7 @@ func (a *Acceptor) storeVote(b Ballot, s Slot, e *Entry, lsn LSN) bool {
 	if s <= a.log.lastReleasedSlot || !a.log.put(s, b, lsn, e) {
 		return false
 	}
+
 	if a.directlyFollowsVotedSlots(b, s) {
 		a.votedSpan.Hi++
 	} else {
@@ -180,11 +185,13 @@ func (a *Acceptor) acceptMoreIntoLastRecord(b Ballot, s Slot, entries []Entry) i
 	} else {
 		bytes = totalPayloadBytes(entries)
 	}
+
 	n := a.log.putAll(s, b, lsn, more, bytes)
 	if a.votedSpan.Hi == s {
 		a.votedSpan.Hi += Slot(n)
 		a.absorbOutOfOrderVotes(b)
 	}
+
 	if a.journal != nil {
 		a.journal.extendLastRecord(n, bytes-totalPayloadBytes(more[n:]))
 	}
@@ -202,6 +209,7 @@ func (r *Replica) onAccept(m *Message) {
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 		return
 	}
+
 	switch r.acceptor.checkAccept(m) {
 	case verdictBelowPromise:
 		r.nack(m)
@@ -210,6 +218,7 @@ func (r *Replica) onAccept(m *Message) {
 		r.counters[DropMalformed]++
 		return
 	}
+
 	// Follow the leader even if this node does not know the leader's configuration yet. An unknown
 	// configuration only means that this node is behind.
 	if r.elector.noteLeaderContact(m.Ballot, r.now) {
@@ -224,6 +233,7 @@ func (r *Replica) onAccept(m *Message) {
 	if m.Span.Lo <= r.log.highestSlot && r.conflictsWithStoredEntries(m) {
 		return
 	}
+
 	prev := r.acceptor.votedSpan.Hi
 	to, again := r.acceptor.accept(m)
 	if to < m.Span.Hi {
@@ -232,6 +242,7 @@ func (r *Replica) onAccept(m *Message) {
 	if again || r.acceptor.votedSpan.Hi <= prev {
 		r.ackPending = true // there is no new write to wait for, so acknowledge immediately
 	}
+
 	r.scheduleAck(m)
 	r.learnChosenFromLeader(m)
 }
@@ -261,6 +272,7 @@ func (r *Replica) mayVoteOnAccept(m *Message) bool {
 	if open >= m.Span.Hi {
 		return true
 	}
+
 	i := r.memberships.indexForSlot(open)
 	e := &r.memberships.list[i]
 	switch {

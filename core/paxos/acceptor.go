@@ -52,8 +52,11 @@ func (a *Acceptor) Renew(node NodeID, life Life, limits Limits) error {
 // which must be empty.
 func (a *Acceptor) init(node NodeID, life Life, log *logRing) {
 	*a = Acceptor{
-		node: node, incarnation: life, log: log, firstRetainedSlot: 1,
-		promiseEntries: reuseSlice(a.promiseEntries, log.limits.BatchEntries),
+		node:              node,
+		incarnation:       life,
+		log:               log,
+		firstRetainedSlot: 1,
+		promiseEntries:    reuseSlice(a.promiseEntries, log.limits.BatchEntries),
 	}
 }
 
@@ -88,6 +91,7 @@ func (a *Acceptor) Prepare(m, out *Message) bool {
 	if a.checkPrepare(m) != verdictOK {
 		return false
 	}
+
 	a.promise(m.Ballot, 0)
 	a.Report(m, m.Span.Lo, out)
 	return true
@@ -134,11 +138,13 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 		out.Span = Span{from, from}
 		return
 	}
+
 	// No message covers a slot whose vote the disk has lost, because that would report it as empty.
 	for a.unreadableVoteBallot(from) != 0 {
 		from++
 	}
 	out.Entries, out.VBallot = a.entriesForPromise(from, m.Span.Hi)
+
 	end := min(a.log.windowEnd(), m.Span.Hi)
 	hi := from + Slot(len(out.Entries))
 	for hi < end && a.log.headerForSlot(hi) == nil && a.unreadableVoteBallot(hi) == 0 {
@@ -160,10 +166,12 @@ func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
 		if c == nil || (n > 0 && c.ballot != b) {
 			break
 		}
+
 		bytes += a.log.payloadSize(s)
 		if n > 0 && bytes > a.log.limits.BatchBytes {
 			break
 		}
+
 		b = c.ballot
 		a.promiseEntries[n] = *a.log.entry(s)
 		n++
@@ -182,6 +190,7 @@ func (a *Acceptor) addSlotToVotedSpan(b Ballot, s Slot) {
 		a.votedSpan = Span{s, s}
 		a.durableVotesEnd = s
 	}
+
 	if a.votedSpan.Hi == s {
 		a.votedSpan.Hi++
 	}
@@ -232,9 +241,11 @@ func (a *Acceptor) durablyAcceptedSlots(lsn LSN) Span {
 		a.durableVotesEnd = a.votedSpan.Lo
 		a.absorbOutOfOrderVotes(a.votedBallot)
 	}
+
 	if lsn >= a.log.lastLSN {
 		a.durableVotesEnd = max(a.durableVotesEnd, a.votedSpan.Hi)
 	}
+
 	for a.durableVotesEnd < a.votedSpan.Hi {
 		c := a.log.headerForSlot(a.durableVotesEnd)
 		// Stop at the first vote that is not durable. If the leader counted it and this node then
@@ -262,6 +273,7 @@ func (a *Acceptor) Restore(rec *Record) error {
 	case rec.Span.Lo == 0 || rec.Span.Len() != uint64(len(rec.Entries)):
 		return errRecordSpanMismatch
 	}
+
 	a.log.submittedLSN = max(a.log.submittedLSN, rec.LSN)
 	for i := range rec.Entries {
 		e := &rec.Entries[i]

@@ -29,13 +29,16 @@ func (r *Replica) campaign() {
 	round := max(e.highestRound, r.acceptor.promised.Round(), r.proposer.ballot.Round()) + 1
 	round += r.tieBreakRoundsForLostVotes()
 	b := NewBallot(round, r.incarnation, r.config.Node)
+
 	// A candidate counts its own promise, which a lease forbids like any other (B-43).
 	if r.leaseHeldByOther(b) {
 		return
 	}
+
 	// Step down first, so that pending reads fail together with the ballot that they belong to.
 	r.stepDown()
 	e.transferTo = NoNode // cancel an unsent leadership transfer, which would carry the new ballot
+
 	// The candidate's own promise needs space in the journal (B-02) and in the outbox, or the
 	// Prepare messages would never be sent. If either is full, try again at the next election
 	// timeout.
@@ -44,6 +47,7 @@ func (r *Replica) campaign() {
 		r.counters[DropBusy]++
 		return
 	}
+
 	r.counters[Campaigns]++
 	e.highestRound = round
 	e.leaderBallot, e.leader = b, NoNode
@@ -54,6 +58,7 @@ func (r *Replica) campaign() {
 	// Send a heartbeat soon, so that the peers wait for this candidate while it writes its promise.
 	e.nextHeartbeatAt = min(e.nextHeartbeatAt, r.now+r.config.Beat)
 	r.role = Candidate
+
 	r.acceptor.clearPerSlotPromises()
 	r.promise(b)
 	own := Message{Kind: Prepare, From: r.config.Node, To: r.config.Node, Ballot: b}
@@ -66,9 +71,11 @@ func (r *Replica) onOwnPromise(b Ballot) {
 	if r.role != Candidate || r.proposer.ballot != b {
 		return // the node stopped campaigning during the write, but its promise still holds
 	}
+
 	e := &r.elector
 	e.promiseDurable, e.prepareTargets, e.lastProgressAt = true, r.peers, r.now
 	e.promiseWriteTime = r.now - e.campaignStart
+
 	var ask, part Message
 	r.proposer.Prepare(r.config.Node, &ask)
 	for s := ask.Span.Lo; s != Forever; s = part.Span.Hi {
@@ -87,6 +94,7 @@ func (r *Replica) repeatPrepare() {
 	if r.abandonStalledCampaign() {
 		return
 	}
+
 	if r.mayWinElection() {
 		e.quorumSeenAt = r.now
 	}
@@ -94,6 +102,7 @@ func (r *Replica) repeatPrepare() {
 		r.stepDown()
 		return
 	}
+
 	e.prepareRetryAt = r.now + r.config.Beat
 	for n := r.peers.Next(0); e.promiseDurable && n != NoNode; n = r.peers.Next(n + 1) {
 		// Skip a peer if the previous Prepare may still be in flight.
@@ -131,15 +140,18 @@ func (r *Replica) onPromise(m *Message) {
 		r.onWitnessVotes(m)
 		return
 	}
+
 	if r.role == Follower || m.Ballot != r.proposer.ballot {
 		r.counters[DropStale]++
 		return
 	}
+
 	covered := r.proposer.promisedSlotsEnd[m.From]
 	ready := r.proposer.Promise(m)
 	if !ready && r.role == Candidate && r.acceptor.unreadableVotes != nil {
 		ready = r.countPromisesPerSlot(m)
 	}
+
 	if r.proposer.promisedSlotsEnd[m.From] > covered {
 		r.elector.lastProgressAt = r.now
 		if r.config.Rules > 0 && r.role == Candidate && r.witnessStandby.witnesses.Has(m.From) {
@@ -148,11 +160,13 @@ func (r *Replica) onPromise(m *Message) {
 			r.elector.retryTimers[m.From] = retryTimer{}
 		}
 	}
+
 	if ready && r.role == Candidate {
 		r.becomeLeader()
 	} else if r.role == Leader {
 		r.lastSlotToRepropose = max(r.lastSlotToRepropose, r.proposer.lastReportedSlot)
 	}
+
 	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	} else {

@@ -70,6 +70,7 @@ func (r *Replica) onNonMemberMessage(m *Message) {
 			r.elector.peers[m.From].status = 0
 		}
 	}
+
 	switch {
 	case m.Kind != Beat && m.Kind != Prepare && m.Kind != Accept:
 		return
@@ -89,8 +90,12 @@ func (r *Replica) sendCatchupHints() {
 		if r.links[n].queuedBytes > 0 {
 			continue // the link is busy, and heartbeats carry the same information
 		}
-		*r.out.bufferForNextMessage() = Message{Kind: Chosen, To: n,
-			Echo: c.nonVoterIncarnations[n], Chosen: r.log.chosenPrefix}
+		*r.out.bufferForNextMessage() = Message{
+			Kind:   Chosen,
+			To:     n,
+			Echo:   c.nonVoterIncarnations[n],
+			Chosen: r.log.chosenPrefix,
+		}
 		r.send()
 	}
 	c.laggingNonVoters = 0
@@ -127,13 +132,16 @@ func (r *Replica) sendFetch() {
 	if r.now < c.nextFetchAt {
 		return
 	}
+
 	if c.unansweredFetches >= maxUnansweredFetches {
 		r.rotateFetchPeer()
 	}
+
 	link := &r.links[c.peerAhead]
 	c.nextFetchAt = r.now + r.config.Beat + link.transferTime(link.queuedBytes)
 	c.unansweredFetches++
 	r.counters[Fetches]++
+
 	source := r.preferredCatchupPeer(c.peerAhead)
 	*r.out.bufferForNextMessage() = r.FetchMessage(source, c.peerChosenPrefix+1, 0)
 	r.queueMessage()
@@ -148,8 +156,15 @@ func (r *Replica) sendFetch() {
 // this node accepted at exactly that ballot. The peer then treats its own votes at that ballot as
 // chosen.
 func (r *Replica) FetchMessage(to NodeID, end Slot, accepted Ballot) Message {
-	return Message{Kind: Fetch, From: r.config.Node, To: to, Life: r.incarnation,
-		Era: r.memberships.newest().Era, VBallot: accepted, Span: Span{r.log.chosenPrefix + 1, end}}
+	return Message{
+		Kind:    Fetch,
+		From:    r.config.Node,
+		To:      to,
+		Life:    r.incarnation,
+		Era:     r.memberships.newest().Era,
+		VBallot: accepted,
+		Span:    Span{r.log.chosenPrefix + 1, end},
+	}
 }
 
 // maxUnansweredFetches is the number of unanswered fetches after which a node starts asking its
@@ -167,9 +182,11 @@ func (r *Replica) rotateFetchPeer() {
 			ahead = ahead.With(n)
 		}
 	}
+
 	if ahead == 0 {
 		return
 	}
+
 	for range r.catchup.unansweredFetches % ahead.Len() {
 		ahead = ahead.withoutFirst()
 	}
@@ -185,6 +202,7 @@ func (r *Replica) onFetch(m *Message) {
 	if m.VBallot != 0 {
 		r.onFetchOfLostEntries(m)
 	}
+
 	w := &r.catchup.requests[m.From]
 	if w.incarnation == m.Life && r.links[m.From].queuedBytes > 0 && r.now < w.retry.notBefore &&
 		r.log.headerForSlot(m.Span.Lo) != nil {
@@ -193,10 +211,12 @@ func (r *Replica) onFetch(m *Message) {
 		// again. Entries that are not in memory are exempt, because the driver paces them itself.
 		return
 	}
+
 	if w.incarnation != m.Life || w.firstSentSlot != m.Span.Lo {
 		*w = fetchRequest{incarnation: m.Life, firstSentSlot: m.Span.Lo}
 	}
 	w.span = m.Span
+
 	// Ignore a repeated request while the previous reply may still be in flight.
 	if r.startResendIfDue(&w.retry, m.From, 0) {
 		r.catchup.requesters = r.catchup.requesters.With(m.From)
@@ -217,6 +237,7 @@ func (r *Replica) answerFetches() {
 		if span.Lo >= span.Hi {
 			continue
 		}
+
 		entries := r.cachedEntries(span)
 		if entries == nil {
 			// Slots that came from a snapshot must not be read from the log, which may hold votes
@@ -226,13 +247,19 @@ func (r *Replica) answerFetches() {
 			r.counters[Supplies]++
 			continue
 		}
+
 		for range batchesPerFetch {
 			*r.out.bufferForNextMessage() = Message{
-				Kind: Chosen, To: n, Echo: c.requests[n].incarnation, Chosen: r.log.chosenPrefix,
-				Span: Span{span.Lo, span.Lo + Slot(len(entries))}, Entries: entries,
+				Kind:    Chosen,
+				To:      n,
+				Echo:    c.requests[n].incarnation,
+				Chosen:  r.log.chosenPrefix,
+				Span:    Span{span.Lo, span.Lo + Slot(len(entries))},
+				Entries: entries,
 			}
 			r.send()
 			c.requests[n].retry.schedule(r, n, totalPayloadBytes(entries))
+
 			span.Lo += Slot(len(entries))
 			if r.maxInflightBytes != 0 || span.Lo >= span.Hi { // a slow link gets only one batch
 				break
@@ -260,6 +287,7 @@ func (r *Replica) cachedEntries(span Span) []Entry {
 		}
 		hi++
 	}
+
 	return r.borrowEntries(Span{span.Lo, hi})
 }
 
@@ -273,10 +301,17 @@ func (r *Replica) Supplied(s *Supply, entries []Entry, out *Message) bool {
 	if len(entries) == 0 || s.Snapshot || hi > s.Span.Hi || !r.log.limits.validBatch(entries) {
 		return false
 	}
+
 	*out = Message{
-		Kind: Chosen, From: r.config.Node, To: s.To, Life: r.incarnation, Echo: s.Life,
-		Era:  r.memberships.newest().Era,
-		Span: Span{s.Span.Lo, hi}, Chosen: r.log.chosenPrefix, Entries: entries,
+		Kind:    Chosen,
+		From:    r.config.Node,
+		To:      s.To,
+		Life:    r.incarnation,
+		Echo:    s.Life,
+		Era:     r.memberships.newest().Era,
+		Span:    Span{s.Span.Lo, hi},
+		Chosen:  r.log.chosenPrefix,
+		Entries: entries,
 	}
 	return true
 }
@@ -287,6 +322,7 @@ func (r *Replica) onChosen(m *Message) {
 		r.scheduleFetch(m.From, m.Chosen, r.config.Beat/4)
 		return
 	}
+
 	if m.Ballot >= r.acceptor.promised && r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
@@ -314,6 +350,7 @@ func (r *Replica) learnLeadersChosenPrefix(m *Message) {
 	if p < m.Chosen {
 		p = a.acceptedThrough(p, m.Chosen, m.Ballot)
 	}
+
 	if p > r.log.chosenPrefix {
 		r.advanceChosenPrefix(p)
 	}
@@ -343,6 +380,7 @@ func (r *Replica) learnEntries(m *Message) {
 		r.counters[DropMalformed]++
 		return
 	}
+
 	prev := r.log.chosenPrefix
 	r.slowPathPending = true
 	for i := range m.Entries {
@@ -352,6 +390,7 @@ func (r *Replica) learnEntries(m *Message) {
 			break
 		}
 	}
+
 	if r.config.Rules > 0 && r.preferredCatchupPeer(m.From) == m.From {
 		r.catchup.source = catchupSourcePeer{m.From, m.Chosen, r.now}
 	}
@@ -371,6 +410,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		r.counters[DropMalformed]++
 		return
 	}
+
 	prev := r.log.chosenPrefix
 	for s := prev + 1; m.Span.Has(s) && s <= m.Chosen; s++ {
 		members := &r.memberships.forSlot(s).Members
@@ -381,6 +421,7 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		if members.Names(m.From, m.Life) {
 			others = others.Without(m.From)
 		}
+
 		var e Entry
 		b := r.acceptor.Accepted(s, &e)
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
@@ -389,12 +430,14 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		if b < r.acceptor.unreadableVoteBallot(s) {
 			break // this node's disk has lost the vote with the higher ballot
 		}
+
 		// If the other voters form a quorum on their own, they may have chosen a value that neither
 		// the witness nor this node voted for.
 		if others.Len() >= members.Accept() || b == 0 || !r.storeChosen(s, &e) {
 			break
 		}
 	}
+
 	if r.log.chosenPrefix > prev { // if the witness could not help, keep fetching from a replica
 		r.continueCatchup(m, prev)
 	}
@@ -421,11 +464,13 @@ func (r *Replica) storeChosen(s Slot, e *Entry) bool {
 	// would tell followers that a proposal which lost was chosen (B-28).
 	proposed := r.role == Leader && r.acceptor.acceptedAtBallot(s, r.proposer.ballot) &&
 		r.log.entryEquals(s, e)
+
 	lsn := r.journal.lsnForSlot(Chosen, 0, s, len(e.Data))
 	if lsn == 0 || !r.log.inWindow(s) || !r.log.put(s, Certain, lsn, e) {
 		return false
 	}
 	r.journal.addSlotToRecord(Chosen, 0, s, len(e.Data), lsn)
+
 	if proposed {
 		// A new leader often learns from a peer that an entry which it is proposing again was
 		// already chosen. That is as good as a quorum of votes, so the leader need not step down.

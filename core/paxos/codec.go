@@ -48,14 +48,21 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	if len(b) < MessageHeaderBytes {
 		return 0, errTruncated
 	}
+
 	*m = Message{
-		Kind: Kind(b[0]), From: NodeID(b[1]), To: NodeID(b[2]),
-		Life: Life(byteOrder.Uint16(b[3:])), Echo: Life(byteOrder.Uint16(b[5:])),
-		Era:    Era(byteOrder.Uint32(b[7:])),
-		Ballot: Ballot(byteOrder.Uint64(b[11:])), VBallot: Ballot(byteOrder.Uint64(b[19:])),
-		Span:   Span{Slot(byteOrder.Uint64(b[27:])), Slot(byteOrder.Uint64(b[35:]))},
-		Chosen: Slot(byteOrder.Uint64(b[43:])), Round: byteOrder.Uint64(b[51:]),
+		Kind:    Kind(b[0]),
+		From:    NodeID(b[1]),
+		To:      NodeID(b[2]),
+		Life:    Life(byteOrder.Uint16(b[3:])),
+		Echo:    Life(byteOrder.Uint16(b[5:])),
+		Era:     Era(byteOrder.Uint32(b[7:])),
+		Ballot:  Ballot(byteOrder.Uint64(b[11:])),
+		VBallot: Ballot(byteOrder.Uint64(b[19:])),
+		Span:    Span{Slot(byteOrder.Uint64(b[27:])), Slot(byteOrder.Uint64(b[35:]))},
+		Chosen:  Slot(byteOrder.Uint64(b[43:])),
+		Round:   byteOrder.Uint64(b[51:]),
 	}
+
 	switch {
 	case !m.Kind.isMessage():
 		return 0, errUnexpectedKind
@@ -64,6 +71,7 @@ func DecodeMessage(b []byte, m *Message, arena []Entry) (n int, err error) {
 	case m.Span.Hi < m.Span.Lo:
 		return 0, errReversedSpan
 	}
+
 	m.Entries, n, err = decodeEntries(b[MessageHeaderBytes-4:], arena)
 	if err == nil && uint64(len(m.Entries)) > m.Span.Len() {
 		err = errEntriesExceedSpan
@@ -91,18 +99,22 @@ func DecodeRecord(b []byte, rec *Record, arena []Entry) (n int, err error) {
 	if len(b) < RecordHeaderBytes {
 		return 0, errTruncated
 	}
+
 	*rec = Record{
-		Kind: Kind(b[0]), LSN: LSN(byteOrder.Uint64(b[1:])),
+		Kind:   Kind(b[0]),
+		LSN:    LSN(byteOrder.Uint64(b[1:])),
 		Ballot: Ballot(byteOrder.Uint64(b[9:])),
 		Span:   Span{Slot(byteOrder.Uint64(b[17:])), Slot(byteOrder.Uint64(b[25:]))},
 		Chosen: Slot(byteOrder.Uint64(b[33:])),
 	}
+
 	switch {
 	case !rec.Kind.isWALRecord():
 		return 0, errUnexpectedKind
 	case rec.Span.Hi < rec.Span.Lo:
 		return 0, errReversedSpan
 	}
+
 	rec.Entries, n, err = decodeEntries(b[RecordHeaderBytes-4:], arena)
 	if err == nil && rec.Kind != Format && uint64(len(rec.Entries)) > rec.Span.Len() {
 		err = errEntriesExceedSpan
@@ -133,11 +145,13 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 	if len(b) < 4 {
 		return nil, 0, errTruncated
 	}
+
 	count := byteOrder.Uint32(b)
 	at := 4
 	if uint64(count) > uint64(len(arena)) {
 		return nil, 0, errTooManyEntries
 	}
+
 	for i := range arena[:count] {
 		if len(b)-at < EntryHeaderBytes {
 			return nil, 0, errTruncated
@@ -146,12 +160,14 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 		e.Kind = Kind(b[at])
 		e.Client, e.Seq = byteOrder.Uint64(b[at+1:]), byteOrder.Uint64(b[at+9:])
 		at += EntryHeaderBytes
+
 		if uint64(size) > uint64(len(b)-at) {
 			return nil, 0, errTruncated
 		}
 		end := at + int(size)
 		e.Data = b[at:end:end]
 		at = end
+
 		if !e.Kind.isEntry() {
 			return nil, 0, errUnexpectedKind
 		}
@@ -159,6 +175,7 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 			return nil, 0, errNoopWithData
 		}
 	}
+
 	if count == 0 {
 		return nil, at, nil
 	}

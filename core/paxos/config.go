@@ -97,9 +97,11 @@ func (c *Config) validate() error {
 		(c.Drift < 0 || c.Lease > oneHour || c.Lease <= 2*c.Beat+c.Drift):
 		return errInvalidLeaseDuration
 	}
+
 	if err := c.Genesis.validate(); err != nil {
 		return err
 	}
+
 	founder := c.Genesis.Founders[c.Node]
 	// A wiped disk has lost its promises and votes. If it voted under the old incarnation, it could
 	// break those promises and let a second value be chosen (B-11).

@@ -58,12 +58,14 @@ func (o *Output) digest() uint64 {
 		h = digestEntries(hashUint64s(h, uint64(r.Kind), uint64(r.LSN), uint64(r.Ballot),
 			uint64(r.Span.Lo), uint64(r.Span.Hi), uint64(r.Chosen)), r.Entries)
 	}
+
 	h = digestEntries(h, o.Chosen)
 	for i := range o.Fates {
 		f := &o.Fates[i]
 		packed := uint64(f.Slot)<<16 | uint64(f.Kind)<<8 | uint64(f.Outcome)
 		h = hashUint64(h, hashUint64(f.Client, packed)+f.Seq)
 	}
+
 	for _, c := range o.Reads {
 		h = hashUint64s(h, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
 	}
@@ -71,5 +73,6 @@ func (o *Output) digest() uint64 {
 		h = hashUint64s(h, uint64(s.To), uint64(s.Life), uint64(s.Span.Lo), uint64(s.Span.Hi),
 			boolToUint64(s.Snapshot))
 	}
+
 	return h + uint64(o.Settled)
 }

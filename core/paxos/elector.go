@@ -90,6 +90,7 @@ func (r *Replica) stepDown() {
 	if r.role == Candidate {
 		r.elector.heartbeatPending = true // tell the peers to stop waiting for this candidate
 	}
+
 	r.role = Follower
 	r.elector.leader, r.elector.leaderSuspected = NoNode, false
 	r.elector.prepareTargets = 0
@@ -114,6 +115,7 @@ func (r *Replica) Transfer(to NodeID) Refusal {
 		// If the target is down, the cluster would have no leader until an election timeout passed.
 		return Malformed
 	}
+
 	r.resignLeadership(to)
 	return Taken
 }
@@ -149,15 +151,18 @@ func (r *Replica) tick() {
 			}
 		}
 	}
+
 	if r.witnessStandby.witnesses != 0 {
 		r.wakeWitnesses()
 	}
+
 	if r.role == Candidate && r.now >= e.prepareRetryAt {
 		r.repeatPrepare()
 	}
 	if r.role != Leader && r.isVoter {
 		r.campaignIfDue()
 	}
+
 	if r.incarnation < r.assignedIncarnation() {
 		r.updateMembership()
 	}
@@ -171,12 +176,14 @@ func (r *Replica) campaignIfDue() {
 	if r.role == Candidate {
 		return
 	}
+
 	// Keep resetting the election timer while a peer has a leader, or while this node's promise to
 	// a candidate is in flight. Otherwise this node would campaign just as that candidate wins, and
 	// the two would keep deposing each other.
 	if r.anyPeerHasStatus(statusHasLeader) || r.promiseInFlight() || r.waitsForTurnToCampaign() {
 		e.timerResetAt = r.now
 	}
+
 	// A timeout alone is not enough to campaign. No peer may report a leader or an ongoing
 	// election, and this node must reach the quorums that it needs to win.
 	first := r.isFirstSuccessor()
@@ -203,16 +210,20 @@ func (r *Replica) resignIfIsolatedOrStalled() {
 		e.lastChosenAt = r.now
 	}
 	r.updateInflightLimit()
+
 	timeout := r.config.Election
 	choiceTimeout := timeout + r.expectedCommitLatency()
 	if r.journal.durableLSN < r.journal.submittedLSN || r.anyPeerHasStatus(statusDiskBusy) {
 		choiceTimeout = max(choiceTimeout, slowDiskTimeoutFactor*timeout)
 	}
+
 	r.scheduleResendsIfStalled()
+
 	if r.now-e.quorumSeenAt > timeout {
 		r.resignLeadership(NoNode)
 		return
 	}
+
 	if waited := r.now - max(e.lastChosenAt, e.lastProgressAt); waited > choiceTimeout {
 		// Step down, because nothing was chosen in time. The cause may be a backlog of Accept
 		// messages from earlier leaders, which each new leader would make worse. So also raise the
@@ -221,6 +232,7 @@ func (r *Replica) resignIfIsolatedOrStalled() {
 		r.resignLeadership(NoNode)
 		return
 	}
+
 	if r.log.chosenPrefix+1 >= p.firstDroppedVoteSlot {
 		// The entries reported in phase 1 did not all fit in memory. Those that did fit are now
 		// chosen, so phase 1 must run again for the rest. That needs a higher ballot, because an
@@ -228,6 +240,7 @@ func (r *Replica) resignIfIsolatedOrStalled() {
 		r.campaign()
 		return
 	}
+
 	r.renewLease()
 	r.advancePendingConfig()
 }
@@ -254,8 +267,10 @@ func (r *Replica) scheduleResendsIfStalled() {
 				e.resendTargets = e.resendTargets.With(n)
 			}
 		}
+
 		e.ackedEndAtHeartbeat[n] = p.ackedSlotsEnd[n]
 	}
+
 	e.nextSlotAtHeartbeat = p.nextSlot
 }
 

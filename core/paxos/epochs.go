@@ -172,6 +172,7 @@ func (h *membershipHistory) applyChange(s Slot, data []byte) bool {
 	if len(data) < 4 {
 		return false
 	}
+
 	base := Era(byteOrder.Uint32(data))
 	m, err := DecodeMembers(data[4:])
 	// A change based on an outdated configuration would silently undo the change that came in
@@ -179,14 +180,19 @@ func (h *membershipHistory) applyChange(s Slot, data []byte) bool {
 	if err != nil || base != h.newest().Era || h.tooManyPendingConfigs(s) || !h.validSuccessor(&m) {
 		return false
 	}
+
 	// The configuration takes effect only h.activationDelay slots later. A leader may already have
 	// proposed in the slots before that, and counted their votes under the old configuration
 	// (B-45).
-	next := membershipEpoch{Governed{s + h.activationDelay, base + 1, m},
-		h.newest().incarnations, h.newest().diskIDs}
+	next := membershipEpoch{
+		Governed{s + h.activationDelay, base + 1, m},
+		h.newest().incarnations,
+		h.newest().diskIDs,
+	}
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
 		next.incarnations[n], next.diskIDs[n] = m.incarnations[n], m.diskIDs[n]
 	}
+
 	h.list[h.count] = next
 	h.count++
 	return true
@@ -210,6 +216,7 @@ func (h *membershipHistory) appendTo(dst []byte, s Slot) []byte {
 	// wrong voters once they take effect (B-44).
 	first, last := h.indexForSlot(s+1), h.indexForSlot(s+h.activationDelay)
 	dst = append(dst, byte(last-first+1))
+
 	for i := first; i <= last; i++ {
 		g := &h.list[i]
 		dst = byteOrder.AppendUint64(dst, uint64(g.From))
@@ -230,8 +237,10 @@ func (h *membershipHistory) decode(b []byte, s Slot) error {
 	if len(b) == 0 || b[0] == 0 || int(b[0]) > maxRetainedConfigs {
 		return errBadSnapshotConfigs
 	}
+
 	h.count = int(b[0])
 	b = b[1:]
+
 	for i := range h.count {
 		g := &h.list[i]
 		if len(b) < 12 {
@@ -244,6 +253,7 @@ func (h *membershipHistory) decode(b []byte, s Slot) error {
 			return errBadSnapshotConfigs
 		}
 		g.Members = m
+
 		for n := range g.incarnations {
 			g.incarnations[n] = Life(byteOrder.Uint16(b[2*n:]))
 			copy(g.diskIDs[n][:], b[2*MaxNodes+16*n:])
@@ -252,8 +262,10 @@ func (h *membershipHistory) decode(b []byte, s Slot) error {
 				return errBadSnapshotConfigs
 			}
 		}
+
 		b = b[incarnationTableBytes:]
 	}
+
 	if len(b) != 0 || !h.valid(s) {
 		return errBadSnapshotConfigs
 	}
@@ -266,12 +278,14 @@ func (h *membershipHistory) valid(s Slot) bool {
 	if g := &h.list[0]; g.From > s+1 || g.From == 0 || g.Era == 0 {
 		return false
 	}
+
 	for i := 1; i < h.count; i++ {
 		prev, cur := &h.list[i-1], &h.list[i]
 		if cur.From <= prev.From || cur.From <= s+1 || cur.From > s+h.activationDelay ||
 			cur.Era != prev.Era+1 {
 			return false
 		}
+
 		for n := range cur.incarnations {
 			if cur.incarnations[n] < prev.incarnations[n] {
 				return false

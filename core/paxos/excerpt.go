@@ -47,9 +47,11 @@ func (ex *Excerpt) Resume(r *Replica, epoch int64) {
 	at := ex.beginEvent(eventStateDump)
 	ex.Transcript = appendUint64s(ex.Transcript, 0, uint64(epoch))
 	ex.Open(&r.config)
+
 	m := stateCodec{buf: ex.Transcript}
 	m.visitReplica(r)
 	ex.Transcript = m.buf
+
 	byteOrder.PutUint64(m.buf[at:], digestBytes(m.buf[at+8:]))
 	ex.endEvent(at)
 }
@@ -152,22 +154,27 @@ func (p *Player) resumeFromStateDump(b []byte) error {
 	if len(b) < fixed || byteOrder.Uint64(b) != digestBytes(b[8:]) {
 		return errCorruptStateDump
 	}
+
 	end := fixed + uint64(byteOrder.Uint32(b[fixed-4:]))
 	if end > uint64(len(b)) {
 		return errCorruptStateDump
 	}
+
 	kind := b[fixed-eventHeaderBytes]
 	if err := p.playOpenReplicaEvent(kind, b[fixed:end]); err != nil {
 		return err
 	}
+
 	p.outputComparison.Images++
 	p.outputComparison.Epoch = int64(byteOrder.Uint64(b[8:]))
 	p.zeroPayload = reuseSlice(p.zeroPayload, p.replica.log.limits.maxPayload()+1)
+
 	m := stateCodec{buf: b[end:], decodingPlayer: p, beforeVersion6: kind != eventOpenV6}
 	m.visitReplica(p.replica)
 	if m.invalid || len(m.buf) > 0 {
 		return errCorruptStateDump
 	}
+
 	p.now = p.replica.now
 	return nil
 }
@@ -200,10 +207,12 @@ func (p *Player) playCatchupFromHeaders(b []byte) error {
 	if len(b) < 8+catchupRequestBytes {
 		return errMalformedEvent
 	}
+
 	entries, err := p.decodeEntryHeaders(b[8+catchupRequestBytes:])
 	if err != nil {
 		return err
 	}
+
 	var m Message
 	s, digest := decodeCatchupRequest(b[8:]), uint64(0)
 	if p.replica.Supplied(&s, entries, &m) {
@@ -225,6 +234,7 @@ func (p *Player) compareOutputDigests(played, recorded uint64) {
 			p.otherVersionStats.Different++
 		}
 	}
+
 	p.buf = byteOrder.AppendUint64(p.buf[:0], played)
 	p.updateOutputHash()
 }

@@ -73,9 +73,11 @@ func (g *Genesis) validate() error {
 	if len(g.Name) > maxClusterNameBytes {
 		return errClusterNameTooLong
 	}
+
 	if err := g.Limits.validate(); err != nil {
 		return err
 	}
+
 	m, err := g.Members()
 	if err == nil && !m.validWitnesses() {
 		return errInvalidWitnessConfig
@@ -92,6 +94,7 @@ func (g *Genesis) AppendTo(dst []byte) []byte {
 	for i := range g.Founders {
 		dst = append(dst, g.Founders[i][:]...)
 	}
+
 	dst = append(dst, byte(g.Prepare), byte(g.Accept))
 	l := &g.Limits
 	for _, n := range [...]int{
@@ -108,11 +111,13 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 	if len(b) == 0 {
 		return 0, errGenesisEncoding
 	}
+
 	name := int(b[0])
 	n := 1 + name + MaxNodes*16 + 2 + 5*8
 	if name > maxClusterNameBytes || len(b) < n {
 		return 0, errGenesisEncoding
 	}
+
 	*g = Genesis{Name: string(b[1 : 1+name])}
 	b = b[1+name:]
 	for i := range g.Founders {
@@ -140,6 +145,7 @@ func fnv128(b []byte) (sum [16]byte) {
 		hi = hi*0x13b + carry + lo<<24
 		lo = low
 	}
+
 	for i := range 8 {
 		sum[i], sum[8+i] = byte(hi>>(56-8*i)), byte(lo>>(56-8*i))
 	}

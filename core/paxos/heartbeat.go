@@ -100,6 +100,7 @@ func (r *Replica) formsQuorumsWith(hears NodeSet, accept bool) bool {
 				n++
 			}
 		}
+
 		if n < m.Prepare() || (accept && n < m.Accept()) {
 			return false
 		}
@@ -114,6 +115,7 @@ func (r *Replica) heartbeatStatus() peerStatus {
 	if r.journal.durableLSN < r.journal.submittedLSN {
 		p |= statusDiskBusy
 	}
+
 	hearsLeader := e.leader != NoNode && r.now-e.leaderHeardAt < r.heartbeatTTL()
 	if r.role == Leader || hearsLeader {
 		return p | statusHasLeader | statusLeaderExpected
@@ -151,6 +153,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		e.leader = NoNode // the leader has stepped down
 		e.heartbeatPending = true
 	}
+
 	// Only a heartbeat from the ballot's owner proves that the entries accepted at that ballot are
 	// chosen up to m.Chosen. A follower's heartbeat just shows that there may be entries to fetch
 	// (B-28).
@@ -163,6 +166,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		}
 		return
 	}
+
 	if !r.isVoter { // a learner follows any leader, since its old promises no longer matter
 		e.leader, e.leaderBallot, e.leaderHeardAt, e.timerResetAt = m.From, m.Ballot, r.now, r.now
 		r.learnChosenFromLeader(m)
@@ -179,6 +183,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		r.nack(m)
 		return
 	}
+
 	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
@@ -186,6 +191,7 @@ func (r *Replica) onHeartbeat(m *Message) {
 		r.scheduleAck(m)
 	}
 	r.learnChosenFromLeader(m)
+
 	if flags&statusCampaignNow != 0 && r.isVoter {
 		r.releaseLease(m.Ballot)
 		// This node has just released the old leader's lease. Campaign still refuses if the node
@@ -211,6 +217,7 @@ func (r *Replica) recentlyHeardNodes() (set NodeSet) {
 func (r *Replica) sendHeartbeats() {
 	e := &r.elector
 	e.heartbeatPending = false
+
 	m := Message{Kind: Beat, Chosen: r.chosenPrefixToReport(), Round: uint64(r.heartbeatStatus())}
 	if lost := r.slotsWithLostVotes(); lost.Len() > 0 && r.resolvesLostVotes() {
 		m.Span, m.Round = lost, m.Round|uint64(statusLostVotes)
@@ -221,12 +228,14 @@ func (r *Replica) sendHeartbeats() {
 	} else if e.leader != NoNode {
 		m.Ballot = e.leaderBallot
 	}
+
 	all := (r.peers | r.config.Contacts | r.recentlyHeardNodes()).Without(r.config.Node)
 	for n := all.Next(0); n != NoNode; n = all.Next(n + 1) {
 		m.To = n
 		*r.out.bufferForNextMessage() = m
 		r.send()
 	}
+
 	if e.transferTo != NoNode {
 		// Tell the successor to take over. Send the chosen prefix as it was when this node stepped
 		// down, which the proposer still holds. The current prefix may include slots where another

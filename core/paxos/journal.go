@@ -30,6 +30,7 @@ func (w *walBuffer) init(c *Config, all *membershipHistory) {
 		limits:                c.Genesis.Limits,
 		memberships:           all,
 	}
+
 	for i := range w.identityRecordBuffers {
 		e := reuseSlice(w.identityRecordBuffers[i], 1)
 		e[0] = Entry{
@@ -98,6 +99,7 @@ func (w *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
 		}
 		return w.lsn + 2
 	}
+
 	if n := len(w.pending); n > 0 {
 		p := &w.pending[n-1]
 		// Never extend a record that covers no slots. Such a record only states the chosen prefix
@@ -110,6 +112,7 @@ func (w *walBuffer) lsnForSlot(k Kind, b Ballot, s Slot, bytes int) LSN {
 			return p.LSN
 		}
 	}
+
 	if w.full() {
 		return 0
 	}
@@ -123,10 +126,12 @@ func (w *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN
 		w.extendLastRecord(1, bytes)
 		return
 	}
+
 	if lsn == w.lsn+2 {
 		w.loggedChosenPrefix = w.deliveredSlot
 		w.addRecord(Chosen, w.lsn+1)
 	}
+
 	w.lsn = lsn
 	p := w.addRecord(k, lsn)
 	p.Ballot, p.Span, w.lastRecordBytes = b, Span{s, s + 1}, bytes
@@ -142,6 +147,7 @@ func (w *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []E
 	if len(entries) > slotsLeft {
 		entries = entries[:slotsLeft]
 	}
+
 	spaceLeft := w.limits.BatchBytes - w.lastRecordBytes
 	for i := range entries {
 		more := bytes + len(entries[i].Data)
@@ -193,12 +199,15 @@ func (r *Replica) Replay(rec *Record) error {
 	case rec.Kind != Format && !j.hasIdentityRecord:
 		return errNoIdentityRecord
 	}
+
 	if err := r.replayRecord(rec); err != nil {
 		return err
 	}
+
 	j.lsn = max(j.lsn, rec.LSN)
 	j.submittedLSN, j.durableLSN, r.log.submittedLSN = j.lsn, j.lsn, j.lsn
 	r.outbox.Persisted(j.lsn)
+
 	if rec.Kind == Chosen && len(rec.Entries) > 0 {
 		// Advance the chosen prefix over these entries even if rec.Chosen is lower. When several
 		// records are written together, only the last states the new prefix, and a crash may have
@@ -240,6 +249,7 @@ func (r *Replica) replayDiskIdentityRecord(rec *Record) error {
 	if len(rec.Entries) != 1 {
 		return errLogIdentityMismatch
 	}
+
 	const after = incarnationFieldOffset + 2
 	own, data := j.diskIdentityAsEntries()[0].Data, rec.Entries[0].Data
 	if len(data) != len(own) ||
@@ -253,6 +263,7 @@ func (r *Replica) replayDiskIdentityRecord(rec *Record) error {
 	case life > r.incarnation: // the disk was assigned an incarnation after it was created
 		r.setIncarnation(life)
 	}
+
 	j.segmentHeaderPromise = max(j.segmentHeaderPromise, rec.Ballot)
 	j.hasIdentityRecord = true
 	return nil
@@ -265,6 +276,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 	if !r.log.limits.hasValidEntryPerSlot(&m) {
 		return errRecordSpanMismatch
 	}
+
 	if rec.Kind == Accepted {
 		if rec.Ballot == 0 || rec.Ballot < r.acceptor.promised {
 			return errRecordBallotOrder
@@ -274,6 +286,7 @@ func (r *Replica) replayEntries(rec *Record) error {
 		r.acceptor.promise(rec.Ballot, rec.LSN)
 		r.acceptor.votedBallot = max(r.acceptor.votedBallot, rec.Ballot)
 	}
+
 	for i := range rec.Entries {
 		s, e := rec.Span.Lo+Slot(i), &rec.Entries[i]
 		b := rec.Ballot
@@ -295,6 +308,7 @@ func (r *Replica) replayChosenPrefix(to Slot) error {
 			return ErrSnapshotNeeded
 		}
 	}
+
 	// Advance the chosen prefix only after checking every slot. A gap means that a snapshot covered
 	// these slots, so even the votes before the gap may not have been chosen.
 	for s := r.log.chosenPrefix + 1; s <= to; s++ {
@@ -303,6 +317,7 @@ func (r *Replica) replayChosenPrefix(to Slot) error {
 		}
 		r.log.chosenPrefix = s
 	}
+
 	r.journal.loggedChosenPrefix = max(r.journal.loggedChosenPrefix, to)
 	return nil
 }

@@ -42,6 +42,7 @@ func (l *Learner) Renew(members Members, limits Limits) error {
 	if members.voters == 0 {
 		return errNoVoters
 	}
+
 	*l = Learner{
 		members:     members,
 		log:         reuseLogRing(l.log, &limits),
@@ -86,6 +87,7 @@ func (l *Learner) Learn(m *Message) (prefix Slot) {
 	case m.Kind == Chosen:
 		l.markChosen(m)
 	}
+
 	l.advanceChosenPrefix()
 	return l.log.chosenPrefix
 }
@@ -100,6 +102,7 @@ func (l *Learner) onAccepted(m *Message, carries bool) {
 		if l.countVote(s, m.Ballot, m.From) < l.members.Accept() {
 			continue
 		}
+
 		// A quorum has voted at this ballot. Any entry accepted at this ballot or a higher one is
 		// the chosen value, but an entry from a lower ballot may not be.
 		if c := l.log.headerForSlot(s); c != nil && c.ballot >= m.Ballot {
@@ -114,11 +117,13 @@ func (l *Learner) storeEntry(s Slot, b Ballot, e *Entry) {
 	if !l.log.inWindow(s) {
 		return
 	}
+
 	if c := l.log.headerForSlot(s); c == nil || c.ballot < b {
 		if !l.log.put(s, b, 0, e) {
 			return
 		}
 	}
+
 	if b == Certain {
 		l.chosenSlots[s&l.log.slotMask] = s
 	}
@@ -129,6 +134,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 	i := int(s&l.log.slotMask) * talliesPerSlot
 	row := l.tallies[i : i+talliesPerSlot]
 	low := &row[0]
+
 	for j := range row {
 		t := &row[j]
 		// Votes at different ballots must not be added together, because a value is chosen only
@@ -137,6 +143,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 			t.voters = t.voters.With(from)
 			return t.voters.Len()
 		}
+
 		if t.slot != s {
 			*t = voteTally{}
 		}
@@ -144,6 +151,7 @@ func (l *Learner) countVote(s Slot, b Ballot, from NodeID) int {
 			low = t
 		}
 	}
+
 	if low.ballot > b {
 		return 0
 	}

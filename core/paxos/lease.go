@@ -38,6 +38,7 @@ func (r *Replica) grantLease(b Ballot) {
 	if r.config.Lease == 0 {
 		return
 	}
+
 	l := &r.lease
 	if l.blocksBallot(b, r.now) {
 		l.earlierGrantsExpireAt = l.grantedUntil

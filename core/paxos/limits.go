@@ -99,6 +99,7 @@ func (l *Limits) validBatch(entries []Entry) bool {
 	if len(entries) > l.BatchEntries {
 		return false
 	}
+
 	bytes := 0
 	for i := range entries {
 		if !l.validEntry(&entries[i]) {

@@ -30,15 +30,18 @@ func (r *Replica) Carries(to NodeID, rate uint64, queued int) {
 	if to >= MaxNodes {
 		return
 	}
+
 	l := &r.links[to]
 	if queued < l.queuedBytes {
 		r.slowPathPending = true // resume any work that was waiting for the queue to shrink
 	}
 	*l = peerLink{rate, max(queued, 0)}
+
 	r.congestedPeers = r.congestedPeers.Without(to)
 	if l.queuedBytes > max(l.bytesSendableIn(r.config.Election/2), r.log.limits.BatchBytes) {
 		r.congestedPeers = r.congestedPeers.With(to)
 	}
+
 	r.updateInflightLimit()
 }
 
@@ -76,11 +79,13 @@ func (r *Replica) updateInflightLimit() {
 	if m.Names(r.config.Node, r.incarnation) {
 		need--
 	}
+
 	left := r.peersHeardWithin(r.config.Election) & m.voters
 	r.bottleneckPeer, r.maxInflightBytes = NoNode, 0
 	if left.Len() < need {
 		return // no quorum is reachable, so link speed is irrelevant
 	}
+
 	for ; need > 0; need-- {
 		best := left.first()
 		for n := best; n != NoNode; n = left.Next(n + 1) {
@@ -91,6 +96,7 @@ func (r *Replica) updateInflightLimit() {
 		}
 		left, r.bottleneckPeer = left.Without(best), best
 	}
+
 	if r.bottleneckPeer == NoNode {
 		return
 	}

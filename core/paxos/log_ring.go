@@ -64,9 +64,11 @@ func (lr *logRing) init(l *Limits) {
 		bufferCapacity: n,
 		limits:         *l,
 	}
+
 	lr.activeBuffer.init(min(n, payloadChunkBytes))
 	lr.spareBuffer.init(min(n, payloadChunkBytes))
 	lr.resetActiveBuffer()
+
 	clear(lr.headers)
 	clear(lr.entries)
 }
@@ -158,6 +160,7 @@ func (lr *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 		!lr.makeSpace(c, s, size) {
 		return false
 	}
+
 	if s > lr.lastReleasedSlot {
 		if c.slot == s {
 			lr.unreleasedBytes -= len(own.Data)
@@ -183,6 +186,7 @@ func (lr *logRing) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int)
 		lr.activeBufferHasSpace(bytes) {
 		n = lr.putAllFast(s, b, lsn, entries)
 	}
+
 	for ; n < len(entries); n++ {
 		at := s + Slot(n)
 		c := lr.headerForSlot(at)
@@ -214,12 +218,14 @@ func (lr *logRing) putAllFast(s Slot, b Ballot, lsn LSN, entries []Entry) (n int
 		arena = arena[:end]
 		own.Data = arena[at:end:end]
 		copy(own.Data, e.Data)
+
 		if e.Kind == Configure {
 			lr.lastConfigSlot = max(lr.lastConfigSlot, s)
 		}
 		s++
 		n++
 	}
+
 	if n > 0 {
 		lr.lastLSN, lr.highestSlot = max(lr.lastLSN, lsn), max(lr.highestSlot, s-1)
 	}
@@ -329,9 +335,11 @@ func (lr *logRing) swapBuffers() bool {
 	if lr.payloadsLocked && lr.buffersSwapped {
 		return false
 	}
+
 	lr.buffersSwapped = true
 	lr.activeBuffer, lr.spareBuffer = lr.spareBuffer, lr.activeBuffer
 	lr.resetActiveBuffer()
+
 	for s := lr.lastReleasedSlot + 1; s < lr.windowEnd(); s++ {
 		if c := lr.headerForSlot(s); c != nil {
 			lr.movePayload(s)

@@ -42,9 +42,11 @@ func (r *Replica) replayLostVotesRecord(rec *Record) error {
 	if len(rec.Entries) > 0 || rec.Span.Hi > r.log.chosenPrefix+1+Slot(window) {
 		return errRecordExceedsLimits
 	}
+
 	if a.unreadableVotes == nil {
 		a.unreadableVotes = &unreadableVotes{slots: make([]unreadableVote, window)}
 	}
+
 	// A vote implies a promise, even if the vote itself is lost (B-06).
 	r.journal.segmentHeaderPromise = max(r.journal.segmentHeaderPromise, rec.Ballot)
 	for s := max(rec.Span.Lo, r.log.chosenPrefix+1); s < rec.Span.Hi; s++ {
@@ -106,6 +108,7 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 	if m.Life != p.incarnations[m.From] || m.Chosen > p.chosenPrefix || !p.validPromise(m) {
 		return false // the proposer has not adopted the entries of m
 	}
+
 	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are
 	// therefore empty, unless an acceptor is ahead of this candidate.
 	complete, all := p.peerChosenPrefix == 0, NodeSet(0).With(r.config.Node)
@@ -113,6 +116,7 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 		// Even if the sender has lost every vote in the window, it has reported the later slots.
 		all = all.With(m.From)
 	}
+
 	for s := p.chosenPrefix + 1; s <= p.chosenPrefix+Slot(r.log.limits.Window); s++ {
 		members, c := &r.memberships.forSlot(s).Members, r.acceptor.unreadableVotes.forSlot(s)
 		if m.Span.Has(s) && members.Names(m.From, m.Life) {
@@ -123,14 +127,17 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 				c.promisedBy = c.promisedBy.With(r.config.Node)
 			}
 		}
+
 		quorum := c.promisedBy | p.promisersAmong(members)
 		if members.Names(r.config.Node, r.incarnation) && r.ownPromiseCoversSlot(s) {
 			quorum = quorum.With(r.config.Node)
 		}
+
 		// If every accept quorum includes one of these nodes, they have reported any chosen entry.
 		// With an even number of voters, that takes one node fewer than a prepare quorum.
 		complete, all = complete && (members.voters&^quorum).Len() < members.Accept(), all|quorum
 	}
+
 	return complete && p.markPromisesComplete(all)
 }
 
@@ -158,6 +165,7 @@ func (r *Replica) onFetchOfLostEntries(m *Message) {
 		r.scheduleFetch(m.From, m.Span.Lo-1, 0)
 		return
 	}
+
 	// An entry from another ballot may be a value that lost (B-28).
 	p := r.acceptor.acceptedThrough(r.log.chosenPrefix, m.Span.Hi-1, m.VBallot)
 	if p > r.log.chosenPrefix {

@@ -45,10 +45,12 @@ func (r *Replica) mayWinElection() bool {
 	if !r.canReachBothQuorums() {
 		return false
 	}
+
 	// A damaged candidate counts promises slot by slot, and only phase 1 can show the result.
 	if !r.adaptsElectionsToLostVotes() || r.wasDamagedInUndecidedSlots() {
 		return true
 	}
+
 	// An intact candidate needs a prepare quorum of promises that have no gaps.
 	return r.formsQuorumsWith(r.peersHeardWithin(r.heartbeatTTL())&^r.damagedPeers(), false)
 }
@@ -77,6 +79,7 @@ func (r *Replica) earlierTurnsToCampaign() (turns Time) {
 	if !r.mayBeOnlyElectableNode() {
 		return 0
 	}
+
 	last := r.elector.leaderBallot.Node()
 	turnOf := func(n NodeID) NodeID { return (n + MaxNodes - 1 - last%MaxNodes) % MaxNodes }
 	for set := r.damagedPeers(); set != 0; set = set.withoutFirst() {
@@ -104,6 +107,7 @@ func (r *Replica) abandonStalledCampaign() bool {
 		r.anyPeerHasStatus(statusLeaderExpected) {
 		return false
 	}
+
 	// The cause may also be a slow link, so be more patient the next time.
 	e.commitLatency = min(waited, slowDiskTimeoutFactor/2*r.config.Election)
 	r.stepDown()

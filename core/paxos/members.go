@@ -39,6 +39,7 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 	if len(voters) == 0 {
 		return m, errNoVoters
 	}
+
 	for _, v := range voters {
 		switch {
 		case v.Node >= MaxNodes:
@@ -51,6 +52,7 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 		m.voters = m.voters.With(v.Node)
 		m.incarnations[v.Node], m.diskIDs[v.Node] = v.Life, v.Disk
 	}
+
 	n := len(voters)
 	if prepare < 1 || accept < 1 || prepare > n || accept > n {
 		return Members{}, errInvalidQuorumSize
@@ -126,6 +128,7 @@ func (m *Members) quorumMatchIndex(values *[MaxNodes]Slot, lives *[MaxNodes]Life
 	case top <= floor+1 || !m.quorumMatchIndexAtLeast(values, lives, floor+1):
 		return floor
 	}
+
 	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()
 		if at := values[v]; at > floor && at < top && m.quorumMatchIndexAtLeast(values, lives, at) {
@@ -190,6 +193,7 @@ func decodeMembers(b []byte) (Members, int, error) {
 	if len(b) < membersHeaderBytes {
 		return m, 0, errMembersEncoding
 	}
+
 	for i := range m.incarnations {
 		m.incarnations[i] = Life(binary.LittleEndian.Uint16(b[2*i:]))
 		if m.incarnations[i] != 0 {
@@ -209,6 +213,7 @@ func decodeMembers(b []byte) (Members, int, error) {
 	case len(b) < membersHeaderBytes+16*n:
 		return m, 0, errMembersEncoding
 	}
+
 	at := membersHeaderBytes
 	for v := m.voters.Next(0); v != NoNode; v = m.voters.Next(v + 1) {
 		at += copy(m.diskIDs[v][:], b[at:])

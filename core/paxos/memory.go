@@ -29,6 +29,7 @@ func (b *replicaBuffers) init(c *Config, all *membershipHistory) {
 	b.journal.init(c, all)
 	b.acceptor.journal = &b.journal
 	b.out.init(l)
+
 	b.configBuffer = reuseSlice(b.configBuffer, maxConfigBytes)[:0]
 	data := reuseSlice(b.snapshotEntry[0].Data, maxConfigHistoryBytes)[:0]
 	b.snapshotEntry[0] = Entry{Kind: Configure, Data: data}

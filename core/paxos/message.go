@@ -124,6 +124,12 @@ type Message struct {
 // incarnation, and has the same ballot.
 func (m *Message) initReply(k Kind, life Life, out *Message) {
 	*out = Message{
-		Kind: k, From: m.To, To: m.From, Life: life, Echo: m.Life, Era: m.Era, Ballot: m.Ballot,
+		Kind:   k,
+		From:   m.To,
+		To:     m.From,
+		Life:   life,
+		Echo:   m.Life,
+		Era:    m.Era,
+		Ballot: m.Ballot,
 	}
 }

@@ -69,6 +69,7 @@ func (o *Outbox) Hold(m *Message, lsn LSN) bool {
 	if o.count == len(o.queue) || len(m.Entries) > o.maxEntries {
 		return false
 	}
+
 	bytes := 0
 	for i := range m.Entries {
 		bytes += len(m.Entries[i].Data)
@@ -76,11 +77,13 @@ func (o *Outbox) Hold(m *Message, lsn LSN) bool {
 	if bytes > o.maxBytes {
 		return false
 	}
+
 	h := &o.queue[(o.head+o.count)%len(o.queue)]
 	h.lsn, h.message = lsn, *m
 	if len(m.Entries) > 0 {
 		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
 	}
+
 	at := 0
 	for i := range h.message.Entries {
 		e := &h.message.Entries[i]
@@ -88,6 +91,7 @@ func (o *Outbox) Hold(m *Message, lsn LSN) bool {
 		e.Data = h.data[at:end:end]
 		at = end
 	}
+
 	o.count++
 	return true
 }

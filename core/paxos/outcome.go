@@ -70,7 +70,8 @@ type pendingCommand struct {
 // init empties pc and sizes it for the given maximum number of commands in flight.
 func (pc *pendingCommands) init(window int) {
 	*pc = pendingCommands{
-		bySlot: reuseSlice(pc.bySlot, window), slotMask: Slot(window - 1),
+		bySlot:           reuseSlice(pc.bySlot, window),
+		slotMask:         Slot(window - 1),
 		hashTable:        reuseSlice(pc.hashTable, 2*window),
 		outcomes:         reuseSlice(pc.outcomes, window)[:0],
 		returnedOutcomes: reuseSlice(pc.returnedOutcomes, window)[:0],
@@ -122,6 +123,7 @@ func (pc *pendingCommands) finishChosenSlot(s Slot, e *Entry, took bool) {
 	if m.slot != s {
 		return
 	}
+
 	switch {
 	// Another leader may have filled the slot with its own entry. Without this comparison, the
 	// client would be told that a lost command had succeeded (B-22).
@@ -185,6 +187,7 @@ func (pc *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
 	for index[gap] != p {
 		gap = (gap + 1) & mask
 	}
+
 	for i := (gap + 1) & mask; index[i] != 0; i = (i + 1) & mask {
 		o := &pc.bySlot[index[i]-1]
 		if (i-o.hashBucket)&mask >= (i-gap)&mask {

@@ -72,6 +72,7 @@ func (r *Replica) Drain() *Output {
 	o := &r.out
 	r.log.allowPayloadReuse()
 	o.reset()
+
 	if r.slowPathPending {
 		r.resumeBlockedWork()
 	}
@@ -88,18 +89,21 @@ func (r *Replica) Drain() *Output {
 	if r.peersToAck != 0 && (r.ackPending || r.slowPathPending) {
 		r.sendAccepted()
 	}
+
 	if r.leaderVotes.peers != 0 && r.role == Leader {
 		r.announceLeaderAccepts()
 	}
 	if r.leaderVotes.votedSpan.Hi > r.log.chosenPrefix+1 {
 		r.learnFromLeaderAccepts()
 	}
+
 	if r.deliveredSlot < r.log.chosenPrefix {
 		r.deliverChosen()
 	}
 	if len(r.proposals.outcomes) > 0 {
 		o.Fates = r.proposals.takeOutcomes()
 	}
+
 	o.Sync = len(o.Write) > 0
 	o.First = r.deliveredSlot + 1 - Slot(len(o.Chosen))
 	o.WakeAt, o.Settled = r.wakeAt(), r.configTransition.lastDurableConfig
@@ -110,6 +114,7 @@ func (r *Replica) Drain() *Output {
 		o.WakeAt = r.nextRetryAt(o.WakeAt)
 		r.slowPathPending = r.hasWorkBesidesPhase2()
 	}
+
 	if r.witnessStandby.witnesses != 0 && r.now >= r.witnessStandby.activeUntil {
 		r.dropWitnessMessages()
 	}
@@ -127,6 +132,7 @@ func (r *Replica) resumeBlockedWork() {
 		r.out.More = r.reproposing() &&
 			(len(r.journal.pending) > 0 || r.deliveredSlot < r.log.chosenPrefix)
 	}
+
 	if r.config.Rules > 0 {
 		r.advanceConfigTransition()
 	}
@@ -155,6 +161,7 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 	j := &r.journal
 	r.out.Write, j.pending = j.pending, r.out.Write
 	write := r.out.Write
+
 	for i := range write {
 		rec := &write[i]
 		rec.Chosen = r.deliveredSlot
@@ -163,6 +170,7 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 		} else {
 			rec.Entries = r.borrowEntries(rec.Span)
 		}
+
 		if rec.Kind == Accepted && r.role == Leader && rec.Ballot == r.proposer.ballot {
 			e := r.memberships.forSlot(rec.Span.Lo)
 			r.sendAcceptsTo((e.Members.voters &^ r.congestedPeers).Without(r.config.Node), e.Era,
@@ -170,6 +178,7 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 			r.sentChosenPrefix = r.log.chosenPrefix
 		}
 	}
+
 	j.loggedChosenPrefix = r.log.chosenPrefix // the records so far hold every chosen slot
 	write[len(write)-1].Chosen = j.loggedChosenPrefix
 	r.identityRecordPending, j.idleSinceHeartbeat = false, false
@@ -193,6 +202,7 @@ func (r *Replica) sendControlAndRetryMessages() {
 	if e.prepareTargets != 0 {
 		r.sendPrepare()
 	}
+
 	if r.role == Leader {
 		r.resendAccepts()
 		if d.readsWaiting {
@@ -208,6 +218,7 @@ func (r *Replica) sendControlAndRetryMessages() {
 			r.sendReadRound()
 		}
 	}
+
 	if e.heartbeatPending {
 		r.sendHeartbeats()
 	}
@@ -222,9 +233,14 @@ func (r *Replica) sendPromises() {
 	for n := r.peersAwaitingPromise.Next(0); n != NoNode; n = r.peersAwaitingPromise.Next(n + 1) {
 		p := &r.sentPromises[n]
 		ask := Message{
-			Kind: Prepare, From: n, To: r.config.Node, Life: p.peerIncarnation, Ballot: p.ballot,
-			Span: Span{p.nextSlot, Forever},
+			Kind:   Prepare,
+			From:   n,
+			To:     r.config.Node,
+			Life:   p.peerIncarnation,
+			Ballot: p.ballot,
+			Span:   Span{p.nextSlot, Forever},
 		}
+
 		bytes := 0
 		for range maxPromisePartsPerDrain {
 			if r.links[n].queuedBytes > r.log.limits.BatchBytes {
@@ -236,6 +252,7 @@ func (r *Replica) sendPromises() {
 				r.peersAwaitingPromise = r.peersAwaitingPromise.Without(n)
 				break
 			}
+
 			part := r.out.bufferForNextMessage()
 			r.acceptor.Report(&ask, p.nextSlot, part)
 			if !r.copyMessageEntriesToOutput(part) {
@@ -243,6 +260,7 @@ func (r *Replica) sendPromises() {
 			}
 			r.send()
 			bytes += totalPayloadBytes(part.Entries)
+
 			if p.noteSent(r, part.Span.Hi, bytes) {
 				r.peersAwaitingPromise = r.peersAwaitingPromise.Without(n)
 				break
@@ -259,6 +277,7 @@ func (r *Replica) copyMessageEntriesToOutput(m *Message) bool {
 	if at+len(m.Entries) > cap(r.out.entryBuffer) {
 		return false
 	}
+
 	r.out.entryBuffer = append(r.out.entryBuffer, m.Entries...)
 	if len(m.Entries) > 0 {
 		m.Entries = r.out.entryBuffer[at:len(r.out.entryBuffer):len(r.out.entryBuffer)]
@@ -275,6 +294,7 @@ func (r *Replica) sendPrepare() {
 			r.proposer.incarnations[n] == r.memberships.incarnationOf(n) {
 			continue
 		}
+
 		m := r.out.bufferForNextMessage()
 		r.proposer.Prepare(n, m)
 		if r.elector.peersMissingPromiseParts.Has(n) {
@@ -285,6 +305,7 @@ func (r *Replica) sendPrepare() {
 			r.elector.retryTimers[n].schedule(r, n, MessageHeaderBytes)
 		}
 	}
+
 	r.elector.peersMissingPromiseParts = 0
 }
 
@@ -308,17 +329,20 @@ func (r *Replica) resendAccepts() {
 		if lo >= r.proposer.nextSlot {
 			continue
 		}
+
 		i := r.memberships.indexForSlot(lo)
 		end := min(r.proposer.nextSlot, r.memberships.firstSlotAfterConfig(i))
 		if e.windowFullPeers.Has(n) {
 			end = lo + 1
 		}
+
 		if entries := r.cachedEntries(Span{lo, end}); entries != nil {
 			r.counters[Resent]++
 			r.sendAcceptsTo(NodeSet(0).With(n), r.memberships.list[i].Era, lo, entries)
 			e.retryTimers[n].schedule(r, n, totalPayloadBytes(entries))
 		}
 	}
+
 	e.windowFullPeers &^= e.resendTargets // a peer that is still full says so in its next reply
 	e.resendTargets = 0
 }
@@ -331,6 +355,7 @@ func (r *Replica) sendAccepted() {
 	for set := r.peersToAck; set != 0; set = set.withoutFirst() {
 		n := set.first()
 		ack := &r.sentAcks[n]
+
 		var held Span
 		waits := false
 		if ack.ballot == a.votedBallot {
@@ -342,12 +367,14 @@ func (r *Replica) sendAccepted() {
 		if held.Lo == held.Hi {
 			held = Span{}
 		}
+
 		if !waits {
 			r.peersToAck = r.peersToAck.Without(n)
 		} else if held.Hi <= ack.firstUnacked {
 			continue
 		}
 		ack.firstUnacked = held.Hi
+
 		if ack.ballot >= a.promised {
 			m := r.out.bufferForNextMessage()
 			*m = Message{}
@@ -357,6 +384,7 @@ func (r *Replica) sendAccepted() {
 				r.log.nearlyFull() {
 				m.Round = ackStatusBufferFull
 			}
+
 			r.setMessageSender(m)
 			r.queueMessage()
 		}
@@ -394,6 +422,7 @@ func (r *Replica) broadcast(nodes NodeSet, m *Message) {
 	for nodes != 0 {
 		m.To = nodes.first()
 		r.queueMessage()
+
 		nodes = nodes.withoutFirst()
 		if nodes == 0 {
 			return
@@ -413,6 +442,7 @@ func (r *Replica) borrowEntries(span Span) []Entry {
 	if n == 0 || n > uint(cap(o.entryBuffer))-at {
 		return nil
 	}
+
 	v := o.entryBuffer[at : at+n : at+n]
 	o.entryBuffer = o.entryBuffer[:at+n]
 	r.log.borrowEntries(span.Lo, v)

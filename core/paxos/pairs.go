@@ -56,9 +56,11 @@ func (r *Replica) announceLeaderAccepts() {
 	if end <= r.log.chosenPrefix+1 {
 		return
 	}
+
 	if end-1 > p.lastSentSlot {
 		p.sentTo = 0
 	}
+
 	recipients := p.peers & r.peers &^ (p.sentTo | r.witnessStandby.witnesses)
 	for set := recipients; set != 0; set = set.withoutFirst() {
 		if n := set.first(); r.formsTwoNodeQuorumWith(n, r.incarnations[n]) {
@@ -92,12 +94,14 @@ func (r *Replica) learnFromLeaderAccepts() {
 		!r.formsTwoNodeQuorumWith(p.ballot.Node(), p.ballot.Life()) {
 		return
 	}
+
 	// A vote at another ballot may be for another value (B-16), and one that a crash can erase does
 	// not count yet (B-01).
 	for p.votedSpan.Has(s) && r.acceptor.acceptedAtBallot(s, p.ballot) &&
 		r.log.headerForSlot(s).lsn <= r.journal.durableLSN {
 		s++
 	}
+
 	if s-1 > r.log.chosenPrefix {
 		r.advanceChosenPrefix(s - 1)
 	}

@@ -22,6 +22,7 @@ func (b *payloadBuffer) nextChunk(bytes int) []byte {
 	if b.usedChunks == len(b.chunks) {
 		b.chunks = append(b.chunks, nil)
 	}
+
 	p := &b.chunks[b.usedChunks]
 	if *p == nil || len(*p) < bytes {
 		*p = make([]byte, max(bytes, len(b.chunks[0])))

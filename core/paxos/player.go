@@ -108,6 +108,7 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 		if len(b) < 8 || len(b) > programVersionEventMaxBytes {
 			return errMalformedEvent
 		}
+
 		program := string(b[8:])
 		otherRules := byteOrder.Uint64(b) != replayCompatibilityHash
 		otherProgram := p.Program != "" && p.Program != program
@@ -120,9 +121,11 @@ func (p *Player) playEvent(kind byte, b []byte) (err error) {
 		}
 		p.sawVersionEvent = false
 	}
+
 	if p.skipEventsUntilRestart {
 		return nil
 	}
+
 	// A replica validates its inputs but trusts its own state. An excerpt loads that state from a
 	// file, so a damaged file or one from another version may cause an out-of-range panic. Turn the
 	// panic into an error.
@@ -169,6 +172,7 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	if (kind == eventOpenV1 || kind == eventOpenV2 || kind == eventOpenV6) != (p.replica == nil) {
 		return errMisplacedOpenEvent
 	}
+
 	switch kind {
 	case eventOpenV1, eventOpenV2, eventOpenV6:
 		return p.playOpenReplicaEvent(kind, b)
@@ -243,6 +247,7 @@ func (p *Player) playLogRecord(kind byte, b []byte) error {
 	if err = checkNoTrailingBytes(n, b, err); err != nil {
 		return err
 	}
+
 	if kind == eventReplayRecord {
 		return p.ignoreCrossVersionError(p.replica.Replay(&rec))
 	}
@@ -269,6 +274,7 @@ func (p *Player) playScalarEvent(kind byte, b []byte) error {
 		}
 		return errMalformedEvent
 	}
+
 	n := byteOrder.Uint64(b)
 	switch kind {
 	case eventStart:
@@ -300,20 +306,28 @@ func (p *Player) playOpenReplicaEvent(kind byte, b []byte) error {
 	if len(b) <= fixed {
 		return errMalformedEvent
 	}
+
 	c := Config{
-		Node: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])), Disk: DiskID(b[3:19]),
-		Seed: byteOrder.Uint64(b[19:]), Election: Time(byteOrder.Uint64(b[27:])),
-		Beat: Time(byteOrder.Uint64(b[35:])), Delay: Time(byteOrder.Uint64(b[43:])),
-		Lease: Time(byteOrder.Uint64(b[51:])), Drift: Time(byteOrder.Uint64(b[59:])),
+		Node:     NodeID(b[0]),
+		Life:     Life(byteOrder.Uint16(b[1:])),
+		Disk:     DiskID(b[3:19]),
+		Seed:     byteOrder.Uint64(b[19:]),
+		Election: Time(byteOrder.Uint64(b[27:])),
+		Beat:     Time(byteOrder.Uint64(b[35:])),
+		Delay:    Time(byteOrder.Uint64(b[43:])),
+		Lease:    Time(byteOrder.Uint64(b[51:])),
+		Drift:    Time(byteOrder.Uint64(b[59:])),
 		Contacts: NodeSet(byteOrder.Uint16(b[67:])),
 	}
 	if kind == eventOpenV6 {
 		c.Rules, b = b[len(b)-1], b[:len(b)-1]
 	}
+
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)
 	if err = checkNoTrailingBytes(n, b[fixed:], err); err != nil {
 		return err
 	}
+
 	if c.Bytes() > p.maxReplicaBytes {
 		return errReplayMemoryLimit
 	}
@@ -328,6 +342,7 @@ func (p *Player) playMessageEvent(kind byte, b []byte) error {
 	if len(b) < 8 {
 		return errMalformedEvent
 	}
+
 	var m Message
 	n, err := DecodeMessage(b[8:], &m, p.entryBuffer)
 	if err == nil && kind == eventStepNoPayload {
@@ -337,6 +352,7 @@ func (p *Player) playMessageEvent(kind byte, b []byte) error {
 	if err = checkNoTrailingBytes(n, b[8:], err); err != nil {
 		return err
 	}
+
 	p.now = Time(byteOrder.Uint64(b))
 	if p.Watch != nil {
 		p.Watch(p.now, &m, nil)
@@ -349,7 +365,8 @@ const catchupRequestBytes = 1 + 2 + 16 + 1
 
 func decodeCatchupRequest(b []byte) Supply {
 	return Supply{
-		To: NodeID(b[0]), Life: Life(byteOrder.Uint16(b[1:])),
+		To:       NodeID(b[0]),
+		Life:     Life(byteOrder.Uint16(b[1:])),
 		Span:     Span{Slot(byteOrder.Uint64(b[3:])), Slot(byteOrder.Uint64(b[11:]))},
 		Snapshot: b[19] != 0,
 	}
@@ -359,11 +376,13 @@ func (p *Player) playCatchupEntries(b []byte) error {
 	if len(b) < catchupRequestBytes {
 		return errMalformedEvent
 	}
+
 	s := decodeCatchupRequest(b)
 	entries, n, err := decodeEntries(b[catchupRequestBytes:], p.entryBuffer)
 	if err = checkNoTrailingBytes(n, b[catchupRequestBytes:], err); err != nil {
 		return err
 	}
+
 	var m Message
 	if p.replica.Supplied(&s, entries, &m) {
 		p.buf = AppendMessage(p.buf[:0], &m)

@@ -13,6 +13,7 @@ func (r *Replica) onPrepare(m *Message) {
 		r.counters[DropLearner]++
 		return
 	}
+
 	switch r.acceptor.checkPrepare(m) {
 	case verdictBelowPromise:
 		r.nack(m)
@@ -26,6 +27,7 @@ func (r *Replica) onPrepare(m *Message) {
 		r.counters[DropRepeated]++
 		return
 	}
+
 	// The Paxos rules allow this promise, but one of the temporary conditions below may delay it.
 	// In that case the message is dropped, and the candidate retries.
 	switch {
@@ -45,6 +47,7 @@ func (r *Replica) onPrepare(m *Message) {
 		r.counters[DropBusy]++
 		return
 	}
+
 	if m.Ballot > r.acceptor.promised {
 		r.promise(m.Ballot)
 		if r.elector.leaderBallot < m.Ballot {
@@ -55,6 +58,7 @@ func (r *Replica) onPrepare(m *Message) {
 		}
 		r.elector.timerResetAt = r.now
 	}
+
 	answer := *m
 	m.initReply(Promise, r.incarnation, &answer)
 	answer.Span = m.Span
@@ -98,6 +102,7 @@ func (r *Replica) sendDurableReplies() {
 		if !r.outbox.Next(m) {
 			return
 		}
+
 		switch {
 		case m.Kind == Nack || m.Kind == ReadOK:
 			r.send()
@@ -166,6 +171,7 @@ func (p *promiseSendProgress) noteSent(r *Replica, to Slot, bytes int) bool {
 		p.nextSlot, p.updatedAt = to, r.now
 		p.sendQueueBytes = r.links[p.ballot.Node()%MaxNodes].queuedBytes + bytes
 	}
+
 	if all {
 		p.retry.backoff = max(p.retry.backoff, r.config.Election/2)
 		p.retry.schedule(r, p.ballot.Node()%MaxNodes, bytes)
@@ -183,11 +189,13 @@ func (r *Replica) promiseInFlight() bool {
 	if b == 0 || g.ballot != b || r.now-g.updatedAt > slowDiskTimeoutFactor*r.config.Election {
 		return false
 	}
+
 	// A promise with gaps never becomes complete, so a candidate that cannot win asks for it
 	// forever. Wait only for the first copy, whose end starts the retry timer.
 	if g.retry.backoff != 0 && r.mayBeOnlyElectableNode() {
 		return false
 	}
+
 	return g.waitsForDisk || r.peersAwaitingPromise.Has(n) ||
 		r.links[n].messageMayBeQueued(g.sendQueueBytes, r.now-g.updatedAt)
 }

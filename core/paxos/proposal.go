@@ -41,10 +41,12 @@ func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
 		took = r.acceptor.acceptAll(r.proposer.ballot, s, entries[:began])
 		ref, counter = Full, RefusedFull
 	}
+
 	for at := s + Slot(took); at < r.proposer.nextSlot; at++ {
 		r.proposals.cancel(at)
 	}
 	r.proposer.nextSlot = s + Slot(took)
+
 	if took > 0 {
 		return took, Taken
 	}
@@ -63,6 +65,7 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 	top := r.appliedSlot + r.log.slotMask + 2
 	end := min(top,
 		r.memberships.firstSlotAfterConfig(r.memberships.indexForSlot(r.proposer.nextSlot)))
+
 	bytes := 0
 	for n < len(entries) {
 		e := &entries[n]
@@ -70,6 +73,7 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 		if ref != Taken {
 			break
 		}
+
 		bytes += len(e.Data)
 		batchTooLarge := r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes
 		// The entries reserved in this loop are not stored yet, so pass their total size to
@@ -94,6 +98,7 @@ func (r *Replica) assignSlot(e *Entry) (Slot, Refusal) {
 		r.counters[RefusedFull]++
 		return 0, Full
 	}
+
 	r.proposer.nextSlot = s + 1
 	r.proposals.track(s, e)
 	return s, Taken
@@ -140,6 +145,7 @@ func (r *Replica) onAccepted(m *Message) {
 		r.counters[DropMalformed]++
 		return
 	}
+
 	if m.Round == ackStatusBufferFull {
 		// Record that the peer is short of memory before counting its votes. If the votes get a
 		// slot chosen, advanceChosenPrefix then sends the peer the next slot.
@@ -150,6 +156,7 @@ func (r *Replica) onAccepted(m *Message) {
 	if chosen := r.proposer.countVotes(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
 		r.advanceChosenPrefix(chosen.Hi - 1)
 	}
+
 	if m.Chosen > r.log.chosenPrefix {
 		r.scheduleFetch(m.From, m.Chosen, 0)
 	}
@@ -196,6 +203,7 @@ func (r *Replica) Persisted(to LSN) {
 	}
 	r.journal.durableLSN, r.ackPending = to, r.peersToAck != 0
 	r.outbox.Persisted(to)
+
 	if r.role == Leader && r.acceptor.votedBallot == r.proposer.ballot {
 		run := r.acceptor.durablyAcceptedSlots(to)
 		chosen := r.proposer.countVotes(r.config.Node, r.incarnation, run)

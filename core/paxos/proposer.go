@@ -59,6 +59,7 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 	if members.voters == 0 {
 		return errNoVoters
 	}
+
 	all := p.memberships
 	if all == nil {
 		all = &membershipHistory{}
@@ -70,8 +71,13 @@ func (p *Proposer) Renew(node NodeID, life Life, members Members, limits Limits)
 
 // init resets the proposer to have no ballot.
 func (p *Proposer) init(node NodeID, life Life, all *membershipHistory, limits *Limits) {
-	*p = Proposer{node: node, incarnation: life, memberships: all, firstDroppedVoteSlot: Forever,
-		adoptedEntries: reuseLogRing(p.adoptedEntries, phase1BufferLimits(limits))}
+	*p = Proposer{
+		node:                 node,
+		incarnation:          life,
+		memberships:          all,
+		firstDroppedVoteSlot: Forever,
+		adoptedEntries:       reuseLogRing(p.adoptedEntries, phase1BufferLimits(limits)),
+	}
 }
 
 // phase1BufferLimits returns the limits of the buffer that holds the entries reported in phase 1.
@@ -141,12 +147,15 @@ func (p *Proposer) Learned(prefix Slot) {
 	if prefix <= p.chosenPrefix {
 		return
 	}
+
 	p.chosenPrefix = prefix
 	p.adoptedEntries.releaseThrough(prefix)
+
 	if p.phase1Done {
 		p.firstUnchosen = max(p.firstUnchosen, prefix+1)
 		p.nextSlot = max(p.nextSlot, prefix+1)
 	}
+
 	if p.peerChosenPrefix <= prefix {
 		p.peerChosenPrefix = 0
 	}
@@ -167,21 +176,25 @@ func (p *Proposer) Promise(m *Message) (ready bool) {
 		p.promisedBy.Has(m.From) {
 		return false
 	}
+
 	// An acceptor does not report entries for slots that it knows to be chosen. The proposer must
 	// fetch those first, or it would mistake the slots for empty ones (B-33).
 	if m.Chosen > p.chosenPrefix {
 		p.peerChosenPrefix = max(p.peerChosenPrefix, m.Chosen)
 		return false
 	}
+
 	if !p.validPromise(m) {
 		return false
 	}
+
 	p.adoptReportedVotes(m)
 	// The message counts only if it continues where the sender's earlier messages ended. The slots
 	// in a gap may hold a chosen value that the proposer has not seen (B-24).
 	if m.Span.Lo <= max(p.promisedSlotsEnd[m.From], p.chosenPrefix+1) {
 		p.promisedSlotsEnd[m.From] = max(p.promisedSlotsEnd[m.From], m.Span.Hi)
 	}
+
 	// The promise counts only once it covers every slot, because any missing slot may hold a chosen
 	// value.
 	if p.promisedSlotsEnd[m.From] != Forever {
@@ -210,6 +223,7 @@ func (p *Proposer) updatePhase1EndSlot() bool {
 			break
 		}
 	}
+
 	switch {
 	case p.phase1EndSlot != Forever && !p.phase1Done:
 		p.phase1EndSlot = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
@@ -220,6 +234,7 @@ func (p *Proposer) updatePhase1EndSlot() bool {
 			p.ackedSlotsEnd[i] = p.firstUnchosen
 		}
 	}
+
 	return p.phase1EndSlot == Forever && prev != Forever
 }
 
@@ -263,6 +278,7 @@ func (p *Proposer) validPromise(m *Message) bool {
 	if n == 0 {
 		return true
 	}
+
 	if m.VBallot == 0 || (m.VBallot >= p.ballot && m.VBallot != Certain) {
 		return false
 	}
@@ -281,6 +297,7 @@ func (p *Proposer) adoptReportedVotes(m *Message) {
 		if s <= p.chosenPrefix || proposed {
 			continue
 		}
+
 		p.lastReportedSlot = max(p.lastReportedSlot, s)
 		// If a value was chosen in this slot, it is the one reported with the highest ballot.
 		// Keeping any other could replace the chosen value (B-25).
@@ -325,6 +342,7 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 		lo+Slot(len(entries)) > min(p.phase1EndSlot, p.firstDroppedVoteSlot) {
 		return false
 	}
+
 	for i := range entries {
 		s := lo + Slot(i)
 		if s > p.lastReportedSlot {
@@ -338,6 +356,7 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 	}
 	hi := lo + Slot(len(entries))
 	p.nextSlot = max(p.nextSlot, hi)
+
 	*out = Message{}
 	out.Kind, out.From, out.To, out.Life = Accept, p.node, to, p.incarnation
 	out.Ballot, out.Span, out.Chosen, out.Entries = p.ballot, Span{lo, hi}, p.chosenPrefix, entries
@@ -365,6 +384,7 @@ func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 	if !valid || run.Hi <= p.ackedSlotsEnd[n] {
 		return Span{prev, prev}
 	}
+
 	// p.ackedSlotsEnd[n] claims that node n has voted in every undecided slot below it. Advancing
 	// it across a gap would therefore count votes that the node never cast (B-19). A gap is
 	// harmless only if its slots are chosen, or belong to configurations in which the node does not
@@ -373,6 +393,7 @@ func (p *Proposer) countVotes(n NodeID, life Life, run Span) (chosen Span) {
 		run.Lo > p.memberships.firstVotingSlot(n, life, prev) {
 		return Span{prev, prev}
 	}
+
 	p.ackedSlotsEnd[n] = run.Hi
 	if run.Hi > prev {
 		p.nodesAckedPastChosen = p.nodesAckedPastChosen.With(n)

@@ -48,6 +48,7 @@ type Confirmed struct {
 // not yet know every entry that earlier leaders may have chosen.
 func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 	r.now = max(r.now, now)
+
 	// Use the refusal from mayPropose only if this node is not the leader. A leader that is still
 	// filling slots with no-ops refuses commands, but may serve reads once it knows all previously
 	// chosen entries.
@@ -80,11 +81,13 @@ func (r *Replica) beginReadRound() {
 	if d.numPending == maxReadRounds {
 		return
 	}
+
 	d.readsWaiting = false
 	d.lastRound++
 	// Take the read index before contacting the acceptors. Their replies then prove that no other
 	// leader had taken over when the index was taken (B-40).
 	c := Confirmed{Round: d.lastRound, Index: r.readIndex(), Until: Never}
+
 	if r.holdsLease() && c.Index == r.log.chosenPrefix {
 		d.finish(Confirmed{Round: c.Round, Index: c.Index, Until: r.lease.expiresAt})
 		r.lease.lastReadRound = d.lastRound
@@ -92,6 +95,7 @@ func (r *Replica) beginReadRound() {
 			return
 		}
 	}
+
 	d.sendPending = true
 	at := (d.pendingHead + d.numPending) % maxReadRounds
 	d.pending[at], d.startedAt[at] = c, r.now
@@ -102,8 +106,12 @@ func (r *Replica) beginReadRound() {
 // sendReadRound asks every voting peer to confirm that this node is still the leader.
 func (r *Replica) sendReadRound() {
 	r.readRounds.sendPending = false
-	m := Message{Kind: Read, Ballot: r.proposer.ballot, Chosen: r.log.chosenPrefix,
-		Round: r.readRounds.lastRound}
+	m := Message{
+		Kind:   Read,
+		Ballot: r.proposer.ballot,
+		Chosen: r.log.chosenPrefix,
+		Round:  r.readRounds.lastRound,
+	}
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		m.To = n
 		*r.out.bufferForNextMessage() = m
@@ -130,10 +138,12 @@ func (r *Replica) onRead(m *Message) {
 	case m.Ballot > r.acceptor.promised:
 		r.promise(m.Ballot)
 	}
+
 	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
 	r.grantLease(m.Ballot)
+
 	var out Message
 	m.initReply(ReadOK, r.incarnation, &out)
 	out.VBallot, out.Chosen, out.Round = r.acceptor.promised, r.log.chosenPrefix, m.Round
@@ -151,6 +161,7 @@ func (r *Replica) onReadOK(m *Message) {
 		r.counters[DropStale]++
 		return
 	}
+
 	if d.incarnations[m.From] != m.Life {
 		d.incarnations[m.From], d.ackedRounds[m.From] = m.Life, 0
 	}
@@ -168,16 +179,19 @@ func (r *Replica) confirmReads() {
 	if d.numPending == 0 || !r.knowsAllChosenEntries() {
 		return
 	}
+
 	if r.acceptor.promised == r.proposer.ballot {
 		d.ackedRounds[r.config.Node] = Slot(d.lastRound)
 		d.incarnations[r.config.Node] = r.incarnation
 		r.grantLease(r.proposer.ballot)
 	}
+
 	list := r.memberships.fromSlot(r.log.chosenPrefix + 1)
 	to := Slot(d.lastRound)
 	for i := range list {
 		to = list[i].Members.quorumMatchIndex(&d.ackedRounds, &d.incarnations, 0, to)
 	}
+
 	// Raise the read index to cover two kinds of slots that the confirmations say nothing about
 	// (B-58). The first kind belongs to a configuration that ended while the reads were waiting.
 	// The second kind was reported by a promise that arrived after the round began. Another leader
@@ -198,11 +212,13 @@ func (r *Replica) confirmRoundsThrough(to, floor Slot) {
 			// and a confirmed read would wait forever. A pending one fails and is retried.
 			break
 		}
+
 		last = d.pending[d.pendingHead]
 		r.extendLease(d.startedAt[d.pendingHead])
 		d.pendingHead = (d.pendingHead + 1) % maxReadRounds
 		d.numPending--
 	}
+
 	if last.Round > r.lease.lastReadRound {
 		last.Index = max(last.Index, floor)
 		d.finish(last)

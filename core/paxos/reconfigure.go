@@ -33,6 +33,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		// change is possible once they are chosen.
 		ref, counter = Full, RefusedFull
 	}
+
 	if ref != Taken {
 		r.counters[counter]++
 		return 0, ref
@@ -83,6 +84,7 @@ func (r *Replica) updateMembership() {
 		r.journal.writeIdentityRecord()
 		r.updateVoters()
 	}
+
 	switch {
 	case r.role == Leader && !r.isVoter:
 		r.resignLeadership(r.bestNextLeader())
@@ -110,6 +112,7 @@ func (r *Replica) updateVoters() {
 			r.isVoter = true
 		}
 	}
+
 	if r.witnessStandby.witnesses == 0 {
 		r.witnessStandby = witnessActivationState{}
 	}
@@ -161,6 +164,7 @@ func (r *Replica) advancePendingConfig() {
 		}
 		e.prepareTargets = r.peers
 	}
+
 	if last := r.memberships.newest().From; last > p.nextSlot && !r.reproposing() {
 		r.lastSlotToRepropose = last - 1
 	}

@@ -128,16 +128,23 @@ func (r *Replica) Reopen(c *Config) error {
 	if err := config.validate(); err != nil {
 		return err
 	}
+
 	g := &config.Genesis
 	founders, err := g.Members()
 	if err != nil {
 		return err
 	}
-	*r = Replica{config: config, incarnation: c.Life, clusterID: g.ID(),
-		replicaBuffers: r.replicaBuffers}
+
+	*r = Replica{
+		config:         config,
+		incarnation:    c.Life,
+		clusterID:      g.ID(),
+		replicaBuffers: r.replicaBuffers,
+	}
 	r.memberships = newMembershipHistory(&founders, Slot(g.Limits.Window))
 	r.replicaBuffers.init(&r.config, &r.memberships)
 	r.log.replaying = true
+
 	r.elector = elector{leader: NoNode, transferTo: NoNode, random: splitMix64(c.Seed)}
 	r.catchup.peerAhead, r.bottleneckPeer = NoNode, NoNode
 	r.slowPathPending = true
@@ -151,20 +158,25 @@ func (r *Replica) Start(now Time) {
 	if r.started {
 		return
 	}
+
 	r.started = true
 	r.log.replaying, r.log.payloadsLocked = false, true
 	r.now = now
+
 	// Restore the promise from the segment header. The record that first stored the promise may
 	// have been deleted with an older segment (B-05).
 	r.acceptor.promise(r.journal.segmentHeaderPromise, 0)
 	r.elector.highestRound = max(r.elector.highestRound, r.acceptor.promised.Round())
+
 	if !r.journal.hasIdentityRecord {
 		r.journal.writeIdentityRecord()
 	}
 	r.writeSnapshotInstallRecord()
+
 	// This node may have granted a lease just before it restarted. To honor that lease, it promises
 	// nothing for one full lease period (B-43).
 	r.lease.grantedUntil = now + r.config.Lease
+
 	r.resetElectionTimer()
 	r.updateMembership()
 	if r.peers == 0 {
@@ -307,6 +319,7 @@ func (r *Replica) advanceChosenPrefix(p Slot) {
 	configured := (r.proposals.count > 0 || r.log.lastConfigSlot > r.log.chosenPrefix) &&
 		r.processChosenSlots(p)
 	r.log.chosenPrefix = max(r.log.chosenPrefix, p)
+
 	switch r.role {
 	case Leader:
 		r.proposer.Learned(p)
@@ -317,9 +330,11 @@ func (r *Replica) advanceChosenPrefix(p Slot) {
 	default:
 		r.elector.commitLatency = 0 // the cluster is making progress, so forget earlier delays
 	}
+
 	if r.elector.windowFullPeers != 0 {
 		r.scheduleAcceptResend(r.elector.windowFullPeers) // they have space for the next slot
 	}
+
 	// The members of a new configuration have not granted the lease, and could elect another leader
 	// while this one still serves reads (B-43).
 	if configured {
@@ -328,6 +343,7 @@ func (r *Replica) advanceChosenPrefix(p Slot) {
 	if configured || r.memberships.count > 1 {
 		r.updateMembership()
 	}
+
 	if r.role == Candidate && r.proposer.phase1Done {
 		// The candidate lacked a quorum only in a configuration whose slots are now all chosen, so
 		// phase 1 is complete.

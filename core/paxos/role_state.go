@@ -19,6 +19,7 @@ func (p *Proposer) AppendState(dst []byte) []byte {
 	if p.firstDroppedVoteSlot != Forever {
 		dst = appendUint64s(dst, uint64(p.firstDroppedVoteSlot))
 	}
+
 	for i := range p.promisedSlotsEnd {
 		if p.memberships.voters(0).Has(NodeID(i)) {
 			dst = appendUint64s(dst, uint64(p.incarnations[i]), uint64(p.promisedSlotsEnd[i]),

@@ -41,6 +41,7 @@ func (r *Replica) shouldTrustSuspiciousRound(from NodeID, round uint64) bool {
 			n++
 		}
 	}
+
 	waitedWithoutLeader := !r.Led() && r.now-c.firstSeenAt > r.config.Election
 	return n >= m.Prepare() || waitedWithoutLeader
 }

@@ -30,6 +30,7 @@ func (r *Replica) Checkpoint(rec *Record) bool {
 	if at == 0 || r.appliedSlot != at {
 		return false
 	}
+
 	r.snapshotEntry[0].Data = r.memberships.appendTo(r.snapshotEntry[0].Data[:0], at)
 	*rec = Record{Kind: Snapshot, Span: Span{1, at + 1}, Chosen: at, Entries: r.snapshotEntry[:]}
 	return true
@@ -61,10 +62,12 @@ func (r *Replica) Installed(rec *Record) error {
 	if rec.Kind != Snapshot || at == 0 || rec.Span != (Span{1, at + 1}) || len(rec.Entries) != 1 {
 		return errBadSnapshotRecord
 	}
+
 	next := membershipHistory{activationDelay: r.memberships.activationDelay}
 	if err := next.decode(rec.Entries[0].Data, at); err != nil {
 		return err
 	}
+
 	// An older snapshot must not move the replica backward, or it would execute slots again under
 	// outdated configurations (B-37).
 	if at <= r.log.chosenPrefix {
@@ -73,6 +76,7 @@ func (r *Replica) Installed(rec *Record) error {
 	if len(r.journal.pending) > 0 {
 		return errOutputNotDrained
 	}
+
 	r.proposals.markOutcomesUnknownThrough(at)
 	r.memberships = next
 	r.log.discardAsChosenThrough(at)
@@ -80,6 +84,7 @@ func (r *Replica) Installed(rec *Record) error {
 	r.journal.deliveredSlot = at
 	r.acceptor.firstRetainedSlot = max(r.acceptor.firstRetainedSlot, at+1)
 	r.catchup.snapshotSlot = at
+
 	r.writeSnapshotInstallRecord()
 	r.updateMembership()
 	r.advanceChosenPrefix(at)

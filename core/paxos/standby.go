@@ -18,10 +18,12 @@ func (r *Replica) wakeWitnesses() {
 	if r.role != Leader || r.allReplicasStoredBelow(s.replicationTarget) {
 		s.replicationTarget, s.replicationTargetSetAt = r.proposer.nextSlot, r.now
 	}
+
 	asleep := r.now >= s.activeUntil
 	if asleep {
 		e.resendTargets &^= s.witnesses
 	}
+
 	if !r.isVoter || !r.needsWitnesses() {
 		return
 	}

@@ -7,25 +7,31 @@ func (o *Output) AppendTo(dst []byte) []byte {
 	for i := range o.Send {
 		dst = AppendMessage(dst, &o.Send[i])
 	}
+
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Write)))
 	for i := range o.Write {
 		dst = AppendRecord(dst, &o.Write[i])
 	}
 	dst = appendBool(dst, o.Sync)
+
 	dst = byteOrder.AppendUint64(dst, uint64(o.First))
 	dst = appendEntries(dst, o.Chosen)
+
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Fates)))
 	for _, f := range o.Fates {
 		dst = appendUint64s(dst, uint64(f.Kind), f.Client, f.Seq, uint64(f.Slot), uint64(f.Outcome))
 	}
+
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Reads)))
 	for _, c := range o.Reads {
 		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))
 	}
+
 	dst = byteOrder.AppendUint32(dst, uint32(len(o.Supply)))
 	for i := range o.Supply {
 		dst = o.Supply[i].appendEncoded(dst)
 	}
+
 	dst = byteOrder.AppendUint64(dst, uint64(o.WakeAt))
 	dst = appendBool(dst, o.More)
 	if o.Settled != 0 { // so that recordings of earlier releases keep their hashes
@@ -57,10 +63,12 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	dst = appendBool(appendBool(appendBool(dst, r.started), r.slowPathPending), r.ackPending)
 	dst = appendUint64s(dst, uint64(r.now), uint64(r.lastSlotToRepropose),
 		uint64(r.sentChosenPrefix), uint64(r.deliveredSlot), uint64(r.appliedSlot))
+
 	dst = r.acceptor.AppendState(dst)
 	dst = r.proposer.AppendState(dst)
 	dst = append(byteOrder.AppendUint16(dst, uint16(r.incarnation)), byte(e.transferTo))
 	dst = r.memberships.appendTo(dst, r.deliveredSlot)
+
 	dst = appendUint64s(dst, uint64(e.leaderBallot), e.highestRound, uint64(e.leaderHeardAt),
 		uint64(e.timerResetAt), uint64(e.electionTimeout), uint64(e.nextHeartbeatAt),
 		uint64(e.prepareRetryAt), uint64(e.quorumSeenAt), uint64(e.lastChosenAt),
@@ -72,6 +80,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	for _, s := range e.promisedEndAtRetry {
 		dst = appendUint64s(dst, uint64(s))
 	}
+
 	dst = appendUint64s(dst, uint64(e.commitLatency), uint64(e.campaignStart),
 		uint64(e.promiseWriteTime), uint64(e.lastProgressAt), uint64(e.peersMissingPromiseParts),
 		uint64(r.congestedPeers), uint64(r.bottleneckPeer), uint64(r.maxInflightBytes))
@@ -80,6 +89,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			uint64(e.retryTimers[n].backoff), r.links[n].bytesPerSecond,
 			uint64(r.links[n].queuedBytes))
 	}
+
 	for i := range e.peers {
 		if p := &e.peers[i]; p.everHeard {
 			dst = append(dst, byte(i))
@@ -93,7 +103,9 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	if r.config.Lease > 0 {
 		dst = appendUint64s(dst, uint64(r.lease.earlierGrantsExpireAt), r.lease.lastReadRound)
 	}
+
 	dst = r.readRounds.appendEncodedState(dst)
+
 	dst = appendUint64s(dst, uint64(j.lsn), uint64(j.submittedLSN), uint64(j.durableLSN),
 		uint64(j.loggedChosenPrefix), uint64(j.deliveredSlot))
 	dst = byteOrder.AppendUint32(appendBool(dst, j.idleSinceHeartbeat), uint32(len(j.pending)))
@@ -102,12 +114,14 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		dst = appendUint64s(dst, uint64(p.LSN), uint64(p.Ballot), uint64(p.Span.Lo),
 			uint64(p.Span.Hi))
 	}
+
 	dst = r.outbox.AppendState(dst)
 	for s := r.log.lastReleasedSlot + 1; s < r.log.windowEnd(); s++ {
 		if c := r.log.headerForSlot(s); c != nil && c.lsn > j.durableLSN {
 			dst = appendUint64s(dst, uint64(s), uint64(c.lsn))
 		}
 	}
+
 	dst = appendEncodedAcks(dst, r.peersToAck, &r.sentAcks)
 	dst = byteOrder.AppendUint16(dst, uint16(r.peersAwaitingPromise))
 	for i := range r.sentPromises {
@@ -118,6 +132,7 @@ func (r *Replica) AppendState(dst []byte) []byte {
 				uint64(g.retry.notBefore), uint64(g.retry.backoff))
 		}
 	}
+
 	dst = appendUint64s(dst, uint64(c.peerChosenPrefix), uint64(c.nextFetchAt),
 		uint64(c.unansweredFetches), uint64(c.requesters), uint64(c.snapshotSlot))
 	for i := range c.requests {
@@ -128,13 +143,16 @@ func (r *Replica) AppendState(dst []byte) []byte {
 				uint64(w.retry.notBefore), uint64(w.retry.backoff))
 		}
 	}
+
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		dst = appendUint64s(dst, uint64(e.ackedEndAtHeartbeat[n]))
 	}
+
 	dst = byteOrder.AppendUint16(dst, uint16(c.laggingNonVoters))
 	for n := c.laggingNonVoters.Next(0); n != NoNode; n = c.laggingNonVoters.Next(n + 1) {
 		dst = byteOrder.AppendUint16(dst, uint16(c.nonVoterIncarnations[n]))
 	}
+
 	if s := &r.witnessStandby; s.witnesses != 0 {
 		dst = appendUint64s(dst, uint64(s.witnesses), uint64(s.activeUntil),
 			uint64(s.replicationTarget), uint64(s.replicationTargetSetAt))
@@ -149,19 +167,23 @@ func (r *Replica) AppendState(dst []byte) []byte {
 			}
 		}
 	}
+
 	if p := &r.leaderVotes; *p != (announcedLeaderAccepts{}) {
 		dst = appendUint64s(dst, uint64(p.peers), uint64(p.sentTo), uint64(p.lastSentSlot),
 			uint64(p.ballot), uint64(p.votedSpan.Lo), uint64(p.votedSpan.Hi))
 	}
+
 	if e.leaderSuspected {
 		dst = append(dst, '?')
 	}
+
 	if l := r.acceptor.unreadableVotes; l != nil {
 		dst = appendUint64s(dst, uint64(l.highestSlot))
 		for _, c := range l.slots {
 			dst = appendUint64s(dst, uint64(c.slot), uint64(c.ballot), uint64(c.promisedBy))
 		}
 	}
+
 	return r.proposals.appendEncodedState(dst)
 }
 
@@ -200,12 +222,14 @@ func (rr *readIndexRounds) appendEncodedState(dst []byte) []byte {
 		dst = appendUint64s(dst, c.Round, uint64(c.Index),
 			uint64(rr.startedAt[(rr.pendingHead+i)%maxReadRounds]))
 	}
+
 	for i := range rr.ackedRounds {
 		if rr.ackedRounds[i] != 0 {
 			dst = appendUint64s(append(dst, byte(i)), uint64(rr.ackedRounds[i]),
 				uint64(rr.incarnations[i]))
 		}
 	}
+
 	dst = append(dst, 255, byte(rr.numResults))
 	for _, c := range rr.results[rr.activeResultBuffer][:rr.numResults] {
 		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(c.Until), uint64(c.Refusal))

@@ -20,6 +20,7 @@ func (sc *stateCodec) visitUvarint(n uint64) uint64 {
 		sc.buf = binary.AppendUvarint(sc.buf, n)
 		return n
 	}
+
 	n, size := binary.Uvarint(sc.buf)
 	sc.markInvalidUnless(size > 0)
 	sc.buf = sc.buf[max(size, 0):]
@@ -78,9 +79,11 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 	visitVarints(sc, &r.maxInflightBytes, &c.unansweredFetches)
 	visitVarints(sc, &r.lease.holder, &a.promised, &a.votedBallot)
 	visitVarints(sc, &a.promiseLSN)
+
 	for n := range NodeID(MaxNodes) {
 		sc.visitPeer(r, n)
 	}
+
 	sc.visitLogRing(&r.log)
 	sc.visitProposer(&r.proposer)
 	sc.visitElectionState(&r.elector)
@@ -89,12 +92,14 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 	sc.visitWALBuffer(&r.journal)
 	sc.visitOutbox(&r.outbox)
 	sc.visitPendingCommands(&r.proposals)
+
 	if !sc.beforeVersion6 {
 		sc.visitVersion6Fields(r)
 	}
 	if r.config.Rules >= 2 { // only recordings of version 7 have these rules, and this field
 		sc.visitBools(&r.elector.leaderSuspected)
 	}
+
 	sc.visitWitnessActivation(&r.witnessStandby, &r.memberships)
 	sc.visitEntryBufferOverflow(r)
 	sc.visitVotesLostOnDisk(&r.acceptor)
@@ -117,10 +122,12 @@ func (sc *stateCodec) visitVersion6Fields(r *Replica) {
 	visitVarints(sc, &t.previousChosenPrefix, &s.chosenPrefix)
 	visitVarints(sc, &t.lastDurableConfig)
 	visitVarints(sc, &s.node)
+
 	p := &r.leaderVotes
 	visitVarints(sc, &p.peers, &p.sentTo)
 	visitVarints(sc, &p.lastSentSlot, &p.votedSpan.Lo, &p.votedSpan.Hi)
 	visitVarints(sc, &p.ballot)
+
 	for n := range r.elector.peers {
 		visitVarints(sc, &r.elector.peers[n].heartbeatChosenPrefix)
 	}
@@ -154,6 +161,7 @@ func (sc *stateCodec) visitLogRing(g *logRing) {
 	sc.visitBools(&g.replaying, &g.payloadsLocked, &g.buffersSwapped)
 	visitVarints(sc, &g.lastReleasedSlot, &g.chosenPrefix, &g.lastConfigSlot, &g.highestSlot)
 	visitVarints(sc, &g.submittedLSN, &g.lastLSN)
+
 	var before slotHeader // XOR with the previous cell, which usually differs in only a few bits
 	for i := range g.headers {
 		c, e := &g.headers[i], &g.entries[i]
@@ -164,10 +172,12 @@ func (sc *stateCodec) visitLogRing(g *logRing) {
 		if c.slot == 0 {
 			continue
 		}
+
 		if sc.decodingPlayer == nil {
 			sc.buf = appendEncodedEntryHeader(sc.buf, e, &sc.lastEntry)
 			continue
 		}
+
 		sc.decodeEntryHeader(e)
 		sc.markInvalidUnless(c.slot&g.slotMask == Slot(i) && g.activeBufferHasSpace(len(e.Data)))
 		if sc.invalid {
@@ -175,6 +185,7 @@ func (sc *stateCodec) visitLogRing(g *logRing) {
 		}
 		g.copyPayload(e, e.Data)
 	}
+
 	g.usedBytes = sc.visitLength(g.usedBytes, g.bufferCapacity)
 	g.unreleasedBytes = sc.visitLength(g.unreleasedBytes, g.bufferCapacity)
 }
@@ -258,6 +269,7 @@ func (sc *stateCodec) visitVotesLostOnDisk(a *Acceptor) {
 	if a.unreadableVotes == nil {
 		return
 	}
+
 	visitVarints(sc, &a.unreadableVotes.highestSlot)
 	for i := range a.unreadableVotes.slots {
 		c := &a.unreadableVotes.slots[i]
@@ -270,12 +282,14 @@ func (sc *stateCodec) visitVotesLostOnDisk(a *Acceptor) {
 func (sc *stateCodec) visitReadIndexRounds(d *readIndexRounds) {
 	sc.visitBools(&d.readsWaiting, &d.sendPending)
 	visitVarints(sc, &d.lastRound)
+
 	d.pendingHead = sc.visitLength(d.pendingHead, maxReadRounds-1)
 	d.numPending = sc.visitLength(d.numPending, maxReadRounds)
 	for i := range d.pending {
 		sc.visitReadIndexResult(&d.pending[i])
 		visitVarints(sc, &d.startedAt[i])
 	}
+
 	d.numResults = sc.visitLength(d.numResults, maxReadResults)
 	for i := range d.numResults {
 		sc.visitReadIndexResult(&d.results[d.activeResultBuffer][i])
@@ -298,6 +312,7 @@ func (sc *stateCodec) visitWALBuffer(j *walBuffer) {
 	visitVarints(sc, &j.loggedChosenPrefix, &j.deliveredSlot)
 	visitVarints(sc, &j.segmentHeaderPromise)
 	visitVarints(sc, &j.lastRecordBytes)
+
 	format := j.diskIdentityAsEntries()[0].Data
 	visitVarints(sc, &format[incarnationFieldOffset], &format[incarnationFieldOffset+1])
 	j.pending = j.pending[:sc.visitLength(len(j.pending), cap(j.pending))]
@@ -335,6 +350,7 @@ func (sc *stateCodec) visitPendingCommands(f *pendingCommands) {
 		visitVarints(sc, &c.client, &c.seq)
 		visitVarints(sc, &c.kind)
 		sc.markInvalidUnless(c.slot&f.slotMask == Slot(i))
+
 		// Rebuild the hash table instead of decoding it, because a lookup in a corrupt table might
 		// never terminate.
 		if sc.decodingPlayer != nil && !sc.invalid {

@@ -52,6 +52,7 @@ func (r *Replica) isFirstSuccessor() bool {
 	if !r.elector.leaderSuspected || r.config.Delay > 0 {
 		return false
 	}
+
 	own := r.chosenPrefixToReport()
 	rivals := r.peersHeardWithin(r.heartbeatTTL()) &^ r.witnessStandby.witnesses
 	for ; rivals != 0; rivals = rivals.withoutFirst() {

@@ -29,6 +29,7 @@ func (r *Replica) advanceConfigTransition() {
 		}
 		t.configEndLSN = r.WritePrefix()
 	}
+
 	if t.lastDurableConfig < g.Era && r.finishedConfigsAreDurable() &&
 		(g.Era == 1 || r.quorumCaughtUpToConfig(g)) {
 		t.lastDurableConfig = g.Era
@@ -50,6 +51,7 @@ func (r *Replica) quorumCaughtUpToConfig(g *Governed) bool {
 			reached++
 		}
 	}
+
 	return reached >= min(g.Members.Accept(), replicas.Len())
 }
 

@@ -121,6 +121,7 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	if err := a.Renew(0, 0, limits); err != nil {
 		return nil, err
 	}
+
 	at, head := storage.Next(0)
 	if head == nil {
 		return w, nil
@@ -128,11 +129,13 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	if at != 0 || len(head) != witnessHeaderBytes {
 		return nil, errCorruptWitnessStorage
 	}
+
 	a.promise(Ballot(byteOrder.Uint64(head)), 0)
 	a.votedBallot = Ballot(byteOrder.Uint64(head[8:]))
 	a.log.discardAsChosenThrough(Slot(byteOrder.Uint64(head[16:])))
 	a.firstRetainedSlot = Slot(byteOrder.Uint64(head[24:]))
 	w.storedBytes = int(byteOrder.Uint64(head[32:]))
+
 	a.log.replaying = true
 	for s, b := w.loadNextVote(a.log.chosenPrefix + 1); s != Forever; s, b = w.loadNextVote(s + 1) {
 		if b == 0 || !a.log.put(s, b, 0, &w.decodedEntry[0]) {
@@ -151,6 +154,7 @@ func (w *Witness) loadNextVote(from Slot) (s Slot, b Ballot) {
 	if row == nil {
 		return Forever, 0
 	}
+
 	var rec Record
 	if _, err := DecodeRecord(row, &rec, w.decodedEntry[:]); err != nil || len(rec.Entries) != 1 {
 		return s, 0
@@ -180,13 +184,16 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	if m.From >= MaxNodes || m.Kind.isReply() || m.Chosen > Forever/2 {
 		return
 	}
+
 	a.node = m.To
 	if m.Chosen > a.log.chosenPrefix {
 		w.advanceChosenPrefix(m.Chosen)
 	}
+
 	if m.Kind == Beat {
 		w.onHeartbeat(now, election, m, send)
 	}
+
 	var out Message
 	switch {
 	case m.Kind == Fetch:
@@ -215,6 +222,7 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 func (w *Witness) advanceChosenPrefix(prefix Slot) {
 	g := w.acceptor.log
 	g.discardAsChosenThrough(prefix)
+
 	// Release the memory of the deleted slots. Both payload buffers would otherwise grow to their
 	// full size, and a witness has little memory.
 	for i := range g.headers {
@@ -241,6 +249,7 @@ func (w *Witness) trimAndPersist() {
 		w.storedBytes, a.firstRetainedSlot = w.storedBytes-len(row), s+1
 		w.storage.Put(s, nil)
 	}
+
 	w.encodeBuffer = appendUint64s(w.encodeBuffer[:0], uint64(a.promised), uint64(a.votedBallot),
 		uint64(a.log.chosenPrefix), uint64(a.firstRetainedSlot), uint64(w.storedBytes))
 	w.storage.Put(0, w.encodeBuffer)
@@ -253,7 +262,10 @@ func (w *Witness) trimAndPersist() {
 func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message)) {
 	a := &w.acceptor
 	out := Message{
-		Kind: Beat, From: m.To, To: m.From, Span: Span{a.firstRetainedSlot, a.firstRetainedSlot},
+		Kind: Beat,
+		From: m.To,
+		To:   m.From,
+		Span: Span{a.firstRetainedSlot, a.firstRetainedSlot},
 	}
 	if m.Chosen+1 >= a.firstRetainedSlot {
 		out.Chosen, out.Round = a.log.chosenPrefix, 1<<(statusHeardNodesShift+m.From)
@@ -274,6 +286,7 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 	if m.Chosen+1 < a.firstRetainedSlot || !a.Prepare(m, &out) {
 		return
 	}
+
 	if m.Chosen == a.log.chosenPrefix {
 		w.lastLeader, w.leaderStatus, w.leaderHeardAt = m.From, statusLeaderExpected, now
 	}
@@ -305,6 +318,7 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 		if m.Kind == Accept && a.Accept(m, &out) {
 			w.storeVotes(m)
 		}
+
 		m.initReply(Accepted, 0, &out)
 		out.Span = Span{a.log.chosenPrefix + 1,
 			a.acceptedThrough(a.log.chosenPrefix, Forever, m.Ballot) + 1}
@@ -317,6 +331,7 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 	default:
 		return
 	}
+
 	w.trimAndPersist()
 	send(&out)
 }
@@ -328,8 +343,14 @@ func (w *Witness) storeVotes(m *Message) {
 		if !w.acceptor.acceptedAtBallot(s, m.Ballot) {
 			continue
 		}
-		w.encodeBuffer = AppendRecord(w.encodeBuffer[:0], &Record{Kind: Accepted, Ballot: m.Ballot,
-			Span: Span{s, s + 1}, Entries: m.Entries[i : i+1]})
+
+		w.encodeBuffer = AppendRecord(w.encodeBuffer[:0], &Record{
+			Kind:    Accepted,
+			Ballot:  m.Ballot,
+			Span:    Span{s, s + 1},
+			Entries: m.Entries[i : i+1],
+		})
+
 		at, old := w.storage.Next(s)
 		if at != s {
 			old = nil
@@ -351,8 +372,16 @@ func (w *Witness) onFetch(m *Message, send func(*Message)) {
 	if lo < a.firstRetainedSlot || lo >= end {
 		return
 	}
-	out := Message{Kind: Promise, From: m.To, To: m.From, Echo: m.Life, Chosen: a.log.chosenPrefix,
-		Entries: a.promiseEntries[:0]}
+
+	out := Message{
+		Kind:    Promise,
+		From:    m.To,
+		To:      m.From,
+		Echo:    m.Life,
+		Chosen:  a.log.chosenPrefix,
+		Entries: a.promiseEntries[:0],
+	}
+
 	w.fetchPayloads = w.fetchPayloads[:0]
 	s, b := w.loadNextVote(lo)
 	for n := 0; s < end && s == lo+Slot(n) && b != 0 && n < len(a.promiseEntries); n++ {
@@ -360,11 +389,13 @@ func (w *Witness) onFetch(m *Message, send func(*Message)) {
 		if n > 0 && (b != out.VBallot || at+len(e.Data) > a.log.limits.BatchBytes) {
 			break
 		}
+
 		w.fetchPayloads = append(w.fetchPayloads, e.Data...)
 		e.Data = w.fetchPayloads[at:]
 		out.VBallot, out.Entries = b, append(out.Entries, e)
 		s, b = w.loadNextVote(s + 1)
 	}
+
 	out.Span = Span{lo, min(s, end)}
 	send(&out)
 }

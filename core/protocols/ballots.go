@@ -37,8 +37,13 @@ const firstIncarnation paxos.Life = 1
 const maxBallotNumber = 1 << 32
 
 func newBallotNumbering(p *sim.Place, scheme string) (*ballotNumbering, error) {
-	s := &ballotNumbering{runConfig: p, scheme: scheme, proposers: p.With(sim.Proposer),
-		ownerByNumber: map[int64]sim.Node{}, firstPerIncarnationRound: -1}
+	s := &ballotNumbering{
+		runConfig:                p,
+		scheme:                   scheme,
+		proposers:                p.With(sim.Proposer),
+		ownerByNumber:            map[int64]sim.Node{},
+		firstPerIncarnationRound: -1,
+	}
 	// The last digit identifies the node, so an eleventh node would share numbers with the first.
 	if scheme == "karp" && len(p.Nodes) > 10 {
 		return nil, Error("numbers=karp uses one digit for the node, so it allows at most 10 nodes")

@@ -42,8 +42,12 @@ func newClient(p *sim.Place, initial []sim.Node) *client {
 	if len(servers) == 0 {
 		servers = initial
 	}
-	return &client{runConfig: p, servers: servers, initialTargets: initial,
-		seenReplies: map[receivedReply]bool{}}
+	return &client{
+		runConfig:      p,
+		servers:        servers,
+		initialTargets: initial,
+		seenReplies:    map[receivedReply]bool{},
+	}
 }
 
 // Step implements sim.Process.

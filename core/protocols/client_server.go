@@ -17,14 +17,21 @@ var clientServerProtocol = Protocol{
 	Title: "Clients and servers, with acknowledgments",
 	Seeds: []string{"A-E1", "A-E2"},
 	Options: []Option{
-		{Name: "ack", Values: []string{"yes", "no"},
-			Doc: "whether servers acknowledge commands; if not, clients neither wait nor retry"},
-		{Name: "seqno", Values: []string{"yes", "no"},
-			Doc: "whether commands are numbered, so that servers can detect duplicates"},
+		{
+			Name:   "ack",
+			Values: []string{"yes", "no"},
+			Doc:    "whether servers acknowledge commands; if not, clients neither wait nor retry",
+		},
+		{
+			Name:   "seqno",
+			Values: []string{"yes", "no"},
+			Doc:    "whether commands are numbered, so that servers can detect duplicates",
+		},
 	},
 	Kinds: []Kind{
 		{Name: "request", Words: Words{4: "command", 0: "request"}, Fields: []string{"v", "seq"}},
-		{Name: "reply", Words: Words{4: "ack", 0: "reply"}, Fields: []string{"state"}}},
+		{Name: "reply", Words: Words{4: "ack", 0: "reply"}, Fields: []string{"state"}},
+	},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: append(commandExecutionCheckNames, "valid", "blocked"),
@@ -45,12 +52,14 @@ func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 	if !acks {
 		own.Retry = sim.Range{}
 	}
+
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
 			s := &commandAckingServer{commandExecutor: newCommandExecutor(p, n), sendsAcks: acks}
 			s.executesDuplicates = !numbered
 			return s
 		}
+
 		c := newClient(p, servers)
 		c.sendsSequentially, c.sendsSequenceNumbers = acks, numbered
 		if !acks {
@@ -140,6 +149,7 @@ func (c *waitForAllAcksClient) onAck(m *sim.Message, out *sim.Out) bool {
 	if x.answered {
 		return true
 	}
+
 	unacked := withoutNode(x.targets, m.From)
 	if len(unacked) > 0 {
 		if len(unacked) < len(x.targets) {
@@ -148,6 +158,7 @@ func (c *waitForAllAcksClient) onAck(m *sim.Message, out *sim.Out) bool {
 		x.targets = unacked
 		return false
 	}
+
 	kept := c.bufferedReplies[:0]
 	for _, h := range c.bufferedReplies {
 		if h.command == m.V {
@@ -157,6 +168,7 @@ func (c *waitForAllAcksClient) onAck(m *sim.Message, out *sim.Out) bool {
 		}
 	}
 	c.bufferedReplies = kept
+
 	out.Note(sim.Settled, m.V)
 	return true
 }

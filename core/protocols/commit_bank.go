@@ -50,6 +50,7 @@ func (s *atomicCommitSite) Rows(cells []sim.Cell) {
 		now, locks = t.phase, "held"
 	}
 	cells[commitDisplayRowPhase] = sim.ValueCell(names.Of(s.phaseName(now)))
+
 	if role&sim.Participant == 0 {
 		return
 	}

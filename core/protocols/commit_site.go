@@ -286,6 +286,7 @@ func (s *atomicCommitSite) onPhaseMessage(m *sim.Message, t *transaction, out *s
 	case msgAbort:
 		to = txnPhaseAborted
 	}
+
 	switch {
 	case t == nil && to != txnPhaseAborted:
 		// This site never voted, so the message must have been forged by the scenario.
@@ -302,6 +303,7 @@ func (s *atomicCommitSite) onPhaseMessage(m *sim.Message, t *transaction, out *s
 	case t.phase < to:
 		s.enterPhaseFromMessage(m, to, out)
 	}
+
 	s.sendVoteOrAck(out, msgCommitPhaseAck, m, s.phaseName(to))
 }
 

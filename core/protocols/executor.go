@@ -21,8 +21,11 @@ type commandResult struct {
 }
 
 func newCommandExecutor(p *sim.Place, self sim.Node) *commandExecutor {
-	return &commandExecutor{runConfig: p, machine: newStateMachine(p, self),
-		resultByCommand: map[sim.Value]commandResult{}}
+	return &commandExecutor{
+		runConfig:       p,
+		machine:         newStateMachine(p, self),
+		resultByCommand: map[sim.Value]commandResult{},
+	}
 }
 
 // stepReactiveServer implements Step for a server that only reacts to messages. If a scenario

@@ -43,9 +43,14 @@ func failoverNodeConstructor(rules *failoverSettings, p *sim.Place) func(sim.Nod
 			c.sendsToOneServer = true
 			return &clientWithLastReplyRow{c, leaderDisplayRowReply}
 		}
-		s := &failoverServer{commandExecutor: newCommandExecutor(p, n), failoverSettings: rules,
-			self: n, leader: rules.servers[0], pastLeaders: 1 << rules.servers[0],
-			followerNextSeq: make([]int64, len(p.Nodes))}
+		s := &failoverServer{
+			commandExecutor:  newCommandExecutor(p, n),
+			failoverSettings: rules,
+			self:             n,
+			leader:           rules.servers[0],
+			pastLeaders:      1 << rules.servers[0],
+			followerNextSeq:  make([]int64, len(p.Nodes)),
+		}
 		s.resetFollowerProgress()
 		return s
 	}
@@ -185,6 +190,7 @@ func (s *failoverServer) onAccept(m *sim.Message, out *sim.Out) {
 		m.Seq > int64(s.executedCount)+1 {
 		return
 	}
+
 	fresh := m.Seq > int64(s.executedCount)
 	// There may be two leaders. If the sender proposes a different command for a sequence number
 	// that this server has already executed, the sender is the stale leader. Do not answer: it then
@@ -192,6 +198,7 @@ func (s *failoverServer) onAccept(m *sim.Message, out *sim.Out) {
 	if !s.sendsLeaderID && !fresh && s.log[m.Seq-1] != m.V {
 		return
 	}
+
 	if s.sendsLeaderID || fresh {
 		s.followLeader(m.From, out)
 	}
@@ -202,6 +209,7 @@ func (s *failoverServer) onAccept(m *sim.Message, out *sim.Out) {
 		s.log = append(s.log, m.V)
 		s.executeLogUpTo(len(s.log), out)
 	}
+
 	// Acknowledge a duplicate too, because the leader is still waiting if the first acknowledgment
 	// was lost (M-25).
 	learn := sim.NewMessage(msgFollowerAck)

@@ -24,22 +24,30 @@ var paxosPerCommandProtocol = Protocol{
 		messageKindWithFields(promiseMsgKind, "n", "n_a", "v_a", "seq"),
 		messageKindWithFields(acceptMsgKind, "n", "v", "seq"),
 		messageKindWithFields(acceptedMsgKind, "n", "seq"),
-		messageKindWithFields(chosenMsgKind, "v", "seq")},
-	Rows: []Row{newDisplayRow("instance"), promisedDisplayRow, acceptedDisplayRow,
+		messageKindWithFields(chosenMsgKind, "v", "seq"),
+	},
+	Rows: []Row{
+		newDisplayRow("instance"), promisedDisplayRow, acceptedDisplayRow,
 		acceptedValueDisplayRow, proposalNumberDisplayRow, proposedValueDisplayRow,
-		commandHistoryDisplayRow, replyDisplayRow},
+		commandHistoryDisplayRow, replyDisplayRow,
+	},
 	Timers: []string{"phase"},
 	Fields: []string{"n"},
-	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
+	Checks: []string{
+		"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
 		"safe-proposal", "order", "prefix", "once", "reply-durable", "linearizable",
-		"all-execute", "decides", "no-progress", "livelock"},
+		"all-execute", "decides", "no-progress", "livelock",
+	},
 	Acts:   Executes | Learns | Accepts | Promises | Rounds,
 	To:     "all servers",
 	Client: true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
-		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: msgInstanceAccept + 1}
+		return Judged{
+			Acceptors: servers,
+			Quorum:    len(servers)/2 + 1,
+			Accept:    msgInstanceAccept + 1,
+		}
 	},
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
@@ -48,11 +56,17 @@ var paxosPerCommandProtocol = Protocol{
 		}
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server != 0 {
-				return &perCommandAcceptor{commandExecutor: newCommandExecutor(p, n),
-					peers: withoutNode(servers, n)}
+				return &perCommandAcceptor{
+					commandExecutor: newCommandExecutor(p, n),
+					peers:           withoutNode(servers, n),
+				}
 			}
-			return &perCommandProposer{runConfig: p, servers: servers, currentInstance: 1,
-				seenReplies: map[receivedReply]bool{}}
+			return &perCommandProposer{
+				runConfig:       p,
+				servers:         servers,
+				currentInstance: 1,
+				seenReplies:     map[receivedReply]bool{},
+			}
 		}, nil
 	},
 }

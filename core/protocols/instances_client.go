@@ -139,6 +139,7 @@ func (c *perCommandProposer) onPromise(m *sim.Message, out *sim.Out) {
 			c.proposedCommand = c.adoptedCommand
 		}
 	}
+
 	proposal := sim.NewMessage(msgInstanceAccept)
 	proposal.N, proposal.V, proposal.Seq = c.ballot, c.proposedCommand, c.currentInstance
 	for _, n := range c.servers {
@@ -203,8 +204,10 @@ func (c *perCommandProposer) onReply(m *sim.Message, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (c *perCommandProposer) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.currentInstance), uint64(c.ballot), c.promisedBy.nodes,
-		uint64(c.adoptedBallot), c.proposedTo, c.acceptedBy.nodes} {
+	for _, x := range [...]uint64{
+		uint64(c.currentInstance), uint64(c.ballot), c.promisedBy.nodes,
+		uint64(c.adoptedBallot), c.proposedTo, c.acceptedBy.nodes,
+	} {
 		dst = appendUint64(dst, x)
 	}
 	if c.awaitsReply {

@@ -78,6 +78,7 @@ func (a *perCommandAcceptor) deliver(m *sim.Message, out *sim.Out) {
 			}
 		}
 	}
+
 	a.fetchMissingDecisions(out)
 }
 

@@ -38,8 +38,13 @@ var leaderAcceptProtocol = Protocol{
 			if p.Roles[n]&sim.Server == 0 {
 				return &clientWithLastReplyRow{newClient(p, servers[:1]), leaderDisplayRowReply}
 			}
-			return &fixedLeaderServer{commandExecutor: newCommandExecutor(p, n), self: n,
-				servers: servers, outOfOrderPolicy: o.Word("order"), retransmitAfter: again}
+			return &fixedLeaderServer{
+				commandExecutor:  newCommandExecutor(p, n),
+				self:             n,
+				servers:          servers,
+				outOfOrderPolicy: o.Word("order"),
+				retransmitAfter:  again,
+			}
 		}, nil
 	},
 }

@@ -19,8 +19,13 @@ var leaderIDsProtocol = Protocol{
 	Name:  "leader-ids",
 	Title: "Accepts and learns identify their leader",
 	Seeds: []string{"A-M9"},
-	Kinds: []Kind{requestMsgKind, replyMsgKind, acceptMsgKind, acceptedMsgKind,
-		{Name: "claim", Words: Words{"claim"}, Fields: []string{"n"}}},
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
+		acceptMsgKind,
+		acceptedMsgKind,
+		{Name: "claim", Words: Words{"claim"}, Fields: []string{"n"}},
+	},
 	Rows:   leaderAcceptProtocol.Rows,
 	Timers: leaderAcceptProtocol.Timers,
 	Checks: commandExecutionCheckNames,
@@ -32,8 +37,11 @@ var leaderIDsProtocol = Protocol{
 			return nil, Error("leader-ids needs exactly three servers: servers S1 S2 S3")
 		}
 		retransmit := parseDelay(retransmitAcceptProtocol.Options[0].Values[0])
-		return failoverNodeConstructor(&failoverSettings{sendsLeaderID: true, allowsTakeover: true,
-			retransmitAfter: retransmit.timeRange}, p), nil
+		return failoverNodeConstructor(&failoverSettings{
+			sendsLeaderID:   true,
+			allowsTakeover:  true,
+			retransmitAfter: retransmit.timeRange,
+		}, p), nil
 	},
 }
 

@@ -16,12 +16,21 @@ var locksProtocol = Protocol{
 	Title: "The two-phase protocol, with locks",
 	Seeds: []string{"A-E4"},
 	Options: []Option{
-		{Name: "locks", Values: []string{"all", "majority"},
-			Doc: "how many servers' locks a client needs before it sends its command"},
-		{Name: "failed", Values: []string{"release", "keep"},
-			Doc: "what a client does with its locks while it waits to retry"},
-		{Name: "wait", Values: []string{"50ms", "RANGE"},
-			Doc: "how long a client waits before it retries"},
+		{
+			Name:   "locks",
+			Values: []string{"all", "majority"},
+			Doc:    "how many servers' locks a client needs before it sends its command",
+		},
+		{
+			Name:   "failed",
+			Values: []string{"release", "keep"},
+			Doc:    "what a client does with its locks while it waits to retry",
+		},
+		{
+			Name:   "wait",
+			Values: []string{"50ms", "RANGE"},
+			Doc:    "how long a client waits before it retries",
+		},
 	},
 	Kinds: []Kind{
 		{Name: "command", Words: Words{"command"}, Fields: []string{"v"}},
@@ -29,9 +38,12 @@ var locksProtocol = Protocol{
 		{Name: "lock", Words: Words{"lock"}, Fields: []string{"seq"}},
 		{Name: "granted", Words: Words{"granted"}, Fields: []string{"seq"}},
 		{Name: "refused", Words: Words{"refused"}, Fields: []string{"seq"}},
-		{Name: "unlock", Words: Words{"unlock"}, Fields: []string{"seq"}}},
-	Rows: []Row{commandHistoryDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
-		newDisplayRow("locks"), replyDisplayRow},
+		{Name: "unlock", Words: Words{"unlock"}, Fields: []string{"seq"}},
+	},
+	Rows: []Row{
+		commandHistoryDisplayRow, newDisplayRow("locked"), newDisplayRow("attempt"),
+		newDisplayRow("locks"), replyDisplayRow,
+	},
 	Timers: []string{"retry", "phase", "wait"},
 	Checks: append(commandExecutionCheckNames, "valid", "one-primary", "livelock", "blocked"),
 	Acts:   Executes | Leads | Rounds,
@@ -71,8 +83,13 @@ func openLocksProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, err
 		if p.Roles[n]&sim.Server != 0 {
 			return &lockServer{commandExecutor: newCommandExecutor(p, n), holder: sim.NoNode}
 		}
-		return &lockClient{runConfig: p, servers: servers, locksNeeded: needed,
-			keepsLocksOnFailure: o.Word("failed") == "keep", retryDelay: parseDelay(o.Word("wait"))}
+		return &lockClient{
+			runConfig:           p,
+			servers:             servers,
+			locksNeeded:         needed,
+			keepsLocksOnFailure: o.Word("failed") == "keep",
+			retryDelay:          parseDelay(o.Word("wait")),
+		}
 	}, nil
 }
 
@@ -119,6 +136,7 @@ func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {
 	default:
 		return
 	}
+
 	out.Send(m.From, answer)
 }
 

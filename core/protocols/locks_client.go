@@ -152,6 +152,7 @@ func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
 		c.ackedBy.nodes>>m.From&1 == 1 {
 		return
 	}
+
 	c.ackedBy.add(m.From)
 	c.storeReply(receivedReply{m.V, m.H, m.VA})
 	// Releasing a lock any earlier would let another client's command reach a server before this
@@ -159,15 +160,18 @@ func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
 	if c.heldLocks.nodes&^c.ackedBy.nodes != 0 {
 		return
 	}
+
 	for _, h := range c.replies {
 		c.lastReply = h.result
 		out.Hear(h.command, h.executedHistory, h.result)
 	}
 	c.replies = c.replies[:0]
+
 	out.StepDown(sim.NoNumber)
 	out.Note(sim.Settled, c.commandQueue[0])
 	c.commandQueue, c.phase = c.commandQueue[1:], lockPhaseIdle
 	c.releaseLocks(out)
+
 	if len(c.commandQueue) > 0 {
 		c.beginCommand(out)
 	}
@@ -222,8 +226,10 @@ func (c *lockClient) onTimer(timer uint8, out *sim.Out) {
 
 // AppendState implements sim.Process.
 func (c *lockClient) AppendState(dst []byte) []byte {
-	for _, x := range [...]uint64{uint64(c.attemptNumber), c.heldLocks.nodes, c.refusedBy.nodes,
-		c.ackedBy.nodes, c.pendingUnlocks} {
+	for _, x := range [...]uint64{
+		uint64(c.attemptNumber), c.heldLocks.nodes, c.refusedBy.nodes,
+		c.ackedBy.nodes, c.pendingUnlocks,
+	} {
 		dst = appendUint64(dst, x)
 	}
 	dst = append(dst, byte(c.phase))

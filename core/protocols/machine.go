@@ -108,6 +108,7 @@ func CheckCommand(m *sim.Machine, command string) string {
 	var buffer commandArgs
 	name, args := buffer.split(command)
 	n := len(args)
+
 	switch m.Name {
 	case "register":
 		if n == 1 && (name == "add" || name == "mul" || name == "set") && isNumber(args[0]) {

@@ -19,31 +19,48 @@ var multiPaxosProtocol = Protocol{
 	Title:   "Multi-Paxos, the production replica",
 	Seeds:   []string{"A-M15"},
 	Options: multiPaxosOptions,
-	Kinds: []Kind{requestMsgKind, replyMsgKind,
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
 		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true},
-		prepareMsgKind, promiseMsgKind, acceptMsgKind, acceptedMsgKind, nackMsgKind, chosenMsgKind,
-		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}}, forwardMsgKind,
+		prepareMsgKind,
+		promiseMsgKind,
+		acceptMsgKind,
+		acceptedMsgKind,
+		nackMsgKind,
+		chosenMsgKind,
+		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}},
+		forwardMsgKind,
 		{Name: "snapshot", Words: Words{"snapshot"}, Fields: []string{"seq"}},
 		{Name: "reconfigure", Words: Words{"reconfigure"}, Fields: []string{"v"}},
 		{Name: "read", Words: Words{"read"}, Fields: []string{"n"}, Beat: true},
 		{Name: "readok", Words: Words{"readok"}, Fields: []string{"n"}, Beat: true},
 		{Name: "index", Words: Words{"index"}, Fields: []string{"v", "seq"}},
-		{Name: "voted", Words: Words{"voted"}, Fields: []string{"n", "seq"}}},
-	Rows: []Row{promisedDisplayRow, ballotDisplayRow, leaderDisplayRow, logDisplayRow,
-		executedDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
+		{Name: "voted", Words: Words{"voted"}, Fields: []string{"n", "seq"}},
+	},
+	Rows: []Row{
+		promisedDisplayRow, ballotDisplayRow, leaderDisplayRow, logDisplayRow,
+		executedDisplayRow, commandHistoryDisplayRow, replyDisplayRow,
+	},
 	Timers: []string{"retry", "election", "beat", "apply", "batch"},
 	Fields: []string{"snapshot"},
-	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
+	Checks: []string{
+		"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
 		"safe-proposal", "order", "prefix", "once", "reply-durable", "lock", "linearizable",
-		"invariants", "all-execute", "decides", "no-progress", "livelock"},
+		"invariants", "all-execute", "decides", "no-progress", "livelock",
+	},
 	Acts:     Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
 	Judged: func(p *sim.Place, o Options) Judged {
 		servers := p.With(sim.Server)
-		j := Judged{Acceptors: servers, Accept: msgReplicaAccept + 1, AcceptPromises: true,
-			Quorum: intOptionOrDefault(o, "accept-quorum", len(servers)/2+1)}
+		j := Judged{
+			Acceptors:      servers,
+			Accept:         msgReplicaAccept + 1,
+			AcceptPromises: true,
+			Quorum:         intOptionOrDefault(o, "accept-quorum", len(servers)/2+1),
+		}
 		if o.Word("witness") != "none" && len(servers) == 3 {
 			j.Witnesses = servers[2:]
 		}
@@ -129,6 +146,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if len(e.servers) == 0 {
 		return nil, Error("multi-paxos needs servers: servers S1 S2 S3")
 	}
+
 	limits, err := parseReplicaLimits(p, o)
 	if err != nil {
 		return nil, err
@@ -136,6 +154,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseTimingOptions(p, o); err != nil {
 		return nil, err
 	}
+
 	e.livenessRulesVersion = uint8(intOptionOrDefault(o, "rules", 0))
 	e.readsSkipLog = o.Word("reads") != "log" && p.Machine.Name == "kv"
 	e.readsLocally = o.Word("reads") == "local"
@@ -143,6 +162,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if text := o.Word("snapshot"); text != "never" {
 		e.slotsPerSnapshot = paxos.Slot(max(parseNumber(text), 1))
 	}
+
 	if err := e.parseSlowServerOptions(p, o); err != nil {
 		return nil, err
 	}
@@ -152,12 +172,14 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseDriverOptions(p, o); err != nil {
 		return nil, err
 	}
+
 	if text := o.Word("batch"); text != "at-once" {
 		e.maxBatchDelay = parseMicros(text)
 	}
 	if p.Largest > 0 {
 		e.paddedPayloadByCommand = map[sim.Value][]byte{}
 	}
+
 	if e.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
@@ -170,6 +192,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	for _, n := range e.ballotNumbering.proposers {
 		e.possibleMembers = e.possibleMembers.With(paxos.NodeID(n))
 	}
+
 	e.genesisConfig = paxos.Genesis{Name: "scenario", Limits: limits}
 	for _, n := range e.servers {
 		e.genesisConfig.Founders[n] = diskIDForWipeCount(n, 0)
@@ -180,6 +203,7 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if err := e.parseQuorumOption(o); err != nil {
 		return nil, err
 	}
+
 	e.invariantChecker = invariant.New(&e.genesisConfig)
 	if p.Forgets || e.hidesLostVotes {
 		// Disable the invariant checks, because no replica can satisfy them on a disk that loses
@@ -188,16 +212,23 @@ func openMultiPaxosProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	} else if p.Observer != nil {
 		e.observer = p.Observer.(replicaObserver)
 	}
+
 	return func(n sim.Node) sim.Process {
 		if e.witnesses.Has(paxos.NodeID(n)) {
-			return &witnessServer{messageSender: multiPaxosServer{multiPaxosCluster: e, self: n,
-				commandExecutor: newCommandExecutor(p, n)}}
+			return &witnessServer{messageSender: multiPaxosServer{
+				multiPaxosCluster: e,
+				self:              n,
+				commandExecutor:   newCommandExecutor(p, n),
+			}}
 		}
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
 			return &clientWithLastReplyRow{newClient(p, e.servers[:1]), replicaDisplayRowReply}
 		}
-		return &multiPaxosServer{multiPaxosCluster: e, self: n,
-			commandExecutor: newCommandExecutor(p, n)}
+		return &multiPaxosServer{
+			multiPaxosCluster: e,
+			self:              n,
+			commandExecutor:   newCommandExecutor(p, n),
+		}
 	}, nil
 }
 
@@ -253,6 +284,7 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	if !m.started {
 		return m.stepBeforeStart(in, now, out)
 	}
+
 	m.tickIfAsked(tickBeforeInput, now)
 	switch in.Kind {
 	case sim.Deliver:
@@ -304,6 +336,7 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	default:
 		return "servers in this protocol only replicate commands from clients"
 	}
+
 	if m.maxBatchDelay > 0 {
 		m.scheduleOutputDrain(in, out)
 	} else {

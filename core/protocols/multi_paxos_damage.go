@@ -44,9 +44,13 @@ func (m *multiPaxosServer) Salvages() bool { return m.startsDespiteDamage }
 func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk, now paxos.Time,
 	out *sim.Out) {
 	out.Note(sim.Alarm, m.runConfig.Log.Names.Of("its disk holds a damaged record"))
-	l := &damagedLog{config: *config, slots: map[paxos.Slot]loggedSlot{},
-		earlierVotes: map[paxos.Slot]loggedSlot{}}
+	l := &damagedLog{
+		config:       *config,
+		slots:        map[paxos.Slot]loggedSlot{},
+		earlierVotes: map[paxos.Slot]loggedSlot{},
+	}
 	m.damagedLog = l
+
 	var from paxos.LSN
 	var snapshotSlot paxos.Slot
 	if b := d.Undamaged().Field(diskFieldSnapshot); b != nil {
@@ -54,6 +58,7 @@ func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk
 		snapshot, _ := m.decodeRecordCopy(b[n:])
 		l.header, from, snapshotSlot = header, header.LSN, snapshot.Chosen
 	}
+
 	damaged := map[sim.LSN]bool{}
 	for at, b := range d.Records {
 		damaged[at] = b == nil
@@ -66,6 +71,7 @@ func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk
 			m.walRecords = append(m.walRecords, walRecordLocation{at, rec.LSN, rec.Span.Hi})
 		}
 	}
+
 	// Below a snapshot, the log may hold votes that were never chosen (B-34).
 	maps.DeleteFunc(l.slots, func(s paxos.Slot, _ loggedSlot) bool { return s <= snapshotSlot })
 	m.replayRecord(&l.header, out)
@@ -73,6 +79,7 @@ func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk
 		_, n := m.decodeRecordCopy(b)
 		m.replaySnapshot(b[n:], out)
 	}
+
 	// If a snapshot is ahead of the log, the replica must know, so that it records the snapshot.
 	l.header.Chosen, l.chosenPrefix = l.chosenPrefix, max(l.chosenPrefix, snapshotSlot)
 	m.continueDamagedReplay(now, out)
@@ -93,10 +100,12 @@ func (l *damagedLog) addRecord(rec *paxos.Record, damaged bool) {
 	} else {
 		l.header.Ballot = max(l.header.Ballot, rec.Ballot)
 	}
+
 	if rec.Kind == paxos.Format {
 		l.header.Kind, l.header.Entries = rec.Kind, rec.Entries
 		return
 	}
+
 	for i, e := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
 		delete(l.earlierVotes, s)
@@ -195,16 +204,19 @@ func (m *multiPaxosServer) replayVotesOfDamagedLog(out *sim.Out) {
 			}
 		}
 	}
+
 	if !slices.ContainsFunc(lost,
 		func(s paxos.Slot) bool { return l.slots[s].ballot == l.highestLostBallot }) {
 		l.header.Ballot = max(l.header.Ballot, l.highestLostBallot)
 	}
 	m.replayRecord(&l.header, out)
+
 	for _, s := range slices.SortedFunc(maps.Keys(votes), func(s, t paxos.Slot) int {
 		return cmp.Or(cmp.Compare(votes[s].ballot, votes[t].ballot), cmp.Compare(s, t))
 	}) {
 		m.replaySlot(paxos.Accepted, s, votes[s], out)
 	}
+
 	// The contract leaves the order of the lost votes open within a ballot, so vary it.
 	if sim.Own(m.runConfig.Seed, m.self, 0, uint64(l.header.LSN))%2 == 0 {
 		slices.Reverse(lost)

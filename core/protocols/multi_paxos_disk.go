@@ -34,9 +34,12 @@ func (m *multiPaxosServer) writeRecord(out *sim.Out, rec *paxos.Record) {
 		for i := range rec.Entries {
 			m.displayState.noteMemberChangeVote(rec.Span.Lo+paxos.Slot(i), rec.Ballot,
 				&rec.Entries[i])
-			m.unsyncedVotes = append(m.unsyncedVotes, unsyncedVote{lsn: rec.LSN,
-				ballot: rec.Ballot, slot: rec.Span.Lo + paxos.Slot(i),
-				value: m.entryValue(&rec.Entries[i])})
+			m.unsyncedVotes = append(m.unsyncedVotes, unsyncedVote{
+				lsn:    rec.LSN,
+				ballot: rec.Ballot,
+				slot:   rec.Span.Lo + paxos.Slot(i),
+				value:  m.entryValue(&rec.Entries[i]),
+			})
 		}
 	}
 }

@@ -10,11 +10,18 @@ import (
 
 // boot opens the replica and restores its state from disk.
 func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
-	config := paxos.Config{Genesis: m.genesisConfig, Node: paxos.NodeID(m.self),
-		Disk: diskIDForWipeCount(m.self, d.Wipes()),
-		Seed: sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())), Election: m.electionTimeout,
-		Beat: m.heartbeatInterval, Lease: m.leaseDuration, Drift: m.maxClockDrift(),
-		Contacts: m.possibleMembers &^ m.witnesses, Rules: m.livenessRulesVersion}
+	config := paxos.Config{
+		Genesis:  m.genesisConfig,
+		Node:     paxos.NodeID(m.self),
+		Disk:     diskIDForWipeCount(m.self, d.Wipes()),
+		Seed:     sim.Own(m.runConfig.Seed, m.self, 1, uint64(d.Last())),
+		Election: m.electionTimeout,
+		Beat:     m.heartbeatInterval,
+		Lease:    m.leaseDuration,
+		Drift:    m.maxClockDrift(),
+		Contacts: m.possibleMembers &^ m.witnesses,
+		Rules:    m.livenessRulesVersion,
+	}
 	if m.olderServers.Has(config.Node) && d.Last() == 0 {
 		config.Rules = 0
 	}
@@ -27,19 +34,23 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		// other disk must wait until a configuration lists that disk (B-11).
 		config.Life = firstIncarnation
 	}
+
 	if m.replica == nil {
 		m.replica = must(paxos.Open(&config))
 	} else {
 		mustSucceed(m.replica.Reopen(&config))
 	}
+
 	m.diskIDs[m.self] = config.Disk
 	if n := m.witnesses.Next(0); n != paxos.NoNode {
 		m.diskIDs[n] = m.genesisConfig.Founders[n] // a witness only replies, and announces no disk
 	}
+
 	if d.Damaged() {
 		m.bootFromDamagedDisk(&config, d, now, out)
 		return
 	}
+
 	from := m.loadSnapshot(d.Field(diskFieldSnapshot), out)
 	d.Records(func(lsn sim.LSN, b []byte) bool {
 		var rec paxos.Record
@@ -52,6 +63,7 @@ func (m *multiPaxosServer) boot(d *sim.Disk, now paxos.Time, out *sim.Out) {
 		}
 		return true
 	})
+
 	m.startReplica(&config, now)
 }
 
@@ -104,6 +116,7 @@ func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) 
 	if in.Conveyed {
 		m.invariantChecker.Isolate()
 	}
+
 	switch s := in.Message; s.Kind {
 	case msgRequest:
 		if m.isRead(s.V) {
@@ -137,6 +150,7 @@ func (m *multiPaxosServer) deliver(in *sim.Input, now paxos.Time, out *sim.Out) 
 					return
 				}
 			}
+
 			if in.Conveyed || m.witnesses.Has(msg.From) {
 				m.invariantChecker.Believe(m.diskIDs[msg.From], &msg)
 			}
@@ -214,8 +228,12 @@ func (m *multiPaxosServer) proposeBatch() int {
 
 func (m *multiPaxosServer) entryForCommand(v sim.Value) paxos.Entry {
 	client, seq := m.runConfig.Command(v)
-	return paxos.Entry{Kind: paxos.Value, Client: uint64(client) + 1, Seq: uint64(seq),
-		Data: m.entryData(v)}
+	return paxos.Entry{
+		Kind:   paxos.Value,
+		Client: uint64(client) + 1,
+		Seq:    uint64(seq),
+		Data:   m.entryData(v),
+	}
 }
 
 // proposeQueuedCommands proposes the waiting commands in order, or forwards each of them once to
@@ -253,6 +271,7 @@ func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 		}
 		m.noteLeasesForDisplay(now)
 		m.traceRoleChange(out)
+
 		for i := range m.output.Send {
 			m.send(out, &m.output.Send[i])
 		}
@@ -265,17 +284,20 @@ func (m *multiPaxosServer) drainOutput(now paxos.Time, out *sim.Out) {
 		for i := range m.output.Reads {
 			m.onLeadershipConfirmed(&m.output.Reads[i], now, out)
 		}
+
 		m.serveFetches(out)
 		chosen := len(m.output.Chosen)
 		m.executeChosen(out)
 		m.continueRepair(out)
 		m.snapshotIfDue(out)
+
 		// Executing slots frees space in the replica's buffer, which may let it produce more
 		// output. Stop only if this pass executed nothing.
 		if !m.output.More && chosen == 0 {
 			break
 		}
 	}
+
 	m.answerReads(out)
 	m.setTimers(now, out)
 	m.reportViolation(out)
@@ -433,6 +455,7 @@ func (m *multiPaxosServer) send(out *sim.Out, msg *paxos.Message) {
 	if msg.Span.Lo > 0 && msg.Kind != paxos.Prepare {
 		s.Seq = int64(msg.Span.Lo)
 	}
+
 	switch msg.Kind {
 	case paxos.Nack:
 		s.Max = m.ballotNumbering.toNumber(msg.VBallot)
@@ -448,6 +471,7 @@ func (m *multiPaxosServer) send(out *sim.Out, msg *paxos.Message) {
 			s.V = m.entryValue(&msg.Entries[0])
 		}
 	}
+
 	m.encodeBuf = append(paxos.AppendMessage(m.encodeBuf[:0], msg), m.diskIDs[m.self][:]...)
 	s.Body = m.encodeBuf
 	out.Send(sim.Node(msg.To), s)

@@ -36,6 +36,7 @@ func (m *multiPaxosServer) onMemberChange(in *sim.Input) (refusal string) {
 	case in.Kind == sim.Members && m.replica.Role() != paxos.Leader:
 		return "the node is not the leader"
 	}
+
 	for _, n := range in.Peers {
 		if !m.possibleMembers.Has(paxos.NodeID(n)) {
 			return "only servers and spares can be members"
@@ -45,6 +46,7 @@ func (m *multiPaxosServer) onMemberChange(in *sim.Input) (refusal string) {
 	if in.Kind == sim.Members && w.members == 0 {
 		return "a cluster needs at least one member"
 	}
+
 	m.pendingMemberChange = w
 	return ""
 }

@@ -100,8 +100,13 @@ func parseReplicaLimits(p *sim.Place, o Options) (l paxos.Limits, err error) {
 	entry := max(maxValueBytes, p.Largest)
 	fullBatch := max(maxLargeCommandsInFlight*maxValueBytes, 4*p.Largest)
 	batchBytes := fullBatch * capacity / maxLargeCommandsInFlight
-	return paxos.Limits{Window: window, EntryBytes: entry, WindowBytes: capacity * entry,
-		BatchEntries: min(entries, window), BatchBytes: max(entry, batchBytes)}, nil
+	return paxos.Limits{
+		Window:       window,
+		EntryBytes:   entry,
+		WindowBytes:  capacity * entry,
+		BatchEntries: min(entries, window),
+		BatchBytes:   max(entry, batchBytes),
+	}, nil
 }
 
 // parseTimingOptions reads the heartbeat interval and the lease.
@@ -128,6 +133,7 @@ func (c *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 func (c *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
 	c.startsDespiteDamage, c.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
 	c.repairsDisk = o.Word("repair") == "disk"
+
 	switch o.Word("tick") {
 	case "before-input":
 		c.extraTicks = tickBeforeInput
@@ -136,12 +142,14 @@ func (c *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
 	case "random":
 		c.extraTicks = tickBeforeInput | tickBeforeDrain | tickAtRandom
 	}
+
 	if o.Word("older") != "none" {
 		c.olderServers = serversListedInOption(p, o, "older")
 		if c.olderServers == 0 {
 			return Error("older must name a server of this run")
 		}
 	}
+
 	if text := o.Word("delay"); text != "none" {
 		c.electionDelay = paxos.Time(parseMicros(text)) * 1000
 		if c.electionDelay > 3600e9 {

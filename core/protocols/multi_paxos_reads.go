@@ -36,10 +36,12 @@ func (m *multiPaxosServer) beginRead(v sim.Value, asker sim.Node, now paxos.Time
 		m.answerRead(v, out)
 		return
 	}
+
 	repeats := func(r pendingRead) bool { return r.command == v && r.originServer == asker }
 	if slices.ContainsFunc(m.pendingReads, repeats) {
 		return
 	}
+
 	round, refusal := m.replica.Read(now)
 	switch leader := m.replica.Leader(); {
 	case refusal == paxos.Taken:
@@ -82,8 +84,12 @@ func (m *multiPaxosServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.T
 func (m *multiPaxosServer) onReadIndex(s *sim.Message) {
 	if m.isRead(s.V) && s.Seq >= 0 {
 		m.pendingReads = append(m.pendingReads,
-			pendingRead{command: s.V, originServer: m.self, readIndex: paxos.Slot(s.Seq),
-				followerConfirmedBallot: leaderAttestationBallot(s)})
+			pendingRead{
+				command:                 s.V,
+				originServer:            m.self,
+				readIndex:               paxos.Slot(s.Seq),
+				followerConfirmedBallot: leaderAttestationBallot(s),
+			})
 	}
 }
 

@@ -46,7 +46,9 @@ type linkQueueUsage struct{ capacityBytes, queuedBytes int }
 // second, and the number of bytes queued on it.
 func (m *multiPaxosServer) Carries(to sim.Node, rate uint64, queued int) {
 	m.linkLoads[to] = linkQueueUsage{
-		max(1, int(rate*uint64(m.runConfig.Timeout.Lo)/2_000_000)), queued}
+		max(1, int(rate*uint64(m.runConfig.Timeout.Lo)/2_000_000)),
+		queued,
+	}
 	if m.started && m.possibleMembers.Has(paxos.NodeID(to)) {
 		m.replica.Carries(paxos.NodeID(to), rate, queued)
 	}

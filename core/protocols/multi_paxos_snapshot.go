@@ -142,6 +142,7 @@ func (m *multiPaxosServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, o
 		return
 	}
 	m.drainOutput(now, out)
+
 	var rec paxos.Record
 	n := must(paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]))
 	m.snapshot.receivedBytes = nil

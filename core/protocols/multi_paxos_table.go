@@ -38,8 +38,12 @@ type renderedPaxosLogCache struct {
 // rebuilds the text only when the log has changed. Every new vote writes a record, so a change in
 // Replica.Written reveals new votes.
 func (m *multiPaxosServer) logDisplayText() sim.Value {
-	now := renderedPaxosLogCache{m.replica.Prefix(), m.snapshotSlot, m.replica.Written(),
-		m.logDisplayCache.text}
+	now := renderedPaxosLogCache{
+		m.replica.Prefix(),
+		m.snapshotSlot,
+		m.replica.Written(),
+		m.logDisplayCache.text,
+	}
 	if now != m.logDisplayCache {
 		known := len(m.displayState.displayedMemberChanges)
 		m.encodeBuf = m.appendLogText(m.encodeBuf[:0], now.chosenPrefix)
@@ -60,6 +64,7 @@ func (m *multiPaxosServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 	if first > 1 {
 		dst = append(dst, "… "...)
 	}
+
 	hole := 0
 	for s := first; s < first+2*maxDisplayedSlots; s++ {
 		var e paxos.Entry
@@ -69,15 +74,20 @@ func (m *multiPaxosServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 			if e.Kind == paxos.Configure {
 				m.displayState.displayedMemberChanges = append(
 					m.displayState.displayedMemberChanges,
-					memberChangeInStateTable{slot: s, ballot: b,
+					memberChangeInStateTable{
+						slot:              s,
+						ballot:            b,
 						logTextMatchIndex: bytes.Count(dst, []byte(text)),
-						chosen:            s <= prefix || b == paxos.Certain})
+						chosen:            s <= prefix || b == paxos.Certain,
+					})
 			}
 		}
+
 		if text == "" && s > prefix {
 			hole++
 			continue
 		}
+
 		for ; hole > 0; hole-- {
 			dst = append(dst, ". "...)
 		}
@@ -86,5 +96,6 @@ func (m *multiPaxosServer) appendLogText(dst []byte, prefix paxos.Slot) []byte {
 		}
 		dst = append(append(dst, text...), ' ')
 	}
+
 	return bytes.TrimSpace(dst)
 }

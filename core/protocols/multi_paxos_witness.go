@@ -100,10 +100,13 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	switch in.Kind {
 	case sim.Boot:
 		m.unreportedWitnessSteps.reportDurableToObserver(m.observer)
-		m.unreportedWitnessSteps = unsyncedWitnessOutputs{disk: in.Disk,
-			diskWipeCount: in.Disk.Wipes()}
+		m.unreportedWitnessSteps = unsyncedWitnessOutputs{
+			disk:          in.Disk,
+			diskWipeCount: in.Disk.Wipes(),
+		}
 		m.diskIDs[m.self] = paxos.WitnessDisk(uint64(in.Disk.Wipes()))
 		w.storedRecords = append([]byte(nil), in.Disk.Field(diskFieldSnapshot)...)
+
 		var err error
 		w.witness, err = paxos.OpenWitness(m.genesisConfig.Limits, m.witnessCapacityBytes, w)
 		if err != nil {
@@ -131,22 +134,30 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 	if in.Conveyed {
 		m.invariantChecker.Isolate()
 	}
+
 	var answers []byte
 	w.witness.Step(paxos.Time(in.Now)*1000, paxos.Time(m.runConfig.Timeout.Lo)*1000, &msg,
 		func(answer *paxos.Message) { answers = paxos.AppendMessage(answers, answer) })
 	if w.storageDirty {
 		w.lastWriteLSN = out.Write(diskFieldSnapshot, w.storedRecords)
 	}
+
 	if msg.Kind == paxos.Prepare && w.witness.Promised() > promised {
 		out.Promise(m.ballotNumbering.toNumber(msg.Ballot), sim.NoNumber)
 	}
 	for _, v := range w.untracedVotes {
 		out.Accept(m.ballotNumbering.toNumber(v.ballot), int64(v.slot), v.value)
 	}
+
 	if m.observer != nil {
 		m.unreportedWitnessSteps.pending = append(m.unreportedWitnessSteps.pending,
-			witnessOutput{w.storedRecords, w.lastWriteLSN, w.voteRecords, w.witness.Promised(),
-				answers})
+			witnessOutput{
+				w.storedRecords,
+				w.lastWriteLSN,
+				w.voteRecords,
+				w.witness.Promised(),
+				answers,
+			})
 	}
 	w.storageDirty, w.untracedVotes, w.voteRecords = false, w.untracedVotes[:0], nil
 	for len(answers) > 0 {
@@ -158,6 +169,7 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 		m.send(out, &msg)
 		answers = answers[n:]
 	}
+
 	m.reportViolation(out)
 }
 

@@ -35,23 +35,38 @@ var paxosProtocol = Protocol{
 			Doc: "what a proposer proposes if no promise reports a value: the value that it was " +
 				"given, or the next view"},
 		{Name: "leader", Values: []string{"anyone", "elected"}, Doc: "which nodes may propose"},
-		{Name: "backoff", Values: []string{"never", "RANGE"},
-			Doc: "how long a rejected proposer waits before it retries"},
-		{Name: "restart", Values: []string{"never", "timeout"},
-			Doc: "whether a round that times out is restarted"},
-		{Name: "start-delay", Values: []string{"never", "RANGE", "id*RANGE"},
-			Doc: "how long a node waits after it suspects the leader before it tries to lead"},
+		{
+			Name:   "backoff",
+			Values: []string{"never", "RANGE"},
+			Doc:    "how long a rejected proposer waits before it retries",
+		},
+		{
+			Name:   "restart",
+			Values: []string{"never", "timeout"},
+			Doc:    "whether a round that times out is restarted",
+		},
+		{
+			Name:   "start-delay",
+			Values: []string{"never", "RANGE", "id*RANGE"},
+			Doc:    "how long a node waits after it suspects the leader before it tries to lead",
+		},
 	},
-	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind, promiseMsgKind, acceptMsgKind,
-		acceptedMsgKind, chosenMsgKind, nackMsgKind, forwardMsgKind},
-	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
+	Kinds: []Kind{
+		requestMsgKind, replyMsgKind, prepareMsgKind, promiseMsgKind, acceptMsgKind,
+		acceptedMsgKind, chosenMsgKind, nackMsgKind, forwardMsgKind,
+	},
+	Rows: []Row{
+		promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
 		proposalNumberDisplayRow, proposedValueDisplayRow, decidedDisplayRow, chosenValueDisplayRow,
-		viewDisplayRow, primaryDisplayRow, replyDisplayRow},
+		viewDisplayRow, primaryDisplayRow, replyDisplayRow,
+	},
 	Tables: displayedVariablesByNotation,
 	Timers: []string{"retry", "phase", "backoff", "start"},
 	Fields: []string{"promised", "accepted", "n", "value"},
-	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
-		"safe-proposal", "once", "prefix", "decides", "no-progress", "livelock"},
+	Checks: []string{
+		"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
+		"safe-proposal", "once", "prefix", "decides", "no-progress", "livelock",
+	},
 	Acts:     Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first proposer that is not suspected",
 	MaxNodes: paxos.MaxNodes,
@@ -59,8 +74,12 @@ var paxosProtocol = Protocol{
 	Client:   true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		acceptors := p.With(sim.Acceptor)
-		return Judged{Acceptors: acceptors, Quorum: len(acceptors)/2 + 1, Accept: msgAccept + 1,
-			AcceptPromises: true}
+		return Judged{
+			Acceptors:      acceptors,
+			Quorum:         len(acceptors)/2 + 1,
+			Accept:         msgAccept + 1,
+			AcceptPromises: true,
+		}
 	},
 	Open: openPaxosProtocol,
 }

@@ -39,6 +39,7 @@ func (p *paxosNode) createRoles() {
 	if p.learner != nil {
 		return
 	}
+
 	limits := paxos.OneSlot(maxValueBytes)
 	self, role := paxos.NodeID(p.self), p.runConfig.Roles[p.self]
 	old := p.recycledNode
@@ -46,6 +47,7 @@ func (p *paxosNode) createRoles() {
 	if old == nil {
 		old = &paxosNode{}
 	}
+
 	if role&sim.Acceptor != 0 {
 		p.acceptor = old.acceptor
 		if p.acceptor == nil {
@@ -54,6 +56,7 @@ func (p *paxosNode) createRoles() {
 			mustSucceed(p.acceptor.Renew(self, firstIncarnation, limits))
 		}
 	}
+
 	if role&sim.Proposer != 0 {
 		p.proposer = old.proposer
 		if p.proposer == nil {
@@ -62,6 +65,7 @@ func (p *paxosNode) createRoles() {
 			mustSucceed(p.proposer.Renew(self, firstIncarnation, *p.members, limits))
 		}
 	}
+
 	messages := 4 * len(p.runConfig.Nodes)
 	p.learner, p.outbox, p.encodeBuf = old.learner, old.outbox, old.encodeBuf
 	if p.learner == nil {
@@ -103,6 +107,7 @@ func (p *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		// created later, when they are first needed.
 		return ""
 	}
+
 	p.createRoles()
 	switch in.Kind {
 	case sim.Boot:
@@ -120,6 +125,7 @@ func (p *paxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 	default:
 		return "nodes in this protocol can only propose, accept and learn"
 	}
+
 	p.sendMessagesOnceDurable(out)
 	return refusal
 }
@@ -183,10 +189,12 @@ func (p *paxosNode) deliver(m *sim.Message, out *sim.Out) {
 		p.onForwardedValue(m.V, out)
 		return
 	}
+
 	var msg paxos.Message
 	if !p.senderRoleAllows(m) || !p.decodeMessage(m, &msg) {
 		return
 	}
+
 	p.updateHighestSeenBallot(&msg, out)
 	switch msg.Kind {
 	case paxos.Prepare:
@@ -250,8 +258,12 @@ func (p *paxosNode) onAccept(m *paxos.Message, out *sim.Out) {
 	}
 	// A duplicate accept is already on disk. Answer it again, in case the first reply was lost.
 	if before != m.Ballot {
-		p.writeRecord(out, diskFieldAccepted, &paxos.Record{Kind: paxos.Accepted, Ballot: m.Ballot,
-			Span: m.Span, Entries: m.Entries})
+		p.writeRecord(out, diskFieldAccepted, &paxos.Record{
+			Kind:    paxos.Accepted,
+			Ballot:  m.Ballot,
+			Span:    m.Span,
+			Entries: m.Entries,
+		})
 	}
 	answer.Entries = m.Entries
 	p.replyWhenDurable(&answer, out)
@@ -360,13 +372,20 @@ func (p *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 		_, err := paxos.DecodeMessage(s.Body, m, p.decodedEntries[:])
 		return err == nil
 	}
+
 	owner := s.From
 	if s.Kind == msgPromise || s.Kind == msgAccepted || s.Kind == msgNack {
 		owner = s.To
 	}
-	*m = paxos.Message{From: paxos.NodeID(s.From), To: paxos.NodeID(s.To), Life: firstIncarnation,
+	*m = paxos.Message{
+		From:   paxos.NodeID(s.From),
+		To:     paxos.NodeID(s.To),
+		Life:   firstIncarnation,
 		Echo:   firstIncarnation,
-		Ballot: p.ballotFromNumber(s.N, owner), Span: paxos.Span{Lo: 1, Hi: 2}}
+		Ballot: p.ballotFromNumber(s.N, owner),
+		Span:   paxos.Span{Lo: 1, Hi: 2},
+	}
+
 	value := s.V
 	switch s.Kind {
 	case msgPrepare:
@@ -383,9 +402,14 @@ func (p *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	case msgNack:
 		m.Kind, m.VBallot = paxos.Nack, p.ballotFromNumber(s.Max, s.From)
 	}
+
 	if value != 0 {
-		p.decodedEntries[0] = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
-			Data: p.runConfig.Log.Names.Bytes(value)}
+		p.decodedEntries[0] = paxos.Entry{
+			Kind:   paxos.Value,
+			Client: placeholderClientID,
+			Seq:    1,
+			Data:   p.runConfig.Log.Names.Bytes(value),
+		}
 		m.Entries = p.decodedEntries[:1]
 	}
 	return m.Kind != 0

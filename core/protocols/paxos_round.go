@@ -41,6 +41,7 @@ func (p *paxosNode) beginRound(n int64, out *sim.Out) {
 		p.leading = false
 		out.StepDown(sim.NoNumber)
 	}
+
 	b := p.ballotNumbering.toBallot(n, p.self)
 	if !p.proposer.Begin(b, 0) {
 		panic("protocols: a proposer's new ballot is not higher than its previous one")
@@ -56,6 +57,7 @@ func (p *paxosNode) beginRound(n int64, out *sim.Out) {
 		p.proposer.Prepare(paxos.NodeID(to), &m)
 		p.outbox.Hold(&m, paxos.LSN(lsn))
 	}
+
 	out.Stop(timerBackoff)
 	p.startRoundTimer(out)
 }
@@ -81,18 +83,25 @@ func (p *paxosNode) propose(out *sim.Out) {
 	// only if none was reported (K-19).
 	if p.proposer.Adopted(1, &e) == 0 {
 		v := p.defaultProposalValue(out)
-		e = paxos.Entry{Kind: paxos.Value, Client: placeholderClientID, Seq: 1,
-			Data: p.runConfig.Log.Names.Bytes(v)}
+		e = paxos.Entry{
+			Kind:   paxos.Value,
+			Client: placeholderClientID,
+			Seq:    1,
+			Data:   p.runConfig.Log.Names.Bytes(v),
+		}
 	}
+
 	// A proposer that has seen a higher number does not count as the leader, but it continues
 	// because a quorum may still accept.
 	p.leading = p.highestSeenBallot == p.proposer.Ballot()
 	if p.leading {
 		out.Lead(p.ballotNumbering.toNumber(p.proposer.Ballot()))
 	}
+
 	p.proposedValue = p.runConfig.Log.Names.OfBytes(e.Data)
 	p.proposedEntry = e
 	p.proposedEntry.Data = p.runConfig.Log.Names.Bytes(p.proposedValue)
+
 	promised := p.proposer.Promises()
 	for _, to := range p.acceptors {
 		if p.sendsAcceptToAll || promised.Has(paxos.NodeID(to)) {
@@ -128,8 +137,14 @@ func (p *paxosNode) onAccepted(m *paxos.Message, out *sim.Out) {
 // announceChosen runs when the proposer knows that its value is chosen (phase 3). With
 // learn=leader, it notifies the learners.
 func (p *paxosNode) announceChosen(m *paxos.Message, out *sim.Out) {
-	chosen := paxos.Message{Kind: paxos.Chosen, From: paxos.NodeID(p.self), Life: firstIncarnation,
-		Ballot: m.Ballot, Span: m.Span, Entries: m.Entries}
+	chosen := paxos.Message{
+		Kind:    paxos.Chosen,
+		From:    paxos.NodeID(p.self),
+		Life:    firstIncarnation,
+		Ballot:  m.Ballot,
+		Span:    m.Span,
+		Entries: m.Entries,
+	}
 	if p.learnRule != "leader" {
 		p.learn(p.runConfig.Log.Names.OfBytes(m.Entries[0].Data), out)
 		return

@@ -72,8 +72,13 @@ func (p *paxosNode) AppendState(dst []byte) []byte {
 	}
 	dst = p.learner.AppendState(dst)
 	dst = p.outbox.AppendState(dst)
-	for _, x := range [...]uint64{uint64(p.highestSeenBallot), uint64(p.highestUsedBallot),
-		uint64(p.acceptSentTo), p.suspectedNodes} {
+
+	for _, x := range [...]uint64{
+		uint64(p.highestSeenBallot),
+		uint64(p.highestUsedBallot),
+		uint64(p.acceptSentTo),
+		p.suspectedNodes,
+	} {
 		dst = appendUint64(dst, x)
 	}
 	for _, v := range append([]sim.Value{p.ownValue, p.proposedValue, p.chosenValue},

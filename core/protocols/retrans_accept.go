@@ -33,9 +33,11 @@ var retransmitAcceptProtocol = Protocol{
 		if len(p.With(sim.Server)) != 2 {
 			return nil, Error("retrans-accept needs exactly two servers: servers S1 S2")
 		}
-		return failoverNodeConstructor(&failoverSettings{executesBeforeAck: true,
-			retransmitAfter: parseDelay(o.Word("retransmit")).timeRange,
-			allowsTakeover:  o.Word("takeover") != "none"}, p), nil
+		return failoverNodeConstructor(&failoverSettings{
+			executesBeforeAck: true,
+			retransmitAfter:   parseDelay(o.Word("retransmit")).timeRange,
+			allowsTakeover:    o.Word("takeover") != "none",
+		}, p), nil
 	},
 }
 

@@ -31,22 +31,36 @@ var numberedRoundsProtocol = Protocol{
 				"with five servers (M-51); when a majority reports accepting it (M-52); or when " +
 				"the leader says so (M-53)"},
 	},
-	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind, promiseMsgKind, acceptMsgKind,
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
+		prepareMsgKind,
+		promiseMsgKind,
+		acceptMsgKind,
 		acceptedMsgKind,
-		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}}},
-	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow, leaderDisplayRow,
-		logDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
+		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}},
+	},
+	Rows: []Row{
+		promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow, leaderDisplayRow,
+		logDisplayRow, commandHistoryDisplayRow, replyDisplayRow,
+	},
 	Tables: [6][]string{5: {"promised", "accepted", "accepted_value", "log", "state", "answer"}},
 	Timers: leaderAcceptProtocol.Timers,
-	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
-		"decides", "livelock"}, commandExecutionCheckNames...),
+	Checks: append([]string{
+		"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
+		"decides", "livelock",
+	}, commandExecutionCheckNames...),
 	Acts:   Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:     "the first server that the client does not suspect",
 	Client: true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
-		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: msgRoundAccept + 1, AcceptPromises: true}
+		return Judged{
+			Acceptors:      servers,
+			Quorum:         len(servers)/2 + 1,
+			Accept:         msgRoundAccept + 1,
+			AcceptPromises: true,
+		}
 	},
 	Open: openNumberedRoundsProtocol,
 }
@@ -82,9 +96,12 @@ type numberedRoundsSettings struct {
 }
 
 func openNumberedRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	r := &numberedRoundsSettings{servers: p.With(sim.Server), votesInPromiseRule: o.Word("promise"),
-		learnRule:       o.Word("learn"),
-		retransmitAfter: parseDelay(retransmitAcceptProtocol.Options[0].Values[0]).timeRange}
+	r := &numberedRoundsSettings{
+		servers:            p.With(sim.Server),
+		votesInPromiseRule: o.Word("promise"),
+		learnRule:          o.Word("learn"),
+		retransmitAfter:    parseDelay(retransmitAcceptProtocol.Options[0].Values[0]).timeRange,
+	}
 	if len(r.servers) < 2 || len(p.With(sim.Proposer)) != len(r.servers) {
 		return nil, Error("rounds needs at least two servers: servers S1 S2 S3")
 	}
@@ -92,16 +109,20 @@ func openNumberedRoundsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Pro
 	if r.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
+
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, r.servers)
 			c.sendsToOneServer = true
 			return &clientWithLastReplyRow{c, roundDisplayRowReply}
 		}
-		return &numberedRoundsServer{commandExecutor: newCommandExecutor(p, n),
-			numberedRoundsSettings: r, self: n,
-			promisedRound:    1,
-			roundLeaderState: roundLeaderState{followerNextSeq: make([]int64, len(p.Nodes))}}
+		return &numberedRoundsServer{
+			commandExecutor:        newCommandExecutor(p, n),
+			numberedRoundsSettings: r,
+			self:                   n,
+			promisedRound:          1,
+			roundLeaderState:       roundLeaderState{followerNextSeq: make([]int64, len(p.Nodes))},
+		}
 	}, nil
 }
 
@@ -181,6 +202,7 @@ func (s *numberedRoundsServer) deliver(m *sim.Message, out *sim.Out) {
 	case msgRoundPromise:
 		s.onPromise(m, out)
 	}
+
 	// Discard a message that would leave a gap in the log. The leader will resend the accept.
 	if m.Seq < 1 || m.Seq > int64(len(s.log))+1 || m.V == 0 {
 		return
@@ -256,6 +278,7 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 		out.Refuse(m.From, m.N, s.promisedRound)
 		return
 	}
+
 	if m.N > s.promisedRound {
 		s.promisedRound = m.N
 		s.stepDown(out)
@@ -263,6 +286,7 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	s.accept(m.N, m.Seq, m.V, out)
 	// Count the leader too, because it accepts its own proposal before it sends it.
 	s.countAcceptorVote(m.Seq, m.N, m.V, m.From)
+
 	learn := sim.NewMessage(msgRoundLearn)
 	learn.N, learn.V, learn.Seq = m.N, m.V, m.Seq
 	if s.learnRule != "all-to-all" {
@@ -270,6 +294,7 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	} else {
 		s.sendToOthers(learn, out)
 	}
+
 	if s.learnRule == "on-accept" {
 		s.learn(m.Seq, m.V, out)
 	}

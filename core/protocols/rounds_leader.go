@@ -136,6 +136,7 @@ func (s *numberedRoundsServer) addVotesToPromise(above int64, m *sim.Message) {
 		if s.votesInPromiseRule == "bare" || l.acceptedRound == 0 || own {
 			continue
 		}
+
 		count++
 		m.NA, m.VA, m.Seq = l.acceptedRound, l.acceptedValue, i+1
 		m.Body = appendUint64(appendUint64(m.Body, uint64(i+1)), uint64(l.acceptedRound))
@@ -144,6 +145,7 @@ func (s *numberedRoundsServer) addVotesToPromise(above int64, m *sim.Message) {
 		text += "(" + strconv.FormatInt(i+1, 10) + "," + strconv.FormatInt(l.acceptedRound, 10) +
 			"," + names.Text(l.acceptedValue) + ")"
 	}
+
 	if count > 1 {
 		m.VA, m.Seq = names.Of(text+"}"), sim.NoNumber
 	}

@@ -31,8 +31,12 @@ type sequencedCommand struct {
 
 func newPrimaryBackupReplicator(p *sim.Place, self sim.Node,
 	servers []sim.Node) primaryBackupReplicator {
-	return primaryBackupReplicator{commandExecutor: newCommandExecutor(p, self), self: self,
-		servers: servers, primary: servers[0]}
+	return primaryBackupReplicator{
+		commandExecutor: newCommandExecutor(p, self),
+		self:            self,
+		servers:         servers,
+		primary:         servers[0],
+	}
 }
 
 // setPrimary makes n, which may be this server, the primary of the given view. The view is

@@ -15,9 +15,12 @@ var serializerProtocol = Protocol{
 	Name:  "serializer",
 	Title: "State replication with a serializer",
 	Seeds: []string{"A-E3"},
-	Kinds: []Kind{requestMsgKind, replyMsgKind,
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq"}},
-		{Name: "ack", Words: Words{"ack"}, Fields: []string{"seq"}}},
+		{Name: "ack", Words: Words{"ack"}, Fields: []string{"seq"}},
+	},
 	Rows:   []Row{commandHistoryDisplayRow, replyDisplayRow},
 	Timers: []string{"retry"},
 	Checks: append(commandExecutionCheckNames, "valid", "blocked"),
@@ -36,8 +39,11 @@ var serializerProtocol = Protocol{
 				c.sendsSequentially = true
 				return &clientWithLastReplyRow{c, clientDisplayRowReply}
 			}
-			return &serializerServer{commandExecutor: newCommandExecutor(p, n), self: n,
-				servers: servers}
+			return &serializerServer{
+				commandExecutor: newCommandExecutor(p, n),
+				self:            n,
+				servers:         servers,
+			}
 		}, nil
 	},
 }

@@ -29,8 +29,10 @@ var singleServerProtocol = Protocol{
 
 // commandExecutionCheckNames are the checks that apply to every protocol whose servers execute
 // client commands.
-var commandExecutionCheckNames = []string{"order", "prefix", "once", "reply-durable",
-	"linearizable", "lock", "agree", "stable", "all-execute", "no-progress"}
+var commandExecutionCheckNames = []string{
+	"order", "prefix", "once", "reply-durable",
+	"linearizable", "lock", "agree", "stable", "all-execute", "no-progress",
+}
 
 const (
 	serverDisplayRowHistory = iota

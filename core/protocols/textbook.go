@@ -34,8 +34,12 @@ var textbookProtocol = Protocol{
 	Judged: func(p *sim.Place, o Options) Judged {
 		acceptors := p.With(sim.Acceptor)
 		_, quorum := parseQuorumSizes(o, len(acceptors))
-		return Judged{Acceptors: acceptors, Quorum: quorum, Accept: msgAccept + 1,
-			AcceptPromises: o.Word("raises") == "yes" && o.Word("accept") != "literal"}
+		return Judged{
+			Acceptors:      acceptors,
+			Quorum:         quorum,
+			Accept:         msgAccept + 1,
+			AcceptPromises: o.Word("raises") == "yes" && o.Word("accept") != "literal",
+		}
 	},
 	Open: openTextbookProtocol,
 }

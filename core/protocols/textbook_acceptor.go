@@ -69,11 +69,13 @@ func (t *textbookPaxosNode) onPrepare(m *sim.Message, out *sim.Out) {
 		t.rejectBallot(m, out)
 		return
 	}
+
 	answer := sim.NewMessage(msgPromise)
 	answer.N = m.N
 	if t.promiseReportsVote && a.acceptedBallot != sim.NoNumber {
 		answer.NA, answer.VA = a.acceptedBallot, a.acceptedValue
 	}
+
 	// With answer-against=accepted, a prepare below the promised number is answered too, but the
 	// reply is not a new promise (T-06).
 	silent := m.N < a.promisedBallot
@@ -87,6 +89,7 @@ func (t *textbookPaxosNode) onPrepare(m *sim.Message, out *sim.Out) {
 		a.acceptedBallot = m.N
 		t.persistAccepted(out)
 	}
+
 	t.replyWhenDurable(out, m.From, answer, from.incarnation, silent)
 	t.startRoundTimer(out)
 }
@@ -102,6 +105,7 @@ func (t *textbookPaxosNode) onAccept(m *sim.Message, out *sim.Out) {
 		t.rejectBallot(m, out)
 		return
 	}
+
 	fresh := a.acceptedBallot != m.N || a.acceptedValue != m.V
 	if fresh && !(t.keepsHighestVote && m.N < a.acceptedBallot) {
 		a.acceptedBallot, a.acceptedValue = m.N, m.V
@@ -112,6 +116,7 @@ func (t *textbookPaxosNode) onAccept(m *sim.Message, out *sim.Out) {
 		}
 		t.persistAccepted(out)
 	}
+
 	answer := sim.NewMessage(msgAccepted)
 	answer.N, answer.V = m.N, m.V
 	t.replyWhenDurable(out, m.From, answer, messageIncarnation(m), false)
@@ -136,8 +141,13 @@ func (t *textbookPaxosNode) replyWhenDurable(
 	if t.repliesBeforeSync {
 		lsn = 0
 	}
-	h := outboxMessage{lsn: lsn, to: to, message: m, incarnation: incarnation,
-		skipsPromiseTracing: noNewPromise}
+	h := outboxMessage{
+		lsn:                 lsn,
+		to:                  to,
+		message:             m,
+		incarnation:         incarnation,
+		skipsPromiseTracing: noNewPromise,
+	}
 	if !out.Kept() || !t.isInOutbox(&h) {
 		t.sendWhenDurable(h)
 	}

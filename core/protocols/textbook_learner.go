@@ -31,6 +31,7 @@ func (t *textbookPaxosNode) addVote(m *sim.Message) *voteTally {
 			return x
 		}
 	}
+
 	if len(t.voteTallies) < maxLearnerTallies {
 		t.voteTallies = append(t.voteTallies, voteTally{ballot: sim.NoNumber})
 	}
@@ -43,6 +44,7 @@ func (t *textbookPaxosNode) addVote(m *sim.Message) *voteTally {
 	if low.ballot > m.N {
 		return nil
 	}
+
 	*low = voteTally{ballot: m.N, value: m.V}
 	low.votes.add(m.From)
 	return low

@@ -69,28 +69,39 @@ var textbookLogProtocol = Protocol{
 			Doc: "whether a corrupt message is dropped, or is processed with a wrong slot or " +
 				"number (B-55)"},
 	},
-	Kinds: []Kind{requestMsgKind, replyMsgKind, prepareMsgKind,
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
+		prepareMsgKind,
 		{Name: "promise", Words: promiseMsgKind.Words, Fields: []string{"n", "n_a", "v_a", "seq"}},
-		acceptMsgKind, acceptedMsgKind,
+		acceptMsgKind,
+		acceptedMsgKind,
 		{Name: "chosen", Words: chosenMsgKind.Words, Fields: []string{"n", "v", "seq"}},
 		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}},
 		{Name: "confirm", Words: Words{"confirm"}, Fields: []string{"n", "seq"}},
 		{Name: "confirmed", Words: Words{"confirmed"}, Fields: []string{"n", "seq", "max"}},
 		{Name: "snapshot", Words: Words{"snapshot"}, Fields: []string{"seq"}},
-		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true}},
+		{Name: "beat", Words: Words{"beat"}, Fields: []string{"n"}, Beat: true},
+	},
 	Rows:   multiPaxosProtocol.Rows,
 	Timers: []string{"retry", "election", "beat"},
-	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
+	Checks: []string{
+		"agree", "chosen-once", "valid", "learn", "stable", "promise", "unique",
 		"safe-proposal", "order", "prefix", "once", "linearizable", "all-execute", "decides",
-		"no-progress"},
+		"no-progress",
+	},
 	Acts:     Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first server",
 	MaxNodes: paxos.MaxNodes,
 	Client:   true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
-		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1,
-			Accept: msgTextbookAccept + 1, AcceptPromises: true}
+		return Judged{
+			Acceptors:      servers,
+			Quorum:         len(servers)/2 + 1,
+			Accept:         msgTextbookAccept + 1,
+			AcceptPromises: true,
+		}
 	},
 	Open: openTextbookLogProtocol,
 }
@@ -135,38 +146,55 @@ type textbookLogSettings struct {
 }
 
 func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	b := &textbookLogSettings{servers: p.With(sim.Server | sim.Spare),
-		multipartPromiseRule: o.Word("parts"),
-		membershipRule:       o.Word("members"), campaignsOnTimeout: o.Word("elect") == "timeout",
-		gapFillRule: o.Word("gaps"), commitsStaleVotes: o.Word("commit") == "any",
-		executesOutOfOrder: o.Word("execute") == "each", dedupRule: o.Word("once"),
-		dropsVotesOnPromise: o.Word("join") == "drop", stateLostInSnapshot: o.Word("snapshot"),
-		readRule: o.Word("reads"), skipsNewMemberPromises: o.Word("promises") == "first",
-		joinersCatchUpFirst: o.Word("joiner") == "learns",
-		bootsWithDamagedLog: o.Word("damage") == "cut", catchUpRule: o.Word("taken"),
-		ignoresChecksum: o.Word("checksum") == "no"}
+	b := &textbookLogSettings{
+		servers:                p.With(sim.Server | sim.Spare),
+		multipartPromiseRule:   o.Word("parts"),
+		membershipRule:         o.Word("members"),
+		campaignsOnTimeout:     o.Word("elect") == "timeout",
+		gapFillRule:            o.Word("gaps"),
+		commitsStaleVotes:      o.Word("commit") == "any",
+		executesOutOfOrder:     o.Word("execute") == "each",
+		dedupRule:              o.Word("once"),
+		dropsVotesOnPromise:    o.Word("join") == "drop",
+		stateLostInSnapshot:    o.Word("snapshot"),
+		readRule:               o.Word("reads"),
+		skipsNewMemberPromises: o.Word("promises") == "first",
+		joinersCatchUpFirst:    o.Word("joiner") == "learns",
+		bootsWithDamagedLog:    o.Word("damage") == "cut",
+		catchUpRule:            o.Word("taken"),
+		ignoresChecksum:        o.Word("checksum") == "no",
+	}
+
 	for _, n := range p.With(sim.Server) {
 		b.initialMembers |= 1 << n
 	}
 	if b.initialMembers == 0 {
 		return nil, Error("textbook-log needs servers: servers S1 S2 S3")
 	}
+
 	var err error
 	if b.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
-			return &clientWithLastReplyRow{newClient(p, p.With(sim.Server)[:1]),
-				replicaDisplayRowReply}
+			return &clientWithLastReplyRow{
+				newClient(p, p.With(sim.Server)[:1]),
+				replicaDisplayRowReply,
+			}
 		}
 		return newTextbookLogServer(p, b, n)
 	}, nil
 }
 
 func newTextbookLogServer(p *sim.Place, b *textbookLogSettings, self sim.Node) *textbookLogServer {
-	s := &textbookLogServer{textbookLogSettings: b, commandExecutor: newCommandExecutor(p, self),
-		self: self, promisedBallot: sim.NoNumber, highestSeenBallot: sim.NoNumber}
+	s := &textbookLogServer{
+		textbookLogSettings: b,
+		commandExecutor:     newCommandExecutor(p, self),
+		self:                self,
+		promisedBallot:      sim.NoNumber,
+		highestSeenBallot:   sim.NoNumber,
+	}
 	s.executesDuplicates = b.dedupRule == "no"
 	s.ballot = sim.NoNumber
 	return s

@@ -76,10 +76,12 @@ func (s *textbookLogServer) onPromise(m *sim.Message, out *sim.Out) {
 	if m.N == sim.NoNumber || m.N != s.ballot || m.Seq > maxLogSlots {
 		return
 	}
+
 	slot := max(m.Seq, 0)
 	if slot > 0 && m.NA != sim.NoNumber {
 		s.keepHighestVote(slot, m)
 	}
+
 	got := &s.promisePartsReceived[m.From]
 	if !slices.Contains(*got, slot) {
 		*got = append(*got, slot)
@@ -89,6 +91,7 @@ func (s *textbookLogServer) onPromise(m *sim.Message, out *sim.Out) {
 	if s.multipartPromiseRule == "all" && uint64(len(*got)) < max(messageIncarnation(m), 1) {
 		return
 	}
+
 	s.promises.add(m.From)
 	switch {
 	case s.phase1Done:
@@ -171,6 +174,7 @@ func (s *textbookLogServer) proposeNext(out *sim.Out) {
 		if !any || (v != 0 && !may && !known) {
 			return
 		}
+
 		if slot > int64(len(s.reportedVotes)) {
 			s.waitingProposals = s.waitingProposals[1:]
 		}
@@ -239,12 +243,14 @@ func (l *textbookLogLeaderState) encodeState(dst []byte, names *trace.Names) []b
 	if l.leading {
 		dst = append(dst, 'l')
 	}
+
 	for _, slots := range l.promisePartsReceived {
 		dst = append(dst, byte(len(slots)))
 		for _, slot := range slots {
 			dst = appendUint64(dst, uint64(slot))
 		}
 	}
+
 	for i := range l.reportedVotes {
 		dst = appendUint64(append(dst, names.Bytes(l.reportedVotes[i].value)...),
 			uint64(l.reportedVotes[i].ballot))

@@ -61,6 +61,7 @@ func (s *textbookLogServer) onRead(v sim.Value, out *sim.Out) {
 		s.replyToRead(v, s.history, out)
 		return
 	}
+
 	// Deliberately wrong: this read shares the read index of an earlier one, although the leader
 	// may have committed more commands since (B-41).
 	if n := len(s.waitingReads); n > 0 && s.readRule == "together" {
@@ -69,13 +70,19 @@ func (s *textbookLogServer) onRead(v sim.Value, out *sim.Out) {
 		s.waitingReads = append(s.waitingReads, with)
 		return
 	}
+
 	s.confirmationRound++
-	r := waitingRead{command: v, confirmationRound: s.confirmationRound, startedAt: s.now,
-		readIndex: unknownReadIndex}
+	r := waitingRead{
+		command:           v,
+		confirmationRound: s.confirmationRound,
+		startedAt:         s.now,
+		readIndex:         unknownReadIndex,
+	}
 	if s.leading {
 		r.readIndex = s.lastAssignedSlot()
 	}
 	s.waitingReads = append(s.waitingReads, r)
+
 	m := sim.NewMessage(msgTextbookConfirmLeader)
 	m.N, m.Seq = s.highestSeenBallot, s.confirmationRound
 	out.Broadcast(s.servers, m)
@@ -111,6 +118,7 @@ func (s *textbookLogServer) onLeadershipCheckAck(m *sim.Message, out *sim.Out) {
 		(!s.leading && !s.followersServeReads()) {
 		return
 	}
+
 	for i := range s.waitingReads {
 		r := &s.waitingReads[i]
 		// Skip a read that arrived after this round started, because another leader may have
@@ -118,6 +126,7 @@ func (s *textbookLogServer) onLeadershipCheckAck(m *sim.Message, out *sim.Out) {
 		if r.confirmationRound > m.Seq && s.readRule != "any-round" {
 			continue
 		}
+
 		r.confirmations.add(m.From)
 		if r.readIndex == unknownReadIndex && m.Max >= 0 {
 			r.readIndex = m.Max
@@ -131,6 +140,7 @@ func (s *textbookLogServer) onLeadershipCheckAck(m *sim.Message, out *sim.Out) {
 			s.leaseUntil = max(s.leaseUntil, since+leaseDuration)
 		}
 	}
+
 	s.answerReads(out)
 }
 

@@ -135,6 +135,7 @@ func (s *textbookLogServer) onPrepare(m *sim.Message, out *sim.Out) {
 		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}
+
 	if m.N > s.promisedBallot {
 		s.promisedBallot = m.N
 		s.writeRecord(out, recordKindPromise, m.N, 0, 0)
@@ -142,6 +143,7 @@ func (s *textbookLogServer) onPrepare(m *sim.Message, out *sim.Out) {
 	s.resetElectionTimer(out)
 	out.Promise(m.N, sim.NoNumber)
 	s.sendPromise(m, out)
+
 	// join=drop is deliberately wrong: it discards the reported votes, although the new leader may
 	// crash before it has proposed them again (B-12).
 	for i := range s.log {
@@ -343,6 +345,7 @@ func (s *textbookLogServer) replayRecord(kind byte, n, slot int64, v sim.Value, 
 		l := s.slotState(slot)
 		l.value, l.chosen = v, true
 		s.recordMembershipSlot(slot, v)
+
 		for s.executedCount < len(s.log) && s.log[s.executedCount].chosen {
 			s.executedCount++
 			if v := s.log[s.executedCount-1].value; s.isStateMachineCommand(v) {

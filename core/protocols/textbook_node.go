@@ -96,11 +96,13 @@ func (t *textbookPaxosNode) deliver(m *sim.Message, out *sim.Out) {
 		t.onForwardedValue(m.V, out)
 		return
 	}
+
 	if !t.senderRoleAllows(m) {
 		return
 	}
 	m.N, m.NA, m.Max = validBallotOrNone(m.N), validBallotOrNone(m.NA), validBallotOrNone(m.Max)
 	t.updateHighestSeenBallot(m, out)
+
 	switch m.Kind {
 	case msgPrepare:
 		t.onPrepare(m, out)

@@ -145,6 +145,7 @@ func parsePaxosRules(o Options, acceptors int) paxosRules {
 		repliesBeforeSync:           o.Word("answers") == "early",
 		nonUniqueBallots:            o.Word("numbers") == "counter",
 	}
+
 	r.prepareQuorum, r.acceptQuorum = parseQuorumSizes(o, acceptors)
 	for i, word := range durableFieldNames {
 		r.durableFields[i] = slices.Contains(o["disk"], word) || slices.Contains(o["disk"], "all")

@@ -24,20 +24,32 @@ func (t *textbookPaxosNode) AppendState(dst []byte) []byte {
 		// treats states that differ only in this field as equal.
 		seen = t.promisedBallot
 	}
-	for _, x := range [...]int64{t.promisedBallot, t.acceptedBallot, t.ballot, t.adoptedBallot,
-		seen, t.highestUsedBallot} {
+	for _, x := range [...]int64{
+		t.promisedBallot, t.acceptedBallot, t.ballot, t.adoptedBallot,
+		seen, t.highestUsedBallot,
+	} {
 		dst = appendUint64(dst, uint64(x))
 	}
-	for _, x := range [...]uint64{t.promisedTo.incarnation, uint64(t.promisedTo.node),
-		t.promises.nodes, t.accepts.nodes, t.acceptSentTo, t.incarnation, t.suspectedNodes,
-		t.unsyncedWritesUpTo(t.acceptorStateLSN)} {
+	for _, x := range [...]uint64{
+		t.promisedTo.incarnation,
+		uint64(t.promisedTo.node),
+		t.promises.nodes,
+		t.accepts.nodes,
+		t.acceptSentTo,
+		t.incarnation,
+		t.suspectedNodes,
+		t.unsyncedWritesUpTo(t.acceptorStateLSN),
+	} {
 		dst = appendUint64(dst, x)
 	}
 	if t.countsDuplicateReplies {
 		dst = append(dst, byte(t.promises.replyCount), byte(t.accepts.replyCount))
 	}
-	flags := [...]bool{t.isAcceptor, t.isProposer, t.phase1Done, t.proposer.chosen,
-		t.incarnationWritten, t.leading}
+
+	flags := [...]bool{
+		t.isAcceptor, t.isProposer, t.phase1Done, t.proposer.chosen,
+		t.incarnationWritten, t.leading,
+	}
 	for _, on := range flags {
 		if on {
 			dst = append(dst, 1)
@@ -45,21 +57,27 @@ func (t *textbookPaxosNode) AppendState(dst []byte) []byte {
 			dst = append(dst, 0)
 		}
 	}
-	for _, v := range append([]sim.Value{t.acceptedValue, t.adoptedValue, t.proposedValue,
-		t.chosenValue, t.ownValue}, t.waitingCommands...) {
+
+	for _, v := range append([]sim.Value{
+		t.acceptedValue, t.adoptedValue, t.proposedValue,
+		t.chosenValue, t.ownValue,
+	}, t.waitingCommands...) {
 		dst = t.encodeValue(dst, v)
 	}
+
 	for i := range t.voteTallies {
 		x := &t.voteTallies[i]
 		dst = t.encodeValue(appendUint64(appendUint64(dst, uint64(x.ballot)), x.votes.nodes),
 			x.value)
 	}
+
 	for i := range t.outbox {
 		h := &t.outbox[i]
 		dst = append(dst, h.message.Kind, byte(h.to))
 		dst = appendUint64(appendUint64(dst, uint64(h.message.N)), t.unsyncedWritesUpTo(h.lsn))
 		dst = t.encodeValue(t.encodeValue(dst, h.message.V), h.message.VA)
 	}
+
 	return dst
 }
 

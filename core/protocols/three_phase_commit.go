@@ -58,15 +58,18 @@ func (s *atomicCommitSite) onFailureDetector(in *sim.Input, out *sim.Out) {
 			s.suspectedNodes |= 1 << n
 		}
 	}
+
 	t := s.undecidedTransaction()
 	if t == nil || !s.threePhase || in.Kind == sim.Trust {
 		return
 	}
+
 	// Stop waiting for suspected sites: a crashed site cannot acknowledge the preCommit.
 	if s.isCoordinator && t.phase == txnPhasePreCommitted {
 		s.sitesYetToReply &^= s.suspectedNodes
 		s.advancePhase(out, t)
 	}
+
 	if s.isCoordinator || s.suspectedNodes>>s.coordinator&1 == 0 {
 		return
 	}

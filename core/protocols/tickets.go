@@ -31,13 +31,18 @@ var ticketsProtocol = Protocol{
 		{Name: "store", Words: Words{"store"}, Fields: []string{"n", "v"}},
 		{Name: "success", Words: Words{"success"}, Fields: []string{"n"}},
 		{Name: "execute", Words: Words{"execute"}, Fields: []string{}},
-		{Name: "no", Words: Words{"no"}, Fields: []string{"n", "max"}}},
-	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
-		proposedValueDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
+		{Name: "no", Words: Words{"no"}, Fields: []string{"n", "max"}},
+	},
+	Rows: []Row{
+		promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
+		proposedValueDisplayRow, commandHistoryDisplayRow, replyDisplayRow,
+	},
 	Tables: [6][]string{4: {"promised", "accepted_value", "accepted", "v", "state"}},
 	Timers: []string{"wait"},
-	Checks: []string{"agree", "chosen-once", "valid", "stable", "promise", "safe-proposal", "order",
-		"prefix", "once", "all-execute", "decides", "no-progress", "livelock"},
+	Checks: []string{
+		"agree", "chosen-once", "valid", "stable", "promise", "safe-proposal", "order",
+		"prefix", "once", "all-execute", "decides", "no-progress", "livelock",
+	},
 	Acts:   Executes | Accepts | Promises | Rounds,
 	To:     "all servers",
 	Client: true,
@@ -88,13 +93,20 @@ func openTicketsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, e
 		return nil,
 			Error("a client knows the largest ticket only if servers report it: tell=number")
 	}
+
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server != 0 {
-			return &ticketServer{commandExecutor: newCommandExecutor(p, n),
-				ticketReplyContents: tell}
+			return &ticketServer{
+				commandExecutor:     newCommandExecutor(p, n),
+				ticketReplyContents: tell,
+			}
 		}
-		return &ticketClient{runConfig: p, servers: servers, commandAdoptionRule: support,
-			ticketByServer: make([]int64, len(p.Nodes))}
+		return &ticketClient{
+			runConfig:           p,
+			servers:             servers,
+			commandAdoptionRule: support,
+			ticketByServer:      make([]int64, len(p.Nodes)),
+		}
 	}, nil
 }
 

@@ -91,6 +91,7 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 	if m.N < 1 || c.ticketByServer[m.From] != 0 {
 		return
 	}
+
 	c.ticketByServer[m.From] = m.N
 	c.ticketIssuers.add(m.From)
 	switch {
@@ -101,6 +102,7 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 		(c.reportedCommand == 0 || (c.commandAdoptionRule == "largest" && m.NA > c.reportedTicket)):
 		c.reportedCommand, c.reportedTicket = m.VA, m.NA
 	}
+
 	if !c.ticketIssuers.hasAtLeast(len(c.servers)/2 + 1) {
 		return
 	}
@@ -108,6 +110,7 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 	if c.commandAdoptionRule != "own" && c.reportedCommand != 0 {
 		c.proposedCommand = c.reportedCommand
 	}
+
 	for _, n := range c.servers {
 		if c.ticketByServer[n] != 0 {
 			c.sendStoreCommand(n, out)
@@ -155,15 +158,24 @@ func (c *ticketClient) traceCommandSuccess(out *sim.Out) {
 // AppendState implements sim.Process.
 func (c *ticketClient) AppendState(dst []byte) []byte {
 	names := &c.runConfig.Log.Names
-	for _, x := range [...]uint64{uint64(c.attemptNumber), c.ticketIssuers.nodes, c.storeAcks.nodes,
-		uint64(c.reportedTicket)} {
+	for _, x := range [...]uint64{
+		uint64(c.attemptNumber),
+		c.ticketIssuers.nodes,
+		c.storeAcks.nodes,
+		uint64(c.reportedTicket),
+	} {
 		dst = appendUint64(dst, x)
 	}
 	for _, n := range c.ticketByServer {
 		dst = appendUint64(dst, uint64(n))
 	}
-	for _, v := range [...]sim.Value{c.ownCommand, c.proposedCommand, c.reportedCommand,
-		c.lastReply} {
+
+	for _, v := range [...]sim.Value{
+		c.ownCommand,
+		c.proposedCommand,
+		c.reportedCommand,
+		c.lastReply,
+	} {
 		dst = append(append(dst, names.Bytes(v)...), 0)
 	}
 	if c.requestedExecution {

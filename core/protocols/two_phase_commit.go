@@ -23,8 +23,11 @@ var twoPhaseCommitProtocol = Protocol{
 	},
 }
 
-var atomicCommitOptions = []Option{{Name: "retransmit", Values: []string{"never", "TIME"},
-	Doc: "the interval at which the coordinator resends unanswered messages"}}
+var atomicCommitOptions = []Option{{
+	Name:   "retransmit",
+	Values: []string{"never", "TIME"},
+	Doc:    "the interval at which the coordinator resends unanswered messages",
+}}
 
 var commitMessageKinds = []Kind{
 	transactionMessageKind("canCommit"),
@@ -74,9 +77,12 @@ type atomicCommitSettings struct {
 
 func openAtomicCommitProtocol(p *sim.Place, o Options,
 	three bool) (func(sim.Node) sim.Process, error) {
-	c := &atomicCommitSettings{runConfig: p, threePhase: three,
+	c := &atomicCommitSettings{
+		runConfig:       p,
+		threePhase:      three,
 		retransmitAfter: parseDelay(o.Word("retransmit")),
-		sites:           p.With(sim.Coordinator | sim.Participant)}
+		sites:           p.With(sim.Coordinator | sim.Participant),
+	}
 	coordinators := p.With(sim.Coordinator)
 	if len(coordinators) != 1 || len(p.With(sim.Participant)) != len(c.sites)-1 ||
 		len(c.sites) < 2 {
@@ -104,8 +110,12 @@ const (
 func (p transactionPhase) decided() bool { return p >= txnPhaseCommitted }
 
 // messageKindByPhase maps each phase to the kind of message that moves other sites to it.
-var messageKindByPhase = [...]uint8{txnPhaseWaiting: msgCanCommit,
-	txnPhasePreCommitted: msgPreCommit, txnPhaseCommitted: msgDoCommit, txnPhaseAborted: msgAbort}
+var messageKindByPhase = [...]uint8{
+	txnPhaseWaiting:      msgCanCommit,
+	txnPhasePreCommitted: msgPreCommit,
+	txnPhaseCommitted:    msgDoCommit,
+	txnPhaseAborted:      msgAbort,
+}
 
 // phaseName returns the name of phase p as the state table shows it for this site.
 func (s *atomicCommitSite) phaseName(p transactionPhase) string {

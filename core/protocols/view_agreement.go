@@ -36,13 +36,19 @@ type viewChangeProposer struct {
 }
 
 func newViewChangeAcceptor(view int64) viewChangeAcceptor {
-	return viewChangeAcceptor{nextView: view, promisedBallot: sim.NoNumber,
-		acceptedBallot: sim.NoNumber}
+	return viewChangeAcceptor{
+		nextView:       view,
+		promisedBallot: sim.NoNumber,
+		acceptedBallot: sim.NoNumber,
+	}
 }
 
 func newViewChangeProposer() viewChangeProposer {
-	return viewChangeProposer{ballot: sim.NoNumber, highestUsedBallot: sim.NoNumber,
-		adoptedBallot: sim.NoNumber}
+	return viewChangeProposer{
+		ballot:            sim.NoNumber,
+		highestUsedBallot: sim.NoNumber,
+		adoptedBallot:     sim.NoNumber,
+	}
 }
 
 // resetPaxosForNextView resets the Paxos state for the next view, unless agreement on that view has
@@ -180,6 +186,7 @@ func (s *viewChangeServer) onPaxosMessage(m *sim.Message, out *sim.Out) {
 		s.fetchView(m.From, out)
 		return
 	}
+
 	s.resetPaxosForNextView()
 	switch m.Kind {
 	case msgPrepare:
@@ -254,18 +261,21 @@ func (s *viewChangeServer) onPromise(m *sim.Message, out *sim.Out) {
 	if m.N != s.ballot || from == 0 {
 		return
 	}
+
 	s.promises |= from
 	if s.proposedView != 0 {
 		// This promise arrived after the majority, but its sender's vote may still be needed.
 		s.send(msgAccept, from, out)
 		return
 	}
+
 	if m.VA != 0 && m.NA > s.adoptedBallot {
 		s.adoptedBallot, s.adoptedValue = m.NA, m.VA
 	}
 	if !s.isMajorityOfVoters(s.promises) {
 		return
 	}
+
 	s.proposedView = s.adoptedValue
 	if s.proposedView == 0 {
 		view := formatView(s.runConfig, s.nextView, s.unsuspectedServers())

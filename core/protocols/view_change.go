@@ -30,28 +30,42 @@ var viewChangeProtocol = Protocol{
 		{Name: "start-delay", Values: []string{"id*30ms", "never", "RANGE", "id*RANGE"},
 			Doc: "how long a server waits after it suspects the leader before it tries to lead"},
 	},
-	Kinds: []Kind{requestMsgKind, replyMsgKind, withViewNumberField(prepareMsgKind, "n"),
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
+		withViewNumberField(prepareMsgKind, "n"),
 		withViewNumberField(promiseMsgKind, "n_a", "v_a"),
 		withViewNumberField(acceptMsgKind, "n", "v"), acceptedMsgKind, chosenMsgKind,
 		{Name: "forward", Words: Words{"forward"}, Fields: []string{"v", "seq", "n"}},
-		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}}},
-	Rows: []Row{promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
+		{Name: "fetch", Words: Words{"fetch"}, Fields: []string{"seq"}},
+	},
+	Rows: []Row{
+		promisedDisplayRow, acceptedDisplayRow, acceptedValueDisplayRow,
 		proposalNumberDisplayRow, proposedValueDisplayRow, decidedDisplayRow, chosenValueDisplayRow,
-		viewDisplayRow, primaryDisplayRow, commandHistoryDisplayRow, replyDisplayRow},
-	Tables: [6][]string{1: {"accepted", "accepted_value", "promised", "done", "view", "primary",
-		"state"}},
+		viewDisplayRow, primaryDisplayRow, commandHistoryDisplayRow, replyDisplayRow,
+	},
+	Tables: [6][]string{1: {
+		"accepted", "accepted_value", "promised", "done", "view", "primary",
+		"state",
+	}},
 	Timers: []string{"retry", "phase", "start"},
 	Fields: []string{"promised", "accepted", "n", "view"},
-	Checks: append([]string{"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
-		"one-primary", "decides", "livelock"}, commandExecutionCheckNames...),
+	Checks: append([]string{
+		"chosen-once", "valid", "learn", "promise", "unique", "safe-proposal",
+		"one-primary", "decides", "livelock",
+	}, commandExecutionCheckNames...),
 	Acts:     Executes | Learns | Accepts | Promises | Leads | Rounds,
 	To:       "the first server that is not suspected",
 	MaxNodes: 10, // the last digit of a proposal number identifies the node
 	Client:   true,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		servers := p.With(sim.Server)
-		return Judged{Acceptors: servers, Quorum: len(servers)/2 + 1, Accept: msgAccept + 1,
-			AcceptPromises: true}
+		return Judged{
+			Acceptors:      servers,
+			Quorum:         len(servers)/2 + 1,
+			Accept:         msgAccept + 1,
+			AcceptPromises: true,
+		}
 	},
 	Open: openViewChangeProtocol,
 }
@@ -109,20 +123,27 @@ func openViewChangeProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process
 	if len(servers) == 0 {
 		return nil, Error("view-change needs servers: servers 0..4")
 	}
-	s := &viewChangeSettings{skipsConsensus: o.Word("agree") == "local",
-		majorityRule: o.Word("majority"), campaignDelay: parseDelay(o.Word("start-delay"))}
+
+	s := &viewChangeSettings{
+		skipsConsensus: o.Word("agree") == "local",
+		majorityRule:   o.Word("majority"),
+		campaignDelay:  parseDelay(o.Word("start-delay")),
+	}
 	var err error
 	if s.ballotNumbering, err = newBallotNumbering(p, "karp"); err != nil {
 		return nil, err
 	}
+
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&sim.Server == 0 {
 			c := newClient(p, servers)
 			c.sendsToOneServer = true
 			return &clientWithLastReplyRow{c, viewDisplayRowReply}
 		}
-		return &viewChangeServer{viewChangeSettings: s,
-			primaryBackupReplicator: newPrimaryBackupReplicator(p, n, servers)}
+		return &viewChangeServer{
+			viewChangeSettings:      s,
+			primaryBackupReplicator: newPrimaryBackupReplicator(p, n, servers),
+		}
 	}, nil
 }
 
@@ -313,9 +334,11 @@ func (s *viewChangeServer) Rows(cells []sim.Cell) {
 func (s *viewChangeServer) AppendState(dst []byte) []byte {
 	names := &s.runConfig.Log.Names
 	dst = s.primaryBackupReplicator.encodeState(dst)
-	for _, x := range [...]int64{s.view, s.nextView, s.promisedBallot, s.acceptedBallot, s.ballot,
+	for _, x := range [...]int64{
+		s.view, s.nextView, s.promisedBallot, s.acceptedBallot, s.ballot,
 		s.highestUsedBallot, s.adoptedBallot, int64(s.suspectedNodes), int64(s.reachableNonMembers),
-		int64(s.voters), int64(s.promises), int64(s.accepts)} {
+		int64(s.voters), int64(s.promises), int64(s.accepts),
+	} {
 		dst = appendUint64(dst, uint64(x))
 	}
 	for _, n := range s.members {

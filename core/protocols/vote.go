@@ -24,14 +24,18 @@ var majorityVoteProtocol = Protocol{
 		Doc: "how an acceptor votes: once; for every proposal; or once, after the proposer has " +
 			"asked a majority for its votes and adopted the one with the highest number"}},
 	Kinds: []Kind{prepareMsgKind, promiseMsgKind, acceptMsgKind, acceptedMsgKind},
-	Rows: []Row{acceptedDisplayRow, acceptedValueDisplayRow, proposalNumberDisplayRow,
-		proposedValueDisplayRow, chosenValueDisplayRow},
+	Rows: []Row{
+		acceptedDisplayRow, acceptedValueDisplayRow, proposalNumberDisplayRow,
+		proposedValueDisplayRow, chosenValueDisplayRow,
+	},
 	Tables: [6][]string{
 		2: {"accepted", "accepted_value", "value"},
 	},
 	Fields: []string{"accepted", "n", "value"},
-	Checks: []string{"agree", "chosen-once", "valid", "learn", "stable", "unique", "decides",
-		"no-progress"},
+	Checks: []string{
+		"agree", "chosen-once", "valid", "learn", "stable", "unique", "decides",
+		"no-progress",
+	},
 	MaxNodes: paxos.MaxNodes,
 	Judged: func(p *sim.Place, _ Options) Judged {
 		acceptors := p.With(sim.Acceptor)
@@ -64,8 +68,12 @@ type majorityVoteSettings struct {
 }
 
 func openMajorityVoteProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	s := &majorityVoteSettings{runConfig: p, votingRule: o.Word("mode"),
-		acceptors: p.With(sim.Acceptor), voteRecipients: p.With(sim.Learner | sim.Proposer)}
+	s := &majorityVoteSettings{
+		runConfig:      p,
+		votingRule:     o.Word("mode"),
+		acceptors:      p.With(sim.Acceptor),
+		voteRecipients: p.With(sim.Learner | sim.Proposer),
+	}
 	if len(s.acceptors) == 0 || len(p.With(sim.Proposer)) == 0 {
 		return nil, Error("vote needs a proposer and an acceptor: servers S1 S2 S3, " +
 			"or proposers P1 and acceptors A1 A2 A3")

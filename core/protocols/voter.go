@@ -50,8 +50,10 @@ func (vn *majorityVoteNode) boot(d *sim.Disk) {
 	vn.acceptedBallot, vn.ownBallot = noNumberedValue, noNumberedValue
 	vn.adoptedBallot, vn.proposedBallot = noNumberedValue, noNumberedValue
 	if b := d.Field(voterDiskFieldAccepted); b != nil {
-		vn.acceptedBallot = numberedValue{int64(getUint64(b)),
-			vn.runConfig.Log.Names.OfBytes(b[8:])}
+		vn.acceptedBallot = numberedValue{
+			int64(getUint64(b)),
+			vn.runConfig.Log.Names.OfBytes(b[8:]),
+		}
 	}
 	vn.highestSeenBallot = vn.acceptedBallot.number
 	if b := d.Field(voterDiskFieldBallot); b != nil {
@@ -226,8 +228,13 @@ func (vn *majorityVoteNode) valueText(v sim.Value) string { return vn.runConfig.
 
 // AppendState implements sim.Process.
 func (vn *majorityVoteNode) AppendState(dst []byte) []byte {
-	for _, b := range [...]numberedValue{vn.acceptedBallot, vn.ownBallot,
-		vn.adoptedBallot, vn.proposedBallot, {vn.highestSeenBallot, vn.chosenValue}} {
+	for _, b := range [...]numberedValue{
+		vn.acceptedBallot,
+		vn.ownBallot,
+		vn.adoptedBallot,
+		vn.proposedBallot,
+		{vn.highestSeenBallot, vn.chosenValue},
+	} {
 		dst = append(append(appendUint64(dst, uint64(b.number)), vn.valueText(b.value)...), 0)
 	}
 	dst = appendUint64(dst, vn.prepareResponders.nodes)

@@ -28,8 +28,10 @@ var waitForLearnProtocol = Protocol{
 		if n := len(p.With(sim.Server)); n != 2 && n != 3 {
 			return nil, Error("wait-for-learn needs two or three servers: servers S1 S2 S3")
 		}
-		return failoverNodeConstructor(&failoverSettings{allowsTakeover: true,
-			retransmitAfter: parseDelay(o.Word("retransmit")).timeRange}, p), nil
+		return failoverNodeConstructor(&failoverSettings{
+			allowsTakeover:  true,
+			retransmitAfter: parseDelay(o.Word("retransmit")).timeRange,
+		}, p), nil
 	},
 }
 

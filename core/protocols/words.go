@@ -41,10 +41,16 @@ var (
 // The accept message and its acknowledgment for the simple leader-based protocols. They have a
 // sequence number but no round number.
 var (
-	ballotlessAcceptMsgKind = Kind{Name: "accept", Fields: []string{"v", "seq"},
-		Words: acceptMsgKind.Words}
-	ballotlessAcceptedMsgKind = Kind{Name: "accepted", Fields: []string{"v", "seq"},
-		Words: acceptedMsgKind.Words}
+	ballotlessAcceptMsgKind = Kind{
+		Name:   "accept",
+		Fields: []string{"v", "seq"},
+		Words:  acceptMsgKind.Words,
+	}
+	ballotlessAcceptedMsgKind = Kind{
+		Name:   "accepted",
+		Fields: []string{"v", "seq"},
+		Words:  acceptedMsgKind.Words,
+	}
 )
 
 // None returns the notation for "no value" and "no number" in the given vocabulary.
@@ -55,17 +61,31 @@ func None(vocabulary int) (value, number string) {
 // The rows of the state tables. Each row is a variable, with its name in every notation of
 // [Vocabularies].
 var (
-	promisedDisplayRow = Row{Name: "promised", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
-		Words: Words{"promised", "n_h", "max_proposal_number", "promised", "T_max", "rnd"}}
-	acceptedDisplayRow = Row{Name: "accepted", None: Words{"nil", "-1", "nil", "nil", "0", "nil"},
-		Words: Words{"accepted", "n_a", "accepted_proposal", "accepted", "T_store", "vrnd"}}
-	acceptedValueDisplayRow = Row{Name: "accepted_value",
+	promisedDisplayRow = Row{
+		Name:  "promised",
+		None:  Words{"nil", "-1", "nil", "nil", "0", "nil"},
+		Words: Words{"promised", "n_h", "max_proposal_number", "promised", "T_max", "rnd"},
+	}
+	acceptedDisplayRow = Row{
+		Name:  "accepted",
+		None:  Words{"nil", "-1", "nil", "nil", "0", "nil"},
+		Words: Words{"accepted", "n_a", "accepted_proposal", "accepted", "T_store", "vrnd"},
+	}
+	acceptedValueDisplayRow = Row{
+		Name:  "accepted_value",
 		None:  Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
-		Words: Words{"accepted_value", "v_a", "accepted_value", "accepted_value", "C", "vval"}}
-	proposalNumberDisplayRow = Row{Name: "n", None: Words{"nil", "nil", "nil", "nil", "0", "nil"},
-		Words: Words{"n", "n", "n", "n", "t", "n"}}
-	proposedValueDisplayRow = Row{Name: "v", None: Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
-		Words: Words{"v", "v", "v", "v", "c", "v"}}
+		Words: Words{"accepted_value", "v_a", "accepted_value", "accepted_value", "C", "vval"},
+	}
+	proposalNumberDisplayRow = Row{
+		Name:  "n",
+		None:  Words{"nil", "nil", "nil", "nil", "0", "nil"},
+		Words: Words{"n", "n", "n", "n", "t", "n"},
+	}
+	proposedValueDisplayRow = Row{
+		Name:  "v",
+		None:  Words{"nil", "nil", "nil", "nil", "⊥", "nil"},
+		Words: Words{"v", "v", "v", "v", "c", "v"},
+	}
 	chosenValueDisplayRow    = newDisplayRow("value")
 	decidedDisplayRow        = newDisplayRow("done")
 	viewDisplayRow           = newDisplayRow("view")

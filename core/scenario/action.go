@@ -16,6 +16,7 @@ import (
 func (r *Run) performAction(s *Step) {
 	r.World.Line = uint32(s.Pos.Line)
 	defer func() { r.World.Line = 0 }()
+
 	// A repeating send (`every 5s`) looks up the leader before each command, so it can begin while
 	// there is no leader.
 	if a, ok := s.Action.(*Send); ok && a.Every > 0 {
@@ -26,6 +27,7 @@ func (r *Run) performAction(s *Step) {
 		r.recordStepResult(s, "there is no leader")
 		return
 	}
+
 	switch a := s.Action.(type) {
 	case *Send:
 		r.sendCommands(s, a)
@@ -68,6 +70,7 @@ func (r *Run) performAction(s *Step) {
 	default:
 		r.performClusterAction(s)
 	}
+
 	r.runChecks()
 }
 
@@ -209,6 +212,7 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 	if a.HasTo && len(a.To) == 0 {
 		return
 	}
+
 	for _, c := range r.nodesByName(a.Clients) {
 		for i := range a.Commands {
 			// Check the event limit here, because one line can issue ten thousand commands before
@@ -216,6 +220,7 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 			if r.exceedsEventLimit() {
 				return
 			}
+
 			text := a.Commands[i].Text
 			if wrong := protocols.CheckCommand(&r.cluster.Machine, text); wrong != "" {
 				r.recordStepResult(s, "`"+text+"` is not a command of the state machine "+
@@ -226,8 +231,12 @@ func (r *Run) sendCommands(s *Step, a *Send) {
 				r.recordStepResult(s, "`"+r.Protocol.Name+"` has no clients")
 				continue
 			}
-			in := sim.Input{Kind: sim.Request, Peers: r.nodesByName(a.To),
-				Value: r.issueCommand(c, text)}
+
+			in := sim.Input{
+				Kind:  sim.Request,
+				Peers: r.nodesByName(a.To),
+				Value: r.issueCommand(c, text),
+			}
 			if refusal := r.setCommandSize(in.Value, a.Bytes); refusal != "" {
 				r.recordStepResult(s, refusal)
 				return
@@ -380,6 +389,7 @@ func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
 			}
 			name = order[i]
 		}
+
 		x, err := strconv.ParseInt(f.Value, 10, 64)
 		if err != nil {
 			x = sim.NoNumber
@@ -387,6 +397,7 @@ func (r *Run) fillForgedFields(m *sim.Message, fields []Field) string {
 		if !slices.Contains(order, name) {
 			return "`" + r.messageKind(m.Kind).Name + "` has no field `" + name + "`"
 		}
+
 		switch name {
 		case "n":
 			m.N = x

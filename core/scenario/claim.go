@@ -193,12 +193,14 @@ func (r *Run) evalStateVarClaim(c *RowsAre) (met bool, detail string, err *Error
 		met = r.compareStateVar(n, row, c.Row, c.Op, strings.Join(c.Values, " "))
 		return met != c.Not, r.describeStateVar(n, row, c.Row), nil
 	}
+
 	var have []sim.Node
 	for i := range r.cluster.Nodes {
 		if r.readStateVar(sim.Node(i), row) != trace.Absent {
 			have = append(have, sim.Node(i))
 		}
 	}
+
 	met = len(have) > 0 && (len(c.Values) == 1 || len(c.Values) == len(have))
 	var found []string
 	for i, n := range have {
@@ -208,6 +210,7 @@ func (r *Run) evalStateVarClaim(c *RowsAre) (met bool, detail string, err *Error
 		}
 		found = append(found, r.formatStateValue(r.readStateVar(n, row), row, c.Row))
 	}
+
 	if len(have) == 0 {
 		return false, "no node has a state variable " + c.Row, nil
 	}

@@ -35,6 +35,7 @@ func (r *Run) trackCondition(c *Condition) (*conditionTracker, *Error) {
 	if c.Node != "" {
 		w.node = r.nodeByName(c.Node)
 	}
+
 	var err *Error
 	switch c.Kind {
 	case Suspects:

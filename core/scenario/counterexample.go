@@ -74,6 +74,7 @@ func (cw *counterexampleWriter) reorderTransitions() {
 	if cw.search.Actors {
 		return
 	}
+
 	for i := range cw.steps {
 		p := &cw.steps[i]
 		for j := range cw.steps {
@@ -82,6 +83,7 @@ func (cw *counterexampleWriter) reorderTransitions() {
 			}
 		}
 	}
+
 	var sorted []searchTransition
 	for len(sorted) < len(cw.steps) {
 		i := slices.IndexFunc(cw.steps, func(p searchTransition) bool {
@@ -99,9 +101,11 @@ func (cw *counterexampleWriter) reorderTransitions() {
 			}
 			cw.steps[i].needsForgedMessages = cw.steps[i].Kind == explore.MoveGather
 		}
+
 		cw.steps[i].placedInOutput = true
 		sorted = append(sorted, cw.steps[i])
 	}
+
 	cw.steps = sorted
 }
 
@@ -122,6 +126,7 @@ func (cw *counterexampleWriter) transitionDependsOn(i, j int) bool {
 	if p.Node != q.Node {
 		return false
 	}
+
 	proposes := func(x *searchTransition) bool {
 		return x.Kind == explore.MoveStart || x.Kind == explore.MoveGather ||
 			(x.Kind == explore.MoveRestart && x.N != sim.NoNumber)
@@ -131,6 +136,7 @@ func (cw *counterexampleWriter) transitionDependsOn(i, j int) bool {
 	if !proposes(p) || !proposes(q) {
 		return j < i
 	}
+
 	if p.Round != q.Round {
 		return p.Round > q.Round
 	}
@@ -156,8 +162,12 @@ func (cw *counterexampleWriter) writeTransition(p *searchTransition) {
 			kind = sim.ChooseCopy
 		}
 		if f := cw.inFlightIndex(p.Messages[0]); f >= 0 {
-			cw.performSimAction(sim.Choice{Kind: kind, Node: p.Node, Flight: f,
-				ID: w.Message(f).ID})
+			cw.performSimAction(sim.Choice{
+				Kind:   kind,
+				Node:   p.Node,
+				Flight: f,
+				ID:     w.Message(f).ID,
+			})
 		}
 	case explore.MoveFire:
 		cw.performSimAction(sim.Choice{Kind: sim.ChooseFire, Node: p.Node, Timer: p.Timer})
@@ -347,10 +357,14 @@ func (cw *counterexampleWriter) forgeMessage(m int32) {
 	kind := &r.Protocol.Kinds[x.Kind]
 	var fields []string
 	for _, f := range kind.Fields {
-		text := map[string]string{"n": formatNumber(x.N), "n_a": formatNumber(x.NA),
-			"seq": formatNumber(x.Seq), "max": formatNumber(x.Max),
+		text := map[string]string{
+			"n":   formatNumber(x.N),
+			"n_a": formatNumber(x.NA),
+			"seq": formatNumber(x.Seq),
+			"max": formatNumber(x.Max),
 			"v":   cw.simulation.Log.Names.Text(x.V),
-			"v_a": cw.simulation.Log.Names.Text(x.VA)}[f]
+			"v_a": cw.simulation.Log.Names.Text(x.VA),
+		}[f]
 		if text != "" {
 			fields = append(fields, f+"="+text)
 		}

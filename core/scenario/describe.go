@@ -24,17 +24,20 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 	w.Uint("seed", h.Seed)
 	w.String("words", h.Words)
 	w.Int("openAt", int64(r.firstDisplayedEvent()))
+
 	w.Open("withheld", '[')
 	for _, event := range r.staleNoteEvents() {
 		w.Int("", int64(event))
 	}
 	w.Close(']')
+
 	schedule := "timed"
 	if h.ByHand {
 		schedule = "by-hand"
 	}
 	w.String("schedule", schedule)
 	w.Bool("servesClients", r.Protocol.Client)
+
 	w.Open("nodes", '[')
 	for i, name := range r.cluster.Nodes {
 		w.Open("", '{')
@@ -44,15 +47,18 @@ func (r *Run) AppendDescription(dst []byte) []byte {
 		w.Close('}')
 	}
 	w.Close(']')
+
 	w.Strings("vocabularies", protocols.Vocabularies)
 	r.writeNoVoteSymbolsJSON(w)
 	r.writeMessageKindsJSON(w)
 	r.writeStateVarsJSON(w)
+
 	w.Open("tables", '{')
 	for i, rows := range r.Protocol.Tables {
 		w.Strings(protocols.Vocabularies[i], rows)
 	}
 	w.Close('}')
+
 	w.Strings("timers", r.Protocol.Timers)
 	w.Strings("fields", r.Protocol.Fields)
 	w.Strings("shapes", syntax.Shapes)
@@ -100,8 +106,10 @@ func (r *Run) roleNames(n int) []string {
 		names = append(names, "server")
 		has &^= allServerRoles
 	}
-	for i, name := range [...]string{"server", "proposer", "acceptor", "learner", "client",
-		"coordinator", "participant", "spare"} {
+	for i, name := range [...]string{
+		"server", "proposer", "acceptor", "learner", "client",
+		"coordinator", "participant", "spare",
+	} {
 		if has&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -254,6 +262,7 @@ func (r *Run) Table(all bool) Table {
 			names = append(names, r.stateVars[i].Name)
 		}
 	}
+
 	for _, name := range names {
 		row := r.stateVarIndex(name)
 		word := r.stateVars[row].Words.In(v)
@@ -264,10 +273,12 @@ func (r *Run) Table(all bool) Table {
 				cells[n], there = r.formatStateValue(c, row, word), true
 			}
 		}
+
 		if there {
 			t.Rows, t.Cells = append(t.Rows, word), append(t.Cells, cells)
 		}
 	}
+
 	return t
 }
 

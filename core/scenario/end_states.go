@@ -52,8 +52,10 @@ func (s *Search) prepareEndStateClaims() {
 	for _, o := range s.expectationOutcomes() {
 		if c, ok := o.Expect.Claim.(*Ends); ok {
 			s.endStates.claims = append(s.endStates.claims,
-				endStateClaim{Ends: c,
-					decidableFromVotes: s.canEvalFromAcceptorVotes(&c.Condition)})
+				endStateClaim{
+					Ends:               c,
+					decidableFromVotes: s.canEvalFromAcceptorVotes(&c.Condition),
+				})
 		}
 	}
 	s.endStates.done = len(s.endStates.claims) == 0
@@ -100,6 +102,7 @@ func (s *Search) checkEndState(state int) (states int) {
 			}
 			cost = replayCostInSearchStates
 		}
+
 		if holds {
 			c.numSatisfyingStates++
 		}

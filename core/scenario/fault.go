@@ -212,8 +212,12 @@ type crashOnWrite struct {
 // armCrashOnWrite arranges for nodes to crash when they write a matching record.
 func (r *Run) armCrashOnWrite(s *Step, a *Crash) {
 	for _, n := range r.nodesByName(a.Nodes) {
-		r.crashesOnWrite = append(r.crashesOnWrite, &crashOnWrite{step: s, node: n,
-			recordSelector: a.Record, tornWriteMode: sim.Tear(a.Writing)})
+		r.crashesOnWrite = append(r.crashesOnWrite, &crashOnWrite{
+			step:           s,
+			node:           n,
+			recordSelector: a.Record,
+			tornWriteMode:  sim.Tear(a.Writing),
+		})
 	}
 	// The hook is called for every record written, so install it only when a step needs it.
 	if len(r.crashesOnWrite) > 0 {

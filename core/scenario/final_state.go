@@ -22,8 +22,11 @@ type finalState struct {
 
 // Keep stores the final state of r under the name of its `case` block.
 func (f *Finals) Keep(r *Run) {
-	x := finalState{caseName: r.Scenario.Case, nodeNames: r.cluster.Nodes,
-		chosenValues: r.chosenValues()}
+	x := finalState{
+		caseName:     r.Scenario.Case,
+		nodeNames:    r.cluster.Nodes,
+		chosenValues: r.chosenValues(),
+	}
 	for i := range x.nodeNames {
 		x.nodeStates = append(x.nodeStates, r.World.AppendNode(nil, sim.Node(i)))
 	}
@@ -50,6 +53,7 @@ func (r *Run) evalSameNodeStateClaim(c *SameState) (met bool, detail string, err
 		met, detail = r.stateMachinesEqual(r.nodesByName(c.Nodes))
 		return met != c.Different, detail, nil
 	}
+
 	old, err := r.finalStateOf(c.Case)
 	if err != nil {
 		return false, "", err
@@ -64,6 +68,7 @@ func (r *Run) evalSameNodeStateClaim(c *SameState) (met bool, detail string, err
 			}
 		}
 	}
+
 	if c.Different {
 		met = !met
 	}

@@ -39,6 +39,7 @@ func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
 	if v == Release {
 		want, what = (*sim.Flight).Held, "held"
 	}
+
 	for _, wide := range [...]messageMatcher{between, near, any} {
 		if texts := r.listMessagesInFlight(&wide, want); texts != "" {
 			return what + ": " + texts
@@ -99,6 +100,7 @@ func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
 	if fit < 2 {
 		return
 	}
+
 	w := r.errorAt(s.Pos, "`*` matches any one node, not every node: this step affects one of "+
 		strconv.Itoa(fit)+" messages", "")
 	verb := a.Verb.String() + " "

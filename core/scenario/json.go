@@ -70,10 +70,12 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 		first = s.Breaks[0]
 		counterexample = first.Counterexample()
 	}
+
 	w.Open("", '{')
 	w.Int("line", int64(s.Explore.Pos.Line))
 	w.String("text", s.Explore.Text)
 	s.writeBoundsAndClaims(w)
+
 	w.Int("states", int64(r.Distinct))
 	w.Int("generated", int64(r.Generated))
 	w.Int("depth", int64(r.Depth))
@@ -81,6 +83,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	w.Int("ends", int64(r.Terminal))
 	w.Int("stuck", int64(r.Stuck))
 	w.Int("shortest", int64(first.Shortest))
+
 	if what, asked, all := s.Judging(); what != "" {
 		w.String("judging", what)
 		w.Int("asked", int64(asked))
@@ -97,6 +100,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 	w.String("detail", s.Text())
 	w.String("judged", s.Judged())
 	w.String("counterexample", counterexample)
+
 	w.Open("violations", '[')
 	for i := range s.Breaks {
 		s.Breaks[i].writeJSON(w)
@@ -107,6 +111,7 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 		s.Reached[i].writeJSON(w)
 	}
 	w.Close(']')
+
 	w.Close('}')
 }
 

@@ -27,8 +27,13 @@ const (
 
 // newMessageMatcher prepares a selector. It fails if the protocol has no such message type.
 func (r *Run) newMessageMatcher(s *Selector) (messageMatcher, *Error) {
-	m := messageMatcher{kinds: r.messageKindSet(s.Kind), fields: s.Fields, ordinal: s.N,
-		from: allNodesMask, to: allNodesMask}
+	m := messageMatcher{
+		kinds:   r.messageKindSet(s.Kind),
+		fields:  s.Fields,
+		ordinal: s.N,
+		from:    allNodesMask,
+		to:      allNodesMask,
+	}
 	if m.kinds == 0 {
 		return m, r.errorAt(s.Pos, "`"+r.Protocol.Name+"` has no message `"+s.Kind+"`",
 			syntax.QuoteAll(messageKindNames(r.Protocol)))
@@ -107,14 +112,33 @@ type messageFields struct {
 }
 
 func fieldsOfMessage(m *sim.Message) messageFields {
-	return messageFields{kind: m.Kind, from: m.From, to: m.To, ballot: m.N, acceptedBallot: m.NA,
-		slot: m.Seq, maxBallot: m.Max, value: m.V, acceptedValue: m.VA, history: m.H}
+	return messageFields{
+		kind:           m.Kind,
+		from:           m.From,
+		to:             m.To,
+		ballot:         m.N,
+		acceptedBallot: m.NA,
+		slot:           m.Seq,
+		maxBallot:      m.Max,
+		value:          m.V,
+		acceptedValue:  m.VA,
+		history:        m.H,
+	}
 }
 
 func fieldsOfTraceRecord(r *trace.Record) messageFields {
-	return messageFields{kind: r.Type - 1, from: r.From, to: r.To, ballot: r.Ballot,
-		acceptedBallot: r.VBallot, maxBallot: r.VBallot, slot: r.Slot, value: r.Value,
-		acceptedValue: r.VValue, history: r.State}
+	return messageFields{
+		kind:           r.Type - 1,
+		from:           r.From,
+		to:             r.To,
+		ballot:         r.Ballot,
+		acceptedBallot: r.VBallot,
+		maxBallot:      r.VBallot,
+		slot:           r.Slot,
+		value:          r.Value,
+		acceptedValue:  r.VValue,
+		history:        r.State,
+	}
 }
 
 // matchesMessage reports whether m matches s, ignoring any #n in the selector.

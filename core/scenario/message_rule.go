@@ -45,12 +45,19 @@ func (r *Run) performMessageAction(s *Step, a *Move) {
 		r.recordStepResult(s, err.Problem+"; expected "+err.Wanted)
 		return
 	}
+
 	switch a.Reach {
 	case All:
 		r.applyVerbToAllMessages(s, a, &m)
 	case Every:
-		x := &messageRule{step: s, matcher: m, action: a.Verb, delay: sim.Micros(a.By),
-			expiryKind: a.Until, expiresAt: sim.Micros(a.UntilTime)}
+		x := &messageRule{
+			step:       s,
+			matcher:    m,
+			action:     a.Verb,
+			delay:      sim.Micros(a.By),
+			expiryKind: a.Until,
+			expiresAt:  sim.Micros(a.UntilTime),
+		}
 		if moved := r.applyVerbToAllMessages(s, a, &m); a.Verb == Hold {
 			x.heldMessages = moved
 		}
@@ -106,6 +113,7 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 	if i < 0 && a.Verb == Deliver {
 		i = r.oldestInFlight(&m, (*sim.Flight).Held)
 	}
+
 	if i >= 0 {
 		refusal := r.actOnMessage(i, a.Verb, sim.Micros(a.By))
 		if refusal != "" {
@@ -114,6 +122,7 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 		r.recordStepResult(s, refusal)
 		return
 	}
+
 	// Fail now, with a helpful message, if no matching message can appear later. That is the case
 	// if the run is scheduled manually, if the verb is `release` (a new message is not held), or if
 	// the message selected by #n has already been sent.
@@ -125,8 +134,14 @@ func (r *Run) applyVerbToOldestMessage(s *Step, a *Move, m messageMatcher) {
 		r.recordStepResult(s, reason)
 		return
 	}
-	r.messageRules = append(r.messageRules, &messageRule{step: s, matcher: m, action: a.Verb,
-		delay: sim.Micros(a.By), oneShot: true})
+
+	r.messageRules = append(r.messageRules, &messageRule{
+		step:    s,
+		matcher: m,
+		action:  a.Verb,
+		delay:   sim.Micros(a.By),
+		oneShot: true,
+	})
 }
 
 // messageFilterForVerb returns a filter for the messages in flight that the verb can apply to.
@@ -148,6 +163,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 	if a.Verb == Deliver { // `deliver all` includes held messages
 		want = func(*sim.Flight) bool { return true }
 	}
+
 	only := uint32(0)
 	if m.ordinal > 0 {
 		only = r.nthMessageID(m)
@@ -155,6 +171,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 			return nil
 		}
 	}
+
 	var all []inFlightMessageID
 	r.World.Flights(func(i int, f *sim.Flight) bool {
 		r.evalCost += costPerConditionEval
@@ -165,6 +182,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 		}
 		return true
 	})
+
 	for _, f := range all {
 		// A delivery makes its receiver act, so a listed message may no longer be in flight.
 		if !r.World.InFlight(f.index, f.id) || r.exceedsEventLimit() {
@@ -177,6 +195,7 @@ func (r *Run) applyVerbToAllMessages(s *Step, a *Move,
 			r.recordStepResult(s, refusal)
 		}
 	}
+
 	return moved
 }
 
@@ -213,6 +232,7 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 		}
 		x.expiryCondition = cond
 	}
+
 	// `release every` ends each earlier `hold every` rule whose messages it all matches. If a
 	// broader `hold every` remains, the release stays active as an exception to it. An example is
 	// `hold every accept` followed by `release every accept S1 -> S2`.
@@ -228,6 +248,7 @@ func (r *Run) addMessageRule(a *Move, x *messageRule) {
 			return
 		}
 	}
+
 	r.messageRules = append(r.messageRules, x)
 }
 
@@ -368,6 +389,7 @@ func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
 		if msg := fieldsOfMessage(m); !r.matchesMessage(&x.matcher, &msg) {
 			continue
 		}
+
 		if n := x.matcher.ordinal; n > 0 {
 			before := r.countSentMessages(&x.sendCounter, &x.matcher)
 			// A message that is about to be sent is not in the trace yet, so add it to the count.
@@ -378,10 +400,12 @@ func (r *Run) shouldCrashOnSend(m *sim.Message, sent bool) bool {
 				continue
 			}
 		}
+
 		x.expired = true
 		r.World.Line = uint32(x.step.Pos.Line)
 		return true
 	}
+
 	return false
 }
 
@@ -399,6 +423,7 @@ func (r *Run) expireMessageRules() {
 			over = append(over, x)
 		}
 	}
+
 	for _, x := range over {
 		for _, f := range x.heldMessages {
 			// If two rules hold the same message, only the first one records it in heldMessages.
@@ -408,6 +433,7 @@ func (r *Run) expireMessageRules() {
 			}
 		}
 	}
+
 	if over != nil {
 		r.messageRules = slices.DeleteFunc(r.messageRules, func(x *messageRule) bool {
 			return x.expired

@@ -20,6 +20,7 @@ func (r *Run) staleNoteEvents() (events []int) {
 	if !r.scriptDone && !r.Ended() {
 		return nil
 	}
+
 	notes := map[int]*Step{} // by line
 	lastNote := 0
 	for i, s := range r.statements {
@@ -32,6 +33,7 @@ func (r *Run) staleNoteEvents() (events []int) {
 	if len(notes) == 0 {
 		return nil
 	}
+
 	trusted := r.lastEventMatchingNotes(lastNote)
 	// Both a `control` block and Setup.Protocol run the steps under another protocol.
 	replaced := r.protocolOverridden || r.isControlExperiment
@@ -45,6 +47,7 @@ func (r *Run) staleNoteEvents() (events []int) {
 			events = append(events, i)
 		}
 	}
+
 	return events
 }
 

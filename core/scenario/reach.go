@@ -30,12 +30,14 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 	if err != nil {
 		return err
 	}
+
 	parts := 0
 	for _, x := range claims {
 		c, ok := x.Claim.(*Reachable)
 		if !ok {
 			continue
 		}
+
 		var all explore.Condition
 		for i := range c.Parts {
 			p, err := sub.searchPredicate(&c.Parts[i])
@@ -44,6 +46,7 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 			}
 			all = append(all, p)
 		}
+
 		s.reachabilityClaims = append(s.reachabilityClaims, c)
 		s.modelConfig.Conditions = append(s.modelConfig.Conditions, all)
 		parts += len(all)
@@ -52,6 +55,7 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 				"another `explore` line for the rest")
 		}
 	}
+
 	return nil
 }
 
@@ -65,6 +69,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	if err == nil {
 		err = r.rejectVacuousCondition(c)
 	}
+
 	switch c.Kind {
 	case RowIs, Is, Suspects:
 		if err == nil && c.Kind == RowIs && r.readStateVar(w.node, w.stateVar) == trace.Absent {
@@ -97,6 +102,7 @@ func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 		}
 		p.Fact = func(rec *trace.Record) bool { return r.isMatchingEvent(&w.matcher, kind, rec) }
 	}
+
 	if err == nil && ((p.Local == nil && p.Fact == nil && p.Judged == nil) || c.Message.N > 0) {
 		err = r.errorAt(c.Pos, "a search cannot determine in which states `"+x.Text+"`",
 			"a state variable, like `S1.n = 2`, a chosen value, or something that a node did")

@@ -29,6 +29,7 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 	if len(a.Commands) == 0 {
 		return
 	}
+
 	for i := range a.Clients {
 		step, send := *s, *a
 		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send

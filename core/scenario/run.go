@@ -113,6 +113,7 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	}
 	r.reset(s, &setup)
 	r.suspicionTextID = r.Log.Names.Of(trace.Suspects)
+
 	r.statements = s.Body
 	common, own := s.Common, len(s.Body)
 	use := s.Header.Protocol
@@ -130,19 +131,23 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 			}
 		}
 	}
+
 	if setup.Protocol != nil {
 		use, r.skipImpossibleSteps, r.protocolOverridden = *setup.Protocol, true, true
 	}
+
 	r.protocolSpec = use
 	if err := r.buildSimulation(&use, setup.Rows); err != nil {
 		return nil, err
 	}
+
 	r.searchBounds = setup.Search
 	r.numSharedStatements, r.controlBlockStart = common, own
 	r.buildStepSequences(common, own)
 	if err := r.prepareSearches(); err != nil {
 		return nil, err
 	}
+
 	r.World.Start()
 	r.runChecks()
 	return r, nil
@@ -150,18 +155,30 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 
 // reset makes r an empty run of s, and reuses its memory.
 func (r *Run) reset(s *Scenario, setup *Setup) {
-	*r = Run{Scenario: s, Log: r.Log, World: r.World, Judge: r.Judge, OpenAt: -1,
-		fileName: setup.File, earlierCaseFinalStates: setup.Finals, eventLimit: MaxEvents,
-		issuedCommands: r.issuedCommands[:0], controlBlockSteps: r.controlBlockSteps,
-		usedValueNames: r.usedValueNames, commandByValue: r.commandByValue,
-		commandByText: r.commandByText}
+	*r = Run{
+		Scenario:               s,
+		Log:                    r.Log,
+		World:                  r.World,
+		Judge:                  r.Judge,
+		OpenAt:                 -1,
+		fileName:               setup.File,
+		earlierCaseFinalStates: setup.Finals,
+		eventLimit:             MaxEvents,
+		issuedCommands:         r.issuedCommands[:0],
+		controlBlockSteps:      r.controlBlockSteps,
+		usedValueNames:         r.usedValueNames,
+		commandByValue:         r.commandByValue,
+		commandByText:          r.commandByText,
+	}
 	r.cluster.Observer = setup.Observer
 	r.Log.Reset()
+
 	if r.controlBlockSteps == nil {
 		r.controlBlockSteps, r.usedValueNames = map[*Step]bool{}, map[string]bool{}
 		r.commandByValue, r.commandByText = map[sim.Value]int{}, map[string]sim.Value{}
 		return
 	}
+
 	clear(r.controlBlockSteps)
 	clear(r.usedValueNames)
 	clear(r.commandByValue)
@@ -209,6 +226,7 @@ func (r *Run) Advance(n int) (over bool) {
 			// this one does not take twice as long.
 			return i == 0 && r.advanceSearches(n)
 		}
+
 		if r.exceedsEventLimit() {
 			r.err = r.errorAt(Pos{Line: 1, Col: 1}, "the run has more than 1,000,000 events",
 				"an earlier `until`, or fewer messages")
@@ -217,6 +235,7 @@ func (r *Run) Advance(n int) (over bool) {
 		if r.overCostLimit() {
 			return true
 		}
+
 		r.chargeForRechecks()
 		if r.startManualSchedulingIfDue() {
 			continue
@@ -227,6 +246,7 @@ func (r *Run) Advance(n int) (over bool) {
 			r.advanceTimedSchedule()
 		}
 	}
+
 	return r.Ended()
 }
 

@@ -61,8 +61,11 @@ func (fr *fileRunner) runCaseBlocksBefore(c int) error {
 		if err != nil {
 			return err
 		}
-		r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Protocol: fr.options.Protocol,
-			Finals: &fr.finalStates})
+		r, err := fr.runToEnd(s, Setup{
+			File:     fr.file.Name,
+			Protocol: fr.options.Protocol,
+			Finals:   &fr.finalStates,
+		})
 		if err != nil {
 			return err
 		}
@@ -104,8 +107,11 @@ type caseBlockResults struct {
 }
 
 func (fr *fileRunner) runCase(c int) error {
-	fam := &caseBlockResults{verdict: &CaseVerdict{Name: fr.file.CaseName(c),
-		Runs: fr.file.RunsOf(c), Passed: true}}
+	fam := &caseBlockResults{verdict: &CaseVerdict{
+		Name:   fr.file.CaseName(c),
+		Runs:   fr.file.RunsOf(c),
+		Passed: true,
+	}}
 	for run := range fam.verdict.Runs {
 		s, err := fr.file.Expand(c, run)
 		if err != nil {
@@ -124,32 +130,40 @@ func (fr *fileRunner) runCase(c int) error {
 
 // runScenario executes one run, and repeats it with the protocol of each `control` block.
 func (fr *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
-	r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Protocol: fr.options.Protocol,
-		Finals: &fr.finalStates, Search: fr.options.Search})
+	r, err := fr.runToEnd(s, Setup{
+		File:     fr.file.Name,
+		Protocol: fr.options.Protocol,
+		Finals:   &fr.finalStates,
+		Search:   fr.options.Search,
+	})
 	if err != nil {
 		return err
 	}
 	if !fr.firstRunDone && fr.options.First != nil {
 		fr.options.First(r)
 	}
+
 	v := fr.verdictOf(r, !fr.firstRunDone)
 	// The expectations were written for another protocol, so only the checks decide the verdict.
 	if fr.options.Protocol != nil {
 		v.Expectations, v.Passed = nil, !v.Unclaimed
 		r.claimOutcomes, r.neverRunSteps = nil, nil
 	}
+
 	if s.Run == 0 && fr.options.Protocol == nil {
 		fr.verdict.Warnings = append(fr.verdict.Warnings, r.warnings...)
 	}
 	if s.Run == 0 && fr.file.CaseCount() > 1 {
 		fr.finalStates.Keep(r)
 	}
+
 	fam.addRun(r, &v)
 	first := !fr.firstRunDone
 	if first {
 		fr.firstRunDone = true
 		fr.verdict.Title, fr.verdict.First = s.Header.Title, v
 	}
+
 	if fr.options.Protocol != nil {
 		if s.Run == 0 {
 			fam.verdict.Skipped = v.Skipped
@@ -180,8 +194,12 @@ func (fr *fileRunner) runControlBlocks(fam *caseBlockResults, s *Scenario, first
 
 // runControlBlock runs the steps of s with the protocol of its i-th `control` block.
 func (fr *fileRunner) runControlBlock(s *Scenario, i int) (RunVerdict, error) {
-	r, err := fr.runToEnd(s, Setup{File: fr.file.Name, Control: i + 1, Finals: &fr.finalStates,
-		Search: fr.options.Search})
+	r, err := fr.runToEnd(s, Setup{
+		File:    fr.file.Name,
+		Control: i + 1,
+		Finals:  &fr.finalStates,
+		Search:  fr.options.Search,
+	})
 	if err != nil {
 		return RunVerdict{}, err
 	}
@@ -205,21 +223,25 @@ func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if fr.options.Advance != nil {
 		fr.options.Advance(r)
 	}
 	if err := r.Finish(); err != nil {
 		return nil, err
 	}
+
 	// a run with searches cannot be reused, because their findings refer to it
 	if len(r.searches) == 0 {
 		fr.recycledRun = r
 	}
+
 	fr.totalEvents += len(r.Log.Records)
 	if fr.totalEvents > MaxFileEvents {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1}, "the file has more than 20,000,000 events",
 			"fewer runs, or shorter ones")
 	}
+
 	for _, s := range r.searches {
 		fr.totalSearchStates += s.Result.Distinct
 		if fr.totalSearchStates > maxSearchStatesPerFile && fr.options.Search.Drive == nil {
@@ -228,12 +250,14 @@ func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 				"smaller bounds, or fewer searches")
 		}
 	}
+
 	fr.totalEvalCost += int64(r.evalCost)
 	if fr.totalEvalCost > maxFileEvalCost {
 		return nil, r.errorAt(Pos{Line: 1, Col: 1},
 			"these runs have too many pending steps to check after every event",
 			"fewer pending steps, or fewer runs")
 	}
+
 	return r, nil
 }
 
@@ -249,6 +273,7 @@ func (br *caseBlockResults) addRun(r *Run, v *RunVerdict) {
 			br.verdict.Expectations = append(br.verdict.Expectations, *o)
 		}
 	}
+
 	for i, o := range r.claimOutcomes {
 		keep := &br.verdict.Expectations[i]
 		if o.Met {
@@ -261,6 +286,7 @@ func (br *caseBlockResults) addRun(r *Run, v *RunVerdict) {
 		}
 		br.expectsViolation = br.expectsViolation || expectsViolation(o.Expect)
 	}
+
 	for _, c := range v.Checks {
 		if c.Status == check.Breaks {
 			br.addViolation(c, v.Seed)
@@ -272,6 +298,7 @@ func (br *caseBlockResults) addRun(r *Run, v *RunVerdict) {
 			br.addViolation(found, v.Seed)
 		}
 	}
+
 	for _, o := range r.neverRunSteps {
 		br.addUnexecutedStep(o, v.Seed)
 	}
@@ -387,11 +414,13 @@ func First(f *File, c Choice) (*Run, error) {
 			return nil, unknownCaseError(f, c.Case)
 		}
 	}
+
 	finals := &Finals{}
 	for i := range index + 1 {
 		if i < index && !f.Compares(index) {
 			continue
 		}
+
 		s, err := f.Expand(i, 0)
 		if err != nil {
 			return nil, err
@@ -400,11 +429,13 @@ func First(f *File, c Choice) (*Run, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		if err := r.Finish(); err != nil || i == index {
 			return r, err
 		}
 		finals.Keep(r)
 	}
+
 	return nil, unknownCaseError(f, c.Case)
 }
 
@@ -413,6 +444,12 @@ func unknownCaseError(f *File, name string) error {
 	if len(f.Cases) > 0 {
 		wanted = syntax.QuoteAll(names)
 	}
-	return &Error{File: f.Name, Pos: Pos{Line: 1, Col: 1}, Problem: "unknown case `" + name +
-		"`", Wanted: wanted, Suggest: syntax.Nearest(name, names)}
+	return &Error{
+		File: f.Name,
+		Pos:  Pos{Line: 1, Col: 1},
+		Problem: "unknown case `" + name +
+			"`",
+		Wanted:  wanted,
+		Suggest: syntax.Nearest(name, names),
+	}
 }

@@ -8,8 +8,14 @@ import "github.com/synodlab/synod/core/sim"
 // beginWaitStep starts a statement that lets time pass, such as `run 100ms` or `step 3`. The
 // virtual clock drives the simulation until that statement ends.
 func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
-	g := &activeWaitStep{sequence: c, step: s, endTime: -1, eventsLeft: -1,
-		timeLimit: sim.Micros(maxVirtualTime)}
+	g := &activeWaitStep{
+		sequence:   c,
+		step:       s,
+		endTime:    -1,
+		eventsLeft: -1,
+		timeLimit:  sim.Micros(maxVirtualTime),
+	}
+
 	switch a := s.Action.(type) {
 	case *Advance:
 		g.eventsLeft = a.Events
@@ -28,6 +34,7 @@ func (r *Run) beginWaitStep(c *stepSequence, s *Step) {
 			}
 		}
 	}
+
 	r.scheduler.activeWait = g
 	if r.isManuallyScheduled() {
 		// In a manually scheduled run, make the time limit relative to the current time, and
@@ -86,10 +93,12 @@ func (r *Run) advanceManualSchedule() {
 			return
 		}
 	}
+
 	if g := r.scheduler.activeWait; g != nil {
 		r.advanceWaitStepInManualMode(g)
 		return
 	}
+
 	for _, c := range r.scheduler.sequences {
 		if !isTimedIndependently(c.statements[0]) && c.started && !c.finished() {
 			_, isStep := c.statements[c.nextIndex].(*Step)
@@ -100,6 +109,7 @@ func (r *Run) advanceManualSchedule() {
 			return
 		}
 	}
+
 	r.endScript()
 }
 
@@ -173,6 +183,7 @@ func (r *Run) advanceTimedSchedule() {
 		r.runNextEvent(next)
 		return
 	}
+
 	r.scheduler.idleUntil = 0
 	if c := r.dueStepSequence(); c != nil {
 		r.executeNextStatement(c)
@@ -181,6 +192,7 @@ func (r *Run) advanceTimedSchedule() {
 	if r.wakeWaitingStepSequences() {
 		return
 	}
+
 	step, steps := r.nextDueTime()
 	next, events := r.World.Due()
 	g := r.scheduler.activeWait
@@ -191,6 +203,7 @@ func (r *Run) advanceTimedSchedule() {
 	if stepsFirst {
 		first, any = step, true
 	}
+
 	switch {
 	case g != nil && r.isWaitStepDone(g, first, any):
 		r.endWaitStep(g)

@@ -54,8 +54,13 @@ type activeWaitStep struct {
 // two indexes. In a manually scheduled run, all lines without a prefix such as `at` form one
 // sequence.
 func (r *Run) buildStepSequences(common, own int) {
-	r.World.Hooks = sim.Hooks{Cut: r.shouldCrashOnSend, Loses: r.shouldDropMessage,
-		Sent: r.applyMessageRulesOnSend, Copied: r.applyRulesToDuplicate}
+	r.World.Hooks = sim.Hooks{
+		Cut:    r.shouldCrashOnSend,
+		Loses:  r.shouldDropMessage,
+		Sent:   r.applyMessageRulesOnSend,
+		Copied: r.applyRulesToDuplicate,
+	}
+
 	byHand := r.Scenario.Header.ByHand
 	var main *stepSequence
 	barriers, part := 0, 0
@@ -66,9 +71,11 @@ func (r *Run) buildStepSequences(common, own int) {
 				part = 2
 			}
 		}
+
 		if !r.registerStatement(s) {
 			continue
 		}
+
 		// `rest` switches to manual scheduling. It is scheduled separately from the lines above it,
 		// and the lines below it wait for it.
 		if syntax.IsRest(s) && (!byHand || startsManualSchedulingAtEvent(s)) {
@@ -81,6 +88,7 @@ func (r *Run) buildStepSequences(common, own int) {
 			barriers++
 			continue
 		}
+
 		c := main
 		// In a manually scheduled run, a line with a prefix such as `whenever` is scheduled
 		// separately. The lines after it continue the main sequence of statements.
@@ -92,6 +100,7 @@ func (r *Run) buildStepSequences(common, own int) {
 			}
 			r.scheduler.sequences = append(r.scheduler.sequences, c)
 		}
+
 		if !isTimedIndependently(s) || !byHand {
 			main = c
 		}
@@ -100,6 +109,7 @@ func (r *Run) buildStepSequences(common, own int) {
 			barriers++
 		}
 	}
+
 	r.startReadyStepSequences()
 }
 
@@ -171,6 +181,7 @@ func (r *Run) startStepSequence(c *stepSequence) {
 		if c.awaitsTrigger {
 			return
 		}
+
 		switch x.When.Kind {
 		case At:
 			c.dueAt = sim.Micros(x.When.Time)

@@ -107,6 +107,7 @@ func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 	if _, err := s.replaySetupSteps(nil); err != nil {
 		return nil, err
 	}
+
 	goals, err := r.propertiesToSearch(at)
 	if err != nil {
 		return nil, err
@@ -115,14 +116,21 @@ func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 		goals.names, goals.namedExplicitly = nil, false
 	}
 	s.Named = goals.namedExplicitly
+
 	config := r.checkerConfig(r.protocolOptions)
 	config.Log, config.Checks = log, goals.names
 	s.modelConfig = &explore.Scene{Begin: s.initialSimulation, Place: &r.cluster, Judge: config,
 		Goals: goals.names, Wide: !goals.namedExplicitly}
 	if d := r.Protocol.Decree; d != nil {
-		s.modelConfig.Kinds = &explore.Kinds{Prepare: d[0], Promise: d[1], Accept: d[2],
-			Accepted: d[3], Chosen: d[4]}
+		s.modelConfig.Kinds = &explore.Kinds{
+			Prepare:  d[0],
+			Promise:  d[1],
+			Accept:   d[2],
+			Accepted: d[3],
+			Chosen:   d[4],
+		}
 	}
+
 	if err := s.applyBounds(log); err != nil {
 		return nil, err
 	}
@@ -142,14 +150,17 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 	for _, n := range []struct {
 		of   *int
 		from int
-	}{{&b.Attempts, x.Attempts}, {&b.Crashes, x.Crashes}, {&b.Restarts, x.Restarts},
+	}{
+		{&b.Attempts, x.Attempts}, {&b.Crashes, x.Crashes}, {&b.Restarts, x.Restarts},
 		{&b.Losses, x.Losses}, {&b.Duplicates, x.Duplicates}, {&b.Timeouts, x.Timeouts},
-		{&b.Suspicions, x.Suspicions}} {
+		{&b.Suspicions, x.Suspicions},
+	} {
 		if n.from > maxFaultBound {
 			return s.run.errorAt(x.Pos, "a bound of the search is too high", "at most 63")
 		}
 		*n.of = max(n.from, 0)
 	}
+
 	b.Stay = x.Restarts == 0
 	if x.Numbers != nil {
 		if x.Numbers.Hi-x.Numbers.Lo >= maxFaultBound {
@@ -159,6 +170,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 			b.Numbers = append(b.Numbers, int64(n))
 		}
 	}
+
 	if (b.Attempts > 0 || b.Numbers != nil) && len(x.Values) == 0 {
 		return s.run.errorAt(x.Pos, "the search has no values to propose",
 			"a list of values, like `values red blue`")
@@ -167,6 +179,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 		return s.run.errorAt(x.Pos, "the search needs a proposer",
 			"a line like `proposers P1 P2`")
 	}
+
 	for _, v := range x.Values {
 		b.Values = append(b.Values, log.Names.Of(v))
 	}
@@ -176,6 +189,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 			return s.run.errorAt(x.Pos, what, "")
 		}
 	}
+
 	for _, name := range x.Losing {
 		field := s.run.durableFieldIndex(name)
 		if field < 0 {
@@ -185,6 +199,7 @@ func (s *Search) applyBounds(log *trace.Log) *Error {
 		}
 		b.Losing = append(b.Losing, uint8(field))
 	}
+
 	b.Once = x.Once
 	return nil
 }
@@ -236,6 +251,7 @@ func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Ru
 			}
 		}
 	}
+
 	return func(world *sim.World) (*Run, error) {
 		if world == nil {
 			world = &sim.World{}
@@ -267,8 +283,11 @@ func statementAsReplayStep(s Statement) *Step {
 		// with the same timing.
 		if x.HasAt {
 			at, _, _ := strings.Cut(x.Text, " expect ")
-			return &Step{Origin: Origin{Pos: x.Pos, Text: at + " open here"},
-				When: When{Kind: At, Time: x.At}, Action: &Open{}}
+			return &Step{
+				Origin: Origin{Pos: x.Pos, Text: at + " open here"},
+				When:   When{Kind: At, Time: x.At},
+				Action: &Open{},
+			}
 		}
 	}
 	return nil
@@ -283,6 +302,7 @@ func (r *Run) replaySteps(until int) error {
 	if err := r.initSimulator(false); err != nil {
 		return err
 	}
+
 	r.Judge = check.New(r.checkerConfig(r.protocolOptions))
 	r.buildStepSequences(r.numSharedStatements, r.controlBlockStart)
 	r.World.Start()
@@ -292,9 +312,11 @@ func (r *Run) replaySteps(until int) error {
 	if r.err != nil {
 		return r.err
 	}
+
 	w := r.World
 	w.Rest()
 	w.Hooks = sim.Hooks{}
+
 	// In a search, the bounds control loss and duplication, so turn off the random kind.
 	for a := range r.cluster.Nodes {
 		for b := range r.cluster.Nodes {
@@ -363,6 +385,7 @@ func (s *Search) advance(states int) {
 		s.Over = s.endStates.done
 		return
 	}
+
 	if s.model == nil {
 		s.buildModel()
 	}
@@ -375,6 +398,7 @@ func (s *Search) advance(states int) {
 			s.stateGraph.Seek(goals)
 		}
 	}
+
 	var done bool
 	if drive := s.run.searchBounds.Drive; drive == nil {
 		done = s.stateGraph.Run(states)
@@ -384,6 +408,7 @@ func (s *Search) advance(states int) {
 			s.Full, s.Over = stopReasonUser, true
 		}
 	}
+
 	s.Result = s.stateGraph.Result()
 	s.addFindings()
 	switch {

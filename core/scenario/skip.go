@@ -110,8 +110,11 @@ func (r *Run) recordUnexecutedStep(s *Step, why string) {
 	case r.maySkipStep(s):
 		r.recordSkippedStep(s, why)
 	default:
-		r.neverRunSteps = append(r.neverRunSteps, Outcome{Expect: &Expect{Origin: s.Origin},
-			Judged: true, Detail: "this step never ran: " + why})
+		r.neverRunSteps = append(r.neverRunSteps, Outcome{
+			Expect: &Expect{Origin: s.Origin},
+			Judged: true,
+			Detail: "this step never ran: " + why,
+		})
 	}
 }
 
@@ -122,8 +125,11 @@ func (s *stepSequence) reportUntriggeredSteps(r *Run) {
 		return
 	}
 	if x, ok := s.statements[1].(*Step); ok {
-		r.skippedSteps = append(r.skippedSteps, Skip{Line: x.Pos.Line, Text: x.Text,
-			Reason: "it follows a `whenever` that never became true"})
+		r.skippedSteps = append(r.skippedSteps, Skip{
+			Line:   x.Pos.Line,
+			Text:   x.Text,
+			Reason: "it follows a `whenever` that never became true",
+		})
 	}
 }
 

@@ -34,19 +34,28 @@ const (
 	DeedDelay   // delays a message; the caller appends `by DURATION`
 )
 
-var messageActionVerbs = map[Deed]string{DeedLose: "lose", DeedDuplicate: "duplicate",
-	DeedHold: "hold", DeedDeliver: "deliver", DeedDelay: "delay"}
+var messageActionVerbs = map[Deed]string{
+	DeedLose: "lose", DeedDuplicate: "duplicate",
+	DeedHold: "hold", DeedDeliver: "deliver", DeedDelay: "delay",
+}
 
-var nodeActionVerbs = map[Deed]string{DeedCrash: "crash ", DeedRestart: "restart ",
-	DeedPause: "pause ", DeedResume: "resume ", DeedWipe: "wipe "}
+var nodeActionVerbs = map[Deed]string{
+	DeedCrash: "crash ", DeedRestart: "restart ",
+	DeedPause: "pause ", DeedResume: "resume ", DeedWipe: "wipe ",
+}
 
 // faultActionTemplates holds the actions on a node's disk or clock, which are possible whether the
 // node is up or down. Each entry is the text before and after the node's name.
-var faultActionTemplates = map[Deed][2]string{DeedStall: {"disk ", " sync never"},
-	DeedLie: {"disk ", " lies"}, DeedCorrupt: {"disk ", " corrupts all"},
-	DeedBehave: {"disk ", " behaves"}, DeedBackup: {"disk ", " backup"},
-	DeedRestore: {"restart ", " from backup"}, DeedHasten: {"clock ", " rate 110%"},
-	DeedJump: {"clock ", " jumps 50ms"}}
+var faultActionTemplates = map[Deed][2]string{
+	DeedStall:   {"disk ", " sync never"},
+	DeedLie:     {"disk ", " lies"},
+	DeedCorrupt: {"disk ", " corrupts all"},
+	DeedBehave:  {"disk ", " behaves"},
+	DeedBackup:  {"disk ", " backup"},
+	DeedRestore: {"restart ", " from backup"},
+	DeedHasten:  {"clock ", " rate 110%"},
+	DeedJump:    {"clock ", " jumps 50ms"},
+}
 
 // Statement returns the scenario line that performs d right after the given event. subject is a
 // message ID or a node index, depending on d. The result is "" if the action is impossible at that
@@ -59,6 +68,7 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 		}
 		return ""
 	}
+
 	if int(subject) >= len(r.cluster.Nodes) {
 		return ""
 	}
@@ -69,10 +79,12 @@ func (r *Run) Statement(d Deed, event int, subject uint32) string {
 		}
 		return fault[0] + name + fault[1]
 	}
+
 	up, paused := r.nodeStatusAfterEvent(event, trace.Node(subject))
 	if up == (d == DeedRestart) || (d == DeedPause && paused) || (d == DeedResume && !paused) {
 		return ""
 	}
+
 	switch d {
 	case DeedLead:
 		return name + " leads"
@@ -116,6 +128,7 @@ func (r *Run) selectorForMessage(event int, id uint32) string {
 	if first < 0 {
 		return ""
 	}
+
 	sent := &records[first]
 	name := r.messageKind(sent.Type - 1).Name
 	alike := messageMatcher{kinds: r.messageKindSet(name), from: 1 << sent.From, to: 1 << sent.To}
@@ -125,6 +138,7 @@ func (r *Run) selectorForMessage(event int, id uint32) string {
 			n++
 		}
 	}
+
 	away := 0 // copies in flight
 	for i := first; i <= event && i < len(records); i++ {
 		rec := &records[i]
@@ -141,6 +155,7 @@ func (r *Run) selectorForMessage(event int, id uint32) string {
 	if away <= 0 {
 		return ""
 	}
+
 	return name + " #" + strconv.Itoa(n) + " " +
 		r.cluster.Nodes[sent.From] + " -> " + r.cluster.Nodes[sent.To]
 }

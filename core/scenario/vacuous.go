@@ -36,6 +36,7 @@ func (r *Run) rejectVacuousClaim(c Claim) *Error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -74,6 +75,7 @@ func (r *Run) rejectVacuousCondition(c *Condition) *Error {
 	case Leads:
 		return r.checkProtocolPerforms(c.Pos, protocols.Leads, "no node ever leads")
 	}
+
 	return nil
 }
 

@@ -77,11 +77,19 @@ func (r *Run) Verdict() RunVerdict {
 // briefVerdict is like Verdict, but omits the hashes and the table, which take as long to compute
 // as the run itself.
 func (r *Run) briefVerdict() RunVerdict {
-	v := RunVerdict{Title: r.Scenario.Header.Title, Protocol: r.Protocol.Name,
-		Seed: r.cluster.Seed, Events: len(r.Log.Records), Virtual: Micros(r.World.Now),
-		Checks: r.Judge.Results(nil), Skipped: r.reportSkippedSteps(), Searches: r.searches,
-		Quiet: r.endedIdle, NotQuiet: r.busyAtTimeLimit,
-		Passed: r.Ended()}
+	v := RunVerdict{
+		Title:    r.Scenario.Header.Title,
+		Protocol: r.Protocol.Name,
+		Seed:     r.cluster.Seed,
+		Events:   len(r.Log.Records),
+		Virtual:  Micros(r.World.Now),
+		Checks:   r.Judge.Results(nil),
+		Skipped:  r.reportSkippedSteps(),
+		Searches: r.searches,
+		Quiet:    r.endedIdle,
+		NotQuiet: r.busyAtTimeLimit,
+		Passed:   r.Ended(),
+	}
 	v.decidePassed(r)
 	return v
 }

@@ -109,6 +109,7 @@ func (s *Search) scenarioHeaderLines(timed bool) []string {
 		words = append(words, o.Key+"="+strings.Join(o.Values, ","))
 	}
 	lines := []string{strings.Join(words, " ")}
+
 	for _, l := range syntax.HeaderLines(r.Scenario) {
 		word, _, _ := strings.Cut(l, " ")
 		switch word {
@@ -121,12 +122,14 @@ func (s *Search) scenarioHeaderLines(timed bool) []string {
 			lines = append(lines, l)
 		}
 	}
+
 	if seed := r.Scenario.Header.Seed; seed != 1 {
 		lines = append(lines, "seed "+strconv.FormatUint(seed, 10))
 	}
 	if !timed {
 		lines = append(lines, "schedule by-hand")
 	}
+
 	return lines
 }
 

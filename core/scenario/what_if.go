@@ -41,26 +41,46 @@ var replicationPresets = [Efforts]searchPreset{
 	{bounds: "crashes 1 timeouts 1 suspicions 1", allowsRestarts: true,
 		allowedFaultsText: oneCrashAllowedText +
 			"; one timer may fire; one server may be suspected",
-		omittedFaultsText: "more crashes, timeouts or suspicions"},
-	{bounds: "crashes 1 timeouts 2 suspicions 2", allowsRestarts: true,
+		omittedFaultsText: "more crashes, timeouts or suspicions",
+	},
+	{
+		bounds:         "crashes 1 timeouts 2 suspicions 2",
+		allowsRestarts: true,
 		allowedFaultsText: oneCrashAllowedText +
 			"; two timers may fire; two servers may be suspected",
-		omittedFaultsText: "more crashes, timeouts or suspicions"},
+		omittedFaultsText: "more crashes, timeouts or suspicions",
+	},
 }
 
 // singleDecreePresets are the searches for protocols that choose a single value.
 var singleDecreePresets = [Efforts]searchPreset{
 	{allowedFaultsText: unreliableNetworkText, omittedFaultsText: "crashes, timeouts"},
-	{allowedFaultsText: unreliableNetworkText, omittedFaultsText: "crashes, timeouts",
-		extraProposals: 1},
-	{bounds: "crashes 1", allowsRestarts: true, allowedFaultsText: oneCrashAllowedText,
-		omittedFaultsText: "more crashes, timeouts"},
-	{bounds: "crashes 1", allowsRestarts: true, allowedFaultsText: oneCrashAllowedText,
-		omittedFaultsText: "more crashes, timeouts", extraProposals: 1},
+	{
+		allowedFaultsText: unreliableNetworkText,
+		omittedFaultsText: "crashes, timeouts",
+		extraProposals:    1,
+	},
+	{
+		bounds:            "crashes 1",
+		allowsRestarts:    true,
+		allowedFaultsText: oneCrashAllowedText,
+		omittedFaultsText: "more crashes, timeouts",
+	},
+	{
+		bounds:            "crashes 1",
+		allowsRestarts:    true,
+		allowedFaultsText: oneCrashAllowedText,
+		omittedFaultsText: "more crashes, timeouts",
+		extraProposals:    1,
+	},
 }
 
-var proposalAllowanceTexts = [...]string{"", "; one more proposal may be made",
-	"; two proposals may be made", "; three proposals may be made"}
+var proposalAllowanceTexts = [...]string{
+	"",
+	"; one more proposal may be made",
+	"; two proposals may be made",
+	"; three proposals may be made",
+}
 
 // Question returns the text of a scenario that searches for a safety violation after the given
 // event of the run, or from its beginning if event is -1. The scenario repeats the run up to that
@@ -81,6 +101,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 				past.Log.Names.Text(x.Note)+"` is violated", "")
 		}
 	}
+
 	lines := (&Search{run: r}).scenarioHeaderLines(!r.Scenario.Header.ByHand)
 	if title := r.Scenario.Header.Title; title != "" {
 		lines = append(lines, "title "+title)
@@ -89,6 +110,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	if event >= 0 {
 		lines = append(append(lines, done...), "at event "+strconv.Itoa(event)+" rest")
 	}
+
 	x := replicationPresets[effort]
 	if r.Protocol.Decree != nil {
 		x = singleDecreePresets[effort]
@@ -98,6 +120,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 			later, x.extraProposals = nil, x.extraProposals+2
 		}
 	}
+
 	text = strings.Join(append(lines, later...), "\n") + "\n"
 	if x.extraProposals > 0 {
 		numbers, err := r.unusedBallots(text, x.extraProposals)
@@ -112,6 +135,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 		}
 	}
 	text += strings.TrimSpace("explore "+strings.TrimSpace(x.bounds)) + "\n"
+
 	words = x.allowedFaultsText + proposalAllowanceTexts[x.extraProposals]
 	if last := strings.LastIndex(words, ";"); last >= 0 {
 		words = strings.ReplaceAll(words[:last], ";", ",") + ", and" + words[last+1:]
@@ -134,12 +158,14 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 		held = f.Held()
 		return !held
 	})
+
 	list := x.omittedFaultsText
 	add := func(applies bool, what string) {
 		if applies {
 			list += ", " + what
 		}
 	}
+
 	add(r.Protocol.Decree != nil, "further proposals")
 	add(r.Protocol.Decree == nil, "further commands")
 	// Without learners, the search checks the acceptors' votes and does not deliver their replies.
@@ -149,6 +175,7 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 	add(cut, "healing cut links")
 	add(held, "releasing held messages")
 	add(len(r.searches) > 0, "the scenario's own searches")
+
 	return list + ", disk faults, and whether the protocol makes progress"
 }
 
@@ -163,6 +190,7 @@ func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
 	if err != nil {
 		return nil, err
 	}
+
 	start, err := Begin(s, Setup{File: r.fileName})
 	if err != nil {
 		return nil, err
@@ -170,10 +198,12 @@ func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
 	if err := start.Finish(); err != nil {
 		return nil, err
 	}
+
 	highest := int64(0)
 	for i := range start.Log.Records {
 		highest = max(highest, start.Log.Records[i].Ballot)
 	}
+
 	w, value := start.World, start.Log.Names.Of(r.valuesToPropose()[0])
 	for next := highest + 1; next < highest+maxFaultBound && len(numbers) < n; next++ {
 		// The protocol decides which proposer owns a ballot, so try each proposer.
@@ -184,6 +214,7 @@ func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
 			numbers = append(numbers, next)
 		}
 	}
+
 	return numbers, nil
 }
 
@@ -200,6 +231,7 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 			executed[s] = true
 		}
 	}
+
 	byHand := r.Scenario.Header.ByHand
 	for i, s := range r.statements {
 		x := s.(*Step)
@@ -220,6 +252,7 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 		}
 		byHand = byHand || syntax.IsRest(s)
 	}
+
 	return done, later
 }
 

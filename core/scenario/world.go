@@ -21,6 +21,7 @@ func (r *Run) buildSimulation(use *Protocol, rows bool) error {
 		e.Topic = "protocols"
 		return e
 	}
+
 	r.Protocol = protocols.Find(use.Name)
 	words := &Vocabulary{}
 	// If the protocol is unknown, load all protocols, so that the error can suggest a similar name.
@@ -38,6 +39,7 @@ func (r *Run) buildSimulation(use *Protocol, rows bool) error {
 		e.Topic = "protocols"
 		return e
 	}
+
 	r.protocolOptions = r.Protocol.Given(use.Get)
 	if err := r.configureNodes(h, use.Pos); err != nil {
 		return err
@@ -45,6 +47,7 @@ func (r *Run) buildSimulation(use *Protocol, rows bool) error {
 	if err := r.initSimulator(rows); err != nil {
 		return r.errorAt(use.Pos, "`"+use.Name+"` cannot run here: "+err.Error(), "")
 	}
+
 	r.Judge.Reset(r.checkerConfig(r.protocolOptions))
 	return nil
 }
@@ -84,8 +87,12 @@ func addProtocolVocabulary(v *Vocabulary, p *protocols.Protocol) {
 	w := ProtocolWords{Name: p.Name, Title: p.Title, Timers: p.Timers, MaxNodes: p.MaxNodes}
 	w.Disk = appendIfAbsent(w.Disk, p.Fields...)
 	for _, o := range p.Options {
-		w.Options = append(w.Options, OptionWords{Name: o.Name, Values: o.Values, List: o.List,
-			Doc: o.Doc})
+		w.Options = append(w.Options, OptionWords{
+			Name:   o.Name,
+			Values: o.Values,
+			List:   o.List,
+			Doc:    o.Doc,
+		})
 	}
 	for _, k := range p.Kinds {
 		w.Kinds = appendIfAbsent(appendIfAbsent(w.Kinds, k.Name), k.Words.All()...)
@@ -121,10 +128,18 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 			"`"+r.Protocol.Name+"` takes at most "+strconv.Itoa(m)+" nodes; there are "+
 				strconv.Itoa(len(h.Nodes)), "")
 	}
-	r.cluster = sim.Place{Nodes: h.Nodes, Log: r.Log, Seed: h.Seed,
-		Forgets: r.cluster.Forgets || slices.ContainsFunc(r.statements, statementMayLoseDiskData),
-		Timeout: toSimTimeRange(h.Timeout), Command: r.clientAndSeqOf, Word: r.commandText,
-		Observer: r.cluster.Observer}
+
+	r.cluster = sim.Place{
+		Nodes:    h.Nodes,
+		Log:      r.Log,
+		Seed:     h.Seed,
+		Forgets:  r.cluster.Forgets || slices.ContainsFunc(r.statements, statementMayLoseDiskData),
+		Timeout:  toSimTimeRange(h.Timeout),
+		Command:  r.clientAndSeqOf,
+		Word:     r.commandText,
+		Observer: r.cluster.Observer,
+	}
+
 	r.cluster.Roles = make([]sim.Role, len(h.Nodes))
 	r.commandsPerClient = make([]int64, len(h.Nodes))
 	r.executedByNode = make([]sim.History, len(h.Nodes))
@@ -133,15 +148,18 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 			r.cluster.Roles[slices.Index(h.Nodes, n)] |= roleByKeyword[role.Name]
 		}
 	}
+
 	if h.Retry.Kind != RetryNever {
 		r.cluster.Retry = sim.Range{Lo: sim.Micros(h.Retry.Time), Hi: sim.Micros(h.Retry.Time)}
 		r.cluster.RetryTo = sim.RetryTo(h.Retry.Kind - RetrySame)
 	}
+
 	r.cluster.Reborn = r.wipedNodeMayRejoin()
 	r.cluster.Largest = r.maxCommandSize()
 	if r.cluster.Largest > 0 {
 		r.cluster.Bytes = r.commandSize
 	}
+
 	r.setUpStateMachine(h)
 	return nil
 }
@@ -219,9 +237,11 @@ func (r *Run) registerCommandKeys() {
 
 const allServerRoles = sim.Server | sim.Proposer | sim.Acceptor | sim.Learner
 
-var roleByKeyword = map[string]sim.Role{"servers": allServerRoles, "proposers": sim.Proposer,
+var roleByKeyword = map[string]sim.Role{
+	"servers": allServerRoles, "proposers": sim.Proposer,
 	"acceptors": sim.Acceptor, "learners": sim.Learner, "clients": sim.Client,
-	"coordinator": sim.Coordinator, "participants": sim.Participant, "spares": sim.Spare}
+	"coordinator": sim.Coordinator, "participants": sim.Participant, "spares": sim.Spare,
+}
 
 func toSimTimeRange(s Span) sim.Range {
 	return sim.Range{Lo: sim.Micros(s.Lo), Hi: sim.Micros(s.Hi)}
@@ -230,12 +250,19 @@ func toSimTimeRange(s Span) sim.Range {
 func percentToProbability(percent int) sim.Share { return sim.Share(percent * 10_000) }
 
 func simSettings(h *Header, rows bool) sim.Settings {
-	return sim.Settings{Delay: toSimTimeRange(h.Network.Delay),
-		Loss:   percentToProbability(h.Network.Loss),
-		Copies: percentToProbability(h.Network.Duplicate), Reorder: h.Network.Reorder,
-		Self: h.Network.Self, Sync: sim.Micros(h.DiskSync), Detector: sim.Detector(h.Detector.Kind),
-		Every: sim.Micros(h.Detector.Time), ByHand: h.ByHand, Rows: rows,
-		Bits: int64(h.Network.Bandwidth)}
+	return sim.Settings{
+		Delay:    toSimTimeRange(h.Network.Delay),
+		Loss:     percentToProbability(h.Network.Loss),
+		Copies:   percentToProbability(h.Network.Duplicate),
+		Reorder:  h.Network.Reorder,
+		Self:     h.Network.Self,
+		Sync:     sim.Micros(h.DiskSync),
+		Detector: sim.Detector(h.Detector.Kind),
+		Every:    sim.Micros(h.Detector.Time),
+		ByHand:   h.ByHand,
+		Rows:     rows,
+		Bits:     int64(h.Network.Bandwidth),
+	}
 }
 
 // applyLinkSettings applies the scenario's `link` lines to the simulated network. A later line
@@ -290,10 +317,16 @@ func (r *Run) nodesByName(names []string) []sim.Node {
 
 // checkerConfig returns the configuration of the checks for this run.
 func (r *Run) checkerConfig(options protocols.Options) check.Config {
-	c := check.Config{Log: r.Log, TimeoutHi: int64(r.cluster.Timeout.Hi), Checks: r.Protocol.Checks,
-		Servers: r.nodesWithRole(sim.Server), Proposers: r.nodesWithRole(sim.Proposer),
-		Acceptors: r.nodesWithRole(sim.Acceptor), Learners: r.nodesWithRole(sim.Learner),
-		Clients: r.nodesWithRole(sim.Client)}
+	c := check.Config{
+		Log:       r.Log,
+		TimeoutHi: int64(r.cluster.Timeout.Hi),
+		Checks:    r.Protocol.Checks,
+		Servers:   r.nodesWithRole(sim.Server),
+		Proposers: r.nodesWithRole(sim.Proposer),
+		Acceptors: r.nodesWithRole(sim.Acceptor),
+		Learners:  r.nodesWithRole(sim.Learner),
+		Clients:   r.nodesWithRole(sim.Client),
+	}
 	if r.Protocol.Judged != nil {
 		j := r.Protocol.Judged(&r.cluster, options)
 		c.Acceptors = check.SetOf(j.Acceptors...)

@@ -81,11 +81,13 @@ func (w *World) appendChoicesForNode(dst []Choice, n Node) []Choice {
 		}
 		return dst
 	}
+
 	for t := range nd.timers {
 		if nd.timers[t].running && !nd.paused {
 			dst = append(dst, Choice{Kind: ChooseFire, Node: n, Timer: uint8(t)})
 		}
 	}
+
 	waiting := nd.disk.countPendingRecords()
 	if waiting > 0 {
 		dst = append(dst, Choice{Kind: ChooseSync, Node: n})
@@ -95,6 +97,7 @@ func (w *World) appendChoicesForNode(dst []Choice, n Node) []Choice {
 	for keep := range waiting + 1 {
 		dst = append(dst, Choice{Kind: ChooseCrash, Node: n, Keep: keep})
 	}
+
 	return dst
 }
 
@@ -151,8 +154,10 @@ func (w *World) crashAfterPartialSync(n Node, keep int) (refusal string) {
 // message by its kind, sender and receiver. If an older message in flight matches too, AppendChoice
 // scans the whole log to add an ordinal number.
 func (w *World) AppendChoice(dst []byte, c Choice) []byte {
-	dst = append(dst, [...]string{"deliver ", "lose ", "duplicate ", "timeout ", "sync ", "crash ",
-		"restart ", "wipe "}[c.Kind]...)
+	dst = append(dst, [...]string{
+		"deliver ", "lose ", "duplicate ", "timeout ", "sync ", "crash ",
+		"restart ", "wipe ",
+	}[c.Kind]...)
 	if c.Kind <= ChooseCopy {
 		return w.appendMessageSelector(dst, c.Flight)
 	}

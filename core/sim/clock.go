@@ -44,8 +44,12 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 	}
 	c := &w.nodes[n].clock
 	// Rebase the clock at the current time. Applying the new rate to the past would make it jump.
-	*c = clock{localBaseTime: c.localTime(w.Now), globalBaseTime: w.Now,
-		ratePercent: int32(percent), skewed: true}
+	*c = clock{
+		localBaseTime:  c.localTime(w.Now),
+		globalBaseTime: w.Now,
+		ratePercent:    int32(percent),
+		skewed:         true,
+	}
 	w.annotateTraceWithText("clock runs at "+strconv.Itoa(percent)+"%", n)
 	w.rescheduleTimers(n)
 	return ""

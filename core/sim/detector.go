@@ -137,8 +137,13 @@ func (w *World) resetSuspectTimer(n, peer Node) {
 }
 
 func (w *World) scheduleFailureDetectorEvent(kind eventKind, n, peer Node, after Micros) {
-	w.eventQueue.push(scheduledEvent{kind: kind, dueTime: w.Now + after, node: n,
-		targetIndex: uint32(peer), generation: w.nodes[n].detectorEventGeneration[peer]})
+	w.eventQueue.push(scheduledEvent{
+		kind:        kind,
+		dueTime:     w.Now + after,
+		node:        n,
+		targetIndex: uint32(peer),
+		generation:  w.nodes[n].detectorEventGeneration[peer],
+	})
 }
 
 func (w *World) isStaleFailureDetectorEvent(it *scheduledEvent) bool {

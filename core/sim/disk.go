@@ -23,8 +23,11 @@ type pendingWrite struct {
 
 // recycled returns an empty disk that reuses the memory of d.
 func (d *Disk) recycled() Disk {
-	return Disk{diskImage: diskImage{recordByField: d.recordByField[:0], logBytes: d.logBytes[:0]},
-		pendingWrites: d.pendingWrites[:0], pendingData: d.pendingData[:0]}
+	return Disk{
+		diskImage:     diskImage{recordByField: d.recordByField[:0], logBytes: d.logBytes[:0]},
+		pendingWrites: d.pendingWrites[:0],
+		pendingData:   d.pendingData[:0],
+	}
 }
 
 // Field returns the durable record of a field, or nil if there is none or it is damaged. The slice
@@ -188,6 +191,7 @@ func (d *Disk) persistSelectedWrites(kept []bool) {
 			}
 			continue
 		}
+
 		if i < len(kept) && kept[i] && !(hole && w.diskField == Stream) {
 			d.persistWrite(w, d.pendingData[size:size+w.size])
 			if !holes {
@@ -237,8 +241,11 @@ func (d *Disk) eraseDurableField(field uint8) {
 func (d *Disk) wipe() {
 	d.wipeCount++
 	clear(d.recordByField)
-	d.diskImage = diskImage{recordByField: d.recordByField, logBytes: d.logBytes[:0],
-		wipeGeneration: d.wipeCount}
+	d.diskImage = diskImage{
+		recordByField:  d.recordByField,
+		logBytes:       d.logBytes[:0],
+		wipeGeneration: d.wipeCount,
+	}
 	// Empty the true contents of a disk that only pretends to store writes. Otherwise d.crash below
 	// would restore them.
 	if d.imageAfterCrash != nil {

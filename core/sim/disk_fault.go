@@ -31,6 +31,7 @@ func (w *World) syncDiskUpTo(n Node, to LSN) (alive bool) {
 		d.sync(to)
 		return true
 	}
+
 	size := 0
 	for i := range d.pendingWrites {
 		p := &d.pendingWrites[i]
@@ -39,6 +40,7 @@ func (w *World) syncDiskUpTo(n Node, to LSN) (alive bool) {
 		if p.lsn > to {
 			break
 		}
+
 		// Skip requests to trim the log. They write no record, so the hook must not count them.
 		if p.trimBeforeLSN != 0 {
 			continue
@@ -48,6 +50,7 @@ func (w *World) syncDiskUpTo(n Node, to LSN) (alive bool) {
 			return false
 		}
 	}
+
 	d.sync(to)
 	return true
 }
@@ -190,6 +193,7 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		}
 		i++
 	}
+
 	d.forEachLogRecord(func(lsn LSN, _ []byte) bool {
 		if i < len(which) && which[i] {
 			d.damageRecord(lsn)
@@ -198,9 +202,11 @@ func (w *World) Damage(n Node, which []bool) (refusal string) {
 		i++
 		return true
 	})
+
 	if count == 0 {
 		return "the disk has no such record"
 	}
+
 	w.annotateTraceWithText(
 		"disk corrupts "+strconv.Itoa(count)+" of "+strconv.Itoa(i)+" records", n)
 	w.countEvent()

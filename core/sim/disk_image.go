@@ -13,9 +13,13 @@ type diskImage struct {
 
 // clone returns a copy of the disk contents that shares no memory with d.
 func (d *diskImage) clone() diskImage {
-	c := diskImage{recordByField: make([][]byte, len(d.recordByField)),
-		logBytes: slices.Clone(d.logBytes), wipeGeneration: d.wipeGeneration,
-		damagedFields: d.damagedFields, damagedLSNs: slices.Clone(d.damagedLSNs)}
+	c := diskImage{
+		recordByField:  make([][]byte, len(d.recordByField)),
+		logBytes:       slices.Clone(d.logBytes),
+		wipeGeneration: d.wipeGeneration,
+		damagedFields:  d.damagedFields,
+		damagedLSNs:    slices.Clone(d.damagedLSNs),
+	}
 	for i, f := range d.recordByField {
 		c.recordByField[i] = slices.Clone(f)
 	}

@@ -74,8 +74,12 @@ func (w *World) addStateTableChangesToTrace(n Node, seq, at int) {
 	t, shown := &w.displayTracker, 0
 	for ; shown < len(t.pendingChanges) && t.pendingChanges[shown].traceRecordSeq <= seq; shown++ {
 		c := &t.pendingChanges[shown]
-		w.Log.Changes = append(w.Log.Changes, trace.Change{Event: uint32(at), Node: n, Row: c.row,
-			Cell: c.newValue})
+		w.Log.Changes = append(w.Log.Changes, trace.Change{
+			Event: uint32(at),
+			Node:  n,
+			Row:   c.row,
+			Cell:  c.newValue,
+		})
 	}
 	t.pendingChanges = append(t.pendingChanges[:0], t.pendingChanges[shown:]...)
 	t.lastTraceIndex = at

@@ -22,8 +22,11 @@ func (o *Out) emitTraceRecord(r Record) {
 		o.displayTracker.captureBeforeTraceRecord(len(o.traceRecords))
 	}
 	o.effects = append(o.effects,
-		requestedEffect{kind: effectEmitTrace, messageOrRecordIndex: len(o.traceRecords),
-			immediate: o.sendsBeforeDiskSync})
+		requestedEffect{
+			kind:                 effectEmitTrace,
+			messageOrRecordIndex: len(o.traceRecords),
+			immediate:            o.sendsBeforeDiskSync,
+		})
 	o.traceRecords = append(o.traceRecords, r)
 }
 

@@ -57,6 +57,7 @@ func (w *World) crashNode(n Node) {
 		nd.timers[i].stop()
 	}
 	w.addTraceRecord(trace.New(trace.Crash, n))
+
 	// Start at nd.nextInboxIndex, because a node that crashes during Resume has already handled the
 	// earlier inputs.
 	for _, x := range nd.inbox[nd.nextInboxIndex:] {

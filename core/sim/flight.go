@@ -58,6 +58,7 @@ func (w *World) transmit(m *Message, body []byte) {
 		w.sendToSelf(m)
 		return
 	}
+
 	w.lastMessageID++
 	m.ID = w.lastMessageID
 	l := w.link(m.From, m.To)
@@ -65,6 +66,7 @@ func (w *World) transmit(m *Message, body []byte) {
 	// message must not change the delays of all later ones.
 	nth := l.sentCount
 	l.sentCount++
+
 	sent := w.addMessageTraceRecord(trace.Send, m.From, m, w.causingEvent)
 	if w.isLostOnSend(l, m, nth) {
 		w.addMessageTraceRecord(trace.Lose, m.From, m, uint32(sent+1))
@@ -76,6 +78,7 @@ func (w *World) transmit(m *Message, body []byte) {
 		l.duplicationRate.bernoulliTrial(w.randomForMessage(randomKeyDuplication, m, nth)) {
 		c = w.duplicateMessage(i)
 	}
+
 	// Call the hook after making the copy, because it may lose the message and free its index.
 	if w.Hooks.Sent != nil {
 		w.Hooks.Sent(i)
@@ -108,15 +111,26 @@ func (w *World) addInFlightMessage(m Message, sent uint32, nth uint64) int {
 		i = int32(len(w.inFlight))
 		w.inFlight = append(w.inFlight, Flight{})
 	}
+
 	f := &w.inFlight[i]
 	body := append(f.messageBody[:0], m.Body...)
 	// Flight indexes are reused, so increment the generation. Otherwise an arrival event that is
 	// still queued for the previous message at this index would deliver the new one.
-	*f = Flight{Message: m, Sent: sent, arrivalTime: neverDue,
-		arrivalEventGeneration: f.arrivalEventGeneration + 1, sequenceOnLink: nth, nextInFlight: -1,
-		prevInFlight: w.newestInFlight, prevOnConnection: -1, nextOnConnection: -1, inUse: true,
-		messageBody: body}
+	*f = Flight{
+		Message:                m,
+		Sent:                   sent,
+		arrivalTime:            neverDue,
+		arrivalEventGeneration: f.arrivalEventGeneration + 1,
+		sequenceOnLink:         nth,
+		nextInFlight:           -1,
+		prevInFlight:           w.newestInFlight,
+		prevOnConnection:       -1,
+		nextOnConnection:       -1,
+		inUse:                  true,
+		messageBody:            body,
+	}
 	f.Message.Body = body
+
 	if w.newestInFlight >= 0 {
 		w.inFlight[w.newestInFlight].nextInFlight = i
 	} else {
@@ -205,8 +219,13 @@ func (w *World) scheduleArrivalAt(i int, due Micros) {
 	f := &w.inFlight[i]
 	f.arrivalEventGeneration++
 	f.arrivalTime = due
-	w.eventQueue.push(scheduledEvent{kind: eventMessageArrival, dueTime: due,
-		targetIndex: uint32(i), generation: f.arrivalEventGeneration, node: f.Message.To})
+	w.eventQueue.push(scheduledEvent{
+		kind:        eventMessageArrival,
+		dueTime:     due,
+		targetIndex: uint32(i),
+		generation:  f.arrivalEventGeneration,
+		node:        f.Message.To,
+	})
 }
 
 // cancelArrival cancels the scheduled arrival of a message and removes the message from its

@@ -68,14 +68,19 @@ type queuedInput struct {
 
 // reset resets n to a node that has not started, reusing its memory.
 func (n *node) reset(w *World) {
-	*n = node{process: n.process, disk: n.disk.recycled(),
-		outputsAwaitingSync:  n.outputsAwaitingSync[:0],
-		payloadsAwaitingSync: n.payloadsAwaitingSync[:0],
-		inbox:                n.inbox[:0], receivedBody: n.receivedBody, syncDelay: w.settings.Sync,
+	*n = node{
+		process:                 n.process,
+		disk:                    n.disk.recycled(),
+		outputsAwaitingSync:     n.outputsAwaitingSync[:0],
+		payloadsAwaitingSync:    n.payloadsAwaitingSync[:0],
+		inbox:                   n.inbox[:0],
+		receivedBody:            n.receivedBody,
+		syncDelay:               w.settings.Sync,
 		clock:                   clock{ratePercent: 100},
 		timers:                  zeroedSlice(n.timers, len(w.protocolSchema.Timers)),
 		displayedState:          zeroedSlice(n.displayedState, len(w.protocolSchema.Rows)),
-		detectorEventGeneration: zeroedSlice(n.detectorEventGeneration, len(w.runConfig.Nodes))}
+		detectorEventGeneration: zeroedSlice(n.detectorEventGeneration, len(w.runConfig.Nodes)),
+	}
 	n.disk.recordByField = zeroedSlice(n.disk.recordByField, len(w.protocolSchema.Fields))
 	for i := range n.displayedState {
 		n.displayedState[i] = trace.Absent
@@ -164,6 +169,7 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	if w.limitsBandwidth {
 		w.reportLinkLoads(n)
 	}
+
 	w.stepOutput.reset(nd.disk.lastLSN)
 	w.stepInput = in
 	w.stepInput.Now, w.stepInput.Conveyed = nd.clock.localTime(w.Now), w.hasInjectedMessages
@@ -171,10 +177,12 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 	if refusal != "" {
 		return refusal
 	}
+
 	if in.Kind == Boot { // show the state loaded from disk before any record the node emits
 		w.addStateTableChangesToTrace(n, w.displayTracker.emittedTraceRecordCount,
 			w.finalChangesTraceIndex())
 	}
+
 	for i := range w.stepOutput.effects {
 		if !nd.up {
 			break // the node crashed partway through the effects
@@ -207,6 +215,7 @@ func (w *World) sendOrAwaitSync(n Node, e *requestedEffect, body []byte) {
 	nd := &w.nodes[n]
 	isRecord := e.kind == effectEmitTrace
 	seq := w.displayTracker.emittedTraceRecordCount + e.messageOrRecordIndex + 1
+
 	switch {
 	case !e.immediate && (len(nd.disk.pendingWrites) > 0 || len(nd.outputsAwaitingSync) > 0):
 		// Writes can complete while a node is paused, so on resuming it may have no pending writes
@@ -217,6 +226,7 @@ func (w *World) sendOrAwaitSync(n Node, e *requestedEffect, body []byte) {
 		} else {
 			h.message = w.stepOutput.sentMessages[e.messageOrRecordIndex]
 		}
+
 		if w.stepOutput.dropsDuplicates && nd.isAwaitingSync(&h, body) {
 			return
 		}
@@ -309,8 +319,12 @@ func (w *World) queueTimer(n Node, i uint8) {
 
 func (t *timer) expiryEvent(n Node, i uint8) scheduledEvent {
 	return scheduledEvent{
-		kind: eventTimerFires, dueTime: t.globalDeadline, insertionOrder: t.tieBreakOrder, node: n,
-		targetIndex: uint32(i), generation: t.queuedEventGeneration,
+		kind:           eventTimerFires,
+		dueTime:        t.globalDeadline,
+		insertionOrder: t.tieBreakOrder,
+		node:           n,
+		targetIndex:    uint32(i),
+		generation:     t.queuedEventGeneration,
 	}
 }
 
@@ -331,8 +345,13 @@ func (w *World) startDiskWrite(n Node, e *requestedEffect) {
 func (w *World) scheduleDiskSync(n Node, to LSN) {
 	nd := &w.nodes[n]
 	if !nd.diskStalled {
-		w.eventQueue.push(scheduledEvent{kind: eventDiskSync, dueTime: w.Now + nd.syncDelay,
-			node: n, syncLSN: to, generation: nd.diskSyncEventGeneration})
+		w.eventQueue.push(scheduledEvent{
+			kind:       eventDiskSync,
+			dueTime:    w.Now + nd.syncDelay,
+			node:       n,
+			syncLSN:    to,
+			generation: nd.diskSyncEventGeneration,
+		})
 	}
 }
 

@@ -100,8 +100,12 @@ func (o *Out) Stop(timer uint8) {
 // event if the disk has no delay.
 func (o *Out) Write(field uint8, record []byte) LSN {
 	o.lastLSN++
-	e := requestedEffect{kind: effectDiskWrite, diskField: field, lsn: o.lastLSN,
-		payloadStart: len(o.payloadBuf)}
+	e := requestedEffect{
+		kind:         effectDiskWrite,
+		diskField:    field,
+		lsn:          o.lastLSN,
+		payloadStart: len(o.payloadBuf),
+	}
 	o.payloadBuf = append(o.payloadBuf, record...)
 	e.payloadEnd = len(o.payloadBuf)
 	o.effects = append(o.effects, e)

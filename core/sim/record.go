@@ -25,9 +25,11 @@ const (
 	numTraceNoteKinds
 )
 
-var annotationTexts = [numTraceNoteKinds]string{trace.Cuts, trace.Mends, trace.Holds,
+var annotationTexts = [numTraceNoteKinds]string{
+	trace.Cuts, trace.Mends, trace.Holds,
 	trace.Releases, trace.Corrupts, trace.Pauses, trace.Resumes, trace.Wiped,
-	trace.Suspects, trace.Trusts}
+	trace.Suspects, trace.Trusts,
+}
 
 func (w *World) internAnnotation(n annotationKind) trace.Value {
 	if w.internedTraceNotes[n] == 0 {
@@ -61,6 +63,7 @@ func (w *World) addMessageTraceRecord(kind trace.Kind, at Node, m *Message, caus
 	n := len(w.Log.Records)
 	w.Log.Records = w.Log.Records[:n+1]
 	r := &w.Log.Records[n]
+
 	*r = trace.New(kind, at)
 	r.At, r.Line = int64(w.Now), w.Line
 	// Type is the kind plus 1, because 0 means that a record concerns no message.
@@ -69,10 +72,12 @@ func (w *World) addMessageTraceRecord(kind trace.Kind, at Node, m *Message, caus
 	if m.Max != NoNumber {
 		r.VBallot = m.Max
 	}
+
 	r.Cause = cause
 	if cause == 0 {
 		r.Cause = w.causingEvent
 	}
+
 	return n
 }
 

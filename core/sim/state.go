@@ -33,6 +33,7 @@ func (w *World) AppendState(dst []byte) []byte {
 		x.dst = w.AppendNode(x.dst, Node(i))
 		w.encodeNodeState(&x, Node(i))
 	}
+
 	for i := range w.links {
 		l := &w.links[i]
 		x.dst = append(x.dst, boolToByte(l.isCut)|boolToByte(l.partitioned)<<1)
@@ -50,6 +51,7 @@ func (w *World) AppendState(dst []byte) []byte {
 			}
 		}
 	}
+
 	w.encodeInFlightMessages(&x)
 	if !w.manualDelivery {
 		w.encodeEventQueue(&x)
@@ -61,8 +63,11 @@ func (w *World) AppendState(dst []byte) []byte {
 // inputs. If automatic delivery is turned off (see Settings.ByHand), two nodes with equal encodings
 // react identically to any input.
 func (w *World) AppendLocal(dst []byte, n Node) []byte {
-	x := stateEncoder{dst: w.AppendNode(dst, n), internedNames: &w.Log.Names,
-		commandHistories: &w.Log.Histories}
+	x := stateEncoder{
+		dst:              w.AppendNode(dst, n),
+		internedNames:    &w.Log.Names,
+		commandHistories: &w.Log.Histories,
+	}
 	w.encodeNodeState(&x, n)
 	return x.dst
 }
@@ -147,9 +152,11 @@ func (w *World) encodeInFlightMessages(x *stateEncoder) {
 		}
 		w.encodedMessageRanges = append(w.encodedMessageRanges, byteRange{at, len(x.dst)})
 	}
+
 	if !w.manualDelivery || len(w.encodedMessageRanges) < 2 {
 		return
 	}
+
 	all := x.dst
 	slices.SortFunc(w.encodedMessageRanges, func(a, b byteRange) int {
 		return bytes.Compare(all[a.from:a.to], all[b.from:b.to])
@@ -171,6 +178,7 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 			due = append(due, *it)
 		}
 	}
+
 	for n := range w.nodes {
 		for i := range w.nodes[n].timers {
 			if t := &w.nodes[n].timers[i]; t.running {
@@ -178,12 +186,14 @@ func (w *World) encodeEventQueue(x *stateEncoder) {
 			}
 		}
 	}
+
 	slices.SortFunc(due, func(a, b scheduledEvent) int {
 		if a.before(&b) {
 			return -1
 		}
 		return 1
 	})
+
 	for i := range due {
 		it := &due[i]
 		x.dst = append(x.dst, 'q', byte(it.kind), byte(it.node))

@@ -121,30 +121,48 @@ func New(p *Place, s *Schema, settings Settings, boot func(Node) Process) *World
 // Renew resets w to the state that New would return, reusing its memory. A new process that
 // implements Heir is given the process that last ran on its node.
 func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Process) {
-	*w = World{Log: p.Log, runConfig: p, protocolSchema: s, settings: settings, newProcess: boot,
-		oldestInFlight: -1, newestInFlight: -1, nodes: w.nodes, inFlight: w.inFlight,
-		freeMessageIndexes: w.freeMessageIndexes[:0],
-		eventQueue:         eventQueue{items: w.eventQueue.items[:0]}, stepOutput: w.stepOutput,
-		loopbackMessages: w.loopbackMessages[:0], loopbackBodies: w.loopbackBodies[:0],
-		encodedMessageRanges: w.encodedMessageRanges, messageSortBuf: w.messageSortBuf,
-		links: w.links,
-		displayTracker: stateTableTracker{currentCells: w.displayTracker.currentCells,
-			pendingChanges: w.displayTracker.pendingChanges[:0]}}
+	*w = World{
+		Log:                  p.Log,
+		runConfig:            p,
+		protocolSchema:       s,
+		settings:             settings,
+		newProcess:           boot,
+		oldestInFlight:       -1,
+		newestInFlight:       -1,
+		nodes:                w.nodes,
+		inFlight:             w.inFlight,
+		freeMessageIndexes:   w.freeMessageIndexes[:0],
+		eventQueue:           eventQueue{items: w.eventQueue.items[:0]},
+		stepOutput:           w.stepOutput,
+		loopbackMessages:     w.loopbackMessages[:0],
+		loopbackBodies:       w.loopbackBodies[:0],
+		encodedMessageRanges: w.encodedMessageRanges,
+		messageSortBuf:       w.messageSortBuf,
+		links:                w.links,
+		displayTracker: stateTableTracker{
+			currentCells:   w.displayTracker.currentCells,
+			pendingChanges: w.displayTracker.pendingChanges[:0],
+		},
+	}
+
 	w.manualDelivery = settings.ByHand
 	w.stepOutput.internedNames, w.stepOutput.displayTracker = &p.Log.Names, nil
 	w.stepOutput.dropsDuplicates = false
+
 	for len(w.nodes) < len(p.Nodes) {
 		w.nodes = append(w.nodes, node{})
 	}
 	w.nodes = w.nodes[:len(p.Nodes)]
 	w.links = zeroedSlice(w.links, len(p.Nodes)*len(p.Nodes))
 	w.displayTracker.currentCells = zeroedSlice(w.displayTracker.currentCells, len(s.Rows))
+
 	// Iterate backwards so that flight indexes are handed out from 0, as they are after New. A
 	// Choice holds such an index, and must refer to the same message in a new and a reused World.
 	for i := len(w.inFlight) - 1; i >= 0; i-- {
 		w.inFlight[i] = Flight{messageBody: w.inFlight[i].messageBody}
 		w.freeMessageIndexes = append(w.freeMessageIndexes, int32(i))
 	}
+
 	w.Log.Nodes = p.Nodes
 	w.Log.Kinds = append(append(w.Log.Kinds[:0], s.Kinds...), Ping)
 	w.pingMessageKind = uint8(len(s.Kinds))
@@ -156,12 +174,19 @@ func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Pr
 	for _, k := range s.Signs {
 		w.controlMessageKinds |= 1 << k
 	}
+
 	w.limitsBandwidth = settings.Bits > 0
 	for i := range w.links {
-		w.links[i] = networkLink{delay: settings.Delay, lossRate: settings.Loss,
-			duplicationRate: settings.Copies, allowsReordering: settings.Reorder,
-			bitsPerSecond: settings.Bits, lastInFlight: [numConnectionKinds]int32{-1, -1}}
+		w.links[i] = networkLink{
+			delay:            settings.Delay,
+			lossRate:         settings.Loss,
+			duplicationRate:  settings.Copies,
+			allowsReordering: settings.Reorder,
+			bitsPerSecond:    settings.Bits,
+			lastInFlight:     [numConnectionKinds]int32{-1, -1},
+		}
 	}
+
 	for i := range w.nodes {
 		w.nodes[i].reset(w)
 	}

@@ -29,6 +29,7 @@ func (l *Log) appendEventJSON(dst []byte, i int) []byte {
 	dst = append(dst, `,"kind":"`...)
 	dst = append(dst, r.Kind.String()...)
 	dst = append(dst, '"')
+
 	dst = appendNumberField(dst, `,"id":`, int64(r.Message), r.Message != 0)
 	dst = l.appendNodeField(dst, `,"from":`, r.From)
 	dst = l.appendNodeField(dst, `,"to":`, r.To)
@@ -36,11 +37,13 @@ func (l *Log) appendEventJSON(dst []byte, i int) []byte {
 		dst = append(dst, `,"message":`...)
 		dst = AppendString(dst, l.Kinds[r.Type-1])
 	}
+
 	dst = appendBallotField(dst, `,"ballot":`, r.Ballot)
 	dst = appendBallotField(dst, `,"vballot":`, r.VBallot)
 	dst = appendNumberField(dst, `,"slot":`, r.Slot, r.Slot != NoNumber)
 	dst = l.appendTextField(dst, `,"value":`, r.Value)
 	dst = l.appendTextField(dst, `,"vvalue":`, r.VValue)
+
 	if r.State != 0 {
 		dst = append(dst, `,"state":`...)
 		dst = AppendString(dst, l.StateText(r.State))

@@ -15,6 +15,7 @@ func (s *leaderSet) applyRecord(l *Log, r *Record) {
 	if r.Node >= MaxNodes {
 		return
 	}
+
 	switch r.Kind {
 	case Lead:
 		s.reported[r.Node] = true

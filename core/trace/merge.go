@@ -72,11 +72,23 @@ func (r *Reader) Tell(x Record, node, from, to, message, value string) {
 	if n == NoNode {
 		return
 	}
-	r.queueReportedEvent(&jsonEvent{seq: r.queues[n].lastSeq + 1, timeMicros: x.At, kind: x.Kind,
-		node: []byte(node), from: []byte(from), to: []byte(to), messageKind: []byte(message),
-		value: []byte(value), messageID: int64(x.Message), ballot: x.Ballot,
-		acceptedBallot: x.VBallot, slot: x.Slot, note: r.Log.Names.Bytes(x.Note), round: NoNumber,
-		slotCount: 1})
+	r.queueReportedEvent(&jsonEvent{
+		seq:            r.queues[n].lastSeq + 1,
+		timeMicros:     x.At,
+		kind:           x.Kind,
+		node:           []byte(node),
+		from:           []byte(from),
+		to:             []byte(to),
+		messageKind:    []byte(message),
+		value:          []byte(value),
+		messageID:      int64(x.Message),
+		ballot:         x.Ballot,
+		acceptedBallot: x.VBallot,
+		slot:           x.Slot,
+		note:           r.Log.Names.Bytes(x.Note),
+		round:          NoNumber,
+		slotCount:      1,
+	})
 }
 
 // queueReportedEvent queues an event that a live node reported.
@@ -86,6 +98,7 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 		r.Skipped++
 		return
 	}
+
 	q := &r.queues[n]
 	if !r.Whole && q.hasReported && l.seq <= q.lastSeq && l.timeMicros <= q.lastEventTime {
 		return // a duplicate, already received on an earlier connection
@@ -98,6 +111,7 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 		q.unresponsive = false
 		r.queueInferredCrashOrRestart(n, Restart, Returns, l.timeMicros)
 	}
+
 	if l.messageID != 0 && (l.kind == Send || l.kind == Deliver) {
 		if !r.matchSendAndDelivery(l, n) {
 			return
@@ -147,12 +161,17 @@ func (r *Reader) matchSendAndDelivery(l *jsonEvent, n Node) (keep bool) {
 			r.minLinkDelays[i] = unknownDelay
 		}
 	}
+
 	id := uint32(l.messageID)
 	other, seen := r.seenMessages[id]
 	if !seen || other.eventKind == l.kind {
 		keep = (string(l.messageKind) != "beat" || r.Beats) && r.shouldKeepEvent(l, n)
-		r.seenMessages[id] = seenMessage{timestamp: l.timeMicros, node: n, eventKind: l.kind,
-			keptInLog: keep}
+		r.seenMessages[id] = seenMessage{
+			timestamp: l.timeMicros,
+			node:      n,
+			eventKind: l.kind,
+			keptInLog: keep,
+		}
 		return keep
 	}
 	from, to, took := other.node, n, l.timeMicros-other.timestamp
@@ -165,16 +184,23 @@ func (r *Reader) matchSendAndDelivery(l *jsonEvent, n Node) (keep bool) {
 	} else {
 		*d += (took - *d) >> delayDecayShift
 	}
+
 	switch {
 	case !other.keptInLog:
 		delete(r.seenMessages, id)
 	case l.kind == Send: // the delivery was seen first, and must be merged after this send
-		r.seenMessages[id] = seenMessage{timestamp: l.timeMicros, node: n, eventKind: Send,
-			keptInLog: true, bothEndsSeen: true}
+		r.seenMessages[id] = seenMessage{
+			timestamp:    l.timeMicros,
+			node:         n,
+			eventKind:    Send,
+			keptInLog:    true,
+			bothEndsSeen: true,
+		}
 	default:
 		other.bothEndsSeen = true
 		r.seenMessages[id] = other
 	}
+
 	return other.keptInLog
 }
 
@@ -183,6 +209,7 @@ func (r *Reader) estimateClockOffsets() {
 	if r.minLinkDelays == nil {
 		return
 	}
+
 	nodes := len(r.Log.Nodes)
 	var known [MaxNodes]bool
 	for range nodes {
@@ -195,6 +222,7 @@ func (r *Reader) estimateClockOffsets() {
 		if first < 0 {
 			return
 		}
+
 		known[first] = true
 		for changed := true; changed; {
 			changed = false
@@ -239,20 +267,24 @@ func (r *Reader) Merge(lag int64) {
 	if !r.usesWallClock {
 		return
 	}
+
 	r.estimateClockOffsets()
 	r.pruneSeenMessages()
 	until := max(r.reportedTimeWatermark(), r.newestTime()-lag)
+
 	for {
 		n := r.nextNodeToMerge()
 		if n < 0 {
 			return
 		}
+
 		q := &r.queues[n]
 		x := q.pending[q.nextIndex]
 		x.At += q.clockOffset
 		if lag > 0 && x.At > until {
 			return
 		}
+
 		q.nextIndex++
 		if q.nextIndex == len(q.pending) {
 			q.pending, q.nextIndex = q.pending[:0], 0
@@ -289,6 +321,7 @@ func (r *Reader) nextNodeToMerge() int {
 		if q.nextIndex == len(q.pending) {
 			continue
 		}
+
 		x := &q.pending[q.nextIndex]
 		at := x.At + q.clockOffset
 		s := r.seenMessages[x.Message]
@@ -300,6 +333,7 @@ func (r *Reader) nextNodeToMerge() int {
 			best, early = n, at
 		}
 	}
+
 	if best < 0 { // only deliveries that wait for their sends are left, so take the earliest
 		return stuck
 	}
@@ -312,6 +346,7 @@ func (r *Reader) appendMergedRecord(x Record) {
 		r.Skipped++
 		return
 	}
+
 	if !r.hasBaseTime {
 		for n := range r.Log.Nodes { // start only when every node's stream has begun
 			if q := &r.queues[n]; x.At < q.streamStartTime+q.clockOffset {
@@ -320,6 +355,7 @@ func (r *Reader) appendMergedRecord(x Record) {
 		}
 		r.hasBaseTime, r.baseTime = true, x.At
 	}
+
 	x.At = min(max(x.At-r.baseTime, 0), minWallClockMicros-1)
 	if n := len(r.Log.Records); n > 0 {
 		last := &r.Log.Records[n-1]
@@ -330,6 +366,7 @@ func (r *Reader) appendMergedRecord(x Record) {
 			x.At = last.At
 		}
 	}
+
 	r.recordSamplingIntervalChange(x.At)
 	switch x.Kind {
 	case Send:
@@ -340,11 +377,13 @@ func (r *Reader) appendMergedRecord(x Record) {
 				delete(r.seenMessages, x.Message)
 				return
 			}
+
 			id := x.Message
 			r.messageCount++
 			x.Message, s.idInLog = r.messageCount, r.messageCount
 			s.sendRecord = uint32(r.appendRecord(x)) + 1
 			r.seenMessages[id] = s
+
 			if gone && !s.bothEndsSeen {
 				x.Kind, x.Node, x.Cause = Lose, x.To, s.sendRecord
 				r.appendRecord(x)
@@ -362,6 +401,7 @@ func (r *Reader) appendMergedRecord(x Record) {
 			x.Message = r.messageCount
 		}
 	}
+
 	r.appendRecord(x)
 }
 
@@ -374,6 +414,7 @@ func (r *Reader) Forget(span int64) int {
 	for first > 0 && old.Records[first-1].At >= since-r.baseTime {
 		first--
 	}
+
 	for id, s := range r.seenMessages {
 		if s.timestamp < since || (0 < s.sendRecord && s.sendRecord <= uint32(first)) {
 			delete(r.seenMessages, id)
@@ -382,6 +423,7 @@ func (r *Reader) Forget(span int64) int {
 			r.seenMessages[id] = s
 		}
 	}
+
 	if first == 0 {
 		return 0
 	}
@@ -393,11 +435,13 @@ func (r *Reader) Forget(span int64) int {
 		x.Cause -= min(x.Cause, uint32(first))
 		r.appendRecord(x)
 	}
+
 	for n := range r.queues {
 		for i := range r.queues[n].pending {
 			r.reinternRecord(old, &r.queues[n].pending[i])
 		}
 	}
+
 	return first
 }
 
@@ -447,6 +491,7 @@ func (r *Reader) shouldKeepEvent(l *jsonEvent, n Node) bool {
 	if r.Whole {
 		return true
 	}
+
 	t := &r.eventSampler
 	if c := &t.rates[n]; l.samplingInterval != c.samplingInterval {
 		c.samplingInterval, t.maxNodeInterval = l.samplingInterval, 1
@@ -454,6 +499,7 @@ func (r *Reader) shouldKeepEvent(l *jsonEvent, n Node) bool {
 			t.maxNodeInterval = max(t.maxNodeInterval, t.rates[i].samplingInterval)
 		}
 	}
+
 	turn := l.slot
 	if l.round != NoNumber {
 		turn = l.round
@@ -464,6 +510,7 @@ func (r *Reader) shouldKeepEvent(l *jsonEvent, n Node) bool {
 			return false
 		}
 	}
+
 	if r.Most > 0 {
 		t.countEventAndAdaptInterval(l.timeMicros/microsPerSecond, n, r.Most)
 	}

@@ -12,6 +12,7 @@ func toPlainInteger(text []byte) (plain []byte, whole bool) {
 			break
 		}
 	}
+
 	exponent := int64(0)
 	if rest := text[end:]; len(rest) > 1 && rest[0]|0x20 == 'e' && end > 0 {
 		rest = rest[1:]
@@ -25,6 +26,7 @@ func toPlainInteger(text []byte) (plain []byte, whole bool) {
 	if exponent > maxInt64Digits {
 		return nil, false
 	}
+
 	fraction := text[end:end]
 	if point >= 0 {
 		fraction, end = text[point+1:end], point
@@ -33,12 +35,14 @@ func toPlainInteger(text []byte) (plain []byte, whole bool) {
 	if text[0] == '-' {
 		sign = 1
 	}
+
 	const zeros = "0000000000000000000"
 	digits := append(append(append([]byte(zeros+"0"), text[sign:end]...), fraction...), zeros...)
 	cut := len(zeros) + 1 + end - sign + int(exponent)
 	if parseInteger(digits[:cut], -1) < 0 {
 		return nil, false
 	}
+
 	whole = true
 	for _, c := range digits[cut:] {
 		whole = whole && c == '0'

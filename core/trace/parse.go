@@ -23,12 +23,21 @@ type jsonEvent struct {
 // parse parses one line, ignoring unknown fields. It reports whether the line is a valid JSON
 // object whose kind, if it has one, is known.
 func (e *jsonEvent) parse(text []byte) bool {
-	*e = jsonEvent{seq: NoNumber, ballot: NoNumber, acceptedBallot: NoNumber, slot: NoNumber,
-		round: NoNumber, causeSeq: -1, slotCount: 1}
+	*e = jsonEvent{
+		seq:            NoNumber,
+		ballot:         NoNumber,
+		acceptedBallot: NoNumber,
+		slot:           NoNumber,
+		round:          NoNumber,
+		causeSeq:       -1,
+		slotCount:      1,
+	}
+
 	p := jsonScanner{text: text}
 	if !p.consume('{') {
 		return false
 	}
+
 	for first := true; !p.consume('}'); first = false {
 		if !first && !p.consume(',') {
 			return false
@@ -42,6 +51,7 @@ func (e *jsonEvent) parse(text []byte) bool {
 			return false
 		}
 	}
+
 	return p.peek() == 0
 }
 
@@ -58,6 +68,7 @@ func (e *jsonEvent) setField(key string, value []byte) bool {
 			return false
 		}
 	}
+
 	switch key {
 	case "event":
 		e.seq = parseInteger(value, NoNumber)
@@ -101,6 +112,7 @@ func (e *jsonEvent) setField(key string, value []byte) bool {
 	case "every":
 		e.samplingInterval = parseInteger(value, 0)
 	}
+
 	return true
 }
 
@@ -193,6 +205,7 @@ func (s *jsonScanner) scanValue() []byte {
 				return word
 			}
 		}
+
 		if s.failed || depth <= 0 {
 			s.failed = s.failed || depth < 0
 			return nil

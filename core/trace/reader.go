@@ -66,6 +66,7 @@ func (r *Reader) Take(text []byte) {
 		if c != '\n' {
 			continue
 		}
+
 		if !r.skippingLine {
 			piece := text[start:i]
 			if len(r.partialLine) > 0 {
@@ -76,6 +77,7 @@ func (r *Reader) Take(text []byte) {
 		}
 		r.partialLine, r.skippingLine, start = r.partialLine[:0], false, i+1
 	}
+
 	if r.skippingLine {
 		return
 	}
@@ -107,6 +109,7 @@ func (r *Reader) readLine(text []byte) {
 	if len(text) >= len(mark) && string(text[:len(mark)]) == mark {
 		text = text[len(mark):]
 	}
+
 	var l jsonEvent
 	p := jsonScanner{text: text}
 	if p.peek() == 0 {
@@ -119,9 +122,11 @@ func (r *Reader) readLine(text []byte) {
 	if l.kind == None {
 		return
 	}
+
 	if !r.sawFirstEvent {
 		r.sawFirstEvent, r.usesWallClock = true, l.timeMicros >= minWallClockMicros
 	}
+
 	if r.usesWallClock {
 		r.queueReportedEvent(&l)
 	} else if len(r.Log.Records) < maxRecords {
@@ -196,6 +201,7 @@ func (r *Reader) internCommandHistory(text []byte) History {
 	if h, ok := r.historyByText[string(text)]; ok {
 		return h
 	}
+
 	all := &r.Log.Histories
 	before, command := History(0), text
 	for i, tries := len(text)-1, 0; i > 0 && tries < maxShownCommands; i-- {
@@ -209,6 +215,7 @@ func (r *Reader) internCommandHistory(text []byte) History {
 			break
 		}
 	}
+
 	h := all.Then(before, r.Log.Names.OfBytes(command))
 	if r.historyByText == nil {
 		r.historyByText = make(map[string]History)
@@ -259,6 +266,7 @@ func (r *Reader) sortNodes() {
 		places[n], names[at] = Node(at), l.Nodes[n]
 	}
 	l.Nodes = names
+
 	for i := range l.Records {
 		x := &l.Records[i]
 		for _, n := range [...]*Node{&x.Node, &x.From, &x.To} {

@@ -49,9 +49,11 @@ const (
 	numEventKinds
 )
 
-var eventKindNames = [numEventKinds]string{"none", "send", "deliver", "lose", "duplicate", "timer",
+var eventKindNames = [numEventKinds]string{
+	"none", "send", "deliver", "lose", "duplicate", "timer",
 	"write", "sync", "crash", "restart", "promise", "accept", "chosen", "execute", "reply", "lead",
-	"step-down", "configure", "note", "violation"}
+	"step-down", "configure", "note", "violation",
+}
 
 // String returns the name of k as it appears in a trace file.
 func (k Kind) String() string {
@@ -99,8 +101,14 @@ type Record struct {
 }
 
 // blankRecord is a record in which every field is absent.
-var blankRecord = Record{Ballot: NoNumber, VBallot: NoNumber, Slot: NoNumber,
-	Node: NoNode, From: NoNode, To: NoNode}
+var blankRecord = Record{
+	Ballot:  NoNumber,
+	VBallot: NoNumber,
+	Slot:    NoNumber,
+	Node:    NoNode,
+	From:    NoNode,
+	To:      NoNode,
+}
 
 // New returns a record that has a kind and a node, and no other field.
 func New(kind Kind, node Node) Record {

@@ -33,6 +33,7 @@ func (t *nodeStateTables) applyRecord(l *Log, i int) {
 	if r.Node >= MaxNodes {
 		return
 	}
+
 	setAt := func(n Node, row uint16, cell Cell) {
 		if now := &t.cellsByNode[n][row]; *now != cell {
 			*now = cell
@@ -40,6 +41,7 @@ func (t *nodeStateTables) applyRecord(l *Log, i int) {
 		}
 	}
 	set := func(row uint16, cell Cell) { setAt(r.Node, row, cell) }
+
 	former := t.leaders.inferred
 	t.leaders.applyRecord(l, r)
 	if former != NoNode && !t.leaders.leads(former) {
@@ -50,6 +52,7 @@ func (t *nodeStateTables) applyRecord(l *Log, i int) {
 	} else if t.cellsByNode[r.Node][stateRowRole] == Empty {
 		set(stateRowRole, ValueCell(l.Names.Of("leads")))
 	}
+
 	_, parts := OwnerOf(r.Ballot)
 	switch r.Kind {
 	case Promise:

@@ -73,9 +73,11 @@ func (o *Object) Step(now paxos.Time, b []byte) error {
 	if err != nil {
 		return errMalformedRequest
 	}
+
 	if err := o.openWitness(&g); err != nil {
 		return err
 	}
+
 	head := o.identityRecord[:replyHeaderBytes]
 	b = b[9+n:]
 	if len(b) == 0 {
@@ -84,6 +86,7 @@ func (o *Object) Step(now paxos.Time, b []byte) error {
 		o.storage.Put(0, o.identityRecord)
 		o.sendReply(head)
 	}
+
 	for ; len(b) > 0; b = b[n:] {
 		var m paxos.Message
 		if n, err = paxos.DecodeMessage(b, &m, o.entryBuffer); err != nil || m.Chosen > maxSlot {
@@ -94,6 +97,7 @@ func (o *Object) Step(now paxos.Time, b []byte) error {
 			o.sendReply(o.replyBuffer)
 		})
 	}
+
 	return nil
 }
 
@@ -105,6 +109,7 @@ func (o *Object) openWitness(g *paxos.Genesis) (err error) {
 		l.Window > maxUndecidedSlots {
 		return errLimitsTooLarge
 	}
+
 	if o.identityRecord == nil {
 		at, row := o.storage.Next(0)
 		if row == nil {
@@ -119,9 +124,11 @@ func (o *Object) openWitness(g *paxos.Genesis) (err error) {
 		}
 		o.identityRecord = append(o.identityRecord, row...)
 	}
+
 	if paxos.ClusterID(o.identityRecord[replyHeaderBytes:]) != id {
 		return errWrongCluster
 	}
+
 	if o.witness == nil {
 		o.entryBuffer = make([]paxos.Entry, l.BatchEntries)
 		o.witness, err = paxos.OpenWitness(l, maxStoredVoteBytes, offsetKeyStorage{o.storage})

@@ -48,6 +48,7 @@ func newFileAppender(dir FS, name string) (*fileAppender, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	a := &fileAppender{periodicSyncFile: periodicSyncFile{File: file}}
 	if d, ok := unguarded(dir).(interface{ usesDirectIO() bool }); ok && d.usesDirectIO() {
 		if a.directIOFile, err = dir.Open(name); err != nil {
@@ -55,6 +56,7 @@ func newFileAppender(dir FS, name string) (*fileAppender, error) {
 		}
 		a.buf = alignedBuffer(snapshotBytesPerWrite)[:0]
 	}
+
 	return a, nil
 }
 
@@ -62,6 +64,7 @@ func (a *fileAppender) append(b []byte) error {
 	if a.directIOFile == nil {
 		return a.write(&a.periodicSyncFile, b)
 	}
+
 	for len(b) > 0 {
 		n := min(len(b), cap(a.buf)-len(a.buf))
 		a.buf, b = append(a.buf, b[:n]...), b[n:]

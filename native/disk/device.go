@@ -71,8 +71,12 @@ func withAdvice(err error) error {
 // unless it is known not to be damage.
 func wrapUnreadableBlockError(name string, offset int64, err error) error {
 	if damage, _ := isDamage(err); damage && !errors.As(err, new(*CorruptError)) {
-		return &CorruptError{File: name, Offset: offset, cause: err,
-			What: fmt.Sprintf("the device cannot read it: %v", err)}
+		return &CorruptError{
+			File:   name,
+			Offset: offset,
+			cause:  err,
+			What:   fmt.Sprintf("the device cannot read it: %v", err),
+		}
 	}
 	return withAdvice(err)
 }
@@ -119,6 +123,7 @@ func (r reopeningReader) ReadAt(b []byte, at int64) (int, error) {
 		return 0, err
 	}
 	defer f.Close()
+
 	evictPages(f)
 	return f.ReadAt(b, at)
 }

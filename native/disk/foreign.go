@@ -21,6 +21,7 @@ func setAsideForeignFile(dir FS, name string) error {
 	for n := 2; slices.Contains(taken, aside); n++ {
 		aside = fmt.Sprintf("%s%d-%s", foreignPrefix, n, name)
 	}
+
 	if err := dir.Rename(name, aside); err != nil {
 		return err
 	}
@@ -44,6 +45,7 @@ func (l *Log) segmentOwner(seq uint64) ID {
 		return ID{}
 	}
 	defer file.Close()
+
 	s := segment{seq: seq, file: file}
 	if id, _ := s.readHeader(); s.headerRecord != nil { // a truncated file still has an owner
 		return id
@@ -57,11 +59,13 @@ func (l *Log) setAsideIfForeign(seq uint64) (foreign bool, err error) {
 	if !l.opt.KeepSummary {
 		return false, nil
 	}
+
 	id := l.segmentOwner(seq)
 	mayBeOurs := id == (ID{}) && !belongsToAnotherUser(l.fs, segmentName(seq))
 	if id == l.id || mayBeOurs {
 		return false, nil
 	}
+
 	l.opt.Logger.Error("setting aside a log file of another disk", "dir", l.dir,
 		"file", segmentName(seq))
 	return true, setAsideForeignFile(l.fs, segmentName(seq))
@@ -87,6 +91,7 @@ func (l *Log) ownerWithoutManifest(present []uint64) (ID, error) {
 			return id, nil
 		}
 	}
+
 	id, _, err := firstReadableHeader(l.fs)
 	return id, err
 }
@@ -111,6 +116,7 @@ func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error)
 	default:
 		return present, nil
 	}
+
 	for i, seq := range present {
 		if segments[i] == m.id || segments[i] == (ID{}) {
 			own = append(own, seq)

@@ -32,6 +32,7 @@ func freeBytesFromBlockCounts(all, free, available uint64,
 	if all == 0 || free > all || blockSize <= 0 {
 		return 0, errors.ErrUnsupported
 	}
+
 	if !root { // free blocks beyond the available ones are reserved for root
 		free = min(available, free)
 	}
@@ -52,6 +53,7 @@ func diskSize(dir string) int64 {
 		}
 		dir = parent
 	}
+
 	if s.Bsize <= 0 || uint64(s.Blocks) > uint64(1<<62)/uint64(s.Bsize) {
 		return 0
 	}

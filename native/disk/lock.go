@@ -47,11 +47,13 @@ func lockDirectory(dir string, exclusive bool) (io.Closer, error) {
 func (l *directoryLock) acquire() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	select {
 	case <-l.closed:
 		return nil
 	default:
 	}
+
 	// Lock the directory first, so that a process that is refused does not create LOCK.
 	err := l.lockDir()
 	if err == nil {
@@ -91,6 +93,7 @@ func (l *directoryLock) lockLockFile() error {
 		// NFS refuses an exclusive lock on a file that is open only for reading.
 		return l.lock(file, false)
 	}
+
 	file, err := l.openUnlessHeld(path, os.O_RDWR|os.O_CREATE)
 	if file == nil {
 		return err
@@ -113,6 +116,7 @@ func (l *directoryLock) openUnlessHeld(path string, flags int) (*os.File, error)
 	if held, _ := l.holds(os.Stat(path)); held { // after an error, the check below decides
 		return nil, nil
 	}
+
 	file, err := os.OpenFile(path, flags, 0o600)
 	if err != nil {
 		return nil, err
@@ -163,12 +167,14 @@ func (l *directoryLock) holderPID() int {
 func (l *directoryLock) Close() (err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	select {
 	case <-l.closed:
 		return os.ErrClosed
 	default:
 		close(l.closed)
 	}
+
 	// Release the directory last, so that a process that gets its lock finds LOCK free as well.
 	for _, f := range slices.Backward(l.held) {
 		unlockFile(f)
@@ -199,6 +205,7 @@ func (l *Log) relock() error {
 	if present, _ := l.CheckDirectory(); !ok || !k.exclusive || !present {
 		return nil
 	}
+
 	err := k.acquire()
 	if errors.As(err, new(*LockedError)) {
 		if f, ok := l.osDirectory(); ok {

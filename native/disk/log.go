@@ -129,6 +129,7 @@ func Open(dir string, opt Options) (*Log, error) {
 	if err := opt.setDefaults(); err != nil {
 		return nil, err
 	}
+
 	l := &Log{dir: dir, fs: opt.FS, opt: opt, syncMode: "the caller's file layer", nextLSN: 1}
 	l.maxHeaderBytes = min(roundDownToBlock(opt.SegmentBytes/4), maxHeaderBytes)
 	if opt.KeepSummary {
@@ -139,11 +140,13 @@ func Open(dir string, opt Options) (*Log, error) {
 			return nil, fmt.Errorf("disk: opening %s: %w", dir, wrapDirectoryError(err))
 		}
 	}
+
 	lock, err := l.fs.Lock()
 	if err != nil {
 		return nil, err
 	}
 	l.dirLock = lock
+
 	if opt.FS == nil {
 		err = l.fs.(*osFS).pin()
 	}
@@ -154,6 +157,7 @@ func Open(dir string, opt Options) (*Log, error) {
 		l.Close()
 		return nil, err
 	}
+
 	if opt.KeepSummary {
 		l.guardDirectory()
 	}
@@ -180,6 +184,7 @@ func (o *Options) setDefaults() error {
 	if o.Rand == nil {
 		o.Rand = rand.Reader
 	}
+
 	if o.Header == nil {
 		return errors.New("disk: Options.Header is missing")
 	}
@@ -229,11 +234,13 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 		return 0, fmt.Errorf("%w: %d bytes, must be between 1 and %d", ErrRecordSize, len(record),
 			l.MaxRecordBytes())
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if err := l.checkWritable(); err != nil {
 		return 0, err
 	}
+
 	need := frameHeaderBytes + len(record)
 	if !l.recordFits(need) {
 		l.mu.Unlock() // flushAndRollIfFull locks ioMu, which must be taken before mu
@@ -243,6 +250,7 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 			return 0, err
 		}
 	}
+
 	seg := l.segments[len(l.segments)-1]
 	lsn = l.nextLSN
 	l.nextLSN++
@@ -268,6 +276,7 @@ func (l *Log) flushAndRollIfFull(need int) error {
 	if err := l.flush(); err != nil {
 		return err
 	}
+
 	if l.recordFits(need) {
 		return nil
 	}
@@ -286,6 +295,7 @@ func (l *Log) Sync() (to uint64, err error) {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	err = l.flush()
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.durableLSN, err
@@ -306,6 +316,7 @@ func (l *Log) flush() error {
 		}
 		b, seg, late := l.flushingBatch, l.segments[len(l.segments)-1], l.mustRetryFlush
 		l.mu.Unlock()
+
 		if err := l.writeBatch(b, seg); err != nil || !late {
 			return err
 		}
@@ -320,6 +331,7 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	if trailer > 0 && l.batchTrailer.Data != nil {
 		encodeBatchTrailer(blocks[roundUpToBlock(b.usedBytes):], seg.crcSalt, l.batchTrailer)
 	}
+
 	_, err := seg.file.WriteAt(blocks, b.fileOffset)
 	full := Full(err)
 	if err == nil && !seg.file.Durable() {
@@ -328,6 +340,7 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	if err != nil && !full {
 		return l.markFailed(err)
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mustRetryFlush = full
@@ -360,6 +373,7 @@ func (l *Log) markFailed(err error) error {
 	if err == nil {
 		return nil
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fatalErr == nil {
@@ -390,10 +404,12 @@ func (l *Log) Close() error {
 	defer l.filesMu.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if errors.Is(l.fatalErr, ErrClosed) {
 		return nil
 	}
 	l.fatalErr = ErrClosed
+
 	var err error
 	for _, s := range l.segments {
 		err = errors.Join(err, s.file.Close())

@@ -83,6 +83,7 @@ func parseManifest(b []byte, readsSummary bool) (manifest, error) {
 	if err != nil && hasValidCRCLine(b) {
 		return manifest{}, err
 	}
+
 	var id []byte
 	var crc uint32
 	_, err = fmt.Sscanf(string(b), m.formatVersion()+"\nid %x\noldest %d\nnewest %d\ncrc %08x\n",
@@ -106,6 +107,7 @@ func readManifest(dir FS, readsSummary bool) (m manifest, found bool, err error)
 	if err != nil {
 		return m, true, err
 	}
+
 	m, err = parseManifest(b, readsSummary)
 	return m, true, err
 }
@@ -118,6 +120,7 @@ func (m manifest) write(dir FS) error { return replaceFile(dir, manifestName, m.
 func (l *Log) MarkExternalState() error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	m := l.manifest
 	if m.hasExternalState {
 		return nil

@@ -16,6 +16,7 @@ func (l *Log) openFiles() error {
 	if err := l.fs.SyncDir(); err != nil {
 		return wrapDirectoryError(err)
 	}
+
 	names, err := l.fs.List()
 	if err != nil {
 		return err
@@ -23,6 +24,7 @@ func (l *Log) openFiles() error {
 	for _, name := range names {
 		l.knownFiles.Store(name, true)
 	}
+
 	present := segmentNumbersAmong(names)
 	summary, isNew, err := l.findSegments(&present)
 	if err != nil {
@@ -31,12 +33,14 @@ func (l *Log) openFiles() error {
 	if isNew {
 		return l.createFirstSegment(present)
 	}
+
 	l.id = l.manifest.id
 	// Power may have failed after a new segment was renamed but before the manifest listed it.
 	l.manifestStale = slices.Contains(present, l.manifest.newestSegment+1)
 	if l.manifestStale {
 		l.manifest.newestSegment++
 	}
+
 	if err := l.openSegments(summary); err != nil {
 		return err
 	}
@@ -46,6 +50,7 @@ func (l *Log) openFiles() error {
 			return err
 		}
 	}
+
 	l.findSpareAndBallast()
 	if l.manifestStale && l.damageSkippedByOpen == nil {
 		if err := l.writeManifest(l.manifest); err != nil && !errors.Is(err, ErrNoRoom) {
@@ -72,6 +77,7 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 	if damage != nil && !errors.As(damage, new(*CorruptError)) {
 		return nil, false, damage
 	}
+
 	if damage != nil || !found {
 		if m.id, err = l.ownerWithoutManifest(*numbers); err == nil && l.opt.KeepSummary &&
 			m.id != (ID{}) {
@@ -81,12 +87,14 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 			return nil, false, err
 		}
 	}
+
 	present := *numbers
 	if l.opt.KeepSummary {
 		if summary, err = l.readSummaryFiles(m.id); err != nil {
 			return nil, false, err
 		}
 	}
+
 	if damage == nil && !found {
 		if isNew, err = l.isUninitialized(present); err != nil || (isNew && summary == nil) {
 			return nil, isNew, cmp.Or(err, l.damageSkippedByOpen)
@@ -94,18 +102,23 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 		damage = newCorruptError(manifestName, 0, "missing, but the directory has %d segments",
 			len(present))
 	}
+
 	mayInferRange := l.opt.KeepSummary || (l.opt.SkipDamagedHeads && found)
 	switch {
 	case damage == nil:
 	case summary != nil:
-		m = manifest{id: summary.diskID, oldestSegment: summary.oldestSegment,
-			newestSegment: summary.newestSegment()}
+		m = manifest{
+			id:            summary.diskID,
+			oldestSegment: summary.oldestSegment,
+			newestSegment: summary.newestSegment(),
+		}
 	case len(present) > 0 && mayInferRange:
 		// If the newest segment was lost too, only the node's peers can detect that.
 		m.oldestSegment, m.newestSegment = present[0], present[len(present)-1]
 	default:
 		return nil, false, damage
 	}
+
 	l.manifest = m
 	if l.opt.KeepSummary {
 		damage = cmp.Or(damage, l.updateSegmentRange(present, summary))
@@ -121,6 +134,7 @@ func (l *Log) updateSegmentRange(present []uint64, summary *logSummaryFile) erro
 	if n := len(present); n > 0 && present[n-1] > m.newestSegment+1 {
 		l.manifest.newestSegment = present[n-1]
 	}
+
 	if summary != nil {
 		l.manifest.oldestSegment = max(m.oldestSegment, summary.oldestSegment)
 		// The summary lists a new segment before the manifest does, which is not damage.
@@ -129,6 +143,7 @@ func (l *Log) updateSegmentRange(present []uint64, summary *logSummaryFile) erro
 			l.manifest.newestSegment = max(l.manifest.newestSegment, seq)
 		}
 	}
+
 	if l.manifest == m {
 		return nil
 	}
@@ -147,6 +162,7 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 		if !errors.As(damage, new(*CorruptError)) {
 			return damage
 		}
+
 		p, placed := summary.lookupSegment(seq)
 		switch newest := seq == l.manifest.newestSegment; {
 		case l.opt.KeepSummary && s.headerRecord != nil: // only the size of the file is wrong
@@ -193,6 +209,7 @@ func (l *Log) openSegment(seq uint64) (*segment, error) {
 		s.file = absentSegmentFile{readErr: err}
 		return s, wrapUnreadableBlockError(s.name, 0, err)
 	}
+
 	evictPages(file)
 	s.file = file
 	id, err := s.readHeader()
@@ -258,6 +275,7 @@ func (l *Log) createFirstSegment(present []uint64) error {
 			return err
 		}
 	}
+
 	if _, err := io.ReadFull(l.opt.Rand, l.manifest.id[:]); err != nil {
 		return fmt.Errorf("disk: generating an ID for %s: %w", l.dir, err)
 	}
@@ -268,6 +286,7 @@ func (l *Log) createFirstSegment(present []uint64) error {
 	}
 	l.segments = []*segment{seg}
 	l.newlyCreated = true
+
 	if err := l.manifest.write(l.fs); err != nil {
 		return err
 	}
@@ -281,6 +300,7 @@ func (l *Log) isUninitialized(present []uint64) (bool, error) {
 	if len(present) != 1 || present[0] != 1 {
 		return len(present) == 0, nil
 	}
+
 	s, err := l.openSegment(1)
 	if err != nil {
 		_ = s.file.Close() // nothing was written to it
@@ -290,6 +310,7 @@ func (l *Log) isUninitialized(present []uint64) (bool, error) {
 		return false, err
 	}
 	defer s.file.Close()
+
 	// The file was created with zeros, so any other byte belongs to a record.
 	w := bufferedBlockReader{file: s.file, fileSize: s.size}
 	for at := s.dataOffset; at < s.size; at += blockBytes {

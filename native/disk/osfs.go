@@ -30,10 +30,12 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	if err := makeDir(filepath.Clean(dir)); err != nil {
 		return nil, "", err
 	}
+
 	f := &osFS{dir: dir}
 	if buffered {
 		return f, "requested by the caller", nil
 	}
+
 	err := f.probeDirectIO()
 	if Full(err) {
 		err = f.probeDirectRead()
@@ -50,6 +52,7 @@ func openDir(dir string, buffered bool) (*osFS, string, error) {
 	if err != nil {
 		return f, "direct writes refused: " + err.Error(), nil
 	}
+
 	f.directIO = true
 	return f, "", nil
 }
@@ -69,6 +72,7 @@ func makeDir(dir string) error {
 	if !errors.Is(err, os.ErrNotExist) {
 		return err
 	}
+
 	parent := filepath.Dir(dir)
 	if parent == dir { // the drive itself does not exist
 		return err
@@ -76,6 +80,7 @@ func makeDir(dir string) error {
 	if err := makeDir(parent); err != nil {
 		return err
 	}
+
 	// Nodes that start together may race to create a shared parent directory. Unlike Mkdir,
 	// MkdirAll succeeds for all of them.
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -92,6 +97,7 @@ func (f *osFS) probeDirectIO() error {
 		os.Remove(path)
 		return err
 	}
+
 	_, err = file.WriteAt(alignedBuffer(blockBytes), 0)
 	file.Close()
 	return errors.Join(err, os.Remove(path))
@@ -104,6 +110,7 @@ func (f *osFS) probeDirectRead() error {
 	if err != nil || len(names) == 0 {
 		return errors.Join(err, errors.New("the disk is full"))
 	}
+
 	file, err := openDirect(names[0], 0)
 	if err != nil {
 		return err
@@ -132,6 +139,7 @@ func (f *osFS) Open(name string) (File, error) {
 	if err := f.checkPresent(); err != nil {
 		return nil, err
 	}
+
 	path := filepath.Join(f.dir, name)
 	if !f.directIO {
 		file, err := openFile(path, os.O_RDWR)
@@ -153,14 +161,17 @@ func (f *osFS) Create(name string, bytes int64) (File, error) {
 		file, err = openFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC)
 		return err
 	})
+
 	if err != nil || bytes == 0 {
 		return newOSFile(file, false, err)
 	}
+
 	if err := errors.Join(preallocate(file, bytes), file.Sync()); err != nil {
 		// Remove the partly allocated file, because other files may need its space.
 		err = errors.Join(err, file.Close(), os.Remove(path))
 		return nil, fmt.Errorf("reserving %d bytes for %s: %w", bytes, path, err)
 	}
+
 	if !f.directIO {
 		return newOSFile(file, false, nil)
 	}

@@ -68,6 +68,7 @@ func (g *guardedFS) check() error {
 	if isDeviceError(err) { // it may be transient
 		b, err = g.ReadFile(manifestName)
 	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -83,6 +84,7 @@ func (g *guardedFS) check() error {
 	default: // the checksum has the same form in every version of the file
 		g.occupied = hasValidCRCLine(b) && !bytes.Contains(b, manifestIDLine(g.strayID))
 	}
+
 	if g.occupied {
 		return otherDiskError{}
 	}

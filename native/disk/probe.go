@@ -15,9 +15,11 @@ func (l *Log) Probe() error {
 	if errors.Is(l.fatalErr, ErrClosed) {
 		return ErrClosed
 	}
+
 	if err := l.probeWithoutMetadata(); err != nil {
 		return err
 	}
+
 	// Touch the segments only if a new file could be written, and they are still this log's.
 	if err := l.probeNewSegment(); err != nil {
 		return err
@@ -28,6 +30,7 @@ func (l *Log) Probe() error {
 	if err := l.probeNewestSegment(); err != nil {
 		return err
 	}
+
 	// This tests a rename and a sync of the directory. It also settles the manifest's contents,
 	// which are unknown if its replacement was the write that failed.
 	if err := l.writeManifest(l.manifest); err != nil {
@@ -77,6 +80,7 @@ func rewriteBlock(dir FS, name string, offset int64) error {
 	if err != nil {
 		return err
 	}
+
 	evictPages(f)
 	block := alignedBuffer(blockBytes)
 	if _, err = f.ReadAt(block, offset); err == nil {

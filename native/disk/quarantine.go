@@ -58,6 +58,7 @@ func (d *damagedFiles) quarantine(dir FS, name string) (gone bool, err error) {
 	if d == nil {
 		return false, nil
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if !d.names[name] {

@@ -34,6 +34,7 @@ func (l *Log) First() uint64 {
 func (r *Reader) Read(lsn uint64) ([]byte, error) {
 	r.log.filesMu.RLock()
 	defer r.log.filesMu.RUnlock()
+
 	seg, at, err := r.locateRecord(lsn)
 	if err != nil {
 		return nil, err
@@ -53,6 +54,7 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 			return nil, r.log.damagedFiles.addFromError(newCorruptError(seg.name, at.offset,
 				"record %d cannot be read", at.lsn))
 		}
+
 		at = indexEntry{at.lsn + 1, at.offset + int64(len(b))}
 		if f.lsn == lsn {
 			r.nextRecord = at
@@ -67,6 +69,7 @@ func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 	l := r.log
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	if l.fatalErr == ErrClosed {
 		return nil, indexEntry{}, ErrClosed
 	}
@@ -84,6 +87,7 @@ func (r *Reader) locateRecord(lsn uint64) (*segment, indexEntry, error) {
 	if seg == r.segment && r.nextRecord.lsn <= lsn && r.nextRecord.lsn > at.lsn {
 		at = r.nextRecord
 	}
+
 	if seg != r.segment {
 		r.readWindow.reset(reopeningReader{l.fs, seg.name}, seg.size)
 		r.segment = seg

@@ -37,10 +37,16 @@ func (r *logReplayer) confirmLostTail() error {
 	offsets := slices.Sorted(maps.Keys(failed))
 	if len(failed) > 1 && !r.summaryCoversLastBatch() {
 		cause := failed[offsets[0]]
-		return &CorruptError{File: s.name, Offset: offsets[0], cause: cause, What: fmt.Sprintf(
-			"the device cannot read %d blocks (%v), so the end of the log is unknown",
-			len(failed), cause)}
+		return &CorruptError{
+			File:   s.name,
+			Offset: offsets[0],
+			cause:  cause,
+			What: fmt.Sprintf(
+				"the device cannot read %d blocks (%v), so the end of the log is unknown",
+				len(failed), cause),
+		}
 	}
+
 	block := alignedBuffer(blockBytes)
 	for _, offset := range offsets {
 		if _, err := s.file.ReadAt(block, offset); err == nil {

@@ -26,6 +26,7 @@ func ReadOnly(dir string) (FS, error) {
 	if err == nil {
 		return files, nil
 	}
+
 	// A log can be opened without its manifest, if a segment or a summary is left.
 	names, listErr := files.List()
 	switch {
@@ -61,6 +62,7 @@ func firstReadableHeader(dir FS) (ID, []byte, error) {
 			id, err = s.readHeader()
 			s.file.Close()
 		}
+
 		if s.headerRecord != nil { // a truncated file is an error, but its header is still usable
 			return id, s.headerRecord, nil
 		}

@@ -49,6 +49,7 @@ func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]possibleRecord, err
 			whole = append(whole, l)
 		}
 	}
+
 	slices.SortFunc(whole, func(a, b possibleRecord) int {
 		return cmp.Compare(a.offset, b.offset)
 	})
@@ -60,17 +61,20 @@ func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]possibleRecord, err
 func (r *logReplayer) scanForPossibleRecords(s *segment) (found []possibleRecord, err error) {
 	const crcBytes = 4 // size of a frame's CRC field, which the CRC does not cover
 	sum := uint32(0)   // running CRC of the bytes from r.offset up to off
+
 	for off := r.offset; off+frameHeaderBytes < s.size; {
 		toBlockEnd := int(roundDownToBlock(off) + blockReaderBufferBytes - off)
 		b, err := r.readWindow.bytesAt(off, toBlockEnd)
 		if err != nil || len(b) < frameHeaderBytes {
 			return found, err
 		}
+
 		for at := int(roundUpToBlock(off) - off); at < len(b); at += blockBytes {
 			if t := decodeBatchTrailer(b[at:], s.crcSalt); t.LSN > r.newestTrailer.LSN {
 				r.newestTrailer, r.trailerOffset = t, off+int64(at)
 			}
 		}
+
 		for len(b) >= frameHeaderBytes {
 			at, ok := findFrameOffset(b, r.nextLSN, uint64(s.size))
 			if !ok {
@@ -82,6 +86,7 @@ func (r *logReplayer) scanForPossibleRecords(s *segment) (found []possibleRecord
 					expectedCRC: own ^ shiftCRC(before^s.crcSalt,
 						frameHeaderBytes-crcBytes+f.length)})
 			}
+
 			sum = crc32.Update(sum, crc32cTable, b[:at+1])
 			b, off = b[at+1:], off+int64(at+1)
 		}

@@ -24,11 +24,13 @@ func (f *osFS) remove(path string) error {
 	if err != nil || info.Size() <= truncateStepBytes {
 		return os.Remove(path)
 	}
+
 	size := info.Size()
 	free, err := f.Free()
 	if err != nil || free < gradualDeleteMinFreeBytes+4*(size+f.bytesBeingFreed.Load()) {
 		return os.Remove(path)
 	}
+
 	file, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
 		return os.Remove(path)
@@ -37,6 +39,7 @@ func (f *osFS) remove(path string) error {
 		file.Close()
 		return err
 	}
+
 	f.bytesBeingFreed.Add(size)
 	go func() {
 		defer f.bytesBeingFreed.Add(-size)
@@ -54,6 +57,7 @@ func truncateGradually(file *os.File, size int64) {
 	if !fileHasNoOtherUsers(file) {
 		return
 	}
+
 	for size -= truncateStepBytes; size > 0; size -= truncateStepBytes {
 		began := time.Now()
 		// Sync after each step. Otherwise the file system's journal would collect the steps, and

@@ -20,9 +20,11 @@ func (l *Log) CheckHeads() error {
 func (l *Log) checkHeads() error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	if l.fatalErr != nil {
 		return nil // there is nothing left to repair
 	}
+
 	m, _, err := readManifest(l.fs, l.opt.KeepSummary)
 	if err != nil {
 		return err
@@ -34,6 +36,7 @@ func (l *Log) checkHeads() error {
 		return newCorruptError(manifestName, 0,
 			"the file is missing, or has changed since it was written")
 	}
+
 	if err := l.checkSegmentHeaders(); err != nil {
 		return err
 	}
@@ -70,9 +73,11 @@ func (s *segment) agreesWithHeader(read *segment) bool {
 func (l *Log) MarkDamaged(damaged bool) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	if !damaged {
 		l.damagedFiles.forgetAll()
 	}
+
 	m := l.manifest
 	if m.logDamaged == damaged {
 		return nil
@@ -88,6 +93,7 @@ func (l *Log) MarkDamaged(damaged bool) error {
 func (l *Log) Roll() (first uint64, err error) {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	if err := l.flush(); err != nil {
 		return 0, err
 	}

@@ -48,6 +48,7 @@ func (l *Log) Skipped() error { return errors.Join(l.damageSkippedByOpen, l.dama
 func (l *Log) replay(r logReplayer) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	if l.fatalErr != nil {
 		return l.fatalErr
 	}
@@ -60,6 +61,7 @@ func (l *Log) replay(r logReplayer) error {
 			return err
 		}
 	}
+
 	err := r.confirmLostTail()
 	endUnknown := errors.As(err, new(*CorruptError))
 	if err == nil {
@@ -68,6 +70,7 @@ func (l *Log) replay(r logReplayer) error {
 	if err != nil && !endUnknown {
 		return err
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.nextLSN, l.durableLSN = r.nextLSN, r.nextLSN-1
@@ -107,6 +110,7 @@ func (r *logReplayer) readSegment(i int) error {
 			return err
 		}
 	}
+
 	r.readWindow.reset(s.file, s.size)
 	r.offset, r.batchOffset, r.trailerOffset = s.dataOffset, s.dataOffset, 0
 	r.hasScannedPastDamage, s.index = false, s.index[:0]
@@ -127,6 +131,7 @@ func (r *logReplayer) readSegment(i int) error {
 			}
 			continue
 		}
+
 		if f.indexInBatch == 0 {
 			r.batchOffset = r.offset
 		}
@@ -160,22 +165,30 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	if err := r.findRecordsPastDamage(s); err != nil {
 		return false, err
 	}
+
 	// After a gap, replay may have followed a misdirected copy of a block. The original block can
 	// hold further records, which must not be mistaken for a torn write.
 	if s.damaged && len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn == r.nextLSN {
 		r.resumePastDamage(s)
 		return true, nil
 	}
+
 	end, proof := r.durableEndLSN(i)
 	if end <= r.nextLSN {
 		return false, r.truncateTornTail(s)
 	}
-	g := Gap{First: r.nextLSN, Next: end, Bytes: -1,
+
+	g := Gap{
+		First: r.nextLSN,
+		Next:  end,
+		Bytes: -1,
 		Err: newCorruptError(s.name, r.offset, "record %d cannot be read, but %s",
-			r.nextLSN, proof)}
+			r.nextLSN, proof),
+	}
 	if err := r.tolerateDamage(s, g.Err); err != nil {
 		return false, err
 	}
+
 	// Reading resumes only where no record can be missing for another reason. After a break in a
 	// batch that may be incomplete, the rest of that batch is a torn write.
 	resumed = len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn <= end
@@ -187,6 +200,7 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 	if !resumed && i+1 == len(r.log.segments) {
 		r.lostTailErr = r.readWindow.checkReadable(s.name, r.offset, s.size)
 	}
+
 	r.nextLSN = g.Next
 	if g.Next == g.First { // a misdirected write only moved the record
 		return true, nil
@@ -210,6 +224,7 @@ func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
 		next := l.segments[i+1]
 		return next.firstLSN, fmt.Sprintf("%s begins with record %d", next.name, next.firstLSN)
 	}
+
 	file, _ := r.log.Summaries()
 	end = max(file.LSN, r.newestTrailer.LSN) + 1
 	proof = fmt.Sprintf("the log was durable up to record %d", end-1)
@@ -231,6 +246,7 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	if err != nil {
 		return err
 	}
+
 	var end int64
 	for _, f := range r.recordsPastDamage {
 		end = max(end, f.endOffset())
@@ -238,6 +254,7 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	// After the last record come zeros, a trailer, or stale data from an earlier use of the file. A
 	// frame with the expected LSN therefore indicates a torn write.
 	torn := end != 0 || (len(b) == frameHeaderBytes && decodeFrameHeader(b).lsn == r.nextLSN)
+
 	// Unreadable bytes matter only if they may hide a record. A read error can be temporary, so the
 	// file is then kept.
 	to := r.offset + frameHeaderBytes
@@ -248,9 +265,11 @@ func (r *logReplayer) truncateTornTail(s *segment) error {
 	if err := r.tolerateDamage(s, r.lostTailErr); err != nil {
 		return err
 	}
+
 	if !torn {
 		return nil
 	}
+
 	r.log.tornTail = Cut{File: s.name, Offset: r.offset, Bytes: max(end-r.offset, 0)}
 	r.log.opt.Logger.Warn("truncated a torn write at the end of the log", "dir", r.log.dir,
 		"file", s.name, "offset", r.offset, "next", r.nextLSN)
@@ -273,6 +292,7 @@ func (r *logReplayer) findRecordsPastDamage(s *segment) (err error) {
 		})
 		r.hasScannedPastDamage = true
 	}
+
 	for len(r.recordsPastDamage) > 0 && r.recordsPastDamage[0].lsn < r.nextLSN {
 		r.recordsPastDamage = r.recordsPastDamage[1:]
 	}
@@ -306,6 +326,7 @@ func (r *logReplayer) ensureLogTailDurable() error {
 	if s.damaged {
 		return s.file.Sync()
 	}
+
 	for start := roundDownToBlock(r.batchOffset); start < r.offset; {
 		n := min(roundUpToBlock(r.offset)-start, blockReaderBufferBytes)
 		b, err := r.readForRewrite(s, start, n)
@@ -317,6 +338,7 @@ func (r *logReplayer) ensureLogTailDurable() error {
 		}
 		start += n
 	}
+
 	lastBlock := roundDownToBlock(r.offset)
 	durable, err := r.readForRewrite(s, lastBlock, r.offset-lastBlock)
 	if err != nil {

@@ -52,6 +52,7 @@ func (s *segment) zeroFillLength(b *recordBatch, trailer int) int {
 	if b.usedBytes > small {
 		s.lastLargeBatchEnd = end
 	}
+
 	// Shortly after a large batch, write no zeros: more large batches would overwrite them at once.
 	followsLargeBatch := s.lastLargeBatchEnd > 0 && end < s.lastLargeBatchEnd+ahead
 	if end <= s.writeHighWaterMark || followsLargeBatch {
@@ -86,6 +87,7 @@ func (s *segment) indexEntryBefore(lsn uint64) indexEntry {
 		}
 		return 0
 	})
+
 	if found {
 		return s.index[i]
 	}
@@ -108,6 +110,7 @@ func segmentHeaderBytes(record int) int64 {
 func (s *segment) encodeHeader(id ID) []byte {
 	b := alignedBuffer(int(s.dataOffset))
 	le := binary.LittleEndian
+
 	copy(b, segmentMagic)
 	copy(b[8:], id[:])
 	le.PutUint64(b[24:], s.seq)
@@ -115,6 +118,7 @@ func (s *segment) encodeHeader(id ID) []byte {
 	le.PutUint64(b[40:], uint64(s.size))
 	le.PutUint32(b[48:], s.crcSalt)
 	le.PutUint32(b[52:], uint32(len(s.headerRecord)))
+
 	n := segmentHeaderFixedBytes + copy(b[segmentHeaderFixedBytes:], s.headerRecord)
 	le.PutUint32(b[n:], crc32.Checksum(b[:n], crc32cTable))
 	return b
@@ -129,8 +133,12 @@ func (s *segment) readHeader() (ID, error) {
 	if err != nil {
 		return ID{}, wrapUnreadableBlockError(s.name, 0, err)
 	}
-	w := bufferedBlockReader{file: s.file, fileSize: roundUpToBlock(size),
-		buf: alignedBuffer(blockBytes)}
+
+	w := bufferedBlockReader{
+		file:     s.file,
+		fileSize: roundUpToBlock(size),
+		buf:      alignedBuffer(blockBytes),
+	}
 	b, err := w.bytesAt(0, segmentHeaderFixedBytes)
 	if err != nil {
 		return ID{}, err
@@ -139,13 +147,14 @@ func (s *segment) readHeader() (ID, error) {
 		return ID{}, cmp.Or(w.checkReadable(s.name, 0, segmentHeaderFixedBytes),
 			newCorruptError(s.name, 0, "no valid segment header (the file has %d bytes)", size))
 	}
+
 	le := binary.LittleEndian
 	n := int64(le.Uint32(b[52:]))
 	if n > maxHeaderBytes {
-		return ID{},
-			newCorruptError(s.name, 52, "the header record has %d bytes, but the limit is %d", n,
-				maxHeaderBytes)
+		return ID{}, newCorruptError(s.name, 52,
+			"the header record has %d bytes, but the limit is %d", n, maxHeaderBytes)
 	}
+
 	end := segmentHeaderFixedBytes + int(n)
 	if b, err = w.bytesAt(0, end+headerCRCBytes); err != nil {
 		return ID{}, err
@@ -153,6 +162,7 @@ func (s *segment) readHeader() (ID, error) {
 	if len(b) < end+headerCRCBytes || le.Uint32(b[end:]) != crc32.Checksum(b[:end], crc32cTable) {
 		return ID{}, newCorruptError(s.name, 0, "CRC-32C mismatch in the header")
 	}
+
 	if seq := le.Uint64(b[24:]); seq != s.seq {
 		return ID{}, newCorruptError(s.name, 24, "the header belongs to segment %d", seq)
 	}

@@ -47,15 +47,18 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 		return nil, fmt.Errorf("disk: the header record has %d bytes, but the limit is %d",
 			len(s.headerRecord), l.maxHeaderBytes)
 	}
+
 	var salt [4]byte
 	if _, err := io.ReadFull(l.opt.Rand, salt[:]); err != nil {
 		return nil, fmt.Errorf("disk: generating a salt: %w", err)
 	}
 	s.crcSalt = binary.LittleEndian.Uint32(salt[:])
+
 	name, err := l.openBlankSegmentFile(s)
 	if err != nil {
 		return nil, err
 	}
+
 	_, err = s.file.WriteAt(s.encodeHeader(l.id), 0)
 	// Sync before renaming. A file with a segment's name then always has a complete header, so a
 	// bad header is proof of damage.
@@ -74,6 +77,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	if err == nil {
 		err = l.fs.SyncDir()
 	}
+
 	if Full(err) {
 		// Nothing refers to this file yet. Remove it and create a new one on the next attempt,
 		// because its contents are unknown after a failed sync.
@@ -84,6 +88,7 @@ func (l *Log) newSegment(seq, first uint64) (*segment, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.file.Close())
 	}
+
 	s.allocateIndex()
 	return s, nil
 }
@@ -98,6 +103,7 @@ func (l *Log) openBlankSegmentFile(s *segment) (name string, err error) {
 		}
 		s.file.Close()
 	}
+
 	s.file, err = l.createSegmentFile()
 	return nextSegmentName, err
 }
@@ -111,6 +117,7 @@ func (s *segment) eraseStaleHeader() error {
 	if old.headerRecord == nil {
 		return nil
 	}
+
 	if _, err := s.file.WriteAt(alignedBuffer(blockBytes), 0); err != nil {
 		return err
 	}
@@ -125,6 +132,7 @@ func (l *Log) rollSegment() error {
 			return err
 		}
 	}
+
 	last := l.segments[len(l.segments)-1]
 	var s *segment
 	if err := retryIfDeleted(func() (err error) {
@@ -133,6 +141,7 @@ func (l *Log) rollSegment() error {
 	}); err != nil {
 		return err
 	}
+
 	l.filesMu.Lock()
 	l.mu.Lock()
 	l.segments = append(l.segments, s)
@@ -178,6 +187,7 @@ func (l *Log) Segments() []Segment {
 func (l *Log) Release(below uint64) error {
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
+
 	l.mu.Lock()
 	err := l.checkWritable()
 	l.mu.Unlock()
@@ -188,6 +198,7 @@ func (l *Log) Release(below uint64) error {
 	if err != nil || n == 0 {
 		return err
 	}
+
 	// Update the manifest first, so that a crash can leave unused files behind, but never a missing
 	// segment.
 	named := l.manifest
@@ -197,9 +208,11 @@ func (l *Log) Release(below uint64) error {
 	} else if err != nil {
 		return l.markFailed(err)
 	}
+
 	if err := l.dropSegments(n); err != nil || l.damageSkippedByOpen == nil {
 		return l.markFailed(err)
 	}
+
 	present, err := l.segmentNumbers() // segments that Open skipped are not in l.segments
 	if err == nil {
 		err = l.removeObsoleteSegments(present)
@@ -211,10 +224,12 @@ func (l *Log) Release(below uint64) error {
 func (l *Log) closeSegments(n int) (gone []*segment, err error) {
 	l.filesMu.Lock()
 	defer l.filesMu.Unlock()
+
 	l.mu.Lock()
 	gone = slices.Clone(l.segments[:n])
 	l.segments = slices.Delete(l.segments, 0, n)
 	l.mu.Unlock()
+
 	for _, s := range gone {
 		err = errors.Join(err, s.file.Close())
 	}
@@ -228,14 +243,17 @@ func (l *Log) dropSegments(n int) error {
 	if err != nil {
 		return err
 	}
+
 	// Update the summary before removing any file, because Open relies on it if the manifest is
 	// unreadable.
 	l.refreshSummaryFiles()
+
 	for _, s := range gone {
 		aside, err := l.setAsideIfForeign(s.seq)
 		if !aside {
 			aside, err = l.damagedFiles.quarantine(l.fs, s.name)
 		}
+
 		switch {
 		case aside || err != nil:
 		// Never rename over an existing spare file: the rename would block until that file's blocks

@@ -33,6 +33,7 @@ func (l *Log) WriteFile(name string, b []byte) error {
 	if !Full(err) {
 		return err
 	}
+
 	l.ioMu.Lock()
 	defer l.ioMu.Unlock()
 	return l.replaceSmallFile(name, b)

@@ -62,6 +62,7 @@ func (s *Snapshots) List() ([]uint64, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var out []uint64
 	for _, name := range names {
 		digits, ok := strings.CutPrefix(name, snapshotFilePrefix)
@@ -70,6 +71,7 @@ func (s *Snapshots) List() ([]uint64, error) {
 			out = append(out, n)
 		}
 	}
+
 	slices.Sort(out)
 	slices.Reverse(out)
 	return out, nil
@@ -82,6 +84,7 @@ func (s *Snapshots) Size(number uint64) int64 {
 		return 0
 	}
 	defer file.Close()
+
 	size, err := file.Size()
 	if err != nil {
 		return 0
@@ -95,6 +98,7 @@ func (s *Snapshots) Keep(numbers ...uint64) error {
 	if err != nil {
 		return err
 	}
+
 	for _, n := range all {
 		if slices.Contains(numbers, n) || belongsToAnotherUser(s.fs, SnapshotName(n)) {
 			continue
@@ -129,8 +133,14 @@ func (s *Snapshots) Create(number uint64) (*SnapshotWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &SnapshotWriter{snapshots: s, file: file, number: number,
-		buf: make([]byte, chunkHeaderBytes, chunkHeaderBytes+snapshotChunkBytes)}
+
+	w := &SnapshotWriter{
+		snapshots: s,
+		file:      file,
+		number:    number,
+		buf:       make([]byte, chunkHeaderBytes, chunkHeaderBytes+snapshotChunkBytes),
+	}
+
 	b := binary.LittleEndian.AppendUint64([]byte(snapshotMagic), number)
 	w.crc = crc32.Checksum(b, crc32cTable)
 	w.writeRaw(binary.LittleEndian.AppendUint32(b, w.crc))
@@ -173,9 +183,11 @@ func (w *SnapshotWriter) Commit() error {
 	if len(w.buf) > chunkHeaderBytes {
 		w.writeChunk()
 	}
+
 	total := binary.LittleEndian.AppendUint64(nil, w.payloadBytes)
 	b := binary.LittleEndian.AppendUint32(make([]byte, 4), crc32.Update(w.crc, crc32cTable, total))
 	w.writeRaw(append(b, total...))
+
 	defer w.snapshots.writtenBytes.Store(0)
 	return w.snapshots.commit(w.file, tempSnapshotName, w.number, w.err)
 }
@@ -198,12 +210,14 @@ func (s *Snapshots) commit(file File, name string, number uint64, err error) err
 		_ = s.fs.Remove(name) // if this fails, the next Open removes the file
 		return err
 	}
+
 	if err := s.fs.Rename(name, SnapshotName(number)); err != nil {
 		return err
 	}
 	if err := s.fs.SyncDir(); err != nil || !s.damagedFiles.hasAny() {
 		return err
 	}
+
 	// Set older damaged snapshots aside at once, or a peer that has begun to fetch one would keep
 	// asking for it.
 	all, err := s.List()

@@ -34,6 +34,7 @@ func (s *Snapshots) open(name string, number uint64) (*SnapshotReader, error) {
 		return nil, s.damagedFiles.addFromError(wrapUnreadableBlockError(name, 0, err))
 	}
 	evictPages(file)
+
 	r := &SnapshotReader{file: file, name: name, damagedFiles: s.damagedFiles}
 	// Headers are checked every minute, and the kernel would fetch up to a megabyte for each.
 	r.setReadAhead(false)
@@ -81,6 +82,7 @@ func (r *SnapshotReader) readBytesAt(at int64, n int) ([]byte, error) {
 	if n > len(r.buf) {
 		r.buf = make([]byte, max(n, chunkHeaderBytes+snapshotChunkBytes))
 	}
+
 	got, err := r.file.ReadAt(r.buf[:n], at)
 	if got == n {
 		return r.buf[:n], nil
@@ -105,6 +107,7 @@ func (r *SnapshotReader) Read(b []byte) (int, error) {
 			return 0, r.damagedFiles.addFromError(err)
 		}
 	}
+
 	n := copy(b, r.chunk)
 	r.chunk = r.chunk[n:]
 	return n, nil
@@ -125,6 +128,7 @@ func (r *SnapshotReader) readNextChunk() error {
 		return newCorruptError(r.name, r.offset, "a chunk has %d bytes, but the limit is %d", n,
 			maxSnapshotChunkBytes)
 	}
+
 	b, err := r.readBytesAt(r.offset+chunkHeaderBytes, size)
 	if err != nil {
 		return err
@@ -133,11 +137,13 @@ func (r *SnapshotReader) readNextChunk() error {
 	if r.crc != want {
 		return newCorruptError(r.name, r.offset, "CRC-32C mismatch in a chunk")
 	}
+
 	r.offset += int64(chunkHeaderBytes + size)
 	if n > 0 {
 		r.chunk, r.payloadBytes = b, r.payloadBytes+uint64(n)
 		return nil
 	}
+
 	r.atEOF = true
 	if total := binary.LittleEndian.Uint64(b); total != r.payloadBytes {
 		return newCorruptError(r.name, r.offset, "the chunks hold %d bytes instead of %d",
@@ -162,10 +168,12 @@ func (s *Snapshots) Piece(number uint64, at int64, b []byte) (n int, size int64,
 	if size, err = r.file.Size(); err != nil || at < 0 {
 		return 0, size, err
 	}
+
 	// Check the end of the file even for a piece beyond it, because the file may be truncated.
 	if err := r.verifyByteRange(number, at, at+int64(len(b)), size); err != nil || at >= size {
 		return 0, size, err
 	}
+
 	n, err = r.file.ReadAt(b, at)
 	if errors.Is(err, io.EOF) {
 		err = nil
@@ -188,6 +196,7 @@ func (r *SnapshotReader) verifyByteRange(number uint64, lo, hi, size int64) erro
 		r.offset, r.payloadBytes = r.offset+skipped*stride, uint64(skipped*snapshotChunkBytes)
 		r.crc = binary.LittleEndian.Uint32(previous[4:])
 	}
+
 	for err == nil && !r.atEOF && (r.offset < hi || hi >= size) {
 		err = r.readNextChunk()
 	}

@@ -64,6 +64,7 @@ func (l *Log) Taken() (bytes int64) {
 		if !isSegment && !reusableFileName.MatchString(name) {
 			continue
 		}
+
 		file, err := l.fs.OpenBuffered(name)
 		if err != nil {
 			continue // the file was removed after it was listed
@@ -106,6 +107,7 @@ func (l *Log) createSegmentFile() (File, error) {
 	need := l.opt.SegmentBytes + floor
 	free, known := l.Free()
 	tooFew := known && free < need
+
 	var f File
 	var err error
 	// If no space is reserved for a snapshot, try even if the disk seems too full, because the file
@@ -116,6 +118,7 @@ func (l *Log) createSegmentFile() (File, error) {
 			return f, err
 		}
 	}
+
 	if tooFew {
 		return nil, fmt.Errorf("%w in %s: the next log file needs %d MiB, but only %d MiB are "+
 			"free", ErrNoRoom, l.dir, (need+1<<20-1)>>20, free>>20)
@@ -162,6 +165,7 @@ func (l *Log) ensureBallastFile() {
 			l.hasBallastFile = f.Close() == nil
 		}
 	}
+
 	// probeWithoutMetadata needs a block that has been written before.
 	if l.hasBallastFile && l.opt.KeepSummary && !l.ballastWritten.Load() {
 		err := overwriteFile(l.fs, ballastFileName, alignedBuffer(blockBytes))

@@ -40,10 +40,18 @@ func (l *Log) Status() Status {
 	defer l.mu.Unlock()
 	os, _ := l.osDirectory()
 	return Status{
-		Dir: l.dir, Mode: l.syncMode, Direct: os != nil && os.directIO, Created: l.newlyCreated,
-		Files: len(l.segments), First: l.segments[0].firstLSN,
-		Durable: l.durableLSN, Next: l.nextLSN,
-		Cut: l.tornTail, Stats: l.stats, Err: l.fatalErr, LostEnd: l.lostTailErr,
+		Dir:     l.dir,
+		Mode:    l.syncMode,
+		Direct:  os != nil && os.directIO,
+		Created: l.newlyCreated,
+		Files:   len(l.segments),
+		First:   l.segments[0].firstLSN,
+		Durable: l.durableLSN,
+		Next:    l.nextLSN,
+		Cut:     l.tornTail,
+		Stats:   l.stats,
+		Err:     l.fatalErr,
+		LostEnd: l.lostTailErr,
 	}
 }
 

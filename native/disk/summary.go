@@ -80,6 +80,7 @@ func (f *logSummaryFile) encode() []byte {
 	b, _ = binary.Append(b, le, f.segments)
 	b = append(b, f.Data...)
 	b = le.AppendUint32(b, crc32.Checksum(b, crc32cTable))
+
 	blocks := alignedBuffer(roundUpToBlock(len(b)))
 	copy(blocks, b)
 	return blocks
@@ -130,6 +131,7 @@ func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 			newer, l.summaryFiles.latest, l.summaryFiles.copyToWriteFirst = f, *f, 1-i
 		}
 	}
+
 	// A power failure can tear one copy, but the other is then intact.
 	if newer == nil {
 		l.recordSkippedDamage(errors.Join(unreadable...))
@@ -161,6 +163,7 @@ func (l *Log) WriteSummary(s Summary) error {
 func (l *Log) writeSummaryFiles() error {
 	k := &l.summaryFiles
 	f := &k.latest
+
 	l.mu.Lock()
 	f.diskID, f.generation = l.id, f.generation+1
 	f.oldestSegment, f.segments = l.segments[0].seq, nil
@@ -168,6 +171,7 @@ func (l *Log) writeSummaryFiles() error {
 		f.segments = append(f.segments, segmentInfo{s.firstLSN, s.size, s.dataOffset, s.crcSalt})
 	}
 	l.mu.Unlock()
+
 	b := f.encode()
 	k.bothWritten = false
 	for _, i := range [...]int{k.copyToWriteFirst, 1 - k.copyToWriteFirst} {
@@ -211,6 +215,7 @@ func (l *Log) checkSummaryFiles() error {
 	k := &l.summaryFiles
 	k.mu.Lock()
 	defer k.mu.Unlock()
+
 	if !k.bothWritten {
 		return nil
 	}
@@ -254,6 +259,7 @@ func decodeBatchTrailer(b []byte, salt uint32) Summary {
 	if len(b) < blockBytes || string(b[:8]) != batchTrailerMagic {
 		return Summary{}
 	}
+
 	end := trailerHeaderBytes + int64(le.Uint32(b[12:]))
 	if end > blockBytes || le.Uint32(b[8:]) != crc32.Update(salt, crc32cTable, b[12:end]) {
 		return Summary{}

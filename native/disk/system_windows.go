@@ -23,6 +23,7 @@ func openFile(path string, flags int) (*os.File, error) {
 	if flags&os.O_CREATE != 0 {
 		how = windows.CREATE_ALWAYS
 	}
+
 	var h windows.Handle
 	name, err := windows.UTF16PtrFromString(path)
 	if err == nil {

@@ -42,6 +42,7 @@ func (f *osFS) checkPresent() error {
 	if pinned == nil {
 		return nil
 	}
+
 	own, err := pinned.Stat()
 	if err == nil && !f.takenOver.Load() {
 		if named, err := os.Stat(f.dir); err == nil && os.SameFile(own, named) {
@@ -56,6 +57,7 @@ func (f *osFS) ifPresent(change func() error) error {
 	if err := f.checkPresent(); err != nil {
 		return err
 	}
+
 	err := change()
 	if Missing(err) && f.checkPresent() != nil { // it has vanished in between
 		return vanishedError{f.dir}
@@ -83,10 +85,12 @@ func (l *Log) RecreateDirectory() error {
 	if !ok {
 		return l.checkOwnManifest()
 	}
+
 	// The name may be a symbolic link, whose target has been deleted.
 	if err := makeDir(filepath.Clean(f.dir)); err != nil && makeDir(f.resolvedDir) != nil {
 		return err
 	}
+
 	names, err := f.List()
 	if err != nil {
 		return err
@@ -98,6 +102,7 @@ func (l *Log) RecreateDirectory() error {
 	}) {
 		return fmt.Errorf("disk: %s now holds other data, which must not be overwritten", f.dir)
 	}
+
 	// Lock it first, because another process may be about to create a log there.
 	if k, ok := l.dirLock.(*directoryLock); ok {
 		if err := k.acquire(); err != nil {

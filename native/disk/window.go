@@ -52,6 +52,7 @@ func (r *bufferedBlockReader) bytesAt(off int64, n int) ([]byte, error) {
 	if off >= r.fileSize {
 		return nil, nil
 	}
+
 	end := min(off+int64(n), r.fileSize)
 	if off < r.bufOffset || end > r.bufOffset+int64(r.validBytes) {
 		if err := r.loadRange(off, end); err != nil {
@@ -104,6 +105,7 @@ func (r *bufferedBlockReader) readBlocks(b []byte, off int64) error {
 			unreadableByteRange{off, off + blockBytes, err})
 		return nil
 	}
+
 	for at := 0; at < len(b); at += blockBytes { // find out which blocks are bad
 		if err := r.readBlocks(b[at:at+blockBytes], off+int64(at)); err != nil {
 			return err
@@ -120,10 +122,12 @@ func (r *bufferedBlockReader) readRecord(s *segment, off int64, lsn uint64) (
 	if err != nil || len(b) < frameHeaderBytes {
 		return frameHeader{}, nil, false, err
 	}
+
 	f := decodeFrameHeader(b)
 	if f.lsn != lsn || !f.isPlausible(s, off) {
 		return f, nil, false, nil
 	}
+
 	b, err = r.bytesAt(off, frameHeaderBytes+f.length)
 	if err != nil || len(b) < frameHeaderBytes+f.length || !frameCRCValid(b, s.crcSalt) {
 		return f, nil, false, err

@@ -22,6 +22,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	if err != nil {
 		return nil, err
 	}
+
 	answer := &pb.AlarmResponse{Header: s.responseHeader(response.Revision)}
 	if r.Action == pb.AlarmRequest_GET {
 		response.Alarms.Corrupt |= s.node.Status().Astray
@@ -32,6 +33,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 		}
 		return answer, nil
 	}
+
 	var named kv.Alarms
 	switch {
 	case r.Alarm == pb.AlarmType_NONE:
@@ -46,12 +48,14 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 		return nil, status.Errorf(codes.InvalidArgument,
 			"synod: alarm type %d is unknown: use 1 (NOSPACE) or 2 (CORRUPT)", r.Alarm)
 	}
+
 	was := response.Alarms
 	on := was.NoSpace&named.NoSpace|was.Corrupt&named.Corrupt != 0
 	change := kv.Request{Op: kv.OpAlarm, Raise: named}
 	if r.Action == pb.AlarmRequest_DEACTIVATE {
 		change.Raise, change.Clear = kv.Alarms{}, named
 	}
+
 	// Wait for a running compaction to free its space before clearing NOSPACE. Otherwise the next
 	// write would raise the alarm again.
 	if on && change.Clear.NoSpace != 0 {
@@ -59,6 +63,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 			return nil, err
 		}
 	}
+
 	// Do not clear an alarm that is off. Once the log holds any alarm command, the cluster cannot
 	// be downgraded to a release without alarms. Raising an alarm again does have an effect: it
 	// becomes the operator's, which no node clears by itself.
@@ -68,6 +73,7 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 		}
 		answer.Header = s.responseHeader(response.Revision)
 	}
+
 	if on || r.Action == pb.AlarmRequest_ACTIVATE {
 		answer.Alarms = alarmsToProto(named)
 	}

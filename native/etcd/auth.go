@@ -64,8 +64,11 @@ func (s *authServer) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 		return nil, err
 	}
 	all := s.usersAndRoles().Accounts()
-	return &pb.AuthStatusResponse{Header: s.currentHeader(), Enabled: all.Enabled,
-		AuthRevision: all.Revision}, nil
+	return &pb.AuthStatusResponse{
+		Header:       s.currentHeader(),
+		Enabled:      all.Enabled,
+		AuthRevision: all.Revision,
+	}, nil
 }
 
 func (s *authServer) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (
@@ -82,8 +85,11 @@ func (s *authServer) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest) 
 
 func (s *authServer) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (
 	_ *pb.AuthUserAddResponse, err error) {
-	c := kv.AuthChange{Action: kv.AddUser, User: r.Name,
-		NoPassword: r.Options != nil && r.Options.NoPassword}
+	c := kv.AuthChange{
+		Action:     kv.AddUser,
+		User:       r.Name,
+		NoPassword: r.Options != nil && r.Options.NoPassword,
+	}
 	if !c.NoPassword {
 		if c.Password, err = s.passwordHash(r.Password, r.HashedPassword); err != nil {
 			return nil, err
@@ -174,7 +180,10 @@ func (s *authServer) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (
 	answer := &pb.AuthRoleGetResponse{Header: s.currentHeader()}
 	for _, p := range all {
 		answer.Perm = append(answer.Perm, &authpb.Permission{
-			PermType: authpb.Permission_Type(p.Access), Key: p.Key, RangeEnd: p.End})
+			PermType: authpb.Permission_Type(p.Access),
+			Key:      p.Key,
+			RangeEnd: p.End,
+		})
 	}
 	return answer, nil
 }
@@ -207,14 +216,20 @@ func (s *authServer) RoleGrantPermission(ctx context.Context,
 	case p.PermType < authpb.READ || p.PermType > authpb.READWRITE:
 		return nil, rpctypes.ErrGRPCInvalidAuthMgmt
 	}
-	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.GrantPermission, Role: r.Name,
-		Permission: kv.Permission{Access: kv.Access(p.PermType), Key: p.Key, End: p.RangeEnd}})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{
+		Action:     kv.GrantPermission,
+		Role:       r.Name,
+		Permission: kv.Permission{Access: kv.Access(p.PermType), Key: p.Key, End: p.RangeEnd},
+	})
 	return &pb.AuthRoleGrantPermissionResponse{Header: header}, err
 }
 
 func (s *authServer) RoleRevokePermission(ctx context.Context,
 	r *pb.AuthRoleRevokePermissionRequest) (*pb.AuthRoleRevokePermissionResponse, error) {
-	header, err := s.changeAccounts(ctx, kv.AuthChange{Action: kv.RevokePermission, Role: r.Role,
-		Permission: kv.Permission{Key: r.Key, End: r.RangeEnd}})
+	header, err := s.changeAccounts(ctx, kv.AuthChange{
+		Action:     kv.RevokePermission,
+		Role:       r.Role,
+		Permission: kv.Permission{Key: r.Key, End: r.RangeEnd},
+	})
 	return &pb.AuthRoleRevokePermissionResponse{Header: header}, err
 }

@@ -144,6 +144,7 @@ func (b serviceBase) checkAccess(ctx context.Context, method string,
 	case b.usersAndRoles() != nil || !b.hasCaughtUpOnce():
 		b.bestEffortReadBarrier(ctx)
 	}
+
 	c, err := b.authorize(ctx, needs)
 	if rule == authorizePerMessage {
 		err = nil // clients expect each message to be refused, not the whole stream
@@ -191,10 +192,12 @@ func (b serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 		b.node.scaleByElectionTimeout(time.Second))
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
+
 	// A diverged node cannot catch up, but must still serve the request that replaces it.
 	for !b.hasDiverged() {
 		caughtUp := b.hasCaughtUpOnce()
 		err := b.readBarrier(bounded)
+
 		// A node that a rival has stopped is its cluster's only voter, so it knows all users. It
 		// must serve the request that ends the stop, and refuses any other change by itself.
 		if caughtUp && errors.Is(err, errStoppedByRival) {
@@ -207,8 +210,10 @@ func (b serviceBase) readBarrierWithRetry(ctx context.Context, wait time.Duratio
 			errors.Is(err, rpctypes.ErrGRPCStopped) {
 			return err
 		}
+
 		time.Sleep(pause)
 	}
+
 	return nil
 }
 

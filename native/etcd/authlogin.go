@@ -64,12 +64,15 @@ type loginManager struct {
 func newServiceBase(node Node, o Logins) serviceBase {
 	e := serviceBase{node: newNodeWithCapabilities(node)}
 	if a := e.node.authProvider; a != nil {
-		e.logins = &loginManager{authProvider: a, tokenTTL: cmp.Or(o.TokenTTL, 5*time.Minute),
+		e.logins = &loginManager{
+			authProvider:           a,
+			tokenTTL:               cmp.Or(o.TokenTTL, 5*time.Minute),
 			now:                    time.Now,
 			publicMembersAndAlarms: o.OpenLists,
 			bcryptCost:             min(cmp.Or(o.BcryptCost, bcrypt.DefaultCost), MaxBcryptCost),
 			passwords:              newPasswordChecker(),
-			tokenCommands:          newTurnQueue(maxTokenCommands)}
+			tokenCommands:          newTurnQueue(maxTokenCommands),
+		}
 	}
 	e.responses = newResponseLimits(e.node, e.reportRefusal)
 	return e
@@ -85,6 +88,7 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 	} else if err := s.readBarrier(ctx); err != nil {
 		return nil, err
 	}
+
 	a := s.usersAndRoles()
 	u := a.User(r.Name)
 	switch {
@@ -97,12 +101,14 @@ func (s *authServer) Authenticate(ctx context.Context, r *pb.AuthenticateRequest
 		s.logins.failures.record(s.actor(ctx), u)
 		return nil, errNoPassword
 	}
+
 	if err := s.logins.passwords.check(ctx, u, r.Password); err != nil {
 		if errors.Is(err, rpctypes.ErrGRPCAuthFailed) {
 			s.logins.failures.record(s.actor(ctx), u)
 		}
 		return nil, err
 	}
+
 	token, err := s.issueToken(ctx, u, local)
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) { // the password was changed meanwhile
 		err = rpctypes.ErrGRPCAuthFailed

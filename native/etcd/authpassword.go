@@ -50,8 +50,11 @@ type passwordProof struct {
 
 func newPasswordChecker() *passwordChecker {
 	// Anyone may attempt to log in, so hashing may use only half of the processors.
-	return &passwordChecker{hashing: newTurnQueue(max(1, runtime.GOMAXPROCS(0)/2)),
-		secret: rand.Text(), proofs: map[passwordProofKey]passwordProof{}}
+	return &passwordChecker{
+		hashing: newTurnQueue(max(1, runtime.GOMAXPROCS(0)/2)),
+		secret:  rand.Text(),
+		proofs:  map[passwordProofKey]passwordProof{},
+	}
 }
 
 // check returns nil if password is the password of u, and otherwise a gRPC error.
@@ -104,9 +107,12 @@ func (c *passwordChecker) remember(key passwordProofKey, digest []byte) {
 		len(c.proofs) >= maxPasswordProofs {
 		return
 	}
-	c.proofs[key] = passwordProof{digest, time.AfterFunc(passwordProofLifetime, func() {
-		c.mu.Lock()
-		defer c.mu.Unlock()
-		delete(c.proofs, key)
-	})}
+	c.proofs[key] = passwordProof{
+		digest,
+		time.AfterFunc(passwordProofLifetime, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			delete(c.proofs, key)
+		}),
+	}
 }

@@ -86,6 +86,7 @@ func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 			return issued.latest, nil
 		}
 	}
+
 	token := rand.Text()
 	// The command stays in flight even if the client gives up, so it must keep its turn.
 	err := b.storeToken(context.WithoutCancel(ctx), kv.AddToken,
@@ -93,6 +94,7 @@ func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 	if err != nil {
 		return "", err
 	}
+
 	l.issued.add(owner, token, now, ttl)
 	return token, nil
 }
@@ -133,8 +135,11 @@ func (b serviceBase) storeToken(ctx context.Context, action kv.AuthAction, t kv.
 	now := l.now().UnixMilli()
 	t.Expires = now + l.tokenTTL.Milliseconds()*5/4
 	if !local {
-		_, err := b.executeRequest(ctx, &kv.Request{Op: kv.OpAuth, Caller: trustedCaller,
-			Auth: &kv.AuthChange{Action: action, Token: t, Now: now}}, false)
+		_, err := b.executeRequest(ctx, &kv.Request{
+			Op:     kv.OpAuth,
+			Caller: trustedCaller,
+			Auth:   &kv.AuthChange{Action: action, Token: t, Now: now},
+		}, false)
 		return err
 	}
 	for id, old := range l.localTokens.Range {

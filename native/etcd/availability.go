@@ -87,6 +87,7 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		})
 		defer remove()
 	}
+
 	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
 	scale, result, reading := nc.scaleByElectionTimeout, make(chan error, 1), false
@@ -101,6 +102,7 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		} else {
 			updated = nil
 		}
+
 		tick.Reset(wait - time.Since(lastCheck))
 		select {
 		case <-ctx.Done():
@@ -122,6 +124,7 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		case <-updated:
 		case <-tick.C:
 		}
+
 		elapsed += min(wait, time.Since(lastCheck))
 		lastCheck = time.Now()
 		if node.impaired() {
@@ -129,6 +132,7 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 		} else if s := nc.briefStatus(); s.LeaderID == s.MemberID && !nc.unavailable() {
 			elapsed, impaired = 0, 0 // the others depend on the leader, so none of them is better
 		}
+
 		if !reading && (impaired > 0 || elapsed >= probeInterval) {
 			reading = true
 			go func() {
@@ -136,6 +140,7 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 				result <- err
 			}()
 		}
+
 		if !nc.unavailable() && (impaired >= scale(unavailableAfter) ||
 			elapsed >= probeInterval+scale(requestTimeout)) {
 			nc.beginPeriod(true)

@@ -33,8 +33,11 @@ func newCallMetrics() *callMetrics {
 	labels := []string{"grpc_type", "grpc_service", "grpc_method"}
 	counter := func(name, help string, more ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "grpc_server_" + name + "_total", Help: help}, append(more, labels...))
+			Name: "grpc_server_" + name + "_total",
+			Help: help,
+		}, append(more, labels...))
 	}
+
 	return &callMetrics{
 		started: counter("started", "Number of gRPC requests and streams started, by grpc_method."),
 		handled: counter("handled", "Number of gRPC requests and streams completed, by "+
@@ -48,7 +51,8 @@ func newCallMetrics() *callMetrics {
 			Help: "Time in seconds that gRPC requests and streams took, by grpc_method.",
 			// The buckets range from reads, which take a fraction of a millisecond, to writes,
 			// which wait for several disks to sync.
-			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 12)}, labels),
+			Buckets: prometheus.ExponentialBuckets(0.0001, 3, 12),
+		}, labels),
 	}
 }
 
@@ -76,9 +80,13 @@ func (m *callMetrics) forMethod(kind, path string) *methodMetrics {
 	}
 	service, name, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
 	l := prometheus.Labels{"grpc_type": kind, "grpc_service": service, "grpc_method": name}
-	c := &methodMetrics{started: m.started.With(l), msgsReceived: m.msgsReceived.With(l),
-		msgsSent: m.msgsSent.With(l), handled: m.handled.MustCurryWith(l),
-		latency: m.latency.With(l)}
+	c := &methodMetrics{
+		started:      m.started.With(l),
+		msgsReceived: m.msgsReceived.With(l),
+		msgsSent:     m.msgsSent.With(l),
+		handled:      m.handled.MustCurryWith(l),
+		latency:      m.latency.With(l),
+	}
 	c.handledOK = c.handled.WithLabelValues(codes.OK.String())
 	m.byMethod.Store(path, c)
 	return c

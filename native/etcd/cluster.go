@@ -42,8 +42,11 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	if s.recordMemberChange(ctx, "member-add", m.ID, err) != nil {
 		return nil, err
 	}
-	return &pb.MemberAddResponse{Header: s.responseHeader(0), Member: m.toProto(),
-		Members: s.members()}, nil
+	return &pb.MemberAddResponse{
+		Header:  s.responseHeader(0),
+		Member:  m.toProto(),
+		Members: s.members(),
+	}, nil
 }
 
 // MemberRemove removes a voter, a learner, or a member that was added but has not started.
@@ -109,6 +112,11 @@ func (s *clusterServer) members() (out []*pb.Member) {
 }
 
 func (m *Member) toProto() *pb.Member {
-	return &pb.Member{ID: m.ID, Name: m.Name, PeerURLs: m.PeerURLs, ClientURLs: m.ClientURLs,
-		IsLearner: m.Learner}
+	return &pb.Member{
+		ID:         m.ID,
+		Name:       m.Name,
+		PeerURLs:   m.PeerURLs,
+		ClientURLs: m.ClientURLs,
+		IsLearner:  m.Learner,
+	}
 }

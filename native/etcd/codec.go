@@ -54,8 +54,10 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 		bytes = r.Size()
 		parts, err = encodeInOneBuffer(r.etcdMessage, bytes)
 	} else {
-		e := responseEncoder{minBufferBytes: encodeBufferBytes,
-			out: make(mem.BufferSlice, 0, 2*r.size.parts+4)}
+		e := responseEncoder{
+			minBufferBytes: encodeBufferBytes,
+			out:            make(mem.BufferSlice, 0, 2*r.size.parts+4),
+		}
 		if r.size.pairs == 1 {
 			e.minBufferBytes = 0
 		}
@@ -63,10 +65,12 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 		e.flush()
 		parts, bytes, r.end.pooledBuffers = e.out, e.bufferBytes, e.pooledBuffers
 	}
+
 	if err != nil {
 		r.end.Free()
 		return nil, err
 	}
+
 	r.end.reservation.Sending(bytes + len(parts)*rpc.PartBytes)
 	return append(parts, r.end), nil
 }

@@ -22,28 +22,48 @@ func enumToUint8[T ~uint8](n int32) T {
 }
 
 func rangeFromProto(r *pb.RangeRequest) kv.Request {
-	return kv.Request{Op: kv.OpRange, Range: kv.Range{
-		Key: r.Key, End: r.RangeEnd,
-		Limit: r.Limit, Revision: r.Revision,
-		MinMod: r.MinModRevision, MaxMod: r.MaxModRevision,
-		MinCreate: r.MinCreateRevision, MaxCreate: r.MaxCreateRevision,
-		Order:    enumToUint8[kv.SortOrder](int32(r.SortOrder)),
-		Target:   enumToUint8[kv.SortTarget](int32(r.SortTarget)),
-		KeysOnly: r.KeysOnly, CountOnly: r.CountOnly,
-	}}
+	return kv.Request{
+		Op: kv.OpRange,
+		Range: kv.Range{
+			Key:       r.Key,
+			End:       r.RangeEnd,
+			Limit:     r.Limit,
+			Revision:  r.Revision,
+			MinMod:    r.MinModRevision,
+			MaxMod:    r.MaxModRevision,
+			MinCreate: r.MinCreateRevision,
+			MaxCreate: r.MaxCreateRevision,
+			Order:     enumToUint8[kv.SortOrder](int32(r.SortOrder)),
+			Target:    enumToUint8[kv.SortTarget](int32(r.SortTarget)),
+			KeysOnly:  r.KeysOnly,
+			CountOnly: r.CountOnly,
+		},
+	}
 }
 
 func putFromProto(r *pb.PutRequest) kv.Request {
-	return kv.Request{Op: kv.OpPut, Put: kv.Put{
-		Key: r.Key, Value: r.Value, Lease: r.Lease,
-		PrevKV: r.PrevKv, IgnoreValue: r.IgnoreValue, IgnoreLease: r.IgnoreLease,
-	}}
+	return kv.Request{
+		Op: kv.OpPut,
+		Put: kv.Put{
+			Key:         r.Key,
+			Value:       r.Value,
+			Lease:       r.Lease,
+			PrevKV:      r.PrevKv,
+			IgnoreValue: r.IgnoreValue,
+			IgnoreLease: r.IgnoreLease,
+		},
+	}
 }
 
 func deleteFromProto(r *pb.DeleteRangeRequest) kv.Request {
-	return kv.Request{Op: kv.OpDelete, Delete: kv.Delete{
-		Key: r.Key, End: r.RangeEnd, PrevKV: r.PrevKv,
-	}}
+	return kv.Request{
+		Op: kv.OpDelete,
+		Delete: kv.Delete{
+			Key:    r.Key,
+			End:    r.RangeEnd,
+			PrevKV: r.PrevKv,
+		},
+	}
 }
 
 func txnFromProto(r *pb.TxnRequest) kv.Request {
@@ -75,7 +95,8 @@ func opsFromProto(ops []*pb.RequestOp) []kv.Request {
 // message holds an operand of another kind, the operand is zero, as in etcd.
 func compareFromProto(c *pb.Compare) kv.Compare {
 	k := kv.Compare{
-		Key: c.Key, End: c.RangeEnd,
+		Key:    c.Key,
+		End:    c.RangeEnd,
 		Target: enumToUint8[kv.CompareTarget](int32(c.Target)),
 		Result: enumToUint8[kv.CompareResult](int32(c.Result)),
 	}
@@ -158,7 +179,11 @@ func keyValuesToProto(kvs []kv.KeyValue) []*mvccpb.KeyValue {
 
 func keyValueToProto(p *kv.KeyValue) mvccpb.KeyValue {
 	return mvccpb.KeyValue{
-		Key: p.Key, Value: p.Value, Lease: p.Lease,
-		CreateRevision: p.Create, ModRevision: p.Mod, Version: p.Version,
+		Key:            p.Key,
+		Value:          p.Value,
+		Lease:          p.Lease,
+		CreateRevision: p.Create,
+		ModRevision:    p.Mod,
+		Version:        p.Version,
 	}
 }

@@ -148,6 +148,7 @@ func (d *requestDecoder) decodeRange(message []byte, q *kv.Range) (local bool) {
 			d.needsFallback = true
 		}
 	}
+
 	return local
 }
 
@@ -233,6 +234,7 @@ func (d *requestDecoder) decodeCompare(message []byte) (c kv.Compare) {
 			d.needsFallback = true
 		}
 	}
+
 	// The operands are numbered in the order of their targets. One for another target is ignored.
 	switch {
 	case operand.tag%bytesTagBase != 4+int(c.Target):
@@ -241,5 +243,6 @@ func (d *requestDecoder) decodeCompare(message []byte) (c kv.Compare) {
 	default:
 		c.Number = operand.varint
 	}
+
 	return c
 }

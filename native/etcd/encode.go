@@ -96,6 +96,7 @@ func (e *responseEncoder) encodeKeyValue(field protowire.Number, p *mvccpb.KeyVa
 	if len(copied) >= minZeroCopyValueBytes {
 		copied = nil
 	}
+
 	b := e.grow(numbers + len(p.Key) + len(copied))
 	b = protowire.AppendTag(b, field, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(p.Size()))
@@ -103,6 +104,7 @@ func (e *responseEncoder) encodeKeyValue(field protowire.Number, p *mvccpb.KeyVa
 		b = protowire.AppendTag(b, kvKeyField, protowire.BytesType)
 		b = protowire.AppendBytes(b, p.Key)
 	}
+
 	b = appendVarintField(b, kvCreateRevisionField, p.CreateRevision)
 	b = appendVarintField(b, kvModRevisionField, p.ModRevision)
 	b = appendVarintField(b, kvVersionField, p.Version)
@@ -112,6 +114,7 @@ func (e *responseEncoder) encodeKeyValue(field protowire.Number, p *mvccpb.KeyVa
 		b = append(b, copied...)
 	}
 	e.buf = b
+
 	if len(copied) < len(p.Value) {
 		e.flush()
 		e.out = append(e.out, rpc.Shared{SliceBuffer: p.Value})
@@ -162,6 +165,7 @@ func (e *responseEncoder) encodeResponse(m pipeline.Message) error {
 		}
 		return err
 	}
+
 	return e.encodeIntoOwnBuffer(m)
 }
 

@@ -48,8 +48,12 @@ func newKVFastPath(e serviceBase, counts *callMetrics) kvFastPath {
 		return kvFastPath{flushStartedCalls: func() {}}
 	}
 	s := kvFastPath{flushStartedCalls: r.Work, methods: map[string]*kvFastPathHandler{}}
-	for name, op := range map[string]kv.Op{"Range": kv.OpRange, "Put": kv.OpPut,
-		"DeleteRange": kv.OpDelete, "Txn": kv.OpTxn} {
+	for name, op := range map[string]kv.Op{
+		"Range":       kv.OpRange,
+		"Put":         kv.OpPut,
+		"DeleteRange": kv.OpDelete,
+		"Txn":         kv.OpTxn,
+	} {
 		path := "/etcdserverpb.KV/" + name
 		s.methods[path] = &kvFastPathHandler{e, *r, op, counts.forMethod("unary", path)}
 	}
@@ -83,6 +87,7 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 		h.authenticate(c.Connection(), c.Header, &r, local, alwaysFailReadBarrier) != nil {
 		return false
 	}
+
 	if n := len(message) + commandOverheadBytes; n > bufpool.MinBytes {
 		w.command = bufpool.Get(n)
 	}
@@ -90,9 +95,11 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	if err != nil || r.Large {
 		return false
 	}
+
 	w.decoder.reset() // message belongs to the transport
 	w.command, w.commandNamesCaller = command, r.Caller != anonymousCaller
 	w.user = r.Caller.User
+
 	switch {
 	case local:
 		w.Answer(nil, nil)
@@ -101,6 +108,7 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	default:
 		ok = h.synodNode.Start(command, w)
 	}
+
 	if ok {
 		h.metrics.beginUnary()
 	}

@@ -45,7 +45,10 @@ type registeredMethod struct {
 func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 	stopped, stop := context.WithCancel(context.Background())
 	set := parseServerOptions(stopped, node, opts)
-	f := &Frontend{methods: map[string]registeredMethod{}, stopped: stopped, stop: stop,
+	f := &Frontend{
+		methods:           map[string]registeredMethod{},
+		stopped:           stopped,
+		stop:              stop,
 		fastPath:          newKVFastPath(set.serviceBase, set.metrics.calls),
 		unaryInterceptor:  chainUnaryInterceptors(set.unaryInterceptors),
 		streamInterceptor: chainStreamInterceptors(set.streamInterceptors),
@@ -53,11 +56,21 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 		requests:          intake.New(set.serviceBase.requestBudgetBytes()),
 		reportRefusal:     set.serviceBase.reportRefusal,
 		responses:         set.serviceBase.responses.memory,
-		limits:            set.serviceBase.limits}
-	f.rpcServer = rpc.NewServer(rpc.Options{Codec: f.codec, Responses: f.responses,
-		Requests: f.requests, Unary: f.unaryInterceptor, Stream: f.streamInterceptor,
-		MaxMessageBytes: f.limits.maxMessageBytes(), Unknown: unknownMethodError,
-		Started: f.fastPath.flushStartedCalls, Refused: set.serviceBase.reportRefusedCall})
+		limits:            set.serviceBase.limits,
+	}
+
+	f.rpcServer = rpc.NewServer(rpc.Options{
+		Codec:           f.codec,
+		Responses:       f.responses,
+		Requests:        f.requests,
+		Unary:           f.unaryInterceptor,
+		Stream:          f.streamInterceptor,
+		MaxMessageBytes: f.limits.maxMessageBytes(),
+		Unknown:         unknownMethodError,
+		Started:         f.fastPath.flushStartedCalls,
+		Refused:         set.serviceBase.reportRefusedCall,
+	})
+
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)
 	set.metrics.trafficBytes, set.metrics.requestBytes = f.rpcServer.Traffic, f.requests.Used
@@ -66,6 +79,7 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 			return m.tryStartCall(c, r)
 		})
 	}
+
 	return f
 }
 
@@ -73,12 +87,16 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 func (f *Frontend) RegisterService(desc *grpc.ServiceDesc, server any) {
 	f.rpcServer.RegisterService(desc, server)
 	for _, m := range desc.Methods {
-		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = registeredMethod{server: server,
-			unaryHandler: m.Handler}
+		f.methods["/"+desc.ServiceName+"/"+m.MethodName] = registeredMethod{
+			server:       server,
+			unaryHandler: m.Handler,
+		}
 	}
 	for _, m := range desc.Streams {
-		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = registeredMethod{server: server,
-			streamDesc: &m}
+		f.methods["/"+desc.ServiceName+"/"+m.StreamName] = registeredMethod{
+			server:     server,
+			streamDesc: &m,
+		}
 	}
 }
 

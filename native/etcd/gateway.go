@@ -23,9 +23,13 @@ func (f *Frontend) Gateway() http.Handler {
 	mux := gateway.NewServeMux(gateway.WithMarshalerOption(gateway.MIMEWildcard, gatewayMarshaler))
 	for route, method := range gatewayRoutes {
 		handle := func(w http.ResponseWriter, r *http.Request, _ map[string]string) {
-			c := &gatewayCall{writer: w, controller: http.NewResponseController(w),
+			c := &gatewayCall{
+				writer:          w,
+				controller:      http.NewResponseController(w),
 				reportRefusal:   f.reportRefusal,
-				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes()))}
+				maxRequestBytes: int64(max(maxJSONRequestBytes, 2*f.limits.maxRequestBytes())),
+			}
+
 			ctx, cancel := context.WithCancel(r.Context())
 			defer cancel()
 			// A request that came over the frontend's own HTTP/2 shares its connection's account.
@@ -36,12 +40,14 @@ func (f *Frontend) Gateway() http.Handler {
 			c.ctx = c.account.NewContext(ctx)
 			c.finish(f.serveJSON(c, mux, r, method))
 		}
+
 		for _, prefix := range [...]string{"/v3/", "/v3beta/"} {
 			if err := mux.HandlePath(http.MethodPost, prefix+route, handle); err != nil {
 				panic(err) // the routes are constants
 			}
 		}
 	}
+
 	return mux
 }
 
@@ -57,6 +63,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	case f.stopped.Err() != nil:
 		return rpctypes.ErrGRPCStopped
 	}
+
 	ctx, cancel := context.WithCancel(peer.NewContext(c.ctx, grpcPeerFromHTTP(r)))
 	defer cancel()
 	var err error
@@ -66,6 +73,7 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	if err := c.prepareRequestBody(r, m.streamDesc, f.requests); err != nil {
 		return err
 	}
+
 	if m.streamDesc == nil {
 		answer, err := m.unaryHandler(m.server, c.ctx, c.RecvMsg, f.unaryInterceptor)
 		if err != nil {
@@ -74,9 +82,13 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 		c.requestMemory.Release() // the client may take long to read the response
 		return c.SendMsg(answer)
 	}
+
 	defer context.AfterFunc(f.stopped, cancel)()
-	err = f.streamInterceptor(m.server, c, &grpc.StreamServerInfo{FullMethod: method,
-		IsClientStream: m.streamDesc.ClientStreams, IsServerStream: true}, m.streamDesc.Handler)
+	err = f.streamInterceptor(m.server, c, &grpc.StreamServerInfo{
+		FullMethod:     method,
+		IsClientStream: m.streamDesc.ClientStreams,
+		IsServerStream: true,
+	}, m.streamDesc.Handler)
 	if err != nil && f.stopped.Err() != nil {
 		return rpctypes.ErrGRPCStopped
 	}

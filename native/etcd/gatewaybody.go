@@ -100,6 +100,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	if c.bodyDecoder == nil {
 		return io.EOF
 	}
+
 	unmarshal := gatewayMarshaler.UnmarshalOptions.Unmarshal
 	if !c.clientStreams {
 		defer c.freeBody()
@@ -108,6 +109,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 			return nil
 		}
 	}
+
 	c.body.N = c.maxRequestBytes + 1
 	var text json.RawMessage
 	err := c.bodyDecoder.Decode(&text)
@@ -117,6 +119,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	if err != nil {
 		c.freeBody()
 	}
+
 	switch {
 	case err == nil:
 		err = unmarshal(text, toProtobufAPIV2(v))
@@ -129,6 +132,7 @@ func (c *gatewayCall) RecvMsg(v any) error {
 	case err == io.EOF: // an empty body is a request with no fields set
 		return nil
 	}
+
 	if err != nil {
 		return status.Error(codes.InvalidArgument, err.Error())
 	}

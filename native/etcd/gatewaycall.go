@@ -88,6 +88,7 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if err := c.ctx.Err(); err != nil && c.serverStreams {
 		return err
 	}
+
 	var own budget.Reservation
 	defer own.Release()
 	if held, ok := v.(*heldResponse); ok {
@@ -95,6 +96,7 @@ func (c *gatewayCall) SendMsg(v any) error {
 		held.end.reservation.Sending(held.end.reservation.Bytes())
 		v = held.etcdMessage
 	}
+
 	size := 0
 	if m, ok := v.(pipeline.Message); ok {
 		size = m.Size()
@@ -102,6 +104,7 @@ func (c *gatewayCall) SendMsg(v any) error {
 	// This covers the buffers, and a response that is too small to have a reservation. It also
 	// tells the budget that the call is waiting for its client.
 	c.account.Hold(&own, 1+min(jsonMemoryFactor*size, largeResponseBytes))
+
 	if jsonMemoryFactor*size <= maxBufferedJSONBytes {
 		return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 	}
@@ -114,6 +117,7 @@ func (c *gatewayCall) SendMsg(v any) error {
 			chunk = int(whole)
 		}
 	}
+
 	return c.writeBody(http.StatusOK, func(w io.Writer) error {
 		return streamJSON(w, message, c.serverStreams, chunk)
 	})
@@ -153,6 +157,7 @@ func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) erro
 	if err != nil {
 		return badResponseError(err.Error())
 	}
+
 	var b bytes.Buffer
 	if c.serverStreams {
 		b.WriteString(`{"` + field + `":`)
@@ -162,6 +167,7 @@ func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) erro
 	if err := json.Compact(&b, text); err != nil {
 		return badResponseError(err.Error())
 	}
+
 	if c.serverStreams && code == http.StatusServiceUnavailable {
 		// Clients written for etcd 3.5, such as Patroni 3, read a stream's error code from this
 		// field. Without it they would give up instead of retrying on another node.
@@ -171,6 +177,7 @@ func (c *gatewayCall) write(code int, field string, m protoadapt.MessageV2) erro
 	if c.serverStreams {
 		b.WriteString("}\n")
 	}
+
 	return c.writeBody(code, func(w io.Writer) error {
 		_, err := w.Write(b.Bytes())
 		return err

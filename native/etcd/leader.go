@@ -57,25 +57,34 @@ func leaderUnaryInterceptor(node *nodeWithCapabilities) grpc.UnaryServerIntercep
 // result.
 func leaderStreamInterceptor(node *nodeWithCapabilities) grpc.StreamServerInterceptor {
 	patience := node.scaleByElectionTimeout(maxLeaderlessTime)
-	leaderKnown := &sharedCheck{interval: leaderCheckInterval / 10,
-		holds: func() bool { return node.briefStatus().LeaderID != 0 }}
-	leaderLost := &sharedCheck{interval: leaderCheckInterval, minDuration: patience,
-		holds: func() bool { return !leaderKnown.holds() }}
+	leaderKnown := &sharedCheck{
+		interval: leaderCheckInterval / 10,
+		holds:    func() bool { return node.briefStatus().LeaderID != 0 },
+	}
+	leaderLost := &sharedCheck{
+		interval:    leaderCheckInterval,
+		minDuration: patience,
+		holds:       func() bool { return !leaderKnown.holds() },
+	}
+
 	return func(service any, s grpc.ServerStream, _ *grpc.StreamServerInfo,
 		next grpc.StreamHandler) error {
 		if !requiresLeader(metadataLookupFunc(s.Context())) {
 			return next(service, s)
 		}
+
 		opening, cancel := context.WithTimeoutCause(s.Context(), patience, rpctypes.ErrGRPCNoLeader)
 		err := leaderKnown.await(opening, nil)
 		cancel()
 		if err != nil {
 			return cmp.Or(s.Context().Err(), err)
 		}
+
 		ctx, end := context.WithCancelCause(s.Context())
 		defer end(nil)
 		stop := leaderLost.afterFunc(func() { end(rpctypes.ErrGRPCNoLeader) })
 		defer stop()
+
 		err = next(service, streamWithContext{s, ctx})
 		if context.Cause(ctx) == rpctypes.ErrGRPCNoLeader {
 			return rpctypes.ErrGRPCNoLeader

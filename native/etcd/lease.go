@@ -34,20 +34,25 @@ func (s *leaseServer) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (
 	*pb.LeaseGrantResponse, error) {
 	ttl := max(r.TTL, s.node.lessor.MinLeaseTTL())
 	response, err := s.executeAsCaller(ctx, &kv.Request{
-		Op: kv.OpLeaseGrant, Lease: kv.Lease{ID: r.ID, TTL: ttl},
+		Op:    kv.OpLeaseGrant,
+		Lease: kv.Lease{ID: r.ID, TTL: ttl},
 	}, false)
 	if err != nil {
 		return nil, err
 	}
 	l := &response.Leases[0]
-	return &pb.LeaseGrantResponse{Header: s.responseHeader(response.Revision),
-		ID: l.ID, TTL: l.TTL}, nil
+	return &pb.LeaseGrantResponse{
+		Header: s.responseHeader(response.Revision),
+		ID:     l.ID,
+		TTL:    l.TTL,
+	}, nil
 }
 
 func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (
 	*pb.LeaseRevokeResponse, error) {
 	response, err := s.executeAsCaller(ctx, &kv.Request{
-		Op: kv.OpLeaseRevoke, Lease: kv.Lease{ID: r.ID},
+		Op:    kv.OpLeaseRevoke,
+		Lease: kv.Lease{ID: r.ID},
 	}, false)
 	if err != nil {
 		return nil, err
@@ -60,13 +65,18 @@ func (s *leaseServer) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest)
 func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLiveRequest) (
 	*pb.LeaseTimeToLiveResponse, error) {
 	response, err := s.readLeases(ctx, &kv.Request{
-		Op: kv.OpLeaseTimeToLive, Lease: kv.Lease{ID: r.ID}, Keys: r.Keys,
+		Op:    kv.OpLeaseTimeToLive,
+		Lease: kv.Lease{ID: r.ID},
+		Keys:  r.Keys,
 	})
 	if err != nil {
 		return nil, err
 	}
-	answer := &pb.LeaseTimeToLiveResponse{Header: s.responseHeader(response.Revision),
-		ID: r.ID, TTL: -1}
+	answer := &pb.LeaseTimeToLiveResponse{
+		Header: s.responseHeader(response.Revision),
+		ID:     r.ID,
+		TTL:    -1,
+	}
 	if l := response.Leases[0]; l.TTL > 0 {
 		answer.TTL = int64(s.node.lessor.LeaseTimeLeft(l) / time.Second)
 		answer.GrantedTTL, answer.Keys = l.TTL, response.Keys

@@ -27,8 +27,10 @@ func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *le
 	watches pb.WatchServer) {
 	c := clientv3.NewCtxClient(context.Background(), clientv3.WithZapLogger(zap.NewNop()))
 	c.KV = clientv3.NewKVFromKVClient(adapter.KvServerToKvClient(kv), c)
-	c.Lease = noKeepAliveLeaseClient{clientv3.NewLeaseFromLeaseClient(
-		adapter.LeaseServerToLeaseClient(leases), c, time.Second)}
+	c.Lease = noKeepAliveLeaseClient{
+		clientv3.NewLeaseFromLeaseClient(
+			adapter.LeaseServerToLeaseClient(leases), c, time.Second),
+	}
 	c.Watcher = authBypassWatcher{
 		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
 	lessor, client := leases.node.lessor, lockClient{c, leases.serviceBase}

@@ -19,17 +19,22 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 	*pb.StatusResponse, error) {
 	status := s.node.Status()
 	answer := &pb.StatusResponse{
-		Header:  headerFromStatus(&status, status.Revision),
-		Version: ServerVersion,
-		Leader:  status.LeaderID, RaftTerm: status.Ballot,
-		RaftIndex: status.Chosen, RaftAppliedIndex: status.Applied,
+		Header:           headerFromStatus(&status, status.Revision),
+		Version:          ServerVersion,
+		Leader:           status.LeaderID,
+		RaftTerm:         status.Ballot,
+		RaftIndex:        status.Chosen,
+		RaftAppliedIndex: status.Applied,
 		// The sizes must not be 0, because etcdctl divides by them.
-		DbSize: max(status.Bytes, status.InUse, 1), DbSizeInUse: max(status.InUse, 1),
-		DbSizeQuota: status.Quota, StorageVersion: APIVersion,
-		IsLearner:     status.Learner,
-		Errors:        append([]string(nil), status.Errors...),
-		DowngradeInfo: &pb.DowngradeInfo{},
+		DbSize:         max(status.Bytes, status.InUse, 1),
+		DbSizeInUse:    max(status.InUse, 1),
+		DbSizeQuota:    status.Quota,
+		StorageVersion: APIVersion,
+		IsLearner:      status.Learner,
+		Errors:         append([]string(nil), status.Errors...),
+		DowngradeInfo:  &pb.DowngradeInfo{},
 	}
+
 	if status.LeaderID == 0 {
 		answer.Errors = append(answer.Errors, "synod: no leader is known")
 	}
@@ -37,6 +42,7 @@ func (s *maintenanceServer) Status(context.Context, *pb.StatusRequest) (
 	for _, a := range alarmsToProto(status.Alarms) {
 		answer.Errors = append(answer.Errors, a.String())
 	}
+
 	return answer, nil
 }
 

@@ -59,11 +59,19 @@ func (n nodeAdapter) scaleByElectionTimeout(wait time.Duration) time.Duration {
 func briefStatusFromNode(s *node.Status) Status {
 	out := Status{
 		ClusterID: binary.BigEndian.Uint64(s.Cluster[:]),
-		MemberID:  uint64(s.Node), Ballot: s.Term,
-		Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Revision: s.Store.Revision,
-		Bytes: s.Store.Bytes, InUse: s.Store.Bytes, Quota: s.Quota, Alarms: s.Store.Alarms,
-		Errors: s.Troubles, Astray: uint64(s.WrongStores),
-		Learner: s.Founded() && !s.Votes, NotReady: !s.Ready || s.WrongStores.Has(s.Node),
+		MemberID:  uint64(s.Node),
+		Ballot:    s.Term,
+		Chosen:    uint64(s.Chosen),
+		Applied:   uint64(s.Applied),
+		Revision:  s.Store.Revision,
+		Bytes:     s.Store.Bytes,
+		InUse:     s.Store.Bytes,
+		Quota:     s.Quota,
+		Alarms:    s.Store.Alarms,
+		Errors:    s.Troubles,
+		Astray:    uint64(s.WrongStores),
+		Learner:   s.Founded() && !s.Votes,
+		NotReady:  !s.Ready || s.WrongStores.Has(s.Node),
 	}
 	if s.Leader != paxos.NoNode {
 		out.LeaderID = uint64(s.Leader)
@@ -80,8 +88,10 @@ func (n nodeAdapter) Status() Status {
 			continue // tools expect every listed member to serve a store
 		}
 		out.Members = append(out.Members, Member{
-			ID: uint64(m.Node), Name: cmp.Or(m.Name, memberName(m.Node)),
-			PeerURLs: []string{peerURL(&s, m.PeerAddress)}, ClientURLs: m.ClientURLs,
+			ID:         uint64(m.Node),
+			Name:       cmp.Or(m.Name, memberName(m.Node)),
+			PeerURLs:   []string{peerURL(&s, m.PeerAddress)},
+			ClientURLs: m.ClientURLs,
 			// Life is the incarnation number of a member's disk. It is 0 for a learner, but also
 			// for every member before the cluster has bootstrapped.
 			Learner: s.Founded() && m.Life == 0,

@@ -43,22 +43,32 @@ func (f *Frontend) Pipeline() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		conn, err := wire.Accept(w, r, wire.AcceptOptions{
 			ReadLimit: f.limits.maxWebSocketBytes(),
-			Protocols: []string{pipeline.Protocol}})
+			Protocols: []string{pipeline.Protocol},
+		})
 		if err != nil {
 			return // Accept has already sent an error response
 		}
+
 		account := f.responses.Open(conn.Cut)
 		ctx := peer.NewContext(account.NewContext(context.Background()), grpcPeerFromHTTP(r))
 		ctx, cancel := context.WithCancel(ctx)
-		p := &webSocketConn{frontend: f, conn: conn, ctx: ctx, wakeWriter: make(chan struct{}, 1),
-			inFlight: make(chan struct{}, pipeline.MaxOutstanding), account: account,
-			requests: f.requests.Open()}
+		p := &webSocketConn{
+			frontend:   f,
+			conn:       conn,
+			ctx:        ctx,
+			wakeWriter: make(chan struct{}, 1),
+			inFlight:   make(chan struct{}, pipeline.MaxOutstanding),
+			account:    account,
+			requests:   f.requests.Open(),
+		}
 		p.latestAuthToken.Store(new(string))
+
 		go func() {
 			defer cancel()
 			p.readLoop()
 		}()
 		p.writeLoop()
+
 		cancel()
 		conn.Cut()
 		p.discardResponses()
@@ -113,6 +123,7 @@ func (c *webSocketConn) writeLoop() {
 			stopped = nil
 		case <-c.wakeWriter:
 		}
+
 		if cap(a.smallRecords) > largeResponseBytes {
 			a.smallRecords = nil
 		}
@@ -120,6 +131,7 @@ func (c *webSocketConn) writeLoop() {
 		emptied := webSocketResponseQueue{smallRecords: a.smallRecords[:0]}
 		a, c.unsentResponses = c.unsentResponses, emptied
 		c.mu.Unlock()
+
 		sent := len(a.smallRecords) == 0 || c.send(a.smallRecords)
 		for i, record := range a.largeRecords {
 			sent = sent && c.sendParts(record)
@@ -127,6 +139,7 @@ func (c *webSocketConn) writeLoop() {
 			a.largeRecords[i] = nil
 		}
 		a.free()
+
 		if !sent {
 			return
 		}
@@ -134,6 +147,7 @@ func (c *webSocketConn) writeLoop() {
 			<-c.inFlight
 		}
 	}
+
 	c.conn.Close(wire.CodeAway, "the node is stopping")
 }
 
@@ -235,12 +249,14 @@ func (c *webSocketCall) serve(m registeredMethod, request []byte) {
 func (c *webSocketCall) Answer(message any, err error) {
 	c.requestMemory.Release()
 	large, largeBytes, err := c.encodeIfLarge(message, err)
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.closed {
 		large.Free()
 		return
 	}
+
 	a := &c.unsentResponses
 	a.count++
 	a.largeBytes += largeBytes
@@ -256,6 +272,7 @@ func (c *webSocketCall) Answer(message any, err error) {
 	default:
 		a.smallRecords = pipeline.Append(a.smallRecords, c.id, 0, message.(pipeline.Message))
 	}
+
 	// Count in steps, so that a small response does not have to lock the budget.
 	if bytes := len(a.smallRecords) + a.largeBytes; bytes >= a.memory.Bytes()+encodeBufferBytes {
 		c.account.Hold(&a.memory, bytes)

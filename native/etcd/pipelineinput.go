@@ -90,8 +90,10 @@ func (c *webSocketConn) dispatchLongMessage(message io.Reader) error {
 	if c.records == nil {
 		c.records = bufio.NewReaderSize(nil, intake.SmallBytes)
 	}
+
 	in := c.records
 	in.Reset(&longMessage{conn: c, source: message})
+
 	for {
 		header, err := in.Peek(recordHeaderBytes)
 		if err == io.EOF && len(header) == 0 {
@@ -120,6 +122,7 @@ func (c *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.Lim
 	memory := c.requests.Begin(nil)
 	request, err := memory.ReadAll(body, int(size), false)
 	defer bufpool.Put(request)
+
 	refused := err == intake.ErrRefused
 	if refused {
 		_, err = io.Copy(io.Discard, body)
@@ -128,6 +131,7 @@ func (c *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.Lim
 		memory.Release()
 		return pipeline.ErrRecord
 	}
+
 	switch call := c.newCall(id); {
 	case call == nil:
 		memory.Release()
@@ -139,6 +143,7 @@ func (c *webSocketConn) dispatchLargeRequest(id uint32, kind uint8, body *io.Lim
 		call.requestMemory = memory
 		call.start(kind, request)
 	}
+
 	return nil
 }
 

@@ -64,6 +64,7 @@ func (s *kvServer) tryRead(ctx context.Context, request *kv.Request, memory *res
 	if err != nil {
 		return nil, 0, err
 	}
+
 	// The size of the keys and values is unknown so far, but the store's response only refers to
 	// them.
 	needed = cost.pairs * pairMemoryBytes
@@ -74,11 +75,13 @@ func (s *kvServer) tryRead(ctx context.Context, request *kv.Request, memory *res
 		!limits.memory.TryReserve(ctx, &memory.Reservation, int(needed)) {
 		return nil, needed, nil
 	}
+
 	leave, err := limits.takeTurn(ctx, request.Caller.User, cost.examined)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer leave()
+
 	response, err := s.node.query(request)
 	if err != nil {
 		return nil, 0, nodeErrorToGRPC(err)
@@ -86,6 +89,7 @@ func (s *kvServer) tryRead(ctx context.Context, request *kv.Request, memory *res
 	if response.Code != kv.OK {
 		return nil, 0, storeCodeToGRPC(response.Code)
 	}
+
 	memory.size = sizeOfResponse(&response, true)
 	if err := limits.checkSize(memory.size, false); err != nil {
 		return nil, 0, err
@@ -94,5 +98,6 @@ func (s *kvServer) tryRead(ctx context.Context, request *kv.Request, memory *res
 	if !limits.memory.TryReserve(ctx, &memory.Reservation, int(actual)) {
 		return nil, max(actual, needed), nil
 	}
+
 	return responseToProto(&response, s.responseHeader(response.Revision)), 0, nil
 }

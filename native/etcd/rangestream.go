@@ -38,6 +38,7 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	if err := s.validateRequest(&request); err != nil {
 		return err
 	}
+
 	ctx := stream.Context()
 	var memory budget.Reservation
 	defer memory.Release()
@@ -45,12 +46,19 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	if err != nil {
 		return err
 	}
-	w := rangeChunkWriter{stream: stream, keysOnly: r.KeysOnly, maxPairs: firstRangeChunkPairs,
-		limits: s.responses, user: request.Caller.User}
+
+	w := rangeChunkWriter{
+		stream:   stream,
+		keysOnly: r.KeysOnly,
+		maxPairs: firstRangeChunkPairs,
+		limits:   s.responses,
+		user:     request.Caller.User,
+	}
 	// The first chunk includes the sorting.
 	if w.leave, err = w.limits.takeTurn(ctx, w.user, max(sorted, maxShortReadKeys)); err != nil {
 		return err
 	}
+
 	// For a keys-only request, let rangeChunkWriter drop the values. The store would collect all
 	// pairs in memory before dropping them.
 	request.Range.KeysOnly = false
@@ -62,6 +70,7 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 		w.leave()
 		return storeCodeToGRPC(response.Code)
 	}
+
 	w.chunk.Header = s.responseHeader(response.Revision)
 	w.chunk.More, w.chunk.Count = response.More, response.Count
 	return w.flush()
@@ -83,6 +92,7 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 		return nil, 0, status.Error(codes.Unimplemented,
 			"RangeStream does not support revision filters")
 	}
+
 	err = s.readAsCaller(ctx, r, local, func() (err error) {
 		needed := int64(3 * rangeChunkBytes) // the pairs, their encoding, and the codec's copy
 		if r.Range.Target != kv.SortByKey {  // the store collects all pairs to sort them
@@ -92,9 +102,11 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 			}
 			needed, sorted = needed+cost.pairs*pairMemoryBytes, cost.examined
 		}
+
 		if err := s.responses.reserve(ctx, memory, needed); err != nil {
 			return err
 		}
+
 		if store, _, err = s.node.storeCopier.State(); err != nil {
 			return nodeErrorToGRPC(err)
 		}
@@ -103,6 +115,7 @@ func (s *kvServer) copyStoreForRangeStream(ctx context.Context, r *kv.Request,
 		}
 		return nil
 	})
+
 	return store, sorted, err
 }
 

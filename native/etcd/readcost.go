@@ -75,16 +75,23 @@ func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
 		e.uncounted += q.Limit
 		return readCost{q.Limit, q.Limit}
 	}
+
 	// If this fails, the count is 0, and the read itself will report the error.
-	counted, _ := e.node.query(&kv.Request{Op: kv.OpRange, Caller: e.caller, Large: e.large,
-		Range: kv.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true}})
+	counted, _ := e.node.query(&kv.Request{
+		Op:     kv.OpRange,
+		Caller: e.caller,
+		Large:  e.large,
+		Range:  kv.Range{Key: q.Key, End: q.End, Revision: q.Revision, CountOnly: true},
+	})
 	c := readCost{counted.Count, counted.Count}
+
 	e.sawFilter = e.sawFilter || filtered
 	if filtered && e.storeCopy != nil && c.pairs > 0 {
 		all := *q
 		all.Target, all.Order, all.Limit, c.pairs = kv.SortByKey, kv.SortAscend, 0, 0
 		e.storeCopy.Range(&all, func(*kv.KeyValue) { c.pairs++ })
 	}
+
 	if q.Limit > 0 && q.Limit < c.pairs {
 		c.pairs = q.Limit
 		if sorted {
@@ -93,5 +100,6 @@ func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
 			c.examined = q.Limit
 		}
 	}
+
 	return c
 }

@@ -57,8 +57,10 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 	case *pb.AlarmRequest:
 	default:
 		// The remaining maintenance calls, and those of other services, are meant for this node.
-		return slices.ContainsFunc([]string{"/etcdserverpb.KV/", "/etcdserverpb.Lease/",
-			"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/v3lockpb.", "/v3electionpb."},
+		return slices.ContainsFunc([]string{
+			"/etcdserverpb.KV/", "/etcdserverpb.Lease/",
+			"/etcdserverpb.Auth/", "/etcdserverpb.Cluster/", "/v3lockpb.", "/v3electionpb.",
+		},
 			func(service string) bool { return strings.HasPrefix(method, service) })
 	}
 	// This node does not know a token that another node has issued in the meantime.
@@ -74,6 +76,7 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 	login, isLogin := r.(*pb.AuthenticateRequest)
 	deadline, limited := ctx.Deadline()
 	mayBeForWatch := isLogin && !limited && isGoClient(header) && !requiresLeader(header)
+
 	switch {
 	case !p.unavailable || !b.needsCluster(ctx, info.FullMethod, r):
 		answer, err := next(ctx, r)
@@ -91,6 +94,7 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 	case !isGoClient(header): // it may not retry
 		return next(ctx, r)
 	}
+
 	returning, forget := p.returning.note(ctx, info.FullMethod, r)
 	err := rpctypes.ErrGRPCNoLeader
 	switch {
@@ -102,6 +106,7 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 		if err = b.readBarrier(ctx); err == nil {
 			return next(ctx, r)
 		}
+
 		// If no time is left to wait again, the program must still learn why the call failed.
 		wait := b.node.scaleByElectionTimeout(base.LeaderWait + time.Second)
 		if isLogin || (limited && time.Until(deadline) < wait) {
@@ -111,6 +116,7 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 			forget() // the next attempt may be a new call; this also bounds the wait of a write
 		}
 	}
+
 	// The client retries Canceled, even for a write. It identifies errors by their text alone.
 	return nil, status.Error(codes.Canceled, rpctypes.ErrorDesc(err))
 }
@@ -145,10 +151,12 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 		(method != watchPath && method != keepAlivePath && !(method == observePath && required)) {
 		return next(service, s)
 	}
+
 	// ErrGRPCNoLeader is final for a Go program, so it must not come sooner than in leader.go.
 	grace := scale(maxLeaderlessTime - unavailableAfter)
 	// The Go client renews all its leases on one stream, which always requires a leader.
 	renewals := goClient && required && method == keepAlivePath
+
 	defer func() {
 		// A login or another call may take the turn of the healthy endpoint before each attempt.
 		p := b.node.period.Load()
@@ -158,6 +166,7 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 			rpc.StepAside(ctx, p.ended)
 		}
 	}()
+
 	// The minimum age paces clients that open their next stream without a pause.
 	end := streamEnd{err: rpctypes.ErrGRPCNoLeader, minAge: 250 * time.Millisecond}
 	switch p := b.node.period.Load(); {
@@ -179,17 +188,20 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 			return err
 		}
 		s = &peekedStream{s, first}
+
 		returning, forget := p.returning.note(ctx, method, first)
 		if !returning {
 			time.Sleep(minRetryGap / 4) // KeepAliveOnce does not pause between its attempts
 			return errStreamMoved
 		}
 		defer forget()
+
 		end = streamEnd{err: errStreamMoved, minAge: time.Second} // enough to read some history
 		if watch.GetCreateRequest().GetStartRevision() == 0 {
 			end.minAge += scale(base.LeaderWait) // the program is blocked until the watch starts
 		}
 	}
+
 	if method == keepAlivePath && !required { // KeepAliveOnce fails by itself
 		return next(service, s)
 	}
@@ -197,6 +209,7 @@ func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc
 		end.watches = newResumeTracker(s)
 		s = end.watches
 	}
+
 	bounded, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() { cancel(end.await(bounded, b.node)) }()

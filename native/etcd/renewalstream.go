@@ -37,6 +37,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		r.receiveErr = r.receive(ctx)
 		close(r.queue)
 	}()
+
 	for {
 		select {
 		case id, open := <-r.queue:
@@ -49,6 +50,7 @@ func (s *leaseServer) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error
 		case <-s.node.lessor.Done(): // let the client move to another member, and this server stop
 			return nodeErrorToGRPC(ErrStopped)
 		}
+
 		for len(r.unanswered) > 0 {
 			if err := r.renewAndRespond(ctx); err != nil {
 				return err
@@ -85,6 +87,7 @@ func (r *renewalStream) renewAndRespond(ctx context.Context) error {
 	}
 	askedAt, ids := time.Now(), r.unanswered
 	r.unanswered = nil
+
 	renew := r.server.node.renewLeases
 	if periodic := r.pace.noteRequest(askedAt); periodic && r.pace.haveTime(askedAt, ids...) {
 		renew = r.renewWithOthers
@@ -97,6 +100,7 @@ func (r *renewalStream) renewAndRespond(ctx context.Context) error {
 		return nodeErrorToGRPC(err)
 	}
 	r.pace.noteResponses(askedAt, time.Now(), leases, len(r.unanswered)+len(r.queue) > 0)
+
 	header := r.server.responseHeader(revision)
 	for _, l := range leases {
 		response := &pb.LeaseKeepAliveResponse{Header: header, ID: l.ID, TTL: l.TTL}
@@ -104,6 +108,7 @@ func (r *renewalStream) renewAndRespond(ctx context.Context) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -122,6 +127,7 @@ func (r *renewalStream) renewWithOthers(ctx context.Context, ids []int64) (
 			} else if open {
 				r.unanswered = append(r.unanswered, id)
 			}
+
 			// Responses are sent in order, so an urgent request ends the wait of those before it.
 			if !joined || !r.pace.haveTime(time.Now(), id) {
 				batch.hurry()

@@ -52,17 +52,20 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 		encoded, _ := m.Marshal() // the request has just been decoded, so it can be encoded
 		id.request = crc32.ChecksumIEEE(encoded)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.refusals == nil || len(r.refusals) >= maxReturningCalls {
 		r.refusals = map[callIdentity]refusalCount{} // nearly all of these calls have ended
 	}
+
 	for _, near := range [...]int64{id.deadline - 1, id.deadline + 1, id.deadline} {
 		id.deadline = near
 		if r.refusals[id].count > 0 {
 			break
 		}
 	}
+
 	c := r.refusals[id]
 	switch gap := time.Since(c.lastAt); {
 	case c.count == maxRefusals:
@@ -71,6 +74,7 @@ func (r *returningCalls) note(ctx context.Context, method string, request any) (
 	case gap >= minRetryGap:
 		r.refusals[id] = refusalCount{c.count + 1, time.Now()}
 	}
+
 	return c.count == maxRefusals, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()

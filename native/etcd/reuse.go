@@ -44,6 +44,7 @@ func (rr *reusableResponses) toProto(r *kv.Response, header *pb.ResponseHeader) 
 			More: r.More, Count: r.Count}
 		return &rr.rangeResponse
 	}
+
 	return responseToProto(r, &rr.header)
 }
 

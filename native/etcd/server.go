@@ -43,10 +43,12 @@ func NewServer(node Node, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.ForceServerCodecV2(newProtoCodec()),
 		grpc.MaxConcurrentStreams(math.MaxUint32),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{
-			MinTime: minClientPingInterval, PermitWithoutStream: true,
+			MinTime:             minClientPingInterval,
+			PermitWithoutStream: true,
 		}),
 		grpc.KeepaliveParams(keepalive.ServerParameters{
-			Time: idlePingInterval, Timeout: pingTimeout,
+			Time:    idlePingInterval,
+			Timeout: pingTimeout,
 		}),
 		grpc.UnknownServiceHandler(handleUnknownService),
 		grpc.ChainUnaryInterceptor(set.unaryInterceptors...),
@@ -79,8 +81,11 @@ type redirectOption struct {
 
 // parseServerOptions returns a server's settings, and monitors its node until ctx is done.
 func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption) serverSettings {
-	set := serverSettings{watchProgressInterval: defaultWatchProgressInterval,
-		metrics: newServerMetrics()}
+	set := serverSettings{
+		watchProgressInterval: defaultWatchProgressInterval,
+		metrics:               newServerMetrics(),
+	}
+
 	var logins Logins
 	var limits Limits
 	redirect := true
@@ -98,6 +103,7 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 			set.metrics = o
 		}
 	}
+
 	e := newServiceBase(node, logins)
 	e.limits = limits
 	if n := e.node.synodNode; n != nil {
@@ -108,11 +114,13 @@ func parseServerOptions(ctx context.Context, node Node, opts []grpc.ServerOption
 	if monitored, ok := node.(monitoredNode); ok && redirect {
 		go e.node.monitorAvailability(ctx, monitored)
 	}
+
 	// The metrics interceptor comes first, so that it also counts calls that the others refuse.
 	set.unaryInterceptors = append(set.unaryInterceptors, set.metrics.calls.interceptUnary,
 		e.redirectUnary, leaderUnaryInterceptor(e.node), e.checkUnaryAccess)
 	set.streamInterceptors = append(set.streamInterceptors, set.metrics.calls.interceptStream,
 		e.redirectStream, leaderStreamInterceptor(e.node), e.checkStreamAccess)
+
 	return set
 }
 
@@ -165,8 +173,10 @@ func (b serviceBase) responseHeader(revision int64) *pb.ResponseHeader {
 
 func headerFromStatus(status *Status, revision int64) *pb.ResponseHeader {
 	return &pb.ResponseHeader{
-		ClusterId: status.ClusterID, MemberId: status.MemberID,
-		RaftTerm: status.Ballot, Revision: revision,
+		ClusterId: status.ClusterID,
+		MemberId:  status.MemberID,
+		RaftTerm:  status.Ballot,
+		Revision:  revision,
 	}
 }
 

@@ -158,7 +158,11 @@ func withBidiStreamMethod[In, Out, Stream any](name string,
 
 func withStreamMethod(name string, requests bool, handle grpc.StreamHandler) serviceDescOption {
 	return func(d *grpc.ServiceDesc) {
-		d.Streams = append(d.Streams, grpc.StreamDesc{StreamName: name, Handler: handle,
-			ServerStreams: true, ClientStreams: requests})
+		d.Streams = append(d.Streams, grpc.StreamDesc{
+			StreamName:    name,
+			Handler:       handle,
+			ServerStreams: true,
+			ClientStreams: requests,
+		})
 	}
 }

@@ -65,6 +65,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	if node == nil {
 		return unsupportedError("Maintenance.Snapshot", "read all keys with a range request")
 	}
+
 	ctx := stream.Context()
 	// A member that has a leader but is still catching up must not pass its state off as a backup,
 	// unless the client asks for that. A member that cannot write its disk may never catch up.
@@ -73,6 +74,7 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 			return err
 		}
 	}
+
 	store, _, err := node.State()
 	// A node that a rival has stopped may hold the only copy of some writes.
 	if n := s.node.synodNode; n != nil && errors.Is(err, base.ErrRival) {
@@ -82,16 +84,19 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	if err != nil {
 		return nodeErrorToGRPC(err)
 	}
+
 	// Check the caller again. The check before this method ran may have used an older state, in
 	// which there were no users yet.
 	caller, err := s.authorize(ctx, (*kv.Auth).IsRoot)
 	if err != nil {
 		return err
 	}
+
 	file, err := snapfile.New(store)
 	if err != nil {
 		return badResponseError(err.Error())
 	}
+
 	// Log it first, because even an interrupted download reveals data.
 	s.actor(withCaller(ctx, caller)).Record("backup", true,
 		slog.Int64("revision", store.Stats().Revision))
@@ -134,6 +139,9 @@ func (w *snapshotStreamWriter) flush() error {
 	// Copy the buffer, because gRPC may still read a message after Send returns.
 	blob := bytes.Clone(w.buf.Bytes())
 	w.buf.Reset()
-	return w.stream.Send(&pb.SnapshotResponse{RemainingBytes: uint64(w.remainingBytes), Blob: blob,
-		Version: snapfile.Version})
+	return w.stream.Send(&pb.SnapshotResponse{
+		RemainingBytes: uint64(w.remainingBytes),
+		Blob:           blob,
+		Version:        snapfile.Version,
+	})
 }

@@ -44,8 +44,11 @@ type turnClient struct {
 }
 
 func newTurnQueue(atOnce int) *turnQueue {
-	return &turnQueue{free: atOnce, waiting: map[turnKey]*turnClient{},
-		lastTurn: map[turnKey]*uint64{}}
+	return &turnQueue{
+		free:     atOnce,
+		waiting:  map[turnKey]*turnClient{},
+		lastTurn: map[turnKey]*uint64{},
+	}
 }
 
 // enter waits for a turn for the client of ctx. Unless it returns a gRPC error, the caller must
@@ -84,10 +87,12 @@ func (q *turnQueue) client(ctx context.Context, user string) *turnClient {
 			key.host = string(address.IP)
 		}
 	}
+
 	c := q.waiting[key]
 	if c != nil {
 		return c
 	}
+
 	if len(q.lastTurn) > maxRememberedClients {
 		clear(q.lastTurn)
 	}
@@ -164,8 +169,11 @@ type connectionTurns struct {
 }
 
 func newLongTurnQueue(perConnection int) *longTurnQueue {
-	return &longTurnQueue{turns: newTurnQueue(perConnection + 1), perConnection: perConnection,
-		connections: map[*peer.Peer]*connectionTurns{}}
+	return &longTurnQueue{
+		turns:         newTurnQueue(perConnection + 1),
+		perConnection: perConnection,
+		connections:   map[*peer.Peer]*connectionTurns{},
+	}
 }
 
 // enter waits for a turn for the client of ctx. Unless it returns a gRPC error, the caller must

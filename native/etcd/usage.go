@@ -20,26 +20,31 @@ func (s *maintenanceServer) measureUsage(ctx context.Context,
 	if s.node.storeCopier == nil {
 		return nil, unsupportedError("Space.Usage", "its Node cannot copy the store")
 	}
+
 	r := usage.DefaultRequest()
 	if len(in.Value) > 0 {
 		if err := cmp.Or(json.Unmarshal(in.Value, &r), r.Check()); err != nil {
 			return nil, status.Error(codes.InvalidArgument, err.Error())
 		}
 	}
+
 	s.bestEffortReadBarrier(ctx)
 	store, _, err := s.node.storeCopier.State()
 	if err != nil {
 		return nil, nodeErrorToGRPC(err)
 	}
+
 	// The check before this method ran may have used an older state, which had no users yet.
 	if _, err := s.authorize(ctx, (*kv.Auth).IsRoot); err != nil {
 		return nil, err
 	}
+
 	report, err := usage.Measure(ctx, store, r)
 	if err != nil {
 		return nil, status.FromContextError(err).Err()
 	}
 	report.Quota = s.node.Status().Quota
+
 	answer, err := json.Marshal(report)
 	return wrapperspb.Bytes(answer), err
 }

@@ -125,9 +125,11 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 			w.notifyProgress()
 		case <-w.wake:
 		}
+
 		if err := w.catchUpWatchers(); err != nil {
 			return err
 		}
+
 		messages, notify := w.takeQueued()
 		if notify && due == nil {
 			// Add up to 10% of jitter, so that the streams do not all send at the same time.
@@ -135,6 +137,7 @@ func (s *watchServer) sendLoop(stream pb.Watch_WatchServer, w *watchStream,
 			defer ticker.Stop()
 			due = ticker.C
 		}
+
 		if err := s.sendAll(stream, w, messages); err != nil {
 			return err
 		}

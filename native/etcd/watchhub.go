@@ -76,9 +76,14 @@ type watcher struct {
 
 // newWatchHub returns a hub. cancel is the function that stops it.
 func newWatchHub(cancel context.CancelFunc) *watchHub {
-	return &watchHub{cancel: cancel, done: make(chan struct{}), index: newWatchIndex(),
-		streams: map[*watchStream]struct{}{}, awaitingProgress: map[*watchStream]struct{}{},
-		streamsAheadOfHub: map[*watchStream]struct{}{}}
+	return &watchHub{
+		cancel:            cancel,
+		done:              make(chan struct{}),
+		index:             newWatchIndex(),
+		streams:           map[*watchStream]struct{}{},
+		awaitingProgress:  map[*watchStream]struct{}{},
+		streamsAheadOfHub: map[*watchStream]struct{}{},
+	}
 }
 
 func (h *watchHub) isStopped() bool {
@@ -133,6 +138,7 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	if first {
 		h.dispatchedRev = newest
 	}
+
 	// Recheck permissions before publishing the new copy, so that no event written after a
 	// revocation reaches a watch that has lost its permission.
 	if first || permissionsChanged(h.lastCheckedAuth, store.Auth()) {
@@ -148,9 +154,11 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	}
 	h.wakeStreamsAheadOfHub()
 	h.mu.Unlock()
+
 	if first {
 		return
 	}
+
 	all := kv.Watch{Key: []byte{0}, End: []byte{0}, PrevKV: true}
 	var events []kv.Event
 	for next.Revision <= newest {
@@ -158,6 +166,7 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 		var code kv.Code
 		events, next, large, code = readWholeRevisions(store, all, next, watchDispatchBatchBytes,
 			events)
+
 		h.mu.Lock()
 		switch {
 		case code != kv.OK:
@@ -168,6 +177,7 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 		default:
 			h.dispatch(events)
 		}
+
 		h.dispatchedRev = next.Revision - 1
 		for s := range h.awaitingProgress {
 			s.answerProgressRequest()
@@ -218,6 +228,7 @@ func (h *watchHub) dispatch(events []kv.Event) {
 			if len(g.events) == 0 {
 				touched = append(touched, g)
 			}
+
 			made := &plain
 			if g.PrevKV && e.Prev != nil {
 				made = &full
@@ -225,10 +236,12 @@ func (h *watchHub) dispatch(events []kv.Event) {
 			if *made == nil {
 				*made = eventToProto(e, g.PrevKV)
 			}
+
 			g.events = append(g.events, *made)
 			g.eventBytes += e.Bytes()
 		})
 	}
+
 	for _, g := range touched {
 		// Iterate backward. A watcher that falls behind is removed from the slice, and the last
 		// element takes its place.
@@ -237,6 +250,7 @@ func (h *watchHub) dispatch(events []kv.Event) {
 		}
 		g.events, g.eventBytes = nil, 0 // not reused, because the queued messages refer to it
 	}
+
 	clear(touched)
 	h.groupsWithEvents = touched
 }

@@ -27,8 +27,11 @@ type watchIndex struct {
 }
 
 func newWatchIndex() *watchIndex {
-	x := &watchIndex{groupsByKey: map[string][]*watchGroup{}, rangeTree: adt.NewIntervalTree(),
-		groupsByRange: map[adt.Interval]*[]*watchGroup{}}
+	x := &watchIndex{
+		groupsByKey:   map[string][]*watchGroup{},
+		rangeTree:     adt.NewIntervalTree(),
+		groupsByRange: map[adt.Interval]*[]*watchGroup{},
+	}
 	x.collectMatches = func(v *adt.IntervalValue) bool {
 		x.matchedGroups = append(x.matchedGroups, *v.Val.(*[]*watchGroup)...)
 		return true

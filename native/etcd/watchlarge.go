@@ -140,6 +140,7 @@ func (r *largeRevisionReader) sendEvents(send func(events []*mvccpb.Event, more 
 			return send(appendEventsAsProto(nil, batch, r.watcher.PrevKV), more)
 		})
 	}
+
 	// Measure the message first, so that a stream that waits for memory holds none.
 	var size responseSize
 	count := 0
@@ -154,6 +155,7 @@ func (r *largeRevisionReader) sendEvents(send func(events []*mvccpb.Event, more 
 	if err != nil {
 		return err
 	}
+
 	events := make([]*mvccpb.Event, 0, count)
 	return r.eachBatch(pacer.readInTurn, func(batch []kv.Event, more bool) error {
 		events = appendEventsAsProto(events, batch, r.watcher.PrevKV)

@@ -60,8 +60,14 @@ type queuedMessage struct {
 }
 
 func (h *watchHub) openStream() *watchStream {
-	s := &watchStream{hub: h, wake: make(chan struct{}, 1), queueSpaceFreed: make(chan struct{}, 1),
-		callerRevoked: make(chan struct{}, 1), watchers: map[int64]*watcher{}, lastWatchID: -1}
+	s := &watchStream{
+		hub:             h,
+		wake:            make(chan struct{}, 1),
+		queueSpaceFreed: make(chan struct{}, 1),
+		callerRevoked:   make(chan struct{}, 1),
+		watchers:        map[int64]*watcher{},
+		lastWatchID:     -1,
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.streams[s] = struct{}{}
@@ -100,6 +106,7 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 		if err != nil {
 			return err
 		}
+
 		// Stop handling requests from a client that does not read its responses. Queued events
 		// alone never reach this limit. The margin is needed because a client may send many
 		// requests before it resumes reading.
@@ -110,6 +117,7 @@ func (s *watchStream) receiveLoop(stream pb.Watch_WatchServer, server *watchServ
 				return stream.Context().Err()
 			}
 		}
+
 		// A negative start revision is refused regardless of the caller, as in etcd.
 		if create := r.GetCreateRequest(); create != nil && create.StartRevision >= 0 {
 			err = s.authorizeWatch(stream.Context(), server.serviceBase, create)
@@ -139,8 +147,12 @@ func (s *watchStream) refuseWatch(why error, now int64) {
 }
 
 func (s *watchStream) refuseWatchLocked(why string, now int64) {
-	s.queueResponse(&pb.WatchResponse{WatchId: noWatchID, Created: true, Canceled: true,
-		CancelReason: why}, now, 0)
+	s.queueResponse(&pb.WatchResponse{
+		WatchId:      noWatchID,
+		Created:      true,
+		Canceled:     true,
+		CancelReason: why,
+	}, now, 0)
 }
 
 // hasQueuedAtLeast reports whether at least the given number of bytes are waiting to be sent to the
@@ -173,13 +185,20 @@ func (s *watchStream) handleRequest(r *pb.WatchRequest, now kv.Stats) {
 }
 
 func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
-	w := &watcher{Watch: watchFromProto(r), allowsFragments: r.Fragment, stream: s, id: r.WatchId,
-		nextRev: kv.Position{Revision: r.StartRevision}, wantsProgress: r.ProgressNotify,
-		idle: true}
+	w := &watcher{
+		Watch:           watchFromProto(r),
+		allowsFragments: r.Fragment,
+		stream:          s,
+		id:              r.WatchId,
+		nextRev:         kv.Position{Revision: r.StartRevision},
+		wantsProgress:   r.ProgressNotify,
+		idle:            true,
+	}
 	if why := s.refusalReason(w); why != "" {
 		s.refuseWatchLocked(why, now)
 		return
 	}
+
 	if w.id == 0 {
 		for s.lastWatchID++; s.watchers[s.lastWatchID] != nil; {
 			s.lastWatchID++
@@ -189,6 +208,7 @@ func (s *watchStream) createWatch(r *pb.WatchCreateRequest, now int64) {
 	if w.nextRev.Revision == 0 {
 		w.nextRev.Revision = now + 1
 	}
+
 	s.watchers[w.id] = w
 	s.wantsProgress = s.wantsProgress || w.wantsProgress
 	s.queueResponse(&pb.WatchResponse{WatchId: w.id, Created: true}, now, 0)
@@ -343,10 +363,12 @@ func (s *watchStream) catchUpWatchers() error {
 	h := s.hub
 	h.mu.Lock()
 	defer h.mu.Unlock()
+
 	if len(s.laggingWatchers) > 0 && !h.hasCaughtUpTo(&s.storeStatsAtCreate) {
 		h.streamsAheadOfHub[s] = struct{}{}
 		return nil
 	}
+
 	for len(s.laggingWatchers) > 0 && s.queuedBytes == s.sendingBytes {
 		w := s.laggingWatchers[0]
 		if s.watchers[w.id] == w { // otherwise the watch has been canceled
@@ -359,6 +381,7 @@ func (s *watchStream) catchUpWatchers() error {
 		s.laggingWatchers[0] = nil
 		s.laggingWatchers = s.laggingWatchers[1:]
 	}
+
 	if len(s.laggingWatchers) > 0 {
 		s.wakeUp()
 	}
@@ -375,6 +398,7 @@ func (s *watchStream) readHistory(w *watcher) error {
 		h.index.add(w)
 		return nil
 	}
+
 	user := s.caller.User
 	h.mu.Unlock()
 	var store *kv.Store
@@ -397,6 +421,7 @@ func (s *watchStream) readHistory(w *watcher) error {
 	for i := range events {
 		bytes += events[i].Bytes()
 	}
+
 	h.mu.Lock()
 	// The copy may be ahead of the hub, and hold events from after a revocation.
 	if s.watchers[w.id] == w && permissionsChanged(h.lastCheckedAuth, store.Auth()) {
@@ -405,13 +430,17 @@ func (s *watchStream) readHistory(w *watcher) error {
 	if s.watchers[w.id] != w {
 		return nil
 	}
+
 	if code != kv.OK {
 		// The watch ID stays in use until the client also cancels the watch.
 		s.queueResponse(&pb.WatchResponse{
-			WatchId: w.id, Canceled: true, CompactRevision: store.Stats().CompactRevision,
+			WatchId:         w.id,
+			Canceled:        true,
+			CompactRevision: store.Stats().CompactRevision,
 		}, 0, 0)
 		return nil
 	}
+
 	if large {
 		s.queueLargeRevision(w, newLargeRevision(store, next.Revision-1))
 	} else if len(events) > 0 {

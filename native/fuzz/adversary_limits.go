@@ -27,8 +27,10 @@ func (a *adversary) reproposeFullSlotWindow() {
 	n, slots := a.pickLeader(), min(a.maxSlotsInFlight(), 8)
 	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
 	size := min(a.maxCommandBytes, a.maxCommandBytes*(a.plan.numericOption("capacity")-1)/slots)
+
 	a.sendPuts(n, slots, commandSizeClause(size))
 	a.deliverRequests(n, a.allServers(), "accept")
+
 	kept := pick(&a.prng, 0, slots-1, a.intN(slots))
 	for range a.between(4, 10) {
 		a.takeStep("restart", serverNameByIndex(n))
@@ -44,6 +46,7 @@ func (a *adversary) reproposeFullSlotWindow() {
 		}
 		a.runServerUntilIdle(x)
 	}
+
 	a.runElection(x, a.pickQuorum(x, preparePhase, 1<<n), 1)
 	a.runRivalLeaders()
 }
@@ -55,6 +58,7 @@ func (a *adversary) disruptMultipartPromises() {
 	a.commitCommand(old, a.allServers())
 	a.sendPuts(old, min(a.maxSlotsInFlight(), 8), commandSizeClause(a.maxCommandBytes))
 	a.deliverRequests(old, a.allServers(), "accept")
+
 	n := a.pickCandidate()
 	a.awaitLeaseExpiry(n)
 	a.takeStep("lose all accepted")
@@ -63,9 +67,11 @@ func (a *adversary) disruptMultipartPromises() {
 		a.takeStep(serverNameByIndex(n), "leads")
 		a.runServerUntilIdle(n)
 	}
+
 	// Links have queues only while the clock runs. It stops when the last promise is still waiting
 	// for the first one to leave the link.
 	a.takeStep("run", pick[Millis](&a.prng, 20, 30, 60).String())
+
 	for range a.between(3, 8) {
 		set := a.pickRecipients(n)
 		if a.oneIn(3) {
@@ -88,6 +94,7 @@ func (a *adversary) disruptMultipartPromises() {
 		}
 		a.deliverRequests(n, set, "prepare")
 	}
+
 	a.exchangeMessagesWith(n, a.allServers(), 4)
 	a.runRivalLeaders()
 }
@@ -135,16 +142,19 @@ func (a *adversary) overloadQueuesThenElect() {
 	x := a.pickFromFirstNonEmpty(a.candidates() &^ (1 << n))
 	set := a.pickQuorum(n, preparePhase, 1<<x)
 	const ballots = 44 // more than the journal has records, unless batches are tiny
+
 	a.awaitLeaseExpiry(n)
 	for range ballots {
 		a.takeStep(serverNameByIndex(n), "leads")
 		a.runServerUntilIdle(n)
 	}
+
 	a.takeStep("lose all prepare", serverNameByIndex(n), "->", "*")
 	a.runElection(n, set, 2)
 	a.commitCommand(n, a.allServers()&^(1<<x))
 	a.sendGet(n)
 	a.runServerUntilIdle(n)
+
 	if a.oneIn(2) {
 		a.takeStep("restart", serverNameByIndex(x)) // a leader would start no ballot
 		a.awaitLeaseExpiry(x)
@@ -157,6 +167,7 @@ func (a *adversary) overloadQueuesThenElect() {
 		}
 		a.takeStep("deliver all read", serverNameByIndex(n), "->", serverNameByIndex(x))
 	}
+
 	a.deliverBatchTo(x)
 	a.runRivalLeaders()
 }

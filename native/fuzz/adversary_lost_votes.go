@@ -221,11 +221,13 @@ func (a *adversary) electAmongDamagedServers() {
 		if a.oneIn(2) {
 			old = a.scatterVotes()
 		}
+
 		for range pick(&a.prng, 1, 1, 2, 2, 3) {
 			n := a.pickFromFirstNonEmpty(a.candidates()&^a.randomSubset(1<<old), a.candidates())
 			a.loseVotes(n)
 			damaged = damaged.with(n)
 		}
+
 		n := pick(&a.prng, a.pickServer(damaged), a.pickServer(damaged), a.pickCandidate())
 		for range a.between(1, 3) {
 			a.campaignWithFewPeers(n, 1<<old)
@@ -239,9 +241,11 @@ func (a *adversary) electAmongDamagedServers() {
 				a.rivalTactics.pick(&a.prng)(a)
 			}
 		}
+
 		a.commitCommand(n, a.pickRecipients(n), a.pickMessageKindsToHold()...)
 		a.sendGetToEveryLeader()
 	}
+
 	if a.oneIn(2) {
 		a.runRivalLeaders()
 	}
@@ -279,6 +283,7 @@ func (a *adversary) overtakeDamagedCandidate() {
 	peers := a.allServers() &^ nodeSet(0).with(old).with(n)
 	a.proposeTo(old, a.allServers(), 1)
 	a.proposeTo(old, peers, 2)
+
 	forEachPeer := func(to int, verbs ...string) {
 		for x := range peers.all {
 			for _, verb := range verbs {
@@ -287,23 +292,28 @@ func (a *adversary) overtakeDamagedCandidate() {
 		}
 		a.runServerUntilIdle(to)
 	}
+
 	a.takeStep("lose all accept")
 	forEachPeer(old, "deliver accepted", "lose all accepted")
+
 	a.loseVotes(n)
 	a.awaitLeaseExpiry(n)
 	a.takeStep(serverNameByIndex(n), "leads")
 	a.deliverRequests(n, a.allServers(), "prepare")
 	forEachPeer(n, "deliver promise", "lose all promise")
+
 	a.hidesNewBallots = false
 	for range 3 {
 		a.exchangeHeartbeats(peers.with(old), 3)
 	}
+
 	a.advanceClocks(peers.with(n), adversaryElectionTimeout/2)
 	a.tick(n)
 	a.deliverRequests(n, peers, "prepare")
 	forEachPeer(n, "deliver promise")
 	a.exchangeMessagesWith(n, peers, 2, "prepare", "promise", "accept")
 	forEachPeer(n, "deliver promise")
+
 	a.commitCommand(n, a.pickRecipients(n))
 	a.runRivalLeaders()
 }

@@ -101,14 +101,17 @@ func (a *adversary) reconfigureWithoutOldLeader() {
 		a.completeReconfig(n, others)
 	}
 	a.commitCommand(n, others)
+
 	source := a.pickFromFirstNonEmpty(others & a.voters(old))
 	a.takeStep("restart", serverNameByIndex(source))
 	a.takeStep("lose all beat", serverNameByIndex(source), "->", serverNameByIndex(old))
 	a.takeStep("lose all chosen", serverNameByIndex(source), "->", serverNameByIndex(old))
+
 	a.sendHeartbeatsTo(old, 1<<source)
 	a.advanceClocks(1<<old, adversaryElectionTimeout/4)
 	a.tick(old)
 	a.exchangeMessagesWith(old, 1<<source, 8, "nack", "accept", "prepare", "read")
+
 	a.sendGet(old)
 	a.commitCommand(old, a.pickRecipients(old), "nack")
 	a.runRivalLeaders()

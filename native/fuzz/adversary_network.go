@@ -27,12 +27,14 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 		if int(max(m.From, m.To)) >= a.plan.serverCount() {
 			return true
 		}
+
 		at := &index[m.Kind][m.From]
 		if *at == 0 {
 			all = append(all,
 				inFlightMessageGroup{kind: a.simulation.Log.Kinds[m.Kind], sender: int(m.From)})
 			*at = uint8(len(all))
 		}
+
 		x := &all[*at-1]
 		x.receivers, x.count = x.receivers.with(int(m.To)), x.count+1
 		if (a.hidesNewBallots && a.messageWouldDeposeLeader(x.kind, m)) ||
@@ -42,6 +44,7 @@ func (a *adversary) inFlightByKindAndSender() []inFlightMessageGroup {
 		}
 		return true
 	})
+
 	a.inFlightBuf = all
 	return all
 }

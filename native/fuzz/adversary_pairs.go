@@ -30,6 +30,7 @@ func (a *adversary) letFollowerLearnFirst() {
 	if a.oneIn(2) {
 		a.takeStep("lose all accepted", serverNameByIndex(ahead), "->", serverNameByIndex(n))
 	}
+
 	switch a.intN(5) {
 	case 0:
 		a.takeStep("transfer", serverNameByIndex(n), "to", serverNameByIndex(a.randomServer()))
@@ -43,6 +44,7 @@ func (a *adversary) letFollowerLearnFirst() {
 		a.sendGet(n)
 		a.exchangeMessagesWith(n, a.allServers(), 2, "accept", "accepted")
 	}
+
 	a.readAtFollower()
 }
 

@@ -37,16 +37,23 @@ type adversaryStrategy struct {
 func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrategy) {
 	s := adversaryStrategy{prng: prng{state: splitMix64(seed)}}
 	r := &s.prng
-	p := &Plan{Seed: seed, ByHand: true, Protocol: Shipping, Clients: []int{1},
-		Servers: pick(r, 3, 3, 3, 4, 5, 5, 5, 7)}
+	p := &Plan{
+		Seed:     seed,
+		ByHand:   true,
+		Protocol: Shipping,
+		Clients:  []int{1},
+		Servers:  pick(r, 3, 3, 3, 4, 5, 5, 5, 7),
+	}
 	// With few tactics, the run ends while the cluster is still mostly healthy.
 	s.numTacticsToRun = pick(r, 3, 3, 10, 40, 100, 200)
+
 	witness := shape.Witness || (shape.Servers == 0 && r.oneIn(6))
 	if witness {
 		p.Servers = 3
 	} else if shape.Servers != 0 {
 		p.Servers = shape.Servers
 	}
+
 	s.singleDecree = !witness && r.oneIn(24)
 	s.maxCommandBytes = defaultMaxCommandBytes
 	if s.singleDecree || r.oneIn(2) {
@@ -54,6 +61,7 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 	} else {
 		s.pickRareStateTactics(p, witness)
 	}
+
 	if r.oneIn(2) || s.hasTrait(traitSnapshots|traitSlowDisks) {
 		p.World = append(p.World, Option{Line: "disk sync 1ms", Simpler: []string{""}})
 	}
@@ -66,6 +74,7 @@ func randomClusterAndStrategy(seed uint64, shape Shape) (*Plan, adversaryStrateg
 	if s.hasTrait(traitReconfig) {
 		p.Spares = min(MaxAdversaryNodes-p.Servers, r.between(1, 3))
 	}
+
 	return p, s
 }
 
@@ -81,8 +90,10 @@ func (s *adversaryStrategy) pickRareStateTactics(p *Plan, witness bool) {
 		s.clusterTraits |= traitLeases
 	}
 	if s.hasTrait(traitSlowLinks) {
-		p.World = append(p.World, Option{Simpler: []string{""},
-			Line: "network bandwidth " + pick(r, "200kbit", "800kbit")})
+		p.World = append(p.World, Option{
+			Simpler: []string{""},
+			Line:    "network bandwidth " + pick(r, "200kbit", "800kbit"),
+		})
 	}
 	if s.hasTrait(traitSlowLinks) || r.oneIn(3) {
 		// With commands of this size, a window no longer fits in one message.
@@ -99,6 +110,7 @@ const unlimitedWitnessBytes = "1000000000"
 func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	r := &s.prng
 	option := func(name string, value int) { p.Protocol += " " + name + "=" + strconv.Itoa(value) }
+
 	switch {
 	case s.hasTrait(traitLowByteLimit):
 		option("window", 16) // so that the byte limit is reached before the slot limit
@@ -116,6 +128,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 		option("window", pick(r, 1, 1, 1, 2, 2, 4, 8))
 		option("capacity", pick(r, 2, 4, 16))
 	}
+
 	if s.hasTrait(traitOneEntryPerMessage) {
 		option("entries", 1)
 	} else if r.oneIn(2) {
@@ -124,11 +137,13 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	if r.oneIn(2) || s.hasTrait(traitSnapshots) {
 		option("snapshot", pick(r, 1, 1, 2, 5))
 	}
+
 	p.Protocol += " reads=index"
 	s.usesLeases = r.oneIn(10) || s.hasTrait(traitLeases)
 	if s.usesLeases {
 		p.Protocol += " lease=" + adversaryLease.String()
 	}
+
 	s.batchPercent = pick(r, 0, 30, 80)
 	if s.hasTrait(traitBatchedInputs) {
 		s.batchPercent = max(s.batchPercent, 30)
@@ -139,6 +154,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	if r.oneIn(8) {
 		p.Protocol += " apply=1ms"
 	}
+
 	switch {
 	case witness:
 		p.Protocol += " witness=S3 keep=" +
@@ -146,6 +162,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	case r.oneIn(5):
 		option("accept-quorum", r.between(1, p.Servers))
 	}
+
 	s.damagePercent = pick(r, 0, 2, 10)
 	if r.oneIn(6) {
 		s.clusterTraits, s.damagePercent = s.clusterTraits|traitLostVotes, pick(r, 3, 10, 25)
@@ -156,6 +173,7 @@ func (s *adversaryStrategy) pickProtocolOptions(p *Plan, witness bool) {
 	} else {
 		option("rules", pick(r, 0, 0, 1, 2, 2))
 	}
+
 	if r.oneIn(6) {
 		p.Protocol += " older=" + serverName(r.between(1, p.Servers))
 	}

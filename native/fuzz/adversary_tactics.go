@@ -141,6 +141,7 @@ func (a *adversary) sendRequestsToDeposedLeader() {
 		a.takeStep("deliver all accept", serverNameByIndex(old), "->",
 			pick(&a.prng, "*", "*", serverNameByIndex(a.randomServer())))
 	}
+
 	side := a.electInPartition(6)
 	for range a.intN(3) {
 		_, successor := a.leaders()
@@ -154,9 +155,11 @@ func (a *adversary) sendRequestsToDeposedLeader() {
 			a.exchangeHeartbeats(side, 4)
 		}
 	}
+
 	if a.oneIn(2) {
 		a.sendGet(old)
 	}
+
 	clear(a.heldLinks[:])
 	serve := pick(&a.prng, a.sendGet, func(n int) { a.sendPuts(n, 1, "") })
 	from := a.intN(4) // the first round in which clients send requests to the old leader
@@ -265,12 +268,14 @@ func (a *adversary) proposeToFollowerSubsets() {
 	capacity := a.plan.numericOption("capacity")
 	clear(a.heldLinks[:])
 	a.exchangeHeartbeats(a.allServers(), 4)
+
 	first := nodeSet(a.next()) & a.allServers()
 	for _, some := range []nodeSet{first, a.allServers() &^ first} {
 		some &^= 1 << n
 		if some == 0 {
 			continue
 		}
+
 		a.sendPuts(n, min(capacity, 6), commandSizeClause(a.maxCommandBytes))
 		a.runServerUntilIdle(n)
 		a.takeStep("deliver all accept", serverNameByIndex(n), "->", some.String())
@@ -280,6 +285,7 @@ func (a *adversary) proposeToFollowerSubsets() {
 		a.runServerUntilIdle(n)
 		a.takeStep("lose all chosen", serverNameByIndex(n), "->", "*")
 	}
+
 	if a.oneIn(2) {
 		a.numTacticsToRun = 0 // stop here, so that recovery starts from exactly this state
 	} else {

@@ -97,31 +97,37 @@ func (a *adversary) electDuringLease() {
 			a.exchangeHeartbeats(granters, 4)
 		}
 	}
+
 	a.advanceClocks(granters, adversaryElectionTimeout/4)
 	a.tick(old)
 	a.deliverRequests(old, granters, "read")
 	a.advanceClocks(granters, pick[Millis](&a.prng, 1, 1, 1, adversaryLease/2))
 	a.exchangeMessagesAmong(granters, 2)
+
 	if a.hasTrait(traitReconfig) && a.oneIn(2) {
 		a.takeStep("members", a.randomMembers(1<<old).String())
 		a.sendPuts(old, 3, "")
 		a.exchangeMessagesAmong(a.allServers(), 10)
 	}
+
 	side, n := a.isolateLeader()
 	if a.oneIn(4) {
 		a.takeStep("crash", side.String())
 		a.takeStep("restart", side.String())
 	}
+
 	// Advance the clocks by less than the whole lease, because each step of the election also takes
 	// a millisecond.
 	a.advanceClocks(side,
 		pick[Millis](&a.prng, 1, adversaryLease/2, adversaryLease-adversaryClockDrift))
 	a.driftClocks(side)
+
 	a.tick(n)
 	a.takeStep(serverNameByIndex(n), "leads")
 	a.exchangeMessagesAmong(side, 2)
 	a.sendPuts(n, 1, "")
 	a.exchangeMessagesAmong(side, 2)
+
 	a.sendGet(old)
 	a.runServerUntilIdle(old)
 }
@@ -182,6 +188,7 @@ func (a *adversary) leaveUnchosenVotes() {
 		losers = losers.with(a.intN(a.plan.Servers)) &^ (1 << n)
 	}
 	winners := a.initialMembers() &^ losers &^ (1 << n)
+
 	work := func(side nodeSet) {
 		a.partition(side)
 		for range 4 { // long enough for the leader to start using the witness's vote
@@ -196,14 +203,17 @@ func (a *adversary) leaveUnchosenVotes() {
 		a.fireTimer(n, "batch")
 		a.takeStep("deliver all accept", serverNameByIndex(n), "->", side.String())
 	}
+
 	propose(losers.with(n))
 	a.takeStep("crash", serverNameByIndex(n)) // before its own vote is durable
 	a.takeStep("restart", serverNameByIndex(n))
 	a.exchangeMessagesAmong(losers, 0)
+
 	propose(winners.with(n))
 	a.exchangeMessagesAmong(winners.with(n), 1)
 	a.takeStep("lose all chosen")
 	a.takeStep("lose all accept")
+
 	if a.hasTrait(traitLostVotes) && winners != 0 && !a.oneIn(3) {
 		a.loseVotes(a.pickServer(winners))
 	}

@@ -12,6 +12,7 @@ func (a *adversary) alternateLeaders() {
 		set := a.pickQuorum(n, preparePhase, pick(&a.prng, witness, ^witness, ^witness))
 		a.hidesNewBallots = false
 		a.runElection(n, set, 3)
+
 		a.sendPuts(n, a.between(1, 3), a.randomCommandSizeClause())
 		switch a.intN(4) {
 		case 0: // only the leader votes
@@ -24,6 +25,7 @@ func (a *adversary) alternateLeaders() {
 		default:
 			a.exchangeMessagesWith(n, set, 4, a.pickMessageKindsToHold()...)
 		}
+
 		if !a.oneIn(4) {
 			a.takeStep("lose all accept")
 			a.takeStep("lose all chosen")

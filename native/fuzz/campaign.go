@@ -59,15 +59,28 @@ type Campaign struct {
 
 // NewCampaign returns a campaign that is ready to run.
 func NewCampaign(c Config) *Campaign {
-	return &Campaign{config: c, seeds: seeds.Range{First: c.First, Count: c.Count, For: c.For,
-		Events: c.Events, Workers: c.Workers, KeepGoing: c.KeepGoing}}
+	return &Campaign{
+		config: c,
+		seeds: seeds.Range{
+			First:     c.First,
+			Count:     c.Count,
+			For:       c.For,
+			Events:    c.Events,
+			Workers:   c.Workers,
+			KeepGoing: c.KeepGoing,
+		},
+	}
 }
 
 // Totals returns the campaign's progress. It may be called concurrently with Run.
 func (c *Campaign) Totals() Totals {
 	t := c.seeds.Totals()
-	return Totals{Runs: t.Runs, Failed: t.Failed, Events: t.Events,
-		Virtual: scenario.Micros(t.Virtual.Microseconds())}
+	return Totals{
+		Runs:    t.Runs,
+		Failed:  t.Failed,
+		Events:  t.Events,
+		Virtual: scenario.Micros(t.Virtual.Microseconds()),
+	}
 }
 
 // Run runs the campaign until it reaches a limit or ctx is done. Without KeepGoing it stops at a
@@ -118,6 +131,7 @@ func (c *Campaign) newWorker(r *Report) func(seed uint64) seeds.Outcome {
 	runner.Matrix, runner.searchStates = &r.Matrix, &c.searchStates
 	return func(seed uint64) seeds.Outcome {
 		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
+
 		r.Last = max(r.Last, seed)
 		r.Faults.Add(&o.Faults)
 		r.Fingerprint += splitMix64(o.Fingerprint ^ splitMix64(seed))
@@ -131,7 +145,11 @@ func (c *Campaign) newWorker(r *Report) func(seed uint64) seeds.Outcome {
 		if o.Failure != nil {
 			r.Found = append(r.Found, Found{Seed: seed, Failure: o.Failure})
 		}
-		return seeds.Outcome{Events: int64(o.Events), Failed: o.Failure != nil,
-			Virtual: time.Duration(o.Virtual) * time.Microsecond}
+
+		return seeds.Outcome{
+			Events:  int64(o.Events),
+			Failed:  o.Failure != nil,
+			Virtual: time.Duration(o.Virtual) * time.Microsecond,
+		}
 	}
 }

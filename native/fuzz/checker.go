@@ -40,6 +40,7 @@ func (sc *simulationChecker) checkNewRecords() *Failure {
 		r := &log.Records[sc.checkedRecordCount]
 		sc.traceObserver.observe(r)
 		sc.recoveryTimer.observe(r)
+
 		switch r.Kind {
 		case trace.Violation:
 			// These two checks follow a node, not its disks, so they object when a replaced disk
@@ -60,6 +61,7 @@ func (sc *simulationChecker) checkNewRecords() *Failure {
 			}
 		}
 	}
+
 	if err := sc.modelMonitor.Err(); err != nil {
 		return sc.newFailure(formalModelFailure, err.Error())
 	}
@@ -68,6 +70,7 @@ func (sc *simulationChecker) checkNewRecords() *Failure {
 		f.Claim = sc.stallAssertionText()
 		return f
 	}
+
 	return nil
 }
 

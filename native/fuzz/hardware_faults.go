@@ -98,19 +98,23 @@ func (pg *planGenerator) addLostVotes() {
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
+
 	defer func(shared prng) { pg.prng = shared }(pg.prng)
 	pg.prng = prng{state: splitMix64(p.Seed + 1<<60)}
+
 	if pg.oneIn(4) {
 		p.Protocol += " tick=" + pick(&pg.prng, "before-input", "before-drain", "random")
 	}
 	if pg.oneIn(8) {
 		p.Protocol += " older=" + serverName(pg.between(1, p.Servers))
 	}
+
 	if p.protocolOption("damage") != "" || !pg.oneIn(3) {
 		return
 	}
 	p.Protocol += " damage=report"
 	pg.mayLoseEveryCopy = pg.oneIn(3)
+
 	for range pg.between(1, 5) {
 		n, at := pg.pickFaultTarget(), Millis(pg.intN(int(pg.faultsEnd)))
 		if (pg.hasWitness && n == p.Servers) ||

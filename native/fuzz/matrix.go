@@ -37,8 +37,10 @@ const (
 	Meetings
 )
 
-var messageOutcomeNames = [Meetings]string{"plain", "overtaken", "copied", "held", "paused",
-	"reborn", "orphan", "lost", "cut", "down"}
+var messageOutcomeNames = [Meetings]string{
+	"plain", "overtaken", "copied", "held", "paused",
+	"reborn", "orphan", "lost", "cut", "down",
+}
 
 // String returns the name of m, a column of the matrix.
 func (m Met) String() string { return messageOutcomeNames[min(m, Down)] }
@@ -134,10 +136,12 @@ const (
 	FaultKinds
 )
 
-var faultNames = [FaultKinds]string{"crashes", "crashes that lost writes", "crashes that kept some",
+var faultNames = [FaultKinds]string{
+	"crashes", "crashes that lost writes", "crashes that kept some",
 	"torn records", "restarts", "wipes", "damaged disks", "slow disks", "clocks changed", "pauses",
 	"cuts", "messages cut off", "messages lost", "messages duplicated",
-	"messages out of order", "messages held", "messages damaged", "rounds begun"}
+	"messages out of order", "messages held", "messages damaged", "rounds begun",
+}
 
 // String returns the name of f, in the plural.
 func (f Fault) String() string { return faultNames[min(f, Rounds)] }

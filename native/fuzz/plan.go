@@ -94,6 +94,7 @@ func (w *planWriter) writeHeader(p *Plan) {
 	for _, about := range p.About {
 		w.writeLine("about ", about)
 	}
+
 	w.writeLine("protocol ", p.Protocol)
 	w.writeLine("servers S1..S", strconv.Itoa(p.Servers))
 	if p.Spares > 0 {
@@ -102,6 +103,7 @@ func (w *planWriter) writeHeader(p *Plan) {
 	if len(p.Clients) > 0 {
 		w.writeLine("clients ", nodeNames("C", p.Clients))
 	}
+
 	w.writeLine("machine kv")
 	w.writeLine("seed ", strconv.FormatUint(p.Seed, 10))
 	if p.ByHand {
@@ -109,6 +111,7 @@ func (w *planWriter) writeHeader(p *Plan) {
 		w.writeLine("timeout ", adversaryElectionTimeout.String(), "..",
 			(2 * adversaryElectionTimeout).String())
 	}
+
 	for _, o := range p.World {
 		if o.Line != "" {
 			w.writeLine(o.Line)

@@ -57,12 +57,16 @@ func Draw(seed uint64, shape Shape) *Plan {
 		p, _ := NewRunner().runManualSeed(seed, shape, false)
 		return p
 	}
-	w := &planGenerator{prng: prng{state: seed},
-		plan: &Plan{Seed: seed, Protocol: shape.Protocol}}
+
+	w := &planGenerator{
+		prng: prng{state: seed},
+		plan: &Plan{Seed: seed, Protocol: shape.Protocol},
+	}
 	p := w.plan
 	if p.Protocol == "" {
 		p.Protocol = Shipping
 	}
+
 	p.Servers = shape.Servers
 	if p.Servers == 0 {
 		p.Servers = pick(&w.prng, 3, 3, 3, 4, 5, 5, 5, 6, 7)
@@ -73,15 +77,18 @@ func Draw(seed uint64, shape Shape) *Plan {
 	for i := range w.between(1, 4) {
 		p.Clients = append(p.Clients, i+1)
 	}
+
 	w.pickProtocolLimits()
 	if shape.Witness {
 		w.addWitness()
 	}
 	w.pickProductionOptions()
+
 	w.serverDown = make([]bool, p.serverCount()+1)
 	w.serverMayStayDown = make([]bool, p.serverCount()+1)
 	w.hasDiskOrClockFault = make([]bool, p.serverCount()+1)
 	w.lastFaultTarget = w.randomServer()
+
 	w.pickTimingNetworkAndDisks()
 	w.addCommands()
 	w.addFaults()
@@ -91,11 +98,13 @@ func Draw(seed uint64, shape Shape) *Plan {
 	w.healAllFaults()
 	w.maybeUseSlowHardware()
 	w.varyCommandSizes()
+
 	w.broadcastCommand(p.lastFaultEndTime())
 	w.setClientResponseDeadline()
 	if w.mayLoseEveryCopy {
 		p.Recovers, p.Until = false, p.lastFaultEndTime()+p.Rest
 	}
+
 	p.sortStepsByTime()
 	return p
 }
@@ -108,6 +117,7 @@ func (pg *planGenerator) pickProtocolLimits() {
 	if p.Protocol != Shipping {
 		return
 	}
+
 	if pg.oneIn(2) {
 		window := pick(&pg.prng, 1, 2, 4, 8, 16)
 		p.Protocol += " window=" + strconv.Itoa(window)
@@ -116,10 +126,12 @@ func (pg *planGenerator) pickProtocolLimits() {
 	if pg.oneIn(2) {
 		p.Protocol += " snapshot=" + strconv.Itoa(pick(&pg.prng, 1, 5, 20, 50))
 	}
+
 	pg.changesMembers = pg.oneIn(3)
 	if pg.changesMembers {
 		p.Spares = pg.intN(3)
 	}
+
 	// Use a separate generator, so that the rest of the plan does not depend on this choice.
 	if own := (&prng{state: ^p.Seed}); own.oneIn(6) {
 		p.Protocol += " apply=" + Millis(own.between(1, 3)).String() + " slow=" +
@@ -145,6 +157,7 @@ func (pg *planGenerator) pickTimingNetworkAndDisks() {
 	pg.addHeaderLine("timeout "+pg.electionTimeout.String()+".."+(2*pg.electionTimeout).String(),
 		"timeout 100ms..200ms")
 	pg.faultsEnd = pg.electionTimeout * Millis(pg.between(8, 40))
+
 	most := max(1, int(pg.electionTimeout)/10)
 	lo := pg.intN(most)
 	pg.addHeaderLine("network delay "+Millis(lo).String()+".."+
@@ -153,6 +166,7 @@ func (pg *planGenerator) pickTimingNetworkAndDisks() {
 		pg.diskSyncTime = Millis(pg.between(1, max(1, int(pg.electionTimeout)/20)))
 		pg.addHeaderLine("disk sync " + pg.diskSyncTime.String())
 	}
+
 	pg.retryTimeout = pg.electionTimeout * Millis(pg.between(2, 6))
 	pg.maxNetworkDelay = Millis(2 * most)
 	whom := pick(&pg.prng, "next", "next", "all", "same")
@@ -160,10 +174,13 @@ func (pg *planGenerator) pickTimingNetworkAndDisks() {
 		whom = "next" // a witness never answers clients
 	}
 	pg.plan.World = append(pg.plan.World,
-		Option{Line: "retry " + pg.retryTimeout.String() + " " + whom,
+		Option{
+			Line: "retry " + pg.retryTimeout.String() + " " + whom,
 			// Without a retry, a lost command is never answered.
-			Simpler: []string{"retry 200ms next"}})
+			Simpler: []string{"retry 200ms next"},
+		})
 	pg.stickyClients = whom == "same"
+
 	if pg.oneIn(3) {
 		pg.addSlowLinks(most)
 	}
@@ -171,8 +188,11 @@ func (pg *planGenerator) pickTimingNetworkAndDisks() {
 
 // addHeaderLine adds a header line, which shrinking may remove or replace with one of simpler.
 func (pg *planGenerator) addHeaderLine(line string, simpler ...string) {
-	pg.plan.World = append(pg.plan.World, Option{Line: line, Simpler: append([]string{""},
-		simpler...)})
+	pg.plan.World = append(pg.plan.World, Option{
+		Line: line,
+		Simpler: append([]string{""},
+			simpler...),
+	})
 }
 
 // pickNetworkFaults picks the rates of random loss and duplication, and whether messages are

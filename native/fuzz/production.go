@@ -38,8 +38,10 @@ func (pg *planGenerator) addProductionOptionsAndSteps() {
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
+
 	defer func(shared prng) { pg.prng = shared }(pg.prng)
 	pg.prng = prng{state: splitMix64(p.Seed + 1<<63)}
+
 	if pg.hasLease {
 		p.Protocol += " lease=" + (pg.electionTimeout * 3 / 4).String()
 	}
@@ -47,6 +49,7 @@ func (pg *planGenerator) addProductionOptionsAndSteps() {
 		p.Protocol += " beat=" + (pg.electionTimeout / 10).String() // as on a native node
 		pg.needsFastLinks = true
 	}
+
 	if pg.oneIn(4) {
 		pg.saturateInFlightBytes()
 	}

@@ -97,6 +97,7 @@ func (a *adversary) checkProgress() {
 	if !a.servesClients() {
 		return
 	}
+
 	// In half of the runs, drop the messages in flight. They could repair the damage that the
 	// adversary has done, and so hide a bug in recovery.
 	if p.Seed%2 == 0 {
@@ -119,6 +120,7 @@ func (a *adversary) checkProgress() {
 			needed = conform.Quorum
 		}
 	}
+
 	a.keepRunning(a.allServers() &^ down)
 	if a.awaitAnswer("put(k,last)", needed) {
 		a.awaitAnswer("get(last)", needed)
@@ -172,6 +174,7 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 	to, checker := " to "+a.allServers().String(), &a.runner.checker
 	a.takeEndingStep("C1 sends " + command + to)
 	v := a.simulation.Log.Names.Of(command)
+
 	delay, _ := time.ParseDuration(a.plan.protocolOption("delay"))
 	limit := progressTimeouts*adversaryElectionTimeout + Millis(delay.Milliseconds())
 	var waited, hopeless Millis
@@ -197,6 +200,7 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 		}
 		a.takeEndingStep("C1 resends " + command + to)
 	}
+
 	if a.failure == nil {
 		a.failure = checker.newFailure(Unanswered, fmt.Sprintf("%s must make progress, but do "+
 			"not answer %s within %d election timeouts", a.upServers(), command, progressTimeouts))

@@ -40,10 +40,12 @@ func (a *adversary) possibleMoves() (all []searchMove) {
 	for _, f := range a.inFlightByKindAndSender() {
 		links[f.sender] |= f.receivers
 	}
+
 	for n := range searchServers {
 		add := func(kind searchMoveKind, to int) {
 			all = append(all, searchMove{kind, uint8(n), uint8(to)})
 		}
+
 		if a.observedNodeState(n).role == Leader {
 			add(movePropose, 0)
 		} else {
@@ -60,6 +62,7 @@ func (a *adversary) possibleMoves() (all []searchMove) {
 			add(moveLoseVotes, 0)
 		}
 	}
+
 	return all
 }
 
@@ -69,6 +72,7 @@ func (a *adversary) makeSearchMoves(moves []searchMove) {
 	a.takeStep("deliver every reply")
 	a.takeStep("S1 leads")
 	a.exchangeMessagesAmong(a.allServers(), 4)
+
 	for _, m := range moves {
 		n, name := int(m.from), serverNameByIndex(int(m.from))
 		switch m.kind {
@@ -82,6 +86,7 @@ func (a *adversary) makeSearchMoves(moves []searchMove) {
 			a.corruptRecord(n, "accepted", 0)
 			a.takeStep("restart", name)
 		}
+
 		for _, f := range a.inFlightByKindAndSender() {
 			switch {
 			case f.sender != n:
@@ -127,8 +132,13 @@ type searchState struct {
 }
 
 func searchPlan(seed uint64) *Plan {
-	return &Plan{Seed: seed, ByHand: true, Protocol: searchProtocol, Servers: searchServers,
-		Clients: []int{1}}
+	return &Plan{
+		Seed:     seed,
+		ByHand:   true,
+		Protocol: searchProtocol,
+		Servers:  searchServers,
+		Clients:  []int{1},
+	}
 }
 
 // movesTo returns the moves that lead to the nth state, counted from 0.

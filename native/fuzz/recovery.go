@@ -110,8 +110,11 @@ func timingFromHeader(h *scenario.Header) timingParams {
 			bits = b
 		}
 	}
-	return timingParams{electionTimeout: h.Timeout.Lo, diskAndNetworkDelay: 4*h.DiskSync + 4*delay,
-		bitsPerSecond: bits}
+	return timingParams{
+		electionTimeout:     h.Timeout.Lo,
+		diskAndNetworkDelay: 4*h.DiskSync + 4*delay,
+		bitsPerSecond:       bits,
+	}
 }
 
 // simStepsUntilTraceCheck returns how many steps to simulate before the next check. With limited
@@ -129,6 +132,7 @@ func (m *faultRecoveryMonitor) observe(r *trace.Record) {
 	if m.phase == recoveryNotMeasured || m.phase == recoveryComplete {
 		return
 	}
+
 	at := scenario.Micros(r.At)
 	switch r.Kind {
 	case trace.Accept:

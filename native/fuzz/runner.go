@@ -36,9 +36,12 @@ type Outcome struct {
 
 // NewRunner returns a new Runner.
 func NewRunner() *Runner {
-	return &Runner{scenarioVocabulary: scenario.Known(), searchStates: new(stateSpace),
-		parsedStepCache:   map[string]*scenario.Step{},
-		parsedHeaderCache: map[string]*scenario.Scenario{}}
+	return &Runner{
+		scenarioVocabulary: scenario.Known(),
+		searchStates:       new(stateSpace),
+		parsedStepCache:    map[string]*scenario.Step{},
+		parsedHeaderCache:  map[string]*scenario.Scenario{},
+	}
 }
 
 // simStepsPerTraceCheck is how many steps are simulated between two checks of the trace.
@@ -51,12 +54,14 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 	if p.ByHand {
 		return r.runManualSchedule(p, whole, (*adversary).replayPlan)
 	}
+
 	o = &Outcome{}
 	run, err := r.beginRun(p.Text())
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}
 		return o
 	}
+
 	r.checker.resetForRun(run, p, r.Matrix)
 	defer func() {
 		if p := recover(); p != nil {
@@ -64,6 +69,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		}
 		r.finishRun(run, o, whole)
 	}()
+
 	for over := false; !over; {
 		over = run.Advance(r.checker.recoveryTimer.simStepsUntilTraceCheck())
 		if f := r.checker.checkNewRecords(); o.Failure == nil {
@@ -71,6 +77,7 @@ func (r *Runner) Run(p *Plan, whole bool) (o *Outcome) {
 		}
 		over = over || (!whole && (o.Failure != nil || r.checker.isQuiescent()))
 	}
+
 	if o.Failure == nil {
 		o.Failure = r.checker.checkFinished(run.Err())
 	}

@@ -30,8 +30,14 @@ type Budget struct {
 // A variant may also be tried with other simulator seeds. Removing a step changes all later random
 // choices, and a real bug rarely depends on the exact choices.
 func Shrink(p *Plan, f *Failure, b Budget) *Shrunk {
-	s := &shrinker{runner: NewRunner(), smallestPlan: p.clone(), seed: p.Seed, failure: f,
-		originalFailure: f, maxTries: b.Runs}
+	s := &shrinker{
+		runner:          NewRunner(),
+		smallestPlan:    p.clone(),
+		seed:            p.Seed,
+		failure:         f,
+		originalFailure: f,
+		maxTries:        b.Runs,
+	}
 	if b.For > 0 {
 		s.deadline = time.Now().Add(b.For)
 	}
@@ -260,9 +266,13 @@ func (p *Plan) hasRandomFaults() bool {
 // faultKindsEndedByStepKind maps each kind of step that ends faults to the kinds of faults that it
 // ends.
 var faultKindsEndedByStepKind = map[string][]string{
-	"heal": {"cut", "partition", "topology"}, "mend": {"cut"},
-	"resume": {"pause"}, "restart": {"crash", "wipe"}, "disk behaves": {"disk sync"},
-	"clock steady": {"clock rate"}}
+	"heal":         {"cut", "partition", "topology"},
+	"mend":         {"cut"},
+	"resume":       {"pause"},
+	"restart":      {"crash", "wipe"},
+	"disk behaves": {"disk sync"},
+	"clock steady": {"clock rate"},
+}
 
 // endsFault reports whether a step ends faults.
 func (s *Step) endsFault() bool { return faultKindsEndedByStepKind[s.kind()] != nil }

@@ -19,10 +19,12 @@ func (s *shrinker) scriptRandomMessageFaults() bool {
 	if len(words) == 0 || (len(words) == 1 && words[0] == " reorder") {
 		return false
 	}
+
 	o := s.runner.Run(s.smallestPlan, false)
 	if len(o.randomFaults) > maxScriptedMessageFaults {
 		return false
 	}
+
 	return s.tryChange(func(p *Plan) {
 		for i := range p.World {
 			reorder := strings.Contains(p.World[i].Line, " reorder")
@@ -31,6 +33,7 @@ func (s *shrinker) scriptRandomMessageFaults() bool {
 				p.World[i].Line += " reorder"
 			}
 		}
+
 		var steps []Step
 		for i := range o.randomFaults {
 			steps = append(steps,

@@ -131,9 +131,15 @@ func (o *traceObserver) resetForRun(log *trace.Log, m *Matrix) {
 	links := slices.Grow(o.links[:0], len(log.Nodes)*len(log.Nodes))
 	links = links[:len(log.Nodes)*len(log.Nodes)]
 	clear(links)
-	*o = traceObserver{log: log, messageCoverage: m, noteKindCache: map[trace.Value]traceNoteKind{},
-		links: links, messages: append(o.messages[:0], inFlightMessageState{}),
-		commands: o.commands[:0], randomFaults: o.randomFaults[:0]}
+	*o = traceObserver{
+		log:             log,
+		messageCoverage: m,
+		noteKindCache:   map[trace.Value]traceNoteKind{},
+		links:           links,
+		messages:        append(o.messages[:0], inFlightMessageState{}),
+		commands:        o.commands[:0],
+		randomFaults:    o.randomFaults[:0],
+	}
 	if m != nil {
 		m.Kinds = log.Kinds[:len(log.Kinds)-1] // omit the last kind, the failure detector's ping
 	}
@@ -188,8 +194,11 @@ func (o *traceObserver) onSend(r *trace.Record) {
 	o.lastSend = *r
 	l := o.linkState(r.From, r.To)
 	l.sentCountByKind[r.Type&31]++
-	o.messages = append(o.messages, inFlightMessageState{senderCrashes: o.nodes[r.From].crashCount,
-		receiverCrashes: o.nodes[r.To].crashCount, ordinalOnLink: l.sentCountByKind[r.Type&31]})
+	o.messages = append(o.messages, inFlightMessageState{
+		senderCrashes:   o.nodes[r.From].crashCount,
+		receiverCrashes: o.nodes[r.To].crashCount,
+		ordinalOnLink:   l.sentCountByKind[r.Type&31],
+	})
 }
 
 func (o *traceObserver) onDeliver(r *trace.Record) {
@@ -252,8 +261,13 @@ func (o *traceObserver) recordRandomFault(r *trace.Record, copied bool) {
 	if r.Message == o.lastSend.Message && r.Line == o.lastSend.Line && r.Node == r.From &&
 		r.Type > 0 {
 		o.randomFaults = append(o.randomFaults,
-			randomMessageFault{from: r.From, to: r.To, messageKind: r.Type - 1,
-				ordinalOnLink: o.messageState(r.Message).ordinalOnLink, duplicated: copied})
+			randomMessageFault{
+				from:          r.From,
+				to:            r.To,
+				messageKind:   r.Type - 1,
+				ordinalOnLink: o.messageState(r.Message).ordinalOnLink,
+				duplicated:    copied,
+			})
 	}
 }
 
@@ -304,6 +318,7 @@ func (o *traceObserver) onAnnotation(r *trace.Record) {
 		what = classifyTraceNote(o.log.Names.Text(r.Note))
 		o.noteKindCache[r.Note] = what
 	}
+
 	switch what {
 	case linkCutNote:
 		o.faultCounts[Cuts]++

@@ -32,12 +32,16 @@ var storeFormatDescriptor = base.Format{
 	Digest: fmt.Sprintf("{Sessions:%d Window:%d ReplyBytes:%d Leases:%d Bytes:%d}",
 		storeLimits.Sessions, storeLimits.Window, storeLimits.ReplyBytes, storeLimits.Leases,
 		storeLimits.Bytes),
-	Level: kv.Level, PlanLevel: memberPlanFeatureLevel, WitnessLevel: witnessFeatureLevel,
+	Level:        kv.Level,
+	PlanLevel:    memberPlanFeatureLevel,
+	WitnessLevel: witnessFeatureLevel,
 	RemovalLevel: kv.LargeLevel,
 }
 
-var noopCommand = kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
-	Range: kv.Range{Key: []byte{0}, CountOnly: true}})
+var noopCommand = kv.AppendRequest(nil, &kv.Request{
+	Op:    kv.OpRange,
+	Range: kv.Range{Key: []byte{0}, CountOnly: true},
+})
 
 // Format implements base.Codec.
 func (storeCodec) Format() base.Format { return storeFormatDescriptor }
@@ -55,8 +59,10 @@ func (storeCodec) LevelCommand(level uint16) []byte {
 
 // MemoCommand implements base.Codec.
 func (storeCodec) MemoCommand(old, new []byte) []byte {
-	return kv.AppendRequest(nil, &kv.Request{Op: kv.OpMemo,
-		Memo: &kv.MemoChange{Old: old, New: new}})
+	return kv.AppendRequest(nil, &kv.Request{
+		Op:   kv.OpMemo,
+		Memo: &kv.MemoChange{Old: old, New: new},
+	})
 }
 
 // MemoWasSet implements base.Codec.
@@ -111,6 +117,7 @@ func (storeCodec) Describe(command []byte) string {
 	if kv.DecodeRequest(command, &r) != nil {
 		return "malformed"
 	}
+
 	switch r.Op {
 	case kv.OpPut:
 		return "put " + truncateForTrace(r.Put.Key) + "=" + truncateForTrace(r.Put.Value)

@@ -59,11 +59,13 @@ func (c *compactor) tick(
 	if c.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
 		go runtime.GC()
 	}
+
 	rev := c.schedule.dueRevision(now, stats.Revision, v.Leads)
 	if rev > max(stats.CompactRevision, 0) {
 		// If this compaction fails, the next one covers it.
 		return [][]byte{compactCommand(rev)}, c.schedule.nextCheckAt
 	}
+
 	if c.sweepPending && v.Idle {
 		c.sweepPending, c.nextSweepAt = false, now+(now-c.lastSweepAt)
 	}
@@ -122,8 +124,12 @@ type compactionSchedule struct {
 }
 
 func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
-	s := compactionSchedule{keepRevisions: c.KeepRevisions, keepPeriod: paxos.Time(c.KeepFor),
-		keepAtLeast: paxos.Time(c.KeepAtLeast), nextCheckAt: paxos.Never}
+	s := compactionSchedule{
+		keepRevisions: c.KeepRevisions,
+		keepPeriod:    paxos.Time(c.KeepFor),
+		keepAtLeast:   paxos.Time(c.KeepAtLeast),
+		nextCheckAt:   paxos.Never,
+	}
 	switch {
 	case s.keepPeriod > 0:
 		s.interval, s.nextCheckAt = min(s.keepPeriod, maxCompactionInterval), now

@@ -198,15 +198,35 @@ func (c *Config) withDefaults() (*base.Config, error) {
 // engineConfig returns the fields of c that the replication engine uses.
 func (c *Config) engineConfig() base.Config {
 	cfg := base.Config{
-		Dir: c.Dir, Cluster: c.Cluster, Node: c.Node, Peers: c.Peers, Join: c.Join,
-		PeerTLS: c.PeerTLS, PlainPeers: c.PlainPeers, WitnessSecretFile: c.WitnessSecretFile,
-		Election: c.Election, Beat: c.Beat, Limits: c.Limits, Buffered: c.Buffered,
-		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		HTTPAddress: c.HTTPAddress, Feed: c.Feed, TraceValues: c.TraceValues,
-		FlightBytes: c.FlightBytes, Record: c.Record, Logger: c.Logger, Codec: storeCodec{},
-		MemoryBytes: c.memoryLimit(), Name: c.Name, Priority: c.Priority, OlderVoters: true,
-		AutoReplace: c.AutoReplace,
+		Dir:               c.Dir,
+		Cluster:           c.Cluster,
+		Node:              c.Node,
+		Peers:             c.Peers,
+		Join:              c.Join,
+		PeerTLS:           c.PeerTLS,
+		PlainPeers:        c.PlainPeers,
+		WitnessSecretFile: c.WitnessSecretFile,
+		Election:          c.Election,
+		Beat:              c.Beat,
+		Limits:            c.Limits,
+		Buffered:          c.Buffered,
+		SegmentBytes:      c.SegmentBytes,
+		SnapshotBytes:     c.SnapshotBytes,
+		ClientURLs:        c.ClientURLs,
+		HTTPAddress:       c.HTTPAddress,
+		Feed:              c.Feed,
+		TraceValues:       c.TraceValues,
+		FlightBytes:       c.FlightBytes,
+		Record:            c.Record,
+		Logger:            c.Logger,
+		Codec:             storeCodec{},
+		MemoryBytes:       c.memoryLimit(),
+		Name:              c.Name,
+		Priority:          c.Priority,
+		OlderVoters:       true,
+		AutoReplace:       c.AutoReplace,
 	}
+
 	cfg.Apply(c.engineConfigOverride)
 	return cfg
 }

@@ -72,25 +72,32 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 	if work, known := kv.WorkOf(command, n.machine.latestSummary.Load().largeValues); known {
 		return kv.Cost{Work: work}, nil, nil
 	}
+
 	var r kv.Request
 	if kv.DecodeRequest(command, &r) != nil {
 		return kv.Cost{}, nil, nil // the store reports malformed commands itself
 	}
+
 	if err := n.lockCurrentStore(ctx); err != nil {
 		return kv.Cost{}, nil, err
 	}
 	limits, stats := &n.machine.costLimits, n.machine.store.Stats()
-	limit := kv.Cost{Work: math.MaxInt64, ReadWork: int64(limits.readWork),
-		ResponseBytes: limits.responseBytes(&stats)}
+	limit := kv.Cost{
+		Work:          math.MaxInt64,
+		ReadWork:      int64(limits.readWork),
+		ResponseBytes: limits.responseBytes(&stats),
+	}
 	if limits.readWork < 0 {
 		// The engine treats all commands of this much work alike, so the estimate can stop there.
 		limit.Work, limit.ReadWork = int64(defaultMaxWriteWork), math.MaxInt64
 	}
+
 	cost, brief := n.machine.estimateBriefly(&r, len(command), limit)
 	n.machine.mu.Unlock()
 	if brief {
 		return cost, nil, nil
 	}
+
 	// A long estimate uses a copy of the store, so that it does not block writes.
 	var store *kv.Store
 	var err error
@@ -101,6 +108,7 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 	}); busy != nil || err != nil {
 		return kv.Cost{}, nil, cmp.Or(busy, err)
 	}
+
 	switch {
 	case cost.ReadWork > limit.ReadWork:
 		err = fmt.Errorf("%w: every node would spend more than %v reading keys for it: read them "+
@@ -112,6 +120,7 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 	default:
 		return cost, nil, nil
 	}
+
 	// The error would tell a user something about keys that the user may not read.
 	if code := store.Permits(&r); code != kv.OK {
 		return cost, kv.AppendResponse(nil, &kv.Response{Code: code, Revision: stats.Revision}), nil

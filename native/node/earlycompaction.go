@@ -56,13 +56,18 @@ func (n *Node) considerEarlyCompaction() {
 	if schedule.keepAtLeast == 0 {
 		return
 	}
+
 	n.machine.mu.Lock()
 	now, state := n.cfg.Now(), n.machine.latestSummary.Load()
 	s := &state.stats
-	in := planInputs{used: quotaUsedBytes(s), revision: s.Revision,
+	in := planInputs{
+		used:      quotaUsedBytes(s),
+		revision:  s.Revision,
 		oldEnough: schedule.sampleRecent(now, s.Revision),
-		alarmed:   n.machine.quotaAlarm.since() != 0}
+		alarmed:   n.machine.quotaAlarm.since() != 0,
+	}
 	n.machine.mu.Unlock()
+
 	if e.running.Load() {
 		return
 	}
@@ -70,6 +75,7 @@ func (n *Node) considerEarlyCompaction() {
 		e.unfinished = false
 		return
 	}
+
 	pause := max(forecastPause*e.planTook, base.StatusPeriod)
 	in.urgent = in.alarmed || e.unfinished || n.quota.exceeds(s, earlyCompactionShare)
 	if in.urgent {
@@ -79,6 +85,7 @@ func (n *Node) considerEarlyCompaction() {
 	if state.compactionInProgress || in == e.planned || (now < e.plannedAt+pause && !becameUrgent) {
 		return
 	}
+
 	e.planned = in
 	e.running.Store(true)
 	n.cfg.Env.Go(func() {
@@ -97,6 +104,7 @@ func (n *Node) compactEarly(ctx context.Context, oldEnough int64) error {
 	if err := n.engine.Read(ctx, nil); err != nil {
 		return err
 	}
+
 	store, _, err := n.State()
 	if err != nil {
 		return err
@@ -109,6 +117,7 @@ func (n *Node) compactEarly(ctx context.Context, oldEnough int64) error {
 	revision, suffices := planCompaction(store, target, oldEnough)
 	e.planTook = n.cfg.Now() - began
 	e.suffices.Store(suffices)
+
 	switch {
 	case revision == 0:
 		return nil
@@ -119,10 +128,12 @@ func (n *Node) compactEarly(ctx context.Context, oldEnough int64) error {
 		// A new machine with too little memory must not cost the cluster its history.
 		return nil
 	}
+
 	if _, err := n.engine.Do(ctx, compactCommand(revision)); err != nil {
 		return err
 	}
 	e.unfinished = !suffices
+
 	level := slog.LevelInfo
 	if e.logLimiter.allow(n.cfg.Now()) {
 		level = slog.LevelWarn
@@ -142,6 +153,7 @@ func planCompaction(store *kv.Store, target, oldEnough int64) (revision int64, s
 	if left < target {
 		return 0, true
 	}
+
 	var current, deletions int64
 	store.Changes(0, func(deleted bool, pair, prev kv.KeyValue) bool {
 		before := left
@@ -160,6 +172,7 @@ func planCompaction(store *kv.Store, target, oldEnough int64) (revision int64, s
 		}
 		return left >= target
 	})
+
 	if left >= target {
 		return 0, false
 	}

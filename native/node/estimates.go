@@ -32,8 +32,10 @@ type estimatingConnection struct {
 }
 
 func newEstimateTurns() *estimateTurns {
-	return &estimateTurns{free: newSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
-		connections: map[any]*estimatingConnection{}}
+	return &estimateTurns{
+		free:        newSemaphore(max(1, runtime.GOMAXPROCS(0)/2)),
+		connections: map[any]*estimatingConnection{},
+	}
 }
 
 func newSemaphore(size int) chan struct{} {
@@ -66,17 +68,20 @@ func (t *estimateTurns) run(ctx context.Context, load base.Load, size int, estim
 	cfg, sender, bytes := load.Config, base.SenderOf(ctx), int64(base.BlockedCallBytes(size))
 	c, waiting := t.count(sender.Connection, bytes)
 	defer t.count(sender.Connection, -bytes)
+
 	limit := min(cmp.Or(cfg.MemoryBytes/16, maxBytesAwaitingEstimate), maxBytesAwaitingEstimate)
 	if waiting > max(limit, bytes) {
 		load.Counters.Refusals.Add(cfg.Now(), base.RefusedForMemory, sender, bytes)
 		return errEstimatesBusy
 	}
+
 	// Give up before the deadline, so that the client learns that its write was not executed.
 	patience := 2 * cfg.LeaderWait()
 	if at, known := ctx.Deadline(); known {
 		patience = at.Sub(cfg.Env.Now()) / 8 * 7
 	}
 	giveUpAt := cfg.Env.Now().Add(patience)
+
 	for _, free := range [...]chan struct{}{c.free, t.free} {
 		err := cfg.Env.Wait(ctx, free, nil, max(giveUpAt.Sub(cfg.Env.Now()), time.Nanosecond))
 		if err == base.ErrTimeout {
@@ -87,6 +92,7 @@ func (t *estimateTurns) run(ctx context.Context, load base.Load, size int, estim
 		}
 		defer func() { free <- struct{}{} }()
 	}
+
 	if err := ctx.Err(); err != nil {
 		return err
 	}

@@ -77,12 +77,14 @@ func (q *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lea
 		groups := btree.NewBTreeGOptions(leaseGroupExpiresBefore, btree.Options{NoLocks: true})
 		*q = leaseExpiryQueue{groups: groups}
 	}
+
 	var g leaseExpiryGroup
 	size := 0
 	for l := range store.LeasesRenewedAfter(q.lastQueuedRenewalSeq) {
 		if size == 0 {
 			g = leaseExpiryGroup{
-				afterRenewalSeq: q.lastQueuedRenewalSeq, earliestExpiry: paxos.Never,
+				afterRenewalSeq: q.lastQueuedRenewalSeq,
+				earliestExpiry:  paxos.Never,
 			}
 		}
 		g.lastRenewalSeq, q.lastQueuedRenewalSeq = l.Renewal, l.Renewal

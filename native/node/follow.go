@@ -89,6 +89,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 			return o == f
 		})
 	}()
+
 	var buffer eventBuffer
 	var delivered *storeSummary
 	for {
@@ -96,6 +97,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 		if err := n.lockStore(); err != nil {
 			return err
 		}
+
 		stores, now := f.pendingStoreCopies, m.latestSummary.Load()
 		if onEvents == nil || len(stores) > 0 || !now.reachableByEventsFrom(delivered) ||
 			!buffer.fillFromStore(m.store, f.revision) {
@@ -105,6 +107,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 		f.pendingStoreCopies, f.revision, delivered = nil, now.stats.Revision, now
 		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
+
 		for _, store := range stores {
 			onStore(store)
 		}
@@ -112,6 +115,7 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 			onEvents(buffer.events)
 			buffer.reset()
 		}
+
 		// Check ctx first. On a busy store, f.changed is always signaled already, so Wait alone
 		// would never return the error of ctx.
 		if err := cmp.Or(ctx.Err(), n.engine.Wait(ctx, f.changed, 0)); err != nil {

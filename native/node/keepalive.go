@@ -104,8 +104,10 @@ func (n *Node) keepResendingLeaseRenewal(ctx context.Context, command []byte) {
 func (n *Node) renewLeases(leases []kv.Lease) error {
 	ctx, cancel := n.cfg.Env.WithTimeout(n.engine.Context(), n.cfg.LeaderWait())
 	defer cancel()
+
 	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpLeaseKeepAlive, Leases: leases})
 	n.cfg.Env.Go(func() { n.keepResendingLeaseRenewal(ctx, command) })
+
 	for {
 		answer, err := n.engine.Do(ctx, command)
 		switch {
@@ -123,6 +125,7 @@ func (n *Node) renewLeases(leases []kv.Lease) error {
 		default:
 			return err
 		}
+
 		var r kv.Response
 		if err := kv.DecodeResponse(answer, &r); err != nil {
 			return fmt.Errorf("node: cannot decode the response to a lease renewal: %w", err)

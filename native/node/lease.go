@@ -81,6 +81,7 @@ func (e *leaseExpirer) tick(v *base.View, store *kv.Store,
 		e.nextCheckAt = 0
 	}
 	e.clock.publishRenewalTimes(now, v.Downtime)
+
 	if stats.Leases == 0 {
 		return nil, paxos.Never
 	}
@@ -88,6 +89,7 @@ func (e *leaseExpirer) tick(v *base.View, store *kv.Store,
 	if !v.Leads || !v.Idle || stats.Alarms.Corrupt != 0 {
 		return nil, paxos.Never
 	}
+
 	// Use v.Now, not the clock. The process may have been frozen since v.Now, and the leases have
 	// not been extended for that outage yet.
 	if v.Now >= e.nextCheckAt {

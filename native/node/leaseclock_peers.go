@@ -83,10 +83,12 @@ func (c *leaseClock) mergePeerRenewalTimes() {
 	if heard == nil {
 		return
 	}
+
 	all := c.renewalTimes
 	for _, m := range *heard {
 		all = append(all, leaseRenewalTimestamp{min(m.sequence, c.lastRenewalSeq), m.appliedAt})
 	}
+
 	// Going from the highest renewal number down, keep an element only if its time is earlier than
 	// that of all elements kept so far.
 	slices.SortFunc(all, func(a, b leaseRenewalTimestamp) int {

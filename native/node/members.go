@@ -61,8 +61,15 @@ type ChangeError = request.ChangeError
 // its clients with ErrRemoved. Exclusion requires feature level 4, so it is delayed while a voter
 // is down or runs an older version. Add and PlanMember lift the exclusion.
 func (n *Node) Change(ctx context.Context, c Change) (paxos.Governed, error) {
-	return n.engine.Change(ctx, member.Change{Op: member.Op(c.Op), Node: c.Node, Base: c.Base,
-		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Address: c.Address}, c.Witness)
+	return n.engine.Change(ctx, member.Change{
+		Op:      member.Op(c.Op),
+		Node:    c.Node,
+		Base:    c.Base,
+		Prepare: c.Prepare,
+		Accept:  c.Accept,
+		Wait:    c.Wait,
+		Address: c.Address,
+	}, c.Witness)
 }
 
 // A Plan is a membership change that an operator has announced but that has not happened yet. A

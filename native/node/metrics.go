@@ -160,12 +160,14 @@ func (n *Node) collectEtcdMetrics(s *Status, out metric.Sink) {
 	out.Count(proposalsAppliedMetric, uint64(s.Applied))
 	out.Gauge(proposalsPendingMetric, float64(pending))
 	out.Count(proposalsFailedMetric, n.engine.Counters().Failed.Load())
+
 	out.Gauge(dbSizeMetric, float64(s.Store.Bytes))
 	out.Gauge(dbSizeInUseMetric, float64(s.Store.Bytes))
 	out.Gauge(quotaBytesMetric, float64(max(s.Quota, 0)))
 	out.Gauge(totalKeysMetric, float64(s.Store.Keys))
 	out.Gauge(currentRevisionMetric, float64(s.Store.Revision))
 	out.Gauge(compactRevisionMetric, float64(s.Store.CompactRevision))
+
 	network := n.engine.Network()
 	for _, p := range network.Status() {
 		to := strconv.Itoa(int(p.Node))
@@ -173,5 +175,6 @@ func (n *Node) collectEtcdMetrics(s *Status, out metric.Sink) {
 		out.Count(peerSendFailuresMetric, p.Stats.LostDown+p.Stats.LostFull, to)
 	}
 	out.Count(peerReceivedBytesMetric, network.Stats().Bytes)
+
 	n.metrics.fsyncLatency.Collect(out)
 }

@@ -48,8 +48,13 @@ func Open(c Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, machine: newStateMachine(cfg), metrics: newEtcdMetrics(),
-		estimates: newEstimateTurns()}
+
+	n := &Node{
+		cfg:       cfg,
+		machine:   newStateMachine(cfg),
+		metrics:   newEtcdMetrics(),
+		estimates: newEstimateTurns(),
+	}
 	n.machine.largeStoreThreshold = cmp.Or(c.largeStoreThreshold, largeStoreThresholdBytes)
 	n.quota.setLimits(cmp.Or(c.QuotaBytes, DefaultQuotaBytes), c.MemoryBytes)
 	n.machine.costLimits = newWriteCostLimits(&c)
@@ -57,19 +62,30 @@ func Open(c Config) (*Node, error) {
 	n.machine.onBatchApplied = n.metrics.observeApply
 	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
 	cfg.Auditor = audit.New(cfg.Logger, cfg.AuditLog)
-	m := &runningStateMachine{stateMachine: n.machine, node: n,
+
+	m := &runningStateMachine{
+		stateMachine:    n.machine,
+		node:            n,
 		initialLevel:    uint16(max(cmp.Or(c.InitialLevel, DefaultInitialLevel), 0)),
-		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level)}
+		maxFeatureLevel: cmp.Or(c.maxFeatureLevel, storeFormatDescriptor.Level),
+	}
 	if n.engine, err = engine.Open(cfg, m); err != nil {
 		return nil, err
 	}
+
 	n.engineHandle = n.engine.Handle()
-	n.loadHandle = base.Load{Config: cfg, Counters: n.engine.Counters(), Machine: m,
-		Health: n.engine}.Handle()
+	n.loadHandle = base.Load{
+		Config:   cfg,
+		Counters: n.engine.Counters(),
+		Machine:  m,
+		Health:   n.engine,
+	}.Handle()
+
 	n.engine.AddConditions(n.addStoreConditions)
 	n.quota.countsOverhead.Store(n.engine.HasSideFile(storage.QuotaFile))
 	n.machine.quotaAlarm.saved = loadSideFile[slotRange](n, storage.AlarmFile)
 	n.loadHistoryAge()
+
 	n.engine.Run()
 	return n, nil
 }

@@ -35,9 +35,17 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) (
 	id := n.cfg.Env.Random()
 	send := func(ctx context.Context, offset int) ([]byte, error) {
 		end := min(offset+size, len(command))
-		return n.engine.Do(ctx, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart, Part: &kv.Part{
-			Command: id, Offset: offset, Data: command[offset:end], Last: end == len(command)}}))
+		return n.engine.Do(ctx, kv.AppendRequest(nil, &kv.Request{
+			Op: kv.OpPart,
+			Part: &kv.Part{
+				Command: id,
+				Offset:  offset,
+				Data:    command[offset:end],
+				Last:    end == len(command),
+			},
+		}))
 	}
+
 	last := (len(command) - 1) / size * size
 	var senders [maxCommandPartsInFlight]struct {
 		refusal []byte
@@ -59,6 +67,7 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) (
 			}
 		})
 	}
+
 	var refusal []byte
 	var err error
 	for i := range senders {
@@ -70,6 +79,7 @@ func (n *Node) proposeInParts(ctx context.Context, command []byte, work int64) (
 			refusal = s.refusal
 		}
 	}
+
 	switch {
 	case err == nil && refusal == nil:
 		if n.cfg.AuditLog != nil { // the last part does not show what the command writes
@@ -123,8 +133,10 @@ func (t *multipartCommandTracker) discardAbandoned(
 		}
 		(*t)[id] = p
 		if v.Leads && v.Idle && v.Now-p.changedAt >= multipartCommandTimeout {
-			commands = append(commands, kv.AppendRequest(nil, &kv.Request{Op: kv.OpPart,
-				Part: &kv.Part{Command: id}}))
+			commands = append(commands, kv.AppendRequest(nil, &kv.Request{
+				Op:   kv.OpPart,
+				Part: &kv.Part{Command: id},
+			}))
 		}
 	}
 	return commands

@@ -16,10 +16,14 @@ import (
 const spacerKey = "\x00synod/compaction"
 
 var (
-	putSpacer = kv.AppendRequest(nil, &kv.Request{Op: kv.OpPut,
-		Put: kv.Put{Key: []byte(spacerKey)}})
-	deleteSpacer = kv.AppendRequest(nil, &kv.Request{Op: kv.OpDelete,
-		Delete: kv.Delete{Key: []byte(spacerKey)}})
+	putSpacer = kv.AppendRequest(nil, &kv.Request{
+		Op:  kv.OpPut,
+		Put: kv.Put{Key: []byte(spacerKey)},
+	})
+	deleteSpacer = kv.AppendRequest(nil, &kv.Request{
+		Op:     kv.OpDelete,
+		Delete: kv.Delete{Key: []byte(spacerKey)},
+	})
 )
 
 // stuckCompaction returns the revision of a compaction that can free its space only with the help

@@ -21,15 +21,18 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 			n.engine.Counters().Failed.Add(1)
 		}
 	}()
+
 	if n.canProposeOnFastPath(command) {
 		return n.engine.Do(ctx, bytes.Clone(command))
 	}
+
 	if isInternalCommand(command) {
 		return nil, ErrReserved
 	}
 	if err := n.engine.UseLevel(ctx, kv.LevelNeeded(command)); err != nil {
 		return nil, err
 	}
+
 	cost, refusal, err := n.checkCost(ctx, command)
 	if refusal == nil && err == nil {
 		refusal, err = n.refuseIfNoSpace(ctx, command, cost.KeptBytes)
@@ -37,6 +40,7 @@ func (n *Node) Do(ctx context.Context, command []byte) (response []byte, err err
 	if refusal != nil || err != nil {
 		return refusal, err
 	}
+
 	switch size := len(command); {
 	case kv.OpOf(command) == kv.OpLeaseGrant:
 		return n.grantLease(ctx, command)

@@ -111,6 +111,7 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 			return fmt.Errorf("node: loading the snapshot of slot %d: %w", slot, err)
 		}
 	}
+
 	loaded := image.State.(*loadedStore)
 	m.BeginBatch()
 	defer m.EndBatch()

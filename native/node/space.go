@@ -34,16 +34,19 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 	if n.hasSpace(&s, int64(len(command))+kept) {
 		return nil, nil
 	}
+
 	var r kv.Request
 	if kv.DecodeRequest(command, &r) != nil {
 		return nil, nil // the store reports malformed commands itself
 	}
+
 	// On a full disk, a compaction at the current revision must free the keys deleted in that
 	// revision, because no write can create a later one. That requires a higher feature level, so
 	// try to raise it. If that fails, finishCompaction frees them in a way that watches can see.
 	if r.Op == kv.OpCompact && r.Revision == s.Revision && n.engine.Space().AnyVoterLow() {
 		_ = n.engine.UseLevel(ctx, alarmFeatureLevel)
 	}
+
 	added := r.PutBytes() + kept
 	if r.Op == kv.OpLeaseGrant {
 		added = quotaBytesPerLease
@@ -51,10 +54,12 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 	if added == 0 {
 		return nil, nil
 	}
+
 	refusal := kv.Response{Code: kv.NoSpace, Revision: s.Revision}
 	if n.engine.Space().RefusesWrites() { // disks are full; no alarm is raised for that
 		return kv.AppendResponse(nil, &refusal), nil
 	}
+
 	if s.Alarms.NoSpace != 0 {
 		// Check with a linearizable read, because the alarm may have been cleared through another
 		// node.
@@ -70,6 +75,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		}
 		s = n.Stats() // refresh, because the read may have waited for a compaction
 	}
+
 	if n.machine.latestSummary.Load().featureLevel == 0 && !n.fitsAtLevelZero(&s, added) {
 		n.awaitReclaimedSpace(ctx, added)
 		s = n.Stats()
@@ -78,6 +84,7 @@ func (n *Node) refuseIfNoSpace(ctx context.Context, command []byte, kept int64) 
 		n.raiseNoSpaceAlarm(ctx, quotaUsedBytes(&s))
 		return kv.AppendResponse(nil, &refusal), nil
 	}
+
 	if s.Bytes+added > n.sizeLimitUpgradeThreshold() {
 		// Lift the store's built-in size limit by raising the feature level. If an older node
 		// prevents that, the limit stays in force.

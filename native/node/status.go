@@ -85,15 +85,38 @@ type Member = peer.Member
 func (n *Node) Status() Status {
 	s := n.engine.Status()
 	return Status{
-		Node: s.Node, Cluster: s.Cluster, Disk: s.Disk, Role: s.Role, Leader: s.Leader,
-		Ballot: s.Ballot, Promised: s.Promised, Chosen: s.Chosen, Applied: s.Applied,
-		Store: n.Stats(), Quota: n.quota.effectiveBytes, LogBytes: s.LogBytes,
-		Life: s.Life, Votes: s.Votes,
-		Ready: s.Ready, Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept,
-		Members: s.Members, OtherStores: s.OtherStores, WrongStores: s.WrongStores,
-		Troubles: s.Troubles, PeerTLS: n.cfg.PeerTLS != nil,
-		Behind: s.Behind, Stalled: s.Stalled, Full: s.Full, Updated: s.Updated,
-		Removed: s.Removed, Term: s.Term, Electing: s.Electing, Level: s.Level,
+		Node:        s.Node,
+		Cluster:     s.Cluster,
+		Disk:        s.Disk,
+		Role:        s.Role,
+		Leader:      s.Leader,
+		Ballot:      s.Ballot,
+		Promised:    s.Promised,
+		Chosen:      s.Chosen,
+		Applied:     s.Applied,
+		Store:       n.Stats(),
+		Quota:       n.quota.effectiveBytes,
+		LogBytes:    s.LogBytes,
+		Life:        s.Life,
+		Votes:       s.Votes,
+		Ready:       s.Ready,
+		Era:         s.Era,
+		From:        s.From,
+		Prepare:     s.Prepare,
+		Accept:      s.Accept,
+		Members:     s.Members,
+		OtherStores: s.OtherStores,
+		WrongStores: s.WrongStores,
+		Troubles:    s.Troubles,
+		PeerTLS:     n.cfg.PeerTLS != nil,
+		Behind:      s.Behind,
+		Stalled:     s.Stalled,
+		Full:        s.Full,
+		Updated:     s.Updated,
+		Removed:     s.Removed,
+		Term:        s.Term,
+		Electing:    s.Electing,
+		Level:       s.Level,
 	}
 }
 
@@ -109,8 +132,16 @@ func (n *Node) addStoreConditions(set *health.Set) {
 
 // AppendJSON appends the JSON object that a status line of Config.Feed has under "status".
 func (s *Status) AppendJSON(dst []byte) []byte {
-	line := status.Status{Node: s.Node, Cluster: s.Cluster, Role: s.Role, Leader: s.Leader,
-		Ballot: s.Ballot, Chosen: s.Chosen, Applied: s.Applied, Ready: s.Ready,
-		Revision: s.Store.Revision}
+	line := status.Status{
+		Node:     s.Node,
+		Cluster:  s.Cluster,
+		Role:     s.Role,
+		Leader:   s.Leader,
+		Ballot:   s.Ballot,
+		Chosen:   s.Chosen,
+		Applied:  s.Applied,
+		Ready:    s.Ready,
+		Revision: s.Store.Revision,
+	}
 	return line.AppendJSON(dst)
 }

@@ -110,12 +110,14 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		if len(m.subscribers) > 0 {
 			m.copyStoreForSubscribers(compactionRevision(e.Data))
 		}
+
 		var maxBytes int64
 		if wanted {
 			// The store may have grown since the command's cost was estimated. If the response has
 			// outgrown its limit by far, the client loses it, and the node survives.
 			maxBytes = 2 * m.costLimits.responseBytes(&m.latestSummary.Load().stats)
 		}
+
 		var shared *kv.Response
 		m.buf, shared = m.store.ApplyShared(e.Client, e.Seq, e.Data, m.buf[:0], maxBytes)
 		if shared != nil {
@@ -123,6 +125,7 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		} else if wanted {
 			r.Response, r.Forgotten = m.copyResponse(m.buf), sessionExpired(m.buf)
 		}
+
 		if kv.OpOf(e.Data) == kv.OpAlarm {
 			m.quotaAlarm.onCommand(m.cfg.Node, slot, e.Data, m.store.Stats().Alarms)
 		}
@@ -168,9 +171,12 @@ func sessionExpired(response []byte) bool {
 
 // Freeze implements base.Machine.
 func (m *stateMachine) Freeze(slot paxos.Slot) io.WriterTo {
-	return storeSnapshotWriter{m.cloneStore(), func(replies int64) {
-		m.replyCacheSize.Store(&replyCacheSize{replies, slot})
-	}}
+	return storeSnapshotWriter{
+		m.cloneStore(),
+		func(replies int64) {
+			m.replyCacheSize.Store(&replyCacheSize{replies, slot})
+		},
+	}
 }
 
 // Tick implements base.Machine. It returns commands that expire leases, discard incomplete large
@@ -198,7 +204,10 @@ func (m *stateMachine) Summary() base.Summary {
 	state := m.latestSummary.Load()
 	t := &state.stats
 	return base.Summary{
-		Hash: m.store.Hash(), Level: state.featureLevel, Memo: m.store.Memo(), Revision: t.Revision,
+		Hash:          m.store.Hash(),
+		Level:         state.featureLevel,
+		Memo:          m.store.Memo(),
+		Revision:      t.Revision,
 		Bytes:         t.Bytes,
 		SnapshotBytes: m.estimateSnapshotBytes(t) + m.multipartCommands.totalBytes(),
 		Shrinking:     state.compactionInProgress,

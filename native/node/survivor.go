@@ -48,9 +48,19 @@ func ReadSurvivor(dir string, logger *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
-		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
-		Partial: s.Partial, Damage: s.Damage, Store: m.store}, nil
+	return &Survivor{
+		Node:     s.Node,
+		Name:     s.Name,
+		Cluster:  s.Cluster,
+		Members:  s.Members,
+		Limits:   s.Limits,
+		Chosen:   s.Chosen,
+		Accepted: s.Accepted,
+		Skipped:  s.Skipped,
+		Partial:  s.Partial,
+		Damage:   s.Damage,
+		Store:    m.store,
+	}, nil
 }
 
 // newReplayStateMachine returns a machine for replaying the directory of a stopped node. It

@@ -87,8 +87,10 @@ func Recover(ctx context.Context, c Config, survivor string) error {
 
 // classifyRestoreError distinguishes the wrong input for a new group from a failure of the disk.
 func classifyRestoreError(err error) error {
-	for _, wrong := range [...]error{backup.ErrInvalid, backup.ErrNotEmpty,
-		backup.ErrMachineNotEmpty, storage.ErrOtherMachine, fs.ErrNotExist} {
+	for _, wrong := range [...]error{
+		backup.ErrInvalid, backup.ErrNotEmpty,
+		backup.ErrMachineNotEmpty, storage.ErrOtherMachine, fs.ErrNotExist,
+	} {
 		if errors.Is(err, wrong) {
 			return classifyError(err, ErrInvalid)
 		}

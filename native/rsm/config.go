@@ -76,14 +76,23 @@ type Config struct {
 
 // engineConfig checks the configuration and converts it for the engine, except for TLS.
 func (c *Config) engineConfig() (*base.Config, error) {
-	cfg := &base.Config{Dir: c.Dir, Cluster: cmp.Or(c.Cluster, "synod"), Join: c.Join,
-		Peers: map[paxos.NodeID]string{}, WitnessSecretFile: c.WitnessSecretFile,
-		Priority: c.Priority,
-		Election: c.ElectionTimeout, SnapshotBytes: c.SnapshotBytes, Logger: c.Logger,
-		SegmentBytes: disk.SegmentBytesFor(c.Dir), Codec: plain.Codec{}}
+	cfg := &base.Config{
+		Dir:               c.Dir,
+		Cluster:           cmp.Or(c.Cluster, "synod"),
+		Join:              c.Join,
+		Peers:             map[paxos.NodeID]string{},
+		WitnessSecretFile: c.WitnessSecretFile,
+		Priority:          c.Priority,
+		Election:          c.ElectionTimeout,
+		SnapshotBytes:     c.SnapshotBytes,
+		Logger:            c.Logger,
+		SegmentBytes:      disk.SegmentBytesFor(c.Dir),
+		Codec:             plain.Codec{},
+	}
 	if cfg.Logger == nil {
 		cfg.Logger = slog.New(warningsOnly{slog.Default().Handler()})
 	}
+
 	number := c.Node
 	if len(c.Peers) == 0 {
 		number = cmp.Or(number, 1)
@@ -92,6 +101,7 @@ func (c *Config) engineConfig() (*base.Config, error) {
 	if cfg.Node, err = checkedNodeID("Config.Node", number); err != nil {
 		return nil, err
 	}
+
 	for number, address := range c.Peers {
 		id, err := checkedNodeID("a key of Config.Peers", number)
 		if err != nil {
@@ -109,6 +119,7 @@ func (c *Config) engineConfig() (*base.Config, error) {
 		}
 		cfg.Peers[id] = address
 	}
+
 	switch files := c.CertFile + c.KeyFile + c.CAFile; {
 	case c.SnapshotBytes < 0 || c.ElectionTimeout < 0:
 		return nil, errors.New("rsm: SnapshotBytes and ElectionTimeout must not be negative")
@@ -129,6 +140,7 @@ func (c *Config) engineConfig() (*base.Config, error) {
 		return nil, fmt.Errorf("rsm: other machines could reach %s without TLS: set CertFile, "+
 			"KeyFile and CAFile, or TLS, or Insecure", c.listenAddress())
 	}
+
 	return cfg, cfg.Fill()
 }
 

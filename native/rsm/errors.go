@@ -38,8 +38,10 @@ var (
 )
 
 // sentinelErrors lists the values that an error of this package may wrap.
-var sentinelErrors = [...]error{ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
-	ErrInvalid, ErrRefused, ErrStorage, ErrVersion, context.Canceled, context.DeadlineExceeded}
+var sentinelErrors = [...]error{
+	ErrUnknownOutcome, ErrNoLeader, ErrBusy, ErrTooLarge, ErrStopped,
+	ErrInvalid, ErrRefused, ErrStorage, ErrVersion, context.Canceled, context.DeadlineExceeded,
+}
 
 // classifyError makes an error wrap one of sentinelErrors, without changing its text. It uses the
 // class otherwise unless it knows a better one.

@@ -48,6 +48,7 @@ func (g *Group) runUntilLeaderChange(ctx context.Context, task func(context.Cont
 		case <-ctx.Done():
 		}
 	}()
+
 	for leads && ctx.Err() == nil {
 		// A new leader may not have applied the commands of its predecessors yet.
 		err := g.engine.Read(ctx, nil)
@@ -57,12 +58,14 @@ func (g *Group) runUntilLeaderChange(ctx context.Context, task func(context.Cont
 		if err == nil || ctx.Err() != nil {
 			break
 		}
+
 		g.cfg.Logger.Warn("the leader's task failed and will be restarted", "err", err)
 		select {
 		case <-ctx.Done():
 		case <-time.After(g.cfg.Election):
 		}
 	}
+
 	<-ctx.Done()
 }
 

@@ -84,23 +84,27 @@ func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	if err := g.stateMachine.Check(); err != nil {
 		return nil, err
 	}
+
 	// Listening comes first, so that an address that is taken leaves no data directory behind.
 	if len(c.Peers) > 0 {
 		if g.server, err = newNodeServer(c, cfg); err != nil {
 			return nil, err
 		}
 	}
+
 	if err := backup.Finish(*cfg, m); err != nil {
 		return nil, classifyRestoreError(errors.Join(err, g.server.close()))
 	}
 	if g.engine, err = engine.Open(cfg, g.stateMachine); err != nil {
 		return nil, classifyError(errors.Join(err, g.server.close()), ErrStorage)
 	}
+
 	g.engineHandle = g.engine.Handle()
 	g.closeOnce = sync.OnceValue(g.stop)
 	g.closingCtx, g.cancelClosingCtx = context.WithCancel(g.engine.Context())
 	g.engine.Run()
 	g.server.serve(g.engine, cfg)
+
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
 		return nil, errors.Join(fmt.Errorf("rsm: %s belongs to a group of several nodes, so "+
 			"Config.Peers must name at least this one", c.Dir), g.Close())
@@ -179,11 +183,15 @@ type Member struct {
 // Status reports the state of this node. It never waits.
 func (g *Group) Status() Status {
 	s := g.engine.Status()
-	out := Status{Applied: uint64(s.Applied), Version: int(s.Level),
-		Troubles: s.Conditions.Failing(health.Untroubled | health.UntroubledRSM).Lines()}
+	out := Status{
+		Applied:  uint64(s.Applied),
+		Version:  int(s.Level),
+		Troubles: s.Conditions.Failing(health.Untroubled | health.UntroubledRSM).Lines(),
+	}
 	if s.Leader != paxos.NoNode {
 		out.Leader = int(s.Leader)
 	}
+
 	for _, m := range s.Members {
 		if m.Life != 0 {
 			out.Voters = append(out.Voters, int(m.Node))
@@ -199,6 +207,7 @@ func (g *Group) Status() Status {
 		}
 		out.Members = append(out.Members, Member{int(m.Node), m.PeerAddress, role})
 	}
+
 	return out
 }
 
@@ -214,8 +223,11 @@ func (g *Group) Close() error { return g.closeOnce() }
 
 func (g *Group) stop() error {
 	g.cancelClosingCtx()
-	for _, wait := range [...]func(context.Context){g.engine.HandOver, g.engine.AwaitIdle,
-		g.engine.AwaitFirstSnapshot} {
+	for _, wait := range [...]func(context.Context){
+		g.engine.HandOver,
+		g.engine.AwaitIdle,
+		g.engine.AwaitFirstSnapshot,
+	} {
 		ctx, cancel := context.WithTimeout(context.Background(), g.cfg.ScaleTimeout(time.Second))
 		wait(ctx)
 		cancel()

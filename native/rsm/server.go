@@ -39,21 +39,33 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 			return nil, fmt.Errorf("rsm: %w", err)
 		}
 	}
+
 	if accept != nil {
 		cfg.PeerTLS, cfg.PlainPeers = dial, c.Insecure
 		if !c.Insecure {
 			scheme = "https://"
 		}
-		l = certs.Listen(l, certs.ListenOptions{TLS: accept, Plain: c.Insecure, Name: "peers",
-			Logger: cfg.Logger})
+		l = certs.Listen(l, certs.ListenOptions{
+			TLS:    accept,
+			Plain:  c.Insecure,
+			Name:   "peers",
+			Logger: cfg.Logger,
+		})
 	}
 	cfg.ClientURLs, cfg.PeerListenAddr = []string{scheme + c.Peers[c.Node]}, l.Addr()
+
 	requireCert := accept != nil && !c.Insecure
-	s := &nodeServer{listener: l, requireClientCert: requireCert, httpServer: &http.Server{
-		ReadHeaderTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
-		ErrorLog:  slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
-		Protocols: new(http.Protocols),
-	}}
+	s := &nodeServer{
+		listener:          l,
+		requireClientCert: requireCert,
+		httpServer: &http.Server{
+			ReadHeaderTimeout: 10 * time.Second,
+			IdleTimeout:       time.Minute,
+			MaxHeaderBytes:    16 << 10,
+			ErrorLog:          slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelInfo),
+			Protocols:         new(http.Protocols),
+		},
+	}
 	s.httpServer.Protocols.SetHTTP1(true)
 	s.httpServer.Protocols.SetHTTP2(true)
 	s.httpServer.Protocols.SetUnencryptedHTTP2(true)
@@ -88,8 +100,11 @@ func (s *nodeServer) withAuthorization(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case !s.requireClientCert || (r.TLS != nil && len(r.TLS.VerifiedChains) > 0):
-			client := notice.Actor{Logger: s.logger, User: notice.CommonName(r.TLS),
-				Address: r.RemoteAddr}
+			client := notice.Actor{
+				Logger:  s.logger,
+				User:    notice.CommonName(r.TLS),
+				Address: r.RemoteAddr,
+			}
 			next.ServeHTTP(w, r.WithContext(client.NewContext(r.Context())))
 		case adminapi.IsCall(r):
 			adminapi.WriteError(w, &adminapi.Error{Code: adminapi.Unauthenticated, Text: why})

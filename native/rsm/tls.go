@@ -29,6 +29,7 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 		}
 		return nil
 	}
+
 	switch t := c.TLS; {
 	case c.CertFile != "":
 		names := certs.Files{Cert: c.CertFile, Key: c.KeyFile, CA: c.CAFile}
@@ -52,6 +53,7 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 		return nil, nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and " +
 			"GetClientCertificate")
 	}
+
 	dial = c.TLS.Clone()
 	dial.NextProtos = alpnProtocols[:1]
 	return withClientCertCheck(c.TLS, cmp.Or(c.TLS.ClientCAs, c.TLS.RootCAs)), dial, nil

@@ -29,8 +29,12 @@ func Run(
 ) error {
 	s.Keep(stateAllocator{})
 	others := s.Share(workers) - 1
-	p := workerPool{search: s, phaseStart: make(chan struct{}, others),
-		phaseDone: make(chan struct{}, others)}
+	p := workerPool{
+		search:     s,
+		phaseStart: make(chan struct{}, others),
+		phaseDone:  make(chan struct{}, others),
+	}
+
 	// Spin only if each worker has its own processor, or spinning would slow down the busy workers.
 	if others < runtime.GOMAXPROCS(0) {
 		p.spinLimit = maxSpinsBeforeBlocking
@@ -39,6 +43,7 @@ func Run(
 		go p.runWorker(other + 1)
 	}
 	defer close(p.phaseStart)
+
 	reported := time.Now()
 	for ctx.Err() == nil {
 		tasks := s.Tasks()

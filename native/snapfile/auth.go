@@ -37,8 +37,12 @@ func (a *authBuckets) putSettings(put func(key, value []byte) error) error {
 
 func (a *authBuckets) putUsers(put func(key, value []byte) error) error {
 	for _, u := range a.Users {
-		user := authpb.User{Name: []byte(u.Name), Password: u.Password, Roles: u.Roles,
-			Options: &authpb.UserAddOptions{NoPassword: u.NoPassword}}
+		user := authpb.User{
+			Name:     []byte(u.Name),
+			Password: u.Password,
+			Roles:    u.Roles,
+			Options:  &authpb.UserAddOptions{NoPassword: u.NoPassword},
+		}
 		value, err := user.Marshal()
 		if err == nil {
 			err = put(user.Name, value)
@@ -55,7 +59,10 @@ func (a *authBuckets) putRoles(put func(key, value []byte) error) error {
 		role := authpb.Role{Name: []byte(r.Name)}
 		for _, p := range r.Permissions {
 			role.KeyPermission = append(role.KeyPermission, &authpb.Permission{
-				PermType: authpb.Permission_Type(p.Access), Key: p.Key, RangeEnd: p.End})
+				PermType: authpb.Permission_Type(p.Access),
+				Key:      p.Key,
+				RangeEnd: p.End,
+			})
 		}
 		value, err := role.Marshal()
 		if err == nil {
@@ -89,8 +96,13 @@ func (a *authBuckets) readUser(name, value []byte) error {
 	slices.Sort(u.Roles)
 	// A user's Epoch only serves to invalidate tokens. The file holds no tokens, so any value will
 	// do.
-	a.Users = append(a.Users, &kv.User{Name: string(name), Password: u.Password, Epoch: 1,
-		Roles: slices.Compact(u.Roles), NoPassword: u.Options != nil && u.Options.NoPassword})
+	a.Users = append(a.Users, &kv.User{
+		Name:       string(name),
+		Password:   u.Password,
+		Epoch:      1,
+		Roles:      slices.Compact(u.Roles),
+		NoPassword: u.Options != nil && u.Options.NoPassword,
+	})
 	return nil
 }
 

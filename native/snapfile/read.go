@@ -64,6 +64,7 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 	if !summed && !o.SkipHashCheck {
 		return nil, nil, ErrNoSum
 	}
+
 	c := &progressReader{source: r, totalBytes: size, onProgress: o.Progress}
 	if !o.SkipHashCheck {
 		c.totalBytes *= 2
@@ -71,10 +72,12 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 			return nil, nil, err
 		}
 	}
+
 	db, err := bolt.Open(c, size)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	l := &storeLoader{db: db, builder: b, summary: new(Contents), skipKeys: o.SkipKeys}
 	s, err := l.load(&o)
 	return s, l.summary, err
@@ -127,6 +130,7 @@ func (l *storeLoader) load(o *Options) (*kv.Store, error) {
 	if is, err := l.db.Has(keyBucket); err != nil || !is {
 		return nil, errors.Join(err, ErrNotEtcd)
 	}
+
 	// Load the compaction revision first, so that compacted versions are never stored. Load leases
 	// before keys, because keys refer to them.
 	for _, b := range [...]struct {
@@ -137,6 +141,7 @@ func (l *storeLoader) load(o *Options) (*kv.Store, error) {
 			return nil, err
 		}
 	}
+
 	revision := max(l.lastRevision, l.builder.Revision()) + o.BumpRevision
 	if o.MarkCompacted {
 		l.builder.Compact(revision)
@@ -144,6 +149,7 @@ func (l *storeLoader) load(o *Options) (*kv.Store, error) {
 	if err := l.loadAccounts(); err != nil {
 		return nil, err
 	}
+
 	s, unleased := l.builder.Store(revision)
 	l.summary.Store = s.Stats()
 	if unleased > 0 {
@@ -192,6 +198,7 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 	if err := pair.Unmarshal(value); err != nil {
 		return fmt.Errorf("revision %d: %w", at.Revision, err)
 	}
+
 	if at.Revision != l.lastRevision {
 		l.lastRevision, l.putsInRevision = at.Revision, 0
 	}
@@ -201,14 +208,23 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 		c.LargestPair = max(c.LargestPair, len(pair.Key)+len(pair.Value))
 	}
 	l.summary.Versions++
+
 	// When etcdutl raises the revision during a restore, it stores a pair without a key.
 	if len(pair.Key) == 0 || l.skipKeys {
 		return nil
 	}
-	code := l.builder.Change(at, kv.Event{Delete: deleted, KV: &kv.KeyValue{
-		Key: pair.Key, Value: pair.Value, Create: pair.CreateRevision, Mod: pair.ModRevision,
-		Version: pair.Version, Lease: pair.Lease,
-	}})
+
+	code := l.builder.Change(at, kv.Event{
+		Delete: deleted,
+		KV: &kv.KeyValue{
+			Key:     pair.Key,
+			Value:   pair.Value,
+			Create:  pair.CreateRevision,
+			Mod:     pair.ModRevision,
+			Version: pair.Version,
+			Lease:   pair.Lease,
+		},
+	})
 	switch code {
 	case kv.OK:
 		return nil

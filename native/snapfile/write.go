@@ -70,8 +70,14 @@ func (b *storeBuckets) putKeyVersions(put func(key, value []byte) error) (err er
 	for at, e := range b.history {
 		pair := mvccpb.KeyValue{Key: e.KV.Key}
 		if !e.Delete {
-			pair = mvccpb.KeyValue{Key: e.KV.Key, Value: e.KV.Value, Lease: e.KV.Lease,
-				CreateRevision: e.KV.Create, ModRevision: e.KV.Mod, Version: e.KV.Version}
+			pair = mvccpb.KeyValue{
+				Key:            e.KV.Key,
+				Value:          e.KV.Value,
+				Lease:          e.KV.Lease,
+				CreateRevision: e.KV.Create,
+				ModRevision:    e.KV.Mod,
+				Version:        e.KV.Version,
+			}
 		}
 		value = slices.Grow(value[:0], pair.Size())[:pair.Size()]
 		if _, err = pair.MarshalToSizedBuffer(value); err != nil {

@@ -125,12 +125,14 @@ func rejectUnicodeDashFlags(c *cobra.Command, args []string) error {
 func main() {
 	root, out := rootCommand(), &errorRecordingWriter{out: os.Stdout}
 	root.SetOut(out)
+
 	// Only etcdctl's commands may be abbreviated, as in `synod ctl user del`.
 	c, _, _ := root.Find(os.Args[1:]) // Execute reports an unknown command
 	if ctl.Owns(c) {
 		cobra.EnablePrefixMatching = true
 		c, _, _ = root.Find(os.Args[1:])
 	}
+
 	err := cli.BadInput(rejectUnicodeDashFlags(c, os.Args[1:]))
 	if err == nil {
 		err = root.Execute()
@@ -141,6 +143,7 @@ func main() {
 	if err == nil {
 		return
 	}
+
 	code := cli.ExitBad
 	var e *cli.Exit
 	if errors.As(err, &e) {

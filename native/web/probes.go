@@ -104,6 +104,7 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 		Health string `json:"health"`
 		Reason string `json:"reason"`
 	}{Health: "true"}
+
 	query := r.URL.Query()
 	local := query.Get("serializable") == "true"
 	conditions := o.healthStatus().Conditions
@@ -116,6 +117,7 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 	} else if err := o.checkReadSucceeds(r.Context(), local); err != nil {
 		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
 	}
+
 	code := http.StatusOK
 	if answer.Health != "true" {
 		code = http.StatusServiceUnavailable
@@ -145,8 +147,10 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 // node's status shows that the read cannot succeed, because a health check that times out gives its
 // caller no reason.
 func (o *Options) checkReadSucceeds(ctx context.Context, local bool) error {
-	command := kv.AppendRequest(nil, &kv.Request{Op: kv.OpRange,
-		Range: kv.Range{Key: []byte("health"), Limit: 1, CountOnly: true}})
+	command := kv.AppendRequest(nil, &kv.Request{
+		Op:    kv.OpRange,
+		Range: kv.Range{Key: []byte("health"), Limit: 1, CountOnly: true},
+	})
 	if local {
 		_, err := o.Node.ReadLocal(command)
 		return err
@@ -172,25 +176,37 @@ type healthCheck struct {
 // that is catching up, has a full disk or has a diverged store counts as alive, because a restart
 // would only make it start over.
 func (o *Options) livenessChecks() []healthCheck {
-	return []healthCheck{{"serializable_read", func(ctx context.Context) error {
-		err := o.checkReadSucceeds(ctx, true)
-		if errors.Is(err, node.ErrNoLeader) { // every deliberate refusal to serve wraps it
-			return nil
-		}
-		return err
-	}}, {"not_stalled", o.check(health.NotStalled)}}
+	return []healthCheck{
+		{
+			"serializable_read",
+			func(ctx context.Context) error {
+				err := o.checkReadSucceeds(ctx, true)
+				if errors.Is(err, node.ErrNoLeader) { // every deliberate refusal to serve wraps it
+					return nil
+				}
+				return err
+			},
+		},
+		{"not_stalled", o.check(health.NotStalled)},
+	}
 }
 
 // readinessChecks returns the checks for /readyz, which pass if clients may be sent to this node.
 func (o *Options) readinessChecks() []healthCheck {
 	return []healthCheck{
 		{"data_corruption", o.check(health.Intact)},
-		{"serializable_read", func(ctx context.Context) error {
-			return o.checkReadSucceeds(ctx, true)
-		}},
-		{"linearizable_read", func(ctx context.Context) error {
-			return o.checkReadSucceeds(ctx, false)
-		}},
+		{
+			"serializable_read",
+			func(ctx context.Context) error {
+				return o.checkReadSucceeds(ctx, true)
+			},
+		},
+		{
+			"linearizable_read",
+			func(ctx context.Context) error {
+				return o.checkReadSucceeds(ctx, false)
+			},
+		},
 		{"non_learner", o.check(health.Votes)},
 		{"not_stalled", o.check(health.NotStalled)},
 		{"connections", o.check(health.Connections)},
@@ -218,6 +234,7 @@ func (o *Options) healthChecksHandler(path string, all []healthCheck) http.Handl
 				text.WriteString("[+]" + c.name + " ok\n")
 			}
 		}
+
 		w.Header().Set("Cache-Control", "no-store")
 		switch {
 		case !known:

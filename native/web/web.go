@@ -90,17 +90,24 @@ type Options struct {
 func Server(o Options) *http.Server { return newServer(Handler(o)) }
 
 func newServer(h http.Handler) *http.Server {
-	return &http.Server{Handler: h, ReadHeaderTimeout: readHeaderTimeout,
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, IdleTimeout: idleTimeout,
-		MaxHeaderBytes: maxHeaderBytes}
+	return &http.Server{
+		Handler:           h,
+		ReadHeaderTimeout: readHeaderTimeout,
+		ReadTimeout:       readTimeout,
+		WriteTimeout:      writeTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    maxHeaderBytes,
+	}
 }
 
 // Handler returns the handler for all of the listener's paths.
 func Handler(o Options) http.Handler {
 	mux := http.NewServeMux()
 	// Serves the playground, which shows this cluster.
-	mux.Handle("/", playground.Handler(playground.Options{Connect: o.peerOrigins(),
-		PublicURL: o.PublicURL}))
+	mux.Handle("/", playground.Handler(playground.Options{
+		Connect:   o.peerOrigins(),
+		PublicURL: o.PublicURL,
+	}))
 	// Returns the list of nodes, the status and build of this node, and its view of the cluster's
 	// health, as JSON.
 	mux.HandleFunc("GET /cluster.json", o.serveClusterJSON)
@@ -216,16 +223,19 @@ func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
 	if o.Pipeline != nil {
 		v.Nodes[0].KV = "kv"
 	}
+
 	for id, address := range o.Peers {
 		if id != s.Node {
 			v.Nodes = append(v.Nodes, clusterNodeJSON{
-				Name: strconv.Itoa(int(id)), Trace: o.webSocketOrigin(address) + "/trace",
+				Name:  strconv.Itoa(int(id)),
+				Trace: o.webSocketOrigin(address) + "/trace",
 			})
 		}
 	}
 	slices.SortFunc(v.Nodes, func(a, b clusterNodeJSON) int {
 		return strings.Compare(a.Name, b.Name)
 	})
+
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	_ = json.NewEncoder(w).Encode(v) // it fails only if the client has gone

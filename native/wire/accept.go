@@ -18,27 +18,32 @@ func (ps *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer ps.releaseInboundConn()
+
 	c, err := Accept(w, r, AcceptOptions{ReadLimit: maxHelloBytes, Protocols: ps.subprotocols})
 	if err != nil {
 		ps.cfg.Logger.Info("cannot accept a peer connection", "remote", r.RemoteAddr, "why", err)
 		return
 	}
+
 	if !ps.trackConn(c) {
 		c.Cut()
 		return
 	}
 	defer ps.untrackConn(c)
+
 	for i := range ps.byNodeID {
 		p := ps.byNodeID[i].Load()
 		if p != nil && subprotocolVersion(c.subprotocol()) > minHelloVersion {
 			p.dialInCasePeerIsBack()
 		}
 	}
+
 	hello, ok := ps.acceptHandshake(c, r.RemoteAddr)
 	if !ok {
 		return
 	}
 	defer ps.unregisterInbound(&hello, c)
+
 	var beside sync.WaitGroup
 	var silence time.Duration
 	if hello.Purpose == ForBulk {
@@ -48,6 +53,7 @@ func (ps *Peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err = ps.readLoop(c, hello)
 	c.cancel()
 	beside.Wait()
+
 	if closeErr := (*ClosedError)(nil); errors.As(err, &closeErr) && closeErr.Code == CodeRefused {
 		ps.counters.refusedByPeer.Add(1)
 	}
@@ -79,11 +85,13 @@ func (ps *Peers) releaseInboundConn() {
 func (ps *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 	late := time.AfterFunc(ps.cfg.Timeout, c.Cut)
 	defer late.Stop()
+
 	b, _, err := c.Read(nil)
 	if err != nil {
 		ps.cfg.Logger.Info("peer sent no handshake", "remote", remote, "why", err)
 		return Hello{}, false
 	}
+
 	mine := ps.cfg.Hello()
 	hello, err := DecodeHello(b)
 	if hello.ClusterID == questionClusterID {
@@ -102,6 +110,7 @@ func (ps *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 		ps.refuseHandshake(c, remote, hello, err)
 		return Hello{}, false
 	}
+
 	c.setReadLimit(ps.maxFrameBytes)
 	ps.takeLocations(&hello, remote, true)
 	mine.locations = ps.encodeLocations(mine.Node)
@@ -109,10 +118,12 @@ func (ps *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 		ps.unregisterInbound(&hello, c)
 		return Hello{}, false
 	}
+
 	ps.counters.accepted.Add(1)
 	if p := ps.byNodeID[hello.Node].Load(); p != nil {
 		p.skipDialBackoff()
 	}
+
 	err = ps.completeHandshake(c, &hello, false, func() {
 		if ps.cfg.OnHello != nil && hello.Purpose != ForBulk {
 			ps.cfg.OnHello(hello)
@@ -222,6 +233,7 @@ func (ps *Peers) readLoop(c *Conn, hello Hello) error {
 			}
 			return err
 		}
+
 		count, err := checkFrame(buf)
 		if err == nil && text {
 			err = fmt.Errorf("%w: text message instead of binary", errInvalidFrame)
@@ -232,9 +244,11 @@ func (ps *Peers) readLoop(c *Conn, hello Hello) error {
 			c.Close(CodeGarbage, err.Error())
 			return err
 		}
+
 		ps.counters.framesReceived.Add(1)
 		ps.counters.messagesReceived.Add(uint64(count))
 		ps.counters.bytesReceived.Add(uint64(len(buf)))
+
 		if err := c.deliver(func() { forEachFrameMessage(buf, receive) }); err != nil {
 			return err
 		}

@@ -110,24 +110,32 @@ func (d *dialer) dial(ctx context.Context, url string, protocols []string) (*Con
 	// Use a private transport, so that nothing else shares the connection after the upgrade.
 	client := &http.Client{
 		Transport: &http.Transport{
-			DialContext: d.dialPlain, DialTLSContext: d.dialTLS, DisableKeepAlives: true,
+			DialContext:       d.dialPlain,
+			DialTLSContext:    d.dialTLS,
+			DisableKeepAlives: true,
 		},
 		CheckRedirect: func(*http.Request, []*http.Request) error {
 			return http.ErrUseLastResponse
 		},
 	}
+
 	header := http.Header{}
 	if opt.Bearer != "" {
 		header.Set("Authorization", "Bearer "+opt.Bearer)
 	}
 	ws, resp, err := websocket.Dial(ctx, url, &websocket.DialOptions{
-		HTTPClient: client, Subprotocols: protocols, HTTPHeader: header,
+		HTTPClient:   client,
+		Subprotocols: protocols,
+		HTTPHeader:   header,
 	})
+
 	if err != nil && resp != nil && resp.Body != nil {
 		body, _ := io.ReadAll(io.LimitReader(resp.Body, 200))
 		if resp.StatusCode == http.StatusUpgradeRequired {
-			return nil, &refusedError{refusedBy: resp.Request.URL.Host,
-				reason: strings.TrimSpace(string(body))}
+			return nil, &refusedError{
+				refusedBy: resp.Request.URL.Host,
+				reason:    strings.TrimSpace(string(body)),
+			}
 		}
 		return nil, fmt.Errorf("wire: dialing %s: %w: %q", url, err, body)
 	}
@@ -143,6 +151,7 @@ func (d *dialer) dial(ctx context.Context, url string, protocols []string) (*Con
 	if err != nil {
 		return nil, fmt.Errorf("wire: dialing %s: %w", url, err)
 	}
+
 	c := newConn(ws, opt.ReadLimit)
 	c.coalescer, c.contact, c.peerCertificate = d.conn, &d.conn.contact, d.peerCertificate
 	// Cancellation only interrupts the library's own writes, so close the socket to interrupt
@@ -173,17 +182,20 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 		http.Error(w, "this server does not accept that host name", http.StatusForbidden)
 		return nil, fmt.Errorf("wire: requested host %q is not one of %q", r.Host, opt.Hosts)
 	}
+
 	origins := make([]string, len(opt.Origins))
 	for i, host := range opt.Origins {
 		origins[i] = escapeIPv6Brackets(host)
 	}
 	upgrade := &rawFrameHijacker{ResponseWriter: w}
 	ws, err := websocket.Accept(upgrade, r, &websocket.AcceptOptions{
-		OriginPatterns: origins, Subprotocols: opt.Protocols,
+		OriginPatterns: origins,
+		Subprotocols:   opt.Protocols,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("wire: accepting %s: %w", r.RemoteAddr, err)
 	}
+
 	c := newConn(ws, opt.ReadLimit)
 	c.rawReader = upgrade.reader
 	if c.rawReader != nil {
@@ -191,6 +203,7 @@ func Accept(w http.ResponseWriter, r *http.Request, opt AcceptOptions) (*Conn, e
 		// direct reads too.
 		context.AfterFunc(c.ctx, func() { _ = c.rawReader.Close() })
 	}
+
 	// Use only a verified certificate: a listener may request certificates without verifying them.
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {
 		c.peerCertificate = r.TLS.VerifiedChains[0][0]

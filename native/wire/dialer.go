@@ -46,6 +46,7 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 	if err != nil {
 		return nil, err
 	}
+
 	cfg := &tls.Config{}
 	if d.opt.TLS != nil {
 		cfg = d.opt.TLS.Clone()
@@ -53,6 +54,7 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 	if cfg.ServerName == "" {
 		cfg.ServerName, _, _ = net.SplitHostPort(addr)
 	}
+
 	secure, err := certs.Handshake(ctx, tls.Client, d.conn.Conn, cfg)
 	if err != nil {
 		_ = c.Close()
@@ -64,6 +66,7 @@ func (d *dialer) dialTLS(ctx context.Context, network, addr string) (net.Conn, e
 		}
 		return nil, &refusedError{reason: addr + ": it does not use TLS"}
 	}
+
 	d.peerCertificate = secure.ConnectionState().PeerCertificates[0]
 	d.conn = &coalescingConn{Conn: secure}
 	return d.conn, nil

@@ -67,8 +67,11 @@ func NewFeed(opt FeedOptions) *Feed {
 	if opt.Logger == nil {
 		opt.Logger = slog.New(slog.DiscardHandler)
 	}
-	return &Feed{opt: opt, recentEvents: make([][]byte, opt.Backlog),
-		subscribers: map[*subscriber]struct{}{}}
+	return &Feed{
+		opt:          opt,
+		recentEvents: make([][]byte, opt.Backlog),
+		subscribers:  map[*subscriber]struct{}{},
+	}
 }
 
 // Publish sends a copy of event to all subscribers. It never waits for a subscriber.
@@ -167,6 +170,7 @@ func (f *Feed) serveSubscriber(s *subscriber) error {
 			return nil
 		case <-s.wake:
 		}
+
 		for {
 			var missed uint64
 			buf, missed = f.nextMessage(s, buf[:0])
@@ -176,6 +180,7 @@ func (f *Feed) serveSubscriber(s *subscriber) error {
 				s.conn.Close(CodeTryLater, reason)
 				return errors.New(reason)
 			}
+
 			if len(buf) == 0 {
 				break
 			}

@@ -40,6 +40,7 @@ func checkFrame(b []byte) (count int, err error) {
 	if got, want := crc32.Checksum(b[8:], crc32cTable), le.Uint32(b[4:]); got != want {
 		return 0, fmt.Errorf("%w: CRC-32C %08x, expected %08x", errInvalidFrame, got, want)
 	}
+
 	rest := b[frameHeaderBytes:]
 	for len(rest) > 0 {
 		if len(rest) < lengthPrefixBytes {
@@ -53,6 +54,7 @@ func checkFrame(b []byte) (count int, err error) {
 		rest = rest[lengthPrefixBytes+n:]
 		count++
 	}
+
 	if declared := le.Uint32(b[8:]); count == 0 || uint32(count) != declared {
 		return 0, fmt.Errorf("%w: %d messages, but the header says %d",
 			errInvalidFrame, count, declared)

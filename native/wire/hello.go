@@ -123,6 +123,7 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	name := truncateUTF8(h.Cluster, maxHelloStringBytes)
 	address := truncateUTF8(h.Address, maxHelloStringBytes)
 	version := max(h.Version, minHelloVersion)
+
 	dst = append(dst, helloMagic...)
 	dst = le.AppendUint16(dst, version)
 	dst = le.AppendUint16(dst, h.Life)
@@ -135,6 +136,7 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 	if version == minHelloVersion {
 		return dst // version 2 decoders reject anything after the address
 	}
+
 	dst = le.AppendUint64(appendHelloFieldHeader(dst, helloKeyIncarnation, 8), h.Incarnation)
 	dst = le.AppendUint16(appendHelloFieldHeader(dst, helloKeyFeatureLevel, 2), h.Level)
 	dst = append(appendHelloFieldHeader(dst, helloKeyConnPurpose, 1), byte(h.Purpose))
@@ -151,6 +153,7 @@ func (h *Hello) AppendTo(dst []byte) []byte {
 		dst = appendHelloFieldHeader(dst, helloKeyLocations, uint16(len(h.locations)))
 		dst = append(dst, h.locations...)
 	}
+
 	count := 0
 	for count < MaxWriters && h.Writers[count].Incarnation != 0 {
 		count++
@@ -176,6 +179,7 @@ func DecodeHello(b []byte) (Hello, error) {
 		return Hello{}, fmt.Errorf("%w: %d bytes that begin with %q", errInvalidHello, len(b),
 			b[:min(len(b), 4)])
 	}
+
 	le := binary.LittleEndian
 	version := le.Uint16(b[4:])
 	if version < minHelloVersion || version > Version {
@@ -185,6 +189,7 @@ func DecodeHello(b []byte) (Hello, error) {
 	if len(b) < helloFixedBytes || len(b) < helloFixedBytes+int(b[9])+int(b[10]) || b[11] != 0 {
 		return Hello{}, fmt.Errorf("%w: wrong length %d", errInvalidHello, len(b))
 	}
+
 	texts := helloFixedBytes + int(b[9])
 	fields := texts + int(b[10])
 	h := Hello{
@@ -213,6 +218,7 @@ func (h *Hello) decodeFields(b []byte) bool {
 		}
 		key := le.Uint16(b)
 		value := b[helloFieldHeaderBytes : helloFieldHeaderBytes+int(le.Uint16(b[2:]))]
+
 		switch {
 		case key == helloKeyIncarnation && len(value) == 8:
 			h.Incarnation = le.Uint64(value)
@@ -232,6 +238,7 @@ func (h *Hello) decodeFields(b []byte) bool {
 		case key <= helloKeyYields:
 			return false
 		}
+
 		b = b[helloFieldHeaderBytes+len(value):]
 	}
 	return true
@@ -247,8 +254,10 @@ func (h *Hello) decodeIncarnationHistory(b []byte) bool {
 	h.Writers = [MaxWriters]Writer{}
 	after := uint64(0)
 	for i := range len(b) / incarnationEntryBytes {
-		w := Writer{binary.LittleEndian.Uint64(b[i*incarnationEntryBytes:]),
-			binary.LittleEndian.Uint64(b[i*incarnationEntryBytes+8:])}
+		w := Writer{
+			binary.LittleEndian.Uint64(b[i*incarnationEntryBytes:]),
+			binary.LittleEndian.Uint64(b[i*incarnationEntryBytes+8:]),
+		}
 		if w.Incarnation == 0 || w.After < after {
 			return false
 		}
@@ -266,8 +275,11 @@ func (h *Hello) Check(theirs *Hello) error {
 	case theirs.Cluster != h.Cluster:
 		return fmt.Errorf("cluster name %q, expected %q", theirs.Cluster, h.Cluster)
 	case theirs.ClusterID != h.ClusterID && theirs.ClusterID != none && h.ClusterID != none:
-		return &otherClusterError{[8]byte(theirs.ClusterID[:]), [8]byte(h.ClusterID[:]),
-			h.Yields}
+		return &otherClusterError{
+			[8]byte(theirs.ClusterID[:]),
+			[8]byte(h.ClusterID[:]),
+			h.Yields,
+		}
 	case theirs.Alpha != h.Alpha:
 		return fmt.Errorf("window (alpha) %d, expected %d", theirs.Alpha, h.Alpha)
 	case theirs.Limits != h.Limits:

@@ -34,6 +34,7 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
 		connected, err := l.tryRoutes()
+
 		var lasted time.Duration
 		if connected {
 			lasted = time.Since(l.connectedAt)
@@ -45,12 +46,14 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		if connected && !l.isDataConn && time.Since(hurriedAt) >= minStableConnTime {
 			wait, hurriedAt = firstRedialPause, time.Now()
 		}
+
 		if connected {
 			l.markDown(err, lasted)
 		} else if l.nothingAnswers() {
 			// A dial that has timed out has waited long enough.
 			wait = min(wait, max(maxUnreachableBackoff-time.Since(began), minDialBackoff))
 		}
+
 		// If the dial failed, an incoming connection from the peer ends the pause early. If a
 		// connection was established and then broke, wait for the whole pause, to prevent a
 		// reconnect loop.
@@ -83,10 +86,12 @@ func (l *outboundLink) routes() []route {
 func (l *outboundLink) tryRoutes() (connected bool, err error) {
 	tried := map[route]error{}
 	defer func() { l.failures = tried }()
+
 	next := l.peer.currentRoute()
 	if all := l.routes(); !slices.Contains(all, next) {
 		next = all[0] // the peer has been seen elsewhere since
 	}
+
 	for l.peer.ctx.Err() == nil {
 		connected, err = l.dialAndServe(next, func() []route {
 			// Leave out the routes at which the wrong program answers. It would always win against
@@ -99,6 +104,7 @@ func (l *outboundLink) tryRoutes() (connected bool, err error) {
 			l.lastRoute, tried = l.route, nil
 			return true, err
 		}
+
 		// The peer's last known IP address is only a guess, which proves nothing if it fails.
 		isGuess := l.route.ip.IsValid()
 		if !isGuess || l.isDataConn {
@@ -107,6 +113,7 @@ func (l *outboundLink) tryRoutes() (connected bool, err error) {
 		if !l.isDataConn && (!isGuess || l.route == l.lastRoute) {
 			l.reportIfStopped(err)
 		}
+
 		tried[l.route] = err
 		left := slices.DeleteFunc(l.routes(), func(r route) bool { return tried[r] != nil })
 		if len(left) == 0 {
@@ -114,6 +121,7 @@ func (l *outboundLink) tryRoutes() (connected bool, err error) {
 		}
 		next = left[0]
 	}
+
 	l.forgetWrongGuesses(tried)
 	return false, nil
 }
@@ -161,6 +169,7 @@ func (l *outboundLink) markDown(err error, lasted time.Duration) {
 	p := l.peer
 	url, previous := l.route.url, l.failures[l.route]
 	same := previous != nil && previous.Error() == err.Error()
+
 	p.onDisconnected(l.isDataConn, err)
 	if p.ctx.Err() != nil {
 		return
@@ -175,6 +184,7 @@ func (l *outboundLink) markDown(err error, lasted time.Duration) {
 		}
 		lasted = 0
 	}
+
 	if l.outage.shouldWarn(time.Now(), lasted, err) {
 		level = slog.LevelWarn
 	} else if same {
@@ -233,6 +243,7 @@ func (l *outboundLink) dialAndServe(first route, extra func() []route) (connecte
 	if err != nil {
 		return false, err
 	}
+
 	if !t.trackConn(c) {
 		c.Cut()
 		return false, ErrClosed
@@ -240,11 +251,13 @@ func (l *outboundLink) dialAndServe(first route, extra func() []route) (connecte
 	defer t.untrackConn(c)
 	unhook := context.AfterFunc(p.ctx, func() { c.Close(CodeAway, "no longer dialing this peer") })
 	defer unhook()
+
 	hello, err := l.handshake(c, chosen.url)
 	if err != nil {
 		return false, err
 	}
 	defer t.releaseNodeID(hello.Node, c)
+
 	if !l.isDataConn {
 		p.useRoute(chosen)
 	}
@@ -252,6 +265,7 @@ func (l *outboundLink) dialAndServe(first route, extra func() []route) (connecte
 	if err := t.completeHandshake(c, &hello, true, func() { p.onConnected(hello) }); err != nil {
 		return false, err
 	}
+
 	defer l.markUp(hello, chosen.url)()
 	err = c.socket.explain(l.serve(c, hello))
 	if err == errUnacknowledged && !l.isDataConn {
@@ -281,11 +295,13 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 		mine.Purpose = ForUrgent
 	}
 	mine.locations = t.encodeLocations(mine.Node)
+
 	late := time.AfterFunc(t.cfg.Timeout, c.Cut)
 	defer late.Stop()
 	if err := c.Write(mine.AppendTo(nil), false); err != nil {
 		return Hello{}, fmt.Errorf("wire: sending hello: %w", err)
 	}
+
 	b, _, err := c.Read(nil)
 	closeErr := (*ClosedError)(nil)
 	if errors.As(err, &closeErr) &&
@@ -297,6 +313,7 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 	if err != nil {
 		return Hello{}, fmt.Errorf("wire: waiting for hello: %w", err)
 	}
+
 	hello, err := DecodeHello(b)
 	if err == nil && hello.Node != p.node {
 		err = fmt.Errorf("node %d answered instead of node %d", hello.Node, p.node)
@@ -312,6 +329,7 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 		t.refuseHandshake(c, url, hello, err)
 		return Hello{}, &refusedError{reason: err.Error(), logged: true}
 	}
+
 	c.setReadLimit(t.maxFrameBytes)
 	t.takeLocations(&hello, c.socket.RemoteAddr().String(), false)
 	return hello, nil

@@ -76,6 +76,7 @@ func (ps *Peers) tryBindNodeID(c *Conn, h *Hello,
 	dialed bool) (older processUsingNodeID, err error) {
 	ps.mu.Lock()
 	defer ps.mu.Unlock()
+
 	has := ps.nodeIDOwners[h.Node]
 	if len(has.conns) > 0 && has.diskID != h.Disk {
 		if ps.cfg.Prefers == nil || !ps.cfg.Prefers(*h) {
@@ -88,10 +89,12 @@ func (ps *Peers) tryBindNodeID(c *Conn, h *Hello,
 		}
 		has.conns = nil
 	}
+
 	if others := ps.connsOfConflictingProcess(has, h, dialed); len(others) > 0 {
 		has.conns = others
 		return has, nil
 	}
+
 	if len(has.conns) == 0 {
 		has = processUsingNodeID{h.Disk, h.Incarnation, h.Address, map[*Conn]Purpose{}}
 	}
@@ -176,6 +179,7 @@ func (ps *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
 	if closeErr.Code != CodeDuplicate {
 		return
 	}
+
 	ps.mu.Lock()
 	first := ps.withdrawReason == ""
 	if first {
@@ -185,6 +189,7 @@ func (ps *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
 	if !first {
 		return
 	}
+
 	for i := range ps.byNodeID {
 		if p := ps.byNodeID[i].Load(); p != nil {
 			p.stop()
@@ -193,6 +198,7 @@ func (ps *Peers) withdrawIfReportedDuplicate(closeErr *ClosedError) {
 	for _, c := range ps.openConns() {
 		c.cancel()
 	}
+
 	ps.cfg.Logger.Error("this node has stopped taking part in the cluster", "why", closeErr.Reason)
 	if ps.cfg.OnDuplicate != nil {
 		ps.cfg.OnDuplicate(closeErr.Reason)

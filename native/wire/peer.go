@@ -43,9 +43,14 @@ type peer struct {
 }
 
 func newPeer(t *Peers, node uint8, url string) *peer {
-	p := &peer{manager: t, node: node, urls: []string{url}, downReason: "not dialed yet",
+	p := &peer{
+		manager:         t,
+		node:            node,
+		urls:            []string{url},
+		downReason:      "not dialed yet",
 		dataConnWanted:  make(chan struct{}, 1),
-		inboundConnSeen: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)}}
+		inboundConnSeen: [2]chan struct{}{make(chan struct{}, 1), make(chan struct{}, 1)},
+	}
 	p.ctx, p.stop = context.WithCancel(t.ctx)
 	p.queue = newSendQueue(t.cfg.UrgentBytes, t.cfg.BulkBytes, &p.stats)
 	return p
@@ -91,9 +96,17 @@ func (p *peer) status() PeerStatus {
 	p.queue.mu.Lock()
 	stats := p.stats
 	p.queue.mu.Unlock()
-	s := PeerStatus{Node: p.node, URL: p.urls[0], Up: p.connected, Hello: p.hello, RTT: p.rtt,
-		Why: p.downReason, Refused: !p.connected && p.lastDialRefused, Stats: stats,
-		Data: p.connected && (p.dataConnected || p.hello.Purpose == ForAll)}
+	s := PeerStatus{
+		Node:    p.node,
+		URL:     p.urls[0],
+		Up:      p.connected,
+		Hello:   p.hello,
+		RTT:     p.rtt,
+		Why:     p.downReason,
+		Refused: !p.connected && p.lastDialRefused,
+		Stats:   stats,
+		Data:    p.connected && (p.dataConnected || p.hello.Purpose == ForAll),
+	}
 	if s.Up && !s.Data {
 		s.Why = p.dataConnDownReason
 	}

@@ -160,10 +160,16 @@ func NewPeers(cfg Config) (*Peers, error) {
 		return nil, fmt.Errorf("wire: a bulk lane of %d bytes cannot hold a message of %d bytes",
 			cfg.BulkBytes, cfg.MaxMessageBytes)
 	}
-	t := &Peers{cfg: cfg, conns: map[*Conn]struct{}{}, inboundConns: map[inboundConnKey]*Conn{},
-		nodeIDOwners: map[uint8]processUsingNodeID{}, refusalReasons: map[uint8]string{},
-		locations: map[uint8]location{}, subprotocols: subprotocols,
-		replacedConns: map[*Conn]inboundConnKey{}}
+	t := &Peers{
+		cfg:            cfg,
+		conns:          map[*Conn]struct{}{},
+		inboundConns:   map[inboundConnKey]*Conn{},
+		nodeIDOwners:   map[uint8]processUsingNodeID{},
+		refusalReasons: map[uint8]string{},
+		locations:      map[uint8]location{},
+		subprotocols:   subprotocols,
+		replacedConns:  map[*Conn]inboundConnKey{},
+	}
 	t.maxFrameBytes = max(cfg.FrameBytes, frameHeaderBytes+lengthPrefixBytes+cfg.MaxMessageBytes)
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	return t, nil

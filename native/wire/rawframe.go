@@ -94,6 +94,7 @@ func (r *rawFrameReader) peekHeader() (header []byte, length uint64, err error) 
 	if header[1]&frameMaskBit != 0 {
 		key = maskKeyBytes
 	}
+
 	if header, err = r.buffered.Peek(2 + more + key); err != nil {
 		return nil, 0, err
 	}

@@ -38,8 +38,11 @@ func parseOtherCluster(reason string) *otherClusterError {
 	if err != nil || len(got) != 8 || len(expected) != 8 || [8]byte(got) == [8]byte(expected) {
 		return nil
 	}
-	return &otherClusterError{[8]byte(got), [8]byte(expected),
-		strings.HasSuffix(reason, yieldsSuffix)}
+	return &otherClusterError{
+		[8]byte(got),
+		[8]byte(expected),
+		strings.HasSuffix(reason, yieldsSuffix),
+	}
 }
 
 // reportIfRival calls Config.OnRival if err shows that the peer belongs to another cluster.
@@ -52,8 +55,12 @@ func (ps *Peers) reportIfRival(peer *Hello, err error) {
 // onRefused handles a node's refusal of the Hello mine, and returns the error of the dial.
 func (ps *Peers) onRefused(c *Conn, node uint8, mine *Hello, reason string) error {
 	if e := parseOtherCluster(reason); e != nil && e.got == [8]byte(mine.ClusterID[:]) {
-		peer := Hello{Cluster: mine.Cluster, Node: node, Certificate: c.peerCertificate,
-			Yields: e.yields}
+		peer := Hello{
+			Cluster:     mine.Cluster,
+			Node:        node,
+			Certificate: c.peerCertificate,
+			Yields:      e.yields,
+		}
 		copy(peer.ClusterID[:], e.expected[:])
 		ps.reportIfRival(&peer, e)
 		reason = e.Error() // releases up to 0.5 send a text that does not fit

@@ -66,10 +66,12 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 		route route
 		err   error
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results, finished := make(chan result), make(chan struct{})
 	defer close(finished)
+
 	report := func(r result) {
 		select {
 		case results <- r:
@@ -79,16 +81,19 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 			}
 		}
 	}
+
 	go func() {
 		c, err := connect(first, ctx)
 		report(result{c, first, err})
 	}()
+
 	for {
 		select {
 		case r := <-results:
 			return r.conn, r.route, r.err
 		case <-time.After(extraDialInterval):
 		}
+
 		for _, r := range extra() {
 			go func() {
 				ctx, cancel := context.WithTimeout(ctx, extraDialTimeout)

@@ -163,6 +163,7 @@ func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
 			}
 		}
 		w.setStatus(lane, [16]byte{}, err)
+
 		switch {
 		case isUnreachable(err):
 			pause = min(pause, maxUnreachableBackoff)
@@ -171,6 +172,7 @@ func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
 		default:
 			pause = min(pause, maxDialBackoff)
 		}
+
 		select {
 		case <-ctx.Done():
 			return
@@ -269,19 +271,23 @@ func (w *Witness) healthLoop(ctx context.Context, lane Lane, c *Conn,
 			return nil
 		case <-time.After(witnessPingInterval):
 		}
+
 		// A ping may wait behind data, whose progress then shows that the connection works.
 		if c.pingAndWait(patience) != nil && (lane != Bulk || c.contact.age() >= patience) {
 			return errors.New("wire: a ping was not answered")
 		}
+
 		if lane == Bulk || time.Since(probed) < witnessProbeInterval {
 			continue
 		}
+
 		select {
 		case <-answered: // discard the signal from an earlier response
 		default:
 		}
 		probed = time.Now()
 		w.enqueue(Urgent, nil)
+
 		select {
 		case <-ctx.Done():
 		case <-answered:

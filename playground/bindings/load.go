@@ -31,10 +31,15 @@ func newPackageLoader(root string) *packageLoader {
 	target := build.Default
 	target.GOOS, target.GOARCH = "wasip1", "wasm"
 	files := token.NewFileSet()
-	return &packageLoader{repoRoot: root, buildContext: target, fileSet: files,
+	return &packageLoader{
+		repoRoot:         root,
+		buildContext:     target,
+		fileSet:          files,
 		externalImporter: importer.ForCompiler(files, "source", nil),
 		modulePackages:   map[string]*types.Package{},
-		docComments:      map[token.Pos]string{}, stringListVars: map[string][]string{}}
+		docComments:      map[token.Pos]string{},
+		stringListVars:   map[string][]string{},
+	}
 }
 
 // Import implements types.Importer.
@@ -50,10 +55,12 @@ func (l *packageLoader) load(dir string) (*types.Package, error) {
 	if p, found := l.modulePackages[dir]; found {
 		return p, nil
 	}
+
 	found, err := l.buildContext.ImportDir(filepath.Join(l.repoRoot, dir), 0)
 	if err != nil {
 		return nil, err
 	}
+
 	var parsed []*ast.File
 	for _, name := range found.GoFiles {
 		f, err := parser.ParseFile(l.fileSet, filepath.Join(found.Dir, name), nil,
@@ -64,12 +71,17 @@ func (l *packageLoader) load(dir string) (*types.Package, error) {
 		parsed = append(parsed, f)
 		ast.Inspect(f, l.visitASTNode)
 	}
-	how := types.Config{Importer: l, IgnoreFuncBodies: true,
-		Sizes: types.SizesFor("gc", l.buildContext.GOARCH)}
+
+	how := types.Config{
+		Importer:         l,
+		IgnoreFuncBodies: true,
+		Sizes:            types.SizesFor("gc", l.buildContext.GOARCH),
+	}
 	p, err := how.Check(modulePrefix+dir, l.fileSet, parsed, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
+
 	l.modulePackages[dir] = p
 	return p, nil
 }

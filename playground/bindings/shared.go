@@ -22,29 +22,78 @@ type enumBinding struct {
 
 var enumBindings = []enumBinding{
 	{name: "Kind", doc: "The kinds of event.", goPackage: tracePackage, goType: "Kind"},
-	{name: "Note", doc: "The texts of notes that have a fixed meaning.", goPackage: tracePackage,
-		allStringConsts: true},
-	{name: "Mark", doc: "The kinds of mark on a lifeline.", goPackage: diagramPackage,
-		goType: "MarkKind"},
+	{
+		name:            "Note",
+		doc:             "The texts of notes that have a fixed meaning.",
+		goPackage:       tracePackage,
+		allStringConsts: true,
+	},
+	{
+		name:      "Mark",
+		doc:       "The kinds of mark on a lifeline.",
+		goPackage: diagramPackage,
+		goType:    "MarkKind",
+	},
 	{name: "Flag", doc: "The flags of an arrow.", goPackage: diagramPackage, goType: "Flags"},
-	{name: "GapKind", doc: "The kinds of outage of a node or link.", goPackage: diagramPackage,
-		goType: "GapKind"},
-	{name: "Lane", doc: "The position of a label relative to its lifeline.",
-		goPackage: diagramPackage, goNames: []string{"Before", "After", "FirstHeader", "NoLane"}},
-	{name: "Dash", doc: "The dash patterns of arrows.", goPackage: diagramPackage,
-		goNames: []string{"Solid", "LongDash", "Dots", "DashDot"}},
-	{name: "Head", doc: "The shapes of arrowheads.", goPackage: diagramPackage,
-		goNames: []string{"Filled", "Angle", "Double", "Bar", "Diamond"}},
-	{name: "Deed", doc: "The actions that a user can apply to a run.", goPackage: scenarioPackage,
-		goType: "Deed", trimPrefix: "Deed"},
-	{name: "Progress", doc: "The results of `advance`.", goPackage: wasmPackage,
-		goType: "runStatus", trimPrefix: "status"},
-	{name: "LayoutFlag", doc: "The options of `layout`.", goPackage: wasmPackage,
-		goType: "layoutFlags", trimPrefix: "layout"},
-	{name: "LayoutArray", doc: "The arrays of a layout.", goPackage: wasmPackage,
-		goType: "diagramArrayID", trimPrefix: "layoutArray"},
-	{name: "LayoutFigure", doc: "The sizes of a layout.", goPackage: wasmPackage,
-		goType: "layoutDimension", trimPrefix: "diagram"},
+	{
+		name:      "GapKind",
+		doc:       "The kinds of outage of a node or link.",
+		goPackage: diagramPackage,
+		goType:    "GapKind",
+	},
+	{
+		name:      "Lane",
+		doc:       "The position of a label relative to its lifeline.",
+		goPackage: diagramPackage,
+		goNames:   []string{"Before", "After", "FirstHeader", "NoLane"},
+	},
+	{
+		name:      "Dash",
+		doc:       "The dash patterns of arrows.",
+		goPackage: diagramPackage,
+		goNames:   []string{"Solid", "LongDash", "Dots", "DashDot"},
+	},
+	{
+		name:      "Head",
+		doc:       "The shapes of arrowheads.",
+		goPackage: diagramPackage,
+		goNames:   []string{"Filled", "Angle", "Double", "Bar", "Diamond"},
+	},
+	{
+		name:       "Deed",
+		doc:        "The actions that a user can apply to a run.",
+		goPackage:  scenarioPackage,
+		goType:     "Deed",
+		trimPrefix: "Deed",
+	},
+	{
+		name:       "Progress",
+		doc:        "The results of `advance`.",
+		goPackage:  wasmPackage,
+		goType:     "runStatus",
+		trimPrefix: "status",
+	},
+	{
+		name:       "LayoutFlag",
+		doc:        "The options of `layout`.",
+		goPackage:  wasmPackage,
+		goType:     "layoutFlags",
+		trimPrefix: "layout",
+	},
+	{
+		name:       "LayoutArray",
+		doc:        "The arrays of a layout.",
+		goPackage:  wasmPackage,
+		goType:     "diagramArrayID",
+		trimPrefix: "layoutArray",
+	},
+	{
+		name:       "LayoutFigure",
+		doc:        "The sizes of a layout.",
+		goPackage:  wasmPackage,
+		goType:     "layoutDimension",
+		trimPrefix: "diagram",
+	},
 }
 
 // constantBinding describes a shared constant. It is called goName in goPackage, and tsName
@@ -86,8 +135,14 @@ type keywordSet struct {
 }
 
 var keywordSets = []keywordSet{
-	{"FIRST_WORDS", "Words that begin a line.",
-		[]string{"headerKeywords", "actionKeywords", "stepPrefixKeywords", "directiveKeywords"}},
-	{"INNER_WORDS", "Keywords that appear inside a line.",
-		[]string{"nodeActionVerbs", "nodeClaimVerbs", "claimKeywords", "connectiveKeywords"}},
+	{
+		"FIRST_WORDS",
+		"Words that begin a line.",
+		[]string{"headerKeywords", "actionKeywords", "stepPrefixKeywords", "directiveKeywords"},
+	},
+	{
+		"INNER_WORDS",
+		"Keywords that appear inside a line.",
+		[]string{"nodeActionVerbs", "nodeClaimVerbs", "claimKeywords", "connectiveKeywords"},
+	},
 }

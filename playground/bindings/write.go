@@ -38,12 +38,14 @@ func generateTypeScript(root string) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	w.writeEventTemplates()
 	for _, v := range keywordSets {
 		if err := w.writeKeywordSet(v); err != nil {
 			return nil, err
 		}
 	}
+
 	for _, c := range constantBindings {
 		if err := w.writeConstant(c); err != nil {
 			return nil, err
@@ -54,6 +56,7 @@ func generateTypeScript(root string) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	return w.Bytes(), nil
 }
 
@@ -118,6 +121,7 @@ func (w *typeScriptWriter) enumMembers(e enumBinding) ([]*types.Const, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var wanted types.Type
 	if e.goType != "" {
 		t, err := w.lookupGoDecl(e.goPackage, e.goType)
@@ -126,6 +130,7 @@ func (w *typeScriptWriter) enumMembers(e enumBinding) ([]*types.Const, error) {
 		}
 		wanted = t.Type()
 	}
+
 	var found []*types.Const
 	for _, name := range p.Scope().Names() {
 		c, is := p.Scope().Lookup(name).(*types.Const)
@@ -137,6 +142,7 @@ func (w *typeScriptWriter) enumMembers(e enumBinding) ([]*types.Const, error) {
 			found = append(found, c)
 		}
 	}
+
 	slices.SortFunc(found, func(a, b *types.Const) int {
 		if e.allStringConsts {
 			return cmp.Compare(a.Pos(), b.Pos())
@@ -176,9 +182,11 @@ func (w *typeScriptWriter) writeKeywordSet(v keywordSet) error {
 	if _, err := w.load(syntaxPackage); err != nil {
 		return err
 	}
+
 	w.WriteByte('\n')
 	w.writeDocComment("", v.doc)
 	fmt.Fprintf(w, "export const %s: ReadonlySet<string> = new Set([", v.name)
+
 	var words []string
 	for _, name := range v.goVarNames {
 		if len(w.stringListVars[name]) == 0 {
@@ -187,6 +195,7 @@ func (w *typeScriptWriter) writeKeywordSet(v keywordSet) error {
 		words = append(words, w.stringListVars[name]...)
 	}
 	slices.Sort(words)
+
 	column := maxLineLength
 	for _, word := range slices.Compact(words) {
 		column += len(word) + 2
@@ -196,6 +205,7 @@ func (w *typeScriptWriter) writeKeywordSet(v keywordSet) error {
 		}
 		fmt.Fprintf(w, " %s,", word)
 	}
+
 	w.WriteString("\n]);\n")
 	return nil
 }
@@ -244,6 +254,7 @@ func (w *typeScriptWriter) writeStructArrayClass(r structArrayBinding) error {
 	if !is {
 		return fmt.Errorf("%s in %s is not a struct", r.goName, r.goPackage)
 	}
+
 	sizes := types.SizesFor("gc", w.buildContext.GOARCH)
 	size := sizes.Sizeof(s)
 	fields := make([]*types.Var, s.NumFields())
@@ -251,10 +262,12 @@ func (w *typeScriptWriter) writeStructArrayClass(r structArrayBinding) error {
 		fields[i] = s.Field(i)
 	}
 	places := sizes.Offsetsof(fields)
+
 	w.WriteByte('\n')
 	w.writeDocComment("", w.docComments[found.Pos()])
 	fmt.Fprintf(w, "export class %s {\n  static readonly bytes = %d;\n", r.tsName, size)
 	w.WriteString("  constructor(private readonly memory: DataView) {}\n")
+
 	for i, f := range fields {
 		if f.Name() == "_" {
 			continue
@@ -264,15 +277,18 @@ func (w *typeScriptWriter) writeStructArrayClass(r structArrayBinding) error {
 			return fmt.Errorf("%s.%s: %w", r.goName, f.Name(), err)
 		}
 	}
+
 	w.WriteString("}\n")
 	return nil
 }
 
 // dataViewGetters maps each field type to the DataView call that reads it in little-endian order.
 var dataViewGetters = map[types.BasicKind]string{
-	types.Int32: "this.memory.getInt32(%s, true)", types.Uint32: "this.memory.getUint32(%s, true)",
-	types.Uint16: "this.memory.getUint16(%s, true)", types.Uint8: "this.memory.getUint8(%s)",
-	types.Int64: "Number(this.memory.getBigInt64(%s, true))",
+	types.Int32:  "this.memory.getInt32(%s, true)",
+	types.Uint32: "this.memory.getUint32(%s, true)",
+	types.Uint16: "this.memory.getUint16(%s, true)",
+	types.Uint8:  "this.memory.getUint8(%s)",
+	types.Int64:  "Number(this.memory.getBigInt64(%s, true))",
 }
 
 func (w *typeScriptWriter) writeFieldAccessor(f *types.Var, size, place int64) error {

@@ -34,8 +34,12 @@ type siteAddresses struct {
 type namedAddress struct{ name, url string }
 
 func (a siteAddresses) given() (all []namedAddress) {
-	for _, n := range []namedAddress{{"public-url", a.public}, {"edge-url", a.edge},
-		{"source-url", a.source}, {"manual-url", a.manual}} {
+	for _, n := range []namedAddress{
+		{"public-url", a.public},
+		{"edge-url", a.edge},
+		{"source-url", a.source},
+		{"manual-url", a.manual},
+	} {
 		if n.url != "" {
 			all = append(all, n)
 		}

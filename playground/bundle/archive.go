@@ -18,6 +18,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 	if err := w.SetComment(sources); err != nil {
 		return err
 	}
+
 	entries, err := os.ReadDir(site)
 	if err != nil {
 		return err
@@ -28,6 +29,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 		if err != nil {
 			return err
 		}
+
 		if len(data) >= minCompressBytes {
 			name += ".br"
 			if packed := findReusableCompressedCopy(earlier, name, data); packed != nil {
@@ -36,6 +38,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 				return err
 			}
 		}
+
 		f, err := w.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Store})
 		if err != nil {
 			return err
@@ -44,6 +47,7 @@ func writeArchive(to, site, sources string, earlier fs.FS) error {
 			return err
 		}
 	}
+
 	if err := w.Close(); err != nil {
 		return err
 	}

@@ -19,8 +19,11 @@ const (
 	siteLinksMarker = "<!--site links-->"
 )
 
-var articleStyleSheets = []string{"src/ui/palette.css", "src/cluster/cluster.css",
-	"src/article/article.css"}
+var articleStyleSheets = []string{
+	"src/ui/palette.css",
+	"src/cluster/cluster.css",
+	"src/article/article.css",
+}
 
 // writeArticleScript prints the article. Its argument is the directory of the built page.
 const writeArticleScript = `import { readFileSync } from "node:fs";

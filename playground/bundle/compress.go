@@ -72,15 +72,18 @@ func compressCached(data []byte, ending string, pack func([]byte) ([]byte, error
 	if compressionCacheDir == "" || len(data) < 1<<16 {
 		return pack(data)
 	}
+
 	sum := sha256.Sum256(data)
 	path := filepath.Join(compressionCacheDir, hex.EncodeToString(sum[:16])+ending)
 	if packed, err := os.ReadFile(path); err == nil {
 		return packed, nil
 	}
+
 	packed, err := pack(data)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := os.MkdirAll(compressionCacheDir, 0o755); err != nil {
 		return nil, err
 	}
@@ -105,7 +108,9 @@ func compressBrotli(data []byte) ([]byte, error) {
 func compressBrotliUncached(data []byte) ([]byte, error) {
 	var packed bytes.Buffer
 	w := brotli.NewWriterOptions(&packed, brotli.WriterOptions{
-		Quality: brotli.BestCompression, LGWin: 24})
+		Quality: brotli.BestCompression,
+		LGWin:   24,
+	})
 	if _, err := w.Write(data); err != nil {
 		return nil, err
 	}

@@ -41,8 +41,10 @@ func main() {
 	flag.StringVar(&compressionCacheDir, "packed", "",
 		"directory that caches compressed files between builds")
 	tests := flag.String("tests", "", "only bundle the unit tests in this directory, for Node")
+
 	flag.Parse()
 	exitOnError(urls.validate())
+
 	switch {
 	case *tests != "":
 		exitOnError(bundleTests(*tests, *out))
@@ -99,6 +101,7 @@ func buildSite(source, wasm, library, out string) error {
 	if err != nil {
 		return err
 	}
+
 	files := map[string]string{
 		"index.html":   filepath.Join(source, "index.html"),
 		"icon.svg":     filepath.Join(source, "icon.svg"),
@@ -111,6 +114,7 @@ func buildSite(source, wasm, library, out string) error {
 			return err
 		}
 	}
+
 	err = joinStyleSheets(filepath.Join(out, "style.css"), source, criticalStyleSheets)
 	if err != nil {
 		return err
@@ -119,6 +123,7 @@ func buildSite(source, wasm, library, out string) error {
 	if err != nil {
 		return err
 	}
+
 	if err := writeOpening(source, wasm, out); err != nil {
 		return err
 	}
@@ -134,11 +139,13 @@ func buildSite(source, wasm, library, out string) error {
 	if err := writeLicenses(bundled, out); err != nil {
 		return err
 	}
+
 	// A static site has no nodes. A node overrides this file with its own list.
 	none := []byte("{\"nodes\":[]}\n")
 	if err := os.WriteFile(filepath.Join(out, "cluster.json"), none, 0o644); err != nil {
 		return err
 	}
+
 	head, err := preloadLinks(out)
 	if err != nil {
 		return err
@@ -149,14 +156,18 @@ func buildSite(source, wasm, library, out string) error {
 
 // criticalStyleSheets are the style sheets that the first render needs, in the order of their
 // cascade.
-var criticalStyleSheets = []string{"src/ui/palette.css", "style.css", "panels.css",
-	"src/shell/stage.css", "src/ui/navigation.css"}
+var criticalStyleSheets = []string{
+	"src/ui/palette.css", "style.css", "panels.css",
+	"src/shell/stage.css", "src/ui/navigation.css",
+}
 
 // deferredStyleSheets are fetched together with the code of the views that they style.
-var deferredStyleSheets = []string{"src/shell/deferred.css", "src/cluster/cluster.css",
+var deferredStyleSheets = []string{
+	"src/shell/deferred.css", "src/cluster/cluster.css",
 	"src/learn/lesson.css", "src/play/play.css", "src/play/overlays.css", "src/live/live.css",
 	"src/live/overview.css", "src/learn/ballot-exercise.css", "src/learn/lesson-slide.css",
-	"src/learn/lesson-figure.css", "src/shell/reading.css"}
+	"src/learn/lesson-figure.css", "src/shell/reading.css",
+}
 
 // joinStyleSheets concatenates and minifies the named style sheets in dir, and writes the result.
 func joinStyleSheets(to, dir string, names []string) error {
@@ -169,7 +180,9 @@ func joinStyleSheets(to, dir string, names []string) error {
 		all = append(all, part...)
 	}
 	sheet := api.Transform(string(all), api.TransformOptions{
-		Loader: api.LoaderCSS, MinifyWhitespace: true, LegalComments: api.LegalCommentsNone,
+		Loader:           api.LoaderCSS,
+		MinifyWhitespace: true,
+		LegalComments:    api.LegalCommentsNone,
 	})
 	if len(sheet.Errors) > 0 {
 		text := api.FormatMessages(sheet.Errors, api.FormatMessagesOptions{})
@@ -205,17 +218,22 @@ func bundleScripts(source, out string) ([]string, error) {
 }
 
 // esbuildTextLoaders lists the kinds of file that a script can import as a string.
-var esbuildTextLoaders = map[string]api.Loader{".synod": api.LoaderText, ".css": api.LoaderText,
-	".md": api.LoaderText}
+var esbuildTextLoaders = map[string]api.Loader{
+	".synod": api.LoaderText,
+	".css":   api.LoaderText,
+	".md":    api.LoaderText,
+}
 
 var indentPattern = regexp.MustCompile(`\n[ \t]+`)
 
 // commonModules are small modules that every screen needs. Esbuild would give each its own chunk,
 // because different lazy features import them, and many small files compress badly. They get one
 // chunk by importing each other, so none may use another's exports while it is being evaluated.
-var commonModules = []string{"diagram/theme.ts", "engine/core.ts", "engine/cores.ts",
+var commonModules = []string{
+	"diagram/theme.ts", "engine/core.ts", "engine/cores.ts",
 	"engine/link.ts", "engine/load.ts", "engine/site.ts", "state/screens.ts", "state/served-by.ts",
-	"ui/icons.ts", "ui/navigation.ts", "ui/styles.ts"}
+	"ui/icons.ts", "ui/navigation.ts", "ui/styles.ts",
+}
 
 // setUpEsbuildShrink is an esbuild plugin that joins commonModules, and strips the indentation from
 // the page's sources. Leading white space is never significant in their HTML templates.
@@ -244,10 +262,16 @@ func bundleTests(dir, out string) error {
 		return err
 	}
 	_, err = runEsbuild(api.BuildOptions{
-		EntryPoints: tests, Outdir: out, Bundle: true, Write: true, Format: api.FormatESModule,
-		Loader:   esbuildTextLoaders,
-		Platform: api.PlatformNode, OutExtension: map[string]string{".js": ".mjs"},
-		Sourcemap: api.SourceMapInline, LogLevel: api.LogLevelSilent,
+		EntryPoints:  tests,
+		Outdir:       out,
+		Bundle:       true,
+		Write:        true,
+		Format:       api.FormatESModule,
+		Loader:       esbuildTextLoaders,
+		Platform:     api.PlatformNode,
+		OutExtension: map[string]string{".js": ".mjs"},
+		Sourcemap:    api.SourceMapInline,
+		LogLevel:     api.LogLevelSilent,
 	})
 	return err
 }

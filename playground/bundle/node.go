@@ -17,15 +17,22 @@ func runInNode(source, script, argument string) ([]byte, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
+
 	bundled := filepath.Join(dir, "script.mjs")
 	_, err = runEsbuild(api.BuildOptions{
-		Stdin:   &api.StdinOptions{Contents: script, ResolveDir: source},
-		Outfile: bundled, Bundle: true, Write: true, Format: api.FormatESModule,
-		Platform: api.PlatformNode, Loader: esbuildTextLoaders, LogLevel: api.LogLevelSilent,
+		Stdin:    &api.StdinOptions{Contents: script, ResolveDir: source},
+		Outfile:  bundled,
+		Bundle:   true,
+		Write:    true,
+		Format:   api.FormatESModule,
+		Platform: api.PlatformNode,
+		Loader:   esbuildTextLoaders,
+		LogLevel: api.LogLevelSilent,
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	var stderr bytes.Buffer
 	node := exec.Command("node", bundled, argument)
 	node.Stderr = &stderr

@@ -25,9 +25,14 @@ const (
 
 // webAppManifest is the web app manifest, which lets a browser install the page.
 var webAppManifest = map[string]any{
-	"name": "Synod", "short_name": "Synod", "start_url": "./", "scope": "./",
-	"description": "Paxos that you can see, share and run.",
-	"display":     "standalone", "background_color": "#f7f5f1", "theme_color": "#f7f5f1",
+	"name":             "Synod",
+	"short_name":       "Synod",
+	"start_url":        "./",
+	"scope":            "./",
+	"description":      "Paxos that you can see, share and run.",
+	"display":          "standalone",
+	"background_color": "#f7f5f1",
+	"theme_color":      "#f7f5f1",
 	"icons": []map[string]string{
 		{"src": "icon.svg", "type": "image/svg+xml", "sizes": "any"},
 		{"src": "icon.png", "type": "image/png", "sizes": "512x512", "purpose": "any maskable"},
@@ -42,9 +47,11 @@ func unpackArchive(archive, out string) error {
 		return err
 	}
 	defer files.Close()
+
 	if err := makeEmptyDir(out); err != nil {
 		return err
 	}
+
 	for _, f := range files.File {
 		r, err := f.Open()
 		if err != nil {
@@ -54,10 +61,12 @@ func unpackArchive(archive, out string) error {
 		if err != nil {
 			return err
 		}
+
 		path := filepath.Join(out, filepath.Base(f.Name))
 		if err := os.WriteFile(path, data, 0o644); err != nil {
 			return err
 		}
+
 		plain, packed := strings.CutSuffix(path, ".br")
 		if !packed {
 			continue
@@ -69,6 +78,7 @@ func unpackArchive(archive, out string) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -82,16 +92,19 @@ func prepareStaticHosting(out, source string, urls siteAddresses) error {
 	if err := addAddressesToArticle(out, urls); err != nil {
 		return err
 	}
+
 	version, err := addVersionToIndexHTML(out, head)
 	if err != nil {
 		return err
 	}
+
 	if err := compressAll(out); err != nil {
 		return err
 	}
 	if err := writePrecacheList(out, version); err != nil {
 		return err
 	}
+
 	// The pictures come last, because only other sites show them, and nobody needs them offline.
 	for _, name := range []string{previewFile, articlePreviewFile} {
 		if err := copyFile(filepath.Join(out, name), filepath.Join(source, name)); err != nil {
@@ -169,6 +182,7 @@ func writePrecacheList(out, version string) error {
 	if err != nil {
 		return err
 	}
+
 	type file struct {
 		Sum    string `json:"sum"`
 		Packed bool   `json:"packed"`
@@ -184,6 +198,7 @@ func writePrecacheList(out, version string) error {
 	if err != nil {
 		return err
 	}
+
 	path := filepath.Join(out, serviceWorkerFile)
 	script, err := os.ReadFile(path)
 	if err != nil {

@@ -47,10 +47,12 @@ func (pl *parsedLesson) checkPage(p *pageSource) {
 	if plain == nil {
 		return
 	}
+
 	pl.checkNodeAndVarNames(p, plain)
 	if p.isExercise() {
 		return
 	}
+
 	if p.Goal == "" {
 		pl.addError(p.headingLine, "the page needs a `Goal:` that says what has happened")
 	}
@@ -58,11 +60,13 @@ func (pl *parsedLesson) checkPage(p *pageSource) {
 		pl.addError(p.lineByField["run"], missingOpenHereMessage+", after at least one event")
 		return
 	}
+
 	if p.Deed == "" {
 		pl.checkRunOutcome(plain, p.lineByField["run"], "this does not hold")
 	} else {
 		pl.checkExerciseSolution(p, plain)
 	}
+
 	for _, watch := range p.answerScripts {
 		if len(watch) == 0 {
 			continue
@@ -80,6 +84,7 @@ func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun)
 			"the goal is met without this move; add an `expect` line that needs it")
 		return
 	}
+
 	s, err := p.mainScript.withStudentAction(move, plain.firstShownEvent)
 	if err != nil {
 		pl.reportScriptErrors(scenarioScript{move}, err)
@@ -89,12 +94,14 @@ func (pl *parsedLesson) checkExerciseSolution(p *pageSource, plain *finishedRun)
 	if moved == nil {
 		return
 	}
+
 	for _, skipped := range moved.Verdict().Skipped {
 		if s.lessonLineOf(scenario.Pos{Line: skipped.Line}) == move.number {
 			pl.addError(move.number, "this move is impossible at `open here`: "+skipped.Reason)
 			return
 		}
 	}
+
 	pl.checkRunOutcome(moved, p.lineByField["run"], "this does not hold after the move")
 	if len(moved.unmetExpectations()) == 0 {
 		pl.checkAlternativeSolutions(p, plain, moved)
@@ -158,6 +165,7 @@ func (pl *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
 	if pl.simStepsUsed > maxSimStepsPerLesson {
 		return nil, errLessonTooLong
 	}
+
 	f, err := scenario.Parse("", s.text(), scenario.Known())
 	if err != nil {
 		return nil, err
@@ -166,10 +174,12 @@ func (pl *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	run, err := scenario.Begin(expanded, scenario.Setup{Rows: true})
 	if err != nil {
 		return nil, err
 	}
+
 	over := run.Advance(maxSimStepsPerRun)
 	pl.simStepsUsed += len(s) + max(len(run.Log.Records), run.World.Events)
 	if !over {
@@ -178,6 +188,7 @@ func (pl *parsedLesson) simulate(s scenarioScript) (*finishedRun, error) {
 	if err := run.Err(); err != nil {
 		return nil, err
 	}
+
 	r := &finishedRun{run, s, run.OpenAt}
 	// As in the playground, a note directly after `open here` is the caption of that moment.
 	if rest := run.Log.Records[r.firstShownEvent+1:]; r.firstShownEvent >= 0 && len(rest) > 0 {

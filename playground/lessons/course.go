@@ -67,6 +67,7 @@ func linkMergedPages(paths []Path) error {
 			byAddress[path.Name+"."+page.Name] = &path.Pages[j]
 		}
 	}
+
 	for _, m := range mergedPages {
 		name, _, _ := strings.Cut(m[0], ".")
 		page := byAddress[m[1]]
@@ -75,12 +76,14 @@ func linkMergedPages(paths []Path) error {
 		}
 		page.Replaces = append(page.Replaces, m[0])
 	}
+
 	for _, page := range byAddress {
 		for _, address := range page.Replaces {
 			name, part, _ := strings.Cut(address, ".")
 			byName[name].merged[part] = *page
 		}
 	}
+
 	return nil
 }
 

@@ -58,6 +58,7 @@ func writePageJSON(w *trace.JSONWriter, p *Page) {
 	w.String("goal", p.Goal)
 	w.String("run", p.Run)
 	w.String("deed", p.Deed)
+
 	if len(p.Numbers) > 0 {
 		w.Open("numbers", '[')
 		for _, n := range p.Numbers {
@@ -65,9 +66,11 @@ func writePageJSON(w *trace.JSONWriter, p *Page) {
 		}
 		w.Close(']')
 	}
+
 	writeListUnlessEmpty(w, "rows", p.Rows)
 	writeListUnlessEmpty(w, "show", p.Show)
 	writeListUnlessEmpty(w, "hidden", p.Hidden)
+
 	if len(p.Rules) > 0 {
 		w.Open("rules", '[')
 		for _, r := range p.Rules {
@@ -79,6 +82,7 @@ func writePageJSON(w *trace.JSONWriter, p *Page) {
 		}
 		w.Close(']')
 	}
+
 	if p.Question != nil {
 		writeQuestionJSON(w, p.Question)
 	}

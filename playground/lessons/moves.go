@@ -9,10 +9,16 @@ import (
 
 // The actions that the menus of a lesson's picture offer.
 var (
-	messageMenuActions = []scenario.Deed{scenario.DeedLose, scenario.DeedDuplicate,
-		scenario.DeedHold, scenario.DeedDeliver}
-	nodeMenuActions = []scenario.Deed{scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
-		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead}
+	messageMenuActions = []scenario.Deed{
+		scenario.DeedLose,
+		scenario.DeedDuplicate,
+		scenario.DeedHold,
+		scenario.DeedDeliver,
+	}
+	nodeMenuActions = []scenario.Deed{
+		scenario.DeedCrash, scenario.DeedRestart, scenario.DeedWipe,
+		scenario.DeedPause, scenario.DeedResume, scenario.DeedLead,
+	}
 )
 
 // checkAlternativeSolutions tries every move that a learner can make in place of the page's own.

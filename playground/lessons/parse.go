@@ -77,6 +77,7 @@ func parseLesson(text string, inCourse bool) *parsedLesson {
 		d.errors = asScenarioErrors(err)
 		return d
 	}
+
 	sections := splitAtPageHeadings(text)
 	if len(sections) == 1 {
 		d.addError(1, "the lesson has no page; begin one with a heading such as `## Its title`")
@@ -85,6 +86,7 @@ func parseLesson(text string, inCourse bool) *parsedLesson {
 		d.addError(sections[maxPages+1][0].number, "a lesson can have at most 40 pages")
 		return d
 	}
+
 	title, about, _ := strings.Cut(strings.TrimSpace(scenarioScript(sections[0]).text()), "\n")
 	d.title, d.description = strings.TrimPrefix(title, "# "), joinLines(about)
 	for _, section := range sections[1:] {
@@ -111,6 +113,7 @@ func (pl *parsedLesson) parsePage(lines []sourceLine) {
 	p := &pageSource{headingLine: lines[0].number, lineByField: map[string]int{}}
 	p.Title = joinLines(strings.TrimPrefix(lines[0].text, "## "))
 	p.Name = cmp.Or(slugFromTitle(p.Title), "page-"+strconv.Itoa(len(pl.pages)+1))
+
 	earlier := len(pl.errors)
 	for rest := lines[1:]; len(rest) > 0; {
 		switch {
@@ -130,6 +133,7 @@ func (pl *parsedLesson) parsePage(lines []sourceLine) {
 			rest = rest[end:]
 		}
 	}
+
 	// A part that could not be read would be reported again as missing.
 	if len(pl.errors) == earlier {
 		pl.validatePage(p)
@@ -137,6 +141,7 @@ func (pl *parsedLesson) parsePage(lines []sourceLine) {
 	if len(pl.errors) == earlier {
 		pl.assemblePageScenarios(p)
 	}
+
 	pl.pages = append(pl.pages, p)
 }
 
@@ -189,6 +194,7 @@ func (pl *parsedLesson) validatePage(p *pageSource) {
 			"a name begins with a letter, and has only small letters, "+
 				"digits and hyphens")
 	}
+
 	if len(p.mainScript) == 0 {
 		pl.addError(p.headingLine, "the page needs a `run` block")
 	}
@@ -198,10 +204,12 @@ func (pl *parsedLesson) validatePage(p *pageSource) {
 	} else if p.Question == nil && p.Deed == "" && !p.isExercise() {
 		pl.addError(p.headingLine, "the page needs a question or a move")
 	}
+
 	isRight := func(a Answer) bool { return a.Right }
 	if p.Question != nil && !slices.ContainsFunc(p.Question.Answers, isRight) {
 		pl.addError(p.lineByField["question"], "the question has no `Right:` answer")
 	}
+
 	for _, earlier := range pl.pages {
 		if earlier.Title == p.Title {
 			pl.addError(p.headingLine, "an earlier page has the same title")

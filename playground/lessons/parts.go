@@ -7,8 +7,10 @@ import (
 )
 
 // paragraphLabels are the words that give a paragraph its meaning, when a colon follows them.
-var paragraphLabels = []string{"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
-	"Goal", "So", "Rows", "Show", "Hidden"}
+var paragraphLabels = []string{
+	"Name", "Numbers", "Predict", "Choose", "Right", "Wrong", "Do",
+	"Goal", "So", "Rows", "Show", "Hidden",
+}
 
 // showOptions are the words that may follow `Show:`.
 var showOptions = []string{"ballots", "algorithm", "exercise", "puzzle", "diagrams"}

@@ -50,15 +50,18 @@ func (pl *parsedLesson) assemblePageScenarios(p *pageSource) {
 		about, _, _ = strings.Cut(p.Say, "\n")
 		about = strings.ReplaceAll(strings.ReplaceAll(about, "*", ""), "`", "")
 	}
+
 	// In a scenario, a number sign would begin a comment.
 	title := strings.ReplaceAll(p.Title, "#", "♯")
 	head := scenarioScript{{p.headingLine, "title " + title}, {p.headingLine, "about " + about}}
+
 	// The scenario for a wrong answer starts with the page's scenario up to `open here`.
 	past := p.mainScript[:1+slices.IndexFunc(p.mainScript, isOpenHereLine)]
 	p.mainScript, p.Run = pl.assembleScenario(head, p.mainScript)
 	if p.Run == "" {
 		return
 	}
+
 	for i, watch := range p.answerScripts {
 		if len(watch) == 0 {
 			continue
@@ -67,6 +70,7 @@ func (pl *parsedLesson) assemblePageScenarios(p *pageSource) {
 			pl.addError(p.lineByField["run"], missingOpenHereMessage)
 			return
 		}
+
 		start := slices.Concat(head, past)
 		if slices.ContainsFunc(watch, isOpenHereLine) { // the answer needs a different past
 			start = head

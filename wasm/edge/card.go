@@ -30,6 +30,7 @@ const (
 func (t *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 	var d diagram.Diagram
 	d.Layout(t.events, &t.layoutOptions)
+
 	sheet := t.svgOptions
 	sheet.Theme, sheet.Link = diagram.ThemeLight, ""
 	sheet.Title, sheet.About = truncateForPreview(sheet.Title), truncateForPreview(sheet.About)
@@ -44,6 +45,7 @@ func (t *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 		sheet.From, _ = slices.BinarySearch(d.Head, end-previewTimeAxisPx)
 		sheet.Max = sheet.To
 	}
+
 	for {
 		if sheet.To > 0 {
 			d.Arrows = clipMessageArrows(d.Arrows, d.X[sheet.From], d.Head[sheet.To-1])

@@ -84,6 +84,7 @@ func diagramFromScenario(l link.Link, words string) (*traceDiagram, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Stop before the searches, because they add no events to the diagram.
 	for !r.Ended() && !r.Searching() {
 		r.Advance(256)
@@ -95,9 +96,15 @@ func diagramFromScenario(l link.Link, words string) (*traceDiagram, error) {
 	if err := r.Err(); err != nil {
 		return nil, err
 	}
+
 	isVariation := links.CorrectHeading(&r.Scenario.Header, l.Text, l.View.HasControl)
-	p := &traceDiagram{events: r.Log, svgOptions: *r.Picture(""), firstShownEvent: r.OpenAt,
-		layoutOptions: diagram.Options{Words: r.Words(words), Beats: r.Beats()}}
+	p := &traceDiagram{
+		events:          r.Log,
+		svgOptions:      *r.Picture(""),
+		firstShownEvent: r.OpenAt,
+		layoutOptions:   diagram.Options{Words: r.Words(words), Beats: r.Beats()},
+	}
+
 	p.svgOptions.Title = cmp.Or(p.svgOptions.Title, "A run of "+r.Protocol.Name)
 	p.svgOptions.About = cmp.Or(p.svgOptions.About, p.summary())
 	if isVariation {
@@ -110,6 +117,7 @@ func diagramFromScenario(l link.Link, words string) (*traceDiagram, error) {
 		p.svgOptions.About = "This scenario ran differently when the link was made. " +
 			p.svgOptions.About
 	}
+
 	return p, nil
 }
 
@@ -144,8 +152,14 @@ func diagramFromTrace(l link.Link, words string) (*traceDiagram, error) {
 	if len(r.Log.Records) == 0 {
 		return nil, errors.New("link: the trace has no events; each line must be a JSON object")
 	}
-	p := &traceDiagram{events: r.Log, firstShownEvent: -1, layoutOptions: diagram.Options{
-		Words: scenario.WordsOfTrace(r, words), Beats: scenario.BeatsOfTrace(r)}}
+	p := &traceDiagram{
+		events:          r.Log,
+		firstShownEvent: -1,
+		layoutOptions: diagram.Options{
+			Words: scenario.WordsOfTrace(r, words),
+			Beats: scenario.BeatsOfTrace(r),
+		},
+	}
 	p.svgOptions.Title, p.svgOptions.About = "A recorded run", p.summary()
 	return p, nil
 }

@@ -43,6 +43,7 @@ func newHTTPHandler(run func(text string) (out []byte, ran bool), playground str
 	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) {
 		writeResponse(w, http.StatusOK, jsonContentType, []byte("{\"ok\":true}\n"))
 	})
+
 	mux.HandleFunc("POST /run", func(w http.ResponseWriter, r *http.Request) {
 		text, status, wrong := scenarioFromRequest(r)
 		if wrong != "" {
@@ -57,9 +58,11 @@ func newHTTPHandler(run func(text string) (out []byte, ran bool), playground str
 		writeResponse(w, http.StatusOK, jsonContentType, out)
 	})
 	mux.HandleFunc("POST /draw", serveDiagramFromBody)
+
 	v := previewServer{playground}
 	mux.HandleFunc("GET /d/{link...}", v.playgroundLinkHandler(v.serveDiagram))
 	mux.HandleFunc("GET /r/{link...}", v.playgroundLinkHandler(v.servePage))
+
 	return withPanicRecovery(mux)
 }
 

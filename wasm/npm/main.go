@@ -47,6 +47,7 @@ func buildPackage(root, out string) (tarball string, err error) {
 		return "", err
 	}
 	defer os.RemoveAll(stage)
+
 	pages, err := compileWasm(root, "wasm/synod", filepath.Join(stage, "synod.wasm"))
 	if err != nil {
 		return "", err
@@ -55,14 +56,18 @@ func buildPackage(root, out string) (tarball string, err error) {
 	if err != nil {
 		return "", err
 	}
-	constants := map[string]string{"INITIAL_PAGES": fmt.Sprint(pages),
-		"REPLICA_PAGES": fmt.Sprint(replicaPages)}
+
+	constants := map[string]string{
+		"INITIAL_PAGES": fmt.Sprint(pages),
+		"REPLICA_PAGES": fmt.Sprint(replicaPages),
+	}
 	if err := errors.Join(bundleEntryPoints(filepath.Join(root, "wasm/npm/src"), stage, constants),
 		copyStaticFiles(root, stage), writeLicenseNotice(root, stage),
 		buildWitnessWorker(root, filepath.Join(stage, "witness")),
 		os.MkdirAll(out, 0o755)); err != nil {
 		return "", err
 	}
+
 	name, err := commandOutput(out, "npm", "pack", "--offline", "--no-update-notifier", stage)
 	return filepath.Join(out, name), err
 }
@@ -70,20 +75,33 @@ func buildPackage(root, out string) (tarball string, err error) {
 // bundleEntryPoints bundles the entry points in the directory src.
 func bundleEntryPoints(src, stage string, constants map[string]string) error {
 	// Only in workerd does Replicated extend Cloudflare's own class.
-	baseClass := api.Plugin{Name: "base class", Setup: func(build api.PluginBuild) {
-		build.OnResolve(api.OnResolveOptions{Filter: `^\./base$`},
-			func(api.OnResolveArgs) (api.OnResolveResult, error) {
-				return api.OnResolveResult{Path: "cloudflare:workers", External: true}, nil
-			})
-	}}
+	baseClass := api.Plugin{
+		Name: "base class",
+		Setup: func(build api.PluginBuild) {
+			build.OnResolve(api.OnResolveOptions{Filter: `^\./base$`},
+				func(api.OnResolveArgs) (api.OnResolveResult, error) {
+					return api.OnResolveResult{Path: "cloudflare:workers", External: true}, nil
+				})
+		},
+	}
+
 	return errors.Join(
-		runEsbuild(api.BuildOptions{EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
-			Outdir: stage, Define: constants, External: []string{packageName, "node:*"}}),
+		runEsbuild(api.BuildOptions{
+			EntryPoints: []string{src + "/synod.ts", src + "/testing.ts"},
+			Outdir:      stage,
+			Define:      constants,
+			External:    []string{packageName, "node:*"},
+		}),
 		// These two share a chunk, so that a Worker that imports both has each class only once.
 		runEsbuild(api.BuildOptions{
 			EntryPoints: []string{src + "/workerd.ts", src + "/workerd-replicated.ts"},
-			Outdir:      stage, Define: constants, External: []string{"*.wasm"},
-			Splitting: true, ChunkNames: "workerd-shared", Plugins: []api.Plugin{baseClass}}))
+			Outdir:      stage,
+			Define:      constants,
+			External:    []string{"*.wasm"},
+			Splitting:   true,
+			ChunkNames:  "workerd-shared",
+			Plugins:     []api.Plugin{baseClass},
+		}))
 }
 
 // compileWasm compiles the program in dir to file, and rewrites it to import its memory. It returns

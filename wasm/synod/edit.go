@@ -127,6 +127,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 		(session.externalTrace == nil || len(session.externalTrace.Log.Records) == 0) {
 		return // an external trace's labels depend on its source, which its first event reveals
 	}
+
 	words := flags >> layoutFlagsNotationShift & 255
 	if words != session.notationIndex || session.diagramOptions.Words == nil {
 		session.notationIndex = words
@@ -137,6 +138,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 		session.diagramOptions.Words = messageLabels(vocabulary)
 		session.diagram.Reset()
 	}
+
 	session.diagramOptions.RowHeight = int32(rowHeight)
 	session.diagramOptions.Vertical = layoutFlags(flags)&layoutVertical != 0
 	session.diagramOptions.NoLabels = layoutFlags(flags)&layoutNoLabels != 0
@@ -147,6 +149,7 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 	case layoutFlags(flags)&layoutMessages != 0:
 		session.diagramOptions.Detail = diagram.Messages
 	}
+
 	session.diagram.Layout(displayedTrace(), &session.diagramOptions)
 }
 
@@ -191,6 +194,7 @@ func diagramArrayAddressAndSize(i diagramArrayID) (unsafe.Pointer, int) {
 	case layoutArrayFoldHeartbeats:
 		return sliceAddressAndSize(d.FoldBeats)
 	}
+
 	texts, ends := d.Labels.Table()
 	switch i {
 	case layoutArrayLabels:
@@ -245,8 +249,11 @@ func exportDiagramSVG(n uint32) uint32 {
 		return setErrorResult(notFoundError("no run is open"))
 	}
 	var d diagram.Diagram
-	options := diagram.Options{Words: session.diagramOptions.Words,
-		Detail: session.diagramOptions.Detail, Beats: session.diagramOptions.Beats}
+	options := diagram.Options{
+		Words:  session.diagramOptions.Words,
+		Detail: session.diagramOptions.Detail,
+		Beats:  session.diagramOptions.Beats,
+	}
 	if options.Words == nil {
 		options.Words = messageLabels("")
 	}

@@ -142,6 +142,7 @@ func describeExternalTrace(dst []byte, r *trace.Reader) []byte {
 	w.Int("seed", 0)
 	w.String("words", protocols.Vocabularies[0])
 	w.Int("openAt", -1)
+
 	w.Open("nodes", '[')
 	for _, name := range r.Log.Nodes {
 		w.Open("", '{')
@@ -151,6 +152,7 @@ func describeExternalTrace(dst []byte, r *trace.Reader) []byte {
 		w.Close('}')
 	}
 	w.Close(']')
+
 	vocabularies := protocols.Vocabularies
 	if r.FromNodes() {
 		vocabularies = nil
@@ -158,6 +160,7 @@ func describeExternalTrace(dst []byte, r *trace.Reader) []byte {
 	w.Strings("vocabularies", vocabularies)
 	w.Open("tables", '{')
 	w.Close('}')
+
 	w.Open("rows", '[')
 	for _, name := range trace.RowNames {
 		w.Open("", '{')
@@ -170,6 +173,7 @@ func describeExternalTrace(dst []byte, r *trace.Reader) []byte {
 		w.Close('}')
 	}
 	w.Close(']')
+
 	w.Int("initial", int64(r.Initial))
 	w.Int("part", r.Part())
 	w.Int("skipped", int64(r.Skipped))

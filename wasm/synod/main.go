@@ -125,6 +125,7 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	spare := session.simulation // the new run and diagram reuse the memory of the old ones
 	session.diagram.Reset()
 	session.displayedRunState = displayedRunState{diagram: session.diagram}
+
 	f, err := scenario.Parse("", inputText(n), scenario.Known())
 	if err != nil {
 		return setErrorResult(err)
@@ -132,6 +133,7 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	if c < 0 || int(c) >= f.CaseCount() || run < 0 || int(run) >= f.RunsOf(int(c)) {
 		return setErrorResult(notFoundError("the scenario has no such case or run"))
 	}
+
 	s, err := f.Expand(int(c), int(run))
 	if err != nil {
 		return setErrorResult(err)
@@ -139,15 +141,22 @@ func startSimulation(n uint32, c, run, control, states int32) uint32 {
 	if control < 0 || int(control) > len(s.Controls) {
 		return setErrorResult(notFoundError("the scenario has no such control"))
 	}
+
 	finals, err := finalStatesToCompareWith(f, int(c))
 	if err != nil {
 		return setErrorResult(err)
 	}
-	setup := scenario.Setup{Control: int(control), Rows: true, Finals: finals, Spare: spare,
-		Search: scenario.Bounds{States: int(states)}}
+	setup := scenario.Setup{
+		Control: int(control),
+		Rows:    true,
+		Finals:  finals,
+		Spare:   spare,
+		Search:  scenario.Bounds{States: int(states)},
+	}
 	if session.simulation, err = scenario.Begin(s, setup); err != nil {
 		return setErrorResult(err)
 	}
+
 	session.stepByStepTimeline = scene.OfSteps(session.simulation)
 	return 1
 }
@@ -303,13 +312,19 @@ func runVerdictJSON() uint32 {
 		session.out = v.AppendJSON(session.out[:0])
 		return 1
 	}
+
 	if session.simulation == nil {
 		return setErrorResult(notFoundError("no run is open"))
 	}
+
 	first := session.simulation.Verdict()
 	title := session.simulation.Scenario.Header.Title
-	v := scenario.Verdict{Title: title, First: first, Passed: first.Passed,
-		Warnings: session.simulation.Warnings()}
+	v := scenario.Verdict{
+		Title:    title,
+		First:    first,
+		Passed:   first.Passed,
+		Warnings: session.simulation.Warnings(),
+	}
 	session.out = v.AppendJSON(session.out[:0])
 	return 1
 }

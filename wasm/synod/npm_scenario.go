@@ -64,12 +64,14 @@ func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 	if err != nil {
 		return setErrorResult(err)
 	}
+
 	bounds := scenario.Bounds{States: int(states), Bytes: int(bytes), Actors: actors}
 	if symmetry {
 		bounds.Fold = func(m *explore.Soup) scenario.Folded {
 			return explore.NewFold(m, true, true)
 		}
 	}
+
 	// RunFile blocks until all runs have ended. Run it as a coroutine, so that control can return
 	// to JavaScript between slices.
 	resumeScenarioCoroutine, _ = iter.Pull(func(yield func(runStatus) bool) {
@@ -78,6 +80,7 @@ func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 			for yield(statusRunning) && !r.Advance(eventsPerYield) {
 			}
 		}
+
 		v, err := scenario.RunFile(f, scenario.Choice{Case: name, Search: bounds, Advance: advance})
 		session.simulation = nil
 		if err != nil {
@@ -88,6 +91,7 @@ func openScenarioFile(n, states, bytes uint32, actors, symmetry bool) uint32 {
 		session.out = v.AppendJSON(session.out[:0])
 		yield(statusEnded)
 	})
+
 	return 1
 }
 
@@ -124,8 +128,12 @@ func runAndRenderSVG(
 	n, theme, detail uint32, spacing, from, to int32, vertical, heading bool,
 ) uint32 {
 	words, url, _ := strings.Cut(inputText(n), "\x00")
-	options := diagram.Options{RowHeight: spacing, Vertical: vertical,
-		Detail: [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail]}
+	options := diagram.Options{
+		RowHeight: spacing,
+		Vertical:  vertical,
+		Detail:    [...]diagram.Detail{diagram.All, diagram.Messages, diagram.Story}[detail],
+	}
+
 	picture := &diagram.SVG{Title: "A recorded run", Link: url}
 	if r := session.simulation; r == nil {
 		options.Words = scenario.WordsOfTrace(session.externalTrace, words)
@@ -139,6 +147,7 @@ func runAndRenderSVG(
 		}
 		options.Words, options.Beats, picture = r.Words(words), r.Beats(), r.Picture(url)
 	}
+
 	if len(currentTrace().Records) == 0 && session.simulation == nil {
 		return setErrorResult(
 			notFoundError("the trace has no events; each line must be a JSON object"))
@@ -146,6 +155,7 @@ func runAndRenderSVG(
 	if from > 0 && int(from) >= len(currentTrace().Records) {
 		return setErrorResult(notFoundError("the option `from` is past the last event of the run"))
 	}
+
 	if options.Detail == diagram.All {
 		options.Beats = 0
 	}

@@ -79,6 +79,7 @@ func (r *recordingConverter) addTraceEvents(at paxos.Time, in *paxos.Message, ou
 	replica := r.replayer.Replica()
 	r.nodeName = nodeName(replica.Node())
 	now := r.advanceClock(at)
+
 	kept := r.eventsAwaitingSync[:0]
 	for _, h := range r.eventsAwaitingSync {
 		if h.lsn > replica.Durable() {
@@ -89,16 +90,19 @@ func (r *recordingConverter) addTraceEvents(at paxos.Time, in *paxos.Message, ou
 		session.externalTrace.Tell(h.event, r.nodeName, "", "", "", h.entryLabel)
 	}
 	r.eventsAwaitingSync = kept
+
 	if in != nil {
 		r.addMessageEvents(in, now-messageDelayMicros, now)
 		return
 	}
+
 	for i := range out.Send {
 		r.addMessageEvents(&out.Send[i], now, now+messageDelayMicros)
 	}
 	for i := range out.Write {
 		r.holdEventsUntilDurable(&out.Write[i])
 	}
+
 	for i := range out.Chosen {
 		if !r.shouldDrawCommand(i) {
 			break
@@ -106,6 +110,7 @@ func (r *recordingConverter) addTraceEvents(at paxos.Time, in *paxos.Message, ou
 		x := newTraceEvent(trace.Chosen, now, 0, out.First+paxos.Slot(i))
 		session.externalTrace.Tell(x, r.nodeName, "", "", "", r.entryLabel(&out.Chosen[i]))
 	}
+
 	if leads := replica.Role() == paxos.Leader; leads != r.isLeader {
 		r.isLeader = leads
 		kind := trace.StepDown
@@ -125,8 +130,10 @@ func (r *recordingConverter) advanceClock(at paxos.Time) int64 {
 	if c.Images == 0 {
 		return recordingStartMicros + int64(at)/1000
 	}
+
 	session.externalTrace.Whole = true
 	now := c.Epoch + int64(at)/1000
+
 	if c.Different > r.replayer.Foreign().Different && !r.replayDiverged {
 		r.replayDiverged = true
 		var w trace.JSONWriter
@@ -139,11 +146,13 @@ func (r *recordingConverter) advanceClock(at paxos.Time) int64 {
 		w.Close('}')
 		session.externalTrace.Take(append(w.Buf, '\n'))
 	}
+
 	if r.incarnationStart != 0 && r.incarnationStart != c.Epoch {
 		r.addNodeEvent(trace.Crash, r.lastEventTime)
 		r.addNodeEvent(trace.Restart, now)
 		r.eventsAwaitingSync, r.isLeader = nil, false
 	}
+
 	if now/1e6 != r.lastEventTime/1e6 {
 		r.eventsThisSecond = 0
 	}

@@ -65,6 +65,7 @@ func (p *TwoPhase) Next(state []uint64, emit func(explore.Action, []uint64)) {
 			change(5, 1+i, manager&^3|managerAborted)
 		}
 	}
+
 	if undecided && ready == p.Managers {
 		change(6, 0, managerCommitted|commitSentBit)
 	}

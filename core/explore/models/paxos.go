@@ -209,6 +209,7 @@ func (p *Paxos) restartAcceptor(state []uint64, a int) {
 	if state[0]>>60 == 0 {
 		return
 	}
+
 	promise, ballot, value := decodeAcceptorState(state[1+a])
 	switch p.Defect {
 	case LosePromise:
@@ -220,6 +221,7 @@ func (p *Paxos) restartAcceptor(state []uint64, a int) {
 	case LoseAll:
 		promise, ballot, value = 0, 0, 0
 	}
+
 	lighter := state[0] - 1<<60
 	emit := p.emitSuccessor
 	p.emitSuccessor = func(a explore.Action, next []uint64) {

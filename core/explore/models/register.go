@@ -103,9 +103,12 @@ func (r *Register) Start(emit func([]uint64)) {
 	}
 	for c := range r.Clients {
 		id := uint8(numRegisterServers + c)
-		r.adjustInFlightCopies(r.internMessage(message{kind: msgPut,
-			from: id, to: id % numRegisterServers,
-			request: clientRequest{id: id, client: id, value: 'A' + uint8(c)}}), 1)
+		r.adjustInFlightCopies(r.internMessage(message{
+			kind:    msgPut,
+			from:    id,
+			to:      id % numRegisterServers,
+			request: clientRequest{id: id, client: id, value: 'A' + uint8(c)},
+		}), 1)
 		r.internMessage(newGetRequest(id))
 	}
 	emit(r.nextStateBuf)
@@ -119,8 +122,13 @@ func (r *Register) Next(state []uint64, emit func(explore.Action, []uint64)) {
 // Fork returns a Reader for a parallel worker. It uses the message effects that the model has
 // cached so far.
 func (r *Register) Fork() explore.Reader {
-	return &registerModelReader{sharedModel: r, localCopy: Register{Clients: r.Clients,
-		nextStateBuf: make([]uint64, r.Words())}}
+	return &registerModelReader{
+		sharedModel: r,
+		localCopy: Register{
+			Clients:      r.Clients,
+			nextStateBuf: make([]uint64, r.Words()),
+		},
+	}
 }
 
 type registerModelReader struct {
@@ -151,6 +159,7 @@ func (r *Register) emitDeliveryTransitions(
 		if state[1+i/32]>>(i%32*2)&3 == 0 {
 			continue
 		}
+
 		m := &r.messages[i]
 		copy(r.nextStateBuf, state)
 		r.adjustInFlightCopies(i, -1)
@@ -170,6 +179,7 @@ func (r *Register) emitDeliveryTransitions(
 				r.adjustInFlightCopies(sent, 1)
 			}
 		}
+
 		emit(explore.Action(i), r.nextStateBuf)
 	}
 }
@@ -222,8 +232,12 @@ func (r *Register) deliverReply(state []uint64, m *message) bool {
 
 // newGetRequest returns a client's Get message, to which Start has already assigned an ID.
 func newGetRequest(client uint8) message {
-	return message{kind: msgGet, from: client, to: (client + 1) % numRegisterServers,
-		request: clientRequest{id: 2 * client, client: client}}
+	return message{
+		kind:    msgGet,
+		from:    client,
+		to:      (client + 1) % numRegisterServers,
+		request: clientRequest{id: 2 * client, client: client},
+	}
 }
 
 // cachedServerTransition returns the effect of a message on a server, and caches it.
@@ -251,6 +265,7 @@ func (r *Register) handleServerMessage(s *serverState, m *message) {
 		}
 		return
 	}
+
 	switch m.kind {
 	case msgPut:
 		r.onPut(s, m)

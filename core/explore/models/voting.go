@@ -100,6 +100,7 @@ func (vt *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 			return false
 		}
 	}
+
 	for c := b - 1; c >= 1; c-- {
 		mine, others := 0, 0
 		for a := range vt.Acceptors {
@@ -111,6 +112,7 @@ func (vt *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 				others++
 			}
 		}
+
 		switch {
 		case vt.Recursive && others == 0 && vt.isValueSafe(state, c, v):
 			return true
@@ -120,6 +122,7 @@ func (vt *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 			return false
 		}
 	}
+
 	return true
 }
 

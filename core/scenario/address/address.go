@@ -72,16 +72,19 @@ func Read(text string) (Address, error) {
 	if begin < 0 {
 		return Address{}, ErrNoScenario
 	}
+
 	versioned := text[begin+len("s="):]
 	rest, found := strings.CutPrefix(versioned, "1.")
 	if !found {
 		return Address{}, ErrVersion
 	}
+
 	var a Address
 	var err error
 	if a.Packed, rest, err = splitPayloadAtLineWraps(rest); err != nil {
 		return Address{}, err
 	}
+
 	fields := fieldsBeforePayload(text[:begin])
 	fragment, clear := "s=1."+strings.Join(a.Packed, ""), true
 	if strings.HasPrefix(rest, "&") {
@@ -93,6 +96,7 @@ func Read(text string) (Address, error) {
 	if other := scenarioFieldIndex(rest); other >= 0 && !strings.Contains(rest, a.Packed[0]) {
 		return Address{}, ErrSeveral
 	}
+
 	covered, sum, sealed := strings.Cut(fragment, "&c=")
 	if sealed {
 		sum, _, _ = strings.Cut(sum, "&")
@@ -104,6 +108,7 @@ func Read(text string) (Address, error) {
 	if !clear {
 		return Address{}, ErrView
 	}
+
 	a.View, err = parseViewFields(fields)
 	return a, err
 }

@@ -46,8 +46,11 @@ func scenariosInFolder(document string) []Entry {
 		if err != nil {
 			panic("library: an embedded file cannot be read: " + err.Error())
 		}
-		entries[i] = Entry{ID: idFromFileName(path.Base(name)), Document: document,
-			Text: string(text)}
+		entries[i] = Entry{
+			ID:       idFromFileName(path.Base(name)),
+			Document: document,
+			Text:     string(text),
+		}
 	}
 	return entries
 }

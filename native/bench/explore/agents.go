@@ -14,23 +14,36 @@ import (
 func singleDecreeModel(numbers int) explore.Real {
 	paxos := protocols.Find("paxos")
 	options := paxos.Given(func(string) []string { return nil })
+
 	place := &sim.Place{
 		Log:     &trace.Log{},
 		Timeout: sim.Range{Lo: 1000, Hi: 2000},
 		Nodes:   []string{"P1", "P2", "A1", "A2", "A3"},
-		Roles: []sim.Role{sim.Proposer, sim.Proposer,
-			sim.Acceptor, sim.Acceptor, sim.Acceptor},
+		Roles: []sim.Role{
+			sim.Proposer, sim.Proposer,
+			sim.Acceptor, sim.Acceptor, sim.Acceptor,
+		},
 		Command: func(sim.Value) (sim.Node, int64) { return sim.NoNode, 0 },
 	}
+
 	judged := paxos.Judged(place, options)
 	goals := []string{"chosen-once"}
 	return explore.NewActors(&explore.Scene{
-		Place: place, Goals: goals, Begin: simWorldFactory(paxos, place, options),
-		Judge: check.Config{Log: place.Log, Checks: goals, Quorum: judged.Quorum,
-			Acceptors:  check.SetOf(judged.Acceptors...),
-			AcceptKind: judged.Accept, AcceptPromises: judged.AcceptPromises},
-		Bounds: explore.Bounds{Numbers: integersBelow(numbers),
-			Values: []sim.Value{place.Log.Names.Of("red")}},
+		Place: place,
+		Goals: goals,
+		Begin: simWorldFactory(paxos, place, options),
+		Judge: check.Config{
+			Log:            place.Log,
+			Checks:         goals,
+			Quorum:         judged.Quorum,
+			Acceptors:      check.SetOf(judged.Acceptors...),
+			AcceptKind:     judged.Accept,
+			AcceptPromises: judged.AcceptPromises,
+		},
+		Bounds: explore.Bounds{
+			Numbers: integersBelow(numbers),
+			Values:  []sim.Value{place.Log.Names.Of("red")},
+		},
 	})
 }
 

@@ -56,6 +56,7 @@ var spinHashSizeFlags = map[int]string{2: "-w17", 3: "-w23"}
 func benchmarkAgainstSpinChecker(pan string, numbers, rounds int) {
 	self, err := os.Executable()
 	must(err)
+
 	n := "-numbers=" + strconv.Itoa(numbers)
 	var spin, one, two []searchStats
 	for range rounds {
@@ -63,18 +64,21 @@ func benchmarkAgainstSpinChecker(pan string, numbers, rounds int) {
 		one = append(one, measureSearch(self, n, "-alone=1"))
 		two = append(two, measureSearch(self, n, "-alone=2"))
 	}
+
 	for i := range rounds {
 		if spin[i].stateCount != one[i].stateCount || two[i].stateCount != one[i].stateCount {
 			panic(fmt.Sprintf("the state counts differ: Spin found %d, Synod %d and %d",
 				spin[i].stateCount, one[i].stateCount, two[i].stateCount))
 		}
 	}
+
 	fmt.Printf("%d states\n\n", one[0].stateCount)
 	fmt.Println("|                   | states/s of CPU | bytes/state | wall s |")
 	fmt.Println("|-------------------|-----------------|-------------|--------|")
 	printResultRow("Spin, exact", spin)
 	printResultRow("Synod, one thread", one)
 	printResultRow("Synod, two threads", two)
+
 	var speed, memory, speedup []float64
 	for i := range rounds {
 		speed = append(speed, one[i].statesPerCPUSecond()/spin[i].statesPerCPUSecond())

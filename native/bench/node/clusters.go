@@ -20,8 +20,11 @@ import (
 // These constants index every list that has one cluster or one sample for each program.
 const contenderSynod, contenderEtcd, contenderBaseline = 0, 1, 2
 
-var contenderNames = [...]string{contenderSynod: "Synod", contenderEtcd: "etcd",
-	contenderBaseline: "the baseline"}
+var contenderNames = [...]string{
+	contenderSynod:    "Synod",
+	contenderEtcd:     "etcd",
+	contenderBaseline: "the baseline",
+}
 
 // programsToCompare returns the programs to measure.
 func (b *bench) programsToCompare() []servers.Contender {
@@ -47,9 +50,11 @@ type networkConfig struct {
 
 // newCluster returns a cluster of one contender, which has not been started yet.
 func (b *bench) newCluster(which int) *servers.Cluster {
-	x := &servers.Cluster{Contender: b.programsToCompare()[which],
-		Dir:  filepath.Join(b.dataDir, strconv.Itoa(which)),
-		Port: b.basePort + 4*servers.Nodes*which}
+	x := &servers.Cluster{
+		Contender: b.programsToCompare()[which],
+		Dir:       filepath.Join(b.dataDir, strconv.Itoa(which)),
+		Port:      b.basePort + 4*servers.Nodes*which,
+	}
 	if b.profiler.enabled() {
 		x.Flags = []string{"--enable-pprof"}
 	}
@@ -85,6 +90,7 @@ func (b *bench) startCluster(ctx context.Context, n networkConfig, x *servers.Cl
 			return err
 		}
 	}
+
 	if n.roundTrip > 0 {
 		wire := new(forward.Wire) // it has no rate limit, so all links can share it
 		wire.Set(0, n.roundTrip/2)
@@ -96,6 +102,7 @@ func (b *bench) startCluster(ctx context.Context, n networkConfig, x *servers.Cl
 			}
 		}
 	}
+
 	if err := x.Start(ctx); err != nil {
 		return err
 	}
@@ -131,8 +138,11 @@ func httpGet(ctx context.Context, x *servers.Cluster, i int, path string) (strin
 	if secure != nil {
 		url = "https://" + x.Endpoint(i) + path
 	}
-	transport := &http.Transport{TLSClientConfig: secure, DisableKeepAlives: true,
-		DisableCompression: true}
+	transport := &http.Transport{
+		TLSClientConfig:    secure,
+		DisableKeepAlives:  true,
+		DisableCompression: true,
+	}
 	r, err := testenv.Fetch(ctx, &http.Client{Transport: transport}, "GET", url, "")
 	if err == nil && r.Status != http.StatusOK {
 		err = fmt.Errorf("%s: status %d", url, r.Status)

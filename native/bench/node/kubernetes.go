@@ -46,6 +46,7 @@ func (*bench) prepareKubernetesLoad(
 ) (loadSender, error) {
 	k := &apiServerLoad{workload: l, podValue: make([]byte, podBytes)}
 	rand.Read(k.podValue)
+
 	for i := range k.conns {
 		conn, err := grpc.NewClient(x.Endpoint(i),
 			grpc.WithTransportCredentials(insecure.NewCredentials()),
@@ -57,9 +58,11 @@ func (*bench) prepareKubernetesLoad(
 		context.AfterFunc(ctx, func() { conn.Close() })
 		k.conns[i], k.listPageTokens[i] = conn, make(chan struct{}, l.requests)
 	}
+
 	if err := k.findOrCreatePods(ctx, x.Clients[0]); err != nil {
 		return nil, err
 	}
+
 	var readers []func(context.Context) error
 	for node, conn := range k.conns {
 		// This read connects, and waits until the node has all pods.
@@ -67,6 +70,7 @@ func (*bench) prepareKubernetesLoad(
 		if err != nil {
 			return nil, err
 		}
+
 		if l.kind != updateLoad {
 			receive, err := k.watchPods(ctx, node)
 			if err != nil {
@@ -80,6 +84,7 @@ func (*bench) prepareKubernetesLoad(
 			})
 		}
 	}
+
 	time.Sleep(postLoadSettleTime)
 	return func(ctx context.Context) (metricSample, error) {
 		return k.sendUpdates(ctx, readers)
@@ -93,12 +98,14 @@ func (l *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client
 	if err != nil {
 		return err
 	}
+
 	if len(r.Kvs) == podCount {
 		for i, pair := range r.Kvs {
 			l.pods[i] = pod{pair.Key, pair.ModRevision}
 		}
 		return nil
 	}
+
 	const perNamespace = 100
 	for namespace := range podCount / perNamespace {
 		pods := l.pods[namespace*perNamespace:][:perNamespace]
@@ -108,6 +115,7 @@ func (l *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client
 				namespace, i)
 			puts = append(puts, clientv3.OpPut(string(pods[i].key), string(l.podValue)))
 		}
+
 		r, err := c.Txn(ctx).Then(puts...).Commit()
 		if err != nil {
 			return err
@@ -116,6 +124,7 @@ func (l *apiServerLoad) findOrCreatePods(ctx context.Context, c *clientv3.Client
 			pods[i].revision = r.Header.Revision
 		}
 	}
+
 	return nil
 }
 
@@ -143,18 +152,25 @@ func (l *apiServerLoad) updatePod(ctx context.Context, client, number int) error
 	if number%updatesPerListPage == 0 {
 		l.listPageTokens[number/updatesPerListPage%servers.Nodes] <- struct{}{}
 	}
+
 	p := &l.pods[number%(podCount/l.clients)*l.clients+client]
 	r, err := pb.NewKVClient(l.conns[client%servers.Nodes]).Txn(ctx, &pb.TxnRequest{
-		Compare: []*pb.Compare{{Key: p.key, Target: pb.Compare_MOD,
-			TargetUnion: &pb.Compare_ModRevision{ModRevision: p.revision}}},
+		Compare: []*pb.Compare{{
+			Key:         p.key,
+			Target:      pb.Compare_MOD,
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: p.revision},
+		}},
 		Success: []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{
-			RequestPut: &pb.PutRequest{Key: p.key, Value: l.podValue}}}},
+			RequestPut: &pb.PutRequest{Key: p.key, Value: l.podValue},
+		}}},
 		Failure: []*pb.RequestOp{{Request: &pb.RequestOp_RequestRange{
-			RequestRange: &pb.RangeRequest{Key: p.key}}}},
+			RequestRange: &pb.RangeRequest{Key: p.key},
+		}}},
 	})
 	if err != nil {
 		return err
 	}
+
 	if !r.Succeeded {
 		return fmt.Errorf("%s is no longer at revision %d", p.key, p.revision)
 	}
@@ -171,11 +187,17 @@ func (l *apiServerLoad) watchPods(
 	if err != nil {
 		return nil, err
 	}
+
 	if err := stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-		CreateRequest: &pb.WatchCreateRequest{Key: []byte(podKeyPrefix),
-			RangeEnd: []byte(podKeyRangeEnd), PrevKv: true}}}); err != nil {
+		CreateRequest: &pb.WatchCreateRequest{
+			Key:      []byte(podKeyPrefix),
+			RangeEnd: []byte(podKeyRangeEnd),
+			PrevKv:   true,
+		},
+	}}); err != nil {
 		return nil, err
 	}
+
 	created, err := stream.Recv()
 	return func(ctx context.Context) error {
 		defer context.AfterFunc(ctx, func() { l.conns[node].Close() })()
@@ -211,6 +233,7 @@ func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
 			return fmt.Errorf("node %d listed %d of %d pods, expected %d of %d", node+1,
 				len(r.Kvs), r.Count, podsPerListPage, left)
 		}
+
 		if next.Revision == 0 {
 			next.Revision = r.Header.Revision
 		}
@@ -219,5 +242,6 @@ func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
 			next, left = first, podCount
 		}
 	}
+
 	return nil
 }

@@ -24,11 +24,14 @@ type largeStoreResult struct {
 }
 
 func (b *bench) compareLargeStores(ctx context.Context) error {
-	rows := [][]string{{"Measurement"},
+	rows := [][]string{
+		{"Measurement"},
 		{"Memory right after filling"},
 		{"The same, ten seconds later"},
 		{"Time from a restart after SIGKILL to the first read"},
-		{"Slowest put while snapshots are being written"}}
+		{"Slowest put while snapshots are being written"},
+	}
+
 	all := make([]largeStoreResult, len(b.programsToCompare()))
 	for which := range all {
 		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.largeStoreKeys, contenderNames[which])
@@ -37,7 +40,9 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		if err := b.withClusters(ctx, networkConfig{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
-		for i, cell := range []string{contenderNames[which],
+
+		for i, cell := range []string{
+			contenderNames[which],
 			formatMemory(l.afterFill), formatMemory(l.atRest),
 			fmt.Sprintf("%.1f s", l.restartTime.Seconds()),
 			fmt.Sprint(l.slowestPut.Milliseconds(), " ms"),
@@ -45,6 +50,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 			rows[i] = append(rows[i], cell)
 		}
 	}
+
 	printTable(fmt.Sprintf("large: %d keys of 100 bytes", b.largeStoreKeys), rows)
 	ours := &all[contenderSynod]
 	// Release 0.4 needs about 450 and 350 MiB for a million keys.
@@ -61,6 +67,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluster, keys int) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
+
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return err
@@ -68,6 +75,7 @@ func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluste
 	if err := fillStore(ctx, x.Clients[leader], keys); err != nil {
 		return err
 	}
+
 	if l.afterFill, err = x.Memory(); err != nil {
 		return err
 	}
@@ -75,10 +83,12 @@ func (l *largeStoreResult) measureCluster(ctx context.Context, x *servers.Cluste
 	if l.atRest, err = x.Memory(); err != nil {
 		return err
 	}
+
 	l.restartTime, err = measureRestartTime(ctx, x, (leader+1)%servers.Nodes, numberedKey(keys-1))
 	if err != nil {
 		return err
 	}
+
 	// Take the median of three snapshots, because one stall of a shared disk decides a maximum.
 	var slowest [3]time.Duration
 	for i := range slowest {

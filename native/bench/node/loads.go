@@ -70,21 +70,46 @@ type loadSender func(context.Context) (metricSample, error)
 var (
 	defaultMetrics = []metricIndex{metricThroughput, metricP99, metricCPU, metricAllocs}
 	workloadGroups = []workloadGroup{
-		{name: "plain", loads: leaderLoads, metrics: defaultMetrics,
-			prepare: (*bench).prepareLoadOnLeader},
-		{name: "tls", networkConfig: networkConfig{tls: true}, loads: leaderLoads,
-			metrics: defaultMetrics, prepare: (*bench).prepareLoadOnLeader},
-		{name: "kubernetes", loads: kubernetesLoads, metrics: defaultMetrics,
-			prepare: (*bench).prepareKubernetesLoad},
-		{name: "values", loads: largeValueLoads, isolated: true,
-			metrics: []metricIndex{metricThroughput, metricP99, metricCPU},
-			prepare: (*bench).prepareLoadOnLeader},
-		{name: "disk", syncDelay: 5 * time.Millisecond, loads: slowDiskLoads,
-			metrics: []metricIndex{metricThroughput, metricP99},
-			prepare: (*bench).prepareLoadOnLeader},
-		{name: "regions", networkConfig: networkConfig{roundTrip: 80 * time.Millisecond},
-			loads: followerLoads, metrics: []metricIndex{metricP50, metricP99},
-			prepare: (*bench).prepareLoadNearFollower},
+		{
+			name:    "plain",
+			loads:   leaderLoads,
+			metrics: defaultMetrics,
+			prepare: (*bench).prepareLoadOnLeader,
+		},
+		{
+			name:          "tls",
+			networkConfig: networkConfig{tls: true},
+			loads:         leaderLoads,
+			metrics:       defaultMetrics,
+			prepare:       (*bench).prepareLoadOnLeader,
+		},
+		{
+			name:    "kubernetes",
+			loads:   kubernetesLoads,
+			metrics: defaultMetrics,
+			prepare: (*bench).prepareKubernetesLoad,
+		},
+		{
+			name:     "values",
+			loads:    largeValueLoads,
+			isolated: true,
+			metrics:  []metricIndex{metricThroughput, metricP99, metricCPU},
+			prepare:  (*bench).prepareLoadOnLeader,
+		},
+		{
+			name:      "disk",
+			syncDelay: 5 * time.Millisecond,
+			loads:     slowDiskLoads,
+			metrics:   []metricIndex{metricThroughput, metricP99},
+			prepare:   (*bench).prepareLoadOnLeader,
+		},
+		{
+			name:          "regions",
+			networkConfig: networkConfig{roundTrip: 80 * time.Millisecond},
+			loads:         followerLoads,
+			metrics:       []metricIndex{metricP50, metricP99},
+			prepare:       (*bench).prepareLoadNearFollower,
+		},
 	}
 
 	leaderLoads = []workload{
@@ -124,6 +149,9 @@ var (
 // it only has to be as good as etcd's.
 func noWorseThan(rate, cpu float64) synodToEtcdRatioGoals {
 	const tolerance = 4.0 / 3 // the ratios vary by about 20% between runs
-	return synodToEtcdRatioGoals{metricThroughput: {min: rate / tolerance},
-		metricP99: {max: 1}, metricCPU: {max: cpu * tolerance}}
+	return synodToEtcdRatioGoals{
+		metricThroughput: {min: rate / tolerance},
+		metricP99:        {max: 1},
+		metricCPU:        {max: cpu * tolerance},
+	}
 }

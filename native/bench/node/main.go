@@ -122,6 +122,7 @@ func main() {
 	flag.BoolVar(&b.profiler.recordsAllocs, "allocations", false,
 		"make -profile record allocations instead of CPU time")
 	flag.Parse()
+
 	debug.SetGCPercent(800) // leave as much CPU time as possible to the servers
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -155,6 +156,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 	if err := errors.Join(b.validateFlags(), os.MkdirAll(b.dataDir, 0o755)); err != nil {
 		return err
 	}
+
 	if b.etcdBinDir == "" {
 		// etcd 3.7 and its benchmark tool have their own module file, because the rest of this
 		// module uses etcd 3.6. They are kept, so that the next run need not link them again.
@@ -165,17 +167,20 @@ func (b *bench) run(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	if b.dataDir, err = os.MkdirTemp(b.dataDir, "bench-node"); err != nil {
 		return err
 	}
 	defer os.RemoveAll(b.dataDir)
 	b.profiler.dir = b.dataDir
+
 	for _, g := range workloadGroups {
 		// A failed group does not stop the others, which take long to repeat.
 		if b.isGroupSelected(g.name) && b.rounds > 0 && ctx.Err() == nil {
 			err = errors.Join(err, b.runWorkloadGroup(ctx, g))
 		}
 	}
+
 	if !b.profiler.enabled() && b.isGroupSelected("large") && b.largeStoreKeys > 0 {
 		err = errors.Join(err, b.compareLargeStores(ctx))
 	}
@@ -185,6 +190,7 @@ func (b *bench) run(ctx context.Context) (err error) {
 	if b.isGroupSelected("quiet") && b.rounds > 0 && ctx.Err() == nil {
 		err = errors.Join(err, b.compareQuiet(ctx))
 	}
+
 	if b.profiler.enabled() && err == nil {
 		return b.profiler.merge(ctx)
 	}

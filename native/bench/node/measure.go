@@ -50,6 +50,7 @@ func (b *bench) runWorkloadGroup(ctx context.Context, g workloadGroup) error {
 		fmt.Fprintf(os.Stderr, "%s: no row matches -rows\n", g.name)
 		return nil
 	}
+
 	rowsPerCluster := len(rows)
 	if g.isolated {
 		rowsPerCluster = 1
@@ -62,6 +63,7 @@ func (b *bench) runWorkloadGroup(ctx context.Context, g workloadGroup) error {
 			}
 		}
 	}
+
 	printGroupResults(g, rows)
 	return nil
 }

@@ -30,8 +30,13 @@ type memoryResult struct{ peak, afterUpdates, atRest servers.Memory }
 
 // compareMemory measures the memory that each contender needs for a store of medium-sized values.
 func (b *bench) compareMemory(ctx context.Context) error {
-	rows := [][]string{{"Memory"}, {"Peak"}, {"Right after the last compaction"},
-		{"Ten seconds later"}}
+	rows := [][]string{
+		{"Memory"},
+		{"Peak"},
+		{"Right after the last compaction"},
+		{"Ten seconds later"},
+	}
+
 	dataBytes := b.memoryDataMiB << 20
 	all := make([]memoryResult, len(b.programsToCompare()))
 	for which := range all {
@@ -43,13 +48,19 @@ func (b *bench) compareMemory(ctx context.Context) error {
 		if err := b.withClusters(ctx, networkConfig{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
 		}
+
 		fmt.Fprintf(os.Stderr, "peak: %s; at rest: %s\n", formatMemory(r.peak),
 			formatMemory(r.atRest))
-		for i, cell := range []string{contenderNames[which], formatMemory(r.peak),
-			formatMemory(r.afterUpdates), formatMemory(r.atRest)} {
+		for i, cell := range []string{
+			contenderNames[which],
+			formatMemory(r.peak),
+			formatMemory(r.afterUpdates),
+			formatMemory(r.atRest),
+		} {
 			rows[i] = append(rows[i], cell)
 		}
 	}
+
 	printTable(fmt.Sprintf("memory: %d MiB in values of 2 to 4 KiB", b.memoryDataMiB), rows)
 	if dataBytes >= 1<<30 { // beside less data, a node's fixed buffers weigh too much
 		metricGoal{max: 1.4}.reportIfMissed("unreclaimable memory at rest, relative to the data",
@@ -67,10 +78,12 @@ func (r *memoryResult) measureCluster(
 ) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Hour)
 	defer cancel()
+
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return err
 	}
+
 	var finished atomic.Bool
 	return runParallel(ctx, 2, func(ctx context.Context, i int) (err error) {
 		if i == 0 {
@@ -81,15 +94,18 @@ func (r *memoryResult) measureCluster(
 			}
 			return err
 		}
+
 		defer finished.Store(true)
 		objects := dataBytes / ((minObjectBytes + maxObjectBytes) / 2)
 		if err := fillAndUpdate(ctx, x.Clients[leader], objects); err != nil {
 			return err
 		}
+
 		r.afterUpdates, err = x.Memory()
 		if err := errors.Join(err, p.recordAllocs(ctx, x)); err != nil {
 			return err
 		}
+
 		time.Sleep(restTime)
 		r.atRest, err = x.Memory()
 		return err

@@ -51,14 +51,18 @@ var (
 )
 
 func quietWorkload(kind string, clients int, cpuRelativeToEtcd float64) workload {
-	return workload{kind: kind, clients: clients,
-		targets: synodToEtcdRatioGoals{metricCoreShare: {max: cpuRelativeToEtcd}}}
+	return workload{
+		kind:    kind,
+		clients: clients,
+		targets: synodToEtcdRatioGoals{metricCoreShare: {max: cpuRelativeToEtcd}},
+	}
 }
 
 // compareQuiet measures the group quiet, and prints a table for each load.
 func (b *bench) compareQuiet(ctx context.Context) (failed error) {
 	// Thousands of clients make the heap too large for the setting that suits the other groups.
 	defer debug.SetGCPercent(debug.SetGCPercent(100))
+
 	for _, l := range quietLoads {
 		if !b.workloadFilter.MatchString(l.String()) {
 			continue
@@ -67,6 +71,7 @@ func (b *bench) compareQuiet(ctx context.Context) (failed error) {
 		if l.once {
 			rounds = 1
 		}
+
 		for round := range rounds {
 			fmt.Fprintf(os.Stderr, "quiet, %v: round %d of %d\n", l, round+1, rounds)
 			samples, err := b.measureQuietRound(ctx, l, round)
@@ -79,10 +84,12 @@ func (b *bench) compareQuiet(ctx context.Context) (failed error) {
 			}
 			result.samplesByRound = append(result.samplesByRound, samples)
 		}
+
 		if len(result.samplesByRound) > 0 {
 			printQuietResult(l, result)
 		}
 	}
+
 	return failed
 }
 
@@ -114,6 +121,7 @@ func (b *bench) measureQuietTogether(ctx context.Context, l quietLoad, contender
 	for _, which := range contenders {
 		clusters = append(clusters, b.newCluster(which))
 	}
+
 	var prepared sync.WaitGroup
 	prepared.Add(len(clusters))
 	measure := func(ctx context.Context, i int) (err error) {
@@ -122,8 +130,14 @@ func (b *bench) measureQuietTogether(ctx context.Context, l quietLoad, contender
 		defer fail(nil)
 		arrive := sync.OnceFunc(prepared.Done)
 		defer arrive() // the others must not wait for a contender that has failed
-		r := &quietRun{bench: b, cluster: clusters[i], clients: l.clients, fail: fail,
-			awaitOthers: func() { arrive(); prepared.Wait() }}
+
+		r := &quietRun{
+			bench:       b,
+			cluster:     clusters[i],
+			clients:     l.clients,
+			fail:        fail,
+			awaitOthers: func() { arrive(); prepared.Wait() },
+		}
 		if r.leader, err = r.cluster.Leader(ctx); err == nil {
 			samples[which], err = l.measure(r, ctx)
 		}
@@ -131,12 +145,14 @@ func (b *bench) measureQuietTogether(ctx context.Context, l quietLoad, contender
 			err = cmp.Or(context.Cause(ctx), err) // a client in the background may have failed
 			return fmt.Errorf("%s, quiet, %v: %w", contenderNames[which], l, err)
 		}
+
 		if l.inTurn { // a round takes long, so show its progress
 			fmt.Fprintf(os.Stderr, "%s: %.1f%% of a core\n", contenderNames[which],
 				samples[which][metricCoreShare])
 		}
 		return nil
 	}
+
 	return b.withClusters(ctx, networkConfig{}, clusters, func() error {
 		return runParallel(ctx, len(clusters), measure)
 	})
@@ -166,6 +182,7 @@ func (r *quietRun) observe(ctx context.Context, warmUp, window time.Duration, no
 	if err := sleep(ctx, warmUp); err != nil {
 		return metricSample{}, err
 	}
+
 	measure := func(ctx context.Context) (s metricSample, failed error) {
 		total := func() (sum servers.Cost) {
 			for _, i := range nodes {
@@ -187,6 +204,7 @@ func (r *quietRun) observe(ctx context.Context, warmUp, window time.Duration, no
 		s[metricWritten] = gigabytesADay(after.Written-before.Written, nodeTime)
 		return s, failed
 	}
+
 	return r.bench.profiler.withCPUProfile(r.cluster, measure)(ctx)
 }
 
@@ -208,6 +226,7 @@ func printQuietResult(l quietLoad, r *workloadResult) {
 	figure := func(which int, f metricIndex) float64 {
 		return r.median(func(s []metricSample) float64 { return s[which][f] })
 	}
+
 	rows := [][]string{{"Measurement", strings.Join(contenders, " / "), "Relative to etcd"}}
 	ratios := metricSample{}
 	for _, f := range l.metrics {
@@ -223,6 +242,7 @@ func printQuietResult(l quietLoad, r *workloadResult) {
 		rows = append(rows, []string{metricHeadings[f], strings.Join(figures, " / "), ratio})
 	}
 	printTable("quiet: "+l.String(), rows)
+
 	for _, f := range l.metrics {
 		name := fmt.Sprintf("%v, %s", l, metricHeadings[f])
 		metricGoal{max: l.limits[f]}.reportIfMissed(name, figure(contenderSynod, f))

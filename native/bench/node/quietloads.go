@@ -29,6 +29,7 @@ func (r *quietRun) measureFiles(ctx context.Context) (metricSample, error) {
 	x, wanted := r.cluster, int64(r.bench.memoryDataMiB)<<20
 	value := make([]byte, 500_000)
 	_, _ = rand.Read(value) // it never fails
+
 	// The second look at the size comes after any snapshot in progress has replaced older files.
 	for key := 0; directoryBytes(x.DataDir(0)) < wanted; time.Sleep(restTime) {
 		for ; directoryBytes(x.DataDir(0)) < wanted; key++ {
@@ -37,12 +38,14 @@ func (r *quietRun) measureFiles(ctx context.Context) (metricSample, error) {
 			}
 		}
 	}
+
 	// The warm-up covers the checks of the new snapshots, and the window a cycle of release 0.6.
 	pass := time.Duration(wanted/scrubBytesPerSecond) * time.Second
 	s, err := r.observe(ctx, quietWarmUp+pass, pass+time.Minute, 0)
 	files := directoryBytes(x.DataDir(0))
 	fmt.Fprintf(os.Stderr, "%s has %d MiB of files, and read %.2f GB a day\n", x.Program, files>>20,
 		s[metricRead])
+
 	// If the window fell into the scrubber's rest, add the passes that a whole day would show.
 	// The files grow in large steps, so count the size that the row names.
 	if passes := gigabytesADay(wanted, scrubRest); x.Name == "synod" && s[metricRead] < 10*passes {
@@ -144,7 +147,8 @@ func openWatch(ctx context.Context, conn *grpc.ClientConn, key string) error {
 		return err
 	}
 	err = stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-		CreateRequest: &pb.WatchCreateRequest{Key: []byte(key)}}})
+		CreateRequest: &pb.WatchCreateRequest{Key: []byte(key)},
+	}})
 	if err == nil {
 		_, err = stream.Recv()
 	}

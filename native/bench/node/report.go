@@ -9,11 +9,17 @@ import (
 	"github.com/synodlab/synod/.ci/testenv"
 )
 
-var metricHeadings = [numMetrics]string{metricThroughput: "Requests per second",
-	metricP50: "Median latency (ms)",
-	metricP99: "p99 latency (ms)", metricCPU: "CPU time (µs)", metricAllocs: "Allocations",
-	metricCoreShare: "CPU time (% of a core)", metricToPut: "Latency relative to a put",
-	metricWritten: "Written (GB a day)", metricRead: "Read (GB a day)"}
+var metricHeadings = [numMetrics]string{
+	metricThroughput: "Requests per second",
+	metricP50:        "Median latency (ms)",
+	metricP99:        "p99 latency (ms)",
+	metricCPU:        "CPU time (µs)",
+	metricAllocs:     "Allocations",
+	metricCoreShare:  "CPU time (% of a core)",
+	metricToPut:      "Latency relative to a put",
+	metricWritten:    "Written (GB a day)",
+	metricRead:       "Read (GB a day)",
+}
 
 // printGroupResults prints one table for each contender beside Synod, and the goals that were
 // missed.
@@ -44,12 +50,14 @@ func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]str
 		}
 		cells = append(cells, []string{name, strconv.Itoa(r.clients)})
 	}
+
 	column := func(heading string, value func(*workloadResult) float64) {
 		cells[0] = append(cells[0], heading)
 		for i, r := range rows {
 			cells[i+1] = append(cells[i+1], formatMetric(value(r)))
 		}
 	}
+
 	for _, f := range g.metrics {
 		column(metricHeadings[f], func(r *workloadResult) float64 {
 			return r.median(func(s []metricSample) float64 { return s[contenderSynod][f] })
@@ -59,6 +67,7 @@ func comparisonTable(g workloadGroup, rows []*workloadResult, other int) [][]str
 				func(r *workloadResult) float64 { return r.medianSynodMetricRatio(f, other) })
 		}
 	}
+
 	return cells
 }
 

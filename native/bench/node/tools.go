@@ -57,9 +57,11 @@ func (b *bench) runEtcdBenchmark(ctx context.Context, x *servers.Cluster, leader
 
 func (b *bench) runSynodBench(ctx context.Context, x *servers.Cluster, leader int,
 	l workload) (s metricSample, err error) {
-	out, err := commandOutput(ctx, b.synodBinary, append([]string{"bench", "--json", "--keep",
+	out, err := commandOutput(ctx, b.synodBinary, append([]string{
+		"bench", "--json", "--keep",
 		"--keys", "100000", "--endpoint", x.Endpoint(leader), "--total", strconv.Itoa(l.requests),
-		"--outstanding", strconv.Itoa(l.clients)}, x.ClientFlags()...)...)
+		"--outstanding", strconv.Itoa(l.clients),
+	}, x.ClientFlags()...)...)
 	if err != nil {
 		return s, err
 	}

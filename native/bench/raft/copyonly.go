@@ -71,8 +71,13 @@ func (c *copyOnlyCluster) proposeBatch(commands int) {
 
 func (c *copyOnlyCluster) broadcast(lo, hi, commit uint64) {
 	for i := 1; i < len(c.nodes); i++ {
-		c.send(copyOnlyMessage{to: uint64(i), ballot: 1, firstSlot: lo, endSlot: hi,
-			commitIndex: commit})
+		c.send(copyOnlyMessage{
+			to:          uint64(i),
+			ballot:      1,
+			firstSlot:   lo,
+			endSlot:     hi,
+			commitIndex: commit,
+		})
 	}
 	c.sentCommitIndex = commit
 }

@@ -37,6 +37,7 @@ func newEtcdCluster(size int) *etcdCluster {
 		payload:       make([]byte, payloadBytes),
 		proposalBatch: make([]pb.Entry, commandsInFlight),
 	}
+
 	var voters []uint64
 	for i := range c.nodes {
 		voters = append(voters, uint64(i+1))
@@ -44,6 +45,7 @@ func newEtcdCluster(size int) *etcdCluster {
 	for i := range c.nodes {
 		c.nodes[i] = newEtcdNode(uint64(i+1), voters)
 	}
+
 	must(c.nodes[0].raft.Campaign())
 	for turns := 0; c.nodes[0].raft.BasicStatus().RaftState != raft.StateLeader; turns++ {
 		if turns > maxIdleSteps {
@@ -51,6 +53,7 @@ func newEtcdCluster(size int) *etcdCluster {
 		}
 		c.step()
 	}
+
 	for range 4 { // replicate the new leader's empty entry to all nodes
 		c.step()
 	}
@@ -61,7 +64,9 @@ func newEtcdCluster(size int) *etcdCluster {
 func newEtcdNode(id uint64, voters []uint64) etcdNode {
 	storage := raft.NewMemoryStorage()
 	must(storage.ApplySnapshot(pb.Snapshot{Metadata: pb.SnapshotMetadata{
-		ConfState: pb.ConfState{Voters: voters}, Index: 1, Term: 1,
+		ConfState: pb.ConfState{Voters: voters},
+		Index:     1,
+		Term:      1,
 	}}))
 	node, err := raft.NewRawNode(&raft.Config{
 		ID:              id,

@@ -56,8 +56,11 @@ const (
 )
 
 func newClusters(size int) [numContenders]cluster {
-	return [numContenders]cluster{etcdColumn: newEtcdCluster(size),
-		paxosColumn: newPaxosCluster(size), copyOnlyColumn: newCopyOnlyCluster(size)}
+	return [numContenders]cluster{
+		etcdColumn:     newEtcdCluster(size),
+		paxosColumn:    newPaxosCluster(size),
+		copyOnlyColumn: newCopyOnlyCluster(size),
+	}
 }
 
 func measureAndReport(w io.Writer, rounds int, atLeast time.Duration) {

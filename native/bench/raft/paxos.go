@@ -34,26 +34,38 @@ type paxosNode struct {
 }
 
 func newPaxosCluster(size int) *paxosCluster {
-	genesis := paxos.Genesis{Name: "bench", Limits: paxos.Limits{
-		Window: maxSlotsInFlight, EntryBytes: payloadBytes,
-		WindowBytes:  2 * maxSlotsInFlight * payloadBytes,
-		BatchEntries: commandsInFlight, BatchBytes: commandsInFlight * payloadBytes,
-	}}
+	genesis := paxos.Genesis{
+		Name: "bench",
+		Limits: paxos.Limits{
+			Window:       maxSlotsInFlight,
+			EntryBytes:   payloadBytes,
+			WindowBytes:  2 * maxSlotsInFlight * payloadBytes,
+			BatchEntries: commandsInFlight,
+			BatchBytes:   commandsInFlight * payloadBytes,
+		},
+	}
 	for i := range size {
 		genesis.Founders[i] = paxos.DiskID{byte(i + 1)}
 	}
+
 	c := &paxosCluster{
 		nodes:         make([]paxosNode, size),
 		payload:       make([]byte, payloadBytes),
 		proposalBatch: make([]paxos.Entry, commandsInFlight),
 	}
 	for i := range c.nodes {
-		replica, err := paxos.Open(&paxos.Config{Genesis: genesis, Node: paxos.NodeID(i), Life: 1,
-			Disk: genesis.Founders[i], Seed: uint64(i)})
+		replica, err := paxos.Open(&paxos.Config{
+			Genesis: genesis,
+			Node:    paxos.NodeID(i),
+			Life:    1,
+			Disk:    genesis.Founders[i],
+			Seed:    uint64(i),
+		})
 		must(err)
 		replica.Start(c.now)
 		c.nodes[i] = paxosNode{replica: replica, hasPendingWork: true}
 	}
+
 	c.elect()
 	return c
 }

@@ -107,11 +107,13 @@ func (r *round) checkWaiters(ctx context.Context, i int) error {
 		r.details += fmt.Sprintf("  the idle clients of node %d are not checked\n", i+1)
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, lastEventsTimeout)
 	defer cancel()
 	if _, err := w.watcher.Delete(ctx, holderKey(i)); err != nil {
 		return err
 	}
+
 	for range 2 {
 		select {
 		case response := <-w.events:
@@ -127,5 +129,6 @@ func (r *round) checkWaiters(ctx context.Context, i int) error {
 			return fmt.Errorf("the idle watch or the standby at node %d stays silent", i+1)
 		}
 	}
+
 	return nil
 }

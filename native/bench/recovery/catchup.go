@@ -31,19 +31,26 @@ type catchUpScenario struct {
 func catchUpFromLogBenchmark(roundTrip time.Duration) benchmark {
 	// By default, etcd would discard some of these 12,288 entries and send a snapshot.
 	return catchUpScenario{48, roundTrip, false}.asBenchmark("log", map[string][]string{
-		"etcd": {"--snapshot-count", "100000", "--snapshot-catchup-entries", "100000"}})
+		"etcd": {"--snapshot-count", "100000", "--snapshot-catchup-entries", "100000"},
+	})
 }
 
 func catchUpFromSnapshotBenchmark(roundTrip time.Duration) benchmark {
 	return catchUpScenario{96, roundTrip, true}.asBenchmark("snapshot", map[string][]string{
 		"etcd":  {"--snapshot-count", "2000", "--snapshot-catchup-entries", "2000"},
-		"synod": {"--snapshot-mib", "8", "--segment-mib", "8"}})
+		"synod": {"--snapshot-mib", "8", "--segment-mib", "8"},
+	})
 }
 
 func (c catchUpScenario) asBenchmark(name string, flags map[string][]string) benchmark {
-	return benchmark{name: name, serverFlags: flags, measure: c.measure, title: fmt.Sprintf(
-		"Catch-up, %s, %d MiB, %d Mbit/s, round trip %v", name, c.missedMiB, catchUpLinkMbit,
-		c.roundTrip)}
+	return benchmark{
+		name:        name,
+		serverFlags: flags,
+		measure:     c.measure,
+		title: fmt.Sprintf(
+			"Catch-up, %s, %d MiB, %d Mbit/s, round trip %v", name, c.missedMiB, catchUpLinkMbit,
+			c.roundTrip),
+	}
 }
 
 func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, error) {
@@ -55,6 +62,7 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 	if err := x.terminateNode(follower); err != nil {
 		return nil, err
 	}
+
 	var written ackedWrites
 	if err := writeKeys(ctx, x, &written, leader, c.missedMiB<<20/valueBytes); err != nil {
 		return nil, fmt.Errorf("writing the values: %w", err)
@@ -63,11 +71,13 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 	if err != nil {
 		return nil, err
 	}
+
 	x.throttleLinks(catchUpLinkMbit, c.roundTrip)
 	before, started := x.inboundLinks[follower].Carried(), time.Now()
 	if err := x.StartNode(ctx, follower); err != nil {
 		return nil, err
 	}
+
 	err = pollUntil(ctx, "the follower to answer", func() bool {
 		return x.nodeResponds(ctx, follower)
 	})
@@ -75,6 +85,7 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 		return nil, err
 	}
 	answered := time.Now()
+
 	capped, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	late := pollUntil(capped, "the follower to catch up", func() bool {
@@ -83,6 +94,7 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 	}) != nil
 	seconds, total := time.Since(answered).Seconds(), time.Since(started).Seconds()
 	received := float64(x.inboundLinks[follower].Carried()-before) / (1 << 20)
+
 	b := exactValue
 	if late {
 		b, err = lowerBoundOnly, ctx.Err()
@@ -91,6 +103,7 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 	} else {
 		err = written.verifyStored(ctx, x, follower, false)
 	}
+
 	ideal := float64(c.missedMiB<<20) * 8 / (catchUpLinkMbit * 1e6)
 	return []metric{
 		{name: "seconds from the first answer", value: seconds, decimals: 2, exactness: b},

@@ -79,6 +79,7 @@ func (r *round) awaitWrite(ctx context.Context, i int, limit time.Duration) erro
 		case <-ctx.Done():
 		}
 	})
+
 	for {
 		select {
 		case err := <-results:
@@ -107,6 +108,7 @@ func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
 		}
 		return err
 	})
+
 	writes := make([]time.Duration, r.Size())
 	err := forEach(r.nodes(), func(i int) error {
 		err := r.awaitWrite(waiting, i, patience)
@@ -123,6 +125,7 @@ func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
 	if err := cmp.Or(stopSupervising(), ctx.Err()); err != nil {
 		return 0, err
 	}
+
 	r.tally.firstWrites = append(r.tally.firstWrites, firstWrite)
 	r.tally.recoveries = append(r.tally.recoveries, took)
 	r.details += fmt.Sprintf("  leader %d, fault at %v until %s", r.leader+1, numbers(r.victims),
@@ -183,6 +186,7 @@ func (r *round) checkData(ctx context.Context, i int, h *history) error {
 	for key := range r.ackedProbes.Range {
 		missing[key.(string)] = key.(string)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	var response *pb.RangeResponse
@@ -198,6 +202,7 @@ func (r *round) checkData(ctx context.Context, i int, h *history) error {
 	if err != nil {
 		return fmt.Errorf("reading all keys at node %d: %w", i+1, last)
 	}
+
 	for _, kv := range response.Kvs {
 		// A write that timed out may still have been executed after the history's final read.
 		if missing[string(kv.Key)] == string(kv.Value) || kv.ModRevision > h.lastRevision {

@@ -55,6 +55,7 @@ type attemptsKey struct{}
 
 func (c *client) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	a, isRequest := ctx.Value(attemptsKey{}).(*attempts)
+
 	switch e := event.(type) {
 	case *stats.OutHeader:
 		node := slices.Index(c.endpoints, e.RemoteAddr.String())
@@ -163,6 +164,7 @@ func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
 	if w.reader, err = newClient(ctx, x); err != nil {
 		return nil, err
 	}
+
 	for i := range w.watches {
 		var responses clientv3.WatchChan
 		err := openStreamAt(ctx, x, i%x.Size(), func(c *client) error {
@@ -177,6 +179,7 @@ func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
 		}
 		go w.recordEvents(i, responses)
 	}
+
 	for i := range w.locks {
 		l := &w.locks[i]
 		err := openStreamAt(ctx, x, i, func(c *client) (err error) {
@@ -184,6 +187,7 @@ func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
 			l.session, err = concurrency.NewSession(c.Client, concurrency.WithTTL(lockTTLSeconds))
 			return err
 		})
+
 		if err == nil {
 			l.mutex = concurrency.NewMutex(l.session, fmt.Sprint("lock/", i))
 			within, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
@@ -194,6 +198,7 @@ func newWorkload(ctx context.Context, x *cluster) (w *workload, err error) {
 			return nil, fmt.Errorf("taking a lock: %w", err)
 		}
 	}
+
 	return w, nil
 }
 
@@ -220,8 +225,11 @@ func (w *workload) start(ctx context.Context, interval time.Duration) (stop func
 			key := n / writesPerKey
 			// Reads alternate between the key that is being written and the previous one.
 			requests.Go(func() { w.send(ctx, request{key: string(numberedKey(max(key-n%2, 0)))}) })
-			w.send(ctx, request{write: true, key: string(numberedKey(key)),
-				change: change{value: strconv.Itoa(n)}})
+			w.send(ctx, request{
+				write:  true,
+				key:    string(numberedKey(key)),
+				change: change{value: strconv.Itoa(n)},
+			})
 		})
 	})
 	return func() { cancel(); requests.Wait() }
@@ -290,12 +298,18 @@ func (w *workload) finish(ctx context.Context, c *clientv3.Client) (*history, er
 		return nil, fmt.Errorf("reading all keys: %w", err)
 	}
 	end := time.Now()
-	h := &history{requests: w.requests, finalValues: map[string]string{}, finalStart: start,
-		finalEnd: end}
+
+	h := &history{
+		requests:    w.requests,
+		finalValues: map[string]string{},
+		finalStart:  start,
+		finalEnd:    end,
+	}
 	for _, kv := range response.Kvs {
 		h.finalValues[string(kv.Key)] = string(kv.Value)
 		h.lastRevision = max(h.lastRevision, kv.ModRevision)
 	}
+
 	return h, pollUntil(ctx, "the watches", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()

@@ -48,8 +48,11 @@ type cluster struct {
 // start starts the nodes. Call stop afterwards, even if start fails.
 func (cl *cluster) start(ctx context.Context) error {
 	const retry = 20 * time.Millisecond
-	reconnect := grpc.WithConnectParams(grpc.ConnectParams{MinConnectTimeout: nodeWaitTimeout,
-		Backoff: backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry}})
+	reconnect := grpc.WithConnectParams(grpc.ConnectParams{
+		MinConnectTimeout: nodeWaitTimeout,
+		Backoff:           backoff.Config{BaseDelay: retry, Multiplier: 1, MaxDelay: retry},
+	})
+
 	secure, err := cl.ClientTLS()
 	if err != nil {
 		return err
@@ -58,6 +61,7 @@ func (cl *cluster) start(ctx context.Context) error {
 	if secure != nil {
 		transport = credentials.NewTLS(secure)
 	}
+
 	for i := range cl.Size() {
 		if err := cl.startForwarder(ctx, i); err != nil {
 			return err
@@ -69,6 +73,7 @@ func (cl *cluster) start(ctx context.Context) error {
 		}
 		cl.conns = append(cl.conns, c)
 	}
+
 	if err := cl.Start(ctx); err != nil {
 		return err
 	}

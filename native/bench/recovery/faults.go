@@ -76,11 +76,13 @@ func (b *benchRunner) resolvePaths() (err error) {
 	if _, err := exec.LookPath(promtool()); err != nil && b.checksReports() {
 		return fmt.Errorf("%w; run `.ci/setup promtool`", err)
 	}
+
 	programs := []*string{&b.synodBinary, &b.etcdBinary, &b.otherBinary}
 	isMixed := func(f fault) bool { return f.setup.has(withPreviousLeader) }
 	if slices.ContainsFunc(b.faults, isMixed) {
 		programs = append(programs, &b.previousBinary)
 	}
+
 	for _, p := range programs {
 		if *p == "" {
 			continue
@@ -92,6 +94,7 @@ func (b *benchRunner) resolvePaths() (err error) {
 			return err
 		}
 	}
+
 	b.dataDir, err = filepath.Abs(b.dataDir)
 	return err
 }
@@ -119,12 +122,18 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 		if system == "etcd" && w.setup.has(withWitness|withPreviousLeader) {
 			continue
 		}
+
 		label := fmt.Sprintf("%s-%d", w.name, number+1)
-		r := &round{cluster: b.newCluster(system, label, 0), row: w, tally: w.tallies[system],
-			checksReports: b.checksReports()}
+		r := &round{
+			cluster:       b.newCluster(system, label, 0),
+			row:           w,
+			tally:         w.tallies[system],
+			checksReports: b.checksReports(),
+		}
 		if w.setup.has(withPreviousLeader) {
 			r.OtherPrograms = map[int]string{0: b.previousBinary}
 		}
+
 		err := b.runCluster(ctx, r.cluster, func(ctx context.Context) error {
 			if err := r.startOnHosts(ctx, w.setup, b.synodBinary); err != nil {
 				return fmt.Errorf("starting the cluster: %w", err)
@@ -134,6 +143,7 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 		if ctx.Err() != nil {
 			return // An interrupted round has not failed.
 		}
+
 		verdict := "done"
 		if err != nil {
 			verdict = "FAILED: " + err.Error()
@@ -146,8 +156,10 @@ func (b *benchRunner) runRow(ctx context.Context, w *row) {
 
 // reportRows returns the impact of some faults, followed by the recovery times of all.
 func reportRows(rows []*row) (results []benchmarkResult, err error) {
-	times := benchmarkResult{title: "Seconds from the end of a fault to the first write",
-		metrics: map[string][]metric{}}
+	times := benchmarkResult{
+		title:   "Seconds from the end of a fault to the first write",
+		metrics: map[string][]metric{},
+	}
 	for _, w := range rows {
 		err = errors.Join(err, w.err)
 		if w.impact != nil {

@@ -50,6 +50,7 @@ func (r *round) inject(ctx context.Context, action string) (func() error, error)
 			return nil, err
 		}
 	}
+
 	detach := func() error {
 		return forEach(r.victims, func(i int) error {
 			err := tracers[i].Process.Signal(syscall.SIGTERM)
@@ -57,6 +58,7 @@ func (r *round) inject(ctx context.Context, action string) (func() error, error)
 			return err
 		})
 	}
+
 	return detach, pollUntil(ctx, "strace to intercept a write", func() bool {
 		hit := 0
 		for _, i := range r.victims {

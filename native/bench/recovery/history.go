@@ -120,6 +120,7 @@ func (h *history) countEvents(t *tally, fault time.Time) {
 			executed[e.change] = true
 		}
 	}
+
 	for _, events := range h.watches {
 		delivered, values := map[change]bool{}, map[string]bool{}
 		silent, last := false, int64(0)
@@ -135,6 +136,7 @@ func (h *history) countEvents(t *tally, fault time.Time) {
 				silent = silent || (delay > maxEventDelay && e.arrival.Sub(fault) > settleTime)
 			}
 		}
+
 		for c := range executed {
 			if !delivered[c] {
 				t.missedEvents++
@@ -160,24 +162,35 @@ func (h *history) checkLinearizable() error {
 	byKey := map[string][]porcupine.Operation{}
 	add := func(r request) {
 		// Subtracting times uses the monotonic clock.
-		op := porcupine.Operation{Input: r, Call: int64(r.start.Sub(h.finalEnd)),
-			Return: int64(r.end.Sub(h.finalEnd))}
+		op := porcupine.Operation{
+			Input:  r,
+			Call:   int64(r.start.Sub(h.finalEnd)),
+			Return: int64(r.end.Sub(h.finalEnd)),
+		}
 		if r.err != nil {
 			op.Return = math.MaxInt64 // The write may take effect at any later time, or never.
 		}
 		byKey[r.key] = append(byKey[r.key], op)
 	}
+
 	for _, r := range h.requests {
 		if r.write || r.err == nil {
 			add(r)
 		}
 	}
+
 	for key := range byKey {
-		add(request{key: key, change: change{value: h.finalValues[key]}, start: h.finalStart,
-			end: h.finalEnd, node: noNode})
+		add(request{
+			key:    key,
+			change: change{value: h.finalValues[key]},
+			start:  h.finalStart,
+			end:    h.finalEnd,
+			node:   noNode,
+		})
 		if porcupine.CheckOperations(registerModel, byKey[key]) {
 			continue
 		}
+
 		var list string
 		for _, op := range byKey[key] {
 			r := op.Input.(request)
@@ -187,5 +200,6 @@ func (h *history) checkLinearizable() error {
 		}
 		return fmt.Errorf("the history of %s is not linearizable:%s", key, list)
 	}
+
 	return nil
 }

@@ -26,18 +26,29 @@ var (
 	// lightLoad is for the rows that do not report their impact.
 	lightLoad = impact{rounds: 1, interval: 500 * time.Millisecond}
 
-	killImpact = impact{rounds: 9, interval: 4 * time.Millisecond, alone: true, goalCompares: true,
-		goal: "a tenth of etcd's pause, and no failed request at another node",
+	killImpact = impact{
+		rounds:       9,
+		interval:     4 * time.Millisecond,
+		alone:        true,
+		goalCompares: true,
+		goal:         "a tenth of etcd's pause, and no failed request at another node",
 		goalMet: func(synod, etcd *tally) bool {
 			return 10*synod.medianPause() <= etcd.medianPause() && synod.failedElsewhere == 0
-		}}
-	cutImpact = impact{rounds: 1, interval: modestInterval,
-		goal: "after 5 s, no failed request, no silent watch and no lost lock",
+		},
+	}
+	cutImpact = impact{
+		rounds:   1,
+		interval: modestInterval,
+		goal:     "after 5 s, no failed request, no silent watch and no lost lock",
 		goalMet: func(synod, _ *tally) bool {
 			return synod.failedLate == 0 && synod.silentWatches == 0 && synod.lostLocks == 0
-		}}
-	freezeImpact = impact{rounds: 5, interval: modestInterval, goalCompares: true,
-		goal: "no worse than etcd in the pause, failed requests, silent watches and lost locks",
+		},
+	}
+	freezeImpact = impact{
+		rounds:       5,
+		interval:     modestInterval,
+		goalCompares: true,
+		goal:         "no worse than etcd in the pause, failed requests, silent watches and lost locks",
 		goalMet: func(synod, etcd *tally) bool {
 			return synod.medianPause() <= etcd.medianPause() && synod.failed <= etcd.failed &&
 				synod.silentWatches <= etcd.silentWatches && synod.lostLocks <= etcd.lostLocks

@@ -26,9 +26,13 @@ const (
 )
 
 func importBenchmark() benchmark {
-	return benchmark{name: "import", measure: measureImport, title: fmt.Sprintf(
-		"A light client beside an import, %d Mbit/s, round trip %v", importLinkMbit,
-		overloadRoundTrip)}
+	return benchmark{
+		name:    "import",
+		measure: measureImport,
+		title: fmt.Sprintf(
+			"A light client beside an import, %d Mbit/s, round trip %v", importLinkMbit,
+			overloadRoundTrip),
+	}
 }
 
 // measureImport keeps a fixed number of large puts in flight at the leader, each on a connection
@@ -69,16 +73,22 @@ func measureImport(ctx context.Context, x *cluster) ([]metric, error) {
 		}
 	}
 	succeeded, _ := slices.BinarySearch(latencies, lightPutTimeout)
-	median := metric{name: "median latency of a small put, s", decimals: 2,
-		value: latencies[lightPuts/2].Seconds()}
+	median := metric{
+		name:     "median latency of a small put, s",
+		decimals: 2,
+		value:    latencies[lightPuts/2].Seconds(),
+	}
 	if succeeded <= lightPuts/2 {
 		median.exactness = lowerBoundOnly
 	}
 	return []metric{
 		{name: "small puts that succeeded, %", value: 100 * float64(succeeded) / lightPuts},
 		median,
-		{name: "the import's rate, % of capacity", value: 100 * acknowledged * 8 *
-			importValueBytes / (importLinkMbit * 1e6 * end.Sub(begin).Seconds())},
+		{
+			name: "the import's rate, % of capacity",
+			value: 100 * acknowledged * 8 *
+				importValueBytes / (importLinkMbit * 1e6 * end.Sub(begin).Seconds()),
+		},
 		{name: "the import's refusals", value: float64(imported.refusals)},
 		{name: "the import's other errors", value: float64(imported.otherErrors)},
 	}, ctx.Err()

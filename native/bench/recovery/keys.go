@@ -45,7 +45,11 @@ func (w *ackedWrites) verifyStored(
 	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
 	response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{
-		Key: []byte("key/"), RangeEnd: []byte("key0"), KeysOnly: true, Serializable: !linearizable})
+		Key:          []byte("key/"),
+		RangeEnd:     []byte("key0"),
+		KeysOnly:     true,
+		Serializable: !linearizable,
+	})
 	if err != nil {
 		return fmt.Errorf("listing the keys of node %d: %w", node+1, err)
 	}

@@ -22,9 +22,14 @@ const (
 )
 
 func failoverBenchmark() benchmark {
-	return benchmark{name: "links", measure: measureFailover, rounds: 5, topology: slowConnections,
+	return benchmark{
+		name:     "links",
+		measure:  measureFailover,
+		rounds:   5,
+		topology: slowConnections,
 		title: fmt.Sprintf("Failover during puts of %d KiB, %d Mbit/s, round trip %v",
-			failoverValueBytes>>10, failoverLinkMbit, failoverRoundTrip)}
+			failoverValueBytes>>10, failoverLinkMbit, failoverRoundTrip),
+	}
 }
 
 // measureFailover kills the leader while large puts saturate the links. It measures the time from
@@ -38,6 +43,7 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 	for i := range value {
 		value[i] = byte(' ' + random.IntN(90))
 	}
+
 	for w := range failoverWriters {
 		requests.Go(func() {
 			for n := 0; load.Err() == nil; n++ {
@@ -49,6 +55,7 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 		})
 	}
 	sleep(ctx, failoverLoadTime)
+
 	leader, err := x.Leader(ctx)
 	if err != nil {
 		return nil, err
@@ -57,6 +64,7 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 		return nil, err
 	}
 	killed := time.Now()
+
 	outage, end := context.WithTimeout(load, failoverTimeout)
 	defer end()
 	for _, node := range followers(leader) {
@@ -69,8 +77,12 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 		})
 	}
 	<-outage.Done()
-	m := metric{name: "seconds until a put succeeds", value: time.Since(killed).Seconds(),
-		decimals: 2}
+
+	m := metric{
+		name:     "seconds until a put succeeds",
+		value:    time.Since(killed).Seconds(),
+		decimals: 2,
+	}
 	if m.value >= failoverTimeout.Seconds() {
 		m.exactness = lowerBoundOnly
 	}

@@ -168,15 +168,18 @@ func main() {
 	flag.StringVar(&b.synodBinary, "synod", "../../bin/synod", "the synod program")
 	flag.StringVar(&b.etcdBinary, "etcd", "", "the etcd program; by default, etcd 3.7 is built")
 	flag.Parse()
+
 	if flag.NArg() > 0 || b.parallel < 1 {
 		flag.Usage()
 		os.Exit(2)
 	}
+
 	if b.faults == nil {
 		b.faults, b.selectedBenchmarks = faults, cmp.Or(b.selectedBenchmarks, defaultBenchmarks)
 	} else {
 		b.selectedBenchmarks = cmp.Or(b.selectedBenchmarks, "faults")
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if err := b.run(ctx); err != nil {
@@ -215,16 +218,27 @@ func listFlag[T any](chosen *[]T, choices []T, name, usage string, nameOf func(T
 // the list also names the faults.
 func selectBenchmarks(names string) (chosen []benchmark, withFaults bool, err error) {
 	const near, far = 60 * time.Millisecond, 160 * time.Millisecond
-	all := []benchmark{catchUpFromLogBenchmark(near), catchUpFromLogBenchmark(far),
-		catchUpFromSnapshotBenchmark(near), catchUpFromSnapshotBenchmark(far),
-		rollingRestartBenchmark(), overloadBenchmark(), sustainedOverloadBenchmark(1.3),
-		sustainedOverloadBenchmark(4), sustainedOverloadBenchmark(10), importBenchmark(),
-		peakMemoryBenchmark(), failoverBenchmark()}
+	all := []benchmark{
+		catchUpFromLogBenchmark(near),
+		catchUpFromLogBenchmark(far),
+		catchUpFromSnapshotBenchmark(near),
+		catchUpFromSnapshotBenchmark(far),
+		rollingRestartBenchmark(),
+		overloadBenchmark(),
+		sustainedOverloadBenchmark(1.3),
+		sustainedOverloadBenchmark(4),
+		sustainedOverloadBenchmark(10),
+		importBenchmark(),
+		peakMemoryBenchmark(),
+		failoverBenchmark(),
+	}
+
 	for name := range strings.SplitSeq(names, ",") {
 		if name == "faults" {
 			withFaults = true
 			continue
 		}
+
 		named := slices.DeleteFunc(slices.Clone(all), func(m benchmark) bool {
 			return m.name != name
 		})
@@ -234,6 +248,7 @@ func selectBenchmarks(names string) (chosen []benchmark, withFaults bool, err er
 		}
 		chosen = append(chosen, named...)
 	}
+
 	return chosen, withFaults, nil
 }
 
@@ -242,11 +257,13 @@ func (b *benchRunner) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	if netns.Isolated() {
 		if err := netns.Init(); err != nil {
 			return err
 		}
 	}
+
 	if err := os.MkdirAll(b.dataDir, 0o755); err != nil {
 		return err
 	}
@@ -254,6 +271,7 @@ func (b *benchRunner) run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(b.dataDir)
+
 	if b.etcdBinary == "" && slices.Contains(b.systems, "etcd") {
 		// etcd 3.7 has a module file of its own, because the rest of this module uses etcd 3.6.
 		b.etcdBinary = filepath.Join(b.dataDir, "etcd")
@@ -263,11 +281,13 @@ func (b *benchRunner) run(ctx context.Context) error {
 			return fmt.Errorf("building etcd: %w: %s", err, out)
 		}
 	}
+
 	// This comes after the build, which may need the network.
 	if withFaults && !netns.Isolated() {
 		return netns.RunIsolated(ctx,
 			append(os.Args[1:], "-etcd", b.etcdBinary, "-dir", b.dataDir)...)
 	}
+
 	// The finished measurements are printed even if a later one fails.
 	var results []benchmarkResult
 	defer func() { printResults(os.Stdout, results) }()
@@ -279,6 +299,7 @@ func (b *benchRunner) run(ctx context.Context) error {
 		}
 		results = append(results, r)
 	}
+
 	if withFaults {
 		var rows []benchmarkResult
 		rows, err = b.runFaults(ctx)
@@ -295,6 +316,7 @@ func (b *benchRunner) runBenchmark(ctx context.Context, m benchmark, label strin
 	if m.rounds > 0 {
 		rounds = cmp.Or(max(b.rounds, 0), m.rounds)
 	}
+
 	for n := range rounds * len(b.systems) {
 		round := n / len(b.systems)
 		system := b.systems[(n+round)%len(b.systems)]
@@ -312,11 +334,13 @@ func (b *benchRunner) runBenchmark(ctx context.Context, m benchmark, label strin
 		if err != nil {
 			return result, fmt.Errorf("%s: %w", system, err)
 		}
+
 		if rounds > 1 {
 			fmt.Fprintf(os.Stderr, "round %d, %s: %v\n", round+1, system, metrics[0])
 		}
 		samples[system] = append(samples[system], metrics)
 	}
+
 	for system, all := range samples {
 		slices.SortFunc(all, func(a, b []metric) int { return cmp.Compare(a[0].value, b[0].value) })
 		result.metrics[system] = all[rounds/2]
@@ -330,7 +354,8 @@ func (b *benchRunner) newCluster(system, label string, portBlock int) *cluster {
 	x := &cluster{Cluster: servers.Cluster{
 		Contender: servers.Contender{Name: system, Program: b.etcdBinary},
 		Dir:       filepath.Join(b.dataDir, label+"-"+system),
-		Port:      b.basePort + portBlock*4*servers.Nodes}}
+		Port:      b.basePort + portBlock*4*servers.Nodes,
+	}}
 	if system == "synod" {
 		x.Program = b.synodBinary
 		if b.otherBinary != "" {

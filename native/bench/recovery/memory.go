@@ -25,8 +25,12 @@ const (
 // its own full store.
 func peakMemoryBenchmark() benchmark {
 	quota := []string{"--quota-backend-bytes", strconv.Itoa(4 * memoryBenchDataBytes)}
-	return benchmark{name: "memory", title: "Peak resident memory with 2 GiB of values",
-		serverFlags: map[string][]string{"etcd": quota, "synod": quota}, measure: measureMemory}
+	return benchmark{
+		name:        "memory",
+		title:       "Peak resident memory with 2 GiB of values",
+		serverFlags: map[string][]string{"etcd": quota, "synod": quota},
+		measure:     measureMemory,
+	}
 }
 
 func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
@@ -35,10 +39,12 @@ func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 		return nil, err
 	}
 	follower := followers(leader)[0]
+
 	if err := cmp.Or(rewriteAllKeys(ctx, x, leader), rewriteAllKeys(ctx, x, leader)); err != nil {
 		return nil, err
 	}
 	rewriting := max(x.peakRSS(0), x.peakRSS(1), x.peakRSS(2))
+
 	if err := x.terminateNode(follower); err != nil {
 		return nil, err
 	}
@@ -46,6 +52,7 @@ func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 		return nil, err
 	}
 	rewriting = max(rewriting, x.peakRSS(leader))
+
 	target, err := x.nodeRevision(ctx, leader)
 	if err = cmp.Or(err, x.StartNode(ctx, follower)); err != nil {
 		return nil, err
@@ -58,11 +65,15 @@ func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 			return nil, fmt.Errorf("node %d does not catch up", follower+1)
 		}
 	}
+
 	if !x.receivedSnapshot(ctx, follower) {
 		return nil, fmt.Errorf("node %d has caught up without a snapshot", follower+1)
 	}
-	return []metric{{name: "GiB while it is rewritten", value: rewriting, decimals: 2},
-		{name: "GiB while it is installed", value: x.peakRSS(follower), decimals: 2}}, nil
+
+	return []metric{
+		{name: "GiB while it is rewritten", value: rewriting, decimals: 2},
+		{name: "GiB while it is installed", value: x.peakRSS(follower), decimals: 2},
+	}, nil
 }
 
 // rewriteAllKeys writes every key once, and compacts the history as it goes.
@@ -76,12 +87,15 @@ func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
 		for w := range errs {
 			writers.Go(func() {
 				for n := first + w; n < first+part && errs[w] == nil; n += len(errs) {
-					_, errs[w] = client.Put(ctx, &pb.PutRequest{Key: fmt.Appendf(nil, "%08d", n),
-						Value: value})
+					_, errs[w] = client.Put(ctx, &pb.PutRequest{
+						Key:   fmt.Appendf(nil, "%08d", n),
+						Value: value,
+					})
 				}
 			})
 		}
 		writers.Wait()
+
 		revision, err := x.nodeRevision(ctx, node)
 		if err = cmp.Or(err, cmp.Or(errs[:]...)); err != nil {
 			return err
@@ -90,6 +104,7 @@ func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
 			return err
 		}
 	}
+
 	return nil
 }
 

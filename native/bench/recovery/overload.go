@@ -23,9 +23,13 @@ const (
 )
 
 func overloadBenchmark() benchmark {
-	return benchmark{name: "overload", measure: measureOverload, title: fmt.Sprintf(
-		"Overload, %d times %d Mbit/s, round trip %v", overloadFactor, overloadLinkMbit,
-		overloadRoundTrip)}
+	return benchmark{
+		name:    "overload",
+		measure: measureOverload,
+		title: fmt.Sprintf(
+			"Overload, %d times %d Mbit/s, round trip %v", overloadFactor, overloadLinkMbit,
+			overloadRoundTrip),
+	}
 }
 
 // measureOverload sends writes to the followers faster than the links can carry them. It then
@@ -36,8 +40,10 @@ func measureOverload(ctx context.Context, x *cluster) ([]metric, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	x.throttleLinks(overloadLinkMbit, overloadRoundTrip)
 	nodes := followers(leader)
+
 	// A probe is a small put that tests the latency. Probes alternate between the followers, and do
 	// not share a connection with the large writes.
 	probe := func(n int, timeout time.Duration) error {
@@ -47,6 +53,7 @@ func measureOverload(ctx context.Context, x *cluster) ([]metric, error) {
 	if err != nil {
 		return nil, fmt.Errorf("measuring the idle latency: %w", err)
 	}
+
 	var written ackedWrites
 	var requests sync.WaitGroup
 	load, stop := context.WithTimeout(ctx, overloadDuration)
@@ -56,8 +63,10 @@ func measureOverload(ctx context.Context, x *cluster) ([]metric, error) {
 		// Most of these writes are expected to fail.
 		_ = written.putAndRecord(ctx, x, nodes[n%2], n, overloadValueBytes, overloadPutTimeout)
 	})
+
 	recovery := measureRecoveryTime(ctx, probe, 2*idle)
 	requests.Wait()
+
 	// A cluster that is still overloaded might not answer a linearizable read.
 	if recovery.exactness == exactValue {
 		err = written.verifyStored(ctx, x, nodes[0], true)
@@ -65,7 +74,9 @@ func measureOverload(ctx context.Context, x *cluster) ([]metric, error) {
 	if ctx.Err() != nil {
 		err = ctx.Err()
 	}
-	return []metric{recovery,
+
+	return []metric{
+		recovery,
 		{name: "idle latency of a small put, ms", value: 1000 * idle.Seconds()},
 		{name: "large writes acknowledged in time", value: float64(len(written.keys))},
 	}, err

@@ -59,6 +59,7 @@ func printResults(w io.Writer, results []benchmarkResult) {
 	if len(results) == 0 {
 		return
 	}
+
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\tetcd\tsynod\tsynod/etcd")
 	for _, r := range results {
@@ -77,6 +78,7 @@ func printResults(w io.Writer, results []benchmarkResult) {
 		}
 	}
 	table.Flush()
+
 	for _, r := range results {
 		for _, note := range r.notes {
 			fmt.Fprintln(w, note)

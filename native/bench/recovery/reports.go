@@ -197,11 +197,14 @@ func (r *round) checkAlert(ctx context.Context) error {
 		pages[i] = page.Body
 		return err
 	})
+
 	var series []object
 	for i, page := range pages {
 		add := func(name, labels, value string) {
-			series = append(series, object{"values": strings.Repeat(" "+value, 3)[1:],
-				"series": fmt.Sprintf(`%s{job="faults",instance="%d",%s}`, name, i+1, labels)})
+			series = append(series, object{
+				"values": strings.Repeat(" "+value, 3)[1:],
+				"series": fmt.Sprintf(`%s{job="faults",instance="%d",%s}`, name, i+1, labels),
+			})
 		}
 		if page == "" {
 			add("up", "", "0")
@@ -211,15 +214,26 @@ func (r *round) checkAlert(ctx context.Context) error {
 			add(m[1], m[2], m[3])
 		}
 	}
+
 	rules, err := filepath.Abs(alertRules)
 	if err != nil {
 		return err
 	}
 	query := fmt.Sprintf(`group(ALERTS{alertstate="firing",alertname=~%q})`, r.row.shows.alert)
 	// JSON is also YAML, and these types can always be encoded.
-	test, _ := json.Marshal(object{"rule_files": []string{rules}, "tests": []object{{
-		"interval": "1m", "input_series": series, "promql_expr_test": []object{{"expr": query,
-			"eval_time": "2m", "exp_samples": []object{{"labels": "{}", "value": 1}}}}}}})
+	test, _ := json.Marshal(object{
+		"rule_files": []string{rules},
+		"tests": []object{{
+			"interval":     "1m",
+			"input_series": series,
+			"promql_expr_test": []object{{
+				"expr":        query,
+				"eval_time":   "2m",
+				"exp_samples": []object{{"labels": "{}", "value": 1}},
+			}},
+		}},
+	})
+
 	file := filepath.Join(r.Dir, "alerts.yaml")
 	if err := os.WriteFile(file, test, 0o600); err != nil {
 		return err

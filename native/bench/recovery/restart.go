@@ -18,8 +18,11 @@ const (
 )
 
 func rollingRestartBenchmark() benchmark {
-	return benchmark{name: "restart", measure: measureRollingRestart,
-		title: fmt.Sprintf("Rolling restart, round trip %v", restartRoundTrip)}
+	return benchmark{
+		name:    "restart",
+		measure: measureRollingRestart,
+		title:   fmt.Sprintf("Rolling restart, round trip %v", restartRoundTrip),
+	}
 }
 
 // measureRollingRestart restarts each node while small writes go to all three nodes in turn. A
@@ -29,6 +32,7 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	x.throttleLinks(0, restartRoundTrip)
 	var written ackedWrites
 	var requests sync.WaitGroup
@@ -39,22 +43,26 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 			_ = written.putAndRecord(ctx, x, n%servers.Nodes, n, 64, 2*time.Second)
 		})
 	})
+
 	time.Sleep(loadTimeAroundRestarts)
 	begin := time.Now()
 	err = restartNodesInTurn(ctx, x, leader)
 	took := time.Since(begin)
 	time.Sleep(loadTimeAroundRestarts)
 	end := time.Now()
+
 	stop()
 	requests.Wait()
 	if err != nil {
 		return nil, err
 	}
+
 	for i := range servers.Nodes {
 		if err := written.verifyStored(ctx, x, i, true); err != nil {
 			return nil, err
 		}
 	}
+
 	var pause time.Duration
 	last := begin
 	for _, t := range append(written.ackTimes, end) {
@@ -62,6 +70,7 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 			pause, last = max(pause, t.Sub(last)), t
 		}
 	}
+
 	return []metric{
 		{name: "longest pause of writes, seconds", value: pause.Seconds(), decimals: 2},
 		{name: "seconds to restart all nodes", value: took.Seconds(), decimals: 2},

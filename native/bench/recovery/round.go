@@ -113,12 +113,14 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 ) (*history, error) {
 	ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 	defer cancel()
+
 	// The first victim may be a node of etcd that has not returned.
 	reader, t := r.Clients[(r.victims[0]+1)%r.Size()], r.tally
 	h, err := w.finish(ctx, reader)
 	if err != nil {
 		return nil, err
 	}
+
 	if r.row.impact != nil {
 		lost, err := w.countLostLocks(ctx, reader, renewals)
 		if err != nil {
@@ -137,6 +139,7 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		err = fmt.Errorf("the watches missed %d events, and repeated or reordered %d",
 			t.missedEvents-missed, t.repeatedEvents-repeated)
 	}
+
 	if h.watchErr != nil {
 		err = fmt.Errorf("a watch ended: %w", h.watchErr)
 		// The client was told, so this is no violation of etcd's guarantees.
@@ -145,6 +148,7 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 			err = nil
 		}
 	}
+
 	return h, errors.Join(err, h.checkLinearizable())
 }
 

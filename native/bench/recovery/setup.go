@@ -54,6 +54,7 @@ func (cl *cluster) startOnHosts(ctx context.Context, s setup, synod string) erro
 	if err := cl.createHosts(s); err != nil {
 		return err
 	}
+
 	if s.has(withTLS) {
 		if err := cl.issueCertificates(ctx, synod); err != nil {
 			return err
@@ -66,9 +67,11 @@ func (cl *cluster) startOnHosts(ctx context.Context, s setup, synod string) erro
 			return err
 		}
 	}
+
 	if err := cl.start(ctx); err != nil {
 		return err
 	}
+
 	if s.has(withWitness) {
 		err := runCommand(ctx, synod, append(cl.ClientFlags(), "member", "add", "3", "--wait", "1m",
 			"--witness", "wss://"+cl.Link(2)+"/faults", "--endpoint", cl.Endpoint(0))...)
@@ -87,6 +90,7 @@ func (cl *cluster) createHosts(s setup) (err error) {
 	if s.has(withFiveNodes) {
 		size = 5
 	}
+
 	if err := os.MkdirAll(cl.Dir, 0o700); err != nil {
 		return err
 	}

@@ -22,12 +22,14 @@ const (
 )
 
 func sustainedOverloadBenchmark(factor float64) benchmark {
-	return benchmark{name: "sustained",
+	return benchmark{
+		name: "sustained",
 		title: fmt.Sprintf("Sustained overload, %v times %d Mbit/s, round trip %v", factor,
 			overloadLinkMbit, overloadRoundTrip),
 		measure: func(ctx context.Context, x *cluster) ([]metric, error) {
 			return measureSustainedOverload(ctx, x, factor)
-		}}
+		},
+	}
 }
 
 // measureSustainedOverload sends writes to all nodes at a fixed multiple of the rate that the links
@@ -37,6 +39,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 	if err != nil {
 		return nil, err
 	}
+
 	x.throttleLinks(overloadLinkMbit, overloadRoundTrip)
 	var (
 		written  ackedWrites
@@ -44,6 +47,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 		mu       sync.Mutex
 		outcomes = make(map[int]codes.Code)
 	)
+
 	load, stop := context.WithTimeout(ctx, overloadWarmup+steadyStateDuration)
 	defer stop()
 	begin, interval := time.Now(), time.Duration(float64(valueTransferTime)/factor)
@@ -55,11 +59,13 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 		outcomes[n] = status.Code(err)
 	})
 	requests.Wait()
+
 	x.throttleLinks(0, 0) // so that the remaining writes finish soon
 	stored, err := fetchStoredKeys(ctx, x, leader)
 	if err != nil {
 		return nil, err
 	}
+
 	var acknowledged, executed, unanswered float64
 	for _, at := range written.ackTimes {
 		since := at.Sub(begin)
@@ -67,6 +73,7 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 			acknowledged++
 		}
 	}
+
 	for n, code := range outcomes {
 		has := stored[string(numberedKey(n))]
 		if (code == codes.OK && !has) || (code == codes.ResourceExhausted && has) {
@@ -79,10 +86,13 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 			}
 		}
 	}
+
 	return []metric{
-		{name: "acknowledged writes, % of capacity",
+		{
+			name: "acknowledged writes, % of capacity",
 			value: 100 * acknowledged * valueTransferTime.Seconds() /
-				steadyStateDuration.Seconds()},
+				steadyStateDuration.Seconds(),
+		},
 		{name: "executed writes", value: executed},
 		{name: "executed writes without an answer", value: unanswered},
 	}, nil
@@ -95,7 +105,10 @@ func fetchStoredKeys(ctx context.Context, x *cluster, node int) (map[string]bool
 	stored := make(map[string]bool)
 	return stored, pollUntil(ctx, "a list of the keys", func() bool {
 		response, err := pb.NewKVClient(x.conns[node]).Range(ctx, &pb.RangeRequest{
-			Key: []byte("key/"), RangeEnd: []byte("key0"), KeysOnly: true})
+			Key:      []byte("key/"),
+			RangeEnd: []byte("key0"),
+			KeysOnly: true,
+		})
 		for _, kv := range response.GetKvs() {
 			stored[string(kv.Key)] = true
 		}

@@ -65,7 +65,9 @@ func openHashicorp(c NodeConfig, m *checksumMachine) (_ node, err error) {
 	var members raft.Configuration
 	for id := 1; id <= clusterSize; id++ {
 		members.Servers = append(members.Servers, raft.Server{
-			ID: raft.ServerID(strconv.Itoa(id)), Address: raft.ServerAddress(c.Peers[id])})
+			ID:      raft.ServerID(strconv.Itoa(id)),
+			Address: raft.ServerAddress(c.Peers[id]),
+		})
 	}
 	if err := raft.BootstrapCluster(config, log, store, snapshots, transport, members); err != nil {
 		return nil, err

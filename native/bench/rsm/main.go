@@ -88,6 +88,7 @@ func parseFlags() (o options, err error) {
 		names = append(names, l.name)
 	}
 	all := strings.Join(names, ",")
+
 	flag.IntVar(&o.rounds, "rounds", 9, "number of rounds")
 	flag.DurationVar(&o.duration, "time", 3*time.Second, "duration of each measurement")
 	flag.StringVar(&o.dataDir, "dir", os.TempDir(), "parent `directory` of the data directories")
@@ -98,12 +99,14 @@ func parseFlags() (o options, err error) {
 		"comma-separated `numbers` of outstanding commands")
 	separate := flag.String("separate", "64", "the same `numbers` for three processes")
 	flag.Parse()
+
 	if flag.NArg() > 0 {
 		return o, fmt.Errorf("unexpected argument %q; see -help for the flags", flag.Arg(0))
 	}
 	if o.rounds < 1 || o.duration <= 0 {
 		return o, errors.New("-rounds and -time must be positive")
 	}
+
 	for name := range strings.SplitSeq(*only, ",") {
 		i := slices.Index(names, name)
 		if i < 0 {
@@ -111,6 +114,7 @@ func parseFlags() (o options, err error) {
 		}
 		o.libraries = append(o.libraries, comparedLibraries[i])
 	}
+
 	for i, list := range []string{*outstanding, *separate} {
 		for _, field := range strings.Fields(strings.ReplaceAll(list, ",", " ")) {
 			n, err := strconv.Atoi(field)
@@ -123,6 +127,7 @@ func parseFlags() (o options, err error) {
 	if len(o.loadConfigs) == 0 {
 		return o, errors.New("-outstanding and -separate are both empty")
 	}
+
 	return o, nil
 }
 

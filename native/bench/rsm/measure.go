@@ -57,12 +57,14 @@ func measureLoad(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample
 	if err != nil {
 		return s, err
 	}
+
 	runtime.GC()
 	var warmup Sample
 	if err := cmp.Or(leader.Call("Host.Run", Load{l.Outstanding, l.Duration / 15}, nil),
 		leader.Call("Host.Summarize", None{}, &warmup)); err != nil {
 		return s, err
 	}
+
 	stopProfile, err := p.start()
 	if err != nil {
 		return s, err
@@ -74,6 +76,7 @@ func measureLoad(ctx context.Context, c *cluster, l Load, p *profiler) (s Sample
 	if err != nil {
 		return s, err
 	}
+
 	s.CPU = used
 	s.Failures.add(warmup.Failures)
 	c.ackedCommands += uint64(warmup.Commands + s.Commands)

@@ -36,11 +36,13 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 			rows = append(rows, libraryAndLoad{l.name, s})
 		}
 	}
+
 	printTableHeader(w, "Library", "1,000 commands per second", "Median latency (ms)", "p99 (ms)",
 		"CPU per command (µs)")
 	for _, r := range rows {
 		printRow(w, r, all[r], nil)
 	}
+
 	if len(o.libraries) > 1 && all[libraryAndLoad{synodLibraryName, o.loadConfigs[0]}] != nil {
 		printTableHeader(w, "Synod relative to", "Commands per second", "Median latency", "p99",
 			"CPU per command")
@@ -51,6 +53,7 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 			printRow(w, r, ours, all[r])
 		}
 	}
+
 	fmt.Fprintln(w, "\nEach cell is the median of the rounds, with the lowest and the highest.")
 	for _, r := range rows {
 		var failed Failures
@@ -62,6 +65,7 @@ func printResults(w io.Writer, o *options, all sampleTable) {
 				r.loadConfig, failed.Count, failed.Example)
 		}
 	}
+
 	printLibraryVersions(w)
 }
 

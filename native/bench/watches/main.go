@@ -57,12 +57,15 @@ func main() {
 	etcd := flag.String("etcd", "", "path of the etcd binary (default: build it)")
 	only := flag.String("only", "", "run only one `group` of loads: live or store")
 	flag.Parse()
+
 	if *only != "" && *only != "live" && *only != "store" {
 		fmt.Fprintf(os.Stderr, "watches: -only must be live or store, not %q\n", *only)
 		os.Exit(2)
 	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
+
 	loads := []watchLoad{
 		{"one key each, 10 streams", *watchers, 10, false, *rate, *span},
 		{"one key and one stream each", *watchers, *watchers, false, *rate, *span},
@@ -89,6 +92,7 @@ func (b *bench) compareServers(ctx context.Context, loads []watchLoad, synod, et
 		return err
 	}
 	defer os.RemoveAll(dir)
+
 	if synod == "" {
 		synod = dir + "/synod"
 		_, err = goCommandOutput(ctx, "build", "-C", "../..", "-o", synod, "./native/synod")
@@ -136,6 +140,7 @@ func (b *bench) compareLiveWatches(ctx context.Context, loads []watchLoad) error
 		l := &loads[i]
 		fmt.Printf("%d watchers, %s, %d writes per second:\n", l.watchers, l.name,
 			l.writesPerSecond)
+
 		costs := map[string][]watchCost{}
 		err := b.forEachRound(ctx, func(name string, server serverProcess) error {
 			c, err := measureWatchCost(ctx, server, l)
@@ -147,6 +152,7 @@ func (b *bench) compareLiveWatches(ctx context.Context, loads []watchLoad) error
 		if err != nil {
 			return err
 		}
+
 		for _, name := range []string{"etcd", "synod"} {
 			all := costs[name]
 			span := func(of func(watchCost) time.Duration) time.Duration {
@@ -161,6 +167,7 @@ func (b *bench) compareLiveWatches(ctx context.Context, loads []watchLoad) error
 				testenv.MedianOf(all, func(c watchCost) int { return c.eventsPerSecond }))
 		}
 	}
+
 	return nil
 }
 

@@ -32,8 +32,12 @@ func (b *bench) withServer(ctx context.Context, name string, use func(serverProc
 		return err
 	}
 	defer os.RemoveAll(dir)
-	x := servers.Cluster{Contender: servers.Contender{Name: name, Program: b.serverBinaries[name]},
-		Dir: dir, Port: b.basePort, Single: true}
+	x := servers.Cluster{
+		Contender: servers.Contender{Name: name, Program: b.serverBinaries[name]},
+		Dir:       dir,
+		Port:      b.basePort,
+		Single:    true,
+	}
 	defer x.Stop()
 	if err := x.Start(ctx); err != nil {
 		return err
@@ -48,17 +52,20 @@ func measureWatchCost(ctx context.Context, server serverProcess, l *watchLoad) (
 	if err != nil {
 		return nil, err
 	}
+
 	o := &latencyRecorder{writeStartTimes: map[int64]time.Time{}}
 	watching, end := context.WithCancel(ctx)
 	defer end()
 	if err := o.openWatches(watching, client.Endpoints()[0], l); err != nil {
 		return nil, err
 	}
+
 	time.Sleep(time.Second) // give the server time to collect garbage
 	cpu, after, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := o.sendWrites(ctx, client, l); err != nil {
 		return nil, err
 	}
@@ -66,6 +73,7 @@ func measureWatchCost(ctx context.Context, server serverProcess, l *watchLoad) (
 	if err != nil {
 		return nil, err
 	}
+
 	c := o.percentiles()
 	c.cpuPerSecond = time.Duration(float64(used-cpu) / l.duration.Seconds())
 	c.bytesPerWatcher = (after - before) / l.watchers
@@ -114,6 +122,7 @@ func (lr *latencyRecorder) openWatchStream(
 	if err != nil {
 		return err
 	}
+
 	each := l.watchers / l.streams
 	go func() {
 		for i := range each {
@@ -126,11 +135,13 @@ func (lr *latencyRecorder) openWatchStream(
 			}) // if Send fails, Recv reports the error
 		}
 	}()
+
 	for range each {
 		if _, err := stream.Recv(); err != nil {
 			return err
 		}
 	}
+
 	go lr.receiveEvents(stream)
 	return nil
 }
@@ -165,6 +176,7 @@ func (lr *latencyRecorder) sendWrites(
 		lr.mu.Lock()
 		lr.writeStartTimes[int64(i)] = time.Now()
 		lr.mu.Unlock()
+
 		writes.Go(func() {
 			const stride = 7919 // a prime, to spread the writes over all streams
 			_, err := client.Put(ctx, string(watchedKey(i*stride%l.watchers)), strconv.Itoa(i))
@@ -177,6 +189,7 @@ func (lr *latencyRecorder) sendWrites(
 		})
 	}
 	writes.Wait()
+
 	want := count
 	if l.sameKeyRange {
 		want *= l.watchers
@@ -199,6 +212,8 @@ func (lr *latencyRecorder) sendWrites(
 
 func (lr *latencyRecorder) percentiles() *watchCost {
 	slices.Sort(lr.latencies)
-	return &watchCost{p50Latency: lr.latencies[len(lr.latencies)/2],
-		p99Latency: lr.latencies[len(lr.latencies)*99/100]}
+	return &watchCost{
+		p50Latency: lr.latencies[len(lr.latencies)/2],
+		p99Latency: lr.latencies[len(lr.latencies)*99/100],
+	}
 }

@@ -35,18 +35,30 @@ var largeStoreQueries = []struct {
 	name string
 	run  func(context.Context, *largeStore) error
 }{
-	{"A page of 500 among 200,000 keys", func(ctx context.Context, s *largeStore) error {
-		return s.readFirstPage(ctx, 0)
-	}},
-	{"The same, at a revision 3,000 changes ago", func(ctx context.Context, s *largeStore) error {
-		return s.readFirstPage(ctx, s.filledRevision)
-	}},
-	{"Resuming 2,000 watches on one stream", func(ctx context.Context, s *largeStore) error {
-		return s.resumeWatches(ctx, 1)
-	}},
-	{"The same, on 200 streams", func(ctx context.Context, s *largeStore) error {
-		return s.resumeWatches(ctx, 200)
-	}},
+	{
+		"A page of 500 among 200,000 keys",
+		func(ctx context.Context, s *largeStore) error {
+			return s.readFirstPage(ctx, 0)
+		},
+	},
+	{
+		"The same, at a revision 3,000 changes ago",
+		func(ctx context.Context, s *largeStore) error {
+			return s.readFirstPage(ctx, s.filledRevision)
+		},
+	},
+	{
+		"Resuming 2,000 watches on one stream",
+		func(ctx context.Context, s *largeStore) error {
+			return s.resumeWatches(ctx, 1)
+		},
+	},
+	{
+		"The same, on 200 streams",
+		func(ctx context.Context, s *largeStore) error {
+			return s.resumeWatches(ctx, 200)
+		},
+	},
 }
 
 // A queryTimes holds the server's CPU time for one job, and the time that the client waited.
@@ -60,6 +72,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		if err := s.fill(ctx); err != nil {
 			return err
 		}
+
 		for _, job := range largeStoreQueries {
 			c, err := s.measureMeanQueryTimes(func() error { return job.run(ctx, s) })
 			if err != nil {
@@ -73,6 +86,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	fmt.Println("| Job | CPU time, etcd | Synod | Elapsed time, etcd | Synod |")
 	fmt.Println("|---|---|---|---|---|")
 	for _, job := range largeStoreQueries {
@@ -88,6 +102,7 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 		}
 		fmt.Println()
 	}
+
 	return nil
 }
 
@@ -129,10 +144,12 @@ func (s *largeStore) fill(ctx context.Context) (err error) {
 		}
 		return revision
 	}
+
 	value := strings.Repeat("v", 256)
 	put := func(i int) clientv3.Op { return clientv3.OpPut(podKey(i), value) }
 	s.halfFullRevision = write(0, largeStoreKeys/2, put)
 	s.filledRevision = write(largeStoreKeys/2, largeStoreKeys/2, put)
+
 	write(0, changed, put)
 	write(changed, changed, func(i int) clientv3.Op { return clientv3.OpDelete(podKey(i)) })
 	write(largeStoreKeys, changed, put)
@@ -142,6 +159,7 @@ func (s *largeStore) fill(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+
 	return s.awaitIdle()
 }
 
@@ -188,16 +206,21 @@ func (s *largeStore) resumeWatchStream(ctx context.Context, first, watches int) 
 	if err != nil {
 		return err
 	}
+
 	go func() {
 		for i := range watches {
 			prefix := serviceKeyPrefix(first + i)
-			r := &pb.WatchCreateRequest{Key: []byte(prefix), StartRevision: s.halfFullRevision + 1,
-				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(prefix))}
+			r := &pb.WatchCreateRequest{
+				Key:           []byte(prefix),
+				StartRevision: s.halfFullRevision + 1,
+				RangeEnd:      []byte(clientv3.GetPrefixRangeEnd(prefix)),
+			}
 			_ = stream.Send(&pb.WatchRequest{
 				RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
 			}) // if Send fails, Recv reports the error
 		}
 	}()
+
 	for events := 0; events < watches; {
 		r, err := stream.Recv()
 		if err != nil {

@@ -120,6 +120,7 @@ func main() {
 	for i, peer := range strings.Split(*peers, ",") {
 		config.Peers[i+1] = peer
 	}
+
 	if err := s.open(config.Dir + ".db"); err != nil {
 		log.Fatal(err)
 	}
@@ -127,6 +128,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+
 	http.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		key := r.URL.EscapedPath()
 		data, err := io.ReadAll(http.MaxBytesReader(w, r.Body, 1<<20))

@@ -29,6 +29,7 @@ func serveAppend(w http.ResponseWriter, r *http.Request) {
 			http.StatusBadRequest)
 		return
 	}
+
 	mu.Lock()
 	slot, refusal := replica.Propose(&e)
 	if refusal != paxos.Taken {
@@ -36,10 +37,12 @@ func serveAppend(w http.ResponseWriter, r *http.Request) {
 		replyProposalRefused(w, r, refusal)
 		return
 	}
+
 	done := make(chan paxos.Outcome, 1)
 	waitersBySlot[slot] = done
 	processReplicaOutput()
 	mu.Unlock()
+
 	select {
 	case outcome := <-done:
 		if outcome == paxos.Decided {

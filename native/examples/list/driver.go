@@ -15,7 +15,12 @@ import (
 
 // replicaLimits must be the same on all nodes, and must never change once the cluster exists.
 var replicaLimits = paxos.Limits{
-	Window: 64, EntryBytes: 1024, WindowBytes: 1 << 16, BatchEntries: 16, BatchBytes: 1 << 14}
+	Window:       64,
+	EntryBytes:   1024,
+	WindowBytes:  1 << 16,
+	BatchEntries: 16,
+	BatchBytes:   1 << 14,
+}
 
 // listStateMachine is the replicated state machine. Each client sends one command at a time and
 // numbers its commands from 1, which lets the machine detect duplicates.
@@ -82,6 +87,7 @@ func processReplicaOutput() {
 		for _, m := range out.Send {
 			sendToPeer(m.To, "message", paxos.AppendMessage(nil, &m))
 		}
+
 		applyChosen(out)
 		settledConfig = out.Settled
 		for _, f := range out.Fates {
@@ -90,9 +96,11 @@ func processReplicaOutput() {
 				delete(waitersBySlot, f.Slot)
 			}
 		}
+
 		for _, s := range out.Supply {
 			sendToPeer(s.To, "snapshot", encodeSnapshot())
 		}
+
 		// After a sync, the next Drain returns the messages that had to wait for the disk.
 		more = out.More || out.Sync
 		if out.Sync {

@@ -24,8 +24,13 @@ func main() {
 		log.Fatalf("-peers must list between %d and %d addresses", *node+1, paxos.MaxNodes)
 	}
 	logFileName = fmt.Sprint(*node, ".log")
-	c := paxos.Config{Node: paxos.NodeID(*node), Seed: uint64(startTime.UnixNano()), Rules: 2,
-		Election: paxos.Time(500 * time.Millisecond), Contacts: 1<<len(peerAddresses) - 1}
+	c := paxos.Config{
+		Node:     paxos.NodeID(*node),
+		Seed:     uint64(startTime.UnixNano()),
+		Rules:    2,
+		Election: paxos.Time(500 * time.Millisecond),
+		Contacts: 1<<len(peerAddresses) - 1,
+	}
 	if *fresh {
 		rand.Read(c.Disk[:])
 		writeRecords(logFileName, os.O_CREATE|os.O_EXCL, c.Disk[:])

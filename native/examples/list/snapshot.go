@@ -37,11 +37,13 @@ func compactLog() {
 	if snap == nil {
 		return
 	}
+
 	var header paxos.Record
 	// The header repeats the replica's promise, because the original promise record may be
 	// discarded below (scenario B-05).
 	replica.Header(&header)
 	header.LSN = 0
+
 	old := readRecords(logFileName)
 	kept := old[1:]
 	for ; len(kept) > 0; kept = kept[1:] {
@@ -54,6 +56,7 @@ func compactLog() {
 		// records after the header to have higher LSNs.
 		header.LSN = max(header.LSN, rec.LSN)
 	}
+
 	replaceLogFile(logFileName,
 		append([][]byte{old[0], paxos.AppendRecord(nil, &header), snap}, kept...))
 	replica.Snapshotted(at)

@@ -98,6 +98,7 @@ func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, res
 	if kv.DecodeRequest(command, &r) != nil {
 		return // the store refuses it too
 	}
+
 	response := new(kv.Response)
 	if result.Shared != nil {
 		response = result.Shared.(interface{ Decoded() *kv.Response }).Decoded()
@@ -105,6 +106,7 @@ func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, res
 		kv.DecodeResponse(result.Response, response) != nil {
 		response = nil // the outcome is unknown
 	}
+
 	var revision int64
 	switch {
 	case response == nil:
@@ -115,6 +117,7 @@ func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, res
 	default:
 		return
 	}
+
 	rec.lines.setCommand(now, &from, revision, response != nil)
 	switch r.Op {
 	case kv.OpAuth:
@@ -136,6 +139,7 @@ func (rec *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
 	if response != nil {
 		keys = response.Count
 	}
+
 	switch r.Op {
 	case kv.OpPut:
 		keys = 1
@@ -166,6 +170,7 @@ func (rec *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
 	default:
 		return
 	}
+
 	w.end(keys)
 }
 
@@ -184,15 +189,24 @@ func (rec *Recorder) recordTxn(t *kv.Txn, response *kv.Response) {
 
 // authOps names the changes after etcdctl's commands. It leaves out those of tokens.
 var authOps = map[kv.AuthAction]string{
-	kv.EnableAuth: "auth-enable", kv.DisableAuth: "auth-disable",
-	kv.AddUser: "user-add", kv.DeleteUser: "user-delete", kv.ChangePassword: "user-passwd",
-	kv.GrantRole: "user-grant-role", kv.RevokeRole: "user-revoke-role",
-	kv.AddRole: "role-add", kv.DeleteRole: "role-delete",
-	kv.GrantPermission: "role-grant-permission", kv.RevokePermission: "role-revoke-permission",
+	kv.EnableAuth:       "auth-enable",
+	kv.DisableAuth:      "auth-disable",
+	kv.AddUser:          "user-add",
+	kv.DeleteUser:       "user-delete",
+	kv.ChangePassword:   "user-passwd",
+	kv.GrantRole:        "user-grant-role",
+	kv.RevokeRole:       "user-revoke-role",
+	kv.AddRole:          "role-add",
+	kv.DeleteRole:       "role-delete",
+	kv.GrantPermission:  "role-grant-permission",
+	kv.RevokePermission: "role-revoke-permission",
 }
 
-var accessNames = map[kv.Access]string{kv.MayRead: "read", kv.MayWrite: "write",
-	kv.MayReadWrite: "readwrite"}
+var accessNames = map[kv.Access]string{
+	kv.MayRead:      "read",
+	kv.MayWrite:     "write",
+	kv.MayReadWrite: "readwrite",
+}
 
 func (rec *Recorder) recordAuth(c *kv.AuthChange) {
 	op, known := authOps[c.Action]
@@ -222,8 +236,11 @@ func (rec *Recorder) recordAlarms(op, alarm string, members uint64) {
 // recordChange writes to both logs. Only the audit log gets the keys of a permission.
 func (rec *Recorder) recordChange(op string, p kv.Permission, attrs ...slog.Attr) {
 	w := &rec.lines
-	actor := notice.Actor{Logger: rec.logger, User: w.user,
-		Address: string(appendAddress(nil, w.address))}
+	actor := notice.Actor{
+		Logger:  rec.logger,
+		User:    w.user,
+		Address: string(appendAddress(nil, w.address)),
+	}
 	actor.Record(op, w.confirmed, attrs...)
 	if w.out == nil {
 		return

@@ -20,11 +20,13 @@ func Read(name string, progress func(float64)) (s *kv.Store, cluster uint64, err
 	if info, err := file.Stat(); err != nil || !info.Mode().IsRegular() {
 		return nil, 0, errors.Join(err, errors.New("not a regular file"))
 	}
+
 	unpacked, done, err := Unpack(file)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer done()
+
 	info, err := unpacked.Stat()
 	if err != nil {
 		return nil, 0, err
@@ -34,6 +36,7 @@ func Read(name string, progress func(float64)) (s *kv.Store, cluster uint64, err
 	if err != nil {
 		return nil, 0, err
 	}
+
 	cluster, err = Cluster(unpacked, info.Size())
 	return s, cluster, err
 }

@@ -59,6 +59,7 @@ func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
 	default:
 		return nil, nil, fmt.Errorf("it is packed with %s: unpack it first", format)
 	}
+
 	z, err := gzip.NewReader(file)
 	if err != nil {
 		return nil, nil, err
@@ -70,6 +71,7 @@ func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
 	} else if !IsDatabase(head) {
 		return nil, nil, errors.Join(errors.New("the gzip file does not contain a snapshot"), err)
 	}
+
 	var temporary *os.File
 	for _, dir := range append(dirs, "") {
 		if temporary, err = os.CreateTemp(dir, "synod-unpacked-"); err == nil {
@@ -79,6 +81,7 @@ func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
 	if err != nil {
 		return nil, nil, err
 	}
+
 	// Unlink the open file right away if the system allows it, so that even a crash leaves nothing
 	// behind.
 	_ = os.Remove(temporary.Name())

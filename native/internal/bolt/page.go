@@ -52,9 +52,13 @@ func parseMeta(b []byte) (m fileMeta, ok bool) {
 		littleEndian.Uint64(b[metaBytes-8:]) != metaChecksum(b[:metaBytes-8]) {
 		return m, false
 	}
-	return fileMeta{pageBytes: littleEndian.Uint32(b[8:]), rootPage: littleEndian.Uint64(b[16:]),
+	return fileMeta{
+		pageBytes:    littleEndian.Uint32(b[8:]),
+		rootPage:     littleEndian.Uint64(b[16:]),
 		freeListPage: littleEndian.Uint64(b[32:]),
-		pageCount:    littleEndian.Uint64(b[40:]), txID: littleEndian.Uint64(b[48:])}, true
+		pageCount:    littleEndian.Uint64(b[40:]),
+		txID:         littleEndian.Uint64(b[48:]),
+	}, true
 }
 
 func metaChecksum(b []byte) uint64 {

@@ -38,12 +38,14 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 			}
 			return
 		}
+
 		m, ok := parseMeta(b[pageHeaderBytes:])
 		sound := m.pageBytes >= 1024 && m.pageBytes <= 1<<16 && m.pageBytes&(m.pageBytes-1) == 0
 		if ok && sound && (!found || m.txID > d.meta.txID) {
 			d.meta, found = m, true
 		}
 	}
+
 	try(0)
 	if found {
 		try(int64(d.meta.pageBytes))
@@ -52,6 +54,7 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 			try(at)
 		}
 	}
+
 	// The unread page may be the newer one, and the other would then lack the last transaction.
 	if readErr != nil {
 		return nil, readErr
@@ -59,6 +62,7 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 	if !found {
 		return nil, ErrNotBolt
 	}
+
 	d.pageCount = uint64(size) / uint64(d.meta.pageBytes)
 	if d.meta.pageCount > d.pageCount {
 		return nil, fmt.Errorf("bolt: the file is truncated: it has %d of %d pages", d.pageCount,
@@ -85,10 +89,12 @@ func (d *DB) readPage(number uint64, buf []byte) (page, error) {
 	if number < 2 || number >= d.meta.pageCount {
 		return page{}, d.damageError(number, "there is no such page")
 	}
+
 	buf = append(buf[:0], make([]byte, size)...)
 	if _, err := d.file.ReadAt(buf, int64(number*size)); err != nil {
 		return page{}, err
 	}
+
 	more := uint64(littleEndian.Uint32(buf[12:]))
 	if more >= d.meta.pageCount-number || (more+1)*size > maxOverflowPageBytes {
 		return page{}, d.damageError(number, "it extends past the end of the file, or is too large")
@@ -99,8 +105,13 @@ func (d *DB) readPage(number uint64, buf []byte) (page, error) {
 			return page{}, err
 		}
 	}
-	p := page{number: littleEndian.Uint64(buf), kind: littleEndian.Uint16(buf[8:]),
-		elementCount: int(littleEndian.Uint16(buf[10:])), data: buf}
+
+	p := page{
+		number:       littleEndian.Uint64(buf),
+		kind:         littleEndian.Uint16(buf[8:]),
+		elementCount: int(littleEndian.Uint16(buf[10:])),
+		data:         buf,
+	}
 	if p.number != number {
 		return page{}, d.damageError(number, "its header has a different page number")
 	}
@@ -198,13 +209,16 @@ func (d *DB) Has(bucket string) (bool, error) {
 
 // findBucket returns a bucket's entry in the root bucket, or nil if the bucket does not exist.
 func (d *DB) findBucket(bucket string) (found []byte, err error) {
-	w := treeWalker{db: d, pagesLeft: d.meta.pageCount,
+	w := treeWalker{
+		db:        d,
+		pagesLeft: d.meta.pageCount,
 		visit: func(flags uint32, key, value []byte) error {
 			if flags&bucketLeafFlag != 0 && string(key) == bucket {
 				found = append([]byte{}, value...)
 			}
 			return nil
-		}}
+		},
+	}
 	err = w.walkSubtree(d.meta.rootPage, 0)
 	if err == nil && found != nil && len(found) < bucketHeaderBytes {
 		err = fmt.Errorf("bolt: the file is damaged: bucket %q is truncated", bucket)
@@ -219,10 +233,13 @@ func (d *DB) Pairs(bucket string, visit func(key, value []byte) error) error {
 	if err != nil || found == nil {
 		return err
 	}
-	w := treeWalker{db: d, pagesLeft: d.meta.pageCount,
+	w := treeWalker{
+		db:        d,
+		pagesLeft: d.meta.pageCount,
 		visit: func(_ uint32, key, value []byte) error {
 			return visit(key, value)
-		}}
+		},
+	}
 	if root := littleEndian.Uint64(found); root != 0 {
 		return w.walkSubtree(root, 0)
 	}

@@ -26,8 +26,12 @@ func NewFile(buckets []Bucket) (*File, error) {
 	f := &File{buckets: buckets}
 	w := pageWriter{out: io.Discard}
 	err := w.writeFile(f)
-	f.meta = fileMeta{pageBytes: pageBytes, rootPage: w.rootPage, freeListPage: freeListPageNumber,
-		pageCount: w.nextPage}
+	f.meta = fileMeta{
+		pageBytes:    pageBytes,
+		rootPage:     w.rootPage,
+		freeListPage: freeListPageNumber,
+		pageCount:    w.nextPage,
+	}
 	return f, err
 }
 
@@ -71,6 +75,7 @@ func (w *pageWriter) writeFile(f *File) error {
 	if err := w.writePage(freeListPageKind, 0, nil); err != nil {
 		return err
 	}
+
 	buckets := treeWriter{pageWriter: w}
 	for i := range f.buckets {
 		b := &f.buckets[i]
@@ -83,11 +88,13 @@ func (w *pageWriter) writeFile(f *File) error {
 		if err != nil {
 			return err
 		}
+
 		value := littleEndian.AppendUint64(littleEndian.AppendUint64(nil, root), 0)
 		if err := buckets.put(bucketLeafFlag, []byte(b.Name), value, 0); err != nil {
 			return err
 		}
 	}
+
 	var err error
 	w.rootPage, err = buckets.finish()
 	return err
@@ -184,9 +191,11 @@ func (t *treeWriter) flushPage(at, n int) error {
 		offset += e.keyLen + e.valueLen
 	}
 	t.buf = append(b, l.keyValueData[:offset]...)
+
 	if err := t.pageWriter.writePage(kind, uint16(n), t.buf); err != nil {
 		return err
 	}
+
 	var first []byte
 	if n > 0 {
 		first = append(first, l.keyValueData[:l.pendingElements[0].keyLen]...)

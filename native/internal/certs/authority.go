@@ -55,8 +55,11 @@ func Node(cluster string, number uint8, hosts []string) Subject {
 			all = append(all, own)
 		}
 	}
-	return Subject{Name: fmt.Sprintf("node %d of %s", number, cluster), Hosts: all,
-		URIs: []*url.URL{NodeURI(cluster, number)}}
+	return Subject{
+		Name:  fmt.Sprintf("node %d of %s", number, cluster),
+		Hosts: all,
+		URIs:  []*url.URL{NodeURI(cluster, number)},
+	}
 }
 
 // Authority is a certificate authority (CA), stored in a directory as ca.crt and ca.key.
@@ -73,8 +76,11 @@ func NewAuthority(dir, name string) (*Authority, error) {
 	}
 	a := &Authority{dir: dir}
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
-		MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject:               pkix.Name{CommonName: name},
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	if err := a.createCertAndKey(caFileBaseName, template, CAValidity); err != nil {
 		return nil, err
@@ -132,7 +138,8 @@ func OpenAuthority(dir string) (*Authority, error) {
 // overwrites existing files.
 func (a *Authority) Issue(file string, s Subject, lifetime time.Duration) error {
 	template := &x509.Certificate{
-		Subject: pkix.Name{CommonName: s.Name}, URIs: s.URIs,
+		Subject:     pkix.Name{CommonName: s.Name},
+		URIs:        s.URIs,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
@@ -178,6 +185,7 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	if err != nil {
 		return err
 	}
+
 	template.SerialNumber = keySerial(public)
 	cert, err := a.sign(template, key.Public(), key, lifetime)
 	if err != nil {
@@ -187,6 +195,7 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 	if err != nil {
 		return err
 	}
+
 	path := filepath.Join(a.dir, file)
 	if _, err := os.Lstat(path + certFileSuffix); err == nil {
 		return fmt.Errorf("%s %w", path+certFileSuffix, ErrExists)
@@ -261,6 +270,7 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 	} else if !readOnly {
 		return err
 	}
+
 	old, err := Read(path)
 	if err != nil {
 		return err
@@ -275,15 +285,21 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 	if err := a.checkNotRevoked(old[0]); err != nil {
 		return fmt.Errorf("cannot renew %s: %w", path, err)
 	}
+
 	template := &x509.Certificate{
-		Subject: old[0].Subject, URIs: old[0].URIs, DNSNames: old[0].DNSNames,
-		IPAddresses: old[0].IPAddresses, KeyUsage: old[0].KeyUsage, ExtKeyUsage: old[0].ExtKeyUsage,
+		Subject:     old[0].Subject,
+		URIs:        old[0].URIs,
+		DNSNames:    old[0].DNSNames,
+		IPAddresses: old[0].IPAddresses,
+		KeyUsage:    old[0].KeyUsage,
+		ExtKeyUsage: old[0].ExtKeyUsage,
 	}
 	change(template)
 	cert, err := a.sign(template, old[0].PublicKey, nil, lifetime)
 	if err != nil {
 		return err
 	}
+
 	// Record both first, so that a crash cannot leave a certificate that Revoke would miss.
 	if err := errors.Join(a.record(old[0].Raw), a.record(cert)); err != nil && !readOnly {
 		return err

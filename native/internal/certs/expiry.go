@@ -108,19 +108,29 @@ func (c *credentials) findExpiry(files *Files) *Expiry {
 	if c.cert == nil {
 		return new(Expiry)
 	}
+
 	chain := parseChain(c.cert)[1:]
 	first := firstToExpire(c.cert.Leaf, append(chain, c.caCerts...), maxChainLength)
 	// The other end may have another issuer, which could be any of the trusted CAs.
 	if len(c.caCerts) > 0 {
 		first = earlier(first, slices.MaxFunc(c.caCerts, compareExpiry))
 	}
-	e := &Expiry{Begin: first.NotBefore, End: first.NotAfter, File: files.Cert,
-		Issuer: first != c.cert.Leaf, subject: first.Subject.CommonName,
-		leafBegin: c.cert.Leaf.NotBefore, leafEnd: c.cert.Leaf.NotAfter, leafFile: files.Cert}
+
+	e := &Expiry{
+		Begin:     first.NotBefore,
+		End:       first.NotAfter,
+		File:      files.Cert,
+		Issuer:    first != c.cert.Leaf,
+		subject:   first.Subject.CommonName,
+		leafBegin: c.cert.Leaf.NotBefore,
+		leafEnd:   c.cert.Leaf.NotAfter,
+		leafFile:  files.Cert,
+	}
 	e.InCAFile = slices.Contains(c.caCerts, first)
 	if e.InCAFile {
 		e.File = files.CA
 	}
+
 	return e
 }
 

@@ -18,6 +18,7 @@ func ExplainError(err error) string {
 	if alert := (*net.OpError)(nil); errors.As(err, &alert) && alert.Op == "remote error" {
 		return "it does not accept this end's certificate: " + alert.Err.Error()
 	}
+
 	var invalid x509.CertificateInvalidError
 	if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
 		if begin := invalid.Cert.NotBefore; time.Now().Before(begin) {
@@ -29,6 +30,7 @@ func ExplainError(err error) string {
 		}
 		return "its certificate expired on " + formatTime(invalid.Cert.NotAfter)
 	}
+
 	var untrusted *tls.CertificateVerificationError
 	var authority x509.UnknownAuthorityError
 	var name x509.HostnameError

@@ -147,11 +147,14 @@ func (k *Keeper) Server(ask tls.ClientAuthType, protocols ...string) *tls.Config
 	forClient := func(*tls.ClientHelloInfo) (*tls.Config, error) {
 		m := k.reload()
 		return k.use.Files.Policy.applyToTLSConfig(&tls.Config{
-			Certificates: []tls.Certificate{*m.cert}, ClientCAs: m.trustedCAs, ClientAuth: ask,
-			NextProtos: protocols,
+			Certificates: []tls.Certificate{*m.cert},
+			ClientCAs:    m.trustedCAs,
+			ClientAuth:   ask,
+			NextProtos:   protocols,
 			// A resumed session would skip verification, even if its CA has since been removed.
 			SessionTicketsDisabled: true,
-			VerifyPeerCertificate:  k.use.Allowed.verify, VerifyConnection: verify,
+			VerifyPeerCertificate:  k.use.Allowed.verify,
+			VerifyConnection:       verify,
 		}), nil
 	}
 	return &tls.Config{GetConfigForClient: forClient, VerifyConnection: verify} // see Handshake

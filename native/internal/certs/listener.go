@@ -39,8 +39,12 @@ type ListenOptions struct {
 // concurrently and finish before Accept returns the connection, so a slow or silent client does not
 // delay others.
 func Listen(plain net.Listener, o ListenOptions) net.Listener {
-	l := &tlsListener{Listener: plain, options: o, acceptResults: make(chan acceptResult),
-		refusalLoggedAt: map[refusedHandshake]time.Time{}}
+	l := &tlsListener{
+		Listener:        plain,
+		options:         o,
+		acceptResults:   make(chan acceptResult),
+		refusalLoggedAt: map[refusedHandshake]time.Time{},
+	}
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	go l.acceptLoop()
 	return l

@@ -79,6 +79,7 @@ func (r *revocationList) versions() (all []ListVersion) {
 	if r == nil {
 		return nil
 	}
+
 	const crlNumber, authorityKeyID = "2.5.29.20", "2.5.29.35" // see RFC 5280
 	for _, list := range r.lists {
 		var v ListVersion
@@ -94,6 +95,7 @@ func (r *revocationList) versions() (all []ListVersion) {
 				}
 			}
 		}
+
 		var serials []string
 		for _, entry := range list.TBSCertList.RevokedCertificates {
 			serials = append(serials, entry.SerialNumber.String())
@@ -107,6 +109,7 @@ func (r *revocationList) versions() (all []ListVersion) {
 		}
 		all = append(all, v)
 	}
+
 	return slices.DeleteFunc(slices.Clone(all),
 		func(v ListVersion) bool { return slices.ContainsFunc(all, v.OlderThan) })
 }

@@ -94,12 +94,14 @@ func (l *loader) load(files fileSet) error {
 		next[i] = *k.credentials
 		failed = append(failed, k.parseFiles(files, &next[i])...)
 	}
+
 	if l.files != nil {
 		// Taking back one file can make another wrong, such as a certificate without its new CA.
 		for err := l.takeBackWrongFile(next); err != nil; err = l.takeBackWrongFile(next) {
 			failed = append(failed, err)
 		}
 	}
+
 	for i, k := range l.keepers {
 		if next[i].revocationList != k.credentials.revocationList {
 			listsLoaded.Add(1)
@@ -130,6 +132,7 @@ func (l *loader) takeBackWrongFile(next []credentials) error {
 				certErr, caErr = err, nil
 			}
 		}
+
 		for j, other := range l.keepers {
 			old := other.credentials
 			if certErr != nil && sameChain(next[j].cert, refused.cert) {
@@ -139,6 +142,7 @@ func (l *loader) takeBackWrongFile(next []credentials) error {
 				next[j].caBundle = old.caBundle
 			}
 		}
+
 		switch {
 		case certErr != nil:
 			return fmt.Errorf("%s: %w", k.use.Files.Cert, certErr)
@@ -161,6 +165,7 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 			}
 		}
 	}
+
 	parse(f.Cert, func(chain []byte) error {
 		key := files[f.Key]
 		cert, err := tls.X509KeyPair(normalizePEM(chain), normalizePEM(key.data))
@@ -176,12 +181,14 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 		}
 		return fmt.Errorf("cannot use it with %s: %w", f.Key, err)
 	})
+
 	parse(f.CA, m.caBundle.parse)
 	parse(f.CRL, func(data []byte) error {
 		old := m.revocationList
 		if old != nil && bytes.Equal(old.fileContents, data) {
 			return nil
 		}
+
 		list, err := parseRevocations(data)
 		if err != nil {
 			return err
@@ -193,6 +200,7 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 		}
 		return nil
 	})
+
 	return failed
 }
 

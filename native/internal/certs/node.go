@@ -19,8 +19,10 @@ const nodeURIScheme = "synod"
 // NodeURI returns the URI that identifies a node among its certificate's subject alternative names:
 // synod:CLUSTER/node/NUMBER.
 func NodeURI(cluster string, node uint8) *url.URL {
-	return &url.URL{Scheme: nodeURIScheme,
-		Opaque: url.PathEscape(cluster) + "/node/" + strconv.Itoa(int(node))}
+	return &url.URL{
+		Scheme: nodeURIScheme,
+		Opaque: url.PathEscape(cluster) + "/node/" + strconv.Itoa(int(node)),
+	}
 }
 
 // Belongs returns an error unless the certificate belongs to the given node. A certificate with
@@ -96,8 +98,10 @@ func (a AllowedNames) verify(chain [][]byte, _ [][]*x509.Certificate) error {
 	if err := a.check(cert); err != nil {
 		// With this type, the listener reports the certificate, so that a voter who is missing from
 		// the list is not taken for lost and replaced.
-		return &tls.CertificateVerificationError{Err: err,
-			UnverifiedCertificates: []*x509.Certificate{cert}}
+		return &tls.CertificateVerificationError{
+			Err:                    err,
+			UnverifiedCertificates: []*x509.Certificate{cert},
+		}
 	}
 	return nil
 }

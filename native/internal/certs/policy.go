@@ -16,11 +16,16 @@ type Policy struct {
 
 // ParsePolicy parses the values of --tls-min-version and --cipher-suites, which use etcd's syntax.
 func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
-	p := &Policy{minTLSVersion: map[string]uint16{"TLS1.2": tls.VersionTLS12,
-		"TLS1.3": tls.VersionTLS13}[minVersion]}
+	p := &Policy{
+		minTLSVersion: map[string]uint16{
+			"TLS1.2": tls.VersionTLS12,
+			"TLS1.3": tls.VersionTLS13,
+		}[minVersion],
+	}
 	if p.minTLSVersion == 0 {
 		return nil, fmt.Errorf("--tls-min-version %q: must be TLS1.2 or TLS1.3", minVersion)
 	}
+
 	known := append(tls.CipherSuites(), tls.InsecureCipherSuites()...)
 	for _, name := range suites {
 		name = strings.TrimSpace(name)
@@ -34,6 +39,7 @@ func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
 		}
 		p.cipherSuites = append(p.cipherSuites, known[i].ID)
 	}
+
 	if p.minTLSVersion == tls.VersionTLS13 && p.cipherSuites != nil {
 		return nil, errors.New("--cipher-suites has no effect with --tls-min-version TLS1.3, " +
 			"whose suites cannot be chosen")

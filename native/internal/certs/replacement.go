@@ -49,6 +49,7 @@ func (k *Keeper) checkSuccessor(old *tls.Certificate, next *credentials) error {
 			return c.VerifyHostname(host)
 		})
 	}
+
 	for _, check := range checks {
 		if check != nil && check(before[0]) == nil && check(after[0]) != nil {
 			return check(after[0])
@@ -59,6 +60,7 @@ func (k *Keeper) checkSuccessor(old *tls.Certificate, next *credentials) error {
 			return err
 		}
 	}
+
 	// A node that listens on all addresses may not know its own name. A certificate that has no
 	// name in common with the old one is then most likely that of another machine.
 	names := hostsInCert(before[0])
@@ -71,6 +73,7 @@ func (k *Keeper) checkSuccessor(old *tls.Certificate, next *credentials) error {
 		!slices.ContainsFunc(hostsInCert(after[0]), narrows) {
 		return fmt.Errorf("the certificate is valid for none of the previous names %q", names)
 	}
+
 	return nil
 }
 

@@ -38,6 +38,7 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 		return "", err
 	}
 	defer unlock()
+
 	list, err := a.readCRL()
 	if err != nil {
 		return "", err
@@ -52,6 +53,7 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 			list.Number = other.Number
 		}
 	}
+
 	now := time.Now()
 	for _, path := range paths {
 		chain, err := Read(path)
@@ -61,6 +63,7 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 		if !a.HasIssued(chain[0]) {
 			return "", fmt.Errorf("%s was not issued by the CA in %s", path, a.dir)
 		}
+
 		serials, _, err := a.serialsForKey(chain[0])
 		if err != nil {
 			return "", err
@@ -72,6 +75,7 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 			}
 		}
 	}
+
 	der, err := x509.CreateRevocationList(rand.Reader, &x509.RevocationList{
 		RevokedCertificateEntries: list.RevokedCertificateEntries,
 		Number:                    new(big.Int).Add(list.Number, big.NewInt(1)),
@@ -81,6 +85,7 @@ func (a *Authority) Revoke(paths []string, copies ...*x509.RevocationList) (stri
 	if err != nil {
 		return "", err
 	}
+
 	file := filepath.Join(a.dir, crlFileName)
 	return file, replacePEMFile(file, crlPEMType, der)
 }
@@ -146,6 +151,7 @@ func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *
 	if err != nil {
 		return "", nil, err
 	}
+
 	for _, name := range append(own, records...) {
 		chain, err := Read(name)
 		if errors.Is(err, os.ErrPermission) { // it may be the one
@@ -159,6 +165,7 @@ func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *
 			path, newest = name, chain[0]
 		}
 	}
+
 	return path, newest, nil
 }
 

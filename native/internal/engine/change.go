@@ -72,6 +72,7 @@ func (n *Node) addWitness(ctx context.Context, c member.Change,
 	if err := n.prepareForWitness(ctx, &c, url); err != nil {
 		return paxos.Governed{}, err
 	}
+
 	var before string
 	_, err := n.commitMemberPlan(ctx, []string{url}, func(all *member.Plans,
 		s *status.Status) (member.Plan, error) {
@@ -87,6 +88,7 @@ func (n *Node) addWitness(ctx context.Context, c member.Change,
 	if err != nil {
 		return paxos.Governed{}, err
 	}
+
 	governed, err := n.addAnnounced(ctx, c, url, before)
 	if err == nil {
 		// A concurrent call that was refused may be withdrawing the URL, which a voter needs. This

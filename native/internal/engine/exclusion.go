@@ -177,9 +177,11 @@ func (t *memberRemovalTracker) proposeNextRemoval() {
 		t.save()
 		t.updateClusterExclusions()
 	}
+
 	if len(t.Pending) == 0 {
 		return
 	}
+
 	before := len(t.Pending)
 	t.Pending = slices.DeleteFunc(t.Pending, func(r member.Removal) bool {
 		readmitted := t.plannedChanges.Admits(r.Node) &&
@@ -189,6 +191,7 @@ func (t *memberRemovalTracker) proposeNextRemoval() {
 	if len(t.Pending) != before {
 		t.save()
 	}
+
 	awaitsLeader := t.loopTurn.Now < t.proposeAt && t.replica.Role() != paxos.Leader
 	awaitsAttempt := t.proposing || t.loopTurn.Now < t.retryAt
 	if len(t.Pending) == 0 || awaitsAttempt || awaitsLeader {
@@ -198,6 +201,7 @@ func (t *memberRemovalTracker) proposeNextRemoval() {
 	if t.applyQueue.Applied+1 < t.replica.Era().From {
 		return
 	}
+
 	t.retryAt = t.loopTurn.Now + base.StatusPeriod/2
 	if t.canCommitRemoval(t.Pending[0].Node) {
 		t.proposing = true

@@ -67,9 +67,11 @@ func (n *Node) exportFromMemory(ctx context.Context, read func(paxos.Slot, io.Re
 	if err := n.callUnlessContradicted(ctx, func(c *request.Call) {
 		if !n.loop.applyQueue.Export(0, func(s *snapshot.State) {
 			slot = s.Slot()
-			n.loop.currentTurn.Start(&base.Job{Kind: base.ExternalJob,
+			n.loop.currentTurn.Start(&base.Job{
+				Kind: base.ExternalJob,
 				Work: func() { w.CloseWithError(s.Encode(w, nil)) },
-				Done: func() error { return nil }})
+				Done: func() error { return nil },
+			})
 			c.Answer(nil, nil)
 		}) {
 			c.Answer(nil, errors.New("nothing has been applied yet"))

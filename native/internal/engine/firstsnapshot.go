@@ -79,6 +79,7 @@ func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 	if s.machine == nil {
 		return false
 	}
+
 	first := &s.storage.Snapshots.First
 	first.Freeze = nil
 	switch {
@@ -126,6 +127,7 @@ func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 		}
 		s.settle()
 	}
+
 	return false
 }
 

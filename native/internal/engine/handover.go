@@ -55,14 +55,22 @@ func (l *eventLoop) onManualTransfer(id paxos.NodeID) {
 func (l *eventLoop) leaderPlacementInputs(all []wire.PeerStatus) placement.View {
 	r, space, s := l.replica, l.storage.Space, l.statusReporter.Status()
 	votesOrSoonWill := s.Votes || (l.readiness.CaughtUp() && l.awaitsVote())
-	v := placement.View{Now: l.currentTurn.Now, Leader: l.replica.LiveLeader(), Chosen: r.Prefix(),
-		Applied: l.applyQueue.Applied, LowDisk: l.lowSpace.lowPeers, Stuck: s.Stuck,
-		LacksSpace: space.Low() && !space.RefusesWrites(), DiskFails: space.ShouldNotLead(),
-		Changing: l.memberChanges.Busy() || r.Era().From > r.Prefix()+1,
+	v := placement.View{
+		Now:        l.currentTurn.Now,
+		Leader:     l.replica.LiveLeader(),
+		Chosen:     r.Prefix(),
+		Applied:    l.applyQueue.Applied,
+		LowDisk:    l.lowSpace.lowPeers,
+		Stuck:      s.Stuck,
+		LacksSpace: space.Low() && !space.RefusesWrites(),
+		DiskFails:  space.ShouldNotLead(),
+		Changing:   l.memberChanges.Busy() || r.Era().From > r.Prefix()+1,
 		Healthy: votesOrSoonWill && s.Ready && !s.Behind &&
 			!space.Full() && !l.hashChecker.MayBeWrong() &&
 			l.storage.Journal.BusyFor() < l.cfg.Election/2 &&
-			l.storage.Repair.Condition().Name == ""}
+			l.storage.Repair.Condition().Name == "",
+	}
+
 	members := r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)

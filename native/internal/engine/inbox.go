@@ -122,8 +122,13 @@ func (in *inbox) takeBatch(empty *inputBatch) *inputBatch {
 func (b *inputBatch) reset() {
 	clear(b.proposals)
 	clear(b.reads)
-	*b = inputBatch{frames: b.frames[:0], frameData: b.frameData[:0], proposals: b.proposals[:0],
-		reads: b.reads[:0], finishedJobs: b.finishedJobs[:0]}
+	*b = inputBatch{
+		frames:       b.frames[:0],
+		frameData:    b.frameData[:0],
+		proposals:    b.proposals[:0],
+		reads:        b.reads[:0],
+		finishedJobs: b.finishedJobs[:0],
+	}
 }
 
 // add calls change on the current batch under the lock. It reports false if the node is stopping.

@@ -68,6 +68,7 @@ func (l *initialLevel) advance(now paxos.Time) (rising bool) {
 	if now >= l.newUntil {
 		return false
 	}
+
 	// A founder that has stopped since its handshake does not delay the level.
 	era := l.replica.Era()
 	level, known := l.roster.InitialLevel(era.Members.Voters())
@@ -79,6 +80,7 @@ func (l *initialLevel) advance(now paxos.Time) (rising bool) {
 	if !known || l.replica.LiveLeader() == paxos.NoNode {
 		return known
 	}
+
 	// One command is enough, so a follower waits for the leader's. It cannot rely on that command,
 	// because the leader may run an earlier release.
 	pause := 2 * paxos.Time(l.cfg.Beat)

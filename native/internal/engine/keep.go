@@ -19,6 +19,7 @@ func (n *Node) Keep(ctx context.Context, id paxos.NodeID) error {
 		return newMemberChangeError("this is node %d: set --endpoint to the address of node %d",
 			n.cfg.Node, id)
 	}
+
 	for range attempts {
 		err := n.callInLoop(ctx, func(c *request.Call) {
 			switch {

@@ -41,16 +41,19 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 		return nil, errors.New("node: Windows is not supported: the data directory is not synced " +
 			"there, so a power failure could make the node forget a vote")
 	}
+
 	cfg.Codec = m
 	n := &Node{cfg: cfg, inbox: newInbox(cfg.Env), done: make(chan struct{})}
 	n.loggerQueue = wrapLoggerWithQueue(cfg)
 	n.stopped, n.stop = context.WithCancel(context.Background())
+
 	l, err := newEventLoop(n, m)
 	if err != nil {
 		return nil, err
 	}
 	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onBatchClientsUnblocked, cfg.MemoryBytes
 	n.loop = l
+
 	l.memberRemovals.load()
 	l.storage.LoadRestored()
 	if err = l.replayLog(); err == nil {
@@ -59,6 +62,7 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, l.storage.Close())
 	}
+
 	l.peers.SetNetwork(l.network)
 	l.metrics.SetNetwork(l.network)
 	l.addressBook.Load()
@@ -66,12 +70,14 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if l.salvage != nil {
 		l.fail(l.storage.ResetReplay())
 	}
+
 	l.statusReporter.Refresh(l.applyQueue, status.Inputs{Ready: base.Closed(l.readiness.Reached())})
 	if lost := l.peers.Unlocated(); len(lost) > 0 {
 		cfg.Logger.Warn("no address is known for some members; waiting for them to connect. "+
 			"Add them to the peer list (--peers or Config.Peers)",
 			"nodes", strings.Trim(fmt.Sprint(lost), "[]"))
 	}
+
 	l.flightRecorder = l.traceEvents.BeginFlight(l.replica, l.storage)
 	return n, nil
 }
@@ -88,9 +94,16 @@ func (n *Node) Run() {
 // newEventLoop opens the data directory and creates the components of the event loop.
 func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	cfg, c := n.cfg, base.NewContext(n.cfg)
-	l = &eventLoop{cfg: cfg, currentTurn: c.Turn, replica: c.Replica, counters: c.Counters,
-		inbox: n.inbox, spareBatch: new(inputBatch), nextTickAt: paxos.Never,
-		entryBuf: make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+	l = &eventLoop{
+		cfg:         cfg,
+		currentTurn: c.Turn,
+		replica:     c.Replica,
+		counters:    c.Counters,
+		inbox:       n.inbox,
+		spareBatch:  new(inputBatch),
+		nextTickAt:  paxos.Never,
+		entryBuf:    make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1)),
+	}
 	l.cancel, l.stopped, l.stateMachine = n.stop, n.stopped.Done(), m
 	l.onLoopFinished = func(err error) { cfg.Env.Go(func() { n.releaseResources(err) }) }
 	l.replica.Observer = cfg.Observer
@@ -114,13 +127,26 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.snapshotFetcher = snapshot.NewFetcher(l.storage.Files, l.currentTurn, l.sendOnBulkLane,
 		l.installSnapshot)
 
-	l.catchUp = &catchUpBuffer{replica: c.Replica, applyQueue: l.applyQueue, peers: l.peers,
-		entryBuf: l.entryBuf, drainReplica: l.drainReplicaOutput, nodeOverloaded: l.overloaded}
-	l.memberRemovals = &memberRemovalTracker{cfg: cfg, loopTurn: c.Turn, replica: c.Replica,
-		applyQueue: l.applyQueue, storage: l.storage, peers: l.peers, roster: l.roster,
+	l.catchUp = &catchUpBuffer{
+		replica:        c.Replica,
+		applyQueue:     l.applyQueue,
+		peers:          l.peers,
+		entryBuf:       l.entryBuf,
+		drainReplica:   l.drainReplicaOutput,
+		nodeOverloaded: l.overloaded,
+	}
+	l.memberRemovals = &memberRemovalTracker{
+		cfg:          cfg,
+		loopTurn:     c.Turn,
+		replica:      c.Replica,
+		applyQueue:   l.applyQueue,
+		storage:      l.storage,
+		peers:        l.peers,
+		roster:       l.roster,
 		featureLevel: l.featureLevel,
 		propose:      func(r member.Removal) { cfg.Env.Go(func() { n.proposeRemoval(r) }) },
-		onChange:     func() { l.reportStatusAt = 0 }}
+		onChange:     func() { l.reportStatusAt = 0 },
+	}
 	l.lowSpace = newLowSpaceTracker(c, l.peers, l.storage.Space)
 	l.leaderOutages = newLeaderOutageTracker(c, l.peers)
 
@@ -132,11 +158,25 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	l.memberChanges.OnTransfer = l.onManualTransfer
 	l.leaderTransfers = request.NewTransfers(c, l.peers, &l.clients, l.pickNextLeader)
 	l.readiness = request.NewReadiness(c, l.reads, l.storage)
-	l.initialLevel = &initialLevel{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
-		storage: l.storage, roster: l.roster, proposals: l.proposals}
-	l.firstSnapshot = &firstSnapshot{cfg: cfg, replica: c.Replica, applyQueue: l.applyQueue,
-		storage: l.storage, peers: l.peers, hashChecker: l.hashChecker, proposals: l.proposals,
-		loopTurn: c.Turn, settled: make(chan struct{})}
+	l.initialLevel = &initialLevel{
+		cfg:        cfg,
+		replica:    c.Replica,
+		applyQueue: l.applyQueue,
+		storage:    l.storage,
+		roster:     l.roster,
+		proposals:  l.proposals,
+	}
+	l.firstSnapshot = &firstSnapshot{
+		cfg:         cfg,
+		replica:     c.Replica,
+		applyQueue:  l.applyQueue,
+		storage:     l.storage,
+		peers:       l.peers,
+		hashChecker: l.hashChecker,
+		proposals:   l.proposals,
+		loopTurn:    c.Turn,
+		settled:     make(chan struct{}),
+	}
 	_, isUsers := m.(base.UserMachine)
 	l.storage.RequiresInitialState = isUsers &&
 		(l.applyQueue.Disk == nil || len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))
@@ -157,10 +197,19 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 func (n *Node) networkConfig() wire.Config {
 	l, in := n.loop, n.inbox
 	return wire.Config{
-		Hello: l.roster.BeginHandshake, Judge: l.roster.CheckPeer, Admit: l.roster.Admit,
-		Prefers: l.roster.Prefers, OnPing: n.cfg.OnPing, Timeout: n.cfg.LinkTimeout(),
-		OnHello: in.onHello, Receive: in.addFrame, OnFrame: in.onFrame, OnStopped: in.onPeerStopped,
-		TLS: n.cfg.PeerTLS, PlainToo: n.cfg.PlainPeers, Logger: n.cfg.Logger,
+		Hello:      l.roster.BeginHandshake,
+		Judge:      l.roster.CheckPeer,
+		Admit:      l.roster.Admit,
+		Prefers:    l.roster.Prefers,
+		OnPing:     n.cfg.OnPing,
+		Timeout:    n.cfg.LinkTimeout(),
+		OnHello:    in.onHello,
+		Receive:    in.addFrame,
+		OnFrame:    in.onFrame,
+		OnStopped:  in.onPeerStopped,
+		TLS:        n.cfg.PeerTLS,
+		PlainToo:   n.cfg.PlainPeers,
+		Logger:     n.cfg.Logger,
 		ListenAddr: n.cfg.PeerListenAddr,
 		OnRival: func(h wire.Hello) {
 			if l.roster.NoteRival(h) {
@@ -183,12 +232,14 @@ func (l *eventLoop) replayLog() error {
 	if err := l.replica.RecordTo(l.cfg.Record); err != nil {
 		return err
 	}
+
 	failure := l.storage.Replay(paxos.Forever)
 	l.currentTurn.Begin(l.cfg.Env.Now()) // the replay may have taken long
 	lost := l.storage.LostVotes
 	if lost != nil && l.isOnlyVoter() {
 		failure = lost // the write may have been acknowledged, and has no other copy
 	}
+
 	if err := l.storage.Repair.AfterReplay(failure); err != nil {
 		return errors.Join(failure, err)
 	}
@@ -198,11 +249,13 @@ func (l *eventLoop) replayLog() error {
 		}
 		return l.storage.AdmitMachine(false) // a salvage ends with a checkpoint
 	}
+
 	if err := l.storage.AdmitMachine(l.replica.IsOpen() && l.hasNoPeers()); err != nil {
 		return err
 	}
 	l.roster.SetWriters(l.storage.BeginWriting(l.roster.OwnHello().Incarnation))
 	l.hashChecker.FinishReplay()
+
 	founded := l.replica.IsOpen()
 	if !founded {
 		if err := peer.CheckFounders(l.cfg, l.storage.Log); err != nil {
@@ -218,12 +271,14 @@ func (l *eventLoop) replayLog() error {
 	if err := l.readiness.Load(!founded); err != nil {
 		return err
 	}
+
 	if founded {
 		l.bootstrap.Begin(l.storage.Genesis)
 		l.bootstrap.Resume()
 		l.startReplica()
 		return nil
 	}
+
 	own := l.roster.OwnHello()
 	genesis := l.bootstrap.OnHello(&own)
 	if genesis != nil { // no peer had to agree
@@ -281,11 +336,13 @@ func (l *eventLoop) failPendingRequests() {
 	l.cancel()
 	l.timer.Stop()
 	l.applyQueue.Stop()
+
 	last := l.inbox.takeBatch(new(inputBatch))
 	l.takeRequests(last)
 	for _, j := range last.finishedJobs {
 		l.fail(l.currentTurn.Finish(j))
 	}
+
 	l.memberChanges.Stop()
 	l.reads.Stop()
 	l.proposals.Stop()
@@ -293,6 +350,7 @@ func (l *eventLoop) failPendingRequests() {
 	l.peers.CloseWitness()
 	l.addressBook.SaveFinal()
 	l.storage.SideFiles.Retry()
+
 	// Record on disk which slots are chosen, so that the next start executes everything that this
 	// process has executed.
 	if l.err == nil && l.replica.IsOpen() {
@@ -301,6 +359,7 @@ func (l *eventLoop) failPendingRequests() {
 		l.storage.Journal.Retry()
 		l.hashChecker.SaveResults(l.applyQueue.Applied, l.applyQueue.Summary.Level)
 	}
+
 	l.traceEvents.Stopped(l.err)
 }
 

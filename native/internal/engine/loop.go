@@ -88,8 +88,12 @@ type eventLoop struct {
 }
 
 func (l *eventLoop) sharedDependencies() base.Context {
-	return base.Context{Config: l.cfg, Turn: l.currentTurn, Replica: l.replica,
-		Counters: l.counters}
+	return base.Context{
+		Config:   l.cfg,
+		Turn:     l.currentTurn,
+		Replica:  l.replica,
+		Counters: l.counters,
+	}
 }
 
 // runTurn runs one iteration of the event loop. It takes all inputs from the inbox and processes
@@ -100,6 +104,7 @@ func (l *eventLoop) runTurn() loopTurnResult {
 	if l.loopFinished { // another goroutine is closing the components
 		return loopTurnResult{}
 	}
+
 	// Read the clock after taking the inputs, so that no input is newer than this iteration's time.
 	l.currentTurn.Begin(l.cfg.Env.Now())
 	l.takeRequests(b)
@@ -109,13 +114,19 @@ func (l *eventLoop) runTurn() loopTurnResult {
 	if !l.stopping {
 		l.fail(l.processInputs(b))
 	}
+
 	if l.stopping {
 		l.advanceShutdown()
-		return loopTurnResult{jobsToStart: l.currentTurn.TakeStarted(),
-			clientAnswers: l.clients.TakeAnswers()}
+		return loopTurnResult{
+			jobsToStart:   l.currentTurn.TakeStarted(),
+			clientAnswers: l.clients.TakeAnswers(),
+		}
 	}
-	result := loopTurnResult{jobsToStart: l.currentTurn.TakeStarted(),
-		clientAnswers: l.clients.TakeAnswers()}
+
+	result := loopTurnResult{
+		jobsToStart:   l.currentTurn.TakeStarted(),
+		clientAnswers: l.clients.TakeAnswers(),
+	}
 	l.setTimer(&result.delayedRequestKinds)
 	return result
 }
@@ -145,6 +156,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.leaderPolicy.OnHello(now, paxos.NodeID(b.handshakes[i].Node), b.handshakes[i].Incarnation)
 		l.memberRemovals.updateClusterExclusions()
 		l.reportStatusAt = now // share the node's address with the other peers at once
+
 		if l.salvage != nil {
 			continue // the replica is not open, but the cluster is already bootstrapped
 		}
@@ -157,6 +169,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 			}
 		}
 	}
+
 	if l.replica.IsOpen() {
 		l.memberRemovals.proposeNextRemoval()
 	}
@@ -165,6 +178,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 	} else if err := l.receiveFrames(now, b); err != nil {
 		return err
 	}
+
 	l.memberChanges.Work(now)
 	l.leaderTransfers.Work(now)
 	if now >= l.checkTimeoutsAt {
@@ -172,6 +186,7 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		l.proposals.CheckTimeouts(now)
 		l.reads.CheckTimeouts(now)
 	}
+
 	if l.replica.IsOpen() {
 		l.driveReplica(now)
 		if l.rivals.Work(l.readiness.CaughtUp()) {
@@ -179,15 +194,20 @@ func (l *eventLoop) processInputs(b *inputBatch) error {
 		}
 	}
 	l.startBackgroundJobs()
-	l.statusReporter.Refresh(l.applyQueue, status.Inputs{Ready: base.Closed(l.readiness.Reached()),
-		CaughtUp: l.readiness.CaughtUp(), LeaderSilent: l.leaderOutages.leaderSilent,
-		Changing: l.memberChanges.Busy()})
+
+	l.statusReporter.Refresh(l.applyQueue, status.Inputs{
+		Ready:        base.Closed(l.readiness.Reached()),
+		CaughtUp:     l.readiness.CaughtUp(),
+		LeaderSilent: l.leaderOutages.leaderSilent,
+		Changing:     l.memberChanges.Busy(),
+	})
 	if now >= l.reportStatusAt {
 		l.reportStatusAt = now + base.StatusPeriod
 		l.reportStatus()
 	} else if l.hashChecker.Results.Due() {
 		l.hashChecker.SendResults()
 	}
+
 	l.peers.Flush(now)
 	l.flightRecorder.Work()
 	_, _, forwarded := l.proposals.Counts()
@@ -202,12 +222,14 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		l.replica.Persisted(durable)
 		l.traceEvents.Durable(durable)
 	}
+
 	l.quorumPairs.Share()
 	l.catchUp.deliverToReplica(now)
 	if now >= l.nextTickAt {
 		l.replica.Tick(now)
 	}
 	levelRises := l.initialLevel.advance(now)
+
 	// Processing the output may unblock more requests, so repeat while it does. Newly chosen slots
 	// let the leader propose more commands, and a confirmed batch of reads lets the next batch
 	// start.
@@ -220,9 +242,11 @@ func (l *eventLoop) driveReplica(now paxos.Time) {
 		queued, _, _ := l.proposals.Counts()
 		again = (l.replica.AppliedTo() != delivered && queued > 0) || l.reads.Released()
 	}
+
 	if l.bootstrap.Announce() {
 		l.peers.Reconnect()
 	}
+
 	lacksState := l.firstSnapshot.advance(now)
 	// A founder becomes ready only at the initial level, so that its first client has all features.
 	if !levelRises && !lacksState && l.readiness.Check() {
@@ -237,6 +261,7 @@ func (l *eventLoop) startBackgroundJobs() {
 	l.catchUpSupplier.Diverged = l.hashChecker.MayBeWrong() && !l.firstSnapshot.isInitialState()
 	l.catchUpSupplier.Work(l.peers.Connected)
 	l.startRecordingWrite()
+
 	l.storage.Snapshots.KeepLog = l.hashChecker.ReplayDisputed()
 	l.storage.Snapshots.Postpone = l.hashChecker.Replay.Unconfirmed()
 	if l.hashChecker.ReplayContradicted() {
@@ -246,6 +271,7 @@ func (l *eventLoop) startBackgroundJobs() {
 	if l.storage.Space.Changed() {
 		l.reportStatusAt = 0
 	}
+
 	if r.IsOpen() {
 		// The first record identifies the node. A snapshot without it would look like damage after
 		// a power cut.
@@ -260,9 +286,15 @@ func (l *eventLoop) startBackgroundJobs() {
 		if l.leaderOutages.updateLeaderlessTime(leader) {
 			l.reportStatusAt = 0
 		}
-		l.applyQueue.Work(base.View{Now: l.currentTurn.Now, Leader: leader, Ballot: r.Ballot(),
-			Leads: leads, Idle: l.proposals.InternalIdle(),
-			Downtime: l.leaderOutages.downtime})
+
+		l.applyQueue.Work(base.View{
+			Now:      l.currentTurn.Now,
+			Leader:   leader,
+			Ballot:   r.Ballot(),
+			Leads:    leads,
+			Idle:     l.proposals.InternalIdle(),
+			Downtime: l.leaderOutages.downtime,
+		})
 	}
 }
 
@@ -272,8 +304,11 @@ func (l *eventLoop) startRecordingWrite() {
 		return
 	}
 	var err error
-	l.writeRecordingJob = base.Job{Kind: base.ExternalJob, Work: func() { err = write() },
-		Done: func() error { l.replica.Wrote(err); return nil }}
+	l.writeRecordingJob = base.Job{
+		Kind: base.ExternalJob,
+		Work: func() { err = write() },
+		Done: func() error { l.replica.Wrote(err); return nil },
+	}
 	l.currentTurn.Start(&l.writeRecordingJob)
 }
 
@@ -315,6 +350,7 @@ func (l *eventLoop) drainReplicaOutput() {
 				l.sendChosenEntries(m)
 			}
 		}
+
 		l.peers.Flush(0)
 		l.queueRecords(o)
 		l.proposals.OnOutcomes(o.Fates)
@@ -323,18 +359,22 @@ func (l *eventLoop) drainReplicaOutput() {
 		l.memberChanges.OnSettled(o.Settled)
 		l.reads.OnRounds(o.Reads)
 		l.reads.OnExecuted(l.applyQueue.Applied)
+
 		for i := range o.Supply {
 			l.supply(&o.Supply[i])
 		}
 		l.nextTickAt = o.WakeAt
 	}
+
 	l.traceEvents.Role(l.replica)
 }
 
 // supply serves a peer's request for entries from the data directory.
 func (l *eventLoop) supply(s *paxos.Supply) {
-	l.catchUpSupplier.Supply(s, l.peers.Tag(), storage.Link{Streams: l.peers.Current().Has(s.To),
-		ResendTimeout: l.peers.ResendTimeout(s.To, 0)})
+	l.catchUpSupplier.Supply(s, l.peers.Tag(), storage.Link{
+		Streams:       l.peers.Current().Has(s.To),
+		ResendTimeout: l.peers.ResendTimeout(s.To, 0),
+	})
 }
 
 // send queues a message for a peer. Heartbeats, election messages and requests for missing entries
@@ -347,14 +387,17 @@ func (l *eventLoop) send(m *paxos.Message) {
 		l.peers.SendWitness(m)
 		return
 	}
+
 	if l.repeats.Drops(l.currentTurn.Now, l.peers.RepeatPatience(m.To), m) {
 		return
 	}
+
 	lane := wire.Bulk
 	affectsElection := m.Kind == paxos.Beat || m.Kind == paxos.Prepare || m.Kind == paxos.Nack
 	if affectsElection || m.Kind == paxos.Fetch {
 		lane = wire.Urgent
 	}
+
 	f := frame.AppendMessage(l.peers.Buffer(), l.peers.Tag(), number, m)
 	switch {
 	case l.coalescer.Delays(l.currentTurn.Now, m):
@@ -515,9 +558,11 @@ func (l *eventLoop) reportStatus() {
 		l.statusReporter.Report(all) // the members are unknown, so do not save their addresses
 		return
 	}
+
 	if !l.replica.IsOpen() {
 		l.bootstrap.AskGenesis()
 	}
+
 	l.peers.Update(all)
 	l.quorumPairs.NotePings(all)
 	l.addressBook.UpdateRoster()
@@ -531,10 +576,12 @@ func (l *eventLoop) reportStatus() {
 		l.requestNoops()
 		l.peers.UpdateWitness(l.applyQueue.Summary.Memo, l.storage.Genesis, l.receiveFromWitness)
 	}
+
 	s := l.statusReporter.Report(all)
 	l.addressBook.Save(s.Members)
 	l.bootstrap.ReportMembership(s.Members)
 	l.traceEvents.Health(l.replica, all, s.Troubles)
+
 	queued, open, _ := l.proposals.Counts()
 	l.metrics.Copy(queued, open)
 	l.coalescer.Reset()

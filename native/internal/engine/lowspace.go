@@ -31,9 +31,14 @@ type spaceMonitor interface {
 }
 
 func newLowSpaceTracker(c base.Context, p *peer.Peers, space spaceMonitor) *lowSpaceTracker {
-	return &lowSpaceTracker{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p,
+	return &lowSpaceTracker{
+		cfg:        c.Config,
+		loopTurn:   c.Turn,
+		replica:    c.Replica,
+		peers:      p,
 		localSpace: space,
-		ownHealth:  func() *frame.HealthReport { return new(frame.HealthReport) }}
+		ownHealth:  func() *frame.HealthReport { return new(frame.HealthReport) },
+	}
 }
 
 // broadcastSpaceStatus tells the peers whether this node lacks disk space, in a frame that also

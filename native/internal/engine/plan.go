@@ -52,6 +52,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 					"then pass the new quorum sizes to `synod member add`")
 			}
 		}
+
 		p.Node = nodesUsingAddresses(all, s, addresses).Next(0)
 		if p.Node != paxos.NoNode {
 			if voters.Has(p.Node) || all[p.Node].Node != 0 {
@@ -59,6 +60,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 			}
 			return p, nil
 		}
+
 		for _, r := range member.ParseRemovals(s.Memo) {
 			if slices.Contains(addresses, r.Address) && !listed.Has(r.Node) &&
 				all[r.Node].Node == 0 {
@@ -66,6 +68,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 				return p, nil
 			}
 		}
+
 		// Skip the numbers of removed nodes that are still connected, which would conflict with the
 		// new node.
 		for p.Node = 1; p.Node < paxos.MaxNodes; p.Node++ {
@@ -75,6 +78,7 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 		}
 		return p, newMemberChangeError("a cluster can have %d nodes at most", paxos.MaxNodes-1)
 	}
+
 	return n.announceMember(ctx, addresses, choose)
 }
 
@@ -117,10 +121,12 @@ func (n *Node) withdrawAnnouncement(ctx context.Context, id paxos.NodeID, addres
 	before string) error {
 	ctx, cancel := n.cfg.Env.WithTimeout(ctx, n.cfg.ScaleTimeout(request.ChangeGrace))
 	defer cancel()
+
 	for {
 		if err := n.Read(ctx, nil); err != nil {
 			return err
 		}
+
 		s := n.Status()
 		all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
 		// Another call may have added, removed or moved the node meanwhile.
@@ -128,12 +134,14 @@ func (n *Node) withdrawAnnouncement(ctx context.Context, id paxos.NodeID, addres
 		if voters.Has(id) || !slices.Equal(all[id].Addresses, []string{address}) {
 			return nil
 		}
+
 		all[id] = member.ParsePlans(before)[id]
 		for _, r := range member.ParseRemovals(before) {
 			if r.Node == id && !r.In(removals) {
 				removals = append(removals, r)
 			}
 		}
+
 		set, err := n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(removals))
 		if set || err != nil {
 			return err
@@ -189,6 +197,7 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 		}
 		s := n.Status()
 		all := member.ParsePlans(s.Memo)
+
 		p, err := choose(&all, &s)
 		if err != nil {
 			return member.Plan{}, err
@@ -196,6 +205,7 @@ func (n *Node) commitMemberPlan(ctx context.Context, addresses []string,
 		if nodesUsingAddresses(&all, &s, addresses).Without(p.Node) != 0 {
 			return member.Plan{}, ErrAddressInUse
 		}
+
 		p.Addresses = addresses
 		all[p.Node] = p
 		set, err := n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(member.ParseRemovals(s.Memo)))

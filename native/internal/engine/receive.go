@@ -38,6 +38,7 @@ func (l *eventLoop) receiveFrames(now paxos.Time, b *inputBatch) error {
 			l.dispatchFrame(now, p, &f)
 		}
 	}
+
 	// This follows the frames, because a peer's last messages would cancel the suspicion.
 	for n := b.stoppedPeers.Next(0); n != paxos.NoNode; n = b.stoppedPeers.Next(n + 1) {
 		if l.replica.IsOpen() {
@@ -58,6 +59,7 @@ func (l *eventLoop) dispatchFrame(now paxos.Time, p *receivedFrame, f *frame.Fra
 		}
 		return
 	}
+
 	switch f.Kind {
 	case frame.Removed:
 		l.memberRemovals.onRemovalNotice(f.Index, paxos.DiskID(f.Body))
@@ -142,6 +144,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 		m.Kind == paxos.Voted && !l.quorumPairs.Allows(m.From):
 		return
 	}
+
 	if m.Kind == paxos.Chosen && len(m.Entries) > 0 {
 		l.traceEvents.Message(trace.Deliver, f.Number, &m)
 		l.catchUp.add(&m, f.Body)
@@ -151,6 +154,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	if len(m.Entries) > 0 && l.overloaded() {
 		return // drop the message; the peer will resend the entries
 	}
+
 	l.repeats.NoteMessage(now, &m)
 	switch m.Kind {
 	case paxos.Beat:
@@ -169,6 +173,7 @@ func (l *eventLoop) handlePaxosMessage(now paxos.Time, p *receivedFrame, f *fram
 	case paxos.ReadOK:
 		l.coalescer.NoteAnswer(m.From, l.reads.WaitsFor(m.Round))
 	}
+
 	l.traceEvents.Message(trace.Deliver, f.Number, &m)
 	if l.replica.Receive(now, &m) {
 		l.drainReplicaOutput()

@@ -27,12 +27,14 @@ func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governe
 	}); err != nil {
 		return paxos.Governed{}, err
 	}
+
 	s := n.Status()
 	voters, _ := votersAndMembers(&s)
 	i := slices.IndexFunc(s.Members, func(m peer.Member) bool {
 		return m.Node == c.Node && m.Life == 0 && !m.Witness
 	})
 	learns := i >= 0 && s.Founded() && !voters.Has(c.Node)
+
 	governed, err := n.changeConfiguration(ctx, c)
 	// The leader refuses to remove a learner that was never announced, because no configuration
 	// lists it. For such a learner, it is enough to exclude its disk.
@@ -43,6 +45,7 @@ func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governe
 	if err != nil {
 		return paxos.Governed{}, err
 	}
+
 	if learns {
 		m := &s.Members[i]
 		r := member.NewRemoval(m.Node, paxos.DiskID(m.Disk), m.PeerAddress)
@@ -58,6 +61,7 @@ func (n *Node) removeMember(ctx context.Context, c member.Change) (paxos.Governe
 func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) {
 	var logged paxos.Era // the newest configuration that was seen in effect
 	var lsn paxos.LSN    // the record that says so
+
 	for {
 		var newest paxos.Governed
 		var governs bool
@@ -70,6 +74,7 @@ func (n *Node) awaitConfigInEffect(ctx context.Context) (paxos.Governed, error) 
 			governs = logged == newest.Era && r.Durable() >= lsn
 			c.Answer(nil, nil)
 		})
+
 		if err == nil {
 			_, err = n.Do(ctx, n.cfg.Codec.NoopCommand())
 		}
@@ -165,6 +170,7 @@ func (n *Node) revokeRemoval(ctx context.Context, id paxos.NodeID) ([]member.Rem
 				kept = append(kept, r)
 			}
 		}
+
 		if _, listed := votersAndMembers(&s); listed.Has(id) || len(lifted) == 0 {
 			return nil, nil
 		}
@@ -175,6 +181,7 @@ func (n *Node) revokeRemoval(ctx context.Context, id paxos.NodeID) ([]member.Rem
 				return lifted, err
 			}
 		}
+
 		if err := n.Read(ctx, nil); err != nil {
 			return nil, err
 		}

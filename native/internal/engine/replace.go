@@ -27,10 +27,12 @@ func (l *eventLoop) considerReplacement(v *placement.View, all []wire.PeerStatus
 	if waits {
 		d.New = d.New.With(l.cfg.Node)
 	}
+
 	l.leaderPolicy.ObserveDisks(v, d)
 	if id, absent := l.leaderPolicy.Replacement(v); id != paxos.NoNode {
 		l.replaceDisk(id, time.Duration(absent))
 	}
+
 	outlook := ""
 	// Only a leader can give the vote, and a witness never confirms an absence.
 	if waits && v.Leader != paxos.NoNode && members.Witnesses() == 0 {
@@ -53,8 +55,12 @@ func (l *eventLoop) awaitsVote() bool {
 // change is neither queued nor forwarded, because the reasons for it might not last.
 func (l *eventLoop) replaceDisk(id paxos.NodeID, absent time.Duration) {
 	era := l.replica.Era()
-	next, waits, err := l.peers.Compose(l.currentTurn.Now, &member.Change{Op: member.Replace,
-		Node: id, Prepare: era.Members.Prepare(), Accept: era.Members.Accept()})
+	next, waits, err := l.peers.Compose(l.currentTurn.Now, &member.Change{
+		Op:      member.Replace,
+		Node:    id,
+		Prepare: era.Members.Prepare(),
+		Accept:  era.Members.Accept(),
+	})
 	if err != nil || waits != "" {
 		return // the disk gets another chance after its next probation
 	}

@@ -80,6 +80,7 @@ func (n *Node) read(ctx context.Context, read func(),
 		n.loop.counters.Refusals.Add(n.cfg.Now(), base.RefusedRead, base.SenderOf(ctx), 1)
 		return base.ErrBusy
 	}
+
 	// claimed is set either by the goroutine that calls read or by a caller that gives up,
 	// whichever comes first.
 	var claimed atomic.Bool
@@ -92,6 +93,7 @@ func (n *Node) read(ctx context.Context, read func(),
 			}
 		}
 	}
+
 	err := n.awaitReady(ctx)
 	if err == nil && !submit(call, then) {
 		err = base.ErrStopped
@@ -100,6 +102,7 @@ func (n *Node) read(ctx context.Context, read func(),
 		clients.ReleaseRead()
 		return err
 	}
+
 	n.Work()
 	_, err = call.Wait(ctx, n.cfg.Env, n.stopped.Done())
 	if err != nil && !claimed.CompareAndSwap(false, true) {

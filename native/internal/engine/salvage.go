@@ -25,12 +25,20 @@ func (l *eventLoop) beginLogSalvage(failure error) (err error) {
 	if !peersCanHelp || l.storage.LostVotes != nil || failure.Error() == l.salvageCause {
 		return failure
 	}
-	l.salvage, err = salvage.New(salvage.Node{Context: l.sharedDependencies(), Storage: l.storage,
-		Queue: l.applyQueue, Machine: l.stateMachine, Send: l.sendOnBulkLane,
-		Stopped: l.stopped, Done: l.endLogSalvage})
+
+	l.salvage, err = salvage.New(salvage.Node{
+		Context: l.sharedDependencies(),
+		Storage: l.storage,
+		Queue:   l.applyQueue,
+		Machine: l.stateMachine,
+		Send:    l.sendOnBulkLane,
+		Stopped: l.stopped,
+		Done:    l.endLogSalvage,
+	})
 	if err != nil {
 		return errors.Join(failure, err)
 	}
+
 	l.salvageCause = failure.Error()
 	l.storage.Repair.BeginSalvage(failure)
 	l.bootstrap.Begin(l.storage.Genesis)

@@ -25,11 +25,13 @@ func (p *snapshotProbe) start(m base.UserMachine, queue *apply.Queue, turn *base
 	}
 	p.started = queue.FreezeWith(m.Probe, 0, func(view *snapshot.State) {
 		var err error
-		turn.Start(&base.Job{Kind: base.ExternalJob,
+		turn.Start(&base.Job{
+			Kind: base.ExternalJob,
 			Work: func() { _, err = view.Frozen.WriteTo(io.Discard) },
 			Done: func() error {
 				p.finished, p.empty = true, errors.Is(err, base.ErrEmptySnapshot)
 				return nil
-			}})
+			},
+		})
 	})
 }

@@ -18,11 +18,13 @@ const maxEventsInShareURL = 4096
 func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int) {
 	records := t.Log.Records
 	ranked := t.recordsByPriority()
+
 	first := func(n int) (lines []byte, missing int) {
 		taken := make([]bool, len(records))
 		for _, i := range ranked[:n] {
 			taken[i] = true
 		}
+
 		for i := range records {
 			if x := &records[i]; taken[i] || (x.Cause != 0 && taken[x.Cause-1]) {
 				lines = t.Log.AppendJSON(lines, i)
@@ -30,12 +32,14 @@ func (t *Trace) Abridge(fits func(lines []byte) bool) (lines []byte, missing int
 				missing++
 			}
 		}
+
 		if n < len(ranked) { // note in the trace itself that events were left out
 			lines = fmt.Appendf(lines, `{"event":%d,"at":%d,"kind":"note","note":%q}`+"\n",
 				len(records), records[len(records)-1].At, "abridged: the file has more")
 		}
 		return lines, missing
 	}
+
 	return first(sort.Search(min(len(ranked), maxEventsInShareURL), func(n int) bool {
 		lines, _ := first(n + 1)
 		return !fits(lines)

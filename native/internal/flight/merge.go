@@ -66,12 +66,14 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	for _, rec := range recordings {
 		names = append(names, strconv.Itoa(int(rec.Node())))
 	}
+
 	r := trace.NewReader(names...)
 	r.Whole = true
 	t := new(Trace)
 	for _, rec := range recordings {
 		t.Nodes = append(t.Nodes, rec.addToTraceReader(r, span))
 	}
+
 	r.Merge(0)
 	t.Log, t.Began, t.Skipped = r.Log, time.UnixMicro(r.Began()), r.Skipped
 	var end time.Time
@@ -82,11 +84,13 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 			end = s.To
 		}
 	}
+
 	since := int64(0)
 	if span > 0 {
 		since = max(end.Add(-span).Sub(t.Began).Microseconds(), 0)
 	}
 	t.pruneOldAndUnpairedRecords(since)
+
 	if n := len(t.Log.Records); n > 0 {
 		// Mention the nodes without a recording, which would otherwise seem idle.
 		for _, name := range t.Log.Nodes[len(t.Nodes):] {
@@ -94,6 +98,7 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 				"the events of node "+name+" are missing"))
 		}
 	}
+
 	return t
 }
 
@@ -111,6 +116,7 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 		}
 		heads, lines = append(heads, h), append(lines, line)
 	}
+
 	s := Summary{Every: 1}
 	for i, h := range heads {
 		if span > 0 && h.At < heads[len(heads)-1].At-span.Microseconds() {
@@ -124,6 +130,7 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 		if n == 0 || s.samplingPeriods[n-1].commandsPerSample != h.Every {
 			s.samplingPeriods = append(s.samplingPeriods, samplingPeriod{h.At, h.Every})
 		}
+
 		to.Take(lines[i])
 		ends := r.Dead
 		if i+1 < len(heads) {
@@ -135,6 +142,7 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 			to.Tell(crash, h.Node, "", "", "", "")
 		}
 	}
+
 	return s
 }
 
@@ -185,6 +193,7 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 	moved := make([]uint32, len(l.Records)+1) // maps old Cause values to new ones
 	var kept []trace.Record
 	reported := int64(1)
+
 	for i, x := range l.Records {
 		lost, leftOut := false, false
 		switch {
@@ -211,12 +220,14 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 		case x.Kind == trace.Deliver && x.Cause == 0:
 			leftOut = t.nodeWasRecordingAt(x.From, x.At) && !t.isElectionOrFault(&x)
 		}
+
 		if leftOut || x.At < since {
 			continue
 		}
 		if int(x.Node) < len(t.Nodes) {
 			t.Nodes[x.Node].Events++
 		}
+
 		x.Cause = moved[x.Cause]
 		kept = append(kept, x)
 		moved[i+1] = uint32(len(kept))

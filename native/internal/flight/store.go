@@ -135,6 +135,7 @@ func (s *Store) Read(name string) ([]byte, error) {
 func (s *Store) Write(parts ...Part) {
 	s.ioMu.Lock()
 	defer s.ioMu.Unlock()
+
 	s.leavesDirAlone = s.HoldsOtherDisk != nil && s.HoldsOtherDisk()
 	room := !s.leavesDirAlone && s.diskHasSpace()
 	if !room {
@@ -142,12 +143,14 @@ func (s *Store) Write(parts ...Part) {
 			s.moveToMemory(f)
 		}
 	}
+
 	for _, p := range parts {
 		if p.Begins {
 			s.lastFileNumber++
 			s.filesByStream[p.Track] = append(s.filesByStream[p.Track],
 				&recordingFile{name: p.Track.fileName(s.lastFileNumber), inMemory: true})
 		}
+
 		files := s.evictOldFiles(s.filesByStream[p.Track], len(p.Bytes))
 		s.filesByStream[p.Track] = files
 		last := files[len(files)-1]
@@ -160,6 +163,7 @@ func (s *Store) Write(parts ...Part) {
 				f.close()
 			}
 		}
+
 		last.evictLast = last.evictLast || p.Notable
 		s.appendToRecordingFile(last, p.Bytes)
 	}

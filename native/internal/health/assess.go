@@ -38,11 +38,18 @@ func (c *Cluster) Assess() Assessment {
 	if c.Founded && c.Leader == 0 {
 		all.Add(c.explainNoLeader())
 	}
+
 	running := c.Running()
 	for i := range c.Members {
 		m := &c.Members[i]
-		a.Members = append(a.Members, MemberState{m.Node, m.Voter && !m.OtherDisk, m.Witness,
-			running.Has(m.Node), running.Has(m.Node) && (m.Report != nil || m.Witness)})
+		a.Members = append(a.Members, MemberState{
+			m.Node,
+			m.Voter && !m.OtherDisk,
+			m.Witness,
+			running.Has(m.Node),
+			running.Has(m.Node) && (m.Report != nil || m.Witness),
+		})
+
 		for _, found := range c.conditionsOf(m, running.Has(m.Node)) {
 			found = found.At(m.Node, c.Leader != 0)
 			if found.Name.kind().Scope != OfCluster {
@@ -51,8 +58,10 @@ func (c *Cluster) Assess() Assessment {
 			all.Add(found)
 		}
 	}
+
 	all.Add(c.BrokenLinks()...)
 	slices.SortStableFunc(all, func(a, b Condition) int { return cmp.Compare(a.rank(), b.rank()) })
+
 	var causes Set
 	for _, found := range all {
 		if !slices.ContainsFunc(all, found.followsFrom) &&
@@ -60,6 +69,7 @@ func (c *Cluster) Assess() Assessment {
 			causes.Add(found)
 		}
 	}
+
 	a.Problems = causes.Problems()
 	a.Notes = causes.where(func(c Condition) bool { return c.Severity == Note })
 	a.Healthy = len(a.Problems) == 0
@@ -76,8 +86,10 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 	case m.Witness: // the other nodes report any problems with it
 		return nil
 	case !running && !c.Founded:
-		return Set{NodeDown.Saying("has not connected yet").Advising(
-			"start it, and check its address in --peers")}
+		return Set{
+			NodeDown.Saying("has not connected yet").Advising(
+				"start it, and check its address in --peers"),
+		}
 	case !running && !m.Voter:
 		return Set{NodeDown.New().Advising("restart this learner, or shut it down")}
 	case !running:
@@ -87,6 +99,7 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 	case m.Report == nil:
 		s.Add(NoDetails.New())
 	}
+
 	for _, own := range m.report().Conditions {
 		switch own.Name {
 		case LinkBroken: // the observer may know more about links than this node
@@ -105,6 +118,7 @@ func (c *Cluster) conditionsOf(m *Member, running bool) (s Set) {
 			s.Add(own)
 		}
 	}
+
 	// A node that has not reached its cluster cannot get the vote yet.
 	s.AddIf(m.OtherDisk && m.Doubt == "" && !s.Fails(Votes), NewDisk)
 	return s
@@ -137,6 +151,7 @@ func (c Condition) followsFrom(cause Condition) bool {
 	waits := is(NotReady, Starting, CatchingUp, FarBehind, ReadsFail)
 	same := c.Node == cause.Node
 	touches := is(LinkBroken, PeerRefused) && (c.From == cause.Node || c.To == cause.Node)
+
 	switch cause.Name {
 	case NoLeader:
 		return (waits && same) || (cause.Node == 0 && (waits || (is(NoLeader) && !same)))

@@ -110,12 +110,14 @@ func (c *Cluster) Running() paxos.NodeSet {
 func (c *Cluster) BrokenLinks() (broken Set) {
 	settled := c.Running() &
 		c.nodes(func(m *Member) bool { return !m.Witness && !m.report().Links.Fresh })
+
 	for _, from := range c.Members {
 		for _, to := range c.Members {
 			if from.Node == to.Node || !settled.Has(from.Node) || !settled.Has(to.Node) ||
 				(!from.Voter && !to.Voter) { // learners do not need each other
 				continue
 			}
+
 			if from.report().Links.Unreached.Has(to.Node) ||
 				to.report().Links.Silent.Has(from.Node) {
 				link := LinkBroken.Saying("the link from node %d to node %d is broken, although "+
@@ -125,6 +127,7 @@ func (c *Cluster) BrokenLinks() (broken Set) {
 			}
 		}
 	}
+
 	return broken
 }
 

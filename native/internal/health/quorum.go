@@ -21,6 +21,7 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 	if err := c.checkSettled(); err != nil {
 		return err
 	}
+
 	others := c.nodes(func(m *Member) bool { return m.Node != id })
 	switch own := c.member(id).report().Conditions; {
 	case c.member(id).Node == 0: // the caller may have mistyped it, or asked another cluster
@@ -37,6 +38,7 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 	case others.Len() < c.Quorum:
 		return ErrNoSpareVoter
 	}
+
 	var reasons []string
 	for i := range c.Members {
 		if m := &c.Members[i]; m.Node != id && c.doubtAbout(m) != "" {

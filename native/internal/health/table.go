@@ -34,8 +34,12 @@ func define(k Kind) Name {
 }
 
 // unknownKind stands for a condition of a later release, which may be of any gravity.
-var unknownKind = Kind{Severity: Warning, Fails: Dependable,
-	What: "it reports a condition that this release does not know", Do: "read its /healthz"}
+var unknownKind = Kind{
+	Severity: Warning,
+	Fails:    Dependable,
+	What:     "it reports a condition that this release does not know",
+	Do:       "read its /healthz",
+}
 
 func (n Name) kind() *Kind {
 	if k := kindsByName[n]; k != nil {
@@ -168,7 +172,10 @@ var (
 
 // Membership.
 var (
-	Learner = define(Kind{Name: "learner", Severity: Critical, Fails: noVote,
+	Learner = define(Kind{
+		Name:          "learner",
+		Severity:      Critical,
+		Fails:         noVote,
 		What:          "learner: no configuration names this disk",
 		Do:            "run `synod member add NODE` to make it a voter, or shut it down",
 		WithoutLeader: quorumFirst})
@@ -230,40 +237,74 @@ var (
 
 // Disks and space.
 var (
-	DiskStalled = define(Kind{Name: "disk_stalled", Severity: Critical,
-		Fails: Healthz | NotStalled | Untroubled | Dependable,
-		What:  "the disk has stalled, and this node cannot vote until a write to its log ends",
-		Do:    "check the disk"})
-	DiskUnwritable = define(Kind{Name: "disk_unwritable", Severity: Critical, Fails: noWrites,
-		What: "this node cannot write its log, and does not vote",
-		Do:   "fix the disk, or put the directory back"})
-	DiskFull = define(Kind{Name: "disk_full", Severity: Critical, Fails: noWrites,
-		What: "the disk is full: this node cannot write its log or vote",
-		Do:   "free some space, and it will resume automatically"})
-	NeededDiskFull = define(Kind{Name: "needed_disk_full", Severity: Critical,
-		Fails: Untroubled | Dependable,
-		What:  "this node cannot write its log, and too few other voters have disk space",
-		Do:    "free some space, and it will resume automatically"})
-	DiskNearlyFull = define(Kind{Name: "disk_nearly_full", Severity: Warning,
-		Fails: Untroubled | Dependable,
-		What:  "the disk is nearly full",
-		Do:    "free some space, or this node will soon be unable to vote"})
-	ClusterOutOfSpace = define(Kind{Name: "cluster_out_of_space", Severity: Critical,
-		Scope: OfCluster, Fails: Untroubled,
-		What: "too few voters have disk space, so writes that add data are refused",
-		Do:   "free space on their disks, or delete keys and compact"})
-	SnapshotFailed = define(Kind{Name: "snapshot_failed", Severity: Warning, Fails: Untroubled,
-		What: "a snapshot could not be written",
-		Do:   "fix the cause of the error; the node keeps trying"})
-	StoreNearlyFull = define(Kind{Name: "store_nearly_full", Severity: Warning,
-		What: "the store uses over 80 % of its quota",
-		Do:   freeStore + setMinimum})
-	HistoryGivesWay = define(Kind{Name: "history_gives_way", Severity: Note,
-		What: "the store uses over 80 % of its quota, but has enough old history to discard",
-		Do:   "to keep more history, raise --quota-backend-bytes on all nodes"})
-	AlarmNoSpace = define(Kind{Name: "alarm_nospace", Severity: Critical, Scope: OfCluster,
-		Fails: NoAlarm,
-		What:  "alarm NOSPACE: writes are refused",
+	DiskStalled = define(Kind{
+		Name:     "disk_stalled",
+		Severity: Critical,
+		Fails:    Healthz | NotStalled | Untroubled | Dependable,
+		What:     "the disk has stalled, and this node cannot vote until a write to its log ends",
+		Do:       "check the disk",
+	})
+	DiskUnwritable = define(Kind{
+		Name:     "disk_unwritable",
+		Severity: Critical,
+		Fails:    noWrites,
+		What:     "this node cannot write its log, and does not vote",
+		Do:       "fix the disk, or put the directory back",
+	})
+	DiskFull = define(Kind{
+		Name:     "disk_full",
+		Severity: Critical,
+		Fails:    noWrites,
+		What:     "the disk is full: this node cannot write its log or vote",
+		Do:       "free some space, and it will resume automatically",
+	})
+	NeededDiskFull = define(Kind{
+		Name:     "needed_disk_full",
+		Severity: Critical,
+		Fails:    Untroubled | Dependable,
+		What:     "this node cannot write its log, and too few other voters have disk space",
+		Do:       "free some space, and it will resume automatically",
+	})
+	DiskNearlyFull = define(Kind{
+		Name:     "disk_nearly_full",
+		Severity: Warning,
+		Fails:    Untroubled | Dependable,
+		What:     "the disk is nearly full",
+		Do:       "free some space, or this node will soon be unable to vote",
+	})
+	ClusterOutOfSpace = define(Kind{
+		Name:     "cluster_out_of_space",
+		Severity: Critical,
+		Scope:    OfCluster,
+		Fails:    Untroubled,
+		What:     "too few voters have disk space, so writes that add data are refused",
+		Do:       "free space on their disks, or delete keys and compact",
+	})
+	SnapshotFailed = define(Kind{
+		Name:     "snapshot_failed",
+		Severity: Warning,
+		Fails:    Untroubled,
+		What:     "a snapshot could not be written",
+		Do:       "fix the cause of the error; the node keeps trying",
+	})
+	StoreNearlyFull = define(Kind{
+		Name:     "store_nearly_full",
+		Severity: Warning,
+		What:     "the store uses over 80 % of its quota",
+		Do:       freeStore + setMinimum,
+	})
+	HistoryGivesWay = define(Kind{
+		Name:     "history_gives_way",
+		Severity: Note,
+		What:     "the store uses over 80 % of its quota, but has enough old history to discard",
+		Do:       "to keep more history, raise --quota-backend-bytes on all nodes",
+	})
+	AlarmNoSpace = define(Kind{
+		Name:     "alarm_nospace",
+		Severity: Critical,
+		Scope:    OfCluster,
+		Fails:    NoAlarm,
+		What:     "alarm NOSPACE: writes are refused",
 		Do: freeStore +
 			"; then run `synod ctl alarm disarm`, unless automatic compaction has ended the " +
 			"alarm" + setMinimum})
@@ -311,8 +352,12 @@ var (
 		Fails:         noService | Intact | Untroubled | Leads,
 		What:          "its state differs from the majority's, so it serves no clients",
 		Do:            replaceWrongState,
-		WithoutLeader: quorumFirst})
-	PeerDiverged = define(Kind{Name: "peer_diverged", Severity: Warning, Scope: OfPeer,
+		WithoutLeader: quorumFirst,
+	})
+	PeerDiverged = define(Kind{
+		Name:          "peer_diverged",
+		Severity:      Warning,
+		Scope:         OfPeer,
 		Fails:         Untroubled | Dependable,
 		What:          "a peer's state differs from the majority's, so it serves no clients",
 		Do:            replaceWrongState,

@@ -61,12 +61,14 @@ func (f *File) Write(lines []byte) (int, error) {
 			return 0, err
 		}
 	}
+
 	// This comes after the rotation, because a deleted file keeps its space while it is open.
 	if f.CheckSpace != nil {
 		if err := f.CheckSpace(); err != nil {
 			return 0, err
 		}
 	}
+
 	// A crash may have left a partial line, which must not spoil the next one. Ending it in open
 	// would keep a node from starting while the disk is full.
 	if f.torn {
@@ -76,10 +78,12 @@ func (f *File) Write(lines []byte) (int, error) {
 		}
 		f.torn = false
 	}
+
 	n, err := f.file.Write(lines)
 	if err == nil {
 		return n, nil
 	}
+
 	whole := bytes.LastIndexByte(lines[:n], '\n') + 1
 	if now, statErr := f.file.Stat(); statErr == nil && whole < n {
 		_ = f.file.Truncate(now.Size() - int64(n-whole)) // if this fails, Write ends the line later

@@ -25,16 +25,27 @@ func Runtime(out Sink) {
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	for name, v := range map[string]uint64{
-		"alloc_bytes": m.Alloc, "alloc_bytes_total": m.TotalAlloc, "sys_bytes": m.Sys,
-		"mallocs_total": m.Mallocs, "frees_total": m.Frees, "next_gc_bytes": m.NextGC,
-		"heap_alloc_bytes": m.HeapAlloc, "heap_sys_bytes": m.HeapSys,
-		"heap_idle_bytes": m.HeapIdle, "heap_inuse_bytes": m.HeapInuse,
-		"heap_released_bytes": m.HeapReleased, "heap_objects": m.HeapObjects,
-		"stack_inuse_bytes": m.StackInuse, "stack_sys_bytes": m.StackSys,
-		"mspan_inuse_bytes": m.MSpanInuse, "mspan_sys_bytes": m.MSpanSys,
-		"mcache_inuse_bytes": m.MCacheInuse, "mcache_sys_bytes": m.MCacheSys,
-		"buck_hash_sys_bytes": m.BuckHashSys, "gc_sys_bytes": m.GCSys,
-		"other_sys_bytes": m.OtherSys,
+		"alloc_bytes":         m.Alloc,
+		"alloc_bytes_total":   m.TotalAlloc,
+		"sys_bytes":           m.Sys,
+		"mallocs_total":       m.Mallocs,
+		"frees_total":         m.Frees,
+		"next_gc_bytes":       m.NextGC,
+		"heap_alloc_bytes":    m.HeapAlloc,
+		"heap_sys_bytes":      m.HeapSys,
+		"heap_idle_bytes":     m.HeapIdle,
+		"heap_inuse_bytes":    m.HeapInuse,
+		"heap_released_bytes": m.HeapReleased,
+		"heap_objects":        m.HeapObjects,
+		"stack_inuse_bytes":   m.StackInuse,
+		"stack_sys_bytes":     m.StackSys,
+		"mspan_inuse_bytes":   m.MSpanInuse,
+		"mspan_sys_bytes":     m.MSpanSys,
+		"mcache_inuse_bytes":  m.MCacheInuse,
+		"mcache_sys_bytes":    m.MCacheSys,
+		"buck_hash_sys_bytes": m.BuckHashSys,
+		"gc_sys_bytes":        m.GCSys,
+		"other_sys_bytes":     m.OtherSys,
 	} {
 		out.emitUnlabeledMetric("go_memstats_"+name, "See runtime.MemStats.", float64(v))
 	}
@@ -62,9 +73,13 @@ func Runtime(out Sink) {
 	for i, pause := range gc.PauseQuantiles {
 		quartiles[float64(i)/4] = pause.Seconds()
 	}
-	out(Sample{Desc: &Desc{Name: "go_gc_duration_seconds", Help: "Pauses for garbage collection."},
-		Kind: KindSummary, Value: gc.PauseTotal.Seconds(), Count: uint64(gc.NumGC),
-		Quantiles: quartiles})
+	out(Sample{
+		Desc:      &Desc{Name: "go_gc_duration_seconds", Help: "Pauses for garbage collection."},
+		Kind:      KindSummary,
+		Value:     gc.PauseTotal.Seconds(),
+		Count:     uint64(gc.NumGC),
+		Quantiles: quartiles,
+	})
 }
 
 // Process reports the resources of this process, under the names that the Prometheus client uses.

@@ -40,6 +40,7 @@ func (s *Sample) writeText(b *bytes.Buffer) {
 	for i, name := range s.Desc.Labels {
 		labels = append(labels, formatLabel(name, s.Labels[i]))
 	}
+
 	line := func(suffix string, value any, more ...string) {
 		b.WriteString(s.Desc.Name + suffix)
 		if all := slices.Concat(labels, more); len(all) > 0 {
@@ -47,6 +48,7 @@ func (s *Sample) writeText(b *bytes.Buffer) {
 		}
 		fmt.Fprintf(b, " %v\n", value)
 	}
+
 	switch s.Kind {
 	case KindHistogram:
 		for _, bound := range slices.Sorted(maps.Keys(s.Buckets)) {
@@ -61,6 +63,7 @@ func (s *Sample) writeText(b *bytes.Buffer) {
 		line("", s.Value)
 		return
 	}
+
 	line("_sum", s.Value)
 	line("_count", s.Count)
 }

@@ -31,8 +31,11 @@ func (a Actor) Record(op string, confirmed bool, attrs ...slog.Attr) {
 	if a.Logger == nil {
 		return
 	}
-	all := append([]slog.Attr{slog.String("op", op), slog.String("user", a.User),
-		slog.String("address", a.Address)}, attrs...)
+	all := append([]slog.Attr{
+		slog.String("op", op),
+		slog.String("user", a.User),
+		slog.String("address", a.Address),
+	}, attrs...)
 	if !confirmed {
 		all = append(all, slog.Bool("unconfirmed", true))
 	}

@@ -23,6 +23,7 @@ func (p *Plan) Apply(ctx context.Context, progress func(float64)) error {
 	if err := p.CatchUp(ctx); err != nil {
 		return err
 	}
+
 	limit := kv.MaxTxnOps
 	for next := 0; ; {
 		for next < len(p.sorted) && !p.status(p.sorted[next]).pending() {
@@ -36,6 +37,7 @@ func (p *Plan) Apply(ctx context.Context, progress func(float64)) error {
 		} else if err := p.retract(ctx); err != nil {
 			return err
 		}
+
 		batch := p.nextBatch(p.sorted[next:], limit)
 		// A put fails if its lease has ended, but not if the ID has been granted again since.
 		err := p.checkLeases(ctx, batch,
@@ -43,10 +45,12 @@ func (p *Plan) Apply(ctx context.Context, progress func(float64)) error {
 		if err != nil {
 			return err
 		}
+
 		writes := p.writesFor(batch)
 		if len(writes) == 0 {
 			continue
 		}
+
 		switch err := p.commit(ctx, writes); {
 		case err == nil:
 			limit = min(limit+1+limit/8, kv.MaxTxnOps)

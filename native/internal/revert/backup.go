@@ -19,8 +19,12 @@ var (
 // rangeIn reads a local store at its current revision. Store.Range would refuse a key that is
 // longer than kv.MaxKeyBytes.
 func rangeIn(s *kv.Store, q kv.Range) kv.Response {
-	return s.Query(&kv.Request{Op: kv.OpRange, Range: q, Large: true,
-		Caller: kv.Caller{Trusted: true}})
+	return s.Query(&kv.Request{
+		Op:     kv.OpRange,
+		Range:  q,
+		Large:  true,
+		Caller: kv.Caller{Trusted: true},
+	})
 }
 
 // pairIn returns the pair that a store has for a key, or nil.
@@ -85,6 +89,7 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 		return fmt.Errorf("%w: it is at revision %d, and the cluster only at %d",
 			ErrForeignBackup, saved, now)
 	}
+
 	var differs []byte
 	var pairs int64
 	compare := func(pair *kv.KeyValue) {
@@ -98,6 +103,7 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 			differs = pair.Key
 		}
 	}
+
 	err := scan(ctx, c, w, saved, compare)
 	count := rangeIn(backup, kv.Range{Key: w.Key, End: w.End, CountOnly: true}).Count
 	if err == nil && pairs != count {
@@ -109,11 +115,18 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 	if err != nil {
 		return err
 	}
+
 	// The mistake may have left nothing under the prefix, so look at other keys too. Two clusters
 	// with a common past differ in the keys that were written last.
 	all := watchOf("")
-	sample, err := c.read(ctx, kv.Range{Key: all.Key, End: all.End, MaxMod: saved, Limit: 32,
-		Target: kv.SortByMod, Order: kv.SortDescend})
+	sample, err := c.read(ctx, kv.Range{
+		Key:    all.Key,
+		End:    all.End,
+		MaxMod: saved,
+		Limit:  32,
+		Target: kv.SortByMod,
+		Order:  kv.SortDescend,
+	})
 	if err == nil {
 		for i := range sample.KVs {
 			compare(&sample.KVs[i])
@@ -121,6 +134,7 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 	} else if !errors.Is(err, errDenied) && !errors.Is(err, errTooLarge) {
 		return err
 	}
+
 	if differs != nil {
 		return fmt.Errorf("%w: they disagree about the key %q at revision %d",
 			ErrForeignBackup, differs, saved)

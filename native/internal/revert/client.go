@@ -68,6 +68,7 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 			return err
 		}
 	}
+
 	err = call()
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -77,12 +78,14 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 		*b = backoff{}
 		return err
 	}
+
 	class := classify(s)
 	err = &nodeError{endpoint + ": " + s.Message(), class}
 	if !mayRetry(err) {
 		*b = backoff{}
 		return err
 	}
+
 	b.failures++
 	if b.failures == 1 {
 		b.since = time.Now()
@@ -91,6 +94,7 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 	if (c.clusterID == 0 && b.failures >= len(c.Endpoints)) || time.Since(b.since) > patience {
 		return fmt.Errorf("%w; %w", err, errGaveUp)
 	}
+
 	if b.failures == 1 {
 		c.Retrying(err)
 	}
@@ -102,6 +106,7 @@ func (c *Client) attempt(ctx context.Context, b *backoff, call func() error) (er
 	case <-time.After(10 * time.Millisecond << min(b.failures, 7)):
 	case <-ctx.Done():
 	}
+
 	return err
 }
 
@@ -191,24 +196,38 @@ func (c *Client) space(ctx context.Context) (size, quota int64, err error) {
 }
 
 func (c *Client) read(ctx context.Context, q kv.Range) (r *kv.Response, err error) {
-	request := &pb.RangeRequest{Key: q.Key, RangeEnd: q.End, Limit: q.Limit, Revision: q.Revision,
-		MaxModRevision: q.MaxMod, KeysOnly: q.KeysOnly, CountOnly: q.CountOnly,
-		SortOrder:  pb.RangeRequest_SortOrder(q.Order),
-		SortTarget: pb.RangeRequest_SortTarget(q.Target)}
+	request := &pb.RangeRequest{
+		Key:            q.Key,
+		RangeEnd:       q.End,
+		Limit:          q.Limit,
+		Revision:       q.Revision,
+		MaxModRevision: q.MaxMod,
+		KeysOnly:       q.KeysOnly,
+		CountOnly:      q.CountOnly,
+		SortOrder:      pb.RangeRequest_SortOrder(q.Order),
+		SortTarget:     pb.RangeRequest_SortTarget(q.Target),
+	}
+
 	err = c.retry(ctx, func() error {
 		ctx, cancel := context.WithTimeout(ctx, callTimeout)
 		defer cancel()
+
 		answer, err := pb.NewKVClient(c.conn).Range(ctx, request, maxResponse)
 		if err != nil {
 			return err
 		}
-		r = &kv.Response{Revision: answer.Header.GetRevision(), More: answer.More,
-			Count: answer.Count}
+
+		r = &kv.Response{
+			Revision: answer.Header.GetRevision(),
+			More:     answer.More,
+			Count:    answer.Count,
+		}
 		for _, pair := range answer.Kvs {
 			r.KVs = append(r.KVs, *pairOf(pair))
 		}
 		return c.checkCluster(answer.Header)
 	})
+
 	return r, err
 }
 
@@ -216,8 +235,14 @@ func pairOf(p *mvccpb.KeyValue) *kv.KeyValue {
 	if p == nil {
 		return nil
 	}
-	return &kv.KeyValue{Key: p.Key, Value: p.Value, Create: p.CreateRevision, Mod: p.ModRevision,
-		Version: p.Version, Lease: p.Lease}
+	return &kv.KeyValue{
+		Key:     p.Key,
+		Value:   p.Value,
+		Create:  p.CreateRevision,
+		Mod:     p.ModRevision,
+		Version: p.Version,
+		Lease:   p.Lease,
+	}
 }
 
 func (c *Client) lease(ctx context.Context, id int64,
@@ -241,16 +266,22 @@ func (c *Client) lease(ctx context.Context, id int64,
 func (c *Client) commit(ctx context.Context, writes []write) (revision int64, err error) {
 	txn := new(pb.TxnRequest)
 	for _, w := range writes {
-		txn.Compare = append(txn.Compare, &pb.Compare{Key: w.key, Target: pb.Compare_MOD,
-			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.ifMod}})
+		txn.Compare = append(txn.Compare, &pb.Compare{
+			Key:         w.key,
+			Target:      pb.Compare_MOD,
+			TargetUnion: &pb.Compare_ModRevision{ModRevision: w.ifMod},
+		})
 		op := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{
-			RequestDeleteRange: &pb.DeleteRangeRequest{Key: w.key}}}
+			RequestDeleteRange: &pb.DeleteRangeRequest{Key: w.key},
+		}}
 		if w.pair != nil {
 			op.Request = &pb.RequestOp_RequestPut{
-				RequestPut: &pb.PutRequest{Key: w.key, Value: w.pair.Value, Lease: w.pair.Lease}}
+				RequestPut: &pb.PutRequest{Key: w.key, Value: w.pair.Value, Lease: w.pair.Lease},
+			}
 		}
 		txn.Success = append(txn.Success, op)
 	}
+
 	err = c.attempt(ctx, &c.writes, func() error {
 		ctx, cancel := context.WithTimeout(ctx,
 			callTimeout+time.Duration(txn.Size()>>20)*time.Second)
@@ -261,5 +292,6 @@ func (c *Client) commit(ctx context.Context, writes []write) (revision int64, er
 		}
 		return err
 	})
+
 	return revision, err
 }

@@ -37,6 +37,7 @@ func (c *Client) changes(ctx context.Context, w kv.Watch, s span,
 	if c.stream != nil && c.stream.next != s.first {
 		c.closeStream()
 	}
+
 	for s.first <= s.last {
 		err := c.retry(ctx, func() (err error) {
 			if c.stream == nil {
@@ -53,6 +54,7 @@ func (c *Client) changes(ctx context.Context, w kv.Watch, s span,
 		if err != nil {
 			return err
 		}
+
 		stream := c.stream
 		until := min(stream.complete, s.last)
 		for len(stream.events) > 0 && stream.events[0].KV.Mod <= until {
@@ -66,6 +68,7 @@ func (c *Client) changes(ctx context.Context, w kv.Watch, s span,
 		}
 		s.first, stream.next = until+1, until+1
 	}
+
 	return nil
 }
 
@@ -79,8 +82,14 @@ func (c *Client) openStream(ctx context.Context, w kv.Watch, from int64) (err er
 	}
 	// If a send fails, the next Recv returns the reason.
 	_ = c.stream.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{
-		CreateRequest: &pb.WatchCreateRequest{Key: w.Key, RangeEnd: w.End, StartRevision: from,
-			PrevKv: w.PrevKV, Fragment: true}}})
+		CreateRequest: &pb.WatchCreateRequest{
+			Key:           w.Key,
+			RangeEnd:      w.End,
+			StartRevision: from,
+			PrevKv:        w.PrevKV,
+			Fragment:      true,
+		},
+	}})
 	return nil
 }
 
@@ -97,8 +106,10 @@ func (c *Client) receive(ctx context.Context) error {
 		if !s.asked { // the revisions that the caller waits for may have no events
 			s.asked = true
 			_ = s.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{
-				ProgressRequest: &pb.WatchProgressRequest{}}})
+				ProgressRequest: &pb.WatchProgressRequest{},
+			}})
 		}
+
 		done := s.limitWait(ctx)
 		r, err := s.Recv()
 		done()
@@ -110,6 +121,7 @@ func (c *Client) receive(ctx context.Context) error {
 		if err := c.checkCluster(r.Header); err != nil {
 			return err
 		}
+
 		switch {
 		case r.CompactRevision != 0:
 			return compactedError(r.CompactRevision)
@@ -127,13 +139,17 @@ func (c *Client) receive(ctx context.Context) error {
 			}
 		default:
 			for _, e := range r.Events {
-				s.events = append(s.events, kv.Event{Delete: e.Type == mvccpb.DELETE,
-					KV: pairOf(e.Kv), Prev: pairOf(e.PrevKv)})
+				s.events = append(s.events, kv.Event{
+					Delete: e.Type == mvccpb.DELETE,
+					KV:     pairOf(e.Kv),
+					Prev:   pairOf(e.PrevKv),
+				})
 			}
 			if !r.Fragment {
 				s.complete = r.Events[len(r.Events)-1].Kv.ModRevision
 			}
 		}
 	}
+
 	return nil
 }

@@ -46,11 +46,13 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 			p.inferFromBackup(pairIn(backup, k.key), k, hidden)
 		}
 	}
+
 	err = scan(ctx, p.cluster, p.watch, end,
 		func(pair *kv.KeyValue) { visit(gapKey{pair.Key, pair, pair.Mod}) })
 	if err != nil {
 		return err
 	}
+
 	// Every key that has not been visited by now is absent.
 	for key := range deletedAtEnd {
 		visit(gapKey{key: []byte(key), revision: end})

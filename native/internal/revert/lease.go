@@ -69,6 +69,7 @@ func (p *Plan) checkLease(ctx context.Context, id int64, l *leaseState) error {
 		}
 		l.proof = nil
 	}
+
 	exists, keys, err := p.cluster.lease(ctx, id, mayBeReused(id))
 	if errors.Is(err, errDenied) { // the lease has keys that the user may not read
 		return nil
@@ -76,6 +77,7 @@ func (p *Plan) checkLease(ctx context.Context, id int64, l *leaseState) error {
 		return err
 	}
 	l.ended = l.ended || !exists
+
 	const maxCandidates = 16
 	for _, key := range keys[:min(len(keys), maxCandidates)] {
 		mod, err := p.attachedAt(ctx, key, id)
@@ -86,6 +88,7 @@ func (p *Plan) checkLease(ctx context.Context, id int64, l *leaseState) error {
 			l.proof, l.since = key, mod
 		}
 	}
+
 	return nil
 }
 

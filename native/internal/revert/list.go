@@ -67,6 +67,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 	if l.now, err = currentRevision(ctx, c, w); err != nil {
 		return nil, err
 	}
+
 	from := int64(1)
 	if backup != nil {
 		if err := o.checkBackup(ctx, c, l.now); err != nil {
@@ -74,6 +75,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 		}
 		l.backup = span{max(1, backup.Stats().CompactRevision), backup.Stats().Revision}
 	}
+
 	for {
 		var compacted compactedError
 		err := c.changes(ctx, w, span{from, l.now}, func(events []kv.Event) error {
@@ -84,6 +86,7 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 		if !errors.As(err, &compacted) {
 			return l, err
 		}
+
 		l.compacted = int64(compacted)
 		if backup != nil {
 			older := span{max(from, l.backup.first), min(l.compacted-1, l.backup.last)}
@@ -97,8 +100,11 @@ func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, e
 }
 
 func (l *Listing) add(events []kv.Event) error {
-	c := change{span: span{events[0].KV.Mod, events[0].KV.Mod}, revisions: 1,
-		example: events[0].KV.Key}
+	c := change{
+		span:      span{events[0].KV.Mod, events[0].KV.Mod},
+		revisions: 1,
+		example:   events[0].KV.Key,
+	}
 	for _, e := range events {
 		switch {
 		case e.Delete:
@@ -110,10 +116,12 @@ func (l *Listing) add(events []kv.Event) error {
 		}
 	}
 	l.total.add(c, 1)
+
 	if l.complete {
 		l.all = append(l.all, c)
 		return nil
 	}
+
 	single := len(events) == 1 && c.deleted == 1
 	if n := len(l.series); !single || (n > 0 && c.first > l.series[n-1].last+maxSeriesStep) {
 		l.endSeries()
@@ -128,8 +136,12 @@ func (l *Listing) add(events []kv.Event) error {
 
 func (l *Listing) endSeries() {
 	if n := len(l.series); n >= minSeries {
-		l.rank(change{span: span{l.series[0].first, l.series[n-1].last}, revisions: n, deleted: n,
-			example: l.series[0].example})
+		l.rank(change{
+			span:      span{l.series[0].first, l.series[n-1].last},
+			revisions: n,
+			deleted:   n,
+			example:   l.series[0].example,
+		})
 	} else {
 		for _, c := range l.series {
 			l.rank(c)
@@ -195,11 +207,13 @@ func (l *Listing) printTable(out io.Writer) {
 	if rest.revisions > 0 {
 		title = "The largest and the latest changes"
 	}
+
 	fmt.Fprintf(out, "%s to %s, up to revision %d:\n\n", title, describePrefix(l.prefix), l.now)
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	printRow := func(name string, c change, last string) {
 		fmt.Fprintf(table, "%s\t%d\t%d\t%d\t%s\n", name, c.deleted, c.changed, c.created, last)
 	}
+
 	fmt.Fprintln(table, "REVISION\tDELETED\tCHANGED\tCREATED\tFIRST KEY")
 	for _, c := range rows {
 		printRow(c.span.String(), c, excerpt(c.example))
@@ -210,5 +224,6 @@ func (l *Listing) printTable(out io.Writer) {
 		printRow("total", l.total, "(add --list-all to see every revision)")
 	}
 	_ = table.Flush() // the caller's writer records errors
+
 	fmt.Fprintln(out, "\nAdd --revision with one of these, to see what a revert would change.")
 }

@@ -20,8 +20,10 @@ func (p *Plan) WarnOfOtherKeys(ctx context.Context, c Cluster, log io.Writer) {
 	if p.Prefix == "" || len(p.Mistake) == 0 {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, outsideTimeout)
 	defer cancel()
+
 	var deletions, puts int
 	var example []byte
 	left := p.Mistake.bounds()
@@ -41,6 +43,7 @@ func (p *Plan) WarnOfOtherKeys(ctx context.Context, c Cluster, log io.Writer) {
 		}
 		return nil
 	}
+
 	var err error
 	if p.usedBackup {
 		saved := p.Backup.Stats().Revision
@@ -51,6 +54,7 @@ func (p *Plan) WarnOfOtherKeys(ctx context.Context, c Cluster, log io.Writer) {
 	if errors.Join(err, c.changes(ctx, watchOf(""), left, count)) != nil {
 		amount = "at least "
 	}
+
 	if example != nil {
 		fmt.Fprintf(log, "synod: warning: outside the prefix, the mistake deleted %s%s and wrote "+
 			"%d, such as %s; a shorter --prefix reverts them too\n", amount, countKeys(deletions),

@@ -123,8 +123,14 @@ type Plan struct {
 func NewPlan(ctx context.Context, c Cluster, o Options) (p *Plan, err error) {
 	const attempts = 5
 	for range attempts {
-		p = &Plan{Options: o, cluster: c, watch: watchOf(o.Prefix), entries: map[string]*entry{},
-			leases: map[int64]*leaseState{}, own: map[int64]int64{}}
+		p = &Plan{
+			Options: o,
+			cluster: c,
+			watch:   watchOf(o.Prefix),
+			entries: map[string]*entry{},
+			leases:  map[int64]*leaseState{},
+			own:     map[int64]int64{},
+		}
 		p.watch.PrevKV = true
 		if err = p.build(ctx); !errors.Is(err, errReadCompacted) {
 			break
@@ -143,6 +149,7 @@ func (p *Plan) build(ctx context.Context) error {
 		return fmt.Errorf("revision %d does not exist: the cluster is at revision %d",
 			mistake.last, now)
 	}
+
 	var compacted compactedError
 	if len(p.Mistake) > 0 {
 		p.seen = mistake.first - 1
@@ -155,12 +162,14 @@ func (p *Plan) build(ctx context.Context) error {
 	case needsBackup:
 		err = p.startFromBackup(ctx, now)
 	}
+
 	if err == nil {
 		err = p.CatchUp(ctx)
 	}
 	if err != nil {
 		return err
 	}
+
 	if p.Overwrite {
 		p.overwriteUntil = p.seen
 	}
@@ -175,6 +184,7 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 	if err := p.checkBackup(ctx, p.cluster, now); err != nil {
 		return err
 	}
+
 	p.usedBackup = true
 	clear(p.entries)
 	saved, mistake := p.Backup.Stats().Revision, p.Mistake.bounds()
@@ -185,6 +195,7 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 		return fmt.Errorf("the backup does not have the old values either: %w; use an earlier one",
 			err)
 	}
+
 	p.seen = saved
 	var compacted compactedError
 	switch err := p.follow(ctx, mistake.last); {
@@ -197,10 +208,12 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 	case err != nil:
 		return err
 	}
+
 	if len(p.Mistake) == 0 && p.gap == (span{}) {
 		return errors.New("no revision since the backup is unknown; leave out --revision to list " +
 			"the changes")
 	}
+
 	err := p.follow(ctx, mistake.last)
 	if errors.As(err, &compacted) {
 		return errReadCompacted
@@ -252,11 +265,13 @@ func (p *Plan) observe(events []kv.Event) error {
 	if mistaken && slices.ContainsFunc(events, lacksPrev) {
 		return compactedError(revision)
 	}
+
 	p.seen = revision
 	if p.recognize(events) {
 		p.observeOwn(events)
 		return nil
 	}
+
 	p.streak = 0
 	for _, event := range events {
 		switch e := p.entries[string(event.KV.Key)]; {
@@ -272,6 +287,7 @@ func (p *Plan) observe(events []kv.Event) error {
 			e.setLater(pairAfter(event), revision)
 		}
 	}
+
 	return nil
 }
 

@@ -28,13 +28,22 @@ var headings = [statusCount]string{
 }
 
 // unfinishedHeadings replace the headings of the keys that a run has left pending.
-var unfinishedHeadings = [...]string{ToRecreate: "Not yet recreated",
-	ToChangeBack: "Not yet changed back", ToDelete: "Not yet deleted"}
+var unfinishedHeadings = [...]string{
+	ToRecreate:   "Not yet recreated",
+	ToChangeBack: "Not yet changed back",
+	ToDelete:     "Not yet deleted",
+}
 
 // reasons are the short forms of the headings of skipped keys.
-var reasons = [statusCount]string{WrittenSince: "written since", Uncertain: "uncertain",
-	LeaseEnded: "lease ended", LeaseUnproven: "lease may have ended",
-	NoOldValue: "newer than the backup", Denied: "permission denied", TooLarge: "too large"}
+var reasons = [statusCount]string{
+	WrittenSince:  "written since",
+	Uncertain:     "uncertain",
+	LeaseEnded:    "lease ended",
+	LeaseUnproven: "lease may have ended",
+	NoOldValue:    "newer than the backup",
+	Denied:        "permission denied",
+	TooLarge:      "too large",
+}
 
 // examples is the number of keys that a shortened list shows.
 const examples = 10
@@ -68,6 +77,7 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 		mistake = "a selection of " + p.Mistake.bounds().describe()
 	}
 	fmt.Fprintf(out, "Undoing what %s did to %s.\n", mistake, describePrefix(p.Prefix))
+
 	switch {
 	case p.usedBackup:
 		fmt.Fprintf(out, "The old values come from the backup, which is at revision %d.\n",
@@ -81,6 +91,7 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 	} else if p.backupIsOlder() {
 		fmt.Fprintln(out, "The backup is from before the mistake.")
 	}
+
 	if p.backupIsOlder() {
 		fmt.Fprintln(out, "Warning: the backup's values may be older than those that were lost.\n"+
 			"Keys that were created after the backup cannot be recovered.")
@@ -89,6 +100,7 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 		fmt.Fprintln(out, "Warning: the backup is not known to be from this cluster.")
 	}
 	p.printGap(out)
+
 	overwritten := 0
 	for _, e := range p.sorted {
 		if p.status(e).pending() && e.writtenAt != 0 {
@@ -98,6 +110,7 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 	if overwritten > 0 {
 		fmt.Fprintf(out, "Warning: this overwrites later writes to %s.\n", countKeys(overwritten))
 	}
+
 	if len(p.sorted) == 0 && !p.backupIsOlder() {
 		fmt.Fprintln(out, "\nNo such key was affected. Leave out --revision to list the changes.")
 	}
@@ -143,6 +156,7 @@ func (p *Plan) Err() error {
 		return errors.New("found nothing to revert: the backup has no key that the mistake can " +
 			"have affected; check --prefix, or try another backup")
 	}
+
 	counts := p.Counts()
 	var skipped []string
 	for s := WrittenSince; s < statusCount; s++ {
@@ -153,6 +167,7 @@ func (p *Plan) Err() error {
 	if len(skipped) == 0 {
 		return nil
 	}
+
 	done := "reverted " + countKeys(counts[Reverted])
 	if p.backupIsOlder() {
 		done += " to the backup's values"

@@ -19,6 +19,7 @@ func (p *Plan) CheckSpace(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
+
 	after := kv.Stats{Bytes: size}
 	all := watchOf("")
 	r, err := p.cluster.read(ctx, kv.Range{Key: all.Key, End: all.End, CountOnly: true})
@@ -36,6 +37,7 @@ func (p *Plan) CheckSpace(ctx context.Context) error {
 		if status != ToRecreate && status != ToChangeBack {
 			continue
 		}
+
 		puts = true
 		after.Bytes += int64(len(e.key) + len(e.old.Value))
 		after.Versions++
@@ -48,6 +50,7 @@ func (p *Plan) CheckSpace(ctx context.Context) error {
 			after.Versions += replaced
 		}
 	}
+
 	// A full store still accepts deletions.
 	if needed := node.QuotaNeeded(after); puts && needed > quota {
 		return fmt.Errorf("%w: the revert would grow the store to at least %d bytes, but its "+

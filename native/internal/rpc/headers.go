@@ -56,8 +56,11 @@ func (h *headerReader) init() {
 }
 
 func (h *headerReader) beginBlock(endsStream bool) {
-	h.requestHeaders = requestHeaders{fields: h.fields[:0], endsStream: endsStream,
-		contentLength: -1}
+	h.requestHeaders = requestHeaders{
+		fields:        h.fields[:0],
+		endsStream:    endsStream,
+		contentLength: -1,
+	}
 }
 
 func (h *headerReader) decodeFragment(fragment []byte, last bool) error {
@@ -81,6 +84,7 @@ func (h *headerReader) onField(f hpack.HeaderField) {
 		h.onPseudoField(f)
 		return
 	}
+
 	h.sawRegularField = true
 	switch f.Name {
 	case "te":
@@ -195,8 +199,10 @@ func parseTimeout(text string) (d time.Duration, ok bool) {
 	if err != nil || i < 0 {
 		return 0, false
 	}
-	unit := [...]time.Duration{time.Nanosecond, time.Microsecond, time.Millisecond, time.Second,
-		time.Minute, time.Hour}[i]
+	unit := [...]time.Duration{
+		time.Nanosecond, time.Microsecond, time.Millisecond, time.Second,
+		time.Minute, time.Hour,
+	}[i]
 	return min(time.Duration(n), math.MaxInt64/unit) * unit, true
 }
 

@@ -54,35 +54,50 @@ func (c *conn) startHTTPHandler(call *Call, h *requestHeaders) error {
 	if err != nil {
 		return http2.StreamError{StreamID: call.streamID, Code: http2.ErrCodeProtocol}
 	}
+
 	w := &httpResponseWriter{isHead: h.httpMethod == http.MethodHead, header: http.Header{}}
 	call.httpResponse, call.deadline = w, time.Time{}
 	w.serverStream = newServerStream(call)
 	call.deadline = time.Now().Add(httpRequestTimeout)
 	c.armDeadlineTimer(call.deadline)
-	r := &http.Request{Method: h.httpMethod, URL: target, RequestURI: h.path, Proto: "HTTP/2.0",
-		ProtoMajor: 2, Header: http.Header{}, Body: httpRequestBody{w},
-		ContentLength: h.contentLength}
+
+	r := &http.Request{
+		Method:        h.httpMethod,
+		URL:           target,
+		RequestURI:    h.path,
+		Proto:         "HTTP/2.0",
+		ProtoMajor:    2,
+		Header:        http.Header{},
+		Body:          httpRequestBody{w},
+		ContentLength: h.contentLength,
+	}
 	if call.requestDone {
 		r.Body, r.ContentLength = http.NoBody, 0
 	}
+
 	for _, f := range call.metadata {
 		r.Header.Add(f.Name, f.Value)
 	}
-	for name, value := range map[string]string{"Content-Type": h.contentType,
-		"Grpc-Timeout": h.timeout} {
+	for name, value := range map[string]string{
+		"Content-Type": h.contentType,
+		"Grpc-Timeout": h.timeout,
+	} {
 		if value != "" {
 			r.Header.Set(name, value)
 		}
 	}
+
 	if !call.requestDone && strings.EqualFold(r.Header.Get("Expect"), "100-continue") {
 		c.addHeaderField(":status", "100")
 		c.queueHeaderBlock(call.streamID, 0)
 	}
+
 	client, _ := peer.FromContext(c.ctx)
 	r.Host, r.RemoteAddr = cmp.Or(h.authority, r.Header.Get("Host")), client.Addr.String()
 	if secure, ok := client.AuthInfo.(credentials.TLSInfo); ok {
 		r.TLS = &secure.State
 	}
+
 	ctx := context.WithValue(w.ctx, http.LocalAddrContextKey, client.LocalAddr)
 	go w.runHandler(r.WithContext(ctx))
 	return nil

@@ -31,8 +31,10 @@ func (c *conn) onFrame(f http2.Frame) error {
 	case *http2.DataFrame:
 		return c.onData(f.StreamID, f.Data(), int(f.Length), f.StreamEnded())
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	switch f := f.(type) {
 	case *http2.WindowUpdateFrame:
 		return c.onWindowUpdate(f)
@@ -70,8 +72,10 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	if h.isTrailers {
 		return c.onTrailers(id)
 	}
+
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.highestOpenedStream = id
 	if c.state >= stateDraining || len(c.calls) == maxStreams {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeRefusedStream}
@@ -85,6 +89,7 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 		requestDone: h.endsStream, bodyBytesLeft: h.contentLength}
 	c.calls[id], c.highestAcceptedStream = call, id
 	c.armDeadlineTimer(call.deadline)
+
 	httpStatus, err := h.validate()
 	isHTTP := httpStatus == http.StatusUnsupportedMediaType && c.server.httpHandler != nil
 	if isHTTP {
@@ -104,6 +109,7 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	case call.requestDone:
 		c.finishCall(call, errNoMessage)
 	}
+
 	return nil
 }
 
@@ -150,6 +156,7 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	unaryRequest, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.pendingWindowUpdate += length
 	if c.pendingWindowUpdate >= connRecvWindow/4 {
 		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.pendingWindowUpdate))
@@ -174,23 +181,27 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 	case call.bodyBytesLeft >= 0:
 		call.bodyBytesLeft -= size
 	}
+
 	call.requestDone = last
 	if (call.httpResponse != nil && call.httpResponse.bodyRefused) ||
 		!c.admitRequestBytes(call, len(body), call.declaredBytes(body)) {
 		return unaryRequest{}, nil
 	}
 	c.replenishWindow(call, length-len(body)) // padding counts as consumed immediately
+
 	if call.stream != nil {
 		call.unreadBody = append(call.unreadBody, body...)
 		signalNonBlocking(call.stream.readable)
 		return unaryRequest{}, nil
 	}
+
 	// Most requests fit into one frame and need no copy. Buffer the others. The buffer grows with
 	// the bytes that have arrived, because a client may declare a length that it never sends.
 	if len(call.unreadBody) > 0 || !last {
 		call.unreadBody = bufpool.Append(call.unreadBody, body)
 		body = call.unreadBody
 	}
+
 	m, rest, err := splitFirstMessage(body, c.server.opt.MaxMessageBytes)
 	if err == nil && (len(rest) > 0 || (m.data == nil && last)) {
 		err = errNoMessage
@@ -277,6 +288,7 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if f.IsAck() {
 		return nil
 	}
+
 	was := c.initialStreamWindow
 	err := f.ForeachSetting(func(s http2.Setting) error {
 		switch s.ID {
@@ -290,6 +302,7 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 	if err != nil {
 		return err
 	}
+
 	c.queueFrame(http2.FrameSettings, http2.FlagSettingsAck, 0, nil)
 	if c.initialStreamWindow != was {
 		for _, call := range c.calls {
@@ -301,5 +314,6 @@ func (c *conn) onSettings(f *http2.SettingsFrame) error {
 		}
 		c.fillWriteBuffer()
 	}
+
 	return nil
 }

@@ -36,8 +36,13 @@ func (w *World) checkRescue(m *Machine) {
 	files := m.disk.Copy()
 	files.DropCache()
 	replayed := &rescuedEntries{logReplayChecker: logReplayChecker{w.stateMachineCodec, env}}
-	s, err := storage.ReadSurvivor(base.Config{Dir: "copy", Files: files.Mount(), Env: env,
-		Logger: slog.New(slog.DiscardHandler)}, replayed)
+	s, err := storage.ReadSurvivor(base.Config{
+		Dir:    "copy",
+		Files:  files.Mount(),
+		Env:    env,
+		Logger: slog.New(slog.DiscardHandler),
+	}, replayed)
+
 	want := m.unrepairedDamage.readablePrefix()
 	switch {
 	case want == 0 && errors.Is(err, storage.ErrNothingReadable):

@@ -109,6 +109,7 @@ func (sc callScenario) distinctCalls(newWriter func(*World) Writer, seen map[cal
 		_, isStore = writer.(SelfRestarter)
 		return writer
 	}
+
 	r := c.run(Options{}, inspectWriter, func(call memfs.Call) bool {
 		c.Call = call
 		c.number++
@@ -121,6 +122,7 @@ func (sc callScenario) distinctCalls(newWriter func(*World) Writer, seen map[cal
 	if f := r.Failure; f != nil {
 		return nil, fmt.Errorf("%s fails without a fault: %s: %s", c.Scenario(), f.Name, f.Detail)
 	}
+
 	return all, nil
 }
 
@@ -196,11 +198,13 @@ func (c CallCase) run(o Options, newWriter func(*World) Writer,
 			}
 			return failed
 		})
+
 		c.scenario.act(s)
 		m.disk.FailCalls(nil)
 		s.logEvent(m.ID, "has no more disk errors")
 		c.checkRecovery(s)
 	}
+
 	fixture := c.scenario.fixture()
 	if c.scenario.activity == firstStart {
 		w := fixture.newWorld(0, o)
@@ -230,6 +234,7 @@ func (c CallCase) checkRecovery(s *scriptRunner) {
 		s.sleep(activityTime) // the node can now act on what it has concluded from the errors
 		s.stopIfRunning(s.victim)
 	}
+
 	// A bootstrap needs all nodes, and real damage may need the peer that is up to date.
 	if c.scenario.activity != firstStart && s.victim.unrepairedDamage == nil {
 		s.startMachines(s.weakestMajority()...)

@@ -32,6 +32,7 @@ func callScenarios() (all []callScenario) {
 			all = append(all, callScenario{directory, activity, prepare, act})
 		}
 	}
+
 	const usual = "single-snapshots snapshots "
 	add(firstStart, "single snapshots", func(*scriptRunner) {}, startAllNodes)
 	add("start-killed", usual+"single defragmented", stopNodes(victimKilled), startMajority)
@@ -46,6 +47,7 @@ func callScenarios() (all []callScenario) {
 		s.startAndWrite(s.nonRetiredMachines()[:2])
 	})
 	add("start-ahead", "snapshots", keepOnlyNewestSnapshot, startMajority)
+
 	add("repair-own", usual, func(s *scriptRunner) {
 		stopNodes(victimStopsCleanly)(s)
 		s.damageNewestSnapshot()
@@ -56,6 +58,7 @@ func callScenarios() (all []callScenario) {
 		s.sleep(lostRecordDetectableAge)
 		s.damageNewestSnapshot()
 	}, func(s *scriptRunner) { s.sleep(activityTime) })
+
 	add("snapshot", usual, (*scriptRunner).leaveOnePeerBehind, func(s *scriptRunner) {
 		s.tryWrites(12, largeValueBytes)
 	})
@@ -69,6 +72,7 @@ func callScenarios() (all []callScenario) {
 	add("shutdown", usual+"single-idle", (*scriptRunner).leaveOnePeerBehind, func(s *scriptRunner) {
 		s.stopIfRunning(s.victim)
 	})
+
 	return all
 }
 

@@ -45,8 +45,11 @@ var (
 	// These are the scenarios for clusters of one, two and three nodes.
 	oneNodeDamageScenarios = slices.Concat(
 		combineDamageScenarios(nodeStopModes, allPeersUp, oneLogSummaryLost),
-		[]damageScenario{{victimStopsCleanly, bothLogSummariesLost},
-			{victimKeepsRunning, allPeersUp}, {victimLosesPageCache, allPeersUp}})
+		[]damageScenario{
+			{victimStopsCleanly, bothLogSummariesLost},
+			{victimKeepsRunning, allPeersUp},
+			{victimLosesPageCache, allPeersUp},
+		})
 	twoNodeDamageScenarios = slices.Concat(oneNodeDamageScenarios,
 		combineDamageScenarios([]string{killedWithUnsentVotes}, allPeersUp, peersAlsoDamaged),
 		combineDamageScenarios(nodeStopModes, peersAlsoDamaged))
@@ -58,8 +61,11 @@ var (
 
 	// interruptedRepairScenarios lists the scenarios in which the repair is also interrupted at
 	// each step.
-	interruptedRepairScenarios = []damageScenario{{victimKilled, allPeersUp},
-		{victimLosesPageCache, allPeersUp}, {victimStopsCleanly, onePeerDown}}
+	interruptedRepairScenarios = []damageScenario{
+		{victimKilled, allPeersUp},
+		{victimLosesPageCache, allPeersUp},
+		{victimStopsCleanly, onePeerDown},
+	}
 )
 
 // A Case is one run of the enumeration of disk damage.
@@ -85,8 +91,13 @@ func (c Case) String() string {
 // ParseCase is the inverse of Case.String.
 func ParseCase(name string) (c Case, err error) {
 	f := append(strings.Split(name, "/"), make([]string, 7)...)
-	c = Case{Directory: f[0], Stop: f[1], Circumstance: f[2], Crash: f[6],
-		Damage: Damage{Kind: f[3], File: f[4]}}
+	c = Case{
+		Directory:    f[0],
+		Stop:         f[1],
+		Circumstance: f[2],
+		Crash:        f[6],
+		Damage:       Damage{Kind: f[3], File: f[4]},
+	}
 	// The comparison below detects a malformed number.
 	c.At, _ = strconv.Atoi(f[5])
 	c.Step, _ = strconv.Atoi(f[7])

@@ -56,6 +56,7 @@ func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
 	arena := make([]paxos.Entry, w.Plan.Limits.BatchEntries)
 	headerEnd := segmentHeaderBytes + int(le.Uint32(b[52:])) + 4
 	at := (headerEnd + diskBlockBytes - 1) &^ (diskBlockBytes - 1)
+
 	for used := len(bytes.TrimRight(b, "\x00")); at < used && at+recordFrameBytes <= len(b); {
 		size := int(le.Uint32(b[at+4:]))
 		r := storedLogRecord{file: name, startOffset: at, endOffset: at + recordFrameBytes + size}
@@ -64,6 +65,7 @@ func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
 			at++ // more records may follow the damaged bytes
 			continue
 		}
+
 		payload := b[at+recordFrameBytes : r.endOffset]
 		if _, err := paxos.DecodeRecord(payload, &r.Record, arena); err == nil {
 			if _, mark := r.Mark(); !mark && len(r.Entries) == 0 {
@@ -74,6 +76,7 @@ func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
 		}
 		at = r.endOffset
 	}
+
 	return all
 }
 
@@ -98,8 +101,11 @@ type dataDirContents struct {
 // contentsAfterDamage returns the contents of the disk after, which is the disk before with some
 // damage. It looks at the device, not at the page cache.
 func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents {
-	c := &dataDirContents{lastRecordBySlot: map[paxos.Slot]*storedLogRecord{},
-		lostHeaders: map[string]bool{}}
+	c := &dataDirContents{
+		lastRecordBySlot: map[paxos.Slot]*storedLogRecord{},
+		lostHeaders:      map[string]bool{},
+	}
+
 	for _, name := range before.Names() {
 		if !isLogFile(name) {
 			continue
@@ -110,11 +116,13 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 		}
 		c.lostHeaders[name] = changed(0, diskBlockBytes)
 		c.logDamaged = c.logDamaged || len(now) != len(old) || c.lostHeaders[name]
+
 		for _, r := range w.parseLogSegment(name, old) {
 			r.lost = changed(r.startOffset, r.endOffset)
 			c.logRecords, c.logDamaged = append(c.logRecords, r), c.logDamaged || r.lost
 		}
 	}
+
 	for i := range c.logRecords {
 		r := &c.logRecords[i]
 		for s := r.Span.Lo; s < r.Span.Hi; s++ {

@@ -24,8 +24,10 @@ const (
 
 // DamageKinds returns the name of each kind of damage.
 func DamageKinds() []string {
-	return []string{flippedBit, zeroedBlock, unreadableBlock, lostWrite, misdirectedWrite,
-		strayWrite, truncatedFile, missingFile, outdatedFile}
+	return []string{
+		flippedBit, zeroedBlock, unreadableBlock, lostWrite, misdirectedWrite,
+		strayWrite, truncatedFile, missingFile, outdatedFile,
+	}
 }
 
 // A Damage is one kind of damage at one place in a data directory.
@@ -98,6 +100,7 @@ func (w *World) possibleDiskDamage(m *Machine) (all []Damage) {
 		if strings.HasPrefix(name, "damaged-") {
 			continue
 		}
+
 		add := func(at int, kinds ...string) {
 			for _, kind := range kinds {
 				all = append(all, Damage{kind, name, at})
@@ -108,6 +111,7 @@ func (w *World) possibleDiskDamage(m *Machine) (all []Damage) {
 		if name == "spare" || name == "next" || name == "ballast" { // these hold no information
 			used = 0
 		}
+
 		add(0, missingFile)
 		for i := range m.earlierDiskCopies {
 			add(i, outdatedFile)
@@ -122,6 +126,7 @@ func (w *World) possibleDiskDamage(m *Machine) (all []Damage) {
 			add(0, flippedBit)
 			add(used-1, truncatedFile)
 		}
+
 		if !isLogFile(name) {
 			continue
 		}
@@ -132,6 +137,7 @@ func (w *World) possibleDiskDamage(m *Machine) (all []Damage) {
 			add(r.startOffset+offsets[int(r.LSN)%len(offsets)], flippedBit)
 		}
 	}
+
 	return all
 }
 

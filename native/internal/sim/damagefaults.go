@@ -71,6 +71,7 @@ func (w *World) damageOneNode(p *Process, down time.Duration) {
 		if !w.mayDamageDisk(m) {
 			return
 		}
+
 		harm := !w.Chance(4)
 		w.damageDiskAtRandom(m, "", func(d Damage, l *damageAssessment) bool {
 			// A running node would go on writing to its newest file. The oracle cannot assess the
@@ -82,6 +83,7 @@ func (w *World) damageOneNode(p *Process, down time.Duration) {
 			m.disk.DropCache()
 		}
 	}
+
 	switch w.Random.IntN(5) {
 	case 0:
 		w.crash(p, down)
@@ -115,6 +117,7 @@ func (w *World) loseUndecidedVotes(p *Process, down time.Duration) {
 		!w.operator.bootstrapped || w.now+apart > w.Plan.Duration {
 		return
 	}
+
 	w.randomEventsPausedUntil = w.now + apart
 	// Depending on the moment of the cut, the votes reach no peer, or are even chosen.
 	w.After(Pick(w.Random, 0, w.Between(0, 2*(w.Plan.LinkTime+w.Plan.DiskTime))), func() {
@@ -122,10 +125,12 @@ func (w *World) loseUndecidedVotes(p *Process, down time.Duration) {
 		w.isolate(m, apart)
 	})
 	p.Go(func() { w.serviceUnderTest.Overload(p, 1+w.Random.IntN(6), time.Second) })
+
 	w.After(apart, func() {
 		if p.dead || !w.mayDamageDisk(m) {
 			return
 		}
+
 		w.crash(p, down/8)
 		contents := w.contentsAfterDamage(m.disk, m.disk)
 		votes := slices.DeleteFunc(contents.logRecords, func(r storedLogRecord) bool {
@@ -134,6 +139,7 @@ func (w *World) loseUndecidedVotes(p *Process, down time.Duration) {
 		if len(votes) == 0 {
 			return
 		}
+
 		r := Pick(w.Random, votes...)
 		if w.damageDiskIfRecoverable(m, Damage{flippedBit, r.file, r.endOffset - 1},
 			damageLosesEntries) {
@@ -196,15 +202,20 @@ func (w *World) destroyAllPromiseCopies(_ *Process, down time.Duration) {
 	if p == nil || !w.mayDamageDisk(p.machine) {
 		return
 	}
+
 	m := p.machine
 	w.crash(p, down)
-	all := []Damage{{Kind: zeroedBlock, File: newestFile(m.disk, isLogFile)},
+
+	all := []Damage{
+		{Kind: zeroedBlock, File: newestFile(m.disk, isLogFile)},
 		{Kind: missingFile, File: logSummaryFiles[0]},
-		{Kind: missingFile, File: logSummaryFiles[1]}}
+		{Kind: missingFile, File: logSummaryFiles[1]},
+	}
 	l := w.assessDamage(m, all...)
 	w.inflictDamage(m, l, all...)
 	m.disk.DropCache()
 	m.refusedToRunErr = nil
+
 	var check func()
 	check = func() {
 		switch p := w.runningProcess(m.ID); {
@@ -230,14 +241,17 @@ func (w *World) damageInstalledSnapshot(p *Process, _ time.Duration) {
 		w.now+handOver+apart+catchUp > w.Plan.Duration {
 		return
 	}
+
 	w.randomEventsPausedUntil = w.now + handOver + apart + catchUp
 	p.Go(func() {
 		ctx, cancel := p.WithTimeout(context.Background(), handOver)
 		defer cancel()
 		_, _ = p.Engine.Change(ctx, member.Change{Op: member.Lead, Node: p.ID()}, "")
+
 		w.logEvent(p.ID(), "is isolated and receives a full window of commands")
 		w.isolate(p.machine, apart)
 		w.serviceUnderTest.Overload(p, w.Plan.Limits.Window, time.Second)
+
 		w.After(apart*5/8, func() {
 			for _, other := range w.processes() {
 				if other != p && other.Serves() {

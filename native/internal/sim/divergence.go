@@ -64,10 +64,12 @@ func (w *World) divergeUnderFaults() {
 		victim = w.AnyProcess()
 	}
 	w.corruptState(victim)
+
 	// Without a snapshot, the first restart would compute the right state from the log.
 	if !w.Chance(4) {
 		w.After(w.Between(0, time.Second), func() { w.runMaintenanceCommands(victim, 0) })
 	}
+
 	w.runClient()
 	w.runClient()
 	for at := time.Second; at < divergenceTrialDuration; at += w.Between(0, 3*time.Second) {
@@ -80,6 +82,7 @@ func (w *World) divergeUnderFaults() {
 			}
 		})
 	}
+
 	w.extendFaultPhase(divergenceTrialDuration + recoveryTimeout)
 	w.operator.lastTrialAt, w.operator.recoveredNodes = w.now+divergenceTrialDuration, 0
 }
@@ -96,8 +99,12 @@ func (w *World) corruptState(p *Process) {
 			m := p.Engine.Machine()
 			m.BeginBatch()
 			defer m.EndBatch()
-			m.Apply(p.Engine.Status().Applied, &paxos.Entry{Kind: paxos.Value,
-				Client: phantomClient, Seq: 1, Data: m.NoopCommand()}, false)
+			m.Apply(p.Engine.Status().Applied, &paxos.Entry{
+				Kind:   paxos.Value,
+				Client: phantomClient,
+				Seq:    1,
+				Data:   m.NoopCommand(),
+			}, false)
 		})
 	})
 	w.temptWrongNode()
@@ -121,6 +128,7 @@ func (w *World) temptWrongNode() {
 		return
 	}
 	w.After(operatorPollInterval/2, w.temptWrongNode)
+
 	p := w.runningProcess(d.machine.ID)
 	if p == nil || p.paused || p.stopping {
 		return
@@ -129,6 +137,7 @@ func (w *World) temptWrongNode() {
 	if !condemned && !w.knowsOfDifference(p, snapshotReadTime) {
 		return
 	}
+
 	p.Go(func() {
 		peer, tag := uint8(p.ID())%uint8(w.Plan.Nodes)+1, p.replicaObserver.config.Genesis.ID()
 		p.network.cfg.Receive(peer, 0, frame.AppendFetchSnapshot(nil, frame.TagOf(tag), 0, 0))
@@ -136,6 +145,7 @@ func (w *World) temptWrongNode() {
 		if !condemned {
 			return
 		}
+
 		ctx, cancel := p.WithTimeout(context.Background(), time.Second)
 		defer cancel()
 		if way := w.serviceUnderTest.(Diverger).Reveals(ctx, p); way != "" && w.isCondemned(p) {

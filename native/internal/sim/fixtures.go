@@ -21,24 +21,40 @@ type dataDirFixture struct {
 const smallValueBytes, largeValueBytes, multiEntryValueBytes = 200, 2500, 6000
 
 var dataDirFixtures = []dataDirFixture{
-	{name: "single", initialNodes: 1, damageScenarios: oneNodeDamageScenarios,
+	{
+		name:            "single",
+		initialNodes:    1,
+		damageScenarios: oneNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.writeValues(1, 4, smallValueBytes)
 			s.victim.saveDiskCopy()
 			s.shutDown(s.victim)
 			s.startMachines(s.victim)
 			s.writeValues(1, 3, largeValueBytes)
-		}},
-	{name: "single-snapshots", initialNodes: 1, snapshotIntervalBytes: 12 << 10,
-		damageScenarios: oneNodeDamageScenarios, build: buildDirWithSnapshots},
+		},
+	},
+	{
+		name:                  "single-snapshots",
+		initialNodes:          1,
+		snapshotIntervalBytes: 12 << 10,
+		damageScenarios:       oneNodeDamageScenarios,
+		build:                 buildDirWithSnapshots,
+	},
 	// The only snapshot covers the whole log, which a repair must nevertheless keep at first.
-	{name: "single-idle", initialNodes: 1, defragmentAfterWrites: true,
-		build: func(s *scriptRunner) { s.writeValues(1, 2, largeValueBytes) },
+	{
+		name:                  "single-idle",
+		initialNodes:          1,
+		defragmentAfterWrites: true,
+		build:                 func(s *scriptRunner) { s.writeValues(1, 2, largeValueBytes) },
 		damageScenarios: combineDamageScenarios([]string{victimKilled, victimLosesPageCache},
-			allPeersUp)},
+			allPeersUp),
+	},
 	// The log file is larger than the read buffer, so a start reads some of its blocks again.
 	{name: "single-large", initialNodes: 1, batchBytes: 128 << 10, build: func(*scriptRunner) {}},
-	{name: "leaders", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
+	{
+		name:            "leaders",
+		initialNodes:    3,
+		damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.writeValues(1, 2, smallValueBytes)
 			s.victim.saveDiskCopy()
@@ -49,13 +65,22 @@ var dataDirFixtures = []dataDirFixture{
 			s.makeLeader(3)
 			s.writeValues(1, 5, largeValueBytes)
 			s.makeLeader(2)
-		}},
-	{name: "snapshots", initialNodes: 3, snapshotIntervalBytes: 12 << 10,
-		damageScenarios: threeNodeDamageScenarios, build: func(s *scriptRunner) {
+		},
+	},
+	{
+		name:                  "snapshots",
+		initialNodes:          3,
+		snapshotIntervalBytes: 12 << 10,
+		damageScenarios:       threeNodeDamageScenarios,
+		build: func(s *scriptRunner) {
 			s.makeLeader(1)
 			buildDirWithSnapshots(s)
-		}},
-	{name: "defragmented", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
+		},
+	},
+	{
+		name:            "defragmented",
+		initialNodes:    3,
+		damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			s.makeLeader(2)
 			s.writeValues(1, 4, largeValueBytes)
@@ -63,25 +88,51 @@ var dataDirFixtures = []dataDirFixture{
 			for _, m := range s.nonRetiredMachines() {
 				s.defragment(m.ID)
 			}
-		}},
-	{name: "installed", initialNodes: 3, damageScenarios: threeNodeDamageScenarios,
-		build: buildDirWithSnapshotFromPeer},
+		},
+	},
+	{
+		name:            "installed",
+		initialNodes:    3,
+		damageScenarios: threeNodeDamageScenarios,
+		build:           buildDirWithSnapshotFromPeer,
+	},
 	// The victim must notice the damage while it sends its snapshot, long before its scrubber does.
-	{name: "sender", initialNodes: 3, scrubPause: longScrubPause,
+	{
+		name:            "sender",
+		initialNodes:    3,
+		scrubPause:      longScrubPause,
 		build:           buildClusterWithLaggingPeer,
-		damageScenarios: []damageScenario{{victimLosesPageCache, onlyLaggingPeerUp}}},
-	{name: "founder", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
-		build: buildClusterFromOneNode},
-	{name: "added", initialNodes: 1, damageScenarios: threeNodeDamageScenarios,
+		damageScenarios: []damageScenario{{victimLosesPageCache, onlyLaggingPeerUp}},
+	},
+	{
+		name:            "founder",
+		initialNodes:    1,
+		damageScenarios: threeNodeDamageScenarios,
+		build:           buildClusterFromOneNode,
+	},
+	{
+		name:            "added",
+		initialNodes:    1,
+		damageScenarios: threeNodeDamageScenarios,
 		build: func(s *scriptRunner) {
 			buildClusterFromOneNode(s)
 			s.victim = s.machines[2]
-		}},
+		},
+	},
 	{name: "five", initialNodes: 5, build: func(*scriptRunner) {}},
-	{name: "pair", initialNodes: 2, damageScenarios: twoNodeDamageScenarios,
-		build: buildTwoNodeCluster},
-	{name: "witness", initialNodes: 2, hasWitness: true, damageScenarios: twoNodeDamageScenarios,
-		build: buildTwoNodeCluster},
+	{
+		name:            "pair",
+		initialNodes:    2,
+		damageScenarios: twoNodeDamageScenarios,
+		build:           buildTwoNodeCluster,
+	},
+	{
+		name:            "witness",
+		initialNodes:    2,
+		hasWitness:      true,
+		damageScenarios: twoNodeDamageScenarios,
+		build:           buildTwoNodeCluster,
+	},
 }
 
 func buildDirWithSnapshots(s *scriptRunner) {

@@ -36,8 +36,11 @@ func (t *simTransport) dial(c *outboundPeer) {
 		t.redial(c)
 		return
 	}
-	h := &handshake{peer: c, refreshes: t.refreshes + other.network.refreshes,
-		peerSession: &peerSession{dialer: t, listener: other.network, localHello: t.localHello()}}
+	h := &handshake{
+		peer:        c,
+		refreshes:   t.refreshes + other.network.refreshes,
+		peerSession: &peerSession{dialer: t, listener: other.network, localHello: t.localHello()},
+	}
 	w.After(w.messageDelay(from, c.id)+w.handshakeDelay(), func() {
 		answered, refusal := h.accept()
 		w.schedule(t.process, w.messageDelay(c.id, from)+w.handshakeDelay(),
@@ -83,11 +86,13 @@ func (h *handshake) finish(answered bool, refusal error) {
 	if n.peers[c.id] != c || n.closed {
 		return
 	}
+
 	c.refusalReason = ""
 	if !answered || h.broken() {
 		n.redial(c)
 		return
 	}
+
 	if refusal == nil {
 		refusal = n.admitPeer(&h.localHello, &h.remoteHello)
 	}
@@ -96,6 +101,7 @@ func (h *handshake) finish(answered bool, refusal error) {
 		n.redial(c)
 		return
 	}
+
 	n.dropEarlierProcess(h.listener)
 	c.session, c.redialBackoff = h.peerSession, 0
 	w := n.process.world

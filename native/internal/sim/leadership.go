@@ -34,6 +34,7 @@ func leadershipRegressionScripts() []Regression {
 		return Regression{Name: name, nodeCount: 3, script: steps, Long: true,
 			adjustPlan: func(p *Plan) { p.Election, p.ScrubPause = election, 0 }}
 	}
+
 	return []Regression{
 		three("takeover-under-load", usual, changeLeaderUnderLoad),
 		three("preferred-crashes", usual, crashLoopPreferredLeader),
@@ -172,6 +173,7 @@ func runClusterOnSlowLinks(s *scriptRunner) {
 	s.discardLogs(s.nonRetiredMachines()) // so that the new node needs a snapshot
 	s.require(s.allNodesPassProbe(time.Minute, s.nonRetiredMachines()...), "setup",
 		"the cluster does not restart")
+
 	for from := range s.links {
 		for to := range s.links[from] {
 			s.links[from][to].extraDelay = time.Second
@@ -180,6 +182,7 @@ func runClusterOnSlowLinks(s *scriptRunner) {
 	for _, m := range s.nonRetiredMachines() {
 		s.keepSendingRequests(m.ID)
 	}
+
 	s.Plan.Priorities[4] = 1
 	s.addMachine(4, true)
 	s.startMachines(s.machines[4])
@@ -190,8 +193,10 @@ func runClusterOnSlowLinks(s *scriptRunner) {
 			s.Fail("members", "a distant node cannot be added: %v", err)
 		}
 	})
+
 	s.require(s.runUntil(3*time.Minute, s.leaderIs(4)), "placement",
 		"the preferred node does not lead")
+
 	s.sleep(scriptStepTimeout)
 	s.crash(s.runningProcess(4), foreverDuration)
 	s.sleep(2 * scriptStepTimeout)

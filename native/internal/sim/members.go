@@ -29,12 +29,18 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 	if !w.operator.bootstrapped {
 		return
 	}
+
 	w.extendFaultPhase(20 * time.Second)
 	w.runMembershipChange(func(ctx context.Context, p *Process) {
 		// Pass the current configuration number (era), so that a change with an unknown outcome
 		// cannot take effect after a later change.
-		r := adminapi.MemberRequest{Op: Pick(w.Random, "add", "remove", "remove", "lead"),
-			Node: uint8(target.ID()), Era: uint32(p.Engine.Status().Era), WaitMS: 3000}
+		r := adminapi.MemberRequest{
+			Op:     Pick(w.Random, "add", "remove", "remove", "lead"),
+			Node:   uint8(target.ID()),
+			Era:    uint32(p.Engine.Status().Era),
+			WaitMS: 3000,
+		}
+
 		switch {
 		case r.Era == 0: // this node has not contacted the cluster yet
 		case r.Op == "add":
@@ -50,6 +56,7 @@ func (w *World) changeMembers(target *Process, down time.Duration) {
 				w.stallDisksAtReconfig()
 				r.WaitMS += reconfigStallDuration.Milliseconds()
 			}
+
 			switch err := p.sendMemberRequest(ctx, r); {
 			case err == nil && w.Chance(3): // leave the node running for addRemovedNodeBack
 			case err == nil:
@@ -185,8 +192,11 @@ func (p *Process) removeMemberWithTimeout(id paxos.NodeID) error {
 		m.removalRequestCount++
 	}
 	err := p.sendMemberRequest(context.Background(),
-		adminapi.MemberRequest{Op: "remove", Node: uint8(id),
-			WaitMS: membershipChangeTimeout.Milliseconds()})
+		adminapi.MemberRequest{
+			Op:     "remove",
+			Node:   uint8(id),
+			WaitMS: membershipChangeTimeout.Milliseconds(),
+		})
 	// A node of an older release is never told that it is excluded, so it can only time out.
 	uninformed := w.Plan.Older && p.ID() == 1 && p.machine.removalRequestCount > 0
 	if refused := isMemberChangeRefused(err); refused && m != nil {

@@ -170,6 +170,7 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 		(!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss)) {
 		return
 	}
+
 	for _, m := range messages {
 		size += len(m)
 		w.addBytesToRunHash(m)
@@ -204,8 +205,10 @@ func (t *simTransport) Backlog(to uint8) wire.Backlog {
 	if rate == 0 || t.peers[to] == nil {
 		return wire.Backlog{}
 	}
-	return wire.Backlog{Bytes: int(max(busy, 0) * time.Duration(rate) / time.Second),
-		PerSecond: float64(rate)}
+	return wire.Backlog{
+		Bytes:     int(max(busy, 0) * time.Duration(rate) / time.Second),
+		PerSecond: float64(rate),
+	}
 }
 
 func (t *simTransport) Status() (all []wire.PeerStatus) {

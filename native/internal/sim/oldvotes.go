@@ -160,10 +160,18 @@ func (w *World) strandWritesAndElect() {
 func oldVoteRegressionScripts() []Regression {
 	return []Regression{
 		{Name: "timed-out-writes", nodeCount: 3, script: timedOutWritesScript},
-		{Name: "timed-out-writes-with-witness", nodeCount: 2, script: timedOutWritesScript,
-			adjustPlan: func(p *Plan) { p.Witness = true }},
-		{Name: "old-votes-on-stalled-disk", nodeCount: 3, hasOlderReleaseNode: true,
-			script: oldVotesOnStalledDiskScript},
+		{
+			Name:       "timed-out-writes-with-witness",
+			nodeCount:  2,
+			script:     timedOutWritesScript,
+			adjustPlan: func(p *Plan) { p.Witness = true },
+		},
+		{
+			Name:                "old-votes-on-stalled-disk",
+			nodeCount:           3,
+			hasOlderReleaseNode: true,
+			script:              oldVotesOnStalledDiskScript,
+		},
 	}
 }
 

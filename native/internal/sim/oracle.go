@@ -196,10 +196,12 @@ func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 			unharmed++
 		}
 	}
+
 	if len(needs) == 0 ||
 		(!w.faultEnabled(membershipChangeFault) && 2*unharmed > len(w.nonRetiredMachines())) {
 		return true
 	}
+
 	for _, m := range machines {
 		switch {
 		case !m.isVoter():
@@ -209,6 +211,7 @@ func (w *World) shouldRecoverWithoutOperator(machines []*Machine) bool {
 			holders = append(holders, w.contentsAfterDamage(m.disk, m.disk))
 		}
 	}
+
 	return !slices.ContainsFunc(needs, func(n lostEntry) bool {
 		return !slices.ContainsFunc(holders, func(c *dataDirContents) bool {
 			return c.canSupplyEntry(n)
@@ -253,6 +256,7 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 	if m.diskRolledBack {
 		return
 	}
+
 	known := map[paxos.Slot]paxos.Ballot{}
 	for _, rec := range replayed {
 		for s := max(rec.Span.Lo, r.Prefix()+1); s < rec.Span.Hi; s++ {
@@ -262,6 +266,7 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 			}
 		}
 	}
+
 	j := &m.diskWrites
 	j.writes = j.writes[:j.durableCount]
 	for _, x := range j.writes {
@@ -274,6 +279,7 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 		if r.Promised() < x.Ballot {
 			forgotten = "promise"
 		}
+
 		if forgotten != "" && !w.endRunIfDataLossUndetectable(m, x.LSN) {
 			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, "+
 				"slots %v)", m.ID, forgotten, x.LSN, x.Ballot, x.Span)
@@ -319,6 +325,7 @@ func (w *World) checkUnrepairableNode(m *Machine) {
 		w.Fail("advice", "node %d does not serve, and does not say what to do: %q", m.ID, text)
 	}
 	w.checkRescue(m)
+
 	for _, name := range m.unrepairedDamage.damagedDisk.Names() {
 		kept := m.unrepairedDamage.damagedDisk.Stored(name)
 		if isLogFile(name) { // the node may append to the log
@@ -332,6 +339,7 @@ func (w *World) checkUnrepairableNode(m *Machine) {
 		} else if !isSnapshotFile(name) {
 			continue
 		}
+
 		if !slices.ContainsFunc([]string{"", "damaged-", "foreign-"}, func(prefix string) bool {
 			return bytes.HasPrefix(m.disk.Stored(prefix+name), kept)
 		}) {

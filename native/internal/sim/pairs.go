@@ -32,9 +32,11 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 	w.Plan.Limits.Window, w.Plan.ScrubPause, w.Plan.LinkTime = 256, 0, 20*time.Microsecond
 	w.Plan.DiskTime, w.Plan.unpaired = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
 	w.Plan.noSchedulerJitter = true
+
 	r = w.runScript(newWriter(w), func(s *scriptRunner) {
 		s.makeLeader(1)
 		s.setRoundTripTime(l.RoundTrip)
+
 		const clients, calls = 4, 50
 		running := 0
 		measure := func(p *Process, mean *time.Duration, call func() error) {
@@ -50,6 +52,7 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 				}
 			}, func() { running-- })
 		}
+
 		for _, id := range l.Clients {
 			p, ctx := s.runningProcess(id), context.Background()
 			for range clients {
@@ -57,9 +60,11 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 				measure(p, &mean.Write[id], func() error { return s.valueWriter.Write(ctx, p, 16) })
 			}
 		}
+
 		s.require(s.runUntil(scriptStepTimeout, func() bool { return running == 0 }),
 			"availability", "the clients do not finish")
 	})
+
 	return mean, r
 }
 

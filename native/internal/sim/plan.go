@@ -57,8 +57,13 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	const ms = time.Millisecond
 	p := Plan{
 		Nodes: Pick(r, 1, 2, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5),
-		Limits: paxos.Limits{Window: Pick(r, 8, 32, 64), EntryBytes: 4096,
-			WindowBytes: Pick(r, 16<<10, 64<<10), BatchEntries: 8, BatchBytes: 8 << 10},
+		Limits: paxos.Limits{
+			Window:       Pick(r, 8, 32, 64),
+			EntryBytes:   4096,
+			WindowBytes:  Pick(r, 16<<10, 64<<10),
+			BatchEntries: 8,
+			BatchBytes:   8 << 10,
+		},
 		SnapshotBytes: Pick[int64](r, 1, 1<<10, 8<<10, 64<<10, 1<<20),
 		Election:      Pick(r, 300*ms, 500*ms, 1000*ms),
 		ScrubPause:    Pick(r, 0, time.Second),
@@ -76,11 +81,15 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	if o.Nodes != 0 || o.Witness {
 		p.Nodes, p.Witness = cmp.Or(o.Nodes, 2), o.Witness
 	}
+
 	// Replacing a disk needs a majority of a fixed set of voters, so it cannot be combined with
 	// membership changes. A run with a witness has exactly two nodes.
-	groups := map[string]bool{membershipFaultGroup: !p.Witness && r.IntN(4) == 0,
-		fileDamageFaultGroup: r.IntN(2) == 0}
+	groups := map[string]bool{
+		membershipFaultGroup: !p.Witness && r.IntN(4) == 0,
+		fileDamageFaultGroup: r.IntN(2) == 0,
+	}
 	groups[diskLossFaultGroup] = !groups[membershipFaultGroup] && p.Nodes >= 3 && r.IntN(4) == 0
+
 	// Prefer two nodes for membership changes. Both votes are then needed, so a node that forgets a
 	// change cannot go unnoticed.
 	if groups[membershipFaultGroup] && o.Nodes == 0 {
@@ -90,17 +99,20 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	if groups[fileDamageFaultGroup] {
 		p.FaultPause, p.ScrubPause = min(p.FaultPause, 1500*ms), Pick(r, p.ScrubPause, time.Second)
 	}
+
 	for _, f := range faultKinds {
 		if (f.group == "" && r.IntN(3) == 0) || groups[f.group] {
 			p.Faults = append(p.Faults, f.name)
 		}
 	}
+
 	p.Older = r.IntN(8) == 0
 	// The checks for overload apply only while no other fault is active, so some runs have overload
 	// as their only fault.
 	if r.IntN(16) == 0 {
 		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overloadFault}, 200<<10, 3000, 0
 	}
+
 	if r.IntN(3) == 0 {
 		for id := 1; id <= MaxNodes; id++ {
 			p.Priorities[id] = r.IntN(3)
@@ -109,6 +121,7 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	if r.IntN(3) == 0 || (groups[diskLossFaultGroup] && r.IntN(2) == 0) {
 		p.AutoReplace = Pick(r, time.Second, 8*time.Second, 14*time.Second)
 	}
+
 	// Only a fixed, odd number of voters always has a majority for one of two states.
 	p.Diverges = seed%3 == 0 && p.Nodes >= 3 && p.Nodes%2 == 1 && len(p.Faults) > 0 &&
 		!groups[membershipFaultGroup]
@@ -121,11 +134,22 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 			p.QuotaBytes = int64(4000 + 12*p.ValueBytes)
 		}
 	}
+
 	if o.Calm {
-		p = Plan{Nodes: 3, Limits: p.Limits, SnapshotBytes: 64 << 10, Election: time.Second,
-			DiskTime: ms, LinkTime: ms, Clients: 3, ThinkTime: 600 * ms, ValueBytes: 300,
-			Duration: time.Minute}
+		p = Plan{
+			Nodes:         3,
+			Limits:        p.Limits,
+			SnapshotBytes: 64 << 10,
+			Election:      time.Second,
+			DiskTime:      ms,
+			LinkTime:      ms,
+			Clients:       3,
+			ThinkTime:     600 * ms,
+			ValueBytes:    300,
+			Duration:      time.Minute,
+		}
 	}
+
 	return p
 }
 
@@ -150,12 +174,14 @@ func (p Plan) String() string {
 	if p.Diverges {
 		nodes += ", one state diverges at the end"
 	}
+
 	if p.Bandwidth > 0 {
 		links += fmt.Sprintf(", %d KiB/s", p.Bandwidth>>10)
 	}
 	if p.Loss > 0 {
 		links += fmt.Sprintf(", one frame in %d is lost", p.Loss)
 	}
+
 	return fmt.Sprintf("nodes:   %s; election timeout %v, window %d, a snapshot every %d bytes\n"+
 		"disks:   at most %v\nlinks:   %s\n"+
 		"clients: %d, with pauses of up to %v and values of up to %d bytes\nfaults:  for %v: %s\n",

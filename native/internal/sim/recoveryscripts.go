@@ -14,12 +14,20 @@ import (
 func recoveryRegressionScripts() []Regression {
 	return []Regression{
 		{Name: "only-voter-cannot-read-snapshot", nodeCount: 1, script: failOnlyVotersSnapshot},
-		{Name: "data-returns-to-waiting-node", nodeCount: 3, script: func(s *scriptRunner) {
-			returnMisplacedData(s, s.machines[2], s.machines[3])
-		}},
-		{Name: "data-returns-to-learner", nodeCount: 3, script: func(s *scriptRunner) {
-			returnMisplacedData(s)
-		}},
+		{
+			Name:      "data-returns-to-waiting-node",
+			nodeCount: 3,
+			script: func(s *scriptRunner) {
+				returnMisplacedData(s, s.machines[2], s.machines[3])
+			},
+		},
+		{
+			Name:      "data-returns-to-learner",
+			nodeCount: 3,
+			script: func(s *scriptRunner) {
+				returnMisplacedData(s)
+			},
+		},
 	}
 }
 

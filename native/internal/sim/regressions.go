@@ -29,47 +29,87 @@ func Regressions() []Regression {
 	return append([]Regression{
 		{Name: "new-voter-removed", nodeCount: 1, script: removeNewVoter},
 		{Name: "withdrawal-chosen", nodeCount: 2, script: removePendingMember},
-		{Name: "withdrawal-lost", nodeCount: 3, script: func(s *scriptRunner) {
-			s.registerPlannedMember(4, true)
-			removeMemberViaIsolatedLeader(s, 4)
-		}},
-		{Name: "change-lost", nodeCount: 3, script: func(s *scriptRunner) {
-			removeMemberViaIsolatedLeader(s, 3)
-		}},
+		{
+			Name:      "withdrawal-lost",
+			nodeCount: 3,
+			script: func(s *scriptRunner) {
+				s.registerPlannedMember(4, true)
+				removeMemberViaIsolatedLeader(s, 4)
+			},
+		},
+		{
+			Name:      "change-lost",
+			nodeCount: 3,
+			script: func(s *scriptRunner) {
+				removeMemberViaIsolatedLeader(s, 3)
+			},
+		},
 		{Name: "resent-to-deposed-leader", nodeCount: 3, script: resendToDeposedLeader},
 		{Name: "resent-to-restarted-leader", nodeCount: 3, script: resendToRestartedLeader},
 		{Name: "read-index-never-chosen", nodeCount: 3, script: readAtUnchosenIndex},
 		{Name: "excluded-before-answer", nodeCount: 3, script: selfRemovalLostReplyScript},
 		{Name: "answer-after-exclusion", nodeCount: 3, script: selfRemovalLateReplyScript},
-		{Name: "power-cut-after-removal", nodeCount: 2, script: func(s *scriptRunner) {
-			s.stallDisksAtReconfig()
-			removeVoterAndCutPower(s, 2)
-		}},
-		{Name: "power-cut-after-leader-removal", nodeCount: 2, script: func(s *scriptRunner) {
-			s.stallDisksAtReconfig()
-			s.runningProcess(1).stallDiskAfterConfig = 0
-			removeVoterAndCutPower(s, 1)
-		}},
-		{Name: "power-cut-after-second-removal", nodeCount: 2, script: func(s *scriptRunner) {
-			s.stallDisksAtReconfig()
-			s.beginMemberRemoval(1, 2)
-			s.sleep(time.Second)
-			removeVoterAndCutPower(s, 2)
-		}},
-		{Name: "catch-up-from-older-node", nodeCount: 1, hasOlderReleaseNode: true,
-			script: catchUpWithLowBandwidth},
-		{Name: "repair-under-older-leader", nodeCount: 3, hasOlderReleaseNode: true,
-			script: idleClusterDiskRepairScript},
+		{
+			Name:      "power-cut-after-removal",
+			nodeCount: 2,
+			script: func(s *scriptRunner) {
+				s.stallDisksAtReconfig()
+				removeVoterAndCutPower(s, 2)
+			},
+		},
+		{
+			Name:      "power-cut-after-leader-removal",
+			nodeCount: 2,
+			script: func(s *scriptRunner) {
+				s.stallDisksAtReconfig()
+				s.runningProcess(1).stallDiskAfterConfig = 0
+				removeVoterAndCutPower(s, 1)
+			},
+		},
+		{
+			Name:      "power-cut-after-second-removal",
+			nodeCount: 2,
+			script: func(s *scriptRunner) {
+				s.stallDisksAtReconfig()
+				s.beginMemberRemoval(1, 2)
+				s.sleep(time.Second)
+				removeVoterAndCutPower(s, 2)
+			},
+		},
+		{
+			Name:                "catch-up-from-older-node",
+			nodeCount:           1,
+			hasOlderReleaseNode: true,
+			script:              catchUpWithLowBandwidth,
+		},
+		{
+			Name:                "repair-under-older-leader",
+			nodeCount:           3,
+			hasOlderReleaseNode: true,
+			script:              idleClusterDiskRepairScript,
+		},
 		{Name: "repair-before-joining", nodeCount: 1, script: joiningNodeLogRepairScript},
-		{Name: "passing-write-error", Long: true, nodeCount: 3, script: passingWriteErrorScript,
+		{
+			Name:      "passing-write-error",
+			Long:      true,
+			nodeCount: 3,
+			script:    passingWriteErrorScript,
 			adjustPlan: func(p *Plan) {
 				p.SnapshotBytes, p.ValueBytes, p.ThinkTime = 8<<10, 3000, 100*time.Millisecond
 			}},
 		{Name: "addition-refused", nodeCount: 3, script: refuseAdditions},
-		{Name: "slow-restore-in-salvage", nodeCount: 3, script: restoreSlowlyInSalvage,
-			adjustPlan: func(p *Plan) { p.SnapshotBytes = 8 << 10 }},
-		{Name: "snapshot-before-first-record", nodeCount: 3, script: stallFirstLogWrite,
-			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 }},
+		{
+			Name:       "slow-restore-in-salvage",
+			nodeCount:  3,
+			script:     restoreSlowlyInSalvage,
+			adjustPlan: func(p *Plan) { p.SnapshotBytes = 8 << 10 },
+		},
+		{
+			Name:       "snapshot-before-first-record",
+			nodeCount:  3,
+			script:     stallFirstLogWrite,
+			adjustPlan: func(p *Plan) { p.SnapshotBytes = 1 },
+		},
 	}, slices.Concat(recoveryRegressionScripts(),
 		leadershipRegressionScripts(), failoverRegressionScripts(),
 		replacementRegressionScripts(), divergenceRegressionScripts(),

@@ -36,13 +36,24 @@ type removableDisk struct {
 }
 
 func (w *World) emptyDisk(m *Machine) removableDisk {
-	return removableDisk{files: memfs.New(diskCapacityBytes), succession: diskSuccession{
-		w.replacements.newest.Members.Life(m.ID), w.Plan.AutoReplace > 0 && w.Chance(5)}}
+	return removableDisk{
+		files: memfs.New(diskCapacityBytes),
+		succession: diskSuccession{
+			w.replacements.newest.Members.Life(m.ID),
+			w.Plan.AutoReplace > 0 && w.Chance(5),
+		},
+	}
 }
 
 func (m *Machine) currentDisk() removableDisk {
-	return removableDisk{m.disk, m.diskWrites, m.succession, m.diskEverDamaged, m.diskRolledBack,
-		m.hasTornWrite}
+	return removableDisk{
+		m.disk,
+		m.diskWrites,
+		m.succession,
+		m.diskEverDamaged,
+		m.diskRolledBack,
+		m.hasTornWrite,
+	}
 }
 
 func (m *Machine) setDisk(d removableDisk) {
@@ -67,12 +78,14 @@ func (w *World) replaceDiskUnderFault() {
 	if p == nil {
 		return
 	}
+
 	wait := max(w.Plan.AutoReplace, w.Plan.probation())
 	m, hello, lasts := p.machine, p.network.localHello(), w.Between(0, 2*wait)
 	w.crash(p, 0)
 	old := m.currentDisk()
 	w.replaceDisk(m)
 	m.nextStartAt = w.now + Pick(w.Random, 0, w.Between(0, wait))
+
 	trial := Pick(w.Random, refusedDiskTrial, returningDiskTrial, rivalDiskTrial)
 	w.result.Faults[trial]++
 	switch {
@@ -87,12 +100,14 @@ func (w *World) replaceDiskUnderFault() {
 	default:
 		w.takeTurns(m, lasts, w.Between(time.Second, wait))
 	}
+
 	w.After(w.Between(0, lasts), func() {
 		if p := w.AnyProcess(); p != nil && w.Chance(2) {
 			Pick(w.Random, w.crash, w.pauseProcess, w.partition, w.stallStateMachine, w.fillDisk)(
 				p, w.Between(0, 3*time.Second))
 		}
 	})
+
 	w.extendFaultPhase(lasts + 2*wait)
 	o.lastTrialAt, o.recoveredNodes = w.now+lasts, 0
 }

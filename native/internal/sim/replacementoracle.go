@@ -119,6 +119,7 @@ func (w *World) whyNotReplace(leader *Process, era *paxos.Governed, next *paxos.
 	case leader.replicaObserver.replica.Prefix()+1 < era.From:
 		return "the previous change is not in effect yet"
 	}
+
 	// Nodes look at their connections only twice a second. A follower's last reports may be lost,
 	// delayed by a slow link, or waiting for a leader that was briefly paused.
 	const samplingError = time.Second
@@ -134,6 +135,7 @@ func (w *World) whyNotReplace(leader *Process, era *paxos.Governed, next *paxos.
 			return fmt.Sprintf("node %d saw another disk with that number %v ago", c.observer, age)
 		}
 	}
+
 	if knownFor < w.Plan.probation() {
 		return "the new disk has not passed its probation"
 	}

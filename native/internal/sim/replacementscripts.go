@@ -22,8 +22,10 @@ func replacementRegressionScripts() []Regression {
 			script: func(s *scriptRunner) {
 				s.operator.leavesDisksAlone = true
 				steps(s)
-			}}
+			},
+		}
 	}
+
 	older := script("replace-beside-older-node", 3, replaceBesideOlderNode)
 	older.hasOlderReleaseNode = true
 	witness := script("replace-beside-witness", 2, replaceBesideWitness)

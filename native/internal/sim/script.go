@@ -33,11 +33,22 @@ const scriptStepTimeout = 20 * time.Second
 // faultFreePlan returns the plan of a cluster with fast disks and links, and without random faults.
 func faultFreePlan(nodes int) Plan {
 	const ms = time.Millisecond
-	return Plan{Nodes: nodes,
-		Limits: paxos.Limits{Window: 8, EntryBytes: 4096, WindowBytes: 16 << 10, BatchEntries: 8,
-			BatchBytes: 8 << 10},
-		Election: 500 * ms, ScrubPause: shortScrubPause, DiskTime: ms, LinkTime: ms, ValueBytes: 16,
-		Duration: time.Hour}
+	return Plan{
+		Nodes: nodes,
+		Limits: paxos.Limits{
+			Window:       8,
+			EntryBytes:   4096,
+			WindowBytes:  16 << 10,
+			BatchEntries: 8,
+			BatchBytes:   8 << 10,
+		},
+		Election:   500 * ms,
+		ScrubPause: shortScrubPause,
+		DiskTime:   ms,
+		LinkTime:   ms,
+		ValueBytes: 16,
+		Duration:   time.Hour,
+	}
 }
 
 // runScript bootstraps the cluster that the plan describes, and then calls steps.

@@ -81,9 +81,14 @@ func (w *World) inspectDisk(m *Machine) {
 	// This process is not part of the cluster. It is marked as dead so that nothing that it
 	// schedules is run.
 	env := &Process{world: w, machine: m, dead: true}
-	d, err := storage.OpenStopped(base.Config{Dir: "copy", Files: m.disk.Copy().Mount(), Env: env,
-		Limits: w.Plan.Limits, SegmentBytes: 4 * int64(w.Plan.Limits.BatchBytes),
-		Logger: slog.New(slog.DiscardHandler)}, logReplayChecker{w.stateMachineCodec, env})
+	d, err := storage.OpenStopped(base.Config{
+		Dir:          "copy",
+		Files:        m.disk.Copy().Mount(),
+		Env:          env,
+		Limits:       w.Plan.Limits,
+		SegmentBytes: 4 * int64(w.Plan.Limits.BatchBytes),
+		Logger:       slog.New(slog.DiscardHandler),
+	}, logReplayChecker{w.stateMachineCodec, env})
 	if err == nil {
 		_ = d.Replay(paxos.Forever) // errors are checked when the node itself starts
 		_ = d.Close()

@@ -94,6 +94,7 @@ func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 	if !l.connected || w.partitioned(l.process.ID(), witnessID) {
 		return
 	}
+
 	msg = bytes.Clone(msg)
 	w.After(l.nextLatency(lane, 0), func() {
 		limits := w.Plan.Limits
@@ -106,6 +107,7 @@ func (l *witnessLink) send(lane wire.Lane, msg []byte) {
 			w.Fail("witness", "%v", err)
 			return
 		}
+
 		election := paxos.Time(binary.LittleEndian.Uint64(l.cfg.Head))
 		x.acceptor.Step(paxos.Time(w.now), election, &m, func(answer *paxos.Message) {
 			b := paxos.AppendMessage(nil, answer)

@@ -106,12 +106,14 @@ func (w *World) runEvents(done func() bool) {
 			w.Fail("panic", "%v\n%s", p, debug.Stack())
 		}
 	}()
+
 	for !w.runEnded && len(w.events) > 0 && !done() {
 		e := w.events[0]
 		heap.Pop(&w.events)
 		w.now = e.dueAt
 		w.result.Events++
 		w.addToRunHash(uint64(e.dueAt), e.seq)
+
 		switch p := e.process; {
 		case p == nil:
 			e.run()

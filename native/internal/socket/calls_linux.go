@@ -46,11 +46,14 @@ func (c *rawIOConn) Read(b []byte) (int, error) {
 	if c.rawConn == nil || len(b) == 0 {
 		return c.Conn.Read(b)
 	}
+
 	c.readMu.Lock()
 	defer c.readMu.Unlock()
+
 	c.readState.buf = b
 	err := c.rawConn.Read(c.readState.rawConnCallback)
 	c.readState.buf = nil
+
 	switch {
 	case err != nil:
 		// Strip the "raw-read" operation from the error, because net/http only recognizes "read".
@@ -62,8 +65,13 @@ func (c *rawIOConn) Read(b []byte) (int, error) {
 	default:
 		return c.readState.bytesTransferred, nil
 	}
-	return 0, &net.OpError{Op: "read", Net: "tcp", Source: c.LocalAddr(), Addr: c.RemoteAddr(),
-		Err: err}
+	return 0, &net.OpError{
+		Op:     "read",
+		Net:    "tcp",
+		Source: c.LocalAddr(),
+		Addr:   c.RemoteAddr(),
+		Err:    err,
+	}
 }
 
 // TryWrite implements TryWriter.

@@ -81,8 +81,12 @@ func (lim *Limiter) CloseAll() {
 // At the limit, Accept waits until another connection closes.
 func (lim *Limiter) Limit(l net.Listener) net.Listener {
 	done := make(chan struct{})
-	return &limitedListener{Listener: l, Limiter: lim, closed: done,
-		signalClosed: sync.OnceFunc(func() { close(done) })}
+	return &limitedListener{
+		Listener:     l,
+		Limiter:      lim,
+		closed:       done,
+		signalClosed: sync.OnceFunc(func() { close(done) }),
+	}
 }
 
 // Limit returns a listener that allows at most the given number of open connections.

@@ -58,8 +58,10 @@ type cgroupLayout struct{ controller, mountPoint, limitFile, usageFile, fileCach
 
 var cgroupLayouts = [...]cgroupLayout{
 	{"", "sys/fs/cgroup", "memory.max", "memory.current", "inactive_file"},
-	{"memory", "sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
-		"total_inactive_file"},
+	{
+		"memory", "sys/fs/cgroup/memory", "memory.limit_in_bytes", "memory.usage_in_bytes",
+		"total_inactive_file",
+	},
 }
 
 // cgroupDirs yields the directories of this process's control groups and of their ancestors. Inside

@@ -116,13 +116,26 @@ type walker struct {
 // not change meanwhile.
 func Measure(ctx context.Context, s *kv.Store, r Request) (*Report, error) {
 	stats := s.Stats()
-	w := walker{Request: r, open: []openRow{{Row: Row{raw: r.Prefix}}},
-		report: Report{Rows: []Row{}, Revision: stats.Revision, QuotaUsed: node.QuotaNeeded(stats),
-			LeaseBytes: node.QuotaNeeded(kv.Stats{Leases: stats.Leases})}}
+	w := walker{
+		Request: r,
+		open:    []openRow{{Row: Row{raw: r.Prefix}}},
+		report: Report{
+			Rows:       []Row{},
+			Revision:   stats.Revision,
+			QuotaUsed:  node.QuotaNeeded(stats),
+			LeaseBytes: node.QuotaNeeded(kv.Stats{Leases: stats.Leases}),
+		},
+	}
+
 	keys := 0
 	s.KeyStats(r.Prefix, func(key []byte, live, history kv.Stats) bool {
-		w.visit(Row{raw: key, Keys: live.Keys, LiveBytes: node.QuotaNeeded(live),
-			HistoryBytes: node.QuotaNeeded(history), OldVersions: history.Versions})
+		w.visit(Row{
+			raw:          key,
+			Keys:         live.Keys,
+			LiveBytes:    node.QuotaNeeded(live),
+			HistoryBytes: node.QuotaNeeded(history),
+			OldVersions:  history.Versions,
+		})
 		keys++
 		if keys%keysPerTurn != 0 {
 			return true
@@ -133,10 +146,12 @@ func Measure(ctx context.Context, s *kv.Store, r Request) (*Report, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+
 	for len(w.open) > 1 {
 		w.closeRow()
 	}
 	w.keepLargest()
+
 	report := &w.report
 	report.Total, report.MostRewritten = w.open[0].Row, w.open[0].mostRewritten
 	report.Total.formatPrefix()

@@ -45,8 +45,11 @@ var Get = sync.OnceValue(func() Info {
 var pseudoVersionPattern = regexp.MustCompile(`[.-](\d{14})-([0-9a-f]{12})(\+\w+)?$`)
 
 func fromBuildInfo(build *debug.BuildInfo) Info {
-	i := Info{Version: release.Version, Go: build.GoVersion,
-		Platform: runtime.GOOS + "/" + runtime.GOARCH}
+	i := Info{
+		Version:  release.Version,
+		Go:       build.GoVersion,
+		Platform: runtime.GOOS + "/" + runtime.GOARCH,
+	}
 	if parts := pseudoVersionPattern.FindStringSubmatch(build.Main.Version); parts != nil {
 		i.Commit = parts[2]
 		i.Time, _ = time.Parse("20060102150405", parts[1]) // an invalid time stays unknown

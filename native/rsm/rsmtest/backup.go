@@ -35,10 +35,18 @@ func (s *simulation) takeBackup(ctx context.Context, n *simulatedNode) {
 func (s *simulation) checkBackup() (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	cfg := base.Config{Dir: "restored", Cluster: "sim", Node: 1, Limits: s.world.Plan.Limits,
-		Peers: map[paxos.NodeID]string{1: "127.0.0.1:1"}, Files: memfs.New(1 << 30).Mount(),
-		SegmentBytes: 32 << 10, FlightBytes: -1, Logger: slog.New(slog.DiscardHandler),
-		Codec: plain.Codec{}}
+	cfg := base.Config{
+		Dir:          "restored",
+		Cluster:      "sim",
+		Node:         1,
+		Limits:       s.world.Plan.Limits,
+		Peers:        map[paxos.NodeID]string{1: "127.0.0.1:1"},
+		Files:        memfs.New(1 << 30).Mount(),
+		SegmentBytes: 32 << 10,
+		FlightBytes:  -1,
+		Logger:       slog.New(slog.DiscardHandler),
+		Codec:        plain.Codec{},
+	}
 	r, err := backup.NewReader(bytes.NewReader(s.latestBackup.data))
 	if err != nil {
 		return err

@@ -51,6 +51,7 @@ func (s *simulation) runWithWatchdog(f func()) {
 		f()
 		returned = true
 	}()
+
 	// Count ticks instead of reading the clock, so that a pause of the whole process is no hang.
 	const ticksPerLimit = 20
 	var last *string
@@ -58,8 +59,10 @@ func (s *simulation) runWithWatchdog(f func()) {
 		select {
 		case returned := <-done:
 			if !returned {
-				s.failure.CompareAndSwap(nil, &failedCheck{"the run was stopped",
-					"the machine or one of your functions called t.Fatal or runtime.Goexit"})
+				s.failure.CompareAndSwap(nil, &failedCheck{
+					"the run was stopped",
+					"the machine or one of your functions called t.Fatal or runtime.Goexit",
+				})
 			}
 			return
 		case <-time.After(hangTimeout / ticksPerLimit):
@@ -68,8 +71,11 @@ func (s *simulation) runWithWatchdog(f func()) {
 			last, ticks = now, 0
 		}
 	}
-	s.failure.CompareAndSwap(nil, &failedCheck{"the machine hangs",
-		fmt.Sprintf("%s has not returned for %v\n%s", *last, hangTimeout, userCodeStacks())})
+
+	s.failure.CompareAndSwap(nil, &failedCheck{
+		"the machine hangs",
+		fmt.Sprintf("%s has not returned for %v\n%s", *last, hangTimeout, userCodeStacks()),
+	})
 }
 
 // userCodeStacks returns the stacks of the goroutines that are running the user's code.

@@ -39,8 +39,11 @@ func (s *simulation) openCheckedMachine(old bool, image crashImage) *checkedMach
 	if old {
 		open = s.openOldVersion
 	}
-	m := &checkedMachine{machineInstance: s.openMachine(open, image.files), runsOldCode: old,
-		crashImage: image}
+	m := &checkedMachine{
+		machineInstance: s.openMachine(open, image.files),
+		runsOldCode:     old,
+		crashImage:      image,
+	}
 	_, m.storesStateOnDisk = m.userMachine.(rsm.DiskMachine)
 	if m.storesStateOnDisk && image.files != nil {
 		m.checkStateAfterCrash()

@@ -23,10 +23,12 @@ const (
 func (s *simulation) checkCommits() {
 	m := checkedOnDiskMachine{s.openCheckedMachine(false, crashImage{})}
 	defer m.close()
+
 	commit := func() { _ = m.Commit(fmt.Append(nil, "rsmtest ", m.appliedCount)) } // it cannot fail
 	m.UseVersion(0)
 	commit()
 	m.sync()
+
 	var betweenCalls, withinCommit []crashImage
 	for i, c := range s.appliedCommands[:min(len(s.appliedCommands), observedCommits)] {
 		if c.machineVersion != m.version {
@@ -43,6 +45,7 @@ func (s *simulation) checkCommits() {
 		}
 	}
 	_, _ = m.Sync() // it cannot fail, and captures an image
+
 	// The other images come first, so that Commit is not blamed for a bug elsewhere.
 	for _, image := range append(betweenCalls, m.crashImage) {
 		s.openCheckedMachine(false, image).close()
@@ -50,12 +53,16 @@ func (s *simulation) checkCommits() {
 	if s.failed() {
 		return
 	}
+
 	for _, image := range withinCommit {
 		s.openCheckedMachine(false, image).close()
 	}
 	if f := s.failure.Load(); f != nil {
-		s.failure.Store(&failedCheck{f.name, "after a crash within Commit, " + f.detail +
-			"\nThe seed does not repeat the moment of this crash."})
+		s.failure.Store(&failedCheck{
+			f.name,
+			"after a crash within Commit, " + f.detail +
+				"\nThe seed does not repeat the moment of this crash.",
+		})
 	}
 }
 
@@ -79,12 +86,14 @@ func observeFiles(dir string, f func()) (images []dirContents) {
 			runtime.Gosched()
 		}
 	}()
+
 	<-started
 	func() {
 		defer returned.Store(true) // even if f ends its goroutine
 		f()
 	}()
 	<-done
+
 	if len(images) < 3 {
 		return nil
 	}

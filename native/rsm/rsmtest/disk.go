@@ -77,10 +77,12 @@ func (m *checkedMachine) checkStateAfterCrash() {
 	if m.hasUnsyncedRestore {
 		return // the node must repeat the Restore
 	}
+
 	bookmark := m.sync()
 	at, known := m.sim.positionsByBookmark[string(bookmark)]
 	m.appliedCount = at.appliedCount
 	m.UseVersion(at.version)
+
 	switch {
 	case !known:
 		m.sim.fail(failureLostCommit, "Sync returns the bookmark %x, which Commit never received",
@@ -96,6 +98,7 @@ func (m *checkedMachine) checkStateAfterCrash() {
 					"the whole batch and the bookmark atomically, and Apply must store nothing.")
 		}
 	}
+
 	m.UseVersion(0) // as in a new process, the node has to announce the version
 }
 

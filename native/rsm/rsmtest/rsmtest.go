@@ -96,8 +96,10 @@ func RunUpgrade[Old, New rsm.Machine](t testing.TB, openOld func(dir string) (Ol
 func newStateMachineTest[M rsm.Machine](open func(string) (M, error),
 	workload func(*rand.Rand) []byte,
 	views []func(M) any) *stateMachineTest {
-	return &stateMachineTest{workload: workload, hasStateExtractors: len(views) > 0,
-		openNewVersion: func(dir string) (rsm.Machine, error) { return open(dir) },
+	return &stateMachineTest{
+		workload:           workload,
+		hasStateExtractors: len(views) > 0,
+		openNewVersion:     func(dir string) (rsm.Machine, error) { return open(dir) },
 		extractState: func(m rsm.Machine) any {
 			if len(views) == 0 {
 				return m
@@ -107,7 +109,8 @@ func newStateMachineTest[M rsm.Machine](open func(string) (M, error),
 				all = append(all, view(m.(M)))
 			}
 			return all
-		}}
+		},
+	}
 }
 
 func (sub *stateMachineTest) run(t testing.TB, defaultSeeds uint64) {

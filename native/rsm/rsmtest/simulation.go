@@ -63,8 +63,10 @@ type simulatedNode struct {
 }
 
 func (sub *stateMachineTest) newSimulation() *simulation {
-	return &simulation{stateMachineTest: sub,
-		positionsByBookmark: map[string]appliedPosition{"": {}}}
+	return &simulation{
+		stateMachineTest:    sub,
+		positionsByBookmark: map[string]appliedPosition{"": {}},
+	}
 }
 
 // runSeed simulates one seed, and returns its failure or nil.
@@ -76,6 +78,7 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 			s.fail(f.Name, "%s", f.Detail)
 			return
 		}
+
 		if difference := s.findClockDependence(); difference != "" {
 			s.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 		}
@@ -87,12 +90,14 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 		} else if !s.failed() && s.referenceMachine.Version() == 0 {
 			s.checkInitialTransfer()
 		}
+
 		if s.latestBackup.data != nil && !s.failed() {
 			if err := s.checkBackup(); err != nil {
 				s.fail(failureBadBackup, "%v", err)
 			}
 		}
 	})
+
 	return s.failure.Load()
 }
 

@@ -30,8 +30,11 @@ func (s *simulation) checkTransfer() {
 	}
 
 	restore := func(files dirContents, from func(dir string) io.Reader) {
-		m := &checkedMachine{machineInstance: s.openMachine(s.openNewVersion, files),
-			appliedCount: uint64(half), restoredFromSnapshot: true}
+		m := &checkedMachine{
+			machineInstance:      s.openMachine(s.openNewVersion, files),
+			appliedCount:         uint64(half),
+			restoredFromSnapshot: true,
+		}
 		defer m.close()
 		m.UseVersion(version)
 		m.commit(placeholderBookmark)

@@ -34,21 +34,25 @@ func buildWorker(out string) error {
 	if err != nil {
 		return err
 	}
+
 	// Remove the generated entry point and runtime, because src/program.ts replaces them.
 	for _, name := range []string{"worker.mjs", "runtime.mjs"} {
 		if err := os.Remove(filepath.Join(out, name)); err != nil {
 			return err
 		}
 	}
+
 	program, pages, err := compileWasm(filepath.Join(out, "app.wasm"))
 	if err != nil {
 		return err
 	}
+
 	front := bundleJavaScript(out, pages)
 	if len(front.Errors) > 0 {
 		return fmt.Errorf("%s (run `.ci/setup npm wasm/edge` to install the dependencies)",
 			front.Errors[0].Text)
 	}
+
 	version := sha256.New()
 	version.Write(program)
 	for _, file := range front.OutputFiles {

@@ -32,10 +32,21 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 		// Do not change these limits. They are fixed when a cluster is created, so existing logs
 		// would fail to open.
 		batch := max(int(entryBytes), 64<<10)
-		limits := paxos.Limits{Window: int(window), EntryBytes: int(entryBytes),
-			WindowBytes: 8 * batch, BatchEntries: min(int(window), 64), BatchBytes: batch}
-		c := paxos.Config{Node: paxos.NodeID(node), Contacts: paxos.NodeSet(contacts),
-			Seed: uint64(seed), Election: millisToNanos(election), Rules: 2}
+		limits := paxos.Limits{
+			Window:       int(window),
+			EntryBytes:   int(entryBytes),
+			WindowBytes:  8 * batch,
+			BatchEntries: min(int(window), 64),
+			BatchBytes:   batch,
+		}
+
+		c := paxos.Config{
+			Node:     paxos.NodeID(node),
+			Contacts: paxos.NodeSet(contacts),
+			Seed:     uint64(seed),
+			Election: millisToNanos(election),
+			Rules:    2,
+		}
 		founders, rest := decodeDiskIDs(inputBuffer[:n])
 		name := rest[copy(c.Disk[:], rest):]
 		c.Genesis = paxos.Genesis{Name: string(name), Founders: founders, Limits: limits}
@@ -43,8 +54,11 @@ func replicaOpen(id, n, node, contacts, window, entryBytes, seed uint32,
 			// Only an initial voter's disk votes from the start. Others are learners (B-11).
 			c.Life = 1
 		}
-		r := &replica{decodedEntries: make([]paxos.Entry, limits.BatchEntries),
-			windowSlots: paxos.Slot(window)}
+
+		r := &replica{
+			decodedEntries: make([]paxos.Entry, limits.BatchEntries),
+			windowSlots:    paxos.Slot(window),
+		}
 		replicasByID[id] = r
 		return r.Reopen(&c)
 	})
@@ -143,8 +157,12 @@ func addRequestOutcome[N ~uint64](number N, refusal paxos.Refusal) {
 //go:wasmexport replicaPropose
 func replicaPropose(id, n uint32, client, seq float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		addRequestOutcome(r.Propose(&paxos.Entry{Kind: paxos.Value, Client: uint64(client),
-			Seq: uint64(seq), Data: inputBuffer[:n]}))
+		addRequestOutcome(r.Propose(&paxos.Entry{
+			Kind:   paxos.Value,
+			Client: uint64(client),
+			Seq:    uint64(seq),
+			Data:   inputBuffer[:n],
+		}))
 		return nil
 	})
 }
@@ -204,8 +222,12 @@ func replicaStatus(id uint32) unsafe.Pointer {
 //go:wasmexport replicaSupply
 func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Pointer {
 	return withReplica(id, func(r *replica) error {
-		s := paxos.Supply{To: paxos.NodeID(to), Life: paxos.Life(incarnation),
-			Span: paxos.Span{Lo: paxos.Slot(first), Hi: r.Prefix() + 1}}
+		s := paxos.Supply{
+			To:   paxos.NodeID(to),
+			Life: paxos.Life(incarnation),
+			Span: paxos.Span{Lo: paxos.Slot(first), Hi: r.Prefix() + 1},
+		}
+
 		var entries []paxos.Entry
 		var m paxos.Message
 		for b := inputBuffer[:n]; len(b) > 0; {
@@ -222,6 +244,7 @@ func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Po
 				break // the batch is full, and m still holds the previous entries
 			}
 		}
+
 		if len(m.Entries) > 0 {
 			r.addMessageToCallResult(&m)
 		}

@@ -116,13 +116,18 @@ func (r *replica) addPaxosOutputToCallResult(out *paxos.Output) {
 	for i := range out.Write {
 		addRecordToCallResult(&out.Write[i])
 	}
+
 	for i, e := range out.Chosen {
 		slot := out.First + paxos.Slot(i)
-		scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], &paxos.Record{Kind: paxos.Chosen,
-			Span: paxos.Span{Lo: slot, Hi: slot + 1}, Entries: out.Chosen[i : i+1]})
+		scratchBuffer = paxos.AppendRecord(scratchBuffer[:0], &paxos.Record{
+			Kind:    paxos.Chosen,
+			Span:    paxos.Span{Lo: slot, Hi: slot + 1},
+			Entries: out.Chosen[i : i+1],
+		})
 		addCallResultItem(resultKindChosenEntry, scratchBuffer, uint64(slot),
 			boolToNumber(e.Kind == paxos.Value), e.Client, e.Seq, uint64(len(e.Data)))
 	}
+
 	for _, f := range out.Fates {
 		if f.Kind != paxos.Value {
 			// Clear these fields, so that a reconfiguration is not mistaken for a client's command.
@@ -135,6 +140,7 @@ func (r *replica) addPaxosOutputToCallResult(out *paxos.Output) {
 		addCallResultItem(resultKindReadOutcome, nil, r.Round,
 			boolToNumber(r.Refusal == paxos.Taken))
 	}
+
 	// Supply.Snapshot can be ignored. It warns that the stored log may hold entries that were not
 	// chosen (scenario B-34), but the npm package sends a lagging peer only chosen entries.
 	for _, s := range out.Supply {

@@ -83,6 +83,7 @@ func (r *wasmReader) readInstruction() instruction {
 	case op > opLastSignExtend:
 		r.malformed = true
 	}
+
 	in.encoded = b[:len(b)-len(r.unread)]
 	return in
 }

@@ -42,6 +42,7 @@ func bypassDispatchTable(code []instruction) []instruction {
 			out = d.makeForwardJumpDirect(out, open)
 		}
 	}
+
 	if d.blockStarts == nil {
 		return nil
 	}

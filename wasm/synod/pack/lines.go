@@ -32,12 +32,14 @@ func stripLineTables(m *wasmModule) error {
 	tables, functions := table.data[table.headerWord(7):], table.funcRecords()
 	var newNames, newTables stringPool
 	newTables.add([]byte{0}) // offset 0 stands for no table
+
 	for i := range table.funcCount {
 		f := functions[getUint32(functions, 8*i+4):]
 		putUint32(f, funcNameOffset, newNames.add(shortenFuncName(table.funcName(f))))
 		for _, at := range []int{pcfileOffset, pclineOffset, compileUnitOffset, startLineOffset} {
 			putUint32(f, at, 0)
 		}
+
 		kept := []int{pcspOffset}
 		for t := range getUint32(f, pcdataCountOffset) {
 			if slices.Contains(droppedPCDataTables, t) {
@@ -51,12 +53,14 @@ func stripLineTables(m *wasmModule) error {
 				putUint32(f, funcDataField(f, d), absentFuncDataOffset)
 			}
 		}
+
 		for _, at := range kept {
 			if t := getUint32(f, at); t != 0 {
 				putUint32(f, at, newTables.add(pcValueTable(tables[t:])))
 			}
 		}
 	}
+
 	clear(table.data[table.headerWord(4):table.headerWord(8)])
 	copy(table.data[table.headerWord(4):], newNames.data)
 	copy(tables, newTables.data)

@@ -61,17 +61,21 @@ func main() {
 
 // compileAndShrink compiles the program in dir to the file out, and then packs that file in place.
 func compileAndShrink(dir, out, tags string, without []string) error {
-	args := []string{"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
-		"-tags=" + tags}
+	args := []string{
+		"build", "-buildmode=c-shared", "-trimpath", "-ldflags=-s -w", "-o", out,
+		"-tags=" + tags,
+	}
 	if !slices.Contains(without, "calls") {
 		args = append(args, noInlineFlags()...)
 	}
+
 	c := exec.Command("go", append(args, modulePrefix+dir)...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	c.Stdout, c.Stderr = os.Stderr, os.Stderr
 	if err := c.Run(); err != nil {
 		return err
 	}
+
 	release, err := exec.Command("go", "env", "GOVERSION").Output()
 	if err != nil {
 		return err
@@ -83,6 +87,7 @@ func compileAndShrink(dir, out, tags string, without []string) error {
 	if program, err = shrinkModule(program, string(release), without, os.Stderr); err != nil {
 		return fmt.Errorf("%s: %w", out, err)
 	}
+
 	return os.WriteFile(out, program, 0o644)
 }
 

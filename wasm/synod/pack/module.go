@@ -36,6 +36,7 @@ func decodeModule(b []byte) (*wasmModule, error) {
 	if len(b) < 8 || string(b[:4]) != "\x00asm" {
 		return nil, errBadModule
 	}
+
 	m := &wasmModule{zerosToSplitSegment: linkerZerosToSplitSegment}
 	r := wasmReader{unread: b[8:]}
 	for len(r.unread) > 0 {
@@ -46,6 +47,7 @@ func decodeModule(b []byte) (*wasmModule, error) {
 		m.sections[id] = content
 	}
 	m.sections[0] = nil
+
 	code := wasmReader{unread: m.sections[codeSectionID]}
 	for range code.readLEB128() {
 		m.funcBodies = append(m.funcBodies, code.readBytes(code.readLEB128()))
@@ -53,6 +55,7 @@ func decodeModule(b []byte) (*wasmModule, error) {
 			return nil, errBadModule
 		}
 	}
+
 	if r.malformed || !m.decodeDataSection() {
 		return nil, errBadModule
 	}

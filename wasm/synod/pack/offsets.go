@@ -76,6 +76,7 @@ func accessThatTakesAddress(code []instruction) int {
 		default:
 			return -1
 		}
+
 		if operands > above {
 			return -1
 		}

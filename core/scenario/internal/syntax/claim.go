@@ -153,10 +153,12 @@ func (f *File) Compares(c int) bool {
 	if err != nil {
 		return false
 	}
+
 	bodies := [][]Statement{s.Body}
 	for i := range s.Controls {
 		bodies = append(bodies, s.Controls[i].Body)
 	}
+
 	for _, body := range bodies {
 		for _, x := range body {
 			e, ok := x.(*Expect)

@@ -44,13 +44,18 @@ func Offers(begun, rest string, v *Vocabulary) []Offer {
 func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool) {
 	above, line := cutLast(begun, "\n")
 	before, typed := cutLast(line, " \t")
-	c := &completer{linePrefix: before, typedPrefix: typed, wordColumn: runeLen(before) + 1,
-		precedingWords: strings.Fields(before)}
+	c := &completer{
+		linePrefix:     before,
+		typedPrefix:    typed,
+		wordColumn:     runeLen(before) + 1,
+		precedingWords: strings.Fields(before),
+	}
 	prose := len(c.precedingWords) > 0 &&
 		findIgnoringCase([]string{"title", "about"}, c.precedingWords[0]) != ""
 	if prose || len(begun)+len(rest) > MaxTextBytes {
 		return nil, true
 	}
+
 	c.parseSurroundingText(above, rest, v)
 	c.unknownWordClass = c.classifyWord(dummyCompletionWord)
 	c.suggestNodes()
@@ -58,6 +63,7 @@ func completionsAt(begun, rest string, v *Vocabulary) (offers []Offer, ends bool
 	c.suggestProtocols()
 	c.suggestKeywords()
 	c.suggestExamples()
+
 	slices.SortStableFunc(c.suggestions, func(a, b rankedSuggestion) int { return a.rank - b.rank })
 	for _, o := range c.suggestions {
 		offers = append(offers, o.Offer)
@@ -111,6 +117,7 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 	if r.openControlBlock != nil {
 		control = *r.openControlBlock
 	}
+
 	c.lineNumber++
 	_, rest, _ = strings.Cut(rest, "\n")
 	c.sawEarlierStatement = r.sawStatement
@@ -126,6 +133,7 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 		if first == "case" {
 			cases++
 		}
+
 		bound := first == "each" &&
 			(len(c.precedingWords) == 0 || !strings.EqualFold(c.precedingWords[0], "each"))
 		if bound || slices.Contains(headerKeywords, first) {
@@ -134,16 +142,23 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 	}
 	r.finish()
 	r.expandLoops()
-	c.builder = scenarioBuilder{file: r.file, vocabulary: v, caseIndex: max(len(r.file.Cases)-1, 0),
-		addError: c.onError}
+
+	c.builder = scenarioBuilder{
+		file:       r.file,
+		vocabulary: v,
+		caseIndex:  max(len(r.file.Cases)-1, 0),
+		addError:   c.onError,
+	}
 	if c.builder.caseIndex < len(r.file.runBindingsByCase) &&
 		len(r.file.runBindingsByCase[c.builder.caseIndex]) > 0 {
 		c.builder.substituter.bindings = r.file.runBindingsByCase[c.builder.caseIndex][0]
 	}
+
 	parts := r.file.sharedAndCaseBlocks(c.builder.caseIndex)
 	c.builder.buildHeader(parts)
 	c.builder.manuallyScheduled, c.builder.headerInvalid = c.builder.header.ByHand, false
 	c.protocolVocabulary = v.findProtocol(c.builder.header.Protocol.Name)
+
 	if len(parts) > 1 {
 		c.collectMentionedValues(parts[0].Body)
 	}
@@ -197,6 +212,7 @@ func (c *completer) classifyWord(word string) wordClass {
 	if err != nil || commented || len(words) == 0 {
 		return wordClassInvalid
 	}
+
 	l := Line{Pos: Pos{c.lineNumber, words[0].Col}, Words: words}
 	l.kind = c.contextParser.classifyLine(&l)
 	if l.kind == lineKindCase && len(words) == 1 {
@@ -210,6 +226,7 @@ func (c *completer) classifyWord(word string) wordClass {
 	if p == nil {
 		return wordClassInvalid
 	}
+
 	switch l.kind {
 	case lineKindHeader:
 		if c.sawEarlierStatement && strings.EqualFold(words[0].Text, "synod") {
@@ -235,6 +252,7 @@ func (c *completer) classifyWord(word string) wordClass {
 			run.validateStatement(s, &search)
 		}
 	}
+
 	if p.err != nil {
 		c.onError(p.err)
 	}
@@ -244,6 +262,7 @@ func (c *completer) classifyWord(word string) wordClass {
 			c.candidateCategory = u.category
 		}
 	}
+
 	switch {
 	case c.candidateRejected:
 		return wordClassInvalid
@@ -283,6 +302,7 @@ func (c *completer) suggestNodes() {
 		(h.Has(c.previousWord()) || strings.EqualFold(c.previousWord(), "expect")) {
 		rank = 5 // a keyword is more likely here
 	}
+
 	for _, n := range h.Nodes {
 		if !c.shouldSuggest(n) {
 			continue
@@ -294,6 +314,7 @@ func (c *completer) suggestNodes() {
 				c.classifyWord(n+" "+dummyCompletionWord) == wordClassInvalid) {
 			continue
 		}
+
 		var roles []string
 		for _, r := range h.Roles {
 			if slices.Contains(r.Nodes, n) {
@@ -323,6 +344,7 @@ func (c *completer) suggestDefinedNames() {
 			}
 		}
 	}
+
 	for _, w := range names {
 		if !c.shouldSuggest(w) || c.classifyWord(w) != wordClassName {
 			continue
@@ -340,6 +362,7 @@ func (c *completer) suggestDefinedNames() {
 		}
 		c.suggest(w, means, rank<<10)
 	}
+
 	for _, v := range c.builder.substituter.bindings {
 		w := "$" + v.Name
 		// A variable that holds an empty set expands to no words, so the parser would accept it
@@ -395,8 +418,10 @@ func (c *completer) suggestOptions(p *ProtocolWords) {
 }
 
 // commonKeywords lists the keywords that most often begin a line of the body.
-var commonKeywords = []string{"at", "when", "crash", "restart", "partition", "heal", "lose", "run",
-	"expect"}
+var commonKeywords = []string{
+	"at", "when", "crash", "restart", "partition", "heal", "lose", "run",
+	"expect",
+}
 
 // suggestKeywords offers the keywords, which it takes from the reference.
 func (c *completer) suggestKeywords() {
@@ -405,6 +430,7 @@ func (c *completer) suggestKeywords() {
 		if !c.shouldSuggest(w) || c.classifyWord(w) != wordClassKeyword {
 			continue
 		}
+
 		rank := 3
 		switch header := slices.Contains(headerKeywords, w); {
 		case len(c.precedingWords) > 0:
@@ -421,6 +447,7 @@ func (c *completer) suggestKeywords() {
 		if len(c.precedingWords) > 0 && c.verbMismatchesNodeRole(c.previousWord(), w) {
 			rank = 6
 		}
+
 		x, n := bestExampleForWord(c.precedingWords, w)
 		if i := slices.Index(commonKeywords, w); i >= 0 {
 			n = i
@@ -460,10 +487,12 @@ func (c *completer) suggestExamples() {
 			examples = append(samples, c.mentionedValues...)
 		}
 	}
+
 	x, _ := bestExampleForWord(c.precedingWords, "")
 	if c.unknownWordClass == wordClassValue {
 		x.explanation = ""
 	}
+
 	for _, w := range examples {
 		how := c.classifyWord(w)
 		if c.shouldSuggest(w) && (how == wordClassFreeText || how == wordClassValue) {

@@ -77,10 +77,12 @@ func fromUTF16(text string, order byte) (string, *Error) {
 		// another program appended a one-byte newline, or cut a newline in half
 		text = text[:len(text)-1]
 	}
+
 	low, high := 0, 1
 	if order == 'b' {
 		low, high = 1, 0
 	}
+
 	plain := make([]byte, 0, len(text)/2)
 	for i := 0; i < len(text); i += 2 {
 		if i+1 == len(text) {
@@ -103,13 +105,19 @@ func fromUTF16(text string, order byte) (string, *Error) {
 }
 
 func truncatedUTF16Error(before []byte) *Error {
-	return &Error{Pos: endOfTextPos(string(before)),
-		Problem: "the text is UTF-16, and ends in the middle of a character", Wanted: "UTF-8"}
+	return &Error{
+		Pos:     endOfTextPos(string(before)),
+		Problem: "the text is UTF-16, and ends in the middle of a character",
+		Wanted:  "UTF-8",
+	}
 }
 
 func textTooLongError(bytes int) *Error {
-	return &Error{Pos: Pos{1, 1}, Problem: "the text has " + strconv.Itoa(bytes) + " bytes",
-		Wanted: "at most " + strconv.Itoa(MaxTextBytes)}
+	return &Error{
+		Pos:     Pos{1, 1},
+		Problem: "the text has " + strconv.Itoa(bytes) + " bytes",
+		Wanted:  "at most " + strconv.Itoa(MaxTextBytes),
+	}
 }
 
 // invalidUTF8Error returns an error that points at the first byte that is not valid UTF-8. It does
@@ -123,17 +131,24 @@ func invalidUTF8Error(text string) *Error {
 		}
 		at += size
 	}
+
 	if strings.IndexByte(text, 0) >= 0 {
-		return &Error{Pos: endOfTextPos(text[:at]),
+		return &Error{
+			Pos:     endOfTextPos(text[:at]),
 			Problem: "this is not text: it contains zero bytes",
-			Wanted:  "a scenario", Topic: "recordings"}
+			Wanted:  "a scenario",
+			Topic:   "recordings",
+		}
 	}
+
 	const hex = "0123456789ABCDEF"
 	b := text[at]
-	return &Error{Pos: endOfTextPos(text[:at]),
+	return &Error{
+		Pos: endOfTextPos(text[:at]),
 		Problem: "the text is not UTF-8: the byte 0x" + string([]byte{hex[b>>4], hex[b&15]}) +
 			" comes from an older encoding, such as Windows-1252",
-		Wanted: "a file saved as UTF-8"}
+		Wanted: "a file saved as UTF-8",
+	}
 }
 
 // endOfTextPos returns the position just after the end of text.

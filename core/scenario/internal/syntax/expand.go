@@ -46,6 +46,7 @@ func (b *scenarioBuilder) build(c, run int) *Scenario {
 		s.Case = b.file.Cases[c].Name
 		s.CaseTitle = b.expandCaseTitle(&b.file.Cases[c])
 	}
+
 	parts := b.file.sharedAndCaseBlocks(c)
 	b.buildHeader(parts)
 	s.headerLines, b.manuallyScheduled = b.headerLines, b.header.ByHand
@@ -62,11 +63,15 @@ func (b *scenarioBuilder) build(c, run int) *Scenario {
 			s.Controls = append(s.Controls, b.parseControlBlock(&part.Controls[i], search))
 		}
 	}
+
 	if b.header.Protocol.Name == "" && len(s.Body) > 0 && !b.headerInvalid {
-		b.addError(&Error{Pos: s.Body[0].Source().Pos,
+		b.addError(&Error{
+			Pos:     s.Body[0].Source().Pos,
 			Problem: "no protocol is declared above this line",
-			Wanted:  "a line like `protocol paxos`"})
+			Wanted:  "a line like `protocol paxos`",
+		})
 	}
+
 	s.Header = b.header
 	return s
 }
@@ -100,6 +105,7 @@ func (b *scenarioBuilder) buildHeader(parts []*Part) {
 		}
 	}
 	b.setSeedFromLoopVariable()
+
 	for _, role := range b.header.Roles {
 		for _, n := range role.Nodes {
 			if !b.header.Has(n) {
@@ -107,6 +113,7 @@ func (b *scenarioBuilder) buildHeader(parts []*Part) {
 			}
 		}
 	}
+
 	for i := range b.header.Links {
 		l := &b.header.Links[i]
 		for _, n := range slices.Concat(l.From, l.To) {
@@ -141,8 +148,11 @@ func (b *scenarioBuilder) setSeedFromLoopVariable() {
 		text := strings.Join(v.Words, " ")
 		seed, err := strconv.ParseUint(text, 10, 64)
 		if err != nil {
-			b.addError(&Error{Pos: b.seedPos(), Problem: "`" + text + "` is not a valid seed",
-				Wanted: "a whole number below 2^64"})
+			b.addError(&Error{
+				Pos:     b.seedPos(),
+				Problem: "`" + text + "` is not a valid seed",
+				Wanted:  "a whole number below 2^64",
+			})
 		}
 		b.header.Seed = seed
 	}
@@ -169,8 +179,13 @@ func (b *scenarioBuilder) newLineParser(l *Line) *lineParser {
 		b.addError(err)
 		return nil
 	}
-	return &lineParser{line: l, words: words, canonicalizeKeywords: b.isFirstPass,
-		header: &b.header, warn: b.warn}
+	return &lineParser{
+		line:                 l,
+		words:                words,
+		canonicalizeKeywords: b.isFirstPass,
+		header:               &b.header,
+		warn:                 b.warn,
+	}
 }
 
 // parseControlBlock parses a `control` block, which repeats the scenario's steps with another
@@ -252,9 +267,12 @@ func (b *scenarioBuilder) countListItems(l *Line, uses []nameRef, cost int) []na
 	b.listItemCount += cost
 	if b.listItemCount > maxTotalListItems || b.file.listItemCount > maxTotalListItems {
 		b.overListLimit = true
-		b.addError(&Error{Pos: l.Pos, Problem: "the lists are too long",
+		b.addError(&Error{
+			Pos:     l.Pos,
+			Problem: "the lists are too long",
 			Wanted: "at most " + strconv.Itoa(maxTotalListItems) +
-				" words in the lists of all lines"})
+				" words in the lists of all lines",
+		})
 	}
 	return uses
 }

@@ -22,13 +22,19 @@ func Format(f *File) string {
 func (f *File) Omitted() error {
 	switch {
 	case f.firstProseLine > 0:
-		return &Error{File: f.Name, Pos: Pos{f.firstProseLine, 1},
+		return &Error{
+			File:    f.Name,
+			Pos:     Pos{f.firstProseLine, 1},
 			Problem: "this line is outside the scenario, and would be lost",
-			Wanted:  "only the scenario"}
+			Wanted:  "only the scenario",
+		}
 	case f.overriddenHeaderPos.Line > 0:
-		return &Error{File: f.Name, Pos: f.overriddenHeaderPos,
+		return &Error{
+			File:    f.Name,
+			Pos:     f.overriddenHeaderPos,
 			Problem: "this line is overridden by a later one, and would be lost",
-			Wanted:  "one of the two"}
+			Wanted:  "one of the two",
+		}
 	}
 	return nil
 }

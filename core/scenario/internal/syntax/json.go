@@ -14,6 +14,7 @@ func (f *File) AppendJSON(dst []byte) []byte {
 	w.Bool("ok", true)
 	WriteErrors(w, "errors", nil)
 	w.String("canonical", Format(f))
+
 	var h Header
 	if s, err := f.Expand(0, 0); err == nil {
 		h = s.Header
@@ -23,11 +24,13 @@ func (f *File) AppendJSON(dst []byte) []byte {
 	w.String("words", h.Words)
 	w.String("protocol", h.Protocol.Name)
 	w.Int("runs", int64(f.Runs()))
+
 	w.Open("cases", '[')
 	for c := range f.CaseCount() {
 		f.writeCaseJSON(w, c)
 	}
 	w.Close(']')
+
 	if len(f.Warnings) > 0 {
 		WriteErrors(w, "warnings", f.Warnings)
 	}

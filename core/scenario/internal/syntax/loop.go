@@ -57,15 +57,20 @@ type loopExpander struct {
 func (e *loopExpander) expand(lines []*Line) [][]Binding {
 	e.loopLines, e.bindings = lines, nil
 	if len(lines) > maxNestedLoops {
-		e.err = &Error{Pos: lines[maxNestedLoops].Pos,
+		e.err = &Error{
+			Pos:     lines[maxNestedLoops].Pos,
 			Problem: "too many `each` lines apply to one run",
-			Wanted:  "at most " + strconv.Itoa(maxNestedLoops)}
+			Wanted:  "at most " + strconv.Itoa(maxNestedLoops),
+		}
 		return nil
 	}
 	e.appendCombinations(0, nil)
 	if e.err == nil && len(e.bindings) == 0 {
-		e.err = &Error{Pos: lines[len(lines)-1].Pos, Problem: "this `each` line produces no runs",
-			Wanted: "at least one value"}
+		e.err = &Error{
+			Pos:     lines[len(lines)-1].Pos,
+			Problem: "this `each` line produces no runs",
+			Wanted:  "at least one value",
+		}
 	}
 	e.totalRuns += len(e.bindings)
 	return e.bindings
@@ -94,9 +99,11 @@ func (e *loopExpander) appendCombinations(i int, bound []Binding) {
 
 func (e *loopExpander) failIfTooManyRuns(i int, over bool) {
 	if e.err == nil && over {
-		e.err = &Error{Pos: e.loopLines[max(0, min(i, len(e.loopLines)-1))].Pos,
+		e.err = &Error{
+			Pos:     e.loopLines[max(0, min(i, len(e.loopLines)-1))].Pos,
 			Problem: "the file has too many runs",
-			Wanted:  "at most " + strconv.Itoa(MaxRuns) + " over all cases"}
+			Wanted:  "at most " + strconv.Itoa(MaxRuns) + " over all cases",
+		}
 	}
 }
 
@@ -126,6 +133,7 @@ func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
 	if p.err != nil {
 		return nil
 	}
+
 	// `sets`, `splits` and `orders` are keywords only if `of` follows. Otherwise the line is a
 	// plain list, whose first value may be one of those words.
 	if findIgnoringCase([]string{"of"}, p.peekAhead(1)) == "" {
@@ -135,6 +143,7 @@ func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
 		p.fail("sets, splits and orders take a single variable", "one variable before `in`")
 		return nil
 	}
+
 	switch p.requireOneOf([]string{"sets", "splits", "orders"}) {
 	case "sets":
 		p.requireKeyword("of")
@@ -153,11 +162,13 @@ func (p *lineParser) parseLoop(bound []Binding, budget int) [][]Binding {
 		l.items = p.parseDistinctValues()
 		l.permutations()
 	}
+
 	p.requireEnd("the end of the line")
 	if p.err == nil && l.wordBudget < 0 {
 		p.failAt(p.line.Pos, "the line has too many values",
 			"at most "+strconv.Itoa(MaxRuns)+" runs")
 	}
+
 	values := make([][]Binding, len(l.results))
 	for i, words := range l.results {
 		values[i] = []Binding{{names[0], words}}
@@ -196,6 +207,7 @@ func (p *lineParser) parseTuples(names []string) [][]Binding {
 		}
 		return values
 	}
+
 	var values [][]Binding
 	for p.err == nil && !p.atEnd() {
 		w := p.next("")
@@ -205,12 +217,14 @@ func (p *lineParser) parseTuples(names []string) [][]Binding {
 				strconv.Itoa(len(names))+" values separated by `/`")
 			return nil
 		}
+
 		value := make([]Binding, len(names))
 		for i := range names {
 			value[i] = Binding{names[i], []string{parts[i]}}
 		}
 		values = append(values, value)
 	}
+
 	return values
 }
 

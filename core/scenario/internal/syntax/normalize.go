@@ -95,6 +95,7 @@ func (tn *typographyNormalizer) normalizeNext() {
 	if sign, length := decodeHTMLEntity(rest); length > 0 {
 		r, size = sign, length
 	}
+
 	switch {
 	case isBlankRune(r):
 		tn.consumeSpace(size)
@@ -204,6 +205,7 @@ func (tn *typographyNormalizer) consumeDashes() {
 	behind := strings.TrimLeftFunc(rest, isDash)
 	n := len(rest) - len(behind)
 	_, first := utf8.DecodeRuneInString(rest)
+
 	if sign, length := decodeHTMLEntity(behind); sign == '>' && length > 0 {
 		tn.replace("->", n+length)
 		return
@@ -216,6 +218,7 @@ func (tn *typographyNormalizer) consumeDashes() {
 		tn.copyProse(n)
 		return
 	}
+
 	r, _ := utf8.DecodeRuneInString(rest)
 	left, right := tn.lastWord(), leadingWord(behind)
 	switch {
@@ -292,8 +295,10 @@ func decodeHTMLEntity(text string) (sign rune, length int) {
 	for _, e := range [...]struct {
 		name string
 		sign rune
-	}{{"&gt;", '>'}, {"&lt;", '<'}, {"&#39;", '\''}, {"&quot;", '"'}, {"&nbsp;", ' '},
-		{"&rarr;", '→'}} {
+	}{
+		{"&gt;", '>'}, {"&lt;", '<'}, {"&#39;", '\''}, {"&quot;", '"'}, {"&nbsp;", ' '},
+		{"&rarr;", '→'},
+	} {
 		if strings.HasPrefix(text, e.name) {
 			return e.sign, len(e.name)
 		}

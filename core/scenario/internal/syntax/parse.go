@@ -104,8 +104,11 @@ func (p *fileParser) read(text string) {
 		p.addError(textTooLongError(len(text)))
 	case lines > MaxLines:
 		p.sawBadLine = true
-		p.addError(&Error{Pos: Pos{1, 1}, Problem: "the text has too many lines",
-			Wanted: "at most " + strconv.Itoa(MaxLines)})
+		p.addError(&Error{
+			Pos:     Pos{1, 1},
+			Problem: "the text has too many lines",
+			Wanted:  "at most " + strconv.Itoa(MaxLines),
+		})
 	default:
 		p.readLines(findPastedScenario(strings.Split(strings.TrimSuffix(text, "\n"), "\n")))
 		p.file.Tail = p.pendingComments
@@ -117,16 +120,23 @@ func (p *fileParser) read(text string) {
 func (p *fileParser) readLines(e *pastedScenario) {
 	if e.secondCodeBlockLine >= 0 {
 		p.sawBadLine = true
-		p.addError(&Error{Pos: Pos{e.secondCodeBlockLine + 1, 1},
+		p.addError(&Error{
+			Pos:     Pos{e.secondCodeBlockLine + 1, 1},
 			Problem: "a second code block starts here",
-			Wanted:  "only one scenario"})
+			Wanted:  "only one scenario",
+		})
 		return
 	}
+
 	if i := e.firstProseLine(); i >= 0 {
 		p.file.firstProseLine = i + 1
-		p.warn(&Error{Pos: Pos{i + 1, 1}, Wanted: "nothing else in the text",
-			Problem: "text outside the scenario is ignored"})
+		p.warn(&Error{
+			Pos:     Pos{i + 1, 1},
+			Wanted:  "nothing else in the text",
+			Problem: "text outside the scenario is ignored",
+		})
 	}
+
 	for i := e.startLine; i < e.endLine; i++ {
 		p.quotePrefixWidth = 0
 		if e.quotePrefixWidths != nil {
@@ -140,14 +150,19 @@ func (p *fileParser) readLines(e *pastedScenario) {
 func (p *fileParser) readLine(n int, text string) {
 	if at := indexOfForbiddenRune(text); at >= 0 {
 		p.sawBadLine = true
-		p.addError(&Error{Pos: Pos{n, p.quotePrefixWidth + runeLen(text[:at]) + 1},
-			Problem: "the line contains an invisible character", Wanted: "words and spaces"})
+		p.addError(&Error{
+			Pos:     Pos{n, p.quotePrefixWidth + runeLen(text[:at]) + 1},
+			Problem: "the line contains an invisible character",
+			Wanted:  "words and spaces",
+		})
 		return
 	}
+
 	words, comment, commented, err := splitLine(normalizeTypography(text, p.keepTypography))
 	for i := range words {
 		words[i].Col += p.quotePrefixWidth
 	}
+
 	switch {
 	case err != nil:
 		err.Pos.Line = n
@@ -199,11 +214,15 @@ func (p *fileParser) currentBlock() *Part {
 func (p *fileParser) addLine(l Line) {
 	l.kind = p.classifyLine(&l)
 	part := p.currentBlock()
+
 	switch l.kind {
 	case lineKindHeader:
 		if strings.EqualFold(l.Words[0].Text, "synod") && p.sawStatement {
-			p.addError(&Error{Pos: l.Pos, Problem: "the version must come first",
-				Wanted: "`synod 1` as the first line"})
+			p.addError(&Error{
+				Pos:     l.Pos,
+				Problem: "the version must come first",
+				Wanted:  "`synod 1` as the first line",
+			})
 		}
 		replaced := part.setHeaderLine(l)
 		if replaced.Line > 0 && p.file.overriddenHeaderPos.Line == 0 {
@@ -256,6 +275,7 @@ func (p *fileParser) classifyLine(l *Line) lineKind {
 			return lineKindStep
 		}
 	}
+
 	if slices.Contains(headerKeywords, first) {
 		return lineKindHeader
 	}
@@ -317,18 +337,28 @@ func (p *fileParser) beginCaseBlock(l Line) {
 	if len(l.Words) > 2 {
 		c.Title = l.Words[2].Text
 	}
+
 	switch {
 	case c.Name == "":
-		p.addError(&Error{Pos: l.Pos, Problem: "the case has no name",
-			Wanted: "`case NAME [title]`"})
+		p.addError(&Error{
+			Pos:     l.Pos,
+			Problem: "the case has no name",
+			Wanted:  "`case NAME [title]`",
+		})
 	case !isValidLabel(c.Name):
-		p.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
+		p.addError(&Error{
+			Pos:     Pos{l.Pos.Line, l.Words[1].Col},
 			Problem: "`" + c.Name + "` is not a valid case name",
-			Wanted:  "letters, digits, `_ - '`"})
+			Wanted:  "letters, digits, `_ - '`",
+		})
 	case p.file.CaseIndex(c.Name) >= 0:
-		p.addError(&Error{Pos: Pos{l.Pos.Line, l.Words[1].Col},
-			Problem: "case `" + c.Name + "` is already defined", Wanted: "another name"})
+		p.addError(&Error{
+			Pos:     Pos{l.Pos.Line, l.Words[1].Col},
+			Problem: "case `" + c.Name + "` is already defined",
+			Wanted:  "another name",
+		})
 	}
+
 	p.file.Cases = append(p.file.Cases, c)
 }
 
@@ -373,8 +403,14 @@ func (p *fileParser) validate(v *Vocabulary) {
 			if len(family) == 0 || work > maxValidatedLines || len(p.errs) >= MaxErrors {
 				continue
 			}
-			e := &scenarioBuilder{file: p.file, vocabulary: v, isFirstPass: true,
-				addError: p.addError, warn: p.warn, headerInvalid: p.sawBadLine}
+			e := &scenarioBuilder{
+				file:          p.file,
+				vocabulary:    v,
+				isFirstPass:   true,
+				addError:      p.addError,
+				warn:          p.warn,
+				headerInvalid: p.sawBadLine,
+			}
 			e.substituter.bindings = family[run]
 			e.build(c, run)
 			work += e.linesParsed

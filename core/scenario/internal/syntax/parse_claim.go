@@ -41,8 +41,10 @@ func (p *lineParser) parseHowManyRuns() Runs {
 		p.requireKeyword("least")
 		r = Runs{AtLeastRuns, p.parseSmallInt("a number of runs")}
 	default:
-		r = Runs{ExactRuns,
-			p.parseSmallInt("a number of runs, `at least N runs`, `some run` or `no run`")}
+		r = Runs{
+			ExactRuns,
+			p.parseSmallInt("a number of runs, `at least N runs`, `some run` or `no run`"),
+		}
 	}
 	if p.consumeOneOf([]string{"runs", "run"}) == "" {
 		p.failUnexpected("`runs`", []string{"runs"})
@@ -83,14 +85,17 @@ func (p *lineParser) parseClaim() Claim {
 	case p.nextIs("chosen") || p.nextIs("quiet"):
 		return &Holds{Condition: p.parseCondition()}
 	}
+
 	return p.parseRemainingClaimKinds()
 }
 
 // parseRemainingClaimKinds parses the remaining kinds of claims: comparisons of final states,
 // results of a search, and claims about one node.
 func (p *lineParser) parseRemainingClaimKinds() Claim {
-	switch p.consumeOneOf([]string{"same-state", "different-state", "same-chosen",
-		"safe", "violation"}) {
+	switch p.consumeOneOf([]string{
+		"same-state", "different-state", "same-chosen",
+		"safe", "violation",
+	}) {
 	case "same-state":
 		return p.parseSameStateClaim(false)
 	case "different-state":
@@ -107,6 +112,7 @@ func (p *lineParser) parseRemainingClaimKinds() Claim {
 	case "violation":
 		return &Violation{Check: p.requireOneOf(propertyNames)}
 	}
+
 	if what := p.consumeOneOf(searchStatisticNames); what != "" {
 		return &Count{What: what, N: p.parseUint("a number")}
 	}
@@ -116,6 +122,7 @@ func (p *lineParser) parseRemainingClaimKinds() Claim {
 	if isValidName(p.peekWord()) && !isReserved(p.peekWord()) && p.peekAhead(1) != "" {
 		return p.parseClaimAboutNode()
 	}
+
 	p.failUnexpected("a property, a condition, a state variable, a metric or another expectation",
 		slices.Concat(propertyNames, claimKeywords, metricNames, searchStatisticNames,
 			reachabilityKeywords))
@@ -218,6 +225,7 @@ func (p *lineParser) parseRepliesClaim() Claim {
 	if p.consume("nothing") {
 		return c
 	}
+
 	var state []string
 	for p.err == nil {
 		word, ends := p.parseCommandListedInReply()
@@ -228,6 +236,7 @@ func (p *lineParser) parseRepliesClaim() Claim {
 				"commands, with commas between states, at most "+strconv.Itoa(maxListItems)+
 					" words")
 		}
+
 		state = append(state, words...)
 		if ends || p.atEnd() {
 			c.States = append(c.States, state)
@@ -237,6 +246,7 @@ func (p *lineParser) parseRepliesClaim() Claim {
 			break
 		}
 	}
+
 	return c
 }
 

@@ -33,6 +33,7 @@ func (p *lineParser) parseHeaderLine(h *Header) {
 	default:
 		p.parseClusterSetting(h, word)
 	}
+
 	p.requireEnd("the end of the line")
 }
 
@@ -150,11 +151,16 @@ func (p *lineParser) parseRole(h *Header, name string) {
 		case !ok || len(words) > MaxNodes:
 			p.failAt(pos, "the line names too many nodes", "at most "+strconv.Itoa(MaxNodes))
 		}
+
 		p.warnOfMistypedRange(pos, w, "node")
 		if p.warn != nil && findIgnoringCase([]string{"and", "or"}, w) != "" {
-			p.warn(&Error{Pos: pos, Problem: "`" + w + "` is read as a single node name",
-				Wanted: "names separated by spaces"})
+			p.warn(&Error{
+				Pos:     pos,
+				Problem: "`" + w + "` is read as a single node name",
+				Wanted:  "names separated by spaces",
+			})
 		}
+
 		for _, n := range words {
 			if slices.Contains(r.Nodes, n) {
 				p.failAt(pos, "`"+n+"` is named twice", "each node of a role once")
@@ -163,9 +169,11 @@ func (p *lineParser) parseRole(h *Header, name string) {
 		}
 		p.cursor++
 	}
+
 	if len(r.Nodes) == 0 && len(p.words) < 2 && !p.hasEmptyExpansion() {
 		p.failUnexpected("the names of nodes", nil)
 	}
+
 	for i := range h.Roles {
 		if h.Roles[i].Name == name {
 			h.Roles[i] = r
@@ -196,8 +204,11 @@ func (p *lineParser) guessNodeNames(w string) string {
 // meant the range `A1..A3`.
 func (p *lineParser) warnOfMistypedRange(at Pos, w, what string) {
 	if meant := suggestedRange(w); p.err == nil && meant != "" && p.warn != nil {
-		p.warn(&Error{Pos: at, Problem: "`" + w + "` is read as a single " + what + " name",
-			Suggest: meant})
+		p.warn(&Error{
+			Pos:     at,
+			Problem: "`" + w + "` is read as a single " + what + " name",
+			Suggest: meant,
+		})
 	}
 }
 

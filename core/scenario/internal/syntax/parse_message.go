@@ -61,6 +61,7 @@ func (p *lineParser) parseMessageFields(pos Pos, args string) []Field {
 			"a form like `accept(m1)` or `promise(n=2)`")
 		return nil
 	}
+
 	var fields []Field
 	for _, part := range splitArgs(inner) {
 		name, value, named := strings.Cut(part, "=")
@@ -72,11 +73,13 @@ func (p *lineParser) parseMessageFields(pos Pos, args string) []Field {
 				"a value, `name=value` or `_` between the commas")
 			return nil
 		}
+
 		if name != "" {
 			p.addNameRef(refToMessageField, name)
 		}
 		fields = append(fields, Field{Name: name, Value: stripSpaces(value)})
 	}
+
 	return fields
 }
 

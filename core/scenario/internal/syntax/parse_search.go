@@ -4,9 +4,14 @@ package syntax
 func (p *lineParser) parseExplore() *Explore {
 	p.requireKeyword("explore")
 	x := &Explore{
-		Attempts: Unbounded, Crashes: Unbounded, Restarts: Unbounded, Losses: Unbounded,
-		Duplicates: Unbounded, Timeouts: Unbounded, Suspicions: Unbounded,
-		Depth: Unbounded,
+		Attempts:   Unbounded,
+		Crashes:    Unbounded,
+		Restarts:   Unbounded,
+		Losses:     Unbounded,
+		Duplicates: Unbounded,
+		Timeouts:   Unbounded,
+		Suspicions: Unbounded,
+		Depth:      Unbounded,
 	}
 	seen := map[string]bool{}
 	for p.err == nil && !p.atEnd() {

@@ -126,6 +126,7 @@ func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 		}
 		a.Commands, a.Bytes = p.cutTrailingSizeClause(a.Commands)
 		a.To, a.HasTo = p.parseRecipients()
+
 		// `every` is a keyword only after the `to` clause. Before that, it is an ordinary command
 		// name.
 		if a.HasTo && p.consume("every") {
@@ -148,6 +149,7 @@ func (p *lineParser) parseNodeAction(nodes []string, verb string) Action {
 	case "votes":
 		return &Vote{Nodes: nodes, Yes: p.requireOneOf([]string{"yes", "no"}) == "yes"}
 	}
+
 	return &Suspect{Nodes: nodes, Others: p.requireNodes(), Trusts: verb == "trusts"}
 }
 
@@ -200,6 +202,7 @@ func (p *lineParser) parseVerbArguments(verb string) Action {
 	case "members":
 		return &Members{Nodes: p.requireNodes()}
 	}
+
 	return p.parseSimulatorAction(verb)
 }
 
@@ -228,6 +231,7 @@ func (p *lineParser) parseSimulatorAction(verb string) Action {
 		p.requireKeyword("here")
 		return &Open{}
 	}
+
 	return p.parseMessageAction(verb)
 }
 

@@ -27,9 +27,14 @@ type keywordList struct {
 func keywordListsForSection(i int) []keywordList {
 	switch referenceSections[i].title {
 	case headerSectionTitle:
-		return []keywordList{{"roles", roleKeywords}, {"machines", stateMachineNames},
-			{"words", notationNames}, {"schedules", schedulingModeNames},
-			{"detectors", failureDetectorNames}, {"retries", retryPolicyNames}}
+		return []keywordList{
+			{"roles", roleKeywords},
+			{"machines", stateMachineNames},
+			{"words", notationNames},
+			{"schedules", schedulingModeNames},
+			{"detectors", failureDetectorNames},
+			{"retries", retryPolicyNames},
+		}
 	case networkSectionTitle:
 		return []keywordList{{"shapes", Shapes}}
 	case conditionSectionTitle:
@@ -353,10 +358,12 @@ func nextWordsInExamples(word string) []string {
 func bestExampleForWord(line []string, word string) (best referenceExample, number int) {
 	most, n := 1, -1
 	number = -1
+
 	// Ignore a time prefix.
 	if len(line) > 1 && findIgnoringCase([]string{"at", "after"}, line[0]) != "" {
 		line = line[2:]
 	}
+
 	for _, c := range referenceSections {
 		for _, x := range c.examples {
 			n++
@@ -367,6 +374,7 @@ func bestExampleForWord(line []string, word string) (best referenceExample, numb
 			if (at > 0 && words[0] == "when") || (at > 1 && words[0] == "run") {
 				continue
 			}
+
 			score := 0
 			for _, w := range line {
 				if w == strings.ToLower(w) && slices.Contains(words, w) {
@@ -382,11 +390,13 @@ func bestExampleForWord(line []string, word string) (best referenceExample, numb
 			if at == 0 && len(line) == 0 {
 				score++
 			}
+
 			if score > most {
 				best, most, number = x, score, n
 			}
 		}
 	}
+
 	return best, number
 }
 

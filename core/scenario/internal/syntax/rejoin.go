@@ -29,24 +29,34 @@ func rejoinWrappedLines(errs Errors, name, text string, v *Vocabulary) (*File, E
 	if err != nil || len(text) > MaxTextBytes {
 		return nil, errs
 	}
-	w := &wrappedLineJoiner{fileName: name, vocabulary: v, lines: strings.Split(text, "\n"),
-		errs: errs}
+
+	w := &wrappedLineJoiner{
+		fileName:   name,
+		vocabulary: v,
+		lines:      strings.Split(text, "\n"),
+		errs:       errs,
+	}
 	var joints Errors
 	for line := 1; line <= len(w.lines); line++ {
 		if !w.hasError(line) {
 			continue
 		}
 		if last := w.joinWithFollowing(line); last > 0 {
-			joints = append(joints, &Error{File: name, Pos: Pos{line + 1, 1},
+			joints = append(joints, &Error{
+				File:    name,
+				Pos:     Pos{line + 1, 1},
 				Problem: "this line looks wrapped, so both parts are read as one line",
-				Wanted:  "both parts on one line"})
+				Wanted:  "both parts on one line",
+			})
 			line = last
 		}
 	}
+
 	if len(w.errs) > 0 {
 		w.addErrorHints()
 		return nil, w.errs
 	}
+
 	w.file.Warnings = append(joints, w.file.Warnings...)
 	return w.file, nil
 }

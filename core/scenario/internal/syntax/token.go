@@ -79,6 +79,7 @@ func (s *scanner) scanWord() string {
 		s.offset += n
 		return s.text[s.offset-n : s.offset]
 	}
+
 	start := s.offset
 	for s.offset < len(s.text) && s.err == nil && !s.atWordEnd(start) {
 		switch c := s.text[s.offset]; c {
@@ -99,6 +100,7 @@ func (s *scanner) scanWord() string {
 			s.offset++
 		}
 	}
+
 	return s.text[start:s.offset]
 }
 
@@ -166,11 +168,13 @@ func (s *scanner) scanBracketed() {
 			}
 			closers = closers[:last]
 		}
+
 		s.offset++
 		if len(closers) == 0 {
 			return
 		}
 	}
+
 	if s.err == nil {
 		s.fail(open, "the bracket is not closed",
 			"`"+string(closers[len(closers)-1])+"` on this line")
@@ -190,6 +194,7 @@ func canonicalWord(w string) string {
 	if open < 0 || strings.ContainsAny(w[:open], "\"{") {
 		return w
 	}
+
 	var b strings.Builder
 	braces, quoted, gap := 0, false, false
 	for i := range len(w) {
@@ -202,6 +207,7 @@ func canonicalWord(w string) string {
 			b.WriteByte(',')
 		}
 		gap = false
+
 		switch {
 		case c == '"':
 			quoted = !quoted
@@ -212,6 +218,7 @@ func canonicalWord(w string) string {
 		}
 		b.WriteByte(c)
 	}
+
 	return b.String()
 }
 
@@ -252,6 +259,7 @@ func scanFreeTextLine(l normalizedLine, n int) (words []Word, comment string, co
 		}
 		words = append(words, Word{Text: text[start:s.offset], Col: s.columnAt(start)})
 	}
+
 	start, end := s.offset, len(text)
 	quoted := false
 	for i := start; i < len(text); i++ {
@@ -267,6 +275,7 @@ func scanFreeTextLine(l normalizedLine, n int) (words []Word, comment string, co
 			break
 		}
 	}
+
 	if rest := strings.Join(strings.Fields(text[start:end]), " "); rest != "" {
 		words = append(words, Word{Text: rest, Col: s.columnAt(start)})
 	}

@@ -27,9 +27,11 @@ func (b *scenarioBuilder) validateNodeCount(p *Protocol) {
 		most = words.MaxNodes
 	}
 	if n := len(b.header.Nodes); n > most && !b.headerInvalid {
-		b.addError(&Error{Pos: p.errorPos(),
+		b.addError(&Error{
+			Pos:     p.errorPos(),
 			Problem: "the scenario declares " + strconv.Itoa(n) + " nodes",
-			Wanted:  "at most " + strconv.Itoa(most)})
+			Wanted:  "at most " + strconv.Itoa(most),
+		})
 	}
 }
 
@@ -52,6 +54,7 @@ func (b *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 		b.validateCaseBlockRef(u)
 		return
 	}
+
 	if words == nil {
 		return
 	}
@@ -85,8 +88,11 @@ func (b *scenarioBuilder) validateNameRef(u nameRef, words *ProtocolWords) {
 // only if the failure detector sends pings.
 func (b *scenarioBuilder) requirePingDetector(u nameRef, words *ProtocolWords) {
 	if b.header.Detector.Kind != DetectorPings {
-		b.addError(&Error{Pos: u.pos, Problem: "no node sends a `ping` in `" + words.Name + "`",
-			Wanted: "a detector that sends pings: `detector pings 10ms`"})
+		b.addError(&Error{
+			Pos:     u.pos,
+			Problem: "no node sends a `ping` in `" + words.Name + "`",
+			Wanted:  "a detector that sends pings: `detector pings 10ms`",
+		})
 	}
 }
 
@@ -98,9 +104,12 @@ func (b *scenarioBuilder) requireKnownName(
 	if len(list) == 0 || slices.Contains(list, u.text) {
 		return
 	}
-	b.addError(&Error{Pos: u.pos,
+	b.addError(&Error{
+		Pos:     u.pos,
 		Problem: "`" + words.Name + "` has no " + what + " `" + u.text + "`",
-		Wanted:  QuoteAll(list), Suggest: Nearest(u.text, list)})
+		Wanted:  QuoteAll(list),
+		Suggest: Nearest(u.text, list),
+	})
 }
 
 // isStateMachineVar reports whether the state machine can have a state variable with that name.
@@ -123,24 +132,34 @@ func (b *scenarioBuilder) validateNode(u nameRef) {
 	if b.headerInvalid || b.header.Has(u.text) {
 		return
 	}
+
 	wanted := "a role line, like `servers S1 S2 S3`"
 	if len(b.header.Nodes) > 0 {
 		wanted = QuoteAll(b.header.Nodes)
 	}
 	problem := "unknown node `" + u.text + "`"
+
 	// `acceptors A1-A3` declares a single node. If u is A2, the real mistake is in that
 	// declaration, so the error explains it.
 	for _, n := range b.header.Nodes {
 		meant := suggestedRange(n)
 		if words, _ := expandRange(meant); meant != "" && slices.Contains(words, u.text) {
-			b.addError(&Error{Pos: u.pos, Problem: problem + ": `" + n +
-				"` is read as a single node name",
-				Wanted: "`" + meant + "` instead"})
+			b.addError(&Error{
+				Pos: u.pos,
+				Problem: problem + ": `" + n +
+					"` is read as a single node name",
+				Wanted: "`" + meant + "` instead",
+			})
 			return
 		}
 	}
-	b.addError(&Error{Pos: u.pos, Problem: problem, Wanted: wanted,
-		Suggest: Nearest(u.text, b.header.Nodes)})
+
+	b.addError(&Error{
+		Pos:     u.pos,
+		Problem: problem,
+		Wanted:  wanted,
+		Suggest: Nearest(u.text, b.header.Nodes),
+	})
 }
 
 // validateCaseBlockRef checks the name in an expectation such as `same-chosen with case a`. It must
@@ -157,8 +176,12 @@ func (b *scenarioBuilder) validateCaseBlockRef(u nameRef) {
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	b.addError(&Error{Pos: u.pos, Problem: "no earlier case is named `" + u.text + "`",
-		Wanted: wanted, Suggest: Nearest(u.text, names)})
+	b.addError(&Error{
+		Pos:     u.pos,
+		Problem: "no earlier case is named `" + u.text + "`",
+		Wanted:  wanted,
+		Suggest: Nearest(u.text, names),
+	})
 }
 
 // validateStatement checks that a statement is allowed after the statements above it.
@@ -168,8 +191,11 @@ func (b *scenarioBuilder) validateStatement(s Statement, search *bool) {
 		*search = true
 	case *Expect:
 		if Searches(s.Claim) && !*search {
-			b.addError(&Error{Pos: s.Pos, Wanted: "an `explore` line above it",
-				Problem: "this expectation needs a search above it"})
+			b.addError(&Error{
+				Pos:     s.Pos,
+				Wanted:  "an `explore` line above it",
+				Problem: "this expectation needs a search above it",
+			})
 		}
 		if s.HasAt && b.manuallyScheduled {
 			b.rejectTimedTrigger(s.Pos, "at")
@@ -178,11 +204,15 @@ func (b *scenarioBuilder) validateStatement(s Statement, search *bool) {
 		if name, timed := timedTriggerKeywords[s.When.Kind]; timed && b.manuallyScheduled {
 			b.rejectTimedTrigger(s.Pos, name)
 		}
+
 		if IsRest(s) {
 			b.manuallyScheduled = true
 			if (s.When.Kind != Next && s.When.Kind != AtEvent) || s.Try {
-				b.addError(&Error{Pos: s.Pos, Wanted: "no prefix, or `at event N`",
-					Problem: "`rest` cannot have this prefix"})
+				b.addError(&Error{
+					Pos:     s.Pos,
+					Wanted:  "no prefix, or `at event N`",
+					Problem: "`rest` cannot have this prefix",
+				})
 			}
 		}
 	}
@@ -194,7 +224,10 @@ var timedTriggerKeywords = map[WhenKind]string{At: "at", After: "after", Once: "
 // rejectTimedTrigger reports the error for a timed prefix in a run that is scheduled by hand.
 func (b *scenarioBuilder) rejectTimedTrigger(pos Pos, word string) {
 	if !b.headerInvalid {
-		b.addError(&Error{Pos: pos, Problem: "`" + word + "` needs a timed schedule",
-			Wanted: "no prefix under `schedule by-hand`, or `schedule timed`"})
+		b.addError(&Error{
+			Pos:     pos,
+			Problem: "`" + word + "` needs a timed schedule",
+			Wanted:  "no prefix under `schedule by-hand`, or `schedule timed`",
+		})
 	}
 }

@@ -76,21 +76,28 @@ func (s *variableSubstituter) expandLine(l *Line) ([]substitutedWord, *Error) {
 				bytes += len(text) + 1
 			}
 		}
+
 		if err == nil && (bytes > maxLineBytes || len(words) > maxListItems) {
-			err = &Error{Problem: "the line is too long once its variables are replaced",
-				Wanted: "shorter values"}
+			err = &Error{
+				Problem: "the line is too long once its variables are replaced",
+				Wanted:  "shorter values",
+			}
 		}
 		if err != nil {
 			err.Pos = Pos{l.Pos.Line, w.Col}
 			return nil, err
 		}
 	}
+
 	s.outputBytes += bytes
 	if s.outputBytes > maxExpandedScenarioBytes {
-		return nil, &Error{Pos: l.Pos,
+		return nil, &Error{
+			Pos:     l.Pos,
 			Problem: "the scenario is too long once its variables are replaced",
-			Wanted:  "at most 1 MiB of text"}
+			Wanted:  "at most 1 MiB of text",
+		}
 	}
+
 	return words, nil
 }
 
@@ -111,6 +118,7 @@ func (s *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 	if at, size, found := findVariableRef(w); found && !free && at == 0 && size == len(w) {
 		return s.lookup(variableName(w))
 	}
+
 	text := free || w[0] == '"' // in free or quoted text, a value may contain spaces
 	var b strings.Builder
 	for {
@@ -119,6 +127,7 @@ func (s *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 			b.WriteString(w)
 			return []string{b.String()}, nil
 		}
+
 		values, err := s.lookup(variableName(w[at : at+size]))
 		b.WriteString(w[:at])
 		switch {
@@ -129,15 +138,20 @@ func (s *variableSubstituter) expandWord(w string, free bool) ([]string, *Error)
 			return nil, err
 		case len(values) != 1 && !text:
 			// `S$down` is meaningless if `$down` holds two nodes.
-			return nil, &Error{Problem: "`" + w[at:at+size] + "` expands to several words here",
-				Wanted: "a single-word variable inside a word"}
+			return nil, &Error{
+				Problem: "`" + w[at:at+size] + "` expands to several words here",
+				Wanted:  "a single-word variable inside a word",
+			}
 		default:
 			b.WriteString(strings.Join(values, " "))
 		}
+
 		w = w[at+size:]
 		if b.Len() > maxLineBytes {
-			return nil, &Error{Problem: "the word is too long once its variables are replaced",
-				Wanted: "shorter values"}
+			return nil, &Error{
+				Problem: "the word is too long once its variables are replaced",
+				Wanted:  "shorter values",
+			}
 		}
 	}
 }
@@ -155,8 +169,11 @@ func (s *variableSubstituter) lookup(name string) ([]string, *Error) {
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	return nil, &Error{Problem: "`$" + name + "` is not defined here", Wanted: wanted,
-		Suggest: Nearest("$"+name, names)}
+	return nil, &Error{
+		Problem: "`$" + name + "` is not defined here",
+		Wanted:  wanted,
+		Suggest: Nearest("$"+name, names),
+	}
 }
 
 // runeLen returns the length of a word in characters.

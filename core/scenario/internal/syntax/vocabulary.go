@@ -55,15 +55,21 @@ func ValidateProtocol(v *Vocabulary, r *Protocol) *Error {
 	if v == nil {
 		return nil
 	}
+
 	words := v.findProtocol(r.Name)
 	if words == nil {
 		names := make([]string, len(v.Protocols))
 		for i := range names {
 			names[i] = v.Protocols[i].Name
 		}
-		return &Error{Pos: r.Pos, Problem: "unknown protocol `" + r.Name + "`",
-			Wanted: QuoteAll(names), Suggest: Nearest(r.Name, names)}
+		return &Error{
+			Pos:     r.Pos,
+			Problem: "unknown protocol `" + r.Name + "`",
+			Wanted:  QuoteAll(names),
+			Suggest: Nearest(r.Name, names),
+		}
 	}
+
 	for i := range r.Options {
 		if err := words.validateOption(&r.Options[i]); err != nil {
 			err.Pos = r.Pos
@@ -71,6 +77,7 @@ func ValidateProtocol(v *Vocabulary, r *Protocol) *Error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -105,9 +112,12 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 		if known.Name != o.Key {
 			continue
 		}
+
 		if len(o.Values) > 1 && !known.List {
-			return &Error{Problem: "`" + o.Key + "` takes one value",
-				Wanted: QuoteAll(known.Values)}
+			return &Error{
+				Problem: "`" + o.Key + "` takes one value",
+				Wanted:  QuoteAll(known.Values),
+			}
 		}
 		for _, value := range o.Values {
 			if !known.allowsValue(value) {
@@ -116,18 +126,25 @@ func (w *ProtocolWords) validateOption(o *Option) *Error {
 		}
 		return nil
 	}
+
 	wanted := "no options"
 	if len(names) > 0 {
 		wanted = QuoteAll(names)
 	}
-	return &Error{Problem: "`" + w.Name + "` has no option `" + o.Key + "`", Wanted: wanted,
-		Suggest: Nearest(o.Key, names)}
+	return &Error{
+		Problem: "`" + w.Name + "` has no option `" + o.Key + "`",
+		Wanted:  wanted,
+		Suggest: Nearest(o.Key, names),
+	}
 }
 
 // invalidValueError returns the error for an invalid value of the option.
 func (o *OptionWords) invalidValueError(value string) *Error {
-	err := &Error{Problem: "`" + o.Name + "` cannot be `" + value + "`",
-		Wanted: QuoteAll(o.Values), Suggest: Nearest(value, o.Values)}
+	err := &Error{
+		Problem: "`" + o.Name + "` cannot be `" + value + "`",
+		Wanted:  QuoteAll(o.Values),
+		Suggest: Nearest(value, o.Values),
+	}
 	if !o.List {
 		return err
 	}

@@ -110,6 +110,7 @@ func expandRange(w string) (words []string, ok bool) {
 	other, hi := cutTrailingDigits(b)
 	x, xOK := parseCount(lo)
 	y, yOK := parseCount(hi)
+
 	if !found || prefix != other || lo == "" || hi == "" || (prefix != "" && !isValidName(prefix)) {
 		return []string{w}, true
 	}
@@ -122,6 +123,7 @@ func expandRange(w string) (words []string, ok bool) {
 	if y-x >= maxListItems {
 		return nil, false
 	}
+
 	for n := x; n <= y; n++ {
 		digits := strconv.FormatUint(n, 10)
 		if len(lo) == len(hi) && len(digits) < len(lo) { // keep the leading zeros of S01..S12

@@ -118,6 +118,7 @@ func (w *Wire) relay(from, to net.Conn) {
 	if tcp, ok := from.(*net.TCPConn); ok {
 		_ = tcp.SetReadBuffer(32 << 10)
 	}
+
 	way := make(chan delayedChunk, maxChunksInFlight)
 	var arriving sync.WaitGroup
 	arriving.Go(func() {
@@ -132,6 +133,7 @@ func (w *Wire) relay(from, to net.Conn) {
 		for range way { // drain the channel so that the reading loop does not block
 		}
 	})
+
 	buffer := make([]byte, maxChunkBytes)
 	for {
 		n, err := from.Read(buffer)
@@ -144,6 +146,7 @@ func (w *Wire) relay(from, to net.Conn) {
 			break
 		}
 	}
+
 	close(way)
 	arriving.Wait()
 }

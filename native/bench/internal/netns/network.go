@@ -42,22 +42,30 @@ func New(dir string, hosts int) (*Network, error) {
 	if !Isolated() {
 		return nil, errNotIsolated
 	}
+
 	n := &Network{table: fmt.Sprint("ip network", lastID.Add(1))}
 	names := "127.0.0.1 localhost\n"
 	for i := range hosts {
 		id, name := lastID.Add(1), fmt.Sprint("node", i+1)
 		subnet := fmt.Sprintf("10.%d.%d", id/256, id%256)
-		h := &Host{Name: name, ClientIP: subnet + ".1", PeerIP: subnet + ".2", subnet: subnet,
-			hostsFile: filepath.Join(dir, name+".hosts")}
+		h := &Host{
+			Name:      name,
+			ClientIP:  subnet + ".1",
+			PeerIP:    subnet + ".2",
+			subnet:    subnet,
+			hostsFile: filepath.Join(dir, name+".hosts"),
+		}
 		n.Hosts = append(n.Hosts, h)
 		names += h.PeerIP + " " + name + "\n"
 	}
+
 	for _, h := range n.Hosts {
 		if err := h.create(names); err != nil {
 			n.Close()
 			return nil, err
 		}
 	}
+
 	return n, nil
 }
 
@@ -97,19 +105,23 @@ func (h *Host) create(names string) error {
 	if err := os.WriteFile(h.hostsFile, []byte(names), 0o644); err != nil {
 		return err
 	}
+
 	holder := exec.Command("sleep", "infinity")
 	holder.SysProcAttr = &syscall.SysProcAttr{
-		Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS}
+		Unshareflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWNS,
+	}
 	if err := holder.Start(); err != nil {
 		return err
 	}
 	h.holder = holder
+
 	_, err := run(fmt.Sprintf(`link add name to%s type veth peer name eth0 netns %d
 		address add %[1]s.254/24 dev to%[1]s
 		link set to%[1]s up`, h.subnet, holder.Process.Pid), "ip", "-batch", "-")
 	if err != nil {
 		return err
 	}
+
 	// Without a name server, a lookup that the hosts file cannot answer fails at once.
 	return h.Shell(`mount --bind "$1" /etc/hosts
 		[ ! -e /etc/resolv.conf ] || mount --bind /dev/null /etc/resolv.conf

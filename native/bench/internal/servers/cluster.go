@@ -144,6 +144,7 @@ func (cl *Cluster) commandLine(i int) []string {
 	if other, ok := cl.OtherPrograms[i]; ok {
 		program, flags = other, nil
 	}
+
 	line := slices.Concat([]string{program}, cl.serverArgs(i, cl.DataDir(i)), cl.tlsFlags(i), flags)
 	if cl.SyncDelay > 0 {
 		line = append(cl.delaySyncs(), line...)
@@ -151,17 +152,21 @@ func (cl *Cluster) commandLine(i int) []string {
 	if cl.Hosts == nil {
 		return line
 	}
+
 	line = append(line, "--listen-metrics-urls", "http://"+cl.Health(i))
 	if cl.Name == "synod" && cl.Certs == "" {
 		line = append(line, "--insecure")
 	}
 	if cl.WitnessSecret != "" {
 		if i == cl.Size() {
-			line = []string{program, "witness", "--data-dir", cl.DataDir(i), "--listen", cl.Peer(i),
-				"--cert-file", cl.certName(i) + ".crt", "--key-file", cl.certName(i) + ".key"}
+			line = []string{
+				program, "witness", "--data-dir", cl.DataDir(i), "--listen", cl.Peer(i),
+				"--cert-file", cl.certName(i) + ".crt", "--key-file", cl.certName(i) + ".key",
+			}
 		}
 		line = append(line, "--witness-secret-file", cl.WitnessSecret)
 	}
+
 	return slices.Concat(cl.Hosts[i].Prefix, line)
 }
 
@@ -186,22 +191,28 @@ func (cl *Cluster) serverArgs(i int, dir string) []string {
 		}
 		return strings.Join(all, ",")
 	}
+
 	if cl.Name == "synod" {
-		return []string{"serve", "--data-dir", dir, "--node", number, "--peers", peers(""),
+		return []string{
+			"serve", "--data-dir", dir, "--node", number, "--peers", peers(""),
 			"--peer-listen", cl.Peer(i), "--client-listen", cl.Endpoint(i),
-			"--http-listen", cl.HTTP(i), "--log-level", "info"}
+			"--http-listen", cl.HTTP(i), "--log-level", "info",
+		}
 	}
+
 	// Use the log level "error", because otherwise etcd spends time logging every request that
 	// takes over 100 ms.
 	scheme := "http://"
 	if cl.Certs != "" {
 		scheme = "https://"
 	}
-	return []string{"--data-dir", dir, "--name", number, "--initial-cluster", peers(scheme),
+	return []string{
+		"--data-dir", dir, "--name", number, "--initial-cluster", peers(scheme),
 		"--initial-advertise-peer-urls", scheme + cl.Link(i),
 		"--listen-peer-urls", scheme + cl.Peer(i),
 		"--listen-client-urls", scheme + cl.Endpoint(i),
-		"--advertise-client-urls", scheme + cl.Endpoint(i), "--log-level", "error"}
+		"--advertise-client-urls", scheme + cl.Endpoint(i), "--log-level", "error",
+	}
 }
 
 // certName returns the path of node i's certificate and key, without the extension.

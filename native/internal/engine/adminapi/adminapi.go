@@ -81,10 +81,29 @@ func (e Engine) View() View {
 	if s.Founded() {
 		cluster = hex.EncodeToString(s.Cluster[:])
 	}
-	return View{Era: s.Era, From: s.From, Prepare: s.Prepare, Accept: s.Accept, Leader: s.Leader,
-		Members: s.Members, Self: NodeState{Node: uint8(s.Node), Ready: s.Ready,
-			Chosen: uint64(s.Chosen), Applied: uint64(s.Applied), Compacted: -1, Quota: -1,
-			Troubles: s.Troubles, Overload: s.Overload, NoStore: true,
-			Cluster: cluster, Health: s.Report(), PeerHealth: s.PeerReports,
-			ClusterName: e.ClusterName(), ElectionMS: e.ElectionTimeout().Milliseconds()}}
+
+	return View{
+		Era:     s.Era,
+		From:    s.From,
+		Prepare: s.Prepare,
+		Accept:  s.Accept,
+		Leader:  s.Leader,
+		Members: s.Members,
+		Self: NodeState{
+			Node:        uint8(s.Node),
+			Ready:       s.Ready,
+			Chosen:      uint64(s.Chosen),
+			Applied:     uint64(s.Applied),
+			Compacted:   -1,
+			Quota:       -1,
+			Troubles:    s.Troubles,
+			Overload:    s.Overload,
+			NoStore:     true,
+			Cluster:     cluster,
+			Health:      s.Report(),
+			PeerHealth:  s.PeerReports,
+			ClusterName: e.ClusterName(),
+			ElectionMS:  e.ElectionTimeout().Milliseconds(),
+		},
+	}
 }

@@ -146,9 +146,11 @@ func serveMembers(ctx context.Context, n Backend, body []byte) ([]byte, error) {
 	return json.Marshal(answer)
 }
 
-var memberOpsByName = map[string]member.Op{"add": member.Add, "promote": member.Promote,
+var memberOpsByName = map[string]member.Op{
+	"add": member.Add, "promote": member.Promote,
 	"replace": member.Replace, "remove": member.Remove, "lead": member.Lead,
-	"add witness": member.Add}
+	"add witness": member.Add,
+}
 
 // execute makes the requested change, if there is one, and returns the member list.
 func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, error) {
@@ -167,18 +169,27 @@ func (r *MemberRequest) execute(ctx context.Context, n Backend) (*MemberAnswer, 
 		notice.ActorOf(ctx).Record("level-raise", err == nil, slog.Int("to", int(r.Level)))
 		return answer, err
 	}
+
 	op, known := memberOpsByName[r.Op]
 	if !known {
 		return nil, &Error{InvalidArgument, fmt.Sprintf("unknown operation %q", r.Op)}
 	}
-	governed, err := n.Change(ctx, member.Change{Op: op, Node: paxos.NodeID(r.Node),
-		Base: paxos.Era(r.Era), Prepare: int(r.Prepare), Accept: int(r.Accept),
-		Wait: time.Duration(r.WaitMS) * time.Millisecond, Address: r.Address}, r.Witness)
+
+	governed, err := n.Change(ctx, member.Change{
+		Op:      op,
+		Node:    paxos.NodeID(r.Node),
+		Base:    paxos.Era(r.Era),
+		Prepare: int(r.Prepare),
+		Accept:  int(r.Accept),
+		Wait:    time.Duration(r.WaitMS) * time.Millisecond,
+		Address: r.Address,
+	}, r.Witness)
 	notice.ActorOf(ctx).Record("member-"+strings.ReplaceAll(r.Op, " ", "-"), err == nil,
 		slog.Int("member", int(r.Node)))
 	if err != nil {
 		return nil, changeError(err)
 	}
+
 	return listMembers(n, &governed), nil
 }
 
@@ -191,13 +202,17 @@ func changeError(err error) error {
 
 func raiseFeatureLevel(ctx context.Context, n Backend, level uint16) (*MemberAnswer, error) {
 	if level > n.View().Self.MaxLevel {
-		return nil, &Error{InvalidArgument,
-			fmt.Sprintf("this node does not support feature level %d", level)}
+		return nil, &Error{
+			InvalidArgument,
+			fmt.Sprintf("this node does not support feature level %d", level),
+		}
 	}
 	switch err := n.UseLevel(ctx, level); {
 	case errors.Is(err, base.ErrOlderNode):
-		return nil, &Error{FailedPrecondition,
-			fmt.Sprintf("the level was not raised: %v; start or upgrade that node", err)}
+		return nil, &Error{
+			FailedPrecondition,
+			fmt.Sprintf("the level was not raised: %v; start or upgrade that node", err),
+		}
 	case err != nil:
 		return nil, &Error{Unavailable, err.Error()}
 	}
@@ -209,8 +224,14 @@ func raiseFeatureLevel(ctx context.Context, n Backend, level uint16) (*MemberAns
 func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 	s := n.View()
 	s.Self.Version = version.Get().Version
-	a := &MemberAnswer{Era: uint32(s.Era), From: uint64(s.From), Prepare: s.Prepare,
-		Accept: s.Accept, Self: &s.Self}
+
+	a := &MemberAnswer{
+		Era:     uint32(s.Era),
+		From:    uint64(s.From),
+		Prepare: s.Prepare,
+		Accept:  s.Accept,
+		Self:    &s.Self,
+	}
 	if s.Leader != paxos.NoNode {
 		a.Leader = uint8(s.Leader)
 	}
@@ -218,6 +239,7 @@ func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 		a.Era, a.From = uint32(changed.Era), uint64(changed.From)
 		a.Prepare, a.Accept = changed.Members.Prepare(), changed.Members.Accept()
 	}
+
 	for _, m := range s.Members {
 		life := m.Life
 		if changed != nil {
@@ -232,13 +254,25 @@ func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 		if life == 0 {
 			role = "learner"
 		}
-		line := MemberLine{Node: uint8(m.Node), Role: role, Life: uint16(life),
-			Disk: m.Disk.String()[:8], Up: m.Up, Peer: m.PeerAddress, Clients: m.ClientURLs,
-			Witness: m.Witness, Note: m.Note, Name: m.Name, Priority: m.Priority}
+
+		line := MemberLine{
+			Node:     uint8(m.Node),
+			Role:     role,
+			Life:     uint16(life),
+			Disk:     m.Disk.String()[:8],
+			Up:       m.Up,
+			Peer:     m.PeerAddress,
+			Clients:  m.ClientURLs,
+			Witness:  m.Witness,
+			Note:     m.Note,
+			Name:     m.Name,
+			Priority: m.Priority,
+		}
 		if m.Up && m.Behind >= 0 {
 			line.Behind = &m.Behind
 		}
 		a.Members = append(a.Members, line)
 	}
+
 	return a
 }

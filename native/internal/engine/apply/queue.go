@@ -103,9 +103,15 @@ type applyTask struct {
 
 // NewQueue returns an empty queue for a machine in its initial state.
 func NewQueue(c base.Context, m base.Machine) *Queue {
-	q := &Queue{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, machine: m,
-		Summary: m.Summary(), maxFeatureLevel: m.Format().Level,
-		durabilityGate: logSyncWaitQueue{replica: c.Replica, commandNeedsSync: m.MustHold}}
+	q := &Queue{
+		cfg:             c.Config,
+		loopTurn:        c.Turn,
+		replica:         c.Replica,
+		machine:         m,
+		Summary:         m.Summary(),
+		maxFeatureLevel: m.Format().Level,
+		durabilityGate:  logSyncWaitQueue{replica: c.Replica, commandNeedsSync: m.MustHold},
+	}
 	q.quickMachine, _ = m.(base.QuickMachine)
 	q.machineSummary = q.Summary
 	if d, ok := m.(base.DiskMachine); ok && d.OnDisk() {
@@ -143,15 +149,21 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask 
 	} else {
 		s = new(applyTask)
 	}
+
 	smallBytes := 0
 	for i := range entries {
 		if n := len(entries[i].Data); n < bufpool.MinBytes {
 			smallBytes += n
 		}
 	}
-	*s = applyTask{firstSlot: first, entries: append(s.entries[:0], entries...),
-		commandBuf: slices.Grow(s.commandBuf[:0], smallBytes), results: s.results[:0],
-		mayRunInline: q.Quick()}
+	*s = applyTask{
+		firstSlot:    first,
+		entries:      append(s.entries[:0], entries...),
+		commandBuf:   slices.Grow(s.commandBuf[:0], smallBytes),
+		results:      s.results[:0],
+		mayRunInline: q.Quick(),
+	}
+
 	for i := range s.entries {
 		e, at := &s.entries[i], len(s.commandBuf)
 		if len(e.Data) >= bufpool.MinBytes {
@@ -164,6 +176,7 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask 
 		s.mayRunInline = s.mayRunInline && (e.Kind != paxos.Value || q.quickMachine.IsQuick(e.Data))
 		q.MaxClientID = max(q.MaxClientID, e.Client)
 	}
+
 	q.pendingEntries += len(entries)
 	return s
 }
@@ -209,8 +222,11 @@ func (q *Queue) Quick() bool { return q.quickMachine != nil }
 // Call queues work, a function that uses the state machine. After work has run, the event loop
 // calls done. Neither is called if the node stops first. Set quick if work takes only microseconds.
 func (q *Queue) Call(work func(), quick bool, done func()) {
-	q.readyTasks = append(q.readyTasks, &applyTask{mayRunInline: quick, onDone: done,
-		run: func() error { work(); return nil }})
+	q.readyTasks = append(q.readyTasks, &applyTask{
+		mayRunInline: quick,
+		onDone:       done,
+		run:          func() error { work(); return nil },
+	})
 }
 
 // Freeze queues a call of Machine.Freeze, and later passes the resulting snapshot to frozen. If the
@@ -236,8 +252,11 @@ func (q *Queue) FreezeWith(view func(paxos.Slot) io.WriterTo, after paxos.Slot,
 	s.Record.Entries = []paxos.Entry{entry}
 	s.SetCluster(q.replica.Cluster())
 	q.readyTasks = append(q.readyTasks,
-		&applyTask{takesSnapshot: true, onDone: func() { frozen(s) },
-			run: func() error { s.Frozen = view(s.Slot()); return nil }})
+		&applyTask{
+			takesSnapshot: true,
+			onDone:        func() { frozen(s) },
+			run:           func() error { s.Frozen = view(s.Slot()); return nil },
+		})
 	return true
 }
 
@@ -346,6 +365,7 @@ func (q *Queue) runTasks() {
 			q.err = q.commitStateMachineWrites(q.runningTasks[:i])
 			return
 		}
+
 		// Consecutive tasks with entries form one batch, which ends before any other work.
 		if s.run == nil {
 			q.err = q.applyEntries(s)
@@ -361,6 +381,7 @@ func (q *Queue) runTasks() {
 		if q.err != nil {
 			return
 		}
+
 		s.finished = true
 		if s.takesSnapshot {
 			return
@@ -370,6 +391,7 @@ func (q *Queue) runTasks() {
 			break
 		}
 	}
+
 	if !q.replaying {
 		q.err = q.commitStateMachineWrites(q.runningTasks)
 	}
@@ -409,14 +431,17 @@ func (q *Queue) onTasksDone() error {
 			s.onDone()
 		}
 	}
+
 	q.requeuePostponedTasks()
 	clear(q.runningTasks)
+
 	if q.stopped.Load() && errors.Is(q.err, base.ErrStopped) {
 		return nil // the shutdown has interrupted the reading of a snapshot
 	}
 	if q.err != nil || q.stopped.Load() {
 		return q.err
 	}
+
 	q.Summary = q.machineSummary
 	for h := &q.durabilityGate; len(h.heldCommandSlots) > 0 && h.heldCommandSlots[0] <= q.Applied; {
 		h.heldCommandSlots = h.heldCommandSlots[1:]

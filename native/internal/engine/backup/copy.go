@@ -27,6 +27,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS, log *slog.Logger) erro
 		return err
 	}
 	defer lock.Close()
+
 	names, err := from.List()
 	if err != nil {
 		return err
@@ -35,6 +36,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS, log *slog.Logger) erro
 		if !replayInputFilePattern.MatchString(name) {
 			continue
 		}
+
 		reads := storage.WatchReads(from)
 		whole, err := copyFile(ctx, reads, to, name)
 		if err != nil {
@@ -43,6 +45,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS, log *slog.Logger) erro
 		if whole {
 			continue
 		}
+
 		// Reading the copy back is not enough, because a machine on disk may need older records.
 		if err := reads.ConfirmDamage(); err != nil {
 			return err
@@ -52,6 +55,7 @@ func copyDirectory(ctx context.Context, from, to disk.FS, log *slog.Logger) erro
 				"err", reads.FirstError())
 		}
 	}
+
 	return nil
 }
 

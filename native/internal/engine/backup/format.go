@@ -54,16 +54,19 @@ func encodeBackup(w io.Writer, h Header, state io.Reader) error {
 		crc = crc32.Update(crc, castagnoli, field)
 		out = littleEndian.AppendUint32(append(out, field...), crc)
 	}
+
 	buf := make([]byte, chunkBytes)
 	head := littleEndian.AppendUint64(append(buf[:0], fileMagic...), uint64(h.Slot))
 	head = append(littleEndian.AppendUint64(head, uint64(h.Taken.Unix())), h.Cluster[:]...)
 	add(append(append(head, byte(len(h.Name))), h.Name...)[:headerBytes])
+
 	for ended := false; !ended; out = out[:0] {
 		n, err := state.Read(buf)
 		ended = err == io.EOF
 		if err != nil && !ended {
 			return err
 		}
+
 		if n > 0 {
 			add(littleEndian.AppendUint32(nil, uint32(n)))
 			add(buf[:n])
@@ -75,6 +78,7 @@ func encodeBackup(w io.Writer, h Header, state io.Reader) error {
 			return err
 		}
 	}
+
 	return nil
 }
 
@@ -102,6 +106,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 		r.src = bufio.NewReader(z)
 		begins, err = r.src.Peek(len(fileMagic))
 	}
+
 	const name = len(fileMagic) - 1 // without the version
 	switch {
 	case !strings.HasPrefix(fileMagic, string(begins[:min(len(begins), name)])):
@@ -113,6 +118,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 		return nil, fmt.Errorf("%w: it has format %q, and this program reads %q: use the version "+
 			"that wrote it, or a later one", ErrInvalid, begins, fileMagic)
 	}
+
 	b, err := r.readField(headerBytes)
 	if err != nil {
 		return nil, err
@@ -120,6 +126,7 @@ func NewReader(in io.Reader) (*Reader, error) {
 	if littleEndian.Uint64(b[8:]) > maxRestorableSlot || b[40] > base.MaxNameBytes {
 		return nil, fmt.Errorf("%w: its header exceeds the limits", ErrDamaged)
 	}
+
 	r.Header = Header{
 		Slot:    paxos.Slot(littleEndian.Uint64(b[8:])),
 		Taken:   time.Unix(int64(littleEndian.Uint64(b[16:])), 0).UTC(),

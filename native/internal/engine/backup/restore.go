@@ -89,6 +89,7 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 		if err := copyDirectory(ctx, s.files, copiedSurvivorFS{t}, c.Logger); err != nil {
 			return err
 		}
+
 		// Read the copy back, because the operator may delete the survivor next.
 		again, err := ReadSurvivor(t.configForCopiedSurvivor(&c))
 		if err == nil {
@@ -101,6 +102,7 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 			return fmt.Errorf("the copy of the survivor is incomplete, so check both disks and "+
 				"repeat the restore: %w", err)
 		}
+
 		text, _ := json.Marshal(p) // it cannot fail for this type
 		if err := t.writeFile(survivorFilePrefix+storage.RestoringFile, text); err != nil {
 			return err
@@ -125,11 +127,13 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	if s, err := t.detectRestoreStage(); err != nil || s == stageEmptyDir || s == stageOccupiedDir {
 		return err
 	}
+
 	lock, err := t.FS.Lock()
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
+
 	switch s, failure := t.detectRestoreStage(); {
 	case failure != nil:
 		return failure
@@ -146,6 +150,7 @@ func Finish(c base.Config, user plain.UserMachine) error {
 	if err != nil {
 		return fmt.Errorf("data directory %s: %w", c.Dir, err)
 	}
+
 	return t.removeTemporaryFiles()
 }
 
@@ -177,6 +182,7 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 		return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf("it belongs to node %d of "+
 			"cluster %q, expected node %d of cluster %q", p.Node, p.Cluster, c.Node, c.Cluster)}
 	}
+
 	old := t.configForCopiedSurvivor(&c)
 	m.ExpectVotesAfter(p.Chosen)
 	s, err := storage.ReadSurvivor(old, m)
@@ -187,6 +193,7 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 		return fmt.Errorf("replaying the survivor (a machine on disk needs the survivor's "+
 			"files): %w", err)
 	}
+
 	if err := t.removeMatchingFiles(logFilePattern); err != nil {
 		return err
 	}

@@ -96,6 +96,7 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 	if err != nil {
 		return err
 	}
+
 	// Check before locking as well as after, because locking writes a file.
 	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
 		return err
@@ -108,6 +109,7 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 	if err := t.checkSafeToOverwrite(c.Dir); err != nil {
 		return err
 	}
+
 	if err = t.removeMatchingFiles(logFilePattern, survivorFilePattern); err == nil {
 		err = t.writeFile(storage.RestoringFile, nil)
 	}
@@ -117,6 +119,7 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 	if err == nil {
 		return nil
 	}
+
 	if failure := t.removeMatchingFiles(snapshotFilePattern, logFilePattern, survivorFilePattern,
 		regexpForFileName(storage.RestoringFile), regexpForFileName("LOCK")); failure != nil {
 		return errors.Join(err, failure, ErrFilesRemain)

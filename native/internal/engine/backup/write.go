@@ -33,11 +33,13 @@ func writeApplied(ctx context.Context, n *engine.Node, c *base.Config, w io.Writ
 			return err
 		}
 	}
+
 	genesis := n.Roster().Genesis()
 	if genesis == nil { // the first record of a new node is not durable yet
 		return base.ErrNotReady
 	}
 	h := Header{Taken: c.Env.Now(), Cluster: genesis.ID(), Name: c.Cluster}
+
 	out := writerFunc(func(b []byte) (int, error) {
 		if err := ctx.Err(); err != nil {
 			return 0, err
@@ -48,6 +50,7 @@ func writeApplied(ctx context.Context, n *engine.Node, c *base.Config, w io.Writ
 		}
 		return w.Write(b)
 	})
+
 	return n.Export(ctx, func(slot paxos.Slot, file io.Reader) error {
 		_, err := snapshot.Read(file, func(state io.Reader) (_ base.Image, err error) {
 			h.Slot, state, err = plain.Detach(slot, state)
@@ -83,6 +86,7 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		began, control := false, http.NewResponseController(w)
 		w.Header().Set("Content-Type", "application/octet-stream")
+
 		// A node that has never caught up, or whose state is wrong, has nothing worth saving.
 		worthSaving := func() bool {
 			err := n.CheckServing()
@@ -100,6 +104,7 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 			http.Error(w, err.Error(), http.StatusServiceUnavailable)
 			return
 		}
+
 		notice.ActorOf(r.Context()).Record("backup", true)
 		err = writeApplied(r.Context(), n, c, writerFunc(func(b []byte) (int, error) {
 			began = true
@@ -110,6 +115,7 @@ func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 		if err == nil {
 			return
 		}
+
 		c.Logger.Warn("a backup failed", "client", r.RemoteAddr, "err", err)
 		if began {
 			panic(http.ErrAbortHandler) // the response must not look complete

@@ -136,8 +136,11 @@ const (
 // and up to 1,024 undecided slots at a time.
 func DefaultLimits() paxos.Limits {
 	return paxos.Limits{
-		Window: 1024, EntryBytes: 1536 << 10, WindowBytes: 16 << 20,
-		BatchEntries: 256, BatchBytes: 2 << 20,
+		Window:       1024,
+		EntryBytes:   1536 << 10,
+		WindowBytes:  16 << 20,
+		BatchEntries: 256,
+		BatchBytes:   2 << 20,
 	}
 }
 
@@ -171,6 +174,7 @@ func (c *Config) Fill() error {
 	if c.Env == nil {
 		c.Env = newOSBackedEnv()
 	}
+
 	c.Epoch = c.Env.Now()
 	return c.validate()
 }
@@ -179,6 +183,7 @@ func (c *Config) validate() error {
 	if _, err := c.WitnessSecret(); err != nil && c.WitnessSecretFile != "" {
 		return err
 	}
+
 	switch {
 	case c.Dir == "":
 		return errors.New("node: a data directory is required")
@@ -206,6 +211,7 @@ func (c *Config) validate() error {
 	if err := c.validatePeers(); err != nil {
 		return err
 	}
+
 	// Package paxos validates the limits and timeouts. Give it placeholder disk IDs, so that it can
 	// do so before anything is written.
 	g := c.Genesis()
@@ -249,8 +255,13 @@ func (c *Config) Genesis() paxos.Genesis {
 // Core returns the Paxos configuration for this node's replica on the given disk.
 func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Config {
 	core := &paxos.Config{
-		Genesis: g, Node: c.Node, Disk: disk, Seed: seed, Rules: 2,
-		Election: paxos.Time(c.Election), Beat: paxos.Time(c.Beat),
+		Genesis:  g,
+		Node:     c.Node,
+		Disk:     disk,
+		Seed:     seed,
+		Rules:    2,
+		Election: paxos.Time(c.Election),
+		Beat:     paxos.Time(c.Beat),
 	}
 	if c.OlderRules {
 		core.Rules = 1

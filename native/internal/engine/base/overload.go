@@ -75,6 +75,7 @@ type refusedClient struct {
 func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if now-r.lastAt >= overloadPeriod {
 		r.recent, r.clients = 0, nil
 	}
@@ -84,6 +85,7 @@ func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int
 	if tcp, ok := from.Address.(*net.TCPAddr); ok {
 		c.host = tcp.AddrPort().Addr().Unmap()
 	}
+
 	lightest := 0
 	for i := range r.clients {
 		known := &r.clients[i]
@@ -95,6 +97,7 @@ func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int
 			lightest = i
 		}
 	}
+
 	if len(r.clients) < maxRefusedClients {
 		r.clients = append(r.clients, c)
 		return
@@ -118,6 +121,7 @@ func (r *Refusals) Report(now paxos.Time, log *slog.Logger) Overload {
 	if r.recent == 0 || now-r.lastAt >= overloadPeriod {
 		return Overload{}
 	}
+
 	heaviest := r.clients[0]
 	for _, c := range r.clients {
 		if c.bytes > heaviest.bytes {
@@ -128,6 +132,7 @@ func (r *Refusals) Report(now paxos.Time, log *slog.Logger) Overload {
 	if heaviest.address != nil {
 		o.Client = heaviest.address.String()
 	}
+
 	if r.warnedAt == 0 || now-r.warnedAt >= overloadPeriod {
 		r.warnedAt = now
 		log.Warn("this node is overloaded, and is refusing the requests of its heaviest clients",
@@ -136,5 +141,6 @@ func (r *Refusals) Report(now paxos.Time, log *slog.Logger) Overload {
 			r.clients[i].bytes /= 4 // so that another client can take the first place
 		}
 	}
+
 	return o
 }

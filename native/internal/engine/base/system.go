@@ -71,12 +71,14 @@ func (*osBackedEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
 		<-ready
 		return nil
 	}
+
 	var late <-chan time.Time
 	if limit != 0 {
 		timer := time.NewTimer(limit)
 		defer timer.Stop()
 		late = timer.C
 	}
+
 	select {
 	case <-ready:
 		return nil
@@ -87,6 +89,7 @@ func (*osBackedEnv) Wait(ctx context.Context, ready, stopped <-chan struct{},
 	case <-late:
 		err = ErrTimeout
 	}
+
 	// A select picks at random among ready cases. Prefer the answer to an error.
 	if Closed(ready) {
 		return nil

@@ -38,6 +38,7 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	if err := d.listFiles(); err != nil {
 		return nil, err
 	}
+
 	files, err := disk.ReadOnly(dir)
 	if errors.Is(err, fs.ErrNotExist) && slices.ContainsFunc(d.Files, isLogOrSnapshot) {
 		d.Damage = append(d.Damage, Fault{File: "DISK",
@@ -47,10 +48,16 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	if err != nil {
 		return nil, err
 	}
+
 	reads := storage.WatchReads(files)
-	x := &dataDirCheck{Directory: d, machineKind: k, reads: reads,
+	x := &dataDirCheck{
+		Directory:      d,
+		machineKind:    k,
+		reads:          reads,
 		files:          &readProgressFS{FS: reads, onProgress: progress},
-		snapshotHashes: map[paxos.Slot]uint64{}}
+		snapshotHashes: map[paxos.Slot]uint64{},
+	}
+
 	lock, err := files.Lock()
 	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
 		d.InUse, d.Process = true, running.PID
@@ -63,6 +70,7 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 	if err != nil {
 		return nil, err
 	}
+
 	err = x.run(verify)
 	if err == nil && len(d.Damage) > 0 {
 		err = reads.ConfirmDamage()
@@ -96,6 +104,7 @@ func (dc *dataDirCheck) run(verify bool) error {
 			dc.files.totalBytes += f.Size
 		}
 	}
+
 	if err := dc.noteDamage(dc.identifyNodeAndFiles()); err != nil {
 		return err
 	}
@@ -106,6 +115,7 @@ func (dc *dataDirCheck) run(verify bool) error {
 	if !dc.logOpened {
 		return nil
 	}
+
 	newest := paxos.Slot(0)
 	for slot := range dc.snapshotHashes {
 		newest = max(newest, slot)
@@ -121,6 +131,7 @@ func (dc *dataDirCheck) run(verify bool) error {
 		}
 		// Try again from the next snapshot. The log may lack slots that came in a peer's snapshot.
 	}
+
 	return dc.noteDamage(dc.replayLog(paxos.Forever))
 }
 
@@ -155,8 +166,12 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 			f.Slot = paxos.Slot(n)
 		}
 	}
-	log, err := disk.Open(dc.Path, disk.Options{FS: dc.files, KeepSummary: true,
-		Header: func(b []byte) []byte { return b }})
+
+	log, err := disk.Open(dc.Path, disk.Options{
+		FS:          dc.files,
+		KeepSummary: true,
+		Header:      func(b []byte) []byte { return b },
+	})
 	if err != nil {
 		if id, head := disk.HeaderIn(dc.files); head != nil {
 			h, wrong := storage.ParseHeader(head, dc.machineKind.Codec.Format().Magic)
@@ -170,6 +185,7 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 		return err
 	}
 	defer log.Close()
+
 	dc.Disk = log.ID().String()
 	h, err := storage.HeaderOf(log, dc.machineKind.Codec.Format().Magic)
 	if err != nil {
@@ -187,6 +203,7 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
 		}
 	}
+
 	dc.logOpened = true
 	return nil
 }
@@ -208,14 +225,19 @@ func (f *File) setLogEnd(record uint64, slot paxos.Slot) {
 
 // loadSnapshots reads every snapshot to its end.
 func (dc *dataDirCheck) loadSnapshots() error {
-	c := base.Config{Dir: dc.Path, Codec: dc.machineKind.Codec,
-		Logger: slog.New(slog.DiscardHandler)}
+	c := base.Config{
+		Dir:    dc.Path,
+		Codec:  dc.machineKind.Codec,
+		Logger: slog.New(slog.DiscardHandler),
+	}
 	files := snapshot.NewFiles(&c, disk.SnapshotsIn(dc.files))
+
 	for i := range dc.Files {
 		f := &dc.Files[i]
 		if f.Slot == 0 {
 			continue
 		}
+
 		var hash uint64
 		s, err := files.Load(f.Slot)
 		if err == nil {
@@ -228,6 +250,7 @@ func (dc *dataDirCheck) loadSnapshots() error {
 			dc.snapshotHashes[f.Slot] = hash
 		}
 	}
+
 	return nil
 }
 
@@ -257,13 +280,18 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 		return err
 	}
 	defer d.Log.Close()
+
 	d.OnHash = func(s paxos.Slot, hash uint64) {
 		if held, known := dc.snapshotHashes[s]; known && held != hash && !d.IsForeign(s) {
 			dc.Differs = true
-			dc.addFault(Fault{File: disk.SnapshotName(uint64(s)), What: fmt.Sprintf(
-				"its state has the hash %016x, but replaying the log gives %016x", held, hash)})
+			dc.addFault(Fault{
+				File: disk.SnapshotName(uint64(s)),
+				What: fmt.Sprintf(
+					"its state has the hash %016x, but replaying the log gives %016x", held, hash),
+			})
 		}
 	}
+
 	if err = d.Replay(most); err == nil {
 		err = d.LostVotes
 	}
@@ -274,6 +302,7 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 	}
 	// a skipped segment is always damage, so noteDamage returns nil
 	_ = dc.noteDamage(d.Log.Skipped())
+
 	log := d.Log.Status()
 	if log.LostEnd != nil && dc.reads.FirstError() != nil {
 		dc.logEnd = EndUnreadable
@@ -285,12 +314,14 @@ func (dc *dataDirCheck) replayLog(most paxos.Slot) error {
 	if cut := log.Cut; cut.File != "" && log.LostEnd == nil {
 		dc.Cut = &Fault{cut.File, cut.Offset, "the last write is incomplete"}
 	}
+
 	// This replay may have skipped an intact snapshot, which a starting node would use.
 	dc.Starts = err == nil && (len(dc.snapshotHashes) > 0 || !d.SkippedInitialState())
 	if err == nil {
 		dc.fileNamed(d.Log.Segments()[log.Files-1].Name).setLogEnd(log.Durable,
 			d.Journal.MaxSlot())
 	}
+
 	if d.Replica.IsOpen() {
 		dc.State = stateAfterReplay(d)
 		dc.State.Level = m.Summary().Level
@@ -304,8 +335,10 @@ func stateAfterReplay(d *storage.Stopped) *State {
 	r, id := d.Replica, d.Replica.Cluster()
 	_, err := d.Log.ReadFile(storage.IncompleteFile)
 	s := &State{
-		ClusterID: hex.EncodeToString(id[:]), Partial: !disk.Missing(err),
-		Promised: status.BallotText(r.Promised()), Chosen: r.Prefix(),
+		ClusterID: hex.EncodeToString(id[:]),
+		Partial:   !disk.Missing(err),
+		Promised:  status.BallotText(r.Promised()),
+		Chosen:    r.Prefix(),
 	}
 	members := r.Members()
 	for v := members.Voters().Next(0); v != paxos.NoNode; v = members.Voters().Next(v + 1) {

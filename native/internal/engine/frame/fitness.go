@@ -26,7 +26,11 @@ func (f *Frame) decodeLeaderFitness(b []byte) error {
 	if b[1] > 1 || b[2] >= paxos.MaxNodes {
 		return errUnknownKind
 	}
-	f.Fitness = Fitness{Priority: b[0], Willing: b[1] == 1, Appointee: paxos.NodeID(b[2]),
-		Reaches: paxos.NodeSet(le.Uint16(b[3:]))}
+	f.Fitness = Fitness{
+		Priority:  b[0],
+		Willing:   b[1] == 1,
+		Appointee: paxos.NodeID(b[2]),
+		Reaches:   paxos.NodeSet(le.Uint16(b[3:])),
+	}
 	return nil
 }

@@ -362,6 +362,7 @@ func Decode(b []byte) (f Frame, err error) {
 	default:
 		return f, errWrongLength
 	}
+
 	return f, nil
 }
 
@@ -371,6 +372,7 @@ func (f *Frame) decodeEndpoints(b []byte) error {
 	if len(b) == 0 || b[0] == 0 || b[0] > maxEndpoints {
 		return errWrongLength
 	}
+
 	count := int(b[0])
 	b = b[1:]
 	for i := range count {
@@ -385,6 +387,7 @@ func (f *Frame) decodeEndpoints(b []byte) error {
 		if n > MaxTextBytes || !utf8.ValidString(text) {
 			return errInvalidText
 		}
+
 		b = b[2+n:]
 		if i == 0 {
 			f.HTTPAddress = text
@@ -392,6 +395,7 @@ func (f *Frame) decodeEndpoints(b []byte) error {
 			f.ClientURLs = append(f.ClientURLs, text)
 		}
 	}
+
 	if len(b) > 0 {
 		return errInvalidText
 	}

@@ -37,8 +37,16 @@ func AppendHealth(dst []byte, t Tag, f Flags, h *HealthReport) []byte {
 // DecodeHealth decodes the Body of a frame of kind Health, which Decode has validated.
 func DecodeHealth(b []byte) HealthReport {
 	set := func(at int) paxos.NodeSet { return paxos.NodeSet(le.Uint16(b[at:])) }
-	h := HealthReport{UnixMilli: int64(le.Uint64(b)), Links: health.Links{Heard: set(8),
-		Silent: set(10), Connected: set(12), Unreached: set(14), Fresh: b[16] == 1}}
+	h := HealthReport{
+		UnixMilli: int64(le.Uint64(b)),
+		Links: health.Links{
+			Heard:     set(8),
+			Silent:    set(10),
+			Connected: set(12),
+			Unreached: set(14),
+			Fresh:     b[16] == 1,
+		},
+	}
 	if names := b[17:]; len(names) > 0 {
 		h.Conditions = strings.Split(string(names), " ")
 	}

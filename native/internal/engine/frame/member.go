@@ -75,9 +75,12 @@ func (f *Frame) decodeMemberChange(b []byte) error {
 	}
 	f.ID, b = decodeRequestID(b[headerSize:]), b[headerSize+16:]
 	f.Change = member.Change{
-		Op: member.Op(b[0]), Node: paxos.NodeID(b[1]), Base: paxos.Era(le.Uint32(b[2:])),
-		Prepare: int(b[6]), Accept: int(b[7]),
-		Wait: time.Duration(le.Uint32(b[8:])) * time.Millisecond,
+		Op:      member.Op(b[0]),
+		Node:    paxos.NodeID(b[1]),
+		Base:    paxos.Era(le.Uint32(b[2:])),
+		Prepare: int(b[6]),
+		Accept:  int(b[7]),
+		Wait:    time.Duration(le.Uint32(b[8:])) * time.Millisecond,
 	}
 	if !f.Change.Valid() {
 		return errInvalidMembership

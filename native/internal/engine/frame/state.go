@@ -31,8 +31,11 @@ func AppendStateReport(dst []byte, t Tag, h *StateReport) []byte {
 
 func decodeStateReport(b []byte) StateReport {
 	return StateReport{
-		Process: le.Uint64(b), Record: le.Uint64(b[8:]),
-		Slot: paxos.Slot(le.Uint64(b[16:])), Hash: le.Uint64(b[24:]),
-		Same: paxos.NodeSet(le.Uint16(b[32:])), Other: paxos.NodeSet(le.Uint16(b[34:])),
+		Process: le.Uint64(b),
+		Record:  le.Uint64(b[8:]),
+		Slot:    paxos.Slot(le.Uint64(b[16:])),
+		Hash:    le.Uint64(b[24:]),
+		Same:    paxos.NodeSet(le.Uint16(b[32:])),
+		Other:   paxos.NodeSet(le.Uint16(b[34:])),
 	}
 }

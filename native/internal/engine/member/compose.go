@@ -30,6 +30,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 			voters = append(voters, old.Member(v))
 		}
 	}
+
 	votes := old.Life(change.Node) != 0
 	if change.Op == Remove {
 		switch {
@@ -51,6 +52,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 		}
 		voters = append(voters, c.Replica.Voter(change.Node, disk))
 	}
+
 	m, err = buildMembers(&old, change, voters)
 	if m.Witnesses() != 0 && (m.Prepare() != 2 || m.Accept() != 2) {
 		err = errors.New("a witness requires exactly two other voters and quorums of 2/2: " +

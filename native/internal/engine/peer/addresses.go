@@ -60,8 +60,11 @@ type savedLogEnd struct {
 }
 
 func newSavedLogEnd(end *durableLogEnd) *savedLogEnd {
-	k := &savedLogEnd{Disk: hex.EncodeToString(end.diskID[:]), Writer: end.writerProcess,
-		Record: end.lsn}
+	k := &savedLogEnd{
+		Disk:   hex.EncodeToString(end.diskID[:]),
+		Writer: end.writerProcess,
+		Record: end.lsn,
+	}
 	k.Sum = storage.Checksum(k)
 	return k
 }
@@ -74,8 +77,11 @@ func (e savedLogEnd) parse() (end durableLogEnd) {
 	if err != nil || len(disk) != len(end.diskID) || sum != storage.Checksum(e) {
 		return durableLogEnd{}
 	}
-	return durableLogEnd{diskID: paxos.DiskID(disk), writerProcess: e.Writer,
-		lsn: e.Record}
+	return durableLogEnd{
+		diskID:        paxos.DiskID(disk),
+		writerProcess: e.Writer,
+		lsn:           e.Record,
+	}
 }
 
 func parseAddressFile(b []byte) (a addressFileContent, err error) {
@@ -203,8 +209,15 @@ type AddressBook struct {
 
 // NewAddressBook returns the address book of a data directory.
 func NewAddressBook(c base.Context, p *Peers, r *Roster, s *storage.Storage) *AddressBook {
-	return &AddressBook{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, dataDir: s.Log,
-		sideFiles: s.SideFiles, peers: p, roster: r}
+	return &AddressBook{
+		cfg:       c.Config,
+		loopTurn:  c.Turn,
+		replica:   c.Replica,
+		dataDir:   s.Log,
+		sideFiles: s.SideFiles,
+		peers:     p,
+		roster:    r,
+	}
 }
 
 // UpdateRoster passes the addresses that the peers have announced to the roster.
@@ -216,6 +229,7 @@ func (ab *AddressBook) Load() {
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
+
 	var a addressFileContent
 	if err == nil {
 		a, err = parseAddressFile(b)
@@ -230,6 +244,7 @@ func (ab *AddressBook) Load() {
 			"err", err)
 		return
 	}
+
 	ab.predecessor = a.Succeeds
 	for i := range a.Nodes {
 		n := &a.Nodes[i]
@@ -279,8 +294,14 @@ func (ab *AddressBook) Save(members []Member) {
 	if now := ab.loopTurn.Now; now >= ab.refreshLogEndsAt {
 		ab.peerLogEnds, ab.refreshLogEndsAt = ab.roster.logEndsByPeer(), now+peerLogEndSaveInterval
 	}
-	a := addressFileContent{Version: addressFileVersion, Disk: ab.dataDir.ID().String(),
-		Join: !founded && (ab.cfg.Join || ab.cfg.MissingData != ""), Succeeds: ab.predecessor}
+
+	a := addressFileContent{
+		Version:  addressFileVersion,
+		Disk:     ab.dataDir.ID().String(),
+		Join:     !founded && (ab.cfg.Join || ab.cfg.MissingData != ""),
+		Succeeds: ab.predecessor,
+	}
+
 	for i := range members {
 		m := &members[i]
 		isOtherLearner := m.Life == 0 && m.Node != ab.cfg.Node && founded
@@ -288,6 +309,7 @@ func (ab *AddressBook) Save(members []Member) {
 			slices.ContainsFunc(a.Nodes, func(n nodeAddresses) bool { return n.Node == m.Node }) {
 			continue
 		}
+
 		n := nodeAddresses{Node: m.Node, Name: m.Name, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
 		if Dialable(m.PeerAddress) {
 			n.Peer, n.Configured = m.PeerAddress, ab.cfg.Peers[m.Node]

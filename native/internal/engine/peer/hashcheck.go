@@ -63,8 +63,13 @@ type HashChecker struct {
 // NewHashChecker returns a HashChecker. The argument process is the random number that identifies
 // this process.
 func NewHashChecker(c base.Context, p *Peers, s *storage.Storage, process uint64) *HashChecker {
-	k := &HashChecker{cfg: c.Config, replica: c.Replica, peers: p, processID: process,
-		Results: *NewResults(c.Config.Node, c.Config.Logger)}
+	k := &HashChecker{
+		cfg:       c.Config,
+		replica:   c.Replica,
+		peers:     p,
+		processID: process,
+		Results:   *NewResults(c.Config.Node, c.Config.Logger),
+	}
 	k.verdict.load(s)
 	k.Replay.load(c.Config, s)
 	return k
@@ -100,13 +105,20 @@ func (hc *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 	if !hc.replica.IsOpen() {
 		return
 	}
-	h := frame.StateReport{Process: hc.processID, Record: uint64(recorded), Slot: hc.lastSlot,
-		Hash: hc.hashes[hc.lastSlot%stateHashHistoryLen],
-		Same: hc.matchingPeers, Other: hc.differingPeers}
+
+	h := frame.StateReport{
+		Process: hc.processID,
+		Record:  uint64(recorded),
+		Slot:    hc.lastSlot,
+		Hash:    hc.hashes[hc.lastSlot%stateHashHistoryLen],
+		Same:    hc.matchingPeers,
+		Other:   hc.differingPeers,
+	}
 	hc.inheritSuspicion()
 	if hc.Replay.Suspect() { // a faulty deploy to most nodes must not outvote the others
 		h = frame.StateReport{Process: h.Process, Record: h.Record, Hash: frame.SuspectHash}
 	}
+
 	era := hc.replica.Era()
 	hc.voters = era.Members.Voters() &^ era.Members.Witnesses() // witnesses have no state
 	there := paxos.NodeSet(0)
@@ -177,6 +189,7 @@ func (hc *HashChecker) compareWithPeer(id paxos.NodeID) {
 	if slot < hc.firstSlot || hc.lastSlot-slot >= stateHashHistoryLen {
 		return
 	}
+
 	hc.comparedAt[id] = slot
 	switch {
 	case hc.hashes[slot%stateHashHistoryLen] == hash:
@@ -190,6 +203,7 @@ func (hc *HashChecker) compareWithPeer(id paxos.NodeID) {
 		hc.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
 			"correctly", "other", id, "slot", slot)
 	}
+
 	hc.forgetEarlyMatches()
 }
 
@@ -340,6 +354,7 @@ func (hc *HashChecker) checkDivergence() {
 func (hc *HashChecker) Conditions() health.Set {
 	set, wrong, self := hc.Results.Conditions(), hc.outvoted(), hc.cfg.Node
 	set.Add(hc.Replay.condition())
+
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {
 		name := health.PeerDiverged
 		if id == self {
@@ -348,6 +363,7 @@ func (hc *HashChecker) Conditions() health.Set {
 		set.Add(name.Saying("its state differs from that of nodes %s, which agree, so it serves "+
 			"no clients", base.NodesText(hc.agreeingMajority())).About(id))
 	}
+
 	const differed = "its state has differed from the majority's, so it serves no clients"
 	switch disputed := hc.peersWithoutMajority(); {
 	case hc.Diverged() && hc.voters == paxos.NodeSet(0).With(self):
@@ -368,6 +384,7 @@ func (hc *HashChecker) Conditions() health.Set {
 		set.Add(health.StatesDiffer.Saying("the states of nodes %s differ, and no majority shows "+
 			"which is right, so they send this node no snapshot", base.NodesText(disputed)))
 	}
+
 	return set
 }
 

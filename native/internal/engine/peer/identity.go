@@ -69,8 +69,11 @@ func verifyIdentity(c *base.Config, h *wire.Hello, known *knownAddresses) error 
 		return errors.New("it connected without a certificate")
 	}
 	var hosts []string
-	for _, address := range append([]string{c.Peers[paxos.NodeID(h.Node)], known.selfAnnounced,
-		known.relayedByPeer}, known.fromOperator...) {
+	for _, address := range append([]string{
+		c.Peers[paxos.NodeID(h.Node)],
+		known.selfAnnounced,
+		known.relayedByPeer,
+	}, known.fromOperator...) {
 		if host, _, _ := net.SplitHostPort(address); host != "" && !slices.Contains(hosts, host) {
 			hosts = append(hosts, host)
 		}

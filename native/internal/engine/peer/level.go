@@ -71,6 +71,7 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 			missing = missing.With(id)
 		}
 	}
+
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if missing.Has(id) {
 			return fmt.Errorf("%w: node %d is not connected, so its version is unknown",

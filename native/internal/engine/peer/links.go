@@ -39,8 +39,10 @@ func (p *Peers) MeasureLinks() {
 		if w := p.witness; w.link != nil && int(w.node) == i {
 			b = w.link.Backlog()
 		}
-		now := linkTraffic{bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
-			queuedBytes: b.Bytes / sendQueueRoundingBytes * sendQueueRoundingBytes}
+		now := linkTraffic{
+			bytesPerSecond: quantizeLinkRate(uint64(b.PerSecond)),
+			queuedBytes:    b.Bytes / sendQueueRoundingBytes * sendQueueRoundingBytes,
+		}
 		known := &p.linkLoads[i]
 		known.forwardedBytes = 0 // the measured backlog includes the forwarded bytes
 		if now != *known {

@@ -28,8 +28,11 @@ type durableLogEnd struct {
 func logEndFromHello(h *wire.Hello, record uint64) (end durableLogEnd) {
 	for _, w := range h.Writers {
 		if w.Incarnation != 0 && w.After < record {
-			end = durableLogEnd{diskID: paxos.DiskID(h.Disk), writerProcess: w.Incarnation,
-				lsn: record}
+			end = durableLogEnd{
+				diskID:        paxos.DiskID(h.Disk),
+				writerProcess: w.Incarnation,
+				lsn:           record,
+			}
 		}
 	}
 	return end

@@ -103,12 +103,19 @@ func (p *Peers) DiskOf(id paxos.NodeID) paxos.DiskID {
 
 func (p *Peers) describeMember(id paxos.NodeID, era *paxos.Governed, all []wire.PeerStatus) Member {
 	a := &p.endpoints[id]
-	m := Member{Node: id, Name: p.nodeNames[id], Disk: disk.ID(p.DiskOf(id)),
+	m := Member{
+		Node:        id,
+		Name:        p.nodeNames[id],
+		Disk:        disk.ID(p.DiskOf(id)),
 		PeerAddress: p.cfg.Peers[id],
-		HTTPAddress: a.httpAddress, ClientURLs: a.clientURLs, Up: id == p.cfg.Node}
+		HTTPAddress: a.httpAddress,
+		ClientURLs:  a.clientURLs,
+		Up:          id == p.cfg.Node,
+	}
 	if life := era.Members.Life(id); life != 0 {
 		m.Life, m.Disk = life, disk.ID(era.Members.Disk(id))
 	}
+
 	for i := range all {
 		if all[i].Up && paxos.NodeID(all[i].Node) == id {
 			m.Up, m.RoundTrip = true, all[i].RTT
@@ -120,12 +127,14 @@ func (p *Peers) describeMember(id paxos.NodeID, era *paxos.Governed, all []wire.
 			m.Behind = int64(p.replica.Prefix() - min(peer.Prefix, p.replica.Prefix()))
 		}
 	}
+
 	if address := p.peerInfo.Nodes[id].Address; address != "" {
 		m.PeerAddress = address
 	}
 	if w := p.witness; id == w.node && id != 0 {
 		w.fillMemberInfo(&m)
 	}
+
 	return m
 }
 

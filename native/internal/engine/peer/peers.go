@@ -64,21 +64,34 @@ type Peers struct {
 // NewPeers returns the peers of the node with this disk.
 func NewPeers(c base.Context, disk paxos.DiskID) *Peers {
 	cfg := c.Config
-	p := &Peers{cfg: cfg, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
-		ownDiskID: disk, peerInfo: member.NewPeers(), flushAt: paxos.Never,
-		witness: new(witnessConn)}
+	p := &Peers{
+		cfg:       cfg,
+		loopTurn:  c.Turn,
+		replica:   c.Replica,
+		counters:  c.Counters,
+		ownDiskID: disk,
+		peerInfo:  member.NewPeers(),
+		flushAt:   paxos.Never,
+		witness:   new(witnessConn),
+	}
+
 	for id := range cfg.Peers {
 		p.dialed = p.dialed.With(id)
 	}
 	p.endpoints[cfg.Node] = clientEndpoints{cfg.HTTPAddress, cfg.ClientURLs}
 	p.nodeNames[cfg.Node] = cfg.Name
-	p.reconnectJob = base.Job{Kind: base.ExternalJob, Work: func() { p.network.Refresh() },
+
+	p.reconnectJob = base.Job{
+		Kind: base.ExternalJob,
+		Work: func() { p.network.Refresh() },
 		Done: func() error {
 			if p.reconnectDue {
 				p.Reconnect()
 			}
 			return nil
-		}}
+		},
+	}
+
 	return p
 }
 
@@ -261,6 +274,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		era := p.replica.Era()
 		voters = era.Members.Voters() &^ era.Members.Witnesses()
 	}
+
 	f := frame.BeginAddresses(p.buf[:0], p.clusterTag)
 	p.longestRoundTrip = 0
 	for i := range all {
@@ -280,6 +294,7 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 			p.dialed = p.dialed.Without(id)
 		}
 	}
+
 	p.sendAll(all, wire.Bulk, f)
 }
 

@@ -180,6 +180,7 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 	if s == nil || !r.finished {
 		return
 	}
+
 	// The earlier results were the wrong ones, and this code corrects them. A suspect node
 	// sends no hash, so the nodes of a faulty deploy cannot vouch for each other.
 	if r.Suspect() && hc.matchingPeers != 0 && hc.isMajority(hc.agreeingPeers().With(hc.cfg.Node)) {
@@ -187,6 +188,7 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 		r.refuses.Store(false)
 		hc.cfg.Logger.Warn("this node's new results match the majority's, so it keeps them")
 	}
+
 	newest := s.Files.Inventory().Newest
 	slot = min(slot, hc.lastSlot)
 	switch hash := hc.hashes[slot%stateHashHistoryLen]; {

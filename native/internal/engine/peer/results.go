@@ -144,18 +144,21 @@ func (r *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 	for id := up.Next(0); id != paxos.NoNode && r.InitialDigest != 0; id = up.Next(id + 1) {
 		send(id, le.AppendUint32([]byte{initialStateNoteFormat}, r.InitialDigest))
 	}
+
 	for id := up.Next(0); id != paxos.NoNode && r.digests != nil; id = up.Next(id + 1) {
 		c := &r.peerComparisons[id]
 		// A known difference ends the comparison, and is itself repeated in every note.
 		if c.firstUnsentSlot == r.nextDigestSlot && c.firstMismatchSlot() == 0 {
 			c.repeatIfDue()
 		}
+
 		lo := min(max(c.firstUnsentSlot, r.firstDigestSlot), r.nextDigestSlot)
 		// A peer that was away catches up gradually.
 		c.firstUnsentSlot = min(r.nextDigestSlot, lo+2*digestsPerMessage)
 		if lo == c.firstUnsentSlot && c.ownMismatchSlot == 0 {
 			continue
 		}
+
 		note := append(make([]byte, 0, digestHeaderBytes+4*(c.firstUnsentSlot-lo)),
 			digestMessageVersion)
 		note = le.AppendUint64(le.AppendUint64(note, uint64(c.ownMismatchSlot)), uint64(lo))
@@ -176,9 +179,11 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 		c.initialStatesDiffer = true
 		r.logger.Warn(r.initialStateWarning(from).String())
 	}
+
 	if len(note) < digestHeaderBytes || note[0] != digestMessageVersion {
 		return
 	}
+
 	known := c.firstMismatchSlot()
 	c.peerMismatchSlot = paxos.Slot(le.Uint64(note[1:]))
 	s := paxos.Slot(le.Uint64(note[9:]))
@@ -194,6 +199,7 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 			c.ownMismatchSlot = s
 		}
 	}
+
 	if c.firstMismatchSlot() != known && c.firstMismatchSlot() != 0 {
 		r.logger.Warn(r.resultMismatchWarning(from).String())
 	}

@@ -27,8 +27,10 @@ func (r *Roster) NoteRival(h wire.Hello) bool {
 	if id == 0 || id >= paxos.MaxNodes || verifyIdentity(r.cfg, &h, &r.addresses[id]) != nil {
 		return false
 	}
-	r.rivalClusters[id] = rivalContact{cluster: hex.EncodeToString(h.ClusterID[:8]),
-		yields: h.Yields}
+	r.rivalClusters[id] = rivalContact{
+		cluster: hex.EncodeToString(h.ClusterID[:8]),
+		yields:  h.Yields,
+	}
 	return !r.hasNewRivals.Swap(true)
 }
 
@@ -76,8 +78,14 @@ type rivalContact struct {
 
 // NewRivals returns the Rivals of a node that is not on probation.
 func NewRivals(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Rivals {
-	return &Rivals{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, peers: p, roster: r,
-		storage: s}
+	return &Rivals{
+		cfg:      c.Config,
+		loopTurn: c.Turn,
+		replica:  c.Replica,
+		peers:    p,
+		roster:   r,
+		storage:  s,
+	}
 }
 
 // Load resumes any probation and any stop, when the replica starts.
@@ -213,6 +221,7 @@ func (rs *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
 		}
 		set.Add(stop)
 	}
+
 	for id, contact := range rs.met {
 		if contact.cluster == "" {
 			continue
@@ -226,6 +235,7 @@ func (rs *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
 		}
 		set.Add(c)
 	}
+
 	return set
 }
 

@@ -45,11 +45,22 @@ type Roster struct {
 // NewRoster returns the roster for a process. The incarnation is a random number that identifies
 // the process.
 func NewRoster(c *base.Config, disk disk.ID, incarnation uint64) *Roster {
-	r := &Roster{cfg: c, initialNodes: c.Peers, ownHello: wire.Hello{
-		Cluster: c.Cluster, Node: uint8(c.Node), Disk: disk, Address: c.Peers[c.Node],
-		Alpha: uint32(c.Limits.Window), Limits: c.Digest(), Incarnation: incarnation,
-		Level: c.Codec.Format().Level, Messages: frame.Revision,
-	}, lowestAdmittedLevel: math.MaxUint16}
+	r := &Roster{
+		cfg:          c,
+		initialNodes: c.Peers,
+		ownHello: wire.Hello{
+			Cluster:     c.Cluster,
+			Node:        uint8(c.Node),
+			Disk:        disk,
+			Address:     c.Peers[c.Node],
+			Alpha:       uint32(c.Limits.Window),
+			Limits:      c.Digest(),
+			Incarnation: incarnation,
+			Level:       c.Codec.Format().Level,
+			Messages:    frame.Revision,
+		},
+		lowestAdmittedLevel: math.MaxUint16,
+	}
 	if m, ok := c.Codec.(base.InitialLeveler); ok && m.InitialLevel() < r.ownHello.Level {
 		r.ownHello.InitialLevelBelow = m.InitialLevel() + 1
 	}
@@ -91,11 +102,13 @@ func (r *Roster) Genesis() *paxos.Genesis { return r.genesis.Load() }
 func (r *Roster) CheckPeer(h wire.Hello) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	id := paxos.NodeID(h.Node)
 	if id == 0 || id >= paxos.MaxNodes {
 		return fmt.Errorf("node %d: node numbers must be from 1 to %d", h.Node, paxos.MaxNodes-1)
 	}
 	r.noteClaim(&h)
+
 	if m, ok := r.cfg.Codec.(base.LevelExplainer); ok && h.Level < r.featureLevel {
 		return fmt.Errorf("node %d is too old: %w", h.Node,
 			m.TooOld(r.featureLevel, h.Level, "the group"))
@@ -104,6 +117,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+
 			"but the cluster uses level %d", h.Node, h.Level, r.featureLevel)
 	}
+
 	if err := verifyIdentity(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
 	}
@@ -119,6 +133,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 		return fmt.Errorf("node %d is not in the peer list of node %d, and the cluster is not "+
 			"bootstrapped yet", h.Node, r.ownHello.Node)
 	}
+
 	// Two disks with the same incarnation number would act as one voter, and each could break
 	// promises that only the other remembers (B-11).
 	m := r.members.Member(id)
@@ -127,6 +142,7 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 		return fmt.Errorf("disk %s of node %d claims incarnation %d, which belongs to disk %s",
 			shortDiskID(h.Disk), h.Node, h.Life, shortDiskID(m.Disk))
 	}
+
 	r.lowestAdmittedLevel = min(r.lowestAdmittedLevel, h.Level)
 	return nil
 }

@@ -35,8 +35,13 @@ type witnessConn struct {
 // WitnessConfig returns the settings for connecting to the witness at url.
 func WitnessConfig(c *base.Config, url string, g *paxos.Genesis) wire.WitnessConfig {
 	head := g.AppendTo(binary.LittleEndian.AppendUint64(nil, uint64(c.Election)))
-	return wire.WitnessConfig{URL: url, Secret: c.WitnessSecret, Head: head,
-		TLS: witnessTLS(c.PeerTLS, url), Timeout: c.LinkTimeout()}
+	return wire.WitnessConfig{
+		URL:     url,
+		Secret:  c.WitnessSecret,
+		Head:    head,
+		TLS:     witnessTLS(c.PeerTLS, url),
+		Timeout: c.LinkTimeout(),
+	}
 }
 
 // witnessTLS returns a TLS configuration that accepts a certificate for the witness's host if it is
@@ -46,7 +51,9 @@ func witnessTLS(peers *tls.Config, address string) *tls.Config {
 	if err != nil || peers == nil || peers.VerifyConnection == nil {
 		return nil
 	}
-	return &tls.Config{MinVersion: peers.MinVersion, InsecureSkipVerify: true, // verified below
+	return &tls.Config{
+		MinVersion:         peers.MinVersion,
+		InsecureSkipVerify: true, // verified below
 		VerifyConnection: func(c tls.ConnectionState) error {
 			leaf, between := c.PeerCertificates[0], x509.NewCertPool()
 			if err := leaf.VerifyHostname(target.Hostname()); err != nil {
@@ -59,7 +66,8 @@ func witnessTLS(peers *tls.Config, address string) *tls.Config {
 				return nil
 			}
 			return peers.VerifyConnection(c)
-		}}
+		},
+	}
 }
 
 // WitnessVoter returns the configuration entry of node id if it is a witness in the current or the
@@ -97,6 +105,7 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	if p.duplicateDiskReason != "" {
 		id, url = 0, "" // a copied data directory must not form a quorum with the witness
 	}
+
 	w := p.witness
 	if id != w.node || url != w.url {
 		p.CloseWitness()
@@ -106,16 +115,19 @@ func (p *Peers) UpdateWitness(memo string, g *paxos.Genesis, receive Receiver) {
 	if id == 0 {
 		return
 	}
+
 	voter := p.WitnessVoter(id)
 	w.configEntry.Store(&voter)
 	if w.link == nil {
 		p.dialWitness(w, g, receive)
 	}
+
 	disk, err := w.link.Status()
 	w.diskID = disk
 	if w.diskID.IsWitness() {
 		p.peerInfo.OnHello(id, disk, p.loopTurn.Now)
 	}
+
 	was := w.condition.Name
 	w.condition = p.diagnoseWitness(w, err)
 	if w.condition.Name != "" && was == "" {
@@ -166,11 +178,13 @@ func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) 
 	cfg, tag := WitnessConfig(p.cfg, w.url, g), p.clusterTag
 	arena := make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
 	received := p.loopTurn.Random.Uint32() // keeps message numbers in traces distinct
+
 	cfg.Receive = func(disk [16]byte, b []byte) {
 		voter := w.configEntry.Load()
 		if voter.Life == 0 || voter.Disk != disk {
 			return // a wiped witness has forgotten its promises, so ignore its votes (B-11)
 		}
+
 		for len(b) > 0 {
 			var m paxos.Message
 			n, err := paxos.DecodeMessage(b, &m, arena)
@@ -181,11 +195,13 @@ func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) 
 			if m.Kind == paxos.Beat {
 				w.firstKeptSlot.Store(uint64(m.Span.Lo))
 			}
+
 			received++
 			number := frame.MessageNumber(w.node, received)
 			receive(w.node, m.Life, frame.AppendMessage(nil, tag, number, &m))
 		}
 	}
+
 	w.link = p.cfg.Env.NewWitness(cfg)
 	w.stop = w.link.Connect()
 }
@@ -219,9 +235,13 @@ func (w *witnessConn) fillMemberInfo(m *Member) {
 
 // Compose calls member.Cluster.Compose with this node's view of the cluster.
 func (p *Peers) Compose(now paxos.Time, c *member.Change) (paxos.Members, string, error) {
-	cluster := member.Cluster{Replica: p.replica, Peers: p.peerInfo,
+	cluster := member.Cluster{
+		Replica:   p.replica,
+		Peers:     p.peerInfo,
 		Connected: p.connectedWithKnownDisk() &^ p.excludedPeers,
-		Election:  paxos.Time(p.cfg.Election), Window: paxos.Slot(p.cfg.Limits.Window)}
+		Election:  paxos.Time(p.cfg.Election),
+		Window:    paxos.Slot(p.cfg.Limits.Window),
+	}
 	if w := p.witness; w.diskID.IsWitness() {
 		cluster.Connected = cluster.Connected.With(w.node)
 	} else if c.Node == w.node && c.Op != member.Remove {

@@ -129,7 +129,8 @@ func New(node paxos.NodeID, priority uint8, election, autoReplace time.Duration)
 	return &Policy{node: node, priority: priority, leader: paxos.NoNode,
 		diskObserver:    diskObserver{requiredAbsence: paxos.Time(autoReplace)},
 		probationPeriod: paxos.Time(max(10*election, 5*time.Second)),
-		maxReportDelay:  paxos.Time(election) + 2*base.StatusPeriod}
+		maxReportDelay:  paxos.Time(election) + 2*base.StatusPeriod,
+	}
 }
 
 // OnHello notes a peer's handshake. The reports of an earlier process no longer count.
@@ -169,8 +170,11 @@ func (p *Policy) Priority(id paxos.NodeID) uint8 {
 
 // Fitness returns the report to send to the peers.
 func (p *Policy) Fitness(v *View) frame.Fitness {
-	f := frame.Fitness{Priority: p.priority, Reaches: v.Reaches,
-		Willing: v.Healthy && v.Now >= p.refuseLeadershipUntil}
+	f := frame.Fitness{
+		Priority: p.priority,
+		Reaches:  v.Reaches,
+		Willing:  v.Healthy && v.Now >= p.refuseLeadershipUntil,
+	}
 	if v.Now < p.announceManualLeaderUntil {
 		f.Appointee = p.manualLeader
 	}
@@ -200,6 +204,7 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 	if v.Leader != p.node {
 		return paxos.NoNode, ""
 	}
+
 	var among paxos.NodeSet
 	var why Reason
 	switch {
@@ -219,6 +224,7 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 			return p.Priority(id) > p.priority && p.hasBeenReadyLongEnough(v, id)
 		}), Outranked
 	}
+
 	next := p.bestCandidate(v, among)
 	if next != paxos.NoNode {
 		p.trackLeaderTenure(v.Now, next) // the attempt counts even if the node fails to take over

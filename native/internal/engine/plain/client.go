@@ -66,6 +66,7 @@ func Guard(read func(), run func(guarded func()) error) error {
 	if read == nil {
 		read = func() {}
 	}
+
 	var panicked any
 	var aborted bool
 	err := run(func() {
@@ -81,6 +82,7 @@ func Guard(read func(), run func(guarded func()) error) error {
 		}()
 		<-done
 	})
+
 	if panicked != nil {
 		panic(panicked)
 	} else if aborted {

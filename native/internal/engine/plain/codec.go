@@ -10,8 +10,10 @@ import (
 type Codec struct{}
 
 var (
-	machineFormat = base.Format{Magic: "synodsm1",
-		Digest: fmt.Sprintf("rsm{Sessions:%d Window:%d}", maxSessions, sessionSeqWindow)}
+	machineFormat = base.Format{
+		Magic:  "synodsm1",
+		Digest: fmt.Sprintf("rsm{Sessions:%d Window:%d}", maxSessions, sessionSeqWindow),
+	}
 	noopCommand = Codec{}.LevelCommand(0)
 )
 

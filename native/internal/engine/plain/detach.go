@@ -39,6 +39,9 @@ func (sn snapshotForNewGroup) WriteTo(w io.Writer) (int64, error) {
 	if err := sn.machine.Commit(); err != nil {
 		return 0, err
 	}
-	return sizeReportingSnapshot{sn.machine.metadata.encodeVersionOnly(),
-		sn.machine.userMachine.Snapshot(), func(int64) {}}.WriteTo(w)
+	return sizeReportingSnapshot{
+		sn.machine.metadata.encodeVersionOnly(),
+		sn.machine.userMachine.Snapshot(),
+		func(int64) {},
+	}.WriteTo(w)
 }

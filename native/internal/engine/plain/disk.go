@@ -38,8 +38,12 @@ func (p appliedPosition) appendTo(b []byte) []byte {
 }
 
 func decodeAppliedPosition(b []byte) appliedPosition {
-	return appliedPosition{paxos.Slot(le.Uint64(b)), le.Uint64(b[8:]), le.Uint64(b[16:]),
-		le.Uint16(b[24:])}
+	return appliedPosition{
+		paxos.Slot(le.Uint64(b)),
+		le.Uint64(b[8:]),
+		le.Uint64(b[16:]),
+		le.Uint16(b[24:]),
+	}
 }
 
 // An appliedBookmark is stored with the data of a machine on disk. It names the data directory and
@@ -104,6 +108,7 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	default:
 		m.metadata.applied, m.storedBookmark, h.Slot = k.applied, k.encode(), k.applied.slot
 	}
+
 	m.activateMachineVersion()
 	return h, nil
 }

@@ -120,8 +120,11 @@ type snapshotSizeSample struct{ size, commandBytes int64 }
 // a nil machine, the result replays only this package's state, at any version, and cannot be
 // frozen.
 func New(user UserMachine) *Machine {
-	m := &Machine{userMachine: user, knownChosenUpTo: paxos.Forever,
-		noteRestore: func(bool) error { return nil }}
+	m := &Machine{
+		userMachine:     user,
+		knownChosenUpTo: paxos.Forever,
+		noteRestore:     func(bool) error { return nil },
+	}
 	m.lastSnapshotSize.Store(new(snapshotSizeSample))
 	m.diskMachine, _ = user.(onDiskStateMachine)
 	m.versionedMachine, _ = user.(versionedStateMachine)

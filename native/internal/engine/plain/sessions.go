@@ -53,8 +53,10 @@ func (t *sessionTable) markExecuted(client, seq uint64) commandDedupStatus {
 	if s.maxSeq >= sessionSeqWindow && seq <= s.maxSeq-sessionSeqWindow {
 		return seqEvicted
 	}
+
 	t.lruClock++
 	s.lastUse = t.lruClock
+
 	// The bitmap is circular. Clear the bits for the new sequence numbers up to seq, because they
 	// still hold the values of older numbers.
 	for n := range min(seq-min(seq, s.maxSeq), sessionSeqWindow) {
@@ -62,6 +64,7 @@ func (t *sessionTable) markExecuted(client, seq uint64) commandDedupStatus {
 		s.executedBitmap[at] &^= bit
 	}
 	s.maxSeq = max(s.maxSeq, seq)
+
 	at, bit := seqBitPosition(seq)
 	if s.executedBitmap[at]&bit != 0 {
 		return seqDuplicate

@@ -45,9 +45,13 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
 		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
 	}
-	return sizeReportingSnapshot{head.appendTo(nil), m.userMachine.Snapshot(), func(size int64) {
-		m.lastSnapshotSize.Store(&snapshotSizeSample{size, commandBytes})
-	}}
+	return sizeReportingSnapshot{
+		head.appendTo(nil),
+		m.userMachine.Snapshot(),
+		func(size int64) {
+			m.lastSnapshotSize.Store(&snapshotSizeSample{size, commandBytes})
+		},
+	}
 }
 
 // Adopt implements base.Machine.
@@ -69,9 +73,13 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 		return err
 	}
 	if !s.omitsUserData && s.applied == (appliedPosition{}) {
-		s.applied = appliedPosition{slot: slot, commandHash: s.commandHash,
-			machineVersion: s.featureLevel}
+		s.applied = appliedPosition{
+			slot:           slot,
+			commandHash:    s.commandHash,
+			machineVersion: s.featureLevel,
+		}
 	}
+
 	holds := m.diskMachine != nil && m.metadata.applied.slot >= s.applied.slot
 	if holds {
 		m.checkDataMatchesLog(s.applied.slot, s.applied.commandHash)
@@ -79,6 +87,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	} else if s.omitsUserData && m.userMachine != nil {
 		return errors.New("it is a checkpoint of a DiskMachine, and this machine lacks its data")
 	}
+
 	unused := m.diskMachine == nil && m.appliedSlot == 0
 	s.omitsUserData = false
 	m.metadata, m.appliedSlot = s, slot
@@ -86,6 +95,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	if holds || m.userMachine == nil {
 		return m.fatalErr
 	}
+
 	m.fatalErr = cmp.Or(m.fatalErr, m.noteRestore(true))
 	if m.fatalErr != nil {
 		return m.fatalErr
@@ -94,6 +104,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	if err := m.commitDurably(appliedPosition{slot: restoreInProgressSlot}); err != nil {
 		return err
 	}
+
 	checked := &errorTrackingReader{Reader: r}
 	// The user's Restore may never have met the initial state, which is often empty. Only newer
 	// code needs the call anyway, because it may have to set fields that the format lacks.
@@ -107,6 +118,7 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 	if m.fatalErr != nil {
 		return m.fatalErr
 	}
+
 	// Nor may the new bookmark reach the disk before the new data.
 	if m.diskMachine != nil {
 		_, m.fatalErr = m.diskMachine.Sync()
@@ -181,19 +193,25 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 		return s, fmt.Errorf("its header exceeds the limits: %d bytes of plans and %d sessions",
 			memoBytes, count)
 	}
+
 	b = make([]byte, int(memoBytes)+count*encodedSessionBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
 	s.membershipMemo = string(b[:memoBytes])
 	for b = b[memoBytes:]; len(b) > 0; b = b[encodedSessionBytes:] {
-		s.sessions.list = append(s.sessions.list, &session{client: le.Uint64(b),
-			maxSeq: le.Uint64(b[8:]), lastUse: le.Uint64(b[16:]),
-			executedBitmap: [sessionSeqWindow / 8]byte(b[24:])})
+		s.sessions.list = append(s.sessions.list, &session{
+			client:         le.Uint64(b),
+			maxSeq:         le.Uint64(b[8:]),
+			lastUse:        le.Uint64(b[16:]),
+			executedBitmap: [sessionSeqWindow / 8]byte(b[24:]),
+		})
 	}
+
 	if format == snapshotFormatV1 {
 		return s, nil
 	}
+
 	b = make([]byte, 1+appliedPositionBytes)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
@@ -215,8 +233,12 @@ func (Codec) Load(r io.Reader) (base.Image, error) {
 		return base.Image{Level: s.featureLevel}, err
 	}
 	size, err := io.Copy(io.Discard, r)
-	return base.Image{Level: s.effectiveMachineVersion(), State: size, Checkpoint: s.omitsUserData,
-		DataSlot: s.applied.slot}, err
+	return base.Image{
+		Level:      s.effectiveMachineVersion(),
+		State:      size,
+		Checkpoint: s.omitsUserData,
+		DataSlot:   s.applied.slot,
+	}, err
 }
 
 // failedSnapshot is the view of a machine that has failed.

@@ -63,6 +63,7 @@ func (ps *Proposals) Add(all []*Proposal) {
 		if _, blocks := p.waiter.(*Call); blocks && sender.Connection != nil {
 			p.callerBytes = base.BlockedCallBytes(len(p.command))
 		}
+
 		if sender.Patience != 0 {
 			p.patience = paxos.Time(sender.Patience) + 2*p.work
 		}
@@ -70,6 +71,7 @@ func (ps *Proposals) Add(all []*Proposal) {
 		if left, known := ps.clientTimeLeft(p); known {
 			p.dueAt, p.hasDeadline = now+paxos.Time(left), true
 		}
+
 		p.urgent = ps.cfg.Codec.IsUrgent(p.command)
 		switch {
 		case p.urgent && ps.queue.urgent.bytes > maxQueuedUrgentBytes:
@@ -81,6 +83,7 @@ func (ps *Proposals) Add(all []*Proposal) {
 			ps.queue.addFromClient(p, sender.Connection)
 		}
 	}
+
 	ps.refuseHeaviestClients()
 }
 
@@ -147,6 +150,7 @@ func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 	} else if leader == ps.cfg.Node {
 		leader = paxos.NoNode
 	}
+
 	// Commands of an older ballot may never finish.
 	if ps.ballot != ballot {
 		ps.window = congestionWindow{target: ps.window.target}
@@ -156,6 +160,7 @@ func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 	if ps.ballot != ballot || leader == paxos.NoNode {
 		ps.ballot, ps.leaderSince, ps.latency = ballot, now, latencyEstimator{}
 	}
+
 	if leader != paxos.NoNode {
 		ps.leaderSeen = now
 		sentAt, ok := ps.window.noteCommandsFinished(now, finished, ps.peers.LongestRoundTrip())
@@ -164,6 +169,7 @@ func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 			ps.latency.observe(now, sentAt, now-sentAt)
 		}
 	}
+
 	return leader
 }
 
@@ -283,9 +289,11 @@ func (ps *Proposals) expire(now paxos.Time, p *Proposal) bool {
 			wait = 2 * ps.noLeaderTimeout // an early "unknown outcome" would not help the client
 		}
 	}
+
 	if ps.clientWaits(now, p, deadline+wait-ps.noLeaderTimeout) {
 		return false
 	}
+
 	refusedAsBusy := why == base.ErrBusy && !p.inDoubt
 	if refusedAsBusy && p.waiter != nil && !p.clientGone() {
 		ps.counters.Refusals.Add(now, base.RefusedForDeadline, p.sender(), p.cost())
@@ -332,6 +340,7 @@ func (ps *Proposals) refuseIfLowOnSpace(p *Proposal) bool {
 	case !space.RefusesWrites():
 		return false
 	}
+
 	limiter, ok := ps.cfg.Codec.(base.SpaceLimiter)
 	if !ok {
 		return false
@@ -352,12 +361,14 @@ func (ps *Proposals) refuseIfTooLate(now paxos.Time, p *Proposal, needs paxos.Ti
 	if p.arrivedAt > ps.blockedAt || ps.replica.LiveLeader() == paxos.NoNode || exempt {
 		return false
 	}
+
 	if p.fromPeer() {
 		needs += ps.window.baseLatency // the round trip between the follower and this node
 	}
 	if now+needs < p.dueAt {
 		return false
 	}
+
 	ps.shedUntil = max(ps.shedUntil, now+min(needs, p.dueAt-p.arrivedAt))
 	switch {
 	case !p.fromPeer():

@@ -135,10 +135,22 @@ type cachedReconfigAnswer struct {
 // NewChanges returns a Changes with no changes in progress.
 func NewChanges(c base.Context, p *peer.Peers, proposals *Proposals, clients *Clients,
 	machine *apply.Queue) *Changes {
-	return &Changes{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, applyQueue: machine,
-		peers: p, clients: clients, processID: c.Turn.Random.Uint64(),
-		planExecutor: &membershipReconciler{cfg: c.Config, replica: c.Replica, peers: p,
-			applyQueue: machine, proposals: proposals}}
+	return &Changes{
+		cfg:        c.Config,
+		loopTurn:   c.Turn,
+		replica:    c.Replica,
+		applyQueue: machine,
+		peers:      p,
+		clients:    clients,
+		processID:  c.Turn.Random.Uint64(),
+		planExecutor: &membershipReconciler{
+			cfg:        c.Config,
+			replica:    c.Replica,
+			peers:      p,
+			applyQueue: machine,
+			proposals:  proposals,
+		},
+	}
 }
 
 // Busy reports whether any change has no answer yet.
@@ -217,6 +229,7 @@ func (cs *Changes) Work(now paxos.Time) {
 		case c.state == reconfigDecided && cs.isConfigDurable(&c.newConfig):
 			cs.finishReconfig(c, reconfigResult{newConfig: c.newConfig})
 		}
+
 		// Peers send a removed node no entries and ignore its new requests. Wait only for an answer
 		// that the leader has already given.
 		if cs.peers.Removed() && c.state != reconfigWaiting &&
@@ -409,17 +422,20 @@ func (cs *Changes) proposeReconfig(now paxos.Time, c *Change) {
 			fmt.Sprintf("the newest configuration is era %d, not era %d", newest.Era, c.Base))
 		return
 	}
+
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
 	// leader would make the node a voter again.
 	if c.Op == member.Remove && cs.planExecutor.cancelJoin(c.Node) {
 		c.state, c.cancelsPlannedJoin = reconfigCancelingJoin, true
 		return
 	}
+
 	c.state = reconfigWaiting
 	if c.cancelsPlannedJoin && !newest.Members.Voters().Has(c.Node) {
 		cs.finishReconfig(c, reconfigResult{newConfig: newest})
 		return
 	}
+
 	// Wait if this node is still connected to a previous witness. The connection is updated only
 	// twice a second.
 	all := member.ParsePlans(cs.applyQueue.Summary.Memo)
@@ -428,6 +444,7 @@ func (cs *Changes) proposeReconfig(now paxos.Time, c *Change) {
 		c.waitReason = "the witness is being dialed"
 		return
 	}
+
 	m, waits, err := cs.peers.Compose(now, &c.Change)
 	if err != nil {
 		cs.refuseReconfig(c, err.Error())
@@ -440,6 +457,7 @@ func (cs *Changes) proposeReconfig(now paxos.Time, c *Change) {
 		}
 		return
 	}
+
 	slot, refusal := cs.replica.Reconfigure(newest.Era, &m)
 	switch refusal {
 	case paxos.Taken:
@@ -490,6 +508,7 @@ func (cs *Changes) OnChangeResult(f *frame.Frame) {
 		if c.id != f.ID || c.state != reconfigForwarded {
 			continue
 		}
+
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
 		// change when it got the first copy, so only the log can show the outcome. A leader that
 		// has merely stepped down remembers the first copy, and repeats its answer.
@@ -503,6 +522,7 @@ func (cs *Changes) OnChangeResult(f *frame.Frame) {
 		if why != "" && resentAfterRestart && c.Op != member.Lead {
 			return
 		}
+
 		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.

@@ -102,6 +102,7 @@ func (ps *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 	if f.Kind == frame.Forward {
 		left = 2 * ps.cfg.LeaderWait() // no node waits longer
 	}
+
 	switch {
 	// A peer's command with this process's client ID would be mistaken for a local one.
 	case f.ID.Client == 0 || f.ID.Client == ps.clientID || len(f.Body) > ps.cfg.Limits.EntryBytes:

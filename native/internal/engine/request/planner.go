@@ -72,6 +72,7 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 				"node", p.Node, "address", address, "expected", p.Addresses)
 		}
 	}
+
 	if write {
 		mr.proposeMembershipPlans(&all, memo)
 	}

@@ -128,11 +128,21 @@ type Proposals struct {
 // NewProposals returns a Proposals with no pending commands.
 func NewProposals(c base.Context, p *peer.Peers, r *Reads, clients *Clients, machine *apply.Queue,
 	s *storage.Storage) *Proposals {
-	return &Proposals{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
-		peers: p, reads: r, clients: clients, applyQueue: machine, storage: s,
-		inFlight: map[uint64]*Proposal{}, fromPeers: map[frame.ID]*Proposal{},
+	return &Proposals{
+		cfg:             c.Config,
+		loopTurn:        c.Turn,
+		replica:         c.Replica,
+		counters:        c.Counters,
+		peers:           p,
+		reads:           r,
+		clients:         clients,
+		applyQueue:      machine,
+		storage:         s,
+		inFlight:        map[uint64]*Proposal{},
+		fromPeers:       map[frame.ID]*Proposal{},
 		unconfirmed:     map[frame.ID]base.Sender{},
-		noLeaderTimeout: paxos.Time(c.Config.LeaderWait())}
+		noLeaderTimeout: paxos.Time(c.Config.LeaderWait()),
+	}
 }
 
 // NewClient gives this process a new client ID. It is called at startup, and whenever the session
@@ -203,8 +213,12 @@ func (p *Proposal) ended() bool { return p.state == proposalAnswered }
 // current ballot or not at all.
 func (ps *Proposals) enqueueAtCurrentBallot(command []byte) *Proposal {
 	ps.clients.Commands.Add(1)
-	p := &Proposal{command: command, ballot: ps.replica.Ballot(), boundToBallot: true,
-		urgent: ps.cfg.Codec.IsUrgent(command)}
+	p := &Proposal{
+		command:       command,
+		ballot:        ps.replica.Ballot(),
+		boundToBallot: true,
+		urgent:        ps.cfg.Codec.IsUrgent(command),
+	}
 	ps.queue.addAhead(p)
 	return p
 }
@@ -266,6 +280,7 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 			}
 			return false
 		}
+
 		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.replica.Ballot(), now
 		p.deadline, ps.lastProposedSlot = now+2*ps.noLeaderTimeout, slot
 		ps.window.noteCommandSent(now, uint64(slot), len(p.command))
@@ -278,6 +293,7 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 			ps.window.noteCommandSent(now, p.id.Seq, len(p.command))
 		}
 	}
+
 	ps.queue.serve(p)
 	ps.work.noteCommandSent(now, p.id.Seq, p.work)
 	ps.lastDispatched, ps.batcher.lastSentAt, p.dispatchedAt = p, now, now
@@ -292,17 +308,22 @@ func (ps *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	if len(ps.unconfirmed) > 0 {
 		ps.auditLateResult(e, result)
 	}
+
 	abandoned := p == nil && id.Client == ps.clientID
 	ordinary := (p != nil && !p.urgent) || (abandoned && !ps.cfg.Codec.IsUrgent(e.Data))
 	if ordinary {
-		ps.lastExecuted = executionProgress{max(ps.lastExecuted.commandSeq, id.Seq),
-			ps.loopTurn.Now}
+		ps.lastExecuted = executionProgress{
+			max(ps.lastExecuted.commandSeq, id.Seq),
+			ps.loopTurn.Now,
+		}
 		ps.work.noteCommandFinished(id.Seq)
 	}
+
 	if p == nil {
 		return
 	}
 	ps.noteLatency(p, ps.loopTurn.Now)
+
 	if result.Forgotten {
 		// The session table has evicted this client or sequence number, and will never execute a
 		// command with this ID.
@@ -317,6 +338,7 @@ func (ps *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 			return
 		}
 	}
+
 	// Do not reuse a proposal that ps.lastDispatched still refers to.
 	free := p.waiter != nil && p != ps.lastDispatched
 	ps.finishWith(p, result)

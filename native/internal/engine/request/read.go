@@ -75,9 +75,17 @@ type Reads struct {
 // NewReads returns a Reads with no pending reads.
 func NewReads(c base.Context, p *peer.Peers, pairs *peer.Pairs, clients *Clients,
 	machine *apply.Queue) *Reads {
-	return &Reads{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica,
-		counters: c.Counters, peers: p, quorumPairs: pairs, clients: clients, applyQueue: machine,
-		processID: c.Turn.Random.Uint64()}
+	return &Reads{
+		cfg:         c.Config,
+		loopTurn:    c.Turn,
+		replica:     c.Replica,
+		counters:    c.Counters,
+		peers:       p,
+		quorumPairs: pairs,
+		clients:     clients,
+		applyQueue:  machine,
+		processID:   c.Turn.Random.Uint64(),
+	}
 }
 
 // Busy reports whether any read of this node has no answer yet.
@@ -322,6 +330,7 @@ func (rs *Reads) CheckTimeouts(now paxos.Time) {
 		}
 	}
 	rs.awaitingLeader = rs.resolveBatchesUpTo(rs.awaitingLeader, lost, 0, false)
+
 	leaderless := rs.replica.LiveLeader() == paxos.NoNode
 	unconfirmed := func(r *Read) bool {
 		if !r.overdue(now) && (!leaderless || now < r.noLeaderDeadline) {
@@ -333,6 +342,7 @@ func (rs *Reads) CheckTimeouts(now paxos.Time) {
 	rs.queued = slices.DeleteFunc(rs.queued, unconfirmed)
 	rs.awaitingQuorum = slices.DeleteFunc(rs.awaitingQuorum, unconfirmed)
 	rs.awaitingLeader = slices.DeleteFunc(rs.awaitingLeader, unconfirmed)
+
 	rs.awaitingApply = slices.DeleteFunc(rs.awaitingApply, func(r *Read) bool {
 		if !r.overdue(now) {
 			return false

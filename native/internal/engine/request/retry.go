@@ -28,11 +28,13 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 			silent = append(silent, p)
 		}
 	}
+
 	// The leader silently drops a command whose client has gone, and nobody resends it.
 	if !awaited && ps.replica.LiveLeader() != ps.cfg.Node &&
 		now-ps.window.progressAt > paxos.Time(base.ResendAfter) {
 		ps.window.forgetCommands()
 	}
+
 	slices.SortFunc(silent, bySeq) // the order of a map must not decide what the node does
 	for _, p := range silent {
 		// Calling clientWaits again is safe, because its result can only change from true to false.
@@ -44,12 +46,14 @@ func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 				ps.noteLatency(p, now) // it would have needed at least this long
 			}
 			ps.finish(p, nil, base.TimeoutError{
-				Err: fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome)})
+				Err: fmt.Errorf("%w: no answer in time", base.ErrUnknownOutcome),
+			})
 		} else {
 			p.inDoubt = true
 			ps.forward(now, p)
 		}
 	}
+
 	if ps.newLeaderBarrier != nil {
 		ps.retryAfterLeaderChange()
 	} else if orphaned && ps.replica.LiveLeader() != paxos.NoNode {

@@ -30,8 +30,13 @@ type Transfers struct {
 // returns the successor, or paxos.NoNode if there is none.
 func NewTransfers(c base.Context, p *peer.Peers, clients *Clients,
 	choose func() paxos.NodeID) *Transfers {
-	return &Transfers{cfg: c.Config, replica: c.Replica, peers: p, clients: clients,
-		pickSuccessor: choose}
+	return &Transfers{
+		cfg:           c.Config,
+		replica:       c.Replica,
+		peers:         p,
+		clients:       clients,
+		pickSuccessor: choose,
+	}
 }
 
 // Busy reports whether a transfer is in progress.

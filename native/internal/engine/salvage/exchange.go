@@ -47,6 +47,7 @@ func (sv *Salvage) requestEntries() {
 	if up == 0 || (!sv.gotNewEntries && !silent) {
 		return
 	}
+
 	if !sv.gotNewEntries {
 		sv.sourcePeer = up.Next(sv.sourcePeer + 1)
 		if sv.sourcePeer == paxos.NoNode {
@@ -58,6 +59,7 @@ func (sv *Salvage) requestEntries() {
 		sv.node.Send(sv.sourcePeer, frame.AppendFetchSnapshot(nil, sv.clusterTag, snapshot.Any, 0))
 		return
 	}
+
 	// Name the ballot of the entries, because a peer may have them without knowing that they are
 	// chosen.
 	first := sv.replayer.appliedSlot() + 1

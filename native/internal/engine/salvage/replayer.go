@@ -42,8 +42,11 @@ func (r *entryReplayer) appliedSlot() paxos.Slot { return r.replica.Prefix() }
 // execute executes the entry of the next slot.
 func (r *entryReplayer) execute(e paxos.Entry) error {
 	next := r.appliedSlot() + 1
-	return r.applyQueue.Replay(&paxos.Record{Kind: paxos.Chosen,
-		Span: paxos.Span{Lo: next, Hi: next + 1}, Entries: []paxos.Entry{e}})
+	return r.applyQueue.Replay(&paxos.Record{
+		Kind:    paxos.Chosen,
+		Span:    paxos.Span{Lo: next, Hi: next + 1},
+		Entries: []paxos.Entry{e},
+	})
 }
 
 // restoreSnapshot replaces the machine's state with a peer's snapshot.

@@ -80,22 +80,31 @@ func New(n Node) (k *Salvage, err error) {
 	k = &Salvage{node: n, nestedLoopTurn: base.NewTurn(cfg), logSurvey: s.Survey,
 		// The replay may also have stopped at a record that was damaged after the survey.
 		targetSlot:       max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
-		snapshotSupplier: snapshot.NewSupplier(s.Offered(), n.Send)}
+		snapshotSupplier: snapshot.NewSupplier(s.Offered(), n.Send),
+	}
+
 	core := cfg.Core(*s.Genesis, paxos.DiskID(s.Log.ID()), 0)
 	k.replayer, err = newEntryReplayer(cfg, k.nestedLoopTurn, core, n.Replica, n.Queue, n.Machine)
 	if err != nil {
 		return nil, err
 	}
-	k.peerCatchUpState = peerCatchUpState{clusterTag: frame.TagOf(s.Genesis.ID()),
+
+	k.peerCatchUpState = peerCatchUpState{
+		clusterTag:     frame.TagOf(s.Genesis.ID()),
 		fetchedEntries: map[paxos.Slot]paxos.Entry{},
-		entryBuf:       make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1))}
+		entryBuf:       make([]paxos.Entry, max(cfg.Limits.BatchEntries, 1)),
+	}
 	k.snapshotFetcher = snapshot.NewFetcher(s.Files, k.nestedLoopTurn, n.Send,
 		func(fetched *snapshot.State) error {
 			k.fetchedSnapshots = append(k.fetchedSnapshots, fetched)
 			return nil
 		})
-	k.recoveryJob = base.Job{Kind: base.DiskJob, Work: func() { k.err = k.runRecoveryStep() },
-		Done: k.onRecoveryStepDone}
+	k.recoveryJob = base.Job{
+		Kind: base.DiskJob,
+		Work: func() { k.err = k.runRecoveryStep() },
+		Done: k.onRecoveryStepDone,
+	}
+
 	return k, nil
 }
 
@@ -144,6 +153,7 @@ func (sv *Salvage) runRecoveryStep() error {
 			_ = log.RemoveDamaged() // a lack of space is reported when the snapshot is written
 		}
 	}
+
 	for i := range sv.framesBeingHandled {
 		sv.handlePeerFrame(&sv.framesBeingHandled[i])
 	}
@@ -151,12 +161,14 @@ func (sv *Salvage) runRecoveryStep() error {
 	if err := sv.nestedLoopTurn.RunStarted(); err != nil {
 		return err
 	}
+
 	for _, fetched := range sv.fetchedSnapshots {
 		if err := sv.replayer.restoreSnapshot(fetched); err != nil {
 			return err
 		}
 	}
 	sv.fetchedSnapshots = nil
+
 	if err := cmp.Or(sv.executeAvailableEntries(), sv.replayer.applyQueue.Commit()); err != nil {
 		return err
 	}

@@ -84,10 +84,18 @@ type Send func(to paxos.NodeID, frame []byte)
 // NewFetcher returns a Fetcher. The event loop calls fetched with each snapshot that has been
 // received and made durable.
 func NewFetcher(files *Files, turn *base.Turn, send Send, fetched func(*State) error) *Fetcher {
-	f := &Fetcher{files: files, loopTurn: turn, send: send, onFetched: fetched,
-		checkTimeoutsAt: paxos.Never}
-	f.diskJob = base.Job{Kind: base.DiskJob, Work: f.handleSnapshotFrames,
-		Done: f.onSnapshotFramesHandled}
+	f := &Fetcher{
+		files:           files,
+		loopTurn:        turn,
+		send:            send,
+		onFetched:       fetched,
+		checkTimeoutsAt: paxos.Never,
+	}
+	f.diskJob = base.Job{
+		Kind: base.DiskJob,
+		Work: f.handleSnapshotFrames,
+		Done: f.onSnapshotFramesHandled,
+	}
 	return f
 }
 
@@ -97,8 +105,14 @@ func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
 	if len(f.queuedPieces) == maxQueuedPieces {
 		return
 	}
-	p := snapshotFrame{from: from, clusterTag: in.Tag, slot: in.Snapshot, fileSize: in.Size,
-		offset: in.Offset, senderCanStream: streams}
+	p := snapshotFrame{
+		from:            from,
+		clusterTag:      in.Tag,
+		slot:            in.Snapshot,
+		fileSize:        in.Size,
+		offset:          in.Offset,
+		senderCanStream: streams,
+	}
 	if len(in.Body) > 0 {
 		p.data = bytes.Clone(in.Body)
 	}
@@ -161,6 +175,7 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 	default:
 		f.abort()
 	}
+
 	// Check the free space first, because filling the disk would harm other programs. The check is
 	// cheap, so it is retried without backoff, and the node catches up soon after space is freed.
 	if free, known := f.files.dir.Free(); known && free <= p.fileSize {
@@ -171,6 +186,7 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 		f.lacksSpace, f.retryAt = true, f.now+paxos.Time(RetryPause)
 		return
 	}
+
 	f.startedAt = f.now
 	part, err := f.files.dir.Receive(uint64(p.slot))
 	f.lacksSpace = false
@@ -208,6 +224,7 @@ func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
 	if f.partialFile == nil || otherFile || misplaced {
 		return
 	}
+
 	if p.offset < f.receivedBytes {
 		// The first copy was late, not lost. Asking again as early would fill a thin link with
 		// duplicates.
@@ -215,6 +232,7 @@ func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
 		f.receivedAt = f.now
 		return
 	}
+
 	if _, err := f.partialFile.WriteAt(p.data, p.offset); err != nil {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
@@ -222,10 +240,12 @@ func (f *Fetcher) onSnapshotPiece(p snapshotFrame) {
 	f.receivedBytes += int64(len(p.data))
 	f.receivedAt = f.now
 	f.pacer.Arrived(f.now, len(p.data))
+
 	if f.receivedBytes < f.acceptedOffer.fileSize {
 		f.requestPieces()
 		return
 	}
+
 	if err := f.verifyAndCommit(); err != nil && !base.Closed(f.files.Stopped) {
 		// Fetching it again would only keep this node from the offers of healthy peers.
 		if errors.As(err, new(*ForeignError)) {

@@ -121,6 +121,7 @@ func (f *Files) Write(s *State, stopped <-chan struct{}) error {
 func (f *Files) Prune() {
 	f.addRemoveMu.Lock()
 	defer f.addRemoveMu.Unlock()
+
 	v := f.Inventory()
 	if v.Pruned() {
 		return
@@ -129,6 +130,7 @@ func (f *Files) Prune() {
 		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
 		return
 	}
+
 	r, err := f.dir.Open(uint64(v.Newest))
 	if err == nil {
 		_, err = io.Copy(io.Discard, r)
@@ -138,10 +140,17 @@ func (f *Files) Prune() {
 		f.logDamage(err)
 		return
 	}
-	f.inventory.Store(&Inventory{Newest: v.Newest, Size: v.Size, Total: v.Size,
-		prunedToSlot: v.Newest, Redundant: v.Redundant})
+
+	f.inventory.Store(&Inventory{
+		Newest:       v.Newest,
+		Size:         v.Size,
+		Total:        v.Size,
+		prunedToSlot: v.Newest,
+		Redundant:    v.Redundant,
+	})
 	f.cfg.Logger.Info("keeping only the newest snapshot to free disk space", "dir", f.cfg.Dir,
 		"slot", v.Newest)
+
 	// The node runs, so it needs no skipped snapshot. Its peers may need one that is still intact.
 	keep := append(numbersAfter(v.Newest, f.unreadSlots), uint64(v.Newest))
 	if err := f.dir.Keep(keep...); err != nil {
@@ -191,6 +200,7 @@ type unfinishedFile interface {
 func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) error {
 	f.addRemoveMu.Lock()
 	defer f.addRemoveMu.Unlock()
+
 	// The new file could overwrite a foreign one, and Keep would delete it.
 	if _, err := f.setAsideForeign(); err != nil {
 		return errors.Join(err, file.Abort())
@@ -198,6 +208,7 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) err
 	if err := file.Commit(); err != nil {
 		return err
 	}
+
 	// The snapshot may not be the newest, if a newer one arrived from a peer while it was being
 	// written.
 	v := f.Inventory()
@@ -205,18 +216,31 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) err
 	case f.omitsMachineData && slot == v.Newest, v.Redundant && slot > v.Newest:
 		// The new file takes the place of the newest one.
 		size := f.dir.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, Total: v.Total - v.Size + size,
-			olderSnapshotSlot: v.olderSnapshotSlot, prunedToSlot: v.prunedToSlot,
-			Redundant: redundant}
+		v = &Inventory{
+			Newest:            slot,
+			Size:              size,
+			Total:             v.Total - v.Size + size,
+			olderSnapshotSlot: v.olderSnapshotSlot,
+			prunedToSlot:      v.prunedToSlot,
+			Redundant:         redundant,
+		}
 	case slot > v.Newest:
 		size := f.dir.Size(uint64(slot))
-		v = &Inventory{Newest: slot, Size: size, Total: v.Size + size, olderSnapshotSlot: v.Newest,
-			prunedToSlot: v.prunedToSlot, Redundant: redundant}
+		v = &Inventory{
+			Newest:            slot,
+			Size:              size,
+			Total:             v.Size + size,
+			olderSnapshotSlot: v.Newest,
+			prunedToSlot:      v.prunedToSlot,
+			Redundant:         redundant,
+		}
 	}
 	f.inventory.Store(v)
+
 	if f.holdsExports {
 		return nil
 	}
+
 	keep := []uint64{uint64(v.Newest), uint64(v.olderSnapshotSlot)}
 	// An older snapshot from a peer does not replace a newer one that the next start may read.
 	keep = append(keep, numbersAfter(v.Newest, f.skippedSnapshotSlots)...)
@@ -228,6 +252,7 @@ func (f *Files) commit(slot paxos.Slot, redundant bool, file unfinishedFile) err
 	if err := f.dir.Keep(keep...); err != nil {
 		f.cfg.Logger.Warn("an old snapshot cannot be removed", "dir", f.cfg.Dir, "err", err)
 	}
+
 	return nil
 }
 
@@ -254,15 +279,18 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 	f.skippedSnapshotSlots, f.damageErr, f.foundUnreadable = nil, nil, false
 	f.unreadSlots = nil
 	f.inventory.Store(new(Inventory))
+
 	all, err := f.dir.List()
 	if err != nil {
 		return nil, err
 	}
+
 	for _, number := range all {
 		if paxos.Slot(number) > most {
 			f.skippedSnapshotSlots = append(f.skippedSnapshotSlots, paxos.Slot(number))
 			continue
 		}
+
 		s, err := f.Load(paxos.Slot(number))
 		if errors.As(err, new(*ForeignError)) {
 			continue // a tool that only reads the directory cannot set the file aside
@@ -272,10 +300,12 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			// same unsupported feature level.
 			return nil, old.error
 		}
+
 		if errors.As(err, new(syscall.Errno)) {
 			f.unreadSlots = append(f.unreadSlots, paxos.Slot(number))
 		}
 		f.foundUnreadable = f.foundUnreadable || err != nil
+
 		if err == nil {
 			err = f.checkCheckpointDataExists(s)
 		}
@@ -285,11 +315,17 @@ func (f *Files) Recover(most paxos.Slot) (*State, error) {
 			f.skippedSnapshotSlots = append(f.skippedSnapshotSlots, paxos.Slot(number))
 			continue
 		}
+
 		size := f.dir.Size(number)
-		f.inventory.Store(&Inventory{Newest: s.Slot(), Size: size, Total: size,
-			Redundant: f.omitsMachineData && !s.Image.Checkpoint})
+		f.inventory.Store(&Inventory{
+			Newest:    s.Slot(),
+			Size:      size,
+			Total:     size,
+			Redundant: f.omitsMachineData && !s.Image.Checkpoint,
+		})
 		return s, nil
 	}
+
 	return nil, nil
 }
 
@@ -339,12 +375,14 @@ func (f *Files) readAndVerify(r io.Reader, number uint64) (*State, error) {
 		}
 		err = s.loadImage(r, f.cfg.Codec.Load)
 	}
+
 	known := (*disk.CorruptError)(nil)
 	if s != nil && !errors.As(err, &known) {
 		if old := f.cfg.CheckLevel(s.Image.Level, disk.SnapshotName(number)); old != nil {
 			return nil, unsupportedLevelError{old}
 		}
 	}
+
 	if err == nil {
 		s.Image.Open = func() (io.ReadCloser, error) { return f.openMachineData(number) }
 	}

@@ -35,8 +35,11 @@ func (s *State) latestDisk(n paxos.NodeID) paxos.Member {
 	const livesBytes, diskBytes = 2 * paxos.MaxNodes, len(paxos.DiskID{})
 	data := s.Record.Entries[0].Data
 	table := data[len(data)-diskTableBytes:]
-	return paxos.Member{Node: n, Life: paxos.Life(binary.LittleEndian.Uint16(table[2*int(n):])),
-		Disk: paxos.DiskID(table[livesBytes+diskBytes*int(n):])}
+	return paxos.Member{
+		Node: n,
+		Life: paxos.Life(binary.LittleEndian.Uint16(table[2*int(n):])),
+		Disk: paxos.DiskID(table[livesBytes+diskBytes*int(n):]),
+	}
 }
 
 // Disks returns the latest disk of every node that has been a member up to the snapshot's slot.
@@ -118,8 +121,11 @@ func (o *Owner) checkDisks(s *State) error {
 	for _, known := range o.disks {
 		switch named := s.latestDisk(known.Node); {
 		case named.Life == known.Life && named.Disk != known.Disk:
-			return &ForeignError{s.Slot(), fmt.Sprintf("it gives node %d the disk %x instead of %x",
-				known.Node, named.Disk[:], known.Disk[:])}
+			return &ForeignError{
+				s.Slot(),
+				fmt.Sprintf("it gives node %d the disk %x instead of %x",
+					known.Node, named.Disk[:], known.Disk[:]),
+			}
 		case named.Life == 0 && o.founders.Has(known.Node):
 			return &ForeignError{s.Slot(), fmt.Sprintf("it does not know node %d, which is one "+
 				"of this cluster's first members", known.Node)}
@@ -197,8 +203,10 @@ func (f *Files) setAsideForeign() (found []*ForeignError, err error) {
 // node's snapshots.
 func (f *Files) checkNotReplaced(slot paxos.Slot) error {
 	if s, err := f.readHeaderOf(slot); err == nil && f.Owner().check(s) != nil {
-		return &disk.CorruptError{File: disk.SnapshotName(uint64(slot)),
-			What: f.Owner().check(s).Error()}
+		return &disk.CorruptError{
+			File: disk.SnapshotName(uint64(slot)),
+			What: f.Owner().check(s).Error(),
+		}
 	}
 	return nil
 }

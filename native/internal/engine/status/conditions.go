@@ -106,6 +106,7 @@ func (r *Reporter) peerConditions() (set health.Set) {
 	for _, id := range r.peers.Unlocated() {
 		set.Add(health.NoAddress.Saying("no address is known for node %d", id))
 	}
+
 	// If the refused nodes are a majority, they may have elected a leader among themselves.
 	forgetful, mostForgot := r.roster.VotersWithLostRecords(), r.roster.LacksMajority()
 	set.AddIf(mostForgot, health.MajorityLostRecords)
@@ -119,9 +120,11 @@ func (r *Reporter) peerConditions() (set health.Set) {
 			set.Add(health.DiskReplaced.New().About(id))
 		}
 	}
+
 	if r.Rivals.Stopped() { // it refuses all peers on purpose
 		return set
 	}
+
 	explained := forgetful | r.Rivals.Nodes()
 	for i := range r.connections {
 		// An operator has to fix a refused handshake. A failed dial only means that a peer is down.
@@ -131,6 +134,7 @@ func (r *Reporter) peerConditions() (set health.Set) {
 			set.Add(refused)
 		}
 	}
+
 	return set
 }
 

@@ -64,8 +64,13 @@ type eventAwaitingSync struct {
 
 // NewEvents returns an Events for the node that c configures.
 func NewEvents(c *base.Config, turn *base.Turn) *Events {
-	return &Events{cfg: c, loopTurn: turn,
-		nodeIDText: strconv.Itoa(int(c.Node)), rateBudget: eventBudgetPerPeriod, sampleStride: 1}
+	return &Events{
+		cfg:          c,
+		loopTurn:     turn,
+		nodeIDText:   strconv.Itoa(int(c.Node)),
+		rateBudget:   eventBudgetPerPeriod,
+		sampleStride: 1,
+	}
 }
 
 func (ev *Events) disabled() bool { return ev.cfg.Feed == nil && ev.flightRecorder == nil }
@@ -233,6 +238,7 @@ func (ev *Events) passLineToRecorderAndHook() {
 // shown.
 func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	ev.reportedFaults.seenPeers = ev.reportedFaults.seenPeers.With(m.From)
+
 	first, n := ev.slotsOfMessage(kind, m)
 	var shown bool
 	switch {
@@ -246,10 +252,12 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	if !shown {
 		return
 	}
+
 	value := ""
 	if len(m.Entries) > 0 {
 		value = ev.entryText(&m.Entries[0])
 	}
+
 	ev.beginJSONLine(kind)
 	ev.addNumberField(`,"id":`, uint64(number))
 	ev.addTextField(`,"from":`, strconv.Itoa(int(m.From)))
@@ -268,6 +276,7 @@ func (ev *Events) Message(kind trace.Kind, number uint32, m *paxos.Message) {
 	if n > 0 && first != uint64(m.Span.Lo) {
 		ev.addNumberField(`,"round":`, first)
 	}
+
 	ev.emitJSONLine()
 }
 
@@ -285,8 +294,13 @@ func (ev *Events) Write(rec *paxos.Record) {
 		lo, n := uint64(rec.Span.Lo), uint64(len(rec.Entries))
 		first := ev.nextSampledSlot(lo) - lo
 		for i := first; i < n && len(ev.awaitingSync) < maxUnsyncedEvents; i += ev.sampleStride {
-			ev.awaitingSync = append(ev.awaitingSync, eventAwaitingSync{rec.LSN, trace.Accept,
-				rec.Ballot, rec.Span.Lo + paxos.Slot(i), ev.entryText(&rec.Entries[i])})
+			ev.awaitingSync = append(ev.awaitingSync, eventAwaitingSync{
+				rec.LSN,
+				trace.Accept,
+				rec.Ballot,
+				rec.Span.Lo + paxos.Slot(i),
+				ev.entryText(&rec.Entries[i]),
+			})
 		}
 	}
 }

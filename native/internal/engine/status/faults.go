@@ -78,6 +78,7 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 			ev.recordFault(trace.Note, trace.Suspects, id)
 		}
 	}
+
 	for _, text := range troubles {
 		if !slices.Contains(f.healthWarnings, text) {
 			ev.recordFault(trace.Note, "says: "+text, paxos.NoNode)

@@ -55,19 +55,29 @@ func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight 
 	if c.Files != nil {
 		dir = ""
 	}
+
 	if c.FlightBytes < 0 {
 		if dir != "" {
 			flight.Remove(dir) // otherwise their space would never be freed
 		}
 		return nil
 	}
-	f := &Flight{cfg: c, loopTurn: ev.loopTurn, replica: r,
-		Store: flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger)}
+
+	f := &Flight{
+		cfg:      c,
+		loopTurn: ev.loopTurn,
+		replica:  r,
+		Store:    flight.Open(dir, int(c.FlightBytes), recorderSpaceChecker(c, s), c.Logger),
+	}
 	if dir != "" {
 		f.Store.HoldsOtherDisk = s.MayHoldOtherDisk
 	}
-	f.writeJob = base.Job{Kind: base.DiskJob, Done: f.onRecordingWritten,
-		Work: func() { f.Store.Write(f.writingBatch.fileParts...) }}
+	f.writeJob = base.Job{
+		Kind: base.DiskJob,
+		Done: f.onRecordingWritten,
+		Work: func() { f.Store.Write(f.writingBatch.fileParts...) },
+	}
+
 	ev.flightRecorder = f
 	ev.recordNodeStart(s.Log.Status().Durable > 0)
 	return f
@@ -113,8 +123,10 @@ func (f *Flight) Work() {
 		f.queueEventsAndInputs()
 	}
 	if w := &f.pendingBatch; !f.writeJob.Running() && len(w.fileParts)+len(w.flushCallbacks) > 0 {
-		empty := flightRecorderBatch{fileParts: f.writingBatch.fileParts[:0],
-			buf: f.writingBatch.buf[:0]}
+		empty := flightRecorderBatch{
+			fileParts: f.writingBatch.fileParts[:0],
+			buf:       f.writingBatch.buf[:0],
+		}
 		*w, f.writingBatch = empty, *w
 		f.loopTurn.Start(&f.writeJob)
 	}

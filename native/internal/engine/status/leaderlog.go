@@ -44,20 +44,24 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 		}
 		return
 	}
+
 	l.leaderless = false
 	if leader != l.lastSeen {
 		l.lastSeen = leader
 		l.unloggedChanges++
 	}
+
 	alreadyLogged := leader == l.lastLogged && !l.warnedLeaderless
 	if alreadyLogged || now < l.nextLogAt {
 		return
 	}
+
 	if now-l.nextLogAt > paxos.Time(maxLeaderLogPause) {
 		l.backoff = 0
 	}
 	l.nextLogAt = now + paxos.Time(l.backoff)
 	l.backoff = min(max(2*l.backoff, minLeaderLogPause), maxLeaderLogPause)
+
 	attrs := []slog.Attr{slog.Uint64("round", round)}
 	if l.unloggedChanges > 1 {
 		attrs = append(attrs, slog.Int("changes", l.unloggedChanges))

@@ -42,8 +42,11 @@ func (r *Reporter) OnPeerHealth(from paxos.NodeID, h frame.HealthReport) {
 
 // HealthReport returns this node's report for its peers.
 func (r *Reporter) HealthReport() *frame.HealthReport {
-	return &frame.HealthReport{UnixMilli: r.loopTurn.Wall.UnixMilli(), Links: r.lastStatus.Links,
-		Conditions: r.Health(r.loopTurn.Wall).Conditions.OwnNames()}
+	return &frame.HealthReport{
+		UnixMilli:  r.loopTurn.Wall.UnixMilli(),
+		Links:      r.lastStatus.Links,
+		Conditions: r.Health(r.loopTurn.Wall).Conditions.OwnNames(),
+	}
 }
 
 // within reports whether something has happened within a limit that suits the default timeouts.
@@ -63,6 +66,7 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 			k.contacts[id].connectedAt, l.Connected = now, l.Connected.With(id)
 		}
 	}
+
 	for id := paxos.NodeID(1); id < paxos.MaxNodes; id++ {
 		c := &k.contacts[id]
 		if r.within(c.heardAt, heardWithin) {
@@ -75,12 +79,14 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 			l.Unreached = l.Unreached.With(id)
 		}
 	}
+
 	for i := range members {
 		// An idle witness sends nothing, so its connection is the only evidence.
 		if m := &members[i]; m.Witness && m.Up && m.Note == "" {
 			l.Heard, l.Connected = l.Heard.With(m.Node), l.Connected.With(m.Node)
 		}
 	}
+
 	return l
 }
 

@@ -41,8 +41,15 @@ type Metrics struct {
 // NewMetrics returns the metrics of a node.
 func NewMetrics(c base.Context, r *Reporter, clients *request.Clients,
 	s *storage.Storage) *Metrics {
-	return &Metrics{cfg: c.Config, replica: c.Replica, counters: c.Counters, storage: s,
-		reporter: r, clients: clients, fsyncHistogram: SyncHistogram("synod_fsync_seconds")}
+	return &Metrics{
+		cfg:            c.Config,
+		replica:        c.Replica,
+		counters:       c.Counters,
+		storage:        s,
+		reporter:       r,
+		clients:        clients,
+		fsyncHistogram: SyncHistogram("synod_fsync_seconds"),
+	}
 }
 
 // SetNetwork sets the network. It must be called before Collect.
@@ -52,8 +59,10 @@ func (m *Metrics) SetNetwork(n base.Network) { m.network = n }
 func SyncHistogram(name string) *metric.Histogram {
 	// The buckets range from 50 µs, for a fast disk, to 1.6 s, which is more than the default
 	// election timeout.
-	return metric.NewHistogram(&metric.Desc{Name: name,
-		Help: "The time that each sync of the log takes, in seconds."}, 50e-6, 16)
+	return metric.NewHistogram(&metric.Desc{
+		Name: name,
+		Help: "The time that each sync of the log takes, in seconds.",
+	}, 50e-6, 16)
 }
 
 // Synced notes the duration of a sync. Any goroutine may call it.
@@ -196,6 +205,7 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 		out.Gauge(conditionMetric, holds, string(k.Name), string(k.Severity))
 	}
 	out.Count(replacementsMetric, m.reporter.replacements.Load())
+
 	leader := 0.0
 	if s.Leader != paxos.NoNode {
 		leader = float64(s.Leader)
@@ -209,6 +219,7 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 	out.Flag(isLeaderMetric, s.Role == paxos.Leader)
 	out.Gauge(leaderIDMetric, leader)
 	out.Gauge(ballotRoundMetric, float64(s.Promised.Round()))
+
 	for i := range s.Members {
 		if m := &s.Members[i]; m.Node != s.Node && m.Up && m.Behind >= 0 {
 			out.Gauge(peerLagMetric, float64(m.Behind), strconv.Itoa(int(m.Node)))
@@ -217,6 +228,7 @@ func (m *Metrics) collectReplica(out metric.Sink) {
 			out.Gauge(singleCopySlotsMetric, float64(s.SingleCopies))
 		}
 	}
+
 	out.Gauge(divergedPeersMetric, float64(s.OtherStores.Len()))
 	out.Gauge(pendingCommandsMetric, float64(m.clients.Commands.Load()))
 }
@@ -230,10 +242,12 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 	for why := range base.RefusalReasons {
 		out.Count(overloadRefusalsMetric, m.counters.Refusals.Total(why), why.String())
 	}
+
 	// The sink may block, and the loop must not wait for the lock meanwhile.
 	m.mu.Lock()
 	open, queued, counters := m.inFlightCommands, m.queuedCommands, slices.Clone(m.replicaCounters)
 	m.mu.Unlock()
+
 	out.Gauge(inFlightCommandsMetric, float64(open))
 	out.Gauge(queuedCommandsMetric, float64(queued))
 	for i, v := range counters {

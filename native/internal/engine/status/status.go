@@ -110,12 +110,26 @@ type Reporter struct {
 // NewReporter returns the reporter of a node.
 func NewReporter(c base.Context, p *peer.Peers, hashes *peer.HashChecker, roster *peer.Roster,
 	s *storage.Storage) *Reporter {
-	return &Reporter{cfg: c.Config, loopTurn: c.Turn, replica: c.Replica, counters: c.Counters,
-		diskID: paxos.DiskID(s.Log.ID()), peers: p, hashChecker: hashes, roster: roster, storage: s,
+	return &Reporter{
+		cfg:            c.Config,
+		loopTurn:       c.Turn,
+		replica:        c.Replica,
+		counters:       c.Counters,
+		diskID:         paxos.DiskID(s.Log.ID()),
+		peers:          p,
+		hashChecker:    hashes,
+		roster:         roster,
+		storage:        s,
 		replicationLag: lagTracker{electionTimeout: c.Config.Election},
 		applyLag:       lagTracker{caughtUp: true},
-		lastStatus: Status{Node: c.Config.Node, Behind: true, Updated: c.Turn.Wall,
-			Disk: s.Log.ID(), Leader: paxos.NoNode}}
+		lastStatus: Status{
+			Node:    c.Config.Node,
+			Behind:  true,
+			Updated: c.Turn.Wall,
+			Disk:    s.Log.ID(),
+			Leader:  paxos.NoNode,
+		},
+	}
 }
 
 // Status returns a copy of the status.
@@ -144,12 +158,14 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 	s, state := &r.lastStatus, &machine.Summary
 	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
 	s.Unhashed = state.Unhashed
+
 	space := r.storage.Space
 	s.Removed = r.peers.Removed()
 	s.Applied, s.Ready, s.Updated = machine.Applied, in.Ready && !s.Removed, r.loopTurn.Wall
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.RefusesWrites()
+
 	if p := r.replica; p.IsOpen() {
 		s.Cluster = p.Cluster()
 		leader := r.replica.LiveLeader()
@@ -160,6 +176,7 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		in.Changing = in.Changing || s.From > s.Chosen+1
+
 		var round uint64
 		if leader != paxos.NoNode {
 			round, r.leaderSeenAt = s.Ballot.Round(), r.loopTurn.Now
@@ -167,16 +184,21 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 		s.Electing = leader == paxos.NoNode && r.expectsLeaderSoon()
 		r.raftTerm.update(p, round, r.storage)
 		s.Term = r.raftTerm.reportedRound
+
 		r.replicationLag.update(r.loopTurn.Now, p.Prefix(), r.peers.LongestPrefix(), in.CaughtUp)
 		r.applyLag.update(r.loopTurn.Now, machine.Applied, p.Prefix(), true)
 	}
+
 	s.Stuck = !r.applyLag.caughtUp
 	s.Behind = !r.replicationLag.caughtUp || s.Stuck
-	if facts := (urgentFacts{in, s.Leader, s.Votes, s.Behind, s.Stuck, s.Stalled, s.Full,
-		s.Removed, r.hashChecker.Diverged()}); facts != r.urgentFacts {
+	if facts := (urgentFacts{
+		in, s.Leader, s.Votes, s.Behind, s.Stuck, s.Stalled, s.Full,
+		s.Removed, r.hashChecker.Diverged(),
+	}); facts != r.urgentFacts {
 		r.urgentFacts = facts
 		r.updateConditions()
 	}
+
 	r.leadership.update(s)
 }
 
@@ -201,16 +223,20 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 		r.leaderLogger.update(r.cfg.Logger, r.loopTurn.Now, r.replica.LiveLeader(),
 			r.replica.Promised().Round())
 	}
+
 	members := r.peers.Members(all)
 	for i := range members {
 		members[i].Priority = int(r.Priority(members[i].Node))
 	}
+
 	if !r.sawContradiction && r.replica.IsOpen() && r.replica.Counter(paxos.Contradictions) > 0 {
 		r.sawContradiction = true
 		r.cfg.Logger.Error(health.Contradiction.New().String())
 	}
+
 	r.connections = all
 	overload := r.counters.Refusals.Report(r.loopTurn.Now, r.cfg.Logger)
+
 	r.mu.Lock()
 	r.lastStatus.Members, r.lastStatus.Overload = members, overload
 	r.lastStatus.Links, r.lastStatus.PeerReports = r.surveyLinks(all, members), r.peerReports()
@@ -223,6 +249,7 @@ func (r *Reporter) Report(all []wire.PeerStatus) *Status {
 	r.leadership.update(&r.lastStatus)
 	s := r.lastStatus
 	r.mu.Unlock()
+
 	r.peers.Announce(all, members)
 	if r.cfg.Feed != nil {
 		_ = r.cfg.Feed.Publish(s.appendJSONLine(nil)) // a line is never empty or too long

@@ -26,6 +26,7 @@ func (r *Reporter) votingCondition() health.Condition {
 	case !p.IsOpen():
 		return health.NotBootstrapped.New()
 	}
+
 	era := p.Era()
 	switch named := era.Members.Disk(p.Node()); {
 	case named == r.diskID: // the configuration is chosen, but not in effect yet

@@ -23,11 +23,13 @@ func (a *absentVoters) noteConnections(s *Storage, connected paxos.NodeSet) {
 	if s.applyQueue.Disk == nil {
 		return
 	}
+
 	for id := connected.Next(0); id != paxos.NoNode; id = connected.Next(id + 1) {
 		if chosen, _ := s.replica.Heard(id); chosen >= s.Files.Inventory().Covered() {
 			a.nodes = a.nodes.Without(id)
 		}
 	}
+
 	m := s.replica.Members()
 	a.nodes = (a.nodes | a.connected&^connected) & m.Voters() &^ m.Witnesses()
 	a.connected = connected
@@ -45,6 +47,7 @@ func (a *absentVoters) logToKeep(s *Storage, stopped <-chan struct{}) paxos.Slot
 	if after >= kept.Covered() || a.measuring || s.Journal.Bytes() < a.stateBytes {
 		return after
 	}
+
 	// The state may have grown since it was measured.
 	if a.measuredAt != kept.Newest {
 		a.measuredAt = kept.Newest
@@ -60,7 +63,8 @@ func (a *absentVoters) logToKeep(s *Storage, stopped <-chan struct{}) paxos.Slot
 
 func (a *absentVoters) measure(s *Storage, view *snapshot.State, stopped <-chan struct{}) {
 	var size byteCounter
-	s.loopTurn.Start(&base.Job{Kind: base.ExternalJob,
+	s.loopTurn.Start(&base.Job{
+		Kind: base.ExternalJob,
 		Work: func() { _ = view.Encode(&size, stopped) }, // after an error, size is a lower bound
 		Done: func() error { a.measuring, a.stateBytes = false, int64(size); return nil }})
 }

@@ -63,6 +63,7 @@ func maxBallotPerSlot(a, b ballotsBySlot) (m ballotsBySlot) {
 	slices.SortFunc(all, func(x, y ballotSlotRange) int {
 		return cmp.Compare(x.firstSlot, y.firstSlot)
 	})
+
 	last := paxos.Ballot(0)
 	for _, s := range all {
 		if ballot := max(a.at(s.firstSlot), b.at(s.firstSlot)); ballot != last {

@@ -91,6 +91,7 @@ func (c *directoryCheck) run() {
 	if present {
 		return
 	}
+
 	if c.recreateIfMoved || (deleted && c.recreateIfDeleted) {
 		c.err = c.storage.Log.RecreateDirectory()
 		c.recreated = c.err == nil
@@ -108,16 +109,19 @@ func (c *directoryCheck) finish() {
 			"old one still exists, never start a node from it", "dir", s.cfg.Dir)
 		s.Repair.begin(directoryVanished.err)
 	}
+
 	s.Journal.awaitsDirectory = c.loss != nil
 	if s.directoryLoss.Swap(c.loss) == c.loss {
 		return
 	}
+
 	s.Space.healthChanged = true
 	if c.loss != nil {
 		s.cfg.Logger.Error(c.loss.condition().String(), "dir", s.cfg.Dir,
 			"err", cmp.Or(c.err, c.loss.err))
 		return
 	}
+
 	s.cfg.Logger.Warn("the data directory is back", "dir", s.cfg.Dir)
 	s.scrubber.checkHeadersSoon() // it lacks DISK if a stray one has been deleted
 }

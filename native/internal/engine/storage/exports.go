@@ -132,8 +132,10 @@ func (es *Exports) serveAndPruneSnapshots() {
 	if es.writingFile || es.diskJob.Running() {
 		return
 	}
+
 	es.trackNewSnapshotFile()
 	es.serveRequests()
+
 	before := len(es.snapshots)
 	es.snapshots = slices.DeleteFunc(es.snapshots, es.isRemovable)
 	if len(es.snapshots) < before {
@@ -151,6 +153,7 @@ func (es *Exports) trackNewSnapshotFile() {
 	if slot == 0 || (n > 0 && es.snapshots[n-1].slot >= slot) {
 		return
 	}
+
 	e := &exportedSnapshot{slot: slot, fetchedAt: now}
 	if es.peerNeedsNewerSnapshot {
 		e.keepUntil = now + peerRetentionPeriod
@@ -184,19 +187,31 @@ func (es *Exports) removeUnlistedFiles() {
 	for _, e := range es.snapshots {
 		keep = append(keep, uint64(e.slot))
 	}
-	es.diskJob = base.Job{Kind: base.DiskJob, Work: func() { es.Files.KeepOnly(keep) },
-		Done: func() error { return nil }}
+	es.diskJob = base.Job{
+		Kind: base.DiskJob,
+		Work: func() { es.Files.KeepOnly(keep) },
+		Done: func() error { return nil },
+	}
 	es.storage.loopTurn.Start(&es.diskJob)
 }
 
 func (es *Exports) startWrite(state *snapshot.State) {
 	var err error
 	began := es.storage.loopTurn.Now
-	state.Frozen = &spaceReservingWriter{source: state.Frozen, log: es.storage.Log,
-		reservedBytes: es.storage.cfg.SegmentBytes}
-	es.diskJob = base.Job{Kind: base.DiskJob,
+	state.Frozen = &spaceReservingWriter{
+		source:        state.Frozen,
+		log:           es.storage.Log,
+		reservedBytes: es.storage.cfg.SegmentBytes,
+	}
+
+	es.diskJob = base.Job{
+		Kind: base.DiskJob,
 		Work: func() { err = es.Files.Write(state, es.nodeStopped) },
-		Done: func() error { es.onSnapshotWritten(began, err); return nil }}
+		Done: func() error {
+			es.onSnapshotWritten(began, err)
+			return nil
+		},
+	}
 	es.storage.loopTurn.Start(&es.diskJob)
 }
 
@@ -206,10 +221,12 @@ func (es *Exports) onSnapshotWritten(began paxos.Time, err error) {
 		es.backoff = 0
 		return
 	}
+
 	now := es.storage.loopTurn.Now
 	es.backoff = snapshot.NextRetryPause(es.backoff, time.Duration(now-began))
 	es.retryAt = now + paxos.Time(es.backoff)
 	es.storage.cfg.Logger.Error(es.Condition().String())
+
 	for _, l := range es.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}

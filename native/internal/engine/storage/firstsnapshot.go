@@ -30,16 +30,26 @@ func (f *FirstSnapshot) startIfDue(all *Snapshots) {
 	if f.Freeze == nil || filesInUse || s.loopTurn.Now < f.retryAt {
 		return
 	}
+
 	all.writing = s.applyQueue.FreezeWith(f.Freeze, 0, func(state *snapshot.State) {
 		var err error
 		state.SetWriterLevel(s.cfg.Codec.Format().Level)
 		state.Frozen = originSavingView{state.Frozen, s, state.Slot()}
 		// The size of the state is unknown, so the log's space has to be protected.
-		state.Frozen = &spaceReservingWriter{source: state.Frozen, log: s.Log,
-			reservedBytes: s.cfg.SegmentBytes / 4}
-		s.loopTurn.Start(&base.Job{Kind: base.DiskJob,
+		state.Frozen = &spaceReservingWriter{
+			source:        state.Frozen,
+			log:           s.Log,
+			reservedBytes: s.cfg.SegmentBytes / 4,
+		}
+
+		s.loopTurn.Start(&base.Job{
+			Kind: base.DiskJob,
 			Work: func() { err = s.Files.Write(state, all.nodeStopped) },
-			Done: func() error { f.onWritten(all, err); return nil }})
+			Done: func() error {
+				f.onWritten(all, err)
+				return nil
+			},
+		})
 	})
 }
 
@@ -84,6 +94,7 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	if !s.RequiresInitialState || !empty || hasWholeSnapshot {
 		return nil
 	}
+
 	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
 	advice := ". If no node has a copy, restore a backup, or move the file away and start with " +
 		"a machine in that state"
@@ -94,10 +105,12 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	if len(slots) == 0 || s.isAtOriginOf(slots[0]) {
 		return nil
 	}
+
 	id, err := parseDiskIdentity(s.Survey.identityRecord)
 	if err != nil {
 		return nil
 	}
+
 	// A single node rebuilds a lost database from its log. Its peers may not have joined yet.
 	var alone [paxos.MaxNodes]paxos.DiskID
 	alone[s.cfg.Node] = paxos.DiskID(s.Log.ID())

@@ -17,21 +17,25 @@ func (s *Storage) setAsideForeignSnapshots(v *Survey) (found bool, err error) {
 	if err != nil || id.diskID != paxos.DiskID(s.Log.ID()) || s.identityInvented {
 		return false, nil // the log is no evidence, and no node starts from it
 	}
+
 	owner := snapshot.NewOwner(&id.genesis).WithDisk(
 		paxos.Member{Node: s.cfg.Node, Life: id.incarnation, Disk: id.diskID})
 	all, err := s.Files.Headers()
 	if err != nil {
 		return false, err
 	}
+
 	// A snapshot of an earlier release may name none of those disks, because all of them have been
 	// replaced. Only the later configurations can then show that it is foreign.
 	if slices.ContainsFunc(all, func(h *snapshot.State) bool { return !owner.Recognizes(h) }) {
 		owner = s.withLoggedConfigurations(owner, v, &id, all)
 	}
+
 	// Renaming the snapshots would be wrong if it is the summary that was copied here.
 	if len(all) > 0 && !slices.ContainsFunc(all, owner.Recognizes) && s.logIsForeign() {
 		return false, dirConfigMismatchError(s.cfg, "%s", mixedFilesAdvice)
 	}
+
 	s.Files.SetOwner(owner)
 	foreign, err := s.Files.SetAsideForeign()
 	for _, f := range foreign {
@@ -56,6 +60,7 @@ func (s *Storage) logIsForeign() bool {
 	if s.hasOwnLogFile() {
 		return false
 	}
+
 	files := s.cfg.Files
 	if files == nil {
 		files, _ = disk.ReadOnly(s.cfg.Dir) // it fails only if there is no log file
@@ -63,6 +68,7 @@ func (s *Storage) logIsForeign() bool {
 	if files == nil {
 		return false
 	}
+
 	id, header := disk.HeaderIn(files)
 	return header != nil && id != s.Log.ID()
 }
@@ -91,6 +97,7 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 	if err != nil || r.Replay(&id.record) != nil {
 		return o
 	}
+
 	if i := slices.IndexFunc(snapshots, o.Recognizes); i >= 0 {
 		err = r.Replay(&snapshots[i].Record)
 	}
@@ -98,10 +105,12 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 		if newest := r.Era(); newest.Era != era {
 			era, o = newest.Era, o.WithMembers(&newest.Members)
 		}
+
 		slot := r.Prefix() + 1
 		if !v.HasChosen(slot) {
 			break
 		}
+
 		var e paxos.Entry
 		if e, err = v.Entry(slot); err == nil {
 			err = r.Replay(&paxos.Record{Kind: paxos.Chosen,

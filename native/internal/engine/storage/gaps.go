@@ -24,12 +24,14 @@ type logGap struct {
 // lost. It is for a log without an up-to-date summary, in which case nothing says how much is lost.
 func (sv *Survey) checkForLostLogTail(log *disk.Log, history *logWritersFile) error {
 	status := log.Status()
+
 	// A trailer that follows the gap says where the log ended, unless an earlier release went on.
 	n := len(sv.lostRanges)
 	endsInGap := n > 0 && sv.lostRanges[n-1].Next > status.Durable
 	if endsInGap && !sv.lostRanges[n-1].laterPromiseKnown && !history.Summarized {
 		return sv.lostRanges[n-1].Err
 	}
+
 	if n := len(history.Writers); n > 0 && history.Writers[n-1].After > status.Durable {
 		return &disk.CorruptError{File: log.Segments()[status.Files-1].Name, What: fmt.Sprintf(
 			"the log ends with record %d, but %s says that it had record %d", status.Durable,
@@ -46,6 +48,7 @@ func (sv *Survey) clampLogSummaryLSN(f *logSummary, end paxos.LSN) {
 	if end >= f.lastLSN {
 		return
 	}
+
 	// If the log has not grown back to its old length, the last gap is just the part that was cut.
 	if n := len(sv.lostRanges); n > 0 && f.lastLSN == sv.expectedLog.lastLSN &&
 		sv.lostRanges[n-1].Next == uint64(f.lastLSN)+1 {
@@ -73,11 +76,13 @@ func (sv *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 			g.maxSlot = k.chosenUpTo + sv.windowSlots
 		}
 	}
+
 	for i := range sv.lostRanges {
 		sv.reduceMaxSlotOfLogGap(&sv.lostRanges[i])
 		k.maxSlot = max(k.maxSlot, sv.lostRanges[i].maxSlot)
 	}
 	k.chosenUpTo = max(k.chosenUpTo, k.maxSlot-min(k.maxSlot, sv.windowSlots))
+
 	for i := range sv.lostRanges {
 		g := &sv.lostRanges[i]
 		for s := max(g.priorChosenPrefix, k.truncatedUpTo) + 1; s <= g.maxSlot; s++ {
@@ -106,6 +111,7 @@ func (sv *Survey) reduceMaxSlotOfLogGap(g *logGap) {
 	if g.Next != g.First+1 || most < 1 {
 		return
 	}
+
 	first := max(g.priorChosenPrefix, sv.maxRemovedSlot, sv.expectedLog.truncatedUpTo) + 1
 	for s := first; s <= min(g.maxSlot, sv.expectedLog.chosenUpTo); s++ {
 		if sv.expectedLog.ballots.at(s) == 0 &&

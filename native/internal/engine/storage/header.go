@@ -53,9 +53,14 @@ func ParseHeader(b []byte, magic string) (h Header, err error) {
 	if len(b) < fixedHeaderBytes || string(b[:8]) != magic || len(b) < fixedHeaderBytes+int(b[17]) {
 		return h, errors.New("node: a log segment has a header that this version cannot read")
 	}
+
 	n := fixedHeaderBytes + int(b[17])
-	return Header{Node: paxos.NodeID(b[8]), Top: paxos.Slot(binary.LittleEndian.Uint64(b[9:])),
-		Name: string(b[fixedHeaderBytes:n]), Format: b[n:]}, nil
+	return Header{
+		Node:   paxos.NodeID(b[8]),
+		Top:    paxos.Slot(binary.LittleEndian.Uint64(b[9:])),
+		Name:   string(b[fixedHeaderBytes:n]),
+		Format: b[n:],
+	}, nil
 }
 
 // HeaderOf returns the header of a log's oldest segment. If that is damaged, it returns another one
@@ -82,6 +87,7 @@ func checkDataDirMatchesConfig(c *base.Config, log *disk.Log) error {
 	if err != nil {
 		return dirConfigMismatchError(c, "%v", err)
 	}
+
 	if h.Node != c.Node || h.Name != c.Cluster {
 		return dirConfigMismatchError(c,
 			"it belongs to node %d of cluster %q, expected node %d of cluster %q",
@@ -109,6 +115,7 @@ func parseDiskIdentity(b []byte) (id diskIdentity, err error) {
 	if !isIdentity || len(rec.Entries[0].Data) < before {
 		return diskIdentity{}, errors.New("its log does not begin with a genesis")
 	}
+
 	data := rec.Entries[0].Data
 	id.incarnation = paxos.Life(binary.LittleEndian.Uint16(data[1:]))
 	id.diskID = paxos.DiskID(data[3:before])

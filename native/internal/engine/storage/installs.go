@@ -23,8 +23,12 @@ func (s *Storage) newLegacyInstallDetector(h *logWritersFile,
 	recorded paxos.LSN) (*legacyInstallDetector, error) {
 	snapshots, err := s.Log.Snapshots().List()
 	slices.Reverse(snapshots)
-	return &legacyInstallDetector{node: s.cfg.Node, writerHistory: h, summarizedLSN: recorded,
-		snapshotSlots: snapshots}, err
+	return &legacyInstallDetector{
+		node:          s.cfg.Node,
+		writerHistory: h,
+		summarizedLSN: recorded,
+		snapshotSlots: snapshots,
+	}, err
 }
 
 // inferSnapshotInstall notes an installation in f if the record rec, which follows the records that
@@ -38,9 +42,11 @@ func (d *legacyInstallDetector) inferSnapshotInstall(f *logSummary, rec *paxos.R
 	}) {
 		d.ballotAtRestart = f.promised
 	}
+
 	if _, isMark := rec.Mark(); isMark || rec.LSN <= d.summarizedLSN {
 		return
 	}
+
 	for s := f.chosenUpTo + 1; s <= rec.Chosen; s = max(s, f.chosenUpTo) + 1 {
 		b := f.ballots.at(s)
 		i, _ := slices.BinarySearch(d.snapshotSlots, uint64(s))

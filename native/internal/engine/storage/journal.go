@@ -117,6 +117,7 @@ func (b *recordBatch) add(rec *paxos.Record, maxSlot paxos.Slot) []byte {
 	for i := range rec.Entries {
 		size += paxos.EntryHeaderBytes + len(rec.Entries[i].Data)
 	}
+
 	r := pendingRecord{pooled: size >= bufpool.MinBytes, lsn: rec.LSN, maxSlot: maxSlot}
 	if r.pooled {
 		r.data = paxos.AppendRecord(bufpool.Get(size), rec)
@@ -125,6 +126,7 @@ func (b *recordBatch) add(rec *paxos.Record, maxSlot paxos.Slot) []byte {
 		b.smallRecords = paxos.AppendRecord(b.smallRecords, rec)
 		r.data = b.smallRecords[at:]
 	}
+
 	b.records = append(b.records, r)
 	b.remainingBytes += len(r.data)
 	return r.data
@@ -143,8 +145,14 @@ func (b *recordBatch) dropNext() {
 
 func newJournal(cfg *base.Config, turn *base.Turn, r *recording.Replica) *Journal {
 	j := &Journal{cfg: cfg, loopTurn: turn, replica: r, summarizer: new(Summarizer)}
-	j.writeJob = base.Job{Kind: base.DiskJob, Work: j.writeAndSync,
-		Done: func() error { j.stopWriting(j.onBatchWritten()); return nil }}
+	j.writeJob = base.Job{
+		Kind: base.DiskJob,
+		Work: j.writeAndSync,
+		Done: func() error {
+			j.stopWriting(j.onBatchWritten())
+			return nil
+		},
+	}
 	return j
 }
 
@@ -155,9 +163,13 @@ func (j *Journal) open() error {
 		Header: func(dst []byte) []byte {
 			return appendSegmentHeader(dst, c, j.maxSlot, j.identityRecord)
 		},
-		Logger: c.Logger, Buffered: c.Buffered, KeepSummary: true,
-		FS: c.Files, Rand: base.RandomReader{Env: c.Env},
-		SegmentBytes: c.SegmentBytes, BatchBytes: int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
+		Logger:       c.Logger,
+		Buffered:     c.Buffered,
+		KeepSummary:  true,
+		FS:           c.Files,
+		Rand:         base.RandomReader{Env: c.Env},
+		SegmentBytes: c.SegmentBytes,
+		BatchBytes:   int(min(disk.DefaultBatchBytes, c.SegmentBytes)),
 	})
 	if err != nil {
 		return c.WithDir(err)
@@ -221,16 +233,19 @@ func (j *Journal) Work() {
 	if j.writeJob.Running() || j.failure.Load() != nil || j.awaitsDirectory {
 		return
 	}
+
 	now := j.loopTurn.Now
 	j.truncatingUpTo = 0
 	if j.obsoleteUpTo > j.truncatedUpTo && now >= j.truncateRetryAt {
 		j.truncatingUpTo = j.obsoleteUpTo
 	}
+
 	// A new segment's header comes from the replica, so none can be started before bootstrap.
 	j.startingSegment = j.newSegmentDue && !j.diskFull && now >= j.retryAt && j.replica.IsOpen()
 	flushDue := j.unwrittenBytes > 0 && !j.diskFull
 	retryDue := j.diskFull && now >= j.retryAt
 	writes := j.startingSegment || flushDue || retryDue
+
 	j.damageMarkToWrite = j.hasDamageMark
 	if now >= j.retryAt {
 		j.damageMarkToWrite = j.needsDamageMark
@@ -238,15 +253,19 @@ func (j *Journal) Work() {
 	if !writes && j.truncatingUpTo == 0 && j.damageMarkToWrite == j.hasDamageMark {
 		return
 	}
+
 	// Records that found no space are written before any later ones.
 	if j.writingBatch.remainingBytes == 0 {
-		empty := recordBatch{smallRecords: j.writingBatch.smallRecords[:0],
-			records: j.writingBatch.records[:0]}
+		empty := recordBatch{
+			smallRecords: j.writingBatch.smallRecords[:0],
+			records:      j.writingBatch.records[:0],
+		}
 		if cap(empty.smallRecords) > maxReusedBufferBytes {
 			empty = recordBatch{}
 		}
 		j.writingBatch, j.pendingBatch = j.pendingBatch, empty
 	}
+
 	// Prepare the header for a new segment. Its promise and incarnation number may come from a
 	// record that is not durable yet, which is safe. A promise that is stored too early only makes
 	// the node reject more, and an incarnation number comes from a configuration that is already
@@ -255,6 +274,7 @@ func (j *Journal) Work() {
 		j.identityRecord = j.replica.AppendHeader(j.identityRecord[:0])
 	}
 	j.batchTrailer = j.summarizer.encodeBatchTrailer(j.batchTrailer.Data)
+
 	j.writeStartedAt = now
 	j.loopTurn.Start(&j.writeJob)
 }
@@ -266,6 +286,7 @@ func (j *Journal) writeAndSync() {
 		j.writeResult = logWriteResult{skipped: true, err: directoryVanished.err}
 		return
 	}
+
 	r := logWriteResult{}
 	if j.truncatingUpTo != 0 {
 		r.maxRemovedSlot, r.truncateErr = j.truncateUpTo(j.truncatingUpTo)
@@ -273,6 +294,7 @@ func (j *Journal) writeAndSync() {
 	if j.damageMarkToWrite != j.hasDamageMark {
 		r.damageMarkErr = j.log.MarkDamaged(j.damageMarkToWrite)
 	}
+
 	var appendErr error
 	if j.startingSegment {
 		// Ignore a full disk here. It only delays the repair, and an append will report it.
@@ -281,13 +303,16 @@ func (j *Journal) writeAndSync() {
 			r.repairSegment, appendErr = segmentStartedByRepair{first, max(j.maxSlot, 1)}, err
 		}
 	}
+
 	j.log.SetTrailer(j.batchTrailer)
 	appendErr = cmp.Or(appendErr, j.append())
+
 	begin := j.cfg.Env.Now()
 	r.durableLSN, r.err = j.log.Sync()
 	if j.OnSync != nil {
 		j.OnSync(j.cfg.Env.Now().Sub(begin))
 	}
+
 	r.err = cmp.Or(r.err, appendErr)
 	r.logStatus, r.firstLSN = j.log.Status(), j.log.First()
 	j.writeResult = r
@@ -352,6 +377,7 @@ func (j *Journal) onBatchWritten() error {
 	j.unwrittenBytes = j.writingBatch.remainingBytes + j.pendingBatch.remainingBytes
 	j.firstLSN = r.firstLSN
 	j.summarizer.summarizeDurableRecords(j.Durable)
+
 	switch {
 	case r.damageMarkErr == nil:
 		j.hasDamageMark = j.damageMarkToWrite
@@ -360,6 +386,7 @@ func (j *Journal) onBatchWritten() error {
 	default:
 		return r.damageMarkErr
 	}
+
 	if j.truncatingUpTo != 0 {
 		j.truncateFailed = errors.Is(r.truncateErr, disk.ErrNoRoom)
 		switch {
@@ -374,11 +401,13 @@ func (j *Journal) onBatchWritten() error {
 				paxos.Slot(j.cfg.Limits.Window))
 		}
 	}
+
 	if r.repairSegment.firstLSN != 0 {
 		j.newSegmentDue, j.repairSegment = false, r.repairSegment
 	} else if j.startingSegment {
 		j.retryAt = now + diskRetryInterval
 	}
+
 	j.diskFull = errors.Is(r.err, disk.ErrNoRoom)
 	if j.diskFull {
 		j.retryAt = now + diskRetryInterval

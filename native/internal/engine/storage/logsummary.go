@@ -53,6 +53,7 @@ func (ls *logSummary) addRecord(rec *paxos.Record) {
 	installed, _ := rec.Mark()
 	ls.noteSnapshotInstall(installed)
 	ls.chosenUpTo = max(ls.chosenUpTo, rec.Chosen)
+
 	if !ls.ballots.addRecord(rec) {
 		return
 	}
@@ -100,11 +101,20 @@ func (ls *logSummary) appendTo(dst []byte, maxRuns int) []byte {
 		runs = runs[len(runs)-maxRuns:]
 		omitted = runs[0].firstSlot - 1
 	}
-	for _, n := range [...]uint64{logSummaryVersion, uint64(ls.promised), uint64(ls.maxSlot),
-		uint64(ls.chosenUpTo), uint64(ls.truncatedUpTo), uint64(omitted), ls.writerProcess,
-		uint64(len(runs))} {
+
+	for _, n := range [...]uint64{
+		logSummaryVersion,
+		uint64(ls.promised),
+		uint64(ls.maxSlot),
+		uint64(ls.chosenUpTo),
+		uint64(ls.truncatedUpTo),
+		uint64(omitted),
+		ls.writerProcess,
+		uint64(len(runs)),
+	} {
 		dst = binary.AppendUvarint(dst, n)
 	}
+
 	previous := paxos.Slot(0)
 	for _, s := range runs {
 		dst = binary.AppendUvarint(dst, uint64(s.firstSlot-previous))
@@ -122,6 +132,7 @@ func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
 		rest, valid = rest[max(size, 0):], valid && size > 0
 		return n
 	}
+
 	if next() != logSummaryVersion {
 		return logSummary{}, nil
 	}
@@ -136,6 +147,7 @@ func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
 		f.ballots = append(f.ballots, ballotSlotRange{from, paxos.Ballot(next())})
 		valid, previous = valid && from > previous, from
 	}
+
 	if !valid || f.ballots.at(paxos.Forever) != 0 {
 		return logSummary{}, nil
 	}

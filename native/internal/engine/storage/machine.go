@@ -30,11 +30,13 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 		return nil, dirConfigMismatchError(s.cfg, "it belongs to a DiskMachine, but this machine "+
 			"lacks the methods Commit and Sync. If it wraps a DiskMachine, it must pass both on")
 	}
+
 	if s.applyQueue.Disk == nil {
 		state, err := s.Files.Recover(most)
 		s.LostData = s.lostInitialState(state, true)
 		return state, err
 	}
+
 	s.applyQueue.Disk.OnRestore(s.noteRestore)
 	h, err := s.applyQueue.Disk.Attach(paxos.DiskID(s.Log.ID()))
 	if err != nil {
@@ -49,11 +51,13 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if interrupted && h.Slot != 0 { // this directory's own bookmark shows that Restore has ended
 		_ = s.noteRestore(false)
 	}
+
 	s.Files.UseCheckpoints(h.Slot)
 	state, err := s.Files.Recover(most)
 	if err != nil {
 		return nil, err
 	}
+
 	// An interrupted Restore may leave any bookmark or none. Unless one is known to have begun,
 	// data with a foreign bookmark is somebody else's.
 	if h.Unusable != nil && !interrupted {
@@ -70,10 +74,13 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	unusableAfterLoss := h.Unusable != nil && lost
 	emptyAfterRestore := h.Empty && (interrupted || (lost && s.Log.HasExternalState()))
 	if h.Restoring || unusableAfterLoss || emptyAfterRestore {
-		s.LostData = &disk.CorruptError{File: disk.SnapshotName(uint64(max(newest, missing))),
-			What: "a snapshot is lost, and the machine may have restored only a part of it"}
+		s.LostData = &disk.CorruptError{
+			File: disk.SnapshotName(uint64(max(newest, missing))),
+			What: "a snapshot is lost, and the machine may have restored only a part of it",
+		}
 		return s.Files.Recover(0) // no checkpoint describes such data
 	}
+
 	if h.Unusable != nil {
 		return nil, s.foreignDataError(h.Unusable)
 	}
@@ -105,6 +112,7 @@ func (s *Storage) AdmitMachine(alone bool) error {
 		}
 		return nil
 	}
+
 	// A machine may be ahead of the local log, because peers can choose an entry without this node.
 	// A single node would choose new commands for those slots, and the machine would skip them.
 	if alone && s.machineSlotAtStart > max(s.Journal.MaxSlot(), s.applyQueue.Applied) {

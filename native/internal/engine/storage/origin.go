@@ -58,11 +58,13 @@ func (s *Storage) needsSnapshot(start *snapshot.State) bool {
 		m.RememberOrigin() // for the first snapshot, which is still to come
 		return false
 	}
+
 	for slot := range start.Slot() {
 		if !s.Survey.HasChosen(slot + 1) {
 			return true
 		}
 	}
+
 	// A replica that starts from a checkpoint cannot send the log before it. A new node needs that
 	// log if the machine's snapshot has no bytes.
 	if start.Image.Checkpoint {
@@ -79,6 +81,7 @@ func (s *Storage) isAtOriginOf(slot paxos.Slot) bool {
 	if err != nil || saved.Snapshot != slot {
 		return false
 	}
+
 	m := s.cfg.Codec.(base.UserMachine)
 	m.RememberOrigin()
 	return m.Origin() == saved.State

@@ -35,6 +35,7 @@ func (s *Storage) LoadProbation() Probation {
 	if !active || !s.onlyWritersKnowRivals {
 		return Probation{}
 	}
+
 	p := Probation{Active: true, Served: time.Duration(minutes) * time.Minute}
 	if stopped {
 		p.StoppedBy = &rival

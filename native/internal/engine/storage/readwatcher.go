@@ -116,6 +116,7 @@ func (w *ReadWatcher) watch(name string, open func(string) (disk.File, error)) (
 	if err == nil {
 		return watchedFile{f, name, w}, nil
 	}
+
 	w.note(readCall{method: "Open", file: name}, err, func() error {
 		f, err := open(name)
 		if err == nil {

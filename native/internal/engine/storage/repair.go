@@ -45,12 +45,14 @@ func (r *Repair) AfterReplay(failure error) error {
 	if failure != nil && !errors.As(failure, new(*disk.CorruptError)) {
 		return nil
 	}
+
 	// Without a summary, an earlier release knows as much about the damage as this one, and may be
 	// able to repair it. Leave it that chance unless this node is going to write to the log.
 	file, trailer := s.Log.Summaries()
 	if failure != nil && file.Data == nil && trailer.Data == nil {
 		return nil
 	}
+
 	damage := cmp.Or(failure, s.Damage())
 	j.needsDamageMark = damage != nil || r.Active.Load()
 	// If the disk is too full for the mark, the journal tries again.
@@ -59,6 +61,7 @@ func (r *Repair) AfterReplay(failure error) error {
 	if err != nil && !errors.Is(err, disk.ErrNoRoom) {
 		return err
 	}
+
 	r.votesLostUpTo = 0
 	if s.LostVotes != nil {
 		r.votesLostUpTo = j.maxSlot

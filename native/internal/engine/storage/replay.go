@@ -34,9 +34,11 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err != nil {
 		return err
 	}
+
 	v := s.Survey
 	s.Journal.resumeAtLogEnd(v)
 	defer func() { err = cmp.Or(s.applyQueue.Commit(), err) }()
+
 	salvagedSlot := min(most, s.Files.Inventory().Newest) // 0 in a process's first replay
 	state, err := s.recoverSnapshot(most)
 	if err != nil || v.identityRecord == nil {
@@ -48,6 +50,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 		return fmt.Errorf("node: %s was just written, but cannot be read; check the disk, and "+
 			"start again", disk.SnapshotName(uint64(salvagedSlot)))
 	}
+
 	format, err := s.openReplicaWithIdentity(v.identityRecord)
 	if err != nil {
 		return err
@@ -56,9 +59,11 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err := s.replayRecord(format); err != nil {
 		return err
 	}
+
 	if s.LostData != nil {
 		return s.LostData
 	}
+
 	if s.needsSnapshot(state) {
 		if err := s.restoreSnapshot(state); err != nil {
 			return err
@@ -67,6 +72,7 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err := s.replayChosen(); err != nil {
 		return errors.Join(s.Files.Damage(), err) // an older snapshot was not enough
 	}
+
 	// Tell the replica how much of the chosen prefix is on disk. If the snapshot is ahead of the
 	// log, the replica must record that it was installed.
 	format.Chosen = v.loggedChosenUpTo
@@ -101,6 +107,7 @@ func (s *Storage) replayChosen() error {
 		if _, err := v.Entry(slot); err != nil {
 			return err
 		}
+
 		// Take all entries of the record that count, so that they are executed as one batch.
 		end := slot + 1
 		for v.slotIndex.Of(end) == v.lastRecord.LSN && v.HasChosen(end) {
@@ -130,13 +137,19 @@ func (s *Storage) replayVotes() error {
 			slots = append(slots, slot)
 		}
 	}
+
 	// The replica requires ballots never to decrease.
 	slices.SortStableFunc(slots, func(a, b paxos.Slot) int {
 		return cmp.Compare(v.expectedLog.ballots.at(a), v.expectedLog.ballots.at(b))
 	})
+
 	for _, slot := range slots {
-		rec := paxos.Record{Kind: paxos.Unreadable, Ballot: v.expectedLog.ballots.at(slot),
-			Span: paxos.Span{Lo: slot, Hi: slot + 1}}
+		rec := paxos.Record{
+			Kind:   paxos.Unreadable,
+			Ballot: v.expectedLog.ballots.at(slot),
+			Span:   paxos.Span{Lo: slot, Hi: slot + 1},
+		}
+
 		if v.isLatestRecordReadable(slot) {
 			e, err := v.Entry(slot)
 			// Do not wrap the *disk.CorruptError, which would mean that a chosen entry is lost. A
@@ -149,6 +162,7 @@ func (s *Storage) replayVotes() error {
 		} else if s.LostVotes == nil {
 			s.LostVotes = s.lostEntryError(slot)
 		}
+
 		if err := s.replayRecord(&rec); err != nil {
 			return err
 		}
@@ -176,6 +190,7 @@ func (s *Storage) replayRecord(rec *paxos.Record) error {
 		return fmt.Errorf("node: replaying the %v record for slot %d of %s: %w", rec.Kind,
 			rec.Span.Lo, s.cfg.Dir, err)
 	}
+
 	// Count replayed entries toward the next snapshot. Otherwise a node that restarts often would
 	// never write one, and each start would be slower than the last.
 	if rec.Kind == paxos.Chosen {
@@ -224,6 +239,7 @@ func (s *Storage) openReplicaWithIdentity(format []byte) (*paxos.Record, error) 
 	if id.diskID != paxos.DiskID(s.Log.ID()) {
 		return nil, dirConfigMismatchError(s.cfg, "its log was written on another disk")
 	}
+
 	if err := checkLimitsMatchGenesis(s.cfg, &id.genesis); err != nil {
 		return nil, err
 	}

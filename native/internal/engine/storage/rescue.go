@@ -30,12 +30,14 @@ func SurvivorFiles(dir string) (disk.FS, error) {
 	if !errors.Is(err, fs.ErrNotExist) {
 		return files, err
 	}
+
 	entries, _ := os.ReadDir(dir) // the error is as good as that of ReadOnly
 	if !slices.ContainsFunc(entries, func(e fs.DirEntry) bool {
 		return strings.HasPrefix(e.Name(), "snap-")
 	}) {
 		return nil, err
 	}
+
 	// Without a log, only the lock would write to the directory.
 	files, err = disk.ReadWrite(dir)
 	return unlockedFS{files}, err
@@ -79,10 +81,12 @@ func openReadablePart(c base.Config, m base.Machine) (d *Stopped, damage *disk.C
 	if err != nil {
 		return nil, nil, err
 	}
+
 	// The summary says whose directory this is, even if every log file is gone.
 	hasSummary := slices.Contains(names, "SUMMARY-1") || slices.Contains(names, "SUMMARY-2")
 	logs := slices.DeleteFunc(names, func(n string) bool { return !strings.HasPrefix(n, "log-") })
 	slices.Sort(logs)
+
 	// A log cannot be opened without the header of its last segment. So do without the list of
 	// segments, and leave out the newest ones, one by one.
 	views, hidden := []disk.FS{c.Files}, []string{"DISK", "SUMMARY-1", "SUMMARY-2"}
@@ -134,6 +138,7 @@ func (s *Storage) inventIdentity(v *Survey) error {
 	if err != nil {
 		return err
 	}
+
 	var rec paxos.Record
 	r.Header(&rec)
 	v.keepNewestDiskIdentity(paxos.AppendRecord(nil, &rec))
@@ -149,6 +154,7 @@ func newestSnapshotOfOneCluster(c *base.Config, files *snapshot.Files) (*snapsho
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
+
 	for _, older := range all[1:] {
 		if all[0].Contradicts(older) {
 			return nil, dirConfigMismatchError(c, "%s and %s belong to different clusters, and "+
@@ -179,6 +185,7 @@ func rescueSnapshot(c base.Config, m base.Machine, damage *disk.CorruptError) (*
 	if err != nil {
 		return nil, err
 	}
+
 	state, err := files.Recover(paxos.Forever)
 	if err != nil {
 		return nil, err
@@ -190,8 +197,14 @@ func rescueSnapshot(c base.Config, m base.Machine, damage *disk.CorruptError) (*
 	if err = m.Adopt(state.Slot(), &state.Image); err == nil && onDisk {
 		err = machine.Commit()
 	}
-	return &Survivor{Node: c.Node, Name: c.Cluster, Cluster: state.Cluster(),
-		Limits: base.DefaultLimits(), Chosen: state.Slot(), Damage: damage.Finding()}, err
+	return &Survivor{
+		Node:    c.Node,
+		Name:    c.Cluster,
+		Cluster: state.Cluster(),
+		Limits:  base.DefaultLimits(),
+		Chosen:  state.Slot(),
+		Damage:  damage.Finding(),
+	}, err
 }
 
 // attachToAnyMember prepares a machine on disk whose directory has lost its ID. The machine's data
@@ -208,6 +221,7 @@ func attachToAnyMember(c *base.Config, m base.DiskMachine, files *snapshot.Files
 			break
 		}
 	}
+
 	switch {
 	case h.Unusable != nil:
 		return dirConfigMismatchError(c, "%v", h.Unusable)

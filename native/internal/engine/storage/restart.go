@@ -118,6 +118,7 @@ func (c *restartCheck) readSnapshot() error {
 	if err := s.Files.CheckNewest(); err != nil || slot == 0 {
 		return err
 	}
+
 	r, err := s.Log.Snapshots().Open(uint64(slot))
 	if err != nil {
 		return err
@@ -149,6 +150,7 @@ func (c *restartCheck) finish() error {
 		c.restart()
 		c.restart, c.restarting = nil, true
 	}
+
 	if advice != c.advice {
 		c.advice, s.Space.healthChanged = advice, true
 		s.cfg.Logger.Warn("this node cannot write its log; "+advice, "dir", s.cfg.Dir)

@@ -22,8 +22,11 @@ type peerRetention struct {
 type peerRetentions [paxos.MaxNodes]peerRetention
 
 func (rs *peerRetentions) noteSnapshotFetch(now paxos.Time, from paxos.NodeID, slot paxos.Slot) {
-	rs[from] = peerRetention{snapshotSlot: slot, keepLogAfter: slot,
-		expiresAt: now + peerRetentionPeriod}
+	rs[from] = peerRetention{
+		snapshotSlot: slot,
+		keepLogAfter: slot,
+		expiresAt:    now + peerRetentionPeriod,
+	}
 }
 
 func (rs *peerRetentions) noteEntryFetch(now paxos.Time, want *paxos.Supply) {

@@ -126,9 +126,11 @@ func (sc *scrubber) verifyNextChunk() {
 		sc.nextLSN = s.Log.First()
 		sc.lastLSN = s.Log.Status().Durable
 	}
+
 	if sc.checksHeaders {
 		sc.damageErr = sc.checkHeaders()
 	}
+
 	sc.queueNewSnapshots()
 	for left := scrubBytesPerStep; left > 0 && sc.damageErr == nil; {
 		var n int
@@ -143,6 +145,7 @@ func (sc *scrubber) verifyNextChunk() {
 		}
 		left -= n
 	}
+
 	if sc.damageErr != nil {
 		s.Log.NoteDamage(sc.damageErr)
 		sc.endPass()
@@ -162,6 +165,7 @@ func (sc *scrubber) readSnapshot(most int) (n int, err error) {
 		}
 		n = int(read)
 	}
+
 	sc.closeSnapshot()
 	sc.snapshotsLeft = sc.snapshotsLeft[1:]
 	// A snapshot that is removed while it is read looks damaged.

@@ -66,7 +66,9 @@ func (p *pendingShutdown) startLastCheck(s *Storage) {
 				s.Repair.beginAgain(*failure)
 			}
 			return nil
-		}}
+		},
+	}
+
 	s.loopTurn.Start(&p.damageCheckJob)
 }
 
@@ -90,6 +92,7 @@ func (p *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	if !p.checkStarted && !s.Space.measureJob.Running() && !rolling {
 		p.startLastCheck(s)
 	}
+
 	var limit paxos.Time
 	switch {
 	case p.checksDirectory():
@@ -101,6 +104,7 @@ func (p *pendingShutdown) stopNodeIfDoneWaiting(s *Storage) {
 	case !s.lacksDirectory() && !s.restartCheck.restarting && !s.Repair.safeToRestart():
 		limit = shutdownSnapshotTimeout
 	}
+
 	if s.loopTurn.Now >= p.requestedAt+limit {
 		p.stopNode()
 	}

@@ -42,8 +42,11 @@ type metadataFileWrite struct {
 
 func newSideFiles(cfg *base.Config, turn *base.Turn, log *disk.Log) *SideFiles {
 	k := &SideFiles{cfg: cfg, loopTurn: turn, dataDir: log}
-	k.writeJob = base.Job{Kind: base.DiskJob, Work: k.writeMetadataFiles,
-		Done: k.onMetadataFilesWritten}
+	k.writeJob = base.Job{
+		Kind: base.DiskJob,
+		Work: k.writeMetadataFiles,
+		Done: k.onMetadataFilesWritten,
+	}
 	return k
 }
 
@@ -117,6 +120,7 @@ func (s *SideFiles) Work() {
 	if s.writeJob.Running() {
 		return
 	}
+
 	for _, f := range s.files {
 		due := !f.isWritten() || (s.rewriteDue && len(f.wantedContent) > 0)
 		pauses := f.writeFailed && s.loopTurn.Now < s.retryAt
@@ -126,6 +130,7 @@ func (s *SideFiles) Work() {
 		}
 	}
 	s.rewriteDue = false
+
 	if len(s.activeWrites) > 0 {
 		s.loopTurn.Start(&s.writeJob)
 	}
@@ -158,6 +163,7 @@ func (s *SideFiles) noteResult(w metadataFileWrite) {
 		f.writeFailed = false
 		return
 	}
+
 	if !f.writeFailed {
 		s.cfg.Logger.Warn("a file of the data directory cannot be written", "file", f.name,
 			"err", w.err)

@@ -17,6 +17,7 @@ func (ss *Slots) Add(rec *paxos.Record) {
 	if rec.Kind != paxos.Accepted && rec.Kind != paxos.Chosen {
 		return
 	}
+
 	var page *[slotsPerIndexPage]paxos.LSN
 	for i := range rec.Entries {
 		s := rec.Span.Lo + paxos.Slot(i)
@@ -33,6 +34,7 @@ func (ss *Slots) lsnPageForSlot(s paxos.Slot) *[slotsPerIndexPage]paxos.LSN {
 	if ss.lsnPages == nil {
 		ss.lsnPages = map[paxos.Slot]*[slotsPerIndexPage]paxos.LSN{}
 	}
+
 	page := ss.lsnPages[s/slotsPerIndexPage]
 	if page == nil {
 		page = new([slotsPerIndexPage]paxos.LSN)

@@ -86,10 +86,12 @@ func (ss *Snapshots) bytesToReserve(free, needs int64) int64 {
 	ss.expectedBytes = needs
 	ss.mayFitOnDisk = free >= needs-needs/4
 	ss.surelyFitsOnDisk = free >= needs
+
 	kept := ss.storage.Files.Inventory()
 	if ss.mayFitOnDisk || !kept.Pruned() || !ss.storage.Space.diskFull.Load() {
 		return needs
 	}
+
 	// Other programs have used up the reserved space. Allow the log one more segment, so that
 	// clients can delete data. The remaining space is for the smaller snapshot that follows.
 	begun := ss.storage.Journal.logStatus.Stats.Segments
@@ -116,8 +118,10 @@ func (ss *Snapshots) startIfDue() {
 		s.replica.Snapshotted(to)
 		s.Journal.obsoleteUpTo = to
 	}
+
 	ss.discountKeptLog()
 	ss.advanceLogRewrites()
+
 	// Replace a restored snapshot at once, so that the next start need not read it.
 	mayWrite := !ss.writing && s.loopTurn.Now >= ss.pausedUntil
 	kept := s.Files.Inventory()
@@ -125,6 +129,7 @@ func (ss *Snapshots) startIfDue() {
 		ss.writing = s.applyQueue.Freeze(kept.Newest-1, ss.startWriteJob)
 	}
 	ss.First.startIfDue(ss)
+
 	if s.diskMayBeFailing() {
 		return
 	}
@@ -167,6 +172,7 @@ func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 	if !s.Space.Tight() && len(ss.rewriteRequests) == 0 {
 		absent = ss.absentVoters.logToKeep(s, ss.nodeStopped)
 	}
+
 	switch {
 	case s.Space.Tight() || len(ss.rewriteRequests) > 0:
 		ss.retention, exported, restoring = peerRetentions{}, paxos.Forever, paxos.Forever
@@ -175,6 +181,7 @@ func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 	case s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes):
 		ss.retention, exported = peerRetentions{}, paxos.Forever
 	}
+
 	snapshots, after := ss.retention.slotsToKeep(now, s.Space.votersLowOnSpace)
 	s.Files.Pin(snapshots)
 	after = min(after, exported, restoring)
@@ -223,6 +230,7 @@ func (ss *Snapshots) isDue() bool {
 		if ss.condition.Name != "" && s.loopTurn.Now >= ss.pausedUntil+ss.retryDelay {
 			return true
 		}
+
 		// Also write a snapshot if the last one is far larger than the current state, as after many
 		// deletions. It wastes space here and on any node that fetches it.
 		threshold := max(s.cfg.SnapshotBytes, kept.Size/2, state.Bytes/2)
@@ -233,10 +241,12 @@ func (ss *Snapshots) isDue() bool {
 			!state.Shrinking
 		return s.Journal.bytesSinceSnapshot >= threshold || hasShrunk
 	}
+
 	// If the new snapshot might not fit, wait until the older one has been removed.
 	if !ss.mayFitOnDisk || (!ss.surelyFitsOnDisk && !kept.Pruned()) {
 		return false
 	}
+
 	// Space is tight. A snapshot frees space, because afterwards only that snapshot and the current
 	// log segment are kept. A blocked log can then use the space that was reserved for the
 	// snapshot.
@@ -279,6 +289,7 @@ func (ss *Snapshots) writeFile() {
 	if ss.stateToWrite == nil || (ss.err == nil && ss.storage.Space.Tight()) {
 		ss.storage.Files.Prune()
 	}
+
 	// A program that asks for a snapshot may rely on its old commands not being replayed.
 	if ss.err == nil {
 		ss.err = ss.storage.forgetOrigin()
@@ -296,6 +307,7 @@ func (ss *Snapshots) onFileWritten() error {
 		ss.storage.cfg.Logger.Error("a snapshot could not be written",
 			"slot", ss.stateToWrite.Slot(), "err", ss.err)
 	}
+
 	if ss.stateToWrite != nil {
 		ss.recordWriteResult(ss.err)
 	}
@@ -314,6 +326,7 @@ func (ss *Snapshots) recordWriteResult(err error) {
 		ss.Written.Add(1)
 		return
 	}
+
 	ss.Failures.Add(1)
 	ss.retryDelay = snapshotRetryDelay
 	if isDiskFault(err) {
@@ -353,6 +366,7 @@ func (ss *Snapshots) Rewrite(done func(error)) {
 func (ss *Snapshots) advanceLogRewrites() {
 	failure := ss.unhandledErr
 	ss.unhandledErr = nil
+
 	if len(ss.rewriteRequests) == 0 || ss.writing {
 		return
 	}

@@ -63,8 +63,11 @@ type diskSpaceSample struct {
 
 func newDiskSpaceMonitor(s *Storage) *Space {
 	k := &Space{storage: s}
-	k.measureJob = base.Job{Kind: base.DiskJob, Work: k.measureFreeDiskSpace,
-		Done: k.onFreeDiskSpaceMeasured}
+	k.measureJob = base.Job{
+		Kind: base.DiskJob,
+		Work: k.measureFreeDiskSpace,
+		Done: k.onFreeDiskSpaceMeasured,
+	}
 	return k
 }
 
@@ -124,6 +127,7 @@ func (sp *Space) Conditions() (set health.Set) {
 	case sp.belowReserve.Load():
 		set.Add(sp.lowDiskSpaceWarning())
 	}
+
 	// If every node failed its probes, clients could reach none of them to delete keys.
 	if sp.RefusesWrites() && set.Fails(health.Writes) {
 		set[0].Name = health.NeededDiskFull
@@ -168,6 +172,7 @@ func (sp *Space) checkDiskHealth() {
 	if sp.storage.replica.IsOpen() {
 		sp.updateWriteStallFlag()
 	}
+
 	if j.diskFull != (sp.fullSince != 0) {
 		sp.measureAt = 0
 	}
@@ -185,6 +190,7 @@ func (sp *Space) checkDiskHealth() {
 	sp.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
 	sp.minCapacityBytes = 2*sp.nextSnapshotBytes + sp.nextSnapshotBytes/4 + state.DeletionBytes +
 		3*segment + segment/4
+
 	sp.directoryCheck = sp.storage.newDirectoryCheck(false)
 	sp.storage.loopTurn.Start(&sp.measureJob)
 }
@@ -196,10 +202,12 @@ func (sp *Space) measureFreeDiskSpace() {
 	if sp.directoryCheck.loss != nil {
 		return
 	}
+
 	if sp.needsEarlyCleanup.Load() {
 		// Damaged files are kept only as a precaution, after they have been replaced.
 		_ = log.RemoveDamaged() // a file that remains still counts as used space
 	}
+
 	m := diskSpaceSample{partialSnapshotBytes: files.Written(), hasSpareSegment: log.HasSpare()}
 	free, known := log.Free()
 	// The measurement is inconsistent if the snapshot file grew while it was taken.
@@ -227,6 +235,7 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 		sp.measureAt = 0
 		return nil
 	}
+
 	sp.scarce.Store(m.freeBytes < sp.minCapacityBytes+s.cfg.SegmentBytes)
 	sp.shortfallBytes = max(sp.minCapacityBytes-m.freeBytes-m.usedBytes, 0)
 	// A file that was just removed may count as neither free nor used, so require two consecutive
@@ -256,11 +265,13 @@ func (sp *Space) updateDiskFullFlag() {
 	case sp.fullSince == 0:
 		sp.fullSince = now
 	}
+
 	noReliefInSight := !s.Snapshots.writing && now >= sp.fullSince+diskRetryInterval
 	long := s.Journal.diskFull && (sp.diskFull.Load() || noReliefInSight)
 	if sp.diskFull.Load() == long {
 		return
 	}
+
 	sp.diskFull.Store(long)
 	sp.healthChanged, sp.measureAt = true, 0
 	if long {
@@ -285,6 +296,7 @@ func (sp *Space) updateWriteStallFlag() {
 	if busy == 0 && !s.Journal.diskFull && s.Unwritable() == nil {
 		sp.chosenSlotAtLastWrite = s.replica.Prefix()
 	}
+
 	stalled := busy > sp.writeStallTimeout()
 	if stalled == sp.diskStalled {
 		return
@@ -301,6 +313,7 @@ func (sp *Space) setLowDiskSpaceFlag(lacks bool) {
 	if sp.belowReserve.Swap(lacks) == lacks {
 		return
 	}
+
 	sp.healthChanged = true
 	if c := sp.storage.cfg; lacks {
 		c.Logger.Warn(sp.lowDiskSpaceWarning().String(), "dir", c.Dir)

@@ -33,9 +33,12 @@ type Stopped struct {
 // Dir, Files and Logger have to be set in c; the rest is read from the directory.
 func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	c.Codec = m
-	log, err := disk.Open(c.Dir, disk.Options{FS: c.Files, KeepSummary: true,
-		BatchBytes: 4096, // nothing is appended
-		Header:     func(b []byte) []byte { return b }})
+	log, err := disk.Open(c.Dir, disk.Options{
+		FS:          c.Files,
+		KeepSummary: true,
+		BatchBytes:  4096, // nothing is appended
+		Header:      func(b []byte) []byte { return b },
+	})
 	if err != nil {
 		return nil, c.WithDir(err)
 	}
@@ -48,6 +51,7 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	if err := c.Fill(); err != nil {
 		return nil, err
 	}
+
 	shared := base.NewContext(&c)
 	s := &Stopped{Config: &c, Replica: shared.Replica}
 	q := apply.NewQueue(shared, m)
@@ -57,6 +61,7 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 		}
 	}
 	q.OnAdopted = func(slot paxos.Slot, state *base.Summary) { s.reportStateHash(slot, state.Hash) }
+
 	s.Storage, err = Open(shared, q, nil)
 	return s, err
 }
@@ -81,6 +86,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	if err := c.Fill(); err != nil {
 		return err
 	}
+
 	j := newJournal(&c, nil, nil)
 	// The first segment header already says that a snapshot is required. If Create is interrupted,
 	// the directory therefore looks damaged rather than empty.
@@ -93,6 +99,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 		}
 		return err
 	}
+
 	if err := explain(j.open()); err != nil {
 		return err
 	}
@@ -103,12 +110,14 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	if err := explain(j.log.Replay(nil, nil)); err != nil {
 		return err
 	}
+
 	genesis := c.Genesis()
 	genesis.Founders[c.Node] = paxos.DiskID(j.log.ID())
 	rec, err := j.writeFirstRecord(c.Core(genesis, paxos.DiskID(j.log.ID()), c.Env.Random()))
 	if err != nil {
 		return err
 	}
+
 	if err := BeginProbation(j.log); err != nil {
 		return err
 	}
@@ -123,6 +132,7 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 			return err
 		}
 	}
+
 	// The first configuration governs every slot, so the record is also valid for a later one.
 	rec.Chosen, rec.Span.Hi = slot, slot+1
 	first := &snapshot.State{Record: rec, Frozen: state}
@@ -139,6 +149,7 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 	if err != nil {
 		return rec, err
 	}
+
 	r.Start(0)
 	for proposed := false; !r.Checkpoint(&rec); r.Tick(0) {
 		o := r.Drain()
@@ -149,6 +160,7 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 		}
 		r.Applied(o.First + paxos.Slot(len(o.Chosen)) - 1)
 		r.Persisted(r.Written())
+
 		if r.Role() == paxos.Leader && !proposed {
 			slot, refusal := r.Propose(&paxos.Entry{Kind: paxos.Value, Client: 1, Seq: 1})
 			proposed = true
@@ -158,11 +170,13 @@ func (j *Journal) writeFirstRecord(c *paxos.Config) (rec paxos.Record, err error
 			}
 		}
 	}
+
 	j.writingBatch = j.pendingBatch
 	j.writeAndSync()
 	if err := j.writeResult.err; err != nil {
 		return rec, err
 	}
+
 	j.summarizer.summarizeDurableRecords(paxos.LSN(j.writeResult.durableLSN))
 	return rec, j.log.WriteSummary(j.summarizer.encodeSummary(j.cfg))
 }

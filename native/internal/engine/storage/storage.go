@@ -117,9 +117,18 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 	if err := j.open(); err != nil {
 		return nil, err
 	}
-	s := &Storage{Log: j.log, Journal: j, Files: snapshot.NewFiles(cfg, j.log.Snapshots()),
-		SideFiles: newSideFiles(cfg, turn, j.log), cfg: cfg, loopTurn: turn, replica: r,
-		applyQueue: q}
+
+	s := &Storage{
+		Log:        j.log,
+		Journal:    j,
+		Files:      snapshot.NewFiles(cfg, j.log.Snapshots()),
+		SideFiles:  newSideFiles(cfg, turn, j.log),
+		cfg:        cfg,
+		loopTurn:   turn,
+		replica:    r,
+		applyQueue: q,
+	}
+
 	s.Summarizer = j.summarizer.attachStorage(s)
 	s.Space = newDiskSpaceMonitor(s)
 	s.Snapshots = newSnapshots(s, stopped)
@@ -137,6 +146,7 @@ func (s *Storage) OpenReplica(g *paxos.Genesis) error {
 	if err := s.replica.Open(c); err != nil {
 		return fmt.Errorf("node: opening the replica: %w", err)
 	}
+
 	s.Genesis = g
 	if s.Files.Owner() == nil { // the node is new, so there was no log to replay
 		s.Files.SetOwner(snapshot.NewOwner(g))
@@ -151,16 +161,19 @@ func (s *Storage) Work() {
 	if s.shutdown != nil {
 		s.shutdown.stopNodeIfDoneWaiting(s)
 	}
+
 	// The open log file could still be written, but no restart would find the votes in it.
 	if s.lacksDirectory() {
 		return
 	}
+
 	if s.replica.IsOpen() {
 		s.Repair.advanceFileReplacement()
 		s.Exports.serveAndPruneSnapshots()
 		s.Snapshots.startIfDue()
 		s.scrubber.startIfDue()
 	}
+
 	s.restartCheck.startIfDue()
 	s.Journal.Work()
 	s.Summarizer.startSummaryWriteIfDue()

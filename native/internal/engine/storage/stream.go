@@ -31,6 +31,7 @@ type sentBatch struct {
 func (s *catchUpStream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag, link Link) {
 	lacks, had := want.Span.Lo, s.lastRequest.Span.Lo
 	s.acknowledge(now, lacks)
+
 	// Restart the stream if nothing is in flight, if the peer has restarted, or if a message was
 	// lost. Older releases do not buffer entries, so each of their requests gets a single reply.
 	peerRestarted := lacks < had || want.Life != s.lastRequest.Life

@@ -85,8 +85,10 @@ func (sm *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 
 // encodeBatchTrailer encodes the facts into buf, for the trailer of the next batch.
 func (sm *Summarizer) encodeBatchTrailer(buf []byte) disk.Summary {
-	return disk.Summary{LSN: uint64(sm.summary.lastLSN),
-		Data: sm.summary.appendTo(buf[:0], maxTrailerBallotRuns)}
+	return disk.Summary{
+		LSN:  uint64(sm.summary.lastLSN),
+		Data: sm.summary.appendTo(buf[:0], maxTrailerBallotRuns),
+	}
 }
 
 // Chosen returns the last slot that the durable records show to be chosen.
@@ -114,8 +116,10 @@ func (sm *Summarizer) prepareSummaryWrite() {
 }
 
 func (sm *Summarizer) encodeSummary(c *base.Config) disk.Summary {
-	return disk.Summary{LSN: uint64(sm.summary.lastLSN),
-		Data: appendSegmentHeader(sm.summary.appendTo(nil, math.MaxInt), c, 0, sm.identityRecord)}
+	return disk.Summary{
+		LSN:  uint64(sm.summary.lastLSN),
+		Data: appendSegmentHeader(sm.summary.appendTo(nil, math.MaxInt), c, 0, sm.identityRecord),
+	}
 }
 
 // writeSummaryFile runs in the background. It also reads the newest record back. A node whose log

@@ -77,9 +77,13 @@ type catchUpRequest struct {
 // goroutine. It calls supplied in the event loop with the entries that it has read from the log.
 func (s *Storage) NewSupplier(send snapshot.Send,
 	supplied func(*paxos.Supply, []paxos.Entry)) *Supplier {
-	k := &Supplier{storage: s, onEntriesRead: supplied, logReader: s.Log.NewReader(),
+	k := &Supplier{
+		storage:          s,
+		onEntriesRead:    supplied,
+		logReader:        s.Log.NewReader(),
 		snapshotSupplier: snapshot.NewSupplier(s.Offered(), send),
-		entryBuf:         make([]paxos.Entry, s.cfg.Limits.BatchEntries)}
+		entryBuf:         make([]paxos.Entry, s.cfg.Limits.BatchEntries),
+	}
 	k.readJob = base.Job{Kind: base.DiskJob, Work: k.readCatchUpData, Done: k.onCatchUpDataRead}
 	return k
 }
@@ -109,10 +113,15 @@ func (sup *Supplier) OnFetchSnapshot(from paxos.NodeID, f *frame.Frame) {
 	if f.Snapshot == snapshot.Any && sup.storage.applyQueue.Disk != nil {
 		sup.storage.Exports.notePeerNeedsSlot(1)
 	}
+
 	if len(sup.queuedRequests) < maxQueuedPieceRequests {
-		sup.queuedRequests = append(sup.queuedRequests,
-			catchUpRequest{entryRequest: paxos.Supply{To: from}, clusterTag: f.Tag,
-				snapshotSlot: f.Snapshot, wantsSnapshotPiece: true, snapshotOffset: f.Offset})
+		sup.queuedRequests = append(sup.queuedRequests, catchUpRequest{
+			entryRequest:       paxos.Supply{To: from},
+			clusterTag:         f.Tag,
+			snapshotSlot:       f.Snapshot,
+			wantsSnapshotPiece: true,
+			snapshotOffset:     f.Offset,
+		})
 	}
 }
 
@@ -122,11 +131,13 @@ func (sup *Supplier) Work(connected func() paxos.NodeSet) {
 	if sup.readJob.Running() {
 		return
 	}
+
 	for i := range sup.catchUpStreams {
 		if s := &sup.catchUpStreams[i]; s.readDue && connected().Has(paxos.NodeID(i)) {
 			sup.queuedRequests = append(sup.queuedRequests, sup.nextCatchUpRequest(s))
 		}
 	}
+
 	if len(sup.queuedRequests) > 0 {
 		sup.activeRequests, sup.queuedRequests = sup.queuedRequests, nil
 		sup.stateDiverged = sup.Diverged
@@ -136,7 +147,9 @@ func (sup *Supplier) Work(connected func() paxos.NodeSet) {
 
 func (sup *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
 	limits := &sup.storage.cfg.Limits
-	w := catchUpRequest{entryRequest: s.lastRequest, clusterTag: s.clusterTag,
+	w := catchUpRequest{
+		entryRequest: s.lastRequest,
+		clusterTag:   s.clusterTag,
 		maxBytes:     s.remainingWindowBytes(),
 		snapshotSlot: sup.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot}
 	w.entryRequest.Span.Lo, s.readDue = s.nextSlot, false
@@ -159,6 +172,7 @@ func (sup *Supplier) readCatchUpData() {
 		if !w.wantsSnapshotPiece {
 			w.entries, w.readErr = sup.readEntries(w)
 		}
+
 		switch {
 		case sup.stateDiverged:
 		case w.wantsSnapshotPiece:
@@ -169,6 +183,7 @@ func (sup *Supplier) readCatchUpData() {
 			err = sup.snapshotSupplier.Offer(w.entryRequest.To, w.clusterTag, w.snapshotSlot,
 				w.entryRequest.Span.Lo)
 		}
+
 		if err != nil && sup.storage.applyQueue.Disk != nil {
 			sup.reportCatchUpReadError(w.entryRequest.To, err)
 			w.exportUnreadable = true
@@ -204,6 +219,7 @@ func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 	if s.nextSlot != w.entryRequest.Span.Lo || s.lastRequest.Life != w.entryRequest.Life {
 		return // the peer has asked for something else meanwhile
 	}
+
 	most := limits.BatchBytes
 	if s.link.Streams {
 		most = min(most, maxCatchUpMessageBytes)
@@ -213,6 +229,7 @@ func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 		for ; n < min(len(entries), limits.BatchEntries) && size+len(entries[n].Data) <= most; n++ {
 			size += len(entries[n].Data)
 		}
+
 		w.entryRequest.Span.Lo = s.nextSlot
 		sup.onEntriesRead(&w.entryRequest, entries[:n])
 		s.noteSent(n, size+n*entryOverheadBytes)
@@ -241,6 +258,7 @@ func (sup *Supplier) readEntries(w *catchUpRequest) (entries []paxos.Entry, err 
 	if w.entryRequest.Snapshot {
 		return nil, disk.ErrReleased
 	}
+
 	sup.lastRecord = paxos.Record{}
 	for i, budget := 0, w.maxBytes; i < len(w.lsns) && budget > 0; i++ {
 		if w.lsns[i] == 0 {

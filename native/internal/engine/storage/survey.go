@@ -49,10 +49,12 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	if h, err := ParseHeader(header, s.cfg.Codec.Format().Magic); err == nil {
 		v.keepNewestDiskIdentity(h.Format)
 	}
+
 	// Without the file, assume that an older release wrote the log.
 	history, _ := readLogWritersFile(s.Log)
 	s.summaryIsNewer = recorded.writerProcess != 0 && len(history.Writers) > 0 &&
 		history.indexOfWriter(recorded.writerProcess) < 0
+
 	installs, err := s.newLegacyInstallDetector(&history, recorded.lastLSN)
 	if err == nil {
 		installs.snapshotSlots = slices.DeleteFunc(installs.snapshotSlots, func(n uint64) bool {
@@ -66,13 +68,15 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Only a directory that has never joined a cluster may lack its identity.
 	hasJoined := v.readableLog.lastLSN > 0 || len(v.lostRanges) > 0 ||
 		v.maxRemovedSlot > 0 || len(installs.snapshotSlots) > 0
 	if v.identityRecord == nil && hasJoined {
 		err := s.tolerateInRescue(cmp.Or[error](s.Log.Skipped(), &disk.CorruptError{
 			File: s.Log.Segments()[0].Name,
-			What: "the first record, which identifies the node, is lost"}))
+			What: "the first record, which identifies the node, is lost",
+		}))
 		if err == nil {
 			err = s.inventIdentity(v)
 		}
@@ -90,6 +94,7 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 		v.expectedLog.merge(f)
 		v.clampLogSummaryLSN(f, history.lastKeptLSNOfWriter(f.writerProcess))
 	}
+
 	// An up-to-date summary limits what an unreadable end of the log can hide to the last second.
 	if header == nil || (len(history.Writers) > 0 && !history.Summarized) {
 		if err := s.tolerateInRescue(v.checkForLostLogTail(s.Log, &history)); err != nil {
@@ -105,6 +110,7 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// Segments are removed only after a snapshot has covered them, which no record may say yet.
 	v.loggedChosenUpTo = v.expectedLog.chosenUpTo
 	v.expectedLog.noteSnapshotInstall(v.maxRemovedSlot)
@@ -128,11 +134,13 @@ func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) er
 		}
 		return err
 	}
+
 	onGap := func(g disk.Gap) error {
 		sv.lostRanges = append(sv.lostRanges,
 			logGap{Gap: g, priorChosenPrefix: r.chosenUpTo, maxSlot: paxos.Forever})
 		return nil
 	}
+
 	return s.Log.ReplayWithGaps(onHeader, onGap, func(lsn uint64, b []byte) error {
 		rec, err := sv.decodeLogRecord(lsn, b)
 		if err != nil {
@@ -141,6 +149,7 @@ func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) er
 		if rec.Kind == paxos.Format {
 			sv.keepNewestDiskIdentity(b)
 		}
+
 		installs.inferSnapshotInstall(r, rec)
 		r.addRecord(rec)
 		sv.slotIndex.Add(rec)
@@ -150,11 +159,13 @@ func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) er
 				sv.Reconfigured = true
 			}
 		}
+
 		// A record never holds a slot that is more than a window above the chosen prefix.
 		for ; bounded < len(sv.lostRanges) && sv.windowSlots != 0; bounded++ {
 			sv.lostRanges[bounded].maxSlot = min(sv.lostRanges[bounded].maxSlot,
 				r.chosenUpTo+sv.windowSlots)
 		}
+
 		// Ballots never decrease in a log, so a later vote or promise implies a lost promise.
 		gaps := sv.lostRanges
 		for i := len(gaps) - 1; rec.Ballot != 0 && i >= 0 && !gaps[i].laterPromiseKnown; i-- {
@@ -170,6 +181,7 @@ func (sv *Survey) decodeLogRecord(lsn uint64, b []byte) (*paxos.Record, error) {
 	if most := len(b) / paxos.EntryHeaderBytes; len(sv.entryBuf) < most {
 		sv.entryBuf = make([]paxos.Entry, min(2*most, maxBatchEntries))
 	}
+
 	n, err := paxos.DecodeRecord(b, &sv.lastRecord, sv.entryBuf)
 	if err == nil && (n != len(b) || uint64(sv.lastRecord.LSN) != lsn) {
 		err = errors.New("its length or sequence number does not match its position in the log")
@@ -187,6 +199,7 @@ func (sv *Survey) keepNewestDiskIdentity(b []byte) paxos.Ballot {
 	if err != nil {
 		return 0
 	}
+
 	if kept, _ := parseDiskIdentity(sv.identityRecord); id.incarnation >= kept.incarnation {
 		sv.identityRecord = append(sv.identityRecord[:0], b...)
 		sv.windowSlots = paxos.Slot(id.genesis.Limits.Window)

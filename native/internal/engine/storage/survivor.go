@@ -45,6 +45,7 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	if err != nil {
 		return nil, c.WithDir(err)
 	}
+
 	// A new group would have nobody to compare with, so a wrong state would become the truth.
 	if slices.Contains(names, VerdictFile) {
 		return nil, dirConfigMismatchError(&c, "its state was found to differ from the "+
@@ -55,6 +56,7 @@ func ReadSurvivor(c base.Config, m base.Machine) (*Survivor, error) {
 	if _, err := c.Files.ReadFile(VerdictFile); errors.Is(err, fs.ErrPermission) {
 		return nil, c.WithDir(err)
 	}
+
 	reads := WatchReads(c.Files)
 	c.Files = reads
 	s, err := readUpToDamage(c, m)
@@ -103,6 +105,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	if err == nil {
 		err = s.LostVotes
 	}
+
 	// A half-restored machine holds a state that no node ever had.
 	if errors.As(s.LostData, &damage) {
 		return nil, fmt.Errorf("data directory %s: %s; %w", s.Config.Dir, damage.Finding(),
@@ -117,8 +120,16 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	if !r.IsOpen() {
 		return nil, dirConfigMismatchError(s.Config, "this node has never belonged to a cluster")
 	}
-	v := &Survivor{Node: s.Config.Node, Name: s.Config.Cluster, Cluster: r.Cluster(),
-		Members: r.Members(), Limits: s.Config.Limits, Chosen: r.Prefix()}
+
+	v := &Survivor{
+		Node:    s.Config.Node,
+		Name:    s.Config.Cluster,
+		Cluster: r.Cluster(),
+		Members: r.Members(),
+		Limits:  s.Config.Limits,
+		Chosen:  r.Prefix(),
+	}
+
 	// The log may end before a damaged snapshot, whose writes are then lost too.
 	if skipped := s.Files.Skipped(); damage == nil && len(skipped) > 0 &&
 		(skipped[0] > v.Chosen || s.SkippedInitialState()) {
@@ -126,6 +137,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 			return nil, s.Config.WithDir(err) // the snapshot may well be intact
 		}
 	}
+
 	// A node would start without a bad last block, but that block may hold acknowledged writes.
 	lostEnd, _ := errors.AsType[*disk.CorruptError](s.Log.Status().LostEnd)
 	damage = cmp.Or(damage, s.toleratedDamage, lostEnd)
@@ -136,6 +148,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 				"new directory with a machine in that state"
 		}
 	}
+
 	if s.identityInvented {
 		v.Cluster, v.Members = paxos.ClusterID{}, paxos.Members{}
 	}
@@ -157,6 +170,7 @@ func (s *Stopped) forceChooseAccepted(v *Survivor) error {
 			entries = append(entries, e)
 		}
 	}
+
 	for ; v.Accepted < len(entries); v.Accepted++ {
 		rec := paxos.Record{Kind: paxos.Chosen, Entries: entries[v.Accepted:][:1],
 			Span: paxos.Span{Lo: v.Slot() + 1, Hi: v.Slot() + 2}}

@@ -48,6 +48,7 @@ func readLogWritersFile(log *disk.Log) (h logWritersFile, err error) {
 	if errors.Is(err, fs.ErrNotExist) {
 		return h, nil
 	}
+
 	if err == nil {
 		_, err = parseLogWritersFile(b)
 	}
@@ -110,6 +111,7 @@ func parseLogWritersFile(b []byte) ([]logWriterJSON, error) {
 	if all.Sum != Checksum(all.Writers) {
 		return nil, errors.New("it is damaged: checksum mismatch")
 	}
+
 	// Handshakes reject a list with a zero process or with writers out of order.
 	for i, w := range all.Writers {
 		if w.Process == 0 || (i > 0 && w.After < all.Writers[i-1].After) {
@@ -128,6 +130,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	summary, _ := log.Summaries()
 	s.Summarizer.writeInitialLogSummary(s.Survey, process)
 	s.Survey = nil
+
 	old, err := readLogWritersFile(log)
 	if err != nil {
 		c.Logger.Warn("the list of the log's writers is unreadable and will be rewritten",
@@ -145,6 +148,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	}
 	known = append(known, logWriterJSON{process, end})
 	known = known[max(0, len(known)-wire.MaxWriters):]
+
 	list := checksummedLogWriters{logWritersFileVersion, known, Checksum(known)}
 	b, err := json.Marshal(&logWritersFile{list, marked, !s.Summarizer.lastWriteFailed,
 		s.onlyWritersKnowRivals})
@@ -156,6 +160,7 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 			"notice if this disk loses data", "file", WritersFile, "err", err)
 		return announced
 	}
+
 	for i, w := range known {
 		announced[i] = wire.Writer{Incarnation: w.Process, After: w.After}
 	}

@@ -65,8 +65,11 @@ const (
 
 // New returns a budget of the given size.
 func New(bytes int) *Budget {
-	return &Budget{limit: bytes, active: map[*Account]struct{}{},
-		byPeer: map[*peer.Peer]*Account{}}
+	return &Budget{
+		limit:  bytes,
+		active: map[*Account]struct{}{},
+		byPeer: map[*peer.Peer]*Account{},
+	}
 }
 
 // Used returns the number of bytes that count toward the budget.

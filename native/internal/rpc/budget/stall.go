@@ -45,6 +45,7 @@ func (b *Budget) scheduleCheck() {
 func (b *Budget) closeStalled() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.slowBytes = 0
 	for a := range b.active {
 		sent := a.sent.Load() - a.sentAtCheck
@@ -59,6 +60,7 @@ func (b *Budget) closeStalled() {
 			b.slowBytes += a.held
 		}
 	}
+
 	b.checking = false
 	b.admitWaiters() // no room is made for a stalled client
 	if !b.contended && b.used <= b.limit {
@@ -75,6 +77,7 @@ func (b *Budget) closeStalled() {
 			go a.close()
 		}
 	}
+
 	// The clients that have waited longest may have stalled too, and it takes seconds to find that
 	// out for each. The latest arrivals therefore get the memory every second time.
 	if closed {

@@ -55,25 +55,30 @@ func (b *Budget) Reserve(ctx context.Context, r *Reservation, bytes int) error {
 	if b.TryReserve(ctx, r, bytes) {
 		return nil
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	a := b.accountFor(ctx)
 	if n := a.waiters.Len(); n == 0 {
 		b.rotation = append(b.rotation, a)
 	} else if n >= b.limit/CallBytes-b.waiters { // no connection may take more places than are left
 		return ErrTooManyWaiters
 	}
+
 	w := &waiter{bytes: bytes, admitted: make(chan struct{})}
 	place := a.waiters.PushBack(w)
 	b.waiters++
 	b.track(a)
 	b.admitWaiters()
+
 	b.mu.Unlock()
 	select {
 	case <-w.admitted:
 	case <-ctx.Done():
 	}
 	b.mu.Lock()
+
 	*r = w.reservation
 	if r.bytes > 0 {
 		return nil
@@ -120,6 +125,7 @@ func (b *Budget) admitWaiters() {
 			b.removeWaiter(a, a.waiters.Front())
 			continue
 		}
+
 		// Only a connection that holds as much as this read counts can have any excess.
 		if a.stalledChecks == 0 &&
 			(bytes > share(b.limit-b.used+a.held) || (!excessFits && a.held < bytes)) {
@@ -133,6 +139,7 @@ func (b *Budget) admitWaiters() {
 		}
 		i++
 	}
+
 	b.scheduleCheck()
 }
 

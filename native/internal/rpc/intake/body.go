@@ -41,6 +41,7 @@ func (r *Request) ReadAll(body io.Reader, expected int, mayWait bool) ([]byte, e
 		case len(chunk) < cap(chunk):
 			continue
 		}
+
 		r.keep(chunk)
 		if size > SmallBytes && patience > 0 {
 			patience -= r.wait(patience)
@@ -88,6 +89,7 @@ func (r *Request) wait(limit time.Duration) time.Duration {
 	if !b.crowded() || r.hasPass || r.ended {
 		return 0
 	}
+
 	if b.relieved == nil {
 		b.relieved = make(chan struct{})
 	}
@@ -101,6 +103,7 @@ func (r *Request) wait(limit time.Duration) time.Duration {
 	case <-time.After(limit):
 	}
 	b.mu.Lock()
+
 	r.hasPass = passed
 	if r.ended {
 		r.end() // it was refused meanwhile, and must not keep the pass

@@ -64,8 +64,11 @@ type Budget struct {
 
 // New returns a budget of the given size.
 func New(bytes int) *Budget {
-	return &Budget{limit: bytes, passes: make(chan struct{}, maxPasses),
-		active: map[*Account]struct{}{}}
+	return &Budget{
+		limit:  bytes,
+		passes: make(chan struct{}, maxPasses),
+		active: map[*Account]struct{}{},
+	}
 }
 
 // Used returns the number of bytes that count toward the budget.
@@ -137,6 +140,7 @@ func (r *Request) Resize(bytes, expected int) bool {
 		r.setShare(share{exempt: bytes})
 		return true
 	}
+
 	r.setShare(share{charged: bytes, weight: weight})
 	if r.inBudget == nil {
 		b.arrivals++
@@ -149,6 +153,7 @@ func (r *Request) Resize(bytes, expected int) bool {
 			r.noteProgress()
 		}
 	}
+
 	for growth > 0 && !r.ended && b.used > b.limit {
 		victim, stalled := b.nextVictim()
 		if victim == nil {
@@ -159,6 +164,7 @@ func (r *Request) Resize(bytes, expected int) bool {
 			go victim.onRefusal(stalled) // the caller may hold a lock that it needs
 		}
 	}
+
 	return !r.ended
 }
 

@@ -56,8 +56,10 @@ func Run(t *testing.T, newWriter func(*sim.World) sim.Writer, scenarios string, 
 	if len(cases) == 0 {
 		t.Fatal("no case matches")
 	}
+
 	// Each case allocates the buffers of a dozen processes, and keeps almost nothing.
 	defer debug.SetGCPercent(debug.SetGCPercent(800))
+
 	options := sim.Options{Trace: len(cases) == 1}
 	run := func(i uint64) seeds.Outcome {
 		r := cases[i].Run(options, newWriter)
@@ -70,6 +72,7 @@ func Run(t *testing.T, newWriter func(*sim.World) sim.Writer, scenarios string, 
 		}
 		return seeds.Outcome{}
 	}
+
 	all := seeds.Range{Count: uint64(len(cases))}
 	all.Run(t.Context(), func() func(uint64) seeds.Outcome { return run })
 	t.Logf("%d of %d cases", len(cases), total)

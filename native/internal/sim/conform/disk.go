@@ -19,8 +19,12 @@ func (t *nodeTracker) addPendingWrite(rec *paxos.Record) {
 	case paxos.Accepted:
 		for i := range rec.Entries {
 			t.pendingWrites = append(t.pendingWrites,
-				pendingWrite{rec.LSN, rec.Ballot, rec.Span.Lo + slot(i),
-					hashEntry(&rec.Entries[i])})
+				pendingWrite{
+					rec.LSN,
+					rec.Ballot,
+					rec.Span.Lo + slot(i),
+					hashEntry(&rec.Entries[i]),
+				})
 		}
 	}
 }
@@ -78,6 +82,7 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 	}
 	d.nodeID, d.replica, d.now, d.pendingReads, d.replaying = c.Node, r, 0, nil, false
 	m.diskInUse[c.Node] = d
+
 	// Some writes may have reached the disk although the replica was never told.
 	for _, w := range d.pendingWrites {
 		if b, _ := d.acceptedEntryInMemory(w.slot); w.slot != 0 && b == w.ballot {
@@ -85,6 +90,7 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 		}
 	}
 	d.pendingWrites = nil
+
 	m.checkModelStep(m.restart(d.modelNode, r.Promised()))
 	for s := d.chosenPrefix + 1; s <= r.Prefix(); s++ {
 		if !m.checkModelStep(m.discardChosenVote(d.modelNode, s)) {
@@ -93,6 +99,7 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 		m.raiseHighestSlot(d, s)
 	}
 	d.chosenPrefix = r.Prefix()
+
 	m.checkVotesAfterRestart(d)
 	m.checkLoadedConfigs(d)
 }

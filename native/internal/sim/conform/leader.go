@@ -23,8 +23,10 @@ type promisedSlotRange struct {
 }
 
 func (r *ballotReplies) addPromisedSlotRange(from node, lo, hi slot) {
-	if p := (promisedSlotRange{from,
-		paxos.Span{Lo: lo, Hi: hi}}); !slices.Contains(r.promiseParts, p) {
+	if p := (promisedSlotRange{
+		from,
+		paxos.Span{Lo: lo, Hi: hi},
+	}); !slices.Contains(r.promiseParts, p) {
 		r.promiseParts = append(r.promiseParts, p)
 	}
 }
@@ -45,8 +47,11 @@ func (t *nodeTracker) leadsOrCampaignsAt(b ballot) bool {
 
 // onCampaign translates a candidate's own promise, which never appears as a message.
 func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
-	in := &ballotReplies{votersBySlot: map[slot]nodes{}, ackedReadRounds: map[node]round{},
-		readRoundSentAt: map[round]time{}}
+	in := &ballotReplies{
+		votersBySlot:    map[slot]nodes{},
+		ackedReadRounds: map[node]round{},
+		readRoundSentAt: map[round]time{},
+	}
 	m.repliesByBallot.set(b, in)
 	m.everyBallot, d.nextProposalSlot = append(m.everyBallot, b), 0
 	m.checkModelStep(m.campaign(d.modelNode, b, d.chosenPrefix))

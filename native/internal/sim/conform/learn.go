@@ -57,5 +57,6 @@ func (m *Monitor) learnChosenValue(
 	case cause.Ballot != 0:
 		return m.learnFromLeaderPrefix(cause.Ballot, cause.Chosen, s, a, v)
 	}
+
 	return m.fetchChosenValue(s, v)
 }

@@ -33,6 +33,7 @@ func (m *Monitor) Outlook(running paxos.NodeSet) Outlook {
 			replicas, prefix = replicas|d.modelNode.asSet(), max(prefix, d.chosenPrefix)
 		}
 	}
+
 	// Any replica can fetch the slots up to prefix, so only the following window matters.
 	open := paxos.Span{Lo: prefix + 1, Hi: prefix + 1 + m.window}
 	all := replicas | witnesses.filter(func(w node) bool {
@@ -41,6 +42,7 @@ func (m *Monitor) Outlook(running paxos.NodeSet) Outlook {
 	all = all.filter(func(n node) bool { // a candidate asks only voters
 		return !everySlotIn(open, func(s slot) bool { return !m.member(n, m.votersOf(s)) })
 	})
+
 	candidates := all & replicas
 	switch {
 	case candidates == 0 || !everySlotIn(open, func(s slot) bool {
@@ -106,8 +108,11 @@ func (m *Monitor) noteWitnessReply(d *nodeTracker, msg *paxos.Message) {
 func (m *Monitor) Hash(h *maphash.Hash) {
 	for _, d := range m.trackers {
 		n := d.modelNode
-		maphash.WriteComparable(h, [...]uint64{uint64(m.promised.get(n)), uint64(m.leading.get(n)),
-			uint64(d.chosenPrefix)})
+		maphash.WriteComparable(h, [...]uint64{
+			uint64(m.promised.get(n)),
+			uint64(m.leading.get(n)),
+			uint64(d.chosenPrefix),
+		})
 		maphash.WriteComparable(h, d.replaying)
 		for s := d.chosenPrefix + 1; s <= d.chosenPrefix+m.window; s++ {
 			b := m.vote.get(n, s)

@@ -73,8 +73,11 @@ func (ino *inode) corrupt(at int64, with []byte, unreadable bool) {
 			return slices.Contains(slices.Collect(blocksInRange(w.offset, len(w.oldData))), i)
 		})
 		if b := ino.blocks[i]; !dirty {
-			ino.blocks[i] = fileBlockState{b.lastWrite, blockContents(data, i),
-				b.unreadable || unreadable}
+			ino.blocks[i] = fileBlockState{
+				b.lastWrite,
+				blockContents(data, i),
+				b.unreadable || unreadable,
+			}
 		}
 	}
 }

@@ -91,8 +91,11 @@ func (d *Disk) Copy() *Disk {
 		to := directory{}
 		for name, f := range from {
 			if copies[f] == nil {
-				copies[f] = &inode{slices.Clone(f.data), slices.Clone(f.unsyncedWrites),
-					maps.Clone(f.blocks)}
+				copies[f] = &inode{
+					slices.Clone(f.data),
+					slices.Clone(f.unsyncedWrites),
+					maps.Clone(f.blocks),
+				}
 			}
 			to[name] = copies[f]
 		}
@@ -141,6 +144,7 @@ func (ino *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
 	if w.offset >= int64(len(ino.data)) {
 		return // undoing a later write has already truncated this one away
 	}
+
 	written := ino.data[w.offset:min(int(w.offset)+len(w.oldData), len(ino.data))]
 	// Most of a write to the log is padding, so a tear is placed among the bytes that have changed.
 	lo, hi := 0, len(written)
@@ -150,6 +154,7 @@ func (ino *inode) randomlyTearWrite(w undoRecord, random *rand.Rand) {
 	for lo < hi && written[hi-1] == w.oldData[hi-1] {
 		hi--
 	}
+
 	switch random.IntN(4) {
 	case 0: // the whole write reached the disk
 	case 1: // none of the write reached the disk

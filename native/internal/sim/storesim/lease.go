@@ -51,6 +51,7 @@ func (w *kvWorkload) keepLeaseAlive(l *trackedLease, p *sim.Process, pause time.
 		if p == nil || !p.Serves() {
 			p = w.world.AnyProcess()
 		}
+
 		var nextNode *sim.Process
 		next := 100 * time.Millisecond
 		if l.renewalsLeft == 0 || l.expiredAt != 0 {
@@ -59,6 +60,7 @@ func (w *kvWorkload) keepLeaseAlive(l *trackedLease, p *sim.Process, pause time.
 			w.keepLeaseAlive(l, nil, next)
 			return
 		}
+
 		p.Call(func() {
 			sentAt := w.world.Now()
 			l.renewalRequestedAt = cmp.Or(l.renewalRequestedAt, sentAt)

@@ -14,8 +14,10 @@ func (w *kvWorkload) freeQuota(ctx context.Context, p *sim.Process) {
 		return
 	}
 	n := kvNodeOfProcess(p)
-	_, _ = n.Do(ctx, encodeRequest(kv.Request{Op: kv.OpDelete,
-		Delete: kv.Delete{Key: allKeysWatch.Key, End: allKeysWatch.End}}))
+	_, _ = n.Do(ctx, encodeRequest(kv.Request{
+		Op:     kv.OpDelete,
+		Delete: kv.Delete{Key: allKeysWatch.Key, End: allKeysWatch.End},
+	}))
 	_, _ = n.Do(ctx, compaction(n))
 	// The cluster must clear the alarms of removed nodes by itself.
 	if alarms := n.Stats().Alarms.NoSpace &^ uint64(p.Engine.Status().Excluded); alarms != 0 {

@@ -57,23 +57,40 @@ var allKeysWatch = kv.Watch{Key: []byte{0}, End: []byte{0}}
 
 func newKVWorkload(w *sim.World) sim.Writer {
 	reference, _ := node.NewBuilder().Store(0)
-	return &kvWorkload{world: w, linearizabilityChecker: sim.NewLedger(w),
-		referenceStore:     reference,
-		historyRetention:   sim.Pick(w.Random, 0, 0, 3*time.Second),
-		sendsLargeRequests: w.Chance(3),
-		initialLevel:       -1, // scripts and damage cases begin with an empty log
-		nextWatchPosition:  kv.Position{Revision: 1},
-		eventsByKey:        map[string][]kv.Event{}, leases: map[int64]*trackedLease{},
-		watchers: map[*sim.Process]*watcher{}}
+	return &kvWorkload{
+		world:                  w,
+		linearizabilityChecker: sim.NewLedger(w),
+		referenceStore:         reference,
+		historyRetention:       sim.Pick(w.Random, 0, 0, 3*time.Second),
+		sendsLargeRequests:     w.Chance(3),
+		initialLevel:           -1, // scripts and damage cases begin with an empty log
+		nextWatchPosition:      kv.Position{Revision: 1},
+		eventsByKey:            map[string][]kv.Event{},
+		leases:                 map[int64]*trackedLease{},
+		watchers:               map[*sim.Process]*watcher{},
+	}
 }
 
 func (w *kvWorkload) Open(p *sim.Process, c *base.Config, adjust func(*base.Config)) error {
-	config := node.Config{Dir: c.Dir, Cluster: c.Cluster,
-		Node: c.Node, Peers: c.Peers, Join: c.Join, Election: c.Election, Limits: c.Limits,
-		SegmentBytes: c.SegmentBytes, SnapshotBytes: c.SnapshotBytes, ClientURLs: c.ClientURLs,
-		TraceValues: c.TraceValues, Logger: c.Logger, KeepFor: w.historyRetention,
-		InitialLevel: w.initialLevel, QuotaBytes: w.world.Plan.QuotaBytes}
+	config := node.Config{
+		Dir:           c.Dir,
+		Cluster:       c.Cluster,
+		Node:          c.Node,
+		Peers:         c.Peers,
+		Join:          c.Join,
+		Election:      c.Election,
+		Limits:        c.Limits,
+		SegmentBytes:  c.SegmentBytes,
+		SnapshotBytes: c.SnapshotBytes,
+		ClientURLs:    c.ClientURLs,
+		TraceValues:   c.TraceValues,
+		Logger:        c.Logger,
+		KeepFor:       w.historyRetention,
+		InitialLevel:  w.initialLevel,
+		QuotaBytes:    w.world.Plan.QuotaBytes,
+	}
 	base.SetOverride(&config, adjust)
+
 	n, err := node.Open(config)
 	if err == nil {
 		p.Node, p.Engine = n, engine.Of(n)
@@ -147,8 +164,10 @@ func (w *kvWorkload) newPutRequest(lease int64) (tag int, r kv.Request) {
 	tag = w.linearizabilityChecker.Begin()
 	value := fmt.Appendf(nil, "%d %s", tag,
 		bytes.Repeat([]byte("v"), w.world.Random.IntN(w.world.Plan.ValueBytes)))
-	return tag, kv.Request{Op: kv.OpPut,
-		Put: kv.Put{Key: w.randomKey(), Value: value, Lease: lease}}
+	return tag, kv.Request{
+		Op:  kv.OpPut,
+		Put: kv.Put{Key: w.randomKey(), Value: value, Lease: lease},
+	}
 }
 
 func (w *kvWorkload) Operate(ctx context.Context, p *sim.Process) {
@@ -202,10 +221,14 @@ func (w *kvWorkload) sendMultiEntryWrite(ctx context.Context, p *sim.Process) {
 	if size := w.world.Plan.Limits.EntryBytes; w.world.Chance(2) {
 		r.Put.Value = append(r.Put.Value, make([]byte, size+w.world.Random.IntN(4*size))...)
 	} else {
-		absent := kv.Request{Op: kv.OpDelete,
-			Delete: kv.Delete{Key: []byte("no key has this name")}}
-		r = kv.Request{Op: kv.OpTxn,
-			Txn: &kv.Txn{Success: append(slices.Repeat([]kv.Request{absent}, size/10), r)}}
+		absent := kv.Request{
+			Op:     kv.OpDelete,
+			Delete: kv.Delete{Key: []byte("no key has this name")},
+		}
+		r = kv.Request{
+			Op:  kv.OpTxn,
+			Txn: &kv.Txn{Success: append(slices.Repeat([]kv.Request{absent}, size/10), r)},
+		}
 	}
 	r.Large = true
 	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(r))
@@ -243,8 +266,10 @@ func (w *kvWorkload) compareAndSwap(ctx context.Context, p *sim.Process) {
 	if pair := w.valueAtRevision(seen.Key, kvNodeOfProcess(p).Stats().Revision); pair != nil {
 		seen.Number = pair.Mod
 	}
-	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(kv.Request{Op: kv.OpTxn,
-		Txn: &kv.Txn{Compare: []kv.Compare{seen}, Success: []kv.Request{put}}}))
+	b, err := kvNodeOfProcess(p).Do(ctx, encodeRequest(kv.Request{
+		Op:  kv.OpTxn,
+		Txn: &kv.Txn{Compare: []kv.Compare{seen}, Success: []kv.Request{put}},
+	}))
 	_ = w.checkWriteResult(tag, b, err) // any outcome is acceptable
 }
 
@@ -267,6 +292,7 @@ func (w *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
 func (w *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
 	n, key, end := kvNodeOfProcess(p), w.randomKey(), w.linearizabilityChecker.BeginRead()
 	command := encodeRequest(kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key}})
+
 	var b []byte
 	if call := request.NewCall(); w.world.Chance(2) && n.Confirm(call) {
 		n.Work()
@@ -279,6 +305,7 @@ func (w *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
 	if err != nil {
 		return err
 	}
+
 	r := mustDecodeResponse(b)
 	end(uint64(r.Revision))
 	want := w.valueAtRevision(key, r.Revision)

@@ -115,6 +115,7 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 		_, err := f.download(ctx, log, &backupOutput{writer: out})
 		return cli.Failed(err)
 	}
+
 	var dir *backupDir
 	var part *os.File
 	var err error
@@ -127,6 +128,7 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 		return err
 	}
 	defer os.Remove(part.Name())
+
 	b, err := f.download(ctx, log, &backupOutput{writer: part, file: part})
 	if dir != nil && f.first != nil { // also after a failure, because they may have filled the disk
 		defer dir.reportOtherClusters(out, f.first.cluster)
@@ -134,6 +136,7 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 	if err := errors.Join(err, part.Close()); err != nil {
 		return cli.Failed(err)
 	}
+
 	if dir == nil {
 		err = publishBackup(part.Name(), name)
 	} else {
@@ -142,6 +145,7 @@ func (f *backupFlags) run(ctx context.Context, out, log io.Writer, name string) 
 	if err != nil {
 		return err
 	}
+
 	fmt.Fprintf(out, "%s holds %s\n", name, b.description)
 	if b.stale {
 		return nil // it must neither silence the alert nor replace a complete backup
@@ -183,11 +187,13 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	if err := f.compareClusters(ctx, log); err != nil {
 		return nil, err
 	}
+
 	var stores []*backupInfo // the nodes that may still provide a stale backup
 	try := func(b *backupInfo) (done bool, err error) {
 		if err := out.reset(); err != nil {
 			return true, err
 		}
+
 		err = f.downloadFrom(ctx, b, out)
 		switch {
 		case err == nil || errors.Is(err, errMixedClusters):
@@ -197,6 +203,7 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 		case ctx.Err() != nil:
 			return true, fmt.Errorf("%s: %w", b.endpoint, context.Cause(ctx))
 		}
+
 		fmt.Fprintf(log, "synod: %s: %s\n", b.endpoint,
 			remote.ErrorWithHint(cmp.Or(f.connection.ExplainRefusal(err), err)))
 		if out.file == nil && out.bytes > 0 {
@@ -207,16 +214,19 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 		}
 		return false, nil
 	}
+
 	for _, endpoint := range f.connection.Endpoints.List {
 		b := &backupInfo{endpoint: endpoint}
 		if done, err := try(b); done {
 			return b, err
 		}
 	}
+
 	if len(stores) > 0 && !f.allowStale {
 		return nil, errors.New("no backup was made; to save data that may lack recent writes, " +
 			"add --allow-stale")
 	}
+
 	slices.SortStableFunc(stores, func(a, b *backupInfo) int {
 		return cmp.Compare(b.revision, a.revision)
 	})
@@ -229,5 +239,6 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 			return b, err
 		}
 	}
+
 	return nil, errors.New("no backup was made")
 }

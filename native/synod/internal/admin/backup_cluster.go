@@ -29,8 +29,10 @@ func (f *backupFlags) compareClusters(ctx context.Context, log io.Writer) error 
 	if len(f.connection.Endpoints.List) == 1 {
 		return nil
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, compareClustersTimeout)
 	defer cancel()
+
 	answers := make([]backupInfo, len(f.connection.Endpoints.List))
 	stopped := make([]bool, len(answers))
 	var calls sync.WaitGroup
@@ -46,6 +48,7 @@ func (f *backupFlags) compareClusters(ctx context.Context, log io.Writer) error 
 		}
 	}
 	calls.Wait()
+
 	var usable []string
 	for i, b := range answers {
 		endpoint := f.connection.Endpoints.List[i]

@@ -98,11 +98,13 @@ func (d *backupDir) list() (all []savedBackup, err error) {
 		if m == nil || !e.Type().IsRegular() {
 			continue
 		}
+
 		// An unreadable file may be ours, so its number is taken and its revision counts.
 		s, err := sealFile(filepath.Join(d.path, e.Name()), m[1])
 		if errors.Is(err, fs.ErrNotExist) || (err == nil && s != m[5]) {
 			continue
 		}
+
 		b := savedBackup{name: e.Name(), cluster: m[3], readErr: err}
 		if info, err := e.Info(); err == nil {
 			b.bytes = info.Size()
@@ -111,6 +113,7 @@ func (d *backupDir) list() (all []savedBackup, err error) {
 		b.revision, _ = strconv.ParseUint(m[4], 10, 64)
 		all = append(all, b)
 	}
+
 	slices.SortFunc(all, func(a, b savedBackup) int {
 		return cmp.Or(cmp.Compare(b.number, a.number), cmp.Compare(b.revision, a.revision),
 			strings.Compare(b.name, a.name))
@@ -179,6 +182,7 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 	if i < 0 { // a later run has already replaced this backup
 		return nil
 	}
+
 	// A restored or recreated cluster has a different ID, and must not displace the backups
 	// of its predecessor.
 	own := slices.DeleteFunc(slices.Clone(all[i:]),
@@ -192,9 +196,11 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 			kept = append(kept, b)
 		}
 	}
+
 	// Several schedules that share a directory also share --keep, and so reach back less far.
 	fmt.Fprintf(out, "the backups that --keep retains reach back to %s\n",
 		strings.Split(kept[len(kept)-1].name, "-")[2])
+
 	for n, old := range own {
 		// If a cluster is rolled back, or etcd reuses an ID, only the earlier backups hold the lost
 		// writes. The first backup after that stays too, so that later runs can still see the drop.
@@ -203,6 +209,7 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 				"it are never deleted\n", own[n+1].revision, old.revision, old.name)
 			break
 		}
+
 		if old.readErr != nil || slices.Contains(kept, old) {
 			continue
 		}
@@ -213,6 +220,7 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 			fmt.Fprintln(out, "deleted", name)
 		}
 	}
+
 	if err != nil {
 		return fmt.Errorf("the new backup is complete, but an old one remains: %w", err)
 	}

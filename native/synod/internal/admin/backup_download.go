@@ -53,6 +53,7 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 		return err
 	}
 	defer conn.Close()
+
 	// Neither this call nor its login needs a leader or a write.
 	brief, cancel := context.WithTimeout(ctx, backupCallTimeout)
 	defer cancel()
@@ -64,12 +65,14 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 		}
 		return downloadStore(ctx, conn, b, out)
 	}
+
 	if brief.Err() != nil {
 		return fmt.Errorf("no answer within %v", backupCallTimeout)
 	}
 	if b.stale && b.isStore {
 		return err
 	}
+
 	if groupErr := f.downloadGroup(ctx, b, out); !errors.Is(groupErr, errNotAGroup) {
 		return groupErr
 	}
@@ -106,6 +109,7 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 		confirmed = p.LocalAddr
 		b.cluster, b.revision = r.Header.GetClusterId(), r.Header.GetRevision()
 	}
+
 	if err := receiveSnapshot(ctx, conn, confirmed, b.cluster, out); err != nil ||
 		out.file == nil {
 		return err
@@ -113,6 +117,7 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 	if err := out.sync(); err != nil {
 		return err
 	}
+
 	_, held, err := snapfile.Read(out.file, out.bytes, snapfile.Options{SkipKeys: true},
 		node.NewBuilder())
 	if errors.As(err, new(*fs.PathError)) {
@@ -125,6 +130,7 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 		return fmt.Errorf("%w: it sent revision %d, but the cluster has reached %d", errMayBeStale,
 			held.Store.Revision, b.revision)
 	}
+
 	b.revision = held.Store.Revision
 	b.description = fmt.Sprintf("revision %d of cluster %016x: %sversions %d, leases %d, bytes %d",
 		b.revision, b.cluster, describeKeys(ctx, conn, b.revision), held.Versions,
@@ -137,8 +143,13 @@ func downloadStore(ctx context.Context, conn *grpc.ClientConn, b *backupInfo,
 func describeKeys(ctx context.Context, conn *grpc.ClientConn, revision int64) string {
 	ctx, cancel := context.WithTimeout(ctx, backupCallTimeout)
 	defer cancel()
-	r, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0},
-		Revision: revision, CountOnly: true, Serializable: true})
+	r, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{
+		Key:          []byte{0},
+		RangeEnd:     []byte{0},
+		Revision:     revision,
+		CountOnly:    true,
+		Serializable: true,
+	})
 	if err != nil { // the revision may have been compacted since, which does not harm the backup
 		return ""
 	}
@@ -154,6 +165,7 @@ func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.A
 	defer cancel()
 	stall := time.AfterFunc(backupStallTimeout, cancel)
 	defer stall.Stop()
+
 	stream, err := pb.NewMaintenanceClient(conn).Snapshot(ctx, &pb.SnapshotRequest{})
 	if err != nil {
 		return err
@@ -179,6 +191,7 @@ func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.A
 		case err != nil:
 			return err
 		}
+
 		tail = append(tail, part.Blob...)
 		summed := max(len(tail)-sha256.Size, 0)
 		if _, err := io.MultiWriter(sum, w).Write(tail[:summed]); err != nil {
@@ -215,6 +228,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if strings.HasPrefix(address, "unix://") {
 		return errNotAGroup
 	}
+
 	url := "http://" + address + backup.Path
 	if config != nil {
 		url = "https://" + address + backup.Path
@@ -225,6 +239,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	transport := &http.Transport{TLSClientConfig: config, TLSHandshakeTimeout: backupCallTimeout,
 		DialContext: (&net.Dialer{Timeout: backupCallTimeout}).DialContext, ForceAttemptHTTP2: true}
 	defer transport.CloseIdleConnections()
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return err
@@ -234,6 +249,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 		return err
 	}
 	defer response.Body.Close()
+
 	switch response.StatusCode {
 	case http.StatusOK:
 	case http.StatusNotFound, http.StatusMethodNotAllowed:
@@ -246,6 +262,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 		}
 		return err
 	}
+
 	r, err := backup.NewReader(io.TeeReader(response.Body, out))
 	if err != nil {
 		return err
@@ -256,6 +273,7 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 	if err := f.checkCluster(*b); err != nil {
 		return err
 	}
+
 	if _, err := io.Copy(io.Discard, r); err != nil {
 		return err
 	}

@@ -110,6 +110,7 @@ func (f *benchFlags) run(ctx context.Context, operation string, out, log io.Writ
 	if err := f.Validate(); err != nil {
 		return cli.BadInput(err)
 	}
+
 	node, err := f.FindNode(ctx, remote.DialTimeout, remote.RequestTimeout)
 	if err != nil {
 		return cli.Failed(err)
@@ -126,14 +127,17 @@ func (f *benchFlags) run(ctx context.Context, operation string, out, log io.Writ
 			remote.ErrorWithHint(err)))
 	}
 	defer client.Close()
+
 	load := newLoadGenerator(f, client)
 	if err := load.watchQuota(ctx, node.Endpoint); err != nil {
 		fmt.Fprintln(log, "synod: the quota is unknown, so this run may fill it:", err)
 	}
+
 	result, err := load.runBenchmark(ctx, operation)
 	if err == nil && result.StoppedAtQuota && result.Requests == 0 {
 		return cli.Failed(errNoSpaceToMeasure)
 	}
+
 	if result.Requests > 0 {
 		if f.json {
 			_ = json.NewEncoder(out).Encode(result) // main reports write errors

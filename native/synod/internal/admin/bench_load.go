@@ -61,6 +61,7 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 			return BenchResult{}, err
 		}
 	}
+
 	put := &pb.PutRequest{Key: l.nextKey, Value: make([]byte, l.valueBytes)}
 	rand.Read(put.Value)
 	method, request, prepared := pipeline.Put, pipeline.Message(put), 1
@@ -69,9 +70,11 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 		method, prepared = pipeline.Range, min(l.keyCount, total)
 		request = &pb.RangeRequest{Key: l.nextKey, Serializable: l.serializableReads}
 	}
+
 	// Send at least one put before the clock starts, because a new cluster may still be electing a
 	// leader.
 	_, err := l.sendRequests(ctx, prepared, pipeline.Put, put)
+
 	var result BenchResult
 	if err == nil && !l.budget.isExhausted() {
 		if l.duration > 0 {
@@ -84,12 +87,16 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 		result.ValueBytes = l.valueBytes
 	}
 	result.StoppedAtQuota = l.budget.isExhausted()
+
 	if !l.keepKeys {
 		_, left := l.sendRequests(context.Background(), 1, pipeline.DeleteRange,
-			&pb.DeleteRangeRequest{Key: []byte(l.keyPrefix),
-				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.keyPrefix))})
+			&pb.DeleteRangeRequest{
+				Key:      []byte(l.keyPrefix),
+				RangeEnd: []byte(clientv3.GetPrefixRangeEnd(l.keyPrefix)),
+			})
 		err = cmp.Or(err, left)
 	}
+
 	return result, err
 }
 

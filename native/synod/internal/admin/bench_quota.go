@@ -59,6 +59,7 @@ func (l *loadGenerator) watchQuota(ctx context.Context, endpoint string) error {
 	if err != nil {
 		return err
 	}
+
 	gauge := newQuotaGauge(address, config)
 	used, quota, err := gauge.read(ctx)
 	// Another node may have a smaller quota. The page's port does not answer this question.
@@ -72,14 +73,18 @@ func (l *loadGenerator) watchQuota(ctx context.Context, endpoint string) error {
 	if quota <= 0 {
 		return err
 	}
+
 	key := int64(len(l.nextKey))
 	b := &putBudget{
 		// Stay below the warning at 80% if possible, and always below early compaction at 95%.
 		ceiling:  max(quota/100*79, (used+quota/100*95)/2),
 		putBytes: node.QuotaNeeded(kv.Stats{Versions: 1, Bytes: key + int64(l.valueBytes)}),
 		keyBytes: node.QuotaNeeded(kv.Stats{Versions: 1, Keys: 1, Bytes: key}),
-		keys:     int64(l.keyCount), inFlight: int64(l.maxInFlight)}
+		keys:     int64(l.keyCount),
+		inFlight: int64(l.maxInFlight),
+	}
 	b.update(used, 0)
+
 	l.budget = b
 	go b.follow(ctx, gauge)
 	return nil
@@ -117,8 +122,10 @@ func newQuotaGauge(address string, config *tls.Config) quotaGauge {
 	if config != nil {
 		scheme = "https://"
 	}
-	return quotaGauge{&http.Client{Transport: transport, Timeout: remote.RequestTimeout},
-		scheme + address + "/metrics"}
+	return quotaGauge{
+		&http.Client{Transport: transport, Timeout: remote.RequestTimeout},
+		scheme + address + "/metrics",
+	}
 }
 
 func (g quotaGauge) read(ctx context.Context) (used, quota int64, err error) {
@@ -131,8 +138,11 @@ func (g quotaGauge) read(ctx context.Context) (used, quota int64, err error) {
 		return 0, 0, err
 	}
 	defer response.Body.Close()
-	wanted := map[string]*int64{"synod_quota_used_bytes": &used,
-		"etcd_server_quota_backend_bytes": &quota}
+
+	wanted := map[string]*int64{
+		"synod_quota_used_bytes":          &used,
+		"etcd_server_quota_backend_bytes": &quota,
+	}
 	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
 		name, text, _ := strings.Cut(lines.Text(), " ")
 		if value, err := strconv.ParseFloat(text, 64); err == nil && wanted[name] != nil {
@@ -140,6 +150,7 @@ func (g quotaGauge) read(ctx context.Context) (used, quota int64, err error) {
 			delete(wanted, name)
 		}
 	}
+
 	if len(wanted) > 0 {
 		return 0, 0, fmt.Errorf("%s does not report the use of the quota", g.url)
 	}

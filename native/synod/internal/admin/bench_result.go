@@ -65,10 +65,20 @@ func (l *latencyHistogram) displayRows() (rows []histogramRow) {
 }
 
 func (l *latencyHistogram) benchResult(took time.Duration) BenchResult {
-	return BenchResult{Requests: l.totalCount, Seconds: took.Seconds(),
-		PerSecond: math.Round(float64(l.totalCount) / took.Seconds()), Histogram: l.displayRows(),
-		Latency: latencyPercentiles{l.quantile(0), l.quantile(500), l.quantile(900),
-			l.quantile(990), l.quantile(999), l.quantile(1000)}}
+	return BenchResult{
+		Requests:  l.totalCount,
+		Seconds:   took.Seconds(),
+		PerSecond: math.Round(float64(l.totalCount) / took.Seconds()),
+		Histogram: l.displayRows(),
+		Latency: latencyPercentiles{
+			l.quantile(0),
+			l.quantile(500),
+			l.quantile(900),
+			l.quantile(990),
+			l.quantile(999),
+			l.quantile(1000),
+		},
+	}
 }
 
 // BenchResult is the result of `synod bench`. Scripts rely on its JSON field names.
@@ -105,6 +115,7 @@ type histogramRow struct {
 func (r *BenchResult) print(out io.Writer) {
 	fmt.Fprintf(out, "%.0f %ss a second: %d in %.2f s, %d in flight, values of %d bytes\n\n",
 		r.PerSecond, r.Operation, r.Requests, r.Seconds, r.Outstanding, r.ValueBytes)
+
 	const width = 40
 	most := 0
 	for _, row := range r.Histogram {
@@ -118,6 +129,7 @@ func (r *BenchResult) print(out io.Writer) {
 		fmt.Fprintf(out, "  up to %5g ms  %-*s %9d %5.1f %%\n", row.UpToMS, width, bar, row.Count,
 			100*float64(row.Count)/float64(r.Requests))
 	}
+
 	l := &r.Latency
 	fmt.Fprintf(out, "\nlatency in ms: min %g, p50 %g, p90 %g, p99 %g, p99.9 %g, max %g\n", l.Min,
 		l.P50, l.P90, l.P99, l.P999, l.Max)

@@ -95,6 +95,7 @@ func printUsage(out io.Writer, r *usage.Report) {
 		fmt.Fprintf(w, "%s\t%d\t%s\t%s\t%d\t  %s\n", size(row.Bytes()), row.Keys,
 			size(row.LiveBytes), size(row.HistoryBytes), row.OldVersions, name)
 	}
+
 	for _, row := range r.Rows {
 		printRow(row, row.Prefix)
 	}
@@ -104,6 +105,7 @@ func printUsage(out io.Writer, r *usage.Report) {
 	}
 	printRow(r.Total, total)
 	_ = w.Flush() // main reports write errors
+
 	fmt.Fprintf(out, "\nAt revision %d, the store uses %s", r.Revision, size(r.QuotaUsed))
 	if r.Quota > 0 {
 		fmt.Fprintf(out, " of its quota of %s (%d%%)", size(r.Quota), 100*r.QuotaUsed/r.Quota)
@@ -112,6 +114,7 @@ func printUsage(out io.Writer, r *usage.Report) {
 		fmt.Fprintf(out, ", including %s for leases", size(r.LeaseBytes))
 	}
 	fmt.Fprintln(out, ".")
+
 	if most := r.MostRewritten; most.OldVersions > 0 {
 		fmt.Fprintf(out, "%s is rewritten most, and has %d%% of the old versions.\n", most.Prefix,
 			100*most.OldVersions/r.Total.OldVersions)

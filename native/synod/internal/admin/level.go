@@ -70,6 +70,7 @@ func (f *featureLevelFlags) run(ctx context.Context, out io.Writer, atLeast uint
 	if err := f.chooseEndpoint(ctx); err != nil {
 		return cli.Failed(err)
 	}
+
 	// Ask first, because an older node would only answer that the operation is unknown.
 	state, err := f.fetchNodeState(ctx, remote.RequestTimeout, &adminapi.MemberRequest{Op: "list"})
 	if err == nil && state.Level < atLeast {
@@ -81,6 +82,7 @@ func (f *featureLevelFlags) run(ctx context.Context, out io.Writer, atLeast uint
 	if err != nil {
 		return cli.Failed(fmt.Errorf("%s: %s", f.endpoint, remote.ErrorWithHint(err)))
 	}
+
 	if f.json {
 		return cli.Failed(json.NewEncoder(out).Encode(
 			map[string]uint16{"level": state.Level, "max_level": state.MaxLevel}))

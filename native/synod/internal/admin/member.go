@@ -109,14 +109,19 @@ func (f *memberFlags) chooseEndpoint(ctx context.Context) (err error) {
 }
 
 func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Command {
-	c := &cobra.Command{Use: op, Short: short, Args: cli.NoArgs,
+	c := &cobra.Command{
+		Use:   op,
+		Short: short,
+		Args:  cli.NoArgs,
 		RunE: func(c *cobra.Command, args []string) error {
 			r, err := f.buildRequest(op, args)
 			if err != nil {
 				return cli.BadInput(err)
 			}
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr(), r)
-		}}
+		},
+	}
+
 	if !changes {
 		return c
 	}
@@ -124,6 +129,7 @@ func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Comma
 	if op == adminapi.Keep {
 		return c
 	}
+
 	c.Flags().DurationVar(&f.waitTimeout, "wait", 10*time.Second,
 		"wait up to this `DURATION` for the change, including the time to catch up; at most 1h")
 	if op == "add" {
@@ -145,8 +151,12 @@ func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Comma
 
 // buildRequest validates the flags and builds the request from them.
 func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRequest, error) {
-	r := &adminapi.MemberRequest{Op: op, Era: f.expectedConfigVersion,
-		WaitMS: f.waitTimeout.Milliseconds(), Address: f.peerAddress}
+	r := &adminapi.MemberRequest{
+		Op:      op,
+		Era:     f.expectedConfigVersion,
+		WaitMS:  f.waitTimeout.Milliseconds(),
+		Address: f.peerAddress,
+	}
 	if f.peerAddress != "" && (f.witnessURL != "" || !cli.Dialable(f.peerAddress)) {
 		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
 			"--witness", f.peerAddress)
@@ -157,6 +167,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 	if err := remote.CheckWait(f.waitTimeout); err != nil {
 		return nil, err
 	}
+
 	if len(args) == 1 {
 		n, err := strconv.Atoi(args[0])
 		if err != nil || n < 1 || n >= paxos.MaxNodes {
@@ -165,6 +176,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		}
 		r.Node = uint8(n)
 	}
+
 	if f.witnessURL != "" {
 		if err := node.CheckWitnessURL(f.witnessURL); err != nil {
 			return nil, fmt.Errorf("--witness: %w", err)
@@ -173,6 +185,7 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		// plain "add", and add an ordinary node.
 		r.Op, r.Witness = "add witness", f.witnessURL
 	}
+
 	if f.quorumSizes == "" {
 		return r, nil
 	}
@@ -197,6 +210,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	if err != nil {
 		return cli.Failed(err)
 	}
+
 	const grace = 5 * time.Second
 	began, limit := time.Now(), remote.RequestTimeout
 	if r.Op != "list" {
@@ -206,6 +220,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	}
 	ctx, cancel := context.WithDeadline(ctx, began.Add(limit))
 	defer cancel()
+
 	end := func() {}
 	if r.Op == "add" || r.Op == "replace" {
 		end = f.showCatchUpProgress(ctx, log, r.Node)
@@ -218,6 +233,7 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	if r.Op == "add" || r.Op == "replace" || r.Op == "promote" {
 		answer = f.awaitReconnection(ctx, answer, r.Node)
 	}
+
 	if f.json {
 		return cli.Failed(json.NewEncoder(out).Encode(answer))
 	}
@@ -250,6 +266,7 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 		fmt.Fprintf(out, "era %d, from slot %d: quorums of %d to prepare, %d to accept\n", a.Era,
 			a.From, a.Prepare, a.Accept)
 	}
+
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	named := slices.ContainsFunc(a.Members, func(m adminapi.MemberLine) bool {
 		return m.Name != ""
@@ -260,6 +277,7 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 		}
 		return "\t" + name
 	}
+
 	fmt.Fprintln(w, "node\trole\tlife\tdisk\tup\tpeers\tclients"+column("name"))
 	for _, m := range a.Members {
 		role, life, up := m.ShownRole(), strconv.Itoa(int(m.Life)), "yes"
@@ -276,6 +294,7 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 			strings.Join(m.Clients, ","), column(m.Name))
 	}
 	_ = w.Flush() // main reports write errors
+
 	for _, m := range a.Members {
 		if m.Note != "" {
 			fmt.Fprintln(out, m.Note)

@@ -18,6 +18,7 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 	f.connection.ResolveLogin(ctx)
 	ctx, cancel := context.WithTimeout(ctx, remote.RequestTimeout)
 	defer cancel()
+
 	list := f.connection.Endpoints.List
 	findings, answers := make([]string, len(list)), make([]*adminapi.MemberAnswer, len(list))
 	var calls sync.WaitGroup
@@ -36,6 +37,7 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 		})
 	}
 	calls.Wait()
+
 	found := 0
 	var kept *adminapi.MemberAnswer
 	for i, a := range answers {
@@ -47,6 +49,7 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 		return fmt.Errorf("exactly one address in --endpoint must answer as node %d:\n%s", node,
 			strings.Join(findings, "\n"))
 	}
+
 	var others []string
 	for i, a := range answers {
 		// A node at era 0 is in no cluster yet.
@@ -59,6 +62,7 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 			"both:\n%s\nstop them first; to keep node %d regardless, pass only --endpoint %s",
 			strings.Join(others, "\n"), node, f.endpoint)
 	}
+
 	if reportsCondition(kept, health.Rival) {
 		fmt.Fprintf(log, "synod: warning: node %d still saw a rival a moment ago; unless you have "+
 			"stopped the other cluster's nodes, both clusters may accept writes\n", node)

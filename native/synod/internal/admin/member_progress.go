@@ -58,6 +58,7 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 	if !cli.IsTerminal(w) || node == 0 {
 		return func() {}
 	}
+
 	ctx, cancel := context.WithCancel(ctx)
 	var work sync.WaitGroup
 	work.Go(func() {
@@ -69,6 +70,7 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 				return
 			case <-time.After(wait):
 			}
+
 			a, err := remote.SendMemberRequest(ctx, &f.connection, f.endpoint,
 				&adminapi.MemberRequest{Op: "list"})
 			if err != nil {
@@ -79,6 +81,7 @@ func (f *memberFlags) showCatchUpProgress(ctx context.Context, w io.Writer,
 			}
 		}
 	})
+
 	return func() {
 		cancel()
 		work.Wait()

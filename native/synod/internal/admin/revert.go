@@ -106,6 +106,7 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 	case f.revision == "" && f.yes:
 		return errors.New("--yes requires --revision; leave out both to list the changes")
 	}
+
 	if text := f.revision; text != "unknown" && c.Flags().Changed("revision") {
 		if name, ok := strings.CutPrefix(text, "@"); ok {
 			content, err := os.ReadFile(name)
@@ -118,9 +119,11 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 			return fmt.Errorf("--revision: %w", err)
 		}
 	}
+
 	if err := f.connection.Validate(); err != nil {
 		return err
 	}
+
 	if f.backup != "" {
 		bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.backup)
 		defer bar.End()
@@ -129,6 +132,7 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 			return fmt.Errorf("--backup %s: %w", f.backup, err)
 		}
 	}
+
 	return nil
 }
 
@@ -138,12 +142,16 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	if err != nil {
 		return err
 	}
+
 	list := f.connection.Endpoints.List
 	first := slices.Index(list, node.Endpoint)
-	client := &revert.Client{Endpoints: slices.Concat(list[first:], list[:first]),
-		Connect:  f.connection.Connect,
-		Retrying: func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) }}
+	client := &revert.Client{
+		Endpoints: slices.Concat(list[first:], list[:first]),
+		Connect:   f.connection.Connect,
+		Retrying:  func(err error) { fmt.Fprintf(log, "synod: %v; trying again\n", err) },
+	}
 	defer client.Close()
+
 	bar := cli.NewBar(log, "reading the history")
 	if f.revision == "" {
 		listing, err := revert.List(ctx, client, f.options, f.listAll)
@@ -153,15 +161,21 @@ func (f *revertFlags) run(c *cobra.Command) error {
 		}
 		return err
 	}
+
 	plan, err := revert.NewPlan(ctx, client, f.options)
 	bar.End()
 	if err != nil {
 		return err
 	}
-	second := &revert.Client{Endpoints: client.Endpoints, Connect: client.Connect,
-		Retrying: func(error) {}}
+
+	second := &revert.Client{
+		Endpoints: client.Endpoints,
+		Connect:   client.Connect,
+		Retrying:  func(error) {},
+	}
 	plan.WarnOfOtherKeys(ctx, second, log)
 	second.Close()
+
 	onScreen := term.IsTerminal(int(os.Stdout.Fd()))
 	counts := plan.Counts()
 	if counts.Pending() == 0 { // the preview is the only report, so it must name the skipped keys
@@ -176,6 +190,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 		}
 		return plan.Err()
 	}
+
 	// The end of a pipe's reader must not stop a revert halfway.
 	signal.Ignore(syscall.SIGPIPE)
 	plan.PrintPreview(out, !onScreen && !f.yes)
@@ -185,6 +200,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 	} else if err != nil {
 		return err
 	}
+
 	if !f.yes {
 		if !onScreen || !term.IsTerminal(int(os.Stdin.Fd())) {
 			return errors.New("nothing was changed; add --yes to confirm without a terminal")
@@ -193,6 +209,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 			return err
 		}
 	}
+
 	err = applyRevert(ctx, log, plan)
 	// The plan may hold the only copy of the old values, so do not discard them without asking.
 	if lost := plan.Counts()[revert.Uncertain]; err == nil && !f.yes && lost > 0 &&
@@ -205,6 +222,7 @@ func (f *revertFlags) run(c *cobra.Command) error {
 			}
 		}
 	}
+
 	plan.PrintResult(out, !onScreen)
 	f.printUndo(c, plan.Undo(), err != nil)
 	if err != nil {

@@ -92,6 +92,7 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 	if err = cmp.Or(err, cli.CheckURL("--public-url", f.publicURL)); err != nil {
 		return cli.BadInput(err)
 	}
+
 	origins := map[uint8]*recordingSource{}
 	for _, dir := range dirs {
 		r, err := ReadFlightDir(dir)
@@ -103,6 +104,7 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 		}
 		origins[r.Node()] = &recordingSource{location: dir, recording: r}
 	}
+
 	var unreachable error
 	if asks {
 		// The directories are all that is left of a cluster that is down.
@@ -113,8 +115,11 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 			return cli.Failed(err)
 		}
 	}
-	report := TraceReport{Missing: []missingNode{},
-		File: cmp.Or(f.outputFile, time.Now().UTC().Format("trace-20060102-150405.jsonl"))}
+
+	report := TraceReport{
+		Missing: []missingNode{},
+		File:    cmp.Or(f.outputFile, time.Now().UTC().Format("trace-20060102-150405.jsonl")),
+	}
 	var found []*recordingSource
 	var reasons error
 	for _, n := range slices.Sorted(maps.Keys(origins)) {
@@ -130,9 +135,11 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 	if len(found) == 0 {
 		return cli.Failed(errors.Join(errors.New("no node returned a recording"), reasons))
 	}
+
 	if err := report.writeTraceFiles(found, f.maxEventAge, f.publicURL); err != nil {
 		return cli.Failed(err)
 	}
+
 	if !f.json {
 		report.Print(out)
 		if report.Link != "" {
@@ -141,6 +148,7 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 	} else if err := json.NewEncoder(out).Encode(&report); err != nil {
 		return cli.Failed(err)
 	}
+
 	if reasons != nil {
 		return &cli.Exit{Code: cli.ExitUnmet, Err: nil}
 	}
@@ -159,6 +167,7 @@ func (f *traceFlags) fetchRecordings(ctx context.Context,
 		return fmt.Errorf("%s: %s\ntry another node, or pass data directories without --endpoint",
 			f.endpoint, remote.ErrorWithHint(err))
 	}
+
 	addresses := map[uint8][]string{}
 	for _, m := range first.Members { // a node whose disk was replaced is listed twice
 		if !m.Witness {
@@ -168,6 +177,7 @@ func (f *traceFlags) fetchRecordings(ctx context.Context,
 	if first.Self != nil {
 		addresses[first.Self.Node] = []string{f.endpoint}
 	}
+
 	var all sync.WaitGroup
 	for n := range addresses {
 		if origins[n] == nil {
@@ -242,6 +252,7 @@ func fetchFlightRecording(ctx context.Context, t *remote.Flags,
 		return nil, err
 	}
 	defer conn.Close()
+
 	read := func(name string, patience time.Duration) ([]byte, error) {
 		ctx, cancel := context.WithTimeout(ctx, patience)
 		defer cancel()
@@ -250,6 +261,7 @@ func fetchFlightRecording(ctx context.Context, t *remote.Flags,
 			back, grpc.MaxCallRecvMsgSize(adminapi.MaxFlightFile))
 		return back.Value, err
 	}
+
 	names, err := read("", remote.RequestTimeout)
 	if status.Code(err) == codes.Unimplemented {
 		return nil, errors.New("it runs an older version, which has no flight recorder")
@@ -257,6 +269,7 @@ func fetchFlightRecording(ctx context.Context, t *remote.Flags,
 	if err != nil {
 		return nil, err
 	}
+
 	r := new(flight.Recording)
 	for name := range strings.FieldsSeq(string(names)) {
 		b, err := read(name, adminapi.FilePatience)

@@ -40,6 +40,7 @@ type nodeTraceSummary struct {
 func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Duration,
 	publicURL string) error {
 	const owner = 0o600 // with --trace-values, the files contain keys and values
+
 	var recordings []*flight.Recording
 	for _, o := range found {
 		recordings = append(recordings, o.recording)
@@ -49,10 +50,17 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 	if err := os.WriteFile(r.File, t.Lines(), owner); err != nil {
 		return err
 	}
+
 	for i, s := range t.Nodes {
-		n := nodeTraceSummary{Node: recordings[i].Node(), Source: found[i].location,
-			Events: s.Events,
-			From:   s.From.UTC(), To: s.To.UTC(), Every: s.Every, AheadUS: s.Ahead.Microseconds()}
+		n := nodeTraceSummary{
+			Node:    recordings[i].Node(),
+			Source:  found[i].location,
+			Events:  s.Events,
+			From:    s.From.UTC(),
+			To:      s.To.UTC(),
+			Every:   s.Every,
+			AheadUS: s.Ahead.Microseconds(),
+		}
 		if inputs := recordings[i].Inputs; len(inputs) > 0 {
 			n.Inputs = fmt.Sprintf("%s.node%d.inputs", strings.TrimSuffix(r.File, ".jsonl"), n.Node)
 			if err := os.WriteFile(n.Inputs, inputs, owner); err != nil {
@@ -61,6 +69,7 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 		}
 		r.Nodes = append(r.Nodes, n)
 	}
+
 	r.Link, r.LinkEvents, r.LinkLacks = cli.TraceLink(t, publicURL)
 	return nil
 }
@@ -73,6 +82,7 @@ func (r *TraceReport) Print(out io.Writer) {
 		fmt.Fprintf(out, "%s: %d events; time 0 is %s UTC\n\n", r.File, r.Events,
 			r.Began.Format(time.DateTime+".000"))
 	}
+
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "node\tsource\tfrom\tto\tevents\tcommands\tinputs")
 	for _, n := range r.Nodes {
@@ -84,6 +94,7 @@ func (r *TraceReport) Print(out io.Writer) {
 			n.From.Format(time.TimeOnly), n.To.Format(time.TimeOnly), n.Events, commands, n.Inputs)
 	}
 	_ = w.Flush() // main reports write errors
+
 	for _, n := range r.Nodes {
 		if ahead := time.Duration(n.AheadUS) * time.Microsecond; ahead.Abs() >= time.Millisecond {
 			fmt.Fprintf(out, "\nnode %d: its clock is off by %v; its times are corrected\n", n.Node,
@@ -100,6 +111,7 @@ func (r *TraceReport) Print(out io.Writer) {
 	if r.Skipped > 0 {
 		fmt.Fprintf(out, "\n%d lines were skipped: they are damaged or over the limit\n", r.Skipped)
 	}
+
 	holds := "the whole trace"
 	switch {
 	case r.Link == "":

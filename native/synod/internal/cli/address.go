@@ -16,6 +16,7 @@ func ParseAddresses(flag, list string) (map[paxos.NodeID]string, error) {
 	if list == "" {
 		return all, nil
 	}
+
 	for part := range strings.SplitSeq(list, ",") {
 		number, address, _ := strings.Cut(strings.TrimSpace(part), "=")
 		id, err := strconv.Atoi(number)
@@ -35,6 +36,7 @@ func ParseAddresses(flag, list string) (map[paxos.NodeID]string, error) {
 		}
 		all[paxos.NodeID(id)], at[address] = address, id
 	}
+
 	return all, nil
 }
 

@@ -25,6 +25,7 @@ func parseConfigFile(file string) (all []configFileEntry, err error) {
 	if top == nil {
 		return nil, err
 	}
+
 	lines := top.Content[0]
 	if lines.Kind == yaml.ScalarNode && lines.Tag == "!!null" {
 		return nil, nil
@@ -33,6 +34,7 @@ func parseConfigFile(file string) (all []configFileEntry, err error) {
 		return nil, fmt.Errorf("%s:%d: expected lines like `data-dir: /var/lib/synod`, with a "+
 			"space after the colon", file, lines.Line)
 	}
+
 	for i := 0; i < len(lines.Content); i += 2 {
 		key, value := lines.Content[i], lines.Content[i+1]
 		s := configFileEntry{location: file + ":" + strconv.Itoa(key.Line), name: key.Value}
@@ -41,6 +43,7 @@ func parseConfigFile(file string) (all []configFileEntry, err error) {
 		}) {
 			return nil, fmt.Errorf("%s: %s is given twice", s.location, s.name)
 		}
+
 		parts := []*yaml.Node{value}
 		if value.Kind == yaml.SequenceNode {
 			parts = value.Content
@@ -55,9 +58,11 @@ func parseConfigFile(file string) (all []configFileEntry, err error) {
 				values = append(values, part.Value)
 			}
 		}
+
 		s.value = strings.Join(values, ",")
 		all = append(all, s)
 	}
+
 	return all, nil
 }
 
@@ -72,6 +77,7 @@ func readDocument(file string) (*yaml.Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--config: %w", err)
 	}
+
 	if len(text) > MaxSettings {
 		return nil, fmt.Errorf("--config %s: the file must be at most 1 MiB", file)
 	}
@@ -83,6 +89,7 @@ func readDocument(file string) (*yaml.Node, error) {
 		return nil, fmt.Errorf("%s:%d: this line is a Markdown code fence; remove it", file,
 			lineNumberAt(text, at[0]))
 	}
+
 	var top yaml.Node
 	// The parser would see an empty line after each comment that ends in CRLF.
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))

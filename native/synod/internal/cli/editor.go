@@ -51,6 +51,7 @@ func (e Editor) EditList(name string, change func(items []string) []string) {
 	if i < 0 {
 		return
 	}
+
 	list := e.mapping.Content[i+1]
 	var old []string
 	for _, part := range append([]*yaml.Node{list}, list.Content...) {
@@ -60,6 +61,7 @@ func (e Editor) EditList(name string, change func(items []string) []string) {
 			}
 		}
 	}
+
 	switch items := change(slices.Clone(old)); {
 	case slices.Equal(items, old):
 	case list.Kind != yaml.SequenceNode:

@@ -69,8 +69,10 @@ func readConfigFile(config string) ([]configFileEntry, error) {
 // isRelativePath reports whether the entry holds a relative path. A value such as ~/data does not
 // count, because the command must still be able to recognize that mistake.
 func (e configFileEntry) isRelativePath() bool {
-	isPath := strings.HasSuffix(e.name, "-file") || slices.Contains([]string{"data-dir", "dir",
-		"cacert", "cert", "key", "record", "audit-log", "backup", "survivor", "out"}, e.name)
+	isPath := strings.HasSuffix(e.name, "-file") || slices.Contains([]string{
+		"data-dir", "dir",
+		"cacert", "cert", "key", "record", "audit-log", "backup", "survivor", "out",
+	}, e.name)
 	return isPath && e.value != "" && e.value != "-" && !filepath.IsAbs(e.value) &&
 		describeUnexpandedShellSyntax(e.value) == ""
 }

@@ -35,12 +35,14 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 	if !ok {
 		return nil // it is for `synod serve` to refuse its settings
 	}
+
 	var err error
 	borrow := func(flag, from string) {
 		if !flags.Changed(flag) && setting(from) != "" {
 			err = errors.Join(err, flags.Set(flag, setting(from)))
 		}
 	}
+
 	// While a cluster moves to TLS, its nodes also accept plaintext.
 	if insecure, _ := strconv.ParseBool(setting("insecure")); e.Secure(hasCert && !insecure) {
 		e.Scheme = cmp.Or(e.Scheme, "https")
@@ -52,6 +54,7 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 			borrow("key", "key-file")
 		}
 	}
+
 	if e.Scheme != "" {
 		e.Address = e.Scheme + "://" + e.Address
 	}

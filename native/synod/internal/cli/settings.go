@@ -54,6 +54,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 	known := Settings(c.Root())
 	// Defer the warnings, because their format depends on --log-format, which may be set below.
 	defer warnOfIgnoredEnvVars(c, known)
+
 	namedByFlags := c.Flags().Changed("endpoint") || c.Flags().Changed("cacert")
 	var err error
 	c.Flags().VisitAll(func(f *pflag.Flag) {
@@ -67,10 +68,12 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 			err = setFlag(c, name, f.Name, value)
 		}
 	})
+
 	file, _ := c.Flags().GetString("config") // Configurable has defined this flag
 	if err != nil || file == "" {
 		return cmp.Or(err, useOwnNode(c.Flags(), nil))
 	}
+
 	lines, err := readConfigFile(file)
 	if err != nil {
 		return err
@@ -80,6 +83,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 			return err
 		}
 	}
+
 	var unknown []error // report all unknown keys at once, because an etcd file has many
 	for _, l := range lines {
 		f := c.Flags().Lookup(l.name)
@@ -100,6 +104,7 @@ func applyEnvAndConfigFile(c *cobra.Command) error {
 			}
 		}
 	}
+
 	return errors.Join(append(unknown, useOwnNode(c.Flags(), lines))...)
 }
 

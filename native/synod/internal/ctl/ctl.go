@@ -49,6 +49,7 @@ could log in.`
 func Command() *cobra.Command {
 	etcdctlGlobals.Lock()
 	defer etcdctlGlobals.Unlock()
+
 	c := &cobra.Command{
 		Use:   "ctl",
 		Short: "Manage users, roles, leases, locks, compaction and alarms",
@@ -58,9 +59,12 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
   synod ctl lock nightly -- ./report.sh
   synod ctl compact 1234
   synod ctl alarm list`,
-		SuggestFor: []string{"etcdctl", "user", "role", "auth", "lease", "lock", "elect", "txn",
-			"compact", "compaction", "alarm", "defrag", "endpoint"},
+		SuggestFor: []string{
+			"etcdctl", "user", "role", "auth", "lease", "lock", "elect", "txn",
+			"compact", "compaction", "alarm", "defrag", "endpoint",
+		},
 	}
+
 	compaction := command.NewCompactionCommand()
 	compaction.Aliases = []string{"compact"}
 	c.AddCommand(command.NewPutCommand(), command.NewGetCommand(), command.NewDelCommand(),
@@ -69,11 +73,13 @@ arguments and output. 'synod put', 'get', 'del' and 'watch' are short forms.` + 
 		command.NewLeaseCommand(), command.NewMemberCommand(), command.NewSnapshotCommand(),
 		lockCommand(), command.NewElectCommand(), command.NewAuthCommand(),
 		command.NewUserCommand(), command.NewRoleCommand(), command.NewVersionCommand())
+
 	for _, path := range []string{"user", "role", "role grant-permission", "auth", "auth enable"} {
 		if below, _, err := c.Find(strings.Fields(path)); err == nil {
 			below.Long = below.Short + "." + ctlUsersHelp
 		}
 	}
+
 	return mount(c)
 }
 
@@ -141,9 +147,11 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 	c.PersistentFlags().VisitAll(cli.CommandLineOnly)
 	rename := strings.NewReplacer("etcdctl ", "synod ctl ").Replace
 	c.Long, c.Example = rename(c.Long), rename(c.Example)
+
 	for _, below := range c.Commands() {
 		f.adapt(below)
 	}
+
 	if run := c.Run; run != nil {
 		c.Run, c.RunE = nil, func(c *cobra.Command, args []string) error {
 			detached, err := f.detach(c)
@@ -154,6 +162,7 @@ func (f *ctlFlags) adapt(c *cobra.Command) {
 		}
 		return
 	}
+
 	// By default, a mistyped subcommand would print the help and exit with 0.
 	c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 	c.Args = func(c *cobra.Command, args []string) error {

@@ -76,9 +76,11 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 	if err != nil {
 		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
 	}
+
 	if !f.debug { // the log repeats each error as a long line of JSON
 		logutil.DefaultZapLoggerConfig.OutputPaths = nil
 	}
+
 	detached := &cobra.Command{Use: c.Use}
 	detached.Flags().AddFlagSet(c.Flags())
 	endpoints := sync.OnceValue(func() []string {
@@ -87,6 +89,7 @@ func (f *ctlFlags) detach(c *cobra.Command) (*cobra.Command, error) {
 			fmt.Fprintln(c.ErrOrStderr(), "synod:", exit)
 			os.Exit(exit.Code)
 		}
+
 		f.connection.ResolveLogin(c.Context())
 		// etcd's client would use certificates even with unix:PATH. It reads them after the list.
 		if !slices.ContainsFunc(list, f.connection.UsesTLS) {
@@ -129,15 +132,18 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	if err := cluster.Validate(); err != nil {
 		return nil, &cli.Exit{Code: cobrautl.ExitBadArgs, Err: err}
 	}
+
 	list, asksEach := cluster.Endpoints.List, c.Parent().Name() == "endpoint"
 	if asksEach && f.format != "simple" {
 		return list, nil // a script expects an entry for each endpoint, even if all are down
 	}
+
 	node, err := f.awaitNode(c, &cluster)
 	// The probe does not know etcdctl's other TLS flags, so its handshake says nothing about them.
 	if err == nil && node.Err != nil && f.plaintext && !f.skipVerify {
 		err = fmt.Errorf("%s: %s", node.Endpoint, remote.ErrorWithHint(node.Err))
 	}
+
 	switch {
 	case err != nil && f.connection.User != "": // etcdctl would fail at the login
 		return nil, &cli.Exit{Code: cobrautl.ExitBadConnection, Err: err}
@@ -151,6 +157,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	case c.Parent().Name() == "snapshot": // it refuses a list
 		return []string{node.Endpoint}, nil
 	}
+
 	if node.Reach == remote.ReachedNode {
 		time.AfterFunc(stuckWarningDelay, func() {
 			if now, _ := f.awaitNode(c, &cluster); now.Reach == remote.ReachedNode {
@@ -159,6 +166,7 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 			}
 		})
 	}
+
 	// etcd's client uses TLS either with all endpoints or with none.
 	secure := f.connection.UsesTLS(node.Endpoint)
 	return slices.DeleteFunc(slices.Clone(list),

@@ -50,6 +50,7 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 	if errors.As(err, new(*fs.PathError)) {
 		return cli.BadInputf("%s cannot be checked: %w", name, err)
 	}
+
 	verdict := "is an intact backup of"
 	r.Intact = err == nil
 	if !r.Intact {
@@ -60,6 +61,7 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 		}
 		err = &cli.Exit{Code: code}
 	}
+
 	if asJSON {
 		return errors.Join(cli.PrintJSON(c.OutOrStdout(), &r), err)
 	}
@@ -83,6 +85,7 @@ func (r *backupReport) read(progress func(float64)) error {
 		return err
 	}
 	defer file.Close()
+
 	head := unpackedHeader(file)
 	r.recognized = len(head) > 0
 	switch group, err := backup.NewReader(file); {
@@ -94,11 +97,13 @@ func (r *backupReport) read(progress func(float64)) error {
 	case !errors.Is(err, backup.ErrForeign):
 		return err
 	}
+
 	s, cluster, err := backupfile.Read(r.Path, progress)
 	if err != nil {
 		r.recognized = backupfile.IsDatabase(head) && !errors.Is(err, snapfile.ErrNotEtcd)
 		return err
 	}
+
 	t := s.Stats()
 	r.Store = &backupStore{t.Revision, t.Keys, t.Versions, t.Leases, node.QuotaNeeded(t)}
 	r.Summary = summarizeStore(s) + ", " + cli.FormatBytes(r.Store.QuotaUsed) + " of the quota"

@@ -139,6 +139,7 @@ func printInspectReport(out io.Writer, d *directoryReport) error {
 		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` "+
 			"to check the running node.\n", describeLockHolder(d))
 	}
+
 	tw := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(tw, "\ndisk\t%s\n", d.Disk)
 	if s := d.State; s != nil {
@@ -155,6 +156,7 @@ func printInspectReport(out io.Writer, d *directoryReport) error {
 		fmt.Fprintf(tw, "%s\t%s\n", label, describeStoredState(d))
 	}
 	fmt.Fprintf(tw, "size\t%s on disk\n", cli.FormatBytes(d.Bytes))
+
 	fmt.Fprintf(tw, "\nFILE\tSIZE\tFORMAT\tHOLDS\n")
 	for _, f := range d.Files {
 		format := f.Format
@@ -167,6 +169,7 @@ func printInspectReport(out io.Writer, d *directoryReport) error {
 	if err := tw.Flush(); err != nil {
 		return err
 	}
+
 	if d.Cut != nil || len(d.Damage) > 0 {
 		fmt.Fprintln(out)
 	}
@@ -301,10 +304,12 @@ func repairAdvice(d *directoryReport) string {
 		return "The node can start without the damaged data, and will rewrite it later.\n" +
 			"If this happens again, replace the disk."
 	}
+
 	number := "NODE"
 	if d.Node != 0 {
 		number = fmt.Sprint(d.Node)
 	}
+
 	text := "The node has lost data that it needs. Start it: it tries to fetch the data from\n" +
 		"its peers. If it refuses to start or does not become healthy, continue as follows."
 	if end == examine.EndUnknown {
@@ -315,6 +320,7 @@ func repairAdvice(d *directoryReport) string {
 		text = "A machine computed a wrong result, and this node may give clients wrong " +
 			"answers.\nTest the machine's memory."
 	}
+
 	return fmt.Sprintf(`%s
 Start all other nodes. If they have a leader, move the directory away, start the node with an
 empty one, with --join and all nodes in --peers, and run: synod member replace %s

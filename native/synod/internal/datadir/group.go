@@ -24,8 +24,10 @@ import (
 
 // rejectKVOnlyFlags returns an error if a flag was given that would have no effect on a group.
 func rejectKVOnlyFlags(c *cobra.Command) error {
-	for _, name := range [...]string{"peers", "window", "bump-revision", "mark-compacted",
-		"skip-hash-check"} {
+	for _, name := range [...]string{
+		"peers", "window", "bump-revision", "mark-compacted",
+		"skip-hash-check",
+	} {
 		if c.Flags().Changed(name) {
 			return cli.BadInputf("--%s applies only to the key-value store, and this is the data "+
 				"of a program built on package rsm", name)
@@ -84,8 +86,14 @@ func (f *restoreFlags) createRSMDataDir(c *cobra.Command, held string,
 	ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	bar := cli.NewBar(c.ErrOrStderr(), "writing "+f.dir)
-	err := write(ctx, base.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
-		SegmentBytes: disk.SegmentBytesFor(f.dir), Codec: plain.Codec{}, Logger: warningLogger(c)})
+	err := write(ctx, base.Config{
+		Dir:          f.dir,
+		Cluster:      f.clusterName,
+		Node:         paxos.NodeID(f.nodeID),
+		SegmentBytes: disk.SegmentBytesFor(f.dir),
+		Codec:        plain.Codec{},
+		Logger:       warningLogger(c),
+	})
 	bar.End()
 	if err != nil && errors.Is(before, fs.ErrNotExist) {
 		_ = os.Remove(f.dir) // it stays if another process has put files there

@@ -127,6 +127,7 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 		!flags.Changed("mark-compacted") {
 		f.snapshotOptions.BumpRevision, f.snapshotOptions.MarkCompacted = SurvivorBump, true
 	}
+
 	switch {
 	case f.snapshotOptions.BumpRevision < 0 || f.snapshotOptions.BumpRevision > 1<<40:
 		return fmt.Errorf("--bump-revision %d: must be from 1 to %d",
@@ -139,6 +140,7 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	case f.survivingNodeDir == "" && c.Flags().Changed("accept-loss"):
 		return errors.New("--accept-loss requires --survivor")
 	}
+
 	err := cli.CheckDirectory(f.dir, f.nodeID, f.clusterName, f.maxSlotsInFlight)
 	if err != nil {
 		return err
@@ -146,6 +148,7 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	if f.peerAddresses, err = cli.ParseAddresses("--peers", f.peers); err != nil {
 		return err
 	}
+
 	if errors.Is(backup.CheckFinished(f.dir), backup.ErrInterrupted) {
 		return nil // the restore of a group starts over
 	}
@@ -179,8 +182,10 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return nil, nil, err
 	}
+
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+file.Name())
 	defer bar.End()
+
 	// Prefer the data directory's disk, because the temporary directory may be small or in memory.
 	file, done, err := backupfile.Unpack(file, f.dir, filepath.Dir(filepath.Clean(f.dir)))
 	if err != nil {
@@ -191,6 +196,7 @@ func (f *restoreFlags) readSnapshotFile(c *cobra.Command,
 	if err != nil {
 		return nil, nil, err
 	}
+
 	f.snapshotOptions.Progress = bar.Show
 	s, held, err := snapfile.Read(file, info.Size(), f.snapshotOptions, node.NewBuilder())
 	if errors.Is(err, snapfile.ErrNoSum) {
@@ -208,6 +214,7 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 		return cli.BadInput(err)
 	}
 	defer file.Close()
+
 	switch r, err := backup.NewReader(file); {
 	case err == nil:
 		return f.restoreRSMFromBackup(c, r)
@@ -215,10 +222,12 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	case !errors.Is(err, backup.ErrForeign):
 		return cli.BadInputf("%s: %w", name, err)
 	}
+
 	s, held, err := f.readSnapshotFile(c, file)
 	if err != nil {
 		return cli.BadInputf("%s: %w", name, err)
 	}
+
 	config, err := f.nodeConfig(node.DefaultLimits())
 	if err != nil {
 		return cli.BadInput(err)
@@ -226,6 +235,7 @@ func (f *restoreFlags) restoreFromFile(c *cobra.Command, name string) error {
 	if err := f.createKVDataDir(c, config, s); err != nil {
 		return err
 	}
+
 	out := c.OutOrStdout()
 	fmt.Fprintf(out, "%s holds %s\n", f.dir, summarizeStore(s))
 	for _, what := range held.LeftOut {
@@ -277,8 +287,13 @@ func summarizeStore(s *kv.Store) string {
 func (f *restoreFlags) nodeConfig(limits paxos.Limits) (node.Config, error) {
 	limits.Window = f.maxSlotsInFlight
 	limits.BatchEntries = min(limits.BatchEntries, f.maxSlotsInFlight)
-	c := node.Config{Dir: f.dir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
-		Limits: limits, Peers: f.peerAddresses}
+	c := node.Config{
+		Dir:     f.dir,
+		Cluster: f.clusterName,
+		Node:    paxos.NodeID(f.nodeID),
+		Limits:  limits,
+		Peers:   f.peerAddresses,
+	}
 	if _, found := f.peerAddresses[c.Node]; len(f.peerAddresses) > 0 && !found {
 		return c, fmt.Errorf("--peers does not include this node, %d; list all nodes", f.nodeID)
 	}
@@ -349,9 +364,11 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	} else if f.config != "" {
 		serve += " --config " + f.config
 	}
+
 	if f.maxSlotsInFlight != node.DefaultLimits().Window {
 		serve += fmt.Sprintf(" --window %d", f.maxSlotsInFlight)
 	}
+
 	also := "--peers, listeners and certificates"
 	if len(f.peerAddresses) > 0 {
 		also = "listeners and certificates"
@@ -366,6 +383,7 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 		"Unless a node's folder has a record in state/, start it\n"+
 		"with --join and all nodes in --peers. Otherwise it may create an empty cluster.\n"+
 		"On the administrator's machine, make each a voter:\n\n", also, serve)
+
 	others := 0
 	for _, id := range slices.Sorted(maps.Keys(f.peerAddresses)) {
 		if int(id) != f.nodeID {
@@ -376,6 +394,7 @@ func (f *restoreFlags) printNextSteps(out io.Writer, flags string) {
 	if others == 0 {
 		fmt.Fprintln(out, "    synod member add NODE")
 	}
+
 	f.printRivalAdvice(out)
 	if f.snapshotOptions.BumpRevision == 0 {
 		fmt.Fprintf(out, `

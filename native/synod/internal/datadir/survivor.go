@@ -26,6 +26,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	bar := cli.NewBar(c.ErrOrStderr(), "reading "+f.survivingNodeDir)
 	s, err := node.ReadSurvivor(f.survivingNodeDir, log)
 	bar.End()
+
 	// Without a log, only the snapshots can show which kind of machine the directory holds.
 	if errors.Is(err, storage.ErrNothingReadable) {
 		_, asGroup := backup.ReadSurvivor(base.Config{Dir: f.survivingNodeDir})
@@ -47,6 +48,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	if err := f.confirmDataLoss(c, found, summary, "revision", revision); err != nil {
 		return err
 	}
+
 	b := node.NewBuilder()
 	if code := b.Add(s.Store); code != kv.OK {
 		// The data exceeds this program's limits.
@@ -57,6 +59,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 		b.Compact(revision)
 	}
 	state, _ := b.Store(revision)
+
 	config, err := f.nodeConfig(s.Limits)
 	if err != nil {
 		return cli.BadInput(err)
@@ -64,6 +67,7 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	if err := f.createKVDataDir(c, config, state); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(out, "\n%s holds %s\n", f.dir, summarizeStore(state))
 	f.printNextSteps(out, serveFlagsNeededByStore(out, state, new(snapfile.Contents)))
 	return nil

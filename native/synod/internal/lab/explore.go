@@ -138,29 +138,38 @@ func (f *exploreFlags) run(ctx context.Context, out, log io.Writer, arg string) 
 	if f.workers > maxSearchWorkers {
 		return cli.BadInputf("--workers must be at most %d", maxSearchWorkers)
 	}
+
 	file, err := loadAndParseScenario(arg)
 	if err != nil {
 		return err
 	}
+
 	if f.searchBounds.Bytes == 0 {
 		f.searchBounds.Bytes = searchMemoryLimit(search.FreeMemory())
 	}
 	cut := false // whether a search hit the memory limit
+
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
+
 	if f.reduceSymmetry {
 		f.searchBounds.Fold = func(m *explore.Soup) scenario.Folded {
 			return explore.NewFold(m, true, true)
 		}
 	}
 	f.searchBounds.Drive = func(s *scenario.Search, graph *explore.Search) bool {
-		bar := searchProgressBar{out: log, label: s.Explore.Text, startedAt: time.Now(),
-			enabled: cli.IsTerminal(log)}
+		bar := searchProgressBar{
+			out:       log,
+			label:     s.Explore.Text,
+			startedAt: time.Now(),
+			enabled:   cli.IsTerminal(log),
+		}
 		err := search.Run(ctx, graph, f.workers, bar.redraw)
 		bar.clear()
 		cut = cut || graph.Result().Bounded == explore.BoundedMemory
 		return err == nil
 	}
+
 	if f.startEventGiven {
 		return f.searchFromStateAfterEvent(ctx, out, log, file)
 	}

@@ -22,10 +22,12 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 		return cli.BadInputf("--from is %d, but must be between -1 and the run's last event, %d",
 			f.startEventIndex, last)
 	}
+
 	prose := out
 	if f.json {
 		prose = log
 	}
+
 	yes := ""
 	check, brokenAt := firstViolation(r.Log)
 	if check != "" && brokenAt > f.startEventIndex {
@@ -33,6 +35,7 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 		// Print the answer right away, because the searches can take minutes.
 		fmt.Fprintln(prose, yes, "Searching for the shortest way to a violation.")
 	}
+
 	finished := 0
 	for effort := 0; effort < scenario.Efforts && ctx.Err() == nil; effort++ {
 		text, words, err := r.Question(f.startEventIndex, effort)
@@ -44,11 +47,13 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 		if err != nil {
 			return cli.BadInput(err)
 		}
+
 		fmt.Fprintf(prose, "Search %d of %d: %s.\n", effort+1, scenario.Efforts, words)
 		v, err := f.runViolationSearch(file.Name, text)
 		if err != nil {
 			return cli.BadInput(err)
 		}
+
 		s := v.First.Searches[0]
 		if f.json {
 			v.Passed = v.Passed && s.Complete() && yes == ""
@@ -56,6 +61,7 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 		} else {
 			printSearchResults(out, "  ", v.First.Searches)
 		}
+
 		if len(s.Breaks) > 0 {
 			yes = "Yes: " + s.Breaks[0].Outcome() + "."
 			break
@@ -64,6 +70,7 @@ func (f *exploreFlags) searchFromStateAfterEvent(ctx context.Context, out, log i
 			finished++
 		}
 	}
+
 	switch {
 	case yes != "":
 		fmt.Fprintln(prose, yes)

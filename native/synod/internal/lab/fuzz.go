@@ -131,8 +131,13 @@ and 2 for invalid input.`,
 }
 
 func (f *fuzzFlags) clusterShape() fuzz.Shape {
-	return fuzz.Shape{Servers: f.nodeCount, Protocol: f.protocol, Witness: f.withWitness,
-		Adversary: f.adversarialScheduler, Progress: f.checkProgress}
+	return fuzz.Shape{
+		Servers:   f.nodeCount,
+		Protocol:  f.protocol,
+		Witness:   f.withWitness,
+		Adversary: f.adversarialScheduler,
+		Progress:  f.checkProgress,
+	}
 }
 
 // searchesStates reports whether the seeds stand for the states of an exhaustive search.
@@ -147,11 +152,19 @@ const maxFuzzNodes = 12
 
 // config validates the flags and returns the fuzzer's configuration.
 func (f *fuzzFlags) config() (c fuzz.Config, err error) {
-	c = fuzz.Config{First: 1, For: f.duration, Events: f.maxEvents, Workers: f.workers,
-		KeepGoing: f.keepGoing, Shape: f.clusterShape()}
+	c = fuzz.Config{
+		First:     1,
+		For:       f.duration,
+		Events:    f.maxEvents,
+		Workers:   f.workers,
+		KeepGoing: f.keepGoing,
+		Shape:     f.clusterShape(),
+	}
+
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return c, err
 	}
+
 	switch {
 	case f.simulateWholeNodes && (f.nodeCount < 0 || f.nodeCount > sim.MaxNodes):
 		return c, fmt.Errorf("--nodes %d: with --whole-node, use 1 to %d nodes", f.nodeCount,
@@ -182,6 +195,7 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 	case f.maxEvents == 0:
 		c.Count = 200
 	}
+
 	if err == nil && f.searchesStates() && c.First+c.Count-1 > maxSearchStates {
 		err = fmt.Errorf("with --progress alone, seeds must be at most %d", maxSearchStates)
 	}
@@ -210,6 +224,7 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
+
 	switch {
 	case f.showScenario && f.simulateWholeNodes:
 		fmt.Fprint(out, sim.Draw(f.seed, f.nodeSimOptions()))
@@ -218,17 +233,20 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 		fmt.Fprint(out, fuzz.Draw(f.seed, config.Shape).Text())
 		return nil
 	}
+
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // runs keep little memory but allocate a lot
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	if f.simulateWholeNodes {
 		return f.fuzzWholeNodes(ctx, &config, out, log)
 	}
+
 	campaign := fuzz.NewCampaign(config)
 	bar := newFuzzProgressBar(log, campaign.Totals, &config)
 	report := campaign.Run(ctx)
 	bar.stopAndClear()
 	failures := f.shrinkFailures(ctx, report, log)
+
 	if f.json {
 		if err := f.printJSON(out, report, failures); err != nil {
 			return err
@@ -239,6 +257,7 @@ func (f *fuzzFlags) run(ctx context.Context, out, log io.Writer) error {
 			cli.AdviseOnLinks(log, f.publicURL)
 		}
 	}
+
 	if len(failures) > 0 || report.Slow() {
 		return &cli.Exit{Code: cli.ExitUnmet}
 	}

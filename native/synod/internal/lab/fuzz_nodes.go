@@ -53,12 +53,22 @@ func (f *fuzzFlags) nodeSimOptions() sim.Options {
 }
 
 func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log io.Writer) error {
-	all := seeds.Range{First: c.First, Count: c.Count, For: c.For, Events: c.Events,
-		Workers: c.Workers, KeepGoing: c.KeepGoing}
+	all := seeds.Range{
+		First:     c.First,
+		Count:     c.Count,
+		For:       c.For,
+		Events:    c.Events,
+		Workers:   c.Workers,
+		KeepGoing: c.KeepGoing,
+	}
 	totals := func() fuzz.Totals {
 		t := all.Totals()
-		return fuzz.Totals{Runs: t.Runs, Failed: t.Failed, Events: t.Events,
-			Virtual: scenario.Micros(t.Virtual.Microseconds())}
+		return fuzz.Totals{
+			Runs:    t.Runs,
+			Failed:  t.Failed,
+			Events:  t.Events,
+			Virtual: scenario.Micros(t.Virtual.Microseconds()),
+		}
 	}
 	start, bar := time.Now(), newFuzzProgressBar(log, totals, c)
 	found := sim.RunAll(ctx, &all, func(seed uint64) *sim.Result {
@@ -67,15 +77,27 @@ func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log
 	elapsed, total := time.Since(start), totals()
 	bar.stopAndClear()
 
-	r := wholeNodeFuzzReport{First: c.First, Last: c.First + uint64(max(total.Runs, 1)) - 1,
-		Runs: total.Runs, Events: total.Events, Answers: found.Answers,
-		Virtual: int64(total.Virtual), Elapsed: elapsed.Microseconds(),
-		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint), Faults: found.Faults,
-		Failures: []wholeNodeFuzzFailure{}, Passed: len(found.Failed) == 0}
+	r := wholeNodeFuzzReport{
+		First:       c.First,
+		Last:        c.First + uint64(max(total.Runs, 1)) - 1,
+		Runs:        total.Runs,
+		Events:      total.Events,
+		Answers:     found.Answers,
+		Virtual:     int64(total.Virtual),
+		Elapsed:     elapsed.Microseconds(),
+		Fingerprint: fmt.Sprintf("%016x", found.Fingerprint),
+		Faults:      found.Faults,
+		Failures:    []wholeNodeFuzzFailure{},
+		Passed:      len(found.Failed) == 0,
+	}
 	for i, x := range found.Failed {
-		failure := wholeNodeFuzzFailure{Seed: x.Seed, Name: x.Failure.Name,
-			Detail: x.Failure.Detail, AtMillis: x.Failure.At.Milliseconds(),
-			Command: f.reproduceCommand(x.Seed)}
+		failure := wholeNodeFuzzFailure{
+			Seed:     x.Seed,
+			Name:     x.Failure.Name,
+			Detail:   x.Failure.Detail,
+			AtMillis: x.Failure.At.Milliseconds(),
+			Command:  f.reproduceCommand(x.Seed),
+		}
 		// Each trace takes megabytes, and a later failure is usually the same bug again.
 		if i < 3 {
 			if err := f.writeTrace(&failure); err != nil {
@@ -122,9 +144,11 @@ func (r *wholeNodeFuzzReport) print(w io.Writer, speed string) {
 		}
 	}
 	fmt.Fprintf(w, "faults: %s\n", cmp.Or(strings.Join(faults, ", "), "none"))
+
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %d answers checked, %s, in %v\nfingerprint %s\n",
 		r.First, r.Last, r.Runs, r.Answers, speed, time.Duration(r.Elapsed/1000)*time.Millisecond,
 		r.Fingerprint)
+
 	for _, x := range r.Failures {
 		fmt.Fprintf(w, "\nFAILED seed %d at %v: %s: %s\n", x.Seed,
 			time.Duration(x.AtMillis)*time.Millisecond, x.Name, strings.TrimSpace(x.Detail))
@@ -137,6 +161,7 @@ func (r *wholeNodeFuzzReport) print(w io.Writer, speed string) {
 		}
 		fmt.Fprintf(w, "repeat: %s\n", x.Command)
 	}
+
 	if r.Passed {
 		fmt.Fprintln(w, "nothing failed")
 	}

@@ -138,17 +138,28 @@ type fuzzFailureJSON struct {
 }
 
 func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailure) error {
-	o := fuzzReportJSON{First: r.First, Last: r.Last, Runs: r.Runs, Events: r.Events,
-		Virtual: int64(r.Virtual), Elapsed: r.Elapsed.Microseconds(),
+	o := fuzzReportJSON{
+		First:       r.First,
+		Last:        r.Last,
+		Runs:        r.Runs,
+		Events:      r.Events,
+		Virtual:     int64(r.Virtual),
+		Elapsed:     r.Elapsed.Microseconds(),
 		Passed:      len(failures) == 0 && !r.Slow(),
-		Fingerprint: fmt.Sprintf("%016x", r.Fingerprint), Faults: map[string]int64{},
-		Measured: r.Measured, Soon: r.Soon, Failures: []fuzzFailureJSON{}}
+		Fingerprint: fmt.Sprintf("%016x", r.Fingerprint),
+		Faults:      map[string]int64{},
+		Measured:    r.Measured,
+		Soon:        r.Soon,
+		Failures:    []fuzzFailureJSON{},
+	}
 	if f.seedGiven {
 		o.TraceHash = fmt.Sprintf("%016x", r.TraceHash)
 	}
+
 	for k := range fuzz.FaultKinds {
 		o.Faults[k.String()] = r.Faults[k]
 	}
+
 	for _, row := range r.Matrix.Rows() {
 		m := coverageRowJSON{Message: row.Kind, Role: row.Role.String(), Met: map[string]int64{}}
 		for met, n := range row.Cells {
@@ -157,16 +168,24 @@ func (f *fuzzFlags) printJSON(w io.Writer, r *fuzz.Report, failures []fuzzFailur
 		o.Matrix = append(o.Matrix, m)
 	}
 	o.EmptyCells, _ = r.Matrix.Empty()
+
 	for i := range failures {
 		o.Failures = append(o.Failures, failures[i].toJSON(f.failureLink(&failures[i])))
 	}
+
 	return json.NewEncoder(w).Encode(&o)
 }
 
 func (f *fuzzFailure) toJSON(address string) fuzzFailureJSON {
-	j := fuzzFailureJSON{Seed: f.Seed, Name: f.Failure.Name, Detail: f.Failure.Detail,
-		Event: f.Failure.Event, AtMillis: int(f.Failure.At), Link: address,
-		Command: f.reproduceCommand}
+	j := fuzzFailureJSON{
+		Seed:     f.Seed,
+		Name:     f.Failure.Name,
+		Detail:   f.Failure.Detail,
+		Event:    f.Failure.Event,
+		AtMillis: int(f.Failure.At),
+		Link:     address,
+		Command:  f.reproduceCommand,
+	}
 	if f.shrunkScenario != nil {
 		j.Scenario = f.shrunkScenario.Text
 	}

@@ -25,20 +25,24 @@ func (r *report) printIntroduction(w io.Writer) {
 	if header.Title != "" {
 		fmt.Fprintf(w, "%s\n\n", header.Title)
 	}
+
 	// With --protocol, even an author's own explanation describes a different run.
 	if len(header.About) > 0 && r.otherProtocol == nil {
 		printParagraph(w, "", strings.Join(header.About, " "))
 		fmt.Fprintln(w)
 	}
+
 	protocol := r.protocolOf(r.cases[0])
 	label, explanation := codeOf(protocol)
 	printParagraph(w, "", fmt.Sprintf("Protocol: %s (%s). %s", formatProtocol(protocol), label,
 		explanation))
 	fmt.Fprintln(w)
+
 	// A scenario that only searches has no story.
 	if len(r.story.events)+len(r.story.ending) == 0 {
 		return
 	}
+
 	heading := "What happens"
 	if r.verdict.Cases[0].Runs > 1 {
 		heading += " in the first run"
@@ -46,6 +50,7 @@ func (r *report) printIntroduction(w io.Writer) {
 	if len(r.cases) > 1 {
 		heading += " in case " + r.cases[0].Case
 	}
+
 	fmt.Fprintln(w, heading+":")
 	for _, sentence := range slices.Concat(r.story.events, r.story.ending) {
 		printParagraph(w, "  ", sentence)

@@ -89,6 +89,7 @@ func listScenarios(w io.Writer, entries []EntryJSON, headings bool) error {
 	for _, e := range entries {
 		document, protocol = max(document, len(e.Document)), max(protocol, len(e.Protocol))
 	}
+
 	var list strings.Builder
 	for i, e := range entries {
 		if headings && (i == 0 || e.Topic != entries[i-1].Topic) {
@@ -128,15 +129,31 @@ func scenarioLibraryEntries() ([]EntryJSON, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	entries := make([]EntryJSON, len(cards))
 	for i, c := range cards {
-		entries[i] = EntryJSON{ID: c.ID, Title: c.Title, About: c.About, Document: c.Document,
-			Place: c.Place, Protocol: c.Protocol, Checks: emptyIfNil(c.Checks),
-			Breaks:  emptyIfNil(c.Breaks),
-			Outcome: string(c.Outcome), Control: c.Control, Previous: emptyIfNil(c.Previous),
-			Next: emptyIfNil(c.Next), Cites: c.Cites, Link: link.Link{Text: c.Canonical}.String(),
-			Text: c.Text, Topic: c.Topic, Rank: c.Rank, Source: c.Source}
+		entries[i] = EntryJSON{
+			ID:       c.ID,
+			Title:    c.Title,
+			About:    c.About,
+			Document: c.Document,
+			Place:    c.Place,
+			Protocol: c.Protocol,
+			Checks:   emptyIfNil(c.Checks),
+			Breaks:   emptyIfNil(c.Breaks),
+			Outcome:  string(c.Outcome),
+			Control:  c.Control,
+			Previous: emptyIfNil(c.Previous),
+			Next:     emptyIfNil(c.Next),
+			Cites:    c.Cites,
+			Link:     link.Link{Text: c.Canonical}.String(),
+			Text:     c.Text,
+			Topic:    c.Topic,
+			Rank:     c.Rank,
+			Source:   c.Source,
+		}
 	}
+
 	return entries, nil
 }
 

@@ -38,6 +38,7 @@ names a scenario that shows an option's effect, and 'synod run B-14' explains it
 func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	label, _ := p.Code(nil)
 	fmt.Fprintf(w, "%s — %s  (%s)\n", p.Name, p.Title, label)
+
 	tw := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	for _, o := range p.Options {
 		values := strings.Join(o.Values, "|")
@@ -47,6 +48,7 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 		fmt.Fprintf(tw, "    %s=%s\t%s\n", o.Name, values, o.Doc)
 	}
 	tw.Flush()
+
 	for _, k := range p.Kinds {
 		fields := strings.Join(k.Fields, ", ")
 		fmt.Fprintf(w, "  message %s(%s)%s\n", k.Name, fields,
@@ -55,6 +57,7 @@ func describeProtocol(w io.Writer, p *protocols.Protocol) {
 	for _, r := range p.Rows {
 		fmt.Fprintf(w, "  row %s%s\n", r.Name, formatAlternativeNames(r.Name, r.Words))
 	}
+
 	if len(p.Timers) > 0 {
 		fmt.Fprintf(w, "  timers %s\n", strings.Join(p.Timers, " "))
 	}
@@ -118,20 +121,32 @@ type stateVariableJSON struct {
 func protocolsJSON() []protocolJSON {
 	var all []protocolJSON
 	for _, p := range protocols.All {
-		x := protocolJSON{Name: p.Name, Title: p.Title, Seeds: p.Seeds,
-			Timers: cloneStringsNonNil(p.Timers),
-			Disk:   cloneStringsNonNil(p.Fields), Checks: p.Checks, To: p.To, Nodes: p.MaxNodes,
-			Options: []protocolOptionJSON{}}
+		x := protocolJSON{
+			Name:    p.Name,
+			Title:   p.Title,
+			Seeds:   p.Seeds,
+			Timers:  cloneStringsNonNil(p.Timers),
+			Disk:    cloneStringsNonNil(p.Fields),
+			Checks:  p.Checks,
+			To:      p.To,
+			Nodes:   p.MaxNodes,
+			Options: []protocolOptionJSON{},
+		}
+
 		for _, o := range p.Options {
 			x.Options = append(x.Options, protocolOptionJSON{o.Name, o.Values, o.List, o.Doc})
 		}
 		for _, k := range p.Kinds {
-			x.Kinds = append(x.Kinds, messageKindJSON{k.Name, termsByPaxosNotation(k.Words),
-				cloneStringsNonNil(k.Fields)})
+			x.Kinds = append(x.Kinds, messageKindJSON{
+				k.Name,
+				termsByPaxosNotation(k.Words),
+				cloneStringsNonNil(k.Fields),
+			})
 		}
 		for _, r := range p.Rows {
 			x.Rows = append(x.Rows, stateVariableJSON{r.Name, termsByPaxosNotation(r.Words)})
 		}
+
 		all = append(all, x)
 	}
 	return all

@@ -69,6 +69,7 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 		fmt.Fprintf(out, "This version cannot follow the recording at event %d, and skipped the "+
 			"rest of that run.\n", f.Abandoned)
 	}
+
 	if f.Parts > 0 {
 		subject := "This file"
 		if uint64(f.Parts) < c.Images {
@@ -78,10 +79,12 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
 			subject, recordedByOtherVersionText(f), version.Get().Build())
 	}
+
 	if own := c.Different - f.Different; own > 0 {
 		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
 			"computed wrongly, or the file is damaged.\n", own)
 	}
+
 	if c.Different > 0 || f.Abandoned > 0 {
 		return &cli.Exit{Code: cli.ExitUnmet, Err: nil}
 	}
@@ -100,6 +103,7 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 	const piece = 1 << 20
 	p := paxos.NewPlayer(maxReplayMemoryBytes)
 	p.Program = version.Get().Build()
+
 	var b []byte
 	for at := 0; ; {
 		if len(b)+piece > cap(b) {
@@ -110,6 +114,7 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 		if err != nil && !errors.Is(err, io.EOF) {
 			return nil, err
 		}
+
 		played, bad := p.Play(b)
 		at += played
 		if bad != nil {
@@ -118,11 +123,13 @@ func PlayBack(r io.Reader) (*paxos.Player, error) {
 			}
 			return nil, fmt.Errorf("at byte %d: %w", at, bad)
 		}
+
 		b = b[:copy(b, b[played:])]
 		if err != nil {
 			break
 		}
 	}
+
 	if p.Replica() == nil {
 		return nil, errors.New("the file has no events; expected a recording of a node")
 	}

@@ -32,11 +32,13 @@ func runForReport(file *scenario.File, choice scenario.Choice) (*report, error) 
 			inspect(first)
 		}
 	}
+
 	var err error
 	if r.verdict, err = scenario.RunFile(file, choice); err != nil {
 		return nil, err
 	}
 	printWarnings(r.verdict.Warnings[len(file.Warnings):])
+
 	for i := range r.verdict.Cases {
 		if choice.Case != "" {
 			i = file.CaseIndex(choice.Case)
@@ -47,6 +49,7 @@ func runForReport(file *scenario.File, choice scenario.Choice) (*report, error) 
 		}
 		r.cases = append(r.cases, s)
 	}
+
 	return r, nil
 }
 
@@ -56,6 +59,7 @@ func (r *report) print(w io.Writer) {
 	r.printIntroduction(w)
 	v := r.verdict
 	single := len(v.Cases) == 1 && v.Cases[0].Runs == 1
+
 	var results strings.Builder
 	if single && r.otherProtocol == nil {
 		printSkippedSteps(&results, "  ", v.First.Skipped)
@@ -69,10 +73,12 @@ func (r *report) print(w io.Writer) {
 	if results.Len() > 0 {
 		fmt.Fprintf(w, "Checks:\n%s\n", &results)
 	}
+
 	if single {
 		printFinalState(w, &v.First.Table, r.story.conditions)
 	}
 	r.printSearchSummary(w)
+
 	verdict := "passed"
 	if !v.Passed {
 		verdict = "FAILED"
@@ -93,6 +99,7 @@ func formatVirtualTime(at scenario.Micros) string {
 func (r *report) printCase(w io.Writer, index int) {
 	c, s := &r.verdict.Cases[index], r.cases[index]
 	indent := "  "
+
 	switch {
 	case len(r.cases) > 1 || (c.Name != "" && c.Runs > 1):
 		fmt.Fprintf(w, "case %s", c.Name)
@@ -106,17 +113,20 @@ func (r *report) printCase(w io.Writer, index int) {
 	case c.Runs > 1:
 		fmt.Fprintf(w, "%d runs\n", c.Runs)
 	}
+
 	// The introduction names only the protocol of the first case.
 	if p := r.protocolOf(s); formatProtocol(p) != formatProtocol(r.protocolOf(r.cases[0])) {
 		label, _ := codeOf(p)
 		fmt.Fprintf(w, "%sprotocol %s (%s)\n", indent, formatProtocol(p), label)
 	}
+
 	printSkippedSteps(w, indent, c.Skipped)
 	printExpectations(w, indent, c.Expectations, c.Runs > 1)
 	printSearchResults(w, indent, c.Searches)
 	for _, x := range c.Checks {
 		fmt.Fprintf(w, "%s✗ %s is violated unexpectedly: %s\n", indent, x.Name, x.Detail)
 	}
+
 	for _, m := range c.Measures {
 		fmt.Fprintf(w, "%s· %s: min %s, median %s, p99 %s, max %s, in %d runs\n", indent, m.Text,
 			formatMeasurement(&m, m.Min), formatMeasurement(&m, m.Median),

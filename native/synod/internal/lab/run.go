@@ -69,6 +69,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if err := cli.CheckURL("--public-url", f.publicURL); err != nil {
 		return cli.BadInput(err)
 	}
+
 	s, err := loadScenarioInput(arg)
 	if err != nil {
 		return cli.BadInput(err)
@@ -76,10 +77,12 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	if s.isTrace {
 		return f.showTrace(w, &s)
 	}
+
 	file, err := s.parse()
 	if err != nil {
 		return err
 	}
+
 	choice := scenario.Choice{Case: f.caseName}
 	if f.caseName == "" && f.protocol == "" {
 		choice.First = s.warnIfHashDiffers
@@ -95,13 +98,16 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 			return cli.BadInput(err)
 		}
 	}
+
 	if f.svg || f.printEvents {
 		return f.printEventsOrSVG(w, file, &choice)
 	}
+
 	r, err := runForReport(file, choice)
 	if err != nil {
 		return cli.BadInput(err)
 	}
+
 	v := r.verdict
 	v.Link = f.publicURL + link.Link{Text: scenario.Format(file)}.String()
 	if f.json {
@@ -109,6 +115,7 @@ func (f *runFlags) run(w io.Writer, arg string) error {
 	} else {
 		r.print(w)
 	}
+
 	if !v.Passed {
 		return &cli.Exit{Code: cli.ExitUnmet}
 	}

@@ -85,17 +85,20 @@ func readScenarioInput(name string, r io.Reader) (scenarioInput, error) {
 		text := decodeIfUTF16(append(b, rest...))
 		return scenarioInput{name: name, text: text, isTrace: true}, err
 	}
+
 	if err == nil && len(b) > maxScenarioInputBytes {
 		err = errors.New("the input is longer than 1 MiB; a scenario has at most 64 KiB")
 	}
 	if err != nil {
 		return scenarioInput{}, err
 	}
+
 	text, err := scenario.Decode(string(b))
 	var place *scenario.Error
 	if errors.As(err, &place) {
 		place.File = name
 	}
+
 	if err == nil && links.Holds(text) {
 		return scenarioInputFromLink(text)
 	}

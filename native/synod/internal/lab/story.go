@@ -37,6 +37,7 @@ func storyOf(r *scenario.Run) story {
 	}
 	s.addLosses(r.Log)
 	s.addUnansweredCommands(r)
+
 	for n := range s.conditions {
 		if !r.World.Up(sim.Node(n)) {
 			s.conditions[n] = "stopped"
@@ -44,6 +45,7 @@ func storyOf(r *scenario.Run) story {
 			s.conditions[n] = "paused"
 		}
 	}
+
 	h := &r.Scenario.Header
 	// In a run by hand, no timer would trigger a retry anyway.
 	couldRetry := h.Retry.Kind == scenario.RetryNever && !h.ByHand
@@ -51,11 +53,13 @@ func storyOf(r *scenario.Run) story {
 		s.ending = append(s.ending,
 			"To make clients resend their commands, add a line such as `retry 50ms next`.")
 	}
+
 	for _, c := range r.Judge.Results(nil) {
 		if c.Status == check.Breaks {
 			s.ending = append(s.ending, fmt.Sprintf("The run violates %s: %s.", c.Name, c.Detail))
 		}
 	}
+
 	return s
 }
 
@@ -153,6 +157,7 @@ func describeEvent(r *scenario.Run, e *trace.Record) string {
 	case e.Node == trace.NoNode:
 		return ""
 	}
+
 	node := subjectFor(r.Log.Nodes[e.Node])
 	switch e.Kind {
 	case trace.Crash:

@@ -32,11 +32,13 @@ func FmtCommand() *cobra.Command {
 				return cli.BadInput(err)
 			}
 			printWarnings(f.Warnings)
+
 			text := scenario.Format(f)
 			if !write {
 				fmt.Fprint(c.OutOrStdout(), text)
 				return nil
 			}
+
 			if s.name != args[0] || s.name == "-" {
 				return cli.BadInputf("-w rewrites a file, but %q is not a file", args[0])
 			}
@@ -49,6 +51,7 @@ func FmtCommand() *cobra.Command {
 			return cli.BadInput(replaceFile(s.name, text))
 		},
 	}
+
 	c.Flags().BoolVarP(&write, "write", "w", false, "rewrite the file instead of printing it")
 	return c
 }

@@ -69,18 +69,23 @@ func (f *runFlags) showTrace(w io.Writer, s *scenarioInput) error {
 	if f.json || f.protocol != "" || f.caseName != "" {
 		return cli.BadInputf("%s is a trace: --json, --protocol and --case need a scenario", s.name)
 	}
+
 	r, err := s.parseTrace()
 	if err != nil {
 		return err
 	}
+
 	out := bufio.NewWriter(w)
 	defer out.Flush()
 	switch {
 	case f.printEvents:
 		writeTraceEvents(out, r.Log)
 	case f.svg:
-		options := diagram.Options{Words: scenario.WordsOfTrace(r, ""),
-			Beats: scenario.BeatsOfTrace(r), Detail: diagram.Story}
+		options := diagram.Options{
+			Words:  scenario.WordsOfTrace(r, ""),
+			Beats:  scenario.BeatsOfTrace(r),
+			Detail: diagram.Story,
+		}
 		out.Write(diagram.AppendSVG(nil, &diagram.Diagram{}, r.Log, &options,
 			&diagram.SVG{Title: "A recorded run"}))
 	default:

@@ -127,6 +127,7 @@ func (c *localCluster) startAll(ctx context.Context) error {
 			return err
 		}
 	}
+
 	ctx, stop := context.WithTimeout(ctx, firstLeaderTimeout)
 	defer stop()
 	for _, n := range c.nodes {
@@ -139,6 +140,7 @@ func (c *localCluster) startAll(ctx context.Context) error {
 				return nil
 			case <-time.After(50 * time.Millisecond):
 			}
+
 			for _, other := range c.nodes {
 				if c.nodePID(other) == 0 {
 					return fmt.Errorf("node %d could not start", other.id)
@@ -146,6 +148,7 @@ func (c *localCluster) startAll(ctx context.Context) error {
 			}
 		}
 	}
+
 	return nil
 }
 
@@ -157,6 +160,7 @@ func (c *localCluster) startNode(n *localNode) error {
 	if n.process != nil {
 		return nil
 	}
+
 	defer n.closeSockets() // the process has its own copies
 	restart := n.sockets == nil
 	if restart {
@@ -164,6 +168,7 @@ func (c *localCluster) startNode(n *localNode) error {
 			return err
 		}
 	}
+
 	self, err := os.Executable()
 	if err != nil {
 		return err
@@ -178,6 +183,7 @@ func (c *localCluster) startNode(n *localNode) error {
 	if _, err := cmd.StdinPipe(); err != nil { // cmd holds it open until Wait returns
 		return err
 	}
+
 	if err := cmd.Start(); err != nil {
 		return err
 	}
@@ -186,6 +192,7 @@ func (c *localCluster) startNode(n *localNode) error {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
 	}
+
 	c.runningProcesses.Go(func() { c.awaitNodeExit(n, cmd) })
 	return nil
 }
@@ -259,12 +266,16 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 		peers = append(peers, strconv.Itoa(other.id)+"="+other.peer)
 		pages = append(pages, strconv.Itoa(other.id)+"="+other.http)
 	}
+
 	number := strconv.Itoa(n.id)
-	args := []string{"serve", "--until-stdin-ends", "--inherit", "--node", number,
+	args := []string{
+		"serve", "--until-stdin-ends", "--inherit", "--node", number,
 		"--cluster", "play", "--data-dir", nodeDataDir(c.dir, n.id),
 		"--peers", strings.Join(peers, ","), "--http-peers", strings.Join(pages, ","),
 		"--client-listen", n.client, "--peer-listen", n.peer, "--http-listen", n.http,
-		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB}
+		"--log-level", c.flags.logLevel, "--segment-mib", logSegmentMiB,
+	}
+
 	if c.flags.recordingDir != "" {
 		args = append(args, "--record",
 			filepath.Join(c.flags.recordingDir, "node"+number+".transcript"))
@@ -275,6 +286,7 @@ func (c *localCluster) nodeCommandArgs(n *localNode) []string {
 	if c.flags.showValuesInTrace {
 		args = append(args, "--trace-values")
 	}
+
 	return args
 }
 

@@ -22,6 +22,7 @@ func webUIHandler(c *localCluster) http.Handler {
 	for name := range faults {
 		mux.Handle("POST /steps/"+name, nodeControlHandler(func() error { return t.start(name) }))
 	}
+
 	for _, n := range c.nodes {
 		prefix := "/" + n.urlPath()
 		proxy := http.StripPrefix(prefix, proxyToNode(n))
@@ -34,12 +35,16 @@ func webUIHandler(c *localCluster) http.Handler {
 			return t.interrupt(func() error { return c.startNode(n) })
 		}))
 	}
+
 	// Forward these paths to node 1, because programs expect a node's endpoints at the address that
 	// `synod play` prints.
-	for _, path := range [...]string{"/healthz", "/health", "/livez", "/livez/", "/readyz",
-		"/readyz/", "/version", "/metrics", "/trace", "/trace/", "/kv"} {
+	for _, path := range [...]string{
+		"/healthz", "/health", "/livez", "/livez/", "/readyz",
+		"/readyz/", "/version", "/metrics", "/trace", "/trace/", "/kv",
+	} {
 		mux.Handle("GET "+path, proxyToNode(c.nodes[0]))
 	}
+
 	return requireLocalhost(mux)
 }
 
@@ -63,9 +68,15 @@ func (t *tour) serveClusterJSON(w http.ResponseWriter, r *http.Request) {
 	view := c.survey(r.Context())
 	var nodes []ListedNode
 	for _, n := range c.nodes {
-		nodes = append(nodes, ListedNode{Name: strconv.Itoa(n.id), Trace: n.urlPath() + "/trace",
-			KV: n.urlPath() + "/kv", Client: n.client, Control: n.urlPath(), PID: c.nodePID(n),
-			Frozen: n.frozen.Load()})
+		nodes = append(nodes, ListedNode{
+			Name:    strconv.Itoa(n.id),
+			Trace:   n.urlPath() + "/trace",
+			KV:      n.urlPath() + "/kv",
+			Client:  n.client,
+			Control: n.urlPath(),
+			PID:     c.nodePID(n),
+			Frozen:  n.frozen.Load(),
+		})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")

@@ -118,6 +118,7 @@ func (f *playFlags) validate() error {
 	if f.nodeCount < 1 || f.nodeCount > maxNodeCount {
 		return fmt.Errorf("--nodes %d: the number must be from 1 to %d", f.nodeCount, maxNodeCount)
 	}
+
 	if err := cli.CheckNewPath(f.dataDir); err != nil {
 		return err
 	}
@@ -131,6 +132,7 @@ func (f *playFlags) validate() error {
 		return fmt.Errorf("--nodes %d: %s was created with --nodes %d; leave out --nodes to start "+
 			"that cluster, or choose another --data-dir", f.nodeCount, f.dataDir, stored)
 	}
+
 	if highest := 65535 - nodePortOffset(f.nodeCount, lastNodePortIndex); f.basePort < 0 ||
 		f.basePort > highest {
 		return fmt.Errorf("--base-port %d: the port must be from 0 to %d, to leave room for the "+

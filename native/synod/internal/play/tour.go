@@ -45,8 +45,11 @@ type TourReport struct {
 }
 
 func (t *tour) report(v nodeView) TourReport {
-	r := TourReport{Temporary: t.cluster.isTemporary(), Steps: []StepReport{},
-		Lost: t.cluster.lostMajority(v)}
+	r := TourReport{
+		Temporary: t.cluster.isTemporary(),
+		Steps:     []StepReport{},
+		Lost:      t.cluster.lostMajority(v),
+	}
 	if err := t.checkAvailable(); err != nil {
 		r.Unavailable = err.Error()
 	}
@@ -86,8 +89,13 @@ func (t *tour) start(name string) error {
 	}
 	// The client uses a node that stays up, so that the pause is the cluster's and not its own.
 	c := t.cluster
-	s := &step{fault: faults[name], cluster: c, ended: make(chan struct{}),
-		victim: c.nodes[leader%len(c.nodes)], through: c.nodes[leader-1]}
+	s := &step{
+		fault:   faults[name],
+		cluster: c,
+		ended:   make(chan struct{}),
+		victim:  c.nodes[leader%len(c.nodes)],
+		through: c.nodes[leader-1],
+	}
 	if s.hitsLeader {
 		s.victim, s.through = s.through, s.victim
 	}

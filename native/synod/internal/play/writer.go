@@ -100,8 +100,10 @@ func (w *writer) readBack(ctx context.Context, n *localNode) (missing int, err e
 	}
 	defer conn.Close()
 	confirmed := w.count()
-	found, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{Key: []byte(w.prefix),
-		RangeEnd: []byte(clientv3.GetPrefixRangeEnd(w.prefix))})
+	found, err := pb.NewKVClient(conn).Range(ctx, &pb.RangeRequest{
+		Key:      []byte(w.prefix),
+		RangeEnd: []byte(clientv3.GetPrefixRangeEnd(w.prefix)),
+	})
 	if err != nil {
 		return 0, err
 	}

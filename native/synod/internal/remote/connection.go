@@ -104,6 +104,7 @@ func (f *Flags) connectAndNotify(endpoint string,
 		transport = credentials.NewTLS(config)
 	}
 	transport = notifyingTransport{transport, accepted}
+
 	opts := []grpc.DialOption{grpc.WithTransportCredentials(transport)}
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
 		address = "localhost" // the name that the node's certificate must have
@@ -112,11 +113,13 @@ func (f *Flags) connectAndNotify(endpoint string,
 				return new(net.Dialer).DialContext(ctx, "unix", path)
 			}))
 	}
+
 	if f.User != "" {
 		l := &loginInterceptor{credentials: f}
 		opts = append(opts, grpc.WithUnaryInterceptor(l.interceptUnary),
 			grpc.WithStreamInterceptor(l.interceptStream))
 	}
+
 	return grpc.NewClient("passthrough:///"+address, opts...)
 }
 

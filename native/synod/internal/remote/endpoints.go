@@ -108,6 +108,7 @@ func (f *Flags) FindNode(ctx context.Context,
 	f.ResolveLogin(ctx)
 	probing, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	list := f.Endpoints.List
 	results := make(chan ProbeResult, len(list))
 	anonymous := &Flags{CertFiles: f.CertFiles} // a health check needs no login
@@ -120,6 +121,7 @@ func (f *Flags) FindNode(ctx context.Context,
 			go func() { results <- anonymous.probe(probing, endpoint, dial, total) }()
 			started, startNext = started+1, time.After(probeStagger)
 		}
+
 		select {
 		case <-startNext:
 		case <-giveUp:
@@ -136,6 +138,7 @@ func (f *Flags) FindNode(ctx context.Context,
 			}
 		}
 	}
+
 	if best.Reach == ReachedPort && ctx.Err() == nil {
 		return best, f.ExplainRefusal(best.Err)
 	}

@@ -36,13 +36,20 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", start, ErrorWithHint(err))
 	}
-	s := &Survey{First: first, Answers: map[uint8]*adminapi.MemberAnswer{},
-		Errs: map[uint8]error{}, Endpoints: endpoints}
+
+	s := &Survey{
+		First:     first,
+		Answers:   map[uint8]*adminapi.MemberAnswer{},
+		Errs:      map[uint8]error{},
+		Endpoints: endpoints,
+	}
 	maps.Copy(s.Errs, failed)
+
 	var asked paxos.NodeSet
 	if first.Self != nil {
 		s.Answers[first.Self.Node], asked = first, asked.With(paxos.NodeID(first.Self.Node))
 	}
+
 	var mu sync.Mutex
 	var all sync.WaitGroup
 	for i := range endpoints {
@@ -50,6 +57,7 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 			all.Go(func() { e.Answer, e.Err = query(e.Address, limit) })
 		}
 	}
+
 	for range 2 { // the leader may know members that the first node does not
 		for _, m := range s.BestInformed().Members {
 			if m.Witness || asked.Has(paxos.NodeID(m.Node)) || failed[m.Node] != nil {
@@ -58,6 +66,7 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 			if len(m.Clients) > 0 {
 				asked = asked.With(paxos.NodeID(m.Node))
 			}
+
 			all.Go(func() {
 				answer, err := QueryMember(query, &m, limit)
 				mu.Lock()
@@ -69,9 +78,11 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 				}
 			})
 		}
+
 		all.Wait()
 		s.AdoptEndpoints()
 	}
+
 	return s, nil
 }
 

@@ -24,8 +24,11 @@ import (
 func registerAdminServices(s grpc.ServiceRegistrar, b adminapi.Backend) {
 	for name := range adminapi.Methods {
 		service, method, _ := strings.Cut(name[1:], "/")
-		s.RegisterService(&grpc.ServiceDesc{ServiceName: service, HandlerType: (*any)(nil),
-			Methods: []grpc.MethodDesc{{MethodName: method, Handler: adminHandler(name)}}}, b)
+		s.RegisterService(&grpc.ServiceDesc{
+			ServiceName: service,
+			HandlerType: (*any)(nil),
+			Methods:     []grpc.MethodDesc{{MethodName: method, Handler: adminHandler(name)}},
+		}, b)
 	}
 }
 
@@ -68,12 +71,18 @@ func (b adminBackend) View() adminapi.View {
 	if s.Store.Alarms.Corrupt != 0 {
 		self.Alarms = append(self.Alarms, "CORRUPT")
 	}
+
 	machine := base.LoadOf(b.Node).Machine.(interface{ HistoryAge() time.Duration })
 	self.HistorySeconds = int64(machine.HistoryAge().Seconds())
+
 	if files := b.tls.clientCerts; files != nil {
-		self.TLS = &adminapi.TLSState{VerifiesClients: b.tls.requireClientCert,
-			Revocations: files.ListVersions(), UnnamedHosts: files.UnnamedHosts()}
+		self.TLS = &adminapi.TLSState{
+			VerifiesClients: b.tls.requireClientCert,
+			Revocations:     files.ListVersions(),
+			UnnamedHosts:    files.UnnamedHosts(),
+		}
 	}
+
 	self.NoRootLogin = !b.tls.requireClientCert && rootNeedsCertificate(b.Auth())
 	self.MissingRecord = b.record.missingPath()
 	return view
@@ -93,6 +102,14 @@ func (b adminBackend) Keep(ctx context.Context, id paxos.NodeID) error {
 
 func (b adminBackend) Change(ctx context.Context, c member.Change,
 	witness string) (paxos.Governed, error) {
-	return b.Node.Change(ctx, node.Change{Op: node.Op(c.Op), Node: c.Node, Base: c.Base,
-		Prepare: c.Prepare, Accept: c.Accept, Wait: c.Wait, Witness: witness, Address: c.Address})
+	return b.Node.Change(ctx, node.Change{
+		Op:      node.Op(c.Op),
+		Node:    c.Node,
+		Base:    c.Base,
+		Prepare: c.Prepare,
+		Accept:  c.Accept,
+		Wait:    c.Wait,
+		Witness: witness,
+		Address: c.Address,
+	})
 }

@@ -38,8 +38,11 @@ type connectionLimits struct {
 func newConnectionLimits(files int, log *slog.Logger) *connectionLimits {
 	room := files - reservedFileDescriptors
 	others := max(min(room/8, maxNonClientConns), minConnectionLimit)
-	c := &connectionLimits{log: log, peers: socket.NewLimiter(others, func() {}),
-		webUI: socket.NewLimiter(others, func() {})}
+	c := &connectionLimits{
+		log:   log,
+		peers: socket.NewLimiter(others, func() {}),
+		webUI: socket.NewLimiter(others, func() {}),
+	}
 	c.clients = socket.NewLimiter(max(room-2*others, minConnectionLimit), c.logLimitReached)
 	return c
 }
@@ -63,13 +66,17 @@ func (c *connectionLimits) condition() health.Condition {
 func (c *connectionLimits) metrics() []prometheus.Collector {
 	_, most := c.clients.Count()
 	return []prometheus.Collector{
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "synod_client_connections",
-			Help: "Number of open client connections."}, func() float64 {
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "synod_client_connections",
+			Help: "Number of open client connections.",
+		}, func() float64 {
 			open, _ := c.clients.Count()
 			return float64(open)
 		}),
-		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "synod_client_connections_limit",
-			Help: "Maximum number of client connections, derived from the limit on open files."},
+		prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "synod_client_connections_limit",
+			Help: "Maximum number of client connections, derived from the limit on open files.",
+		},
 			func() float64 { return float64(most) }),
 	}
 }

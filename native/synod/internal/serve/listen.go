@@ -38,6 +38,7 @@ func (f *serveFlags) parseListenPorts() (all []listenPort, err error) {
 	if len(f.clientListenAddrs) == 0 {
 		return nil, errors.New("--client-listen is empty; specify at least one HOST:PORT")
 	}
+
 	for role, l := range [...]struct {
 		flag      string
 		addresses []string
@@ -64,6 +65,7 @@ func (f *serveFlags) parseListenPorts() (all []listenPort, err error) {
 			}
 		}
 	}
+
 	return all, nil
 }
 
@@ -71,9 +73,13 @@ func (f *serveFlags) parseListenPorts() (all []listenPort, err error) {
 // does.
 func parseListenPort(text string, kind int, secure bool) (listenPort, error) {
 	e, err := cli.ParseEndpoint(text)
-	p := listenPort{role: listenerRole(kind), network: e.Network, address: e.Address,
+	p := listenPort{
+		role:         listenerRole(kind),
+		network:      e.Network,
+		address:      e.Address,
 		usesTLS:      e.Secure(secure),
-		hasURLScheme: e.Scheme != ""}
+		hasURLScheme: e.Scheme != "",
+	}
 	if p.hasURLScheme && p.role != clientListener && p.role != metricsListener {
 		err = errors.New("must be HOST:PORT")
 	}
@@ -140,8 +146,11 @@ func advertisedURLs(ports []listenPort, insecure bool) []string {
 	for _, p := range ports {
 		rank := 3
 		if p.network == "tcp" {
-			rank = [...]int{scopeRoutable: 0, scopeUnspecified: 1,
-				scopeLoopback: 2}[addressScopeOf(cli.HostOf(p.url(true)))]
+			rank = [...]int{
+				scopeRoutable:    0,
+				scopeUnspecified: 1,
+				scopeLoopback:    2,
+			}[addressScopeOf(cli.HostOf(p.url(true)))]
 		}
 		if p.role == clientListener {
 			byReach[rank] = append(byReach[rank], p.url(insecure))

@@ -178,5 +178,6 @@ func readMemoryUsage() memoryUsage {
 	live, objects := s[1].Value.Uint64(), s[2].Value.Uint64()
 	return memoryUsage{allocatedBytes: s[0].Value.Uint64(), liveBytes: live,
 		scannedBytes:     s[4].Value.Uint64(),
-		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64()}
+		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64(),
+	}
 }

@@ -33,9 +33,14 @@ type protocolMux struct {
 
 func newProtocolMux(l net.Listener, serveHTTP2 func(conn net.Conn, first []byte)) *protocolMux {
 	closed, cancel := context.WithCancel(context.Background())
-	p := &protocolMux{Listener: l, serveHTTP2: serveHTTP2, http1Conns: make(chan net.Conn),
-		acceptErrors: make(chan error), closed: closed,
-		closeOnce: sync.OnceValue(func() error { cancel(); return l.Close() })}
+	p := &protocolMux{
+		Listener:     l,
+		serveHTTP2:   serveHTTP2,
+		http1Conns:   make(chan net.Conn),
+		acceptErrors: make(chan error),
+		closed:       closed,
+		closeOnce:    sync.OnceValue(func() error { cancel(); return l.Close() }),
+	}
 	go p.acceptLoop()
 	return p
 }

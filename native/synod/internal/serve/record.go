@@ -39,8 +39,10 @@ type recordKeeper struct {
 }
 
 func (f *serveFlags) readRecord() *recordKeeper {
-	k := &recordKeeper{path: absolute(folder.RecordPath(f.folder, f.nodeID)),
-		current: folder.Record{DataDir: absolute(f.dataDir), Configured: f.peers}}
+	k := &recordKeeper{
+		path:    absolute(folder.RecordPath(f.folder, f.nodeID)),
+		current: folder.Record{DataDir: absolute(f.dataDir), Configured: f.peers},
+	}
 	k.last, k.exists, k.readErr = folder.ReadRecord(k.path)
 	k.current.Version = k.last.Version // Write sets it
 	k.expected.Store(k.exists)
@@ -63,6 +65,7 @@ func (k *recordKeeper) prepareStart(c *node.Config, log *slog.Logger) error {
 	if !k.exists || mayHoldCluster(c.Dir) {
 		return nil
 	}
+
 	// The settings list only the founders, but an operator who has edited them knows better.
 	if k.last.Configured == k.current.Configured {
 		voters, _ := cli.ParseAddresses("", k.last.Voters) // the settings remain if it is damaged
@@ -73,11 +76,13 @@ func (k *recordKeeper) prepareStart(c *node.Config, log *slog.Logger) error {
 			}
 		}
 	}
+
 	// The engine would refuse too, but only after it has created files in the directory.
 	if len(c.Peers) == 1 {
 		return fmt.Errorf("the data directory %s is empty, and there is no other node to copy the "+
 			"data from; %s", c.Dir, k.advice())
 	}
+
 	log.Warn("the data directory is empty, so this node waits to copy the data from its cluster",
 		"dir", c.Dir, "advice", k.advice())
 	return nil

@@ -64,6 +64,7 @@ func (sc *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) er
 	for {
 		began := time.Now()
 		started, err := sc.serveOnce(ctx, out, backoff.uptime)
+
 		wait = min(max(2*wait, minRetryPause), maxRetryPause)
 		switch {
 		case err == errRestart:
@@ -82,6 +83,7 @@ func (sc *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) er
 			sc.log.Error("the node cannot restart yet, and keeps trying; check the disk",
 				"err", err)
 		}
+
 		select {
 		case <-ctx.Done():
 		case <-time.After(wait):
@@ -159,7 +161,8 @@ func (sc *serverConfig) prepareForRestarts(first *server) {
 func (sc *serverConfig) restartsMetric() prometheus.Collector {
 	counter := prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "synod_write_error_restarts_total",
-		Help: "Number of times that this process has restarted its node after a write error."})
+		Help: "Number of times that this process has restarted its node after a write error.",
+	})
 	counter.Add(float64(sc.restarts))
 	return counter
 }

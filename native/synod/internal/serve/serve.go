@@ -141,6 +141,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"'synod member replace'")
 	flags.StringVar(&f.nodeName, "name", "",
 		"`NAME` of this node in member lists (default: node1, node2 and so on)")
+
 	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
 		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of "+
 			"addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and "+
@@ -156,6 +157,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"http://0.0.0.0:2382; these do not need --insecure")
 	flags.BoolVar(&f.pprof, "enable-pprof", false,
 		"serve Go profiles at /debug/pprof/ on --client-listen, without a login")
+
 	f.tls.register(flags)
 	flags.StringSliceVar(&f.advertiseClientURLs, "advertise-client", nil,
 		"client `URLS` to advertise; needed when listening on 0.0.0.0 or behind NAT (default: "+
@@ -183,6 +185,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"to a healthy, stable voter with a higher priority")
 	flags.DurationVar(&f.heartbeatInterval, "beat", 0,
 		"heartbeat interval of the leader, as a `DURATION` (default: a tenth of --election)")
+
 	flags.IntVar(&f.tokenTTLSeconds, "auth-token-ttl", 300,
 		"number of `SECONDS` that a login token stays valid after its last use")
 	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
@@ -198,6 +201,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"wait and fail here, as with etcd")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
 		"`FILE` with the secret for connecting to the cluster's witness")
+
 	flags.StringVar(&f.recordingFile, "record", "",
 		"record every input of this node in `FILE`, for 'synod replay'; the file contains all "+
 			"keys and values, and keeps growing; later starts write FILE.2, FILE.3 and so on")
@@ -227,6 +231,7 @@ func (f *serveFlags) register(c *cobra.Command) {
 			"snapshot or of the store if that is more; larger values write less, but make "+
 			"restarts slower")
 	f.storeLimits.register(flags)
+
 	flags.BoolVar(&f.exitOnStdinEOF, "until-stdin-ends", false,
 		"stop when standard input is closed")
 	flags.BoolVar(&f.inheritSockets, "inherit", false,
@@ -263,17 +268,28 @@ func (f *serveFlags) run(ctx context.Context, in io.Reader, out, log io.Writer) 
 
 // serverConfig validates all flags and combines them into the server's configuration.
 func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
-	p := &serverConfig{httpListenAddr: f.httpListenAddr, inheritSockets: f.inheritSockets,
-		pprof: f.pprof, playgroundURL: f.playgroundURL, allowedHTTPHosts: f.allowedHTTPHosts,
-		watchProgressInterval: f.watchProgressInterval, serveKVOverHTTP: f.serveKVOverHTTP,
-		redirectClients: f.redirectClients,
-		authOptions: etcd.Logins{BcryptCost: f.bcryptCost, OpenLists: f.publicMembersAndAlarms,
-			TokenTTL: time.Duration(f.tokenTTLSeconds) * time.Second}}
+	p := &serverConfig{
+		httpListenAddr:        f.httpListenAddr,
+		inheritSockets:        f.inheritSockets,
+		pprof:                 f.pprof,
+		playgroundURL:         f.playgroundURL,
+		allowedHTTPHosts:      f.allowedHTTPHosts,
+		watchProgressInterval: f.watchProgressInterval,
+		serveKVOverHTTP:       f.serveKVOverHTTP,
+		redirectClients:       f.redirectClients,
+		authOptions: etcd.Logins{
+			BcryptCost: f.bcryptCost,
+			OpenLists:  f.publicMembersAndAlarms,
+			TokenTTL:   time.Duration(f.tokenTTLSeconds) * time.Second,
+		},
+	}
+
 	err := f.openLogs(p, log)
 	if err != nil {
 		return nil, err
 	}
 	defer p.logs.flush()
+
 	if err := f.tls.setDefaultsAndValidate(); err != nil {
 		return nil, err
 	}
@@ -286,6 +302,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if err := cli.CheckURL("--public-url", f.playgroundURL); err != nil {
 		return nil, err
 	}
+
 	for _, url := range f.advertiseClientURLs {
 		url = strings.TrimSpace(url)
 		if !strings.HasPrefix(url, "unix:") && !strings.HasPrefix(url, "unixs:") {
@@ -296,6 +313,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	for _, name := range f.allowedHTTPHosts {
 		if name == "" || strings.ContainsAny(name, ":/*?[]\\ ") {
 			return nil, fmt.Errorf("--http-host %q: must be a name like node1.example, "+
@@ -305,6 +323,7 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if p.peerHTTPAddrs, err = cli.ParseAddresses("--http-peers", f.peerHTTPAddrs); err != nil {
 		return nil, err
 	}
+
 	if p.node, err = f.nodeConfig(); err != nil {
 		return nil, err
 	}
@@ -312,12 +331,14 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if err := p.record.prepareStart(&p.node, p.log); err != nil {
 		return nil, err
 	}
+
 	if f.defaultPeerListen {
 		p.ports = f.listenAtOwnAddress(p.ports, &p.node)
 	}
 	if f.folder != "" && f.tls.clientAuth && !f.insecure {
 		listenBeyondLoopback(p.ports, &p.node)
 	}
+
 	p.node.Logger = p.log
 	if p.tls, err = f.loadCertificates(p); err != nil {
 		return nil, err
@@ -325,9 +346,11 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 	if p.tls.peerCerts != nil {
 		p.node.PeerTLS, p.node.PlainPeers = p.tls.peerCerts.Peer(), f.insecure
 	}
+
 	if err := p.node.Check(); err != nil {
 		return nil, err
 	}
+
 	version.Get().Log(p.log, "starting")
 	for _, warning := range append(f.warnings, f.etcdCompatibilityWarnings(p.ports)...) {
 		p.log.Warn(warning)
@@ -340,13 +363,23 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 
 func (f *serveFlags) nodeConfig() (node.Config, error) {
 	c := node.Config{
-		Dir: f.dataDir, Cluster: f.clusterName, Node: paxos.NodeID(f.nodeID),
-		Limits: node.DefaultLimits(), Election: f.electionTimeout, Beat: f.heartbeatInterval,
-		Record: f.recordingFile, TraceValues: f.showValuesInTrace,
-		WitnessSecretFile: f.witnessSecretFile, Name: f.nodeName, Priority: f.leaderPriority,
-		SegmentBytes: int64(f.segmentMiB) << 20, Join: f.join, AutoReplace: f.autoReplace,
-		SnapshotBytes: int64(f.snapshotIntervalMiB) << 20,
+		Dir:               f.dataDir,
+		Cluster:           f.clusterName,
+		Node:              paxos.NodeID(f.nodeID),
+		Limits:            node.DefaultLimits(),
+		Election:          f.electionTimeout,
+		Beat:              f.heartbeatInterval,
+		Record:            f.recordingFile,
+		TraceValues:       f.showValuesInTrace,
+		WitnessSecretFile: f.witnessSecretFile,
+		Name:              f.nodeName,
+		Priority:          f.leaderPriority,
+		SegmentBytes:      int64(f.segmentMiB) << 20,
+		Join:              f.join,
+		AutoReplace:       f.autoReplace,
+		SnapshotBytes:     int64(f.snapshotIntervalMiB) << 20,
 	}
+
 	switch {
 	case f.flightRecorderMiB < -1 || f.flightRecorderMiB > node.MaxFlightBytes>>20:
 		return c, fmt.Errorf("--flight-mib %d: must be from 0 to 256, or -1", f.flightRecorderMiB)
@@ -355,17 +388,20 @@ func (f *serveFlags) nodeConfig() (node.Config, error) {
 	case f.flightRecorderMiB > 0:
 		c.FlightBytes = int64(f.flightRecorderMiB) << 20
 	}
+
 	c.Limits.Window = f.maxSlotsInFlight
 	c.Limits.BatchEntries = min(c.Limits.BatchEntries, max(f.maxSlotsInFlight, 1))
 	if err := errors.Join(f.validateRanges(), f.storeLimits.applyToNodeConfig(&c)); err != nil {
 		return c, err
 	}
+
 	if f.peers == "" {
 		var join bool
 		c.Peers, join = f.storedPeerAddresses()
 		c.Join = c.Join || join
 		return c, f.applyAdvertisedPeerAddress(&c)
 	}
+
 	var err error
 	if c.Peers, err = cli.ParseAddresses("--peers", f.peers); err != nil {
 		return c, err
@@ -385,6 +421,7 @@ func (f *serveFlags) validateRanges() error {
 		f.maxSlotsInFlight); err != nil {
 		return err
 	}
+
 	switch {
 	case f.electionTimeout < 10*time.Millisecond || f.electionTimeout > time.Hour:
 		return fmt.Errorf("--election %v: must be from 10ms to 1h", f.electionTimeout)

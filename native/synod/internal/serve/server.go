@@ -88,15 +88,23 @@ const (
 // startServer opens the listeners and then the node. With this order, a busy address fails the
 // start before a data directory is created.
 func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
-	s := &server{listenErr: make(chan error, len(sc.ports)), nodeID: sc.node.Node, ports: sc.ports,
-		clusterName: sc.node.Cluster, webUIScheme: sc.tls.urlScheme(), log: sc.log,
-		connectionLimits: newConnectionLimits(openFileLimit(), sc.log)}
+	s := &server{
+		listenErr:        make(chan error, len(sc.ports)),
+		nodeID:           sc.node.Node,
+		ports:            sc.ports,
+		clusterName:      sc.node.Cluster,
+		webUIScheme:      sc.tls.urlScheme(),
+		log:              sc.log,
+		connectionLimits: newConnectionLimits(openFileLimit(), sc.log),
+	}
+
 	var roster atomic.Pointer[peer.Roster] // nil until the node is open
 	onInvalidCertificate := func(cert *x509.Certificate) {
 		if r := roster.Load(); r != nil {
 			r.NoteInvalidCertificate(cert)
 		}
 	}
+
 	var peerAddress net.Addr
 	for i := range s.ports {
 		at, c := &s.ports[i], s.connectionLimits
@@ -105,8 +113,13 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 		} else if err != nil {
 			return nil, errors.Join(sc.explainListenError(at, err), s.closeListeners())
 		}
-		limiters := [...]*socket.Limiter{clientListener: c.clients, peerListener: c.peers,
-			webUIListener: c.webUI, metricsListener: c.webUI}
+
+		limiters := [...]*socket.Limiter{
+			clientListener:  c.clients,
+			peerListener:    c.peers,
+			webUIListener:   c.webUI,
+			metricsListener: c.webUI,
+		}
 		at.listener = limiters[at.role].Limit(at.listener)
 		sc.tls.wrapListener(at, onInvalidCertificate)
 		if at.role == peerListener && !at.optional {
@@ -114,10 +127,12 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 		}
 	}
 	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
+
 	base.SetOverride(&sc.node, func(c *base.Config) {
 		c.PeerListenAddr, c.AuditLog = peerAddress, sc.logs.auditWriter()
 		sc.record.configure(c)
 	})
+
 	if len(sc.advertiseClientURLs) == 0 {
 		sc.advertiseClientURLs = advertisedURLs(s.ports, sc.tls.allowPlaintext)
 	}
@@ -125,6 +140,7 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 		sc.advertiseClientURLs[0])
 	sc.node.ClientURLs = sc.advertiseClientURLs
 	sc.node.HTTPAddress = s.listenAddresses(webUIListener)
+
 	s.traceStream = sc.newTraceStream()
 	sc.node.Feed = s.traceStream
 	var err error
@@ -132,9 +148,11 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 		s.traceStream.Close()
 		return nil, errors.Join(err, s.closeListeners())
 	}
+
 	roster.Store(engine.Of(s.node).Roster())
 	warnOfLoweredQuota(sc.log, sc.node.QuotaBytes, s.node.Status().Quota)
 	s.publishConditions(&sc.tls)
+
 	s.serve(sc)
 	go s.refuseClientsWhileRemoved(ctx)
 	if files := cmp.Or(sc.tls.clientCerts, sc.tls.peerCerts); files != nil {
@@ -209,8 +227,11 @@ func (sc *serverConfig) hostNames() []string {
 	if name, err := os.Hostname(); err == nil {
 		names = append(names, name)
 	}
-	for _, address := range append([]string{sc.httpListenAddr, sc.peerHTTPAddrs[sc.node.Node],
-		sc.node.Peers[sc.node.Node]}, sc.advertiseClientURLs...) {
+	for _, address := range append([]string{
+		sc.httpListenAddr,
+		sc.peerHTTPAddrs[sc.node.Node],
+		sc.node.Peers[sc.node.Node],
+	}, sc.advertiseClientURLs...) {
 		if host := cli.HostOf(address); host != "" {
 			names = append(names, host)
 		}
@@ -224,37 +245,57 @@ func (s *server) serve(p *serverConfig) {
 		etcd.RedirectClients(p.redirectClients),
 		etcd.WatchProgress(p.watchProgressInterval), p.authOptions, p.requestLimits)
 	registerAdminServices(s.grpc, adminBackend{s.node, &p.tls, p.record})
+
 	mux := http.NewServeMux()
 	mux.Handle(wire.PeerPath, s.node.Peers())
 	const patience, headerBytes = 10 * time.Second, 16 << 10
-	s.peerServer = &http.Server{Handler: mux, ReadTimeout: patience, WriteTimeout: patience,
-		IdleTimeout: patience, MaxHeaderBytes: headerBytes}
-	options := web.Options{Node: s.node, Trace: s.traceStream, Address: p.node.HTTPAddress,
-		Hosts:   p.hostNames(),
-		AnyHost: addressScopeOf(cli.HostOf(p.node.HTTPAddress)) == scopeUnspecified,
-		Peers:   p.peerHTTPAddrs, TLS: p.tls.urlScheme() == "https://",
+	s.peerServer = &http.Server{
+		Handler:        mux,
+		ReadTimeout:    patience,
+		WriteTimeout:   patience,
+		IdleTimeout:    patience,
+		MaxHeaderBytes: headerBytes,
+	}
+
+	options := web.Options{
+		Node:         s.node,
+		Trace:        s.traceStream,
+		Address:      p.node.HTTPAddress,
+		Hosts:        p.hostNames(),
+		AnyHost:      addressScopeOf(cli.HostOf(p.node.HTTPAddress)) == scopeUnspecified,
+		Peers:        p.peerHTTPAddrs,
+		TLS:          p.tls.urlScheme() == "https://",
 		Certificates: p.tls.requireClientCert,
 		PublicURL:    p.playgroundURL,
 		Gateway:      s.grpc.Gateway(),
 		Metrics: append(append(p.tls.certExpiryMetrics(), s.connectionLimits.metrics()...),
-			counts, p.restartsMetric())}
+			counts, p.restartsMetric()),
+	}
 	options.Metrics = append(options.Metrics, p.logs.metrics()...)
 	options.Pipeline = s.grpc.Pipeline()
+
 	s.clientHTTPServer = web.ProbeServer(options)
 	if p.pprof {
 		s.clientHTTPServer.Handler = withPprof(s.clientHTTPServer.Handler)
 	}
 	s.grpc.HandleHTTP(s.clientHTTPServer.Handler)
+
 	if !p.serveKVOverHTTP {
 		options.Pipeline = nil
 	}
 	s.webUIServer = web.Server(options)
 	s.metricsServer = web.ProbeServer(web.Options{Node: s.node, Metrics: options.Metrics})
-	servers := [...]*http.Server{clientListener: s.clientHTTPServer, peerListener: s.peerServer,
-		webUIListener: s.webUIServer, metricsListener: s.metricsServer}
+
+	servers := [...]*http.Server{
+		clientListener:  s.clientHTTPServer,
+		peerListener:    s.peerServer,
+		webUIListener:   s.webUIServer,
+		metricsListener: s.metricsServer,
+	}
 	for _, h := range servers {
 		h.ErrorLog = slog.NewLogLogger(p.log.Handler(), slog.LevelInfo)
 	}
+
 	for i := range s.ports {
 		at := &s.ports[i]
 		if at.role == clientListener {
@@ -309,6 +350,7 @@ func (s *server) waitAndShutDown(ctx context.Context, restartable <-chan struct{
 			}
 		}
 	}
+
 	s.notifySystemd(daemon.SdNotifyStopping)
 	return errors.Join(err, s.close(math.MaxInt64))
 }
@@ -328,31 +370,37 @@ func (s *server) notifySystemd(state string) {
 func (s *server) close(limit time.Duration) error {
 	election := s.node.ElectionTimeout()
 	callWithTimeout(min(base.ScaleTimeout(leaderTransferTimeout, election), limit), s.node.HandOver)
+
 	for _, p := range s.ports {
 		if p.role == clientListener {
 			_ = p.listener.Close() // its server closes it again, and reports any error
 		}
 	}
+
 	gone := make(chan struct{})
 	go func() {
 		defer close(gone)
 		s.grpc.GracefulStop()
 	}()
+
 	// Requests keep arriving until every client has learned that the server is stopping. Wait only
 	// briefly, because a stream may stay open indefinitely.
 	select {
 	case <-gone:
 	case <-time.After(clientDrainDelay):
 	}
+
 	callWithTimeout(min(base.ScaleTimeout(shutdownTimeout, election), limit), s.node.Settle)
 	err := s.node.Close()
 	late := time.AfterFunc(min(shutdownTimeout, limit), s.grpc.Stop)
 	defer late.Stop()
+
 	// Let the JSON gateway send its last responses. The Close below aborts any that take longer.
 	callWithTimeout(min(shutdownTimeout, limit), func(ctx context.Context) {
 		_ = s.clientHTTPServer.Shutdown(ctx)
 	})
 	<-gone
+
 	s.traceStream.Close()
 	return errors.Join(err, s.peerServer.Close(), s.webUIServer.Close(), s.clientHTTPServer.Close(),
 		s.metricsServer.Close())

@@ -25,6 +25,7 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 		return fmt.Errorf("%s has the CA's key, so it is the administrator's folder; name a "+
 			"node's folder, as in --config node-1, or unset SYNOD_CONFIG", f.folder)
 	}
+
 	// The Debian package sets variables for these two, which an operator who edits the folder may
 	// not know about.
 	for _, name := range []string{"auto-compaction-retention", "auto-replace"} {
@@ -36,6 +37,7 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 			}
 		}
 	}
+
 	if err := f.checkServiceDirectory(flags.Lookup("data-dir")); err != nil {
 		return err
 	}
@@ -88,6 +90,7 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 	if !sameDirectory(os.Getenv("STATE_DIRECTORY"), f.dataDir) {
 		return nil
 	}
+
 	for place, other := range cli.Overridden(flag) {
 		problem := fmt.Sprintf("%s sets the data directory %s, but this service always uses %s",
 			place, other, f.dataDir)
@@ -108,6 +111,7 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 			f.warnings = append(f.warnings, problem+", which holds its data; remove the setting")
 		}
 	}
+
 	return nil
 }
 

@@ -72,15 +72,18 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 		return fmt.Errorf("--max-write-work %v: must not be negative", f.maxWriteWork)
 	}
 	c.MaxWriteWork = cmp.Or(f.maxWriteWork, -1)
+
 	if f.initialLevel < 0 || f.initialLevel > kv.Level {
 		return fmt.Errorf("--initial-feature-level %d: must be from 0 to %d", f.initialLevel,
 			kv.Level)
 	}
 	c.InitialLevel = cmp.Or(f.initialLevel, -1)
+
 	if err := cli.CheckHistoryMinimum(f.historyMinimum); err != nil {
 		return err
 	}
 	c.KeepAtLeast = f.historyMinimum
+
 	count, err := strconv.ParseInt(f.historyRetention, 10, 64)
 	kept, notTime := time.ParseDuration(f.historyRetention)
 	switch f.compactionMode {
@@ -104,5 +107,6 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 		return errors.New("--auto-compaction-mode " + strconv.Quote(f.compactionMode) +
 			": must be periodic or revision")
 	}
+
 	return nil
 }

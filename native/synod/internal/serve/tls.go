@@ -36,6 +36,7 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 		"CA bundle `FILE` that verifies the certificates of clients and other nodes")
 	flags.BoolVar(&f.clientAuth, "client-cert-auth", false,
 		"require client certificates (default: on with --trusted-ca-file)")
+
 	flags.StringVar(&f.peerFiles.Cert, "peer-cert-file", "",
 		"certificate `FILE` for connections between nodes (default: --cert-file)")
 	flags.StringVar(&f.peerFiles.Key, "peer-key-file", "",
@@ -47,6 +48,7 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 			"the CA also signs for applications")
 	flags.StringSliceVar(&f.allowedPeers.Hosts, "peer-cert-allowed-hostname", nil,
 		"accept another node only if its certificate is valid for one of these `HOSTS`")
+
 	flags.StringVar(&f.clientFiles.CRL, "client-crl-file", "",
 		"certificate revocation list `FILE`, in PEM or DER format, which you can replace at any "+
 			"time; 'synod cert revoke' writes one")
@@ -66,6 +68,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 	if !f.isFlagSet("client-cert-auth") {
 		f.clientAuth = c.CA != ""
 	}
+
 	switch {
 	case (c.Cert == "") != (c.Key == ""):
 		return errors.New("--cert-file and --key-file must be given together")
@@ -77,6 +80,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 		return errors.New("--client-cert-auth needs --trusted-ca-file, the CA that verifies " +
 			"client certificates")
 	}
+
 	if p.Cert == "" {
 		p.Cert, p.Key = c.Cert, c.Key
 	}
@@ -87,6 +91,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 		return errors.New("--peer-trusted-ca-file needs --peer-cert-file, the certificate of " +
 			"this node")
 	}
+
 	// A revocation list without a CA would protect nothing, because no certificates are requested.
 	switch {
 	case c.CRL != "" && c.CA == "":
@@ -95,6 +100,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 		return errors.New("--peer-crl-file needs --peer-trusted-ca-file or --trusted-ca-file")
 	}
 	p.CRL = cmp.Or(p.CRL, c.CRL)
+
 	policy, err := certs.ParsePolicy(f.minVersion, f.cipherSuites)
 	c.Policy, p.Policy = policy, policy
 	return err
@@ -144,16 +150,25 @@ func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
 	if err := f.tls.validateAllowedPeers(f.insecure); err != nil {
 		return s, err
 	}
+
 	var uses []certs.Use
 	if f.tls.clientFiles.Cert != "" {
-		uses = append(uses, certs.Use{Files: f.tls.clientFiles, Hosts: p.clientHosts(),
-			Identify: f.checkOwnCertificate})
+		uses = append(uses, certs.Use{
+			Files:    f.tls.clientFiles,
+			Hosts:    p.clientHosts(),
+			Identify: f.checkOwnCertificate,
+		})
 	}
 	if f.tls.peerTLSEnabled() {
-		uses = append(uses, certs.Use{Files: f.tls.peerFiles, Peers: true,
-			Hosts: specificHosts(p.node.Peers[p.node.Node]), Check: f.checkOwnCertificate,
-			Allowed: f.tls.allowedPeers})
+		uses = append(uses, certs.Use{
+			Files:   f.tls.peerFiles,
+			Peers:   true,
+			Hosts:   specificHosts(p.node.Peers[p.node.Node]),
+			Check:   f.checkOwnCertificate,
+			Allowed: f.tls.allowedPeers,
+		})
 	}
+
 	keepers, err := certs.OpenAll(p.log, uses...)
 	if err != nil {
 		return s, err
@@ -165,6 +180,7 @@ func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
 			s.clientCerts = keepers[i]
 		}
 	}
+
 	if s.clientCerts != nil && len(s.clientCerts.UnnamedHosts()) > 0 {
 		p.log.Warn("the certificate is not valid for this node's address, so clients may refuse it",
 			"hosts", strings.Join(s.clientCerts.UnnamedHosts(), ","),
@@ -177,6 +193,7 @@ func (f *serveFlags) loadCertificates(p *serverConfig) (serverTLS, error) {
 	if f.insecure && len(uses) > 0 {
 		p.log.Warn("--insecure is set: accepting plaintext connections as well as TLS")
 	}
+
 	return s, nil
 }
 
@@ -257,10 +274,15 @@ func (s *serverTLS) wrapListener(p *listenPort, onInvalid func(*x509.Certificate
 	case s.requireClientCert:
 		ask = tls.VerifyClientCertIfGiven
 	}
+
 	if p.role != peerListener {
 		onInvalid = nil
 	}
-	p.listener = certs.Listen(p.listener, certs.ListenOptions{TLS: files.Server(ask, speak...),
-		Plain: s.allowPlaintext && !p.hasURLScheme, Name: name, Logger: s.log,
-		OnInvalid: onInvalid})
+	p.listener = certs.Listen(p.listener, certs.ListenOptions{
+		TLS:       files.Server(ask, speak...),
+		Plain:     s.allowPlaintext && !p.hasURLScheme,
+		Name:      name,
+		Logger:    s.log,
+		OnInvalid: onInvalid,
+	})
 }

@@ -44,8 +44,10 @@ var memberLists = map[string]func(member) string{
 }
 
 // ownAddresses are the settings that concern only the folder's own node.
-var ownAddresses = []string{"client-listen", "peer-listen", "http-listen", "advertise-client",
-	"advertise-peer", "listen-metrics-urls"}
+var ownAddresses = []string{
+	"client-listen", "peer-listen", "http-listen", "advertise-client",
+	"advertise-peer", "listen-metrics-urls",
+}
 
 func appendMembers(e cli.Editor, members []member) {
 	for name, itemOf := range memberLists {

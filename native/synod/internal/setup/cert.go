@@ -119,7 +119,9 @@ it into the CA's list.`,
 
 func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 	run func(out io.Writer, args []string) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short,
+	return &cobra.Command{
+		Use:   use,
+		Short: short,
 		Args: func(c *cobra.Command, given []string) error {
 			err := args(c, given)
 			if ended := (*cli.Exit)(nil); err == nil || errors.As(err, &ended) {
@@ -135,6 +137,7 @@ func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 				return cli.BadInputf("--cluster %q: must be 1 to %d bytes long",
 					f.clusterName, node.MaxNameBytes)
 			}
+
 			switch folder := cmp.Or(f.config, os.Getenv("SYNOD_CONFIG")); {
 			case f.isFlagSet("dir"):
 			case cli.IsAdminFolder(folder):
@@ -143,8 +146,10 @@ func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 				return cli.BadInputf("--config %s: must be the folder that has ca.key, on the "+
 					"administrator's machine", folder)
 			}
+
 			return cli.BadInput(run(c.OutOrStdout(), given))
-		}}
+		},
+	}
 }
 
 const day = 24 * time.Hour
@@ -164,10 +169,12 @@ func (f *certFlags) createClusterCerts(out io.Writer, _ []string) error {
 			return fmt.Errorf("--peers: %q: %w", host, errInvalidHost)
 		}
 	}
+
 	a, err := certs.NewAuthority(f.dir, certs.AuthorityName(f.clusterName))
 	if err != nil {
 		return err
 	}
+
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if address, found := peers[id]; found {
 			if err := f.issueNodeCert(a, uint8(id), []string{cli.HostOf(address)}); err != nil {
@@ -202,6 +209,7 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 			return fmt.Errorf("%q: %w", host, errInvalidHost)
 		}
 	}
+
 	a, err := f.openCA()
 	if err != nil {
 		return err
@@ -209,6 +217,7 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 	if !f.isFlagSet("cluster") {
 		f.clusterName = cmp.Or(a.Cluster(), f.clusterName)
 	}
+
 	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
 		if errors.Is(err, certs.ErrExists) && readSite(f.dir).hasMember(number) {
 			return fmt.Errorf("%w; to change the node's address instead, run `synod init --move "+
@@ -216,6 +225,7 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 		}
 		return explainExisting(err)
 	}
+
 	fmt.Fprintf(out, "issued a certificate for node %d of cluster %q\n", number, f.clusterName)
 	return f.printPaths(out, "node-"+strconv.Itoa(number))
 }
@@ -271,6 +281,7 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 	if err != nil {
 		return err
 	}
+
 	folders := readSite(f.dir)
 	var args []string
 	var copies []*x509.RevocationList
@@ -285,11 +296,13 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 			args = append(args, path)
 		}
 	}
+
 	// The CA's directory may be a saved copy, which lacks the later revocations.
 	ahead := folders.listsAhead(a)
 	for _, path := range ahead {
 		copies = append(copies, a.ListsIn(path)...)
 	}
+
 	successors, err := a.Successors(args)
 	for _, s := range successors {
 		if s.IsNode { // tidying up after a renewal must not stop the cluster
@@ -301,10 +314,12 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 	if err != nil {
 		return fmt.Errorf("%w\nnothing was revoked", err)
 	}
+
 	list, err := a.Revoke(args, copies...)
 	if err != nil {
 		return err
 	}
+
 	for _, path := range ahead {
 		fmt.Fprintf(out, "merged this CA's revocations from %s into %s\n", path, list)
 	}
@@ -316,6 +331,7 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 			fmt.Fprintf(out, unknownHistoryWarning, f.dir, path)
 		}
 	}
+
 	if len(folders.members) > 0 {
 		folders.deliverList(out, a)
 		return nil

@@ -25,8 +25,11 @@ const (
 var templateFiles embed.FS
 
 func templates() *template.Template {
-	return template.Must(template.New("").Funcs(template.FuncMap{"sh": cli.ShellQuote,
-		"abs": filepath.Abs, "program": os.Executable}).ParseFS(templateFiles, "templates/*"))
+	return template.Must(template.New("").Funcs(template.FuncMap{
+		"sh":      cli.ShellQuote,
+		"abs":     filepath.Abs,
+		"program": os.Executable,
+	}).ParseFS(templateFiles, "templates/*"))
 }
 
 // write creates the folders. If that fails, it removes them, so that the command can be repeated.
@@ -34,6 +37,7 @@ func (p *plan) write() (err error) {
 	if err := os.MkdirAll(p.dir, 0o755); err != nil {
 		return err
 	}
+
 	var folders []string
 	if !p.Add {
 		folders = append(folders, p.Admin, filepath.Join(p.Admin, "backups"))
@@ -41,6 +45,7 @@ func (p *plan) write() (err error) {
 	for _, m := range p.New {
 		folders = append(folders, p.Folder(m))
 	}
+
 	var created []string
 	defer func() {
 		for i := 0; err != nil && i < len(created); i++ {
@@ -54,6 +59,7 @@ func (p *plan) write() (err error) {
 		}
 		created = append(created, dir)
 	}
+
 	ca, err := p.authority()
 	if err != nil {
 		return err
@@ -63,6 +69,7 @@ func (p *plan) write() (err error) {
 			return err
 		}
 	}
+
 	if p.Add {
 		return cli.EditSettings(p.Admin, func(e cli.Editor) { appendMembers(e, p.New) })
 	}
@@ -107,8 +114,12 @@ func lifetimeUnder(ca *certs.Authority, wanted time.Duration) time.Duration {
 }
 
 func (p *plan) copyCredentials(m member) error {
-	for _, file := range []string{filepath.Join(p.Admin, "ca.crt"), listIn(p.Admin),
-		m.keyIn(p.Admin), m.CertIn(p.Admin)} {
+	for _, file := range []string{
+		filepath.Join(p.Admin, "ca.crt"),
+		listIn(p.Admin),
+		m.keyIn(p.Admin),
+		m.CertIn(p.Admin),
+	} {
 		if err := copyFile(file, p.Folder(m)); err != nil {
 			return err
 		}

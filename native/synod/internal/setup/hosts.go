@@ -75,6 +75,7 @@ func parseHost(text string) (m member, err error) {
 		return m, errors.New("give each machine as a separate argument, in the form HOST or " +
 			"HOST:PORT")
 	}
+
 	m.Host = text
 	if host, port, err := net.SplitHostPort(text); err == nil {
 		m.Host = host
@@ -84,10 +85,12 @@ func parseHost(text string) (m member, err error) {
 	} else if strings.HasPrefix(text, "[") && strings.HasSuffix(text, "]") {
 		m.Host = text[1 : len(text)-1]
 	}
+
 	m.Host = strings.TrimSuffix(m.Host, ".")
 	if !certs.IsHost(m.Host) || m.Host[0] == '*' || m.Host[0] == '-' {
 		return m, errors.New("must be a name like node1.example, or an IP address without a zone")
 	}
+
 	m.Host = strings.ToLower(m.Host)
 	if ip, err := netip.ParseAddr(m.Host); err == nil {
 		ip = ip.Unmap()
@@ -107,6 +110,7 @@ func placeMembers(existing []member, first int, hosts []string) ([]member, error
 		if err != nil {
 			return nil, fmt.Errorf("host %q: %w", text, err)
 		}
+
 		m.Number = first + i
 		if m.port == 0 {
 			// Do not avoid the existing nodes, or a repeated --add would prepare yet another node.
@@ -114,6 +118,7 @@ func placeMembers(existing []member, first int, hosts []string) ([]member, error
 				m.port += portStep
 			}
 		}
+
 		if at := slices.IndexFunc(all, m.collidesWith); at >= 0 {
 			for m.port = defaultPort; slices.ContainsFunc(all, m.collidesWith); {
 				m.port += portStep
@@ -126,6 +131,7 @@ func placeMembers(existing []member, first int, hosts []string) ([]member, error
 			return nil, fmt.Errorf("%s and %s cannot be in one cluster, because other machines "+
 				"cannot reach a loopback address", all[0].Host, m.Host)
 		}
+
 		all = append(all, m)
 	}
 	return all[len(existing):], nil

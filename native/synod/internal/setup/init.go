@@ -123,6 +123,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	case p.Add && !isSet("dir"):
 		p.Admin = cmp.Or(p.Admin, os.Getenv("SYNOD_CONFIG"))
 	}
+
 	p.Admin = cmp.Or(p.Admin, filepath.Join(p.dir, adminFolder))
 	if p.Add {
 		if err := p.readAdmin(isSet); err != nil {
@@ -132,6 +133,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		return fmt.Errorf("%s already exists, so nothing was written; add a node to that cluster "+
 			"with `synod init --add HOST`, or prepare another cluster with --dir", p.Admin)
 	}
+
 	if err := p.checkMinimum(); err != nil {
 		return err
 	}
@@ -139,6 +141,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	if err := cli.CheckDirectory(p.dir, 1, p.Cluster, node.DefaultLimits().Window); err != nil {
 		return errors.New(strings.Replace(err.Error(), "--data-dir", "--dir", 1))
 	}
+
 	if !isSet("node") {
 		for p.first = paxos.MaxNodes; p.first > 1 && !p.isTaken(p.first-1); {
 			p.first--
@@ -148,6 +151,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		return fmt.Errorf("node numbers must be from 1 to %d, but these would be %d to %d; give "+
 			"fewer hosts, or an unused --node", paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
 	}
+
 	if p.New, err = placeMembers(p.Old, p.first, hosts); err != nil {
 		return err
 	}
@@ -165,6 +169,7 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 				"choose another --dir", p.Folder(m))
 		}
 	}
+
 	return nil
 }
 

@@ -63,6 +63,7 @@ func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool)
 	if len(hosts) == 0 {
 		return cli.BadInputf("name the new host, as in `synod init --move %d 10.0.0.5`", p.subject)
 	}
+
 	p.locateAdmin(isSet)
 	if cli.IsFolder(p.Admin) && !cli.IsAdminFolder(p.Admin) {
 		return p.moveOnMachine(out, hosts)
@@ -70,11 +71,13 @@ func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool)
 	if err := p.readAdmin(isSet); err != nil {
 		return cli.BadInput(err)
 	}
+
 	m, err := p.placeSubject(hosts)
 	if err != nil {
 		return cli.BadInput(err)
 	}
 	p.New = []member{m}
+
 	ca, err := certs.OpenAuthority(p.Admin)
 	if err != nil {
 		return cli.Failed(err)
@@ -82,6 +85,7 @@ func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool)
 	if err := p.moveCertificate(ca, m); err != nil {
 		return cli.Failed(err)
 	}
+
 	updated := []string{p.Admin}
 	// A folder with another key may belong to another cluster.
 	if sameKey(m.CertIn(p.Admin), m.CertIn(p.Folder(m))) {
@@ -90,12 +94,14 @@ func (p *plan) move(out io.Writer, hosts []string, isSet func(flag string) bool)
 		}
 		updated = []string{p.Folder(m), p.Admin}
 	}
+
 	for _, dir := range updated {
 		if err := moveInSettings(dir, m); err != nil {
 			return cli.Failed(err)
 		}
 		fmt.Fprintln(out, "updated the certificate and the addresses in", dir)
 	}
+
 	return templates().ExecuteTemplate(out, "move.txt", p)
 }
 

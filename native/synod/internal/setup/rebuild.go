@@ -24,6 +24,7 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 	if err := p.placeReplacements(hosts); err != nil {
 		return cli.BadInput(err)
 	}
+
 	ca, err := certs.OpenAuthority(p.Admin)
 	if err != nil {
 		return cli.Failed(err)
@@ -34,10 +35,12 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 				"node that uses it and move it away, or choose another --dir", p.Folder(m), why)
 		}
 	}
+
 	readSite(p.Admin).warnOfMissingRevocations(out, ca)
 	if err := p.saveSettings(out); err != nil {
 		return cli.Failed(err)
 	}
+
 	for _, m := range p.New {
 		if err := p.reissue(out, ca, m); err != nil {
 			return cli.Failed(err)
@@ -46,6 +49,7 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 			return cli.Failed(err)
 		}
 	}
+
 	if p.Restore {
 		err = cli.EditSettings(p.Admin, func(e cli.Editor) { replaceMembers(e, p.New) })
 	} else if len(hosts) > 0 {
@@ -54,6 +58,7 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 	if err != nil {
 		return cli.Failed(err)
 	}
+
 	return templates().ExecuteTemplate(out, "rebuild.txt", p)
 }
 
@@ -75,6 +80,7 @@ func (p *plan) saveSettings(out io.Writer) error {
 	for _, m := range p.New {
 		dirs = append(dirs, p.Folder(m))
 	}
+
 	for _, dir := range dirs {
 		file := filepath.Join(dir, cli.FolderSettings)
 		text, err := os.ReadFile(file)
@@ -120,6 +126,7 @@ func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 	if exists(filepath.Join(dir, cli.FolderData, "DISK")) {
 		return "it holds a node's data"
 	}
+
 	record, _, err := folder.ReadRecord(folder.RecordPath(dir, m.Number))
 	if err != nil {
 		return fmt.Sprintf("its record cannot be read, so a node may be using it (%v)", err)
@@ -131,6 +138,7 @@ func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 			return "a node uses it with the data directory " + record.DataDir
 		}
 	}
+
 	if exists(filepath.Join(dir, cli.FolderSettings)) {
 		if _, _, err := readCluster(dir); err != nil {
 			return err.Error()
@@ -168,15 +176,18 @@ func (p *plan) rewriteNode(m member) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
+
 	// The record comes first, so that the folder is never able to found a cluster.
 	if record := folder.RecordPath(dir, m.Number); !exists(record) {
 		if err := (folder.Record{}).Write(record); err != nil {
 			return err
 		}
 	}
+
 	if err := p.copyCredentials(m); err != nil {
 		return err
 	}
+
 	if !exists(filepath.Join(dir, cli.FolderSettings)) {
 		return p.writeNodeSettings(m)
 	}

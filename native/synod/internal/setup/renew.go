@@ -16,23 +16,27 @@ func (f *certFlags) renew(out io.Writer, paths []string) error {
 	if err != nil {
 		return err
 	}
+
 	s := readSite(f.dir)
 	s.warnOfMissingRevocations(out, ca)
 	areNamed := len(paths) > 0
 	if !areNamed {
 		paths, err = s.certificatesInUse(out, ca)
 	}
+
 	var renewed []string
 	for _, path := range paths {
 		if chain, _ := certs.Read(path); len(paths) > 1 && len(chain) > 0 && chain[0].IsCA {
 			fmt.Fprintf(out, "skipped %s: it is a CA's\n", printable(path)) // as in admin/*.crt
 			continue
 		}
+
 		path = s.originalOf(path)
 		lifetime := f.validity()
 		if !f.isFlagSet("days") {
 			lifetime = s.nextLifetime(ca, path, areNamed)
 		}
+
 		// A revoked certificate among many must not keep the others from being renewed.
 		if failure := ca.Renew(path, lifetime); failure != nil {
 			err = errors.Join(err, failure)
@@ -41,6 +45,7 @@ func (f *certFlags) renew(out io.Writer, paths []string) error {
 		fmt.Fprintf(out, "renewed %s for %d days\n", printable(path), lifetime/day)
 		renewed = append(renewed, path)
 	}
+
 	s.deliverCertificates(out, renewed)
 	return err
 }

@@ -62,6 +62,7 @@ func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration
 		if err == nil {
 			err = s.canStop(id, 0)
 		}
+
 		if err == nil && since.IsZero() {
 			since, slot = time.Now(), s.longestLog()
 		} else if err == nil && asked.Sub(since) >= s.confirmationTime(id) {
@@ -70,6 +71,7 @@ func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration
 				return nil
 			}
 		}
+
 		if err != nil {
 			if errors.Is(err, health.ErrNoSpareVoter) || !time.Now().Before(deadline) {
 				return err
@@ -80,6 +82,7 @@ func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration
 				fmt.Fprintln(log, "waiting:", logged)
 			}
 		}
+
 		select {
 		case <-ctx.Done():
 			return errors.New("the check was interrupted")

@@ -23,8 +23,12 @@ const maxHealthyLagSlots = 10_000
 // given slot.
 func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 	best := s.BestInformed()
-	c := &health.Cluster{Founded: best.Era != 0, Leader: paxos.NodeID(best.Leader),
-		Quorum: max(best.Prepare, best.Accept)}
+	c := &health.Cluster{
+		Founded: best.Era != 0,
+		Leader:  paxos.NodeID(best.Leader),
+		Quorum:  max(best.Prepare, best.Accept),
+	}
+
 	for _, line := range best.Members {
 		m, a := c.Add(paxos.NodeID(line.Node), line.Life != 0, line.Witness), s.Answers[line.Node]
 		m.Answered = a != nil
@@ -37,15 +41,18 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 			}
 			continue
 		}
+
 		if a.Self == nil {
 			continue
 		}
+
 		m.Report = a.Self.Health
 		if m.Report == nil {
 			m.Report = olderReport(a, line.Behind)
 		}
 		m.Quota = a.Self.Quota
 		m.OtherDisk = m.OtherDisk || (line.Life != 0 && remote.DiskOf(a) != line.Disk)
+
 		switch {
 		case a.Era != 0 && !remote.SameCluster(best, a):
 			// Its report is about that other cluster.
@@ -56,6 +63,7 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 			m.Doubt = "is behind"
 		}
 	}
+
 	return c
 }
 
@@ -75,6 +83,7 @@ func (s *survey) relayedReport(of paxos.NodeID) *health.Report {
 func olderReport(a *adminapi.MemberAnswer, behind *int64) *health.Report {
 	self := a.Self
 	r := &health.Report{Node: paxos.NodeID(self.Node)}
+
 	for _, m := range a.Members {
 		if m.Up && m.Note == "" {
 			r.Links.Connected = r.Links.Connected.With(paxos.NodeID(m.Node))
@@ -89,12 +98,14 @@ func olderReport(a *adminapi.MemberAnswer, behind *int64) *health.Report {
 			set.Add(health.AwaitingVote.Saying("%s", text))
 		}
 	}
+
 	set.AddIf(!self.Ready, health.NotReady)
 	set.AddIf(a.Era != 0 && a.Leader == 0, health.NoLeader)
 	set.AddIf(a.Leader == self.Node && self.Chosen+1 < a.From, health.MembershipChanging)
 	if behind != nil && *behind > maxHealthyLagSlots {
 		set.Add(health.FarBehind.Saying("%d slots behind", *behind))
 	}
+
 	set.Add(self.Overload.Condition())
 	set.Add(health.OfStore(remote.QuotaUsed(self), self.Quota,
 		slices.Contains(self.Alarms, "NOSPACE"), slices.Contains(self.Alarms, "CORRUPT"))...)

@@ -104,12 +104,14 @@ func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 			f.checkFirstNodesAddress(ctx, s)
 			s.local = inspectLocalFiles(f.config, f.connection.CertFiles.Cert, time.Now())
 		}
+
 		if !f.watch || ctx.Err() != nil {
 			if err != nil {
 				return cli.Failed(err)
 			}
 			return f.printStatus(out, s)
 		}
+
 		if cli.IsTerminal(out) && !f.json {
 			fmt.Fprint(out, "\x1b[H\x1b[2J")
 		}
@@ -118,6 +120,7 @@ func (f *statusFlags) run(ctx context.Context, out io.Writer) error {
 		} else {
 			_ = f.printStatus(out, s) // with --watch, an unhealthy cluster does not end the command
 		}
+
 		select {
 		case <-ctx.Done():
 			return nil
@@ -171,23 +174,35 @@ type nodeStatus struct {
 func (s *survey) status() *clusterStatus {
 	c, best := s.cluster(0), s.BestInformed()
 	found := c.Assess()
-	status := &clusterStatus{Healthy: found.Healthy, Leader: best.Leader, Survives: found.Survives,
-		Members: found.Members, Problems: found.Problems, Notes: found.Notes,
-		Era: best.Era, Nodes: []nodeStatus{}}
+	status := &clusterStatus{
+		Healthy:  found.Healthy,
+		Leader:   best.Leader,
+		Survives: found.Survives,
+		Members:  found.Members,
+		Problems: found.Problems,
+		Notes:    found.Notes,
+		Era:      best.Era,
+		Nodes:    []nodeStatus{},
+	}
+
 	status.Notes.Add(s.recordNotes()...)
 	status.Notes.Add(s.upgradeNotes()...)
 	for _, found := range slices.Concat(s.endpointConditions(), s.addressConditions(),
 		s.tlsConditions()) {
 		status.add(found)
 	}
+
 	for _, a := range s.Answers {
 		if a.Self != nil && (a == best || remote.SameCluster(best, a)) {
 			status.ClusterName = cmp.Or(status.ClusterName, a.Self.ClusterName)
 		}
 	}
+
 	for _, line := range best.Members {
-		n := nodeStatus{MemberLine: line,
-			running: line.Up && c.Running().Has(paxos.NodeID(line.Node))}
+		n := nodeStatus{
+			MemberLine: line,
+			running:    line.Up && c.Running().Has(paxos.NodeID(line.Node)),
+		}
 		if a := s.Answers[line.Node]; a != nil {
 			n.Self, n.running = a.Self, n.running || remote.DiskOf(a) == line.Disk
 			if own := remote.OwnLine(a); own.Disk == line.Disk && !line.Up {
@@ -198,6 +213,7 @@ func (s *survey) status() *clusterStatus {
 		}
 		status.Nodes = append(status.Nodes, n)
 	}
+
 	return status
 }
 
@@ -245,6 +261,7 @@ func (s *clusterStatus) print(out io.Writer) {
 		leads += fmt.Sprintf(", and %d of %d voters are up", up, voters)
 	}
 	fmt.Fprintf(out, "%s: %s\n", word, leads)
+
 	if s.Survives == 1 {
 		fmt.Fprintln(out, "the cluster survives 1 more failure")
 	} else if s.Leader != 0 {
@@ -254,6 +271,7 @@ func (s *clusterStatus) print(out io.Writer) {
 		fmt.Fprintln(out, "to survive one, add a third voter or a witness with `synod member add`")
 	}
 	fmt.Fprintln(out)
+
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "node\trole\tup\tbehind\trevision\tstore\tquota\tversion\tclients")
 	for i := range s.Nodes {
@@ -281,13 +299,16 @@ func (s *clusterStatus) print(out io.Writer) {
 				quota = cli.FormatBytes(n.Self.Quota)
 			}
 		}
+
 		fmt.Fprintf(w, "%d\t%s\t%s\t%s\t%s\t%s\t%s\t%s\t%s\n", n.Node, role, up, behind, revision,
 			store, quota, version, strings.Join(n.Clients, ","))
 	}
 	_ = w.Flush() // main reports write errors
+
 	if s.ClusterName != "" {
 		fmt.Fprintf(out, "\nthe cluster's name is %q%s\n", s.ClusterName, s.describeHistory())
 	}
+
 	for _, c := range slices.Concat(s.Problems, s.Notes) {
 		fmt.Fprintf(out, "\n%s%s [%s]\n", c.Sentence(), s.heaviestClient(c), c.Name)
 		if c.Do != "" {

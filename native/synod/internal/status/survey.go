@@ -21,6 +21,7 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var endpoints []remote.EndpointResult
 	for _, address := range f.connection.Endpoints.List {
 		endpoints = append(endpoints, remote.EndpointResult{Address: address})
@@ -32,11 +33,13 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 		}
 		return &survey{Survey: answers}, nil
 	}
+
 	began := time.Now()
 	s, err := ask(remote.DownNodeTimeout, nil)
 	if err != nil || time.Since(began) < remote.DownNodeTimeout {
 		return s, err
 	}
+
 	// The first answers are old by now. New ones also show whether a slow node is still running.
 	if s, err = ask(remote.RequestTimeout, s.Errs); err != nil {
 		return nil, err
@@ -52,6 +55,7 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 	if len(down) == len(s.Errs) {
 		return s, nil
 	}
+
 	// A slow member's endpoint has timed out too, which says nothing about that endpoint.
 	endpoints = slices.DeleteFunc(endpoints,
 		func(e remote.EndpointResult) bool { return e.Err != nil })

@@ -36,15 +36,18 @@ func inspectLocalFiles(config, ownCert string, now time.Time) (l localFiles) {
 			all, _ = ca.Inventory() // the status does not depend on a readable CA
 		}
 	}
+
 	isOwn := func(c certs.Issued) bool { return c.Path == filepath.Clean(ownCert) }
 	if chain, err := certs.Read(ownCert); err == nil {
 		all = append(slices.DeleteFunc(all, isOwn), certs.Issued{Path: ownCert, Cert: chain[0]})
 	}
+
 	for _, c := range all {
 		if c.Problem == nil {
 			l.notes.Add(expiryNote(certs.ExpiryOf(c.Cert, c.Path), now))
 		}
 	}
+
 	files, _ := os.ReadDir(config) // there are none unless it is a folder
 	for _, file := range files {
 		key := filepath.Join(config, file.Name())
@@ -54,6 +57,7 @@ func inspectLocalFiles(config, ownCert string, now time.Time) (l localFiles) {
 			break // one remedy covers all
 		}
 	}
+
 	return l
 }
 

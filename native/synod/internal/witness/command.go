@@ -93,6 +93,7 @@ func (f *commandFlags) validate() error {
 func (f *commandFlags) run(ctx context.Context, out, errOut io.Writer) error {
 	ctx, stop := cli.ServerContext(ctx)
 	defer stop()
+
 	log := slog.New(slog.NewTextHandler(errOut, nil))
 	l, err := net.Listen("tcp", f.listenAddr)
 	if err != nil {
@@ -108,13 +109,16 @@ func (f *commandFlags) run(ctx context.Context, out, errOut io.Writer) error {
 		scheme, limited = "wss", certs.Listen(limited, certs.ListenOptions{Name: "witness",
 			TLS: keeper.Server(tls.NoClientCert, "http/1.1"), Logger: log})
 	}
+
 	h, err := openServer(f.dataDir, f.secretFile, log)
 	if err != nil {
 		return cli.Failed(err)
 	}
+
 	const patience = 10 * time.Second
 	server := &http.Server{Handler: h, ReadHeaderTimeout: patience, IdleTimeout: patience}
 	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+
 	fmt.Fprintf(out, "witness at %s://%s/NAME\n", scheme, l.Addr())
 	if err = server.Serve(limited); errors.Is(err, http.ErrServerClosed) {
 		err = nil

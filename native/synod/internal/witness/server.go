@@ -50,19 +50,28 @@ func openServer(dir, secretFile string, log *slog.Logger) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	// The database locks only its own file, which would admit a second process once it is deleted.
 	lock, err := files.Lock()
 	if err != nil {
 		return nil, err
 	}
+
 	file := filepath.Join(dir, "witness.db")
 	db, err := bbolt.Open(file, 0o600, &bbolt.Options{Timeout: time.Second})
 	if err != nil {
 		lock.Close()
 		return nil, fmt.Errorf("%s is damaged, or in use by another process: %w", file, err)
 	}
-	h := &server{db: db, dirLock: lock, secretFile: secretFile, log: log,
-		witnessesByName: map[string]*witness.Object{}}
+
+	h := &server{
+		db:              db,
+		dirLock:         lock,
+		secretFile:      secretFile,
+		log:             log,
+		witnessesByName: map[string]*witness.Object{},
+	}
+
 	// The database does not make the name of a new file durable.
 	if err := files.SyncDir(); err != nil {
 		return nil, errors.Join(err, h.close())
@@ -125,15 +134,18 @@ func (s *server) serveConn(c *wire.Conn, name string) {
 func (s *server) handleRequest(name string, request []byte) ([][]byte, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	object := s.witnessesByName[name]
 	if object == nil {
 		object = witness.New(&s.storage, rand.Uint64, func(answer []byte) {
 			s.pendingResponses = append(s.pendingResponses, bytes.Clone(answer))
 		})
 	}
+
 	// Remove the witness from the cache until the transaction commits. After a rollback, its state
 	// in memory would be ahead of the storage.
 	delete(s.witnessesByName, name)
+
 	s.pendingResponses = nil
 	err := s.db.Update(func(tx *bbolt.Tx) error {
 		bucket, err := tx.CreateBucketIfNotExists([]byte(name))
@@ -147,6 +159,7 @@ func (s *server) handleRequest(name string, request []byte) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s.witnessesByName[name] = object
 	return s.pendingResponses, nil
 }

@@ -37,10 +37,12 @@ func CheckArchive(archive string, root fs.FS) error {
 
 // sourcePaths lists the directories and files from which the page is built. It includes go.mod,
 // which pins the versions of the bundler and the libraries.
-var sourcePaths = []string{"core", "go.mod", "playground/bundle", "playground/icon.png",
+var sourcePaths = []string{
+	"core", "go.mod", "playground/bundle", "playground/icon.png",
 	"playground/icon.svg", "playground/index.html", "playground/lessons",
 	"playground/levels", "playground/package-lock.json", "playground/panels.css",
-	"playground/src", "playground/style.css", "wasm/synod", codeTable}
+	"playground/src", "playground/style.css", "wasm/synod", codeTable,
+}
 
 // codeTable is the only page of the manual that the playground shows too.
 const codeTable = "playground/docs/course-to-code.md"

@@ -24,6 +24,7 @@ func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string
 	if isRecent(s.brokenRuleRecord) {
 		return t.describeBrokenRule(&t.trace.Records[s.brokenRuleRecord])
 	}
+
 	isNews := isRecent(s.caption.recordIndex)
 	if isNews {
 		sentence, detail = t.describeDamageEvent(s)
@@ -37,15 +38,18 @@ func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string
 	if isNews {
 		return t.describeEvent(s, &t.trace.Records[s.caption.recordIndex])
 	}
+
 	for id := range s.nodes {
 		sentence, detail = t.describeDamage(s, trace.Node(id))
 		if sentence != "" {
 			return sentence, detail
 		}
 	}
+
 	if candidates := t.nodesWithRole(s, "candidate"); candidates != 0 {
 		return t.describeElection(s, candidates)
 	}
+
 	id := s.leader()
 	if id == trace.NoNode {
 		return "There is no leader, so nothing can be written.",
@@ -58,6 +62,7 @@ func (t *Timeline) captionAt(s *clusterState, at int64) (sentence, detail string
 		}
 		return t.nodeName(id) + " still acts as the leader, but it cannot reach a majority.", detail
 	}
+
 	if c := s.nodes[id].firstUnchosen(); c != nil {
 		return t.nodeName(id) + " asks the others to accept " + t.entryNameWithSlot(*c) + ".",
 			quorumProgressText(c.votes&s.members, s.quorumSize(), "votes")
@@ -112,6 +117,7 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 	case captionReplacedEntry:
 		return t.describeReplacedEntry(s, name)
 	}
+
 	switch r.Kind {
 	case trace.Crash:
 		if s.leader() == trace.NoNode {
@@ -147,6 +153,7 @@ func (t *Timeline) describeEvent(s *clusterState, r *trace.Record) (sentence, de
 	case trace.Lose:
 		return t.messageText(s, r) + " is lost.", "Paxos tolerates this, and retries if it has to."
 	}
+
 	if t.isAnnotationWithText(r, trace.Holds) {
 		return t.messageText(s, r) + " is delayed.", "A late message cannot change a chosen value."
 	}
@@ -204,6 +211,7 @@ func (t *Timeline) describeElection(
 			heard = heard.Without(trace.Node(id))
 		}
 	}
+
 	best := trace.NoNode
 	for id := range s.nodes {
 		if n := trace.Node(id); cmp.Or(heard, candidates).Has(n) &&
@@ -222,6 +230,7 @@ func (t *Timeline) describeElection(
 	default:
 		detail = quorumProgressText(n.promises&s.members, s.quorumSize(), "promises")
 	}
+
 	if candidates.Len() > 1 {
 		return t.joinNodeNames(candidates) + " are competing to become the leader.", detail
 	}

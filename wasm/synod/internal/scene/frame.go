@@ -15,15 +15,18 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 	w.Open("", '{')
 	w.writeMillis("at", at)
 	w.writeBoolIfTrue("stalled", !s.hasQuorum())
+
 	sentence, detail := t.captionAt(s, at)
 	w.String("sentence", sentence)
 	w.String("detail", detail)
 	t.writeGuaranteesJSON(w, s)
+
 	w.Open("survived", '{')
 	for kind, f := range t.survivals {
 		t.writeFindingJSON(w, s, faultNames[kind], f)
 	}
 	w.Close('}')
+
 	if asked, wanted := t.pendingReconfig(s); wanted != 0 {
 		w.Open("pending", '{')
 		w.String("label", t.reconfigLabel(s.members, wanted))
@@ -31,6 +34,7 @@ func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
 		w.writeNodeIDIfPresent("node", asked)
 		w.Close('}')
 	}
+
 	t.writeClusterJSON(w, s)
 	t.writeDiagramJSON(w, from, to)
 	w.Close('}')
@@ -64,11 +68,13 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 	w.writeBoolIfTrue("upper", t.isNonVoter(id) || t.Clients.Has(id))
 	w.writeBoolIfTrue("waiting", n.pendingCommands > 0)
 	w.writeNodeSet("cut", n.cutLinks)
+
 	if t.isNonVoter(id) || (t.Clients.Has(id) && !t.playsInRealTime) {
 		w.writeNodeIDIfPresent("owner", id)
 	} else {
 		w.writeNodeIDIfPresent("owner", n.ballotOwner)
 	}
+
 	if t.playsInRealTime {
 		w.String("status", t.nodeStatusText(n, role, s.now))
 		w.writeBoolIfTrue("hidden", !s.isNodeVisible(id))
@@ -76,6 +82,7 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 	} else {
 		w.String("status", t.nodeRoleText(s, id, role))
 	}
+
 	if !t.Clients.Has(id) {
 		w.writeStringIfNotEmpty("promised", ballotText(t.nodeStatusAt(s, id).promisedBallot))
 		t.writeClockJSON(w, s, id)
@@ -84,6 +91,7 @@ func (t *Timeline) writeNodeJSON(w *jsonWriter, s *clusterState, id trace.Node) 
 		_, reads := t.keyReadByCommand(t.trace.Records[n.lastReplyRecord].Value)
 		w.writeBoolIfTrue("wrote", !reads)
 	}
+
 	t.writeNodeLogJSON(w, s, n)
 	t.writeEvidenceJSON(w, s, n)
 	w.Close('}')

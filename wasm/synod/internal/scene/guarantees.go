@@ -66,33 +66,45 @@ func (t *Timeline) checkAgreement(s *clusterState) {
 	name := func(d chosenValue) string {
 		return t.entryName(logEntry{slot: slot, ballot: d.ballot, value: d.value})
 	}
-	t.fail(s, agreement, finding{slot: slot,
+	t.fail(s, agreement, finding{
+		slot:   slot,
 		title:  "Two values were chosen for slot " + slotText(slot) + ".",
 		detail: "First a majority chose " + name(first) + ", and then " + name(second) + ".",
-		facts:  t.factsOfRecords(first.recordIndex, second.recordIndex)})
+		facts:  t.factsOfRecords(first.recordIndex, second.recordIndex),
+	})
 }
 
 func (t *Timeline) checkDurability(s *clusterState) {
 	if t.failures[durability] != nil {
 		return
 	}
+
 	// A write whose slot has gone to another value is lost, even if a minority still has it.
 	if _, confirmed := t.confirmations[t.firstConflictingSlot]; confirmed {
 		t.fail(s, durability, finding{})
 		return
 	}
+
 	lost := t.writesWithoutCopy(s, func(*nodeState) bool { return true })
 	if len(lost) == 0 {
 		return
 	}
+
 	facts := t.factsOfRecords(t.confirmations[lost[0]])
-	f := finding{slot: lost[0], title: "A confirmed write is lost.",
-		detail: "No server has " + facts[0].headline + " any more."}
+	f := finding{
+		slot:   lost[0],
+		title:  "A confirmed write is lost.",
+		detail: "No server has " + facts[0].headline + " any more.",
+	}
 	if len(lost) > 1 {
 		f.title = strconv.Itoa(len(lost)) + " confirmed writes are lost."
 	}
-	f.facts = append(facts, fact{t.trace.Records[s.nextRecord-1].At,
-		facts[0].headline + " is gone", "No server has this write any more."})
+	f.facts = append(facts, fact{
+		t.trace.Records[s.nextRecord-1].At,
+		facts[0].headline + " is gone",
+		"No server has this write any more.",
+	})
+
 	t.fail(s, durability, f)
 }
 
@@ -106,12 +118,14 @@ func (t *Timeline) writesWithoutCopy(
 			executed = max(executed, n.executedSlots)
 		}
 	}
+
 	// Without a log, a protocol has no slots in which to look.
 	for slot := executed + 1; slot < s.chosenSlotEnd && t.paxosReplicas != 0; slot++ {
 		reply, confirmed := t.confirmations[slot]
 		if !confirmed || reply >= s.nextRecord {
 			continue
 		}
+
 		isWrite := func(c logEntry) bool { return c.value == t.trace.Records[reply].Value }
 		copies := 0
 		for id := range s.nodes {
@@ -123,6 +137,7 @@ func (t *Timeline) writesWithoutCopy(
 			slots = append(slots, slot)
 		}
 	}
+
 	return slots
 }
 
@@ -139,18 +154,24 @@ func (t *Timeline) adoptViolation(s *clusterState, r *trace.Record) {
 	default:
 		return
 	}
+
 	if t.failures[guarantee] != nil {
 		return
 	}
+
 	failed := t.judge.Result(name)
-	f := finding{title: title, facts: t.factsOfRecords(failed.Other, failed.Event),
-		detail: asSentence(rewordViolation(failed.Detail, t.shortenCommand))}
+	f := finding{
+		title:  title,
+		facts:  t.factsOfRecords(failed.Other, failed.Event),
+		detail: asSentence(rewordViolation(failed.Detail, t.shortenCommand)),
+	}
 	if guarantee == freshness && len(f.facts) == 2 {
 		f.slot = t.clientRequests[t.trace.Records[failed.Other].Value].slot
 		f.staleServer = t.senderOfReply(&t.trace.Records[failed.Event])
 		f.detail = "It answered “" + f.facts[1].headline + "” after an earlier reply had shown " +
 			f.facts[0].headline + "."
 	}
+
 	t.fail(s, guarantee, f)
 }
 

@@ -67,6 +67,7 @@ func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 	if !isRoutine && r.Ballot != trace.NoNumber && r.Kind != trace.Configure {
 		t.recordBallotOwner(r)
 	}
+
 	switch r.Kind {
 	case trace.Accept:
 		t.hasVotes = true
@@ -75,8 +76,13 @@ func (t *Timeline) addRecordToTraceIndex(s *clusterState, r *trace.Record) {
 		// The checks mark the vote that completes a quorum, whatever the protocol's quorums are.
 		if string(t.trace.Names.Bytes(r.Note)) == "chosen" {
 			t.recordChosenValue(v.slot,
-				chosenValue{s.nextRecord, r.Value, r.Ballot, t.ballotOwnerOfRecord(r),
-					t.votersByVote[v]})
+				chosenValue{
+					s.nextRecord,
+					r.Value,
+					r.Ballot,
+					t.ballotOwnerOfRecord(r),
+					t.votersByVote[v],
+				})
 		}
 		t.recordEntryLabel(s, r)
 	case trace.Chosen:
@@ -158,8 +164,12 @@ func (t *Timeline) indexChosenRecord(s *clusterState, r *trace.Record) {
 		return
 	}
 	n := &s.nodes[r.Node]
-	d := chosenValue{recordIndex: s.nextRecord, value: r.Value, ballot: trace.NoNumber,
-		proposer: trace.NoNode}
+	d := chosenValue{
+		recordIndex: s.nextRecord,
+		value:       r.Value,
+		ballot:      trace.NoNumber,
+		proposer:    trace.NoNode,
+	}
 	// Only a leader counts votes, and it counts those of its own ballot.
 	voters := t.votersByVote[vote{proposalKey{r.Slot, n.ballot}, r.Value}]
 	if n.role == roleLeader && voters != 0 {

@@ -102,6 +102,7 @@ type proposedReconfig struct {
 func (t *Timeline) installNodeStatusHook(w *sim.World) {
 	seen, seenChanges := len(t.trace.Records), len(t.trace.Changes)
 	noteChange := t.recordProposedReconfig // allocated once, rather than for each event
+
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
 		// The state changes when the disk does, which is before the replies that depend on it.
 		position := len(t.trace.Records)
@@ -115,6 +116,7 @@ func (t *Timeline) installNodeStatusHook(w *sim.World) {
 				position = i + 1
 			}
 		}
+
 		if server, ok := p.(reconfigurableReplica); ok {
 			server.TakeConfigurations(noteChange)
 			if len(t.trace.Changes) > 0 { // Play has no state table

@@ -24,8 +24,13 @@ func (e *logEntry) isShown() bool { return e.value != 0 || e.chosen || e.lost !=
 
 // logEntryFromRecord returns the entry that a record is about.
 func logEntryFromRecord(r *trace.Record) logEntry {
-	return logEntry{slot: slotOfRecord(r), ballot: r.Ballot, value: r.Value, proposer: trace.NoNode,
-		chosen: r.Kind == trace.Chosen || r.Kind == trace.Execute}
+	return logEntry{
+		slot:     slotOfRecord(r),
+		ballot:   r.Ballot,
+		value:    r.Value,
+		proposer: trace.NoNode,
+		chosen:   r.Kind == trace.Chosen || r.Kind == trace.Execute,
+	}
 }
 
 // entryAt returns the node's entry for a log slot, or nil if the slot is not kept.
@@ -91,8 +96,11 @@ func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
 	if n.role == roleLeader && r.Ballot == n.ballot && c.slot < n.reproposalEndSlot &&
 		t.kindOfEntry(c) != entryKindNoOp {
 		n.reproposalEndSlot = 0
-		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReproposedEntry,
-			entry: c}
+		s.caption = captionEvent{
+			recordIndex: s.nextRecord - 1,
+			topic:       captionReproposedEntry,
+			entry:       c,
+		}
 	}
 }
 
@@ -109,8 +117,12 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 	// The trace has one name for no-ops and changes of members, so compare the members too.
 	if now := t.entryWithChosenBallot(s, c); old.value != 0 && !old.chosen && c.value != 0 &&
 		(old.value != c.value || t.membersInEntry(*old) != t.membersInEntry(now)) {
-		s.caption = captionEvent{recordIndex: s.nextRecord - 1, topic: captionReplacedEntry,
-			entry: now, replacedEntry: *old}
+		s.caption = captionEvent{
+			recordIndex:   s.nextRecord - 1,
+			topic:         captionReplacedEntry,
+			entry:         now,
+			replacedEntry: *old,
+		}
 	}
 	wasFetching := old.lost == lostChosenEntry
 	*old = c
@@ -176,8 +188,13 @@ func (t *Timeline) writeExecutedCommands(
 	}
 	v, before := t.trace.Histories.Last(h)
 	t.writeExecutedCommands(w, s, before, count-1)
-	t.writeLogEntryJSON(w, s, logEntry{slot: int64(t.trace.Histories.Len(h)),
-		ballot: trace.NoNumber, value: v, proposer: t.clientOfCommand(v), chosen: true})
+	t.writeLogEntryJSON(w, s, logEntry{
+		slot:     int64(t.trace.Histories.Len(h)),
+		ballot:   trace.NoNumber,
+		value:    v,
+		proposer: t.clientOfCommand(v),
+		chosen:   true,
+	})
 }
 
 // clientOfCommand returns the client that issued a command, or NoNode.

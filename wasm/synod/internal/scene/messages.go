@@ -46,9 +46,14 @@ func (t *Timeline) applySend(s *clusterState, r *trace.Record) {
 	}
 	from := &s.nodes[r.From]
 	s.inFlight = append(s.inFlight,
-		inFlightMessage{sendRecord: s.nextRecord - 1, startTime: r.At, lostAt: none,
-			fromLeader: from.role == roleLeader, senderLogEnd: from.logEnd,
-			senderGaps: from.gaps()})
+		inFlightMessage{
+			sendRecord:   s.nextRecord - 1,
+			startTime:    r.At,
+			lostAt:       none,
+			fromLeader:   from.role == roleLeader,
+			senderLogEnd: from.logEnd,
+			senderGaps:   from.gaps(),
+		})
 }
 
 // hasLostMessageFaded reports whether a message was lost too long ago to be drawn.

@@ -54,6 +54,7 @@ func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
 				r.At-last.At > eventCaptionHoldMicros
 		}
 	}
+
 	if notable {
 		s.lastNotableRecord = s.nextRecord - 1
 	}

@@ -20,7 +20,10 @@ func (t *Timeline) findReconfigsInTableCells(server reconfigurableReplica, first
 		for i := first; i < len(t.trace.Changes); i++ {
 			if t.trace.Changes[i].Cell == trace.ValueCell(text) {
 				t.reconfigsByTextPosition[reconfigMentionInCell{i, nth}] = logEntry{
-					slot: slot, ballot: ballot, chosen: chosen}
+					slot:   slot,
+					ballot: ballot,
+					chosen: chosen,
+				}
 				t.stateTextsWithReconfigs[i] = text
 			}
 		}
@@ -36,9 +39,11 @@ func (t *Timeline) Renamed() *trace.Log {
 	if len(t.proposedReconfigs) == 0 {
 		return nil
 	}
+
 	t.readNewRecords()
 	names, shown := &t.trace.Names, *t.trace
 	noOp := names.Of(noOpText)
+
 	nameOf := func(c logEntry) string {
 		c.value = noOp
 		c = t.entryWithChosenBallot(&t.newestState, c)
@@ -60,6 +65,7 @@ func (t *Timeline) Renamed() *trace.Log {
 			r.VValue = names.Of(nameOf(logEntry{slot: r.Slot, ballot: r.VBallot}))
 		}
 	}
+
 	for i := range shown.Changes {
 		if t.stateTextsWithReconfigs[i] == 0 {
 			continue
@@ -70,6 +76,7 @@ func (t *Timeline) Renamed() *trace.Log {
 		}
 		shown.Changes[i].Cell = trace.ValueCell(names.Of(strings.Join(parts, "")))
 	}
+
 	shown.Names = *names
 	return &shown
 }

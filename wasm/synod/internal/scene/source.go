@@ -65,8 +65,10 @@ func (c *Config) setNodeRole(n trace.Node, role string) {
 // be nil, unless the reader has since dropped events or met new nodes or kinds of heartbeats.
 func OfFeed(r *trace.Reader, old *Timeline) *Timeline {
 	// Only a real cluster is drawn before it has any events.
-	c := Config{heartbeatKinds: scenario.BeatsOfTrace(r),
-		realCluster: r.FromNodes() || len(r.Log.Records) == 0}
+	c := Config{
+		heartbeatKinds: scenario.BeatsOfTrace(r),
+		realCluster:    r.FromNodes() || len(r.Log.Records) == 0,
+	}
 	for n := range r.Log.Nodes {
 		c.Members = c.Members.With(trace.Node(n))
 	}

@@ -90,11 +90,21 @@ type nodeState struct {
 }
 
 func newClusterState(nodes int, members check.Set) clusterState {
-	s := clusterState{nodes: make([]nodeState, nodes), members: members, lastChosenRecord: none,
-		lastNotableRecord: none, brokenRuleRecord: none, caption: captionEvent{recordIndex: none}}
+	s := clusterState{
+		nodes:             make([]nodeState, nodes),
+		members:           members,
+		lastChosenRecord:  none,
+		lastNotableRecord: none,
+		brokenRuleRecord:  none,
+		caption:           captionEvent{recordIndex: none},
+	}
 	for i := range s.nodes {
-		s.nodes[i] = nodeState{ballot: trace.NoNumber, ballotOwner: trace.NoNode,
-			lastRequestRecord: none, lastReplyRecord: none}
+		s.nodes[i] = nodeState{
+			ballot:            trace.NoNumber,
+			ballotOwner:       trace.NoNode,
+			lastRequestRecord: none,
+			lastReplyRecord:   none,
+		}
 	}
 	return s
 }
@@ -127,6 +137,7 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 	if !t.isValidRecord(r) {
 		return
 	}
+
 	switch n := &s.nodes[r.Node]; r.Kind {
 	case trace.Send, trace.Duplicate:
 		t.applySend(s, r)
@@ -186,6 +197,7 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 			s.setCaption()
 		}
 	}
+
 	if t.realCluster {
 		t.applyRealClusterRecord(s, r)
 	}

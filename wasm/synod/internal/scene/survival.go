@@ -45,8 +45,11 @@ func (t *Timeline) followFaults(s *clusterState, r *trace.Record, leader trace.N
 		}
 		if title, end := t.describeRecovery(s, r, kind); title != "" {
 			end.at = r.At
-			t.survivals[kind] = &finding{recordIndex: s.nextRecord - 1, title: title,
-				facts: []fact{p.fact, end}}
+			t.survivals[kind] = &finding{
+				recordIndex: s.nextRecord - 1,
+				title:       title,
+				facts:       []fact{p.fact, end},
+			}
 		}
 	}
 }
@@ -56,6 +59,7 @@ func (t *Timeline) noteNewFault(s *clusterState, r *trace.Record, leader trace.N
 	begin := func(kind int, node trace.Node, headline, text string) {
 		t.pending[kind] = &pendingFault{fact{r.At, headline, text}, node, r.Value}
 	}
+
 	switch {
 	case r.Kind == trace.Crash && r.Node == leader:
 		begin(leaderCrash, leader, name+" stops", "It was the leader.")
@@ -102,17 +106,21 @@ func (t *Timeline) describeRecovery(
 		return "The log grew without that message.", t.factsOfRecords(s.nextRecord - 1)[0]
 	case kind == diskDamage && r.Node == p.node && !n.down && !n.hasLostEntries() &&
 		r.Kind != trace.Restart && n.hiddenSlot < n.logEnd:
-		return name + " got its log back from its peers.", fact{headline: name + " recovers",
-			text: "It has every entry again, up to slot " + slotText(n.logEnd-1) + "."}
+		return name + " got its log back from its peers.", fact{
+			headline: name + " recovers",
+			text:     "It has every entry again, up to slot " + slotText(n.logEnd-1) + ".",
+		}
 	case kind == newMember && s.members.Has(p.node):
 		name = t.nodeName(p.node)
 		title = name + " has joined the running cluster."
 		if s.nodes[p.node].down { // the old members can decide on the change without it
 			title = name + " is now a member, although it is stopped."
 		}
-		return title, fact{headline: name + " is added",
+		return title, fact{
+			headline: name + " is added",
 			text: "A write now needs " + strconv.Itoa(s.quorumSize()) + " of " +
-				strconv.Itoa(s.members.Len()) + " servers."}
+				strconv.Itoa(s.members.Len()) + " servers.",
+		}
 	}
 	return "", fact{}
 }
