@@ -124,8 +124,9 @@ func parseMutantTable(file, text string) ([]mutant, error) {
 			continue
 		}
 		if len(all) == 0 || !all[len(all)-1].parseLine(line) {
-			return nil, fmt.Errorf("%s:%d: expected ==, file:, equivalent:, search:, "+
-				"tests:, cases:, calls:, script:, simulators:, - or +", file, number+1)
+			return nil, fmt.Errorf(
+				"%s:%d: expected ==, file:, equivalent:, search:, tests:, cases:, calls:, script:, simulators:, - or +",
+				file, number+1)
 		}
 	}
 	return all, nil

@@ -56,8 +56,8 @@ func checkFixedSeedsHaveMutants(root fs.FS, all []mutant) error {
 					m.whyEquivalent == ""
 			})
 			if seeds := findFixedSeedLiterals(decl); len(seeds) > 1 || (len(seeds) == 1 && !tied) {
-				faults = append(faults, fmt.Errorf("%s pins the seeds %v; store a scenario or a "+
-					"script instead, or give each seed a test that a mutant's `tests:` line names",
+				faults = append(faults, fmt.Errorf(
+					"%s pins the seeds %v; store a scenario or a script instead, or give each seed a test that a mutant's `tests:` line names",
 					name, seeds))
 			}
 		}

@@ -56,16 +56,15 @@ const (
 
 var (
 	errInvalidOwnNodeID = errors.New("paxos: config: Node must be less than MaxNodes (16)")
-	errNotOriginalDisk  = errors.New("paxos: config: this is not the node's original disk; " +
-		"a disk that was wiped or replaced must rejoin as a new incarnation")
-	errInvalidTimeouts = errors.New("paxos: config: Beat must be positive and less than " +
-		"Election, Election must be at most an hour, and Delay must be between 0 and an hour")
-	errElectionTimeoutUnit = errors.New("paxos: config: Election must be at least a microsecond; " +
-		"its unit is nanoseconds")
+	errNotOriginalDisk  = errors.New(
+		"paxos: config: this is not the node's original disk; a disk that was wiped or replaced must rejoin as a new incarnation")
+	errInvalidTimeouts = errors.New(
+		"paxos: config: Beat must be positive and less than Election, Election must be at most an hour, and Delay must be between 0 and an hour")
+	errElectionTimeoutUnit = errors.New(
+		"paxos: config: Election must be at least a microsecond; its unit is nanoseconds")
 	errBadProtocolVersion   = errors.New("paxos: config: Rules must be 0, 1 or 2")
-	errInvalidLeaseDuration = errors.New("paxos: config: Lease must be greater than 2 x Beat " +
-		"+ Drift and at most an hour, and Drift must not be negative; " +
-		"set both to 0 to disable leases")
+	errInvalidLeaseDuration = errors.New(
+		"paxos: config: Lease must be greater than 2 x Beat + Drift and at most an hour, and Drift must not be negative; set both to 0 to disable leases")
 )
 
 // Check returns the error that Open would return for c, without allocating a replica.

@@ -49,8 +49,8 @@ const (
 	incarnationTableBytes = MaxNodes * (2 + 16)
 )
 
-var errBadSnapshotConfigs = errors.New("paxos: snapshot: the configurations are truncated, " +
-	"or inconsistent with each other or with the snapshot's slot")
+var errBadSnapshotConfigs = errors.New(
+	"paxos: snapshot: the configurations are truncated, or inconsistent with each other or with the snapshot's slot")
 
 // newMembershipHistory returns the configuration list of a new cluster, which holds only m. alpha
 // is the number of slots after which a later configuration takes effect.

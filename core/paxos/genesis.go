@@ -34,8 +34,8 @@ const (
 var (
 	errClusterNameTooLong   = errors.New("paxos: genesis: Name is longer than 64 bytes")
 	errGenesisEncoding      = errors.New("paxos: genesis: truncated encoding or oversized field")
-	errInvalidWitnessConfig = errors.New("paxos: genesis: at most one witness is allowed, " +
-		"and with a witness both quorum sizes must be 2")
+	errInvalidWitnessConfig = errors.New(
+		"paxos: genesis: at most one witness is allowed, and with a witness both quorum sizes must be 2")
 	errDuplicateDiskID = errors.New("paxos: genesis: two founders have the same disk ID")
 )
 

@@ -34,10 +34,9 @@ var (
 	errInvalidWindowSize = errors.New(
 		"paxos: limits: Window must be a power of two between 1 and 2^20")
 	errInvalidEntryLimit  = errors.New("paxos: limits: EntryBytes must be at least 1")
-	errInvalidWindowBytes = errors.New("paxos: limits: WindowBytes must be between " +
-		"2 x EntryBytes and 2^30")
-	errInvalidBatchLimits = errors.New("paxos: limits: BatchEntries must be between 1 and " +
-		"Window, and BatchBytes must be between EntryBytes and WindowBytes")
+	errInvalidWindowBytes = errors.New("paxos: limits: WindowBytes must be between 2 x EntryBytes and 2^30")
+	errInvalidBatchLimits = errors.New(
+		"paxos: limits: BatchEntries must be between 1 and Window, and BatchBytes must be between EntryBytes and WindowBytes")
 )
 
 // MessageBytes returns the maximum size of an encoded message.

@@ -24,10 +24,10 @@ var (
 	errBadIncarnation   = errors.New(
 		"paxos: members: a voter's incarnation (Life) must be at least 1")
 	errDuplicateNode     = errors.New("paxos: members: a node is listed twice")
-	errInvalidQuorumSize = errors.New("paxos: members: each quorum size must be between 1 and " +
-		"the number of voters")
-	errDisjointQuorums = errors.New("paxos: members: the prepare and accept quorum sizes must " +
-		"add up to more than the number of voters")
+	errInvalidQuorumSize = errors.New(
+		"paxos: members: each quorum size must be between 1 and the number of voters")
+	errDisjointQuorums = errors.New(
+		"paxos: members: the prepare and accept quorum sizes must add up to more than the number of voters")
 	errMembersEncoding = errors.New("paxos: members: invalid encoding")
 )
 

@@ -25,8 +25,8 @@ type outboxMessage struct {
 	data    []byte
 }
 
-var errInvalidOutboxSize = errors.New("paxos: outbox: messages must be at least 1, " +
-	"and entries and bytes must not be negative")
+var errInvalidOutboxSize = errors.New(
+	"paxos: outbox: messages must be at least 1, and entries and bytes must not be negative")
 
 // NewOutbox returns an outbox for the given number of messages, each with at most the given number
 // of entries and payload bytes. It allocates the outbox's memory up front.

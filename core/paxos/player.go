@@ -6,8 +6,8 @@ var (
 	errUnknownEventKind = errors.New("paxos: transcript: unknown event kind")
 	errMalformedEvent   = errors.New(
 		"paxos: transcript: an event's length does not match its content")
-	errMisplacedOpenEvent = errors.New("paxos: transcript: there must be exactly one open event, " +
-		"and it must come first")
+	errMisplacedOpenEvent = errors.New(
+		"paxos: transcript: there must be exactly one open event, and it must come first")
 	errReplayMemoryLimit = errors.New(
 		"paxos: transcript: the replica would exceed the memory limit")
 )

@@ -4,8 +4,8 @@ import "errors"
 
 // ErrSnapshotNeeded is returned by Replay if the log depends on a snapshot that the replica was not
 // given.
-var ErrSnapshotNeeded = errors.New("paxos: Replay: the log lacks chosen entries; " +
-	"replay the newest snapshot before it")
+var ErrSnapshotNeeded = errors.New(
+	"paxos: Replay: the log lacks chosen entries; replay the newest snapshot before it")
 
 var (
 	errRecordBallotOrder = errors.New(

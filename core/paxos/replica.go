@@ -103,10 +103,10 @@ var (
 		"paxos: Replay: LSN is not greater than that of the previous record")
 	errNoIdentityRecord = errors.New(
 		"paxos: Replay: the log does not begin with a Format record")
-	errLogIdentityMismatch = errors.New("paxos: Replay: the log was written with a different " +
-		"node ID, incarnation, disk ID, cluster or limits")
-	errOutputNotDrained = errors.New("paxos: Replay: no space for the record; " +
-		"call Drain and Applied after each record")
+	errLogIdentityMismatch = errors.New(
+		"paxos: Replay: the log was written with a different node ID, incarnation, disk ID, cluster or limits")
+	errOutputNotDrained = errors.New(
+		"paxos: Replay: no space for the record; call Drain and Applied after each record")
 )
 
 // Open returns a replica with an empty state, or an error if c is invalid. It allocates all the

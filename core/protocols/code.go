@@ -11,11 +11,10 @@ func (p *Protocol) Code(o Options) (label, explanation string) {
 		return production, "The proposers, acceptors and learners run the same Go code as those " +
 			"in a real Synod node, here for a single value and on a simulated network."
 	case multiPaxosProtocol.Name:
-		return production, "The servers run the same Go replica as a real Synod node, " +
-			"on simulated disks and a simulated network" + olderElectionRules(o) + "."
+		return production, "The servers run the same Go replica as a real Synod node, on simulated disks and a simulated network" +
+			olderElectionRules(o) + "."
 	}
-	return "teaching model", "This is a separate implementation that was written for teaching, " +
-		"and a real Synod node does not run it."
+	return "teaching model", "This is a separate implementation that was written for teaching, and a real Synod node does not run it."
 }
 
 // olderElectionRules returns a clause that says how the elections of multi-paxos differ from those

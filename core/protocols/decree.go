@@ -38,8 +38,7 @@ func newSingleDecreeSettings(
 		campaignDelay:         parseDelay(o.Word("start-delay")),
 	}
 	if len(d.acceptors) == 0 || len(d.proposers) == 0 {
-		return d, Error(protocol + " needs a proposer and an acceptor: servers S1 S2 S3, " +
-			"or proposers P1 and acceptors A1 A2 A3")
+		return d, Error(protocol + " needs a proposer and an acceptor: servers S1 S2 S3, or proposers P1 and acceptors A1 A2 A3")
 	}
 	var err error
 	d.ballotNumbering, err = newBallotNumbering(p, o.Word("numbers"))

@@ -43,8 +43,7 @@ func (d *singleDecreeNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string
 	}
 	if in.N != sim.NoNumber {
 		if in.N >= 0 && in.N <= maxBallotNumber && d.roundRunner.hasUsedBallotAtLeast(in.N) {
-			return "the node has already used a number at least this high; every attempt needs a " +
-				"higher one"
+			return "the node has already used a number at least this high; every attempt needs a higher one"
 		}
 		if why := d.roundRunner.checkBallot(in.N); why != "" {
 			return why

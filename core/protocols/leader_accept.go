@@ -15,11 +15,16 @@ var leaderAcceptProtocol = Protocol{
 	Title: "A leader orders the requests",
 	Seeds: []string{"A-M3", "A-M4"},
 	Options: []Option{
-		{Name: "order", Values: []string{"none", "discard", "buffer"},
-			Doc: "whether accepts carry a sequence number and, if so, whether a server discards " +
-				"(M-08) or buffers (M-09) one that arrives early"},
-		{Name: "retransmit", Values: []string{"never", "TIME"},
-			Doc: "the interval at which the leader resends all its accepts, forever (M-10)"},
+		{
+			Name:   "order",
+			Values: []string{"none", "discard", "buffer"},
+			Doc:    "whether accepts carry a sequence number and, if so, whether a server discards (M-08) or buffers (M-09) one that arrives early",
+		},
+		{
+			Name:   "retransmit",
+			Values: []string{"never", "TIME"},
+			Doc:    "the interval at which the leader resends all its accepts, forever (M-10)",
+		},
 	},
 	Kinds:  []Kind{requestMsgKind, replyMsgKind, ballotlessAcceptMsgKind},
 	Rows:   []Row{leaderDisplayRow, logDisplayRow, commandHistoryDisplayRow, replyDisplayRow},

@@ -318,8 +318,7 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		case paxos.NotLeader, paxos.Electing:
 			return "the node is not the leader"
 		case paxos.Malformed:
-			return "the successor must be a voter that the leader has heard from recently, and " +
-				"not a witness"
+			return "the successor must be a voter that the leader has heard from recently, and not a witness"
 		}
 	case sim.Join, sim.Leave, sim.Members:
 		if refusal := m.onMemberChange(in); refusal != "" {

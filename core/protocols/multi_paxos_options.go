@@ -8,63 +8,120 @@ import (
 )
 
 var multiPaxosOptions = []Option{
-	{Name: "window", Values: []string{"N"},
-		Doc: "how many slots may be in flight, which is also how many slots a membership change " +
-			"takes to apply: a power of two; 64 by default"},
-	{Name: "snapshot", Values: []string{"never", "N"},
-		Doc: "the number of slots after which a server writes a snapshot and truncates its log"},
-	{Name: "apply", Values: []string{"at-once", "TIME"},
-		Doc: "how long a slow server takes to execute a slot"},
-	{Name: "slow", Values: []string{"every-server", "WORD"}, List: true,
-		Doc: "the servers that are slowed down by the apply option"},
-	{Name: "batch", Values: []string{"at-once", "TIME"},
-		Doc: "how long a server may batch messages before it handles them; a leader proposes all " +
-			"commands of a batch in one call"},
-	{Name: "witness", Values: []string{"none", "WORD"},
-		Doc: "makes the last of three servers a witness, which only votes, and only while " +
-			"another server is unavailable"},
-	{Name: "keep", Values: []string{"N"},
-		Doc: "how many bytes of votes the witness keeps; four full windows by default"},
-	{Name: "reads", Values: []string{"log", "index", "local"},
-		Doc: "whether a get takes a slot in the log, only asks the leader for a read index, or " +
-			"bypasses the replica and asks nobody, which is unsafe"},
-	{Name: "replies", Values: []string{"state", "value"},
-		Doc: "whether a get without a slot reveals its server's whole state to the checks, or " +
-			"only the value of its key"},
-	{Name: "lease", Values: []string{"none", "TIME"},
-		Doc: "how long a leader may issue read indexes without asking a quorum; clocks may drift " +
-			"by an eighth of this time"},
-	{Name: "accept-quorum", Values: []string{"majority", "N"},
-		Doc: "how many votes choose a value; phase 1 then needs enough promises to overlap every " +
-			"such quorum"},
-	{Name: "beat", Values: []string{"TIME"},
-		Doc: "the leader's heartbeat interval; a quarter of the shortest timeout by default"},
-	{Name: "capacity", Values: []string{"N"},
-		Doc: "how many commands of the maximum size fit in the window: 2 to 16; 16 by default"},
-	{Name: "entries", Values: []string{"N"},
-		Doc: "how many entries one message or record holds: 1 to 16; 16 by default"},
-	{Name: "rules", Values: []string{"0", "1", "2"},
-		Doc: "the version of the rules for progress: 2 is that of a real node, 1 reproduces the " +
-			"runs of release 0.4, and 0 those of release 0.3"},
-	{Name: "pairs", Values: []string{"none", "every-server", "WORD"}, List: true,
-		Doc: "the servers that save a round trip as a follower, if they form a quorum with a " +
-			"leader that is also listed"},
-	{Name: "damage", Values: []string{"stop", "report", "hide"},
-		Doc: "what a server does with a corrupted record: it stays down, or it fetches the " +
-			"chosen entries and reports its lost votes, or it hides that it has lost votes, " +
-			"which is unsafe (B-61)"},
-	{Name: "repair", Values: []string{"memory", "disk"},
-		Doc: "where a damaged server keeps the entries that it has fetched: only in memory, or " +
-			"also on its disk in place of the damaged records, as a real node does"},
-	{Name: "older", Values: []string{"none", "WORD"}, List: true,
-		Doc: "the servers that have rules 0 until they first restart, as before an upgrade"},
-	{Name: "delay", Values: []string{"none", "TIME"},
-		Doc: "how much longer a delayed server waits before it starts an election"},
-	{Name: "delayed", Values: []string{"every-server", "WORD"}, List: true,
-		Doc: "the servers to which the delay option applies"},
-	{Name: "tick", Values: []string{"timer", "before-input", "before-drain", "random"},
-		Doc: "when a server runs its replica's timers: only when they are due, also before " +
-			"each input, also before it handles the output, or at any of those moments"},
+	{
+		Name:   "window",
+		Values: []string{"N"},
+		Doc:    "how many slots may be in flight, which is also how many slots a membership change takes to apply: a power of two; 64 by default",
+	},
+	{
+		Name:   "snapshot",
+		Values: []string{"never", "N"},
+		Doc:    "the number of slots after which a server writes a snapshot and truncates its log",
+	},
+	{
+		Name:   "apply",
+		Values: []string{"at-once", "TIME"},
+		Doc:    "how long a slow server takes to execute a slot",
+	},
+	{
+		Name:   "slow",
+		Values: []string{"every-server", "WORD"},
+		List:   true,
+		Doc:    "the servers that are slowed down by the apply option",
+	},
+	{
+		Name:   "batch",
+		Values: []string{"at-once", "TIME"},
+		Doc:    "how long a server may batch messages before it handles them; a leader proposes all commands of a batch in one call",
+	},
+	{
+		Name:   "witness",
+		Values: []string{"none", "WORD"},
+		Doc:    "makes the last of three servers a witness, which only votes, and only while another server is unavailable",
+	},
+	{
+		Name:   "keep",
+		Values: []string{"N"},
+		Doc:    "how many bytes of votes the witness keeps; four full windows by default",
+	},
+	{
+		Name:   "reads",
+		Values: []string{"log", "index", "local"},
+		Doc:    "whether a get takes a slot in the log, only asks the leader for a read index, or bypasses the replica and asks nobody, which is unsafe",
+	},
+	{
+		Name:   "replies",
+		Values: []string{"state", "value"},
+		Doc:    "whether a get without a slot reveals its server's whole state to the checks, or only the value of its key",
+	},
+	{
+		Name:   "lease",
+		Values: []string{"none", "TIME"},
+		Doc:    "how long a leader may issue read indexes without asking a quorum; clocks may drift by an eighth of this time",
+	},
+	{
+		Name:   "accept-quorum",
+		Values: []string{"majority", "N"},
+		Doc:    "how many votes choose a value; phase 1 then needs enough promises to overlap every such quorum",
+	},
+	{
+		Name:   "beat",
+		Values: []string{"TIME"},
+		Doc:    "the leader's heartbeat interval; a quarter of the shortest timeout by default",
+	},
+	{
+		Name:   "capacity",
+		Values: []string{"N"},
+		Doc:    "how many commands of the maximum size fit in the window: 2 to 16; 16 by default",
+	},
+	{
+		Name:   "entries",
+		Values: []string{"N"},
+		Doc:    "how many entries one message or record holds: 1 to 16; 16 by default",
+	},
+	{
+		Name:   "rules",
+		Values: []string{"0", "1", "2"},
+		Doc:    "the version of the rules for progress: 2 is that of a real node, 1 reproduces the runs of release 0.4, and 0 those of release 0.3",
+	},
+	{
+		Name:   "pairs",
+		Values: []string{"none", "every-server", "WORD"},
+		List:   true,
+		Doc:    "the servers that save a round trip as a follower, if they form a quorum with a leader that is also listed",
+	},
+	{
+		Name:   "damage",
+		Values: []string{"stop", "report", "hide"},
+		Doc:    "what a server does with a corrupted record: it stays down, or it fetches the chosen entries and reports its lost votes, or it hides that it has lost votes, which is unsafe (B-61)",
+	},
+	{
+		Name:   "repair",
+		Values: []string{"memory", "disk"},
+		Doc:    "where a damaged server keeps the entries that it has fetched: only in memory, or also on its disk in place of the damaged records, as a real node does",
+	},
+	{
+		Name:   "older",
+		Values: []string{"none", "WORD"},
+		List:   true,
+		Doc:    "the servers that have rules 0 until they first restart, as before an upgrade",
+	},
+	{
+		Name:   "delay",
+		Values: []string{"none", "TIME"},
+		Doc:    "how much longer a delayed server waits before it starts an election",
+	},
+	{
+		Name:   "delayed",
+		Values: []string{"every-server", "WORD"},
+		List:   true,
+		Doc:    "the servers to which the delay option applies",
+	},
+	{
+		Name:   "tick",
+		Values: []string{"timer", "before-input", "before-drain", "random"},
+		Doc:    "when a server runs its replica's timers: only when they are due, also before each input, also before it handles the output, or at any of those moments",
+	},
 }
 
 const (
@@ -122,8 +179,7 @@ func (c *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 	if text := o.Word("lease"); text != "none" {
 		c.leaseDuration = paxos.Time(parseMicros(text)) * 1000
 		if c.leaseDuration-c.maxClockDrift() <= 2*c.heartbeatInterval || c.leaseDuration > 3600e9 {
-			return Error("seven eighths of the lease must be longer than two heartbeat " +
-				"intervals, and the lease at most an hour")
+			return Error("seven eighths of the lease must be longer than two heartbeat intervals, and the lease at most an hour")
 		}
 	}
 	return nil

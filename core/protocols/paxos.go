@@ -22,18 +22,31 @@ var paxosProtocol = Protocol{
 	Title: "Paxos for a single value",
 	Seeds: []string{"A-M16", "A-K3", "A-L4", "A-L5", "A-L6", "A-T2", "A-E6", "A-E7", "A-E9"},
 	Options: []Option{
-		{Name: "numbers", Values: []string{"plain", "karp", "modular"},
-			Doc: "how proposals are numbered"},
-		{Name: "refuse", Values: []string{"silent", "nack"},
-			Doc: "how an acceptor answers a number that is too low"},
-		{Name: "accept-to", Values: []string{"all", "responders"},
-			Doc: "which acceptors a proposer asks to accept"},
-		{Name: "learn", Values: []string{"leader", "acceptors", "all"},
-			Doc: "who announces the chosen value: the leader, acceptors to learners, or " +
-				"acceptors to all nodes"},
-		{Name: "value", Values: []string{"given", "view"},
-			Doc: "what a proposer proposes if no promise reports a value: the value that it was " +
-				"given, or the next view"},
+		{
+			Name:   "numbers",
+			Values: []string{"plain", "karp", "modular"},
+			Doc:    "how proposals are numbered",
+		},
+		{
+			Name:   "refuse",
+			Values: []string{"silent", "nack"},
+			Doc:    "how an acceptor answers a number that is too low",
+		},
+		{
+			Name:   "accept-to",
+			Values: []string{"all", "responders"},
+			Doc:    "which acceptors a proposer asks to accept",
+		},
+		{
+			Name:   "learn",
+			Values: []string{"leader", "acceptors", "all"},
+			Doc:    "who announces the chosen value: the leader, acceptors to learners, or acceptors to all nodes",
+		},
+		{
+			Name:   "value",
+			Values: []string{"given", "view"},
+			Doc:    "what a proposer proposes if no promise reports a value: the value that it was given, or the next view",
+		},
 		{Name: "leader", Values: []string{"anyone", "elected"}, Doc: "which nodes may propose"},
 		{
 			Name:   "backoff",

@@ -15,14 +15,23 @@ var retransmitAcceptProtocol = Protocol{
 	Title: "Accepts are resent until they are acknowledged",
 	Seeds: []string{"A-M5", "A-M6"},
 	Options: []Option{
-		{Name: "retransmit", Values: []string{"50ms", "TIME"},
-			Doc: "how long the leader waits for a learn before it resends the accept"},
-		{Name: "takeover", Values: []string{"single-server", "none"},
-			Doc: "what a server does when it suspects the other: continue alone (M-16), or " +
-				"nothing"},
+		{
+			Name:   "retransmit",
+			Values: []string{"50ms", "TIME"},
+			Doc:    "how long the leader waits for a learn before it resends the accept",
+		},
+		{
+			Name:   "takeover",
+			Values: []string{"single-server", "none"},
+			Doc:    "what a server does when it suspects the other: continue alone (M-16), or nothing",
+		},
 	},
-	Kinds: []Kind{requestMsgKind, replyMsgKind,
-		ballotlessAcceptMsgKind, ballotlessAcceptedMsgKind},
+	Kinds: []Kind{
+		requestMsgKind,
+		replyMsgKind,
+		ballotlessAcceptMsgKind,
+		ballotlessAcceptedMsgKind,
+	},
 	Rows:   leaderAcceptProtocol.Rows,
 	Timers: leaderAcceptProtocol.Timers,
 	Checks: commandExecutionCheckNames,

@@ -23,13 +23,16 @@ var numberedRoundsProtocol = Protocol{
 	Title: "Rounds, prepares and promises",
 	Seeds: []string{"A-M10", "A-M11", "A-M12", "A-M13", "A-M14"},
 	Options: []Option{
-		{Name: "promise", Values: []string{"values", "bare", "others"},
-			Doc: "what a promise reports: everything accepted, nothing (M-44), or only values " +
-				"accepted from other servers (M-48)"},
-		{Name: "learn", Values: []string{"on-accept", "all-to-all", "commit"},
-			Doc: "when a follower executes a command: when it accepts it, which is too early " +
-				"with five servers (M-51); when a majority reports accepting it (M-52); or when " +
-				"the leader says so (M-53)"},
+		{
+			Name:   "promise",
+			Values: []string{"values", "bare", "others"},
+			Doc:    "what a promise reports: everything accepted, nothing (M-44), or only values accepted from other servers (M-48)",
+		},
+		{
+			Name:   "learn",
+			Values: []string{"on-accept", "all-to-all", "commit"},
+			Doc:    "when a follower executes a command: when it accepts it, which is too early with five servers (M-51); when a majority reports accepting it (M-52); or when the leader says so (M-53)",
+		},
 	},
 	Kinds: []Kind{
 		requestMsgKind,

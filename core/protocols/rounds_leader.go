@@ -39,8 +39,7 @@ func (s *numberedRoundsServer) tryToLeadOnDemand(n int64, out *sim.Out) string {
 	} else if again := n == s.round && s.isLeader() && len(s.proposals) == 0; !again &&
 		n <= max(s.promisedRound, s.round) {
 		// Refuse, because the other servers may have seen that round too and would not promise n.
-		return "the node has already seen a round at least this high; a new leader needs a " +
-			"higher one"
+		return "the node has already seen a round at least this high; a new leader needs a higher one"
 	}
 	s.beginRound(n, out)
 	return ""

@@ -30,8 +30,7 @@ var serializerProtocol = Protocol{
 	Open: func(p *sim.Place, _ Options) (func(sim.Node) sim.Process, error) {
 		servers := p.With(sim.Server)
 		if len(servers) == 0 {
-			return nil, Error("serializer needs servers, of which the first is the serializer: " +
-				"servers s1 s2 s3")
+			return nil, Error("serializer needs servers, of which the first is the serializer: servers s1 s2 s3")
 		}
 		return func(n sim.Node) sim.Process {
 			if p.Roles[n]&sim.Server == 0 {
@@ -67,8 +66,7 @@ type serializerServer struct {
 // Step implements sim.Process.
 func (s *serializerServer) Step(in *sim.Input, out *sim.Out) string {
 	return stepReactiveServer(in, out, s.deliver,
-		"in this protocol the serializer only forwards commands, and the other servers execute "+
-			"them")
+		"in this protocol the serializer only forwards commands, and the other servers execute them")
 }
 
 func (s *serializerServer) deliver(m *sim.Message, out *sim.Out) {

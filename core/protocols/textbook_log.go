@@ -17,38 +17,67 @@ var textbookLogProtocol = Protocol{
 	Title: "Textbook Multi-Paxos, with options that break its rules",
 	Seeds: []string{"A-M15"},
 	Options: []Option{
-		{Name: "elect", Values: []string{"told", "timeout"},
-			Doc: "which servers start an election: only those that the scenario names, or also " +
-				"any that has not heard from a leader for a timeout, even if it cannot reach a " +
-				"quorum (B-52, B-54)"},
-		{Name: "parts", Values: []string{"all", "first"},
-			Doc: "how many parts of a promise must arrive before it counts (B-24)"},
-		{Name: "gaps", Values: []string{"no-op", "leave", "compact"},
-			Doc: "what a new leader does with a slot that no promise reported (B-26)"},
-		{Name: "commit", Values: []string{"same-number", "any"},
-			Doc: "which accepted value a server treats as chosen when the leader announces a " +
-				"number (B-28)"},
-		{Name: "execute", Values: []string{"prefix", "each"},
-			Doc: "whether a slot is executed only after all earlier slots (B-29)"},
-		{Name: "once", Values: []string{"yes", "no", "clock"},
-			Doc: "whether a command that is chosen in two slots is executed only once (B-31, " +
-				"B-55); with clock, a server forgets the command after 100ms on its own clock " +
-				"(B-36)"},
-		{Name: "join", Values: []string{"keep", "drop"},
-			Doc: "whether a promise keeps accepted values that may not be chosen (B-12)"},
-		{Name: "snapshot", Values: []string{"whole", "no-promise", "no-votes", "no-sessions"},
-			Doc: "what is lost when a snapshot replaces the log (B-05, B-33, B-35)"},
-		{Name: "members", Values: []string{"slot", "newest", "appended"},
-			Doc: "which configuration governs a slot: the last one chosen below it, the newest " +
-				"that is chosen, or the newest that is accepted (B-44, B-45, B-47)"},
-		{Name: "joiner", Values: []string{"votes", "learns"},
-			Doc: "when a new member starts to vote: immediately, even in slots that it knows " +
-				"nothing about, or once it has executed the change that adds it (B-44, B-47)"},
-		{Name: "promises", Values: []string{"every", "first"},
-			Doc: "which promises a leader needs: those of the members of every slot that it " +
-				"proposes in, or only of its first slot (B-44, B-46)"},
-		{Name: "reads", Values: []string{"log", "local", "round", "any-round", "lease",
-			"late-lease", "lost-lease", "checked-lease", "anywhere", "together"},
+		{
+			Name:   "elect",
+			Values: []string{"told", "timeout"},
+			Doc:    "which servers start an election: only those that the scenario names, or also any that has not heard from a leader for a timeout, even if it cannot reach a quorum (B-52, B-54)",
+		},
+		{
+			Name:   "parts",
+			Values: []string{"all", "first"},
+			Doc:    "how many parts of a promise must arrive before it counts (B-24)",
+		},
+		{
+			Name:   "gaps",
+			Values: []string{"no-op", "leave", "compact"},
+			Doc:    "what a new leader does with a slot that no promise reported (B-26)",
+		},
+		{
+			Name:   "commit",
+			Values: []string{"same-number", "any"},
+			Doc:    "which accepted value a server treats as chosen when the leader announces a number (B-28)",
+		},
+		{
+			Name:   "execute",
+			Values: []string{"prefix", "each"},
+			Doc:    "whether a slot is executed only after all earlier slots (B-29)",
+		},
+		{
+			Name:   "once",
+			Values: []string{"yes", "no", "clock"},
+			Doc:    "whether a command that is chosen in two slots is executed only once (B-31, B-55); with clock, a server forgets the command after 100ms on its own clock (B-36)",
+		},
+		{
+			Name:   "join",
+			Values: []string{"keep", "drop"},
+			Doc:    "whether a promise keeps accepted values that may not be chosen (B-12)",
+		},
+		{
+			Name:   "snapshot",
+			Values: []string{"whole", "no-promise", "no-votes", "no-sessions"},
+			Doc:    "what is lost when a snapshot replaces the log (B-05, B-33, B-35)",
+		},
+		{
+			Name:   "members",
+			Values: []string{"slot", "newest", "appended"},
+			Doc:    "which configuration governs a slot: the last one chosen below it, the newest that is chosen, or the newest that is accepted (B-44, B-45, B-47)",
+		},
+		{
+			Name:   "joiner",
+			Values: []string{"votes", "learns"},
+			Doc:    "when a new member starts to vote: immediately, even in slots that it knows nothing about, or once it has executed the change that adds it (B-44, B-47)",
+		},
+		{
+			Name:   "promises",
+			Values: []string{"every", "first"},
+			Doc:    "which promises a leader needs: those of the members of every slot that it proposes in, or only of its first slot (B-44, B-46)",
+		},
+		{
+			Name: "reads",
+			Values: []string{
+				"log", "local", "round", "any-round", "lease",
+				"late-lease", "lost-lease", "checked-lease", "anywhere", "together",
+			},
 			Doc: "how get(k) is answered. log: through the log; local: from the leader's own " +
 				"state (B-38, B-39); round: likewise, after a majority confirms the leader; " +
 				"any-round: an earlier confirmation also counts (B-40); lease: by the leader " +
@@ -56,18 +85,23 @@ var textbookLogProtocol = Protocol{
 				"replies; lost-lease: a restarted server forgets that it granted a lease; " +
 				"checked-lease: the lease was checked one event earlier (B-43); anywhere: by any " +
 				"server that has caught up with the leader; together: likewise, and waiting " +
-				"reads share one reply from the leader (B-41)"},
-		{Name: "taken", Values: []string{"alone", "clears", "snapshot", "any-snapshot"},
-			Doc: "how a server catches up with one that is ahead. alone: it copies one slot; " +
-				"clears: it copies one slot and drops its later votes (B-34); snapshot: it " +
-				"copies the other's state if that is newer; any-snapshot: even if it is older " +
-				"(B-37)"},
-		{Name: "damage", Values: []string{"stop", "cut"},
-			Doc: "what a server does if a record on its disk is corrupt: stay down, or drop all " +
-				"later records (B-07)"},
-		{Name: "checksum", Values: []string{"yes", "no"},
-			Doc: "whether a corrupt message is dropped, or is processed with a wrong slot or " +
-				"number (B-55)"},
+				"reads share one reply from the leader (B-41)",
+		},
+		{
+			Name:   "taken",
+			Values: []string{"alone", "clears", "snapshot", "any-snapshot"},
+			Doc:    "how a server catches up with one that is ahead. alone: it copies one slot; clears: it copies one slot and drops its later votes (B-34); snapshot: it copies the other's state if that is newer; any-snapshot: even if it is older (B-37)",
+		},
+		{
+			Name:   "damage",
+			Values: []string{"stop", "cut"},
+			Doc:    "what a server does if a record on its disk is corrupt: stay down, or drop all later records (B-07)",
+		},
+		{
+			Name:   "checksum",
+			Values: []string{"yes", "no"},
+			Doc:    "whether a corrupt message is dropped, or is processed with a wrong slot or number (B-55)",
+		},
 	},
 	Kinds: []Kind{
 		requestMsgKind,

@@ -37,52 +37,112 @@ import (
 //	Marshall        answer-against=accepted accept=literal
 //	Algorithm 1.13  numbers=counter answer=once accept=equal accept-to=responders
 var paxosRuleOptions = []Option{
-	{Name: "raises", Values: []string{"yes", "no"},
-		Doc: "whether accepting a number also promises it (B-14, T-12)"},
-	{Name: "count", Values: []string{"per-number", "across"},
-		Doc: "whether a learner counts the votes for each number separately (B-20)"},
-	{Name: "report", Values: []string{"yes", "no"},
-		Doc: "whether a promise reports the accepted value (M-44)"},
-	{Name: "answer", Values: []string{"above", "at-least", "once"},
-		Doc: "which prepares are answered: those above the promise, or also those equal to it; " +
-			"above also answers a repeated prepare, while once does not (B-18, E-30)"},
-	{Name: "answer-against", Values: []string{"promised", "accepted"},
-		Doc: "which number a prepare is compared with (T-06)"},
-	{Name: "accept", Values: []string{"at-least", "equal", "literal", "above", "any"},
-		Doc: "which numbers are accepted, compared with the promise; literal accepts any number " +
-			"unless a higher prepare was answered (T-07, T-12, B-18)"},
-	{Name: "keep", Values: []string{"last", "highest"},
-		Doc: "which accepted value is kept (T-12)"},
-	{Name: "ballots", Values: []string{"two", "one"},
-		Doc: "whether the promised and the accepted number are separate variables (B-19)"},
-	{Name: "disk", Values: []string{"all", "n_h", "n_a", "v_a", "n", "value", "none"}, List: true,
-		Doc: "which fields survive a restart (B-02 to B-04, K-34, K-35, L-17)"},
-	{Name: "recall", Values: []string{"both", "promise"},
-		Doc: "whether a restarted acceptor recovers its promise from both records, or only from " +
-			"the promise record (B-06)"},
-	{Name: "wiped", Values: []string{"learns", "votes"},
-		Doc: "what a node does when it restarts with an empty disk under its old name (B-11)"},
-	{Name: "adopt", Values: []string{"highest", "any", "lowest", "none"},
-		Doc: "which reported value is proposed; any takes the first that arrives (L-04, E-25)"},
-	{Name: "believe", Values: []string{"no", "yes"},
-		Doc: "whether a reported value is treated as chosen (B-25)"},
-	{Name: "prepare-quorum", Values: []string{"majority", "N"},
-		Doc: "the size of the phase 1 quorum; the same as quorum by default (L-15)"},
-	{Name: "quorum", Values: []string{"majority", "N"},
-		Doc: "how many acceptors must accept a value (M-50, B-50)"},
-	{Name: "tally", Values: []string{"acceptors", "messages"},
-		Doc: "what counts toward a quorum (B-17)"},
-	{Name: "stale", Values: []string{"dropped", "counted"},
-		Doc: "how promises for a different number are handled (B-16)"},
-	{Name: "echo", Values: []string{"yes", "no"},
-		Doc: "whether a reply identifies the incarnation that sent the request (L-17, E-41, B-21)"},
-	{Name: "count-nack", Values: []string{"no", "yes"},
-		Doc: "whether a rejection counts as a reply (E-31)"},
-	{Name: "refused", Values: []string{"unknown", "failed"},
-		Doc: "what a client is told after a rejected round: nothing, or that its command failed " +
-			"(B-22)"},
-	{Name: "answers", Values: []string{"durable", "early"},
-		Doc: "whether an acceptor syncs its disk before it replies (B-01)"},
+	{
+		Name:   "raises",
+		Values: []string{"yes", "no"},
+		Doc:    "whether accepting a number also promises it (B-14, T-12)",
+	},
+	{
+		Name:   "count",
+		Values: []string{"per-number", "across"},
+		Doc:    "whether a learner counts the votes for each number separately (B-20)",
+	},
+	{
+		Name:   "report",
+		Values: []string{"yes", "no"},
+		Doc:    "whether a promise reports the accepted value (M-44)",
+	},
+	{
+		Name:   "answer",
+		Values: []string{"above", "at-least", "once"},
+		Doc:    "which prepares are answered: those above the promise, or also those equal to it; above also answers a repeated prepare, while once does not (B-18, E-30)",
+	},
+	{
+		Name:   "answer-against",
+		Values: []string{"promised", "accepted"},
+		Doc:    "which number a prepare is compared with (T-06)",
+	},
+	{
+		Name:   "accept",
+		Values: []string{"at-least", "equal", "literal", "above", "any"},
+		Doc:    "which numbers are accepted, compared with the promise; literal accepts any number unless a higher prepare was answered (T-07, T-12, B-18)",
+	},
+	{
+		Name:   "keep",
+		Values: []string{"last", "highest"},
+		Doc:    "which accepted value is kept (T-12)",
+	},
+	{
+		Name:   "ballots",
+		Values: []string{"two", "one"},
+		Doc:    "whether the promised and the accepted number are separate variables (B-19)",
+	},
+	{
+		Name:   "disk",
+		Values: []string{"all", "n_h", "n_a", "v_a", "n", "value", "none"},
+		List:   true,
+		Doc:    "which fields survive a restart (B-02 to B-04, K-34, K-35, L-17)",
+	},
+	{
+		Name:   "recall",
+		Values: []string{"both", "promise"},
+		Doc:    "whether a restarted acceptor recovers its promise from both records, or only from the promise record (B-06)",
+	},
+	{
+		Name:   "wiped",
+		Values: []string{"learns", "votes"},
+		Doc:    "what a node does when it restarts with an empty disk under its old name (B-11)",
+	},
+	{
+		Name:   "adopt",
+		Values: []string{"highest", "any", "lowest", "none"},
+		Doc:    "which reported value is proposed; any takes the first that arrives (L-04, E-25)",
+	},
+	{
+		Name:   "believe",
+		Values: []string{"no", "yes"},
+		Doc:    "whether a reported value is treated as chosen (B-25)",
+	},
+	{
+		Name:   "prepare-quorum",
+		Values: []string{"majority", "N"},
+		Doc:    "the size of the phase 1 quorum; the same as quorum by default (L-15)",
+	},
+	{
+		Name:   "quorum",
+		Values: []string{"majority", "N"},
+		Doc:    "how many acceptors must accept a value (M-50, B-50)",
+	},
+	{
+		Name:   "tally",
+		Values: []string{"acceptors", "messages"},
+		Doc:    "what counts toward a quorum (B-17)",
+	},
+	{
+		Name:   "stale",
+		Values: []string{"dropped", "counted"},
+		Doc:    "how promises for a different number are handled (B-16)",
+	},
+	{
+		Name:   "echo",
+		Values: []string{"yes", "no"},
+		Doc:    "whether a reply identifies the incarnation that sent the request (L-17, E-41, B-21)",
+	},
+	{
+		Name:   "count-nack",
+		Values: []string{"no", "yes"},
+		Doc:    "whether a rejection counts as a reply (E-31)",
+	},
+	{
+		Name:   "refused",
+		Values: []string{"unknown", "failed"},
+		Doc:    "what a client is told after a rejected round: nothing, or that its command failed (B-22)",
+	},
+	{
+		Name:   "answers",
+		Values: []string{"durable", "early"},
+		Doc:    "whether an acceptor syncs its disk before it replies (B-01)",
+	},
 }
 
 // paxosRules holds the parsed values of the paxosRuleOptions options for one run.

@@ -18,12 +18,16 @@ var ticketsProtocol = Protocol{
 	Title: "The naive ticket protocol",
 	Seeds: []string{"A-E5"},
 	Options: []Option{
-		{Name: "tell", Values: []string{"nothing", "command", "number"},
-			Doc: "what a server sends with a ticket: the stored command, and the ticket that it " +
-				"was stored with"},
-		{Name: "support", Values: []string{"own", "first", "largest"},
-			Doc: "which command a client stores: its own, the first one reported, or the one " +
-				"reported with the largest ticket"},
+		{
+			Name:   "tell",
+			Values: []string{"nothing", "command", "number"},
+			Doc:    "what a server sends with a ticket: the stored command, and the ticket that it was stored with",
+		},
+		{
+			Name:   "support",
+			Values: []string{"own", "first", "largest"},
+			Doc:    "which command a client stores: its own, the first one reported, or the one reported with the largest ticket",
+		},
 	},
 	Kinds: []Kind{
 		{Name: "ask", Words: Words{"ask"}, Fields: []string{}},

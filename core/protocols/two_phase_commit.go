@@ -86,8 +86,8 @@ func openAtomicCommitProtocol(p *sim.Place, o Options,
 	coordinators := p.With(sim.Coordinator)
 	if len(coordinators) != 1 || len(p.With(sim.Participant)) != len(c.sites)-1 ||
 		len(c.sites) < 2 {
-		return nil, Error("a commit protocol needs one coordinator and at least one other " +
-			"participant: coordinator TC, participants A B")
+		return nil, Error(
+			"a commit protocol needs one coordinator and at least one other participant: coordinator TC, participants A B")
 	}
 	c.coordinator = coordinators[0]
 	return func(n sim.Node) sim.Process {

@@ -102,8 +102,7 @@ func (s *viewChangeServer) tryToLeadOnDemand(in *sim.Input, out *sim.Out) string
 			return why
 		}
 		if in.N <= s.highestUsedBallot {
-			return "the node has already used a number at least this high; every attempt needs a " +
-				"higher one"
+			return "the node has already used a number at least this high; every attempt needs a higher one"
 		}
 	}
 	s.beginRound(in.N, out)

@@ -22,13 +22,21 @@ var viewChangeProtocol = Protocol{
 	Title: "View changes decided by Paxos",
 	Seeds: []string{"A-K3"},
 	Options: []Option{
-		{Name: "agree", Values: []string{"paxos", "local"},
-			Doc: "how the next view is decided: by a majority, or by each server alone (K-14)"},
-		{Name: "majority", Values: []string{"configured", "view", "reachable"},
-			Doc: "which servers a majority is counted among: all, those in the current view, or " +
-				"those that the leader does not suspect (K-38)"},
-		{Name: "start-delay", Values: []string{"id*30ms", "never", "RANGE", "id*RANGE"},
-			Doc: "how long a server waits after it suspects the leader before it tries to lead"},
+		{
+			Name:   "agree",
+			Values: []string{"paxos", "local"},
+			Doc:    "how the next view is decided: by a majority, or by each server alone (K-14)",
+		},
+		{
+			Name:   "majority",
+			Values: []string{"configured", "view", "reachable"},
+			Doc:    "which servers a majority is counted among: all, those in the current view, or those that the leader does not suspect (K-38)",
+		},
+		{
+			Name:   "start-delay",
+			Values: []string{"id*30ms", "never", "RANGE", "id*RANGE"},
+			Doc:    "how long a server waits after it suspects the leader before it tries to lead",
+		},
 	},
 	Kinds: []Kind{
 		requestMsgKind,

@@ -20,9 +20,11 @@ var majorityVoteProtocol = Protocol{
 	Name:  "vote",
 	Title: "Majority voting without promises",
 	Seeds: []string{"A-L1", "A-L2", "A-L3"},
-	Options: []Option{{Name: "mode", Values: []string{"stick", "many", "adopt"},
-		Doc: "how an acceptor votes: once; for every proposal; or once, after the proposer has " +
-			"asked a majority for its votes and adopted the one with the highest number"}},
+	Options: []Option{{
+		Name:   "mode",
+		Values: []string{"stick", "many", "adopt"},
+		Doc:    "how an acceptor votes: once; for every proposal; or once, after the proposer has asked a majority for its votes and adopted the one with the highest number",
+	}},
 	Kinds: []Kind{prepareMsgKind, promiseMsgKind, acceptMsgKind, acceptedMsgKind},
 	Rows: []Row{
 		acceptedDisplayRow, acceptedValueDisplayRow, proposalNumberDisplayRow,
@@ -75,8 +77,8 @@ func openMajorityVoteProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 		voteRecipients: p.With(sim.Learner | sim.Proposer),
 	}
 	if len(s.acceptors) == 0 || len(p.With(sim.Proposer)) == 0 {
-		return nil, Error("vote needs a proposer and an acceptor: servers S1 S2 S3, " +
-			"or proposers P1 and acceptors A1 A2 A3")
+		return nil, Error(
+			"vote needs a proposer and an acceptor: servers S1 S2 S3, or proposers P1 and acceptors A1 A2 A3")
 	}
 	var err error
 	s.ballotNumbering, err = newBallotNumbering(p, "plain")

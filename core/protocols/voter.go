@@ -76,8 +76,7 @@ func (vn *majorityVoteNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) strin
 		n = vn.ballotNumbering.nextNumberAbove(max(vn.highestSeenBallot, vn.ownBallot.number),
 			vn.self)
 	} else if n <= vn.ownBallot.number {
-		return "the node has already used a number at least this high; every attempt needs a " +
-			"higher one"
+		return "the node has already used a number at least this high; every attempt needs a higher one"
 	} else if why := vn.ballotNumbering.checkNumberUsable(n, vn.self); why != "" {
 		return why
 	}

@@ -13,8 +13,7 @@ import (
 const maxMessagesPerHint = 5
 
 // loopbackHint explains why a step cannot act on a node's message to itself.
-const loopbackHint = "a node's message to itself arrives at once and is never lost, " +
-	"so leave that receiver out; with the line `network self`, steps can deliver or delay it"
+const loopbackHint = "a node's message to itself arrives at once and is never lost, so leave that receiver out; with the line `network self`, steps can deliver or delay it"
 
 // bypassesNetwork reports whether m selects only messages that are never in flight.
 func (r *Run) bypassesNetwork(m *messageMatcher) bool {

@@ -32,13 +32,19 @@ const (
 
 // replicationPresets are the searches for protocols that serve commands of clients.
 var replicationPresets = [Efforts]searchPreset{
-	{bounds: "messages once", allowedFaultsText: "messages may take any time",
-		omittedFaultsText: "crashes, timeouts, suspected failures, duplicated messages"},
-	{bounds: "messages once losses 1 timeouts 1 suspicions 1",
-		allowedFaultsText: "messages may take any time; one may be lost; one timer may fire; " +
-			"one server may be suspected",
-		omittedFaultsText: "crashes, more timeouts or suspicions, duplicated messages"},
-	{bounds: "crashes 1 timeouts 1 suspicions 1", allowsRestarts: true,
+	{
+		bounds:            "messages once",
+		allowedFaultsText: "messages may take any time",
+		omittedFaultsText: "crashes, timeouts, suspected failures, duplicated messages",
+	},
+	{
+		bounds:            "messages once losses 1 timeouts 1 suspicions 1",
+		allowedFaultsText: "messages may take any time; one may be lost; one timer may fire; one server may be suspected",
+		omittedFaultsText: "crashes, more timeouts or suspicions, duplicated messages",
+	},
+	{
+		bounds:         "crashes 1 timeouts 1 suspicions 1",
+		allowsRestarts: true,
 		allowedFaultsText: oneCrashAllowedText +
 			"; one timer may fire; one server may be suspected",
 		omittedFaultsText: "more crashes, timeouts or suspicions",

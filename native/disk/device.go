@@ -13,8 +13,7 @@ import (
 // An open descriptor or a cached page can hold data that the directory has lost.
 
 const (
-	accessAdvice = "check that the directory and its files belong to the user that runs Synod, " +
-		"and that the file system is mounted for writing"
+	accessAdvice     = "check that the directory and its files belong to the user that runs Synod, and that the file system is mounted for writing"
 	descriptorAdvice = "raise the limit on open files"
 	memoryAdvice     = "free some memory"
 	busyAdvice       = "try again, and check whether another program is using the file"

@@ -49,11 +49,10 @@ type CorruptError struct {
 }
 
 func (e *CorruptError) Error() string {
-	return "disk: " + e.Finding() + "; check the disk, and start once more. If the damage " +
-		"remains, this disk must not vote: start all other nodes. If they have a leader, move " +
-		"the directory away, start the node with an empty one, all its peers and --join (or " +
-		"Config.Join), and run `synod member replace NODE`. Only if they cannot elect one, " +
-		"restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR`"
+	return "disk: " + e.Finding() + "; check the disk, and start once more. " +
+		"If the damage remains, this disk must not vote: start all other nodes. " +
+		"If they have a leader, move the directory away, start the node with an empty one, all its peers and --join (or Config.Join), and run `synod member replace NODE`. " +
+		"Only if they cannot elect one, restore a backup, or run `synod restore --survivor DIR --data-dir NEW_DIR`"
 }
 
 // Unwrap returns the underlying error of the device, or nil if none was recorded.

@@ -11,8 +11,9 @@ import (
 // into a real loss in that way. The replay fails instead, and the next one finds all records.
 
 func transientReadError(name string) error {
-	return fmt.Errorf("disk: the device fails reads of %s only some of the time; check the disk, "+
-		"and start again", name)
+	return fmt.Errorf(
+		"disk: the device fails reads of %s only some of the time; check the disk, and start again",
+		name)
 }
 
 // readForRewrite reads bytes at the end of the log that are about to be written back. Zeros in

@@ -232,8 +232,7 @@ func (r *logReplayer) durableEndLSN(i int) (end uint64, proof string) {
 		// A batch is written only after all earlier batches are durable.
 		if f.firstLSNOfBatch() > end {
 			return f.firstLSNOfBatch(), fmt.Sprintf(
-				"record %d at byte %d was written after it was "+
-					"acknowledged", f.lsn, f.offset)
+				"record %d at byte %d was written after it was acknowledged", f.lsn, f.offset)
 		}
 	}
 	return end, proof

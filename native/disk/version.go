@@ -19,9 +19,7 @@ func (e *VersionError) Error() string {
 	if e.Format > e.Reads {
 		return text + "a newer version wrote it; start that version, or a later one"
 	}
-	return text + "an older version wrote it; start that version to read the data or, if the " +
-		"rest of the cluster is running, start this version with an empty directory and --join: " +
-		"the node joins as a learner, and `synod member replace` makes it a voter"
+	return text + "an older version wrote it; start that version to read the data or, if the rest of the cluster is running, start this version with an empty directory and --join: the node joins as a learner, and `synod member replace` makes it a voter"
 }
 
 // CheckVersion returns a VersionError if a file has a different version of the given format. begins

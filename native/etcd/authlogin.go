@@ -127,8 +127,9 @@ func (b serviceBase) passwordHash(password, hashed string) ([]byte, error) {
 	}
 	hash, err := base64.StdEncoding.DecodeString(hashed)
 	if cost, noHash := bcrypt.Cost(hash); err != nil || noHash != nil || cost > MaxBcryptCost {
-		return nil, status.Errorf(codes.InvalidArgument, "synod: hashedPassword must be a "+
-			"base64-encoded bcrypt hash with a cost of at most %d", MaxBcryptCost)
+		return nil, status.Errorf(codes.InvalidArgument,
+			"synod: hashedPassword must be a base64-encoded bcrypt hash with a cost of at most %d",
+			MaxBcryptCost)
 	}
 	return hash, nil
 }

@@ -40,8 +40,9 @@ func newCallMetrics() *callMetrics {
 
 	return &callMetrics{
 		started: counter("started", "Number of gRPC requests and streams started, by grpc_method."),
-		handled: counter("handled", "Number of gRPC requests and streams completed, by "+
-			"grpc_method, with their outcome in grpc_code.", "grpc_code"),
+		handled: counter("handled",
+			"Number of gRPC requests and streams completed, by grpc_method, with their outcome in grpc_code.",
+			"grpc_code"),
 		msgsReceived: counter("msg_received",
 			"Number of messages received from clients in gRPC requests and streams."),
 		msgsSent: counter("msg_sent",

@@ -35,8 +35,8 @@ func (s *clusterServer) MemberAdd(ctx context.Context, r *pb.MemberAddRequest) (
 	p := s.node.memberAnnouncer
 	if p == nil {
 		return nil,
-			unsupportedError("Cluster.MemberAdd", "start the node with `synod serve --join`, "+
-				"then make it a voter with `synod member add`")
+			unsupportedError("Cluster.MemberAdd",
+				"start the node with `synod serve --join`, then make it a voter with `synod member add`")
 	}
 	m, err := p.announceMember(ctx, r.PeerURLs, r.IsLearner)
 	if s.recordMemberChange(ctx, "member-add", m.ID, err) != nil {
@@ -67,8 +67,8 @@ func (s *clusterServer) MemberUpdate(ctx context.Context, r *pb.MemberUpdateRequ
 	p := s.node.memberAnnouncer
 	if p == nil {
 		return nil,
-			unsupportedError("Cluster.MemberUpdate", "a member advertises its own address: "+
-				"restart it with the new address in `synod serve --peers`")
+			unsupportedError("Cluster.MemberUpdate",
+				"a member advertises its own address: restart it with the new address in `synod serve --peers`")
 	}
 	err := p.announcePeerURLs(ctx, r.ID, r.PeerURLs)
 	if s.recordMemberChange(ctx, "member-update", r.ID, err) != nil {

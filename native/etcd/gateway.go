@@ -56,8 +56,8 @@ func (f *Frontend) serveJSON(c *gatewayCall, mux *gateway.ServeMux, r *http.Requ
 	m, known := f.methods[method]
 	switch {
 	case isFromBrowser(r):
-		return status.Error(codes.PermissionDenied, "synod: web pages may not use the gateway: "+
-			"this request has an Origin or Sec-Fetch-Site header")
+		return status.Error(codes.PermissionDenied,
+			"synod: web pages may not use the gateway: this request has an Origin or Sec-Fetch-Site header")
 	case !known:
 		return unknownMethodError(method)
 	case f.stopped.Err() != nil:

@@ -70,8 +70,8 @@ func (l *Limits) checkTxn(r *pb.TxnRequest) error {
 		return rpctypes.ErrGRPCTooManyOps
 	}
 	if most := max(maxNestedOps, 3*l.maxTxnOps()); total > most {
-		return status.Errorf(codes.InvalidArgument, "synod: the transaction has %d comparisons "+
-			"and operations in all, but the limit is %d: split it, or raise --max-txn-ops to %d",
+		return status.Errorf(codes.InvalidArgument,
+			"synod: the transaction has %d comparisons and operations in all, but the limit is %d: split it, or raise --max-txn-ops to %d",
 			total, most, (total+2)/3)
 	}
 	return nil

@@ -111,6 +111,6 @@ func (s *maintenanceServer) MoveLeader(ctx context.Context, r *pb.MoveLeaderRequ
 func (s *maintenanceServer) Downgrade(context.Context, *pb.DowngradeRequest) (
 	*pb.DowngradeResponse, error) {
 	return nil,
-		unsupportedError("Maintenance.Downgrade", "to downgrade, restart the nodes with the "+
-			"older version, one at a time")
+		unsupportedError("Maintenance.Downgrade",
+			"to downgrade, restart the nodes with the older version, one at a time")
 }

@@ -34,8 +34,7 @@ var (
 	watchersMetric     = newWatchMetricDesc("watcher_total",
 		"Number of open watches on all streams.")
 	slowWatchersMetric = newWatchMetricDesc("slow_watcher_total",
-		"Number of watches that are behind, "+
-			"because their clients read slowly or they started at an old revision.")
+		"Number of watches that are behind, because their clients read slowly or they started at an old revision.")
 
 	receivedBytesMetric = prometheus.NewDesc("etcd_network_client_grpc_received_bytes_total",
 		"Number of bytes that this node has received from gRPC clients.", nil, nil)

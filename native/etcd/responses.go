@@ -113,14 +113,15 @@ func (l *responseLimits) checkSize(s responseSize, executed bool) error {
 		subject, advice = "the command took effect, but its response", "ask for fewer keys in it"
 	}
 	if bytes := s.copied + s.shared; bytes > math.MaxInt32 {
-		return status.Errorf(codes.ResourceExhausted, "synod: %s is too large: it has %d MiB, and "+
-			"gRPC can send less than 2048 MiB: %s", subject, bytes>>20, advice)
+		return status.Errorf(codes.ResourceExhausted,
+			"synod: %s is too large: it has %d MiB, and gRPC can send less than 2048 MiB: %s",
+			subject, bytes>>20, advice)
 	}
 	// The node has applied its own limit to the response to a write, before it built it.
 	if most := l.maxResponseMemory(); !executed && s.memory() > most {
-		return status.Errorf(codes.ResourceExhausted, "synod: %s is too large: its %d keys need "+
-			"%d MiB of memory, and the limit is %d MiB: %s", subject, s.pairs, s.memory()>>20,
-			most>>20, advice)
+		return status.Errorf(codes.ResourceExhausted,
+			"synod: %s is too large: its %d keys need %d MiB of memory, and the limit is %d MiB: %s",
+			subject, s.pairs, s.memory()>>20, most>>20, advice)
 	}
 	return nil
 }
@@ -140,8 +141,8 @@ func (l *responseLimits) reserve(ctx context.Context, r *budget.Reservation, byt
 }
 
 // errWriteResponseDropped tells a client the outcome of a write whose response has no room.
-var errWriteResponseDropped = status.Error(codes.ResourceExhausted, "synod: the command took "+
-	"effect, but its response was dropped because too many other large responses are unread")
+var errWriteResponseDropped = status.Error(codes.ResourceExhausted,
+	"synod: the command took effect, but its response was dropped because too many other large responses are unread")
 
 // charge counts a response that exists already, and so cannot wait for memory. After an error, the
 // response must be dropped.

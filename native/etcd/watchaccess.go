@@ -23,8 +23,7 @@ const readBarrierReuseTime = 500 * time.Millisecond
 // errCallerNoLongerValid ends a stream whose caller is no longer a valid user. Its status code
 // makes etcd's client log in again and resume its watches where they stopped.
 var errCallerNoLongerValid = status.Error(codes.Unavailable,
-	"synod: authentication was enabled or the "+
-		"user's credentials changed: log in and watch again")
+	"synod: authentication was enabled or the user's credentials changed: log in and watch again")
 
 // authorizeWatch returns nil if the watch r may start. It checks that the caller may read the keys
 // and, for a watch that starts at the current revision, first brings the node up to date.

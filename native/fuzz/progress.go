@@ -202,8 +202,9 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 	}
 
 	if a.failure == nil {
-		a.failure = checker.newFailure(Unanswered, fmt.Sprintf("%s must make progress, but do "+
-			"not answer %s within %d election timeouts", a.upServers(), command, progressTimeouts))
+		a.failure = checker.newFailure(Unanswered, fmt.Sprintf(
+			"%s must make progress, but do not answer %s within %d election timeouts",
+			a.upServers(), command, progressTimeouts))
 		a.failure.Claim = "not C1 has heard " + command
 	}
 	return false

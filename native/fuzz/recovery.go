@@ -241,8 +241,8 @@ func (m *faultRecoveryMonitor) missedDeadline(waits bool) bool {
 
 // describeMissedDeadline describes a missed deadline.
 func (m *faultRecoveryMonitor) describeMissedDeadline() string {
-	return fmt.Sprintf("nothing was decided for %d ms after the last fault ended at %d ms; "+
-		"expected a decision within %d election timeouts + %d R, where R is %d ms",
+	return fmt.Sprintf(
+		"nothing was decided for %d ms after the last fault ended at %d ms; expected a decision within %d election timeouts + %d R, where R is %d ms",
 		m.timeLimit(maxRecoveryTimeouts, maxHardwareDelayFactor)/scenario.Millisecond,
 		m.startedAt/scenario.Millisecond,
 		maxRecoveryTimeouts, maxHardwareDelayFactor, m.hardwareDelay/scenario.Millisecond)

@@ -183,13 +183,12 @@ func (c *Config) withDefaults() (*base.Config, error) {
 		return nil, fmt.Errorf("node: the initial feature level is %d, but must be at most %d",
 			c.InitialLevel, kv.Level)
 	case (c.KeepFor != 0 && c.KeepFor < time.Second) || c.KeepRevisions < 0:
-		return nil, errors.New("node: the history to keep must be at least one second, or a " +
-			"positive number of revisions")
+		return nil, errors.New(
+			"node: the history to keep must be at least one second, or a positive number of revisions")
 	case c.KeepAtLeast != 0 && c.KeepAtLeast < time.Second:
 		return nil, errors.New("node: the least history to keep must be one second or more")
 	case c.KeepFor != 0 && c.KeepRevisions != 0:
-		return nil, errors.New("node: history can be kept for a time or for a number of " +
-			"revisions, but not both")
+		return nil, errors.New("node: history can be kept for a time or for a number of revisions, but not both")
 	}
 	cfg := c.engineConfig()
 	return &cfg, cfg.Fill()

@@ -111,12 +111,13 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 
 	switch {
 	case cost.ReadWork > limit.ReadWork:
-		err = fmt.Errorf("%w: every node would spend more than %v reading keys for it: read them "+
-			"in a separate request, or raise --max-write-work", ErrTooCostly, limits.readWork)
+		err = fmt.Errorf(
+			"%w: every node would spend more than %v reading keys for it: read them in a separate request, or raise --max-write-work",
+			ErrTooCostly, limits.readWork)
 	case cost.ResponseBytes > limit.ResponseBytes:
-		err = fmt.Errorf("%w: its response would take more than %d MiB of this node's memory: ask "+
-			"for fewer keys, or lift the limit with --max-write-work=0", ErrTooCostly,
-			limit.ResponseBytes>>20)
+		err = fmt.Errorf(
+			"%w: its response would take more than %d MiB of this node's memory: ask for fewer keys, or lift the limit with --max-write-work=0",
+			ErrTooCostly, limit.ResponseBytes>>20)
 	default:
 		return cost, nil, nil
 	}

@@ -138,9 +138,9 @@ func (n *Node) compactEarly(ctx context.Context, oldEnough int64) error {
 	if e.logLimiter.allow(n.cfg.Now()) {
 		level = slog.LevelWarn
 	}
-	n.cfg.Logger.Log(ctx, level, "compacted the oldest history early, because the store was close "+
-		"to its quota; raise the quota to keep more", "revision", revision,
-		"bytes", quotaUsedBytes(&s), "quota", n.quota.effectiveBytes)
+	n.cfg.Logger.Log(ctx, level,
+		"compacted the oldest history early, because the store was close to its quota; raise the quota to keep more",
+		"revision", revision, "bytes", quotaUsedBytes(&s), "quota", n.quota.effectiveBytes)
 	return nil
 }
 

@@ -14,8 +14,8 @@ import (
 // maxBytesAwaitingEstimate limits the writes of one connection that wait for a long estimate.
 const maxBytesAwaitingEstimate = 64 << 20
 
-var errEstimatesBusy = fmt.Errorf("%w: too many costly writes are ahead of this one, so it was "+
-	"not executed", ErrBusy)
+var errEstimatesBusy = fmt.Errorf("%w: too many costly writes are ahead of this one, so it was not executed",
+	ErrBusy)
 
 // estimateTurns limits the long estimates of cost that run at once, so that they leave processors
 // for heartbeats. A connection waits for one turn at a time, so connections alternate.

@@ -25,16 +25,14 @@ var (
 	storeVersionsMetric = status.Describe("store_versions",
 		"The number of key versions in the store, including history. Compaction reduces it.")
 	quotaUsedMetric = status.Describe("quota_used_bytes",
-		"The size of the store that counts toward the quota, in bytes. It includes keys, values "+
-			"and their overhead.")
+		"The size of the store that counts toward the quota, in bytes. It includes keys, values and their overhead.")
 	oldQuotaAccountingMetric = status.Describe("quota_old_accounting",
-		"The value is 1 while the quota ignores overhead, because a store filled by an earlier "+
-			"release would otherwise exceed it.")
+		"The value is 1 while the quota ignores overhead, because a store filled by an earlier release would otherwise exceed it.")
 	storeLeasesMetric = status.Describe("store_leases",
 		"The number of leases that have not expired or been revoked.")
 	alarmsMetric = status.Describe("alarms",
-		"The number of members with an active alarm, by alarm (NOSPACE or CORRUPT). All nodes "+
-			"refuse writes until the alarm is cleared.", "alarm")
+		"The number of members with an active alarm, by alarm (NOSPACE or CORRUPT). "+
+			"All nodes refuse writes until the alarm is cleared.", "alarm")
 	backupsMetric = status.Describe("backups_total",
 		"The number of up-to-date backups of this node that `synod backup` has verified and saved.")
 )
@@ -86,20 +84,16 @@ var (
 	proposalsAppliedMetric = newEtcdMetric("server_proposals_applied_total",
 		"The number of log slots that this node has executed. It equals synod_applied_slots.")
 	proposalsPendingMetric = newEtcdMetric("server_proposals_pending",
-		"The number of unanswered commands from this node's clients. It equals "+
-			"synod_commands_pending.")
+		"The number of unanswered commands from this node's clients. It equals synod_commands_pending.")
 	proposalsFailedMetric = newEtcdMetric("server_proposals_failed_total",
-		"The number of commands from this node's clients that failed without a response from "+
-			"the store, for example because of a timeout.")
+		"The number of commands from this node's clients that failed without a response from the store, for example because of a timeout.")
 	dbSizeMetric = newEtcdMetric("mvcc_db_total_size_in_bytes",
-		"The total size of all keys and values, including their history, in bytes. It equals "+
-			"synod_store_bytes.")
+		"The total size of all keys and values, including their history, in bytes. It equals synod_store_bytes.")
 	dbSizeInUseMetric = newEtcdMetric("mvcc_db_total_size_in_use_in_bytes",
-		"The size of the data in use, in bytes. It equals synod_store_bytes, because Synod has "+
-			"no database file with unused pages.")
+		"The size of the data in use, in bytes. "+
+			"It equals synod_store_bytes, because Synod has no database file with unused pages.")
 	quotaBytesMetric = newEtcdMetric("server_quota_backend_bytes",
-		"The value of synod_quota_used_bytes at which this node refuses puts, or 0 if there is "+
-			"no limit.")
+		"The value of synod_quota_used_bytes at which this node refuses puts, or 0 if there is no limit.")
 	totalKeysMetric = newEtcdMetric("debugging_mvcc_keys_total",
 		"The number of keys in the store. It equals synod_store_keys.")
 	currentRevisionMetric = newEtcdMetric("debugging_mvcc_current_revision",
@@ -127,15 +121,13 @@ func newEtcdMetrics() etcdMetrics {
 	return etcdMetrics{
 		fsyncLatency: status.SyncHistogram("etcd_disk_wal_fsync_duration_seconds"),
 		applyLatency: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "etcd_disk_backend_commit_duration_seconds",
-			Help: "The time that the in-memory store takes to execute a batch of commands, in " +
-				"seconds.",
+			Name:    "etcd_disk_backend_commit_duration_seconds",
+			Help:    "The time that the in-memory store takes to execute a batch of commands, in seconds.",
 			Buckets: prometheus.ExponentialBuckets(0.001, 2, 14),
 		}),
 		peerRoundTrip: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "etcd_network_peer_round_trip_time_seconds",
-			Help: "The round-trip time of pings to each peer, in seconds. The label \"To\" is " +
-				"the peer's node number.",
+			Name:    "etcd_network_peer_round_trip_time_seconds",
+			Help:    `The round-trip time of pings to each peer, in seconds. The label "To" is the peer's node number.`,
 			Buckets: prometheus.ExponentialBuckets(0.0001, 2, 16),
 		}, []string{"To"}),
 	}

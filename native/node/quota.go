@@ -73,8 +73,8 @@ func (n *Node) quotaAllows(s *kv.Stats, added int64) bool {
 		return q.hasRoomFor(s, added)
 	}
 	if q.warningLimiter.allow(n.cfg.Now()) {
-		n.cfg.Logger.Warn("the store takes more memory than its quota allows; until it fits, only "+
-			"keys and values are counted, as in earlier versions: compact, or raise the quota",
+		n.cfg.Logger.Warn(
+			"the store takes more memory than its quota allows; until it fits, only keys and values are counted, as in earlier versions: compact, or raise the quota",
 			"bytes", quotaUsedBytes(s), "quota", q.effectiveBytes)
 	}
 	return q.configuredBytes < 0 || s.Bytes+added < q.configuredBytes

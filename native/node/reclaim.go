@@ -64,8 +64,8 @@ func (n *Node) finishCompaction(ctx context.Context) error {
 		}
 	}
 	n.refusedBytes.Store(0)
-	notice.Log(n.cfg.Logger, "compacted one more revision, because a full store at feature "+
-		"level 0 cannot free deleted values otherwise")
+	notice.Log(n.cfg.Logger,
+		"compacted one more revision, because a full store at feature level 0 cannot free deleted values otherwise")
 	return nil
 }
 

@@ -139,8 +139,9 @@ func (n *Node) raiseNoSpaceAlarm(ctx context.Context, used int64) {
 		return
 	}
 	if n.noSpaceLogLimiter.allow(n.cfg.Now()) {
-		n.cfg.Logger.Warn("the quota is exhausted, but the alarm could not be raised, so only "+
-			"this node refuses writes", "bytes", used, "quota", n.quota.effectiveBytes, "err", err)
+		n.cfg.Logger.Warn(
+			"the quota is exhausted, but the alarm could not be raised, so only this node refuses writes",
+			"bytes", used, "quota", n.quota.effectiveBytes, "err", err)
 	}
 }
 
@@ -189,8 +190,8 @@ func logAlarms(log *slog.Logger, on kv.Alarms) {
 		notice.Log(log, "all alarms have been cleared")
 		return
 	}
-	log.Warn("an alarm is active: all nodes refuse writes until it is cleared, as with "+
-		"`synod ctl alarm disarm`", "alarm", formatAlarms(on))
+	log.Warn("an alarm is active: all nodes refuse writes until it is cleared, as with `synod ctl alarm disarm`",
+		"alarm", formatAlarms(on))
 }
 
 // formatAlarms formats alarms for operators, as in "NOSPACE of node 1, CORRUPT of node 3".

@@ -108,8 +108,9 @@ func (c *Config) engineConfig() (*base.Config, error) {
 			return nil, err
 		}
 		if !peer.Dialable(address) {
-			return nil, fmt.Errorf("rsm: the address of node %d is %q: use host:port, with a "+
-				"port other than 0 (for a free port, see Config.Listener)", number, address)
+			return nil, fmt.Errorf(
+				"rsm: the address of node %d is %q: use host:port, with a port other than 0 (for a free port, see Config.Listener)",
+				number, address)
 		}
 		for other, taken := range cfg.Peers {
 			if taken == address {
@@ -137,8 +138,9 @@ func (c *Config) engineConfig() (*base.Config, error) {
 		cfg.Peers[cfg.Node] = "127.0.0.1:0" // a placeholder that is never dialed
 	case c.Peers[c.Node] != "" && files == "" && c.TLS == nil && !c.Insecure &&
 		!isLoopback(c.listenAddress()):
-		return nil, fmt.Errorf("rsm: other machines could reach %s without TLS: set CertFile, "+
-			"KeyFile and CAFile, or TLS, or Insecure", c.listenAddress())
+		return nil, fmt.Errorf(
+			"rsm: other machines could reach %s without TLS: set CertFile, KeyFile and CAFile, or TLS, or Insecure",
+			c.listenAddress())
 	}
 
 	return cfg, cfg.Fill()

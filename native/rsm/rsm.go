@@ -106,8 +106,9 @@ func openGroup(c *Config, cfg *base.Config, m Machine) (_ *Group, err error) {
 	g.server.serve(g.engine, cfg)
 
 	if s := g.engine.Status(); g.server == nil && max(s.Prepare, s.Accept) > 1 {
-		return nil, errors.Join(fmt.Errorf("rsm: %s belongs to a group of several nodes, so "+
-			"Config.Peers must name at least this one", c.Dir), g.Close())
+		return nil, errors.Join(fmt.Errorf(
+			"rsm: %s belongs to a group of several nodes, so Config.Peers must name at least this one",
+			c.Dir), g.Close())
 	}
 	return g, nil
 }

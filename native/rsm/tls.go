@@ -50,8 +50,8 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 			return nil, nil, err
 		}
 	case t.GetClientCertificate == nil || (t.GetCertificate == nil && t.GetConfigForClient == nil):
-		return nil, nil, errors.New("Config.TLS needs Certificates, or both GetCertificate and " +
-			"GetClientCertificate")
+		return nil, nil, errors.New(
+			"Config.TLS needs Certificates, or both GetCertificate and GetClientCertificate")
 	}
 
 	dial = c.TLS.Clone()

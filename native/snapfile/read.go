@@ -45,8 +45,7 @@ type Contents struct {
 
 // Read returns these errors for a file that is not a valid snapshot.
 var (
-	ErrNoSum = errors.New("the file does not end with a SHA-256 checksum: it is truncated, or " +
-		"is not a backup")
+	ErrNoSum    = errors.New("the file does not end with a SHA-256 checksum: it is truncated, or is not a backup")
 	ErrWrongSum = errors.New("the SHA-256 checksum does not match: the file is damaged")
 	ErrNotEtcd  = errors.New("the file is a bbolt database, but does not come from etcd")
 )
@@ -229,9 +228,9 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 	case kv.OK:
 		return nil
 	case kv.TooLarge:
-		return fmt.Errorf("revision %d: a key of %d bytes with a value of %d bytes is "+
-			"too large; delete it and compact before saving the snapshot", at.Revision,
-			len(pair.Key), len(pair.Value))
+		return fmt.Errorf(
+			"revision %d: a key of %d bytes with a value of %d bytes is too large; delete it and compact before saving the snapshot",
+			at.Revision, len(pair.Key), len(pair.Value))
 	}
 	return fmt.Errorf("revision %d: %v", at.Revision, code)
 }

@@ -31,7 +31,8 @@ func scenarioHelp() *cobra.Command {
 	return &cobra.Command{
 		Use:   "scenario",
 		Short: "Reference of the scenario language",
-		Long: scenario.Reference() + "\n`synod protocols` lists the protocols with their " +
-			"options and vocabulary. `synod help explore`\nexplains how a search counts states.\n",
+		Long: scenario.Reference() + "\n" +
+			"`synod protocols` lists the protocols with their options and vocabulary. `synod help explore`\n" +
+			"explains how a search counts states.\n",
 	}
 }

@@ -11,8 +11,8 @@ func (o *Options) registerKVWebSocket(mux *http.ServeMux) {
 	mux.HandleFunc("GET /kv", func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case o.Pipeline == nil:
-			http.Error(w, "keys are served on the client port; use `synod serve --http-kv` to "+
-				"serve them here too", http.StatusForbidden)
+			http.Error(w, "keys are served on the client port; use `synod serve --http-kv` to serve them here too",
+				http.StatusForbidden)
 		case r.Header.Get("Origin") != "" && !known.has(r.Host):
 			http.Error(w, unknownHostMessage, http.StatusMisdirectedRequest)
 		default:

@@ -142,8 +142,7 @@ func Names(address string) []string {
 	return slices.Compact(names)
 }
 
-const unknownHostMessage = "this server does not accept that host name; allow it with " +
-	"`synod serve --http-host NAME`"
+const unknownHostMessage = "this server does not accept that host name; allow it with `synod serve --http-host NAME`"
 
 // withAccessChecks refuses requests for unknown host names or without a required certificate. It
 // also sets headers that prevent other sites from embedding or reading the responses.
@@ -156,8 +155,8 @@ func (o *Options) withAccessChecks(next http.Handler) http.Handler {
 		}
 		if o.Certificates && !isPublicPath(r.URL.Path) && r.TLS != nil &&
 			len(r.TLS.VerifiedChains) == 0 {
-			http.Error(w, "a client certificate is required; `synod cert client NAME` creates "+
-				"one, which also works in browsers", http.StatusForbidden)
+			http.Error(w, "a client certificate is required; `synod cert client NAME` creates one, which also works in browsers",
+				http.StatusForbidden)
 			return
 		}
 		h := w.Header()

@@ -26,8 +26,8 @@ func (e *otherClusterError) Error() string {
 	if e.yields {
 		return fmt.Sprintf(otherClusterPrefix+yieldsSuffix, e.got, e.expected)
 	}
-	return fmt.Sprintf(otherClusterPrefix+": another cluster of that name was created or "+
-		"restored separately", e.got, e.expected)
+	return fmt.Sprintf(otherClusterPrefix+": another cluster of that name was created or restored separately",
+		e.got, e.expected)
 }
 
 // parseOtherCluster returns the error that a peer's reason for a refusal describes, or nil if the

@@ -12,8 +12,8 @@ import (
 // The text and the picture with which chats and social networks show a link to the site.
 const (
 	previewTitle       = "Synod: a Paxos cluster to play with"
-	previewDescription = "How do five servers agree when some of them fail? Stop the leader, " +
-		"cut the network and find out, in a cluster that runs in your browser."
+	previewDescription = "How do five servers agree when some of them fail? " +
+		"Stop the leader, cut the network and find out, in a cluster that runs in your browser."
 	previewFile    = "preview.png"
 	previewAltText = "Five servers in a ring, each with its copy of the log"
 )
@@ -55,11 +55,11 @@ func (a siteAddresses) validate() error {
 		case n.name == "manual-url" && n.url == ownManual:
 		case err != nil, u.Scheme != "https" && u.Scheme != "http", u.Hostname() == "",
 			strings.ContainsFunc(n.url, unicode.IsSpace):
-			return fmt.Errorf("%s %q: give a full address without spaces, starting with https:// "+
-				"or http://", variable, n.url)
+			return fmt.Errorf("%s %q: give a full address without spaces, starting with https:// or http://",
+				variable, n.url)
 		case u.User != nil:
-			return fmt.Errorf("%s: remove the user name and password, because every visitor "+
-				"could read them", variable)
+			return fmt.Errorf("%s: remove the user name and password, because every visitor could read them",
+				variable)
 		}
 	}
 	return nil

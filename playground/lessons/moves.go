@@ -40,8 +40,8 @@ func (pl *parsedLesson) checkAlternativeSolutions(p *pageSource, plain, intended
 		for _, fact := range wanted {
 			if !slices.Contains(found, fact) {
 				pl.addWarning(p.lineByField["move"],
-					"`"+move+"` also shows the conclusion, although it does "+
-						"not end with `"+fact+"`; add an `expect` line to rule it out")
+					"`"+move+"` also shows the conclusion, although it does not end with `"+
+						fact+"`; add an `expect` line to rule it out")
 				return
 			}
 		}

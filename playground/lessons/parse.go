@@ -191,8 +191,7 @@ func endsParagraph(l sourceLine) bool {
 func (pl *parsedLesson) validatePage(p *pageSource) {
 	if p.Name == "" || p.Name[0] < 'a' || strings.ContainsFunc(p.Name, isInvalidSlugRune) {
 		pl.addError(p.lineByField["Name"],
-			"a name begins with a letter, and has only small letters, "+
-				"digits and hyphens")
+			"a name begins with a letter, and has only small letters, digits and hyphens")
 	}
 
 	if len(p.mainScript) == 0 {

@@ -29,8 +29,8 @@ import (
 
 var (
 	// ErrNoLink is returned for a text that is not a link of any kind.
-	ErrNoLink = errors.New("link: expected the part after the `#` in a link of the " +
-		"playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.ballots`")
+	ErrNoLink = errors.New(
+		"link: expected the part after the `#` in a link of the playground, without the `#`: `s=1.…`, `t=1.…`, `L-08&at=12` or `paxos.ballots`")
 	// ErrUnknown is wrapped by the error for a library scenario or lesson that does not exist.
 	ErrUnknown = errors.New("link: this release has no")
 

@@ -12,8 +12,8 @@ import (
 func callBinding(ctx context.Context, group, method string, input []byte) reply {
 	binding := cloudflare.GetBinding("synod:1")
 	if binding.Type() != js.TypeFunction {
-		return refusal(errors.New("the handler cannot reach a group; " +
-			"make the result of goWorker the Worker's default export"))
+		return refusal(errors.New(
+			"the handler cannot reach a group; make the result of goWorker the Worker's default export"))
 	}
 	replies := make(chan reply, 1)
 	onReply := js.FuncOf(func(_ js.Value, args []js.Value) any {

@@ -8,6 +8,5 @@ import (
 )
 
 func callBinding(context.Context, string, string, []byte) reply {
-	return refusal(errors.New("only a Worker's handler can call a group; " +
-		"build it with GOOS=js GOARCH=wasm"))
+	return refusal(errors.New("only a Worker's handler can call a group; build it with GOOS=js GOARCH=wasm"))
 }

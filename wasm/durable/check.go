@@ -12,12 +12,12 @@ import (
 const checkedCommands = 300
 
 var (
-	errRoundTrip = errors.New("the snapshot is different after Restore; Restore must replace " +
-		"the whole state, equal states must give equal bytes, and strings in JSON must be UTF-8")
-	errDiverged = errors.New("a restored machine executes the command differently; Snapshot " +
-		"must write the whole state, and Apply must be deterministic")
-	errConstant = errors.New("no command has changed the snapshot; Snapshot must write the " +
-		"whole state, and the workload must include commands that change it")
+	errRoundTrip = errors.New(
+		"the snapshot is different after Restore; Restore must replace the whole state, equal states must give equal bytes, and strings in JSON must be UTF-8")
+	errDiverged = errors.New(
+		"a restored machine executes the command differently; Snapshot must write the whole state, and Apply must be deterministic")
+	errConstant = errors.New(
+		"no command has changed the snapshot; Snapshot must write the whole state, and the workload must include commands that change it")
 )
 
 // CheckSnapshots tests that a machine's equal states give equal snapshot bytes, and that a restored

@@ -50,8 +50,7 @@ var current *instance
 //go:wasmexport synodStart
 func exportStart() int32 {
 	if registered.newMachine == nil {
-		hostFail("the program must call durable.Register from an init function, " +
-			"because main never runs")
+		hostFail("the program must call durable.Register from an init function, because main never runs")
 		return 0
 	}
 	current = newInstance(registered.newMachine())

@@ -112,8 +112,8 @@ func (in *instance) versionOf(command []byte) (version int, supported bool) {
 	return version, known && version >= 0 && version <= in.versions.Version()
 }
 
-var errUnstable = errors.New("two snapshots of the same state differ, but equal states must " +
-	"give equal bytes; write the keys of a map in sorted order, and do not use encoding/gob")
+var errUnstable = errors.New(
+	"two snapshots of the same state differ, but equal states must give equal bytes; write the keys of a map in sorted order, and do not use encoding/gob")
 
 // A snapshot is repeated until it reaches one of these limits.
 const (

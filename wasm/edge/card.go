@@ -55,8 +55,8 @@ func (t *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 			return resizeForPreview(svg), nil
 		}
 		if sheet.To-sheet.From <= 1 {
-			return nil, fmt.Errorf("%w: too many messages are in flight for a PNG; "+
-				"request the SVG instead", errTooLargeToDraw)
+			return nil, fmt.Errorf("%w: too many messages are in flight for a PNG; request the SVG instead",
+				errTooLargeToDraw)
 		}
 		sheet.From = (sheet.From + sheet.To) / 2
 	}

@@ -97,8 +97,8 @@ func errorPage(why error, target, path string) trustedHTML {
 // there, because some chat apps would follow the redirect and miss the Open Graph tags.
 func playgroundLink(target, path string) trustedHTML {
 	if target == "" {
-		return formatHTML("<p>To step through this run, append <code>#%s</code> to the URL of a "+
-			"playground. You can start one with <code>synod play</code>.</p>\n", path)
+		return formatHTML("<p>To step through this run, append <code>#%s</code> to the URL of a playground. "+
+			"You can start one with <code>synod play</code>.</p>\n", path)
 	}
 	return formatHTML("<p><a href=\"%s\">Open in the playground</a></p>\n", target)
 }

@@ -16,8 +16,7 @@ import (
 
 // contentSecurityPolicy is the Content-Security-Policy of diagrams and pages. It blocks scripts and
 // external resources, in case untrusted text ever ends up unescaped in the markup.
-const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self'; " +
-	"base-uri 'none'; form-action 'none'"
+const contentSecurityPolicy = "default-src 'none'; style-src 'unsafe-inline'; img-src 'self'; base-uri 'none'; form-action 'none'"
 
 // previewServer serves the diagrams and preview pages of links.
 type previewServer struct {
@@ -35,8 +34,7 @@ func (s previewServer) playgroundLinkHandler(
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !valid {
 			writeError(w, http.StatusInternalServerError,
-				"this Worker's PLAYGROUND_URL is invalid; "+
-					"set it to a URL such as https://example.org/synod/")
+				"this Worker's PLAYGROUND_URL is invalid; set it to a URL such as https://example.org/synod/")
 			return
 		}
 		w.Header().Set("Content-Security-Policy", contentSecurityPolicy)
@@ -56,8 +54,8 @@ func (s previewServer) playgroundURL(fragment string) string {
 func (s previewServer) serveDiagram(w http.ResponseWriter, r *http.Request, name string) {
 	fragment, found := strings.CutSuffix(name, ".svg")
 	if !found {
-		writeError(w, http.StatusNotFound, "the path must be /d/LINK.svg or, in a Worker, "+
-			"/d/LINK.png; LINK is the part of a playground link after the `#`")
+		writeError(w, http.StatusNotFound,
+			"the path must be /d/LINK.svg or, in a Worker, /d/LINK.png; LINK is the part of a playground link after the `#`")
 		return
 	}
 	var svg []byte

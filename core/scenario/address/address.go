@@ -40,11 +40,11 @@ var (
 	ErrVersion    = errors.New("link: unknown version; expected `s=1.`")
 	ErrBase64     = errors.New("link: damaged; expected base64url without padding")
 	ErrTooLong    = errors.New("link: the text is too long; expected at most 262144 bytes")
-	ErrView       = errors.New("link: the view cannot be read; " +
-		"expected at=EVENT run=N case=N control=N view=NAME h=8 hex digits")
+	ErrView       = errors.New(
+		"link: the view cannot be read; expected at=EVENT run=N case=N control=N view=NAME h=8 hex digits")
 	ErrSeveral = errors.New("link: the text contains several links; expected only one")
-	ErrDamaged = errors.New("link: damaged or incomplete; " +
-		"its checksum (c= and 8 hex digits) is missing or does not match")
+	ErrDamaged = errors.New(
+		"link: damaged or incomplete; its checksum (c= and 8 hex digits) is missing or does not match")
 )
 
 // Announced is the prefix that signals that a link must end in a checksum. It is the base64

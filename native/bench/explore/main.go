@@ -28,8 +28,8 @@ func main() {
 	rounds := flag.Int("rounds", 5, "number of rounds")
 	numbers := flag.Int("numbers", 3, "how many proposal numbers to search: 2 or 3")
 	workers := flag.Int("alone", 0, "run only Synod's search, with this many threads")
-	file := flag.String("profile", "", "run only Synod's search, with one and with two threads in "+
-		"each round, and write a CPU profile to this `file`")
+	file := flag.String("profile", "",
+		"run only Synod's search, with one and with two threads in each round, and write a CPU profile to this `file`")
 	flag.Parse()
 	if *file != "" {
 		defer profile.Into(*file)()

@@ -171,8 +171,8 @@ func openLease(ctx context.Context, conn *grpc.ClientConn, ttl int64) (func() er
 		sentAt := time.Now()
 		renewed, err := stream.Recv()
 		if err == nil && renewed.TTL <= 0 {
-			return fmt.Errorf("a lease has expired, and its last renewal took %v; the machine may "+
-				"be overloaded", time.Since(sentAt))
+			return fmt.Errorf("a lease has expired, and its last renewal took %v; the machine may be overloaded",
+				time.Since(sentAt))
 		}
 		return err
 	}, err

@@ -64,8 +64,8 @@ func newClusters(size int) [numContenders]cluster {
 }
 
 func measureAndReport(w io.Writer, rounds int, atLeast time.Duration) {
-	fmt.Fprintf(w, "cost per chosen command of %d bytes, medians of %d rounds: "+
-		"etcd raft | core/paxos | floor (copying only)\n", payloadBytes, rounds)
+	fmt.Fprintf(w, "cost per chosen command of %d bytes, medians of %d rounds: etcd raft | core/paxos | floor (copying only)\n",
+		payloadBytes, rounds)
 	fmt.Fprintf(w, "%-5s %-15s %23s %22s %22s %18s %18s\n", "nodes", "shape", "ns",
 		"allocations", "messages", "faster (goal)", "floors (goal)")
 	for _, size := range []int{3, 5} {

@@ -147,8 +147,8 @@ const defaultBenchmarks = "log,snapshot,restart,overload,sustained,import,faults
 
 func main() {
 	b := benchRunner{systems: []string{"etcd", "synod"}, otherNodes: []int{0}}
-	flag.StringVar(&b.selectedBenchmarks, "only", "", "measurements to run, separated by commas "+
-		"(default: "+defaultBenchmarks+", or only faults with -rows)")
+	flag.StringVar(&b.selectedBenchmarks, "only", "", "measurements to run, separated by commas (default: "+
+		defaultBenchmarks+", or only faults with -rows)")
 	listFlag(&b.systems, b.systems, "systems", "programs to measure (default: both)",
 		func(name string) string { return name })
 	listFlag(&b.faults, faults, "rows", "faults to cause, with * as a wildcard (default: all)",
@@ -157,8 +157,8 @@ func main() {
 	flag.IntVar(&b.parallel, "parallel", 8, "number of faults that run side by side")
 	flag.StringVar(&b.previousBinary, "previous", "../../bin/synod-previous",
 		"the previous release, for the rows mixed-*; 'make bin/synod-previous' builds it")
-	flag.IntVar(&b.rounds, "rounds", 0, "rounds of links and of each fault (default: 5 of "+
-		"links, 9 kills, 5 freezes, and 1 of the others, or 2 with -other)")
+	flag.IntVar(&b.rounds, "rounds", 0,
+		"rounds of links and of each fault (default: 5 of links, 9 kills, 5 freezes, and 1 of the others, or 2 with -other)")
 	flag.StringVar(&b.otherBinary, "other", "", "another synod program, such as an older release")
 	listFlag(&b.otherNodes, []int{0, 1, 2}, "other-nodes", "nodes that run -other (default: 1)",
 		func(i int) string { return strconv.Itoa(i + 1) })
@@ -243,8 +243,9 @@ func selectBenchmarks(names string) (chosen []benchmark, withFaults bool, err er
 			return m.name != name
 		})
 		if len(named) == 0 {
-			return nil, false, fmt.Errorf("unknown measurement %q: use log, snapshot, restart, "+
-				"overload, sustained, import, faults, memory or links", name)
+			return nil, false, fmt.Errorf(
+				"unknown measurement %q: use log, snapshot, restart, overload, sustained, import, faults, memory or links",
+				name)
 		}
 		chosen = append(chosen, named...)
 	}

@@ -138,8 +138,7 @@ func compareLibraries(ctx context.Context, w io.Writer, o *options) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	fmt.Fprintf(w, "%d durable nodes in %s, %d CPUs, commands of %d bytes, "+
-		"%d rounds of %v\n",
+	fmt.Fprintf(w, "%d durable nodes in %s, %d CPUs, commands of %d bytes, %d rounds of %v\n",
 		clusterSize, o.dataDir, runtime.NumCPU(), commandBytes, o.rounds, o.duration)
 	o.dataDir = dir
 	p := &profiler{outputFile: o.profileFile, dir: dir}

@@ -158,8 +158,8 @@ func (b *bench) compareLiveWatches(ctx context.Context, loads []watchLoad) error
 			span := func(of func(watchCost) time.Duration) time.Duration {
 				return testenv.MedianOf(all, of).Round(100 * time.Microsecond)
 			}
-			fmt.Printf("  %-5s median latency %v, p99 %v; %v of CPU per second; "+
-				"%d bytes per watcher; %d events per second\n", name,
+			fmt.Printf("  %-5s median latency %v, p99 %v; %v of CPU per second; %d bytes per watcher; %d events per second\n",
+				name,
 				span(func(c watchCost) time.Duration { return c.p50Latency }),
 				span(func(c watchCost) time.Duration { return c.p99Latency }),
 				span(func(c watchCost) time.Duration { return c.cpuPerSecond }),

@@ -220,8 +220,9 @@ func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own c
 		parent, signer = template, own
 	}
 	if parent != template && template.NotAfter.After(parent.NotAfter) {
-		return nil, fmt.Errorf("the CA expires on %s, before the certificate would: choose fewer "+
-			"days, or create a new CA", parent.NotAfter.Format(time.DateOnly))
+		return nil, fmt.Errorf(
+			"the CA expires on %s, before the certificate would: choose fewer days, or create a new CA",
+			parent.NotAfter.Format(time.DateOnly))
 	}
 	return x509.CreateCertificate(rand.Reader, template, parent, key, signer)
 }
@@ -276,8 +277,9 @@ func (a *Authority) reissue(path string, lifetime time.Duration,
 		return err
 	}
 	if old[0].IsCA {
-		return fmt.Errorf("%s is a CA certificate and cannot be renewed: a new CA needs new "+
-			"certificates everywhere", path)
+		return fmt.Errorf(
+			"%s is a CA certificate and cannot be renewed: a new CA needs new certificates everywhere",
+			path)
 	}
 	if err := old[0].CheckSignatureFrom(a.cert); err != nil {
 		return fmt.Errorf("%s was not issued by the CA in %s: %w", path, a.dir, err)

@@ -64,11 +64,9 @@ func (e Expiry) Describe(now time.Time) string {
 // Remedy says how to replace the certificate.
 func (e Expiry) Remedy() string {
 	if e.Issuer {
-		return "put a renewed certificate of that CA into the file, or move to a new CA; " +
-			"renewing the node's own certificate does not help"
+		return "put a renewed certificate of that CA into the file, or move to a new CA; renewing the node's own certificate does not help"
 	}
-	return "on the administrator's machine, run `synod cert renew` and copy the new file to this " +
-		"node, or have your own CA renew it; the node needs no restart"
+	return "on the administrator's machine, run `synod cert renew` and copy the new file to this node, or have your own CA renew it; the node needs no restart"
 }
 
 // ExpiryOf returns the expiry of the certificate in a file.

@@ -176,8 +176,8 @@ func (k *Keeper) parseFiles(files fileSet, m *credentials) (failed []error) {
 			m.cert = &cert
 			return nil
 		case bytes.Contains(key.data, []byte("ENCRYPTED")):
-			err = errors.New("the key has a password, which is not supported: " +
-				"remove it with `openssl pkey -in FILE -out NEW`")
+			err = errors.New(
+				"the key has a password, which is not supported: remove it with `openssl pkey -in FILE -out NEW`")
 		}
 		return fmt.Errorf("cannot use it with %s: %w", f.Key, err)
 	})

@@ -38,8 +38,9 @@ func Belongs(cert *x509.Certificate, cluster string, node uint8, hosts ...string
 		return fmt.Errorf("the certificate belongs to %s, not to %s",
 			strings.Join(names, " and "), want)
 	case len(hosts) == 0:
-		return fmt.Errorf("the address of node %d is unknown, and its certificate names no node: "+
-			"use `synod member add %d --address`", node, node)
+		return fmt.Errorf(
+			"the address of node %d is unknown, and its certificate names no node: use `synod member add %d --address`",
+			node, node)
 	case !slices.ContainsFunc(hosts, func(h string) bool { return cert.VerifyHostname(h) == nil }):
 		return fmt.Errorf("the certificate names neither %s nor %s, the known address of node %d",
 			want, strings.Join(hosts, " or "), node)

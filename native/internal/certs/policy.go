@@ -34,15 +34,16 @@ func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
 		}
 		i := slices.IndexFunc(known, func(s *tls.CipherSuite) bool { return s.Name == name })
 		if i < 0 {
-			return nil, fmt.Errorf("--cipher-suites: %q is unknown; use a name like "+
-				"TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", name)
+			return nil, fmt.Errorf(
+				"--cipher-suites: %q is unknown; use a name like TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+				name)
 		}
 		p.cipherSuites = append(p.cipherSuites, known[i].ID)
 	}
 
 	if p.minTLSVersion == tls.VersionTLS13 && p.cipherSuites != nil {
-		return nil, errors.New("--cipher-suites has no effect with --tls-min-version TLS1.3, " +
-			"whose suites cannot be chosen")
+		return nil, errors.New(
+			"--cipher-suites has no effect with --tls-min-version TLS1.3, whose suites cannot be chosen")
 	}
 	return p, nil
 }

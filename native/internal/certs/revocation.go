@@ -44,8 +44,8 @@ func parseRevocations(file []byte) (*revocationList, error) {
 	for _, der := range lists {
 		list, err := x509.ParseDERCRL(der)
 		if err != nil {
-			return nil, errors.New("not a certificate revocation list in PEM or DER format; " +
-				"`synod cert revoke` writes one")
+			return nil, errors.New(
+				"not a certificate revocation list in PEM or DER format; `synod cert revoke` writes one")
 		}
 		r.add(list)
 	}
@@ -72,16 +72,15 @@ func (r *revocationList) succeed(old *revocationList, cas []*x509.Certificate, l
 		}
 		for _, list := range old.lists {
 			if len(list.TBSCertList.RevokedCertificates) > 0 && signed(list) {
-				log.Warn("the new file lacks the revocation list of a trusted CA; keeping its "+
-					"previous list until the next restart", "ca", ca.Subject.CommonName)
+				log.Warn("the new file lacks the revocation list of a trusted CA; keeping its previous list until the next restart",
+					"ca", ca.Subject.CommonName)
 				r.add(list)
 			}
 		}
 	}
 	for id := range old.serials {
 		if !r.serials[id] {
-			log.Warn("the new revocation list omits certificates that were revoked; check that " +
-				"it is not an old copy")
+			log.Warn("the new revocation list omits certificates that were revoked; check that it is not an old copy")
 			return
 		}
 	}

@@ -249,8 +249,8 @@ func (a *Authority) record(der []byte) error {
 }
 
 // ErrKeyRevoked reports that a certificate cannot be renewed.
-var ErrKeyRevoked = errors.New("its key has been revoked; delete the certificate and the key, " +
-	"and issue new ones")
+var ErrKeyRevoked = errors.New(
+	"its key has been revoked; delete the certificate and the key, and issue new ones")
 
 // checkNotRevoked returns an error if any known certificate for the key of cert is revoked.
 func (a *Authority) checkNotRevoked(cert *x509.Certificate) error {

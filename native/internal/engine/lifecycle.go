@@ -38,8 +38,8 @@ type Node struct {
 // retains cfg, on which Fill must have been called. The caller must call Run next.
 func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if runtime.GOOS == "windows" && cfg.Files == nil {
-		return nil, errors.New("node: Windows is not supported: the data directory is not synced " +
-			"there, so a power failure could make the node forget a vote")
+		return nil, errors.New(
+			"node: Windows is not supported: the data directory is not synced there, so a power failure could make the node forget a vote")
 	}
 
 	cfg.Codec = m

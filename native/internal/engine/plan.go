@@ -48,8 +48,8 @@ func (n *Node) PlanMember(ctx context.Context, addresses []string,
 					"a witness requires exactly two other voters: remove it first")
 			}
 			if most := voters.Len()/2 + 1; s.Prepare != most || s.Accept != most {
-				return p, newMemberChangeError("the quorums are not majorities: add a learner, " +
-					"then pass the new quorum sizes to `synod member add`")
+				return p, newMemberChangeError(
+					"the quorums are not majorities: add a learner, then pass the new quorum sizes to `synod member add`")
 			}
 		}
 
@@ -158,8 +158,8 @@ func (n *Node) PlanAddress(ctx context.Context, id paxos.NodeID, addresses []str
 		case id >= paxos.MaxNodes:
 		case all[id].Kind == member.Witness:
 			return member.Plan{},
-				newMemberChangeError("a witness cannot move: remove it and add it again with " +
-					"`synod member add NODE --witness URL`")
+				newMemberChangeError(
+					"a witness cannot move: remove it and add it again with `synod member add NODE --witness URL`")
 		case voters.Has(id):
 			return member.Plan{Node: id, Kind: member.NewAddress}, nil
 		case all[id].Node != 0:

@@ -184,16 +184,16 @@ func (c *Cluster) explainNoLeader() Condition {
 	present := voters & c.Running() &^ replaced
 	found := NoLeader.Saying("no leader is known: writes are blocked")
 	if present.Len() >= c.Quorum {
-		return found.Advising("enough voters are running, so solve the other problems; if there " +
-			"are none, wait for the election")
+		return found.Advising(
+			"enough voters are running, so solve the other problems; if there are none, wait for the election")
 	}
 	absent, needed := voters&^present, c.Quorum-present.Len()
 	wanted := nodesText(absent)
 	if needed < absent.Len() { // otherwise one lost disk would seem to call for the rescue
 		wanted = fmt.Sprintf("at least %d of %s", needed, wanted)
 	}
-	return found.Advising("a leader needs %d of the %d voting disks, so bring back %s with the "+
-		"data that voted last. Only if too many of those disks are lost for good, stop all nodes, "+
-		"and run %s on the directory with the highest revision, preferring a voter's in a tie",
+	return found.Advising(
+		"a leader needs %d of the %d voting disks, so bring back %s with the data that voted last. "+
+			"Only if too many of those disks are lost for good, stop all nodes, and run %s on the directory with the highest revision, preferring a voter's in a tie",
 		c.Quorum, voters.Len(), wanted, rescue)
 }

@@ -198,11 +198,11 @@ func (s Set) where(keep func(Condition) bool) Set {
 // RefusedBootstrap returns the condition of a node that has lost its data, and that a new cluster
 // names as a founder. findData is the node's advice about that data.
 func RefusedBootstrap(findData string) Condition {
-	return NotJoined.Saying("not joined: other nodes have bootstrapped a new, empty cluster, but "+
-		"this one has belonged to an earlier one").Advising("if you want the new cluster, delete "+
-		"this node's record, and restart it. Otherwise save any writes to the new cluster with "+
-		"`synod backup FILE`, stop its nodes, set their data directories aside, and give them "+
-		"their old data or --join; %s", findData)
+	return NotJoined.Saying(
+		"not joined: other nodes have bootstrapped a new, empty cluster, but this one has belonged to an earlier one").Advising(
+		"if you want the new cluster, delete this node's record, and restart it. "+
+			"Otherwise save any writes to the new cluster with `synod backup FILE`, stop its nodes, set their data directories aside, and give them their old data or --join; %s",
+		findData)
 }
 
 // quotaWarningPercent is the share of its quota from which a store is nearly full.

@@ -12,8 +12,7 @@ import (
 // known to work.
 
 // ErrNoSpareVoter reports that waiting does not help, because a quorum needs every voter.
-var ErrNoSpareVoter = errors.New("a quorum needs every voter; add a node first, or accept an " +
-	"outage")
+var ErrNoSpareVoter = errors.New("a quorum needs every voter; add a node first, or accept an outage")
 
 // CanStop returns nil if the cluster can elect a leader and commit writes without the given node,
 // and the node loses nothing by stopping. Otherwise it says why that is not certain.
@@ -27,12 +26,12 @@ func (c *Cluster) CanStop(id paxos.NodeID) error {
 	case c.member(id).Node == 0: // the caller may have mistyped it, or asked another cluster
 		return fmt.Errorf("node %d is not a member of this cluster", id)
 	case own.Has(FileDamaged) && !own.Has(DiskUnwritable): // a failed write needs the restart
-		return fmt.Errorf("node %d has the condition %s, and a stop would lose the intact copy in "+
-			"its memory", id, FileDamaged)
+		return fmt.Errorf("node %d has the condition %s, and a stop would lose the intact copy in its memory",
+			id, FileDamaged)
 	case own.Has(CertificateRefused) && !own.Has(DiskUnwritable):
-		return fmt.Errorf("node %d has the condition %s, so it may not start again; correct the "+
-			"file first, or, if the change was intended, check that `synod status` reports "+
-			"nothing else", id, CertificateRefused)
+		return fmt.Errorf(
+			"node %d has the condition %s, so it may not start again; correct the file first, or, if the change was intended, check that `synod status` reports nothing else",
+			id, CertificateRefused)
 	case c.hasQuorum(c.dependable() & others):
 		return nil
 	case others.Len() < c.Quorum:

@@ -11,8 +11,7 @@ import (
 
 // These errors refuse a backup. TrustBackup overrides only the second.
 var (
-	ErrForeignBackup = errors.New("the backup is from another cluster, or from before this one " +
-		"was restored")
+	ErrForeignBackup   = errors.New("the backup is from another cluster, or from before this one was restored")
 	ErrUntrustedBackup = errors.New("the backup is not known to be from this cluster")
 )
 
@@ -71,11 +70,11 @@ func (o *Options) checkBackup(ctx context.Context, c Cluster, now int64) error {
 	case err != nil || o.TrustBackup:
 		return err
 	case o.BackupCluster == 0:
-		return fmt.Errorf("%w: only a file from `synod backup` names its cluster\nif you are sure "+
-			"that it is from this one, add --trust-backup", ErrUntrustedBackup)
+		return fmt.Errorf("%w: only a file from `synod backup` names its cluster\n"+
+			"if you are sure that it is from this one, add --trust-backup", ErrUntrustedBackup)
 	case o.BackupCluster != c.id():
-		return fmt.Errorf("%w: it is from cluster %016x, and this is cluster %016x\nif this "+
-			"cluster was restored from that one, add --trust-backup", ErrUntrustedBackup,
+		return fmt.Errorf("%w: it is from cluster %016x, and this is cluster %016x\n"+
+			"if this cluster was restored from that one, add --trust-backup", ErrUntrustedBackup,
 			o.BackupCluster, c.id())
 	}
 	return nil
@@ -107,8 +106,8 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 	err := scan(ctx, c, w, saved, compare)
 	count := rangeIn(backup, kv.Range{Key: w.Key, End: w.End, CountOnly: true}).Count
 	if err == nil && pairs != count {
-		return fmt.Errorf("%w: it has %d keys under the prefix, and the cluster had %d at "+
-			"the same revision", ErrForeignBackup, count, pairs)
+		return fmt.Errorf("%w: it has %d keys under the prefix, and the cluster had %d at the same revision",
+			ErrForeignBackup, count, pairs)
 	} else if errors.Is(err, errReadCompacted) {
 		err = scan(ctx, c, w, 0, compare)
 	}

@@ -184,13 +184,13 @@ func (l *Listing) Print(out io.Writer) {
 		return
 	}
 	if l.backup.last == 0 {
-		fmt.Fprintf(out, "\nThe history is compacted at revision %d. If the mistake is not after "+
-			"that, add --backup.\n", l.compacted)
+		fmt.Fprintf(out, "\nThe history is compacted at revision %d. If the mistake is not after that, add --backup.\n",
+			l.compacted)
 		return
 	}
 	if l.backup.first > 1 {
-		fmt.Fprintf(out, "\nThe backup's history starts at revision %d. If the mistake is not "+
-			"after that, use an earlier backup.\n", l.backup.first)
+		fmt.Fprintf(out, "\nThe backup's history starts at revision %d. If the mistake is not after that, use an earlier backup.\n",
+			l.backup.first)
 	}
 	if l.backup.last+1 < l.compacted {
 		fmt.Fprintf(out, "\nThe changes of %s are in neither the backup nor the cluster's history."+

@@ -56,8 +56,7 @@ func (p *Plan) WarnOfOtherKeys(ctx context.Context, c Cluster, log io.Writer) {
 	}
 
 	if example != nil {
-		fmt.Fprintf(log, "synod: warning: outside the prefix, the mistake deleted %s%s and wrote "+
-			"%d, such as %s; a shorter --prefix reverts them too\n", amount, countKeys(deletions),
-			puts, excerpt(example))
+		fmt.Fprintf(log, "synod: warning: outside the prefix, the mistake deleted %s%s and wrote %d, such as %s; a shorter --prefix reverts them too\n",
+			amount, countKeys(deletions), puts, excerpt(example))
 	}
 }

@@ -157,8 +157,8 @@ func (p *Plan) build(ctx context.Context) error {
 	}
 	switch needsBackup := len(p.Mistake) == 0 || errors.As(err, &compacted); {
 	case needsBackup && p.Backup == nil:
-		return fmt.Errorf("%w, so the cluster no longer has the old values; name a backup with "+
-			"--backup", compacted)
+		return fmt.Errorf("%w, so the cluster no longer has the old values; name a backup with --backup",
+			compacted)
 	case needsBackup:
 		err = p.startFromBackup(ctx, now)
 	}
@@ -210,8 +210,7 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 	}
 
 	if len(p.Mistake) == 0 && p.gap == (span{}) {
-		return errors.New("no revision since the backup is unknown; leave out --revision to list " +
-			"the changes")
+		return errors.New("no revision since the backup is unknown; leave out --revision to list the changes")
 	}
 
 	err := p.follow(ctx, mistake.last)

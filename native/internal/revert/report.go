@@ -12,14 +12,13 @@ import (
 
 // headings introduce the keys with each status.
 var headings = [statusCount]string{
-	ToRecreate:   "To recreate",
-	ToChangeBack: "To change back",
-	ToDelete:     "To delete, because the mistake created them",
-	Reverted:     "Reverted",
-	Unchanged:    "Already as before the mistake",
-	WrittenSince: "Skipped, because they have been written since (--overwrite includes them)",
-	Uncertain: "Skipped, because it is uncertain whether they should be reverted " +
-		"(--include-uncertain includes them)",
+	ToRecreate:    "To recreate",
+	ToChangeBack:  "To change back",
+	ToDelete:      "To delete, because the mistake created them",
+	Reverted:      "Reverted",
+	Unchanged:     "Already as before the mistake",
+	WrittenSince:  "Skipped, because they have been written since (--overwrite includes them)",
+	Uncertain:     "Skipped, because it is uncertain whether they should be reverted (--include-uncertain includes them)",
 	LeaseEnded:    "Skipped, because their lease has ended",
 	LeaseUnproven: "Skipped, because their lease may have ended and been granted again",
 	NoOldValue:    "Skipped, because they are newer than the backup and have no old value",
@@ -86,8 +85,8 @@ func (p *Plan) PrintPreview(out io.Writer, complete bool) {
 		fmt.Fprintln(out, "The backup is not needed, because the cluster has the history.")
 	}
 	if len(p.Mistake) == 0 {
-		fmt.Fprintln(out, "This assumes that the mistake came after the backup. If it did not, "+
-			"use an earlier backup.")
+		fmt.Fprintln(out,
+			"This assumes that the mistake came after the backup. If it did not, use an earlier backup.")
 	} else if p.backupIsOlder() {
 		fmt.Fprintln(out, "The backup is from before the mistake.")
 	}
@@ -126,8 +125,8 @@ func (p *Plan) backupIsOlder() bool {
 func (p *Plan) printGap(out io.Writer) {
 	if slices.ContainsFunc(p.sorted, func(e *entry) bool { return e.uncertain && !e.isOld }) &&
 		p.gap != (span{}) {
-		fmt.Fprintf(out, "Warning: the history of %s is gone. A key that is missing now may have "+
-			"been\ndeleted on purpose during that time, so it is uncertain.\n", p.gap.describe())
+		fmt.Fprintf(out, "Warning: the history of %s is gone. A key that is missing now may have been\n"+
+			"deleted on purpose during that time, so it is uncertain.\n", p.gap.describe())
 	}
 }
 
@@ -144,8 +143,7 @@ func (p *Plan) PrintResult(out io.Writer, complete bool) {
 			"Delete it again.\n", w.key)
 	}
 	if p.InDoubt() {
-		fmt.Fprintln(out, "\nWarning: the outcome of a write is unknown. Run the command again to "+
-			"see it.")
+		fmt.Fprintln(out, "\nWarning: the outcome of a write is unknown. Run the command again to see it.")
 	}
 }
 
@@ -153,8 +151,8 @@ func (p *Plan) PrintResult(out io.Writer, complete bool) {
 func (p *Plan) Err() error {
 	// The mistake may have hit only keys that the backup lacks, so this is no success.
 	if len(p.sorted) == 0 && p.backupIsOlder() {
-		return errors.New("found nothing to revert: the backup has no key that the mistake can " +
-			"have affected; check --prefix, or try another backup")
+		return errors.New(
+			"found nothing to revert: the backup has no key that the mistake can have affected; check --prefix, or try another backup")
 	}
 
 	counts := p.Counts()

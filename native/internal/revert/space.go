@@ -53,8 +53,8 @@ func (p *Plan) CheckSpace(ctx context.Context) error {
 
 	// A full store still accepts deletions.
 	if needed := node.QuotaNeeded(after); puts && needed > quota {
-		return fmt.Errorf("%w: the revert would grow the store to at least %d bytes, but its "+
-			"quota is %d", ErrNoSpace, needed, quota)
+		return fmt.Errorf("%w: the revert would grow the store to at least %d bytes, but its quota is %d",
+			ErrNoSpace, needed, quota)
 	}
 	return nil
 }

@@ -34,8 +34,7 @@ var (
 		"synod: the requests on this connection use too much memory; this one was not executed")
 	// ErrResponseDropped takes the place of a response for which its connection has no room.
 	ErrResponseDropped = status.Error(codes.ResourceExhausted,
-		"synod: the response was dropped because too many others on this connection are unread; "+
-			"a write may have taken effect")
+		"synod: the response was dropped because too many others on this connection are unread; a write may have taken effect")
 )
 
 // Shared is a message buffer that refers to memory that exists anyway, such as a value in the

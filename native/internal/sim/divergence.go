@@ -164,8 +164,9 @@ func (w *World) checkSnapshotSender(p *Process) {
 	case !w.knowsOfDifference(p, snapshotReadTime):
 		d.mayHaveSpread = true
 	case w.hasWrongState(p):
-		w.Fail("wrong node", "node %d knows that its state differs, and no majority shares it, "+
-			"but it supplies a snapshot", p.ID())
+		w.Fail("wrong node",
+			"node %d knows that its state differs, and no majority shares it, but it supplies a snapshot",
+			p.ID())
 	}
 }
 

@@ -45,8 +45,9 @@ func (l *Ledger) Executed(tag int, position uint64) {
 	case c.refused:
 		l.world.Fail("exactly once", "command %d was executed after it had been refused", tag)
 	case position <= c.ackedPositionAtStart:
-		l.world.Fail("linearizability", "command %d was executed at position %d, but a client had "+
-			"seen position %d before the command began", tag, position, c.ackedPositionAtStart)
+		l.world.Fail("linearizability",
+			"command %d was executed at position %d, but a client had seen position %d before the command began",
+			tag, position, c.ackedPositionAtStart)
 	default:
 		c.executedPosition = position
 	}
@@ -86,8 +87,8 @@ func (l *Ledger) BeginRead() (end func(position uint64)) {
 	return func(position uint64) {
 		if position < floor {
 			l.world.Fail("linearizability",
-				"a read returned the state at position %d, but a client "+
-					"had seen position %d before the read began", position, floor)
+				"a read returned the state at position %d, but a client had seen position %d before the read began",
+				position, floor)
 		}
 		l.maxAckedPosition = max(l.maxAckedPosition, position)
 		l.world.result.Answers++

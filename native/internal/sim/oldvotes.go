@@ -65,8 +65,9 @@ func (w *World) noteVotes(records []paxos.Record) {
 // checkNotSettled is called once for each chosen entry.
 func (w *World) checkNotSettled(slot paxos.Slot, e *paxos.Entry) {
 	if p := w.oldVotes.find(slot, e); p != nil && p.settled {
-		w.Fail("timed-out write", "an election has revived an old command in slot %d, although "+
-			"all nodes had run together for %v since it was proposed", slot, w.settlingTime())
+		w.Fail("timed-out write",
+			"an election has revived an old command in slot %d, although all nodes had run together for %v since it was proposed",
+			slot, w.settlingTime())
 	}
 	delete(w.oldVotes.proposals, slot)
 }

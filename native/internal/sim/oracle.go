@@ -281,8 +281,8 @@ func (w *World) checkDurability(m *Machine, r *paxos.Replica, replayed []paxos.R
 		}
 
 		if forgotten != "" && !w.endRunIfDataLossUndetectable(m, x.LSN) {
-			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, "+
-				"slots %v)", m.ID, forgotten, x.LSN, x.Ballot, x.Span)
+			w.Fail("forgotten "+forgotten, "node %d has forgotten the %s in record %d (ballot %v, slots %v)",
+				m.ID, forgotten, x.LSN, x.Ballot, x.Span)
 		}
 	}
 }
@@ -343,8 +343,8 @@ func (w *World) checkUnrepairableNode(m *Machine) {
 		if !slices.ContainsFunc([]string{"", "damaged-", "foreign-"}, func(prefix string) bool {
 			return bytes.HasPrefix(m.disk.Stored(prefix+name), kept)
 		}) {
-			w.Fail("deleted file", "node %d cannot repair its damage, but has deleted or "+
-				"overwritten %s", m.ID, name)
+			w.Fail("deleted file", "node %d cannot repair its damage, but has deleted or overwritten %s",
+				m.ID, name)
 		}
 	}
 }

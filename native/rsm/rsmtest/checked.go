@@ -15,8 +15,7 @@ const (
 	failureVersionsDisagree = "the old and the new code disagree"
 )
 
-const determinismAdvice = "Apply must not depend on the clock, on random numbers, on the order " +
-	"of a map, on where batches end, or on anything outside the machine."
+const determinismAdvice = "Apply must not depend on the clock, on random numbers, on the order of a map, on where batches end, or on anything outside the machine."
 
 // checkedMachine wraps the user's state machine on one node. It compares the machine with a
 // reference machine, which applies each command once and never restores a snapshot.
@@ -151,13 +150,12 @@ func (m *checkedMachine) reportDivergence(difference string) {
 	switch {
 	case m.runsOldCode:
 		m.reportNamedDivergence(failureVersionsDisagree, difference,
-			fmt.Sprintf("The first runs the new code, and the "+
-				"second the old code. The version in effect is %d.", m.version))
+			fmt.Sprintf("The first runs the new code, and the second the old code. The version in effect is %d.",
+				m.version))
 	case m.restoredFromSnapshot:
 		m.reportNamedDivergence(failureBadSnapshot, difference,
 			"The first has applied every command, and the second was restored. "+
-				"Snapshot must write the whole state, later commands must not change the "+
-				"view that it returns, and Restore must discard the old state.")
+				"Snapshot must write the whole state, later commands must not change the view that it returns, and Restore must discard the old state.")
 	default:
 		m.sim.fail(failureNondeterminism, "%s\n%s", difference, determinismAdvice)
 	}

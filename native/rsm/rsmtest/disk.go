@@ -89,13 +89,13 @@ func (m *checkedMachine) checkStateAfterCrash() {
 			bookmark)
 	case m.appliedCount < m.crashImage.syncedCommands:
 		m.sim.fail(failureLostCommit,
-			"the bookmark is that of command %d, but Sync had returned after "+
-				"command %d", m.appliedCount, m.crashImage.syncedCommands)
+			"the bookmark is that of command %d, but Sync had returned after command %d",
+			m.appliedCount, m.crashImage.syncedCommands)
 	default:
 		if diff := m.diffFromReference(); diff != "" {
 			m.reportNamedDivergence(failureLostCommit, diff,
-				"The second was opened from its files. Commit must store "+
-					"the whole batch and the bookmark atomically, and Apply must store nothing.")
+				"The second was opened from its files. "+
+					"Commit must store the whole batch and the bookmark atomically, and Apply must store nothing.")
 		}
 	}
 

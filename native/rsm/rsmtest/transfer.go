@@ -53,10 +53,13 @@ func (s *simulation) checkTransfer() {
 		restore(files, func(string) io.Reader { return bytes.NewReader(data.Bytes()) })
 	}
 	if f := s.failure.Load(); f != nil {
-		s.failure.Store(&failedCheck{failureLostCommit, "after a crash within Restore, " + f.name +
-			": " + f.detail + "\nRestore may leave partial data, but you must be able to open " +
-			"the files and restore them again. Write a new file, and rename it when it is " +
-			"complete."})
+		s.failure.Store(&failedCheck{
+			failureLostCommit,
+			"after a crash within Restore, " + f.name +
+				": " + f.detail + "\n" +
+				"Restore may leave partial data, but you must be able to open the files and restore them again. " +
+				"Write a new file, and rename it when it is complete.",
+		})
 	}
 }
 

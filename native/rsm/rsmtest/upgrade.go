@@ -52,6 +52,6 @@ func (s *simulation) upgradeHint() string {
 	if s.openOldVersion == nil {
 		return ""
 	}
-	return "\nUntil UseVersion announces a higher version, the new code must apply commands, and " +
-		"write snapshots and files, exactly as the old code does."
+	return "\n" +
+		"Until UseVersion announces a higher version, the new code must apply commands, and write snapshots and files, exactly as the old code does."
 }

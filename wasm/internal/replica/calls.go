@@ -117,8 +117,8 @@ func replicaStep(id, n uint32, now float64) unsafe.Pointer {
 		cluster := r.Cluster()
 		b, ours := bytes.CutPrefix(inputBuffer[:n], cluster[:])
 		if !ours {
-			return errors.New("the message is not from this cluster; " +
-				"name, founders, window and entryBytes must be the same on all nodes")
+			return errors.New(
+				"the message is not from this cluster; name, founders, window and entryBytes must be the same on all nodes")
 		}
 		var m paxos.Message
 		switch used, err := paxos.DecodeMessage(b, &m, r.decodedEntries); {

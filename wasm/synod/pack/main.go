@@ -107,8 +107,9 @@ func shrinkModule(
 		}
 		switch err := pass.do(m); {
 		case errors.Is(err, errUnknownFuncTableLayout):
-			fmt.Fprintf(user, "pack: the program is larger than it could be: "+
-				"the pass %q does not support %s yet\n", pass.name, m.goRelease)
+			fmt.Fprintf(user,
+				"pack: the program is larger than it could be: the pass %q does not support %s yet\n",
+				pass.name, m.goRelease)
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", pass.name, err)
 		}

@@ -2,8 +2,7 @@ package syntax
 
 import "strings"
 
-const conditionSyntaxHint = "a condition like `chosen m1`, `S1 executed m1`, `S1 sent accept`, " +
-	"`S1.n = 2` or `quiet`"
+const conditionSyntaxHint = "a condition like `chosen m1`, `S1 executed m1`, `S1 sent accept`, `S1.n = 2` or `quiet`"
 
 var conditionVerbs = []string{
 	"executed", "accepted", "promised", "heard", "sent", "received", "leads", "suspects", "is",

@@ -164,8 +164,7 @@ func (p *lineParser) parseBallotClause() (number uint64, has bool) {
 	if !p.consume("with") {
 		return 0, false
 	}
-	return p.parseUint("a proposal number that is a whole number, such as `51` for round 5 " +
-		"of server 1"), true
+	return p.parseUint("a proposal number that is a whole number, such as `51` for round 5 of server 1"), true
 }
 
 func (p *lineParser) parsePropose(nodes []string) Action {
@@ -250,8 +249,7 @@ func (p *lineParser) parseCrash() Action {
 	case p.consume("losing"):
 		a.Keep, a.Records = Losing, p.parseDiskRecords()
 	default:
-		p.requireEnd("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` " +
-			"or the end of the line")
+		p.requireEnd("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` or the end of the line")
 	}
 	return a
 }

@@ -68,8 +68,8 @@ func Init() error {
 	if err := os.Setenv("NO_PROXY", "*"); err != nil {
 		return err
 	}
-	_, err := run("mount -t proc proc /proc; ip link set lo up; "+
-		"echo 1 > /proc/sys/net/ipv4/ip_forward", "sh", "-e")
+	_, err := run("mount -t proc proc /proc; ip link set lo up; echo 1 > /proc/sys/net/ipv4/ip_forward",
+		"sh", "-e")
 	return err
 }
 

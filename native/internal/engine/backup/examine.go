@@ -45,8 +45,9 @@ func CheckFinished(dir string) error {
 	case stageRestoreInterrupted:
 		return fmt.Errorf("data directory %s: %w", dir, ErrInterrupted)
 	case stageSurvivorCopied:
-		return fmt.Errorf("data directory %s holds the copy of a survivor: start your program "+
-			"there to complete the recovery", dir)
+		return fmt.Errorf(
+			"data directory %s holds the copy of a survivor: start your program there to complete the recovery",
+			dir)
 	default:
 		return err
 	}

@@ -115,8 +115,9 @@ func NewReader(in io.Reader) (*Reader, error) {
 		r.offset = int64(len(begins))
 		return nil, r.classifyError(err)
 	case string(begins) != fileMagic:
-		return nil, fmt.Errorf("%w: it has format %q, and this program reads %q: use the version "+
-			"that wrote it, or a later one", ErrInvalid, begins, fileMagic)
+		return nil, fmt.Errorf(
+			"%w: it has format %q, and this program reads %q: use the version that wrote it, or a later one",
+			ErrInvalid, begins, fileMagic)
 	}
 
 	b, err := r.readField(headerBytes)

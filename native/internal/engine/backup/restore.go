@@ -99,8 +99,9 @@ func Recover(ctx context.Context, c base.Config, s *Survivor) error {
 			err = errors.New("it holds nothing readable")
 		}
 		if err != nil {
-			return fmt.Errorf("the copy of the survivor is incomplete, so check both disks and "+
-				"repeat the restore: %w", err)
+			return fmt.Errorf(
+				"the copy of the survivor is incomplete, so check both disks and repeat the restore: %w",
+				err)
 		}
 
 		text, _ := json.Marshal(p) // it cannot fail for this type
@@ -155,8 +156,8 @@ func Finish(c base.Config, user plain.UserMachine) error {
 }
 
 // ErrMachineNotEmpty reports that a backup would overwrite the files of a machine on disk.
-var ErrMachineNotEmpty = errors.New("it was restored from a backup, which would overwrite the " +
-	"data that the machine already holds: move the machine's files away")
+var ErrMachineNotEmpty = errors.New(
+	"it was restored from a backup, which would overwrite the data that the machine already holds: move the machine's files away")
 
 // checkStateSafeToOverwrite returns an error if the group's first snapshot must not replace the
 // state of m, which may be the only copy of the commands since the backup.
@@ -179,8 +180,11 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 		return fmt.Errorf("reading %s: %w", storage.RestoringFile, err)
 	}
 	if p.Node != c.Node || p.Cluster != c.Cluster {
-		return &base.MismatchError{Dir: c.Dir, What: fmt.Sprintf("it belongs to node %d of "+
-			"cluster %q, expected node %d of cluster %q", p.Node, p.Cluster, c.Node, c.Cluster)}
+		return &base.MismatchError{
+			Dir: c.Dir,
+			What: fmt.Sprintf("it belongs to node %d of cluster %q, expected node %d of cluster %q",
+				p.Node, p.Cluster, c.Node, c.Cluster),
+		}
 	}
 
 	old := t.configForCopiedSurvivor(&c)
@@ -190,8 +194,8 @@ func (t restoreTarget) bootstrapFromSurvivor(c base.Config, m *plain.Machine) er
 		err = p.checkCopyComplete(s)
 	}
 	if err != nil {
-		return fmt.Errorf("replaying the survivor (a machine on disk needs the survivor's "+
-			"files): %w", err)
+		return fmt.Errorf("replaying the survivor (a machine on disk needs the survivor's files): %w",
+			err)
 	}
 
 	if err := t.removeMatchingFiles(logFilePattern); err != nil {

@@ -23,8 +23,8 @@ const SlotGap = 1_000_000_000
 var ErrNotEmpty = errors.New("it is not empty; choose a new directory")
 
 // ErrFilesRemain reports that a restore has failed, and could not clean up.
-var ErrFilesRemain = errors.New("unfinished files may remain in the new data directory: start no " +
-	"node there, and empty it before you repeat the restore")
+var ErrFilesRemain = errors.New(
+	"unfinished files may remain in the new data directory: start no node there, and empty it before you repeat the restore")
 
 // Only the files with these names are ever removed, because a machine may keep its own files in the
 // data directory.

@@ -144,8 +144,8 @@ func DefaultLimits() paxos.Limits {
 	}
 }
 
-var errLimitsTooLarge = errors.New("node: the limits allow messages or records that are too " +
-	"large: lower BatchBytes or BatchEntries, or raise SegmentBytes")
+var errLimitsTooLarge = errors.New(
+	"node: the limits allow messages or records that are too large: lower BatchBytes or BatchEntries, or raise SegmentBytes")
 
 // Fill sets the defaults and checks the result.
 func (c *Config) Fill() error {
@@ -197,8 +197,8 @@ func (c *Config) validate() error {
 	case c.Priority < 0 || c.Priority > math.MaxUint8:
 		return fmt.Errorf("node: the priority is %d, but must be from 0 to 255", c.Priority)
 	case c.AutoReplace < 0 || c.AutoReplace > maxAutoReplace:
-		return fmt.Errorf("node: the time after which a lost disk is replaced is %v, but must be "+
-			"from 0 to %v", c.AutoReplace, maxAutoReplace)
+		return fmt.Errorf("node: the time after which a lost disk is replaced is %v, but must be from 0 to %v",
+			c.AutoReplace, maxAutoReplace)
 	// The limits cannot be changed after bootstrap. If they allowed a message too large for a
 	// connection, or a record too large for a log segment, the first command of that size would
 	// stop the cluster.
@@ -319,8 +319,9 @@ const minWitnessSecretBytes = 16
 // secret.
 func (c *Config) WitnessSecret() (string, error) {
 	if c.WitnessSecretFile == "" {
-		return "", fmt.Errorf("node %d was started without the witness's secret: set "+
-			"--witness-secret-file or Config.WitnessSecretFile", c.Node)
+		return "", fmt.Errorf(
+			"node %d was started without the witness's secret: set --witness-secret-file or Config.WitnessSecretFile",
+			c.Node)
 	}
 	b, err := os.ReadFile(c.WitnessSecretFile)
 	if err != nil {
@@ -329,8 +330,8 @@ func (c *Config) WitnessSecret() (string, error) {
 	secret := strings.TrimSpace(string(b))
 	if len(secret) < minWitnessSecretBytes ||
 		strings.ContainsFunc(secret, func(r rune) bool { return r <= ' ' || r > '~' }) {
-		return "", fmt.Errorf("the witness secret file must contain one word of at least %d "+
-			"ASCII characters", minWitnessSecretBytes)
+		return "", fmt.Errorf("the witness secret file must contain one word of at least %d ASCII characters",
+			minWitnessSecretBytes)
 	}
 	return secret, nil
 }

@@ -13,16 +13,14 @@ import (
 var (
 	ErrUnknownOutcome       = errors.New("unknown outcome: the command may or may not take effect")
 	ErrNoLeader             = errors.New("no leader")
-	ErrNotReady       error = unavailableError("not ready: this node has not caught up with its " +
-		"cluster yet")
-	ErrAstray error = unavailableError("this node's state differs from the majority's: ask " +
-		"another node")
-	ErrReplayChanged error = unavailableError("this node's results differ after a restart, and " +
-		"its peers have not confirmed them: roll its code back, or ask another node")
-	ErrRemoved error = unavailableError("this node was removed from the cluster and serves no " +
-		"clients: shut it down, or run `synod member add` against another node to let it rejoin")
-	ErrRival error = unavailableError("this node has stopped serving, because it has met another " +
-		"cluster of the same name: run `synod status` against it to see how to continue")
+	ErrNotReady       error = unavailableError("not ready: this node has not caught up with its cluster yet")
+	ErrAstray         error = unavailableError("this node's state differs from the majority's: ask another node")
+	ErrReplayChanged  error = unavailableError(
+		"this node's results differ after a restart, and its peers have not confirmed them: roll its code back, or ask another node")
+	ErrRemoved error = unavailableError(
+		"this node was removed from the cluster and serves no clients: shut it down, or run `synod member add` against another node to let it rejoin")
+	ErrRival error = unavailableError(
+		"this node has stopped serving, because it has met another cluster of the same name: run `synod status` against it to see how to continue")
 	ErrDiskFull   error = unavailableError("this node's disk is full: ask another node")
 	ErrUnwritable error = unavailableError("this node cannot write its log: ask another node")
 	ErrTooLarge         = errors.New("command is too large")
@@ -74,8 +72,9 @@ type LevelError struct {
 }
 
 func (e *LevelError) Error() string {
-	return fmt.Sprintf("data directory %s: %s uses feature level %d, but this program supports "+
-		"only levels up to %d: use a newer version", e.Dir, e.Reason, e.Level, e.Knows)
+	return fmt.Sprintf(
+		"data directory %s: %s uses feature level %d, but this program supports only levels up to %d: use a newer version",
+		e.Dir, e.Reason, e.Level, e.Knows)
 }
 
 // NodesText formats a set of nodes as a list, such as "1, 2".

@@ -72,8 +72,8 @@ type UserMachine interface {
 
 // ErrEmptySnapshot is returned by a view from FreezeFirst or Probe if the machine's Snapshot
 // method appears to be a stub.
-var ErrEmptySnapshot = errors.New("the machine has applied commands, but its snapshot is empty " +
-	"or unchanged; call Group.Snapshot if that is correct")
+var ErrEmptySnapshot = errors.New(
+	"the machine has applied commands, but its snapshot is empty or unchanged; call Group.Snapshot if that is correct")
 
 // An InitialLeveler wants a new cluster to begin at a feature level other than 0. Its
 // Summary.Revision must exceed 1 once a client has written to it.

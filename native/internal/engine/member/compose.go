@@ -55,8 +55,7 @@ func (c *Cluster) Compose(now paxos.Time, change *Change) (m paxos.Members, wait
 
 	m, err = buildMembers(&old, change, voters)
 	if m.Witnesses() != 0 && (m.Prepare() != 2 || m.Accept() != 2) {
-		err = errors.New("a witness requires exactly two other voters and quorums of 2/2: " +
-			"remove it first")
+		err = errors.New("a witness requires exactly two other voters and quorums of 2/2: remove it first")
 	}
 	if err == nil && waits == "" {
 		waits = c.whyQuorumUnreachable(&m, change)

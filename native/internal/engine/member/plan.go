@@ -67,9 +67,8 @@ func CheckWitnessURL(text string) error {
 	case !isWebSocket || len(text) > 255 || u.Hostname() == "" || len(u.Path) < 2:
 		return errors.New("the URL must have the form wss://HOST/NAME")
 	case u.User != nil || u.RawQuery != "" || u.Fragment != "":
-		return errors.New("the URL appears in member lists, so it must have no user and no " +
-			"query; put the secret in each node's witness secret file (--witness-secret-file " +
-			"or Config.WitnessSecretFile)")
+		return errors.New(
+			"the URL appears in member lists, so it must have no user and no query; put the secret in each node's witness secret file (--witness-secret-file or Config.WitnessSecretFile)")
 	case u.Scheme == "ws" && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback():
 		return errors.New("ws:// is not encrypted, so it is allowed only on loopback: use wss://")
 	}

@@ -200,8 +200,8 @@ func (hc *HashChecker) compareWithPeer(id paxos.NodeID) {
 		hc.matchingPeers = hc.matchingPeers.Without(id)
 		hc.differingPeers = hc.differingPeers.With(id)
 		hc.differsSince[id] = slot
-		hc.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log "+
-			"correctly", "other", id, "slot", slot)
+		hc.cfg.Logger.Error("the states of two nodes differ: one of them did not execute the log correctly",
+			"other", id, "slot", slot)
 	}
 
 	hc.forgetEarlyMatches()
@@ -378,11 +378,13 @@ func (hc *HashChecker) Conditions() health.Set {
 	// Replacing a node would not help in these cases, because its peers withhold their snapshots
 	// for as long as they differ from each other.
 	case hc.differingPeers != 0 && wrong == 0 && !hc.Replay.Suspect():
-		set.Add(health.StatesDiffer.Saying("the state of node %d differs from that of node %s, "+
-			"and no majority shows which is right", self, base.NodesText(hc.differingPeers)))
+		set.Add(health.StatesDiffer.Saying(
+			"the state of node %d differs from that of node %s, and no majority shows which is right",
+			self, base.NodesText(hc.differingPeers)))
 	case hc.differingPeers == 0 && disputed != 0:
-		set.Add(health.StatesDiffer.Saying("the states of nodes %s differ, and no majority shows "+
-			"which is right, so they send this node no snapshot", base.NodesText(disputed)))
+		set.Add(health.StatesDiffer.Saying(
+			"the states of nodes %s differ, and no majority shows which is right, so they send this node no snapshot",
+			base.NodesText(disputed)))
 	}
 
 	return set

@@ -32,9 +32,8 @@ func (f *FeatureLevel) Follow(level uint16, where string) {
 	if level > f.current {
 		f.current = level
 		olderAdmitted := f.roster.raiseFeatureLevel(level)
-		notice.Log(f.cfg.Logger, "the cluster uses a feature level that every node must support "+
-			"from now on", slog.Int("feature_level", int(level)),
-			slog.String("says", where))
+		notice.Log(f.cfg.Logger, "the cluster uses a feature level that every node must support from now on",
+			slog.Int("feature_level", int(level)), slog.String("says", where))
 		// Reconnecting pauses writes, so do it only if an older node may still be connected.
 		if olderAdmitted && f.peers.network != nil {
 			f.peers.Reconnect()

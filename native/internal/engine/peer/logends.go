@@ -65,8 +65,9 @@ func (r *Roster) Admit(h wire.Hello) error {
 	}
 	r.peersWithLostRecords = r.peersWithLostRecords.With(id)
 	// Only the first 123 bytes of this text reach the peer.
-	return fmt.Errorf("node %d has lost log records (old copy or bad disk): run `synod status` "+
-		"before you empty its directory", h.Node)
+	return fmt.Errorf(
+		"node %d has lost log records (old copy or bad disk): run `synod status` before you empty its directory",
+		h.Node)
 }
 
 // LacksMajority reports whether so many voters have lost records that the rest are not a majority.

@@ -259,8 +259,8 @@ func (p *Peers) WarnOfDisk(id paxos.NodeID) {
 	if p.cfg.AutoReplace > 0 {
 		until = "the leader replaces the old disk; `synod status` shows whether that is automatic"
 	}
-	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and "+
-		"cannot vote until "+until,
+	p.cfg.Logger.Warn("a voter connected with a wiped or replaced disk; it is a learner and cannot vote until "+
+		until,
 		"peer", id, "disk", shortDiskID(peer.Disk), "votes", shortDiskID(named))
 }
 

@@ -82,8 +82,8 @@ func (r *Replay) condition() health.Condition {
 	case r.Refuses():
 		return health.ReplayRefused.New()
 	case r.inherited():
-		return health.ReplayDiffers.Saying("this node's data may be wrong, because it joined " +
-			"peers whose results differ after a restart")
+		return health.ReplayDiffers.Saying(
+			"this node's data may be wrong, because it joined peers whose results differ after a restart")
 	case r.differs:
 		return health.ReplayDiffers.New()
 	}
@@ -247,12 +247,12 @@ func (hc *HashChecker) CheckRise() error {
 	switch {
 	case hc.Replay.storage == nil: // the key-value store may need a rise for its alarm CORRUPT
 	case hc.Replay.differs:
-		return base.VersionError("the version cannot rise, because this node's results differ " +
-			"after a restart: roll the code back, and put the change behind a new version. " +
-			`If the code is unchanged, see "When a restart changes results" in the manual`)
+		return base.VersionError(
+			"the version cannot rise, because this node's results differ after a restart: roll the code back, and put the change behind a new version. " +
+				`If the code is unchanged, see "When a restart changes results" in the manual`)
 	case hc.MayBeWrong():
-		return base.VersionError("the version cannot rise, because the states of the nodes " +
-			"differ: run `synod status` to see how to repair them")
+		return base.VersionError(
+			"the version cannot rise, because the states of the nodes differ: run `synod status` to see how to repair them")
 	}
 	return nil
 }

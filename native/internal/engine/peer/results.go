@@ -219,13 +219,13 @@ func (r *Results) Conditions() (out health.Set) {
 }
 
 func (r *Results) resultMismatchWarning(id paxos.NodeID) health.Condition {
-	return health.ResultsDiffer.Saying("the results of nodes %d and %d differ in slot %d: Apply "+
-		"is not deterministic, or the machine was changed without a new version",
+	return health.ResultsDiffer.Saying(
+		"the results of nodes %d and %d differ in slot %d: Apply is not deterministic, or the machine was changed without a new version",
 		min(id, r.selfID), max(id, r.selfID), r.peerComparisons[id].firstMismatchSlot())
 }
 
 func (r *Results) initialStateWarning(id paxos.NodeID) health.Condition {
-	return health.InitialStatesDiffer.Saying("nodes %d and %d started with different states, "+
-		"according to their snapshots, and the log carries only later changes",
+	return health.InitialStatesDiffer.Saying(
+		"nodes %d and %d started with different states, according to their snapshots, and the log carries only later changes",
 		min(id, r.selfID), max(id, r.selfID))
 }

@@ -114,24 +114,26 @@ func (r *Roster) CheckPeer(h wire.Hello) error {
 			m.TooOld(r.featureLevel, h.Level, "the group"))
 	}
 	if h.Level < r.featureLevel {
-		return fmt.Errorf("node %d runs a version that is too old: it supports feature level %d, "+
-			"but the cluster uses level %d", h.Node, h.Level, r.featureLevel)
+		return fmt.Errorf(
+			"node %d runs a version that is too old: it supports feature level %d, but the cluster uses level %d",
+			h.Node, h.Level, r.featureLevel)
 	}
 
 	if err := verifyIdentity(r.cfg, &h, &r.addresses[id]); err != nil {
 		return fmt.Errorf("node %d: %w", h.Node, err)
 	}
 	if r.stoppedByRival.Load() {
-		return fmt.Errorf("node %d has met a rival cluster and stopped serving: run `synod "+
-			"status` against that node", r.cfg.Node)
+		return fmt.Errorf(
+			"node %d has met a rival cluster and stopped serving: run `synod status` against that node",
+			r.cfg.Node)
 	}
 	if r.members.Witnesses().Has(id) {
 		return fmt.Errorf("node %d is a witness: remove the witness, or use another number", id)
 	}
 	_, expected := r.initialNodes[id]
 	if !r.bootstrapped && !expected && h.ClusterID == [32]byte{} {
-		return fmt.Errorf("node %d is not in the peer list of node %d, and the cluster is not "+
-			"bootstrapped yet", h.Node, r.ownHello.Node)
+		return fmt.Errorf("node %d is not in the peer list of node %d, and the cluster is not bootstrapped yet",
+			h.Node, r.ownHello.Node)
 	}
 
 	// Two disks with the same incarnation number would act as one voter, and each could break

@@ -163,13 +163,13 @@ func (p *Peers) diagnoseWitness(w *witnessConn, err error) health.Condition {
 	case err != nil:
 		return health.WitnessUnusable.Saying("witness %d is unreachable: %v", w.node, err)
 	case voter.Life != 0 && w.diskID.IsWitness() && w.diskID != voter.Disk:
-		return health.WitnessUnusable.Saying("witness %d has lost its storage and can no longer "+
-			"vote", w.node).Advising("while both nodes are up, remove it and add it again with " +
-			"`synod member add NODE --witness URL`")
+		return health.WitnessUnusable.Saying("witness %d has lost its storage and can no longer vote",
+			w.node).Advising(
+			"while both nodes are up, remove it and add it again with `synod member add NODE --witness URL`")
 	case lacks < kept:
-		return health.WitnessUnusable.Saying("node %d is waiting for the other machine: it lacks "+
-			"slots %d to %d, and witness %d keeps only later ones", p.cfg.Node, lacks, kept-1,
-			w.node).Advising("bring that machine back")
+		return health.WitnessUnusable.Saying(
+			"node %d is waiting for the other machine: it lacks slots %d to %d, and witness %d keeps only later ones",
+			p.cfg.Node, lacks, kept-1, w.node).Advising("bring that machine back")
 	}
 	return health.Condition{}
 }

@@ -145,8 +145,9 @@ func (p *Policy) Outlook(v *View) (dueAt paxos.Time, obstacle string) {
 	case !p.isReadyToVote(v, p.node):
 		return 0, "it must first catch up and be healthy"
 	case doubter != paxos.NoNode:
-		return 0, fmt.Sprintf("node %d has not confirmed that the old disk is gone; if that node "+
-			"stays down or lacks --auto-replace, run `synod member replace %d`", doubter, p.node)
+		return 0, fmt.Sprintf(
+			"node %d has not confirmed that the old disk is gone; if that node stays down or lacks --auto-replace, run `synod member replace %d`",
+			doubter, p.node)
 	case v.Changing || p.disks.Planned:
 		return 0, "another membership change must end first"
 	}

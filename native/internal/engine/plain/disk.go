@@ -99,8 +99,8 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	case !valid:
 		h.Unusable = errors.New("the machine's bookmark is damaged, or a newer release wrote it")
 	case k.ownerDiskID != owner:
-		h.Unusable = errors.New("the machine's data belongs to another data directory: that of " +
-			"another group or node, or one that has been emptied")
+		h.Unusable = errors.New(
+			"the machine's data belongs to another data directory: that of another group or node, or one that has been emptied")
 	case k.applied.slot == restoreInProgressSlot:
 		h.Restoring = true
 	case k.applied.machineVersion > m.maxVersion:
@@ -154,8 +154,7 @@ func (m *Machine) syncToDisk() {
 		m.fatalErr = fmt.Errorf("rsm: the machine could not sync slot %d: %w",
 			m.metadata.applied.slot, err)
 	} else if string(b) != string(m.storedBookmark) {
-		m.fatalErr = errors.New("rsm: the machine's Sync did not return the bookmark of its last " +
-			"Commit")
+		m.fatalErr = errors.New("rsm: the machine's Sync did not return the bookmark of its last Commit")
 	}
 }
 
@@ -183,11 +182,10 @@ func (m *Machine) checkDataMatchesLog(slot paxos.Slot, hash uint64) {
 		if m.votesSuperseded {
 			return
 		}
-		m.fatalErr = fmt.Errorf("rsm: the machine has applied other commands up to slot %d than "+
-			"the log holds, so one of them came from an old copy. If a majority of the group is "+
-			"running, move the machine's files and the data directory away, start with "+
-			"Config.Join and all nodes in Config.Peers, and run `synod member replace NODE`. In a "+
-			"group of one, put the current copy back, or keep only the machine's data: delete its "+
-			"bookmark, and open it with an empty directory, whose slots start over", slot)
+		m.fatalErr = fmt.Errorf(
+			"rsm: the machine has applied other commands up to slot %d than the log holds, so one of them came from an old copy. "+
+				"If a majority of the group is running, move the machine's files and the data directory away, start with Config.Join and all nodes in Config.Peers, and run `synod member replace NODE`. "+
+				"In a group of one, put the current copy back, or keep only the machine's data: delete its bookmark, and open it with an empty directory, whose slots start over",
+			slot)
 	}
 }

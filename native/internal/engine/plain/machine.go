@@ -139,8 +139,8 @@ func New(user UserMachine) *Machine {
 
 // errResultLost is the answer to a second copy of a command. A client sees it only if this node
 // never executed the first copy, because it installed a snapshot that includes it.
-var errResultLost = fmt.Errorf("%w: this node caught up from a snapshot, which does not keep "+
-	"results", base.ErrUnknownOutcome)
+var errResultLost = fmt.Errorf("%w: this node caught up from a snapshot, which does not keep results",
+	base.ErrUnknownOutcome)
 
 var errSessionEvicted = fmt.Errorf("%w: the cluster no longer remembers whether it was executed",
 	base.ErrUnknownOutcome)

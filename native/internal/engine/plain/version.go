@@ -39,8 +39,9 @@ var _ base.LevelExplainer = Codec{}
 
 // TooOld implements base.LevelExplainer.
 func (Codec) TooOld(used, supported uint16, where string) error {
-	return base.VersionError(fmt.Sprintf("%s uses version %d of the machine, but the node's code "+
-		"supports only versions up to %d: deploy newer code", where, used, supported))
+	return base.VersionError(fmt.Sprintf(
+		"%s uses version %d of the machine, but the node's code supports only versions up to %d: deploy newer code",
+		where, used, supported))
 }
 
 // effectiveMachineVersion returns the version of the user's data, which may be ahead of the log.
@@ -67,8 +68,9 @@ func (m *Machine) Admit(ctx context.Context, n *engine.Node, command []byte) err
 	v, known := m.versionedMachine.VersionOf(command)
 	switch {
 	case !known || v < 0 || v > int(m.maxVersion):
-		return base.VersionError(fmt.Sprintf("version %d of the machine, which this node runs, "+
-			"does not know the command", m.maxVersion))
+		return base.VersionError(fmt.Sprintf(
+			"version %d of the machine, which this node runs, does not know the command",
+			m.maxVersion))
 	case v <= int(m.activeVersion.Load()):
 		return nil
 	}

@@ -295,8 +295,7 @@ func (cs *Changes) unknownOutcomeReason(c *Change) string {
 	case c.state == reconfigDecided:
 		// The change is chosen but not yet durable on a quorum. Do not report success, because the
 		// operator might then shut down a removed node too early.
-		return "the change is decided, but too few voters have written it to disk; keep all " +
-			"nodes running"
+		return "the change is decided, but too few voters have written it to disk; keep all nodes running"
 	}
 	return "no answer in time"
 }

@@ -66,9 +66,8 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 			mr.promote(now, p.Node)
 		case !arrived && mr.warnedAddresses[p.Node] != address:
 			mr.warnedAddresses[p.Node] = address
-			mr.cfg.Logger.Warn("a node connected with a different address than it was "+
-				"added with, and will not become a voter: correct its peer list (--peers or "+
-				"Config.Peers), or run `synod ctl member update`",
+			mr.cfg.Logger.Warn(
+				"a node connected with a different address than it was added with, and will not become a voter: correct its peer list (--peers or Config.Peers), or run `synod ctl member update`",
 				"node", p.Node, "address", address, "expected", p.Addresses)
 		}
 	}

@@ -24,9 +24,12 @@ func (f *Files) checkCheckpointDataExists(s *State) error {
 	if !f.omitsMachineData || !s.Image.Checkpoint || s.Image.DataSlot <= f.machineDataSlot {
 		return nil
 	}
-	return &disk.CorruptError{File: disk.SnapshotName(uint64(s.Slot())), What: fmt.Sprintf(
-		"this checkpoint needs the machine's data up to slot %d, but the machine holds only slot "+
-			"%d, so its files are missing or are an old copy", s.Image.DataSlot, f.machineDataSlot)}
+	return &disk.CorruptError{
+		File: disk.SnapshotName(uint64(s.Slot())),
+		What: fmt.Sprintf(
+			"this checkpoint needs the machine's data up to slot %d, but the machine holds only slot %d, so its files are missing or are an old copy",
+			s.Image.DataSlot, f.machineDataSlot),
+	}
 }
 
 // Unreadable reports whether Recover has skipped a file because it could not be read.

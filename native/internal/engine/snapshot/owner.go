@@ -108,8 +108,11 @@ func (o *Owner) check(s *State) error {
 		return nil
 	}
 	if id := s.Cluster(); id != (paxos.ClusterID{}) {
-		return &ForeignError{s.Slot(), fmt.Sprintf("it was written by cluster %x, and this is "+
-			"cluster %x", id[:], o.cluster[:])}
+		return &ForeignError{
+			s.Slot(),
+			fmt.Sprintf("it was written by cluster %x, and this is cluster %x",
+				id[:], o.cluster[:]),
+		}
 	}
 	return o.checkDisks(s)
 }
@@ -127,8 +130,11 @@ func (o *Owner) checkDisks(s *State) error {
 					known.Node, named.Disk[:], known.Disk[:]),
 			}
 		case named.Life == 0 && o.founders.Has(known.Node):
-			return &ForeignError{s.Slot(), fmt.Sprintf("it does not know node %d, which is one "+
-				"of this cluster's first members", known.Node)}
+			return &ForeignError{
+				s.Slot(),
+				fmt.Sprintf("it does not know node %d, which is one of this cluster's first members",
+					known.Node),
+			}
 		}
 	}
 	return nil

@@ -98,8 +98,8 @@ func (r *Reporter) peerDisksCondition(s *Status) (none health.Condition) {
 	if failed&members.Voters() == 0 || able.Len() >= members.Accept() {
 		return none
 	}
-	return health.ReadsFail.Saying("too few voters can write their logs, so this leader answers " +
-		"no reads or writes").Advising("repair the other nodes")
+	return health.ReadsFail.Saying(
+		"too few voters can write their logs, so this leader answers no reads or writes").Advising("repair the other nodes")
 }
 
 func (r *Reporter) peerConditions() (set health.Set) {
@@ -112,8 +112,9 @@ func (r *Reporter) peerConditions() (set health.Set) {
 	set.AddIf(mostForgot, health.MajorityLostRecords)
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if forgetful.Has(id) {
-			lost := health.LostRecords.Saying("node %d has lost log records (old copy or bad "+
-				"disk), so it is refused", id)
+			lost := health.LostRecords.Saying(
+				"node %d has lost log records (old copy or bad disk), so it is refused",
+				id)
 			set.Add(lost.About(id).At(id, !mostForgot && r.replica.LiveLeader() != paxos.NoNode))
 		}
 		if at := r.replacedAt[id]; at != 0 && r.loopTurn.Now-at < replacementNoteTime {

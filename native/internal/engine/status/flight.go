@@ -190,8 +190,8 @@ func (f *Flight) beginReplicaInputsFile() {
 	image := f.replicaInputs.Take()
 	f.stateTooLargeToRecord = len(image) > 2*f.Store.FileBytes()
 	if f.stateTooLargeToRecord {
-		f.cfg.Logger.Warn("the flight recorder is too small for this window, so it records events "+
-			"but no inputs; increase its size (--flight-mib for `synod serve`)",
+		f.cfg.Logger.Warn(
+			"the flight recorder is too small for this window, so it records events but no inputs; increase its size (--flight-mib for `synod serve`)",
 			"window", f.cfg.Limits.Window)
 	} else if f.queueRecordedData(flight.Part{Track: flight.Inputs, Bytes: image, Begins: true}) {
 		f.inputFileBytesLeft = f.Store.FileBytes()

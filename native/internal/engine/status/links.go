@@ -135,8 +135,9 @@ func (r *Reporter) clockConditions() (set health.Set) {
 	limit := time.Duration(r.clockTolerance.Load())
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if lead := r.links.contacts[id].clockLead; limit > 0 && lead > limit && r.isCurrent(id) {
-			set.Add(health.ClocksDiffer.Saying("its clock is %v behind that of node %d, which "+
-				"can end logins early", lead.Round(time.Second), id))
+			set.Add(health.ClocksDiffer.Saying(
+				"its clock is %v behind that of node %d, which can end logins early",
+				lead.Round(time.Second), id))
 		}
 	}
 	return set

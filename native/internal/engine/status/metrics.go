@@ -97,8 +97,7 @@ var (
 		"The value is 1 while this node reports the named condition, and 0 otherwise.", "name",
 		"severity")
 	replacementsMetric = Describe("automatic_replacements_total",
-		"The number of times that this node, as the leader, has proposed to give the vote of a "+
-			"lost disk to a new one without an operator.")
+		"The number of times that this node, as the leader, has proposed to give the vote of a lost disk to a new one without an operator.")
 	chosenSlotsMetric = Describe("chosen_slots",
 		"The number of consecutive log slots that this node knows to be chosen.")
 	appliedSlotsMetric = Describe("applied_slots",
@@ -112,30 +111,27 @@ var (
 	divergedPeersMetric = Describe("other_stores",
 		"The number of nodes whose state was found to differ from this node's.")
 	diskFullMetric = Describe("disk_full",
-		"The value is 1 if the disk is nearly full, 2 if the log is waiting for free space, and "+
-			"0 otherwise.")
+		"The value is 1 if the disk is nearly full, 2 if the log is waiting for free space, and 0 otherwise.")
 	diskUnwritableMetric = Describe("disk_unwritable",
-		"The value is 1 after a write to the log has failed, and while the data directory is "+
-			"missing. The node then does not vote.")
+		"The value is 1 after a write to the log has failed, and while the data directory is missing. "+
+			"The node then does not vote.")
 	diskStalledMetric = Describe("disk_stalled",
-		"The value is 1 while a write to the log has been running for more than 2 seconds, or "+
-			"two election timeouts if that is longer.")
+		"The value is 1 while a write to the log has been running for more than 2 seconds, or two election timeouts if that is longer.")
 	catchingUpMetric = Describe("catching_up",
-		"The value is 1 from startup until the node has caught up, and whenever it is more than "+
-			"3 seconds behind a peer.")
+		"The value is 1 from startup until the node has caught up, and whenever it is more than 3 seconds behind a peer.")
 	damageFoundMetric = Describe("damage_found_total",
 		"The number of times that this node has found a damaged file.")
 	repairingMetric = Describe("repairing",
 		"The value is 1 while a damaged file is being replaced.")
 	peerLagMetric = Describe("peer_behind_slots",
-		"The number of chosen slots by which each connected peer trails this node, as of the "+
-			"peer's last heartbeat. The leader's values are the most accurate.", "peer")
+		"The number of chosen slots by which each connected peer trails this node, as of the peer's last heartbeat. "+
+			"The leader's values are the most accurate.", "peer")
 	witnessCanVoteMetric = Describe("witness_can_vote",
-		"The value is 1 if this node can reach the witness and the witness can write to its "+
-			"storage. The metric is absent in a cluster without a witness.")
+		"The value is 1 if this node can reach the witness and the witness can write to its storage. "+
+			"The metric is absent in a cluster without a witness.")
 	singleCopySlotsMetric = Describe("single_copy_slots",
-		"The number of chosen slots that neither the other machine nor the witness is known to "+
-			"have. The metric is absent in a cluster without a witness.")
+		"The number of chosen slots that neither the other machine nor the witness is known to have. "+
+			"The metric is absent in a cluster without a witness.")
 	configNumberMetric = Describe("era",
 		"The sequence number of the newest configuration. It rises with each membership change.")
 	isVoterMetric = Describe("votes",
@@ -155,26 +151,26 @@ var (
 		"The replica's other event counts, such as campaigns, resent batches and contradictions. "+
 			"The label \"what\" names the event.", "what")
 	refusedCommandsMetric = Describe("refused_total",
-		"The number of commands that the replica did not accept immediately, by reason. Most of "+
-			"them are retried.", "reason")
+		"The number of commands that the replica did not accept immediately, by reason. Most of them are retried.",
+		"reason")
 	droppedMessagesMetric = Describe("dropped_total",
-		"The number of dropped messages, by reason. Drops are harmless, because messages are "+
-			"retransmitted.", "reason")
+		"The number of dropped messages, by reason. Drops are harmless, because messages are retransmitted.",
+		"reason")
 	logBytesMetric = Describe("log_written_bytes_total",
 		"The number of bytes written to the log.")
 	logRecordsMetric = Describe("log_records_total", "The number of records appended to the log.")
 	logSyncsMetric   = Describe("log_writes_total",
-		"The number of durable writes to the log. The ratio of records to writes shows how well "+
-			"commands are batched.")
+		"The number of durable writes to the log. The ratio of records to writes shows how well commands are batched.")
 	lostMessagesMetric = Describe("peer_lost_total",
-		"The number of messages to each peer that were discarded. The label \"why\" is \"down\" "+
-			"if the peer was down, and \"full\" if its send queue was full.", "peer", "why")
+		"The number of messages to each peer that were discarded. "+
+			`The label "why" is "down" if the peer was down, and "full" if its send queue was full.`,
+		"peer", "why")
 	lostRecordsMetric = Describe("peer_records_lost",
-		"The value is 1 for each voter that this node refuses because its disk has lost durable "+
-			"log records, as an old copy of a data directory has.", "peer")
+		"The value is 1 for each voter that this node refuses because its disk has lost durable log records, as an old copy of a data directory has.",
+		"peer")
 	refusedHandshakesMetric = Describe("handshakes_refused_total",
-		"The number of refused handshakes. The label \"by\" is \"this\" if this node refused, and "+
-			"\"peer\" if the peer did.", "by")
+		"The number of refused handshakes. "+
+			`The label "by" is "this" if this node refused, and "peer" if the peer did.`, "by")
 	snapshotsWrittenMetric = Describe("snapshots_total",
 		"The number of snapshots that were written.")
 	snapshotFailuresMetric = Describe("snapshot_failures_total",

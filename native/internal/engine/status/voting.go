@@ -33,8 +33,9 @@ func (r *Reporter) votingCondition() health.Condition {
 		return health.Learner.Saying("learner: this disk votes from slot %d on",
 			era.From).Advising("wait")
 	case named == paxos.DiskID{} && p.Life() != 0:
-		return health.Learner.Saying("learner: this disk no longer votes, because it is not in "+
-			"the configuration of era %d", era.Era)
+		return health.Learner.Saying(
+			"learner: this disk no longer votes, because it is not in the configuration of era %d",
+			era.Era)
 	case named == paxos.DiskID{}:
 		return health.Learner.New()
 	case p.Life() != 0:

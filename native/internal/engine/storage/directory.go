@@ -26,13 +26,15 @@ var (
 	directoryOccupied = &directoryLoss{
 		errors.New("the data directory or its file DISK has been replaced with another disk's"),
 		"if you have moved this node's data back, restart the node once all files are there. " +
-			"It then uses that data instead of its present state. If only DISK was copied here " +
-			"by mistake, delete that file, and the node resumes. It also resumes if you put its " +
-			"own directory back. " + backupAdvice}
+			"It then uses that data instead of its present state. " +
+			"If only DISK was copied here by mistake, delete that file, and the node resumes. " +
+			"It also resumes if you put its own directory back. " + backupAdvice,
+	}
 	directoryForbidden = &directoryLoss{
 		errors.New("it has no permission to read the file DISK, which may belong to another disk"),
-		"let the node's user read and write the data directory and all its files. The node " +
-			"resumes if they are its own. " + backupAdvice}
+		"let the node's user read and write the data directory and all its files. " +
+			"The node resumes if they are its own. " + backupAdvice,
+	}
 )
 
 func (l *directoryLoss) condition() health.Condition { return unwritableWarning(l.err, l.advice) }
@@ -105,8 +107,9 @@ func (c *directoryCheck) run() {
 func (c *directoryCheck) finish() {
 	s := c.storage
 	if c.recreated {
-		s.cfg.Logger.Error("the data directory had vanished, and has been created again; if the "+
-			"old one still exists, never start a node from it", "dir", s.cfg.Dir)
+		s.cfg.Logger.Error(
+			"the data directory had vanished, and has been created again; if the old one still exists, never start a node from it",
+			"dir", s.cfg.Dir)
 		s.Repair.begin(directoryVanished.err)
 	}
 

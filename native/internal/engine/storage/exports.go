@@ -67,8 +67,8 @@ func (es *Exports) Condition() health.Condition {
 	if es.lastErr == nil || !recent {
 		return health.Condition{}
 	}
-	return health.SnapshotFailed.Saying("a snapshot for a peer or a backup could not be "+
-		"written: %v", es.lastErr)
+	return health.SnapshotFailed.Saying("a snapshot for a peer or a backup could not be written: %v",
+		es.lastErr)
 }
 
 // newestSnapshotCoveringSlot returns the newest file if it is intact and covers the given slot, and

@@ -64,8 +64,7 @@ func (f *FirstSnapshot) onWritten(all *Snapshots, err error) {
 	s.Journal.Retry()
 }
 
-const firstSnapshotWarning = "the first snapshot could not be written, so restarted and new " +
-	"nodes must be given the state with which the group began"
+const firstSnapshotWarning = "the first snapshot could not be written, so restarted and new nodes must be given the state with which the group began"
 
 // Condition describes the failure of the last attempt, while the snapshot is still due.
 func (f *FirstSnapshot) Condition() health.Condition {
@@ -96,8 +95,7 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	}
 
 	slots := append(s.Files.Inventory().Slots(), s.Files.Skipped()...)
-	advice := ". If no node has a copy, restore a backup, or move the file away and start with " +
-		"a machine in that state"
+	advice := ". If no node has a copy, restore a backup, or move the file away and start with a machine in that state"
 	// The log of a node that joined begins after a snapshot, whose file may be missing altogether.
 	if slot := s.Survey.snapshotCoveringSlot(1); slot != 0 {
 		slots, advice = append(slots, slot), ""
@@ -117,7 +115,10 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	if s.applyQueue.Disk != nil && id.genesis.Founders == alone && !s.Survey.Reconfigured {
 		return nil
 	}
-	return &disk.CorruptError{File: disk.SnapshotName(uint64(slots[0])), What: "this snapshot " +
-		"or the machine's data is lost, and the log lacks the state with which the group began" +
-		advice}
+
+	return &disk.CorruptError{
+		File: disk.SnapshotName(uint64(slots[0])),
+		What: "this snapshot or the machine's data is lost, and the log lacks the state with which the group began" +
+			advice,
+	}
 }

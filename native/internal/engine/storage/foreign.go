@@ -46,9 +46,9 @@ func (s *Storage) setAsideForeignSnapshots(v *Survey) (found bool, err error) {
 	return found, err
 }
 
-const mixedFilesAdvice = "its log files belong to another disk than the files DISK, SUMMARY-1 " +
-	"and SUMMARY-2. If those three were copied here, delete them. Otherwise move the copied log " +
-	"files and snapshots away"
+const mixedFilesAdvice = "its log files belong to another disk than the files DISK, SUMMARY-1 and SUMMARY-2. " +
+	"If those three were copied here, delete them. " +
+	"Otherwise move the copied log files and snapshots away"
 
 // hasOwnLogFile reports whether any log file has an intact header with this disk's ID.
 func (s *Storage) hasOwnLogFile() bool {

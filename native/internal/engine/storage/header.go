@@ -32,8 +32,8 @@ type Header struct {
 const fixedHeaderBytes = 18
 
 // ErrOtherMachine reports that a data directory holds another kind of state machine.
-var ErrOtherMachine = errors.New("it holds another kind of state machine: the directories of " +
-	"`synod serve` and those of programs built on package rsm are not interchangeable")
+var ErrOtherMachine = errors.New(
+	"it holds another kind of state machine: the directories of `synod serve` and those of programs built on package rsm are not interchangeable")
 
 func appendSegmentHeader(dst []byte, c *base.Config, top paxos.Slot, format []byte) []byte {
 	dst = append(append(dst, c.Codec.Format().Magic...), byte(c.Node))

@@ -27,8 +27,9 @@ func (s *Storage) noteRestore(running bool) error {
 func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 	if m, ok := s.cfg.Codec.(base.DiskMachine); ok && m.InMemory() && s.Log.HasExternalState() {
 		// It may be a wrapper around the database, which would get every command a second time.
-		return nil, dirConfigMismatchError(s.cfg, "it belongs to a DiskMachine, but this machine "+
-			"lacks the methods Commit and Sync. If it wraps a DiskMachine, it must pass both on")
+		return nil, dirConfigMismatchError(s.cfg,
+			"it belongs to a DiskMachine, but this machine lacks the methods Commit and Sync. "+
+				"If it wraps a DiskMachine, it must pass both on")
 	}
 
 	if s.applyQueue.Disk == nil {
@@ -94,11 +95,11 @@ func (s *Storage) recoverSnapshot(most paxos.Slot) (*snapshot.State, error) {
 // foreignDataError covers groups with and without another copy of the data, because an emptied
 // directory cannot tell them apart.
 func (s *Storage) foreignDataError(why error) error {
-	return dirConfigMismatchError(s.cfg, "%v. Use the machine's files that belong to this "+
-		"directory. If the present files are the only copy of this group's data, delete their "+
-		"bookmark, and open them with an empty directory as a new group of one, whose slots start "+
-		"over. Otherwise move them away. An emptied directory then needs Config.Join, all nodes "+
-		"in Config.Peers, and `synod member replace NODE` (`add` after a restore)", why)
+	return dirConfigMismatchError(s.cfg, "%v. Use the machine's files that belong to this directory. "+
+		"If the present files are the only copy of this group's data, delete their bookmark, and open them with an empty directory as a new group of one, whose slots start over. "+
+		"Otherwise move them away. "+
+		"An emptied directory then needs Config.Join, all nodes in Config.Peers, and `synod member replace NODE` (`add` after a restore)",
+		why)
 }
 
 // AdmitMachine lets a machine on disk use the directory after Replay, and keeps out the releases
@@ -116,10 +117,10 @@ func (s *Storage) AdmitMachine(alone bool) error {
 	// A machine may be ahead of the local log, because peers can choose an entry without this node.
 	// A single node would choose new commands for those slots, and the machine would skip them.
 	if alone && s.machineSlotAtStart > max(s.Journal.MaxSlot(), s.applyQueue.Applied) {
-		return dirConfigMismatchError(s.cfg, "the machine holds slot %d, but the log ends at "+
-			"slot %d, so the directory is an old copy or has lost data. Use the current "+
-			"directory. If that is lost, keep the machine's files, run `synod restore --survivor "+
-			"%s --data-dir NEW_DIR --node %d`, and open them with NEW_DIR",
+		return dirConfigMismatchError(s.cfg,
+			"the machine holds slot %d, but the log ends at slot %d, so the directory is an old copy or has lost data. "+
+				"Use the current directory. "+
+				"If that is lost, keep the machine's files, run `synod restore --survivor %s --data-dir NEW_DIR --node %d`, and open them with NEW_DIR",
 			s.machineSlotAtStart, s.Journal.MaxSlot(), s.cfg.Dir, s.cfg.Node)
 	}
 	return s.Log.MarkExternalState()

@@ -54,9 +54,9 @@ func (w *ReadWatcher) ConfirmDamage() error {
 		}
 		if !isReadFailure(f.repeat()) {
 			// Do not wrap the error, which may be a *disk.CorruptError.
-			return fmt.Errorf("%w (%s), so the data may be intact: try again. If this keeps "+
-				"happening, copy the files to a healthy disk, for example with ddrescue, and "+
-				"use the copy", ErrTransient, snapshot.DescribeDamage(f.err))
+			return fmt.Errorf("%w (%s), so the data may be intact: try again. "+
+				"If this keeps happening, copy the files to a healthy disk, for example with ddrescue, and use the copy",
+				ErrTransient, snapshot.DescribeDamage(f.err))
 		}
 	}
 	return nil

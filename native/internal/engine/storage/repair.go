@@ -173,8 +173,7 @@ func (r *Repair) Condition() health.Condition {
 	case r.Active.Load() && r.storage.applyQueue.Applied < r.votesLostUpTo:
 		return health.LostVotes.New()
 	case r.Active.Load() && r.storage.Journal.failure.Load() != nil:
-		return health.FileDamaged.Saying("a file may be damaged, and cannot be replaced before " +
-			"a restart").Advising("follow the advice about the failed write")
+		return health.FileDamaged.Saying("a file may be damaged, and cannot be replaced before a restart").Advising("follow the advice about the failed write")
 	case r.Active.Load():
 		return health.FileDamaged.New()
 	}

@@ -47,8 +47,8 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	// After a salvage, the machine is no longer new. Without the snapshot that the salvage wrote,
 	// it would execute some commands a second time.
 	if s.LostData == nil && s.Files.Inventory().Newest < salvagedSlot {
-		return fmt.Errorf("node: %s was just written, but cannot be read; check the disk, and "+
-			"start again", disk.SnapshotName(uint64(salvagedSlot)))
+		return fmt.Errorf("node: %s was just written, but cannot be read; check the disk, and start again",
+			disk.SnapshotName(uint64(salvagedSlot)))
 	}
 
 	format, err := s.openReplicaWithIdentity(v.identityRecord)
@@ -89,8 +89,8 @@ func (s *Storage) restoreSnapshot(state *snapshot.State) error {
 	// A user's machine reads the file again. Do not wrap its error, because a salvage or a rescue
 	// would continue from the snapshot's slot, with a machine that has only a part of that state.
 	if errors.As(err, new(*disk.CorruptError)) {
-		return fmt.Errorf("node: a snapshot was readable a moment ago (%s); check the disk, and "+
-			"start again", snapshot.DescribeDamage(err))
+		return fmt.Errorf("node: a snapshot was readable a moment ago (%s); check the disk, and start again",
+			snapshot.DescribeDamage(err))
 	}
 	return err
 }
@@ -155,8 +155,9 @@ func (s *Storage) replayVotes() error {
 			// Do not wrap the *disk.CorruptError, which would mean that a chosen entry is lost. A
 			// salvage would then tell the peers that this undecided vote is chosen.
 			if err != nil {
-				return fmt.Errorf("node: the vote for slot %d was readable a moment ago (%v); "+
-					"check the disk, and start again", slot, err)
+				return fmt.Errorf(
+					"node: the vote for slot %d was readable a moment ago (%v); check the disk, and start again",
+					slot, err)
 			}
 			rec.Kind, rec.Entries = paxos.Accepted, []paxos.Entry{e}
 		} else if s.LostVotes == nil {
@@ -180,8 +181,10 @@ func (s *Storage) lostEntryError(slot paxos.Slot) error {
 	}
 	return errors.Join(paxos.ErrSnapshotNeeded, s.Log.Skipped(), &disk.CorruptError{
 		File: disk.SnapshotName(uint64(max(slot, snapshot))),
-		What: fmt.Sprintf("this snapshot or a later one is needed, because the log cannot show "+
-			"what was chosen after slot %d", slot-1)})
+		What: fmt.Sprintf(
+			"this snapshot or a later one is needed, because the log cannot show what was chosen after slot %d",
+			slot-1),
+	})
 }
 
 // replayRecord passes a record to the replica, and executes the entries that it makes chosen.
@@ -212,9 +215,9 @@ func (s *Storage) WithAdvice(err error) error {
 	case !s.summaryIsNewer:
 		return err
 	}
-	return fmt.Errorf("%w. The log's summary is newer than the other files. If this is a single "+
-		"node, and you have unpacked an older copy over its directory on purpose, delete "+
-		"SUMMARY-1 and SUMMARY-2 to accept the loss of the later writes", err)
+	return fmt.Errorf("%w. The log's summary is newer than the other files. "+
+		"If this is a single node, and you have unpacked an older copy over its directory on purpose, delete SUMMARY-1 and SUMMARY-2 to accept the loss of the later writes",
+		err)
 }
 
 // Damage returns the damage that Replay has found, or nil.
@@ -253,12 +256,14 @@ func checkLimitsMatchGenesis(c *base.Config, g *paxos.Genesis) error {
 		c.Limits = g.Limits
 	}
 	if g.Limits.Window != c.Limits.Window {
-		return dirConfigMismatchError(c, "the cluster was bootstrapped with a window of %d slots, "+
-			"but this node is configured with %d", g.Limits.Window, c.Limits.Window)
+		return dirConfigMismatchError(c,
+			"the cluster was bootstrapped with a window of %d slots, but this node is configured with %d",
+			g.Limits.Window, c.Limits.Window)
 	}
 	if g.Limits != c.Limits {
-		return dirConfigMismatchError(c, "the cluster was bootstrapped with the limits %+v, but "+
-			"this node is configured with %+v", g.Limits, c.Limits)
+		return dirConfigMismatchError(c,
+			"the cluster was bootstrapped with the limits %+v, but this node is configured with %+v",
+			g.Limits, c.Limits)
 	}
 	return nil
 }

@@ -21,8 +21,8 @@ import (
 // identity, its promise and the end of its log. A new cluster uses none of them.
 
 // ErrNothingReadable reports that no state can be recovered from a data directory.
-var ErrNothingReadable = errors.New("neither its log nor any snapshot is readable: use the " +
-	"directory of another node, or restore a backup")
+var ErrNothingReadable = errors.New(
+	"neither its log nor any snapshot is readable: use the directory of another node, or restore a backup")
 
 // SurvivorFiles gives ReadSurvivor access to a directory without modifying it.
 func SurvivorFiles(dir string) (disk.FS, error) {
@@ -157,9 +157,8 @@ func newestSnapshotOfOneCluster(c *base.Config, files *snapshot.Files) (*snapsho
 
 	for _, older := range all[1:] {
 		if all[0].Contradicts(older) {
-			return nil, dirConfigMismatchError(c, "%s and %s belong to different clusters, and "+
-				"the log no longer shows which is this node's: move the other cluster's "+
-				"snapshots away; `synod disk inspect DIR` describes them",
+			return nil, dirConfigMismatchError(c,
+				"%s and %s belong to different clusters, and the log no longer shows which is this node's: move the other cluster's snapshots away; `synod disk inspect DIR` describes them",
 				disk.SnapshotName(uint64(all[0].Slot())), disk.SnapshotName(uint64(older.Slot())))
 		}
 	}

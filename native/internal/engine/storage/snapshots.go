@@ -334,8 +334,9 @@ func (ss *Snapshots) recordWriteResult(err error) {
 		ss.retryDelay = min(10*(ss.storage.loopTurn.Now-ss.startedAt), snapshotRetryDelay)
 	}
 	if !disk.Full(err) || !ss.storage.Space.Tight() { // otherwise Space reports the full disk
-		ss.condition = health.SnapshotFailed.Saying("a snapshot could not be written, so the log "+
-			"keeps growing: %v", err)
+		ss.condition = health.SnapshotFailed.Saying(
+			"a snapshot could not be written, so the log keeps growing: %v",
+			err)
 	}
 }
 

@@ -287,8 +287,9 @@ func (sp *Space) writeStallTimeout() time.Duration {
 }
 
 func (sp *Space) writeStallWarning() health.Condition {
-	return health.DiskStalled.Saying("the disk has stalled: a write to the log has taken more "+
-		"than %v, and this node cannot vote until it ends", sp.writeStallTimeout())
+	return health.DiskStalled.Saying(
+		"the disk has stalled: a write to the log has taken more than %v, and this node cannot vote until it ends",
+		sp.writeStallTimeout())
 }
 
 func (sp *Space) updateWriteStallFlag() {
@@ -328,6 +329,6 @@ func (sp *Space) lowDiskSpaceWarning() health.Condition {
 }
 
 func (sp *Space) writesRefusedWarning() health.Condition {
-	return health.ClusterOutOfSpace.New().Advising("free space on node %s, or delete keys and "+
-		"compact", base.NodesText(sp.votersLowOnSpace))
+	return health.ClusterOutOfSpace.New().Advising("free space on node %s, or delete keys and compact",
+		base.NodesText(sp.votersLowOnSpace))
 }

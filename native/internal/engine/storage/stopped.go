@@ -94,8 +94,9 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	// The advice for a damaged voter does not fit a directory that holds nothing yet.
 	explain := func(err error) error {
 		if damage, ok := errors.AsType[*disk.CorruptError](err); ok {
-			return fmt.Errorf("data directory %s cannot be read (%s): check the disk, and repeat "+
-				"the restore with an empty directory", c.Dir, damage.Finding())
+			return fmt.Errorf(
+				"data directory %s cannot be read (%s): check the disk, and repeat the restore with an empty directory",
+				c.Dir, damage.Finding())
 		}
 		return err
 	}

@@ -149,8 +149,9 @@ func (sm *Summarizer) handleSummaryWriteResult() {
 	if sm.err == nil {
 		sm.Recorded = paxos.LSN(sm.encodedSummary.LSN)
 	} else if !sm.lastWriteFailed {
-		sm.storage.cfg.Logger.Warn("the summary of the log cannot be written; until it is, damage "+
-			"to the newest records may go unnoticed", "dir", sm.storage.cfg.Dir, "err", sm.err)
+		sm.storage.cfg.Logger.Warn(
+			"the summary of the log cannot be written; until it is, damage to the newest records may go unnoticed",
+			"dir", sm.storage.cfg.Dir, "err", sm.err)
 	}
 	sm.lastWriteFailed = sm.err != nil
 }

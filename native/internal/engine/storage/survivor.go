@@ -144,8 +144,7 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	if damage != nil {
 		v.Damage = damage.Finding()
 		if s.SkippedInitialState() {
-			v.Damage += "; any state with which the group began is lost too, unless you open the " +
-				"new directory with a machine in that state"
+			v.Damage += "; any state with which the group began is lost too, unless you open the new directory with a machine in that state"
 		}
 	}
 

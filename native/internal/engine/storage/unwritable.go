@@ -11,18 +11,17 @@ import (
 
 // The advice for the operator of such a node.
 const (
-	backupAdvice = "Unless other nodes are healthy, save its data with " +
-		"`synod backup --allow-stale --endpoint ITS_ADDRESS FILE` before you stop it"
-	waitAdvice = "check the disk. Once it works, the node needs a restart, which " +
-		"`synod serve` does by itself. If the file system is read-only or has shut down, stop " +
-		"the node and mount it again. " + backupAdvice
-	pauseAdvice = "the error keeps returning, so replace the disk. The node now waits for up " +
-		"to five minutes before each restart. " + backupAdvice
+	backupAdvice = "Unless other nodes are healthy, save its data with `synod backup --allow-stale --endpoint ITS_ADDRESS FILE` before you stop it"
+	waitAdvice   = "check the disk. " +
+		"Once it works, the node needs a restart, which `synod serve` does by itself. " +
+		"If the file system is read-only or has shut down, stop the node and mount it again. " +
+		backupAdvice
+	pauseAdvice = "the error keeps returning, so replace the disk. " +
+		"The node now waits for up to five minutes before each restart. " + backupAdvice
 	damageAdvice = "a file is damaged or missing (%s), so the node does not restart by itself. " +
 		"Check the disk, and then restart the node. " + backupAdvice
 	duplicateAdvice = "do not restart it, because another process uses a copy of its directory"
-	restartAdvice   = "the disk works again and holds all acknowledged data, so it is safe to " +
-		"restart the node, which `synod serve` does by itself"
+	restartAdvice   = "the disk works again and holds all acknowledged data, so it is safe to restart the node, which `synod serve` does by itself"
 )
 
 // Unwritable returns why the node cannot write its log, or nil. A full disk does not count. Any

@@ -50,7 +50,8 @@ func (w *kvWorkload) checkStoreIsBounded() {
 	// further windows of writes may be ahead of the sweeps.
 	inFlight := 4 * w.world.Plan.Limits.Window * churnKeys
 	if most := len(w.eventsByKey) + 2*w.longestHistory + inFlight; stats.Versions > int64(most) {
-		w.world.Fail("bounded store", "the store holds %d versions, although at most %d changes "+
-			"were ever uncompacted", stats.Versions, w.longestHistory)
+		w.world.Fail("bounded store",
+			"the store holds %d versions, although at most %d changes were ever uncompacted",
+			stats.Versions, w.longestHistory)
 	}
 }

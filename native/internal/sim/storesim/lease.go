@@ -93,8 +93,8 @@ func (w *kvWorkload) recordExpiredLeases(r kv.Response) {
 		trying := l.renewalRequestedAt != 0 && w.world.Now()-l.renewalRequestedAt > time.Second
 		if trying && w.world.Overloaded() && w.world.Plan.Loss == 0 &&
 			w.world.FaultFreeSince(l.renewedAt) {
-			w.world.Fail("lease", "lease %x expired under overload although its client kept "+
-				"renewing it", l.id)
+			w.world.Fail("lease", "lease %x expired under overload although its client kept renewing it",
+				l.id)
 		}
 	}
 }

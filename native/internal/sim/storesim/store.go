@@ -253,8 +253,8 @@ func (w *kvWorkload) checkWriteResult(tag int, b []byte, err error) error {
 		return errors.New(r.Code.String())
 	default:
 		if at := w.linearizabilityChecker.Succeeded(tag); at != uint64(r.Revision) {
-			w.world.Fail("linearizability", "put %d returned revision %d but was executed at "+
-				"revision %d", tag, r.Revision, at)
+			w.world.Fail("linearizability", "put %d returned revision %d but was executed at revision %d",
+				tag, r.Revision, at)
 		}
 		return nil
 	}

@@ -76,8 +76,8 @@ func (w *kvWorkload) checkWatchEvents(p *sim.Process, c *watcher, got []kv.Event
 	want := w.expectedWatchEvents[first(from):first(max(c.nextRevision, from))]
 	if !slices.EqualFunc(got, want, watchEventsEqual) {
 		w.world.Fail("watch order",
-			"node %d returned %d events for revisions %d to %d, which differ "+
-				"from the %d expected", p.ID(), len(got), from, last, len(want))
+			"node %d returned %d events for revisions %d to %d, which differ from the %d expected",
+			p.ID(), len(got), from, last, len(want))
 	}
 }
 

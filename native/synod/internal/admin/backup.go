@@ -89,8 +89,7 @@ and 2 if a flag or FILE is invalid.`,
 	f.connection.Endpoints.Appends = true
 	flags.StringVar(&f.dir, "dir", "", "save the backup in this existing `DIR`, under a new name")
 	flags.IntVar(&f.keep, "keep", 0,
-		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: 0, which "+
-			"keeps all)")
+		"with --dir, keep only this `NUMBER` of the cluster's newest backups (default: 0, which keeps all)")
 	flags.BoolVar(&f.allowStale, "allow-stale", false,
 		"if no node is known to be up to date, save data that may lack recent writes")
 	flags.DurationVar(&f.timeout, "timeout", time.Hour, "give up after this `DURATION`")
@@ -164,8 +163,9 @@ func explainFullDisk(err error) error {
 	if !errors.Is(err, syscall.ENOSPC) && !errors.Is(err, syscall.EDQUOT) {
 		return err
 	}
-	return fmt.Errorf("%w\nfree some space, or use another disk; --keep deletes old backups only "+
-		"after the new one is complete, so it needs room for one more", err)
+	return fmt.Errorf("%w\n"+
+		"free some space, or use another disk; --keep deletes old backups only after the new one is complete, so it needs room for one more",
+		err)
 }
 
 // backupInfo describes a backup that has been downloaded and verified.
@@ -223,8 +223,7 @@ func (f *backupFlags) download(ctx context.Context, log io.Writer,
 	}
 
 	if len(stores) > 0 && !f.allowStale {
-		return nil, errors.New("no backup was made; to save data that may lack recent writes, " +
-			"add --allow-stale")
+		return nil, errors.New("no backup was made; to save data that may lack recent writes, add --allow-stale")
 	}
 
 	slices.SortStableFunc(stores, func(a, b *backupInfo) int {

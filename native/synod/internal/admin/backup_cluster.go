@@ -53,8 +53,8 @@ func (f *backupFlags) compareClusters(ctx context.Context, log io.Writer) error 
 	for i, b := range answers {
 		endpoint := f.connection.Endpoints.List[i]
 		if stopped[i] {
-			fmt.Fprintf(log, "synod: warning: skipping %s, which a rival cluster has stopped; to "+
-				"save its data, use --allow-stale with only that --endpoint\n", endpoint)
+			fmt.Fprintf(log, "synod: warning: skipping %s, which a rival cluster has stopped; to save its data, use --allow-stale with only that --endpoint\n",
+				endpoint)
 			continue
 		}
 		usable = append(usable, endpoint)

@@ -205,8 +205,8 @@ func (d *backupDir) prune(out io.Writer, path string, keep int) error {
 		// If a cluster is rolled back, or etcd reuses an ID, only the earlier backups hold the lost
 		// writes. The first backup after that stays too, so that later runs can still see the drop.
 		if n+1 < len(own) && own[n+1].revision > old.revision {
-			fmt.Fprintf(out, "the revision went back from %d to %d, so %s and the backups before "+
-				"it are never deleted\n", own[n+1].revision, old.revision, old.name)
+			fmt.Fprintf(out, "the revision went back from %d to %d, so %s and the backups before it are never deleted\n",
+				own[n+1].revision, old.revision, old.name)
 			break
 		}
 
@@ -237,8 +237,8 @@ func (d *backupDir) reportOtherClusters(out io.Writer, cluster uint64) {
 		}
 	}
 	if count > 0 {
-		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d, "+
-			"taking %s; remove those that you no longer need\n", count, cli.FormatBytes(bytes))
+		fmt.Fprintf(out, "backups of other or earlier clusters, which are never deleted: %d, taking %s; remove those that you no longer need\n",
+			count, cli.FormatBytes(bytes))
 	}
 }
 

@@ -78,8 +78,9 @@ func (f *backupFlags) downloadFrom(ctx context.Context, b *backupInfo, out *back
 	}
 	if code := status.Code(err); code == codes.Unimplemented ||
 		strings.Contains(err.Error(), "server preface") {
-		return fmt.Errorf("%s\nfor `synod serve`, use the client port; rebuild a program that "+
-			"uses release 0.3 of package rsm", status.Convert(err).Message())
+		return fmt.Errorf(
+			"%s\nfor `synod serve`, use the client port; rebuild a program that uses release 0.3 of package rsm",
+			status.Convert(err).Message())
 	}
 	return err
 }

@@ -90,8 +90,9 @@ func publishBackup(part, name string) error {
 	}
 	// The file stays, because the cluster may not be able to provide another backup.
 	if err := syncDirectory(filepath.Dir(name)); err != nil {
-		return cli.Failed(fmt.Errorf("%s is complete, but may not survive a power failure: %w; "+
-			"check the disk, and repeat the backup under another name", name, err))
+		return cli.Failed(fmt.Errorf(
+			"%s is complete, but may not survive a power failure: %w; check the disk, and repeat the backup under another name",
+			name, err))
 	}
 	return nil
 }

@@ -20,9 +20,8 @@ import (
 
 const quotaPollInterval = 250 * time.Millisecond
 
-var errNoSpaceToMeasure = errors.New("the store is too close to its quota; lower --keys or " +
-	"--value-bytes, or discard the history of all keys with `synod ctl compact REVISION`, using " +
-	"the revision in `synod status`")
+var errNoSpaceToMeasure = errors.New(
+	"the store is too close to its quota; lower --keys or --value-bytes, or discard the history of all keys with `synod ctl compact REVISION`, using the revision in `synod status`")
 
 // A putBudget keeps a benchmark from filling the quota, which would stop the writes of all clients
 // or cost them their history. A nil budget allows any number of puts.

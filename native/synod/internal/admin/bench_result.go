@@ -137,7 +137,7 @@ func (r *BenchResult) print(out io.Writer) {
 		fmt.Fprintln(out, "stopped early, so as not to fill the store's quota")
 	}
 	if r.Refusals > 0 {
-		fmt.Fprintf(out, "attempts refused because of overload: %d (latencies include retries; "+
-			"try a lower --outstanding)\n", r.Refusals)
+		fmt.Fprintf(out, "attempts refused because of overload: %d (latencies include retries; try a lower --outstanding)\n",
+			r.Refusals)
 	}
 }

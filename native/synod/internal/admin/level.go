@@ -53,8 +53,9 @@ must be running and support it. If authentication is enabled, you need the role 
 		RunE: func(c *cobra.Command, args []string) error {
 			level, err := strconv.ParseUint(args[0], 10, 16)
 			if err != nil || level == 0 {
-				return cli.BadInputf("invalid level %q: must be a number from 1 to the highest "+
-					"level that `synod level` shows", args[0])
+				return cli.BadInputf(
+					"invalid level %q: must be a number from 1 to the highest level that `synod level` shows",
+					args[0])
 			}
 			return f.run(c.Context(), c.OutOrStdout(), uint16(level))
 		},
@@ -107,8 +108,8 @@ func (f *featureLevelFlags) fetchNodeState(ctx context.Context, limit time.Durat
 	case answer.Self != nil && answer.Self.NoStore:
 		return nil, errors.New("this command does not apply to a program built on package rsm")
 	case answer.Self == nil || answer.Self.MaxLevel == 0:
-		return nil, errors.New("the node runs release 0.3 or earlier, which does not report its " +
-			"feature level; upgrade it, or ask another node")
+		return nil, errors.New(
+			"the node runs release 0.3 or earlier, which does not report its feature level; upgrade it, or ask another node")
 	case !answer.Self.Ready:
 		return nil, errors.New("the node does not have the cluster's data yet; ask another node")
 	}

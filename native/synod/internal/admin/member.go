@@ -136,15 +136,13 @@ func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Comma
 		c.Flags().StringVar(&f.witnessURL, "witness", "",
 			"add the witness at `URL`; the nodes need --witness-secret-file")
 		c.Flags().StringVar(&f.peerAddress, "address", "",
-			"`HOST:PORT` of the new node's peer listener; needed if its certificate names only "+
-				"its host")
+			"`HOST:PORT` of the new node's peer listener; needed if its certificate names only its host")
 	}
 	if op != "lead" {
 		c.Flags().Uint32Var(&f.expectedConfigVersion, "era", 0,
 			"reject the change unless the membership still has version `ERA`; 0 skips this check")
 		c.Flags().StringVar(&f.quorumSizes, "quorums", "",
-			"new quorum sizes, as `PREPARE/ACCEPT`; their sum must exceed the number of voters "+
-				"(default: majorities; required if the current quorums are not majorities)")
+			"new quorum sizes, as `PREPARE/ACCEPT`; their sum must exceed the number of voters (default: majorities; required if the current quorums are not majorities)")
 	}
 	return c
 }
@@ -158,8 +156,8 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		Address: f.peerAddress,
 	}
 	if f.peerAddress != "" && (f.witnessURL != "" || !cli.Dialable(f.peerAddress)) {
-		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with "+
-			"--witness", f.peerAddress)
+		return nil, fmt.Errorf("--address %q: must be HOST:PORT, and cannot be combined with --witness",
+			f.peerAddress)
 	}
 	if err := f.connection.ValidateSyntax(); err != nil {
 		return nil, err
@@ -260,8 +258,8 @@ func (f *memberFlags) queryNodeElectionTimeout(ctx context.Context,
 
 func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 	if a.Era == 0 {
-		fmt.Fprintln(out, "this node is not in a cluster yet: it has not reached all initial "+
-			"members or, with --join, any member")
+		fmt.Fprintln(out,
+			"this node is not in a cluster yet: it has not reached all initial members or, with --join, any member")
 	} else {
 		fmt.Fprintf(out, "era %d, from slot %d: quorums of %d to prepare, %d to accept\n", a.Era,
 			a.From, a.Prepare, a.Accept)

@@ -58,14 +58,14 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 		}
 	}
 	if len(others) > 0 {
-		return fmt.Errorf("nodes of another cluster are still running, so clients could write to "+
-			"both:\n%s\nstop them first; to keep node %d regardless, pass only --endpoint %s",
+		return fmt.Errorf("nodes of another cluster are still running, so clients could write to both:\n"+
+			"%s\nstop them first; to keep node %d regardless, pass only --endpoint %s",
 			strings.Join(others, "\n"), node, f.endpoint)
 	}
 
 	if reportsCondition(kept, health.Rival) {
-		fmt.Fprintf(log, "synod: warning: node %d still saw a rival a moment ago; unless you have "+
-			"stopped the other cluster's nodes, both clusters may accept writes\n", node)
+		fmt.Fprintf(log, "synod: warning: node %d still saw a rival a moment ago; unless you have stopped the other cluster's nodes, both clusters may accept writes\n",
+			node)
 	}
 	return nil
 }

@@ -77,8 +77,7 @@ flag or the backup is invalid, or if the only failure is that the output could n
 	flags.StringVar(&f.options.Prefix, "prefix", "",
 		"revert only keys that start with `PREFIX`; required, and '' means all keys")
 	flags.StringVar(&f.revision, "revision", "",
-		"the mistake: a `REVISION`, a list like 7,10-20, @FILE with such a list, or 'unknown' if "+
-			"it was compacted after the backup (default: list the changes)")
+		"the mistake: a `REVISION`, a list like 7,10-20, @FILE with such a list, or 'unknown' if it was compacted after the backup (default: list the changes)")
 	flags.BoolVar(&f.listAll, "list-all", false,
 		"list every revision that wrote under the prefix, not only the largest and the latest")
 	flags.StringVar(&f.backup, "backup", "",
@@ -182,11 +181,11 @@ func (f *revertFlags) run(c *cobra.Command) error {
 		plan.PrintPreview(out, !onScreen || counts[revert.Uncertain] == 0)
 		fmt.Fprintln(out, "\nNothing was changed.")
 		if counts == (revert.Counts{}) && plan.Err() == nil {
-			fmt.Fprintf(log, "synod: warning: there is nothing to revert under %q; check --prefix "+
-				"and --revision\n", f.options.Prefix)
+			fmt.Fprintf(log, "synod: warning: there is nothing to revert under %q; check --prefix and --revision\n",
+				f.options.Prefix)
 		} else if plan.Err() == nil {
-			fmt.Fprintln(log, "synod: warning: there is nothing to revert, because the keys "+
-				"already have their old values")
+			fmt.Fprintln(log,
+				"synod: warning: there is nothing to revert, because the keys already have their old values")
 		}
 		return plan.Err()
 	}
@@ -261,8 +260,9 @@ func (f *revertFlags) howToContinue(err error, connectionFlags string,
 			"\nbefore you run it again, clear any alarm: synod ctl alarm disarm" + connectionFlags
 	}
 	if f.options.Overwrite {
-		advice += "\nwith --overwrite, the next run also overwrites every write made until then, " +
-			"even to keys\nthat this run has reverted; leave out --yes, and review its preview"
+		advice += "\n" +
+			"with --overwrite, the next run also overwrites every write made until then, even to keys\n" +
+			"that this run has reverted; leave out --yes, and review its preview"
 	}
 	return advice
 }

@@ -125,8 +125,12 @@ func (f *traceFlags) run(ctx context.Context, out, log io.Writer, dirs []string,
 	for _, n := range slices.Sorted(maps.Keys(origins)) {
 		if o := origins[n]; o.err != nil {
 			report.Missing = append(report.Missing,
-				missingNode{n, o.err.Error(), "pass its data " +
-					"directory or a copy of it: synod trace --endpoint " + f.endpoint + " DIR"})
+				missingNode{
+					n,
+					o.err.Error(),
+					"pass its data directory or a copy of it: synod trace --endpoint " +
+						f.endpoint + " DIR",
+				})
 			reasons = errors.Join(reasons, fmt.Errorf("node %d: %w", n, o.err))
 		} else {
 			found = append(found, o)
@@ -223,8 +227,8 @@ func ReadFlightDir(dir string) (*flight.Recording, error) {
 		r.Add(name, b)
 	}
 	if r.Node() == 0 {
-		return nil, fmt.Errorf("%s has no flight recorder events: either it is not a data "+
-			"directory, or its node ran an older version, with --flight-mib 0, or on a full disk",
+		return nil, fmt.Errorf(
+			"%s has no flight recorder events: either it is not a data directory, or its node ran an older version, with --flight-mib 0, or on a full disk",
 			dir)
 	}
 	return r, nil

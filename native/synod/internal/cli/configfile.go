@@ -31,8 +31,9 @@ func parseConfigFile(file string) (all []configFileEntry, err error) {
 		return nil, nil
 	}
 	if lines.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("%s:%d: expected lines like `data-dir: /var/lib/synod`, with a "+
-			"space after the colon", file, lines.Line)
+		return nil, fmt.Errorf(
+			"%s:%d: expected lines like `data-dir: /var/lib/synod`, with a space after the colon",
+			file, lines.Line)
 	}
 
 	for i := 0; i < len(lines.Content); i += 2 {

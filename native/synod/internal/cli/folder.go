@@ -81,11 +81,12 @@ func (e configFileEntry) isRelativePath() bool {
 func explainFolderError(folder string, err error) error {
 	switch {
 	case errors.Is(err, os.ErrNotExist):
-		return fmt.Errorf("--config %s: this folder has no %s; name one that `synod init` wrote, "+
-			"such as admin or node-1", folder, FolderSettings)
+		return fmt.Errorf(
+			"--config %s: this folder has no %s; name one that `synod init` wrote, such as admin or node-1",
+			folder, FolderSettings)
 	case errors.Is(err, os.ErrPermission):
-		return fmt.Errorf("%w; the user that runs synod must own the folder, as after "+
-			"`chown -R USER %s`", err, folder)
+		return fmt.Errorf("%w; the user that runs synod must own the folder, as after `chown -R USER %s`",
+			err, folder)
 	}
 	return err
 }
@@ -97,8 +98,9 @@ func (e configFileEntry) checkFolderWasNotMeant(config string) error {
 	if filepath.Base(config) == FolderSettings && e.isRelativePath() &&
 		(e.name == "cacert" || e.name == "trusted-ca-file") &&
 		!exists(e.value) && exists(filepath.Join(folder, e.value)) {
-		return fmt.Errorf("%s: %s is not in the working directory; to find it next to this file, "+
-			"name the folder: --config %s", e.location, e.value, folder)
+		return fmt.Errorf(
+			"%s: %s is not in the working directory; to find it next to this file, name the folder: --config %s",
+			e.location, e.value, folder)
 	}
 	return nil
 }

@@ -9,7 +9,7 @@ import (
 // standard error as log, because scripts read links from standard output.
 func AdviseOnLinks(log io.Writer, publicURL string) {
 	if publicURL == "" {
-		fmt.Fprintln(log, "Without --public-url, a recipient opens your link by running "+
-			"'synod play' and pasting the link into its page.")
+		fmt.Fprintln(log,
+			"Without --public-url, a recipient opens your link by running 'synod play' and pasting the link into its page.")
 	}
 }

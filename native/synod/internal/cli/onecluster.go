@@ -20,10 +20,9 @@ func checkOneCluster(dir string) error {
 		includesEndpoints(settings["endpoint"], endpoints) || !isOtherCA(settings["cacert"], ca) {
 		return err
 	}
-	return fmt.Errorf("the folder %s (from --config or SYNOD_CONFIG) names the cluster at %s, but "+
-		"SYNOD_ENDPOINT=%s and SYNOD_CACERT=%s name another one, so nothing was done; to use the "+
-		"folder, run `unset SYNOD_ENDPOINT SYNOD_CACERT SYNOD_CERT SYNOD_KEY`", dir,
-		settings["endpoint"], endpoints, ca)
+	return fmt.Errorf(
+		"the folder %s (from --config or SYNOD_CONFIG) names the cluster at %s, but SYNOD_ENDPOINT=%s and SYNOD_CACERT=%s name another one, so nothing was done; to use the folder, run `unset SYNOD_ENDPOINT SYNOD_CACERT SYNOD_CERT SYNOD_KEY`",
+		dir, settings["endpoint"], endpoints, ca)
 }
 
 func includesEndpoints(all, some string) bool {

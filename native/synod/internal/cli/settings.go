@@ -31,8 +31,7 @@ const (
 func Configurable(c *cobra.Command) *cobra.Command {
 	c.Annotations = map[string]string{acceptsConfigAnnotation: ""}
 	c.PersistentFlags().String("config", "",
-		"read flags from `PATH`: a folder that 'synod init' wrote, or a YAML file with one "+
-			"'name: value' on each line")
+		"read flags from `PATH`: a folder that 'synod init' wrote, or a YAML file with one 'name: value' on each line")
 	c.PersistentPreRunE = func(c *cobra.Command, _ []string) error {
 		return BadInput(applyEnvAndConfigFile(c))
 	}
@@ -312,8 +311,9 @@ func (n *NodeNumber) FromHost(name string) error {
 	host, _, _ := strings.Cut(name, ".")
 	number, err := strconv.Atoi(host[len(strings.TrimRight(host, "0123456789")):])
 	if err != nil || number == 0 {
-		return fmt.Errorf("the host name %s does not end in a positive number, as synod-2 does "+
-			"(in a StatefulSet, set `ordinals: {start: 1}`)", name)
+		return fmt.Errorf(
+			"the host name %s does not end in a positive number, as synod-2 does (in a StatefulSet, set `ordinals: {start: 1}`)",
+			name)
 	}
 	*n = NodeNumber(number)
 	return nil

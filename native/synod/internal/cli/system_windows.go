@@ -13,10 +13,10 @@ import (
 func RunsNodes(c *cobra.Command) *cobra.Command {
 	c.Short += " (not on Windows)"
 	c.RunE = func(c *cobra.Command, _ []string) error {
-		return Failed(fmt.Errorf("`%s` does not run on Windows: the data directory cannot be "+
-			"synced there, so a node could forget a vote after a power failure. Use the Linux "+
-			"build in WSL 2 or a container. All commands except `serve`, `play` and `witness` "+
-			"work on Windows",
+		return Failed(fmt.Errorf(
+			"`%s` does not run on Windows: the data directory cannot be synced there, so a node could forget a vote after a power failure. "+
+				"Use the Linux build in WSL 2 or a container. "+
+				"All commands except `serve`, `play` and `witness` work on Windows",
 			c.CommandPath()))
 	}
 	return c

@@ -95,8 +95,7 @@ The command keeps running if the lock is lost, as after a pause or a network fai
 --ttl. To fence its writes, use the token in its variable ETCD_LOCK_REV.`
 	c.Example = "  synod ctl lock nightly -- ./report.sh --full"
 	ttl := c.Flag("ttl")
-	ttl.Usage = "`SECONDS` until a silent holder loses the lock; with less than the default, one " +
-		"frozen node can cause that"
+	ttl.Usage = "`SECONDS` until a silent holder loses the lock; with less than the default, one frozen node can cause that"
 	ttl.DefValue = lockTTL
 	_ = ttl.Value.Set(lockTTL) // it is a valid number
 	return c

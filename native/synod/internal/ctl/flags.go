@@ -161,8 +161,9 @@ func (f *ctlFlags) findEndpoints(c *cobra.Command) ([]string, *cli.Exit) {
 	if node.Reach == remote.ReachedNode {
 		time.AfterFunc(stuckWarningDelay, func() {
 			if now, _ := f.awaitNode(c, &cluster); now.Reach == remote.ReachedNode {
-				fmt.Fprintf(c.ErrOrStderr(), "synod: the node at %s is running, but is not ready "+
-					"to serve; `synod status` says why\n", now.Endpoint)
+				fmt.Fprintf(c.ErrOrStderr(),
+					"synod: the node at %s is running, but is not ready to serve; `synod status` says why\n",
+					now.Endpoint)
 			}
 		})
 	}

@@ -136,8 +136,8 @@ func examineDirectory(dir string, verify bool, progress func(float64)) (*directo
 func printInspectReport(out io.Writer, d *directoryReport) error {
 	fmt.Fprintf(out, "%s is %s\n", d.Path, describeOwningNode(d))
 	if d.InUse {
-		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` "+
-			"to check the running node.\n", describeLockHolder(d))
+		fmt.Fprintf(out, "It is in use%s. Stop the node to see more here, or run `synod status` to check the running node.\n",
+			describeLockHolder(d))
 	}
 
 	tw := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
@@ -257,8 +257,7 @@ func printVerifyReport(out io.Writer, d *directoryReport) {
 	if d.State != nil {
 		fmt.Fprintf(out, "After a start it holds %s\n", describeStoredState(d))
 		if d.State.Accepted > 0 {
-			fmt.Fprintf(out, "Accepted slots after that: %d. They take effect once a majority "+
-				"is up.\n",
+			fmt.Fprintf(out, "Accepted slots after that: %d. They take effect once a majority is up.\n",
 				d.State.Accepted)
 		}
 	}
@@ -277,8 +276,9 @@ func printDivergence(out io.Writer, d *directoryReport) {
 // printDamage prints an incomplete last write and any damage, with advice on repairing the damage.
 func printDamage(out io.Writer, d *directoryReport) {
 	if c := d.Cut; c != nil {
-		fmt.Fprintf(out, "%s, byte %d: %s. This is normal after a power failure: the write was "+
-			"never acknowledged, and the next start removes it.\n", c.File, c.Offset, c.What)
+		fmt.Fprintf(out, "%s, byte %d: %s. "+
+			"This is normal after a power failure: the write was never acknowledged, and the next start removes it.\n",
+			c.File, c.Offset, c.What)
 	}
 	for _, f := range d.Damage {
 		if f.File == "" {
@@ -297,9 +297,8 @@ func repairAdvice(d *directoryReport) string {
 	end := examine.LogEndOf(d.Directory)
 	if d.Starts && !d.Differs {
 		if end == examine.EndUnreadable {
-			return "The node can start, but then forgets any votes in the unreadable end " +
-				"of its log.\nCheck the disk, and verify again first. If the error lasts, plan " +
-				"to replace the disk."
+			return "The node can start, but then forgets any votes in the unreadable end of its log.\n" +
+				"Check the disk, and verify again first. If the error lasts, plan to replace the disk."
 		}
 		return "The node can start without the damaged data, and will rewrite it later.\n" +
 			"If this happens again, replace the disk."
@@ -313,12 +312,11 @@ func repairAdvice(d *directoryReport) string {
 	text := "The node has lost data that it needs. Start it: it tries to fetch the data from\n" +
 		"its peers. If it refuses to start or does not become healthy, continue as follows."
 	if end == examine.EndUnknown {
-		text = "The node cannot start while the device fails to read the end of its log. Delete " +
-			"no file.\nCheck the disk, and verify again. If the errors last, continue as follows."
+		text = "The node cannot start while the device fails to read the end of its log. Delete no file.\n" +
+			"Check the disk, and verify again. If the errors last, continue as follows."
 	}
 	if d.Differs {
-		text = "A machine computed a wrong result, and this node may give clients wrong " +
-			"answers.\nTest the machine's memory."
+		text = "A machine computed a wrong result, and this node may give clients wrong answers.\nTest the machine's memory."
 	}
 
 	return fmt.Sprintf(`%s

@@ -29,8 +29,9 @@ func rejectKVOnlyFlags(c *cobra.Command) error {
 		"skip-hash-check",
 	} {
 		if c.Flags().Changed(name) {
-			return cli.BadInputf("--%s applies only to the key-value store, and this is the data "+
-				"of a program built on package rsm", name)
+			return cli.BadInputf(
+				"--%s applies only to the key-value store, and this is the data of a program built on package rsm",
+				name)
 		}
 	}
 	return nil

@@ -97,17 +97,13 @@ func (f *restoreFlags) register(c *cobra.Command) {
 		"`NUMBER` of the node that will use the directory: 1 to 15, or 'hostname'")
 	flags.StringVar(&f.clusterName, "cluster", "synod", "`NAME` of the new cluster")
 	flags.StringVar(&f.peers, "peers", "",
-		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so "+
-			"that 'synod serve' needs no --peers; this does not make the other nodes voters")
+		"store the peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`, so that 'synod serve' needs no --peers; this does not make the other nodes voters")
 	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
 		"window of the new cluster, in `SLOTS`; 'synod serve' must use the same --window")
 	flags.Int64Var(&f.snapshotOptions.BumpRevision, "bump-revision", 0,
-		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, "+
-			"so that clients never see a revision twice; requires --mark-compacted (default with "+
-			"--survivor: 1000000000)")
+		"add `NUMBER` to the revision; choose more than the number of writes since the snapshot, so that clients never see a revision twice; requires --mark-compacted (default with --survivor: 1000000000)")
 	flags.BoolVar(&f.snapshotOptions.MarkCompacted, "mark-compacted", false,
-		"compact the history at the new revision, which forces watchers to start over; requires "+
-			"--bump-revision")
+		"compact the history at the new revision, which forces watchers to start over; requires --bump-revision")
 	flags.BoolVar(&f.snapshotOptions.SkipHashCheck, "skip-hash-check", false,
 		"accept a file without a checksum, such as member/snap/db of a stopped etcd")
 	flags.StringVar(&f.survivingNodeDir, "survivor", "",
@@ -133,8 +129,8 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 		return fmt.Errorf("--bump-revision %d: must be from 1 to %d",
 			f.snapshotOptions.BumpRevision, int64(1)<<40)
 	case (f.snapshotOptions.BumpRevision > 0) != f.snapshotOptions.MarkCompacted:
-		return errors.New("--bump-revision and --mark-compacted must be given together, so " +
-			"that clients never see a history with a gap")
+		return errors.New(
+			"--bump-revision and --mark-compacted must be given together, so that clients never see a history with a gap")
 	case f.survivingNodeDir != "" && f.snapshotOptions.SkipHashCheck:
 		return errors.New("--skip-hash-check applies only to a snapshot file, not to --survivor")
 	case f.survivingNodeDir == "" && c.Flags().Changed("accept-loss"):

@@ -117,8 +117,8 @@ func (f *restoreFlags) describeSurvivingNode(out io.Writer, s *storage.Survivor,
 		fmt.Fprintf(out, "%s is the disk of node %d of cluster %q%s.\n", f.survivingNodeDir, s.Node,
 			s.Name, id)
 	} else {
-		fmt.Fprintf(out, "%s has lost its node number and its cluster's name%s.\nThe new "+
-			"directory is for node %d of cluster %q; --node and --cluster change that.\n",
+		fmt.Fprintf(out, "%s has lost its node number and its cluster's name%s.\n"+
+			"The new directory is for node %d of cluster %q; --node and --cluster change that.\n",
 			f.survivingNodeDir, id, f.nodeID, f.clusterName)
 	}
 	fmt.Fprintf(out, "It holds %s.\n", held)

@@ -117,8 +117,7 @@ The exit code is 0 if all expectations are met and no check fails unexpectedly, 
 	flags.IntVar(&f.searchBounds.States, "states", 50_000_000,
 		"stop a search after `NUMBER` states")
 	flags.IntVar(&f.searchBounds.Bytes, "bytes", 0,
-		"stop a search when it uses `NUMBER` bytes of memory (default: three quarters of the free "+
-			"memory of this machine or container)")
+		"stop a search when it uses `NUMBER` bytes of memory (default: three quarters of the free memory of this machine or container)")
 	flags.IntVar(&f.workers, "workers", min(runtime.NumCPU(), maxSearchWorkers),
 		"`NUMBER` of threads; the default is one per core")
 	flags.BoolVar(&f.searchBounds.Actors, "actors", false,

@@ -95,8 +95,8 @@ and 2 for invalid input.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			f.seedGiven = c.Flags().Changed("seed")
 			if f.simulateWholeNodes && (f.adversarialScheduler || c.Flags().Changed("shrink")) {
-				return cli.BadInput(errors.New("--adversary and --shrink work on scenarios, " +
-					"so they cannot be used with --whole-node"))
+				return cli.BadInput(errors.New(
+					"--adversary and --shrink work on scenarios, so they cannot be used with --whole-node"))
 			}
 			return f.run(c.Context(), c.OutOrStdout(), c.ErrOrStderr())
 		},
@@ -180,8 +180,8 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 	case f.showScenario && f.json && f.simulateWholeNodes:
 		return c, errors.New("--show prints text, so it cannot be used with --json")
 	case f.searchesStates() && (f.nodeCount != 0 || f.withWitness):
-		return c, errors.New("--progress searches a cluster of three nodes; " +
-			"add --adversary to use --nodes or --witness")
+		return c, errors.New(
+			"--progress searches a cluster of three nodes; add --adversary to use --nodes or --witness")
 	case f.showScenario && !f.seedGiven:
 		return c, errors.New("--show requires --seed")
 	case f.seedGiven:

@@ -27,8 +27,8 @@ func (f *fuzzFlags) printReport(w io.Writer, r *fuzz.Report, failures []fuzzFail
 	fmt.Fprintf(w, "seeds %d..%d: %d runs, %s, in %v\n", r.First, r.Last, r.Runs,
 		formatEventRate(r.Totals, r.Elapsed), r.Elapsed.Round(time.Millisecond))
 	if r.Measured > 0 {
-		fmt.Fprintf(w, "decided again within 3 election timeouts + R of the last fault: "+
-			"%d of %d runs\n", r.Soon, r.Measured)
+		fmt.Fprintf(w, "decided again within 3 election timeouts + R of the last fault: %d of %d runs\n",
+			r.Soon, r.Measured)
 	}
 	fmt.Fprintf(w, "fingerprint %016x", r.Fingerprint)
 	if f.seedGiven {

@@ -66,8 +66,8 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 		fmt.Fprintf(out, "%d decisions, each as recorded\n", c.Decisions)
 	}
 	if f.Abandoned > 0 {
-		fmt.Fprintf(out, "This version cannot follow the recording at event %d, and skipped the "+
-			"rest of that run.\n", f.Abandoned)
+		fmt.Fprintf(out, "This version cannot follow the recording at event %d, and skipped the rest of that run.\n",
+			f.Abandoned)
 	}
 
 	if f.Parts > 0 {
@@ -75,14 +75,15 @@ func printReplayComparison(out io.Writer, c paxos.Comparison, f paxos.Foreign) e
 		if uint64(f.Parts) < c.Images {
 			subject = "Part of this file"
 		}
-		fmt.Fprintf(out, "%s was %s.\nThis is synod %s, which may decide differently even if the "+
-			"node worked correctly.\nFor an exact replay, use the version that made the file.\n",
+		fmt.Fprintf(out, "%s was %s.\n"+
+			"This is synod %s, which may decide differently even if the node worked correctly.\n"+
+			"For an exact replay, use the version that made the file.\n",
 			subject, recordedByOtherVersionText(f), version.Get().Build())
 	}
 
 	if own := c.Different - f.Different; own > 0 {
-		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node "+
-			"computed wrongly, or the file is damaged.\n", own)
+		fmt.Fprintf(out, "This version recorded %d of the decisions that differ: the node computed wrongly, or the file is damaged.\n",
+			own)
 	}
 
 	if c.Different > 0 || f.Abandoned > 0 {

@@ -51,8 +51,8 @@ func loadScenarioInput(arg string) (scenarioInput, error) {
 	if s, err := scenarioInputFromLink(arg); err == nil {
 		return s, nil
 	}
-	return scenarioInput{}, fmt.Errorf("%q is not an existing file, a link, or an ID that "+
-		"`synod library` lists", arg)
+	return scenarioInput{}, fmt.Errorf("%q is not an existing file, a link, or an ID that `synod library` lists",
+		arg)
 }
 
 // scenarioInputFromLink returns the scenario or trace that a link contains or refers to.
@@ -130,8 +130,8 @@ func (s *scenarioInput) parse() (*scenario.File, error) {
 // warnIfHashDiffers warns if the run's trace hash differs from the hash in the link.
 func (s *scenarioInput) warnIfHashDiffers(r *scenario.Run) {
 	if s.expectedTraceHash != "" && !r.IsOf(s.expectedTraceHash) {
-		fmt.Fprintf(os.Stderr, "synod: warning: this run differs from the one in the link "+
-			"(trace %s, here %016x); the link is damaged, or was made by another version\n",
+		fmt.Fprintf(os.Stderr,
+			"synod: warning: this run differs from the one in the link (trace %s, here %016x); the link is damaged, or was made by another version\n",
 			s.expectedTraceHash, r.Hash())
 	}
 }

@@ -101,8 +101,9 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 				return err
 			}
 			if edgeURL != "" && len(edgeURL)+len(fragment) > maxCloudflareURLBytes {
-				return cli.BadInputf("the link has %d characters, but Cloudflare accepts only "+
-					"16 KB; leave out --edge-url", len(fragment))
+				return cli.BadInputf(
+					"the link has %d characters, but Cloudflare accepts only 16 KB; leave out --edge-url",
+					len(fragment))
 			}
 			out, edge := c.OutOrStdout(), strings.TrimSuffix(edgeURL, "/")
 			fmt.Fprintln(out, publicURL+fragment)
@@ -117,8 +118,8 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 	}
 	c.Flags().StringVar(&publicURL, "public-url", "",
 		"`URL` of a playground, to prefix the link")
-	c.Flags().StringVar(&edgeURL, "edge-url", "", "`URL` of an edge Worker; also prints a link "+
-		"that shows a preview in chats, and Markdown that embeds the diagram in a README")
+	c.Flags().StringVar(&edgeURL, "edge-url", "",
+		"`URL` of an edge Worker; also prints a link that shows a preview in chats, and Markdown that embeds the diagram in a README")
 	return c
 }
 

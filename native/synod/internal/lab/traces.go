@@ -56,8 +56,9 @@ func (s *scenarioInput) traceURLFragment() (string, error) {
 	for i := range r.Log.Records {
 		lines = r.Log.AppendJSON(lines, i)
 		if len(lines) > link.MaxTextBytes {
-			return "", cli.BadInputf("%s is too large for a link, which holds 256 KiB of events; "+
-				"send the file instead", s.name)
+			return "", cli.BadInputf(
+				"%s is too large for a link, which holds 256 KiB of events; send the file instead",
+				s.name)
 		}
 	}
 	return links.Target{Link: link.Link{Text: string(lines)}, Events: true}.String(), nil

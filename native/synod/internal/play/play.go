@@ -129,14 +129,16 @@ func (f *playFlags) validate() error {
 	case !f.nodeCountGiven:
 		f.nodeCount = stored
 	case stored != f.nodeCount:
-		return fmt.Errorf("--nodes %d: %s was created with --nodes %d; leave out --nodes to start "+
-			"that cluster, or choose another --data-dir", f.nodeCount, f.dataDir, stored)
+		return fmt.Errorf(
+			"--nodes %d: %s was created with --nodes %d; leave out --nodes to start that cluster, or choose another --data-dir",
+			f.nodeCount, f.dataDir, stored)
 	}
 
 	if highest := 65535 - nodePortOffset(f.nodeCount, lastNodePortIndex); f.basePort < 0 ||
 		f.basePort > highest {
-		return fmt.Errorf("--base-port %d: the port must be from 0 to %d, to leave room for the "+
-			"ports of the nodes", f.basePort, highest)
+		return fmt.Errorf(
+			"--base-port %d: the port must be from 0 to %d, to leave room for the ports of the nodes",
+			f.basePort, highest)
 	}
 	return nil
 }

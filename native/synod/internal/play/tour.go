@@ -18,10 +18,10 @@ const (
 )
 
 var (
-	errKeepsData = errors.New("the steps write keys and damage files, so they never touch a " +
-		"--data-dir; run `synod play` without one")
-	errTooFewNodes = errors.New("the steps need a cluster that survives a failure; run " +
-		"`synod play` with at least 3 nodes")
+	errKeepsData = errors.New(
+		"the steps write keys and damage files, so they never touch a --data-dir; run `synod play` without one")
+	errTooFewNodes = errors.New(
+		"the steps need a cluster that survives a failure; run `synod play` with at least 3 nodes")
 )
 
 // A tour carries out the page's actions on the cluster, one at a time.

@@ -38,14 +38,13 @@ func (f *Flags) registerCertFlags(flags *pflag.FlagSet) {
 // Register defines the flags.
 func (f *Flags) Register(flags *pflag.FlagSet) {
 	f.Endpoints.List = []string{cli.DefaultEndpoint}
-	flags.Var(&f.Endpoints, "endpoint", "client `ADDRESSES` of one or more nodes, separated by "+
-		"commas; each is HOST:PORT, or an http, https, unix or unixs URL")
+	flags.Var(&f.Endpoints, "endpoint",
+		"client `ADDRESSES` of one or more nodes, separated by commas; each is HOST:PORT, or an http, https, unix or unixs URL")
 	f.registerCertFlags(flags)
 	flags.StringVar(&f.User, "user", "",
 		"log in as this user, given as `NAME` or NAME:PASSWORD, if authentication is enabled")
 	flags.StringVar(&f.password, "password", "",
-		"`PASSWORD` for --user; set SYNOD_PASSWORD instead to hide it from other local users "+
-			"(default: ask on the terminal)")
+		"`PASSWORD` for --user; set SYNOD_PASSWORD instead to hide it from other local users (default: ask on the terminal)")
 }
 
 // parseEndpoint parses a client address as `synod serve` does, and validates the flags.
@@ -53,8 +52,8 @@ func (f *Flags) parseEndpoint(text string) (cli.Endpoint, error) {
 	e, err := cli.ParseEndpoint(text)
 	switch {
 	case err != nil || (e.Network == "tcp" && !cli.Dialable(e.Address)):
-		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or "+
-			"unix:PATH", text)
+		return e, fmt.Errorf("--endpoint %q: must be HOST:PORT, with a port from 1 to 65535, or unix:PATH",
+			text)
 	case (f.CertFiles.Cert == "") != (f.CertFiles.Key == ""):
 		return e, errors.New("--cert and --key must be given together")
 	}
@@ -124,11 +123,9 @@ func (f *Flags) connectAndNotify(endpoint string,
 }
 
 // ConnectionClosedHint ends the result of ErrorWithHint if the node has closed the connection.
-const ConnectionClosedHint = "the node closed the connection; " +
-	"if it was removed, its /healthz says so"
+const ConnectionClosedHint = "the node closed the connection; if it was removed, its /healthz says so"
 
-const renewHint = "run `synod cert renew` on the administrator's machine, and copy the files " +
-	"that it names"
+const renewHint = "run `synod cert renew` on the administrator's machine, and copy the files that it names"
 
 // ExplainRefusal returns an error if a handshake has failed, and the command's own certificate is
 // known to be unusable. The node's alert does not say as much, and a reset may overtake it.
@@ -143,8 +140,9 @@ func (f *Flags) ExplainRefusal(cause error) error {
 	for _, beside := range []string{file, f.CertFiles.CA} {
 		list := filepath.Join(filepath.Dir(beside), cli.FolderRevocations)
 		if certs.IsRevoked(chain[0], list) {
-			return fmt.Errorf("the certificate in %s has been revoked, according to %s; issue "+
-				"another with `synod cert client NAME` on the administrator's machine", file, list)
+			return fmt.Errorf(
+				"the certificate in %s has been revoked, according to %s; issue another with `synod cert client NAME` on the administrator's machine",
+				file, list)
 		}
 	}
 	if e, now := certs.ExpiryOf(chain[0], file), time.Now(); now.After(e.End) {
@@ -166,18 +164,28 @@ var errorHints = []struct{ text, hint string }{
 	{"user name is empty", "authentication is enabled: log in with --user and --password"},
 	{"user name not found", "no user has the name in the certificate: log in with --user"},
 	{"no password user", certificateLoginHint},
-	{"a backup requires the root role", "as an administrator, run `synod ctl user add NAME " +
-		"--no-password` if the user is new, and `synod ctl user grant-role NAME root`; without " +
-		"--user, NAME is the name in the certificate, which `synod cert show FILE` prints"},
+	{
+		"a backup requires the root role",
+		"as an administrator, run `synod ctl user add NAME --no-password` if the user is new, and `synod ctl user grant-role NAME root`; without --user, NAME is the name in the certificate, which `synod cert show FILE` prints",
+	},
 	{"tls: expired certificate", "the node finds that your certificate has expired; " + renewHint},
-	{"certificate has expired", "the node's certificate has expired, or a clock is wrong; " +
-		renewHint},
-	{"tls: bad certificate", "the node refuses your certificate, which may have been revoked; " +
-		"the node's log has the reason"},
-	{"tls: unknown certificate authority", "your certificate comes from a CA that the node does " +
-		"not trust"},
-	{"x509: certificate is valid for", "use an address that the certificate names, or, if the " +
-		"node has moved, run `synod init --move NODE HOST` on the administrator's machine"},
+	{
+		"certificate has expired",
+		"the node's certificate has expired, or a clock is wrong; " +
+			renewHint,
+	},
+	{
+		"tls: bad certificate",
+		"the node refuses your certificate, which may have been revoked; the node's log has the reason",
+	},
+	{
+		"tls: unknown certificate authority",
+		"your certificate comes from a CA that the node does not trust",
+	},
+	{
+		"x509: certificate is valid for",
+		"use an address that the certificate names, or, if the node has moved, run `synod init --move NODE HOST` on the administrator's machine",
+	},
 	{"server preface", ConnectionClosedHint},
 	{"broken pipe", ConnectionClosedHint},
 	{"no application protocol", "this is not the node's client port"},

@@ -47,8 +47,7 @@ func (f *Flags) ResolveLogin(ctx context.Context) {
 	}
 }
 
-const certificateLoginHint = "to log in with the certificate instead, leave out --user and " +
-	"--password, and unset SYNOD_USER and SYNOD_PASSWORD"
+const certificateLoginHint = "to log in with the certificate instead, leave out --user and --password, and unset SYNOD_USER and SYNOD_PASSWORD"
 
 // PromptForPassword asks for the password if the flags give only a name, as etcdctl does.
 func (f *Flags) PromptForPassword() error {
@@ -64,8 +63,8 @@ func (f *Flags) PromptForPassword() error {
 		f.User, f.password = name, password
 	}
 	if f.User+f.password != "" && (name == "" || password == "") {
-		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and " +
-			"--password; " + certificateLoginHint)
+		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and --password; " +
+			certificateLoginHint)
 	}
 	return nil
 }

@@ -121,8 +121,8 @@ type WrongHostError struct {
 }
 
 // wrongHostPattern matches the texts of x509.HostnameError, whose type gRPC does not keep.
-var wrongHostPattern = regexp.MustCompile(`x509: (certificate is valid for|certificate is not ` +
-	`valid for any names|cannot validate certificate for|certificate relies on legacy)`)
+var wrongHostPattern = regexp.MustCompile(
+	"x509: (certificate is valid for|certificate is not valid for any names|cannot validate certificate for|certificate relies on legacy)")
 
 // explainMemberError returns the error to report for a node's advertised address.
 func explainMemberError(address string, cause error) error {

@@ -62,8 +62,8 @@ func (f *serveFlags) applyAdvertisedPeerAddress(c *node.Config) error {
 	}
 	for id, address := range c.Peers {
 		if named := id == c.Node; f.peers != "" && named != (address == own) {
-			return fmt.Errorf("--peers lists node %d at %s, but --advertise-peer puts this node, "+
-				"%d, at %s", id, address, c.Node, own)
+			return fmt.Errorf("--peers lists node %d at %s, but --advertise-peer puts this node, %d, at %s",
+				id, address, c.Node, own)
 		}
 	}
 	if _, founds := c.Peers[c.Node]; !founds {
@@ -98,21 +98,19 @@ func warnOfUnreachableAddresses(log *slog.Logger, c *node.Config, peerListen, ad
 	}
 	if addressScopeOf(cli.HostOf(peerListen)) == scopeLoopback &&
 		addressScopeOf(cli.HostOf(own)) == scopeRoutable {
-		log.Warn("this node listens for peers only on loopback, not at its address in --peers; "+
-			"set --peer-listen to an address that the other nodes can reach", "peers", own,
-			"listens", peerListen)
+		log.Warn("this node listens for peers only on loopback, not at its address in --peers; set --peer-listen to an address that the other nodes can reach",
+			"peers", own, "listens", peerListen)
 	}
 	if strings.HasPrefix(advertised, "unix") {
 		return // a Unix socket is local by design
 	}
 	switch addressScopeOf(cli.HostOf(advertised)) {
 	case scopeUnspecified:
-		log.Warn("the advertised client URL is a wildcard address; set --advertise-client "+
-			"to an address that clients can reach", "url", advertised)
+		log.Warn("the advertised client URL is a wildcard address; set --advertise-client to an address that clients can reach",
+			"url", advertised)
 	case scopeLoopback:
 		if beyond {
-			log.Warn("the advertised client URL is a loopback address, but the cluster spans "+
-				"several machines; set --advertise-client to an address that clients can reach",
+			log.Warn("the advertised client URL is a loopback address, but the cluster spans several machines; set --advertise-client to an address that clients can reach",
 				"url", advertised)
 		}
 	}

@@ -12,27 +12,21 @@ import (
 func (f *serveFlags) etcdCompatibilityWarnings(ports []listenPort) (warnings []string) {
 	warn := func(text string) { warnings = append(warnings, text) }
 	if _, err := os.Stat(filepath.Join(f.dataDir, "member", "snap", "db")); err == nil {
-		warn("--data-dir holds the data of etcd, which this node does not read; to migrate it, " +
-			"use `synod restore` with a new directory")
+		warn("--data-dir holds the data of etcd, which this node does not read; to migrate it, use `synod restore` with a new directory")
 	}
 	hasCA := f.tls.clientFiles.CA != ""
 	switch {
 	case hasCA && !f.tls.clientAuth:
-		warn("--client-cert-auth=false admits clients without a certificate, and ignores " +
-			"--client-crl-file for them; etcd would require a certificate because " +
-			"--trusted-ca-file is set; use --client-cert-auth=true to require one")
+		warn("--client-cert-auth=false admits clients without a certificate, and ignores --client-crl-file for them; etcd would require a certificate because --trusted-ca-file is set; use --client-cert-auth=true to require one")
 	case hasCA && !f.tls.isFlagSet("client-cert-auth"):
-		warn("--trusted-ca-file turns on --client-cert-auth, unlike in etcd, so a " +
-			"certificate logs in as the user that it names; pass --client-cert-auth to confirm")
+		warn("--trusted-ca-file turns on --client-cert-auth, unlike in etcd, so a certificate logs in as the user that it names; pass --client-cert-auth to confirm")
 	}
 	if f.tls.isFlagSet("peer-cert-file") && f.tls.peerFiles.Cert != "" && !f.tls.peerTLSEnabled() {
-		warn("--peer-cert-file has no effect without a CA, unlike in etcd, so connections " +
-			"between nodes are not encrypted; set --peer-trusted-ca-file")
+		warn("--peer-cert-file has no effect without a CA, unlike in etcd, so connections between nodes are not encrypted; set --peer-trusted-ca-file")
 	}
 	secureMetrics := func(p listenPort) bool { return p.role == metricsListener && p.usesTLS }
 	if hasCA && slices.ContainsFunc(ports, secureMetrics) {
-		warn("--listen-metrics-urls serves metrics and health checks to clients without a " +
-			"certificate, unlike in etcd; to require one, use the client port instead")
+		warn("--listen-metrics-urls serves metrics and health checks to clients without a certificate, unlike in etcd; to require one, use the client port instead")
 	}
 	return warnings
 }
@@ -40,7 +34,7 @@ func (f *serveFlags) etcdCompatibilityWarnings(ports []listenPort) (warnings []s
 // warnOfLoweredQuota warns if the node does not use the quota that the operator has set.
 func warnOfLoweredQuota(log *slog.Logger, configured, effective int64) {
 	if configured != 0 && effective >= 0 && effective != configured {
-		log.Warn("--quota-backend-bytes was lowered to fit the memory limit, because the store "+
-			"is in memory, unlike in etcd", "configured", configured, "quota", effective)
+		log.Warn("--quota-backend-bytes was lowered to fit the memory limit, because the store is in memory, unlike in etcd",
+			"configured", configured, "quota", effective)
 	}
 }

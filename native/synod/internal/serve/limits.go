@@ -57,8 +57,8 @@ func (c *connectionLimits) logLimitReached() {
 // condition returns a condition while the limit on client connections is reached.
 func (c *connectionLimits) condition() health.Condition {
 	if open, most := c.clients.Count(); open == most {
-		return health.ConnectionsFull.Saying("all %d client connections are in use, and further "+
-			"clients wait", most)
+		return health.ConnectionsFull.Saying("all %d client connections are in use, and further clients wait",
+			most)
 	}
 	return health.Condition{}
 }

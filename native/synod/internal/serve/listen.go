@@ -57,9 +57,9 @@ func (f *serveFlags) parseListenPorts() (all []listenPort, err error) {
 			case p.hasURLScheme && p.usesTLS && !hasCert:
 				return nil, fmt.Errorf("%s %s needs --cert-file and --key-file", l.flag, text)
 			case p.exposedWithoutTLS() && !f.insecure:
-				return nil, fmt.Errorf("%s %s is open to other machines without TLS; set "+
-					"--cert-file, --key-file and --trusted-ca-file ('synod cert' creates them), "+
-					"use a loopback address like 127.0.0.1, or pass --insecure", l.flag, text)
+				return nil, fmt.Errorf(
+					"%s %s is open to other machines without TLS; set --cert-file, --key-file and --trusted-ca-file ('synod cert' creates them), use a loopback address like 127.0.0.1, or pass --insecure",
+					l.flag, text)
 			case !slices.Contains(all, p):
 				all = append(all, p)
 			}

@@ -27,8 +27,8 @@ type serverLogs struct {
 // openLogs sets p.logs and p.log.
 func (f *serveFlags) openLogs(p *serverConfig, standardError io.Writer) (err error) {
 	if f.auditLog == "-" {
-		return errors.New("--audit-log -: must name a file; for standard output, use " +
-			"/dev/stdout, except on Windows or with systemd's journal")
+		return errors.New(
+			"--audit-log -: must name a file; for standard output, use /dev/stdout, except on Windows or with systemd's journal")
 	}
 	p.logs = &serverLogs{auditPath: f.auditLog}
 	if p.log, err = f.newLogger(&p.logs.standardError); err != nil {
@@ -86,8 +86,8 @@ func (l *serverLogs) spareDisk(dir string, space *storage.Space) {
 	}
 }
 
-var errSpaceNeeded = errors.New("the data directory needs the remaining disk space; free some, " +
-	"or put --audit-log on another file system")
+var errSpaceNeeded = errors.New(
+	"the data directory needs the remaining disk space; free some, or put --audit-log on another file system")
 
 func (l *serverLogs) checkSpace() error {
 	if space := l.sharedSpace.Load(); space != nil && space.Scarce() {
@@ -104,9 +104,10 @@ func (l *serverLogs) flush() {
 func (l *serverLogs) metrics() (all []prometheus.Collector) {
 	for name, q := range map[string]*logsink.Queue{"stderr": &l.standardError, "audit": &l.audit} {
 		all = append(all, prometheus.NewCounterFunc(prometheus.CounterOpts{
-			Name: "synod_log_lines_lost_total", ConstLabels: prometheus.Labels{"log": name},
-			Help: "Number of lines that were lost because standard error or the audit log was " +
-				"slow or full."}, func() float64 { return float64(q.Lost()) }))
+			Name:        "synod_log_lines_lost_total",
+			ConstLabels: prometheus.Labels{"log": name},
+			Help:        "Number of lines that were lost because standard error or the audit log was slow or full.",
+		}, func() float64 { return float64(q.Lost()) }))
 	}
 	return all
 }

@@ -79,8 +79,8 @@ func (k *recordKeeper) prepareStart(c *node.Config, log *slog.Logger) error {
 
 	// The engine would refuse too, but only after it has created files in the directory.
 	if len(c.Peers) == 1 {
-		return fmt.Errorf("the data directory %s is empty, and there is no other node to copy the "+
-			"data from; %s", c.Dir, k.advice())
+		return fmt.Errorf("the data directory %s is empty, and there is no other node to copy the data from; %s",
+			c.Dir, k.advice())
 	}
 
 	log.Warn("the data directory is empty, so this node waits to copy the data from its cluster",
@@ -101,22 +101,22 @@ func mayHoldCluster(dir string) bool {
 func (k *recordKeeper) advice() string {
 	// There may be no record at all, so it is too early for advice about lost data.
 	if errors.As(k.readErr, new(*os.PathError)) {
-		return fmt.Sprintf("this node cannot tell whether it has belonged to a cluster (%v). Let "+
-			"its user read and write %s and any files in it, as with chown and `chmod -R u+rwX`, "+
-			"and start it again", k.readErr, filepath.Dir(k.path))
+		return fmt.Sprintf("this node cannot tell whether it has belonged to a cluster (%v). "+
+			"Let its user read and write %s and any files in it, as with chown and `chmod -R u+rwX`, and start it again",
+			k.readErr, filepath.Dir(k.path))
 	}
 	text := "this node's folder belongs to an existing cluster"
 	if k.readErr != nil {
-		text = fmt.Sprintf("this node's folder may belong to an existing cluster, but its record "+
-			"cannot be read (%v)", k.readErr)
+		text = fmt.Sprintf(
+			"this node's folder may belong to an existing cluster, but its record cannot be read (%v)",
+			k.readErr)
 	} else if k.last.DataDir != "" {
 		text += ", and its data was last seen in " + k.last.DataDir
 	}
-	return text + ". Unless another node can supply the data, stop this one, and set aside any " +
-		"files that it has created in " + k.current.DataDir + ". Then, if the data still exists, " +
-		"mount or move it into place. If no node has it, restore a backup on only one node, " +
-		"with `synod restore FILE --config FOLDER --data-dir DIR`. To start afresh with an empty " +
-		"cluster, stop all nodes, and delete " + k.path +
+	return text + ". Unless another node can supply the data, stop this one, and set aside any files that it has created in " +
+		k.current.DataDir + ". Then, if the data still exists, mount or move it into place. " +
+		"If no node has it, restore a backup on only one node, with `synod restore FILE --config FOLDER --data-dir DIR`. " +
+		"To start afresh with an empty cluster, stop all nodes, and delete " + k.path +
 		" and its counterparts on the other machines"
 }
 
@@ -179,11 +179,9 @@ func (k *recordKeeper) write(r folder.Record) {
 		return
 	}
 	k.warnOnce.Do(func() {
-		k.log.Warn("cannot record in the folder that this node belongs to a cluster; without that "+
-			"record, it may create an empty cluster if its data is ever missing", "err", err,
-			"remedy", "create "+filepath.Dir(k.path)+" for the node's user, make it writable "+
-				"with `chmod u+rwx`, with ReadWritePaths in a systemd unit or with a second "+
-				"mount in a container, and restart the node")
+		k.log.Warn("cannot record in the folder that this node belongs to a cluster; without that record, it may create an empty cluster if its data is ever missing",
+			"err", err,
+			"remedy", "create "+filepath.Dir(k.path)+" for the node's user, make it writable with `chmod u+rwx`, with ReadWritePaths in a systemd unit or with a second mount in a container, and restart the node")
 	})
 }
 

@@ -132,8 +132,7 @@ func (sc *serverConfig) serveOnce(ctx context.Context, out io.Writer,
 	err = s.waitAndShutDown(ctx, restartable, restarted)
 	// The node may learn this while it shuts down. Exiting would let a supervisor restart it.
 	if err == errRestart && engine.Of(s.node).Duplicated() {
-		sc.log.Error("the node does not restart, because another process uses a copy of its " +
-			"directory; stop this process")
+		sc.log.Error("the node does not restart, because another process uses a copy of its directory; stop this process")
 		<-ctx.Done()
 	}
 	return true, err
@@ -180,8 +179,9 @@ func (sc *serverConfig) checkSameDisk() error {
 		return err
 	}
 	if id, _ := disk.HeaderIn(files); id != sc.diskID {
-		return fmt.Errorf("%s has no readable log of disk %s; to use another disk, stop this "+
-			"process and start it again", sc.node.Dir, sc.diskID)
+		return fmt.Errorf(
+			"%s has no readable log of disk %s; to use another disk, stop this process and start it again",
+			sc.node.Dir, sc.diskID)
 	}
 	return nil
 }

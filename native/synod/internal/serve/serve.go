@@ -121,68 +121,50 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags := c.Flags()
 	flags.SortFlags = false
 	flags.StringVar(&f.dataDir, "data-dir", "",
-		"store this node's log and snapshots in `DIR` (required); it is created if needed, and "+
-			"only one process can use it at a time")
+		"store this node's log and snapshots in `DIR` (required); it is created if needed, and only one process can use it at a time")
 	f.nodeID = 1
 	flags.Var((*cli.NodeNumber)(&f.nodeID), "node",
-		"unique and permanent `NUMBER` of this node, from 1 to 15; 'hostname' uses the number at "+
-			"the end of the host name, such as 2 for synod-2")
+		"unique and permanent `NUMBER` of this node, from 1 to 15; 'hostname' uses the number at the end of the host name, such as 2 for synod-2")
 	flags.StringVar(&f.clusterName, "cluster", "synod",
 		"`NAME` of the cluster; it must be the same on all nodes, which reject any other name")
 	flags.StringVar(&f.peers, "peers", "",
-		"peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`; at the first "+
-			"start, these nodes bootstrap the cluster (default: the addresses stored in the data "+
-			"directory, or only this node)")
+		"peer addresses of all nodes, including this one, as `1=HOST:PORT,2=...`; at the first start, these nodes bootstrap the cluster (default: the addresses stored in the data directory, or only this node)")
 	flags.BoolVar(&f.join, "join", false,
 		"join an existing cluster; --peers must list this node and at least one member")
 	flags.DurationVar(&f.autoReplace, "auto-replace", 0,
-		"give the vote of a lost disk to the same node's new disk once the old one has been "+
-			"absent for this `DURATION`; set it on all nodes; 0 leaves it to "+
-			"'synod member replace'")
+		"give the vote of a lost disk to the same node's new disk once the old one has been absent for this `DURATION`; set it on all nodes; 0 leaves it to 'synod member replace'")
 	flags.StringVar(&f.nodeName, "name", "",
 		"`NAME` of this node in member lists (default: node1, node2 and so on)")
 
 	flags.StringSliceVar(&f.clientListenAddrs, "client-listen", []string{"127.0.0.1:2379"},
-		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of "+
-			"addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and "+
-			"unixs:PATH always do")
+		"serve clients, health checks and metrics at `HOST:PORT`, or at a comma-separated list of addresses; http://HOST:PORT and unix:PATH never use TLS, and https://HOST:PORT and unixs:PATH always do")
 	flags.StringVar(&f.peerListenAddr, "peer-listen", "127.0.0.1:2380",
-		"listen for other nodes at `HOST:PORT`; without this flag, a node that has peers also "+
-			"listens at its address in --peers, if TLS or --insecure allows that and no "+
-			"release up to 0.5 has used its directory")
+		"listen for other nodes at `HOST:PORT`; without this flag, a node that has peers also listens at its address in --peers, if TLS or --insecure allows that and no release up to 0.5 has used its directory")
 	flags.StringVar(&f.httpListenAddr, "http-listen", "127.0.0.1:2381",
 		"serve the web page, health checks, metrics and /trace at `HOST:PORT`")
 	flags.StringSliceVar(&f.metricsURLs, "listen-metrics-urls", nil,
-		"additional `URLS` that serve only metrics and health checks, such as "+
-			"http://0.0.0.0:2382; these do not need --insecure")
+		"additional `URLS` that serve only metrics and health checks, such as http://0.0.0.0:2382; these do not need --insecure")
 	flags.BoolVar(&f.pprof, "enable-pprof", false,
 		"serve Go profiles at /debug/pprof/ on --client-listen, without a login")
 
 	f.tls.register(flags)
 	flags.StringSliceVar(&f.advertiseClientURLs, "advertise-client", nil,
-		"client `URLS` to advertise; needed when listening on 0.0.0.0 or behind NAT (default: "+
-			"the most widely reachable addresses of --client-listen)")
+		"client `URLS` to advertise; needed when listening on 0.0.0.0 or behind NAT (default: the most widely reachable addresses of --client-listen)")
 	flags.StringVar(&f.advertisePeerAddr, "advertise-peer", "",
-		"`HOST:PORT` at which other nodes reach this one; if --peers does not list this node, it "+
-			"joins the cluster of the listed nodes (default: this node's address in --peers)")
+		"`HOST:PORT` at which other nodes reach this one; if --peers does not list this node, it joins the cluster of the listed nodes (default: this node's address in --peers)")
 	flags.StringVar(&f.peerHTTPAddrs, "http-peers", "",
-		"web page addresses of all nodes, as `1=HOST:PORT,2=...`, so that one page shows the "+
-			"logs and messages of all")
+		"web page addresses of all nodes, as `1=HOST:PORT,2=...`, so that one page shows the logs and messages of all")
 	flags.StringVar(&f.playgroundURL, "public-url", "",
-		"`URL` of a playground, to prefix the links that the web page copies (default: the "+
-			"page's own URL)")
+		"`URL` of a playground, to prefix the links that the web page copies (default: the page's own URL)")
 	flags.StringSliceVar(&f.allowedHTTPHosts, "http-host", nil,
-		"additional host `NAME` under which browsers may open the web page; separate several "+
-			"names with commas")
+		"additional host `NAME` under which browsers may open the web page; separate several names with commas")
 	flags.BoolVar(&f.serveKVOverHTTP, "http-kv", false,
-		"allow reading and writing keys through --http-listen, as the web page does (default: on "+
-			"if that is a loopback address and --http-host is not set)")
+		"allow reading and writing keys through --http-listen, as the web page does (default: on if that is a loopback address and --http-host is not set)")
+
 	flags.DurationVar(&f.electionTimeout, "election", time.Second,
-		"election timeout: the minimum `DURATION` without hearing from the leader before another "+
-			"node tries to lead; raise it if elections happen without a failure")
+		"election timeout: the minimum `DURATION` without hearing from the leader before another node tries to lead; raise it if elections happen without a failure")
 	flags.IntVar(&f.leaderPriority, "priority", 0,
-		"preference for this node as the leader, a `NUMBER` from 0 to 255; the leader hands over "+
-			"to a healthy, stable voter with a higher priority")
+		"preference for this node as the leader, a `NUMBER` from 0 to 255; the leader hands over to a healthy, stable voter with a higher priority")
 	flags.DurationVar(&f.heartbeatInterval, "beat", 0,
 		"heartbeat interval of the leader, as a `DURATION` (default: a tenth of --election)")
 
@@ -191,41 +173,34 @@ func (f *serveFlags) register(c *cobra.Command) {
 	flags.IntVar(&f.bcryptCost, "bcrypt-cost", 10,
 		"bcrypt `COST` for new passwords, from 4 to 16; each step doubles the time of a login")
 	flags.BoolVar(&f.publicMembersAndAlarms, "list-without-login", false,
-		"allow listing members and alarms without a login, as etcd 3.6.0 does; Patroni up to "+
-			"4.1.0 needs this when authentication is enabled")
+		"allow listing members and alarms without a login, as etcd 3.6.0 does; Patroni up to 4.1.0 needs this when authentication is enabled")
+
 	flags.DurationVar(&f.watchProgressInterval, "watch-progress", 5*time.Second,
-		"`DURATION` between progress notifications on an idle watch that requests them; "+
-			"Kubernetes needs 5s or less")
+		"`DURATION` between progress notifications on an idle watch that requests them; Kubernetes needs 5s or less")
 	flags.BoolVar(&f.redirectClients, "redirect-clients", true,
-		"send clients to other nodes while this node cannot serve; with =false, their requests "+
-			"wait and fail here, as with etcd")
+		"send clients to other nodes while this node cannot serve; with =false, their requests wait and fail here, as with etcd")
 	flags.StringVar(&f.witnessSecretFile, "witness-secret-file", "",
 		"`FILE` with the secret for connecting to the cluster's witness")
 
 	flags.StringVar(&f.recordingFile, "record", "",
-		"record every input of this node in `FILE`, for 'synod replay'; the file contains all "+
-			"keys and values, and keeps growing; later starts write FILE.2, FILE.3 and so on")
+		"record every input of this node in `FILE`, for 'synod replay'; the file contains all keys and values, and keeps growing; later starts write FILE.2, FILE.3 and so on")
 	flags.BoolVar(&f.showValuesInTrace, "trace-values", false,
 		"show keys and values instead of digests in the web page, /trace and 'synod trace'")
 	flags.IntVar(&f.flightRecorderMiB, "flight-mib", -1,
-		"`SIZE` in MiB of the flight recorder, which 'synod trace' reads, up to 256; 0 disables "+
-			"it and deletes its files; -1 means half of --segment-mib, at most 32")
+		"`SIZE` in MiB of the flight recorder, which 'synod trace' reads, up to 256; 0 disables it and deletes its files; -1 means half of --segment-mib, at most 32")
 	flags.BoolVar(&f.insecure, "insecure", false,
-		"allow plaintext connections, even from other machines; with certificates, accept both "+
-			"plaintext and TLS while the cluster migrates to TLS")
+		"allow plaintext connections, even from other machines; with certificates, accept both plaintext and TLS while the cluster migrates to TLS")
+
 	flags.StringVar(&f.logLevel, "log-level", "warn",
-		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version "+
-			"at start-up and leader changes, are always written unless the level is error")
+		"lowest `LEVEL` to log: debug, info, warn or error; a few INFO lines, such as the version at start-up and leader changes, are always written unless the level is error")
 	flags.StringVar(&f.logFormat, "log-format", "text", "`FORMAT` of the log: text or json")
 	flags.StringVar(&f.auditLog, "audit-log", "",
-		"append a line of JSON to `FILE` for each write that this node receives, with the user, "+
-			"the address, the key and the revision, but never the value")
+		"append a line of JSON to `FILE` for each write that this node receives, with the user, the address, the key and the revision, but never the value")
+
 	flags.IntVar(&f.maxSlotsInFlight, "window", node.DefaultLimits().Window,
-		"maximum number of `SLOTS` that are undecided at a time, a power of two; it must be the "+
-			"same on all nodes, and cannot change after bootstrap")
+		"maximum number of `SLOTS` that are undecided at a time, a power of two; it must be the same on all nodes, and cannot change after bootstrap")
 	flags.IntVar(&f.segmentMiB, "segment-mib", 64,
-		"`SIZE` in MiB of each log file, which is preallocated; on a disk smaller than 2 GiB, "+
-			"the default is 1/32 of the disk, but at least 8")
+		"`SIZE` in MiB of each log file, which is preallocated; on a disk smaller than 2 GiB, the default is 1/32 of the disk, but at least 8")
 	flags.IntVar(&f.snapshotIntervalMiB, "snapshot-mib", 64,
 		"take a snapshot after the log grows by `SIZE` MiB, or by half the size of the last "+
 			"snapshot or of the store if that is more; larger values write less, but make "+
@@ -316,8 +291,8 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 
 	for _, name := range f.allowedHTTPHosts {
 		if name == "" || strings.ContainsAny(name, ":/*?[]\\ ") {
-			return nil, fmt.Errorf("--http-host %q: must be a name like node1.example, "+
-				"without a port", name)
+			return nil, fmt.Errorf("--http-host %q: must be a name like node1.example, without a port",
+				name)
 		}
 	}
 	if p.peerHTTPAddrs, err = cli.ParseAddresses("--http-peers", f.peerHTTPAddrs); err != nil {

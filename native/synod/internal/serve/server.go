@@ -340,8 +340,8 @@ func (s *server) waitAndShutDown(ctx context.Context, restartable <-chan struct{
 	case err = <-s.listenErr:
 		// The other listeners may be the only way to get the data out of this node's memory.
 		if s.node.Status().Full {
-			s.log.Error("a listener has failed, but the node keeps running because it cannot "+
-				"write its data to disk", "err", err)
+			s.log.Error("a listener has failed, but the node keeps running because it cannot write its data to disk",
+				"err", err)
 			select {
 			case <-ctx.Done():
 			case <-s.node.Done():

@@ -22,8 +22,9 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 		f.record = f.readRecord()
 	}
 	if cli.IsAdminFolder(f.folder) {
-		return fmt.Errorf("%s has the CA's key, so it is the administrator's folder; name a "+
-			"node's folder, as in --config node-1, or unset SYNOD_CONFIG", f.folder)
+		return fmt.Errorf(
+			"%s has the CA's key, so it is the administrator's folder; name a node's folder, as in --config node-1, or unset SYNOD_CONFIG",
+			f.folder)
 	}
 
 	// The Debian package sets variables for these two, which an operator who edits the folder may
@@ -32,8 +33,9 @@ func (f *serveFlags) checkSources(flags *pflag.FlagSet) error {
 		flag := flags.Lookup(name)
 		for place, value := range cli.Overridden(flag) {
 			if f.folder != "" && canonical(value) != canonical(flag.Value.String()) {
-				f.warnings = append(f.warnings, fmt.Sprintf("%s sets %s to %s, but a flag or "+
-					"variable overrides it with %s", place, name, value, flag.Value))
+				f.warnings = append(f.warnings, fmt.Sprintf(
+					"%s sets %s to %s, but a flag or variable overrides it with %s",
+					place, name, value, flag.Value))
 			}
 		}
 	}
@@ -105,8 +107,9 @@ func (f *serveFlags) checkServiceDirectory(flag *pflag.Flag) error {
 				cli.ShellQuote(other), cli.ShellQuote(f.dataDir))
 		case isMissing(f.dataDir, "DISK"):
 			// The operator may have moved the data, and the node would start without it.
-			return fmt.Errorf("%s, which holds no data; mount the disk there or move the data "+
-				"there, and remove the setting", problem)
+			return fmt.Errorf(
+				"%s, which holds no data; mount the disk there or move the data there, and remove the setting",
+				problem)
 		default:
 			f.warnings = append(f.warnings, problem+", which holds its data; remove the setting")
 		}

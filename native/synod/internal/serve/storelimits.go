@@ -27,30 +27,22 @@ type storeLimitFlags struct {
 
 func (f *storeLimitFlags) register(flags *pflag.FlagSet) {
 	flags.Var(&f.quotaBytes, "quota-backend-bytes",
-		"refuse writes when the in-memory store, including history and overhead, exceeds `SIZE`, "+
-			"such as 8GB; 0 means 2 GiB, and a negative value means no limit; a container's "+
-			"memory limit lowers the quota")
+		"refuse writes when the in-memory store, including history and overhead, exceeds `SIZE`, such as 8GB; 0 means 2 GiB, and a negative value means no limit; a container's memory limit lowers the quota")
 	f.maxRequestBytes = kv.MaxCommandBytes
 	flags.Var(&f.maxRequestBytes, "max-request-bytes",
 		"maximum `SIZE` of a request that this node accepts, up to 128MiB")
 	flags.IntVar(&f.maxTxnOps, "max-txn-ops", kv.MaxTxnOps,
-		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node "+
-			"accepts in a transaction, up to 1048576")
+		"maximum `NUMBER` of comparisons, and of operations in each branch, that this node accepts in a transaction, up to 1048576")
 	flags.DurationVar(&f.maxWriteWork, "max-write-work", time.Second,
-		"refuse a write if every node would spend more than this `DURATION` reading keys for it, "+
-			"or if its response would not fit in this node's memory; 0 lifts both limits")
+		"refuse a write if every node would spend more than this `DURATION` reading keys for it, or if its response would not fit in this node's memory; 0 lifts both limits")
 	flags.StringVar(&f.compactionMode, "auto-compaction-mode", "periodic",
-		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a "+
-			"number of revisions")
+		"`MODE` of --auto-compaction-retention: periodic for a duration, or revision for a number of revisions")
 	flags.StringVar(&f.historyRetention, "auto-compaction-retention", "0",
-		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number "+
-			"of hours (of revisions in revision mode); 0 disables this regular compaction")
+		"how much `HISTORY` automatic compaction keeps: a duration like 72h or 30m, or a number of hours (of revisions in revision mode); 0 disables this regular compaction")
 	flags.DurationVar(&f.historyMinimum, "auto-compaction-minimum", 0,
-		"above 95% of the quota, compact the oldest history until the store is below 80%, but "+
-			"keep at least this `DURATION` of it; 0 turns this off, so writes stop instead")
+		"above 95% of the quota, compact the oldest history until the store is below 80%, but keep at least this `DURATION` of it; 0 turns this off, so writes stop instead")
 	flags.IntVar(&f.initialLevel, "initial-feature-level", node.DefaultInitialLevel,
-		"feature `LEVEL` at which a new or restored cluster begins; use 0 if nodes of release 0.1 "+
-			"or 0.2 must join later; it has no effect on an existing cluster")
+		"feature `LEVEL` at which a new or restored cluster begins; use 0 if nodes of release 0.1 or 0.2 must join later; it has no effect on an existing cluster")
 }
 
 // requestLimits validates and returns the request limits.
@@ -89,8 +81,9 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 	switch f.compactionMode {
 	case "revision":
 		if err != nil || count < 0 {
-			return fmt.Errorf("--auto-compaction-retention %q: must be a number of revisions, "+
-				"because --auto-compaction-mode is revision", f.historyRetention)
+			return fmt.Errorf(
+				"--auto-compaction-retention %q: must be a number of revisions, because --auto-compaction-mode is revision",
+				f.historyRetention)
 		}
 		c.KeepRevisions = count
 	case "periodic":
@@ -99,8 +92,9 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 			kept, notTime = time.Duration(count)*time.Hour, nil
 		}
 		if notTime != nil || (kept != 0 && kept < time.Second) || kept > most*time.Hour {
-			return fmt.Errorf("--auto-compaction-retention %q: must be a number of hours, or a "+
-				"duration like 72h of one second or more", f.historyRetention)
+			return fmt.Errorf(
+				"--auto-compaction-retention %q: must be a number of hours, or a duration like 72h of one second or more",
+				f.historyRetention)
 		}
 		c.KeepFor = kept
 	default:

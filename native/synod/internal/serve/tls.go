@@ -29,8 +29,7 @@ type tlsFlags struct {
 
 func (f *tlsFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.clientFiles.Cert, "cert-file", "",
-		"certificate `FILE` of this node, in PEM format; it enables TLS on the client and HTTP "+
-			"listeners and, with a CA file, on the peer listener; 'synod cert' creates one")
+		"certificate `FILE` of this node, in PEM format; it enables TLS on the client and HTTP listeners and, with a CA file, on the peer listener; 'synod cert' creates one")
 	flags.StringVar(&f.clientFiles.Key, "key-file", "", "private key `FILE` for --cert-file")
 	flags.StringVar(&f.clientFiles.CA, "trusted-ca-file", "",
 		"CA bundle `FILE` that verifies the certificates of clients and other nodes")
@@ -44,21 +43,19 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 	flags.StringVar(&f.peerFiles.CA, "peer-trusted-ca-file", "",
 		"CA bundle `FILE` that verifies other nodes (default: --trusted-ca-file)")
 	flags.StringSliceVar(&f.allowedPeers.CommonNames, "peer-cert-allowed-cn", nil,
-		"accept another node only if its certificate has one of these common `NAMES`; use it if "+
-			"the CA also signs for applications")
+		"accept another node only if its certificate has one of these common `NAMES`; use it if the CA also signs for applications")
 	flags.StringSliceVar(&f.allowedPeers.Hosts, "peer-cert-allowed-hostname", nil,
 		"accept another node only if its certificate is valid for one of these `HOSTS`")
 
 	flags.StringVar(&f.clientFiles.CRL, "client-crl-file", "",
-		"certificate revocation list `FILE`, in PEM or DER format, which you can replace at any "+
-			"time; 'synod cert revoke' writes one")
+		"certificate revocation list `FILE`, in PEM or DER format, which you can replace at any time; 'synod cert revoke' writes one")
 	flags.StringVar(&f.peerFiles.CRL, "peer-crl-file", "",
 		"certificate revocation list `FILE` for other nodes (default: --client-crl-file)")
 	flags.StringVar(&f.minVersion, "tls-min-version", "TLS1.2",
 		"minimum TLS `VERSION`: TLS1.2 or TLS1.3")
 	flags.StringSliceVar(&f.cipherSuites, "cipher-suites", nil,
-		"allowed TLS 1.2 cipher suites for clients and nodes, as `NAME,NAME` (default: Go's "+
-			"default suites)")
+		"allowed TLS 1.2 cipher suites for clients and nodes, as `NAME,NAME` (default: Go's default suites)")
+
 	f.isFlagSet = flags.Changed
 }
 
@@ -77,8 +74,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 	case c.Cert == "" && c.CA != "":
 		return errors.New("--trusted-ca-file needs --cert-file, the certificate of this node")
 	case f.clientAuth && c.CA == "":
-		return errors.New("--client-cert-auth needs --trusted-ca-file, the CA that verifies " +
-			"client certificates")
+		return errors.New("--client-cert-auth needs --trusted-ca-file, the CA that verifies client certificates")
 	}
 
 	if p.Cert == "" {
@@ -88,8 +84,7 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 		p.CA = c.CA
 	}
 	if p.Cert == "" && p.CA != "" {
-		return errors.New("--peer-trusted-ca-file needs --peer-cert-file, the certificate of " +
-			"this node")
+		return errors.New("--peer-trusted-ca-file needs --peer-cert-file, the certificate of this node")
 	}
 
 	// A revocation list without a CA would protect nothing, because no certificates are requested.
@@ -124,8 +119,7 @@ func (f *tlsFlags) validateAllowedPeers(insecure bool) error {
 	case !f.peerTLSEnabled():
 		return errors.New(flag + " needs --peer-trusted-ca-file or --trusted-ca-file")
 	case insecure:
-		return errors.New(flag + " cannot be combined with --insecure, which admits peers " +
-			"without a certificate")
+		return errors.New(flag + " cannot be combined with --insecure, which admits peers without a certificate")
 	}
 	return nil
 }

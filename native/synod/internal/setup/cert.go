@@ -86,15 +86,16 @@ it into the CA's list.`,
 	}
 	flags := c.PersistentFlags()
 	flags.StringVar(&f.dir, "dir", "certs", "keep the CA and its certificates in `DIR`")
-	flags.StringVar(&f.config, "config", "", "without --dir, use the CA in this administrator's "+
-		"`FOLDER` from 'synod init' (default: SYNOD_CONFIG, if it names such a folder)")
+	flags.StringVar(&f.config, "config", "",
+		"without --dir, use the CA in this administrator's `FOLDER` from 'synod init' (default: SYNOD_CONFIG, if it names such a folder)")
 	flags.StringVar(&f.clusterName, "cluster", "synod",
 		"`NAME` of the cluster, as in 'synod serve'; 'cert node' takes it from the files in --dir")
 	f.isFlagSet = flags.Changed
 	flags.IntVar(&f.validityDays, "days", 365,
 		"number of `DAYS` that a certificate is valid; a CA is valid for ten years")
-	whole := f.newSubcommand("cluster --peers 1=HOST:PORT,...", "Create a CA, a certificate for "+
-		"each node, and a client certificate", cli.NoArgs, f.createClusterCerts)
+	whole := f.newSubcommand("cluster --peers 1=HOST:PORT,...",
+		"Create a CA, a certificate for each node, and a client certificate",
+		cli.NoArgs, f.createClusterCerts)
 	whole.Flags().StringVar(&f.peers, "peers", "", "addresses of the nodes, as `1=HOST:PORT,2=...`")
 	c.AddCommand(whole,
 		f.newSubcommand("ca", "Create a CA", cli.NoArgs, func(io.Writer, []string) error {
@@ -102,16 +103,16 @@ it into the CA's list.`,
 			return err
 		}),
 		f.newSubcommand("node NUMBER HOST...",
-			"Create a node certificate for the given host names "+
-				"and IP addresses", cobra.MinimumNArgs(2), f.createNodeCert),
+			"Create a node certificate for the given host names and IP addresses",
+			cobra.MinimumNArgs(2), f.createNodeCert),
 		f.newSubcommand("client NAME", "Create a client certificate", cli.OneArg("a name"),
 			f.createClientCert),
 		f.newSubcommand("renew [FILE...]",
 			"Extend the validity of certificates, by default of all in use, keeping their keys",
 			cobra.ArbitraryArgs, f.renew),
 		f.newSubcommand("revoke [FILE...]",
-			"Revoke certificates and all others for the same keys, or create an "+
-				"empty list", cobra.ArbitraryArgs, f.revoke),
+			"Revoke certificates and all others for the same keys, or create an empty list",
+			cobra.ArbitraryArgs, f.revoke),
 		f.newSubcommand("show FILE...", "Show the subject, issuer and expiry date of certificates",
 			cobra.MinimumNArgs(1), showCertFiles))
 	return c
@@ -143,8 +144,9 @@ func (f *certFlags) newSubcommand(use, short string, args cobra.PositionalArgs,
 			case cli.IsAdminFolder(folder):
 				f.dir = folder
 			case f.config != "":
-				return cli.BadInputf("--config %s: must be the folder that has ca.key, on the "+
-					"administrator's machine", folder)
+				return cli.BadInputf(
+					"--config %s: must be the folder that has ca.key, on the administrator's machine",
+					folder)
 			}
 
 			return cli.BadInput(run(c.OutOrStdout(), given))
@@ -185,8 +187,9 @@ func (f *certFlags) createClusterCerts(out io.Writer, _ []string) error {
 	if err := a.Issue("client", certs.Subject{Name: "client"}, f.validity()); err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "wrote the certificates to %s; `synod cert --help` explains where each "+
-		"file goes\n", f.dir)
+
+	fmt.Fprintf(out, "wrote the certificates to %s; `synod cert --help` explains where each file goes\n",
+		f.dir)
 	return nil
 }
 
@@ -220,8 +223,8 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 
 	if err := f.issueNodeCert(a, uint8(number), args[1:]); err != nil {
 		if errors.Is(err, certs.ErrExists) && readSite(f.dir).hasMember(number) {
-			return fmt.Errorf("%w; to change the node's address instead, run `synod init --move "+
-				"%d HOST`", explainExisting(err), number)
+			return fmt.Errorf("%w; to change the node's address instead, run `synod init --move %d HOST`",
+				explainExisting(err), number)
 		}
 		return explainExisting(err)
 	}
@@ -234,9 +237,9 @@ func (f *certFlags) createNodeCert(out io.Writer, args []string) error {
 func explainExisting(err error) error {
 	if errors.Is(err, certs.ErrExists) {
 		// Without a file, that command succeeds but revokes nothing.
-		return fmt.Errorf("%w; to replace it, run `synod cert revoke FILE.crt` if its key must no "+
-			"longer work, move the .crt and .key files away, repeat this command, and copy both "+
-			"new files to their holder", err)
+		return fmt.Errorf(
+			"%w; to replace it, run `synod cert revoke FILE.crt` if its key must no longer work, move the .crt and .key files away, repeat this command, and copy both new files to their holder",
+			err)
 	}
 	return err
 }
@@ -246,8 +249,8 @@ func (f *certFlags) createClientCert(out io.Writer, args []string) error {
 	// data stream of the file a.
 	if name := args[0]; name != filepath.Base(name) || strings.HasPrefix(name, ".") ||
 		!filepath.IsLocal(name) || name == "ca" || strings.HasPrefix(name, "node-") {
-		return fmt.Errorf("invalid client name %q: must be a plain file name other than ca or "+
-			"node-…", name)
+		return fmt.Errorf("invalid client name %q: must be a plain file name other than ca or node-…",
+			name)
 	}
 	a, err := f.openCA()
 	if err != nil {
@@ -269,9 +272,9 @@ func (f *certFlags) printPaths(out io.Writer, name string) error {
 func (f *certFlags) openCA() (*certs.Authority, error) {
 	a, err := certs.OpenAuthority(f.dir)
 	if err != nil {
-		return nil, fmt.Errorf("cannot open the CA in %s: %w; run this command on the "+
-			"administrator's machine with --config admin, or, if the cluster has no CA yet, "+
-			"create one with `synod cert ca`", f.dir, err)
+		return nil, fmt.Errorf(
+			"cannot open the CA in %s: %w; run this command on the administrator's machine with --config admin, or, if the cluster has no CA yet, create one with `synod cert ca`",
+			f.dir, err)
 	}
 	return a, nil
 }
@@ -306,8 +309,8 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 	successors, err := a.Successors(args)
 	for _, s := range successors {
 		if s.IsNode { // tidying up after a renewal must not stop the cluster
-			err = errors.Join(err, fmt.Errorf("%s has the same key as the node's current "+
-				"certificate, %s; naming that file revokes the key, and locks the node out",
+			err = errors.Join(err, fmt.Errorf(
+				"%s has the same key as the node's current certificate, %s; naming that file revokes the key, and locks the node out",
 				s.Of, s.Path))
 		}
 	}
@@ -336,8 +339,8 @@ func (f *certFlags) revoke(out io.Writer, files []string) error {
 		folders.deliverList(out, a)
 		return nil
 	}
-	_, err = fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node, and to any "+
-		"--peer-crl-file.\n", list)
+	_, err = fmt.Fprintf(out, "Copy %s to the --client-crl-file of every node, and to any --peer-crl-file.\n",
+		list)
 	return err
 }
 

@@ -68,8 +68,8 @@ func (s *site) deliverCertificates(out io.Writer, renewed []string) {
 	}
 	d.print(out)
 	if len(others) > 0 {
-		fmt.Fprintf(out, "\nCopy each of these to its holder, whose key stays the same. A client "+
-			"may need a restart.\n\n  %s\n", strings.Join(others, "\n  "))
+		fmt.Fprintf(out, "\nCopy each of these to its holder, whose key stays the same. A client may need a restart.\n\n  %s\n",
+			strings.Join(others, "\n  "))
 	}
 }
 
@@ -88,15 +88,15 @@ func (s *site) deliverList(out io.Writer, ca *certs.Authority) {
 		dir := s.folderOf(m)
 		obstacle := s.obstacleToList(ca, m, dir)
 		if obstacle != "" && belongsTo(ca, m, dir) {
-			fmt.Fprintf(out, "Warning: did not update %s: %s. Append %s to the list of node %d, "+
-				"because replacing it could undo a revocation.\n", dir, obstacle, listIn(s.admin),
-				m.Number)
+			fmt.Fprintf(out, "Warning: did not update %s: %s. "+
+				"Append %s to the list of node %d, because replacing it could undo a revocation.\n",
+				dir, obstacle, listIn(s.admin), m.Number)
 			continue
 		}
 		d.add(out, listIn(s.admin), m, dir, obstacle)
 	}
-	fmt.Fprintln(out, "\nBefore you copy the list, run `synod status`, and merge any lists that "+
-		"it tells you to.")
+	fmt.Fprintln(out,
+		"\nBefore you copy the list, run `synod status`, and merge any lists that it tells you to.")
 	d.print(out)
 	fmt.Fprintln(out, "\nThen run `synod status`, which reports any node that has an older list.")
 }
@@ -161,8 +161,9 @@ func (d *delivery) add(out io.Writer, file string, m member, dir, obstacle strin
 
 func (d *delivery) print(out io.Writer) {
 	if len(d.commands) > 0 {
-		fmt.Fprintf(out, "\nFrom this machine, copy only these files to the nodes, which need no "+
-			"restart.\nWith the Debian service, copy them to /etc/synod/ instead.\n\n  %s\n",
+		fmt.Fprintf(out, "\nFrom this machine, copy only these files to the nodes, which need no restart.\n"+
+			"With the Debian service, copy them to /etc/synod/ instead.\n\n"+
+			"  %s\n",
 			strings.Join(d.commands, "\n  "))
 	}
 }

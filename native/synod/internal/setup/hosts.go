@@ -72,8 +72,7 @@ func indexOf(members []member, number int) int {
 // parseHost parses HOST or HOST:PORT. Without a port, that of the result is 0.
 func parseHost(text string) (m member, err error) {
 	if strings.ContainsAny(text, ",=/@ ") {
-		return m, errors.New("give each machine as a separate argument, in the form HOST or " +
-			"HOST:PORT")
+		return m, errors.New("give each machine as a separate argument, in the form HOST or HOST:PORT")
 	}
 
 	m.Host = text
@@ -123,13 +122,14 @@ func placeMembers(existing []member, first int, hosts []string) ([]member, error
 			for m.port = defaultPort; slices.ContainsFunc(all, m.collidesWith); {
 				m.port += portStep
 			}
-			return nil, fmt.Errorf("host %q: node %d already has %s and the next two ports; for "+
-				"another node on that machine, give another port, as in %s", text, all[at].Number,
-				all[at].Client(), m.Client())
+			return nil, fmt.Errorf(
+				"host %q: node %d already has %s and the next two ports; for another node on that machine, give another port, as in %s",
+				text, all[at].Number, all[at].Client(), m.Client())
 		}
 		if len(all) > 0 && m.Local() != all[0].Local() {
-			return nil, fmt.Errorf("%s and %s cannot be in one cluster, because other machines "+
-				"cannot reach a loopback address", all[0].Host, m.Host)
+			return nil, fmt.Errorf(
+				"%s and %s cannot be in one cluster, because other machines cannot reach a loopback address",
+				all[0].Host, m.Host)
 		}
 
 		all = append(all, m)

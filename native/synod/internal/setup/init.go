@@ -91,19 +91,17 @@ into another directory first, and name the copy with --config.`,
 	flags := c.Flags()
 	flags.StringVar(&p.Cluster, "cluster", "synod", "permanent `NAME` of a new cluster")
 	flags.StringVar(&p.HistoryMinimum, minimumFlag, "10m",
-		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the "+
-			"whole day and refuses writes instead, and release 0.6 can read the folders")
+		"`DURATION` of history that a new cluster keeps even near its quota; with 0, it keeps the whole day and refuses writes instead, and release 0.6 can read the folders")
 	flags.StringVar(&p.dir, "dir", ".", "write the folders into `DIR`")
 	flags.BoolVar(&p.Add, "add", false, "prepare further nodes for an existing cluster")
-	flags.IntVar(&p.subject, "move", 0, "give `NODE`, which keeps its data, the address HOST; "+
-		"if --config names a node's folder, change only the addresses in its settings")
+	flags.IntVar(&p.subject, "move", 0,
+		"give `NODE`, which keeps its data, the address HOST; if --config names a node's folder, change only the addresses in its settings")
 	flags.IntVar(&p.subject, "rebuild", 0,
 		"write the folder of `NODE` again, for an empty machine at the same address or at HOST")
 	flags.BoolVar(&p.Restore, "restore", false,
 		"write folders for restoring a backup on the given hosts, which replace all nodes")
 	flags.StringVar(&p.Admin, "config", "",
-		"administrator's `FOLDER`, for an existing cluster (default: admin in --dir if you give "+
-			"that flag, or else SYNOD_CONFIG, or else admin)")
+		"administrator's `FOLDER`, for an existing cluster (default: admin in --dir if you give that flag, or else SYNOD_CONFIG, or else admin)")
 	flags.IntVar(&p.first, "node", 0,
 		"`NUMBER` of the first new node (default: one above the highest number so far)")
 	c.MarkFlagsMutuallyExclusive("add", "move", "rebuild", "restore")
@@ -115,11 +113,11 @@ into another directory first, and name the copy with --config.`,
 func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error) {
 	switch {
 	case len(hosts) == 0:
-		return errors.New("name a host for each node, as in `synod init 10.0.0.1 10.0.0.2 " +
-			"10.0.0.3`, or `synod init localhost localhost localhost` for one machine")
+		return errors.New(
+			"name a host for each node, as in `synod init 10.0.0.1 10.0.0.2 10.0.0.3`, or `synod init localhost localhost localhost` for one machine")
 	case p.Admin != "" && !p.Add:
-		return errors.New("--config needs --add, --move, --rebuild or --restore; choose the " +
-			"place of a new cluster with --dir")
+		return errors.New(
+			"--config needs --add, --move, --rebuild or --restore; choose the place of a new cluster with --dir")
 	case p.Add && !isSet("dir"):
 		p.Admin = cmp.Or(p.Admin, os.Getenv("SYNOD_CONFIG"))
 	}
@@ -130,8 +128,9 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 			return err
 		}
 	} else if exists(p.Admin) {
-		return fmt.Errorf("%s already exists, so nothing was written; add a node to that cluster "+
-			"with `synod init --add HOST`, or prepare another cluster with --dir", p.Admin)
+		return fmt.Errorf(
+			"%s already exists, so nothing was written; add a node to that cluster with `synod init --add HOST`, or prepare another cluster with --dir",
+			p.Admin)
 	}
 
 	if err := p.checkMinimum(); err != nil {
@@ -148,8 +147,9 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 		}
 	}
 	if p.first < 1 || p.first > paxos.MaxNodes-len(hosts) {
-		return fmt.Errorf("node numbers must be from 1 to %d, but these would be %d to %d; give "+
-			"fewer hosts, or an unused --node", paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
+		return fmt.Errorf(
+			"node numbers must be from 1 to %d, but these would be %d to %d; give fewer hosts, or an unused --node",
+			paxos.MaxNodes-1, p.first, p.first+len(hosts)-1)
 	}
 
 	if p.New, err = placeMembers(p.Old, p.first, hosts); err != nil {
@@ -158,15 +158,16 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 	for _, m := range p.New {
 		switch {
 		case indexOf(p.Old, m.Number) >= 0:
-			return fmt.Errorf("node %d already has an address in %s; choose another --node, or "+
-				"use --move or --rebuild for that node", m.Number, p.Admin)
+			return fmt.Errorf(
+				"node %d already has an address in %s; choose another --node, or use --move or --rebuild for that node",
+				m.Number, p.Admin)
 		case p.isTaken(m.Number):
-			return fmt.Errorf("node %d already has a certificate in %s, with which the former "+
-				"node could pose as the new one; leave out --node to get an unused number",
+			return fmt.Errorf(
+				"node %d already has a certificate in %s, with which the former node could pose as the new one; leave out --node to get an unused number",
 				m.Number, p.Admin)
 		case exists(p.Folder(m)):
-			return fmt.Errorf("%s already exists, so nothing was written; move it away, or "+
-				"choose another --dir", p.Folder(m))
+			return fmt.Errorf("%s already exists, so nothing was written; move it away, or choose another --dir",
+				p.Folder(m))
 		}
 	}
 
@@ -176,8 +177,8 @@ func (p *plan) prepare(hosts []string, isSet func(flag string) bool) (err error)
 // readAdmin reads the cluster's name and nodes from the administrator's folder.
 func (p *plan) readAdmin(isSet func(flag string) bool) error {
 	if !cli.IsAdminFolder(p.Admin) {
-		return fmt.Errorf("this needs the administrator's folder, but there is no %s; run the "+
-			"command on the machine that has the folder, and name it with --config",
+		return fmt.Errorf(
+			"this needs the administrator's folder, but there is no %s; run the command on the machine that has the folder, and name it with --config",
 			filepath.Join(p.Admin, "ca.key"))
 	}
 	settings, members, err := readCluster(p.Admin)

@@ -120,8 +120,8 @@ func (p *plan) moveOnMachine(out io.Writer, hosts []string) (err error) {
 	fmt.Fprintf(out, "The settings in %s now have node %d at %s.\n", p.Admin, m.Number, m.Client())
 	chain, err := certs.Read(m.CertIn(p.Admin))
 	if err == nil && chain[0].VerifyHostname(m.Host) != nil {
-		fmt.Fprintf(out, "Warning: %s is not valid for %s yet. Run the same command with the "+
-			"folder admin on the administrator's machine, and copy the new certificate here.\n",
+		fmt.Fprintf(out, "Warning: %s is not valid for %s yet. "+
+			"Run the same command with the folder admin on the administrator's machine, and copy the new certificate here.\n",
 			m.CertIn(p.Admin), m.Host)
 	}
 	return nil

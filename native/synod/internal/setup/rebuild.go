@@ -31,8 +31,9 @@ func (p *plan) rebuild(out io.Writer, hosts []string, isSet func(flag string) bo
 	}
 	for _, m := range p.New {
 		if why := p.obstacleToRebuild(ca, m); why != "" {
-			return cli.BadInputf("nothing was written, because %s is in the way: %s; stop any "+
-				"node that uses it and move it away, or choose another --dir", p.Folder(m), why)
+			return cli.BadInputf(
+				"nothing was written, because %s is in the way: %s; stop any node that uses it and move it away, or choose another --dir",
+				p.Folder(m), why)
 		}
 	}
 
@@ -95,8 +96,9 @@ func (p *plan) saveSettings(out io.Writer) error {
 		}
 		fmt.Fprintln(out, "saved the previous settings as", file+suffix)
 	}
-	fmt.Fprint(out, "If an old node is still in use, go back: copy these over each synod.yaml, "+
-		"and run\n`synod init --move NODE OLD_HOST` for each node's certificate.\n\n")
+
+	fmt.Fprint(out, "If an old node is still in use, go back: copy these over each synod.yaml, and run\n"+
+		"`synod init --move NODE OLD_HOST` for each node's certificate.\n\n")
 	return nil
 }
 
@@ -109,8 +111,9 @@ func (p *plan) placeReplacements(hosts []string) (err error) {
 		return err
 	}
 	if len(hosts) == 0 || len(hosts) > len(p.Old) {
-		return fmt.Errorf("--restore needs a host for each node, and at most the %d that the "+
-			"cluster has had; add any others later with --add", len(p.Old))
+		return fmt.Errorf(
+			"--restore needs a host for each node, and at most the %d that the cluster has had; add any others later with --add",
+			len(p.Old))
 	}
 	p.New, err = placeMembers(nil, 1, hosts)
 	for i := range p.New {

@@ -65,11 +65,11 @@ func (s *site) nextLifetime(ca *certs.Authority, path string, isNamed bool) time
 
 func (s *site) warnOfMissingRevocations(out io.Writer, ca *certs.Authority) {
 	if ahead := s.listsAhead(ca); len(ahead) > 0 {
-		fmt.Fprintf(out, "Warning: %s is missing, or lacks revocations that %s has. Run `synod "+
-			"cert revoke` without files to merge them.\n", listIn(s.admin), ahead[0])
+		fmt.Fprintf(out, "Warning: %s is missing, or lacks revocations that %s has. "+
+			"Run `synod cert revoke` without files to merge them.\n", listIn(s.admin), ahead[0])
 	} else if s.hasLostList() {
-		fmt.Fprintf(out, "Warning: %s is missing, so it is unknown which certificates are "+
-			"revoked. Copy it back from a node.\n", listIn(s.admin))
+		fmt.Fprintf(out, "Warning: %s is missing, so it is unknown which certificates are revoked. Copy it back from a node.\n",
+			listIn(s.admin))
 	}
 }
 
@@ -80,8 +80,7 @@ func (s *site) hasLostList() bool { return len(s.members) > 0 && !exists(listIn(
 func (s *site) certificatesInUse(out io.Writer, ca *certs.Authority) (paths []string, err error) {
 	ahead := s.listsAhead(ca)
 	if s.hasLostList() && len(ahead) == 0 {
-		return nil, errors.New("nothing was renewed; put the revocation list back, or name the " +
-			"files to renew")
+		return nil, errors.New("nothing was renewed; put the revocation list back, or name the files to renew")
 	}
 	all, err := ca.Inventory()
 	for _, c := range all {

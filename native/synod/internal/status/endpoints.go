@@ -33,12 +33,13 @@ func (s *survey) endpointConditions() (set health.Set) {
 				remote.ErrorWithHint(e.Err)))
 		case a.Self == nil || s.isInReport(a):
 		case remote.DifferentClusters(best, a):
-			set.Add(health.ClustersDiffer.Saying("the endpoint %s is node %d of another cluster "+
-				"(%s) than the one in this report (%s)", e.Address, a.Self.Node,
-				describeCluster(a.Self), describeCluster(best.Self)))
+			set.Add(health.ClustersDiffer.Saying(
+				"the endpoint %s is node %d of another cluster (%s) than the one in this report (%s)",
+				e.Address, a.Self.Node, describeCluster(a.Self), describeCluster(best.Self)))
 		default:
-			set.Add(health.EndpointUnused.Saying("the endpoint %s is a node %d that is not "+
-				"connected to this cluster", e.Address, a.Self.Node))
+			set.Add(health.EndpointUnused.Saying(
+				"the endpoint %s is a node %d that is not connected to this cluster",
+				e.Address, a.Self.Node))
 		}
 	}
 	return set
@@ -67,8 +68,8 @@ func (s *survey) addressConditions() (set health.Set) {
 		id, a := paxos.NodeID(listed.Node), s.Answers[listed.Node]
 		switch {
 		case s.hasMoved(listed):
-			set.Add(health.AddressChanged.Saying("its peer address is now %s, but the member "+
-				"list still has %s", remote.OwnLine(a).Peer, listed.Peer).About(id).At(id, true))
+			set.Add(health.AddressChanged.Saying("its peer address is now %s, but the member list still has %s",
+				remote.OwnLine(a).Peer, listed.Peer).About(id).At(id, true))
 		case a != nil && errs[listed.Node] != nil && len(listed.Clients) > 0:
 			set.Add(health.NoAnswer.Saying("it answers, but not at its advertised address: %v",
 				errs[listed.Node]).Advising("check the firewall and its --advertise-client").

@@ -116,8 +116,8 @@ func olderReport(a *adminapi.MemberAnswer, behind *int64) *health.Report {
 func (s *survey) recordNotes() (notes health.Set) {
 	for _, id := range slices.Sorted(maps.Keys(s.Answers)) {
 		if self := s.Answers[id].Self; self != nil && self.MissingRecord != "" {
-			notes.Add(health.RecordMissing.Saying("its record %s is missing, so it may bootstrap "+
-				"an empty cluster if it starts without its data",
+			notes.Add(health.RecordMissing.Saying(
+				"its record %s is missing, so it may bootstrap an empty cluster if it starts without its data",
 				self.MissingRecord).About(paxos.NodeID(id)))
 		}
 	}
@@ -140,9 +140,10 @@ func (s *survey) upgradeNotes() (notes health.Set) {
 	}
 	notes.AddIf(len(versions) > 1, health.VersionsDiffer)
 	if supported && level >= 0 && level < node.DefaultInitialLevel {
-		notes.Add(health.LowFeatureLevel.Saying("the cluster is at feature level %d, so it lacks "+
-			"some features while a voter is down", level).Advising("unless you still need release "+
-			"0.1 or 0.2, run this while all voters are up: synod level raise %d",
+		notes.Add(health.LowFeatureLevel.Saying(
+			"the cluster is at feature level %d, so it lacks some features while a voter is down",
+			level).Advising(
+			"unless you still need release 0.1 or 0.2, run this while all voters are up: synod level raise %d",
 			node.DefaultInitialLevel))
 	}
 	return notes

@@ -67,8 +67,9 @@ func expiryNote(e certs.Expiry, now time.Time) health.Condition {
 	}
 	note := health.LocalCertificateExpiring.Saying("%s", e.Describe(now))
 	if now.After(e.End) { // a renewal without arguments may skip it
-		return note.Advising("on this machine, run `synod cert renew %s` and copy the file to its "+
-			"holder, or delete it if it is no longer needed", cli.ShellQuote(e.File))
+		return note.Advising(
+			"on this machine, run `synod cert renew %s` and copy the file to its holder, or delete it if it is no longer needed",
+			cli.ShellQuote(e.File))
 	}
 	return note
 }
@@ -77,8 +78,9 @@ func expiryNote(e certs.Expiry, now time.Time) health.Condition {
 func (s *survey) tlsConditions() (set health.Set) {
 	for _, id := range slices.Sorted(maps.Keys(s.Errs)) {
 		if wrong, ok := errors.AsType[*remote.WrongHostError](s.Errs[id]); ok {
-			found := health.CertificateMismatch.Saying("its certificate is not valid for its "+
-				"address %s, so clients refuse it", wrong.Address)
+			found := health.CertificateMismatch.Saying(
+				"its certificate is not valid for its address %s, so clients refuse it",
+				wrong.Address)
 			set.Add(found.About(paxos.NodeID(id)).At(0, true))
 		}
 	}
@@ -103,8 +105,8 @@ func (s *survey) revocationConditions() (set health.Set) {
 	for _, id := range slices.Sorted(maps.Keys(lists)) {
 		set.Add(s.local.compareList(lists[id], all).About(id))
 		if s.local.isAdmin && lacksEntries(s.local.revocations, s.local.ofOwnCA(lists[id])) {
-			set.Add(health.LocalRevocationsOutdated.Saying("it has revocations that the " +
-				"administrator's folder lacks").About(id))
+			set.Add(health.LocalRevocationsOutdated.Saying(
+				"it has revocations that the administrator's folder lacks").About(id))
 		}
 	}
 	return append(set, notes...)
@@ -121,17 +123,15 @@ func (l localFiles) compareList(own, all []certs.ListVersion) health.Condition {
 	case !isBehind:
 		return health.Condition{}
 	case !l.isAdmin:
-		return health.RevocationsOutdated.New().Advising("run `synod status` with the " +
-			"administrator's folder, which says what to copy; without folders, put a list with " +
-			"the revocations of all nodes in that node's --client-crl-file")
+		return health.RevocationsOutdated.New().Advising(
+			"run `synod status` with the administrator's folder, which says what to copy; without folders, put a list with the revocations of all nodes in that node's --client-crl-file")
 	case lacksEntries(l.revocations, l.ofOwnCA(all)):
-		return health.RevocationsOutdated.Saying("the revocation lists have diverged, so it may " +
-			"accept revoked certificates").Advising("fetch each node's revoked.crl to this " +
-			"machine as node.crl, and merge it with `synod cert revoke node.crl`; only then copy " +
-			"the administrator's list to the nodes")
+		return health.RevocationsOutdated.Saying(
+			"the revocation lists have diverged, so it may accept revoked certificates").Advising(
+			"fetch each node's revoked.crl to this machine as node.crl, and merge it with `synod cert revoke node.crl`; only then copy the administrator's list to the nodes")
 	case lacksEntries(l.revocations, own):
-		return health.RevocationsOutdated.New().Advising("append the administrator's " +
-			"revoked.crl to that node's, which also has the revocations of another CA")
+		return health.RevocationsOutdated.New().Advising(
+			"append the administrator's revoked.crl to that node's, which also has the revocations of another CA")
 	}
 	return health.RevocationsOutdated.New()
 }

@@ -81,8 +81,9 @@ func (f *commandFlags) validate() error {
 	case (f.certFiles.Cert == "") != (f.certFiles.Key == ""):
 		return errors.New("--cert-file and --key-file must be given together")
 	case f.certFiles.Cert == "" && !f.insecure && !cli.IsLoopback(host):
-		return fmt.Errorf("--listen %s is open to other machines without TLS; set --cert-file "+
-			"and --key-file, or pass --insecure", f.listenAddr)
+		return fmt.Errorf(
+			"--listen %s is open to other machines without TLS; set --cert-file and --key-file, or pass --insecure",
+			f.listenAddr)
 	}
 	if _, err := readSecret(f.secretFile); err != nil {
 		return err

@@ -15,8 +15,8 @@ import (
 
 // errStale reports that the archive is older than its sources. That is normal between
 // releases, but the archive must be rebuilt for a release.
-var errStale = errors.New("the released page is older than its sources; " +
-	"run `make page` to rebuild it before you tag a release")
+var errStale = errors.New(
+	"the released page is older than its sources; run `make page` to rebuild it before you tag a release")
 
 // CheckArchive returns an error unless the archive was built from the sources in root.
 func CheckArchive(archive string, root fs.FS) error {
