@@ -66,7 +66,10 @@ func checkCoverage(verbose bool) error {
 }
 
 func checkStatementCoverage(blocks []coverageBlock, verbose bool) error {
-	all, reached, exempt, exemptReached := 0, 0, 0, 0
+	all := 0
+	reached := 0
+	exempt := 0
+	exemptReached := 0
 	var missed []string
 	needless := exemptions()
 	for _, b := range blocks {
@@ -157,8 +160,10 @@ func simulateWithCoverage(dir string, situations []stateCoverageGoal) ([]coverag
 		{"run", "cmd/covdata", "textfmt", "-i", dir, "-o", profile},
 	} {
 		cmd := exec.Command("go", args...)
-		cmd.Dir, cmd.Env = dir, append(os.Environ(), "GOCOVERDIR="+dir)
-		cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+		cmd.Dir = dir
+		cmd.Env = append(os.Environ(), "GOCOVERDIR="+dir)
+		cmd.Stdout = os.Stdout
+		cmd.Stderr = os.Stderr
 		if err := cmd.Run(); err != nil {
 			return nil, fmt.Errorf("go %s: %w", args[0], err)
 		}
@@ -195,7 +200,8 @@ func parseProfile(dir, text string) (blocks []coverageBlock, err error) {
 		}
 
 		s := sources[b.file]
-		b.function, b.reached = s.functionAt(b.line), count > 0
+		b.function = s.functionAt(b.line)
+		b.reached = count > 0
 		b.sourceText = strings.Join(s.lines[b.line-1:last], "\n")
 		b.statements -= strings.Count(s.lines[b.line-1], probeCallPrefix)
 		blocks = append(blocks, b)

@@ -75,7 +75,8 @@ func run(args []string) error {
 	}
 	cmd := exec.Command("go",
 		append([]string{"test", "-count=1", "-vet=off", "-overlay", overlay}, args...)...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	return cmd.Run()
 }
 

@@ -141,11 +141,13 @@ func (m *mutant) parseLine(line string) bool {
 	case strings.HasPrefix(line, "tests: "):
 		m.killingPackage, m.testPattern, _ = strings.Cut(line[len("tests: "):], " ")
 	case strings.HasPrefix(line, "cases: "):
-		m.killingDamageCases, m.killingPackage = line[len("cases: "):], nodeSimPackage
+		m.killingDamageCases = line[len("cases: "):]
+		m.killingPackage = nodeSimPackage
 	case strings.HasPrefix(line, "calls: "):
 		m.killingPackage, m.killingCallCases, _ = strings.Cut(line[len("calls: "):], " ")
 	case strings.HasPrefix(line, "script: "):
-		m.regressionScript, m.killingPackage = line[len("script: "):], nodeSimPackage
+		m.regressionScript = line[len("script: "):]
+		m.killingPackage = nodeSimPackage
 	case strings.HasPrefix(line, "search: "):
 		m.killingScenario = line[len("search: "):]
 	case strings.HasPrefix(line, "simulators: "):

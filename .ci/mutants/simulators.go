@@ -58,7 +58,8 @@ func simulateCoreMutants(all []mutant, wanted *regexp.Regexp) error {
 	}
 
 	var faults []error
-	killed, counted := 0, 0
+	killed := 0
+	counted := 0
 	for i, m := range all {
 		class, reason, _ := strings.Cut(m.expectedSimResult, " ")
 		found, err := simulateMutant(program, i+1)

@@ -51,7 +51,10 @@ func testAllMutants(all []mutant, wanted *regexp.Regexp) error {
 
 	b := &testBinaryBuilder{tempDir: dir, mutants: all, mutantsByPackage: map[string][]mutant{}}
 	slow := map[string]string{}
-	begin, killed, equivalent, survived := time.Now(), 0, 0, 0
+	begin := time.Now()
+	killed := 0
+	equivalent := 0
+	survived := 0
 	var faults []error
 	for _, m := range all {
 		pkg := m.testPackage()

@@ -74,7 +74,8 @@ func withoutDirectories(profile []byte) (out []byte, err error) {
 				field = protowire.AppendString(field, path.Base(text))
 			}
 		}
-		out, profile = append(out, field...), profile[size:]
+		out = append(out, field...)
+		profile = profile[size:]
 	}
 	return out, nil
 }

@@ -72,7 +72,8 @@ func (o *proofObligation) counterexample(solver string, limit time.Duration) str
 			continue
 		}
 		if t.section != section {
-			text, section = text+"\n  "+t.section+":", t.section
+			text = text + "\n  " + t.section + ":"
+			section = t.section
 		}
 		text += fmt.Sprintf("\n    %s = %s", t.name, elementName(t.sort, lines[2+2*i]))
 	}
@@ -112,7 +113,8 @@ func (o *proofObligation) stateTerms(s *smtScript) []shownTerm {
 		}
 
 		for _, args := range everyArgumentList(f.params) {
-			name, old := f.name, smtCall(f.name+".0", args...)
+			name := f.name
+			old := smtCall(f.name+".0", args...)
 			if len(args) > 0 {
 				names := make([]string, len(args))
 				for i := range args {

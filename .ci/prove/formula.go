@@ -46,14 +46,21 @@ func (p *parser) parseBinaryExpr(least int) *expr {
 			tighter = level // implications group to the right
 		}
 		right := p.parseBinaryExpr(tighter)
-		operands, result := boolSort, boolSort
+
+		operands := boolSort
+		result := boolSort
 		if level == precedenceCompare {
 			operands = cmp.Or(left.sort, right.sort)
 		} else if level > precedenceCompare {
-			operands, result = timeSort, timeSort
+			operands = timeSort
+			result = timeSort
 		}
-		left = &expr{op: op, sort: result,
-			args: []*expr{p.checkSort(operands, left), p.checkSort(operands, right)}}
+
+		left = &expr{
+			op:   op,
+			sort: result,
+			args: []*expr{p.checkSort(operands, left), p.checkSort(operands, right)},
+		}
 		if op[0] == '<' && !p.isOrderedSort(operands) {
 			p.fail("the sort %s is not ordered", operands)
 		}
@@ -98,10 +105,12 @@ func (p *parser) parseCall(name string) *expr {
 	if s == nil {
 		p.fail("%q is not declared", name)
 	}
-	e, separator := &expr{op: "call", symbol: s, sort: s.resultSort}, "("
+	e := &expr{op: "call", symbol: s, sort: s.resultSort}
+	separator := "("
 	for _, param := range s.params {
 		p.expect(separator)
-		e.args, separator = append(e.args, p.parseExprOfSort(param.sort)), ","
+		e.args = append(e.args, p.parseExprOfSort(param.sort))
+		separator = ","
 	}
 	if len(s.params) > 0 {
 		p.expect(")")

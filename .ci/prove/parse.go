@@ -67,7 +67,8 @@ func (p *parser) nextToken() string {
 	if word == "" {
 		p.fail("the file ends too early")
 	}
-	p.prevTokenEnd, p.tokens = p.tokens[0][1], p.tokens[1:]
+	p.prevTokenEnd = p.tokens[0][1]
+	p.tokens = p.tokens[1:]
 	return word
 }
 
@@ -240,7 +241,8 @@ func (p *parser) parseAssignment() (a assignment) {
 
 // checkAssignment refuses an assignment that would mean one thing to z3 and another in Go.
 func (p *parser) checkAssignment(a assignment) {
-	target, inputs := a.target.symbol, &expr{args: append([]*expr{a.value}, a.target.args...)}
+	target := a.target.symbol
+	inputs := &expr{args: append([]*expr{a.value}, a.target.args...)}
 	if a.condition != nil {
 		inputs.args = append(inputs.args, a.condition)
 	}

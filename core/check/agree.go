@@ -19,7 +19,9 @@ func (j *Judge) checkAgreement(i int, r *trace.Record, key int64) {
 	}
 	in := j.instances.getOrCreate(number, key)
 	if in.learnedEvent == 0 {
-		in.learnedValue, in.learnedEvent, in.learnedBy = r.Value, int32(i)+1, r.Node
+		in.learnedValue = r.Value
+		in.learnedEvent = int32(i) + 1
+		in.learnedBy = r.Node
 		return
 	}
 	if in.learnedValue == r.Value {

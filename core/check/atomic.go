@@ -16,7 +16,8 @@ type txnOutcome struct {
 func (t *txnOutcomeTable) reset() { *t = txnOutcomeTable{byTxn: t.byTxn[:0]} }
 
 func (t *txnOutcomeTable) copyFrom(o *txnOutcomeTable) {
-	t.byTxn, t.nonEmpty = cloneSliceInto(t.byTxn, o.byTxn), o.nonEmpty
+	t.byTxn = cloneSliceInto(t.byTxn, o.byTxn)
+	t.nonEmpty = o.nonEmpty
 }
 
 // checkAtomicCommit checks the property "atomic": no site commits a transaction that any site
@@ -25,13 +26,20 @@ func (j *Judge) checkAtomicCommit(i int, r *trace.Record, commit bool) {
 	j.txnOutcomes.nonEmpty = true
 	j.noteProgress(i, r)
 	j.commands.noteChosen(r.Value, r.At)
-	mine, theirs, did, does := 0, 1, " committed ", " aborts "
+	mine := 0
+	theirs := 1
+	did := " committed "
+	does := " aborts "
 	if commit {
-		mine, theirs, did, does = 1, 0, " aborted ", " commits "
+		mine = 1
+		theirs = 0
+		did = " aborted "
+		does = " commits "
 	}
 	o := growToIndex(&j.txnOutcomes.byTxn, int(r.Value))
 	if o.firstEvents[mine] == 0 {
-		o.firstEvents[mine], o.firstNodes[mine] = int32(i)+1, r.Node
+		o.firstEvents[mine] = int32(i) + 1
+		o.firstNodes[mine] = r.Node
 	}
 	if j.markApplicable(propAtomicCommit) && o.firstEvents[theirs] != 0 {
 		j.addViolation(propAtomicCommit, i, int(o.firstEvents[theirs])-1,

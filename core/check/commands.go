@@ -55,11 +55,15 @@ func (t *commandTable) recordIssued(i int, r *trace.Record, floor int) {
 // noteChosen records the time at which v was first chosen or learned.
 func (t *commandTable) noteChosen(v trace.Value, at int64) {
 	if c := t.get(v); c != nil && !c.chosen {
-		c.chosen, c.chosenAt = true, at
+		c.chosen = true
+		c.chosenAt = at
 	}
 }
 
-func (t *commandTable) reset() { t.list, t.byValue = t.list[:0], t.byValue[:0] }
+func (t *commandTable) reset() {
+	t.list = t.list[:0]
+	t.byValue = t.byValue[:0]
+}
 
 func (t *commandTable) copyFrom(o *commandTable) {
 	t.list, t.byValue = cloneSliceInto(t.list, o.list), cloneSliceInto(t.byValue, o.byValue)
@@ -68,7 +72,9 @@ func (t *commandTable) copyFrom(o *commandTable) {
 // recordFirstReplyToCommand records the time at which a client first receives a reply to c.
 func (j *Judge) recordFirstReplyToCommand(i int, r *trace.Record, c *issuedCommand) {
 	if c != nil && !c.answered {
-		c.answered, c.replyEvent, c.replyAt = true, int32(i), r.At
+		c.answered = true
+		c.replyEvent = int32(i)
+		c.replyAt = r.At
 	}
 }
 

@@ -16,7 +16,8 @@ type executedCommand struct {
 func (t *executedCommandTable) reset() { *t = executedCommandTable{byCommand: t.byCommand[:0]} }
 
 func (t *executedCommandTable) copyFrom(o *executedCommandTable) {
-	t.byCommand, t.nonEmpty = cloneSliceInto(t.byCommand, o.byCommand), o.nonEmpty
+	t.byCommand = cloneSliceInto(t.byCommand, o.byCommand)
+	t.nonEmpty = o.nonEmpty
 }
 
 // noteExecution records that node r.Node has executed the command r.Value.
@@ -54,7 +55,8 @@ func (j *Judge) checkAllServersExecutedAll() Result {
 			if j.sequenceHasCommand(j.servers[n].history, trace.Value(v)) {
 				continue
 			}
-			r.Status, r.Event = Breaks, int(c.firstEvent)
+			r.Status = Breaks
+			r.Event = int(c.firstEvent)
 			r.Detail = j.formatResultDetail(c.servers.lowestNode(), " executed ", trace.Value(v),
 				", ", n, " did not")
 			return r

@@ -64,7 +64,8 @@ func (t *hashTable) reset() {
 }
 
 func (t *hashTable) copyFrom(o *hashTable) {
-	t.buckets, t.numUsed = cloneSliceInto(t.buckets, o.buckets), o.numUsed
+	t.buckets = cloneSliceInto(t.buckets, o.buckets)
+	t.numUsed = o.numUsed
 }
 
 // hashPair hashes a pair of numbers with the finalizer of SplitMix64. Slots and ballots are

@@ -90,7 +90,9 @@ func New(c Config) *Judge {
 
 // Reset prepares j to check another run, reusing its memory.
 func (j *Judge) Reset(c Config) {
-	j.cfg, j.traceLog, j.enabledProperties = c, c.Log, 0
+	j.cfg = c
+	j.traceLog = c.Log
+	j.enabledProperties = 0
 	if c.Acceptors == 0 {
 		j.cfg.Acceptors = ^Set(0)
 	}
@@ -103,13 +105,20 @@ func (j *Judge) Reset(c Config) {
 	if c.Checks == nil {
 		j.enabledProperties = 1<<numProperties - 1
 	}
-	j.now, j.lastEvent, j.clusterIdle = 0, -1, false
+
+	j.now = 0
+	j.lastEvent = -1
+	j.clusterIdle = false
 	j.verdicts = [numProperties]propertyVerdict{}
-	j.servers, j.promisedBallots = [trace.MaxNodes]serverExecutionState{},
-		[trace.MaxNodes]promisedBallot{}
-	j.violations, j.numReportedViolations = j.violations[:0], 0
-	j.orderDiverged, j.executionsDiverged = false, false
-	j.lockHolders, j.leaders.current, j.progress = lockHolders{}, 0, livenessTracker{}
+	j.servers = [trace.MaxNodes]serverExecutionState{}
+	j.promisedBallots = [trace.MaxNodes]promisedBallot{}
+	j.violations = j.violations[:0]
+	j.numReportedViolations = 0
+	j.orderDiverged = false
+	j.executionsDiverged = false
+	j.lockHolders = lockHolders{}
+	j.leaders.current = 0
+	j.progress = livenessTracker{}
 	j.sawStaleRead = false
 	j.resetTables()
 }
@@ -134,14 +143,23 @@ func (j *Judge) resetTables() {
 // CopyFrom makes j a copy of o, reusing the memory of j, so that a search can continue from one
 // state in several directions. Both judges share the same log.
 func (j *Judge) CopyFrom(o *Judge) {
-	j.cfg, j.traceLog, j.enabledProperties = o.cfg, o.traceLog, o.enabledProperties
-	j.now, j.lastEvent, j.clusterIdle = o.now, o.lastEvent, o.clusterIdle
-	j.verdicts, j.servers, j.promisedBallots = o.verdicts, o.servers, o.promisedBallots
+	j.cfg = o.cfg
+	j.traceLog = o.traceLog
+	j.enabledProperties = o.enabledProperties
+	j.now = o.now
+	j.lastEvent = o.lastEvent
+	j.clusterIdle = o.clusterIdle
+	j.verdicts = o.verdicts
+	j.servers = o.servers
+	j.promisedBallots = o.promisedBallots
 	j.violations = cloneSliceInto(j.violations, o.violations)
 	j.numReportedViolations = o.numReportedViolations
-	j.orderDiverged, j.executionsDiverged = o.orderDiverged, o.executionsDiverged
+	j.orderDiverged = o.orderDiverged
+	j.executionsDiverged = o.executionsDiverged
 	j.sawStaleRead = o.sawStaleRead
-	j.lockHolders, j.progress = o.lockHolders, o.progress
+	j.lockHolders = o.lockHolders
+	j.progress = o.progress
+
 	j.commands.copyFrom(&o.commands)
 	j.instances.copyFrom(&o.instances)
 	j.votes.copyFrom(&o.votes)
@@ -171,7 +189,8 @@ func (j *Judge) Event(i int) {
 // Observe checks r as record i, without reading the log's records. It reports whether r is an
 // accept that made its value chosen in its slot, which happens once for each slot and value.
 func (j *Judge) Observe(i int, r *trace.Record) (chosen bool) {
-	j.now, j.lastEvent = max(j.now, r.At), i
+	j.now = max(j.now, r.At)
+	j.lastEvent = i
 	if (r.Kind == trace.Promise || r.Kind == trace.Accept) &&
 		(j.cfg.Witnesses & j.votes.wipedNodes).Has(r.Node) {
 		return false
@@ -312,7 +331,8 @@ func (j *Judge) onFaultOrStepDown(r *trace.Record) {
 // reports whether nothing more can happen without outside input. The run may continue afterwards,
 // and End may be called again.
 func (j *Judge) End(now int64, quiet bool) {
-	j.now, j.clusterIdle = max(j.now, now), quiet
+	j.now = max(j.now, now)
+	j.clusterIdle = quiet
 	j.checkReplyDurableAtRunEnd()
 }
 
@@ -366,7 +386,9 @@ func (v *propertyVerdict) result(name string) Result {
 	switch {
 	case v.violations > 0:
 		r.Status = Breaks
-		r.Event, r.Other, r.Detail = int(v.violatingEvent), int(v.conflictingEvent), v.detail
+		r.Event = int(v.violatingEvent)
+		r.Other = int(v.conflictingEvent)
+		r.Detail = v.detail
 	case v.applicable:
 		r.Status = Holds
 	}
@@ -391,9 +413,12 @@ func (j *Judge) markApplicable(p property) bool {
 // the explanation. That sentence becomes part of a scenario's trace, so rewording it invalidates
 // the trace hash in shared links.
 func (j *Judge) addViolation(p property, event, other int, why ...any) {
-	v, detail := &j.verdicts[p], j.formatResultDetail(why...)
+	v := &j.verdicts[p]
+	detail := j.formatResultDetail(why...)
 	if v.violations == 0 {
-		v.violatingEvent, v.conflictingEvent, v.detail = int32(event), int32(other), detail
+		v.violatingEvent = int32(event)
+		v.conflictingEvent = int32(other)
+		v.detail = detail
 	}
 	v.violations++
 	j.violations = append(j.violations,

@@ -35,7 +35,8 @@ func (j *Judge) checkLinearizable(i int, r *trace.Record, straight bool, c *issu
 	if c == nil || !j.needsLinearizabilityCheck() {
 		return
 	}
-	n, place := int(t.Len(r.State)), j.repliedHistory.positionOf(r.Value)
+	n := int(t.Len(r.State))
+	place := j.repliedHistory.positionOf(r.Value)
 	switch floor := int(c.minHistoryLen); {
 	case place > floor && place <= n, place == 0 && n >= floor, place > n && n >= floor:
 	default:

@@ -28,13 +28,15 @@ func (s *longestCommandSequence) fullSequence() trace.History {
 func (s *longestCommandSequence) extend(
 	t *trace.Histories, h trace.History, event int, by trace.Node,
 ) bool {
-	had, n := len(s.prefixes), int(t.Len(h))
+	had := len(s.prefixes)
+	n := int(t.Len(h))
 	if n <= had {
 		return s.hasPrefix(t, h)
 	}
 
 	for len(s.prefixes) < n {
-		s.prefixes, s.addedByEvent = append(s.prefixes, 0), append(s.addedByEvent, int32(event))
+		s.prefixes = append(s.prefixes, 0)
+		s.addedByEvent = append(s.addedByEvent, int32(event))
 		s.addedByNode = append(s.addedByNode, by)
 	}
 	rest := h
@@ -46,7 +48,8 @@ func (s *longestCommandSequence) extend(
 	// h is longer than the history but does not continue it, so undo the extension.
 	if had > 0 && rest != s.prefixes[had-1] {
 		s.prefixes = s.prefixes[:had]
-		s.addedByEvent, s.addedByNode = s.addedByEvent[:had], s.addedByNode[:had]
+		s.addedByEvent = s.addedByEvent[:had]
+		s.addedByNode = s.addedByNode[:had]
 		return false
 	}
 
@@ -91,8 +94,10 @@ func (s *longestCommandSequence) findDivergence(
 }
 
 func (s *longestCommandSequence) reset() {
-	s.prefixes, s.addedByEvent = s.prefixes[:0], s.addedByEvent[:0]
-	s.addedByNode, s.commandPositions = s.addedByNode[:0], s.commandPositions[:0]
+	s.prefixes = s.prefixes[:0]
+	s.addedByEvent = s.addedByEvent[:0]
+	s.addedByNode = s.addedByNode[:0]
+	s.commandPositions = s.commandPositions[:0]
 }
 
 func (s *longestCommandSequence) copyFrom(o *longestCommandSequence) {

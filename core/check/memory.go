@@ -101,7 +101,8 @@ func (j *Judge) encodeOrderSensitiveVotes(dst []byte) []byte {
 	}
 
 	for i := range odd {
-		v, in := &odd[i], j.instances.getOrCreate(odd[i].slot, keyedBySlot)
+		v := &odd[i]
+		in := j.instances.getOrCreate(odd[i].slot, keyedBySlot)
 		first := in.lowestChosenEvent != 0 && in.lowestChosenValue == v.value
 		for _, x := range [...]int64{
 			v.slot, v.ballot, int64(v.value), int64(v.acceptors),

@@ -17,9 +17,11 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 	j.orderDiverged = true
 	for n := range trace.Node(trace.MaxNodes) {
 		s := &j.servers[n]
-		theirs, since := s.longestHistory, int(s.longestHistoryEvent)
+		theirs := s.longestHistory
+		since := int(s.longestHistoryEvent)
 		if j.arePrefixConsistent(theirs, state) {
-			theirs, since = s.history, int(s.lastHistoryChangeEvent)
+			theirs = s.history
+			since = int(s.lastHistoryChangeEvent)
 		}
 		if n == r.Node || j.arePrefixConsistent(theirs, state) {
 			continue
@@ -28,7 +30,8 @@ func (j *Judge) checkExecutionOrder(i int, r *trace.Record, straight bool, state
 		// If this is the run's first divergence, j.executedHistory knows the conflicting record.
 		event, by := j.executedHistory.findDivergence(&j.traceLog.Histories, state)
 		if first && by != r.Node {
-			n, since = by, event
+			n = by
+			since = event
 		}
 
 		place, was, is := j.firstDifferingCommands(theirs, state)

@@ -15,7 +15,8 @@ func (t *leaderTracker) reset() {
 }
 
 func (t *leaderTracker) copyFrom(o *leaderTracker) {
-	t.current, t.electionEvents = o.current, o.electionEvents
+	t.current = o.current
+	t.electionEvents = o.electionEvents
 	t.leaderByTerm.copyFrom(&o.leaderByTerm)
 }
 

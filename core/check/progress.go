@@ -21,16 +21,19 @@ type livenessTracker struct {
 // decided, or a client receives a reply.
 func (j *Judge) noteProgress(i int, r *trace.Record) {
 	p := &j.progress
-	p.lastProgressAt, p.lastEvent = r.At, int32(i)+1
+	p.lastProgressAt = r.At
+	p.lastEvent = int32(i) + 1
 	if r.Node < trace.MaxNodes {
-		p.lastProgressAtByNode[r.Node], p.progressedNodes = r.At, p.progressedNodes.With(r.Node)
+		p.lastProgressAtByNode[r.Node] = r.At
+		p.progressedNodes = p.progressedNodes.With(r.Node)
 	}
 	// A reply only reports an earlier decision, so it does not count as one.
 	if r.Kind == trace.Reply {
 		return
 	}
 	if p.decisionCount == 0 {
-		p.firstDecisionEvent, p.roundsToFirstDecision = int32(i)+1, len(j.rounds.all)
+		p.firstDecisionEvent = int32(i) + 1
+		p.roundsToFirstDecision = len(j.rounds.all)
 	}
 	p.decisionCount++
 }
@@ -93,7 +96,8 @@ func (j *Judge) NoProgress(ticks int, nodes Set) Result {
 	r.Event = int(waiting.issueEvent)
 	switch {
 	case j.clusterIdle:
-		r.Status, r.Detail = Holds, "a request is unanswered, and nothing more can happen"
+		r.Status = Holds
+		r.Detail = "a request is unanswered, and nothing more can happen"
 	case j.now-since >= int64(ticks)*tickMicros:
 		r.Status = Holds
 		r.Detail = j.formatResultDetail("no progress for ", (j.now-since)/tickMicros, " ticks")

@@ -63,12 +63,15 @@ func (j *Judge) slotPromisedByAccept(r *trace.Record) int64 {
 // highestPromise returns the highest number that r.Node has promised for r.Slot or for all slots,
 // and the record of that promise.
 func (j *Judge) highestPromise(r *trace.Record) (number int64, event int) {
-	number, event = trace.NoNumber, -1
+	number = trace.NoNumber
+	event = -1
 	if m := &j.promisedBallots[r.Node]; m.valid {
-		number, event = m.number, int(m.eventIndex)
+		number = m.number
+		event = int(m.eventIndex)
 	}
 	if l := j.slotPromises.get(r.Slot, int64(r.Node)); l != nil && l.value > number {
-		number, event = l.value, int(l.eventIndex)
+		number = l.value
+		event = int(l.eventIndex)
 	}
 	return number, event
 }
@@ -84,7 +87,8 @@ func (j *Judge) notePromise(i int, r *trace.Record, slot int64) {
 		return
 	}
 	if l := j.slotPromises.get(slot, int64(r.Node)); l != nil {
-		l.value, l.eventIndex = r.Ballot, int32(i)
+		l.value = r.Ballot
+		l.eventIndex = int32(i)
 		return
 	}
 	j.slotPromises.add(slot, int64(r.Node), intPairMapEntry{value: r.Ballot, eventIndex: int32(i)})

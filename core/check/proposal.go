@@ -84,7 +84,8 @@ func (j *Judge) checkSafeProposal(i int, r *trace.Record, in *consensusInstance)
 func (j *Judge) checkProposalsOnChosen(i int, v *voteTally) {
 	in := j.instances.getOrCreate(v.slot, keyedBySlot)
 	if in.lowestChosenEvent == 0 || v.ballot < in.lowestChosenBallot {
-		in.lowestChosenBallot, in.lowestChosenValue = v.ballot, v.value
+		in.lowestChosenBallot = v.ballot
+		in.lowestChosenValue = v.value
 		in.lowestChosenEvent = int32(i) + 1
 	}
 	at := in.lastProposal

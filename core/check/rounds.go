@@ -75,10 +75,12 @@ func (t *proposerRoundTracker) reset() {
 }
 
 func (t *proposerRoundTracker) copyFrom(o *proposerRoundTracker) {
-	list, index := cloneSliceInto(t.all, o.all), t.index
+	list := cloneSliceInto(t.all, o.all)
+	index := t.index
 	index.copyFrom(&o.index)
 	*t = *o
-	t.all, t.index = list, index
+	t.all = list
+	t.index = index
 }
 
 // Rounds returns how many rounds were started.
@@ -99,9 +101,12 @@ func (j *Judge) Livelock(n int) Result {
 	}
 
 	r.Status = Breaks
-	length, first, longest := 0, 0, 0
+	length := 0
+	first := 0
+	longest := 0
 	for at := range j.rounds.all {
-		k, before := &j.rounds.all[at], &j.rounds.all[max(at-1, 0)]
+		k := &j.rounds.all[at]
+		before := &j.rounds.all[max(at-1, 0)]
 		// A round that coincided with a failure is not evidence of dueling proposers.
 		if !k.preempted || !k.noFaultOrDecision {
 			length = 0
@@ -110,14 +115,16 @@ func (j *Judge) Livelock(n int) Result {
 
 		if length == 0 || k.faultsAtStart != before.faultsAtStart ||
 			k.decisionsAtStart != before.decisionsAtStart {
-			length, first = 0, at
+			length = 0
+			first = at
 		}
 		length++
 		longest = max(longest, length)
 
 		if length >= n {
 			r.Status = Holds
-			r.Event, r.Other = int(k.startEvent), int(j.rounds.all[first].startEvent)
+			r.Event = int(k.startEvent)
+			r.Other = int(j.rounds.all[first].startEvent)
 			r.Detail = j.formatResultDetail(int64(length), " consecutive rounds were preempted")
 			return r
 		}

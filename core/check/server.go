@@ -14,7 +14,8 @@ type serverExecutionState struct {
 // setExecutedCommands records that, as of record i, the server has executed the sequence of
 // commands in state.
 func (s *serverExecutionState) setExecutedCommands(i int, state trace.History) {
-	s.history, s.lastHistoryChangeEvent = state, int32(i)
+	s.history = state
+	s.lastHistoryChangeEvent = int32(i)
 }
 
 // updateLongestExecuted updates s.longestHistory if state is the longest sequence that the
@@ -23,7 +24,8 @@ func (s *serverExecutionState) updateLongestExecuted(
 	t *trace.Histories, i int, state trace.History,
 ) {
 	if t.Len(state) > t.Len(s.longestHistory) {
-		s.longestHistory, s.longestHistoryEvent = state, int32(i)
+		s.longestHistory = state
+		s.longestHistoryEvent = int32(i)
 	}
 }
 
@@ -49,7 +51,8 @@ func (j *Judge) onCrash(n trace.Node) {
 		return
 	}
 	s := &j.servers[n]
-	s.down, s.history = true, 0
+	s.down = true
+	s.history = 0
 	j.leaders.current = j.leaders.current.Without(n)
 	j.rounds.downNodes = j.rounds.downNodes.With(n)
 	j.waitingNodes.dropNode(n)
@@ -62,7 +65,8 @@ func (j *Judge) onRestart(n trace.Node) {
 		return
 	}
 	s := &j.servers[n]
-	s.down, s.history = false, 0
+	s.down = false
+	s.history = 0
 	j.waitingNodes.blockedForever = false
 	j.leaders.current = j.leaders.current.Without(n)
 	j.rounds.downNodes = j.rounds.downNodes.Without(n)

@@ -50,7 +50,8 @@ func (j *Judge) lastConfirmedWrite(key []byte, read *issuedCommand) *issuedComma
 
 // keyMayHaveValue reports whether a key can have a value at any time after the given write.
 func (j *Judge) keyMayHaveValue(key, value []byte, write *issuedCommand) bool {
-	all, from := j.commands.list, j.repliedHistory.positionOf(write.value)
+	all := j.commands.list
+	from := j.repliedHistory.positionOf(write.value)
 	for n := range min(len(all), maxCommandsScannedPerRead) {
 		v := all[len(all)-1-n].value
 		// A command that no client has seen yet can only take effect after all those that one has.

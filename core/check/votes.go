@@ -49,7 +49,8 @@ func (t *voteTable) add(
 	t.highestSlot = max(t.highestSlot, r.Slot)
 	for _, e := range t.configs {
 		if e.firstSlot <= r.Slot {
-			acceptors, quorum = e.members, e.quorum
+			acceptors = e.members
+			quorum = e.quorum
 		}
 	}
 
@@ -105,10 +106,14 @@ func (t *voteTable) findChosen(v trace.Value, slot int64) (choice int, ok bool) 
 }
 
 func (t *voteTable) reset() {
-	t.tallies, t.chosenValues = t.tallies[:0], t.chosenValues[:0]
-	t.firstChosenByValue, t.configs = t.firstChosenByValue[:0], t.configs[:0]
-	t.wipedNodes, t.readmittedNodes = 0, 0
-	t.highestSlot, t.configArrivedLate = trace.NoNumber, false
+	t.tallies = t.tallies[:0]
+	t.chosenValues = t.chosenValues[:0]
+	t.firstChosenByValue = t.firstChosenByValue[:0]
+	t.configs = t.configs[:0]
+	t.wipedNodes = 0
+	t.readmittedNodes = 0
+	t.highestSlot = trace.NoNumber
+	t.configArrivedLate = false
 	t.index.reset()
 	t.chosenIndex.reset()
 }
@@ -117,8 +122,10 @@ func (t *voteTable) copyFrom(o *voteTable) {
 	t.tallies = cloneSliceInto(t.tallies, o.tallies)
 	t.chosenValues = cloneSliceInto(t.chosenValues, o.chosenValues)
 	t.firstChosenByValue = cloneSliceInto(t.firstChosenByValue, o.firstChosenByValue)
-	t.configs, t.wipedNodes = cloneSliceInto(t.configs, o.configs), o.wipedNodes
-	t.readmittedNodes, t.highestSlot = o.readmittedNodes, o.highestSlot
+	t.configs = cloneSliceInto(t.configs, o.configs)
+	t.wipedNodes = o.wipedNodes
+	t.readmittedNodes = o.readmittedNodes
+	t.highestSlot = o.highestSlot
 	t.configArrivedLate = o.configArrivedLate
 	t.index.copyFrom(&o.index)
 	t.chosenIndex.copyFrom(&o.chosenIndex)

@@ -68,7 +68,8 @@ func (j *Judge) Blocked(timeouts int) Result {
 	if !j.waitingNodes.everWaited {
 		return r
 	}
-	r.Status, r.Detail = Breaks, "no node is waiting"
+	r.Status = Breaks
+	r.Detail = "no node is waiting"
 	if len(j.waitingNodes.waiters) == 0 {
 		return r
 	}

@@ -50,7 +50,8 @@ func (d *Diagram) moveToTime(at int64, i int) {
 	c := &d.timeColumn
 	switch {
 	case !d.timeAxisStarted:
-		d.timeAxisStarted, c.timestamp = true, at
+		d.timeAxisStarted = true
+		c.timestamp = at
 	case at > c.timestamp:
 		d.advanceTimeAxis(uint64(at)-uint64(c.timestamp), i)
 		c.timestamp = at
@@ -67,12 +68,16 @@ func (d *Diagram) moveToTime(at int64, i int) {
 // least past the last event. The distance is proportional to dt, except that a long interval is
 // collapsed to a fixed width and recorded in Folds.
 func (d *Diagram) advanceTimeAxis(dt uint64, i int) {
-	c, edge := &d.timeColumn, d.lastX()
-	px, most, beats := dt/uint64(d.opt.Scale), uint64(idleCollapseThresholdPx), d.omittedHeartbeats
+	c := &d.timeColumn
+	edge := d.lastX()
+	px := dt / uint64(d.opt.Scale)
+	most := uint64(idleCollapseThresholdPx)
+	beats := d.omittedHeartbeats
 	if d.hasOmittedRecords {
 		most = collapsedIdleWidth * 3 / 2 // collapse sooner, to show that records were omitted
 	}
-	d.hasOmittedRecords, d.omittedHeartbeats = false, 0
+	d.hasOmittedRecords = false
+	d.omittedHeartbeats = 0
 	if px <= most+uint64(edge-c.startX) {
 		c.startX = max(c.startX+int32(px), edge+minTimeStepPx)
 		return

@@ -64,7 +64,8 @@ func (f *recordFilter) omitBackgroundRecords(detail Detail) {
 	var crashed uint64 // nodes that crash before their next sync
 	for i := len(records) - 1; i >= 0; i-- {
 		r := &records[i]
-		beat, node := f.isHeartbeat(r), uint64(1)<<(r.Node%trace.MaxNodes)
+		beat := f.isHeartbeat(r)
+		node := uint64(1) << (r.Node % trace.MaxNodes)
 		switch {
 		case r.Kind == trace.Crash:
 			crashed |= node
@@ -156,6 +157,7 @@ func (d *Diagram) extendAxisToLastRecord(log *trace.Log) {
 	if last := len(log.Records) - 1; d.hasOmittedRecords {
 		d.moveToTime(log.Records[last].At, last)
 		x := max(d.timeColumn.startX, d.lastX())
-		d.X[last], d.Head[last] = x, x
+		d.X[last] = x
+		d.Head[last] = x
 	}
 }

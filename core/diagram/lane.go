@@ -79,7 +79,8 @@ func (d *Diagram) extendToFitText(x int32) { d.textEndX = max(d.textEndX, x) }
 // placeBesideLifeline places label v above or below the lifeline of node n, whichever side has free
 // space sooner. It prefers the side above.
 func (d *Diagram) placeBesideLifeline(n trace.Node, v trace.Value, x int32) (int32, uint8) {
-	lane, l := Before, &d.lifelines[n]
+	lane := Before
+	l := &d.lifelines[n]
 	if l.nextFreeLabelX[Before] > x && l.nextFreeLabelX[After] < l.nextFreeLabelX[Before] {
 		lane = After
 	}

@@ -29,7 +29,8 @@ type broadcastArrows struct {
 // earliestEventX returns the earliest position for the next event of node n. effect says that the
 // event results from the node's previous event, in which case the two may be closer together.
 func (d *Diagram) earliestEventX(n trace.Node, effect bool) int32 {
-	l, gap := &d.lifelines[n], d.opt.MinGap
+	l := &d.lifelines[n]
+	gap := d.opt.MinGap
 	if !l.hasEvent {
 		return d.timeColumn.startX
 	}
@@ -52,6 +53,9 @@ func (d *Diagram) setLastEventX(n trace.Node, x int32) {
 	if l.lastEventTime != d.timeColumn.timestamp {
 		l.lastLabel = 0
 	}
-	l.lastEventX, l.lastEventTime = x, d.timeColumn.timestamp
-	l.hasEvent, l.lastGlyphIsBig, l.lastBroadcast.canAddArrows = true, false, false
+	l.lastEventX = x
+	l.lastEventTime = d.timeColumn.timestamp
+	l.hasEvent = true
+	l.lastGlyphIsBig = false
+	l.lastBroadcast.canAddArrows = false
 }

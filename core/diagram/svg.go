@@ -151,7 +151,8 @@ func (sr *svgRenderer) writeAltText() {
 	}
 	sr.printf("Space-time diagram of % nodes and % events. ", int32(sr.layout.rowCount),
 		int32(sr.endRecord-sr.firstRecord))
-	sent, lost := int32(0), int32(0)
+	sent := int32(0)
+	lost := int32(0)
 	for k := range sr.visibleArrows() {
 		sent++
 		if sr.layout.Arrows[k].Flags&Lost != 0 {

@@ -26,9 +26,11 @@ func (sr *svgRenderer) drawArrow(a *Arrow) {
 	x2, y2 := sr.toSVGPoint(a.X2, from+(sr.rowOffset(a.To)-from)*int32(a.Reach)/arrowReachFull)
 	c, s := unitVector(x2-x1, y2-y1)
 	arrived := a.End >= 0 && a.Flags&Lost == 0
-	tx, ty := x2, y2
+	tx := x2
+	ty := y2
 	if arrived && a.Style>>4 != Angle {
-		tx, ty = x2-c*6/1000, y2-s*6/1000
+		tx = x2 - c*6/1000
+		ty = y2 - s*6/1000
 	}
 	sr.beginArrowPath(a)
 	sr.printf(`M% %L% %"/>`, x1, y1, tx, ty)

@@ -16,7 +16,8 @@ type legendContents struct {
 func (sr *svgRenderer) collectLegendContents() (u legendContents) {
 	for k := range sr.visibleArrows() {
 		a := &sr.layout.Arrows[k]
-		u.messageKinds[a.Type], u.arrowStyles[a.Type] = true, a.Style
+		u.messageKinds[a.Type] = true
+		u.arrowStyles[a.Type] = a.Style
 		u.hasLostMessage = u.hasLostMessage || a.Flags&Lost != 0
 		u.hasInFlightMessage = u.hasInFlightMessage || a.End < 0
 		u.addNodeColor(sr, a.Owner, a.Hue, int(a.Send))

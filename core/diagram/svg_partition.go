@@ -121,7 +121,8 @@ func (sr *svgRenderer) labelForCutLinks(set *cutLinkSet) string {
 	text := "cut"
 	for a := range sr.layout.rowCount {
 		for b := range sr.layout.rowCount {
-			there, back := set[a]&(1<<b) != 0, set[b]&(1<<a) != 0
+			there := set[a]&(1<<b) != 0
+			back := set[b]&(1<<a) != 0
 			if !there || (back && b < a) {
 				continue
 			}

@@ -79,7 +79,8 @@ func ellipsize(s string, px int32) string {
 	if textWidth([]byte(s)) <= px {
 		return s
 	}
-	end, taken := 0, textWidth([]byte("…"))
+	end := 0
+	taken := textWidth([]byte("…"))
 	for i, r := range s {
 		w := textWidth([]byte(string(r)))
 		if taken+w > px {
@@ -93,14 +94,17 @@ func ellipsize(s string, px int32) string {
 
 // writeDuration writes a duration in a readable unit, such as 340 µs, 12.5 ms or 1.25 s.
 func (w *svgWriter) writeDuration(us int64) {
-	unit, scale := " µs", int64(1)
+	unit := " µs"
+	scale := int64(1)
 	switch size := max(us, -us); {
 	case us == 0:
 		unit = ""
 	case size >= 1_000_000:
-		unit, scale = " s", 1_000_000
+		unit = " s"
+		scale = 1_000_000
 	case size >= 1_000:
-		unit, scale = " ms", 1_000
+		unit = " ms"
+		scale = 1_000
 	}
 	w.out = strconv.AppendInt(w.out, us/scale, 10)
 	if rest := max(us%scale, -(us%scale)) * 1000 / scale; rest != 0 && scale > 1 {

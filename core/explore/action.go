@@ -30,7 +30,8 @@ func (a Action) unpack() (kind MoveKind, actor, what int) {
 func (se *stateExpander) emitDeliveryTransitions(
 	i int, state []uint64, emit func(Action, []uint64),
 ) {
-	a, l := se.actors[i], int32(se.localStates[i].get(state))
+	a := se.actors[i]
+	l := int32(se.localStates[i].get(state))
 	for w, word := range se.messageSet(state) {
 		word &= a.inboundMessageMask[w]
 		if word == 0 {
@@ -140,7 +141,9 @@ func (se *stateExpander) emitNodeLocalTransitions(
 			}
 		}
 	}
-	crash, again := se.hasFaultBudget(state, crashBudget), se.hasFaultBudget(state, restartBudget)
+
+	crash := se.hasFaultBudget(state, crashBudget)
+	again := se.hasFaultBudget(state, restartBudget)
 	// If Bounds.Restarts is 0, every crash may be followed by a restart, unless Stay is set.
 	named := se.scene.Restarts > 0 || se.scene.Stay
 	for keep := 0; l.nodeUp && crash && keep <= l.pendingWrites; keep++ {
@@ -175,7 +178,8 @@ func (b *modelBase) describeAction(a Action, state []uint64) Move {
 		m.Keep = what
 		m.Up = b.actors[i].localStates[b.localStates[i].get(state)].nodeUp
 	case MoveStart:
-		m.N, m.Value = b.roundStarts[what].ballot, b.roundStarts[what].value
+		m.N = b.roundStarts[what].ballot
+		m.Value = b.roundStarts[what].value
 	}
 	return m
 }

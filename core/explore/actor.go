@@ -233,7 +233,8 @@ func (a *nodeActor) computeEffect(l int32, c nodeEvent) uint32 {
 // runEvent runs event c in the node's simulation. If the event is not possible, it returns the
 // reason.
 func (a *nodeActor) runEvent(c nodeEvent) (refusal string) {
-	w, what := a.simulation, c.operand()
+	w := a.simulation
+	what := c.operand()
 	switch c.kind() {
 	case eventDeliver:
 		return a.deliver(&a.model.messageIDs.messages[what])
@@ -271,9 +272,13 @@ func (a *nodeActor) deliver(m *sim.Message) (refusal string) {
 
 // growMessageBitSets resizes the actor's message sets to the given number of words.
 func (a *nodeActor) growMessageBitSets(words int) {
-	either, width := a.commutingDeliveries, len(a.inboundMessageMask)
-	a.inboundMessageMask, a.deliveryCache, a.deliveryEffectIDs = make([]uint64, words), nil, nil
-	a.sentMessageMasks, a.commutingDeliveries = nil, nil
+	either := a.commutingDeliveries
+	width := len(a.inboundMessageMask)
+	a.inboundMessageMask = make([]uint64, words)
+	a.deliveryCache = nil
+	a.deliveryEffectIDs = nil
+	a.sentMessageMasks = nil
+	a.commutingDeliveries = nil
 	for n := range a.eventEffects {
 		was := int(a.eventEffects[n].messageMaskOffset)
 		a.initEffectMessageBitSets(n)

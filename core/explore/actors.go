@@ -130,7 +130,8 @@ func (ac *Actors) Peek(state []uint64, emit func(Action, []uint64)) bool {
 func (ac *Actors) PeekAwake(
 	state, asleep []uint64, emit func(Action, []uint64),
 ) (p Passed, known bool) {
-	ac.sleepSet, ac.sleepSetSkips = asleep, Passed{}
+	ac.sleepSet = asleep
+	ac.sleepSetSkips = Passed{}
 	known = ac.Peek(state, emit)
 	ac.sleepSet = nil
 	ac.noteIfSkipsChangeState(state, asleep)
@@ -227,7 +228,8 @@ func (se *stateExpander) emitProposeTransition(seat, what int, state []uint64, n
 
 // emitMessageFaults emits the transitions that lose or duplicate a message.
 func (se *stateExpander) emitMessageFaults(state []uint64, emit func(Action, []uint64)) {
-	lose, double := se.hasFaultBudget(state, lossBudget), se.hasFaultBudget(state, duplicateBudget)
+	lose := se.hasFaultBudget(state, lossBudget)
+	double := se.hasFaultBudget(state, duplicateBudget)
 	if !lose && !double {
 		return
 	}

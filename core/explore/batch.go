@@ -190,7 +190,8 @@ func (s *Search) selectNextStateBatch() {
 
 	b := s.toExpand
 	for ; s.firstUnscheduledState < s.levelEnd && b.usedBlocks < len(b.blocks); b.usedBlocks++ {
-		from, to := s.firstUnscheduledState, min(s.firstUnscheduledState+statesPerBlock, s.levelEnd)
+		from := s.firstUnscheduledState
+		to := min(s.firstUnscheduledState+statesPerBlock, s.levelEnd)
 		b.blocks[b.usedBlocks].reset(from, to,
 			s.sleepSets.setsForStateRange(from-s.levelStart, to-s.levelStart))
 		s.firstUnscheduledState = to
@@ -242,6 +243,7 @@ func (s *Search) finishStateInsertion() {
 	// A state that did not fit was truncated, so it could be mistaken for a different state.
 	if ok && s.toInsert.usedBlocks > 0 && grower.Narrow() {
 		s.firstUnscheduledState = s.toInsert.blocks[0].firstState
-		s.toInsert.usedBlocks, s.needsWiderStates = 0, true
+		s.toInsert.usedBlocks = 0
+		s.needsWiderStates = true
 	}
 }

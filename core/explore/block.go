@@ -67,11 +67,16 @@ type stateExpansion struct {
 }
 
 func (b *frontierBlock) reset(from, to int, asleep []uint64) {
-	b.firstState, b.endState = from, to
-	b.expansions, b.successors = b.expansions[:0], b.successors[:0]
+	b.firstState = from
+	b.endState = to
+	b.expansions = b.expansions[:0]
+	b.successors = b.successors[:0]
 	b.successorHashes = b.successorHashes[:0]
-	b.violations, b.successorDecided = b.violations[:0], b.successorDecided[:0]
-	b.sleepSets, b.actions, b.inheritedSleepSets = asleep, b.actions[:0], b.inheritedSleepSets[:0]
+	b.violations = b.violations[:0]
+	b.successorDecided = b.successorDecided[:0]
+	b.sleepSets = asleep
+	b.actions = b.actions[:0]
+	b.inheritedSleepSets = b.inheritedSleepSets[:0]
 }
 
 // groupSuccessorsByShard groups the block's successor states by the shard that will store them.
@@ -114,7 +119,8 @@ func (b *frontierBlock) parentState(i, words int) []uint64 {
 
 // truncate truncates the block's list of successor states to the length kept.
 func (b *frontierBlock) truncate(kept, words int) {
-	b.successorHashes, b.successors = b.successorHashes[:kept], b.successors[:kept*words]
+	b.successorHashes = b.successorHashes[:kept]
+	b.successors = b.successors[:kept*words]
 	b.successorDecided = b.successorDecided[:min(kept, len(b.successorDecided))]
 	b.violations = b.violations[:b.countViolationsBefore(kept)]
 	b.actions = b.actions[:min(kept, len(b.actions))]
@@ -125,7 +131,8 @@ func (b *frontierBlock) truncate(kept, words int) {
 func (b *frontierBlock) appendSuccessorsFrom(old *frontierBlock, from, to, words int) {
 	b.successors = append(b.successors, old.successors[from*words:to*words]...)
 	b.successorHashes = append(b.successorHashes, old.successorHashes[from:to]...)
-	first, end := old.countViolationsBefore(from), old.countViolationsBefore(to)
+	first := old.countViolationsBefore(from)
+	end := old.countViolationsBefore(to)
 	for _, f := range old.violations[first:end] {
 		b.violations = append(b.violations,
 			violatingState{f.successorIndex + len(b.successorHashes) - to, f.violation})

@@ -43,12 +43,14 @@ func (a *nodeActor) findCommutingDeliveries(l int32, c nodeEvent) {
 // trace records for the checks. It does nothing while the node's bit sets are too small to hold all
 // known messages.
 func (a *nodeActor) markIfDeliveriesCommute(l int32, c, d nodeEvent) {
-	e, f := a.cachedDeliveryEffect(l, c), a.cachedDeliveryEffect(l, d)
+	e := a.cachedDeliveryEffect(l, c)
+	f := a.cachedDeliveryEffect(l, d)
 	if c == d || e == nil || f == nil ||
 		len(a.model.messageIDs.messages) > 64*len(a.inboundMessageMask) {
 		return
 	}
-	then, instead := a.cachedDeliveryEffect(e.nextState, d), a.cachedDeliveryEffect(f.nextState, c)
+	then := a.cachedDeliveryEffect(e.nextState, d)
+	instead := a.cachedDeliveryEffect(f.nextState, c)
 	// Deliveries that produce trace records never count as commuting, because the checker may
 	// depend on the order of the records.
 	if then == nil || instead == nil || then.nextState != instead.nextState ||

@@ -38,7 +38,8 @@ const maxSymmetries = 240
 // none. Pure(s) must be true. Values cannot be permuted if Bounds.Attempts is set or if there are
 // several learners, because each value is then tied to one proposer or learner.
 func Alike(s *Scene) (acceptors, values int) {
-	acceptors, values = len(s.Place.With(sim.Acceptor)), len(s.Values)
+	acceptors = len(s.Place.With(sim.Acceptor))
+	values = len(s.Values)
 	if s.Attempts > 0 || len(s.Place.With(sim.Learner)) > 1 {
 		values = 1
 	}
@@ -247,7 +248,8 @@ func (c *canonicalizer) comparePermuted(f *Fold, m *symmetryMap, state, best []u
 	// Compare the local states first. They decide most comparisons, so the renamed state rarely has
 	// to be built.
 	for j, i := range m.sourceActor {
-		a, b := m.localStates[i][f.localStates[i].get(state)], int32(f.localStates[j].get(best))
+		a := m.localStates[i][f.localStates[i].get(state)]
+		b := int32(f.localStates[j].get(best))
 		order = int(a) - int(b)
 		if order != 0 {
 			break

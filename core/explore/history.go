@@ -222,7 +222,10 @@ func (t *traceHistoryTable) internRecords(records []trace.Record, node trace.Nod
 			continue
 		}
 		f := *r
-		f.At, f.Message, f.Line, f.Cause = 0, 0, 0, 0
+		f.At = 0
+		f.Message = 0
+		f.Line = 0
+		f.Cause = 0
 		// Unless a check depends on which node learned a value, keeping the node only multiplies
 		// states.
 		if f.Kind == trace.Chosen && !t.distinguishesLearners &&

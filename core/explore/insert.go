@@ -18,7 +18,9 @@ func (s *Search) insertIntoShard(number int) {
 	shard.insertResults = shard.insertResults[:0]
 	shard.resultOffsetByBlock = shard.resultOffsetByBlock[:0]
 	for n := range s.toInsert.usedBlocks {
-		b, p, before := &s.toInsert.blocks[n], 0, shard.count
+		b := &s.toInsert.blocks[n]
+		p := 0
+		before := shard.count
 		shard.resultOffsetByBlock = append(shard.resultOffsetByBlock, len(shard.insertResults))
 		mine := b.successorsInShard(number)
 		for at := 0; at < len(mine); at += lookupBatchSize {
@@ -40,7 +42,8 @@ func (s *Search) insertIntoShard(number int) {
 // flight.
 func (s *stateShard) prefetch(b *frontierBlock, some []int32) {
 	s.reserveCapacity(len(some))
-	near, sink := s.probeStartSlots[:len(some)], uint64(0)
+	near := s.probeStartSlots[:len(some)]
+	sink := uint64(0)
 	for j, i := range some {
 		near[j] = s.homeSlot(b.successorHashes[i])
 	}

@@ -86,7 +86,8 @@ func (f *bitField) widenToFitValues(numbers int) {
 // clone returns a deep copy of l.
 func (l *stateLayout) clone() stateLayout {
 	c := *l
-	c.localStates, c.startedRounds = slices.Clone(l.localStates), slices.Clone(l.startedRounds)
+	c.localStates = slices.Clone(l.localStates)
+	c.startedRounds = slices.Clone(l.startedRounds)
 	return c
 }
 
@@ -112,7 +113,8 @@ const maxStateFieldBits = 32
 // the fields that can grow, in proportion to their widths, so that the states rarely need to be
 // rewritten.
 func (l *stateLayout) spreadUnusedBitsOverFields() {
-	spare, all := -l.packFields(), uint(0)
+	spare := -l.packFields()
+	all := uint(0)
 	grow := []*bitField{&l.historyID, &l.duplicateMessages}
 	for i := range l.localStates {
 		grow = append(grow, &l.localStates[i])
@@ -120,7 +122,8 @@ func (l *stateLayout) spreadUnusedBitsOverFields() {
 	for _, p := range grow {
 		all += p.width
 	}
-	head, narrow := l.headerWords, l.clone()
+	head := l.headerWords
+	narrow := l.clone()
 	spare += 64 * uint(head)
 	for _, p := range grow {
 		p.width = min(p.width+p.width*spare/all, maxStateFieldBits)
@@ -141,7 +144,8 @@ func (l *stateLayout) packFields() (used uint) {
 			at += 64 - at%64
 		}
 		if p.width > 0 {
-			p.word, p.shift = int(at/64), at%64
+			p.word = int(at / 64)
+			p.shift = at % 64
 		}
 		at += p.width
 		used += p.width

@@ -74,7 +74,8 @@ type learnerQuorum struct {
 // learner's messages are available. It tries all delivery sequences that are no longer than a
 // quorum.
 func (se *stateExpander) learnerQuorums(i int, there uint32) (all []learnerQuorum) {
-	h, heard := se.learners[i], []int32(nil)
+	h := se.learners[i]
+	heard := []int32(nil)
 	for j, m := range h.inbox {
 		if there>>j&1 == 1 {
 			heard = append(heard, m)

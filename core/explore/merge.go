@@ -4,7 +4,9 @@ package explore
 // found them.
 func (s *Search) mergeBatch(w *searchWorker) {
 	for n := range s.toMerge.usedBlocks {
-		b, answers, from := &s.toMerge.blocks[n], w.gatherShardInsertResults(s, n), int32(0)
+		b := &s.toMerge.blocks[n]
+		answers := w.gatherShardInsertResults(s, n)
+		from := int32(0)
 		for _, p := range b.expansions {
 			going := s.assignNumbersToNewStates(b, answers, int(from), int(p.successorsEnd))
 			from = p.successorsEnd
@@ -78,7 +80,8 @@ func (s *Search) recordViolations(violation uint32) {
 	r := &s.result
 	s.findings = append(s.findings, Finding{Violation: fresh, At: r.Distinct - 1})
 	if r.Violation == 0 {
-		r.Violation, r.At = fresh, r.Distinct-1
+		r.Violation = fresh
+		r.At = r.Distinct - 1
 	}
 }
 
@@ -90,6 +93,7 @@ func (s *Search) saveResultInNewFindings() {
 		f.Then = s.Result()
 		f.Then.Distinct = f.At + 1
 		f.Then.Frontier = f.Then.Distinct - s.expandedStateCount
-		f.Then.Violation, f.Then.At = f.Violation, f.At
+		f.Then.Violation = f.Violation
+		f.Then.At = f.At
 	}
 }

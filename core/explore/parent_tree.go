@@ -53,7 +53,8 @@ func (p *parentIterator) parent() int {
 			p.bitsLeft, p.zeroBitsLeft = last-zeros, p.zeroBitsLeft-zeros
 			return p.zeroBitsLeft - 1
 		}
-		p.bitsLeft, p.zeroBitsLeft = last&^63, p.zeroBitsLeft-last&63-1
+		p.bitsLeft = last &^ 63
+		p.zeroBitsLeft = p.zeroBitsLeft - last&63 - 1
 	}
 }
 

@@ -14,7 +14,8 @@ func (s *Search) Walk(i int, visit func(a Action, state []uint64)) {
 	w.canonicalBuf = make([]uint64, len(w.state))
 	w.matchingSuccessor = make([]uint64, len(w.state))
 	for n := len(chain) - 1; n >= 0; n-- {
-		w.targetState, w.found = s.State(chain[n]), false
+		w.targetState = s.State(chain[n])
+		w.found = false
 		// The tree stores no actions, so run the model again to find the one that leads to the
 		// goal.
 		if n == len(chain)-1 {
@@ -55,7 +56,8 @@ func (f *pathFinder) visitSuccessor(a Action, next []uint64) {
 		rename(f.canonicalBuf)
 	}
 	if sameState(f.targetState, f.canonicalBuf) {
-		f.found, f.action = true, a
+		f.found = true
+		f.action = a
 		copy(f.matchingSuccessor, next)
 	}
 }

@@ -104,7 +104,8 @@ func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
 				sp.restartMarkerMessage(sp.scene.Kinds.Prepare, at))
 		}
 		if i > 0 {
-			sp.rounds[at-1].nextAttempt, r.previousAttempt = at, at-1
+			sp.rounds[at-1].nextAttempt = at
+			r.previousAttempt = at - 1
 		}
 		sp.rounds = append(sp.rounds, r)
 		from = r.statesAfterStart[0]
@@ -122,7 +123,8 @@ func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
 		}
 		child := sp.addRoundsBetweenRestarts(a, value+1, e.nextState, life+1)
 		if child < len(sp.rounds) {
-			sp.rounds[i].attemptAfterRestart, sp.rounds[child].attemptBeforeRestart = child, i
+			sp.rounds[i].attemptAfterRestart = child
+			sp.rounds[child].attemptBeforeRestart = i
 			sp.rounds[i].restartPseudoMessage = sp.restartMarkerMessage(sp.scene.Kinds.Promise, i)
 		}
 	}
@@ -133,7 +135,9 @@ func (sp *Soup) addRoundsBetweenRestarts(a *nodeActor, value int, from int32,
 // set records that a round was started after a restart, or was ended by one.
 func (sp *Soup) restartMarkerMessage(kind uint8, round int) int32 {
 	x := sim.NewMessage(kind)
-	x.From, x.To, x.Seq = sim.NoNode, sim.NoNode, int64(round)
+	x.From = sim.NoNode
+	x.To = sim.NoNode
+	x.Seq = int64(round)
 	return sp.messageIDs.intern(&x)
 }
 
@@ -163,13 +167,15 @@ func (sp *Soup) startPaxosRound(r *paxosRound, from []int32) bool {
 // treats a proposer's disk as instantaneous. It returns the resulting local state and all messages
 // sent.
 func (sp *Soup) syncProposerWrites(a *nodeActor, e *eventEffect) (next int32, sends []int32) {
-	next, sends = e.nextState, e.sentMessages
+	next = e.nextState
+	sends = e.sentMessages
 	for a.localStates[next].pendingWrites > 0 {
 		synced := a.lookUpOrComputeEffect(sp.stateExpander, next, eventSyncDisk)
 		if synced == nil {
 			break
 		}
-		next, sends = synced.nextState, append(slices.Clone(sends), synced.sentMessages...)
+		next = synced.nextState
+		sends = append(slices.Clone(sends), synced.sentMessages...)
 	}
 	return next, sends
 }
@@ -222,7 +228,8 @@ func (r *paxosRound) indexMessageByKind(kinds *Kinds, x *sim.Message, i int) {
 func (se *stateExpander) emitRoundStart(
 	m *Soup, i int, state []uint64, emit func(Action, []uint64),
 ) {
-	r, set := &m.rounds[i], se.messageSet(state)
+	r := &m.rounds[i]
+	set := se.messageSet(state)
 	if se.scene.Attempts == 0 || (!m.hasRoundStarted(i, set) &&
 		(r.previousAttempt < 0 || m.isProposersCurrentAttempt(r.previousAttempt, set)) &&
 		(r.attemptBeforeRestart < 0 || m.hasProposerRestarted(r.attemptBeforeRestart, set))) {

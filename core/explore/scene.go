@@ -118,7 +118,8 @@ func (s *Scene) proposalTraceRecords(log *trace.Log) []trace.Record {
 	var all []trace.Record
 	for _, v := range s.Values {
 		r := trace.New(trace.Note, s.Place.With(sim.Proposer)[0])
-		r.Note, r.Value = log.Names.Of(trace.Proposes), v
+		r.Note = log.Names.Of(trace.Proposes)
+		r.Value = v
 		all = append(all, r)
 	}
 	return all

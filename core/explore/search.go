@@ -37,7 +37,8 @@ type Search struct {
 // New returns a search of m that has not started yet.
 func New(m Model, limits Limits) *Search {
 	s := &Search{model: m, limits: limits, allocator: heapAllocator{}, wantedViolations: ^uint32(0)}
-	s.result.At, s.result.StuckAt = -1, -1
+	s.result.At = -1
+	s.result.StuckAt = -1
 	s.Share(1)
 	return s
 }
@@ -148,7 +149,8 @@ func (s *Search) growStateEncodingIfNeeded() bool {
 // would past any other, so each violation is found at its minimum depth. Without Seek, a search
 // stops at the first state with any violation. Seek must be called before the search starts.
 func (s *Search) Seek(violations uint32) {
-	s.wantedViolations, s.findAllViolations = violations, true
+	s.wantedViolations = violations
+	s.findAllViolations = true
 }
 
 // Findings returns the violations found so far, in order of depth. There is at most one unless Seek

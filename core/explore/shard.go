@@ -69,7 +69,8 @@ func (heapAllocator) States(words int) []uint64 { return make([]uint64, words) }
 func (heapAllocator) Table(slots int) []uint32  { return make([]uint32, slots) }
 
 func (s *stateShard) init(words int, memory Memory) {
-	s.wordsPerState, s.allocator = words, memory
+	s.wordsPerState = words
+	s.allocator = memory
 	s.resize(initialTableBits)
 }
 
@@ -110,7 +111,9 @@ func (s *stateShard) find(hash uint64, state []uint64, slot int) (at, place int)
 // bits match hash. It returns that slot and the index of the entry's state, or -1 as the index if
 // the slot is free.
 func (s *stateShard) probe(hash uint64, slot int) (at, place int) {
-	tag, places, last := s.hashTag(hash), s.indexMask(), len(s.hashTable)-1
+	tag := s.hashTag(hash)
+	places := s.indexMask()
+	last := len(s.hashTable) - 1
 	for ; ; slot++ {
 		entry := s.hashTable[slot&last]
 		if entry == 0 {
@@ -188,7 +191,8 @@ func (s *stateShard) reinsert(place int) {
 // resize creates the first table or doubles the current one, to 2^k slots. The maximum load factor
 // is 3/4.
 func (s *stateShard) resize(k uint) {
-	old, strays := s.hashTable, s.overflowSlots
+	old := s.hashTable
+	strays := s.overflowSlots
 	s.tableBits = k
 	// Grow in place if the Memory provided spare capacity.
 	if cap(old) >= 1<<k {
@@ -204,7 +208,8 @@ func (s *stateShard) resize(k uint) {
 
 // splitBuckets redistributes the entries in the first half of a table that has just doubled.
 func (s *stateShard) splitBuckets(half int, strays []uint64) {
-	place, displaced := uint32(1)<<(s.tableBits-1)-1, []uint32(nil)
+	place := uint32(1)<<(s.tableBits-1) - 1
+	displaced := []uint32(nil)
 	for bucket := half - 1<<hashBucketBits; bucket >= 0; bucket -= 1 << hashBucketBits {
 		var entries [1 << hashBucketBits]uint32
 		// Copy the bucket, because bucket 0 is also one of its own two destinations.

@@ -58,7 +58,8 @@ func (w *searchWorker) inheritSleepSets(s *Search, n int) {
 			make([]uint64, w.sleepSetWords*len(b.successorHashes))...)
 		return
 	}
-	answers, from := w.gatherShardInsertResults(s, n), 0
+	answers := w.gatherShardInsertResults(s, n)
+	from := 0
 	for i := range b.expansions {
 		to := int(b.expansions[i].successorsEnd)
 		w.parentState = b.parentState(i, w.wordsPerState)

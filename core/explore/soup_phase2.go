@@ -84,7 +84,8 @@ func (se *stateExpander) emitDecisions(
 // in set. If restarted is true, the proposer reads the promises after a restart.
 func (sp *Soup) phase1QuorumIDs(k *stateExpander, i int, set []uint64, restarted bool) []int32 {
 	r := &sp.rounds[i]
-	there, again := sp.maskOfMessagesInSet(r.promises, set), uint32(0)
+	there := sp.maskOfMessagesInSet(r.promises, set)
+	again := uint32(0)
 	if there == 0 {
 		return nil
 	}

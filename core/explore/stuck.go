@@ -38,7 +38,8 @@ func (s *Search) finishExploration() int {
 	s.phase = phaseFindStuckStates
 	t := &s.stuckFinder
 	t.search, t.stateBuf = s, make([]uint64, s.model.Words())
-	t.statesLeftInPass, t.firstPass = s.result.Distinct, true
+	t.statesLeftInPass = s.result.Distinct
+	t.firstPass = true
 	t.parents = s.parentTree.iterator(s.result.Distinct)
 	return s.scheduleStuckStateScan()
 }
@@ -51,9 +52,11 @@ func (s *Search) scheduleStuckStateScan() int {
 	// Start another pass. A state may have been examined before one of its successors was found to
 	// reach a decision.
 	if (t.firstPass || t.passMadeProgress) && s.result.Distinct > 0 {
-		t.firstPass, t.passMadeProgress = false, false
+		t.firstPass = false
+		t.passMadeProgress = false
 		t.statesLeftInPass = s.result.Distinct
-		t.currentShard, t.statesLeftInShard = 0, s.shards[0].count
+		t.currentShard = 0
+		t.statesLeftInShard = s.shards[0].count
 		return 1
 	}
 	s.countStuckStates()
@@ -65,7 +68,8 @@ func (s *Search) scheduleStuckStateScan() int {
 // result.
 func (s *Search) countStuckStates() {
 	r := &s.result
-	r.Settled, r.Stuck = true, r.Distinct
+	r.Settled = true
+	r.Stuck = r.Distinct
 	for i := range s.shards {
 		for _, word := range s.shards[i].reachesDecision {
 			r.Stuck -= bits.OnesCount64(word)
@@ -148,7 +152,8 @@ func (s *Search) canReachDecision(number, place int) bool {
 
 // markStateNotStuck marks a state as able to reach a decided state.
 func (s *Search) markStateNotStuck(number, place int) {
-	word, bit := &s.shards[number].reachesDecision[place>>6], uint64(1)<<(place&63)
+	word := &s.shards[number].reachesDecision[place>>6]
+	bit := uint64(1) << (place & 63)
 	if *word&bit == 0 {
 		*word |= bit
 		s.stuckFinder.passMadeProgress = true

@@ -55,7 +55,8 @@ func (f *Fold) newSymmetryMap(p, q []int) symmetryMap {
 		m.localStates = append(m.localStates, []int32{0})
 	}
 	for i, j := range p {
-		m.targetActor[i], m.sourceActor[j] = j, i
+		m.targetActor[i] = j
+		m.sourceActor[j] = i
 		m.nodes[f.actors[i].node] = f.actors[j].node
 	}
 	m.values = slices.Clone(f.scene.Values)
@@ -147,8 +148,11 @@ func (f *Fold) permuteTraceRecords(m *symmetryMap, chain uint32) uint32 {
 	c := f.histories.recordLists.cells[chain-1]
 	x := f.histories.traceRecords[c.head]
 	f.stopSearchUnlessSymmetric(x.State == 0 || !f.permutesValues(m))
-	x.Node, x.From, x.To = m.mapNode(x.Node), m.mapNode(x.From), m.mapNode(x.To)
-	x.Value, x.VValue = f.permuteValue(m, x.Value), f.permuteValue(m, x.VValue)
+	x.Node = m.mapNode(x.Node)
+	x.From = m.mapNode(x.From)
+	x.To = m.mapNode(x.To)
+	x.Value = f.permuteValue(m, x.Value)
+	x.VValue = f.permuteValue(m, x.VValue)
 	return f.histories.recordLists.internCell(f.permuteTraceRecords(m, c.tail),
 		f.histories.internRecord(&x))
 }
@@ -306,7 +310,8 @@ func (f *Fold) traceRecordListToSet(chain uint32) (set uint32) {
 // check must wait because the renamed form of a message is not known yet.
 func (f *Fold) checkQuorumSymmetry(m *symmetryMap, x quorumQuery) (known bool) {
 	r := &f.rounds[x.round]
-	answers, how := r.promises, x.replyKind
+	answers := r.promises
+	how := x.replyKind
 	if how >= phase2ReplyKindBase {
 		if how%2 == 0 {
 			answers = r.votes

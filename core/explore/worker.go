@@ -23,8 +23,10 @@ type searchWorker struct {
 
 // init initializes a worker with its view of the model.
 func (w *searchWorker) init(words int, view Reader, decided func(state []uint64) bool) {
-	w.wordsPerState, w.isDecided = words, decided
-	w.emitSuccessors, w.violationsOf = view.Peek, view.Judge
+	w.wordsPerState = words
+	w.isDecided = decided
+	w.emitSuccessors = view.Peek
+	w.violationsOf = view.Judge
 	// Symmetry reduction cannot be combined with skipping steps (sleep sets). Skipped steps are
 	// identified by message IDs, and renaming the nodes changes those IDs.
 	if symmetric, ok := view.(Symmetric); ok {
@@ -72,7 +74,9 @@ func (w *searchWorker) addSuccessor(a Action, next []uint64) {
 // addInitialStates puts a model's initial states into a block, as the children of a virtual parent.
 func (w *searchWorker) addInitialStates(m Model, b *frontierBlock) {
 	b.reset(-1, 0, nil)
-	w.currentBlock, w.parentState, w.expansion = b, nil, stateExpansion{}
+	w.currentBlock = b
+	w.parentState = nil
+	w.expansion = stateExpansion{}
 	m.Start(func(state []uint64) { w.addSuccessor(0, state) })
 	w.finishExpansion()
 }
@@ -89,12 +93,14 @@ func (w *searchWorker) expandBlock(s *Search, b *frontierBlock) {
 	b.hasDeferredStates = false
 	for i := range b.endState - b.firstState {
 		kept := len(b.successorHashes)
-		w.parentState, w.expansion = b.parentState(i, w.wordsPerState), stateExpansion{}
+		w.parentState = b.parentState(i, w.wordsPerState)
+		w.expansion = stateExpansion{}
 		if !w.expandState(i) {
 			// Discard the partial result. searchWorker.expandDeferredStates will redo this state
 			// from scratch.
 			b.truncate(kept, w.wordsPerState)
-			w.expansion, b.hasDeferredStates = stateExpansion{deferredByCacheMiss: true}, true
+			w.expansion = stateExpansion{deferredByCacheMiss: true}
+			b.hasDeferredStates = true
 		}
 		w.finishExpansion()
 	}
@@ -115,7 +121,8 @@ func (w *searchWorker) expandDeferredStates(b *frontierBlock) {
 	for i, p := range old.expansions {
 		w.expansion = p
 		if p.deferredByCacheMiss {
-			w.parentState, w.expansion = b.parentState(i, w.wordsPerState), stateExpansion{}
+			w.parentState = b.parentState(i, w.wordsPerState)
+			w.expansion = stateExpansion{}
 			w.expandState(i)
 		}
 		b.appendSuccessorsFrom(old, from, int(p.successorsEnd), w.wordsPerState)
@@ -146,7 +153,8 @@ func (w *searchWorker) finishExpansion() {
 // block, in order. It collects the results from the shards. n is the block's index in the batch
 // being merged.
 func (w *searchWorker) gatherShardInsertResults(s *Search, n int) []uint32 {
-	b, mask := &s.toMerge.blocks[n], uint64(len(s.shards)-1)
+	b := &s.toMerge.blocks[n]
+	mask := uint64(len(s.shards) - 1)
 	if mask == 0 {
 		shard := &s.shards[0]
 		return shard.insertResults[shard.resultOffsetByBlock[n]:][:len(b.successorHashes)]

@@ -75,7 +75,8 @@ type proposal struct {
 // entryDigest returns a hash of the whole entry. Unlike Entry.Digest, it covers the payload.
 func entryDigest(e *paxos.Entry) uint64 {
 	const odd = 0x9e3779b97f4a7c15
-	h, data := e.Digest(), e.Data
+	h := e.Digest()
+	data := e.Data
 	for ; len(data) >= 8; data = data[8:] {
 		h = bits.RotateLeft64(h^binary.LittleEndian.Uint64(data), 29) * odd
 	}
@@ -171,7 +172,9 @@ const maxPendingConfigs = 6
 // outdated configuration, or if maxPendingConfigs changes are already waiting to take effect.
 func (h *voteHistory) markChosen(p proposal) {
 	h.chosen = append(h.chosen, p)
-	data, s, n := p.entry.Data, h.chosenPrefix(), len(h.memberships)
+	data := p.entry.Data
+	s := h.chosenPrefix()
+	n := len(h.memberships)
 	if len(data) < 4 || int(binary.LittleEndian.Uint32(data)) != n ||
 		(n > maxPendingConfigs && h.memberships[n-maxPendingConfigs].firstSlot > s) {
 		return
@@ -194,7 +197,8 @@ func (c *Checker) noteProposals(b paxos.Ballot, first paxos.Slot, entries []paxo
 		known.nextCommitCheckSlot = first
 	}
 	for i := range entries {
-		s, digest := first+paxos.Slot(i), entryDigest(&entries[i])
+		s := first + paxos.Slot(i)
+		digest := entryDigest(&entries[i])
 		if p := c.findProposal(s, b); p != nil {
 			if p.digest != digest {
 				c.fail("proposal", s, "has a second value at one ballot")

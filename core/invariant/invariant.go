@@ -72,7 +72,8 @@ func (c *Checker) fail(name string, s paxos.Slot, problem string) {
 	if s != 0 {
 		problem += " in slot " + strconv.FormatUint(uint64(s), 10)
 	}
-	c.enabled, c.violation = false, problem+` (invariant "`+name+`")`
+	c.enabled = false
+	c.violation = problem + ` (invariant "` + name + `")`
 }
 
 // replicaUnlessStopped returns the Checker's state for a disk, or nil if the Checker has stopped.
@@ -108,7 +109,8 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 	d.unsyncedRecords = d.unsyncedRecords[:0]
 	d.pendingReads = d.pendingReads[:0]
 	d.replaying = false
-	d.deliveredSlot, d.installedSnapshotSlot = r.Prefix(), 0
+	d.deliveredSlot = r.Prefix()
+	d.installedSnapshotSlot = 0
 	if r.Promised() < d.promised {
 		c.fail("durable", 0, "has forgotten a promise after a restart")
 	}
@@ -116,7 +118,8 @@ func (c *Checker) Started(id paxos.DiskID, r *paxos.Replica) {
 
 // Persisted reports that the records up to lsn are durable.
 func (c *Checker) Persisted(id paxos.DiskID, lsn paxos.LSN) {
-	d, n := c.replicaUnlessStopped(id), 0
+	d := c.replicaUnlessStopped(id)
+	n := 0
 	if d == nil {
 		return
 	}

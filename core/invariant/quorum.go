@@ -109,7 +109,8 @@ func (c *Checker) checkSafeProposal(d *replicaState, s paxos.Slot, p *proposal) 
 // before index and that applies to a later slot. Without a lease, the replica must have requested
 // the confirmations after the read arrived.
 func (c *Checker) checkReadQuorums(d *replicaState, r *pendingRead, index paxos.Slot, leased bool) {
-	b, answered := c.stateOfBallot(r.ballot), d.diskSetBit
+	b := c.stateOfBallot(r.ballot)
+	answered := d.diskSetBit
 	for from, round := range b.ackedReadRounds {
 		if leased || round >= r.round {
 			answered |= from

@@ -102,7 +102,8 @@ func (a *Auth) With(c *AuthChange) (*Auth, Code) {
 func (a *Auth) toggleEnabled() Code {
 	switch root := a.User(Root); {
 	case a.Enabled():
-		a.tokens, a.tokensDigest = nil, 0
+		a.tokens = nil
+		a.tokensDigest = 0
 	case root == nil:
 		return NoRootUser
 	case !root.Has(Root):
@@ -177,7 +178,8 @@ func (u *User) withoutRole(role string) *User {
 }
 
 func (a *Auth) changeRoles(c *AuthChange) Code {
-	all, exists := &a.accounts, a.Role(c.Role) != nil
+	all := &a.accounts
+	exists := a.Role(c.Role) != nil
 	switch adds := c.Action == AddRole; {
 	case adds && c.Role == "":
 		return RoleEmpty
@@ -191,7 +193,8 @@ func (a *Auth) changeRoles(c *AuthChange) Code {
 	case !exists:
 		return RoleNotFound
 	}
-	all.Roles, all.Users = withAuthEntryReplaced(all.Roles, c.Role), slices.Clone(all.Users)
+	all.Roles = withAuthEntryReplaced(all.Roles, c.Role)
+	all.Users = slices.Clone(all.Users)
 	for i, u := range all.Users {
 		all.Users[i] = u.withoutRole(c.Role)
 	}
@@ -220,7 +223,8 @@ func (a *Auth) changePermissions(c *AuthChange) Code {
 
 func (a *Auth) storeToken(c *AuthChange) Code {
 	t := c.Token
-	old, u := a.Token(t.ID), a.User(t.User)
+	old := a.Token(t.ID)
+	u := a.User(t.User)
 	switch {
 	case !a.Enabled():
 		return AuthNotEnabled

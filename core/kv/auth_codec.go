@@ -31,7 +31,8 @@ func appendCaller(dst []byte, c *Caller) []byte {
 }
 
 func (dec *decoder) callerIdentity(r *Request) {
-	trusted, user := dec.bool("trusted, 0 or 1"), dec.bytes("a user")
+	trusted := dec.bool("trusted, 0 or 1")
+	user := dec.bytes("a user")
 	// The name points into the command, as keys do. Copying it would cost an allocation per
 	// command.
 	r.Caller = Caller{

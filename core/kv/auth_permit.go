@@ -138,14 +138,16 @@ func (s *Store) permitsAllKeysOfLease(u *User, access Access, id int64) bool {
 	s.versionSearchKey.lease = id // with an empty key, the search begins at the lease's first key
 	for from := &s.versionSearchKey; ; {
 		var permitted *keyRange
-		all, steps := true, 0
+		all := true
+		steps := 0
 		s.leasedKeys.Ascend(from, func(v *keyVersion) bool {
 			if v.lease != id {
 				return false
 			}
 			steps++
 			if permitted == nil || bytes.Compare(v.key(), permitted.to) >= 0 {
-				permitted, steps = s.auth.rangeContaining(u, access, v.key()), 0
+				permitted = s.auth.rangeContaining(u, access, v.key())
+				steps = 0
 				all = permitted != nil
 			}
 			return all && permitted.to != nil && steps < maxSteps

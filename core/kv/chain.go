@@ -68,7 +68,8 @@ func (c *versionChain) push(v *keyVersion) { c.head, c.older = v, append(c.older
 
 // remove takes out a version that is not the newest.
 func (c *versionChain) remove(i int) {
-	v, n := c.older[i], len(c.older)
+	v := c.older[i]
+	n := len(c.older)
 	// Removing the oldest version by reslicing is cheap, but the backing array keeps v alive.
 	// Copying the array frees v, but copying every time would make compacting a frequently written
 	// key quadratic. As a compromise, copy with probability size(v) / size(array). On average, the

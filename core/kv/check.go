@@ -31,7 +31,9 @@ func (r *Request) Check() Code {
 		}
 		return OK
 	}
-	total, b := 0, commandLimitsFor(r.Large)
+
+	total := 0
+	b := commandLimitsFor(r.Large)
 	if code := r.checkOp(b, b.txnOps, 0, &total); code != OK {
 		return code
 	}

@@ -10,7 +10,8 @@ const commandHeaderBytes = 2
 // an operation on a single key, and for a short transaction of such operations. Quick does not
 // allocate, and its result is meaningful only if the command is well-formed.
 func Quick(command []byte) bool {
-	c, op := decoder{data: command, offset: commandHeaderBytes}, OpOf(command)
+	c := decoder{data: command, offset: commandHeaderBytes}
+	op := OpOf(command)
 	if op != OpTxn {
 		return op == OpPut || c.skipSingleKeyOp(op)
 	}
@@ -61,7 +62,8 @@ func (dec *decoder) skipSingleKeyOp(op Op) bool {
 // the command scans no range or lease, and returns at most a few values, whose keys are not in
 // large. WorkOf does not allocate, and its result is meaningful only if the command is well-formed.
 func WorkOf(command []byte, large LargeValues) (work int64, known bool) {
-	c, ops := decoder{data: command, offset: commandHeaderBytes}, uint64(1)
+	c := decoder{data: command, offset: commandHeaderBytes}
+	ops := uint64(1)
 	switch op := OpOf(command); op {
 	case OpRange, OpPut, OpDelete:
 		known = c.skipAndCountValuesRead(op, large) <= 1

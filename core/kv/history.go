@@ -137,14 +137,19 @@ func (b *Builder) Change(at Position, e Event) Code {
 		return Malformed
 	}
 	v := newKeyVersion(p.Key, p.Value)
-	v.modRevision, v.subRevision, v.tombstone = at.Revision, int32(at.Sub), e.Delete
-	v.createRevision, v.putCount, v.lease = p.Create, p.Version, p.Lease
+	v.modRevision = at.Revision
+	v.subRevision = int32(at.Sub)
+	v.tombstone = e.Delete
+	v.createRevision = p.Create
+	v.putCount = p.Version
+	v.lease = p.Lease
 	return b.addKeyVersion(v)
 }
 
 // addKeyVersion adds a version, which may be shared with another store.
 func (b *Builder) addKeyVersion(v *keyVersion) Code {
-	s, at := b.store, v.changeLogPosition()
+	s := b.store
+	at := v.changeLogPosition()
 	large := v.keyBytes > MaxKeyBytes || v.valueBytes > MaxValueBytes
 	b.raiseSizeLimitsIfNeeded(large)
 	switch {

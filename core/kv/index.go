@@ -179,7 +179,9 @@ func (n *btreeNode) search(key []byte) (i int, found bool) {
 	}
 
 	// A linear scan beats binary search here, thanks to prefetching and branch prediction.
-	h, hints, lo := keyPrefixAsUint64(key[len(n.commonPrefix):]), n.abbreviatedKeys[:n.count], 0
+	h := keyPrefixAsUint64(key[len(n.commonPrefix):])
+	hints := n.abbreviatedKeys[:n.count]
+	lo := 0
 	for lo+4 <= len(hints) && hints[lo+3] < h {
 		lo += 4
 	}
@@ -218,7 +220,8 @@ func (n *btreeNode) insert(c versionChain) (right *btreeNode) {
 	var child *btreeNode
 	if n.children != nil {
 		if i < 0 {
-			i, n.versionChains[0] = 0, newSeparatorKey(key)
+			i = 0
+			n.versionChains[0] = newSeparatorKey(key)
 			n.cacheComparisonKeyAt(0)
 		}
 		child = mutableNode(n.cowOwner, &n.children[i]).insert(c)
@@ -345,7 +348,9 @@ func (n *btreeNode) cacheComparisonKeyAt(i int) {
 // cacheAllComparisonKeys recomputes the common prefix of the node's keys, and stores the next eight
 // bytes of each key in n.abbreviatedKeys.
 func (n *btreeNode) cacheAllComparisonKeys() {
-	first, last, same := n.key(0), n.key(n.count-1), 0
+	first := n.key(0)
+	last := n.key(n.count - 1)
+	same := 0
 	for same < min(len(first), len(last)) && first[same] == last[same] {
 		same++
 	}

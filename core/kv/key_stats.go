@@ -10,9 +10,11 @@ import "bytes"
 // visit may keep key, but must modify neither it nor the store.
 func (s *Store) KeyStats(prefix []byte, visit func(key []byte, live, history Stats) bool) {
 	s.keys.ascend(prefix, func(c *versionChain) bool {
-		live, history := Stats{Keys: 1, Versions: 1, Bytes: c.head.size()}, Stats{}
+		live := Stats{Keys: 1, Versions: 1, Bytes: c.head.size()}
+		history := Stats{}
 		if c.head.tombstone {
-			live, history = Stats{}, Stats{Versions: 1, Bytes: c.head.size()}
+			live = Stats{}
+			history = Stats{Versions: 1, Bytes: c.head.size()}
 		}
 		for _, v := range c.older {
 			history.Versions++

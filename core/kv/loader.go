@@ -51,7 +51,8 @@ func Restore(state []byte) (*Store, error) {
 // Write implements io.Writer. It reads the next bytes of the snapshot and does not retain p. An
 // error is a *FormatError, and all later calls return the same error.
 func (l *Loader) Write(p []byte) (n int, err error) {
-	data, joined := p, len(l.buf) > 0
+	data := p
+	joined := len(l.buf) > 0
 	if joined {
 		l.buf = append(l.buf, p...)
 		data = l.buf
@@ -214,7 +215,8 @@ func (l *Loader) readSnapshotHeader(c *decoder) {
 	if c.offset != len(c.data) {
 		c.fail("the end of the header")
 	}
-	l.store, l.currentKeyVersions.head = s, &keyVersion{}
+	l.store = s
+	l.currentKeyVersions.head = &keyVersion{}
 	l.lastLease.ID = math.MinInt64
 }
 
@@ -257,7 +259,8 @@ func (l *Loader) readSession(c *decoder) {
 	case l.store.sessions.Len() >= l.store.limits.Sessions:
 		c.fail("no more sessions than the limit")
 	default:
-		known.cowOwner, known.client = l.store.cowOwner, client
+		known.cowOwner = l.store.cowOwner
+		known.client = client
 		l.store.sessions.Load(known)
 		l.store.contentDigest += known.digest()
 		l.lastClientID = client
@@ -273,7 +276,8 @@ func (l *Loader) readCachedReply(c *decoder) {
 	} else {
 		next.responseDigest = c.uvarint("a digest")
 	}
-	known, before := l.store.session(client), l.lastReplyID
+	known := l.store.session(client)
+	before := l.lastReplyID
 	switch {
 	case c.err != nil:
 		return
@@ -293,7 +297,8 @@ func (l *Loader) readCachedReply(c *decoder) {
 // includes its key.
 func (l *Loader) readKeyVersion(c *decoder, start bool) {
 	flags := c.byte(1|2, "version flags")
-	key, order := l.currentKeyVersions.head.key(), 0
+	key := l.currentKeyVersions.head.key()
+	order := 0
 	if flags&1 == 0 || start {
 		next := c.bytes("a key")
 		key, order = next, bytes.Compare(next, key)
@@ -301,7 +306,10 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 			c.fail("keys in ascending order")
 		}
 	}
-	mod, sub, dead := c.int64("a revision"), c.int64("a sub-revision"), flags&2 != 0
+
+	mod := c.int64("a revision")
+	sub := c.int64("a sub-revision")
+	dead := flags&2 != 0
 	var value []byte
 	if !dead {
 		value = c.bytes("a value")
@@ -313,7 +321,9 @@ func (l *Loader) readKeyVersion(c *decoder, start bool) {
 	}
 
 	v := newKeyVersion(key, value)
-	v.modRevision, v.subRevision, v.tombstone = mod, int32(sub), dead
+	v.modRevision = mod
+	v.subRevision = int32(sub)
+	v.tombstone = dead
 	if !dead {
 		v.createRevision = c.int64("a revision")
 		v.putCount = c.int64("a version")

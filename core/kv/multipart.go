@@ -127,7 +127,9 @@ func (s *Store) takeCommandParts(command uint64) (taken []*bufferedCommandPart) 
 // setCommandParts replaces the buffered parts and recomputes their size and hash. The hash covers
 // their order, because the order decides which command is discarded first.
 func (s *Store) setCommandParts(parts []*bufferedCommandPart) {
-	s.commandParts, s.commandPartBytes, s.commandPartsDigest = parts, 0, 0
+	s.commandParts = parts
+	s.commandPartBytes = 0
+	s.commandPartsDigest = 0
 	for _, p := range parts {
 		s.commandPartBytes += len(p.Data)
 		s.commandPartsDigest = uint64(digest(s.commandPartsDigest).addUint64(p.digest))

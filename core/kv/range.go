@@ -189,7 +189,8 @@ func (s *Store) Range(q *Range, visit func(*KeyValue)) Response {
 	}
 
 	rev := s.readRevisionFor(q)
-	out.Op, out.Count = OpRange, s.countKeys(q, rev)
+	out.Op = OpRange
+	out.Count = s.countKeys(q, rev)
 	if q.CountOnly {
 		return out
 	}

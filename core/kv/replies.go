@@ -22,7 +22,9 @@ func (p *replyCachePage) pageNumber() uint64 { return p.replies[0].seq / replies
 // findReplyCachePage returns the index of the page for seq and whether that page exists. If it does
 // not, the index is the position at which it would be inserted.
 func (s *clientSession) findReplyCachePage(seq uint64) (i int, found bool) {
-	number, lo, hi := seq/repliesPerPage, 0, len(s.replyPages)
+	number := seq / repliesPerPage
+	lo := 0
+	hi := len(s.replyPages)
 	for mid := hi - 1; lo < hi; mid = (lo + hi) / 2 { // try the last page first
 		switch at := s.replyPages[mid].pageNumber(); {
 		case at == number:

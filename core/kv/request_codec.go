@@ -201,7 +201,9 @@ func (dec *decoder) operation(r *Request, depth int, total *int) {
 			dec.fail("fewer nested transactions")
 			return
 		}
-		r.Txn, dec.scratchTxn = dec.scratchTxn, nil
+
+		r.Txn = dec.scratchTxn
+		dec.scratchTxn = nil
 		if r.Txn == nil {
 			r.Txn = new(Txn)
 		}
@@ -237,7 +239,8 @@ func (dec *decoder) operation(r *Request, depth int, total *int) {
 
 func (dec *decoder) decodeRangeOp(q *Range) {
 	flags := dec.byte(1|2, "range flags")
-	q.KeysOnly, q.CountOnly = flags&1 != 0, flags&2 != 0
+	q.KeysOnly = flags&1 != 0
+	q.CountOnly = flags&2 != 0
 	q.Order = SortOrder(dec.byte(byte(SortDescend), "a sort order"))
 	q.Target = SortTarget(dec.byte(byte(SortByValue), "a sort target"))
 	q.Key = dec.bytes("a key")
@@ -252,7 +255,9 @@ func (dec *decoder) decodeRangeOp(q *Range) {
 
 func (dec *decoder) decodePutOp(p *Put) {
 	flags := dec.byte(1|2|4, "put flags")
-	p.PrevKV, p.IgnoreValue, p.IgnoreLease = flags&1 != 0, flags&2 != 0, flags&4 != 0
+	p.PrevKV = flags&1 != 0
+	p.IgnoreValue = flags&2 != 0
+	p.IgnoreLease = flags&4 != 0
 	p.Lease = dec.int64("a lease")
 	p.Key = dec.bytes("a key")
 	p.Value = dec.bytes("a value")
@@ -288,7 +293,9 @@ func (t *Txn) reset() {
 	clear(t.Compare)
 	clear(t.Success)
 	clear(t.Failure)
-	t.Compare, t.Success, t.Failure = t.Compare[:0], t.Success[:0], t.Failure[:0]
+	t.Compare = t.Compare[:0]
+	t.Success = t.Success[:0]
+	t.Failure = t.Failure[:0]
 }
 
 // operations reads a list of operations, into ops if they fit.

@@ -38,7 +38,8 @@ func (rs *responseStream) write(b []byte) {
 	rs.size += int64(len(b))
 	for rs.emit != nil && len(b) > 0 {
 		n := min(len(b), streamPieceBytes-len(rs.piece))
-		rs.piece, b = append(rs.piece, b[:n]...), b[n:]
+		rs.piece = append(rs.piece, b[:n]...)
+		b = b[n:]
 		if len(rs.piece) == streamPieceBytes {
 			rs.emit(rs.piece)
 			rs.piece = rs.piece[:0]
@@ -102,7 +103,9 @@ func (rs *responseStream) writeHeldResult(r *Response) {
 // writeHead writes a result up to the first element of its last list, which has n elements.
 func (rs *responseStream) writeHead(r *Response, n int) {
 	head := *r
-	head.KVs, head.Responses, head.Keys = nil, nil, nil
+	head.KVs = nil
+	head.Responses = nil
+	head.Keys = nil
 	if r.Op == OpLeases {
 		head.Leases = nil
 	}

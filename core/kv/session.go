@@ -39,7 +39,8 @@ func (s *Store) ApplyNext(client, seq uint64, command, dst []byte) []byte {
 }
 
 func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []byte) []byte {
-	k, high := s.session(client), uint64(0)
+	k := s.session(client)
+	high := uint64(0)
 	if k != nil {
 		high = k.highestSeq
 	}
@@ -65,7 +66,8 @@ func (s *Store) applyInSession(client, seq uint64, inOrder bool, command, dst []
 	}
 	k = s.mutableSession(k)
 	s.lastSession = k
-	k.highestSeq, k.lastUsed = max(high, seq), s.sessionLRUClock
+	k.highestSeq = max(high, seq)
+	k.lastUsed = s.sessionLRUClock
 	s.contentDigest += k.digest()
 
 	if seq <= high {
@@ -99,7 +101,8 @@ func (s *Store) mutableSession(k *clientSession) *clientSession {
 		return k
 	}
 	c := *k
-	c.cowOwner, c.replyPages = s.cowOwner, append([]*replyCachePage(nil), k.replyPages...)
+	c.cowOwner = s.cowOwner
+	c.replyPages = append([]*replyCachePage(nil), k.replyPages...)
 	c.replyBuffer = nil
 	s.sessions.Set(&c)
 	return &c

@@ -51,7 +51,8 @@ type omittedList struct {
 func (s *Store) ApplyShared(
 	client, seq uint64, command, dst []byte, maxBytes int64,
 ) (encoded []byte, shared *Response) {
-	s.bound.encodedBytes, s.bound.sortBatch = maxEncodedResponseBytes, maxSortBatch
+	s.bound.encodedBytes = maxEncodedResponseBytes
+	s.bound.sortBatch = maxSortBatch
 	s.bound.sharedBytes = maxBytes
 	return s.applyWithinBound(client, seq, command, dst)
 }
@@ -100,7 +101,8 @@ func (b *responseBound) isExceededBy(r *Response) bool {
 // appendLongResponse leaves the digest of s.scratchResponse in s.bound. If the response turns out
 // to be short, it appends the encoding to dst instead.
 func (s *Store) appendLongResponse(dst []byte) []byte {
-	b, out := &s.bound, &s.scratchResponse
+	b := &s.bound
+	out := &s.scratchResponse
 	// A digest begins with the length of its input, so it takes two passes.
 	measured := s.streamResponse(nil)
 	if measured.size <= b.encodedBytes {
@@ -110,7 +112,8 @@ func (s *Store) appendLongResponse(dst []byte) []byte {
 
 	h := digest(chunkKindReply).addUint64(uint64(measured.size))
 	s.streamResponse(func(piece []byte) { h = h.addWords(piece) })
-	b.streamed, b.digest = true, mixHashBits(uint64(h))
+	b.streamed = true
+	b.digest = mixHashBits(uint64(h))
 	if measured.size+elementBytes*measured.elements > b.sharedBytes {
 		return s.appendErrorResponse(dst, ReplyGone)
 	}

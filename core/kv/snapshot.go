@@ -86,7 +86,9 @@ func (s *Store) Snapshot() *Snapshot {
 // clone would otherwise keep alive the versions that the original store compacts in the meantime.
 func (s *Store) IntoSnapshot() *Snapshot {
 	p := s.Snapshot()
-	p.freesWrittenKeys, s.changeLog, s.leasedKeys = true, nil, nil
+	p.freesWrittenKeys = true
+	s.changeLog = nil
+	s.leasedKeys = nil
 	return p
 }
 
@@ -227,7 +229,8 @@ func (s *Snapshot) appendVersions() (last bool) {
 
 // readAhead finds the versions that follow the last one written.
 func (s *Snapshot) readAhead() {
-	written, ahead := s.lastWrittenVersion, s.readAheadBuffer[:0]
+	written := s.lastWrittenVersion
+	ahead := s.readAheadBuffer[:0]
 	if s.freesWrittenKeys {
 		s.store.keys.dropLeavesBefore(s.store.cowOwner, written.key())
 	}
@@ -256,7 +259,9 @@ func (s *Snapshot) readAhead() {
 			sum += value[i]
 		}
 	}
-	s.readAheadVersions, s.prefetchSink = ahead, sum
+
+	s.readAheadVersions = ahead
+	s.prefetchSink = sum
 }
 
 func (s *Snapshot) appendVersion(v *keyVersion) {

@@ -139,8 +139,12 @@ func (s *Store) Clone() *Store {
 	c.leases = s.leases.Copy()
 	c.leasesByRenewal = s.leasesByRenewal.Copy()
 	c.leasedKeys = s.leasedKeys.Copy()
-	c.scratchRequest, c.scratchTxn, c.scratchResponse = Request{}, Txn{}, Response{}
-	c.compareResults, c.txnResponses, c.lastSession = nil, nil, nil
+	c.scratchRequest = Request{}
+	c.scratchTxn = Txn{}
+	c.scratchResponse = Response{}
+	c.compareResults = nil
+	c.txnResponses = nil
+	c.lastSession = nil
 	return &c
 }
 
@@ -197,7 +201,9 @@ func (s *Store) decodeAndExecute(execute func(*Store, []byte) []byte, command, d
 	}
 	dst = execute(s, dst)
 	if s.scratchRequest.Large { // release the large buffers instead of reusing them
-		s.scratchRequest, s.txnResponses, s.compareResults = Request{}, nil, nil
+		s.scratchRequest = Request{}
+		s.txnResponses = nil
+		s.compareResults = nil
 	}
 	s.sweepCompactedVersions()
 	return dst
@@ -230,7 +236,8 @@ func (s *Store) Query(r *Request) Response {
 	if out.Code == OK {
 		out = s.scratchResponse
 	}
-	s.scratchRequest, s.scratchResponse = Request{}, Response{}
+	s.scratchRequest = Request{}
+	s.scratchResponse = Response{}
 	return out
 }
 
@@ -274,14 +281,16 @@ func (s *Store) execute(dst []byte) []byte {
 // its compares, checks it against the state, and then writes. A refused command has therefore
 // written nothing. If the result is OK, the response is in s.scratchResponse.
 func (s *Store) checkAndRunRequest() Code {
-	r, out := &s.scratchRequest, &s.scratchResponse
+	r := &s.scratchRequest
+	out := &s.scratchResponse
 	code := r.Check()
 	if code == OK {
 		code = s.checkAlarms(r)
 	}
 	if code == OK {
 		s.compareResults = s.evalCompares(r, s.compareResults[:0])
-		s.compareResultIndex, s.pendingPutBytes = 0, 0
+		s.compareResultIndex = 0
+		s.pendingPutBytes = 0
 		code = s.checkPreconditions(r)
 	}
 	if code != OK {
@@ -317,7 +326,8 @@ func (s *Store) clearScratchBuffers() {
 	}
 	if answers := s.scratchResponse.Responses; answers != nil {
 		clear(answers)
-		s.txnResponses, s.scratchResponse.Responses = answers, nil
+		s.txnResponses = answers
+		s.scratchResponse.Responses = nil
 	}
 }
 
@@ -363,7 +373,8 @@ func (s *Store) runOp(r *Request, out *Response) {
 	case OpTxn:
 		s.runTxn(r.Txn, out)
 	case OpCompact:
-		s.compactRevision, s.compactionCursor = r.Revision, 0
+		s.compactRevision = r.Revision
+		s.compactionCursor = 0
 	case OpHash:
 		s.runHashKV(r.Revision, out)
 	case OpLevel:

@@ -50,7 +50,8 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 		return
 	}
 	if len(ops) <= cap(s.txnResponses) {
-		out.Responses, s.txnResponses = s.txnResponses[:len(ops)], nil
+		out.Responses = s.txnResponses[:len(ops)]
+		s.txnResponses = nil
 	} else {
 		out.Responses = make([]Response, len(ops))
 	}
@@ -62,7 +63,9 @@ func (s *Store) runTxn(t *Txn, out *Response) {
 // compareHolds reports whether c is true for every pair in its range. An empty range is compared as
 // one pair whose fields are all zero, except that a comparison of values is always false.
 func (s *Store) compareHolds(c *Compare) bool {
-	all, some, at := true, false, endOfRevision(s.revision)
+	all := true
+	some := false
+	at := endOfRevision(s.revision)
 	s.scanRange(&Range{Key: c.Key, End: c.End}, at, func(v *keyVersion) bool {
 		some = true
 		pair := v.keyValue()

@@ -122,7 +122,9 @@ func (s *Store) eachKeyChange(key []byte, from Position, visit func(*keyVersion)
 func (s *Store) eachRangeChange(w *Watch, from Position, visit func(*keyVersion) bool) {
 	const firstTry, growth, budgetPerMiss = 32, 4, 3
 	var rest []*keyVersion
-	missed, tryAt, found := 0, firstTry, false
+	missed := 0
+	tryAt := firstTry
+	found := false
 	pivot := &keyVersion{modRevision: from.Revision, subRevision: clampSubRevision(from.Sub)}
 	s.changeLog.Ascend(pivot, func(v *keyVersion) bool {
 		if !keyInRange(v.key(), w.Key, w.End) {
@@ -217,7 +219,8 @@ type watchBatch struct {
 // addChange examines one change and reports whether to continue.
 func (b *watchBatch) addChange(s *Store, w *Watch, v *keyVersion) bool {
 	if v.modRevision != b.revision {
-		b.revision, b.revisionStartIndex = v.modRevision, len(b.events)
+		b.revision = v.modRevision
+		b.revisionStartIndex = len(b.events)
 		// Check the limit only at the start of a revision, so that the events of one revision stay
 		// in one batch.
 		if b.numChangesScanned >= maxChangesPerWatchBatch {

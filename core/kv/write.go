@@ -34,7 +34,8 @@ func (s *Store) checkPutPreconditions(p *Put) Code {
 // runPut executes a put. It copies the key and the value.
 func (s *Store) runPut(p *Put, out *Response) {
 	c := s.keys.findChainCopyOnWrite(s.cowOwner, p.Key, s.revision+1)
-	old, value := c.atRevision(s.revision), p.Value
+	old := c.atRevision(s.revision)
+	value := p.Value
 	if p.PrevKV && old != nil {
 		out.KVs = append(out.KVs, old.keyValue())
 	}
@@ -42,9 +43,12 @@ func (s *Store) runPut(p *Put, out *Response) {
 		value = old.value()
 	}
 	v := newKeyVersion(p.Key, value)
-	v.createRevision, v.putCount, v.lease = s.revision+1, 1, p.Lease
+	v.createRevision = s.revision + 1
+	v.putCount = 1
+	v.lease = p.Lease
 	if old != nil {
-		v.createRevision, v.putCount = old.createRevision, old.putCount+1
+		v.createRevision = old.createRevision
+		v.putCount = old.putCount + 1
 	}
 	if p.IgnoreLease {
 		v.lease = old.lease
@@ -98,7 +102,8 @@ func (s *Store) deleteKeys(b *deleteBatch, out *Response) bool {
 // writeVersion gives v the revision that the current command is creating and the next index within
 // that revision. It then makes v the newest version of its key.
 func (s *Store) writeVersion(v *keyVersion, c *versionChain) {
-	v.modRevision, v.subRevision = s.revision+1, int32(s.nextSubRevision)
+	v.modRevision = s.revision + 1
+	v.subRevision = int32(s.nextSubRevision)
 	s.nextSubRevision++
 	s.pushVersion(v, c)
 }

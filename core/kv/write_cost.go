@@ -188,9 +188,13 @@ func (e *costEstimator) addDeletedPairs(q *Range) {
 	// than the store has.
 	e.deletedWithPrev += e.store.countKeys(q, e.store.revision)
 	if e.deletedWithPrev <= e.store.liveKeys {
-		before, limit := e.ReadWork, e.limit.ReadWork
+		before := e.ReadWork
+		limit := e.limit.ReadWork
 		e.limit.ReadWork = math.MaxInt64
-		defer func() { e.ReadWork, e.limit.ReadWork = before, limit }()
+		defer func() {
+			e.ReadWork = before
+			e.limit.ReadWork = limit
+		}()
 	}
 	t := e.scan(q)
 	e.addList(t.pairs, t.keyBytes+t.valueBytes)
@@ -222,7 +226,8 @@ func (e *costEstimator) addRange(q *Range) {
 
 // addSort adds the cost of sorting the pairs of q.
 func (e *costEstimator) addSort(q *Range, pairs, keyBytes, valueBytes int64) {
-	size, listed := keyBytes, q.clampToLimit(pairs)
+	size := keyBytes
+	listed := q.clampToLimit(pairs)
 	if q.Target == SortByValue {
 		size += valueBytes
 	}

@@ -178,7 +178,9 @@ func (a *Acceptor) acceptAll(b Ballot, s Slot, entries []Entry) int {
 // acceptMoreIntoLastRecord accepts the entries that follow the one just accepted, and adds them to
 // the same log record. Like acceptAll, it returns how many it accepted.
 func (a *Acceptor) acceptMoreIntoLastRecord(b Ballot, s Slot, entries []Entry) int {
-	more, bytes, lsn := entries, 0, LSN(0)
+	more := entries
+	bytes := 0
+	lsn := LSN(0)
 	if a.journal != nil {
 		more, bytes = a.journal.entriesFittingLastRecord(s, entries)
 		lsn = a.journal.lsn

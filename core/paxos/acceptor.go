@@ -120,7 +120,8 @@ func (a *Acceptor) checkPrepare(m *Message) acceptorVerdict {
 // other function changes the promised ballot, so it can never decrease.
 func (a *Acceptor) promise(b Ballot, lsn LSN) {
 	if b > a.promised {
-		a.promised, a.promiseLSN = b, lsn
+		a.promised = b
+		a.promiseLSN = lsn
 	}
 }
 
@@ -131,7 +132,9 @@ func (a *Acceptor) promise(b Ballot, lsn LSN) {
 func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 	m.initReply(Promise, a.incarnation, out)
 	out.From = a.node
-	out.Chosen, out.Round = a.log.chosenPrefix, uint64(a.firstRetainedSlot)
+	out.Chosen = a.log.chosenPrefix
+	out.Round = uint64(a.firstRetainedSlot)
+
 	// The entries of chosen slots may have been discarded. Reporting such a slot as empty would let
 	// the candidate propose a different value in it (B-33).
 	if from <= a.log.chosenPrefix {
@@ -159,7 +162,8 @@ func (a *Acceptor) Report(m *Message, from Slot, out *Message) {
 // entriesForPromise returns the consecutive entries from slot s on that were accepted at the same
 // ballot, together with that ballot. It returns at most as many as fit in one message.
 func (a *Acceptor) entriesForPromise(s, end Slot) ([]Entry, Ballot) {
-	n, bytes := 0, 0
+	n := 0
+	bytes := 0
 	var b Ballot
 	for ; s < end && n < len(a.promiseEntries); s++ {
 		c := a.log.headerForSlot(s)
@@ -227,7 +231,8 @@ func (a *Acceptor) acceptedThrough(s, to Slot, b Ballot) Slot {
 func (a *Acceptor) Nack(m, out *Message) {
 	m.initReply(Nack, a.incarnation, out)
 	out.From = a.node
-	out.VBallot, out.Chosen = a.promised, a.log.chosenPrefix
+	out.VBallot = a.promised
+	out.Chosen = a.log.chosenPrefix
 }
 
 // durablyAcceptedSlots returns the slots that the acceptor may acknowledge, given that its log is

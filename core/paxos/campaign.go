@@ -50,11 +50,17 @@ func (r *Replica) campaign() {
 
 	r.counters[Campaigns]++
 	e.highestRound = round
-	e.leaderBallot, e.leader = b, NoNode
-	e.promiseDurable, e.peersMissingPromiseParts, e.partialPromises = false, 0, 0
+	e.leaderBallot = b
+	e.leader = NoNode
+	e.promiseDurable = false
+	e.peersMissingPromiseParts = 0
+	e.partialPromises = 0
 	e.promisedEndAtRetry = [MaxNodes]Slot{}
-	e.prepareRetryAt, e.quorumSeenAt = r.now+r.config.Beat, r.now
-	e.campaignStart, e.lastProgressAt, e.retryTimers = r.now, r.now, [MaxNodes]retryTimer{}
+	e.prepareRetryAt = r.now + r.config.Beat
+	e.quorumSeenAt = r.now
+	e.campaignStart = r.now
+	e.lastProgressAt = r.now
+	e.retryTimers = [MaxNodes]retryTimer{}
 	// Send a heartbeat soon, so that the peers wait for this candidate while it writes its promise.
 	e.nextHeartbeatAt = min(e.nextHeartbeatAt, r.now+r.config.Beat)
 	r.role = Candidate
@@ -73,7 +79,9 @@ func (r *Replica) onOwnPromise(b Ballot) {
 	}
 
 	e := &r.elector
-	e.promiseDurable, e.prepareTargets, e.lastProgressAt = true, r.peers, r.now
+	e.promiseDurable = true
+	e.prepareTargets = r.peers
+	e.lastProgressAt = r.now
 	e.promiseWriteTime = r.now - e.campaignStart
 
 	var ask, part Message
@@ -180,15 +188,18 @@ func (r *Replica) onPromise(m *Message) {
 // retry could outlast the election timeouts of other nodes. To avoid an endless exchange, it asks
 // again only if the promise covers more slots than at the previous request.
 func (r *Replica) requestLostPromiseParts(m *Message) {
-	e, n := &r.elector, m.From
+	e := &r.elector
+	n := m.From
 	if m.Span.Hi == Forever {
 		e.partialPromises = e.partialPromises.With(n)
 	}
 	switch covered := r.proposer.promisedSlotsEnd[n]; {
 	case covered == Forever:
-		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), 0
+		e.partialPromises = e.partialPromises.Without(n)
+		e.promisedEndAtRetry[n] = 0
 	case e.partialPromises.Has(n) && covered > e.promisedEndAtRetry[n]:
-		e.partialPromises, e.promisedEndAtRetry[n] = e.partialPromises.Without(n), covered
+		e.partialPromises = e.partialPromises.Without(n)
+		e.promisedEndAtRetry[n] = covered
 		e.prepareTargets = e.prepareTargets.With(n)
 		e.peersMissingPromiseParts = e.peersMissingPromiseParts.With(n)
 		r.slowPathPending = true
@@ -210,19 +221,27 @@ func (r *Replica) onNack(m *Message) {
 // between them with no-ops (B-25, B-26).
 func (r *Replica) becomeLeader() {
 	r.counters[Leads]++
-	r.role, r.slowPathPending = Leader, true
+	r.role = Leader
+	r.slowPathPending = true
+
 	e := &r.elector
 	e.leader = r.config.Node
-	e.prepareTargets, e.heartbeatPending = 0, true
+	e.prepareTargets = 0
+	e.heartbeatPending = true
 	e.nextHeartbeatAt = r.now + r.config.Beat
-	e.quorumSeenAt, e.lastChosenAt, e.newConfigPrepareAt = r.now, r.now, r.now
+	e.quorumSeenAt = r.now
+	e.lastChosenAt = r.now
+	e.newConfigPrepareAt = r.now
 	// Expect phase 2 to take as long as phase 1.
 	e.commitLatency = max(e.commitLatency, r.now-e.campaignStart)
 	e.ackedEndAtHeartbeat = r.proposer.ackedSlotsEnd
 	e.nextSlotAtHeartbeat = 0
 	e.retryTimers = [MaxNodes]retryTimer{}
 	r.updateInflightLimit()
-	r.sentChosenPrefix, r.leaderVotes.lastSentSlot = 0, 0
+
+	r.sentChosenPrefix = 0
+	r.leaderVotes.lastSentSlot = 0
+
 	r.lastSlotToRepropose = r.proposer.lastReportedSlot
 	r.fillSlotsWithLostVotes(r.slotsWithLostVotes().Hi)
 	r.repropose()

@@ -110,11 +110,14 @@ func (r *Replica) scheduleFetch(n NodeID, to Slot, wait Time) {
 	case to <= r.log.chosenPrefix:
 		return
 	case c.peerAhead == NoNode || c.peerChosenPrefix <= r.log.chosenPrefix:
-		c.nextFetchAt, c.unansweredFetches = r.now+wait, 0
+		c.nextFetchAt = r.now + wait
+		c.unansweredFetches = 0
 	case to < c.peerChosenPrefix && c.unansweredFetches == 0:
 		return // the current source has more entries and is still responding
 	}
-	c.peerAhead, c.peerChosenPrefix = n, to
+
+	c.peerAhead = n
+	c.peerChosenPrefix = to
 	r.slowPathPending = true
 }
 
@@ -276,7 +279,8 @@ func (r *Replica) answerFetches() {
 // cachedEntries returns up to one batch of entries starting at slot span.Lo, or nil if they are not
 // in memory. The entries are valid until the next Drain.
 func (r *Replica) cachedEntries(span Span) []Entry {
-	hi, bytes := span.Lo, 0
+	hi := span.Lo
+	bytes := 0
 	for hi < span.Hi && hi-span.Lo < Slot(r.log.limits.BatchEntries) {
 		if r.log.headerForSlot(hi) == nil {
 			break
@@ -343,7 +347,8 @@ func (r *Replica) learnChosenFromLeader(m *Message) {
 // newly chosen slots. It is a separate function so that learnChosenFromLeader, which runs for every
 // message from a leader, can be inlined.
 func (r *Replica) learnLeadersChosenPrefix(m *Message) {
-	a, p := &r.acceptor, r.log.chosenPrefix
+	a := &r.acceptor
+	p := r.log.chosenPrefix
 	if m.Ballot == a.votedBallot && a.votedSpan.Has(p+1) {
 		p = min(m.Chosen, a.votedSpan.Hi-1)
 	}
@@ -425,7 +430,8 @@ func (r *Replica) onWitnessVotes(m *Message) {
 		var e Entry
 		b := r.acceptor.Accepted(s, &e)
 		if i := s - m.Span.Lo; i < Slot(len(m.Entries)) && m.VBallot > b {
-			b, e = m.VBallot, m.Entries[i]
+			b = m.VBallot
+			e = m.Entries[i]
 		}
 		if b < r.acceptor.unreadableVoteBallot(s) {
 			break // this node's disk has lost the vote with the higher ballot
@@ -447,7 +453,8 @@ func (r *Replica) onWitnessVotes(m *Message) {
 // the chosen prefix before that reply.
 func (r *Replica) continueCatchup(m *Message, prev Slot) {
 	if r.log.chosenPrefix > prev {
-		r.catchup.nextFetchAt, r.catchup.unansweredFetches = r.now, 0
+		r.catchup.nextFetchAt = r.now
+		r.catchup.unansweredFetches = 0
 		if r.role == Candidate && r.elector.promiseDurable && r.proposer.peerChosenPrefix == 0 {
 			r.elector.prepareTargets = r.peers
 		}

@@ -156,9 +156,12 @@ func decodeEntries(b []byte, arena []Entry) ([]Entry, int, error) {
 		if len(b)-at < EntryHeaderBytes {
 			return nil, 0, errTruncated
 		}
-		e, size := &arena[i], byteOrder.Uint32(b[at+17:])
+
+		e := &arena[i]
+		size := byteOrder.Uint32(b[at+17:])
 		e.Kind = Kind(b[at])
-		e.Client, e.Seq = byteOrder.Uint64(b[at+1:]), byteOrder.Uint64(b[at+9:])
+		e.Client = byteOrder.Uint64(b[at+1:])
+		e.Seq = byteOrder.Uint64(b[at+9:])
 		at += EntryHeaderBytes
 
 		if uint64(size) > uint64(len(b)-at) {

@@ -68,7 +68,9 @@ func (r *Replica) electionDueAt() Time {
 // whether b is higher than that ballot, in which case the caller must follow the new leader.
 func (e *elector) noteLeaderContact(b Ballot, now Time) (newer bool) {
 	if b == e.leaderBallot {
-		e.leader, e.leaderHeardAt, e.timerResetAt = b.Node(), now, now
+		e.leader = b.Node()
+		e.leaderHeardAt = now
+		e.timerResetAt = now
 		e.leaderSuspected = false
 	}
 	return b > e.leaderBallot
@@ -92,9 +94,11 @@ func (r *Replica) stepDown() {
 	}
 
 	r.role = Follower
-	r.elector.leader, r.elector.leaderSuspected = NoNode, false
+	r.elector.leader = NoNode
+	r.elector.leaderSuspected = false
 	r.elector.prepareTargets = 0
-	r.elector.resendTargets, r.elector.windowFullPeers = 0, 0
+	r.elector.resendTargets = 0
+	r.elector.windowFullPeers = 0
 	r.slowPathPending = true
 	r.resetElectionTimer()
 }
@@ -202,7 +206,9 @@ func (r *Replica) campaignIfDue() {
 // is stuck (B-51). It tolerates disks and links that are merely slow, because another leader would
 // face the same delays.
 func (r *Replica) resignIfIsolatedOrStalled() {
-	e, p := &r.elector, &r.proposer
+	e := &r.elector
+	p := &r.proposer
+
 	if r.canReachBothQuorums() {
 		e.quorumSeenAt = r.now
 	}
@@ -249,7 +255,8 @@ func (r *Replica) resignIfIsolatedOrStalled() {
 // the last heartbeat and has acknowledged nothing since. Either the Accept or the reply was
 // probably lost. Newer proposals are ignored, because they may still be in flight.
 func (r *Replica) scheduleResendsIfStalled() {
-	p, e := &r.proposer, &r.elector
+	p := &r.proposer
+	e := &r.elector
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
 		switch {
 		case p.ackedSlotsEnd[n] != e.ackedEndAtHeartbeat[n]:

@@ -190,7 +190,8 @@ func (h *membershipHistory) applyChange(s Slot, data []byte) bool {
 		h.newest().diskIDs,
 	}
 	for n := m.voters.Next(0); n != NoNode; n = m.voters.Next(n + 1) {
-		next.incarnations[n], next.diskIDs[n] = m.incarnations[n], m.diskIDs[n]
+		next.incarnations[n] = m.incarnations[n]
+		next.diskIDs[n] = m.diskIDs[n]
 	}
 
 	h.list[h.count] = next
@@ -214,7 +215,8 @@ func (h *membershipHistory) discardThrough(s Slot) {
 func (h *membershipHistory) appendTo(dst []byte, s Slot) []byte {
 	// Include the pending configurations, or a node that starts from the snapshot would use the
 	// wrong voters once they take effect (B-44).
-	first, last := h.indexForSlot(s+1), h.indexForSlot(s+h.activationDelay)
+	first := h.indexForSlot(s + 1)
+	last := h.indexForSlot(s + h.activationDelay)
 	dst = append(dst, byte(last-first+1))
 
 	for i := first; i <= last; i++ {
@@ -246,7 +248,9 @@ func (h *membershipHistory) decode(b []byte, s Slot) error {
 		if len(b) < 12 {
 			return errBadSnapshotConfigs
 		}
-		g.From, g.Era = Slot(byteOrder.Uint64(b)), Era(byteOrder.Uint32(b[8:]))
+		g.From = Slot(byteOrder.Uint64(b))
+		g.Era = Era(byteOrder.Uint32(b[8:]))
+
 		m, n, err := decodeMembers(b[12:])
 		b = b[min(12+n, len(b)):]
 		if err != nil || len(b) < incarnationTableBytes {

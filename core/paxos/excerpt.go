@@ -37,7 +37,8 @@ type Excerpt struct {
 // recorded.
 func (ex *Excerpt) Take() []byte {
 	b := ex.Transcript
-	ex.Transcript, ex.proposeEventEnd = b[:0], 0
+	ex.Transcript = b[:0]
+	ex.proposeEventEnd = 0
 	return b
 }
 
@@ -58,7 +59,8 @@ func (ex *Excerpt) Resume(r *Replica, epoch int64) {
 
 // Step records a received message.
 func (ex *Excerpt) Step(now Time, m *Message) {
-	at, head := ex.beginEvent(eventStepNoPayload), *m
+	at := ex.beginEvent(eventStepNoPayload)
+	head := *m
 	head.Entries = nil
 	b := AppendMessage(byteOrder.AppendUint64(ex.Transcript, uint64(now)), &head)
 	ex.Transcript = appendEncodedEntryHeaders(b, m.Entries)
@@ -68,7 +70,8 @@ func (ex *Excerpt) Step(now Time, m *Message) {
 // Propose records a call to Propose, whether or not the command was taken.
 func (ex *Excerpt) Propose(e *Entry) {
 	if ex.proposeEventEnd == 0 || ex.proposeEventEnd != len(ex.Transcript) {
-		ex.proposeEventStart, ex.lastProposedEntry = ex.beginEvent(eventProposeNoPayload), Entry{}
+		ex.proposeEventStart = ex.beginEvent(eventProposeNoPayload)
+		ex.lastProposedEntry = Entry{}
 	}
 	ex.Transcript = appendEncodedEntryHeader(ex.Transcript, e, &ex.lastProposedEntry)
 	ex.proposeEventEnd = len(ex.Transcript)
@@ -78,7 +81,8 @@ func (ex *Excerpt) Propose(e *Entry) {
 // Supplied records a call to [Replica.Supplied]: the entries that were read from disk for a peer,
 // and the message that the replica built from them. made is nil if it built no message.
 func (ex *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
-	at, digest := ex.beginEvent(eventCatchupNoPayload), uint64(0)
+	at := ex.beginEvent(eventCatchupNoPayload)
+	digest := uint64(0)
 	if made != nil {
 		digest = made.digest(0)
 	}
@@ -104,7 +108,9 @@ func appendEncodedEntryHeader(dst []byte, e, last *Entry) []byte {
 	if e.Kind == Value && e.Client == last.Client && e.Seq == last.Seq {
 		return binary.AppendUvarint(dst, size)
 	}
-	last.Client, last.Seq = e.Client, e.Seq
+
+	last.Client = e.Client
+	last.Seq = e.Seq
 	for _, n := range [...]uint64{size | 1, uint64(e.Kind), e.Client, e.Seq} {
 		dst = binary.AppendUvarint(dst, n)
 	}
@@ -117,7 +123,8 @@ func appendEncodedEntryHeader(dst []byte, e, last *Entry) []byte {
 // decodeEntryHeader decodes an entry that appendEncodedEntryHeader encoded without its payload. It
 // gives a command a payload of the original length, filled with zeros.
 func (sc *stateCodec) decodeEntryHeader(e *Entry) {
-	p, head := sc.decodingPlayer, sc.visitUvarint(0)
+	p := sc.decodingPlayer
+	head := sc.visitUvarint(0)
 	*e = Entry{Kind: Value, Client: sc.lastEntry.Client, Seq: sc.lastEntry.Seq + 1}
 	if head&1 != 0 {
 		visitVarints(sc, &e.Kind)
@@ -128,7 +135,8 @@ func (sc *stateCodec) decodeEntryHeader(e *Entry) {
 	case e.Kind != Configure:
 		e.Data = p.zeroPayload[:min(size, uint64(len(p.zeroPayload)))] // oversized stays oversized
 	case size <= uint64(len(sc.buf)):
-		e.Data, sc.buf = sc.buf[:size], sc.buf[size:]
+		e.Data = sc.buf[:size]
+		sc.buf = sc.buf[size:]
 	default:
 		sc.invalid = true
 	}
@@ -182,7 +190,8 @@ func (p *Player) resumeFromStateDump(b []byte) error {
 // decodeEntryHeaders decodes all of b as the entries of one message, recorded without their
 // payloads.
 func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
-	m, n := stateCodec{buf: b, decodingPlayer: p}, 0
+	m := stateCodec{buf: b, decodingPlayer: p}
+	n := 0
 	for ; len(m.buf) > 0 && n < len(p.entryBuffer); n++ {
 		m.decodeEntryHeader(&p.entryBuffer[n])
 	}
@@ -214,7 +223,8 @@ func (p *Player) playCatchupFromHeaders(b []byte) error {
 	}
 
 	var m Message
-	s, digest := decodeCatchupRequest(b[8:]), uint64(0)
+	s := decodeCatchupRequest(b[8:])
+	digest := uint64(0)
 	if p.replica.Supplied(&s, entries, &m) {
 		digest = m.digest(0)
 	}

@@ -55,9 +55,12 @@ func (g *Genesis) Members() (Members, error) {
 		all[n] = Member{Node: NodeID(i), Life: 1, Disk: g.Founders[i]}
 		n++
 	}
-	prepare, accept := g.Prepare, g.Accept
+
+	prepare := g.Prepare
+	accept := g.Accept
 	if prepare == 0 && accept == 0 {
-		prepare, accept = n/2+1, n/2+1
+		prepare = n/2 + 1
+		accept = n/2 + 1
 	}
 	return NewMembers(prepare, accept, all[:n]...)
 }
@@ -123,7 +126,10 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 	for i := range g.Founders {
 		b = b[copy(g.Founders[i][:], b):]
 	}
-	g.Prepare, g.Accept = int(b[0]), int(b[1])
+
+	g.Prepare = int(b[0])
+	g.Accept = int(b[1])
+
 	var limits [5]int
 	for i := range limits {
 		v := byteOrder.Uint64(b[2+8*i:])
@@ -147,7 +153,8 @@ func fnv128(b []byte) (sum [16]byte) {
 	}
 
 	for i := range 8 {
-		sum[i], sum[8+i] = byte(hi>>(56-8*i)), byte(lo>>(56-8*i))
+		sum[i] = byte(hi >> (56 - 8*i))
+		sum[8+i] = byte(lo >> (56 - 8*i))
 	}
 	return sum
 }

@@ -48,7 +48,9 @@ func (r *Replica) notePeerContact(m *Message) {
 	if p.incarnation != m.Life {
 		*p = peerState{incarnation: m.Life}
 	}
-	p.heardAt, p.everHeard = r.now, true
+
+	p.heardAt = r.now
+	p.everHeard = true
 	if m.Chosen > p.chosenPrefix {
 		p.chosenPrefix = m.Chosen
 		if r.role == Leader {
@@ -145,7 +147,9 @@ func (r *Replica) onHeartbeat(m *Message) {
 	flags := peerStatus(m.Round)
 	from := &e.peers[m.From]
 	previous := from.status
-	from.status, from.heartbeatChosenPrefix = flags, max(from.heartbeatChosenPrefix, m.Chosen)
+	from.status = flags
+	from.heartbeatChosenPrefix = max(from.heartbeatChosenPrefix, m.Chosen)
+
 	if flags&statusLostVotes != 0 {
 		r.fillSlotsWithLostVotes(m.Span.Hi)
 	}
@@ -168,7 +172,10 @@ func (r *Replica) onHeartbeat(m *Message) {
 	}
 
 	if !r.isVoter { // a learner follows any leader, since its old promises no longer matter
-		e.leader, e.leaderBallot, e.leaderHeardAt, e.timerResetAt = m.From, m.Ballot, r.now, r.now
+		e.leader = m.From
+		e.leaderBallot = m.Ballot
+		e.leaderHeardAt = r.now
+		e.timerResetAt = r.now
 		r.learnChosenFromLeader(m)
 		return
 	}
@@ -241,8 +248,10 @@ func (r *Replica) sendHeartbeats() {
 		// down, which the proposer still holds. The current prefix may include slots where another
 		// leader's value was chosen, and the successor would wrongly treat its votes at the old
 		// ballot as chosen there (B-56).
-		m.Ballot, m.Chosen = r.proposer.ballot, min(m.Chosen, r.proposer.chosenPrefix)
-		m.To, m.Round = e.transferTo, m.Round|uint64(statusCampaignNow)
+		m.Ballot = r.proposer.ballot
+		m.Chosen = min(m.Chosen, r.proposer.chosenPrefix)
+		m.To = e.transferTo
+		m.Round = m.Round | uint64(statusCampaignNow)
 		*r.out.bufferForNextMessage() = m
 		r.send()
 		e.transferTo = NoNode

@@ -134,7 +134,9 @@ func (w *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN
 
 	w.lsn = lsn
 	p := w.addRecord(k, lsn)
-	p.Ballot, p.Span, w.lastRecordBytes = b, Span{s, s + 1}, bytes
+	p.Ballot = b
+	p.Span = Span{s, s + 1}
+	w.lastRecordBytes = bytes
 }
 
 // entriesFittingLastRecord returns the leading entries that still fit in the last waiting record,
@@ -171,7 +173,10 @@ func (w *walBuffer) addRecord(k Kind, lsn LSN) *Record {
 	n := len(w.pending)
 	w.pending = w.pending[:n+1]
 	p := &w.pending[n]
-	p.Kind, p.LSN, p.Ballot, p.Span = k, lsn, 0, Span{}
+	p.Kind = k
+	p.LSN = lsn
+	p.Ballot = 0
+	p.Span = Span{}
 	return p
 }
 
@@ -205,7 +210,9 @@ func (r *Replica) Replay(rec *Record) error {
 	}
 
 	j.lsn = max(j.lsn, rec.LSN)
-	j.submittedLSN, j.durableLSN, r.log.submittedLSN = j.lsn, j.lsn, j.lsn
+	j.submittedLSN = j.lsn
+	j.durableLSN = j.lsn
+	r.log.submittedLSN = j.lsn
 	r.outbox.Persisted(j.lsn)
 
 	if rec.Kind == Chosen && len(rec.Entries) > 0 {
@@ -251,7 +258,8 @@ func (r *Replica) replayDiskIdentityRecord(rec *Record) error {
 	}
 
 	const after = incarnationFieldOffset + 2
-	own, data := j.diskIdentityAsEntries()[0].Data, rec.Entries[0].Data
+	own := j.diskIdentityAsEntries()[0].Data
+	data := rec.Entries[0].Data
 	if len(data) != len(own) ||
 		string(data[:incarnationFieldOffset]) != string(own[:incarnationFieldOffset]) ||
 		string(data[after:]) != string(own[after:]) {
@@ -288,7 +296,8 @@ func (r *Replica) replayEntries(rec *Record) error {
 	}
 
 	for i := range rec.Entries {
-		s, e := rec.Span.Lo+Slot(i), &rec.Entries[i]
+		s := rec.Span.Lo + Slot(i)
+		e := &rec.Entries[i]
 		b := rec.Ballot
 		if rec.Kind == Chosen {
 			b = Certain

@@ -43,7 +43,8 @@ func (r *Replica) grantLease(b Ballot) {
 	if l.blocksBallot(b, r.now) {
 		l.earlierGrantsExpireAt = l.grantedUntil
 	}
-	l.holder, l.grantedUntil = b, r.now+r.config.Lease
+	l.holder = b
+	l.grantedUntil = r.now + r.config.Lease
 }
 
 // leaseHeldByOther reports whether a node other than the owner of b may hold an unexpired grant
@@ -68,7 +69,8 @@ func (r *Replica) usesLeases() bool { return r.config.Lease > 0 && r.witnessStan
 // expires. The round asks the acceptors even though the lease is still running.
 func (r *Replica) renewLease() {
 	if r.usesLeases() && r.readRounds.numPending == 0 && r.knowsAllChosenEntries() {
-		r.readRounds.readsWaiting, r.readRounds.sendPending = true, true
+		r.readRounds.readsWaiting = true
+		r.readRounds.sendPending = true
 	}
 }
 

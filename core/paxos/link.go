@@ -81,7 +81,8 @@ func (r *Replica) updateInflightLimit() {
 	}
 
 	left := r.peersHeardWithin(r.config.Election) & m.voters
-	r.bottleneckPeer, r.maxInflightBytes = NoNode, 0
+	r.bottleneckPeer = NoNode
+	r.maxInflightBytes = 0
 	if left.Len() < need {
 		return // no quorum is reachable, so link speed is irrelevant
 	}
@@ -94,7 +95,8 @@ func (r *Replica) updateInflightLimit() {
 				best = n
 			}
 		}
-		left, r.bottleneckPeer = left.Without(best), best
+		left = left.Without(best)
+		r.bottleneckPeer = best
 	}
 
 	if r.bottleneckPeer == NoNode {

@@ -148,8 +148,11 @@ func (lr *logRing) makeSpace(c *slotHeader, s Slot, size int) bool {
 // put copies e into slot s. It returns false and changes nothing if the slot is too far ahead,
 // there is no space, or its position in the ring buffer cannot be overwritten yet.
 func (lr *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
-	at, size := s&lr.slotMask, len(e.Data)
-	c, own := &lr.headers[at], &lr.entries[at]
+	at := s & lr.slotMask
+	size := len(e.Data)
+	c := &lr.headers[at]
+	own := &lr.entries[at]
+
 	// Do not overwrite an entry that is still waiting to be written to disk. Drain reads it from
 	// this buffer, and would write the wrong entry to the log (B-12). Do not let an older slot
 	// evict a newer one either.
@@ -167,12 +170,19 @@ func (lr *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 		}
 		lr.unreleasedBytes += size
 	}
-	lr.lastLSN, lr.highestSlot = max(lr.lastLSN, lsn), max(lr.highestSlot, s)
+
+	lr.lastLSN = max(lr.lastLSN, lsn)
+	lr.highestSlot = max(lr.highestSlot, s)
 	if e.Kind == Configure {
 		lr.lastConfigSlot = max(lr.lastConfigSlot, s)
 	}
-	c.slot, c.ballot, c.lsn = s, b, lsn
-	own.Kind, own.Client, own.Seq = e.Kind, e.Client, e.Seq
+
+	c.slot = s
+	c.ballot = b
+	c.lsn = lsn
+	own.Kind = e.Kind
+	own.Client = e.Client
+	own.Seq = e.Seq
 	lr.copyPayload(own, e.Data)
 	return true
 }
@@ -202,19 +212,28 @@ func (lr *logRing) putAll(s Slot, b Ballot, lsn LSN, entries []Entry, bytes int)
 // It stops at an occupied slot, at a header that cannot be overwritten yet, or when the buffer's
 // current chunk is full. It returns how many entries it stored.
 func (lr *logRing) putAllFast(s Slot, b Ballot, lsn LSN, entries []Entry) (n int) {
-	prev, arena := len(lr.payloadChunk), lr.payloadChunk
+	prev := len(lr.payloadChunk)
+	arena := lr.payloadChunk
 	for n < len(entries) {
-		c, e := &lr.headers[s&lr.slotMask], &entries[n]
+		c := &lr.headers[s&lr.slotMask]
+		e := &entries[n]
 		if c.slot >= s || c.lsn > lr.submittedLSN {
 			break
 		}
 		if len(arena)+len(e.Data) > cap(arena) {
 			break // the current chunk is full
 		}
-		c.slot, c.ballot, c.lsn = s, b, lsn
+
+		c.slot = s
+		c.ballot = b
+		c.lsn = lsn
 		own := &lr.entries[s&lr.slotMask]
-		own.Kind, own.Client, own.Seq = e.Kind, e.Client, e.Seq
-		at, end := len(arena), len(arena)+len(e.Data)
+		own.Kind = e.Kind
+		own.Client = e.Client
+		own.Seq = e.Seq
+
+		at := len(arena)
+		end := len(arena) + len(e.Data)
 		arena = arena[:end]
 		own.Data = arena[at:end:end]
 		copy(own.Data, e.Data)
@@ -227,7 +246,8 @@ func (lr *logRing) putAllFast(s Slot, b Ballot, lsn LSN, entries []Entry) (n int
 	}
 
 	if n > 0 {
-		lr.lastLSN, lr.highestSlot = max(lr.lastLSN, lsn), max(lr.highestSlot, s-1)
+		lr.lastLSN = max(lr.lastLSN, lsn)
+		lr.highestSlot = max(lr.highestSlot, s-1)
 	}
 	lr.payloadChunk = arena
 	lr.usedBytes += len(arena) - prev
@@ -248,7 +268,8 @@ func (lr *logRing) copyPayload(e *Entry, data []byte) {
 		lr.payloadChunk = lr.activeBuffer.nextChunk(len(data))
 	}
 	lr.usedBytes += len(data)
-	at, end := len(lr.payloadChunk), len(lr.payloadChunk)+len(data)
+	at := len(lr.payloadChunk)
+	end := len(lr.payloadChunk) + len(data)
 	lr.payloadChunk = lr.payloadChunk[:end]
 	e.Data = lr.payloadChunk[at:end:end]
 	copy(e.Data, data)
@@ -324,7 +345,8 @@ func (lr *logRing) allowPayloadReuse() { lr.buffersSwapped = false }
 // reset empties the ring buffer, so that it holds the slots after s from now on.
 func (lr *logRing) reset(s Slot) {
 	clear(lr.headers)
-	lr.lastReleasedSlot, lr.unreleasedBytes = s, 0
+	lr.lastReleasedSlot = s
+	lr.unreleasedBytes = 0
 	lr.resetActiveBuffer()
 }
 

@@ -35,7 +35,8 @@ func (v *unreadableVotes) forSlot(s Slot) *unreadableVote {
 // replayLostVotesRecord notes the lost votes that rec describes. It allocates memory, which a
 // replica with an intact disk never needs.
 func (r *Replica) replayLostVotesRecord(rec *Record) error {
-	a, window := &r.acceptor, r.log.limits.Window
+	a := &r.acceptor
+	window := r.log.limits.Window
 	if rec.Ballot == 0 || rec.Ballot == Certain {
 		return errRecordBallotOrder
 	}
@@ -111,14 +112,16 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 
 	// No acceptor has a vote more than a window beyond its chosen prefix. The later slots are
 	// therefore empty, unless an acceptor is ahead of this candidate.
-	complete, all := p.peerChosenPrefix == 0, NodeSet(0).With(r.config.Node)
+	complete := p.peerChosenPrefix == 0
+	all := NodeSet(0).With(r.config.Node)
 	if r.adaptsElectionsToLostVotes() && m.Span.Hi == Forever {
 		// Even if the sender has lost every vote in the window, it has reported the later slots.
 		all = all.With(m.From)
 	}
 
 	for s := p.chosenPrefix + 1; s <= p.chosenPrefix+Slot(r.log.limits.Window); s++ {
-		members, c := &r.memberships.forSlot(s).Members, r.acceptor.unreadableVotes.forSlot(s)
+		members := &r.memberships.forSlot(s).Members
+		c := r.acceptor.unreadableVotes.forSlot(s)
 		if m.Span.Has(s) && members.Names(m.From, m.Life) {
 			c.promisedBy = c.promisedBy.With(m.From)
 			// The proposer may have to drop the entry for lack of memory, and its ballot with it.

@@ -50,7 +50,8 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 			return Members{}, errDuplicateNode
 		}
 		m.voters = m.voters.With(v.Node)
-		m.incarnations[v.Node], m.diskIDs[v.Node] = v.Life, v.Disk
+		m.incarnations[v.Node] = v.Life
+		m.diskIDs[v.Node] = v.Disk
 	}
 
 	n := len(voters)
@@ -62,7 +63,9 @@ func NewMembers(prepare, accept int, voters ...Member) (Members, error) {
 	if prepare+accept <= n {
 		return Members{}, errDisjointQuorums
 	}
-	m.prepareQuorum, m.acceptQuorum = uint8(prepare), uint8(accept)
+
+	m.prepareQuorum = uint8(prepare)
+	m.acceptQuorum = uint8(accept)
 	return m, nil
 }
 
@@ -200,7 +203,9 @@ func decodeMembers(b []byte) (Members, int, error) {
 			m.voters = m.voters.With(NodeID(i))
 		}
 	}
-	m.prepareQuorum, m.acceptQuorum = b[membersHeaderBytes-2], b[membersHeaderBytes-1]
+	m.prepareQuorum = b[membersHeaderBytes-2]
+	m.acceptQuorum = b[membersHeaderBytes-1]
+
 	n := m.voters.Len()
 	switch {
 	case NodeSet(binary.LittleEndian.Uint16(b[2*MaxNodes:])) != m.voters || n == 0:

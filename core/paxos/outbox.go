@@ -55,7 +55,9 @@ func (o *Outbox) init(messages, entries, bytes int) {
 	if same || (entries == 0 && bytes == 0) {
 		return
 	}
-	all, data := make([]Entry, messages*entries), make([]byte, messages*bytes)
+
+	all := make([]Entry, messages*entries)
+	data := make([]byte, messages*bytes)
 	for i := range o.queue {
 		o.queue[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
 		o.queue[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
@@ -79,7 +81,8 @@ func (o *Outbox) Hold(m *Message, lsn LSN) bool {
 	}
 
 	h := &o.queue[(o.head+o.count)%len(o.queue)]
-	h.lsn, h.message = lsn, *m
+	h.lsn = lsn
+	h.message = *m
 	if len(m.Entries) > 0 {
 		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
 	}

@@ -107,7 +107,12 @@ func (pc *pendingCommands) canTrackSlot(s Slot) bool { return pc.bySlot[s&pc.slo
 func (pc *pendingCommands) track(s Slot, e *Entry) {
 	m := &pc.bySlot[s&pc.slotMask]
 	i := pc.hashBucket(e.Client, e.Seq)
-	m.slot, m.client, m.seq, m.hashBucket, m.kind = s, e.Client, e.Seq, i, e.Kind
+	m.slot = s
+	m.client = e.Client
+	m.seq = e.Seq
+	m.hashBucket = i
+	m.kind = e.Kind
+
 	for pc.hashTable[i] != 0 {
 		i = (i + 1) & pc.hashMask()
 	}
@@ -152,8 +157,11 @@ func (pc *pendingCommands) finish(m *pendingCommand, o Outcome) {
 	n := len(pc.outcomes)
 	pc.outcomes = pc.outcomes[:n+1]
 	fate := &pc.outcomes[n]
-	fate.Kind, fate.Client, fate.Seq = m.kind, m.client, m.seq
-	fate.Slot, fate.Outcome = m.slot, o
+	fate.Kind = m.kind
+	fate.Client = m.client
+	fate.Seq = m.seq
+	fate.Slot = m.slot
+	fate.Outcome = o
 	pc.untrack(m)
 }
 
@@ -182,8 +190,10 @@ func (pc *pendingCommands) takeOutcomes() []Fate {
 // removeFromHashTable deletes slot s from the hash table, starting the search at bucket. It shifts
 // later elements back so that the probe sequence has no gap.
 func (pc *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
-	index, mask := pc.hashTable, pc.hashMask()
-	p, gap := 1+uint32(s&pc.slotMask), bucket
+	index := pc.hashTable
+	mask := pc.hashMask()
+	p := 1 + uint32(s&pc.slotMask)
+	gap := bucket
 	for index[gap] != p {
 		gap = (gap + 1) & mask
 	}

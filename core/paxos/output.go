@@ -53,8 +53,12 @@ func (o *outputBuffers) init(l *Limits) {
 
 // reset empties o for the next Drain.
 func (o *outputBuffers) reset() {
-	o.Send, o.Write, o.Chosen = o.Send[:0], o.Write[:0], o.Chosen[:0]
-	o.Fates, o.Reads, o.Supply = o.Fates[:0], o.Reads[:0], o.Supply[:0]
+	o.Send = o.Send[:0]
+	o.Write = o.Write[:0]
+	o.Chosen = o.Chosen[:0]
+	o.Fates = o.Fates[:0]
+	o.Reads = o.Reads[:0]
+	o.Supply = o.Supply[:0]
 	o.entryBuffer = o.entryBuffer[:0]
 	o.More = false
 }
@@ -106,7 +110,9 @@ func (r *Replica) Drain() *Output {
 
 	o.Sync = len(o.Write) > 0
 	o.First = r.deliveredSlot + 1 - Slot(len(o.Chosen))
-	o.WakeAt, o.Settled = r.wakeAt(), r.configTransition.lastDurableConfig
+	o.WakeAt = r.wakeAt()
+	o.Settled = r.configTransition.lastDurableConfig
+
 	if r.slowPathPending {
 		r.sendFetch()
 		r.answerFetches()
@@ -141,7 +147,10 @@ func (r *Replica) resumeBlockedWork() {
 // hasWorkBesidesPhase2 reports whether the next Drain must do anything besides phase 2. If not,
 // Drain takes its fast path. Every event that can create such work sets slowPathPending.
 func (r *Replica) hasWorkBesidesPhase2() bool {
-	e, c, d := &r.elector, &r.catchup, &r.readRounds
+	e := &r.elector
+	c := &r.catchup
+	d := &r.readRounds
+
 	switch {
 	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0,
 		!r.finishedConfigsAreDurable():
@@ -181,8 +190,10 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 
 	j.loggedChosenPrefix = r.log.chosenPrefix // the records so far hold every chosen slot
 	write[len(write)-1].Chosen = j.loggedChosenPrefix
-	r.identityRecordPending, j.idleSinceHeartbeat = false, false
-	j.submittedLSN, r.log.submittedLSN = j.lsn, j.lsn
+	r.identityRecordPending = false
+	j.idleSinceHeartbeat = false
+	j.submittedLSN = j.lsn
+	r.log.submittedLSN = j.lsn
 }
 
 // sendAcceptsTo sends each of the nodes an Accept message for the slots starting at lo. era is the
@@ -198,7 +209,9 @@ func (r *Replica) sendAcceptsTo(nodes NodeSet, era Era, lo Slot, entries []Entry
 // reads and heartbeats.
 func (r *Replica) sendControlAndRetryMessages() {
 	r.sendPromises()
-	e, d := &r.elector, &r.readRounds
+	e := &r.elector
+	d := &r.readRounds
+
 	if e.prepareTargets != 0 {
 		r.sendPrepare()
 	}
@@ -314,8 +327,10 @@ func (r *Replica) sendChosen() {
 	r.sentChosenPrefix = r.log.chosenPrefix
 	m := r.out.bufferForNextMessage()
 	*m = Message{}
-	m.Kind, m.Era = Chosen, r.memberships.newest().Era
-	m.Ballot, m.Chosen = r.proposer.ballot, r.log.chosenPrefix
+	m.Kind = Chosen
+	m.Era = r.memberships.newest().Era
+	m.Ballot = r.proposer.ballot
+	m.Chosen = r.log.chosenPrefix
 	r.broadcast(r.peers, m)
 }
 
@@ -402,7 +417,10 @@ func (r *Replica) send() {
 }
 
 // setMessageSender fills in the sender of m.
-func (r *Replica) setMessageSender(m *Message) { m.From, m.Life = r.config.Node, r.incarnation }
+func (r *Replica) setMessageSender(m *Message) {
+	m.From = r.config.Node
+	m.Life = r.incarnation
+}
 
 // queueMessage appends the message built in out.bufferForNextMessage() to the output. It drops the
 // message if that would leave no spare element for building the next one.
@@ -437,7 +455,8 @@ func (r *Replica) broadcast(nodes NodeSet, m *Message) {
 // borrowEntries returns the entries of a range of slots, which must be in memory. They are valid
 // until the next Drain. It returns nil if they do not fit in the output buffer.
 func (r *Replica) borrowEntries(span Span) []Entry {
-	o, n := &r.out, uint(span.Len())
+	o := &r.out
+	n := uint(span.Len())
 	at := uint(len(o.entryBuffer))
 	if n == 0 || n > uint(cap(o.entryBuffer))-at {
 		return nil
@@ -452,11 +471,14 @@ func (r *Replica) borrowEntries(span Span) []Entry {
 // deliverChosen adds the newly chosen entries to the output, in order and without gaps (B-29).
 // Their memory may then be reused for later slots.
 func (r *Replica) deliverChosen() {
-	o, to := &r.out, r.log.chosenPrefix
+	o := &r.out
+	to := r.log.chosenPrefix
 	o.Chosen = o.Chosen[:to-r.deliveredSlot]
 	r.log.borrowEntries(r.deliveredSlot+1, o.Chosen)
 	r.log.releaseEntries(to, o.Chosen)
-	r.deliveredSlot, r.journal.deliveredSlot = to, to
+
+	r.deliveredSlot = to
+	r.journal.deliveredSlot = to
 	if r.memberships.count > 1 {
 		r.memberships.discardThrough(to)
 	}

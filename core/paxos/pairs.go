@@ -79,7 +79,8 @@ func (r *Replica) onLeaderAcceptsAnnounced(m *Message) {
 	r.onChosen(m)
 	p := &r.leaderVotes
 	if m.Ballot > p.ballot || (m.Ballot == p.ballot && m.Span.Hi > p.votedSpan.Hi) {
-		p.ballot, p.votedSpan = m.Ballot, m.Span
+		p.ballot = m.Ballot
+		p.votedSpan = m.Span
 	}
 }
 
@@ -87,7 +88,9 @@ func (r *Replica) onLeaderAcceptsAnnounced(m *Message) {
 // the leader have a durable vote. It must run after those votes have been acknowledged, because an
 // acceptor does not acknowledge chosen slots, and the leader would have to fetch them.
 func (r *Replica) learnFromLeaderAccepts() {
-	p, s := &r.leaderVotes, r.log.chosenPrefix+1
+	p := &r.leaderVotes
+	s := r.log.chosenPrefix + 1
+
 	// Counting would still be safe after a higher promise. But a candidate cannot use the promise
 	// of a node that is ahead of it, so it would delay the election.
 	if p.ballot != r.acceptor.promised ||

@@ -34,7 +34,8 @@ func (b *payloadBuffer) nextChunk(bytes int) []byte {
 // resetActiveBuffer empties the active payload buffer, so that new payloads are stored from its
 // start. The caller must no longer need the buffer's contents.
 func (lr *logRing) resetActiveBuffer() {
-	lr.usedBytes, lr.activeBuffer.usedChunks = 0, 0
+	lr.usedBytes = 0
+	lr.activeBuffer.usedChunks = 0
 	lr.payloadChunk = lr.activeBuffer.nextChunk(0)
 }
 

@@ -144,7 +144,8 @@ const programVersionEventMaxBytes = 8 + 255
 
 // noteRecorderVersion notes which version recorded the replica run that starts here.
 func (p *Player) noteRecorderVersion(program string, isForeign bool) {
-	p.fromOtherVersion, p.skipEventsUntilRestart = isForeign, false
+	p.fromOtherVersion = isForeign
+	p.skipEventsUntilRestart = false
 	if isForeign {
 		p.otherVersionStats.Parts++
 		p.otherVersionStats.Program = program
@@ -320,7 +321,8 @@ func (p *Player) playOpenReplicaEvent(kind byte, b []byte) error {
 		Contacts: NodeSet(byteOrder.Uint16(b[67:])),
 	}
 	if kind == eventOpenV6 {
-		c.Rules, b = b[len(b)-1], b[:len(b)-1]
+		c.Rules = b[len(b)-1]
+		b = b[:len(b)-1]
 	}
 
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)

@@ -112,7 +112,8 @@ func (r *Replica) sendDurableReplies() {
 			g := &r.sentPromises[m.To]
 			// Skip the promise if a newer Prepare from this candidate has replaced it.
 			if g.ballot == m.Ballot && g.peerIncarnation == m.Echo {
-				g.nextSlot, g.waitsForDisk = m.Span.Lo, false
+				g.nextSlot = m.Span.Lo
+				g.waitsForDisk = false
 				r.peersAwaitingPromise = r.peersAwaitingPromise.With(m.To)
 			}
 		}
@@ -168,7 +169,8 @@ func (p *promiseSendProgress) schedulePrepareReply(now Time, m *Message) {
 func (p *promiseSendProgress) noteSent(r *Replica, to Slot, bytes int) bool {
 	all := to == Forever || to == p.nextSlot
 	if to != p.nextSlot {
-		p.nextSlot, p.updatedAt = to, r.now
+		p.nextSlot = to
+		p.updatedAt = r.now
 		p.sendQueueBytes = r.links[p.ballot.Node()%MaxNodes].queuedBytes + bytes
 	}
 

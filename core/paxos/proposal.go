@@ -39,7 +39,8 @@ func (r *Replica) assignSlots(entries []Entry) (took int, ref Refusal) {
 	began, ref, counter := r.reserveSlots(entries)
 	if began > 0 {
 		took = r.acceptor.acceptAll(r.proposer.ballot, s, entries[:began])
-		ref, counter = Full, RefusedFull
+		ref = Full
+		counter = RefusedFull
 	}
 
 	for at := s + Slot(took); at < r.proposer.nextSlot; at++ {
@@ -201,7 +202,9 @@ func (r *Replica) Persisted(to LSN) {
 	if to <= r.journal.durableLSN || to > r.journal.submittedLSN {
 		return // the LSN is already durable, or Drain has not returned it yet
 	}
-	r.journal.durableLSN, r.ackPending = to, r.peersToAck != 0
+
+	r.journal.durableLSN = to
+	r.ackPending = r.peersToAck != 0
 	r.outbox.Persisted(to)
 
 	if r.role == Leader && r.acceptor.votedBallot == r.proposer.ballot {

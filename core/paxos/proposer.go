@@ -96,10 +96,19 @@ func (p *Proposer) Begin(b Ballot, prefix Slot) bool {
 	if b.Node() != p.node || b.Life() != p.incarnation || b <= p.ballot {
 		return false
 	}
-	p.ballot, p.phase1Done, p.phase1EndSlot = b, false, 0
-	p.phase1FirstSlot, p.chosenPrefix, p.peerChosenPrefix = prefix+1, prefix, 0
-	p.promisedBy, p.lastReportedSlot, p.firstDroppedVoteSlot = 0, 0, Forever
-	p.nextSlot, p.firstUnchosen = 0, 0
+
+	p.ballot = b
+	p.phase1Done = false
+	p.phase1EndSlot = 0
+	p.phase1FirstSlot = prefix + 1
+	p.chosenPrefix = prefix
+	p.peerChosenPrefix = 0
+	p.promisedBy = 0
+	p.lastReportedSlot = 0
+	p.firstDroppedVoteSlot = Forever
+	p.nextSlot = 0
+	p.firstUnchosen = 0
+
 	for i := range p.promisedSlotsEnd {
 		p.promisedSlotsEnd[i] = p.phase1FirstSlot
 	}
@@ -229,7 +238,8 @@ func (p *Proposer) updatePhase1EndSlot() bool {
 		p.phase1EndSlot = 0 // a new ballot proposes nothing until phase 1 is complete for all slots
 	case p.phase1EndSlot == Forever && !p.phase1Done && p.ballot != 0:
 		p.phase1Done = true
-		p.firstUnchosen, p.nextSlot = p.chosenPrefix+1, p.chosenPrefix+1
+		p.firstUnchosen = p.chosenPrefix + 1
+		p.nextSlot = p.chosenPrefix + 1
 		for i := range p.ackedSlotsEnd {
 			p.ackedSlotsEnd[i] = p.firstUnchosen
 		}
@@ -262,7 +272,8 @@ func (p *Proposer) isReplyToCurrentBallot(m *Message) bool {
 func (p *Proposer) checkIncarnation(n NodeID, life Life) bool {
 	if life > p.incarnations[n] {
 		p.incarnations[n] = life
-		p.promisedSlotsEnd[n], p.ackedSlotsEnd[n] = p.phase1FirstSlot, 0
+		p.promisedSlotsEnd[n] = p.phase1FirstSlot
+		p.ackedSlotsEnd[n] = 0
 		p.promisedBy = p.promisedBy.Without(n)
 	}
 	return life == p.incarnations[n]
@@ -358,8 +369,14 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 	p.nextSlot = max(p.nextSlot, hi)
 
 	*out = Message{}
-	out.Kind, out.From, out.To, out.Life = Accept, p.node, to, p.incarnation
-	out.Ballot, out.Span, out.Chosen, out.Entries = p.ballot, Span{lo, hi}, p.chosenPrefix, entries
+	out.Kind = Accept
+	out.From = p.node
+	out.To = to
+	out.Life = p.incarnation
+	out.Ballot = p.ballot
+	out.Span = Span{lo, hi}
+	out.Chosen = p.chosenPrefix
+	out.Entries = entries
 	return true
 }
 

@@ -62,7 +62,9 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 		r.counters[RefusedElecting]++
 		return 0, Electing
 	}
-	r.readRounds.readsWaiting, r.slowPathPending = true, true
+
+	r.readRounds.readsWaiting = true
+	r.slowPathPending = true
 	return r.readRounds.lastRound + 1, Taken
 }
 
@@ -98,7 +100,8 @@ func (r *Replica) beginReadRound() {
 
 	d.sendPending = true
 	at := (d.pendingHead + d.numPending) % maxReadRounds
-	d.pending[at], d.startedAt[at] = c, r.now
+	d.pending[at] = c
+	d.startedAt[at] = r.now
 	d.numPending++
 	r.confirmReads()
 }
@@ -146,7 +149,9 @@ func (r *Replica) onRead(m *Message) {
 
 	var out Message
 	m.initReply(ReadOK, r.incarnation, &out)
-	out.VBallot, out.Chosen, out.Round = r.acceptor.promised, r.log.chosenPrefix, m.Round
+	out.VBallot = r.acceptor.promised
+	out.Chosen = r.log.chosenPrefix
+	out.Round = m.Round
 	if !r.outbox.Hold(&out, r.acceptor.promiseLSN) {
 		r.counters[DropBusy]++
 	}
@@ -163,7 +168,8 @@ func (r *Replica) onReadOK(m *Message) {
 	}
 
 	if d.incarnations[m.From] != m.Life {
-		d.incarnations[m.From], d.ackedRounds[m.From] = m.Life, 0
+		d.incarnations[m.From] = m.Life
+		d.ackedRounds[m.From] = 0
 	}
 	// A reply confirms only its own round and earlier ones. It may have been sent before the reads
 	// of a later round arrived (B-40).
@@ -237,7 +243,9 @@ func (r *Replica) failReads() {
 	if d.numPending > 0 && d.lastRound > r.lease.lastReadRound {
 		d.finish(Confirmed{Round: d.lastRound, Refusal: NotLeader})
 	}
-	d.numPending, d.sendPending = 0, false
+
+	d.numPending = 0
+	d.sendPending = false
 	r.lease.expiresAt = 0
 	clear(d.ackedRounds[:])
 }
@@ -259,6 +267,7 @@ func (rr *readIndexRounds) takeFinished() []Confirmed {
 		return nil
 	}
 	ended := rr.results[rr.activeResultBuffer][:rr.numResults]
-	rr.activeResultBuffer, rr.numResults = 1-rr.activeResultBuffer, 0
+	rr.activeResultBuffer = 1 - rr.activeResultBuffer
+	rr.numResults = 0
 	return ended
 }

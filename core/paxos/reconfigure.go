@@ -20,18 +20,23 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		// The caller based m on an outdated configuration, so m's quorums need not overlap those of
 		// the newest one (B-48). Check this first, because validSuccessor compares m with the
 		// newest configuration.
-		ref, counter = Stale, RefusedStale
+		ref = Stale
+		counter = RefusedStale
 	case !r.memberships.validSuccessor(m):
-		ref, counter = Malformed, RefusedMalformed
+		ref = Malformed
+		counter = RefusedMalformed
 	case !m.validWitnesses():
-		ref, counter = Malformed, RefusedMalformed
+		ref = Malformed
+		counter = RefusedMalformed
 	case r.memberships.tooManyPendingConfigs(r.proposer.nextSlot):
 		// Too many configurations are pending, so this one would be a no-op if it were chosen.
-		ref, counter = Full, RefusedFull
+		ref = Full
+		counter = RefusedFull
 	case r.config.Rules >= 2 && r.reincarnatesNeededDisk(m):
 		// A disk has one incarnation at a time, so the earlier slots would lose its vote. The
 		// change is possible once they are chosen.
-		ref, counter = Full, RefusedFull
+		ref = Full
+		counter = RefusedFull
 	}
 
 	if ref != Taken {
@@ -101,7 +106,9 @@ func (r *Replica) updateVoters() {
 	open := r.log.chosenPrefix + 1
 	r.peers = r.memberships.voters(open).Without(r.config.Node)
 	r.incarnations = r.memberships.newest().Members.incarnations
-	r.isVoter, r.witnessStandby.witnesses = false, 0
+
+	r.isVoter = false
+	r.witnessStandby.witnesses = 0
 	list := r.memberships.fromSlot(open)
 	for i := range list {
 		m := &list[i].Members
@@ -132,7 +139,9 @@ func (r *Replica) assignedIncarnation() (life Life) {
 
 // setIncarnation adopts the incarnation that a configuration has assigned to this node's disk.
 func (r *Replica) setIncarnation(life Life) {
-	r.incarnation, r.acceptor.incarnation, r.proposer.incarnation = life, life, life
+	r.incarnation = life
+	r.acceptor.incarnation = life
+	r.proposer.incarnation = life
 	r.journal.setIncarnation(life)
 }
 
@@ -153,7 +162,8 @@ func (r *Replica) bestNextLeader() NodeID {
 // yet in effect, it requests promises from the new members. It also fills the slots before that
 // configuration with no-ops, so that the change takes effect even in an idle cluster (B-44).
 func (r *Replica) advancePendingConfig() {
-	e, p := &r.elector, &r.proposer
+	e := &r.elector
+	p := &r.proposer
 	if p.phase1EndSlot != Forever {
 		if r.now-e.newConfigPrepareAt > r.config.Election/2+r.expectedCommitLatency() {
 			// An acceptor that has voted at this ballot no longer replies to a Prepare for it

@@ -146,7 +146,8 @@ func (r *Replica) Reopen(c *Config) error {
 	r.log.replaying = true
 
 	r.elector = elector{leader: NoNode, transferTo: NoNode, random: splitMix64(c.Seed)}
-	r.catchup.peerAhead, r.bottleneckPeer = NoNode, NoNode
+	r.catchup.peerAhead = NoNode
+	r.bottleneckPeer = NoNode
 	r.slowPathPending = true
 	r.updateVoters()
 	return nil
@@ -160,7 +161,8 @@ func (r *Replica) Start(now Time) {
 	}
 
 	r.started = true
-	r.log.replaying, r.log.payloadsLocked = false, true
+	r.log.replaying = false
+	r.log.payloadsLocked = true
 	r.now = now
 
 	// Restore the promise from the segment header. The record that first stored the promise may

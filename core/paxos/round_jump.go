@@ -14,7 +14,8 @@ type suspiciousRound struct {
 // ballotJumpsTooFar reports whether the round of b, which must be higher than any seen so far, is
 // implausibly high. If it is not, it becomes the highest round seen.
 func (r *Replica) ballotJumpsTooFar(from NodeID, b Ballot) bool {
-	e, round := &r.elector, b.Round()
+	e := &r.elector
+	round := b.Round()
 	if round > e.highestRound+maxBallotRoundJump && !r.shouldTrustSuspiciousRound(from, round) {
 		r.counters[DropJump]++
 		return true
@@ -33,7 +34,9 @@ func (r *Replica) shouldTrustSuspiciousRound(from NodeID, round uint64) bool {
 	if r.now-c.lastSeenAt > r.config.Election {
 		c.firstSeenAt = r.now
 	}
-	c.round, c.lastSeenAt = round, r.now
+	c.round = round
+	c.lastSeenAt = r.now
+
 	m := &r.memberships.forSlot(r.log.chosenPrefix + 1).Members
 	n := 0
 	for v := r.peers.Next(0); v != NoNode; v = r.peers.Next(v + 1) {

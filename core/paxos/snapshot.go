@@ -80,7 +80,8 @@ func (r *Replica) Installed(rec *Record) error {
 	r.proposals.markOutcomesUnknownThrough(at)
 	r.memberships = next
 	r.log.discardAsChosenThrough(at)
-	r.deliveredSlot, r.appliedSlot = at, at
+	r.deliveredSlot = at
+	r.appliedSlot = at
 	r.journal.deliveredSlot = at
 	r.acceptor.firstRetainedSlot = max(r.acceptor.firstRetainedSlot, at+1)
 	r.catchup.snapshotSlot = at

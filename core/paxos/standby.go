@@ -14,9 +14,11 @@ type witnessActivationState struct {
 // use for one more election timeout afterwards, so that an unreliable replica does not stall the
 // cluster every time that it drops out.
 func (r *Replica) wakeWitnesses() {
-	s, e := &r.witnessStandby, &r.elector
+	s := &r.witnessStandby
+	e := &r.elector
 	if r.role != Leader || r.allReplicasStoredBelow(s.replicationTarget) {
-		s.replicationTarget, s.replicationTargetSetAt = r.proposer.nextSlot, r.now
+		s.replicationTarget = r.proposer.nextSlot
+		s.replicationTargetSetAt = r.now
 	}
 
 	asleep := r.now >= s.activeUntil
@@ -32,7 +34,8 @@ func (r *Replica) wakeWitnesses() {
 		// The witnesses have none of the undecided entries. Send those now, and reset the
 		// retransmission backoff, which grew while the witnesses were not being contacted.
 		e.resendTargets |= s.witnesses
-		e.retryTimers, e.lastProgressAt = [MaxNodes]retryTimer{}, r.now
+		e.retryTimers = [MaxNodes]retryTimer{}
+		e.lastProgressAt = r.now
 	}
 }
 
@@ -53,7 +56,9 @@ func (r *Replica) allReplicasStoredBelow(s Slot) bool {
 // the case if a replica is unreachable, or if it sends heartbeats but does not reply to requests.
 func (r *Replica) needsWitnesses() bool {
 	patience := max(r.config.Election/2, r.config.Beat/2*3)
-	late, d := r.now-patience, &r.readRounds
+	late := r.now - patience
+	d := &r.readRounds
+
 	replicationIsLate := r.witnessStandby.replicationTargetSetAt < late
 	readIsLate := d.numPending > 0 && d.startedAt[d.pendingHead] < late
 	campaignIsLate := r.role == Candidate && r.elector.campaignStart < late

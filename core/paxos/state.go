@@ -58,7 +58,10 @@ func appendBool(dst []byte, b bool) []byte {
 // counters and the location of payloads in memory. It is meant for hashing, comparing and dumping
 // replicas, and does not modify r.
 func (r *Replica) AppendState(dst []byte) []byte {
-	e, c, j := &r.elector, &r.catchup, &r.journal
+	e := &r.elector
+	c := &r.catchup
+	j := &r.journal
+
 	dst = append(dst, byte(r.config.Node), byte(r.role), byte(e.leader), byte(c.peerAhead))
 	dst = appendBool(appendBool(appendBool(dst, r.started), r.slowPathPending), r.ackPending)
 	dst = appendUint64s(dst, uint64(r.now), uint64(r.lastSlotToRepropose),

@@ -63,7 +63,9 @@ func (sc *stateCodec) visitBools(fields ...*bool) {
 }
 
 func (sc *stateCodec) visitReplica(r *Replica) {
-	a, c := &r.acceptor, &r.catchup
+	a := &r.acceptor
+	c := &r.catchup
+
 	sc.visitBools(&r.started, &r.slowPathPending, &r.ackPending, &r.isVoter,
 		&r.identityRecordPending)
 	visitVarints(sc, &r.now, &r.lease.expiresAt, &r.lease.grantedUntil, &c.nextFetchAt)
@@ -115,7 +117,8 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 
 // visitVersion6Fields encodes or decodes the fields that earlier recordings lack.
 func (sc *stateCodec) visitVersion6Fields(r *Replica) {
-	t, s := &r.configTransition, &r.catchup.source
+	t := &r.configTransition
+	s := &r.catchup.source
 	visitVarints(sc, &r.lease.earlierGrantsExpireAt, &s.heardAt)
 	visitVarints(sc, &r.lease.lastReadRound)
 	visitVarints(sc, &t.configEndLSN)
@@ -135,9 +138,14 @@ func (sc *stateCodec) visitVersion6Fields(r *Replica) {
 
 // visitPeer encodes or decodes all of the replica's state about node n.
 func (sc *stateCodec) visitPeer(r *Replica, n NodeID) {
-	e, p, d := &r.elector, &r.proposer, &r.readRounds
-	heard, reply, promise, fetch := &e.peers[n], &r.sentAcks[n], &r.sentPromises[n],
-		&r.catchup.requests[n]
+	e := &r.elector
+	p := &r.proposer
+	d := &r.readRounds
+	heard := &e.peers[n]
+	reply := &r.sentAcks[n]
+	promise := &r.sentPromises[n]
+	fetch := &r.catchup.requests[n]
+
 	sc.visitBools(&heard.everHeard, &promise.waitsForDisk)
 	visitVarints(sc, &r.incarnations[n], &p.incarnations[n], &d.incarnations[n],
 		&r.catchup.nonVoterIncarnations[n], &heard.incarnation, &reply.peerIncarnation,
@@ -164,7 +172,8 @@ func (sc *stateCodec) visitLogRing(g *logRing) {
 
 	var before slotHeader // XOR with the previous cell, which usually differs in only a few bits
 	for i := range g.headers {
-		c, e := &g.headers[i], &g.entries[i]
+		c := &g.headers[i]
+		e := &g.entries[i]
 		c.slot = before.slot ^ Slot(sc.visitUvarint(uint64(c.slot^before.slot)))
 		c.ballot = before.ballot ^ Ballot(sc.visitUvarint(uint64(c.ballot^before.ballot)))
 		c.lsn = before.lsn ^ LSN(sc.visitUvarint(uint64(c.lsn^before.lsn)))
@@ -249,7 +258,8 @@ func (sc *stateCodec) visitWitnessActivation(s *witnessActivationState, all *mem
 // undecided entries. They are present only while a new leader is recovering more data than it or a
 // peer can hold, or if lost votes follow. Dumps from older releases never have them.
 func (sc *stateCodec) visitEntryBufferOverflow(r *Replica) {
-	horizon, fullPeers := &r.proposer.firstDroppedVoteSlot, &r.elector.windowFullPeers
+	horizon := &r.proposer.firstDroppedVoteSlot
+	fullPeers := &r.elector.windowFullPeers
 	present := *horizon != Forever || *fullPeers != 0 || r.acceptor.unreadableVotes != nil
 	if sc.decodingPlayer != nil {
 		present = len(sc.buf) > 0

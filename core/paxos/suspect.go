@@ -23,8 +23,14 @@ func (r *Replica) Suspect(now Time, n NodeID) {
 		n != e.leader || r.now-e.leaderHeardAt >= r.heartbeatTTL() {
 		return
 	}
-	e.leader, e.leaderSuspected, e.peers[n].status = NoNode, true, 0
-	e.heartbeatPending, e.timerResetAt, r.slowPathPending = true, r.now, true
+
+	e.leader = NoNode
+	e.leaderSuspected = true
+	e.peers[n].status = 0
+	e.heartbeatPending = true
+	e.timerResetAt = r.now
+	r.slowPathPending = true
+
 	if r.witnessStandby.witnesses != 0 {
 		r.wakeWitnesses()
 	}
@@ -37,7 +43,8 @@ func (r *Replica) onStatusWhileSuspecting(previous peerStatus) {
 	if previous&statusHasLeader != 0 && !r.anyPeerHasStatus(statusHasLeader) {
 		// This node has been telling its peers to expect a leader, and they are waiting for that to
 		// end. Restart the timer, so that the first successor has time to announce its campaign.
-		e.heartbeatPending, e.timerResetAt = true, r.now
+		e.heartbeatPending = true
+		e.timerResetAt = r.now
 	}
 	if r.isVoter {
 		r.campaignIfDue()

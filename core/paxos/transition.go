@@ -22,7 +22,8 @@ func (r *Replica) finishedConfigsAreDurable() bool {
 // advanceConfigTransition logs the end of a configuration if this Drain delivers its last slot, and
 // checks whether the configuration that is in effect has become settled.
 func (r *Replica) advanceConfigTransition() {
-	t, g := &r.configTransition, &r.memberships.forSlot(r.log.chosenPrefix+1).Governed
+	t := &r.configTransition
+	g := &r.memberships.forSlot(r.log.chosenPrefix + 1).Governed
 	if g.From-1 > r.deliveredSlot {
 		if r.finishedConfigsAreDurable() {
 			t.previousChosenPrefix = r.deliveredSlot
@@ -40,12 +41,15 @@ func (r *Replica) advanceConfigTransition() {
 // chosen, so that every prepare quorum includes such a voter. A witness stores no log, so it
 // neither counts nor is waited for.
 func (r *Replica) quorumCaughtUpToConfig(g *Governed) bool {
-	replicas, reached := g.Members.voters&^g.Members.Witnesses(), 0
+	replicas := g.Members.voters &^ g.Members.Witnesses()
+	reached := 0
 	for set := replicas; set != 0; set = set.withoutFirst() {
 		n := set.first()
-		life, prefix := r.elector.peers[n].incarnation, r.elector.peers[n].heartbeatChosenPrefix
+		life := r.elector.peers[n].incarnation
+		prefix := r.elector.peers[n].heartbeatChosenPrefix
 		if n == r.config.Node {
-			life, prefix = r.incarnation, r.log.chosenPrefix
+			life = r.incarnation
+			prefix = r.log.chosenPrefix
 		}
 		if g.Members.Names(n, life) && prefix >= g.From-1 {
 			reached++

@@ -100,7 +100,8 @@ func (r *replyThrottle) allow(now, election Time, m *Message) bool {
 	case now-r.sentAt < r.backoff:
 		return false
 	default:
-		r.sentAt, r.backoff = now, min(2*r.backoff, 2*election)
+		r.sentAt = now
+		r.backoff = min(2*r.backoff, 2*election)
 	}
 	return true
 }
@@ -268,7 +269,8 @@ func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message
 		Span: Span{a.firstRetainedSlot, a.firstRetainedSlot},
 	}
 	if m.Chosen+1 >= a.firstRetainedSlot {
-		out.Chosen, out.Round = a.log.chosenPrefix, 1<<(statusHeardNodesShift+m.From)
+		out.Chosen = a.log.chosenPrefix
+		out.Round = 1 << (statusHeardNodesShift + m.From)
 	}
 	if ago := now - w.leaderHeardAt; m.From != w.lastLeader && ago >= 0 && ago < election/4*3 {
 		out.Round |= uint64(w.leaderStatus)
@@ -288,7 +290,9 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 	}
 
 	if m.Chosen == a.log.chosenPrefix {
-		w.lastLeader, w.leaderStatus, w.leaderHeardAt = m.From, statusLeaderExpected, now
+		w.lastLeader = m.From
+		w.leaderStatus = statusLeaderExpected
+		w.leaderHeardAt = now
 	}
 	w.trimAndPersist()
 	if out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo &&
@@ -313,7 +317,8 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 	case Read:
 		a.promise(m.Ballot, 0)
 		m.initReply(ReadOK, 0, &out)
-		out.VBallot, out.Round = a.promised, m.Round
+		out.VBallot = a.promised
+		out.Round = m.Round
 	case Accept, Beat: // also acknowledge on a heartbeat, in case an earlier reply was lost
 		if m.Kind == Accept && a.Accept(m, &out) {
 			w.storeVotes(m)
@@ -366,7 +371,8 @@ func (w *Witness) storeVotes(m *Message) {
 // Replica.onWitnessVotes derives the chosen entries from them.
 func (w *Witness) onFetch(m *Message, send func(*Message)) {
 	a := &w.acceptor
-	lo, end := m.Span.Lo, min(m.Span.Hi, a.log.chosenPrefix+1)
+	lo := m.Span.Lo
+	end := min(m.Span.Hi, a.log.chosenPrefix+1)
 	// Do not reply about deleted votes. The replica would conclude that the witness never voted
 	// there, and could treat its own outdated vote as chosen.
 	if lo < a.firstRetainedSlot || lo >= end {
@@ -385,14 +391,16 @@ func (w *Witness) onFetch(m *Message, send func(*Message)) {
 	w.fetchPayloads = w.fetchPayloads[:0]
 	s, b := w.loadNextVote(lo)
 	for n := 0; s < end && s == lo+Slot(n) && b != 0 && n < len(a.promiseEntries); n++ {
-		e, at := w.decodedEntry[0], len(w.fetchPayloads)
+		e := w.decodedEntry[0]
+		at := len(w.fetchPayloads)
 		if n > 0 && (b != out.VBallot || at+len(e.Data) > a.log.limits.BatchBytes) {
 			break
 		}
 
 		w.fetchPayloads = append(w.fetchPayloads, e.Data...)
 		e.Data = w.fetchPayloads[at:]
-		out.VBallot, out.Entries = b, append(out.Entries, e)
+		out.VBallot = b
+		out.Entries = append(out.Entries, e)
 		s, b = w.loadNextVote(s + 1)
 	}
 

@@ -46,9 +46,12 @@ func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 	if len(servers) == 0 {
 		return nil, Error("client-server needs a server: servers s1")
 	}
-	acks, numbered := o.Word("ack") == "yes", o.Word("seqno") == "yes"
+
+	acks := o.Word("ack") == "yes"
+	numbered := o.Word("seqno") == "yes"
 	own := *p
-	p, own.RetryTo = &own, sim.RetrySame
+	p = &own
+	own.RetryTo = sim.RetrySame
 	if !acks {
 		own.Retry = sim.Range{}
 	}
@@ -61,7 +64,8 @@ func openClientServerProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proce
 		}
 
 		c := newClient(p, servers)
-		c.sendsSequentially, c.sendsSequenceNumbers = acks, numbered
+		c.sendsSequentially = acks
+		c.sendsSequenceNumbers = numbered
 		if !acks {
 			return &clientWithLastReplyRow{c, clientDisplayRowReply}
 		}

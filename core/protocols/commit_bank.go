@@ -38,16 +38,20 @@ func (s *atomicCommitSite) balanceChange(v sim.Value) (sum int64) {
 
 // Rows implements sim.Process.
 func (s *atomicCommitSite) Rows(cells []sim.Cell) {
-	role, names := s.runConfig.Roles[s.self], &s.runConfig.Log.Names
+	role := s.runConfig.Roles[s.self]
+	names := &s.runConfig.Log.Names
 	if role&(sim.Coordinator|sim.Participant) == 0 {
 		return
 	}
-	now, locks := txnPhaseInitial, "free"
+
+	now := txnPhaseInitial
+	locks := "free"
 	if len(s.transactions) > 0 {
 		now = s.transactions[len(s.transactions)-1].phase
 	}
 	if t := s.undecidedTransaction(); t != nil {
-		now, locks = t.phase, "held"
+		now = t.phase
+		locks = "held"
 	}
 	cells[commitDisplayRowPhase] = sim.ValueCell(names.Of(s.phaseName(now)))
 

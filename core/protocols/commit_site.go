@@ -55,7 +55,8 @@ func (s *atomicCommitSite) boot(d *sim.Disk, out *sim.Out) {
 			s.setPhase(s.runConfig.Log.Names.OfBytes(record[1:]), transactionPhase(record[0]))
 		}
 	}
-	s.isCoordinator, s.sitesYetToReply = s.self == s.coordinator, s.otherSites()
+	s.isCoordinator = s.self == s.coordinator
+	s.sitesYetToReply = s.otherSites()
 	t := s.undecidedTransaction()
 	if t != nil {
 		out.Note(sim.Waits, t.id)
@@ -214,7 +215,8 @@ func (s *atomicCommitSite) onCanCommit(m *sim.Message, t *transaction, out *sim.
 // sendVoteOrAck answers m with a message that carries word, which is a vote or the name of a phase.
 func (s *atomicCommitSite) sendVoteOrAck(out *sim.Out, kind uint8, m *sim.Message, word string) {
 	answer := sim.NewMessage(kind)
-	answer.V, answer.VA = m.V, s.runConfig.Log.Names.Of(word)
+	answer.V = m.V
+	answer.VA = s.runConfig.Log.Names.Of(word)
 	out.Send(m.From, answer)
 }
 

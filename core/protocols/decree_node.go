@@ -208,6 +208,7 @@ func (d *singleDecreeNode) replyChosen(v sim.Value, out *sim.Out) {
 		return
 	}
 	m := sim.NewMessage(msgReply)
-	m.V, m.H = v, d.runConfig.Log.Histories.Then(0, d.chosenValue)
+	m.V = v
+	m.H = d.runConfig.Log.Histories.Then(0, d.chosenValue)
 	out.Send(client, m)
 }

@@ -44,9 +44,11 @@ func parseMicros(text string) sim.Micros {
 	unit := sim.Micros(1_000_000)
 	number := strings.TrimSuffix(text, "s")
 	if n, ok := strings.CutSuffix(text, "ms"); ok {
-		number, unit = n, 1000
+		number = n
+		unit = 1000
 	} else if n, ok := strings.CutSuffix(text, "us"); ok {
-		number, unit = n, 1
+		number = n
+		unit = 1
 	}
 	n, _ := strconv.ParseInt(number, 10, 64)
 	return sim.Micros(n) * unit

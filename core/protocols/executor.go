@@ -94,7 +94,9 @@ func (e *commandExecutor) reply(out *sim.Out, v sim.Value) {
 		return
 	}
 	m := sim.NewMessage(msgReply)
-	m.V, m.H, m.VA = v, e.resultByCommand[v].executedHistory, e.resultByCommand[v].text
+	m.V = v
+	m.H = e.resultByCommand[v].executedHistory
+	m.VA = e.resultByCommand[v].text
 	out.Send(client, m)
 }
 
@@ -105,7 +107,8 @@ func (e *commandExecutor) replyToRead(v sim.Value, shown sim.History, out *sim.O
 		return // the read came from a forged message
 	}
 	m := sim.NewMessage(msgReply)
-	m.V, m.H = v, shown
+	m.V = v
+	m.H = shown
 	m.VA = e.runConfig.Log.Names.Of(e.runCommand(e.runConfig.Word(v), e.nodeName(client)))
 	out.Send(client, m)
 }

@@ -166,7 +166,8 @@ func (s *failoverServer) sendAccept(to sim.Node, out *sim.Out) {
 		return
 	}
 	m := sim.NewMessage(msgLeaderAccept)
-	m.N, m.Seq = s.leaderID(), s.followerNextSeq[to]
+	m.N = s.leaderID()
+	m.Seq = s.followerNextSeq[to]
 	m.V = s.log[m.Seq-1]
 	out.Send(to, m)
 	out.Set(timerRetransmit, s.retransmitAfter)
@@ -213,7 +214,9 @@ func (s *failoverServer) onAccept(m *sim.Message, out *sim.Out) {
 	// Acknowledge a duplicate too, because the leader is still waiting if the first acknowledgment
 	// was lost (M-25).
 	learn := sim.NewMessage(msgFollowerAck)
-	learn.N, learn.V, learn.Seq = m.N, m.V, m.Seq
+	learn.N = m.N
+	learn.V = m.V
+	learn.Seq = m.Seq
 	out.Send(m.From, learn)
 }
 

@@ -60,7 +60,8 @@ func (m *multiPaxosServer) noteLeasesForDisplay(now paxos.Time) {
 	o := &m.displayState
 	for i := range m.output.Send {
 		if msg := &m.output.Send[i]; msg.Kind == paxos.ReadOK {
-			o.leaseGrantedTo, o.leaseGrantedUntil = sim.Node(msg.To), now+m.leaseDuration
+			o.leaseGrantedTo = sim.Node(msg.To)
+			o.leaseGrantedUntil = now + m.leaseDuration
 		}
 	}
 	for _, c := range m.output.Reads {
@@ -81,7 +82,8 @@ func (m *multiPaxosServer) Election() (promised int64, campaigning bool) {
 func (m *multiPaxosServer) Lease() (holder sim.Node, until, length sim.Micros) {
 	holder, end := m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil
 	if m.displayState.leaseUntil != 0 {
-		holder, end = m.self, m.displayState.leaseUntil
+		holder = m.self
+		end = m.displayState.leaseUntil
 	}
 	return holder, sim.Micros(end / 1000), sim.Micros(m.leaseDuration / 1000)
 }
@@ -200,7 +202,8 @@ func (p *paxosNode) Stored(d *sim.Disk) (used, promised, accepted int64, v sim.V
 	if b := d.Field(diskFieldUsedBallot); b != nil {
 		last = paxos.Ballot(getUint64(b))
 	}
-	promise, vote := p.readDiskRecord(d, diskFieldPromised), p.readDiskRecord(d, diskFieldAccepted)
+	promise := p.readDiskRecord(d, diskFieldPromised)
+	vote := p.readDiskRecord(d, diskFieldAccepted)
 	if len(vote.Entries) > 0 {
 		v = p.runConfig.Log.Names.OfBytes(vote.Entries[0].Data)
 	}

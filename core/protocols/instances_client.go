@@ -33,7 +33,8 @@ func (c *perCommandProposer) Step(in *sim.Input, out *sim.Out) string {
 	case sim.Boot:
 		c.diskLost = in.Disk.Wipes() > 0
 		if b := in.Disk.Field(0); b != nil {
-			c.currentInstance, c.ballot = int64(getUint64(b)), int64(getUint64(b[8:]))
+			c.currentInstance = int64(getUint64(b))
+			c.ballot = int64(getUint64(b[8:]))
 		}
 	case sim.Durable, sim.Suspect, sim.Trust:
 	case sim.Request, sim.Propose:
@@ -84,13 +85,18 @@ func (c *perCommandProposer) beginPhase1(out *sim.Out) {
 		return
 	}
 	c.ballot++
-	c.proposedCommand, c.adoptedCommand, c.adoptedBallot = 0, 0, 0
-	c.proposedTo, c.awaitsReply = 0, false
-	c.promisedBy, c.acceptedBy = responderSet{}, responderSet{}
+	c.proposedCommand = 0
+	c.adoptedCommand = 0
+	c.adoptedBallot = 0
+	c.proposedTo = 0
+	c.awaitsReply = false
+	c.promisedBy = responderSet{}
+	c.acceptedBy = responderSet{}
 	out.Write(0, appendUint64(appendUint64(nil, uint64(c.currentInstance)), uint64(c.ballot)))
 	out.Round(c.ballot)
 	m := sim.NewMessage(msgInstancePrepare)
-	m.N, m.Seq = c.ballot, c.currentInstance
+	m.N = c.ballot
+	m.Seq = c.currentInstance
 	out.Broadcast(c.servers, m)
 	out.Set(timerInstanceRetry, c.runConfig.Timeout)
 }
@@ -99,7 +105,8 @@ func (c *perCommandProposer) beginPhase1(out *sim.Out) {
 // Wattenhofer's pseudocode for Paxos.
 func (c *perCommandProposer) broadcastChosen(v sim.Value, out *sim.Out) {
 	m := sim.NewMessage(msgInstanceChosen)
-	m.V, m.Seq = v, c.currentInstance
+	m.V = v
+	m.Seq = c.currentInstance
 	out.Broadcast(c.servers, m)
 }
 
@@ -129,7 +136,8 @@ func (c *perCommandProposer) onPromise(m *sim.Message, out *sim.Out) {
 	c.promisedBy.add(m.From)
 	if c.proposedCommand == 0 {
 		if m.VA != 0 && m.NA > c.adoptedBallot {
-			c.adoptedCommand, c.adoptedBallot = m.VA, m.NA
+			c.adoptedCommand = m.VA
+			c.adoptedBallot = m.NA
 		}
 		if !c.promisedBy.hasAtLeast(len(c.servers)/2 + 1) {
 			return
@@ -141,7 +149,9 @@ func (c *perCommandProposer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 
 	proposal := sim.NewMessage(msgInstanceAccept)
-	proposal.N, proposal.V, proposal.Seq = c.ballot, c.proposedCommand, c.currentInstance
+	proposal.N = c.ballot
+	proposal.V = c.proposedCommand
+	proposal.Seq = c.currentInstance
 	for _, n := range c.servers {
 		if (c.promisedBy.nodes&^c.proposedTo)>>n&1 == 1 {
 			c.proposedTo |= 1 << n

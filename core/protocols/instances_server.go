@@ -100,9 +100,11 @@ func (a *perCommandAcceptor) onPrepare(d *acceptorInstanceState, m *sim.Message,
 	d.promisedBallot = m.N
 	a.persistInstance(m.Seq, d, out)
 	answer := sim.NewMessage(msgInstancePromise)
-	answer.N, answer.Seq = m.N, m.Seq
+	answer.N = m.N
+	answer.Seq = m.Seq
 	if d.acceptedBallot > 0 {
-		answer.NA, answer.VA = d.acceptedBallot, d.acceptedValue
+		answer.NA = d.acceptedBallot
+		answer.VA = d.acceptedValue
 	}
 	out.Promise(m.N, m.Seq)
 	out.Send(m.From, answer)
@@ -115,10 +117,12 @@ func (a *perCommandAcceptor) onAccept(d *acceptorInstanceState, m *sim.Message, 
 		out.Refuse(m.From, m.N, d.promisedBallot)
 		return
 	}
-	d.acceptedValue, d.acceptedBallot = m.V, m.N
+	d.acceptedValue = m.V
+	d.acceptedBallot = m.N
 	a.persistInstance(m.Seq, d, out)
 	answer := sim.NewMessage(msgInstanceAccepted)
-	answer.N, answer.Seq = m.N, m.Seq
+	answer.N = m.N
+	answer.Seq = m.Seq
 	out.Accept(m.N, m.Seq, m.V)
 	out.Send(m.From, answer)
 }
@@ -159,7 +163,8 @@ func (a *perCommandAcceptor) executeDecided(out *sim.Out, answers bool) {
 // sendDecision sends the decision of instance i to a node (E-35).
 func (a *perCommandAcceptor) sendDecision(to sim.Node, i int64, out *sim.Out) {
 	m := sim.NewMessage(msgInstanceChosen)
-	m.V, m.Seq = a.instances[i-1].decidedValue, i
+	m.V = a.instances[i-1].decidedValue
+	m.Seq = i
 	out.Send(to, m)
 }
 
@@ -199,10 +204,12 @@ func (a *perCommandAcceptor) persistInstance(i int64, d *acceptorInstanceState, 
 func (a *perCommandAcceptor) restoreInstance(b []byte) {
 	names := &a.runConfig.Log.Names
 	d := a.instanceState(int64(getUint64(b)))
-	d.promisedBallot, d.acceptedBallot = int64(getUint64(b[8:])), int64(getUint64(b[16:]))
+	d.promisedBallot = int64(getUint64(b[8:]))
+	d.acceptedBallot = int64(getUint64(b[16:]))
 	value := b[26:]
 	n := int(b[24]) | int(b[25])<<8
-	d.acceptedValue, d.decidedValue = names.OfBytes(value[:n]), names.OfBytes(value[n:])
+	d.acceptedValue = names.OfBytes(value[:n])
+	d.decidedValue = names.OfBytes(value[n:])
 }
 
 // AppendState implements sim.Process.

@@ -26,11 +26,15 @@ func (m *kvMachine) execute(command, _ string) string {
 	var req kv.Request
 	switch name {
 	case "put":
-		req.Op, req.Put.Key, req.Put.Value = kv.OpPut, key, []byte(args[1])
+		req.Op = kv.OpPut
+		req.Put.Key = key
+		req.Put.Value = []byte(args[1])
 	case "get":
-		req.Op, req.Range.Key = kv.OpRange, key
+		req.Op = kv.OpRange
+		req.Range.Key = key
 	default:
-		req.Op, req.Delete.Key = kv.OpDelete, key
+		req.Op = kv.OpDelete
+		req.Delete.Key = key
 	}
 	m.requestBuf = kv.AppendRequest(m.requestBuf[:0], &req)
 	m.responseBuf = m.store.ApplyWithoutUsers(m.requestBuf, m.responseBuf[:0])

@@ -122,7 +122,8 @@ func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {
 	case msgUnlock:
 		// A delayed unlock from an earlier attempt must not release the current lock (E-14).
 		if s.holder == m.From && m.Seq >= s.holderAttemptNumber {
-			s.holder, s.holderAttemptNumber = sim.NoNode, 0
+			s.holder = sim.NoNode
+			s.holderAttemptNumber = 0
 		}
 		answer.Kind = msgReply
 	case msgRequest:
@@ -132,7 +133,9 @@ func (s *lockServer) deliver(m *sim.Message, out *sim.Out) {
 		s.execute(out, m.V, sim.NoNumber)
 		answer = sim.NewMessage(msgReply)
 		result := s.resultByCommand[m.V]
-		answer.V, answer.H, answer.VA = m.V, result.executedHistory, result.text
+		answer.V = m.V
+		answer.H = result.executedHistory
+		answer.VA = result.text
 	default:
 		return
 	}
@@ -148,7 +151,8 @@ func (s *lockServer) grant(m *sim.Message) bool {
 		return false
 	}
 	if s.holder == sim.NoNode || s.holder == m.From {
-		s.holder, s.holderAttemptNumber = m.From, m.Seq
+		s.holder = m.From
+		s.holderAttemptNumber = m.Seq
 	}
 	return true
 }

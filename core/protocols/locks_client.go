@@ -90,7 +90,8 @@ func (c *lockClient) beginCommand(out *sim.Out) {
 // 1 of the pseudocode).
 func (c *lockClient) requestLocks(out *sim.Out) {
 	c.attemptNumber++
-	c.phase, c.refusedBy = lockPhaseAcquiring, responderSet{}
+	c.phase = lockPhaseAcquiring
+	c.refusedBy = responderSet{}
 	out.Round(c.attemptNumber)
 	out.Set(timerPhaseTimeout, c.runConfig.Timeout)
 	c.resendUnanswered(out)
@@ -98,9 +99,11 @@ func (c *lockClient) requestLocks(out *sim.Out) {
 
 // resendUnanswered sends every message that has not been answered yet.
 func (c *lockClient) resendUnanswered(out *sim.Out) {
-	ask, command, unlock := sim.NewMessage(msgLockRequest), sim.NewMessage(msgRequest),
-		sim.NewMessage(msgUnlock)
-	ask.Seq, unlock.Seq = c.attemptNumber, c.attemptNumber
+	ask := sim.NewMessage(msgLockRequest)
+	command := sim.NewMessage(msgRequest)
+	unlock := sim.NewMessage(msgUnlock)
+	ask.Seq = c.attemptNumber
+	unlock.Seq = c.attemptNumber
 	for _, n := range c.servers {
 		switch bit := uint64(1) << n; {
 		case c.phase == lockPhaseAcquiring && (c.heldLocks.nodes|c.refusedBy.nodes)&bit == 0:
@@ -139,7 +142,8 @@ func (c *lockClient) onGranted(m *sim.Message, out *sim.Out) {
 // sendCommand starts phase 2 once the client holds enough locks (lines 2 and 3 of the pseudocode).
 // The command is resent to each server until that server acknowledges it.
 func (c *lockClient) sendCommand(out *sim.Out) {
-	c.phase, c.ackedBy = lockPhaseSendCommand, responderSet{}
+	c.phase = lockPhaseSendCommand
+	c.ackedBy = responderSet{}
 	out.Stop(timerPhaseTimeout)
 	out.Lead(sim.NoNumber)
 	c.resendUnanswered(out)
@@ -169,7 +173,8 @@ func (c *lockClient) onAck(m *sim.Message, out *sim.Out) {
 
 	out.StepDown(sim.NoNumber)
 	out.Note(sim.Settled, c.commandQueue[0])
-	c.commandQueue, c.phase = c.commandQueue[1:], lockPhaseIdle
+	c.commandQueue = c.commandQueue[1:]
+	c.phase = lockPhaseIdle
 	c.releaseLocks(out)
 
 	if len(c.commandQueue) > 0 {
@@ -202,7 +207,8 @@ func (c *lockClient) abandonAttempt(out *sim.Out) {
 
 // releaseLocks releases all locks that the client holds.
 func (c *lockClient) releaseLocks(out *sim.Out) {
-	c.pendingUnlocks, c.heldLocks = c.heldLocks.nodes, responderSet{}
+	c.pendingUnlocks = c.heldLocks.nodes
+	c.heldLocks = responderSet{}
 	c.resendUnanswered(out)
 }
 

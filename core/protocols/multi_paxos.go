@@ -294,7 +294,8 @@ func (m *multiPaxosServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 		case timerSlowApply:
 			m.applyNextFromBacklog(out)
 		case timerBatchFlush:
-			m.outputDrainScheduled, m.hasNonKeepaliveInput = false, false
+			m.outputDrainScheduled = false
+			m.hasNonKeepaliveInput = false
 			m.drainOutput(now, out)
 			return ""
 		default:
@@ -396,5 +397,6 @@ func (m *multiPaxosServer) scheduleOutputDrain(in *sim.Input, out *sim.Out) {
 	case !m.outputDrainScheduled || (!idle && !m.hasNonKeepaliveInput):
 		out.Set(timerBatchFlush, sim.Range{Hi: m.maxBatchDelay})
 	}
-	m.outputDrainScheduled, m.hasNonKeepaliveInput = true, m.hasNonKeepaliveInput || !idle
+	m.outputDrainScheduled = true
+	m.hasNonKeepaliveInput = m.hasNonKeepaliveInput || !idle
 }

@@ -56,7 +56,9 @@ func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk
 	if b := d.Undamaged().Field(diskFieldSnapshot); b != nil {
 		header, n := m.decodeRecordCopy(b)
 		snapshot, _ := m.decodeRecordCopy(b[n:])
-		l.header, from, snapshotSlot = header, header.LSN, snapshot.Chosen
+		l.header = header
+		from = header.LSN
+		snapshotSlot = snapshot.Chosen
 	}
 
 	damaged := map[sim.LSN]bool{}
@@ -81,7 +83,8 @@ func (m *multiPaxosServer) bootFromDamagedDisk(config *paxos.Config, d *sim.Disk
 	}
 
 	// If a snapshot is ahead of the log, the replica must know, so that it records the snapshot.
-	l.header.Chosen, l.chosenPrefix = l.chosenPrefix, max(l.chosenPrefix, snapshotSlot)
+	l.header.Chosen = l.chosenPrefix
+	l.chosenPrefix = max(l.chosenPrefix, snapshotSlot)
 	m.continueDamagedReplay(now, out)
 }
 
@@ -94,7 +97,8 @@ func (m *multiPaxosServer) decodeRecordCopy(b []byte) (rec paxos.Record, size in
 
 // addRecord notes the next record of the log.
 func (l *damagedLog) addRecord(rec *paxos.Record, damaged bool) {
-	l.header.LSN, l.chosenPrefix = rec.LSN, max(l.chosenPrefix, rec.Chosen)
+	l.header.LSN = rec.LSN
+	l.chosenPrefix = max(l.chosenPrefix, rec.Chosen)
 	if damaged && rec.Kind == paxos.Accepted {
 		l.highestLostBallot = rec.Ballot
 	} else {
@@ -102,7 +106,8 @@ func (l *damagedLog) addRecord(rec *paxos.Record, damaged bool) {
 	}
 
 	if rec.Kind == paxos.Format {
-		l.header.Kind, l.header.Entries = rec.Kind, rec.Entries
+		l.header.Kind = rec.Kind
+		l.header.Entries = rec.Entries
 		return
 	}
 
@@ -240,7 +245,8 @@ func (m *multiPaxosServer) replaySlot(kind paxos.Kind, s paxos.Slot, x loggedSlo
 // fetchLostEntries asks all peers for the next chosen entries that were accepted at one ballot. A
 // peer that has voted at that ballot can supply them even if it does not know that they are chosen.
 func (m *multiPaxosServer) fetchLostEntries(out *sim.Out) {
-	l, end := m.damagedLog, m.replica.Prefix()+1
+	l := m.damagedLog
+	end := m.replica.Prefix() + 1
 	ballot := l.slots[end].ballot
 	for end <= l.chosenPrefix && l.slots[end].ballot == ballot {
 		end++

@@ -87,13 +87,14 @@ func (m *multiPaxosServer) startReplica(config *paxos.Config, now paxos.Time) {
 	if m.pairedServers.Has(config.Node) {
 		m.replica.ShareVotes(m.pairedServers)
 	}
-	m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil =
-		sim.NoNode, now+m.leaseDuration
+	m.displayState.leaseGrantedTo = sim.NoNode
+	m.displayState.leaseGrantedUntil = now + m.leaseDuration
 	m.invariantChecker.Started(config.Disk, m.replica)
 	if m.observer != nil {
 		m.observer.Started(config, m.replica)
 	}
-	m.started, m.tracedConfigNumber = true, m.replica.Era().Era
+	m.started = true
+	m.tracedConfigNumber = m.replica.Era().Era
 }
 
 // Inherit implements sim.Heir. It reuses the buffers of a server from an earlier run.
@@ -102,10 +103,14 @@ func (m *multiPaxosServer) Inherit(old sim.Process) {
 	if !ok {
 		return
 	}
-	m.replica, o.replica = o.replica, nil
-	m.walRecords, m.unsyncedRecords = o.walRecords[:0], o.unsyncedRecords[:0]
-	m.unansweredCommands, m.unproposedCommands = o.unansweredCommands[:0], o.unproposedCommands[:0]
-	m.unsyncedVotes, m.chosenEntries = o.unsyncedVotes[:0], o.chosenEntries[:0]
+	m.replica = o.replica
+	o.replica = nil
+	m.walRecords = o.walRecords[:0]
+	m.unsyncedRecords = o.unsyncedRecords[:0]
+	m.unansweredCommands = o.unansweredCommands[:0]
+	m.unproposedCommands = o.unproposedCommands[:0]
+	m.unsyncedVotes = o.unsyncedVotes[:0]
+	m.chosenEntries = o.chosenEntries[:0]
 	m.encodeBuf = o.encodeBuf[:0]
 	m.resultByCommand = o.resultByCommand
 	clear(m.resultByCommand)
@@ -241,7 +246,9 @@ func (m *multiPaxosServer) entryForCommand(v sim.Value) paxos.Entry {
 // leader may already have had it chosen.
 func (m *multiPaxosServer) proposeQueuedCommands(out *sim.Out) {
 	for len(m.unproposedCommands) > 0 {
-		v, leader, done := m.unproposedCommands[0], m.replica.Leader(), 1
+		v := m.unproposedCommands[0]
+		leader := m.replica.Leader()
+		done := 1
 		switch {
 		case leader == paxos.NoNode:
 			return
@@ -401,7 +408,8 @@ func (m *multiPaxosServer) chosenEntriesIn(span paxos.Span) []paxos.Entry {
 // traceRoleChange records in the trace when this server starts a round, becomes the leader, steps
 // down, or learns of a new configuration.
 func (m *multiPaxosServer) traceRoleChange(out *sim.Out) {
-	role, ballot := m.replica.Role(), m.replica.Ballot()
+	role := m.replica.Role()
+	ballot := m.replica.Ballot()
 	if role == paxos.Candidate && ballot != m.ballot {
 		out.Round(m.ballotNumbering.toNumber(ballot))
 	}
@@ -411,7 +419,8 @@ func (m *multiPaxosServer) traceRoleChange(out *sim.Out) {
 	if role == paxos.Leader && (m.role != paxos.Leader || ballot != m.ballot) {
 		out.Lead(m.ballotNumbering.toNumber(ballot))
 	}
-	m.role, m.ballot = role, ballot
+	m.role = role
+	m.ballot = ballot
 	if g := m.replica.Era(); g.Era != m.tracedConfigNumber {
 		m.tracedConfigNumber = g.Era
 		names := m.nodeNames(g.Members.Voters())
@@ -428,7 +437,8 @@ func (m *multiPaxosServer) traceRoleChange(out *sim.Out) {
 func (m *multiPaxosServer) setTimers(now paxos.Time, out *sim.Out) {
 	// The trace names the timer after its purpose: heartbeats on a leader, and the election timeout
 	// on any other server.
-	timer, other := uint8(timerElection), uint8(timerHeartbeat)
+	timer := uint8(timerElection)
+	other := uint8(timerHeartbeat)
 	if m.role == paxos.Leader {
 		timer, other = other, timer
 	}
@@ -464,7 +474,8 @@ func (m *multiPaxosServer) send(out *sim.Out, msg *paxos.Message) {
 		s.Seq = int64(msg.Span.Hi - 1) // the earlier slots were usually shared before
 	case paxos.Promise:
 		if len(msg.Entries) > 0 && msg.VBallot != paxos.Certain {
-			s.NA, s.VA = m.ballotNumbering.toNumber(msg.VBallot), m.entryValue(&msg.Entries[0])
+			s.NA = m.ballotNumbering.toNumber(msg.VBallot)
+			s.VA = m.entryValue(&msg.Entries[0])
 		}
 	case paxos.Accept, paxos.Chosen, paxos.Accepted:
 		if len(msg.Entries) == 1 {

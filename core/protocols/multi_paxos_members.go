@@ -90,7 +90,8 @@ func (m *multiPaxosServer) wantedMembers() paxos.NodeSet {
 
 // memberChangeDone reports whether the newest configuration reflects the pending change.
 func (m *multiPaxosServer) memberChangeDone() bool {
-	now, self := m.replica.Era().Members, paxos.NodeID(m.self)
+	now := m.replica.Era().Members
+	self := paxos.NodeID(m.self)
 	switch m.pendingMemberChange.kind {
 	case sim.Join:
 		return now.Disk(self) == m.diskIDs[self]

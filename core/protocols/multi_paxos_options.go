@@ -187,7 +187,8 @@ func (c *multiPaxosCluster) parseTimingOptions(p *sim.Place, o Options) error {
 
 // parseDriverOptions reads the options that vary how a server drives its replica.
 func (c *multiPaxosCluster) parseDriverOptions(p *sim.Place, o Options) error {
-	c.startsDespiteDamage, c.hidesLostVotes = o.Word("damage") != "stop", o.Word("damage") == "hide"
+	c.startsDespiteDamage = o.Word("damage") != "stop"
+	c.hidesLostVotes = o.Word("damage") == "hide"
 	c.repairsDisk = o.Word("repair") == "disk"
 
 	switch o.Word("tick") {

@@ -77,7 +77,9 @@ func (m *multiPaxosServer) trySendReadIndex(s *sim.Message, out *sim.Out) bool {
 		m.observer.ReadFor(m.diskIDs[m.self], paxos.DiskID(s.Body[10:]), b, index)
 	}
 	reply := sim.NewMessage(msgReplicaReadIndex)
-	reply.V, reply.Seq, reply.Body = s.V, int64(index), s.Body
+	reply.V = s.V
+	reply.Seq = int64(index)
+	reply.Body = s.Body
 	out.Send(s.From, reply)
 	return true
 }

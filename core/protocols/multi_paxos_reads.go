@@ -73,7 +73,8 @@ func (m *multiPaxosServer) onLeadershipConfirmed(c *paxos.Confirmed, now paxos.T
 				pendingRead{command: r.command, originServer: m.self, readIndex: c.Index})
 		default:
 			s := sim.NewMessage(msgReplicaReadIndex)
-			s.V, s.Seq = r.command, int64(c.Index)
+			s.V = r.command
+			s.Seq = int64(c.Index)
 			out.Send(r.originServer, s)
 		}
 	}

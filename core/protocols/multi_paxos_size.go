@@ -13,7 +13,8 @@ import (
 // entryData returns the entry data for command v, including any padding. The caller must not modify
 // it.
 func (m *multiPaxosServer) entryData(v sim.Value) []byte {
-	text, size := m.runConfig.Log.Names.Bytes(v), m.runConfig.Size(v)
+	text := m.runConfig.Log.Names.Bytes(v)
+	size := m.runConfig.Size(v)
 	if size == len(text) {
 		return text
 	}

@@ -81,7 +81,8 @@ func (m *multiPaxosServer) encodeExecutedCommands(dst []byte) []byte {
 // replaySnapshotCommands executes the commands of a snapshot that this server has not executed.
 func (m *multiPaxosServer) replaySnapshotCommands(b []byte, out *sim.Out) {
 	for len(b) > 12 {
-		slot, size := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint32(b[8:])
+		slot := binary.LittleEndian.Uint64(b)
+		size := binary.LittleEndian.Uint32(b[8:])
 		v := m.runConfig.Log.Names.OfBytes(b[12 : 12+size])
 		b = b[12+size:]
 		if m.hasExecuted(v) {
@@ -113,13 +114,15 @@ func (m *multiPaxosServer) replaySnapshot(b []byte, out *sim.Out) {
 	m.replaySnapshotCommands(b[size:], out)
 	m.replayRecord(&rec, out)
 	m.snapshot = storedSnapshot{lastSlot: rec.Chosen, bytes: append([]byte(nil), b...)}
-	m.chosenEntries, m.snapshotSlot = m.chosenEntries[:0], rec.Chosen
+	m.chosenEntries = m.chosenEntries[:0]
+	m.snapshotSlot = rec.Chosen
 }
 
 // sendSnapshot sends the newest snapshot.
 func (m *multiPaxosServer) sendSnapshot(to sim.Node, out *sim.Out) {
 	s := sim.NewMessage(msgReplicaSnapshot)
-	s.Seq, s.Body = int64(m.snapshot.lastSlot), m.snapshot.bytes
+	s.Seq = int64(m.snapshot.lastSlot)
+	s.Body = m.snapshot.bytes
 	out.Send(to, s)
 }
 
@@ -146,7 +149,9 @@ func (m *multiPaxosServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, o
 	var rec paxos.Record
 	n := must(paxos.DecodeRecord(b, &rec, m.decodedEntries[:1]))
 	m.snapshot.receivedBytes = nil
-	m.snapshot.lastSlot, m.snapshot.bytes = rec.Chosen, b
+	m.snapshot.lastSlot = rec.Chosen
+	m.snapshot.bytes = b
+
 	outdated := rec.Chosen <= m.replica.Prefix()
 	if err := m.replica.Installed(&rec); err != nil {
 		panic("protocols: cannot install a snapshot that this run wrote: " + err.Error())
@@ -157,7 +162,9 @@ func (m *multiPaxosServer) installReceivedSnapshot(to sim.LSN, now paxos.Time, o
 	if outdated {
 		return
 	}
-	m.chosenEntries, m.snapshotSlot = m.chosenEntries[:0], rec.Chosen
+
+	m.chosenEntries = m.chosenEntries[:0]
+	m.snapshotSlot = rec.Chosen
 	// Drop the slots that were waiting to be executed, because the snapshot includes them.
 	m.applyBacklog = m.applyBacklog[:0]
 	out.Stop(timerSlowApply)

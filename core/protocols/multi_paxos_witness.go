@@ -84,7 +84,8 @@ func (w *witnessServer) Put(s paxos.Slot, row []byte) {
 		rows = binary.LittleEndian.AppendUint64(rows, uint64(len(row))<<32|uint64(s))
 		rows = append(rows, row...)
 	}
-	w.storedRecords, w.storageDirty = append(rows, w.storedRecords[hi:]...), true
+	w.storedRecords = append(rows, w.storedRecords[hi:]...)
+	w.storageDirty = true
 	var rec paxos.Record
 	var entry [1]paxos.Entry
 	if _, err := paxos.DecodeRecord(row, &rec, entry[:]); s != 0 && err == nil {
@@ -126,7 +127,8 @@ func (w *witnessServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 }
 
 func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
-	m, promised := &w.messageSender, w.witness.Promised()
+	m := &w.messageSender
+	promised := w.witness.Promised()
 	var msg paxos.Message
 	if _, err := paxos.DecodeMessage(in.Message.Body, &msg, m.decodedEntries[:]); err != nil {
 		return
@@ -159,7 +161,11 @@ func (w *witnessServer) deliver(in *sim.Input, out *sim.Out) {
 				answers,
 			})
 	}
-	w.storageDirty, w.untracedVotes, w.voteRecords = false, w.untracedVotes[:0], nil
+
+	w.storageDirty = false
+	w.untracedVotes = w.untracedVotes[:0]
+	w.voteRecords = nil
+
 	for len(answers) > 0 {
 		n, err := paxos.DecodeMessage(answers, &msg, m.decodedEntries[:])
 		if err != nil {

@@ -41,7 +41,8 @@ func (p *paxosNode) createRoles() {
 	}
 
 	limits := paxos.OneSlot(maxValueBytes)
-	self, role := paxos.NodeID(p.self), p.runConfig.Roles[p.self]
+	self := paxos.NodeID(p.self)
+	role := p.runConfig.Roles[p.self]
 	old := p.recycledNode
 	p.recycledNode = nil
 	if old == nil {
@@ -67,7 +68,9 @@ func (p *paxosNode) createRoles() {
 	}
 
 	messages := 4 * len(p.runConfig.Nodes)
-	p.learner, p.outbox, p.encodeBuf = old.learner, old.outbox, old.encodeBuf
+	p.learner = old.learner
+	p.outbox = old.outbox
+	p.encodeBuf = old.encodeBuf
 	if p.learner == nil {
 		p.learner = must(paxos.NewLearner(*p.members, limits))
 		p.outbox = must(paxos.NewOutbox(messages, 1, maxValueBytes))
@@ -135,7 +138,8 @@ func (p *paxosNode) boot(d *sim.Disk) {
 	if d.Wipes() > 0 {
 		// The node's promises were lost with its disk. It may still learn, but must never vote or
 		// lead again (B-11).
-		p.acceptor, p.proposer = nil, nil
+		p.acceptor = nil
+		p.proposer = nil
 	}
 	p.acceptorStateLSN = d.Last()
 	p.outbox.Persisted(paxos.LSN(p.acceptorStateLSN))
@@ -351,14 +355,17 @@ func (p *paxosNode) send(out *sim.Out, to sim.Node, m *paxos.Message) {
 	switch m.Kind {
 	case paxos.Promise:
 		if len(m.Entries) > 0 {
-			s.NA, s.VA = p.ballotNumbering.toNumber(m.VBallot), names.OfBytes(m.Entries[0].Data)
+			s.NA = p.ballotNumbering.toNumber(m.VBallot)
+			s.VA = names.OfBytes(m.Entries[0].Data)
 		}
 	case paxos.Nack:
-		s.Kind, s.Max = msgNack, p.ballotNumbering.toNumber(m.VBallot)
+		s.Kind = msgNack
+		s.Max = p.ballotNumbering.toNumber(m.VBallot)
 	case paxos.Accept, paxos.Accepted:
 		s.V = names.OfBytes(m.Entries[0].Data)
 	case paxos.Chosen:
-		s.Kind, s.V = msgChosen, names.OfBytes(m.Entries[0].Data)
+		s.Kind = msgChosen
+		s.V = names.OfBytes(m.Entries[0].Data)
 	}
 	p.encodeBuf = paxos.AppendMessage(p.encodeBuf[:0], m)
 	s.Body = p.encodeBuf
@@ -389,18 +396,25 @@ func (p *paxosNode) decodeMessage(s *sim.Message, m *paxos.Message) bool {
 	value := s.V
 	switch s.Kind {
 	case msgPrepare:
-		m.Kind, m.Span.Hi, m.Echo = paxos.Prepare, paxos.Forever, 0
+		m.Kind = paxos.Prepare
+		m.Span.Hi = paxos.Forever
+		m.Echo = 0
 	case msgPromise:
-		m.Kind, m.Span.Hi, value = paxos.Promise, paxos.Forever, s.VA
+		m.Kind = paxos.Promise
+		m.Span.Hi = paxos.Forever
+		value = s.VA
 		m.VBallot = p.ballotFromNumber(s.NA, s.From)
 	case msgAccept:
-		m.Kind, m.Echo = paxos.Accept, 0
+		m.Kind = paxos.Accept
+		m.Echo = 0
 	case msgAccepted:
 		m.Kind = paxos.Accepted
 	case msgChosen:
-		m.Kind, m.Echo = paxos.Chosen, 0
+		m.Kind = paxos.Chosen
+		m.Echo = 0
 	case msgNack:
-		m.Kind, m.VBallot = paxos.Nack, p.ballotFromNumber(s.Max, s.From)
+		m.Kind = paxos.Nack
+		m.VBallot = p.ballotFromNumber(s.Max, s.From)
 	}
 
 	if value != 0 {

@@ -46,8 +46,11 @@ func (p *paxosNode) beginRound(n int64, out *sim.Out) {
 	if !p.proposer.Begin(b, 0) {
 		panic("protocols: a proposer's new ballot is not higher than its previous one")
 	}
-	p.highestUsedBallot, p.highestSeenBallot = b, max(p.highestSeenBallot, b)
-	p.proposedValue, p.acceptSentTo = 0, 0
+	p.highestUsedBallot = b
+	p.highestSeenBallot = max(p.highestSeenBallot, b)
+	p.proposedValue = 0
+	p.acceptSentTo = 0
+
 	// The prepares wait until this record is durable. Otherwise the node could crash, reuse the
 	// number, and count replies to its earlier prepares (B-15).
 	lsn := out.Write(diskFieldUsedBallot, appendUint64(nil, uint64(b)))

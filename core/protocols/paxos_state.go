@@ -53,7 +53,8 @@ func displayChosenValue(cells []sim.Cell, names *trace.Names, learnt sim.Value) 
 		cells[paxosDisplayRowDecided] = sim.ValueCell(names.Of("T"))
 	}
 	cells[paxosDisplayRowChosen] = sim.ValueCell(learnt)
-	cells[paxosDisplayRowView], cells[paxosDisplayRowPrimary] = sim.Empty, sim.Empty
+	cells[paxosDisplayRowView] = sim.Empty
+	cells[paxosDisplayRowPrimary] = sim.Empty
 	if view, primary, ok := parseViewPrimary(names.Text(learnt)); ok {
 		cells[paxosDisplayRowView] = sim.NumberCell(view)
 		cells[paxosDisplayRowPrimary] = sim.ValueCell(names.Of(primary))

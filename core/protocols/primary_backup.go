@@ -144,7 +144,9 @@ func (b *primaryBackupServer) onFailureDetector(in *sim.Input, out *sim.Out) {
 }
 
 func (b *primaryBackupServer) ping(out *sim.Out) {
-	b.awaitsPongs, b.claimsPrimary, b.liveNodes = true, false, 1<<b.self
+	b.awaitsPongs = true
+	b.claimsPrimary = false
+	b.liveNodes = 1 << b.self
 	if b.needsMajority {
 		// Resign first, because a majority may agree to another primary while the pings are in
 		// flight (K-12).
@@ -171,7 +173,9 @@ func (b *primaryBackupServer) choosePrimaryFromPongs(out *sim.Out) {
 	}
 	switch {
 	case b.needsMajority && lowest == b.self:
-		b.claimsPrimary, b.claimSupporters, b.primary = true, 1<<b.self, sim.NoNode
+		b.claimsPrimary = true
+		b.claimSupporters = 1 << b.self
+		b.primary = sim.NoNode
 		b.sendToOthers(b.servers, sim.NewMessage(msgPrimaryClaim), out)
 		b.leadIfMajorityAgrees(out)
 	case !b.needsMajority:

@@ -170,7 +170,8 @@ func (s *numberedRoundsServer) Step(in *sim.Input, out *sim.Out) string {
 	switch in.Kind {
 	case sim.Boot:
 		if s.self == s.servers[0] {
-			s.round, s.phase1Done = 1, true
+			s.round = 1
+			s.phase1Done = true
 			s.resetFollowerProgress()
 			out.Lead(1)
 		}
@@ -198,7 +199,9 @@ func (s *numberedRoundsServer) deliver(m *sim.Message, out *sim.Out) {
 	if !slices.Contains(s.servers, m.From) || m.From == s.self {
 		return
 	}
-	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
+
+	m.N = validBallotOrNone(m.N)
+	m.NA = validBallotOrNone(m.NA)
 	switch m.Kind {
 	case msgRoundPrepare:
 		s.onPrepare(m, out)
@@ -291,7 +294,9 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 	s.countAcceptorVote(m.Seq, m.N, m.V, m.From)
 
 	learn := sim.NewMessage(msgRoundLearn)
-	learn.N, learn.V, learn.Seq = m.N, m.V, m.Seq
+	learn.N = m.N
+	learn.V = m.V
+	learn.Seq = m.Seq
 	if s.learnRule != "all-to-all" {
 		out.Send(m.From, learn)
 	} else {
@@ -308,7 +313,8 @@ func (s *numberedRoundsServer) onAccept(m *sim.Message, out *sim.Out) {
 func (s *numberedRoundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 	l := s.slotState(seq)
 	again := l.acceptedRound == n && l.acceptedValue == v
-	l.acceptedRound, l.acceptedValue = n, v
+	l.acceptedRound = n
+	l.acceptedValue = v
 	if !again {
 		out.Accept(n, seq, v)
 	}
@@ -320,7 +326,9 @@ func (s *numberedRoundsServer) accept(n, seq int64, v sim.Value, out *sim.Out) {
 func (s *numberedRoundsServer) countAcceptorVote(seq, n int64, v sim.Value, from sim.Node) {
 	l := s.slotState(seq)
 	if n > l.talliedRound {
-		l.talliedRound, l.talliedValue, l.acceptedBy = n, v, responderSet{}
+		l.talliedRound = n
+		l.talliedValue = v
+		l.acceptedBy = responderSet{}
 	}
 	if n == l.talliedRound && v == l.talliedValue {
 		l.acceptedBy.nodes |= 1 << from
@@ -401,7 +409,8 @@ func (s *numberedRoundsServer) AppendState(dst []byte) []byte {
 // Rows implements sim.Process.
 func (s *numberedRoundsServer) Rows(cells []sim.Cell) {
 	log := make([]sim.Value, len(s.log))
-	cells[roundDisplayRowAccepted], cells[roundDisplayRowAcceptedValue] = sim.Empty, sim.Empty
+	cells[roundDisplayRowAccepted] = sim.Empty
+	cells[roundDisplayRowAcceptedValue] = sim.Empty
 	for i := range s.log {
 		l := &s.log[i]
 		log[i] = l.chosenValue

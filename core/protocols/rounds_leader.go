@@ -137,7 +137,9 @@ func (s *numberedRoundsServer) addVotesToPromise(above int64, m *sim.Message) {
 		}
 
 		count++
-		m.NA, m.VA, m.Seq = l.acceptedRound, l.acceptedValue, i+1
+		m.NA = l.acceptedRound
+		m.VA = l.acceptedValue
+		m.Seq = i + 1
 		m.Body = appendUint64(appendUint64(m.Body, uint64(i+1)), uint64(l.acceptedRound))
 		m.Body = append(appendUint64(m.Body, uint64(len(names.Bytes(l.acceptedValue)))),
 			names.Bytes(l.acceptedValue)...)
@@ -146,7 +148,8 @@ func (s *numberedRoundsServer) addVotesToPromise(above int64, m *sim.Message) {
 	}
 
 	if count > 1 {
-		m.VA, m.Seq = names.Of(text+"}"), sim.NoNumber
+		m.VA = names.Of(text + "}")
+		m.Seq = sim.NoNumber
 	}
 }
 
@@ -180,7 +183,9 @@ func (s *numberedRoundsServer) collectVotesFromPromise(m *sim.Message) (executed
 	}
 	executed = int64(getUint64(m.Body))
 	for b := m.Body[8:]; len(b) >= 24; {
-		seq, rnd, size := int64(getUint64(b)), int64(getUint64(b[8:])), getUint64(b[16:])
+		seq := int64(getUint64(b))
+		rnd := int64(getUint64(b[8:]))
+		size := getUint64(b[16:])
 		s.keepHighestVote(seq, rnd, s.runConfig.Log.Names.OfBytes(b[24:24+size]))
 		b = b[24+size:]
 	}
@@ -228,7 +233,9 @@ func (s *numberedRoundsServer) becomeLeader(out *sim.Out) {
 func (s *numberedRoundsServer) broadcastOwnVote(seq int64, out *sim.Out) {
 	if s.learnRule == "all-to-all" {
 		m := sim.NewMessage(msgRoundLearn)
-		m.N, m.V, m.Seq = s.round, s.proposals[seq-1], seq
+		m.N = s.round
+		m.V = s.proposals[seq-1]
+		m.Seq = seq
 		s.sendToOthers(m, out)
 	}
 }
@@ -257,7 +264,8 @@ func (s *numberedRoundsServer) sendAccept(to sim.Node, out *sim.Out) {
 		return
 	}
 	m := sim.NewMessage(msgRoundAccept)
-	m.N, m.Seq = s.round, s.followerNextSeq[to]
+	m.N = s.round
+	m.Seq = s.followerNextSeq[to]
 	m.V = s.proposals[m.Seq-1]
 	out.Send(to, m)
 	out.Set(timerRetransmit, s.retransmitAfter)
@@ -276,7 +284,8 @@ func (s *numberedRoundsServer) retransmit(out *sim.Out) {
 			continue
 		}
 		m := sim.NewMessage(msgRoundPrepare)
-		m.N, m.Seq = s.round, int64(s.executedCount)
+		m.N = s.round
+		m.Seq = int64(s.executedCount)
 		out.Send(to, m)
 		out.Set(timerRetransmit, s.retransmitAfter)
 	}
@@ -316,7 +325,9 @@ func (s *numberedRoundsServer) sendCommit(to sim.Node, seq int64, out *sim.Out) 
 	}
 	s.commitSentUpTo[to] = seq
 	m := sim.NewMessage(msgRoundCommit)
-	m.N, m.V, m.Seq = s.round, v, seq
+	m.N = s.round
+	m.V = v
+	m.Seq = seq
 	out.Send(to, m)
 }
 

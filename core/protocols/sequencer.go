@@ -46,7 +46,8 @@ func (r *primaryBackupReplicator) setPrimary(n sim.Node, view int64, out *sim.Ou
 		return
 	}
 	r.resign(out)
-	r.primary, r.outOfOrderOps = n, nil
+	r.primary = n
+	r.outOfOrderOps = nil
 	r.isPrimary = n == r.self
 	if r.isPrimary {
 		out.Lead(view)
@@ -56,7 +57,8 @@ func (r *primaryBackupReplicator) setPrimary(n sim.Node, view int64, out *sim.Ou
 // resign makes this server stop being the primary.
 func (r *primaryBackupReplicator) resign(out *sim.Out) {
 	if r.isPrimary {
-		r.isPrimary, r.primary = false, sim.NoNode
+		r.isPrimary = false
+		r.primary = sim.NoNode
 		out.StepDown(sim.NoNumber)
 	}
 }
@@ -81,7 +83,8 @@ func (r *primaryBackupReplicator) onRequest(m *sim.Message, forward sim.Message,
 	default:
 		r.lastSeq++
 		r.execute(out, m.V, sim.NoNumber)
-		forward.V, forward.Seq = m.V, r.lastSeq
+		forward.V = m.V
+		forward.Seq = r.lastSeq
 		r.sendToOthers(to, forward, out)
 		r.reply(out, m.V)
 	}

@@ -128,7 +128,8 @@ func (s *serializerServer) executeAndForwardNextCommand(out *sim.Out) {
 
 func (s *serializerServer) forwardCommand(out *sim.Out) {
 	m := sim.NewMessage(msgSerializerForward)
-	m.V, m.Seq = s.commandQueue[0], s.inFlightCommandSeq
+	m.V = s.commandQueue[0]
+	m.Seq = s.inFlightCommandSeq
 	out.Broadcast(s.serversYetToAck, m)
 }
 

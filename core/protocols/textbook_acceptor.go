@@ -61,7 +61,8 @@ func (a *acceptor) mayAccept(r *paxosRules, n int64) bool {
 
 // onPrepare promises a number and reports the accepted value (phase 1b).
 func (t *textbookPaxosNode) onPrepare(m *sim.Message, out *sim.Out) {
-	a, from := &t.acceptor, proposerIncarnation{m.From, messageIncarnation(m)}
+	a := &t.acceptor
+	from := proposerIncarnation{m.From, messageIncarnation(m)}
 	if !t.isAcceptor {
 		return
 	}
@@ -73,14 +74,16 @@ func (t *textbookPaxosNode) onPrepare(m *sim.Message, out *sim.Out) {
 	answer := sim.NewMessage(msgPromise)
 	answer.N = m.N
 	if t.promiseReportsVote && a.acceptedBallot != sim.NoNumber {
-		answer.NA, answer.VA = a.acceptedBallot, a.acceptedValue
+		answer.NA = a.acceptedBallot
+		answer.VA = a.acceptedValue
 	}
 
 	// With answer-against=accepted, a prepare below the promised number is answered too, but the
 	// reply is not a new promise (T-06).
 	silent := m.N < a.promisedBallot
 	if m.N > a.promisedBallot {
-		a.promisedBallot, a.promisedTo = m.N, from
+		a.promisedBallot = m.N
+		a.promisedTo = from
 		t.persistPromise(out)
 	}
 	// Deliberately wrong: with a single variable for both numbers, the accepted value now looks
@@ -108,17 +111,20 @@ func (t *textbookPaxosNode) onAccept(m *sim.Message, out *sim.Out) {
 
 	fresh := a.acceptedBallot != m.N || a.acceptedValue != m.V
 	if fresh && !(t.keepsHighestVote && m.N < a.acceptedBallot) {
-		a.acceptedBallot, a.acceptedValue = m.N, m.V
+		a.acceptedBallot = m.N
+		a.acceptedValue = m.V
 		// Accepting a proposal also promises its number. Otherwise a delayed accept with a lower
 		// number could replace a chosen value (B-14, T-12).
 		if t.acceptRaisesPromise && m.N > a.promisedBallot {
-			a.promisedBallot, a.promisedTo = m.N, proposerIncarnation{m.From, messageIncarnation(m)}
+			a.promisedBallot = m.N
+			a.promisedTo = proposerIncarnation{m.From, messageIncarnation(m)}
 		}
 		t.persistAccepted(out)
 	}
 
 	answer := sim.NewMessage(msgAccepted)
-	answer.N, answer.V = m.N, m.V
+	answer.N = m.N
+	answer.V = m.V
 	t.replyWhenDurable(out, m.From, answer, messageIncarnation(m), false)
 	t.startRoundTimer(out)
 }
@@ -128,7 +134,8 @@ func (t *textbookPaxosNode) rejectBallot(m *sim.Message, out *sim.Out) {
 	out.Refuse(m.From, m.N, t.promisedBallot)
 	if t.sendsNacks {
 		answer := sim.NewMessage(msgNack)
-		answer.N, answer.Max = m.N, t.promisedBallot
+		answer.N = m.N
+		answer.Max = t.promisedBallot
 		t.replyWhenDurable(out, m.From, answer, messageIncarnation(m), false)
 	}
 }

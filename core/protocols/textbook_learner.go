@@ -67,7 +67,8 @@ func (t *textbookPaxosNode) failWaitingCommands(out *sim.Out) {
 	for _, w := range t.waitingCommands {
 		if client, _ := t.runConfig.Command(w); client != sim.NoNode {
 			m := sim.NewMessage(msgReply)
-			m.V, m.VA = w, t.runConfig.Log.Names.Of("failed")
+			m.V = w
+			m.VA = t.runConfig.Log.Names.Of("failed")
 			out.Send(client, m)
 		}
 	}

@@ -41,9 +41,12 @@ func (s *textbookLogServer) campaign(n int64, out *sim.Out) string {
 		return "the node has already seen a number at least this high"
 	}
 	s.stepDown(out)
-	s.textbookLogLeaderState = textbookLogLeaderState{ballot: n,
-		promisePartsReceived: make([][]int64, len(s.runConfig.Nodes))}
-	s.highestSeenBallot, s.promisedBallot = n, n
+	s.textbookLogLeaderState = textbookLogLeaderState{
+		ballot:               n,
+		promisePartsReceived: make([][]int64, len(s.runConfig.Nodes)),
+	}
+	s.highestSeenBallot = n
+	s.promisedBallot = n
 	s.writeRecord(out, recordKindPromise, n, 0, 0)
 	out.Round(n)
 	m := sim.NewMessage(msgTextbookPrepare)
@@ -109,7 +112,8 @@ func (s *textbookLogServer) onPromise(m *sim.Message, out *sim.Out) {
 // value that may already be chosen.
 func (s *textbookLogServer) keepHighestVote(slot int64, m *sim.Message) {
 	if l := s.reportedVoteAt(slot); m.NA > l.ballot {
-		l.ballot, l.value = m.NA, m.VA
+		l.ballot = m.NA
+		l.value = m.VA
 	}
 }
 
@@ -181,7 +185,9 @@ func (s *textbookLogServer) proposeNext(out *sim.Out) {
 		s.proposals = append(s.proposals, proposal{value: v, chosen: !may})
 		if v != 0 && may {
 			m := sim.NewMessage(msgTextbookAccept)
-			m.N, m.V, m.Seq = s.ballot, v, slot
+			m.N = s.ballot
+			m.V = v
+			m.Seq = slot
 			to := s.membersAtSlot(slot)
 			if named, ok := s.parseMembership(v); ok && s.membershipRule == "appended" {
 				to = named
@@ -205,7 +211,8 @@ func (s *textbookLogServer) onAccepted(m *sim.Message, out *sim.Out) {
 	for _, to := range s.servers {
 		if to != s.self {
 			c := sim.NewMessage(msgTextbookChosen)
-			c.N, c.Seq = s.ballot, m.Seq
+			c.N = s.ballot
+			c.Seq = m.Seq
 			out.Send(to, c)
 		}
 	}

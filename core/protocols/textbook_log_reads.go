@@ -84,7 +84,8 @@ func (s *textbookLogServer) onRead(v sim.Value, out *sim.Out) {
 	s.waitingReads = append(s.waitingReads, r)
 
 	m := sim.NewMessage(msgTextbookConfirmLeader)
-	m.N, m.Seq = s.highestSeenBallot, s.confirmationRound
+	m.N = s.highestSeenBallot
+	m.Seq = s.confirmationRound
 	out.Broadcast(s.servers, m)
 }
 
@@ -101,10 +102,12 @@ func (s *textbookLogServer) onLeadershipCheck(m *sim.Message, out *sim.Out) {
 	// The leader will now answer reads without confirmation, so this server must not promise
 	// another leader until the lease expires (B-43).
 	if s.usesLeases() {
-		s.leaseGrantedTo, s.leaseGrantedUntil = m.From, s.now+leaseDuration
+		s.leaseGrantedTo = m.From
+		s.leaseGrantedUntil = s.now + leaseDuration
 	}
 	answer := sim.NewMessage(msgTextbookLeaderConfirmed)
-	answer.N, answer.Seq = m.N, m.Seq
+	answer.N = m.N
+	answer.Seq = m.Seq
 	if s.leading && s.followersServeReads() {
 		answer.Max = s.lastAssignedSlot()
 	}

@@ -56,7 +56,8 @@ func (s *textbookLogServer) Believes() bool { return s.ignoresChecksum }
 
 // Step implements sim.Process.
 func (s *textbookLogServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
-	s.heldLeaseAtLastEvent, s.now = s.holdsLease(), in.Now
+	s.heldLeaseAtLastEvent = s.holdsLease()
+	s.now = in.Now
 	s.expireDedupEntries()
 	switch in.Kind {
 	case sim.Boot:
@@ -80,7 +81,8 @@ func (s *textbookLogServer) Step(in *sim.Input, out *sim.Out) (refusal string) {
 }
 
 func (s *textbookLogServer) deliver(m *sim.Message, out *sim.Out) {
-	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
+	m.N = validBallotOrNone(m.N)
+	m.NA = validBallotOrNone(m.NA)
 	s.updateHighestSeenBallot(m.N, out)
 	switch m.Kind {
 	case msgRequest:
@@ -162,7 +164,10 @@ func (s *textbookLogServer) sendPromise(m *sim.Message, out *sim.Out) {
 			continue
 		}
 		part := sim.NewMessage(msgTextbookPromise)
-		part.N, part.NA, part.VA, part.Seq = m.N, s.log[i].ballot, s.log[i].value, int64(i+1)
+		part.N = m.N
+		part.NA = s.log[i].ballot
+		part.VA = s.log[i].value
+		part.Seq = int64(i + 1)
 		parts = append(parts, part)
 	}
 	if len(parts) == 0 {
@@ -189,12 +194,15 @@ func (s *textbookLogServer) onAccept(m *sim.Message, out *sim.Out) {
 	}
 	s.promisedBallot = m.N
 	l := s.slotState(m.Seq)
-	l.ballot, l.value = m.N, m.V
+	l.ballot = m.N
+	l.value = m.V
 	s.recordMembershipSlot(m.Seq, m.V)
 	s.writeRecord(out, recordKindVote, m.N, m.Seq, m.V)
 	out.Accept(m.N, m.Seq, m.V)
 	answer := sim.NewMessage(msgTextbookAccepted)
-	answer.N, answer.V, answer.Seq = m.N, m.V, m.Seq
+	answer.N = m.N
+	answer.V = m.V
+	answer.Seq = m.Seq
 	out.Send(m.From, answer)
 }
 
@@ -237,7 +245,9 @@ func (s *textbookLogServer) onFetch(m *sim.Message, out *sim.Out) {
 	}
 	if l := s.slotState(m.Seq); l.chosen {
 		answer := sim.NewMessage(msgTextbookChosen)
-		answer.N, answer.V, answer.Seq = l.ballot, l.value, m.Seq
+		answer.N = l.ballot
+		answer.V = l.value
+		answer.Seq = m.Seq
 		out.Send(m.From, answer)
 	}
 }
@@ -249,7 +259,8 @@ func (s *textbookLogServer) learn(slot int64, v sim.Value, out *sim.Out) {
 	if l.chosen {
 		return
 	}
-	l.value, l.chosen = v, true
+	l.value = v
+	l.chosen = true
 	s.recordMembershipSlot(slot, v)
 	s.writeRecord(out, recordKindChosen, l.ballot, slot, v)
 	s.traceMembership(slot, v, out)
@@ -318,7 +329,8 @@ func (s *textbookLogServer) boot(d *sim.Disk, out *sim.Out) {
 		// Granted leases are not stored on disk, so the server waits until any lease that it may
 		// have granted has expired (B-43).
 		if s.usesLeases() && s.readRule != "lost-lease" {
-			s.leaseGrantedTo, s.leaseGrantedUntil = sim.NoNode, s.now+leaseDuration
+			s.leaseGrantedTo = sim.NoNode
+			s.leaseGrantedUntil = s.now + leaseDuration
 		}
 		s.replayRecord(b[0], int64(getUint64(b[1:])), int64(getUint64(b[9:])),
 			s.runConfig.Log.Names.OfBytes(b[17:]), out)
@@ -339,11 +351,13 @@ func (s *textbookLogServer) replayRecord(kind byte, n, slot int64, v sim.Value, 
 		// A vote implies the promise of its number (B-06).
 		s.promisedBallot = max(s.promisedBallot, n)
 		l := s.slotState(slot)
-		l.ballot, l.value = n, v
+		l.ballot = n
+		l.value = v
 		s.recordMembershipSlot(slot, v)
 	case recordKindChosen:
 		l := s.slotState(slot)
-		l.value, l.chosen = v, true
+		l.value = v
+		l.chosen = true
 		s.recordMembershipSlot(slot, v)
 
 		for s.executedCount < len(s.log) && s.log[s.executedCount].chosen {

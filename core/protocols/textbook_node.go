@@ -70,11 +70,14 @@ func (t *textbookPaxosNode) Step(in *sim.Input, out *sim.Out) (refusal string) {
 func (t *textbookPaxosNode) boot(d *sim.Disk) {
 	role := t.runConfig.Roles[t.self]
 	whole := d.Wipes() == 0 || t.votesAfterWipe
-	t.isAcceptor, t.isProposer = whole && role&sim.Acceptor != 0, whole && role&sim.Proposer != 0
-	t.acceptorStateLSN, t.durableLSN = d.Last(), d.Last()
+	t.isAcceptor = whole && role&sim.Acceptor != 0
+	t.isProposer = whole && role&sim.Proposer != 0
+	t.acceptorStateLSN = d.Last()
+	t.durableLSN = d.Last()
 	t.proposer = proposer{ballot: sim.NoNumber, adoptedBallot: sim.NoNumber}
 	t.restoreAcceptor(d)
-	t.highestSeenBallot, t.highestUsedBallot = t.promisedBallot, sim.NoNumber
+	t.highestSeenBallot = t.promisedBallot
+	t.highestUsedBallot = sim.NoNumber
 	if b := d.Field(diskFieldUsedBallot); b != nil {
 		t.highestUsedBallot = int64(getUint64(b))
 		t.highestSeenBallot = max(t.highestSeenBallot, t.highestUsedBallot)
@@ -100,7 +103,9 @@ func (t *textbookPaxosNode) deliver(m *sim.Message, out *sim.Out) {
 	if !t.senderRoleAllows(m) {
 		return
 	}
-	m.N, m.NA, m.Max = validBallotOrNone(m.N), validBallotOrNone(m.NA), validBallotOrNone(m.Max)
+	m.N = validBallotOrNone(m.N)
+	m.NA = validBallotOrNone(m.NA)
+	m.Max = validBallotOrNone(m.Max)
 	t.updateHighestSeenBallot(m, out)
 
 	switch m.Kind {

@@ -56,7 +56,8 @@ func (t *textbookPaxosNode) beginRound(n int64, out *sim.Out) {
 		out.StepDown(sim.NoNumber)
 	}
 	t.proposer = proposer{ballot: n, adoptedBallot: sim.NoNumber}
-	t.highestUsedBallot, t.highestSeenBallot = n, max(t.highestSeenBallot, n)
+	t.highestUsedBallot = n
+	t.highestSeenBallot = max(t.highestSeenBallot, n)
 	lsn := t.persistUsedBallot(out)
 	out.Round(n)
 	for _, to := range t.acceptors {
@@ -137,7 +138,8 @@ func (t *textbookPaxosNode) adoptReportedVote(m *sim.Message) {
 		better = false
 	}
 	if better && m.NA != sim.NoNumber {
-		t.adoptedBallot, t.adoptedValue = m.NA, m.VA
+		t.adoptedBallot = m.NA
+		t.adoptedValue = m.VA
 	}
 }
 
@@ -168,7 +170,8 @@ func (t *textbookPaxosNode) sendAccept(to sim.Node, out *sim.Out) {
 	}
 	t.acceptSentTo |= 1 << to
 	m := sim.NewMessage(msgAccept)
-	m.N, m.V = t.ballot, t.proposedValue
+	m.N = t.ballot
+	m.V = t.proposedValue
 	t.send(out, to, m, t.incarnation)
 }
 
@@ -202,7 +205,8 @@ func (t *textbookPaxosNode) announceChosen(out *sim.Out) {
 	for _, to := range t.learners {
 		if t.learnRule == "leader" {
 			m := sim.NewMessage(msgChosen)
-			m.N, m.V = t.ballot, t.proposedValue
+			m.N = t.ballot
+			m.V = t.proposedValue
 			t.send(out, to, m, t.incarnation)
 			sentToSelf = sentToSelf || to == t.self
 		}

@@ -219,9 +219,11 @@ func parsePaxosRules(o Options, acceptors int) paxosRules {
 // parseQuorumSizes returns how many acceptors must promise and how many must accept. Safety
 // requires every prepare quorum to overlap every accept quorum (B-50).
 func parseQuorumSizes(o Options, acceptors int) (prepare, accept int) {
-	prepare, accept = acceptors/2+1, acceptors/2+1
+	prepare = acceptors/2 + 1
+	accept = acceptors/2 + 1
 	if n, err := strconv.Atoi(o.Word("quorum")); err == nil {
-		prepare, accept = n, n
+		prepare = n
+		accept = n
 	}
 	if n, err := strconv.Atoi(o.Word("prepare-quorum")); err == nil {
 		prepare = n

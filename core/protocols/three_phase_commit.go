@@ -84,7 +84,8 @@ func (s *atomicCommitSite) onFailureDetector(in *sim.Input, out *sim.Out) {
 
 // becomeCoordinator makes this site the coordinator of t.
 func (s *atomicCommitSite) becomeCoordinator(out *sim.Out, t *transaction) {
-	s.isCoordinator, s.sitesYetToReply = true, s.otherSites()&^s.suspectedNodes
+	s.isCoordinator = true
+	s.sitesYetToReply = s.otherSites() &^ s.suspectedNodes
 	if t.phase == txnPhaseWaiting {
 		// This site has not seen a preCommit, so no site has committed. Clearing sitesYetToReply
 		// makes decide send the abort to all sites.

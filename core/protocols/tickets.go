@@ -87,7 +87,9 @@ func ticketSafetyCheckConfig(p *sim.Place, o Options) Judged {
 }
 
 func openTicketsProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Process, error) {
-	servers, tell, support := p.With(sim.Server), o.Word("tell"), o.Word("support")
+	servers := p.With(sim.Server)
+	tell := o.Word("tell")
+	support := o.Word("support")
 	switch {
 	case len(servers) == 0:
 		return nil, Error("tickets needs servers: servers s1 s2 s3")
@@ -148,7 +150,8 @@ func (s *ticketServer) deliver(m *sim.Message, out *sim.Out) {
 func (s *ticketServer) onTicketRequest(m *sim.Message, out *sim.Out) {
 	s.maxTicket++
 	answer := sim.NewMessage(msgTicketIssued)
-	answer.N, answer.Body = s.maxTicket, m.Body
+	answer.N = s.maxTicket
+	answer.Body = m.Body
 	if s.ticketReplyContents != "nothing" && s.storedCommand != 0 {
 		answer.VA = s.storedCommand
 		if s.ticketReplyContents == "number" {
@@ -163,7 +166,8 @@ func (s *ticketServer) onTicketRequest(m *sim.Message, out *sim.Out) {
 // line 4 of Wattenhofer's pseudocode for the ticket protocol.
 func (s *ticketServer) onStoreCommand(m *sim.Message, out *sim.Out) {
 	answer := sim.NewMessage(msgCommandStored)
-	answer.N, answer.Body = m.N, m.Body
+	answer.N = m.N
+	answer.Body = m.Body
 	switch {
 	case m.V == 0:
 		return
@@ -171,9 +175,11 @@ func (s *ticketServer) onStoreCommand(m *sim.Message, out *sim.Out) {
 		// Another client has a newer ticket, and relies on the stored command that was reported
 		// with it (E-20).
 		out.Refuse(m.From, messageAttemptNumber(m), s.maxTicket)
-		answer.Kind, answer.Max = msgTicketRejected, s.maxTicket
+		answer.Kind = msgTicketRejected
+		answer.Max = s.maxTicket
 	default:
-		s.storedTicket, s.storedCommand = m.N, m.V
+		s.storedTicket = m.N
+		s.storedCommand = m.V
 		out.Accept(m.N, sim.NoNumber, m.V)
 	}
 	out.Send(m.From, answer)

@@ -60,8 +60,11 @@ func (c *ticketClient) onPropose(in *sim.Input, out *sim.Out) string {
 func (c *ticketClient) beginAttempt(out *sim.Out) {
 	c.attemptNumber++
 	clear(c.ticketByServer)
-	c.ticketIssuers, c.storeAcks = responderSet{}, responderSet{}
-	c.proposedCommand, c.reportedCommand, c.reportedTicket = 0, 0, 0
+	c.ticketIssuers = responderSet{}
+	c.storeAcks = responderSet{}
+	c.proposedCommand = 0
+	c.reportedCommand = 0
+	c.reportedTicket = 0
 	c.requestedExecution = false
 	out.Round(c.attemptNumber)
 	ask := sim.NewMessage(msgTicketRequest)
@@ -100,7 +103,8 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 		return
 	case m.VA != 0 &&
 		(c.reportedCommand == 0 || (c.commandAdoptionRule == "largest" && m.NA > c.reportedTicket)):
-		c.reportedCommand, c.reportedTicket = m.VA, m.NA
+		c.reportedCommand = m.VA
+		c.reportedTicket = m.NA
 	}
 
 	if !c.ticketIssuers.hasAtLeast(len(c.servers)/2 + 1) {
@@ -121,7 +125,8 @@ func (c *ticketClient) onTicket(m *sim.Message, out *sim.Out) {
 // sendStoreCommand sends the command to a server, with the ticket of that server.
 func (c *ticketClient) sendStoreCommand(to sim.Node, out *sim.Out) {
 	m := sim.NewMessage(msgStoreCommand)
-	m.N, m.V = c.ticketByServer[to], c.proposedCommand
+	m.N = c.ticketByServer[to]
+	m.V = c.proposedCommand
 	m.Body = appendUint64(nil, uint64(c.attemptNumber))
 	out.Send(to, m)
 }

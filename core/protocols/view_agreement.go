@@ -55,16 +55,16 @@ func newViewChangeProposer() viewChangeProposer {
 // already started.
 func (s *viewChangeServer) resetPaxosForNextView() {
 	if s.nextView <= s.view {
-		s.viewChangeAcceptor, s.viewChangeProposer = newViewChangeAcceptor(s.view+1),
-			newViewChangeProposer()
+		s.viewChangeAcceptor = newViewChangeAcceptor(s.view + 1)
+		s.viewChangeProposer = newViewChangeProposer()
 	}
 }
 
 // restorePaxosState restores the Paxos state for the next view from disk. It ignores records of
 // earlier views.
 func (s *viewChangeServer) restorePaxosState(d *sim.Disk) {
-	s.viewChangeAcceptor, s.viewChangeProposer = newViewChangeAcceptor(s.view+1),
-		newViewChangeProposer()
+	s.viewChangeAcceptor = newViewChangeAcceptor(s.view + 1)
+	s.viewChangeProposer = newViewChangeProposer()
 	about := func(field uint8) (n int64, text []byte, ok bool) {
 		b := d.Field(field)
 		if len(b) < 16 || int64(getUint64(b)) != s.nextView {
@@ -77,7 +77,8 @@ func (s *viewChangeServer) restorePaxosState(d *sim.Disk) {
 	}
 	if n, text, ok := about(diskFieldViewAccepted); ok {
 		// Accepting promised the number as well (B-06).
-		s.acceptedBallot, s.promisedBallot = n, max(s.promisedBallot, n)
+		s.acceptedBallot = n
+		s.promisedBallot = max(s.promisedBallot, n)
 		s.acceptedValue = s.runConfig.Log.Names.OfBytes(text)
 	}
 	if n, _, ok := about(diskFieldViewBallot); ok {
@@ -121,7 +122,9 @@ func (s *viewChangeServer) beginRound(n int64, out *sim.Out) {
 		n = s.ballotNumbering.nextNumberAbove(max(s.highestUsedBallot, s.promisedBallot), s.self)
 	}
 	s.viewChangeProposer = newViewChangeProposer()
-	s.ballot, s.highestUsedBallot, s.voters = n, n, s.eligibleVoters()
+	s.ballot = n
+	s.highestUsedBallot = n
+	s.voters = s.eligibleVoters()
 	out.Stop(timerStartViewChange)
 	s.writeDiskField(diskFieldViewBallot, n, 0, out)
 	out.Round(n)
@@ -158,7 +161,8 @@ func (s *viewChangeServer) isMajorityOfVoters(set uint64) bool {
 // send sends a message of the given kind for the current round to each server in the set to.
 func (s *viewChangeServer) send(kind uint8, to uint64, out *sim.Out) {
 	m := sim.NewMessage(kind)
-	m.N, m.Seq = s.ballot, s.nextView
+	m.N = s.ballot
+	m.Seq = s.nextView
 	if kind != msgPrepare {
 		m.V = s.proposedView
 	}
@@ -242,7 +246,10 @@ func (s *viewChangeServer) onPrepare(m *sim.Message, out *sim.Out) {
 	out.Promise(m.N, s.nextView)
 	s.startRoundTimer(out)
 	r := sim.NewMessage(msgPromise)
-	r.N, r.NA, r.VA, r.Seq = m.N, s.acceptedBallot, s.acceptedValue, s.nextView
+	r.N = m.N
+	r.NA = s.acceptedBallot
+	r.VA = s.acceptedValue
+	r.Seq = s.nextView
 	out.Send(m.From, r)
 }
 
@@ -269,7 +276,8 @@ func (s *viewChangeServer) onPromise(m *sim.Message, out *sim.Out) {
 	}
 
 	if m.VA != 0 && m.NA > s.adoptedBallot {
-		s.adoptedBallot, s.adoptedValue = m.NA, m.VA
+		s.adoptedBallot = m.NA
+		s.adoptedValue = m.VA
 	}
 	if !s.isMajorityOfVoters(s.promises) {
 		return
@@ -291,12 +299,16 @@ func (s *viewChangeServer) onAccept(m *sim.Message, out *sim.Out) {
 		out.Refuse(m.From, m.N, s.promisedBallot)
 		return
 	}
-	s.promisedBallot, s.acceptedBallot, s.acceptedValue = m.N, m.N, m.V
+	s.promisedBallot = m.N
+	s.acceptedBallot = m.N
+	s.acceptedValue = m.V
 	s.writeDiskField(diskFieldViewAccepted, m.N, m.V, out)
 	out.Accept(m.N, s.nextView, m.V)
 	s.startRoundTimer(out)
 	r := sim.NewMessage(msgAccepted)
-	r.N, r.V, r.Seq = m.N, m.V, s.nextView
+	r.N = m.N
+	r.V = m.V
+	r.Seq = s.nextView
 	out.Send(m.From, r)
 }
 

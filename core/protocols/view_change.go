@@ -264,7 +264,9 @@ func (s *viewChangeServer) installView(text sim.Value, out *sim.Out) {
 	if s.nextView != view {
 		s.viewChangeAcceptor = newViewChangeAcceptor(view)
 	}
-	s.view, s.members, s.viewDecided = view, members, true
+	s.view = view
+	s.members = members
+	s.viewDecided = true
 	s.reachableNonMembers &^= nodeBitset(members)
 	out.Write(diskFieldCurrentView, s.runConfig.Log.Names.Bytes(text))
 	out.Chosen(view, text)

@@ -47,8 +47,10 @@ func (vn *majorityVoteNode) Step(in *sim.Input, out *sim.Out) string {
 // may have voted already (B-11).
 func (vn *majorityVoteNode) boot(d *sim.Disk) {
 	vn.isAcceptor = vn.runConfig.Roles[vn.self]&sim.Acceptor != 0 && d.Wipes() == 0
-	vn.acceptedBallot, vn.ownBallot = noNumberedValue, noNumberedValue
-	vn.adoptedBallot, vn.proposedBallot = noNumberedValue, noNumberedValue
+	vn.acceptedBallot = noNumberedValue
+	vn.ownBallot = noNumberedValue
+	vn.adoptedBallot = noNumberedValue
+	vn.proposedBallot = noNumberedValue
 	if b := d.Field(voterDiskFieldAccepted); b != nil {
 		vn.acceptedBallot = numberedValue{
 			int64(getUint64(b)),
@@ -91,9 +93,11 @@ func (vn *majorityVoteNode) tryToLeadOnDemand(in *sim.Input, out *sim.Out) strin
 // beginAttempt proposes immediately or, with mode=adopt, first asks the acceptors how they have
 // voted.
 func (vn *majorityVoteNode) beginAttempt(n int64, out *sim.Out) {
-	vn.ownBallot.number, vn.highestSeenBallot = n, max(vn.highestSeenBallot, n)
-	vn.prepareResponders, vn.adoptedBallot, vn.proposedBallot =
-		responderSet{}, noNumberedValue, noNumberedValue
+	vn.ownBallot.number = n
+	vn.highestSeenBallot = max(vn.highestSeenBallot, n)
+	vn.prepareResponders = responderSet{}
+	vn.adoptedBallot = noNumberedValue
+	vn.proposedBallot = noNumberedValue
 	out.Write(voterDiskFieldBallot, appendUint64(nil, uint64(n)))
 	out.Round(n)
 	if vn.votingRule != "adopt" {
@@ -113,13 +117,15 @@ func (vn *majorityVoteNode) propose(out *sim.Out) {
 		vn.proposedBallot = vn.adoptedBallot
 	}
 	m := sim.NewMessage(msgVoteAccept)
-	m.N, m.V = vn.proposedBallot.number, vn.proposedBallot.value
+	m.N = vn.proposedBallot.number
+	m.V = vn.proposedBallot.value
 	out.Broadcast(vn.acceptors, m)
 }
 
 // deliver handles one message.
 func (vn *majorityVoteNode) deliver(m *sim.Message, out *sim.Out) {
-	m.N, m.NA = validBallotOrNone(m.N), validBallotOrNone(m.NA)
+	m.N = validBallotOrNone(m.N)
+	m.NA = validBallotOrNone(m.NA)
 	vn.highestSeenBallot = max(vn.highestSeenBallot, m.N, m.NA)
 	known := m.N != sim.NoNumber
 	fromAcceptor := vn.runConfig.Roles[m.From]&sim.Acceptor != 0
@@ -139,7 +145,9 @@ func (vn *majorityVoteNode) deliver(m *sim.Message, out *sim.Out) {
 // it has answered. That is the flaw of this protocol (L-05).
 func (vn *majorityVoteNode) onPrepare(m *sim.Message, out *sim.Out) {
 	answer := sim.NewMessage(msgVotePromise)
-	answer.N, answer.NA, answer.VA = m.N, vn.acceptedBallot.number, vn.acceptedBallot.value
+	answer.N = m.N
+	answer.NA = vn.acceptedBallot.number
+	answer.VA = vn.acceptedBallot.value
 	out.Send(m.From, answer)
 }
 
@@ -176,7 +184,8 @@ func (vn *majorityVoteNode) onAccept(m *sim.Message, out *sim.Out) {
 	}
 	out.Accept(m.N, sim.NoNumber, m.V)
 	answer := sim.NewMessage(msgVoteAccepted)
-	answer.N, answer.V = m.N, m.V
+	answer.N = m.N
+	answer.V = m.V
 	out.Broadcast(vn.voteRecipients, answer)
 }
 

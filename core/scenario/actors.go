@@ -104,7 +104,11 @@ func (r *Run) violatesCheck(name string) bool {
 
 // retryWithFullNodeState restarts the search, this time tracking the full state of every node.
 func (s *Search) retryWithFullNodeState() {
-	s.retriedWithFullState, s.hasSpuriousViolation = true, false
-	s.model, s.stateGraph, s.Breaks, s.numHandledFindings = nil, nil, nil, 0
+	s.retriedWithFullState = true
+	s.hasSpuriousViolation = false
+	s.model = nil
+	s.stateGraph = nil
+	s.Breaks = nil
+	s.numHandledFindings = 0
 	s.Result = explore.Result{}
 }

@@ -130,7 +130,8 @@ type replyTracker struct {
 // without such a list counts as a list of the one command that it answers. In the example, the
 // comma separates two replies.
 func (r *Run) evalClientRepliesClaim(o *Outcome, c *HeardIs) (met bool, detail string) {
-	n, x := r.nodeByName(c.Node), &o.replyTracker
+	n := r.nodeByName(c.Node)
+	x := &o.replyTracker
 	for ; x.traceCursor < len(r.Log.Records); x.traceCursor++ {
 		rec := &r.Log.Records[x.traceCursor]
 		if rec.Kind != trace.Reply || rec.Node != n {

@@ -118,7 +118,8 @@ func (cw *counterexampleWriter) allPredecessorsPlaced(p *searchTransition) bool 
 
 // transitionDependsOn reports whether transition i must come after transition j.
 func (cw *counterexampleWriter) transitionDependsOn(i, j int) bool {
-	p, q := &cw.steps[i], &cw.steps[j]
+	p := &cw.steps[i]
+	q := &cw.steps[j]
 	sentByQ := func(m int32) bool { return slices.Contains(q.sentMessages, m) }
 	if slices.ContainsFunc(p.Messages, sentByQ) {
 		return true
@@ -148,7 +149,8 @@ func (cw *counterexampleWriter) transitionDependsOn(i, j int) bool {
 
 // writeTransition executes one transition and appends its lines.
 func (cw *counterexampleWriter) writeTransition(p *searchTransition) {
-	w, name := cw.simulation, cw.search.run.cluster.Nodes[p.Node]
+	w := cw.simulation
+	name := cw.search.run.cluster.Nodes[p.Node]
 	switch p.Kind {
 	case explore.MoveStart:
 		cw.startBallot(p, cw.valueToPropose(p))

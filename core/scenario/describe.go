@@ -270,12 +270,14 @@ func (r *Run) Table(all bool) Table {
 		there := false
 		for n := range t.Nodes {
 			if c := r.readStateVar(sim.Node(n), row); c != trace.Absent {
-				cells[n], there = r.formatStateValue(c, row, word), true
+				cells[n] = r.formatStateValue(c, row, word)
+				there = true
 			}
 		}
 
 		if there {
-			t.Rows, t.Cells = append(t.Rows, word), append(t.Cells, cells)
+			t.Rows = append(t.Rows, word)
+			t.Cells = append(t.Cells, cells)
 		}
 	}
 

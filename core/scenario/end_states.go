@@ -87,7 +87,8 @@ func (s *Search) checkEndStates(states int) {
 func (s *Search) checkEndState(state int) (states int) {
 	for i := range s.endStates.claims {
 		c := &s.endStates.claims[i]
-		holds, cost := false, 1
+		holds := false
+		cost := 1
 		switch {
 		case c.errorText != "":
 		case c.decidableFromVotes:
@@ -117,7 +118,8 @@ func (s *Search) evalEndStateClaim(claim *Ends) (met bool, detail string) {
 	if i < 0 {
 		return false, s.Text()
 	}
-	c, all := &s.endStates.claims[i], len(s.endStates.states)
+	c := &s.endStates.claims[i]
+	all := len(s.endStates.states)
 	if c.errorText != "" {
 		return false, c.errorText
 	}
@@ -148,7 +150,8 @@ func (s *Search) evalChosenCondition(state int, c *Condition) bool {
 
 // isEndState reports whether a state is an end state, which means that no transition changes it.
 func (s *Search) isEndState(state int) bool {
-	words, changes := s.stateGraph.State(state), false
+	words := s.stateGraph.State(state)
+	changes := false
 	s.model.Next(words, func(_ explore.Action, next []uint64) {
 		changes = changes || !slices.Equal(next, words)
 	})

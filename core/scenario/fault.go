@@ -152,14 +152,16 @@ func (r *Run) selectDiskRecords(
 
 // selectRecordsByKind marks the records that k selects, and reports whether there are any.
 func (r *Run) selectRecordsByKind(which []bool, kinds []string, k *Pick) bool {
-	found, nth := false, 0
+	found := false
+	nth := 0
 	for i, kind := range kinds {
 		if !r.matchesRecordKind(k.Kind, kind) {
 			continue
 		}
 		nth++
 		if k.N == 0 || nth == k.N {
-			which[i], found = true, true
+			which[i] = true
+			found = true
 		}
 	}
 	return found

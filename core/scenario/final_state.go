@@ -58,11 +58,14 @@ func (r *Run) evalSameNodeStateClaim(c *SameState) (met bool, detail string, err
 	if err != nil {
 		return false, "", err
 	}
-	met, detail = true, "the states are equal"
+
+	met = true
+	detail = "the states are equal"
 	for _, name := range c.Nodes {
 		i := slices.Index(old.nodeNames, name)
 		if i < 0 || !bytes.Equal(old.nodeStates[i], r.World.AppendNode(nil, r.nodeByName(name))) {
-			met, detail = false, name+" differs"
+			met = false
+			detail = name + " differs"
 			if c.Different {
 				break
 			}

@@ -27,16 +27,23 @@ func (r *Run) noMatchingMessageHint(m *messageMatcher, v Verb) string {
 	if r.bypassesNetwork(m) {
 		return loopbackHint
 	}
-	between, near := *m, *m
+
+	between := *m
+	near := *m
 	any := messageMatcher{kinds: allMessageKindsMask, from: allNodesMask, to: allNodesMask}
-	between.kinds, between.fields, between.ordinal = allMessageKindsMask, nil, 0
+	between.kinds = allMessageKindsMask
+	between.fields = nil
+	between.ordinal = 0
 	near = between
 	if near.to != allNodesMask {
 		near.from = allNodesMask
 	}
-	want, what := func(*sim.Flight) bool { return true }, "in flight"
+
+	want := func(*sim.Flight) bool { return true }
+	what := "in flight"
 	if v == Release {
-		want, what = (*sim.Flight).Held, "held"
+		want = (*sim.Flight).Held
+		what = "held"
 	}
 
 	for _, wide := range [...]messageMatcher{between, near, any} {
@@ -88,7 +95,9 @@ func (r *Run) warnIfWildcardAmbiguous(s *Step, a *Move, m *messageMatcher) {
 			return
 		}
 	}
-	want, fit := messageFilterForVerb(a.Verb), 0
+
+	want := messageFilterForVerb(a.Verb)
+	fit := 0
 	r.World.Flights(func(_ int, f *sim.Flight) bool {
 		r.evalCost += costPerPolledStatement
 		if x := fieldsOfMessage(&f.Message); want(f) && r.matchesMessage(m, &x) {

@@ -65,7 +65,9 @@ func (s *Search) AppendJSON(dst []byte) []byte {
 }
 
 func (s *Search) writeJSON(w *trace.JSONWriter) {
-	r, first, counterexample := &s.Result, Break{}, ""
+	r := &s.Result
+	first := Break{}
+	counterexample := ""
 	if len(s.Breaks) > 0 {
 		first = s.Breaks[0]
 		counterexample = first.Counterexample()

@@ -41,7 +41,8 @@ func (r *Run) Append(s *Step) error {
 			c.numPrecedingWaitSteps++
 		}
 	}
-	r.scheduler.sequences, r.scheduler.idleUntil = append(r.scheduler.sequences, c), 0
+	r.scheduler.sequences = append(r.scheduler.sequences, c)
+	r.scheduler.idleUntil = 0
 	r.startReadyStepSequences()
 	// Replaying the final text would check after every event whether this step is due. Add that
 	// cost for the events so far, so that a live run stops before its text becomes too expensive to

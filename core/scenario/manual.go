@@ -32,7 +32,9 @@ func (r *Run) startManualSchedulingIfDue() bool {
 	}
 	// The run is cut short on purpose, so earlier steps that have not run are skipped instead of
 	// failing it.
-	r.scheduler.pendingManualSwitch, r.skipImpossibleSteps, c.awaitsTrigger = nil, true, false
+	r.scheduler.pendingManualSwitch = nil
+	r.skipImpossibleSteps = true
+	c.awaitsTrigger = false
 	r.executeNextStatement(c)
 	return true
 }
@@ -58,7 +60,8 @@ func (r *Run) triggerPendingManualScheduling() bool {
 	for _, c := range r.scheduler.sequences {
 		if c.isPendingManualScheduling() {
 			r.advanceClockToEnd()
-			c.awaitsTrigger, c.dueAt = false, r.World.Now
+			c.awaitsTrigger = false
+			c.dueAt = r.World.Now
 			return true
 		}
 	}
@@ -80,7 +83,9 @@ func (r *Run) startManualScheduling(c *stepSequence) {
 		if !x.finished() && !x.repeats && !r.isManuallyScheduled() {
 			r.scheduler.reportNextStepAsUnexecuted(r, x)
 		}
-		x.nextIndex, x.awaitsTrigger, x.repeats = len(x.statements), false, false
+		x.nextIndex = len(x.statements)
+		x.awaitsTrigger = false
+		x.repeats = false
 	}
 	r.scheduler.cancelMessageAndDiskRules(r)
 	r.switchedToManual = true
@@ -110,5 +115,7 @@ func (s *stepScheduler) cancelMessageAndDiskRules(r *Run) {
 			r.recordUnexecutedStep(x.step, "no such record was written")
 		}
 	}
-	r.messageRules, r.crashesOnSend, r.crashesOnWrite = nil, nil, nil
+	r.messageRules = nil
+	r.crashesOnSend = nil
+	r.crashesOnWrite = nil
 }

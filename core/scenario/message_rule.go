@@ -78,7 +78,8 @@ func (r *Run) matchersPerLink(a *Move, m messageMatcher) []messageMatcher {
 	if !sel.Ends || (sel.AnyFrom && sel.AnyTo) {
 		return []messageMatcher{m}
 	}
-	froms, tos := []uint64{allNodesMask}, []uint64{allNodesMask}
+	froms := []uint64{allNodesMask}
+	tos := []uint64{allNodesMask}
 	if !sel.AnyFrom {
 		froms = r.bitMaskPerNode(sel.From)
 	}
@@ -459,7 +460,8 @@ func (r *Run) nextRuleExpiry() (sim.Micros, bool) {
 	found := false
 	for _, x := range r.messageRules {
 		if !x.expired && !x.oneShot && x.expiryKind == UntilTime && (!found || x.expiresAt < next) {
-			next, found = x.expiresAt, true
+			next = x.expiresAt
+			found = true
 		}
 	}
 	return next, found

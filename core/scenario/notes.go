@@ -26,7 +26,8 @@ func (r *Run) staleNoteEvents() (events []int) {
 	for i, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			if _, ok := step.Action.(*Note); ok {
-				notes[step.Pos.Line], lastNote = step, i
+				notes[step.Pos.Line] = step
+				lastNote = i
 			}
 		}
 	}

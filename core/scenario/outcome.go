@@ -70,7 +70,8 @@ func (r *Run) pollExpectationsWithDeadline() {
 		}
 		r.evaluatingClaimEarly = true
 		r.evalExpectation(o)
-		r.evaluatingClaimEarly, o.Judged = false, o.Met
+		r.evaluatingClaimEarly = false
+		o.Judged = o.Met
 	}
 }
 

@@ -65,7 +65,8 @@ func (s *Search) setReachabilityGoals(claims []*Expect) error {
 func (r *Run) searchPredicate(x *Asked) (p explore.Part, err *Error) {
 	c := &x.Condition
 	w, err := r.trackCondition(c)
-	p.Not, p.Node = x.Not, w.node
+	p.Not = x.Not
+	p.Node = w.node
 	if err == nil {
 		err = r.rejectVacuousCondition(c)
 	}

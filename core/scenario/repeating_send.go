@@ -31,11 +31,21 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 	}
 
 	for i := range a.Clients {
-		step, send := *s, *a
-		send.Clients, send.Every, step.Action = a.Clients[i:i+1], 0, &send
-		c := &stepSequence{statements: []Statement{&step}, started: true, dueAt: r.World.Now,
-			repeatingSend: &repeatingSend{commands: a.Commands,
-				delayAfterReply: sim.Micros(a.Every)}}
+		step := *s
+		send := *a
+		send.Clients = a.Clients[i : i+1]
+		send.Every = 0
+		step.Action = &send
+		c := &stepSequence{
+			statements: []Statement{&step},
+			started:    true,
+			dueAt:      r.World.Now,
+			repeatingSend: &repeatingSend{
+				commands:        a.Commands,
+				delayAfterReply: sim.Micros(a.Every),
+			},
+		}
+
 		// Sequences that are due at the same time run in list order. Insert this one at
 		// the front, so that the order is the same whether the other steps were in the text or were
 		// added later by Append.
@@ -46,7 +56,8 @@ func (r *Run) beginRepeatingSend(s *Step, a *Send) {
 // sendRepeatedCommand sends the next command of a repeating send (`every 5s`). If it cannot be sent
 // yet, because no node leads or the client is down, it is tried again after a pause.
 func (r *Run) sendRepeatedCommand(c *stepSequence) {
-	x, step := c.repeatingSend, c.statements[0].(*Step)
+	x := c.repeatingSend
+	step := c.statements[0].(*Step)
 	send := step.Action.(*Send)
 	c.dueAt = r.World.Now + x.delayAfterReply
 	if (step.NamesLeader && !r.findLeader()) || !r.World.Up(r.nodeByName(send.Clients[0])) {
@@ -71,7 +82,8 @@ func (r *Run) continueRepeatingSend(v sim.Value) {
 			return // repeating sends are at the front of the list
 		}
 		if c.finished() && c.repeatingSend.lastCommand == v {
-			c.nextIndex, c.dueAt = 0, r.World.Now+c.repeatingSend.delayAfterReply
+			c.nextIndex = 0
+			c.dueAt = r.World.Now + c.repeatingSend.delayAfterReply
 			r.scheduler.idleUntil = 0
 		}
 	}

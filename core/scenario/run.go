@@ -115,15 +115,19 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	r.suspicionTextID = r.Log.Names.Of(trace.Suspects)
 
 	r.statements = s.Body
-	common, own := s.Common, len(s.Body)
+	common := s.Common
+	own := len(s.Body)
 	use := s.Header.Protocol
 	if setup.Control > 0 {
 		c := &s.Controls[setup.Control-1]
-		use, r.skipImpossibleSteps, r.isControlExperiment = c.Protocol, true, true
+		use = c.Protocol
+		r.skipImpossibleSteps = true
+		r.isControlExperiment = true
 		// A `control` block repeats the scenario's steps with another protocol. It drops the
 		// scenario's expectations, which were written for the original protocol.
 		shared := onlyStepsAndSearches(s.Body)
-		common, own = len(onlyStepsAndSearches(s.Body[:s.Common])), len(shared)
+		common = len(onlyStepsAndSearches(s.Body[:s.Common]))
+		own = len(shared)
 		r.statements = slices.Concat(shared, c.Body)
 		for _, x := range c.Body {
 			if step, ok := x.(*Step); ok {
@@ -133,7 +137,9 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	}
 
 	if setup.Protocol != nil {
-		use, r.skipImpossibleSteps, r.protocolOverridden = *setup.Protocol, true, true
+		use = *setup.Protocol
+		r.skipImpossibleSteps = true
+		r.protocolOverridden = true
 	}
 
 	r.protocolSpec = use
@@ -142,7 +148,8 @@ func Begin(s *Scenario, setup Setup) (*Run, error) {
 	}
 
 	r.searchBounds = setup.Search
-	r.numSharedStatements, r.controlBlockStart = common, own
+	r.numSharedStatements = common
+	r.controlBlockStart = own
 	r.buildStepSequences(common, own)
 	if err := r.prepareSearches(); err != nil {
 		return nil, err
@@ -174,8 +181,10 @@ func (r *Run) reset(s *Scenario, setup *Setup) {
 	r.Log.Reset()
 
 	if r.controlBlockSteps == nil {
-		r.controlBlockSteps, r.usedValueNames = map[*Step]bool{}, map[string]bool{}
-		r.commandByValue, r.commandByText = map[sim.Value]int{}, map[string]sim.Value{}
+		r.controlBlockSteps = map[*Step]bool{}
+		r.usedValueNames = map[string]bool{}
+		r.commandByValue = map[sim.Value]int{}
+		r.commandByText = map[string]sim.Value{}
 		return
 	}
 
@@ -306,7 +315,8 @@ func (r *Run) recordViolation(v *check.Violation) {
 	rec.Note = r.Log.Names.Of(v.Name)
 	rec.Value = r.Log.Names.Of(v.Detail)
 	if v.Event >= 0 {
-		rec.Node, rec.Cause = r.Log.Records[v.Event].Node, uint32(v.Event+1)
+		rec.Node = r.Log.Records[v.Event].Node
+		rec.Cause = uint32(v.Event + 1)
 	}
 	r.World.Record(rec)
 }

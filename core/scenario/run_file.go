@@ -146,8 +146,10 @@ func (fr *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
 	v := fr.verdictOf(r, !fr.firstRunDone)
 	// The expectations were written for another protocol, so only the checks decide the verdict.
 	if fr.options.Protocol != nil {
-		v.Expectations, v.Passed = nil, !v.Unclaimed
-		r.claimOutcomes, r.neverRunSteps = nil, nil
+		v.Expectations = nil
+		v.Passed = !v.Unclaimed
+		r.claimOutcomes = nil
+		r.neverRunSteps = nil
 	}
 
 	if s.Run == 0 && fr.options.Protocol == nil {
@@ -161,7 +163,8 @@ func (fr *fileRunner) runScenario(fam *caseBlockResults, s *Scenario) error {
 	first := !fr.firstRunDone
 	if first {
 		fr.firstRunDone = true
-		fr.verdict.Title, fr.verdict.First = s.Header.Title, v
+		fr.verdict.Title = s.Header.Title
+		fr.verdict.First = v
 	}
 
 	if fr.options.Protocol != nil {
@@ -218,7 +221,8 @@ func (fr *fileRunner) verdictOf(r *Run, shown bool) RunVerdict {
 
 // runToEnd runs a scenario, and counts what it cost against the limits of the file.
 func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
-	setup.Spare, fr.recycledRun = fr.recycledRun, nil
+	setup.Spare = fr.recycledRun
+	fr.recycledRun = nil
 	r, err := Begin(s, setup)
 	if err != nil {
 		return nil, err
@@ -440,7 +444,8 @@ func First(f *File, c Choice) (*Run, error) {
 }
 
 func unknownCaseError(f *File, name string) error {
-	names, wanted := caseNames(f), "no case name, because the scenario has no cases"
+	names := caseNames(f)
+	wanted := "no case name, because the scenario has no cases"
 	if len(f.Cases) > 0 {
 		wanted = syntax.QuoteAll(names)
 	}

@@ -196,12 +196,14 @@ func (r *Run) advanceTimedSchedule() {
 	step, steps := r.nextDueTime()
 	next, events := r.World.Due()
 	g := r.scheduler.activeWait
-	first, any := next, events
+	first := next
+	any := events
 	// A step runs before an event at the same time, so `at 5ms crash S1` prevents a delivery to S1
 	// at 5ms.
 	stepsFirst := steps && (!events || step <= next)
 	if stepsFirst {
-		first, any = step, true
+		first = step
+		any = true
 	}
 
 	switch {
@@ -227,7 +229,8 @@ func (r *Run) advanceTimedSchedule() {
 // step is scheduled, and step is its time.
 func (r *Run) updateScriptIdleUntil(step sim.Micros, steps bool) {
 	// Any event may end a run without `until`, end a `run` statement, or satisfy a condition.
-	s, until := &r.scheduler, sim.Micros(r.Scenario.Header.Until)
+	s := &r.scheduler
+	until := sim.Micros(r.Scenario.Header.Until)
 	if until == 0 || s.activeWait != nil {
 		return
 	}
@@ -304,7 +307,8 @@ func (r *Run) advanceClockToEnd() (early bool) {
 		if !any || r.World.Quiet() {
 			return false
 		}
-		end, early = sim.Micros(maxVirtualTime), true
+		end = sim.Micros(maxVirtualTime)
+		early = true
 	}
 	r.advanceTo(end)
 	return early

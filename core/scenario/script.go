@@ -63,7 +63,8 @@ func (r *Run) buildStepSequences(common, own int) {
 
 	byHand := r.Scenario.Header.ByHand
 	var main *stepSequence
-	barriers, part := 0, 0
+	barriers := 0
+	part := 0
 	for i, s := range r.statements {
 		if !byHand && ((part == 0 && i >= common) || (part < 2 && i >= own)) {
 			main, part = nil, part+1
@@ -84,7 +85,8 @@ func (r *Run) buildStepSequences(common, own int) {
 			if startsManualSchedulingAtEvent(s) && r.scheduler.pendingManualSwitch == nil {
 				r.scheduler.pendingManualSwitch = c
 			}
-			main, byHand = nil, true
+			main = nil
+			byHand = true
 			barriers++
 			continue
 		}
@@ -188,7 +190,8 @@ func (r *Run) startStepSequence(c *stepSequence) {
 		case After:
 			c.dueAt += sim.Micros(x.When.Time)
 		case Once, Whenever:
-			c.awaitsTrigger, c.repeats = true, x.When.Kind == Whenever
+			c.awaitsTrigger = true
+			c.repeats = x.When.Kind == Whenever
 			var err *Error
 			if c.trigger, err = r.trackCondition(&x.When.Condition); err != nil {
 				r.reportUnknownName(x, err)
@@ -238,7 +241,8 @@ func (r *Run) nextDueTime() (at sim.Micros, found bool) {
 	for _, c := range r.scheduler.sequences {
 		if c.started && !c.awaitsTrigger && !c.finished() && !r.isBlockedByActiveWaitStep(c) &&
 			(!found || c.dueAt < at) {
-			at, found = c.dueAt, true
+			at = c.dueAt
+			found = true
 		}
 	}
 	return at, found
@@ -275,7 +279,8 @@ func (r *Run) scheduleNextStatement(c *stepSequence) {
 	c.dueAt = r.World.Now
 	if c.finished() {
 		if c.repeats {
-			c.nextIndex, c.awaitsTrigger = 0, true
+			c.nextIndex = 0
+			c.awaitsTrigger = true
 			// c begins with `whenever`, so it now waits for its condition again. Evaluate the
 			// condition at once, because another step that is due could change it before the next
 			// regular evaluation.
@@ -313,7 +318,9 @@ func (r *Run) wakeWaitingStepSequences() bool {
 	any := false
 	for _, c := range r.scheduler.sequences {
 		if c.started && c.awaitsTrigger && !c.finished() && r.triggerOccurred(c) {
-			c.awaitsTrigger, c.triggered, any = false, true, true
+			c.awaitsTrigger = false
+			c.triggered = true
+			any = true
 			c.dueAt = r.World.Now
 		}
 	}
@@ -328,7 +335,9 @@ func (r *Run) abandonStepSequence(c *stepSequence) {
 			r.scheduler.numFinishedWaitSteps++
 		}
 	}
-	c.nextIndex, c.awaitsTrigger, c.repeats = len(c.statements), false, false
+	c.nextIndex = len(c.statements)
+	c.awaitsTrigger = false
+	c.repeats = false
 }
 
 // triggerOccurred reports whether the condition or event that c waits for has occurred.

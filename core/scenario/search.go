@@ -118,9 +118,15 @@ func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 	s.Named = goals.namedExplicitly
 
 	config := r.checkerConfig(r.protocolOptions)
-	config.Log, config.Checks = log, goals.names
-	s.modelConfig = &explore.Scene{Begin: s.initialSimulation, Place: &r.cluster, Judge: config,
-		Goals: goals.names, Wide: !goals.namedExplicitly}
+	config.Log = log
+	config.Checks = goals.names
+	s.modelConfig = &explore.Scene{
+		Begin: s.initialSimulation,
+		Place: &r.cluster,
+		Judge: config,
+		Goals: goals.names,
+		Wide:  !goals.namedExplicitly,
+	}
 	if d := r.Protocol.Decree; d != nil {
 		s.modelConfig.Kinds = &explore.Kinds{
 			Prepare:  d[0],
@@ -146,7 +152,8 @@ const maxFaultBound = 63
 
 // applyBounds validates the bounds of the `explore` line and copies them into s.modelConfig.
 func (s *Search) applyBounds(log *trace.Log) *Error {
-	x, b := s.Explore, &s.modelConfig.Bounds
+	x := s.Explore
+	b := &s.modelConfig.Bounds
 	for _, n := range []struct {
 		of   *int
 		from int
@@ -239,7 +246,9 @@ func (s *Search) initialSimulation(old *sim.World) *sim.World {
 // r.statements[:at], stopping after the event with index until. All those runs share log, so each
 // call discards the records of the previous one.
 func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Run, error) {
-	steps, common, own := []Statement{}, 0, 0
+	steps := []Statement{}
+	common := 0
+	own := 0
 	for i, s := range r.statements[:at] {
 		if x := statementAsReplayStep(s); x != nil {
 			steps = append(steps, x)
@@ -256,14 +265,28 @@ func (r *Run) newReplayFunc(at, until int, log *trace.Log) func(*sim.World) (*Ru
 		if world == nil {
 			world = &sim.World{}
 		}
-		sub := &Run{Scenario: r.Scenario, Protocol: r.Protocol, Log: log, World: world,
-			Judge: &check.Judge{}, OpenAt: -1, fileName: r.fileName,
-			eventLimit: MaxEvents, skipImpossibleSteps: r.skipImpossibleSteps,
-			controlBlockSteps: r.controlBlockSteps, usedValueNames: map[string]bool{},
-			commandByValue: map[sim.Value]int{}, commandByText: map[string]sim.Value{},
-			statements: steps, numSharedStatements: common, controlBlockStart: own,
-			protocolOptions: r.protocolOptions}
-		log.Records, log.Changes = log.Records[:0], log.Changes[:0]
+		sub := &Run{
+			Scenario:            r.Scenario,
+			Protocol:            r.Protocol,
+			Log:                 log,
+			World:               world,
+			Judge:               &check.Judge{},
+			OpenAt:              -1,
+			fileName:            r.fileName,
+			eventLimit:          MaxEvents,
+			skipImpossibleSteps: r.skipImpossibleSteps,
+			controlBlockSteps:   r.controlBlockSteps,
+			usedValueNames:      map[string]bool{},
+			commandByValue:      map[sim.Value]int{},
+			commandByText:       map[string]sim.Value{},
+			statements:          steps,
+			numSharedStatements: common,
+			controlBlockStart:   own,
+			protocolOptions:     r.protocolOptions,
+		}
+
+		log.Records = log.Records[:0]
+		log.Changes = log.Changes[:0]
 		// Forgets says whether a disk may lose durable records. Copy it, because it also depends on
 		// the `explore` line, which is not replayed.
 		sub.cluster.Forgets = r.cluster.Forgets
@@ -405,7 +428,8 @@ func (s *Search) advance(states int) {
 	} else {
 		done = drive(s, s.stateGraph)
 		if !done {
-			s.Full, s.Over = stopReasonUser, true
+			s.Full = stopReasonUser
+			s.Over = true
 		}
 	}
 
@@ -417,7 +441,8 @@ func (s *Search) advance(states int) {
 	case done && s.inconclusive():
 		s.retryWithFullNodeState()
 	case s.model.Full() != "":
-		s.Full, s.Over = s.model.Full(), true
+		s.Full = s.model.Full()
+		s.Over = true
 	case done:
 		s.beginEndStateAnalysis()
 	}

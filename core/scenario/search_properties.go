@@ -44,7 +44,8 @@ type searchProperties struct {
 // protocol. If the expectations concern only the number or contents of states, there are none. The
 // search is then smaller, because its states need no bookkeeping for the checks.
 func (r *Run) propertiesToSearch(at int) (g searchProperties, err *Error) {
-	claims, all := r.expectationsOfSearch(at), false
+	claims := r.expectationsOfSearch(at)
+	all := false
 	for _, x := range claims {
 		switch c := x.Claim.(type) {
 		case *Violation:
@@ -74,7 +75,8 @@ func (r *Run) addSearchProperties(g *searchProperties, x *Expect, checks ...stri
 			return r.errorAt(x.Pos, "a search cannot check `"+name+"`", "a safety property")
 		}
 		if !slices.Contains(g.names, name) {
-			g.names, g.namedExplicitly = append(g.names, name), true
+			g.names = append(g.names, name)
+			g.namedExplicitly = true
 		}
 	}
 	return nil

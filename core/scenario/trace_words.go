@@ -32,7 +32,8 @@ func BeatsOfTrace(r *trace.Reader) uint64 {
 // guessProtocol guesses the protocol of a trace by picking the one that defines the most of its
 // message types. Paxos wins a tie.
 func guessProtocol(l *trace.Log) *protocols.Protocol {
-	best, most := protocols.All[0], -1
+	best := protocols.All[0]
+	most := -1
 	for _, p := range append([]*protocols.Protocol{protocols.Find("paxos")}, protocols.All...) {
 		known := 0
 		for _, name := range l.Kinds {
@@ -43,7 +44,8 @@ func guessProtocol(l *trace.Log) *protocols.Protocol {
 			}
 		}
 		if known > most {
-			best, most = p, known
+			best = p
+			most = known
 		}
 	}
 	return best

@@ -179,7 +179,8 @@ func (r *Run) nodeStatusAfterEvent(event int, n trace.Node) (up, paused bool) {
 		if rec := &r.Log.Records[i]; rec.Node == n {
 			switch rec.Kind {
 			case trace.Crash:
-				up, paused = false, false
+				up = false
+				paused = false
 			case trace.Restart:
 				up = true
 			case trace.Note:

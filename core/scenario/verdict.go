@@ -158,7 +158,8 @@ func (s *metricSamples) summarize() Measured {
 	last := len(s.values) - 1
 	m.Min, m.Max = s.values[0], s.values[last]
 	// At most one run in a hundred lies above P99, so with fewer than 100 runs it is the maximum.
-	m.Median, m.P99 = s.values[last/2], s.values[last-(last+1)/100]
+	m.Median = s.values[last/2]
+	m.P99 = s.values[last-(last+1)/100]
 	return m
 }
 

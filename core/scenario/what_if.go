@@ -155,7 +155,8 @@ func (r *Run) describeUnsearchedFaults(x *searchPreset, past *Run) string {
 	w := past.World
 	var down, paused, cut, held bool
 	for a := range sim.Node(len(r.cluster.Nodes)) {
-		down, paused = down || !w.Up(a), paused || w.Paused(a)
+		down = down || !w.Up(a)
+		paused = paused || w.Paused(a)
 		for b := range sim.Node(len(r.cluster.Nodes)) {
 			cut = cut || (a != b && !w.Linked(a, b))
 		}

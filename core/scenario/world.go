@@ -167,7 +167,8 @@ func (r *Run) configureNodes(h *Header, at Pos) error {
 // wipedNodeMayRejoin reports whether a node may rejoin as a new member with an empty disk. That
 // requires a step that wipes a disk and a step that adds members.
 func (r *Run) wipedNodeMayRejoin() bool {
-	wiped, taken := false, false
+	wiped := false
+	taken := false
 	for _, s := range r.statements {
 		if step, ok := s.(*Step); ok {
 			switch step.Action.(type) {
@@ -332,7 +333,9 @@ func (r *Run) checkerConfig(options protocols.Options) check.Config {
 		c.Acceptors = check.SetOf(j.Acceptors...)
 		c.Witnesses = check.SetOf(j.Witnesses...)
 		c.Servers &^= c.Witnesses
-		c.Quorum, c.AcceptKind, c.AcceptPromises = j.Quorum, j.Accept, j.AcceptPromises
+		c.Quorum = j.Quorum
+		c.AcceptKind = j.Accept
+		c.AcceptPromises = j.AcceptPromises
 	}
 	return c
 }

@@ -58,10 +58,13 @@ func (w *World) SetRate(n Node, percent int) (refusal string) {
 // Jump moves the clock of n forward, or backward if by is negative, but never below 0.
 func (w *World) Jump(n Node, by Micros) (refusal string) {
 	c := &w.nodes[n].clock
-	c.localBaseTime, c.globalBaseTime, c.skewed = max(c.localTime(w.Now)+by, 0), w.Now, true
+	c.localBaseTime = max(c.localTime(w.Now)+by, 0)
+	c.globalBaseTime = w.Now
+	c.skewed = true
 	word := "clock jumps "
 	if by < 0 {
-		word, by = "clock jumps back ", -by
+		word = "clock jumps back "
+		by = -by
 	}
 	w.annotateTraceWithText(word+strconv.Itoa(int(by))+"us", n)
 	w.rescheduleTimers(n)

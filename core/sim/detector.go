@@ -68,7 +68,8 @@ func (w *World) suspectOrTrustPeer(n Node, kind InputKind, peer Node) {
 
 func (w *World) traceSuspicion(n Node, kind InputKind, peer Node) int {
 	r := trace.New(trace.Note, n)
-	r.To, r.Note = peer, w.internAnnotation(traceNotePeerSuspected)
+	r.To = peer
+	r.Note = w.internAnnotation(traceNotePeerSuspected)
 	if kind == Trust {
 		r.Note = w.internAnnotation(traceNotePeerTrusted)
 	}

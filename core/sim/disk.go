@@ -56,7 +56,8 @@ func (d *Disk) Records(yield func(lsn LSN, record []byte) bool) {
 // disk's memory, so the caller must not retain it.
 func (d *Disk) Undamaged() *Disk {
 	view := *d
-	view.damagedFields, view.damagedLSNs = 0, nil
+	view.damagedFields = 0
+	view.damagedLSNs = nil
 	return &view
 }
 
@@ -168,7 +169,8 @@ func (d *Disk) isEmpty() bool {
 // crash drops the pending writes. If the disk has been reporting writes as durable without storing
 // them (see World.Lie), it loses those too. The sequence numbers of lost writes are not reused.
 func (d *Disk) crash() {
-	d.pendingWrites, d.pendingData = d.pendingWrites[:0], d.pendingData[:0]
+	d.pendingWrites = d.pendingWrites[:0]
+	d.pendingData = d.pendingData[:0]
 	d.durableLSN = d.lastLSN
 	if d.imageAfterCrash != nil {
 		// Restore a copy of the true contents, because the next crash needs them again.
@@ -183,7 +185,11 @@ func (d *Disk) crash() {
 // lost too. A pending trim takes effect only if every record before it was kept, and Durable
 // advances only up to the first lost record.
 func (d *Disk) persistSelectedWrites(kept []bool) {
-	i, size, holes, hole := 0, 0, false, false
+	i := 0
+	size := 0
+	holes := false
+	hole := false
+
 	for _, w := range d.pendingWrites {
 		if w.trimBeforeLSN != 0 {
 			if !holes {
@@ -200,7 +206,8 @@ func (d *Disk) persistSelectedWrites(kept []bool) {
 		} else {
 			// Only the append-only log must be free of gaps. A named field that was written after a
 			// lost record may still be kept.
-			holes, hole = true, hole || w.diskField == Stream
+			holes = true
+			hole = hole || w.diskField == Stream
 		}
 		i, size = i+1, size+w.size
 	}

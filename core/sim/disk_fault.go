@@ -182,7 +182,8 @@ func (w *World) CrashKeeping(n Node, kept []bool) (refusal string) {
 // set. The damage goes unnoticed until n restarts. Overwriting a damaged field repairs it.
 func (w *World) Damage(n Node, which []bool) (refusal string) {
 	d := &w.nodes[n].disk
-	i, count := 0, 0
+	i := 0
+	count := 0
 	for f, record := range d.recordByField {
 		if record == nil {
 			continue
@@ -265,7 +266,8 @@ func (w *World) Stall(n Node) (refusal string) {
 
 func (w *World) setSyncDelay(n Node, sync Micros, stalled bool) {
 	nd := &w.nodes[n]
-	nd.syncDelay, nd.diskStalled = sync, stalled
+	nd.syncDelay = sync
+	nd.diskStalled = stalled
 	nd.diskSyncEventGeneration++
 	w.countEvent()
 	switch {

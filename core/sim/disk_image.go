@@ -30,7 +30,8 @@ func (d *diskImage) clone() diskImage {
 // returns false.
 func (d *diskImage) forEachLogRecord(yield func(lsn LSN, record []byte) bool) {
 	for rest := d.logBytes; len(rest) > 0; {
-		lsn, size := LSN(getUint64(rest)), int(getUint64(rest[8:]))
+		lsn := LSN(getUint64(rest))
+		size := int(getUint64(rest[8:]))
 		if !yield(lsn, rest[16:16+size]) {
 			return
 		}

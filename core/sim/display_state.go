@@ -55,9 +55,12 @@ func (w *World) trackStateTableChanges(n Node, boots bool) {
 	if !w.settings.Rows {
 		return
 	}
-	t, next := &w.displayTracker, len(w.Log.Records)
-	t.process, t.previousCells = w.nodes[n].process, w.nodes[n].displayedState
-	t.booting, t.lastTraceIndex = boots, next
+	t := &w.displayTracker
+	next := len(w.Log.Records)
+	t.process = w.nodes[n].process
+	t.previousCells = w.nodes[n].displayedState
+	t.booting = boots
+	t.lastTraceIndex = next
 	if next > 0 && int(w.causingEvent) == next {
 		t.lastTraceIndex-- // the event's own record is already in the log
 	}
@@ -71,7 +74,8 @@ func (w *World) addStateTableChangesToTrace(n Node, seq, at int) {
 	if !w.settings.Rows {
 		return
 	}
-	t, shown := &w.displayTracker, 0
+	t := &w.displayTracker
+	shown := 0
 	for ; shown < len(t.pendingChanges) && t.pendingChanges[shown].traceRecordSeq <= seq; shown++ {
 		c := &t.pendingChanges[shown]
 		w.Log.Changes = append(w.Log.Changes, trace.Change{

@@ -33,21 +33,25 @@ func (o *Out) emitTraceRecord(r Record) {
 // Promise records that this node promises number n in slot, or in every slot if slot is NoNumber.
 func (o *Out) Promise(n, slot int64) {
 	r := trace.New(trace.Promise, NoNode)
-	r.Ballot, r.Slot = n, slot
+	r.Ballot = n
+	r.Slot = slot
 	o.emitTraceRecord(r)
 }
 
 // Accept records that this node accepts v with number n in slot.
 func (o *Out) Accept(n, slot int64, v Value) {
 	r := trace.New(trace.Accept, NoNode)
-	r.Ballot, r.Slot, r.Value = n, slot, v
+	r.Ballot = n
+	r.Slot = slot
+	r.Value = v
 	o.emitTraceRecord(r)
 }
 
 // Chosen records that this node learns that v is chosen in slot.
 func (o *Out) Chosen(slot int64, v Value) {
 	r := trace.New(trace.Chosen, NoNode)
-	r.Slot, r.Value = slot, v
+	r.Slot = slot
+	r.Value = v
 	o.emitTraceRecord(r)
 }
 
@@ -55,7 +59,10 @@ func (o *Out) Chosen(slot int64, v Value) {
 // commands that it has executed, including v.
 func (o *Out) Execute(slot int64, v Value, h History, text Value) {
 	r := trace.New(trace.Execute, NoNode)
-	r.Slot, r.Value, r.State, r.VValue = slot, v, h, text
+	r.Slot = slot
+	r.Value = v
+	r.State = h
+	r.VValue = text
 	o.emitTraceRecord(r)
 }
 
@@ -63,7 +70,9 @@ func (o *Out) Execute(slot int64, v Value, h History, text Value) {
 // sequence of commands that the server had executed when it replied.
 func (o *Out) Hear(v Value, h History, text Value) {
 	r := trace.New(trace.Reply, NoNode)
-	r.Value, r.State, r.VValue = v, h, text
+	r.Value = v
+	r.State = h
+	r.VValue = text
 	o.emitTraceRecord(r)
 }
 
@@ -85,7 +94,8 @@ func (o *Out) StepDown(n int64) {
 // Round records that this node starts a round with number n.
 func (o *Out) Round(n int64) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Ballot = o.internedNames.Of(trace.Round), n
+	r.Note = o.internedNames.Of(trace.Round)
+	r.Ballot = n
 	o.emitTraceRecord(r)
 }
 
@@ -93,7 +103,10 @@ func (o *Out) Round(n int64) {
 // The argument higher is the greater number that the acceptor has already promised.
 func (o *Out) Refuse(owner Node, n, higher int64) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Ballot, r.VBallot, r.To = o.internedNames.Of(trace.Refuses), n, higher, owner
+	r.Note = o.internedNames.Of(trace.Refuses)
+	r.Ballot = n
+	r.VBallot = higher
+	r.To = owner
 	o.emitTraceRecord(r)
 }
 
@@ -106,13 +119,17 @@ func (o *Out) Configure(slot, n int64, members Value) {
 // ConfigureQuorum is Configure with the size of the accept quorum; NoNumber means a majority.
 func (o *Out) ConfigureQuorum(slot, n int64, members Value, quorum int64) {
 	r := trace.New(trace.Configure, NoNode)
-	r.Slot, r.Ballot, r.Value, r.VBallot = slot, n, members, quorum
+	r.Slot = slot
+	r.Ballot = n
+	r.Value = members
+	r.VBallot = quorum
 	o.emitTraceRecord(r)
 }
 
 // Note records any other event, described by word. v is the value that it concerns, or 0.
 func (o *Out) Note(word string, v Value) {
 	r := trace.New(trace.Note, NoNode)
-	r.Note, r.Value = o.internedNames.Of(word), v
+	r.Note = o.internedNames.Of(word)
+	r.Value = v
 	o.emitTraceRecord(r)
 }

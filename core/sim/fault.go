@@ -47,11 +47,13 @@ func (w *World) crashNode(n Node) {
 		// The node may be partway through releasing them.
 		w.traceVotesAwaitingSync(n, nd.disk.durableLSN)
 	}
-	nd.up, nd.paused = false, false
+
+	nd.up = false
+	nd.paused = false
 	nd.disk.crash()
 	nd.diskSyncEventGeneration++
-	nd.outputsAwaitingSync, nd.payloadsAwaitingSync =
-		nd.outputsAwaitingSync[:0], nd.payloadsAwaitingSync[:0]
+	nd.outputsAwaitingSync = nd.outputsAwaitingSync[:0]
+	nd.payloadsAwaitingSync = nd.payloadsAwaitingSync[:0]
 	w.loopbackMessages = w.loopbackMessages[:0]
 	for i := range nd.timers {
 		nd.timers[i].stop()
@@ -65,7 +67,9 @@ func (w *World) crashNode(n Node) {
 			w.dropQueuedMessage(x.messageIndex)
 		}
 	}
-	nd.inbox, nd.nextInboxIndex = nd.inbox[:0], 0
+	nd.inbox = nd.inbox[:0]
+	nd.nextInboxIndex = 0
+
 	w.announceCrash(n)
 }
 
@@ -142,7 +146,8 @@ func (w *World) Resume(n Node) (refusal string) {
 		nd.nextInboxIndex++
 		w.deliverQueuedInput(n, &nd.inbox[nd.nextInboxIndex-1])
 	}
-	nd.inbox, nd.nextInboxIndex = nd.inbox[:0], 0
+	nd.inbox = nd.inbox[:0]
+	nd.nextInboxIndex = 0
 	return ""
 }
 

@@ -72,7 +72,9 @@ func (w *World) transmit(m *Message, body []byte) {
 		w.addMessageTraceRecord(trace.Lose, m.From, m, uint32(sent+1))
 		return
 	}
-	i, c := w.addInFlightMessage(*m, uint32(sent), nth), -1
+
+	i := w.addInFlightMessage(*m, uint32(sent), nth)
+	c := -1
 	w.scheduleArrival(i)
 	if m.From != m.To && l.duplicationRate > 0 &&
 		l.duplicationRate.bernoulliTrial(w.randomForMessage(randomKeyDuplication, m, nth)) {
@@ -106,7 +108,8 @@ func (w *World) randomForMessage(p Purpose, m *Message, nth uint64) uint64 {
 func (w *World) addInFlightMessage(m Message, sent uint32, nth uint64) int {
 	var i int32
 	if n := len(w.freeMessageIndexes); n > 0 {
-		i, w.freeMessageIndexes = w.freeMessageIndexes[n-1], w.freeMessageIndexes[:n-1]
+		i = w.freeMessageIndexes[n-1]
+		w.freeMessageIndexes = w.freeMessageIndexes[:n-1]
 	} else {
 		i = int32(len(w.inFlight))
 		w.inFlight = append(w.inFlight, Flight{})
@@ -175,7 +178,8 @@ func (w *World) removeFromLinkFIFO(i int) {
 	} else {
 		w.link(f.Message.From, f.Message.To).lastInFlight[f.connectionKind] = f.prevOnConnection
 	}
-	f.prevOnConnection, f.nextOnConnection = -1, -1
+	f.prevOnConnection = -1
+	f.nextOnConnection = -1
 }
 
 // scheduleArrival sets a message in flight to arrive after its transmission time and the link's
@@ -245,10 +249,12 @@ func (w *World) cancelArrival(i int) {
 // flight, and returns its index.
 func (w *World) duplicateMessage(i int) int {
 	f := &w.inFlight[i]
-	m, corrupt := f.Message, f.corrupt
+	m := f.Message
+	corrupt := f.corrupt
 	at := w.addMessageTraceRecord(trace.Duplicate, m.From, &m, f.Sent+1)
 	c := w.addInFlightMessage(m, uint32(at), f.sequenceOnLink)
-	w.inFlight[c].corrupt, w.inFlight[c].isDuplicate = corrupt, true
+	w.inFlight[c].corrupt = corrupt
+	w.inFlight[c].isDuplicate = true
 	w.scheduleArrival(c)
 	return c
 }

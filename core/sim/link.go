@@ -37,7 +37,8 @@ func (w *World) SetCopies(from, to Node, copies Share) { w.link(from, to).duplic
 // Calm turns off random loss and duplication on every link. Delays are unchanged.
 func (w *World) Calm() {
 	for i := range w.links {
-		w.links[i].lossRate, w.links[i].duplicationRate = 0, 0
+		w.links[i].lossRate = 0
+		w.links[i].duplicationRate = 0
 	}
 	w.annotateTraceWithText("calm", trace.NoNode)
 }
@@ -108,7 +109,8 @@ func (w *World) Heal() {
 			if l.isDown() {
 				// Clear both flags together, so that a link that is both cut and partitioned gets
 				// only one trace record.
-				l.isCut, l.partitioned = false, false
+				l.isCut = false
+				l.partitioned = false
 				w.annotateLinkInTrace(traceNoteLinkHealed, Node(a), Node(b))
 			}
 		}

@@ -124,7 +124,8 @@ func (n *node) copyReceivedMessage(m *Message) *Message {
 func (w *World) runEvent(n Node, in Input, cause uint32) (refusal string) {
 	was := w.causingEvent
 	w.causingEvent = cause
-	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
+	w.loopbackMessages = w.loopbackMessages[:0]
+	w.loopbackBodies = w.loopbackBodies[:0]
 	w.trackStateTableChanges(n, in.Kind == Boot)
 	refusal = w.stepProcess(n, in)
 	if refusal == "" {
@@ -172,7 +173,8 @@ func (w *World) stepProcess(n Node, in Input) (refusal string) {
 
 	w.stepOutput.reset(nd.disk.lastLSN)
 	w.stepInput = in
-	w.stepInput.Now, w.stepInput.Conveyed = nd.clock.localTime(w.Now), w.hasInjectedMessages
+	w.stepInput.Now = nd.clock.localTime(w.Now)
+	w.stepInput.Conveyed = w.hasInjectedMessages
 	refusal = nd.process.Step(&w.stepInput, &w.stepOutput)
 	if refusal != "" {
 		return refusal
@@ -222,7 +224,8 @@ func (w *World) sendOrAwaitSync(n Node, e *requestedEffect, body []byte) {
 		// but still have withheld messages. This message must not overtake them.
 		h := outputAwaitingSync{lsn: nd.disk.lastLSN, isTraceRecord: isRecord, bodySize: len(body)}
 		if isRecord {
-			h.traceRecord, h.traceRecordSeq = w.stepOutput.traceRecords[e.messageOrRecordIndex], seq
+			h.traceRecord = w.stepOutput.traceRecords[e.messageOrRecordIndex]
+			h.traceRecordSeq = seq
 		} else {
 			h.message = w.stepOutput.sentMessages[e.messageOrRecordIndex]
 		}
@@ -297,7 +300,8 @@ func (w *World) setTimer(n Node, e *requestedEffect) {
 		uint64(e.timerID), t.startCount))
 	t.generation++
 	t.startCount++
-	t.running, t.ignoredForQuiescence = true, e.immediate
+	t.running = true
+	t.ignoredForQuiescence = e.immediate
 	t.localDeadline = w.nodes[n].clock.localTime(w.Now) + wait
 	w.queueTimer(n, e.timerID)
 }
@@ -313,7 +317,8 @@ func (w *World) queueTimer(n Node, i uint8) {
 		return
 	}
 	t.queuedEventGeneration++
-	t.inEventQueue, t.queuedEventTime = true, t.globalDeadline
+	t.inEventQueue = true
+	t.queuedEventTime = t.globalDeadline
 	w.eventQueue.insert(t.expiryEvent(n, i))
 }
 
@@ -378,7 +383,8 @@ func (w *World) completeDiskSync(n Node, to LSN) {
 func (w *World) runDiskSyncedEvent(n Node, to LSN, cause uint32) {
 	was := w.causingEvent
 	w.causingEvent = cause
-	w.loopbackMessages, w.loopbackBodies = w.loopbackMessages[:0], w.loopbackBodies[:0]
+	w.loopbackMessages = w.loopbackMessages[:0]
+	w.loopbackBodies = w.loopbackBodies[:0]
 	w.trackStateTableChanges(n, false)
 	w.notifyPersisted(n, to)
 	w.finishEvent(n)
@@ -398,7 +404,8 @@ func (w *World) notifyPersisted(n Node, to LSN) {
 // are now durable.
 func (w *World) releaseOutputAfterSync(n Node) {
 	nd := &w.nodes[n]
-	done, size := 0, 0
+	done := 0
+	size := 0
 	for done < len(nd.outputsAwaitingSync) && nd.up &&
 		nd.outputsAwaitingSync[done].lsn <= nd.disk.durableLSN {
 		h := &nd.outputsAwaitingSync[done]

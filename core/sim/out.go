@@ -43,9 +43,12 @@ type requestedEffect struct {
 
 // reset empties o for the next event. last is the sequence number of the node's latest write.
 func (o *Out) reset(last LSN) {
-	o.effects, o.sentMessages = o.effects[:0], o.sentMessages[:0]
-	o.traceRecords, o.payloadBuf = o.traceRecords[:0], o.payloadBuf[:0]
-	o.lastLSN, o.sendsBeforeDiskSync = last, false
+	o.effects = o.effects[:0]
+	o.sentMessages = o.sentMessages[:0]
+	o.traceRecords = o.traceRecords[:0]
+	o.payloadBuf = o.payloadBuf[:0]
+	o.lastLSN = last
+	o.sendsBeforeDiskSync = false
 }
 
 // Send sends m to the given node once all of this node's earlier writes are durable. A message to
@@ -53,10 +56,15 @@ func (o *Out) reset(last LSN) {
 func (o *Out) Send(to Node, m Message) {
 	from := len(o.payloadBuf)
 	o.payloadBuf = append(o.payloadBuf, m.Body...)
-	m.To, m.Body = to, nil
-	o.effects = append(o.effects, requestedEffect{kind: effectSend,
-		immediate: o.sendsBeforeDiskSync, messageOrRecordIndex: len(o.sentMessages),
-		payloadStart: from, payloadEnd: len(o.payloadBuf)})
+	m.To = to
+	m.Body = nil
+	o.effects = append(o.effects, requestedEffect{
+		kind:                 effectSend,
+		immediate:            o.sendsBeforeDiskSync,
+		messageOrRecordIndex: len(o.sentMessages),
+		payloadStart:         from,
+		payloadEnd:           len(o.payloadBuf),
+	})
 	o.sentMessages = append(o.sentMessages, m)
 }
 

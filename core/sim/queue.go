@@ -75,7 +75,8 @@ func (q *eventQueue) replaceFirst(it scheduledEvent) { q.siftDown(it) }
 // siftDown overwrites the root with the given item and sifts that item down to restore the heap
 // order.
 func (q *eventQueue) siftDown(it scheduledEvent) {
-	i, n := 0, len(q.items)
+	i := 0
+	n := len(q.items)
 	for {
 		least := 4*i + 1
 		if least >= n {

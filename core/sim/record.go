@@ -42,7 +42,8 @@ func (w *World) internAnnotation(n annotationKind) trace.Value {
 func (w *World) Record(r Record) int { return w.addTraceRecord(r) }
 
 func (w *World) addTraceRecord(r Record) int {
-	r.At, r.Line = int64(w.Now), w.Line
+	r.At = int64(w.Now)
+	r.Line = w.Line
 	if r.Cause == 0 {
 		r.Cause = w.causingEvent
 	}
@@ -65,10 +66,20 @@ func (w *World) addMessageTraceRecord(kind trace.Kind, at Node, m *Message, caus
 	r := &w.Log.Records[n]
 
 	*r = trace.New(kind, at)
-	r.At, r.Line = int64(w.Now), w.Line
+	r.At = int64(w.Now)
+	r.Line = w.Line
+
 	// Type is the kind plus 1, because 0 means that a record concerns no message.
-	r.From, r.To, r.Type, r.Message = m.From, m.To, m.Kind+1, m.ID
-	r.Ballot, r.VBallot, r.Slot, r.Value, r.VValue, r.State = m.N, m.NA, m.Seq, m.V, m.VA, m.H
+	r.From = m.From
+	r.To = m.To
+	r.Type = m.Kind + 1
+	r.Message = m.ID
+	r.Ballot = m.N
+	r.VBallot = m.NA
+	r.Slot = m.Seq
+	r.Value = m.V
+	r.VValue = m.VA
+	r.State = m.H
 	if m.Max != NoNumber {
 		r.VBallot = m.Max
 	}
@@ -97,7 +108,9 @@ func (w *World) annotateTraceWithText(text string, n Node) int {
 
 func (w *World) annotateLinkInTrace(n annotationKind, from, to Node) {
 	r := trace.New(trace.Note, from)
-	r.From, r.To, r.Note = from, to, w.internAnnotation(n)
+	r.From = from
+	r.To = to
+	r.Note = w.internAnnotation(n)
 	w.addTraceRecord(r)
 }
 

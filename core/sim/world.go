@@ -146,7 +146,8 @@ func (w *World) Renew(p *Place, s *Schema, settings Settings, boot func(Node) Pr
 	}
 
 	w.manualDelivery = settings.ByHand
-	w.stepOutput.internedNames, w.stepOutput.displayTracker = &p.Log.Names, nil
+	w.stepOutput.internedNames = &p.Log.Names
+	w.stepOutput.displayTracker = nil
 	w.stepOutput.dropsDuplicates = false
 
 	for len(w.nodes) < len(p.Nodes) {

@@ -47,7 +47,8 @@ func AppendBallot(dst []byte, n int64) []byte {
 // parseBallot parses the output of AppendBallot. It returns NoNumber if text is invalid.
 func parseBallot(text []byte) int64 {
 	var parts [3]int64
-	k, start := 0, 0
+	k := 0
+	start := 0
 	for i := range text {
 		if text[i] == '.' && k < 2 {
 			parts[k] = parseInteger(text[start:i], -1)

@@ -40,7 +40,10 @@ func (w *JSONWriter) Open(name string, bracket byte) {
 // Close ends an object if bracket is '}', or an array if it is ']'.
 //
 //go:noinline
-func (w *JSONWriter) Close(bracket byte) { w.Buf, w.needsComma = append(w.Buf, bracket), true }
+func (w *JSONWriter) Close(bracket byte) {
+	w.Buf = append(w.Buf, bracket)
+	w.needsComma = true
+}
 
 // String writes a string, escaped as by [AppendString].
 func (w *JSONWriter) String(name, s string) { w.Buf = AppendString(w.beginValue(name), s) }

@@ -44,6 +44,7 @@ func (s *leaderSet) applyRecord(l *Log, r *Record) {
 // observeBallot records that a ballot leads. Only those of real nodes, which are negated, count.
 func (s *leaderSet) observeBallot(ballot int64) {
 	if _, parts := OwnerOf(ballot); parts && -ballot > s.highest {
-		s.highest, s.inferred = -ballot, NoNode
+		s.highest = -ballot
+		s.inferred = NoNode
 	}
 }

@@ -20,7 +20,8 @@ func (l *Log) Append(r Record) int {
 
 // Reset empties the log and keeps its memory.
 func (l *Log) Reset() {
-	l.Records, l.Changes = l.Records[:0], l.Changes[:0]
+	l.Records = l.Records[:0]
+	l.Changes = l.Changes[:0]
 	l.Names.reset()
 	l.Histories.reset()
 }

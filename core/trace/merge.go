@@ -67,7 +67,8 @@ const (
 // the message kind and the value are passed as strings rather than in x. If x.Note is set, it must
 // be the ID of a text in r.Log.Names.
 func (r *Reader) Tell(x Record, node, from, to, message, value string) {
-	r.sawFirstEvent, r.usesWallClock = true, true
+	r.sawFirstEvent = true
+	r.usesWallClock = true
 	n := r.internNode([]byte(node))
 	if n == NoNode {
 		return
@@ -106,7 +107,10 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 	if !r.Whole && !q.hasReported && l.seq > 0 {
 		q.streamStartTime = l.timeMicros
 	}
-	q.hasReported, q.lastSeq, q.lastEventTime = true, l.seq, l.timeMicros
+
+	q.hasReported = true
+	q.lastSeq = l.seq
+	q.lastEventTime = l.timeMicros
 	if q.unresponsive {
 		q.unresponsive = false
 		r.queueInferredCrashOrRestart(n, Restart, Returns, l.timeMicros)
@@ -119,7 +123,9 @@ func (r *Reader) queueReportedEvent(l *jsonEvent) {
 	} else if !r.shouldKeepEvent(l, n) {
 		return
 	}
-	l.value, l.acceptedValue = shortDigest(l.value), shortDigest(l.acceptedValue)
+
+	l.value = shortDigest(l.value)
+	l.acceptedValue = shortDigest(l.acceptedValue)
 	q.pending = append(q.pending, r.recordFromJSON(l))
 }
 
@@ -135,7 +141,8 @@ func (r *Reader) Lose(name string) {
 
 func (r *Reader) queueInferredCrashOrRestart(n Node, kind Kind, note string, at int64) {
 	x := New(kind, n)
-	x.At, x.Note = at, r.Log.Names.Of(note)
+	x.At = at
+	x.Note = r.Log.Names.Of(note)
 	r.queues[n].pending = append(r.queues[n].pending, x)
 }
 
@@ -174,9 +181,14 @@ func (r *Reader) matchSendAndDelivery(l *jsonEvent, n Node) (keep bool) {
 		}
 		return keep
 	}
-	from, to, took := other.node, n, l.timeMicros-other.timestamp
+
+	from := other.node
+	to := n
+	took := l.timeMicros - other.timestamp
 	if l.kind == Send {
-		from, to, took = n, other.node, other.timestamp-l.timeMicros
+		from = n
+		to = other.node
+		took = other.timestamp - l.timeMicros
 	}
 	d := &r.minLinkDelays[int(from)*MaxNodes+int(to)]
 	if *d == unknownDelay || took < *d {
@@ -228,11 +240,13 @@ func (r *Reader) estimateClockOffsets() {
 			changed = false
 			for a := range nodes {
 				for b := range nodes {
-					there, back := r.minLinkDelays[a*MaxNodes+b], r.minLinkDelays[b*MaxNodes+a]
+					there := r.minLinkDelays[a*MaxNodes+b]
+					back := r.minLinkDelays[b*MaxNodes+a]
 					if !known[a] || known[b] || there == unknownDelay || back == unknownDelay {
 						continue
 					}
-					known[b], changed = true, true
+					known[b] = true
+					changed = true
 					r.queues[b].clockOffset = r.queues[a].clockOffset
 					if there < 0 || back < 0 {
 						r.queues[b].clockOffset -= (there - back) / 2
@@ -287,7 +301,8 @@ func (r *Reader) Merge(lag int64) {
 
 		q.nextIndex++
 		if q.nextIndex == len(q.pending) {
-			q.pending, q.nextIndex = q.pending[:0], 0
+			q.pending = q.pending[:0]
+			q.nextIndex = 0
 		}
 		r.appendMergedRecord(x)
 	}
@@ -314,8 +329,11 @@ func (r *Reader) pruneSeenMessages() {
 // nextNodeToMerge returns the node whose next queued event should be merged first, or -1 if no
 // event is queued.
 func (r *Reader) nextNodeToMerge() int {
-	best, early := -1, int64(0)
-	stuck, stuckAt := -1, int64(0)
+	best := -1
+	early := int64(0)
+	stuck := -1
+	stuckAt := int64(0)
+
 	for n := range r.Log.Nodes {
 		q := &r.queues[n]
 		if q.nextIndex == len(q.pending) {
@@ -327,10 +345,12 @@ func (r *Reader) nextNodeToMerge() int {
 		s := r.seenMessages[x.Message]
 		if x.Kind == Deliver && s.eventKind == Send && s.keptInLog && s.sendRecord == 0 {
 			if stuck < 0 || at < stuckAt {
-				stuck, stuckAt = n, at
+				stuck = n
+				stuckAt = at
 			}
 		} else if best < 0 || at < early {
-			best, early = n, at
+			best = n
+			early = at
 		}
 	}
 
@@ -353,7 +373,8 @@ func (r *Reader) appendMergedRecord(x Record) {
 				return
 			}
 		}
-		r.hasBaseTime, r.baseTime = true, x.At
+		r.hasBaseTime = true
+		r.baseTime = x.At
 	}
 
 	x.At = min(max(x.At-r.baseTime, 0), minWallClockMicros-1)
@@ -380,12 +401,15 @@ func (r *Reader) appendMergedRecord(x Record) {
 
 			id := x.Message
 			r.messageCount++
-			x.Message, s.idInLog = r.messageCount, r.messageCount
+			x.Message = r.messageCount
+			s.idInLog = r.messageCount
 			s.sendRecord = uint32(r.appendRecord(x)) + 1
 			r.seenMessages[id] = s
 
 			if gone && !s.bothEndsSeen {
-				x.Kind, x.Node, x.Cause = Lose, x.To, s.sendRecord
+				x.Kind = Lose
+				x.Node = x.To
+				x.Cause = s.sendRecord
 				r.appendRecord(x)
 			}
 			return
@@ -393,7 +417,8 @@ func (r *Reader) appendMergedRecord(x Record) {
 	case Deliver:
 		if s := r.seenMessages[x.Message]; s.eventKind == Send {
 			delete(r.seenMessages, x.Message)
-			x.Cause, x.Message = s.sendRecord, s.idInLog
+			x.Cause = s.sendRecord
+			x.Message = s.idInLog
 		} else if r.announcedInterval > 1 { // its send was dropped by sampling
 			return
 		} else {
@@ -409,7 +434,8 @@ func (r *Reader) appendMergedRecord(x Record) {
 // microseconds. It returns how many records it dropped. The remaining records move to a new r.Log,
 // in which records, texts and histories are renumbered but times are unchanged.
 func (r *Reader) Forget(span int64) int {
-	old, since := r.Log, r.newestTime()-span
+	old := r.Log
+	since := r.newestTime() - span
 	first := len(old.Records)
 	for first > 0 && old.Records[first-1].At >= since-r.baseTime {
 		first--
@@ -427,7 +453,9 @@ func (r *Reader) Forget(span int64) int {
 	if first == 0 {
 		return 0
 	}
-	r.Log, r.historyByText = &Log{Nodes: old.Nodes, Kinds: old.Kinds}, nil
+
+	r.Log = &Log{Nodes: old.Nodes, Kinds: old.Kinds}
+	r.historyByText = nil
 	r.nodeStates.carryOverToTruncatedLog(old, r.Log, first)
 	r.Initial = len(r.Log.Changes)
 	for _, x := range old.Records[first:] {
@@ -494,7 +522,8 @@ func (r *Reader) shouldKeepEvent(l *jsonEvent, n Node) bool {
 
 	t := &r.eventSampler
 	if c := &t.rates[n]; l.samplingInterval != c.samplingInterval {
-		c.samplingInterval, t.maxNodeInterval = l.samplingInterval, 1
+		c.samplingInterval = l.samplingInterval
+		t.maxNodeInterval = 1
 		for i := range t.rates {
 			t.maxNodeInterval = max(t.maxNodeInterval, t.rates[i].samplingInterval)
 		}
@@ -533,7 +562,9 @@ func isCommandEvent(l *jsonEvent) bool {
 func (s *eventSampler) countEventAndAdaptInterval(now int64, n Node, most int) {
 	c := &s.rates[n]
 	if now != c.currentSecond {
-		c.currentSecond, c.previousCount, c.currentCount = now, c.currentCount, 0
+		c.currentSecond = now
+		c.previousCount = c.currentCount
+		c.currentCount = 0
 	}
 	c.currentCount++
 	if now <= s.adjustedAt {
@@ -563,7 +594,8 @@ func (r *Reader) recordSamplingIntervalChange(at int64) {
 	}
 	r.announcedInterval = part
 	x := New(Note, NoNode)
-	x.At, x.Note = at, r.Log.Names.Of(PartText(part))
+	x.At = at
+	x.Note = r.Log.Names.Of(PartText(part))
 	r.appendRecord(x)
 }
 

@@ -47,7 +47,8 @@ func (n *Names) add(text string) Value {
 
 // reset forgets all texts and keeps the memory.
 func (n *Names) reset() {
-	n.textBuf, n.endOffsets = n.textBuf[:0], n.endOffsets[:0]
+	n.textBuf = n.textBuf[:0]
+	n.endOffsets = n.endOffsets[:0]
 	clear(n.idByText)
 }
 

@@ -4,7 +4,8 @@ package trace
 // it, in plain digits. whole is false if a fraction was dropped. If the number is too large, it
 // returns nil and false. Any other text is returned unchanged.
 func toPlainInteger(text []byte) (plain []byte, whole bool) {
-	point, end := -1, 0
+	point := -1
+	end := 0
 	for ; end < len(text); end++ {
 		if c := text[end]; c == '.' && point < 0 && end > 0 {
 			point = end
@@ -29,7 +30,8 @@ func toPlainInteger(text []byte) (plain []byte, whole bool) {
 
 	fraction := text[end:end]
 	if point >= 0 {
-		fraction, end = text[point+1:end], point
+		fraction = text[point+1 : end]
+		end = point
 	}
 	sign := 0
 	if text[0] == '-' {

@@ -128,7 +128,8 @@ func parseEventKind(name string) Kind {
 // parseInteger parses the integer at the start of text. It returns absent if there is none or if it
 // overflows an int64.
 func parseInteger(text []byte, absent int64) int64 {
-	i, n := 0, int64(0)
+	i := 0
+	n := int64(0)
 	if len(text) > 0 && text[0] == '-' {
 		i = 1
 	}

@@ -75,7 +75,10 @@ func (r *Reader) Take(text []byte) {
 			}
 			r.readLine(piece)
 		}
-		r.partialLine, r.skippingLine, start = r.partialLine[:0], false, i+1
+
+		r.partialLine = r.partialLine[:0]
+		r.skippingLine = false
+		start = i + 1
 	}
 
 	if r.skippingLine {
@@ -83,7 +86,8 @@ func (r *Reader) Take(text []byte) {
 	}
 	r.partialLine = append(r.partialLine, text[start:]...)
 	if len(r.partialLine) > maxLineBytes {
-		r.partialLine, r.skippingLine = r.partialLine[:0], true
+		r.partialLine = r.partialLine[:0]
+		r.skippingLine = true
 		r.Skipped++
 	}
 }
@@ -124,7 +128,8 @@ func (r *Reader) readLine(text []byte) {
 	}
 
 	if !r.sawFirstEvent {
-		r.sawFirstEvent, r.usesWallClock = true, l.timeMicros >= minWallClockMicros
+		r.sawFirstEvent = true
+		r.usesWallClock = l.timeMicros >= minWallClockMicros
 	}
 
 	if r.usesWallClock {
@@ -143,13 +148,19 @@ func (r *Reader) readLine(text []byte) {
 func (r *Reader) recordFromJSON(l *jsonEvent) Record {
 	x := New(l.kind, r.internNode(l.node))
 	names := &r.Log.Names
-	x.At, x.Ballot, x.VBallot, x.Slot = l.timeMicros, l.ballot, l.acceptedBallot, l.slot
+	x.At = l.timeMicros
+	x.Ballot = l.ballot
+	x.VBallot = l.acceptedBallot
+	x.Slot = l.slot
 	if _, parts := OwnerOf(l.ballot); parts {
 		r.sawThreePartBallot = true
 	}
-	x.Message, x.Line = uint32(l.messageID), uint32(l.sourceLine)
-	x.Value, x.VValue = names.OfBytes(l.value), names.OfBytes(l.acceptedValue)
-	x.Note, x.State = names.OfBytes(l.note), r.internCommandHistory(l.history)
+	x.Message = uint32(l.messageID)
+	x.Line = uint32(l.sourceLine)
+	x.Value = names.OfBytes(l.value)
+	x.VValue = names.OfBytes(l.acceptedValue)
+	x.Note = names.OfBytes(l.note)
+	x.State = r.internCommandHistory(l.history)
 	x.From, x.To = r.internNode(l.from), r.internNode(l.to)
 	x.Type = r.internMessageKind(l.messageKind)
 	return x
@@ -203,7 +214,8 @@ func (r *Reader) internCommandHistory(text []byte) History {
 	}
 
 	all := &r.Log.Histories
-	before, command := History(0), text
+	before := History(0)
+	command := text
 	for i, tries := len(text)-1, 0; i > 0 && tries < maxShownCommands; i-- {
 		if text[i] != ' ' {
 			continue
@@ -211,7 +223,8 @@ func (r *Reader) internCommandHistory(text []byte) History {
 		tries++
 		h, ok := r.historyByText[string(text[:i])]
 		if ok && all.Len(h) < maxShownCommands && i+1 < len(text) {
-			before, command = h, text[i+1:]
+			before = h
+			command = text[i+1:]
 			break
 		}
 	}
@@ -261,9 +274,12 @@ func (r *Reader) sortNodes() {
 		}
 		order[k] = i
 	}
-	places, names := make([]Node, len(order)), make([]string, len(order))
+
+	places := make([]Node, len(order))
+	names := make([]string, len(order))
 	for at, n := range order {
-		places[n], names[at] = Node(at), l.Nodes[n]
+		places[n] = Node(at)
+		names[at] = l.Nodes[n]
 	}
 	l.Nodes = names
 

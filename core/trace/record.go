@@ -113,6 +113,7 @@ var blankRecord = Record{
 // New returns a record that has a kind and a node, and no other field.
 func New(kind Kind, node Node) Record {
 	r := blankRecord
-	r.Kind, r.Node = kind, node
+	r.Kind = kind
+	r.Node = node
 	return r
 }

@@ -92,7 +92,8 @@ func (t *nodeStateTables) carryOverToTruncatedLog(old, l *Log, first int) {
 		leaders.applyRecord(old, &old.Records[i])
 	}
 	t.reset()
-	t.leaders, t.initialLeaders = leaders, leaders
+	t.leaders = leaders
+	t.initialLeaders = leaders
 	for _, x := range old.Changes {
 		if int(x.Event) < first {
 			t.cellsByNode[x.Node][x.Row] = x.Cell

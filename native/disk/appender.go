@@ -67,7 +67,8 @@ func (a *fileAppender) append(b []byte) error {
 
 	for len(b) > 0 {
 		n := min(len(b), cap(a.buf)-len(a.buf))
-		a.buf, b = append(a.buf, b[:n]...), b[n:]
+		a.buf = append(a.buf, b[:n]...)
+		b = b[n:]
 		if len(a.buf) == cap(a.buf) {
 			if err := a.write(a.directIOFile, a.buf); err != nil {
 				return err

@@ -101,7 +101,8 @@ func (l *Log) ownerWithoutManifest(present []uint64) (ID, error) {
 // ID, it returns a *CorruptError for the manifest. In every other case it changes nothing, because
 // it cannot tell which files are the foreign ones.
 func (l *Log) checkOwner(m manifest, present []uint64) (own []uint64, err error) {
-	summaries, segments := l.summaryOwners(), make([]ID, len(present))
+	summaries := l.summaryOwners()
+	segments := make([]ID, len(present))
 	for i, seq := range present {
 		segments[i] = l.segmentOwner(seq)
 	}

@@ -203,7 +203,9 @@ func (l *Log) openOSDirectory() error {
 	if err != nil {
 		return err
 	}
-	l.fs, l.syncMode = dir, "O_DIRECT|O_DSYNC"
+
+	l.fs = dir
+	l.syncMode = "O_DIRECT|O_DSYNC"
 	if refused != "" {
 		l.syncMode = "pwrite and fdatasync (" + refused + ")"
 		l.opt.Logger.Warn("log writes go through the page cache", "dir", l.dir, "why", refused)
@@ -263,7 +265,8 @@ func (l *Log) Append(record []byte) (lsn uint64, err error) {
 // recordFits reports whether both the batch and the last segment have space for another need bytes.
 // The caller holds ioMu or mu.
 func (l *Log) recordFits(need int) bool {
-	b, seg := l.activeBatch, l.segments[len(l.segments)-1]
+	b := l.activeBatch
+	seg := l.segments[len(l.segments)-1]
 	return b.usedBytes+need+blockBytes <= len(b.buf) && !seg.damaged &&
 		b.endOffset()+int64(need)+l.trailerBytes() <= seg.size
 }
@@ -314,7 +317,9 @@ func (l *Log) flush() error {
 			l.flushingBatch.resetToEndOf(l.activeBatch)
 			l.activeBatch, l.flushingBatch = l.flushingBatch, l.activeBatch
 		}
-		b, seg, late := l.flushingBatch, l.segments[len(l.segments)-1], l.mustRetryFlush
+		b := l.flushingBatch
+		seg := l.segments[len(l.segments)-1]
+		late := l.mustRetryFlush
 		l.mu.Unlock()
 
 		if err := l.writeBatch(b, seg); err != nil || !late {
@@ -347,8 +352,9 @@ func (l *Log) writeBatch(b *recordBatch, seg *segment) error {
 	if full {
 		return wrapDiskFull(err)
 	}
-	l.durableLSN, seg.writeHighWaterMark = b.lastLSN,
-		max(seg.writeHighWaterMark, b.fileOffset+int64(len(blocks)))
+
+	l.durableLSN = b.lastLSN
+	seg.writeHighWaterMark = max(seg.writeHighWaterMark, b.fileOffset+int64(len(blocks)))
 	seg.durableEnd = b.fileOffset + int64(b.usedBytes)
 	l.stats.Writes++
 	l.stats.Bytes += uint64(len(blocks))

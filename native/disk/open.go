@@ -114,7 +114,8 @@ func (l *Log) findSegments(numbers *[]uint64) (summary *logSummaryFile, isNew bo
 		}
 	case len(present) > 0 && mayInferRange:
 		// If the newest segment was lost too, only the node's peers can detect that.
-		m.oldestSegment, m.newestSegment = present[0], present[len(present)-1]
+		m.oldestSegment = present[0]
+		m.newestSegment = present[len(present)-1]
 	default:
 		return nil, false, damage
 	}
@@ -167,11 +168,16 @@ func (l *Log) openSegments(summary *logSummaryFile) error {
 		switch newest := seq == l.manifest.newestSegment; {
 		case l.opt.KeepSummary && s.headerRecord != nil: // only the size of the file is wrong
 		case placed:
-			s.firstLSN, s.size, s.dataOffset, s.crcSalt = p.First, p.Size, p.Data, p.Salt
+			s.firstLSN = p.First
+			s.size = p.Size
+			s.dataOffset = p.Data
+			s.crcSalt = p.Salt
 		case newest && l.manifestStale && summary != nil && !hidesFirstRecord(s):
 			// The summary lists a segment before its first record, so this one was most likely
 			// empty. The next segment will take its name.
-			l.manifest.newestSegment, l.manifestStale, l.emptySegmentErr = seq-1, false, damage
+			l.manifest.newestSegment = seq - 1
+			l.manifestStale = false
+			l.emptySegmentErr = damage
 			l.segments = l.segments[:len(l.segments)-1]
 			_ = s.file.Close() // nothing was written to it
 		case newest || (!l.opt.KeepSummary && !l.opt.SkipDamagedHeads):
@@ -279,7 +285,10 @@ func (l *Log) createFirstSegment(present []uint64) error {
 	if _, err := io.ReadFull(l.opt.Rand, l.manifest.id[:]); err != nil {
 		return fmt.Errorf("disk: generating an ID for %s: %w", l.dir, err)
 	}
-	l.id, l.manifest.oldestSegment, l.manifest.newestSegment = l.manifest.id, 1, 1
+	l.id = l.manifest.id
+	l.manifest.oldestSegment = 1
+	l.manifest.newestSegment = 1
+
 	seg, err := l.newSegment(1, 1)
 	if err != nil {
 		return err

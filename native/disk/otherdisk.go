@@ -80,7 +80,8 @@ func (g *guardedFS) check() error {
 			return err
 		}
 	case bytes.Contains(b, g.idLine):
-		g.occupied, g.strayID = false, ID{}
+		g.occupied = false
+		g.strayID = ID{}
 	default: // the checksum has the same form in every version of the file
 		g.occupied = hasValidCRCLine(b) && !bytes.Contains(b, manifestIDLine(g.strayID))
 	}

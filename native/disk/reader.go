@@ -47,7 +47,8 @@ func (r *Reader) Read(lsn uint64) ([]byte, error) {
 		if !ok && !fresh {
 			// The read buffer may have been filled before this record was written, so discard it
 			// and read again.
-			r.readWindow.validBytes, fresh = 0, true
+			r.readWindow.validBytes = 0
+			fresh = true
 			continue
 		}
 		if !ok {

@@ -34,7 +34,9 @@ func (r *logReplayer) confirmLostTail() error {
 	if r.lostTailErr == nil {
 		return nil
 	}
-	s, failed := r.log.segments[len(r.log.segments)-1], r.failedTailBlocks()
+
+	s := r.log.segments[len(r.log.segments)-1]
+	failed := r.failedTailBlocks()
 	offsets := slices.Sorted(maps.Keys(failed))
 	if len(failed) > 1 && !r.summaryCoversLastBatch() {
 		cause := failed[offsets[0]]

@@ -35,7 +35,10 @@ func (r *logReplayer) intactRecordsPastDamage(s *segment) ([]possibleRecord, err
 	slices.SortFunc(found, func(a, b possibleRecord) int {
 		return cmp.Compare(a.endOffset(), b.endOffset())
 	})
-	whole, sum, off := found[:0], uint32(0), r.offset
+
+	whole := found[:0]
+	sum := uint32(0)
+	off := r.offset
 	for _, l := range found {
 		for off < l.endOffset() {
 			n := min(l.endOffset(), roundDownToBlock(off)+blockBytes) - off
@@ -71,7 +74,8 @@ func (r *logReplayer) scanForPossibleRecords(s *segment) (found []possibleRecord
 
 		for at := int(roundUpToBlock(off) - off); at < len(b); at += blockBytes {
 			if t := decodeBatchTrailer(b[at:], s.crcSalt); t.LSN > r.newestTrailer.LSN {
-				r.newestTrailer, r.trailerOffset = t, off+int64(at)
+				r.newestTrailer = t
+				r.trailerOffset = off + int64(at)
 			}
 		}
 

@@ -55,7 +55,10 @@ func (l *Log) replay(r logReplayer) error {
 	if l.replayed && (r.onLostRecords == nil || l.stats.Records > 0) {
 		return errors.New("disk: Replay was called twice")
 	}
-	r.log, r.nextLSN, l.damageSkippedByReplay = l, l.segments[0].firstLSN, nil
+
+	r.log = l
+	r.nextLSN = l.segments[0].firstLSN
+	l.damageSkippedByReplay = nil
 	for i := range l.segments {
 		if err := r.readSegment(i); err != nil {
 			return err
@@ -73,8 +76,10 @@ func (l *Log) replay(r logReplayer) error {
 
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.nextLSN, l.durableLSN = r.nextLSN, r.nextLSN-1
-	l.replayed, l.replayedBatchTrailer = !endUnknown, r.newestTrailer
+	l.nextLSN = r.nextLSN
+	l.durableLSN = r.nextLSN - 1
+	l.replayed = !endUnknown
+	l.replayedBatchTrailer = r.newestTrailer
 	l.lostTailErr = cmp.Or(err, l.emptySegmentErr, r.lostTailErr)
 	return err
 }
@@ -112,8 +117,12 @@ func (r *logReplayer) readSegment(i int) error {
 	}
 
 	r.readWindow.reset(s.file, s.size)
-	r.offset, r.batchOffset, r.trailerOffset = s.dataOffset, s.dataOffset, 0
-	r.hasScannedPastDamage, s.index = false, s.index[:0]
+	r.offset = s.dataOffset
+	r.batchOffset = s.dataOffset
+	r.trailerOffset = 0
+	r.hasScannedPastDamage = false
+	s.index = s.index[:0]
+
 	// Stop where the next segment begins. A damaged segment can have the remains of a torn write
 	// after that point, because it was not erased.
 	for i+1 == len(r.log.segments) || r.nextLSN < r.log.segments[i+1].firstLSN {
@@ -213,7 +222,8 @@ func (r *logReplayer) handleUnreadableRecord(i int) (resumed bool, err error) {
 func (r *logReplayer) resumePastDamage(s *segment) {
 	f := r.recordsPastDamage[0]
 	r.recordsPastDamage = r.recordsPastDamage[1:]
-	r.offset, r.batchOffset = f.offset, f.offset
+	r.offset = f.offset
+	r.batchOffset = f.offset
 	s.index = append(s.index, indexEntry{f.lsn, f.offset})
 }
 

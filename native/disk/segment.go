@@ -169,7 +169,10 @@ func (s *segment) readHeader() (ID, error) {
 	if le.Uint64(b[32:]) == 0 {
 		return ID{}, newCorruptError(s.name, 32, "the first record has number 0")
 	}
-	s.firstLSN, s.size, s.crcSalt = le.Uint64(b[32:]), int64(le.Uint64(b[40:])), le.Uint32(b[48:])
+
+	s.firstLSN = le.Uint64(b[32:])
+	s.size = int64(le.Uint64(b[40:]))
+	s.crcSalt = le.Uint32(b[48:])
 	s.headerRecord = append([]byte{}, b[segmentHeaderFixedBytes:end]...)
 	s.dataOffset = segmentHeaderBytes(int(n))
 	if s.size != size || s.dataOffset > size {

@@ -152,7 +152,8 @@ func (l *Log) rollSegment() error {
 	l.filesMu.Unlock()
 
 	l.refreshSummaryFiles()
-	l.manifest.newestSegment, l.manifestStale = s.seq, true
+	l.manifest.newestSegment = s.seq
+	l.manifestStale = true
 	if err := l.writeManifest(l.manifest); !errors.Is(err, ErrNoRoom) {
 		return err
 	}

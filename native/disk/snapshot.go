@@ -159,7 +159,8 @@ func (w *SnapshotWriter) writeRaw(b []byte) {
 func (w *SnapshotWriter) Write(b []byte) (int, error) {
 	for rest := b; len(rest) > 0; {
 		n := copy(w.buf[len(w.buf):cap(w.buf)], rest)
-		w.buf, rest = w.buf[:len(w.buf)+n], rest[n:]
+		w.buf = w.buf[:len(w.buf)+n]
+		rest = rest[n:]
 		if len(w.buf) == cap(w.buf) {
 			w.writeChunk()
 		}

@@ -67,7 +67,9 @@ func (r *SnapshotReader) readHeader(number uint64) error {
 	if err != nil {
 		return err
 	}
-	r.offset, r.crc = snapshotHeaderBytes, crc32.Checksum(b[:snapshotHeaderBytes-4], crc32cTable)
+
+	r.offset = snapshotHeaderBytes
+	r.crc = crc32.Checksum(b[:snapshotHeaderBytes-4], crc32cTable)
 	if string(b[:8]) != snapshotMagic || binary.LittleEndian.Uint32(b[16:]) != r.crc {
 		return newCorruptError(r.name, 0, "no valid snapshot header")
 	}
@@ -119,7 +121,8 @@ func (r *SnapshotReader) readNextChunk() error {
 	if err != nil {
 		return err
 	}
-	n, want := int(binary.LittleEndian.Uint32(head)), binary.LittleEndian.Uint32(head[4:])
+	n := int(binary.LittleEndian.Uint32(head))
+	want := binary.LittleEndian.Uint32(head[4:])
 	size := n
 	if n == 0 {
 		size = 8

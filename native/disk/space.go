@@ -132,7 +132,8 @@ func (l *Log) createSegmentFile() (File, error) {
 func (l *Log) writeManifest(m manifest) error {
 	err := l.replaceSmallFile(manifestName, m.encode())
 	if err == nil {
-		l.manifest, l.manifestStale = m, false
+		l.manifest = m
+		l.manifestStale = false
 	}
 	return err
 }

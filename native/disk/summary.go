@@ -128,7 +128,9 @@ func (l *Log) readSummaryFiles(id ID) (newer *logSummaryFile, err error) {
 			unreadable = append(unreadable,
 				newCorruptError(name, 0, "not a valid summary of the log"))
 		case (id == ID{} || f.diskID == id) && (newer == nil || f.generation > newer.generation):
-			newer, l.summaryFiles.latest, l.summaryFiles.copyToWriteFirst = f, *f, 1-i
+			newer = f
+			l.summaryFiles.latest = *f
+			l.summaryFiles.copyToWriteFirst = 1 - i
 		}
 	}
 

@@ -53,7 +53,8 @@ func (s *maintenanceServer) Alarm(ctx context.Context, r *pb.AlarmRequest) (
 	on := was.NoSpace&named.NoSpace|was.Corrupt&named.Corrupt != 0
 	change := kv.Request{Op: kv.OpAlarm, Raise: named}
 	if r.Action == pb.AlarmRequest_DEACTIVATE {
-		change.Raise, change.Clear = kv.Alarms{}, named
+		change.Raise = kv.Alarms{}
+		change.Clear = named
 	}
 
 	// Wait for a running compaction to free its space before clearing NOSPACE. Otherwise the next

@@ -258,7 +258,8 @@ type accessCheckingRegistrar struct {
 // RegisterService implements grpc.ServiceRegistrar.
 func (r accessCheckingRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	d := *desc
-	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
+	d.Methods = slices.Clone(d.Methods)
+	d.Streams = slices.Clone(d.Streams)
 	for i, m := range d.Methods {
 		d.Methods[i].Handler = func(service any, ctx context.Context, decode func(any) error,
 			theirs grpc.UnaryServerInterceptor) (any, error) {

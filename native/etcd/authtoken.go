@@ -41,7 +41,8 @@ func (t *issuedTokens) add(owner tokenOwner, token string, now, ttl int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now >= t.periodEnd {
-		t.periodEnd, t.byOwner = now+ttl, map[tokenOwner]tokenCount{}
+		t.periodEnd = now + ttl
+		t.byOwner = map[tokenOwner]tokenCount{}
 	}
 	t.byOwner[owner] = tokenCount{t.byOwner[owner].count + 1, token}
 }
@@ -71,7 +72,9 @@ func (l *loginManager) findToken(a *kv.Auth, token string) (t *kv.Token, local b
 
 // issueToken returns a token for a user whose password has been checked.
 func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (string, error) {
-	l, owner := b.logins, tokenOwner{kv.Caller{User: u.Name, Epoch: u.Epoch}, local}
+	l := b.logins
+	owner := tokenOwner{kv.Caller{User: u.Name, Epoch: u.Epoch}, local}
+
 	// A local login needs no command, and must work while commands are stuck without a leader.
 	if !local {
 		if err := l.tokenCommands.enter(ctx, u.Name); err != nil {
@@ -79,7 +82,9 @@ func (b serviceBase) issueToken(ctx context.Context, u *kv.User, local bool) (st
 		}
 		defer l.tokenCommands.leave()
 	}
-	now, ttl := l.now().UnixMilli(), l.tokenTTL.Milliseconds()
+
+	now := l.now().UnixMilli()
+	ttl := l.tokenTTL.Milliseconds()
 	if issued := l.issued.to(owner); issued.count >= maxNewTokensPerUser {
 		// The client may count on a full TTL.
 		if t, _ := l.findToken(b.usersAndRoles(), issued.latest); t != nil && t.Expires >= now+ttl {
@@ -118,7 +123,8 @@ func (b serviceBase) resolveToken(a *kv.Auth, token string) kv.Caller {
 }
 
 func (b serviceBase) renewToken(t *kv.Token, local bool) {
-	l, ctx := b.logins, context.Background()
+	l := b.logins
+	ctx := context.Background()
 	defer l.renewingTokens.Delete(t.ID)
 	if !local {
 		_ = l.tokenCommands.enter(ctx, t.User) // cannot fail, because ctx never ends

@@ -90,12 +90,18 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 
 	tick := time.NewTimer(monitorTick)
 	defer tick.Stop()
-	scale, result, reading := nc.scaleByElectionTimeout, make(chan error, 1), false
+	scale := nc.scaleByElectionTimeout
+	result := make(chan error, 1)
+	reading := false
+
 	// Both durations count from the last successful read, and exclude pauses of the process.
 	// A node that has just started waits for an election timeout before it campaigns.
-	elapsed, impaired := time.Duration(0), -scale(time.Second)
+	elapsed := time.Duration(0)
+	impaired := -scale(time.Second)
+
 	for lastCheck := time.Now(); ; {
-		wait, updated := monitorTick, node.nextUpdate()
+		wait := monitorTick
+		updated := node.nextUpdate()
 		// A healthy node needs no attention until its next read, unless its conditions change.
 		if updated != nil && !reading && impaired <= 0 && !node.impaired() {
 			wait = max(probeInterval-elapsed, monitorTick)
@@ -114,7 +120,8 @@ func (nc *nodeWithCapabilities) monitorAvailability(ctx context.Context, node mo
 			reading = false
 			// A node without a working disk can still read, but only its peers can serve writes.
 			if answered && !node.refusesWrites() {
-				elapsed, impaired = 0, 0
+				elapsed = 0
+				impaired = 0
 				if nc.unavailable() {
 					nc.beginPeriod(false)
 					node.logger().Info("this node serves all clients again")

@@ -116,7 +116,8 @@ func (m *methodMetrics) endUnary(began time.Time, err error) {
 
 func (m *callMetrics) interceptUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	c, began := m.forMethod("unary", info.FullMethod), time.Now()
+	c := m.forMethod("unary", info.FullMethod)
+	began := time.Now()
 	c.beginUnary()
 	answer, err := next(ctx, r)
 	c.endUnary(began, err)
@@ -132,7 +133,8 @@ func (m *callMetrics) interceptStream(server any, s grpc.ServerStream, info *grp
 	if info.IsClientStream {
 		kind = "bidi_stream"
 	}
-	c, began := m.forMethod(kind, info.FullMethod), time.Now()
+	c := m.forMethod(kind, info.FullMethod)
+	began := time.Now()
 	c.started.Inc()
 	err := next(server, meteredStream{s, c})
 	c.recordCompletion(began, err)

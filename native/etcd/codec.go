@@ -63,7 +63,9 @@ func (r *heldResponse) encode() (parts mem.BufferSlice, err error) {
 		}
 		err = e.encodeResponse(r.etcdMessage)
 		e.flush()
-		parts, bytes, r.end.pooledBuffers = e.out, e.bufferBytes, e.pooledBuffers
+		parts = e.out
+		bytes = e.bufferBytes
+		r.end.pooledBuffers = e.pooledBuffers
 	}
 
 	if err != nil {

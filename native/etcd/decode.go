@@ -14,7 +14,8 @@ func unmarshalRequest(op kv.Op, message []byte, l *Limits, r *kv.Request) (local
 	case kv.OpRange:
 		var in pb.RangeRequest
 		ok = in.Unmarshal(message) == nil
-		*r, local = rangeFromProto(&in), in.Serializable
+		*r = rangeFromProto(&in)
+		local = in.Serializable
 	case kv.OpPut:
 		var in pb.PutRequest
 		ok = in.Unmarshal(message) == nil
@@ -62,7 +63,9 @@ func (d *requestDecoder) reset() {
 	clear(t.Compare)
 	clear(t.Success)
 	clear(t.Failure)
-	t.Compare, t.Success, t.Failure = t.Compare[:0], t.Success[:0], t.Failure[:0]
+	t.Compare = t.Compare[:0]
+	t.Success = t.Success[:0]
+	t.Failure = t.Failure[:0]
 	d.needsFallback = false
 }
 
@@ -89,7 +92,8 @@ func (d *requestDecoder) nextField(f *protoField) bool {
 	case kind == protowire.VarintType:
 		var n uint64
 		n, size = protowire.ConsumeVarint(f.remaining[1:])
-		f.tag, f.varint = varintTagBase+int(id), int64(n)
+		f.tag = varintTagBase + int(id)
+		f.varint = int64(n)
 	case kind == protowire.BytesType:
 		f.bytes, size = protowire.ConsumeBytes(f.remaining[1:])
 		f.tag = bytesTagBase + int(id)

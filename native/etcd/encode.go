@@ -48,11 +48,13 @@ func (e *responseEncoder) grow(bytes int) []byte {
 		e.flush()
 		if size := max(bytes, e.minBufferBytes); size == encodeBufferBytes {
 			p := encodeBufferPool.Get().(*encodeBuffer)
-			e.buf, e.pooledBuffers = p[:0], append(e.pooledBuffers, p)
+			e.buf = p[:0]
+			e.pooledBuffers = append(e.pooledBuffers, p)
 		} else {
 			e.buf = make([]byte, 0, size)
 		}
-		e.flushedBytes, e.bufferBytes = 0, e.bufferBytes+cap(e.buf)
+		e.flushedBytes = 0
+		e.bufferBytes = e.bufferBytes + cap(e.buf)
 	}
 	return e.buf
 }

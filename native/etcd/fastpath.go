@@ -80,7 +80,10 @@ func alwaysFailReadBarrier(serviceBase, context.Context) error { return ErrBehin
 func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	var r kv.Request
 	w := kvFastPathCallPool.Get().(*kvFastPathCall)
-	w.kvFastPathHandler, w.call, w.startedAt = h, c, time.Now()
+	w.kvFastPathHandler = h
+	w.call = c
+	w.startedAt = time.Now()
+
 	local, ok := w.decode(message, &r)
 	if !ok || lacksRequiredLeader(h.node, c.Header) ||
 		(h.node.unavailable() && (isGoClient(c.Header) || requiresLeader(c.Header))) ||
@@ -97,7 +100,8 @@ func (h *kvFastPathHandler) tryStartCall(c unaryCall, message []byte) bool {
 	}
 
 	w.decoder.reset() // message belongs to the transport
-	w.command, w.commandNamesCaller = command, r.Caller != anonymousCaller
+	w.command = command
+	w.commandNamesCaller = r.Caller != anonymousCaller
 	w.user = r.Caller.User
 
 	switch {
@@ -152,7 +156,8 @@ func (c *kvFastPathCall) Flush() {
 		bufpool.Put(c.command)
 		c.command = nil
 	}
-	c.kvFastPathHandler, c.call = nil, nil
+	c.kvFastPathHandler = nil
+	c.call = nil
 	c.messages.release()
 	kvFastPathCallPool.Put(c)
 }

@@ -73,7 +73,9 @@ func NewFrontend(node Node, opts ...grpc.ServerOption) *Frontend {
 
 	set.metrics.watches = registerServices(f, set.serviceBase, set.watchProgressInterval,
 		ownTransport)
-	set.metrics.trafficBytes, set.metrics.requestBytes = f.rpcServer.Traffic, f.requests.Used
+	set.metrics.trafficBytes = f.rpcServer.Traffic
+	set.metrics.requestBytes = f.requests.Used
+
 	for path, m := range f.fastPath.methods {
 		f.rpcServer.RegisterStarter(path, func(c *rpc.Call, r []byte) bool {
 			return m.tryStartCall(c, r)

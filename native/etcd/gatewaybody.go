@@ -36,7 +36,8 @@ func (c *gatewayCall) prepareRequestBody(r *http.Request, stream *grpc.StreamDes
 	} else if err := c.readWholeBody(r); err != nil {
 		return err
 	}
-	c.bodyDecoder, c.serverStreams = json.NewDecoder(c), stream != nil
+	c.bodyDecoder = json.NewDecoder(c)
+	c.serverStreams = stream != nil
 	_ = c.controller.SetReadDeadline(time.Time{})
 	_ = c.controller.SetWriteDeadline(time.Time{})
 	return nil
@@ -45,7 +46,8 @@ func (c *gatewayCall) prepareRequestBody(r *http.Request, stream *grpc.StreamDes
 // readWholeBody reads the body before the call begins, because net/http only detects a disconnected
 // client once the body has been consumed.
 func (c *gatewayCall) readWholeBody(r *http.Request) (err error) {
-	body, expected := io.LimitReader(r.Body, c.maxRequestBytes+1), c.maxRequestBytes
+	body := io.LimitReader(r.Body, c.maxRequestBytes+1)
+	expected := c.maxRequestBytes
 	if r.ContentLength >= 0 {
 		expected = min(expected, r.ContentLength)
 	}
@@ -155,7 +157,9 @@ func (c *gatewayCall) freeStreamedRequest() error {
 // request, but a stream does not, because it may last forever.
 func (c *gatewayCall) freeBody() {
 	bufpool.Put(c.wholeBody)
-	c.wholeBody, c.body.R, c.bodyDecoder = nil, nil, nil
+	c.wholeBody = nil
+	c.body.R = nil
+	c.bodyDecoder = nil
 	if c.serverStreams {
 		c.requestMemory.Release()
 	}

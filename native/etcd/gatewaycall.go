@@ -108,7 +108,9 @@ func (c *gatewayCall) SendMsg(v any) error {
 	if jsonMemoryFactor*size <= maxBufferedJSONBytes {
 		return c.write(http.StatusOK, "result", toProtobufAPIV2(v))
 	}
-	message, chunk := toProtobufAPIV2(v).ProtoReflect(), maxBufferedJSONBytes
+
+	message := toProtobufAPIV2(v).ProtoReflect()
+	chunk := maxBufferedJSONBytes
 	// Some clients take each HTTP chunk of a stream for one message, because etcd sends them so.
 	if c.serverStreams && size <= maxChunkBytes {
 		var whole byteCounter
@@ -233,7 +235,9 @@ func (c *gatewayCall) finish(err error) {
 	defer c.writeMu.Unlock()
 	c.abortMu.Lock()
 	defer c.abortMu.Unlock()
-	c.bodyDecoder, c.finished, c.returned = nil, true, true
+	c.bodyDecoder = nil
+	c.finished = true
+	c.returned = true
 	// This deadline is for net/http's final write.
 	_ = c.controller.SetWriteDeadline(time.Now().Add(jsonWriteTimeout))
 }

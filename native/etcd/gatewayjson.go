@@ -50,12 +50,14 @@ func (w *jsonWriter) text(s string) {
 
 func (w *jsonWriter) raw(b []byte) {
 	_, err := w.Write(b)
-	w.scratch, w.failed = b[:0], err != nil
+	w.scratch = b[:0]
+	w.failed = err != nil
 }
 
 func (w *jsonWriter) message(m protoreflect.Message) {
 	w.text("{")
-	fields, separator := m.Descriptor().Fields(), `"`
+	fields := m.Descriptor().Fields()
+	separator := `"`
 	for i := range fields.Len() {
 		f := fields.Get(i)
 		if !m.Has(f) {

@@ -18,7 +18,8 @@ func decodeShared(r base.SharedResponse) *kv.Response {
 // AnswerShared implements request.SharedWaiter. The response counts toward the budget at once, but
 // is converted on a new goroutine, so as not to block the node.
 func (c *kvFastPathCall) AnswerShared(shared base.SharedResponse) {
-	response, ctx := decodeShared(shared), c.call.Connection()
+	response := decodeShared(shared)
+	ctx := c.call.Connection()
 	memory, err := c.responses.charge(ctx, sizeOfResponse(response, true), true)
 	if err != nil {
 		c.reply(nil, err)

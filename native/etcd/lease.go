@@ -79,7 +79,8 @@ func (s *leaseServer) LeaseTimeToLive(ctx context.Context, r *pb.LeaseTimeToLive
 	}
 	if l := response.Leases[0]; l.TTL > 0 {
 		answer.TTL = int64(s.node.lessor.LeaseTimeLeft(l) / time.Second)
-		answer.GrantedTTL, answer.Keys = l.TTL, response.Keys
+		answer.GrantedTTL = l.TTL
+		answer.Keys = response.Keys
 	}
 	return answer, nil
 }

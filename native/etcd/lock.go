@@ -32,8 +32,10 @@ func registerLockAndElection(s grpc.ServiceRegistrar, kv pb.KVServer, leases *le
 			adapter.LeaseServerToLeaseClient(leases), c, time.Second),
 	}
 	c.Watcher = authBypassWatcher{
-		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c)}
-	lessor, client := leases.node.lessor, lockClient{c, leases.serviceBase}
+		clientv3.NewWatchFromWatchClient(adapter.WatchServerToWatchClient(watches), c),
+	}
+	lessor := leases.node.lessor
+	client := lockClient{c, leases.serviceBase}
 	lockServer{v3lock.NewLockServer(c), client, lessor}.register(s)
 	electionServer{v3election.NewElectionServer(c), client, lessor, leases.serviceBase}.register(s)
 }
@@ -51,7 +53,9 @@ func (c lockClient) forCall(ctx context.Context) *clientv3.Client {
 	own := base.WithSender(withCaller(context.Background(), trustedCaller),
 		c.server.authorizedSender(ctx))
 	client := clientv3.NewCtxClient(own, clientv3.WithZapLogger(c.GetLogger()))
-	client.KV, client.Lease, client.Watcher = c.KV, c.Lease, c.Watcher
+	client.KV = c.KV
+	client.Lease = c.Lease
+	client.Watcher = c.Watcher
 	return client
 }
 

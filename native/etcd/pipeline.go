@@ -129,7 +129,8 @@ func (c *webSocketConn) writeLoop() {
 		}
 		c.mu.Lock()
 		emptied := webSocketResponseQueue{smallRecords: a.smallRecords[:0]}
-		a, c.unsentResponses = c.unsentResponses, emptied
+		a = c.unsentResponses
+		c.unsentResponses = emptied
 		c.mu.Unlock()
 
 		sent := len(a.smallRecords) == 0 || c.send(a.smallRecords)

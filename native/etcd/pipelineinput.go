@@ -33,7 +33,8 @@ func (c *webSocketConn) readLoop() {
 		case long != nil:
 			err = c.dispatchLongMessage(long)
 		default:
-			buf, err = message, c.dispatchRequests(message)
+			buf = message
+			err = c.dispatchRequests(message)
 		}
 		c.submitStartedCalls()
 		if err != nil {
@@ -101,7 +102,9 @@ func (c *webSocketConn) dispatchLongMessage(message io.Reader) error {
 		} else if err != nil {
 			return err
 		}
-		id, kind := binary.LittleEndian.Uint32(header), header[4]
+
+		id := binary.LittleEndian.Uint32(header)
+		kind := header[4]
 		size := int64(binary.LittleEndian.Uint32(header[5:]))
 		if recordHeaderBytes+size > intake.SmallBytes {
 			_, _ = in.Discard(recordHeaderBytes) // it is in the buffer

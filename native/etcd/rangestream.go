@@ -72,7 +72,8 @@ func (s *kvServer) RangeStream(r *pb.RangeRequest,
 	}
 
 	w.chunk.Header = s.responseHeader(response.Revision)
-	w.chunk.More, w.chunk.Count = response.More, response.Count
+	w.chunk.More = response.More
+	w.chunk.Count = response.Count
 	return w.flush()
 }
 
@@ -159,6 +160,8 @@ func (w *rangeChunkWriter) flush() error {
 	if err != nil {
 		return err
 	}
-	w.maxPairs, w.chunkBytes, w.chunk.Kvs = 2*len(w.chunk.Kvs), 0, w.chunk.Kvs[:0]
+	w.maxPairs = 2 * len(w.chunk.Kvs)
+	w.chunkBytes = 0
+	w.chunk.Kvs = w.chunk.Kvs[:0]
 	return w.stream.Send(&rangeStreamChunk{Value: b})
 }

@@ -64,7 +64,8 @@ func (e *readCostEstimator) cost(r *kv.Request) (c readCost) {
 }
 
 func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
-	filtered, sorted := q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0, q.Target != kv.SortByKey
+	filtered := q.MinMod|q.MaxMod|q.MinCreate|q.MaxCreate != 0
+	sorted := q.Target != kv.SortByKey
 	switch {
 	case q.CountOnly:
 		return readCost{examined: 1}
@@ -88,7 +89,10 @@ func (e *readCostEstimator) costOfRange(q *kv.Range) readCost {
 	e.sawFilter = e.sawFilter || filtered
 	if filtered && e.storeCopy != nil && c.pairs > 0 {
 		all := *q
-		all.Target, all.Order, all.Limit, c.pairs = kv.SortByKey, kv.SortAscend, 0, 0
+		all.Target = kv.SortByKey
+		all.Order = kv.SortAscend
+		all.Limit = 0
+		c.pairs = 0
 		e.storeCopy.Range(&all, func(*kv.KeyValue) { c.pairs++ })
 	}
 

@@ -72,7 +72,8 @@ func (b serviceBase) needsCluster(ctx context.Context, method string, request an
 // a login, it invites a retry only instead of calling the handler, so no write runs twice.
 func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryServerInfo,
 	next grpc.UnaryHandler) (any, error) {
-	header, p := metadataLookupFunc(ctx), b.node.period.Load()
+	header := metadataLookupFunc(ctx)
+	p := b.node.period.Load()
 	login, isLogin := r.(*pb.AuthenticateRequest)
 	deadline, limited := ctx.Deadline()
 	mayBeForWatch := isLogin && !limited && isGoClient(header) && !requiresLeader(header)
@@ -125,7 +126,8 @@ func (b serviceBase) redirectUnary(ctx context.Context, r any, info *grpc.UnaryS
 // The Go client logs in before each stream, and the login does not say for which. Any error would
 // thus either end a watch for good, or make KeepAliveOnce try forever.
 func (s *authServer) repeatLogin(ctx context.Context, r *pb.AuthenticateRequest) (any, error) {
-	header, users := metadataLookupFunc(ctx), s.usersAndRoles()
+	header := metadataLookupFunc(ctx)
+	users := s.usersAndRoles()
 	token := header(rpctypes.TokenFieldNameGRPC)
 	switch caller, code := s.identifyCaller(ctx, users, header); {
 	case token == "" && users.Enabled(): // a first login, so there is no watch to lose
@@ -144,9 +146,12 @@ func (s *authServer) repeatLogin(ctx context.Context, r *pb.AuthenticateRequest)
 // redirectStream is the interceptor that ends long-lived streams at an unavailable node.
 func (b serviceBase) redirectStream(service any, s grpc.ServerStream, info *grpc.StreamServerInfo,
 	next grpc.StreamHandler) (err error) {
-	ctx, method, scale := s.Context(), info.FullMethod, b.node.scaleByElectionTimeout
+	ctx := s.Context()
+	method := info.FullMethod
+	scale := b.node.scaleByElectionTimeout
 	header := metadataLookupFunc(ctx)
-	goClient, required := isGoClient(header), requiresLeader(header)
+	goClient := isGoClient(header)
+	required := requiresLeader(header)
 	if !(goClient || required) ||
 		(method != watchPath && method != keepAlivePath && !(method == observePath && required)) {
 		return next(service, s)

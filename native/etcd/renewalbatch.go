@@ -37,7 +37,8 @@ func (r *renewalBatcher) join(ids []int64) *renewalBatch {
 	defer r.mu.Unlock()
 	if r.open == nil || len(r.open.ids)+len(ids) > kv.MaxLeaseBatch {
 		// Nodes whose clocks agree send their batches together, so those can share a write too.
-		now, b := time.Now(), &renewalBatch{done: make(chan struct{})}
+		now := time.Now()
+		b := &renewalBatch{done: make(chan struct{})}
 		wait := maxRenewalWait - now.Sub(now.Truncate(maxRenewalWait))
 		b.timer = time.AfterFunc(wait, func() { r.renew(b) })
 		r.open = b

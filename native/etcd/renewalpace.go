@@ -52,7 +52,8 @@ func (p *renewalPace) haveTime(now time.Time, ids ...int64) bool {
 // noteResponses records leases that were renewed between askedAt and now. pipelined says whether
 // more requests are already queued.
 func (p *renewalPace) noteResponses(askedAt, now time.Time, leases []kv.Lease, pipelined bool) {
-	p.answeredAt, p.pipelined = now, pipelined
+	p.answeredAt = now
+	p.pipelined = pipelined
 	maps.DeleteFunc(p.safeUntil, func(_ int64, until time.Time) bool { return until.Before(now) })
 	for _, l := range leases {
 		delete(p.safeUntil, l.ID)

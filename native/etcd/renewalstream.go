@@ -85,7 +85,9 @@ func (r *renewalStream) renewAndRespond(ctx context.Context) error {
 	for len(r.queue) > 0 && len(r.unanswered) < maxQueuedKeepAlives {
 		r.unanswered = append(r.unanswered, <-r.queue)
 	}
-	askedAt, ids := time.Now(), r.unanswered
+
+	askedAt := time.Now()
+	ids := r.unanswered
 	r.unanswered = nil
 
 	renew := r.server.node.renewLeases
@@ -117,7 +119,9 @@ func (r *renewalStream) renewAndRespond(ctx context.Context) error {
 func (r *renewalStream) renewWithOthers(ctx context.Context, ids []int64) (
 	revision int64, leases []kv.Lease, err error) {
 	batcher := r.server.renewals
-	batch, queue := batcher.join(ids), r.queue
+	batch := batcher.join(ids)
+	queue := r.queue
+
 	for {
 		select {
 		case id, open := <-queue:

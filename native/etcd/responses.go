@@ -53,9 +53,14 @@ type responseLimits struct {
 }
 
 func newResponseLimits(n *nodeWithCapabilities, refusals refusalReporter) *responseLimits {
-	processors, bytes := runtime.GOMAXPROCS(0), int64(maxResponseBudgetBytes)
-	l := &responseLimits{node: n, shortReads: newTurnQueue(processors),
-		leaseLists: newLongTurnQueue(processors), refusals: refusals}
+	processors := runtime.GOMAXPROCS(0)
+	bytes := int64(maxResponseBudgetBytes)
+	l := &responseLimits{
+		node:       n,
+		shortReads: newTurnQueue(processors),
+		leaseLists: newLongTurnQueue(processors),
+		refusals:   refusals,
+	}
 	for i := range l.longReads {
 		l.longReads[i] = newLongTurnQueue(processors)
 	}
@@ -108,9 +113,11 @@ func (l *responseLimits) checkSize(s responseSize, executed bool) error {
 	if s.memory() < minResponseBudgetBytes && s.copied+s.shared <= math.MaxInt32 {
 		return nil
 	}
-	subject, advice := "the response", "read fewer keys at a time, with a limit or RangeStream"
+	subject := "the response"
+	advice := "read fewer keys at a time, with a limit or RangeStream"
 	if executed {
-		subject, advice = "the command took effect, but its response", "ask for fewer keys in it"
+		subject = "the command took effect, but its response"
+		advice = "ask for fewer keys in it"
 	}
 	if bytes := s.copied + s.shared; bytes > math.MaxInt32 {
 		return status.Errorf(codes.ResourceExhausted,

@@ -52,7 +52,8 @@ func (t *resumeTracker) noteSent(r *pb.WatchResponse) {
 	defer t.mu.Unlock()
 	var start int64
 	if r.Created { // the server answers each request to create a watch, in order
-		start, t.requested = t.requested[0], t.requested[1:]
+		start = t.requested[0]
+		t.requested = t.requested[1:]
 	}
 	switch {
 	case r.Canceled:

@@ -39,9 +39,14 @@ func (rr *reusableResponses) toProto(r *kv.Response, header *pb.ResponseHeader) 
 		rr.txn = pb.TxnResponse{Header: &rr.header, Succeeded: r.Succeeded, Responses: rr.txnOps[:]}
 		return &rr.txn
 	case r.Op == kv.OpRange && len(r.KVs) == 1:
-		rr.rangePair, rr.rangePairs[0] = keyValueToProto(&r.KVs[0]), &rr.rangePair
-		rr.rangeResponse = pb.RangeResponse{Header: &rr.header, Kvs: rr.rangePairs[:],
-			More: r.More, Count: r.Count}
+		rr.rangePair = keyValueToProto(&r.KVs[0])
+		rr.rangePairs[0] = &rr.rangePair
+		rr.rangeResponse = pb.RangeResponse{
+			Header: &rr.header,
+			Kvs:    rr.rangePairs[:],
+			More:   r.More,
+			Count:  r.Count,
+		}
 		return &rr.rangeResponse
 	}
 

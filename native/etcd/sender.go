@@ -23,12 +23,15 @@ const defaultWriteTimeout = 10 * time.Second
 func (b serviceBase) senderOf(ctx context.Context, user string) base.Sender {
 	s := base.Sender{User: user, Patience: b.node.scaleByElectionTimeout(requestTimeout)}
 	if p, ok := peer.FromContext(ctx); ok {
-		s.Connection, s.Address = p, p.Addr
+		s.Connection = p
+		s.Address = p.Addr
 		if user == "" && p.AuthInfo != nil {
 			s.Certificate = certCommonName(ctx)
 		}
 	} else if client := base.SenderOf(ctx); client.Address != nil { // see lockClient.forCall
-		s.Address, s.User, s.Certificate = client.Address, client.User, client.Certificate
+		s.Address = client.Address
+		s.User = client.User
+		s.Certificate = client.Certificate
 	}
 	return s
 }

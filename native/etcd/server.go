@@ -207,7 +207,8 @@ type commandResult struct {
 }
 
 func (c *commandResult) setShared(r base.SharedResponse) {
-	c.Response, c.fromStore = *decodeShared(r), true
+	c.Response = *decodeShared(r)
+	c.fromStore = true
 }
 
 // execute implements executeRequest.
@@ -260,9 +261,11 @@ func (b serviceBase) submitCommand(ctx context.Context, command []byte, read, lo
 	limit := b.timeoutFor(ctx, len(command), read)
 	bounded, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	do, late := b.node.Do, ErrUnknownOutcome
+	do := b.node.Do
+	late := ErrUnknownOutcome
 	if read {
-		do, late = b.node.Read, ErrNoLeader
+		do = b.node.Read
+		late = ErrNoLeader
 	}
 	answer, err := do(bounded, command)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {

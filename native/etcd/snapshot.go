@@ -79,7 +79,8 @@ func (s *maintenanceServer) Snapshot(_ *pb.SnapshotRequest,
 	// A node that a rival has stopped may hold the only copy of some writes.
 	if n := s.node.synodNode; n != nil && errors.Is(err, base.ErrRival) {
 		machine := base.LoadOf(n.Node).Machine.(interface{ CopyStore() *kv.Store })
-		store, err = machine.CopyStore(), nil
+		store = machine.CopyStore()
+		err = nil
 	}
 	if err != nil {
 		return nodeErrorToGRPC(err)

@@ -60,7 +60,8 @@ func (q *turnQueue) enter(ctx context.Context, user string) error {
 		q.free--
 		return nil
 	}
-	c, granted := q.client(ctx, user), make(chan struct{})
+	c := q.client(ctx, user)
+	granted := make(chan struct{})
 	call := c.calls.PushBack(granted)
 	q.mu.Unlock()
 	select {
@@ -103,7 +104,9 @@ func (q *turnQueue) client(ctx context.Context, user string) *turnClient {
 		}
 		c.lastTurn[i] = q.lastTurn[k]
 	}
-	q.waiting[key], q.rotation = c, append(q.rotation, c)
+
+	q.waiting[key] = c
+	q.rotation = append(q.rotation, c)
 	return c
 }
 

@@ -153,7 +153,8 @@ func (s *watchServer) sendAll(stream pb.Watch_WatchServer, w *watchStream,
 	}
 	header := s.responseHeader(0)
 	for _, m := range messages {
-		m.Header.ClusterId, m.Header.MemberId = header.ClusterId, header.MemberId
+		m.Header.ClusterId = header.ClusterId
+		m.Header.MemberId = header.MemberId
 		m.Header.RaftTerm = header.RaftTerm
 		if err := w.send(stream, m); err != nil {
 			return err
@@ -167,7 +168,8 @@ func (s *watchStream) send(stream pb.Watch_WatchServer, m queuedMessage) error {
 	if m.placeholder != nil {
 		return m.placeholder.sendEvents(func(events []*mvccpb.Event, more bool) error {
 			part := *m.WatchResponse // m outlives the memory reserved for the events
-			part.Events, part.Fragment = events, more
+			part.Events = events
+			part.Fragment = more
 			return s.send(stream, queuedMessage{WatchResponse: &part})
 		})
 	}

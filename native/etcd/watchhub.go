@@ -134,7 +134,8 @@ func (h *watchHub) wakeStreamsAheadOfHub() {
 func (h *watchHub) dispatchFromStore(store *kv.Store) {
 	newest := store.Stats().Revision
 	h.mu.Lock()
-	first, next := !h.knowsStoreRevision(), kv.Position{Revision: h.dispatchedRev + 1}
+	first := !h.knowsStoreRevision()
+	next := kv.Position{Revision: h.dispatchedRev + 1}
 	if first {
 		h.dispatchedRev = newest
 	}
@@ -148,7 +149,9 @@ func (h *watchHub) dispatchFromStore(store *kv.Store) {
 			}
 		}
 	}
-	h.storeStats, h.lastCheckedAuth = store.Stats(), store.Auth()
+
+	h.storeStats = store.Stats()
+	h.lastCheckedAuth = store.Auth()
 	if h.storeCopier == nil {
 		h.store = store
 	}
@@ -328,7 +331,8 @@ func eventToProto(e *kv.Event, withPrev bool) *mvccpb.Event {
 			plain
 			prev mvccpb.KeyValue
 		}{prev: keyValueToProto(e.Prev)}
-		made, full.event.PrevKv = &full.plain, &full.prev
+		made = &full.plain
+		full.event.PrevKv = &full.prev
 	} else {
 		made = new(plain)
 	}

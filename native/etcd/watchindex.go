@@ -137,7 +137,8 @@ func (idx *watchIndex) insertRange(keys adt.Interval, list *[]*watchGroup) {
 func (idx *watchIndex) dropUnusedRanges() {
 	old := idx.groupsByRange
 	idx.rangeTree = adt.NewIntervalTree()
-	idx.groupsByRange, idx.unusedRangeCount = map[adt.Interval]*[]*watchGroup{}, 0
+	idx.groupsByRange = map[adt.Interval]*[]*watchGroup{}
+	idx.unusedRangeCount = 0
 	for keys, list := range old {
 		if len(*list) > 0 {
 			idx.insertRange(keys, list)
@@ -162,9 +163,11 @@ func (idx *watchIndex) remove(w *watcher) {
 	g := w.group
 	last := len(g.watchers) - 1
 	moved := g.watchers[last]
-	g.watchers[w.indexInGroup], moved.indexInGroup = moved, w.indexInGroup
+	g.watchers[w.indexInGroup] = moved
+	moved.indexInGroup = w.indexInGroup
 	g.watchers[last] = nil
-	g.watchers, w.group = g.watchers[:last], nil
+	g.watchers = g.watchers[:last]
+	w.group = nil
 	if last > 0 {
 		return
 	}
@@ -203,11 +206,13 @@ func (idx *watchIndex) visitGroupsForKey(key []byte, f func(*watchGroup)) {
 		f(g)
 	}
 	clear(idx.matchedGroups)
-	idx.searchKey.key, idx.matchedGroups = nil, idx.matchedGroups[:0]
+	idx.searchKey.key = nil
+	idx.matchedGroups = idx.matchedGroups[:0]
 }
 
 // joinGroup puts w into a group.
 func (w *watcher) joinGroup(g *watchGroup) {
-	w.group, w.indexInGroup = g, len(g.watchers)
+	w.group = g
+	w.indexInGroup = len(g.watchers)
 	g.watchers = append(g.watchers, w)
 }

@@ -84,7 +84,10 @@ func (h *watchHub) closeStream(s *watchStream) int {
 		}
 	}
 	h.queuedBytes -= s.queuedBytes
-	s.watchers, s.laggingWatchers, s.queue, s.queuedBytes = nil, nil, nil, 0
+	s.watchers = nil
+	s.laggingWatchers = nil
+	s.queue = nil
+	s.queuedBytes = 0
 	delete(h.streams, s)
 	delete(h.awaitingProgress, s)
 	delete(h.streamsAheadOfHub, s)
@@ -313,7 +316,8 @@ func (s *watchStream) takeQueued() (messages []queuedMessage, notify bool) {
 	s.hub.queuedBytes -= s.sendingBytes
 	s.queuedBytes -= s.sendingBytes
 	s.sendingBytes = s.queuedBytes
-	messages, s.queue = s.queue, nil
+	messages = s.queue
+	s.queue = nil
 	select {
 	case s.queueSpaceFreed <- struct{}{}:
 	default:
@@ -417,7 +421,9 @@ func (s *watchStream) readHistory(w *watcher) error {
 		h.mu.Lock()
 		return err
 	}
-	reported, bytes := appendEventsAsProto(nil, events, w.PrevKV), 0
+
+	reported := appendEventsAsProto(nil, events, w.PrevKV)
+	bytes := 0
 	for i := range events {
 		bytes += events[i].Bytes()
 	}

@@ -63,7 +63,8 @@ func (r *Runner) runManualSchedule(p *Plan, whole bool, moves func(*adversary)) 
 
 // runMoves is like runManualSchedule, but ends the run after the moves.
 func (r *Runner) runMoves(p *Plan, whole bool, moves func(*adversary)) (o *Outcome) {
-	o, p.recoveryScenarioLines = &Outcome{}, nil
+	o = &Outcome{}
+	p.recoveryScenarioLines = nil
 	run, err := r.beginManualRun(p)
 	if err != nil {
 		o.Failure = &Failure{Name: Script, Detail: err.Error(), Event: -1}

@@ -24,7 +24,8 @@ func (a *adversary) churnLeaders() {
 // reused.
 func (a *adversary) reproposeFullSlotWindow() {
 	a.reconnectAll()
-	n, slots := a.pickLeader(), min(a.maxSlotsInFlight(), 8)
+	n := a.pickLeader()
+	slots := min(a.maxSlotsInFlight(), 8)
 	x := a.pickFromFirstNonEmpty(a.voters(n) &^ (1 << n))
 	size := min(a.maxCommandBytes, a.maxCommandBytes*(a.plan.numericOption("capacity")-1)/slots)
 

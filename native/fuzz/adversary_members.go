@@ -94,7 +94,9 @@ func (a *adversary) reconfigureWithoutOldLeader() {
 	if a.oneIn(3) {
 		a.rivalTactics.pick(&a.prng)(a)
 	}
-	n, others := a.pickCandidate(), a.allServers()&^(1<<old)
+
+	n := a.pickCandidate()
+	others := a.allServers() &^ (1 << old)
 	a.runElection(n, others, 2)
 	a.commitReconfig(n, others, a.randomMembers(1<<old))
 	if !a.oneIn(4) {
@@ -152,7 +154,8 @@ func (a *adversary) electLeadersInTwoConfigs() {
 	}
 	a.hidesNewBallots = false
 	a.runElection(old, insiders, a.between(3, 6))
-	a.ballotHiddenFrom, a.hiddenBallot = outsiders, a.observedNodeState(old).ballot
+	a.ballotHiddenFrom = outsiders
+	a.hiddenBallot = a.observedNodeState(old).ballot
 	a.exchangeMessagesWith(old, insiders, 4)
 	a.hidesNewBallots = true
 	a.sendGet(old)

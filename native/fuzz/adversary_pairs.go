@@ -8,7 +8,8 @@ func randomQuorumPairsOption(r *prng, servers int) string {
 	if servers < 3 || !r.oneIn(3) {
 		return " pairs=every-server"
 	}
-	option, older := " pairs=", r.between(1, servers)
+	option := " pairs="
+	older := r.between(1, servers)
 	for n := 1; n <= servers; n++ {
 		if n != older {
 			option += serverName(n) + ","

@@ -35,7 +35,8 @@ func (a *adversary) maxSlotsInFlight() int { return a.plan.numericOption("window
 
 // activeConfigs returns the configurations of the slots that server n considers undecided.
 func (a *adversary) activeConfigs(n int) []voterConfig {
-	all, prefix := []voterConfig{{1, a.initialMembers()}}, a.observedNodeState(n).chosenPrefix
+	all := []voterConfig{{1, a.initialMembers()}}
+	prefix := a.observedNodeState(n).chosenPrefix
 	for _, c := range a.runner.checker.chosenConfigs {
 		if c.firstSlot <= prefix+1 {
 			all[0] = c

@@ -6,7 +6,8 @@ package fuzz
 // followers, and their replies arrive after the last round has begun.
 func (a *adversary) overlapReadRounds() {
 	n := a.pickLeader()
-	set, rounds := a.pickRecipients(n), pick(&a.prng, 2, 2, 2, 3, 5, 18)
+	set := a.pickRecipients(n)
+	rounds := pick(&a.prng, 2, 2, 2, 3, 5, 18)
 	answered := a.between(1, rounds)
 	for round := range rounds {
 		a.sendGet(n)
@@ -29,7 +30,8 @@ func (a *adversary) overlapReadRounds() {
 // chosen. No earlier leader may answer a read from its lease afterwards.
 func (a *adversary) electAfterLeaseExpiry() {
 	n := a.pickCandidate()
-	set, step := a.pickQuorum(n, preparePhase, 0), adversaryLease/pick[Millis](&a.prng, 4, 8, 16)
+	set := a.pickQuorum(n, preparePhase, 0)
+	step := adversaryLease / pick[Millis](&a.prng, 4, 8, 16)
 	a.driftClocks(set)
 	for waited := Millis(0); waited <= adversaryLease; waited += step {
 		a.tick(n)

@@ -51,7 +51,8 @@ func (a *adversary) exchangeMessagesWith(n int, set nodeSet, hops int, muted ...
 	for i := range a.heldLinks {
 		a.heldLinks[i] = ^nodeSet(1 << n)
 	}
-	a.heldLinks[n], a.heldMessageKinds = 0, muted
+	a.heldLinks[n] = 0
+	a.heldMessageKinds = muted
 	a.exchangeMessagesAmong(set.with(n), hops)
 	clear(a.heldLinks[:])
 	a.heldMessageKinds = nil

@@ -85,7 +85,8 @@ func (s *adversaryStrategy) pickRareStateTactics(p *Plan, witness bool) {
 	if witness {
 		s.tactics = append(s.tactics, s.pickTactics(witnessTactics)...)
 	}
-	s.numTacticsToRun, s.reordersMessages = pick(r, 1, 2, 3, 6), r.oneIn(2)
+	s.numTacticsToRun = pick(r, 1, 2, 3, 6)
+	s.reordersMessages = r.oneIn(2)
 	if r.oneIn(4) {
 		s.clusterTraits |= traitLeases
 	}

@@ -74,7 +74,8 @@ func (a *adversary) deliverStaleReadAcks() {
 // reproposeWithStalePromises makes a single-decree proposer start a second attempt, and then
 // delivers the stale promises from its first attempt.
 func (a *adversary) reproposeWithStalePromises() {
-	n, rival := a.randomServer(), a.randomServer()
+	n := a.randomServer()
+	rival := a.randomServer()
 	a.takeStep(serverNameByIndex(n), "proposes red")
 	a.deliverRequests(n, a.allServers(), "prepare")
 	a.takeStep(serverNameByIndex(rival), "proposes blue")

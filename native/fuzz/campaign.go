@@ -128,7 +128,9 @@ func (r *Report) merge(part *Report) {
 // newWorker returns a function that runs one seed and adds its result to r.
 func (c *Campaign) newWorker(r *Report) func(seed uint64) seeds.Outcome {
 	runner := NewRunner()
-	runner.Matrix, runner.searchStates = &r.Matrix, &c.searchStates
+	runner.Matrix = &r.Matrix
+	runner.searchStates = &c.searchStates
+
 	return func(seed uint64) seeds.Outcome {
 		o := runner.runSeed(seed, c.config.Shape, c.config.Whole)
 

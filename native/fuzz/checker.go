@@ -26,7 +26,9 @@ type simulationChecker struct {
 }
 
 func (sc *simulationChecker) resetForRun(run *scenario.Run, p *Plan, m *Matrix) {
-	sc.run, sc.plan, sc.checkedRecordCount = run, p, 0
+	sc.run = run
+	sc.plan = p
+	sc.checkedRecordCount = 0
 	sc.responseChecker.resetForRun()
 	sc.traceObserver.resetForRun(run.Log, m)
 	sc.recoveryTimer.resetForRun(run, p)
@@ -180,7 +182,8 @@ func (sc *simulationChecker) checkDivergence() *Failure {
 			continue
 		}
 		if who == trace.NoNode {
-			first, who = append(first, other...), trace.Node(n)
+			first = append(first, other...)
+			who = trace.Node(n)
 		} else if !bytes.Equal(first, other) {
 			f := sc.newFailure(Diverged,
 				sc.run.Log.Nodes[who]+" and "+name+" hold different states")

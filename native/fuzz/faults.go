@@ -164,7 +164,8 @@ func (pg *planGenerator) addIsolation(at Millis) {
 	others := pg.otherServers(n)
 	me := serverName(n)
 	back := at + pg.faultDuration()
-	hears, heard := true, true
+	hears := true
+	heard := true
 	switch pg.intN(3) {
 	case 0:
 		hears = false

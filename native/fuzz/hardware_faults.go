@@ -116,7 +116,8 @@ func (pg *planGenerator) addLostVotes() {
 	pg.mayLoseEveryCopy = pg.oneIn(3)
 
 	for range pg.between(1, 5) {
-		n, at := pg.pickFaultTarget(), Millis(pg.intN(int(pg.faultsEnd)))
+		n := pg.pickFaultTarget()
+		at := Millis(pg.intN(int(pg.faultsEnd)))
 		if (pg.hasWitness && n == p.Servers) ||
 			(!pg.mayLoseEveryCopy && !pg.canLeaveServerDown(n)) {
 			continue
@@ -129,7 +130,8 @@ func (pg *planGenerator) addLostVotes() {
 // loseRecentVotes makes server n vote without hearing the outcome, and restarts it without its last
 // records.
 func (pg *planGenerator) loseRecentVotes(at Millis, n int) {
-	name, crashAt := serverName(n), min(at+pg.electionTimeout/4, pg.faultsEnd)
+	name := serverName(n)
+	crashAt := min(at+pg.electionTimeout/4, pg.faultsEnd)
 	pg.addOptionalStep(at, "lose every accepted until "+crashAt.String())
 	pg.addOptionalStep(at, "C1 sends "+pg.randomCommand()+" "+pg.randomCommand()+" to leader")
 	pg.addOptionalStep(crashAt,

@@ -113,7 +113,8 @@ func Draw(seed uint64, shape Shape) *Plan {
 // changes, and whether one server executes slowly.
 func (pg *planGenerator) pickProtocolLimits() {
 	p := pg.plan
-	pg.maxCommandBurst, pg.maxCommands = 100, 300
+	pg.maxCommandBurst = 100
+	pg.maxCommands = 300
 	if p.Protocol != Shipping {
 		return
 	}
@@ -121,7 +122,8 @@ func (pg *planGenerator) pickProtocolLimits() {
 	if pg.oneIn(2) {
 		window := pick(&pg.prng, 1, 2, 4, 8, 16)
 		p.Protocol += " window=" + strconv.Itoa(window)
-		pg.maxCommandBurst, pg.maxCommands = 2*window+2, min(300, 20*window)
+		pg.maxCommandBurst = 2*window + 2
+		pg.maxCommands = min(300, 20*window)
 	}
 	if pg.oneIn(2) {
 		p.Protocol += " snapshot=" + strconv.Itoa(pick(&pg.prng, 1, 5, 20, 50))
@@ -227,7 +229,8 @@ const stopNetworkFaultsDirective = "calm"
 // healAllFaults ends all faults, and makes each client send a new command.
 func (pg *planGenerator) healAllFaults() {
 	p := pg.plan
-	p.Recovers, p.Rest = true, 20*pg.electionTimeout
+	p.Recovers = true
+	p.Rest = 20 * pg.electionTimeout
 	pg.addStep(pg.faultsEnd, "heal")
 	if p.hasRandomFaults() {
 		pg.addStep(pg.faultsEnd, stopNetworkFaultsDirective)

@@ -11,7 +11,8 @@ import (
 
 // pickProductionOptions picks the protocol options for reads, quorum sizes and the set of rules.
 func (pg *planGenerator) pickProductionOptions() {
-	p, own := pg.plan, &prng{state: splitMix64(^pg.plan.Seed)}
+	p := pg.plan
+	own := &prng{state: splitMix64(^pg.plan.Seed)}
 	if !strings.HasPrefix(p.Protocol, Shipping) {
 		return
 	}
@@ -87,7 +88,8 @@ func (pg *planGenerator) saturateInFlightBytes() {
 
 // addLeaderFault aims a fault at whichever server leads at that time.
 func (pg *planGenerator) addLeaderFault(at Millis) {
-	all, back := pg.otherServers(0), min(at+pg.faultDuration(), pg.faultsEnd)
+	all := pg.otherServers(0)
+	back := min(at+pg.faultDuration(), pg.faultsEnd)
 	switch pg.intN(6) {
 	case 0, 1:
 		pg.addOptionalStep(at, "transfer leader to "+serverName(pg.randomServer()))

@@ -105,7 +105,9 @@ func (a *adversary) checkProgress() {
 			a.takeEndingStep("lose all " + kind)
 		}
 	}
-	needed, down := conform.Recoverable, p.ending.down
+
+	needed := conform.Recoverable
+	down := p.ending.down
 	if p.ending.afterQuiet {
 		if !a.keepWholeAndQuiet() {
 			return
@@ -171,7 +173,8 @@ func (a *adversary) keepWholeAndQuiet() bool {
 // reports whether the command was answered. The run fails if it was not, although the running
 // servers had the needed outlook all the time.
 func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
-	to, checker := " to "+a.allServers().String(), &a.runner.checker
+	to := " to " + a.allServers().String()
+	checker := &a.runner.checker
 	a.takeEndingStep("C1 sends " + command + to)
 	v := a.simulation.Log.Names.Of(command)
 
@@ -213,7 +216,8 @@ func (a *adversary) awaitAnswer(command string, needed conform.Outlook) bool {
 // needsNewerRules reports whether the run has had a fault after which only rules 2 promise
 // progress, and some server has earlier ones. A damaged server has restarted, so it is not older.
 func (a *adversary) needsNewerRules() bool {
-	c, earlier := &a.runner.checker, a.plan.numericOption("rules") < 2
+	c := &a.runner.checker
+	earlier := a.plan.numericOption("rules") < 2
 	return (c.faultCounts[Alarms] > 0 && earlier) ||
 		(c.hasRevivedDisk && (earlier || a.plan.protocolOption("older") != ""))
 }

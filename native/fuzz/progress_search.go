@@ -74,7 +74,8 @@ func (a *adversary) makeSearchMoves(moves []searchMove) {
 	a.exchangeMessagesAmong(a.allServers(), 4)
 
 	for _, m := range moves {
-		n, name := int(m.from), serverNameByIndex(int(m.from))
+		n := int(m.from)
+		name := serverNameByIndex(int(m.from))
 		switch m.kind {
 		case moveCampaign:
 			a.takeStep(name, "leads")
@@ -146,8 +147,10 @@ func (s *stateSpace) movesTo(n int) []searchMove {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.runner == nil {
-		s.runner, s.states = NewRunner(), []searchState{{}}
-		s.seen, s.hashSeed = map[uint64]bool{}, maphash.MakeSeed()
+		s.runner = NewRunner()
+		s.states = []searchState{{}}
+		s.seen = map[uint64]bool{}
+		s.hashSeed = maphash.MakeSeed()
 	}
 	// Ballots can always grow, so the search runs out of states only if the replica is broken.
 	for ; len(s.states) <= n && s.expanded < len(s.states); s.expanded++ {
@@ -180,7 +183,8 @@ func (s *stateSpace) expand(n int) {
 		})
 		// Keep a move that fails, so that its seed reports the failure.
 		if !s.seen[hash] || o.Failure != nil {
-			s.seen[hash], s.states = true, append(s.states, searchState{n, m})
+			s.seen[hash] = true
+			s.states = append(s.states, searchState{n, m})
 		}
 	}
 }
@@ -188,7 +192,8 @@ func (s *stateSpace) expand(n int) {
 // runSearchState checks progress from the state that seed stands for, with driver settings that it
 // draws from the seed.
 func (r *Runner) runSearchState(seed uint64, whole bool) (*Plan, *Outcome) {
-	p, random := searchPlan(seed), &prng{state: splitMix64(seed)}
+	p := searchPlan(seed)
+	random := &prng{state: splitMix64(seed)}
 	p.Protocol += randomBeatOption(random, false) +
 		randomDriverOptions(random, searchServers, adversaryElectionTimeout) +
 		pick(random, "", " batch=1ms")

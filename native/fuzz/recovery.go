@@ -90,7 +90,8 @@ func (m *faultRecoveryMonitor) resetForRun(run *scenario.Run, p *Plan) {
 	if p.Recovers && p.Measured {
 		m.phase = recoveryNotStarted
 		m.startedAt = scenario.Micros(p.lastFaultEndTime()) * scenario.Millisecond
-		m.timing, m.chosenValues = timingFromHeader(&run.Scenario.Header), map[trace.Value]bool{}
+		m.timing = timingFromHeader(&run.Scenario.Header)
+		m.chosenValues = map[trace.Value]bool{}
 		m.witnessName = p.protocolOption("witness")
 		m.usesReadIndex = p.protocolOption("reads") == "index"
 		ms, _ := strconv.Atoi(strings.TrimSuffix(p.protocolOption("apply"), "ms"))
@@ -100,7 +101,8 @@ func (m *faultRecoveryMonitor) resetForRun(run *scenario.Run, p *Plan) {
 }
 
 func timingFromHeader(h *scenario.Header) timingParams {
-	delay, bits := h.Network.Delay.Hi, int64(h.Network.Bandwidth)
+	delay := h.Network.Delay.Hi
+	bits := int64(h.Network.Bandwidth)
 	for i := range h.Links {
 		l := &h.Links[i]
 		if l.Delay != nil {
@@ -141,16 +143,21 @@ func (m *faultRecoveryMonitor) observe(r *trace.Record) {
 		m.undecidedVotes[r.Node] = slices.DeleteFunc(m.undecidedVotes[r.Node],
 			func(v undecidedVote) bool { return v.slot <= r.Slot })
 		if r.Slot > m.highestChosenSlot && m.phase == recoveryInProgress {
-			m.phase, m.elapsed = recoveryComplete, at-m.startedAt
+			m.phase = recoveryComplete
+			m.elapsed = at - m.startedAt
 		}
-		m.highestChosenSlot, m.chosenValues[r.Value] = max(m.highestChosenSlot, r.Slot), true
+		m.highestChosenSlot = max(m.highestChosenSlot, r.Slot)
+		m.chosenValues[r.Value] = true
+
 		s := &m.slowApplier
 		if r.Slot > s.highestChosenSlot && m.simulation.Log.Nodes[r.Node] == s.serverName {
-			s.busyUntil, s.highestChosenSlot = at+s.backlog(at, r.Slot), r.Slot
+			s.busyUntil = at + s.backlog(at, r.Slot)
+			s.highestChosenSlot = r.Slot
 		}
 	// A crash that waits for a certain message or disk write may happen later than planned.
 	case trace.Crash:
-		m.phase, m.startedAt = recoveryNotStarted, max(m.startedAt, at)
+		m.phase = recoveryNotStarted
+		m.startedAt = max(m.startedAt, at)
 		m.crashUnnoticedUntil = at + m.timing.electionTimeout
 	// A follower forwards commands to a crashed leader until it notices the crash. The cluster then
 	// has nothing to decide until the client tries again.
@@ -162,8 +169,9 @@ func (m *faultRecoveryMonitor) observe(r *trace.Record) {
 	case trace.Deliver:
 		if m.phase == recoveryNotStarted && at >= m.startedAt && r.Type == clientRequestKind &&
 			m.requestNeedsConsensus(r) {
-			m.phase, m.startedAt, m.hardwareDelay =
-				recoveryInProgress, at, m.currentDiskAndNetworkDelay()
+			m.phase = recoveryInProgress
+			m.startedAt = at
+			m.hardwareDelay = m.currentDiskAndNetworkDelay()
 			m.firstRequest = r.Value
 			m.hardwareDelay += m.slowApplier.backlog(at, m.highestChosenSlot)
 		}
@@ -184,7 +192,8 @@ func (m *faultRecoveryMonitor) onAccept(r *trace.Record) {
 	if m.timing.bitsPerSecond == 0 {
 		return
 	}
-	v, open := undecidedVote{r.Slot, m.simulation.World.Size(r.Value)}, m.undecidedVotes[r.Node]
+	v := undecidedVote{r.Slot, m.simulation.World.Size(r.Value)}
+	open := m.undecidedVotes[r.Node]
 	if i := slices.IndexFunc(open, func(v undecidedVote) bool { return v.slot == r.Slot }); i >= 0 {
 		open[i] = v
 	} else {
@@ -198,7 +207,8 @@ func (m *faultRecoveryMonitor) currentDiskAndNetworkDelay() scenario.Micros {
 	if m.timing.bitsPerSecond == 0 {
 		return m.timing.diskAndNetworkDelay
 	}
-	accepted, queued := 0, 0
+	accepted := 0
+	queued := 0
 	for n := range m.simulation.Log.Nodes {
 		bytes := 0
 		for _, v := range m.undecidedVotes[n] {

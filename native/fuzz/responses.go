@@ -25,7 +25,8 @@ type keyVersion struct {
 }
 
 func (c *responseChecker) resetForRun() {
-	c.versionsByKey, c.expected = map[string][]keyVersion{}, map[trace.History]string{}
+	c.versionsByKey = map[string][]keyVersion{}
+	c.expected = map[trace.History]string{}
 	c.executedCommands = 0
 }
 
@@ -47,7 +48,8 @@ func (c *responseChecker) describeMismatch(log *trace.Log, r *trace.Record) stri
 			return "" // the servers executed different commands, which other checks report
 		}
 		right = c.applyToReference(log.Names.Text(last), commands)
-		c.expected[r.State], c.executedCommands = right, r.State
+		c.expected[r.State] = right
+		c.executedCommands = r.State
 	}
 	if given := log.Names.Bytes(r.VValue); string(given) != right {
 		return "the answer to " + log.Names.Text(r.Value) + " was " + string(given) +

@@ -126,12 +126,14 @@ func parseScenario(text string, known *scenario.Vocabulary) (*scenario.Scenario,
 }
 
 func (r *Runner) finishRun(run *scenario.Run, o *Outcome, hash bool) {
-	o.Events, o.Virtual = len(run.Log.Records), scenario.Micros(run.World.Now)
+	o.Events = len(run.Log.Records)
+	o.Virtual = scenario.Micros(run.World.Now)
 	o.Fingerprint = traceFingerprint(run.Log)
 	o.Measured = r.checker.recoveryTimer.phase == recoveryComplete ||
 		r.checker.recoveryTimer.missedDeadline(r.checker.hasWaitingClient())
 	o.Soon = r.checker.recoveryTimer.metP90Deadline()
-	o.Faults, o.randomFaults = r.checker.faultCounts, slices.Clone(r.checker.randomFaults)
+	o.Faults = r.checker.faultCounts
+	o.randomFaults = slices.Clone(r.checker.randomFaults)
 	if hash {
 		o.TraceHash = run.Hash()
 	}

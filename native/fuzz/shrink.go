@@ -76,7 +76,8 @@ func (s *shrinker) tryPlan(p *Plan) bool {
 	if !o.Failure.Alike(s.originalFailure) {
 		return false
 	}
-	s.smallestPlan, s.failure = p, o.Failure
+	s.smallestPlan = p
+	s.failure = o.Failure
 	return true
 }
 
@@ -163,12 +164,16 @@ func (s *shrinker) endRunAtFailure() {
 	if !s.isEndOfRunCheckFailure() {
 		at := s.failure.At + 1
 		s.tryChange(func(p *Plan) {
-			p.Recovers, p.Until = false, at
+			p.Recovers = false
+			p.Until = at
 			p.Steps = slices.DeleteFunc(p.Steps, func(x Step) bool { return x.At > at })
 		})
 		return
 	}
-	s.tryChange(func(p *Plan) { p.Rest, p.Until = 0, p.earliestEndTime() })
+	s.tryChange(func(p *Plan) {
+		p.Rest = 0
+		p.Until = p.earliestEndTime()
+	})
 }
 
 // isEndOfRunCheckFailure reports whether the failure shows only at the end of a run, after the

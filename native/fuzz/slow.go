@@ -12,7 +12,8 @@ import (
 // saturated links, disk writes that take several timeouts, and nodes that batch many inputs. It
 // uses a separate random number generator, so that the rest of the plan does not depend on it.
 func (pg *planGenerator) maybeUseSlowHardware() {
-	p, own := pg.plan, &prng{state: splitMix64(pg.plan.Seed)}
+	p := pg.plan
+	own := &prng{state: splitMix64(pg.plan.Seed)}
 	if own.oneIn(2) && strings.HasPrefix(p.Protocol, Shipping) {
 		delay := own.between(1, max(1, int(pg.electionTimeout)/10))
 		p.Protocol += " batch=" + Millis(delay).String()

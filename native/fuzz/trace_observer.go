@@ -165,7 +165,8 @@ func (o *traceObserver) observe(r *trace.Record) {
 	case trace.Restart:
 		o.faultCounts[Restarts]++
 		n := &o.nodes[r.Node]
-		n.down, n.role = false, Follower
+		n.down = false
+		n.role = Follower
 	case trace.Reply:
 		o.commandState(r.Value).answered = true
 		o.lastReplyTime[r.Node] = r.At
@@ -202,7 +203,9 @@ func (o *traceObserver) onSend(r *trace.Record) {
 }
 
 func (o *traceObserver) onDeliver(r *trace.Record) {
-	n, m, l := &o.nodes[r.Node], o.messageState(r.Message), o.linkState(r.From, r.To)
+	n := &o.nodes[r.Node]
+	m := o.messageState(r.Message)
+	l := o.linkState(r.From, r.To)
 	met := Plain
 	switch {
 	case n.resumedAt == r.At+1:
@@ -338,10 +341,13 @@ func (o *traceObserver) onAnnotation(r *trace.Record) {
 		o.faultCounts[Wipes]++
 	case commandIssuedNote:
 		x := o.commandState(r.Value)
-		x.issuedAt, x.client, x.issued = r.At, r.Node, true
+		x.issuedAt = r.At
+		x.client = r.Node
+		x.issued = true
 	case ballotStartedNote:
 		o.faultCounts[Rounds]++
-		o.nodes[r.Node].role, o.nodes[r.Node].ballot = Candidate, r.Ballot
+		o.nodes[r.Node].role = Candidate
+		o.nodes[r.Node].ballot = r.Ballot
 	case recoveryDeadlineNote:
 		o.pastRecoveryDeadline = true
 	case unsyncedWritesKeptNote:

@@ -54,7 +54,8 @@ type compactor struct {
 func (c *compactor) tick(
 	v *base.View, state *storeSummary, owed int,
 ) (commands [][]byte, next paxos.Time) {
-	now, stats := v.Now, &state.stats
+	now := v.Now
+	stats := &state.stats
 	c.releaseMemory(stats.Versions, state.compactionInProgress)
 	if c.garbage.collectionDue(stats.Bytes, state.compactionInProgress) {
 		go runtime.GC()
@@ -67,7 +68,8 @@ func (c *compactor) tick(
 	}
 
 	if c.sweepPending && v.Idle {
-		c.sweepPending, c.nextSweepAt = false, now+(now-c.lastSweepAt)
+		c.sweepPending = false
+		c.nextSweepAt = now + (now - c.lastSweepAt)
 	}
 	if !v.Leads || !v.Idle || !state.compactionInProgress {
 		return nil, c.schedule.nextCheckAt
@@ -76,7 +78,9 @@ func (c *compactor) tick(
 	if now < c.nextSweepAt && owed == 0 {
 		return nil, min(c.schedule.nextCheckAt, c.nextSweepAt)
 	}
-	c.sweepPending, c.lastSweepAt = true, now
+
+	c.sweepPending = true
+	c.lastSweepAt = now
 	// Propose commands that free compacted versions. Every command frees some as a side effect, so
 	// repeat the last compaction, which has no other effect.
 	sweep := compactCommand(stats.CompactRevision)
@@ -132,7 +136,8 @@ func newCompactionSchedule(c *Config, now paxos.Time) compactionSchedule {
 	}
 	switch {
 	case s.keepPeriod > 0:
-		s.interval, s.nextCheckAt = min(s.keepPeriod, maxCompactionInterval), now
+		s.interval = min(s.keepPeriod, maxCompactionInterval)
+		s.nextCheckAt = now
 	case s.keepRevisions > 0:
 		s.nextCheckAt = now + revisionCompactionInterval
 	}
@@ -149,7 +154,8 @@ func (s *compactionSchedule) sampleInterval() paxos.Time {
 // called by s.nextCheckAt at the latest.
 func (s *compactionSchedule) dueRevision(now paxos.Time, revision int64, leads bool) int64 {
 	if s.resumed && leads { // the node may restart again before its next regular check
-		s.resumed, s.nextCheckAt = false, now
+		s.resumed = false
+		s.nextCheckAt = now
 	}
 	if now < s.nextCheckAt {
 		return 0
@@ -173,6 +179,7 @@ func (s *compactionSchedule) recordCompaction(now paxos.Time, rev int64, leads b
 	if !leads || rev <= s.lastRevision {
 		return 0
 	}
-	s.lastRevision, s.nextCompactionAt = rev, now+s.interval
+	s.lastRevision = rev
+	s.nextCompactionAt = now + s.interval
 	return rev
 }

@@ -89,7 +89,8 @@ func (n *Node) checkCost(ctx context.Context, command []byte) (kv.Cost, []byte, 
 	}
 	if limits.readWork < 0 {
 		// The engine treats all commands of this much work alike, so the estimate can stop there.
-		limit.Work, limit.ReadWork = int64(defaultMaxWriteWork), math.MaxInt64
+		limit.Work = int64(defaultMaxWriteWork)
+		limit.ReadWork = math.MaxInt64
 	}
 
 	cost, brief := n.machine.estimateBriefly(&r, len(command), limit)

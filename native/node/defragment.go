@@ -36,7 +36,8 @@ func (n *Node) Defragment(ctx context.Context) error {
 func (n *Node) AwaitCompaction(ctx context.Context) error {
 	for m := n.machine; ; {
 		m.mu.Lock()
-		sweeping, changed := m.store.Sweeping() || m.storeDropped, m.storeChangedChan()
+		sweeping := m.store.Sweeping() || m.storeDropped
+		changed := m.storeChangedChan()
 		m.mu.Unlock()
 		if !sweeping {
 			return nil

@@ -52,13 +52,15 @@ func (q *storeSizeQuota) exceeds(s *kv.Stats, share float64) bool {
 
 // considerEarlyCompaction starts compactEarly if that is due. It is called after every batch.
 func (n *Node) considerEarlyCompaction() {
-	e, schedule := &n.early, &n.machine.compactor.schedule
+	e := &n.early
+	schedule := &n.machine.compactor.schedule
 	if schedule.keepAtLeast == 0 {
 		return
 	}
 
 	n.machine.mu.Lock()
-	now, state := n.cfg.Now(), n.machine.latestSummary.Load()
+	now := n.cfg.Now()
+	state := n.machine.latestSummary.Load()
 	s := &state.stats
 	in := planInputs{
 		used:      quotaUsedBytes(s),
@@ -112,7 +114,10 @@ func (n *Node) compactEarly(ctx context.Context, oldEnough int64) error {
 	if store.Sweeping() {
 		return errors.New("the previous compaction is still freeing space")
 	}
-	e, s, began := &n.early, store.Stats(), n.cfg.Now()
+
+	e := &n.early
+	s := store.Stats()
+	began := n.cfg.Now()
 	target := int64(alarmClearingShare * float64(n.quota.effectiveBytes))
 	revision, suffices := planCompaction(store, target, oldEnough)
 	e.planTook = n.cfg.Now() - began
@@ -159,7 +164,8 @@ func planCompaction(store *kv.Store, target, oldEnough int64) (revision int64, s
 		before := left
 		if pair.Mod != current { // a compaction keeps the deletions of its own revision
 			left -= deletions
-			current, deletions = pair.Mod, 0
+			current = pair.Mod
+			deletions = 0
 		}
 		if prev.Mod != 0 {
 			left -= int64(len(prev.Key)+len(prev.Value)) + versionOverheadBytes

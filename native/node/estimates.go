@@ -65,7 +65,9 @@ func (t *estimateTurns) count(connection any, bytes int64) (*estimatingConnectio
 // run waits for a turn for a command of the given size, and calls estimate. It returns ErrBusy if
 // the turn does not come before the deadline of ctx.
 func (t *estimateTurns) run(ctx context.Context, load base.Load, size int, estimate func()) error {
-	cfg, sender, bytes := load.Config, base.SenderOf(ctx), int64(base.BlockedCallBytes(size))
+	cfg := load.Config
+	sender := base.SenderOf(ctx)
+	bytes := int64(base.BlockedCallBytes(size))
 	c, waiting := t.count(sender.Connection, bytes)
 	defer t.count(sender.Connection, -bytes)
 

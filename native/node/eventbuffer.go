@@ -28,7 +28,8 @@ func (b *eventBuffer) fillFromStore(store *kv.Store, after int64) (fit bool) {
 		if prev.Key != nil {
 			e.Prev = b.addKeyValue(prev)
 		}
-		b.events, bytes = append(b.events, e), bytes+e.Bytes()
+		b.events = append(b.events, e)
+		bytes = bytes + e.Bytes()
 		fit = len(b.events) <= maxBufferedEvents && bytes <= maxBufferedEventBytes
 		return fit
 	})
@@ -44,5 +45,6 @@ func (b *eventBuffer) addKeyValue(pair kv.KeyValue) *kv.KeyValue {
 func (b *eventBuffer) reset() {
 	clear(b.events)
 	clear(b.keyValues)
-	b.events, b.keyValues = b.events[:0], b.keyValues[:0]
+	b.events = b.events[:0]
+	b.keyValues = b.keyValues[:0]
 }

@@ -43,14 +43,18 @@ func Examine(dir string, verify bool, progress func(share float64)) (*Directory,
 func describeSnapshot(image *base.Image, f *DirectoryFile) (hash uint64, err error) {
 	store := image.State.(*loadedStore).store
 	t := store.Stats()
-	f.Revision, f.Keys = t.Revision, t.Keys
+	f.Revision = t.Revision
+	f.Keys = t.Keys
 	return store.Hash(), nil
 }
 
 func describeStore(store *kv.Store, s *DirectoryState) {
 	t := store.Stats()
-	s.Revision, s.Compacted = t.Revision, t.CompactRevision
-	s.Keys, s.Versions, s.Leases = t.Keys, t.Versions, t.Leases
+	s.Revision = t.Revision
+	s.Compacted = t.CompactRevision
+	s.Keys = t.Keys
+	s.Versions = t.Versions
+	s.Leases = t.Leases
 	var hash kv.Response
 	answer := store.Read(kv.AppendRequest(nil, &kv.Request{Op: kv.OpHash}), nil)
 	if kv.DecodeResponse(answer, &hash) == nil {

@@ -87,7 +87,8 @@ func (q *leaseExpiryQueue) enqueueRenewedLeases(store *kv.Store, end func(kv.Lea
 				earliestExpiry:  paxos.Never,
 			}
 		}
-		g.lastRenewalSeq, q.lastQueuedRenewalSeq = l.Renewal, l.Renewal
+		g.lastRenewalSeq = l.Renewal
+		q.lastQueuedRenewalSeq = l.Renewal
 		g.earliestExpiry = min(g.earliestExpiry, end(l))
 		size = (size + 1) % maxLeasesPerExpiryGroup
 		if size == 0 {

@@ -26,7 +26,8 @@ const maxStoreCopiesPerSubscriber = 16
 // revisions up to the given one. It is called before a compaction or a snapshot discards that
 // history. The caller must hold mu.
 func (m *stateMachine) copyStoreForSubscribers(to int64) {
-	revision, copied := m.store.Stats().Revision, (*kv.Store)(nil)
+	revision := m.store.Stats().Revision
+	copied := (*kv.Store)(nil)
 	for _, f := range m.subscribers {
 		if f.revision >= min(to, revision) ||
 			len(f.pendingStoreCopies) == maxStoreCopiesPerSubscriber {
@@ -35,7 +36,8 @@ func (m *stateMachine) copyStoreForSubscribers(to int64) {
 		if copied == nil {
 			copied = m.store.Clone()
 		}
-		f.pendingStoreCopies, f.revision = append(f.pendingStoreCopies, copied.Clone()), revision
+		f.pendingStoreCopies = append(f.pendingStoreCopies, copied.Clone())
+		f.revision = revision
 	}
 }
 
@@ -77,7 +79,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 	if err := n.awaitCatchUp(ctx); err != nil {
 		return err
 	}
-	m, f := n.machine, &storeSubscriber{changed: make(chan struct{}, 1)}
+
+	m := n.machine
+	f := &storeSubscriber{changed: make(chan struct{}, 1)}
 	m.mu.Lock()
 	f.revision = m.store.Stats().Revision
 	m.subscribers = append(m.subscribers, f)
@@ -104,7 +108,9 @@ func (n *Node) FollowEvents(ctx context.Context, onStore func(*kv.Store),
 			buffer.reset()
 			stores = append(stores, m.store.Clone())
 		}
-		f.pendingStoreCopies, f.revision, delivered = nil, now.stats.Revision, now
+		f.pendingStoreCopies = nil
+		f.revision = now.stats.Revision
+		delivered = now
 		base.Closed(f.changed) // discard the signal of a batch that has just been read
 		m.mu.Unlock()
 

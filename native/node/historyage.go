@@ -47,7 +47,8 @@ func (s *revisionSamples) add(revision int64, at paxos.Time) {
 // discards the samples before that one.
 func (s *revisionSamples) advanceTo(at paxos.Time) (revision int64) {
 	for rest := *s; len(rest) > 0 && rest[0].at <= at; rest = rest[1:] {
-		*s, revision = rest, rest[0].revision
+		*s = rest
+		revision = rest[0].revision
 	}
 	return revision
 }
@@ -105,7 +106,8 @@ func (s *compactionSchedule) ages(now paxos.Time) (ages []revisionAge) {
 func (s *compactionSchedule) resume(now paxos.Time, ages []revisionAge, revision int64) {
 	for _, a := range ages {
 		// If the log has lost revisions, new writes may use their numbers again.
-		known, age := min(a.Revision, revision), paxos.Time(max(a.Nanos, 0))
+		known := min(a.Revision, revision)
+		age := paxos.Time(max(a.Nanos, 0))
 		if s.keepPeriod > 0 {
 			s.samples.add(known, now-min(age, s.keepPeriod))
 		}

@@ -59,7 +59,8 @@ func (n *Node) addToLeaseRenewalBatch(ids []int64) (r *clientLeaseRenewalBatch, 
 	if r == nil {
 		r = &clientLeaseRenewalBatch{done: make(chan struct{})}
 		previous := g.lastDone
-		g.openBatch, g.lastDone = r, r.done
+		g.openBatch = r
+		g.lastDone = r.done
 		n.cfg.Env.Go(func() { n.runLeaseRenewalBatch(r, previous) })
 	}
 	first = len(r.leases)

@@ -70,7 +70,9 @@ type leaseExpirer struct {
 // v.Now.
 func (e *leaseExpirer) tick(v *base.View, store *kv.Store,
 	clock func() paxos.Time) (commands [][]byte, next paxos.Time) {
-	now, stats := clock(), store.Stats()
+	now := clock()
+	stats := store.Stats()
+
 	if outage := e.clientDowntimeSinceLastTick(v); outage > 0 {
 		e.clock.extendForOutage(now, outage)
 	}
@@ -106,7 +108,8 @@ func (e *leaseExpirer) clientDowntimeSinceLastTick(v *base.View) paxos.Time {
 	if pause := v.Now - e.lastTickAt; pause >= minOutageDuration {
 		outage = max(outage, pause)
 	}
-	e.downtimeAtLastTick, e.lastTickAt = v.Downtime, v.Now
+	e.downtimeAtLastTick = v.Downtime
+	e.lastTickAt = v.Now
 	return outage
 }
 

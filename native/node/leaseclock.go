@@ -59,7 +59,8 @@ func (c *leaseClock) recordRenewals(now paxos.Time, store *kv.Store) (first paxo
 	defer c.mu.Unlock()
 	first, before := paxos.Never, c.lastRenewalSeq
 	for l := range store.LeasesRenewedAfter(c.lastRenewalSeq) {
-		first, c.lastRenewalSeq = min(first, now+leaseDuration(&l)), l.Renewal
+		first = min(first, now+leaseDuration(&l))
+		c.lastRenewalSeq = l.Renewal
 	}
 	if c.lastRenewalSeq != before {
 		c.addRenewalTime(leaseRenewalTimestamp{c.lastRenewalSeq, roundUpToLeaseResolution(now)})
@@ -93,7 +94,9 @@ func (c *leaseClock) addRenewalTime(m leaseRenewalTimestamp) {
 func (c *leaseClock) extendForOutage(now, outage paxos.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.outageEndedAt, c.publishRenewalsAt, c.expiries = now, 0, leaseExpiryQueue{}
+	c.outageEndedAt = now
+	c.publishRenewalsAt = 0
+	c.expiries = leaseExpiryQueue{}
 	for i := range c.renewalTimes {
 		r := &c.renewalTimes[i]
 		r.appliedAt = min(r.appliedAt+outage, roundUpToLeaseResolution(now))

@@ -48,11 +48,12 @@ func (c *leaseClock) encodeRenewalAges(now, downtime paxos.Time) []byte {
 	if s == nil || s.leaderlessTime != downtime {
 		return nil
 	}
-	b, last := []byte{}, uint64(0)
+	b := []byte{}
+	last := uint64(0)
 	for _, m := range s.times {
 		age := max(now+encodedRenewalAgeOffset-m.appliedAt, 0) / millisecond
-		b, last = binary.AppendUvarint(binary.AppendUvarint(b, m.sequence-last), uint64(age)),
-			m.sequence
+		b = binary.AppendUvarint(binary.AppendUvarint(b, m.sequence-last), uint64(age))
+		last = m.sequence
 	}
 	return b
 }
@@ -101,8 +102,11 @@ func (c *leaseClock) mergePeerRenewalTimes() {
 		}
 	}
 	slices.Reverse(kept)
-	c.renewalTimes, c.hasMergedPeerRenewals = kept, true
-	c.publishRenewalsAt, c.expiries = 0, leaseExpiryQueue{}
+
+	c.renewalTimes = kept
+	c.hasMergedPeerRenewals = true
+	c.publishRenewalsAt = 0
+	c.expiries = leaseExpiryQueue{}
 }
 
 // takeEarlierExpiryFlag reports whether any lease may end sooner than at the last call.
@@ -110,6 +114,7 @@ func (c *leaseClock) takeEarlierExpiryFlag() (moved bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mergePeerRenewalTimes()
-	moved, c.hasMergedPeerRenewals = c.hasMergedPeerRenewals, false
+	moved = c.hasMergedPeerRenewals
+	c.hasMergedPeerRenewals = false
 	return moved
 }

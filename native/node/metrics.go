@@ -46,7 +46,8 @@ func (n *Node) Describe(ch chan<- *prometheus.Desc) { prometheus.DescribeByColle
 
 // Collect implements prometheus.Collector.
 func (n *Node) Collect(ch chan<- prometheus.Metric) {
-	out, s := prom.Sink(ch), n.Status()
+	out := prom.Sink(ch)
+	s := n.Status()
 	n.engine.Collect(out)
 	out.Gauge(storeRevisionMetric, float64(s.Store.Revision))
 	out.Gauge(storeKeysMetric, float64(s.Store.Keys))

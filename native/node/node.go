@@ -60,7 +60,9 @@ func Open(c Config) (*Node, error) {
 	n.machine.costLimits = newWriteCostLimits(&c)
 	n.machine.compactor.schedule = newCompactionSchedule(&c, 0)
 	n.machine.onBatchApplied = n.metrics.observeApply
-	cfg.OnSync, cfg.OnPing = n.metrics.observeFsync, n.metrics.observeRoundTrip
+
+	cfg.OnSync = n.metrics.observeFsync
+	cfg.OnPing = n.metrics.observeRoundTrip
 	cfg.Auditor = audit.New(cfg.Logger, cfg.AuditLog)
 
 	m := &runningStateMachine{

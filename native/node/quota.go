@@ -34,7 +34,8 @@ type storeSizeQuota struct {
 const baselineMemoryBytes = 128 << 20
 
 func (q *storeSizeQuota) setLimits(configured, memory int64) {
-	q.configuredBytes, q.effectiveBytes = configured, configured
+	q.configuredBytes = configured
+	q.effectiveBytes = configured
 	// A node may hold two stores while it installs a snapshot, and the garbage collector needs
 	// headroom too.
 	if fits := max(memory-baselineMemoryBytes, memory/4) * 2 / 5; memory > 0 && (configured < 0 ||

@@ -39,7 +39,8 @@ type quotaAlarm struct {
 
 // onCommand is called after each OpAlarm, with the alarms that are then active.
 func (a *quotaAlarm) onCommand(id paxos.NodeID, slot paxos.Slot, command []byte, on kv.Alarms) {
-	wasActive, own := a.active, noSpaceOf(id).NoSpace
+	wasActive := a.active
+	own := noSpaceOf(id).NoSpace
 	a.active = on.NoSpace&own != 0
 	var r kv.Request
 	switch {
@@ -48,13 +49,15 @@ func (a *quotaAlarm) onCommand(id paxos.NodeID, slot paxos.Slot, command []byte,
 			a.raisedAt = slot
 		}
 	case !a.active || (kv.DecodeRequest(command, &r) == nil && r.Raise.NoSpace&own != 0):
-		a.raisedAt, a.loadedAt = 0, 0
+		a.raisedAt = 0
+		a.loadedAt = 0
 	}
 }
 
 // onSnapshot is called when a snapshot has replaced the store.
 func (a *quotaAlarm) onSnapshot(id paxos.NodeID, slot paxos.Slot, on kv.Alarms) {
-	a.raisedAt, a.loadedAt = 0, 0
+	a.raisedAt = 0
+	a.loadedAt = 0
 	a.active = on.NoSpace&noSpaceOf(id).NoSpace != 0
 	if a.active {
 		a.loadedAt = slot
@@ -86,7 +89,8 @@ func (n *Node) saveQuotaAlarm(slot paxos.Slot) {
 // quotaAlarmIsOver reports whether this node should clear its alarm. Without automatic compaction,
 // the store would only fill up again, so the alarm is left to the operator.
 func (n *Node) quotaAlarmIsOver() bool {
-	s, quota := n.Stats(), n.quota.effectiveBytes
+	s := n.Stats()
+	quota := n.quota.effectiveBytes
 	return s.Alarms.NoSpace != 0 && n.machine.compactor.schedule.enabled() &&
 		(quota < 0 || float64(quotaUsedBytes(&s)) < alarmClearingShare*float64(quota)) &&
 		n.quotaAlarmSince() != 0

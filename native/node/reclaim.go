@@ -112,7 +112,8 @@ func (n *Node) awaitReclaimedSpace(ctx context.Context, added int64) {
 	n.refusedBytes.Store(added)
 	n.reclaimSpace()
 	for waited := time.Duration(0); waited < n.cfg.Election; waited += pause {
-		busy, state := n.reclaiming.Load(), n.machine.latestSummary.Load()
+		busy := n.reclaiming.Load()
+		state := n.machine.latestSummary.Load()
 		if (!busy && !state.compactionInProgress && n.machine.stuckCompaction() == 0) ||
 			n.engine.Wait(ctx, nil, pause) != base.ErrTimeout {
 			return

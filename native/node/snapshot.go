@@ -54,7 +54,8 @@ type storeSnapshotWriter struct {
 // WriteTo implements io.WriterTo.
 func (s storeSnapshotWriter) WriteTo(w io.Writer) (size int64, err error) {
 	var chunk []byte
-	chunks, replies := s.store.IntoSnapshot(), int64(0)
+	chunks := s.store.IntoSnapshot()
+	replies := int64(0)
 	for more := true; more; {
 		chunk, more = chunks.Append(chunk[:0])
 		n, err := w.Write(chunk)
@@ -118,7 +119,10 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 	if !m.storeDropped {
 		m.copyStoreForSubscribers(math.MaxInt64)
 	}
-	m.store, m.appliedSlot, m.storeDropped = loaded.store, slot, false
+
+	m.store = loaded.store
+	m.appliedSlot = slot
+	m.storeDropped = false
 	m.quotaAlarm.onSnapshot(m.cfg.Node, slot, m.store.Stats().Alarms)
 	m.replyCacheSize.Store(&replyCacheSize{loaded.replyCacheBytes, slot})
 	return nil
@@ -128,7 +132,8 @@ func (m *stateMachine) Adopt(slot paxos.Slot, image *base.Image) error {
 // ended, because their copies would keep the old store in memory.
 func (m *stateMachine) dropStore() {
 	m.mu.Lock()
-	m.store, m.storeDropped = kv.New(storeLimits), true
+	m.store = kv.New(storeLimits)
+	m.storeDropped = true
 	m.wakeWaiters()
 	m.mu.Unlock()
 	// Collect garbage twice. The first collection gives the watches time to end and release their

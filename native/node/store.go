@@ -60,7 +60,8 @@ type storeSummary struct {
 func newStateMachine(cfg *base.Config) *stateMachine {
 	s := kv.New(storeLimits)
 	m := &stateMachine{cfg: cfg, store: s, builtinSizeLimit: s.Limits().Bytes}
-	m.leaseExpirer.clock, m.leaseClock.electionTimeout = &m.leaseClock, cfg.Election
+	m.leaseExpirer.clock = &m.leaseClock
+	m.leaseClock.electionTimeout = cfg.Election
 	m.compactor.schedule.nextCheckAt = paxos.Never
 	m.replyCacheSize.Store(new(replyCacheSize))
 	m.latestSummary.Store(&storeSummary{stats: s.Stats(), auth: s.Auth()})
@@ -123,14 +124,17 @@ func (m *stateMachine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r ba
 		if shared != nil {
 			r.Shared = sharedResponse{shared}
 		} else if wanted {
-			r.Response, r.Forgotten = m.copyResponse(m.buf), sessionExpired(m.buf)
+			r.Response = m.copyResponse(m.buf)
+			r.Forgotten = sessionExpired(m.buf)
 		}
 
 		if kv.OpOf(e.Data) == kv.OpAlarm {
 			m.quotaAlarm.onCommand(m.cfg.Node, slot, e.Data, m.store.Stats().Alarms)
 		}
 	}
-	r.Hash, r.Level = m.store.Hash(), m.store.Level()
+
+	r.Hash = m.store.Hash()
+	r.Level = m.store.Level()
 	return r
 }
 

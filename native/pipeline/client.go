@@ -32,7 +32,8 @@ func Dial(ctx context.Context, address string, config *tls.Config) (*Client, err
 	}
 	options := wire.DialOptions{TLS: config, ReadLimit: math.MaxInt32}
 	if path, ok := strings.CutPrefix(address, "unix://"); ok {
-		address, options.Socket = "localhost", path
+		address = "localhost"
+		options.Socket = path
 	}
 	conn, err := wire.Dial(ctx, scheme+address+Path, options)
 	if err != nil {

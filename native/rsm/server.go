@@ -33,7 +33,9 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("rsm: %w", err)
 	}
-	l, scheme := c.Listener, "http://"
+
+	l := c.Listener
+	scheme := "http://"
 	if l == nil {
 		if l, err = net.Listen("tcp", c.listenAddress()); err != nil {
 			return nil, fmt.Errorf("rsm: %w", err)
@@ -41,7 +43,8 @@ func newNodeServer(c *Config, cfg *base.Config) (*nodeServer, error) {
 	}
 
 	if accept != nil {
-		cfg.PeerTLS, cfg.PlainPeers = dial, c.Insecure
+		cfg.PeerTLS = dial
+		cfg.PlainPeers = c.Insecure
 		if !c.Insecure {
 			scheme = "https://"
 		}
@@ -90,7 +93,8 @@ func (s *nodeServer) serve(n *engine.Node, cfg *base.Config) {
 	})
 	mux.Handle("GET "+backup.Path, s.withAuthorization(backup.Handler(n, cfg)))
 	mux.Handle("POST /", s.withAuthorization(adminapi.Handler(adminapi.Engine{Node: n})))
-	s.httpServer.Handler, s.logger = mux, cfg.Logger
+	s.httpServer.Handler = mux
+	s.logger = cfg.Logger
 	go func() { _ = s.httpServer.Serve(s.listener) }() // it returns when the listener is closed
 }
 

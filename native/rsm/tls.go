@@ -63,7 +63,8 @@ func (c *Config) tlsConfigs(cfg *base.Config) (accept, dial *tls.Config, err err
 // unless t has ClientCAs.
 func withClientCertCheck(t *tls.Config, cas *x509.CertPool) *tls.Config {
 	t = t.Clone()
-	t.NextProtos, t.ClientCAs = alpnProtocols, cmp.Or(t.ClientCAs, cas)
+	t.NextProtos = alpnProtocols
+	t.ClientCAs = cmp.Or(t.ClientCAs, cas)
 	if t.ClientAuth == tls.RequireAnyClientCert {
 		t.ClientAuth = tls.RequireAndVerifyClientCert
 	}

@@ -83,7 +83,8 @@ func Read(r io.ReaderAt, size int64, o Options, b *kv.Builder) (*kv.Store, *Cont
 }
 
 func verifyChecksum(r io.ReaderAt, size int64) error {
-	sum, want := sha256.New(), make([]byte, sha256.Size)
+	sum := sha256.New()
+	want := make([]byte, sha256.Size)
 	if _, err := io.CopyBuffer(struct{ io.Writer }{sum}, io.NewSectionReader(r, 0, size),
 		make([]byte, 1<<20)); err != nil {
 		return err
@@ -199,7 +200,8 @@ func (l *storeLoader) loadKeyVersion(place, value []byte) error {
 	}
 
 	if at.Revision != l.lastRevision {
-		l.lastRevision, l.putsInRevision = at.Revision, 0
+		l.lastRevision = at.Revision
+		l.putsInRevision = 0
 	}
 	if c := l.summary; !deleted {
 		l.putsInRevision++

@@ -65,7 +65,8 @@ func parseRevisionKey(b []byte) (at kv.Position, deleted bool, err error) {
 	if (len(b) != revisionKeyBytes && !deleted) || b[8] != '_' {
 		return at, false, errInvalidRevisionKey
 	}
-	main, sub := binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[9:])
+	main := binary.BigEndian.Uint64(b)
+	sub := binary.BigEndian.Uint64(b[9:])
 	if main > maxRevision || sub > math.MaxInt64 {
 		return at, false, errInvalidRevisionKey
 	}

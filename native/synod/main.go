@@ -123,7 +123,8 @@ func rejectUnicodeDashFlags(c *cobra.Command, args []string) error {
 }
 
 func main() {
-	root, out := rootCommand(), &errorRecordingWriter{out: os.Stdout}
+	root := rootCommand()
+	out := &errorRecordingWriter{out: os.Stdout}
 	root.SetOut(out)
 
 	// Only etcdctl's commands may be abbreviated, as in `synod ctl user del`.

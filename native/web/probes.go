@@ -109,13 +109,17 @@ func (o *Options) serveHealth(w http.ResponseWriter, r *http.Request) {
 	local := query.Get("serializable") == "true"
 	conditions := o.healthStatus().Conditions
 	if alarm := activeAlarm(conditions, query["exclude"]); alarm != "" {
-		answer.Health, answer.Reason = "false", "ALARM "+alarm
+		answer.Health = "false"
+		answer.Reason = "ALARM " + alarm
 	} else if !local && conditions.Has(health.NoLeader) {
-		answer.Health, answer.Reason = "false", "RAFT NO LEADER"
+		answer.Health = "false"
+		answer.Reason = "RAFT NO LEADER"
 	} else if err := o.check(health.Connections)(r.Context()); err != nil && !local {
-		answer.Health, answer.Reason = "false", err.Error()
+		answer.Health = "false"
+		answer.Reason = err.Error()
 	} else if err := o.checkReadSucceeds(r.Context(), local); err != nil {
-		answer.Health, answer.Reason = "false", "RANGE ERROR:"+err.Error()
+		answer.Health = "false"
+		answer.Reason = "RANGE ERROR:" + err.Error()
 	}
 
 	code := http.StatusOK
@@ -219,9 +223,12 @@ func (o *Options) readinessChecks() []healthCheck {
 // check, and the path may name a single check.
 func (o *Options) healthChecksHandler(path string, all []healthCheck) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		only, excluded := r.PathValue("check"), r.URL.Query()["exclude"]
+		only := r.PathValue("check")
+		excluded := r.URL.Query()["exclude"]
+
 		var text strings.Builder
-		failed, known := false, only == ""
+		failed := false
+		known := only == ""
 		for _, c := range all {
 			if (only != "" && c.name != only) || (only == "" && slices.Contains(excluded, c.name)) {
 				continue

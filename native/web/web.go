@@ -214,11 +214,19 @@ type clusterNodeJSON struct {
 // lists only the nodes that were configured at startup, because the page's content security policy
 // allows no others.
 func (o *Options) serveClusterJSON(w http.ResponseWriter, _ *http.Request) {
-	s, build := o.Node.Status(), version.Get()
-	v := clusterResponse{Nodes: []clusterNodeJSON{{
-		Name: strconv.Itoa(int(s.Node)), Trace: "trace", Status: s.AppendJSON(nil), Build: &build,
-	}}, Health: o.healthStatus().Observed().Assess()}
-	v.Observer, v.Space = s.Node, spaceJSON{node.QuotaNeeded(s.Store), max(s.Quota, 0)}
+	s := o.Node.Status()
+	build := version.Get()
+	v := clusterResponse{
+		Nodes: []clusterNodeJSON{{
+			Name:   strconv.Itoa(int(s.Node)),
+			Trace:  "trace",
+			Status: s.AppendJSON(nil),
+			Build:  &build,
+		}},
+		Health: o.healthStatus().Observed().Assess(),
+	}
+	v.Observer = s.Node
+	v.Space = spaceJSON{node.QuotaNeeded(s.Store), max(s.Quota, 0)}
 	if o.Pipeline != nil {
 		v.Nodes[0].KV = "kv"
 	}

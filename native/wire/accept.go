@@ -98,7 +98,9 @@ func (ps *Peers) acceptHandshake(c *Conn, remote string) (Hello, bool) {
 		answerQuestion(c, &mine, &hello)
 		return Hello{}, false
 	}
-	mine.Version, mine.Purpose = hello.Version, hello.Purpose
+
+	mine.Version = hello.Version
+	mine.Purpose = hello.Purpose
 	hello.Certificate = c.peerCertificate
 	if err == nil {
 		err = ps.checkHello(&mine, &hello)

@@ -82,7 +82,8 @@ func (c *coalescingConn) writeFragments(opcode byte, msg []byte) (rest []byte, e
 			opcode |= finalFrameBit
 		}
 		c.buf = appendWebSocketFrame(c.buf, opcode, msg[:n])
-		opcode, msg = opcodeContinuation, msg[n:]
+		opcode = opcodeContinuation
+		msg = msg[n:]
 	}
 	return msg, c.writeBuffered()
 }

@@ -153,7 +153,9 @@ func (d *dialer) dial(ctx context.Context, url string, protocols []string) (*Con
 	}
 
 	c := newConn(ws, opt.ReadLimit)
-	c.coalescer, c.contact, c.peerCertificate = d.conn, &d.conn.contact, d.peerCertificate
+	c.coalescer = d.conn
+	c.contact = &d.conn.contact
+	c.peerCertificate = d.peerCertificate
 	// Cancellation only interrupts the library's own writes, so close the socket to interrupt
 	// direct writes too.
 	context.AfterFunc(c.ctx, func() { _ = c.coalescer.Close() })
@@ -300,9 +302,11 @@ func (c *Conn) WriteFrom(r io.Reader) error {
 
 // Write sends a text or binary message, and returns once the kernel has accepted it.
 func (c *Conn) Write(msg []byte, text bool) error {
-	typ, opcode := websocket.MessageBinary, byte(opcodeBinary)
+	typ := websocket.MessageBinary
+	opcode := byte(opcodeBinary)
 	if text {
-		typ, opcode = websocket.MessageText, opcodeText
+		typ = websocket.MessageText
+		opcode = opcodeText
 	}
 	if c.coalescer == nil {
 		return wrapCloseError(c.webSocket.Write(c.ctx, typ, msg))

@@ -261,7 +261,8 @@ func (h *Hello) decodeIncarnationHistory(b []byte) bool {
 		if w.Incarnation == 0 || w.After < after {
 			return false
 		}
-		h.Writers[i], after = w, w.After
+		h.Writers[i] = w
+		after = w.After
 	}
 	return true
 }

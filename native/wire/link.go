@@ -29,7 +29,8 @@ type outboundLink struct {
 // connections would do so forever without a pause.
 func (l *outboundLink) redialLoop(wanted func() bool) {
 	p := l.peer
-	wait, afterBrief := minDialBackoff, minDialBackoff
+	wait := minDialBackoff
+	afterBrief := minDialBackoff
 	var hurriedAt time.Time
 	for p.ctx.Err() == nil && wanted() {
 		began := time.Now()
@@ -38,13 +39,16 @@ func (l *outboundLink) redialLoop(wanted func() bool) {
 		var lasted time.Duration
 		if connected {
 			lasted = time.Since(l.connectedAt)
-			wait, afterBrief = afterBrief, min(2*afterBrief, maxDialBackoff)
+			wait = afterBrief
+			afterBrief = min(2*afterBrief, maxDialBackoff)
 		}
 		if lasted >= minStableConnTime {
-			wait, afterBrief = minDialBackoff, minDialBackoff
+			wait = minDialBackoff
+			afterBrief = minDialBackoff
 		}
 		if connected && !l.isDataConn && time.Since(hurriedAt) >= minStableConnTime {
-			wait, hurriedAt = firstRedialPause, time.Now()
+			wait = firstRedialPause
+			hurriedAt = time.Now()
 		}
 
 		if connected {
@@ -101,7 +105,8 @@ func (l *outboundLink) tryRoutes() (connected bool, err error) {
 			})
 		})
 		if connected {
-			l.lastRoute, tried = l.route, nil
+			l.lastRoute = l.route
+			tried = nil
 			return true, err
 		}
 
@@ -167,14 +172,17 @@ func (l *outboundLink) reportIfStopped(err error) {
 // was never established.
 func (l *outboundLink) markDown(err error, lasted time.Duration) {
 	p := l.peer
-	url, previous := l.route.url, l.failures[l.route]
+	url := l.route.url
+	previous := l.failures[l.route]
 	same := previous != nil && previous.Error() == err.Error()
 
 	p.onDisconnected(l.isDataConn, err)
 	if p.ctx.Err() != nil {
 		return
 	}
-	text, level := "peer is down", slog.LevelInfo
+
+	text := "peer is down"
+	level := slog.LevelInfo
 	if l.isDataConn {
 		// When the peer dies, both connections break. Leave the warning to the heartbeat
 		// connection.
@@ -237,7 +245,8 @@ func (l *outboundLink) dial(first route, extra func() []route) (*Conn, route, er
 // dialAndServe dials one connection and serves it until it ends. It returns whether the handshake
 // succeeded, and why the connection ended.
 func (l *outboundLink) dialAndServe(first route, extra func() []route) (connected bool, err error) {
-	p, t := l.peer, l.peer.manager
+	p := l.peer
+	t := l.peer.manager
 	c, chosen, err := l.dial(first, extra)
 	l.route = chosen
 	if err != nil {
@@ -281,7 +290,9 @@ var errDataConnUnsupported = errors.New(
 
 // handshake performs the dialing side of the handshake.
 func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
-	p, t := l.peer, l.peer.manager
+	p := l.peer
+	t := l.peer.manager
+
 	mine := t.cfg.Hello()
 	mine.Version = subprotocolVersion(c.subprotocol())
 	switch {
@@ -319,7 +330,8 @@ func (l *outboundLink) handshake(c *Conn, url string) (Hello, error) {
 		err = fmt.Errorf("node %d answered instead of node %d", hello.Node, p.node)
 	}
 	if err == nil {
-		hello.Purpose, hello.Certificate = mine.Purpose, c.peerCertificate
+		hello.Purpose = mine.Purpose
+		hello.Certificate = c.peerCertificate
 		err = t.checkHello(&mine, &hello)
 	}
 	if err == nil {

@@ -74,7 +74,8 @@ func (p *peer) dialInCasePeerIsBack() {
 	due := !p.connected && !p.lastDialRefused &&
 		time.Since(p.lastSpeculativeDialAt) > maxDialBackoff
 	if due {
-		p.mayDialDataConnFirst, p.lastSpeculativeDialAt = true, time.Now()
+		p.mayDialDataConnFirst = true
+		p.lastSpeculativeDialAt = time.Now()
 	}
 	p.mu.Unlock()
 	if due {
@@ -212,7 +213,8 @@ func (p *peer) onConnected(hello Hello) {
 		return
 	}
 	p.queue.startAcceptingMessages(Urgent)
-	p.connected, p.hello = true, hello
+	p.connected = true
+	p.hello = hello
 	p.queue.mu.Lock()
 	p.stats.Connects++
 	p.queue.mu.Unlock()

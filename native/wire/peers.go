@@ -307,7 +307,10 @@ func (ps *Peers) Status() []PeerStatus {
 		if p := ps.byNodeID[i].Load(); p != nil {
 			s := p.status()
 			if withdrawn != "" {
-				s.Up, s.Data, s.Refused, s.Why = false, false, false, withdrawn
+				s.Up = false
+				s.Data = false
+				s.Refused = false
+				s.Why = withdrawn
 			}
 			out = append(out, s)
 		}

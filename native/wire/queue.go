@@ -76,7 +76,8 @@ func (r *messageRing) drainIntoFrame(dst []byte, limit int) (_ []byte, count int
 	if r.empty() {
 		// The buffer is empty, so start again at its beginning. The rest of its memory is then
 		// touched only when messages pile up.
-		r.head, r.tail = 0, 0
+		r.head = 0
+		r.tail = 0
 	}
 	return dst, count
 }

@@ -87,9 +87,11 @@ func (r *rawFrameReader) peekHeader() (header []byte, length uint64, err error) 
 	length, more, key := uint64(header[1]&^frameMaskBit), 0, 0
 	switch length {
 	case payloadLen16Marker:
-		length, more = 0, 2
+		length = 0
+		more = 2
 	case payloadLen64Marker:
-		length, more = 0, 8
+		length = 0
+		more = 8
 	}
 	if header[1]&frameMaskBit != 0 {
 		key = maskKeyBytes

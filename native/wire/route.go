@@ -32,7 +32,8 @@ func (r route) connect(ctx context.Context) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	host, defaultPort := u.Hostname(), "80"
+	host := u.Hostname()
+	defaultPort := "80"
 	if r.ip.IsValid() {
 		host = r.ip.String()
 	}
@@ -69,7 +70,8 @@ func connectAny(ctx context.Context, first route, extra func() []route,
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, finished := make(chan result), make(chan struct{})
+	results := make(chan result)
+	finished := make(chan struct{})
 	defer close(finished)
 
 	report := func(r result) {

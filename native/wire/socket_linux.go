@@ -37,7 +37,8 @@ func unansweredRetransmissions(c *net.TCPConn) (count int, known bool) {
 	_ = raw.Control(func(fd uintptr) {
 		info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO)
 		if err == nil {
-			count, known = int(max(info.Retransmits, info.Probes)), true
+			count = int(max(info.Retransmits, info.Probes))
+			known = true
 		}
 	})
 	return count, known

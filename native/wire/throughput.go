@@ -78,7 +78,9 @@ func (m *throughputMeter) record(bytes int, busy time.Duration) {
 func (m *throughputMeter) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.bytes, m.busyTime, m.blockedAt = 0, 0, time.Time{}
+	m.bytes = 0
+	m.busyTime = 0
+	m.blockedAt = time.Time{}
 }
 
 // bytesPerSecond returns the bytes per second, 0 if nothing was measured yet.

@@ -80,7 +80,8 @@ func NewWitness(cfg WitnessConfig) *Witness {
 func (w *Witness) Status() (disk [16]byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	urgent, bulk := &w.sendLanes[Urgent], &w.sendLanes[Bulk]
+	urgent := &w.sendLanes[Urgent]
+	bulk := &w.sendLanes[Bulk]
 	if urgent.storageID == bulk.storageID {
 		disk = urgent.storageID
 	}
@@ -99,7 +100,10 @@ func (w *Witness) setStatus(lane Lane, disk [16]byte, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	l := &w.sendLanes[lane]
-	l.storageID, l.err, l.requests, l.queuedBytes = disk, err, nil, 0
+	l.storageID = disk
+	l.err = err
+	l.requests = nil
+	l.queuedBytes = 0
 }
 
 // Send queues a copy of a message for the data connection. It never blocks.
@@ -159,7 +163,8 @@ func (w *Witness) redialLoop(ctx context.Context, lane Lane) {
 			w.setStatus(lane, disk, nil)
 			err = w.serveConn(ctx, lane, c)
 			if time.Since(began) > maxDialBackoff {
-				pause, workedAt = minDialBackoff, time.Now()
+				pause = minDialBackoff
+				workedAt = time.Now()
 			}
 		}
 		w.setStatus(lane, [16]byte{}, err)

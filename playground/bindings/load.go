@@ -29,7 +29,8 @@ type packageLoader struct {
 
 func newPackageLoader(root string) *packageLoader {
 	target := build.Default
-	target.GOOS, target.GOARCH = "wasip1", "wasm"
+	target.GOOS = "wasip1"
+	target.GOARCH = "wasm"
 	files := token.NewFileSet()
 	return &packageLoader{
 		repoRoot:         root,

@@ -298,7 +298,8 @@ func (w *typeScriptWriter) writeFieldAccessor(f *types.Var, size, place int64) e
 	}
 	reader, answer := dataViewGetters[basic.Kind()], typeScriptTypeOf(f.Type())
 	if needsBigInt(f.Type()) {
-		reader, answer = "this.memory.getBigInt64(%s, true)", "bigint"
+		reader = "this.memory.getBigInt64(%s, true)"
+		answer = "bigint"
 	}
 	at := fmt.Sprintf("i * %d", size)
 	if place > 0 {

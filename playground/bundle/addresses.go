@@ -101,7 +101,8 @@ func (a siteAddresses) fileURL(name string) string {
 	if a.public == "" || err != nil {
 		return name
 	}
-	u.RawQuery, u.Fragment = "", ""
+	u.RawQuery = ""
+	u.Fragment = ""
 	if path.Ext(u.Path) == ".html" {
 		return u.JoinPath("..", name).String()
 	}

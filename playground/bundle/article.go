@@ -47,7 +47,8 @@ func writeArticle(source, out string) error {
 
 // addAddressesToArticle adds the preview tags and the links that depend on a site's addresses.
 func addAddressesToArticle(out string, urls siteAddresses) error {
-	address, links := "", ""
+	address := ""
+	links := ""
 	if urls.public != "" {
 		address = urls.fileURL(articleFile)
 	}

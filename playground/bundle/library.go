@@ -39,9 +39,11 @@ func splitScenarioLibrary(library, out string) error {
 	if err := json.Unmarshal(data, &entries); err != nil {
 		return err
 	}
-	cards, texts := make([]scenarioMetadata, len(entries)), map[string]string{}
+	cards := make([]scenarioMetadata, len(entries))
+	texts := map[string]string{}
 	for i, e := range entries {
-		cards[i], texts[e.ID] = e.scenarioMetadata, e.Text
+		cards[i] = e.scenarioMetadata
+		texts[e.ID] = e.Text
 		cards[i].Sum = fmt.Sprintf("%08x", crc32.ChecksumIEEE([]byte(e.Text)))
 	}
 	if err := writeJSON(filepath.Join(out, "titles.json"), cards); err != nil {

@@ -205,7 +205,8 @@ func makeEmptyDir(out string) error {
 func bundleScripts(source, out string) ([]string, error) {
 	page := esbuildOptions(source, out, "start.ts")
 	page.EntryNames = "main"
-	page.Format, page.Splitting = api.FormatESModule, true
+	page.Format = api.FormatESModule
+	page.Splitting = true
 	page.ChunkNames = "chunk-[name]-[hash]"
 	page.Plugins = []api.Plugin{{Name: "shrink", Setup: setUpEsbuildShrink}}
 	classic := esbuildOptions(source, out, "engine/worker.ts", "offline.ts", "article/article.ts")

@@ -58,7 +58,8 @@ var mergedPages = [][2]string{
 
 // linkMergedPages makes the addresses in mergedPages lead to their pages.
 func linkMergedPages(paths []Path) error {
-	byName, byAddress := map[string]*Path{}, map[string]*Page{}
+	byName := map[string]*Path{}
+	byAddress := map[string]*Page{}
 	for i := range paths {
 		path := &paths[i]
 		path.merged = map[string]Page{}

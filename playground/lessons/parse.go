@@ -88,7 +88,9 @@ func parseLesson(text string, inCourse bool) *parsedLesson {
 	}
 
 	title, about, _ := strings.Cut(strings.TrimSpace(scenarioScript(sections[0]).text()), "\n")
-	d.title, d.description = strings.TrimPrefix(title, "# "), joinLines(about)
+	d.title = strings.TrimPrefix(title, "# ")
+	d.description = joinLines(about)
+
 	for _, section := range sections[1:] {
 		d.parsePage(section)
 	}

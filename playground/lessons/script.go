@@ -35,7 +35,8 @@ func (s scenarioScript) withStudentAction(move sourceLine, event int) (scenarioS
 	if err != nil {
 		return nil, err
 	}
-	lines, i := strings.Split(text, "\n"), 0
+	lines := strings.Split(text, "\n")
+	i := 0
 	for i < len(s) && lines[i] == s[i].text {
 		i++
 	}

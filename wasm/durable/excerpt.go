@@ -26,7 +26,8 @@ func compareSnapshots(before, after []byte, mismatch error) error {
 // excerpt escapes all but printable ASCII. Unlike %q, it leaves double quotes as they are, so that
 // JSON is readable.
 func excerpt(snapshot []byte, at int) string {
-	start, end := max(0, at-contextBytes), min(len(snapshot), at+contextBytes)
+	start := max(0, at-contextBytes)
+	end := min(len(snapshot), at+contextBytes)
 	var text strings.Builder
 	if start > 0 {
 		text.WriteString("...")

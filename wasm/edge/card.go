@@ -32,8 +32,11 @@ func (t *traceDiagram) renderLinkPreviewSVG() ([]byte, error) {
 	d.Layout(t.events, &t.layoutOptions)
 
 	sheet := t.svgOptions
-	sheet.Theme, sheet.Link = diagram.ThemeLight, ""
-	sheet.Title, sheet.About = truncateForPreview(sheet.Title), truncateForPreview(sheet.About)
+	sheet.Theme = diagram.ThemeLight
+	sheet.Link = ""
+	sheet.Title = truncateForPreview(sheet.Title)
+	sheet.About = truncateForPreview(sheet.About)
+
 	if sheet.To == 0 {
 		// The link selects no position. End the image at the first violation or, if there is none,
 		// at the scenario's `open here` line. Include later events too if they fit.
@@ -68,7 +71,8 @@ func clipMessageArrows(arrows []diagram.Arrow, x0, x1 int32) []diagram.Arrow {
 	arrows = slices.Clone(arrows)
 	for i := range arrows {
 		a := &arrows[i]
-		a.X1, a.X2 = max(a.X1, x0-maxArrowOverhangPx), min(a.X2, x1+maxArrowOverhangPx)
+		a.X1 = max(a.X1, x0-maxArrowOverhangPx)
+		a.X2 = min(a.X2, x1+maxArrowOverhangPx)
 	}
 	return arrows
 }

@@ -69,9 +69,11 @@ func parseViewOptions(view string) (words string, detail diagram.Detail) {
 	_, words, _ = strings.Cut(view, "-")
 	detail = diagram.Story
 	if before, found := strings.CutSuffix(words, "messages"); found {
-		words, detail = before, diagram.Messages
+		words = before
+		detail = diagram.Messages
 	} else if before, found := strings.CutSuffix(words, "events"); found {
-		words, detail = before, diagram.All
+		words = before
+		detail = diagram.All
 	}
 	if !slices.Contains(protocols.Vocabularies, words) {
 		words = ""

@@ -76,7 +76,8 @@ func replaceControlChars(r rune) rune {
 // previewPage returns the preview page of a link. The path argument is the link, escaped for use in
 // a URL path.
 func (t *traceDiagram) previewPage(origin, path string) trustedHTML {
-	title, about := t.svgOptions.Title, t.svgOptions.About
+	title := t.svgOptions.Title
+	about := t.svgOptions.About
 	tags := formatHTML(openGraphTemplate, truncateForPreview(title), truncateForPreview(about),
 		origin, path, previewWidthPx, previewHeightPx)
 	figure := formatHTML(

@@ -101,7 +101,8 @@ func (s previewServer) servePage(w http.ResponseWriter, r *http.Request, fragmen
 	const htmlType = "text/html; charset=utf-8"
 	// Drop trailing punctuation, which chat apps often mistake for part of the link.
 	fragment = strings.TrimRight(fragment, ".,;:!)>]")
-	target, path := s.playgroundURL(fragment), url.PathEscape(fragment)
+	target := s.playgroundURL(fragment)
+	path := url.PathEscape(fragment)
 	p, err := diagramFromURLFragment(fragment, target)
 	if err != nil {
 		writeResponse(w, httpStatusOf(err), htmlType, []byte(errorPage(err, target, path)))

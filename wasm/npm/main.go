@@ -126,7 +126,8 @@ func compileWasm(root, dir, file string) (pages uint64, err error) {
 func buildWitnessWorker(root, dir string) error {
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-buildvcs=false",
 		"-ldflags=-s -w", "-o", filepath.Join(dir, "build/witness.wasm"), "./wasm/witness")
-	build.Dir, build.Env = root, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
+	build.Dir = root
+	build.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", build, err, output)
 	}
@@ -147,9 +148,11 @@ func buildWitnessWorker(root, dir string) error {
 // runEsbuild bundles each entry point into one module. It does not minify, so that users can step
 // through the code in a debugger.
 func runEsbuild(options api.BuildOptions) error {
-	options.Bundle, options.Write = true, true
+	options.Bundle = true
+	options.Write = true
 	options.External = append(options.External, "cloudflare:*")
-	options.Format, options.Target = api.FormatESModule, api.ES2022
+	options.Format = api.FormatESModule
+	options.Target = api.ES2022
 	if failed := api.Build(options).Errors; len(failed) > 0 {
 		return errors.New(strings.Join(api.FormatMessages(failed, api.FormatMessagesOptions{}), ""))
 	}
@@ -199,7 +202,8 @@ func writeLicenseNotice(root, stage string) error {
 func commandOutput(dir, program string, args ...string) (string, error) {
 	var complaint bytes.Buffer
 	c := exec.Command(program, args...)
-	c.Dir, c.Stderr = dir, &complaint
+	c.Dir = dir
+	c.Stderr = &complaint
 	out, err := c.Output()
 	if err != nil {
 		return "", fmt.Errorf("%s: %w\n%s%s", c, err, out, &complaint)

@@ -142,7 +142,8 @@ func updateDiagramLayout(rowHeight, flags uint32) {
 	session.diagramOptions.RowHeight = int32(rowHeight)
 	session.diagramOptions.Vertical = layoutFlags(flags)&layoutVertical != 0
 	session.diagramOptions.NoLabels = layoutFlags(flags)&layoutNoLabels != 0
-	session.diagramOptions.Beats, session.diagramOptions.Detail = heartbeatKinds(), diagram.All
+	session.diagramOptions.Beats = heartbeatKinds()
+	session.diagramOptions.Detail = diagram.All
 	switch {
 	case layoutFlags(flags)&layoutStory != 0:
 		session.diagramOptions.Detail = diagram.Story

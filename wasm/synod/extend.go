@@ -23,7 +23,8 @@ func postponeScenarioEnd(text string, c, event int) (string, error) {
 	if r == nil || r.Scenario.Header.ByHand || event < 0 || event >= len(r.Log.Records) {
 		return text, nil
 	}
-	header, events := &r.Scenario.Header, r.Log.Records
+	header := &r.Scenario.Header
+	events := r.Log.Records
 	end := scenario.Micros(header.Until)
 	if end == 0 {
 		// A scenario without an `until` line ends when only the timers of idle nodes are pending.
@@ -34,7 +35,8 @@ func postponeScenarioEnd(text string, c, event int) (string, error) {
 		}
 		end = scenario.Micros(events[len(events)-1].At)
 	}
-	now, reaction := scenario.Micros(events[event].At), estimateFailoverTime(header)
+	now := scenario.Micros(events[event].At)
+	reaction := estimateFailoverTime(header)
 	if end-now >= reaction {
 		return text, nil
 	}
@@ -76,7 +78,8 @@ func setScenarioEndTime(text string, c int, until string) (string, error) {
 	if part.Until == nil {
 		return scenario.Record(text, c, "until "+until, -1)
 	}
-	lines, i := strings.Split(text, "\n"), part.Until.Pos.Line-1
+	lines := strings.Split(text, "\n")
+	i := part.Until.Pos.Line - 1
 	lines[i] = strings.Replace(lines[i], part.Until.Words[1].Text, until, 1)
 	return strings.Join(lines, "\n"), nil
 }

@@ -145,7 +145,9 @@ func runAndRenderSVG(
 		if err := r.Finish(); err != nil {
 			return setErrorResult(err)
 		}
-		options.Words, options.Beats, picture = r.Words(words), r.Beats(), r.Picture(url)
+		options.Words = r.Words(words)
+		options.Beats = r.Beats()
+		picture = r.Picture(url)
 	}
 
 	if len(currentTrace().Records) == 0 && session.simulation == nil {
@@ -162,7 +164,10 @@ func runAndRenderSVG(
 	if !heading {
 		picture = &diagram.SVG{}
 	}
-	picture.Theme, picture.From, picture.To = diagram.Theme(theme), int(from), int(to)
+	picture.Theme = diagram.Theme(theme)
+	picture.From = int(from)
+	picture.To = int(to)
+
 	session.out = diagram.AppendSVG(session.out[:0], &diagram.Diagram{}, currentTrace(), &options,
 		picture)
 	return 1

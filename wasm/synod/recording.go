@@ -150,13 +150,15 @@ func (r *recordingConverter) advanceClock(at paxos.Time) int64 {
 	if r.incarnationStart != 0 && r.incarnationStart != c.Epoch {
 		r.addNodeEvent(trace.Crash, r.lastEventTime)
 		r.addNodeEvent(trace.Restart, now)
-		r.eventsAwaitingSync, r.isLeader = nil, false
+		r.eventsAwaitingSync = nil
+		r.isLeader = false
 	}
 
 	if now/1e6 != r.lastEventTime/1e6 {
 		r.eventsThisSecond = 0
 	}
-	r.incarnationStart, r.lastEventTime = c.Epoch, now
+	r.incarnationStart = c.Epoch
+	r.lastEventTime = now
 	return now
 }
 
@@ -221,7 +223,8 @@ func (r *recordingConverter) addMessageEvents(m *paxos.Message, sent, arrived in
 	}
 	from, to := nodeName(m.From), nodeName(m.To)
 	session.externalTrace.Tell(x, from, from, to, m.Kind.String(), value)
-	x.Kind, x.At = trace.Deliver, arrived
+	x.Kind = trace.Deliver
+	x.At = arrived
 	session.externalTrace.Tell(x, to, from, to, m.Kind.String(), value)
 }
 
@@ -244,7 +247,8 @@ func (r *recordingConverter) holdEventsUntilDurable(rec *paxos.Record) {
 
 func newTraceEvent(kind trace.Kind, at int64, b paxos.Ballot, s paxos.Slot) trace.Record {
 	x := trace.New(kind, trace.NoNode)
-	x.At, x.Ballot = at, trace.Parts(b.Round(), uint16(b.Life()), uint8(b.Node()))
+	x.At = at
+	x.Ballot = trace.Parts(b.Round(), uint16(b.Life()), uint8(b.Node()))
 	if s != 0 {
 		x.Slot = int64(s)
 	}

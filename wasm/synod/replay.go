@@ -28,7 +28,8 @@ var replayInProgress struct {
 func replayRecordingChunk(n uint32) uint32 {
 	r := &replayInProgress
 	if n == 0 || r.player == nil {
-		r.player, r.rest = paxos.NewPlayer(maxReplayMemoryBytes), nil
+		r.player = paxos.NewPlayer(maxReplayMemoryBytes)
+		r.rest = nil
 	}
 	r.rest = append(r.rest, inputText(n)...)
 	played, err := r.player.Play(r.rest)

@@ -21,7 +21,8 @@ func rewordViolation(n uint32) uint32 {
 //
 //go:wasmexport violations
 func violationsJSON(from uint32) uint32 {
-	l, w := currentTrace(), trace.JSONWriter{Buf: session.out[:0]}
+	l := currentTrace()
+	w := trace.JSONWriter{Buf: session.out[:0]}
 	w.Open("", '[')
 	for i := int(from); i < len(l.Records); i++ {
 		if r := &l.Records[i]; r.Kind == trace.Violation {

@@ -46,7 +46,9 @@ func (p *TwoPhase) Next(state []uint64, emit func(explore.Action, []uint64)) {
 		p.nextStateBuf[at] = word
 		emit(explore.Action(a<<8|at), p.nextStateBuf)
 	}
-	undecided, ready := state[0]&3 == managerWorking, 0
+
+	undecided := state[0]&3 == managerWorking
+	ready := 0
 	for i, manager := range state[1:] {
 		if manager&preparedReceivedBit != 0 {
 			ready++

@@ -200,7 +200,8 @@ func (p *Paxos) vote(state []uint64, a, b, v int) {
 		promise = b
 	}
 	if p.Defect != AcceptHighest || b >= ballot {
-		ballot, value = b, v
+		ballot = b
+		value = v
 	}
 	p.acceptorSend(state, a, promise, ballot, value, p.bitForVoteMessage(b, v))
 }
@@ -217,9 +218,12 @@ func (p *Paxos) restartAcceptor(state []uint64, a int) {
 	case LowerPromise:
 		promise = ballot
 	case LoseVote:
-		ballot, value = 0, 0
+		ballot = 0
+		value = 0
 	case LoseAll:
-		promise, ballot, value = 0, 0, 0
+		promise = 0
+		ballot = 0
+		value = 0
 	}
 
 	lighter := state[0] - 1<<60

@@ -93,7 +93,8 @@ func (r *Register) Words() int { return 1 + maxRegisterMessages/32 }
 // Start emits the initial state, with three empty servers and each client's Put in flight.
 func (r *Register) Start(emit func([]uint64)) {
 	if r.nextStateBuf == nil {
-		r.serverStateIDs, r.messageIDs = map[serverState]uint64{}, map[message]int{}
+		r.serverStateIDs = map[serverState]uint64{}
+		r.messageIDs = map[message]int{}
 		r.deliveryCache = map[delivery]deliveryEffect{}
 		r.nextStateBuf = make([]uint64, r.Words())
 	}
@@ -138,7 +139,8 @@ type registerModelReader struct {
 
 // Peek implements explore.Reader. It returns false if an effect has not been computed yet.
 func (r *registerModelReader) Peek(state []uint64, emit func(explore.Action, []uint64)) bool {
-	known, next := true, r.localCopy.nextStateBuf
+	known := true
+	next := r.localCopy.nextStateBuf
 	r.localCopy = *r.sharedModel
 	r.localCopy.nextStateBuf = next
 	r.localCopy.emitDeliveryTransitions(state, emit, func(in delivery) deliveryEffect {
@@ -186,7 +188,8 @@ func (r *Register) emitDeliveryTransitions(
 
 // adjustInFlightCopies changes the number of in-flight copies of a message by the given amount.
 func (r *Register) adjustInFlightCopies(message, by int) {
-	word, at := 1+message/32, message%32*2
+	word := 1 + message/32
+	at := message % 32 * 2
 	r.nextStateBuf[word] = r.nextStateBuf[word]&^(3<<at) |
 		(r.nextStateBuf[word]>>at+uint64(by))&3<<at
 }
@@ -195,7 +198,8 @@ func (r *Register) internServerState(s serverState) uint64 {
 	n, ok := r.serverStateIDs[s]
 	if !ok {
 		n = uint64(len(r.serverStates))
-		r.serverStates, r.serverStateIDs[s] = append(r.serverStates, s), n
+		r.serverStates = append(r.serverStates, s)
+		r.serverStateIDs[s] = n
 	}
 	return n
 }
@@ -207,7 +211,8 @@ func (r *Register) internMessage(m message) int {
 		if n == maxRegisterMessages {
 			panic("models: a Register has more distinct messages than its state can hold")
 		}
-		r.messages, r.messageIDs[m] = append(r.messages, m), n
+		r.messages = append(r.messages, m)
+		r.messageIDs[m] = n
 	}
 	return n
 }
@@ -245,7 +250,8 @@ func (r *Register) cachedServerTransition(in delivery) deliveryEffect {
 	if done, ok := r.deliveryCache[in]; ok {
 		return done
 	}
-	s, m := r.serverStates[in.serverStateID], r.messages[in.messageID]
+	s := r.serverStates[in.serverStateID]
+	m := r.messages[in.messageID]
 	r.outbox = r.outbox[:0]
 	r.handleServerMessage(&s, &m)
 	done := deliveryEffect{nextStateID: r.internServerState(s)}
@@ -278,13 +284,16 @@ func (r *Register) handleServerMessage(s *serverState, m *message) {
 		r.onPrepared(s, m)
 	case msgAccept:
 		if !m.ballot.less(s.ballot) {
-			s.ballot, s.lastVote = m.ballot, m.vote
+			s.ballot = m.ballot
+			s.lastVote = m.vote
 			r.send(s, message{kind: msgAccepted, to: m.from, ballot: m.ballot})
 		}
 	case msgAccepted:
 		r.onAccepted(s, m)
 	case msgDecided:
-		s.ballot, s.lastVote, s.decided = m.ballot, m.vote, true
+		s.ballot = m.ballot
+		s.lastVote = m.vote
+		s.decided = true
 	}
 }
 
@@ -294,7 +303,9 @@ func (r *Register) onPut(s *serverState, m *message) {
 	}
 	s.proposal = m.request
 	s.ballot = ballot{s.ballot.round + 1, s.id}
-	s.promisedBy, s.reportedVotes, s.acceptedBy = 1<<s.id, [numRegisterServers]acceptedVote{}, 0
+	s.promisedBy = 1 << s.id
+	s.reportedVotes = [numRegisterServers]acceptedVote{}
+	s.acceptedBy = 0
 	s.reportedVotes[s.id] = s.lastVote
 	r.broadcast(s, message{kind: msgPrepare, ballot: s.ballot})
 }

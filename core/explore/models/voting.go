@@ -102,7 +102,8 @@ func (vt *Voting) quorumShowsSafeAt(state []uint64, q, b, v int) bool {
 	}
 
 	for c := b - 1; c >= 1; c-- {
-		mine, others := 0, 0
+		mine := 0
+		others := 0
 		for a := range vt.Acceptors {
 			switch w := voteInBallot(state, a, c); {
 			case q>>a&1 == 0 || w == 0:

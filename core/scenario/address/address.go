@@ -86,11 +86,13 @@ func Read(text string) (Address, error) {
 	}
 
 	fields := fieldsBeforePayload(text[:begin])
-	fragment, clear := "s=1."+strings.Join(a.Packed, ""), true
+	fragment := "s=1." + strings.Join(a.Packed, "")
+	clear := true
 	if strings.HasPrefix(rest, "&") {
 		var behind string
 		behind, rest, clear = fieldsAfterPayload(rest[1:])
-		fields, a.Whole = append(fields, strings.Split(behind, "&")...), true
+		fields = append(fields, strings.Split(behind, "&")...)
+		a.Whole = true
 		fragment += "&" + behind
 	}
 	if other := scenarioFieldIndex(rest); other >= 0 && !strings.Contains(rest, a.Packed[0]) {

@@ -41,7 +41,8 @@ func (v *View) setField(key, value string) bool {
 	switch key {
 	case "at":
 		n, err := strconv.ParseInt(value, 10, 64)
-		v.HasAt, v.At = true, n
+		v.HasAt = true
+		v.At = n
 		return err == nil && (containsOnlyChars(value, digits) || value == "-1")
 	case "run":
 		return parseCount(value, &v.Run) && v.Run > 0

@@ -70,7 +70,10 @@ func summarizeScenario(e Entry, f *scenario.File) (Card, error) {
 			return c, err
 		}
 		if h := &s.Header; i == 0 {
-			c.Title, c.About, c.Protocol, c.Cites = h.Title, h.About, h.Protocol.Name, h.Cites
+			c.Title = h.Title
+			c.About = h.About
+			c.Protocol = h.Protocol.Name
+			c.Cites = h.Cites
 		}
 		c.addExpectedProperties(s.Body)
 		c.Control = c.Control || len(s.Controls) > 0

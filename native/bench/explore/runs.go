@@ -55,7 +55,8 @@ var stateCountPattern = regexp.MustCompile(`(\d+) states, stored`)
 func measureSearch(program string, arguments ...string) searchStats {
 	command := exec.Command(program, arguments...)
 	var said bytes.Buffer
-	command.Stdout, command.Stderr = &said, os.Stderr
+	command.Stdout = &said
+	command.Stderr = os.Stderr
 	began := time.Now()
 	must(command.Run())
 	wall := time.Since(began)
@@ -79,7 +80,8 @@ func buildSpinVerifier(dir string, numbers int) string {
 		{"gcc", "-O2", "-DSAFETY", "-DNOREDUCE", "-w", "-o", "pan", "pan.c"},
 	} {
 		command := exec.Command(words[0], words[1:]...)
-		command.Dir, command.Stderr = dir, os.Stderr
+		command.Dir = dir
+		command.Stderr = os.Stderr
 		must(command.Run())
 	}
 	return filepath.Join(dir, "pan")

@@ -56,7 +56,8 @@ func (*bench) prepareKubernetesLoad(
 			return nil, err
 		}
 		context.AfterFunc(ctx, func() { conn.Close() })
-		k.conns[i], k.listPageTokens[i] = conn, make(chan struct{}, l.requests)
+		k.conns[i] = conn
+		k.listPageTokens[i] = make(chan struct{}, l.requests)
 	}
 
 	if err := k.findOrCreatePods(ctx, x.Clients[0]); err != nil {
@@ -221,9 +222,14 @@ func (l *apiServerLoad) watchPods(
 // listPods lists all pods at one node again and again, one page for each token. As in Kubernetes,
 // all pages of a list are read at the revision of the first.
 func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
-	first := pb.RangeRequest{Key: []byte(podKeyPrefix), RangeEnd: []byte(podKeyRangeEnd),
-		Limit: podsPerListPage}
-	next, left := first, int64(podCount)
+	first := pb.RangeRequest{
+		Key:      []byte(podKeyPrefix),
+		RangeEnd: []byte(podKeyRangeEnd),
+		Limit:    podsPerListPage,
+	}
+	next := first
+	left := int64(podCount)
+
 	for range l.listPageTokens[node] {
 		r, err := pb.NewKVClient(l.conns[node]).Range(ctx, &next)
 		if err != nil {
@@ -239,7 +245,8 @@ func (l *apiServerLoad) listPods(ctx context.Context, node int) error {
 		}
 		next.Key, left = append(r.Kvs[podsPerListPage-1].Key, 0), left-podsPerListPage
 		if !r.More {
-			next, left = first, podCount
+			next = first
+			left = podCount
 		}
 	}
 

@@ -35,7 +35,8 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 	all := make([]largeStoreResult, len(b.programsToCompare()))
 	for which := range all {
 		fmt.Fprintf(os.Stderr, "%d keys in %s\n", b.largeStoreKeys, contenderNames[which])
-		x, l := b.newCluster(which), &all[which]
+		x := b.newCluster(which)
+		l := &all[which]
 		measure := func() error { return l.measureCluster(ctx, x, b.largeStoreKeys) }
 		if err := b.withClusters(ctx, networkConfig{}, []*servers.Cluster{x}, measure); err != nil {
 			return err
@@ -129,7 +130,8 @@ func measureRestartTime(
 	ctx context.Context, x *servers.Cluster, i int, key string,
 ) (time.Duration, error) {
 	x.Kill(i)
-	began, conn := time.Now(), x.Clients[i].ActiveConnection()
+	began := time.Now()
+	conn := x.Clients[i].ActiveConnection()
 	if err := x.StartNode(ctx, i); err != nil {
 		return 0, err
 	}
@@ -152,7 +154,8 @@ func measureRestartTime(
 func slowestPutDuringSnapshots(
 	ctx context.Context, x *servers.Cluster, leader, keys int,
 ) (time.Duration, error) {
-	value, longest := strings.Repeat("v", 8<<10), time.Duration(0)
+	value := strings.Repeat("v", 8<<10)
+	longest := time.Duration(0)
 	before := newestSnapshots(x)
 	isOld := func(name string) bool { return slices.Contains(before, name) }
 	for i, more := 0, true; more; {

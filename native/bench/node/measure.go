@@ -146,7 +146,8 @@ func measureCPUAndAllocs(
 		failed = errors.Join(failed, err)
 		return float64(used.Microseconds())
 	}
-	objectsBefore, microsBefore := objects(), micros()
+	objectsBefore := objects()
+	microsBefore := micros()
 	s, err := send(ctx)
 	if err != nil {
 		return s, err
@@ -167,7 +168,8 @@ func timeRequests(ctx context.Context, l *workload,
 	var begun atomic.Int64
 	err := runParallel(ctx, l.clients, func(ctx context.Context, client int) error {
 		for {
-			number, began := int(begun.Add(1))-1, time.Now()
+			number := int(begun.Add(1)) - 1
+			began := time.Now()
 			if number >= l.requests {
 				return nil
 			}
@@ -178,6 +180,7 @@ func timeRequests(ctx context.Context, l *workload,
 		}
 	})
 	slices.Sort(millis)
-	p50, p99 := testenv.Median(millis), millis[l.requests*99/100]
+	p50 := testenv.Median(millis)
+	p99 := millis[l.requests*99/100]
 	return metricSample{metricP50: p50, metricP99: p99}, err
 }

@@ -41,7 +41,8 @@ func (b *bench) compareMemory(ctx context.Context) error {
 	all := make([]memoryResult, len(b.programsToCompare()))
 	for which := range all {
 		fmt.Fprintf(os.Stderr, "%d MiB in %s\n", b.memoryDataMiB, contenderNames[which])
-		x, r := b.newCluster(which), &all[which]
+		x := b.newCluster(which)
+		r := &all[which]
 		// etcd's file grows to about twice the data, which the default quota would not allow.
 		x.Flags = append(x.Flags, "--quota-backend-bytes", fmt.Sprint(max(4*dataBytes, 2<<30)))
 		measure := func() error { return r.measureCluster(ctx, x, dataBytes, &b.profiler) }

@@ -67,7 +67,9 @@ func (b *bench) compareQuiet(ctx context.Context) (failed error) {
 		if !b.workloadFilter.MatchString(l.String()) {
 			continue
 		}
-		result, rounds := &workloadResult{workload: l.workload}, b.rounds
+
+		result := &workloadResult{workload: l.workload}
+		rounds := b.rounds
 		if l.once {
 			rounds = 1
 		}
@@ -194,11 +196,15 @@ func (r *quietRun) observe(ctx context.Context, warmUp, window time.Duration, no
 			}
 			return sum
 		}
-		before, began := total(), time.Now()
+
+		before := total()
+		began := time.Now()
 		if err := sleep(ctx, window); err != nil {
 			return s, err
 		}
-		after, nodeTime := total(), time.Since(began)*time.Duration(len(nodes))
+		after := total()
+
+		nodeTime := time.Since(began) * time.Duration(len(nodes))
 		s[metricCoreShare] = 100 * float64(after.CPU-before.CPU) / float64(nodeTime)
 		s[metricRead] = gigabytesADay(after.Read-before.Read, nodeTime)
 		s[metricWritten] = gigabytesADay(after.Written-before.Written, nodeTime)

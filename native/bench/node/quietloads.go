@@ -26,7 +26,8 @@ const (
 
 // measureFiles fills the data directories, and then leaves the cluster alone.
 func (r *quietRun) measureFiles(ctx context.Context) (metricSample, error) {
-	x, wanted := r.cluster, int64(r.bench.memoryDataMiB)<<20
+	x := r.cluster
+	wanted := int64(r.bench.memoryDataMiB) << 20
 	value := make([]byte, 500_000)
 	_, _ = rand.Read(value) // it never fails
 
@@ -121,7 +122,8 @@ func (r *quietRun) connect(ctx context.Context, node int) (*grpc.ClientConn, err
 func (r *quietRun) startClients(ctx context.Context, ttl int64,
 	connect func(client int) (*grpc.ClientConn, error)) error {
 	const dialers = 4 // more would starve the clients that are already renewing
-	began, period := time.Now(), time.Duration(ttl)*time.Second/3
+	began := time.Now()
+	period := time.Duration(ttl) * time.Second / 3
 	return runParallel(ctx, dialers, func(_ context.Context, first int) error {
 		for i := first; i < r.clients; i += dialers {
 			conn, err := connect(i)
@@ -200,6 +202,7 @@ func (r *quietRun) measureLoneRenewal(ctx context.Context) (s metricSample, err 
 			millis[i] = append(millis[i], 1000*time.Since(began).Seconds())
 		}
 	}
-	renewal, put := testenv.Median(millis[0]), testenv.Median(millis[1])
+	renewal := testenv.Median(millis[0])
+	put := testenv.Median(millis[1])
 	return metricSample{metricP50: renewal, metricToPut: renewal / put}, nil
 }

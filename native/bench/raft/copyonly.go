@@ -45,7 +45,8 @@ type copyOnlyMessage struct {
 
 func newCopyOnlyCluster(size int) *copyOnlyCluster {
 	c := &copyOnlyCluster{nodes: make([]copyOnlyNode, size), firstUnackedSlot: make([]uint64, size)}
-	c.nextEntry.client, c.nextEntry.size = 1, payloadBytes
+	c.nextEntry.client = 1
+	c.nextEntry.size = payloadBytes
 	for i := range payloadBytes {
 		c.nextEntry.data[i] = byte(i)
 	}
@@ -124,7 +125,8 @@ func (c *copyOnlyCluster) isStoredByMajority(slot uint64) bool {
 }
 
 func (c *copyOnlyCluster) stepFollower(i int) {
-	n, leader := &c.nodes[i], &c.nodes[0]
+	n := &c.nodes[i]
+	leader := &c.nodes[0]
 	before := n.logEnd
 	for ; n.inboxHead < n.inboxTail; n.inboxHead++ {
 		m := &n.inbox[n.inboxHead%copyOnlyInboxSize]

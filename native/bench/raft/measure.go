@@ -22,8 +22,10 @@ func measureCommandCost(c cluster, s workload, atLeast time.Duration) commandCos
 	runtime.GC()
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	sent, clock := c.messagesSent(), startStopwatch()
-	commands, elapsed := 0, time.Duration(0)
+	sent := c.messagesSent()
+	clock := startStopwatch()
+	commands := 0
+	elapsed := time.Duration(0)
 	for elapsed < atLeast {
 		s.commitCommands(c, commandsPerSample)
 		commands += commandsPerSample

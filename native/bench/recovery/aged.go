@@ -46,7 +46,8 @@ func (c *idleClient) connect(ctx context.Context, x *cluster, i int) error {
 	if err != nil {
 		return err
 	}
-	config.Context, config.DialOptions = ctx, []grpc.DialOption{grpc.WithStatsHandler(c)}
+	config.Context = ctx
+	config.DialOptions = []grpc.DialOption{grpc.WithStatsHandler(c)}
 	if c.Client, err = clientv3.New(config); err == nil {
 		context.AfterFunc(ctx, func() { c.Close() })
 	}

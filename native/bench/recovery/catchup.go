@@ -73,7 +73,8 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 	}
 
 	x.throttleLinks(catchUpLinkMbit, c.roundTrip)
-	before, started := x.inboundLinks[follower].Carried(), time.Now()
+	before := x.inboundLinks[follower].Carried()
+	started := time.Now()
 	if err := x.StartNode(ctx, follower); err != nil {
 		return nil, err
 	}
@@ -92,12 +93,14 @@ func (c catchUpScenario) measure(ctx context.Context, x *cluster) ([]metric, err
 		revision, err := x.nodeRevision(capped, follower)
 		return err == nil && revision >= target
 	}) != nil
-	seconds, total := time.Since(answered).Seconds(), time.Since(started).Seconds()
+	seconds := time.Since(answered).Seconds()
+	total := time.Since(started).Seconds()
 	received := float64(x.inboundLinks[follower].Carried()-before) / (1 << 20)
 
 	b := exactValue
 	if late {
-		b, err = lowerBoundOnly, ctx.Err()
+		b = lowerBoundOnly
+		err = ctx.Err()
 	} else if got := x.receivedSnapshot(ctx, follower); got != c.expectsSnapshot {
 		err = fmt.Errorf("snapshot received: %t, expected %t", got, c.expectsSnapshot)
 	} else {
@@ -131,9 +134,11 @@ func writeKeys(ctx context.Context, x *cluster, written *ackedWrites, node, keys
 // nodeResponds reports whether a node responds to HTTP, with any status. It uses the peer port for
 // etcd, because etcd serves no clients until it has caught up.
 func (cl *cluster) nodeResponds(ctx context.Context, i int) bool {
-	address, path := cl.HTTP(i), "/healthz"
+	address := cl.HTTP(i)
+	path := "/healthz"
 	if cl.Name == "etcd" {
-		address, path = cl.Peer(i), "/version"
+		address = cl.Peer(i)
+		path = "/version"
 	}
 	status, _ := httpGet(ctx, address, path)
 	return status != 0

@@ -72,7 +72,9 @@ func (r *round) probe(ctx context.Context, i int) error {
 func (r *round) awaitWrite(ctx context.Context, i int, limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	results, last := make(chan error), context.DeadlineExceeded
+
+	results := make(chan error)
+	last := context.DeadlineExceeded
 	go sendOpenLoop(ctx, new(sync.WaitGroup), probeInterval, func(int) {
 		select {
 		case results <- r.probe(ctx, i):
@@ -121,7 +123,9 @@ func (r *round) awaitRecovery(ctx context.Context) (time.Duration, error) {
 		}
 		return err
 	})
-	took, firstWrite := time.Since(ended), slices.Max(writes)
+
+	took := time.Since(ended)
+	firstWrite := slices.Max(writes)
 	if err := cmp.Or(stopSupervising(), ctx.Err()); err != nil {
 		return 0, err
 	}

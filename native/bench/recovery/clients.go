@@ -69,7 +69,8 @@ func (c *client) HandleRPC(ctx context.Context, event stats.RPCStats) {
 	case *stats.End:
 		if took := e.EndTime.Sub(e.BeginTime); isRequest {
 			if took > a.longest {
-				a.slowestNode, a.longest = a.node, took
+				a.slowestNode = a.node
+				a.longest = took
 			}
 			a.node = noNode // The next attempt may end before it reaches a node.
 		}
@@ -93,7 +94,8 @@ func newClient(ctx context.Context, x *cluster) (c *client, err error) {
 		return nil, err
 	}
 	c.endpoints = config.Endpoints
-	config.Context, config.DialOptions = ctx, []grpc.DialOption{grpc.WithStatsHandler(c)}
+	config.Context = ctx
+	config.DialOptions = []grpc.DialOption{grpc.WithStatsHandler(c)}
 	c.Client, err = clientv3.New(config)
 	if err == nil {
 		context.AfterFunc(ctx, func() { c.Close() })
@@ -252,7 +254,8 @@ func (w *workload) send(ctx context.Context, r request) {
 			r.value = string(response.Kvs[0].Value)
 		}
 	}
-	r.end, r.node = time.Now(), a.slowestNode
+	r.end = time.Now()
+	r.node = a.slowestNode
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.requests = append(w.requests, r)
@@ -313,7 +316,8 @@ func (w *workload) finish(ctx context.Context, c *clientv3.Client) (*history, er
 	return h, pollUntil(ctx, "the watches", func() bool {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		h.watches, h.watchErr = slices.Clone(w.watches), w.watchErr
+		h.watches = slices.Clone(w.watches)
+		h.watchErr = w.watchErr
 		// The events that a watch still lacks after the timeout count as missed.
 		return time.Since(end) > lastEventsTimeout || h.watchErr != nil ||
 			!slices.ContainsFunc(h.watches, func(events []event) bool {

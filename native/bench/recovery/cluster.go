@@ -93,7 +93,8 @@ func (cl *cluster) startForwarder(ctx context.Context, i int) error {
 	cl.Links = append(cl.Links, servers.Address(cl.Port+3*servers.Nodes+i))
 	return forward.Listen(ctx, cl.Links[i], cl.Peer(i), func(c net.Conn) (in, out *forward.Wire) {
 		if cl.topology == slowConnections {
-			in, out = new(forward.Wire), new(forward.Wire)
+			in = new(forward.Wire)
+			out = new(forward.Wire)
 			in.Set(failoverLinkMbit, failoverRoundTrip/2)
 			out.Set(failoverLinkMbit, failoverRoundTrip/2)
 			return in, out
@@ -153,11 +154,14 @@ func (cl *cluster) terminateNode(i int) error {
 }
 
 func (cl *cluster) awaitHealthy(ctx context.Context, i int) error {
-	address, path := cl.HTTP(i), "/healthz"
+	address := cl.HTTP(i)
+	path := "/healthz"
 	if cl.topology == ownHosts {
-		address, path = cl.Health(i), "/readyz"
+		address = cl.Health(i)
+		path = "/readyz"
 	} else if cl.Name == "etcd" {
-		address, path = cl.Endpoint(i), "/health"
+		address = cl.Endpoint(i)
+		path = "/health"
 	}
 	return pollUntil(ctx, fmt.Sprintf("node %d to become healthy", i+1), func() bool {
 		status, _ := httpGet(ctx, address, path)

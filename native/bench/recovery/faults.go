@@ -101,9 +101,13 @@ func (b *benchRunner) resolvePaths() (err error) {
 
 // newRow applies the defaults and the flags to a fault.
 func (b *benchRunner) newRow(f fault) *row {
-	w := &row{fault: f, load: cmp.Or(f.impact, &lightLoad),
-		tallies: map[string]*tally{"etcd": {}, "synod": {}}}
-	w.limit, w.rounds = cmp.Or(f.limit, defaultLimit), w.load.rounds
+	w := &row{
+		fault:   f,
+		load:    cmp.Or(f.impact, &lightLoad),
+		tallies: map[string]*tally{"etcd": {}, "synod": {}},
+	}
+	w.limit = cmp.Or(f.limit, defaultLimit)
+	w.rounds = w.load.rounds
 	if f.length > 0 && b.outage > 0 {
 		w.length = b.outage
 	}
@@ -118,7 +122,8 @@ func (b *benchRunner) newRow(f fault) *row {
 // load affects both.
 func (b *benchRunner) runRow(ctx context.Context, w *row) {
 	for n := 0; n < w.rounds*len(b.systems) && ctx.Err() == nil; n++ {
-		number, system := n/len(b.systems), b.systems[n%len(b.systems)]
+		number := n / len(b.systems)
+		system := b.systems[n%len(b.systems)]
 		if system == "etcd" && w.setup.has(withWitness|withPreviousLeader) {
 			continue
 		}

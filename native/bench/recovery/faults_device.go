@@ -14,9 +14,11 @@ func (cl *cluster) deviceImage(i int) string { return cl.DataDir(i) + ".image" }
 // mountDevice gives node i a file system on a loop device, which ends with the node's host.
 func (cl *cluster) mountDevice(i int, s setup) error {
 	// A periodic commit that fell into the fault would disable ext4, whatever the node does.
-	mkfs, options := "mkfs.ext4 -E lazy_itable_init=0,lazy_journal_init=0", "loop,commit=600"
+	mkfs := "mkfs.ext4 -E lazy_itable_init=0,lazy_journal_init=0"
+	options := "loop,commit=600"
 	if s.has(withXFS) {
-		mkfs, options = "mkfs.xfs", "loop"
+		mkfs = "mkfs.xfs"
+		options = "loop"
 	}
 	return cl.network.Hosts[i].Shell(`PATH=$PATH:/usr/sbin; truncate -s 512M "$1"; $3 -q "$1"
 		mkdir "$2"; mount -o $4 "$1" "$2"; chmod 700 "$2"`,

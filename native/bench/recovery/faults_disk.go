@@ -137,7 +137,8 @@ func growUntilFull(name string) error {
 // fillStore adds keys until the quota raises an alarm, and deletes them at the end. Automatic
 // compaction then frees their space.
 func (r *round) fillStore(ctx context.Context) (func() error, error) {
-	client, keys := r.Clients[r.leader], 0
+	client := r.Clients[r.leader]
+	keys := 0
 	deleteKeys := func() error {
 		ctx, cancel := context.WithTimeout(ctx, nodeWaitTimeout)
 		defer cancel()

@@ -112,7 +112,8 @@ func (h *history) countEvents(t *tally, fault time.Time) {
 	executed := map[change]bool{}
 	for _, r := range h.requests {
 		if r.isAckedWrite() {
-			acks[r.change], executed[r.change] = r.end, true
+			acks[r.change] = r.end
+			executed[r.change] = true
 		}
 	}
 	for _, e := range slices.Concat(h.watches...) {
@@ -122,14 +123,18 @@ func (h *history) countEvents(t *tally, fault time.Time) {
 	}
 
 	for _, events := range h.watches {
-		delivered, values := map[change]bool{}, map[string]bool{}
-		silent, last := false, int64(0)
+		delivered := map[change]bool{}
+		values := map[string]bool{}
+		silent := false
+		last := int64(0)
 		for _, e := range events {
 			// A value appears at two revisions if its write was executed twice.
 			if e.revision <= last || values[e.value] {
 				t.repeatedEvents++
 			}
-			delivered[e.change], values[e.value], last = true, true, e.revision
+			delivered[e.change] = true
+			values[e.value] = true
+			last = e.revision
 			if ack, ok := acks[e.change]; ok {
 				delay := e.arrival.Sub(ack)
 				t.longestEventDelay = max(t.longestEventDelay, delay)

@@ -33,7 +33,8 @@ func (w *ackedWrites) putAndRecord(ctx context.Context, x *cluster, node, n, siz
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.keys, w.ackTimes = append(w.keys, string(request.Key)), append(w.ackTimes, time.Now())
+	w.keys = append(w.keys, string(request.Key))
+	w.ackTimes = append(w.ackTimes, time.Now())
 	return nil
 }
 

@@ -39,7 +39,9 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 	defer requests.Wait()
 	load, stop := context.WithCancel(ctx)
 	defer stop()
-	value, random := make([]byte, failoverValueBytes), rand.New(rand.NewPCG(1, 2))
+
+	value := make([]byte, failoverValueBytes)
+	random := rand.New(rand.NewPCG(1, 2))
 	for i := range value {
 		value[i] = byte(' ' + random.IntN(90))
 	}
@@ -47,7 +49,8 @@ func measureFailover(ctx context.Context, x *cluster) ([]metric, error) {
 	for w := range failoverWriters {
 		requests.Go(func() {
 			for n := 0; load.Err() == nil; n++ {
-				node, key := (w+n)%servers.Nodes, fmt.Sprintf("large-%d-%d", w, n%4)
+				node := (w + n) % servers.Nodes
+				key := fmt.Sprintf("large-%d-%d", w, n%4)
 				if x.Write(load, node, key, string(value), failoverPutTimeout) != nil {
 					time.Sleep(20 * time.Millisecond)
 				}

@@ -175,7 +175,8 @@ func main() {
 	}
 
 	if b.faults == nil {
-		b.faults, b.selectedBenchmarks = faults, cmp.Or(b.selectedBenchmarks, defaultBenchmarks)
+		b.faults = faults
+		b.selectedBenchmarks = cmp.Or(b.selectedBenchmarks, defaultBenchmarks)
 	} else {
 		b.selectedBenchmarks = cmp.Or(b.selectedBenchmarks, "faults")
 	}
@@ -313,7 +314,8 @@ func (b *benchRunner) run(ctx context.Context) error {
 func (b *benchRunner) runBenchmark(ctx context.Context, m benchmark, label string,
 ) (benchmarkResult, error) {
 	result := benchmarkResult{title: m.title, metrics: map[string][]metric{}}
-	rounds, samples := 1, map[string][][]metric{}
+	rounds := 1
+	samples := map[string][][]metric{}
 	if m.rounds > 0 {
 		rounds = cmp.Or(max(b.rounds, 0), m.rounds)
 	}
@@ -323,7 +325,9 @@ func (b *benchRunner) runBenchmark(ctx context.Context, m benchmark, label strin
 		system := b.systems[(n+round)%len(b.systems)]
 		x := b.newCluster(system, fmt.Sprintf("%s-%d", label, round+1), b.clustersStarted%2)
 		b.clustersStarted++
-		x.Flags, x.topology = m.serverFlags[system], m.topology
+		x.Flags = m.serverFlags[system]
+		x.topology = m.topology
+
 		var metrics []metric
 		err := b.runCluster(ctx, x, func(ctx context.Context) (err error) {
 			if err := x.start(ctx); err != nil {

@@ -80,7 +80,9 @@ func measureMemory(ctx context.Context, x *cluster) ([]metric, error) {
 func rewriteAllKeys(ctx context.Context, x *cluster, node int) error {
 	const keys = memoryBenchDataBytes / valueBytes
 	const part = keys / compactionsPerRewrite
-	client, value := pb.NewKVClient(x.conns[node]), make([]byte, valueBytes)
+	client := pb.NewKVClient(x.conns[node])
+	value := make([]byte, valueBytes)
+
 	for first := 0; first < keys; first += part {
 		var errs [128]error // one for each writer
 		var writers sync.WaitGroup

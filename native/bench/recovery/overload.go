@@ -107,7 +107,8 @@ func measureRecoveryTime(ctx context.Context, probe func(int, time.Duration) err
 		fast++
 		if probe(n, limit) != nil {
 			time.Sleep(20 * time.Millisecond)
-			fast, lastFailure = 0, time.Since(begin)
+			fast = 0
+			lastFailure = time.Since(begin)
 		}
 		if lastFailure > recoveryTimeout || ctx.Err() != nil {
 			return metric{name: name, value: recoveryTimeout.Seconds(), exactness: lowerBoundOnly}

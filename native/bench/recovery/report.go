@@ -64,7 +64,8 @@ func printResults(w io.Writer, results []benchmarkResult) {
 	fmt.Fprintln(table, "\tetcd\tsynod\tsynod/etcd")
 	for _, r := range results {
 		fmt.Fprintf(table, "%s\t\t\t\n", r.title)
-		etcd, synod := r.metrics["etcd"], r.metrics["synod"]
+		etcd := r.metrics["etcd"]
+		synod := r.metrics["synod"]
 		for i := range max(len(etcd), len(synod)) {
 			switch {
 			case etcd == nil:

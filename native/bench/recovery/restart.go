@@ -67,7 +67,8 @@ func measureRollingRestart(ctx context.Context, x *cluster) ([]metric, error) {
 	last := begin
 	for _, t := range append(written.ackTimes, end) {
 		if t.After(last) {
-			pause, last = max(pause, t.Sub(last)), t
+			pause = max(pause, t.Sub(last))
+			last = t
 		}
 	}
 

@@ -115,7 +115,8 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 	defer cancel()
 
 	// The first victim may be a node of etcd that has not returned.
-	reader, t := r.Clients[(r.victims[0]+1)%r.Size()], r.tally
+	reader := r.Clients[(r.victims[0]+1)%r.Size()]
+	t := r.tally
 	h, err := w.finish(ctx, reader)
 	if err != nil {
 		return nil, err
@@ -133,7 +134,9 @@ func (r *round) checkHistory(ctx context.Context, w *workload, began, stopped ti
 		r.details += fmt.Sprintf("  writes paused for %v\n%s", pause.Round(time.Millisecond),
 			h.listErrors())
 	}
-	missed, repeated := t.missedEvents, t.repeatedEvents
+
+	missed := t.missedEvents
+	repeated := t.repeatedEvents
 	h.countEvents(t, began)
 	if t.missedEvents > missed || t.repeatedEvents > repeated {
 		err = fmt.Errorf("the watches missed %d events, and repeated or reordered %d",

@@ -50,7 +50,8 @@ func (s setup) flags(system string) (flags []string) {
 // startOnHosts starts the cluster with each node in its own network namespace. The program synod
 // issues the certificates. Call stop afterwards, even if startOnHosts fails.
 func (cl *cluster) startOnHosts(ctx context.Context, s setup, synod string) error {
-	cl.topology, cl.Flags = ownHosts, s.flags(cl.Name)
+	cl.topology = ownHosts
+	cl.Flags = s.flags(cl.Name)
 	if err := cl.createHosts(s); err != nil {
 		return err
 	}

@@ -50,7 +50,8 @@ func measureSustainedOverload(ctx context.Context, x *cluster, factor float64) (
 
 	load, stop := context.WithTimeout(ctx, overloadWarmup+steadyStateDuration)
 	defer stop()
-	begin, interval := time.Now(), time.Duration(float64(valueTransferTime)/factor)
+	begin := time.Now()
+	interval := time.Duration(float64(valueTransferTime) / factor)
 	sendOpenLoop(load, &requests, interval, func(n int) {
 		err := written.putAndRecord(ctx, x, n%servers.Nodes, n, overloadValueBytes,
 			overloadPutTimeout)

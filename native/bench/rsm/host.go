@@ -59,7 +59,8 @@ func (h *Host) State(_ None, s *State) error {
 
 // serveHostRPC answers calls until the connection is closed, and then stops the node.
 func serveHostRPC(ctx context.Context, conn io.ReadWriteCloser) error {
-	h, server := &Host{ctx: ctx}, rpc.NewServer()
+	h := &Host{ctx: ctx}
+	server := rpc.NewServer()
 	if err := server.Register(h); err != nil {
 		return err
 	}
@@ -106,7 +107,8 @@ func startHost(ctx context.Context, ownProcess bool) (*hostRPCClient, error) {
 		return nil, err
 	}
 	child := exec.CommandContext(ctx, program)
-	child.Env, child.Stderr = append(os.Environ(), childProcessEnv+"=1"), os.Stderr
+	child.Env = append(os.Environ(), childProcessEnv+"=1")
+	child.Stderr = os.Stderr
 	in, inErr := child.StdinPipe()
 	out, outErr := child.StdoutPipe()
 	if err := errors.Join(inErr, outErr); err != nil {

@@ -110,7 +110,8 @@ func (h *Host) Summarize(_ None, s *Sample) error {
 	}
 	slices.Sort(latencies)
 	s.Rate = float64(s.Commands) / h.loadDuration.Seconds()
-	s.P50, s.P99 = latencies[s.Commands/2], latencies[s.Commands*99/100]
+	s.P50 = latencies[s.Commands/2]
+	s.P99 = latencies[s.Commands*99/100]
 	return nil
 }
 

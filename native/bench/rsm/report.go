@@ -95,7 +95,8 @@ func printRow(w io.Writer, r libraryAndLoad, samples, divisors []Sample) {
 }
 
 func formatMedianAndRange(values []float64) string {
-	median, decimals := testenv.Median(values), 0
+	median := testenv.Median(values)
+	decimals := 0
 	switch {
 	case !(median > 0): // the CPU time is known only on Linux
 		return "unknown"

@@ -107,7 +107,9 @@ func (b *bench) compareServers(ctx context.Context, loads []watchLoad, synod, et
 			return err
 		}
 	}
-	b.tempDir, b.serverBinaries = dir, map[string]string{"etcd": etcd, "synod": synod}
+
+	b.tempDir = dir
+	b.serverBinaries = map[string]string{"etcd": etcd, "synod": synod}
 	if b.workloadFilter != "store" {
 		err = b.compareLiveWatches(ctx, loads)
 	}

@@ -47,7 +47,8 @@ func (b *bench) withServer(ctx context.Context, name string, use func(serverProc
 
 // measureWatchCost opens the watches, runs the writes, and returns their cost.
 func measureWatchCost(ctx context.Context, server serverProcess, l *watchLoad) (*watchCost, error) {
-	client, pid := server.Client, server.pid
+	client := server.Client
+	pid := server.pid
 	_, before, err := servers.Usage(pid)
 	if err != nil {
 		return nil, err
@@ -100,7 +101,8 @@ func (lr *latencyRecorder) openWatches(ctx context.Context, at string, l *watchL
 	}
 	context.AfterFunc(ctx, func() { connection.Close() })
 	const together = 100 // the number of streams opened concurrently
-	failed, room := make(chan error, l.streams), make(chan struct{}, together)
+	failed := make(chan error, l.streams)
+	room := make(chan struct{}, together)
 	for s := range l.streams {
 		room <- struct{}{}
 		go func() {
@@ -128,7 +130,8 @@ func (lr *latencyRecorder) openWatchStream(
 		for i := range each {
 			r := &pb.WatchCreateRequest{Key: watchedKey(s*each + i)}
 			if l.sameKeyRange {
-				r.Key, r.RangeEnd = []byte("watched/"), []byte("watched0")
+				r.Key = []byte("watched/")
+				r.RangeEnd = []byte("watched0")
 			}
 			_ = stream.Send(&pb.WatchRequest{
 				RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r},
@@ -169,7 +172,9 @@ func (lr *latencyRecorder) sendWrites(
 ) error {
 	var writes sync.WaitGroup
 	failed := make(chan error, 1)
-	begin, count := time.Now(), int(float64(l.writesPerSecond)*l.duration.Seconds())
+	begin := time.Now()
+	count := int(float64(l.writesPerSecond) * l.duration.Seconds())
+
 	for i := range count {
 		due := begin.Add(time.Duration(i) * time.Second / time.Duration(l.writesPerSecond))
 		time.Sleep(time.Until(due))

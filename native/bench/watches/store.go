@@ -109,7 +109,8 @@ func (b *bench) compareLargeStores(ctx context.Context) error {
 // measureMeanQueryTimes runs a job for queryBenchDuration, and returns its mean cost.
 func (s *largeStore) measureMeanQueryTimes(job func() error) (queryTimes, error) {
 	before, _, err := servers.Usage(s.pid)
-	began, runs := time.Now(), time.Duration(0)
+	began := time.Now()
+	runs := time.Duration(0)
 	for ; err == nil && time.Since(began) < queryBenchDuration; runs++ {
 		err = job()
 	}
@@ -191,7 +192,8 @@ func (s *largeStore) readFirstPage(ctx context.Context, revision int64) error {
 func (s *largeStore) resumeWatches(ctx context.Context, streams int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	each, done := resumedWatchCount/streams, make(chan error)
+	each := resumedWatchCount / streams
+	done := make(chan error)
 	for i := range streams {
 		go func() { done <- s.resumeWatchStream(ctx, i*each, each) }()
 	}

@@ -109,7 +109,8 @@ func (m *boltMachine) Restore(r io.Reader) error {
 }
 
 func main() {
-	s, config := new(boltMachine), rsm.Config{Peers: map[int]string{}, Logger: slog.Default()}
+	s := new(boltMachine)
+	config := rsm.Config{Peers: map[int]string{}, Logger: slog.Default()}
 	flag.IntVar(&config.Node, "node", 1, "number of this node, starting at 1")
 	flag.StringVar(&config.Dir, "dir", "data", "data directory; the database is `DIR`.db")
 	flag.IntVar(&s.supportedVersion, "version", 2,

@@ -33,7 +33,8 @@ func encodeSnapshot() []byte {
 // compactLog compacts the log. It replaces the records at the start of the log with a header and a
 // snapshot.
 func compactLog() {
-	snap, at := encodeSnapshot(), replica.AppliedTo()
+	snap := encodeSnapshot()
+	at := replica.AppliedTo()
 	if snap == nil {
 		return
 	}

@@ -113,7 +113,8 @@ func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, res
 	case response.Code == kv.OK:
 		revision = response.Revision
 	case response.Code == kv.ReplyGone: // it was executed, but its results are unknown
-		revision, response = response.Revision, nil
+		revision = response.Revision
+		response = nil
 	default:
 		return
 	}
@@ -135,7 +136,8 @@ func (rec *Recorder) Record(now time.Time, from base.Sender, command []byte, res
 
 // recordWrite writes a line for each operation that changes the store. response may be nil.
 func (rec *Recorder) recordWrite(r *kv.Request, response *kv.Response) {
-	w, keys := &rec.lines, int64(0)
+	w := &rec.lines
+	keys := int64(0)
 	if response != nil {
 		keys = response.Count
 	}

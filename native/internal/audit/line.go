@@ -43,7 +43,8 @@ type lineWriter struct {
 
 // setCommand sets the fields that all lines of a command have in common.
 func (w *lineWriter) setCommand(now time.Time, from *base.Sender, revision int64, confirmed bool) {
-	w.revision, w.confirmed = revision, confirmed
+	w.revision = revision
+	w.confirmed = confirmed
 	if cap(w.line) > maxIdleLineBytes {
 		w.line = nil
 	}
@@ -51,11 +52,14 @@ func (w *lineWriter) setCommand(now time.Time, from *base.Sender, revision int64
 	if w.line == nil || !now.Equal(w.time) {
 		w.line = now.UTC().AppendFormat(append(w.line[:0], lineStart...),
 			`2006-01-02T15:04:05.000Z"`)
-		w.time, w.timeEnd = now, len(w.line)
+		w.time = now
+		w.timeEnd = len(w.line)
 	} else if from.Connection != nil && from.Connection == w.connection && user == w.user {
 		return
 	}
-	w.connection, w.user, w.address = from.Connection, user, from.Address
+	w.connection = from.Connection
+	w.user = user
+	w.address = from.Address
 	w.line = w.line[:w.timeEnd]
 	w.text("user", []byte(user))
 	w.text("address", appendAddress(make([]byte, 0, 64), from.Address))

@@ -85,7 +85,11 @@ func Unpack(file *os.File, dirs ...string) (*os.File, func(), error) {
 	// Unlink the open file right away if the system allows it, so that even a crash leaves nothing
 	// behind.
 	_ = os.Remove(temporary.Name())
-	done := func() { _, _ = temporary.Close(), os.Remove(temporary.Name()) }
+	done := func() {
+		_ = temporary.Close()
+		_ = os.Remove(temporary.Name())
+	}
+
 	if _, err := io.Copy(temporary, content); err != nil {
 		done()
 		return nil, nil, fmt.Errorf("it cannot be unpacked: %w", err)

@@ -42,7 +42,8 @@ func Open(r io.ReaderAt, size int64) (*DB, error) {
 		m, ok := parseMeta(b[pageHeaderBytes:])
 		sound := m.pageBytes >= 1024 && m.pageBytes <= 1<<16 && m.pageBytes&(m.pageBytes-1) == 0
 		if ok && sound && (!found || m.txID > d.meta.txID) {
-			d.meta, found = m, true
+			d.meta = m
+			found = true
 		}
 	}
 
@@ -138,7 +139,9 @@ func (p *page) elementAt(i int) []byte {
 func (p *page) keyValueAt(i, from int) (flags uint32, key, value []byte, end int) {
 	e := p.elementAt(i)
 	field := func(at int) uint64 { return uint64(littleEndian.Uint32(e[at:])) }
-	at, k, v := field(4), field(8), field(12)
+	at := field(4)
+	k := field(8)
+	v := field(12)
 	start := uint64(pageHeaderBytes+pageElementBytes*i) + at
 	if k == 0 || start < uint64(max(from, pageHeaderBytes+pageElementBytes*p.elementCount)) ||
 		start+k+v > uint64(len(p.data)) {

@@ -173,11 +173,14 @@ func (t *treeWriter) addElement(at int, e pageElement, key, value []byte) error 
 // above.
 func (t *treeWriter) flushPage(at, n int) error {
 	l := &t.levels[at]
-	kind, page := uint16(leafPageKind), t.pageWriter.nextPage
+	kind := uint16(leafPageKind)
+	page := t.pageWriter.nextPage
 	if at > 0 {
 		kind = branchPageKind
 	}
-	b, offset := t.buf[:0], 0
+
+	b := t.buf[:0]
+	offset := 0
 	for i, e := range l.pendingElements[:n] {
 		to := uint32(pageElementBytes*(n-i) + offset) // from the element to its key
 		if at > 0 {

@@ -214,10 +214,13 @@ func (a *Authority) createCertAndKey(file string, template *x509.Certificate,
 func (a *Authority) sign(template *x509.Certificate, key crypto.PublicKey, own crypto.Signer,
 	lifetime time.Duration) ([]byte, error) {
 	now := time.Now()
-	template.NotBefore, template.NotAfter = now.Add(-clockSkewAllowance), now.Add(lifetime)
-	parent, signer := a.cert, a.key
+	template.NotBefore = now.Add(-clockSkewAllowance)
+	template.NotAfter = now.Add(lifetime)
+	parent := a.cert
+	signer := a.key
 	if parent == nil {
-		parent, signer = template, own
+		parent = template
+		signer = own
 	}
 	if parent != template && template.NotAfter.After(parent.NotAfter) {
 		return nil, fmt.Errorf(

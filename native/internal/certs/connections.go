@@ -64,7 +64,8 @@ func (k *Keeper) Watch(done <-chan struct{}) {
 
 func (k *Keeper) closeRevoked() {
 	k.reload()
-	loaded, closed := listsLoaded.Load(), 0
+	loaded := listsLoaded.Load()
+	closed := 0
 	for key := range openConns.Range {
 		// Other errors do not count. Revoking a client must not disconnect peers whose certificates
 		// have expired, because they could not reconnect.

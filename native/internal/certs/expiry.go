@@ -51,7 +51,8 @@ func (e Expiry) Near(now time.Time) bool {
 
 // Describe says which certificate ends, and when.
 func (e Expiry) Describe(now time.Time) string {
-	which, verb := "the certificate", "expires"
+	which := "the certificate"
+	verb := "expires"
 	if e.Issuer {
 		which = fmt.Sprintf("the CA certificate %q", e.subject)
 	}

@@ -54,7 +54,8 @@ func IsRevoked(cert *x509.Certificate, listFile string) bool {
 
 // KeepsRevocations reports whether one file revokes all certificates that another does.
 func KeepsRevocations(nextFile, oldFile string) bool {
-	next, old := readRevocations(nextFile), readRevocations(oldFile)
+	next := readRevocations(nextFile)
+	old := readRevocations(oldFile)
 	if next == nil || old == nil {
 		_, err := os.Stat(oldFile)
 		return next != nil && errors.Is(err, os.ErrNotExist)
@@ -101,7 +102,9 @@ func (r *revocationList) versions() (all []ListVersion) {
 			serials = append(serials, entry.SerialNumber.String())
 		}
 		slices.Sort(serials)
-		v.CA, v.Entries = digest(issuer), digest(serials)
+
+		v.CA = digest(issuer)
+		v.Entries = digest(serials)
 		if len(serials) <= maxSerials {
 			for _, serial := range serials {
 				v.Serials = append(v.Serials, digest([]string{serial}))

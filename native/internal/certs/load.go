@@ -112,7 +112,9 @@ func (l *loader) load(files fileSet) error {
 		k.credentials = &next[i]
 		k.expiry.Store(next[i].findExpiry(&k.use.Files))
 	}
-	l.files, l.loadedAt = files, time.Now()
+	l.files = files
+	l.loadedAt = time.Now()
+
 	seen := map[string]bool{} // Keepers that share a file report the same error
 	return errors.Join(slices.DeleteFunc(failed, func(err error) bool {
 		defer func() { seen[err.Error()] = true }()
@@ -129,7 +131,8 @@ func (l *loader) takeBackWrongFile(next []credentials) error {
 		certErr, caErr := k.checkReplacement(&refused)
 		if check := k.use.Check; check != nil && !sameChain(refused.cert, k.credentials.cert) {
 			if err := check(refused.cert.Leaf); err != nil {
-				certErr, caErr = err, nil
+				certErr = err
+				caErr = nil
 			}
 		}
 
@@ -215,7 +218,8 @@ func (b *caBundle) sameCAs(other *credentials) bool { return b.trustedCAs.Equal(
 
 // parse replaces b, unless it returns an error.
 func (b *caBundle) parse(file []byte) error {
-	next, text := caBundle{trustedCAs: x509.NewCertPool()}, normalizePEM(file)
+	next := caBundle{trustedCAs: x509.NewCertPool()}
+	text := normalizePEM(file)
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		if cert, err := x509.ParseCertificate(block.Bytes); err == nil &&
 			block.Type == certPEMType && len(block.Headers) == 0 {

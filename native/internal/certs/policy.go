@@ -51,7 +51,8 @@ func ParsePolicy(minVersion string, suites []string) (*Policy, error) {
 func (p *Policy) applyToTLSConfig(c *tls.Config) *tls.Config {
 	c.MinVersion = tls.VersionTLS12
 	if p != nil {
-		c.MinVersion, c.CipherSuites = p.minTLSVersion, p.cipherSuites
+		c.MinVersion = p.minTLSVersion
+		c.CipherSuites = p.cipherSuites
 	}
 	return c
 }

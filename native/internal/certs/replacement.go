@@ -35,9 +35,15 @@ func (k *Keeper) checkReplacement(next *credentials) (certErr, caErr error) {
 
 // checkSuccessor returns an error if the certificate of next cannot do the work of old.
 func (k *Keeper) checkSuccessor(old *tls.Certificate, next *credentials) error {
-	before, after := parseChain(old), parseChain(next.cert)
-	checks := []func(*x509.Certificate) error{checkDates, k.use.Identify,
-		checkUsage(x509.ExtKeyUsageServerAuth, "server"), k.use.Allowed.check}
+	before := parseChain(old)
+	after := parseChain(next.cert)
+
+	checks := []func(*x509.Certificate) error{
+		checkDates,
+		k.use.Identify,
+		checkUsage(x509.ExtKeyUsageServerAuth, "server"),
+		k.use.Allowed.check,
+	}
 	if k.use.Peers {
 		checks = append(checks, checkUsage(x509.ExtKeyUsageClientAuth, "client"))
 	}

@@ -162,7 +162,8 @@ func (a *Authority) currentForKey(cert *x509.Certificate) (path string, newest *
 		}
 		// In a tie, the file with the longer name is the copy, as in node-1.old.crt.
 		if newest == nil || cmp.Or(compareIssuance(chain[0], newest), len(path)-len(name)) > 0 {
-			path, newest = name, chain[0]
+			path = name
+			newest = chain[0]
 		}
 	}
 
@@ -220,7 +221,8 @@ func (a *Authority) serialsForKey(cert *x509.Certificate) (_ []*big.Int, complet
 	if err != nil {
 		return nil, false, err
 	}
-	first, serials := keySerial(cert.RawSubjectPublicKeyInfo), []*big.Int{cert.SerialNumber}
+	first := keySerial(cert.RawSubjectPublicKeyInfo)
+	serials := []*big.Int{cert.SerialNumber}
 	for _, path := range records {
 		_, number, _ := strings.Cut(strings.TrimSuffix(filepath.Base(path), certFileSuffix), "-")
 		if serial, ok := new(big.Int).SetString(number, 16); ok {

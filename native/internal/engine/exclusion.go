@@ -125,7 +125,8 @@ func (t *memberRemovalTracker) onNewConfiguration(next paxos.Members, caughtUp b
 
 func (t *memberRemovalTracker) addPending(r member.Removal, delay paxos.Time) {
 	if !r.In(t.Pending) && !r.In(t.committed) {
-		t.Pending, t.proposeAt = append(t.Pending, r), t.loopTurn.Now+delay
+		t.Pending = append(t.Pending, r)
+		t.proposeAt = t.loopTurn.Now + delay
 		if t.replica.Role() == paxos.Leader {
 			t.proposeAt = 0
 		}

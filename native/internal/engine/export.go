@@ -31,7 +31,8 @@ func (n *Node) Export(ctx context.Context, read func(slot paxos.Slot, file io.Re
 	s := n.loop.storage
 	if err := n.callUnlessContradicted(ctx, func(c *request.Call) {
 		s.Exports.Acquire(func(at paxos.Slot, done func(), err error) {
-			slot, release = at, done
+			slot = at
+			release = done
 			settle()
 			c.Answer(nil, err)
 		})

@@ -116,7 +116,8 @@ func (s *firstSnapshot) advance(now paxos.Time) (lacksState bool) {
 			s.awaitPeersUntil = now + base.StatusPeriod
 		}
 		if written := s.storage.Files.Written(); s.giveUpAt == 0 || written != s.writtenBytes {
-			s.giveUpAt, s.writtenBytes = now+firstSnapshotPatience, written
+			s.giveUpAt = now + firstSnapshotPatience
+			s.writtenBytes = written
 		}
 		if first.Failed() || now >= s.giveUpAt {
 			s.settle()
@@ -177,7 +178,8 @@ func (s *firstSnapshot) postponesFetch(m *paxos.Message) bool {
 	if s.applyQueue.Disk == nil || !s.startsFromNothing(m) || s.isFounder(m.From) {
 		return false
 	}
-	probe, process := s.peerProbes[m.From], s.peers.Process(m.From)
+	probe := s.peerProbes[m.From]
+	process := s.peers.Process(m.From)
 	if probe == nil || probe.peerProcess != process {
 		probe = &snapshotProbe{peerProcess: process}
 		s.peerProbes[m.From] = probe

@@ -96,7 +96,8 @@ func newInbox(env base.Env) *inbox {
 func (in *inbox) startEventLoop(turn func() loopTurnResult) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.runLoopOnce, in.inputPending = turn, true
+	in.runLoopOnce = turn
+	in.inputPending = true
 	in.wakeLoopLocked()
 }
 
@@ -114,7 +115,8 @@ func (in *inbox) takeBatch(empty *inputBatch) *inputBatch {
 	in.mu.Lock()
 	defer in.mu.Unlock()
 	full := in.pending
-	in.pending, in.inputPending = empty, false
+	in.pending = empty
+	in.inputPending = false
 	in.notFull.Broadcast()
 	return full
 }
@@ -165,7 +167,8 @@ func (in *inbox) queueCall(f func()) bool {
 
 func (in *inbox) onHello(h wire.Hello) {
 	in.add(func(b *inputBatch) bool {
-		previous, current := in.processes[h.Node], peerProcess{h.Disk, h.Incarnation}
+		previous := in.processes[h.Node]
+		current := peerProcess{h.Disk, h.Incarnation}
 		// A turn takes handshakes first, so the old process's inputs would count for the new one.
 		if previous != current && previous != (peerProcess{}) {
 			b.dropInputsFrom(paxos.NodeID(h.Node))
@@ -322,14 +325,16 @@ func (in *inbox) tryRunEventLoopOnce() loopTurnResult {
 		in.mu.Unlock()
 		return loopTurnResult{}
 	}
-	in.loopRunning, in.delayedRequestKinds = true, batchingDelayFlags{}
+	in.loopRunning = true
+	in.delayedRequestKinds = batchingDelayFlags{}
 	in.mu.Unlock()
 
 	result := turn()
 
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.loopRunning, in.delayedRequestKinds = false, result.delayedRequestKinds
+	in.loopRunning = false
+	in.delayedRequestKinds = result.delayedRequestKinds
 	in.wakeLoopLocked() // the caller has its own work, so another goroutine takes later inputs
 	return result
 }
@@ -353,5 +358,6 @@ func (in *inbox) runJobAndQueueCompletion(j *base.Job) {
 	j.Work()
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	in.pending.finishedJobs, in.inputPending = append(in.pending.finishedJobs, j), true
+	in.pending.finishedJobs = append(in.pending.finishedJobs, j)
+	in.inputPending = true
 }

@@ -73,7 +73,8 @@ func (l *initialLevel) advance(now paxos.Time) (rising bool) {
 	era := l.replica.Era()
 	level, known := l.roster.InitialLevel(era.Members.Voters())
 	if era.Era != 1 || l.applyQueue.Summary.Level >= level {
-		l.mayBeNew, l.newUntil = false, 0
+		l.mayBeNew = false
+		l.newUntil = 0
 		l.storage.ClearRestored()
 		return false
 	}

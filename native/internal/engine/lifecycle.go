@@ -51,7 +51,8 @@ func Open(cfg *base.Config, m base.Machine) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.clients.OnResumed, l.clients.MemoryBytes = n.inbox.onBatchClientsUnblocked, cfg.MemoryBytes
+	l.clients.OnResumed = n.inbox.onBatchClientsUnblocked
+	l.clients.MemoryBytes = cfg.MemoryBytes
 	n.loop = l
 
 	l.memberRemovals.load()
@@ -114,7 +115,8 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 	if err != nil {
 		return nil, err
 	}
-	id, incarnation := l.storage.Log.ID(), l.currentTurn.Random.Uint64()
+	id := l.storage.Log.ID()
+	incarnation := l.currentTurn.Random.Uint64()
 	l.peers = peer.NewPeers(c, paxos.DiskID(id))
 	l.roster = peer.NewRoster(cfg, id, incarnation)
 	l.bootstrap = peer.NewBootstrap(c, l.peers, l.roster)
@@ -182,20 +184,23 @@ func newEventLoop(n *Node, m base.Machine) (l *eventLoop, err error) {
 		(l.applyQueue.Disk == nil || len(cfg.Peers) > 1 || peer.KnowsOthers(cfg, l.storage.Log))
 
 	l.statusReporter = status.NewReporter(c, l.peers, l.hashChecker, l.roster, l.storage)
-	l.statusReporter.Priority, l.statusReporter.Rivals = l.leaderPolicy.Priority, l.rivals
+	l.statusReporter.Priority = l.leaderPolicy.Priority
+	l.statusReporter.Rivals = l.rivals
 	l.lowSpace.ownHealth = l.statusReporter.HealthReport
 	l.traceEvents = status.NewEvents(cfg, l.currentTurn)
 	l.metrics = status.NewMetrics(c, l.statusReporter, &l.clients, l.storage)
 	l.storage.Journal.OnSync = l.metrics.Synced
 	l.storage.HasOnlyCopy = func() bool { return l.isOnlyVoter() && l.peers.Connected() == 0 }
 	l.storage.SingleCopies = func() paxos.Slot { return l.peers.SingleCopies() }
-	l.applyQueue.OnExecuted, l.applyQueue.OnAdopted = l.onExecuted, l.onSnapshotRestored
+	l.applyQueue.OnExecuted = l.onExecuted
+	l.applyQueue.OnAdopted = l.onSnapshotRestored
 	l.applyQueue.OnCommands = l.proposals.AddInternal
 	return l, nil
 }
 
 func (n *Node) networkConfig() wire.Config {
-	l, in := n.loop, n.inbox
+	l := n.loop
+	in := n.inbox
 	return wire.Config{
 		Hello:      l.roster.BeginHandshake,
 		Judge:      l.roster.CheckPeer,
@@ -306,7 +311,8 @@ type shutdownState struct {
 func (l *eventLoop) fail(err error) {
 	if err != nil && l.err == nil {
 		l.cfg.Logger.Error("the node is stopping", "err", err)
-		l.stopping, l.err = true, err
+		l.stopping = true
+		l.err = err
 	}
 }
 

@@ -52,7 +52,8 @@ func (q *loggerQueue) add(h slog.Handler, r slog.Record) {
 	} else {
 		q.dropped++
 	}
-	deferred, started := q.async, q.writerStarted
+	deferred := q.async
+	started := q.writerStarted
 	q.writerStarted = true
 	q.mu.Unlock()
 	if !deferred {
@@ -66,8 +67,11 @@ func (q *loggerQueue) flush() {
 	q.writeMu.Lock()
 	defer q.writeMu.Unlock()
 	q.mu.Lock()
-	records, dropped := q.records, q.dropped
-	q.records, q.dropped, q.writerStarted = nil, 0, false
+	records := q.records
+	dropped := q.dropped
+	q.records = nil
+	q.dropped = 0
+	q.writerStarted = false
 	q.mu.Unlock()
 	if dropped > 0 {
 		r := slog.NewRecord(q.env.Now(), slog.LevelWarn,

@@ -278,10 +278,13 @@ func (l *eventLoop) startBackgroundJobs() {
 		if r.Durable() > 0 {
 			l.snapshotFetcher.Work(r.Prefix())
 		}
-		leader, leads := r.LiveLeader(), r.Role() == paxos.Leader
+
+		leader := r.LiveLeader()
+		leads := r.Role() == paxos.Leader
 		// The machine sees a stop as an outage, so it neither expires leases nor compacts history.
 		if l.rivals.Stopped() {
-			leader, leads = paxos.NoNode, false
+			leader = paxos.NoNode
+			leads = false
 		}
 		if l.leaderOutages.updateLeaderlessTime(leader) {
 			l.reportStatusAt = 0
@@ -441,7 +444,8 @@ func (l *eventLoop) queueRecords(o *paxos.Output) {
 // node's own commands.
 func (l *eventLoop) onExecuted(first paxos.Slot, entries []paxos.Entry, results []base.Result) {
 	for i := range entries {
-		e, slot := &entries[i], first+paxos.Slot(i)
+		e := &entries[i]
+		slot := first + paxos.Slot(i)
 		l.traceEvents.Chosen(slot, e)
 		l.hashChecker.Results.Executed(slot, results[i].Digest)
 		if !results[i].Unhashed {
@@ -528,7 +532,8 @@ func (l *eventLoop) startReplica() {
 // whether this node votes.
 func (l *eventLoop) applyNewConfiguration() {
 	if era := l.replica.Era(); era.Era != l.configNumber {
-		l.configNumber, l.reportStatusAt = era.Era, 0 // update the status at once
+		l.configNumber = era.Era
+		l.reportStatusAt = 0 // update the status at once
 		l.roster.Configure(era.Members)
 		l.storage.Files.SetOwner(l.storage.Files.Owner().WithMembers(&era.Members))
 		l.statusReporter.Configure(&era)

@@ -78,7 +78,8 @@ func (t *lowSpaceTracker) onPeerReport(from paxos.NodeID, flags frame.Flags) (ch
 // use up the reserved space of the remaining voters.
 func (t *lowSpaceTracker) updateWriteRefusal(all []wire.PeerStatus) {
 	var lacking paxos.NodeSet
-	able, reconnect := 0, paxos.Time(t.cfg.ScaleTimeout(2*time.Second))
+	able := 0
+	reconnect := paxos.Time(t.cfg.ScaleTimeout(2 * time.Second))
 	for _, m := range t.peers.Members(all) {
 		// A brief reconnection must not cause writes to be refused, so a peer counts as down only
 		// after some time.

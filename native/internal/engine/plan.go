@@ -128,7 +128,8 @@ func (n *Node) withdrawAnnouncement(ctx context.Context, id paxos.NodeID, addres
 		}
 
 		s := n.Status()
-		all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
+		all := member.ParsePlans(s.Memo)
+		removals := member.ParseRemovals(s.Memo)
 		// Another call may have added, removed or moved the node meanwhile.
 		voters, _ := votersAndMembers(&s)
 		if voters.Has(id) || !slices.Equal(all[id].Addresses, []string{address}) {

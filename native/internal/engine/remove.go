@@ -129,7 +129,8 @@ func (n *Node) proposeRemoval(r member.Removal) {
 		return
 	}
 	s := n.Status()
-	all, removals := member.ParsePlans(s.Memo), member.ParseRemovals(s.Memo)
+	all := member.ParsePlans(s.Memo)
+	removals := member.ParseRemovals(s.Memo)
 	if voters, _ := votersAndMembers(&s); !voters.Has(r.Node) && !r.In(removals) {
 		_, _ = n.compareAndSwapMemberPlans(ctx, s.Memo, all.Memo(append(removals, r)))
 	}

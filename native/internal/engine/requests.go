@@ -16,13 +16,15 @@ import (
 // machine. The caller may modify command only after Do has succeeded. If ctx ends first, Do
 // returns the error of ctx, and the command may still take effect.
 func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
-	size, clients := len(command), &n.loop.clients
+	size := len(command)
+	clients := &n.loop.clients
 	if limit := n.cfg.Limits.EntryBytes; size > limit {
 		return nil, fmt.Errorf("%w: it has %d bytes, and the limit is %d", base.ErrTooLarge, size,
 			limit)
 	}
 	clients.Commands.Add(1)
-	call, err := clients.NewCall(ctx), n.awaitReady(ctx)
+	call := clients.NewCall(ctx)
+	err := n.awaitReady(ctx)
 	if err == nil && !n.inbox.addProposal(request.NewProposal(command, call)) {
 		err = base.ErrStopped
 	}
@@ -42,7 +44,8 @@ func (n *Node) Do(ctx context.Context, command []byte) ([]byte, error) {
 // until then. Processing begins no later than the next call of Work. If Do would fail immediately
 // or wait for the node to become ready, Start does nothing and reports false.
 func (n *Node) Start(command []byte, w request.Waiter) bool {
-	size, clients := len(command), &n.loop.clients
+	size := len(command)
+	clients := &n.loop.clients
 	if size > n.cfg.Limits.EntryBytes || n.CheckServing() != nil {
 		return false
 	}
@@ -222,7 +225,8 @@ func (n *Node) Trim() {
 	l := n.loop
 	n.inbox.add(func(b *inputBatch) bool {
 		if len(b.frameData) == 0 {
-			b.frameData, b.frames = nil, nil
+			b.frameData = nil
+			b.frames = nil
 		}
 		return false
 	})

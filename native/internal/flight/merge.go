@@ -75,11 +75,17 @@ func Merge(recordings []*Recording, span time.Duration) *Trace {
 	}
 
 	r.Merge(0)
-	t.Log, t.Began, t.Skipped = r.Log, time.UnixMicro(r.Began()), r.Skipped
+	t.Log = r.Log
+	t.Began = time.UnixMicro(r.Began())
+	t.Skipped = r.Skipped
+
 	var end time.Time
 	for n := range t.Nodes {
-		s, behind := &t.Nodes[n], time.Duration(r.Behind(trace.Node(n)))*time.Microsecond
-		s.Ahead, s.From, s.To = -behind, s.From.Add(behind), s.To.Add(behind)
+		s := &t.Nodes[n]
+		behind := time.Duration(r.Behind(trace.Node(n))) * time.Microsecond
+		s.Ahead = -behind
+		s.From = s.From.Add(behind)
+		s.To = s.To.Add(behind)
 		if s.To.After(end) {
 			end = s.To
 		}
@@ -114,7 +120,8 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 			to.Skipped++
 			continue
 		}
-		heads, lines = append(heads, h), append(lines, line)
+		heads = append(heads, h)
+		lines = append(lines, line)
 	}
 
 	s := Summary{Every: 1}
@@ -122,7 +129,9 @@ func (r *Recording) addToTraceReader(to *trace.Reader, span time.Duration) Summa
 		if span > 0 && h.At < heads[len(heads)-1].At-span.Microseconds() {
 			continue
 		}
-		s.To, s.Every = time.UnixMicro(h.At), max(s.Every, h.Every)
+
+		s.To = time.UnixMicro(h.At)
+		s.Every = max(s.Every, h.Every)
 		if s.From.IsZero() {
 			s.From = s.To
 		}
@@ -174,7 +183,8 @@ func (t *Trace) samplingInterval(at int64, down map[trace.Node]bool) int64 {
 // are missing.
 func (t *Trace) newRemarkRecord(at int64, text string) trace.Record {
 	x := trace.New(trace.Note, trace.NoNode)
-	x.At, x.Note = at, t.Log.Names.Of(text)
+	x.At = at
+	x.Note = t.Log.Names.Of(text)
 	return x
 }
 
@@ -188,14 +198,18 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 	for _, x := range l.Records {
 		arrived[x.Cause] = true
 	}
-	suspects, trusts := l.Names.Of(trace.Suspects), l.Names.Of(trace.Trusts)
-	down, deaf := map[trace.Node]bool{}, map[[2]trace.Node]bool{}
+
+	suspects := l.Names.Of(trace.Suspects)
+	trusts := l.Names.Of(trace.Trusts)
+	down := map[trace.Node]bool{}
+	deaf := map[[2]trace.Node]bool{}
 	moved := make([]uint32, len(l.Records)+1) // maps old Cause values to new ones
 	var kept []trace.Record
 	reported := int64(1)
 
 	for i, x := range l.Records {
-		lost, leftOut := false, false
+		lost := false
+		leftOut := false
 		switch {
 		case x.Kind == trace.Crash, x.Kind == trace.Restart:
 			down[x.Node] = x.Kind == trace.Crash
@@ -215,7 +229,8 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 			every := t.samplingInterval(x.At, down)
 			leftOut = x.Slot%every != 0
 			if !leftOut && every != reported && x.At >= since {
-				reported, kept = every, append(kept, t.newRemarkRecord(x.At, trace.PartText(every)))
+				reported = every
+				kept = append(kept, t.newRemarkRecord(x.At, trace.PartText(every)))
 			}
 		case x.Kind == trace.Deliver && x.Cause == 0:
 			leftOut = t.nodeWasRecordingAt(x.From, x.At) && !t.isElectionOrFault(&x)
@@ -232,11 +247,15 @@ func (t *Trace) pruneOldAndUnpairedRecords(since int64) {
 		kept = append(kept, x)
 		moved[i+1] = uint32(len(kept))
 		if lost {
-			x.Kind, x.Node, x.Cause = trace.Lose, x.To, moved[i+1]
+			x.Kind = trace.Lose
+			x.Node = x.To
+			x.Cause = moved[i+1]
 			kept = append(kept, x)
 		}
 	}
-	l.Records, l.Changes = kept, nil
+
+	l.Records = kept
+	l.Changes = nil
 }
 
 // isElectionOrFault reports whether a record belongs to an election or a fault.

@@ -174,7 +174,8 @@ func (s *Store) Write(parts ...Part) {
 // half of the space. Otherwise a busy node would delete an election before anyone could look at it.
 func (s *Store) evictOldFiles(files []*recordingFile, more int) []*recordingFile {
 	for len(files) > 1 {
-		all, notable := more, 0
+		all := more
+		notable := 0
 		for _, f := range files {
 			all += f.size
 			if f.evictLast {
@@ -218,8 +219,10 @@ func (s *Store) moveToMemory(f *recordingFile) {
 		return
 	}
 	b, _ := os.ReadFile(s.filePath(f)) // an error shows up as a short read below
-	f.unreadable, f.size = len(b) < f.size, min(len(b), f.size)
-	f.inMemory, f.bufferedData = true, b[:f.size]
+	f.unreadable = len(b) < f.size
+	f.size = min(len(b), f.size)
+	f.inMemory = true
+	f.bufferedData = b[:f.size]
 	s.removeFile(f)
 }
 
@@ -238,7 +241,8 @@ func (s *Store) moveToDisk(f *recordingFile) {
 		s.removeFile(f)
 		return
 	}
-	f.inMemory, f.bufferedData = false, nil
+	f.inMemory = false
+	f.bufferedData = nil
 }
 
 func (s *Store) removeFile(f *recordingFile) {

@@ -13,7 +13,8 @@ import (
 func WriteFile(path string, data []byte, mode os.FileMode) error {
 	owner := filepath.Dir(path)
 	if info, err := os.Stat(path); err == nil {
-		owner, mode = path, info.Mode().Perm()
+		owner = path
+		mode = info.Mode().Perm()
 	}
 	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
 	if err != nil {

@@ -187,7 +187,8 @@ func (c *Cluster) explainNoLeader() Condition {
 		return found.Advising(
 			"enough voters are running, so solve the other problems; if there are none, wait for the election")
 	}
-	absent, needed := voters&^present, c.Quorum-present.Len()
+	absent := voters &^ present
+	needed := c.Quorum - present.Len()
 	wanted := nodesText(absent)
 	if needed < absent.Len() { // otherwise one lost disk would seem to call for the rescue
 		wanted = fmt.Sprintf("at least %d of %s", needed, wanted)

@@ -96,7 +96,8 @@ func (q *Queue) drain() {
 			q.lastErr = err
 		}
 		if lost := q.Lost(); lost != q.reported && time.Since(q.reportedAt) >= reportInterval {
-			q.reported, q.reportedAt = lost, time.Now()
+			q.reported = lost
+			q.reportedAt = time.Now()
 			q.OnLoss(lost, cmp.Or(q.lastErr, errSlow))
 			q.lastErr = nil
 		}
@@ -112,13 +113,15 @@ func (q *Queue) nextBatch(spare []byte) (batch []byte) {
 	defer q.mu.Unlock()
 	if len(q.queued) == 0 {
 		close(q.drained)
-		q.queued, q.drained = spare[:0], nil
+		q.queued = spare[:0]
+		q.drained = nil
 		// Keep a moderate buffer, because growing one for each burst costs more than its lines do.
 		if cap(spare) > maxQueuedBytes/8 {
 			q.queued = nil
 		}
 		return nil
 	}
-	batch, q.queued = q.queued, spare[:0]
+	batch = q.queued
+	q.queued = spare[:0]
 	return batch
 }

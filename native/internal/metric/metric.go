@@ -97,7 +97,8 @@ func (h *Histogram) Collect(out Sink) {
 		s.Count += h.bucketCounts[i]
 		s.Buckets[bound] = s.Count
 	}
-	s.Count, s.Value = s.Count+h.bucketCounts[len(h.upperBounds)], h.sum
+	s.Count = s.Count + h.bucketCounts[len(h.upperBounds)]
+	s.Value = h.sum
 	h.mu.Unlock()
 	out(s)
 }

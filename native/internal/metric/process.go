@@ -68,7 +68,8 @@ func Runtime(out Sink) {
 		float64(runtime.NumGoroutine()))
 	out.Gauge(&Desc{"go_info", "The version of Go.", []string{"version"}}, 1, runtime.Version())
 
-	gc, quartiles := debug.GCStats{PauseQuantiles: make([]time.Duration, 5)}, map[float64]float64{}
+	gc := debug.GCStats{PauseQuantiles: make([]time.Duration, 5)}
+	quartiles := map[float64]float64{}
 	debug.ReadGCStats(&gc)
 	for i, pause := range gc.PauseQuantiles {
 		quartiles[float64(i)/4] = pause.Seconds()

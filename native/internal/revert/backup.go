@@ -96,7 +96,8 @@ func compareBackup(ctx context.Context, c Cluster, w kv.Watch, backup *kv.Store,
 		if pair.Create > saved {
 			return
 		}
-		b, unchanged := pairIn(backup, pair.Key), pair.Mod <= saved
+		b := pairIn(backup, pair.Key)
+		unchanged := pair.Mod <= saved
 		if b == nil || b.Create != pair.Create ||
 			(unchanged && (b.Mod != pair.Mod || !bytes.Equal(b.Value, pair.Value))) {
 			differs = pair.Key

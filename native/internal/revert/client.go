@@ -189,7 +189,8 @@ func (c *Client) space(ctx context.Context) (size, quota int64, err error) {
 		if err != nil {
 			return err
 		}
-		size, quota = answer.DbSizeInUse, answer.DbSizeQuota
+		size = answer.DbSizeInUse
+		quota = answer.DbSizeQuota
 		return c.checkCluster(answer.Header)
 	})
 	return size, quota, err
@@ -255,7 +256,8 @@ func (c *Client) lease(ctx context.Context, id int64,
 		if err != nil {
 			return err
 		}
-		exists, keys = answer.GrantedTTL > 0, answer.Keys
+		exists = answer.GrantedTTL > 0
+		keys = answer.Keys
 		return c.checkCluster(answer.Header)
 	})
 	return exists, keys, err

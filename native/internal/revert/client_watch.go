@@ -66,7 +66,9 @@ func (c *Client) changes(ctx context.Context, w kv.Watch, s span,
 			clear(stream.events[:n])
 			stream.events = stream.events[n:]
 		}
-		s.first, stream.next = until+1, until+1
+
+		s.first = until + 1
+		stream.next = until + 1
 	}
 
 	return nil
@@ -95,13 +97,18 @@ func (c *Client) openStream(ctx context.Context, w kv.Watch, from int64) (err er
 
 // limitWait cancels the stream if ctx ends or callTimeout passes before done is called.
 func (s *watchStream) limitWait(ctx context.Context) (done func()) {
-	timer, stop := time.AfterFunc(callTimeout, s.cancel), context.AfterFunc(ctx, s.cancel)
-	return func() { _, _ = timer.Stop(), stop() }
+	timer := time.AfterFunc(callTimeout, s.cancel)
+	stop := context.AfterFunc(ctx, s.cancel)
+	return func() {
+		_ = timer.Stop()
+		_ = stop()
+	}
 }
 
 // receive reads responses until at least one more revision is complete.
 func (c *Client) receive(ctx context.Context) error {
-	s, start := c.stream, time.Now()
+	s := c.stream
+	start := time.Now()
 	for before := s.complete; s.complete == before; {
 		if !s.asked { // the revisions that the caller waits for may have no events
 			s.asked = true

@@ -34,7 +34,9 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 	} else if err != nil {
 		return err
 	}
-	hidden, visited := span{p.seen + 1, end - 1}, map[string]bool{}
+
+	hidden := span{p.seen + 1, end - 1}
+	visited := map[string]bool{}
 	visit := func(k gapKey) {
 		switch e := p.entries[string(k.key)]; {
 		case visited[string(k.key)]:
@@ -65,7 +67,9 @@ func (p *Plan) bridge(ctx context.Context, end int64, backup *kv.Store) error {
 			visit(gapKey{key: pair.Key})
 		}
 	}
-	p.seen, p.streak = end, 0
+
+	p.seen = end
+	p.streak = 0
 	if hidden.first <= hidden.last {
 		p.gap = hidden
 	}
@@ -94,7 +98,8 @@ func (p *Plan) updateAcrossGap(e *entry, k gapKey, hidden span) {
 // inferFromBackup adds an entry if the mistake may have written a key during the gap. saved is the
 // key's pair in the backup, or nil.
 func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
-	first, until := p.Mistake.bounds().first, hidden.last
+	first := p.Mistake.bounds().first
+	until := hidden.last
 	if k.revision != 0 {
 		until = k.revision - 1
 	}
@@ -108,7 +113,8 @@ func (p *Plan) inferFromBackup(saved *kv.KeyValue, k gapKey, hidden span) {
 	if len(p.Mistake) == 0 { // any write since the backup may have been the mistake
 		mayBeHit = k.revision == 0 || k.revision >= hidden.first
 	}
-	hitLast, hitAtCreation := p.Mistake.has(k.revision), p.Mistake.has(created)
+	hitLast := p.Mistake.has(k.revision)
+	hitAtCreation := p.Mistake.has(created)
 	if !hitLast && !hitAtCreation && (saved == nil || !mayBeHit) {
 		return
 	}

@@ -85,7 +85,8 @@ func (p *Plan) checkLease(ctx context.Context, id int64, l *leaseState) error {
 			return err
 		}
 		if mod != 0 && (l.proof == nil || mod < l.since) {
-			l.proof, l.since = key, mod
+			l.proof = key
+			l.since = mod
 		}
 	}
 

@@ -62,7 +62,9 @@ type Listing struct {
 // List reads the history of o.Prefix from the cluster, and any older history from o.Backup. If
 // complete is set, the listing has every revision that wrote under the prefix.
 func List(ctx context.Context, c Cluster, o Options, complete bool) (*Listing, error) {
-	l, w, backup := &Listing{prefix: o.Prefix, complete: complete}, watchOf(o.Prefix), o.Backup
+	l := &Listing{prefix: o.Prefix, complete: complete}
+	w := watchOf(o.Prefix)
+	backup := o.Backup
 	var err error
 	if l.now, err = currentRevision(ctx, c, w); err != nil {
 		return nil, err
@@ -200,7 +202,9 @@ func (l *Listing) Print(out io.Writer) {
 }
 
 func (l *Listing) printTable(out io.Writer) {
-	rows, rest, title := l.changes(), l.total, "The changes"
+	rows := l.changes()
+	rest := l.total
+	title := "The changes"
 	for _, c := range rows {
 		rest.add(c, -1)
 	}

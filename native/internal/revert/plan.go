@@ -67,7 +67,8 @@ type entry struct {
 
 // set records the key's current pair, which is nil if there is none.
 func (e *entry) set(pair *kv.KeyValue) {
-	e.mod, e.isOld = 0, sameContent(pair, e.old)
+	e.mod = 0
+	e.isOld = sameContent(pair, e.old)
 	if pair != nil {
 		e.mod = pair.Mod
 	}
@@ -187,7 +188,8 @@ func (p *Plan) startFromBackup(ctx context.Context, now int64) error {
 
 	p.usedBackup = true
 	clear(p.entries)
-	saved, mistake := p.Backup.Stats().Revision, p.Mistake.bounds()
+	saved := p.Backup.Stats().Revision
+	mistake := p.Mistake.bounds()
 	if len(p.Mistake) == 0 {
 		mistake = span{now + 1, now} // no history to read from the backup, and all from the cluster
 	}

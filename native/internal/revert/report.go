@@ -196,7 +196,8 @@ func (p *Plan) printKeys(out io.Writer, applied bool, complete func(Status) bool
 		if count == 0 {
 			continue
 		}
-		status, shown := Status(i), 0
+		status := Status(i)
+		shown := 0
 		fmt.Fprintf(out, "\n%s: %s\n", p.heading(status, applied), countKeys(count))
 		if status == Reverted || status == Unchanged {
 			continue

@@ -24,11 +24,14 @@ func (p *Plan) CheckSpace(ctx context.Context) error {
 	all := watchOf("")
 	r, err := p.cluster.read(ctx, kv.Range{Key: all.Key, End: all.End, CountOnly: true})
 	if err == nil {
-		after.Keys, after.Versions = r.Count, r.Count
+		after.Keys = r.Count
+		after.Versions = r.Count
 	} else if !errors.Is(err, errDenied) && !errors.Is(err, errTooLarge) {
 		return err
 	}
-	hasHistory, puts := !p.usedBackup && p.gap == span{}, false
+
+	hasHistory := !p.usedBackup && p.gap == span{}
+	puts := false
 	for _, e := range p.sorted {
 		status := p.status(e)
 		if status == ToDelete {

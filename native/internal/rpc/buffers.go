@@ -46,7 +46,8 @@ func (r *connReader) Read(b []byte) (int, error) {
 func (r *connReader) fill() {
 	if r.pooledBuf != nil {
 		largeBufferPool.Put(r.pooledBuf)
-		r.pooledBuf, r.unread = nil, nil
+		r.pooledBuf = nil
+		r.unread = nil
 	}
 	buf := r.unpooledBuf
 	if r.lastReadFilledBuf {
@@ -54,7 +55,9 @@ func (r *connReader) fill() {
 		buf = r.pooledBuf[:]
 	}
 	n, err := r.source.Read(buf)
-	r.unread, r.err, r.lastReadFilledBuf = buf[:n], err, n == len(buf)
+	r.unread = buf[:n]
+	r.err = err
+	r.lastReadFilledBuf = n == len(buf)
 }
 
 // growBuffer moves the output to a borrowed buffer, if n more bytes would make its own too large to
@@ -72,7 +75,8 @@ func (fw *frameWriter) growBuffer(n int) {
 func (fw *frameWriter) releaseLargeBuffer(b []byte) []byte {
 	if cap(b) == largeBufferBytes {
 		largeBufferPool.Put((*[largeBufferBytes]byte)(b[:largeBufferBytes]))
-		b, fw.unpooledBuf = fw.unpooledBuf, nil
+		b = fw.unpooledBuf
+		fw.unpooledBuf = nil
 	}
 	if cap(b) > maxIdleBufferBytes {
 		return nil

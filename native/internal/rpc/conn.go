@@ -71,7 +71,8 @@ const (
 func newConn(s *Server, socket net.Conn, first []byte) *conn {
 	c := &conn{server: s, socket: socket, calls: map[uint32]*Call{}}
 	c.reader = &connReader{source: c, unread: first, unpooledBuf: make([]byte, readBufferBytes)}
-	c.requests, c.responses = s.opt.Requests.Open(), s.opt.Responses.Open(c.close)
+	c.requests = s.opt.Requests.Open()
+	c.responses = s.opt.Responses.Open(c.close)
 	c.headers.init()
 	c.frameWriter.init(&c.mu)
 	return c

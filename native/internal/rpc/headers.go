@@ -136,7 +136,8 @@ func (h *headerReader) internMetadata() (fields []hpack.HeaderField, bytes int) 
 	if slices.Equal(h.fields, h.lastFields) {
 		return h.lastFields, 0
 	}
-	h.lastFields, h.lastFieldsValid = slices.Clone(h.fields), validHeaderFields(h.fields)
+	h.lastFields = slices.Clone(h.fields)
+	h.lastFieldsValid = validHeaderFields(h.fields)
 	return h.lastFields, h.decodedBytes
 }
 

@@ -56,7 +56,8 @@ func (c *conn) startHTTPHandler(call *Call, h *requestHeaders) error {
 	}
 
 	w := &httpResponseWriter{isHead: h.httpMethod == http.MethodHead, header: http.Header{}}
-	call.httpResponse, call.deadline = w, time.Time{}
+	call.httpResponse = w
+	call.deadline = time.Time{}
 	w.serverStream = newServerStream(call)
 	call.deadline = time.Now().Add(httpRequestTimeout)
 	c.armDeadlineTimer(call.deadline)
@@ -72,7 +73,8 @@ func (c *conn) startHTTPHandler(call *Call, h *requestHeaders) error {
 		ContentLength: h.contentLength,
 	}
 	if call.requestDone {
-		r.Body, r.ContentLength = http.NoBody, 0
+		r.Body = http.NoBody
+		r.ContentLength = 0
 	}
 
 	for _, f := range call.metadata {
@@ -156,7 +158,8 @@ func (w *httpResponseWriter) Flush() { _ = w.FlushError() } // the next Write re
 // been sent.
 func (w *httpResponseWriter) FlushError() error {
 	w.WriteHeader(http.StatusOK)
-	call, c := w.call, w.call.conn
+	call := w.call
+	c := w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; w.ctx.Err() == nil; w.waitUnlocked(w.writable) {
@@ -218,7 +221,8 @@ type httpRequestBody struct{ response *httpResponseWriter }
 // Read implements io.Reader.
 func (b httpRequestBody) Read(p []byte) (int, error) {
 	w := b.response
-	call, c := w.call, w.call.conn
+	call := w.call
+	c := w.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; w.ctx.Err() == nil; w.waitUnlocked(w.readable) {

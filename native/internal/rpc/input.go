@@ -84,10 +84,20 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 	if !h.wellFormed() {
 		return http2.StreamError{StreamID: id, Code: http2.ErrCodeProtocol}
 	}
-	call := &Call{conn: c, streamID: id, method: c.server.methods[h.path], metadata: fields,
-		deadline: h.deadline, usesGzip: h.encoding == "gzip", sendWindow: c.initialStreamWindow,
-		requestDone: h.endsStream, bodyBytesLeft: h.contentLength}
-	c.calls[id], c.highestAcceptedStream = call, id
+
+	call := &Call{
+		conn:          c,
+		streamID:      id,
+		method:        c.server.methods[h.path],
+		metadata:      fields,
+		deadline:      h.deadline,
+		usesGzip:      h.encoding == "gzip",
+		sendWindow:    c.initialStreamWindow,
+		requestDone:   h.endsStream,
+		bodyBytesLeft: h.contentLength,
+	}
+	c.calls[id] = call
+	c.highestAcceptedStream = id
 	c.armDeadlineTimer(call.deadline)
 
 	httpStatus, err := h.validate()
@@ -117,7 +127,8 @@ func (c *conn) onHeaders(id uint32, fragment []byte, last bool) error {
 // the request.
 func (c *conn) onTrailers(id uint32) error {
 	c.mu.Lock()
-	call, h := c.calls[id], &c.headers
+	call := c.calls[id]
+	h := &c.headers
 	wasReset := c.streamWasReset(id)
 	c.mu.Unlock()
 	switch {
@@ -162,7 +173,9 @@ func (c *conn) bufferRequestData(id uint32, body []byte, length int, last bool) 
 		c.queueUint32Frame(http2.FrameWindowUpdate, 0, uint32(c.pendingWindowUpdate))
 		c.pendingWindowUpdate = 0
 	}
-	call, size := c.calls[id], int64(len(body))
+
+	call := c.calls[id]
+	size := int64(len(body))
 	fail := func(code http2.ErrCode) (unaryRequest, error) {
 		return unaryRequest{}, http2.StreamError{StreamID: id, Code: code}
 	}

@@ -29,7 +29,8 @@ func splitFirstMessage(b []byte, most int) (m grpcMessage, rest []byte, err erro
 	if len(b) < messagePrefixBytes {
 		return m, nil, nil
 	}
-	format, n := b[0], binary.BigEndian.Uint32(b[1:])
+	format := b[0]
+	n := binary.BigEndian.Uint32(b[1:])
 	b = b[messagePrefixBytes:]
 	switch {
 	case format > 1:
@@ -57,7 +58,8 @@ func (call *Call) decompress(m grpcMessage) ([]byte, error) {
 		return nil, status.Error(codes.Internal,
 			"grpc: compressed flag set with identity or empty encoding")
 	}
-	z, most := gzipReaderPool.Get().(*gzip.Reader), call.conn.server.opt.MaxMessageBytes
+	z := gzipReaderPool.Get().(*gzip.Reader)
+	most := call.conn.server.opt.MaxMessageBytes
 	defer gzipReaderPool.Put(z)
 	var content []byte
 	err := z.Reset(bytes.NewReader(m.data))
@@ -101,7 +103,8 @@ func (m *outgoingMessage) appendNextBytes(dst []byte, n int) []byte {
 		dst, n = append(dst, m.currentPart...), n-len(m.currentPart)
 		m.currentPart = m.parts[m.nextPart].ReadOnlyData()
 	}
-	dst, m.currentPart = append(dst, m.currentPart[:n]...), m.currentPart[n:]
+	dst = append(dst, m.currentPart[:n]...)
+	m.currentPart = m.currentPart[n:]
 	if m.unsentBytes == 0 {
 		m.free()
 	}

@@ -39,7 +39,9 @@ type frameWriter struct {
 }
 
 func (fw *frameWriter) init(mu *sync.Mutex) {
-	fw.spaceFreed.L, fw.sendWindow, fw.initialStreamWindow = mu, initialWindow, initialWindow
+	fw.spaceFreed.L = mu
+	fw.sendWindow = initialWindow
+	fw.initialStreamWindow = initialWindow
 	fw.hpackEncoder = hpack.NewEncoder(&fw.headerBlock)
 }
 
@@ -70,7 +72,8 @@ func (fw *frameWriter) queueHeaderBlock(id uint32, flags http2.Flags) {
 	kind := http2.FrameHeaders
 	for fw.headerBlock.Len() > maxFrameBytes {
 		fw.queueFrame(kind, flags, id, fw.headerBlock.Next(maxFrameBytes))
-		kind, flags = http2.FrameContinuation, 0
+		kind = http2.FrameContinuation
+		flags = 0
 	}
 	fw.queueFrame(kind, flags|http2.FlagHeadersEndHeaders, id, fw.headerBlock.Bytes())
 	fw.headerBlock.Reset()
@@ -168,7 +171,8 @@ func (c *conn) finishCall(call *Call, err error) {
 		return
 	}
 	c.freeRequest(call) // the client may take long to read the response
-	call.finished, call.err = true, err
+	call.finished = true
+	call.err = err
 	if call.outgoingMessage.unsentBytes == 0 {
 		c.sendTrailers(call)
 	}

@@ -66,7 +66,8 @@ func (c *conn) countBDPBytes(bytes int) {
 func (c *conn) ackBDPPing() {
 	if c.bdpPing.ackPending {
 		c.bdpPing.timer.Stop()
-		c.bdpPing.ackPending, c.bdpPing.sentBytes = false, 0
+		c.bdpPing.ackPending = false
+		c.bdpPing.sentBytes = 0
 		c.queueFrame(http2.FramePing, http2.FlagPingAck, 0, bdpPingPayload[:])
 	}
 }

@@ -71,7 +71,8 @@ func NewServer(opt Options) *Server {
 // RegisterService implements grpc.ServiceRegistrar.
 func (s *Server) RegisterService(desc *grpc.ServiceDesc, service any) {
 	add := func(name string, m *registeredMethod) {
-		m.path, m.service = "/"+desc.ServiceName+"/"+name, service
+		m.path = "/" + desc.ServiceName + "/" + name
+		m.service = service
 		s.methods[m.path] = m
 	}
 	for _, m := range desc.Methods {

@@ -32,7 +32,8 @@ func StepAside(ctx context.Context, recovered <-chan struct{}) {
 		return
 	}
 	c.server.mu.Lock()
-	c.server.steppedAsideAt, c.server.recovered = time.Now(), recovered
+	c.server.steppedAsideAt = time.Now()
+	c.server.recovered = recovered
 	c.server.mu.Unlock()
 	c.drain()
 }
@@ -40,7 +41,8 @@ func StepAside(ctx context.Context, recovered <-chan struct{}) {
 // delayHandshake waits if a client has just been told to step aside.
 func (c *conn) delayHandshake() {
 	c.server.mu.Lock()
-	recent, recovered := time.Since(c.server.steppedAsideAt) < stepAsideTime, c.server.recovered
+	recent := time.Since(c.server.steppedAsideAt) < stepAsideTime
+	recovered := c.server.recovered
 	c.server.mu.Unlock()
 	if recent {
 		c.delayedAt = time.Now()

@@ -26,7 +26,8 @@ type serverStream struct {
 func newServerStream(call *Call) *serverStream {
 	s := &serverStream{call: call}
 	if call.httpResponse != nil || call.method.streamDesc != nil {
-		s.readable, s.writable = make(chan struct{}, 1), make(chan struct{}, 1)
+		s.readable = make(chan struct{}, 1)
+		s.writable = make(chan struct{}, 1)
 	}
 	ctx := metadata.NewIncomingContext(call.conn.ctx, toMetadata(call.metadata))
 	ctx = grpc.NewContextWithServerTransportStream(ctx, transportStream{s})
@@ -47,16 +48,20 @@ func signalNonBlocking(token chan struct{}) {
 }
 
 func (s *serverStream) serveUnary(request []byte) {
-	server, m := s.call.conn.server, s.call.method
+	server := s.call.conn.server
+	m := s.call.method
 	decode := func(v any) error { return server.decodeMessage(request, v) }
 	s.call.Answer(m.unaryHandler(m.service, s.ctx, decode, server.opt.Unary))
 	s.call.Flush()
 }
 
 func (s *serverStream) serveStream() {
-	c, m := s.call.conn, s.call.method
-	err := c.server.opt.Stream(m.service, s, &grpc.StreamServerInfo{FullMethod: m.path,
-		IsClientStream: m.streamDesc.ClientStreams, IsServerStream: m.streamDesc.ServerStreams,
+	c := s.call.conn
+	m := s.call.method
+	err := c.server.opt.Stream(m.service, s, &grpc.StreamServerInfo{
+		FullMethod:     m.path,
+		IsClientStream: m.streamDesc.ClientStreams,
+		IsServerStream: m.streamDesc.ServerStreams,
 	}, m.streamDesc.Handler)
 	s.cancel() // stop any goroutines that the handler left running
 	c.mu.Lock()
@@ -82,7 +87,8 @@ func (s *serverStream) waitUnlocked(token chan struct{}) {
 // SendMsg implements grpc.ServerStream. It first waits until the previous message has been sent.
 // It never drops a message, so the handler must reserve memory before it sends a large one.
 func (s *serverStream) SendMsg(v any) error {
-	call, c := s.call, s.call.conn
+	call := s.call
+	c := s.call.conn
 	parts, err := c.server.encodeMessage(v)
 	if err != nil {
 		return err
@@ -120,7 +126,8 @@ func (s *serverStream) RecvMsg(v any) error {
 }
 
 func (s *serverStream) receive() (grpcMessage, error) {
-	call, c := s.call, s.call.conn
+	call := s.call
+	c := s.call.conn
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for ; s.ctx.Err() == nil; s.waitUnlocked(s.readable) {

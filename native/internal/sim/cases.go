@@ -139,7 +139,8 @@ func Cases(newWriter func(*World) Writer) (all, toInterrupt []Case, err error) {
 						continue
 					}
 					if class := s.classifyDamage(c.Damage); !seen[class] {
-						seen[class], toInterrupt = true, append(toInterrupt, c)
+						seen[class] = true
+						toInterrupt = append(toInterrupt, c)
 					}
 				}
 			})

@@ -52,7 +52,9 @@ func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
 	if len(b) < segmentHeaderBytes {
 		return nil
 	}
-	le, castagnoli := binary.LittleEndian, crc32.MakeTable(crc32.Castagnoli)
+
+	le := binary.LittleEndian
+	castagnoli := crc32.MakeTable(crc32.Castagnoli)
 	arena := make([]paxos.Entry, w.Plan.Limits.BatchEntries)
 	headerEnd := segmentHeaderBytes + int(le.Uint32(b[52:])) + 4
 	at := (headerEnd + diskBlockBytes - 1) &^ (diskBlockBytes - 1)
@@ -71,7 +73,8 @@ func (w *World) parseLogSegment(name string, b []byte) (all []storedLogRecord) {
 			if _, mark := r.Mark(); !mark && len(r.Entries) == 0 {
 				r.Span = paxos.Span{} // the record only says that its slots are chosen
 			}
-			r.Entries, r.batchFirstLSN = nil, r.LSN-paxos.LSN(le.Uint32(b[at+16:]))
+			r.Entries = nil
+			r.batchFirstLSN = r.LSN - paxos.LSN(le.Uint32(b[at+16:]))
 			all = append(all, r)
 		}
 		at = r.endOffset
@@ -110,7 +113,9 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 		if !isLogFile(name) {
 			continue
 		}
-		old, now := before.Stored(name), after.Stored(name)
+
+		old := before.Stored(name)
+		now := after.Stored(name)
 		changed := func(lo, hi int) bool {
 			return hi > len(now) || hi > len(old) || !bytes.Equal(old[lo:hi], now[lo:hi])
 		}
@@ -119,7 +124,8 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 
 		for _, r := range w.parseLogSegment(name, old) {
 			r.lost = changed(r.startOffset, r.endOffset)
-			c.logRecords, c.logDamaged = append(c.logRecords, r), c.logDamaged || r.lost
+			c.logRecords = append(c.logRecords, r)
+			c.logDamaged = c.logDamaged || r.lost
 		}
 	}
 
@@ -135,8 +141,11 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 			c.chosenPrefix = max(c.chosenPrefix, r.Chosen)
 		}
 	}
-	was, is := intactSnapshots(before), intactSnapshots(after)
-	c.preDamageSnapshotSlot, c.intactSnapshotSlot = slices.Max(was), slices.Max(is)
+
+	was := intactSnapshots(before)
+	is := intactSnapshots(after)
+	c.preDamageSnapshotSlot = slices.Max(was)
+	c.intactSnapshotSlot = slices.Max(is)
 	c.damaged = c.logDamaged || len(was) != len(is)
 	return c
 }
@@ -145,7 +154,8 @@ func (w *World) contentsAfterDamage(before, after *memfs.Disk) *dataDirContents 
 func intactSnapshots(d *memfs.Disk) []paxos.Slot {
 	d = d.Copy()
 	d.DropCache()
-	slots, snapshots := []paxos.Slot{0}, disk.SnapshotsIn(d.Mount())
+	slots := []paxos.Slot{0}
+	snapshots := disk.SnapshotsIn(d.Mount())
 	numbers, _ := snapshots.List() // listing a memfs.Disk cannot fail
 	for _, n := range numbers {
 		if r, err := snapshots.Open(n); err == nil {

@@ -59,7 +59,9 @@ func (m *Machine) saveDiskCopy() {
 
 // applyDamage damages a disk, which is either the disk of m or a copy of it.
 func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
-	at, data := int64(d.At), disk.Stored(d.File)
+	at := int64(d.At)
+	data := disk.Stored(d.File)
+
 	switch d.Kind {
 	case flippedBit:
 		disk.Corrupt(d.File, at, []byte{data[at] ^ 1<<(at%8)})
@@ -75,7 +77,8 @@ func (w *World) applyDamage(d Damage, m *Machine, disk *memfs.Disk) {
 		}
 	case strayWrite:
 		name := newestFile(disk, isLogFile)
-		log, from := disk.Stored(name), 0
+		log := disk.Stored(name)
+		from := 0
 		if records := w.parseLogSegment(name, log); len(records) > 0 {
 			from = (records[len(records)-1].endOffset - 1) &^ (diskBlockBytes - 1)
 		}

@@ -84,7 +84,8 @@ func (w *World) divergeUnderFaults() {
 	}
 
 	w.extendFaultPhase(divergenceTrialDuration + recoveryTimeout)
-	w.operator.lastTrialAt, w.operator.recoveredNodes = w.now+divergenceTrialDuration, 0
+	w.operator.lastTrialAt = w.now + divergenceTrialDuration
+	w.operator.recoveredNodes = 0
 }
 
 // corruptState makes a machine execute a command that is not in the log. The command changes only
@@ -195,12 +196,14 @@ func (w *World) isCondemned(p *Process) bool {
 	d := &w.divergence
 	switch refuses := p.refusesAsWrong(); {
 	case refuses && d.condemned != p:
-		d.condemned, d.condemnedAt = p, w.now
+		d.condemned = p
+		d.condemnedAt = w.now
 	case refuses:
 		since := max(d.condemnedAt, p.machine.diskWrites.diskWritableSince)
 		d.verdictDurable = d.verdictDurable || w.now > since+verdictDurableAge
 	case !w.hasWrongState(p), d.condemned != p && !d.verdictDurable:
-		d.condemned, d.verdictDurable = nil, false
+		d.condemned = nil
+		d.verdictDurable = false
 	}
 	return d.condemned != nil
 }
@@ -316,7 +319,8 @@ func wrongAndLaggingNodeScript(s *scriptRunner) {
 // stopped the wrong one, node 3 must catch up from the other.
 func breakTieScript(s *scriptRunner) {
 	s.operator.leavesDisksAlone = true
-	wrong, lagging := s.machines[1], s.machines[3]
+	wrong := s.machines[1]
+	lagging := s.machines[3]
 	s.shutDown(lagging)
 	s.corruptState(wrong.process)
 	s.writeValues(2, 2*s.Plan.Limits.Window, smallValueBytes)

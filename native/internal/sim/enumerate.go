@@ -91,10 +91,12 @@ func (f *dataDirFixture) run(seed uint64, o Options, newWriter func(*World) Writ
 func (f *dataDirFixture) newWorld(seed uint64, o Options) *World {
 	w := newWorld(seed, o)
 	w.Plan = faultFreePlan(f.initialNodes)
-	w.Plan.Witness, w.Plan.SnapshotBytes = f.hasWitness, f.snapshotIntervalBytes
+	w.Plan.Witness = f.hasWitness
+	w.Plan.SnapshotBytes = f.snapshotIntervalBytes
 	w.Plan.ScrubPause = cmp.Or(f.scrubPause, shortScrubPause)
 	if f.batchBytes != 0 {
-		w.Plan.Limits.BatchBytes, w.Plan.Limits.WindowBytes = f.batchBytes, f.batchBytes
+		w.Plan.Limits.BatchBytes = f.batchBytes
+		w.Plan.Limits.WindowBytes = f.batchBytes
 	}
 	return w
 }
@@ -174,7 +176,9 @@ func (c Case) damageDisks(s *scriptRunner) {
 // checkRecovery starts the nodes, checks that they recover as far as the oracle requires, and
 // returns the outcome.
 func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
-	victim, all, since := s.victim, s.nonRetiredMachines(), s.now
+	victim := s.victim
+	all := s.nonRetiredMachines()
+	since := s.now
 	// A running node has everything in memory, and can repair any damage unless it crashes.
 	fromMemory := c.damagesRunningNode() && c.Crash == ""
 	required := fromMemory || s.shouldRecoverWithoutOperator(all)
@@ -242,7 +246,8 @@ func (c Case) checkRecovery(s *scriptRunner, steps *int) (outcome string) {
 func (c Case) rollBackDataDir(s *scriptRunner) (outcome string) {
 	m := s.victim
 	s.logEvent(m.ID, "gets an earlier copy of its directory")
-	m.disk, m.diskRolledBack = m.earlierDiskCopies[c.At], true
+	m.disk = m.earlierDiskCopies[c.At]
+	m.diskRolledBack = true
 	s.startMachines(m)
 	s.require(!s.allNodesPassProbe(optionalRecoveryWait, m) && m.refusedToRunErr != nil &&
 		strings.Contains(m.refusedToRunErr.Error(), statusAdvice),
@@ -273,7 +278,8 @@ func (s *scriptRunner) repairsDone(machines []*Machine, since time.Duration) boo
 // all data.
 func (s *scriptRunner) checkIntactAfterPowerCut() {
 	for _, m := range s.nonRetiredMachines() {
-		m.unrepairedDamage, m.diskEverDamaged = nil, false
+		m.unrepairedDamage = nil
+		m.diskEverDamaged = false
 	}
 	s.cutAllPower(nil, 0)
 	s.startMachines(s.nonRetiredMachines()...)

@@ -26,7 +26,8 @@ type handshake struct {
 
 // dial takes the first step.
 func (t *simTransport) dial(c *outboundPeer) {
-	w, from := t.process.world, t.process.ID()
+	w := t.process.world
+	from := t.process.ID()
 	other := w.runningProcess(c.id)
 	if other == nil || other.network.closed || w.partitioned(from, c.id) {
 		if w.refusesDial(from, c.id) {
@@ -57,7 +58,8 @@ func (h *handshake) broken() bool {
 
 // accept takes the listener's steps.
 func (h *handshake) accept() (answered bool, refusal error) {
-	l, from := h.listener, h.dialer.process.ID()
+	l := h.listener
+	from := h.dialer.process.ID()
 	if h.broken() || l.process.paused || l.process.dead {
 		return false, nil
 	}
@@ -82,7 +84,8 @@ func (h *handshake) accept() (answered bool, refusal error) {
 
 // finish takes the dialer's last two steps, or dials again.
 func (h *handshake) finish(answered bool, refusal error) {
-	n, c := h.dialer, h.peer
+	n := h.dialer
+	c := h.peer
 	if n.peers[c.id] != c || n.closed {
 		return
 	}
@@ -103,7 +106,8 @@ func (h *handshake) finish(answered bool, refusal error) {
 	}
 
 	n.dropEarlierProcess(h.listener)
-	c.session, c.redialBackoff = h.peerSession, 0
+	c.session = h.peerSession
+	c.redialBackoff = 0
 	w := n.process.world
 	w.schedule(n.process, w.handshakeDelay(), func() {
 		if c.session == h.peerSession {

@@ -50,7 +50,10 @@ func (o *replicaObserver) Opened(c *paxos.Config, r *paxos.Replica) {
 	if h.invariants == nil {
 		h.invariants = invariant.New(&c.Genesis)
 	}
-	o.diskID, o.replica, o.invariants, o.replayedRecords = c.Disk, r, h.invariants, nil
+	o.diskID = c.Disk
+	o.replica = r
+	o.invariants = h.invariants
+	o.replayedRecords = nil
 	o.config = *c
 	if o.process.machine.diskRolledBack {
 		h.conformanceMonitor.Stop()
@@ -80,7 +83,8 @@ func (o *replicaObserver) Started() {
 		o.invariants.Replayed(o.diskID, &o.replayedRecords[i])
 		o.conformanceMonitor().Replayed(o.diskID, &o.replayedRecords[i])
 	}
-	o.replayedRecords, o.started = nil, true
+	o.replayedRecords = nil
+	o.started = true
 	o.invariants.Started(o.diskID, o.replica)
 	o.conformanceMonitor().Started(&o.config, o.replica)
 }

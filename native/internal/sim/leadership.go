@@ -31,8 +31,16 @@ func leadershipRegressionScripts() []Regression {
 	const usual = 500 * time.Millisecond
 	three := func(name string, election time.Duration, steps func(*scriptRunner)) Regression {
 		// These scripts last minutes, and would spend most of that time scanning intact files.
-		return Regression{Name: name, nodeCount: 3, script: steps, Long: true,
-			adjustPlan: func(p *Plan) { p.Election, p.ScrubPause = election, 0 }}
+		return Regression{
+			Name:      name,
+			nodeCount: 3,
+			script:    steps,
+			Long:      true,
+			adjustPlan: func(p *Plan) {
+				p.Election = election
+				p.ScrubPause = 0
+			},
+		}
 	}
 
 	return []Regression{
@@ -92,7 +100,8 @@ func changeLeaderUnderLoad(s *scriptRunner) {
 // crashLoopPreferredLeader kills the preferred node every 15 s, which is longer than its first
 // probation.
 func crashLoopPreferredLeader(s *scriptRunner) {
-	m, terms := s.setUpPreferredLeader(), 0
+	m := s.setUpPreferredLeader()
+	terms := 0
 	for range 6 {
 		s.sleep(15 * time.Second)
 		if s.leaderIs(3)() {

@@ -186,7 +186,9 @@ func (w *World) isolateLeaderDuringRemoval(leader, target *Process) {
 // removeMemberWithTimeout removes a node, and fails the run if the removal times out with an
 // unknown outcome.
 func (p *Process) removeMemberWithTimeout(id paxos.NodeID) error {
-	w, m, begin := p.world, p.world.machines[id], p.world.now
+	w := p.world
+	m := p.world.machines[id]
+	begin := p.world.now
 	w.logEvent(p.ID(), fmt.Sprint("is asked to remove node ", id))
 	if m != nil {
 		m.removalRequestCount++

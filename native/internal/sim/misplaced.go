@@ -96,7 +96,8 @@ func (s *scriptRunner) misplacedFiles() (all []Damage) {
 			data := from.Stored(name)
 			if key := name + string(data); !seen[key] && !strings.HasPrefix(name, "damaged-") &&
 				!bytes.Equal(data, s.victim.disk.Stored(name)) {
-				seen[key], all = true, append(all, Damage{kind, name, at})
+				seen[key] = true
+				all = append(all, Damage{kind, name, at})
 			}
 		}
 	}

@@ -88,7 +88,8 @@ func (t *simTransport) Disconnect(node uint8) { t.peers[node] = nil }
 func (t *simTransport) redial(c *outboundPeer) {
 	w := t.process.world
 	pause := w.Between(c.redialBackoff/2, c.redialBackoff) + w.messageDelay(t.process.ID(), c.id)
-	c.session, c.queuedMessages = nil, nil
+	c.session = nil
+	c.queuedMessages = nil
 	c.redialBackoff = min(max(2*c.redialBackoff, 50*time.Millisecond), maxRedialBackoff)
 	w.schedule(t.process, pause, func() {
 		if t.peers[c.id] == c && !t.closed {
@@ -164,7 +165,10 @@ func (t *simTransport) Flush(to uint8) {
 
 // sendFrame sends messages as one frame.
 func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]byte) {
-	w, from, s, size := t.process.world, t.process.ID(), c.session, 0
+	w := t.process.world
+	from := t.process.ID()
+	s := c.session
+	size := 0
 	l := &w.links[from][c.id]
 	if s == nil || t.process.dead || l.isCut ||
 		(!w.faultsEnded && w.Plan.Loss > 0 && w.Chance(w.Plan.Loss)) {
@@ -175,7 +179,9 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 		size += len(m)
 		w.addBytesToRunHash(m)
 	}
-	leaves, purpose := w.now, wire.ForUrgent
+
+	leaves := w.now
+	purpose := wire.ForUrgent
 	if lane == wire.Bulk {
 		purpose = wire.ForBulk
 		if t.Backlog(uint8(c.id)).Bytes > max(maxLinkBacklogBytes, w.Plan.Limits.WindowBytes) {
@@ -201,7 +207,8 @@ func (t *simTransport) sendFrame(c *outboundPeer, lane wire.Lane, messages [][]b
 
 func (t *simTransport) Backlog(to uint8) wire.Backlog {
 	w := t.process.world
-	rate, busy := w.Plan.Bandwidth, w.links[t.process.ID()][to].busyUntil-w.now
+	rate := w.Plan.Bandwidth
+	busy := w.links[t.process.ID()][to].busyUntil - w.now
 	if rate == 0 || t.peers[to] == nil {
 		return wire.Backlog{}
 	}

@@ -45,10 +45,12 @@ func (o *oldVoteOracle) find(slot paxos.Slot, e *paxos.Entry) *openProposal {
 
 // noteVotes records the votes for commands in a replica's output.
 func (w *World) noteVotes(records []paxos.Record) {
-	o, chosen := &w.oldVotes, paxos.Slot(len(w.chosenLog.entryDigests))
+	o := &w.oldVotes
+	chosen := paxos.Slot(len(w.chosenLog.entryDigests))
 	for _, r := range records {
 		for i := range r.Entries {
-			slot, e := r.Span.Lo+paxos.Slot(i), &r.Entries[i]
+			slot := r.Span.Lo + paxos.Slot(i)
+			e := &r.Entries[i]
 			if r.Kind != paxos.Accepted || e.Kind != paxos.Value || slot <= chosen {
 				continue
 			}
@@ -76,7 +78,8 @@ func (w *World) checkNotSettled(slot paxos.Slot, e *paxos.Entry) {
 func (w *World) settleOldVotes() {
 	o := &w.oldVotes
 	if ballot := w.ballotOfWholeCluster(); ballot != o.ballot {
-		o.ballot, o.wholeSince = ballot, w.now
+		o.ballot = ballot
+		o.wholeSince = w.now
 	}
 	if w.now < o.wholeSince+w.settlingTime() {
 		return
@@ -94,7 +97,8 @@ func (w *World) settleOldVotes() {
 
 // ballotOfWholeCluster returns the leader's ballot if all nodes follow it unhindered, or else 0.
 func (w *World) ballotOfWholeCluster() paxos.Ballot {
-	leader, losesFrames := w.leader(), w.Plan.Loss > 0 && !w.faultsEnded
+	leader := w.leader()
+	losesFrames := w.Plan.Loss > 0 && !w.faultsEnded
 	if leader == nil || losesFrames {
 		return 0
 	}
@@ -114,7 +118,8 @@ func (w *World) ballotOfWholeCluster() paxos.Ballot {
 }
 
 func (p *Process) reachesPromptly(other *Process) bool {
-	w, c := p.world, p.network.peers[other.ID()]
+	w := p.world
+	c := p.network.peers[other.ID()]
 	if c == nil || c.session == nil || w.partitioned(p.ID(), c.id) {
 		return false
 	}
@@ -155,7 +160,8 @@ func (w *World) strandWritesAndElect() {
 		})
 	})
 	w.extendFaultPhase(settled + time.Second)
-	w.operator.lastTrialAt, w.operator.recoveredNodes = w.now+settled+time.Second, 0
+	w.operator.lastTrialAt = w.now + settled + time.Second
+	w.operator.recoveredNodes = 0
 }
 
 func oldVoteRegressionScripts() []Regression {

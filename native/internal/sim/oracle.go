@@ -105,7 +105,8 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 		return l
 	}
 
-	last, j := l.logRecords[len(l.logRecords)-1], &m.diskWrites
+	last := l.logRecords[len(l.logRecords)-1]
+	j := &m.diskWrites
 	exposed := last.LSN + 1 // the loss of this record or a later one can be hidden
 	if j.lossDetectableCount > 0 {
 		exposed = j.writes[j.lossDetectableCount-1].LSN + 1
@@ -139,7 +140,8 @@ func (w *World) assessDamage(m *Machine, damage ...Damage) *damageAssessment {
 // hidesLogEnd reports whether an unreadable block covers the place at which the next record would
 // begin. No record is lost then, but without a summary the node cannot know that.
 func (a *damageAssessment) hidesLogEnd(damage []Damage) bool {
-	file, end := newestFile(a.damagedDisk, isLogFile), diskBlockBytes
+	file := newestFile(a.damagedDisk, isLogFile)
+	end := diskBlockBytes
 	for _, r := range a.logRecords {
 		if r.file == file {
 			end = r.endOffset
@@ -157,7 +159,8 @@ func (a *damageAssessment) hidesLogEnd(damage []Damage) bool {
 // those from the last second may go undetected.
 func (p *Process) countDeletedLogWritesAsLost() {
 	m := p.machine
-	l, j := m.unrepairedDamage, &m.diskWrites
+	l := m.unrepairedDamage
+	j := &m.diskWrites
 	if l == nil || l.deletedLogWriter != p || p.repairingDisk || m.repairedAt > l.damagedAt {
 		return
 	}
@@ -176,7 +179,8 @@ func (w *World) inflictDamage(m *Machine, l *damageAssessment, damage ...Damage)
 	}
 	w.logf("oracle: snapshot %d, chosen prefix %d, needs (slot, ballot) %v, hidden from record %d",
 		l.intactSnapshotSlot, l.chosenPrefix, l.lostEntries, l.firstUndetectableLSN)
-	m.unrepairedDamage, m.diskEverDamaged = l, true
+	m.unrepairedDamage = l
+	m.diskEverDamaged = true
 }
 
 // shouldRecoverWithoutOperator reports whether the given machines must serve without an operator,
@@ -230,7 +234,8 @@ func (w *World) canWinElection(candidate *Machine, machines []*Machine,
 	for _, c := range holders {
 		decided = max(decided, c.chosenPrefix, c.intactSnapshotSlot)
 	}
-	voters, lostBy := len(w.nonRetiredMachines()), map[paxos.Slot]int{}
+	voters := len(w.nonRetiredMachines())
+	lostBy := map[paxos.Slot]int{}
 	for _, m := range machines {
 		if m == candidate || m.unrepairedDamage == nil {
 			continue

@@ -29,8 +29,11 @@ type Layout struct {
 func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, r *Result) {
 	w := newWorld(0, Options{})
 	w.Plan = faultFreePlan(3)
-	w.Plan.Limits.Window, w.Plan.ScrubPause, w.Plan.LinkTime = 256, 0, 20*time.Microsecond
-	w.Plan.DiskTime, w.Plan.unpaired = cmp.Or(l.DiskTime, w.Plan.DiskTime), l.Unpaired
+	w.Plan.Limits.Window = 256
+	w.Plan.ScrubPause = 0
+	w.Plan.LinkTime = 20 * time.Microsecond
+	w.Plan.DiskTime = cmp.Or(l.DiskTime, w.Plan.DiskTime)
+	w.Plan.unpaired = l.Unpaired
 	w.Plan.noSchedulerJitter = true
 
 	r = w.runScript(newWriter(w), func(s *scriptRunner) {
@@ -54,7 +57,8 @@ func MeasureLatencies(l Layout, newWriter func(*World) Writer) (mean Latencies, 
 		}
 
 		for _, id := range l.Clients {
-			p, ctx := s.runningProcess(id), context.Background()
+			p := s.runningProcess(id)
+			ctx := context.Background()
 			for range clients {
 				measure(p, &mean.Read[id], func() error { return p.Engine.Read(ctx, func() {}) })
 				measure(p, &mean.Write[id], func() error { return s.valueWriter.Write(ctx, p, 16) })
@@ -86,10 +90,12 @@ func readAtUnchosenIndex(s *scriptRunner) {
 	s.sleep(interRegionRTT)
 
 	var err error
-	p, returned := s.runningProcess(2), false
+	p := s.runningProcess(2)
+	returned := false
 	p.Call(func() { err = p.Engine.Read(context.Background(), func() {}) },
 		func() { returned = true })
-	s.links[1][2].isCut, s.links[1][3].isCut = true, true
+	s.links[1][2].isCut = true
+	s.links[1][3].isCut = true
 	for range 4 { // more slots than a new leader's own commands take
 		s.startWrite(1)
 	}

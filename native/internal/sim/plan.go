@@ -79,7 +79,8 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	}
 	p.Witness = p.Nodes == 2 && r.IntN(2) == 0
 	if o.Nodes != 0 || o.Witness {
-		p.Nodes, p.Witness = cmp.Or(o.Nodes, 2), o.Witness
+		p.Nodes = cmp.Or(o.Nodes, 2)
+		p.Witness = o.Witness
 	}
 
 	// Replacing a disk needs a majority of a fixed set of voters, so it cannot be combined with
@@ -97,7 +98,8 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	}
 	// A node is damaged again only after its repair, so make both happen often.
 	if groups[fileDamageFaultGroup] {
-		p.FaultPause, p.ScrubPause = min(p.FaultPause, 1500*ms), Pick(r, p.ScrubPause, time.Second)
+		p.FaultPause = min(p.FaultPause, 1500*ms)
+		p.ScrubPause = Pick(r, p.ScrubPause, time.Second)
 	}
 
 	for _, f := range faultKinds {
@@ -110,7 +112,10 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 	// The checks for overload apply only while no other fault is active, so some runs have overload
 	// as their only fault.
 	if r.IntN(16) == 0 {
-		p.Faults, p.Bandwidth, p.ValueBytes, p.Loss = []string{overloadFault}, 200<<10, 3000, 0
+		p.Faults = []string{overloadFault}
+		p.Bandwidth = 200 << 10
+		p.ValueBytes = 3000
+		p.Loss = 0
 	}
 
 	if r.IntN(3) == 0 {
@@ -155,7 +160,9 @@ func randomPlan(seed uint64, r *rand.Rand, o *Options) Plan {
 
 // String describes the plan in a few lines.
 func (p Plan) String() string {
-	nodes, links := fmt.Sprint(p.Nodes), "at most "+p.LinkTime.String()
+	nodes := fmt.Sprint(p.Nodes)
+	links := "at most " + p.LinkTime.String()
+
 	if p.Witness {
 		nodes += " and a witness"
 	}

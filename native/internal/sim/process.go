@@ -98,7 +98,8 @@ func (p *Process) Close() {}
 
 // Run implements base.Env.
 func (p *Process) Run(kind base.JobKind, f func()) {
-	w, m := p.world, p.machine
+	w := p.world
+	m := p.machine
 	delay := w.Between(2*time.Microsecond, 60*time.Microsecond)
 	switch kind {
 	case base.DiskJob:
@@ -154,8 +155,10 @@ type virtualTimer struct {
 }
 
 func (t *virtualTimer) Reset(d time.Duration) bool {
-	w, wasSet := t.process.world, t.armed
-	t.armed, t.dueAt = true, w.now+max(d, time.Microsecond)
+	w := t.process.world
+	wasSet := t.armed
+	t.armed = true
+	t.dueAt = w.now + max(d, time.Microsecond)
 	if at := t.dueAt; t.nextEventAt == 0 || at < t.nextEventAt {
 		t.nextEventAt = at
 		w.schedule(t.process, at-w.now, func() { t.fireIfDue(at) })
@@ -176,7 +179,8 @@ func (t *virtualTimer) fireIfDue(at time.Duration) {
 }
 
 func (t *virtualTimer) Stop() (wasSet bool) {
-	wasSet, t.armed = t.armed, false
+	wasSet = t.armed
+	t.armed = false
 	return wasSet
 }
 
@@ -299,7 +303,8 @@ func (p *Process) cancelCoroutines() {
 func (p *Process) Call(f func(), done func()) {
 	p.Go(f)
 	t := p.coroutines[len(p.coroutines)-1]
-	resume, cancel := t.resume, t.cancel
+	resume := t.resume
+	cancel := t.cancel
 	t.resume = func() (struct{}, bool) {
 		_, waits := resume()
 		if !waits {

@@ -35,7 +35,8 @@ func recoveryRegressionScripts() []Regression {
 // learner offers it an older one.
 func failOnlyVotersSnapshot(s *scriptRunner) {
 	s.addMachine(2, true)
-	voter, learner := s.machines[1], s.machines[2]
+	voter := s.machines[1]
+	learner := s.machines[2]
 	s.startMachines(learner)
 	s.writeValues(2, 12, largeValueBytes)
 	s.defragment(2)

@@ -255,7 +255,8 @@ func (s *scriptRunner) requireDiskRepaired(m *Machine) {
 // drops them, the link is filled with retransmissions.
 func catchUpWithLowBandwidth(s *scriptRunner) {
 	s.writeValues(1, 200, smallValueBytes)
-	s.Plan.Bandwidth, s.Plan.DiskTime = 200<<10, 40*time.Millisecond
+	s.Plan.Bandwidth = 200 << 10
+	s.Plan.DiskTime = 40 * time.Millisecond
 	s.addMachine(2, true)
 	s.startMachines(s.machines[2])
 	last := s.runningProcess(1).Engine.Status().Chosen

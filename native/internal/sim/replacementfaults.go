@@ -57,9 +57,14 @@ func (m *Machine) currentDisk() removableDisk {
 }
 
 func (m *Machine) setDisk(d removableDisk) {
-	m.disk, m.diskWrites, m.succession = d.files, d.writes, d.succession
-	m.diskEverDamaged, m.diskRolledBack, m.hasTornWrite = d.everDamaged, d.rolledBack, d.tornWrite
-	m.unrepairedDamage, m.earlierDiskCopies = nil, nil
+	m.disk = d.files
+	m.diskWrites = d.writes
+	m.succession = d.succession
+	m.diskEverDamaged = d.everDamaged
+	m.diskRolledBack = d.rolledBack
+	m.hasTornWrite = d.tornWrite
+	m.unrepairedDamage = nil
+	m.earlierDiskCopies = nil
 }
 
 // wantsReplacementTrial reports whether a cluster that has recovered should lose another disk.
@@ -95,7 +100,8 @@ func (w *World) replaceDiskUnderFault() {
 	case trial == refusedDiskTrial:
 		w.keepDialing(hello, lasts, w.AnyProcess())
 	case w.Chance(2):
-		hello.Life, hello.Disk = 0, [16]byte{0: 1, 1: byte(o.replacementTrials)}
+		hello.Life = 0
+		hello.Disk = [16]byte{0: 1, 1: byte(o.replacementTrials)}
 		w.keepDialing(hello, lasts, w.AnyProcess())
 	default:
 		w.takeTurns(m, lasts, w.Between(time.Second, wait))
@@ -109,7 +115,8 @@ func (w *World) replaceDiskUnderFault() {
 	})
 
 	w.extendFaultPhase(lasts + 2*wait)
-	o.lastTrialAt, o.recoveredNodes = w.now+lasts, 0
+	o.lastTrialAt = w.now + lasts
+	o.recoveredNodes = 0
 }
 
 // swapDisk restarts a machine with another disk, and stores the previous one in other.
@@ -121,7 +128,8 @@ func (w *World) swapDisk(m *Machine, other *removableDisk) {
 	previous := m.currentDisk()
 	m.setDisk(*other)
 	*other = previous
-	m.diskWiped, m.nextStartAt = true, w.now
+	m.diskWiped = true
+	m.nextStartAt = w.now
 }
 
 // takeTurns makes a machine alternate between its disk and a second new one, as two machines with

@@ -104,7 +104,8 @@ func (w *World) checkProposedConfiguration(p *Process, era paxos.Governed, data 
 // whyNotReplace returns the rule that an automatic replacement breaks, or "".
 func (w *World) whyNotReplace(leader *Process, era *paxos.Governed, next *paxos.Members,
 	id paxos.NodeID) string {
-	o, old := &w.replacements, &era.Members
+	o := &w.replacements
+	old := &era.Members
 	absence := max(w.Plan.AutoReplace, w.Plan.probation())
 	switch {
 	case !w.Plan.replacesAutomatically():

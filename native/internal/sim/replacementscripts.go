@@ -17,8 +17,14 @@ const scriptedAbsence = 10 * time.Second
 // oracle checks every replacement in them too.
 func replacementRegressionScripts() []Regression {
 	script := func(name string, nodes int, steps func(*scriptRunner)) Regression {
-		return Regression{Name: name, nodeCount: nodes, Long: true,
-			adjustPlan: func(p *Plan) { p.AutoReplace, p.ScrubPause = scriptedAbsence, 0 },
+		return Regression{
+			Name:      name,
+			nodeCount: nodes,
+			Long:      true,
+			adjustPlan: func(p *Plan) {
+				p.AutoReplace = scriptedAbsence
+				p.ScrubPause = 0
+			},
 			script: func(s *scriptRunner) {
 				s.operator.leavesDisksAlone = true
 				steps(s)
@@ -29,8 +35,14 @@ func replacementRegressionScripts() []Regression {
 	older := script("replace-beside-older-node", 3, replaceBesideOlderNode)
 	older.hasOlderReleaseNode = true
 	witness := script("replace-beside-witness", 2, replaceBesideWitness)
-	witness.adjustPlan = func(p *Plan) { p.AutoReplace, p.Witness = scriptedAbsence, true }
-	return []Regression{older, witness,
+	witness.adjustPlan = func(p *Plan) {
+		p.AutoReplace = scriptedAbsence
+		p.Witness = true
+	}
+
+	return []Regression{
+		older,
+		witness,
 		script("replace-refused-disk", 3, refuseOldDiskAtFollower),
 		script("replace-rival-disks", 3, alternateTwoNewDisks),
 		script("replace-after-restart", 3, restartDuringAbsence),
@@ -127,7 +139,8 @@ func bringBackReplacedDisks(s *scriptRunner) {
 	founder := s.wipe(m)
 	s.sleep(3 * time.Second)
 	copied := m.currentDisk()
-	copied.files, copied.rolledBack = m.disk.Copy(), true
+	copied.files = m.disk.Copy()
+	copied.rolledBack = true
 	for range 3 {
 		s.requireVoteReturns(m)
 		s.writeValues(1, 2*s.Plan.Limits.Window, smallValueBytes)

@@ -104,7 +104,8 @@ func (s *scriptRunner) require(ok bool, check, problem string) {
 func (s *scriptRunner) retryOnNode(id paxos.NodeID, limit time.Duration,
 	call func(context.Context, *Process) error) (ok bool) {
 	for deadline := s.now + limit; s.now < deadline; s.sleep(operatorPollInterval) {
-		p, returned := s.runningProcess(id), false
+		p := s.runningProcess(id)
+		returned := false
 		if p == nil {
 			continue
 		}
@@ -177,7 +178,8 @@ func (s *scriptRunner) registerPlannedMember(id paxos.NodeID, learner bool) {
 // answer.
 func (s *scriptRunner) beginMemberRemoval(through, id paxos.NodeID) (answer func() error) {
 	var err error
-	p, returned := s.runningProcess(through), false
+	p := s.runningProcess(through)
+	returned := false
 	p.Call(func() { err = p.removeMemberWithTimeout(id) }, func() { returned = true })
 	s.sleep(operatorPollInterval / 2)
 	return func() error {

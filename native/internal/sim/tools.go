@@ -60,7 +60,8 @@ func (p *Process) readFlightRecorder(ctx context.Context) error {
 // checkHealth fails the run if /healthz reports a node as healthy while the node refuses client
 // requests.
 func (p *Process) checkHealth() {
-	s, answer := p.Engine.Health(), httptest.NewRecorder()
+	s := p.Engine.Health()
+	answer := httptest.NewRecorder()
 	s.WriteHealth(answer)
 	if answer.Code != http.StatusOK {
 		return

@@ -19,7 +19,8 @@ func (w *World) logEvent(id paxos.NodeID, text string) {
 	m := w.machines[id]
 	if id == 0 {
 		w.logf("*** %s", text)
-		m, text = w.nonRetiredMachines()[0], "sees that "+text
+		m = w.nonRetiredMachines()[0]
+		text = "sees that " + text
 	} else {
 		w.logf("*** node %d %s", id, text)
 	}

@@ -90,7 +90,8 @@ func (l *witnessLink) Send(msg []byte)       { l.send(wire.Bulk, msg) }
 func (l *witnessLink) SendUrgent(msg []byte) { l.send(wire.Urgent, msg) }
 
 func (l *witnessLink) send(lane wire.Lane, msg []byte) {
-	w, x := l.process.world, l.process.world.witness
+	w := l.process.world
+	x := l.process.world.witness
 	if !l.connected || w.partitioned(l.process.ID(), witnessID) {
 		return
 	}

@@ -153,7 +153,8 @@ func Measure(ctx context.Context, s *kv.Store, r Request) (*Report, error) {
 	w.keepLargest()
 
 	report := &w.report
-	report.Total, report.MostRewritten = w.open[0].Row, w.open[0].mostRewritten
+	report.Total = w.open[0].Row
+	report.MostRewritten = w.open[0].mostRewritten
 	report.Total.formatPrefix()
 	report.MostRewritten.formatPrefix()
 	for i := range report.Rows {
@@ -193,7 +194,8 @@ func (w *walker) closeRow() {
 	parent := w.innermost()
 	parent.add(&done.Row)
 	if done.OldVersions > parent.mostOld {
-		parent.mostOld, parent.mostRewritten = done.OldVersions, done.Row
+		parent.mostOld = done.OldVersions
+		parent.mostRewritten = done.Row
 		if 2*done.mostOld > done.OldVersions {
 			parent.mostRewritten = done.mostRewritten
 		}

@@ -31,7 +31,8 @@ func Register(r prometheus.Registerer, g *rsm.Group) error {
 		return fmt.Errorf("%w: the registry or the group is nil", rsm.ErrInvalid)
 	}
 	n := engine.Of(g)
-	name, node := n.ClusterName(), int(n.Status().Node)
+	name := n.ClusterName()
+	node := int(n.Status().Node)
 	r = prometheus.WrapRegistererWith(
 		prometheus.Labels{"group": name, "node": strconv.Itoa(node)}, r)
 	s, err := findOrRegisterCollector(r)
@@ -85,7 +86,8 @@ func (c *nodeCollector) attachNode(collect func(metric.Sink), done <-chan struct
 	if c.nodeIsRunning() {
 		return errors.New("it is already registered: give each group its own Config.Cluster")
 	}
-	c.collect, c.nodeStopped = collect, done
+	c.collect = collect
+	c.nodeStopped = done
 	return nil
 }
 

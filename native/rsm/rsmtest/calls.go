@@ -68,7 +68,8 @@ func (s *simulation) runWithWatchdog(f func()) {
 		case <-time.After(hangTimeout / ticksPerLimit):
 		}
 		if now := s.runningUserFunc.Load(); now == nil || now != last {
-			last, ticks = now, 0
+			last = now
+			ticks = 0
 		}
 	}
 

@@ -65,7 +65,8 @@ func (m *checkedMachine) VersionOf(entry []byte) (version int, known bool) {
 }
 
 func (m *checkedMachine) Apply(slot uint64, entry []byte) []byte {
-	s, tag := m.sim, commandIDOfEntry(entry)
+	s := m.sim
+	tag := commandIDOfEntry(entry)
 	m.appliedCount++
 	if m.appliedCount > uint64(len(s.appliedCommands)) {
 		s.linearizabilityChecker.Executed(tag, m.appliedCount)
@@ -95,7 +96,9 @@ func (m *checkedMachine) Restore(r io.Reader) (err error) {
 	if err := binary.Read(r, binary.LittleEndian, &m.appliedCount); err != nil {
 		return err
 	}
-	m.restoredFromSnapshot, m.hasUnsyncedRestore, m.committedSinceRestore = true, true, false
+	m.restoredFromSnapshot = true
+	m.hasUnsyncedRestore = true
+	m.committedSinceRestore = false
 	source := &snapshotReader{Reader: r}
 	m.callMethodUnderTest("Restore", func() error {
 		err = m.userMachine.Restore(source)

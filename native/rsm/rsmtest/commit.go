@@ -70,7 +70,8 @@ func (s *simulation) checkCommits() {
 // read twice with the same result, so a crash could have left it.
 func observeFiles(dir string, f func()) (images []dirContents) {
 	var returned atomic.Bool
-	started, done := make(chan struct{}), make(chan struct{})
+	started := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
 		defer close(done)
 		for first, last := true, false; !last; first = false {

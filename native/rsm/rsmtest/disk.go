@@ -121,7 +121,8 @@ func (m checkedOnDiskMachine) Commit(bookmark []byte) error {
 func (m checkedOnDiskMachine) Sync() ([]byte, error) {
 	bookmark := m.sync()
 	if m.committedSinceRestore {
-		m.hasUnsyncedRestore, m.crashImage.syncedCommands = false, m.appliedCount
+		m.hasUnsyncedRestore = false
+		m.crashImage.syncedCommands = m.appliedCount
 		if at, known := m.sim.positionsByBookmark[string(bookmark)]; !known || len(bookmark) == 0 ||
 			at.appliedCount != m.appliedCount {
 			m.sim.fail(failureLostCommit, "Sync does not return the bookmark of the last Commit")

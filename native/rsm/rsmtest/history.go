@@ -29,7 +29,8 @@ func (s *simulation) applyToReferenceMachine(c appliedCommand) {
 	s.referenceMachine.UseVersion(c.machineVersion)
 	c.result = s.referenceMachine.apply(c.slot, s.commandsByID[c.id])
 	s.referenceMachine.commit(placeholderBookmark)
-	s.appliedCommands, s.lastAppliedAt = append(s.appliedCommands, c), time.Now()
+	s.appliedCommands = append(s.appliedCommands, c)
+	s.lastAppliedAt = time.Now()
 }
 
 // replayAppliedCommands applies the first n commands to a new machine, in as few batches as

@@ -102,7 +102,8 @@ func (sub *stateMachineTest) runSeed(seed uint64) *failedCheck {
 }
 
 func (s *simulation) setUp(w *sim.World) sim.Service {
-	s.world, s.linearizabilityChecker = w, sim.NewLedger(w)
+	s.world = w
+	s.linearizabilityChecker = sim.NewLedger(w)
 	s.referenceMachine = s.openMachine(s.openNewVersion, nil)
 	s.preUpgradeMachine = s.inspectOldMachine()
 	_, onDisk := s.referenceMachine.userMachine.(rsm.DiskMachine)
@@ -134,7 +135,8 @@ func (s *simulation) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Co
 		}
 		n.close()
 		if n.disk == p.Disk() {
-			last, image = n.checkedMachine, n.crashImage
+			last = n.checkedMachine
+			image = n.crashImage
 		}
 	}
 	n := &simulatedNode{
@@ -143,7 +145,8 @@ func (s *simulation) Open(p *sim.Process, cfg *base.Config, adjust func(*base.Co
 	}
 	s.nodes[p.ID()] = n
 	err := n.start(cfg, adjust)
-	p.Node, p.Engine = n, n.engine
+	p.Node = n
+	p.Engine = n.engine
 	return err
 }
 

@@ -99,6 +99,8 @@ func bundleJavaScript(out string, pages uint64) api.BuildResult {
 
 func runGoCommand(env []string, args ...string) error {
 	c := exec.Command("go", args...)
-	c.Env, c.Stdout, c.Stderr = append(os.Environ(), env...), os.Stderr, os.Stderr
+	c.Env = append(os.Environ(), env...)
+	c.Stdout = os.Stderr
+	c.Stderr = os.Stderr
 	return c.Run()
 }

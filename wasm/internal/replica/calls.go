@@ -239,7 +239,9 @@ func replicaBuildCatchUp(id, n, to, incarnation uint32, first float64) unsafe.Po
 				rec.Span.Lo != s.Span.Lo+paxos.Slot(len(entries)) {
 				return errors.New("the bytes are not the chosen entry of the requested slot")
 			}
-			b, entries = b[used:], append(entries, rec.Entries[0])
+
+			b = b[used:]
+			entries = append(entries, rec.Entries[0])
 			if !r.Supplied(&s, entries, &m) {
 				break // the batch is full, and m still holds the previous entries
 			}

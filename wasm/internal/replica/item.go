@@ -131,7 +131,8 @@ func (r *replica) addPaxosOutputToCallResult(out *paxos.Output) {
 	for _, f := range out.Fates {
 		if f.Kind != paxos.Value {
 			// Clear these fields, so that a reconfiguration is not mistaken for a client's command.
-			f.Client, f.Seq = 0, 0
+			f.Client = 0
+			f.Seq = 0
 		}
 		addCallResultItem(resultKindProposalOutcome, nil, uint64(f.Slot), uint64(f.Outcome),
 			f.Client, f.Seq)

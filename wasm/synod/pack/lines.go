@@ -29,7 +29,9 @@ func stripLineTables(m *wasmModule) error {
 		return err
 	}
 	m.clearDroppedFuncData(table)
-	tables, functions := table.data[table.headerWord(7):], table.funcRecords()
+
+	tables := table.data[table.headerWord(7):]
+	functions := table.funcRecords()
 	var newNames, newTables stringPool
 	newTables.add([]byte{0}) // offset 0 stands for no table
 

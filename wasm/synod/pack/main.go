@@ -71,7 +71,8 @@ func compileAndShrink(dir, out, tags string, without []string) error {
 
 	c := exec.Command("go", append(args, modulePrefix+dir)...)
 	c.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
-	c.Stdout, c.Stderr = os.Stderr, os.Stderr
+	c.Stdout = os.Stderr
+	c.Stderr = os.Stderr
 	if err := c.Run(); err != nil {
 		return err
 	}

@@ -111,7 +111,8 @@ func (m *wasmModule) encodeDataSection() []byte {
 		if m.initialMemory[at] == 0 {
 			continue
 		}
-		last, final := at, count == maxDataSegments-1
+		last := at
+		final := count == maxDataSegments-1
 		for next := at; next < len(m.initialMemory) &&
 			(final || next-last <= m.zerosToSplitSegment); next++ {
 			if m.initialMemory[next] != 0 {
@@ -149,7 +150,8 @@ type wasmReader struct {
 func (r *wasmReader) readLEB128() int {
 	size := slices.IndexFunc(r.unread, func(c byte) bool { return c < 128 }) + 1
 	if size == 0 {
-		r.malformed, r.unread = true, nil
+		r.malformed = true
+		r.unread = nil
 		return 0
 	}
 	n := 0
@@ -161,7 +163,8 @@ func (r *wasmReader) readLEB128() int {
 
 func (r *wasmReader) readBytes(n int) []byte {
 	if n > len(r.unread) {
-		r.malformed, r.unread = true, nil
+		r.malformed = true
+		r.unread = nil
 		return make([]byte, 2)
 	}
 	b := r.unread[:n:n]

@@ -55,7 +55,8 @@ func stackOffset(code []instruction) (offset int, ok bool) {
 func accessThatTakesAddress(code []instruction) int {
 	above := 0 // the number of operands above the address
 	for i, in := range code {
-		operands, results := 0, 1
+		operands := 0
+		results := 1
 		switch op := in.op; {
 		case op == opLocalGet || op == opGlobalGet || (op >= opI32Const && op <= opF64Const):
 		case op >= opFirstLoad && op < opFirstStore:
@@ -64,7 +65,8 @@ func accessThatTakesAddress(code []instruction) int {
 				return i
 			}
 		case op >= opFirstStore && op <= opLastStore:
-			operands, results = 2, 0
+			operands = 2
+			results = 0
 			if above == 1 {
 				return i
 			}

@@ -112,7 +112,9 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 		c.lineNumber++
 		r.readLine(c.lineNumber, strings.TrimRight(line, "\r\n"))
 	}
-	part, control := r.currentBlock(), Control{}
+
+	part := r.currentBlock()
+	control := Control{}
 	body := len(part.Body)
 	if r.openControlBlock != nil {
 		control = *r.openControlBlock
@@ -121,7 +123,9 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 	c.lineNumber++
 	_, rest, _ = strings.Cut(rest, "\n")
 	c.sawEarlierStatement = r.sawStatement
-	n, cases, inCase := c.lineNumber, 0, len(r.file.Cases) > 0
+	n := c.lineNumber
+	cases := 0
+	inCase := len(r.file.Cases) > 0
 	for line := range strings.Lines(rest) {
 		n++
 		first, _, _ := strings.Cut(strings.TrimSpace(strings.ToLower(line)), " ")
@@ -156,7 +160,8 @@ func (c *completer) parseSurroundingText(above, rest string, v *Vocabulary) {
 
 	parts := r.file.sharedAndCaseBlocks(c.builder.caseIndex)
 	c.builder.buildHeader(parts)
-	c.builder.manuallyScheduled, c.builder.headerInvalid = c.builder.header.ByHand, false
+	c.builder.manuallyScheduled = c.builder.header.ByHand
+	c.builder.headerInvalid = false
 	c.protocolVocabulary = v.findProtocol(c.builder.header.Protocol.Name)
 
 	if len(parts) > 1 {
@@ -349,15 +354,22 @@ func (c *completer) suggestDefinedNames() {
 		if !c.shouldSuggest(w) || c.classifyWord(w) != wordClassName {
 			continue
 		}
-		means, rank := [...]string{refToMessageKind: "a message", refToTimer: "a timer",
-			refToCase: "a case", refToStateVar: "a state variable",
+		means := [...]string{
+			refToMessageKind:  "a message",
+			refToTimer:        "a timer",
+			refToCase:         "a case",
+			refToStateVar:     "a state variable",
 			refToDurableField: "a record on disk",
-			refToDiskRecord:   "a record on disk"}[c.candidateCategory], 2
+			refToDiskRecord:   "a record on disk",
+		}[c.candidateCategory]
+
+		rank := 2
 		if c.candidateCategory == refToMessageKind {
 			same := func(kind string) bool { return SameKind(kind, w) }
 			i := slices.IndexFunc(c.protocolVocabulary.Kinds, same)
 			if i >= 0 && c.protocolVocabulary.Kinds[i] != w {
-				means, rank = "the same message as "+c.protocolVocabulary.Kinds[i], 6
+				means = "the same message as " + c.protocolVocabulary.Kinds[i]
+				rank = 6
 			}
 		}
 		c.suggest(w, means, rank<<10)
@@ -475,7 +487,9 @@ func (c *completer) suggestExamples() {
 	if len(c.precedingWords) == 0 {
 		return
 	}
-	examples, rank := nextWordsInExamples(c.previousWord()), 4
+
+	examples := nextWordsInExamples(c.previousWord())
+	rank := 4
 	if c.unknownWordClass == wordClassValue {
 		rank = 2
 		if len(c.mentionedValues) > 0 {

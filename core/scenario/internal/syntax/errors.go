@@ -80,6 +80,7 @@ func (es Errors) Error() string {
 // Message is like Error, but omits the file name and the position.
 func (e *Error) Message() string {
 	here := *e
-	here.File, here.Pos = "", Pos{}
+	here.File = ""
+	here.Pos = Pos{}
 	return strings.TrimPrefix(here.Error(), "0:0: ")
 }

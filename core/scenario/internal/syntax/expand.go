@@ -49,7 +49,9 @@ func (b *scenarioBuilder) build(c, run int) *Scenario {
 
 	parts := b.file.sharedAndCaseBlocks(c)
 	b.buildHeader(parts)
-	s.headerLines, b.manuallyScheduled = b.headerLines, b.header.ByHand
+	s.headerLines = b.headerLines
+	b.manuallyScheduled = b.header.ByHand
+
 	own := b.vocabulary.findProtocol(b.header.Protocol.Name)
 	search := false
 	for _, part := range parts {
@@ -255,7 +257,9 @@ func (b *scenarioBuilder) parseStatement(l *Line) (Statement, []nameRef) {
 	// Cache the result only during Parse. Afterwards, several goroutines may expand the file at
 	// once.
 	if b.isFirstPass && l.hasNoVariables() {
-		l.cachedStatement, l.nameRefs, l.listItemCount = s, p.nameRefs, p.listItemCount
+		l.cachedStatement = s
+		l.nameRefs = p.nameRefs
+		l.listItemCount = p.listItemCount
 		b.file.listItemCount += p.listItemCount
 	}
 	return s, b.countListItems(l, p.nameRefs, p.listItemCount)

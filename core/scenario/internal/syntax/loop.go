@@ -55,7 +55,8 @@ type loopExpander struct {
 // expand returns every combination of values for the variables of the given `each` lines. Each
 // combination becomes one run.
 func (e *loopExpander) expand(lines []*Line) [][]Binding {
-	e.loopLines, e.bindings = lines, nil
+	e.loopLines = lines
+	e.bindings = nil
 	if len(lines) > maxNestedLoops {
 		e.err = &Error{
 			Pos:     lines[maxNestedLoops].Pos,

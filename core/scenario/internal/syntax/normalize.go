@@ -93,7 +93,8 @@ func (tn *typographyNormalizer) normalizeNext() {
 	rest := tn.input[tn.offset:]
 	r, size := utf8.DecodeRuneInString(rest)
 	if sign, length := decodeHTMLEntity(rest); length > 0 {
-		r, size = sign, length
+		r = sign
+		size = length
 	}
 
 	switch {

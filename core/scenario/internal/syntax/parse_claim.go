@@ -10,14 +10,16 @@ import (
 func (p *lineParser) parseExpect() *Expect {
 	x := &Expect{}
 	if p.consume("at") {
-		x.HasAt, x.At = true, p.parseTime()
+		x.HasAt = true
+		x.At = p.parseTime()
 	}
 	p.requireKeyword("expect")
 	for p.err == nil {
 		if p.consume("in") {
 			x.Runs = p.parseHowManyRuns()
 		} else if p.consume("by") {
-			x.HasBy, x.By = true, p.parseTime()
+			x.HasBy = true
+			x.By = p.parseTime()
 		} else {
 			break
 		}
@@ -279,7 +281,8 @@ func (p *lineParser) parsePropertyClaim(breaks bool) Claim {
 	c := &CheckIs{Check: p.requireOneOf(propertyNames), Breaks: breaks}
 	_, isCount := parseCount(p.peekWord())
 	if isCount && slices.Contains(propertiesWithNumericArg, c.Check) {
-		c.HasN, c.N = true, p.parseSmallInt("a number")
+		c.HasN = true
+		c.N = p.parseSmallInt("a number")
 	}
 	if p.consume("for") {
 		c.For = p.requireNodes()
@@ -332,7 +335,8 @@ func (p *lineParser) parseMetric() Figure {
 	case f.Name == "latency":
 		f.Command = p.parseValue("the command whose latency to measure")
 	case slices.Contains(messageMetricNames, f.Name) && !p.atEnd() && !isOperator(p.peekWord()):
-		f.HasMessage, f.Message = true, p.parseMessageSelector()
+		f.HasMessage = true
+		f.Message = p.parseMessageSelector()
 	}
 	return f
 }

@@ -38,7 +38,8 @@ func (p *lineParser) parseChosenCondition(c *Condition) {
 	if p.nextIs("at") {
 		if _, ok := parseCount(p.peekAhead(1)); ok {
 			p.consume("at")
-			c.HasSlot, c.Slot = true, p.parseUint("a slot")
+			c.HasSlot = true
+			c.Slot = p.parseUint("a slot")
 		}
 	}
 }
@@ -70,7 +71,8 @@ func (p *lineParser) parseNodeCondition(c *Condition) {
 	case "leads":
 		c.Kind = Leads
 	case "suspects":
-		c.Kind, c.Other = Suspects, p.parseNode()
+		c.Kind = Suspects
+		c.Other = p.parseNode()
 	case "is":
 		c.Kind, c.State = Is, p.requireOneOf(nodeStates)
 	case "alarmed":

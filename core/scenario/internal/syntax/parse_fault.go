@@ -91,7 +91,8 @@ func (p *lineParser) parseDiskFault() Action {
 	case "backup":
 		a.Does = DiskBackup
 	case "corrupts":
-		a.Does, a.Records = DiskCorrupts, p.parseDiskRecords()
+		a.Does = DiskCorrupts
+		a.Records = p.parseDiskRecords()
 	}
 	return a
 }

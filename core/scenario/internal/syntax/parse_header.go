@@ -138,7 +138,8 @@ func (p *lineParser) parseSeed() uint64 {
 func (p *lineParser) parseRole(h *Header, name string) {
 	r := Role{Name: name}
 	for p.err == nil && !p.atEnd() {
-		pos, w := p.pos(), p.peekWord()
+		pos := p.pos()
+		w := p.peekWord()
 		words, ok := expandRange(w)
 		switch {
 		case isReserved(w):

@@ -66,7 +66,8 @@ func (p *lineParser) parseMessageFields(pos Pos, args string) []Field {
 	for _, part := range splitArgs(inner) {
 		name, value, named := strings.Cut(part, "=")
 		if !named || !isValidName(name) {
-			name, value = "", part
+			name = ""
+			value = part
 		}
 		if value == "" {
 			p.failAt(pos, "a field of the message is empty",
@@ -86,7 +87,9 @@ func (p *lineParser) parseMessageFields(pos Pos, args string) []Field {
 // splitArgs splits at the commas outside brackets and quotes.
 func splitArgs(s string) []string {
 	var parts []string
-	start, depth, quoted := 0, 0, false
+	start := 0
+	depth := 0
+	quoted := false
 	for i := range len(s) {
 		switch c := s[i]; {
 		case c == '"':

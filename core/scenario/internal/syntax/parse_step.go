@@ -83,7 +83,9 @@ func (p *lineParser) failUnknownStatement(start int) {
 		faultKeywords)
 	after := p.peekWord()
 	p.cursor = start
-	first, second := p.peekWord(), p.peekAhead(1)
+	first := p.peekWord()
+	second := p.peekAhead(1)
+
 	switch near := Nearest(first, verbs); {
 	case first == "":
 		p.fail("the line is incomplete", "a step")
@@ -92,10 +94,12 @@ func (p *lineParser) failUnknownStatement(start int) {
 	case p.isDeclaredNodeName(first): // test this first, because a node name may resemble a keyword
 		p.cursor = start + 1
 		p.failUnexpected("an action of `"+first+"`: "+QuoteAll(nodeActionVerbs), nodeActionVerbs)
-		form, verb := formForEverydayWord(second), Nearest(second, actionKeywords)
+		form := formForEverydayWord(second)
+		verb := Nearest(second, actionKeywords)
 		switch {
 		case form != "" && !strings.EqualFold(p.err.Suggest, second+"s"):
-			p.err.Wanted, p.err.Suggest = form, ""
+			p.err.Wanted = form
+			p.err.Suggest = ""
 		case p.err.Suggest == "" && verb != "":
 			p.err.Suggest = verb + " " + first
 		}
@@ -243,11 +247,14 @@ func (p *lineParser) parseCrash() Action {
 		p.parseCrashTrigger(a, AfterSending, AfterWriting)
 	case p.consume("while"):
 		p.requireKeyword("writing")
-		a.Writing, a.Record = WhileWriting, p.parseCrashOnWriteTrigger()
+		a.Writing = WhileWriting
+		a.Record = p.parseCrashOnWriteTrigger()
 	case p.consume("keeping"):
-		a.Keep, a.Records = Keeping, p.parseDiskRecords()
+		a.Keep = Keeping
+		a.Records = p.parseDiskRecords()
 	case p.consume("losing"):
-		a.Keep, a.Records = Losing, p.parseDiskRecords()
+		a.Keep = Losing
+		a.Records = p.parseDiskRecords()
 	default:
 		p.requireEnd("`before sending KIND`, `after writing RECORD`, `keeping …`, `losing …` or the end of the line")
 	}
@@ -257,7 +264,8 @@ func (p *lineParser) parseCrash() Action {
 // parseCrashTrigger parses the message or record that triggers a crash.
 func (p *lineParser) parseCrashTrigger(a *Crash, sending SendingKind, writing WritingKind) {
 	if p.requireOneOf([]string{"sending", "writing"}) == "writing" {
-		a.Writing, a.Record = writing, p.parseCrashOnWriteTrigger()
+		a.Writing = writing
+		a.Record = p.parseCrashOnWriteTrigger()
 		return
 	}
 	a.Sending, a.Message = sending, p.parseMessageKind()
@@ -317,7 +325,8 @@ func (p *lineParser) parseFireTimer() Action {
 func (p *lineParser) parsePartition() Action {
 	a := &Partition{Groups: [][]string{p.requireNodes()}}
 	for p.consume("|") {
-		pos, side := p.pos(), p.requireNodes()
+		pos := p.pos()
+		side := p.requireNodes()
 		for _, other := range a.Groups {
 			i := slices.IndexFunc(side, func(n string) bool { return slices.Contains(other, n) })
 			if i >= 0 {
@@ -397,7 +406,8 @@ func (p *lineParser) parseMessageAction(verb string) Action {
 		return a
 	}
 	if _, ok := parseTime(p.peekWord()); ok || (isDigits(p.peekWord()) && p.peekAhead(1) == "") {
-		a.Until, a.UntilTime = UntilTime, p.parseTime()
+		a.Until = UntilTime
+		a.UntilTime = p.parseTime()
 		return a
 	}
 	a.Until, a.Condition = UntilCondition, p.parseCondition()

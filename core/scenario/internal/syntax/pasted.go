@@ -30,11 +30,13 @@ func findPastedScenario(lines []string) *pastedScenario {
 // wrap text.
 func (s *pastedScenario) stripEmailQuoting() {
 	written := s.lines
-	s.lines, s.quotePrefixWidths = slices.Clone(written), make([]int, len(written))
+	s.lines = slices.Clone(written)
+	s.quotePrefixWidths = make([]int, len(written))
 	s.startLine, s.endLine = -1, 0
 	for i, line := range written {
 		n := blockquoteMarkerLen(line)
-		s.lines[i], s.quotePrefixWidths[i] = line[n:], runeLen(line[:n])
+		s.lines[i] = line[n:]
+		s.quotePrefixWidths[i] = runeLen(line[:n])
 		if n > 0 {
 			s.endLine = i + 1
 			if s.startLine < 0 {

@@ -31,9 +31,11 @@ func Record(text string, c int, statement string, event int) (string, error) {
 // stepInsertionLine returns the number of the line after which to insert a new step in the `case`
 // block with index c.
 func (f *File) stepInsertionLine(c int) int {
-	part, line := &f.Common, 0
+	part := &f.Common
+	line := 0
 	if len(f.Cases) > 0 {
-		part, line = &f.Cases[c].Part, f.Cases[c].Line.Pos.Line
+		part = &f.Cases[c].Part
+		line = f.Cases[c].Line.Pos.Line
 	}
 	for i := range part.Body {
 		if part.Body[i].kind == lineKindStep {

@@ -356,7 +356,8 @@ func nextWordsInExamples(word string) []string {
 // bestExampleForWord returns the example that best explains word when it follows the words in
 // line, and the index of that example. The index is -1 if no example is relevant.
 func bestExampleForWord(line []string, word string) (best referenceExample, number int) {
-	most, n := 1, -1
+	most := 1
+	n := -1
 	number = -1
 
 	// Ignore a time prefix.
@@ -392,7 +393,9 @@ func bestExampleForWord(line []string, word string) (best referenceExample, numb
 			}
 
 			if score > most {
-				best, most, number = x, score, n
+				best = x
+				most = score
+				number = n
 			}
 		}
 	}

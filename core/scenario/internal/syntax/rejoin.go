@@ -77,7 +77,9 @@ func (w *wrappedLineJoiner) joinWithFollowing(line int) (last int) {
 			break
 		}
 		if joined := w.join(line, last); joined != nil {
-			w.lines, w.file, w.errs = joined.lines, joined.file, joined.errs
+			w.lines = joined.lines
+			w.file = joined.file
+			w.errs = joined.errs
 			return last
 		}
 	}

@@ -24,11 +24,14 @@ func parseBitRate(w string) (Bits, bool) {
 
 // parseByteSize parses a whole number of `B`, `KiB` or `MiB`, above 0 and at most MaxCommandBytes.
 func parseByteSize(w string) (int, bool) {
-	digits, shift := strings.TrimSuffix(w, "B"), 0
+	digits := strings.TrimSuffix(w, "B")
+	shift := 0
 	if kib, found := strings.CutSuffix(digits, "Ki"); found {
-		digits, shift = kib, 10
+		digits = kib
+		shift = 10
 	} else if mib, found := strings.CutSuffix(digits, "Mi"); found {
-		digits, shift = mib, 20
+		digits = mib
+		shift = 20
 	}
 	n, ok := parseCount(digits)
 	return int(n) << shift, ok && n > 0 && n <= MaxCommandBytes>>shift && digits != w

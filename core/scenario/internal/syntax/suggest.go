@@ -12,7 +12,8 @@ func Nearest(w string, list []string) string {
 	if slices.Contains(list, w) { // w is spelled correctly, so there is nothing to suggest
 		return ""
 	}
-	best, limit := "", len(w)/3+1
+	best := ""
+	limit := len(w)/3 + 1
 	if len(w) < 3 {
 		limit = 1
 	}
@@ -22,7 +23,8 @@ func Nearest(w string, list []string) string {
 	for _, word := range list {
 		d := editDistance(strings.ToLower(w), strings.ToLower(word))
 		if d <= limit && d < len(word) {
-			best, limit = word, d-1
+			best = word
+			limit = d - 1
 		}
 	}
 	return best
@@ -31,7 +33,9 @@ func Nearest(w string, list []string) string {
 // editDistance returns the edit distance between a and b, counting insertions, deletions,
 // substitutions and swaps of adjacent bytes.
 func editDistance(a, b string) int {
-	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
+	before := make([]int, len(b)+1)
+	last := make([]int, len(b)+1)
+	row := make([]int, len(b)+1)
 	for j := range last {
 		last[j] = j
 	}

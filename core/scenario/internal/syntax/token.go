@@ -19,7 +19,8 @@ type scanner struct {
 // scanLine splits a line into words and a comment. An error has its column set; the caller must set
 // its line.
 func scanLine(l normalizedLine) (words []Word, comment string, commented bool, err *Error) {
-	s, text := &scanner{normalizedLine: l}, l.text
+	s := &scanner{normalizedLine: l}
+	text := l.text
 	for {
 		s.skipBlanks()
 		if s.offset == len(text) || s.err != nil {
@@ -196,7 +197,9 @@ func canonicalWord(w string) string {
 	}
 
 	var b strings.Builder
-	braces, quoted, gap := 0, false, false
+	braces := 0
+	quoted := false
+	gap := false
 	for i := range len(w) {
 		c := w[i]
 		if !quoted && braces == 0 && isBlank(c) {
@@ -250,7 +253,8 @@ func stripSpaces(w string) string {
 
 // scanFreeTextLine splits a line of free text into its first n words, and the rest as one word.
 func scanFreeTextLine(l normalizedLine, n int) (words []Word, comment string, commented bool) {
-	s, text := &scanner{normalizedLine: l}, l.text
+	s := &scanner{normalizedLine: l}
+	text := l.text
 	s.skipBlanks()
 	for ; len(words) < n && s.offset < len(text) && text[s.offset] != '#'; s.skipBlanks() {
 		start := s.offset
@@ -269,7 +273,9 @@ func scanFreeTextLine(l normalizedLine, n int) (words []Word, comment string, co
 			// comment.
 			quoted = !quoted && strings.IndexByte(text[i+1:], '"') >= 0
 		case text[i] == '#' && !quoted && !s.digitAt(i+1):
-			end, commented, comment = i, true, strings.TrimSpace(text[i+1:])
+			end = i
+			commented = true
+			comment = strings.TrimSpace(text[i+1:])
 		}
 		if commented {
 			break

@@ -146,7 +146,8 @@ func suggestedRange(w string) string {
 	x, xOK := parseCount(lo)
 	y, yOK := parseCount(hi)
 	if other == "" && prefix != "" && hi != "" {
-		b, other = prefix+hi, prefix
+		b = prefix + hi
+		other = prefix
 	}
 	if !found || prefix != other || !xOK || !yOK || x >= y ||
 		(prefix != "" && !isValidName(prefix)) {

@@ -36,7 +36,8 @@ type Wire struct {
 func (w *Wire) Set(mbit int, delay time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.mbitPerSecond, w.delay = mbit, delay
+	w.mbitPerSecond = mbit
+	w.delay = delay
 }
 
 // Carried returns the number of bytes that the wire has accepted.

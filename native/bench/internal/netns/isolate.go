@@ -34,7 +34,8 @@ func RunIsolated(ctx context.Context, args ...string) error {
 	c := exec.CommandContext(ctx, "/proc/self/exe", args...)
 	// On Debian, only root has nft on its PATH.
 	c.Env = append(os.Environ(), isolatedEnv+"=1", "PATH="+os.Getenv("PATH")+":/usr/sbin")
-	c.Stdout, c.Stderr = os.Stdout, os.Stderr
+	c.Stdout = os.Stdout
+	c.Stderr = os.Stderr
 	c.Cancel = func() error { return c.Process.Signal(syscall.SIGTERM) }
 	c.WaitDelay = 10 * time.Second
 

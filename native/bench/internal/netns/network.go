@@ -46,7 +46,8 @@ func New(dir string, hosts int) (*Network, error) {
 	n := &Network{table: fmt.Sprint("ip network", lastID.Add(1))}
 	names := "127.0.0.1 localhost\n"
 	for i := range hosts {
-		id, name := lastID.Add(1), fmt.Sprint("node", i+1)
+		id := lastID.Add(1)
+		name := fmt.Sprint("node", i+1)
 		subnet := fmt.Sprintf("10.%d.%d", id/256, id%256)
 		h := &Host{
 			Name:      name,

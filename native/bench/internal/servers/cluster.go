@@ -140,9 +140,11 @@ func (cl *Cluster) LogFile(i int) string { return cl.DataDir(i) + ".log" }
 
 // commandLine returns the command that runs node i, or the witness.
 func (cl *Cluster) commandLine(i int) []string {
-	program, flags := cl.Program, cl.Flags
+	program := cl.Program
+	flags := cl.Flags
 	if other, ok := cl.OtherPrograms[i]; ok {
-		program, flags = other, nil
+		program = other
+		flags = nil
 	}
 
 	line := slices.Concat([]string{program}, cl.serverArgs(i, cl.DataDir(i)), cl.tlsFlags(i), flags)
@@ -264,7 +266,9 @@ func (cl *Cluster) ClientConfig(nodes ...int) (config clientv3.Config, err error
 		config.Endpoints = append(config.Endpoints, cl.Endpoint(i))
 	}
 	if cl.Password != "" {
-		config.Username, config.Password, config.DialTimeout = "root", cl.Password, time.Minute
+		config.Username = "root"
+		config.Password = cl.Password
+		config.DialTimeout = time.Minute
 	}
 	config.TLS, err = cl.ClientTLS()
 	return config, err
@@ -328,7 +332,8 @@ func (cl *Cluster) StartNode(ctx context.Context, i int) error {
 	defer log.Close()
 	line := cl.commandLine(i)
 	p := exec.CommandContext(ctx, line[0], line[1:]...)
-	p.Stdout, p.Stderr = log, log
+	p.Stdout = log
+	p.Stderr = log
 	cl.processesMu.Lock()
 	defer cl.processesMu.Unlock()
 	if err = p.Start(); err == nil {

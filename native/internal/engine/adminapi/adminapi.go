@@ -77,7 +77,8 @@ type Engine struct{ *engine.Node }
 
 // View implements Backend.
 func (e Engine) View() View {
-	s, cluster := e.Health(), ""
+	s := e.Health()
+	cluster := ""
 	if s.Founded() {
 		cluster = hex.EncodeToString(s.Cluster[:])
 	}

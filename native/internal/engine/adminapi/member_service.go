@@ -236,8 +236,10 @@ func listMembers(n Backend, changed *paxos.Governed) *MemberAnswer {
 		a.Leader = uint8(s.Leader)
 	}
 	if changed != nil {
-		a.Era, a.From = uint32(changed.Era), uint64(changed.From)
-		a.Prepare, a.Accept = changed.Members.Prepare(), changed.Members.Accept()
+		a.Era = uint32(changed.Era)
+		a.From = uint64(changed.From)
+		a.Prepare = changed.Members.Prepare()
+		a.Accept = changed.Members.Accept()
 	}
 
 	for _, m := range s.Members {

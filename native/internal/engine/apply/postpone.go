@@ -25,9 +25,13 @@ func (q *Queue) postponeRemainingTasks(s *applyTask) {
 	if n := len(s.results); n < len(s.entries) {
 		// The remaining entries keep the buffer of small commands, so that it is not reused yet.
 		q.postponedTasks = append(q.postponedTasks,
-			&applyTask{firstSlot: s.firstSlot + paxos.Slot(n),
-				entries: slices.Clone(s.entries[n:]), commandBuf: s.commandBuf})
-		s.entries, s.commandBuf = s.entries[:n], nil
+			&applyTask{
+				firstSlot:  s.firstSlot + paxos.Slot(n),
+				entries:    slices.Clone(s.entries[n:]),
+				commandBuf: s.commandBuf,
+			})
+		s.entries = s.entries[:n]
+		s.commandBuf = nil
 	}
 	next := slices.Index(q.runningTasks, s) + 1
 	q.postponedTasks = append(q.postponedTasks, q.runningTasks[next:]...)
@@ -37,5 +41,6 @@ func (q *Queue) postponeRemainingTasks(s *applyTask) {
 // requeuePostponedTasks puts the tasks that the finished job left out before all other work.
 func (q *Queue) requeuePostponedTasks() {
 	q.readyTasks = slices.Insert(q.readyTasks, 0, q.postponedTasks...)
-	q.postponedTasks, q.responseBytes = nil, 0
+	q.postponedTasks = nil
+	q.responseBytes = 0
 }

@@ -145,7 +145,8 @@ func (q *Queue) Drain() (o *paxos.Output, more bool) {
 func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask {
 	var s *applyTask
 	if n := len(q.taskPool); n > 0 {
-		s, q.taskPool = q.taskPool[n-1], q.taskPool[:n-1]
+		s = q.taskPool[n-1]
+		q.taskPool = q.taskPool[:n-1]
 	} else {
 		s = new(applyTask)
 	}
@@ -165,7 +166,8 @@ func (q *Queue) copyEntries(first paxos.Slot, entries []paxos.Entry) *applyTask 
 	}
 
 	for i := range s.entries {
-		e, at := &s.entries[i], len(s.commandBuf)
+		e := &s.entries[i]
+		at := len(s.commandBuf)
 		if len(e.Data) >= bufpool.MinBytes {
 			e.Data = bufpool.Append(nil, e.Data)
 		} else {

@@ -39,12 +39,14 @@ func countCommands(tasks []*applyTask) (count int) {
 
 // beginApplyJob records the start of a job.
 func (s *Speed) beginApplyJob(now paxos.Time, commands int) {
-	s.jobStartedAt, s.runningCommands = now, commands
+	s.jobStartedAt = now
+	s.runningCommands = commands
 }
 
 // endApplyJob records that the job has finished. It may have left some commands for the next job.
 func (s *Speed) endApplyJob(now paxos.Time, commands int) {
-	took, count := now-s.jobStartedAt, float64(commands)
+	took := now - s.jobStartedAt
+	count := float64(commands)
 	s.runningCommands = 0
 	if count == 0 || took == 0 { // the clock stands still during a replay
 		return

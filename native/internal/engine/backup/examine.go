@@ -18,7 +18,10 @@ func Examine(dir string, verify bool, progress func(share float64)) (*examine.Di
 		Codec: plain.NewInspector(),
 		NewMachine: func() (base.Machine, func(*examine.State)) {
 			m := plain.NewInspector()
-			return m, func(s *examine.State) { facts, s.Compacted = m.Facts(), -1 }
+			return m, func(s *examine.State) {
+				facts = m.Facts()
+				s.Compacted = -1
+			}
 		},
 		Snapshot: func(image *base.Image, f *examine.File) (uint64, error) {
 			f.Holds = "a snapshot of the machine"

@@ -130,7 +130,8 @@ func populateRestoreTarget(c *base.Config, write func(restoreTarget) error) erro
 // bootstrap creates the new group from a state that includes the slots up to last.
 func (t restoreTarget) bootstrap(ctx context.Context, c base.Config, last paxos.Slot,
 	state io.WriterTo) error {
-	c.Files, c.Join = t, false
+	c.Files = t
+	c.Join = false
 	if err := storage.Create(ctx, c, last+SlotGap, state, nil); err != nil {
 		return cmp.Or(ctx.Err(), err)
 	}

@@ -84,7 +84,8 @@ const clientStallTimeout = time.Minute
 // Handler serves backups. The caller must check the client's certificate.
 func Handler(n *engine.Node, c *base.Config) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		began, control := false, http.NewResponseController(w)
+		began := false
+		control := http.NewResponseController(w)
 		w.Header().Set("Content-Type", "application/octet-stream")
 
 		// A node that has never caught up, or whose state is wrong, has nothing worth saving.

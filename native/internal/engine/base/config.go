@@ -282,7 +282,8 @@ func (c *Config) Core(g paxos.Genesis, disk paxos.DiskID, seed uint64) *paxos.Co
 // fields are renamed. Append a new limit to the text only when its value differs from the one that
 // all earlier versions used.
 func (c *Config) Digest() uint64 {
-	h, l := fnv.New64a(), &c.Limits
+	h := fnv.New64a()
+	l := &c.Limits
 	fmt.Fprintf(h, "{Window:%d EntryBytes:%d WindowBytes:%d BatchEntries:%d BatchBytes:%d} %s %d",
 		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes,
 		c.Codec.Format().Digest, wire.DefaultMaxMessageBytes)

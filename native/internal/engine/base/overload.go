@@ -77,7 +77,8 @@ func (r *Refusals) Add(now paxos.Time, why RefusalReason, from Sender, bytes int
 	defer r.mu.Unlock()
 
 	if now-r.lastAt >= overloadPeriod {
-		r.recent, r.clients = 0, nil
+		r.recent = 0
+		r.clients = nil
 	}
 	r.total[why]++
 	r.recent, r.lastAt = r.recent+1, now

@@ -68,7 +68,10 @@ func NewTurn(c *Config) *Turn {
 }
 
 // Begin begins an iteration of the event loop at the given time.
-func (t *Turn) Begin(now time.Time) { t.Now, t.Wall = paxos.Time(now.Sub(t.clockOrigin)), now }
+func (t *Turn) Begin(now time.Time) {
+	t.Now = paxos.Time(now.Sub(t.clockOrigin))
+	t.Wall = now
+}
 
 // Start schedules j to run in the background when the current iteration of the event loop ends. The
 // job must not be running already.
@@ -76,7 +79,9 @@ func (t *Turn) Start(j *Job) {
 	if j.running {
 		panic("engine: a job was started twice")
 	}
-	j.running, j.Next, t.startedJobs = true, t.startedJobs, j
+	j.running = true
+	j.Next = t.startedJobs
+	t.startedJobs = j
 	t.numRunningJobs++
 }
 

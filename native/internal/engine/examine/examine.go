@@ -60,7 +60,8 @@ func (k Kind) Examine(dir string, verify bool, progress func(share float64)) (*D
 
 	lock, err := files.Lock()
 	if running := (*disk.LockedError)(nil); errors.As(err, &running) && !verify {
-		d.InUse, d.Process = true, running.PID
+		d.InUse = true
+		d.Process = running.PID
 		// Other errors are not damage here, because the running node may be removing files.
 		if err := x.identifyNodeAndFiles(); errors.Is(err, storage.ErrOtherMachine) {
 			return nil, err
@@ -191,7 +192,10 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 	if err != nil {
 		return err
 	}
-	dc.Node, dc.Cluster, dc.logTruncatedUpTo = h.Node, h.Name, h.Top
+	dc.Node = h.Node
+	dc.Cluster = h.Name
+	dc.logTruncatedUpTo = h.Top
+
 	var last *File
 	for _, s := range log.Segments() {
 		// The replay reports a bad header.
@@ -200,7 +204,8 @@ func (dc *dataDirCheck) identifyNodeAndFiles() error {
 		last = dc.fileNamed(s.Name)
 		if last != nil {
 			last.Holds = "the log"
-			last.FirstRecord, last.FirstSlot = s.First, h.Top+1
+			last.FirstRecord = s.First
+			last.FirstSlot = h.Top + 1
 		}
 	}
 

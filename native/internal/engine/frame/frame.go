@@ -298,43 +298,54 @@ func Decode(b []byte) (f Frame, err error) {
 	if len(b) < headerSize {
 		return f, errWrongLength
 	}
-	f.Kind, f.Tag = Kind(b[0]), Tag(b[1:])
+
+	f.Kind = Kind(b[0])
+	f.Tag = Tag(b[1:])
 	switch {
 	case f.Kind == Message && len(b) > MessageHead:
-		f.Number, f.Body = le.Uint32(b[headerSize:]), b[MessageHead:]
+		f.Number = le.Uint32(b[headerSize:])
+		f.Body = b[MessageHead:]
 	case f.Kind == Forward && len(b) >= forwardHeaderSize:
 		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize:]))
-		f.ID, f.Body = decodeRequestID(b[headerSize+8:]), b[forwardHeaderSize:]
+		f.ID = decodeRequestID(b[headerSize+8:])
+		f.Body = b[forwardHeaderSize:]
 	case f.Kind == TimedForward && len(b) >= forwardHeaderSize+4:
 		f.TimeLeft = time.Duration(le.Uint32(b[headerSize:])) * time.Millisecond
 		f.Ballot = paxos.Ballot(le.Uint64(b[headerSize+4:]))
-		f.ID, f.Body = decodeRequestID(b[headerSize+12:]), b[forwardHeaderSize+4:]
+		f.ID = decodeRequestID(b[headerSize+12:])
+		f.Body = b[forwardHeaderSize+4:]
 	case f.Kind == Fill && len(b) == headerSize+8:
 		f.Index = paxos.Slot(le.Uint64(b[headerSize:]))
 	case f.Kind == Removed && len(b) == headerSize+8+len(paxos.DiskID{}):
-		f.Index, f.Body = paxos.Slot(le.Uint64(b[headerSize:])), b[headerSize+8:]
+		f.Index = paxos.Slot(le.Uint64(b[headerSize:]))
+		f.Body = b[headerSize+8:]
 	case f.Kind == Name && len(b) > headerSize:
-		f.Absent, f.Body = paxos.NodeID(b[headerSize]), b[headerSize+1:]
+		f.Absent = paxos.NodeID(b[headerSize])
+		f.Body = b[headerSize+1:]
 		if f.Absent >= paxos.MaxNodes || len(f.Body) > MaxTextBytes || !utf8.Valid(f.Body) {
 			return f, errInvalidText
 		}
 	case f.Kind == Condition && len(b) == headerSize+1:
 		f.Flags = Flags(b[headerSize])
 	case f.Kind == Health && len(b) >= healthHeaderSize:
-		f.Flags, f.Body = Flags(b[headerSize]), b[headerSize+1:]
+		f.Flags = Flags(b[headerSize])
+		f.Body = b[headerSize+1:]
 		return f, validateHealth(b)
 	case f.Kind == ForwardResult && len(b) == forwardResultSize:
-		f.ID, f.Outcome = decodeRequestID(b[headerSize:]), Outcome(b[forwardResultSize-1])
+		f.ID = decodeRequestID(b[headerSize:])
+		f.Outcome = Outcome(b[forwardResultSize-1])
 		if f.Outcome < Refused || f.Outcome > Busy {
 			return f, errUnknownKind
 		}
 	case f.Kind == ReadIndex && len(b) == readIndexSize:
 		f.ID = decodeRequestID(b[headerSize:])
 	case f.Kind == VouchedRead && len(b) == readIndexSize+8:
-		f.ID, f.Ballot = decodeRequestID(b[headerSize:]), paxos.Ballot(le.Uint64(b[readIndexSize:]))
+		f.ID = decodeRequestID(b[headerSize:])
+		f.Ballot = paxos.Ballot(le.Uint64(b[readIndexSize:]))
 	case f.Kind == ReadIndexResult && len(b) == readIndexResultSize && b[len(b)-1] <= 1:
 		f.ID = decodeRequestID(b[headerSize:])
-		f.Index, f.Confirmed = paxos.Slot(le.Uint64(b[headerSize+16:])), b[len(b)-1] == 1
+		f.Index = paxos.Slot(le.Uint64(b[headerSize+16:]))
+		f.Confirmed = b[len(b)-1] == 1
 	case f.Kind == AskGenesis && len(b) == headerSize:
 	case f.Kind == State && len(b) == stateReportFrameSize:
 		f.State = decodeStateReport(b[headerSize:])

@@ -73,7 +73,8 @@ func (f *Frame) decodeMemberChange(b []byte) error {
 	if len(b) != memberChangeFrameSize {
 		return errWrongLength
 	}
-	f.ID, b = decodeRequestID(b[headerSize:]), b[headerSize+16:]
+	f.ID = decodeRequestID(b[headerSize:])
+	b = b[headerSize+16:]
 	f.Change = member.Change{
 		Op:      member.Op(b[0]),
 		Node:    paxos.NodeID(b[1]),
@@ -119,7 +120,8 @@ func (f *Frame) decodeMemberChangeResult(b []byte) (err error) {
 	switch {
 	case kind == changeResultDone && len(b) > governedHead:
 		g := &r.Governed
-		g.From, g.Era = paxos.Slot(le.Uint64(b)), paxos.Era(le.Uint32(b[8:]))
+		g.From = paxos.Slot(le.Uint64(b))
+		g.Era = paxos.Era(le.Uint32(b[8:]))
 		g.Members, err = paxos.DecodeMembers(b[governedHead:])
 		return err
 	case kind == changeResultRefused && len(b) > 0 && len(b) <= MaxTextBytes && utf8.Valid(b):

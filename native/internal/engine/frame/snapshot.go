@@ -30,7 +30,9 @@ func (f *Frame) decodeSnapshot(b []byte) error {
 		f.Offset = int64(le.Uint64(b[8:]))
 		return nil
 	}
-	f.Size, f.Offset, f.Body = int64(le.Uint64(b[8:])), int64(le.Uint64(b[16:])), b[24:]
+	f.Size = int64(le.Uint64(b[8:]))
+	f.Offset = int64(le.Uint64(b[16:]))
+	f.Body = b[24:]
 	if f.Size < 0 || f.Offset < 0 || f.Offset > f.Size {
 		return errWrongLength
 	}

@@ -49,7 +49,8 @@ func (p *Peers) OnHello(id paxos.NodeID, disk paxos.DiskID, now paxos.Time) {
 // OnHeartbeat records a peer's heartbeat, which reports that all slots up to prefix are chosen.
 func (p *Peers) OnHeartbeat(id paxos.NodeID, prefix paxos.Slot, now paxos.Time) {
 	peer := &p.Nodes[id]
-	peer.Prefix, peer.HeardAt = max(peer.Prefix, prefix), now
+	peer.Prefix = max(peer.Prefix, prefix)
+	peer.HeardAt = now
 }
 
 // LongestPrefix returns the highest slot up to which any peer has reported the log as chosen.

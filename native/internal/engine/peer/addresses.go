@@ -267,7 +267,8 @@ func (ab *AddressBook) restoreAddress(n *nodeAddresses) {
 	case configured == "":
 		// Before bootstrap, dial only configured peers: they alone are the initial members.
 		if ab.replica.IsOpen() {
-			p.Address, p.SeenAt = n.Peer, ab.loopTurn.Now
+			p.Address = n.Peer
+			p.SeenAt = ab.loopTurn.Now
 			ab.peers.dial(n.Node, n.Peer)
 		}
 	case n.Configured == configured || n.Configured == "":
@@ -292,7 +293,8 @@ func (ab *AddressBook) Save(members []Member) {
 	ab.savedMembers = members
 	founded := ab.replica.IsOpen()
 	if now := ab.loopTurn.Now; now >= ab.refreshLogEndsAt {
-		ab.peerLogEnds, ab.refreshLogEndsAt = ab.roster.logEndsByPeer(), now+peerLogEndSaveInterval
+		ab.peerLogEnds = ab.roster.logEndsByPeer()
+		ab.refreshLogEndsAt = now + peerLogEndSaveInterval
 	}
 
 	a := addressFileContent{
@@ -312,7 +314,8 @@ func (ab *AddressBook) Save(members []Member) {
 
 		n := nodeAddresses{Node: m.Node, Name: m.Name, HTTP: m.HTTPAddress, Clients: m.ClientURLs}
 		if Dialable(m.PeerAddress) {
-			n.Peer, n.Configured = m.PeerAddress, ab.cfg.Peers[m.Node]
+			n.Peer = m.PeerAddress
+			n.Configured = ab.cfg.Peers[m.Node]
 		}
 		if end := &ab.peerLogEnds[m.Node]; end.lsn != 0 {
 			n.Log = newSavedLogEnd(end)

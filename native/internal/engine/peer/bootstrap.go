@@ -156,7 +156,8 @@ func (b *Bootstrap) Announce() (again bool) {
 	if b.replica.Durable() == 0 || announced {
 		return false
 	}
-	b.clusterIDAnnounced, b.incarnation = true, life
+	b.clusterIDAnnounced = true
+	b.incarnation = life
 	b.roster.setGenesis(b.genesis, life)
 	b.ReportMembership(nil)
 	// A handshake that is still in flight has the old content too, and its peer would never ask for

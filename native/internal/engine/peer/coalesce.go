@@ -43,7 +43,8 @@ func (c *Coalescer) Delays(now paxos.Time, m *paxos.Message) bool {
 // NoteAnswer records whether a peer's reply was still needed for a quorum.
 func (c *Coalescer) NoteAnswer(from paxos.NodeID, needed bool) {
 	if needed {
-		c.peersOutsideQuorum, c.lastQuorumPeer = c.peersOutsideQuorum.Without(from), from
+		c.peersOutsideQuorum = c.peersOutsideQuorum.Without(from)
+		c.lastQuorumPeer = from
 	} else if from != c.lastQuorumPeer { // a duplicate reply must not mark the fast peer as slow
 		c.peersOutsideQuorum = c.peersOutsideQuorum.With(from)
 	}
@@ -51,7 +52,10 @@ func (c *Coalescer) NoteAnswer(from paxos.NodeID, needed bool) {
 
 // Reset clears the record of which peers are slow and which have waiting clients. Without this, a
 // peer whose requests are delayed could never become the fastest again.
-func (c *Coalescer) Reset() { c.peersOutsideQuorum, c.peersWithClients = 0, 0 }
+func (c *Coalescer) Reset() {
+	c.peersOutsideQuorum = 0
+	c.peersWithClients = 0
+}
 
 // NoteServing records that a peer has clients waiting for this leader, so that messages to it are
 // not delayed.

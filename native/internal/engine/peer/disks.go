@@ -14,7 +14,8 @@ import (
 // noteClaim records a handshake, before it is checked, if it comes from a voting disk or from a
 // second new disk under a voter's number. The caller holds the lock.
 func (r *Roster) noteClaim(h *wire.Hello) {
-	id, disk := paxos.NodeID(h.Node), paxos.DiskID(h.Disk)
+	id := paxos.NodeID(h.Node)
+	disk := paxos.DiskID(h.Disk)
 	voting := r.members.Disk(id)
 	isRival := func(other paxos.DiskID) bool {
 		return other != disk && other != voting && other != paxos.DiskID{}
@@ -45,7 +46,8 @@ func (r *Roster) NoteInvalidCertificate(cert *x509.Certificate) {
 func (r *Roster) TakeClaims() (claimed paxos.NodeSet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	claimed, r.claimedNumbers = r.claimedNumbers, 0
+	claimed = r.claimedNumbers
+	r.claimedNumbers = 0
 	return claimed
 }
 
@@ -56,7 +58,8 @@ func (p *Peers) SurveyDisks(all []wire.PeerStatus) (present, fresh paxos.NodeSet
 	for i := range all {
 		s := &all[i]
 		id := paxos.NodeID(s.Node)
-		voting, info := members.Disk(id), &p.peerInfo.Nodes[id]
+		voting := members.Disk(id)
+		info := &p.peerInfo.Nodes[id]
 		switch {
 		case members.Life(id) == 0:
 		// A dial that fails over a certificate shows no disk, so assume that it is the voting one.

@@ -130,7 +130,8 @@ func (hc *HashChecker) SendHash(all []wire.PeerStatus, recorded paxos.LSN) {
 		if all[i].Up && all[i].Hello.Version >= minStateReportVersion {
 			report := h
 			if hc.Replay.joining && hc.peerReports[id].Process == 0 { // the peer may be suspect
-				report.Slot, report.Hash = 0, 0
+				report.Slot = 0
+				report.Hash = 0
 			}
 			p.Send(id, wire.Urgent, frame.AppendStateReport(p.buf[:0], p.clusterTag, &report))
 		}
@@ -184,7 +185,9 @@ func (hc *HashChecker) compareWithPeer(id paxos.NodeID) {
 	if h.Slot == 0 || h.Slot > hc.lastSlot {
 		return
 	}
-	slot, hash := h.Slot, h.Hash
+
+	slot := h.Slot
+	hash := h.Hash
 	h.Slot = 0
 	if slot < hc.firstSlot || hc.lastSlot-slot >= stateHashHistoryLen {
 		return
@@ -245,7 +248,8 @@ func (hc *HashChecker) agreeingMajority() paxos.NodeSet {
 // each other.
 func (hc *HashChecker) partitionByAgreementWith(id paxos.NodeID) (same, other paxos.NodeSet) {
 	h := &hc.peerReports[id]
-	same, other = h.Same.With(id), h.Other
+	same = h.Same.With(id)
+	other = h.Other
 	if h.Same.Has(hc.cfg.Node) && hc.differingPeers.Has(id) {
 		same = paxos.NodeSet(0).With(id) // the peer has not seen the difference yet
 	}
@@ -307,7 +311,8 @@ func (hc *HashChecker) outvoted() paxos.NodeSet {
 // RemovalFavorsWrongState reports whether removing a voter would give the majority to nodes that
 // have been outvoted. Their state would then count as the right one.
 func (hc *HashChecker) RemovalFavorsWrongState(id paxos.NodeID) bool {
-	wrong, rest := hc.outvotedPeers, hc.voters.Without(id)
+	wrong := hc.outvotedPeers
+	rest := hc.voters.Without(id)
 	if hc.Diverged() {
 		wrong = hc.matchingPeers.With(hc.cfg.Node)
 	}
@@ -327,7 +332,8 @@ func (hc *HashChecker) MayBeWrong() bool {
 // store raises an alarm that stops all writes until an operator intervenes.
 func (hc *HashChecker) checkDivergence() {
 	hc.updateVerdict()
-	wrong, all := hc.outvoted(), (hc.matchingPeers | hc.differingPeers).With(hc.cfg.Node)
+	wrong := hc.outvoted()
+	all := (hc.matchingPeers | hc.differingPeers).With(hc.cfg.Node)
 	hc.outvotedPeers &^= hc.matchingPeers
 	if !wrong.Has(hc.cfg.Node) {
 		hc.outvotedPeers |= wrong
@@ -352,7 +358,9 @@ func (hc *HashChecker) checkDivergence() {
 
 // Conditions says which states differ and what to do.
 func (hc *HashChecker) Conditions() health.Set {
-	set, wrong, self := hc.Results.Conditions(), hc.outvoted(), hc.cfg.Node
+	set := hc.Results.Conditions()
+	wrong := hc.outvoted()
+	self := hc.cfg.Node
 	set.Add(hc.Replay.condition())
 
 	for id := wrong.Next(0); id != paxos.NoNode; id = wrong.Next(id + 1) {

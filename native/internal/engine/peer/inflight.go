@@ -25,7 +25,8 @@ func (p *inFlightProposals) isDuplicate(now paxos.Time, l *linkTraffic, m *paxos
 	switch {
 	case m.Kind != paxos.Accept:
 	case m.Ballot != p.ballot || m.Span.Lo < p.slots.Lo || m.Span.Lo > p.slots.Hi:
-		p.ballot, p.slots = m.Ballot, m.Span
+		p.ballot = m.Ballot
+		p.slots = m.Span
 	case m.Span.Hi > p.slots.Hi:
 		p.slots.Hi = m.Span.Hi
 	default:

@@ -41,7 +41,8 @@ func (p *Peers) Removed() bool { return p.selfRemoved }
 
 // SetExcluded sets the results of Excluded and Removed.
 func (p *Peers) SetExcluded(peers paxos.NodeSet, self bool) {
-	p.excludedPeers, p.selfRemoved = peers, self
+	p.excludedPeers = peers
+	p.selfRemoved = self
 }
 
 // Duplicate explains why this process takes no part in the cluster, if another process is using the

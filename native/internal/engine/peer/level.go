@@ -49,11 +49,14 @@ func (f *FeatureLevel) CheckUsable(level uint16) error {
 	if level <= f.current { // the level has been raised in the meantime
 		return nil
 	}
-	r, now := f.replica, f.loopTurn.Now
+	r := f.replica
+	now := f.loopTurn.Now
 	if !r.IsOpen() {
 		return base.ErrNotReady
 	}
-	era, all := r.Era(), f.peers.network.Status()
+
+	era := r.Era()
+	all := f.peers.network.Status()
 	// Witnesses execute no commands, so they need not support the level.
 	missing := era.Members.Voters().Without(f.cfg.Node) &^ era.Members.Witnesses()
 	for i := range all {
@@ -99,7 +102,8 @@ func (r *Roster) raiseFeatureLevel(level uint16) (olderAdmitted bool) {
 func (r *Roster) InitialLevel(founders paxos.NodeSet) (level uint16, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	level, known = r.ownHello.Level, true
+	level = r.ownHello.Level
+	known = true
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		h := &r.peerHellos[id]
 		if id == r.cfg.Node {

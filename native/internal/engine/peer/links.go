@@ -94,7 +94,9 @@ type overtakingBudget struct {
 // mayOvertake reports whether a frame of the given size should be sent ahead of the bulk data that
 // is queued for a node, and counts it if so.
 func (p *Peers) mayOvertake(to paxos.NodeID, bytes int) bool {
-	l, b, now := &p.linkLoads[to], &p.overtaking[to], p.loopTurn.Now
+	l := &p.linkLoads[to]
+	b := &p.overtaking[to]
+	now := p.loopTurn.Now
 	if bytes > smallFrame || l.queuedBytes == 0 {
 		return false
 	}

@@ -93,11 +93,13 @@ func (r *Roster) OnHello(h *wire.Hello) {
 func (r *Roster) NoteRecord(from paxos.NodeID, process, record uint64) (lost bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	h, known := &r.peerHellos[from], &r.peerLogEnds[from]
+	h := &r.peerHellos[from]
+	known := &r.peerLogEnds[from]
 	if h.Incarnation != process || r.members.Disk(from) != paxos.DiskID(h.Disk) {
 		return false
 	}
-	first, end := r.awaitedReports.Has(from), logEndFromHello(h, record)
+	first := r.awaitedReports.Has(from)
+	end := logEndFromHello(h, record)
 	r.awaitedReports = r.awaitedReports.Without(from)
 	switch sameDisk := known.diskID == paxos.DiskID(h.Disk); {
 	case end.lsn == 0, sameDisk && known.reverted:

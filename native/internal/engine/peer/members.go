@@ -113,12 +113,14 @@ func (p *Peers) describeMember(id paxos.NodeID, era *paxos.Governed, all []wire.
 		Up:          id == p.cfg.Node,
 	}
 	if life := era.Members.Life(id); life != 0 {
-		m.Life, m.Disk = life, disk.ID(era.Members.Disk(id))
+		m.Life = life
+		m.Disk = disk.ID(era.Members.Disk(id))
 	}
 
 	for i := range all {
 		if all[i].Up && paxos.NodeID(all[i].Node) == id {
-			m.Up, m.RoundTrip = true, all[i].RTT
+			m.Up = true
+			m.RoundTrip = all[i].RTT
 		}
 	}
 	if peer := &p.peerInfo.Nodes[id]; id != p.cfg.Node {

@@ -283,7 +283,8 @@ func (p *Peers) Update(all []wire.PeerStatus) {
 		_, configured := p.cfg.Peers[id]
 		switch {
 		case all[i].Up:
-			peer.SeenAt, peer.RoundTrip = now, paxos.Time(all[i].RTT)
+			peer.SeenAt = now
+			peer.RoundTrip = paxos.Time(all[i].RTT)
 			p.longestRoundTrip = max(p.longestRoundTrip, peer.RoundTrip)
 			f = frame.AppendAddress(f, id, peer.Address)
 		case voters.Has(id):

@@ -29,7 +29,8 @@ func (f *RepeatFilter) Drops(now, patience paxos.Time, m *paxos.Message) bool {
 	case m.Kind == paxos.Accept && (m.Ballot != u.ballot || m.Span.Lo > u.slots.Hi):
 		*u = unacknowledged{m.Ballot, m.Span.Lo, m.Span, now}
 	case m.Kind == paxos.Accept && u.slots.Lo >= u.slots.Hi:
-		u.slots, u.since = m.Span, now
+		u.slots = m.Span
+		u.since = now
 	case m.Kind == paxos.Accept && m.Span.Hi > u.slots.Hi:
 		u.slots.Hi = m.Span.Hi
 	case m.Kind != paxos.Accept && m.Kind != paxos.Chosen, len(m.Entries) == 0,
@@ -48,7 +49,8 @@ func (f *RepeatFilter) Drops(now, patience paxos.Time, m *paxos.Message) bool {
 
 // NoteMessage records the progress that a message from a peer shows.
 func (f *RepeatFilter) NoteMessage(now paxos.Time, m *paxos.Message) {
-	u, next := &f.peers[m.From], paxos.Slot(0)
+	u := &f.peers[m.From]
+	next := paxos.Slot(0)
 	switch {
 	case m.Kind == paxos.Accepted && m.Round != 0:
 		f.Reset(m.From) // the peer is short of memory, and may have discarded proposals
@@ -62,7 +64,8 @@ func (f *RepeatFilter) NoteMessage(now paxos.Time, m *paxos.Message) {
 		next = m.Chosen + 1
 	}
 	if next > u.slots.Lo {
-		u.slots.Lo, u.since = next, now
+		u.slots.Lo = next
+		u.since = now
 	}
 }
 

@@ -120,7 +120,8 @@ func (hc *HashChecker) inheritSuspicion() {
 	switch {
 	case !r.joining:
 	case slices.ContainsFunc(hc.peerReports[:], frame.StateReport.Suspect):
-		r.joining, r.differs = false, true
+		r.joining = false
+		r.differs = true
 		r.saved = savedResults{Level: 1, Changed: true} // the peer's version is at least 1
 		hc.cfg.Logger.Warn(r.condition().String())
 	case hc.agreeingMajority() != 0:
@@ -176,7 +177,8 @@ func (hc *HashChecker) RollbackNeedsLog() bool {
 // SaveResults saves the digest for the next start, which must be certain to replay the given slot.
 func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 	hc.level = level
-	r, s := &hc.Replay, hc.Replay.storage
+	r := &hc.Replay
+	s := hc.Replay.storage
 	if s == nil || !r.finished {
 		return
 	}
@@ -207,7 +209,8 @@ func (hc *HashChecker) SaveResults(slot paxos.Slot, level uint16) {
 		r.saved = savedResults{Slot: slot, Level: level, Hash: hash}
 		first := hc.Results.firstResultAfter(newest)
 		if digest, known := hc.Results.digestOf(first, slot); known {
-			r.saved.First, r.saved.Digest = first, digest
+			r.saved.First = first
+			r.saved.Digest = digest
 		}
 	}
 	s.SideFiles.Set(storage.ResultsFile, storage.EncodeFacts(s.Log.ID(), r.saved))
@@ -235,7 +238,8 @@ func (hc *HashChecker) agreeingPeers() (out paxos.NodeSet) {
 // QuorumAgrees reports whether a majority, including every connected voter, has this node's
 // results. Two nodes of a faulty deploy agree with each other, but not with the third.
 func (hc *HashChecker) QuorumAgrees() bool {
-	members, same := hc.replica.Era().Members, hc.agreeingPeers().With(hc.cfg.Node)
+	members := hc.replica.Era().Members
+	same := hc.agreeingPeers().With(hc.cfg.Node)
 	voters := members.Voters() &^ members.Witnesses()
 	return !hc.Replay.differs && !hc.Diverged() && 2*(same&voters).Len() > voters.Len() &&
 		hc.connected&voters&^same == 0

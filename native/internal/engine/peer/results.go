@@ -94,7 +94,8 @@ func (r *Results) Executed(slot paxos.Slot, digest uint32) {
 	if slot != r.nextDigestSlot {
 		r.firstDigestSlot = slot // a snapshot skipped the slots in between
 	}
-	r.digests[slot%digestHistorySlots], r.nextDigestSlot = digest, slot+1
+	r.digests[slot%digestHistorySlots] = digest
+	r.nextDigestSlot = slot + 1
 	if r.nextDigestSlot-r.firstDigestSlot > digestHistorySlots {
 		r.firstDigestSlot++
 	}
@@ -171,7 +172,8 @@ func (r *Results) Send(up paxos.NodeSet, send func(to paxos.NodeID, note []byte)
 
 // OnNote compares a peer's digests with this node's. It ignores a note of another format.
 func (r *Results) OnNote(from paxos.NodeID, note []byte) {
-	le, c := binary.LittleEndian, &r.peerComparisons[from]
+	le := binary.LittleEndian
+	c := &r.peerComparisons[from]
 	isInitialNote := len(note) == 1+4 && note[0] == initialStateNoteFormat
 	beganDifferently := isInitialNote && r.InitialDigest != 0 &&
 		le.Uint32(note[1:]) != r.InitialDigest
@@ -189,7 +191,8 @@ func (r *Results) OnNote(from paxos.NodeID, note []byte) {
 	s := paxos.Slot(le.Uint64(note[9:]))
 	b := note[digestHeaderBytes:]
 	for ; len(b) >= 4 && s < r.nextDigestSlot && c.ownMismatchSlot == 0; b, s = b[4:], s+1 {
-		own, other := r.digests[s%digestHistorySlots], le.Uint32(b)
+		own := r.digests[s%digestHistorySlots]
+		other := le.Uint32(b)
 		c.comparedUpTo = max(c.comparedUpTo, s)
 		switch {
 		case s < r.firstDigestSlot || own == 0 || other == 0:

@@ -90,7 +90,8 @@ func NewRivals(c base.Context, p *Peers, r *Roster, s *storage.Storage) *Rivals 
 
 // Load resumes any probation and any stop, when the replica starts.
 func (rs *Rivals) Load() {
-	rs.probation, rs.updatedAt = rs.storage.LoadProbation(), rs.loopTurn.Now
+	rs.probation = rs.storage.LoadProbation()
+	rs.updatedAt = rs.loopTurn.Now
 	rs.updateProbation()
 	rs.enforce()
 	rs.roster.yieldsToRivals.Store(rs.yields())
@@ -184,7 +185,8 @@ func (rs *Rivals) updateProbation() {
 // enforce stops or resumes the service once the files agree, so that a crash does not undo a change
 // that somebody has seen. A failing disk delays a stop only briefly.
 func (rs *Rivals) enforce() (changed bool) {
-	stop, files := rs.probation.StoppedBy != nil, rs.storage.SideFiles
+	stop := rs.probation.StoppedBy != nil
+	files := rs.storage.SideFiles
 	switch {
 	case stop == rs.Stopped():
 		return false
@@ -213,7 +215,8 @@ func (rs *Rivals) Nodes() (set paxos.NodeSet) {
 func (rs *Rivals) Conditions(connections []wire.PeerStatus) (set health.Set) {
 	if rs.Stopped() {
 		// A report of the stop hides those of the rivals, so it must name them all.
-		stop, first := rs.stopCondition(), rs.probation.StoppedBy
+		stop := rs.stopCondition()
+		first := rs.probation.StoppedBy
 		for id, contact := range rs.met {
 			if contact.cluster != "" && (first == nil || int(first.Node) != id) {
 				stop.What += fmt.Sprintf("; rival node %d has cluster ID %s", id, contact.cluster)

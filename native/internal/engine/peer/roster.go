@@ -173,7 +173,8 @@ func (r *Roster) setGenesis(g *paxos.Genesis, life paxos.Life) {
 func (r *Roster) Configure(m paxos.Members) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.bootstrapped, r.members = true, m
+	r.bootstrapped = true
+	r.members = m
 }
 
 func shortDiskID(id [16]byte) string { return hex.EncodeToString(id[:4]) }

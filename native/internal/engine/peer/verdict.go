@@ -77,7 +77,8 @@ func (hc *HashChecker) updateVerdict() {
 func (hc *HashChecker) recordVerdict(majority paxos.NodeSet) {
 	v := &hc.verdict
 	first := &hc.peerReports[majority.Next(0)]
-	slot, sameHashes := paxos.Slot(0), true
+	slot := paxos.Slot(0)
+	sameHashes := true
 	for id := majority.Next(0); id != paxos.NoNode; id = majority.Next(id + 1) {
 		slot = max(slot, hc.comparedAt[id])
 		h := &hc.peerReports[id]

@@ -55,7 +55,8 @@ func witnessTLS(peers *tls.Config, address string) *tls.Config {
 		MinVersion:         peers.MinVersion,
 		InsecureSkipVerify: true, // verified below
 		VerifyConnection: func(c tls.ConnectionState) error {
-			leaf, between := c.PeerCertificates[0], x509.NewCertPool()
+			leaf := c.PeerCertificates[0]
+			between := x509.NewCertPool()
 			if err := leaf.VerifyHostname(target.Hostname()); err != nil {
 				return err
 			}
@@ -143,7 +144,8 @@ func (p *Peers) SingleCopies() paxos.Slot {
 	if w.node == 0 || w.configEntry.Load().Life == 0 {
 		return 0
 	}
-	members, forgotten := p.replica.Members(), paxos.Slot(max(w.firstKeptSlot.Load(), 1)-1)
+	members := p.replica.Members()
+	forgotten := paxos.Slot(max(w.firstKeptSlot.Load(), 1) - 1)
 	other := (members.Voters() &^ members.Witnesses()).Without(p.cfg.Node).Next(0)
 	if other == paxos.NoNode {
 		return 0
@@ -156,7 +158,8 @@ func (p *Peers) SingleCopies() paxos.Slot {
 }
 
 func (p *Peers) diagnoseWitness(w *witnessConn, err error) health.Condition {
-	voter, lacks := w.configEntry.Load(), uint64(p.replica.Prefix())+1
+	voter := w.configEntry.Load()
+	lacks := uint64(p.replica.Prefix()) + 1
 	switch kept := w.firstKeptSlot.Load(); {
 	case wire.WitnessRefused(err):
 		return health.WitnessUnusable.Saying("witness %d cannot vote: %v", w.node, err)
@@ -175,7 +178,8 @@ func (p *Peers) diagnoseWitness(w *witnessConn, err error) health.Condition {
 }
 
 func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) {
-	cfg, tag := WitnessConfig(p.cfg, w.url, g), p.clusterTag
+	cfg := WitnessConfig(p.cfg, w.url, g)
+	tag := p.clusterTag
 	arena := make([]paxos.Entry, max(g.Limits.BatchEntries, 1))
 	received := p.loopTurn.Random.Uint32() // keeps message numbers in traces distinct
 
@@ -191,7 +195,8 @@ func (p *Peers) dialWitness(w *witnessConn, g *paxos.Genesis, receive Receiver) 
 			if err != nil {
 				return
 			}
-			b, m.Life = b[n:], voter.Life
+			b = b[n:]
+			m.Life = voter.Life
 			if m.Kind == paxos.Beat {
 				w.firstKeptSlot.Store(uint64(m.Span.Lo))
 			}

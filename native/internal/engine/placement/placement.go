@@ -150,9 +150,11 @@ func (p *Policy) OnFitness(now paxos.Time, from paxos.NodeID, f frame.Fitness) {
 	n := &p.peers[from]
 	p.checkReport(now, from) // this report may be late
 	// The next report may replace this one before Decide or ObserveDisks runs.
-	n.fitness, n.reportedAt = f, now
+	n.fitness = f
+	n.reportedAt = now
 	if !f.Willing {
-		n.lastUnreadyAt, p.readySince[from] = now, now
+		n.lastUnreadyAt = now
+		p.readySince[from] = now
 	}
 	p.checkReport(now, from)
 	if f.Appointee == p.node {
@@ -194,7 +196,8 @@ func (p *Policy) Appoint(now paxos.Time, id paxos.NodeID) {
 
 // Leave notes that this node is about to stop, so that no peer hands over to it.
 func (p *Policy) Leave(now paxos.Time) {
-	p.refuseLeadershipUntil, p.announceManualLeaderUntil = now+p.probationPeriod, 0
+	p.refuseLeadershipUntil = now + p.probationPeriod
+	p.announceManualLeaderUntil = 0
 }
 
 // Decide returns the node to which this node should hand over now, or paxos.NoNode. Every node must
@@ -209,20 +212,23 @@ func (p *Policy) Decide(v *View) (paxos.NodeID, Reason) {
 	var why Reason
 	switch {
 	case v.LacksSpace:
-		among, why = v.Candidates&^v.LowDisk, BadDisk
+		among = v.Candidates &^ v.LowDisk
+		why = BadDisk
 	case v.DiskFails:
 		among, why = v.Candidates, BadDisk
 	case v.Stuck:
 		// A slow command delays every machine alike. Handing over helps only if another machine has
 		// been ahead for some time.
-		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
+		among = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
 			return p.isPeerWillingToLead(v, id) &&
 				v.Now-p.peers[id].leadOverUs.targetSetAt >= 2*base.StatusPeriod
-		}), StuckMachine
+		})
+		why = StuckMachine
 	case !p.leadsByManualChoice && !v.Changing:
-		among, why = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
+		among = filterNodes(v.Candidates, func(id paxos.NodeID) bool {
 			return p.Priority(id) > p.priority && p.hasBeenReadyLongEnough(v, id)
-		}), Outranked
+		})
+		why = Outranked
 	}
 
 	next := p.bestCandidate(v, among)

@@ -48,7 +48,9 @@ func (p *Policy) ObserveDisks(v *View, d Disks) {
 	if leaderChanged || d.Voters != p.disks.Voters || v.Now-p.observedAt > p.maxReportDelay {
 		p.restartAbsence(v.Now, ^paxos.NodeSet(0))
 	}
-	p.disks, p.observedAt, p.observedLeader = d, v.Now, v.Leader
+	p.disks = d
+	p.observedAt = v.Now
+	p.observedLeader = v.Leader
 	p.restartAbsence(v.Now, d.Seen)
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if d.Seen.Has(id) {
@@ -66,7 +68,8 @@ func (p *Policy) ObserveDisks(v *View, d Disks) {
 // their probation again too, which lasts longer than the pause between two refused connections.
 func (p *Policy) restartAbsence(now paxos.Time, nodes paxos.NodeSet) {
 	for id := nodes.Next(0); id != paxos.NoNode; id = nodes.Next(id + 1) {
-		p.absentSince[id], p.readySince[id] = now, now
+		p.absentSince[id] = now
+		p.readySince[id] = now
 	}
 }
 

@@ -92,7 +92,10 @@ func (m *Machine) Attach(owner paxos.DiskID) (h base.DiskContents, err error) {
 	if err != nil {
 		return h, fmt.Errorf("rsm: reading the machine's bookmark: %w", err)
 	}
-	m.ownerDiskID, m.metadata, m.storedBookmark = owner, replicatedMetadata{}, nil
+
+	m.ownerDiskID = owner
+	m.metadata = replicatedMetadata{}
+	m.storedBookmark = nil
 	switch k, valid := parseAppliedBookmark(b); {
 	case len(b) == 0:
 		h.Empty = true

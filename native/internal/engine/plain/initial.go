@@ -71,7 +71,8 @@ func (m *Machine) RememberOrigin() {
 		return
 	}
 	defer func() { _ = recover() }() // see InitialDigest
-	view, limit := hashedView{view: m.userMachine.Snapshot()}, unorderedDigest{}
+	view := hashedView{view: m.userMachine.Snapshot()}
+	limit := unorderedDigest{}
 	if _, err := view.WriteTo(&limit); err == nil && limit.size <= maxDigestedBytes {
 		m.origin.Store(view.sum)
 	}

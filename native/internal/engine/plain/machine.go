@@ -154,7 +154,8 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 	if e.Kind == paxos.Value && !m.votesSuperseded {
 		switch s.sessions.markExecuted(e.Client, e.Seq) {
 		case seqEvicted:
-			r.Forgotten, r.Err = true, errSessionEvicted
+			r.Forgotten = true
+			r.Err = errSessionEvicted
 		case seqDuplicate:
 			r.Err = errResultLost
 		case seqNew:
@@ -167,7 +168,9 @@ func (m *Machine) Apply(slot paxos.Slot, e *paxos.Entry, wanted bool) (r base.Re
 			}
 		}
 	}
-	m.appliedSlot, r.Level = slot, s.featureLevel
+
+	m.appliedSlot = slot
+	r.Level = s.featureLevel
 	if s.applied.slot == 0 {
 		m.initialUpTo.Store(uint64(slot))
 	}
@@ -251,9 +254,13 @@ func (m *Machine) applyInternalEntry(entry []byte) (response []byte) {
 
 // Summary implements base.Machine.
 func (m *Machine) Summary() base.Summary {
-	s, last := &m.metadata, m.lastSnapshotSize.Load()
-	out := base.Summary{Level: s.featureLevel, Memo: s.membershipMemo,
-		SnapshotBytes: last.size + max(m.appliedCommandBytes-last.commandBytes, 0)}
+	s := &m.metadata
+	last := m.lastSnapshotSize.Load()
+	out := base.Summary{
+		Level:         s.featureLevel,
+		Memo:          s.membershipMemo,
+		SnapshotBytes: last.size + max(m.appliedCommandBytes-last.commandBytes, 0),
+	}
 	if m.diskMachine != nil { // only a checkpoint is needed to trim the log
 		out.SnapshotBytes = int64(snapshotHeaderBytes + len(s.membershipMemo) +
 			len(s.sessions.list)*encodedSessionBytes)

@@ -41,7 +41,8 @@ func (m *Machine) Export(slot paxos.Slot) io.WriterTo {
 	if err := m.Commit(); err != nil {
 		return failedSnapshot{err}
 	}
-	head, commandBytes := m.metadata, m.appliedCommandBytes
+	head := m.metadata
+	commandBytes := m.appliedCommandBytes
 	if head.applied.resultDigest == 0 && head.applied.slot <= slot {
 		head.applied = appliedPosition{} // release 0.3 may have to read the snapshot
 	}
@@ -90,7 +91,8 @@ func (m *Machine) restoreSnapshot(slot paxos.Slot, writerVersion uint16, r io.Re
 
 	unused := m.diskMachine == nil && m.appliedSlot == 0
 	s.omitsUserData = false
-	m.metadata, m.appliedSlot = s, slot
+	m.metadata = s
+	m.appliedSlot = slot
 	m.activateMachineVersion()
 	if holds || m.userMachine == nil {
 		return m.fatalErr
@@ -153,7 +155,8 @@ func (r *errorTrackingReader) peekAll(limit int) (rest []byte, ok bool) {
 
 // appendTo appends the encoded state, which precedes the user's data in a snapshot.
 func (m *replicatedMetadata) appendTo(b []byte) []byte {
-	t, format := &m.sessions, byte(snapshotFormatV1)
+	t := &m.sessions
+	format := byte(snapshotFormatV1)
 	if m.omitsUserData || m.applied != (appliedPosition{}) {
 		format = snapshotFormatV2
 	}
@@ -181,9 +184,12 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	s.featureLevel, s.commandHash = le.Uint16(b[1:]), le.Uint64(b[3:])
+
+	s.featureLevel = le.Uint16(b[1:])
+	s.commandHash = le.Uint64(b[3:])
 	s.sessions = sessionTable{maxEvictedClient: le.Uint64(b[11:]), lruClock: le.Uint64(b[19:])}
-	memoBytes, count := le.Uint32(b[27:]), int(le.Uint16(b[31:]))
+	memoBytes := le.Uint32(b[27:])
+	count := int(le.Uint16(b[31:]))
 	format := b[0]
 	switch {
 	case format != snapshotFormatV1 && format != snapshotFormatV2:
@@ -216,7 +222,8 @@ func readReplicatedMetadata(r io.Reader) (s replicatedMetadata, err error) {
 	if _, err := io.ReadFull(r, b); err != nil {
 		return s, err
 	}
-	s.omitsUserData, s.applied = b[0] == 0, decodeAppliedPosition(b[1:])
+	s.omitsUserData = b[0] == 0
+	s.applied = decodeAppliedPosition(b[1:])
 	invalidSlot := (!s.omitsUserData && s.applied.slot == 0) ||
 		s.applied.slot == restoreInProgressSlot
 	if b[0] > 1 || invalidSlot {
@@ -283,6 +290,7 @@ func (w *countingWriter) Write(b []byte) (int, error) {
 		return 0, w.err
 	}
 	n, err := w.Writer.Write(b)
-	w.size, w.err = w.size+int64(n), err
+	w.size = w.size + int64(n)
+	w.err = err
 	return n, err
 }

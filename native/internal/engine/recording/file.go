@@ -83,7 +83,8 @@ func (w *transcriptWriter) flush() {
 func (w *transcriptWriter) stopOnError(err error) {
 	if err != nil && w.err == nil {
 		w.logger.Error("the recording has ended", "err", err)
-		w.err, w.transcript = err, nil
+		w.err = err
+		w.transcript = nil
 	}
 }
 
@@ -105,8 +106,11 @@ func (r *Replica) NextWrite(now paxos.Time, busy bool) (write func() error) {
 	if busy || !f.enabled() || !due {
 		return nil
 	}
-	file, b := f.file, []byte(f.transcript)
-	f.transcript, f.spareBuf, f.flushedAt = f.spareBuf[:0], b, now
+	file := f.file
+	b := []byte(f.transcript)
+	f.transcript = f.spareBuf[:0]
+	f.spareBuf = b
+	f.flushedAt = now
 	return func() error {
 		_, err := file.Write(b)
 		return err

@@ -87,7 +87,9 @@ func (r *Replica) Close() error { return r.recorder.close() }
 // Reset drops a replica that was not started, and ends its recording. Open may be called again.
 func (r *Replica) Reset() error {
 	err := r.recorder.close()
-	r.State, r.replica, r.recorder = nil, nil, transcriptWriter{logger: r.recorder.logger}
+	r.State = nil
+	r.replica = nil
+	r.recorder = transcriptWriter{logger: r.recorder.logger}
 	return err
 }
 
@@ -125,7 +127,8 @@ func (r *Replica) Open(c *paxos.Config) error {
 		r.recorder.transcript.Origin(version.Get().Build())
 		r.recorder.transcript.Open(c)
 	}
-	r.replica, r.State = opened, opened
+	r.replica = opened
+	r.State = opened
 	if r.Observer != nil {
 		r.Observer.Opened(c, opened)
 	}

@@ -58,7 +58,9 @@ func (ps *Proposals) Add(all []*Proposal) {
 	for _, p := range all {
 		ps.arrivals++
 		sender := p.sender()
-		p.number, p.arrivedAt, p.deadline = ps.arrivals, now, now+ps.noLeaderTimeout
+		p.number = ps.arrivals
+		p.arrivedAt = now
+		p.deadline = now + ps.noLeaderTimeout
 		p.work = paxos.Time(sender.Work)
 		if _, blocks := p.waiter.(*Call); blocks && sender.Connection != nil {
 			p.callerBytes = base.BlockedCallBytes(len(p.command))
@@ -69,7 +71,8 @@ func (ps *Proposals) Add(all []*Proposal) {
 		}
 		p.dueAt = now + 2*ps.noLeaderTimeout
 		if left, known := ps.clientTimeLeft(p); known {
-			p.dueAt, p.hasDeadline = now+paxos.Time(left), true
+			p.dueAt = now + paxos.Time(left)
+			p.hasDeadline = true
 		}
 
 		p.urgent = ps.cfg.Codec.IsUrgent(p.command)
@@ -143,7 +146,8 @@ func (ps *Proposals) Dispatch(now paxos.Time) {
 // observeLeader takes note of finished commands and of a change of leader. It returns the node
 // that can be given commands, or paxos.NoNode.
 func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
-	ballot, leader := ps.replica.Ballot(), ps.replica.LiveLeader()
+	ballot := ps.replica.Ballot()
+	leader := ps.replica.LiveLeader()
 	finished := ps.lastExecuted.commandSeq
 	if ps.replica.Role() == paxos.Leader {
 		leader, finished = ps.cfg.Node, uint64(ps.replica.Prefix())
@@ -154,11 +158,14 @@ func (ps *Proposals) observeLeader(now paxos.Time) paxos.NodeID {
 	// Commands of an older ballot may never finish.
 	if ps.ballot != ballot {
 		ps.window = congestionWindow{target: ps.window.target}
-		ps.work, ps.lastProposedSlot = workLimit{}, 0
+		ps.work = workLimit{}
+		ps.lastProposedSlot = 0
 	}
 	// A wait for a leader says nothing about the load.
 	if ps.ballot != ballot || leader == paxos.NoNode {
-		ps.ballot, ps.leaderSince, ps.latency = ballot, now, latencyEstimator{}
+		ps.ballot = ballot
+		ps.leaderSince = now
+		ps.latency = latencyEstimator{}
 	}
 
 	if leader != paxos.NoNode {
@@ -194,7 +201,8 @@ func (ps *Proposals) hasSequenceNumberFor(p *Proposal) bool {
 // keep up with backlog unexecuted commands.
 func (ps *Proposals) hasRoomFor(now paxos.Time, p *Proposal, leader paxos.NodeID,
 	backlog int) bool {
-	leads, w := leader == ps.cfg.Node, &ps.window
+	leads := leader == ps.cfg.Node
+	w := &ps.window
 	switch {
 	case leads && (ps.applyQueue.Full() || ps.storage.Journal.Overloaded()):
 		return false
@@ -278,11 +286,15 @@ func (ps *Proposals) expire(now paxos.Time, p *Proposal) bool {
 		ps.fail(p, base.ErrNoLeader)
 		return true
 	}
-	why, wait, deadline := base.ErrNoLeader, ps.noLeaderTimeout, p.deadline
+
+	why := base.ErrNoLeader
+	wait := ps.noLeaderTimeout
+	deadline := p.deadline
 	if ps.replica.LiveLeader() != paxos.NoNode {
 		// There is a leader, but it cannot take more commands yet. On a slow link that can take
 		// long, so wait longer.
-		why, wait = base.ErrBusy, 2*ps.noLeaderTimeout
+		why = base.ErrBusy
+		wait = 2 * ps.noLeaderTimeout
 	} else {
 		deadline = max(deadline, ps.leaderSeen+wait)
 		if p.inDoubt {

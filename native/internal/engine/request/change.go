@@ -187,7 +187,8 @@ func (cs *Changes) OnChange(now paxos.Time, from paxos.NodeID, f *frame.Frame) {
 		return
 	}
 	c := &Change{Change: f.Change}
-	c.id, c.from = f.ID, from
+	c.id = f.ID
+	c.from = from
 	c.deadline = now + paxos.Time(min(f.Change.Wait, maxReconfigWait))
 	cs.admitReconfig(c)
 }
@@ -252,10 +253,12 @@ func (cs *Changes) resumeJoinCancellation(c *Change) {
 	case p.applyQueue.Applied < p.lastUpdateSlot: // the event loop requests no-ops for it
 	case newest.Members.Voters().Has(c.Node) ||
 		member.ParsePlans(p.applyQueue.Summary.Memo)[c.Node].Node != 0:
-		c.state, c.cancelsPlannedJoin, c.waitReason =
-			reconfigWaiting, false, "the leader has changed"
+		c.state = reconfigWaiting
+		c.cancelsPlannedJoin = false
+		c.waitReason = "the leader has changed"
 	default:
-		c.state, c.newConfig = reconfigDecided, newest
+		c.state = reconfigDecided
+		c.newConfig = newest
 	}
 }
 
@@ -397,7 +400,9 @@ func (cs *Changes) repeatTransferIfMissed(now paxos.Time, c *Change) {
 	winner := cs.replica.LiveLeader()
 	hasTime := now+paxos.Time(2*cs.cfg.Beat) < c.deadline
 	if winner != c.Node && hasTime {
-		c.id, c.state, c.resent = cs.nextRequestID(), reconfigWaiting, false
+		c.id = cs.nextRequestID()
+		c.state = reconfigWaiting
+		c.resent = false
 		c.waitReason = fmt.Sprintf("node %d won the election", winner)
 	} else if c.state == reconfigTransferringLeader {
 		cs.finishIfTargetIsLeader(c)
@@ -425,7 +430,8 @@ func (cs *Changes) proposeReconfig(now paxos.Time, c *Change) {
 	// If the node was announced as a future member, withdraw that announcement first. Otherwise the
 	// leader would make the node a voter again.
 	if c.Op == member.Remove && cs.planExecutor.cancelJoin(c.Node) {
-		c.state, c.cancelsPlannedJoin = reconfigCancelingJoin, true
+		c.state = reconfigCancelingJoin
+		c.cancelsPlannedJoin = true
 		return
 	}
 
@@ -490,7 +496,8 @@ func (cs *Changes) onProposalOutcome(c *Change, o paxos.Outcome) {
 	era := cs.replica.Era()
 	switch o {
 	case paxos.Decided:
-		c.state, c.newConfig = reconfigDecided, era
+		c.state = reconfigDecided
+		c.newConfig = era
 	case paxos.Superseded:
 		cs.refuseReconfig(c, fmt.Sprintf("another change came first: era %d", era.Era))
 	case paxos.Lost: // nothing was changed, so start over, perhaps with another leader
@@ -511,7 +518,8 @@ func (cs *Changes) OnChangeResult(f *frame.Frame) {
 		// Ignore the refusal of a resent change if the leader has restarted. It may have made the
 		// change when it got the first copy, so only the log can show the outcome. A leader that
 		// has merely stepped down remembers the first copy, and repeats its answer.
-		why, restarted := f.ChangeResult.Refused, cs.peers.Process(c.leader) != c.leaderProcessID
+		why := f.ChangeResult.Refused
+		restarted := cs.peers.Process(c.leader) != c.leaderProcessID
 		// Release 0.1 sends no process ID, so stepping down may mean a restart.
 		if c.leaderProcessID == 0 {
 			restarted = restarted || why == notLeaderReason(c.leader) ||
@@ -525,7 +533,9 @@ func (cs *Changes) OnChangeResult(f *frame.Frame) {
 		if why == notLeaderReason(c.leader) {
 			// Nothing was changed, so ask the next leader. The change needs a new ID, because the
 			// same node may lead again, and would then repeat its answer.
-			c.id, c.state, c.resent = cs.nextRequestID(), reconfigWaiting, false
+			c.id = cs.nextRequestID()
+			c.state = reconfigWaiting
+			c.resent = false
 			return
 		}
 		cs.finishReconfig(c, reconfigResultFromFrame(&f.ChangeResult))

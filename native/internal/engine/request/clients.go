@@ -73,7 +73,8 @@ func (c *Call) Deadline() (time.Time, bool) { return c.deadline, !c.deadline.IsZ
 
 // Answer implements Waiter.
 func (c *Call) Answer(response []byte, err error) {
-	c.response, c.err = response, err
+	c.response = response
+	c.err = err
 	if cap(c.done) == 0 {
 		close(c.done)
 	} else {
@@ -158,7 +159,9 @@ func (c *Clients) NewCall(ctx context.Context) *Call {
 // Recycle keeps a call for reuse. Its Wait must have succeeded, because the event loop may still
 // answer a call whose caller has given up.
 func (c *Clients) Recycle(call *Call) {
-	call.response, call.shared, call.sender = nil, nil, base.Sender{}
+	call.response = nil
+	call.shared = nil
+	call.sender = base.Sender{}
 	call.notifyOnResume.Store(nil)
 	c.callPool.Load().Put(call)
 }

@@ -75,7 +75,8 @@ func (w *congestionWindow) limitAt(now, roundTrip paxos.Time) int {
 // hasRoomFor reports whether a command of the given size may be sent now. It always may if no other
 // command is in flight.
 func (w *congestionWindow) hasRoomFor(now paxos.Time, bytes int, roundTrip paxos.Time) bool {
-	limit, target := w.limitAt(now, roundTrip), w.effectiveTarget()
+	limit := w.limitAt(now, roundTrip)
+	target := w.effectiveTarget()
 	// A disk reports only at the end of a batch. Assume some progress, so that the next batch has
 	// reached the disk by then.
 	limit += int(float64(limit) * float64(min(now-w.progressAt, target)) / float64(2*target))
@@ -101,7 +102,8 @@ func (w *congestionWindow) noteCommandSent(now paxos.Time, number uint64, bytes 
 // noteTarget records the time within which a new command should finish once it has been sent.
 func (w *congestionWindow) noteTarget(now, target paxos.Time) {
 	if target <= w.target || w.target == 0 {
-		w.target, w.targetAt = target, now
+		w.target = target
+		w.targetAt = now
 	} else if now-w.targetAt > unusedWindowTime {
 		w.target, w.targetAt = min(target, 2*w.target), now // a jump would release a burst
 	}
@@ -121,14 +123,16 @@ func (w *congestionWindow) noteCommandsFinished(now paxos.Time, number uint64,
 		// Batches that finish together have shared a sync, and the last has waited least.
 		w.measureBaseLatency(now, &w.inFlight[n-1], roundTrip)
 		w.resize(now, &w.inFlight[n-1], roundTrip)
-		w.inFlight, w.progressAt = w.inFlight[:copy(w.inFlight, w.inFlight[n:])], now
+		w.inFlight = w.inFlight[:copy(w.inFlight, w.inFlight[n:])]
+		w.progressAt = now
 	}
 	return sentAt, n > 0
 }
 
 // measureBaseLatency learns from the time that a finished batch has taken.
 func (w *congestionWindow) measureBaseLatency(now paxos.Time, b *sentBatch, roundTrip paxos.Time) {
-	most, plausible := w.baseLatency, 2*roundTrip+shortLatency
+	most := w.baseLatency
+	plausible := 2*roundTrip + shortLatency
 	switch {
 	case b.priorBytes+b.bytes <= minWindowBytes*3/2:
 		// A link or a sync may have become slower. Rise in steps, because this may be one stall.
@@ -143,13 +147,15 @@ func (w *congestionWindow) measureBaseLatency(now paxos.Time, b *sentBatch, roun
 // batch has seen.
 func (w *congestionWindow) resize(now paxos.Time, b *sentBatch, roundTrip paxos.Time) {
 	// The earlier bytes have been making progress since before the batch was sent.
-	load, took := b.priorBytes+b.bytes, max(now-b.progressAt, 1)
+	load := b.priorBytes + b.bytes
+	took := max(now-b.progressAt, 1)
 	target := w.effectiveTarget()
 	// Buffers make a link look fast at first, so grow only in steps.
 	fits := int(float64(load) * min(float64(target)/float64(took), 4))
 	// A load that finishes early may have been too small to show the capacity.
 	if limit := w.limitAt(now, roundTrip); fits >= limit || now-b.sentAt > target {
-		w.limit, w.measuredAt = max(fits, minWindowBytes), now
+		w.limit = max(fits, minWindowBytes)
+		w.measuredAt = now
 	}
 }
 
@@ -176,7 +182,9 @@ func (w *congestionWindow) noteCommandDropped(number uint64, bytes int) {
 
 // forgetCommands empties the window.
 func (w *congestionWindow) forgetCommands() {
-	w.inFlight, w.inFlightBytes, w.inFlightCommands = w.inFlight[:0], 0, 0
+	w.inFlight = w.inFlight[:0]
+	w.inFlightBytes = 0
+	w.inFlightCommands = 0
 }
 
 const (

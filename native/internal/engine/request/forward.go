@@ -119,10 +119,18 @@ func (ps *Proposals) OnForward(from paxos.NodeID, f *frame.Frame) {
 		ps.sendOutcome(from, f.ID, frame.Refused)
 		return
 	}
-	p := &Proposal{command: bytes.Clone(f.Body), ballot: f.Ballot, boundToBallot: true,
-		urgent: urgent}
-	p.id, p.from = f.ID, from
-	p.arrivedAt, p.dueAt = ps.loopTurn.Now, ps.loopTurn.Now+paxos.Time(left)
+
+	p := &Proposal{
+		command:       bytes.Clone(f.Body),
+		ballot:        f.Ballot,
+		boundToBallot: true,
+		urgent:        urgent,
+	}
+	p.id = f.ID
+	p.from = from
+	p.arrivedAt = ps.loopTurn.Now
+	p.dueAt = ps.loopTurn.Now + paxos.Time(left)
+
 	if ps.admitFromPeer(p) {
 		ps.fromPeers[f.ID] = p
 	} else {

@@ -17,7 +17,8 @@ func (e *latencyEstimator) observe(now, sentAt, takes paxos.Time) {
 		if sentAt-e.roundStartedAt > 2*s[0]+shortLatency {
 			*s = [3]paxos.Time{} // the node has been idle
 		}
-		e.roundStartedAt, *s = now, [3]paxos.Time{0, s[0], s[1]}
+		e.roundStartedAt = now
+		*s = [3]paxos.Time{0, s[0], s[1]}
 		e.commandsByRound = [2]int{0, e.commandsByRound[0]}
 	} else if takes > 2*s[0] {
 		e.roundStartedAt = now // the commands that are still in flight have met the same stall
@@ -33,7 +34,9 @@ func (e *latencyEstimator) commandsPerRoundTrip() int {
 
 // estimate returns the median and the maximum of the last three rounds, or 0 if they were long ago.
 func (e *latencyEstimator) estimate(now paxos.Time) (median, slowest paxos.Time) {
-	a, b, c := e.slowestByRound[0], e.slowestByRound[1], e.slowestByRound[2]
+	a := e.slowestByRound[0]
+	b := e.slowestByRound[1]
+	c := e.slowestByRound[2]
 	if now-e.roundStartedAt > 3*max(a, b, c) {
 		return 0, 0
 	}

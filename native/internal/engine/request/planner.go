@@ -35,32 +35,41 @@ func (mr *membershipReconciler) advance(now paxos.Time) {
 		return
 	}
 	mr.nextCheckAt = now + base.StatusPeriod
-	r, memo := mr.replica, mr.applyQueue.Summary.Memo
+
+	r := mr.replica
+	memo := mr.applyQueue.Summary.Memo
 	leads := r.IsOpen() && r.Role() == paxos.Leader
 	if memo == "" || !leads || !mr.idle() {
 		return
 	}
-	all, era := member.ParsePlans(memo), r.Era()
+
+	all := member.ParsePlans(memo)
+	era := r.Era()
 	// A new leader may still have to execute a command that cancels an announced node. So it first
 	// proposes a command that rewrites the announcements, and promotes no node until that command
 	// has been executed.
 	write := mr.executedBallot != r.Ballot()
 	for _, p := range all.List() {
-		votes, address := era.Members.Voters().Has(p.Node), mr.addressIfConnected(p.Node)
+		votes := era.Members.Voters().Has(p.Node)
+		address := mr.addressIfConnected(p.Node)
 		arrived := slices.Contains(p.Addresses, address)
 		switch {
 		case p.Kind == member.Witness:
 			// Keep the witness's address until the last slot in which it votes is chosen.
 			if votes && !p.Started {
-				all[p.Node].Started, write = true, true
+				all[p.Node].Started = true
+				write = true
 			} else if p.Started && mr.peers.WitnessVoter(p.Node).Life == 0 {
-				all[p.Node], write = member.Plan{}, true
+				all[p.Node] = member.Plan{}
+				write = true
 			}
 		case p.Kind == member.NewAddress && (arrived || !votes),
 			p.Kind != member.NewAddress && votes:
-			all[p.Node], write = member.Plan{}, true
+			all[p.Node] = member.Plan{}
+			write = true
 		case p.Kind == member.NewLearner && address != "" && !p.Started:
-			all[p.Node].Started, write = true, true
+			all[p.Node].Started = true
+			write = true
 		case p.Kind != member.NewVoter || address == "":
 		case arrived && !write:
 			mr.promote(now, p.Node)
@@ -126,7 +135,8 @@ func (mr *membershipReconciler) idle() bool {
 		if mr.pendingUpdate.err == nil {
 			mr.executedBallot = mr.updateBallot
 		}
-		mr.lastUpdateSlot, mr.pendingUpdate = max(mr.lastUpdateSlot, mr.pendingUpdate.slot), nil
+		mr.lastUpdateSlot = max(mr.lastUpdateSlot, mr.pendingUpdate.slot)
+		mr.pendingUpdate = nil
 	}
 	return mr.pendingUpdate == nil
 }

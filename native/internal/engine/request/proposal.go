@@ -282,11 +282,13 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 		}
 
 		p.state, p.slot, p.ballot, p.sentAt = proposalProposed, slot, ps.replica.Ballot(), now
-		p.deadline, ps.lastProposedSlot = now+2*ps.noLeaderTimeout, slot
+		p.deadline = now + 2*ps.noLeaderTimeout
+		ps.lastProposedSlot = slot
 		ps.window.noteCommandSent(now, uint64(slot), len(p.command))
 	} else {
 		p.state, p.ballot = proposalForwarded, ps.replica.Ballot()
-		p.leader, p.deadline = p.ballot.Node(), now+2*ps.noLeaderTimeout
+		p.leader = p.ballot.Node()
+		p.deadline = now + 2*ps.noLeaderTimeout
 		// The window tracks commands in order, so it cannot count one that has been overtaken.
 		ps.forward(now, p)
 		if !p.urgent && p.id.Seq > ps.lastExecuted.commandSeq {
@@ -296,7 +298,9 @@ func (ps *Proposals) dispatchOne(now paxos.Time, p *Proposal) bool {
 
 	ps.queue.serve(p)
 	ps.work.noteCommandSent(now, p.id.Seq, p.work)
-	ps.lastDispatched, ps.batcher.lastSentAt, p.dispatchedAt = p, now, now
+	ps.lastDispatched = p
+	ps.batcher.lastSentAt = now
+	p.dispatchedAt = now
 	return true
 }
 
@@ -343,7 +347,8 @@ func (ps *Proposals) OnExecuted(e *paxos.Entry, result *base.Result) {
 	free := p.waiter != nil && p != ps.lastDispatched
 	ps.finishWith(p, result)
 	if free {
-		p.command, p.waiter = nil, nil
+		p.command = nil
+		p.waiter = nil
 		proposalPool.Put(p)
 	}
 }
@@ -419,7 +424,8 @@ func (ps *Proposals) OnOutcomes(outcomes []paxos.Fate) {
 // requeue queues a command for another attempt. Unless the command is in doubt, the previous
 // attempt is known to have had no effect.
 func (ps *Proposals) requeue(p *Proposal) {
-	p.state, p.deadline = proposalQueued, ps.loopTurn.Now+ps.noLeaderTimeout
+	p.state = proposalQueued
+	p.deadline = ps.loopTurn.Now + ps.noLeaderTimeout
 	ps.queue.addAhead(p)
 }
 

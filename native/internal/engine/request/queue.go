@@ -56,13 +56,16 @@ type line struct {
 }
 
 func (l *line) push(p *Proposal) {
-	p.line, p.prev, p.next = l, l.last, nil
+	p.line = l
+	p.prev = l.last
+	p.next = nil
 	if l.last == nil {
 		l.first = p
 	} else {
 		l.last.next = p
 	}
-	l.last, l.bytes = p, l.bytes+p.memory()
+	l.last = p
+	l.bytes = l.bytes + p.memory()
 }
 
 func (l *line) remove(p *Proposal) {
@@ -76,7 +79,10 @@ func (l *line) remove(p *Proposal) {
 	} else {
 		p.next.prev = p.prev
 	}
-	p.line, p.prev, p.next, l.bytes = nil, nil, nil, l.bytes-p.memory()
+	p.line = nil
+	p.prev = nil
+	p.next = nil
+	l.bytes = l.bytes - p.memory()
 }
 
 // addFromClient queues a new command of this node's client with the given connection.
@@ -91,7 +97,8 @@ func (q *fairQueue) addFromClient(p *Proposal, connection any) {
 	}
 	var l *line
 	if n := len(q.spareLines); n > 0 {
-		l, q.spareLines = q.spareLines[n-1], q.spareLines[:n-1]
+		l = q.spareLines[n-1]
+		q.spareLines = q.spareLines[:n-1]
 	} else {
 		l = new(line)
 	}

@@ -97,9 +97,11 @@ func (rs *Reads) Busy() bool {
 // Add queues new reads. While a leader is known, a read waits until its caller's deadline. If the
 // caller has none, it waits as long as a command does.
 func (rs *Reads) Add(all []*Read) {
-	turn, wait := rs.loopTurn, paxos.Time(rs.cfg.LeaderWait())
+	turn := rs.loopTurn
+	wait := paxos.Time(rs.cfg.LeaderWait())
 	for _, r := range all {
-		r.noLeaderDeadline, r.deadline = turn.Now+wait, turn.Now+2*wait
+		r.noLeaderDeadline = turn.Now + wait
+		r.deadline = turn.Now + 2*wait
 		if w, ok := r.waiter.(DeadlineWaiter); ok {
 			if _, known := w.Deadline(); known {
 				r.deadline = paxos.Never // the waiter is gone at its deadline
@@ -159,7 +161,8 @@ func (rs *Reads) OnReconnect(peer paxos.NodeID) {
 func (rs *Reads) requestIndex(now paxos.Time, leader paxos.NodeID) {
 	rs.lastRequestSeq++
 	rs.askedBallot = rs.replica.Ballot()
-	p, vouched := rs.peers, paxos.Ballot(0)
+	p := rs.peers
+	vouched := paxos.Ballot(0)
 	id := frame.ID{Client: rs.processID, Seq: rs.lastRequestSeq}
 	if rs.quorumPairs.Allows(leader) {
 		vouched = rs.replica.Vouch()
@@ -186,7 +189,8 @@ func (rs *Reads) WaitsFor(round uint64) bool {
 
 // complete completes a local read. If err is nil, the client may now read the state.
 func (rs *Reads) complete(r *Read, err error) {
-	r.ended, r.err = true, err
+	r.ended = true
+	r.err = err
 	switch {
 	case r.waiter == nil:
 	case r.callback != nil && err == nil:
@@ -206,7 +210,8 @@ func (rs *Reads) batchQueuedInto(list []*Read, now paxos.Time, number uint64) []
 	}
 	list = append(list, rs.queued...)
 	clear(rs.queued)
-	rs.queued, rs.batcher.lastSentAt = rs.queued[:0], now
+	rs.queued = rs.queued[:0]
+	rs.batcher.lastSentAt = now
 	return list
 }
 
@@ -256,7 +261,8 @@ func (rs *Reads) OnExecuted(to paxos.Slot) {
 		case r.vouchedBallot != 0 && r.vouchedBallot != rs.replica.Ballot() &&
 			r.index > rs.replica.Prefix():
 			// The index may not be chosen, and the new leader may never fill its slot.
-			r.firstIndexRequestSeq, r.vouchedBallot = 0, 0
+			r.firstIndexRequestSeq = 0
+			r.vouchedBallot = 0
 			rs.queued = append(rs.queued, r)
 		default:
 			return false
@@ -276,7 +282,8 @@ func (rs *Reads) OnReadIndex(now paxos.Time, from paxos.NodeID, life paxos.Life,
 	if rs.replica.Role() == paxos.Leader && rs.numFromPeers < maxForwardedReads {
 		if round, refusal := rs.replica.Read(now); refusal == paxos.Taken {
 			r := &Read{batchNumber: round, noLeaderDeadline: paxos.Never}
-			r.id, r.from = f.ID, from
+			r.id = f.ID
+			r.from = from
 			r.deadline = paxos.Never // the replica ends each round, confirmed or not
 			rs.awaitingQuorum = append(rs.awaitingQuorum, r)
 			rs.numFromPeers++

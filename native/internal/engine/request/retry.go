@@ -14,7 +14,10 @@ import (
 // gone.
 func (ps *Proposals) CheckTimeouts(now paxos.Time) {
 	ps.scanQueue(now)
-	orphaned, awaited, stranded := false, false, ps.strandedByDisk()
+
+	orphaned := false
+	awaited := false
+	stranded := ps.strandedByDisk()
 	var silent []*Proposal
 	for _, p := range ps.inFlight {
 		awaited = awaited || (p.state == proposalForwarded && !p.urgent)

@@ -41,7 +41,8 @@ func (sv *Salvage) chosenEntry(s paxos.Slot, chosenVote paxos.Ballot) (e paxos.E
 // requestEntries requests the next lost entries from one peer, and tries another peer if that one
 // stays silent.
 func (sv *Salvage) requestEntries() {
-	v, up := sv.logSurvey, sv.peers.Up
+	v := sv.logSurvey
+	up := sv.peers.Up
 	silent := sv.requestedAt == 0 ||
 		sv.nestedLoopTurn.Now-sv.requestedAt >= paxos.Time(sv.node.Config.Election)/4
 	if up == 0 || (!sv.gotNewEntries && !silent) {
@@ -54,7 +55,9 @@ func (sv *Salvage) requestEntries() {
 			sv.sourcePeer = up.Next(0)
 		}
 	}
-	sv.gotNewEntries, sv.requestedAt = false, sv.nestedLoopTurn.Now
+	sv.gotNewEntries = false
+	sv.requestedAt = sv.nestedLoopTurn.Now
+
 	if sv.needsSnapshot() {
 		sv.node.Send(sv.sourcePeer, frame.AppendFetchSnapshot(nil, sv.clusterTag, snapshot.Any, 0))
 		return
@@ -63,7 +66,8 @@ func (sv *Salvage) requestEntries() {
 	// Name the ballot of the entries, because a peer may have them without knowing that they are
 	// chosen.
 	first := sv.replayer.appliedSlot() + 1
-	end, ballot := first+1, v.ChosenVote(first)
+	end := first + 1
+	ballot := v.ChosenVote(first)
 	for end <= sv.targetSlot && end < first+maxSlotsPerFetch && !v.HasChosen(end) &&
 		v.ChosenVote(end) == ballot {
 		end++
@@ -107,7 +111,9 @@ func (sv *Salvage) storeEntries(m *paxos.Message) {
 	for i, e := range m.Entries {
 		s := m.Span.Lo + paxos.Slot(i)
 		if _, had := sv.fetchedEntries[s]; s > sv.replayer.appliedSlot() && !had {
-			sv.fetchedEntries[s], sv.sourcePeer, sv.gotNewEntries = e, m.From, true
+			sv.fetchedEntries[s] = e
+			sv.sourcePeer = m.From
+			sv.gotNewEntries = true
 		}
 	}
 }
@@ -115,7 +121,8 @@ func (sv *Salvage) storeEntries(m *paxos.Message) {
 // serveCatchUpRequest answers a peer's request with one batch of entries, or with the offer of a
 // snapshot.
 func (sv *Salvage) serveCatchUpRequest(ask *paxos.Message) {
-	limits, lo := &sv.node.Config.Limits, ask.Span.Lo
+	limits := &sv.node.Config.Limits
+	lo := ask.Span.Lo
 	var entries []paxos.Entry
 	for s, size := lo, 0; s < ask.Span.Hi && len(entries) < limits.BatchEntries; s++ {
 		e, known := sv.chosenEntry(s, ask.VBallot)

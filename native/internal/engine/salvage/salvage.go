@@ -76,8 +76,12 @@ type receivedFrame struct {
 // New prepares the recovery of a node whose replay has stopped at a lost entry. It leaves the
 // node's replica open.
 func New(n Node) (k *Salvage, err error) {
-	s, cfg := n.Storage, n.Config
-	k = &Salvage{node: n, nestedLoopTurn: base.NewTurn(cfg), logSurvey: s.Survey,
+	s := n.Storage
+	cfg := n.Config
+	k = &Salvage{
+		node:           n,
+		nestedLoopTurn: base.NewTurn(cfg),
+		logSurvey:      s.Survey,
 		// The replay may also have stopped at a record that was damaged after the survey.
 		targetSlot:       max(s.Survey.LastMissing(), n.Replica.Prefix()+1),
 		snapshotSupplier: snapshot.NewSupplier(s.Offered(), n.Send),
@@ -118,8 +122,8 @@ func (sv *Salvage) Enqueue(from paxos.NodeID, f frame.Frame) {
 	}
 	if wanted && sv.queuedBytes < maxQueuedBytes {
 		f.Body = bytes.Clone(f.Body)
-		sv.queuedFrames, sv.queuedBytes = append(sv.queuedFrames, receivedFrame{from, f}),
-			sv.queuedBytes+overhead+len(f.Body)
+		sv.queuedFrames = append(sv.queuedFrames, receivedFrame{from, f})
+		sv.queuedBytes = sv.queuedBytes + overhead + len(f.Body)
 	}
 }
 
@@ -133,8 +137,11 @@ func (sv *Salvage) Work(peers Peers) {
 	if sv.recoveryJob.Running() || !due {
 		return
 	}
-	sv.framesBeingHandled, sv.queuedFrames, sv.queuedBytes = sv.queuedFrames, nil, 0
-	sv.peers, sv.nextRunAt = peers, turn.Now+Period
+	sv.framesBeingHandled = sv.queuedFrames
+	sv.queuedFrames = nil
+	sv.queuedBytes = 0
+	sv.peers = peers
+	sv.nextRunAt = turn.Now + Period
 	sv.nestedLoopTurn.Begin(turn.Wall)
 	turn.Start(&sv.recoveryJob)
 }

@@ -15,7 +15,8 @@ import (
 // UseCheckpoints declares that Write stores checkpoints, and that the machine holds the data up to
 // the given slot. Call it before Recover.
 func (f *Files) UseCheckpoints(held paxos.Slot) {
-	f.omitsMachineData, f.machineDataSlot = true, held
+	f.omitsMachineData = true
+	f.machineDataSlot = held
 }
 
 // checkCheckpointDataExists returns a *disk.CorruptError for a checkpoint whose data the machine

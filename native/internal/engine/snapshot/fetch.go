@@ -123,8 +123,10 @@ func (f *Fetcher) Enqueue(from paxos.NodeID, in *frame.Frame, streams bool) {
 // ignores offers of snapshots that are not newer than the slot applied.
 func (f *Fetcher) Work(applied paxos.Slot) {
 	if !f.diskJob.Running() && (len(f.queuedPieces) > 0 || f.loopTurn.Now >= f.checkTimeoutsAt) {
-		f.piecesBeingProcessed, f.queuedPieces = f.queuedPieces, nil
-		f.now, f.appliedSlot = f.loopTurn.Now, applied
+		f.piecesBeingProcessed = f.queuedPieces
+		f.queuedPieces = nil
+		f.now = f.loopTurn.Now
+		f.appliedSlot = applied
 		f.loopTurn.Start(&f.diskJob)
 	}
 }
@@ -144,7 +146,9 @@ func (f *Fetcher) handleSnapshotFrames() {
 
 func (f *Fetcher) onSnapshotFramesHandled() error {
 	s := f.fetchedState
-	f.piecesBeingProcessed, f.fetchedState, f.checkTimeoutsAt = nil, nil, paxos.Never
+	f.piecesBeingProcessed = nil
+	f.fetchedState = nil
+	f.checkTimeoutsAt = paxos.Never
 	if f.partialFile != nil {
 		f.checkTimeoutsAt = f.loopTurn.Now + initialPieceTimeout/4
 	}
@@ -183,7 +187,8 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 			f.files.cfg.Logger.Error("cannot store a peer's snapshot", "from", p.from,
 				"err", disk.ErrNoRoom, "bytes", p.fileSize)
 		}
-		f.lacksSpace, f.retryAt = true, f.now+paxos.Time(RetryPause)
+		f.lacksSpace = true
+		f.retryAt = f.now + paxos.Time(RetryPause)
 		return
 	}
 
@@ -194,7 +199,11 @@ func (f *Fetcher) onSnapshotOffer(p snapshotFrame) {
 		f.fail("cannot store a peer's snapshot", p.from, err)
 		return
 	}
-	f.partialFile, f.acceptedOffer, f.receivedBytes, f.requestedBytes = part, p, 0, 0
+
+	f.partialFile = part
+	f.acceptedOffer = p
+	f.receivedBytes = 0
+	f.requestedBytes = 0
 	f.receivedAt = f.now
 	f.pieceTimeout = min(max(initialPieceTimeout, paxos.Time(f.files.cfg.Election)),
 		abandonFetchTimeout/4)

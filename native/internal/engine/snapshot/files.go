@@ -276,7 +276,9 @@ func (f *Files) Skipped() []paxos.Slot { return f.skippedSnapshotSlots }
 // Recover reads the newest intact snapshot whose slot is not greater than the argument most. It
 // skips damaged snapshots, and returns nil if none is left.
 func (f *Files) Recover(most paxos.Slot) (*State, error) {
-	f.skippedSnapshotSlots, f.damageErr, f.foundUnreadable = nil, nil, false
+	f.skippedSnapshotSlots = nil
+	f.damageErr = nil
+	f.foundUnreadable = false
 	f.unreadSlots = nil
 	f.inventory.Store(new(Inventory))
 

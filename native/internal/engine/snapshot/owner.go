@@ -26,7 +26,8 @@ func (s *State) Cluster() (id paxos.ClusterID) {
 // SetCluster records the cluster that writes the snapshot.
 func (s *State) SetCluster(id paxos.ClusterID) {
 	e := &s.Record.Entries[0]
-	e.Client, e.Seq = binary.LittleEndian.Uint64(id[:]), binary.LittleEndian.Uint64(id[8:])
+	e.Client = binary.LittleEndian.Uint64(id[:])
+	e.Seq = binary.LittleEndian.Uint64(id[8:])
 }
 
 // latestDisk returns the latest incarnation of a node up to the snapshot's slot, with its disk. The

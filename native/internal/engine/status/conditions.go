@@ -108,7 +108,8 @@ func (r *Reporter) peerConditions() (set health.Set) {
 	}
 
 	// If the refused nodes are a majority, they may have elected a leader among themselves.
-	forgetful, mostForgot := r.roster.VotersWithLostRecords(), r.roster.LacksMajority()
+	forgetful := r.roster.VotersWithLostRecords()
+	mostForgot := r.roster.LacksMajority()
 	set.AddIf(mostForgot, health.MajorityLostRecords)
 	for id := range paxos.NodeID(paxos.MaxNodes) {
 		if forgetful.Has(id) {

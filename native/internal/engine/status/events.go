@@ -93,7 +93,8 @@ func (ev *Events) takeRateLimitToken() bool {
 	}
 	if now := ev.loopTurn.Now; now-ev.budgetRefilledAt >= paxos.Time(eventBudgetPeriod) {
 		ev.adaptSampleRateToLoad(uint64(eventBudgetPerPeriod-ev.rateBudget) + ev.dropped)
-		ev.rateBudget, ev.budgetRefilledAt = eventBudgetPerPeriod, now
+		ev.rateBudget = eventBudgetPerPeriod
+		ev.budgetRefilledAt = now
 		if ev.dropped > 0 {
 			ev.beginJSONLine(trace.Note)
 			ev.addTextField(`,"note":`, strconv.FormatUint(ev.dropped, 10)+" events are not shown")
@@ -114,14 +115,16 @@ func (ev *Events) takeRateLimitToken() bool {
 // period, including those that the rate limit dropped.
 func (ev *Events) adaptSampleRateToLoad(wanted uint64) {
 	for ; wanted > eventBudgetPerPeriod && ev.sampleStride < maxSampleStride; wanted /= 2 {
-		ev.sampleStride, ev.quietPeriods = 2*ev.sampleStride, 0
+		ev.sampleStride = 2 * ev.sampleStride
+		ev.quietPeriods = 0
 	}
 	ev.quietPeriods++
 	if wanted > eventBudgetPerPeriod/2 {
 		ev.quietPeriods = 0
 	}
 	if ev.quietPeriods >= quietPeriodsToSampleMore && ev.sampleStride > 1 {
-		ev.sampleStride, ev.quietPeriods = ev.sampleStride/2, 0
+		ev.sampleStride = ev.sampleStride / 2
+		ev.quietPeriods = 0
 	}
 }
 
@@ -148,7 +151,8 @@ func (ev *Events) slotsOfMessage(kind trace.Kind, m *paxos.Message) (first, n ui
 		if kind == trace.Send {
 			known = &ev.acceptedEndByPeer[m.To]
 		}
-		first, *known = uint64(*known), m.Span.Hi
+		first = uint64(*known)
+		*known = m.Span.Hi
 		if to := uint64(m.Span.Hi); first < to {
 			return first, to - first
 		}
@@ -199,7 +203,8 @@ func (ev *Events) addNumberField(key string, n uint64) {
 func (ev *Events) addBallotField(key string, b paxos.Ballot) {
 	if b != 0 {
 		if b != ev.lastBallot {
-			ev.lastBallot, ev.lastBallotText = b, BallotText(b)
+			ev.lastBallot = b
+			ev.lastBallotText = BallotText(b)
 		}
 		ev.addTextField(key, ev.lastBallotText)
 	}
@@ -291,7 +296,8 @@ func (ev *Events) Write(rec *paxos.Record) {
 		ev.awaitingSync = append(ev.awaitingSync,
 			eventAwaitingSync{rec.LSN, trace.Promise, rec.Ballot, 0, ""})
 	case paxos.Accepted:
-		lo, n := uint64(rec.Span.Lo), uint64(len(rec.Entries))
+		lo := uint64(rec.Span.Lo)
+		n := uint64(len(rec.Entries))
 		first := ev.nextSampledSlot(lo) - lo
 		for i := first; i < n && len(ev.awaitingSync) < maxUnsyncedEvents; i += ev.sampleStride {
 			ev.awaitingSync = append(ev.awaitingSync, eventAwaitingSync{

@@ -62,7 +62,9 @@ func (ev *Events) Health(r *recording.Replica, all []wire.PeerStatus, troubles [
 	if !r.IsOpen() {
 		return
 	}
-	f, members := &ev.reportedFaults, r.Members()
+
+	f := &ev.reportedFaults
+	members := r.Members()
 	for i := range all {
 		id := paxos.NodeID(all[i].Node)
 		// A link that drops packets can stay connected for a long time, so between voters require

@@ -51,7 +51,8 @@ type flightRecorderBatch struct {
 // BeginFlight starts the flight recorder, or returns nil if it is disabled. Call it after the log
 // replay, which need not be recorded, and before the event loop runs.
 func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight {
-	c, dir := ev.cfg, ev.cfg.Dir
+	c := ev.cfg
+	dir := ev.cfg.Dir
 	if c.Files != nil {
 		dir = ""
 	}
@@ -86,7 +87,8 @@ func (ev *Events) BeginFlight(r *recording.Replica, s *storage.Storage) *Flight 
 // recorderSpaceChecker returns a function that reports whether the disk can spare the recorder's
 // files.
 func recorderSpaceChecker(c *base.Config, s *storage.Storage) func() bool {
-	spares, measureAt := true, paxos.Time(0)
+	spares := true
+	measureAt := paxos.Time(0)
 	return func() bool {
 		if now := c.Now(); now >= measureAt {
 			least := 2 * c.SegmentBytes
@@ -97,7 +99,8 @@ func recorderSpaceChecker(c *base.Config, s *storage.Storage) func() bool {
 				least += c.FlightBytes
 			}
 			free, known := s.Log.Free()
-			spares, measureAt = !known || free >= least, now+2*paxos.Time(time.Second)
+			spares = !known || free >= least
+			measureAt = now + 2*paxos.Time(time.Second)
 		}
 		// Also consult the disk space monitor, which measures more often and allows for the next
 		// snapshot.
@@ -108,7 +111,8 @@ func recorderSpaceChecker(c *base.Config, s *storage.Storage) func() bool {
 
 // Flush writes everything recorded so far in the background, and then calls done.
 func (f *Flight) Flush(done func()) {
-	f.pendingBatch.flushCallbacks, f.nextFlushAt = append(f.pendingBatch.flushCallbacks, done), 0
+	f.pendingBatch.flushCallbacks = append(f.pendingBatch.flushCallbacks, done)
+	f.nextFlushAt = 0
 }
 
 // Work starts writing the recorded data in the background, if a write is due. The event loop calls
@@ -142,7 +146,8 @@ func (f *Flight) onRecordingWritten() error {
 // queueRecordedData copies recorded data for the next background write. It reports false, and
 // copies nothing, if the disk is so slow that too much data is already queued.
 func (f *Flight) queueRecordedData(p flight.Part) bool {
-	w, at := &f.pendingBatch, len(f.pendingBatch.buf)
+	w := &f.pendingBatch
+	at := len(f.pendingBatch.buf)
 	if at+len(p.Bytes) > f.Store.MaxWriteBytes() {
 		return false
 	}

@@ -35,7 +35,8 @@ func (r *Reporter) AddSource(s Source) (remove func()) {
 // Health is like Status, but its Conditions are complete. Any goroutine may call it.
 func (r *Reporter) Health(now time.Time) *Status {
 	r.mu.Lock()
-	s, sources := r.lastStatus, r.sources
+	s := r.lastStatus
+	sources := r.sources
 	r.mu.Unlock()
 	s.Conditions = slices.Clip(s.Conditions)
 	s.Conditions.AddIf(now.Sub(s.Updated) > loopStallTimeout, health.LoopStalled)
@@ -73,7 +74,8 @@ func (s *Status) Observed() *health.Cluster {
 		m := c.Add(line.Node, line.Life != 0, line.Witness)
 		m.Report = health.ReportOf(m.Node, s.PeerReports)
 		if m.Node == s.Node {
-			m.Report, m.Answered = s.Report(), true
+			m.Report = s.Report()
+			m.Answered = true
 		}
 	}
 	return c

@@ -35,7 +35,9 @@ func (t *lagTracker) update(now paxos.Time, own, longest paxos.Slot, confirmed b
 		if confirmed && (own >= longest || reachedQuickly) {
 			t.caughtUp = true
 		}
-		t.targetSlot, t.targetSetAt, t.targetConfirmed = longest, now, confirmed
+		t.targetSlot = longest
+		t.targetSetAt = now
+		t.targetConfirmed = confirmed
 	case took > t.scaleByElectionTimeout(maxHealthyLag):
 		t.caughtUp = false
 	}

@@ -35,7 +35,8 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 	round uint64) {
 	if leader == paxos.NoNode {
 		if !l.leaderless {
-			l.leaderless, l.leaderlessSince = true, now
+			l.leaderless = true
+			l.leaderlessSince = now
 		}
 		if !l.warnedLeaderless && now-l.leaderlessSince >= paxos.Time(noLeaderWarnAfter) {
 			l.warnedLeaderless = true
@@ -67,5 +68,7 @@ func (l *leaderChangeLogger) update(log *slog.Logger, now paxos.Time, leader pax
 		attrs = append(attrs, slog.Int("changes", l.unloggedChanges))
 	}
 	notice.Log(log, "node "+strconv.Itoa(int(leader))+" leads", attrs...)
-	l.lastLogged, l.unloggedChanges, l.warnedLeaderless = leader, 0, false
+	l.lastLogged = leader
+	l.unloggedChanges = 0
+	l.warnedLeaderless = false
 }

@@ -36,7 +36,9 @@ func (r *Reporter) NoteFrame(from paxos.NodeID) { r.links.contacts[from].heardAt
 // OnPeerHealth records a peer's report.
 func (r *Reporter) OnPeerHealth(from paxos.NodeID, h frame.HealthReport) {
 	c := &r.links.contacts[from]
-	c.report, c.reportedAt, c.process = h, r.loopTurn.Now, r.peers.Process(from)
+	c.report = h
+	c.reportedAt = r.loopTurn.Now
+	c.process = r.peers.Process(from)
 	c.clockLead = time.UnixMilli(h.UnixMilli).Sub(r.loopTurn.Wall)
 }
 
@@ -56,11 +58,14 @@ func (r *Reporter) within(at paxos.Time, limit time.Duration) bool {
 
 // surveyLinks returns the state of this node's links.
 func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l health.Links) {
-	k, now := &r.links, r.loopTurn.Now
+	k := &r.links
+	now := r.loopTurn.Now
 	if !r.within(k.checkedAt, heardWithin) { // a node that was paused must not blame its links
 		k.runningSince = max(now, 1)
 	}
-	k.checkedAt, l.Fresh = now, r.within(k.runningSince, brokenAfter)
+	k.checkedAt = now
+	l.Fresh = r.within(k.runningSince, brokenAfter)
+
 	for i := range all {
 		if id := paxos.NodeID(all[i].Node); all[i].Up && all[i].Data {
 			k.contacts[id].connectedAt, l.Connected = now, l.Connected.With(id)
@@ -83,7 +88,8 @@ func (r *Reporter) surveyLinks(all []wire.PeerStatus, members []peer.Member) (l 
 	for i := range members {
 		// An idle witness sends nothing, so its connection is the only evidence.
 		if m := &members[i]; m.Witness && m.Up && m.Note == "" {
-			l.Heard, l.Connected = l.Heard.With(m.Node), l.Connected.With(m.Node)
+			l.Heard = l.Heard.With(m.Node)
+			l.Connected = l.Connected.With(m.Node)
 		}
 	}
 

@@ -77,7 +77,9 @@ func (m *Metrics) Synced(took time.Duration) {
 func (m *Metrics) Copy(queued, open int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.queuedCommands, m.inFlightCommands, m.replicaCounters = queued, open, m.replicaCounters[:0]
+	m.queuedCommands = queued
+	m.inFlightCommands = open
+	m.replicaCounters = m.replicaCounters[:0]
 	if r := m.replica; r.IsOpen() {
 		for i := range paxos.Counters() {
 			m.replicaCounters = append(m.replicaCounters, r.Counter(paxos.Counter(i)))
@@ -241,7 +243,9 @@ func (m *Metrics) collectCounters(out metric.Sink) {
 
 	// The sink may block, and the loop must not wait for the lock meanwhile.
 	m.mu.Lock()
-	open, queued, counters := m.inFlightCommands, m.queuedCommands, slices.Clone(m.replicaCounters)
+	open := m.inFlightCommands
+	queued := m.queuedCommands
+	counters := slices.Clone(m.replicaCounters)
 	m.mu.Unlock()
 
 	out.Gauge(inFlightCommandsMetric, float64(open))
@@ -280,7 +284,8 @@ func (m *Metrics) collectPeers(out metric.Sink) {
 }
 
 func (m *Metrics) collectDisk(out metric.Sink) {
-	c, s := m.cfg, m.storage
+	c := m.cfg
+	s := m.storage
 	stats := s.Log.Status().Stats
 	out.Count(logBytesMetric, stats.Bytes)
 	out.Count(logRecordsMetric, stats.Records)

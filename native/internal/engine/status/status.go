@@ -147,21 +147,30 @@ func (r *Reporter) Configure(era *paxos.Governed) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	s := &r.lastStatus
-	s.Era, s.From = era.Era, era.From
-	s.Prepare, s.Accept = era.Members.Prepare(), era.Members.Accept()
+	s.Era = era.Era
+	s.From = era.From
+	s.Prepare = era.Members.Prepare()
+	s.Accept = era.Members.Accept()
 }
 
 // Refresh updates the frequently changing fields of the status. It is called once per turn.
 func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, state := &r.lastStatus, &machine.Summary
-	s.Hash, s.Level, s.Memo, s.Revision = state.Hash, state.Level, state.Memo, state.Revision
+
+	s := &r.lastStatus
+	state := &machine.Summary
+	s.Hash = state.Hash
+	s.Level = state.Level
+	s.Memo = state.Memo
+	s.Revision = state.Revision
 	s.Unhashed = state.Unhashed
 
 	space := r.storage.Space
 	s.Removed = r.peers.Removed()
-	s.Applied, s.Ready, s.Updated = machine.Applied, in.Ready && !s.Removed, r.loopTurn.Wall
+	s.Applied = machine.Applied
+	s.Ready = in.Ready && !s.Removed
+	s.Updated = r.loopTurn.Wall
 	// Full stays false while the whole cluster refuses writes for lack of space. Otherwise every
 	// node would report itself unhealthy, and clients could reach none of them to delete keys.
 	s.Stalled, s.Full = space.Stalled(), space.Full() && !space.RefusesWrites()
@@ -172,14 +181,16 @@ func (r *Reporter) Refresh(machine *apply.Queue, in Inputs) {
 		if leader != s.Leader && leader != paxos.NoNode {
 			r.leaderChanges.Add(1)
 		}
-		s.Role, s.Leader = p.Role(), leader
+		s.Role = p.Role()
+		s.Leader = leader
 		s.Ballot, s.Promised = p.Ballot(), p.Promised()
 		s.Chosen, s.Life, s.Votes = p.Prefix(), p.Life(), p.Votes()
 		in.Changing = in.Changing || s.From > s.Chosen+1
 
 		var round uint64
 		if leader != paxos.NoNode {
-			round, r.leaderSeenAt = s.Ballot.Round(), r.loopTurn.Now
+			round = s.Ballot.Round()
+			r.leaderSeenAt = r.loopTurn.Now
 		}
 		s.Electing = leader == paxos.NoNode && r.expectsLeaderSoon()
 		r.raftTerm.update(p, round, r.storage)

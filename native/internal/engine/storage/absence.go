@@ -37,7 +37,8 @@ func (a *absentVoters) noteConnections(s *Storage, connected paxos.NodeSet) {
 
 // logToKeep returns the slot after which these voters need the log.
 func (a *absentVoters) logToKeep(s *Storage, stopped <-chan struct{}) paxos.Slot {
-	after, kept := paxos.Forever, s.Files.Inventory()
+	after := paxos.Forever
+	kept := s.Files.Inventory()
 	for id := a.nodes.Next(0); id != paxos.NoNode; id = a.nodes.Next(id + 1) {
 		// Skip a voter that needs a snapshot anyway.
 		if chosen, _ := s.replica.Heard(id); chosen >= s.Journal.obsoleteUpTo {
@@ -66,7 +67,12 @@ func (a *absentVoters) measure(s *Storage, view *snapshot.State, stopped <-chan 
 	s.loopTurn.Start(&base.Job{
 		Kind: base.ExternalJob,
 		Work: func() { _ = view.Encode(&size, stopped) }, // after an error, size is a lower bound
-		Done: func() error { a.measuring, a.stateBytes = false, int64(size); return nil }})
+		Done: func() error {
+			a.measuring = false
+			a.stateBytes = int64(size)
+			return nil
+		},
+	})
 }
 
 type byteCounter int64

@@ -67,7 +67,8 @@ func maxBallotPerSlot(a, b ballotsBySlot) (m ballotsBySlot) {
 	last := paxos.Ballot(0)
 	for _, s := range all {
 		if ballot := max(a.at(s.firstSlot), b.at(s.firstSlot)); ballot != last {
-			m, last = append(m, ballotSlotRange{s.firstSlot, ballot}), ballot
+			m = append(m, ballotSlotRange{s.firstSlot, ballot})
+			last = ballot
 		}
 	}
 	return m

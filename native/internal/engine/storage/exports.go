@@ -149,7 +149,9 @@ func (es *Exports) serveAndPruneSnapshots() {
 
 // trackNewSnapshotFile lists a file that this component or package salvage has written.
 func (es *Exports) trackNewSnapshotFile() {
-	slot, n, now := es.Files.Inventory().Newest, len(es.snapshots), es.storage.loopTurn.Now
+	slot := es.Files.Inventory().Newest
+	n := len(es.snapshots)
+	now := es.storage.loopTurn.Now
 	if slot == 0 || (n > 0 && es.snapshots[n-1].slot >= slot) {
 		return
 	}
@@ -158,7 +160,8 @@ func (es *Exports) trackNewSnapshotFile() {
 	if es.peerNeedsNewerSnapshot {
 		e.keepUntil = now + peerRetentionPeriod
 	}
-	es.snapshots, es.peerNeedsNewerSnapshot = append(es.snapshots, e), false
+	es.snapshots = append(es.snapshots, e)
+	es.peerNeedsNewerSnapshot = false
 }
 
 func (es *Exports) serveRequests() {
@@ -216,7 +219,8 @@ func (es *Exports) startWrite(state *snapshot.State) {
 }
 
 func (es *Exports) onSnapshotWritten(began paxos.Time, err error) {
-	es.writingFile, es.lastErr = false, err
+	es.writingFile = false
+	es.lastErr = err
 	if err == nil || base.Closed(es.nodeStopped) {
 		es.backoff = 0
 		return
@@ -230,7 +234,8 @@ func (es *Exports) onSnapshotWritten(began paxos.Time, err error) {
 	for _, l := range es.requests {
 		l.done(0, nil, fmt.Errorf("the snapshot could not be written: %w", err))
 	}
-	es.requests, es.peerNeedsNewerSnapshot = nil, false
+	es.requests = nil
+	es.peerNeedsNewerSnapshot = false
 }
 
 // spaceReservingWriter writes a view, but fails before it takes the space that the log needs to

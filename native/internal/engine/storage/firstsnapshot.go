@@ -60,7 +60,10 @@ func (f *FirstSnapshot) onWritten(all *Snapshots, err error) {
 	} else if f.err == nil && !base.Closed(all.nodeStopped) {
 		s.cfg.Logger.Warn(firstSnapshotWarning, "err", err)
 	}
-	all.writing, f.err, f.retryAt = false, err, s.loopTurn.Now+snapshotRetryDelay
+
+	all.writing = false
+	f.err = err
+	f.retryAt = s.loopTurn.Now + snapshotRetryDelay
 	s.Journal.Retry()
 }
 
@@ -98,7 +101,8 @@ func (s *Storage) lostInitialState(start *snapshot.State, empty bool) error {
 	advice := ". If no node has a copy, restore a backup, or move the file away and start with a machine in that state"
 	// The log of a node that joined begins after a snapshot, whose file may be missing altogether.
 	if slot := s.Survey.snapshotCoveringSlot(1); slot != 0 {
-		slots, advice = append(slots, slot), ""
+		slots = append(slots, slot)
+		advice = ""
 	}
 	if len(slots) == 0 || s.isAtOriginOf(slots[0]) {
 		return nil

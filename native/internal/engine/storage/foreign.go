@@ -40,7 +40,8 @@ func (s *Storage) setAsideForeignSnapshots(v *Survey) (found bool, err error) {
 	foreign, err := s.Files.SetAsideForeign()
 	for _, f := range foreign {
 		if !s.IsForeign(f.Slot) {
-			s.Foreign, found = append(s.Foreign, f), true
+			s.Foreign = append(s.Foreign, f)
+			found = true
 		}
 	}
 	return found, err
@@ -103,7 +104,8 @@ func (s *Storage) withLoggedConfigurations(o *snapshot.Owner, v *Survey, id *dis
 	}
 	for era := paxos.Era(0); err == nil; {
 		if newest := r.Era(); newest.Era != era {
-			era, o = newest.Era, o.WithMembers(&newest.Members)
+			era = newest.Era
+			o = o.WithMembers(&newest.Members)
 		}
 
 		slot := r.Prefix() + 1

@@ -66,7 +66,8 @@ func (sv *Survey) assumeLogGapsHeldVotes(sources []*logSummary) error {
 		g := &sv.lostRanges[i]
 		for _, f := range sources {
 			if f.includesLogGap(g) {
-				g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, f.maxSlot), true
+				g.maxSlot = min(g.maxSlot, f.maxSlot)
+				g.laterPromiseKnown = true
 			}
 		}
 		if !g.laterPromiseKnown {

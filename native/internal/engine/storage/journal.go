@@ -177,14 +177,19 @@ func (j *Journal) open() error {
 	if err := checkDataDirMatchesConfig(c, l); err != nil {
 		return errors.Join(err, l.Close())
 	}
-	j.log, j.logStatus = l, l.Status()
+
+	j.log = l
+	j.logStatus = l.Status()
 	return nil
 }
 
 // resumeAtLogEnd positions the journal at the end of a log that has been surveyed.
 func (j *Journal) resumeAtLogEnd(v *Survey) {
-	j.slotIndex, j.logStatus, j.bytesSinceSnapshot = v.slotIndex, j.log.Status(), 0
-	j.slotIndex.maxSlot, j.maxSlot = v.expectedLog.maxSlot, v.expectedLog.maxSlot
+	j.slotIndex = v.slotIndex
+	j.logStatus = j.log.Status()
+	j.bytesSinceSnapshot = 0
+	j.slotIndex.maxSlot = v.expectedLog.maxSlot
+	j.maxSlot = v.expectedLog.maxSlot
 }
 
 // Add queues a record for the next write to the log.
@@ -219,12 +224,16 @@ func (j *Journal) BusyFor() time.Duration {
 
 // Retry makes the next call of Work retry a write that failed on a full disk, without the usual
 // pause.
-func (j *Journal) Retry() { j.retryAt, j.truncateRetryAt = 0, 0 }
+func (j *Journal) Retry() {
+	j.retryAt = 0
+	j.truncateRetryAt = 0
+}
 
 // Trim releases the buffers that are not in use.
 func (j *Journal) Trim() {
 	if j.unwrittenBytes == 0 && !j.writeJob.Running() {
-		j.pendingBatch, j.writingBatch = recordBatch{}, recordBatch{}
+		j.pendingBatch = recordBatch{}
+		j.writingBatch = recordBatch{}
 	}
 }
 
@@ -263,7 +272,8 @@ func (j *Journal) Work() {
 		if cap(empty.smallRecords) > maxReusedBufferBytes {
 			empty = recordBatch{}
 		}
-		j.writingBatch, j.pendingBatch = j.pendingBatch, empty
+		j.writingBatch = j.pendingBatch
+		j.pendingBatch = empty
 	}
 
 	// Prepare the header for a new segment. Its promise and incarnation number may come from a
@@ -300,7 +310,8 @@ func (j *Journal) writeAndSync() {
 		// Ignore a full disk here. It only delays the repair, and an append will report it.
 		if first, err := j.log.Roll(); !errors.Is(err, disk.ErrNoRoom) {
 			// Nothing is removed without a snapshot, which needs at least one chosen slot.
-			r.repairSegment, appendErr = segmentStartedByRepair{first, max(j.maxSlot, 1)}, err
+			r.repairSegment = segmentStartedByRepair{first, max(j.maxSlot, 1)}
+			appendErr = err
 		}
 	}
 
@@ -314,7 +325,8 @@ func (j *Journal) writeAndSync() {
 	}
 
 	r.err = cmp.Or(r.err, appendErr)
-	r.logStatus, r.firstLSN = j.log.Status(), j.log.First()
+	r.logStatus = j.log.Status()
+	r.firstLSN = j.log.First()
 	j.writeResult = r
 }
 
@@ -368,12 +380,15 @@ func (j *Journal) truncateUpTo(to paxos.Slot) (paxos.Slot, error) {
 // onBatchWritten handles the result of a background write. A write that found the disk full is
 // retried. It returns any other error.
 func (j *Journal) onBatchWritten() error {
-	r, now := &j.writeResult, j.loopTurn.Now
+	r := &j.writeResult
+	now := j.loopTurn.Now
 	if r.skipped {
 		j.awaitsDirectory = true
 		return nil
 	}
-	j.Durable, j.logStatus = max(j.Durable, paxos.LSN(r.durableLSN)), r.logStatus
+
+	j.Durable = max(j.Durable, paxos.LSN(r.durableLSN))
+	j.logStatus = r.logStatus
 	j.unwrittenBytes = j.writingBatch.remainingBytes + j.pendingBatch.remainingBytes
 	j.firstLSN = r.firstLSN
 	j.summarizer.summarizeDurableRecords(j.Durable)
@@ -403,7 +418,8 @@ func (j *Journal) onBatchWritten() error {
 	}
 
 	if r.repairSegment.firstLSN != 0 {
-		j.newSegmentDue, j.repairSegment = false, r.repairSegment
+		j.newSegmentDue = false
+		j.repairSegment = r.repairSegment
 	} else if j.startingSegment {
 		j.retryAt = now + diskRetryInterval
 	}

@@ -49,7 +49,8 @@ const (
 
 // addRecord adds the next record of the log, whose entries may have been left out.
 func (ls *logSummary) addRecord(rec *paxos.Record) {
-	ls.lastLSN, ls.promised = rec.LSN, max(ls.promised, rec.Ballot)
+	ls.lastLSN = rec.LSN
+	ls.promised = max(ls.promised, rec.Ballot)
 	installed, _ := rec.Mark()
 	ls.noteSnapshotInstall(installed)
 	ls.chosenUpTo = max(ls.chosenUpTo, rec.Chosen)
@@ -80,7 +81,8 @@ func (ls *logSummary) noteSegmentsRemoved(top, window paxos.Slot) {
 
 func (ls *logSummary) truncateUpTo(s paxos.Slot) {
 	if s > ls.truncatedUpTo {
-		ls.truncatedUpTo, ls.chosenUpTo = s, max(ls.chosenUpTo, s)
+		ls.truncatedUpTo = s
+		ls.chosenUpTo = max(ls.chosenUpTo, s)
 		ls.ballots.set(paxos.Span{Lo: 1, Hi: s + 1}, 0)
 	}
 }
@@ -88,7 +90,8 @@ func (ls *logSummary) truncateUpTo(s paxos.Slot) {
 // merge adds other facts about the same log. Each fact only grows as the log does, so it does not
 // matter which of the two are newer.
 func (ls *logSummary) merge(other *logSummary) {
-	ls.promised, ls.maxSlot = max(ls.promised, other.promised), max(ls.maxSlot, other.maxSlot)
+	ls.promised = max(ls.promised, other.promised)
+	ls.maxSlot = max(ls.maxSlot, other.maxSlot)
 	ls.chosenUpTo = max(ls.chosenUpTo, other.chosenUpTo)
 	ls.ballots = maxBallotPerSlot(ls.ballots, other.ballots)
 	ls.truncateUpTo(other.truncatedUpTo)
@@ -96,7 +99,8 @@ func (ls *logSummary) merge(other *logSummary) {
 
 // appendTo encodes the facts with at most the given number of runs.
 func (ls *logSummary) appendTo(dst []byte, maxRuns int) []byte {
-	runs, omitted := ls.ballots, paxos.Slot(0)
+	runs := ls.ballots
+	omitted := paxos.Slot(0)
 	if len(runs) > maxRuns {
 		runs = runs[len(runs)-maxRuns:]
 		omitted = runs[0].firstSlot - 1
@@ -118,7 +122,8 @@ func (ls *logSummary) appendTo(dst []byte, maxRuns int) []byte {
 	previous := paxos.Slot(0)
 	for _, s := range runs {
 		dst = binary.AppendUvarint(dst, uint64(s.firstSlot-previous))
-		dst, previous = binary.AppendUvarint(dst, uint64(s.ballot)), s.firstSlot
+		dst = binary.AppendUvarint(dst, uint64(s.ballot))
+		previous = s.firstSlot
 	}
 	return dst
 }
@@ -129,7 +134,8 @@ func parseLogSummary(s disk.Summary) (f logSummary, rest []byte) {
 	rest, valid := s.Data, true
 	next := func() uint64 {
 		n, size := binary.Uvarint(rest)
-		rest, valid = rest[max(size, 0):], valid && size > 0
+		rest = rest[max(size, 0):]
+		valid = valid && size > 0
 		return n
 	}
 

@@ -27,7 +27,8 @@ type originSavingView struct {
 // WriteTo implements io.WriterTo.
 func (v originSavingView) WriteTo(w io.Writer) (int64, error) {
 	n, err := v.source.WriteTo(w)
-	log, state := v.storage.Log, v.storage.cfg.Codec.(base.UserMachine).Origin()
+	log := v.storage.Log
+	state := v.storage.cfg.Codec.(base.UserMachine).Origin()
 	if err == nil && state != 0 {
 		err = log.WriteFile(OriginFile, EncodeFacts(log.ID(), origin{state, v.slot}))
 	}

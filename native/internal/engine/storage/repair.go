@@ -153,8 +153,11 @@ func (r *Repair) Salvaging() bool { return r.salvaging }
 // EndSalvage is called when no more data has to be fetched from peers. It begins to replace the
 // damaged files.
 func (r *Repair) EndSalvage() {
-	r.salvaging, r.snapshotStarted, r.nextStepAt = false, false, 0
-	r.storage.Journal.newSegmentDue, r.storage.Journal.needsDamageMark = true, true
+	r.salvaging = false
+	r.snapshotStarted = false
+	r.nextStepAt = 0
+	r.storage.Journal.newSegmentDue = true
+	r.storage.Journal.needsDamageMark = true
 }
 
 func (r *Repair) reportDamage(damage error) {
@@ -216,7 +219,8 @@ func (r *Repair) advanceFileReplacement() {
 	case s.applyQueue.Applied >= j.repairSegment.maxEarlierSlot: // no old vote is undecided
 		// Truncate the log again, because the segment that the repair has closed may be removable
 		// too. Until now, the only snapshot that covered it may have been the damaged one.
-		r.nextStepAt, j.truncatedUpTo = s.loopTurn.Now+diskRetryInterval, 0
+		r.nextStepAt = s.loopTurn.Now + diskRetryInterval
+		j.truncatedUpTo = 0
 		snapshots.Rewrite(func(err error) {
 			// If the repair has started over in the meantime, this snapshot does not count.
 			r.snapshotStarted = r.snapshotStarted && err == nil

@@ -55,7 +55,9 @@ func (s *Storage) Replay(most paxos.Slot) (err error) {
 	if err != nil {
 		return err
 	}
-	format.LSN, format.Ballot, format.Chosen = v.expectedLog.lastLSN, v.expectedLog.promised, 0
+	format.LSN = v.expectedLog.lastLSN
+	format.Ballot = v.expectedLog.promised
+	format.Chosen = 0
 	if err := s.replayRecord(format); err != nil {
 		return err
 	}
@@ -159,7 +161,8 @@ func (s *Storage) replayVotes() error {
 					"node: the vote for slot %d was readable a moment ago (%v); check the disk, and start again",
 					slot, err)
 			}
-			rec.Kind, rec.Entries = paxos.Accepted, []paxos.Entry{e}
+			rec.Kind = paxos.Accepted
+			rec.Entries = []paxos.Entry{e}
 		} else if s.LostVotes == nil {
 			s.LostVotes = s.lostEntryError(slot)
 		}

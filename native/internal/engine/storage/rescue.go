@@ -131,9 +131,12 @@ func (s *Storage) inventIdentity(v *Survey) error {
 	if v.readableLog.lastLSN == 0 {
 		return errNoRecords
 	}
-	g, id := s.cfg.Genesis(), paxos.DiskID(s.Log.ID())
+
+	g := s.cfg.Genesis()
+	id := paxos.DiskID(s.Log.ID())
 	// With a second founder, no vote counts as chosen merely because this node has cast it.
-	g.Founders[s.cfg.Node], g.Founders[(s.cfg.Node+1)%paxos.MaxNodes] = id, paxos.DiskID{1}
+	g.Founders[s.cfg.Node] = id
+	g.Founders[(s.cfg.Node+1)%paxos.MaxNodes] = paxos.DiskID{1}
 	r, err := paxos.Open(s.cfg.Core(g, id, 0))
 	if err != nil {
 		return err
@@ -173,7 +176,9 @@ func rescueSnapshot(c base.Config, m base.Machine, damage *disk.CorruptError) (*
 		return nil, err
 	}
 	defer lock.Close()
-	c.Codec, c.Logger = m, cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
+
+	c.Codec = m
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	files := snapshot.NewFiles(&c, disk.SnapshotsIn(c.Files))
 	newest, err := newestSnapshotOfOneCluster(&c, files)
 	machine, onDisk := m.(base.DiskMachine)

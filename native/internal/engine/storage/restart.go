@@ -61,7 +61,8 @@ func newRestartCheck(s *Storage) *restartCheck {
 // before the given pause has passed.
 func (s *Storage) WhenRestartable(pause time.Duration, restart func()) {
 	k := s.restartCheck
-	k.restart, k.pausedUntil = restart, s.loopTurn.Now+paxos.Time(pause)
+	k.restart = restart
+	k.pausedUntil = s.loopTurn.Now + paxos.Time(pause)
 	if pause > time.Second {
 		k.advice = pauseAdvice
 	}
@@ -101,7 +102,8 @@ func (c *restartCheck) run() {
 }
 
 func (c *restartCheck) readLog() error {
-	r, log := c.storage.Log.NewReader(), c.storage.Log.Status()
+	r := c.storage.Log.NewReader()
+	log := c.storage.Log.Status()
 	for lsn := log.First; lsn <= log.Durable; lsn++ {
 		b, err := r.Read(lsn)
 		if err != nil {
@@ -148,11 +150,13 @@ func (c *restartCheck) finish() error {
 		advice = pauseAdvice
 	case c.restart != nil && s.shutdown == nil:
 		c.restart()
-		c.restart, c.restarting = nil, true
+		c.restart = nil
+		c.restarting = true
 	}
 
 	if advice != c.advice {
-		c.advice, s.Space.healthChanged = advice, true
+		c.advice = advice
+		s.Space.healthChanged = true
 		s.cfg.Logger.Warn("this node cannot write its log; "+advice, "dir", s.cfg.Dir)
 	}
 	return nil

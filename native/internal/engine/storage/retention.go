@@ -50,7 +50,8 @@ func (rs *peerRetentions) slotsToKeep(now paxos.Time,
 		if p := &rs[i]; now >= p.expiresAt || lacking.Has(paxos.NodeID(i)) {
 			p.snapshotSlot = 0
 		} else {
-			snapshots[i], after = p.snapshotSlot, min(after, p.keepLogAfter)
+			snapshots[i] = p.snapshotSlot
+			after = min(after, p.keepLogAfter)
 		}
 	}
 	return snapshots, after
@@ -75,13 +76,16 @@ func (ps *restoringPeers) noteReport(now paxos.Time, from paxos.NodeID, applied,
 	// reason, such as a stalled disk, must not make the healthy nodes fill their disks.
 	switch {
 	case chosen < gone:
-		p.neededSnapshot, p.expiresAt = true, 0
+		p.neededSnapshot = true
+		p.expiresAt = 0
 	case p.neededSnapshot && applied == p.applied && applied < chosen:
 		p.expiresAt = now + peerRetentionPeriod
 	default:
 		p.neededSnapshot = false
 	}
-	p.applied, p.keepLogAfter = applied, chosen
+
+	p.applied = applied
+	p.keepLogAfter = chosen
 }
 
 // logToKeep returns the slot after which these peers need the log.

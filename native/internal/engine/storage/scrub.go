@@ -91,7 +91,10 @@ func (sc *scrubber) startIfDue() {
 	}
 }
 
-func (sc *scrubber) checkHeadersSoon() { sc.nextStepAt, sc.headersDueAt = 0, 0 }
+func (sc *scrubber) checkHeadersSoon() {
+	sc.nextStepAt = 0
+	sc.headersDueAt = 0
+}
 
 // checkHeaders finds files that are missing, truncated or replaced, and reads little of each.
 func (sc *scrubber) checkHeaders() error {
@@ -122,7 +125,8 @@ func (sc *scrubber) verifyNextChunk() {
 	s := sc.storage
 	if sc.beginsPass {
 		sc.endPass() // a new snapshot may be open
-		sc.logReader, sc.lastInventory = s.Log.NewReader(), new(snapshot.Inventory)
+		sc.logReader = s.Log.NewReader()
+		sc.lastInventory = new(snapshot.Inventory)
 		sc.nextLSN = s.Log.First()
 		sc.lastLSN = s.Log.Status().Durable
 	}
@@ -179,7 +183,8 @@ func (sc *scrubber) readRecord() (n int, err error) {
 	b, err := sc.logReader.Read(sc.nextLSN)
 	sc.nextLSN++
 	if errors.Is(err, disk.ErrReleased) {
-		sc.nextLSN, err = sc.storage.Log.First(), nil
+		sc.nextLSN = sc.storage.Log.First()
+		err = nil
 	}
 	return len(b) + entryOverheadBytes, err
 }
@@ -193,14 +198,16 @@ func (sc *scrubber) closeSnapshot() {
 
 func (sc *scrubber) endPass() {
 	sc.closeSnapshot()
-	sc.logReader, sc.snapshotsLeft = nil, nil
+	sc.logReader = nil
+	sc.snapshotsLeft = nil
 }
 
 func (sc *scrubber) onChunkVerified() error {
 	sc.storage.Repair.beginIfCorrupt(sc.damageErr)
 	switch now := sc.storage.loopTurn.Now; {
 	case sc.damageErr != nil: // some files were not read, so repeat the pass without a rest
-		sc.restingSince, sc.damageErr = 0, nil
+		sc.restingSince = 0
+		sc.damageErr = nil
 		sc.nextStepAt = now + sc.pause(headerCheckInterval)
 	case sc.logReader != nil || len(sc.snapshotsLeft) > 0:
 		sc.nextStepAt = now + scrubStepInterval

@@ -45,7 +45,9 @@ func (s *Storage) BeforeStop(stop func()) {
 func (p *pendingShutdown) startLastCheck(s *Storage) {
 	var files error
 	directory := s.newDirectoryCheck(true)
-	p.checkStarted, p.damageCheckJob = true, base.Job{Kind: base.DiskJob,
+	p.checkStarted = true
+	p.damageCheckJob = base.Job{
+		Kind: base.DiskJob,
 		Work: func() {
 			directory.run()
 			if directory.loss != nil {

@@ -96,7 +96,8 @@ func (ss *Snapshots) bytesToReserve(free, needs int64) int64 {
 	// clients can delete data. The remaining space is for the smaller snapshot that follows.
 	begun := ss.storage.Journal.logStatus.Stats.Segments
 	if kept.Newest != ss.slotAtExtraSegment || ss.extraSegmentNumber == 0 {
-		ss.slotAtExtraSegment, ss.extraSegmentNumber = kept.Newest, begun+1
+		ss.slotAtExtraSegment = kept.Newest
+		ss.extraSegmentNumber = begun + 1
 	}
 	if begun < ss.extraSegmentNumber {
 		return ss.storage.cfg.SegmentBytes / 4
@@ -175,11 +176,14 @@ func (ss *Snapshots) retainFilesForPeers() paxos.Slot {
 
 	switch {
 	case s.Space.Tight() || len(ss.rewriteRequests) > 0:
-		ss.retention, exported, restoring = peerRetentions{}, paxos.Forever, paxos.Forever
+		ss.retention = peerRetentions{}
+		exported = paxos.Forever
+		restoring = paxos.Forever
 	case restoring < s.Files.Inventory().Covered():
 		ss.logBytesForRestore = s.Journal.Bytes()
 	case s.Journal.Bytes() > max(4*size, 4*s.cfg.SnapshotBytes, minCatchUpLogBytes):
-		ss.retention, exported = peerRetentions{}, paxos.Forever
+		ss.retention = peerRetentions{}
+		exported = paxos.Forever
 	}
 
 	snapshots, after := ss.retention.slotsToKeep(now, s.Space.votersLowOnSpace)
@@ -224,7 +228,10 @@ func (ss *Snapshots) isDue() bool {
 	if ss.writing || keepsLog || s.loopTurn.Now < ss.pausedUntil {
 		return false
 	}
-	kept, state, segment := s.Files.Inventory(), &s.applyQueue.Summary, s.cfg.SegmentBytes
+
+	kept := s.Files.Inventory()
+	state := &s.applyQueue.Summary
+	segment := s.cfg.SegmentBytes
 	if !s.Space.Tight() {
 		// Try again even if the log does not grow, so that the trouble ends with its cause.
 		if ss.condition.Name != "" && s.loopTurn.Now >= ss.pausedUntil+ss.retryDelay {
@@ -266,16 +273,20 @@ func (ss *Snapshots) freezeAndWrite() bool {
 }
 
 func (ss *Snapshots) startWriteJob(state *snapshot.State) {
-	ss.writing, ss.stateToWrite, ss.startedAt = true, state, ss.storage.loopTurn.Now
+	ss.writing = true
+	ss.stateToWrite = state
+	ss.startedAt = ss.storage.loopTurn.Now
 	ss.storage.loopTurn.Start(&ss.writeJob)
 }
 
 // pruneIfLowOnSpace removes the older snapshot, and with it the older log, if space is short.
 func (ss *Snapshots) pruneIfLowOnSpace() {
-	kept, now := ss.storage.Files.Inventory(), ss.storage.loopTurn.Now
+	kept := ss.storage.Files.Inventory()
+	now := ss.storage.loopTurn.Now
 	attemptDue := kept.Newest != ss.slotAtLastPrune || now >= ss.pruneAt
 	if ss.storage.Space.Tight() && !ss.writing && !kept.Pruned() && attemptDue {
-		ss.slotAtLastPrune, ss.pruneAt = kept.Newest, now+snapshotPruneInterval
+		ss.slotAtLastPrune = kept.Newest
+		ss.pruneAt = now + snapshotPruneInterval
 		ss.startWriteJob(nil)
 	}
 }
@@ -314,14 +325,19 @@ func (ss *Snapshots) onFileWritten() error {
 	if ss.err != nil {
 		ss.pausedUntil = ss.storage.loopTurn.Now + diskRetryInterval
 	}
-	ss.writing, ss.stateToWrite, ss.unhandledErr, ss.diskWasFull = false, nil, ss.err, full
+
+	ss.writing = false
+	ss.stateToWrite = nil
+	ss.unhandledErr = ss.err
+	ss.diskWasFull = full
 	ss.storage.Journal.Retry()
 	return nil
 }
 
 // recordWriteResult records the outcome of an attempt to write a snapshot.
 func (ss *Snapshots) recordWriteResult(err error) {
-	ss.lastWriteFailed, ss.condition = err != nil, health.Condition{}
+	ss.lastWriteFailed = err != nil
+	ss.condition = health.Condition{}
 	if err == nil {
 		ss.Written.Add(1)
 		return

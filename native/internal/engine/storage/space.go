@@ -109,7 +109,8 @@ func (sp *Space) Metric() float64 {
 
 // Changed reports whether Conditions has changed since the last call.
 func (sp *Space) Changed() (changed bool) {
-	changed, sp.healthChanged = sp.healthChanged, false
+	changed = sp.healthChanged
+	sp.healthChanged = false
 	return changed
 }
 
@@ -168,7 +169,8 @@ func (sp *Space) ShouldNotLead() bool {
 // checkDiskHealth checks whether log writes are stalled or blocked, and starts measuring the free
 // space if that is due.
 func (sp *Space) checkDiskHealth() {
-	j, now := sp.storage.Journal, sp.storage.loopTurn.Now
+	j := sp.storage.Journal
+	now := sp.storage.loopTurn.Now
 	if sp.storage.replica.IsOpen() {
 		sp.updateWriteStallFlag()
 	}
@@ -182,11 +184,14 @@ func (sp *Space) checkDiskHealth() {
 	if sp.measureJob.Running() || sp.storage.shutdown.checksDirectory() || recent {
 		return
 	}
-	sp.measureAt, sp.logBytesAtLastCheck = now+spaceCheckInterval, j.appendedBytes
+	sp.measureAt = now + spaceCheckInterval
+	sp.logBytesAtLastCheck = j.appendedBytes
+
 	// The disk must hold the last snapshot and the next one, plus three log segments: the current
 	// one, the next one, and one that no snapshot covers yet. It also needs space for the commands
 	// that are in flight when writes start to be refused, and for deleting all data.
-	segment, state := sp.storage.cfg.SegmentBytes, &sp.storage.applyQueue.Summary
+	segment := sp.storage.cfg.SegmentBytes
+	state := &sp.storage.applyQueue.Summary
 	sp.nextSnapshotBytes = state.SnapshotBytes + state.SnapshotBytes/16 + segment/16
 	sp.minCapacityBytes = 2*sp.nextSnapshotBytes + sp.nextSnapshotBytes/4 + state.DeletionBytes +
 		3*segment + segment/4
@@ -197,7 +202,8 @@ func (sp *Space) checkDiskHealth() {
 
 // measureFreeDiskSpace runs in the background, and measures the free space.
 func (sp *Space) measureFreeDiskSpace() {
-	log, files := sp.storage.Log, sp.storage.Files
+	log := sp.storage.Log
+	files := sp.storage.Files
 	sp.directoryCheck.run()
 	if sp.directoryCheck.loss != nil {
 		return
@@ -225,7 +231,8 @@ func (sp *Space) measureFreeDiskSpace() {
 // onFreeDiskSpaceMeasured acts on the latest measurement of free space. It updates the low-space
 // flags, and tells the log how much space to leave free.
 func (sp *Space) onFreeDiskSpaceMeasured() error {
-	m, s := &sp.measurement, sp.storage
+	m := &sp.measurement
+	s := sp.storage
 	sp.directoryCheck.finish()
 	// A node that waits to join, or for a salvage, does not know yet how much space it needs.
 	if sp.directoryCheck.loss != nil || !s.replica.IsOpen() {
@@ -244,7 +251,8 @@ func (sp *Space) onFreeDiskSpaceMeasured() error {
 	sp.wasLow = sp.shortfallBytes > 0
 	sp.setLowDiskSpaceFlag((lacked && sp.wasLow) || sp.diskFull.Load())
 
-	free, segment := m.freeBytes+m.partialSnapshotBytes, s.cfg.SegmentBytes
+	free := m.freeBytes + m.partialSnapshotBytes
+	segment := s.cfg.SegmentBytes
 	next := free
 	if m.hasSpareSegment {
 		next += segment
@@ -273,7 +281,8 @@ func (sp *Space) updateDiskFullFlag() {
 	}
 
 	sp.diskFull.Store(long)
-	sp.healthChanged, sp.measureAt = true, 0
+	sp.healthChanged = true
+	sp.measureAt = 0
 	if long {
 		s.cfg.Logger.Error(health.DiskFull.New().String(), "dir", s.cfg.Dir)
 	} else {
@@ -302,7 +311,9 @@ func (sp *Space) updateWriteStallFlag() {
 	if stalled == sp.diskStalled {
 		return
 	}
-	sp.diskStalled, sp.healthChanged = stalled, true
+
+	sp.diskStalled = stalled
+	sp.healthChanged = true
 	if stalled {
 		s.cfg.Logger.Error(sp.writeStallWarning().String(), "dir", s.cfg.Dir)
 	} else {

@@ -46,7 +46,10 @@ func OpenStopped(c base.Config, m base.Machine) (*Stopped, error) {
 	if err = errors.Join(err, log.Close()); err != nil {
 		return nil, c.WithDir(err)
 	}
-	c.Node, c.Cluster, c.AdoptLimits = h.Node, h.Name, true
+
+	c.Node = h.Node
+	c.Cluster = h.Name
+	c.AdoptLimits = true
 	c.Peers = map[paxos.NodeID]string{c.Node: placeholderPeerAddress}
 	if err := c.Fill(); err != nil {
 		return nil, err
@@ -90,7 +93,9 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	j := newJournal(&c, nil, nil)
 	// The first segment header already says that a snapshot is required. If Create is interrupted,
 	// the directory therefore looks damaged rather than empty.
-	j.maxSlot, j.slotIndex.maxSlot = slot, slot
+	j.maxSlot = slot
+	j.slotIndex.maxSlot = slot
+
 	// The advice for a damaged voter does not fit a directory that holds nothing yet.
 	explain := func(err error) error {
 		if damage, ok := errors.AsType[*disk.CorruptError](err); ok {
@@ -135,7 +140,8 @@ func Create(ctx context.Context, c base.Config, slot paxos.Slot, state io.Writer
 	}
 
 	// The first configuration governs every slot, so the record is also valid for a later one.
-	rec.Chosen, rec.Span.Hi = slot, slot+1
+	rec.Chosen = slot
+	rec.Span.Hi = slot + 1
 	first := &snapshot.State{Record: rec, Frozen: state}
 	first.SetCluster(genesis.ID())
 	return snapshot.NewFiles(&c, j.log.Snapshots()).Write(first, ctx.Done())

@@ -112,7 +112,9 @@ type Storage struct {
 // Open opens the data directory and checks that it belongs to this node. Closing stopped aborts any
 // snapshot that is being written.
 func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, error) {
-	cfg, turn, r := c.Config, c.Turn, c.Replica
+	cfg := c.Config
+	turn := c.Turn
+	r := c.Replica
 	j := newJournal(cfg, turn, r)
 	if err := j.open(); err != nil {
 		return nil, err
@@ -133,9 +135,13 @@ func Open(c base.Context, q *apply.Queue, stopped <-chan struct{}) (*Storage, er
 	s.Space = newDiskSpaceMonitor(s)
 	s.Snapshots = newSnapshots(s, stopped)
 	s.Files.Stopped = stopped
-	s.Exports = &Exports{Files: snapshot.NewExports(cfg, j.log.Exports()), storage: s,
-		nodeStopped: stopped}
-	s.Repair, s.scrubber = &Repair{storage: s}, newScrubber(s)
+	s.Exports = &Exports{
+		Files:       snapshot.NewExports(cfg, j.log.Exports()),
+		storage:     s,
+		nodeStopped: stopped,
+	}
+	s.Repair = &Repair{storage: s}
+	s.scrubber = newScrubber(s)
 	s.restartCheck = newRestartCheck(s)
 	return s, nil
 }

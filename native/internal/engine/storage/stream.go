@@ -29,7 +29,8 @@ type sentBatch struct {
 }
 
 func (s *catchUpStream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag, link Link) {
-	lacks, had := want.Span.Lo, s.lastRequest.Span.Lo
+	lacks := want.Span.Lo
+	had := s.lastRequest.Span.Lo
 	s.acknowledge(now, lacks)
 
 	// Restart the stream if nothing is in flight, if the peer has restarted, or if a message was
@@ -37,9 +38,15 @@ func (s *catchUpStream) onFetch(now paxos.Time, want *paxos.Supply, t frame.Tag,
 	peerRestarted := lacks < had || want.Life != s.lastRequest.Life
 	messageLost := now-s.lastProgressAt > link.ResendTimeout
 	if len(s.unackedBatches) == 0 || peerRestarted || !link.Streams || messageLost {
-		s.nextSlot, s.unackedBatches, s.inFlightBytes, s.lastProgressAt = lacks, nil, 0, now
+		s.nextSlot = lacks
+		s.unackedBatches = nil
+		s.inFlightBytes = 0
+		s.lastProgressAt = now
 	}
-	s.lastRequest, s.clusterTag, s.link = *want, t, link
+
+	s.lastRequest = *want
+	s.clusterTag = t
+	s.link = link
 	s.readDue = s.hasMore()
 }
 

@@ -43,16 +43,22 @@ type unsyncedRecord struct {
 
 // attachStorage connects the journal's summarizer to the rest of an open directory, and returns it.
 func (sm *Summarizer) attachStorage(s *Storage) *Summarizer {
-	sm.storage, sm.logReader = s, s.Log.NewReader()
-	sm.writeJob = base.Job{Kind: base.DiskJob, Work: sm.writeSummaryFile,
-		Done: sm.onSummaryFileWritten}
+	sm.storage = s
+	sm.logReader = s.Log.NewReader()
+	sm.writeJob = base.Job{
+		Kind: base.DiskJob,
+		Work: sm.writeSummaryFile,
+		Done: sm.onSummaryFileWritten,
+	}
 	return sm
 }
 
 // writeInitialLogSummary takes over the facts that the survey has established, and writes them.
 // That adds a summary to a directory of an earlier release. It blocks until the write has ended.
 func (sm *Summarizer) writeInitialLogSummary(v *Survey, process uint64) {
-	sm.summary, sm.identityRecord, sm.writingEnabled = v.expectedLog, v.identityRecord, true
+	sm.summary = v.expectedLog
+	sm.identityRecord = v.identityRecord
+	sm.writingEnabled = true
 	sm.summary.writerProcess = process
 	sm.writeLogSummaryNow()
 }
@@ -74,7 +80,8 @@ func (sm *Summarizer) summarizeDurableRecords(lsn paxos.LSN) {
 		w := &sm.unsyncedRecords[n]
 		// The promise and the identity change rarely, and get their second copies at once.
 		if w.encodedIdentity != nil {
-			sm.identityRecord, sm.nextWriteAt = w.encodedIdentity, 0
+			sm.identityRecord = w.encodedIdentity
+			sm.nextWriteAt = 0
 		} else if w.Ballot > sm.summary.promised {
 			sm.nextWriteAt = 0
 		}

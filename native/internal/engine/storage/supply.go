@@ -139,7 +139,8 @@ func (sup *Supplier) Work(connected func() paxos.NodeSet) {
 	}
 
 	if len(sup.queuedRequests) > 0 {
-		sup.activeRequests, sup.queuedRequests = sup.queuedRequests, nil
+		sup.activeRequests = sup.queuedRequests
+		sup.queuedRequests = nil
 		sup.stateDiverged = sup.Diverged
 		sup.storage.loopTurn.Start(&sup.readJob)
 	}
@@ -151,11 +152,15 @@ func (sup *Supplier) nextCatchUpRequest(s *catchUpStream) catchUpRequest {
 		entryRequest: s.lastRequest,
 		clusterTag:   s.clusterTag,
 		maxBytes:     s.remainingWindowBytes(),
-		snapshotSlot: sup.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot}
-	w.entryRequest.Span.Lo, s.readDue = s.nextSlot, false
+		snapshotSlot: sup.storage.Snapshots.retention[s.lastRequest.To].snapshotSlot,
+	}
+	w.entryRequest.Span.Lo = s.nextSlot
+	s.readDue = false
+
 	count := maxBatchesPerRead * limits.BatchEntries
 	if !s.link.Streams {
-		w.maxBytes, count = limits.BatchBytes, limits.BatchEntries
+		w.maxBytes = limits.BatchBytes
+		count = limits.BatchEntries
 	}
 	if !s.lastRequest.Snapshot {
 		for i := range paxos.Slot(min(w.entryRequest.Span.Len(), uint64(count))) {
@@ -215,7 +220,8 @@ func (sup *Supplier) onCatchUpDataRead() error {
 
 // sendCatchUpEntries sends the entries that were read, in as many messages as they need.
 func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
-	s, limits := &sup.catchUpStreams[w.entryRequest.To], &sup.storage.cfg.Limits
+	s := &sup.catchUpStreams[w.entryRequest.To]
+	limits := &sup.storage.cfg.Limits
 	if s.nextSlot != w.entryRequest.Span.Lo || s.lastRequest.Life != w.entryRequest.Life {
 		return // the peer has asked for something else meanwhile
 	}
@@ -240,9 +246,11 @@ func (sup *Supplier) sendCatchUpEntries(w *catchUpRequest) {
 // reportCatchUpReadError logs a read error. It logs the same error at most once a minute, because
 // the peer keeps repeating its request.
 func (sup *Supplier) reportCatchUpReadError(to paxos.NodeID, err error) {
-	text, now := err.Error(), sup.storage.cfg.Now()
+	text := err.Error()
+	now := sup.storage.cfg.Now()
 	if text != sup.lastLoggedError || now-sup.errorLoggedAt >= paxos.Time(time.Minute) {
-		sup.lastLoggedError, sup.errorLoggedAt = text, now
+		sup.lastLoggedError = text
+		sup.errorLoggedAt = now
 		sup.storage.cfg.Logger.Error("a snapshot cannot be read", "to", to, "err",
 			snapshot.DescribeDamage(err))
 	}

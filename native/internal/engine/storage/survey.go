@@ -119,7 +119,9 @@ func (s *Storage) surveyLogForDamage() (*Survey, error) {
 
 // scanLogRecords collects the facts about the readable records, and lists the gaps between them.
 func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) error {
-	r, bounded := &sv.readableLog, 0 // bounded counts the gaps that a record has followed
+	r := &sv.readableLog
+	bounded := 0 // bounded counts the gaps that a record has followed
+
 	onHeader := func(at disk.Segment) error {
 		h, err := ParseHeader(at.Head, s.cfg.Codec.Format().Magic)
 		r.maxSlot = max(r.maxSlot, h.Top)
@@ -130,7 +132,8 @@ func (sv *Survey) scanLogRecords(s *Storage, installs *legacyInstallDetector) er
 		}
 		for i := range sv.lostRanges {
 			g := &sv.lostRanges[i]
-			g.maxSlot, g.laterPromiseKnown = min(g.maxSlot, h.Top), true
+			g.maxSlot = min(g.maxSlot, h.Top)
+			g.laterPromiseKnown = true
 		}
 		return err
 	}

@@ -83,7 +83,9 @@ func readUpToDamage(c base.Config, m base.Machine) (*Survivor, error) {
 	if d == nil {
 		return rescueSnapshot(c, m, damage)
 	}
-	d.rescuing, d.toleratedDamage = true, damage
+
+	d.rescuing = true
+	d.toleratedDamage = damage
 	s, err := d.replayChosenPrefix()
 	if err == nil {
 		err = d.forceChooseAccepted(s)
@@ -149,7 +151,8 @@ func (s *Stopped) replayChosenPrefix() (*Survivor, error) {
 	}
 
 	if s.identityInvented {
-		v.Cluster, v.Members = paxos.ClusterID{}, paxos.Members{}
+		v.Cluster = paxos.ClusterID{}
+		v.Members = paxos.Members{}
 	}
 	return v, nil
 }

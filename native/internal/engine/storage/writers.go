@@ -138,7 +138,9 @@ func (s *Storage) BeginWriting(process uint64) (announced [wire.MaxWriters]wire.
 	}
 	s.Upgraded = old.MarkedFrom == 0
 	s.onlyWritersKnowRivals = old.KnowRivals || len(old.Writers) == 0 || end == 0
-	known, marked := old.Writers, min(cmp.Or(old.MarkedFrom, end+1), end+1)
+
+	known := old.Writers
+	marked := min(cmp.Or(old.MarkedFrom, end+1), end+1)
 	f, _ := parseLogSummary(summary)
 	if f.writerProcess != 0 && old.indexOfWriter(f.writerProcess) < 0 {
 		known = nil // the list is out of date, and peers would blame the log for that

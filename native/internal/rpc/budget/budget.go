@@ -145,7 +145,8 @@ func (b *Budget) counted(bytes int) int { return min(bytes, b.limit/4) }
 
 // excessFits reports whether a response may grow to the given size from that of r.
 func (b *Budget) excessFits(r *Reservation, bytes int) bool {
-	excess, others := bytes-b.counted(bytes), b.excess[r.kind]-(r.bytes-b.counted(r.bytes))
+	excess := bytes - b.counted(bytes)
+	others := b.excess[r.kind] - (r.bytes - b.counted(r.bytes))
 	return excess == 0 || others == 0 || excess <= b.MaxExcess-others
 }
 

@@ -66,7 +66,9 @@ func (b *Budget) closeStalled() {
 	if !b.contended && b.used <= b.limit {
 		return
 	}
-	holders, closed := 0, false
+
+	holders := 0
+	closed := false
 	for a := range b.active {
 		holders += min(a.held, 1)
 	}

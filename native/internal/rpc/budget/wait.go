@@ -113,11 +113,14 @@ func (a *Account) firstWaiter() *waiter { return a.waiters.Front().Value.(*waite
 
 // admitWaiters gives memory to all the waiting reads that fit. The caller holds mu.
 func (b *Budget) admitWaiters() {
-	b.contended, b.makingRoomFor = false, 0
+	b.contended = false
+	b.makingRoomFor = 0
+
 	for i := 0; i < len(b.rotation); {
 		a := b.rotation[i]
 		w := a.firstWaiter()
-		bytes, excessFits := b.counted(w.bytes), b.excessFits(&w.reservation, w.bytes)
+		bytes := b.counted(w.bytes)
+		excessFits := b.excessFits(&w.reservation, w.bytes)
 		if excessFits && b.admits(a.held+bytes, 0) {
 			b.set(&w.reservation, Reservation{account: a, bytes: w.bytes})
 			close(w.admitted)

@@ -23,7 +23,9 @@ func (r *Request) ReadAll(body io.Reader, expected int, mayWait bool) ([]byte, e
 	if mayWait {
 		patience = maxWait
 	}
-	size, chunk := 0, make([]byte, 0, min(expected+1, TinyBytes))
+
+	size := 0
+	chunk := make([]byte, 0, min(expected+1, TinyBytes))
 	for {
 		n, err := body.Read(chunk[len(chunk):cap(chunk)])
 		chunk, size = chunk[:len(chunk)+n], size+n
@@ -94,7 +96,10 @@ func (r *Request) wait(limit time.Duration) time.Duration {
 		b.relieved = make(chan struct{})
 	}
 	r.noteProgress()
-	began, relieved, passed := time.Now(), b.relieved, false
+	began := time.Now()
+	relieved := b.relieved
+	passed := false
+
 	b.mu.Unlock()
 	select {
 	case b.passes <- struct{}{}:

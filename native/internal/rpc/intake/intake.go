@@ -134,7 +134,9 @@ func (r *Request) Resize(bytes, expected int) bool {
 	if r.ended {
 		return false
 	}
-	weight, growth := max(bytes, expected), bytes-r.charged
+
+	weight := max(bytes, expected)
+	growth := bytes - r.charged
 	if bytes <= TinyBytes || (weight <= SmallBytes && a.exempt-r.exempt+bytes <= maxExemptBytes) {
 		r.unlist()
 		r.setShare(share{exempt: bytes})
@@ -232,7 +234,8 @@ func (r *Request) setShare(s share) {
 
 func (r *Request) noteProgress() {
 	if r.inBudget != nil {
-		r.progressAt, r.sinceProgress = time.Now(), 0
+		r.progressAt = time.Now()
+		r.sinceProgress = 0
 		r.account.budget.byProgress.MoveToBack(r.inBudget)
 	}
 }
@@ -242,7 +245,8 @@ func (r *Request) unlist() {
 	if r.inBudget != nil {
 		r.account.arriving.Remove(r.inAccount)
 		r.account.budget.byProgress.Remove(r.inBudget)
-		r.inAccount, r.inBudget = nil, nil
+		r.inAccount = nil
+		r.inBudget = nil
 	}
 }
 
@@ -252,5 +256,7 @@ func (r *Request) end() {
 	if r.hasPass {
 		<-r.account.budget.passes
 	}
-	r.ended, r.hasPass, r.chunks = true, false, nil
+	r.ended = true
+	r.hasPass = false
+	r.chunks = nil
 }

@@ -80,7 +80,12 @@ func (m *Monitor) Started(c *paxos.Config, r *paxos.Replica) {
 	if m.window == 0 {
 		m.initCluster(c)
 	}
-	d.nodeID, d.replica, d.now, d.pendingReads, d.replaying = c.Node, r, 0, nil, false
+
+	d.nodeID = c.Node
+	d.replica = r
+	d.now = 0
+	d.pendingReads = nil
+	d.replaying = false
 	m.diskInUse[c.Node] = d
 
 	// Some writes may have reached the disk although the replica was never told.
@@ -114,7 +119,8 @@ func (m *Monitor) checkVotesAfterRestart(d *nodeTracker) {
 			m.raiseHighestSlot(d, s)
 		}
 	}
-	d.unreadableVotes, d.hasLostVotes = nil, len(lost) > 0
+	d.unreadableVotes = nil
+	d.hasLostVotes = len(lost) > 0
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {
 		if b, v := d.acceptedEntryInMemory(s); b == 0 && lost[s] != 0 {
 			m.checkModelStep(m.loseVote(d.modelNode, s, lost[s]))

@@ -53,7 +53,8 @@ func (m *Monitor) onCampaign(d *nodeTracker, b ballot) {
 		readRoundSentAt: map[round]time{},
 	}
 	m.repliesByBallot.set(b, in)
-	m.everyBallot, d.nextProposalSlot = append(m.everyBallot, b), 0
+	m.everyBallot = append(m.everyBallot, b)
+	d.nextProposalSlot = 0
 	m.checkModelStep(m.campaign(d.modelNode, b, d.chosenPrefix))
 	m.expireLeasesAndJoinBallot(d, b)
 	for s := d.chosenPrefix + 1; s <= d.highestSlot; s++ {

@@ -30,7 +30,9 @@ func (m *Monitor) trackReplicaProgress(d *nodeTracker, sender node, cause *paxos
 func (m *Monitor) learnChosenValue(
 	d *nodeTracker, a ballot, v value, sender node, cause *paxos.Message,
 ) error {
-	s, b := d.chosenPrefix, m.leading.get(d.modelNode)
+	s := d.chosenPrefix
+	b := m.leading.get(d.modelNode)
+
 	switch {
 	case cause.Kind == 0 && a != paxos.Certain:
 		return m.learnChosenAsPair(d, a, v)

@@ -8,7 +8,9 @@ import "github.com/synodlab/synod/core/paxos"
 func (m *Monitor) initCluster(c *paxos.Config) {
 	founders, err := c.Genesis.Members()
 	m.checkModelStep(err)
-	m.window, m.lease, m.drift = slot(c.Genesis.Limits.Window), c.Lease, c.Drift
+	m.window = slot(c.Genesis.Limits.Window)
+	m.lease = c.Lease
+	m.drift = c.Drift
 	m.genesis = m.internConfig(&paxos.Governed{From: 1, Era: 1, Members: founders})
 	for s := range m.window + 1 {
 		m.configBySlot = append(m.configBySlot, m.genesis)
@@ -23,7 +25,8 @@ func (m *Monitor) internConfig(g *paxos.Governed) config {
 			return config(i)
 		}
 	}
-	added, all := membership{Governed: *g}, g.Members.Voters()
+	added := membership{Governed: *g}
+	all := g.Members.Voters()
 	for n := all.Next(0); n != paxos.NoNode; n = all.Next(n + 1) {
 		d := m.nodeTrackerForDisk(g.Members.Disk(n))
 		d.nodeID = n

@@ -97,9 +97,13 @@ func (m *Monitor) nodeTrackerForDisk(id paxos.DiskID) *nodeTracker {
 			return d
 		}
 	}
-	d := &nodeTracker{modelNode: node(len(m.trackers)), diskID: id,
-		leaseGrantedAt: map[ballot]time{}}
-	m.trackers, m.everyNode = append(m.trackers, d), append(m.everyNode, d.modelNode)
+	d := &nodeTracker{
+		modelNode:      node(len(m.trackers)),
+		diskID:         id,
+		leaseGrantedAt: map[ballot]time{},
+	}
+	m.trackers = append(m.trackers, d)
+	m.everyNode = append(m.everyNode, d.modelNode)
 	m.stopped = m.stopped || len(m.trackers) > maxNodes
 	return d
 }

@@ -14,7 +14,8 @@ func (m *Monitor) onLeaderVotesSent(msg *paxos.Message) {
 // learnChosenAsPair takes the action by which d has learned v, its vote at ballot b, during
 // a Drain.
 func (m *Monitor) learnChosenAsPair(d *nodeTracker, b ballot, v value) error {
-	s, voters := d.chosenPrefix, d.modelNode.asSet()
+	s := d.chosenPrefix
+	voters := d.modelNode.asSet()
 	if s < d.leaderVotesEndSlot.get(b) {
 		voters |= m.owner(b).asSet()
 	}
@@ -40,7 +41,9 @@ func (m *Monitor) ReadFor(id, asker paxos.DiskID, vouched paxos.Ballot, index pa
 	if d == nil {
 		return
 	}
-	follower, b, s := m.nodeTrackerForDisk(asker), d.replica.Ballot(), index+1
+	follower := m.nodeTrackerForDisk(asker)
+	b := d.replica.Ballot()
+	s := index + 1
 	var prepared nodes
 	if m.repliesByBallot.get(b) != nil {
 		prepared = m.nodesWithNoVoteAbove(b, s, 0)

@@ -30,7 +30,8 @@ func (m *Monitor) Outlook(running paxos.NodeSet) Outlook {
 		case d.replica == nil:
 			witnesses |= d.modelNode.asSet()
 		default:
-			replicas, prefix = replicas|d.modelNode.asSet(), max(prefix, d.chosenPrefix)
+			replicas = replicas | d.modelNode.asSet()
+			prefix = max(prefix, d.chosenPrefix)
 		}
 	}
 
@@ -97,7 +98,8 @@ func (m *Monitor) witnessCanBeCaughtUpWith(w node, replicas nodes, prefix slot) 
 
 // noteWitnessReply records how far witness d knows the log to be chosen, and which votes it keeps.
 func (m *Monitor) noteWitnessReply(d *nodeTracker, msg *paxos.Message) {
-	m.diskInUse[msg.From], d.chosenPrefix = d, max(d.chosenPrefix, msg.Chosen)
+	m.diskInUse[msg.From] = d
+	d.chosenPrefix = max(d.chosenPrefix, msg.Chosen)
 	if msg.Kind == paxos.Beat {
 		d.firstKeptSlot = msg.Span.Lo
 		d.chosenPrefix = max(d.chosenPrefix, d.firstKeptSlot-1)

@@ -26,7 +26,8 @@ func (m *Monitor) onReadSent(d *nodeTracker, b ballot, k round) {
 // reply may wait for the disk until after a higher promise. If it has dropped the message, the
 // steps are harmless: no leader hears of them, and the grant counts as expired.
 func (m *Monitor) onReadReceived(d *nodeTracker, msg *paxos.Message) {
-	b, k := msg.Ballot, round(msg.Round)
+	b := msg.Ballot
+	k := round(msg.Round)
 	if d.replica.Promised() > b || !m.checkModelStep(m.answerReadRound(d.modelNode, b, k)) ||
 		m.lease == 0 {
 		return
@@ -84,9 +85,11 @@ func (m *Monitor) onReadConfirmed(d *nodeTracker, result paxos.Confirmed) {
 }
 
 func (m *Monitor) serveRead(d *nodeTracker, r read, result paxos.Confirmed) error {
-	b, s := m.readBallot.get(r), result.Index+1
+	b := m.readBallot.get(r)
+	s := result.Index + 1
 	in := m.repliesByBallot.get(b)
-	answered, leased := d.modelNode.asSet(), d.modelNode.asSet()
+	answered := d.modelNode.asSet()
+	leased := d.modelNode.asSet()
 	for n, k := range in.ackedReadRounds {
 		if k >= m.readRound.get(r) {
 			answered |= n.asSet()

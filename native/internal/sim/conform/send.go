@@ -60,7 +60,8 @@ func (m *Monitor) onVoteReport(d *nodeTracker, msg *paxos.Message) {
 }
 
 func (m *Monitor) onPromise(d *nodeTracker, msg *paxos.Message) {
-	b, end := msg.Ballot, msg.Span.Hi
+	b := msg.Ballot
+	end := msg.Span.Hi
 	if !m.expireLeasesAndJoinBallot(d, b) {
 		return
 	}

@@ -152,7 +152,8 @@ func (d *Disk) Truncate(name string, size int64) {
 func (d *Disk) Replace(name string, contents []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	old, f := d.files[name], newInode(slices.Clone(contents))
+	old := d.files[name]
+	f := newInode(slices.Clone(contents))
 	for _, files := range append(slices.Clip(d.unsyncedDirStates), d.files) {
 		if files[name] != old {
 			continue

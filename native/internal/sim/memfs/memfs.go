@@ -117,7 +117,8 @@ func (d *Disk) CutPower(random *rand.Rand) {
 	if n := random.IntN(len(d.unsyncedDirStates) + 1); n < len(d.unsyncedDirStates) {
 		d.files = d.unsyncedDirStates[n]
 	}
-	d.unsyncedDirStates, d.lock = nil, nil
+	d.unsyncedDirStates = nil
+	d.lock = nil
 	for _, name := range slices.Sorted(maps.Keys(d.files)) {
 		f := d.files[name]
 		for _, w := range slices.Backward(f.unsyncedWrites) {
@@ -205,7 +206,8 @@ func (fsys *FS) Kill() {
 func (fsys *FS) KillAt(n int, died func()) {
 	fsys.disk.mu.Lock()
 	defer fsys.disk.mu.Unlock()
-	fsys.killAtMutation, fsys.onKill = fsys.mutationCount+n, died
+	fsys.killAtMutation = fsys.mutationCount + n
+	fsys.onKill = died
 }
 
 // Changes returns the number of changes that the process has attempted.
@@ -318,7 +320,8 @@ func (fsys *FS) Create(name string, bytes int64) (disk.File, error) {
 		if bytes > 0 && d.usedBytes()+bytes > d.capacityBytes {
 			return syscall.ENOSPC
 		}
-		f.data, d.files[name] = make([]byte, bytes), f
+		f.data = make([]byte, bytes)
+		d.files[name] = f
 		return nil
 	})
 	if err != nil {
@@ -412,7 +415,8 @@ func (f fileHandle) ReadAt(b []byte, at int64) (int, error) {
 
 func (f fileHandle) WriteAt(b []byte, at int64) (n int, err error) {
 	err = f.fileSystem.mutateDisk(f.call("WriteAt"), func(d *Disk) error {
-		size, end := len(f.data), int(at)+len(b)
+		size := len(f.data)
+		end := int(at) + len(b)
 		if end > size {
 			if d.usedBytes()+int64(end-size) > d.capacityBytes {
 				return syscall.ENOSPC

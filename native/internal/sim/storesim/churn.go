@@ -20,7 +20,8 @@ const churnPrefix = 'c'
 // churn sends a short command that changes many keys at once. Some of these commands also have a
 // response that is too large to encode, which the reference store encodes all the same.
 func (w *kvWorkload) churn(ctx context.Context, p *sim.Process) {
-	from, end := []byte{churnPrefix}, []byte{churnPrefix + 1}
+	from := []byte{churnPrefix}
+	end := []byte{churnPrefix + 1}
 	var ops []kv.Request
 	for i := range churnKeys {
 		ops = append(ops,
@@ -41,7 +42,8 @@ func (w *kvWorkload) churn(ctx context.Context, p *sim.Process) {
 // it must free versions at least as fast as it gains them. It therefore never holds much more than
 // the longest history that the clients have left uncompacted.
 func (w *kvWorkload) checkStoreIsBounded() {
-	stats, events := w.referenceStore.Stats(), w.expectedWatchEvents
+	stats := w.referenceStore.Stats()
+	events := w.expectedWatchEvents
 	compacted := sort.Search(len(events), func(i int) bool {
 		return events[i].KV.Mod >= stats.CompactRevision
 	})

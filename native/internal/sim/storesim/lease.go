@@ -31,7 +31,8 @@ func (w *kvWorkload) leaseByID(id int64) *trackedLease {
 
 // grantLease grants a lease, attaches a key to it, and schedules a random number of renewals.
 func (w *kvWorkload) grantLease(ctx context.Context, p *sim.Process) {
-	ttl, sentAt := 2+w.world.Random.Int64N(3), w.world.Now()
+	ttl := 2 + w.world.Random.Int64N(3)
+	sentAt := w.world.Now()
 	b, err := kvNodeOfProcess(p).Do(ctx,
 		encodeRequest(kv.Request{Op: kv.OpLeaseGrant, Lease: kv.Lease{TTL: ttl}}))
 	if err != nil || mustDecodeResponse(b).Code != kv.OK {
@@ -74,7 +75,8 @@ func (w *kvWorkload) keepLeaseAlive(l *trackedLease, p *sim.Process, pause time.
 }
 
 func (w *kvWorkload) onLeaseRenewed(l *trackedLease, sentAt time.Duration) {
-	l.renewedAt, l.renewalRequestedAt = sentAt, 0
+	l.renewedAt = sentAt
+	l.renewalRequestedAt = 0
 	w.checkLeaseExpiry(l)
 }
 

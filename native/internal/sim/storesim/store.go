@@ -290,7 +290,9 @@ func (w *kvWorkload) valueAtRevision(key []byte, revision int64) *kv.KeyValue {
 // get reads a random key and checks the result. It uses either Read, or Confirm followed by Peek,
 // which is the fast path of the etcd API.
 func (w *kvWorkload) get(ctx context.Context, p *sim.Process) (err error) {
-	n, key, end := kvNodeOfProcess(p), w.randomKey(), w.linearizabilityChecker.BeginRead()
+	n := kvNodeOfProcess(p)
+	key := w.randomKey()
+	end := w.linearizabilityChecker.BeginRead()
 	command := encodeRequest(kv.Request{Op: kv.OpRange, Range: kv.Range{Key: key}})
 
 	var b []byte
@@ -323,7 +325,8 @@ func (w *kvWorkload) Overload(p *sim.Process, commands int, timeout time.Duratio
 		defer cancel()
 		w.grantLease(ctx, p)
 	}
-	n, leaves := kvNodeOfProcess(p), w.world.Now()+timeout
+	n := kvNodeOfProcess(p)
+	leaves := w.world.Now() + timeout
 	for range commands {
 		tag, put := w.newPutRequest(0)
 		if !n.Start(encodeRequest(put), &pendingWrite{w, tag, leaves}) {

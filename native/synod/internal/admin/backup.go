@@ -72,7 +72,8 @@ and 2 if a flag or FILE is invalid.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			name := cmp.Or(args...)
 			if name != "" {
-				f.dir, f.keep = "", 0
+				f.dir = ""
+				f.keep = 0
 			}
 			if err := f.validate(name); err != nil {
 				return cli.BadInput(err)

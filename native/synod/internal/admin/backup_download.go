@@ -176,7 +176,9 @@ func receiveSnapshot(ctx context.Context, conn *grpc.ClientConn, confirmed net.A
 		(!ok || p.LocalAddr != confirmed) {
 		return fmt.Errorf("%w: the connection was interrupted", errMayBeStale)
 	}
-	sum, tail := sha256.New(), []byte(nil)
+
+	sum := sha256.New()
+	tail := []byte(nil)
 	for {
 		part, err := stream.Recv()
 		switch stalled := !stall.Stop(); {
@@ -269,7 +271,8 @@ func (f *backupFlags) downloadGroup(ctx context.Context, b *backupInfo, out *bac
 		return err
 	}
 	h := r.Header
-	b.cluster, b.revision = binary.BigEndian.Uint64(h.Cluster[:]), int64(h.Slot)
+	b.cluster = binary.BigEndian.Uint64(h.Cluster[:])
+	b.revision = int64(h.Slot)
 	b.description = h.String()
 	if err := f.checkCluster(*b); err != nil {
 		return err

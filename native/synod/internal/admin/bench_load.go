@@ -64,10 +64,13 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 
 	put := &pb.PutRequest{Key: l.nextKey, Value: make([]byte, l.valueBytes)}
 	rand.Read(put.Value)
-	method, request, prepared := pipeline.Put, pipeline.Message(put), 1
+	method := pipeline.Put
+	request := pipeline.Message(put)
+	prepared := 1
 	total := cmp.Or(l.totalRequests, math.MaxInt)
 	if operation == "get" {
-		method, prepared = pipeline.Range, min(l.keyCount, total)
+		method = pipeline.Range
+		prepared = min(l.keyCount, total)
 		request = &pb.RangeRequest{Key: l.nextKey, Serializable: l.serializableReads}
 	}
 
@@ -83,7 +86,8 @@ func (l *loadGenerator) runBenchmark(ctx context.Context, operation string) (Ben
 			defer cancel()
 		}
 		result, err = l.sendRequests(ctx, total, method, request)
-		result.Operation, result.Outstanding = operation, l.maxInFlight
+		result.Operation = operation
+		result.Outstanding = l.maxInFlight
 		result.ValueBytes = l.valueBytes
 	}
 	result.StoppedAtQuota = l.budget.isExhausted()
@@ -143,7 +147,8 @@ func (l *loadGenerator) sendRequests(ctx context.Context, times int, method pipe
 			break
 		}
 		inFlight--
-		now, err := time.Since(began), answer.Err()
+		now := time.Since(began)
+		err := answer.Err()
 		switch {
 		case err == nil:
 			latencies.add(now - pending[answer.ID].firstSent)

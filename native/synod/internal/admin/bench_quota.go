@@ -65,7 +65,8 @@ func (l *loadGenerator) watchQuota(ctx context.Context, endpoint string) error {
 	if s, failure := l.AskMembers(ctx, endpoint, remote.DownNodeTimeout, nil, nil); failure == nil {
 		for _, a := range s.Answers {
 			if a.Self != nil && a.Self.Quota > 0 && (quota <= 0 || a.Self.Quota < quota) {
-				used, quota = max(used, remote.QuotaUsed(a.Self)), a.Self.Quota
+				used = max(used, remote.QuotaUsed(a.Self))
+				quota = a.Self.Quota
 			}
 		}
 	}

@@ -20,7 +20,8 @@ type latencyHistogram struct {
 }
 
 func (l *latencyHistogram) add(d time.Duration) {
-	us, decade := int((d+time.Microsecond-1)/time.Microsecond), 0
+	us := int((d + time.Microsecond - 1) / time.Microsecond)
+	decade := 0
 	for ; us >= 1000; decade++ {
 		us = (us + 9) / 10
 	}

@@ -125,7 +125,9 @@ func (f *memberFlags) newSubcommand(op, short string, changes bool) *cobra.Comma
 	if !changes {
 		return c
 	}
-	c.Use, c.Args = op+" NODE", cli.OneArg("a node number")
+
+	c.Use = op + " NODE"
+	c.Args = cli.OneArg("a node number")
 	if op == adminapi.Keep {
 		return c
 	}
@@ -181,7 +183,8 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 		}
 		// This is a separate operation because an older node would ignore the witness URL in a
 		// plain "add", and add an ordinary node.
-		r.Op, r.Witness = "add witness", f.witnessURL
+		r.Op = "add witness"
+		r.Witness = f.witnessURL
 	}
 
 	if f.quorumSizes == "" {
@@ -193,7 +196,8 @@ func (f *memberFlags) buildRequest(op string, args []string) (*adminapi.MemberRe
 	if err1 != nil || err2 != nil || p < 1 || a < 1 || p >= paxos.MaxNodes || a >= paxos.MaxNodes {
 		return nil, fmt.Errorf("--quorums %q: must be two sizes, such as 2/2", f.quorumSizes)
 	}
-	r.Prepare, r.Accept = uint8(p), uint8(a)
+	r.Prepare = uint8(p)
+	r.Accept = uint8(a)
 	return r, nil
 }
 
@@ -210,7 +214,8 @@ func (f *memberFlags) run(ctx context.Context, out, log io.Writer,
 	}
 
 	const grace = 5 * time.Second
-	began, limit := time.Now(), remote.RequestTimeout
+	began := time.Now()
+	limit := remote.RequestTimeout
 	if r.Op != "list" {
 		// A change takes many round trips, some of them before and after the node's own wait.
 		limit = f.waitTimeout +
@@ -278,7 +283,9 @@ func printMembers(out io.Writer, a *adminapi.MemberAnswer) {
 
 	fmt.Fprintln(w, "node\trole\tlife\tdisk\tup\tpeers\tclients"+column("name"))
 	for _, m := range a.Members {
-		role, life, up := m.ShownRole(), strconv.Itoa(int(m.Life)), "yes"
+		role := m.ShownRole()
+		life := strconv.Itoa(int(m.Life))
+		up := "yes"
 		if m.Node == a.Leader && m.Life != 0 {
 			role = "leader"
 		}

@@ -20,7 +20,8 @@ func (f *memberFlags) chooseEndpointToKeep(ctx context.Context, log io.Writer, n
 	defer cancel()
 
 	list := f.connection.Endpoints.List
-	findings, answers := make([]string, len(list)), make([]*adminapi.MemberAnswer, len(list))
+	findings := make([]string, len(list))
+	answers := make([]*adminapi.MemberAnswer, len(list))
 	var calls sync.WaitGroup
 	for i, endpoint := range list {
 		calls.Go(func() {

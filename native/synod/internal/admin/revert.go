@@ -136,7 +136,10 @@ func (f *revertFlags) load(c *cobra.Command) (err error) {
 }
 
 func (f *revertFlags) run(c *cobra.Command) error {
-	ctx, out, log := c.Context(), c.OutOrStdout(), c.ErrOrStderr()
+	ctx := c.Context()
+	out := c.OutOrStdout()
+	log := c.ErrOrStderr()
+
 	node, err := f.connection.FindNode(ctx, remote.DialTimeout, remote.RequestTimeout)
 	if err != nil {
 		return err

@@ -46,7 +46,10 @@ func (r *TraceReport) writeTraceFiles(found []*recordingSource, last time.Durati
 		recordings = append(recordings, o.recording)
 	}
 	t := flight.Merge(recordings, last)
-	r.Events, r.Began, r.Skipped = len(t.Log.Records), t.Began.UTC(), t.Skipped
+	r.Events = len(t.Log.Records)
+	r.Began = t.Began.UTC()
+	r.Skipped = t.Skipped
+
 	if err := os.WriteFile(r.File, t.Lines(), owner); err != nil {
 		return err
 	}

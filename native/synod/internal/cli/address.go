@@ -12,7 +12,8 @@ import (
 
 // ParseAddresses parses a list like 1=host:port,2=host:port. Errors mention flag.
 func ParseAddresses(flag, list string) (map[paxos.NodeID]string, error) {
-	all, at := map[paxos.NodeID]string{}, map[string]int{}
+	all := map[paxos.NodeID]string{}
+	at := map[string]int{}
 	if list == "" {
 		return all, nil
 	}
@@ -34,7 +35,9 @@ func ParseAddresses(flag, list string) (map[paxos.NodeID]string, error) {
 		if other, taken := at[address]; taken {
 			return nil, fmt.Errorf("%s: nodes %d and %d are both at %s", flag, other, id, address)
 		}
-		all[paxos.NodeID(id)], at[address] = address, id
+
+		all[paxos.NodeID(id)] = address
+		at[address] = id
 	}
 
 	return all, nil

@@ -21,7 +21,8 @@ func ParseEndpoint(text string) (Endpoint, error) {
 	scheme, rest, _ := strings.Cut(e.Address, ":")
 	_, notPort := strconv.Atoi(rest) // in "unix:2379" or "http:2379", the first part is a host name
 	if notPort != nil && slices.Contains([]string{"http", "https", "unix", "unixs"}, scheme) {
-		e.Scheme, e.Address = scheme, strings.TrimPrefix(rest, "//")
+		e.Scheme = scheme
+		e.Address = strings.TrimPrefix(rest, "//")
 	}
 	if strings.HasPrefix(e.Scheme, "unix") {
 		e.Network = "unix"

@@ -15,7 +15,8 @@ import (
 // harmless, because the folder's CA does not verify another cluster's nodes.
 func checkOneCluster(dir string) error {
 	settings, err := ReadSettings(dir)
-	endpoints, ca := os.Getenv("SYNOD_ENDPOINT"), os.Getenv("SYNOD_CACERT")
+	endpoints := os.Getenv("SYNOD_ENDPOINT")
+	ca := os.Getenv("SYNOD_CACERT")
 	if err != nil || endpoints == "" || ca == "" || settings["endpoint"] == "" ||
 		includesEndpoints(settings["endpoint"], endpoints) || !isOtherCA(settings["cacert"], ca) {
 		return err

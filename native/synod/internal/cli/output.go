@@ -18,7 +18,8 @@ func PrintJSON(w io.Writer, v any) error {
 
 // FormatBytes formats a size with a binary unit, such as "1.5 MiB".
 func FormatBytes(n int64) string {
-	unit, size := 0, float64(n)
+	unit := 0
+	size := float64(n)
 	for ; size >= 1024 && unit < 4; unit++ {
 		size /= 1024
 	}

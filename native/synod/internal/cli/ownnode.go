@@ -27,7 +27,9 @@ func useOwnNode(flags *pflag.FlagSet, file []configFileEntry) error {
 		}
 		return value
 	}
-	endpoint, hasCert := flags.Lookup("endpoint"), setting("cert-file") != ""
+
+	endpoint := flags.Lookup("endpoint")
+	hasCert := setting("cert-file") != ""
 	if endpoint == nil || endpoint.Changed || (setting("client-listen") == "" && !hasCert) {
 		return nil
 	}

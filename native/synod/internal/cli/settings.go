@@ -147,7 +147,8 @@ func ExplainValue(err error) error {
 	if !errors.As(err, &wrong) {
 		return err
 	}
-	number, expected := (*strconv.NumError)(nil), ""
+	number := (*strconv.NumError)(nil)
+	expected := ""
 	switch kind := wrong.GetFlag().Value.Type(); {
 	case kind == "bool":
 		expected = "true or false"

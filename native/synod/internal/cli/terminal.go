@@ -40,7 +40,8 @@ func Columns(w io.Writer) int {
 // Redraw replaces the terminal's current line with text. It shortens a text that does not fit,
 // because the next call could erase only the last row of a line that has wrapped.
 func Redraw(w io.Writer, text string) {
-	letters, width := []rune(text), Columns(w)
+	letters := []rune(text)
+	width := Columns(w)
 	if width > 1 && len(letters) >= width {
 		text = string(letters[:width-2]) + "…"
 	}

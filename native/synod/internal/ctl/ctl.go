@@ -106,7 +106,8 @@ func KeyCommands() []*cobra.Command {
 	etcdctlGlobals.Lock()
 	defer etcdctlGlobals.Unlock()
 	shortForm := func(c *cobra.Command, short string, examples ...string) *cobra.Command {
-		c.Short, c.Example = short, "  synod "+strings.Join(examples, "\n  synod ")
+		c.Short = short
+		c.Example = "  synod " + strings.Join(examples, "\n  synod ")
 		c.Long = short + ". This is short for 'synod ctl " + c.Name() + "'."
 		return mount(c)
 	}
@@ -127,7 +128,8 @@ func Owns(c *cobra.Command) bool { return c.Flag("write-out") != nil }
 
 // mount makes a tree of etcdctl's commands find the cluster as Synod's own commands do.
 func mount(c *cobra.Command) *cobra.Command {
-	f, long := newCtlFlags(), c.Long
+	f := newCtlFlags()
+	long := c.Long
 	c.PersistentFlags().AddFlagSet(f.global)
 	f.adapt(c)
 	f.connection.Register(c.PersistentFlags())

@@ -54,7 +54,8 @@ func verifyBackup(c *cobra.Command, name string, asJSON bool) error {
 	verdict := "is an intact backup of"
 	r.Intact = err == nil
 	if !r.Intact {
-		verdict, r.Summary = "is not a usable backup:", err.Error()
+		verdict = "is not a usable backup:"
+		r.Summary = err.Error()
 		code := cli.ExitUnmet
 		if !r.recognized { // a wrong argument is not damage
 			code = cli.ExitBad
@@ -90,7 +91,8 @@ func (r *backupReport) read(progress func(float64)) error {
 	r.recognized = len(head) > 0
 	switch group, err := backup.NewReader(file); {
 	case err == nil:
-		r.Summary, r.Slot = group.String(), uint64(group.Slot)
+		r.Summary = group.String()
+		r.Slot = uint64(group.Slot)
 		r.Cluster = fmt.Sprintf("%016x", binary.BigEndian.Uint64(group.Cluster[:]))
 		_, err = io.Copy(io.Discard, group)
 		return err

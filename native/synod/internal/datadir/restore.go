@@ -121,7 +121,8 @@ func (f *restoreFlags) validate(c *cobra.Command) error {
 	f.config, _ = c.Flags().GetString("config") // cli.Configurable has defined this flag
 	if flags := c.Flags(); f.survivingNodeDir != "" && !flags.Changed("bump-revision") &&
 		!flags.Changed("mark-compacted") {
-		f.snapshotOptions.BumpRevision, f.snapshotOptions.MarkCompacted = SurvivorBump, true
+		f.snapshotOptions.BumpRevision = SurvivorBump
+		f.snapshotOptions.MarkCompacted = true
 	}
 
 	switch {

@@ -40,10 +40,21 @@ func (f *restoreFlags) restoreFromSurvivingNode(c *cobra.Command) error {
 	if err != nil {
 		return cli.BadInput(err)
 	}
-	out, revision := c.OutOrStdout(), s.Store.Stats().Revision
-	found := &storage.Survivor{Node: s.Node, Name: s.Name, Cluster: s.Cluster, Members: s.Members,
-		Limits: s.Limits, Chosen: s.Chosen, Accepted: s.Accepted, Skipped: s.Skipped,
-		Partial: s.Partial, Damage: s.Damage}
+
+	out := c.OutOrStdout()
+	revision := s.Store.Stats().Revision
+	found := &storage.Survivor{
+		Node:     s.Node,
+		Name:     s.Name,
+		Cluster:  s.Cluster,
+		Members:  s.Members,
+		Limits:   s.Limits,
+		Chosen:   s.Chosen,
+		Accepted: s.Accepted,
+		Skipped:  s.Skipped,
+		Partial:  s.Partial,
+		Damage:   s.Damage,
+	}
 	summary := summarizeStore(s.Store)
 	if err := f.confirmDataLoss(c, found, summary, "revision", revision); err != nil {
 		return err

@@ -42,7 +42,8 @@ func (r *report) printSearchSummary(w io.Writer) {
 // printNothingSearched says that no search has run, and gives the command that starts one. arg is
 // the scenario as the user named it.
 func (f *exploreFlags) printNothingSearched(w io.Writer, arg string) {
-	subject, command := "the scenario", "synod explore --from -1 "
+	subject := "the scenario"
+	command := "synod explore --from -1 "
 	if f.caseName != "" {
 		subject = "case " + f.caseName
 		command += "--case " + cli.ShellQuote(f.caseName) + " "

@@ -185,7 +185,9 @@ func (f *fuzzFlags) config() (c fuzz.Config, err error) {
 	case f.showScenario && !f.seedGiven:
 		return c, errors.New("--show requires --seed")
 	case f.seedGiven:
-		c.First, c.Count, c.Whole = f.seed, 1, true
+		c.First = f.seed
+		c.Count = 1
+		c.Whole = true
 	case f.seedRange != "":
 		c.First, c.Count, err = parseSeedRange(f.seedRange)
 	case f.searchesStates() && (f.duration > 0 || f.maxEvents > 0):

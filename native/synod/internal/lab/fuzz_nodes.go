@@ -70,11 +70,13 @@ func (f *fuzzFlags) fuzzWholeNodes(ctx context.Context, c *fuzz.Config, out, log
 			Virtual: scenario.Micros(t.Virtual.Microseconds()),
 		}
 	}
-	start, bar := time.Now(), newFuzzProgressBar(log, totals, c)
+	start := time.Now()
+	bar := newFuzzProgressBar(log, totals, c)
 	found := sim.RunAll(ctx, &all, func(seed uint64) *sim.Result {
 		return runNodeSimulation(seed, f.nodeSimOptions())
 	})
-	elapsed, total := time.Since(start), totals()
+	elapsed := time.Since(start)
+	total := totals()
 	bar.stopAndClear()
 
 	r := wholeNodeFuzzReport{
@@ -131,7 +133,8 @@ func (f *fuzzFlags) writeTrace(x *wholeNodeFuzzFailure) error {
 	err := errors.Join(os.WriteFile(name+".jsonl", r.Trace.Lines(), 0o644),
 		os.WriteFile(name+".log", []byte(log), 0o644))
 	if err == nil {
-		x.Trace, x.Log = name+".jsonl", name+".log"
+		x.Trace = name + ".jsonl"
+		x.Log = name + ".log"
 	}
 	return err
 }

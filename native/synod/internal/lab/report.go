@@ -97,7 +97,8 @@ func formatVirtualTime(at scenario.Micros) string {
 }
 
 func (r *report) printCase(w io.Writer, index int) {
-	c, s := &r.verdict.Cases[index], r.cases[index]
+	c := &r.verdict.Cases[index]
+	s := r.cases[index]
 	indent := "  "
 
 	switch {

@@ -108,7 +108,8 @@ func abridge(steps []storyStep) (sentences []string) {
 		} else if omitted > 1 {
 			sentences = append(sentences, fmt.Sprintf("(%d events are left out here.)", omitted))
 		}
-		sentences, omitted = append(sentences, step.sentence), 0
+		sentences = append(sentences, step.sentence)
+		omitted = 0
 	}
 	return sentences
 }
@@ -148,7 +149,8 @@ func describeChoice(log *trace.Log, c check.Choice) string {
 
 // describeEvent returns the sentence for an event, or "" if a short story can do without it.
 func describeEvent(r *scenario.Run, e *trace.Record) string {
-	note, value := r.Log.Names.Text(e.Note), r.Log.Names.Text(e.Value)
+	note := r.Log.Names.Text(e.Note)
+	value := r.Log.Names.Text(e.Value)
 	switch isLinkNote := e.Kind == trace.Note && e.From != trace.NoNode; {
 	case isLinkNote && note == trace.Cuts:
 		return "Part of the network is cut."

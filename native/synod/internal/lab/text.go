@@ -105,7 +105,8 @@ a checksum (c=…), so a damaged or truncated link is rejected instead of openin
 					"the link has %d characters, but Cloudflare accepts only 16 KB; leave out --edge-url",
 					len(fragment))
 			}
-			out, edge := c.OutOrStdout(), strings.TrimSuffix(edgeURL, "/")
+			out := c.OutOrStdout()
+			edge := strings.TrimSuffix(edgeURL, "/")
 			fmt.Fprintln(out, publicURL+fragment)
 			if edge != "" {
 				fmt.Fprintf(out, "%s/r/%s\n[![A Synod run](%[1]s/d/%[2]s.svg)](%[1]s/r/%[2]s)\n",

@@ -187,7 +187,8 @@ func (c *localCluster) startNode(n *localNode) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
-	n.process, n.exited = cmd.Process, make(chan struct{})
+	n.process = cmd.Process
+	n.exited = make(chan struct{})
 	if restart {
 		c.log.writeLine(fmt.Sprintf("node %d has restarted as process %d", n.id,
 			cmd.Process.Pid))
@@ -214,7 +215,8 @@ func (c *localCluster) awaitNodeExit(n *localNode, cmd *exec.Cmd) {
 // the leadership first, and there would be no failure to watch.
 func (c *localCluster) killNode(n *localNode) error {
 	c.mu.Lock()
-	process, exited := n.process, n.exited
+	process := n.process
+	exited := n.exited
 	c.mu.Unlock()
 	if process == nil {
 		return nil

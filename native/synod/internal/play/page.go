@@ -15,7 +15,8 @@ import (
 // webUIHandler serves the page of `synod play`. It runs in the parent process, so the page keeps
 // working whichever nodes are stopped, and `synod serve` has no way to stop or start a process.
 func webUIHandler(c *localCluster) http.Handler {
-	mux, t := http.NewServeMux(), &tour{cluster: c}
+	mux := http.NewServeMux()
+	t := &tour{cluster: c}
 	mux.Handle("/", playground.Handler(playground.Options{PublicURL: c.flags.publicURL}))
 	mux.HandleFunc("GET /cluster.json", t.serveClusterJSON)
 	mux.Handle("POST /reset", nodeControlHandler(t.reset))
@@ -93,7 +94,8 @@ func (t *tour) serveClusterJSON(w http.ResponseWriter, r *http.Request) {
 func proxyToNode(n *localNode) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.Out.URL.Scheme, r.Out.URL.Host = "http", n.http
+			r.Out.URL.Scheme = "http"
+			r.Out.URL.Host = n.http
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
 			http.Error(w, fmt.Sprintf("node %d does not answer: %v", n.id, err),

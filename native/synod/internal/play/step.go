@@ -98,14 +98,16 @@ func (s *step) run(ctx context.Context) {
 		if err != nil {
 			r.Phase, r.Error = "failed", err.Error()
 		} else {
-			r.Phase, r.Result = "done", &result
+			r.Phase = "done"
+			r.Result = &result
 		}
 	})
 }
 
 // measure takes the cluster through the fault and the recovery.
 func (s *step) measure(ctx context.Context, result *StepResult) error {
-	c, w := s.cluster, &s.writer
+	c := s.cluster
+	w := &s.writer
 	if err := s.writeUntil(ctx, func() bool { return w.now() > leadInTime }); err != nil {
 		return err
 	}
@@ -118,11 +120,15 @@ func (s *step) measure(ctx context.Context, result *StepResult) error {
 	if err := s.inject(s); err != nil {
 		return err
 	}
-	s.update(func(r *StepReport) { r.Phase, r.FaultAt = "fault", faultAt.Milliseconds() })
+	s.update(func(r *StepReport) {
+		r.Phase = "fault"
+		r.FaultAt = faultAt.Milliseconds()
+	})
 	if err := s.writeUntil(ctx, func() bool { return c.survey(ctx).leader() != 0 }); err != nil {
 		return err
 	}
-	pause, until := longestPause(w.times(), faultAt), w.now()+faultTime
+	pause := longestPause(w.times(), faultAt)
+	until := w.now() + faultTime
 	if err := s.writeUntil(ctx, func() bool { return w.now() > until }); err != nil {
 		return err
 	}
@@ -131,7 +137,10 @@ func (s *step) measure(ctx context.Context, result *StepResult) error {
 	if err := s.revive(); err != nil {
 		return err
 	}
-	s.update(func(r *StepReport) { r.Phase, r.RevivedAt = "recovering", revivedAt.Milliseconds() })
+	s.update(func(r *StepReport) {
+		r.Phase = "recovering"
+		r.RevivedAt = revivedAt.Milliseconds()
+	})
 	err := s.writeUntil(ctx, func() bool {
 		if c.nodePID(s.victim) == 0 {
 			s.cancel(fmt.Errorf("node %d has exited; see the terminal", s.victim.id))
@@ -149,7 +158,8 @@ func (s *step) measure(ctx context.Context, result *StepResult) error {
 // writeUntil waits until a condition holds, and then until a later write is confirmed. Any pause
 // that began before the condition held has then been recorded.
 func (s *step) writeUntil(ctx context.Context, holds func() bool) error {
-	w, inFlight := &s.writer, 0
+	w := &s.writer
+	inFlight := 0
 	return poll(ctx, func() bool {
 		s.update(func(r *StepReport) { r.Confirmed, r.Chart = w.count(), w.chart() })
 		if inFlight == 0 && holds() {

@@ -49,7 +49,8 @@ func (e *EndpointList) Type() string { return "string" }
 // Set implements pflag.Value.
 func (e *EndpointList) Set(text string) error {
 	if !e.IsSet || !e.Appends {
-		e.List, e.IsSet = nil, true
+		e.List = nil
+		e.IsSet = true
 	}
 	for endpoint := range strings.SplitSeq(text, ",") {
 		e.List = append(e.List, strings.TrimSpace(endpoint))

@@ -60,7 +60,8 @@ func (f *Flags) PromptForPassword() error {
 			return fmt.Errorf("reading the password: %w", err)
 		}
 		password = string(typed)
-		f.User, f.password = name, password
+		f.User = name
+		f.password = password
 	}
 	if f.User+f.password != "" && (name == "" || password == "") {
 		return errors.New("logging in requires --user NAME:PASSWORD, or --user NAME and --password; " +

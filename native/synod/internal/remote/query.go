@@ -126,7 +126,8 @@ var wrongHostPattern = regexp.MustCompile(
 
 // explainMemberError returns the error to report for a node's advertised address.
 func explainMemberError(address string, cause error) error {
-	err, host := errors.New(ErrorWithHint(cause)), cli.HostOf(address)
+	err := errors.New(ErrorWithHint(cause))
+	host := cli.HostOf(address)
 	// A node that listens on all addresses may advertise 0.0.0.0, which no client uses.
 	if wrongHostPattern.MatchString(err.Error()) && host != "" &&
 		!net.ParseIP(host).IsUnspecified() {

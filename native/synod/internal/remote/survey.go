@@ -47,7 +47,8 @@ func (f *Flags) AskMembers(ctx context.Context, start string, limit time.Duratio
 
 	var asked paxos.NodeSet
 	if first.Self != nil {
-		s.Answers[first.Self.Node], asked = first, asked.With(paxos.NodeID(first.Self.Node))
+		s.Answers[first.Self.Node] = first
+		asked = asked.With(paxos.NodeID(first.Self.Node))
 	}
 
 	var mu sync.Mutex
@@ -107,7 +108,8 @@ func (s *Survey) BestInformed() *adminapi.MemberAnswer {
 // AdoptEndpoints lets the endpoints answer for members that their listed addresses did not reach.
 func (s *Survey) AdoptEndpoints() {
 	for _, e := range s.Endpoints {
-		a, best := e.Answer, s.BestInformed()
+		a := e.Answer
+		best := s.BestInformed()
 		if a == nil || a.Self == nil || DifferentClusters(best, a) || isDisplaced(a, best) {
 			continue
 		}

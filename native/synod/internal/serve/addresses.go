@@ -92,7 +92,8 @@ func (sc *serverConfig) logStoredPeerAddresses() {
 // warnOfUnreachableAddresses warns about advertised addresses that other nodes or clients cannot
 // connect to.
 func warnOfUnreachableAddresses(log *slog.Logger, c *node.Config, peerListen, advertised string) {
-	own, beyond := c.Peers[c.Node], false
+	own := c.Peers[c.Node]
+	beyond := false
 	for id, address := range c.Peers {
 		beyond = beyond || (id != c.Node && addressScopeOf(cli.HostOf(address)) == scopeRoutable)
 	}

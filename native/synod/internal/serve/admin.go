@@ -59,12 +59,19 @@ type adminBackend struct {
 }
 
 func (b adminBackend) View() adminapi.View {
-	s, view := b.Status(), adminapi.Engine{Node: engine.Of(b.Node)}.View()
+	s := b.Status()
+	view := adminapi.Engine{Node: engine.Of(b.Node)}.View()
 	self := &view.Self
-	self.NoStore, self.Revision, self.Compacted = false, s.Store.Revision, s.Store.CompactRevision
-	self.Keys, self.Bytes = s.Store.Keys, s.Store.Bytes
-	self.Level, self.MaxLevel = s.Level, kv.Level
-	self.Quota, self.QuotaUsed = s.Quota, node.QuotaNeeded(s.Store)
+	self.NoStore = false
+	self.Revision = s.Store.Revision
+	self.Compacted = s.Store.CompactRevision
+	self.Keys = s.Store.Keys
+	self.Bytes = s.Store.Bytes
+	self.Level = s.Level
+	self.MaxLevel = kv.Level
+	self.Quota = s.Quota
+	self.QuotaUsed = node.QuotaNeeded(s.Store)
+
 	if s.Store.Alarms.NoSpace != 0 {
 		self.Alarms = append(self.Alarms, "NOSPACE")
 	}

@@ -112,7 +112,8 @@ func adjustGCPercent(ctx context.Context, told int, before memoryUsage) {
 // store is growing. Most allocations then stay live, so the allowed garbage takes longer to
 // accumulate, and an earlier collection would only delay clients.
 func gcPercentForGrowingHeap(before, now memoryUsage) int {
-	percent, allocated := gcPercentForHeap(now.liveBytes), now.allocatedBytes-before.allocatedBytes
+	percent := gcPercentForHeap(now.liveBytes)
+	allocated := now.allocatedBytes - before.allocatedBytes
 	if before.liveBytes == 0 || now.liveBytes <= before.liveBytes ||
 		allocated < minGCTriggerBytes/2 {
 		return percent // the store is not growing, or the sample is too small
@@ -153,7 +154,8 @@ func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
 	busy := u.allocatedBytes-m.lastAllocatedBytes > maxIdleAllocBytes
 	m.lastAllocatedBytes = u.allocatedBytes
 	if busy {
-		m.wasBusy, m.consecutiveIdleChecks = true, 0
+		m.wasBusy = true
+		m.consecutiveIdleChecks = 0
 		return
 	}
 	m.consecutiveIdleChecks++
@@ -161,7 +163,8 @@ func (m *memoryReleaser) releaseIfIdle(now time.Time, u memoryUsage) {
 		(!m.wasBusy && u.reclaimableBytes < maxIdleGarbageBytes) {
 		return
 	}
-	m.wasBusy, m.consecutiveIdleChecks = false, 0
+	m.wasBusy = false
+	m.consecutiveIdleChecks = 0
 	m.trimBuffers()
 	began := time.Now()
 	m.freeOSMemory()
@@ -175,8 +178,11 @@ func readMemoryUsage() memoryUsage {
 		{Name: "/gc/scan/total:bytes"},
 	}
 	metrics.Read(s[:])
-	live, objects := s[1].Value.Uint64(), s[2].Value.Uint64()
-	return memoryUsage{allocatedBytes: s[0].Value.Uint64(), liveBytes: live,
+	live := s[1].Value.Uint64()
+	objects := s[2].Value.Uint64()
+	return memoryUsage{
+		allocatedBytes:   s[0].Value.Uint64(),
+		liveBytes:        live,
 		scannedBytes:     s[4].Value.Uint64(),
 		reclaimableBytes: max(objects, live) - live + s[3].Value.Uint64(),
 	}

@@ -142,7 +142,8 @@ func (k *recordKeeper) onMembership(voters map[paxos.NodeID]string) {
 	switch {
 	case !k.exists:
 		// The event loop waits this once, so that no acknowledged write precedes the record.
-		k.exists, k.last = true, next
+		k.exists = true
+		k.last = next
 		k.write(next)
 	case voters == nil || next == k.last:
 		// Until a new disk votes, the previous directory is the one that an operator may need.

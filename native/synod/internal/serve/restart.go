@@ -74,7 +74,8 @@ func (sc *serverConfig) serveUntilStopped(ctx context.Context, out io.Writer) er
 			wait = min(backoff.uptime, maxRetryPause) - ran
 			backoff.noteRestart(ran)
 			sc.restarts++
-			err, lastFailure = nil, ""
+			err = nil
+			lastFailure = ""
 		case started || !sc.isRestart():
 			return err
 		// No error of a restart is final, because a disk that fails again can look like any damage.
@@ -149,7 +150,8 @@ func (s *server) closeForRestart() error {
 // prepareForRestarts makes later servers use the disk and the addresses of the first one, even if
 // the system or the parent process has chosen its ports.
 func (sc *serverConfig) prepareForRestarts(first *server) {
-	sc.diskID, sc.inheritSockets = engine.Of(first.node).DiskID(), false
+	sc.diskID = engine.Of(first.node).DiskID()
+	sc.inheritSockets = false
 	sc.ports = slices.Clone(first.ports)
 	for i, port := range sc.ports {
 		sc.ports[i].address, sc.ports[i].listener = port.listener.Addr().String(), nil

@@ -319,7 +319,8 @@ func (f *serveFlags) serverConfig(log io.Writer) (*serverConfig, error) {
 		return nil, err
 	}
 	if p.tls.peerCerts != nil {
-		p.node.PeerTLS, p.node.PlainPeers = p.tls.peerCerts.Peer(), f.insecure
+		p.node.PeerTLS = p.tls.peerCerts.Peer()
+		p.node.PlainPeers = f.insecure
 	}
 
 	if err := p.node.Check(); err != nil {

@@ -107,7 +107,8 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 
 	var peerAddress net.Addr
 	for i := range s.ports {
-		at, c := &s.ports[i], s.connectionLimits
+		at := &s.ports[i]
+		c := s.connectionLimits
 		if err := at.listen(sc.inheritSockets); err != nil && at.optional {
 			continue
 		} else if err != nil {
@@ -129,7 +130,8 @@ func (sc *serverConfig) startServer(ctx context.Context) (*server, error) {
 	s.ports = slices.DeleteFunc(s.ports, func(p listenPort) bool { return p.listener == nil })
 
 	base.SetOverride(&sc.node, func(c *base.Config) {
-		c.PeerListenAddr, c.AuditLog = peerAddress, sc.logs.auditWriter()
+		c.PeerListenAddr = peerAddress
+		c.AuditLog = sc.logs.auditWriter()
 		sc.record.configure(c)
 	})
 

@@ -89,7 +89,8 @@ func (f *storeLimitFlags) applyToNodeConfig(c *node.Config) error {
 	case "periodic":
 		const most = 100 * 365 * 24
 		if err == nil && count <= most {
-			kept, notTime = time.Duration(count)*time.Hour, nil
+			kept = time.Duration(count) * time.Hour
+			notTime = nil
 		}
 		if notTime != nil || (kept != 0 && kept < time.Second) || kept > most*time.Hour {
 			return fmt.Errorf(

@@ -61,7 +61,8 @@ func (f *tlsFlags) register(flags *pflag.FlagSet) {
 
 // setDefaultsAndValidate fills in the defaults, and checks that the combination of files is valid.
 func (f *tlsFlags) setDefaultsAndValidate() error {
-	c, p := &f.clientFiles, &f.peerFiles
+	c := &f.clientFiles
+	p := &f.peerFiles
 	if !f.isFlagSet("client-cert-auth") {
 		f.clientAuth = c.CA != ""
 	}
@@ -78,7 +79,8 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 	}
 
 	if p.Cert == "" {
-		p.Cert, p.Key = c.Cert, c.Key
+		p.Cert = c.Cert
+		p.Key = c.Key
 	}
 	if p.CA == "" {
 		p.CA = c.CA
@@ -97,15 +99,18 @@ func (f *tlsFlags) setDefaultsAndValidate() error {
 	p.CRL = cmp.Or(p.CRL, c.CRL)
 
 	policy, err := certs.ParsePolicy(f.minVersion, f.cipherSuites)
-	c.Policy, p.Policy = policy, policy
+	c.Policy = policy
+	p.Policy = policy
 	return err
 }
 
 // validateAllowedPeers refuses a restriction of peers that would not be enforced.
 func (f *tlsFlags) validateAllowedPeers(insecure bool) error {
-	flag, names := "--peer-cert-allowed-cn", f.allowedPeers.CommonNames
+	flag := "--peer-cert-allowed-cn"
+	names := f.allowedPeers.CommonNames
 	if hosts := f.allowedPeers.Hosts; len(names) == 0 {
-		flag, names = "--peer-cert-allowed-hostname", hosts
+		flag = "--peer-cert-allowed-hostname"
+		names = hosts
 	} else if len(hosts) > 0 {
 		return errors.New("give either --peer-cert-allowed-cn or --peer-cert-allowed-hostname")
 	}
@@ -254,10 +259,17 @@ func (s *serverTLS) wrapListener(p *listenPort, onInvalid func(*x509.Certificate
 	if !p.usesTLS {
 		return
 	}
-	name, files, ask, speak := "page", s.clientCerts, tls.NoClientCert, []string{"h2", "http/1.1"}
+
+	name := "page"
+	files := s.clientCerts
+	ask := tls.NoClientCert
+	speak := []string{"h2", "http/1.1"}
 	switch {
 	case p.role == peerListener:
-		name, files, ask, speak = "peers", s.peerCerts, tls.RequireAndVerifyClientCert, speak[1:]
+		name = "peers"
+		files = s.peerCerts
+		ask = tls.RequireAndVerifyClientCert
+		speak = speak[1:]
 	case p.role == clientListener:
 		name = "clients"
 		if s.requireClientCert {

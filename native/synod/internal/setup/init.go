@@ -193,7 +193,9 @@ func (p *plan) readAdmin(isSet func(flag string) bool) error {
 			minimumFlag, filepath.Join(p.Admin, cli.FolderSettings))
 	}
 	// Discarded history is gone for good, so a cluster without the setting never gets the default.
-	p.Cluster, p.Old, p.HistoryMinimum = settings["cluster"], members, settings[minimumFlag]
+	p.Cluster = settings["cluster"]
+	p.Old = members
+	p.HistoryMinimum = settings[minimumFlag]
 	return p.checkMinimum()
 }
 

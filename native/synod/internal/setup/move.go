@@ -38,7 +38,8 @@ func (p *plan) placeSubject(hosts []string) (member, error) {
 	if err != nil {
 		return m, fmt.Errorf("host %q: %w", hosts[0], err)
 	}
-	m.Number, m.port = p.subject, cmp.Or(m.port, p.Old[at].port)
+	m.Number = p.subject
+	m.port = cmp.Or(m.port, p.Old[at].port)
 	others := slices.Delete(slices.Clone(p.Old), at, at+1)
 	if _, err = placeMembers(others, m.Number, []string{m.Client()}); err != nil &&
 		!cli.IsAdminFolder(p.Admin) {
@@ -49,7 +50,8 @@ func (p *plan) placeSubject(hosts []string) (member, error) {
 
 // moveCertificate renews a node's certificate for its new host.
 func (p *plan) moveCertificate(ca *certs.Authority, m member) error {
-	path, lifetime := m.CertIn(p.Admin), validity
+	path := m.CertIn(p.Admin)
+	lifetime := validity
 	// An operator who has chosen a longer lifetime does not expect to renew within a year.
 	if chain, err := certs.Read(path); err == nil {
 		lifetime = max(lifetime, certs.Lifetime(chain[0]))

@@ -77,7 +77,9 @@ func (p *plan) saveSettings(out io.Writer) error {
 	if !p.ChangesAddresses() {
 		return nil
 	}
-	dirs, suffix := []string{p.Admin}, backupSuffix()
+
+	dirs := []string{p.Admin}
+	suffix := backupSuffix()
 	for _, m := range p.New {
 		dirs = append(dirs, p.Folder(m))
 	}
@@ -154,7 +156,8 @@ func (p *plan) obstacleToRebuild(ca *certs.Authority, m member) string {
 
 // reissue gives a node a current certificate for its host.
 func (p *plan) reissue(out io.Writer, ca *certs.Authority, m member) error {
-	cert, key := m.CertIn(p.Admin), m.keyIn(p.Admin)
+	cert := m.CertIn(p.Admin)
+	key := m.keyIn(p.Admin)
 	if exists(cert) && exists(key) {
 		err := p.moveCertificate(ca, m)
 		if !errors.Is(err, certs.ErrKeyRevoked) {

@@ -39,7 +39,8 @@ func (f *statusFlags) runCanStop(ctx context.Context, out, log io.Writer) error 
 	text := fmt.Sprintf("you can stop node %d now: the others have a quorum", f.canStop)
 	var result error
 	if refusal != nil {
-		answer.Why, result = refusal.Error(), &cli.Exit{Code: cli.ExitUnmet}
+		answer.Why = refusal.Error()
+		result = &cli.Exit{Code: cli.ExitUnmet}
 		text = fmt.Sprintf("do NOT stop node %d: %v", f.canStop, refusal)
 	}
 	if !f.json {
@@ -64,7 +65,8 @@ func awaitStoppable(ctx context.Context, id paxos.NodeID, patience time.Duration
 		}
 
 		if err == nil && since.IsZero() {
-			since, slot = time.Now(), s.longestLog()
+			since = time.Now()
+			slot = s.longestLog()
 		} else if err == nil && asked.Sub(since) >= s.confirmationTime(id) {
 			// A node of an older release does not say that it is behind just after a start.
 			if err = s.canStop(id, slot); err == nil {
@@ -111,7 +113,8 @@ func (s *survey) longestLog() (slot uint64) {
 
 // confirmationTime returns how long the other nodes must look healthy before a node may stop.
 func (s *survey) confirmationTime(stopping paxos.NodeID) time.Duration {
-	wait, election := confirmationTime, time.Duration(0)
+	wait := confirmationTime
+	election := time.Duration(0)
 	for _, m := range s.BestInformed().Members {
 		switch a := s.Answers[m.Node]; {
 		case paxos.NodeID(m.Node) == stopping:

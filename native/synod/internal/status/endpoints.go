@@ -65,7 +65,8 @@ func (s *survey) hasMoved(listed adminapi.MemberLine) bool {
 func (s *survey) addressConditions() (set health.Set) {
 	errs := maps.Clone(s.Errs)
 	for _, listed := range s.BestInformed().Members {
-		id, a := paxos.NodeID(listed.Node), s.Answers[listed.Node]
+		id := paxos.NodeID(listed.Node)
+		a := s.Answers[listed.Node]
 		switch {
 		case s.hasMoved(listed):
 			set.Add(health.AddressChanged.Saying("its peer address is now %s, but the member list still has %s",

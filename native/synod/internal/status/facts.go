@@ -30,7 +30,8 @@ func (s *survey) cluster(mustHaveApplied uint64) *health.Cluster {
 	}
 
 	for _, line := range best.Members {
-		m, a := c.Add(paxos.NodeID(line.Node), line.Life != 0, line.Witness), s.Answers[line.Node]
+		m := c.Add(paxos.NodeID(line.Node), line.Life != 0, line.Witness)
+		a := s.Answers[line.Node]
 		m.Answered = a != nil
 		if a == nil {
 			m.Report = s.relayedReport(m.Node)
@@ -89,7 +90,9 @@ func olderReport(a *adminapi.MemberAnswer, behind *int64) *health.Report {
 			r.Links.Connected = r.Links.Connected.With(paxos.NodeID(m.Node))
 		}
 	}
-	r.Links.Heard, r.Links.Unreached = r.Links.Connected, ^r.Links.Connected
+	r.Links.Heard = r.Links.Connected
+	r.Links.Unreached = ^r.Links.Connected
+
 	set := &r.Conditions
 	for _, text := range self.Troubles {
 		if !strings.HasPrefix(text, peer.OutlookPrefix) {
@@ -126,7 +129,9 @@ func (s *survey) recordNotes() (notes health.Set) {
 
 // upgradeNotes says what is left to do in an upgrade.
 func (s *survey) upgradeNotes() (notes health.Set) {
-	versions, level, supported := map[string]bool{}, -1, true
+	versions := map[string]bool{}
+	level := -1
+	supported := true
 	for _, a := range s.Answers {
 		if a.Self == nil {
 			supported = false

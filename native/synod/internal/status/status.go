@@ -172,7 +172,8 @@ type nodeStatus struct {
 
 // status returns the result of a survey.
 func (s *survey) status() *clusterStatus {
-	c, best := s.cluster(0), s.BestInformed()
+	c := s.cluster(0)
+	best := s.BestInformed()
 	found := c.Assess()
 	status := &clusterStatus{
 		Healthy:  found.Healthy,
@@ -204,7 +205,8 @@ func (s *survey) status() *clusterStatus {
 			running:    line.Up && c.Running().Has(paxos.NodeID(line.Node)),
 		}
 		if a := s.Answers[line.Node]; a != nil {
-			n.Self, n.running = a.Self, n.running || remote.DiskOf(a) == line.Disk
+			n.Self = a.Self
+			n.running = n.running || remote.DiskOf(a) == line.Disk
 			if own := remote.OwnLine(a); own.Disk == line.Disk && !line.Up {
 				n.Clients = own.Clients // the others may not know them
 			}
@@ -276,7 +278,9 @@ func (s *clusterStatus) print(out io.Writer) {
 	fmt.Fprintln(w, "node\trole\tup\tbehind\trevision\tstore\tquota\tversion\tclients")
 	for i := range s.Nodes {
 		n := &s.Nodes[i]
-		role, up, behind := n.ShownRole(), "yes", "-"
+		role := n.ShownRole()
+		up := "yes"
+		behind := "-"
 		if n.Node == s.Leader && n.Role == "voter" {
 			role = "leader"
 		}
@@ -289,12 +293,17 @@ func (s *clusterStatus) print(out io.Writer) {
 		if n.Behind != nil {
 			behind = fmt.Sprint(*n.Behind)
 		}
-		revision, store, quota, version := "-", "-", "-", "-"
+
+		revision := "-"
+		store := "-"
+		quota := "-"
+		version := "-"
 		if n.Self != nil && n.running {
 			version = n.Self.Version
 		}
 		if n.Self != nil && n.running && !n.Self.NoStore {
-			revision, store = fmt.Sprint(n.Self.Revision), cli.FormatBytes(remote.QuotaUsed(n.Self))
+			revision = fmt.Sprint(n.Self.Revision)
+			store = cli.FormatBytes(remote.QuotaUsed(n.Self))
 			if n.Self.Quota > 0 {
 				quota = cli.FormatBytes(n.Self.Quota)
 			}
@@ -326,7 +335,8 @@ func (s *clusterStatus) describeHistory() string {
 		}
 		// A node that lags has not applied the latest compaction, and a new one knows no ages.
 		if first := max(n.Self.Compacted, 1); first > oldest {
-			oldest, seconds = first, n.Self.HistorySeconds
+			oldest = first
+			seconds = n.Self.HistorySeconds
 		} else if first == oldest {
 			seconds = max(seconds, n.Self.HistorySeconds)
 		}

@@ -44,7 +44,9 @@ func (f *statusFlags) surveyCluster(ctx context.Context) (*survey, error) {
 	if s, err = ask(remote.RequestTimeout, s.Errs); err != nil {
 		return nil, err
 	}
-	c, down := s.cluster(0), maps.Clone(s.Errs)
+
+	c := s.cluster(0)
+	down := maps.Clone(s.Errs)
 	for _, m := range c.Members {
 		// A node whose peers relay a problem, such as a lack of connections, may never answer.
 		troubled := m.Report != nil && len(m.Report.Conditions) > 0

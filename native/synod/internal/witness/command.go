@@ -101,14 +101,20 @@ func (f *commandFlags) run(ctx context.Context, out, errOut io.Writer) error {
 		return cli.Failed(err)
 	}
 	defer l.Close()
-	scheme, limited := "ws", socket.Limit(l, maxConnections)
+
+	scheme := "ws"
+	limited := socket.Limit(l, maxConnections)
 	if f.certFiles.Cert != "" {
 		keeper, err := certs.Open(f.certFiles, log, nil)
 		if err != nil {
 			return cli.BadInput(err)
 		}
-		scheme, limited = "wss", certs.Listen(limited, certs.ListenOptions{Name: "witness",
-			TLS: keeper.Server(tls.NoClientCert, "http/1.1"), Logger: log})
+		scheme = "wss"
+		limited = certs.Listen(limited, certs.ListenOptions{
+			Name:   "witness",
+			TLS:    keeper.Server(tls.NoClientCert, "http/1.1"),
+			Logger: log,
+		})
 	}
 
 	h, err := openServer(f.dataDir, f.secretFile, log)

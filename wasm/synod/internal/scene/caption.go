@@ -88,7 +88,8 @@ func (t *Timeline) describePendingReconfig(
 }
 
 func (t *Timeline) describeQuorumLoss(s *clusterState) (sentence, detail string) {
-	up, need := s.runningMembers().Len(), strconv.Itoa(s.quorumSize())
+	up := s.runningMembers().Len()
+	need := strconv.Itoa(s.quorumSize())
 	of := " of " + strconv.Itoa(s.members.Len()) + " servers "
 	detail = "The cluster waits rather than risk two different logs."
 	switch {
@@ -178,7 +179,8 @@ func (t *Timeline) describeReplacedEntry(s *clusterState, name string) (sentence
 func (t *Timeline) describeNetworkChange(
 	s *clusterState, r *trace.Record,
 ) (sentence, detail string) {
-	near, cuts := s.partitionOf(r.From), check.Set(0)
+	near := s.partitionOf(r.From)
+	cuts := check.Set(0)
 	for id := range s.nodes {
 		if s.isNodeVisible(trace.Node(id)) {
 			cuts |= s.nodes[id].cutLinks & s.members
@@ -219,7 +221,9 @@ func (t *Timeline) describeElection(
 			best = n
 		}
 	}
-	n, name := &s.nodes[best], t.nodeName(best)
+
+	n := &s.nodes[best]
+	name := t.nodeName(best)
 	switch unheard := candidates &^ heard; {
 	case unheard != 0:
 		detail = t.joinNodeNames(unheard) + " cannot reach a majority."

@@ -27,7 +27,8 @@ func (c *nodeClock) applyDriftOrJump(note string, now int64) bool {
 	if err != nil {
 		return false
 	}
-	c.localTimeBase, c.trueTimeBase = c.localTime(now), now
+	c.localTimeBase = c.localTime(now)
+	c.trueTimeBase = now
 	switch note[:space] {
 	case "clock runs at ":
 		c.driftPercent = amount - 100

@@ -52,7 +52,8 @@ func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
 	if number, ok := strings.CutPrefix(note, "has lost its vote in slot "); ok {
 		slot, _ := strconv.ParseInt(number, 10, 64)
 		if c := n.entryAt(min(slot, maxSlot)); c != nil {
-			*c, n.hiddenSlot = lostEntry(c.slot, false), 0
+			*c = lostEntry(c.slot, false)
+			n.hiddenSlot = 0
 		}
 	}
 }
@@ -60,11 +61,12 @@ func (t *Timeline) applyDamageNote(s *clusterState, n *nodeState, note string) {
 // describeDamageEvent describes the event of the caption, if it is a step in the repair of a log.
 func (t *Timeline) describeDamageEvent(s *clusterState) (sentence, detail string) {
 	r := &t.trace.Records[s.caption.recordIndex]
-	n, name := &s.nodes[r.Node], t.nodeName(r.Node)
+	n := &s.nodes[r.Node]
+	name := t.nodeName(r.Node)
 	switch {
 	case s.caption.topic == captionRepairedLog:
-		sentence, detail = name+" has copied the chosen entries back from its peers.",
-			"It takes part again."
+		sentence = name + " has copied the chosen entries back from its peers."
+		detail = "It takes part again."
 		if slot := n.firstLost(lostVote); slot != 0 {
 			detail = "It still lacks its vote in slot " + slotText(slot) + ", and says so."
 		}

@@ -50,7 +50,8 @@ func (t *Timeline) addToDiagram(s *clusterState, r *trace.Record) {
 
 // writeDiagramJSON writes the diagram between two times.
 func (t *Timeline) writeDiagramJSON(w *jsonWriter, from, to int64) {
-	h, records := &t.diagram, t.trace.Records
+	h := &t.diagram
+	records := t.trace.Records
 	w.Open("history", '{')
 	w.writeMillis("from", from)
 	w.writeMillis("to", to)
@@ -85,7 +86,8 @@ func (t *Timeline) writeMessageArrowJSON(w *jsonWriter, a messageArrow) {
 	w.Open("", '{')
 	t.writeMessageEndpoints(w, r)
 	w.writeMillis("sent", r.At)
-	ends, position := r.At+t.messageDelay(r.Message), int64(perMilleScale)
+	ends := r.At + t.messageDelay(r.Message)
+	position := int64(perMilleScale)
 	if a.endRecord != none {
 		end := &t.trace.Records[a.endRecord]
 		if end.Kind == trace.Lose {

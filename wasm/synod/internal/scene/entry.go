@@ -132,7 +132,8 @@ func (t *Timeline) pendingReconfig(s *clusterState) (asked trace.Node, wanted ch
 		set := t.nodeStatusAt(s, id).requestedMembers
 		// If several servers were asked, the leader is the one that can act.
 		if set != 0 && set != s.members && !s.nodes[i].down && (wanted == 0 || id == s.leader()) {
-			asked, wanted = id, set
+			asked = id
+			wanted = set
 		}
 	}
 	return asked, wanted

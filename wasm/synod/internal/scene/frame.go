@@ -11,7 +11,8 @@ import (
 // between the times from and to. The times are in microseconds. The page declares the same fields
 // as its type Frame.
 func (t *Timeline) AppendFrame(dst []byte, at, from, to int64) []byte {
-	s, w := t.seekTime(at), newJSONWriter(dst)
+	s := t.seekTime(at)
+	w := newJSONWriter(dst)
 	w.Open("", '{')
 	w.writeMillis("at", at)
 	w.writeBoolIfTrue("stalled", !s.hasQuorum())

@@ -62,7 +62,8 @@ func (t *Timeline) checkAgreement(s *clusterState) {
 	if slot == none || t.failures[agreement] != nil {
 		return
 	}
-	first, second := t.decisionsBySlot[slot][0], t.decisionsBySlot[slot][1]
+	first := t.decisionsBySlot[slot][0]
+	second := t.decisionsBySlot[slot][1]
 	name := func(d chosenValue) string {
 		return t.entryName(logEntry{slot: slot, ballot: d.ballot, value: d.value})
 	}
@@ -144,13 +145,16 @@ func (t *Timeline) writesWithoutCopy(
 // adoptViolation makes a guarantee fail if the Violation record r is about it.
 func (t *Timeline) adoptViolation(s *clusterState, r *trace.Record) {
 	name := t.trace.Names.Text(r.Note)
-	guarantee, title := agreement, "The servers disagree."
+	guarantee := agreement
+	title := "The servers disagree."
 	switch name {
 	case "agree", "chosen-once", "order":
 	case "reply-durable", "prefix":
-		guarantee, title = durability, "A confirmed write is lost."
+		guarantee = durability
+		title = "A confirmed write is lost."
 	case "linearizable":
-		guarantee, title = freshness, "A read returned stale data."
+		guarantee = freshness
+		title = "A read returned stale data."
 	default:
 		return
 	}

@@ -173,7 +173,9 @@ func (t *Timeline) indexChosenRecord(s *clusterState, r *trace.Record) {
 	// Only a leader counts votes, and it counts those of its own ballot.
 	voters := t.votersByVote[vote{proposalKey{r.Slot, n.ballot}, r.Value}]
 	if n.role == roleLeader && voters != 0 {
-		d.ballot, d.proposer, d.voters = n.ballot, r.Node, voters
+		d.ballot = n.ballot
+		d.proposer = r.Node
+		d.voters = voters
 	}
 	t.recordChosenValue(r.Slot, d)
 }
@@ -181,7 +183,9 @@ func (t *Timeline) indexChosenRecord(s *clusterState, r *trace.Record) {
 func (t *Timeline) recordChosenValue(slot int64, d chosenValue) {
 	if old := t.findChosenValue(slot, d.value, d.recordIndex); old != nil {
 		if old.ballot == trace.NoNumber {
-			old.ballot, old.proposer, old.voters = d.ballot, d.proposer, d.voters
+			old.ballot = d.ballot
+			old.proposer = d.proposer
+			old.voters = d.voters
 		}
 		return
 	}

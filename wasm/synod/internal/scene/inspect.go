@@ -100,7 +100,8 @@ type proposedReconfig struct {
 
 // installNodeStatusHook makes w report the state of each node after each of its events.
 func (t *Timeline) installNodeStatusHook(w *sim.World) {
-	seen, seenChanges := len(t.trace.Records), len(t.trace.Changes)
+	seen := len(t.trace.Records)
+	seenChanges := len(t.trace.Changes)
 	noteChange := t.recordProposedReconfig // allocated once, rather than for each event
 
 	w.Hooks.Handled = func(n trace.Node, p sim.Process, d *sim.Disk) {
@@ -123,8 +124,11 @@ func (t *Timeline) installNodeStatusHook(w *sim.World) {
 				t.findReconfigsInTableCells(server, seenChanges)
 			}
 		}
-		seen, seenChanges = len(t.trace.Records), len(t.trace.Changes)
-		now, all := t.queryNodeStatus(n, p, d), t.statusSamples[n]
+		seen = len(t.trace.Records)
+		seenChanges = len(t.trace.Changes)
+
+		now := t.queryNodeStatus(n, p, d)
+		all := t.statusSamples[n]
 		if len(all) == 0 || all[len(all)-1].nodeStatus != now {
 			t.statusSamples[n] = append(all, nodeStatusSample{now, position, int64(w.Now)})
 		}
@@ -139,7 +143,9 @@ func (t *Timeline) queryNodeStatus(n trace.Node, p sim.Process, d *sim.Disk) nod
 		t.logServers = t.logServers.With(n)
 		now.promisedBallot, now.campaigning = server.Election()
 		holder, until, length := server.Lease()
-		now.leaseHolder, now.leaseUntil, t.leaseDuration = holder, int64(until), int64(length)
+		now.leaseHolder = holder
+		now.leaseUntil = int64(until)
+		t.leaseDuration = int64(length)
 	}
 	if server, ok := p.(reconfigurableReplica); ok {
 		t.paxosReplicas = t.paxosReplicas.With(n)

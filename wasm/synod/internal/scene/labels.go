@@ -80,7 +80,9 @@ const maxMessageLabelBytes = 24
 
 // messageLabel returns the text on a message.
 func (t *Timeline) messageLabel(s *clusterState, r *trace.Record) string {
-	kind, rest, entry := t.messageKind(r), t.shortValueText(r.Value), t.firstEntryInMessage(s, r)
+	kind := t.messageKind(r)
+	rest := t.shortValueText(r.Value)
+	entry := t.firstEntryInMessage(s, r)
 	switch {
 	case t.isHeartbeat(r):
 		return "heartbeat"

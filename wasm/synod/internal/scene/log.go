@@ -78,17 +78,21 @@ func (t *Timeline) entryWithChosenBallot(s *clusterState, c logEntry) logEntry {
 	if !c.chosen {
 		return c
 	}
-	c.ballot, c.proposer = trace.NoNumber, trace.NoNode
+	c.ballot = trace.NoNumber
+	c.proposer = trace.NoNode
 	if d := t.findChosenValue(c.slot, c.value, s.nextRecord); d != nil {
-		c.ballot, c.proposer = d.ballot, d.proposer
+		c.ballot = d.ballot
+		c.proposer = d.proposer
 	}
 	return c
 }
 
 // applyAccept applies an Accept record.
 func (t *Timeline) applyAccept(s *clusterState, r *trace.Record) {
-	n, c := &s.nodes[r.Node], logEntryFromRecord(r)
-	c.proposer, c.votes = t.ballotOwnerOfRecord(r), check.SetOf(r.Node)
+	n := &s.nodes[r.Node]
+	c := logEntryFromRecord(r)
+	c.proposer = t.ballotOwnerOfRecord(r)
+	c.votes = check.SetOf(r.Node)
 	n.adoptBallot(r.Ballot, c.proposer, r.At)
 	t.storeEntry(s, n, c)
 	// Below the highest slot that a promise reported, a leader proposes only reported values and
@@ -133,7 +137,8 @@ func (t *Timeline) storeEntry(s *clusterState, n *nodeState, c logEntry) {
 
 // markChosenUpTo marks all slots of a node's log up to last as chosen.
 func (t *Timeline) markChosenUpTo(s *clusterState, n *nodeState, last int64) {
-	n.logEnd, n.executedSlots = max(n.logEnd, last+1), max(n.executedSlots, last)
+	n.logEnd = max(n.logEnd, last+1)
+	n.executedSlots = max(n.executedSlots, last)
 	for slot := n.firstShownSlot(); slot <= last; slot++ {
 		if n.entryAt(slot).chosen {
 			continue
@@ -153,7 +158,9 @@ func (t *Timeline) recoverLog(s *clusterState, n *nodeState) {
 		return
 	}
 	oldEnd := n.logEnd
-	n.recentEntries, n.logEnd, n.executedSlots = [shownLogSlots]logEntry{}, 0, 0
+	n.recentEntries = [shownLogSlots]logEntry{}
+	n.logEnd = 0
+	n.executedSlots = 0
 	t.markChosenUpTo(s, n, found.chosenPrefix)
 	for _, c := range found.entries {
 		c.proposer = t.ballotOwner(c.ballot)

@@ -108,7 +108,8 @@ func (t *Timeline) applyMessageDelivery(s *clusterState, r *trace.Record) {
 func (n *nodeState) countVote(kind string, r *trace.Record, f *inFlightMessage) {
 	switch top := f.senderLogEnd; {
 	case kind == "promise" && n.role == roleCandidate:
-		n.promises, n.reproposalEndSlot = n.promises.With(r.From), max(n.reproposalEndSlot, top)
+		n.promises = n.promises.With(r.From)
+		n.reproposalEndSlot = max(n.reproposalEndSlot, top)
 	case kind == "accepted":
 		// The trace has only the first slot, and the sender may have missed later ones.
 		for i := range n.recentEntries {
@@ -125,7 +126,8 @@ func (t *Timeline) applyMessageLoss(s *clusterState, r *trace.Record) {
 	if f == nil {
 		return
 	}
-	f.lostAt, f.lossRecord = r.At, s.nextRecord-1
+	f.lostAt = r.At
+	f.lossRecord = s.nextRecord - 1
 	if t.playsInRealTime && s.nodes[r.From].cutLinks.Has(r.To) &&
 		r.At == t.trace.Records[f.sendRecord].At {
 		// In the trace, the message is lost as soon as it is sent. The picture lets it travel as

@@ -17,7 +17,8 @@ const (
 func (t *Timeline) AppendPicture(dst []byte, position int, reports []Report) []byte {
 	reports = reports[:min(len(reports), len(t.trace.Nodes))]
 	t.inferInitialLeader(reports)
-	s, w := t.stateCorrectedByReports(t.seekRecord(position), reports), newJSONWriter(dst)
+	s := t.stateCorrectedByReports(t.seekRecord(position), reports)
+	w := newJSONWriter(dst)
 	w.Open("", '{')
 	t.writeClusterJSON(w, s)
 	longest := t.longestEntryLabel
@@ -68,10 +69,11 @@ func (t *Timeline) writeMembershipsJSON(w *jsonWriter, s *clusterState) {
 	}
 	w.Open("eras", '[')
 	for i := max(s.reconfigCount+1-maxShownMemberships, 0); i <= s.reconfigCount; i++ {
-		members, from := t.Members, int64(1)
+		members := t.Members
+		from := int64(1)
 		if i > 0 {
-			members, from = t.memberships[i-1].members,
-				t.trace.Records[t.memberships[i-1].recordIndex].Slot
+			members = t.memberships[i-1].members
+			from = t.trace.Records[t.memberships[i-1].recordIndex].Slot
 		}
 		w.Open("", '{')
 		if t.logServers != 0 {

@@ -19,10 +19,12 @@ const eventCaptionHoldMicros = 3_000_000
 // applyRealClusterRecord applies the facts that only the messages of real nodes reveal, and notes r
 // if it is worth describing.
 func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
-	n, notable := &s.nodes[r.Node], false
+	n := &s.nodes[r.Node]
+	notable := false
 	switch r.Kind {
 	case trace.Lead, trace.StepDown, trace.Crash, trace.Restart:
-		n.inferredBallot, notable = 0, true
+		n.inferredBallot = 0
+		notable = true
 		if r.Kind == trace.Lead {
 			s.observeLeadingBallot(r.Ballot)
 		}
@@ -44,7 +46,10 @@ func (t *Timeline) applyRealClusterRecord(s *clusterState, r *trace.Record) {
 			if isReported := n.role == roleLeader && n.inferredBallot == 0; !isReported {
 				n.inferredBallot = ballotSortKey(r.Ballot)
 			}
-			n.role, n.ballot, n.ballotOwner, notable = roleLeader, r.Ballot, r.Node, true
+			n.role = roleLeader
+			n.ballot = r.Ballot
+			n.ballotOwner = r.Node
+			notable = true
 			s.observeLeadingBallot(r.Ballot)
 		case "fetch":
 			notable = true
@@ -67,7 +72,8 @@ func (s *clusterState) observeLeadingBallot(ballot int64) {
 	s.leadingBallot = max(s.leadingBallot, ballotSortKey(ballot))
 	for i := range s.nodes {
 		if n := &s.nodes[i]; 0 < n.inferredBallot && n.inferredBallot < s.leadingBallot {
-			n.role, n.inferredBallot = roleFollower, 0
+			n.role = roleFollower
+			n.inferredBallot = 0
 		}
 	}
 }
@@ -93,7 +99,8 @@ func (t *Timeline) inferInitialLeader(reports []Report) {
 // setLeader makes one node the leader, and all others its followers.
 func (s *clusterState) setLeader(id trace.Node) {
 	for i := range s.nodes {
-		s.nodes[i].role, s.nodes[i].ballotOwner = roleFollower, id
+		s.nodes[i].role = roleFollower
+		s.nodes[i].ballotOwner = id
 	}
 	s.nodes[id].role = roleLeader
 }

@@ -41,7 +41,8 @@ func (t *Timeline) Renamed() *trace.Log {
 	}
 
 	t.readNewRecords()
-	names, shown := &t.trace.Names, *t.trace
+	names := &t.trace.Names
+	shown := *t.trace
 	noOp := names.Of(noOpText)
 
 	nameOf := func(c logEntry) string {
@@ -55,7 +56,9 @@ func (t *Timeline) Renamed() *trace.Log {
 		}
 		return "members" // only a member's disk changes
 	}
-	shown.Records, shown.Changes = slices.Clone(shown.Records), slices.Clone(shown.Changes)
+
+	shown.Records = slices.Clone(shown.Records)
+	shown.Changes = slices.Clone(shown.Changes)
 	for i := range shown.Records {
 		r := &shown.Records[i]
 		if r.Value == noOp {

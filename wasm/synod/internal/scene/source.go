@@ -13,8 +13,11 @@ import (
 func OfRun(r *scenario.Run) *Timeline {
 	h, w := &r.Scenario.Header, r.World
 	t := OfSteps(r)
-	t.playsInRealTime, t.Timeout, t.Travel = true, int64(h.Timeout.Lo), int64(h.Network.Delay.Hi)
-	t.judge, t.confirmations = r.Judge, map[int64]int{}
+	t.playsInRealTime = true
+	t.Timeout = int64(h.Timeout.Lo)
+	t.Travel = int64(h.Network.Delay.Hi)
+	t.judge = r.Judge
+	t.confirmations = map[int64]int{}
 	applyRules := w.Hooks.Sent
 	w.Hooks.Sent = func(flight int) {
 		if due, moves := w.Arrival(flight); moves {

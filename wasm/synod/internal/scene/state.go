@@ -111,7 +111,8 @@ func newClusterState(nodes int, members check.Set) clusterState {
 
 func (s *clusterState) clone() clusterState {
 	c := *s
-	c.nodes, c.inFlight = slices.Clone(s.nodes), slices.Clone(s.inFlight)
+	c.nodes = slices.Clone(s.nodes)
+	c.inFlight = slices.Clone(s.inFlight)
 	return c
 }
 
@@ -172,13 +173,16 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 			t.markChosenUpTo(s, n, slotOfRecord(r))
 		}
 	case trace.Lead:
-		n.role, n.ballot, n.ballotOwner = roleLeader, r.Ballot, r.Node
+		n.role = roleLeader
+		n.ballot = r.Ballot
+		n.ballotOwner = r.Node
 		n.reproposalEndSlot = max(n.reproposalEndSlot, n.logEnd) // its own promise counts too
 		s.setCaption()
 	case trace.StepDown:
 		// A leader that starts a higher ballot has already become a candidate.
 		if n.role == roleLeader {
-			n.role, n.electionTimerStart = roleFollower, n.clock.localTime(r.At)
+			n.role = roleFollower
+			n.electionTimerStart = n.clock.localTime(r.At)
 			s.setCaption()
 		}
 	case trace.Configure:
@@ -206,11 +210,15 @@ func (t *Timeline) applyNextRecord(s *clusterState) {
 // applyCrashOrRestart applies a Crash or Restart record.
 func (t *Timeline) applyCrashOrRestart(s *clusterState, r *trace.Record) {
 	n := &s.nodes[r.Node]
-	n.down, n.paused, n.role, n.electionTimerStart = r.Kind == trace.Crash, false, roleFollower,
-		n.clock.localTime(r.At)
+	n.down = r.Kind == trace.Crash
+	n.paused = false
+	n.role = roleFollower
+	n.electionTimerStart = n.clock.localTime(r.At)
 	if r.Kind == trace.Restart {
 		// Its next promise, vote or heartbeat shows which ballot it follows now.
-		n.ballot, n.ballotOwner, n.executedCommands = trace.NoNumber, trace.NoNode, 0
+		n.ballot = trace.NoNumber
+		n.ballotOwner = trace.NoNode
+		n.executedCommands = 0
 		n.suspectsLeader = false
 		t.recoverLog(s, n)
 	}
@@ -226,9 +234,11 @@ func (n *nodeState) adoptBallot(ballot int64, owner trace.Node, at int64) {
 		n.role = roleFollower
 	}
 	if ballotSortKey(ballot) >= ballotSortKey(n.ballot) {
-		n.ballot, n.ballotOwner = ballot, owner
+		n.ballot = ballot
+		n.ballotOwner = owner
 	}
-	n.electionTimerStart, n.suspectsLeader = n.clock.localTime(at), false
+	n.electionTimerStart = n.clock.localTime(at)
+	n.suspectsLeader = false
 }
 
 // ballotSortKey returns a number by which ballots are ordered. The trace negates those of real
@@ -250,9 +260,13 @@ func (n *nodeState) becomeCandidate(r *trace.Record, timeout int64) {
 	default:
 		n.electionCause = electionAfterSilence
 	}
-	n.role, n.ballot, n.ballotOwner, n.electionTimerStart = roleCandidate, r.Ballot, r.Node,
-		n.clock.localTime(r.At)
-	n.promises, n.reproposalEndSlot, n.suspectsLeader = check.SetOf(r.Node), 0, false
+	n.role = roleCandidate
+	n.ballot = r.Ballot
+	n.ballotOwner = r.Node
+	n.electionTimerStart = n.clock.localTime(r.At)
+	n.promises = check.SetOf(r.Node)
+	n.reproposalEndSlot = 0
+	n.suspectsLeader = false
 }
 
 func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
@@ -273,9 +287,14 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 	case trace.Pauses, trace.Resumes:
 		n.paused = text == trace.Pauses
 	case trace.Wiped:
-		n.recentEntries, n.logEnd, n.executedCommands = [shownLogSlots]logEntry{}, 0, 0
+		n.recentEntries = [shownLogSlots]logEntry{}
+		n.logEnd = 0
+		n.executedCommands = 0
 		n.executedSlots = 0
-		n.diskWiped, n.diskBlank, n.ballot, n.ballotOwner = true, true, trace.NoNumber, trace.NoNode
+		n.diskWiped = true
+		n.diskBlank = true
+		n.ballot = trace.NoNumber
+		n.ballotOwner = trace.NoNode
 	case "disk lies", "disk is the backup":
 		n.lostWrites = true
 	case trace.Cuts, trace.Mends:
@@ -288,8 +307,9 @@ func (t *Timeline) applyAnnotation(s *clusterState, r *trace.Record) {
 		}
 	case trace.Holds, trace.Releases:
 		if f := s.findInFlightMessage(r); f != nil {
-			f.startPosition, f.startTime, f.isHeldBack = t.messagePosition(f, r.At), r.At,
-				text == trace.Holds
+			f.startPosition = t.messagePosition(f, r.At)
+			f.startTime = r.At
+			f.isHeldBack = text == trace.Holds
 			if f.isHeldBack {
 				s.setCaption()
 			}

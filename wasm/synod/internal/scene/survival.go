@@ -90,7 +90,10 @@ func (t *Timeline) noteNewFault(s *clusterState, r *trace.Record, leader trace.N
 func (t *Timeline) describeRecovery(
 	s *clusterState, r *trace.Record, kind int,
 ) (title string, end fact) {
-	p, n, name := t.pending[kind], &s.nodes[r.Node], t.nodeName(r.Node)
+	p := t.pending[kind]
+	n := &s.nodes[r.Node]
+	name := t.nodeName(r.Node)
+
 	switch {
 	case kind <= leaderSilence && r.Kind == trace.Lead:
 		if r.Node == p.node { // the old leader is back, so nobody had to take over

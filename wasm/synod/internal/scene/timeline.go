@@ -51,12 +51,16 @@ type Timeline struct {
 // newTimeline returns the timeline of a log, which may still grow.
 func newTimeline(log *trace.Log, c Config) *Timeline {
 	t := &Timeline{Config: c, trace: log}
-	t.traceIndex = traceIndex{ballotOwners: map[int64]check.Set{},
-		votersByVote:    map[vote]check.Set{},
-		decisionsBySlot: map[int64][]chosenValue{}, clientRequests: map[trace.Value]clientRequest{},
-		reconfigLabels: map[reconfigLogEntry]string{}, firstConflictingSlot: none}
-	t.recoveredLogs, t.proposedReconfigs =
-		map[int]recoveredLog{}, map[proposalKey]proposedReconfig{}
+	t.traceIndex = traceIndex{
+		ballotOwners:         map[int64]check.Set{},
+		votersByVote:         map[vote]check.Set{},
+		decisionsBySlot:      map[int64][]chosenValue{},
+		clientRequests:       map[trace.Value]clientRequest{},
+		reconfigLabels:       map[reconfigLogEntry]string{},
+		firstConflictingSlot: none,
+	}
+	t.recoveredLogs = map[int]recoveredLog{}
+	t.proposedReconfigs = map[proposalKey]proposedReconfig{}
 	t.reconfigsByBaseConfig = map[int64][]proposalKey{}
 	t.reconfigsByTextPosition = map[reconfigMentionInCell]logEntry{}
 	t.stateTextsWithReconfigs = map[int]trace.Value{}

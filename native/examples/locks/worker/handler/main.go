@@ -15,7 +15,9 @@ import (
 func main() {
 	group := durable.Group{Name: "main"}
 	http.HandleFunc("POST /{verb}/{name}/{owner}", func(w http.ResponseWriter, r *http.Request) {
-		verb, name, owner := r.PathValue("verb"), r.PathValue("name"), r.PathValue("owner")
+		verb := r.PathValue("verb")
+		name := r.PathValue("name")
+		owner := r.PathValue("owner")
 		if verb != "lock" && verb != "unlock" {
 			http.NotFound(w, r)
 			return
