@@ -70,3 +70,37 @@ func TestMakeBuildsThePageOnlyWhereItShould(t *testing.T) {
 		})
 	}
 }
+
+func TestBrowserThatCannotStartCountsAsMissing(t *testing.T) {
+	const stub = "echo install the snap; exit 1"
+	onlyStub := fakePath(t, map[string]string{"chromium-browser": stub})
+	both := fakePath(t, map[string]string{"chromium-browser": stub, "google-chrome": "echo 1.0"})
+
+	t.Setenv("PATH", strings.TrimPrefix(onlyStub, "PATH="))
+	_, err := Chromium()
+	require.ErrorContains(t, err, "install the snap")
+
+	t.Setenv("PATH", strings.TrimPrefix(both, "PATH="))
+	path, err := Chromium()
+	require.NoError(t, err)
+	require.Equal(t, "google-chrome", filepath.Base(path))
+}
+
+func TestMakeQuotesAPathWithAnApostrophe(t *testing.T) {
+	makefile, err := os.ReadFile("../../Makefile")
+	require.NoError(t, err)
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
+	dir = filepath.Join(dir, "Ann's clone")
+	require.NoError(t, os.Mkdir(dir, 0o777))
+	makefile = append(makefile, "\nwords:\n\t@printf '%s\\n' $(tool) $(built)\n"...)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "Makefile"), makefile, 0o666))
+
+	c := exec.Command(Program(t, "make"), "words")
+	c.Dir = dir
+	c.Env = []string{fakePath(t, map[string]string{"go": ""})}
+	out, err := c.CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.Contains(t, string(out), "\n-modfile="+dir+"/.ci/tools.mod\n")
+	require.Contains(t, string(out), "\nSYNOD_COMMAND="+dir+"/bin/synod\n")
+}

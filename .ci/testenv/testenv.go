@@ -6,10 +6,13 @@
 // test` prints that file at the end.
 //
 // The package also lists the earlier releases, reads and writes the test data that pins them, and
-// can turn off Go's cache of test results. Tests and benchmarks share its Fetch and Median.
+// can turn off Go's cache of test results. Tests and benchmarks share its Fetch and Median, and
+// tests get their servers' ports from it.
 package testenv
 
 import (
+	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -17,6 +20,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
 // Missing skips the test, or fails it in CI, because a precondition is not met. The message should
@@ -81,12 +85,32 @@ func Program(t testing.TB, name string) string {
 }
 
 // Chromium returns the path of the Chromium browser. It searches PATH for the browser's common
-// names.
-func Chromium() (path string, err error) {
+// names, and passes over a program that cannot print its version. On Ubuntu, for example, the
+// package has only a script that asks for a snap.
+func Chromium() (string, error) {
+	failure := errors.New("cannot find Chromium on PATH; run .ci/setup")
 	for _, name := range []string{"chromium", "chromium-browser", "google-chrome"} {
-		if path, err := exec.LookPath(name); err == nil {
+		path, err := exec.LookPath(name)
+		if err != nil {
+			continue
+		}
+		if failure = CheckStarts(path); failure == nil {
 			return path, nil
 		}
 	}
-	return "", errors.New("cannot find Chromium on PATH; run .ci/setup")
+	return "", failure
+}
+
+// CheckStarts returns an error unless a program can print its version.
+func CheckStarts(path string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+
+	c := exec.CommandContext(ctx, path, "--version")
+	c.WaitDelay = time.Second // a script's children may hold the output open
+	out, err := c.CombinedOutput()
+	if err != nil && !errors.Is(err, exec.ErrWaitDelay) {
+		return fmt.Errorf("%s cannot start (%w): %s", path, err, bytes.TrimSpace(out))
+	}
+	return nil
 }

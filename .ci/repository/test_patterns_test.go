@@ -1,4 +1,4 @@
-package core_test
+package repository_test
 
 import (
 	"path"
@@ -14,7 +14,7 @@ import (
 var (
 	testFuncPattern    = regexp.MustCompile(`^func ((?:Test|Fuzz|Benchmark|Example)\w*)\(`)
 	selectFlagPattern  = regexp.MustCompile(` -(?:run|skip|bench) '?([A-Z][\w|]*)`)
-	packageArgPattern  = regexp.MustCompile(` \./([\w/]+\w)`)
+	packageArgPattern  = regexp.MustCompile(` \./([\w./]*\w)`)
 	mutantTestsPattern = regexp.MustCompile(`^tests: (\S+) (\S+)$`)
 )
 

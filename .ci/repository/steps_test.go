@@ -1,19 +1,15 @@
 //go:build unix
 
-package core_test
+package repository_test
 
 import (
 	"context"
 	"fmt"
-	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -52,6 +48,10 @@ func insertBefore(t *testing.T, guide, command, added string) string {
 func TestBoltUpgradeAndRestoreGuideWorksAsWritten(t *testing.T) {
 	testenv.Soak(t)
 	runGuide(t, pageSection(t, examplesPage, "A replicated bbolt database"))
+}
+
+func TestProtocolExampleWorksInAModuleOfItsOwn(t *testing.T) {
+	runGuide(t, pageSection(t, examplesPage, "Searching a protocol of your own"))
 }
 
 func TestEmbeddingGuideWorksAsWritten(t *testing.T) {
@@ -95,8 +95,7 @@ func guideToScript(t *testing.T, text string) (typed, printed string) {
 	return typed, printed
 }
 
-// withFreePorts replaces the ports in a guide with free ones. They are below the ephemeral range,
-// so that no outgoing connection takes a node's port while the node is down.
+// withFreePorts replaces the ports in a guide with free ones.
 func withFreePorts(t *testing.T, text string) string {
 	t.Helper()
 	var moves []string
@@ -104,19 +103,11 @@ func withFreePorts(t *testing.T, text string) string {
 		if slices.Contains(moves, ":"+address[1]) {
 			continue
 		}
-		var port string
-		require.Eventually(t, func() bool {
-			port = strconv.Itoa(10_000 + (os.Getpid()*16+int(portsTried.Add(1)))%10_000)
-			l, err := net.Listen("tcp", "127.0.0.1:"+port)
-			return err == nil && l.Close() == nil
-		}, time.Minute, time.Millisecond)
+		port := testenv.FreePort(t)
 		moves = append(moves, ":"+address[1], ":"+port, "--port "+address[1], "--port "+port)
 	}
 	return strings.NewReplacer(moves...).Replace(text)
 }
-
-// portsTried gives different ports to guides that run in parallel.
-var portsTried atomic.Int32
 
 // runGuide runs a guide in one shell and an empty folder.
 func runGuide(t *testing.T, text string) {

@@ -1,4 +1,4 @@
-package core_test
+package repository_test
 
 import (
 	"fmt"
@@ -18,8 +18,8 @@ var throughputRow = regexp.MustCompile(
 	`(?m)^\| ([A-Z][^|/]*) \| ([\d,]+) \| [\d,]+ \(([\d.]+)\) \|`)
 
 func TestChartShowsTheFiguresOfTheBenchmarks(t *testing.T) {
-	const chart = "../native/docs/benchmarks.svg"
-	page, err := os.ReadFile("../native/docs/benchmarks.md")
+	const chart = repoRoot + "/native/docs/benchmarks.svg"
+	page, err := os.ReadFile(repoRoot + "/native/docs/benchmarks.md")
 	require.NoError(t, err)
 	rows := throughputRow.FindAllStringSubmatch(string(page), -1)
 	require.NotEmpty(t, rows)

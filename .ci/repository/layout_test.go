@@ -1,6 +1,6 @@
 // These tests enforce the rules that apply to the whole repository: which packages may import
 // which, what stays compatible, and whether the manual matches the code.
-package core_test
+package repository_test
 
 import (
 	"go/parser"
@@ -23,7 +23,7 @@ import (
 const modulePath = "github.com/synodlab/synod/"
 
 // repoRoot is the path of the repository's root directory.
-const repoRoot = ".."
+const repoRoot = "../.."
 
 // bannedInCore lists the packages that core must not import, because they would enlarge the
 // WebAssembly download (fmt, encoding/json, reflect, net) or make runs nondeterministic (time,
@@ -65,7 +65,8 @@ var importRules = []importRule{
 	{dir: "core/scenario/internal/syntax", ownDirs: []string{"core/sim", "core/trace"}},
 	{dir: "native/node", ownDirs: []string{"core/paxos", "core/kv", "native/disk", "native/wire",
 		"native/internal/metric", "native/internal/notice", "native/internal/engine", "native/rsm",
-		"native/internal/audit", "native/internal/health"}, thirdParty: []string{"*"}},
+		"native/internal/audit", "native/internal/health", "native/internal/datafile"},
+		thirdParty: []string{"*"}},
 	{dir: "native/rsm", ownDirs: []string{"core/paxos", "native/disk", "native/wire",
 		"native/internal/certs", "native/internal/metric", "native/internal/engine",
 		"native/internal/version", "native/internal/notice", "native/internal/health"},
@@ -75,14 +76,15 @@ var importRules = []importRule{
 	{dir: "native/internal/engine", ownDirs: []string{"core/paxos", "core/trace", "native/disk",
 		"native/wire", "native/internal/certs", "native/internal/flight", "native/internal/notice",
 		"native/internal/metric", "native/internal/version", "native/internal/bufpool",
-		"native/internal/health"},
+		"native/internal/health", "native/internal/datafile"},
 		thirdParty: []string{"*"}},
+	{dir: "native/internal/datafile"},
 	{dir: "playground/bundle/check", ownDirs: []string{"playground/bundle/internal/sources"}},
 	{dir: "playground/bundle/internal/sources"},
 	{dir: "native/internal/health", ownDirs: []string{"core/paxos"}},
 	{dir: "native/internal/sim", ownDirs: []string{"core/paxos", "core/trace", "core/invariant",
 		"native/disk", "native/wire", "native/internal/flight", "native/internal/engine",
-		"native/internal/metric"}, thirdParty: []string{"*"}},
+		"native/internal/metric", "native/internal/health"}, thirdParty: []string{"*"}},
 	{dir: "native/internal/sim/storesim", ownDirs: []string{"core", "native"},
 		thirdParty: []string{"*"}},
 	{dir: "native/etcd", ownDirs: []string{"core/paxos", "core/kv", "native/node",
@@ -116,7 +118,8 @@ func isUnderAny(p string, dirs []string) bool {
 func sourceFiles(t *testing.T, endings ...string) []string {
 	t.Helper()
 	found := slices.DeleteFunc(testenv.ProjectFiles(t, repoRoot), func(name string) bool {
-		return isUnder(name, ".ci") || isTestData(name) || !slices.Contains(endings, path.Ext(name))
+		isTool := isUnder(name, ".ci") && !isUnder(name, ".ci/repository")
+		return isTool || isTestData(name) || !slices.Contains(endings, path.Ext(name))
 	})
 	require.NotEmpty(t, found)
 	return found

@@ -1,4 +1,4 @@
-package core_test
+package repository_test
 
 import (
 	"cmp"
@@ -175,6 +175,7 @@ func versionParts(value string) (parts []int) {
 }
 
 func TestExportedNamesOfEarlierReleasesStillExist(t *testing.T) {
+	testenv.Slow(t)
 	current := loadExportedAPI(t)
 	for line, version := range releasedNames.Lines(t) {
 		name, was, _ := strings.Cut(line, " ")

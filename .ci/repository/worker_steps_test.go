@@ -1,6 +1,6 @@
 //go:build unix
 
-package core_test
+package repository_test
 
 import (
 	"regexp"

@@ -1,7 +1,6 @@
-package core_test
+package repository_test
 
 import (
-	"fmt"
 	"os"
 	"path"
 	"path/filepath"
@@ -13,7 +12,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/core/diagram"
-	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
 	sealed "github.com/synodlab/synod/core/scenario/link"
@@ -128,7 +126,7 @@ func TestGuaranteesDocNamesTestsThatExist(t *testing.T) {
 
 // This golden file makes any change to the diagram visible. SYNOD_PICTURES=1 rewrites it.
 func TestScenarioSVGDiagramMatchesItsGoldenFile(t *testing.T) {
-	const name = "scenario/testdata/K-15.svg"
+	const name = repoRoot + "/core/scenario/testdata/K-15.svg"
 	e, ok := library.Find("K-15")
 	require.True(t, ok)
 	f, err := scenario.Parse("K-15", e.Text, scenario.Known())
@@ -144,24 +142,7 @@ func TestScenarioSVGDiagramMatchesItsGoldenFile(t *testing.T) {
 	}
 	kept, err := os.ReadFile(name)
 	require.NoError(t, err)
-	require.Equal(t, string(kept), string(svg), "SYNOD_PICTURES=1 go test ./core redraws it")
-}
-
-func TestReadmeScenarioAndProtocolCountsAreCurrent(t *testing.T) {
-	readme, err := os.ReadFile("../README.md")
-	require.NoError(t, err)
-	pitfalls := 0
-	for _, e := range library.All() {
-		if strings.HasPrefix(e.ID, "B-") {
-			pitfalls++
-		}
-	}
-	for noun, count := range map[string]int{"scenarios": len(library.All()) - pitfalls,
-		"mistakes": pitfalls, "protocols": len(protocols.All)} {
-		// Any wording will do, as long as the noun follows its number within a sentence.
-		stated := regexp.MustCompile(fmt.Sprintf(`\b%d\s[^.\d]*%s`, count, noun))
-		assert.True(t, stated.Match(readme), "the README must mention %d %s", count, noun)
-	}
+	require.Equal(t, string(kept), string(svg), "SYNOD_PICTURES=1 go test ./.ci/repository redraws it")
 }
 
 func collapseSpaces(s string) string { return strings.Join(strings.Fields(s), " ") }

@@ -1,4 +1,4 @@
-package core_test
+package repository_test
 
 import (
 	"go/parser"
@@ -17,7 +17,7 @@ import (
 func TestEveryPublicPackageSaysWhetherItIsForUsers(t *testing.T) {
 	comments := publicPackageComments(t)
 	require.Contains(t, comments, "native/rsm")
-	forUsers := regexp.MustCompile(`^Package \w+ is for users who `)
+	forUsers := regexp.MustCompile(`^Package \w+ lets you `)
 	supporting := regexp.MustCompile(`^Package \w+ is a supporting package that `)
 	link := regexp.MustCompile(`\[` + regexp.QuoteMeta(modulePath) + `([\w/]+)\]`)
 	leadsToUsers := func(match []string) bool { return forUsers.MatchString(comments[match[1]]) }

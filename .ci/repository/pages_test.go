@@ -1,4 +1,4 @@
-package core_test
+package repository_test
 
 import (
 	"os"
@@ -126,7 +126,7 @@ func TestDocsAreEachListedOnceInTheTableOfContents(t *testing.T) {
 var pageMentionPattern = regexp.MustCompile(`((?:https://)?[\w./*%-]*\w\.md)\b(?:#([\w-]*\w))?`)
 
 // foreignPages lists the files and folders that name Markdown files outside the manual.
-var foreignPages = []string{"core/pages_test.go", "native/bench/rsm/dragonboat.go",
+var foreignPages = []string{".ci/repository/pages_test.go", "native/bench/rsm/dragonboat.go",
 	"playground/lessons"}
 
 // brokenMentions returns the names of pages in text that match none of the pages. A name may omit
