@@ -112,6 +112,7 @@ func (a *Acceptor) checkValueConflicts(m *Message) acceptorVerdict {
 			s <= a.log.chosenPrefix)
 		switch {
 		case !final || a.log.entryEquals(s, &m.Entries[s-m.Span.Lo]):
+			continue
 		case c.ballot == m.Ballot:
 			return verdictConflictingVote
 		default:
@@ -226,7 +227,9 @@ func (r *Replica) onAccept(m *Message) {
 	if r.elector.noteLeaderContact(m.Ballot, r.now) {
 		r.followBallot(m.Ballot)
 	}
-	if e := &r.memberships; (e.count > 1 || e.list[0].Era != m.Era) && !r.mayVoteOnAccept(m) {
+
+	namesOnlyConfig := r.memberships.count <= 1 && r.memberships.list[0].Era == m.Era
+	if !namesOnlyConfig && !r.mayVoteOnAccept(m) {
 		// Do not vote under an unknown configuration, because this node cannot tell whether it is a
 		// member (B-46). It can still learn from m which slots are chosen.
 		r.learnChosenFromLeader(m)
@@ -294,7 +297,8 @@ func (r *Replica) mayVoteOnAccept(m *Message) bool {
 // scheduleAck arranges for m's sender to get an Accepted reply for m's ballot.
 func (r *Replica) scheduleAck(m *Message) {
 	from := m.From % MaxNodes
-	if a := &r.sentAcks[from]; a.ballot != m.Ballot || a.peerIncarnation != m.Life {
+	a := &r.sentAcks[from]
+	if a.ballot != m.Ballot || a.peerIncarnation != m.Life {
 		*a = ackProgress{ballot: m.Ballot, peerIncarnation: m.Life}
 		r.ackPending = true
 	}

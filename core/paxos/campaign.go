@@ -193,7 +193,9 @@ func (r *Replica) requestLostPromiseParts(m *Message) {
 	if m.Span.Hi == Forever {
 		e.partialPromises = e.partialPromises.With(n)
 	}
-	switch covered := r.proposer.promisedSlotsEnd[n]; {
+
+	covered := r.proposer.promisedSlotsEnd[n]
+	switch {
 	case covered == Forever:
 		e.partialPromises = e.partialPromises.Without(n)
 		e.promisedEndAtRetry[n] = 0

@@ -181,7 +181,8 @@ const maxUnansweredFetches = 4
 func (r *Replica) rotateFetchPeer() {
 	var ahead NodeSet
 	for all := r.recentlyHeardNodes(); all != 0; all = all.withoutFirst() {
-		if n := all.first(); r.elector.peers[n].chosenPrefix > r.log.chosenPrefix {
+		n := all.first()
+		if r.elector.peers[n].chosenPrefix > r.log.chosenPrefix {
 			ahead = ahead.With(n)
 		}
 	}
@@ -207,7 +208,8 @@ func (r *Replica) onFetch(m *Message) {
 	}
 
 	w := &r.catchup.requests[m.From]
-	if w.incarnation == m.Life && r.links[m.From].queuedBytes > 0 && r.now < w.retry.notBefore &&
+	linkBusy := r.links[m.From].queuedBytes > 0
+	if w.incarnation == m.Life && linkBusy && r.now < w.retry.notBefore &&
 		r.log.headerForSlot(m.Span.Lo) != nil {
 		// The previous reply may still be queued behind Accept messages. The peer asks for a later
 		// slot after each of those, and every answer would put the same entries on the slow link

@@ -81,6 +81,8 @@ func (c *Config) validate() error {
 	if c.Beat == 0 {
 		c.Beat = c.Election / 10
 	}
+
+	usesLease := c.Lease != 0 || c.Drift != 0
 	switch {
 	case c.Node >= MaxNodes:
 		return errInvalidOwnNodeID
@@ -92,8 +94,7 @@ func (c *Config) validate() error {
 		return errInvalidTimeouts
 	case c.Delay < 0 || c.Delay > oneHour:
 		return errInvalidTimeouts
-	case (c.Lease != 0 || c.Drift != 0) &&
-		(c.Drift < 0 || c.Lease > oneHour || c.Lease <= 2*c.Beat+c.Drift):
+	case usesLease && (c.Drift < 0 || c.Lease > oneHour || c.Lease <= 2*c.Beat+c.Drift):
 		return errInvalidLeaseDuration
 	}
 
@@ -118,8 +119,11 @@ func (c *Config) Bytes() int {
 	// output, and a pending command with its hash table entries and its outcome.
 	perSlot := 64 + 64 + 48*2 + 24 + 8 + 24
 	fixed := 64 << 10
-	return fixed + l.Window*perSlot + logRingBytes(l) + logRingBytes(phase1BufferLimits(l)) +
-		maxBufferedWALRecords(l)*(2*72+MaxNodes*88) + maxNonWALBatchesPerDrain*l.BatchEntries*48
+	return fixed +
+		l.Window*perSlot +
+		logRingBytes(l) + logRingBytes(phase1BufferLimits(l)) +
+		maxBufferedWALRecords(l)*(2*72+MaxNodes*88) + // records and their messages
+		maxNonWALBatchesPerDrain*l.BatchEntries*48 // further batches
 }
 
 // appendNodeIdentity appends the payload of a Format record, which identifies the owner of a log.

@@ -42,21 +42,25 @@ func digestEntries(h uint64, entries []Entry) uint64 {
 func (m *Message) digest(h uint64) uint64 {
 	head := uint64(m.Kind) | uint64(m.From)<<8 | uint64(m.To)<<16 | uint64(m.Life)<<24 |
 		uint64(m.Echo)<<40
-	return digestEntries(hashUint64s(h, head, uint64(m.Era), uint64(m.Ballot), uint64(m.VBallot),
-		uint64(m.Span.Lo), uint64(m.Span.Hi), uint64(m.Chosen), m.Round), m.Entries)
+	h = hashUint64s(h, head, uint64(m.Era), uint64(m.Ballot), uint64(m.VBallot),
+		uint64(m.Span.Lo), uint64(m.Span.Hi), uint64(m.Chosen), m.Round)
+	return digestEntries(h, m.Entries)
 }
 
 // digest returns a hash of everything that AppendTo encodes, except for payloads.
 func (o *Output) digest() uint64 {
-	h := hashUint64(hashUint64(boolToUint64(o.Sync)<<63|boolToUint64(o.More)<<62, uint64(o.First)),
-		uint64(o.WakeAt))
+	flags := boolToUint64(o.Sync)<<63 | boolToUint64(o.More)<<62
+	h := hashUint64(flags, uint64(o.First))
+	h = hashUint64(h, uint64(o.WakeAt))
+
 	for i := range o.Send {
 		h = o.Send[i].digest(h)
 	}
 	for i := range o.Write {
 		r := &o.Write[i]
-		h = digestEntries(hashUint64s(h, uint64(r.Kind), uint64(r.LSN), uint64(r.Ballot),
-			uint64(r.Span.Lo), uint64(r.Span.Hi), uint64(r.Chosen)), r.Entries)
+		h = hashUint64s(h, uint64(r.Kind), uint64(r.LSN), uint64(r.Ballot),
+			uint64(r.Span.Lo), uint64(r.Span.Hi), uint64(r.Chosen))
+		h = digestEntries(h, r.Entries)
 	}
 
 	h = digestEntries(h, o.Chosen)

@@ -1,5 +1,5 @@
-// Package paxos is for users who run Multi-Paxos with their own disk and network. It lets a small
-// cluster agree on a log of commands. An entry that the cluster has agreed on never changes, and
+// Package paxos lets you run Multi-Paxos with your own disk and network. With it, a small
+// cluster agrees on a log of commands. An entry that the cluster has agreed on never changes, and
 // survives the crash of any minority of the nodes.
 //
 // For a library that includes the disk and the network, use [github.com/synodlab/synod/native/rsm].
@@ -143,9 +143,10 @@
 //
 // [Acceptor], [Proposer] and [Learner] implement the three Paxos roles, for one slot or many, and
 // are safe to use on their own. [Outbox] holds replies back until the records that they depend on
-// are durable. [Replica] is a complete node: it combines the roles over one ring buffer of slots,
-// and adds elections, reads, membership changes and catch-up. Its documentation describes the
-// duties of the driver, which is the program that embeds the replica and does its I/O.
+// are durable. [Replica] is a complete node: it combines an acceptor and a proposer over one ring
+// buffer of slots, and adds elections, reads, membership changes and catch-up. It learns chosen
+// entries by itself, without a Learner. Its documentation describes the duties of the driver, which
+// is the program that embeds the replica and does its I/O.
 //
 // All of these types are pure state machines. They use no clock, file, socket or goroutine, and
 // their only randomness comes from a seed. They allocate nothing after construction, except that

@@ -150,7 +150,8 @@ func (r *Replica) tick() {
 			// its leader's last heartbeat expires, because its peers will not start an election
 			// while it still reports a leader.
 			e.nextHeartbeatAt += r.config.Beat
-			if silence := e.leaderHeardAt + r.heartbeatTTL(); silence > r.now {
+			silence := e.leaderHeardAt + r.heartbeatTTL()
+			if silence > r.now {
 				e.nextHeartbeatAt = min(e.nextHeartbeatAt, silence)
 			}
 		}

@@ -98,9 +98,11 @@ func (h *membershipHistory) configStartsAt(s Slot) bool {
 // s or in a later one.
 func (h *membershipHistory) hasVoter(n NodeID, life Life, s Slot) bool {
 	for i := h.count - 1; ; i-- {
-		if g := &h.list[i]; g.Members.Names(n, life) {
+		g := &h.list[i]
+		if g.Members.Names(n, life) {
 			return true
-		} else if i == 0 || g.From <= s {
+		}
+		if i == 0 || g.From <= s {
 			return false
 		}
 	}
@@ -284,9 +286,11 @@ func (h *membershipHistory) valid(s Slot) bool {
 	}
 
 	for i := 1; i < h.count; i++ {
-		prev, cur := &h.list[i-1], &h.list[i]
-		if cur.From <= prev.From || cur.From <= s+1 || cur.From > s+h.activationDelay ||
-			cur.Era != prev.Era+1 {
+		prev := &h.list[i-1]
+		cur := &h.list[i]
+		pending := cur.From > s+1 && cur.From <= s+h.activationDelay
+		followsPrev := cur.From > prev.From && cur.Era == prev.Era+1
+		if !pending || !followsPrev {
 			return false
 		}
 

@@ -62,7 +62,8 @@ func (ex *Excerpt) Step(now Time, m *Message) {
 	at := ex.beginEvent(eventStepNoPayload)
 	head := *m
 	head.Entries = nil
-	b := AppendMessage(byteOrder.AppendUint64(ex.Transcript, uint64(now)), &head)
+	b := byteOrder.AppendUint64(ex.Transcript, uint64(now))
+	b = AppendMessage(b, &head)
 	ex.Transcript = appendEncodedEntryHeaders(b, m.Entries)
 	ex.endEvent(at)
 }
@@ -86,8 +87,10 @@ func (ex *Excerpt) Supplied(s *Supply, entries []Entry, made *Message) {
 	if made != nil {
 		digest = made.digest(0)
 	}
-	ex.Transcript = appendEncodedEntryHeaders(
-		s.appendEncoded(byteOrder.AppendUint64(ex.Transcript, digest)), entries)
+
+	b := byteOrder.AppendUint64(ex.Transcript, digest)
+	b = s.appendEncoded(b)
+	ex.Transcript = appendEncodedEntryHeaders(b, entries)
 	ex.endEvent(at)
 }
 
@@ -131,7 +134,9 @@ func (sc *stateCodec) decodeEntryHeader(e *Entry) {
 		visitVarints(sc, &e.Client, &e.Seq)
 	}
 	sc.lastEntry = *e
-	switch size := head >> 1; {
+
+	size := head >> 1
+	switch {
 	case e.Kind != Configure:
 		e.Data = p.zeroPayload[:min(size, uint64(len(p.zeroPayload)))] // oversized stays oversized
 	case size <= uint64(len(sc.buf)):
@@ -202,7 +207,8 @@ func (p *Player) decodeEntryHeaders(b []byte) ([]Entry, error) {
 }
 
 func (p *Player) playProposeFromHeaders(b []byte) error {
-	for m := (stateCodec{buf: b, decodingPlayer: p}); len(m.buf) > 0; {
+	m := stateCodec{buf: b, decodingPlayer: p}
+	for len(m.buf) > 0 {
 		m.decodeEntryHeader(&p.entryBuffer[0])
 		if m.invalid {
 			return errMalformedEvent

@@ -100,9 +100,8 @@ func (g *Genesis) AppendTo(dst []byte) []byte {
 
 	dst = append(dst, byte(g.Prepare), byte(g.Accept))
 	l := &g.Limits
-	for _, n := range [...]int{
-		l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes,
-	} {
+	limits := [...]int{l.Window, l.EntryBytes, l.WindowBytes, l.BatchEntries, l.BatchBytes}
+	for _, n := range limits {
 		dst = byteOrder.AppendUint64(dst, uint64(n))
 	}
 	return dst
@@ -124,7 +123,8 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 	*g = Genesis{Name: string(b[1 : 1+name])}
 	b = b[1+name:]
 	for i := range g.Founders {
-		b = b[copy(g.Founders[i][:], b):]
+		copied := copy(g.Founders[i][:], b)
+		b = b[copied:]
 	}
 
 	g.Prepare = int(b[0])
@@ -138,7 +138,14 @@ func DecodeGenesis(b []byte, g *Genesis) (int, error) {
 		}
 		limits[i] = int(v)
 	}
-	g.Limits = Limits{limits[0], limits[1], limits[2], limits[3], limits[4]}
+	g.Limits = Limits{
+		Window:       limits[0],
+		EntryBytes:   limits[1],
+		WindowBytes:  limits[2],
+		BatchEntries: limits[3],
+		BatchBytes:   limits[4],
+	}
+
 	return n, g.validate()
 }
 

@@ -67,7 +67,8 @@ func (r *Replica) heartbeatTTL() Time { return r.config.Election / 4 * 3 }
 // peersHeardWithin returns the voting peers from which a message arrived within the given time.
 func (r *Replica) peersHeardWithin(within Time) (set NodeSet) {
 	for n := r.peers.Next(0); n != NoNode; n = r.peers.Next(n + 1) {
-		if p := &r.elector.peers[n]; p.everHeard && r.now-p.heardAt < within {
+		p := &r.elector.peers[n]
+		if p.everHeard && r.now-p.heardAt < within {
 			set = set.With(n)
 		}
 	}
@@ -179,7 +180,9 @@ func (r *Replica) onHeartbeat(m *Message) {
 		r.learnChosenFromLeader(m)
 		return
 	}
-	if r.acceptor.promised <= m.Ballot && m.Ballot < e.leaderBallot && !r.journal.full() {
+
+	followedUnpromised := r.acceptor.promised <= m.Ballot && m.Ballot < e.leaderBallot
+	if followedUnpromised && !r.journal.full() {
 		// This node has followed a higher ballot without promising it, for example as a learner.
 		// After a membership change, no other voter may know of that ballot, so the sender could
 		// lead forever while this node ignores it. Promising the higher ballot is always safe, and
@@ -212,7 +215,8 @@ func (r *Replica) onHeartbeat(m *Message) {
 // Learners need this node's heartbeats to find out who the leader is.
 func (r *Replica) recentlyHeardNodes() (set NodeSet) {
 	for n := range r.elector.peers {
-		if p := &r.elector.peers[n]; p.everHeard && r.now-p.heardAt < r.config.Election {
+		p := &r.elector.peers[n]
+		if p.everHeard && r.now-p.heardAt < r.config.Election {
 			set = set.With(NodeID(n))
 		}
 	}
@@ -226,8 +230,10 @@ func (r *Replica) sendHeartbeats() {
 	e.heartbeatPending = false
 
 	m := Message{Kind: Beat, Chosen: r.chosenPrefixToReport(), Round: uint64(r.heartbeatStatus())}
-	if lost := r.slotsWithLostVotes(); lost.Len() > 0 && r.resolvesLostVotes() {
-		m.Span, m.Round = lost, m.Round|uint64(statusLostVotes)
+	lost := r.slotsWithLostVotes()
+	if lost.Len() > 0 && r.resolvesLostVotes() {
+		m.Span = lost
+		m.Round |= uint64(statusLostVotes)
 	}
 	if r.role == Leader {
 		m.Ballot = r.proposer.ballot

@@ -144,8 +144,9 @@ func (w *walBuffer) addSlotToRecord(k Kind, b Ballot, s Slot, bytes int, lsn LSN
 // that record and belong to the same configuration.
 func (w *walBuffer) entriesFittingLastRecord(s Slot, entries []Entry) (taken []Entry, bytes int) {
 	p := &w.pending[len(w.pending)-1]
-	slotsLeft := min(w.limits.BatchEntries-int(p.Span.Len()),
-		int(w.loggedChosenPrefix+Slot(w.limits.Window)+1-s))
+	inBatch := w.limits.BatchEntries - int(p.Span.Len())
+	inWindow := int(w.loggedChosenPrefix + Slot(w.limits.Window) + 1 - s)
+	slotsLeft := min(inBatch, inWindow)
 	if len(entries) > slotsLeft {
 		entries = entries[:slotsLeft]
 	}
@@ -265,7 +266,9 @@ func (r *Replica) replayDiskIdentityRecord(rec *Record) error {
 		string(data[after:]) != string(own[after:]) {
 		return errLogIdentityMismatch
 	}
-	switch life := Life(byteOrder.Uint16(data[incarnationFieldOffset:])); {
+
+	life := Life(byteOrder.Uint16(data[incarnationFieldOffset:]))
+	switch {
 	case life < r.config.Life:
 		return errLogIdentityMismatch
 	case life > r.incarnation: // the disk was assigned an incarnation after it was created

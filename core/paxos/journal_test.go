@@ -67,3 +67,20 @@ func TestSlotIsLoggedAsChosenBeforeItsMemoryIsReused(t *testing.T) {
 	require.EqualValues(t, 16, r.Prefix())
 	require.Equal(t, b, r.Accepted(17, &e))
 }
+
+// A driver may begin a new segment, and delete the old ones, before it calls Start.
+func TestHeaderKeepsAReplayedPromiseBeforeStart(t *testing.T) {
+	c := configOf(3, 0, smallLimits(), 1)
+	var header Record
+	soloOf(t, 3, c).r.Header(&header)
+	promise := NewBallot(7, 1, 1)
+	header.LSN = 1
+	header.Ballot = promise
+
+	r, err := Open(&c)
+	require.NoError(t, err)
+	require.NoError(t, r.Replay(&header))
+	var next Record
+	r.Header(&next)
+	require.Equal(t, promise, next.Ballot)
+}

@@ -75,8 +75,10 @@ func (l *Learner) Chosen(s Slot, e *Entry) bool {
 // from non-voters are ignored. Learn does not retain m.
 func (l *Learner) Learn(m *Message) (prefix Slot) {
 	carries := len(m.Entries) > 0
+	malformed := (carries && !l.log.limits.hasValidEntryPerSlot(m)) ||
+		m.Span.Lo == 0 || m.Span.Hi < m.Span.Lo
 	switch {
-	case carries && !l.log.limits.hasValidEntryPerSlot(m), m.Span.Lo == 0, m.Span.Hi < m.Span.Lo:
+	case malformed:
 		return l.log.chosenPrefix
 	case m.Kind == Accepted && m.Ballot != 0 && l.members.Names(m.From, m.Life):
 		l.onAccepted(m, carries)

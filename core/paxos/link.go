@@ -50,7 +50,8 @@ func (l *peerLink) bytesSendableIn(within Time) int {
 	if l.bytesPerSecond == 0 || l.bytesPerSecond >= unlimitedLinkRate {
 		return noByteLimit
 	}
-	return int(min(l.bytesPerSecond*uint64(within/1000)/1_000_000, uint64(noByteLimit)))
+	bytes := l.bytesPerSecond * uint64(within/1000) / 1_000_000
+	return int(min(bytes, uint64(noByteLimit)))
 }
 
 // transferTime returns how long the link needs to transfer the given number of bytes.
@@ -102,7 +103,8 @@ func (r *Replica) updateInflightLimit() {
 	if r.bottleneckPeer == NoNode {
 		return
 	}
-	if b := r.links[r.bottleneckPeer].bytesSendableIn(r.config.Election / 2); b != noByteLimit {
+	b := r.links[r.bottleneckPeer].bytesSendableIn(r.config.Election / 2)
+	if b != noByteLimit {
 		r.maxInflightBytes = max(b, 1)
 	}
 }

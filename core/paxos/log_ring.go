@@ -159,8 +159,8 @@ func (lr *logRing) put(s Slot, b Ballot, lsn LSN, e *Entry) bool {
 	if c.lsn > lr.submittedLSN || c.slot > s || s >= lr.windowEnd() {
 		return false
 	}
-	if (lr.unreleasedBytes+size > lr.maxTotalPayloadBytes() || !lr.activeBufferHasSpace(size)) &&
-		!lr.makeSpace(c, s, size) {
+	tight := lr.unreleasedBytes+size > lr.maxTotalPayloadBytes() || !lr.activeBufferHasSpace(size)
+	if tight && !lr.makeSpace(c, s, size) {
 		return false
 	}
 
@@ -278,7 +278,8 @@ func (lr *logRing) copyPayload(e *Entry, data []byte) {
 // borrowEntries fills entries from the slots starting at lo, which must be present. The payloads
 // are not copied, and point into the ring buffer's own memory.
 func (lr *logRing) borrowEntries(lo Slot, entries []Entry) {
-	if at := lo & lr.slotMask; len(entries) == 1 {
+	at := lo & lr.slotMask
+	if len(entries) == 1 {
 		entries[0] = lr.entries[at]
 	} else {
 		n := copy(entries, lr.entries[at:])

@@ -64,7 +64,8 @@ func (a *Acceptor) unreadableVoteBallot(s Slot) Ballot {
 	if a.unreadableVotes == nil || s <= a.log.chosenPrefix || a.log.headerForSlot(s) != nil {
 		return 0
 	}
-	if c := &a.unreadableVotes.slots[s%Slot(len(a.unreadableVotes.slots))]; c.slot == s {
+	slots := a.unreadableVotes.slots
+	if c := &slots[s%Slot(len(slots))]; c.slot == s {
 		return c.ballot
 	}
 	return 0
@@ -138,7 +139,8 @@ func (r *Replica) countPromisesPerSlot(m *Message) (ready bool) {
 
 		// If every accept quorum includes one of these nodes, they have reported any chosen entry.
 		// With an even number of voters, that takes one node fewer than a prepare quorum.
-		complete, all = complete && (members.voters&^quorum).Len() < members.Accept(), all|quorum
+		complete = complete && (members.voters&^quorum).Len() < members.Accept()
+		all |= quorum
 	}
 
 	return complete && p.markPromisesComplete(all)

@@ -58,7 +58,8 @@ func (r *Replica) mayWinElection() bool {
 // damagedPeers returns the reachable voters whose last heartbeat has reported lost votes.
 func (r *Replica) damagedPeers() (damaged NodeSet) {
 	for set := r.peersHeardWithin(r.heartbeatTTL()); set != 0; set = set.withoutFirst() {
-		if n := set.first(); r.elector.peers[n].status&statusLostVotes != 0 {
+		n := set.first()
+		if r.elector.peers[n].status&statusLostVotes != 0 {
 			damaged = damaged.With(n)
 		}
 	}
@@ -101,10 +102,13 @@ func (r *Replica) waitsForTurnToCampaign() bool {
 // crashed. abandonStalledCampaign reports whether the candidate has stepped down.
 func (r *Replica) abandonStalledCampaign() bool {
 	e := &r.elector
+	if r.acceptor.unreadableVotes == nil || !r.adaptsElectionsToLostVotes() || !e.promiseDurable {
+		return false
+	}
+
 	waited := r.now - e.lastProgressAt
-	if r.acceptor.unreadableVotes == nil || !r.adaptsElectionsToLostVotes() || !e.promiseDurable ||
-		waited <= r.phase1Patience()+r.expectedCommitLatency() ||
-		r.anyPeerHasStatus(statusLeaderExpected) {
+	patience := r.phase1Patience() + r.expectedCommitLatency()
+	if waited <= patience || r.anyPeerHasStatus(statusLeaderExpected) {
 		return false
 	}
 

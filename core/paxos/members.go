@@ -134,7 +134,8 @@ func (m *Members) quorumMatchIndex(values *[MaxNodes]Slot, lives *[MaxNodes]Life
 
 	for all := m.voters; all != 0; all = all.withoutFirst() {
 		v := all.first()
-		if at := values[v]; at > floor && at < top && m.quorumMatchIndexAtLeast(values, lives, at) {
+		at := values[v]
+		if at > floor && at < top && m.quorumMatchIndexAtLeast(values, lives, at) {
 			floor = at
 		}
 	}
@@ -207,8 +208,9 @@ func decodeMembers(b []byte) (Members, int, error) {
 	m.acceptQuorum = b[membersHeaderBytes-1]
 
 	n := m.voters.Len()
+	encodedVoters := NodeSet(binary.LittleEndian.Uint16(b[2*MaxNodes:]))
 	switch {
-	case NodeSet(binary.LittleEndian.Uint16(b[2*MaxNodes:])) != m.voters || n == 0:
+	case encodedVoters != m.voters || n == 0:
 		return m, 0, errMembersEncoding
 	case m.prepareQuorum < 1 || m.acceptQuorum < 1 || int(m.prepareQuorum) > n ||
 		int(m.acceptQuorum) > n:

@@ -53,7 +53,8 @@ func (k Kind) String() string {
 // isReply reports whether messages of this kind are sent only in reply to a request.
 func (k Kind) isReply() bool {
 	const all uint32 = 1<<Promise | 1<<Accepted | 1<<Nack | 1<<ReadOK
-	return 1<<(k%32)&all != 0
+	bit := uint32(1) << (k % 32)
+	return bit&all != 0
 }
 
 func (k Kind) isMessage() bool { return k >= Beat && k <= Voted }

@@ -59,8 +59,10 @@ func (o *Outbox) init(messages, entries, bytes int) {
 	all := make([]Entry, messages*entries)
 	data := make([]byte, messages*bytes)
 	for i := range o.queue {
-		o.queue[i].entries = all[i*entries : (i+1)*entries : (i+1)*entries]
-		o.queue[i].data = data[i*bytes : (i+1)*bytes : (i+1)*bytes]
+		entriesEnd := (i + 1) * entries
+		dataEnd := (i + 1) * bytes
+		o.queue[i].entries = all[i*entries : entriesEnd : entriesEnd]
+		o.queue[i].data = data[i*bytes : dataEnd : dataEnd]
 	}
 }
 
@@ -84,7 +86,8 @@ func (o *Outbox) Hold(m *Message, lsn LSN) bool {
 	h.lsn = lsn
 	h.message = *m
 	if len(m.Entries) > 0 {
-		h.message.Entries = h.entries[:copy(h.entries, m.Entries)]
+		n := copy(h.entries, m.Entries)
+		h.message.Entries = h.entries[:n]
 	}
 
 	at := 0

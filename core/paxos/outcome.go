@@ -200,7 +200,9 @@ func (pc *pendingCommands) removeFromHashTable(s Slot, bucket uint32) {
 
 	for i := (gap + 1) & mask; index[i] != 0; i = (i + 1) & mask {
 		o := &pc.bySlot[index[i]-1]
-		if (i-o.hashBucket)&mask >= (i-gap)&mask {
+		fromBucket := (i - o.hashBucket) & mask
+		fromGap := (i - gap) & mask
+		if fromBucket >= fromGap {
 			index[gap] = index[i]
 			gap = i
 		}

@@ -66,7 +66,8 @@ func (o *outputBuffers) reset() {
 // bufferForNextMessage returns the buffer in which to build the next message before calling send.
 // The buffer exists even if Send is full.
 func (o *outputBuffers) bufferForNextMessage() *Message {
-	return &o.Send[:len(o.Send)+1][len(o.Send)]
+	n := len(o.Send)
+	return &o.Send[:n+1][n]
 }
 
 // Drain returns the work that has accumulated since the previous call, and invalidates the previous
@@ -86,8 +87,9 @@ func (r *Replica) Drain() *Output {
 	if r.slowPathPending {
 		r.sendControlAndRetryMessages()
 	}
-	if r.role == Leader && r.sentChosenPrefix < r.log.chosenPrefix &&
-		r.log.chosenPrefix+1 == r.proposer.nextSlot {
+
+	nothingInFlight := r.log.chosenPrefix+1 == r.proposer.nextSlot
+	if r.role == Leader && r.sentChosenPrefix < r.log.chosenPrefix && nothingInFlight {
 		r.sendChosen()
 	}
 	if r.peersToAck != 0 && (r.ackPending || r.slowPathPending) {
@@ -135,8 +137,8 @@ func (r *Replica) resumeBlockedWork() {
 		// Proposing the entries from phase 1 again may have stopped for lack of space. If this
 		// Drain frees some by returning records or chosen entries, ask the caller to call Drain
 		// again.
-		r.out.More = r.reproposing() &&
-			(len(r.journal.pending) > 0 || r.deliveredSlot < r.log.chosenPrefix)
+		freesSpace := len(r.journal.pending) > 0 || r.deliveredSlot < r.log.chosenPrefix
+		r.out.More = r.reproposing() && freesSpace
 	}
 
 	if r.config.Rules > 0 {
@@ -152,16 +154,20 @@ func (r *Replica) hasWorkBesidesPhase2() bool {
 	d := &r.readRounds
 
 	switch {
-	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0,
-		!r.finishedConfigsAreDurable():
+	case !r.started, r.role == Candidate, r.out.More, r.outbox.count > 0:
+		return true
+	case !r.finishedConfigsAreDurable():
+		return true
 	case r.role == Leader && r.reproposing():
-	case r.peersAwaitingPromise|e.prepareTargets|e.resendTargets != 0,
-		c.laggingNonVoters|c.requesters != 0, c.peerAhead != NoNode:
+		return true
+	case r.peersAwaitingPromise|e.prepareTargets|e.resendTargets != 0:
+		return true
+	case c.laggingNonVoters|c.requesters != 0, c.peerAhead != NoNode:
+		return true
 	case e.heartbeatPending, d.readsWaiting, d.sendPending, d.numPending > 0, d.numResults > 0:
-	default:
-		return false
+		return true
 	}
-	return true
+	return false
 }
 
 // emitWALRecordsAndAccepts moves the waiting records to the output. For a leader's own proposals it
@@ -182,8 +188,8 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 
 		if rec.Kind == Accepted && r.role == Leader && rec.Ballot == r.proposer.ballot {
 			e := r.memberships.forSlot(rec.Span.Lo)
-			r.sendAcceptsTo((e.Members.voters &^ r.congestedPeers).Without(r.config.Node), e.Era,
-				rec.Span.Lo, rec.Entries)
+			to := (e.Members.voters &^ r.congestedPeers).Without(r.config.Node)
+			r.sendAcceptsTo(to, e.Era, rec.Span.Lo, rec.Entries)
 			r.sentChosenPrefix = r.log.chosenPrefix
 		}
 	}
@@ -199,7 +205,8 @@ func (r *Replica) emitWALRecordsAndAccepts() {
 // sendAcceptsTo sends each of the nodes an Accept message for the slots starting at lo. era is the
 // number of the cluster configuration that governs those slots.
 func (r *Replica) sendAcceptsTo(nodes NodeSet, era Era, lo Slot, entries []Entry) {
-	if m := r.out.bufferForNextMessage(); r.proposer.Accept(NoNode, lo, entries, m) {
+	m := r.out.bufferForNextMessage()
+	if r.proposer.Accept(NoNode, lo, entries, m) {
 		m.Era = era
 		r.broadcast(nodes, m)
 	}
@@ -280,7 +287,10 @@ func (r *Replica) sendPromises() {
 			}
 		}
 	}
-	r.out.More = r.out.More || r.peersAwaitingPromise&^waits != 0
+
+	if r.peersAwaitingPromise&^waits != 0 {
+		r.out.More = true
+	}
 }
 
 // copyMessageEntriesToOutput copies m's entries into the output buffer, where they stay valid until
@@ -293,7 +303,8 @@ func (r *Replica) copyMessageEntriesToOutput(m *Message) bool {
 
 	r.out.entryBuffer = append(r.out.entryBuffer, m.Entries...)
 	if len(m.Entries) > 0 {
-		m.Entries = r.out.entryBuffer[at:len(r.out.entryBuffer):len(r.out.entryBuffer)]
+		end := len(r.out.entryBuffer)
+		m.Entries = r.out.entryBuffer[at:end:end]
 	}
 	return true
 }
@@ -393,10 +404,15 @@ func (r *Replica) sendAccepted() {
 		if ack.ballot >= a.promised {
 			m := r.out.bufferForNextMessage()
 			*m = Message{}
-			m.Kind, m.To, m.Echo, m.Ballot = Accepted, n, ack.peerIncarnation, ack.ballot
-			m.Era, m.Span, m.Chosen = r.memberships.newest().Era, held, r.log.chosenPrefix
-			if !waits && max(held.Hi, r.log.chosenPrefix+1) <= r.log.highestSlot &&
-				r.log.nearlyFull() {
+			m.Kind = Accepted
+			m.To = n
+			m.Echo = ack.peerIncarnation
+			m.Ballot = ack.ballot
+			m.Era = r.memberships.newest().Era
+			m.Span = held
+			m.Chosen = r.log.chosenPrefix
+			holdsLaterSlots := max(held.Hi, r.log.chosenPrefix+1) <= r.log.highestSlot
+			if !waits && holdsLaterSlots && r.log.nearlyFull() {
 				m.Round = ackStatusBufferFull
 			}
 

@@ -63,10 +63,17 @@ func (r *Replica) announceLeaderAccepts() {
 
 	recipients := p.peers & r.peers &^ (p.sentTo | r.witnessStandby.witnesses)
 	for set := recipients; set != 0; set = set.withoutFirst() {
-		if n := set.first(); r.formsTwoNodeQuorumWith(n, r.incarnations[n]) {
-			p.lastSentSlot, p.sentTo = end-1, p.sentTo.With(n)
-			*r.out.bufferForNextMessage() = Message{Kind: Voted, To: n, Ballot: r.proposer.ballot,
-				Span: Span{r.log.chosenPrefix + 1, end}, Chosen: r.log.chosenPrefix}
+		n := set.first()
+		if r.formsTwoNodeQuorumWith(n, r.incarnations[n]) {
+			p.lastSentSlot = end - 1
+			p.sentTo = p.sentTo.With(n)
+			*r.out.bufferForNextMessage() = Message{
+				Kind:   Voted,
+				To:     n,
+				Ballot: r.proposer.ballot,
+				Span:   Span{r.log.chosenPrefix + 1, end},
+				Chosen: r.log.chosenPrefix,
+			}
 			r.send()
 		}
 	}

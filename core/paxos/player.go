@@ -90,12 +90,14 @@ func (p *Player) Play(b []byte) (n int, err error) {
 		if size > uint64(len(b)-n-eventHeaderBytes) {
 			break
 		}
-		body := b[n+eventHeaderBytes : n+eventHeaderBytes+int(size)]
-		if err := p.playEvent(b[n], body); err != nil {
+
+		start := n + eventHeaderBytes
+		end := start + int(size)
+		if err := p.playEvent(b[n], b[start:end]); err != nil {
 			return n, err
 		}
 		p.eventsPlayed++
-		n += eventHeaderBytes + int(size)
+		n = end
 	}
 	return n, nil
 }
@@ -170,7 +172,10 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 	if kind == eventStateDump {
 		return p.resumeFromStateDump(b)
 	}
-	if (kind == eventOpenV1 || kind == eventOpenV2 || kind == eventOpenV6) != (p.replica == nil) {
+
+	opens := kind == eventOpenV1 || kind == eventOpenV2 || kind == eventOpenV6
+	mustOpen := p.replica == nil
+	if opens != mustOpen {
 		return errMisplacedOpenEvent
 	}
 
@@ -192,7 +197,8 @@ func (p *Player) dispatchEvent(kind byte, b []byte) error {
 		return p.playCatchupFromHeaders(b)
 	case eventPropose:
 		entries, n, err := decodeEntries(b, p.entryBuffer[:1])
-		if err = checkNoTrailingBytes(n, b, err); err != nil || len(entries) != 1 {
+		err = checkNoTrailingBytes(n, b, err)
+		if err != nil || len(entries) != 1 {
 			return errMalformedEvent
 		}
 		p.replica.Propose(&entries[0])
@@ -245,7 +251,8 @@ func (p *Player) drainReplicaOutput() *Output {
 func (p *Player) playLogRecord(kind byte, b []byte) error {
 	var rec Record
 	n, err := DecodeRecord(b, &rec, p.entryBuffer)
-	if err = checkNoTrailingBytes(n, b, err); err != nil {
+	err = checkNoTrailingBytes(n, b, err)
+	if err != nil {
 		return err
 	}
 
@@ -326,14 +333,16 @@ func (p *Player) playOpenReplicaEvent(kind byte, b []byte) error {
 	}
 
 	n, err := DecodeGenesis(b[fixed:], &c.Genesis)
-	if err = checkNoTrailingBytes(n, b[fixed:], err); err != nil {
+	err = checkNoTrailingBytes(n, b[fixed:], err)
+	if err != nil {
 		return err
 	}
 
 	if c.Bytes() > p.maxReplicaBytes {
 		return errReplayMemoryLimit
 	}
-	if p.replica, err = Open(&c); err != nil {
+	p.replica, err = Open(&c)
+	if err != nil {
 		return err
 	}
 	p.entryBuffer = make([]Entry, c.Genesis.Limits.BatchEntries)
@@ -351,7 +360,8 @@ func (p *Player) playMessageEvent(kind byte, b []byte) error {
 		m.Entries, err = p.decodeEntryHeaders(b[8+n:])
 		n = len(b) - 8
 	}
-	if err = checkNoTrailingBytes(n, b[8:], err); err != nil {
+	err = checkNoTrailingBytes(n, b[8:], err)
+	if err != nil {
 		return err
 	}
 
@@ -381,7 +391,8 @@ func (p *Player) playCatchupEntries(b []byte) error {
 
 	s := decodeCatchupRequest(b)
 	entries, n, err := decodeEntries(b[catchupRequestBytes:], p.entryBuffer)
-	if err = checkNoTrailingBytes(n, b[catchupRequestBytes:], err); err != nil {
+	err = checkNoTrailingBytes(n, b[catchupRequestBytes:], err)
+	if err != nil {
 		return err
 	}
 

@@ -40,7 +40,9 @@ func (r *Replica) writeChosenPrefixIfIdle() {
 // Start also calls writeSnapshotInstallRecord, because a node can crash after it has stored a
 // snapshot but before this record is durable.
 func (r *Replica) writeSnapshotInstallRecord() {
-	if j, at := &r.journal, r.catchup.snapshotSlot; r.started && j.loggedChosenPrefix < at {
+	j := &r.journal
+	at := r.catchup.snapshotSlot
+	if r.started && j.loggedChosenPrefix < at {
 		j.writeChosenPrefix(at)
 		j.loggedChosenPrefix = at
 	}
@@ -51,5 +53,6 @@ func (r *Replica) writeSnapshotInstallRecord() {
 // checked that there is space.
 func (w *walBuffer) writeChosenPrefix(snapshot Slot) {
 	w.lsn++
-	w.addRecord(Chosen, w.lsn).Span = Span{snapshot + 1, snapshot + 1}
+	rec := w.addRecord(Chosen, w.lsn)
+	rec.Span = Span{snapshot + 1, snapshot + 1}
 }

@@ -76,14 +76,16 @@ func (r *Replica) reserveSlots(entries []Entry) (n int, ref Refusal, counter Cou
 		}
 
 		bytes += len(e.Data)
+		next := r.proposer.nextSlot
 		batchTooLarge := r.maxInflightBytes != 0 && n > 0 && bytes > r.maxInflightBytes
 		// The entries reserved in this loop are not stored yet, so pass their total size to
 		// exceedsInflightLimit.
-		if r.proposer.nextSlot >= end || !r.proposals.canTrackSlot(r.proposer.nextSlot) ||
+		if next >= end || !r.proposals.canTrackSlot(next) ||
 			batchTooLarge || r.exceedsInflightLimit(bytes) {
 			return n, Full, RefusedFull
 		}
-		r.proposals.track(r.proposer.nextSlot, e)
+
+		r.proposals.track(next, e)
 		r.proposer.nextSlot++
 		n++
 	}
@@ -154,7 +156,9 @@ func (r *Replica) onAccepted(m *Message) {
 	} else if m.Round == ackStatusWitnessBufferFull && r.config.Rules > 0 {
 		r.onPeerWindowFull(m, m.Span.Lo-1)
 	}
-	if chosen := r.proposer.countVotes(m.From, m.Life, m.Span); chosen.Hi > chosen.Lo {
+
+	chosen := r.proposer.countVotes(m.From, m.Life, m.Span)
+	if chosen.Hi > chosen.Lo {
 		r.advanceChosenPrefix(chosen.Hi - 1)
 	}
 

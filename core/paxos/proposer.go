@@ -141,9 +141,14 @@ func (p *Proposer) Behind() Slot { return p.peerChosenPrefix }
 // Prepare stores in out the Prepare message (phase 1a) for node to. The message requests a promise
 // for the slots that the node's earlier replies have not covered.
 func (p *Proposer) Prepare(to NodeID, out *Message) {
+	lo := max(p.promisedSlotsEnd[to&(MaxNodes-1)], p.chosenPrefix+1)
 	*out = Message{
-		Kind: Prepare, From: p.node, To: to, Life: p.incarnation, Ballot: p.ballot,
-		Span:   Span{max(p.promisedSlotsEnd[to&(MaxNodes-1)], p.chosenPrefix+1), Forever},
+		Kind:   Prepare,
+		From:   p.node,
+		To:     to,
+		Life:   p.incarnation,
+		Ballot: p.ballot,
+		Span:   Span{lo, Forever},
 		Chosen: p.chosenPrefix,
 	}
 	if out.Span.Lo == Forever { // the promise is already complete, so request all slots again
@@ -349,8 +354,9 @@ func (p *Proposer) Adopted(s Slot, e *Entry) Ballot {
 // slots. A slot that was already proposed at this ballot must get the same entry again. out refers
 // to entries without copying them.
 func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) bool {
-	if !p.phase1Done || lo == 0 || lo > p.nextSlot || len(entries) == 0 ||
-		lo+Slot(len(entries)) > min(p.phase1EndSlot, p.firstDroppedVoteSlot) {
+	hi := lo + Slot(len(entries))
+	limit := min(p.phase1EndSlot, p.firstDroppedVoteSlot)
+	if !p.phase1Done || lo == 0 || lo > p.nextSlot || len(entries) == 0 || hi > limit {
 		return false
 	}
 
@@ -365,7 +371,7 @@ func (p *Proposer) Accept(to NodeID, lo Slot, entries []Entry, out *Message) boo
 			return false
 		}
 	}
-	hi := lo + Slot(len(entries))
+
 	p.nextSlot = max(p.nextSlot, hi)
 
 	*out = Message{}
@@ -429,8 +435,9 @@ func (p *Proposer) advanceFirstUnchosen() {
 		if p.nodesAckedPastChosen.Len() < m.Accept() {
 			return
 		}
-		p.firstUnchosen = m.quorumMatchIndex(&p.ackedSlotsEnd, &p.incarnations, p.firstUnchosen,
-			min(end, p.nextSlot))
+
+		top := min(end, p.nextSlot)
+		p.firstUnchosen = m.quorumMatchIndex(&p.ackedSlotsEnd, &p.incarnations, p.firstUnchosen, top)
 		if p.firstUnchosen == p.nextSlot {
 			p.nodesAckedPastChosen = 0
 		}

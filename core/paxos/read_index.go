@@ -52,8 +52,9 @@ func (r *Replica) Read(now Time) (round uint64, ref Refusal) {
 	// Use the refusal from mayPropose only if this node is not the leader. A leader that is still
 	// filling slots with no-ops refuses commands, but may serve reads once it knows all previously
 	// chosen entries.
-	switch ref, counter := r.mayPropose(); {
+	switch {
 	case r.role != Leader:
+		ref, counter := r.mayPropose()
 		r.counters[counter]++
 		return 0, ref
 	case !r.knowsAllChosenEntries():

@@ -16,6 +16,7 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 	ref, counter := r.mayPropose()
 	switch {
 	case ref != Taken:
+		// This node may not propose at all, so keep that refusal.
 	case base != r.memberships.newest().Era:
 		// The caller based m on an outdated configuration, so m's quorums need not overlap those of
 		// the newest one (B-48). Check this first, because validSuccessor compares m with the
@@ -43,9 +44,15 @@ func (r *Replica) Reconfigure(base Era, m *Members) (Slot, Refusal) {
 		r.counters[counter]++
 		return 0, ref
 	}
-	r.configBuffer = m.AppendTo(byteOrder.AppendUint32(r.configBuffer[:0], uint32(base)))
-	e := Entry{Kind: Configure, Client: uint64(r.proposer.ballot), Seq: uint64(r.proposer.nextSlot),
-		Data: r.configBuffer}
+
+	r.configBuffer = byteOrder.AppendUint32(r.configBuffer[:0], uint32(base))
+	r.configBuffer = m.AppendTo(r.configBuffer)
+	e := Entry{
+		Kind:   Configure,
+		Client: uint64(r.proposer.ballot),
+		Seq:    uint64(r.proposer.nextSlot),
+		Data:   r.configBuffer,
+	}
 	return r.assignSlot(&e)
 }
 
@@ -56,7 +63,8 @@ func (r *Replica) reincarnatesNeededDisk(m *Members) bool {
 	for i := range list {
 		old := &list[i].Members
 		for set := old.voters & m.voters; set != 0; set = set.withoutFirst() {
-			if n := set.first(); old.Disk(n) == m.Disk(n) && old.Life(n) != m.Life(n) {
+			n := set.first()
+			if old.Disk(n) == m.Disk(n) && old.Life(n) != m.Life(n) {
 				return true
 			}
 		}
@@ -82,8 +90,9 @@ func (r *Replica) updateMembership() {
 	if !r.started {
 		return
 	}
-	if life := r.assignedIncarnation(); life > r.incarnation && !r.journal.full() &&
-		!r.identityRecordPending {
+
+	life := r.assignedIncarnation()
+	if life > r.incarnation && !r.journal.full() && !r.identityRecordPending {
 		r.setIncarnation(life)
 		r.identityRecordPending = true
 		r.journal.writeIdentityRecord()
@@ -165,7 +174,8 @@ func (r *Replica) advancePendingConfig() {
 	e := &r.elector
 	p := &r.proposer
 	if p.phase1EndSlot != Forever {
-		if r.now-e.newConfigPrepareAt > r.config.Election/2+r.expectedCommitLatency() {
+		patience := r.config.Election/2 + r.expectedCommitLatency()
+		if r.now-e.newConfigPrepareAt > patience {
 			// An acceptor that has voted at this ballot no longer replies to a Prepare for it
 			// (B-18). If the new quorum needs such acceptors, only a higher ballot can get their
 			// promises.

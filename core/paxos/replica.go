@@ -15,7 +15,8 @@ const (
 
 // String returns the role's name in lower case.
 func (r Role) String() string {
-	return [...]string{"follower", "candidate", "leader", "?"}[min(r, 3)]
+	names := [...]string{"follower", "candidate", "leader", "?"}
+	return names[min(r, 3)]
 }
 
 // A Replica is one node of a replicated log. It combines an acceptor, a proposer and a learner over
@@ -247,15 +248,18 @@ func (r *Replica) step(m *Message) {
 		r.counters[DropOwner]++
 	default:
 		r.notePeerContact(m)
-		switch {
-		case m.Ballot.Round() > r.elector.highestRound && r.ballotJumpsTooFar(m.From, m.Ballot):
-		case m.Kind == Accept:
+		if m.Ballot.Round() > r.elector.highestRound && r.ballotJumpsTooFar(m.From, m.Ballot) {
+			return
+		}
+
+		switch m.Kind {
+		case Accept:
 			r.onAccept(m)
-		case m.Kind == Accepted:
+		case Accepted:
 			r.onAccepted(m)
-		case m.Kind == Chosen:
+		case Chosen:
 			r.onChosen(m)
-		case m.Kind == Voted:
+		case Voted:
 			r.onLeaderAcceptsAnnounced(m)
 		default:
 			r.stepSlowPath(m)
@@ -318,8 +322,11 @@ func (r *Replica) advanceChosenPrefix(p Slot) {
 	if r.role == Leader && p >= r.proposer.firstUnchosen {
 		r.stepDown()
 	}
-	configured := (r.proposals.count > 0 || r.log.lastConfigSlot > r.log.chosenPrefix) &&
-		r.processChosenSlots(p)
+
+	configured := false
+	if r.proposals.count > 0 || r.log.lastConfigSlot > r.log.chosenPrefix {
+		configured = r.processChosenSlots(p)
+	}
 	r.log.chosenPrefix = max(r.log.chosenPrefix, p)
 
 	switch r.role {

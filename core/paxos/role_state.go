@@ -49,7 +49,8 @@ func (l *Learner) AppendState(dst []byte) []byte {
 func (o *Outbox) AppendState(dst []byte) []byte {
 	for i := range o.count {
 		h := &o.queue[(o.head+i)%len(o.queue)]
-		dst = appendUint64s(dst, uint64(h.lsn-min(h.lsn, o.durableLSN)))
+		recordsToWait := h.lsn - min(h.lsn, o.durableLSN)
+		dst = appendUint64s(dst, uint64(recordsToWait))
 		dst = AppendMessage(dst, &h.message)
 	}
 	return dst

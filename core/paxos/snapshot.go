@@ -15,8 +15,12 @@ import "errors"
 // delete, because Replay needs higher LSNs after it. Pass the header to Replay first, then the
 // snapshot, and then the other records. rec.Entries is valid until the next call.
 func (r *Replica) Header(rec *Record) {
-	*rec = Record{Kind: Format, LSN: r.journal.submittedLSN, Ballot: r.acceptor.promised,
-		Entries: r.journal.diskIdentityAsEntries()}
+	*rec = Record{
+		Kind:    Format,
+		LSN:     r.journal.submittedLSN,
+		Ballot:  r.Promised(),
+		Entries: r.journal.diskIdentityAsEntries(),
+	}
 }
 
 // Checkpoint stores in rec the metadata for a snapshot of the state machine's current state. The

@@ -44,8 +44,8 @@ func (r *Replica) allReplicasStoredBelow(s Slot) bool {
 	for set := r.peers &^ r.witnessStandby.witnesses; set != 0; set = set.withoutFirst() {
 		n := set.first()
 		p := &r.elector.peers[n]
-		if r.proposer.ackedSlotsEnd[n] < s &&
-			(p.chosenPrefix+1 < s || p.status&statusDiskBusy != 0) {
+		notStored := p.chosenPrefix+1 < s || p.status&statusDiskBusy != 0
+		if r.proposer.ackedSlotsEnd[n] < s && notStored {
 			return false
 		}
 	}

@@ -43,7 +43,8 @@ func (o *Output) AppendTo(dst []byte) []byte {
 func (s *Supply) appendEncoded(dst []byte) []byte {
 	dst = append(dst, byte(s.To))
 	dst = byteOrder.AppendUint16(dst, uint16(s.Life))
-	return appendBool(appendUint64s(dst, uint64(s.Span.Lo), uint64(s.Span.Hi)), s.Snapshot)
+	dst = appendUint64s(dst, uint64(s.Span.Lo), uint64(s.Span.Hi))
+	return appendBool(dst, s.Snapshot)
 }
 
 func appendBool(dst []byte, b bool) []byte {
@@ -63,13 +64,16 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	j := &r.journal
 
 	dst = append(dst, byte(r.config.Node), byte(r.role), byte(e.leader), byte(c.peerAhead))
-	dst = appendBool(appendBool(appendBool(dst, r.started), r.slowPathPending), r.ackPending)
+	dst = appendBool(dst, r.started)
+	dst = appendBool(dst, r.slowPathPending)
+	dst = appendBool(dst, r.ackPending)
 	dst = appendUint64s(dst, uint64(r.now), uint64(r.lastSlotToRepropose),
 		uint64(r.sentChosenPrefix), uint64(r.deliveredSlot), uint64(r.appliedSlot))
 
 	dst = r.acceptor.AppendState(dst)
 	dst = r.proposer.AppendState(dst)
-	dst = append(byteOrder.AppendUint16(dst, uint16(r.incarnation)), byte(e.transferTo))
+	dst = byteOrder.AppendUint16(dst, uint16(r.incarnation))
+	dst = append(dst, byte(e.transferTo))
 	dst = r.memberships.appendTo(dst, r.deliveredSlot)
 
 	dst = appendUint64s(dst, uint64(e.leaderBallot), e.highestRound, uint64(e.leaderHeardAt),
@@ -78,7 +82,8 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		uint64(e.newConfigPrepareAt), uint64(e.windowFullPeers), uint64(e.prepareTargets),
 		uint64(e.partialPromises), uint64(e.resendTargets), uint64(e.nextSlotAtHeartbeat),
 		uint64(e.random), uint64(r.acceptor.promiseLSN), uint64(r.acceptor.firstRetainedSlot))
-	dst = appendBool(appendBool(dst, e.promiseDurable), e.heartbeatPending)
+	dst = appendBool(dst, e.promiseDurable)
+	dst = appendBool(dst, e.heartbeatPending)
 	dst = appendBool(dst, r.identityRecordPending)
 	for _, s := range e.promisedEndAtRetry {
 		dst = appendUint64s(dst, uint64(s))
@@ -101,7 +106,9 @@ func (r *Replica) AppendState(dst []byte) []byte {
 				uint64(p.ballotJump.lastSeenAt))
 		}
 	}
-	dst = appendUint64s(append(dst, 255), uint64(r.lease.expiresAt), uint64(r.lease.holder),
+	dst = append(dst, 255)
+
+	dst = appendUint64s(dst, uint64(r.lease.expiresAt), uint64(r.lease.holder),
 		uint64(r.lease.grantedUntil))
 	if r.config.Lease > 0 {
 		dst = appendUint64s(dst, uint64(r.lease.earlierGrantsExpireAt), r.lease.lastReadRound)
@@ -111,7 +118,8 @@ func (r *Replica) AppendState(dst []byte) []byte {
 
 	dst = appendUint64s(dst, uint64(j.lsn), uint64(j.submittedLSN), uint64(j.durableLSN),
 		uint64(j.loggedChosenPrefix), uint64(j.deliveredSlot))
-	dst = byteOrder.AppendUint32(appendBool(dst, j.idleSinceHeartbeat), uint32(len(j.pending)))
+	dst = appendBool(dst, j.idleSinceHeartbeat)
+	dst = byteOrder.AppendUint32(dst, uint32(len(j.pending)))
 	for _, p := range j.pending {
 		dst = append(dst, byte(p.Kind))
 		dst = appendUint64s(dst, uint64(p.LSN), uint64(p.Ballot), uint64(p.Span.Lo),
@@ -129,7 +137,8 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	dst = byteOrder.AppendUint16(dst, uint16(r.peersAwaitingPromise))
 	for i := range r.sentPromises {
 		if g := &r.sentPromises[i]; g.ballot != 0 && g.ballot == r.acceptor.promised {
-			dst = appendBool(append(dst, byte(i)), g.waitsForDisk)
+			dst = append(dst, byte(i))
+			dst = appendBool(dst, g.waitsForDisk)
 			dst = appendUint64s(dst, uint64(g.ballot), uint64(g.peerIncarnation),
 				uint64(g.nextSlot), uint64(g.updatedAt), uint64(g.sendQueueBytes),
 				uint64(g.retry.notBefore), uint64(g.retry.backoff))
@@ -139,10 +148,11 @@ func (r *Replica) AppendState(dst []byte) []byte {
 	dst = appendUint64s(dst, uint64(c.peerChosenPrefix), uint64(c.nextFetchAt),
 		uint64(c.unansweredFetches), uint64(c.requesters), uint64(c.snapshotSlot))
 	for i := range c.requests {
-		if w := &c.requests[i]; c.requesters.Has(NodeID(i)) ||
-			w.firstSentSlot > r.elector.peers[i].chosenPrefix {
+		w := &c.requests[i]
+		if c.requesters.Has(NodeID(i)) || w.firstSentSlot > r.elector.peers[i].chosenPrefix {
 			s := Supply{To: NodeID(i), Life: w.incarnation, Span: w.span}
-			dst = appendUint64s(s.appendEncoded(dst), uint64(w.firstSentSlot),
+			dst = s.appendEncoded(dst)
+			dst = appendUint64s(dst, uint64(w.firstSentSlot),
 				uint64(w.retry.notBefore), uint64(w.retry.backoff))
 		}
 	}
@@ -160,7 +170,9 @@ func (r *Replica) AppendState(dst []byte) []byte {
 		dst = appendUint64s(dst, uint64(s.witnesses), uint64(s.activeUntil),
 			uint64(s.replicationTarget), uint64(s.replicationTargetSetAt))
 	}
-	if t := &r.configTransition; r.config.Rules > 0 {
+
+	if r.config.Rules > 0 {
+		t := &r.configTransition
 		dst = appendUint64s(dst, uint64(t.configEndLSN), uint64(t.previousChosenPrefix),
 			uint64(t.lastDurableConfig), uint64(c.source.node), uint64(c.source.chosenPrefix),
 			uint64(c.source.heardAt))
@@ -218,18 +230,19 @@ func (pc *pendingCommands) appendEncodedState(dst []byte) []byte {
 }
 
 func (rr *readIndexRounds) appendEncodedState(dst []byte) []byte {
-	dst = appendBool(appendBool(dst, rr.readsWaiting), rr.sendPending)
+	dst = appendBool(dst, rr.readsWaiting)
+	dst = appendBool(dst, rr.sendPending)
 	dst = appendUint64s(dst, rr.lastRound, uint64(rr.numPending))
 	for i := range rr.numPending {
-		c := &rr.pending[(rr.pendingHead+i)%maxReadRounds]
-		dst = appendUint64s(dst, c.Round, uint64(c.Index),
-			uint64(rr.startedAt[(rr.pendingHead+i)%maxReadRounds]))
+		at := (rr.pendingHead + i) % maxReadRounds
+		c := &rr.pending[at]
+		dst = appendUint64s(dst, c.Round, uint64(c.Index), uint64(rr.startedAt[at]))
 	}
 
 	for i := range rr.ackedRounds {
 		if rr.ackedRounds[i] != 0 {
-			dst = appendUint64s(append(dst, byte(i)), uint64(rr.ackedRounds[i]),
-				uint64(rr.incarnations[i]))
+			dst = append(dst, byte(i))
+			dst = appendUint64s(dst, uint64(rr.ackedRounds[i]), uint64(rr.incarnations[i]))
 		}
 	}
 

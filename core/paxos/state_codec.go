@@ -108,11 +108,13 @@ func (sc *stateCodec) visitReplica(r *Replica) {
 
 	// The replica loops over the slots between these values, and assumes that none of them is
 	// beyond the end of its ring buffer. Reject a decoded state that breaks this assumption.
-	g, p := &r.log, &r.proposer
-	sc.markInvalidUnless(g.lastReleasedSlot <= g.chosenPrefix && g.chosenPrefix < g.windowEnd() &&
-		r.deliveredSlot == g.lastReleasedSlot &&
-		max(r.appliedSlot, a.votedSpan.Hi, a.durableVotesEnd, p.nextSlot, p.firstUnchosen,
-			p.chosenPrefix) <= g.windowEnd())
+	g := &r.log
+	p := &r.proposer
+	highest := max(r.appliedSlot, a.votedSpan.Hi, a.durableVotesEnd, p.nextSlot, p.firstUnchosen,
+		p.chosenPrefix)
+	sc.markInvalidUnless(g.lastReleasedSlot <= g.chosenPrefix && g.chosenPrefix < g.windowEnd())
+	sc.markInvalidUnless(r.deliveredSlot == g.lastReleasedSlot)
+	sc.markInvalidUnless(highest <= g.windowEnd())
 }
 
 // visitVersion6Fields encodes or decodes the fields that earlier recordings lack.
@@ -315,9 +317,11 @@ func (sc *stateCodec) visitReadIndexResult(c *Confirmed) {
 func (sc *stateCodec) visitWALBuffer(j *walBuffer) {
 	// Both flags share one word, so that state dumps from older releases, which lack the idle flag,
 	// have the same layout.
-	flags := sc.visitUvarint(boolToUint64(j.hasIdentityRecord) |
-		boolToUint64(j.idleSinceHeartbeat)<<1)
-	j.hasIdentityRecord, j.idleSinceHeartbeat = flags&1 != 0, flags&2 != 0
+	flags := boolToUint64(j.hasIdentityRecord) | boolToUint64(j.idleSinceHeartbeat)<<1
+	flags = sc.visitUvarint(flags)
+	j.hasIdentityRecord = flags&1 != 0
+	j.idleSinceHeartbeat = flags&2 != 0
+
 	visitVarints(sc, &j.lsn, &j.submittedLSN, &j.durableLSN)
 	visitVarints(sc, &j.loggedChosenPrefix, &j.deliveredSlot)
 	visitVarints(sc, &j.segmentHeaderPromise)
@@ -325,7 +329,9 @@ func (sc *stateCodec) visitWALBuffer(j *walBuffer) {
 
 	format := j.diskIdentityAsEntries()[0].Data
 	visitVarints(sc, &format[incarnationFieldOffset], &format[incarnationFieldOffset+1])
-	j.pending = j.pending[:sc.visitLength(len(j.pending), cap(j.pending))]
+
+	count := sc.visitLength(len(j.pending), cap(j.pending))
+	j.pending = j.pending[:count]
 	for i := range j.pending {
 		rec := &j.pending[i]
 		visitVarints(sc, &rec.Kind)
@@ -367,7 +373,9 @@ func (sc *stateCodec) visitPendingCommands(f *pendingCommands) {
 			f.track(c.slot, &Entry{Kind: c.kind, Client: c.client, Seq: c.seq})
 		}
 	}
-	f.outcomes = f.outcomes[:sc.visitLength(len(f.outcomes), cap(f.outcomes))]
+
+	count := sc.visitLength(len(f.outcomes), cap(f.outcomes))
+	f.outcomes = f.outcomes[:count]
 	for i := range f.outcomes {
 		e := &f.outcomes[i]
 		visitVarints(sc, &e.Kind)

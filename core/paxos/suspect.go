@@ -18,9 +18,10 @@ package paxos
 func (r *Replica) Suspect(now Time, n NodeID) {
 	r.now = max(r.now, now)
 	e := &r.elector
+	followsNode := r.isVoter && r.role == Follower && n < MaxNodes && n == e.leader
 	// If the leader's heartbeat has expired, the election timeout is already running.
-	if r.config.Rules < 2 || !r.isVoter || r.role != Follower || n >= MaxNodes ||
-		n != e.leader || r.now-e.leaderHeardAt >= r.heartbeatTTL() {
+	expired := r.now-e.leaderHeardAt >= r.heartbeatTTL()
+	if r.config.Rules < 2 || !followsNode || expired {
 		return
 	}
 

@@ -98,7 +98,8 @@ func (t *Transcript) appendScalarEvent(kind byte, n uint64) {
 // and before each [Excerpt.Resume].
 func (t *Transcript) Origin(program string) {
 	at := t.beginEvent(eventProgramVersion)
-	*t = append(byteOrder.AppendUint64(*t, replayCompatibilityHash), program...)
+	*t = byteOrder.AppendUint64(*t, replayCompatibilityHash)
+	*t = append(*t, program...)
 	t.endEvent(at)
 }
 
@@ -111,7 +112,8 @@ func (t *Transcript) Open(c *Config) {
 	*t = appendUint64s(*t, c.Seed, uint64(c.Election), uint64(c.Beat), uint64(c.Delay),
 		uint64(c.Lease), uint64(c.Drift))
 	*t = byteOrder.AppendUint16(*t, uint16(c.Contacts))
-	*t = append(c.Genesis.AppendTo(*t), c.Rules)
+	*t = c.Genesis.AppendTo(*t)
+	*t = append(*t, c.Rules)
 	t.endEvent(at)
 }
 
@@ -131,7 +133,8 @@ func (t *Transcript) Tick(now Time) { t.appendScalarEvent(eventTick, uint64(now)
 // Step records a call to [Replica.Step] or [Replica.Receive].
 func (t *Transcript) Step(now Time, m *Message) {
 	at := t.beginEvent(eventStep)
-	*t = AppendMessage(byteOrder.AppendUint64(*t, uint64(now)), m)
+	*t = byteOrder.AppendUint64(*t, uint64(now))
+	*t = AppendMessage(*t, m)
 	t.endEvent(at)
 }
 
@@ -151,7 +154,8 @@ func (t *Transcript) Applied(to Slot) { t.appendScalarEvent(eventApplied, uint64
 // Supplied records a call to [Replica.Supplied].
 func (t *Transcript) Supplied(s *Supply, entries []Entry) {
 	at := t.beginEvent(eventCatchupEntries)
-	*t = appendEntries(s.appendEncoded(*t), entries)
+	*t = s.appendEncoded(*t)
+	*t = appendEntries(*t, entries)
 	t.endEvent(at)
 }
 
@@ -185,14 +189,16 @@ func (t *Transcript) Transfer(to NodeID) {
 // Suspect records a call to [Replica.Suspect].
 func (t *Transcript) Suspect(now Time, n NodeID) {
 	at := t.beginEvent(eventSuspect)
-	*t = append(byteOrder.AppendUint64(*t, uint64(now)), byte(n))
+	*t = byteOrder.AppendUint64(*t, uint64(now))
+	*t = append(*t, byte(n))
 	t.endEvent(at)
 }
 
 // Reconfigure records a call to [Replica.Reconfigure], whether or not the change is taken.
 func (t *Transcript) Reconfigure(base Era, m *Members) {
 	at := t.beginEvent(eventReconfigure)
-	*t = m.AppendTo(byteOrder.AppendUint32(*t, uint32(base)))
+	*t = byteOrder.AppendUint32(*t, uint32(base))
+	*t = m.AppendTo(*t)
 	t.endEvent(at)
 }
 
@@ -206,6 +212,7 @@ func (t *Transcript) Installed(rec *Record) {
 // Carries records a call to [Replica.Carries].
 func (t *Transcript) Carries(to NodeID, rate uint64, queued int) {
 	at := t.beginEvent(eventLinkSpeed)
-	*t = appendUint64s(append(*t, byte(to)), rate, uint64(queued))
+	*t = append(*t, byte(to))
+	*t = appendUint64s(*t, rate, uint64(queued))
 	t.endEvent(at)
 }

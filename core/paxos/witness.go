@@ -96,7 +96,7 @@ type replyThrottle struct {
 func (r *replyThrottle) allow(now, election Time, m *Message) bool {
 	switch {
 	case r.ballot != m.Ballot || r.firstSlot != m.Span.Lo || now < r.sentAt:
-		*r = replyThrottle{m.Ballot, m.Span.Lo, now, election / 2}
+		*r = replyThrottle{ballot: m.Ballot, firstSlot: m.Span.Lo, sentAt: now, backoff: election / 2}
 	case now-r.sentAt < r.backoff:
 		return false
 	default:
@@ -138,10 +138,12 @@ func OpenWitness(limits Limits, keepBytes int, storage WitnessStorage) (*Witness
 	w.storedBytes = int(byteOrder.Uint64(head[32:]))
 
 	a.log.replaying = true
-	for s, b := w.loadNextVote(a.log.chosenPrefix + 1); s != Forever; s, b = w.loadNextVote(s + 1) {
+	s, b := w.loadNextVote(a.log.chosenPrefix + 1)
+	for s != Forever {
 		if b == 0 || !a.log.put(s, b, 0, &w.decodedEntry[0]) {
 			return nil, errCorruptWitnessStorage
 		}
+		s, b = w.loadNextVote(s + 1)
 	}
 	a.log.replaying = false
 	return w, nil
@@ -157,7 +159,8 @@ func (w *Witness) loadNextVote(from Slot) (s Slot, b Ballot) {
 	}
 
 	var rec Record
-	if _, err := DecodeRecord(row, &rec, w.decodedEntry[:]); err != nil || len(rec.Entries) != 1 {
+	_, err := DecodeRecord(row, &rec, w.decodedEntry[:])
+	if err != nil || len(rec.Entries) != 1 {
 		return s, 0
 	}
 	return s, rec.Ballot
@@ -196,13 +199,13 @@ func (w *Witness) Step(now, election Time, m *Message, send func(*Message)) {
 	}
 
 	var out Message
+	ownsBallot := m.Ballot != 0 && m.Ballot.Node() == m.From && m.Ballot.Life() == m.Life
 	switch {
 	case m.Kind == Fetch:
 		if w.replyThrottles[m.From].allow(now, election, m) {
 			w.onFetch(m, send)
 		}
-	case m.Kind == Chosen || m.Ballot == 0 || m.Ballot.Node() != m.From ||
-		m.Ballot.Life() != m.Life:
+	case m.Kind == Chosen || !ownsBallot:
 		// The message is not a request, or its sender does not own the ballot.
 	case m.Ballot < a.promised:
 		// A higher ballot has been promised. Voting or confirming a read would break that promise.
@@ -247,7 +250,8 @@ func (w *Witness) trimAndPersist() {
 		if row == nil || s > a.log.chosenPrefix {
 			break
 		}
-		w.storedBytes, a.firstRetainedSlot = w.storedBytes-len(row), s+1
+		w.storedBytes -= len(row)
+		a.firstRetainedSlot = s + 1
 		w.storage.Put(s, nil)
 	}
 
@@ -272,7 +276,10 @@ func (w *Witness) onHeartbeat(now, election Time, m *Message, send func(*Message
 		out.Chosen = a.log.chosenPrefix
 		out.Round = 1 << (statusHeardNodesShift + m.From)
 	}
-	if ago := now - w.leaderHeardAt; m.From != w.lastLeader && ago >= 0 && ago < election/4*3 {
+
+	ago := now - w.leaderHeardAt
+	leaderIsRecent := ago >= 0 && ago < election/4*3
+	if m.From != w.lastLeader && leaderIsRecent {
 		out.Round |= uint64(w.leaderStatus)
 	}
 	send(&out)
@@ -295,16 +302,20 @@ func (w *Witness) onPrepare(now, election Time, m *Message, send func(*Message))
 		w.leaderHeardAt = now
 	}
 	w.trimAndPersist()
-	if out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo &&
-		!w.replyThrottles[m.From].allow(now, election, m) {
+
+	mayHoldVotes := out.Span.Len() > 0 && a.log.highestSlot >= m.Span.Lo
+	if mayHoldVotes && !w.replyThrottles[m.From].allow(now, election, m) {
 		return
 	}
-	for bytes := 0; ; a.Report(m, out.Span.Hi, &out) {
+
+	bytes := 0
+	for {
 		send(&out)
 		bytes += totalPayloadBytes(out.Entries)
 		if out.Span.Len() == 0 || out.Span.Hi == m.Span.Hi || bytes >= a.log.limits.BatchBytes {
 			return
 		}
+		a.Report(m, out.Span.Hi, &out)
 	}
 }
 
@@ -325,8 +336,8 @@ func (w *Witness) onLeaderMessage(m *Message, send func(*Message)) {
 		}
 
 		m.initReply(Accepted, 0, &out)
-		out.Span = Span{a.log.chosenPrefix + 1,
-			a.acceptedThrough(a.log.chosenPrefix, Forever, m.Ballot) + 1}
+		last := a.acceptedThrough(a.log.chosenPrefix, Forever, m.Ballot)
+		out.Span = Span{a.log.chosenPrefix + 1, last + 1}
 		if m.Kind == Beat && out.Span.Len() == 0 {
 			return
 		}
