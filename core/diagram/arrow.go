@@ -115,7 +115,8 @@ func (d *Diagram) labelArrow(a *Arrow) {
 	}
 	lane := Before
 	if d.arrowLabelSide(a) == After {
-		lane, a.Flags = After, a.Flags|Below
+		lane = After
+		a.Flags |= Below
 	}
 	a.X1 = d.placeLabel(trace.Node(a.From), lane, trace.Value(a.Label), a.X1)
 	a.LabelX = a.X1

@@ -53,7 +53,7 @@ func FieldOf(name string) (Field, bool) {
 	return 0, false
 }
 
-// maxLabelRunes is how many characters a label has at most.
+// maxLabelRunes is how many characters a label has at most in the layout.
 const maxLabelRunes = 72
 
 // AppendLabel appends the label, such as `Q1(11)`, of the message that record i concerns. If w is
@@ -197,18 +197,22 @@ func (d *Diagram) messageLabel(log *trace.Log, i int) trace.Value {
 // or 0 if t is empty. The memory of t is reused to build the next label.
 func (d *Diagram) addLabel(t []byte) trace.Value {
 	d.labelBuf = t
-	runes, at := 0, 0
-	for at < len(t) {
-		_, size := utf8.DecodeRune(t[at:])
-		if runes == maxLabelRunes-1 && at+size < len(t) {
-			t = append(t[:at], "…"...)
-			break
-		}
-		runes, at = runes+1, at+size
-	}
+	t = truncate(t, maxLabelRunes)
 	v := d.Labels.OfBytes(t)
 	if int(v) > len(d.labelWidths) {
 		d.labelWidths = append(d.labelWidths, textWidth(t))
 	}
 	return v
+}
+
+// truncate shortens t in place to at most limit characters, the last of which is then an ellipsis.
+func truncate(t []byte, limit int) []byte {
+	for runes, at := 0, 0; at < len(t); runes++ {
+		_, size := utf8.DecodeRune(t[at:])
+		if runes == limit-1 && at+size < len(t) {
+			return append(t[:at], "…"...)
+		}
+		at += size
+	}
+	return t
 }

@@ -48,7 +48,8 @@ func (d *Diagram) placeLabel(n trace.Node, lane uint8, v trace.Value, x int32) i
 // n's lifeline. In a vertical picture, two neighboring lifelines share the space between them.
 func (d *Diagram) nextFreeLabelX(n trace.Node, lane uint8) *int32 {
 	if d.opt.Vertical && lane == Before && n > 0 {
-		n, lane = n-1, After
+		n--
+		lane = After
 	}
 	return &d.lifelines[n].nextFreeLabelX[lane]
 }
@@ -123,10 +124,14 @@ func textWidth(text []byte) int32 {
 // runeWidth returns the width of r in tenths of a px.
 func runeWidth(r rune) int32 {
 	switch {
+	case r >= 0x1f000: // mostly emoji
+		return 140
 	case r >= 0x1100 && r != '…':
 		return 120
-	case strings.ContainsRune("mwMW@%…—→↔", r):
+	case strings.ContainsRune("mwMW@%…—→↔ÆæŒœДЖМФШЩЫЮжфшщюω", r):
 		return 103
+	case r >= 0x370: // Greek, Cyrillic and other alphabets, which are wider than Latin
+		return 80
 	case strings.ContainsRune("ijlftrI.,:;'|!()[]{}- ", r):
 		return 44
 	case r >= 'A' && r <= 'Z':

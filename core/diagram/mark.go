@@ -91,7 +91,7 @@ func (d *Diagram) addEventMark(log *trace.Log, i int, r *trace.Record, kind Mark
 		Lane:   NoLane,
 	}
 	m.Owner, m.Hue = d.colorAssigner.ownerAndHue(log, r)
-	label := d.eventMarkLabel(log, r, kind)
+	label := d.addLabel(d.appendMarkLabel(d.labelBuf[:0], log, r, kind))
 	m.Label = uint32(label)
 
 	if d.hasLifeline(r.Node) {
@@ -152,11 +152,9 @@ func (d *Diagram) insertMarkSorted(m Mark) {
 	d.Marks[k] = m
 }
 
-// eventMarkLabel returns the index of the label for an event symbol, or 0 if it has none. The
-// symbols for promising and accepting have no label, because it would repeat the label of the
-// incoming message.
-func (d *Diagram) eventMarkLabel(log *trace.Log, r *trace.Record, kind MarkKind) trace.Value {
-	t := d.labelBuf[:0]
+// appendMarkLabel appends the label of an event symbol, if it has one. The symbols for promising
+// and accepting have no label, because it would repeat the label of the incoming message.
+func (d *Diagram) appendMarkLabel(t []byte, log *trace.Log, r *trace.Record, kind MarkKind) []byte {
 	switch kind {
 	case Chosen, Execute, Proposes:
 		t = append(t, log.Names.Bytes(r.Value)...)
@@ -181,7 +179,7 @@ func (d *Diagram) eventMarkLabel(log *trace.Log, r *trace.Record, kind MarkKind)
 	case Aborts:
 		t = append(append(t, "abort "...), log.Names.Bytes(r.Value)...)
 	}
-	return d.addLabel(t)
+	return t
 }
 
 // appendReplyLabel appends the label of a reply: its result or state, or else the command.

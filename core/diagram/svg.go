@@ -10,13 +10,13 @@ import (
 // run, up to the default Max.
 type SVG struct {
 	Title string
-	About string // one sentence below the title
+	About string // a paragraph below the title
 	Link  string // URL of the run; stored as metadata, and linked if http(s) or a fragment
 	From  int    // only the records in [From, To) are drawn; if To is 0, up to the end
 	To    int
 	Max   int // maximum number of records to draw; 0: 2,000
 	Theme Theme
-	Uncut bool // wrap About and widen the image instead of truncating; ignored if vertical
+	Uncut bool // has no effect, because every picture wraps its texts
 }
 
 // Theme is the background of a picture.
@@ -33,7 +33,8 @@ const defaultMaxRecords = 2000
 
 // AppendSVG lays out the new records of log and appends the picture to dst. The picture is a single
 // svg element without scripts, fonts or other external resources, usable as a document or an image.
-// All text from the run is escaped. The output takes about 150 bytes per record.
+// All text from the run is escaped, and long texts are wrapped. The output takes about 150 bytes
+// per record.
 func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) []byte {
 	d.Layout(log, opt)
 	if svg == nil {
@@ -41,8 +42,13 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 	}
 
 	p := svgRenderer{
-		svgWriter: svgWriter{out: dst}, layout: d, traceLog: log, options: svg,
-		subtitleLines: []string{svg.About}, colorsValues: d.hasColorValues(),
+		svgWriter:    svgWriter{out: dst},
+		layout:       d,
+		traceLog:     log,
+		options:      svg,
+		rowHeight:    d.opt.RowHeight,
+		rowMargin:    minRowMargin,
+		colorsValues: d.hasColorValues(),
 	}
 
 	p.computeDimensions()
@@ -59,13 +65,9 @@ func AppendSVG(dst []byte, d *Diagram, log *trace.Log, opt *Options, svg *SVG) [
 
 	// Draw labels over the lines, and crosses and marks over the labels, so that a label never
 	// hides an event.
-	if p.growsToFitText() {
-		p.writeRaw("</g>")
-		p.drawLabels()
-		p.writeRaw(clipped)
-	} else {
-		p.drawLabels()
-	}
+	p.writeRaw("</g>")
+	p.drawLabels()
+	p.writeRaw(clipped)
 	p.drawLossCrosses()
 	p.drawEventMarks()
 	p.writeRaw("</g>\n")
@@ -103,8 +105,7 @@ func (sr *svgRenderer) title() string {
 	return sr.options.Title
 }
 
-// drawHeading writes the title, the sentence below it, and a footnote if only part of the run is
-// drawn.
+// drawHeading writes the title, the text below it, and a footnote if only part of the run is drawn.
 func (sr *svgRenderer) drawHeading() {
 	linked := isSafeURL(sr.options.Link)
 	if linked {
@@ -112,21 +113,21 @@ func (sr *svgRenderer) drawHeading() {
 		sr.writeEscaped(sr.options.Link)
 		sr.writeRaw(`" target="_top">`)
 	}
-	if sr.options.Title != "" {
-		sr.printf(`<text class="title" x="%" y="30">`, imageMargin)
-		sr.writeEscaped(ellipsize(sr.options.Title, (sr.width-2*imageMargin)*10/14))
+	for i, line := range sr.titleLines {
+		sr.printf(`<text class="title" x="%" y="%">`, imageMargin, 30+int32(i)*titleLineHeight)
+		sr.writeEscaped(line)
 		sr.writeRaw("</text>")
 	}
 	if linked {
 		sr.writeRaw("</a>")
 	}
-	if sr.options.About != "" {
-		for i, line := range sr.subtitleLines {
-			y := sr.headingHeight() - 22 + int32(i)*headerLineHeight
-			sr.printf(`<text class="about" x="%" y="%">`, imageMargin, y)
-			sr.writeEscaped(ellipsize(line, sr.subtitleWidth()))
-			sr.writeRaw("</text>")
-		}
+
+	for i, line := range sr.subtitleLines {
+		linesBelow := int32(len(sr.subtitleLines) - 1 - i)
+		y := sr.headingHeight() - 22 - linesBelow*headerLineHeight
+		sr.printf(`<text class="about" x="%" y="%">`, imageMargin, y)
+		sr.writeEscaped(line)
+		sr.writeRaw("</text>")
 	}
 
 	if sr.firstRecord > 0 || sr.endRecord < len(sr.traceLog.Records) {

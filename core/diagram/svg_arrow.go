@@ -1,10 +1,6 @@
 package diagram
 
-import (
-	"strings"
-
-	"github.com/synodlab/synod/core/trace"
-)
+import "strings"
 
 // drawArrows draws the messages.
 func (sr *svgRenderer) drawArrows() {
@@ -124,76 +120,54 @@ func (sr *svgRenderer) drawShape(glyph string, hue uint8, x, y int32) {
 
 // drawLabels draws the labels of all arrows and event symbols.
 func (sr *svgRenderer) drawLabels() {
-	for k := range sr.visibleArrows() {
-		a := &sr.layout.Arrows[k]
-		if a.LabelX == NoPlace || int(a.Send) < sr.firstRecord {
-			continue
-		}
-		lane := Before
-		if a.Flags&Below != 0 {
-			lane = After
-		}
-		sr.drawLabel("t", sr.arrowHue(a), trace.Value(a.Label), a.LabelX, a.From, lane)
-	}
-	for k := range sr.visibleEventMarks() {
-		if m := &sr.layout.Marks[k]; m.LabelX != NoPlace {
-			sr.drawLabel(eventLabelCSSClass(m.Kind), sr.markHue(m), trace.Value(m.Label), m.LabelX,
-				m.Row, m.Lane)
+	for i := range sr.labels {
+		l := &sr.labels[i]
+		x, y, anchor := sr.labelOrigin(l)
+		for _, line := range l.lines {
+			sr.writeRaw(`<text class="` + l.class)
+			sr.printf(` o%"`, int32(l.hue))
+			sr.writeRaw(anchor)
+			sr.printf(` x="%" y="%">`, x, y)
+			sr.writeEscaped(line)
+			sr.writeRaw("</text>")
+			y += lineHeight
 		}
 	}
 	sr.writeRaw("\n")
 }
 
-// drawLabel draws label v at position along on the time axis. row selects the lifeline, and lane
-// says whether the label goes above it, below it or in the header.
-func (sr *svgRenderer) drawLabel(
-	class string, hue uint8, v trace.Value, along int32, row, lane uint8,
-) {
-	text := sr.layout.Labels.Text(v)
-	x, y := sr.toSVGPoint(along, 0)
-	anchor := ""
-	switch {
-	case sr.layout.opt.Vertical:
-		x, y, anchor, text = sr.layoutVerticalLabel(text, along, row, lane)
-	case lane >= FirstHeader:
-		x, y = x+5, sr.originY-rowMargin-int32(lane-FirstHeader)*headerLineHeight-2
-		if sr.showsCutLinks {
-			y -= partitionLabelHeight
-		}
-	case lane == After:
-		y += sr.rowOffset(row) + 17
-	default:
-		y += sr.rowOffset(row) - 9
+// labelOrigin returns the coordinates of a label's first line, and its text-anchor attribute if it
+// needs one. Further lines extend the label away from its lifeline.
+func (sr *svgRenderer) labelOrigin(l *wrappedLabel) (x, y int32, anchor string) {
+	if sr.layout.opt.Vertical {
+		return sr.verticalLabelOrigin(l)
 	}
-	sr.writeRaw(`<text class="` + class)
-	sr.printf(` o%"`, int32(hue))
-	sr.writeRaw(anchor)
-	sr.printf(` x="%" y="%">`, x, y)
-	sr.writeEscaped(text)
-	sr.writeRaw("</text>")
+	x, y = sr.toSVGPoint(l.along, 0)
+	switch {
+	case l.lane >= FirstHeader:
+		return x + 5, y - sr.headerRowOffsets[l.lane-FirstHeader] - 2 - l.extraHeight(), ""
+	case l.lane == After:
+		return x, y + sr.rowOffset(l.row) + 17, ""
+	}
+	return x, y + sr.rowOffset(l.row) - 9 - l.extraHeight(), ""
 }
 
-// layoutVerticalLabel returns the coordinates of a label in a vertical picture, and its text
-// shortened to fit.
-func (sr *svgRenderer) layoutVerticalLabel(text string, along int32, row, lane uint8) (
-	x, y int32, anchor, fitting string,
-) {
-	if lane >= FirstHeader {
-		x, y = sr.toSVGPoint(along, -sr.layout.opt.RowHeight/2)
-		return x + 6, y - 4, "", ellipsize(text, sr.width-x-imageMargin)
+func (sr *svgRenderer) verticalLabelOrigin(l *wrappedLabel) (x, y int32, anchor string) {
+	if l.lane >= FirstHeader {
+		x, y = sr.toSVGPoint(l.along, -sr.rowHeight/2)
+		return x + 6, y - 4 - l.extraHeight(), ""
 	}
-	x, y = sr.toSVGPoint(along, sr.rowOffset(row))
-	text = sr.fitBetweenLifelines(text)
-	if lane == Before {
-		return x - 7, y - 3, ` text-anchor="end"`, text
+	x, y = sr.toSVGPoint(l.along, sr.rowOffset(l.row))
+	if l.lane == Before {
+		return x - 7, y - 3, ` text-anchor="end"`
 	}
-	return x + 7, y - 3, "", text
+	return x + 7, y - 3, ""
 }
 
 // fitBetweenLifelines shortens a label to fit between two lifelines. It returns the whole label if
 // that fits, and otherwise the word before its parenthesis, truncated if necessary.
 func (sr *svgRenderer) fitBetweenLifelines(text string) string {
-	space := (sr.layout.opt.RowHeight - verticalLabelMargin) * 11 / 10 // the font is 10 px here
+	space := (sr.rowHeight - verticalLabelMargin) * 11 / 10 // the font is 10 px here
 	if textWidth([]byte(text)) <= space {
 		return text
 	}

@@ -99,7 +99,7 @@ func (sr *svgRenderer) legendEntries() (keys []legendEntry) {
 }
 
 func (sr *svgRenderer) colorLegendText(n int) string {
-	name := ellipsize(sr.traceLog.Nodes[n], maxNodeNameWidth)
+	name := sr.fitName(sr.traceLog.Nodes[n])
 	if sr.legendContents.nodeOwnsBallot[n] {
 		return "ballot of " + name
 	}
@@ -109,10 +109,10 @@ func (sr *svgRenderer) colorLegendText(n int) string {
 func (sr *svgRenderer) messageKindText(typ int) string {
 	w := sr.layout.opt.Words
 	if w != nil && typ > 0 && typ <= len(w.Kinds) && w.Kinds[typ-1].Word != "" {
-		return ellipsize(w.Kinds[typ-1].Word, maxNodeNameWidth)
+		return sr.fitName(w.Kinds[typ-1].Word)
 	}
 	if typ > 0 && typ <= len(sr.traceLog.Kinds) {
-		return ellipsize(sr.traceLog.Kinds[typ-1], maxNodeNameWidth)
+		return sr.fitName(sr.traceLog.Kinds[typ-1])
 	}
 	return "message"
 }

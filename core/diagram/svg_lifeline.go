@@ -45,9 +45,9 @@ func (sr *svgRenderer) drawLifelineSegment(class string, x1, x2 int32, row uint8
 
 func (sr *svgRenderer) drawNodeName(row uint8) {
 	x, y := sr.toSVGPoint(sr.axisStart, sr.rowOffset(row))
-	name := ellipsize(sr.traceLog.Nodes[row], maxNodeNameWidth)
+	name := sr.fitName(sr.traceLog.Nodes[row])
 	if sr.layout.opt.Vertical {
-		name = ellipsize(name, sr.layout.opt.RowHeight-6)
+		name = ellipsize(name, sr.rowHeight-6)
 		sr.printf(`<text class="name" text-anchor="middle" x="%" y="%">`, x, y-14)
 	} else {
 		sr.printf(`<text class="name" text-anchor="end" x="%" y="%">`, x-14, y+4)
@@ -58,9 +58,9 @@ func (sr *svgRenderer) drawNodeName(row uint8) {
 
 // drawAxis draws the ticks of virtual time, below a picture or, if it is vertical, left of it.
 func (sr *svgRenderer) drawAxis() {
-	across := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0))) + rowMargin
+	across := sr.lastRowOffset() + sr.rowMargin
 	if sr.layout.opt.Vertical {
-		across = -sr.layout.opt.RowHeight / 2
+		across = -sr.rowHeight / 2
 	}
 	ax, ay := sr.toSVGPoint(sr.axisStart, across)
 	bx, by := sr.toSVGPoint(sr.axisEnd, across)
@@ -89,7 +89,7 @@ func (sr *svgRenderer) drawAxis() {
 // drawCollapsedIntervals draws a break across the picture at each collapsed interval, labeled with
 // its duration.
 func (sr *svgRenderer) drawCollapsedIntervals() {
-	across := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0))) + rowMargin
+	across := sr.lastRowOffset() + sr.rowMargin
 	for k := range sr.layout.Folds {
 		f := &sr.layout.Folds[k]
 		if f.X < sr.axisStart || f.X > sr.axisEnd || int(f.Event) >= sr.endRecord {
@@ -97,14 +97,14 @@ func (sr *svgRenderer) drawCollapsedIntervals() {
 		}
 
 		if sr.layout.opt.Vertical {
-			x, y := sr.toSVGPoint(f.X, -sr.layout.opt.RowHeight/2)
-			wide := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0))) + sr.layout.opt.RowHeight
+			x, y := sr.toSVGPoint(f.X, -sr.rowHeight/2)
+			wide := sr.lastRowOffset() + sr.rowHeight
 			sr.printf(`<path class="fold" d="M% %h%v8h-%z"/>`, x, y-4, wide, wide)
 			sr.printf(`<path class="cut" d="M% %h%m0 8h-%"/>`, x, y-4, wide, wide)
 			sr.printf(`<text class="skip" text-anchor="end" x="%" y="%">`, x-9, y+4)
 		} else {
-			x, y := sr.toSVGPoint(f.X, -rowMargin+8)
-			tall := across + rowMargin - 4
+			x, y := sr.toSVGPoint(f.X, -sr.rowMargin+8)
+			tall := across + sr.rowMargin - 4
 			sr.printf(`<path class="fold" d="M% %h8v%h-8z"/>`, x-4, y, tall)
 			sr.printf(`<path class="cut" d="M% %v%m8 0v-%"/>`, x-4, y, tall, tall)
 			sr.printf(`<text class="skip" text-anchor="middle" x="%" y="%">`, x, y+tall+31)
@@ -122,11 +122,11 @@ func (sr *svgRenderer) drawCollapsedIntervals() {
 // drawHeartbeatCount draws the number of heartbeats hidden in the collapsed interval f, one line
 // below the interval's duration.
 func (sr *svgRenderer) drawHeartbeatCount(f *Fold, count int32) {
-	across := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0))) + rowMargin
+	across := sr.lastRowOffset() + sr.rowMargin
 	format := "% heartbeat"
 	if sr.layout.opt.Vertical {
 		format = "% beat" // the full word does not fit in the margin
-		x, y := sr.toSVGPoint(f.X, -sr.layout.opt.RowHeight/2)
+		x, y := sr.toSVGPoint(f.X, -sr.rowHeight/2)
 		sr.printf(`<text class="skip" text-anchor="end" x="%" y="%">`, x-9, y+4+idleLabelHeight)
 	} else {
 		x, y := sr.toSVGPoint(f.X, across)

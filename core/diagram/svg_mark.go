@@ -58,8 +58,9 @@ func (sr *svgRenderer) writeShapeDefs() {
 	ax, ay := sr.toSVGPoint(sr.axisStart, 0)
 	sr.writeRaw(`<defs><clipPath id="synod-window">`)
 	if sr.layout.opt.Vertical {
-		sr.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-rowMargin, sr.width,
-			sr.axisEnd-sr.axisStart+2*rowMargin)
+		_, end := sr.toSVGPoint(sr.axisEnd, 0)
+		sr.printf(`<rect x="0" y="%" width="%" height="%"/>`, ay-sr.rowMargin, sr.width,
+			end-ay+2*sr.rowMargin)
 	} else {
 		sr.printf(`<rect x="%" y="0" width="%" height="%"/>`, ax-10, sr.axisEnd-sr.axisStart+20,
 			sr.legendTop)
@@ -83,27 +84,24 @@ func (sr *svgRenderer) defineShape(name, shape string) {
 // drawCalloutLines draws a thin line from each label above the diagram to the event that it
 // describes. For a violation, the line crosses all lifelines.
 func (sr *svgRenderer) drawCalloutLines() {
-	last := sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0)))
+	last := sr.lastRowOffset()
 	for k := range sr.visibleEventMarks() {
 		m := &sr.layout.Marks[k]
 		if m.Lane < FirstHeader || m.Lane == NoLane {
 			continue
 		}
-		to := last + rowMargin - 6
+		to := last + sr.rowMargin - 6
 		if m.Row != NoRow && m.Kind != Violation {
 			to = sr.rowOffset(m.Row) - 4
 		}
 		x, y := sr.toSVGPoint(m.X, 0)
 		if sr.layout.opt.Vertical {
 			sr.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
-			sr.printf(`" d="M% %h%"/>`, x-sr.layout.opt.RowHeight/2, y,
-				last+sr.layout.opt.RowHeight)
+			sr.printf(`" d="M% %h%"/>`, x-sr.rowHeight/2, y,
+				last+sr.rowHeight)
 			continue
 		}
-		top := sr.originY - rowMargin - int32(m.Lane-FirstHeader)*headerLineHeight - 10
-		if sr.showsCutLinks {
-			top -= partitionLabelHeight
-		}
+		top := sr.originY - sr.headerRowOffsets[m.Lane-FirstHeader] - 10
 		sr.writeRaw(`<path class="` + calloutCSSClass(m.Kind))
 		sr.printf(`" d="M% %V%"/>`, x, top, y+to)
 	}

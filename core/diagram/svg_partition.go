@@ -1,6 +1,10 @@
 package diagram
 
-import "github.com/synodlab/synod/core/trace"
+import (
+	"strconv"
+
+	"github.com/synodlab/synod/core/trace"
+)
 
 // A cutLinkSet is a set of cut links. Bit j of element i is set if the link from node i to node j
 // is cut.
@@ -15,9 +19,16 @@ func (sr *svgRenderer) hasCutLinks() bool {
 	return false
 }
 
-// drawPartitionBands shades and labels the intervals in which links are cut. Links that are cut and
-// restored at the same time, as in a partition, share one band.
-func (sr *svgRenderer) drawPartitionBands() {
+// A partitionBand is an interval in which links are cut.
+type partitionBand struct {
+	x1, x2 int32
+	labelX int32
+	label  string // empty if the labels of earlier bands leave no room
+}
+
+// collectPartitionBands finds the bands to draw. Links that are cut and restored at the same time,
+// as in a partition, share one band.
+func (sr *svgRenderer) collectPartitionBands() {
 	var set cutLinkSet
 	var last *Gap
 	end := int32(-1)
@@ -28,39 +39,52 @@ func (sr *svgRenderer) drawPartitionBands() {
 			continue
 		}
 		if last != nil && (g.X1 != last.X1 || g.X2 != last.X2) {
-			end = sr.drawPartitionBand(last, &set, end)
+			end = sr.addPartitionBand(last, &set, end)
 			set = cutLinkSet{}
 		}
 		set[g.Row] |= 1 << g.To
 		last = g
 	}
 	if last != nil {
-		sr.drawPartitionBand(last, &set, end)
+		sr.addPartitionBand(last, &set, end)
 	}
 }
 
-// drawPartitionBand shades one interval in which links are cut. It places the label no earlier than
-// end, where the previous interval's label ends, and returns the end of the new label.
-func (sr *svgRenderer) drawPartitionBand(g *Gap, set *cutLinkSet, end int32) int32 {
-	x1, x2, _ := sr.clipToTimeRange(g.X1, g.X2)
-	half := int32(rowMargin)
-	if sr.layout.opt.Vertical {
-		half = sr.layout.opt.RowHeight / 2
+// addPartitionBand adds one band. It places the label no earlier than end, where the previous
+// band's label ends, and returns the end of the new label.
+func (sr *svgRenderer) addPartitionBand(g *Gap, set *cutLinkSet, end int32) int32 {
+	var b partitionBand
+	b.x1, b.x2, _ = sr.clipToTimeRange(g.X1, g.X2)
+	b.labelX = max(b.x1, end)
+	if b.labelX <= sr.axisEnd {
+		b.label = sr.partitionLabel(set)
 	}
-	ax, ay := sr.toSVGPoint(x1, -half)
-	bx, by := sr.toSVGPoint(x2, sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0)))+half)
-	sr.printf(`<path class="band" d="M% %H%V%H%z"/>`, ax, ay, bx, by, ax)
-	text := sr.partitionLabel(set)
-	at := max(x1, end)
-	x, y := sr.toSVGPoint(at, -half)
+	sr.bands = append(sr.bands, b)
+	return b.labelX + textWidth([]byte(b.label)) + labelGapPx
+}
+
+// drawPartitionBands shades and labels the intervals in which links are cut.
+func (sr *svgRenderer) drawPartitionBands() {
+	half := sr.rowMargin
 	if sr.layout.opt.Vertical {
-		sr.printf(`<text class="bandtext" x="%" y="%">`, x+4, y+12)
-	} else {
-		sr.printf(`<text class="bandtext" x="%" y="%">`, x+2, y-5)
+		half = sr.rowHeight / 2
 	}
-	sr.writeEscaped(text)
-	sr.writeRaw("</text>\n")
-	return at + textWidth([]byte(text)) + labelGapPx
+	for _, b := range sr.bands {
+		ax, ay := sr.toSVGPoint(b.x1, -half)
+		bx, by := sr.toSVGPoint(b.x2, sr.lastRowOffset()+half)
+		sr.printf(`<path class="band" d="M% %H%V%H%z"/>`, ax, ay, bx, by, ax)
+		if b.label == "" {
+			continue
+		}
+		x, y := sr.toSVGPoint(b.labelX, -half)
+		if sr.layout.opt.Vertical {
+			sr.printf(`<text class="bandtext" x="%" y="%">`, x+4, y+12)
+		} else {
+			sr.printf(`<text class="bandtext" x="%" y="%">`, x+2, y-5)
+		}
+		sr.writeEscaped(b.label)
+		sr.writeRaw("</text>\n")
+	}
 }
 
 // partitionLabel returns the label for a set of cut links. If they form a partition, the label
@@ -77,7 +101,7 @@ func (sr *svgRenderer) partitionLabel(set *cutLinkSet) string {
 		}
 		for r := range sr.layout.rowCount {
 			if group[r] == g {
-				text += " " + sr.traceLog.Nodes[r]
+				text += " " + sr.fitName(sr.traceLog.Nodes[r])
 			}
 		}
 	}
@@ -117,8 +141,13 @@ func (sr *svgRenderer) partitionGroups(
 	return group, len(firsts), true
 }
 
+// maxCutListWidth is the width, in px, beyond which a list of cut links counts the remaining ones.
+const maxCutListWidth = 240
+
 func (sr *svgRenderer) labelForCutLinks(set *cutLinkSet) string {
+	names := sr.traceLog.Nodes
 	text := "cut"
+	more := 0
 	for a := range sr.layout.rowCount {
 		for b := range sr.layout.rowCount {
 			there := set[a]&(1<<b) != 0
@@ -126,12 +155,21 @@ func (sr *svgRenderer) labelForCutLinks(set *cutLinkSet) string {
 			if !there || (back && b < a) {
 				continue
 			}
+			if more > 0 || textWidth([]byte(text)) > maxCutListWidth {
+				more++
+				continue
+			}
+
 			arrow := " → "
 			if back {
 				arrow = " ↔ "
 			}
-			text += " " + sr.traceLog.Nodes[a] + arrow + sr.traceLog.Nodes[b]
+			text += " " + sr.fitName(names[a]) + arrow + sr.fitName(names[b])
 		}
 	}
-	return ellipsize(text, 300)
+
+	if more > 0 {
+		text += " and " + strconv.Itoa(more) + " more"
+	}
+	return text
 }

@@ -14,7 +14,16 @@ type svgRenderer struct {
 	traceLog *trace.Log
 	options  *SVG
 
+	titleLines    []string // the wrapped lines of SVG.Title
 	subtitleLines []string // the wrapped lines of SVG.About
+	labels        []wrappedLabel
+	bands         []partitionBand
+
+	rowHeight int32 // between two lifelines
+	rowMargin int32 // above the first and below the last lifeline
+	// by header row: how far above the first lifeline it begins; a further entry ends the last row
+	headerRowOffsets [numHeaderRows + 1]int32
+	stretches        []stretch // sorted by position
 
 	firstRecord, endRecord int   // the range of records to draw
 	axisStart, axisEnd     int32 // the range of the time axis to draw, in px
@@ -30,9 +39,10 @@ type svgRenderer struct {
 const (
 	imageMargin           = 20
 	titleHeight           = 30
+	titleLineHeight       = 21
 	subtitleHeight        = 20
 	partitionLabelHeight  = 18
-	rowMargin             = 34 // above the first and below the last lifeline
+	minRowMargin          = 34
 	axisHeight            = 26
 	idleLabelHeight       = 13
 	headerLineHeight      = 16
@@ -44,35 +54,48 @@ const (
 
 func (sr *svgRenderer) computeDimensions() {
 	sr.selectRecordRange()
-	sr.legendContents, sr.showsCutLinks = sr.collectLegendContents(), sr.hasCutLinks()
-	d := sr.layout
-	along, across := sr.axisEnd-sr.axisStart, d.opt.RowHeight*int32(max(d.rowCount-1, 0))
-	sr.originY = sr.headingHeight() + rowMargin
-	if d.opt.Vertical {
-		sr.originX = timeAxisWidth + d.opt.RowHeight/2
-		sr.width = max(sr.originX+across+d.opt.RowHeight/2+imageMargin, minVerticalImageWidth)
-		sr.legendTop = sr.originY + along + 8
+	sr.legendContents = sr.collectLegendContents()
+	sr.showsCutLinks = sr.hasCutLinks()
+	sr.collectPartitionBands()
+	if sr.layout.opt.Vertical {
+		sr.arrangeVertically()
 	} else {
-		sr.originX = imageMargin + sr.nodeNameWidth() + 16
-		sr.originY += d.Lanes * headerLineHeight
-		if sr.showsCutLinks {
-			sr.originY += partitionLabelHeight
-		}
-		sr.width = max(sr.originX+along+imageMargin, minImageWidth)
-		if sr.growsToFitText() {
-			sr.growToFitText()
-		}
-		sr.legendTop = sr.originY + across + rowMargin + axisHeight
-		if len(d.Folds) > 0 {
-			sr.legendTop += idleLabelHeight
-			if d.opt.Detail != All {
-				sr.legendTop += idleLabelHeight
-			}
-		}
+		sr.arrangeHorizontally()
 	}
 	sr.height = sr.legendTop + sr.legendHeight() + 14
 	if sr.firstRecord > 0 || sr.endRecord < len(sr.traceLog.Records) {
 		sr.height += legendLineHeight
+	}
+}
+
+func (sr *svgRenderer) arrangeVertically() {
+	sr.originX = timeAxisWidth + sr.rowHeight/2
+	sr.width = max(sr.originX+sr.lastRowOffset()+sr.rowHeight/2+imageMargin, minVerticalImageWidth)
+	sr.wrapHeading()
+	sr.wrapLabels()
+	sr.makeRoomAlongTimeAxis()
+
+	sr.originY = sr.headingHeight() + sr.rowMargin
+	_, end := sr.toSVGPoint(sr.axisEnd, 0)
+	sr.legendTop = end + 8
+}
+
+func (sr *svgRenderer) arrangeHorizontally() {
+	d := sr.layout
+	sr.originX = imageMargin + sr.nodeNameWidth() + 16
+	sr.width = max(sr.originX+sr.axisEnd-sr.axisStart+imageMargin, minImageWidth)
+	sr.wrapLabels()
+	sr.makeRoomInLanes()
+	sr.widenToFitText()
+	sr.wrapHeading()
+
+	sr.originY = sr.headingHeight() + sr.headerRowOffsets[d.Lanes]
+	sr.legendTop = sr.originY + sr.lastRowOffset() + sr.rowMargin + axisHeight
+	if len(d.Folds) > 0 {
+		sr.legendTop += idleLabelHeight
+		if d.opt.Detail != All {
+			sr.legendTop += idleLabelHeight
+		}
 	}
 }
 
@@ -102,11 +125,11 @@ func (sr *svgRenderer) selectRecordRange() {
 
 func (sr *svgRenderer) headingHeight() int32 {
 	h := int32(16)
-	if sr.options.Title != "" {
-		h += titleHeight
+	if n := int32(len(sr.titleLines)); n > 0 {
+		h += titleHeight + (n-1)*titleLineHeight
 	}
-	if sr.options.About != "" {
-		h += subtitleHeight
+	if n := int32(len(sr.subtitleLines)); n > 0 {
+		h += subtitleHeight + (n-1)*headerLineHeight
 	}
 	return h
 }
@@ -114,24 +137,40 @@ func (sr *svgRenderer) headingHeight() int32 {
 func (sr *svgRenderer) nodeNameWidth() int32 {
 	width := int32(16)
 	for _, name := range sr.traceLog.Nodes[:sr.layout.rowCount] {
-		width = max(width, textWidth([]byte(ellipsize(name, maxNodeNameWidth)))*12/11)
+		width = max(width, textWidth([]byte(sr.fitName(name)))*nameFontPercent/100)
 	}
 	return width
 }
 
-// maxNodeNameWidth is the maximum width of a node's name, in px.
-const maxNodeNameWidth = 120
+// The maximum width of the name of a node or a kind of message, in px. An entry of the legend must
+// fit in the narrowest image.
+const (
+	maxNameWidth         = 360
+	maxVerticalNameWidth = 120
+)
+
+// fitName shortens the name of a node or a kind of message to its maximum width.
+func (sr *svgRenderer) fitName(name string) string {
+	if sr.layout.opt.Vertical {
+		return ellipsize(name, maxVerticalNameWidth)
+	}
+	return ellipsize(name, maxNameWidth)
+}
 
 // toSVGPoint converts a position in the diagram to SVG coordinates. along is the position on the
 // time axis, and across is the distance from the first lifeline, both in px.
 func (sr *svgRenderer) toSVGPoint(along, across int32) (x, y int32) {
 	if sr.layout.opt.Vertical {
-		return sr.originX + across, sr.originY + along - sr.axisStart
+		return sr.originX + across, sr.originY + along - sr.axisStart + sr.stretchBefore(along)
 	}
 	return sr.originX + along - sr.axisStart, sr.originY + across
 }
 
-func (sr *svgRenderer) rowOffset(r uint8) int32 { return int32(r) * sr.layout.opt.RowHeight }
+func (sr *svgRenderer) rowOffset(r uint8) int32 { return int32(r) * sr.rowHeight }
+
+func (sr *svgRenderer) lastRowOffset() int32 {
+	return sr.rowOffset(uint8(max(sr.layout.rowCount-1, 0)))
+}
 
 // visibleArrows yields the indexes of the arrows that overlap the drawn part of the time axis.
 func (sr *svgRenderer) visibleArrows() iter.Seq[int] {

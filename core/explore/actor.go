@@ -45,6 +45,7 @@ type localState struct {
 	runningTimers  uint32 // set of running timers
 	pendingWrites  int    // number of pending disk writes
 	truePredicates uint64 // bit set of the condition predicates that hold in this state
+	ballots        ballotUse
 }
 
 // eventEffect is the result of one event at an actor.
@@ -76,6 +77,7 @@ const (
 	eventCrash       // argument: how many pending writes survive
 	eventRestart     // argument: as for eventCrash, if the node is up
 	eventSuspectPeer // argument: the suspected node
+	eventNumberTaken // argument: an index in Scene.Numbers times trace.MaxNodes, plus its owner
 )
 
 const eventKindShift = 26
@@ -91,7 +93,7 @@ func newNodeActor(st *modelBase, n sim.Node) *nodeActor {
 		eventEffects:  make([]eventEffect, 1),
 	}
 	a.resetSimulation()
-	a.internLocalState(0, 0)
+	a.internLocalState(0, 0, ballotUse{})
 	return a
 }
 
@@ -120,16 +122,25 @@ func (a *nodeActor) resetSimulation() {
 
 // internLocalState returns the ID of the node's current local state. If the state is new, it
 // records that event c led to it from parent.
-func (a *nodeActor) internLocalState(parent int32, c nodeEvent) int32 {
+func (a *nodeActor) internLocalState(parent int32, c nodeEvent, ballots ballotUse) int32 {
 	a.stateBuf = a.simulation.AppendLocal(a.stateBuf[:0], a.node)
+	if a.model.scene.hasFreeNumbers() {
+		a.stateBuf = ballots.appendTo(a.stateBuf)
+	}
 	if n, ok := a.localStateIDs[string(a.stateBuf)]; ok {
 		return n
 	}
 
 	n := int32(len(a.localStates))
 	a.localStateIDs[string(a.stateBuf)] = n
-	l := localState{parent: parent, causingEvent: c, nodeUp: a.simulation.Up(a.node),
-		truePredicates: a.model.histories.goalConditions.evalOnLocalState(a.simulation, a.node)}
+	l := localState{
+		parent:         parent,
+		causingEvent:   c,
+		nodeUp:         a.simulation.Up(a.node),
+		truePredicates: a.model.histories.goalConditions.evalOnLocalState(a.simulation, a.node),
+		ballots:        ballots,
+	}
+
 	for _, x := range a.simulation.Choices(nil) {
 		if x.Node != a.node {
 			continue
@@ -216,8 +227,11 @@ func (a *nodeActor) computeEffect(l int32, c nodeEvent) uint32 {
 	}
 
 	chain := a.model.histories.internRecords(log.Records, a.node)
-	e := eventEffect{nextState: a.internLocalState(l, c), traceRecords: chain,
-		sentMessages: slices.Clone(a.sentMessages)}
+	e := eventEffect{
+		nextState:    a.internLocalState(l, c, a.ballotUseAfter(l, c, log.Records)),
+		traceRecords: chain,
+		sentMessages: slices.Clone(a.sentMessages),
+	}
 	a.model.fillInboxes()
 	a.currentStateID = e.nextState
 
@@ -246,6 +260,9 @@ func (a *nodeActor) runEvent(c nodeEvent) (refusal string) {
 		return w.Sync(a.node)
 	case eventSuspectPeer:
 		return w.Do(a.node, newPeerSuspicionInput(sim.Node(what)))
+	case eventNumberTaken:
+		a.runNumberTaken(what)
+		return ""
 	case eventCrash:
 		return w.Take(sim.Choice{Kind: sim.ChooseCrash, Node: a.node, Keep: what})
 	}
@@ -261,7 +278,13 @@ func newPeerSuspicionInput(peer sim.Node) sim.Input {
 
 // deliver injects message m into the node's simulation and delivers it to the node.
 func (a *nodeActor) deliver(m *sim.Message) (refusal string) {
-	a.injectedMessage, a.injectingMessage = -1, true
+	// A paused node queues every delivery, so repeating one would give it ever larger states. The
+	// message stays in the network instead.
+	if a.simulation.Paused(a.node) && !a.model.scene.Once {
+		return "the node is paused"
+	}
+	a.injectedMessage = -1
+	a.injectingMessage = true
 	a.simulation.Convey(*m)
 	a.injectingMessage = false
 	if a.injectedMessage < 0 {

@@ -9,8 +9,9 @@ import (
 // Actors is a Model of real processes in which every node has its own local state and every message
 // delivery is a transition.
 //
-// There is one exception, which Scene.Whole turns off. In single-value Paxos with one role per node
-// and no learners, messages of the kinds "accepted" and "chosen" are never delivered.
+// It takes two kinds of shortcuts, which can hide a violation. It restricts who uses which proposal
+// number, unless Scene.FreeBallots is set. And in single-value Paxos with one role per node and no
+// learners, it never delivers "accepted" or "chosen" messages, unless Scene.Whole is set.
 type Actors struct {
 	*stateExpander
 	ballotOwners []int // by index in Scene.Numbers: the actor that may use the number
@@ -61,6 +62,11 @@ func (ac *Actors) assignBallotOwners() (begun []uint) {
 	for i, n := range s.Numbers {
 		for _, v := range s.Values {
 			ac.roundStarts = append(ac.roundStarts, proposalParams{n, v})
+		}
+
+		// Free numbers have no owner yet, and the proposers' local states track their use.
+		if s.FreeBallots {
+			continue
 		}
 		owner := ac.ballotOwner(i, ac.proposers)
 		if owner < 0 {
@@ -150,7 +156,11 @@ func (se *stateExpander) expandActorModelState(
 		se.emitDeliveryTransitions(i, state, emit)
 		se.emitNodeLocalTransitions(i, state, emit)
 	}
-	se.emitUnusedBallotStarts(m, state, emit)
+	if se.scene.hasFreeNumbers() {
+		se.emitFreeBallotStarts(m, state, emit)
+	} else {
+		se.emitUnusedBallotStarts(m, state, emit)
+	}
 	se.emitNextAttempts(m, state, emit)
 	if se.scene.Once {
 		se.emitMessageFaults(state, emit)
@@ -194,11 +204,14 @@ func (se *stateExpander) emitNextAttempts(m *Actors, state []uint64, emit func(A
 }
 
 // releaseUnsavedBallots runs after node i has restarted into local state l. It lets the node reuse
-// proposal numbers that it did not store on disk, and resets its attempt counter. The more abstract
-// model, [Soup], allows such reuse, and this model must find every violation that Soup finds.
+// proposal numbers that it did not store on disk, and resets its attempt counter.
 func (se *stateExpander) releaseUnsavedBallots(i int, l int32) {
+	// This is one of the shortcuts that Scene.FreeBallots turns off.
+	if se.scene.Once && !se.scene.FreeBallots {
+		return
+	}
 	for j, owner := range se.roundOwners {
-		if owner != i || se.scene.Once || se.startedRounds[j].get(se.successor) == 0 {
+		if owner != i || se.startedRounds[j].get(se.successor) == 0 {
 			continue
 		}
 		what := j * len(se.scene.Values)

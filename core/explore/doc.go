@@ -5,9 +5,9 @@
 // To search the runs of a protocol, use [github.com/synodlab/synod/core/scenario].
 //
 // A [Model] defines states, each a fixed number of 64-bit words, and the transitions between them.
-// The models [Soup] and [Actors] run real protocol code and cover everything that a sim.World could
-// do next. Package models holds published specifications, which test the search itself. The search
-// assumes that a model is deterministic: the same state must always have the same transitions.
+// The models [Soup] and [Actors] run real protocol code in a sim.World. Package models holds
+// published specifications, which test the search itself. The search assumes that a model is
+// deterministic: the same state must always have the same transitions.
 //
 // # Exactness
 //
@@ -128,8 +128,11 @@
 // A transition is the delivery of a message or the completion of a node's pending writes. If the
 // bounds allow it, a transition may also be a proposer starting a round, a timer firing, a node
 // suspecting another, a crash (in which any prefix of the pending writes may survive), or a
-// restart. A crash with an immediate restart is a single transition. Nothing else happens, and the
-// bounds are exact: a complete search has covered every behavior that they allow.
+// restart. A crash with an immediate restart is a single transition. Nothing else happens.
+//
+// A complete search has covered every behavior that the bounds allow only if it uses [Actors] with
+// Scene.FreeBallots and Scene.Whole. Otherwise it restricts which proposer uses which number, and
+// may deliver no votes. Package scenario decides when those shortcuts are sound.
 //
 // By default, a delivered message stays in the set of messages. This set only grows, and models
 // loss, delay, duplication and reordering at once. With Bounds.Once, a delivery removes the message

@@ -169,7 +169,12 @@ func (b *modelBase) Goals() uint32 {
 func (b *modelBase) Moot() uint32 { return b.histories.unexercisedChecks }
 
 // Unowned returns the proposal numbers that no proposer may use.
-func (b *modelBase) Unowned() []int64 { return b.unownedBallots }
+func (b *modelBase) Unowned() []int64 {
+	if b.scene.hasFreeNumbers() {
+		return b.numbersNeverUsed()
+	}
+	return b.unownedBallots
+}
 
 // Broken returns the names of the checks in a violation code.
 //

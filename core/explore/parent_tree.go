@@ -50,7 +50,8 @@ func (p *parentIterator) parent() int {
 		last := p.bitsLeft - 1
 		word := p.tree.bitVector[last>>6] << (63 - last&63)
 		if zeros := bits.LeadingZeros64(word); word != 0 {
-			p.bitsLeft, p.zeroBitsLeft = last-zeros, p.zeroBitsLeft-zeros
+			p.bitsLeft = last - zeros
+			p.zeroBitsLeft -= zeros
 			return p.zeroBitsLeft - 1
 		}
 		p.bitsLeft = last &^ 63

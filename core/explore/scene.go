@@ -19,6 +19,12 @@ type Scene struct {
 	Wide  bool         // make checks of a replicated service track more record kinds
 	Kinds *Kinds       // message kinds of single-value Paxos; nil for other protocols
 	Whole bool         // give every node a local state, and deliver all messages
+	// FreeBallots lets any proposer take any of Numbers that no other has used, and try it again
+	// after a restart. Otherwise the numbers are dealt to the proposers in turn, which is faster
+	// but can hide a violation. It requires the model Actors, and at most 64 numbers.
+	FreeBallots bool
+	// SharedBallots extends FreeBallots, so that several proposers may use the same number.
+	SharedBallots bool
 	// Conditions, if not empty, are searched for instead of Goals. Each has one bit in a violation
 	// code.
 	Conditions []Condition
@@ -28,7 +34,7 @@ type Scene struct {
 // Bounds limits the behaviors that a search covers. Message deliveries and the completion of disk
 // writes are always possible; any other event happens only if a field allows it.
 type Bounds struct {
-	Numbers    []int64     // proposal numbers; each is started once, by its owner
+	Numbers    []int64     // proposal numbers; see Scene.FreeBallots for who may start them
 	Values     []sim.Value // values that a proposer may propose if none is reported
 	Attempts   int         // number of rounds per proposer; it picks their proposal numbers
 	Crashes    int

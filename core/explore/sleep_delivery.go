@@ -24,6 +24,11 @@ func (b *modelBase) Step(a Action) int {
 // because it changes none of their local states and removes no message.
 func (b *modelBase) Wake(a Action, state, asleep []uint64) {
 	kind, i, what := a.unpack()
+	// Taking a free number also changes the other proposers.
+	if kind == MoveStart && b.scene.hasFreeNumbers() {
+		clear(asleep)
+		return
+	}
 	switch kind {
 	case MoveDeliver:
 		x := b.actors[i]

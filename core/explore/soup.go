@@ -21,8 +21,8 @@ type Soup struct {
 // state. Among other things, that requires single-value Paxos with one role per node, messages that
 // can be delivered repeatedly, and no timeouts or suspicions.
 func Pure(s *Scene) bool {
-	if s.Kinds == nil || s.Whole || s.Once || s.Timeouts+s.Suspicions > 0 || len(s.Values) == 0 ||
-		(len(s.Numbers) == 0 && s.Attempts == 0) {
+	if s.Kinds == nil || s.Whole || s.FreeBallots || s.Once || s.Timeouts+s.Suspicions > 0 ||
+		len(s.Values) == 0 || (len(s.Numbers) == 0 && s.Attempts == 0) {
 		return false
 	}
 	return hasOneRolePerNode(s)

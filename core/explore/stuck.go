@@ -124,7 +124,8 @@ func (s *Search) scanShardForStuckStates() {
 	for stop := max(0, t.statesLeftInShard-stuckCheckBatchSize); t.statesLeftInShard > stop; {
 		word := (t.statesLeftInShard - 1) >> 6
 		some := t.statesLeftInShard - word<<6
-		t.statesLeftInPass, t.statesLeftInShard = t.statesLeftInPass-some, word<<6
+		t.statesLeftInPass -= some
+		t.statesLeftInShard = word << 6
 		for rest := ^shard.reachesDecision[word] & (1<<some - 1); rest != 0; {
 			last := bits.Len64(rest) - 1
 			rest &^= 1 << last

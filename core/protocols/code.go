@@ -3,13 +3,13 @@ package protocols
 import "slices"
 
 // Code says which code runs the protocol with the options o. The label is "production core" or
-// "teaching model", and the explanation is one sentence. A missing option has its default value.
+// "teaching model", and the explanation is short. A missing option has its default value.
 func (p *Protocol) Code(o Options) (label, explanation string) {
 	const production = "production core"
 	switch p.Name {
 	case paxosProtocol.Name:
-		return production, "The proposers, acceptors and learners run the same Go code as those " +
-			"in a real Synod node, here for a single value and on a simulated network."
+		return production, "The proposers and acceptors run the same Go code as those in a real Synod node, here for a single value and on a simulated network. " +
+			"The learners use code that a real node does not run."
 	case multiPaxosProtocol.Name:
 		return production, "The servers run the same Go replica as a real Synod node, on simulated disks and a simulated network" +
 			olderElectionRules(o) + "."

@@ -1,6 +1,7 @@
 package protocols_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -27,4 +28,11 @@ func TestCodeNamesOlderElectionRules(t *testing.T) {
 	require.Contains(t, explain(protocols.Options{"rules": {"1"}}), "0.4")
 	require.Contains(t, explain(protocols.Options{"rules": {"2"}, "older": {"S1"}}), "0.3")
 	require.NotContains(t, explain(protocols.Options{"rules": {"2"}, "older": {"none"}}), "older")
+}
+
+func TestCodeDoesNotClaimThatANodeRunsTheLearner(t *testing.T) {
+	_, explanation := protocols.Find("paxos").Code(nil)
+	claim, exception, _ := strings.Cut(explanation, ". ")
+	require.NotContains(t, claim, "learner")
+	require.Contains(t, exception, "learner")
 }

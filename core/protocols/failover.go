@@ -228,7 +228,8 @@ func (s *failoverServer) followLeader(leader sim.Node, out *sim.Out) {
 		out.Stop(timerRetransmit)
 		s.announcesTakeover = false
 	}
-	s.leader, s.pastLeaders = leader, s.pastLeaders|1<<leader
+	s.leader = leader
+	s.pastLeaders |= 1 << leader
 	// No client has an answer to these commands, so their sequence numbers may change.
 	s.commandQueue = slices.Concat(s.log[s.executedCount:], s.commandQueue)
 	s.log = s.log[:s.executedCount]

@@ -80,7 +80,8 @@ func (m *multiPaxosServer) Election() (promised int64, campaigning bool) {
 }
 
 func (m *multiPaxosServer) Lease() (holder sim.Node, until, length sim.Micros) {
-	holder, end := m.displayState.leaseGrantedTo, m.displayState.leaseGrantedUntil
+	holder = m.displayState.leaseGrantedTo
+	end := m.displayState.leaseGrantedUntil
 	if m.displayState.leaseUntil != 0 {
 		holder = m.self
 		end = m.displayState.leaseUntil

@@ -192,7 +192,10 @@ func (c *perCommandProposer) onDecided(v sim.Value, out *sim.Out) {
 // nextInstance moves on to the next instance. If another client's command was decided, the client
 // retries its own.
 func (c *perCommandProposer) nextInstance(out *sim.Out) {
-	c.currentInstance, c.ballot, c.proposedCommand, c.awaitsReply = c.currentInstance+1, 0, 0, false
+	c.currentInstance++
+	c.ballot = 0
+	c.proposedCommand = 0
+	c.awaitsReply = false
 	out.Stop(timerInstanceRetry)
 	c.beginPhase1(out)
 }

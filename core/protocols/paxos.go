@@ -5,8 +5,8 @@ import (
 	"github.com/synodlab/synod/core/sim"
 )
 
-// paxosProtocol is Paxos for a single value. Each node runs the production proposer, acceptor and
-// learner of core/paxos, according to its roles.
+// paxosProtocol is Paxos for a single value. Each node runs the proposer, acceptor and learner of
+// core/paxos, according to its roles. A real node shares the first two, but has no paxos.Learner.
 //
 // No crash, loss or delay can cause two values to be chosen. However, two proposers may preempt
 // each other forever (scenarios L-08, T-10), and nothing is chosen without a majority (E-36).

@@ -66,7 +66,7 @@
 //
 // The remaining protocols are Paxos, for a single value and for a sequence of values:
 //
-//	paxos.go               the production proposer, acceptor and learner; paxos_node.go is one
+//	paxos.go               the three roles that core/paxos implements; paxos_node.go is one
 //	                       node, paxos_round.go runs its rounds, and decree.go and ballots.go hold
 //	                       the state that all nodes share; decree_node.go handles clients, timers
 //	                       and suspicion, for this protocol and the next

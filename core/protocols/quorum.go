@@ -13,7 +13,8 @@ type responderSet struct {
 }
 
 func (s *responderSet) add(from sim.Node) {
-	s.nodes, s.replyCount = s.nodes|1<<from, s.replyCount+1
+	s.nodes |= 1 << from
+	s.replyCount++
 }
 
 // hasAtLeast reports whether at least needed distinct nodes have answered.

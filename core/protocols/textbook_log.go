@@ -210,6 +210,8 @@ func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proces
 	if b.ballotNumbering, err = newBallotNumbering(p, "modular"); err != nil {
 		return nil, err
 	}
+
+	starts := make([]int64, len(p.Nodes)) // how often each node has started
 	return func(n sim.Node) sim.Process {
 		if p.Roles[n]&(sim.Server|sim.Spare) == 0 {
 			return &clientWithLastReplyRow{
@@ -217,7 +219,11 @@ func openTextbookLogProtocol(p *sim.Place, o Options) (func(sim.Node) sim.Proces
 				replicaDisplayRowReply,
 			}
 		}
-		return newTextbookLogServer(p, b, n)
+
+		server := newTextbookLogServer(p, b, n)
+		server.skipRoundsOfEarlierStarts(starts[n])
+		starts[n]++
+		return server
 	}, nil
 }
 

@@ -49,6 +49,18 @@ func (s *textbookLogServer) followersServeReads() bool {
 	return s.readRule == "anywhere" || s.readRule == "together"
 }
 
+// roundsPerStart is more than the number of confirmation rounds that a run can have.
+const roundsPerStart = 10_000_000
+
+// skipRoundsOfEarlierStarts keeps a restarted follower from taking the answer to one of its earlier
+// rounds for that of a new read (B-41). A real server would store how often it has started. A
+// leader needs no such count, because it has a new ballot after every restart.
+func (s *textbookLogServer) skipRoundsOfEarlierStarts(starts int64) {
+	if s.followersServeReads() {
+		s.confirmationRound = starts * roundsPerStart
+	}
+}
+
 // isRead reports whether v is a read that takes no slot.
 func (s *textbookLogServer) isRead(v sim.Value) bool {
 	return s.readRule != "log" && strings.HasPrefix(s.runConfig.Word(v), "get(")
@@ -194,6 +206,10 @@ func (s *textbookLogServer) encodeLeasesAndPendingReads(dst []byte) []byte {
 	dst = appendUint64(appendUint64(dst, uint64(s.leaseGrantedUntil)), uint64(s.leaseUntil))
 	if s.holdsLease() {
 		dst = append(dst, 'c')
+	}
+	// The last round decides which confirmations are too old for the next read.
+	if s.confirmationRound > 0 {
+		dst = appendUint64(append(dst, 'r'), uint64(s.confirmationRound))
 	}
 	for i := range s.waitingReads {
 		r := &s.waitingReads[i]

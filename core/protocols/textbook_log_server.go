@@ -95,7 +95,17 @@ func (s *textbookLogServer) deliver(m *sim.Message, out *sim.Out) {
 		if m.N != sim.NoNumber && m.N >= s.promisedBallot {
 			s.resetElectionTimer(out)
 		}
+	case msgTextbookConfirmLeader:
+		if m.Seq > 0 {
+			s.onLeadershipCheck(m, out)
+		}
+	case msgTextbookLeaderConfirmed:
+		if m.Seq > 0 {
+			s.onLeadershipCheckAck(m, out)
+		}
 	}
+
+	// In the other messages, Seq is a slot.
 	if m.Seq < 1 || m.Seq > maxLogSlots {
 		return
 	}
@@ -108,10 +118,6 @@ func (s *textbookLogServer) deliver(m *sim.Message, out *sim.Out) {
 		s.onChosen(m, out)
 	case msgTextbookFetch:
 		s.onFetch(m, out)
-	case msgTextbookConfirmLeader:
-		s.onLeadershipCheck(m, out)
-	case msgTextbookLeaderConfirmed:
-		s.onLeadershipCheckAck(m, out)
 	case msgTextbookSnapshot:
 		s.onSnapshot(m, out)
 	}

@@ -150,3 +150,35 @@ func TestTextbookProtocolsSurviveForgedMessages(t *testing.T) {
 	}
 	require.Greater(t, len(forged), 200)
 }
+
+func TestRestartedFollowerIgnoresTheReadIndexOfAnEarlierRequest(t *testing.T) {
+	const text = `protocol textbook-log reads=anywhere
+servers S1 S2 S3
+clients C1 C2
+machine kv
+schedule by-hand
+S1 leads
+run
+C1 sends put(k,1) to S1
+run
+C1 sends get(k) to S2
+deliver request C1 -> S2
+deliver confirm S2 -> S1
+C2 sends put(k,2) to S1
+deliver request C2 -> S1
+deliver accept S1 -> S3
+deliver accepted S3 -> S1
+deliver reply S1 -> C2
+restart S2
+C2 sends get(k) to S2
+deliver request C2 -> S2
+deliver confirmed S1 -> S2
+expect sent reply S2 -> C2 = 0
+run
+expect C2.answer = 2
+expect linearizable
+`
+	v, err := scenario.RunFile(mustParse(t, "", text), scenario.Choice{})
+	require.NoError(t, err)
+	require.True(t, v.Passed, "%+v", v.First.Expectations)
+}

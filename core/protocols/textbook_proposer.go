@@ -71,8 +71,8 @@ func (t *textbookPaxosNode) beginRound(n int64, out *sim.Out) {
 
 // persistUsedBallot ensures that, after a restart, this node does not count replies to the current
 // round (B-15). It normally writes the proposal number to disk. If the disk option excludes the
-// number, it records the node's incarnation instead. That works because every reply is tagged with
-// the incarnation that sent the request.
+// number, it records the node's incarnation instead, with which every reply is tagged. That is safe
+// only if acceptors do not promise the same number to another incarnation (L-17).
 func (t *textbookPaxosNode) persistUsedBallot(out *sim.Out) sim.LSN {
 	switch {
 	case t.durableFields[durableFieldUsedBallot]:

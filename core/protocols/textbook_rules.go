@@ -9,9 +9,8 @@ import (
 // correct rule.
 //
 // Introductions to Paxos state slightly different rules. The table compares five of them, by author
-// and in each author's notation. Each set of rules is correct as a whole. Scenarios T-12, K-35,
-// L-17 and E-41 show what happens if a single rule is moved from one set to another, or is followed
-// too literally.
+// and in each author's notation. Scenarios T-12, K-35, L-17 and E-41 show how some of these sets
+// fail if they are followed literally, or if a node restarts.
 //
 //	              Karp           Lin             Marshall          Wattenhofer    Meling
 //	prepare n is  n > n_h        n no smaller    nothing above n   t > T_max      rnd is higher

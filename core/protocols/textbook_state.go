@@ -69,12 +69,19 @@ func (t *textbookPaxosNode) AppendState(dst []byte) []byte {
 		x := &t.voteTallies[i]
 		dst = t.encodeValue(appendUint64(appendUint64(dst, uint64(x.ballot)), x.votes.nodes),
 			x.value)
+		// Votes beyond a quorum change nothing, and would give a search endless states.
+		if t.countsDuplicateReplies {
+			dst = append(dst, byte(min(x.votes.replyCount, t.acceptQuorum)))
+		}
 	}
 
 	for i := range t.outbox {
 		h := &t.outbox[i]
 		dst = append(dst, h.message.Kind, byte(h.to))
-		dst = appendUint64(appendUint64(dst, uint64(h.message.N)), t.unsyncedWritesUpTo(h.lsn))
+		for _, n := range [...]int64{h.message.N, h.message.NA, h.message.Max} {
+			dst = appendUint64(dst, uint64(n))
+		}
+		dst = appendUint64(appendUint64(dst, h.incarnation), t.unsyncedWritesUpTo(h.lsn))
 		dst = t.encodeValue(t.encodeValue(dst, h.message.V), h.message.VA)
 	}
 

@@ -20,22 +20,44 @@ var (
 // come from different introductions to Paxos. Those also differ slightly in their rules, which the
 // comment on [paxosRuleOptions] compares.
 var (
-	prepareMsgKind = Kind{Name: "prepare", Fields: []string{"n"}, Sign: true,
-		Words: Words{"prepare", "Q1", "prepare", "prepare", "ask", "Prep"}}
-	promiseMsgKind = Kind{Name: "promise", Fields: []string{"n", "n_a", "v_a"},
-		Words: Words{"promise", "R1", "promise", "ready", "ok", "Prom"},
-		Shown: [6][]string{1: {"n_a", "v_a"}, 4: {"n_a", "v_a"}}}
-	acceptMsgKind = Kind{Name: "accept", Fields: []string{"n", "v", "seq"},
-		Words: Words{"accept", "Q2", "accept?", "accept", "propose", "Acc"},
-		Shown: [6][]string{2: {"v", "n", "seq"}}}
-	acceptedMsgKind = Kind{Name: "accepted", Fields: []string{"n", "v", "seq"},
-		Words: Words{"accepted", "R2", "accepted", "accepted", "success", "Lrn"},
-		Shown: [6][]string{1: {}, 4: {}}}
-	chosenMsgKind = Kind{Name: "chosen", Fields: []string{"v", "seq"},
-		Words: Words{"chosen", "Q3", "chosen", "chosen", "execute", "Commit"},
-		Shown: [6][]string{1: {}}}
-	nackMsgKind = Kind{Name: "nack", Fields: []string{"n", "max"}, Sign: true,
-		Words: Words{"nack", "nack", "reject", "reject", "no", "Nack"}}
+	prepareMsgKind = Kind{
+		Name:   "prepare",
+		Fields: []string{"n"},
+		Sign:   true,
+		Words:  Words{"prepare", "Q1", "prepare", "prepare", "ask", "Prep"},
+	}
+	promiseMsgKind = Kind{
+		Name:   "promise",
+		Fields: []string{"n", "n_a", "v_a"},
+		Words:  Words{"promise", "R1", "promise", "ready", "ok", "Prom"},
+		Shown:  [6][]string{1: {"n_a", "v_a"}, 4: {"n_a", "v_a"}},
+	}
+	acceptMsgKind = Kind{
+		Name:   "accept",
+		Fields: []string{"n", "v", "seq"},
+		Words:  Words{"accept", "Q2", "accept?", "accept", "propose", "Acc"},
+		Shown:  [6][]string{2: {"v", "n", "seq"}},
+	}
+	acceptedMsgKind = Kind{
+		Name:   "accepted",
+		Fields: []string{"n", "v", "seq"},
+		Words:  Words{"accepted", "R2", "accepted", "accepted", "success", "Lrn"},
+		Shown:  [6][]string{1: {}, 4: {}},
+	}
+	// On Karp's slides, Q3 is empty and each node takes its own v_a as the result. That is unsafe,
+	// because a node that missed the deciding ballot can hold another value (B-28). The message
+	// therefore carries the value, and shows it in every notation.
+	chosenMsgKind = Kind{
+		Name:   "chosen",
+		Fields: []string{"v", "seq"},
+		Words:  Words{"chosen", "Q3", "chosen", "chosen", "execute", "Commit"},
+	}
+	nackMsgKind = Kind{
+		Name:   "nack",
+		Fields: []string{"n", "max"},
+		Sign:   true,
+		Words:  Words{"nack", "nack", "reject", "reject", "no", "Nack"},
+	}
 )
 
 // The accept message and its acknowledgment for the simple leader-based protocols. They have a

@@ -12,39 +12,53 @@ import (
 // A search can explore one of two state graphs. The message graph (explore.Soup) represents a
 // proposer only by the messages that it has sent, and is far smaller. The actor graph
 // (explore.NewActors) holds the full state of every node. This file selects the actor graph
-// whenever the message graph could give an answer that is wrong for the running protocol.
+// whenever the message graph cannot represent the running protocol. Both graphs take shortcuts; see
+// shortcuts.go.
+
+// searchPurpose says which expectations of an `explore` line a search is for.
+type searchPurpose uint8
+
+const (
+	forMostClaims searchPurpose = iota
+	forFullStates               // those that need the full state of every node
+	forPlainSafe                // `expect safe`, if other lines narrow the properties to check
+)
 
 // newExhaustiveSearches returns the exhaustive searches for the `explore` line x, which is
-// r.statements[at]. There is usually one. If only some of the line's expectations need the full
-// state of every node, they get a second search, so that the others can use a smaller model.
+// r.statements[at]. There is usually one. Expectations that need a larger model get a search of
+// their own, so that the others can use the smaller one.
 func (r *Run) newExhaustiveSearches(x *Explore, at int) (all []*Search, err error) {
-	s, err := r.newSearch(x, at, false)
-	if err != nil {
-		return nil, err
-	}
-	claims, further := r.expectationsOfSearch(at), 0
-	for _, c := range claims {
-		if !s.handlesClaim(c.Claim) {
-			further++
-		}
-	}
-	if further == 0 || further < len(claims) {
-		all = append(all, s)
-	}
-	if further > 0 {
-		if s, err = r.newSearch(x, at, true); err != nil {
+	open := r.expectationsOfSearch(at)
+	for purpose := forMostClaims; purpose <= forPlainSafe; purpose++ {
+		s, err := r.newSearch(x, at, purpose)
+		if err != nil {
 			return nil, err
 		}
-		all = append(all, s)
+
+		before := len(open)
+		open = slices.DeleteFunc(open, func(e *Expect) bool { return s.handlesClaim(e.Claim) })
+		// A line without any expectation still gets its search.
+		if len(open) < before || before == 0 {
+			all = append(all, s)
+		}
+		if len(open) == 0 {
+			break
+		}
 	}
 	return all, nil
 }
 
 // handlesClaim reports whether search s is responsible for the expectation c. One `explore` line
-// may start two searches, which divide its expectations between them.
+// may start several searches, which divide its expectations between them.
 func (s *Search) handlesClaim(c Claim) bool {
+	if isPlainSafe(c) {
+		return s.purpose != forFullStates && !s.omitsProperties()
+	}
+	if s.purpose == forPlainSafe {
+		return false
+	}
 	if _, ok := c.(*Reachable); ok {
-		return s.needsFullState
+		return s.purpose == forFullStates
 	}
 	// An end state is one in which nothing more can happen. Whether a state is one depends on which
 	// nodes stay crashed and on which value each proposer was given. A search that models proposers
@@ -53,7 +67,7 @@ func (s *Search) handlesClaim(c Claim) bool {
 	b := &s.modelConfig.Bounds
 	further := ok && s.canModelProposersByMessages() &&
 		(!s.canEvalFromAcceptorVotes(&ends.Condition) || b.Attempts+b.Crashes+b.Restarts > 0)
-	return further == s.needsFullState
+	return further == (s.purpose == forFullStates)
 }
 
 // canModelProposersByMessages reports whether this search may model each proposer by the messages
@@ -95,6 +109,10 @@ func (s *Search) inconclusive() bool {
 	return !s.Actors && (s.hasSpuriousViolation || (b.Attempts > 0 && s.exploredAll() &&
 		(!s.run.protocolOptions.Sound() || len(b.Losing) > 0 || len(s.precedingSteps()) > 0)))
 }
+
+// mayFindImpossibleRun reports whether a path of the search must be replayed before it is believed.
+// Even with full states, a proposer may pick a number that was dealt to another.
+func (s *Search) mayFindImpossibleRun() bool { return s.takenShortcuts()&dealsBallots != 0 }
 
 // violatesCheck reports whether the run violates the named check.
 func (r *Run) violatesCheck(name string) bool {

@@ -1,4 +1,4 @@
-// Package scenario is for users who run texts in the scenario language from Go. A text describes
+// Package scenario lets you run texts in the scenario language from Go. A text describes
 // one reproducible run, or a family of runs, together with the expected results. It behaves
 // identically on the command line, in the playground and in an edge worker.
 //

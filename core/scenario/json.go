@@ -91,6 +91,15 @@ func (s *Search) writeJSON(w *trace.JSONWriter) {
 		w.Int("asked", int64(asked))
 		w.Int("toAsk", int64(all))
 	}
+	if full := s.confirmation; full != nil {
+		w.Open("confirmation", '{')
+		w.Int("states", int64(full.Result.Distinct))
+		w.Int("generated", int64(full.Result.Generated))
+		w.Int("depth", int64(full.Result.Depth))
+		w.Close('}')
+	}
+
+	w.Bool("safe", s.provedSafe(nil))
 	w.Bool("over", s.Over)
 	w.Bool("complete", s.Complete())
 	w.Bool("stopped", s.Full == stopReasonUser || s.skippedAnalysis != "")
@@ -139,7 +148,7 @@ func (b *Break) writeJSON(w *trace.JSONWriter) {
 // expectations about the search.
 func (s *Search) writeBoundsAndClaims(w *trace.JSONWriter) {
 	w.Open("bounds", '[')
-	for _, term := range describeSearchBounds(s.Explore) {
+	for _, term := range append(describeSearchBounds(s.Explore), s.implicitBounds()...) {
 		w.Strings("", term[:])
 	}
 	w.Close(']')

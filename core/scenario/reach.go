@@ -2,7 +2,6 @@ package scenario
 
 import (
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
@@ -126,8 +125,10 @@ func (r *Run) missingStateVarError(c *Condition, n sim.Node) *Error {
 
 // addReachedState records a state that the search found, once for each claim that it satisfies.
 func (s *Search) addReachedState(f *explore.Finding) {
+	// Path runs the model, which overwrites the trace of the replay below, so it must come first.
+	shortest := len(s.stateGraph.Path(f.At))
 	way, sub := s.pathAsScenarioLines(f.At)
-	x := Reached{Shortest: len(s.stateGraph.Path(f.At)), Path: way, Then: f.Then, parentSearch: s}
+	x := Reached{Shortest: shortest, Path: way, Then: f.Then, parentSearch: s}
 	if sub != nil {
 		x.violatedChecks = slices.DeleteFunc(slices.Clone(s.run.Protocol.Checks),
 			func(name string) bool {
@@ -138,8 +139,23 @@ func (s *Search) addReachedState(f *explore.Finding) {
 		if f.Violation>>i&1 == 1 {
 			x.Claim = c
 			s.Reached = append(s.Reached, x)
+			if s.mayFindImpossibleRun() && (sub == nil || !sub.satisfies(c)) {
+				s.hasSpuriousViolation = true
+			}
 		}
 	}
+}
+
+// satisfies reports whether the current state of the run is one that the claim describes.
+func (r *Run) satisfies(claim *Reachable) bool {
+	for i := range claim.Parts {
+		part := &claim.Parts[i]
+		tracked, err := r.trackCondition(&part.Condition)
+		if err != nil || r.conditionHolds(tracked) == part.Not {
+			return false
+		}
+	}
+	return true
 }
 
 // evalReachable returns the result of `reachable …` or `unreachable …`.
@@ -150,19 +166,17 @@ func (s *Search) evalReachable(c *Reachable) (met bool, detail string) {
 		}
 	}
 	// An incomplete search proves neither claim, so both are unmet.
-	if !s.Complete() {
-		return false, "unknown: " + s.summaryText() + "; " + s.stateCountText(&s.Result) + " so far"
+	if !s.isConclusive() {
+		return false, "unknown: " + s.summaryText() + "; " + s.sizeText()
 	}
-	return c.Not, "no, within " + s.Bounds() + s.stoppedBeforeCheckingText() + ": " +
-		s.stateCountText(&s.Result) + ", complete"
+	return c.Not, "no, within " + s.Bounds() + s.stoppedBeforeCheckingText() + ": " + s.sizeText()
 }
 
 // describeUnreachedGoals describes the requested conditions that no state satisfies.
 func (s *Search) describeUnreachedGoals() string {
 	var texts []string
-	for _, c := range s.reachabilityClaims {
-		found := slices.ContainsFunc(s.Reached, func(x Reached) bool { return x.Claim == c })
-		if text := c.Text(); !found && !slices.Contains(texts, text) {
+	for _, c := range s.unreachedClaims() {
+		if text := c.Text(); !slices.Contains(texts, text) {
 			texts = append(texts, text)
 		}
 	}
@@ -174,8 +188,8 @@ func (s *Search) describeUnreachedGoals() string {
 
 // Outcome says which conditions were reached, and after how many transitions.
 func (r *Reached) Outcome() string {
-	return r.Claim.Text() + " is reached after " + strconv.Itoa(r.Shortest) +
-		" actions, and no sooner"
+	quick := r.parentSearch.takenShortcuts() != 0
+	return r.Claim.Text() + " is reached " + pathLengthText(r.Shortest, quick)
 }
 
 // Text returns Outcome followed by the size of the search at the time of the finding.

@@ -248,6 +248,9 @@ func (fr *fileRunner) runToEnd(s *Scenario, setup Setup) (*Run, error) {
 
 	for _, s := range r.searches {
 		fr.totalSearchStates += s.Result.Distinct
+		if s.confirmation != nil {
+			fr.totalSearchStates += s.confirmation.Result.Distinct
+		}
 		if fr.totalSearchStates > maxSearchStatesPerFile && fr.options.Search.Drive == nil {
 			return nil, r.errorAt(s.Explore.Pos, "the searches of the file have more than "+
 				formatThousands(maxSearchStatesPerFile)+" states",

@@ -67,7 +67,8 @@ func (r *Run) buildStepSequences(common, own int) {
 	part := 0
 	for i, s := range r.statements {
 		if !byHand && ((part == 0 && i >= common) || (part < 2 && i >= own)) {
-			main, part = nil, part+1
+			main = nil
+			part++
 			if i >= own {
 				part = 2
 			}

@@ -49,9 +49,11 @@ const stopReasonUser = "stopped"
 // Search is an exhaustive search that an `explore` line requests, and its results.
 type Search struct {
 	Explore *Explore
-	Result  explore.Result
-	// Actors is true if the search tracks the full state of every node. Otherwise it represents
-	// each proposer only by the messages that it has sent.
+	// Result holds the counts of the quick search. If a full search had to confirm its result,
+	// Result.Bounded names the limit that ended the full search.
+	Result explore.Result
+	// Actors is true if the quick search tracks the full state of every node. Otherwise it
+	// represents each proposer only by the messages that it has sent.
 	Actors  bool
 	Alike   string    // the nodes and values treated as interchangeable; may be empty
 	Differs string    // why symmetry reduction was requested but not applied
@@ -69,12 +71,15 @@ type Search struct {
 	stateGraph           *explore.Search
 	allStatesFound       bool         // all states have been found; end states are being checked
 	reachabilityClaims   []*Reachable // the `reachable` and `unreachable` claims
-	needsFullState       bool         // it evaluates claims that need every node's full state
-	retriedWithFullState bool         // it was restarted with Actors set
-	hasSpuriousViolation bool         // it found a violation that a real run did not reproduce
+	purpose              searchPurpose
+	retriedWithFullState bool // it was restarted with Actors set
+	hasSpuriousViolation bool // it found a violation that a real run did not reproduce
 	endStates            endStateAnalysis
 	numHandledFindings   int    // the number of the graph's findings that addFindings has handled
 	skippedAnalysis      string // the result of Judging when the user stopped the search
+
+	confirmation *Search      // the full search, once it has begun; see confirm.go
+	quickCounts  *graphCounts // the result of finalCounts when the full search began
 }
 
 // prepareSearches prepares the searches of a run.
@@ -101,8 +106,10 @@ func (r *Run) prepareSearches() error {
 }
 
 // newSearch prepares the search of an `explore` line.
-func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
-	s, log := &Search{Explore: x, run: r, needsFullState: whole}, &trace.Log{}
+func (r *Run) newSearch(x *Explore, at int, purpose searchPurpose) (*Search, error) {
+	s := &Search{Explore: x, run: r, purpose: purpose}
+	log := &trace.Log{}
+	whole := purpose == forFullStates
 	s.replaySetupSteps = r.newReplayFunc(at, MaxEvents, log)
 	if _, err := s.replaySetupSteps(nil); err != nil {
 		return nil, err
@@ -112,8 +119,11 @@ func (r *Run) newSearch(x *Explore, at int, whole bool) (*Search, error) {
 	if err != nil {
 		return nil, err
 	}
-	if whole {
-		goals.names, goals.namedExplicitly = nil, false
+	switch purpose {
+	case forFullStates:
+		goals = searchProperties{}
+	case forPlainSafe:
+		goals = searchProperties{names: r.safetyProperties()}
 	}
 	s.Named = goals.namedExplicitly
 
@@ -390,12 +400,24 @@ func (r *Run) StopSearches() {
 
 // stop ends the search.
 func (s *Search) stop() {
+	if s.confirmation != nil {
+		s.confirmation.stop()
+		s.copyConfirmationStatus()
+		return
+	}
+
 	// A search that has found all states counts as complete, even if it was still analyzing them.
 	s.skippedAnalysis, _, _ = s.Judging()
 	if s.skippedAnalysis == "" {
 		s.Full = stopReasonUser
 	}
 	s.Over = true
+
+	// Its result may still lack confirmation.
+	if s.needsConfirmation() {
+		s.beginConfirmation()
+		s.stop()
+	}
 }
 
 // Searches returns the searches of the run, which may still be in progress.
@@ -403,6 +425,18 @@ func (r *Run) Searches() []*Search { return r.searches }
 
 // advance continues the search for the given number of states.
 func (s *Search) advance(states int) {
+	if s.confirmation != nil {
+		s.advanceConfirmation(states)
+		return
+	}
+	s.advanceOwnGraph(states)
+	if s.Over && s.needsConfirmation() {
+		s.beginConfirmation()
+	}
+}
+
+// advanceOwnGraph continues to visit or analyze the states of s.model.
+func (s *Search) advanceOwnGraph(states int) {
 	if s.allStatesFound {
 		s.checkEndStates(states)
 		s.Over = s.endStates.done

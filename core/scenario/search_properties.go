@@ -61,11 +61,29 @@ func (r *Run) propertiesToSearch(at int) (g searchProperties, err *Error) {
 		}
 	}
 	if !g.namedExplicitly && (len(claims) == 0 || all) {
-		g.names = slices.DeleteFunc(slices.Clone(r.Protocol.Checks), func(name string) bool {
-			return !check.Safety(name)
-		})
+		g.names = r.safetyProperties()
 	}
 	return g, nil
+}
+
+// safetyProperties returns all safety properties of the protocol.
+func (r *Run) safetyProperties() []string {
+	return slices.DeleteFunc(slices.Clone(r.Protocol.Checks), func(name string) bool {
+		return !check.Safety(name)
+	})
+}
+
+// isPlainSafe reports whether c is `expect safe` without any names, which is about every property.
+func isPlainSafe(c Claim) bool {
+	safe, ok := c.(*Safe)
+	return ok && len(safe.Checks) == 0
+}
+
+// omitsProperties reports whether s leaves any safety property of the protocol unchecked.
+func (s *Search) omitsProperties() bool {
+	return slices.ContainsFunc(s.run.safetyProperties(), func(name string) bool {
+		return !slices.Contains(s.modelConfig.Goals, name)
+	})
 }
 
 // addSearchProperties adds the properties that expectation x names to g.

@@ -204,6 +204,7 @@ func expectationsMet(v *scenario.Verdict) (met []bool) {
 }
 
 func TestIncompleteSearchDoesNotProveSafety(t *testing.T) {
+	testenv.Slow(t)
 	const claim = "protocol paxos\n" + threeAcceptors + "explore numbers 0..2 values red blue\n" +
 		"expect in no run violation chosen-once\n"
 	f, err := scenario.Parse("", claim, scenario.Known())
@@ -442,7 +443,8 @@ func TestSearchReportsItsBoundsAndExpectations(t *testing.T) {
 	output := string(r.AppendSearches(nil))
 	require.Contains(t, output, `"bounds":[["numbers","0 to 2"],["values","red, blue"],`+
 		`["crashes","at most 1"],["depth","at most 9"],["losing","promised"],`+
-		`["messages","may arrive again"]]`)
+		`["messages","may arrive again"],["writes","are instant"],`+
+		`["nodes","crash only between events"]]`)
 	require.Contains(t, output, `"claims":[{"line":5,"text":"expect safe"},`+
 		`{"line":6,"text":"expect depth 9"}]`)
 }

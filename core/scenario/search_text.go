@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
 )
 
 // This file evaluates claims about searches, and describes the results of a search in English.
@@ -34,14 +35,27 @@ func (r *Run) evalClaimAboutSearch(x *Expect) (met bool, detail string) {
 
 // provedSafe reports whether the search is complete and found no violation of the given properties,
 // or no violation at all if checks is empty. A named property does not count as safe if no state
-// was relevant to it.
+// was relevant to it, and neither does a search that had nothing at all to check.
 func (s *Search) provedSafe(checks []string) bool {
-	if !s.Complete() || len(checks) == 0 {
-		return s.Complete() && len(s.Breaks) == 0
+	if !s.isConclusive() {
+		return false
+	}
+	if len(checks) == 0 {
+		return len(s.Breaks) == 0 && !s.checkedNothing()
 	}
 	return !slices.ContainsFunc(checks, func(name string) bool {
 		return s.findViolation(name) != nil || slices.Contains(s.vacuousProperties(), name)
 	})
+}
+
+// isConclusive reports whether the search has covered all that its author is likely to have meant.
+func (s *Search) isConclusive() bool {
+	return s.Complete() && syntax.UnknownSearchBound(s.Explore) == ""
+}
+
+// checkedNothing reports whether no state was relevant to any property.
+func (s *Search) checkedNothing() bool {
+	return len(s.vacuousProperties()) == len(s.modelConfig.Goals)
 }
 
 // violatesProperty reports whether the search found a violation of the named property. denied is
@@ -117,17 +131,17 @@ func (s *Search) statisticByName(what, check string) (n uint64, known bool) {
 		return 0, false
 	}
 	// The other statistics are final only when the search is complete.
-	if !s.Complete() {
+	counts := s.finalCounts()
+	if counts == nil {
 		return 0, false
 	}
-	states, generated := s.unreducedStateCounts()
 	switch what {
 	case "depth":
-		return uint64(s.Result.Depth), true
+		return uint64(counts.depth), true
 	case "states":
-		return uint64(states), true
+		return uint64(counts.states), true
 	}
-	return uint64(generated), true
+	return uint64(counts.generated), true
 }
 
 // Text says in one line what the search found, and after how many states.
@@ -145,17 +159,32 @@ func (s *Search) Said() (parts []string) {
 	switch {
 	case s.reachedAllGoals():
 	case s.Complete():
-		parts = append(parts, s.summaryText()+": "+s.stateCountText(&s.Result)+", complete")
+		parts = append(parts, s.summaryText()+": "+s.sizeText())
 		if n := s.Result.Stuck; s.Result.Settled && n > 0 && len(s.reachabilityClaims) == 0 {
 			parts = append(parts, "from "+formatThousands(n)+" states no decision can be reached")
 		}
 	default:
-		parts = append(parts, s.summaryText(), s.stateCountText(&s.Result)+" so far")
+		parts = append(parts, s.summaryText(), s.sizeText())
 	}
 	if analysis := s.Judged(); analysis != "" {
 		parts = append(parts, analysis)
 	}
 	return parts
+}
+
+// sizeText describes the size of the search, and that of the full search if one followed.
+func (s *Search) sizeText() string {
+	ending := " so far"
+	if s.Complete() {
+		ending = ", complete"
+	}
+
+	text := s.stateCountText(&s.Result)
+	if full := s.confirmation; full != nil {
+		text += " in the quick search, and "
+		text += full.stateCountText(&full.Result) + " in the full search"
+	}
+	return text + ending
 }
 
 // stateCountText describes the size of a search: its states, transitions and depth.
@@ -194,12 +223,16 @@ func (s *Search) Outcome() string {
 // checks hold, or why the search is incomplete.
 func (s *Search) summaryText() string {
 	switch {
+	case s.confirmation != nil && !s.Complete():
+		return s.unconfirmedText()
 	case s.Full == stopReasonUser:
 		return "stopped before it finished"
 	case s.Full == explore.Uneven:
 		return "not complete: " + s.Full + ", so symmetry does not apply"
 	case s.Full != "":
 		return "not complete: there are too many " + s.Full
+	case s.Complete() && !s.isConclusive():
+		return "inconclusive: `" + syntax.UnknownSearchBound(s.Explore) + "` is not a bound, so it was searched as two more values (if they are values, list the number first)"
 	case s.Complete() && len(s.reachabilityClaims) > 0:
 		return s.describeUnreachedGoals() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Complete() && len(s.modelConfig.Goals) == 0:
@@ -207,12 +240,34 @@ func (s *Search) summaryText() string {
 			s.stoppedBeforeCheckingText()
 	case s.Complete() && s.Named:
 		return s.satisfiedPropertiesText() + " within " + s.Bounds() + s.stoppedBeforeCheckingText()
+	case s.Complete() && s.checkedNothing():
+		return "inconclusive: no property had anything to check within " + s.Bounds() +
+			s.stoppedBeforeCheckingText()
 	case s.Complete():
 		return "safe within " + s.Bounds() + s.stoppedBeforeCheckingText()
 	case s.Over:
 		return "not complete: reached its limit of " + s.Result.Bounded
 	}
 	return "not complete"
+}
+
+// unconfirmedText says why the full search has not confirmed the result of the quick search.
+func (s *Search) unconfirmedText() string {
+	text := "not complete: the quick search found nothing"
+	if len(s.Breaks)+len(s.Reached) > 0 {
+		text += " else"
+	}
+
+	text += ", but it leaves out some runs, and the full search "
+	switch {
+	case s.Full == stopReasonUser:
+		return text + "was stopped before it finished"
+	case s.Full != "":
+		return text + "found too many " + s.Full
+	case s.Over:
+		return text + "reached its limit of " + s.Result.Bounded
+	}
+	return text + "is still running"
 }
 
 // satisfiedPropertiesText says in English which of the searched properties hold, and for which
@@ -238,10 +293,11 @@ func (s *Search) satisfiedPropertiesText() (text string) {
 
 // vacuousProperties returns the checks that had nothing to check in any state.
 func (s *Search) vacuousProperties() []string {
-	if s.model == nil {
-		return s.modelConfig.Goals
+	last := s.lastSearch()
+	if last.model == nil {
+		return last.modelConfig.Goals
 	}
-	return s.model.Broken(s.model.Moot())
+	return last.model.Broken(last.model.Moot())
 }
 
 // Judged describes which checks a complete search verified. It returns "" if the search is
@@ -268,74 +324,6 @@ func (s *Search) stoppedBeforeCheckingText() string {
 		return ""
 	}
 	return "; stopped before checking " + s.skippedAnalysis
-}
-
-// unownedBallotsText lists the ballots in the search's range that no proposer may use.
-func (s *Search) unownedBallotsText() (text string) {
-	if s.model == nil {
-		return ""
-	}
-	for i, n := range s.model.Unowned() {
-		if i == 0 {
-			text = "; no proposer may use"
-		}
-		text += " " + strconv.FormatInt(n, 10)
-	}
-	return text
-}
-
-// Bounds says what the search covers, and what it does not.
-func (s *Search) Bounds() string {
-	x := s.Explore
-	text := strings.TrimPrefix(x.Text, "explore")
-	text = strings.TrimSpace(text)
-	if text == "" {
-		text = "the work started by the steps above"
-	}
-	text += " (no other fault"
-	if n := x.Numbers; n != nil {
-		text += "; numbers from " + strconv.Itoa(n.Hi+1) + " on are not covered"
-	}
-	if !s.Actors && x.Attempts > 0 {
-		text += "; each proposer has one value, and ignores late promises"
-	}
-	text += s.unownedBallotsText()
-	if s.Result.Bounded == explore.BoundedDepth {
-		text += "; deeper states are not covered"
-	}
-	return text + ")"
-}
-
-// describeSearchBounds returns the bounds of an `explore` line as pairs of a name and a
-// description.
-func describeSearchBounds(x *Explore) (terms [][2]string) {
-	add := func(name, allows string) { terms = append(terms, [2]string{name, allows}) }
-	if n := x.Numbers; n != nil {
-		add("numbers", strconv.Itoa(n.Lo)+" to "+strconv.Itoa(n.Hi))
-	}
-	if x.Values != nil {
-		add("values", strings.Join(x.Values, ", "))
-	}
-	for _, b := range [...]struct {
-		name string
-		n    int
-	}{{"attempts", x.Attempts}, {"crashes", x.Crashes}, {"restarts", x.Restarts},
-		{"losses", x.Losses}, {"duplicates", x.Duplicates}, {"timeouts", x.Timeouts},
-		{"suspicions", x.Suspicions},
-		{"depth", x.Depth}} {
-		if b.n != Unbounded {
-			add(b.name, "at most "+strconv.Itoa(b.n))
-		}
-	}
-	if x.Losing != nil {
-		add("losing", strings.Join(x.Losing, ", "))
-	}
-	if x.Once {
-		add("messages", "arrive once")
-	} else {
-		add("messages", "may arrive again")
-	}
-	return terms
 }
 
 // formatThousands formats n with commas as thousands separators.

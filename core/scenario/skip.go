@@ -1,6 +1,11 @@
 package scenario
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+
+	"github.com/synodlab/synod/core/scenario/internal/syntax"
+)
 
 // This file handles steps that are impossible or that never run. Depending on the step, that is an
 // error, fails the run, or only skips the step.
@@ -51,6 +56,26 @@ func (r *Run) maySkipStep(s *Step) bool { return r.skipImpossibleSteps && !r.con
 func (r *Run) recordSkippedStep(s *Step, why string) {
 	r.skippedSteps = append(r.skippedSteps,
 		Skip{Line: s.Pos.Line, Text: s.Text, Reason: why, step: s})
+}
+
+// standaloneText returns the text of s for a scenario that repeats this run with its protocol in
+// the header. If s was written for another protocol, it must not be an error there.
+func (r *Run) standaloneText(s *Step) string {
+	if !r.isControlExperiment && !r.protocolOverridden {
+		return s.Text
+	}
+
+	prefix, rest := syntax.SplitPrefix(s)
+	if move, ok := s.Action.(*Move); ok {
+		// The parser refuses an unknown message even after `try`. Keep only the step's timing.
+		if _, err := r.newMessageMatcher(&move.Message); err != nil {
+			return prefix + "open here"
+		}
+	}
+	if slices.ContainsFunc(r.skippedSteps, func(x Skip) bool { return x.step == s }) {
+		return prefix + "try " + rest
+	}
+	return s.Text
 }
 
 // markStepPartlyDone records that an action of step s succeeded. For a skippable step, this lets

@@ -17,6 +17,7 @@ type Break struct {
 	Then     explore.Result // the statistics of the search when it found the violation
 
 	parentSearch *Search
+	quick        bool // a run that the search left out may be shorter
 }
 
 // addFindings processes the search's new findings. It adds violations to s.Breaks, and states that
@@ -32,11 +33,13 @@ func (s *Search) addFindings() {
 			continue
 		}
 		b := Break{Shortest: len(s.stateGraph.Path(f.At)), Then: f.Then, parentSearch: s}
+		b.quick = s.takenShortcuts()&ballotShortcuts != 0 &&
+			s.settingArguments()&independentBallots == 0
 		way, shown := s.pathAsScenarioLines(f.At)
 		b.Path = way
 		for i, name := range s.model.Broken(f.Violation) {
 			s.hasSpuriousViolation = s.hasSpuriousViolation || shown == nil ||
-				(!s.Actors && !shown.violatesCheck(name))
+				(s.mayFindImpossibleRun() && !shown.violatesCheck(name))
 			b.Check = name
 			if i == 0 || s.Named {
 				s.Breaks = append(s.Breaks, b)
@@ -58,7 +61,17 @@ func (s *Search) findViolation(check string) *Break {
 
 // Outcome says which check is violated, and after how many transitions.
 func (b *Break) Outcome() string {
-	return b.Check + " is violated after " + strconv.Itoa(b.Shortest) + " actions, and no sooner"
+	return b.Check + " is violated " + pathLengthText(b.Shortest, b.quick)
+}
+
+// pathLengthText says after how many transitions a search found a state. quick is set if the search
+// left out runs that may be shorter.
+func pathLengthText(length int, quick bool) string {
+	text := "after " + strconv.Itoa(length) + " actions, and no sooner"
+	if quick {
+		text += " in the quick search"
+	}
+	return text
 }
 
 // Text returns Outcome followed by the size of the search at the time of the finding.
@@ -134,13 +147,21 @@ func (s *Search) scenarioHeaderLines(timed bool) []string {
 }
 
 // precedingSteps returns the text of the steps that precede the search's `explore` line.
-func (s *Search) precedingSteps() (steps []string) {
+func (s *Search) precedingSteps() (texts []string) {
+	for _, step := range s.stepsAbove() {
+		texts = append(texts, s.run.standaloneText(step))
+	}
+	return texts
+}
+
+// stepsAbove returns the steps that precede the search's `explore` line.
+func (s *Search) stepsAbove() (steps []*Step) {
 	for _, x := range s.run.statements {
 		if x == s.Explore {
 			break
 		}
 		if step := statementAsReplayStep(x); step != nil && !actionHasEmptyNodeList(step.Action) {
-			steps = append(steps, step.Text)
+			steps = append(steps, step)
 		}
 	}
 	return steps

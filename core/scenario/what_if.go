@@ -112,7 +112,7 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 	if title := r.Scenario.Header.Title; title != "" {
 		lines = append(lines, "title "+title)
 	}
-	done, later := past.doneAndPendingSteps()
+	done, later := past.doneAndPendingSteps(r.standaloneText)
 	if event >= 0 {
 		lines = append(append(lines, done...), "at event "+strconv.Itoa(event)+" rest")
 	}
@@ -123,7 +123,8 @@ func (r *Run) Question(event, effort int) (text, words string, err error) {
 		// A search from the start of the run makes its own proposals, in every order. Drop the
 		// scenario's proposals, and allow the search two more instead.
 		if event < 0 {
-			later, x.extraProposals = nil, x.extraProposals+2
+			later = nil
+			x.extraProposals += 2
 		}
 	}
 
@@ -226,8 +227,8 @@ func (r *Run) unusedBallots(text string, n int) (numbers []int64, err error) {
 }
 
 // doneAndPendingSteps returns, as scenario lines, the steps that have been executed, and the
-// commands and proposals that are still to come.
-func (r *Run) doneAndPendingSteps() (done, later []string) {
+// commands and proposals that are still to come. textOf writes an executed step.
+func (r *Run) doneAndPendingSteps(textOf func(*Step) string) (done, later []string) {
 	executed := map[Statement]bool{}
 	for _, c := range r.scheduler.sequences {
 		n := c.nextIndex
@@ -242,9 +243,8 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 	byHand := r.Scenario.Header.ByHand
 	for i, s := range r.statements {
 		x := s.(*Step)
-		_, opens := x.Action.(*Open)
 		switch {
-		case opens && x.When.Kind == Next, actionHasEmptyNodeList(x.Action):
+		case actionHasEmptyNodeList(x.Action):
 		case !executed[s]:
 			if text := stepTextWithoutTiming(x.Action); text != "" && text[0] != ' ' {
 				later = append(later, "try "+text)
@@ -253,9 +253,9 @@ func (r *Run) doneAndPendingSteps() (done, later []string) {
 			(i == r.numSharedStatements || i == r.controlBlockStart):
 			// The first step of a `case` or `control` block runs at time 0, not after the shared
 			// steps above it. The new text has no blocks, so state the time explicitly.
-			done = append(done, "at 0ms "+x.Text)
+			done = append(done, "at 0ms "+textOf(x))
 		default:
-			done = append(done, x.Text)
+			done = append(done, textOf(x))
 		}
 		byHand = byHand || syntax.IsRest(s)
 	}

@@ -53,6 +53,48 @@ func TestWhatIfSearchStartsFromTheSelectedEvent(t *testing.T) {
 	require.Greater(t, wrong, 5)
 }
 
+// A control repeats steps that were written for another protocol, and skips the impossible ones.
+// The search's scenario has no control, so it must mark those steps as optional.
+func TestWhatIfSearchStartsFromTheSelectedEventOfAControl(t *testing.T) {
+	testenv.Slow(t)
+	asked := 0
+	for _, e := range library.All() {
+		f, err := scenario.Parse("", e.Text, scenario.Known())
+		require.NoError(t, err)
+		s, err := f.Expand(0, 0)
+		require.NoError(t, err)
+		controlAfter := func(control, event int) *scenario.Run {
+			r, err := scenario.Begin(s, scenario.Setup{Control: control + 1})
+			require.NoError(t, err, e.ID)
+			for len(r.Log.Records) <= event && !r.Advance(1) {
+			}
+			return r
+		}
+
+		for control := range s.Controls {
+			r := controlAfter(control, 200)
+			for quarter := 1; quarter <= 4; quarter++ {
+				event := (len(r.Log.Records) - 1) * quarter / 4
+				text, _, err := r.Question(event, quarter-1)
+				if err != nil {
+					require.ErrorContains(t, err, "already gone wrong", e.ID)
+					continue
+				}
+				if event < 0 {
+					continue
+				}
+
+				begun := runUntil(t, text, func(*scenario.Run) bool { return true })
+				require.Len(t, begun.Searches(), 1, text)
+				require.Equal(t, controlAfter(control, event).World.StateHash(), stateWithout(t, text),
+					"%s at %d:\n%s", e.ID, event, text)
+				asked++
+			}
+		}
+	}
+	require.Greater(t, asked, 100)
+}
+
 // stateWithout runs a text that Question returned, but only up to the point where the original run
 // was interrupted (the `rest` step). It returns the hash of the state there.
 func stateWithout(t *testing.T, text string) uint64 {

@@ -209,7 +209,8 @@ func (d *Disk) persistSelectedWrites(kept []bool) {
 			holes = true
 			hole = hole || w.diskField == Stream
 		}
-		i, size = i+1, size+w.size
+		i++
+		size += w.size
 	}
 }
 

@@ -52,7 +52,8 @@ func parseBallot(text []byte) int64 {
 	for i := range text {
 		if text[i] == '.' && k < 2 {
 			parts[k] = parseInteger(text[start:i], -1)
-			k, start = k+1, i+1
+			k++
+			start = i + 1
 		}
 	}
 	last := parseInteger(text[start:], NoNumber)

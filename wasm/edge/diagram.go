@@ -52,7 +52,8 @@ func diagramFromLink(l links.Target, target string) (*traceDiagram, error) {
 		return nil, err
 	}
 	p.layoutOptions.Detail = detail
-	p.svgOptions.Link, p.svgOptions.Max, p.svgOptions.Uncut = target, maxDrawnEvents, true
+	p.svgOptions.Link = target
+	p.svgOptions.Max = maxDrawnEvents
 	// Position -1 is before the first event, where there is nothing to draw, so at=-1 is treated
 	// like a link without a position.
 	if l.View.HasAt {

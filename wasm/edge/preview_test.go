@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/net/html"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
 	"github.com/synodlab/synod/playground/links"
@@ -120,6 +121,7 @@ func TestEachKindOfLinkGetsAPreviewImage(t *testing.T) {
 }
 
 func TestEveryLibraryScenarioHasAPreviewCard(t *testing.T) {
+	testenv.Slow(t)
 	for _, entry := range library.All() {
 		w := get("/d/" + entry.ID + ".svg?card")
 		require.Equal(t, http.StatusOK, w.Code, "%s: %s", entry.ID, w.Body)

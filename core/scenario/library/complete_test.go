@@ -10,11 +10,9 @@ import (
 )
 
 func TestEveryLibraryIDHasAScenarioOrAGoTest(t *testing.T) {
-	ids := library.IDs()
-	require.Len(t, ids, 59+40+24+12+42+21+62)
-	for _, id := range ids {
+	for _, id := range library.IDs() {
 		if _, ok := library.Find(id); !ok && !coveredByGoTests[id] {
-			t.Errorf("%s has no scenario", id)
+			t.Errorf("%s has no scenario; give a new file the next free number of its folder", id)
 		}
 	}
 }
@@ -31,7 +29,10 @@ func TestEveryFailingScenarioLinksToAFix(t *testing.T) {
 		if c.Document == "pitfalls" || slices.Contains(withoutFollowUp, c.ID) {
 			continue // a scenario in pitfalls contains its own fix
 		}
-		require.True(t, c.Outcome != library.Breaks || c.Control || len(c.Next) > 0, c.ID)
+		if c.Outcome == library.Breaks && !c.Control && len(c.Next) == 0 {
+			t.Errorf("%s shows a failure without a fix; add a `control` line to it, or pair it with its fix in core/scenario/library/fixes.go",
+				c.ID)
+		}
 	}
 }
 

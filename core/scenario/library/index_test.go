@@ -20,7 +20,7 @@ func mustIndex(t *testing.T) []library.Card {
 func TestIndexDescribesEveryScenario(t *testing.T) {
 	for _, c := range mustIndex(t) {
 		require.NotEmpty(t, c.Title, c.ID)
-		require.NotEmpty(t, c.Source, c.ID)
+		require.NotEmpty(t, c.Source, "%s must have the same letter as its folder's files", c.ID)
 		require.NotEmpty(t, c.Place, c.ID)
 		require.NotEmpty(t, c.Protocol, c.ID)
 		require.Equal(t, c.Outcome == library.Breaks, len(c.Breaks) > 0, c.ID)
@@ -54,5 +54,6 @@ func TestNoTitleIsUsedTwice(t *testing.T) {
 func TestLibraryIncludesEveryScenarioFile(t *testing.T) {
 	files, err := filepath.Glob("*/*.synod")
 	require.NoError(t, err)
-	require.Len(t, library.All(), len(files))
+	require.Equal(t, len(files), len(library.All()),
+		"a scenario's folder must be listed in core/scenario/library/sections.go")
 }

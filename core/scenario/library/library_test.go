@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodlab/synod/.ci/testenv"
+	"github.com/synodlab/synod/core/diagram"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
 	"github.com/synodlab/synod/core/scenario/link"
@@ -56,7 +57,10 @@ func firstRuns(t *testing.T, f *scenario.File) []*scenario.Run {
 
 func TestEveryScenarioIsCanonicallyFormatted(t *testing.T) {
 	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
-		require.Equal(t, e.Text, scenario.Format(f))
+		if e.Text != scenario.Format(f) {
+			t.Errorf("run `bin/synod fmt -w` on the file of %s in core/scenario/library/%s",
+				e.ID, e.Document)
+		}
 	})
 }
 
@@ -118,42 +122,55 @@ func TestEveryScenarioHasADescriptiveHeader(t *testing.T) {
 		s, err := f.Expand(0, 0)
 		require.NoError(t, err)
 		h := s.Header
-		require.NotEmpty(t, h.Title)
-		require.LessOrEqual(t, len(h.Title), 72)
-		require.NotEmpty(t, h.About)
+		require.NotEmpty(t, h.Title, "the file needs a `title` line")
+		require.LessOrEqual(t, len(h.Title), 72, "shorten the `title` line")
+		require.NotEmpty(t, h.About, "the file needs an `about` line")
 		// The preview of a link cuts off a longer description.
-		require.LessOrEqual(t, len(strings.Join(h.About, " ")), 300)
+		require.LessOrEqual(t, len(strings.Join(h.About, " ")), 300, "shorten the `about` lines")
 		require.NotRegexp(t, `(?m)^case \S+$`, e.Text, "every case needs a description")
-		require.Equal(t, e.ID, h.Cites[0])
+		require.True(t, len(h.Cites) > 0 && h.Cites[0] == e.ID,
+			"the file needs a line that begins with `cites %s`", e.ID)
 		for _, cited := range h.Cites {
 			require.Regexp(t, id, cited)
 		}
 		switch e.Document {
 		case "pitfalls", "cross":
 		default:
-			require.Equal(t, e.Document, h.Words)
+			require.Equal(t, e.Document, h.Words, "the file needs the line `words %s`", e.Document)
 		}
 	})
 }
 
 func TestEveryScenarioOpensAtACaptionInTheMiddleOfItsRun(t *testing.T) {
 	testenv.Slow(t)
+	const advice = "the file needs `open here` and then a `note`, in the middle of its steps"
 	forEachScenario(t, func(t *testing.T, e library.Entry, f *scenario.File) {
 		r := firstRuns(t, f)[0]
-		require.Positive(t, r.OpenAt)
-		require.Less(t, r.OpenAt, len(r.Log.Records)-1)
+		require.Positive(t, r.OpenAt, advice)
+		require.Less(t, r.OpenAt, len(r.Log.Records)-1, advice)
 		var page struct{ OpenAt int }
 		require.NoError(t, json.Unmarshal(r.AppendDescription(nil), &page))
 		shown := r.Log.Records[page.OpenAt]
-		require.Equal(t, trace.Note, shown.Kind, "it says nothing there")
-		require.Equal(t, trace.NoNode, shown.Node)
+		require.Equal(t, trace.Note, shown.Kind, advice)
+		require.Equal(t, trace.NoNode, shown.Node, advice)
+	})
+}
+
+func TestPictureOfEveryScenarioCutsNoText(t *testing.T) {
+	testenv.Slow(t)
+	forEachScenario(t, func(t *testing.T, _ library.Entry, f *scenario.File) {
+		for _, r := range firstRuns(t, f) {
+			svg := diagram.AppendSVG(nil, new(diagram.Diagram), r.Log,
+				&diagram.Options{Words: r.Words("")}, r.Picture(""))
+			require.Empty(t, regexp.MustCompile(`[^>]*…</text>`).FindString(string(svg)))
+		}
 	})
 }
 
 func TestEveryScenarioFitsInAShortURL(t *testing.T) {
 	forEachScenario(t, func(t *testing.T, e library.Entry, _ *scenario.File) {
 		l := link.Encode(e.Text)
-		require.LessOrEqual(t, len(l), maxLinkLength)
+		require.LessOrEqual(t, len(l), maxLinkLength, "shorten the file, or split it")
 		text, err := link.Decode(l)
 		require.NoError(t, err)
 		require.Equal(t, e.Text, text)

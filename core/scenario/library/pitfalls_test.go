@@ -17,11 +17,12 @@ const pitfallsPage = `# Common mistakes in Paxos implementations
 
 Each row is about one rule, and all but B-09 are scenarios. Most of them break the rule, show what
 happens, and then run the same steps with the rule in place. B-56 to B-60 replay schedules that once
-broke Synod itself. The code cites a scenario where it enforces the rule. To look at one:
+broke Synod itself. The code cites a scenario where it enforces the rule. These commands run
+one and check its expectations, print its events, and print its link for the playground:
 
-    go run ./native/synod run B-14              # run it and check its expectations
-    go run ./native/synod run --trace B-14      # print its events
-    go run ./native/synod link B-14             # print its link for the playground
+    go run ./native/synod run B-14
+    go run ./native/synod run --trace B-14
+    go run ./native/synod link B-14
 
 *Breaks* names the [properties](` + propertiesLink + `)
 that are violated. Where it is empty, the scenario shows a failure that no safety property covers,
@@ -52,7 +53,7 @@ func breaksCell(id string, properties []string) string {
 	return strings.Join(links, ", ") + breaksRemarks[id]
 }
 
-// pitfalls/README.md is generated from the scenarios. SYNOD_PAGES=1 regenerates it.
+// pitfalls/README.md is generated from the scenarios. `make reference` regenerates it.
 func TestPitfallsPageIsUpToDate(t *testing.T) {
 	var page strings.Builder
 	page.WriteString(pitfallsPage)
@@ -74,13 +75,14 @@ func TestPitfallsPageIsUpToDate(t *testing.T) {
 			c.ID, files[c.ID], escapeTableCell(c.Title),
 			escapeTableCell(strings.Join(c.About, " ")), breaksCell(c.ID, c.Breaks))
 	}
-	if os.Getenv("SYNOD_PAGES") != "" {
+	if os.Getenv("SYNOD_REFERENCE") != "" {
 		require.NoError(t, os.WriteFile("pitfalls/README.md", []byte(page.String()), 0o666))
 	}
 	kept, err := os.ReadFile("pitfalls/README.md")
 	require.NoError(t, err)
-	require.Equal(t, page.String(), string(kept),
-		"SYNOD_PAGES=1 go test ./core/scenario/library -run Page regenerates it")
+	if page.String() != string(kept) {
+		t.Error("run `make reference` to update core/scenario/library/pitfalls/README.md")
+	}
 }
 
 // escapeTableCell escapes the characters that are special in a Markdown table.
@@ -103,7 +105,10 @@ func TestPitfallsPageListsEveryCitedPitfall(t *testing.T) {
 		text, err := os.ReadFile(path)
 		for _, id := range pitfallIDPattern.FindAllString(string(text), -1) {
 			cited++
-			require.Contains(t, string(page), id, path)
+			if !strings.Contains(string(page), id) {
+				t.Errorf("%s cites %s, which pitfalls/README.md lacks; add the scenario, and run `make reference`",
+					path, id)
+			}
 		}
 		return err
 	}

@@ -161,25 +161,42 @@ var scenarioCollections = []scenarioCollection{
 	},
 }
 
+// laterSection is the heading of the scenarios that follow the last section of their collection.
+const laterSection = "Further scenarios"
+
 // sectionOfScenario returns the description of the document that an id belongs to, and the heading
 // of its section there.
 func sectionOfScenario(id string) (source, heading string) {
-	number, _ := strconv.Atoi(id[2:])
+	number := numberInID(id)
 	for _, d := range scenarioCollections {
+		if d.idPrefix != id[0] {
+			continue
+		}
 		for _, p := range d.sections {
-			if d.idPrefix == id[0] && p.firstScenario <= number && number <= p.lastScenario {
+			if p.firstScenario <= number && number <= p.lastScenario {
 				return d.description, p.heading
 			}
 		}
+		return d.description, laterSection
 	}
 	return "", ""
+}
+
+func numberInID(id string) int {
+	number, _ := strconv.Atoi(id[2:])
+	return number
 }
 
 // IDs returns the ids of all documents, in order. Each id except B-09 has a scenario.
 func IDs() []string {
 	var ids []string
 	for _, d := range scenarioCollections {
-		for n := 1; n <= d.sections[len(d.sections)-1].lastScenario; n++ {
+		last := d.sections[len(d.sections)-1].lastScenario
+		for _, e := range scenariosInFolder(d.name) {
+			last = max(last, numberInID(e.ID))
+		}
+
+		for n := 1; n <= last; n++ {
 			id := string(d.idPrefix) + "-"
 			if n < 10 {
 				id += "0"

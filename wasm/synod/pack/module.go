@@ -121,7 +121,8 @@ func (m *wasmModule) encodeDataSection() []byte {
 		}
 		segments = appendSignedLEB128(append(segments, 0, opI32Const), at)
 		segments = appendLengthPrefixed(append(segments, opEnd), m.initialMemory[at:last+1])
-		count, at = count+1, last
+		count++
+		at = last
 	}
 	return append(binary.AppendUvarint(nil, count), segments...)
 }

@@ -225,8 +225,12 @@ func (c *completer) classifyWord(word string) wordClass {
 	} else if l.kind == lineKindCase {
 		return wordClassFreeText
 	}
-	run, search := c.builder, c.afterExploreLine // copies, because parsing the line modifies them
-	c.candidateRejected, c.lineIncomplete = false, false
+
+	// Make copies, because parsing the line modifies them.
+	run := c.builder
+	search := c.afterExploreLine
+	c.candidateRejected = false
+	c.lineIncomplete = false
 	p := run.newLineParser(&l)
 	if p == nil {
 		return wordClassInvalid

@@ -1,6 +1,7 @@
 package syntax
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -213,14 +214,40 @@ func (p *lineParser) parseTimeRange() Span {
 	return s
 }
 
-// failInvalidTime reports that the next word is not a valid time. For a bare number, it suggests
-// adding a unit.
+// failInvalidTime reports that the next word is not a valid time, and suggests one if it can.
 func (p *lineParser) failInvalidTime(wanted string) {
-	w, fresh := p.peekWord(), p.err == nil
+	suggestion := suggestTime(p.peekWord(), p.peekAhead(1))
+	fresh := p.err == nil
 	p.failUnexpected(wanted, nil)
-	if fresh && isDigits(w) {
-		p.err.Suggest = w + "ms"
+	if fresh {
+		p.err.Suggest = cmp.Or(suggestion, p.err.Suggest)
 	}
+}
+
+// suggestTime returns the time that was probably meant by an invalid word, or "" if that is
+// unclear. next is the word after it, which may be its unit.
+func suggestTime(word, next string) string {
+	rest := strings.TrimLeft(word, "0123456789")
+	number := strings.TrimSuffix(word, rest)
+	if number == "" {
+		return ""
+	}
+
+	switch strings.ToLower(cmp.Or(rest, next)) {
+	case "us", "µs", "μs", "usec", "microsecond", "microseconds":
+		return number + "us"
+	case "ms", "msec", "millisecond", "milliseconds":
+		return number + "ms"
+	case "s", "sec", "secs", "second", "seconds":
+		return number + "s"
+	case "ns", "m", "min", "mins", "minute", "minutes", "h", "hour", "hours":
+		// The language lacks these units, and any other unit would change the time.
+		return ""
+	}
+	if rest != "" {
+		return ""
+	}
+	return number + "ms"
 }
 
 // parsePercent parses a percentage.

@@ -1,5 +1,10 @@
 package syntax
 
+import (
+	"unicode"
+	"unicode/utf8"
+)
+
 // parseExplore parses an `explore` line.
 func (p *lineParser) parseExplore() *Explore {
 	p.requireKeyword("explore")
@@ -84,4 +89,18 @@ func (p *lineParser) parseBallotRange() *Numbers {
 	}
 	p.cursor++
 	return &Numbers{lo, hi}
+}
+
+// UnknownSearchBound returns the first two values of x that look like a bound which the language
+// does not have, as in `values x y wipes 1`, or "" if there are none. Such a line is valid, because
+// links may contain it.
+func UnknownSearchBound(x *Explore) string {
+	// Most searches have two values, so only later words are suspect.
+	for i := 2; i+1 < len(x.Values); i++ {
+		first, _ := utf8.DecodeRuneInString(x.Values[i])
+		if unicode.IsLetter(first) && isDigits(x.Values[i+1]) {
+			return x.Values[i] + " " + x.Values[i+1]
+		}
+	}
+	return ""
 }

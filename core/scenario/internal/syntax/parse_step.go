@@ -24,6 +24,21 @@ func (p *lineParser) parseStep() *Step {
 	return s
 }
 
+// SplitPrefix splits the text of a step before its action, or before `try` if it has that word. The
+// prefix, such as `at 5ms `, is empty or ends with a space.
+func SplitPrefix(s *Step) (prefix, rest string) {
+	// The text has been parsed before, so neither the scanner nor the parser can fail.
+	words, _, _, _ := scanLine(normalizedLine{text: s.Text})
+	p := &lineParser{line: &Line{Words: words}, warn: func(*Error) {}}
+	for _, w := range words {
+		p.words = append(p.words, substitutedWord{text: w.Text})
+	}
+
+	p.parseTrigger()
+	rest = joinWords(p.words[p.cursor:])
+	return strings.TrimSuffix(joinWords(p.words), rest), rest
+}
+
 // requireStepAfterTrigger fails if a prefix such as `at 5ms` is followed by a keyword that does not
 // start a step, such as `case`.
 func (p *lineParser) requireStepAfterTrigger() {

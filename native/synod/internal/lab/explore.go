@@ -47,8 +47,14 @@ shows its progress. The outcome of each search is repeated at the end, under "Se
 Without an explore line, nothing is searched, and the last line says so; use --from -1 instead.
 
 The search is exhaustive and exact within the bounds of its explore line, and proves nothing
-beyond them. A violation is printed as the shortest scenario that leads to it. Ctrl-C ends a
-search and prints the results so far.
+beyond them. A violation is printed as the shortest scenario that the search has for it. Ctrl-C
+ends a search and prints the results so far.
+
+Quick and full search. Each search first takes shortcuts: it deals the proposal numbers to the
+proposers in turn, limits their reuse, and may deliver no votes. If it finds nothing, and the
+shortcuts are not known to be sound for the scenario, a full search without them follows, also
+with --actors. Each of the two may use the limits. If the full search reaches one, the result is
+incomplete. "expect states", "generated", "depth" and end states describe the quick search.
 
 Memory. A search stops when it has used three quarters of the memory that was free at its start,
 on the machine or within the container's limit. The result says so when this happens. --bytes sets
@@ -64,13 +70,12 @@ the explore line has the corresponding bound, a proposal number can also start, 
 and a node can crash or restart.
 
 State graph. If proposers and acceptors are separate nodes and messages are kept after delivery,
-the search uses the state graph of Lamport's Paxos.tla: a proposal number can start at any time,
-and a proposer whose promises have been sent requests acceptance in a single transition. In all
-other cases, and with --actors, the search tracks the full state of each node. Full states are
-needed if a proposer depends on more than its messages (leader=elected, believe=yes and similar
-options), and for expectations about the final states of proposers and learners. If a violation
-in the Paxos.tla graph cannot be reproduced in a run, it is discarded, and the search starts again
-with full states.
+the quick search uses the state graph of Lamport's Paxos.tla: a proposal number can start at any
+time, and a proposer whose promises have been sent requests acceptance in a single transition. In
+all other cases, and with --actors, it tracks the full state of each node. Full states are needed
+if a proposer depends on more than its messages (leader=elected, believe=yes and similar options),
+and for expectations about the final states of proposers and learners. If a violation cannot be
+reproduced in a run, it is discarded, and the search starts again with fewer shortcuts.
 
 Reachable states. "expect reachable S1.n = 2 and not chosen red" asks whether any run passes
 through a state in which the whole condition is true. The answer is either the shortest scenario
@@ -94,11 +99,14 @@ standard error.
 
 JSON. With --json, each run has explorations[], with these fields: line, text, states, generated,
 depth, ends (states in which nothing more can happen), stuck (states from which nothing can be
-decided any more; valid if settled), shortest, complete, settled, bounded (the limit that ended
-the search), symmetry (the interchangeable names; empty without --symmetry), violation, detail,
-judged and counterexample. Each exploration also has violations[], with check, shortest, states
-(visited by then) and counterexample; and reached[], with text, shortest, states and way for each
-expectation of a reachable state.
+decided any more; valid if settled), shortest, complete, safe (complete, with something to check
+and no violation), confirmation (the size of the full search, if one ran), settled, bounded (the
+limit that ended the search), symmetry (the interchangeable names; empty without --symmetry),
+violation, detail, judged and counterexample.
+
+Each exploration also has violations[], with check, shortest, states (visited by then) and
+counterexample; and reached[], with text, shortest, states and way for each expectation of a
+reachable state.
 
 The exit code is 0 if all expectations are met and no check fails unexpectedly, 1 otherwise, and
 2 for invalid input.`,

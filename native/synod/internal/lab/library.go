@@ -25,7 +25,7 @@ func LibraryCommand() *cobra.Command {
 
 In a terminal, or with --topics, the scenarios are grouped by topic, in teaching order. In a pipe
 or a file, there is one line per scenario and no headings. --document lists the scenarios of one
-source document, in that document's order.
+source document, in that document's order, and shows the section to which each belongs.
 
 With --json each entry also has its topic (topic), its position in teaching order (rank), a
 description of its document (source), its section there (place), the checks that it is about
@@ -52,7 +52,7 @@ description of its document (source), its section there (place), the checks that
 			if asJSON {
 				return cli.PrintJSON(c.OutOrStdout(), entries)
 			}
-			return listScenarios(c.OutOrStdout(), entries, byTopic)
+			return listScenarios(c.OutOrStdout(), entries, byTopic, document != "")
 		},
 	}
 	c.Flags().BoolVar(&asJSON, "json", false,
@@ -83,11 +83,14 @@ func filterBySourceDocument(entries []EntryJSON, name string) ([]EntryJSON, erro
 }
 
 // listScenarios prints one row per scenario, and optionally a heading wherever the topic changes.
-func listScenarios(w io.Writer, entries []EntryJSON, headings bool) error {
+// If sections is set, each row also names the scenario's section in its document.
+func listScenarios(w io.Writer, entries []EntryJSON, headings, sections bool) error {
 	// Compute the column widths here, because a tabwriter would align each topic separately.
-	var document, protocol int
+	var document, protocol, section int
 	for _, e := range entries {
-		document, protocol = max(document, len(e.Document)), max(protocol, len(e.Protocol))
+		document = max(document, len(e.Document))
+		protocol = max(protocol, len(e.Protocol))
+		section = max(section, len(e.Place))
 	}
 
 	var list strings.Builder
@@ -95,8 +98,12 @@ func listScenarios(w io.Writer, entries []EntryJSON, headings bool) error {
 		if headings && (i == 0 || e.Topic != entries[i-1].Topic) {
 			fmt.Fprintf(&list, "\n%s\n", e.Topic)
 		}
-		fmt.Fprintf(&list, "%s  %-*s  %-*s  %-6s  %s\n", e.ID, document, e.Document, protocol,
-			e.Protocol, e.Outcome, e.Title)
+		fmt.Fprintf(&list, "%s  %-*s  %-*s  %-6s  ", e.ID, document, e.Document, protocol,
+			e.Protocol, e.Outcome)
+		if sections {
+			fmt.Fprintf(&list, "%-*s  ", section, e.Place)
+		}
+		fmt.Fprintln(&list, e.Title)
 	}
 	_, err := io.WriteString(w, strings.TrimPrefix(list.String(), "\n"))
 	return err

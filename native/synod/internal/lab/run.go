@@ -2,9 +2,11 @@ package lab
 
 import (
 	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -39,8 +41,9 @@ The exit code is 0 if all expectations are met and no safety check fails unexpec
 and 2 for invalid input.
 
 With --svg or --trace, only the first run is executed and printed. Nothing is checked, so the exit
-code is 0 or 2. With --protocol, the result of each check is printed instead of the expectations,
-which were written for a different protocol.
+code is 0 or 2. If a search of that run finds a violation, or a state that an expectation asks
+about, --svg draws the run that leads there instead. With --protocol, the result of each check is
+printed instead of the expectations, which were written for a different protocol.
 
 The argument can also be a trace, as a file or a link. A trace cannot be run, but --svg draws it.`,
 		Example: `  synod run K-15
@@ -136,6 +139,17 @@ func (f *runFlags) printEventsOrSVG(w io.Writer, file *scenario.File,
 		writeTraceEvents(out, r.Log)
 		return nil
 	}
+
+	// A search adds no events to its run, so the picture would not show what it found.
+	if found := scenarioFoundBySearch(r); found != "" {
+		if file, err = scenario.Parse(file.Name, found, scenario.Known()); err != nil {
+			return fmt.Errorf("cannot read the run that the search found: %w", err)
+		}
+		if r, err = scenario.First(file, scenario.Choice{}); err != nil {
+			return fmt.Errorf("cannot repeat the run that the search found: %w", err)
+		}
+	}
+
 	var d diagram.Diagram
 	options := diagram.Options{Words: r.Words("")}
 	text := scenario.Format(file)
@@ -143,4 +157,33 @@ func (f *runFlags) printEventsOrSVG(w io.Writer, file *scenario.File,
 	picture := r.Picture(f.publicURL + link.Link{Text: text}.String())
 	out.Write(diagram.AppendSVG(nil, &d, r.Log, &options, picture))
 	return nil
+}
+
+// scenarioFoundBySearch returns the scenario that leads to a finding of the run's searches, or ""
+// if they found nothing. It prefers a finding that the author did not expect.
+func scenarioFoundBySearch(r *scenario.Run) string {
+	verdict := r.Verdict()
+	isExpected := func(check string) bool {
+		return slices.ContainsFunc(verdict.Expectations, func(o scenario.Outcome) bool {
+			claim, ok := o.Expect.Claim.(*scenario.Violation)
+			return ok && claim.Check == check
+		})
+	}
+
+	expected := ""
+	for _, s := range verdict.Searches {
+		for _, b := range s.Breaks {
+			if !isExpected(b.Check) {
+				return b.Counterexample()
+			}
+			expected = cmp.Or(expected, b.Counterexample())
+		}
+		for _, state := range s.Reached {
+			if state.Claim.Not {
+				return state.Way()
+			}
+			expected = cmp.Or(expected, state.Way())
+		}
+	}
+	return expected
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/protocols"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/sim"
 	"github.com/synodlab/synod/core/trace"
@@ -16,8 +17,6 @@ const (
 	maxStorySentences = 12
 	// maxListedNames is the number of names above which a list counts the remaining ones.
 	maxListedNames = 5
-	// decreeAccept is the index of the accept message in Protocol.Decree.
-	decreeAccept = 2
 )
 
 // story describes a finished run in plain sentences.
@@ -30,11 +29,10 @@ type story struct {
 
 func storyOf(r *scenario.Run) story {
 	s := story{events: mainEvents(r), conditions: make([]string, r.Nodes())}
-	// Other protocols can execute a command without anything that the checks count as a choice.
-	choosesOneValue := r.Protocol.Decree != nil
-	if choosesOneValue && len(s.events) > 0 && len(r.Judge.Chosen()) == 0 {
+	if len(s.events) > 0 && triesToChoose(r) && len(r.Judge.Chosen()) == 0 {
 		s.ending = append(s.ending, "No value is chosen.")
 	}
+	s.addUndecidedTransactions(r)
 	s.addLosses(r.Log)
 	s.addUnansweredCommands(r)
 
@@ -63,6 +61,26 @@ func storyOf(r *scenario.Run) story {
 	return s
 }
 
+// choosesOneValue reports whether a protocol's nodes learn a value instead of executing commands.
+func choosesOneValue(p *protocols.Protocol) bool {
+	return p.Acts.Has(protocols.Learns) && !p.Acts.Has(protocols.Executes)
+}
+
+// triesToChoose reports whether a run's outcome is the choice of a value. The outcome of a client's
+// command is its reply instead, and some protocols execute commands without choosing them.
+func triesToChoose(r *scenario.Run) bool {
+	wantedByServer := func(e trace.Record) bool {
+		return isNodeNote(r.Log, &e, trace.Proposes) && !isClient(r, e.Node)
+	}
+	return r.Protocol.Acts.Has(protocols.Learns) &&
+		(choosesOneValue(r.Protocol) || slices.ContainsFunc(r.Log.Records, wantedByServer))
+}
+
+// isNodeNote reports whether e is a node's note with the given text.
+func isNodeNote(log *trace.Log, e *trace.Record, text string) bool {
+	return e.Kind == trace.Note && e.Node != trace.NoNode && log.Names.Text(e.Note) == text
+}
+
 // storyStep is one sentence of a story.
 type storyStep struct {
 	sentence string
@@ -76,14 +94,14 @@ func mainEvents(r *scenario.Run) []string {
 	for _, c := range r.Judge.Chosen() {
 		choices[c.Event] = c
 	}
-	choosesOneValue := r.Protocol.Decree != nil
+	oneValue := choosesOneValue(r.Protocol)
 	rejected := map[rejection]bool{}
 	var steps []storyStep
 	for i := range r.Log.Records {
 		e := &r.Log.Records[i]
 		if c, ok := choices[i]; ok {
-			steps = append(steps, storyStep{describeChoice(r.Log, c), choosesOneValue})
-		} else if x, ok := rejectionIn(r.Log, e); ok && choosesOneValue && !rejected[x] {
+			steps = append(steps, storyStep{describeChoice(r.Log, c), oneValue})
+		} else if x, ok := rejectionIn(r.Log, e); ok && oneValue && !rejected[x] {
 			rejected[x] = true
 			steps = append(steps, storyStep{sentence: describeRejection(r.Log, e)})
 		} else if sentence := describeEvent(r, e); sentence != "" {
@@ -168,11 +186,11 @@ func describeEvent(r *scenario.Run, e *trace.Record) string {
 		return node + " restarts."
 	case trace.Lead:
 		// In single-value Paxos, the proposal that follows says more.
-		if r.Protocol.Decree == nil {
+		if !choosesOneValue(r.Protocol) {
 			return node + " takes the lead."
 		}
 	case trace.Send:
-		if kinds := r.Protocol.Decree; kinds != nil && e.Type == kinds[decreeAccept]+1 {
+		if choosesOneValue(r.Protocol) && r.Log.Kinds[e.Type-1] == "accept" {
 			return fmt.Sprintf("%s proposes %s in ballot %d.", node, value, e.Ballot)
 		}
 	case trace.Execute:
@@ -233,6 +251,53 @@ func (s *story) addLosses(log *trace.Log) {
 	}
 }
 
+// addUndecidedTransactions names the transactions that no node decides. For the others, it names
+// the running nodes that still wait for the decision.
+func (s *story) addUndecidedTransactions(r *scenario.Run) {
+	if !slices.Contains(r.Protocol.Checks, "atomic") {
+		return
+	}
+	var open []string
+	decided := map[string]bool{}
+	waitsFor := make([][]string, r.Nodes())
+	for i := range r.Log.Records {
+		e := &r.Log.Records[i]
+		if e.Kind != trace.Note || e.Node == trace.NoNode {
+			continue
+		}
+		name := r.Log.Names.Text(e.Value)
+		switch r.Log.Names.Text(e.Note) {
+		case trace.Proposes:
+			open = appendIfMissing(open, name)
+		case trace.Waits:
+			waitsFor[e.Node] = appendIfMissing(waitsFor[e.Node], name)
+		case trace.Commits, trace.Aborts:
+			decided[name] = true
+			waitsFor[e.Node] = slices.DeleteFunc(waitsFor[e.Node],
+				func(other string) bool { return other == name })
+		}
+	}
+
+	open = slices.DeleteFunc(open, func(name string) bool { return decided[name] })
+	if len(open) > 0 {
+		s.ending = append(s.ending, "No node commits or aborts "+listNames(open)+".")
+	}
+	for n, names := range waitsFor {
+		names = slices.DeleteFunc(names, func(name string) bool { return !decided[name] })
+		if len(names) > 0 && r.World.Up(sim.Node(n)) {
+			s.ending = append(s.ending, subjectFor(r.Log.Nodes[n])+
+				" is still waiting for the outcome of "+listNames(names)+".")
+		}
+	}
+}
+
+func appendIfMissing(names []string, name string) []string {
+	if slices.Contains(names, name) {
+		return names
+	}
+	return append(names, name)
+}
+
 func (s *story) addUnansweredCommands(r *scenario.Run) {
 	answered := map[trace.Value]bool{}
 	for i := range r.Log.Records {
@@ -243,8 +308,7 @@ func (s *story) addUnansweredCommands(r *scenario.Run) {
 	unanswered := make([][]string, r.Nodes())
 	for i := range r.Log.Records {
 		e := &r.Log.Records[i]
-		isRequest := e.Kind == trace.Note && e.Node != trace.NoNode &&
-			r.Log.Names.Text(e.Note) == trace.Proposes && isClient(r, e.Node)
+		isRequest := isNodeNote(r.Log, e, trace.Proposes) && isClient(r, e.Node)
 		if isRequest && !answered[e.Value] {
 			unanswered[e.Node] = append(unanswered[e.Node], r.Log.Names.Text(e.Value))
 		}

@@ -45,3 +45,27 @@ func TestLongStoryKeepsTheChoice(t *testing.T) {
 	out := introductionOf(t, overtakenBallot+noise+"run\n"+noise)
 	require.Regexp(t, `left out.*\n  milk is chosen.\n.*left out`, out)
 }
+
+func TestStoryOfARunWithoutADecisionHasAnOutcome(t *testing.T) {
+	const transaction = "protocol two-phase-commit\ncoordinator X\nparticipants P1 P2\n"
+	for text, outcome := range map[string]string{
+		`protocol vote
+servers S1 S2 S3
+schedule by-hand
+S1 proposes red
+S2 proposes blue
+S3 proposes green
+run`: "S3 proposes green in ballot 3.\n  No value is chosen.\n",
+		`protocol rounds
+servers S1 S2 S3
+crash S2 S3
+S1 proposes red`: "No value is chosen.\n",
+		transaction + "crash P2\nX proposes t1": "No node commits or aborts t1.\n",
+		transaction + "lose every doCommit X -> P2\nX proposes t1": "along the way.\n" +
+			"  P2 is still waiting for the outcome of t1.\n",
+	} {
+		require.Contains(t, introductionOf(t, text), outcome)
+	}
+	require.True(t, strings.HasSuffix(introductionOf(t, transaction+"X proposes t1"),
+		" commits.\n\n"))
+}

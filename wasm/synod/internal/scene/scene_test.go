@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodlab/synod/.ci/testenv"
 	"github.com/synodlab/synod/core/scenario"
 	"github.com/synodlab/synod/core/scenario/library"
 )
@@ -156,6 +157,7 @@ func TestDelayedMessageIsDrawnStationaryUntilItIsReleased(t *testing.T) {
 }
 
 func TestRewindingShowsTheFramesThatWereShownLive(t *testing.T) {
+	testenv.Slow(t)
 	w := startLiveRun(t, clusterScenario+"App sends put(x,1) put(y,2) to leader every 3s\n"+
 		"at 20s crash S1\nat 50s restart S1\nat 90s cut S1 S2 <-> S3..S5\nat 130s heal\n")
 	var live []frame

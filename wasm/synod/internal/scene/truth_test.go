@@ -232,7 +232,10 @@ func auditRandomPlays(t *testing.T, seeds int) map[string]int {
 	return seen
 }
 
-func TestPlayTellsTheTruthInRandomRuns(t *testing.T) { auditRandomPlays(t, 48) }
+func TestPlayTellsTheTruthInRandomRuns(t *testing.T) {
+	testenv.Slow(t)
+	auditRandomPlays(t, 48)
+}
 
 func TestPlayTellsTheTruthInAThousandRandomRuns(t *testing.T) {
 	testenv.Soak(t)

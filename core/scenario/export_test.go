@@ -1,0 +1,15 @@
+package scenario
+
+import (
+	"github.com/synodlab/synod/core/check"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// Origin returns a simulation in the state from which s starts, its nodes, and the checks that s
+// verifies. It reuses the memory of old, which may be nil. The oracle shares nothing else with s.
+func (s *Search) Origin(old *sim.World) (*sim.World, *sim.Place, check.Config) {
+	return s.initialSimulation(old), &s.run.cluster, s.modelConfig.Judge
+}
+
+// DiskFields returns the names of the records that the nodes of s keep on disk.
+func (s *Search) DiskFields() []string { return s.run.Protocol.Fields }

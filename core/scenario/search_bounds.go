@@ -1,0 +1,179 @@
+package scenario
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/synodlab/synod/core/explore"
+	"github.com/synodlab/synod/core/sim"
+)
+
+// This file describes the bounds of a search as the search understood them.
+
+// Bounds says what the search covers, and what it does not.
+func (s *Search) Bounds() string {
+	text := strings.TrimSpace(strings.TrimPrefix(s.Explore.Text, "explore"))
+	if text == "" {
+		text = "the work started by the steps above"
+	}
+	// The commas show which words were read as values.
+	if values := s.Explore.Values; len(values) > 2 {
+		written := "values " + strings.Join(values, " ")
+		text = strings.Replace(text, written, "values "+strings.Join(values, ", "), 1)
+	}
+
+	notes := []string{"no other fault"}
+	for _, term := range s.implicitBounds() {
+		notes = append(notes, term[0]+" "+term[1])
+	}
+	if s.usesNumbers() {
+		next := strconv.Itoa(s.Explore.Numbers.Hi + 1)
+		notes = append(notes, "numbers from "+next+" on are not covered")
+	}
+	if !s.lastSearch().Actors && s.Explore.Attempts > 0 {
+		notes = append(notes, "each proposer has one value, and ignores late promises")
+	}
+	if unowned := s.unownedBallotsText(); unowned != "" {
+		notes = append(notes, "no proposer may use "+unowned)
+	}
+	if s.Result.Bounded == explore.BoundedDepth {
+		notes = append(notes, "deeper states are not covered")
+	}
+	return text + " (" + strings.Join(notes, "; ") + ")"
+}
+
+// usesNumbers reports whether the bound `numbers` applies. The bound `attempts` overrides it.
+func (s *Search) usesNumbers() bool { return s.Explore.Numbers != nil && s.Explore.Attempts <= 0 }
+
+// implicitBounds returns the limits of the search that its `explore` line does not show. Each is a
+// subject and the rest of a sentence.
+func (s *Search) implicitBounds() (terms [][2]string) {
+	add := func(subject, rest string) { terms = append(terms, [2]string{subject, rest}) }
+	if instant := s.instantWritesText(); instant != "" {
+		add("writes", instant)
+	}
+
+	x := s.Explore
+	if x.Crashes > 0 || x.Restarts > 0 {
+		add("nodes", "crash only between events")
+	}
+	if x.Numbers != nil && !s.usesNumbers() {
+		add("the bound numbers", "has no effect, because attempts is set")
+	}
+	if x.Values != nil && x.Numbers == nil && x.Attempts <= 0 {
+		add("the bound values", "has no effect without numbers or attempts")
+	}
+	if x.Losing != nil && !s.mayRestart() {
+		add("the bound losing", "has no effect, because no node restarts")
+	}
+
+	// Only the quick search finds end states, so its shortcuts limit what is known about them.
+	hasGoal := len(s.modelConfig.Goals)+len(s.reachabilityClaims) > 0
+	if s.Over && (!hasGoal || s.hasEndStateClaims()) &&
+		s.takenShortcuts()&ballotShortcuts != 0 {
+		add("counts and end states", "assume that the proposers take turns, and reuse no ballot")
+	}
+	return terms
+}
+
+// mayRestart reports whether the bounds allow any node to restart.
+func (s *Search) mayRestart() bool {
+	b := &s.modelConfig.Bounds
+	return b.Restarts > 0 || (b.Crashes > 0 && !b.Stay)
+}
+
+// instantWritesText says at which nodes writes take no time, so that no crash can interrupt them.
+// It returns "" if there are none.
+func (s *Search) instantWritesText() string {
+	var instant []string
+	servers := 0
+	for i, name := range s.run.cluster.Nodes {
+		if s.run.cluster.Roles[i] == sim.Client {
+			continue
+		}
+		servers++
+		if s.writesInstantly(name) {
+			instant = append(instant, name)
+		}
+	}
+
+	switch len(instant) {
+	case 0:
+		return ""
+	case servers:
+		return "are instant"
+	}
+	return "are instant at " + strings.Join(instant, ", ")
+}
+
+// writesInstantly reports whether the header and the steps leave a node's disk without any delay.
+func (s *Search) writesInstantly(node string) bool {
+	byDefault := s.run.Scenario.Header.DiskSync == 0
+	instant := byDefault
+	for _, step := range s.stepsAbove() {
+		wear, ok := step.Action.(*Wear)
+		if !ok || !slices.Contains(wear.Nodes, node) {
+			continue
+		}
+		switch wear.Does {
+		case DiskSyncs:
+			instant = wear.Sync == 0
+		case DiskStalls:
+			instant = false
+		case DiskBehaves:
+			instant = byDefault
+		}
+	}
+	return instant
+}
+
+// unownedBallotsText lists the ballots in the search's range that no proposer may use.
+func (s *Search) unownedBallotsText() string {
+	model := s.lastSearch().model
+	if model == nil {
+		return ""
+	}
+	var numbers []string
+	for _, n := range model.Unowned() {
+		numbers = append(numbers, strconv.FormatInt(n, 10))
+	}
+	return strings.Join(numbers, " ")
+}
+
+// describeSearchBounds returns the bounds of an `explore` line as pairs of a name and a
+// description.
+func describeSearchBounds(x *Explore) (terms [][2]string) {
+	add := func(name, allows string) { terms = append(terms, [2]string{name, allows}) }
+	if n := x.Numbers; n != nil {
+		add("numbers", strconv.Itoa(n.Lo)+" to "+strconv.Itoa(n.Hi))
+	}
+	if x.Values != nil {
+		add("values", strings.Join(x.Values, ", "))
+	}
+
+	for _, b := range [...]struct {
+		name string
+		n    int
+	}{
+		{"attempts", x.Attempts}, {"crashes", x.Crashes}, {"restarts", x.Restarts},
+		{"losses", x.Losses}, {"duplicates", x.Duplicates}, {"timeouts", x.Timeouts},
+		{"suspicions", x.Suspicions},
+		{"depth", x.Depth},
+	} {
+		if b.n != Unbounded {
+			add(b.name, "at most "+strconv.Itoa(b.n))
+		}
+	}
+
+	if x.Losing != nil {
+		add("losing", strings.Join(x.Losing, ", "))
+	}
+	if x.Once {
+		add("messages", "arrive once")
+	} else {
+		add("messages", "may arrive again")
+	}
+
+	return terms
+}
